@@ -61,6 +61,10 @@ type Options struct {
 	Dial     func(ctx context.Context, to netip.AddrPort) (net.Conn, error)
 	DNSCache time.Duration // 5 s; negative: none
 
+	// DefaultConcurrency, 1 to 256, caps the requests in flight to each endpoint that
+	// has no Limits.Concurrency. Zero adapts the limit to each receiver.
+	DefaultConcurrency int
+
 	APIOnly       bool // take events in alone: other nodes on the same store deliver them
 	MaxInFlight   int  // requests over all endpoints; 1024
 	MaxMemory     int  // bytes of events held for delivery; 16 MiB
@@ -173,6 +177,9 @@ func New(opt Options) (*Engine, error) {
 	if opt.Store == nil {
 		return nil, errors.New("engine: a store is required")
 	}
+	if opt.DefaultConcurrency < 0 || opt.DefaultConcurrency > 256 {
+		return nil, errors.New("engine: DefaultConcurrency must be 1 to 256, or 0 for adaptive concurrency")
+	}
 	texts, err := accept.NewTexts(opt.TextFields, opt.MaxTextBytes)
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
@@ -198,7 +205,7 @@ func New(opt Options) (*Engine, error) {
 	e.disp = dispatch.New(dispatch.Options{Store: opt.Store, Client: client, Keyring: keys, Logger: opt.Logger, Now: opt.Now,
 		Random: opt.Random, NewID: e.newULID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace,
 		Off: opt.APIOnly, MaxInFlight: opt.MaxInFlight, MaxMemory: opt.MaxMemory, DisabledEvent: e.disabledEvent, OnDisabled: e.onDisabled,
-		Gone: e.gone, Held: e.suspended, Window: opt.window(), Refresh: e.reload})
+		Gone: e.gone, Held: e.suspended, Window: opt.window(), Refresh: e.reload, DefaultConcurrency: opt.DefaultConcurrency})
 	return e, nil
 }
 

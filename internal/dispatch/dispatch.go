@@ -41,6 +41,8 @@ type Options struct {
 	MaxInFlight int                      // requests over all endpoints
 	MaxMemory   int                      // bytes of event data that lanes hold
 	Gather      time.Duration            // how long busy outcomes wait for company; 0: 5 ms, negative: not at all
+	// DefaultConcurrency caps endpoints that have no cap of their own. Zero makes them adaptive.
+	DefaultConcurrency int
 	// DisabledEvent makes the event that tells of a disabled endpoint.
 	DisabledEvent func(*surehook.Endpoint, string, *surehook.Attempt) *surehook.Event
 	// OnDisabled hears of endpoints that a batch of outcomes disabled.

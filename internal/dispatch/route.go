@@ -84,6 +84,7 @@ func (d *Dispatcher) compile(e *surehook.Endpoint) *route {
 	p, l := profileOf(e), Effective(e)
 	r := &route{Endpoint: e, live: e.Enabled && !e.Deleted || e.Untested(), profile: p, envelope: Envelope(e), retry: p.Retry.With(e.Limits), timeout: l.Timeout, concurrency: l.Concurrency,
 		expires: d.now().Add(secretTTL)}
+	r.concurrency = cmp.Or(e.Limits.Concurrency, d.opt.DefaultConcurrency, l.Concurrency)
 	if length := d.store.Lease().Length; length > 0 {
 		r.timeout = min(r.timeout, length*3/4-leaseMargin) // or a lease that is due to be renewed would never last for it
 	}

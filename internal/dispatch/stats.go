@@ -50,12 +50,44 @@ type LaneStats struct {
 	Breaker  string    // closed, open or half_open
 	Since    time.Time // when it opened
 	Until    time.Time // while it is open: of the next request
+
+	Limit    int        // current concurrency limit on this node
+	Adaptive bool       // Limit follows the receiver's capacity instead of a configured cap
+	Waiting  WaitReason // why due deliveries are not being sent; empty if nothing delays them
 }
+
+// WaitReason says why a lane is not sending its due deliveries.
+type WaitReason string
+
+// The reasons for a lane to wait.
+const (
+	WaitPaused      WaitReason = "paused"          // the endpoint is paused
+	WaitHeld        WaitReason = "held"            // its partner is suspended, or its new URL is untested
+	WaitBreaker     WaitReason = "breaker"         // the circuit breaker allows only probes
+	WaitRetryAfter  WaitReason = "retry_after"     // the receiver asked for a pause
+	WaitRateLimit   WaitReason = "rate_limit"      // the endpoint's rate limit is reached
+	WaitConcurrency WaitReason = "concurrency"     // the endpoint's concurrency limit is reached
+	WaitCapacity    WaitReason = "server_capacity" // the endpoint has its share of the node's requests in flight
+	WaitMemory      WaitReason = "memory"          // the endpoint has its share of the node's bytes in flight
+	WaitStore       WaitReason = "store"           // the database is slow or unavailable
+)
 
 func (l *lane) stats(now time.Time) LaneStats {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := LaneStats{Endpoint: l.route.Endpoint, Queued: len(l.queue), InFlight: l.running, Breaker: l.breaker.state(now), Since: l.breaker.since}
+	s.Limit = l.limit()
+	switch {
+	case l.route.Limits.Paused:
+		s.Waiting = WaitPaused
+	case l.held:
+		s.Waiting = WaitHeld
+	case s.Breaker != "closed":
+		s.Waiting = WaitBreaker
+	case len(l.queue) > 0 && l.running >= s.Limit:
+		s.Waiting = WaitConcurrency
+	}
+	s.Adaptive = l.route.Limits.Concurrency == 0 && l.d.opt.DefaultConcurrency == 0
 	if s.Breaker == "open" {
 		s.Until = l.breaker.until
 	}
