@@ -3,6 +3,7 @@
 //
 //	go run ./bench            # the whole table, several minutes
 //	go run ./bench --quick --json
+//	go run ./bench --traffic  # the real binary against slow and failing receivers
 package main
 
 import (
@@ -18,6 +19,8 @@ import (
 	"os/signal"
 	"slices"
 	"time"
+
+	"github.com/surehook/surehook/bench/traffic"
 )
 
 type options struct {
@@ -39,12 +42,18 @@ func main() {
 	flag.IntVar(&o.size, "size", 1024, "bytes of a body")
 	flag.StringVar(&role, "role", "", "internal: what a child process does")
 	flag.StringVar(&arg, "arg", "", "internal: its parameters")
+	trafficMode := flag.Bool("traffic", false, "run the real binary against slow, distant, fragile and failing receivers")
+	var trafficOptions traffic.Options
+	trafficOptions.RegisterFlags(flag.CommandLine)
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	var err error
-	if role != "" {
+	switch {
+	case role != "":
 		err = child(ctx, role, arg)
-	} else {
+	case *trafficMode:
+		err = runTraffic(ctx, trafficOptions, o.json)
+	default:
 		err = run(ctx, o)
 	}
 	stop()

@@ -1,0 +1,48 @@
+package traffic
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+)
+
+// build compiles the module that contains source and returns the binary's path.
+func build(ctx context.Context, source, outDir string) (string, error) {
+	binary := filepath.Join(outDir, "surehook.bin")
+	_, err := command(ctx, source, "go", "build", "-buildvcs=false", "-o", binary, "github.com/surehook/surehook/cmd/surehook")
+	return binary, err
+}
+
+// resolveBaseline returns the path of the baseline binary. If baseline is not a
+// file, it is a git revision, which is exported to dir and built there.
+func resolveBaseline(ctx context.Context, baseline, dir string) (string, error) {
+	if info, err := os.Stat(baseline); err == nil && info.Mode().IsRegular() {
+		return filepath.Abs(baseline)
+	}
+	root, err := command(ctx, ".", "git", "rev-parse", "--show-toplevel")
+	if err != nil {
+		return "", err
+	}
+	archive, source := filepath.Join(dir, "baseline.tar"), filepath.Join(dir, "baseline")
+	if _, err := command(ctx, root, "git", "archive", "--prefix=baseline/", "-o", archive, "--end-of-options", baseline); err != nil {
+		return "", err
+	}
+	if _, err := command(ctx, dir, "tar", "-xf", archive); err != nil {
+		return "", err
+	}
+	return build(ctx, source, source)
+}
+
+func command(ctx context.Context, dir, name string, args ...string) (string, error) {
+	cmd := exec.CommandContext(ctx, name, args...)
+	cmd.Dir = dir
+	out, err := cmd.CombinedOutput()
+	text := strings.TrimSpace(string(out))
+	if err != nil {
+		return "", fmt.Errorf("%s %s: %w: %s", name, args[0], err, text)
+	}
+	return text, nil
+}

@@ -1,0 +1,149 @@
+package traffic
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync"
+	"time"
+)
+
+// forever stands for an unbounded duration.
+const forever = time.Duration(math.MaxInt64)
+
+// event is one published event. Its times count from the start of its stream.
+type event struct {
+	stream    *stream
+	id        int
+	tenant    string
+	published time.Duration
+	arrived   time.Duration // forever until a receiver accepts the event
+}
+
+// ledger maps the ids in payloads to events.
+type ledger struct {
+	mu     sync.Mutex
+	events []*event
+}
+
+func (l *ledger) add(s *stream, tenant string) *event {
+	l.mu.Lock()
+	e := &event{stream: s, id: len(l.events), tenant: tenant, published: time.Since(s.start), arrived: forever}
+	l.events = append(l.events, e)
+	l.mu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.events = append(s.events, e)
+	s.pending++
+	return e
+}
+
+// find returns nil for an unknown id.
+func (l *ledger) find(id int) *event {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if id < 0 || id >= len(l.events) {
+		return nil
+	}
+	return l.events[id]
+}
+
+// arrive records the event's first arrival and ignores duplicates.
+func (e *event) arrive() {
+	s := e.stream
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if e.arrived == forever {
+		e.arrived = time.Since(s.start)
+		s.pending--
+	}
+}
+
+// stream is a group of events that are published and measured together.
+type stream struct {
+	load
+	start time.Time
+
+	mu      sync.Mutex
+	events  []*event
+	pending int
+}
+
+func (s *stream) missing() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.pending
+}
+
+// drain waits until all events have arrived or the timeout has passed.
+func (s *stream) drain(ctx context.Context, timeout time.Duration) {
+	poll(ctx, timeout, func() bool { return s.missing() == 0 })
+}
+
+// latencies returns the milliseconds from publish to arrival of the events
+// published in [from, to). An event that has not arrived counts as infinite.
+func (s *stream) latencies(from, to time.Duration) (ms []float64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range s.events {
+		if e.published >= from && e.published < to {
+			ms = append(ms, millis(e.arrived)-millis(e.published))
+		}
+	}
+	return ms
+}
+
+func (s *stream) percentile(p float64) float64 { return percentile(s.latencies(0, forever), p) }
+
+// rates returns the events per second that were published and that arrived
+// while the stream was being published.
+func (s *stream) rates() (accepted, delivered float64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range s.events {
+		if e.arrived <= s.duration {
+			delivered++
+		}
+	}
+	return float64(len(s.events)) / s.duration.Seconds(), delivered / s.duration.Seconds()
+}
+
+// completionSeconds returns the time of the last arrival.
+func (s *stream) completionSeconds() (last float64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range s.events {
+		last = max(last, millis(e.arrived)/1000)
+	}
+	return last
+}
+
+// rampUpMillis returns the start of the first second in which every 100 ms
+// window has a median latency of at most limit milliseconds.
+func (s *stream) rampUpMillis(limit float64) float64 {
+	const window = 100 * time.Millisecond
+	var since time.Duration
+	for end := window; end <= s.duration; end += window {
+		if percentile(s.latencies(end-window, end), 50) > limit {
+			since = end
+		} else if end-since >= time.Second {
+			return millis(since)
+		}
+	}
+	return math.Inf(1)
+}
+
+// percentile uses the nearest-rank method. It returns NaN for no values.
+func percentile(values []float64, p float64) float64 {
+	if len(values) == 0 {
+		return math.NaN()
+	}
+	return slices.Sorted(slices.Values(values))[int(math.Ceil(p*float64(len(values))/100))-1]
+}
+
+func millis(d time.Duration) float64 {
+	if d == forever {
+		return math.Inf(1)
+	}
+	return float64(d) / float64(time.Millisecond)
+}

@@ -1,0 +1,140 @@
+package traffic
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"sync/atomic"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/surehook/surehook/client"
+)
+
+// trial is one scenario on one store.
+type trial struct {
+	Result
+	env *environment
+}
+
+// rig is a running deployment with its receivers. Its methods report errors
+// through fail, which cancels the scenario's context.
+type rig struct {
+	*trial
+	fail        context.CancelCauseFunc
+	adminKey    string
+	nodes       []*node
+	receivers   []*http.Server
+	ledger      ledger
+	connections atomic.Int64 // accepted by all receivers
+}
+
+// deploy starts binary on an empty store, calls measure and removes everything.
+func (t *trial) deploy(ctx context.Context, binary string, measure func(context.Context, *rig)) (err error) {
+	dir, err := os.MkdirTemp(t.env.dir, "run-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	if t.Store != storeSQLite {
+		if err := t.env.execSQL(ctx, "CREATE DATABASE traffic"); err != nil {
+			return err
+		}
+		defer func() {
+			err = errors.Join(err, t.env.execSQL(context.WithoutCancel(ctx), "DROP DATABASE traffic WITH (FORCE)"))
+		}()
+	}
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	r := &rig{trial: t, fail: fail, adminKey: rand.Text()}
+	defer r.close()
+	if err := r.startNodes(ctx, binary, dir); err != nil {
+		return err
+	}
+	measure(ctx, r)
+	return context.Cause(ctx)
+}
+
+func (e *environment) execSQL(ctx context.Context, statement string) error {
+	conn, err := pgx.Connect(ctx, e.postgres.DSN("postgres"))
+	if err != nil {
+		return err
+	}
+	_, err = conn.Exec(ctx, statement)
+	return errors.Join(err, conn.Close(ctx))
+}
+
+func (r *rig) startNodes(ctx context.Context, binary, dir string) error {
+	masterKey := make([]byte, 32)
+	_, _ = rand.Read(masterKey) // never fails
+	count := 1
+	if r.Store == storeCluster {
+		count = 2
+	}
+	for i := range count {
+		settings := []string{
+			"SUREHOOK_ALLOW_NETWORKS=127.0.0.0/8",
+			"SUREHOOK_CA_FILE=" + r.env.cert.file,
+			"SUREHOOK_ADMIN_KEY=" + r.adminKey,
+			"SUREHOOK_MASTER_KEY=" + base64.StdEncoding.EncodeToString(masterKey),
+			"SUREHOOK_DATA=" + filepath.Join(dir, strconv.Itoa(i)),
+		}
+		if r.Store != storeSQLite {
+			settings = append(settings, "SUREHOOK_DATABASE="+r.env.postgres.DSN("traffic"))
+		}
+		log, err := os.Create(filepath.Join(cmp.Or(r.env.Logs, dir), fmt.Sprintf("%s-%s-%d.log", r.Scenario, r.Store, i+1)))
+		if err != nil {
+			return err
+		}
+		n, err := startNode(ctx, binary, log, settings)
+		log.Close()
+		if err != nil {
+			return err
+		}
+		r.nodes = append(r.nodes, n)
+	}
+	return nil
+}
+
+func (r *rig) close() {
+	for _, n := range r.nodes {
+		n.kill()
+	}
+	for _, s := range r.receivers {
+		s.Close()
+	}
+}
+
+// subscribe gives a tenant an endpoint with default settings at origin/tenant.
+func (r *rig) subscribe(ctx context.Context, tenant, origin string) {
+	c, err := client.New("http://"+r.nodes[0].addr, r.adminKey)
+	if err == nil {
+		_, err = c.CreateWebhook(ctx, client.WebhookInput{TenantID: tenant, URL: origin + "/" + tenant})
+	}
+	if err != nil {
+		r.fail(fmt.Errorf("create endpoint: %w", err))
+	}
+}
+
+// cpuMicros returns the CPU time of all nodes. It does not include PostgreSQL.
+func (r *rig) cpuMicros() (sum float64) {
+	for _, n := range r.nodes {
+		sum += n.cpuMicros()
+	}
+	return sum
+}
+
+// peakMegabytes returns the highest peak resident memory of any node.
+func (r *rig) peakMegabytes() (peak float64) {
+	for _, n := range r.nodes {
+		peak = max(peak, n.peakMegabytes())
+	}
+	return peak
+}

@@ -1,0 +1,122 @@
+package traffic
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+)
+
+// throughput holds the figures of one period of full load.
+type throughput struct {
+	accepted, delivered float64 // events per second
+	p50, p99            float64 // milliseconds
+	cpu                 float64 // microseconds per event
+	missing             int
+}
+
+// saturate publishes for the scenario's duration. CPU time is counted until the
+// last event has arrived, so a server gains nothing by postponing deliveries.
+func (r *rig) saturate(ctx context.Context, tenant func(int) string) throughput {
+	before := r.cpuMicros()
+	s := r.publish(ctx, load{tenant: tenant, rate: r.Params.Rate, duration: r.Params.Duration})
+	s.drain(ctx, 10*time.Second)
+	t := throughput{cpu: (r.cpuMicros() - before) / float64(len(s.events)), p50: s.percentile(50), p99: s.percentile(99), missing: s.missing()}
+	t.accepted, t.delivered = s.rates()
+	return t
+}
+
+// fleet puts full load on many tenants, each with its own origin, starting
+// without connections. Response times range from 0.5 to 1.5 times the latency.
+func fleet(ctx context.Context, r *rig) {
+	for i := range r.Params.Tenants {
+		latency := time.Duration(float64(r.Params.Latency) * (0.5 + spread(i)))
+		r.subscribe(ctx, tenantName(i), r.listen(respondAfter(latency)))
+	}
+	t := r.saturate(ctx, zipf(r.Params.Tenants))
+	r.record("accepted_per_s", t.accepted, noTarget)
+	r.record("delivered_per_s", t.delivered, atLeast(0.9*t.accepted))
+	r.record("p50_ms", t.p50, noTarget)
+	r.record("p99_ms", t.p99, atMost(1000))
+	r.record("missing", float64(t.missing), atMost(0))
+	r.record("peak_rss_mb", r.peakMegabytes(), atMost(200))
+	r.record("cpu_us_per_event", t.cpu, noTarget)
+	r.record("connections", float64(r.connections.Load()), noTarget)
+}
+
+// spread returns the i-th value of a fixed sequence that starts at 0.5 and
+// covers [0, 1) evenly.
+func spread(i int) float64 {
+	_, fraction := math.Modf(0.5 + float64(i)*math.Phi)
+	return fraction
+}
+
+// zipf gives the k-th tenant a share of the events proportional to 1/k.
+func zipf(tenants int) func(int) string {
+	cumulative := make([]float64, tenants)
+	var total float64
+	for k := range cumulative {
+		total += 1 / float64(k+1)
+		cumulative[k] = total
+	}
+	return func(i int) string {
+		k, _ := slices.BinarySearch(cumulative, spread(i)*total)
+		return tenantName(k)
+	}
+}
+
+// burst puts full load on one instant receiver. Rounds alternate between the
+// baseline and the measured binary, and each figure is the median of its rounds.
+func burst(ctx context.Context, t *trial) error {
+	const roundCount = 3
+	var measured, baseline rounds
+	for range roundCount {
+		if t.env.Baseline != "" {
+			if err := t.deploy(ctx, t.env.Baseline, baseline.run); err != nil {
+				return err
+			}
+		}
+		if err := t.deploy(ctx, t.env.Binary, measured.run); err != nil {
+			return err
+		}
+	}
+	m := measured.summary()
+	t.record("accepted_per_s", m.accepted, noTarget)
+	t.record("delivered_per_s", m.delivered, atLeast(0.95*m.accepted))
+	t.record("p50_ms", m.p50, noTarget)
+	t.record("p99_ms", m.p99, atMost(250))
+	t.record("missing", float64(m.missing), atMost(0))
+	t.record("cpu_us_per_event", m.cpu, noTarget)
+	if len(baseline) > 0 {
+		b := baseline.summary()
+		t.record("baseline_delivered_per_s", b.delivered, noTarget)
+		t.record("baseline_cpu_us_per_event", b.cpu, noTarget)
+		t.record("cpu_ratio", m.cpu/b.cpu, atMost(0.7))
+	}
+	return nil
+}
+
+// rounds collects the burst rounds of one binary.
+type rounds []throughput
+
+func (rs *rounds) run(ctx context.Context, r *rig) {
+	const warmUpEvents = 500
+	r.subscribe(ctx, "burst", r.listen(respondAfter(r.Params.Latency)))
+	r.publish(ctx, load{tenant: only("burst"), count: warmUpEvents}).drain(ctx, drainTimeout)
+	*rs = append(*rs, r.saturate(ctx, only("burst")))
+}
+
+// summary returns the median of each figure and the sum of missing events.
+func (rs *rounds) summary() throughput {
+	var accepted, delivered, p50, p99, cpu []float64
+	var missing int
+	for _, t := range *rs {
+		accepted, delivered = append(accepted, t.accepted), append(delivered, t.delivered)
+		p50, p99, cpu = append(p50, t.p50), append(p99, t.p99), append(cpu, t.cpu)
+		missing += t.missing
+	}
+	return throughput{
+		accepted: percentile(accepted, 50), delivered: percentile(delivered, 50),
+		p50: percentile(p50, 50), p99: percentile(p99, 50), cpu: percentile(cpu, 50), missing: missing,
+	}
+}

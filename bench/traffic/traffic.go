@@ -1,0 +1,143 @@
+// Package traffic measures the surehook binary against slow, distant, fragile
+// and failing receivers. Events go in over REST and come out over HTTPS, all on
+// loopback. Every scenario gets a new server with default settings and an empty
+// store. CPU time and memory are read from /proc, so they require Linux.
+package traffic
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/surehook/surehook/internal/pgserver"
+)
+
+const (
+	storeSQLite   = "sqlite"
+	storePostgres = "postgres"
+	storeCluster  = "cluster" // two nodes on one PostgreSQL database
+)
+
+// Options selects the scenarios, stores and binaries of a run.
+type Options struct {
+	Scenarios string // comma-separated; empty selects all
+	Stores    string // comma-separated; empty selects all
+	Binary    string // empty builds the checkout
+	Baseline  string // a binary or a git revision; empty or "none" skips the comparison
+	HTTP2     bool   // receivers offer HTTP/2
+	Logs      string // directory that keeps the servers' logs
+	Override  Params // non-zero fields replace each scenario's defaults
+}
+
+// RegisterFlags binds the options to command-line flags.
+func (o *Options) RegisterFlags(fs *flag.FlagSet) {
+	fs.StringVar(&o.Scenarios, "scenario", "", "traffic: any of "+strings.Join(scenarioNames(), ",")+" (default all)")
+	fs.StringVar(&o.Stores, "store", "", "traffic: any of sqlite,postgres,cluster (default all)")
+	fs.StringVar(&o.Binary, "binary", "", "traffic: surehook binary to measure (default: build the checkout)")
+	fs.StringVar(&o.Baseline, "baseline", "f8126b0", "traffic: binary or git revision that burst compares CPU time with, or none")
+	fs.BoolVar(&o.HTTP2, "http2", false, "traffic: receivers offer HTTP/2")
+	fs.StringVar(&o.Logs, "logs", "", "traffic: keep the servers' logs in this directory")
+	p := &o.Override
+	fs.IntVar(&p.Rate, "rate", 0, "traffic: override the measured events per second (fleet and burst default to full load)")
+	fs.DurationVar(&p.Latency, "latency", 0, "traffic: override the receivers' response time")
+	fs.IntVar(&p.Count, "count", 0, "traffic: override the number of events published at once, per tenant")
+	fs.IntVar(&p.Tenants, "tenants", 0, "traffic: override the number of tenants")
+	fs.IntVar(&p.Workers, "workers", 0, "traffic: override the receiver's workers in fragile and queueing")
+	fs.DurationVar(&p.Duration, "duration", 0, "traffic: override how long events are published")
+}
+
+// environment holds the resources that all scenarios of a run share.
+type environment struct {
+	Options
+	dir      string
+	cert     certificate
+	postgres *pgserver.Server
+}
+
+// Run runs the selected scenarios and announces each on progress. A missed
+// target is part of the report, not an error. After an error, the report holds
+// the scenarios that finished.
+func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err error) {
+	names, nameErr := choose("scenario", o.Scenarios, scenarioNames())
+	stores, storeErr := choose("store", o.Stores, []string{storeSQLite, storePostgres, storeCluster})
+	if err := errors.Join(nameErr, storeErr, o.Override.validate()); err != nil {
+		return report, err
+	}
+	if o.Baseline == "none" || !slices.Contains(names, "burst") {
+		o.Baseline = ""
+	}
+	report = Report{Platform: runtime.GOOS + "/" + runtime.GOARCH, Cores: runtime.NumCPU(), HTTP2: o.HTTP2, Baseline: o.Baseline}
+	env := &environment{Options: o}
+	defer func() { err = errors.Join(err, env.close()) }()
+	if err := env.prepare(ctx, stores); err != nil {
+		return report, err
+	}
+	for _, store := range stores {
+		for _, s := range scenarios {
+			if !slices.Contains(names, s.name) {
+				continue
+			}
+			fmt.Fprintf(progress, "%s on %s\n", s.name, store)
+			t := &trial{env: env, Result: Result{Scenario: s.name, Store: store, Params: s.defaults.with(o.Override), Pass: true}}
+			if err := s.run(ctx, t); err != nil {
+				return report, fmt.Errorf("%s on %s: %w", s.name, store, err)
+			}
+			report.Results = append(report.Results, t.Result)
+		}
+	}
+	return report, nil
+}
+
+func choose(kind, list string, known []string) ([]string, error) {
+	if list == "" {
+		return known, nil
+	}
+	names := strings.Split(list, ",")
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return nil, fmt.Errorf("unknown %s %q: choose from %s", kind, name, strings.Join(known, ", "))
+		}
+	}
+	return names, nil
+}
+
+func (e *environment) prepare(ctx context.Context, stores []string) (err error) {
+	if e.dir, err = os.MkdirTemp("", "surehook-traffic-"); err != nil {
+		return err
+	}
+	if e.Logs != "" {
+		if err := os.MkdirAll(e.Logs, 0o750); err != nil {
+			return err
+		}
+	}
+	if e.cert, err = newCertificate(e.dir); err != nil {
+		return err
+	}
+	if e.Binary == "" {
+		if e.Binary, err = build(ctx, ".", e.dir); err != nil {
+			return err
+		}
+	}
+	if e.Baseline != "" {
+		if e.Baseline, err = resolveBaseline(ctx, e.Baseline, e.dir); err != nil {
+			return fmt.Errorf("baseline (skip it with --baseline none): %w", err)
+		}
+	}
+	if slices.Contains(stores, storePostgres) || slices.Contains(stores, storeCluster) {
+		e.postgres, err = pgserver.Start(ctx, pgserver.Config{})
+	}
+	return err
+}
+
+func (e *environment) close() (err error) {
+	if e.postgres != nil {
+		err = e.postgres.Close()
+	}
+	return errors.Join(err, os.RemoveAll(e.dir))
+}

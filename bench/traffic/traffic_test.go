@@ -1,0 +1,53 @@
+package traffic
+
+import (
+	"encoding/json"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestSmoke(t *testing.T) {
+	report, err := Run(t.Context(), Options{
+		Scenarios: "fleet", Stores: storeSQLite,
+		Override: Params{Tenants: 3, Rate: 100, Latency: time.Millisecond, Duration: 100 * time.Millisecond},
+	}, io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var table strings.Builder
+	if err := report.WriteTable(&table); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []Metric{
+		{Name: "accepted_per_s", Value: 100, Pass: true}, // fixed by the rate, not by the machine's speed
+		{Name: "missing", Target: atMost(0), Pass: true},
+	} {
+		if !slices.Contains(report.Results[0].Metrics, want) {
+			t.Errorf("want %+v in:\n%s", want, &table)
+		}
+	}
+}
+
+func TestMissingEventsCountAgainstPercentiles(t *testing.T) {
+	s := &stream{events: []*event{{arrived: time.Millisecond}, {arrived: 2 * time.Millisecond}, {arrived: forever}}}
+	if got := s.percentile(50); got != 2 {
+		t.Errorf("p50 = %v, want 2", got)
+	}
+	result := Result{Pass: true}
+	result.record("p99_ms", s.percentile(99), atMost(1000))
+	encoded, err := json.Marshal(result)
+	if err != nil || result.Pass || !strings.Contains(string(encoded), `"value":null`) {
+		t.Errorf("got %s, %v; want a failed result with a null value", encoded, err)
+	}
+}
+
+func TestInvalidOptions(t *testing.T) {
+	for _, o := range []Options{{Scenarios: "fleet,typo"}, {Stores: "mysql"}, {Override: Params{Workers: -1}}} {
+		if _, err := Run(t.Context(), o, io.Discard); err == nil {
+			t.Errorf("%+v was accepted", o)
+		}
+	}
+}
