@@ -1,6 +1,7 @@
 # Surehook: everything a developer runs. `make` alone prints this help.
 GO     ?= go
 LINT_V := v2.15.0
+LINT_BASE ?= f8126b0
 export CGO_ENABLED = 0
 
 .PHONY: help demo build test unit race lint fuzz bench proof clean
@@ -14,7 +15,7 @@ demo: ## watch real events being delivered, signed, retried and accounted for
 build: ## build bin/surehook
 	$(GO) build -trimpath -o bin/surehook ./cmd/surehook
 
-test: vet unit race proof-short ## the whole suite, as CI runs it
+test: vet lint-new unit race proof-short ## the whole suite, as CI runs it
 
 .PHONY: vet proof-short
 vet:
@@ -52,10 +53,22 @@ fuzz: ## fuzz everything that parses, a minute each
 	    echo "== $$t $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime 60s $$t || exit 1; \
 	  done; done
 
-lint: ## strict lint (installs golangci-lint when it is missing)
-	@command -v golangci-lint >/dev/null 2>&1 || test -x "$$($(GO) env GOPATH)/bin/golangci-lint" || \
-	  $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_V)
-	PATH="$$PATH:$$($(GO) env GOPATH)/bin" golangci-lint run ./...
+LINT = $(shell $(GO) env GOPATH | cut -d: -f1)/bin/golangci-lint
+
+.PHONY: lint-new lint-install
+lint-install:
+	@"$(LINT)" version 2>/dev/null | grep -qF "version $(LINT_V:v%=%) " || \
+	  GOBIN="$$(dirname "$(LINT)")" $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_V)
+
+lint: lint-install ## lint all code (installs the pinned golangci-lint)
+	"$(LINT)" run ./...
+
+lint-new: lint-install ## lint the code added since LINT_BASE, tests included
+	@if git cat-file -e '$(LINT_BASE)^{commit}' 2>/dev/null; then \
+	  set -x; "$(LINT)" run --allow-serial-runners --new-from-rev $(LINT_BASE) ./...; \
+	else \
+	  echo "lint-new needs commit $(LINT_BASE): run 'git fetch --unshallow', or set LINT_BASE"; exit 1; \
+	fi
 
 clean: ## remove what was built
 	rm -rf bin dist artifacts

@@ -15,6 +15,8 @@ jobs:
     timeout-minutes: 40
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the linter compares with an earlier commit
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE" # the checkout is another user's
       - run: .ci/run
       - uses: actions/upload-artifact@v4
