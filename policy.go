@@ -37,13 +37,17 @@ type RetryPolicy struct {
 }
 
 // With applies what an endpoint overrides. Waits of its own bring their own
-// number of attempts and grain; the rest stays.
+// number of attempts and grain; the rest stays. A MaxWait that only described the
+// replaced schedule is lifted, so that it cuts neither the new waits nor their jitter.
 func (p RetryPolicy) With(l Limits) RetryPolicy {
 	if len(l.Waits) > 0 {
-		if p.MaxWait == p.Max {
-			p.MaxWait = slices.Max(l.Waits) // it was the bound of the waits that these replace
+		if p.MaxWait == p.Max || len(p.Waits) > 0 && p.MaxWait == slices.Max(p.Waits) {
+			p.MaxWait = max(slices.Max(l.Waits), 24*time.Hour)
 		}
 		p.Waits, p.Attempts, p.RoundTo = l.Waits, 0, 0
+	}
+	if l.MaxWait > 0 {
+		p.MaxWait = l.MaxWait
 	}
 	if l.Attempts > 0 {
 		p.Attempts = l.Attempts

@@ -173,6 +173,9 @@ type Limits struct {
 	Rate        float64         // attempts per second; 0: unlimited
 	Concurrency int             // requests in flight, 1–256; 0: 8
 	Paused      bool            // nothing is sent: what is for the endpoint waits until this is lifted
+
+	// MaxWait bounds each retry delay, jitter included: 1 ms to 24 h.
+	MaxWait time.Duration
 }
 
 // Health is how an endpoint has been doing, as the rules for disabling see it.

@@ -41,6 +41,8 @@ func checkLimits(l surehook.Limits) error {
 		return surehook.Invalid("limits.timeout_ms", "must be 100 to 60000")
 	case l.Rate != 0 && !(l.Rate >= 0.001 && l.Rate <= 100_000): // NaN as well
 		return surehook.Invalid("limits.rate_per_second", "must be 0.001 to 100000, or 0 for no limit")
+	case l.MaxWait != 0 && (l.MaxWait < time.Millisecond || l.MaxWait > 24*time.Hour):
+		return surehook.Invalid("limits.max_wait", "must be 1 ms to 24 h")
 	case l.Concurrency < 0 || l.Concurrency > 256:
 		return surehook.Invalid("limits.concurrency", "must be 1 to 256")
 	}

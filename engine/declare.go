@@ -70,5 +70,5 @@ func declared(a, b *surehook.Endpoint) bool {
 		slices.Equal(a.Identities, b.Identities) && a.Profile == b.Profile && a.Envelope == b.Envelope && a.Signature == b.Signature &&
 		maps.Equal(a.Headers, b.Headers) && slices.Equal(a.Limits.Waits, b.Limits.Waits) && a.Limits.Attempts == b.Limits.Attempts &&
 		a.Limits.Timeout == b.Limits.Timeout && a.Limits.Rate == b.Limits.Rate && a.Limits.Concurrency == b.Limits.Concurrency &&
-		a.Limits.Paused == b.Limits.Paused && a.Ordered == b.Ordered && a.Enabled == b.Enabled && a.DisabledReason == b.DisabledReason
+		a.Limits.MaxWait == b.Limits.MaxWait && a.Limits.Paused == b.Limits.Paused && a.Ordered == b.Ordered && a.Enabled == b.Enabled && a.DisabledReason == b.DisabledReason
 }

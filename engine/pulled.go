@@ -43,7 +43,7 @@ func checkUnsent(ep *surehook.Endpoint) error {
 		return surehook.Invalid("headers", "must be left out: nothing is sent to a webhook that is pulled")
 	case ep.Ordered:
 		return surehook.Invalid("ordering", "must be left out: events are pulled in order of arrival, an owner's in its sequence")
-	case len(l.Waits) > 0 || l.Attempts != 0 || l.Timeout != 0 || l.Rate != 0 || l.Concurrency != 0:
+	case len(l.Waits) > 0 || l.MaxWait != 0 || l.Attempts != 0 || l.Timeout != 0 || l.Rate != 0 || l.Concurrency != 0:
 		return surehook.Invalid("limits", "must be left out: nothing is sent to a webhook that is pulled")
 	case ep.Signature != "v1":
 		return surehook.Invalid("signature", "must be left out: what is pulled isn't signed")

@@ -68,7 +68,7 @@ func (r *Relay) declare(ctx context.Context, c *config.Config, p *plan) error {
 func webhook(s *config.Subscriber, major int) engine.Webhook {
 	return engine.Webhook{Tenant: Tenant, URL: s.URL, Description: s.ID, EventTypes: []string{surehook.TypeAudit}, Subjects: []string{subject(s.ID)},
 		Profile: profile.PurpleWolf.Name, Envelope: surehook.PurpleWolfEnvelope(major), Secret: string(s.Secret),
-		Limits: surehook.Limits{Waits: waits(s.Retry), Attempts: s.Retry.MaxAttempts, Timeout: s.Timeout, Paused: !s.Enabled}}
+		Limits: surehook.Limits{Waits: waits(s.Retry), MaxWait: s.Retry.MaxDelay, Attempts: s.Retry.MaxAttempts, Timeout: s.Timeout, Paused: !s.Enabled}}
 }
 
 // waits is a subscriber's schedule as a table: doubling, and level from its bound

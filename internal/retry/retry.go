@@ -78,15 +78,15 @@ func table(p surehook.RetryPolicy, k int) time.Duration {
 }
 
 // jittered draws the wait from its window. A window that reaches over the
-// bound is moved down whole: cutting it would put all that lies above on one
-// instant, the herd that jitter is there to prevent.
+// bound is narrowed before the draw. Clamping the result instead would put many
+// retries on one instant, which jitter exists to prevent.
 func jittered(p surehook.RetryPolicy, wait time.Duration, rnd float64) time.Duration {
 	top, low, high := bound(p), math.Max(finite(p.JitterLow), -1), finite(p.JitterHigh)
 	high = math.Max(low, high)
 	from := float64(wait) * (1 + low)
-	to := float64(wait) * (1 + high)
-	if over := to - float64(top); over > 0 {
-		from, to = from-over, float64(top)
+	to := math.Min(float64(wait)*(1+high), float64(top))
+	if from >= float64(top) { // the whole window is above the bound
+		from = float64(wait)
 	}
 	floor := shortest
 	if low >= 0 {

@@ -74,12 +74,14 @@ type limits struct {
 	Rate        float64 `json:"rate,omitempty"`
 	Concurrency int     `json:"concurrency,omitempty"`
 	Paused      bool    `json:"paused,omitempty"`
+	MaxWait     int64   `json:"max_wait,omitempty"`
 }
 
 // Limits is how an endpoint's limits are stored. Its error is that of a rate
 // which is no number.
 func Limits(l surehook.Limits) (string, error) {
 	out := limits{Attempts: l.Attempts, Timeout: l.Timeout.Milliseconds(), Rate: l.Rate, Concurrency: l.Concurrency, Paused: l.Paused}
+	out.MaxWait = l.MaxWait.Milliseconds()
 	for _, w := range l.Waits {
 		out.Waits = append(out.Waits, w.Milliseconds())
 	}
@@ -94,6 +96,7 @@ func ParseLimits[T string | []byte](raw T) (surehook.Limits, error) {
 		return surehook.Limits{}, fmt.Errorf("stored limits can't be read: %w", err)
 	}
 	out := surehook.Limits{Attempts: in.Attempts, Timeout: time.Duration(in.Timeout) * time.Millisecond, Rate: in.Rate, Concurrency: in.Concurrency, Paused: in.Paused}
+	out.MaxWait = time.Duration(in.MaxWait) * time.Millisecond
 	for _, w := range in.Waits {
 		out.Waits = append(out.Waits, time.Duration(w)*time.Millisecond)
 	}

@@ -40,7 +40,7 @@ func TestFormsBackwards(t *testing.T) {
 	if got, err := ParseHeaders([]byte(Headers(headers))); err != nil || !reflect.DeepEqual(got, headers) {
 		t.Errorf("headers: %q, %v", got, err)
 	}
-	limits := surehook.Limits{Waits: []time.Duration{time.Millisecond, time.Hour}, Rate: 1e-9}
+	limits := surehook.Limits{Waits: []time.Duration{time.Millisecond, time.Hour}, Rate: 1e-9, MaxWait: time.Hour}
 	text, _ := Limits(limits) // the one above told
 	if got, err := ParseLimits(text); err != nil || !reflect.DeepEqual(got, limits) {
 		t.Errorf("limits: %+v, %v", got, err)
