@@ -171,11 +171,16 @@ type Limits struct {
 	Attempts    int             // 1–100
 	Timeout     time.Duration   // of one attempt, 100 ms – 60 s
 	Rate        float64         // attempts per second; 0: unlimited
-	Concurrency int             // requests in flight, 1–256; 0: 8
+	Concurrency int             // cap on requests in flight, 1–256; 0: the engine's default, normally adaptive
 	Paused      bool            // nothing is sent: what is for the endpoint waits until this is lifted
 
 	// MaxWait bounds each retry delay, jitter included: 1 ms to 24 h.
 	MaxWait time.Duration
+
+	// LegacyConcurrency is set by the stores on an endpoint that was saved without a
+	// cap before concurrency became adaptive. Its Concurrency reads as 8, the default
+	// at that time, until an update sets or removes the cap explicitly.
+	LegacyConcurrency bool
 }
 
 // Health is how an endpoint has been doing, as the rules for disabling see it.

@@ -54,6 +54,10 @@ type WebhookPatch struct {
 	Enabled     *bool              `json:"enabled,omitempty"`
 	Paused      *bool              `json:"paused,omitempty"` // nothing but tests is sent while it is, and what is for it waits
 
+	// Concurrency sets the cap on requests in flight and keeps the other limits. Zero
+	// removes the cap, including a legacy one, so that the server's default applies.
+	Concurrency *int `json:"concurrency,omitempty"`
+
 	// Clear names fields to set to null: event_types (every type), subjects and
 	// identity_ids (no filter), headers (none), limits (the profile's), description.
 	Clear []string `json:"-"`
@@ -110,6 +114,9 @@ type Webhook struct {
 	LastHTTPStatus      int               `json:"last_http_status,omitempty"` // the same attempt's
 	Inbox               *InboxState       `json:"inbox,omitempty"`            // in lists, where it has its own
 	Secret              string            `json:"secret,omitempty"`
+
+	AdaptiveConcurrency bool `json:"adaptive_concurrency"` // Effective.Concurrency is only the starting limit; Lane has the current one
+	LegacyConcurrency   bool `json:"legacy_concurrency"`   // the endpoint keeps the former default cap of 8
 }
 
 // CreateWebhook registers an endpoint and gives its secret.

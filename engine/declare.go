@@ -15,7 +15,8 @@ import (
 // says otherwise. Where CreateWebhook and UpdateWebhook serve people who register
 // a receiver, whoever wrote the file knows it: a new URL needs no test,
 // and its name isn't looked up before the first attempt. What waits for the endpoint goes on by the new settings. Declaring the same again
-// changes nothing.
+// changes nothing. A legacy concurrency cap stays unless w sets a cap; Patch.Concurrency
+// removes it.
 func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*surehook.Endpoint, error) {
 	want := e.endpoint(id, w)
 	if err := e.checkEndpoint(want); err != nil {
@@ -36,6 +37,7 @@ func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*
 	if err != nil {
 		return nil, err
 	}
+	want.Limits = keepLegacyCap(was.Limits, w.Limits)
 	sameSecret := w.Secret == "" || e.holds(was, raw)
 	if sameSecret && declared(was, want) {
 		return was, nil
@@ -70,5 +72,6 @@ func declared(a, b *surehook.Endpoint) bool {
 		slices.Equal(a.Identities, b.Identities) && a.Profile == b.Profile && a.Envelope == b.Envelope && a.Signature == b.Signature &&
 		maps.Equal(a.Headers, b.Headers) && slices.Equal(a.Limits.Waits, b.Limits.Waits) && a.Limits.Attempts == b.Limits.Attempts &&
 		a.Limits.Timeout == b.Limits.Timeout && a.Limits.Rate == b.Limits.Rate && a.Limits.Concurrency == b.Limits.Concurrency &&
+		a.Limits.LegacyConcurrency == b.Limits.LegacyConcurrency &&
 		a.Limits.MaxWait == b.Limits.MaxWait && a.Limits.Paused == b.Limits.Paused && a.Ordered == b.Ordered && a.Enabled == b.Enabled && a.DisabledReason == b.DisabledReason
 }

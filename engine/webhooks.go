@@ -200,6 +200,10 @@ type Patch struct {
 	Paused      *bool            // nothing is sent while it is; what is for the endpoint waits
 	Ordered     *bool
 	Enabled     *bool
+
+	// Concurrency sets the cap alone, after Limits is applied. Zero removes the cap,
+	// including a legacy one, which Limits without a Concurrency leaves in place.
+	Concurrency *int
 }
 
 // UpdateWebhook changes an endpoint. A new URL disables it until a test has
@@ -249,10 +253,7 @@ func (p *Patch) apply(ep *surehook.Endpoint) {
 	set(&ep.Profile, p.Profile)
 	set(&ep.Envelope, p.Envelope)
 	set(&ep.Headers, p.Headers)
-	paused := ep.Limits.Paused
-	set(&ep.Limits, p.Limits)
-	ep.Limits.Paused = paused
-	set(&ep.Limits.Paused, p.Paused)
+	ep.Limits = p.limits(ep.Limits)
 	set(&ep.Ordered, p.Ordered)
 }
 

@@ -88,7 +88,7 @@ func (s *server) fullViews(ctx context.Context, c *call, rows []*surehook.Endpoi
 func (s *server) views(ctx context.Context, c *call, eps ...*surehook.Endpoint) ([]WebhookView, error) {
 	out, sessions := make([]WebhookView, len(eps)), map[int64]text{}
 	for i, e := range eps {
-		out[i] = viewWebhook(c, e)
+		out[i] = s.viewWebhook(c, e)
 		if !e.Pulled() || e.Inbox == e.Key {
 			continue
 		}

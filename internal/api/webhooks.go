@@ -17,7 +17,7 @@ type Limits struct {
 	Attempts      int     `json:"attempts,omitempty" minimum:"0" maximum:"100"`
 	TimeoutMS     int64   `json:"timeout_ms,omitempty" minimum:"0" maximum:"60000" doc:"Of one attempt, from 100"`
 	RatePerSecond float64 `json:"rate_per_second,omitempty" minimum:"0"`
-	Concurrency   int     `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"Requests in flight; 8 by default"`
+	Concurrency   int     `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"Cap on requests in flight over all nodes. Absent or 0: the server's default, normally adaptive; a legacy cap stays"`
 }
 
 func (l *Limits) domain() surehook.Limits {
@@ -75,6 +75,7 @@ type WebhookPatch struct {
 	Ordering    *string                `json:"ordering,omitempty" enum:"none,sequence" doc:"sequence orders the events that are accepted from then on"`
 	Enabled     *bool                  `json:"enabled,omitempty" doc:"true resets the count of failures"`
 	Paused      *bool                  `json:"paused,omitempty" doc:"true: nothing but tests is sent, and what is for the endpoint waits, until false"`
+	Concurrency *int                   `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"Sets limits.concurrency and keeps the other limits. 0 removes the cap, including a legacy one"`
 }
 
 // WebhookView is an endpoint as it is shown: never with a secret.
@@ -95,6 +96,8 @@ type WebhookView struct {
 	Headers             map[string]string `json:"headers,omitempty"`
 	Limits              Limits            `json:"limits" doc:"Its own"`
 	Effective           Limits            `json:"effective_limits" doc:"Those that hold: its own, or else its profile's"`
+	Adaptive            bool              `json:"adaptive_concurrency" doc:"The concurrency limit follows the receiver's capacity, starting at effective_limits.concurrency"`
+	Legacy              bool              `json:"legacy_concurrency" doc:"The endpoint predates adaptive concurrency and keeps the former default cap of 8"`
 	Ordering            string            `json:"ordering" enum:"none,sequence"`
 	Enabled             bool              `json:"enabled"`
 	Paused              bool              `json:"paused" doc:"Nothing is sent; deliveries wait"`
@@ -133,12 +136,16 @@ const hidden = "[hidden]"
 
 // viewWebhook shows an endpoint. A URL's query and headers may hold the
 // receiver's own secrets, so only keys that manage webhooks see them.
-func viewWebhook(c *call, e *surehook.Endpoint) WebhookView {
+func (s *server) viewWebhook(c *call, e *surehook.Endpoint) WebhookView {
 	v := WebhookView{ID: e.ID, Scope: string(e.Scope()), TenantID: text(e.Tenant), PartnerID: text(e.Partner), Target: target(e), URL: e.URL, Description: e.Description,
 		EventTypes: e.EventTypes, Subjects: e.Subjects, IdentityIDs: e.Identities, Profile: e.Profile, Envelope: string(engine.Envelope(e)),
-		Signature: e.Signature, Headers: e.Headers, Limits: viewLimits(e.Limits), Effective: viewLimits(engine.Effective(e)), Ordering: ordering(e.Ordered), Enabled: e.Enabled, Paused: e.Limits.Paused, DisabledReason: text(e.DisabledReason),
+		Signature: e.Signature, Headers: e.Headers, Limits: viewLimits(e.Limits), Effective: viewLimits(s.e.EffectiveLimits(e)), Ordering: ordering(e.Ordered), Enabled: e.Enabled, Paused: e.Limits.Paused, DisabledReason: text(e.DisabledReason),
 		ConsecutiveFailures: e.Health.ConsecutiveFailures, FirstFailureAt: stamp(e.Health.FirstFailureAt), LastFailureAt: stamp(e.Health.LastFailureAt), LastSuccessAt: stamp(e.Health.LastSuccessAt),
 		PreviousSecretUntil: stamp(e.Secrets.PreviousUntil), CreatedAt: stamp(e.CreatedAt), UpdatedAt: stamp(e.UpdatedAt), Urgency: e.Urgency}
+	v.Adaptive, v.Legacy = s.e.Adaptive(e), e.Limits.LegacyConcurrency
+	if v.Legacy {
+		v.Limits.Concurrency = 0 // a client that sends these limits back must not turn the cap into a chosen one
+	}
 	if c.may(surehook.PermWebhooksManage) {
 		return v
 	}
@@ -291,7 +298,10 @@ func (s *server) updateWebhook(ctx context.Context, c *call, in *updateIn) (*web
 		return nil, err
 	}
 	p := engine.Patch{URL: b.URL, Description: b.Description.patch(""), EventTypes: b.EventTypes.patch([]string{"*"}), Subjects: b.Subjects.patch(nil),
-		Identities: b.IdentityIDs.patch(nil), Profile: b.Profile, Headers: b.Headers.patch(nil), Enabled: b.Enabled, Paused: b.Paused}
+		Identities: b.IdentityIDs.patch(nil), Profile: b.Profile, Headers: b.Headers.patch(nil), Enabled: b.Enabled, Paused: b.Paused, Concurrency: b.Concurrency}
+	if n := b.Limits.Value.Concurrency; n != 0 && b.Concurrency != nil && n != *b.Concurrency {
+		return nil, surehook.Invalid("concurrency", "conflicts with limits.concurrency")
+	}
 	if b.Envelope != nil {
 		env := surehook.Envelope(*b.Envelope)
 		p.Envelope = &env

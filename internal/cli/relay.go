@@ -16,7 +16,7 @@ import (
 // its own.
 var relayDefaults = map[string]string{"listen": "127.0.0.1:9464", "data": "surehook-relay", "database": "", "database-schema": "surehook_relay", "database-conns": "",
 	"database-listen": "", "database-lease": "", "egress-proxy": "", "ca-file": "", "client-cert": "", "client-key": "", "max-in-flight": "", "memory": "", "sync": "",
-	"retain": "168h", "log-level": "", "log-format": "", "otlp-endpoint": "", "shutdown-grace": "", "master-key-file": "", "master-key-lost": ""}
+	"default-concurrency": "", "retain": "168h", "log-level": "", "log-format": "", "otlp-endpoint": "", "shutdown-grace": "", "master-key-file": "", "master-key-lost": ""}
 
 func (c *cmd) relayCmd() *cobra.Command {
 	var file string

@@ -18,7 +18,7 @@ import (
 func (c *cmd) webhooksCmd() *cobra.Command {
 	hooks := &cobra.Command{Use: "webhooks", Short: "Manage endpoints: who gets what, and how", RunE: group}
 	hooks.AddCommand(c.hookCreateCmd(), c.hookListCmd(), c.hookGetCmd(), c.hookUpdateCmd(), c.hookDeleteCmd(), c.hookRotateCmd(),
-		c.hookPauseCmd(), c.hookResumeCmd(), c.hookTestCmd(), c.hookReplayCmd(), c.hookAttemptsCmd(), c.hookStatsCmd())
+		c.hookPauseCmd(), c.hookResumeCmd(), c.hookTestCmd(), c.hookReplayCmd(), c.hookAttemptsCmd(), c.hookStatsCmd(), c.hookConcurrencyCmd())
 	return hooks
 }
 
@@ -29,6 +29,8 @@ type hookFlags struct {
 	timeout time.Duration
 	limits  client.Limits
 	headers []string
+
+	concurrency concurrencyFlag
 }
 
 func (h *hookFlags) add(cc *cobra.Command) {
@@ -44,7 +46,7 @@ func (h *hookFlags) add(cc *cobra.Command) {
 	f.IntVar(&h.limits.Attempts, "attempts", 0, "attempts in all; 0: the profile's")
 	f.DurationVar(&h.timeout, "timeout", 0, "of one attempt; 0: the profile's")
 	f.Float64Var(&h.limits.RatePerSecond, "rate", 0, "attempts a second; 0: no limit")
-	f.IntVar(&h.limits.Concurrency, "concurrency", 0, "requests in flight; 0: the default, 8")
+	f.Var(&h.concurrency, "concurrency", "cap on requests in flight, 1 to 256, or adaptive; 0: the default")
 	f.StringVar(&h.in.Ordering, "ordering", "", "sequence: an owner's events one at a time, in order; none: as they come (default)")
 	offer(cc, "profile", "standard", "pylota", "sentinel", "purple-wolf")
 	offer(cc, "envelope", "standard", "payload", "thin", "cloudevents", "pylota", "purple-wolf.audit/v1", "purple-wolf.audit/v2")
@@ -87,7 +89,7 @@ func given(f *pflag.FlagSet, names []string) bool { return slices.ContainsFunc(n
 
 // limitsOf gives the limits as stored, but for those that were given.
 func (h *hookFlags) limitsOf(f *pflag.FlagSet, stored client.Limits) *client.Limits {
-	l := client.Limits{Attempts: h.limits.Attempts, TimeoutMS: int(h.timeout.Milliseconds()), RatePerSecond: h.limits.RatePerSecond, Concurrency: h.limits.Concurrency}
+	l := client.Limits{Attempts: h.limits.Attempts, TimeoutMS: int(h.timeout.Milliseconds()), RatePerSecond: h.limits.RatePerSecond, Concurrency: h.concurrency.limit}
 	for _, w := range h.waits {
 		l.WaitsMS = append(l.WaitsMS, int(w.Milliseconds()))
 	}
@@ -244,7 +246,7 @@ func limits(w client.Webhook) string {
 	if l.RatePerSecond > 0 {
 		say(fmt.Sprintf("rate %g", l.RatePerSecond), true, "")
 	}
-	say(fmt.Sprintf("concurrency %d", e.Concurrency), l.Concurrency > 0, "the default")
+	out = append(out, "concurrency "+describeConcurrency(w))
 	return strings.Join(out, ", ")
 }
 
@@ -400,6 +402,9 @@ func (h *hookFlags) patch(f *pflag.FlagSet) (p client.WebhookPatch, err error) {
 		if f.Changed(name) {
 			*l.to = l.from
 		}
+	}
+	if h.concurrency.adaptive {
+		p.Concurrency = new(0)
 	}
 	if f.Changed("header") {
 		headers, err := h.headersOf()

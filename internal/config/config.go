@@ -56,6 +56,8 @@ type Config struct {
 	ClientCert    string
 	ClientKey     string
 
+	DefaultConcurrency int // 0: adaptive
+
 	MaxInFlight   int
 	Memory        int64
 	MaxEventBytes int64

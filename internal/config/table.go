@@ -89,9 +89,11 @@ var table = []Option{
 	{Name: "client-key", Value: "file", Help: "PEM key of client-cert",
 		set: func(c *Config, v string) error { c.ClientKey = v; return nil }},
 
-	{Name: "max-in-flight", Default: "1024", Value: "n", Help: "requests in flight over all endpoints",
+	{Name: "default-concurrency", Default: "adaptive", Value: "adaptive|n", Help: "requests in flight to an endpoint that has no cap of its own: adaptive, or a fixed cap from 1 to 256; use the same value on every node",
+		set: func(c *Config, v string) (err error) { c.DefaultConcurrency, err = ParseConcurrency(v); return err }},
+	{Name: "max-in-flight", Default: "4096", Value: "n", Help: "requests in flight over all endpoints; lowered if needed to fit the file descriptor limit",
 		set: func(c *Config, v string) (err error) { c.MaxInFlight, err = number(v, 1, 100_000); return err }},
-	{Name: "memory", Default: "16MiB", Value: "size", Help: "event data held in memory for delivery; the rest waits in the store",
+	{Name: "memory", Default: "16MiB", Value: "size", Help: "event data queued in memory, while the rest waits in the store; request bodies in flight have a separate budget of twice this size",
 		set: func(c *Config, v string) (err error) { c.Memory, err = size(v, 1<<20, 1<<40); return err }},
 	{Name: "max-event-bytes", Default: "1MiB", Value: "size", Help: "largest data of one event",
 		set: func(c *Config, v string) (err error) { c.MaxEventBytes, err = size(v, 1<<10, 64<<20); return err }},
@@ -329,6 +331,18 @@ func number(v string, low, high int) (int, error) {
 	n, err := strconv.Atoi(v)
 	if err != nil || n < low || n > high {
 		return 0, fmt.Errorf("must be a number from %d to %d", low, high)
+	}
+	return n, nil
+}
+
+// ParseConcurrency parses a concurrency cap, or "adaptive", for which it returns 0.
+func ParseConcurrency(v string) (int, error) {
+	if v == "adaptive" {
+		return 0, nil
+	}
+	n, err := number(v, 1, 256)
+	if err != nil {
+		return 0, fmt.Errorf("%w, or adaptive", err)
 	}
 	return n, nil
 }

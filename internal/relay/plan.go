@@ -54,7 +54,7 @@ func (r *Relay) declare(ctx context.Context, c *config.Config, p *plan) error {
 		s := &c.Subscribers[i]
 		for _, major := range s.Schemas {
 			p.hooks[s.Hook(major)] = true
-			if _, err := r.opt.Engine.Declare(ctx, s.Hook(major), webhook(s, major), by); err != nil {
+			if err := r.declareEndpoint(ctx, s, major); err != nil {
 				return fmt.Errorf("subscriber %s: %w", s.ID, err)
 			}
 		}
@@ -62,6 +62,20 @@ func (r *Relay) declare(ctx context.Context, c *config.Config, p *plan) error {
 		r.opt.Metrics.subscriber(s.ID)
 	}
 	return nil
+}
+
+// declareEndpoint creates or updates one endpoint of a subscriber. A legacy
+// concurrency cap stays until the file sets the subscriber's concurrency.
+func (r *Relay) declareEndpoint(ctx context.Context, s *config.Subscriber, major int) error {
+	w := webhook(s, major)
+	if s.Concurrency != nil {
+		w.Limits.Concurrency = *s.Concurrency
+	}
+	ep, err := r.opt.Engine.Declare(ctx, s.Hook(major), w, by)
+	if err == nil && ep.Limits.LegacyConcurrency && s.Concurrency != nil {
+		_, err = r.opt.Engine.UpdateWebhook(ctx, ep.ID, engine.Patch{Concurrency: s.Concurrency}, by)
+	}
+	return err
 }
 
 // webhook is a subscriber as the engine knows it.

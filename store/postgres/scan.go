@@ -89,6 +89,6 @@ func scanEndpoint(r pgx.CollectableRow) (*surehook.Endpoint, error) {
 	if e.Headers, err = row.ParseHeaders(headers); err != nil {
 		return nil, err
 	}
-	e.Limits, err = row.ParseLimits(limits)
+	e.Limits, err = row.ParseLimits(limits, e.Pulled())
 	return e, err
 }

@@ -342,7 +342,7 @@ func text(s string, k move.Kind) (any, error) {
 	case move.Headers:
 		_, err = row.ParseHeaders(s)
 	case move.Limits:
-		_, err = row.ParseLimits(s)
+		_, err = row.ParseLimits(s, false)
 	}
 	switch {
 	case err != nil:

@@ -56,7 +56,7 @@ func scanEndpoint(st *sqlite3.Stmt) (*surehook.Endpoint, error) {
 	if e.Headers, err = row.ParseHeaders(st.ColumnRawText(13)); err != nil {
 		return nil, err
 	}
-	e.Limits, err = row.ParseLimits(st.ColumnRawText(14))
+	e.Limits, err = row.ParseLimits(st.ColumnRawText(14), e.Pulled())
 	return e, err
 }
 

@@ -91,6 +91,9 @@ type Subscriber struct {
 	// Schemas are the envelope's majors that it gets, each in a delivery of its own;
 	// [1] where the file doesn't say.
 	Schemas []int
+	// Concurrency caps the requests in flight. It is 0 for "adaptive", and nil if the
+	// file does not set it.
+	Concurrency *int
 }
 
 // MaxSubscribers is how many there may be: an event names each that it is for.

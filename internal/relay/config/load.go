@@ -214,7 +214,7 @@ func (r *reader) subscribers(v value) []Subscriber {
 }
 
 func (r *reader) subscriber(v value) Subscriber {
-	get := v.fields("id", "url", "secret_env", "secret_file", "filter", "retry", "timeout_ms", "enabled", "schemas")
+	get := v.fields("id", "url", "secret_env", "secret_file", "filter", "retry", "timeout_ms", "enabled", "schemas", "concurrency")
 	s := Subscriber{ID: get("id").required(v), URL: get("url").required(v), Secret: r.secret(v, get, "secret", true)}
 	if !name(s.ID) {
 		get("id").fault("must be at most 128 bytes of text without control characters")
@@ -235,7 +235,21 @@ func (r *reader) subscriber(v value) Subscriber {
 	s.Timeout = ms(get("timeout_ms").number(100, 60_000, 30_000))
 	s.Enabled = get("enabled").flag(true)
 	s.Schemas = schemas(get("schemas"))
+	s.Concurrency = concurrency(get("concurrency"))
 	return s
+}
+
+func concurrency(v value) *int {
+	switch {
+	case !v.given():
+		return nil
+	case v.node.Value == "adaptive":
+		return new(0)
+	case v.node.Tag != "!!int":
+		v.fault("must be a number from 1 to 256, or adaptive")
+		return nil
+	}
+	return new(v.number(1, 256, 0))
 }
 
 const day = 24 * 60 * 60 * 1000 // milliseconds

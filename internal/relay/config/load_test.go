@@ -98,6 +98,21 @@ func TestParse_Full(t *testing.T) {
 	}
 }
 
+func TestParse_Concurrency(t *testing.T) {
+	const file = "sources: [{type: stdin}]\nsubscribers:\n- id: a\n  url: https://a.example/x\n  secret_env: S\n  concurrency: "
+	for text, want := range map[string]*int{"null": nil, "adaptive": new(0), "256": new(256)} {
+		c, err := Parse("r.yml", []byte(file+text), env("S", "secret"))
+		if err != nil || !reflect.DeepEqual(c.Subscribers[0].Concurrency, want) {
+			t.Errorf("%s: %+v, %v", text, c, err)
+		}
+	}
+	for _, text := range []string{"0", "257", "1.5", "auto", "[1]"} {
+		if _, err := Parse("r.yml", []byte(file+text), env("S", "secret")); err == nil || !strings.Contains(err.Error(), "from 1 to 256") {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
 func TestParse_SmallestGetsDefaults(t *testing.T) {
 	c, err := Parse("r.yml", []byte("sources: [{type: stdin}]\nsubscribers: []\n"), env())
 	if err != nil {

@@ -75,13 +75,25 @@ type limits struct {
 	Concurrency int     `json:"concurrency,omitempty"`
 	Paused      bool    `json:"paused,omitempty"`
 	MaxWait     int64   `json:"max_wait,omitempty"`
+
+	// Adaptive marks a missing Concurrency as intended. Versions without adaptive
+	// concurrency never write it, so their rows are recognized without a migration,
+	// even those written during a rolling upgrade.
+	Adaptive bool `json:"adaptive,omitempty"`
 }
+
+// legacyConcurrency was the default cap before concurrency became adaptive.
+const legacyConcurrency = 8
 
 // Limits is how an endpoint's limits are stored. Its error is that of a rate
 // which is no number.
 func Limits(l surehook.Limits) (string, error) {
 	out := limits{Attempts: l.Attempts, Timeout: l.Timeout.Milliseconds(), Rate: l.Rate, Concurrency: l.Concurrency, Paused: l.Paused}
 	out.MaxWait = l.MaxWait.Milliseconds()
+	out.Adaptive = l.Concurrency == 0
+	if l.LegacyConcurrency && l.Concurrency == legacyConcurrency {
+		out.Concurrency = 0
+	}
 	for _, w := range l.Waits {
 		out.Waits = append(out.Waits, w.Milliseconds())
 	}
@@ -89,14 +101,17 @@ func Limits(l surehook.Limits) (string, error) {
 	return string(b), err
 }
 
-// ParseLimits is Limits backwards.
-func ParseLimits[T string | []byte](raw T) (surehook.Limits, error) {
+// ParseLimits is Limits backwards. A pulled endpoint never gets the legacy cap.
+func ParseLimits[T string | []byte](raw T, pulled bool) (surehook.Limits, error) {
 	var in limits
 	if err := json.Unmarshal([]byte(raw), &in); err != nil {
 		return surehook.Limits{}, fmt.Errorf("stored limits can't be read: %w", err)
 	}
 	out := surehook.Limits{Attempts: in.Attempts, Timeout: time.Duration(in.Timeout) * time.Millisecond, Rate: in.Rate, Concurrency: in.Concurrency, Paused: in.Paused}
 	out.MaxWait = time.Duration(in.MaxWait) * time.Millisecond
+	if in.Concurrency == 0 && !in.Adaptive && !pulled {
+		out.Concurrency, out.LegacyConcurrency = legacyConcurrency, true
+	}
 	for _, w := range in.Waits {
 		out.Waits = append(out.Waits, time.Duration(w)*time.Millisecond)
 	}

@@ -42,12 +42,12 @@ func TestFormsBackwards(t *testing.T) {
 	}
 	limits := surehook.Limits{Waits: []time.Duration{time.Millisecond, time.Hour}, Rate: 1e-9, MaxWait: time.Hour}
 	text, _ := Limits(limits) // the one above told
-	if got, err := ParseLimits(text); err != nil || !reflect.DeepEqual(got, limits) {
+	if got, err := ParseLimits(text, false); err != nil || !reflect.DeepEqual(got, limits) {
 		t.Errorf("limits: %+v, %v", got, err)
 	}
 	_, a := ParseList("{")
 	_, b := ParseHeaders("[")
-	_, c := ParseLimits("")
+	_, c := ParseLimits("", false)
 	for _, err := range []error{a, b, c} {
 		if err == nil {
 			t.Error("nonsense was read")

@@ -1,0 +1,124 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/config"
+)
+
+// concurrencyFlag is the value of --concurrency. Both "0" and "adaptive" remove a
+// chosen cap, but only "adaptive" removes a legacy cap.
+type concurrencyFlag struct {
+	limit    int
+	adaptive bool
+}
+
+func (f *concurrencyFlag) String() string { return strconv.Itoa(f.limit) }
+
+func (f *concurrencyFlag) Type() string { return "adaptive|n" }
+
+// Set implements pflag.Value.
+func (f *concurrencyFlag) Set(s string) (err error) {
+	*f = concurrencyFlag{adaptive: s == "adaptive"}
+	if s != "0" {
+		f.limit, err = config.ParseConcurrency(s)
+	}
+	return err
+}
+
+func describeConcurrency(w client.Webhook) string {
+	n := strconv.Itoa(w.Effective.Concurrency)
+	switch {
+	case w.AdaptiveConcurrency:
+		return "adaptive"
+	case w.LegacyConcurrency:
+		return n + " (the former default)"
+	case w.Limits.Concurrency == 0:
+		return n + " (the default)"
+	}
+	return n
+}
+
+func (c *cmd) hookConcurrencyCmd() *cobra.Command {
+	var all, overwrite bool
+	cc := &cobra.Command{
+		Use:   "concurrency adaptive|N (ID... | --all)",
+		Short: "Switch endpoints to adaptive concurrency or to a fixed cap",
+		Long: `Set how many requests may be in flight to an endpoint. N, from 1 to 256, is a hard
+cap over all nodes. "adaptive" removes the cap, so that the limit follows the receiver's
+capacity unless the server has a fixed --default-concurrency.
+
+Endpoints created before adaptive concurrency keep a cap of 8 until they are switched.
+--all skips pull endpoints, and keeps explicitly set caps unless --overwrite is given.
+If the command is interrupted, run it again.`,
+		Example: "  surehook webhooks concurrency adaptive --all\n  surehook webhooks concurrency 4 whk_…",
+	}
+	cc.Flags().BoolVar(&all, "all", false, "every endpoint that has no explicitly set cap")
+	cc.Flags().BoolVar(&overwrite, "overwrite", false, "with --all: also replace explicitly set caps")
+	var limit int
+	cc.Args = func(_ *cobra.Command, args []string) (err error) {
+		if len(args) == 0 {
+			return usage("missing concurrency: adaptive, or a number from 1 to 256")
+		}
+		switch limit, err = config.ParseConcurrency(args[0]); {
+		case err != nil:
+			return usage("concurrency %q %v", args[0], err)
+		case all == (len(args) > 1):
+			return usage("give either endpoint IDs or --all")
+		case overwrite && !all:
+			return usage("--overwrite requires --all")
+		}
+		return nil
+	}
+	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) (err error) {
+		ids := args[1:]
+		if all {
+			if ids, err = c.endpointsToSwitch(ctx, api, limit, overwrite); err != nil {
+				return err
+			}
+		}
+		return c.setConcurrency(ctx, api, ids, limit)
+	})
+	return cc
+}
+
+// endpointsToSwitch returns the IDs of the endpoints that --all changes.
+func (c *cmd) endpointsToSwitch(ctx context.Context, api *client.Client, limit int, overwrite bool) ([]string, error) {
+	var ids []string
+	kept := 0
+	for w, err := range api.Webhooks(ctx, client.WebhookFilter{}) {
+		switch {
+		case err != nil:
+			return nil, err
+		case w.Target == "pull", w.Limits.Concurrency == limit && !w.LegacyConcurrency:
+		case w.Limits.Concurrency > 0 && !overwrite:
+			kept++
+		default:
+			ids = append(ids, w.ID)
+		}
+	}
+	if kept > 0 {
+		c.hint("Endpoints that keep an explicitly set cap: %d. Add --overwrite to change them too.", kept)
+	}
+	return ids, nil
+}
+
+// setConcurrency updates the endpoints in order and stops at the first error.
+func (c *cmd) setConcurrency(ctx context.Context, api *client.Client, ids []string, limit int) error {
+	var changed []client.Webhook
+	for _, id := range ids {
+		w, err := api.UpdateWebhook(ctx, id, client.WebhookPatch{Concurrency: &limit})
+		if err != nil {
+			c.hint("Stopped at %s after changing %d of %d endpoints.", id, len(changed), len(ids))
+			return fmt.Errorf("%s: %w", id, err)
+		}
+		changed = append(changed, w)
+	}
+	return list(c, each(changed), listing[client.Webhook]{none: "no endpoints to change", head: []string{"ID", "CONCURRENCY", "URL"},
+		row: func(w client.Webhook) []cell { return []cell{text(w.ID), text(describeConcurrency(w)), text(w.URL)} }})
+}
