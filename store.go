@@ -298,6 +298,7 @@ type DeliveryView struct {
 	LastCode      Code
 	LastStatus    int
 	LastAttemptAt time.Time
+	ClaimedBy     int64 // lease epoch of the node that holds the pending delivery; 0: none, or unknown
 }
 
 // DeliveryFilter selects deliveries of an endpoint by status; newest event

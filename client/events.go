@@ -143,6 +143,7 @@ type Delivery struct {
 	LastError      *string `json:"last_error"`
 	LastHTTPStatus int     `json:"last_http_status"`
 	LastAttemptAt  *string `json:"last_attempt_at"`
+	WaitingReason  *string `json:"waiting_reason"` // why it is pending, such as scheduled, breaker or concurrency
 }
 
 // EventDeliveries lists what became of an event at each endpoint.

@@ -94,6 +94,10 @@ type Lane struct {
 	OpenSince *string `json:"open_since"`
 	OpenUntil *string `json:"open_until"`
 	Held      bool    `json:"held"` // the webhook's partner is suspended
+
+	ConcurrencyLimit    int     `json:"concurrency_limit"` // current limit on this node; 0: it is not sending to the endpoint
+	AdaptiveConcurrency bool    `json:"adaptive_concurrency"`
+	WaitingReason       *string `json:"waiting_reason"` // why this node is not sending due deliveries
 }
 
 // Lane tells where a webhook's lane stands.

@@ -70,11 +70,13 @@ type DeliveryView struct {
 	LastError     text   `json:"last_error" doc:"The last outcome's code"`
 	LastStatus    int    `json:"last_http_status"`
 	LastAttemptAt stamp  `json:"last_attempt_at"`
+	WaitingReason text   `json:"waiting_reason" doc:"Why it is pending, as far as this node knows; null for other statuses. One of in_flight, ready, scheduled, sequence, pull, paused, held, disabled, breaker, retry_after, rate_limit, concurrency, server_capacity, memory, store, other_node and no_node; more may be added"`
 }
 
-func viewDelivery(d *surehook.DeliveryView) DeliveryView {
+func (s *server) viewDelivery(d *surehook.DeliveryView) DeliveryView {
 	return DeliveryView{EventID: d.EventID, EventType: d.EventType, WebhookID: d.EndpointID, Status: string(d.Status), Attempts: d.Attempts,
-		NextAttemptAt: stamp(d.NextAttemptAt), LastError: text(d.LastCode), LastStatus: d.LastStatus, LastAttemptAt: stamp(d.LastAttemptAt)}
+		NextAttemptAt: stamp(d.NextAttemptAt), LastError: text(d.LastCode), LastStatus: d.LastStatus, LastAttemptAt: stamp(d.LastAttemptAt),
+		WaitingReason: text(s.e.WaitingReason(d))}
 }
 
 // visibleEndpoints tells which endpoints' deliveries the caller may see: a
@@ -102,7 +104,7 @@ func (s *server) visibleEndpoints(ctx context.Context, c *call) func(key int64, 
 func (s *server) deliveryFor(ctx context.Context, c *call) func(surehook.DeliveryView) (DeliveryView, bool) {
 	visible := s.visibleEndpoints(ctx, c)
 	return func(d surehook.DeliveryView) (DeliveryView, bool) {
-		return viewDelivery(&d), visible(d.EndpointKey, d.EndpointID)
+		return s.viewDelivery(&d), visible(d.EndpointKey, d.EndpointID)
 	}
 }
 
@@ -140,7 +142,7 @@ func (s *server) listDeliveries(ctx context.Context, c *call, in *deliveriesIn) 
 		return nil, err
 	}
 	return paged("deliveries", p, rows, func(d surehook.DeliveryView) int64 { return d.EventKey },
-		func(d surehook.DeliveryView) (DeliveryView, bool) { return viewDelivery(&d), true }), nil
+		func(d surehook.DeliveryView) (DeliveryView, bool) { return s.viewDelivery(&d), true }), nil
 }
 
 // ByDelivery names an event at an endpoint.
@@ -174,7 +176,7 @@ func (s *server) getDelivery(ctx context.Context, c *call, in *ByDelivery) (*del
 	if len(rows) == 0 || rows[0].EndpointKey != ep.Key {
 		return nil, surehook.Errorf(surehook.NotFound, "the event has no delivery at this endpoint")
 	}
-	return &deliveryOut{viewDelivery(&rows[0])}, nil
+	return &deliveryOut{s.viewDelivery(&rows[0])}, nil
 }
 
 type replayDeliveryIn struct {

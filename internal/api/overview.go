@@ -139,9 +139,7 @@ const mostLanes = 20
 func (s *server) lanes(context.Context, *call, *none) (*listOut[LaneView], error) {
 	out := &listOut[LaneView]{list[LaneView]{Items: []LaneView{}}}
 	for _, l := range s.e.Lanes(mostLanes) {
-		v := viewLane(l)
-		v.WebhookID = text(l.Endpoint.ID)
-		out.Body.Items = append(out.Body.Items, v)
+		out.Body.Items = append(out.Body.Items, s.viewLane(l.Endpoint, l))
 	}
 	return out, nil
 }
@@ -154,10 +152,14 @@ type LaneView struct {
 	Breaker   string `json:"breaker" enum:"closed,open,half_open" doc:"open: nothing is sent for a moment, after 10 failures in a row; half_open: one request at a time finds out"`
 	Since     stamp  `json:"open_since" doc:"When it opened; null while it is closed"`
 	Until     stamp  `json:"open_until" doc:"When the next request may be made; null unless it is open"`
+	Limit     int    `json:"concurrency_limit" doc:"Current limit on this node's requests in flight; 0 if this node is not sending to the endpoint"`
+	Adaptive  bool   `json:"adaptive_concurrency" doc:"The limit follows the receiver's capacity"`
+	Waiting   text   `json:"waiting_reason" doc:"Why this node is not sending due deliveries, with the values of a delivery's waiting_reason; null if nothing delays them"`
 }
 
-func viewLane(l engine.LaneStats) LaneView {
-	return LaneView{Queued: l.Queued, InFlight: l.InFlight, Breaker: l.Breaker, Since: stamp(l.Since), Until: stamp(l.Until)}
+func (s *server) viewLane(ep *surehook.Endpoint, l engine.LaneStats) LaneView {
+	return LaneView{WebhookID: text(ep.ID), Queued: l.Queued, InFlight: l.InFlight, Breaker: l.Breaker, Since: stamp(l.Since), Until: stamp(l.Until),
+		Limit: l.Limit, Adaptive: s.e.Adaptive(ep), Waiting: text(s.e.EndpointWaitingReason(ep))}
 }
 
 type laneOut struct {
@@ -175,8 +177,7 @@ func (s *server) lane(ctx context.Context, c *call, in *ByWebhook) (*laneOut, er
 	}
 	l, here := s.e.LaneStats(ep.Key)
 	out := &laneOut{}
-	out.Body.Here, out.Body.Held, out.Body.LaneView = here, s.e.Held(ep), viewLane(l)
-	out.Body.WebhookID = text(ep.ID)
+	out.Body.Here, out.Body.Held, out.Body.LaneView = here, s.e.Held(ep), s.viewLane(ep, l)
 	return out, nil
 }
 

@@ -284,5 +284,16 @@ func (c *cmd) oneHook(ctx context.Context, api *client.Client, id string) error 
 	if next := moment(deref(p.NextAttemptAt)); next != "" {
 		waits += ", the next due " + next
 	}
-	return c.hook(w, "pending", waits)
+	lane, err := api.Lane(ctx, id)
+	if err != nil {
+		return err
+	}
+	var limit, reason string
+	if lane.ConcurrencyLimit > 0 {
+		limit = fmt.Sprintf("%d on this node, %d in flight", lane.ConcurrencyLimit, lane.InFlight)
+	}
+	if p.Deliveries > 0 {
+		reason = deref(lane.WaitingReason)
+	}
+	return c.hook(w, "current limit", limit, "pending", waits, "waiting", reason)
 }

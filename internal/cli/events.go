@@ -192,7 +192,7 @@ func fate(f *client.Fate) string {
 const noDeliveries = "no deliveries: no endpoint had asked for this event"
 
 func deliveries(limit int, none string) listing[client.Delivery] {
-	return listing[client.Delivery]{limit: limit, none: none, head: []string{"EVENT", "TYPE", "WEBHOOK", "STATUS", "ATTEMPTS", "LAST", "NEXT"}, row: deliveryRow}
+	return listing[client.Delivery]{limit: limit, none: none, head: []string{"EVENT", "TYPE", "WEBHOOK", "STATUS", "ATTEMPTS", "LAST", "NEXT", "WAITING"}, row: deliveryRow}
 }
 
 func attempts(limit int, none string) listing[client.Attempt] {
@@ -201,7 +201,8 @@ func attempts(limit int, none string) listing[client.Attempt] {
 }
 
 func deliveryRow(d client.Delivery) []cell {
-	return []cell{text(d.EventID), text(d.EventType), text(d.WebhookID), state(d.Status), count(d.Attempts), answer(d.LastHTTPStatus, d.LastError), stamp(d.NextAttemptAt)}
+	return []cell{text(d.EventID), text(d.EventType), text(d.WebhookID), state(d.Status), count(d.Attempts), answer(d.LastHTTPStatus, d.LastError), stamp(d.NextAttemptAt),
+		optional(deref(d.WaitingReason))}
 }
 
 func attemptRow(a client.Attempt) []cell {

@@ -203,6 +203,9 @@ func (v *visit) editEndpoint() error {
 		return strconv.FormatFloat(n, 'f', -1, 64)
 	}
 	f.Timeout, f.Rate, f.Requests, f.Attempts = text(float64(e.Limits.TimeoutMS)/1000), text(e.Limits.Rate), text(float64(e.Limits.Concurrency)), text(float64(e.Limits.Attempts))
+	if e.Legacy {
+		f.Requests = strconv.Itoa(e.Effective.Concurrency)
+	}
 	return v.form(string(e.ID), f, nil)
 }
 
@@ -225,6 +228,14 @@ func (v *visit) saveEndpoint() error {
 	}
 	if l, ok := in["limits"].(map[string]any); ok && len(e.Limits.WaitsMS) > 0 {
 		l["waits_ms"] = e.Limits.WaitsMS // the form doesn't show them
+	}
+	if l, ok := in["limits"].(map[string]any); ok && e.Legacy {
+		switch f.Requests {
+		case strconv.Itoa(e.Effective.Concurrency):
+			delete(l, "concurrency") // unchanged, so it does not become a chosen cap
+		case "", "0":
+			in["concurrency"] = 0
+		}
 	}
 	if err := v.ask(http.MethodPatch, "/v1/webhooks/"+seg(id), in, nil); err != nil {
 		return v.form(id, f, err)

@@ -40,6 +40,8 @@ type endpoint struct {
 	Headers             map[string]word `json:"headers"`
 	Limits              limits          `json:"limits"`
 	Effective           limits          `json:"effective_limits"`
+	Adaptive            bool            `json:"adaptive_concurrency"`
+	Legacy              bool            `json:"legacy_concurrency"`
 	Ordering            word            `json:"ordering"`
 	Enabled             bool            `json:"enabled"`
 	Paused              bool            `json:"paused"`
@@ -222,14 +224,16 @@ func (v *visit) refused(err error) error {
 
 // lane is where the endpoint's lane stands on the node that serves the page.
 type lane struct {
-	WebhookID word   `json:"webhook_id"`
-	Here      bool   `json:"here"`
-	Held      bool   `json:"held"` // its partner is suspended
-	Queued    int    `json:"queued"`
-	InFlight  int    `json:"in_flight"`
-	Breaker   string `json:"breaker"`
-	Since     stamp  `json:"open_since"`
-	Until     stamp  `json:"open_until"`
+	WebhookID word       `json:"webhook_id"`
+	Here      bool       `json:"here"`
+	Held      bool       `json:"held"` // its partner is suspended
+	Queued    int        `json:"queued"`
+	InFlight  int        `json:"in_flight"`
+	Breaker   string     `json:"breaker"`
+	Since     stamp      `json:"open_since"`
+	Until     stamp      `json:"open_until"`
+	Limit     int        `json:"concurrency_limit"`
+	Waiting   waitReason `json:"waiting_reason"`
 
 	Endpoint *endpoint `json:"-"` // nil: it isn't there any more
 }

@@ -80,15 +80,16 @@ func (a attempt) Spent() phases {
 
 // delivery is an event at an endpoint.
 type delivery struct {
-	EventID       word   `json:"event_id"`
-	EventType     word   `json:"event_type"`
-	WebhookID     word   `json:"webhook_id"`
-	Status        string `json:"status"`
-	Attempts      int    `json:"attempts"`
-	NextAttemptAt stamp  `json:"next_attempt_at"`
-	LastError     word   `json:"last_error"`
-	LastStatus    int    `json:"last_http_status"`
-	LastAttemptAt stamp  `json:"last_attempt_at"`
+	EventID       word       `json:"event_id"`
+	EventType     word       `json:"event_type"`
+	WebhookID     word       `json:"webhook_id"`
+	Status        string     `json:"status"`
+	Attempts      int        `json:"attempts"`
+	NextAttemptAt stamp      `json:"next_attempt_at"`
+	LastError     word       `json:"last_error"`
+	LastStatus    int        `json:"last_http_status"`
+	LastAttemptAt stamp      `json:"last_attempt_at"`
+	Waiting       waitReason `json:"waiting_reason"`
 
 	Tries    []attempt `json:"-"` // oldest first
 	Endpoint *endpoint `json:"-"` // nil: it isn't there any more

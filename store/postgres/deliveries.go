@@ -87,9 +87,9 @@ func (s *Store) viewDeliveries(ctx context.Context, tx pgx.Tx, events, endpoints
 	batch.Queue(s.q(`SELECT key, id FROM surehook.endpoints WHERE key = ANY($1)`), endpoints).Query(by.endpoints(events))
 	batch.Queue(s.q(lastAttempts), events, endpoints, slices.Min(events)-hourOfKeys).Query(by.attempts)
 	// Last, since what they say counts more.
-	batch.Queue(s.q(`SELECT event_key, endpoint_key, 0 FROM surehook.dead_letters WHERE event_key = ANY($1) AND endpoint_key = ANY($2)`), events, endpoints).
+	batch.Queue(s.q(`SELECT event_key, endpoint_key, 0, 0 FROM surehook.dead_letters WHERE event_key = ANY($1) AND endpoint_key = ANY($2)`), events, endpoints).
 		Query(by.rows(surehook.Dead))
-	batch.Queue(s.q(`SELECT event_key, endpoint_key, due FROM surehook.pending WHERE event_key = ANY($1) AND endpoint_key = ANY($2)`), events, endpoints).
+	batch.Queue(s.q(`SELECT event_key, endpoint_key, due, coalesce(owner, 0) FROM surehook.pending WHERE event_key = ANY($1) AND endpoint_key = ANY($2)`), events, endpoints).
 		Query(by.rows(surehook.Pending))
 	return out, tx.SendBatch(ctx, batch).Close()
 }
@@ -152,10 +152,10 @@ func (v views) attempts(rows pgx.Rows) error {
 func (v views) rows(status surehook.DeliveryStatus) func(rows pgx.Rows) error {
 	return func(rows pgx.Rows) error {
 		var key [2]int64
-		var due int64
-		_, err := pgx.ForEachRow(rows, []any{&key[0], &key[1], &due}, func() error {
+		var due, owner int64
+		_, err := pgx.ForEachRow(rows, []any{&key[0], &key[1], &due, &owner}, func() error {
 			d := v[key]
-			d.Status = status
+			d.Status, d.ClaimedBy = status, owner
 			if due < row.Parked {
 				d.NextAttemptAt = at(due)
 			}

@@ -109,8 +109,8 @@ func viewDelivery(c *conn, event, endpoint int64) (surehook.DeliveryView, error)
 	}); err != nil {
 		return v, err
 	}
-	pending, err := c.one(`SELECT due, owner IS NULL FROM pending WHERE event_key = ? AND endpoint_key = ?`, []any{event, endpoint}, func(st *sqlite3.Stmt) error {
-		v.Status = surehook.Pending
+	pending, err := c.one(`SELECT due, ifnull(owner, 0) FROM pending WHERE event_key = ? AND endpoint_key = ?`, []any{event, endpoint}, func(st *sqlite3.Stmt) error {
+		v.Status, v.ClaimedBy = surehook.Pending, st.ColumnInt64(1)
 		if due := st.ColumnInt64(0); due < row.Parked {
 			v.NextAttemptAt = at(due)
 		}

@@ -132,6 +132,9 @@ func historyDeliveries(e *env) {
 	for i := range want {
 		want[i].EventKey, want[i].EventID, want[i].EventType = ds[0].EventKey, ev.ID, ev.Type
 	}
+	if len(got) == len(want) && got[3].ClaimedBy != 0 { // reporting it is optional
+		want[3].ClaimedBy = e.s.Lease().Epoch
+	}
 	e.same("deliveries", got, want)
 	none, err := e.s.EventDeliveries(e.ctx, 1<<40, surehook.Page{Limit: 10})
 	e.ok(err)

@@ -1,0 +1,103 @@
+package engine
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/dispatch"
+)
+
+// Reasons for waiting that a lane cannot know. Package dispatch has the others.
+const (
+	waitDisabled  dispatch.WaitReason = "disabled"
+	waitPull      dispatch.WaitReason = "pull"
+	waitSequence  dispatch.WaitReason = "sequence"
+	waitScheduled dispatch.WaitReason = "scheduled"
+	waitInFlight  dispatch.WaitReason = "in_flight"
+	waitOtherNode dispatch.WaitReason = "other_node"
+	waitNoNode    dispatch.WaitReason = "no_node"
+	waitReady     dispatch.WaitReason = "ready"
+)
+
+// WaitingReason returns why a delivery is still pending, or "" if it is not. The
+// values are those of the REST API's waiting_reason. Breakers and limits are local to
+// each node, so the reason is "other_node" if only another node knows more.
+func (e *Engine) WaitingReason(d *surehook.DeliveryView) string {
+	if d.Status != surehook.Pending {
+		return ""
+	}
+	return string(e.waitState(d.EndpointKey, e.Endpoint(d.EndpointKey)).deliveryReason(d, e.now()))
+}
+
+// EndpointWaitingReason returns why this node is not sending the endpoint's due
+// deliveries, or "" if nothing delays them.
+func (e *Engine) EndpointWaitingReason(ep *surehook.Endpoint) string {
+	s := e.waitState(ep.Key, ep)
+	return string(cmp.Or(s.settingsReason(), s.nodeReason()))
+}
+
+// waitState is a snapshot of this node's knowledge about an endpoint.
+type waitState struct {
+	endpoint  *surehook.Endpoint // nil if this node has not loaded it
+	suspended bool
+	apiOnly   bool
+	lease     surehook.Lease
+	lane      LaneStats
+	hasLane   bool
+}
+
+func (e *Engine) waitState(key int64, ep *surehook.Endpoint) waitState {
+	s := waitState{endpoint: ep, suspended: ep != nil && e.suspended(ep), apiOnly: e.opt.APIOnly, lease: e.store.Lease()}
+	s.lane, s.hasLane = e.LaneStats(key)
+	return s
+}
+
+func (s waitState) deliveryReason(d *surehook.DeliveryView, now time.Time) dispatch.WaitReason {
+	claimedHere := d.ClaimedBy != 0 && d.ClaimedBy == s.lease.Epoch
+	switch settings := s.settingsReason(); {
+	case claimedHere && s.lane.Queued == 0 && s.lane.InFlight > 0:
+		return waitInFlight
+	case settings != "":
+		return settings
+	case d.ClaimedBy != 0 && !claimedHere:
+		return waitOtherNode
+	case d.NextAttemptAt.IsZero():
+		return waitSequence
+	case d.NextAttemptAt.After(now) && !claimedHere:
+		return waitScheduled
+	}
+	return cmp.Or(s.nodeReason(), waitReady)
+}
+
+// settingsReason returns a reason that is stored, and so is the same on every node.
+func (s waitState) settingsReason() dispatch.WaitReason {
+	switch ep := s.endpoint; {
+	case ep == nil:
+		return ""
+	case ep.Untested():
+		return dispatch.WaitHeld
+	case ep.Deleted, !ep.Enabled && !ep.Pulled(): // a disabled endpoint's inbox can still be read
+		return waitDisabled
+	case s.suspended:
+		return dispatch.WaitHeld
+	case ep.Limits.Paused:
+		return dispatch.WaitPaused
+	case ep.Pulled():
+		return waitPull
+	}
+	return ""
+}
+
+// nodeReason returns why this node does not send a delivery that is due.
+func (s waitState) nodeReason() dispatch.WaitReason {
+	others := slices.ContainsFunc(s.lease.Nodes, func(epoch int64) bool { return epoch != s.lease.Epoch })
+	switch {
+	case others && (s.apiOnly || s.hasLane && s.lane.Limit == 0):
+		return waitOtherNode
+	case s.apiOnly:
+		return waitNoNode
+	}
+	return s.lane.Waiting
+}

@@ -1,0 +1,32 @@
+package console
+
+// waitReason is the API's waiting_reason.
+type waitReason string
+
+var waitDescriptions = map[waitReason]string{
+	"in_flight":       "the request is in flight",
+	"ready":           "the next attempt is on its way",
+	"scheduled":       "the next attempt is scheduled",
+	"sequence":        "an earlier event of its sequence is still pending",
+	"pull":            "the inbox has not been pulled",
+	"paused":          "the endpoint is paused",
+	"held":            "the endpoint is on hold",
+	"disabled":        "the endpoint is disabled",
+	"breaker":         "the circuit breaker allows only probes after repeated failures",
+	"retry_after":     "the receiver asked for a pause",
+	"rate_limit":      "the endpoint’s rate limit is reached",
+	"concurrency":     "the endpoint’s concurrency limit is reached",
+	"server_capacity": "the endpoint is using its full share of the server’s requests",
+	"memory":          "the endpoint is using its full share of the server’s memory",
+	"store":           "the server is waiting for its database",
+	"other_node":      "another server is responsible for sending",
+	"no_node":         "no server is delivering",
+}
+
+// Description returns the reason as a lower-case clause.
+func (r waitReason) Description() string {
+	if text, ok := waitDescriptions[r]; ok {
+		return text
+	}
+	return string(r)
+}

@@ -1,0 +1,51 @@
+package console_test
+
+import (
+	"testing"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/receivertest"
+)
+
+func TestBrowserShowsLimitAndWaitingReason(t *testing.T) {
+	const reason = "concurrency limit is reached"
+	s := lite(t)
+	b := s.tab(t)
+	b.signIn(adminKey)
+	r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Hang: true} })
+	hook := s.hook(`{"url":"` + r.URL + `/in","tenant_id":"acme","limits":{"concurrency":1,"timeout_ms":60000}}`)
+	s.many(3, `{"type":"order.paid","tenant_id":"acme","data":1}`)
+	event := s.publish(`{"type":"order.paid","tenant_id":"acme","data":1}`)
+	s.until("the limit is reached", func() bool {
+		return s.rest("GET", "/v1/webhooks/"+hook+"/lane", "")["waiting_reason"] == "concurrency"
+	})
+	portal := s.portal("acme")
+	portal.sees(portal.get("/portal/endpoints/"+hook), 200, reason, "at most 1 at once")
+	for name, path := range map[string]string{"endpoint": "/endpoints/" + hook, "event": "/events/" + event, "system": "/system"} {
+		b.open("/console" + path)
+		b.see(reason)
+		b.picture("waiting-" + name)
+	}
+	s.rest("PATCH", "/v1/webhooks/"+hook, `{"concurrency":0}`)
+	portal.sees(portal.get("/portal/endpoints/"+hook), 200, "adaptive; the current limit is")
+}
+
+func TestFormKeepsALegacyCapUntilItIsCleared(t *testing.T) {
+	s := lite(t)
+	url := receivertest.New(t, nil).URL + "/in"
+	hook := s.hook(`{"url":"` + url + `"}`)
+	if _, err := s.store.UpdateEndpoint(t.Context(), hook, func(ep *surehook.Endpoint) error {
+		ep.Limits = surehook.Limits{Concurrency: 8, LegacyConcurrency: true}
+		return nil
+	}, nil); err != nil {
+		t.Fatal(err)
+	}
+	b := s.signIn(adminKey)
+	for _, step := range [][2]string{{"8", "legacy_concurrency"}, {"", "adaptive_concurrency"}} {
+		b.sees(b.get("/console/endpoints/"+hook+"/edit"), 200, `name="concurrency" inputmode="numeric" value="8"`)
+		b.post("/console/endpoints/"+hook, "url", url, "concurrency", step[0])
+		if w := s.rest("GET", "/v1/webhooks/"+hook, ""); w[step[1]] != true {
+			t.Errorf("after saving %q, want %s: %v", step[0], step[1], w)
+		}
+	}
+}
