@@ -1,11 +1,12 @@
 package egress
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"net"
-	"net/http"
 	"net/netip"
 	"net/url"
 	"strings"
@@ -42,6 +43,12 @@ type Config struct {
 	RootCAs            *x509.CertPool // nil: the system's, SSL_CERT_FILE included
 	ClientCertificates []tls.Certificate
 
+	// MaxConns bounds the sockets to receivers or the proxy, whether connecting,
+	// in use or idle. At the limit a new connection replaces the least recently
+	// used idle one, or waits if none is idle. DNS queries are not counted.
+	// 0 means no limit.
+	MaxConns int
+
 	MaxConnsPerHost int           // 0: 256
 	MaxIdlePerHost  int           // 0: 32
 	MaxIdle         int           // 0: 512
@@ -74,6 +81,18 @@ type Request struct {
 	ConnectTimeout time.Duration // of resolving, and of connecting; 0: 5 s
 }
 
+// payload returns the body to send.
+func (r *Request) payload() []byte {
+	if r.Get {
+		return nil
+	}
+	return r.Body
+}
+
+// maxSends bounds how often one attempt sends a request that HTTP/2 receivers
+// declare unprocessed.
+const maxSends = 5
+
 // Phases are the times that an attempt spent.
 type Phases struct {
 	Resolve, Connect, TLS, Write, Wait, Read, Total time.Duration
@@ -105,7 +124,7 @@ type Client struct {
 	proxy     *proxyDialer
 	pool      *pool
 	tls       *tls.Config
-	h2        *http.Transport
+	http1     http1Origins
 	maxBody   int64
 	maxHeader int64
 	now       func() time.Time
@@ -126,9 +145,9 @@ func New(cfg Config) (*Client, error) {
 		RootCAs:            cfg.RootCAs,
 		Certificates:       cfg.ClientCertificates,
 		NextProtos:         []string{"h2", "http/1.1"},
-		ClientSessionCache: tls.NewLRUClientSessionCache(1024),
+		ClientSessionCache: tls.NewLRUClientSessionCache(maxOrigins),
+		Renegotiation:      tls.RenegotiateOnceAsClient,
 	}
-	c.h2 = newH2Transport(c.maxHeader)
 	grace := time.Duration(0)
 	if cfg.Proxy != nil {
 		p, err := newProxyDialer(cfg.Proxy, c.tls)
@@ -139,12 +158,14 @@ func New(cfg Config) (*Client, error) {
 	}
 	c.dns = newLookups(c.Guard, cfg.Resolver, cfg.DNSCache, grace, now)
 	c.pool = newPool(limits{
+		total:       cfg.MaxConns,
 		perHost:     or(cfg.MaxConnsPerHost, 256),
 		idlePerHost: or(cfg.MaxIdlePerHost, 32),
 		idle:        or(cfg.MaxIdle, 512),
 		idleFor:     or(cfg.IdleTimeout, time.Minute),
 		age:         or(cfg.MaxConnAge, 10*time.Minute),
 	}, now)
+	c.dial.pool = c.pool
 	return c, nil
 }
 
@@ -184,6 +205,7 @@ type attempt struct {
 	start    time.Time
 	deadline time.Time
 	phase    string // what it was doing, for error texts
+	http1    bool   // do not offer HTTP/2
 	now      func() time.Time
 }
 
@@ -226,20 +248,57 @@ func (c *Client) do(ctx context.Context, a *attempt) {
 		c.failResolve(ctx, a, err)
 		return
 	}
-	cn, err := c.connection(ctx, a, ans)
+	t, size := a.req.Target, len(a.req.payload())
+	a.http1 = c.http1.has(t.key, at)
+	for sends := 1; ; sends++ {
+		// A request that was refused twice stops competing for shared connections.
+		err = c.send(ctx, a, &connRequest{key: a.poolKey(), ans: ans, size: size, deadline: a.deadline,
+			alone: size > h2SharedBytes || sends > 2, plain: t.scheme != "https"})
+		switch {
+		case err == nil:
+			return
+		case errors.Is(err, errHTTP1Required):
+			a.http1 = true
+			c.http1.add(t.key, at)
+		case !errors.Is(err, errUnprocessed) || sends >= maxSends:
+			c.fail(ctx, a, err)
+			return
+		}
+	}
+}
+
+// poolKey keeps an origin's HTTP/1.1 fallback apart from its HTTP/2 connections.
+func (a *attempt) poolKey() string {
+	if a.http1 {
+		return a.req.Target.key + " http/1.1"
+	}
+	return a.req.Target.key
+}
+
+// send sends the request once. An error means that there was no response.
+func (c *Client) send(ctx context.Context, a *attempt, r *connRequest) error {
+	a.res.Reused = false
+	cn, err := c.connection(ctx, a, r)
 	if err != nil {
-		c.fail(ctx, a, err)
-		return
+		return err
 	}
 	a.res.Remote = cn.remote
+	var reusable bool
 	if cn.h2 != nil {
-		c.pool.put(cn, c.exchange2(ctx, a, cn))
-		return
+		reusable, err = c.exchange2(ctx, a, cn)
+	} else {
+		stop := context.AfterFunc(ctx, cn.abort)
+		reusable, err = c.exchange(ctx, a, cn)
+		// Once abort has begun to run it may spoil the next request's deadline.
+		reusable = stop() && reusable
 	}
-	stop := context.AfterFunc(ctx, cn.abort)
-	reusable := c.exchange(ctx, a, cn)
-	// Once abort has begun to run it may spoil the next request's deadline.
-	c.pool.put(cn, stop() && reusable)
+	if err != nil && a.res.Reused && !c.now().Before(a.deadline) {
+		// If a gateway dropped this connection silently, it has also dropped
+		// those that were idle for longer. Each would cost another attempt.
+		c.pool.dropIdleSince(cn.host, a.start)
+	}
+	c.pool.put(cn, reusable)
+	return err
 }
 
 // until bounds one step by the connect timeout.
@@ -252,15 +311,15 @@ func (a *attempt) until(from time.Time) time.Time {
 }
 
 // connection returns a connection that is ready for the request.
-func (c *Client) connection(ctx context.Context, a *attempt, ans *answer) (*conn, error) {
+func (c *Client) connection(ctx context.Context, a *attempt, r *connRequest) (*conn, error) {
 	for {
 		a.phase = "waiting for a connection"
-		cn, h, err := c.pool.get(ctx, a.req.Target.key, ans, a.deadline)
+		cn, h, err := c.pool.get(ctx, r)
 		if err != nil {
 			return nil, err
 		}
 		if cn == nil {
-			if cn, err = c.open(ctx, a, h, ans); err != nil {
+			if cn, err = c.open(ctx, a, h, r.ans); err != nil {
 				c.pool.failed(h)
 			}
 			return cn, err
@@ -297,12 +356,15 @@ func (c *Client) open(ctx context.Context, a *attempt, h *hostPool, ans *answer)
 	if !stop() && err == nil {
 		err = context.Cause(ctx)
 	}
+	if err == nil {
+		err = c.speak(cn, a.req)
+	}
 	if err != nil {
 		_ = d.nc.Close()
 		return nil, err
 	}
-	c.pool.worked(h, d.at.Addr())
-	return cn, c.speak(ctx, cn)
+	c.pool.opened(cn)
+	return cn, nil
 }
 
 // secure goes through the proxy and TLS, as far as they apply. The proxy is a part of
@@ -324,8 +386,16 @@ func (c *Client) secure(ctx context.Context, a *attempt, cn *conn, at *time.Time
 	a.phase = "in the TLS handshake"
 	cfg := c.tls.Clone()
 	cfg.ServerName = t.host
+	cfg.ClientSessionCache = originSessions{c.tls.ClientSessionCache, a.poolKey()}
+	if a.http1 {
+		cfg.NextProtos = []string{"http/1.1"}
+	}
 	tc := tls.Client(cn.nc, cfg)
-	err := tc.HandshakeContext(ctx)
+	// The handshake needs a large stack, which this goroutine would otherwise
+	// keep for as long as the receiver takes to respond.
+	done := make(chan error, 1)
+	go func() { done <- tc.HandshakeContext(ctx) }()
+	err := <-done
 	a.res.Phases.TLS = a.lap(at)
 	if err != nil {
 		return &handshakeError{err}
@@ -335,21 +405,18 @@ func (c *Client) secure(ctx context.Context, a *attempt, cn *conn, at *time.Time
 }
 
 // speak settles the protocol of a new connection.
-func (c *Client) speak(ctx context.Context, cn *conn) error {
-	if tc, ok := cn.nc.(*tls.Conn); ok && tc.ConnectionState().NegotiatedProtocol == "h2" {
-		_ = cn.tcp.SetDeadline(time.Time{})
-		cc, err := newH2(ctx, c.h2, tc)
-		if err != nil {
-			_ = cn.tcp.Close()
-			return err
+func (c *Client) speak(cn *conn, first *Request) error {
+	if tc, ok := cn.nc.(*tls.Conn); ok {
+		state := tc.ConnectionState()
+		if state.NegotiatedProtocol == "h2" {
+			_ = cn.tcp.SetDeadline(time.Time{})
+			cn.h2 = newH2Conn(c, cn)
+			cn.h2.reserve(0, len(first.payload())) // always succeeds on a new connection
+			return nil
 		}
-		if cc.Reserve() != nil {
-			_ = cc.Close()
-			return errNoStream
+		if state.Version < tls.VersionTLS13 {
+			cn.tls12, cn.handshakeID = tc, bytes.Clone(state.TLSUnique)
 		}
-		cn.h2 = cc
-		c.pool.share(cn)
-		return nil
 	}
 	if sc, ok := cn.tcp.(syscall.Conn); ok {
 		raw, err := sc.SyscallConn()

@@ -24,6 +24,7 @@ const (
 // dialer opens guarded TCP connections.
 type dialer struct {
 	guard *Guard
+	pool  *pool // counts the extra sockets of parallel dials
 	// route is nil but in tests: where the kernel is sent once an address
 	// has been judged.
 	route func(netip.AddrPort) netip.AddrPort
@@ -108,10 +109,11 @@ func (d *dialer) race(ctx context.Context, order []netip.AddrPort, lifted bool) 
 	for running > 0 {
 		select {
 		case <-timer.C:
-			if next < len(order) {
+			if next < len(order) && d.pool.borrowSocket() {
+				defer d.pool.returnSocket()
 				start()
-				timer.Reset(stagger)
 			}
+			timer.Reset(stagger)
 		case r := <-results:
 			running--
 			if r.err == nil {

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"strconv"
@@ -16,11 +15,12 @@ import (
 )
 
 const (
-	copyLimit   = 64 << 10               // bodies up to this join the head in one write
-	bodyGrace   = 250 * time.Millisecond // for the body of an answer that's already decided
-	maxInterim  = 8                      // 1xx answers before the final one
-	bodyMargin  = 16 << 10               // wire bytes allowed beyond the body limit: chunk framing
-	readerBytes = 4 << 10
+	copyLimit       = 16 << 10               // bodies up to this join the head in one write
+	bodyGrace       = 250 * time.Millisecond // for the body of an answer that's already decided
+	maxInterim      = 8                      // 1xx answers before the final one
+	bodyMargin      = 16 << 10               // wire bytes allowed beyond the body limit: chunk framing
+	maxPooledBuffer = 128 << 10
+	readerBytes     = 1 << 10
 )
 
 var errHeadTooBig = errors.New("the answer's head is too large")
@@ -44,6 +44,19 @@ func (l *limitReader) Read(p []byte) (int, error) {
 }
 
 var buffers = sync.Pool{New: func() any { b := make([]byte, 0, 4<<10); return &b }}
+
+// getBuffer returns an empty buffer from the pool.
+func getBuffer() *[]byte {
+	b := buffers.Get().(*[]byte)
+	*b = (*b)[:0]
+	return b
+}
+
+func putBuffer(b *[]byte) {
+	if cap(*b) <= maxPooledBuffer {
+		buffers.Put(b)
+	}
+}
 
 // newH1 wraps a fresh connection.
 func (c *conn) newH1() {
@@ -71,32 +84,38 @@ func (c *conn) quiet(deadline time.Time) bool {
 	return n == 0 && errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// write sends head and body in one piece, so that a small request is one
-// packet and one TLS record.
-func (c *conn) write(r *Request) error {
-	bp := buffers.Get().(*[]byte)
-	b := appendHead((*bp)[:0], r)
-	small := len(r.Body) <= copyLimit
-	var err error
-	switch {
-	case r.Get:
-		_, err = c.nc.Write(b)
-	case small:
-		b = append(b, r.Body...)
-		_, err = c.nc.Write(b)
-	case c.nc == c.tcp:
-		parts := net.Buffers{b, r.Body}
-		_, err = parts.WriteTo(c.nc)
-	default:
-		if _, err = c.nc.Write(b); err == nil {
-			_, err = c.nc.Write(r.Body)
-		}
+// renegotiated reports whether the connection has used its one TLS renegotiation.
+// Some receivers renegotiate for every request, so it must not be reused.
+func (c *conn) renegotiated() bool {
+	return c.tls12 != nil && !bytes.Equal(c.handshakeID, c.tls12.ConnectionState().TLSUnique)
+}
+
+// writeResult is the end of writing a request.
+type writeResult struct {
+	at  time.Time
+	err error
+}
+
+// write sends a small request in one piece. A large body is written in the
+// background, without a copy, so that an early response can be read. In that
+// case the result arrives on the channel.
+func (c *Client) write(cn *conn, r *Request) (writeResult, <-chan writeResult) {
+	buf, body := getBuffer(), r.payload()
+	*buf = appendHead(*buf, r)
+	if len(body) <= copyLimit {
+		*buf = append(*buf, body...)
 	}
-	if cap(b) <= 2*copyLimit {
-		*bp = b
-		buffers.Put(bp)
+	_, err := cn.nc.Write(*buf)
+	putBuffer(buf)
+	if err != nil || len(body) <= copyLimit {
+		return writeResult{c.now(), err}, nil
 	}
-	return err
+	upload := make(chan writeResult, 1)
+	go func() {
+		_, err := cn.nc.Write(body)
+		upload <- writeResult{c.now(), err}
+	}()
+	return writeResult{}, upload
 }
 
 func appendHead(b []byte, r *Request) []byte {
@@ -124,121 +143,76 @@ func appendHead(b []byte, r *Request) []byte {
 	return append(b, "\r\n\r\n"...)
 }
 
-// exchange performs one request on c and fills in res. It reports whether c
-// can serve another one.
-func (c *Client) exchange(ctx context.Context, a *attempt, cn *conn) bool {
-	res, at := &a.res, c.now()
-	werr := cn.write(a.req)
-	res.Phases.Write = a.lap(&at)
+// exchange performs one request over HTTP/1.1 and reports whether the connection
+// can serve another. An error means that there was no response.
+func (c *Client) exchange(ctx context.Context, a *attempt, cn *conn) (reusable bool, err error) {
+	start := c.now()
+	written, upload := c.write(cn, a.req)
 
 	cn.lim.n = c.maxHeader
 	a.phase = "waiting for the answer"
-	_, err := cn.br.Peek(1)
-	res.Phases.Wait = a.lap(&at)
-	if err != nil {
-		// A receiver may answer and close without reading all of the body;
-		// only when it said nothing is the failed write what counts.
-		if werr != nil {
-			a.phase, err = "sending", werr
-		}
-		c.fail(ctx, a, err)
-		return false
-	}
-	resp, err := readHead(cn.br) //nolint:bodyclose // closing would read an endless body to its end
-	if err != nil {
+	_, err = cn.br.Peek(1)
+	firstByte, silent := c.now(), err != nil
+	var head responseHead
+	if !silent {
 		a.phase = "reading the answer"
-		if cn.lim.n <= 0 {
-			err = errHeadTooBig // the parser saw a cut line
-		}
-		c.fail(ctx, a, err)
-		return false
+		head, err = readHead(cn.br)
 	}
-	a.answered(resp)
-	cn.keep = keepAlive(resp.Header)
-	whole := c.readBody(ctx, a, cn, resp)
-	res.Phases.Read = a.lap(&at)
-	return whole && werr == nil && !resp.Close && resp.StatusCode >= 200 && cn.br.Buffered() == 0
+	if err == nil {
+		a.answered(&head)
+		cn.keep = head.idleFor
+		c.readBody(ctx, a, cn, &head)
+	}
+	if upload != nil {
+		// A receiver that responds with 2xx first may still read the body.
+		if err != nil || !head.success() {
+			_ = cn.tcp.SetWriteDeadline(longAgo)
+		}
+		written = <-upload
+	}
+	ph := &a.res.Phases
+	ph.Write = min(written.at.Sub(start), firstByte.Sub(start))
+	ph.Wait = firstByte.Sub(start) - ph.Write
+	if silent && written.err != nil {
+		a.phase = "sending"
+		if errors.Is(err, io.EOF) && !errors.Is(written.err, os.ErrDeadlineExceeded) {
+			err = written.err
+		}
+	}
+	if err != nil {
+		return false, err
+	}
+	ph.Read = c.now().Sub(firstByte)
+	return written.err == nil && !a.res.Truncated && head.reusable() && cn.br.Buffered() == 0 && !cn.renegotiated(), nil
 }
 
 // keepAlive returns how long an idle connection is worth trying, if the
 // receiver says when it closes it: a second less, so that a request doesn't
 // meet the close on its way.
-func keepAlive(h http.Header) time.Duration {
-	for _, v := range h["Keep-Alive"] {
-		for part := range strings.SplitSeq(v, ",") {
-			if s, ok := strings.CutPrefix(strings.TrimSpace(part), "timeout="); ok {
-				if n, err := strconv.Atoi(s); err == nil && n > 0 && n < 3600 {
-					return max(time.Duration(n)*time.Second-time.Second, 500*time.Millisecond)
-				}
+func keepAlive(v string) time.Duration {
+	for part := range strings.SplitSeq(v, ",") {
+		if s, ok := strings.CutPrefix(strings.TrimSpace(part), "timeout="); ok {
+			if n, err := strconv.Atoi(s); err == nil && n > 0 && n < 3600 {
+				return max(time.Duration(n)*time.Second-time.Second, 500*time.Millisecond)
 			}
 		}
 	}
 	return 0
 }
 
-// readHead skips interim answers. An answer that leaves doubt about where it
-// ends is the last of its connection.
-func readHead(br *bufio.Reader) (*http.Response, error) {
-	for range maxInterim {
-		twice, whole := framedTwice(br)
-		resp, err := http.ReadResponse(br, nil)
-		switch {
-		case err != nil:
-			return nil, err
-		case resp.ProtoMajor != 1:
-			return nil, errProtocol
-		case resp.StatusCode < 100:
-			return nil, errStatus
-		}
-		resp.Close = resp.Close || twice || (!whole && len(resp.TransferEncoding) > 0)
-		// 101 is final: it leaves HTTP, which nobody asked for.
-		if resp.StatusCode >= 200 || resp.StatusCode == http.StatusSwitchingProtocols {
-			return resp, nil
-		}
-	}
-	return nil, errInterim
-}
-
-// framedTwice tells whether the next head says its body's length in two ways,
-// Content-Length and Transfer-Encoding; the parser drops the first. Then somebody
-// between here and the receiver may have read the other one, and what follows on
-// the connection may be another's answer. whole: all of the head was seen.
-func framedTwice(br *bufio.Reader) (twice, whole bool) {
-	var length, coding bool
-	for seen := 0; ; {
-		head, _ := br.Peek(br.Buffered())
-		for end := bytes.IndexByte(head[seen:], '\n'); end >= 0; end = bytes.IndexByte(head[seen:], '\n') {
-			line := bytes.TrimSuffix(head[seen:seen+end], []byte("\r"))
-			if seen += end + 1; len(line) == 0 {
-				return length && coding, true
-			}
-			length = length || hasName(line, "Content-Length")
-			coding = coding || hasName(line, "Transfer-Encoding")
-		}
-		// What can't be read is the parser's to report.
-		if _, err := br.Peek(len(head) + 1); err != nil {
-			return length && coding, false
-		}
-	}
-}
-
-func hasName(line []byte, name string) bool {
-	return len(line) > len(name) && line[len(name)] == ':' && strings.EqualFold(string(line[:len(name)]), name)
-}
-
 // waits reports whether an answer's body is what was asked for. Otherwise the
 // outcome is decided already, so the body gets little time.
-func (a *attempt) waits(resp *http.Response) bool {
-	return a.req.Answer && resp.StatusCode >= 200 && resp.StatusCode <= 299
-}
+func (a *attempt) waits(head *responseHead) bool { return a.req.Answer && head.success() }
 
-// readBody takes the excerpt and reports whether the body ended with it.
-func (c *Client) readBody(ctx context.Context, a *attempt, cn *conn, resp *http.Response) bool {
-	if resp.ContentLength == 0 {
-		return true
+// readBody takes the excerpt. The attempt fails if the caller needs the body and
+// it does not arrive in time.
+func (c *Client) readBody(ctx context.Context, a *attempt, cn *conn, head *responseHead) {
+	sized := head.hasLength && !head.chunked && !head.unframed
+	if head.bodyless() || sized && head.length == 0 {
+		return
 	}
-	waits := a.waits(resp)
-	if !waits && (resp.ContentLength < 0 || resp.ContentLength > int64(cn.br.Buffered())) {
+	waits := a.waits(head)
+	if !waits && (!sized || head.length > int64(cn.br.Buffered())) {
 		limit := c.now().Add(bodyGrace)
 		if limit.Before(a.deadline) {
 			_ = cn.tcp.SetReadDeadline(limit)
@@ -248,15 +222,8 @@ func (c *Client) readBody(ctx context.Context, a *attempt, cn *conn, resp *http.
 		}
 	}
 	cn.lim.n = c.maxBody + bodyMargin
-	c.takeBody(ctx, a, resp, waits)
-	return !a.res.Truncated
-}
-
-// takeBody takes the excerpt. A body that was asked for and didn't come in time is
-// no answer.
-func (c *Client) takeBody(ctx context.Context, a *attempt, resp *http.Response, waits bool) {
 	var err error
-	a.res.Body, a.res.Truncated, err = excerpt(resp.Body, c.maxBody)
+	a.res.Body, a.res.Truncated, err = head.readExcerpt(cn.br, c.maxBody)
 	if waits && (ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)) {
 		a.phase = "reading the answer"
 		c.fail(ctx, a, err)

@@ -23,9 +23,13 @@ var (
 	errClosed   = errors.New("the client is closed")
 	errBusy     = errors.New("no free connection to the host")
 	errInterim  = errors.New("too many interim answers")
-	errNoStream = errors.New("the receiver allows no request on its connection")
 	errProtocol = errors.New("the answer isn't valid HTTP: its protocol isn't HTTP/1")
 	errStatus   = errors.New("the answer isn't valid HTTP: its status is below 100")
+
+	errMalformed     = &phaseError{text: "the answer isn't valid HTTP"}
+	errStreamEnded   = &phaseError{text: "the receiver ended the HTTP/2 stream or connection"}
+	errUnprocessed   = &phaseError{text: "the receiver refused the HTTP/2 stream"}
+	errHTTP1Required = &phaseError{text: "the receiver requires HTTP/1.1"}
 )
 
 // longAgo, as a deadline, ends every wait.
@@ -44,7 +48,6 @@ func (c *Client) fail(ctx context.Context, a *attempt, err error) {
 	var blocked *BlockedError
 	var dns *dnsError
 	var shake *handshakeError
-	var remote *net.OpError
 	ended := ctx.Err() != nil
 	switch {
 	case errors.As(err, &blocked):
@@ -58,9 +61,9 @@ func (c *Client) fail(ctx context.Context, a *attempt, err error) {
 		res.Code, res.Err = surehook.DNS, dns.text
 	case errors.As(err, &shake):
 		res.Code, res.Err = surehook.TLS, tlsReason(shake.err)
-	case errors.As(err, &remote) && remote.Op == "remote error":
+	case isTLSError(err):
 		// TLS 1.3 refuses a client certificate only after the handshake.
-		res.Code, res.Err = surehook.TLS, tlsReason(err)
+		res.Code, res.Err = surehook.TLS, establishedTLSReason(err)
 	case errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded):
 		res.Code, res.Err = surehook.Connect, "timed out "+a.phase
 	default:
@@ -92,7 +95,7 @@ func reasonOf(err error) string {
 	case errors.As(err, &phase):
 		return phase.Error()
 	case errors.Is(err, errClosed), errors.Is(err, errBusy), errors.Is(err, errInterim),
-		errors.Is(err, errNoStream), errors.Is(err, errHeadTooBig), errors.Is(err, errProtocol), errors.Is(err, errStatus):
+		errors.Is(err, errHeadTooBig), errors.Is(err, errProtocol), errors.Is(err, errStatus):
 		return err.Error()
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "connection refused"
@@ -119,10 +122,33 @@ func protocolReason(text string) string {
 		return "the answer has a bad or contradictory Content-Length"
 	case strings.Contains(text, "malformed"), strings.Contains(text, "transfer encoding"):
 		return "the answer isn't valid HTTP"
-	case strings.Contains(text, "GOAWAY"), strings.Contains(text, "http2:"), strings.Contains(text, "stream error"):
+	case strings.Contains(text, "connection error"), strings.Contains(text, "http2:"), strings.Contains(text, "stream error"):
 		return "the receiver ended the HTTP/2 stream or connection"
 	}
 	return "the connection failed"
+}
+
+// isTLSError reports whether err comes from the TLS layer of an established
+// connection. crypto/tls has no type for most of its errors.
+func isTLSError(err error) bool {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" {
+		return true
+	}
+	return strings.HasPrefix(strings.TrimPrefix(err.Error(), "local error: "), "tls: ")
+}
+
+// establishedTLSReason describes an error for which isTLSError is true.
+func establishedTLSReason(err error) string {
+	op, isAlert := errors.AsType[*net.OpError](err)
+	switch {
+	case isAlert && op.Op == "remote error":
+		return tlsReason(err)
+	case strings.Contains(err.Error(), "no renegotiation"):
+		return "the receiver requested more than one TLS renegotiation"
+	}
+	// These texts describe the protocol and contain no part of the request.
+	_, cause, _ := strings.Cut(err.Error(), "tls: ")
+	return "TLS failed after the handshake: " + printable(cause, 100)
 }
 
 func tlsReason(err error) string {
@@ -151,26 +177,18 @@ func tlsReason(err error) string {
 }
 
 // answered records what the answer's head says, which decides the outcome.
-func (a *attempt) answered(resp *http.Response) {
+func (a *attempt) answered(head *responseHead) {
 	res := &a.res
-	res.Status, res.Proto = resp.StatusCode, resp.Proto
-	res.Code = codeOf(resp.StatusCode)
+	res.Status, res.Proto = head.status, head.proto
+	res.Code = codeOf(head.status)
 	switch res.Code {
 	case surehook.OK:
 	case surehook.Redirect:
-		res.Err = "answered " + strconv.Itoa(res.Status) + leadsTo(a.req.Target, resp.Header.Get("Location")) + "; redirects aren't followed, register the final URL"
+		res.Err = "answered " + strconv.Itoa(res.Status) + leadsTo(a.req.Target, head.location) + "; redirects aren't followed, register the final URL"
 	default:
 		res.Err = "answered " + strconv.Itoa(res.Status)
 	}
-	if ct := resp.Header["Content-Type"]; len(ct) > 0 {
-		res.ContentType = printable(ct[0], 128)
-	}
-	for i, v := range resp.Header["Retry-After"] {
-		if i == 4 {
-			break
-		}
-		res.RetryAfter = append(res.RetryAfter, printable(v, 64))
-	}
+	res.ContentType, res.RetryAfter = printable(head.contentType, 128), head.retryAfter
 }
 
 // leadsTo says where a redirect leads, for whoever has to register that URL: without a

@@ -3,12 +3,20 @@ package egress
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"net"
-	"net/http"
 	"net/netip"
 	"sync"
 	"syscall"
 	"time"
+)
+
+// When a burst reaches an origin that may speak HTTP/2, burstDials requests dial
+// and the others wait to share their connections. The wait ends burstWait after
+// the first dial began, so stalled handshakes do not delay later requests.
+const (
+	burstDials = 2
+	burstWait  = 100 * time.Millisecond
 )
 
 // conn is one guarded connection: HTTP/1.1 for one request at a time, or
@@ -30,150 +38,238 @@ type conn struct {
 	dead bool // set by peek
 	peek func(fd uintptr) bool
 
-	h2   *http.ClientConn
+	tls12       *tls.Conn // set if the receiver can renegotiate
+	handshakeID []byte    // tls-unique of the first handshake
+
+	h2   *h2Conn
 	refs int  // requests in flight; under the pool's lock
 	gone bool // out of the pool; closed when refs reaches 0
 
-	prev, next *conn // the pool's list of idle connections
+	inHost link[conn] // in hostPool.idle or hostPool.shared
+	inPool link[conn] // in pool.lru
 }
 
 type hostPool struct {
-	key   string
-	idle  []*conn // HTTP/1.1, the latest last
-	h2    []*conn
-	open  int // connections, idle or not, and dials
-	wait  []chan struct{}
-	first netip.Addr // the address that worked last
+	key    string
+	idle   list[conn] // most recently used first
+	shared list[conn] // HTTP/2 connections in use that may have room
+	open   int        // connections, idle or not, and dials
+	wait   list[waiter]
+	first  netip.Addr // the address that worked last
+
+	dialing  int
+	burstEnd time.Time
+	http1    bool // the latest connection did not negotiate HTTP/2
 }
 
 type limits struct {
-	perHost, idlePerHost, idle int
-	idleFor, age               time.Duration
+	total, perHost, idlePerHost, idle int
+	idleFor, age                      time.Duration
 }
 
 // pool keeps connections per origin. Its sockets are bounded, and it has no
-// goroutine of its own: a timer runs while something is idle.
+// goroutine of its own: a timer runs while something is idle. Taking and
+// returning a connection take amortized constant time.
 type pool struct {
 	limits
 	now func() time.Time
 
-	mu     sync.Mutex
-	hosts  map[string]*hostPool
-	root   conn // of the idle list: root.next is the most recent
-	count  int
-	timer  *time.Timer
-	armed  bool
-	closed bool
+	mu      sync.Mutex
+	hosts   map[string]*hostPool
+	lru     list[conn]   // idle connections, most recently used first
+	count   int          // of idle connections
+	sockets int          // counted from before the dial until after the close
+	wait    list[waiter] // requests blocked by the total limit
+	closing []*conn      // closed by unlock
+	timer   *time.Timer
+	armed   bool
+	closed  bool
+}
+
+// connRequest describes the connection that a request needs.
+type connRequest struct {
+	key      string
+	ans      *answer
+	size     int  // of the body
+	alone    bool // do not join other requests on a connection
+	plain    bool // no TLS, and therefore no HTTP/2
+	deadline time.Time
+}
+
+// waiter is a request that is waiting for a connection.
+type waiter struct {
+	ready          chan struct{}
+	inHost, inPool link[waiter]
+}
+
+func (w *waiter) leave() {
+	w.inHost.remove()
+	w.inPool.remove()
+}
+
+func wakeFirst(queue *list[waiter]) {
+	if queue.front != nil {
+		w := queue.front.item
+		w.leave()
+		close(w.ready)
+	}
 }
 
 func newPool(l limits, now func() time.Time) *pool {
-	p := &pool{limits: l, now: now, hosts: map[string]*hostPool{}}
-	p.root.next, p.root.prev = &p.root, &p.root
-	return p
+	return &pool{limits: l, now: now, hosts: map[string]*hostPool{}}
 }
 
-// get returns a connection to reuse, or nil and the right to dial one. The
-// caller looks whether an HTTP/1.1 one is still alive.
-// It waits while the host has all its connections in use.
-func (p *pool) get(ctx context.Context, key string, ans *answer, deadline time.Time) (*conn, *hostPool, error) {
-	for {
-		p.mu.Lock()
-		if p.closed {
-			p.mu.Unlock()
-			return nil, nil, errClosed
-		}
-		h := p.hosts[key]
-		if h == nil {
-			h = &hostPool{key: key}
-		}
-		c, stale := p.take(h, ans)
-		dial := c == nil && (p.perHost <= 0 || h.open < p.perHost)
-		var turn chan struct{}
-		switch {
-		case dial:
-			h.open++
-			p.hosts[key] = h // dropping the last stale connection took it out
-		case c == nil:
-			turn = make(chan struct{})
-			h.wait = append(h.wait, turn)
-		}
+// unlock releases the lock, closes the connections that were dropped under it,
+// and wakes a waiter if a socket is available.
+func (p *pool) unlock() {
+	if closing := p.closing; closing != nil {
+		p.closing = nil
 		p.mu.Unlock()
-		for _, s := range stale {
-			s.close()
+		for _, c := range closing {
+			c.close()
 		}
-		if c != nil || dial {
+		p.mu.Lock()
+		p.sockets -= len(closing)
+	}
+	if p.hasSocket() {
+		wakeFirst(&p.wait)
+	}
+	p.mu.Unlock()
+}
+
+func (p *pool) full() bool { return p.total > 0 && p.sockets >= p.total }
+
+func (p *pool) hasSocket() bool { return !p.full() || p.count > 0 }
+
+// takeSocket counts a new socket and releases the lock. At the limit, the socket
+// replaces the least recently used idle connection. hasSocket must be true.
+func (p *pool) takeSocket() {
+	if p.full() {
+		evicted := p.lru.back.item
+		p.detach(evicted)
+		defer evicted.close()
+	} else {
+		p.sockets++
+	}
+	p.unlock()
+}
+
+// borrowSocket reserves a socket for a parallel dial, without waiting.
+func (p *pool) borrowSocket() bool {
+	p.mu.Lock()
+	if !p.hasSocket() {
+		p.unlock()
+		return false
+	}
+	p.takeSocket()
+	return true
+}
+
+func (p *pool) returnSocket() {
+	p.mu.Lock()
+	p.sockets--
+	p.unlock()
+}
+
+// get returns a connection to reuse, or nil and the right to dial one, which the
+// caller ends with opened or failed. The caller checks that an HTTP/1.1
+// connection is still alive. get waits while a limit is reached.
+func (p *pool) get(ctx context.Context, r *connRequest) (*conn, *hostPool, error) {
+	p.mu.Lock()
+	for waited := false; !p.closed; waited = true {
+		h, now := p.hosts[r.key], p.now()
+		if h == nil {
+			h = &hostPool{key: r.key, http1: r.plain}
+		}
+		if c := p.take(h, r, now); c != nil {
+			wakeFirst(&h.wait) // there may be room for more
+			p.unlock()
 			return c, h, nil
 		}
-		if err := await(ctx, turn, deadline); err != nil {
-			p.leave(h, turn)
-			return nil, nil, err
+		p.hosts[r.key] = h // dropping the last stale connection took it out
+		inBurst := !h.http1 && !r.alone && h.dialing >= burstDials && now.Before(h.burstEnd)
+		mayDial := !inBurst && (p.perHost <= 0 || h.open < p.perHost)
+		if mayDial && p.hasSocket() {
+			h.open++
+			if h.dialing++; h.dialing == 1 {
+				h.burstEnd = now.Add(burstWait)
+			}
+			wakeFirst(&h.wait)
+			p.takeSocket()
+			return nil, h, nil
 		}
+		timeout := r.deadline.Sub(now)
+		if inBurst {
+			timeout = min(timeout, h.burstEnd.Sub(now))
+		}
+		p.await(ctx, p.enqueue(h, mayDial, waited), timeout)
+		if ctx.Err() != nil || !p.now().Before(r.deadline) {
+			wakeFirst(&h.wait) // pass on a wake-up that this request may have received
+			p.forgetUnused(h)
+			p.unlock()
+			return nil, nil, or(ctx.Err(), errBusy)
+		}
+		p.forgetUnused(h)
 	}
+	p.unlock()
+	return nil, nil, errClosed
 }
 
-func await(ctx context.Context, turn chan struct{}, deadline time.Time) error {
-	timer := time.NewTimer(time.Until(deadline))
+// enqueue adds a waiter. A request that has already waited keeps its place.
+func (p *pool) enqueue(h *hostPool, needsSocket, waited bool) *waiter {
+	w := &waiter{ready: make(chan struct{})}
+	push := (*list[waiter]).pushBack
+	if waited {
+		push = (*list[waiter]).pushFront
+	}
+	push(&h.wait, &w.inHost, w)
+	if needsSocket {
+		push(&p.wait, &w.inPool, w)
+	}
+	return w
+}
+
+// await releases the lock while it waits.
+func (p *pool) await(ctx context.Context, w *waiter, timeout time.Duration) {
+	p.unlock()
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
-	case <-turn:
-		return nil
+	case <-w.ready:
 	case <-timer.C:
-		return errBusy
 	case <-ctx.Done():
-		return ctx.Err()
 	}
-}
-
-// leave takes a waiter out of the line. If its turn has come meanwhile, the
-// next one gets it.
-func (p *pool) leave(h *hostPool, turn chan struct{}) {
 	p.mu.Lock()
-	defer p.mu.Unlock()
-	for i, w := range h.wait {
-		if w == turn {
-			h.wait = append(h.wait[:i], h.wait[i+1:]...)
-			return
-		}
-	}
-	h.wake()
+	w.leave()
 }
 
-func (h *hostPool) wake() {
-	if len(h.wait) > 0 {
-		close(h.wait[0])
-		h.wait = h.wait[1:]
-	}
-}
-
-// take finds a connection that may be reused, newest first, and removes those
-// that never may again. The caller closes these.
-func (p *pool) take(h *hostPool, ans *answer) (c *conn, stale []*conn) {
-	now := p.now()
-	for i := len(h.h2) - 1; i >= 0; i-- {
-		c := h.h2[i]
-		if !p.expired(c, now) && c.serves(ans) && c.h2.Reserve() == nil {
-			p.unlink(c)
+// take finds a connection that may be reused, and drops those that never may again.
+func (p *pool) take(h *hostPool, r *connRequest, now time.Time) *conn {
+	for !r.alone && h.shared.front != nil {
+		switch c := h.shared.front.item; {
+		case p.expired(c, now) || !c.serves(r.ans):
+			p.drop(c)
+		case c.h2.reserve(c.refs, r.size):
 			c.refs++
-			return c, stale
-		}
-		if p.expired(c, now) || !c.serves(ans) || c.refs == 0 {
-			if p.drop(c) {
-				stale = append(stale, c)
-			}
+			return c
+		default:
+			c.inHost.remove() // until one of its requests ends
 		}
 	}
-	for n := len(h.idle); n > 0; n = len(h.idle) {
-		c := h.idle[n-1]
-		h.idle = h.idle[:n-1]
+	for h.idle.front != nil {
+		c := h.idle.front.item
+		if p.expired(c, now) || !c.serves(r.ans) || c.h2 != nil && !c.h2.reserve(0, r.size) {
+			p.drop(c)
+			continue
+		}
 		p.unlink(c)
-		if !p.expired(c, now) && c.serves(ans) {
-			c.refs = 1
-			return c, stale
+		c.refs = 1
+		if c.h2 != nil {
+			h.shared.pushBack(&c.inHost, c)
 		}
-		p.drop(c)
-		stale = append(stale, c)
+		return c
 	}
-	return nil, stale
+	return nil
 }
 
 // serves reports whether c leads where the latest answer says. A proxy's own
@@ -191,34 +287,48 @@ func (p *pool) expired(c *conn, now time.Time) bool {
 	return idle >= p.idleFor || c.keep > 0 && idle >= c.keep
 }
 
-// drop takes c out of the pool, and reports whether it can be closed now.
-func (p *pool) drop(c *conn) bool {
+// drop takes c out of the pool. It is closed when its last request ends.
+func (p *pool) drop(c *conn) {
 	if c.gone {
-		return false
+		return
 	}
-	c.gone = true
-	p.unlink(c)
-	h := c.host
-	h.idle = without(h.idle, c)
-	h.h2 = without(h.h2, c)
-	p.closedOne(h)
-	return c.refs == 0
+	p.detach(c)
+	if c.refs == 0 {
+		p.closing = append(p.closing, c)
+	}
 }
 
-func without(list []*conn, c *conn) []*conn {
-	for i, x := range list {
-		if x == c {
-			return append(list[:i], list[i+1:]...)
-		}
+func (p *pool) detach(c *conn) {
+	c.gone = true
+	p.unlink(c)
+	p.closedOne(c.host)
+}
+
+// retire stops new requests from using c.
+func (p *pool) retire(c *conn) {
+	p.mu.Lock()
+	p.drop(c)
+	p.unlock()
+}
+
+// dropIdleSince closes the connections of h that have been idle since before t.
+func (p *pool) dropIdleSince(h *hostPool, t time.Time) {
+	p.mu.Lock()
+	for h.idle.back != nil && h.idle.back.item.idleAt.Before(t) {
+		p.drop(h.idle.back.item)
 	}
-	return list
+	p.unlock()
 }
 
 // closedOne gives back the right to one connection.
 func (p *pool) closedOne(h *hostPool) {
 	h.open--
-	h.wake()
-	if h.open == 0 && len(h.wait) == 0 && p.hosts[h.key] == h {
+	wakeFirst(&h.wait)
+	p.forgetUnused(h)
+}
+
+func (p *pool) forgetUnused(h *hostPool) {
+	if h.open == 0 && h.wait.size == 0 && p.hosts[h.key] == h {
 		delete(p.hosts, h.key)
 	}
 }
@@ -226,8 +336,11 @@ func (p *pool) closedOne(h *hostPool) {
 // failed gives back the right to dial.
 func (p *pool) failed(h *hostPool) {
 	p.mu.Lock()
+	h.dialing--
+	h.burstEnd = time.Time{}
+	p.sockets--
 	p.closedOne(h)
-	p.mu.Unlock()
+	p.unlock()
 }
 
 // firstOf returns the address of h that worked last.
@@ -237,81 +350,68 @@ func (p *pool) firstOf(h *hostPool) netip.Addr {
 	return h.first
 }
 
-func (p *pool) worked(h *hostPool, a netip.Addr) {
+// opened records a successful dial.
+func (p *pool) opened(c *conn) {
 	p.mu.Lock()
-	h.first = a
-	p.mu.Unlock()
+	h := c.host
+	h.dialing--
+	h.first, h.http1 = c.remote.Addr(), c.h2 == nil
+	if h.http1 {
+		wakeFirst(&h.wait)
+	}
+	p.unlock()
 }
 
-// share makes a new HTTP/2 connection available to others. The caller holds
-// one request on it.
+// share offers an HTTP/2 connection to other requests once its limits are known.
 func (p *pool) share(c *conn) {
 	p.mu.Lock()
-	if !p.closed {
-		c.host.h2 = append(c.host.h2, c)
+	if !c.gone && c.refs > 0 {
+		c.host.shared.pushBack(&c.inHost, c)
+		wakeFirst(&c.host.wait)
 	}
-	p.mu.Unlock()
+	p.unlock()
 }
 
 // put ends one request on c: it's kept if reusable, else closed.
 func (p *pool) put(c *conn, reusable bool) {
-	var closing [2]*conn
 	p.mu.Lock()
+	defer p.unlock()
 	c.refs--
-	c.idleAt = p.now()
-	switch {
+	switch h := c.host; {
 	case c.gone:
 		if c.refs == 0 {
-			closing[0] = c
+			p.closing = append(p.closing, c)
 		}
-	case p.closed || !reusable:
-		if p.drop(c) {
-			closing[0] = c
-		}
-	case c.h2 != nil:
-		c.host.wake()
-		if c.refs == 0 {
-			closing[1] = p.link(c)
-		}
-	case len(c.host.idle) >= p.idlePerHost:
+	case p.closed, !reusable, c.refs == 0 && h.idle.size >= p.idlePerHost:
 		p.drop(c)
-		closing[0] = c
-	default:
-		c.host.idle = append(c.host.idle, c)
-		c.host.wake()
-		closing[1] = p.link(c)
-	}
-	p.mu.Unlock()
-	for _, c := range closing {
-		if c != nil {
-			c.close()
+	case c.refs > 0:
+		if c.inHost.list == nil {
+			h.shared.pushBack(&c.inHost, c)
 		}
+		wakeFirst(&h.wait)
+	default:
+		p.link(c)
+		wakeFirst(&h.wait)
 	}
 }
 
-// link puts c at the head of the idle list and returns the one that has to go
-// for it, if the list is full.
-func (p *pool) link(c *conn) (evicted *conn) {
-	c.prev, c.next = &p.root, p.root.next
-	c.prev.next, c.next.prev = c, c
-	p.count++
-	if p.count > p.idle {
-		evicted = p.root.prev
-		p.drop(evicted)
+// link makes c idle and evicts the least recently used connection if too many are.
+func (p *pool) link(c *conn) {
+	c.idleAt = p.now()
+	c.host.idle.pushFront(&c.inHost, c)
+	p.lru.pushFront(&c.inPool, c)
+	if p.count++; p.count > p.idle {
+		p.drop(p.lru.back.item)
 	}
 	if !p.armed && p.count > 0 {
 		p.arm()
 	}
-	return evicted
 }
 
 func (p *pool) unlink(c *conn) {
-	if c.next == nil {
-		return
-	}
-	c.prev.next, c.next.prev = c.next, c.prev
-	c.prev, c.next = nil, nil
-	p.count--
+	c.inHost.remove()
+	c.inPool.remove()
+	p.count = p.lru.size
 }
 
 func (p *pool) arm() {
@@ -327,55 +427,40 @@ func (p *pool) arm() {
 // sweep closes what has been idle too long.
 func (p *pool) sweep() {
 	p.mu.Lock()
+	defer p.unlock()
 	now := p.now()
-	var stale []*conn
-	for c := p.root.prev; c != &p.root; {
-		older := c
-		c = c.prev
-		if p.expired(older, now) {
-			p.drop(older)
-			stale = append(stale, older)
+	for k := p.lru.back; k != nil; {
+		c := k.item
+		k = k.prev
+		if p.expired(c, now) {
+			p.drop(c)
 		}
 	}
 	p.armed = false
 	if p.count > 0 && !p.closed {
 		p.arm()
 	}
-	p.mu.Unlock()
-	for _, c := range stale {
-		c.close()
-	}
 }
 
 // close closes what is idle; what is in use is closed when it's put back.
 func (p *pool) close() {
 	p.mu.Lock()
+	defer p.unlock()
 	p.closed = true
 	if p.timer != nil {
 		p.timer.Stop()
 	}
-	var stale []*conn
-	for _, h := range p.hosts {
-		for _, c := range append(append([]*conn(nil), h.idle...), h.h2...) {
-			if p.drop(c) {
-				stale = append(stale, c)
-			}
-		}
-		for len(h.wait) > 0 {
-			h.wake()
-		}
+	for p.lru.back != nil {
+		p.drop(p.lru.back.item)
 	}
-	p.mu.Unlock()
-	for _, c := range stale {
-		c.close()
+	for _, h := range p.hosts {
+		for h.wait.size > 0 {
+			wakeFirst(&h.wait)
+		}
 	}
 }
 
 func (c *conn) close() {
-	if c.h2 != nil {
-		_ = c.h2.Close()
-		return
-	}
 	// Not through TLS: a peer that doesn't read would hold the alert.
 	_ = c.tcp.Close()
 }
