@@ -21,6 +21,7 @@ var floors = map[string]int{
 	"":                     0,
 	"signing":              0,
 	"store/internal/row":   0,
+	"internal/core":        0,
 	"internal/accept":      0,
 	"internal/move":        0,
 	"receiver":             1,
@@ -50,16 +51,18 @@ var floors = map[string]int{
 
 // Sibling imports that the table allows, each with its reason.
 var siblings = map[string]string{
-	"cmd/surehook -> internal/cli":      "main starts the commands",
-	"internal/cli -> internal/app":      "the serve command starts the wiring",
-	"internal/cli -> internal/config":   "every command reads its options",
-	"internal/app -> internal/config":   "the wiring follows the options",
-	"internal/cli -> examples/events":   "the demo publishes the examples, from anywhere",
-	"store/internal/row -> ":            "what it writes down are the domain's values",
-	"internal/accept -> ":               "what it accepts are the domain's events",
-	"internal/api -> internal/sentinel": "it answers what callers see of sentinels",
-	"internal/move -> ":                 "its errors are the domain's",
-	"internal/cli -> internal/mcp":      "the mcp command starts it",
+	"cmd/surehook -> internal/cli":        "main starts the commands",
+	"internal/cli -> internal/app":        "the serve command starts the wiring",
+	"internal/cli -> internal/config":     "every command reads its options",
+	"internal/app -> internal/config":     "the wiring follows the options",
+	"internal/cli -> examples/events":     "the demo publishes the examples, from anywhere",
+	"store/internal/row -> ":              "what it writes down are the domain's values",
+	"internal/core -> ":                   "shared contracts use the domain's types",
+	"store/internal/row -> internal/core": "it has the SQL for claim classes",
+	"internal/accept -> ":                 "what it accepts are the domain's events",
+	"internal/api -> internal/sentinel":   "it answers what callers see of sentinels",
+	"internal/move -> ":                   "its errors are the domain's",
+	"internal/cli -> internal/mcp":        "the mcp command starts it",
 }
 
 // exempt packages may import anything of the module, and nothing on a floor

@@ -87,7 +87,7 @@ var Tables = []Table{
 	table("event_keys", of(Text, "id", "tenant"), of(Key, "key"), of(Bytes, "hash")),
 	table("sentinel_events", of(Int, "endpoint_key"), of(Text, "event_id", "tenant"), of(Key, "event_key")),
 	table("pending", of(Key, "event_key"), of(Int, "endpoint_key", "id", "due"), of(MayInt, "order_key"), of(Int, "sequence"),
-		of(Int32, "attempt", "first_attempt", "lost", "size"), of(MayInt, "inbox", "number")),
+		of(Int32, "attempt", "first_attempt", "lost", "replayed", "size"), of(MayInt, "inbox", "number")),
 	table("inboxes", of(Int, "key", "last", "dropped")),
 	table("pull_sessions", of(Int, "key"), of(Text, "tenant", "partner", "id"), of(Int, "created_at", "seen_at", "ended_at"), of(Text, "end_reason")),
 	table("attempts", of(Key, "key", "event_key"), of(Int, "endpoint_key"), of(UUID, "id"), of(Moment, "created_at"), of(Int, "duration_us", "next_due"),

@@ -8,15 +8,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/store/internal/row"
-)
-
-// A row that was lost with its node this often is a suspect: it is out alone,
-// of all suspects of the node, so that a crash says which one it was. And this
-// often, it is given up.
-const (
-	lostAlone = 3 // as in the statements below, and in the index pending_suspect
-	lostDead  = 8
 )
 
 // suspectRetry is the time until an endpoint whose suspects wait for another
@@ -26,16 +19,28 @@ const suspectRetry = time.Second
 const (
 	claimGate = `SELECT surehook.clock(), coalesce((SELECT version FROM surehook.endpoints WHERE key = $1 AND enabled AND NOT deleted), 0),
 		coalesce((SELECT ordered FROM surehook.endpoints WHERE key = $1), false),
-		EXISTS (SELECT 1 FROM surehook.pending WHERE lost >= 3 AND owner = $2)`
-	claimRows = `SELECT event_key, id, attempt, first_attempt, due, lost, size, coalesce(order_key, 0), sequence FROM surehook.pending
-		WHERE endpoint_key = $1 AND owner IS NULL AND due <= (SELECT surehook.clock()) AND (NOT $3 OR lost < 3 OR lost >= 8)
-		ORDER BY due, event_key LIMIT $2 FOR UPDATE SKIP LOCKED`
+		EXISTS (SELECT 1 FROM surehook.pending WHERE lost >= 3 AND owner = $2 AND lost >= $3)`
 	claimTake = `UPDATE surehook.pending p SET owner = $1 FROM unnest($3::bigint[]) x(event_key)
 		WHERE p.event_key = x.event_key AND p.endpoint_key = $2`
 	claimEvents = `SELECT ` + eventColumns + `, e.data FROM surehook.events e WHERE e.key = ANY($1)`
-	claimNext   = `SELECT coalesce((SELECT due FROM surehook.pending WHERE endpoint_key = $1 AND owner IS NULL AND (NOT $2 OR lost < 3) ORDER BY due LIMIT 1), 0),
-		CASE WHEN $2 THEN coalesce((SELECT min(due) FROM surehook.pending WHERE lost >= 3 AND owner IS NULL AND endpoint_key = $1), 0) ELSE 0 END`
 )
+
+// eligibleRows returns the FROM and WHERE clauses for the rows of a class at endpoint
+// $1, except those with $2 or more crashes that are not yet to be given up.
+func eligibleRows(class claim.Class) string {
+	return ` FROM surehook.pending WHERE endpoint_key = $1 AND ` + row.ClassCondition(class) + ` AND (lost < $2 OR lost >= 8)`
+}
+
+func claimRows(sel claim.Selection) string {
+	return `SELECT event_key, id, attempt, first_attempt, due, lost, size, coalesce(order_key, 0), sequence` + eligibleRows(sel.Class) +
+		` AND due <= (SELECT surehook.clock())` + row.ClaimOrder(sel) + ` LIMIT $3 FOR UPDATE SKIP LOCKED`
+}
+
+func claimNext(class claim.Class) string {
+	return `SELECT coalesce((SELECT due` + eligibleRows(class) + ` ORDER BY due LIMIT 1), 0),
+		CASE WHEN $2 < 8 THEN coalesce((SELECT min(due) FROM (SELECT due FROM surehook.pending
+			WHERE lost >= 3 AND lost >= $2 AND owner IS NULL AND endpoint_key = $1 OFFSET 0) suspects), 0) ELSE 0 END`
+}
 
 // candidate is a row that may be claimed.
 type candidate struct {
@@ -46,35 +51,55 @@ type candidate struct {
 
 // Claim implements surehook.Queue.
 func (s *Store) Claim(ctx context.Context, endpoint int64, limit, maxBytes int) (surehook.Claim, error) {
+	return claim.Oldest(ctx, s, endpoint, limit, maxBytes)
+}
+
+// ClaimByClass claims first attempts and retries separately. It is for the engine's use.
+func (s *Store) ClaimByClass(ctx context.Context, r claim.Request) ([]surehook.Claim, error) {
 	epoch := s.Lease().Epoch
-	var out surehook.Claim
+	var out []surehook.Claim
 	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) (err error) {
-		out, err = s.claim(ctx, tx, epoch, endpoint, limit, maxBytes)
+		out, err = s.claim(ctx, tx, epoch, r)
 		return err
 	})
 	if err != nil {
 		if gone(err) {
 			s.doubt(epoch) // an error must mean that nothing is held
 		}
-		return surehook.Claim{}, err
+		return nil, err
 	}
 	return out, nil
 }
 
-func (s *Store) claim(ctx context.Context, tx pgx.Tx, epoch, endpoint int64, limit, maxBytes int) (surehook.Claim, error) {
-	var out surehook.Claim
+func (s *Store) claim(ctx context.Context, tx pgx.Tx, epoch int64, r claim.Request) ([]surehook.Claim, error) {
+	out := make([]surehook.Claim, len(r.Selections))
 	// The lock on the node's own row makes sure that it lives until the commit;
 	// without a lease nothing is taken.
 	leased, err := tx.Exec(ctx, s.q(`SELECT 1 FROM surehook.nodes WHERE epoch = $1 FOR KEY SHARE`), epoch)
 	if err != nil || leased.RowsAffected() == 0 {
 		return out, err
 	}
-	g, err := s.gate(ctx, tx, epoch, endpoint)
+	g, err := s.gate(ctx, tx, epoch, r.Endpoint, r.Crashes.IsolateFrom)
 	if err != nil || g.version == 0 {
 		return out, err
 	}
-	out.Version = g.version
-	rows, err := s.candidates(ctx, tx, epoch, endpoint, limit, g.held)
+	for i, sel := range r.Selections {
+		if out[i], err = s.claimSelection(ctx, tx, epoch, r, sel, &g); err != nil {
+			return nil, err
+		}
+	}
+	for i, sel := range r.Selections {
+		if err := s.claimNext(ctx, tx, r.Endpoint, g.now, sel.Class, r.Crashes.SkipFrom(g.held), &out[i]); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+// claimSelection takes the rows of one selection, and sets g.held if one is isolated.
+func (s *Store) claimSelection(ctx context.Context, tx pgx.Tx, epoch int64, r claim.Request, sel claim.Selection, g *gate) (surehook.Claim, error) {
+	out, endpoint := surehook.Claim{Version: g.version}, r.Endpoint
+	rows, err := s.candidates(ctx, tx, epoch, endpoint, sel, r.Crashes.SkipFrom(g.held))
 	if err != nil {
 		return out, err
 	}
@@ -91,26 +116,23 @@ func (s *Store) claim(ctx context.Context, tx pgx.Tx, epoch, endpoint int64, lim
 			}
 		}
 	}
-	take, crashed, suspect := choose(rows, maxBytes)
+	take, crashed, suspect := choose(rows, sel.MaxBytes, r.Crashes.IsolateFrom)
+	g.held = g.held || suspect
 	if out.Rows, err = s.take(ctx, tx, epoch, endpoint, take); err != nil {
 		return out, err
 	}
-	if err := s.end(ctx, tx, endpoint, crashed, surehook.Crashed, g.now, true, 1); err != nil {
-		return out, err
-	}
-	err = s.claimNext(ctx, tx, endpoint, g.now, g.held || suspect, &out)
-	return out, err
+	return out, s.end(ctx, tx, endpoint, crashed, surehook.Crashed, g.now, true, 1)
 }
 
 // claimNext says when the endpoint should ask again. While a suspect is held,
 // the others that are due count as due in a moment: only they wait for it.
-func (s *Store) claimNext(ctx context.Context, tx pgx.Tx, endpoint, now int64, held bool, out *surehook.Claim) error {
+func (s *Store) claimNext(ctx context.Context, tx pgx.Tx, endpoint, now int64, class claim.Class, skipFrom int, out *surehook.Claim) error {
 	var next, other int64
-	if err := tx.QueryRow(ctx, s.q(claimNext), endpoint, held).Scan(&next, &other); err != nil {
+	if err := tx.QueryRow(ctx, s.q(claimNext(class)), endpoint, skipFrom).Scan(&next, &other); err != nil {
 		return err
 	}
 	if next != 0 && next < row.Parked {
-		out.Next, out.More = at(next), next <= now
+		out.Next, out.More = at(next), out.More || next <= now
 	}
 	if other == 0 || other >= row.Parked || out.More {
 		return nil
@@ -135,9 +157,9 @@ type gate struct {
 // gate looks whether the endpoint takes rows. For an ordered one it keeps other
 // claims and changes of the order out until the commit: which rows are first is
 // then this claim's to say.
-func (s *Store) gate(ctx context.Context, tx pgx.Tx, epoch, endpoint int64) (g gate, err error) {
+func (s *Store) gate(ctx context.Context, tx pgx.Tx, epoch, endpoint int64, isolateFrom int) (g gate, err error) {
 	look := func() error {
-		return tx.QueryRow(ctx, s.q(claimGate), endpoint, epoch).Scan(&g.now, &g.version, &g.ordered, &g.held)
+		return tx.QueryRow(ctx, s.q(claimGate), endpoint, epoch, isolateFrom).Scan(&g.now, &g.version, &g.ordered, &g.held)
 	}
 	if err = look(); err != nil || g.version == 0 || !g.ordered {
 		return g, err
@@ -150,8 +172,8 @@ func (s *Store) gate(ctx context.Context, tx pgx.Tx, epoch, endpoint int64) (g g
 }
 
 // candidates locks due rows.
-func (s *Store) candidates(ctx context.Context, tx pgx.Tx, epoch, endpoint int64, limit int, held bool) ([]candidate, error) {
-	rows, err := tx.Query(ctx, s.q(claimRows), endpoint, limit, held)
+func (s *Store) candidates(ctx context.Context, tx pgx.Tx, epoch, endpoint int64, sel claim.Selection, skipFrom int) ([]candidate, error) {
+	rows, err := tx.Query(ctx, s.q(claimRows(sel)), endpoint, skipFrom, sel.Limit)
 	if err != nil {
 		return nil, err
 	}
@@ -166,21 +188,21 @@ func (s *Store) candidates(ctx context.Context, tx pgx.Tx, epoch, endpoint int64
 
 // choose picks what one claim gives: rows up to maxBytes, and a suspect alone.
 // Rows that were lost too often are given up.
-func choose(rows []candidate, maxBytes int) (take []candidate, crashed []surehook.Delivery, suspect bool) {
+func choose(rows []candidate, maxBytes, isolateFrom int) (take []candidate, crashed []surehook.Delivery, suspect bool) {
 	size := 0
 	for _, c := range rows {
 		switch {
 		case suspect || (size >= maxBytes && len(take) > 0):
 			return take, crashed, suspect
-		case c.Lost >= lostDead:
+		case c.Lost >= claim.MaxCrashes:
 			crashed = append(crashed, c.Delivery)
 			continue
-		case c.Lost >= lostAlone && len(take) > 0:
+		case c.Lost >= isolateFrom && len(take) > 0:
 			return take, crashed, suspect
 		}
 		take = append(take, c)
 		size += c.size
-		suspect = c.Lost >= lostAlone
+		suspect = c.Lost >= isolateFrom
 	}
 	return take, crashed, suspect
 }

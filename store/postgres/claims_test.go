@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/store/storetest"
 )
 
@@ -53,13 +54,16 @@ func TestN02_ClaimsReadWhatIsDue(t *testing.T) {
 		args []any
 		most int
 	}{
-		{claimRows, []any{1, 50, false}, 400},   // of thousands that are due
-		{claimRows, []any{50, 50, false}, 400},  // of some
-		{claimRows, []any{101, 50, false}, 30},  // of none
-		{claimRows, []any{9999, 50, false}, 30}, // at no endpoint
-		{claimGate, []any{1, 1}, 30},
-		{claimNext, []any{1, false}, 30},
-		{claimNext, []any{101, true}, 30},
+		{claimRows(claim.Selection{Class: claim.Any}), []any{1, 8, 50}, 400},   // of thousands that are due
+		{claimRows(claim.Selection{Class: claim.Any}), []any{50, 8, 50}, 400},  // of some
+		{claimRows(claim.Selection{Class: claim.Any}), []any{101, 8, 50}, 30},  // of none
+		{claimRows(claim.Selection{Class: claim.Any}), []any{9999, 8, 50}, 30}, // at no endpoint
+		{claimGate, []any{1, 1, 3}, 30},
+		{claimRows(claim.Selection{Class: claim.First, Newest: true}), []any{1, 8, 50}, 30}, // does not walk over retries
+		{claimRows(claim.Selection{Class: claim.Retry}), []any{1, 8, 50}, 400},
+		{claimNext(claim.First), []any{1, 8}, 30},
+		{claimNext(claim.Any), []any{1, 8}, 30},
+		{claimNext(claim.Any), []any{101, 3}, 30},
 	} {
 		pages, plan := looked(t, s, c.sql, c.args...)
 		if pages > c.most || strings.Contains(plan, "Seq Scan on pending") || strings.Contains(plan, "attempts") {
@@ -87,14 +91,14 @@ func TestN01_AnOldSnapshotDoesNotSlowClaims(t *testing.T) {
 		t.Fatal(err)
 	}
 	churn(t, s, ep, 1, true)
-	before, _ := looked(t, s, claimRows, ep.Key, 50, false)
+	before, _ := looked(t, s, claimRows(claim.Selection{Class: claim.Any}), ep.Key, 8, 50)
 	churn(t, s, ep, 50, true)
-	after, plan := looked(t, s, claimRows, ep.Key, 50, false)
+	after, plan := looked(t, s, claimRows(claim.Selection{Class: claim.Any}), ep.Key, 8, 50)
 	if after > before+20 {
 		t.Errorf("%d pages after 5,000 deliveries, %d before\n%s", after, before, plan)
 	}
 	churn(t, s, ep, 50, false)
-	if after, plan = looked(t, s, claimRows, ep.Key, 50, false); after > before+5_000/20 {
+	if after, plan = looked(t, s, claimRows(claim.Selection{Class: claim.Any}), ep.Key, 8, 50); after > before+5_000/20 {
 		t.Errorf("%d pages after 5,000 more that were claimed\n%s", after, plan)
 	}
 }

@@ -94,8 +94,8 @@ const requeueNew = `WITH a AS (
 	SELECT event_key, max(number) AS number FROM surehook.attempts
 	WHERE endpoint_key = $1 AND event_key = ANY($3) AND key >= $6 GROUP BY event_key
 ), n AS (
-	INSERT INTO surehook.pending (event_key, endpoint_key, id, due, attempt, first_attempt, size, order_key, sequence)
-	SELECT x.event_key, $1, x.id, $2, coalesce(a.number, 0), coalesce(a.number, 0) + 1, x.size, nullif(x.order_key, 0), x.sequence
+	INSERT INTO surehook.pending (event_key, endpoint_key, id, due, attempt, first_attempt, size, order_key, sequence, replayed)
+	SELECT x.event_key, $1, x.id, $2, coalesce(a.number, 0), coalesce(a.number, 0) + 1, x.size, nullif(x.order_key, 0), x.sequence, 1
 	FROM unnest($3::bigint[], $4::bigint[], $5::int[], $7::bigint[], $8::bigint[]) x(event_key, id, size, order_key, sequence) LEFT JOIN a ON a.event_key = x.event_key
 	ORDER BY x.event_key RETURNING event_key
 ) DELETE FROM surehook.dead_letters d USING n WHERE d.endpoint_key = $1 AND d.event_key = n.event_key`

@@ -9,15 +9,8 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/store/internal/row"
-)
-
-// A row that was lost with its process this often is a suspect: it is claimed
-// alone, and only while no other suspect is held, so that a crash tells which of
-// them it was. And this often, it is given up.
-const (
-	lostAlone = 3 // as in the statements below, and in the index pending_suspects
-	lostDead  = 8
 )
 
 // suspectRetry is the time until an endpoint whose suspects wait for another
@@ -25,62 +18,86 @@ const (
 const suspectRetry = time.Second
 
 const (
-	claimRows = `SELECT p.event_key, p.id, p.attempt, p.first_attempt, p.due, p.lost, ` + eventColumns + `, e.data
-		FROM pending p JOIN events e ON e.key = p.event_key
-		WHERE p.endpoint_key = ? AND p.owner IS NULL AND p.due <= ?`
-	claimOrder = ` ORDER BY p.due, p.event_key LIMIT ?`
-	claimAny   = claimRows + claimOrder
-	claimOther = claimRows + ` AND (p.lost < 3 OR p.lost >= 8)` + claimOrder // while a suspect is held
-
-	nextAny     = `SELECT due FROM pending WHERE endpoint_key = ? AND owner IS NULL ORDER BY due LIMIT 1`
-	nextOther   = `SELECT due FROM pending WHERE endpoint_key = ? AND owner IS NULL AND lost < 3 ORDER BY due LIMIT 1`
-	nextSuspect = `SELECT due FROM pending WHERE lost >= 3 AND owner IS NULL AND endpoint_key = ? ORDER BY due LIMIT 1`
-	heldSuspect = `SELECT EXISTS (SELECT 1 FROM pending WHERE lost >= 3 AND owner = ?)`
+	nextSuspect = `SELECT due FROM pending WHERE lost >= 3 AND owner IS NULL AND endpoint_key = ?1 AND lost >= ?2 ORDER BY due LIMIT 1`
+	heldSuspect = `SELECT EXISTS (SELECT 1 FROM pending WHERE lost >= 3 AND owner = ? AND lost >= ?)`
 )
+
+var classIndexes = [...]string{claim.First: "pending_first", claim.Retry: "pending_retry", claim.Any: "pending_due"}
+
+// eligibleRows returns the FROM and WHERE clauses for the rows of a class at endpoint
+// ?1, except those with ?2 or more crashes that are not yet to be given up.
+func eligibleRows(class claim.Class, join string) string {
+	return ` FROM pending p INDEXED BY ` + classIndexes[class] + join +
+		` WHERE endpoint_key = ?1 AND p.` + row.ClassCondition(class) + ` AND (lost < ?2 OR lost >= 8)`
+}
+
+// claimScope is the state that the selections of one claim share.
+type claimScope struct {
+	endpoint int64
+	now      time.Time
+	crashes  claim.CrashPolicy
+	held     bool // this epoch holds an isolated delivery
+}
+
+func (q *claimScope) skipFrom() int { return q.crashes.SkipFrom(q.held) }
 
 // errEnough ends a query that has given what was wanted.
 var errEnough = errors.New("enough")
 
 // Claim implements surehook.Queue.
-func (s *Store) Claim(_ context.Context, endpoint int64, limit, maxBytes int) (surehook.Claim, error) {
-	var out surehook.Claim
-	err := s.write(limit, func(c *conn) error {
-		out = surehook.Claim{}
-		ordered := false
-		if _, err := c.one(`SELECT version, ordered FROM endpoints WHERE key = ? AND enabled = 1 AND deleted = 0`, []any{endpoint}, func(st *sqlite3.Stmt) error {
-			out.Version, ordered = st.ColumnInt64(0), st.ColumnBool(1)
+func (s *Store) Claim(ctx context.Context, endpoint int64, limit, maxBytes int) (surehook.Claim, error) {
+	return claim.Oldest(ctx, s, endpoint, limit, maxBytes)
+}
+
+// ClaimByClass claims first attempts and retries separately. It is for the engine's use.
+func (s *Store) ClaimByClass(_ context.Context, r claim.Request) ([]surehook.Claim, error) {
+	out, rows := make([]surehook.Claim, len(r.Selections)), 0
+	for _, sel := range r.Selections {
+		rows += sel.Limit
+	}
+	err := s.write(rows, func(c *conn) error {
+		clear(out)
+		version, ordered := int64(0), false
+		if _, err := c.one(`SELECT version, ordered FROM endpoints WHERE key = ? AND enabled = 1 AND deleted = 0`, []any{r.Endpoint}, func(st *sqlite3.Stmt) error {
+			version, ordered = st.ColumnInt64(0), st.ColumnBool(1)
 			return nil
-		}); err != nil || out.Version == 0 {
+		}); err != nil || version == 0 {
 			return err
 		}
-		held, err := c.int64(heldSuspect, s.epoch.Load())
+		held, err := c.int64(heldSuspect, s.epoch.Load(), r.Crashes.IsolateFrom)
 		if err != nil {
 			return err
 		}
-		now, left := s.now(), limit
-		if ordered {
-			n, err := park(c, endpoint, limit, now, held == 1)
-			if err != nil {
+		q := &claimScope{endpoint: r.Endpoint, now: s.now(), crashes: r.Crashes, held: held == 1}
+		for i, sel := range r.Selections {
+			out[i].Version = version
+			if ordered {
+				n, err := park(c, q, sel)
+				if err != nil {
+					return err
+				}
+				sel.Limit -= n
+			}
+			if err := s.claim(c, q, sel, &out[i]); err != nil {
 				return err
 			}
-			left -= n
 		}
-		if err := s.claim(c, endpoint, left, maxBytes, now, held == 1, &out); err != nil {
-			return err
+		for i, sel := range r.Selections {
+			if err := claimNext(c, q, sel.Class, &out[i]); err != nil {
+				return err
+			}
 		}
-		if len(out.Rows) > 0 && out.Rows[0].Delivery.Lost >= lostAlone {
-			held = 1
-		}
-		return claimNext(c, endpoint, now, held == 1, &out)
+		return nil
 	})
 	return out, err
 }
 
 // claimNext says when the endpoint should ask again. While a suspect is held,
 // the others that are due count as due in a moment: only they wait for it.
-func claimNext(c *conn, endpoint int64, now time.Time, held bool, out *surehook.Claim) error {
+func claimNext(c *conn, q *claimScope, class claim.Class, out *surehook.Claim) error {
+	now := q.now
 	first := func(sql string) (due time.Time, err error) {
-		_, err = c.one(sql, []any{endpoint}, func(st *sqlite3.Stmt) error {
+		_, err = c.one(sql, []any{q.endpoint, q.skipFrom()}, func(st *sqlite3.Stmt) error {
 			if ms := st.ColumnInt64(0); ms < row.Parked {
 				due = at(ms)
 			}
@@ -88,16 +105,12 @@ func claimNext(c *conn, endpoint int64, now time.Time, held bool, out *surehook.
 		})
 		return due, err
 	}
-	sql := nextAny
-	if held {
-		sql = nextOther
-	}
 	var err error
-	if out.Next, err = first(sql); err != nil {
+	if out.Next, err = first(`SELECT due` + eligibleRows(class, "") + ` ORDER BY due LIMIT 1`); err != nil {
 		return err
 	}
 	out.More = !out.Next.IsZero() && !out.Next.After(now)
-	if !held || out.More {
+	if q.skipFrom() == claim.MaxCrashes || out.More {
 		return nil
 	}
 	suspect, err := first(nextSuspect)
@@ -113,23 +126,22 @@ func claimNext(c *conn, endpoint int64, now time.Time, held bool, out *surehook.
 	return nil
 }
 
-func (s *Store) claim(c *conn, endpoint int64, limit, maxBytes int, now time.Time, held bool, out *surehook.Claim) error {
+func (s *Store) claim(c *conn, q *claimScope, sel claim.Selection, out *surehook.Claim) error {
+	endpoint, now := q.endpoint, q.now
 	var crashed []surehook.Delivery
 	epoch, size, full := s.epoch.Load(), 0, false
-	sql := claimAny
-	if held {
-		sql = claimOther
-	}
-	err := c.each(sql, []any{endpoint, now, limit}, func(st *sqlite3.Stmt) error {
+	sql := `SELECT p.event_key, p.id, p.attempt, p.first_attempt, p.due, p.lost, ` + eventColumns + `, e.data` +
+		eligibleRows(sel.Class, ` JOIN events e ON e.key = p.event_key`) + ` AND due <= ?3` + row.ClaimOrder(sel) + ` LIMIT ?4`
+	err := c.each(sql, []any{endpoint, q.skipFrom(), now, sel.Limit}, func(st *sqlite3.Stmt) error {
 		d := surehook.Delivery{EventKey: st.ColumnInt64(0), EndpointKey: endpoint, ID: st.ColumnInt64(1), Epoch: epoch,
 			Attempt: st.ColumnInt(2), FirstAttempt: st.ColumnInt(3), Due: at(st.ColumnInt64(4)), Lost: st.ColumnInt(5)}
 		switch {
 		case full:
 			return errEnough
-		case d.Lost >= lostDead:
+		case d.Lost >= claim.MaxCrashes:
 			crashed = append(crashed, d)
 			return nil
-		case d.Lost >= lostAlone && len(out.Rows) > 0:
+		case d.Lost >= q.crashes.IsolateFrom && len(out.Rows) > 0:
 			return errEnough
 		}
 		e, err := scanEvent(st, 6)
@@ -139,7 +151,8 @@ func (s *Store) claim(c *conn, endpoint int64, limit, maxBytes int, now time.Tim
 		e.Data = st.ColumnBlob(6+eventColumnCount, nil)
 		out.Rows = append(out.Rows, surehook.Claimed{Delivery: d, Event: e})
 		size += len(e.Data)
-		full = size >= maxBytes || d.Lost >= lostAlone
+		isolated := d.Lost >= q.crashes.IsolateFrom
+		full, q.held = size >= sel.MaxBytes || isolated, q.held || isolated
 		return nil
 	})
 	if err != nil && !errors.Is(err, errEnough) {

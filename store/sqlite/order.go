@@ -5,6 +5,7 @@ import (
 
 	"github.com/ncruces/go-sqlite3"
 
+	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -19,25 +20,19 @@ import (
 const (
 	// parkRows parks those of the rows that a claim would find which can't go. One
 	// that is out is waited for whatever its place: a replay may come before it.
-	parkRows = `UPDATE pending SET due = ?1 WHERE +order_key IS NOT NULL AND endpoint_key = ?2 AND event_key IN (
-			SELECT c.event_key FROM pending c WHERE c.endpoint_key = ?2 AND c.owner IS NULL AND c.due <= ?3`
-	parkBlocked = ` ORDER BY c.due, c.event_key LIMIT ?4)
-		AND (EXISTS (SELECT 1 FROM pending b WHERE b.endpoint_key = ?2 AND b.order_key = pending.order_key AND b.sequence < pending.sequence)
-			OR EXISTS (SELECT 1 FROM pending b WHERE b.endpoint_key = ?2 AND b.order_key = pending.order_key AND b.owner IS NOT NULL))`
-	parkAny   = parkRows + parkBlocked
-	parkOther = parkRows + ` AND (c.lost < 3 OR c.lost >= 8)` + parkBlocked // while a suspect is held
+	parkRows    = `UPDATE pending SET due = ?5 WHERE +order_key IS NOT NULL AND endpoint_key = ?1 AND event_key IN (SELECT event_key`
+	parkBlocked = ` LIMIT ?4)
+		AND (EXISTS (SELECT 1 FROM pending b WHERE b.endpoint_key = ?1 AND b.order_key = pending.order_key AND b.sequence < pending.sequence)
+			OR EXISTS (SELECT 1 FROM pending b WHERE b.endpoint_key = ?1 AND b.order_key = pending.order_key AND b.owner IS NOT NULL))`
 
 	unparkFirst = `UPDATE pending SET due = ?1 WHERE due = ?2 AND endpoint_key = ?3 AND event_key IN (
 		SELECT c.event_key FROM pending c WHERE c.endpoint_key = ?3 AND c.order_key = ?4 ORDER BY c.sequence LIMIT ?5)`
 )
 
 // park parks what a claim would find and can't have, and gives its number.
-func park(c *conn, endpoint int64, limit int, now time.Time, held bool) (int, error) {
-	sql := parkAny
-	if held {
-		sql = parkOther
-	}
-	n, err := c.exec(sql, row.Parked, endpoint, now, limit)
+func park(c *conn, q *claimScope, sel claim.Selection) (int, error) {
+	sql := parkRows + eligibleRows(sel.Class, "") + ` AND due <= ?3` + row.ClaimOrder(sel) + parkBlocked
+	n, err := c.exec(sql, q.endpoint, q.skipFrom(), q.now, sel.Limit, row.Parked)
 	return int(n), err
 }
 

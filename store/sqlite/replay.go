@@ -91,7 +91,7 @@ func (s *Store) requeue(c *conn, event, endpoint int64, now time.Time) (bool, er
 	if err != nil {
 		return false, err
 	}
-	_, err = c.exec(`INSERT INTO pending (event_key, endpoint_key, id, attempt, first_attempt, due, order_key, sequence) VALUES (?,?,?,?,?,?,nullif(?,0),?)`,
+	_, err = c.exec(`INSERT INTO pending (event_key, endpoint_key, id, attempt, first_attempt, due, order_key, sequence, replayed) VALUES (?,?,?,?,?,?,nullif(?,0),?,1)`,
 		event, endpoint, s.keys.take(1), attempt, attempt+1, now, order, sequence)
 	return err == nil, err
 }

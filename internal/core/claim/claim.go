@@ -1,0 +1,95 @@
+// Package claim is the contract by which the dispatcher takes due deliveries from
+// a store. It extends surehook.Queue.Claim, which cannot change, with separate
+// queues for first attempts and retries, so that neither waits behind the other.
+package claim
+
+import (
+	"context"
+
+	"github.com/surehook/surehook"
+)
+
+// Class is a subset of an endpoint's pending deliveries.
+type Class int
+
+// The classes. Every delivery is in either First or Retry.
+const (
+	First Class = iota // neither attempted nor replayed
+	Retry              // attempted before, or replayed
+	Any
+)
+
+// Selection asks for due deliveries of one class.
+type Selection struct {
+	Class    Class
+	Limit    int
+	MaxBytes int  // the claim stops after the delivery that reaches this much event data
+	Newest   bool // the most recently due first, instead of the oldest
+}
+
+// MaxCrashes is the value of surehook.Delivery.Lost at which a claim turns a
+// delivery into a dead letter.
+const MaxCrashes = 8
+
+// CrashPolicy restricts deliveries that may be crashing the process. Its values
+// are compared with surehook.Delivery.Lost, and must be 3 to MaxCrashes because
+// the stores index only those rows.
+type CrashPolicy struct {
+	IsolateFrom int // a node holds only one such delivery at a time
+	DeferFrom   int // such deliveries are not claimed
+}
+
+// DefaultCrashPolicy is the policy of surehook.Queue.Claim.
+var DefaultCrashPolicy = CrashPolicy{IsolateFrom: 3, DeferFrom: MaxCrashes}
+
+// SkipFrom returns the crash count from which a claim must skip deliveries,
+// given whether the node already holds an isolated one.
+func (p CrashPolicy) SkipFrom(holdsIsolated bool) int {
+	if holdsIsolated {
+		return p.IsolateFrom
+	}
+	return p.DeferFrom
+}
+
+// Request is one claim for one endpoint.
+type Request struct {
+	Endpoint   int64
+	Selections []Selection
+	Crashes    CrashPolicy
+}
+
+// Claimer is a store that can claim by class.
+type Claimer interface {
+	// ClaimByClass follows the rules of surehook.Queue.Claim and returns one result
+	// per selection. More and Next refer to the selection's class. After an error,
+	// nothing is claimed.
+	ClaimByClass(ctx context.Context, r Request) ([]surehook.Claim, error)
+}
+
+// Oldest implements surehook.Queue.Claim with a Claimer.
+func Oldest(ctx context.Context, c Claimer, endpoint int64, limit, maxBytes int) (surehook.Claim, error) {
+	claims, err := c.ClaimByClass(ctx, Request{Endpoint: endpoint, Crashes: DefaultCrashPolicy,
+		Selections: []Selection{{Class: Any, Limit: limit, MaxBytes: maxBytes}}})
+	if err != nil {
+		return surehook.Claim{}, err
+	}
+	return claims[0], nil
+}
+
+// For returns the queue's Claimer. A store that implements only the public
+// contract gets one that ignores classes and returns the oldest deliveries.
+func For(q surehook.Queue) Claimer {
+	if c, ok := q.(Claimer); ok {
+		return c
+	}
+	return singleQueue{q}
+}
+
+type singleQueue struct{ queue surehook.Queue }
+
+func (q singleQueue) ClaimByClass(ctx context.Context, r Request) ([]surehook.Claim, error) {
+	claims := make([]surehook.Claim, len(r.Selections))
+	var err error
+	claims[0], err = q.queue.Claim(ctx, r.Endpoint, r.Selections[0].Limit, r.Selections[0].MaxBytes)
+	return claims, err
+}

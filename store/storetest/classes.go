@@ -1,0 +1,80 @@
+package storetest
+
+import (
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/claim"
+)
+
+// These tests apply only to stores that implement the optional claim.Claimer.
+var classTests = map[string]func(*env){
+	"ClaimByClass/separates first attempts from retries and replays": withClaimer(claimSeparatesClasses),
+	"ClaimByClass/newest first keeps the order of a sequence":        withClaimer(claimNewestKeepsOrder),
+	"ClaimByClass/follows the crash policy":                          withClaimer(claimFollowsCrashPolicy),
+}
+
+type claimFunc func(*surehook.Endpoint, claim.CrashPolicy, ...claim.Selection) []surehook.Claim
+
+func withClaimer(test func(*env, claimFunc)) func(*env) {
+	return func(e *env) {
+		if _, ok := e.s.(claim.Claimer); !ok {
+			return
+		}
+		test(e, func(ep *surehook.Endpoint, p claim.CrashPolicy, selections ...claim.Selection) []surehook.Claim {
+			for i := range selections {
+				selections[i].MaxBytes = 1 << 20
+			}
+			out, err := claim.For(e.s).ClaimByClass(e.ctx, claim.Request{Endpoint: ep.Key, Crashes: p, Selections: selections})
+			e.ok(err)
+			return out
+		})
+	}
+}
+
+func claimSeparatesClasses(e *env, take claimFunc) {
+	ep, other := e.endpoint(), e.endpoint()
+	failed, missed := e.publish(true, ep)[0], e.publish(false, other)[0]
+	e.record(e.outcome(failed, surehook.Again))
+	e.clock.Advance(time.Hour)
+	_, err := e.s.Replay(e.ctx, ep.Key, []int64{missed.EventKey}, nil)
+	e.ok(err)
+	fresh := e.free(ep, 4)
+
+	got := take(ep, claim.DefaultCrashPolicy, claim.Selection{Class: claim.First, Limit: 1, Newest: true})
+	e.same("newest first attempt", claimed(got[0]), []int64{fresh[3].ID})
+	got = take(ep, claim.DefaultCrashPolicy, claim.Selection{Class: claim.First, Limit: 9}, claim.Selection{Class: claim.Retry, Limit: 1})
+	e.same("first attempts", claimed(got[0]), []int64{fresh[0].ID, fresh[1].ID, fresh[2].ID})
+	e.same("retries", claimed(got[1]), []int64{failed.ID})
+	e.same("more of each class", []bool{got[0].More, got[1].More}, []bool{false, true})
+	got = take(ep, claim.DefaultCrashPolicy, claim.Selection{Class: claim.Retry, Limit: 9})
+	e.same("replays", len(got[0].Rows), 1)
+}
+
+func claimNewestKeepsOrder(e *env, take claimFunc) {
+	ep := e.endpoint(func(ep *surehook.Endpoint) { ep.Ordered = true })
+	var ids, got []int64
+	for range 3 {
+		ev := e.event()
+		ev.Owner = "order-1"
+		ids = append(ids, e.append(surehook.Append{Event: ev, Targets: []surehook.Target{{EndpointKey: ep.Key, Ordered: true}}})[0].Deliveries[0].ID)
+	}
+	for range 4 {
+		got = append(got, claimed(take(ep, claim.DefaultCrashPolicy, claim.Selection{Class: claim.First, Limit: 1, Newest: true})[0])...)
+	}
+	e.same("claimed", got, ids[:1])
+}
+
+func claimFollowsCrashPolicy(e *env, take claimFunc) {
+	ep, all := e.endpoint(), claim.Selection{Class: claim.First, Limit: 9}
+	e.free(ep, 3)
+	for range 5 {
+		e.same("claimed together below IsolateFrom", len(take(ep, claim.CrashPolicy{IsolateFrom: 6, DeferFrom: 8}, all)[0].Rows), 3)
+		e.reopen()
+	}
+	got := take(ep, claim.CrashPolicy{IsolateFrom: 3, DeferFrom: 5}, all)[0]
+	e.same("deferred rows, more, no next time", []any{len(got.Rows), got.More, got.Next.IsZero()}, []any{0, false, false})
+	for _, want := range []int{1, 0} {
+		e.same("isolated rows", len(take(ep, claim.CrashPolicy{IsolateFrom: 5, DeferFrom: 8}, all)[0].Rows), want)
+	}
+}
