@@ -1,0 +1,107 @@
+package limiter
+
+import "time"
+
+const (
+	latencyTolerance   = 1.3                   // multiple of the baseline that is still stable
+	latencySlack       = 20 * time.Millisecond // added to it for scheduling and network jitter
+	minRound, maxRound = 8, 32                 // requests in a round
+)
+
+type verdict int
+
+const (
+	keep verdict = iota
+	decrease
+	restore
+)
+
+// latencyMonitor detects a receiver that queues requests. A queue delays nearly
+// every response, while ordinary variance delays only some.
+type latencyMonitor struct {
+	baseline float64 // mean latency without a queue, in nanoseconds
+	round    round
+	trial    trial
+}
+
+// round is a sample of consecutively started requests. Sampling by completion
+// instead would favor the fast ones.
+type round struct {
+	id                                     int
+	size, started                          float64
+	samples, slow, fast, latency, inFlight float64 // sums over the successes
+}
+
+// trial is a decrease whose effect the next round measures.
+type trial struct {
+	limit    float64 // before the decrease; 0 if there is no trial
+	expected float64 // a mean latency below this confirms a queue
+}
+
+func (m *latencyMonitor) slow(took time.Duration) bool {
+	return m.baseline > 0 && float64(took) > m.baseline*latencyTolerance+float64(latencySlack)
+}
+
+// stable reports whether a response with this latency permits growth.
+func (m *latencyMonitor) stable(took time.Duration) bool { return m.trial.limit == 0 && !m.slow(took) }
+
+// restart begins a new round and ends the trial.
+func (m *latencyMonitor) restart() { m.round, m.trial = round{id: m.round.id + 1}, trial{} }
+
+// start returns the round that a new request belongs to, or -1.
+func (m *latencyMonitor) start(limit float64) int {
+	r := &m.round
+	if r.started == 0 {
+		r.size = min(max(limit, minRound), maxRound)
+	}
+	if r.started >= r.size {
+		return -1
+	}
+	r.started++
+	return r.id
+}
+
+// done records the end of a request, and reports whether its round is complete.
+// A round does not wait for its slowest eighth.
+func (m *latencyMonitor) done(req Request, took time.Duration, succeeded bool) bool {
+	r := &m.round
+	switch {
+	case req.round != r.id:
+		return false
+	case !succeeded:
+		r.started-- // another request takes its place
+		return false
+	}
+	r.samples++
+	r.latency += float64(took)
+	r.inFlight += float64(req.inFlight)
+	if m.slow(took) {
+		r.slow++
+	} else if float64(took) < m.baseline/2 {
+		r.fast++
+	}
+	return r.samples >= r.size*7/8
+}
+
+// evaluate ends a round. It may return a new limit, which is not below floor.
+func (m *latencyMonitor) evaluate(limit, floor float64) (verdict, float64) {
+	r := m.round
+	mean, load := r.latency/r.samples, min(r.inFlight/r.samples, limit)
+	queueing, last := r.slow >= 0.85*r.samples, m.trial
+	m.restart()
+	switch {
+	case queueing && last.limit > 0 && mean > last.expected:
+		m.baseline = mean
+		return restore, last.limit
+	case m.baseline == 0 || (queueing && load <= floor):
+		m.baseline = max(mean, 1)
+	case queueing:
+		lowered := max(load*min(max(1.15*m.baseline/mean, 0.5), 0.75), floor)
+		// A queue shortens in proportion to the load. A third of that effect is enough.
+		m.trial = trial{limit: limit, expected: mean * (1 - (1-lowered/load)/3)}
+		return decrease, lowered
+	case mean < m.baseline || load <= floor || r.fast >= r.samples/8: // fast responses rule out a queue
+		m.baseline += (mean - m.baseline) / 4
+	}
+	return keep, 0
+}
