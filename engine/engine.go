@@ -66,8 +66,8 @@ type Options struct {
 	DefaultConcurrency int
 
 	APIOnly       bool // take events in alone: other nodes on the same store deliver them
-	MaxInFlight   int  // requests over all endpoints; 1024
-	MaxMemory     int  // bytes of events held for delivery; 16 MiB
+	MaxInFlight   int  // requests over all endpoints; 4096, or less if the open file limit requires it
+	MaxMemory     int  // bytes of events queued for delivery; 16 MiB. Requests in flight may hold four times as much
 	MaxEventBytes int  // of one event's data; 1 MiB
 	MaxSubjects   int  // of one event; 16
 	MaxWebhooks   int  // endpoints a scope; 20, negative: unlimited
@@ -191,9 +191,15 @@ func New(opt Options) (*Engine, error) {
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
+	files := openFileLimit()
+	requests, connections := socketLimits(opt.MaxInFlight, files)
+	if requests < opt.MaxInFlight && !opt.APIOnly {
+		opt.Logger.Warn("the open file limit lowers the maximum number of requests in flight; raise it with ulimit -n or LimitNOFILE",
+			"open_files", files, "max_in_flight", requests, "configured", opt.MaxInFlight)
+	}
 	client, err := egress.New(egress.Config{AllowNetworks: opt.AllowNetworks, OwnHosts: opt.OwnHosts, Proxy: opt.EgressProxy,
 		RootCAs: opt.RootCAs, ClientCertificates: opt.ClientCertificates, Resolver: opt.Resolver, Dial: opt.Dial, DNSCache: max(opt.DNSCache, 0),
-		MaxConnsPerHost: opt.MaxInFlight, MaxIdlePerHost: 256, MaxIdle: 2 * opt.MaxInFlight})
+		MaxConns: connections, MaxConnsPerHost: connections, MaxIdlePerHost: 1024, MaxIdle: min(connections, max(requests, 2048))})
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
@@ -204,7 +210,7 @@ func New(opt Options) (*Engine, error) {
 	e.handoff = newHandoff(opt.Handoff, opt.Logger)
 	e.disp = dispatch.New(dispatch.Options{Store: opt.Store, Client: client, Keyring: keys, Logger: opt.Logger, Now: opt.Now,
 		Random: opt.Random, NewID: e.newULID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace,
-		Off: opt.APIOnly, MaxInFlight: opt.MaxInFlight, MaxMemory: opt.MaxMemory, DisabledEvent: e.disabledEvent, OnDisabled: e.onDisabled,
+		Off: opt.APIOnly, MaxInFlight: requests, MaxMemory: opt.MaxMemory, DisabledEvent: e.disabledEvent, OnDisabled: e.onDisabled,
 		Gone: e.gone, Held: e.suspended, Window: opt.window(), Refresh: e.reload, DefaultConcurrency: opt.DefaultConcurrency})
 	return e, nil
 }
@@ -213,7 +219,7 @@ func setDefaults(o *Options) {
 	if o.Version == "" {
 		o.Version = "dev"
 	}
-	o.MaxInFlight = orDefault(o.MaxInFlight, 1024)
+	o.MaxInFlight = orDefault(o.MaxInFlight, 4096)
 	o.MaxMemory = orDefault(o.MaxMemory, 16<<20)
 	o.MaxEventBytes = orDefault(o.MaxEventBytes, accept.Usual.Bytes)
 	o.MaxSubjects = orDefault(o.MaxSubjects, accept.Usual.Subjects)

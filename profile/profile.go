@@ -68,6 +68,10 @@ type Profile struct {
 	Throttle   []int           // statuses that slow the endpoint's lane down
 	Disable    DisableRule
 
+	// FixedSchedule means that the retry schedule is part of the contract with the
+	// receiver, so no circuit breaker postpones attempts.
+	FixedSchedule bool
+
 	Timeout          time.Duration // of one attempt
 	ConnectTimeout   time.Duration // its share for connecting; 0: all of it
 	MaxAge           time.Duration // how long after its event was accepted a delivery's first run may begin; 0: for ever

@@ -89,6 +89,7 @@ func sentinel() Profile {
 	}
 	p.Final = []Statuses{{413, 413}}
 	p.FinalCodes = []surehook.Code{surehook.SecretUnavailable}
+	p.FixedSchedule = true
 	p.Gone = false
 	p.Disable = DisableRule{}
 	p.ConnectTimeout = 0

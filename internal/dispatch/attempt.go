@@ -70,7 +70,7 @@ func (d *Dispatcher) request(ctx context.Context, r *route, p *parcel, a *sureho
 }
 
 // attempt makes a row's next attempt and hands its outcome to the recorder.
-func (l *lane) attempt(t turn) {
+func (l *lane) attempt(t *turn) {
 	d, r := l.d, t.route
 	var a *surehook.Attempt
 	var res egress.Result
@@ -81,7 +81,7 @@ func (l *lane) attempt(t turn) {
 		a, res = d.safeSend(d.ctx, r, t.parcel, t.Attempt+1)
 	}
 	if res.Cancelled {
-		l.finished(end{mute: true, probe: t.probe})
+		l.finished(t, feedback{})
 		d.recorder.put(result{Outcome: surehook.Outcome{Delivery: t.Delivery, Decision: surehook.Release}, lane: l})
 		return
 	}
@@ -89,12 +89,7 @@ func (l *lane) attempt(t turn) {
 	later := retry.After(res.RetryAfter, d.now())
 	o.Decision, o.Wait = d.decide(r, a, t.FirstAttempt, later)
 	a.Status = statusOf(o.Decision)
-	e := end{ok: o.Decision == surehook.Finish, mute: a.Code.Ours(), probe: t.probe,
-		throttled: r.profile.Throttles(a.HTTPStatus), pause: min(later, probeLatest)}
-	if a.Code == surehook.Status410 && r.profile.Gone {
-		e.throttled, e.pause = true, probeLatest // nothing more is sent while the disabling is written
-	}
-	l.finished(e)
+	l.finished(t, r.feedback(a, later))
 	d.observe(Try{Endpoint: r.Endpoint, Event: t.parcel.event, Attempt: a, Decision: o.Decision, Wait: o.Wait,
 		Host: r.host(), First: t.FirstAttempt == 1 && t.Attempt == 0})
 	d.recorder.put(result{Outcome: o, lane: l, rule: r.rule(d), occurred: t.parcel.event.OccurredAt})

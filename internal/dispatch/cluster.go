@@ -46,19 +46,37 @@ func mix(v uint64) uint64 {
 
 // cap is what this node may have in flight at the endpoint: nothing while it is
 // paused, and never anything where events are pulled. Callers hold mu.
-func (l *lane) cap() int {
-	if l.route.Limits.Paused || l.route.Pulled() {
+func (l *lane) cap(lease *surehook.Lease) int {
+	switch {
+	case l.route.Limits.Paused || l.route.Pulled():
 		return 0
+	case l.route.adaptive:
+		return l.route.concurrency
 	}
-	lease := l.d.store.Lease()
-	return share(&lease, l.key, l.route.concurrency)
+	return share(lease, l.key, l.route.concurrency)
+}
+
+// setBounds gives the limiter this node's part of the endpoint's concurrency, and
+// reports whether the node may send at all. Callers hold mu.
+func (l *lane) setBounds(lease *surehook.Lease) bool {
+	maximum := l.cap(lease)
+	switch {
+	case maximum == 0:
+		return false
+	case l.route.adaptive:
+		l.limiter.SetBounds(max(initialConcurrency/max(len(lease.Nodes), 1), 1), maximum)
+	default:
+		l.limiter.SetBounds(maximum, maximum)
+	}
+	return true
 }
 
 // mine tells whether this node sends to the endpoint at all.
 func (l *lane) mine() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.cap() > 0
+	lease := l.d.store.Lease()
+	return l.cap(&lease) > 0
 }
 
 // atRate sets the limiter to this node's part of the endpoint's rate. Where one
@@ -68,9 +86,9 @@ func (l *lane) atRate() {
 	if n := len(l.d.store.Lease().Nodes); n > 1 && l.route.concurrency >= n {
 		perSecond /= float64(n)
 	}
-	if l.limiter.Limit() != rate.Limit(perSecond) {
-		l.limiter.SetLimit(rate.Limit(perSecond))
-		l.limiter.SetBurst(burst(perSecond))
+	if l.rate.Limit() != rate.Limit(perSecond) {
+		l.rate.SetLimit(rate.Limit(perSecond))
+		l.rate.SetBurst(burst(perSecond))
 	}
 }
 

@@ -18,6 +18,8 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/dispatch/fairshare"
 	"github.com/surehook/surehook/internal/egress"
 )
 
@@ -39,7 +41,7 @@ type Options struct {
 	CarryTrace  bool                     // send the publisher's traceparent on
 	Off         bool                     // this node sends tests alone: others deliver
 	MaxInFlight int                      // requests over all endpoints
-	MaxMemory   int                      // bytes of event data that lanes hold
+	MaxMemory   int                      // bytes of queued event data; see also inFlightFactor
 	Gather      time.Duration            // how long busy outcomes wait for company; 0: 5 ms, negative: not at all
 	// DefaultConcurrency caps endpoints that have no cap of their own. Zero makes them adaptive.
 	DefaultConcurrency int
@@ -74,11 +76,12 @@ const recordGrace = 3 * time.Second
 
 // Dispatcher runs the lanes of one node.
 type Dispatcher struct {
-	opt    Options
-	store  store
-	client client
-	log    *slog.Logger
-	now    func() time.Time
+	opt     Options
+	store   store
+	claimer claim.Claimer
+	client  client
+	log     *slog.Logger
+	now     func() time.Time
 
 	open     context.Context // ends when the drain begins
 	halt     context.CancelFunc
@@ -88,25 +91,32 @@ type Dispatcher struct {
 	draining atomic.Bool
 	started  atomic.Bool
 
+	createdAt   time.Time
+	tasks       chan func() // to idle workers
+	idleWorkers atomic.Int32
+
 	recalls atomic.Int64 // goes up with each Recall
 
-	mu       sync.Mutex
-	lanes    map[int64]*lane
-	recorder *recorder
-	slots    *slots
-	memory   memory
-	claims   chan struct{}
-	rows     chan struct{} // rung when rows may have come that no lane knows of
-	work     sync.WaitGroup
-	sweep    sync.WaitGroup
-	stop     sync.Once
-	stopErr  error
+	mu         sync.Mutex
+	lanes      map[int64]*lane
+	recorder   *recorder
+	scheduler  *fairshare.Scheduler[*lane]
+	rampBudget *rate.Limiter
+	memory     memory
+	claims     chan struct{}
+	rows       chan struct{} // rung when rows may have come that no lane knows of
+	work       sync.WaitGroup
+	sweep      sync.WaitGroup
+	stop       sync.Once
+	stopErr    error
 }
 
 // New makes a dispatcher. Start runs it.
 func New(opt Options) *Dispatcher {
 	d := &Dispatcher{opt: opt, store: opt.Store, client: opt.Client, log: opt.Logger, now: opt.Now, cut: make(chan struct{}),
-		lanes: make(map[int64]*lane), slots: newSlots(opt.MaxInFlight), claims: make(chan struct{}, 16), rows: make(chan struct{}, 1)}
+		lanes: make(map[int64]*lane), claims: make(chan struct{}, maxClaims), rows: make(chan struct{}, 1), tasks: make(chan func()),
+		claimer: claim.For(opt.Store), scheduler: fairshare.New[*lane](opt.MaxInFlight, inFlightFactor*opt.MaxMemory),
+		createdAt: opt.Now(), rampBudget: newRampBudget()}
 	d.memory.limit = int64(opt.MaxMemory)
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	d.open, d.halt = context.WithCancel(d.ctx)
@@ -139,6 +149,7 @@ func (d *Dispatcher) Start() error {
 				d.expireHeld()
 			case <-shed.C:
 				d.shed()
+				d.stopIdleWorkers()
 			case <-d.rows:
 				d.look()
 			}
@@ -171,7 +182,7 @@ func (d *Dispatcher) scan(ctx context.Context) error {
 	}
 	for _, e := range due {
 		if l := d.lane(e.EndpointKey); l != nil {
-			l.dueAt(e.Due)
+			l.dueAt(claim.Any, e.Due)
 		} else if gone := d.opt.Gone(ctx, e.EndpointKey); gone != nil {
 			// Rows that an epoch left behind after the lane was forgotten.
 			if err := d.drop(ctx, gone); err != nil {
@@ -224,7 +235,7 @@ func (d *Dispatcher) Update(e *surehook.Endpoint) {
 	d.mu.Lock()
 	l := d.lanes[e.Key]
 	if l == nil {
-		l = &lane{d: d, key: e.Key, tenant: e.Tenant, room: queueStart, route: r, limiter: limiter(e.Limits.Rate)}
+		l = d.newLane(r)
 		d.lanes[e.Key] = l
 	}
 	d.mu.Unlock()
@@ -234,21 +245,21 @@ func (d *Dispatcher) Update(e *surehook.Endpoint) {
 	if old.Version > e.Version {
 		return
 	}
-	if old.URL != e.URL || (!old.live && r.live) {
-		l.breaker, l.throttle, l.pauseTo = breaker{}, 0, time.Time{} // another receiver, or another chance
+	if old.URL != e.URL || old.Profile != e.Profile || (!old.live && r.live) {
+		l.control = &control{} // another receiver, or another chance
 	}
 	if old.Limits.Rate != e.Limits.Rate {
-		l.limiter, l.pauseTo = limiter(e.Limits.Rate), time.Time{} // the pause was the old rate's
+		l.rate, l.pausedUntil = rateLimiter(e.Limits.Rate), time.Time{} // the pause was the old rate's
 	}
 	l.route = r
 	l.gate(d.held(e))
 	if d.started.Load() && (!r.live || !old.live || (old.Ordered && !r.Ordered) || old.Limits.Paused) {
-		l.more = true // rows may be there that are to be ended, or waited for the endpoint or for each other
+		l.markDue(claim.Any) // rows may be there that are to be ended, or waited for the endpoint or for each other
 	}
 	l.kick()
 }
 
-func limiter(perSecond float64) *rate.Limiter {
+func rateLimiter(perSecond float64) *rate.Limiter {
 	if perSecond <= 0 {
 		return nil
 	}
@@ -276,6 +287,7 @@ func (d *Dispatcher) forget(l *lane) {
 		l.timer.Stop()
 	}
 	delete(d.lanes, l.key)
+	d.scheduler.Remove(l.account.flow)
 	l.gone = true
 }
 
@@ -312,7 +324,7 @@ func (d *Dispatcher) Cancel(targets []surehook.Target) {
 func (d *Dispatcher) Doubt(targets []surehook.Target) {
 	for _, t := range targets {
 		if l := d.lane(t.EndpointKey); l != nil {
-			l.dueAt(d.now().Add(claimRetry))
+			l.dueAt(claim.First, d.now().Add(claimRetry))
 		}
 	}
 }
@@ -331,7 +343,7 @@ func (d *Dispatcher) HandOff(e *surehook.Event, targets []surehook.Target, rows 
 		case t.Owned:
 			l.push(item{Delivery: rows[i], parcel: p}, recalls)
 		default:
-			l.overflow()
+			l.overflow(claim.First)
 		}
 	}
 }
@@ -339,7 +351,7 @@ func (d *Dispatcher) HandOff(e *surehook.Event, targets []surehook.Target, rows 
 // Wake tells a lane that rows became due by other means: a replay.
 func (d *Dispatcher) Wake(endpoint int64) {
 	if l := d.lane(endpoint); l != nil {
-		l.overflow()
+		l.overflow(claim.Any)
 	}
 }
 
@@ -387,18 +399,6 @@ func (d *Dispatcher) gather() {
 func (d *Dispatcher) claimTurn() (release func()) {
 	d.claims <- struct{}{}
 	return func() { <-d.claims }
-}
-
-// passSlot returns a slot, and gives the lane that has it then: one that waited
-// for it, and whose worker the caller becomes. nil: none did.
-func (d *Dispatcher) passSlot(suspect bool) (*lane, bool) {
-	for {
-		l, s := d.slots.give(suspect)
-		if l == nil || l.adopt() {
-			return l, s
-		}
-		suspect = s
-	}
 }
 
 // Stop drains: no new attempts start, queued rows are freed, attempts in flight

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/egress"
 )
 
@@ -158,21 +159,39 @@ func (m *model) Record(_ context.Context, outcomes []surehook.Outcome, rules map
 	return out, nil
 }
 
-func (m *model) Claim(_ context.Context, endpoint int64, limit, maxBytes int) (surehook.Claim, error) {
+func (m *model) Claim(ctx context.Context, endpoint int64, limit, maxBytes int) (surehook.Claim, error) {
+	return claim.Oldest(ctx, m, endpoint, limit, maxBytes)
+}
+
+func (m *model) ClaimByClass(_ context.Context, r claim.Request) ([]surehook.Claim, error) {
 	if err := m.enter("claim", nil); err != nil {
-		return surehook.Claim{}, err
+		return nil, err
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	var out []surehook.Claim
+	for _, s := range r.Selections {
+		out = append(out, m.claimSelection(r.Endpoint, s, r.Crashes))
+	}
+	return out, nil
+}
+
+func (m *model) claimSelection(endpoint int64, s claim.Selection, crashes claim.CrashPolicy) surehook.Claim {
+	limit, maxBytes, lostAlone := s.Limit, s.MaxBytes, crashes.IsolateFrom
 	out := surehook.Claim{Version: m.version}
 	if m.off[endpoint] {
-		return surehook.Claim{}, nil
+		return surehook.Claim{}
 	}
 	size := 0
 	held := slices.ContainsFunc(slices.Collect(maps.Values(m.rows)), func(r *row) bool { return r.owner != 0 && r.Lost >= lostAlone })
-	for _, r := range m.free(endpoint) {
+	rows := m.free(endpoint)
+	if s.Newest {
+		slices.Reverse(rows)
+	}
+	for _, r := range rows {
 		switch {
-		case r.Lost >= lostAlone && held && !r.Due.After(time.Now()):
+		case s.Class != claim.Any && (r.Attempt > 0) != (s.Class == claim.Retry):
+		case r.Lost >= crashes.SkipFrom(held) && !r.Due.After(time.Now()):
 			if soon := time.Now().Add(time.Second); out.Next.IsZero() || soon.Before(out.Next) {
 				out.Next = soon
 			}
@@ -182,7 +201,7 @@ func (m *model) Claim(_ context.Context, endpoint int64, limit, maxBytes int) (s
 			if out.Next.IsZero() || r.Due.Before(out.Next) {
 				out.Next = r.Due
 			}
-		case len(out.Rows) == limit || (size > 0 && size+len(r.event.Data) > maxBytes):
+		case len(out.Rows) == limit || (size > 0 && size >= maxBytes):
 			out.More = true
 		default:
 			size += len(r.event.Data)
@@ -194,7 +213,7 @@ func (m *model) Claim(_ context.Context, endpoint int64, limit, maxBytes int) (s
 			}
 		}
 	}
-	return out, nil
+	return out
 }
 
 // free lists an endpoint's free rows, the oldest due first. Callers hold mu.
@@ -310,6 +329,9 @@ type wire struct {
 
 func (w *wire) Do(ctx context.Context, r *egress.Request) egress.Result {
 	host, id := r.Target.Host(), r.Header[0].Value
+	if r.Header[1].Name == "webhook-id" { // the sentinel profile sends another header first
+		id = r.Header[1].Value
+	}
 	w.mu.Lock()
 	w.sent[host]++
 	w.ids[id+"@"+host]++
@@ -433,7 +455,7 @@ func (k *desk) change(key int64, f func(*surehook.Endpoint)) {
 // publish appends an event for the endpoints and hands it over.
 func (k *desk) publish(size int, keys ...int64) {
 	k.ids++
-	ev := &surehook.Event{ID: fmt.Sprintf("evt_%d", k.ids), Type: "a", Data: bytes.Repeat([]byte{'1'}, size), OccurredAt: time.Now()}
+	ev := &surehook.Event{ID: fmt.Sprintf("evt_%d", k.ids), Type: "a", Data: bytes.Repeat([]byte{'1'}, size), OccurredAt: time.Now(), CreatedAt: time.Now()}
 	var eps []*surehook.Endpoint
 	for _, key := range keys {
 		if e := k.eps[key]; e.Enabled && !e.Deleted {
@@ -452,17 +474,15 @@ func (k *desk) left() int {
 
 // wrong tells what doesn't add up in a dispatcher at rest.
 func (k *desk) wrong() error {
-	if n := k.memory.used.Load(); n != 0 {
+	if n := k.memory.used.Load() + k.memory.queued.Load(); n != 0 {
 		return fmt.Errorf("%d bytes are accounted for, of nothing", n)
 	}
-	k.slots.mu.Lock()
-	defer k.slots.mu.Unlock()
-	if s := k.slots; s.free != k.opt.MaxInFlight || s.suspect != max(k.opt.MaxInFlight/4, 1) || s.waiting != 0 || len(s.turn) != 0 || len(s.queues) != 0 {
-		return fmt.Errorf("slots: %d free, %d for suspects, %d waiting, turn %v", s.free, s.suspect, s.waiting, s.turn)
+	if n := k.scheduler.InFlight(); n != 0 {
+		return fmt.Errorf("%d grants were not released", n)
 	}
 	for _, l := range k.lanes {
-		if l.reserved != 0 || l.running != 0 || len(l.queue) != 0 || l.claiming || l.ending {
-			return fmt.Errorf("lane %d: reserved %d, running %d, queue %d, claiming %t, ending %t", l.key, l.reserved, l.running, len(l.queue), l.claiming, l.ending)
+		if l.first.reserved != 0 || l.running() != 0 || l.queued() != 0 || l.claiming || l.ending {
+			return fmt.Errorf("lane %d: reserved %d, running %d, queue %d, claiming %t, ending %t", l.key, l.first.reserved, l.running(), l.queued(), l.claiming, l.ending)
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/claim"
 )
 
 // A lane that is held sends nothing, and its rows stay in the store as they are:
@@ -15,6 +16,15 @@ const (
 	expireStep  = 1000 // rows looked at in one go
 	expireSteps = 5    // a minute and lane
 )
+
+// holdState tracks a lane that is held or resuming.
+type holdState struct {
+	held     bool           // nothing is sent
+	opening  bool           // the hold ends once expired deliveries are removed
+	openings int64          // how many times opening was set
+	looking  bool           // reopen is running
+	expired  surehook.Place // where the periodic expiry continues; used only by expireHeld
+}
 
 func (d *Dispatcher) held(e *surehook.Endpoint) bool {
 	return e.Untested() || (d.opt.Held != nil && d.opt.Held(e))
@@ -81,7 +91,8 @@ func (l *lane) look() (again bool) {
 			l.mu.Unlock()
 			return true
 		case err == nil && next == surehook.Place{}:
-			l.held, l.opening, l.looking, l.more = false, false, false, true
+			l.held, l.opening, l.looking = false, false, false
+			l.markDue(claim.Any)
 			l.again()
 			l.mu.Unlock()
 			return false

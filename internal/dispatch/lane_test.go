@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/egress"
 )
 
@@ -83,11 +84,11 @@ func TestWhatComesDuringAClaim(t *testing.T) {
 		e := k.endpoint(1, func(e *surehook.Endpoint) { e.Limits.Concurrency = 1 })
 		var held [][]surehook.Target
 		promised := func(n int) int {
-			before := k.lanes[1].reserved
+			before := k.lanes[1].first.reserved
 			for range n {
 				held = append(held, k.Reserve([]*surehook.Endpoint{e}, 1))
 			}
-			return k.lanes[1].reserved - before
+			return k.lanes[1].first.reserved - before
 		}
 		want(t, "promises", promised(queueStart), queueStart)
 		k.publish(1, 1) // no place: it stays in the store
@@ -106,7 +107,7 @@ func TestWhatComesDuringAClaim(t *testing.T) {
 		held = held[:queueStart/2]
 		synctest.Wait() // the claim is under way
 		want(t, "promises during a claim", promised(5), 5)
-		k.Wake(e.Key) // something is in the store
+		k.lane(e.Key).overflow(claim.First) // something is in the store
 		after(passFor/2 + time.Millisecond)
 		want(t, "claims", k.m.count("claim"), 1)
 		want(t, "promises while something has come", promised(1), 1)
@@ -301,7 +302,7 @@ func TestE04_PanicsAreIsolated(t *testing.T) {
 			}
 		}
 		want(t, "dead", dead, 5)
-		if k.lane(1).breaker.failures != 0 {
+		if k.lane(1).failures != 0 {
 			t.Error("a fault of ours counts against the receiver")
 		}
 	}, func(o *Options) {

@@ -167,7 +167,7 @@ func happen(k *desk, w *weather, s step, deleted map[int64]bool) {
 	switch s.do {
 	case "publish":
 		for range s.n {
-			k.publish(10*s.n, 1, int64(s.n%3)+2)
+			k.publish(10*s.n*(1+s.n%2*50), 1, int64(s.n%3)+2)
 		}
 	case "wait":
 		after(time.Duration(s.n*s.n) * 50 * time.Millisecond)
@@ -178,7 +178,7 @@ func happen(k *desk, w *weather, s step, deleted map[int64]bool) {
 	case "rate":
 		k.change(s.endpoint, func(e *surehook.Endpoint) { e.Limits.Rate = float64(s.n%10) / 2 })
 	case "concurrency":
-		k.change(s.endpoint, func(e *surehook.Endpoint) { e.Limits.Concurrency = s.n%5 + 1 })
+		k.change(s.endpoint, func(e *surehook.Endpoint) { e.Limits.Concurrency = s.n % 5 })
 	case "url":
 		k.change(s.endpoint, func(e *surehook.Endpoint) { e.URL = "http://" + host(s.endpoint+100) + ":9000/" })
 	case "delete":

@@ -22,8 +22,10 @@ func (d *Dispatcher) Recall() {
 	var held []*parcel
 	for _, l := range d.all() {
 		l.mu.Lock()
-		for _, it := range l.queue {
-			held = append(held, it.parcel)
+		for _, b := range l.backlogs() {
+			for _, it := range b.items {
+				held = append(held, it.parcel)
+			}
 		}
 		l.mu.Unlock()
 	}

@@ -2,11 +2,11 @@ package dispatch
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/claim"
 )
 
 const (
@@ -30,9 +30,6 @@ type recorder struct {
 
 	aside []result     // what the store refuses, tried again now and then; run's alone
 	again *time.Ticker // for aside
-
-	mu   sync.Mutex
-	wait chan struct{} // closed when there is something to look at again
 }
 
 // result is an outcome and the lane that made it.
@@ -63,38 +60,6 @@ func (r *recorder) late() bool {
 	return since != nil && r.d.now().Sub(*since) >= recordLate
 }
 
-// behind waits until no outcome is late, or ctx ends.
-func (r *recorder) behind(ctx context.Context) {
-	for r.late() {
-		r.mu.Lock()
-		if r.wait == nil {
-			r.wait = make(chan struct{})
-		}
-		w := r.wait
-		r.mu.Unlock()
-		if !r.late() {
-			return
-		}
-		select {
-		case <-w:
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-// oldest notes since when the oldest outcome waits that is not written, and has those look
-// who wait.
-func (r *recorder) oldest(at *time.Time) {
-	r.since.Store(at)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.wait != nil {
-		close(r.wait)
-		r.wait = nil
-	}
-}
-
 func (r *recorder) run() {
 	defer close(r.done)
 	r.again = time.NewTicker(asideRetry)
@@ -118,7 +83,7 @@ func (r *recorder) run() {
 			}
 		}
 		at := batch[0].at // those behind it in the channel are younger
-		r.oldest(&at)
+		r.since.Store(&at)
 		if busy {
 			r.d.gather()
 		}
@@ -134,7 +99,7 @@ func (r *recorder) run() {
 		busy = len(batch) >= recordBusy
 		r.record(batch)
 		if len(r.in) == 0 { // else the next round tells how old those are
-			r.oldest(nil)
+			r.since.Store(nil)
 		}
 	}
 }
@@ -225,12 +190,12 @@ func (r *recorder) settle(batch []result, outcomes []surehook.Outcome, got sureh
 			if a := outcomes[i].Attempt; a != nil && !a.NextDue.IsZero() {
 				due = a.NextDue
 			}
-			o.lane.dueAt(due)
+			o.lane.dueAt(claim.Retry, due)
 		case surehook.Release:
-			o.lane.overflow()
+			o.lane.freed()
 		case surehook.Finish, surehook.Bury:
 			if o.lane.ordered() {
-				o.lane.overflow() // the next one of its sequence is due now
+				o.lane.freed() // the next one of its sequence is due now
 			}
 		}
 	}

@@ -15,15 +15,15 @@ import (
 // a delivery are the same on every attempt, whatever process makes it.
 type parcel struct {
 	event  *surehook.Event
-	held   atomic.Int32 // rows in lanes and attempts that need it; see memory
-	erased atomic.Bool  // its data is gone from the store: no request may hold it any more
+	refs   *references // see memory
+	erased atomic.Bool // its data is gone from the store: no request may hold it any more
 	bodies [2 * forms]atomic.Pointer[[]byte]
 	tail   atomic.Pointer[[]byte] // of the purple-wolf envelope, whose head is another on each attempt
 }
 
 const forms = 6 // of bodies
 
-func newParcel(e *surehook.Event) *parcel { return &parcel{event: e} }
+func newParcel(e *surehook.Event) *parcel { return &parcel{event: e, refs: &references{}} }
 
 // size is what a parcel costs in memory: its data, and about as much again as
 // small events have in strings and bookkeeping.
@@ -31,16 +31,20 @@ func (p *parcel) size() int { return len(p.event.Data) + 512 }
 
 // body gives the body under a webhook-id, which is the event's id or its alias.
 func (p *parcel) body(env surehook.Envelope, id string) []byte {
-	slot := &p.bodies[envelopeIndex(env)]
-	if id != p.event.ID {
-		slot = &p.bodies[forms+envelopeIndex(env)]
-	}
+	slot := p.bodySlot(env, id)
 	if b := slot.Load(); b != nil {
 		return *b
 	}
 	b := Render(p.event, env, id)
 	slot.Store(&b)
 	return b
+}
+
+func (p *parcel) bodySlot(env surehook.Envelope, id string) *atomic.Pointer[[]byte] {
+	if id != p.event.ID {
+		return &p.bodies[forms+envelopeIndex(env)]
+	}
+	return &p.bodies[envelopeIndex(env)]
 }
 
 func envelopeIndex(env surehook.Envelope) int {

@@ -16,7 +16,9 @@ import (
 )
 
 const (
-	defaultConcurrency = 8
+	initialConcurrency     = 8    // of an adaptive endpoint, over all nodes
+	maxAdaptiveConcurrency = 1024 // per node
+
 	// Unsealed secrets stay in memory for a minute at most, but for attempts in
 	// flight: a lane uses them for secretTTL, and forgets them at the next look.
 	secretTTL = 50 * time.Second
@@ -40,7 +42,8 @@ type route struct {
 	envelope    surehook.Envelope // of the body: the endpoint's, or the profile's own
 	retry       surehook.RetryPolicy
 	timeout     time.Duration
-	concurrency int
+	concurrency int  // the highest limit
+	adaptive    bool // no cap is configured
 	target      *egress.Target
 	signer      *signing.Signer
 	header      []egress.Field // the same on every request
@@ -60,7 +63,7 @@ func Effective(e *surehook.Endpoint) surehook.Limits {
 			l.Waits = append(l.Waits, retry.Table(policy, k))
 		}
 	}
-	l.Timeout, l.Concurrency = cmp.Or(l.Timeout, p.Timeout), cmp.Or(l.Concurrency, defaultConcurrency)
+	l.Timeout, l.Concurrency = cmp.Or(l.Timeout, p.Timeout), cmp.Or(l.Concurrency, initialConcurrency)
 	return l
 }
 
@@ -82,9 +85,12 @@ func Envelope(e *surehook.Endpoint) surehook.Envelope {
 
 func (d *Dispatcher) compile(e *surehook.Endpoint) *route {
 	p, l := profileOf(e), Effective(e)
-	r := &route{Endpoint: e, live: e.Enabled && !e.Deleted || e.Untested(), profile: p, envelope: Envelope(e), retry: p.Retry.With(e.Limits), timeout: l.Timeout, concurrency: l.Concurrency,
+	r := &route{Endpoint: e, live: e.Enabled && !e.Deleted || e.Untested(), profile: p, envelope: Envelope(e), retry: p.Retry.With(e.Limits), timeout: l.Timeout,
 		expires: d.now().Add(secretTTL)}
-	r.concurrency = cmp.Or(e.Limits.Concurrency, d.opt.DefaultConcurrency, l.Concurrency)
+	r.concurrency = cmp.Or(e.Limits.Concurrency, d.opt.DefaultConcurrency)
+	if r.concurrency == 0 {
+		r.adaptive, r.concurrency = true, maxAdaptiveConcurrency
+	}
 	if length := d.store.Lease().Length; length > 0 {
 		r.timeout = min(r.timeout, length*3/4-leaseMargin) // or a lease that is due to be renewed would never last for it
 	}

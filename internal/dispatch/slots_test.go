@@ -61,7 +61,7 @@ func TestE12_TheSmallestTenantDoesNotWait(t *testing.T) {
 	}, func(o *Options) { o.MaxInFlight = 4 })
 }
 
-// Lanes that keep failing share a quarter of the slots.
+// Lanes that time out get the shared pool and half of the idle reserve, and no more.
 func TestSuspectsLeaveRoom(t *testing.T) {
 	bubble(t, func(k *desk) {
 		hole := make(chan struct{})
@@ -88,7 +88,7 @@ func TestSuspectsLeaveRoom(t *testing.T) {
 		slow.Store(true)
 		after(5 * time.Minute) // all that failed is due again, and hangs now
 		k.w.mu.Lock()
-		want(t, "requests of suspects in flight", k.w.flying, 4)
+		want(t, "requests of suspects in flight", k.w.flying, 6+4)
 		k.w.mu.Unlock()
 		for range 100 {
 			k.publish(1, 100)

@@ -26,9 +26,9 @@ func (d *Dispatcher) Stats() Stats {
 	now := d.now()
 	for _, l := range lanes {
 		l.mu.Lock()
-		s.Queued += len(l.queue)
-		s.InFlight += l.running
-		state := l.breaker.state(now)
+		s.Queued += l.queued()
+		s.InFlight += l.running()
+		state := l.breaker.State(now)
 		l.mu.Unlock()
 		switch state {
 		case "closed":
@@ -75,23 +75,45 @@ const (
 func (l *lane) stats(now time.Time) LaneStats {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s := LaneStats{Endpoint: l.route.Endpoint, Queued: len(l.queue), InFlight: l.running, Breaker: l.breaker.state(now), Since: l.breaker.since}
-	s.Limit = l.limit()
+	s := LaneStats{Endpoint: l.route.Endpoint, Queued: l.queued(), InFlight: l.running(), Breaker: l.breaker.State(now),
+		Since: l.breaker.OpenedAt(), Adaptive: l.route.adaptive}
+	if lease := l.d.store.Lease(); l.setBounds(&lease) {
+		s.Limit = l.limiter.Limit()
+	}
+	if s.Breaker == "open" {
+		s.Until = l.breaker.NextProbe(false)
+	}
+	s.Waiting = l.waitReason(now, s.Limit)
+	return s
+}
+
+// waitReason explains why due deliveries are not being sent. Callers hold mu.
+func (l *lane) waitReason(now time.Time, limit int) WaitReason {
+	b := &l.first
+	if len(b.items) == 0 && !b.due {
+		b = &l.retries
+	}
 	switch {
 	case l.route.Limits.Paused:
-		s.Waiting = WaitPaused
+		return WaitPaused
 	case l.held:
-		s.Waiting = WaitHeld
-	case s.Breaker != "closed":
-		s.Waiting = WaitBreaker
-	case len(l.queue) > 0 && l.running >= s.Limit:
-		s.Waiting = WaitConcurrency
+		return WaitHeld
+	case l.breaker.Restricts(b.retry()):
+		return WaitBreaker
+	case now.Before(l.pausedUntil):
+		return l.pauseReason
+	case limit == 0 || (len(b.items) == 0 && !b.due):
+		return ""
+	case !l.belowLimit(now, b):
+		return WaitConcurrency
 	}
-	s.Adaptive = l.route.Limits.Concurrency == 0 && l.d.opt.DefaultConcurrency == 0
-	if s.Breaker == "open" {
-		s.Until = l.breaker.until
+	switch waiting, forBytes := l.d.scheduler.Waiting(l.account.flow); {
+	case forBytes:
+		return WaitMemory
+	case waiting || now.Before(l.account.ramp.reserved):
+		return WaitCapacity
 	}
-	return s
+	return ""
 }
 
 // LaneStats looks at one lane; false: this process has none for the endpoint.

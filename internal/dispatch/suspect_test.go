@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/dispatch/breaker"
 	"github.com/surehook/surehook/internal/egress"
 )
 
 // suspect stores a free row that three crashes took with them.
 func (k *desk) suspect(id string, key int64) {
 	ds := k.m.append(&surehook.Event{ID: id, Type: "a", Data: []byte("1")}, []surehook.Target{{EndpointKey: key}})
-	k.m.set(func() { k.m.rows[ds[0].ID].Lost = lostAlone })
+	k.m.set(func() { k.m.rows[ds[0].ID].Lost = 3 })
 	k.Wake(key)
 }
 
@@ -86,7 +87,9 @@ func TestAnOpenBreakerKeepsNoSuspect(t *testing.T) {
 		k.suspect("evt_t", 2)
 		l := k.lane(1)
 		l.mu.Lock()
-		l.breaker = breaker{failures: breakerOpens, until: time.Now().Add(probeLatest), wait: probeLatest}
+		for range 2 * breaker.Threshold {
+			l.breaker.Done(time.Now(), l.breaker.Start(false), breaker.Failed)
+		}
 		l.mu.Unlock()
 		close(gate)
 		after(2 * time.Second)

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"bytes"
 	"strconv"
 	"strings"
 
@@ -64,6 +65,24 @@ func (r *route) body(p *parcel, a *surehook.Attempt) []byte {
 		return r.audit(p, a)
 	}
 	return p.body(r.envelope, p.event.WebhookID(r.Scope()))
+}
+
+// compact returns a parcel whose event data points into its rendered body, so
+// that a large request in flight keeps one copy of the data alive instead of two.
+func (r *route) compact(p *parcel) *parcel {
+	if !large(p.size()) || r.profile.PerAttempt || p.erased.Load() {
+		return p
+	}
+	event, id := *p.event, p.event.WebhookID(r.Scope())
+	body := p.body(r.envelope, id)
+	start := len(body) - len(event.Data) - 1 // data is the last member of an envelope
+	if start < 0 || !bytes.HasPrefix(body[start:], event.Data) {
+		return p
+	}
+	event.Data = body[start : len(body)-1 : len(body)-1]
+	compacted := &parcel{event: &event, refs: p.refs}
+	compacted.bodySlot(r.envelope, id).Store(&body)
+	return compacted
 }
 
 // id is how an id stands in a request. One that a caller made up is never changed.

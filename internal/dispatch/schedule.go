@@ -1,0 +1,166 @@
+package dispatch
+
+import (
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/dispatch/breaker"
+	"github.com/surehook/surehook/internal/dispatch/limiter"
+)
+
+const (
+	leaseMargin   = 5 * time.Second        // that a lease must outlast an attempt's time-out by
+	leaseRetry    = time.Second            // until a lane looks again whether the lease was renewed
+	recorderRetry = 250 * time.Millisecond // until a lane checks again whether the recorder has caught up
+
+	// retryShare: when both classes are waiting, retries get one start in this many.
+	// They also leave this fraction of the concurrency limit free for first attempts.
+	retryShare = 4
+	// headroomFor is how long after the last first attempt retries leave part of a fixed cap free.
+	headroomFor = time.Hour
+)
+
+// turn is an attempt in flight, with its registrations in the lane's policies.
+type turn struct {
+	item
+	route   *route
+	backlog *backlog
+	started time.Time
+	grant   *grant
+	control *control // replaced in the lane when the endpoint's URL changes
+	probe   breaker.Attempt
+	request limiter.Request
+}
+
+// startAttempts starts queued deliveries until a limit is reached. Callers hold mu.
+func (l *lane) startAttempts(now time.Time, lease *surehook.Lease) {
+	for {
+		b := l.choose(l.mayStart(now, &l.first), l.mayStart(now, &l.retries))
+		if b == nil {
+			return
+		}
+		i := b.next(l.newestFirst(b))
+		switch it := &b.items[i]; {
+		case it.Epoch != lease.Epoch: // the row was freed when its epoch ended
+			l.d.memory.drop(l.take(b, i).parcel)
+			b.due = true
+		case !lease.Lasts(now, l.route.timeout+leaseMargin):
+			// The row stays: if the lease is renewed after all, nobody else will free
+			// it; and if not, its epoch is over and it is dropped above.
+			l.pause(now.Add(leaseRetry), WaitStore)
+		case l.d.recorder.late():
+			l.pause(now.Add(recorderRetry), WaitStore)
+		case l.acquire(now, it.parcel.size()) && l.paced(now):
+			l.start(now, b, l.take(b, i))
+		default:
+			return
+		}
+	}
+}
+
+// choose picks one of the backlogs that are ready, or nil.
+func (l *lane) choose(first, retries bool) *backlog {
+	switch {
+	case retries && (!first || l.retriesTurn()):
+		return &l.retries
+	case first:
+		return &l.first
+	}
+	return nil
+}
+
+func (l *lane) retriesTurn() bool {
+	return l.sinceRetry >= retryShare-1 && l.retries.running < max(l.limiter.Limit()/retryShare, 1)
+}
+
+func (l *lane) newestFirst(b *backlog) bool { return !b.retry() && l.breaker.PrefersNewest() }
+
+func (l *lane) mayStart(now time.Time, b *backlog) bool {
+	return len(b.items) > 0 && l.belowLimit(now, b) && !l.paused(now) && l.breakerAllows(now, b)
+}
+
+// belowLimit reports whether the concurrency limit allows one more attempt of a class.
+func (l *lane) belowLimit(now time.Time, b *backlog) bool {
+	limit, headroom := l.limiter.Limit(), 0
+	if b.retry() && (l.route.adaptive || now.Sub(l.first.lastStart) < headroomFor) {
+		headroom = min(max(limit/retryShare, 1), limit-1)
+	}
+	return l.running() < limit && b.running < limit-headroom
+}
+
+// paused reports whether the lane is paused, and sets the timer for the pause's end.
+func (l *lane) paused(now time.Time) bool {
+	if next := l.limiter.NotBefore(); next.After(now) {
+		l.pause(next, WaitRetryAfter)
+	}
+	if !now.Before(l.pausedUntil) {
+		return false
+	}
+	l.wake(l.pausedUntil)
+	return true
+}
+
+// breakerAllows asks the breaker about a class, and sets the timer for the next probe.
+func (l *lane) breakerAllows(now time.Time, b *backlog) bool {
+	ok, again := l.breaker.Allow(now, b.retry())
+	if !ok && !again.IsZero() {
+		l.wake(again)
+	}
+	return ok
+}
+
+// pause stops attempts until t at least. Callers hold mu.
+func (l *lane) pause(t time.Time, reason WaitReason) {
+	if t.After(l.pausedUntil) {
+		l.pausedUntil, l.pauseReason = t, reason
+	}
+	l.wake(l.pausedUntil)
+}
+
+// paced keeps the endpoint's rate: it tells whether an attempt may start now,
+// and else pauses the lane until then. Callers hold mu.
+func (l *lane) paced(now time.Time) bool {
+	if l.rate == nil {
+		return true
+	}
+	l.atRate()
+	r := l.rate.ReserveN(now, 1)
+	wait := r.DelayFrom(now)
+	if wait <= 0 {
+		return true
+	}
+	r.CancelAt(now)
+	l.pause(now.Add(wait), WaitRateLimit)
+	return false
+}
+
+// start begins an attempt with the lane's spare grant. Callers hold mu.
+func (l *lane) start(now time.Time, b *backlog, it item) {
+	t := &turn{item: it, route: l.fresh(now), backlog: b, started: now, grant: l.account.spare, control: l.control,
+		probe: l.breaker.Start(b.retry()), request: l.limiter.Start(now, it.Attempt >= it.FirstAttempt)}
+	l.account.spare, l.prefetch.eventSize = nil, it.parcel.size()
+	b.running++
+	b.lastStart = now
+	if l.sinceRetry++; b.retry() {
+		l.sinceRetry = 0
+	}
+	if len(b.items) == 0 {
+		l.prefetch.drained()
+	}
+	l.d.run(func() { l.deliver(t) })
+}
+
+// deliver makes an attempt and then frees its capacity.
+func (l *lane) deliver(t *turn) {
+	t.parcel = t.route.compact(t.parcel)
+	l.attempt(t)
+	l.d.memory.drop(t.parcel)
+	t.parcel = nil // an idle worker may still refer to t
+	for _, g := range l.d.scheduler.Release(t.grant, l.d.now().Sub(t.started)) {
+		g.Owner().granted(g)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t.backlog.running--
+	l.again()
+}

@@ -1,0 +1,259 @@
+package dispatch
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/egress"
+)
+
+// These tests run the whole dispatcher against scripted receivers on virtual time.
+
+const ms = time.Millisecond
+
+// reply is how the receiver treats an event.
+type reply struct {
+	status     int // 0 is a timeout
+	latency    time.Duration
+	retryAfter []string
+}
+
+var hangs = reply{latency: 15 * time.Second}
+
+// sentEvent records the attempts of one event, as offsets from its publication.
+type sentEvent struct {
+	reply
+	published time.Time
+	attempts  []time.Duration
+}
+
+type traffic struct {
+	*desk
+	lock   sync.Mutex
+	events map[string]*sentEvent
+}
+
+func simulate(t *testing.T, name any, f func(*traffic), change ...func(*Options)) {
+	defaults := func(o *Options) { o.MaxInFlight, o.MaxMemory = 4096, 16<<20 }
+	t.Run(fmt.Sprint(name), func(t *testing.T) {
+		bubble(t, func(k *desk) {
+			s := &traffic{desk: k, events: map[string]*sentEvent{}}
+			k.w.use(s.receive)
+			k.endpoint(1, profiled)
+			f(s)
+		}, slices.Insert(change, 0, defaults)...)
+	})
+}
+
+func (s *traffic) receive(ctx context.Context, _, id string) egress.Result {
+	s.lock.Lock()
+	e := s.events[id]
+	e.attempts = append(e.attempts, time.Since(e.published))
+	s.lock.Unlock()
+	select {
+	case <-time.After(max(e.latency, ms)):
+	case <-ctx.Done():
+		return egress.Result{Cancelled: true}
+	}
+	codes := map[int]surehook.Code{0: surehook.Timeout, 400: surehook.Status4xx, 429: surehook.Status429, 500: surehook.Status5xx, 503: surehook.Status5xx}
+	return egress.Result{Status: e.status, Code: codes[e.status], RetryAfter: e.retryAfter}
+}
+
+// send publishes n events of a size to an endpoint, pausing after each.
+func (s *traffic) send(endpoint int64, n, size int, pause time.Duration, r reply) (events []*sentEvent) {
+	for range n {
+		e := &sentEvent{reply: r, published: time.Now()}
+		s.lock.Lock()
+		s.events[fmt.Sprint("evt_", s.ids+1)] = e
+		s.lock.Unlock()
+		s.publish(size, endpoint)
+		if events = append(events, e); pause > 0 {
+			after(pause)
+		}
+	}
+	return events
+}
+
+// attemptedWithin checks the delay of every event's nth attempt.
+func (s *traffic) attemptedWithin(events []*sentEvent, nth int, limit time.Duration) {
+	s.t.Helper()
+	after(limit + ms)
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	for i, e := range events {
+		if len(e.attempts) < nth || e.attempts[nth-1] > limit {
+			s.t.Errorf("event %d was attempted after %v, want attempt %d within %s", i, e.attempts, nth, limit)
+			return
+		}
+	}
+}
+
+func (s *traffic) waitsFor(endpoint int64, reason WaitReason) {
+	s.t.Helper()
+	synctest.Wait()
+	if got, _ := s.LaneStats(endpoint); got.Waiting != reason {
+		s.t.Errorf("the lane waits for %q, want %q", got.Waiting, reason)
+	}
+}
+
+func TestConcurrencyAdaptsUnlessItIsCapped(t *testing.T) {
+	distant := reply{status: 200, latency: 200 * ms}
+	simulate(t, "adaptive", func(s *traffic) {
+		s.attemptedWithin(s.send(1, 450, 1, time.Second/150, distant)[150:], 1, 0)
+	})
+	for own, limit := range map[int]int{0: 5, 12: 12} {
+		simulate(t, limit, func(s *traffic) {
+			s.change(1, func(e *surehook.Endpoint) { e.Limits.Concurrency = own })
+			s.send(1, 450, 1, time.Second/150, distant)
+			s.waitsFor(1, WaitConcurrency)
+			after(time.Minute)
+			want(s.t, "highest concurrency", s.w.highest, limit)
+		}, func(o *Options) { o.DefaultConcurrency = 5 })
+	}
+}
+
+func TestRejectedEventsDoNotDelayGoodOnes(t *testing.T) {
+	for _, status := range []int{400, 500, 503} {
+		for _, c := range []struct {
+			bad                 int
+			latency, gap, pause time.Duration
+		}{{30, 0, 0, time.Second}, {100, 0, 0, 50 * ms}, {100, 0, time.Minute, 50 * ms}, {300, 100 * ms, 0, 50 * ms}} {
+			simulate(t, fmt.Sprint(status, c), func(s *traffic) {
+				bad := s.send(1, c.bad, 1, 0, reply{status: status, latency: c.latency})
+				after(c.gap + ms)
+				limit := 2 * time.Second
+				if status == 503 && c.latency > 0 {
+					limit = time.Minute // the receiver reports overload, so the concurrency limit drops
+				}
+				s.attemptedWithin(s.send(1, 160, 1, c.pause, reply{status: 200, latency: c.latency}), 1, limit)
+				s.attemptedWithin(bad, 2, 2*time.Hour)
+			})
+		}
+	}
+}
+
+func TestAMixOfFailingEventsDoesNotDelayGoodOnes(t *testing.T) {
+	for _, share := range []float64{0.2, 0.5, 0.8} {
+		for _, pause := range []time.Duration{0, 100 * ms} {
+			simulate(t, fmt.Sprint(share, pause), func(s *traffic) {
+				s.change(1, func(e *surehook.Endpoint) { e.Limits.Waits = slices.Repeat([]time.Duration{2 * time.Second}, 7) })
+				var good []*sentEvent
+				random := rng()
+				for range 300 {
+					if random() < share {
+						s.send(1, 1, 1, pause, reply{status: 500})
+					} else {
+						good = append(good, s.send(1, 1, 1, pause, reply{status: 200})...)
+					}
+				}
+				s.attemptedWithin(append(good, s.send(1, 30, 1, time.Second, reply{status: 200})...), 1, 5*time.Second)
+			})
+		}
+	}
+}
+
+func TestRetriesAndFirstAttemptsShareAnEndpoint(t *testing.T) {
+	for name, limits := range map[string]surehook.Limits{"concurrency": {Concurrency: 1}, "rate": {Rate: 10}} {
+		simulate(t, "retries do not starve under a limit on "+name, func(s *traffic) {
+			s.change(1, func(e *surehook.Endpoint) { e.Limits = limits })
+			failed := s.send(1, 5, 1, 0, reply{status: 500})
+			s.send(1, 300, 1, 0, reply{status: 200, latency: 100 * ms})
+			s.attemptedWithin(failed, 2, 10*time.Second)
+		})
+	}
+	simulate(t, "first attempts do not wait for retries", func(s *traffic) {
+		s.change(1, func(e *surehook.Endpoint) { e.Limits.Concurrency = 8 })
+		s.send(1, 200, 1, 0, reply{status: 400, latency: time.Second})
+		after(35 * time.Second)
+		s.waitsFor(1, WaitConcurrency)
+		s.attemptedWithin(s.send(1, 20, 1, 70*ms, reply{status: 200}), 1, 0)
+	})
+}
+
+func TestSentinelKeepsItsScheduleWithABacklog(t *testing.T) {
+	for _, status := range []int{500, 503, 429} {
+		simulate(t, status, func(s *traffic) {
+			s.change(1, func(e *surehook.Endpoint) { e.Profile = "sentinel" })
+			s.attemptedWithin(s.send(1, 200, 1, 0, reply{status: status, latency: 20 * ms, retryAfter: []string{"30"}}), 5, 8*time.Second)
+		})
+	}
+}
+
+func TestRetryAfterPausesOnlyProfilesThatHonorIt(t *testing.T) {
+	for name, reason := range map[string]WaitReason{"standard": WaitRetryAfter, "pylota": "", "purple-wolf": ""} {
+		simulate(t, name, func(s *traffic) {
+			s.change(1, func(e *surehook.Endpoint) { e.Profile = name })
+			s.w.use(func(context.Context, string, string) egress.Result {
+				return egress.Result{Code: surehook.Status429, Status: 429, RetryAfter: []string{"30"}}
+			})
+			s.publish(1, 1)
+			after(1600 * ms)
+			s.waitsFor(1, reason)
+			if name == "purple-wolf" {
+				want(s.t, "requests", s.w.count(host(1)), 3)
+			}
+		})
+	}
+}
+
+func TestStalledTenantsDoNotDelayAHealthyOne(t *testing.T) {
+	for name, c := range map[string]struct {
+		size   int
+		reply  reply
+		reason WaitReason
+	}{"slow": {1, reply{status: 200, latency: 10 * time.Second}, WaitCapacity}, "hang": {1, hangs, WaitCapacity}, "large": {64 << 10, hangs, WaitMemory}} {
+		const memory = 512 << 10
+		simulate(t, name, func(s *traffic) {
+			for key := int64(2); key <= 100; key++ {
+				s.endpoint(key, profiled)
+				s.send(key, 8, c.size, 0, c.reply)
+			}
+			s.attemptedWithin(s.send(1, 20, 1, 100*ms, reply{status: 200}), 1, 0)
+			s.waitsFor(100, c.reason)
+			for range 40 {
+				s.attemptedWithin(s.send(1, 1, 1, time.Second, reply{status: 200}), 1, 0)
+				if got := s.Stats(); got.Bytes > int64((1+inFlightFactor)*memory+got.InFlight*8<<10) {
+					s.t.Errorf("memory is not bounded: %+v", got)
+				}
+			}
+			s.w.use(nil)
+			after(time.Hour)
+			want(s.t, "rows", s.left(), 0)
+		}, func(o *Options) { o.MaxInFlight, o.MaxMemory = 256, memory })
+	}
+}
+
+func TestDeliveriesHeldDuringCrashesResumeAfterProbation(t *testing.T) {
+	simulate(t, "five crashes", func(s *traffic) {
+		s.change(1, func(e *surehook.Endpoint) { e.Limits.Paused = true })
+		events := s.send(1, 40, 1, 0, reply{status: 200, latency: 1500 * ms})
+		s.m.set(func() {
+			for _, r := range s.m.rows {
+				r.Lost = 5
+			}
+		})
+		s.change(1, func(e *surehook.Endpoint) { e.Limits.Paused = false })
+		after(probation - ms)
+		want(s.t, "requests during probation", s.w.count(host(1)), 0)
+		s.attemptedWithin(events, 1, probation+5*time.Second)
+	})
+}
+
+func TestCompactKeepsOneCopyOfTheData(t *testing.T) {
+	r := &route{Endpoint: &surehook.Endpoint{}, envelope: surehook.EnvelopeStandard}
+	event := &surehook.Event{ID: "evt_1", Type: "a", Data: slices.Repeat([]byte("1"), 1<<16)}
+	p := r.compact(newParcel(event))
+	body := r.body(p, nil)
+	if !slices.Equal(body, Render(event, r.envelope, event.ID)) || !slices.Equal(p.event.Data, event.Data) {
+		t.Fatal("the bytes changed")
+	}
+	if &body[len(body)-2] != &p.event.Data[len(event.Data)-1] {
+		t.Error("the data does not point into the body")
+	}
+}
