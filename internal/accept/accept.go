@@ -7,7 +7,6 @@ package accept
 
 import (
 	cryptorand "crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -16,7 +15,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/oklog/ulid/v2"
-	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook"
 )
@@ -77,16 +75,6 @@ func among(err error, i, n int) error {
 // newULID needs no process of its own to be unique.
 func newULID(now time.Time) string {
 	return ulid.MustNew(ulid.Timestamp(now), cryptorand.Reader).String() // which never fails
-}
-
-// validJSON tells whether data is one JSON value. gjson's check is several times
-// faster than the standard library's but recurses, so it gets only what can't
-// nest deeply.
-func validJSON(data []byte) bool {
-	if len(data) <= 8<<10 {
-		return gjson.ValidBytes(data)
-	}
-	return json.Valid(data)
 }
 
 // Dotted tells dotted names: letters, digits, - and _, at most 128 in all.

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/accept"
 )
 
 // The bodies of POST /v1/events are read here and not by encoding/json: data
@@ -63,7 +64,7 @@ func (s *scanner) value() ([]byte, error) {
 
 // str skips a string, from its quote to its quote.
 func (s *scanner) str() error {
-	for s.i++; s.i < len(s.b); s.i++ {
+	for s.i = accept.SkipText(s.b, s.i+1); s.i < len(s.b); s.i = accept.SkipText(s.b, s.i+1) {
 		switch s.b[s.i] {
 		case '\\':
 			s.i++

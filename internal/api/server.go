@@ -169,9 +169,8 @@ func (s *server) begin(w http.ResponseWriter, r *http.Request) (id string) {
 		id = s.e.NewID("req")
 	}
 	h := w.Header()
-	h.Set("X-Request-Id", id)
-	h.Set("Cache-Control", "no-store")
-	h.Set("X-Content-Type-Options", "nosniff")
+	values := []string{id, "no-store", "nosniff"} // one allocation for all three
+	h["X-Request-Id"], h["Cache-Control"], h["X-Content-Type-Options"] = values[0:1:1], values[1:2:2], values[2:3:3]
 	return id
 }
 
