@@ -17,6 +17,10 @@ import (
 // are dropped and counted: a full pipe must not stop deliveries.
 const lineBuffer = 4 << 20
 
+// logWriteInterval is the minimum time between writes, so that a busy server does
+// not make a system call for each line.
+const logWriteInterval = 10 * time.Millisecond
+
 // lines is a writer that never blocks.
 type lines struct {
 	to io.Writer
@@ -63,6 +67,7 @@ func (l *lines) loop() {
 		l.mu.Unlock()
 		_, _ = l.to.Write(full) // there is nowhere left to say that it failed
 		spare = full
+		time.Sleep(logWriteInterval) //nolint:forbidigo // lets lines accumulate
 	}
 }
 
@@ -96,7 +101,7 @@ func newLogger(cfg config.Config, opt Options, to io.Writer) *slog.Logger {
 	if cfg.LogFormat == "text" || cfg.LogFormat == "" && opt.Text {
 		return slog.New(slog.NewTextHandler(to, ho))
 	}
-	return slog.New(slog.NewJSONHandler(to, ho))
+	return slog.New(&jsonHandler{Handler: slog.NewJSONHandler(to, ho), to: to})
 }
 
 // observer hears of every attempt and passes it to the log, the metrics and
@@ -140,6 +145,9 @@ func logAttempt(log *slog.Logger, t engine.Try) {
 	}
 	if t.Decision == surehook.Again {
 		attrs = append(attrs, slog.Time("next_due", a.CreatedAt.Add(a.Duration+t.Wait)))
+	}
+	if h, ok := log.Handler().(*jsonHandler); ok && h.tryWrite(time.Now(), level, message, attrs) {
+		return
 	}
 	log.LogAttrs(ctx, level, message, attrs...)
 }
