@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -84,6 +85,14 @@ func (j *appendJob) weight() int {
 	n := 0
 	for i := range j.items {
 		n += 1 + len(j.items[i].Targets)
+	}
+	return n
+}
+
+func (j *appendJob) dataBytes() int {
+	n := 0
+	for i := range j.items {
+		n += len(j.items[i].Event.Data)
 	}
 	return n
 }
@@ -281,11 +290,12 @@ var errTaken = conflict("an event with this id and other content exists")
 
 // appender gathers calls of Append into transactions.
 type appender struct {
-	s    *Store
-	jobs chan *appendJob // unbuffered: a job that was taken is always answered
-	turn chan struct{}   // whose turn it is to gather
-	quit chan struct{}
-	gone chan struct{}
+	s     *Store
+	jobs  chan *appendJob // unbuffered: a job that was taken is always answered
+	large chan *appendJob // like jobs, for large events, so that small ones do not wait behind them
+	turn  chan struct{}   // whose turn it is to gather
+	quit  chan struct{}
+	gone  chan struct{}
 
 	aliases atomic.Bool  // some id is another tenant's too (alias.go)
 	careful atomic.Int64 // until when a batch may well have an id that was there, Unix ns
@@ -299,19 +309,21 @@ const (
 	mostPause     = 10 * time.Millisecond
 )
 
+const (
+	appendBytes     = 2 << 20   // event data in one transaction, about
+	largeEventBytes = 128 << 10 // average event size from which a job uses appender.large
+)
+
 func startAppender(s *Store) *appender {
-	a := &appender{s: s, jobs: make(chan *appendJob), turn: make(chan struct{}, 1), quit: make(chan struct{}), gone: make(chan struct{})}
-	done := make(chan struct{}, appendWorkers)
+	a := &appender{s: s, jobs: make(chan *appendJob), large: make(chan *appendJob),
+		turn: make(chan struct{}, 1), quit: make(chan struct{}), gone: make(chan struct{})}
+	var workers sync.WaitGroup
 	for range appendWorkers {
-		go func() {
-			a.work()
-			done <- struct{}{}
-		}()
+		workers.Go(func() { a.work(a.jobs, a.turn) })
 	}
+	workers.Go(func() { a.work(a.large, make(chan struct{}, 1)) })
 	go func() {
-		for range appendWorkers {
-			<-done
-		}
+		workers.Wait()
 		close(a.gone)
 	}()
 	return a
@@ -324,33 +336,37 @@ func (a *appender) stop() {
 }
 
 func (a *appender) do(j *appendJob) error {
+	queue := a.jobs
+	if j.dataBytes() > largeEventBytes*len(j.items) {
+		queue = a.large
+	}
 	select {
-	case a.jobs <- j:
+	case queue <- j:
 		return <-j.done
 	case <-a.gone:
 		return errClosed
 	}
 }
 
-func (a *appender) work() {
+func (a *appender) work(jobs <-chan *appendJob, turn chan struct{}) {
 	mine := false
 	var pause time.Duration
 	for {
 		if mine {
-			<-a.turn
+			<-turn
 		}
 		select {
-		case a.turn <- struct{}{}:
+		case turn <- struct{}{}:
 			mine = true
 		case <-time.After(appendSlow):
 			mine = false
 		}
 		var first *appendJob
 		select {
-		case first = <-a.jobs:
+		case first = <-jobs:
 		case <-a.quit:
 			select {
-			case first = <-a.jobs:
+			case first = <-jobs:
 			default:
 				return
 			}
@@ -358,12 +374,12 @@ func (a *appender) work() {
 		if pause > 0 {
 			time.Sleep(pause) //nolint:forbidigo // the pause is the point
 		}
-		batch, weight := []*appendJob{first}, first.weight()
+		batch, weight, size := []*appendJob{first}, first.weight(), first.dataBytes()
 	gather:
-		for weight < appendWeight {
+		for weight < appendWeight && size < appendBytes {
 			select {
-			case j := <-a.jobs:
-				batch, weight = append(batch, j), weight+j.weight()
+			case j := <-jobs:
+				batch, weight, size = append(batch, j), weight+j.weight(), size+j.dataBytes()
 			default:
 				break gather
 			}

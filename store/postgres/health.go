@@ -45,8 +45,11 @@ func (s *Store) settleHealth(ctx context.Context, tx pgx.Tx, health map[int64]*s
 	if seen, err = s.standings(ctx, tx, healthOf+` ORDER BY key FOR NO KEY UPDATE`, keys); err != nil {
 		return err
 	}
+	if err := s.updateHealth(ctx, tx, seen, health, rules); err != nil {
+		return err
+	}
 	for _, st := range seen {
-		if err := s.settleOne(ctx, tx, st, health[st.key], rules[st.key], out); err != nil {
+		if err := s.disableIfBroken(ctx, tx, st, health[st.key], rules[st.key], out); err != nil {
 			return err
 		}
 	}
@@ -67,14 +70,21 @@ func (s *Store) standings(ctx context.Context, tx pgx.Tx, sql string, keys []int
 	})
 }
 
-func (s *Store) settleOne(ctx context.Context, tx pgx.Tx, st standing, t *surehook.Tally, rule surehook.HealthRule, out *surehook.Recorded) error {
-	next, changed, reason, trigger := t.Settle(st.health, st.version, rule)
-	if changed {
-		if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.endpoints SET consecutive_failures = $2, first_failure_at = $3, last_failure_at = $4, last_success_at = $5
-			WHERE key = $1`), st.key, next.ConsecutiveFailures, millis(next.FirstFailureAt), millis(next.LastFailureAt), millis(next.LastSuccessAt)); err != nil {
-			return err
+// updateHealth stores the new health of locked endpoints in one round trip.
+func (s *Store) updateHealth(ctx context.Context, tx pgx.Tx, locked []standing, health map[int64]*surehook.Tally, rules map[int64]surehook.HealthRule) error {
+	batch := &pgx.Batch{}
+	for _, st := range locked {
+		if next, changed, _, _ := health[st.key].Settle(st.health, st.version, rules[st.key]); changed {
+			batch.Queue(s.q(`UPDATE surehook.endpoints SET consecutive_failures = $2, first_failure_at = $3, last_failure_at = $4, last_success_at = $5
+				WHERE key = $1`), st.key, next.ConsecutiveFailures, millis(next.FirstFailureAt), millis(next.LastFailureAt), millis(next.LastSuccessAt))
 		}
 	}
+	return tx.SendBatch(ctx, batch).Close()
+}
+
+// disableIfBroken disables an endpoint whose outcomes violate its health rule.
+func (s *Store) disableIfBroken(ctx context.Context, tx pgx.Tx, st standing, t *surehook.Tally, rule surehook.HealthRule, out *surehook.Recorded) error {
+	_, _, reason, trigger := t.Settle(st.health, st.version, rule)
 	if reason == "" || !st.enabled {
 		return nil
 	}

@@ -127,6 +127,10 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 		}
 		return nil
 	}
+	cfg.AfterConnect = func(_ context.Context, c *pgx.Conn) error {
+		registerArrayCodecs(c.TypeMap())
+		return nil
+	}
 	cfg.ConnConfig.OnNotice = noticed
 	if err := migrate(ctx, cfg.ConnConfig, opt.Schema); err != nil {
 		return nil, fmt.Errorf("postgres: %w", err)
