@@ -19,9 +19,10 @@ const (
 	// A tenant's event with an id is in one of two indexes.
 	eventKeyByID = `SELECT key FROM events WHERE id = ?1 AND tenant = ?2 AND alias = ''
 		UNION ALL SELECT key FROM events WHERE id = ?1 AND tenant = ?2 AND alias <> ''`
-	insertPending = `INSERT INTO pending (event_key, endpoint_key, id, owner, attempt, first_attempt, due, order_key, sequence)
-		VALUES (?,?,?,?,0,1,?,?,?) ON CONFLICT DO NOTHING`
 )
+
+var pendingInsert = newBulkInsert(`pending (event_key, endpoint_key, id, owner, attempt, first_attempt, due, order_key, sequence)`,
+	`(?,?,?,?,0,1,?,?,?)`)
 
 // Append implements surehook.Appender.
 func (s *Store) Append(_ context.Context, version int64, items []surehook.Append) ([]surehook.Appended, error) {
@@ -33,12 +34,12 @@ func (s *Store) Append(_ context.Context, version int64, items []surehook.Append
 	for i := range items {
 		h := items[i].Event.ContentHash()
 		hashes[i] = h[:]
-		weight += 1 + len(items[i].Targets)
+		weight += 1 + len(items[i].Targets) + len(items[i].Event.Data)/bytesPerWeight
 	}
 	out := make([]surehook.Appended, len(items))
 	changed := false
 	run := func(careful bool) error {
-		return s.write(weight, func(c *conn) error {
+		return s.writeEvents(weight, func(c *conn) error {
 			// Outside a transaction of ours nobody changes it: the writer is one. It
 			// is no error here, so that the others in the transaction don't suffer.
 			if changed = version != s.config.Load(); changed {
@@ -75,7 +76,16 @@ func (s *Store) appendAll(c *conn, items []surehook.Append, hashes [][]byte, out
 			}
 			continue
 		}
-		refused, err := c.savepoint(put)
+		if err := s.insertStaged(c); err != nil {
+			return err
+		}
+		refused, err := c.savepoint(func() error {
+			defer c.discardStaged()
+			if err := put(); err != nil {
+				return err
+			}
+			return s.insertStaged(c)
+		})
 		if err != nil {
 			return err
 		}
@@ -116,12 +126,21 @@ func (s *Store) append(c *conn, a *surehook.Append, hash []byte, now time.Time, 
 		return s.refused(c, e)
 	}
 	out.EventKey = e.Key
-	return s.putTargets(c, e, a.Targets, now, out)
+	return s.stageTargets(c, e, a.Targets, now, out)
 }
 
 // putTargets makes the pending rows of an event, for those of the sentinels among
 // the targets whose event it is.
 func (s *Store) putTargets(c *conn, e *surehook.Event, targets []surehook.Target, now time.Time, out *surehook.Appended) error {
+	defer c.discardStaged()
+	if err := s.stageTargets(c, e, targets, now, out); err != nil {
+		return err
+	}
+	return s.insertStaged(c)
+}
+
+// stageTargets is putTargets, but leaves the rows to a later insertStaged.
+func (s *Store) stageTargets(c *conn, e *surehook.Event, targets []surehook.Target, now time.Time, out *surehook.Appended) error {
 	if len(targets) == 0 {
 		return nil
 	}
@@ -130,6 +149,9 @@ func (s *Store) putTargets(c *conn, e *surehook.Event, targets []surehook.Target
 	for i := range targets {
 		t := &targets[i]
 		if t.Sighting.Sentinel {
+			if err := s.insertStaged(c); err != nil { // see reads the pending table
+				return err
+			}
 			mine, ended, err := see(c, e, t, now)
 			if err != nil {
 				return err
@@ -149,9 +171,7 @@ func (s *Store) putTargets(c *conn, e *surehook.Event, targets []surehook.Target
 		if t.Ordered {
 			order, sequence = row.OrderKey(e.Tenant, e.Owner), e.Sequence
 		}
-		if err := s.putPending(c, &d, order, sequence); err != nil {
-			return err
-		}
+		c.staged = append(c.staged, pendingRow{d, order, sequence})
 		out.Deliveries[i] = d
 	}
 	return nil
@@ -236,11 +256,7 @@ func insertEventRow(c *conn, e *surehook.Event, hash []byte) (bool, error) {
 	return n == 1, err
 }
 
-func (s *Store) putPending(c *conn, d *surehook.Delivery, order, sequence int64) error {
-	h, err := c.hot(insertPending)
-	if err != nil {
-		return err
-	}
+func (s *Store) bindPending(h *hot, d *pendingRow) {
 	h.num(1, d.EventKey)
 	h.num(2, d.EndpointKey)
 	h.num(3, d.ID)
@@ -250,15 +266,13 @@ func (s *Store) putPending(c *conn, d *surehook.Delivery, order, sequence int64)
 		h.null(4)
 	}
 	h.time(5, d.Due)
-	if order != 0 {
+	if d.order != 0 {
 		s.sequenced(d.EndpointKey)
-		h.num(6, order)
+		h.num(6, d.order)
 	} else {
 		h.null(6)
 	}
-	h.num(7, sequence)
-	_, err = h.run()
-	return err
+	h.num(7, d.sequence)
 }
 
 // duplicate looks for an event with this one's id, and answers: the same content

@@ -12,12 +12,23 @@ import (
 // busyTimeout is how long a lock of another process is waited for.
 const busyTimeout = 5 * time.Second
 
+// pageSize applies to new files. A commit writes one index page per tenant and
+// endpoint that it touches, so small pages are cheaper. Below 8 KiB, an attempt
+// with a response excerpt would need an overflow page.
+const pageSize = 8 << 10
+
+// checkpointBytes is the size of the write-ahead log that triggers an automatic
+// checkpoint.
+const checkpointBytes = 16 << 20
+
 // conn is one connection with its prepared statements. It belongs to one
 // goroutine at a time.
 type conn struct {
 	*sqlite3.Conn
 	stmts map[string]*sqlite3.Stmt
 	hots  map[string]*hot
+
+	staged []pendingRow // see insertStaged
 
 	foreign bool // the statement at hand is the application's
 	altered bool // such a one has made or changed a table
@@ -30,6 +41,9 @@ func open(path string, readOnly bool, cacheKiB int, sync Sync) (*conn, error) {
 	if readOnly {
 		flags = sqlite3.OPEN_READONLY
 	}
+	if !readOnly && sync == Full {
+		path, flags = bufferedURI(path), flags|sqlite3.OPEN_URI
+	}
 	c, err := sqlite3.OpenFlags(path, flags)
 	if err != nil {
 		return nil, err
@@ -37,20 +51,32 @@ func open(path string, readOnly bool, cacheKiB int, sync Sync) (*conn, error) {
 	pragmas := fmt.Sprintf(`PRAGMA busy_timeout = %d; PRAGMA cache_size = -%d; PRAGMA temp_store = MEMORY;`, busyTimeout.Milliseconds(), cacheKiB)
 	if !readOnly {
 		// The page size only takes hold in an empty file, before WAL.
-		pragmas += fmt.Sprintf(`PRAGMA page_size = 16384; PRAGMA journal_mode = WAL; PRAGMA synchronous = %s;
+		pragmas += fmt.Sprintf(`PRAGMA page_size = %d; PRAGMA journal_mode = WAL; PRAGMA synchronous = %s;
 			PRAGMA secure_delete = ON; -- so that what is erased is in no free page, wherever it was before
-			PRAGMA journal_size_limit = %d;`, sync, walKeep)
+			PRAGMA journal_size_limit = %d;`, pageSize, sync, walKeep)
 	}
 	out := &conn{Conn: c, stmts: make(map[string]*sqlite3.Stmt), hots: make(map[string]*hot)}
 	if err := c.Exec(pragmas); err != nil {
 		return nil, fmt.Errorf("preparing the connection: %w", closing(out, err))
 	}
 	if !readOnly {
+		if err := out.setAutoCheckpoint(); err != nil {
+			return nil, closing(out, err)
+		}
 		if err := c.SetAuthorizer(out.authorize); err != nil {
 			return nil, closing(out, err)
 		}
 	}
 	return out, nil
+}
+
+// setAutoCheckpoint converts checkpointBytes to the file's own page size.
+func (c *conn) setAutoCheckpoint() error {
+	size, err := c.int64(`PRAGMA page_size`)
+	if err != nil {
+		return err
+	}
+	return c.WALAutoCheckpoint(int(checkpointBytes / size))
 }
 
 // closing closes c because of err, which stays the error that matters.

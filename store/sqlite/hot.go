@@ -11,9 +11,10 @@ import (
 // trace, the same type), so only what differs is bound again.
 type hot struct {
 	*sqlite3.Stmt
-	c     *conn
-	bound []bound // by parameter, from 1
-	err   error   // the first of this run's bindings
+	c      *conn
+	bound  []bound // by parameter, from 1
+	offset int     // added to parameter numbers, to bind a later row of a bulkInsert
+	err    error   // the first of this run's bindings
 }
 
 type bound struct {
@@ -44,6 +45,7 @@ func (c *conn) hot(sql string) (*hot, error) {
 }
 
 func (h *hot) num(i int, v int64) {
+	i += h.offset
 	if b := &h.bound[i]; b.kind != boundNum || b.n != v {
 		h.keep(i, h.BindInt64(i, v), bound{kind: boundNum, n: v})
 	}
@@ -54,6 +56,7 @@ func (h *hot) time(i int, v time.Time) { h.num(i, millis(v)) }
 func (h *hot) micros(i int, v time.Duration) { h.num(i, v.Microseconds()) }
 
 func (h *hot) text(i int, v string) {
+	i += h.offset
 	if b := &h.bound[i]; b.kind != boundText || b.s != v {
 		h.keep(i, h.BindText(i, v), bound{kind: boundText, s: v})
 	}
@@ -61,15 +64,16 @@ func (h *hot) text(i int, v string) {
 
 // blob binds bytes; nil is NULL.
 func (h *hot) blob(i int, v []byte) {
-	switch {
-	case v != nil:
-		h.keep(i, h.BindBlob(i, v), bound{})
-	case h.bound[i].kind != boundNull:
+	if v == nil {
 		h.null(i)
+		return
 	}
+	i += h.offset
+	h.keep(i, h.BindBlob(i, v), bound{})
 }
 
 func (h *hot) null(i int) {
+	i += h.offset
 	if h.bound[i].kind != boundNull {
 		h.keep(i, h.BindNull(i), bound{kind: boundNull})
 	}

@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,21 +15,22 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-const (
-	insertAttempt = `INSERT INTO attempts (event_key, endpoint_key, number, key, id, status, code, http_status, error,
-		response, created_at, duration_us, resolve_us, connect_us, tls_us, write_us, wait_us, read_us, next_due, flags)
-		VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?) ON CONFLICT DO NOTHING`
+var attemptInsert = newBulkInsert(`attempts (event_key, endpoint_key, number, key, id, status, code, http_status, error,
+	response, created_at, duration_us, resolve_us, connect_us, tls_us, write_us, wait_us, read_us, next_due, flags)`,
+	`(?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)`)
 
-	// The guard: the row is still ours, and at the attempt that we made.
-	guard = ` WHERE event_key = ? AND endpoint_key = ? AND id = ? AND owner = ? AND attempt = ?`
-)
+// The guard: the row is still ours, and at the attempt that we made.
+const guard = ` WHERE event_key = ? AND endpoint_key = ? AND id = ? AND owner = ? AND attempt = ?`
 
 // Record implements surehook.Queue.
 func (s *Store) Record(_ context.Context, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
+	repeat := false
 	// Keys are fixed before the first try, so that a repeat is seen as one.
 	for i := range outcomes {
 		if a := outcomes[i].Attempt; a != nil && a.Key == 0 {
 			a.Key = s.keys.take(1)
+		} else if a != nil {
+			repeat = true
 		}
 	}
 	var out surehook.Recorded
@@ -40,6 +42,12 @@ func (s *Store) Record(_ context.Context, outcomes []surehook.Outcome, rules map
 				outcomes[i].Arrived = false
 			}
 			health := make(map[int64]*surehook.Tally)
+			if !careful && !repeat {
+				if err := s.recordNew(c, outcomes, now, health, &out); err != nil {
+					return err
+				}
+				return s.settleHealth(c, health, rules, now, &out)
+			}
 			for i := range outcomes {
 				record := s.record
 				if careful {
@@ -57,6 +65,47 @@ func (s *Store) Record(_ context.Context, outcomes []surehook.Outcome, rules map
 		err = run(true)
 	}
 	return out, err
+}
+
+// recordNew records outcomes whose attempts cannot have been stored before. It
+// handles each run of plain successes in bulk, and the other outcomes in order.
+func (s *Store) recordNew(c *conn, outcomes []surehook.Outcome, now time.Time, health map[int64]*surehook.Tally, out *surehook.Recorded) error {
+	start := 0
+	for i := range outcomes {
+		o := &outcomes[i]
+		if o.Decision == surehook.Finish && o.Delivery.FirstAttempt == 1 && !s.sequences[o.Delivery.EndpointKey] {
+			continue
+		}
+		if err := s.recordSuccesses(c, outcomes[start:i], health); err != nil {
+			return err
+		}
+		if err := s.record(c, o, now, health, out); err != nil {
+			return err
+		}
+		start = i + 1
+	}
+	return s.recordSuccesses(c, outcomes[start:], health)
+}
+
+// recordSuccesses finishes deliveries that are neither replayed nor ordered.
+func (s *Store) recordSuccesses(c *conn, outcomes []surehook.Outcome, health map[int64]*surehook.Tally) error {
+	attempts := make([]*surehook.Attempt, len(outcomes))
+	for i := range outcomes {
+		o := &outcomes[i]
+		removed, err := s.finish(c, &o.Delivery)
+		if err != nil {
+			return err
+		}
+		o.Arrived, o.Attempt.Late, o.Attempt.NextDue = removed == 1, false, time.Time{}
+		attempts[i] = o.Attempt
+		tally(health, o)
+	}
+	// Inserting in primary key order avoids most B-tree searches.
+	slices.SortFunc(attempts, func(a, b *surehook.Attempt) int {
+		return cmp.Or(cmp.Compare(a.EventKey, b.EventKey), cmp.Compare(a.EndpointKey, b.EndpointKey))
+	})
+	_, err := attemptInsert.run(c, len(attempts), func(h *hot, i int) { bindAttempt(h, attempts[i]) })
+	return err
 }
 
 // recordAlone records one outcome so that a bad one doesn't hold its batch up:
@@ -172,8 +221,15 @@ func (s *Store) keep(c *conn, o *surehook.Outcome, late bool, due time.Time, hea
 	if late {
 		out.Late++
 	}
+	tally(health, o)
+	return nil
+}
+
+// tally counts a newly stored attempt towards its endpoint's health.
+func tally(health map[int64]*surehook.Tally, o *surehook.Outcome) {
+	a := o.Attempt
 	if a.Test {
-		return nil
+		return
 	}
 	t := health[a.EndpointKey]
 	if t == nil {
@@ -181,13 +237,17 @@ func (s *Store) keep(c *conn, o *surehook.Outcome, late bool, due time.Time, hea
 		health[a.EndpointKey] = t
 	}
 	t.Add(o)
-	return nil
 }
 
 func (s *Store) insertAttempt(c *conn, a *surehook.Attempt) (int64, error) {
+	return attemptInsert.run(c, 1, func(h *hot, _ int) { bindAttempt(h, a) })
+}
+
+func bindAttempt(h *hot, a *surehook.Attempt) {
 	id, err := ulid.ParseStrict(strings.TrimPrefix(a.ID, "dlv_"))
 	if err != nil {
-		return 0, fmt.Errorf("attempt id: %w", err)
+		h.err = fmt.Errorf("attempt id: %w", err)
+		return
 	}
 	flags := 0
 	if a.Late {
@@ -195,10 +255,6 @@ func (s *Store) insertAttempt(c *conn, a *surehook.Attempt) (int64, error) {
 	}
 	if a.Test {
 		flags |= row.Test
-	}
-	h, err := c.hot(insertAttempt)
-	if err != nil {
-		return 0, err
 	}
 	h.num(1, a.EventKey)
 	h.num(2, a.EndpointKey)
@@ -220,7 +276,6 @@ func (s *Store) insertAttempt(c *conn, a *surehook.Attempt) (int64, error) {
 	h.micros(18, a.Phases.Read)
 	h.time(19, a.NextDue)
 	h.num(20, int64(flags))
-	return h.run()
 }
 
 // settleHealth updates each endpoint once, in key order, and only on change.

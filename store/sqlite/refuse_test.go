@@ -102,7 +102,7 @@ func TestSecondOpenIsRefused(t *testing.T) {
 func TestFileIsAsDesigned(t *testing.T) {
 	s := openFile(t, tempFile(t), Options{FreeFloor: -1})
 	err := s.bare(func(c *conn) error {
-		for pragma, want := range map[string]int64{"page_size": 16384, "synchronous": 2, "journal_size_limit": walKeep} {
+		for pragma, want := range map[string]int64{"page_size": pageSize, "synchronous": 2, "journal_size_limit": walKeep} {
 			if got, err := c.int64("PRAGMA " + pragma); err != nil || got != want {
 				t.Errorf("%s is %d, want %d, %v", pragma, got, want, err)
 			}

@@ -3,6 +3,7 @@ package sqlite
 import (
 	"errors"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/ncruces/go-sqlite3"
@@ -10,14 +11,22 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// batchWeight bounds one transaction: about this many rows.
+// batchWeight bounds each queue's share of a transaction: about this many rows.
 const batchWeight = 512
+
+// Event data adds to the weight of an append, and an append of heavyWeight or
+// more waits in a queue of its own.
+const (
+	bytesPerWeight = 4 << 10
+	heavyWeight    = 32
+)
 
 // Under load, a transaction that waits a moment for company costs each of its
 // jobs less: a commit writes whole pages, and the last pages of a few tables
-// take most of them. Below busyWeight nobody waits.
+// take most of them. Below busyAppends nobody waits.
 const (
-	busyWeight  = 24
+	busyAppends = 12
+	gatherLimit = 3 * time.Millisecond
 	gatherPause = 500 * time.Microsecond
 )
 
@@ -35,26 +44,33 @@ type job struct {
 	weight int
 	bare   bool // runs alone and without a transaction
 	solo   bool // with bare: in a transaction, alone, and once
+	stages bool // may leave rows in conn.staged
 	done   chan error
 }
 
 // writer owns the only connection that writes. Jobs that wait while a
-// transaction commits share the next one.
+// transaction commits share the next one. There are three queues, and each has
+// its own share of every transaction, so a backlog in one does not delay the
+// others: outcomes and claims do not wait behind appends, nor small events
+// behind large ones.
 type writer struct {
-	s    *Store
-	c    *conn
-	jobs chan *job // unbuffered: a job that was taken is always answered
-	quit chan struct{}
-	gone chan struct{}
-	busy bool  // the last batch was large
-	err  error // of closing; read after gone
+	s            *Store
+	c            *conn
+	jobs         chan *job // unbuffered: a job that was taken is always answered
+	appends      chan *job // unbuffered, like jobs
+	heavyAppends chan *job
+	quit         chan struct{}
+	gone         chan struct{}
+	lastAppends  int   // jobs from appends in the last transaction
+	err          error // of closing; read after gone
 
 	again  time.Time       // when the write-ahead log may be checkpointed next
 	backup *sqlite3.Backup // under way on c, if any
 }
 
 func startWriter(s *Store, c *conn) *writer {
-	w := &writer{s: s, c: c, jobs: make(chan *job), quit: make(chan struct{}), gone: make(chan struct{})}
+	w := &writer{s: s, c: c, jobs: make(chan *job), appends: make(chan *job), heavyAppends: make(chan *job),
+		quit: make(chan struct{}), gone: make(chan struct{})}
 	go w.loop()
 	return w
 }
@@ -72,9 +88,20 @@ func (s *Store) write(weight int, f func(c *conn) error) error {
 	return s.ask(&job{run: f, weight: weight, done: make(chan error, 1)})
 }
 
-func (s *Store) ask(j *job) error {
+// writeEvents is write for Append.
+func (s *Store) writeEvents(weight int, f func(c *conn) error) error {
+	queue := s.w.appends
+	if weight >= heavyWeight {
+		queue = s.w.heavyAppends
+	}
+	return s.submit(queue, &job{run: f, weight: weight, stages: true, done: make(chan error, 1)})
+}
+
+func (s *Store) ask(j *job) error { return s.submit(s.w.jobs, j) }
+
+func (s *Store) submit(queue chan<- *job, j *job) error {
 	select {
-	case s.w.jobs <- j:
+	case queue <- j:
 		return wrap(<-j.done)
 	case <-s.w.gone:
 		return errClosed
@@ -99,26 +126,12 @@ func (s *Store) change(f func(c *conn) error) error {
 }
 
 func (w *writer) loop() {
-	var batch []*job
 	for {
-		batch = batch[:0]
-		select {
-		case j := <-w.jobs:
-			batch = append(batch, j)
-		case <-w.quit:
-			select {
-			case j := <-w.jobs:
-				batch = append(batch, j)
-			default:
-				w.close()
-				return
-			}
+		batch, bare := w.gather()
+		if len(batch) == 0 && bare == nil {
+			w.close()
+			return
 		}
-		if w.busy {
-			time.Sleep(gatherPause) //nolint:forbidigo // the pause is the point: see gatherPause
-		}
-		var bare *job
-		batch, bare = w.gather(batch)
 		if len(batch) > 0 {
 			w.commit(batch)
 		}
@@ -129,27 +142,73 @@ func (w *writer) loop() {
 	}
 }
 
-// gather adds to the batch what waits, up to the bound of a transaction or a
-// job that runs alone, after it.
-func (w *writer) gather(batch []*job) (_ []*job, bare *job) {
-	if batch[0].bare {
-		return batch[:0], batch[0]
+// gather waits for the jobs of the next transaction, and for at most one job
+// that runs alone after it. It returns neither once the writer is stopping and
+// the queues are empty.
+func (w *writer) gather() (batch []*job, bare *job) {
+	var light, heavy, other share
+	select {
+	case j := <-w.appends:
+		light.add(j)
+	case j := <-w.heavyAppends:
+		heavy.add(j)
+	case j := <-w.jobs:
+		other.add(j)
+	case <-w.quit:
 	}
-	weight := batch[0].weight
-	defer func() { w.busy = weight >= busyWeight }()
-	for weight < batchWeight {
-		select {
-		case j := <-w.jobs:
-			if j.bare {
-				return batch, j
-			}
-			batch = append(batch, j)
-			weight += j.weight
-		default:
-			return batch, nil
+	light.fill(w.appends)
+	if w.lastAppends >= busyAppends {
+		w.awaitAppends(&light)
+	}
+	w.lastAppends = len(light.jobs)
+	heavy.fill(w.heavyAppends)
+	other.fill(w.jobs)
+	// Appends run first, so that claims see their rows and a configuration change
+	// in the same transaction does not invalidate them.
+	return slices.Concat(light.jobs, heavy.jobs, other.jobs), other.bare
+}
+
+// awaitAppends gives the callers of the last transaction time to return with
+// their next events. It stops when as many have arrived, when a pause brings no
+// new job, or at gatherLimit.
+func (w *writer) awaitAppends(s *share) {
+	expected := len(s.jobs) + w.lastAppends - 1 // the job that woke the writer may be one of them
+	for start := time.Now(); len(s.jobs) < expected && !s.full() && time.Since(start) < gatherLimit; {
+		before := len(s.jobs)
+		time.Sleep(gatherPause) //nolint:forbidigo // cheaper than waking the writer for every job
+		if s.fill(w.appends); len(s.jobs) == before {
+			return
 		}
 	}
-	return batch, nil
+}
+
+// share is the part of a transaction that comes from one queue.
+type share struct {
+	jobs   []*job
+	weight int
+	bare   *job
+}
+
+func (s *share) add(j *job) {
+	if j.bare {
+		s.bare = j
+		return
+	}
+	s.jobs, s.weight = append(s.jobs, j), s.weight+j.weight
+}
+
+func (s *share) full() bool { return s.weight >= batchWeight || s.bare != nil }
+
+// fill takes waiting jobs until the share is full.
+func (s *share) fill(queue <-chan *job) {
+	for !s.full() {
+		select {
+		case j := <-queue:
+			s.add(j)
+		default:
+			return
+		}
+	}
 }
 
 func (w *writer) alone(j *job) error {
@@ -224,16 +283,22 @@ func (w *writer) work(batch []*job) error {
 	if _, err := w.c.exec(`BEGIN IMMEDIATE`); err != nil {
 		return err
 	}
-	for _, j := range batch {
+	defer w.c.discardStaged()
+	for i, j := range batch {
 		if err := j.run(w.c); err != nil {
+			return err
+		}
+		if i+1 < len(batch) && batch[i+1].stages {
+			continue
+		}
+		if err := w.s.insertStaged(w.c); err != nil {
 			return err
 		}
 	}
 	if err := w.s.keys.settle(w.c); err != nil {
 		return err
 	}
-	_, err := w.c.exec(`COMMIT`)
-	return err
+	return w.c.commit()
 }
 
 // failed rolls back. An I/O error leaves it unknown what is in the file, so

@@ -1,0 +1,72 @@
+package sqlite
+
+import (
+	"slices"
+	"strconv"
+	"testing"
+
+	"github.com/surehook/surehook"
+)
+
+func queryInt(t *testing.T, s *Store, sql string) (n int64) {
+	t.Helper()
+	if err := s.read(t.Context(), func(c *conn) (err error) {
+		n, err = c.int64(sql)
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
+
+func TestEveryQueueGetsAShareOfATransaction(t *testing.T) {
+	backlog := func() chan *job {
+		queue := make(chan *job, 10)
+		for range cap(queue) {
+			queue <- &job{weight: batchWeight / 2}
+		}
+		return queue
+	}
+	w := &writer{jobs: backlog(), appends: backlog(), heavyAppends: backlog()}
+	batch, _ := w.gather()
+	left := []int{len(w.jobs), len(w.appends), len(w.heavyAppends)}
+	if len(batch) != 6 || !slices.Equal(left, []int{8, 8, 8}) {
+		t.Errorf("took %d jobs and left %v, want two from each queue", len(batch), left)
+	}
+}
+
+// One delivery and one attempt fail in the middle of a multi-row statement.
+func TestBulkInsertIsolatesBadRows(t *testing.T) {
+	const count, bad = 63, 20 // uses every statement size
+	s := openFile(t, tempFile(t), Options{FreeFloor: -1})
+	if err := s.write(1, func(c *conn) error {
+		return c.Exec(`CREATE TRIGGER refuse BEFORE INSERT ON pending WHEN new.endpoint_key = 20 BEGIN SELECT raise(FAIL, 'refused'); END`)
+	}); err != nil {
+		t.Fatal(err)
+	}
+	items := make([]surehook.Append, count)
+	for i := range items {
+		items[i].Event = &surehook.Event{ID: strconv.Itoa(i), Type: "a.b", OccurredAt: s.now()}
+		items[i].Targets = []surehook.Target{{EndpointKey: int64(i), Owned: true}}
+	}
+	appended, err := s.Append(t.Context(), s.config.Load(), items)
+	if err != nil || appended[bad].Err == nil {
+		t.Fatalf("want one refused event, got %+v, %v", appended, err)
+	}
+	var outcomes []surehook.Outcome
+	for _, a := range slices.Delete(appended, bad, bad+1) {
+		outcomes = append(outcomes, success(a.EventKey, a.Deliveries[0]))
+	}
+	outcomes[2*bad].Attempt.ID = "invalid"
+	if _, err := s.Record(t.Context(), outcomes, nil); err != nil {
+		t.Fatal(err)
+	}
+	if slices.ContainsFunc(outcomes, func(o surehook.Outcome) bool { return !o.Arrived }) {
+		t.Error("an accepted event had no pending row")
+	}
+	for table, want := range map[string]int64{"events": count - 1, "attempts": count - 1, "pending": 0} {
+		if got := queryInt(t, s, `SELECT count(*) FROM `+table); got != want {
+			t.Errorf("%s has %d rows, want %d", table, got, want)
+		}
+	}
+}
