@@ -350,7 +350,8 @@ func (c *Client) open(ctx context.Context, a *attempt, h *hostPool, ans *answer)
 	}
 	_ = d.nc.SetDeadline(a.deadline)
 	stop := context.AfterFunc(ctx, func() { _ = d.nc.SetDeadline(longAgo) })
-	cn := &conn{nc: d.nc, tcp: d.nc, remote: d.at, host: h, born: at, refs: 1, proxied: c.proxy != nil}
+	cn := &conn{socket: pausableConn{Conn: d.nc}, tcp: d.nc, remote: d.at, host: h, born: at, refs: 1, proxied: c.proxy != nil}
+	cn.nc = &cn.socket
 	cn.abort = func() { _ = cn.tcp.SetDeadline(longAgo) }
 	err := c.secure(ctx, a, cn, &at)
 	if !stop() && err == nil {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"strconv"
@@ -73,15 +74,29 @@ func (c *conn) quiet(deadline time.Time) bool {
 	if !c.alive() {
 		return false
 	}
-	if c.nc == c.tcp {
+	if c.nc == net.Conn(&c.socket) {
 		return true
 	}
 	// A closing alert may have come in one piece with the last answer.
-	_ = c.tcp.SetReadDeadline(longAgo)
-	var b [1]byte
-	n, err := c.nc.Read(b[:])
-	_ = c.tcp.SetReadDeadline(deadline)
-	return n == 0 && errors.Is(err, os.ErrDeadlineExceeded)
+	c.socket.paused, c.lim.n = true, 1
+	_, err := c.br.Peek(1)
+	c.socket.paused = false
+	return errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+// pausableConn is the socket below TLS. While it is paused, reads time out at
+// once, so TLS processes only the records that it has buffered. This is cheaper
+// than moving the read deadline twice.
+type pausableConn struct {
+	net.Conn
+	paused bool
+}
+
+func (c *pausableConn) Read(p []byte) (int, error) {
+	if c.paused {
+		return 0, os.ErrDeadlineExceeded
+	}
+	return c.Conn.Read(p)
 }
 
 // renegotiated reports whether the connection has used its one TLS renegotiation.

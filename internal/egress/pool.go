@@ -24,6 +24,7 @@ const (
 type conn struct {
 	nc      net.Conn // TLS or plain
 	tcp     net.Conn
+	socket  pausableConn // wraps tcp
 	raw     syscall.RawConn
 	remote  netip.AddrPort
 	host    *hostPool
