@@ -1,16 +1,46 @@
 package app
 
-import "os"
+import (
+	"os"
+	"runtime"
+	"runtime/debug"
+	runtimemetrics "runtime/metrics"
+	"sync"
+)
 
-// heapFloor is memory that is never touched, and so never resident. It counts
-// as live all the same, so that the collector, which runs when the heap has
-// doubled, doesn't run at every few megabytes of a small heap: that took a fifth
-// of the time of a busy server. The heap gets at most this much larger by it.
-var heapFloor []byte
+// By default Go collects when the heap has doubled. That is too often for a small
+// heap, and wastes memory when the heap holds large bodies or many connections.
+const (
+	heapHeadroom = 36 << 20
+	minGCPercent = 40
+	maxGCPercent = 800
+)
 
-// RaiseHeapFloor sets the floor once, unless GOGC is the operator's choice.
+var startGCTuning sync.Once
+
+// RaiseHeapFloor lets the heap grow by 36 MiB or 40% between collections,
+// whichever is more. It does nothing if GOGC is set.
 func RaiseHeapFloor() {
-	if heapFloor == nil && os.Getenv("GOGC") == "" {
-		heapFloor = make([]byte, 12<<20)
+	if os.Getenv("GOGC") == "" {
+		startGCTuning.Do(tuneGC)
 	}
+}
+
+// tuneGC sets the collector's target, and runs again after the next collection.
+func tuneGC() {
+	samples := []runtimemetrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/scan/globals:bytes"}}
+	runtimemetrics.Read(samples)
+	var live uint64
+	for _, s := range samples {
+		if s.Value.Kind() == runtimemetrics.KindUint64 {
+			live += s.Value.Uint64()
+		}
+	}
+	debug.SetGCPercent(gcPercent(live))
+	// Objects under 16 bytes can share an allocation and may never be cleaned up.
+	runtime.AddCleanup(new([32]byte), func(struct{}) { tuneGC() }, struct{}{})
+}
+
+func gcPercent(live uint64) int {
+	return int(min(max(100*heapHeadroom/max(live, 1), minGCPercent), maxGCPercent))
 }
