@@ -28,7 +28,9 @@ func (e *Engine) WaitingReason(d *surehook.DeliveryView) string {
 	if d.Status != surehook.Pending {
 		return ""
 	}
-	return string(e.waitState(d.EndpointKey, e.Endpoint(d.EndpointKey)).deliveryReason(d, e.now()))
+	s := e.waitState(d.EndpointKey, e.Endpoint(d.EndpointKey))
+	s.queued = d.ClaimedBy != 0 && e.disp.Queued(d.EndpointKey, d.EventKey)
+	return string(s.deliveryReason(d, e.now()))
 }
 
 // EndpointWaitingReason returns why this node is not sending the endpoint's due
@@ -46,6 +48,7 @@ type waitState struct {
 	lease     surehook.Lease
 	lane      LaneStats
 	hasLane   bool
+	queued    bool // the delivery in question is in the lane's queue
 }
 
 func (e *Engine) waitState(key int64, ep *surehook.Endpoint) waitState {
@@ -57,7 +60,7 @@ func (e *Engine) waitState(key int64, ep *surehook.Endpoint) waitState {
 func (s waitState) deliveryReason(d *surehook.DeliveryView, now time.Time) dispatch.WaitReason {
 	claimedHere := d.ClaimedBy != 0 && d.ClaimedBy == s.lease.Epoch
 	switch settings := s.settingsReason(); {
-	case claimedHere && s.lane.Queued == 0 && s.lane.InFlight > 0:
+	case claimedHere && !s.queued && s.lane.InFlight > 0:
 		return waitInFlight
 	case settings != "":
 		return settings

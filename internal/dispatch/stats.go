@@ -125,6 +125,18 @@ func (d *Dispatcher) LaneStats(endpoint int64) (LaneStats, bool) {
 	return l.stats(d.now()), true
 }
 
+// Queued reports whether an event is in an endpoint's queue on this node.
+func (d *Dispatcher) Queued(endpoint, event int64) bool {
+	l := d.lane(endpoint)
+	if l == nil {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	matches := func(it item) bool { return it.EventKey == event }
+	return slices.ContainsFunc(l.first.items, matches) || slices.ContainsFunc(l.retries.items, matches)
+}
+
 // Lanes gives at most limit of the lanes that do something or whose breaker isn't
 // closed: those that hold most first.
 func (d *Dispatcher) Lanes(limit int) []LaneStats {
