@@ -149,7 +149,7 @@ type LaneView struct {
 	WebhookID text   `json:"webhook_id"`
 	Queued    int    `json:"queued" doc:"Deliveries in memory"`
 	InFlight  int    `json:"in_flight" doc:"Requests"`
-	Breaker   string `json:"breaker" enum:"closed,open,half_open" doc:"open: nothing is sent for a moment, after 10 failures in a row; half_open: one request at a time finds out"`
+	Breaker   string `json:"breaker" enum:"closed,open,half_open" doc:"open: attempts are postponed after 10 or more consecutive failures; half_open: one probe at a time is sent"`
 	Since     stamp  `json:"open_since" doc:"When it opened; null while it is closed"`
 	Until     stamp  `json:"open_until" doc:"When the next request may be made; null unless it is open"`
 	Limit     int    `json:"concurrency_limit" doc:"Current limit on this node's requests in flight; 0 if this node is not sending to the endpoint"`

@@ -93,7 +93,7 @@ var table = []Option{
 		set: func(c *Config, v string) (err error) { c.DefaultConcurrency, err = ParseConcurrency(v); return err }},
 	{Name: "max-in-flight", Default: "4096", Value: "n", Help: "requests in flight over all endpoints; lowered if needed to fit the file descriptor limit",
 		set: func(c *Config, v string) (err error) { c.MaxInFlight, err = number(v, 1, 100_000); return err }},
-	{Name: "memory", Default: "16MiB", Value: "size", Help: "event data queued in memory, while the rest waits in the store; request bodies in flight have a separate budget of twice this size",
+	{Name: "memory", Default: "16MiB", Value: "size", Help: "event data queued in memory, while the rest waits in the store; request bodies in flight have a separate budget of four times this size",
 		set: func(c *Config, v string) (err error) { c.Memory, err = size(v, 1<<20, 1<<40); return err }},
 	{Name: "max-event-bytes", Default: "1MiB", Value: "size", Help: "largest data of one event",
 		set: func(c *Config, v string) (err error) { c.MaxEventBytes, err = size(v, 1<<10, 64<<20); return err }},
