@@ -16,11 +16,11 @@ var waitDescriptions = map[waitReason]string{
 	"retry_after":     "the receiver asked for a pause",
 	"rate_limit":      "the endpoint’s rate limit is reached",
 	"concurrency":     "the endpoint’s concurrency limit is reached",
-	"server_capacity": "the endpoint is using its full share of the server’s requests",
-	"memory":          "the endpoint is using its full share of the server’s memory",
-	"store":           "the server is waiting for its database",
-	"other_node":      "another server is responsible for sending",
-	"no_node":         "no server is delivering",
+	"server_capacity": "the endpoint is using its full share of the sending capacity",
+	"memory":          "the endpoint is using its full share of the sender’s memory",
+	"store":           "the sender is waiting for its database",
+	"other_node":      "another instance is responsible for sending",
+	"no_node":         "no instance is delivering",
 }
 
 // Description returns the reason as a lower-case clause.
