@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	recordBatch   = 256
+	recordBatch   = 512
 	recordBusy    = 16 // outcomes in the last batch, from which on the next one waits a moment for company
 	recordPause   = 10 * time.Millisecond
 	recordBacklog = 1024            // outcomes; past it no attempt starts
@@ -84,7 +84,7 @@ func (r *recorder) run() {
 		}
 		at := batch[0].at // those behind it in the channel are younger
 		r.since.Store(&at)
-		if busy {
+		if busy && len(r.in) < recordBatch/2 {
 			r.d.gather()
 		}
 	gather:
