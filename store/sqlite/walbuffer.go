@@ -86,7 +86,9 @@ func (b *walBuffer) flush() error {
 	return err
 }
 
+// Sync also ends buffering, because SQLite may write padding after its last sync.
 func (b *walBuffer) Sync(flags vfs.SyncFlag) error {
+	b.enabled = false
 	if err := b.flush(); err != nil {
 		return err
 	}
