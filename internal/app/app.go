@@ -24,7 +24,6 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/api"
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/server/fastpath"
 )
 
 // The files in a data directory.
@@ -285,12 +284,11 @@ func (a *App) Stop(ctx context.Context) error { return a.stack.unwind(ctx) }
 // serve answers requests until the app stops. closing ends what would go on for
 // ever; nil: nothing does.
 func (a *App) serve(l net.Listener, h http.Handler, closing func()) {
-	std := &http.Server{Handler: h, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: time.Minute, WriteTimeout: 2 * time.Minute,
+	srv := &http.Server{Handler: h, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: time.Minute, WriteTimeout: 2 * time.Minute,
 		IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10, ErrorLog: slog.NewLogLogger(a.log.Handler(), slog.LevelDebug)}
 	if closing != nil {
-		std.RegisterOnShutdown(closing)
+		srv.RegisterOnShutdown(closing)
 	}
-	srv := fastpath.New(std, "/v1/events")
 	go func() {
 		if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 			a.failed <- fmt.Errorf("the API can't be served any more: %w", err)

@@ -38,7 +38,6 @@ var floors = map[string]int{
 	"internal/dispatch":    2,
 	"engine":               3,
 	"internal/api":         4,
-	"internal/server":      4,
 	"internal/console":     4,
 	"internal/sentinel":    4,
 	"internal/relay":       4,
