@@ -5,9 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/base32"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"mime"
 	"net/http"
 	"strconv"
@@ -17,11 +15,7 @@ import (
 	"github.com/surehook/surehook/engine"
 )
 
-const (
-	eventOverhead = 64 << 10 // an event's fields beside its data
-	bigBody       = 64 << 10 // bodies from here on share bodyBudget
-	bodyBudget    = 64 << 20
-)
+const eventOverhead = 64 << 10 // an event's fields beside its data
 
 // publishOne answers POST /v1/events.
 func (s *server) publishOne(w http.ResponseWriter, r *http.Request, c *call) ([]byte, error) {
@@ -33,7 +27,7 @@ func (s *server) publishOne(w http.ResponseWriter, r *http.Request, c *call) ([]
 	if err != nil {
 		return nil, err
 	}
-	body, done, err := s.body(w, r, s.opt.MaxEventBytes+eventOverhead, as == formBinary)
+	body, done, err := s.eventBodies.read(w, r, as == formBinary)
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +109,7 @@ func (s *server) publishMany(w http.ResponseWriter, r *http.Request, c *call) ([
 	if err != nil {
 		return nil, err
 	}
-	body, done, err := s.body(w, r, maxBatchBody, false)
+	body, done, err := s.batchBodies.read(w, r, false)
 	if err != nil {
 		return nil, err
 	}
@@ -208,53 +202,6 @@ func receipt(b []byte, r *engine.Receipt) []byte {
 	b = append(b, `,"deliveries":`...)
 	b = strconv.AppendInt(b, int64(r.Deliveries), 10)
 	return append(b, '}')
-}
-
-// body reads a request's body up to limit. done gives its memory back to the
-// budget that large bodies share.
-func (s *server) body(w http.ResponseWriter, r *http.Request, limit int, mayBeEmpty bool) (body []byte, done func(), err error) {
-	size := r.ContentLength
-	if size > int64(limit) {
-		return nil, nil, tooLarge(limit)
-	}
-	if size < 0 {
-		size = int64(limit)
-	}
-	done = func() {}
-	if size >= bigBody {
-		if err := s.bodies.Acquire(r.Context(), size); err != nil {
-			return nil, nil, err
-		}
-		done = func() { s.bodies.Release(size) }
-	}
-	if r.ContentLength >= 0 {
-		body = make([]byte, r.ContentLength)
-		_, err = io.ReadFull(r.Body, body)
-	} else {
-		body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, int64(limit)))
-	}
-	if err == nil && len(body) == 0 && !mayBeEmpty {
-		err = surehook.Invalid("body", "is required")
-	}
-	if err != nil {
-		done()
-		return nil, nil, readError(err, limit)
-	}
-	return body, done, nil
-}
-
-func readError(err error, limit int) error {
-	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return tooLarge(limit)
-	}
-	if _, ok := errors.AsType[*surehook.Error](err); ok {
-		return err
-	}
-	return newProblem(codeTimeout, "the request's body didn't arrive whole", nil)
-}
-
-func tooLarge(limit int) error {
-	return surehook.Errorf(surehook.TooLarge, "the request's body is over %d bytes", limit)
 }
 
 // checkMedia refuses a body that doesn't claim to be JSON. No claim is fine.

@@ -13,7 +13,6 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
-	"golang.org/x/sync/semaphore"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
@@ -70,9 +69,11 @@ type server struct {
 	started   time.Time
 	flights   flights
 	raw       map[string]rawRoute // by method and path
-	bodies    *semaphore.Weighted // memory for large bodies
-	closing   context.Context     // ends when requests that wait are to be answered
-	close     context.CancelFunc
+
+	eventBodies, batchBodies bodyReader
+
+	closing context.Context // ends when requests that wait are to be answered
+	close   context.CancelFunc
 }
 
 // Handler answers the whole API.
@@ -105,7 +106,8 @@ func New(opt Options) *Handler {
 		opt.Sentinels = sentinel.New(sentinel.Options{Engine: opt.Engine, Logger: opt.Logger})
 	}
 	s := &server{e: opt.Engine, store: opt.Engine.Store(), log: opt.Logger, now: opt.Now, version: opt.Version, opt: opt,
-		raw: make(map[string]rawRoute), bodies: semaphore.NewWeighted(bodyBudget)}
+		raw:         make(map[string]rawRoute),
+		eventBodies: newBodyReader(opt.MaxEventBytes+eventOverhead, eventBodyBudget), batchBodies: newBodyReader(maxBatchBody, batchBodyBudget)}
 	s.closing, s.close = context.WithCancel(context.Background())
 	s.keys = newKeyCache(s.store, s.now, s.log)
 	s.types = newCatalogue(s.store, s.now, s.log)

@@ -1,0 +1,79 @@
+package api
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net/http"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/surehook/surehook"
+)
+
+const (
+	bigBody = 64 << 10 // bodies from this size on count against a budget
+
+	eventBodyBudget = 16 << 20
+	batchBodyBudget = 64 << 20
+)
+
+// bodyReader reads the request bodies of one route. Large bodies share a memory
+// budget and wait until they fit.
+type bodyReader struct {
+	limit  int // of one body
+	budget *semaphore.Weighted
+}
+
+func newBodyReader(limit, budget int) bodyReader {
+	return bodyReader{limit: limit, budget: semaphore.NewWeighted(int64(max(budget, 4*limit)))}
+}
+
+// read returns the request's body. done returns its memory to the budget.
+func (b bodyReader) read(w http.ResponseWriter, r *http.Request, mayBeEmpty bool) (body []byte, done func(), err error) {
+	size, source := r.ContentLength, r.Body
+	if size > int64(b.limit) {
+		return nil, nil, tooLarge(b.limit)
+	}
+	if size < 0 { // a chunked body needs no budget if it turns out to be small
+		source = http.MaxBytesReader(w, source, int64(b.limit))
+		if body, err = io.ReadAll(io.LimitReader(source, bigBody)); len(body) == bigBody {
+			size = int64(b.limit)
+		}
+	}
+	done = func() {}
+	if size >= bigBody {
+		if err := b.budget.Acquire(r.Context(), size); err != nil {
+			return nil, nil, err
+		}
+		done = func() { b.budget.Release(size) }
+	}
+	if r.ContentLength >= 0 {
+		body = make([]byte, size)
+		_, err = io.ReadFull(source, body)
+	} else if size > 0 && err == nil {
+		body, err = io.ReadAll(io.MultiReader(bytes.NewReader(body), source))
+	}
+	if err == nil && len(body) == 0 && !mayBeEmpty {
+		err = surehook.Invalid("body", "is required")
+	}
+	if err != nil {
+		done()
+		return nil, nil, readError(err, b.limit)
+	}
+	return body, done, nil
+}
+
+func readError(err error, limit int) error {
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		return tooLarge(limit)
+	}
+	if _, ok := errors.AsType[*surehook.Error](err); ok {
+		return err
+	}
+	return newProblem(codeTimeout, "the request's body didn't arrive whole", nil)
+}
+
+func tooLarge(limit int) error {
+	return surehook.Errorf(surehook.TooLarge, "the request's body is over %d bytes", limit)
+}
