@@ -12,7 +12,7 @@ var waitDescriptions = map[waitReason]string{
 	"paused":          "the endpoint is paused",
 	"held":            "the endpoint is on hold",
 	"disabled":        "the endpoint is disabled",
-	"breaker":         "the circuit breaker allows only probes after repeated failures",
+	"breaker":         "only probes are sent after repeated failures",
 	"retry_after":     "the receiver asked for a pause",
 	"rate_limit":      "the endpoint’s rate limit is reached",
 	"concurrency":     "the endpoint’s concurrency limit is reached",
