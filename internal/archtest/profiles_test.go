@@ -73,7 +73,7 @@ func profileTable(all ...profile.Profile) string {
 		}
 		return over
 	})
-	row("slows its lane down", func(p profile.Profile) string {
+	row("signals overload, besides 408, 503 and timeouts", func(p profile.Profile) string {
 		return strings.ReplaceAll(strings.Trim(fmt.Sprint(p.Throttle), "[]"), " ", ", ")
 	})
 	return b.String()

@@ -85,7 +85,7 @@ func (l *lane) belowLimit(now time.Time, b *backlog) bool {
 	if b.retry() && (l.route.adaptive || now.Sub(l.first.lastStart) < headroomFor) {
 		headroom = min(max(limit/retryShare, 1), limit-1)
 	}
-	return l.running() < limit && b.running < limit-headroom
+	return l.running() < limit-headroom || (l.running() < limit && l.retriesTurn())
 }
 
 // paused reports whether the lane is paused, and sets the timer for the pause's end.

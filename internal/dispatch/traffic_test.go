@@ -158,6 +158,32 @@ func TestAMixOfFailingEventsDoesNotDelayGoodOnes(t *testing.T) {
 	}
 }
 
+func TestASteadyShareOfFailuresDoesNotThrottleAnEndpoint(t *testing.T) {
+	for _, status := range []int{429, 500, 503} {
+		for _, share := range []float64{0.05, 0.2} {
+			simulate(t, fmt.Sprint(status, share), func(s *traffic) {
+				var events []*sentEvent
+				random := rng()
+				for range 900 {
+					r := reply{status: 200, latency: 103 * ms}
+					if random() < share {
+						r.status = status
+					}
+					events = append(events, s.send(1, 1, 1, 100*ms, r)...)
+				}
+				s.attemptedWithin(events, 1, 5*time.Second)
+			})
+		}
+	}
+}
+
+func TestHangingEventsBlockAnEndpointForOneTimeout(t *testing.T) {
+	simulate(t, "ten events", func(s *traffic) {
+		s.send(1, 10, 1, ms, hangs)
+		s.attemptedWithin(s.send(1, 120, 1, 500*ms, reply{status: 200})[32:], 1, time.Second)
+	})
+}
+
 func TestRetriesAndFirstAttemptsShareAnEndpoint(t *testing.T) {
 	for name, limits := range map[string]surehook.Limits{"concurrency": {Concurrency: 1}, "rate": {Rate: 10}} {
 		simulate(t, "retries do not starve under a limit on "+name, func(s *traffic) {

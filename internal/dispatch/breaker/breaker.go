@@ -23,7 +23,7 @@ const (
 	recoveryResponses     = 32 // responses after which the oldest events go first again
 
 	falseAlarmProbes = 3 // an opening that ends before this many probes fail was caused by events
-	maxFalseAlarms   = 4 // each one doubles the threshold for Failed outcomes
+	maxFalseAlarms   = 4 // each one doubles firstAttemptThreshold, and Threshold for Failed outcomes
 	falseAlarmMemory = time.Minute
 )
 
@@ -54,6 +54,7 @@ type outage struct {
 
 	openedAt, failedAt  time.Time // failedAt is the opening, or the end of the last probe
 	probes, earlyProbes int
+	restrictsFirst      bool // enough first attempts have failed to restrict them too
 	newEvent            bool // an event was published since the last probe started
 }
 
@@ -79,7 +80,7 @@ func (b *Breaker) State(now time.Time) string {
 
 // Restricts reports whether retries, or else first attempts, are limited to probes.
 func (b *Breaker) Restricts(retry bool) bool {
-	return !b.outage.openedAt.IsZero() && (retry || b.outage.firstAttempts >= firstAttemptThreshold)
+	return !b.outage.openedAt.IsZero() && (retry || b.outage.restrictsFirst)
 }
 
 // PrefersNewest reports whether first attempts should be made newest first, so
@@ -151,6 +152,9 @@ func (b *Breaker) fail(now time.Time, a Attempt, outcome Outcome) {
 	if now.Sub(b.falseAlarmAt) > falseAlarmMemory {
 		b.falseAlarms = 0
 	}
+	if o.firstAttempts >= firstAttemptThreshold<<b.falseAlarms || min(o.firstAttempts, o.unavailable) >= Threshold {
+		o.restrictsFirst = true
+	}
 	switch {
 	case !o.openedAt.IsZero():
 		if a.Probe {
@@ -158,7 +162,7 @@ func (b *Breaker) fail(now time.Time, a Attempt, outcome Outcome) {
 		}
 	case o.unavailable >= Threshold || o.failures >= Threshold<<b.falseAlarms:
 		// The backlog may end with events unlike those that failed, so it counts as new.
-		o.openedAt, o.failedAt, o.newEvent = now, now, o.firstAttempts >= firstAttemptThreshold
+		o.openedAt, o.failedAt, o.newEvent = now, now, o.restrictsFirst
 	}
 	if b.Restricts(false) || o.firstAttempts >= Threshold {
 		b.recovery = recoveryResponses

@@ -75,7 +75,11 @@ func (m *failureMonitor) decreased(limit, floor float64, grown bool) (before flo
 	if e.decreases < uselessDecreases || limit > max(e.settled*0.6, floor) {
 		return 0, false
 	}
-	before, rate := e.before, e.failures/(e.failures+e.successes)
-	*m = failureMonitor{background: rate, recent: rate}
+	before = e.before
+	m.setBackground(e.failures / (e.failures + e.successes))
 	return before, true
+}
+
+func (m *failureMonitor) setBackground(rate float64) {
+	*m = failureMonitor{background: rate, recent: rate}
 }

@@ -5,6 +5,7 @@ import "time"
 const (
 	latencyTolerance   = 1.3                   // multiple of the baseline that is still stable
 	latencySlack       = 20 * time.Millisecond // added to it for scheduling and network jitter
+	longLatency        = 2 * time.Second       // from which a short queue can cause timeouts
 	minRound, maxRound = 8, 32                 // requests in a round
 )
 
@@ -43,7 +44,12 @@ func (m *latencyMonitor) slow(took time.Duration) bool {
 }
 
 // stable reports whether a response with this latency permits growth.
-func (m *latencyMonitor) stable(took time.Duration) bool { return m.trial.limit == 0 && !m.slow(took) }
+func (m *latencyMonitor) stable(took time.Duration) bool {
+	if r := m.round; m.baseline == 0 && took > longLatency && r.samples > 0 {
+		return float64(took) <= latencyTolerance*r.latency/r.samples
+	}
+	return m.trial.limit == 0 && !m.slow(took)
+}
 
 // restart begins a new round and ends the trial.
 func (m *latencyMonitor) restart() { m.round, m.trial = round{id: m.round.id + 1}, trial{} }

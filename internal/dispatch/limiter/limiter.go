@@ -8,16 +8,20 @@
 // The package has no clock, goroutines or locks.
 package limiter
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 const (
 	minHold = time.Second // without growth after a failure; doubles each time growth fails again
 	maxHold = 16 * time.Second
 
-	margin      = 0.9              // share of the measured capacity to use
-	retryHold   = 10 * time.Second // without growth after an overload, while retries are being sent
-	idleReset   = time.Minute      // without requests, after which the limit starts again
-	maxDeclined = 64               // the highest limit that Declined outcomes can reach
+	failedAloneMemory = 5 * time.Second  // for which an error without concurrency excuses other errors
+	margin            = 0.9              // share of the measured capacity to use
+	retryHold         = 10 * time.Second // without growth after an overload, while retries are being sent
+	idleReset         = time.Minute      // without requests, after which the limit starts again
+	maxDeclined       = 64               // the highest limit that Declined outcomes can reach
 )
 
 // Outcome is how a request ended.
@@ -28,7 +32,7 @@ const (
 	Ignored     Outcome = iota // says nothing about capacity
 	Succeeded                  // a 2xx
 	Declined                   // rejected for a reason other than load
-	Failed                     // an error that load may have caused; lowers the limit to its initial value at most
+	Failed                     // an error that load may have caused
 	Overloaded                 // a 502, 503 or 504
 	RateLimited                // a 429
 	TimedOut
@@ -45,7 +49,9 @@ type Limiter struct {
 
 	hold                           time.Duration
 	holdUntil, overloadAt, retryAt time.Time
-	lastDone                       time.Time
+	lastLatency                    time.Duration // of the last success
+	lastSuccess, lastDone          time.Time
+	failedAloneAt                  time.Time
 
 	latency  latencyMonitor
 	failures failureMonitor
@@ -77,8 +83,8 @@ func (l *Limiter) NotBefore() time.Time { return l.pacer.next }
 // Recovered resumes slow start after an outage, whose failures say nothing about
 // the receiver's capacity.
 func (l *Limiter) Recovered() {
-	l.ceiling, l.hold, l.holdUntil, l.overloadAt = 0, 0, time.Time{}, time.Time{}
-	l.failures = failureMonitor{}
+	l.restore(l.limit)
+	l.failures.episode = episode{}
 }
 
 // Unthrottle undoes the effects of all failures.
@@ -111,6 +117,7 @@ func (l *Limiter) Done(now time.Time, r Request, outcome Outcome) {
 	case Succeeded:
 		l.failures.succeeded(r.generation == l.generation)
 		l.pacer.succeeded()
+		l.lastSuccess, l.lastLatency = now, took
 		if r.generation == l.generation && l.latency.stable(took) {
 			l.grow(now, r)
 		}
@@ -126,7 +133,11 @@ func (l *Limiter) Done(now time.Time, r Request, outcome Outcome) {
 }
 
 func (l *Limiter) endRound() {
-	switch verdict, limit := l.latency.evaluate(l.limit, l.initial); verdict {
+	floor := l.initial
+	if l.lastLatency > longLatency && l.initial < l.maximum {
+		floor = 1 // even the initial limit may queue requests until they time out
+	}
+	switch verdict, limit := l.latency.evaluate(l.limit, floor); verdict {
 	case decrease:
 		l.limit, l.ceiling = limit, limit
 	case restore:
@@ -154,32 +165,61 @@ func (l *Limiter) grow(now time.Time, r Request) {
 }
 
 func (l *Limiter) failed(now time.Time, r Request, outcome Outcome) {
-	if outcome == RateLimited && r.inFlight == 1 {
-		l.pacer.rejected()
+	alone := r.inFlight == 1 && l.inFlight == 1
+	if alone && outcome == Failed {
+		l.failedAloneAt = now
+		l.restore(l.initial)
 	}
 	// Overload is less likely to be the cause while much of a grown limit is unused.
 	ambiguous := outcome == Failed || (l.limit > l.initial && float64(max(r.inFlight, l.inFlight)) < 0.75*l.limit)
-	if outcome != RateLimited && l.failures.tolerate(l.limit, ambiguous) {
-		return
+	switch {
+	case l.failures.tolerate(l.limit, ambiguous):
+	case outcome == RateLimited && (alone || l.pacer.interval > 0):
+		if rate := l.pacer.rejected(now); rate > 0 {
+			l.failures.setBackground(rate)
+			l.restore(l.initial)
+		}
+	case alone && outcome != TimedOut: // no limit would have prevented this failure
+		if before, useless := l.failures.decreased(1, 1, false); useless {
+			l.restore(max(before, l.initial))
+		}
+	default:
+		l.backOff(now, r, outcome)
 	}
-	floor := 1.0
-	if outcome == Failed {
-		floor = min(l.limit, l.initial)
-	} else {
+}
+
+// restore raises the limit to at least the given value and resumes slow start.
+func (l *Limiter) restore(limit float64) {
+	l.limit, l.ceiling = min(max(l.limit, limit), l.maximum), 0
+	l.hold, l.holdUntil, l.overloadAt = 0, time.Time{}, time.Time{}
+}
+
+// floor returns how far a failure may lower the limit.
+func (l *Limiter) floor(now time.Time, r Request, outcome Outcome) float64 {
+	switch {
+	case outcome == Failed && (now.Sub(l.failedAloneAt) < failedAloneMemory || now.Sub(l.lastSuccess) > 2*l.lastLatency):
+		// An overloaded receiver would keep completing requests, and would accept a single one.
+		return min(l.limit, l.initial)
+	case outcome == TimedOut && l.lastLatency < now.Sub(r.started)/4:
+		// No queue was building up, so single events may hang. They must not hold the only request.
+		return min(l.limit, max(l.initial/2, 1))
+	}
+	return 1
+}
+
+func (l *Limiter) backOff(now time.Time, r Request, outcome Outcome) {
+	limit, floor := l.limit, l.floor(now, r, outcome)
+	if floor == 1 {
 		l.overloadAt = now
 	}
-	limit := l.limit
 	if r.generation == l.generation {
 		grown := l.limit >= l.ceiling+1
 		if grown {
 			l.hold = min(max(2*l.hold, minHold), maxHold)
 		}
-		if outcome != RateLimited {
-			if before, useless := l.failures.decreased(l.limit, floor, grown); useless {
-				l.limit, l.ceiling = min(before, l.maximum), 0
-				l.hold, l.holdUntil, l.overloadAt = 0, time.Time{}, time.Time{}
-				return
-			}
+		if before, useless := l.failures.decreased(l.limit, floor, grown); useless {
+			l.restore(before)
+			return
 		}
 		if outcome == TimedOut {
 			limit /= 2 // the receiver may still be working on abandoned requests
@@ -189,7 +229,6 @@ func (l *Limiter) failed(now time.Time, r Request, outcome Outcome) {
 		l.latency.restart()
 	}
 	l.served--
-	limit = min(limit, float64(l.served)*margin+0.5)
-	l.limit = max(float64(int(limit)), floor)
+	l.limit = max(math.Floor(min(limit, float64(l.served)*margin+0.5)), floor)
 	l.ceiling, l.holdUntil = l.limit, now.Add(max(l.hold, minHold))
 }

@@ -51,9 +51,6 @@ func TestFindsTheCapacityOfAReceiverThatRejects(t *testing.T) {
 			workers, senders int
 			service, rtt     time.Duration
 		}{{1, 1, 20 * ms, 0}, {3, 1, 50 * ms, 0}, {10, 1, 50 * ms, 0}, {10, 2, 50 * ms, 0}, {20, 4, 50 * ms, 0}, {10, 1, 50 * ms, 40 * ms}, {70, 1, 200 * ms, 0}} {
-			if overflow == Failed && c.workers < 8 {
-				continue // such failures do not lower the limit below its initial value
-			}
 			res := simulation{receiver: workerPool(c.workers, c.service, c.rtt, overflow), senders: c.senders, duration: time.Minute}.run()
 			capacity := c.workers * int(time.Minute/(c.service+c.rtt))
 			check(t, fmt.Sprint(overflow, c), res, res.failureRate() <= 0.02 && res.succeeded >= capacity*8/10)
@@ -70,6 +67,11 @@ func TestKeepsTheQueueOfAReceiverShort(t *testing.T) {
 	}
 }
 
+func TestDoesNotPushASlowQueueIntoTimeouts(t *testing.T) {
+	res := simulation{receiver: workerPool(1, 1500*ms, 0, Succeeded), duration: 5 * time.Minute}.run()
+	check(t, "one worker", res, res.succeeded >= 190 && res.maxLatency < 15*time.Second)
+}
+
 func TestFollowsChangesInCapacity(t *testing.T) {
 	pool := func(workers int) receiver { return workerPool(workers, 50*ms, 0, Overloaded) }
 	res := simulation{receiver: switching(pool(50), 20*time.Second, pool(5)), duration: time.Minute}.run()
@@ -79,7 +81,7 @@ func TestFollowsChangesInCapacity(t *testing.T) {
 }
 
 func TestFailuresThatDoNotDependOnLoadDoNotThrottle(t *testing.T) {
-	for _, outcome := range []Outcome{Failed, Overloaded} {
+	for _, outcome := range []Outcome{Failed, Overloaded, RateLimited} {
 		for _, share := range []float64{0.002, 0.02, 0.2, 0.5} {
 			random := seeded()
 			res := simulation{rate: 150, duration: time.Minute, receiver: func(time.Duration) (Outcome, time.Duration) {
@@ -97,7 +99,7 @@ func TestPacesRequestsToARateLimitedReceiver(t *testing.T) {
 	for _, latency := range []time.Duration{ms, 100 * ms} {
 		for _, rate := range []float64{10, 100} {
 			tokens, last := rate, time.Duration(0)
-			res := simulation{duration: 2 * time.Minute, receiver: func(now time.Duration) (Outcome, time.Duration) {
+			res := simulation{duration: 10 * time.Minute, receiver: func(now time.Duration) (Outcome, time.Duration) {
 				tokens, last = min(tokens+(now-last).Seconds()*rate, rate), now
 				if tokens < 1 {
 					return RateLimited, latency
@@ -105,7 +107,7 @@ func TestPacesRequestsToARateLimitedReceiver(t *testing.T) {
 				tokens--
 				return Succeeded, latency
 			}}.run()
-			check(t, fmt.Sprint(rate, latency), res, res.failureRate() < 0.06 && float64(res.succeeded) > 0.6*120*rate)
+			check(t, fmt.Sprint(rate, latency), res, res.failureRate() < 0.06 && float64(res.succeeded) > 0.8*600*rate)
 		}
 	}
 }
@@ -113,5 +115,5 @@ func TestPacesRequestsToARateLimitedReceiver(t *testing.T) {
 func TestTimeoutsLowerTheLimit(t *testing.T) {
 	hangs := func(time.Duration) (Outcome, time.Duration) { return TimedOut, 15 * time.Second }
 	res := simulation{receiver: switching(constant(100*ms), time.Second, hangs), duration: 20 * time.Second}.run()
-	check(t, "hangs", res, res.limit == 1)
+	check(t, "hangs", res, res.limit == 4)
 }

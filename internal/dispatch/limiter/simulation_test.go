@@ -56,7 +56,7 @@ func (s simulation) run() result {
 			r.sender.Done(origin.Add(now), r.request, r.outcome)
 			if r.outcome == Succeeded {
 				res.succeeded++
-			} else {
+			} else if res.succeeded > 0 || res.failed < 20 { // in the dispatcher, the breaker ends a run of failures
 				res.failed++
 			}
 			fill(r.sender, now)
