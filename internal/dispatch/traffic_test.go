@@ -57,7 +57,7 @@ func (s *traffic) receive(ctx context.Context, _, id string) egress.Result {
 	e.attempts = append(e.attempts, time.Since(e.published))
 	s.lock.Unlock()
 	select {
-	case <-time.After(max(e.latency, ms)):
+	case <-time.After(e.latency):
 	case <-ctx.Done():
 		return egress.Result{Cancelled: true}
 	}
@@ -69,10 +69,12 @@ func (s *traffic) receive(ctx context.Context, _, id string) egress.Result {
 func (s *traffic) send(endpoint int64, n, size int, pause time.Duration, r reply) (events []*sentEvent) {
 	for range n {
 		e := &sentEvent{reply: r, published: time.Now()}
+		e.latency = max(e.latency, ms) + time.Duration(s.ids+1) // distinct end times keep the order of responses repeatable
 		s.lock.Lock()
 		s.events[fmt.Sprint("evt_", s.ids+1)] = e
 		s.lock.Unlock()
 		s.publish(size, endpoint)
+		synctest.Wait()
 		if events = append(events, e); pause > 0 {
 			after(pause)
 		}

@@ -166,7 +166,7 @@ func (l *Limiter) grow(now time.Time, r Request) {
 
 func (l *Limiter) failed(now time.Time, r Request, outcome Outcome) {
 	alone := r.inFlight == 1 && l.inFlight == 1
-	if alone && outcome == Failed {
+	if r.inFlight == 1 && outcome == Failed {
 		l.failedAloneAt = now
 		l.restore(l.initial)
 	}
@@ -199,6 +199,8 @@ func (l *Limiter) floor(now time.Time, r Request, outcome Outcome) float64 {
 	switch {
 	case outcome == Failed && (now.Sub(l.failedAloneAt) < failedAloneMemory || now.Sub(l.lastSuccess) > 2*l.lastLatency):
 		// An overloaded receiver would keep completing requests, and would accept a single one.
+		return min(l.limit, l.initial)
+	case outcome == Failed && now.Sub(r.started) > l.lastLatency*3/4: // shedding load is faster than working
 		return min(l.limit, l.initial)
 	case outcome == TimedOut && l.lastLatency < now.Sub(r.started)/4:
 		// No queue was building up, so single events may hang. They must not hold the only request.
