@@ -64,6 +64,7 @@ func (l *lane) setBounds(lease *surehook.Lease) bool {
 	case maximum == 0:
 		return false
 	case l.route.adaptive:
+		l.limiter.SetShared(len(lease.Nodes) > 1)
 		l.limiter.SetBounds(max(initialConcurrency/max(len(lease.Nodes), 1), 1), maximum)
 	default:
 		l.limiter.SetBounds(maximum, maximum)

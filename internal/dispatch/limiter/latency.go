@@ -5,6 +5,7 @@ import "time"
 const (
 	latencyTolerance   = 1.3                   // multiple of the baseline that is still stable
 	latencySlack       = 20 * time.Millisecond // added to it for scheduling and network jitter
+	sharedRounds       = 5                     // slow rounds in which other nodes must have backed off too
 	longLatency        = 2 * time.Second       // from which a short queue can cause timeouts
 	minRound, maxRound = 8, 32                 // requests in a round
 )
@@ -20,9 +21,12 @@ const (
 // latencyMonitor detects a receiver that queues requests. A queue delays nearly
 // every response, while ordinary variance delays only some.
 type latencyMonitor struct {
-	baseline float64 // mean latency without a queue, in nanoseconds
-	round    round
-	trial    trial
+	baseline   float64 // mean latency without a queue, in nanoseconds
+	round      round
+	trial      trial
+	shared     bool    // other nodes send to the same receiver
+	slowRounds int     // consecutive rounds that looked like a queue
+	lowestSlow float64 // their lowest mean latency
 }
 
 // round is a sample of consecutively started requests. Sampling by completion
@@ -95,19 +99,38 @@ func (m *latencyMonitor) evaluate(limit, floor float64) (verdict, float64) {
 	mean, load := r.latency/r.samples, min(r.inFlight/r.samples, limit)
 	queueing, last := r.slow >= 0.85*r.samples, m.trial
 	m.restart()
+	if m.slowRounds++; !queueing {
+		m.slowRounds = 0
+	}
+	if m.slowRounds == 1 || mean < m.lowestSlow {
+		m.lowestSlow = mean
+	}
+	// A queue that other nodes have built would otherwise become the baseline.
+	conclusive := queueing && (!m.shared || m.slowRounds >= sharedRounds)
 	switch {
-	case queueing && last.limit > 0 && mean > last.expected:
-		m.baseline = mean
+	case conclusive && last.limit > 0 && mean > last.expected:
+		m.rebase(mean)
 		return restore, last.limit
-	case m.baseline == 0 || (queueing && load <= floor):
+	case conclusive && load <= floor:
+		m.rebase(mean)
+	case m.baseline == 0:
 		m.baseline = max(mean, 1)
 	case queueing:
-		lowered := max(load*min(max(1.15*m.baseline/mean, 0.5), 0.75), floor)
+		lowered := max(load*min(max(1.15*m.baseline/mean, 0.5), 0.75), min(floor, limit))
 		// A queue shortens in proportion to the load. A third of that effect is enough.
-		m.trial = trial{limit: limit, expected: mean * (1 - (1-lowered/load)/3)}
+		m.trial = trial{limit: max(limit, last.limit), expected: mean * (1 - (1-lowered/load)/3)}
 		return decrease, lowered
-	case mean < m.baseline || load <= floor || r.fast >= r.samples/8: // fast responses rule out a queue
+	case mean < m.baseline || (load <= floor && !m.shared) || r.fast >= r.samples/8: // fast responses rule out a queue
 		m.baseline += (mean - m.baseline) / 4
 	}
 	return keep, 0
+}
+
+// rebase accepts a higher latency as normal. Among several nodes it adds almost no
+// tolerance, or each would in turn accept the queue that the others tolerate.
+func (m *latencyMonitor) rebase(mean float64) {
+	if m.shared {
+		mean = max((1.01*m.lowestSlow-float64(latencySlack))/latencyTolerance, m.baseline)
+	}
+	m.baseline, m.slowRounds = mean, 0
 }

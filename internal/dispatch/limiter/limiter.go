@@ -73,6 +73,9 @@ func (l *Limiter) SetBounds(initial, maximum int) {
 	}
 }
 
+// SetShared tells the limiter whether other nodes send to the same receiver.
+func (l *Limiter) SetShared(shared bool) { l.latency.shared = shared }
+
 // Limit returns how many requests may be in flight.
 func (l *Limiter) Limit() int { return int(l.limit) }
 

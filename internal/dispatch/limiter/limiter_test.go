@@ -67,6 +67,17 @@ func TestKeepsTheQueueOfAReceiverShort(t *testing.T) {
 	}
 }
 
+func TestSeveralNodesKeepAQueueShort(t *testing.T) {
+	for _, senders := range []int{2, 4} {
+		for _, workers := range []int{4, 10, 50} {
+			res := simulation{receiver: workerPool(workers, 50*ms, 0, Succeeded), senders: senders, duration: 3 * time.Minute}.run()
+			check(t, fmt.Sprint(senders, workers), res, res.succeeded >= workers*3200 && res.maxLatency <= 500*ms)
+		}
+		res := simulation{receiver: switching(constant(50*ms), 2*time.Second, constant(300*ms)), senders: senders, rate: 300, duration: time.Minute}.run()
+		check(t, "slower without a queue", res, res.lastBacklog < 15*time.Second)
+	}
+}
+
 func TestDoesNotPushASlowQueueIntoTimeouts(t *testing.T) {
 	res := simulation{receiver: workerPool(1, 1500*ms, 0, Succeeded), duration: 5 * time.Minute}.run()
 	check(t, "one worker", res, res.succeeded >= 190 && res.maxLatency < 15*time.Second)

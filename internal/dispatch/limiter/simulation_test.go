@@ -41,6 +41,7 @@ func (s simulation) run() result {
 	senders, started, origin := make([]Limiter, max(s.senders, 1)), 0, time.Now()
 	waiting := func(now time.Duration) bool { return s.rate == 0 || float64(started) < now.Seconds()*float64(s.rate) }
 	fill := func(l *Limiter, now time.Duration) {
+		l.SetShared(len(senders) > 1)
 		l.SetBounds(8/len(senders), 1024)
 		for waiting(now) && l.inFlight < l.Limit() && !origin.Add(now).Before(l.NotBefore()) {
 			outcome, took := s.receiver(now)
