@@ -26,7 +26,7 @@ const (
 // take most of them. Below busyAppends nobody waits.
 const (
 	busyAppends = 12
-	gatherLimit = 3 * time.Millisecond
+	gatherLimit = time.Millisecond
 	gatherPause = 500 * time.Microsecond
 )
 
