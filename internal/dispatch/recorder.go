@@ -55,9 +55,9 @@ func (r *recorder) backlog() int { return len(r.in) }
 
 // late tells whether an outcome waits for too long. Times are compared as they
 // are, not as numbers, so that a clock that is set changes nothing.
-func (r *recorder) late() bool {
+func (r *recorder) late(now time.Time) bool {
 	since := r.since.Load()
-	return since != nil && r.d.now().Sub(*since) >= recordLate
+	return since != nil && now.Sub(*since) >= recordLate
 }
 
 func (r *recorder) run() {

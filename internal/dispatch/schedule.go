@@ -48,7 +48,7 @@ func (l *lane) startAttempts(now time.Time, lease *surehook.Lease) {
 			// The row stays: if the lease is renewed after all, nobody else will free
 			// it; and if not, its epoch is over and it is dropped above.
 			l.pause(now.Add(leaseRetry), WaitStore)
-		case l.d.recorder.late():
+		case l.d.recorder.late(now):
 			l.pause(now.Add(recorderRetry), WaitStore)
 		case l.acquire(now, it.parcel.size()) && l.paced(now):
 			l.start(now, b, l.take(b, i))
