@@ -179,10 +179,19 @@ func (b *tab) see(text string) {
 	b.wait(fmt.Sprintf(`!!document.body && document.body.innerText.toLowerCase().includes(%q)`, strings.ToLower(text)))
 }
 
+// click waits for lazily loaded sections first. They move the element between the
+// measurement of its position and the click.
+func (b *tab) click(selector string) {
+	b.t.Helper()
+	b.do(chromedp.WaitVisible(selector))
+	b.wait(`document.readyState === "complete" && !document.querySelector('.htmx-request[hx-trigger="load"]')`)
+	b.do(chromedp.Click(selector))
+}
+
 // press clicks the button or the link with a text.
 func (b *tab) press(text string) {
 	b.t.Helper()
-	b.do(chromedp.Click(fmt.Sprintf(`//main//*[self::button or self::a][normalize-space()=%q]`, text)))
+	b.click(fmt.Sprintf(`//main//*[self::button or self::a][normalize-space()=%q]`, text))
 }
 
 // signIn opens the console with a key.

@@ -27,7 +27,7 @@ func (b *tab) fill(pairs ...string) {
 func (b *tab) tick(boxes ...string) {
 	b.t.Helper()
 	for _, x := range boxes {
-		b.do(chromedp.Click(x))
+		b.click(x)
 	}
 }
 
@@ -50,7 +50,7 @@ func (b *tab) told(text string) {
 // pressAt clicks the button or the link of a row.
 func (b *tab) pressAt(row, text string) {
 	b.t.Helper()
-	b.do(chromedp.Click(fmt.Sprintf(`//main//tr[contains(., %q)]//*[self::button or self::a][normalize-space()=%q]`, row, text)))
+	b.click(fmt.Sprintf(`//main//tr[contains(., %q)]//*[self::button or self::a][normalize-space()=%q]`, row, text))
 }
 
 // menu goes to another page as a person does.
