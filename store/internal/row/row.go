@@ -118,8 +118,9 @@ func ParseLimits[T string | []byte](raw T, pulled bool) (surehook.Limits, error)
 	return out, nil
 }
 
-// PageSize is how many rows a page has.
-func PageSize(p surehook.Page) int { return min(max(p.Limit, 1), 1000) }
+// PageSize is how many rows a page has. The cap is one more than the largest API
+// page, so that the API can tell whether another page follows.
+func PageSize(p surehook.Page) int { return min(max(p.Limit, 1), 1001) }
 
 // CeilMillis is a bound in whole milliseconds: stored times are cut to them, so
 // that a row of 12.3 ms stored as 12 isn't before a bound of 12.3 ms by chance
