@@ -3,7 +3,8 @@
 //
 // Every error that the server answers is a *Problem. Reads are repeated when the
 // server says 503; publishing is too, since ids are made here and a repeat of an
-// id is recognised. Other changes are sent once.
+// id is recognised. Other changes are sent once, except that every request is retried
+// after 429 rate_limited, which the server returns before it changes anything.
 package client
 
 import (
@@ -20,6 +21,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
+
+	"github.com/surehook/surehook/internal/core/parse"
 )
 
 // Client speaks to one server with one key. It is safe for concurrent use.
@@ -30,14 +34,19 @@ type Client struct {
 	agent string
 }
 
-// New makes a client for a server's URL and an API key.
+// New makes a client for a server's URL and an API key. Surrounding white space and
+// invisible characters are removed from both.
 func New(base, key string) (*Client, error) {
-	u, err := url.Parse(strings.TrimSuffix(base, "/"))
+	key = parse.Trim(key)
+	u, err := url.Parse(strings.TrimRight(parse.Trim(base), "/"))
 	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
 		return nil, errors.New("the server's URL must be http or https with a host, e.g. http://127.0.0.1:8080")
 	}
 	if key == "" {
 		return nil, errors.New("an API key is required")
+	}
+	if strings.ContainsFunc(key, func(r rune) bool { return r != ' ' && r != '\t' && !unicode.IsGraphic(r) }) {
+		return nil, errors.New("the API key contains a line break or an invisible character; copy it again")
 	}
 	return &Client{base: u, key: key, http: &http.Client{Timeout: 2 * time.Minute}, agent: "surehook-client"}, nil
 }
@@ -81,6 +90,9 @@ func (p *Problem) Error() string {
 	return s
 }
 
+// RetryAfter returns the delay that the server asked for, up to a minute, or 0.
+func (p *Problem) RetryAfter() time.Duration { return p.retryAfter }
+
 // ReachError is a server that gave no answer. What was asked may have happened.
 type ReachError struct {
 	Host  string
@@ -99,7 +111,13 @@ type AnswerError struct {
 	Cause error
 }
 
+// errWebPage is the cause of an AnswerError for a URL that does not lead to the API.
+var errWebPage = errors.New("a web page instead of JSON; check the server's URL")
+
 func (e *AnswerError) Error() string {
+	if errors.Is(e.Cause, errWebPage) {
+		return e.Host + " returned " + e.Cause.Error()
+	}
 	return "the answer of " + e.Host + " isn't what this version of the client knows"
 }
 
@@ -124,12 +142,16 @@ const (
 	maxTries  = 5
 )
 
+func (r request) retryable(p *Problem) bool {
+	return p.Status == http.StatusTooManyRequests && p.Code == "rate_limited" || p.Status == http.StatusServiceUnavailable && r.repeat
+}
+
 // do makes a call and reads its answer into out, if there is one.
 func (c *Client) do(ctx context.Context, r request, out any) error {
 	for try := 1; ; try++ {
 		err := c.once(ctx, r, out)
-		p, busy := errors.AsType[*Problem](err)
-		if !busy || p.Status != http.StatusServiceUnavailable || !r.repeat || try == maxTries {
+		p, answered := errors.AsType[*Problem](err)
+		if !answered || !r.retryable(p) || try == maxTries {
 			return err
 		}
 		wait := time.NewTimer(max(p.retryAfter, 200*time.Millisecond))
@@ -176,6 +198,8 @@ func (c *Client) once(ctx context.Context, r request, out any) error {
 		return &ReachError{Host: c.base.Host, Cause: fmt.Errorf("the answer broke off: %w", err)}
 	case res.StatusCode >= 300:
 		return problem(res, raw)
+	case strings.HasPrefix(res.Header.Get("Content-Type"), "text/html") && len(raw) > 0 && !json.Valid(raw):
+		return &AnswerError{Host: c.base.Host, Cause: errWebPage}
 	case out == nil || len(raw) == 0:
 		return nil
 	}

@@ -26,7 +26,9 @@ became of them, is kept. Backups that were made before still hold the data.`,
 	f.StringVar(&e.IdentityID, "identity", "", "all of this identity; without --tenant, of events without a tenant")
 	f.BoolVar(&yes, "yes", false, "don't ask: it can't be undone")
 	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
-		e.IDs = args
+		if len(args) > 0 { // the server refuses an empty list
+			e.IDs = args
+		}
 		switch {
 		case len(args) == 0 && e.TenantID == "" && e.IdentityID == "":
 			return usage("say which: ids, --identity or --tenant")

@@ -52,7 +52,7 @@ func (c *cmd) explain(err error) error {
 		code = exitNotFound
 	case p.Status == 400:
 		code, hint = exitUsage, "nothing was changed"
-	case p.Status == 503 || p.Status == 502 || p.Status == 504:
+	case p.Status == 429 || p.Status == 503 || p.Status == 502 || p.Status == 504:
 		code, hint = exitUnavailable, "try again in a moment"
 	case p.Status >= 500 && p.RequestID != "":
 		hint = "the server's log has more under the request " + p.RequestID

@@ -115,7 +115,7 @@ func (c *cmd) pullAgain(ctx context.Context, err error, follow bool) (again bool
 	case answered && p.Code == "cursor_expired" && p.Details.NextCursor != "":
 		_, _ = fmt.Fprintf(c.env.Stderr, "%s\n", p.Detail) // told, and gone on
 		return true, p.Details.NextCursor
-	case answered && p.Status != 503 || !follow:
+	case answered && p.Status != 503 && p.Status != 429 || !follow:
 		return false, ""
 	}
 	_, _ = fmt.Fprintf(c.env.Stderr, "%s; trying again\n", err)
