@@ -72,6 +72,13 @@ type Config struct {
 	TextFields    []string
 	TextBytes     int64
 
+	// Limits per caller; 0 is unlimited.
+	KeyRate      int
+	TenantRate   int
+	TestRate     int
+	InboxReaders int
+	KeyReaders   int
+
 	Sync   string        // full or normal
 	Retain time.Duration // 0: for ever
 

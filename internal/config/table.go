@@ -121,6 +121,17 @@ var table = []Option{
 			return err
 		}},
 
+	{Name: "key-rate", Default: "0", Value: "n", Help: "API requests per second for each key on this node; 0: unlimited",
+		set: func(c *Config, v string) (err error) { c.KeyRate, err = number(v, 0, 1_000_000); return err }},
+	{Name: "tenant-rate", Default: "0", Value: "n", Help: "API requests per second for all keys and portal sessions of one tenant or partner on this node; 0: unlimited",
+		set: func(c *Config, v string) (err error) { c.TenantRate, err = number(v, 0, 1_000_000); return err }},
+	{Name: "test-rate", Default: "60", Value: "n", Help: "test deliveries per minute for each tenant, partner or platform key on this node; URL checks and sentinel calls get five times as many; 0: unlimited",
+		set: func(c *Config, v string) (err error) { c.TestRate, err = number(v, 0, 1_000_000); return err }},
+	{Name: "inbox-readers", Default: "64", Value: "n", Help: "concurrent readers of one inbox on this node; 0: unlimited",
+		set: func(c *Config, v string) (err error) { c.InboxReaders, err = number(v, 0, 1_000_000); return err }},
+	{Name: "key-readers", Default: "1024", Value: "n", Help: "concurrent inbox readers for each tenant, partner or platform key on this node; 0: unlimited",
+		set: func(c *Config, v string) (err error) { c.KeyReaders, err = number(v, 0, 1_000_000); return err }},
+
 	{Name: "api-version", Default: "2026-10-01", Value: "date", Help: "api_version in the envelope pylota; events keep the one that they were accepted under",
 		set: func(c *Config, v string) error { c.APIVersion = v; return accept.APIVersion(v) }},
 	{Name: "text-fields", Value: "field,...", Help: "texts in events' data that are cut when they are long, by name from the top of the data: extracted_text,message.text; the same on every node; none if not set",
