@@ -66,3 +66,11 @@ groups:
         annotations:
           summary: "{{ $value }} node(s) are gone without a word and nobody frees their deliveries"
           description: "A node that lives does so within a minute. Start one, or look for a transaction that holds rows of surehook.nodes."
+
+      - alert: SurehookClockOffset
+        expr: abs(surehook_clock_offset_seconds) > 30
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} differs from the database's by {{ $value | humanizeDuration }}"
+          description: "Receivers reject requests whose timestamp is a few minutes off. Check time synchronization on the node and on the database server."

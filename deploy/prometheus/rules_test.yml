@@ -153,3 +153,19 @@ tests:
             exp_annotations:
               summary: "1 node(s) are gone without a word and nobody frees their deliveries"
               description: "A node that lives does so within a minute. Start one, or look for a transaction that holds rows of surehook.nodes."
+
+  - name: a node whose clock falls behind
+    interval: 1m
+    input_series:
+      - {series: 'surehook_clock_offset_seconds{instance="a"}', values: '2x10'}
+      - {series: 'surehook_clock_offset_seconds{instance="b"}', values: '0x3 -360x6'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: SurehookClockOffset}
+      - {eval_time: 5m, alertname: SurehookClockOffset}
+      - eval_time: 7m
+        alertname: SurehookClockOffset
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: b}
+            exp_annotations:
+              summary: "The clock of b differs from the database's by 6m 0s"
+              description: "Receivers reject requests whose timestamp is a few minutes off. Check time synchronization on the node and on the database server."

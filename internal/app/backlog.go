@@ -14,6 +14,7 @@ import (
 // watch adds what is asked of the engine and its store at each scrape.
 func (m *metrics) watch(e *engine.Engine) {
 	m.registry.MustRegister(&backlog{store: e.Store(), stats: e.Stats, pulls: e.PullStats, sentinels: e.SentinelCounts, now: time.Now})
+	m.registry.MustRegister(clockOffsetGauge(e.Store()))
 }
 
 const (

@@ -140,3 +140,14 @@ func (m *metrics) batch(jobs int, took time.Duration, err error) {
 		m.batchErrs.Inc()
 	}
 }
+
+// clockOffsetGauge is always 0 on SQLite, which uses this process's clock.
+func clockOffsetGauge(store surehook.Store) prometheus.Collector {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "surehook_clock_offset_seconds",
+		Help: "How far this node's clock is ahead of the database's; negative if it is behind."}, func() float64 {
+		if s, ok := store.(interface{ ClockOffset() time.Duration }); ok {
+			return s.ClockOffset().Seconds()
+		}
+		return 0
+	})
+}

@@ -288,7 +288,6 @@ func (s *Store) lockOwners(ctx context.Context, tx *terseTx, b *appendBatch) (ma
 	}
 	batch := &pgx.Batch{}
 	waiting, lasts := make(map[[2]string]bool), make(map[[2]string]int64)
-	batch.Queue(limits)
 	batch.Queue(s.q(`INSERT INTO surehook.owners (tenant, owner, last) SELECT tenant, owner, 0 FROM unnest($1::text[], $2::text[]) x(tenant, owner)
 			ORDER BY tenant, owner ON CONFLICT DO NOTHING`), tenants, owners)
 	batch.Queue(s.q(`SELECT w.tenant, w.owner, w.last FROM surehook.owners w JOIN unnest($1::text[], $2::text[]) x(tenant, owner)

@@ -18,12 +18,6 @@ import (
 // way of.
 const txTries = 10
 
-// beginRead begins a snapshot. The server bounds each of its statements too: it
-// goes on with one whose caller is gone. Compiling them takes longer than they do. A plan
-// for any value takes a tenant for a large one, and reads all events to find a small one's.
-const beginRead = `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL statement_timeout = '5s';
-	SET LOCAL idle_in_transaction_session_timeout = '10s'; SET LOCAL jit = off; SET LOCAL plan_cache_mode = force_custom_plan`
-
 // read runs f in one snapshot; each of its statements takes at most readLimit.
 func (s *Store) read(ctx context.Context, f func(tx pgx.Tx) error) error {
 	if s.closed.Load() {
@@ -80,10 +74,19 @@ func (s *Store) again(ctx context.Context, f func() error) error {
 	}
 }
 
-// do runs one statement by itself.
+// do runs one statement in a write transaction of its own, in one round trip.
 func (s *Store) do(ctx context.Context, sql string, args ...any) error {
 	return s.again(ctx, func() error {
-		_, err := s.pool.Exec(ctx, sql, args...)
+		b := &pgx.Batch{}
+		b.Queue(sql, args...)
+		return s.terse(ctx, func(tx *terseTx) error { return tx.last(ctx, b) })
+	})
+}
+
+// maintain is do for a statement that may take any amount of time.
+func (s *Store) maintain(ctx context.Context, sql string, args ...any) error {
+	return pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{BeginQuery: beginMaintenance}, func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, sql, args...)
 		return err
 	})
 }
@@ -170,7 +173,7 @@ func wrap(err error) error {
 	}
 	switch {
 	case state == "25006":
-		return unavailable("the database takes no writes: it is a standby, or read-only", err)
+		return unavailable("the database takes no writes: it is a standby, or read-only (default_transaction_read_only)", err)
 	case state == "22021":
 		return surehook.Errorf(surehook.InvalidRequest, "the request is invalid: a text has U+0000 in it, or isn't UTF-8").WithCause(err)
 	case state == "53100":

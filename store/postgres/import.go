@@ -195,10 +195,6 @@ func (t *Target) makeDays(ctx context.Context, tx pgx.Tx, table move.Table, rows
 	return need, nil
 }
 
-// beginEach reads for as long as it takes.
-const beginEach = `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = 0;
-	SET LOCAL jit = off`
-
 // Each implements move.Target.
 func (t *Target) Each(ctx context.Context, table move.Table, f func(move.Row) error) error {
 	sql := `SELECT ` + strings.Join(table.Names(), ", ") + ` FROM surehook.` + table.Name
@@ -228,12 +224,12 @@ func (t *Target) Each(ctx context.Context, table move.Table, f func(move.Row) er
 func (t *Target) Finish(ctx context.Context, id, config int64, old, next *move.State) error {
 	s := t.s
 	// A sequence keeps no transactions: it goes up first.
-	if _, err := s.pool.Exec(ctx, s.q(`SELECT setval('surehook.ids', greatest((SELECT last_value FROM surehook.ids), $1))`), pgx.QueryExecModeExec, id+1); err != nil {
+	if err := s.maintain(ctx, s.q(`SELECT setval('surehook.ids', greatest((SELECT last_value FROM surehook.ids), $1))`), pgx.QueryExecModeExec, id+1); err != nil {
 		return wrap(err)
 	}
 	// A bulk load leaves the planner without a clue until some hours later.
 	for _, table := range move.Tables {
-		if _, err := s.pool.Exec(ctx, s.q(`ANALYZE surehook.`+table.Name)); err != nil {
+		if err := s.maintain(ctx, s.q(`ANALYZE surehook.`+table.Name)); err != nil {
 			return wrap(err)
 		}
 	}

@@ -76,6 +76,9 @@ func (s *Store) listen(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }() // it only listens
+	if err := prepareSession(ctx, conn); err != nil {
+		return err
+	}
 	if _, err := conn.Exec(ctx, `LISTEN `+s.schema); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
 	"testing/fstest"
 
 	"github.com/jackc/pgx/v5"
@@ -30,7 +31,7 @@ func migrate(ctx context.Context, cfg *pgx.ConnConfig, schema string) error {
 		return wrap(err)
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }() // after the commit there is nothing left to lose
-	return wrap(pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
+	return wrap(pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: beginMaintenance}, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, `SET LOCAL lock_timeout = '60s'`); err != nil {
 			return err
 		}
@@ -60,7 +61,7 @@ func migrate(ctx context.Context, cfg *pgx.ConnConfig, schema string) error {
 
 // migrating gives use what moves the schema.
 func migrating(ctx context.Context, cfg *pgx.ConnConfig, schema string, use func(p *goose.Provider) error) (err error) {
-	db := stdlib.OpenDB(*cfg)
+	db := stdlib.OpenDB(*cfg, stdlib.OptionAfterConnect(prepareSession))
 	defer func() { err = errors.Join(err, db.Close()) }()
 	quoted := pgx.Identifier{schema}.Sanitize()
 	// IF NOT EXISTS alone asks for the right to create, whether it is needed or not.
@@ -91,7 +92,8 @@ func filesFor(quoted string) (fs.FS, error) {
 	for _, name := range names {
 		b, e := migrations.ReadFile(name)
 		err = errors.Join(err, e)
-		out[name[len("migrations/"):]] = &fstest.MapFile{Data: []byte(inSchema(string(b), quoted))}
+		sql := strings.Replace(inSchema(string(b), quoted), "-- +goose Up", "-- +goose Up\n"+migrationPreamble, 1)
+		out[name[len("migrations/"):]] = &fstest.MapFile{Data: []byte(sql)}
 	}
 	return out, err
 }

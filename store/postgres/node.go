@@ -169,6 +169,9 @@ func (s *Store) renew(ctx context.Context) error {
 			return err
 		}
 		alive = tag.RowsAffected() == 1
+		if err := s.measureClockOffset(ctx, tx); err != nil {
+			return err
+		}
 		rows, err := tx.Query(ctx, s.q(`SELECT epoch FROM surehook.nodes WHERE delivers AND expires_at > (SELECT surehook.clock()) ORDER BY epoch`))
 		if err != nil {
 			return err

@@ -68,7 +68,9 @@ func (w *sender) send(r surehook.Claimed) {
 // sequence out, and leave none parked behind nothing.
 func TestOrderUnderContention(t *testing.T) {
 	dsn := migrated(t)
-	a, b := reopenable(t, dsn, Options{})(), reopenable(t, dsn, Options{})()
+	setDatabaseDefaults(t, dsn, `default_transaction_isolation = 'repeatable read'`)
+	var log logBuffer
+	a, b := reopenable(t, dsn, log.options())(), reopenable(t, dsn, log.options())()
 	ctx := t.Context()
 	ep := &surehook.Endpoint{ID: "whk_1", URL: "https://example.com", EventTypes: []string{"*"}, Enabled: true, Ordered: true}
 	if err := a.CreateEndpoint(ctx, ep, 0, nil); err != nil {
@@ -111,4 +113,40 @@ func TestOrderUnderContention(t *testing.T) {
 	}
 	close(stop)
 	senders.Wait()
+	if log.count("released ordered deliveries") > 0 {
+		t.Error("deliveries were stranded")
+	}
+}
+
+func TestStrandedSequencesAreReleased(t *testing.T) {
+	dsn := migrated(t)
+	reopen := reopenable(t, dsn, Options{})
+	s := reopen()
+	ep := &surehook.Endpoint{ID: "whk_1", Enabled: true, Ordered: true}
+	if err := s.CreateEndpoint(t.Context(), ep, 0, nil); err != nil {
+		t.Fatal(err)
+	}
+	for i := range 9 {
+		e := &surehook.Event{ID: fmt.Sprint("evt_", i), Type: "a", Owner: fmt.Sprint(i % 3), Data: []byte("1")}
+		if _, err := s.Append(t.Context(), 1, []surehook.Append{{Event: e, Targets: []surehook.Target{{EndpointKey: ep.Key, Ordered: true}}}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const strand = `UPDATE surehook.pending SET owner = NULL, due = 1::bigint << 60`
+	exec(t, dsn, strand)
+	for _, want := range []int{3, 0} { // the second scan finds the first rows held
+		if err := s.releaseStranded(t.Context(), 2); err != nil {
+			t.Fatal(err)
+		}
+		if got := claimable(t, s, ep); got != want {
+			t.Fatalf("claimed %d rows, want %d", got, want)
+		}
+	}
+	exec(t, dsn, strand)
+	s = reopen()
+	for deadline := time.Now().Add(time.Minute); claimable(t, s, ep) == 0; {
+		if time.Now().After(deadline) {
+			t.Fatal("a restart released nothing")
+		}
+	}
 }

@@ -231,8 +231,7 @@ func useEverything(t *testing.T, s *Store, event int64) {
 func TestNothingIsCompiled(t *testing.T) {
 	s := reopenable(t, migrated(t), Options{})()
 	for name, begin := range map[string]string{
-		"read": beginRead, "write": beginWrite, "import": beginEach, "limits": "BEGIN; " + limits, "in order": "BEGIN; " + inOrder,
-		"batch": "BEGIN; " + strings.Replace(batchSQL, "$1", "0", 1),
+		"read": beginRead, "write": beginWrite, "import": beginEach, "limits": "BEGIN; " + limits,
 	} {
 		err := pgx.BeginTxFunc(t.Context(), s.pool, pgx.TxOptions{BeginQuery: begin}, func(tx pgx.Tx) error {
 			var jit string

@@ -1,8 +1,8 @@
 // Package postgres keeps everything in PostgreSQL, shared by any number of
 // nodes, in a schema of its own that may lie in the application's database.
 //
-// Guarantee: what a method answered without an error is committed, with the
-// durability that the server's synchronous_commit gives, and survives a crash of
+// Guarantee: what a method answered without an error is committed and flushed,
+// even if the database defaults to synchronous_commit = off, and survives a crash of
 // any node and of the server. Where a connection breaks during a commit, nobody
 // can say what became of it: that is an error with code store_unavailable, and
 // this node gives its epoch up, so that nothing it may have written stays held.
@@ -83,6 +83,8 @@ type Store struct {
 
 	days days
 
+	clockOffset atomic.Int64 // a time.Duration
+
 	renewing sync.Mutex
 	ctx      context.Context // ends with the store
 	cancel   context.CancelFunc
@@ -127,11 +129,14 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 		}
 		return nil
 	}
-	cfg.AfterConnect = func(_ context.Context, c *pgx.Conn) error {
+	cfg.AfterConnect = func(ctx context.Context, c *pgx.Conn) error {
 		registerArrayCodecs(c.TypeMap())
-		return nil
+		return prepareSession(ctx, c)
 	}
 	cfg.ConnConfig.OnNotice = noticed
+	if err := adaptToServer(ctx, cfg.ConnConfig, s.log); err != nil {
+		return nil, fmt.Errorf("postgres: %w", err)
+	}
 	if err := migrate(ctx, cfg.ConnConfig, opt.Schema); err != nil {
 		return nil, fmt.Errorf("postgres: %w", err)
 	}
@@ -221,6 +226,7 @@ func (s *Store) start(ctx context.Context) error {
 	s.bg.Go(s.partitionLoop)
 	s.bg.Go(s.listenLoop)
 	s.bg.Go(s.callLoop)
+	s.bg.Go(s.strandedLoop)
 	return nil
 }
 

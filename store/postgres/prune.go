@@ -423,6 +423,5 @@ func (s *Store) dropDay(ctx context.Context, table string, day int64) error {
 			return err
 		}
 	}
-	_, err = s.pool.Exec(ctx, fmt.Sprintf(`DROP TABLE IF EXISTS %s.%s`, s.schema, p.name()))
-	return err
+	return s.maintain(ctx, fmt.Sprintf(`DROP TABLE IF EXISTS %s.%s`, s.schema, p.name()))
 }

@@ -8,16 +8,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// beginWrite begins a transaction that writes. A node that stops in the middle
-// of one must not keep its locks: its epoch can't end before. The limits are statements of the transaction,
-// since a pooler in transaction mode knows no session. Statements aren't compiled: a
-// way that is forbidden (see inOrder) counts as so dear that they would be, each time,
-// which takes a hundred times as long as they do.
-const beginWrite = `BEGIN; SET LOCAL statement_timeout = '30s'; SET LOCAL idle_in_transaction_session_timeout = '10s'; SET LOCAL jit = off`
-
-// limits are those of beginWrite, where BEGIN has gone ahead.
-const limits = `SELECT set_config('statement_timeout', '30s', true), set_config('idle_in_transaction_session_timeout', '10s', true), set_config('jit', 'off', true)`
-
 // transaction runs f in a transaction, and commits.
 func (s *Store) transaction(ctx context.Context, f func(tx pgx.Tx) error) error {
 	conn, err := s.pool.Acquire(ctx)
@@ -95,7 +85,8 @@ func (t *terseTx) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults 
 	if !t.begun {
 		t.begun = true
 		all := &pgx.Batch{}
-		all.Queue(`begin`)
+		all.Queue(beginReadCommitted)
+		all.Queue(limits)
 		all.QueuedQueries = append(all.QueuedQueries, b.QueuedQueries...)
 		b = all
 	}

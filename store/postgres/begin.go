@@ -1,0 +1,39 @@
+package postgres
+
+// Each transaction states the settings that the store depends on. The server, the
+// database and the role may all have other defaults, and session settings do not
+// survive a pooler in transaction mode.
+const (
+	// Writes need READ COMMITTED: a statement that follows a lock must see what the
+	// lock's previous holder committed.
+	beginReadCommitted = `BEGIN ISOLATION LEVEL READ COMMITTED`
+	beginSnapshot      = `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY`
+
+	// overrides apply to every transaction. JIT is off because a plan type that is
+	// disabled (see inOrder) looks expensive enough to compile on every call. Every
+	// synchronous_commit level other than off flushes locally and is kept.
+	// transaction_timeout does not exist before PostgreSQL 17.
+	overrides = `SELECT set_config('jit', 'off', true), set_config('lock_timeout', '0', true), set_config('bytea_output', 'hex', true),
+		CASE WHEN current_setting('synchronous_commit') = 'off' THEN set_config('synchronous_commit', 'on', true) END,
+		CASE WHEN current_setting('transaction_timeout', true) <> '0' THEN set_config('transaction_timeout', '0', true) END`
+
+	// limits make a node that stalls in a transaction lose its locks. Its epoch
+	// cannot end while it holds them.
+	limits   = overrides + `, set_config('statement_timeout', '30s', true), set_config('idle_in_transaction_session_timeout', '10s', true)`
+	noLimits = overrides + `, set_config('statement_timeout', '0', true), set_config('idle_in_transaction_session_timeout', '0', true)`
+
+	beginWrite       = beginReadCommitted + `; ` + limits
+	beginMaintenance = beginReadCommitted + `; ` + noLimits
+
+	// beginRead has a server-side timeout because the server keeps running a query
+	// whose caller is gone. A generic plan assumes a large tenant, and would read all
+	// events to find those of a small one.
+	beginRead = beginSnapshot + `; ` + overrides + `, set_config('statement_timeout', '5s', true),
+		set_config('idle_in_transaction_session_timeout', '10s', true), set_config('plan_cache_mode', 'force_custom_plan', true)`
+
+	// beginEach begins a snapshot without a time limit.
+	beginEach = beginSnapshot + `; ` + noLimits
+
+	// migrationPreamble runs first in the transaction that goose begins.
+	migrationPreamble = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED;\n" + noLimits + `;`
+)

@@ -1,0 +1,73 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// adaptToServer inspects the settings that a transaction cannot override. It adds
+// startup parameters to cfg where they help, and otherwise warns or refuses.
+func adaptToServer(ctx context.Context, cfg *pgx.ConnConfig, log *slog.Logger) error {
+	conn, err := pgx.ConnectConfig(ctx, cfg)
+	if err != nil {
+		return wrap(err)
+	}
+	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }() // nothing was written
+	var encoding string
+	var charBytes int
+	var disabled []string
+	err = pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: beginRead}, func(tx pgx.Tx) error {
+		return tx.QueryRow(ctx, `SELECT getdatabaseencoding()::text, pg_encoding_max_length(pg_char_to_encoding(getdatabaseencoding())),
+			ARRAY(SELECT name FROM unnest(ARRAY['fsync', 'full_page_writes', 'autovacuum']) name WHERE current_setting(name) = 'off')`,
+			pgx.QueryExecModeExec).Scan(&encoding, &charBytes, &disabled)
+	})
+	if err != nil {
+		return wrap(err)
+	}
+	for _, name := range disabled {
+		log.Warn("PostgreSQL runs with "+name+" = off: "+riskIfOff[name], "setting", name)
+	}
+	// Poolers track these parameters for each client, and reject most others.
+	require := func(name, value string) {
+		if !strings.HasPrefix(conn.PgConn().ParameterStatus(name), value) {
+			maps.DeleteFunc(cfg.RuntimeParams, func(given, _ string) bool { return strings.EqualFold(given, name) })
+			cfg.RuntimeParams[name] = value
+		}
+	}
+	require("DateStyle", "ISO")
+	require("standard_conforming_strings", "on")
+	switch {
+	case encoding == "UTF8" || encoding == "SQL_ASCII":
+		require("client_encoding", "UTF8")
+	case charBytes == 1 || conn.PgConn().ParameterStatus("client_encoding") == "UTF8":
+		// A single-byte encoding stores UTF-8 unconverted. Another client encoding
+		// would change the meaning of existing rows.
+		log.Warn("the database's encoding is not UTF8: non-ASCII text may be refused, or misread if it is enqueued through SQL", "server_encoding", encoding)
+	default:
+		return fmt.Errorf("the database's encoding is %s; use a database created with ENCODING 'UTF8'", encoding)
+	}
+	return nil
+}
+
+var riskIfOff = map[string]string{
+	"fsync":            "a power failure can lose accepted events",
+	"full_page_writes": "a power failure can corrupt the database, unless the storage writes pages atomically",
+	"autovacuum":       "the queue tables grow and slow down, unless they are vacuumed regularly",
+}
+
+// prepareSession turns off default timeouts for idle connections and for statements
+// outside a transaction, such as DETACH PARTITION CONCURRENTLY. It leaves a pooler's
+// shared sessions alone: a pooler reports a process id that is not the backend's.
+func prepareSession(ctx context.Context, conn *pgx.Conn) error {
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	_, err := conn.Exec(ctx, fmt.Sprintf(`SELECT set_config(name, '0', false)
+		FROM unnest(ARRAY['statement_timeout', 'lock_timeout', 'transaction_timeout', 'idle_session_timeout']) name
+		WHERE current_setting(name, true) <> '0' AND pg_backend_pid() = %d`, conn.PgConn().PID()))
+	return err
+}

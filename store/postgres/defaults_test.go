@@ -1,0 +1,177 @@
+package postgres
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/pgserver"
+)
+
+type logBuffer struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *logBuffer) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(p)
+}
+
+func (l *logBuffer) count(text string) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return strings.Count(l.text.String(), text)
+}
+
+func (l *logBuffer) options() Options { return Options{Logger: slog.New(slog.NewTextHandler(l, nil))} }
+
+func setDatabaseDefaults(t *testing.T, dsn string, settings ...string) {
+	t.Helper()
+	conn := connect(t, dsn)
+	for _, setting := range settings {
+		_, err := conn.Exec(t.Context(), `ALTER DATABASE `+pgx.Identifier{conn.Config().Database}.Sanitize()+` SET `+setting)
+		if err != nil && !strings.HasPrefix(setting, "transaction_timeout") { // new in PostgreSQL 17
+			t.Fatal(err)
+		}
+	}
+}
+
+var unusualDefaults = []string{`default_transaction_isolation = serializable`, `default_transaction_deferrable = on`, `synchronous_commit = off`,
+	`statement_timeout = '7s'`, `lock_timeout = '7s'`, `transaction_timeout = '7s'`, `idle_in_transaction_session_timeout = '7s'`, `idle_session_timeout = '7min'`,
+	`search_path = ''`, `TimeZone = 'Pacific/Chatham'`, `DateStyle = 'German, DMY'`, `IntervalStyle = sql_standard`, `bytea_output = escape`,
+	`standard_conforming_strings = off`, `client_encoding = 'WIN1252'`, `array_nulls = off`, `transform_null_equals = on`, `quote_all_identifiers = on`}
+
+// requireOverrides makes every write to the schema fail if it runs under unusualDefaults.
+const requireOverrides = `CREATE FUNCTION surehook.require() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+		ASSERT current_setting('transaction_isolation') = 'read committed' AND current_setting('synchronous_commit') = 'on';
+		ASSERT NOT EXISTS (SELECT FROM pg_settings WHERE name LIKE '%timeout' AND setting = '7000');
+		RETURN NULL;
+	END $$;
+	DO $$ DECLARE name text; BEGIN
+		FOR name IN SELECT tablename FROM pg_tables WHERE schemaname = 'surehook' LOOP
+			EXECUTE format('CREATE TRIGGER require BEFORE INSERT OR UPDATE OR DELETE ON surehook.%I EXECUTE FUNCTION surehook.require()', name);
+		END LOOP;
+	END $$`
+
+func TestWritesOverrideDatabaseDefaults(t *testing.T) {
+	for route, wantIdleTimeout := range map[string]string{"direct": "0", "pooler": "7min"} {
+		t.Run(route, func(t *testing.T) {
+			dsn, ctx := pgserver.Database(t), t.Context()
+			admin := connect(t, dsn)
+			setDatabaseDefaults(t, dsn, unusualDefaults...)
+			if route == "pooler" {
+				dsn = pgserver.Pooler(t, dsn)
+			}
+			if err := ready(dsn); err != nil {
+				t.Fatal(err)
+			}
+			enqueue(t, admin, `SELECT surehook.enqueue('a', '1', subjects => ARRAY['日本\'])`)
+			if _, err := admin.Exec(ctx, requireOverrides); err != nil {
+				t.Fatal(err)
+			}
+			s := reopenable(t, dsn, Options{})()
+			if got, err := s.Outbox(ctx, 1); err != nil || got[0].Event.Subjects[0] != `日本\` {
+				t.Fatal(got, err)
+			}
+			if err := s.Health(ctx); err != nil {
+				t.Fatal(err)
+			}
+			ep := holding(t, s, 1)
+			if err := s.newEpoch(ctx, s.Lease().Epoch); err != nil {
+				t.Fatal(err)
+			}
+			c, err := s.Claim(ctx, ep.Key, 1, 1<<20)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := s.Record(ctx, []surehook.Outcome{{Delivery: c.Rows[0].Delivery, Decision: surehook.Release}}, nil); err != nil || claimable(t, s, ep) != 1 {
+				t.Fatal("the delivery was not released:", err)
+			}
+			// A pooler's sessions are shared with other applications.
+			if got, err := find(ctx, s, "setting", pgx.RowTo[string], `SHOW idle_session_timeout`); got != wantIdleTimeout {
+				t.Errorf("idle_session_timeout is %q, want %q: %v", got, wantIdleTimeout, err)
+			}
+		})
+	}
+}
+
+func TestReadOnlyDatabaseIsRefused(t *testing.T) {
+	dsn := migrated(t)
+	setDatabaseDefaults(t, dsn, `default_transaction_read_only = on`)
+	if _, err := Open(t.Context(), dsn, Options{}); err == nil || !strings.Contains(err.Error(), "default_transaction_read_only") {
+		t.Error(err)
+	}
+}
+
+func TestRiskyServerSettingsAreReported(t *testing.T) {
+	admin := connect(t, pgserver.Database(t))
+	for encoding, refused := range map[string]bool{"LATIN1": false, "EUC_JP": true} {
+		cfg := admin.Config()
+		cfg.Database += strings.ToLower(encoding)
+		if _, err := admin.Exec(t.Context(), `CREATE DATABASE `+cfg.Database+` TEMPLATE template0 LOCALE 'C' ENCODING `+encoding); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _, _ = admin.Exec(context.Background(), `DROP DATABASE `+cfg.Database+` WITH (FORCE)`) })
+		var log logBuffer
+		err := adaptToServer(t.Context(), cfg, log.options().Logger)
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), encoding) || !refused && log.count(encoding) != 1 {
+			t.Errorf("%s: %v, %d warnings", encoding, err, log.count(encoding))
+		}
+		if off := enqueue(t, admin, `SHOW fsync`) == "off"; off != (log.count("fsync = off") == 1) {
+			t.Errorf("fsync off: %v, but the log disagrees", off)
+		}
+	}
+}
+
+// An old snapshot cannot see that the id is taken, so the fan-out removes the repeat.
+func TestEnqueueInASnapshotTransaction(t *testing.T) {
+	o, ctx := newOutboxTest(t, Options{}), t.Context()
+	for id, level := range map[string]pgx.TxIsoLevel{"a": pgx.RepeatableRead, "b": pgx.Serializable} {
+		err := pgx.BeginTxFunc(ctx, o.admin, pgx.TxOptions{IsoLevel: level}, func(tx pgx.Tx) error {
+			if _, err := EnqueueTx(ctx, tx, *of(id+"-new", "")[0].Event); err != nil {
+				return err
+			}
+			o.s.appendOne(t, id, "")
+			o.waiting() // updates the counter that enqueue reads
+			_, err := EnqueueTx(ctx, tx, *of(id, "")[0].Event)
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		rows, err := o.s.Outbox(ctx, 10)
+		if err != nil || len(rows) != 2 {
+			t.Fatal(rows, err)
+		}
+		for _, r := range rows {
+			out, err := o.s.Append(ctx, 0, []surehook.Append{{Event: r.Event, Outbox: r.ID}})
+			if err != nil || out[0].Err != nil || out[0].Duplicate != (r.Event.ID == id) {
+				t.Errorf("%s: %+v, %v", r.Event.ID, out, err)
+			}
+		}
+	}
+}
+
+func TestClockOffsetIsMeasuredAndLogged(t *testing.T) {
+	dsn := migrated(t)
+	var log logBuffer
+	s := reopenable(t, dsn, log.options())()
+	for _, want := range []time.Duration{0, time.Hour, -time.Hour, 0} {
+		exec(t, dsn, `CREATE OR REPLACE FUNCTION surehook.clock() RETURNS bigint LANGUAGE sql
+			AS 'SELECT (extract(epoch FROM clock_timestamp()) * 1000)::bigint - `+itoa(want.Milliseconds())+`'`)
+		if err := s.renew(t.Context()); err != nil || s.ClockOffset().Round(time.Minute) != want {
+			t.Errorf("offset %v, want %v: %v", s.ClockOffset(), want, err)
+		}
+	}
+	if log.count("clock differs") != 1 || log.count("clock agrees") != 1 {
+		t.Error("want one warning and one message when it is resolved")
+	}
+}

@@ -1,0 +1,90 @@
+package postgres
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/row"
+)
+
+// A sequence is stranded if its first row is parked and none of its rows is held:
+// nothing will ever make that row due. Earlier versions cause this on a database that
+// defaults to REPEATABLE READ, also while they run next to this version.
+const (
+	strandedPage      = 1000 // sequences examined by one query
+	strandedPagePause = 250 * time.Millisecond
+	strandedScanPause = 15 * time.Second
+)
+
+// sequenceHeads visits the first row of up to $3 sequences after ($1, $2). It costs
+// one index probe per sequence, however long the sequence is.
+const sequenceHeads = `WITH RECURSIVE head(endpoint_key, order_key, due, n) AS (
+		SELECT $1::bigint, $2::bigint, 0::bigint, 0
+		UNION ALL SELECT x.*, h.n + 1 FROM head h CROSS JOIN LATERAL (SELECT p.endpoint_key, p.order_key, p.due FROM surehook.pending p
+			WHERE p.order_key IS NOT NULL AND (p.endpoint_key, p.order_key) > (h.endpoint_key, h.order_key)
+			ORDER BY p.endpoint_key, p.order_key, p.sequence LIMIT 1) x WHERE h.n < $3
+	) SELECT endpoint_key, order_key, due = $4 AND NOT EXISTS (SELECT FROM surehook.pending p
+		WHERE p.endpoint_key = h.endpoint_key AND p.order_key = h.order_key AND p.owner IS NOT NULL)
+	FROM head h WHERE n > 0 ORDER BY n`
+
+type sequenceHead struct {
+	row.Sequence
+	Stranded bool
+}
+
+func (s *Store) strandedLoop() {
+	for open := true; open; open = s.pause(strandedScanPause) {
+		if err := s.releaseStranded(s.ctx, strandedPage); err != nil && s.ctx.Err() == nil {
+			s.log.Warn("the check for stranded ordered deliveries failed; trying again later", "error", err)
+		}
+	}
+}
+
+// releaseStranded makes the first row of every stranded sequence due.
+func (s *Store) releaseStranded(ctx context.Context, pageSize int) error {
+	for after := (row.Sequence{}); ; {
+		heads, err := list(ctx, s, pgx.RowToStructByPos[sequenceHead], sequenceHeads, after.Endpoint, after.Order, pageSize, row.Parked)
+		if err != nil {
+			return err
+		}
+		stranded := make(map[int64]row.Sequences)
+		for _, h := range heads {
+			if after = h.Sequence; h.Stranded {
+				stranded[h.Endpoint] = append(stranded[h.Endpoint], h.Sequence)
+			}
+		}
+		for endpoint, sequences := range stranded {
+			if err := s.releaseSequences(ctx, endpoint, sequences); err != nil {
+				return err
+			}
+		}
+		if len(heads) < pageSize || !s.pause(strandedPagePause) {
+			return nil
+		}
+	}
+}
+
+// releaseSequences is harmless if a sequence has advanced since the scan, because
+// the next claim parks a row that still has to wait.
+func (s *Store) releaseSequences(ctx context.Context, endpoint int64, sequences row.Sequences) error {
+	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
+		if err := s.excludeClaims(ctx, tx, endpoint); err != nil {
+			return err
+		}
+		now, err := s.now(ctx, tx)
+		if err != nil {
+			return err
+		}
+		return s.unpark(ctx, tx, sequences, now, 1)
+	})
+	if err != nil {
+		return err
+	}
+	s.log.Warn("released ordered deliveries that were waiting for a delivery that had already finished", "sequences", len(sequences))
+	s.watch.tell(surehook.Change{Endpoints: []int64{endpoint}})
+	s.calls.add(endpoint)
+	return nil
+}
