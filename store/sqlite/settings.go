@@ -109,6 +109,8 @@ func (s *Store) Health(ctx context.Context) error {
 	}}
 	select {
 	case s.w.jobs <- j:
+	case <-s.failed:
+		return s.failure
 	case <-s.w.gone:
 		return errClosed
 	case <-ctx.Done():

@@ -42,6 +42,8 @@ func (p *space) start(s *Store) {
 			select {
 			case <-s.closing:
 				return
+			case <-s.failed:
+				return
 			case <-tick.C:
 				p.measure(s)
 				if p.floor > 0 {

@@ -87,6 +87,11 @@ type Store struct {
 	unpruned  atomic.Int64   // times that was forgotten
 	sequences map[int64]bool // endpoints that may have rows in sequences; the writer's alone
 
+	files    fileGuard
+	failed   chan struct{}
+	failure  error // set before failed is closed
+	failOnce sync.Once
+
 	closing chan struct{}
 	once    sync.Once
 	bg      sync.WaitGroup
@@ -108,7 +113,7 @@ func Open(ctx context.Context, path string, opt Options) (*Store, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return nil, fmt.Errorf("sqlite: %w", err)
 	}
-	s := &Store{path: path, opt: opt, log: opt.Logger, now: opt.Now, opened: opt.Now(), closing: make(chan struct{})}
+	s := &Store{path: path, opt: opt, log: opt.Logger, now: opt.Now, opened: opt.Now(), closing: make(chan struct{}), failed: make(chan struct{})}
 	s.lock = flock.New(path + ".lock")
 	ok, err := s.lock.TryLock()
 	if err != nil {
@@ -159,8 +164,15 @@ func (s *Store) start(ctx context.Context) error {
 	if err := privateLog(s.path); err != nil {
 		return errors.Join(err, s.closeReaders(), c.close())
 	}
+	// A log that was recovered after a crash looks like a running checkpoint to the
+	// guard until one has completed.
+	_, _, _ = c.WALCheckpoint("main", sqlite3.CHECKPOINT_PASSIVE) // otherwise the next one does it
+	if err := s.files.open(s.path, c.Filename("main").String()); err != nil {
+		return errors.Join(err, s.closeReaders(), c.close())
+	}
 	s.space.start(s)
 	s.w = startWriter(s, c)
+	s.bg.Go(s.watchFiles)
 	return nil
 }
 
@@ -299,6 +311,8 @@ func (s *Store) snapshot(ctx context.Context, f func(c *conn) error) error {
 	select {
 	case <-s.closing:
 		return errClosed
+	case <-s.failed:
+		return s.failure
 	default:
 	}
 	select {

@@ -64,8 +64,9 @@ type writer struct {
 	lastAppends  int   // jobs from appends in the last transaction
 	err          error // of closing; read after gone
 
-	again  time.Time       // when the write-ahead log may be checkpointed next
-	backup *sqlite3.Backup // under way on c, if any
+	rescued bool
+	again   time.Time       // when the write-ahead log may be checkpointed next
+	backup  *sqlite3.Backup // under way on c, if any
 }
 
 func startWriter(s *Store, c *conn) *writer {
@@ -103,6 +104,8 @@ func (s *Store) submit(queue chan<- *job, j *job) error {
 	select {
 	case queue <- j:
 		return wrap(<-j.done)
+	case <-s.failed:
+		return s.failure
 	case <-s.w.gone:
 		return errClosed
 	}
@@ -138,6 +141,7 @@ func (w *writer) loop() {
 		if bare != nil {
 			bare.done <- w.alone(bare)
 		}
+		w.rescue()
 		w.checkpoint()
 	}
 }
@@ -215,15 +219,24 @@ func (w *writer) alone(j *job) error {
 	if j.solo {
 		return w.transact([]*job{j})
 	}
-	if w.c == nil {
-		if err := w.reopen(); err != nil {
-			return err
-		}
+	if err := w.ready(); err != nil {
+		return err
 	}
 	return j.run(w.c)
 }
 
+// ready makes sure that the writer has a connection and that its files are in place.
+func (w *writer) ready() error {
+	if err := w.s.checkFiles(); err != nil || w.c != nil {
+		return err
+	}
+	return w.reopen()
+}
+
 func (w *writer) close() {
+	w.err = w.s.checkFiles()
+	w.rescue()
+	w.s.files.close()
 	if w.c != nil {
 		w.err = w.shut()
 	}
@@ -264,10 +277,8 @@ func storeIsGone(err error) bool {
 }
 
 func (w *writer) transact(batch []*job) error {
-	if w.c == nil {
-		if err := w.reopen(); err != nil {
-			return err
-		}
+	if err := w.ready(); err != nil {
+		return err
 	}
 	config := w.s.config.Load()
 	if err := w.work(batch); err != nil {
@@ -276,7 +287,7 @@ func (w *writer) transact(batch []*job) error {
 		return w.failed(err)
 	}
 	w.s.keys.settled()
-	return nil
+	return w.s.checkFiles() // a commit to a lost file must not be acknowledged
 }
 
 func (w *writer) work(batch []*job) error {
@@ -318,7 +329,7 @@ func (w *writer) failed(err error) error {
 	}
 	if errors.Is(err, sqlite3.IOERR) || errors.Is(err, sqlite3.CORRUPT) || !w.c.GetAutocommit() {
 		w.s.log.Error("the store's file failed; opening it anew", "error", err)
-		_ = w.shut() // the connection is given up, whatever it says
+		w.abandon()
 	}
 	return err
 }
