@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/pgdsn"
 )
 
 const (
@@ -66,10 +67,11 @@ func (s *Store) listenLoop() {
 func (s *Store) listen(ctx context.Context) error {
 	cfg := s.pool.Config().ConnConfig
 	if s.opt.ListenDSN != "" {
-		var err error
-		if cfg, err = pgx.ParseConfig(s.opt.ListenDSN); err != nil {
-			return unavailable("the address for notices can't be read", nil)
+		direct, err := pgdsn.Parse(s.opt.ListenDSN)
+		if err != nil {
+			return unavailable("the address for notices can't be read", err)
 		}
+		cfg = direct.ConnConfig
 	}
 	conn, err := pgx.ConnectConfig(ctx, cfg)
 	if err != nil {

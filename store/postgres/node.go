@@ -42,9 +42,9 @@ func (s *Store) newEpoch(ctx context.Context, old int64) error {
 				return err
 			}
 		}
-		return tx.QueryRow(ctx, s.q(`INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place)
-			SELECT nextval('surehook.epochs'), $1, $2, ms, ms + $3, $4 FROM surehook.clock() ms RETURNING epoch`),
-			s.opt.Name, !s.opt.APIOnly, s.opt.Lease.Milliseconds(), s.place).Scan(&epoch)
+		return tx.QueryRow(ctx, s.q(`INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place, format)
+			SELECT nextval('surehook.epochs'), $1, $2, ms, ms + $3, $4, $5 FROM surehook.clock() ms RETURNING epoch`),
+			s.opt.Name, !s.opt.APIOnly, s.opt.Lease.Milliseconds(), s.place, nodeFormat).Scan(&epoch)
 	})
 	if err != nil {
 		return err

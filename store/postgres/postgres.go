@@ -29,6 +29,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/pgdsn"
 )
 
 const (
@@ -80,6 +82,7 @@ type Store struct {
 	append *appender
 	watch  watchers
 	calls  calls
+	vault  credential.Vault
 
 	days days
 
@@ -181,10 +184,9 @@ func setDefaults(o *Options) {
 // poolConfig reads the DSN. Statements are prepared, until it shows that a pooler
 // in transaction mode is in the way; see unnamed.
 func poolConfig(dsn string, opt Options) (*pgxpool.Config, error) {
-	cfg, err := pgxpool.ParseConfig(dsn)
+	cfg, err := pgdsn.Parse(dsn)
 	if err != nil {
-		// The driver's message may repeat the DSN, and with it the password.
-		return nil, errors.New("postgres: the database's address can't be read; it must look like postgres://user:password@host:5432/database")
+		return nil, fmt.Errorf("postgres: the database's address can't be read: it %w", err)
 	}
 	if !strings.Contains(dsn, "pool_max_conns") {
 		cfg.MaxConns = int32(opt.MaxConns)

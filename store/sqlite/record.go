@@ -335,6 +335,7 @@ func (s *Store) disable(c *conn, key, version int64, reason string, trigger *sur
 	if err != nil {
 		return err
 	}
+	s.vault.Open(e)
 	if err := s.putAudit(c, row.Disabling(e, reason, trigger)); err != nil {
 		return err
 	}

@@ -25,6 +25,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
 )
 
 // Sync is SQLite's synchronous setting.
@@ -78,6 +79,7 @@ type Store struct {
 	opened time.Time
 	keys   allocator
 	space  space
+	vault  credential.Vault
 	epoch  atomic.Int64
 
 	watch     atomic.Pointer[func(surehook.Change)]
