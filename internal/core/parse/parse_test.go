@@ -117,3 +117,26 @@ func FuzzTime(f *testing.F) {
 		}
 	})
 }
+
+func TestCommandHonorsQuotes(t *testing.T) {
+	joined := func(s string) (string, error) {
+		words, err := Command(s)
+		return strings.Join(words, "|"), err
+	}
+	accepts(t, joined, "./a b|-s|it's \"x\"|", `"./a b"  -s "it's \"x\"" ''`, `./a\ b -s it\''s "x"' ""`)
+	accepts(t, joined, `C:\bin\n.exe|#ops|a?b&c|$HOME`, `C:\bin\n.exe #ops a?b&c $HOME`)
+	refuses(t, joined, "unclosed quote", `n "a`, `n it's`)
+}
+
+func FuzzCommand(f *testing.F) {
+	f.Add(`a "b c" d\ e ''`)
+	f.Fuzz(func(t *testing.T, s string) {
+		words, _ := Command(s)
+		for _, word := range words {
+			got, err := Command("'" + strings.ReplaceAll(word, "'", `'\''`) + "'")
+			if err != nil || len(got) != 1 || got[0] != word {
+				t.Errorf("%q is read back as %q, %v", word, got, err)
+			}
+		}
+	})
+}

@@ -47,3 +47,34 @@ func Bool(s string) (bool, error) {
 
 // singleSpaced trims s and replaces each run of blank characters with one space.
 func singleSpaced(s string) string { return strings.Join(strings.FieldsFunc(s, IsBlank), " ") }
+
+// Closest returns the known name that is at most two edits away from name, or "".
+func Closest(name string, known []string) string {
+	best, least := "", 3
+	for _, k := range known {
+		if n := editDistance(name, k); n < least {
+			best, least = k, n
+		}
+	}
+	return best
+}
+
+func editDistance(a, b string) int {
+	row := make([]int, len(b)+1)
+	for j := range row {
+		row[j] = j
+	}
+	for i := range len(a) {
+		corner := row[0]
+		row[0] = i + 1
+		for j := range len(b) {
+			cost := corner
+			if a[i] != b[j] {
+				cost++
+			}
+			corner = row[j+1]
+			row[j+1] = min(cost, row[j]+1, row[j+1]+1)
+		}
+	}
+	return row[len(b)]
+}

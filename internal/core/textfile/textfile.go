@@ -114,7 +114,7 @@ func ReadAll(r io.Reader, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	if int64(len(raw)) > limit {
-		return nil, fmt.Errorf("the text is larger than the limit of %s", parse.FormatSize(limit))
+		return nil, fmt.Errorf("the text is too large for the limit of %s", parse.FormatSize(limit))
 	}
 	return Decode(raw)
 }
