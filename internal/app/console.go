@@ -7,14 +7,13 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
-	"strings"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/api"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/console"
+	"github.com/surehook/surehook/internal/core/textfile"
 )
 
 // withConsole gives the handler of the API's address: the API, and the console
@@ -68,11 +67,11 @@ func oidcLogin(cfg config.Config) (*console.OIDC, []*surehook.APIKey, error) {
 	}
 	o := &console.OIDC{Issuer: cfg.OIDCIssuer, ClientID: cfg.OIDCClientID, ClientSecret: cfg.OIDCClientSecret, Scopes: cfg.OIDCScopes, Rules: cfg.OIDCRules, Lasts: cfg.OIDCSession}
 	if cfg.OIDCClientSecretFile != "" {
-		raw, err := os.ReadFile(cfg.OIDCClientSecretFile)
+		secret, err := textfile.ReadSecret(cfg.OIDCClientSecretFile)
 		if err != nil {
 			return nil, nil, fmt.Errorf("oidc-client-secret-file: %w", err)
 		}
-		if o.ClientSecret = strings.TrimSpace(string(raw)); o.ClientSecret == "" {
+		if o.ClientSecret = secret; o.ClientSecret == "" {
 			return nil, nil, errors.New("oidc-client-secret-file: the file is empty")
 		}
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/parse"
 )
 
 const (
@@ -40,11 +41,24 @@ type teller struct {
 	done   chan struct{}
 }
 
+// CheckNotifyCommand returns an error if the configured program cannot be run.
+func CheckNotifyCommand(cfg config.Config) error {
+	command, err := parse.Command(cfg.NotifyCommand)
+	if len(command) > 0 {
+		_, err = exec.LookPath(command[0])
+	}
+	if err != nil {
+		return fmt.Errorf("notify-command can't be run: %w", err)
+	}
+	return nil
+}
+
 func newTeller(cfg config.Config, log *slog.Logger, environ func() []string) *teller {
 	if environ == nil {
 		environ = os.Environ
 	}
-	t := &teller{command: strings.Fields(cfg.NotifyCommand), url: cfg.NotifyURL, environ: environ, log: log,
+	command, _ := parse.Command(cfg.NotifyCommand) // config.Load has checked it
+	t := &teller{command: command, url: cfg.NotifyURL, environ: environ, log: log,
 		client: &http.Client{Timeout: noticeTimeout}, queue: make(chan []byte, noticeQueue), done: make(chan struct{})}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	go t.loop(t.queue)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/textfile"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/sentinel/github"
 	"github.com/surehook/surehook/internal/sentinel/localgh"
@@ -55,18 +57,18 @@ const minGitHubSecret = 16
 func githubSecrets(cfg config.Config) ([]string, error) {
 	from, text := "SUREHOOK_GITHUB_WEBHOOK_SECRET", cfg.GitHubWebhookSecret
 	if cfg.GitHubWebhookSecretFile != "" {
-		raw, err := os.ReadFile(cfg.GitHubWebhookSecretFile)
+		secrets, err := textfile.ReadSecret(cfg.GitHubWebhookSecretFile)
 		if err != nil {
 			return nil, fmt.Errorf("github-webhook-secret-file: %w", err)
 		}
-		from, text = "github-webhook-secret-file", string(raw)
-		if strings.TrimSpace(text) == "" {
+		from, text = "github-webhook-secret-file", secrets
+		if text == "" {
 			return nil, errors.New("github-webhook-secret-file: the file is empty")
 		}
 	}
 	var out []string
 	for line := range strings.Lines(text) {
-		switch s := strings.TrimSpace(line); {
+		switch s := parse.Trim(line); {
 		case s == "":
 		case len(s) < minGitHubSecret:
 			return nil, fmt.Errorf("%s: a secret must have %d characters at least; openssl rand -hex 32 makes a good one", from, minGitHubSecret)

@@ -1,6 +1,7 @@
 package archtest
 
 import (
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -37,7 +38,7 @@ var bans = []ban{
 	{path: "modernc.org/sqlite", why: "two SQLite libraries in one process break each other's locks",
 		except: []string{"bench"}},
 	{path: "github.com/lib/pq", why: "pgx is the one driver", tests: true},
-	{path: "github.com/spf13/viper", why: "options come from one table through koanf", tests: true},
+	{path: "github.com/spf13/viper", why: "options come from one table in internal/config", tests: true},
 	{path: "github.com/google/uuid", why: "ids are ULIDs, from an injected source", tests: true},
 	{path: "github.com/stretchr/testify", why: "the standard library's testing is enough, and reads the same everywhere", tests: true},
 	{path: "github.com/standard-webhooks/", why: "it is the oracle of our tests, not a part of the product"},

@@ -55,6 +55,7 @@ type Config struct {
 	CAFile        string
 	ClientCert    string
 	ClientKey     string
+	UserAgent     string // empty: the profile's
 
 	DefaultConcurrency int // 0: adaptive
 

@@ -121,7 +121,7 @@ func TestSizes(t *testing.T) {
 			t.Errorf("%q: %d, %v", text, got, err)
 		}
 	}
-	for _, text := range []string{"", "-1", "x", "1.5MiB", "99999999999GiB", "MiB"} {
+	for _, text := range []string{"", "-1", "x", "1,5MiB", "99999999999GiB", "MiB"} {
 		if got, err := size(text, 0, 1<<40); err == nil {
 			t.Errorf("%q: %d", text, got)
 		}
@@ -188,7 +188,7 @@ func TestLoginProvider(t *testing.T) {
 		"SUREHOOK_OIDC_RULES=ops=admin":       "must be claim=value=role",
 		"SUREHOOK_OIDC_ISSUER=http://login.x": "must be https",
 		"SUREHOOK_OIDC_ISSUER=https://l.x?a":  "as the provider writes it",
-		"SUREHOOK_OIDC_SESSION=1m":            "from 5m0s",
+		"SUREHOOK_OIDC_SESSION=1m":            "from 5m to 24h, such as 12h",
 	} {
 		if _, err := Load(Source{Environ: append(whole[:len(whole):len(whole)], more)}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", more, err)

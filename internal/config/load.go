@@ -4,16 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
-	"github.com/knadh/koanf/parsers/yaml"
-	"github.com/knadh/koanf/providers/env/v2"
-	"github.com/knadh/koanf/providers/posflag"
-	"github.com/knadh/koanf/v2"
 	"github.com/spf13/pflag"
-	node "go.yaml.in/yaml/v3"
+
+	"github.com/surehook/surehook/internal/core/parse"
 )
 
 // Problem is one setting that can't be used.
@@ -41,185 +37,109 @@ type Source struct {
 	Flags   *pflag.FlagSet // as declared by AddFlags, and parsed; nil: none
 	// Defaults of a command that has others than the table's; see AddFlags.
 	Defaults map[string]string
+	// Warn receives a message, without the value, for input that is ignored. It may be nil.
+	Warn func(string)
+	// OtherVariables are environment variables that the caller reads itself.
+	OtherVariables []string
 }
 
-const maxFile = 1 << 20
+// rawValue is the text of a setting and where it was given.
+type rawValue struct{ text, from string }
 
-// content hands bytes that were read already to koanf.
-type content []byte
-
-func (c content) ReadBytes() ([]byte, error) { return c, nil }
-func (content) Read() (map[string]any, error) {
-	return nil, errors.New("config: read as bytes")
+// loader collects values. Each source overwrites the ones read before it.
+type loader struct {
+	Source
+	values   map[string]rawValue
+	problems Problems
 }
 
 // Load gathers the settings. The error is Problems, unless the file can't be
 // read at all.
 func Load(src Source) (Config, error) {
-	k := koanf.New(".")
-	lines := map[string]int{}
-	var bad Problems
+	l := loader{Source: src, values: map[string]rawValue{}}
 	if src.File != "" {
-		var err error
-		if lines, bad, err = loadFile(k, src.File); err != nil {
+		if err := l.readFile(); err != nil {
 			return Config{}, err
 		}
 	}
-	if err := loadEnv(k, src.Environ); err != nil {
-		return Config{}, err
-	}
+	l.readEnv()
 	if src.Flags != nil {
-		if err := loadFlags(k, src.Flags); err != nil {
-			return Config{}, err
-		}
+		src.Flags.Visit(func(f *pflag.Flag) { l.values[f.Name] = rawValue{f.Value.String(), "--" + f.Name} })
 	}
 	c := Default()
 	for _, o := range table {
-		v := cmp.Or(strings.TrimSpace(text(k.Get(o.Name))), src.Defaults[o.Name])
-		if v == "" {
-			continue
-		}
-		if err := o.set(&c, v); err != nil {
-			bad = append(bad, Problem{Option: o.Name, From: origin(o, src, lines), Message: err.Error()})
+		l.apply(o, &c)
+	}
+	for _, p := range together(&c) {
+		if !slices.ContainsFunc(l.problems, func(earlier Problem) bool { return earlier.Option == p.Option }) {
+			l.problems = append(l.problems, p)
 		}
 	}
-	bad = append(bad, together(&c)...)
-	if len(bad) > 0 {
-		return Config{}, bad
+	if len(l.problems) > 0 {
+		return Config{}, l.problems
 	}
 	return c, nil
 }
 
-// loadFile reads the file's settings, and notes each one's line.
-func loadFile(k *koanf.Koanf, path string) (map[string]int, Problems, error) {
-	raw, err := os.ReadFile(path)
-	if err != nil {
-		return nil, nil, fmt.Errorf("the configuration file can't be read: %w", err)
+func (l *loader) refuse(option, from, message string) {
+	l.problems = append(l.problems, Problem{Option: option, From: from, Message: message})
+}
+
+func (l *loader) warn(format string, args ...any) {
+	if l.Warn != nil {
+		l.Warn(fmt.Sprintf(format, args...))
 	}
-	if len(raw) > maxFile {
-		return nil, nil, fmt.Errorf("%s is over %d bytes", path, maxFile)
-	}
-	var doc node.Node
-	if err := node.Unmarshal(raw, &doc); err != nil {
-		return nil, nil, fmt.Errorf("%s isn't valid YAML: %s", path, strings.TrimPrefix(err.Error(), "yaml: "))
-	}
-	if len(doc.Content) == 0 {
-		return nil, nil, nil
-	}
-	root := doc.Content[0]
-	if root.Kind != node.MappingNode {
-		return nil, nil, fmt.Errorf("%s: line %d: must hold settings as \"name: value\"", path, root.Line)
-	}
-	lines, bad := map[string]int{}, Problems(nil)
-	for i := 0; i+1 < len(root.Content); i += 2 {
-		key := root.Content[i]
-		at := fmt.Sprintf("%s line %d", path, key.Line)
-		if why := refuseKey(key.Value); why != "" {
-			bad = append(bad, Problem{Option: key.Value, From: at, Message: why})
+}
+
+func (l *loader) readEnv() {
+	for _, pair := range l.Environ {
+		name, text, _ := strings.Cut(pair, "=")
+		if len(name) < len(Prefix) || !strings.EqualFold(name[:len(Prefix)], Prefix) {
 			continue
 		}
-		if !flat(root.Content[i+1]) {
-			bad = append(bad, Problem{Option: key.Value, From: at, Message: key.Value + " takes a value or a list of values, not a group of settings"})
-			continue
-		}
-		lines[key.Value] = key.Line
-	}
-	if len(bad) > 0 {
-		return lines, bad, nil // what is around an error says little
-	}
-	return lines, nil, k.Load(content(raw), yaml.Parser())
-}
-
-// flat tells a value, or a list of values. Aliases are neither: a few of them
-// can stand for a million values.
-func flat(n *node.Node) bool {
-	if n.Kind == node.SequenceNode {
-		return !slices.ContainsFunc(n.Content, func(item *node.Node) bool { return item.Kind != node.ScalarNode })
-	}
-	return n.Kind == node.ScalarNode
-}
-
-// refuseKey says why a key may not stand in a file; empty: it may.
-func refuseKey(key string) string {
-	i := slices.IndexFunc(table, func(o Option) bool { return o.Name == key })
-	switch {
-	case i < 0:
-		why := "unknown setting " + key
-		if near := closest(key); near != "" {
-			why += "; did you mean " + near + "?"
-		}
-		return why
-	case table[i].EnvOnly:
-		return key + " can't stand in a file; set " + table[i].Env + " in the environment"
-	}
-	return ""
-}
-
-// closest finds the name that someone may have meant.
-func closest(key string) string {
-	plain := func(s string) string { return strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(s)) }
-	for _, o := range table {
-		a, b := plain(o.Name), plain(key)
-		if a == b || len(b) > 3 && (strings.HasPrefix(a, b) || strings.HasPrefix(b, a)) {
-			return o.Name
-		}
-	}
-	return ""
-}
-
-func loadEnv(k *koanf.Koanf, environ []string) error {
-	names := make(map[string]string, len(table))
-	for _, o := range table {
-		names[o.Env] = o.Name
-	}
-	return k.Load(env.Provider(".", env.Opt{Prefix: Prefix, EnvironFunc: func() []string { return environ },
-		TransformFunc: func(key, v string) (string, any) {
-			if v == "" {
-				return "", nil // set to nothing means not set
+		switch i := slices.IndexFunc(table, func(o Option) bool { return o.Env == name }); {
+		case i >= 0:
+			// An empty variable does not override the file.
+			if _, given := l.values[table[i].Name]; !given || parse.Trim(text) != "" {
+				l.values[table[i].Name] = rawValue{text, name}
 			}
-			return names[key], v // unknown ones are other programs', or the client's
-		}}), nil)
-}
-
-// loadFlags takes the flags that were given; the defaults stand in the table.
-func loadFlags(k *koanf.Koanf, flags *pflag.FlagSet) error {
-	given := pflag.NewFlagSet("", pflag.ContinueOnError)
-	flags.Visit(func(f *pflag.Flag) {
-		if slices.ContainsFunc(table, func(o Option) bool { return o.Name == f.Name && !o.EnvOnly }) {
-			given.AddFlag(f)
-		}
-	})
-	return k.Load(posflag.ProviderWithValue(given, ".", k, func(name, v string) (string, any) { return name, v }), nil)
-}
-
-// text is a value as it would be written on a command line.
-func text(v any) string {
-	switch v := v.(type) {
-	case nil:
-		return ""
-	case string:
-		return v
-	case []any:
-		parts := make([]string, len(v))
-		for i, x := range v {
-			parts[i] = text(x)
-		}
-		return strings.Join(parts, ",")
-	}
-	return fmt.Sprint(v)
-}
-
-// origin says where a setting's value came from.
-func origin(o Option, src Source, lines map[string]int) string {
-	if src.Flags != nil && src.Flags.Changed(o.Name) {
-		return "--" + o.Name
-	}
-	for _, kv := range src.Environ {
-		if name, v, _ := strings.Cut(kv, "="); name == o.Env && v != "" {
-			return o.Env
+		case !slices.Contains(commandVariables, name) && !slices.Contains(l.OtherVariables, name) && !serviceLink.MatchString(pair):
+			l.warn("%s is not a setting and is ignored%s", name, didYouMean(closestVariable(name)))
 		}
 	}
-	return fmt.Sprintf("%s line %d: %s", src.File, lines[o.Name], o.Name)
+}
+
+func (l *loader) apply(o Option, c *Config) {
+	v, given := l.values[o.Name]
+	text := parse.Trim(v.text)
+	if given && text == "" {
+		l.checkEmpty(o, v.from, c)
+	}
+	if text = cmp.Or(text, l.Defaults[o.Name]); text == "" {
+		return
+	}
+	if err := o.set(c, text); err != nil {
+		message := err.Error()
+		if _, ok := errors.AsType[rangeError](err); ok {
+			message += ", such as " + o.Default
+		}
+		l.refuse(o.Name, v.from, message)
+	}
+}
+
+// checkEmpty reports an empty value whose default would put data somewhere else.
+// c holds the settings that precede o in the table.
+func (l *loader) checkEmpty(o Option, from string, c *Config) {
+	switch o.Name {
+	case "github-webhook-tenant":
+		if c.GitHubWebhookSecret != "" || c.GitHubWebhookSecretFile != "" {
+			l.refuse(o.Name, from, "is empty; name a tenant, or remove the setting to publish GitHub's events as the platform's")
+		}
+	case "database":
+		l.warn("%s is empty, so the store is SQLite", from)
+	case "data", "database-schema":
+		l.warn("%s is empty, so the default applies: %s", from, cmp.Or(l.Defaults[o.Name], o.Default))
+	}
 }
 
 // together refuses settings that don't go with each other.

@@ -13,6 +13,8 @@ import (
 
 	"github.com/surehook/surehook/internal/accept"
 	"github.com/surehook/surehook/internal/console"
+	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/pgdsn"
 )
 
 // Prefix begins the name of every setting in the environment.
@@ -23,7 +25,7 @@ var table = []Option{
 		set: func(c *Config, v string) error { c.Listen = v; return hostPort(v) }},
 	{Name: "data", Default: "surehook-data", Value: "dir", Help: "directory of the SQLite file and the master key; a node's own",
 		set: func(c *Config, v string) error { c.Data = v; return nil }},
-	{Name: "database", Value: "url", Secret: true, Help: "PostgreSQL instead of the SQLite file, as postgres://user:…@host:5432/name; any number of nodes may share it. Better in the environment, which other users can't see",
+	{Name: "database", Value: "url", Secret: true, Help: "PostgreSQL instead of the SQLite file, as postgres://user:…@host:5432/name or host=… dbname=…; any number of nodes may share it. Better in the environment, which other users can't see",
 		set: func(c *Config, v string) error { c.Database = v; return database(v) }},
 	{Name: "database-schema", Default: "surehook", Value: "name", Help: "PostgreSQL: schema that holds everything",
 		set: func(c *Config, v string) error { c.DatabaseSchema = v; return schema(v) }},
@@ -37,12 +39,12 @@ var table = []Option{
 			return err
 		}},
 	{Name: "api", Default: "true", Flag: true, Help: "serve the API; without it only health and metrics",
-		set: func(c *Config, v string) (err error) { c.API, err = boolean(v); return err }},
+		set: func(c *Config, v string) (err error) { c.API, err = parse.Bool(v); return err }},
 	{Name: "deliver", Default: "true", Flag: true, Help: "deliver; without it other nodes on the same database must",
-		set: func(c *Config, v string) (err error) { c.Deliver, err = boolean(v); return err }},
+		set: func(c *Config, v string) (err error) { c.Deliver, err = parse.Bool(v); return err }},
 
 	{Name: "console", Default: "true", Flag: true, Help: "serve the web console under /console and tenants' portals under /portal, beside the API",
-		set: func(c *Config, v string) (err error) { c.Console, err = boolean(v); return err }},
+		set: func(c *Config, v string) (err error) { c.Console, err = parse.Bool(v); return err }},
 	{Name: "console-listen", Value: "host:port", Help: "address of the console and the portals alone; with the API if not set",
 		set: func(c *Config, v string) error { c.ConsoleListen = v; return hostPort(v) }},
 	{Name: "public-url", Value: "url", Help: "address under which browsers reach the console, such as https://hooks.example.com; links into portals begin with it, and cookies are for TLS alone where it is https",
@@ -88,6 +90,8 @@ var table = []Option{
 		set: func(c *Config, v string) error { c.ClientCert = v; return nil }},
 	{Name: "client-key", Value: "file", Help: "PEM key of client-cert",
 		set: func(c *Config, v string) error { c.ClientKey = v; return nil }},
+	{Name: "user-agent", Value: "text", Help: "User-Agent header of deliveries; the profile's if not set",
+		set: func(c *Config, v string) error { c.UserAgent = v; return userAgent(v) }},
 
 	{Name: "default-concurrency", Default: "adaptive", Value: "adaptive|n", Help: "requests in flight to an endpoint that has no cap of its own: adaptive, or a fixed cap from 1 to 256; use the same value on every node",
 		set: func(c *Config, v string) (err error) { c.DefaultConcurrency, err = ParseConcurrency(v); return err }},
@@ -140,27 +144,25 @@ var table = []Option{
 		set: func(c *Config, v string) (err error) { c.TextBytes, err = size(v, 1<<10, accept.MaxText); return err }},
 
 	{Name: "sync", Default: "full", Value: "mode", Help: "full, or normal: faster, but a power cut can lose the last fraction of a second",
-		set: func(c *Config, v string) error { c.Sync = v; return oneOf(v, "full", "normal") }},
+		set: func(c *Config, v string) (err error) { c.Sync, err = parse.Choice(v, "full", "normal"); return err }},
 	{Name: "retain", Default: "720h", Value: "duration", Help: "how long events are kept, with their attempts and dead letters; PostgreSQL drops whole days; 0: for ever",
-		set: func(c *Config, v string) (err error) {
-			if c.Retain, err = duration(v, 0, 100*365*24*time.Hour); err == nil && c.Retain != 0 && c.Retain < 48*time.Hour {
-				err = errors.New("must be 48h at least, or 0: retries go on for 28 hours")
-			}
-			return err
-		}},
+		set: func(c *Config, v string) (err error) { c.Retain, err = retention(v); return err }},
 
 	{Name: "log-level", Default: "info", Value: "level", Help: "debug, info, warn or error",
-		set: func(c *Config, v string) error { c.LogLevel = v; return oneOf(v, "debug", "info", "warn", "error") }},
+		set: func(c *Config, v string) (err error) {
+			c.LogLevel, err = parse.Choice(v, "debug", "info", "warn", "error")
+			return err
+		}},
 	{Name: "log-format", Value: "format", Help: "json or text; text on a terminal and json elsewhere if not set",
-		set: func(c *Config, v string) error { c.LogFormat = v; return oneOf(v, "json", "text") }},
+		set: func(c *Config, v string) (err error) { c.LogFormat, err = parse.Choice(v, "json", "text"); return err }},
 
 	{Name: "otlp-endpoint", Value: "url", Help: "OpenTelemetry collector that traces are sent to over OTLP/HTTP; none if not set",
 		set: func(c *Config, v string) error { c.OTLPEndpoint = v; _, err := httpURL(v); return err }},
 	{Name: "carry-traceparent", Default: "false", Flag: true, Help: "send the publisher's traceparent on to receivers",
-		set: func(c *Config, v string) (err error) { c.CarryTraceparent, err = boolean(v); return err }},
+		set: func(c *Config, v string) (err error) { c.CarryTraceparent, err = parse.Bool(v); return err }},
 
-	{Name: "notify-command", Value: "command", Help: "program run when an endpoint was disabled, with a JSON notice on its standard input",
-		set: func(c *Config, v string) error { c.NotifyCommand = v; return nil }},
+	{Name: "notify-command", Value: "command", Help: "program run when an endpoint was disabled, with a JSON notice on its standard input; quotes group arguments, and no shell is used",
+		set: func(c *Config, v string) error { c.NotifyCommand = v; _, err := parse.Command(v); return err }},
 	{Name: "notify-url", Value: "url", Secret: true, Help: "URL that the same notice is posted to, by a plain HTTP client",
 		set: func(c *Config, v string) error { c.NotifyURL = v; _, err := httpURL(v); return err }},
 
@@ -173,7 +175,12 @@ var table = []Option{
 	{Name: "github-webhook-tenant", Value: "tenant", Help: "whose the events of GitHub's webhooks are; the platform's if not set",
 		set: func(c *Config, v string) error { c.GitHubWebhookTenant = v; return tenantName(v) }},
 	{Name: "gh-command", Default: "gh", Value: "program", Help: "GitHub CLI that the sentinel provider local-gh looks through, with the account that it is logged in with; off: none",
-		set: func(c *Config, v string) error { c.GHCommand = v; return nil }},
+		set: func(c *Config, v string) error {
+			if c.GHCommand = v; strings.EqualFold(v, "off") {
+				c.GHCommand = "off"
+			}
+			return nil
+		}},
 	{Name: "gh-every", Default: "1m", Value: "duration", Help: "how often local-gh looks at a pull request",
 		set: func(c *Config, v string) (err error) {
 			c.GHEvery, err = duration(v, 10*time.Second, 24*time.Hour)
@@ -181,7 +188,7 @@ var table = []Option{
 		}},
 
 	{Name: "metrics-auth", Default: "open", Value: "who", Help: "open: anybody may read /metrics, which names no tenant, endpoint or host; key: an API key that may read",
-		set: func(c *Config, v string) error { c.MetricsAuth = v; return oneOf(v, "open", "key") }},
+		set: func(c *Config, v string) (err error) { c.MetricsAuth, err = parse.Choice(v, "open", "key"); return err }},
 
 	{Name: "event-class", Value: "name=type,...", Help: "classes that metrics sum event types by, such as inbound=message.received,message.quarantined,money=invoice.*; all others are the class other",
 		set: func(c *Config, v string) (err error) { c.EventClasses, err = eventClasses(v); return err }},
@@ -197,7 +204,7 @@ var table = []Option{
 	{Name: "master-key-file", Value: "file", Help: "file that holds the master key, mode 0600; master.key in the data directory, made at first start, if not set",
 		set: func(c *Config, v string) error { c.MasterKeyFile = v; return nil }},
 	{Name: "master-key-lost", Default: "false", Flag: true, Help: "start with a new master key although the store's secrets were sealed under one that is lost: each webhook fails with secret_unavailable until its secret is rotated",
-		set: func(c *Config, v string) (err error) { c.KeyLost, err = boolean(v); return err }},
+		set: func(c *Config, v string) (err error) { c.KeyLost, err = parse.Bool(v); return err }},
 	{Name: "admin-key", Secret: true, EnvOnly: true, Help: "first admin key, taken at first start and ignored later; one is made and printed once if not set",
 		set: func(c *Config, v string) error { c.AdminKey = v; return adminKey(v) }},
 }
@@ -210,7 +217,7 @@ func init() {
 
 // items splits a list at commas and white space.
 func items(v string) []string {
-	return strings.FieldsFunc(v, func(r rune) bool { return r == ',' || r == ' ' || r == '\t' || r == '\n' })
+	return strings.FieldsFunc(v, func(r rune) bool { return r == ',' || parse.IsBlank(r) })
 }
 
 func hostPort(v string) error {
@@ -225,11 +232,11 @@ func hostPort(v string) error {
 }
 
 func database(v string) error {
-	u, err := url.Parse(v)
-	if err != nil || (u.Scheme != "postgres" && u.Scheme != "postgresql") {
-		return errors.New("must be a postgres:// URL; for SQLite leave it out, and set data to a directory")
+	_, err := pgdsn.Parse(v)
+	if errors.Is(err, pgdsn.ErrForm) {
+		return fmt.Errorf("%w; for SQLite leave it out, and set data to a directory", err)
 	}
-	return nil
+	return err
 }
 
 // hookPath is where a provider's webhooks are taken: apart from all that the API
@@ -238,6 +245,13 @@ func hookPath(v string) error {
 	name, ok := strings.CutPrefix(v, "/providers/")
 	if !ok || name == "" || path.Clean(v) != v || len(v) > 200 || strings.ContainsFunc(v, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`?#%{}\`, r) }) {
 		return errors.New("must be a path below /providers/, such as /providers/webhook/github")
+	}
+	return nil
+}
+
+func userAgent(v string) error {
+	if len(v) > 256 || strings.ContainsFunc(v, func(r rune) bool { return r < ' ' || r > '~' }) {
+		return errors.New("must be at most 256 printable ASCII characters")
 	}
 	return nil
 }
@@ -348,7 +362,7 @@ func number(v string, low, high int) (int, error) {
 
 // ParseConcurrency parses a concurrency cap, or "adaptive", for which it returns 0.
 func ParseConcurrency(v string) (int, error) {
-	if v == "adaptive" {
+	if strings.EqualFold(v, "adaptive") {
 		return 0, nil
 	}
 	n, err := number(v, 1, 256)
@@ -380,62 +394,38 @@ func inboxEvents(v string) (int, error) {
 	return n, nil
 }
 
-// size reads bytes: a number alone, or with KiB, MiB or GiB (KB, K and so on
-// mean the same here).
-func size(v string, low, high int64) (int64, error) {
-	text, unit := strings.ToUpper(strings.TrimSpace(v)), int64(1)
-	text = strings.TrimSuffix(strings.TrimSuffix(text, "B"), "I")
-	for suffix, n := range map[string]int64{"K": 1 << 10, "M": 1 << 20, "G": 1 << 30} {
-		if rest, ok := strings.CutSuffix(text, suffix); ok {
-			text, unit = rest, n
-			break
-		}
-	}
-	n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
-	if err != nil || n < 0 || n > high/unit || n*unit < low {
-		return 0, fmt.Errorf("must be a size from %s to %s, such as 512KiB or 32MiB", showSize(low), showSize(high))
-	}
-	return n * unit, nil
-}
+// rangeError states the values that a setting accepts. Load adds its default as an example.
+type rangeError string
 
-func showSize(n int64) string {
-	switch {
-	case n >= 1<<30:
-		return strconv.FormatInt(n>>30, 10) + "GiB"
-	case n >= 1<<20:
-		return strconv.FormatInt(n>>20, 10) + "MiB"
+func (e rangeError) Error() string { return string(e) }
+
+func size(v string, low, high int64) (int64, error) {
+	n, err := parse.Size(v)
+	if errors.Is(err, parse.ErrSize) || err == nil && (n < low || n > high) {
+		return 0, rangeError("must be a size from " + parse.FormatSize(low) + " to " + parse.FormatSize(high))
 	}
-	return strconv.FormatInt(n>>10, 10) + "KiB"
+	return n, err
 }
 
 func duration(v string, low, high time.Duration) (time.Duration, error) {
-	d, err := time.ParseDuration(v)
-	if err != nil || d < low || d > high {
-		return 0, fmt.Errorf("must be a duration from %v to %v, such as 10s", low, high)
+	d, err := parse.Duration(v)
+	if errors.Is(err, parse.ErrDuration) || err == nil && (d < low || d > high) {
+		return 0, rangeError("must be a duration from " + parse.FormatDuration(low) + " to " + parse.FormatDuration(high))
 	}
-	return d, nil
+	return d, err
 }
 
-func boolean(v string) (bool, error) {
-	b, err := strconv.ParseBool(v)
-	if err != nil {
-		return false, errors.New("must be true or false")
+func retention(v string) (time.Duration, error) {
+	d, err := duration(v, 0, 100*365*24*time.Hour)
+	if _, outside := errors.AsType[rangeError](err); outside || d != 0 && d < 48*time.Hour {
+		return 0, errors.New("must be 48h at least (retries go on for 28 hours) and 36500d at most, such as 30d, or 0 to keep events forever")
 	}
-	return b, nil
+	return d, err
 }
 
 func textFields(names []string) error {
 	_, err := accept.NewTexts(names, accept.DefaultText)
 	return err
-}
-
-func oneOf(v string, choices ...string) error {
-	for _, c := range choices {
-		if v == c {
-			return nil
-		}
-	}
-	return errors.New("must be " + strings.Join(choices, " or "))
 }
 
 func adminKey(v string) error {

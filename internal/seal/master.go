@@ -12,9 +12,12 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	textparse "github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/textfile"
 )
 
-const maxKeyFile = 64 << 10
+const maxKeyFile = textfile.MaxSecret
 
 // ParseKey reads a master key: 32 bytes in standard base64, padded or not, or
 // in hex. The two can't be confused: they differ in length. The error doesn't
@@ -50,7 +53,7 @@ func ParseKeys(text string) ([][]byte, error) {
 	var keys [][]byte
 	lines := bufio.NewScanner(strings.NewReader(text))
 	for n := 1; lines.Scan(); n++ {
-		line := strings.TrimSpace(lines.Text())
+		line := textparse.Trim(lines.Text())
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
@@ -87,12 +90,9 @@ func ReadKeys(path string) ([][]byte, error) {
 	if mode := info.Mode().Perm(); loose(mode) {
 		return nil, fmt.Errorf("master key file %s may be read or written by others (mode %04o); make it its owner's alone: chmod 600 %s", path, mode, path)
 	}
-	text, err := io.ReadAll(io.LimitReader(f, maxKeyFile+1))
+	text, err := textfile.ReadAll(f, maxKeyFile)
 	if err != nil {
-		return nil, fmt.Errorf("master key file: %w", err)
-	}
-	if len(text) > maxKeyFile {
-		return nil, fmt.Errorf("master key file %s is too large", path)
+		return nil, fmt.Errorf("master key file %s: %w", path, err)
 	}
 	keys, err := ParseKeys(string(text))
 	if err != nil {
