@@ -110,7 +110,7 @@ func New(opt Options) (*Console, error) {
 		if s.portal() {
 			words = tenants
 		}
-		if s.pages, err = parse(words); err != nil {
+		if s.pages, err = parseTemplates(words); err != nil {
 			return nil, err
 		}
 		s.routes()

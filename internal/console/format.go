@@ -8,7 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
+
+	"github.com/surehook/surehook/internal/core/display"
 )
 
 // word is a text that somebody else wrote, as a page shows it: whatever could move
@@ -28,42 +29,17 @@ func (w *word) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// inert makes control and format characters visible, all but line breaks and tabs.
+// inert makes control and invisible characters visible; see display.Escape.
 func inert(s string) string {
-	clean := true
-	for _, r := range s {
-		if hidden(r) {
-			clean = false
-			break
-		}
-	}
-	if clean {
-		return s
-	}
-	var b strings.Builder
-	for _, r := range s {
+	return display.Escape(s, func(r rune) string {
 		switch {
-		case !hidden(r):
-			b.WriteRune(r)
 		case r < 0x20:
-			b.WriteRune('␀' + r) // its picture
+			return string('␀' + r) // its picture
 		case r == 0x7f:
-			b.WriteRune('␡')
-		default:
-			fmt.Fprintf(&b, "‹U+%04X›", r)
+			return "␡"
 		}
-	}
-	return b.String()
-}
-
-func hidden(r rune) bool {
-	switch {
-	case r == '\n' || r == '\t':
-		return false
-	case r == '\u00ad', r == '\u2028', r == '\u2029', r == '\u115f', r == '\u1160', r == '\u3164', r == '\uffa0', r == unicode.ReplacementChar:
-		return true
-	}
-	return unicode.Is(unicode.Cc, r) || unicode.Is(unicode.Cf, r) || unicode.Is(unicode.Co, r)
+		return fmt.Sprintf("‹U+%04X›", r)
+	})
 }
 
 // stamp is a time of the API's.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/parse"
 )
 
 // loginPage is what the page to sign in shows.
@@ -75,7 +76,7 @@ func (s *site) login(w http.ResponseWriter, r *http.Request) {
 		again(http.StatusForbidden, "The form was sent from another site: sign in here.")
 		return
 	}
-	given := strings.TrimSpace(r.PostFormValue("key"))
+	given := parse.Trim(r.PostFormValue("key"))
 	if given == "" { // or the form was cut off: that is no try
 		again(http.StatusBadRequest, "Paste an API key.")
 		return

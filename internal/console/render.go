@@ -22,7 +22,7 @@ var files embed.FS
 // pages are the templates, each with the layout around it.
 type pages map[string]*template.Template
 
-func parse(words glossary) (pages, error) {
+func parseTemplates(words glossary) (pages, error) {
 	layout, err := template.New("").Funcs(funcs).Funcs(words.funcs()).ParseFS(files, "templates/layout.html", "templates/parts.html")
 	if err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/parse"
 )
 
 // Rule gives whom a login provider vouches for the rights of a key: who has a claim
@@ -40,6 +41,7 @@ func ParseRule(text string) (Rule, error) {
 	rights, of, bound := strings.Cut(rest[i+1:], "@")
 	if bound {
 		kind, id, _ := strings.Cut(of, ":")
+		kind = strings.ToLower(kind)
 		switch {
 		case id == "" || kind != "tenant" && kind != "partner":
 			return Rule{}, fmt.Errorf("%q: after @ stands tenant:id or partner:id", text)
@@ -51,8 +53,9 @@ func ParseRule(text string) (Rule, error) {
 	}
 	perms := map[string]bool{surehook.PermRead: true} // a console is looked at
 	for _, name := range strings.Split(rights, "+") {
-		switch given, role := roles[name]; {
-		case role && name == "admin" && bound:
+		name = parse.Trim(name)
+		switch given, role := roles[strings.ToLower(name)]; {
+		case role && strings.EqualFold(name, "admin") && bound:
 			return Rule{}, fmt.Errorf("%q: a tenant or a partner has no admin; manage is the most", text)
 		case role:
 			for _, p := range given {

@@ -6,18 +6,12 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/parse"
 )
 
 // readTime reads what a field for date and time sends; a zone may follow, UTC by
 // default.
-func readTime(text string) (time.Time, error) {
-	for _, layout := range []string{"2006-01-02T15:04", "2006-01-02T15:04:05", time.DateOnly} {
-		if t, err := time.Parse(layout, text); err == nil {
-			return t, nil
-		}
-	}
-	return time.Parse(time.RFC3339, text)
-}
+func readTime(text string) (time.Time, error) { return parse.TimeUTC(text) }
 
 // notTime says what is wrong with a time that somebody typed.
 const notTime = "must be a date and time, such as 2026-01-31T12:00 (UTC)"
