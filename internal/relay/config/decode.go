@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/surehook/surehook/internal/core/parse"
 )
 
 // decoder collects what is wrong while it reads.
@@ -96,7 +98,7 @@ func (v value) pairs() func(yield func(key, val *yaml.Node) bool) {
 			case key.Tag == "!!merge":
 				v.d.fault(key, v.path, "merges with <<, which isn't supported; write the fields out")
 				continue
-			case key.Kind != yaml.ScalarNode || key.Tag != "!!str":
+			case !isText(key):
 				v.d.fault(key, v.path, "holds a key that isn't text; put it in quotes")
 				continue
 			}
@@ -114,37 +116,10 @@ func (v value) pairs() func(yield func(key, val *yaml.Node) bool) {
 
 // hint names the known field that was meant, where one is near.
 func hint(name string, known []string) string {
-	best, least := "", 3
-	for _, k := range known {
-		if n := distance(name, k); n < least {
-			best, least = k, n
-		}
-	}
-	if best != "" {
+	if best := parse.Closest(name, known); best != "" {
 		return "; did you mean " + best + "?"
 	}
 	return "; there are " + strings.Join(known, ", ")
-}
-
-// distance counts the letters to put in, take out or change.
-func distance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		corner := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := corner
-			if a[i] != b[j] {
-				cost++
-			}
-			corner = row[j+1]
-			row[j+1] = min(cost, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
 }
 
 // list gives the entries of a sequence.
@@ -166,13 +141,20 @@ func (v value) list() []value {
 	return out
 }
 
+// isText accepts scalars that YAML would convert, such as 0123, 1.10 or a date, since
+// their Value keeps the characters as written.
+func isText(n *yaml.Node) bool {
+	converted := slices.Contains([]string{"!!int", "!!float", "!!bool", "!!timestamp"}, n.Tag)
+	return n.Kind == yaml.ScalarNode && (n.Tag == "!!str" || converted && n.Value != "")
+}
+
 // text reads a text; "" where there is none.
 func (v value) text() string {
 	if !v.given() {
 		return ""
 	}
-	if v.node.Kind != yaml.ScalarNode || v.node.Tag != "!!str" {
-		v.fault("must be text; put a number or a word like yes in quotes")
+	if !isText(v.node) {
+		v.fault("must be text; put it in quotes")
 		return ""
 	}
 	return v.node.Value

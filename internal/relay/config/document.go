@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/surehook/surehook/internal/core/textfile"
 )
 
 // Problem is one fault of a file.
@@ -52,10 +54,13 @@ const (
 	maxDepth = 64
 )
 
-// parse reads a document into nodes that know their lines. JSON has its own
+// parseDocument reads a document into nodes that know their lines. JSON has its own
 // reader: YAML's trips over tabs.
-func parse(path string, text []byte) (*yaml.Node, *Problem) {
-	text = bytes.TrimPrefix(text, []byte("\ufeff"))
+func parseDocument(path string, text []byte) (*yaml.Node, *Problem) {
+	text, err := textfile.Decode(text)
+	if err != nil {
+		return nil, &Problem{Message: err.Error()}
+	}
 	if strings.EqualFold(filepath.Ext(path), ".json") || json.Valid(text) {
 		return parseJSON(text)
 	}
@@ -67,7 +72,7 @@ func parse(path string, text []byte) (*yaml.Node, *Problem) {
 	case err != nil:
 		return nil, syntax(err)
 	}
-	if err := d.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
+	if !atEnd(d) {
 		return nil, &Problem{Message: "holds more than one document, or text behind the first that isn't YAML"}
 	}
 	if len(doc.Content) == 0 {
@@ -78,6 +83,31 @@ func parse(path string, text []byte) (*yaml.Node, *Problem) {
 		return nil, &Problem{Message: fmt.Sprintf("is too large or nests too deeply (%d values, %d levels)", maxNodes, maxDepth)}
 	}
 	return root, nil
+}
+
+// atEnd reports whether only empty documents remain, as after a closing --- line.
+func atEnd(d *yaml.Decoder) bool {
+	for {
+		var doc yaml.Node
+		if err := d.Decode(&doc); err != nil || len(doc.Content) > 0 && doc.Content[0].Tag != "!!null" {
+			return errors.Is(err, io.EOF)
+		}
+	}
+}
+
+// commentedValues warns about fields whose value looks cut short by an unquoted #.
+func commentedValues(n *yaml.Node) (warnings []Problem) {
+	for i, child := range n.Content {
+		warnings = append(warnings, commentedValues(child)...)
+		if n.Kind != yaml.MappingNode || i%2 == 0 || child.Kind != yaml.ScalarNode || child.Style != 0 {
+			continue
+		}
+		key := n.Content[i-1]
+		if comment := key.LineComment + child.LineComment; comment != "" && (child.Value == "" || !strings.HasPrefix(comment, "# ")) {
+			warnings = append(warnings, Problem{Line: key.Line, Path: key.Value, Message: "ends at #, which starts a YAML comment; if that is part of the value, put the value in quotes"})
+		}
+	}
+	return warnings
 }
 
 // bounded tells whether a document stays in bounds however often its aliases

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"errors"
@@ -16,6 +15,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/egress"
 	"github.com/surehook/surehook/internal/relay/audit"
 )
@@ -36,7 +36,7 @@ func Load(path string, env Env) (*Config, error) {
 // Parse is Load for a text that was read already. A path that ends in .json says
 // what the text must be; else it is for messages.
 func Parse(path string, text []byte, env Env) (*Config, error) {
-	root, bad := parse(path, text)
+	root, bad := parseDocument(path, text)
 	if bad != nil {
 		return nil, &Problems{File: path, List: []Problem{*bad}}
 	}
@@ -47,6 +47,7 @@ func Parse(path string, text []byte, env Env) (*Config, error) {
 		byLine(r.d.bad)
 		return nil, &Problems{File: path, List: r.d.bad, files: r.files}
 	}
+	r.warnings = append(r.warnings, commentedValues(root)...)
 	byLine(r.warnings)
 	c.Warnings, c.path, c.files, c.sum = r.warnings, path, r.files, [sha256.Size]byte(r.sum.Sum(nil))
 	return c, nil
@@ -176,7 +177,7 @@ func kind(v value, known ...string) string {
 	for key, val := range (value{&decoder{}, v.node, v.path}).pairs() { // faults of the keys are fields' to tell
 		if key.Value == "type" {
 			t := place(v.d, val, join(v.path, "type"))
-			if s := t.text(); slices.Contains(known, s) {
+			if s, err := parse.Choice(t.text(), known...); err == nil {
 				return s
 			}
 			t.fault("must be %s", strings.Join(known, " or "))
@@ -215,7 +216,7 @@ func (r *reader) subscribers(v value) []Subscriber {
 
 func (r *reader) subscriber(v value) Subscriber {
 	get := v.fields("id", "url", "secret_env", "secret_file", "filter", "retry", "timeout_ms", "enabled", "schemas", "concurrency")
-	s := Subscriber{ID: get("id").required(v), URL: get("url").required(v), Secret: r.secret(v, get, "secret", true)}
+	s := Subscriber{ID: get("id").required(v), URL: parse.Trim(get("url").required(v)), Secret: r.signingSecret(v, get)}
 	if !name(s.ID) {
 		get("id").fault("must be at most 128 bytes of text without control characters")
 	}
@@ -243,7 +244,7 @@ func concurrency(v value) *int {
 	switch {
 	case !v.given():
 		return nil
-	case v.node.Value == "adaptive":
+	case strings.EqualFold(v.node.Value, "adaptive"):
 		return new(0)
 	case v.node.Tag != "!!int":
 		v.fault("must be a number from 1 to 256, or adaptive")
@@ -284,7 +285,7 @@ func (r *reader) filter(v value) audit.Filter {
 	}
 	if s := get("severity_min"); s.given() {
 		var err error
-		if f.SeverityMin, err = audit.ParseSeverity(s.text()); err != nil {
+		if f.SeverityMin, err = audit.ParseSeverity(strings.ToLower(parse.Trim(s.text()))); err != nil {
 			s.fault("%s", err)
 		}
 	}
@@ -305,77 +306,10 @@ func refusal(err error) string {
 	return "isn't a URL that can be sent to"
 }
 
-// secret reads what <stem>_env or <stem>_file name.
-func (r *reader) secret(parent value, get func(string) value, stem string, must bool) Secret {
-	env, file := get(stem+"_env"), get(stem+"_file")
-	switch {
-	case env.given() && file.given():
-		file.fault("%s_env is there too; one of them alone", stem)
-	case env.given():
-		return r.fromEnv(env)
-	case file.given():
-		return r.fromFile(file)
-	case must:
-		parent.d.fault(parent.node, join(parent.path, stem), "%s_env or %s_file is required", stem, stem)
-	}
-	return nil
-}
-
-func (r *reader) fromEnv(v value) Secret {
-	name := v.text()
-	if name == "" {
-		if v.node.Tag == "!!str" {
-			v.fault("must name an environment variable")
-		}
-		return nil
-	}
-	s, ok := r.env(name)
-	switch {
-	case !ok:
-		v.fault("names an environment variable that isn't set")
-	case s == "":
-		v.fault("names an environment variable that is empty")
-	case len(s) > maxSecret:
-		v.fault("names an environment variable that is over %d bytes", maxSecret)
-	}
-	r.note([]byte(s))
-	return Secret(s)
-}
-
-func (r *reader) fromFile(v value) Secret {
-	path := v.text()
-	if path == "" {
-		if v.node.Tag == "!!str" {
-			v.fault("must name a file")
-		}
-		return nil
-	}
-	r.files = append(r.files, path)
-	b, err := readFile(path, maxSecretFile)
-	if err != nil {
-		v.fault("names a file that %s", err)
-		return nil
-	}
-	r.note(b)
-	b = bytes.TrimRight(b, " \t\r\n")
-	switch {
-	case len(b) == 0:
-		v.fault("names a file that is empty")
-	case len(b) > maxSecret:
-		v.fault("names a file that holds over %d bytes", maxSecret)
-	}
-	return Secret(b)
-}
-
 func (r *reader) relay(v value) Relay {
 	get := v.fields("instance_id", "subscriber_queue", "admin_token_env", "admin_token_file", "public_addresses_only")
 	out := Relay{InstanceID: get("instance_id").text(), SubscriberQueue: get("subscriber_queue").number(1, 1<<31-1, 10_000),
-		AdminToken: r.secret(v, get, "admin_token", false), PublicOnly: get("public_addresses_only").flag(false)}
-	if token := bytes.TrimSpace(out.AdminToken); len(token) == 0 && len(out.AdminToken) > 0 {
-		v.fault("the admin token is white space alone; that would leave the admin routes open")
-	} else {
-		out.AdminToken = token
-	}
+		AdminToken: r.adminToken(v, get), PublicOnly: get("public_addresses_only").flag(false)}
 	if q := get("subscriber_queue"); q.given() {
 		r.warn(q, "has no effect: what waits is in the store, and nothing is dropped")
 	}

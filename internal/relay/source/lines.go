@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"time"
 
+	"github.com/surehook/surehook/internal/core/textfile"
 	"github.com/surehook/surehook/internal/relay/audit"
 )
 
@@ -22,6 +23,7 @@ type collector struct {
 	batch  *Batch
 	seen   int // bytes of lines
 	event  audit.Event
+	wide   bool // the first line is in UTF-16 or UTF-32
 }
 
 func newCollector(p *audit.Parser, source string, now time.Time, id func([]byte, int64) string) *collector {
@@ -40,7 +42,9 @@ func (c *collector) line(line []byte, offset int64) {
 		c.tooLong()
 		return
 	}
-	c.batch.Lines++
+	if c.batch.Lines++; c.batch.Lines == 1 {
+		c.wide = textfile.Detect(line).Wide()
+	}
 	switch c.parser.Parse(line, &c.event) {
 	case audit.Audit:
 		ev := c.event

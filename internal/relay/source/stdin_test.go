@@ -77,3 +77,16 @@ func TestStdin_AnErrorIsTheEnd(t *testing.T) {
 type errReader struct{ err error }
 
 func (r errReader) Read([]byte) (int, error) { return 0, r.err }
+
+func TestStdin_DecodesWindowsText(t *testing.T) {
+	line := audited("a") + "\r\n"
+	for _, text := range []string{"\ufeff" + line, "\xfe\xff\x00" + strings.Join(strings.Split(line, ""), "\x00")} {
+		s := stream(strings.NewReader(text))
+		if b, err := s.Next(t.Context()); err != nil || len(b.Events) != 1 {
+			t.Errorf("%+v, %v", b, err)
+		}
+		if err := s.Close(t.Context()); err != nil {
+			t.Error(err)
+		}
+	}
+}

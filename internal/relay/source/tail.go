@@ -45,6 +45,8 @@ type tail struct {
 	unsaved  bool // a file is new: the state goes first
 	dirty    bool
 	saved    time.Time
+
+	warnedWide bool // the log was reported to be in UTF-16
 }
 
 func newTail(c config.Source, o Options) *tail {
@@ -161,6 +163,10 @@ func (t *tail) read(f *file) (*Batch, error) {
 	}
 	if c.batch.Lines == 0 {
 		return nil, err
+	}
+	if c.wide && !t.warnedWide {
+		t.warnedWide = true
+		t.o.Log.Error("the log is in UTF-16, so its audit lines are skipped; write it as UTF-8 or pipe it to a stdin source", "source", t.id)
 	}
 	delete(t.told, cantRead)
 	c.batch.file, c.batch.at = f.generation, f.at
