@@ -68,7 +68,7 @@ func (c *cmd) eventTypesCmd() *cobra.Command {
 		if t.Validate {
 			validated = "yes"
 		}
-		return c.out.fields("name", t.Name, "description", printable(t.Description), "example", string(t.Example), "schema", string(t.Schema), "validated", validated, "requires", t.Requires, "updated", moment(t.UpdatedAt))
+		return c.out.fields("name", t.Name, "description", printable(t.Description), "example", printableJSON(t.Example), "schema", printableJSON(t.Schema), "validated", validated, "requires", t.Requires, "updated", moment(t.UpdatedAt))
 	}
 	get := &cobra.Command{
 		Use: "get NAME", Short: "Show an event type", Args: exactly("NAME"),

@@ -25,7 +25,7 @@ types, with the key that made it. It needs a platform key with the permission ad
 			}
 			return list(c, api.AuditLog(ctx, tenant, client.Page{Limit: limit}), listing[client.AuditEntry]{limit: limit, none: none,
 				head: []string{"AT", "ACTOR", "ACTION", "TARGET", "TENANT", "DETAILS"}, row: func(e client.AuditEntry) []cell {
-					return []cell{stamp(&e.At), text(e.Actor), text(e.Action), text(printable(e.Target)), optional(deref(e.TenantID)), optional(printable(string(e.Details)))}
+					return []cell{stamp(&e.At), text(e.Actor), text(e.Action), text(printable(e.Target)), optional(deref(e.TenantID)), optional(printableJSON(e.Details))}
 				}})
 		}),
 	}

@@ -20,6 +20,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
+
+	"github.com/surehook/surehook/internal/core/parse"
 )
 
 // The exit codes.
@@ -58,7 +60,7 @@ func Process() Env {
 func (e Env) getenv(name string) string {
 	for _, kv := range e.Environ {
 		if k, v, _ := strings.Cut(kv, "="); k == name {
-			return v
+			return parse.Trim(v)
 		}
 	}
 	return ""
@@ -129,8 +131,10 @@ func (c *cmd) report(ran *cobra.Command, err error) int {
 
 // say tells people something, beside the result.
 func (c *cmd) say(format string, args ...any) {
-	_, _ = fmt.Fprintf(c.env.Stderr, format+"\n", args...) // nowhere is left to say that it failed
+	_, _ = fmt.Fprintln(c.env.Stderr, printable(fmt.Sprintf(format, args...))) // nowhere is left to say that it failed
 }
+
+func (c *cmd) warn(message string) { c.say("warning: %s", message) }
 
 // hint tells people what they may want to do next; programs know.
 func (c *cmd) hint(format string, args ...any) {
@@ -159,12 +163,12 @@ Exit codes: 0 done; 1 failed; 2 wrong usage, or a request that the server refuse
 invalid, such as an endpoint at a private address; 3 not found; 4 refused: the key
 may not, guard check blocked an argument, a signature is wrong; 5 unavailable.`,
 		SilenceErrors: true, SilenceUsage: true,
-		PersistentPreRunE: func(cc *cobra.Command, _ []string) error {
+		PersistentPreRunE: func(cc *cobra.Command, args []string) error {
 			c.out = c.output()
 			if c.json && cc.HasParent() && cc.Parent().Name() == "completion" {
 				return usage("a completion script isn't JSON; leave --json out")
 			}
-			return nil
+			return refuseEmpty(cc, args)
 		},
 		RunE: func(cc *cobra.Command, args []string) error {
 			if showVersion && len(args) == 0 {
@@ -183,6 +187,7 @@ may not, guard check blocked an argument, a signature is wrong; 5 unavailable.`,
 	add(root, "tools", c.signCmd(), c.verifyCmd(), c.conformanceCmd(), c.guardCmd(), c.versionCmd())
 	root.SetCompletionCommandGroupID("tools")
 	root.SetHelpCommandGroupID("tools")
+	wrapFlags(root)
 	return root
 }
 

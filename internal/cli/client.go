@@ -15,6 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/textfile"
 )
 
 const defaultURL = "http://127.0.0.1:8080"
@@ -55,6 +57,9 @@ func (c *cmd) through(f func(ctx context.Context, api *client.Client, args []str
 		}
 		ctx, stop := signal.NotifyContext(cc.Context(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
+		for i := range args {
+			args[i] = parse.Trim(args[i]) // IDs from a file with CRLF line ends, pasted URLs
+		}
 		return c.explain(f(ctx, api, args))
 	}
 }
@@ -129,22 +134,15 @@ func (w *when) String() string {
 func (w *when) Type() string { return "time" }
 
 // Set implements pflag.Value.
-func (w *when) Set(s string) error {
-	if d, err := time.ParseDuration(s); err == nil && d >= 0 {
-		now := time.Now
-		if w.now != nil {
-			now = w.now
-		}
-		w.Time = now().Add(-d).UTC()
-		return nil
+func (w *when) Set(s string) (err error) {
+	now := time.Now
+	if w.now != nil {
+		now = w.now
 	}
-	for _, layout := range []string{time.RFC3339, time.DateOnly} {
-		if t, err := time.Parse(layout, s); err == nil {
-			w.Time = t.UTC()
-			return nil
-		}
+	if w.Time, err = parse.TimeOrAgo(s, now()); err == nil && w.IsZero() {
+		w.Time = time.Unix(0, 0).UTC() // the zero time would mean that the flag is absent
 	}
-	return errors.New("must be a time (2026-01-31T12:00:00Z), a day (2026-01-31), or how long ago (24h)")
+	return err
 }
 
 // clock is how times are shown, all of them: in UTC, to the second, and so that
@@ -206,19 +204,19 @@ func (c *cmd) did(id, what string) error {
 // input. It is judged here: the server sees it inside of a request, and could
 // only say that the request is no JSON.
 func (c *cmd) input(flag, s string) ([]byte, error) {
-	raw, from, err := []byte(s), "--"+flag, error(nil)
+	raw, from, err := []byte(strings.TrimPrefix(s, textfile.BOM)), "--"+flag, error(nil)
 	switch {
 	case s == "-":
 		from = "standard input (--" + flag + " -)"
-		raw, err = readBody(c.env.Stdin)
+		raw, err = textfile.ReadAll(c.env.Stdin, maxBody)
 	case strings.HasPrefix(s, "@"):
 		from = "--" + flag + " " + s
-		raw, err = os.ReadFile(s[1:])
+		raw, err = textfile.Read(s[1:], maxBody)
 	}
 	if err != nil {
 		return nil, fail(exitUsage, "", "%s can't be read: %w", from, err)
 	}
-	raw = bytes.TrimSuffix(raw, []byte("\n"))
+	raw = bytes.TrimSuffix(bytes.TrimSuffix(raw, []byte("\n")), []byte("\r"))
 	if len(bytes.TrimSpace(raw)) == 0 {
 		return nil, usage("%s is empty; it may be any JSON value, null too", from)
 	}

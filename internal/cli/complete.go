@@ -7,10 +7,11 @@ import (
 )
 
 // offer lets the shell complete a flag's values. In a list it completes what
-// stands after the last comma.
+// stands after the last comma. The flag also accepts these values in any letter case.
 func offer(cc *cobra.Command, flag string, values ...string) {
 	list := strings.HasSuffix(cc.Flags().Lookup(flag).Value.Type(), "Slice")
 	// It is declared by then, and has no values yet: there is nothing to fail.
+	_ = cc.Flags().SetAnnotation(flag, choicesAnnotation, values)
 	_ = cc.RegisterFlagCompletionFunc(flag, func(_ *cobra.Command, _ []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		before := ""
 		if i := strings.LastIndexByte(typed, ','); list && i >= 0 {

@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/parse"
 )
 
 // concurrencyFlag is the value of --concurrency. Both "0" and "adaptive" remove a
@@ -24,6 +26,7 @@ func (f *concurrencyFlag) Type() string { return "adaptive|n" }
 
 // Set implements pflag.Value.
 func (f *concurrencyFlag) Set(s string) (err error) {
+	s = strings.ToLower(parse.Trim(s))
 	*f = concurrencyFlag{adaptive: s == "adaptive"}
 	if s != "0" {
 		f.limit, err = config.ParseConcurrency(s)
@@ -50,7 +53,7 @@ func (c *cmd) hookConcurrencyCmd() *cobra.Command {
 		Use:   "concurrency adaptive|N (ID... | --all)",
 		Short: "Switch endpoints to adaptive concurrency or to a fixed cap",
 		Long: `Set how many requests may be in flight to an endpoint. N, from 1 to 256, is a hard
-cap over all nodes. "adaptive" removes the cap, so that the limit follows the receiver's
+cap over all nodes. "adaptive" or 0 removes the cap, so that the limit follows the receiver's
 capacity unless the server has a fixed --default-concurrency.
 
 Endpoints created before adaptive concurrency keep a cap of 8 until they are switched.
@@ -60,12 +63,12 @@ If the command is interrupted, run it again.`,
 	}
 	cc.Flags().BoolVar(&all, "all", false, "every endpoint that has no explicitly set cap")
 	cc.Flags().BoolVar(&overwrite, "overwrite", false, "with --all: also replace explicitly set caps")
-	var limit int
+	var value concurrencyFlag
 	cc.Args = func(_ *cobra.Command, args []string) (err error) {
 		if len(args) == 0 {
 			return usage("missing concurrency: adaptive, or a number from 1 to 256")
 		}
-		switch limit, err = config.ParseConcurrency(args[0]); {
+		switch err = value.Set(args[0]); {
 		case err != nil:
 			return usage("concurrency %q %v", args[0], err)
 		case all == (len(args) > 1):
@@ -78,11 +81,11 @@ If the command is interrupted, run it again.`,
 	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) (err error) {
 		ids := args[1:]
 		if all {
-			if ids, err = c.endpointsToSwitch(ctx, api, limit, overwrite); err != nil {
+			if ids, err = c.endpointsToSwitch(ctx, api, value.limit, overwrite); err != nil {
 				return err
 			}
 		}
-		return c.setConcurrency(ctx, api, ids, limit)
+		return c.setConcurrency(ctx, api, ids, value.limit)
 	})
 	return cc
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/internal/conformance"
+	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/textfile"
 )
 
 func (c *cmd) conformanceCmd() *cobra.Command {
@@ -46,13 +48,14 @@ Exit code 1: the receiver failed at least one case.`,
 			if err != nil {
 				return err
 			}
-			o.URL, o.Secrets = args[0], list
+			o.URL, o.Secrets = parse.Trim(args[0]), list
 			if retired != "" {
-				raw, err := os.ReadFile(retired)
-				if err != nil {
+				if o.Retired, err = textfile.ReadSecret(retired); err != nil {
 					return fail(exitUsage, "", "--retired-secret-file: %w", err)
 				}
-				o.Retired = strings.TrimRight(string(raw), "\r\n")
+				if o.Retired == "" {
+					return usage("--retired-secret-file is empty")
+				}
 			}
 			if effects != "" {
 				o.Effects = counted(effects)

@@ -11,45 +11,6 @@ import (
 	"github.com/surehook/surehook/client"
 )
 
-func (c *cmd) hookTestCmd() *cobra.Command {
-	return &cobra.Command{
-		Use: "test ID", Short: "Send one webhook.test now, and show the answer", Args: exactly("ID"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
-			a, err := api.TestWebhook(ctx, args[0])
-			if err != nil {
-				return err
-			}
-			if c.json {
-				err = c.out.value(a)
-			} else {
-				err = c.out.fields("result", c.out.paint(state(tested(a.Status)).colour, tested(a.Status)), said(a.HTTPStatus), answer(a.HTTPStatus, a.Error).text, "message", printable(deref(a.Message)),
-					"response", printable(deref(a.Response)), "duration", ms(time.Duration(a.DurationMS*1e6)))
-			}
-			if err == nil && a.Status != "succeeded" {
-				return &exitError{code: exitFailed, err: errSilent}
-			}
-			return err
-		}),
-	}
-}
-
-// tested names the result of a test. The API calls one that failed dead, as every
-// delivery without another attempt; to people that sounds like the endpoint's end.
-func tested(status string) string {
-	if status == "dead" {
-		return "failed"
-	}
-	return status
-}
-
-// said names what an attempt brought: an answer, or the reason that there is none.
-func said(status int) string {
-	if status == 0 {
-		return "error"
-	}
-	return "answer"
-}
-
 func (c *cmd) hookAttemptsCmd() *cobra.Command {
 	var limit int
 	cc := &cobra.Command{
@@ -199,7 +160,7 @@ func (c *cmd) job(r client.Replay) error {
 	if r.State == "done" && r.Queued == 0 {
 		c.hint("Nothing had to be queued: no such event of that time is for this endpoint, or those that are wait in its queue already.")
 	}
-	return c.out.fields("id", r.ID, "webhook", r.WebhookID, "state", c.out.paint(state(r.State).colour, r.State), "since", moment(deref(r.Since)), "until", moment(deref(r.Until)),
+	return c.out.fields("id", r.ID, "webhook", r.WebhookID, "state", r.State, "since", moment(deref(r.Since)), "until", moment(deref(r.Until)),
 		"status", deref(r.Status), "looked at", looked, "queued", strconv.FormatInt(r.Queued, 10), "error", deref(r.Error))
 }
 

@@ -43,9 +43,9 @@ black hole that never answers), publish real-shaped events through the REST API,
 and account for every single one. The receiver verifies each signature with code
 of its own. Exit code 0: every number was as it must be.
 
---events takes your own: one JSON value a line. An object with "type" and "data" is
-published as POST /v1/events takes it; anything else becomes the data of a
-"demo.event".`,
+--events takes your own: JSON lines, an array of objects, or indented JSON. An object
+with "type" and "data" is published as POST /v1/events takes it; anything else becomes
+the data of a "demo.event".`,
 		Example: "  surehook demo\n  surehook demo --events mine.jsonl\n  surehook demo --keep",
 		Args:    exactly(),
 		RunE: func(cc *cobra.Command, _ []string) error {

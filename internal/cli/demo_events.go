@@ -75,17 +75,21 @@ func exampleEvents() ([]demoEvent, error) {
 	return all, err
 }
 
-// readEvents reads JSON lines.
+// readEvents reads any layout that openEventFile accepts.
 func readEvents(r io.Reader, name string) ([]demoEvent, error) {
 	var events []demoEvent
-	lines := bufio.NewScanner(r)
+	file, err := openEventFile(r)
+	if err != nil {
+		return nil, usage("%s: %s", name, err)
+	}
+	lines := bufio.NewScanner(file)
 	lines.Buffer(make([]byte, 64<<10), maxEventLine)
 	for n := 1; lines.Scan(); n++ {
 		line := bytes.TrimSpace(lines.Bytes())
 		if len(line) == 0 {
 			continue
 		}
-		from := fmt.Sprintf("%s line %d", name, n)
+		from := fmt.Sprintf("%s %s %d", name, file.unit, n)
 		ev, err := parseEvent(bytes.Clone(line))
 		if err != nil {
 			return nil, usage("%s: %s", from, err)

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/core/parse"
 )
 
 func (c *cmd) eventsCmd() *cobra.Command {
@@ -31,7 +33,10 @@ server's disk.
 A line that is refused stops nothing: it is told on standard error with its number
 and the reason, and the exit code is 1 in the end. With --json each line gives one
 object, {"line","id","duplicate","deliveries"} or {"line","error"}, and the sums go
-to standard error. Publishing the same ids again is safe: they are recognised.`,
+to standard error. Publishing the same ids again is safe: they are recognised.
+
+The file may also be a JSON array of events or indented JSON, up to 64 MiB. The
+numbers then count events, and an event that spans lines loses its indentation.`,
 		Example: "  surehook events publish --type order.paid --data '{\"total\":\"42.00\"}'\n  surehook events publish --type order.paid --tenant acme < body.json\n  surehook events publish --lines events.jsonl",
 		Args:    exactly(),
 		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
@@ -50,7 +55,7 @@ to standard error. Publishing the same ids again is safe: they are recognised.`,
 	f.StringVar(&ev.Owner, "owner", "", "name of the ordered sequence that it belongs to")
 	f.StringArrayVar(&ev.Subjects, "subject", nil, "subject; may be repeated")
 	f.StringVar(&ev.OccurredAt, "occurred-at", "", "when it happened, RFC 3339 (default now)")
-	f.StringVar(&lines, "lines", "", "publish a file of JSON lines; - is standard input")
+	f.StringVar(&lines, "lines", "", "publish a file of JSON lines, or a JSON array; - is standard input")
 	for _, one := range []string{"type", "data", "id", "tenant", "identity", "owner", "subject", "occurred-at"} {
 		publish.MarkFlagsMutuallyExclusive("lines", one) // a line says it all itself
 	}
@@ -63,6 +68,13 @@ func (c *cmd) publish(ctx context.Context, api *client.Client, ev client.Event, 
 	}
 	if data == "-" && c.env.StdinTerminal {
 		return usage("the data is missing: give --data, or the data on standard input")
+	}
+	if ev.OccurredAt != "" {
+		at, err := parse.Time(ev.OccurredAt)
+		if err != nil {
+			return usage("--occurred-at %s", err)
+		}
+		ev.OccurredAt = at.Format(time.RFC3339Nano)
 	}
 	var err error
 	if ev.Data, err = c.input("data", data); err != nil {
@@ -145,7 +157,7 @@ func (c *cmd) eventGetCmd() *cobra.Command {
 				return c.out.value(ev)
 			}
 			return c.out.fields("id", ev.ID, "type", ev.Type, "tenant", ev.TenantID, "identity", ev.IdentityID, "owner", ev.Owner, "sequence", ordinal(ev.Sequence),
-				"subjects", printable(strings.Join(ev.Subjects, ", ")), "occurred", moment(ev.OccurredAt), "accepted", moment(ev.CreatedAt), "data", printable(string(ev.Data)), "erased", erasedWord(ev.Erased))
+				"subjects", printable(strings.Join(ev.Subjects, ", ")), "occurred", moment(ev.OccurredAt), "accepted", moment(ev.CreatedAt), "data", printableJSON(ev.Data), "erased", erasedWord(ev.Erased))
 		}),
 	}
 	cc.Flags().BoolVar(&showDeliveries, "deliveries", false, "what became of it at each endpoint")

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/textfile"
 	"github.com/surehook/surehook/internal/egress"
 )
 
@@ -93,7 +94,7 @@ func (c *cmd) check(ctx context.Context, args []string, judge func(context.Conte
 	if c.env.StdinTerminal {
 		return usage("nothing to check: give a URL, or one a line on standard input")
 	}
-	in := bufio.NewReaderSize(c.env.Stdin, 64<<10)
+	in := bufio.NewReaderSize(textfile.NewReader(c.env.Stdin), 64<<10)
 	for {
 		line, err := in.ReadString('\n')
 		if len(line) > maxGuardLine {

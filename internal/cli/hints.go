@@ -6,10 +6,12 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"regexp"
 	"strings"
 	"time"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/egress"
 )
 
@@ -20,6 +22,9 @@ func (c *cmd) explain(err error) error {
 	}
 	if _, ok := errors.AsType[*exitError](err); ok {
 		return err
+	}
+	if wrong := c.wrongServerPath(err); wrong != nil {
+		return wrong
 	}
 	p, ok := errors.AsType[*client.Problem](err)
 	if !ok {
@@ -60,6 +65,25 @@ func (c *cmd) explain(err error) error {
 	return fail(code, hint, "%s", detail)
 }
 
+// pagePath matches a path that was copied from the console or the API reference.
+var pagePath = regexp.MustCompile(`/(console|portal|docs|v1)(/.*)?$`)
+
+// wrongServerPath explains a response that is due to such a path in the server's URL.
+// The path is not simply removed, because a proxy may serve the API under it.
+func (c *cmd) wrongServerPath(err error) error {
+	_, notAPI := errors.AsType[*client.AnswerError](err)
+	if p, ok := errors.AsType[*client.Problem](err); ok {
+		notAPI = p.Status < 500 && (p.Code == "" || p.Status == 404 && strings.Contains(p.Detail, "route"))
+	}
+	if u, bad := url.Parse(c.server()); bad == nil && notAPI {
+		if m := pagePath.FindStringSubmatch(u.Path); m != nil {
+			base := u.Scheme + "://" + u.Host + strings.TrimSuffix(u.Path, m[0])
+			return fail(exitUsage, "set SUREHOOK_URL or --server to "+base, "the server's URL must not include /%s", m[1])
+		}
+	}
+	return nil
+}
+
 // keyHint says which kind of key would have been let in.
 func keyHint(d client.Details) string {
 	const from = "; with an admin key, "
@@ -78,6 +102,11 @@ func urlHint(ctx context.Context, err error, raw string) error {
 	p, ok := errors.AsType[*client.Problem](err)
 	if !ok || p.Status != 400 || len(p.Errors) == 0 || p.Errors[0].Path != "url" {
 		return err
+	}
+	raw = parse.Trim(raw)
+	anywhere := []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
+	if _, malformed := egress.NewGuard(anywhere, nil).ParseURL(raw); malformed != nil {
+		return err // allowing a network would not help
 	}
 	network := private(ctx, raw)
 	if network == "" {

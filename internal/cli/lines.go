@@ -9,7 +9,10 @@ import (
 )
 
 // imported counts what became of the lines of a file.
-type imported struct{ accepted, duplicates, refused, last int }
+type imported struct {
+	accepted, duplicates, refused, last int
+	unit                                string // see eventFile
+}
 
 // publishLines imports a file; refused lines don't stop it.
 func (c *cmd) publishLines(ctx context.Context, api *client.Client, file string) error {
@@ -19,9 +22,13 @@ func (c *cmd) publishLines(ctx context.Context, api *client.Client, file string)
 	}
 	defer func() { _ = in.Close() }() // it was only read
 	read := &meter{r: in}
-	var sum imported
+	events, err := openEventFile(read)
+	if err != nil {
+		return fail(exitUsage, "nothing was published", "--lines: %w", err)
+	}
+	sum := imported{unit: events.unit}
 	show, end := c.bar("bytes read")
-	err = api.PublishLines(ctx, read, func(lines []client.Line) error {
+	err = api.PublishLines(ctx, events, func(lines []client.Line) error {
 		for _, l := range lines {
 			if err := c.imported(&sum, l); err != nil {
 				return err
@@ -40,10 +47,10 @@ func (c *cmd) publishLines(ctx context.Context, api *client.Client, file string)
 	say("%d accepted, %d were there already, %d refused", sum.accepted, sum.duplicates, sum.refused)
 	switch {
 	case err != nil:
-		c.say("It ended after line %d. Publish the rest again; ids that were given are recognised.", sum.last)
+		c.say("It ended after %s %d. Publish the rest again; ids that were given are recognised.", sum.unit, sum.last)
 		return err
 	case sum.refused > 0:
-		return fail(exitFailed, "mend these lines and publish them again", "%s refused", plural(sum.refused, "line was", "lines were"))
+		return fail(exitFailed, "mend these "+sum.unit+"s and publish them again", "%s refused", plural(sum.refused, sum.unit+" was", sum.unit+"s were"))
 	}
 	return nil
 }
@@ -72,7 +79,7 @@ func (c *cmd) imported(sum *imported, l client.Line) error {
 	switch {
 	case l.Error != nil:
 		sum.refused++
-		c.say("line %d refused: %s", l.N, printable(l.Error.Message))
+		c.say("%s %d refused: %s", sum.unit, l.N, oneLine(l.Error.Message))
 	case l.Duplicate:
 		sum.duplicates++
 	default:

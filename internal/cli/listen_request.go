@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/surehook/surehook/internal/diagnose"
@@ -181,7 +180,7 @@ func (l *listener) text(r *received) {
 	l.c.causes(r.Causes)
 	l.headers(r.Header)
 	if shown := l.shown(r); shown != "" {
-		o.line("  %s", strings.ReplaceAll(printable(shown), "\n", "\n  "))
+		o.line("  %s", indentLines(shown, 2))
 	}
 }
 
@@ -219,14 +218,4 @@ func (l *listener) shown(r *received) string {
 		cut = cut[:len(cut)-1]
 	}
 	return fmt.Sprintf("%s … and %d bytes more", cut, len(body)-len(cut))
-}
-
-// printable keeps a stranger's text from steering the terminal.
-func printable(s string) string {
-	return strings.Map(func(r rune) rune {
-		if r == '\n' || r == '\t' || unicode.IsPrint(r) {
-			return r
-		}
-		return '�'
-	}, s)
 }

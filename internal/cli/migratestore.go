@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/pgdsn"
 	"github.com/surehook/surehook/internal/move"
 )
 
@@ -62,13 +63,18 @@ The master key isn't moved: give the new nodes the one from the data directory.`
 }
 
 func (c *cmd) moveConfig(f moveFlags) (config.Config, error) {
+	if f.to != "" {
+		if _, err := pgdsn.Parse(f.to); err != nil {
+			return config.Config{}, usage("--to %s", err)
+		}
+	}
 	environ := c.env.Environ
 	for name, v := range map[string]string{"SUREHOOK_DATABASE": f.to, "SUREHOOK_DATABASE_SCHEMA": f.schema} {
 		if v != "" {
 			environ = append(environ[:len(environ):len(environ)], name+"="+v)
 		}
 	}
-	cfg, err := config.Load(config.Source{File: c.env.getenv("SUREHOOK_CONFIG"), Environ: environ})
+	cfg, err := config.Load(config.Source{File: c.env.getenv("SUREHOOK_CONFIG"), Environ: environ, Warn: c.warn})
 	if err != nil {
 		return cfg, fail(exitUsage, "", "%w", err)
 	}

@@ -55,7 +55,7 @@ func (c *cmd) dataConfig(data, keyFile string) (config.Config, error) {
 	if keyFile != "" {
 		environ = append(environ[:len(environ):len(environ)], "SUREHOOK_MASTER_KEY_FILE="+keyFile)
 	}
-	cfg, err := config.Load(config.Source{File: c.env.getenv("SUREHOOK_CONFIG"), Environ: environ})
+	cfg, err := config.Load(config.Source{File: c.env.getenv("SUREHOOK_CONFIG"), Environ: environ, Warn: c.warn})
 	if err != nil {
 		return cfg, fail(exitUsage, "", "%w", err)
 	}

@@ -7,19 +7,21 @@ import (
 	"io"
 	"strings"
 	"time"
-	"unicode/utf8"
+
+	"github.com/rivo/uniseg"
 )
 
 // output writes results: JSON lines, or aligned tables with colours on a
 // terminal.
 type output struct {
-	w      io.Writer
-	json   bool
-	colour bool
+	w        io.Writer
+	json     bool
+	colour   bool
+	terminal bool
 }
 
 func (c *cmd) output() *output {
-	return &output{w: c.env.Stdout, json: c.json, colour: c.colours(c.env.StdoutTerminal)}
+	return &output{w: c.env.Stdout, json: c.json, terminal: c.env.StdoutTerminal, colour: c.colours(c.env.StdoutTerminal)}
 }
 
 // colours follows https://no-color.org.
@@ -30,18 +32,22 @@ func (c *cmd) colours(terminal bool) bool {
 // value writes one JSON value on one line, as it is: nothing in it is escaped
 // for HTML.
 func (o *output) value(v any) error {
-	if raw, ok := v.(json.RawMessage); ok {
-		var one bytes.Buffer
-		if err := json.Compact(&one, raw); err != nil {
-			return err
-		}
-		one.WriteByte('\n')
-		_, err := o.w.Write(one.Bytes())
+	var line bytes.Buffer
+	enc := json.NewEncoder(&line)
+	enc.SetEscapeHTML(false)
+	if err := enc.Encode(v); err != nil {
 		return err
 	}
-	enc := json.NewEncoder(o.w)
-	enc.SetEscapeHTML(false)
-	return enc.Encode(v)
+	_, err := io.WriteString(o.w, o.jsonText(line.Bytes()))
+	return err
+}
+
+// jsonText escapes control characters for a terminal. Programs get the exact bytes.
+func (o *output) jsonText(text []byte) string {
+	if o.terminal {
+		return printableJSON(text)
+	}
+	return string(text)
 }
 
 type colour string
@@ -55,7 +61,10 @@ const (
 	yellow colour = "\x1b[33m"
 )
 
-func (o *output) paint(c colour, s string) string {
+// paint escapes and colours an argument of line.
+func (o *output) paint(c colour, s string) verbatim { return verbatim(o.tint(c, oneLine(s))) }
+
+func (o *output) tint(c colour, s string) string {
 	if !o.colour || c == plain || s == "" {
 		return s
 	}
@@ -84,21 +93,22 @@ func (o *output) table(head []string, rows [][]cell) error {
 	width := make([]int, len(head))
 	for _, row := range all {
 		for i, c := range row {
-			width[i] = max(width[i], utf8.RuneCountInString(c.text))
+			row[i].text = oneLine(c.text)
+			width[i] = max(width[i], uniseg.StringWidth(row[i].text))
 		}
 	}
 	var b strings.Builder
 	for _, row := range all {
 		var line strings.Builder
 		for i, c := range row {
-			gap := strings.Repeat(" ", width[i]-utf8.RuneCountInString(c.text))
+			gap := strings.Repeat(" ", width[i]-uniseg.StringWidth(c.text))
 			switch {
 			case c.right:
-				line.WriteString(gap + o.paint(c.colour, c.text))
+				line.WriteString(gap + o.tint(c.colour, c.text))
 			case i == len(row)-1:
-				line.WriteString(o.paint(c.colour, c.text))
+				line.WriteString(o.tint(c.colour, c.text))
 			default:
-				line.WriteString(o.paint(c.colour, c.text) + gap)
+				line.WriteString(o.tint(c.colour, c.text) + gap)
 			}
 			if i < len(row)-1 {
 				line.WriteString("  ")
@@ -123,14 +133,24 @@ func (o *output) fields(pairs ...string) error {
 	}
 	for _, r := range rows {
 		gap := strings.Repeat(" ", width-len(r[0])+2)
-		if _, err := io.WriteString(o.w, o.paint(dim, r[0])+gap+r[1]+"\n"); err != nil {
+		value := string(indentLines(r[1], width+2))
+		if r[0] == "state" || r[0] == "result" {
+			value = o.tint(state(value).colour, value)
+		}
+		if _, err := io.WriteString(o.w, o.tint(dim, r[0])+gap+value+"\n"); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// line writes one line. String arguments are escaped unless they are verbatim.
 func (o *output) line(format string, args ...any) {
+	for i, arg := range args {
+		if s, ok := arg.(string); ok {
+			args[i] = oneLine(s)
+		}
+	}
 	_, _ = fmt.Fprintf(o.w, format+"\n", args...) // a reader that has gone wants no more
 }
 

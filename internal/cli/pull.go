@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -113,12 +112,12 @@ func (c *cmd) pullAgain(ctx context.Context, err error, follow bool) (again bool
 	case err == nil || ctx.Err() != nil:
 		return false, ""
 	case answered && p.Code == "cursor_expired" && p.Details.NextCursor != "":
-		_, _ = fmt.Fprintf(c.env.Stderr, "%s\n", p.Detail) // told, and gone on
+		c.say("%s", p.Detail) // told, and gone on
 		return true, p.Details.NextCursor
 	case answered && p.Status != 503 && p.Status != 429 || !follow:
 		return false, ""
 	}
-	_, _ = fmt.Fprintf(c.env.Stderr, "%s; trying again\n", err)
+	c.say("%s; trying again", err)
 	select {
 	case <-ctx.Done():
 		return false, ""
@@ -131,6 +130,6 @@ func (c *cmd) printPulled(it client.Pulled) error {
 	if c.json {
 		return c.out.value(it)
 	}
-	c.out.line("%s %s %s", it.ID, it.Type, strings.ReplaceAll(string(it.Body), "\n", " "))
+	c.out.line("%s %s %s", it.ID, it.Type, verbatim(strings.NewReplacer("\n", " ", "\r", " ").Replace(c.out.jsonText(it.Body))))
 	return nil
 }

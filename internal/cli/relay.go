@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 
@@ -18,8 +19,14 @@ var relayDefaults = map[string]string{"listen": "127.0.0.1:9464", "data": "sureh
 	"database-listen": "", "database-lease": "", "egress-proxy": "", "ca-file": "", "client-cert": "", "client-key": "", "max-in-flight": "", "memory": "", "sync": "",
 	"default-concurrency": "", "retain": "168h", "log-level": "", "log-format": "", "otlp-endpoint": "", "shutdown-grace": "", "master-key-file": "", "master-key-lost": ""}
 
+// The environment variables of the original relay.
+const (
+	relayConfigEnv = "PURPLE_WOLF_RELAY_CONFIG"
+	relayAddrEnv   = "PURPLE_WOLF_RELAY_ADMIN_ADDR"
+)
+
 func (c *cmd) relayCmd() *cobra.Command {
-	var file string
+	var file, adminAddr string
 	var check bool
 	relay := &cobra.Command{
 		Use:   "relay",
@@ -36,10 +43,14 @@ SIGHUP, or a change of the file, takes the file into use without a restart.`,
 		Example: "  surehook relay --config relay.yaml --validate-only\n  surehook relay --config relay.yaml --data /var/lib/surehook-relay\n  tail -F access.log | surehook relay --config relay.yaml",
 		Args:    exactly(),
 		RunE: func(cc *cobra.Command, _ []string) error {
-			if file == "" {
+			if file = cmp.Or(file, c.env.getenv(relayConfigEnv)); file == "" {
 				return fail(exitUsage, "surehook relay --config relay.yaml", "--config is missing: the relay's file")
 			}
-			parsed, err := relayconfig.Load(file, c.lookup)
+			var secretNames []string
+			parsed, err := relayconfig.Load(file, func(name string) (string, bool) {
+				secretNames = append(secretNames, name)
+				return c.lookup(name)
+			})
 			if err != nil {
 				return fail(exitUsage, "nothing was started", "%w", err)
 			}
@@ -49,21 +60,45 @@ SIGHUP, or a change of the file, takes the file into use without a restart.`,
 			if check {
 				return c.relayIsValid(file, parsed)
 			}
-			cfg, err := config.Load(config.Source{Environ: c.env.Environ, Flags: cc.Flags(), Defaults: relayDefaults})
+			cfg, err := c.relaySettings(cc, adminAddr, secretNames)
 			if err != nil {
 				return fail(exitUsage, "see surehook relay --help", "%w", err)
 			}
 			return c.relay(cc, cfg, parsed)
 		},
 	}
-	relay.Flags().StringVar(&file, "config", "", "the relay's file, YAML or JSON (required)")
+	relay.Flags().StringVarP(&file, "config", "c", "", "the relay's file, YAML or JSON (required) ["+relayConfigEnv+"]")
+	relay.Flags().StringVar(&adminAddr, "admin-addr", "", "the original relay's name for --listen ["+relayAddrEnv+"]")
 	relay.Flags().BoolVar(&check, "validate-only", false, "check the file, and end: 0 when it can be used, else 2")
 	config.AddFlags(relay.Flags(), relayDefaults)
 	offer(relay, "sync", "full", "normal")
 	offer(relay, "log-level", "debug", "info", "warn", "error")
 	offer(relay, "log-format", "json", "text")
+	relay.MarkFlagsMutuallyExclusive("admin-addr", "listen")
 	relay.Flags().SortFlags = false
 	return relay
+}
+
+// relaySettings loads the settings of the process. secretNames are the variables that
+// the relay's file refers to, which must not be reported as unknown.
+func (c *cmd) relaySettings(cc *cobra.Command, adminAddr string, secretNames []string) (config.Config, error) {
+	from := "--admin-addr"
+	if adminAddr == "" && !cc.Flags().Changed("listen") && c.env.getenv("SUREHOOK_LISTEN") == "" {
+		from, adminAddr = relayAddrEnv, c.env.getenv(relayAddrEnv)
+	}
+	if adminAddr != "" {
+		if err := cc.Flags().Set("listen", adminAddr); err != nil {
+			return config.Config{}, err
+		}
+	}
+	cfg, err := config.Load(config.Source{Environ: c.env.Environ, Flags: cc.Flags(), Defaults: relayDefaults, Warn: c.warn, OtherVariables: secretNames})
+	problems, _ := errors.AsType[config.Problems](err)
+	for i := range problems {
+		if problems[i].Option == "listen" && adminAddr != "" {
+			problems[i].From = from
+		}
+	}
+	return cfg, err
 }
 
 // lookup finds an environment variable.

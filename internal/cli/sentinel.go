@@ -163,6 +163,7 @@ func (c *cmd) sentinelListCmd() *cobra.Command {
 	cc.Flags().StringVar(&f.Session, "session", "", "of this session")
 	cc.Flags().StringVar(&f.Provider, "provider", "", "of this provider")
 	cc.Flags().StringVar(&f.Group, "group", "", "of this group")
+	offer(cc, "provider", "webhook", "local-gh")
 	limitFlag(cc, &limit, 0)
 	return cc
 }
@@ -214,7 +215,7 @@ func (c *cmd) sentinelProvidersCmd() *cobra.Command {
 		Use: "providers [NAME]", Short: "How events come, whether each way is ready, and what to do if not", Args: upTo(1),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			if len(args) == 1 {
-				p, err := api.SentinelProvider(ctx, args[0])
+				p, err := api.SentinelProvider(ctx, strings.ToLower(args[0]))
 				if err != nil {
 					return err
 				}

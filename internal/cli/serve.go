@@ -35,7 +35,10 @@ delivered by the next process.`,
 			if file == "" {
 				file = c.env.getenv("SUREHOOK_CONFIG")
 			}
-			cfg, err := config.Load(config.Source{File: file, Environ: c.env.Environ, Flags: cc.Flags()})
+			cfg, err := config.Load(config.Source{File: file, Environ: c.env.Environ, Flags: cc.Flags(), Warn: c.warn})
+			if err == nil {
+				err = app.CheckNotifyCommand(cfg)
+			}
 			if err != nil {
 				return fail(exitUsage, "see surehook serve --help", "%w", err)
 			}

@@ -4,7 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,10 +13,14 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/textfile"
 	"github.com/surehook/surehook/signing"
 )
 
 const maxBody = 64 << 20 // of a body to be signed or verified
+
+var standardKey = regexp.MustCompile(`^wh(sec|sk|pk)_`)
 
 // secretFlags is where a secret comes from: not only the command line, which
 // other users of the machine can read.
@@ -33,13 +38,13 @@ func (s *secretFlags) read(c *cmd) ([]string, error) {
 	case text != "" && s.file != "":
 		return nil, usage("give --secret or --secret-file, not both")
 	case s.file == "-":
-		raw, err := io.ReadAll(io.LimitReader(c.env.Stdin, 64<<10))
+		raw, err := textfile.ReadAll(c.env.Stdin, textfile.MaxSecret)
 		if err != nil {
 			return nil, fmt.Errorf("reading the secret: %w", err)
 		}
 		text = string(raw)
 	case s.file != "":
-		raw, err := os.ReadFile(s.file)
+		raw, err := textfile.Read(s.file, textfile.MaxSecret)
 		if err != nil {
 			return nil, fmt.Errorf("reading the secret: %w", err)
 		}
@@ -48,6 +53,16 @@ func (s *secretFlags) read(c *cmd) ([]string, error) {
 		text = c.env.getenv("SUREHOOK_SECRET")
 	}
 	list := strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == '\n' || r == '\r' })
+	list = slices.DeleteFunc(list, isBlank)
+	for i, secret := range list {
+		// A raw key may really end in a space; a single one in --secret is taken as it is.
+		if trimmed := parse.Trim(secret); secret != s.text || standardKey.MatchString(trimmed) {
+			list[i] = trimmed
+		}
+	}
+	if len(list) == 0 && s.file != "" {
+		return nil, usage("a secret is missing: --secret-file is empty")
+	}
 	if len(list) == 0 {
 		return nil, usage("a secret is missing: set SUREHOOK_SECRET, or give --secret-file or --secret")
 	}
@@ -143,13 +158,16 @@ func (c *cmd) sign(list []string, id, at string) error {
 	}
 	ts := time.Now().Unix()
 	if at != "" {
-		if ts, err = strconv.ParseInt(at, 10, 64); err != nil || ts < 0 {
+		if ts, err = strconv.ParseInt(parse.Trim(at), 10, 64); err != nil || ts < 0 {
 			return usage("--timestamp must be a number of Unix seconds")
 		}
 	}
 	body, err := readBody(c.env.Stdin)
 	if err != nil {
 		return err
+	}
+	if note := bodyEncodingNote(body); note != "" {
+		c.warn(note)
 	}
 	signer, err := signing.NewSigner(ks...)
 	if err != nil {
@@ -161,6 +179,15 @@ func (c *cmd) sign(list []string, id, at string) error {
 	}
 	_, err = fmt.Fprintf(c.env.Stdout, "%s: %s\n%s: %s\n%s: %s\n", signing.HeaderID, id, signing.HeaderTimestamp, stamp, signing.HeaderSignature, header)
 	return err
+}
+
+// bodyEncodingNote names an encoding that an editor may have given a body. A body is
+// never decoded, because its signature covers the exact bytes.
+func bodyEncodingNote(body []byte) string {
+	if enc := textfile.Detect(body); enc != textfile.UTF8 {
+		return fmt.Sprintf("the body is in %s and is used byte for byte; if it is sent as plain UTF-8, save it that way", enc)
+	}
+	return ""
 }
 
 func readBody(r io.Reader) ([]byte, error) {

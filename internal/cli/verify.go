@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/surehook/surehook/internal/core/textfile"
 	"github.com/surehook/surehook/internal/diagnose"
 	"github.com/surehook/surehook/signing"
 )
@@ -29,6 +30,12 @@ type captured struct {
 // it, as old proxies fold long ones. The body is taken as it is; when Content-Length says that it
 // is shorter, what an editor added at its end is left out.
 func parseCaptured(raw []byte) (*captured, error) {
+	// The file starts with headers, so its encoding is the editor's and not the sender's.
+	enc := textfile.Detect(raw)
+	raw, err := textfile.Decode(raw)
+	if err != nil {
+		return nil, err
+	}
 	head, body, found := bytes.Cut(raw, []byte("\r\n\r\n"))
 	if h, b, ok := bytes.Cut(raw, []byte("\n\n")); ok && (!found || len(h) < len(head)) {
 		head, body, found = h, b, true
@@ -37,6 +44,9 @@ func parseCaptured(raw []byte) (*captured, error) {
 		return nil, errors.New("the file has no blank line between headers and body")
 	}
 	r := &captured{header: http.Header{}, body: body}
+	if enc.Wide() {
+		r.note = fmt.Sprintf("the file was converted from %s to UTF-8", enc)
+	}
 	last := ""
 	for i, line := range strings.Split(string(head), "\n") {
 		line = strings.TrimSuffix(line, "\r")
@@ -146,7 +156,7 @@ func (c *cmd) captured(f *verifyFlags, args []string) (*captured, error) {
 		if err != nil {
 			return nil, err
 		}
-		r := &captured{header: http.Header{}, body: body}
+		r := &captured{header: http.Header{}, body: body, note: bodyEncodingNote(body)}
 		for _, name := range []string{signing.HeaderSignature, signing.PurpleWolfSignature, signing.GitHubSignature, signing.StripeSignature, signing.ShopifySignature, signing.SlackSignature} {
 			r.header.Set(name, f.sig)
 		}
@@ -160,7 +170,7 @@ func (c *cmd) captured(f *verifyFlags, args []string) (*captured, error) {
 	var err error
 	switch {
 	case len(args) == 1 && args[0] != "-":
-		raw, err = os.ReadFile(args[0])
+		raw, err = readBodyFile(args[0])
 	case len(args) == 0 && c.env.StdinTerminal:
 		return nil, usage("nothing to verify: give a file, or the request on standard input")
 	default:
@@ -174,6 +184,15 @@ func (c *cmd) captured(f *verifyFlags, args []string) (*captured, error) {
 		return nil, fail(exitUsage, "the file must hold the headers, a blank line, and the body as it arrived", "%w", err)
 	}
 	return r, nil
+}
+
+func readBodyFile(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return readBody(f)
 }
 
 // verified says the verdict.

@@ -1,0 +1,64 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/surehook/surehook/internal/core/parse"
+)
+
+// readOnlyCommands change no stored data, so an empty filter may mean "no filter".
+var readOnlyCommands = []string{"list", "get", "export", "status", "attempts", "stats", "wait", "providers", "deliveries", "audit",
+	"check", "sign", "verify", "listen", "conformance", "demo", "help", cobra.ShellCompRequestCmd}
+
+// serverCommands take settings, whose empty values config.Load checks.
+var serverCommands = []string{"serve", "relay"}
+
+// mayBeEmpty lists the flags for which an empty value clears a field or means its default.
+var mayBeEmpty = map[string][]string{
+	"webhooks create":   {"description", "profile", "envelope", "ordering", "waits", "signature"},
+	"webhooks update":   {"description", "profile", "envelope", "ordering", "waits", "subject", "identity"},
+	"events publish":    {"id", "owner", "occurred-at", "data"}, // empty data has its own error
+	"event-types put":   {"description", "example", "schema", "requires"},
+	"tenants put":       {"name", "partner"},
+	"partners put":      {"name", "status"},
+	"keys create":       {"name"},
+	"sentinel watch":    {"urgency", "until", "provider", "group", "label"},
+	"sentinel watch pr": {"urgency", "until", "provider", "group", "label"},
+	"mcp":               {"http"},
+}
+
+// refuseEmpty stops a command that changes something if an argument, a flag or a list
+// element is blank. Treating an unset shell variable as an absent selector would widen
+// the command to all tenants or events. It covers every command and flag not listed above.
+func refuseEmpty(cc *cobra.Command, args []string) (err error) {
+	if slices.Contains(readOnlyCommands, cc.Name()) || slices.Contains(serverCommands, cc.Name()) {
+		return nil
+	}
+	const hint = "nothing was changed; give a value or leave it out, and check for an unset shell variable"
+	if i := slices.IndexFunc(args, isBlank); i >= 0 {
+		return fail(exitUsage, hint, "argument %d is empty", i+1)
+	}
+	exempt := mayBeEmpty[commandName(cc)]
+	cc.Flags().Visit(func(f *pflag.Flag) {
+		switch v, ok := f.Value.(*flagValue); {
+		case !ok:
+		case slices.Contains(exempt, f.Name) && (!v.isList() || slices.Equal(v.given, []string{""})):
+		case slices.ContainsFunc(v.given, isBlank):
+			err = fail(exitUsage, hint, "--%s is empty", f.Name)
+		case slices.ContainsFunc(v.items(), isBlank):
+			err = fail(exitUsage, hint, "--%s has an empty element", f.Name)
+		}
+	})
+	return err
+}
+
+func isBlank(s string) bool { return parse.Trim(s) == "" }
+
+// commandName is the command's path without the program's name.
+func commandName(cc *cobra.Command) string {
+	return strings.TrimPrefix(cc.CommandPath(), cc.Root().Name()+" ")
+}
