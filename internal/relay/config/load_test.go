@@ -93,7 +93,7 @@ func TestParse_Full(t *testing.T) {
 	if c.Relay.InstanceID != "relay-1" || string(c.Relay.AdminToken) != "t0ken" || c.Relay.PublicOnly {
 		t.Errorf("relay %+v", c.Relay)
 	}
-	if len(c.Warnings) != 2 || c.Warnings[0].Path != "subscribers[0].secret_env" || c.Warnings[1].Path != "relay.subscriber_queue" {
+	if len(c.Warnings) != 3 || c.Warnings[0].Path != "subscribers[0].secret_env" || c.Warnings[2].Path != "relay.subscriber_queue" {
 		t.Errorf("warnings %+v", c.Warnings)
 	}
 }
