@@ -69,8 +69,8 @@ func (s *Store) newAppendBatch(ctx context.Context, jobs []*appendJob) (*appendB
 			n := 1 + len(item.Targets)
 			b.refs = append(b.refs, ref{job: j, item: item, out: &j.out[i], hash: h[:], low: ids[0], ids: ids[1:n]})
 			ids = ids[n:]
-			if e := item.Event; e.Owner != "" {
-				b.owners = append(b.owners, [2]string{e.Tenant, e.Owner})
+			if e := item.Event; row.SequenceOwner(e) != "" {
+				b.owners = append(b.owners, [2]string{e.Tenant, row.SequenceOwner(e)})
 			}
 			b.byID = append(b.byID, len(b.byID))
 		}
@@ -140,7 +140,7 @@ func (b *appendBatch) eventArgs() []any {
 			continue
 		}
 		e := r.item.Event
-		for c, v := range [...]string{e.Tenant, e.ID, e.Type, e.Identity, e.Owner, row.List(e.Subjects), e.Trace, e.About, e.Partner, r.alias, e.APIVersion} {
+		for c, v := range [...]string{e.Tenant, e.ID, e.Type, e.Identity, row.SequenceOwner(e), row.List(e.Subjects), e.Trace, e.About, e.Partner, r.alias, e.APIVersion} {
 			text[c] = append(text[c], v)
 		}
 		key, sequence, occurred, data = append(key, r.key), append(sequence, r.sequence), append(occurred, millis(e.OccurredAt)), append(data, orEmpty(e.Data))
@@ -170,7 +170,7 @@ func (b *appendBatch) pendingArgs() []any {
 			}
 			var key, me int64
 			if target.Ordered {
-				key = row.OrderKey(e.Tenant, e.Owner)
+				key = row.OrderKey(e.Tenant, row.SequenceOwner(e))
 			}
 			if target.Owned {
 				me = r.epoch
@@ -300,8 +300,10 @@ func (s *Store) lockOwners(ctx context.Context, tx *terseTx, b *appendBatch) (ma
 		})
 		return err
 	})
-	batch.Queue(s.q(`SELECT DISTINCT b.tenant, b.owner FROM surehook.outbox b JOIN unnest($1::text[], $2::text[]) x(tenant, owner)
-			ON b.tenant = x.tenant AND b.owner = x.owner WHERE b.owner <> ''`), tenants, owners).Query(func(rows pgx.Rows) error {
+	batch.Queue(s.q(`SELECT b.tenant, b.owner FROM surehook.outbox b JOIN unnest($1::text[], $2::text[]) x(tenant, owner)
+			ON b.tenant = x.tenant AND b.owner = x.owner WHERE b.owner <> ''
+		UNION SELECT b.tenant, b.identity FROM surehook.outbox b JOIN unnest($1::text[], $2::text[]) x(tenant, owner)
+			ON b.tenant = x.tenant AND b.identity = x.owner WHERE b.owner = '' AND b.identity <> ''`), tenants, owners).Query(func(rows pgx.Rows) error {
 		var o [2]string
 		_, err := pgx.ForEachRow(rows, []any{&o[0], &o[1]}, func() error {
 			waiting[o] = true
@@ -321,8 +323,8 @@ func (b *appendBatch) count(last map[[2]string]int64) []any {
 	moved := make(map[[2]string]int64)
 	for i := range b.refs {
 		r := &b.refs[i]
-		if e := r.item.Event; r.state == stored && e.Owner != "" {
-			o := [2]string{e.Tenant, e.Owner}
+		if e := r.item.Event; r.state == stored && row.SequenceOwner(e) != "" {
+			o := [2]string{e.Tenant, row.SequenceOwner(e)}
 			last[o]++
 			r.sequence, moved[o] = last[o], last[o]
 		}
@@ -361,7 +363,7 @@ func (b *appendBatch) reset() {
 func (b *appendBatch) joining(waiting map[[2]string]bool) (out []*ref) {
 	for i := range b.refs {
 		r := &b.refs[i]
-		if e := r.item.Event; r.item.Outbox == 0 && e.Owner != "" && waiting[[2]string{e.Tenant, e.Owner}] {
+		if e := r.item.Event; r.item.Outbox == 0 && row.SequenceOwner(e) != "" && waiting[[2]string{e.Tenant, row.SequenceOwner(e)}] {
 			r.state = queued
 			out = append(out, r)
 		}

@@ -107,7 +107,7 @@ func (s *Store) append(c *conn, a *surehook.Append, hash []byte, now time.Time, 
 			return err
 		}
 	}
-	if e.Owner != "" && a.Outbox == 0 {
+	if row.SequenceOwner(e) != "" && a.Outbox == 0 {
 		switch waits, err := ownerWaits(c, e); {
 		case err != nil:
 			return err
@@ -169,7 +169,7 @@ func (s *Store) stageTargets(c *conn, e *surehook.Event, targets []surehook.Targ
 		}
 		var order, sequence int64
 		if t.Ordered {
-			order, sequence = row.OrderKey(e.Tenant, e.Owner), e.Sequence
+			order, sequence = row.OrderKey(e.Tenant, row.SequenceOwner(e)), e.Sequence
 		}
 		c.staged = append(c.staged, pendingRow{d, order, sequence})
 		out.Deliveries[i] = d
@@ -181,7 +181,7 @@ func (s *Store) stageTargets(c *conn, e *surehook.Event, targets []surehook.Targ
 func (s *Store) insert(c *conn, e *surehook.Event, hash []byte, now time.Time) (bool, error) {
 	// Taken anew at each run: keys ascend in the order of acceptance.
 	e.Key, e.CreatedAt, e.Sequence, e.Alias = s.keys.take(1), now, 0, ""
-	if e.Owner == "" {
+	if row.SequenceOwner(e) == "" {
 		return s.insertOnce(c, e, hash)
 	}
 	next, err := nextSequence(c, e)
@@ -240,7 +240,7 @@ func insertEventRow(c *conn, e *surehook.Event, hash []byte) (bool, error) {
 	h.text(3, e.ID)
 	h.text(4, e.Type)
 	h.text(5, e.Identity)
-	h.text(6, e.Owner)
+	h.text(6, row.SequenceOwner(e))
 	h.num(7, e.Sequence)
 	h.text(8, row.List(e.Subjects))
 	h.time(9, e.OccurredAt)

@@ -39,7 +39,7 @@ const (
 // target, and are below every time that it will write there itself.
 var exports = map[string]export{
 	"settings":         {from: `settings x`, where: `x.name <> '` + move.Setting + `'`, order: []string{`x.name`}},
-	"outbox":           {from: `outbox x`, order: []string{`x.id`}, as: map[string]string{"created_at": `x.id`, "hash": `x''`}, made: "hash", make: contentHash},
+	"outbox":           {from: `outbox x`, order: []string{`x.id`}, as: map[string]string{"created_at": `x.id`}, made: "hash", make: contentHash},
 	"tenants":          {from: `tenants x`, order: []string{`x.key`}},
 	"partners":         {from: `partners x`, order: []string{`x.key`}},
 	"api_keys":         {from: `api_keys x`, order: []string{`x.key`}},
@@ -79,6 +79,8 @@ func contentHash(get func(column string) any) (any, error) {
 	subjects, err := row.ParseList(get("subjects").(string))
 	e := surehook.Event{Type: get("type").(string), Tenant: get("tenant").(string), Identity: get("identity").(string), Owner: get("owner").(string),
 		About: get("about").(string), Subjects: subjects, Data: get("data").([]byte)}
+	given, _ := get("hash").([]byte)
+	copy(e.Given[:], given)
 	h := e.ContentHash()
 	return h[:], err
 }

@@ -12,14 +12,16 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-const outboxColumns = `id, tenant, event_id, type, identity, owner, subjects, occurred_at, trace, about, partner, data, refused FROM outbox`
+const outboxColumns = `id, tenant, event_id, type, identity, owner, subjects, occurred_at, trace, about, partner, data, refused, hash FROM outbox`
 
 func scanOutbox(st *sqlite3.Stmt) (surehook.OutboxEvent, error) {
 	subjects, err := unlist(st.ColumnRawText(6))
+	var given [16]byte
+	copy(given[:], st.ColumnRawBlob(13))
 	return surehook.OutboxEvent{ID: st.ColumnInt64(0), Event: &surehook.Event{
 		Tenant: st.ColumnText(1), ID: st.ColumnText(2), Type: st.ColumnText(3), Identity: st.ColumnText(4),
 		Owner: st.ColumnText(5), Subjects: subjects, OccurredAt: at(st.ColumnInt64(7)),
-		Trace: st.ColumnText(8), About: st.ColumnText(9), Partner: st.ColumnText(10), Data: st.ColumnBlob(11, nil),
+		Trace: st.ColumnText(8), About: st.ColumnText(9), Partner: st.ColumnText(10), Data: st.ColumnBlob(11, nil), Given: given,
 	}, Refused: st.ColumnInt(12)}, err
 }
 
@@ -74,9 +76,9 @@ func (s *Store) putOutbox(c *conn, e *surehook.Event) error {
 	if data == nil {
 		data = []byte{}
 	}
-	_, err := c.exec(`INSERT INTO outbox (id, tenant, event_id, type, identity, owner, subjects, occurred_at, trace, about, partner, data)
-		VALUES (?,?,?,?,?,?,?,?,?,?,?,?) ON CONFLICT DO NOTHING`,
-		s.keys.take(1), e.Tenant, e.ID, e.Type, e.Identity, e.Owner, e.Subjects, e.OccurredAt, e.Trace, e.About, e.Partner, data)
+	_, err := c.exec(`INSERT INTO outbox (id, tenant, event_id, type, identity, owner, subjects, occurred_at, trace, about, partner, data, hash)
+		VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?) ON CONFLICT DO NOTHING`,
+		s.keys.take(1), e.Tenant, e.ID, e.Type, e.Identity, e.Owner, e.Subjects, e.OccurredAt, e.Trace, e.About, e.Partner, data, e.Given[:])
 	return err
 }
 
@@ -103,20 +105,21 @@ func (s *Store) enqueue(c *conn, e *surehook.Event, hash []byte, out *surehook.A
 
 // ownerWaits tells whether events of this one's owner wait for their fan-out.
 func ownerWaits(c *conn, e *surehook.Event) (bool, error) {
-	return c.one(`SELECT 1 FROM outbox WHERE tenant = ? AND owner = ? AND owner <> '' LIMIT 1`, []any{e.Tenant, e.Owner},
+	return c.one(`SELECT 1 FROM outbox WHERE tenant = ?1 AND owner = ?2 AND owner <> ''
+		UNION ALL SELECT 1 FROM outbox WHERE tenant = ?1 AND identity = ?2 AND owner = '' AND identity <> '' LIMIT 1`, []any{e.Tenant, row.SequenceOwner(e)},
 		func(*sqlite3.Stmt) error { return nil })
 }
 
 // nextSequence is the place of the owner's next event.
 func nextSequence(c *conn, e *surehook.Event) (int64, error) {
-	last, err := c.int64(`SELECT last FROM owners WHERE tenant = ? AND owner = ?`, e.Tenant, e.Owner)
+	last, err := c.int64(`SELECT last FROM owners WHERE tenant = ? AND owner = ?`, e.Tenant, row.SequenceOwner(e))
 	return last + 1, err
 }
 
 // keepSequence notes the place that the event has taken.
 func keepSequence(c *conn, e *surehook.Event) error {
 	_, err := c.exec(`INSERT INTO owners (tenant, owner, last) VALUES (?,?,?) ON CONFLICT (tenant, owner) DO UPDATE SET last = excluded.last`,
-		e.Tenant, e.Owner, e.Sequence)
+		e.Tenant, row.SequenceOwner(e), e.Sequence)
 	return err
 }
 

@@ -18,6 +18,8 @@ var sequenceTests = map[string]func(*env){
 	"Sequence/many at once leave no gap":                  sequenceMany,
 	"Sequence/the API waits behind the outbox":            sequenceOutbox,
 	"Sequence/while one waits, ids are the same":          sequenceWaiting,
+	"Sequence/without an owner, the identity owns it":     sequenceIdentity,
+	"Outbox/keeps the hash of an event that was cut":      outboxCutEvent,
 	"Outbox/younger endpoints don't get it":               outboxNotFor,
 	"Outbox/other content is refused and audited":         outboxConflict,
 	"Outbox/the same twice is one":                        outboxTwice,
@@ -325,4 +327,41 @@ func outboxPutOff(e *env) {
 	counts, err = e.s.Counts(e.ctx)
 	e.ok(err)
 	e.same("none waits", counts.Undispatched, time.Time{})
+}
+
+func sequenceIdentity(e *env) {
+	event := func(tenant, owner string) *surehook.Event {
+		ev := e.owned(tenant, owner)
+		ev.Identity = "ali"
+		return ev
+	}
+	for _, c := range []struct {
+		tenant, owner string
+		want          int64
+	}{{"acme", "", 1}, {"acme", "", 2}, {"globex", "", 1}, {"acme", "order", 1}, {"acme", "ali", 3}} {
+		ev := event(c.tenant, c.owner)
+		repeat := *ev
+		repeat.Given = ev.ContentHash()
+		e.append(surehook.Append{Event: ev})
+		e.same("sequence", e.stored(ev), c.want)
+		e.same("hashed as published", e.append(surehook.Append{Event: &repeat})[0].Duplicate, true)
+	}
+	_, err := e.s.Erase(e.ctx, surehook.Erasure{Tenant: "acme", Identity: "ali"}, 100, nil)
+	e.ok(err)
+	e.enqueue(event("acme", ""))
+	e.same("queued behind the outbox", e.append(surehook.Append{Event: event("acme", "")})[0].Queued, true)
+	e.same("another tenant is queued", e.append(surehook.Append{Event: event("globex", "")})[0].Queued, false)
+	events, _ := e.fanOut()
+	e.same("sequences after the erasure", []int64{e.stored(events[0]), e.stored(events[1])}, []int64{4, 5})
+}
+
+func outboxCutEvent(e *env) {
+	e.enqueue(e.owned("acme", "o"))
+	cut := *e.owned("acme", "o")
+	cut.Given, cut.Data = cut.ContentHash(), []byte(`"cut"`)
+	publish := func() surehook.Appended { return e.append(surehook.Append{Event: new(cut)})[0] }
+	e.same("queued", publish().Queued, true)
+	e.same("duplicate before the fan-out", publish().Duplicate, true)
+	e.fanOut()
+	e.same("duplicate after the fan-out", publish().Duplicate, true)
 }

@@ -4,12 +4,19 @@ import (
 	"cmp"
 	"hash/fnv"
 	"slices"
+
+	"github.com/surehook/surehook"
 )
 
 // Parked is the due time of a row at an ordered endpoint that can't go yet: one
 // before it in its owner's sequence is pending, or one of the sequence is out.
 // Whatever removes or frees a row of a sequence makes the first one due.
 const Parked = int64(1) << 60
+
+// SequenceOwner returns the owner of an event's sequence: its Owner, or else its
+// Identity. Stored events carry the result. The outbox and the content hash keep
+// Owner as it was published, so that repeats compare equal across versions.
+func SequenceOwner(e *surehook.Event) string { return cmp.Or(e.Owner, e.Identity) }
 
 // OrderKey names the sequence of an event's owner; 0: it has none. Two owners
 // with one key wait for each other, which is harmless.
