@@ -17,6 +17,8 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/eventtype"
+	"github.com/surehook/surehook/internal/core/jsondepth"
 )
 
 // Bounds of an event.
@@ -24,6 +26,9 @@ type Bounds struct {
 	Bytes    int // of its data
 	Subjects int
 }
+
+// MaxSubject is the size limit of a subject in bytes.
+const MaxSubject = 256
 
 // Usual are the bounds where nobody set others.
 var Usual = Bounds{Bytes: 1 << 20, Subjects: 16}
@@ -77,24 +82,11 @@ func newULID(now time.Time) string {
 	return ulid.MustNew(ulid.Timestamp(now), cryptorand.Reader).String() // which never fails
 }
 
-// Dotted tells dotted names: letters, digits, - and _, at most 128 in all.
-func Dotted(s string) bool {
-	ok := false // the character before may end a name
-	for i := range len(s) {
-		switch c := s[i]; {
-		case alnum(c) || c == '-' || c == '_':
-			ok = true
-		case c == '.' && ok:
-			ok = false
-		default:
-			return false
-		}
-	}
-	return ok && len(s) <= 128
-}
+// Dotted reports whether s is an event type.
+func Dotted(s string) bool { return eventtype.Valid(s) }
 
-// eventID tells ids that can be a webhook-id: no dot, which the signature uses.
-func eventID(s string) bool {
+// EventID tells ids that can be a webhook-id: no dot, which the signature uses.
+func EventID(s string) bool {
 	for i := range len(s) {
 		if c := s[i]; !alnum(c) && c != '-' && c != '_' && c != ':' {
 			return false
@@ -142,7 +134,7 @@ func alnum(c byte) bool { return c >= '0' && c <= '9' || c >= 'A' && c <= 'Z' ||
 
 // subject tells texts that every store can keep: PostgreSQL's can't hold a NUL.
 func subject(s string) bool {
-	return s != "" && len(s) <= 256 && utf8.ValidString(s) && !strings.Contains(s, "\x00")
+	return s != "" && len(s) <= MaxSubject && utf8.ValidString(s) && !strings.Contains(s, "\x00")
 }
 
 // check refuses what can't be delivered faithfully. Messages name the field and
@@ -152,11 +144,11 @@ func check(ev *surehook.Event, most Bounds) error {
 	switch {
 	case ev.Type == "":
 		return surehook.Invalid("type", "is required")
-	case !Dotted(ev.Type):
-		return surehook.Invalid("type", "must be dotted names of letters, digits, - and _, at most 128 characters")
+	case !eventtype.Valid(ev.Type):
+		return surehook.Invalid("type", eventtype.Rule)
 	case ev.Type == surehook.TypeTest || ev.Type == surehook.TypeDisabled:
 		return surehook.Invalid("type", "is one that only surehook itself emits")
-	case ev.ID != "" && !eventID(ev.ID):
+	case ev.ID != "" && !EventID(ev.ID):
 		return surehook.Invalid("id", "must be at most 200 characters of A-Z a-z 0-9 _ : - (no dot)")
 	case !ev.OccurredAt.IsZero() && (ev.OccurredAt.UTC().Year() < 1 || ev.OccurredAt.UTC().Year() > 9999):
 		return surehook.Invalid("occurred_at", "must lie in the years 1 to 9999")
@@ -166,7 +158,10 @@ func check(ev *surehook.Event, most Bounds) error {
 		return surehook.Invalid("data", fmt.Sprintf("is over %d bytes", most.Bytes))
 	case !utf8.Valid(ev.Data):
 		return surehook.Invalid("data", "must be valid UTF-8")
-	case !validJSON(ev.Data):
+	case validJSON(ev.Data, jsondepth.Limit):
+	case jsondepth.Exceeds(ev.Content(), jsondepth.Limit):
+		return surehook.Invalid("data", jsondepth.Rule)
+	case !validJSON(ev.Data, jsondepth.Limit+1): // the stored form of a CloudEvent adds a level
 		return surehook.Invalid("data", "must be one JSON value")
 	}
 	for _, f := range [...]struct{ name, value string }{{"tenant_id", ev.Tenant}, {"identity_id", ev.Identity}, {"owner", ev.Owner}} {

@@ -20,7 +20,7 @@ func FuzzValidJSON(f *testing.F) {
 		if len(data) > 8<<10 {
 			return
 		}
-		if got, want := validJSON(data), json.Valid(data); got != want {
+		if got, want := validJSON(data, maxDepth), json.Valid(data); got != want {
 			t.Errorf("%q: %t, the standard library says %t", data, got, want)
 		}
 	})

@@ -5,12 +5,9 @@ import (
 	"math/bits"
 )
 
-// maxDepth is the nesting limit of encoding/json.
-const maxDepth = 10000
-
-// validJSON accepts exactly what json.Valid accepts, several times faster. Its
+// validJSON is a faster json.Valid with a nesting limit of maxDepth. Its
 // helpers return the index after the token at i, or -1 if the token is invalid.
-func validJSON(b []byte) bool {
+func validJSON(b []byte, maxDepth int) bool {
 	closers := make([]byte, 0, 32) // the brackets that end the open containers
 	for i := 0; ; {
 		if n := len(closers); n > 0 && closers[n-1] == '}' {

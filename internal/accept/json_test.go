@@ -9,11 +9,14 @@ import (
 	"github.com/tidwall/gjson"
 )
 
+// maxDepth is the nesting limit of encoding/json.
+const maxDepth = 10000
+
 const everyToken = ` {"a" : [1, -0.5e+10, 20E3, true, false, null, {}, [ ]], "longer than a word é": {"":"\u00aF\n\\\"/"}} `
 
 func compareValidators(t *testing.T, b []byte) {
 	t.Helper()
-	if got := validJSON(b); got != json.Valid(b) || len(b) <= 8<<10 && got != gjson.ValidBytes(b) {
+	if got := validJSON(b, maxDepth); got != json.Valid(b) || len(b) <= 8<<10 && got != gjson.ValidBytes(b) {
 		t.Fatalf("validJSON(%.200q) = %v", b, got)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/jsondepth"
 )
 
 // problem is the API's refusal.
@@ -120,7 +121,7 @@ func (v *visit) ask(method, path string, body, out any, header ...string) error 
 	if out == nil {
 		return nil
 	}
-	return json.Unmarshal(rec.body.Bytes(), out)
+	return jsondepth.Unmarshal(rec.body.Bytes(), out)
 }
 
 // get reads one thing.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/jsondepth"
 )
 
 // event is an event as the API shows it.
@@ -178,6 +179,9 @@ func (v *visit) missed() error {
 // shownData bounds how much of an event's data a page shows; the rest is a file.
 const shownData = 24 << 10
 
+// indentedDepth limits pretty-printing, whose output grows with the square of the depth.
+const indentedDepth = 64
+
 // eventPage is an event's way.
 type eventPage struct {
 	Event      event
@@ -215,7 +219,7 @@ func (v *visit) event() error {
 	}
 	p.Data = inert(strings.ToValidUTF8(string(data), "\uFFFD"))
 	var pretty bytes.Buffer
-	if !p.Cut && json.Indent(&pretty, e.Data, "", "  ") == nil {
+	if !p.Cut && !jsondepth.Exceeds(e.Data, indentedDepth) && json.Indent(&pretty, e.Data, "", "  ") == nil {
 		p.Pretty = inert(pretty.String())
 	}
 	q := only(v.r.URL.Query(), "tenant_id")

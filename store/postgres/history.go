@@ -3,13 +3,13 @@ package postgres
 import (
 	"cmp"
 	"context"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/eventtype"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -86,9 +86,9 @@ func eventQuery(f surehook.EventFilter, p surehook.Page) (string, []any) {
 	if f.Subject != "" {
 		q.add(`position(? IN e.subjects) > 0`, row.Item(f.Subject))
 	}
-	switch prefix, ok := strings.CutSuffix(f.Type, ".*"); {
+	switch prefix, ok := eventtype.Prefix(f.Type); {
 	case ok:
-		q.add(`starts_with(e.type, ?)`, prefix+".")
+		q.add(`starts_with(e.type, ?)`, prefix)
 	case f.Type != "":
 		q.add(`e.type = ?`, f.Type)
 	}

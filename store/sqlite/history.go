@@ -3,12 +3,12 @@ package sqlite
 import (
 	"context"
 	"encoding/json"
-	"strings"
 
 	"github.com/ncruces/go-sqlite3"
 	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/eventtype"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -89,9 +89,9 @@ func eventQuery(f surehook.EventFilter, low, high int64, limit int) (string, []a
 	if f.Subject != "" {
 		q.add(`instr(e.subjects, ?) > 0`, row.Item(f.Subject))
 	}
-	switch prefix, ok := strings.CutSuffix(f.Type, ".*"); {
+	switch prefix, ok := eventtype.Prefix(f.Type); {
 	case ok:
-		q.add(`e.type >= ? AND e.type < ?`, prefix+".", prefix+"/") // '/' follows '.'
+		q.add(`e.type >= ? AND e.type < ?`, prefix, prefix+"\x7f") // types are printable ASCII
 	case f.Type != "":
 		q.add(`e.type = ?`, f.Type)
 	}
