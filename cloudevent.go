@@ -24,7 +24,7 @@ type CloudEvent struct {
 	Time            string // RFC 3339, as it was given
 	DataContentType string
 	DataSchema      string
-	Extensions      map[string]any // string, bool or int64
+	Extensions      map[string]any // string, bool or int64; also the original id and type if the event has aliases for them
 	Content         []byte         // JSON; nil: none. With Base64 a JSON string
 	Base64          bool
 }

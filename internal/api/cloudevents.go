@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/jsondepth"
 )
 
 // CloudEvents 1.0 by its HTTP binding and JSON format, into events of ours. What
@@ -84,7 +86,7 @@ func cloudBatch(body []byte) ([][]byte, error) {
 	if err == nil {
 		out, err = cut(v)
 	}
-	if err != nil {
+	if err != nil || len(out) == 0 { // an empty batch is valid
 		return nil, bodyError(err)
 	}
 	return counted(out, "body")
@@ -208,7 +210,7 @@ func (c *cloud) attribute(name string, v any) {
 		c.filled(name, v, &c.out.Subject)
 	case "time":
 		if c.filled(name, v, &c.out.Time) {
-			c.at(name, c.out.Time, &c.ev.OccurredAt)
+			c.at(name, strings.ToUpper(c.out.Time), &c.ev.OccurredAt) // RFC 3339 allows t and z
 		}
 	case "datacontenttype":
 		if c.filled(name, v, &c.out.DataContentType) {
@@ -326,10 +328,10 @@ func (c *cloud) finish() {
 		c.refuse("data", "must be a string where datacontenttype isn't JSON")
 	}
 	if c.out.Subject != "" {
-		c.ev.Subjects = append(c.ev.Subjects, c.out.Subject)
+		c.ev.Subjects = append(c.ev.Subjects, subjectAlias(c.out.Subject))
 	}
 	for _, s := range c.subjects {
-		if !slices.Contains(c.ev.Subjects, s) {
+		if s = subjectAlias(s); !slices.Contains(c.ev.Subjects, s) {
 			c.ev.Subjects = append(c.ev.Subjects, s)
 		}
 	}
@@ -339,6 +341,7 @@ func (c *cloud) finish() {
 	if trace, ok := c.out.Extensions["traceparent"].(string); ok && c.ev.Trace == "" {
 		c.ev.Trace = trace
 	}
+	c.applyAliases()
 	c.ev.Data = c.out.Form()
 }
 
@@ -371,21 +374,21 @@ func (d *decoder) cloudHeaders(h http.Header, body []byte, ev *surehook.Event) {
 }
 
 // body takes the data of binary mode: JSON as it stands, text as a string, and
-// everything else in base64.
+// everything else in base64. A body without a Content-Type is JSON if it parses.
 func (c *cloud) body(body []byte) {
 	ct := c.out.DataContentType
 	media, params, err := mime.ParseMediaType(ct)
 	charset := strings.ToLower(params["charset"])
 	utf := charset == "" || charset == "utf-8" || charset == "us-ascii"
-	trimmed := strings.Trim(string(body), " \t\r\n")
+	trimmed := bytes.Trim(bytes.TrimPrefix(body, []byte("\ufeff")), " \t\r\n")
 	switch {
 	case err != nil && ct != "" || len(body) == 0: // the first is refused already
-	case ct == "" || jsonMedia(ct):
-		if !utf || trimmed == "" || !json.Valid(body) {
-			c.refuse("data", "must be one JSON value in UTF-8, as its Content-Type says (none means JSON)")
-			return
-		}
-		c.out.Content = []byte(trimmed)
+	case (ct == "" || jsonMedia(ct)) && utf && json.Valid(trimmed) && utf8.Valid(trimmed):
+		c.out.Content = trimmed
+	case jsonMedia(ct) && jsondepth.Exceeds(trimmed, jsondepth.Limit):
+		c.refuse("data", jsondepth.Rule)
+	case jsonMedia(ct):
+		c.refuse("data", "must be one JSON value in UTF-8, as its Content-Type says")
 	case utf && utf8.Valid(body) && (strings.HasPrefix(media, "text/") || strings.HasSuffix(media, "+xml") || media == "application/xml"):
 		c.out.Content, err = json.Marshal(string(body))
 		if err != nil {
@@ -440,10 +443,10 @@ func unquoteHeader(v string) string {
 type CloudEventInput struct {
 	_               struct{}        `additionalProperties:"true"`
 	SpecVersion     string          `json:"specversion" enum:"1.0"`
-	ID              string          `json:"id" maxLength:"200" doc:"At most 200 of A-Z a-z 0-9 _ : -; the webhook-id"`
+	ID              string          `json:"id" maxLength:"4096" doc:"Identifies the event together with source. It is also the webhook-id if it is a valid event id that no other source has used"`
 	Source          string          `json:"source" doc:"A URI reference"`
-	Type            string          `json:"type" maxLength:"128" doc:"Dotted name, as of other events"`
-	Subject         string          `json:"subject,omitempty" doc:"The first of the event's subjects"`
+	Type            string          `json:"type" maxLength:"4096" doc:"Gets an alias if it is not a valid event type"`
+	Subject         string          `json:"subject,omitempty" doc:"The first of the event's subjects; at most 4096 bytes"`
 	Time            *time.Time      `json:"time,omitempty" doc:"The event's occurred_at"`
 	DataContentType string          `json:"datacontenttype,omitempty" doc:"Data is a string where it isn't JSON"`
 	DataSchema      string          `json:"dataschema,omitempty"`

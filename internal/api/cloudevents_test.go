@@ -111,7 +111,7 @@ func TestCloudEventData(t *testing.T) {
 func TestCloudEventsAreRefusedByName(t *testing.T) {
 	s := open(t)
 	for members, path := range map[string]string{
-		``: "id", `,"id":"a.b"`: "id", `,"id":""`: "id", `,"id":7`: "id", `,"id":null`: "id", `,"id":"` + strings.Repeat("x", 201) + `"`: "id", `,"id":"a b"`: "id", `,"id":"é"`: "id",
+		``: "id", `,"id":""`: "id", `,"id":7`: "id", `,"id":null`: "id", `,"id":"` + strings.Repeat("x", 4097) + `"`: "id", `,"id":"a\nb"`: "id",
 		`,"id":"a","specversion":"0.3"`: "specversion", `,"id":"a","Subject":"x"`: "Subject", `,"id":"a","a_b":"x"`: "a_b", `,"id":"a","":"x"`: "", `,"id":"a","x":{}`: "x",
 		`,"id":"a","x":[1]`: "x", `,"id":"a","x":1.5`: "x", `,"id":"a","x":2147483648`: "x", `,"id":"a","x":tru`: "x", `,"id":"a","x":01`: "x", `,"id":"a","x":"\ud800"`: "x",
 		`,"id":"a","subject":""`: "subject", `,"id":"a","subject":"\u0000"`: "subjects[0]", `,"id":"a","time":"yesterday"`: "time", `,"id":"a","time":7`: "time",
@@ -140,7 +140,7 @@ func TestCloudEventsAreRefusedByName(t *testing.T) {
 			t.Errorf("%s in a batch: %d %s, want %s", members, a.Status, a.Raw, want)
 		}
 	}
-	for body, path := range map[string]string{`{}`: "specversion", `{"specversion":"1.0"}`: "source", `[]`: "body", `"x"`: "body", `{"a":1} x`: "body", ``: "body", "\xef\xbb\xbf{}": "body"} {
+	for body, path := range map[string]string{`{}`: "specversion", `{"specversion":"1.0"}`: "source", `[]`: "body", `"x"`: "body", `{"a":1} x`: "body", ``: "body", "\xef\xbb\xbf{}": "specversion"} {
 		s.cloud(body).refused(400, surehook.InvalidRequest, path)
 	}
 	if list := s.admin("GET", "/v1/events", ""); strings.Contains(string(list.Raw), `"id"`) {
@@ -156,7 +156,6 @@ func TestBinaryCloudEventsAreRefusedByName(t *testing.T) {
 	good := []string{"ce-specversion", "1.0", "ce-id", "a"}
 	post(`1`).refused(400, surehook.InvalidRequest, "specversion")
 	post(`1`, "ce-specversion", "1.0").refused(400, surehook.InvalidRequest, "id")
-	post(`1`, "ce-specversion", "1.0", "ce-id", "a.b").refused(400, surehook.InvalidRequest, "id")
 	for _, c := range [][3]string{{"ce-specversion", "1.1", "specversion"}, {"ce-data", "x", "data"}, {"ce-datacontenttype", "text/plain", "datacontenttype"}, {"ce-a_b", "x", "a_b"}, {"ce-summary", "%ff", "summary"},
 		{"ce-subjects", ",", "subjects"}, {"ce-terminal", "1", "terminal"}, {"ce-time", "x", "time"}, {"Content-Type", ";", "datacontenttype"}, {"ce-id", "%00", "id"}} {
 		post(`1`, append(slices.Clone(good), c[0], c[1])...).refused(400, surehook.InvalidRequest, c[2])
@@ -194,8 +193,8 @@ func TestCloudEventHeaderValues(t *testing.T) {
 func TestCloudEventBatch(t *testing.T) {
 	s := open(t)
 	const media = "application/cloudevents-batch+json"
-	a := s.admin("POST", "/v1/events/batch", `[{"specversion":"1.0","id":"a","source":"/s","type":"t","data":1}, {"specversion":"1.0","id":"a","source":"/other","type":"t","data":1},
-		{"specversion":"1.0","id":"b.c","source":"/s","type":"t"}, {"specversion":"1.0","id":"d","source":"/s","type":"t","tenantid":"acme"}, 7]`, "Content-Type", media)
+	a := s.admin("POST", "/v1/events/batch", `[{"specversion":"1.0","id":"a","source":"/s","type":"t","data":1}, {"specversion":"1.0","id":"a","source":"/s","type":"t","data":2},
+		{"specversion":"1.0","id":"","source":"/s","type":"t"}, {"specversion":"1.0","id":"d","source":"/s","type":"t","tenantid":"acme"}, 7]`, "Content-Type", media)
 	var got struct {
 		Results []struct {
 			ID    string
@@ -213,7 +212,7 @@ func TestCloudEventBatch(t *testing.T) {
 	if ev := s.admin("GET", "/v1/events/d?tenant_id=acme", ""); ev.field("tenant_id") != "acme" {
 		t.Errorf("%s", ev.Raw)
 	}
-	for body, path := range map[string]string{`[]`: "body", `{}`: "body", `[1`: "body", `[1] 2`: "body", `[` + strings.Repeat("1,", 1000) + `1]`: "body"} {
+	for body, path := range map[string]string{`{}`: "body", `[1`: "body", `[1] 2`: "body", `[` + strings.Repeat("1,", 1000) + `1]`: "body"} {
 		s.admin("POST", "/v1/events/batch", body, "Content-Type", media).refused(400, surehook.InvalidRequest, path)
 	}
 }

@@ -81,7 +81,7 @@ func Render(e *surehook.Event, env surehook.Envelope, id string) []byte {
 		return append(b, '}')
 	case surehook.EnvelopeCloudEvents:
 		if attributes, content, base64, ok := surehook.SplitCloudEvent(e.Data); ok {
-			return cameSo(b, e, id, attributes, content, base64)
+			return originalCloudEvent(b, e, id, attributes, content, base64)
 		}
 		b = append(b, `{"specversion":"1.0",`...)
 		b = member(b, "id", id)
@@ -103,23 +103,6 @@ func Render(e *surehook.Event, env surehook.Envelope, id string) []byte {
 	b = member(append(b, ','), "timestamp", Timestamp(e.OccurredAt))
 	b = append(b, `,"data":`...)
 	return append(append(b, data...), '}')
-}
-
-// cameSo is the CloudEvent that an event came as. Only its id may be another one.
-func cameSo(b []byte, e *surehook.Event, id string, attributes, content []byte, base64 bool) []byte {
-	b = append(b, `{"specversion":"1.0",`...)
-	b = member(b, "id", id)
-	b = member(append(b, ','), "type", e.Type)
-	b = append(append(b, ','), attributes[1:len(attributes)-1]...)
-	switch {
-	case content == nil:
-		return append(b, '}')
-	case base64:
-		b = append(b, `,"data_base64":`...)
-	default:
-		b = append(b, `,"data":`...)
-	}
-	return append(append(b, content...), '}')
 }
 
 // PylotaVersion is the envelope's api_version unless the operator sets another one.
@@ -150,14 +133,6 @@ func orNull(b []byte, name, value string) []byte {
 
 // Timestamp is how times stand in bodies: RFC 3339, UTC, milliseconds.
 func Timestamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
-
-// source is the event's producer, as CloudEvents wants one.
-func source(e *surehook.Event) string {
-	if e.Tenant == "" {
-		return "surehook"
-	}
-	return "surehook/" + e.Tenant
-}
 
 func member(b []byte, name, value string) []byte {
 	b = append(b, '"')
