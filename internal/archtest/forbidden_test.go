@@ -1,7 +1,6 @@
 package archtest
 
 import (
-	"fmt"
 	"path"
 	"slices"
 	"strings"
