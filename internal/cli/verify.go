@@ -75,8 +75,8 @@ func parseCaptured(raw []byte) (*captured, error) {
 	case n == len(body):
 	case n > len(body):
 		return nil, fmt.Errorf("the body has %d bytes, and Content-Length says %d: it isn't whole", len(body), n)
-	case strings.TrimRight(string(body[n:]), "\r\n") == "":
-		r.body, r.note = body[:n], "line breaks past Content-Length were left out"
+	case strings.TrimSpace(string(body[n:])) == "":
+		r.body, r.note = body[:n], "line breaks and spaces past Content-Length were left out"
 	default:
 		r.note = fmt.Sprintf("the body has %d bytes, and Content-Length says %d", len(body), n)
 	}

@@ -84,24 +84,25 @@ func Decode(raw []byte) ([]byte, error) {
 // NewReader is the streaming form of Decode. It reads nothing before the first Read
 // and has no size limit, so the caller must bound each record. An incomplete UTF-16
 // character becomes U+FFFD.
-func NewReader(r io.Reader) io.Reader { return &reader{raw: bufio.NewReader(r)} }
+func NewReader(r io.Reader) io.Reader { return &reader{source: r} }
 
 type reader struct {
-	raw     *bufio.Reader
+	source  io.Reader
 	decoded io.Reader
 }
 
 func (r *reader) Read(p []byte) (int, error) {
 	if r.decoded == nil {
-		head, err := r.raw.Peek(4)
+		raw := bufio.NewReaderSize(r.source, max(len(p), 4096)) // so that the first read is not cut short
+		head, err := raw.Peek(4)
 		if err != nil && !errors.Is(err, io.EOF) {
 			return 0, err
 		}
-		r.decoded = r.raw
+		r.decoded = raw
 		if enc := Detect(head); enc.Wide() {
-			r.decoded = wideEncodings[enc].NewDecoder().Reader(r.raw)
+			r.decoded = wideEncodings[enc].NewDecoder().Reader(raw)
 		} else if enc == UTF8BOM {
-			_, _ = r.raw.Discard(len(BOM)) // Peek has buffered these bytes
+			_, _ = raw.Discard(len(BOM)) // Peek has buffered these bytes
 		}
 	}
 	return r.decoded.Read(p)

@@ -1,0 +1,33 @@
+package pgdsn
+
+import (
+	"fmt"
+	"os"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/surehook/surehook/internal/pgserver"
+)
+
+func TestMain(m *testing.M) { os.Exit(pgserver.Suite{M: m}.Run()) }
+
+func TestConnectsWithLibpqKeywords(t *testing.T) {
+	c, err := pgx.ParseConfig(pgserver.Database(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg, err := Parse(fmt.Sprintf("host='%s,%[1]s' port=%d user='%s' password='%s' dbname='%s' keepalives_idle=30 gssencmode=disable fallback_application_name=fallback",
+		c.Host, c.Port, c.User, c.Password, c.Database))
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn, err := pgx.ConnectConfig(t.Context(), cfg.ConnConfig)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = conn.Close(t.Context()) }()
+	if name := conn.PgConn().ParameterStatus("application_name"); name != "fallback" {
+		t.Errorf("application_name is %q", name)
+	}
+}
