@@ -34,6 +34,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/accept"
+	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/dispatch"
 	"github.com/surehook/surehook/internal/egress"
 	"github.com/surehook/surehook/internal/fanout"
@@ -207,6 +208,9 @@ func New(opt Options) (*Engine, error) {
 		entropy: newEntropy(opt.Entropy), outbox: make(chan struct{}, 1), stale: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 		ended: make(chan struct{}, 1), erased: make(chan struct{}, 1), kept: make(chan struct{}, 1)}
 	e.ctx, e.cancel = context.WithCancel(context.Background())
+	if store, builtIn := credential.Find(e.ctx, e.store); builtIn {
+		store.SetDefaultKeys(keys) // endpoints can be managed before Start
+	}
 	e.handoff = newHandoff(opt.Handoff, opt.Logger)
 	e.disp = dispatch.New(dispatch.Options{Store: opt.Store, Client: client, Keyring: keys, Logger: opt.Logger, Now: opt.Now,
 		Random: opt.Random, NewID: e.newULID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace,
@@ -286,6 +290,7 @@ func (e *Engine) start(ctx context.Context) error {
 	if e.idKey, err = e.keys.Setting(ctx, e.store, seal.EventIDKey, e.opt.KeyLost); err != nil {
 		return err
 	}
+	e.sealCredentials(ctx)
 	if err := e.loadTenants(ctx); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/hex"
@@ -61,7 +62,7 @@ type Webhook struct {
 // again.
 func (e *Engine) CreateWebhook(ctx context.Context, w Webhook, by Actor) (*surehook.Endpoint, string, error) {
 	ep := e.endpoint(e.NewID("whk"), w)
-	if err := e.checkEndpoint(ep); err != nil {
+	if err := cmp.Or(e.checkEndpoint(ep), checkHeaders(w.Headers)); err != nil {
 		return nil, "", err
 	}
 	if ep.Pulled() {
@@ -209,6 +210,11 @@ type Patch struct {
 // UpdateWebhook changes an endpoint. A new URL disables it until a test has
 // passed; enabling it resets its count of failures.
 func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor) (*surehook.Endpoint, error) {
+	if p.Headers != nil {
+		if err := checkHeaders(*p.Headers); err != nil {
+			return nil, err
+		}
+	}
 	if p.URL != nil {
 		ep, err := e.store.Endpoint(ctx, id)
 		if err != nil {
@@ -467,9 +473,6 @@ func (e *Engine) checkEndpoint(ep *surehook.Endpoint) error {
 		if i := slices.IndexFunc(list, func(s string) bool { return s == "" || len(s) > 256 }); i >= 0 {
 			return surehook.Invalid(fmt.Sprintf("%s[%d]", name, i), "must be 1 to 256 bytes")
 		}
-	}
-	if err := checkHeaders(ep.Headers); err != nil {
-		return err
 	}
 	return checkLimits(ep.Limits)
 }

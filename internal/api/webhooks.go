@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"net/url"
 	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/credential"
 )
 
 // Limits override the profile's, within bounds.
@@ -85,7 +85,7 @@ type WebhookView struct {
 	TenantID            text              `json:"tenant_id"`
 	PartnerID           text              `json:"partner_id"`
 	Target              string            `json:"target" enum:"webhook,pull" doc:"pull: events wait in an inbox until they are pulled"`
-	URL                 string            `json:"url" doc:"Empty with target pull; with its query hidden from keys that can't manage webhooks"`
+	URL                 string            `json:"url" doc:"Empty with target pull. The query and token-like path segments are hidden from keys without webhooks:manage"`
 	Description         string            `json:"description"`
 	EventTypes          []string          `json:"event_types"`
 	Subjects            []string          `json:"subjects,omitempty"`
@@ -132,33 +132,19 @@ func ordering(ordered bool) string {
 	return "none"
 }
 
-const hidden = "[hidden]"
-
-// viewWebhook shows an endpoint. A URL's query and headers may hold the
+// viewWebhook shows an endpoint. A URL and headers may hold the
 // receiver's own secrets, so only keys that manage webhooks see them.
 func (s *server) viewWebhook(c *call, e *surehook.Endpoint) WebhookView {
-	v := WebhookView{ID: e.ID, Scope: string(e.Scope()), TenantID: text(e.Tenant), PartnerID: text(e.Partner), Target: target(e), URL: e.URL, Description: e.Description,
+	v := WebhookView{ID: e.ID, Scope: string(e.Scope()), TenantID: text(e.Tenant), PartnerID: text(e.Partner), Target: target(e), Description: e.Description,
 		EventTypes: e.EventTypes, Subjects: e.Subjects, IdentityIDs: e.Identities, Profile: e.Profile, Envelope: string(engine.Envelope(e)),
-		Signature: e.Signature, Headers: e.Headers, Limits: viewLimits(e.Limits), Effective: viewLimits(s.e.EffectiveLimits(e)), Ordering: ordering(e.Ordered), Enabled: e.Enabled, Paused: e.Limits.Paused, DisabledReason: text(e.DisabledReason),
+		Signature: e.Signature, Limits: viewLimits(e.Limits), Effective: viewLimits(s.e.EffectiveLimits(e)), Ordering: ordering(e.Ordered), Enabled: e.Enabled, Paused: e.Limits.Paused, DisabledReason: text(e.DisabledReason),
 		ConsecutiveFailures: e.Health.ConsecutiveFailures, FirstFailureAt: stamp(e.Health.FirstFailureAt), LastFailureAt: stamp(e.Health.LastFailureAt), LastSuccessAt: stamp(e.Health.LastSuccessAt),
 		PreviousSecretUntil: stamp(e.Secrets.PreviousUntil), CreatedAt: stamp(e.CreatedAt), UpdatedAt: stamp(e.UpdatedAt), Urgency: e.Urgency}
 	v.Adaptive, v.Legacy = s.e.Adaptive(e), e.Limits.LegacyConcurrency
 	if v.Legacy {
 		v.Limits.Concurrency = 0 // a client that sends these limits back must not turn the cap into a chosen one
 	}
-	if c.may(surehook.PermWebhooksManage) {
-		return v
-	}
-	if u, err := url.Parse(e.URL); err == nil && (u.RawQuery != "" || u.User != nil) {
-		u.RawQuery, u.User = hidden, nil
-		v.URL = u.String()
-	}
-	if v.Headers != nil {
-		v.Headers = make(map[string]string, len(e.Headers))
-		for name := range e.Headers {
-			v.Headers[name] = hidden
-		}
-	}
+	v.URL, v.Headers = credential.Display(e.URL, e.Headers, c.may(surehook.PermWebhooksManage))
 	return v
 }
 

@@ -58,7 +58,8 @@ func Move(ctx context.Context, cfg config.Config, from string, progress move.Pro
 	if cfg.Database == "" {
 		return out, surehook.Errorf(surehook.InvalidRequest, "--to must be postgres://user:password@host:5432/name, here or in SUREHOOK_DATABASE")
 	}
-	if _, err := sourceFile(cfg, from); err != nil {
+	file, err := sourceFile(cfg, from)
+	if err != nil {
 		return out, err // before the target is given a schema
 	}
 	dst, err := postgres.OpenTarget(ctx, cfg.Database, postgres.Options{Schema: cfg.DatabaseSchema, MaxConns: 2, Logger: slog.New(slog.DiscardHandler)})
@@ -66,6 +67,7 @@ func Move(ctx context.Context, cfg config.Config, from string, progress move.Pro
 		return out, err
 	}
 	defer dst.Close()
+	sealBeforeMove(ctx, cfg, file)
 	src, path, err := openSource(ctx, cfg, from)
 	if err != nil {
 		return out, err

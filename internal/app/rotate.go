@@ -15,6 +15,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/dispatch"
 	"github.com/surehook/surehook/internal/seal"
 )
@@ -100,7 +101,10 @@ func RotateMaster(ctx context.Context, cfg config.Config, online bool, entropy i
 	if _, err := r.ring.Setting(ctx, store, seal.EventIDKey, false); err != nil && !errors.Is(err, seal.ErrOtherKey) {
 		return out, err
 	}
-	return out, r.prune(ctx, path, keys, &out)
+	if err := r.prune(ctx, path, keys, &out); err != nil {
+		return out, err
+	}
+	return out, sealCredentials(ctx, store, r.ring) // last: from here on, the store returns decrypted credentials
 }
 
 func currentKeys(cfg config.Config, path string) ([][]byte, error) {
@@ -145,7 +149,7 @@ func (r *rotation) load(ctx context.Context, keys [][]byte) (err error) {
 			case stale:
 				r.old++
 			}
-			for _, s := range []string{ep.Secrets.Current, ep.Secrets.Previous} {
+			for _, s := range append(credential.Ciphertexts(ep), ep.Secrets.Current, ep.Secrets.Previous) {
 				if id, err := seal.KeyID(s); err == nil {
 					r.used[id] = true
 				}
@@ -165,12 +169,15 @@ func (r *rotation) bring(ep *surehook.Endpoint) (changed bool, err error) {
 	return changed, err
 }
 
-func (r *rotation) sealed(ep *surehook.Endpoint) (s surehook.Secrets, changed bool, err error) {
-	s = ep.Secrets
+func (r *rotation) sealed(ep *surehook.Endpoint) (s surehook.Endpoint, changed bool, err error) {
+	s = *ep
+	if changed, err = credential.Reseal(r.ring, &s); err != nil {
+		return s, false, err
+	}
 	for _, x := range []struct {
 		column string
 		text   *string
-	}{{dispatch.CurrentColumn, &s.Current}, {dispatch.PreviousColumn, &s.Previous}} {
+	}{{dispatch.CurrentColumn, &s.Secrets.Current}, {dispatch.PreviousColumn, &s.Secrets.Previous}} {
 		if *x.text == "" {
 			continue
 		}
@@ -227,7 +234,7 @@ func (r *rotation) reseal(ctx context.Context) error {
 func (r *rotation) one(ctx context.Context, ep *surehook.Endpoint) error {
 	_, err := r.store.UpdateEndpoint(ctx, ep.ID, func(now *surehook.Endpoint) error {
 		s, _, err := r.sealed(now)
-		now.Secrets = s
+		*now = s
 		return err
 	}, nil)
 	if err != nil {

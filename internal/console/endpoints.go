@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/surehook/surehook/internal/core/credential"
 )
 
 // limits are an endpoint's, as the API shows them.
@@ -89,28 +91,18 @@ func (e endpoint) Host() string {
 	return u.Host
 }
 
-// Path is the rest of it.
+// Path is the URL's path without tokens.
 func (e endpoint) Path() string {
-	u, err := url.Parse(string(e.URL))
+	u, err := url.Parse(credential.MaskURL(string(e.URL)))
 	if err != nil {
 		return ""
 	}
 	return u.EscapedPath()
 }
 
-// Address is the URL without what may hold a secret of the receiver's: its query, and who
-// signs in there.
+// Address is the URL without the receiver's credentials.
 func (e endpoint) Address() string {
-	u, err := url.Parse(string(e.URL))
-	if err != nil {
-		address, _, _ := strings.Cut(string(e.URL), "?")
-		return address
-	}
-	u.User, u.Fragment = nil, ""
-	if u.RawQuery != "" {
-		u.RawQuery = "…"
-	}
-	return u.String()
+	return strings.ReplaceAll(credential.MaskURL(string(e.URL)), credential.Hidden, "…")
 }
 
 // Session is the page of the session whose inbox it feeds.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/egress"
 	"github.com/surehook/surehook/internal/retry"
 	"github.com/surehook/surehook/profile"
@@ -46,7 +47,11 @@ func (d *Dispatcher) send(ctx context.Context, r *route, p *parcel, number int) 
 	a.Phases = surehook.Phases{Resolve: res.Phases.Resolve, Connect: res.Phases.Connect, TLS: res.Phases.TLS,
 		Write: res.Phases.Write, Wait: res.Phases.Wait, Read: res.Phases.Read}
 	if res.Code != surehook.OK && len(res.Body) > 0 {
-		a.Response = append([]byte(nil), res.Body[:min(len(res.Body), excerpt)]...)
+		body := credential.Redact(string(res.Body), r.URL, r.Headers)
+		a.Response = []byte(body[:min(len(body), excerpt)])
+	}
+	if res.Status != 0 { // a redirect's message has the path that it leads to
+		a.Error = credential.Redact(a.Error, r.URL, r.Headers)
 	}
 	return a, res
 }

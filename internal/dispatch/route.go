@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/egress"
 	"github.com/surehook/surehook/internal/retry"
 	"github.com/surehook/surehook/profile"
@@ -96,6 +97,11 @@ func (d *Dispatcher) compile(e *surehook.Endpoint) *route {
 	}
 	if e.Deleted || e.Pulled() {
 		return r // nothing is sent
+	}
+	if len(credential.Ciphertexts(e)) > 0 {
+		r.broken, r.reason = surehook.SecretUnavailable, "the endpoint's URL or headers cannot be decrypted: restore the master key, or set them again"
+		d.log.Error(r.reason, "webhook_id", e.ID)
+		return r
 	}
 	var err error
 	if r.target, err = d.client.ParseURL(e.URL); err != nil {

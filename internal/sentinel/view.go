@@ -3,10 +3,10 @@ package sentinel
 import (
 	"cmp"
 	"fmt"
-	"net/url"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
 )
 
 // View is a sentinel as it is shown: without its secret.
@@ -61,7 +61,8 @@ func view(c Caller, ep *surehook.Endpoint) View {
 		v.Target = TargetView{Kind: TargetSession, SessionID: s.Session, Urgency: ep.Urgency}
 		return v
 	}
-	v.Target = TargetView{Kind: TargetWebhook, URL: shownURL(c, ep.URL), HasSecret: ep.Secrets.Current != "", SecretRedacted: true}
+	url, _ := credential.Display(ep.URL, nil, c.Manages)
+	v.Target = TargetView{Kind: TargetWebhook, URL: url, HasSecret: ep.Secrets.Current != "", SecretRedacted: true}
 	return v
 }
 
@@ -117,14 +118,4 @@ func stamp(t time.Time) int64 {
 		return 0
 	}
 	return t.UnixMilli()
-}
-
-// shownURL is a URL as a caller sees it.
-func shownURL(c Caller, raw string) string {
-	u, err := url.Parse(raw)
-	if c.Manages || err != nil || u.RawQuery == "" {
-		return raw
-	}
-	u.RawQuery = "[hidden]"
-	return u.String()
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -152,7 +153,7 @@ func (s *Store) lockEndpoint(ctx context.Context, tx pgx.Tx, id string) (int64, 
 }
 
 func (s *Store) endpointByKey(ctx context.Context, tx pgx.Tx, key int64) (*surehook.Endpoint, error) {
-	return one(ctx, tx, "webhook", scanEndpoint, s.q(`SELECT `+endpointColumns+` WHERE e.key = $1`), key)
+	return one(ctx, tx, "webhook", s.readEndpoint, s.q(`SELECT `+endpointColumns+` WHERE e.key = $1`), key)
 }
 
 // putEndpoint writes the row, its secrets, the audit entry and the new
@@ -160,6 +161,9 @@ func (s *Store) endpointByKey(ctx context.Context, tx pgx.Tx, key int64) (*sureh
 func (s *Store) putEndpoint(ctx context.Context, tx pgx.Tx, e *surehook.Endpoint, now int64, a *surehook.AuditEntry) error {
 	limits, err := row.Limits(e.Limits)
 	if err != nil {
+		return err
+	}
+	if e, err = s.storedForm(ctx, tx, e); err != nil {
 		return err
 	}
 	if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.endpoints SET version = $2, tenant = $3, partner = $4, url = $5, description = $6, event_types = $7,
@@ -231,12 +235,15 @@ func (s *Store) DeleteEndpoint(ctx context.Context, id string, a *surehook.Audit
 
 // Endpoint implements surehook.Endpoints.
 func (s *Store) Endpoint(ctx context.Context, id string) (*surehook.Endpoint, error) {
-	return find(ctx, s, "webhook", scanEndpoint, `SELECT `+endpointColumns+` WHERE e.id = $1 AND NOT e.deleted`, id)
+	return find(ctx, s, "webhook", s.readEndpoint, `SELECT `+endpointColumns+` WHERE e.id = $1 AND NOT e.deleted`, id)
 }
 
 // Tombstone implements surehook.Endpoints.
 func (s *Store) Tombstone(ctx context.Context, key int64) (*surehook.Endpoint, error) {
-	return find(ctx, s, "webhook", scanEndpoint, `SELECT `+endpointColumns+` WHERE e.key = $1 AND e.deleted`, key)
+	if credential.Provide(ctx, credential.Store{Vault: &s.vault, SealExisting: s.sealExisting}) {
+		return nil, notFound("webhook")
+	}
+	return find(ctx, s, "webhook", s.readEndpoint, `SELECT `+endpointColumns+` WHERE e.key = $1 AND e.deleted`, key)
 }
 
 // ListEndpoints implements surehook.Endpoints, newest first.
@@ -263,7 +270,7 @@ func (s *Store) ListEndpoints(ctx context.Context, f surehook.EndpointFilter, p 
 		q.add(row.StateSQL+` = ?`, string(f.State))
 	}
 	if f.Search != "" {
-		q.add(`strpos(lower((e.id || ' ' || e.description || ' ' || split_part(e.url, chr(63), 1)) COLLATE "C"), lower(?::text COLLATE "C")) > 0`, f.Search)
+		q.add(`strpos(lower((e.id || ' ' || e.description || ' ' || split_part(split_part(e.url, '#', 1), chr(63), 1)) COLLATE "C"), lower(?::text COLLATE "C")) > 0`, f.Search)
 	}
 	if f.Inbox != 0 {
 		q.add(`e.inbox = ?`, f.Inbox)
@@ -280,7 +287,7 @@ func (s *Store) ListEndpoints(ctx context.Context, f surehook.EndpointFilter, p 
 			q.add(x[0]+` = ?`, x[1])
 		}
 	}
-	return list(ctx, s, scanEndpoint, `SELECT `+endpointColumns+q.where()+` ORDER BY e.key DESC`+q.limit(p), q.args...)
+	return list(ctx, s, s.readEndpoint, `SELECT `+endpointColumns+q.where()+` ORDER BY e.key DESC`+q.limit(p), q.args...)
 }
 
 // Changes implements surehook.Endpoints.
@@ -292,7 +299,7 @@ func (s *Store) Changes(ctx context.Context, version int64) ([]*surehook.Endpoin
 		if err != nil || now == version {
 			return err
 		}
-		out, err = collect(ctx, tx, scanEndpoint, s.q(`SELECT `+endpointColumns+` WHERE e.changed > $1 ORDER BY e.key`), version)
+		out, err = collect(ctx, tx, s.readEndpoint, s.q(`SELECT `+endpointColumns+` WHERE e.changed > $1 ORDER BY e.key`), version)
 		return err
 	})
 	return out, now, err

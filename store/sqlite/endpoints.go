@@ -7,6 +7,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -89,6 +90,7 @@ func (s *Store) UpdateEndpoint(_ context.Context, id string, change func(*sureho
 		if err != nil {
 			return err
 		}
+		s.vault.Open(e)
 		if refused = change(e); refused != nil {
 			return refused
 		}
@@ -115,6 +117,7 @@ func (s *Store) UpdateEndpoint(_ context.Context, id string, change func(*sureho
 	case err != nil:
 		return nil, err
 	}
+	s.vault.Open(e)
 	return e, nil
 }
 
@@ -123,6 +126,9 @@ func (s *Store) UpdateEndpoint(_ context.Context, id string, change func(*sureho
 func (s *Store) putEndpoint(c *conn, e *surehook.Endpoint, a *surehook.AuditEntry) error {
 	limits, err := row.Limits(e.Limits)
 	if err != nil {
+		return err
+	}
+	if e, err = s.vault.Sealed(e); err != nil {
 		return err
 	}
 	if _, err := c.exec(`UPDATE endpoints SET version = ?, tenant = ?, partner = ?, url = ?, description = ?, event_types = ?, subjects = ?,
@@ -189,16 +195,21 @@ func (s *Store) Endpoint(ctx context.Context, id string) (*surehook.Endpoint, er
 		e, err = liveEndpoint(c, id)
 		return err
 	})
+	s.vault.Open(e)
 	return e, err
 }
 
 // Tombstone implements surehook.Endpoints.
 func (s *Store) Tombstone(ctx context.Context, key int64) (*surehook.Endpoint, error) {
+	if credential.Provide(ctx, credential.Store{Vault: &s.vault, SealExisting: s.sealExisting}) {
+		return nil, notFound("webhook")
+	}
 	var e *surehook.Endpoint
 	err := s.read(ctx, func(c *conn) (err error) {
 		e, err = endpointBy(c, `e.key = ? AND e.deleted = 1`, key)
 		return err
 	})
+	s.vault.Open(e)
 	return e, err
 }
 
@@ -226,7 +237,7 @@ func (s *Store) ListEndpoints(ctx context.Context, f surehook.EndpointFilter, p 
 		q.add(row.StateSQL+` = ?`, string(f.State))
 	}
 	if f.Search != "" {
-		q.add(`instr(lower(e.id || ' ' || e.description || ' ' || substr(e.url, 1, instr(e.url || '?', '?') - 1)), lower(?)) > 0`, f.Search)
+		q.add(`instr(lower(e.id || ' ' || e.description || ' ' || substr(e.url, 1, instr(replace(e.url, '#', '?') || '?', '?') - 1)), lower(?)) > 0`, f.Search)
 	}
 	if f.Inbox != 0 {
 		q.add(`e.inbox = ?`, f.Inbox)
@@ -247,6 +258,7 @@ func (s *Store) ListEndpoints(ctx context.Context, f surehook.EndpointFilter, p 
 	err := s.read(ctx, func(c *conn) error {
 		return c.each(`SELECT `+endpointColumns+fromEndpoints+q.where()+` ORDER BY e.key DESC LIMIT ?`, q.with(row.PageSize(p)), func(st *sqlite3.Stmt) error {
 			e, err := scanEndpoint(st)
+			s.vault.Open(e)
 			out = append(out, e)
 			return err
 		})
@@ -264,6 +276,7 @@ func (s *Store) Changes(ctx context.Context, version int64) ([]*surehook.Endpoin
 		}
 		return c.each(`SELECT `+endpointColumns+fromEndpoints+` WHERE e.changed > ? ORDER BY e.key`, []any{version}, func(st *sqlite3.Stmt) error {
 			e, err := scanEndpoint(st)
+			s.vault.Open(e)
 			out = append(out, e)
 			return err
 		})

@@ -1,0 +1,47 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/surehook/surehook/internal/core/credential"
+)
+
+// sealRetryInterval is the time between attempts to seal existing credentials.
+const sealRetryInterval = 2 * time.Second
+
+// sealCredentials gives the verified keyring to the store and encrypts credentials
+// that an older release stored in clear text. If that is not possible yet, as during
+// a rolling upgrade, it continues in the background.
+func (e *Engine) sealCredentials(ctx context.Context) {
+	store, builtIn := credential.Find(ctx, e.store)
+	if !builtIn {
+		return
+	}
+	store.SetKeys(e.keys)
+	var previous error
+	attempt := func(ctx context.Context) bool {
+		n, err := store.SealExisting(ctx)
+		if n > 0 {
+			e.log.Info("sealed the stored credentials of endpoints", "endpoints", n)
+		}
+		if err != nil && !errors.Is(err, previous) && ctx.Err() == nil {
+			e.log.Warn("endpoint credentials cannot be sealed yet; retrying", "error", err)
+		}
+		previous = err
+		return err == nil
+	}
+	if attempt(ctx) {
+		return
+	}
+	e.bg.Go(func() {
+		for done := false; !done; done = attempt(e.ctx) {
+			select {
+			case <-e.ctx.Done():
+				return
+			case <-time.After(sealRetryInterval):
+			}
+		}
+	})
+}

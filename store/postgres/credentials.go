@@ -1,0 +1,81 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/store/internal/row"
+)
+
+// sealBatch is the number of endpoints that sealExisting reads at a time.
+const sealBatch = 500
+
+// readEndpoint scans an endpoint and decrypts its credentials.
+func (s *Store) readEndpoint(r pgx.CollectableRow) (*surehook.Endpoint, error) {
+	e, err := scanEndpoint(r)
+	s.vault.Open(e)
+	return e, err
+}
+
+// storedForm seals an endpoint's credentials, unless older nodes still have to read them.
+func (s *Store) storedForm(ctx context.Context, tx pgx.Tx, e *surehook.Endpoint) (*surehook.Endpoint, error) {
+	if sealing, err := s.usesFormat(ctx, tx, formatSealedCredentials); err != nil || !sealing {
+		return e, err
+	}
+	return s.vault.Sealed(e)
+}
+
+// sealExisting implements credential.Store.
+func (s *Store) sealExisting(ctx context.Context) (int, error) {
+	switch sealing, err := s.adoptFormat(ctx, formatSealedCredentials); {
+	case err != nil:
+		return 0, err
+	case !sealing:
+		return 0, credential.ErrOldNodes
+	}
+	for total, after := 0, int64(0); ; {
+		page, err := list(ctx, s, scanEndpoint, `SELECT `+endpointColumns+` WHERE e.key > $1 ORDER BY e.key LIMIT $2`, after, sealBatch)
+		if err != nil || len(page) == 0 {
+			return total, err
+		}
+		sealed, err := s.sealEndpoints(ctx, page)
+		if err != nil {
+			return total, err
+		}
+		total, after = total+sealed, page[len(page)-1].Key
+	}
+}
+
+// sealEndpoints skips rows that were edited since they were read: the edit sealed them.
+func (s *Store) sealEndpoints(ctx context.Context, page []*surehook.Endpoint) (sealed int, err error) {
+	var keys []int64
+	var oldURLs, oldHeaders, urls, headers []string
+	for _, stored := range page {
+		next, err := s.vault.Migrate(stored)
+		if err != nil {
+			return 0, err
+		}
+		if next != nil {
+			keys = append(keys, stored.Key)
+			oldURLs, oldHeaders = append(oldURLs, stored.URL), append(oldHeaders, row.Headers(stored.Headers))
+			urls, headers = append(urls, next.URL), append(headers, row.Headers(next.Headers))
+		}
+	}
+	if len(keys) == 0 {
+		return 0, nil
+	}
+	err = s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
+		if _, err := tx.Exec(ctx, s.q(`SELECT FROM surehook.endpoints WHERE key = ANY($1) ORDER BY key FOR NO KEY UPDATE`), keys); err != nil {
+			return err
+		}
+		tag, err := tx.Exec(ctx, s.q(`UPDATE surehook.endpoints e SET url = x.url, headers = x.headers
+			FROM unnest($1::bigint[], $2::text[], $3::text[], $4::text[], $5::text[]) x (key, old_url, old_headers, url, headers)
+			WHERE e.key = x.key AND e.url = x.old_url AND e.headers::jsonb = x.old_headers::jsonb`), keys, oldURLs, oldHeaders, urls, headers)
+		sealed = int(tag.RowsAffected())
+		return err
+	})
+	return sealed, err
+}

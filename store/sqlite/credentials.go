@@ -1,0 +1,46 @@
+package sqlite
+
+import (
+	"context"
+
+	"github.com/ncruces/go-sqlite3"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/row"
+)
+
+// sealExisting implements credential.Store.
+func (s *Store) sealExisting(ctx context.Context) (int, error) {
+	var changed []*surehook.Endpoint
+	err := s.change(func(c *conn) error {
+		changed = nil
+		err := c.each(`SELECT `+endpointColumns+fromEndpoints, nil, func(st *sqlite3.Stmt) error {
+			stored, err := scanEndpoint(st)
+			if err != nil {
+				return err
+			}
+			next, err := s.vault.Migrate(stored)
+			if next != nil {
+				changed = append(changed, next)
+			}
+			return err
+		})
+		if err != nil || len(changed) == 0 {
+			return err
+		}
+		return replaceCredentials(c, changed)
+	})
+	if err != nil || len(changed) == 0 {
+		return 0, err
+	}
+	return len(changed), s.Scrub(ctx)
+}
+
+func replaceCredentials(c *conn, endpoints []*surehook.Endpoint) error {
+	for _, e := range endpoints {
+		if _, err := c.exec(`UPDATE endpoints SET url = ?, headers = ? WHERE key = ?`, e.URL, row.Headers(e.Headers), e.Key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
