@@ -82,8 +82,8 @@ func TestJ05_J06_Brackets(t *testing.T) {
 // J-07: one parser, and nothing that another one could read otherwise.
 func TestJ07_ParsersThatDisagree(t *testing.T) {
 	refusedURLs(t, "https://good.example.com%40evil.example.com/", "https://good.example.com@evil.example.com/",
-		"https://h.example.com\\@evil.example.com/", "https://h.exa\tmple.com/", "https://h.example.com/\r\n", "https://h.example.com/a b",
-		"https://h.example.com/\x00", " https://h.example.com/", "https://h.example.com/\xff", "https://h.example.com/%zz", "https:///h.example.com/")
+		"https://h.example.com\\@evil.example.com/", "https://h.exa\tmple.com/", "https://h.example.com/\r\na", "https://h.example.com/a b",
+		"https://h.example.com/\x00", "\nhttps://h.example.com/", "https://h.example.com/\xff", "https://h.example.com/%zz", "https:///h.example.com/")
 }
 
 // J-11: the environment's proxy would see the target in our place.

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"golang.org/x/net/idna"
+	"golang.org/x/net/publicsuffix"
 )
 
 // Names are validated, never mapped: a mapping turns full-width digits into an
@@ -98,7 +99,8 @@ func numeric(l string) bool {
 var localSuffixes = []string{
 	"localhost", "local", "internal", "invalid", "test", "example", "onion", "alt", "arpa",
 	"localdomain", "intranet", "private", "corp", "home", "lan", "mail", "svc", "consul",
-	"metadata.goog",
+	"metadata.goog", "metadata.tencentyun.com", "metadata.cloud.ibm.com", "metadata.platformequinix.com", "metadata.packet.net",
+	"metadata.azure.com", "metadata.oraclecloud.com", "metadata.exoscale.com", "internal.cloudapp.net", "oraclevcn.com",
 }
 
 func refusedName(host string) error {
@@ -109,6 +111,10 @@ func refusedName(host string) error {
 		if rest, ok := strings.CutSuffix(host, s); ok && (rest == "" || rest[len(rest)-1] == '.') {
 			return refuse("local_name", "the host name is reserved for local use")
 		}
+	}
+	// Cluster services are named service.namespace, and a namespace can have any name.
+	if suffix, icann := publicsuffix.PublicSuffix(host); !icann && !strings.Contains(suffix, ".") {
+		return refuse("local_name", "the host name does not end in a public top-level domain")
 	}
 	return nil
 }

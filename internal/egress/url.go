@@ -1,11 +1,15 @@
 package egress
 
 import (
+	"fmt"
 	"net/netip"
 	"net/url"
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf8"
+
+	"github.com/surehook/surehook/internal/core/parse"
 )
 
 // MaxURL bounds a URL, in bytes.
@@ -53,6 +57,7 @@ func (t *Target) GoString() string { return "egress.Target(" + t.String() + ")" 
 
 // ParseURL applies the rules that need no look-up. Its error is a *URLError.
 func (g *Guard) ParseURL(raw string) (*Target, error) {
+	raw = trimPasted(raw)
 	if err := checkBytes(raw); err != nil {
 		return nil, err
 	}
@@ -82,6 +87,14 @@ func (g *Guard) ParseURL(raw string) (*Target, error) {
 	return t, g.finish(t)
 }
 
+// trimPasted removes the whitespace and invisible characters that copying adds
+// around a URL. A leading line break stays and is refused, as other parsers may
+// read only the first line.
+func trimPasted(raw string) string {
+	raw = strings.TrimRightFunc(raw, parse.IsBlank)
+	return strings.TrimLeftFunc(raw, func(r rune) bool { return r != '\n' && r != '\r' && parse.IsBlank(r) })
+}
+
 // checkBytes refuses what parsers are known to disagree about.
 func checkBytes(raw string) error {
 	switch {
@@ -100,6 +113,11 @@ func checkBytes(raw string) error {
 			return refuse("backslash", "the URL holds a backslash")
 		case c == '#':
 			return refuse("fragment", "the URL has a fragment, which is never sent; remove it")
+		}
+	}
+	for _, r := range raw {
+		if parse.IsBlank(r) && !unicode.Is(unicode.Join_Control, r) { // joiners are part of some scripts' words
+			return refuse("control", fmt.Sprintf("the URL contains the invisible character %U; remove or percent-encode it", r))
 		}
 	}
 	return nil
