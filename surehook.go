@@ -128,7 +128,7 @@ type Endpoint struct {
 	Profile        string
 	Envelope       Envelope
 	Signature      string            // "v1" or "v1a"; empty: the profile's
-	Headers        map[string]string // added to each request; ours always win
+	Headers        map[string]string // added to each request; may replace Accept, Content-Type and User-Agent
 	Limits         Limits
 	Ordered        bool // events of one owner go out one at a time, in sequence
 	Enabled        bool
@@ -229,7 +229,7 @@ const (
 	Healthy  EndpointState = "healthy"  // enabled, and the last attempt succeeded, or there was none
 	Failing  EndpointState = "failing"  // enabled, and the last attempt failed
 	Paused   EndpointState = "paused"   // enabled, and nothing is sent
-	Disabled EndpointState = "disabled" // nothing is queued for it
+	Disabled EndpointState = "disabled" // nothing is sent; events are queued only while a new URL awaits its test
 )
 
 // AttemptStatus is what one attempt meant for its delivery.

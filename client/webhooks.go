@@ -24,9 +24,9 @@ type WebhookInput struct {
 	SessionID   string            `json:"session_id,omitempty"` // with "pull": into this session's inbox
 	Urgency     string            `json:"urgency,omitempty"`    // with "pull": goes with each event
 	Description string            `json:"description,omitempty"`
-	EventTypes  []string          `json:"event_types,omitempty"`
-	Subjects    []string          `json:"subjects,omitempty"`
-	IdentityIDs []string          `json:"identity_ids,omitempty"`
+	EventTypes  []string          `json:"event_types,omitzero"`
+	Subjects    []string          `json:"subjects,omitzero"`
+	IdentityIDs []string          `json:"identity_ids,omitzero"`
 	TenantID    string            `json:"tenant_id,omitempty"`
 	PartnerID   string            `json:"partner_id,omitempty"`
 	Profile     string            `json:"profile,omitempty"`
@@ -117,6 +117,8 @@ type Webhook struct {
 
 	AdaptiveConcurrency bool `json:"adaptive_concurrency"` // Effective.Concurrency is only the starting limit; Lane has the current one
 	LegacyConcurrency   bool `json:"legacy_concurrency"`   // the endpoint keeps the former default cap of 8
+
+	Skipped *Skipped `json:"skipped,omitempty"` // set if an update enabled an endpoint that skipped events
 }
 
 // CreateWebhook registers an endpoint and gives its secret.
@@ -177,6 +179,8 @@ func (c *Client) DeleteWebhook(ctx context.Context, id string) error {
 type Rotated struct {
 	Secret              string  `json:"secret"`
 	PreviousSecretUntil *string `json:"previous_secret_until"`
+
+	PreviousSecretExpiresAt string `json:"previous_secret_expires_at"` // the end of the overlap, or the time of the rotation
 }
 
 // RotateSecret gives an endpoint a new secret; the old one signs beside it for
@@ -217,7 +221,7 @@ func (c *Client) WebhookHistory(ctx context.Context, id string, p Page) iter.Seq
 
 // ReplayInput says which events to deliver again: ids, or a window.
 type ReplayInput struct {
-	IDs        []string   `json:"ids,omitempty"`
+	IDs        []string   `json:"ids,omitzero"`
 	Since      *time.Time `json:"since,omitempty"`
 	Until      *time.Time `json:"until,omitempty"`
 	Status     string     `json:"status,omitempty"` // missed, dead, failed, succeeded

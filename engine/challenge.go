@@ -121,7 +121,7 @@ func (e *Engine) challenge(ctx context.Context, id string, to *egress.Target, se
 		agent = p.Agent(e.opt.Version)
 	}
 	res := e.client.Do(ctx, &egress.Request{Target: to, Answer: true, Body: body, Timeout: p.ChallengeTimeout, ConnectTimeout: p.ConnectTimeout, Header: []egress.Field{
-		{Name: "Content-Type", Value: "application/json"}, {Name: "User-Agent", Value: agent}, {Name: p.SubscriptionHeader, Value: id},
+		{Name: "Content-Type", Value: "application/json"}, {Name: "User-Agent", Value: agent}, {Name: "Accept", Value: "*/*"}, {Name: p.SubscriptionHeader, Value: id},
 		{Name: p.IDHeader, Value: msg}, {Name: p.TimestampHeader, Value: strconv.FormatInt(now, 10)}, {Name: p.SignatureHeader, Value: signer.Sign(msg, now, body)}}})
 	if res.Cancelled {
 		if e.ctx.Err() != nil {

@@ -65,10 +65,6 @@ func TestR03_RetryUsesCurrentSettings(t *testing.T) {
 	if err != nil || got.Enabled || got.DisabledReason != surehook.ReasonURLChanged {
 		t.Fatalf("%+v, %v", got, err)
 	}
-	on := true
-	if _, err := b.UpdateWebhook(t.Context(), ep.ID, engine.Patch{Enabled: &on}, engine.Actor{}); surehook.CodeOf(err) != surehook.InvalidRequest {
-		t.Errorf("enabled without a test: %v", err)
-	}
 	if a, err := b.TestWebhook(t.Context(), ep.ID, engine.Actor{}); err != nil || a.Status != surehook.AttemptSucceeded {
 		t.Fatal(a, err)
 	}

@@ -19,8 +19,12 @@ func checkHeaders(h map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(h)) {
 		value, lower := h[name], strings.ToLower(name)
 		switch {
-		case len(name) > 100 || len(value) > 1024 || !egress.ValidHeader(name, value):
-			return surehook.Invalid("headers", "one of the fields isn't a valid header field, its name is over 100 bytes, or its value over 1,024")
+		case len(name) > 100 || !egress.ValidHeader(name, ""):
+			return surehook.Invalid("headers", "a header name is invalid or longer than 100 bytes")
+		case len(value) > 8<<10:
+			return surehook.Invalid("headers", "the value of "+name+" is longer than 8 KiB")
+		case !egress.ValidHeader(name, value):
+			return surehook.Invalid("headers", "the value of "+name+" contains a line break or another control character")
 		case dispatch.ReservedHeader(name):
 			return surehook.Invalid("headers."+name, "is set by surehook itself or belongs to the connection: leave it out")
 		case seen[lower] != "":
@@ -30,6 +34,20 @@ func checkHeaders(h map[string]string) error {
 	}
 	return nil
 }
+
+// checkFilters refuses an empty list, which would otherwise match every event.
+func checkFilters(subjects, identities *[]string) error {
+	const message = "must not be empty; use nil for no filter"
+	switch {
+	case subjects != nil && emptyList(*subjects):
+		return surehook.Invalid("subjects", message)
+	case identities != nil && emptyList(*identities):
+		return surehook.Invalid("identity_ids", message)
+	}
+	return nil
+}
+
+func emptyList(list []string) bool { return list != nil && len(list) == 0 }
 
 func checkLimits(l surehook.Limits) error {
 	switch {

@@ -20,7 +20,7 @@ import (
 // removes it.
 func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*surehook.Endpoint, error) {
 	want := e.endpoint(id, w)
-	if err := cmp.Or(e.checkEndpoint(want), checkHeaders(w.Headers)); err != nil {
+	if err := cmp.Or(e.checkEndpoint(want), checkHeaders(w.Headers), checkFilters(&w.Subjects, &w.Identities)); err != nil {
 		return nil, err
 	}
 	if err := e.canonical(want); err != nil {

@@ -172,6 +172,8 @@ var errReplayWide = surehook.Invalid("since", "the window holds more events than
 
 func checkWindow(req ReplayRequest) error {
 	switch {
+	case emptyList(req.IDs):
+		return surehook.Invalid("ids", "must not be empty")
 	case req.Since.IsZero():
 		return surehook.Invalid("since", "is required without ids")
 	case !req.Until.IsZero() && !req.Since.Before(req.Until):
@@ -311,7 +313,7 @@ func (e *Engine) runReplay(r *surehook.Replay) {
 func (e *Engine) stepReplay(r *surehook.Replay) (more bool, err error) {
 	const step = 500
 	ep := e.index.Endpoint(r.EndpointKey)
-	if ep == nil || !ep.Enabled {
+	if ep == nil || !fanout.Queues(ep) {
 		return false, e.store.EndReplay(e.ctx, r.ID, surehook.ReplayFailed, "the endpoint was disabled or deleted", nil)
 	}
 	page, err := e.store.Replayable(e.ctx, r.EndpointKey, e.replayFilter(r.Since, r.Until, r.Status), r.Cursor, step)

@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/accept"
 	"github.com/surehook/surehook/internal/dispatch"
+	"github.com/surehook/surehook/internal/fanout"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"
 )
@@ -62,7 +63,7 @@ type Webhook struct {
 // again.
 func (e *Engine) CreateWebhook(ctx context.Context, w Webhook, by Actor) (*surehook.Endpoint, string, error) {
 	ep := e.endpoint(e.NewID("whk"), w)
-	if err := cmp.Or(e.checkEndpoint(ep), checkHeaders(w.Headers)); err != nil {
+	if err := cmp.Or(e.checkEndpoint(ep), checkHeaders(w.Headers), checkFilters(&w.Subjects, &w.Identities)); err != nil {
 		return nil, "", err
 	}
 	if ep.Pulled() {
@@ -207,9 +208,14 @@ type Patch struct {
 	Concurrency *int
 }
 
-// UpdateWebhook changes an endpoint. A new URL disables it until a test has
-// passed; enabling it resets its count of failures.
+// UpdateWebhook changes an endpoint. A new URL disables it and holds its deliveries,
+// new ones included, until a test passes or it is enabled. The pylota profile
+// requires the test and skips new events meanwhile; see Skipped. Enabling an
+// endpoint resets its count of failures.
 func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor) (*surehook.Endpoint, error) {
+	if err := checkFilters(p.Subjects, p.Identities); err != nil {
+		return nil, err
+	}
 	if p.Headers != nil {
 		if err := checkHeaders(*p.Headers); err != nil {
 			return nil, err
@@ -273,12 +279,12 @@ func (p *Patch) enable(ep *surehook.Endpoint) error {
 	switch {
 	case p.Enabled == nil:
 	case !*p.Enabled:
-		if ep.Enabled {
+		if ep.Enabled || p.URL == nil && fanout.Queues(ep) {
 			ep.Enabled, ep.DisabledReason = false, surehook.ReasonManual
 		}
 	case ep.DisabledReason == surehook.ReasonSession:
 		return surehook.Invalid("enabled", "the session that pulled its events has ended: create another webhook")
-	case ep.DisabledReason == surehook.ReasonURLChanged:
+	case ep.Untested() && !fanout.Queues(ep):
 		return surehook.Invalid("enabled", "the URL changed: a passing test (POST …/test) enables it")
 	default:
 		ep.Enabled, ep.DisabledReason, ep.Health.ConsecutiveFailures, ep.Health.FirstFailureAt = true, "", 0, time.Time{}
@@ -397,44 +403,6 @@ func (e *Engine) RevokePrevious(ctx context.Context, id string, by Actor) (*sure
 		ep.Secrets.Previous, ep.Secrets.PreviousUntil, ep.UpdatedAt = "", time.Time{}, e.now()
 		return nil
 	}, e.audit(by, "webhook.revoke_previous_secret", id, "", ""))
-}
-
-// TestWebhook makes one attempt with a webhook.test event and gives it. It works
-// on a disabled endpoint, is never retried, and enables one whose URL changed
-// when it passes.
-func (e *Engine) TestWebhook(ctx context.Context, id string, by Actor) (*surehook.Attempt, error) {
-	ep, err := e.store.Endpoint(ctx, id)
-	if err != nil {
-		return nil, err
-	}
-	leave, err := e.enter()
-	if err != nil {
-		return nil, err
-	}
-	defer leave()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(e.ctx, cancel)() // a stop doesn't wait for the receiver
-	ev := &surehook.Event{ID: e.NewID("evt"), Type: surehook.TypeTest, Tenant: ep.Tenant, Partner: e.index.PartnerOf(ep), OccurredAt: e.now(), About: ep.ID,
-		Data: []byte(`{"message":"hello"}`)}
-	if ep.Pulled() {
-		return e.testInbox(ctx, ep, ev)
-	}
-	if _, _, err := e.append(ctx, []*surehook.Event{ev}, nil); err != nil {
-		return nil, err
-	}
-	a, err := e.disp.Test(ctx, ep, ev)
-	if err != nil || a.Status != surehook.AttemptSucceeded || ep.DisabledReason != surehook.ReasonURLChanged {
-		return a, err
-	}
-	_, err = e.change(ctx, id, func(now *surehook.Endpoint) error {
-		if now.URL == ep.URL && now.DisabledReason == surehook.ReasonURLChanged {
-			now.Enabled, now.DisabledReason, now.UpdatedAt = true, "", e.now()
-			now.Health.ConsecutiveFailures, now.Health.FirstFailureAt = 0, time.Time{}
-		}
-		return nil
-	}, e.audit(by, "webhook.enable", id, ep.Tenant, `{"by":"test"}`))
-	return a, err
 }
 
 func typePattern(p string) bool { return p == "*" || accept.Dotted(strings.TrimSuffix(p, ".*")) }

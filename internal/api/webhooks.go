@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -47,14 +48,14 @@ type WebhookInput struct {
 	Urgency     string            `json:"urgency,omitempty" maxLength:"100" doc:"With target pull: goes with each event"`
 	Description string            `json:"description,omitempty" maxLength:"1000"`
 	EventTypes  opt[[]string]     `json:"event_types,omitempty" required:"false" doc:"Exact names, a trailing .*, or *; absent or null: every type. An empty list is refused"`
-	Subjects    []string          `json:"subjects,omitempty" doc:"Absent or null: no filter. A trailing * is a prefix. An empty list is refused"`
-	IdentityIDs []string          `json:"identity_ids,omitempty" doc:"Absent or null: no filter; else events without an identity don't match. An empty list is refused"`
+	Subjects    []string          `json:"subjects,omitempty" nullable:"true" doc:"Absent or null: no filter. A trailing * is a prefix. An empty list is refused"`
+	IdentityIDs []string          `json:"identity_ids,omitempty" nullable:"true" doc:"Absent or null: no filter; else events without an identity don't match. An empty list is refused"`
 	TenantID    string            `json:"tenant_id,omitempty" doc:"A tenant's endpoint"`
 	PartnerID   string            `json:"partner_id,omitempty" doc:"A partner's endpoint; neither: the platform's, or that of the key's tenant or partner"`
 	Profile     string            `json:"profile,omitempty" doc:"standard (default), pylota, sentinel or purple-wolf"`
 	Envelope    string            `json:"envelope,omitempty" enum:"standard,payload,thin,cloudevents,pylota,purple-wolf.audit/v1,purple-wolf.audit/v2"`
 	Signature   string            `json:"signature,omitempty" enum:"v1,v1a"`
-	Headers     map[string]string `json:"headers,omitempty" doc:"Added to each request. Names differ by more than case; surehook's own and those of the connection can't be set"`
+	Headers     map[string]string `json:"headers,omitempty" doc:"Up to 20 headers with values of up to 8 KiB, stored encrypted. They may replace Accept, Content-Type and User-Agent, but not signature, delivery or connection headers"`
 	Limits      *Limits           `json:"limits,omitempty"`
 	Ordering    string            `json:"ordering,omitempty" enum:"none,sequence" doc:"sequence: of each owner's events one at a time, in their order; the first one blocks those behind it until it succeeds or is dead. none (default): as they come"`
 	Secret      string            `json:"secret,omitempty" maxLength:"200" doc:"An existing whsec_ secret to go on with, or with purple-wolf any text; absent: a new one"`
@@ -63,7 +64,7 @@ type WebhookInput struct {
 
 // WebhookPatch changes an endpoint: what is absent stays.
 type WebhookPatch struct {
-	URL         *string                `json:"url,omitempty" maxLength:"2048" doc:"Another URL disables the endpoint until a test has passed; what is pending is held until then"`
+	URL         *string                `json:"url,omitempty" maxLength:"2048" doc:"A new URL disables the endpoint and holds pending and new events until a test passes or enabled is set to true. The pylota profile requires the test and skips new events meanwhile"`
 	Description opt[string]            `json:"description,omitempty" required:"false"`
 	EventTypes  opt[[]string]          `json:"event_types,omitempty" required:"false" doc:"null: every type"`
 	Subjects    opt[[]string]          `json:"subjects,omitempty" required:"false" doc:"null: no filter"`
@@ -114,6 +115,7 @@ type WebhookView struct {
 	LastError           text              `json:"last_error,omitempty" doc:"In lists, of one that has failures in a row: the code of its latest attempt's outcome"`
 	LastStatus          int               `json:"last_http_status,omitempty" doc:"The same attempt's; absent: no answer"`
 	Inbox               *InboxView        `json:"inbox,omitempty" doc:"In lists, with target pull and an inbox of its own"`
+	Skipped             *SkippedView      `json:"skipped,omitempty" doc:"Present if this request enabled the endpoint and events were skipped while it was disabled"`
 }
 
 // WebhookCreated is a new endpoint with its secret.
@@ -168,11 +170,12 @@ func (s *server) webhooks() {
 	route(s, op{method: "DELETE", path: "/v1/webhooks/{id}", id: "deleteWebhook", tag: tag, perm: manage, status: http.StatusNoContent,
 		summary: "Remove an endpoint", about: "What waits for it is dropped."}, s.deleteWebhook)
 	route(s, op{method: "POST", path: "/v1/webhooks/{id}/rotate-secret", id: "rotateSecret", tag: tag, perm: manage, summary: "Give an endpoint a new secret",
-		about: "The old one signs beside it for the overlap, new first."}, s.rotateSecret)
+		about: "Requests are signed with both secrets for overlap_hours. Without overlap_hours, the old secret is revoked immediately and receivers that still use it reject deliveries."}, s.rotateSecret)
 	route(s, op{method: "DELETE", path: "/v1/webhooks/{id}/previous-secret", id: "revokePreviousSecret", tag: tag, perm: manage, status: http.StatusNoContent,
 		summary: "End a rotation's overlap at once"}, s.revokeSecret)
 	route(s, op{method: "POST", path: "/v1/webhooks/{id}/test", id: "testWebhook", tag: tag, perm: manage, summary: "Make one attempt now",
-		about: "Sends webhook.test, waits for the answer and gives the attempt. Works on a disabled endpoint."}, s.testWebhook)
+		about: "Sends webhook.test, or the given type and data, with the header webhook-test: true, and returns the attempt. Works on a disabled endpoint."}, s.testWebhook)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/skipped", id: "webhookSkipped", tag: tag, perm: read, summary: "Count the events skipped while an endpoint was last disabled"}, s.webhookSkipped)
 	route(s, op{method: "POST", path: "/v1/check-url", id: "checkURL", tag: tag, perm: manage, summary: "Would this URL be taken?",
 		about: "Judged as when an endpoint is made, its name looked up; nothing is sent there, and nothing is stored."}, s.checkURL)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/attempts", id: "listAttempts", tag: tag, perm: read, summary: "An endpoint's attempts, newest first"}, s.webhookAttempts)
@@ -300,11 +303,15 @@ func (s *server) updateWebhook(ctx context.Context, c *call, in *updateIn) (*web
 		ordered := *b.Ordering == inSequence
 		p.Ordered = &ordered
 	}
-	ep, err = s.e.UpdateWebhook(ctx, in.ID, p, c.actor())
+	updated, err := s.e.UpdateWebhook(ctx, in.ID, p, c.actor())
 	if err != nil {
 		return nil, err
 	}
-	return s.oneWebhook(ctx, c, ep)
+	out, err := s.oneWebhook(ctx, c, updated)
+	if err == nil && updated.Enabled && !ep.Enabled {
+		out.Body.Skipped = s.reportSkipped(ctx, ep.ID)
+	}
+	return out, err
 }
 
 // mayUpdate refuses what brings events of types that require a permission to an
@@ -330,14 +337,15 @@ type rotateIn struct {
 	ByWebhook
 	Once
 	Body struct {
-		OverlapHours float64 `json:"overlap_hours,omitempty" minimum:"0" maximum:"168" doc:"How long the old secret goes on signing; 0 ends it at once"`
+		OverlapHours float64 `json:"overlap_hours,omitempty" minimum:"0" maximum:"168" example:"24" doc:"How long the old secret keeps signing. The default, 0, revokes it immediately"`
 	}
 }
 
 type secretOut struct {
 	Body struct {
 		Secret              string `json:"secret" doc:"Shown this once"`
-		PreviousSecretUntil stamp  `json:"previous_secret_until"`
+		PreviousSecretUntil stamp  `json:"previous_secret_until" doc:"End of the overlap; null without one"`
+		PreviousExpiresAt   stamp  `json:"previous_secret_expires_at" doc:"When the old secret stops signing: the end of the overlap, or the time of this rotation"`
 	}
 }
 
@@ -352,6 +360,7 @@ func (s *server) rotateSecret(ctx context.Context, c *call, in *rotateIn) (*secr
 		}
 		out := &secretOut{}
 		out.Body.Secret, out.Body.PreviousSecretUntil = secret, stamp(ep.Secrets.PreviousUntil)
+		out.Body.PreviousExpiresAt = stamp(cmp.Or(ep.Secrets.PreviousUntil, ep.UpdatedAt))
 		return out, nil
 	})
 }
@@ -390,32 +399,6 @@ func (s *server) checkURL(ctx context.Context, _ *call, in *checkURLIn) (*checkU
 	}
 	out.Body.URL, out.Body.Allowed = canonical, err == nil
 	return out, err
-}
-
-type testIn struct {
-	ByWebhook
-	Once
-}
-
-type attemptOut struct{ Body AttemptView }
-
-func (s *server) testWebhook(ctx context.Context, c *call, in *testIn) (*attemptOut, error) {
-	ep, err := s.endpoint(ctx, c, in.ID)
-	if err != nil {
-		return nil, err
-	}
-	if ep.DisabledReason == surehook.ReasonURLChanged { // a test that passes enables it
-		if err := s.types.permit(ctx, c, ep.EventTypes); err != nil {
-			return nil, err
-		}
-	}
-	return once(ctx, s, c, "testWebhook:"+in.ID, in.IdempotencyKey, nil, func() (*attemptOut, error) {
-		a, err := s.e.TestWebhook(ctx, in.ID, c.actor())
-		if err != nil {
-			return nil, err
-		}
-		return &attemptOut{viewAttempt(a)}, nil
-	})
 }
 
 type webhookPageIn struct {

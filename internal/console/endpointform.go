@@ -8,6 +8,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
+
+	valueparse "github.com/surehook/surehook/internal/core/parse"
 )
 
 // endpointForm is what a person typed; it is shown again as it was when something in
@@ -40,7 +43,7 @@ type formPage struct {
 func (p formPage) Ticked(name word) bool { return slices.Contains(p.Form.Types, string(name)) }
 
 func split(s string) []string {
-	return strings.FieldsFunc(s, func(r rune) bool { return r == ',' || r == ' ' || r == '\n' || r == '\t' || r == '\r' })
+	return strings.FieldsFunc(s, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }
 
 // number reads a number that somebody typed. What JSON has no number for, as NaN, is none.
@@ -50,7 +53,7 @@ func number(text string) (float64, bool) {
 }
 
 func readEndpointForm(q url.Values) endpointForm {
-	t := func(name string) string { return strings.TrimSpace(q.Get(name)) }
+	t := func(name string) string { return valueparse.Trim(q.Get(name)) }
 	return endpointForm{URL: t("url"), Description: t("description"), Types: q["types"], Others: t("other_types"), Subjects: t("subjects"), Tenant: t("tenant_id"), Partner: t("partner_id"),
 		Profile: t("profile"), Envelope: t("envelope"), Signature: t("signature"), Ordering: t("ordering"), Timeout: t("timeout"), Rate: t("rate"), Requests: t("concurrency"),
 		Attempts: t("attempts"), Once: t("once"), Pull: t("target") == "pull", Session: t("session_id"), Urgency: t("urgency")}
@@ -59,6 +62,11 @@ func readEndpointForm(q url.Values) endpointForm {
 // input is what the API is asked for.
 func (f endpointForm) input() (map[string]any, map[string]string) {
 	in, problems := map[string]any{"url": f.URL, "description": f.Description}, map[string]string{}
+	for field, list := range map[string]string{"event_types": f.Others, "subjects": f.Subjects} {
+		if list != "" && len(split(list)) == 0 {
+			problems[field] = "contains only separators: enter a value, or leave it empty for no filter"
+		}
+	}
 	if types := append(slices.Clone(f.Types), split(f.Others)...); len(types) > 0 {
 		in["event_types"] = slices.Compact(slices.Sorted(slices.Values(types)))
 	} else {
@@ -93,6 +101,9 @@ func (f endpointForm) input() (map[string]any, map[string]string) {
 		if scale > 1 { // the API has whole ones
 			limits[name] = math.Round(n)
 		}
+	}
+	if d, err := valueparse.Duration(f.Timeout); err == nil { // a bare number means seconds
+		f.Timeout = strconv.FormatFloat(d.Seconds(), 'f', -1, 64)
 	}
 	limit("timeout", "timeout_ms", f.Timeout, 1000)
 	limit("rate", "rate_per_second", f.Rate, 1)
@@ -192,7 +203,7 @@ func (v *visit) editEndpoint() error {
 	if err != nil {
 		return err
 	}
-	f := endpointForm{Pull: e.Pulled(), URL: string(e.URL), Description: string(e.Description), Subjects: joined(e.Subjects), Envelope: string(e.Envelope), Ordering: string(e.Ordering)}
+	f := endpointForm{Pull: e.Pulled(), Profile: string(e.Profile), URL: string(e.URL), Description: string(e.Description), Subjects: joined(e.Subjects), Envelope: string(e.Envelope), Ordering: string(e.Ordering)}
 	for _, t := range e.EventTypes {
 		f.Types = append(f.Types, string(t))
 	}

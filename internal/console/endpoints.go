@@ -109,7 +109,16 @@ func (e endpoint) Address() string {
 func (e endpoint) Session() string { return sessionLink(e.SessionID, e.TenantID, e.PartnerID) }
 
 // Because says why it is disabled, and what ends that.
-func (e endpoint) Because() said { return disabledBecause[e.DisabledReason] }
+func (e endpoint) Because() said {
+	why := disabledBecause[e.DisabledReason]
+	if e.NeedsTest() {
+		why.then = "Send a test to enable it. Pending deliveries are held, but new events are skipped: you can replay them after the test."
+	}
+	return why
+}
+
+// NeedsTest reports that only a passing test can enable the endpoint.
+func (e endpoint) NeedsTest() bool { return e.DisabledReason == "url_changed" && e.Profile == "pylota" }
 
 // What and Then are the two halves of it, for templates.
 func (s said) What() string { return s.what }
@@ -185,6 +194,7 @@ type endpointPage struct {
 	Latest   *attempt // while it failed
 	Lane     lane
 	Pending  pending
+	Skipped  skipped
 	Inbox    *inbox // of an endpoint that has one of its own
 	Since    string // from when on events may be missing there
 	Pulled   stamp  // when events were acknowledged last
@@ -312,6 +322,9 @@ func (v *visit) showEndpoint(status int, p endpointPage) error {
 	}
 	p.More = more(nil, p.Attempts.Next)
 	if err := p.pulled(v); err != nil {
+		return err
+	}
+	if err := p.loadSkipped(v); err != nil {
 		return err
 	}
 	p.latest(v)

@@ -93,7 +93,7 @@ func (v *visit) startReplay() error {
 		if err != nil {
 			return v.refused(refusedForm(map[string]string{name: notTime}))
 		}
-		in[name] = t.Format(time.RFC3339)
+		in[name] = t.Format(time.RFC3339Nano)
 	}
 	if s := v.r.PostForm.Get("status"); s != "" {
 		in["status"] = s

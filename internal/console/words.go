@@ -79,7 +79,7 @@ var disabledBecause = map[string]said{
 	"manual":      {"Somebody disabled it.", "Enable it when it should get events again. What was published meanwhile isn't queued; replay brings it."},
 	"failing":     {"It failed for too long, so it was disabled.", "Repair the receiver, send a test, then enable it and replay what it missed."},
 	"gone":        {"The receiver answered 410 Gone, so it was disabled.", "Enable it if the receiver takes requests again."},
-	"url_changed": {"Its URL was changed.", "Send a test: when it passes, the endpoint is enabled, and what waits is sent."},
+	"url_changed": {"Its URL was changed.", "Pending and new events are held. They are sent after a test passes or you enable the endpoint."},
 
 	"session_not_alive": {"The session that pulled its events has ended.", "Have the session's reader begin it anew, then enable this."},
 	"expired":           {"Its sentinel's time is over.", "Remove the sentinel; make another one to watch on."},

@@ -19,7 +19,7 @@ const excerpt = 1 << 10 // of a failing receiver's answer
 // ReservedHeader tells names that an endpoint's own headers may not have.
 func ReservedHeader(name string) bool {
 	switch n := strings.ToLower(textproto.TrimString(name)); {
-	case egress.ReservedHeader(n), n == "content-type", n == "content-encoding", n == "user-agent", n == "traceparent", n == "idempotency-key", n == "x-mcp-subscription-id":
+	case egress.ReservedHeader(n), n == "content-encoding", n == "traceparent", n == "idempotency-key", n == "x-mcp-subscription-id":
 		return true
 	default:
 		return strings.HasPrefix(n, "webhook-") || strings.HasPrefix(n, "surehook-") || strings.HasPrefix(n, "x-purplewolf-")

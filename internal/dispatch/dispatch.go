@@ -361,6 +361,7 @@ func (d *Dispatcher) Test(ctx context.Context, e *surehook.Endpoint, ev *surehoo
 	defer cancel()
 	defer context.AfterFunc(d.ctx, cancel)()
 	r := d.compile(e)
+	r.header = append(r.header, egress.Field{Name: "webhook-test", Value: "true"})
 	a, res := d.safeSend(ctx, r, newParcel(ev), 1)
 	if res.Cancelled {
 		if d.ctx.Err() != nil {

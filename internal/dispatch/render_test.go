@@ -213,13 +213,13 @@ func TestBodiesAreRenderedOnce(t *testing.T) {
 }
 
 func TestReservedHeaders(t *testing.T) {
-	for _, name := range []string{"Webhook-Signature", "webhook-ID", " content-type ", "User-Agent", "HOST", "Content-Length", "Transfer-Encoding", "traceparent",
+	for _, name := range []string{"Webhook-Signature", "webhook-ID", " idempotency-key ", "HOST", "Content-Length", "Transfer-Encoding", "traceparent",
 		"Surehook-Attempt", "X-PurpleWolf-Signature", "Connection", "Content-Encoding", "TE", "Trailer", "Upgrade", "Expect"} {
 		if !ReservedHeader(name) {
 			t.Errorf("%q isn't reserved", name)
 		}
 	}
-	for _, name := range []string{"Authorization", "X-Webhook", "X-Surehook"} {
+	for _, name := range []string{"Authorization", "Content-Type", "User-Agent", "Accept", "X-Webhook", "X-Surehook"} {
 		if ReservedHeader(name) {
 			t.Errorf("%q is reserved", name)
 		}

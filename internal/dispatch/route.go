@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -118,7 +119,7 @@ func (d *Dispatcher) compile(e *surehook.Endpoint) *route {
 }
 
 // header lists the fields that don't change between attempts. The endpoint's
-// own come last and lose against ours. One that is no valid field stays: egress
+// own come last and replace defaults. One that is no valid field stays: egress
 // refuses the request with that reason, where a request without it would be
 // missing something that nobody knows of.
 func (d *Dispatcher) header(r *route) []egress.Field {
@@ -126,9 +127,10 @@ func (d *Dispatcher) header(r *route) []egress.Field {
 	if r.Envelope == surehook.EnvelopeCloudEvents {
 		content = "application/cloudevents+json"
 	}
-	h := []egress.Field{{Name: "Content-Type", Value: content}, {Name: "User-Agent", Value: d.userAgent(r)}}
+	h := []egress.Field{{Name: "Content-Type", Value: content}, {Name: "User-Agent", Value: d.userAgent(r)}, {Name: "Accept", Value: "*/*"}}
 	for _, name := range slices.Sorted(maps.Keys(r.Headers)) {
 		if !ReservedHeader(name) {
+			h = slices.DeleteFunc(h, func(f egress.Field) bool { return strings.EqualFold(f.Name, name) })
 			h = append(h, egress.Field{Name: name, Value: r.Headers[name]})
 		}
 	}

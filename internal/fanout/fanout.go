@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/profile"
 )
 
 // Index holds the endpoints of one configuration version. It is safe for
@@ -34,7 +35,7 @@ func scopeOf(e *surehook.Endpoint) scope {
 	return scope{partner: e.Partner}
 }
 
-// bucket holds one scope's enabled endpoints by the pattern that finds them,
+// bucket holds one scope's queueing endpoints by the pattern that finds them,
 // so that an event looks at the endpoints of its type and not at all of them.
 type bucket struct {
 	all    map[int64]*surehook.Endpoint            // "*"
@@ -120,10 +121,16 @@ func (x *Index) PartnerOf(e *surehook.Endpoint) string {
 	return e.Partner
 }
 
+// Queues reports whether new events create deliveries for an endpoint. They do while
+// a new URL awaits its test, except with the pylota profile, whose contract skips them.
+func Queues(e *surehook.Endpoint) bool {
+	return e.Enabled || e.Untested() && e.Profile != profile.Pylota.Name
+}
+
 func (x *Index) add(e *surehook.Endpoint) {
 	x.byKey[e.Key] = e
 	x.count(e, 1)
-	if !e.Enabled {
+	if !Queues(e) {
 		return
 	}
 	b := x.scopes[scopeOf(e)]
@@ -231,7 +238,7 @@ func (x *Index) Endpoint(key int64) *surehook.Endpoint {
 	return x.byKey[key]
 }
 
-// Match gives the enabled endpoints that an event is for, in key order, and
+// Match gives the endpoints that an event is queued for, in key order, and
 // the configuration version that this holds for.
 func (x *Index) Match(ev *surehook.Event) ([]*surehook.Endpoint, int64) {
 	x.mu.RLock()

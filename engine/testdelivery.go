@@ -1,0 +1,82 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/accept"
+)
+
+// TestEvent chooses the content of a test delivery.
+type TestEvent struct {
+	Type string // default: webhook.test
+	Data []byte // one JSON value; default: {"message":"hello"}
+}
+
+// TestWebhook makes one attempt with a webhook.test event and gives it. It works
+// on a disabled endpoint, is never retried, and enables one whose URL changed
+// when it passes.
+func (e *Engine) TestWebhook(ctx context.Context, id string, by Actor) (*surehook.Attempt, error) {
+	return e.SendTest(ctx, id, TestEvent{}, by)
+}
+
+// SendTest is TestWebhook with a type and data chosen by the caller. The event is
+// stored as webhook.test whichever type is sent, so no fan-out or replay includes it.
+func (e *Engine) SendTest(ctx context.Context, id string, test TestEvent, by Actor) (*surehook.Attempt, error) {
+	ep, err := e.store.Endpoint(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	if err := e.checkTest(ep, &test); err != nil {
+		return nil, err
+	}
+	leave, err := e.enter()
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(e.ctx, cancel)() // a stop doesn't wait for the receiver
+	ev := &surehook.Event{ID: e.NewID("evt"), Type: surehook.TypeTest, Tenant: ep.Tenant, Partner: e.index.PartnerOf(ep), OccurredAt: e.now(), About: ep.ID,
+		Data: test.Data}
+	if ep.Pulled() {
+		return e.testInbox(ctx, ep, ev)
+	}
+	if _, _, err := e.append(ctx, []*surehook.Event{ev}, nil); err != nil {
+		return nil, err
+	}
+	sent := *ev
+	sent.Type = test.Type
+	a, err := e.disp.Test(ctx, ep, &sent)
+	if err != nil || a.Status != surehook.AttemptSucceeded || ep.DisabledReason != surehook.ReasonURLChanged {
+		return a, err
+	}
+	_, err = e.change(ctx, id, func(now *surehook.Endpoint) error {
+		if now.URL == ep.URL && now.DisabledReason == surehook.ReasonURLChanged {
+			now.Enabled, now.DisabledReason, now.UpdatedAt = true, "", e.now()
+			now.Health.ConsecutiveFailures, now.Health.FirstFailureAt = 0, time.Time{}
+		}
+		return nil
+	}, e.audit(by, "webhook.enable", id, ep.Tenant, `{"by":"test"}`))
+	return a, err
+}
+
+// checkTest fills in the defaults and applies the rules for published events.
+func (e *Engine) checkTest(ep *surehook.Endpoint, test *TestEvent) error {
+	test.Type = cmp.Or(test.Type, surehook.TypeTest)
+	checked, bounds := surehook.Event{Type: test.Type, Data: test.Data}, accept.Bounds{Bytes: e.opt.MaxEventBytes}
+	if test.Data == nil {
+		test.Data = []byte(`{"message":"hello"}`)
+		checked.Data, bounds = test.Data, accept.Usual
+	}
+	if ep.Pulled() && test.Type != surehook.TypeTest {
+		return surehook.Invalid("type", "cannot be set for a pull endpoint, whose reader recognizes a test only by its type")
+	}
+	if test.Type == surehook.TypeTest || test.Type == surehook.TypeDisabled {
+		checked.Type = "test" // these types are valid here, but reserved in publishing
+	}
+	return accept.Event(&checked, bounds, e.now(), e.newULID)
+}

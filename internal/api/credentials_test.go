@@ -1,0 +1,56 @@
+package api_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/receivertest"
+)
+
+func TestReadOnlyKeysSeeNoTokenInAPath(t *testing.T) {
+	onBoth(t, func(t *testing.T, s *site) {
+		prefix := receivertest.New(t, nil).URL + "/services/"
+		hook := "/v1/webhooks/" + s.hook(`{"url":"`+prefix+`Xk29fLq0Zr7TbV4mWc81NdYe"}`)
+		for key, want := range map[string]string{adminKey: "Xk29fLq0Zr7TbV4mWc81NdYe", s.key("", "read"): "[hidden]"} {
+			if got := s.do(key, "GET", hook, "").field("url"); got != prefix+want {
+				t.Errorf("got %s, want %s", got, want)
+			}
+		}
+	})
+}
+
+func TestEndpointHeadersReplaceDefaultsAndHoldLongTokens(t *testing.T) {
+	onBoth(t, func(t *testing.T, s *site) {
+		r, token := receivertest.New(t, nil), strings.Repeat("t", 8<<10)
+		hook := "/v1/webhooks/" + s.hook(`{"url":"`+r.URL+`"}`)
+		s.admin("POST", hook+"/test", "")
+		s.admin("PATCH", hook, `{"headers":{"Authorization":"x`+token+`"}}`).refused(400, surehook.InvalidRequest, "headers")
+		s.admin("PATCH", hook, `{"headers":{"Authorization":"`+token+`","user-agent":"Acme/1","ACCEPT":"text/plain","Content-Type":"application/vnd.acme+json"}}`)
+		s.admin("POST", hook+"/test", "")
+		got := r.Wait(t, 2)
+		if got[0].Get("Accept") != "*/*" || len(got[1].Header) != len(got[0].Header)+1 {
+			t.Errorf("defaults: %q; %d headers with replacements", got[0].Header, len(got[1].Header))
+		}
+		for name, want := range map[string]string{"Authorization": token, "User-Agent": "Acme/1", "Accept": "text/plain", "Content-Type": "application/vnd.acme+json"} {
+			if got[1].Get(name) != want {
+				t.Errorf("%s: %.40q", name, got[1].Get(name))
+			}
+		}
+	})
+}
+
+func TestRotationSaysWhenTheOldSecretStopsSigning(t *testing.T) {
+	onBoth(t, func(t *testing.T, s *site) {
+		hook := "/v1/webhooks/" + s.hook(`{"url":"`+receivertest.New(t, nil).URL+`"}`)
+		for body, overlap := range map[string]time.Duration{`{}`: 0, `{"overlap_hours":24}`: 24 * time.Hour} {
+			a := s.admin("POST", hook+"/rotate-secret", body)
+			expires, err := time.Parse(time.RFC3339, fmt.Sprint(a.field("previous_secret_expires_at")))
+			if err != nil || time.Until(expires).Round(time.Hour) != overlap {
+				t.Errorf("%s: %s, %v", body, expires, err)
+			}
+		}
+	})
+}

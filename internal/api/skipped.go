@@ -1,0 +1,48 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// SkippedView reports the events that an endpoint missed while it was last disabled.
+type SkippedView struct {
+	Events int    `json:"events" doc:"Replayable events of that period that are neither delivered nor pending"`
+	More   bool   `json:"more" doc:"There may be more: counting stops at 10,000 events or after 2 s"`
+	Since  stamp  `json:"since" doc:"A replay with status missed from this time delivers them"`
+	Replay string `json:"replay,omitempty" doc:"The request that replays them"`
+}
+
+type skippedOut struct{ Body SkippedView }
+
+func (s *server) webhookSkipped(ctx context.Context, c *call, in *ByWebhook) (*skippedOut, error) {
+	if _, err := s.endpoint(ctx, c, in.ID); err != nil {
+		return nil, err
+	}
+	view, err := s.skipped(ctx, in.ID)
+	return &skippedOut{view}, err
+}
+
+func (s *server) skipped(ctx context.Context, id string) (SkippedView, error) {
+	found, err := s.e.Skipped(ctx, id)
+	if err != nil || found.Events == 0 && !found.More {
+		return SkippedView{}, err
+	}
+	replay := fmt.Sprintf(`POST /v1/webhooks/%s/replay {"status":"missed","since":%q,"background":true}`, id, found.Since.UTC().Format(time.RFC3339Nano))
+	return SkippedView{Events: found.Events, More: found.More, Since: stamp(found.Since), Replay: replay}, nil
+}
+
+// reportSkipped returns the events that a newly enabled endpoint missed, or nil.
+// The endpoint is already enabled, so a failure to count does not fail the request.
+func (s *server) reportSkipped(ctx context.Context, id string) *SkippedView {
+	view, err := s.skipped(ctx, id)
+	if err != nil {
+		s.log.Warn("cannot count the events that an endpoint skipped", "webhook_id", id, "error", err)
+	}
+	if view.Replay == "" {
+		return nil
+	}
+	s.log.Warn("events were skipped while the endpoint was disabled", "webhook_id", id, "events", view.Events, "more", view.More, "replay", view.Replay)
+	return &view
+}

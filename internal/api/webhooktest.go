@@ -1,0 +1,59 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+)
+
+// TestInput chooses the content of a test delivery.
+type TestInput struct {
+	Type string          `json:"type,omitempty" doc:"The event type to send. Default: webhook.test"`
+	Data json.RawMessage `json:"data,omitempty" doc:"Any JSON value. Default: {\"message\":\"hello\"}"`
+}
+
+// TestResult is the attempt that a test delivery made.
+type TestResult struct {
+	AttemptView
+	Skipped *SkippedView `json:"skipped,omitempty" doc:"Present if the test enabled the endpoint and events were skipped while it was disabled"`
+}
+
+type testIn struct {
+	ByWebhook
+	Once
+	Body *TestInput
+}
+
+type testOut struct{ Body TestResult }
+
+func (s *server) testWebhook(ctx context.Context, c *call, in *testIn) (*testOut, error) {
+	ep, err := s.endpoint(ctx, c, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	var event engine.TestEvent
+	var request any // nil for both an absent and an empty body
+	if b := in.Body; b != nil && (b.Type != "" || b.Data != nil) {
+		event, request = engine.TestEvent{Type: b.Type, Data: b.Data}, b
+	}
+	types := []string{event.Type}
+	if ep.Untested() { // a passing test enables it
+		types = append(types, ep.EventTypes...)
+	}
+	if err := s.types.permit(ctx, c, types); err != nil {
+		return nil, err
+	}
+	return once(ctx, s, c, "testWebhook:"+in.ID, in.IdempotencyKey, request, func() (*testOut, error) {
+		a, err := s.e.SendTest(ctx, in.ID, event, c.actor())
+		if err != nil {
+			return nil, err
+		}
+		result := TestResult{AttemptView: viewAttempt(a)}
+		if ep.Untested() && a.Status == surehook.AttemptSucceeded {
+			result.Skipped = s.reportSkipped(ctx, ep.ID)
+		}
+		return &testOut{result}, nil
+	})
+}

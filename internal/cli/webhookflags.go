@@ -1,0 +1,142 @@
+package cli
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/core/parse"
+)
+
+// hookFlags are what an endpoint can be given.
+type hookFlags struct {
+	in      client.WebhookInput
+	waits   waits
+	timeout time.Duration
+	limits  client.Limits
+	headers []string
+
+	concurrency concurrencyFlag
+}
+
+func (h *hookFlags) add(cc *cobra.Command) {
+	f := cc.Flags()
+	f.StringVar(&h.in.Description, "description", "", "what it is for")
+	f.StringSliceVar(&h.in.EventTypes, "type", nil, "event types: names, names with a trailing .*, or * (default: every type)")
+	f.StringSliceVar(&h.in.Subjects, "subject", nil, "only events about these subjects; a trailing * is a prefix")
+	f.StringSliceVar(&h.in.IdentityIDs, "identity", nil, "only events of these identities")
+	f.StringVar(&h.in.Profile, "profile", "", "how it is spoken to: standard, pylota, sentinel or purple-wolf")
+	f.StringVar(&h.in.Envelope, "envelope", "", "body of a request: standard, payload, thin, cloudevents or pylota; with --profile purple-wolf: purple-wolf.audit/v1 or purple-wolf.audit/v2")
+	f.StringArrayVar(&h.headers, "header", nil, "header added to each request, as 'Name: value'; may be repeated")
+	f.Var(&h.waits, "waits", "waits between attempts, e.g. 5s,1m,1h, or default: the profile's")
+	f.IntVar(&h.limits.Attempts, "attempts", 0, "attempts in all; 0: the profile's")
+	f.DurationVar(&h.timeout, "timeout", 0, "of one attempt; 0: the profile's")
+	f.Float64Var(&h.limits.RatePerSecond, "rate", 0, "attempts a second; 0: no limit")
+	f.Var(&h.concurrency, "concurrency", "cap on requests in flight, 1 to 256, or adaptive; 0: the default")
+	f.StringVar(&h.in.Ordering, "ordering", "", "sequence: an owner's events one at a time, in order; none: as they come (default)")
+	offer(cc, "profile", "standard", "pylota", "sentinel", "purple-wolf")
+	offer(cc, "envelope", "standard", "payload", "thin", "cloudevents", "pylota", "purple-wolf.audit/v1", "purple-wolf.audit/v2")
+	offer(cc, "ordering", "none", "sequence")
+}
+
+// waits is a flag for the waits between attempts; none means the profile's.
+type waits []time.Duration
+
+func (w *waits) String() string {
+	parts := make([]string, len(*w))
+	for i, d := range *w {
+		parts[i] = d.String()
+	}
+	return strings.Join(parts, ",")
+}
+
+func (w *waits) Type() string { return "durations" }
+
+// Set implements pflag.Value.
+func (w *waits) Set(s string) error {
+	*w = nil
+	if s == "" || strings.EqualFold(s, "default") {
+		return nil
+	}
+	for part := range strings.SplitSeq(s, ",") {
+		d, err := parse.Duration(part)
+		if err != nil || d < 0 {
+			return errors.New("must be durations with commas between, e.g. 5s,1m,1h, or default")
+		}
+		*w = append(*w, d)
+	}
+	return nil
+}
+
+// limitFlags are the flags that make up an endpoint's limits.
+var limitFlags = []string{"waits", "attempts", "timeout", "rate", "concurrency"}
+
+func given(f *pflag.FlagSet, names []string) bool { return slices.ContainsFunc(names, f.Changed) }
+
+// limitsOf gives the limits as stored, but for those that were given.
+func (h *hookFlags) limitsOf(f *pflag.FlagSet, stored client.Limits) *client.Limits {
+	l := client.Limits{Attempts: h.limits.Attempts, TimeoutMS: int(h.timeout.Milliseconds()), RatePerSecond: h.limits.RatePerSecond, Concurrency: h.concurrency.limit}
+	for _, w := range h.waits {
+		l.WaitsMS = append(l.WaitsMS, int(w.Milliseconds()))
+	}
+	keep(f, "waits", &l.WaitsMS, stored.WaitsMS)
+	keep(f, "attempts", &l.Attempts, stored.Attempts)
+	keep(f, "timeout", &l.TimeoutMS, stored.TimeoutMS)
+	keep(f, "rate", &l.RatePerSecond, stored.RatePerSecond)
+	keep(f, "concurrency", &l.Concurrency, stored.Concurrency)
+	return &l
+}
+
+func (h *hookFlags) headersOf() (map[string]string, error) {
+	if len(h.headers) == 0 {
+		return nil, nil
+	}
+	out := make(map[string]string, len(h.headers))
+	for _, s := range h.headers {
+		name, value, ok := strings.Cut(s, ":")
+		if !ok {
+			return nil, usage("--header must be 'Name: value'")
+		}
+		out[strings.TrimSpace(name)] = strings.TrimSpace(value)
+	}
+	return out, nil
+}
+
+// patch holds the flags that were given.
+func (h *hookFlags) patch(f *pflag.FlagSet) (p client.WebhookPatch, err error) {
+	texts := map[string]struct {
+		to   **string
+		from *string
+	}{"new-url": {&p.URL, &h.in.URL}, "description": {&p.Description, &h.in.Description}, "profile": {&p.Profile, &h.in.Profile}, "envelope": {&p.Envelope, &h.in.Envelope},
+		"ordering": {&p.Ordering, &h.in.Ordering}}
+	for name, t := range texts {
+		if f.Changed(name) {
+			*t.to = t.from
+		}
+	}
+	lists := map[string]struct {
+		to   **[]string
+		from *[]string
+	}{"type": {&p.EventTypes, &h.in.EventTypes}, "subject": {&p.Subjects, &h.in.Subjects}, "identity": {&p.IdentityIDs, &h.in.IdentityIDs}}
+	for name, l := range lists {
+		if f.Changed(name) {
+			*l.to = l.from
+		}
+	}
+	if h.concurrency.adaptive {
+		p.Concurrency = new(0)
+	}
+	if f.Changed("header") {
+		headers, err := h.headersOf()
+		if err != nil {
+			return p, err
+		}
+		p.Headers = &headers
+	}
+	return p, nil
+}
