@@ -168,13 +168,16 @@ func (g *tool) get(ctx context.Context, path, tag string) (answer, error) {
 	return answer{}, g.refused(a, words)
 }
 
+// rateLimitMessage identifies a secondary rate limit, which may have no header.
+var rateLimitMessage = regexp.MustCompile(`(?i)rate[ -]limit|abuse detection`)
+
 // refused tells what an answer that isn't a success means.
 func (g *tool) refused(a answer, words string) error {
 	until := limit(a.header, g.now())
 	switch {
 	case a.status == http.StatusUnauthorized:
 		return errLogin
-	case a.status == http.StatusTooManyRequests, a.status == http.StatusForbidden && !until.IsZero():
+	case a.status == http.StatusTooManyRequests, a.status == http.StatusForbidden && (!until.IsZero() || rateLimitMessage.Match(a.body) || rateLimitMessage.MatchString(words)):
 		if until.IsZero() {
 			until = g.now().Add(time.Minute)
 		}
