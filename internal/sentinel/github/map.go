@@ -84,6 +84,7 @@ type pull struct {
 	Number    int       `json:"number"`
 	Title     string    `json:"title"`
 	HTMLURL   string    `json:"html_url"`
+	State     string    `json:"state"`
 	Merged    bool      `json:"merged"`
 	UpdatedAt time.Time `json:"updated_at"`
 	ClosedAt  time.Time `json:"closed_at"`
@@ -133,7 +134,13 @@ func Map(kind string, raw []byte) (surehook.Event, bool, error) {
 	if err := json.Unmarshal(raw, &p); err != nil {
 		return surehook.Event{}, false, ErrPayload
 	}
-	m := mapped{p: &p}
+	return p.event(kind, nil)
+}
+
+// event is Map for a decoded payload. A check that names no pull request belongs
+// to those in byHead.
+func (p *payload) event(kind string, byHead []int) (surehook.Event, bool, error) {
+	m := mapped{p: p, byHead: byHead}
 	var ok bool
 	switch kind + "." + p.Action {
 	case "check_suite.completed":
@@ -170,6 +177,7 @@ func Map(kind string, raw []byte) (surehook.Event, bool, error) {
 // mapped gathers an event.
 type mapped struct {
 	p        *payload
+	byHead   []int
 	typ      string
 	what     string // happened, for the summary
 	at       time.Time
@@ -185,6 +193,9 @@ func (m *mapped) run(r *run, name string) bool {
 		if pr.Base.Repo.ID == m.p.Repository.ID && pr.Number > 0 && len(m.data.Numbers) < maxPulls {
 			m.data.Numbers = append(m.data.Numbers, pr.Number)
 		}
+	}
+	if len(m.data.Numbers) == 0 {
+		m.data.Numbers = m.byHead
 	}
 	if m.at = r.UpdatedAt; r.Name != "" {
 		name += " " + clip(r.Name, maxExcerpt)

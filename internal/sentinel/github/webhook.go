@@ -21,6 +21,10 @@ type Options struct {
 	Secrets []string                                                      // of the webhook, the new and the previous one while it is changed
 	Tenant  string                                                        // whose events they are; empty: the platform's
 	Logger  *slog.Logger
+
+	// Settings stores the head commits of pull requests. Without it, checks from forks
+	// are not matched to their pull request.
+	Settings surehook.Settings
 }
 
 // Webhook is the address that GitHub sends to. What is answered with 202 is on
@@ -30,6 +34,7 @@ type Webhook struct {
 	opt    Options
 	verify *receiver.Receiver
 	bodies bodies // of strangers
+	heads  headIndex
 }
 
 // New makes one. Secrets are checked here.
@@ -45,7 +50,7 @@ func New(opt Options) (*Webhook, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Webhook{opt: opt, verify: rc}, nil
+	return &Webhook{opt: opt, verify: rc, heads: headIndex{settings: opt.Settings}}, nil
 }
 
 // answer is what GitHub's log of deliveries shows.
@@ -88,16 +93,13 @@ func (h *Webhook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.fail(w, r, http.StatusBadRequest, surehook.InvalidRequest, "X-GitHub-Event is missing")
 		return
 	}
-	ev, known, err := Map(kind, m.Body)
-	switch {
-	case err != nil:
-		h.fail(w, r, http.StatusBadRequest, surehook.InvalidRequest, "body: "+err.Error())
-	case !known:
-		write(w, http.StatusAccepted, "application/json", answer{Ignored: "no event here comes of such"})
-	default:
-		ev.ID, ev.Tenant = "gh:"+m.ID, h.opt.Tenant
-		h.publish(w, r, ev)
+	id := "gh:" + m.ID
+	response, err := h.publish(r.Context(), id, kind, m.Body)
+	if err != nil {
+		h.publishFailed(w, r, id, err)
+		return
 	}
+	write(w, http.StatusAccepted, "application/json", response)
 }
 
 // deliveryID tells what can be an id of GitHub's, which are UUIDs today.
@@ -110,10 +112,35 @@ func deliveryID(s string) bool {
 	return s != "" && len(s) <= 100
 }
 
-func (h *Webhook) publish(w http.ResponseWriter, r *http.Request, ev surehook.Event) {
-	rc, err := h.opt.Publish(r.Context(), ev)
-	if err == nil {
-		write(w, http.StatusAccepted, "application/json", answer{ID: rc.ID, Duplicate: rc.Duplicate, Deliveries: rc.Deliveries})
+func (h *Webhook) publish(ctx context.Context, id, kind string, body []byte) (answer, error) {
+	var p payload
+	if json.Unmarshal(body, &p) != nil {
+		return answer{}, ErrPayload
+	}
+	if err := h.heads.remember(ctx, &p); err != nil {
+		return answer{}, err
+	}
+	candidates, err := h.heads.candidates(ctx, &p)
+	if err != nil {
+		return answer{}, err
+	}
+	var rc engine.Receipt
+	for _, numbers := range candidates {
+		ev, known, invalid := p.event(kind, numbers)
+		if !known {
+			return answer{Ignored: "no event here comes of such"}, invalid
+		}
+		ev.ID, ev.Tenant = id, h.opt.Tenant
+		if rc, err = h.opt.Publish(ctx, ev); surehook.CodeOf(err) != surehook.Conflict {
+			break
+		}
+	}
+	return answer{ID: rc.ID, Duplicate: rc.Duplicate, Deliveries: rc.Deliveries}, err
+}
+
+func (h *Webhook) publishFailed(w http.ResponseWriter, r *http.Request, id string, err error) {
+	if errors.Is(err, ErrPayload) {
+		h.fail(w, r, http.StatusBadRequest, surehook.InvalidRequest, "body: "+err.Error())
 		return
 	}
 	code, detail := surehook.CodeOf(err), "something went wrong here; redeliver later"
@@ -130,7 +157,7 @@ func (h *Webhook) publish(w http.ResponseWriter, r *http.Request, ev surehook.Ev
 		status = http.StatusServiceUnavailable
 		w.Header().Set("Retry-After", "1")
 	}
-	h.opt.Logger.Warn("a webhook of GitHub's wasn't published", "event_id", ev.ID, "type", ev.Type, "code", code, "error", err)
+	h.opt.Logger.Warn("a webhook of GitHub's wasn't published", "event_id", id, "code", code, "error", err)
 	h.fail(w, r, status, code, detail)
 }
 
