@@ -101,6 +101,7 @@ func New(opt Options) (*Console, error) {
 		}
 	}
 	if opt.OIDC != nil {
+		opt.OIDC.warnAboutRules(opt.Logger)
 		if c.oidc, err = newProvider(*opt.OIDC, opt.Public, opt.Now); err != nil {
 			return nil, err
 		}

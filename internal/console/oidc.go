@@ -211,6 +211,8 @@ func (s *site) vouched(r *http.Request, seed string) (rule *Rule, who string, er
 	who = subject(claims)
 	rule, err = choose(s.oidc.Rules, claims)
 	switch {
+	case err != nil && verification(claims) == nil:
+		return nil, "", &denial{http.StatusForbidden, "The login provider sent no email_verified claim (xms_edov for Entra ID) for your e-mail address. Ask its administrator to add the claim.", nil}
 	case err != nil:
 		return nil, "", &denial{http.StatusForbidden, "The login provider hasn't verified the e-mail address of " + inert(who) + ": have it verified there, then sign in again.", nil}
 	case rule == nil:
@@ -249,7 +251,7 @@ func (p *provider) claims(ctx context.Context, code, seed string) (map[string]an
 	if azp, ok := claims["azp"].(string); ok && azp != p.ClientID || !ok && len(id.Audience) > 1 {
 		return nil, errors.New("the ID token was made for another client: its azp is another one, or missing")
 	}
-	return claims, nil
+	return p.withUserInfo(ctx, found, token, claims)
 }
 
 // subject is who signs in, as the audit log names them: by the address that the

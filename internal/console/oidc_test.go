@@ -213,7 +213,7 @@ func (p *idp) wrong() map[string]turnedDown {
 		}), 502, cant},
 		"a failing provider":   {answer(500, func(t string) string { return `{"error":"oops","error_description":"` + t + `"}` }), 502, cant},
 		"an unverified e-mail": {say("email_verified", false, "groups", nil), 403, "hasn&#39;t verified"},
-		"one that says so not": {say("email_verified", nil, "groups", nil), 403, "hasn&#39;t verified"},
+		"one that says so not": {say("email_verified", nil, "groups", nil), 403, "no email_verified claim"},
 		"nobody we know":       {say("email", "eve@example.com", "groups", []string{"op", "OPS", "ops2"}), 403, "eve@example.com, but " + nobody},
 		"a group within one":   {say("email", "eve@example.com", "groups", map[string]any{"ops": "ops"}), 403, nobody},
 		"a refusal":            {script{refuse: url.Values{"error": {"access_denied"}, "error_description": {"<b>no\x1b[31m"}}}, 403, "access_denied &lt;b&gt;no␛"},

@@ -47,6 +47,9 @@ type script struct {
 	back    func(url.Values)                            // changes the way back
 	token   func(w http.ResponseWriter, idToken string) // nil: the right answer
 	offline bool
+
+	hasUserInfo bool           // discovery lists the endpoint
+	userInfo    map[string]any // nil: the endpoint fails
 }
 
 const (
@@ -67,11 +70,22 @@ func newIDP(t testing.TB) *idp {
 			http.Error(w, "down for maintenance", http.StatusServiceUnavailable)
 			return
 		}
-		p.json(w, map[string]any{"issuer": p.issuer, "authorization_endpoint": p.issuer + "/authorize", "token_endpoint": p.issuer + "/token", "jwks_uri": p.issuer + "/keys",
+		userInfo := ""
+		if p.plays().hasUserInfo {
+			userInfo = p.issuer + "/userinfo"
+		}
+		p.json(w, map[string]any{"issuer": p.issuer, "userinfo_endpoint": userInfo, "authorization_endpoint": p.issuer + "/authorize", "token_endpoint": p.issuer + "/token", "jwks_uri": p.issuer + "/keys",
 			"response_types_supported": []string{"code"}, "subject_types_supported": []string{"public"}, "id_token_signing_alg_values_supported": []string{"ES256", "none"}})
 	})
 	mux.HandleFunc("GET /keys", func(w http.ResponseWriter, _ *http.Request) {
 		p.json(w, jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: key.Public(), KeyID: "one", Algorithm: "ES256", Use: "sig"}}})
+	})
+	mux.HandleFunc("GET /userinfo", func(w http.ResponseWriter, r *http.Request) {
+		if p.plays().userInfo == nil || !strings.HasPrefix(r.Header.Get("Authorization"), "Bearer at-") {
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		p.json(w, p.plays().userInfo)
 	})
 	mux.HandleFunc("GET /authorize", p.authorize)
 	mux.HandleFunc("POST /token", p.exchange)

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -78,6 +79,15 @@ func (r *Rule) bind(issuer, client string) {
 	r.Key.Hash = sum[:]
 }
 
+// warnAboutRules reports rules that admit more people than they appear to.
+func (o *OIDC) warnAboutRules(log *slog.Logger) {
+	for _, r := range o.Rules {
+		if strings.TrimSuffix(o.Issuer, "/") == "https://accounts.google.com" && r.Claim == "email" && strings.HasPrefix(r.Value, "*") {
+			log.Warn("a wildcard email rule also admits personal Google accounts of former members; match the Workspace domain instead, as in hd=example.com=read", "rule", r.text)
+		}
+	}
+}
+
 var errUnverified = errors.New("the provider hasn't verified this e-mail address")
 
 // match tells whether claims have what the rule asks for.
@@ -101,7 +111,8 @@ func (r *Rule) match(claims map[string]any) (bool, error) {
 // verified tells whether the provider says that the address is the person's. Some
 // write it as a text.
 func verified(claims map[string]any) bool {
-	return claims["email_verified"] == true || claims["email_verified"] == "true"
+	flag := verification(claims)
+	return flag == true || flag == "true" || flag == "1"
 }
 
 // values are a claim's texts, one or many.
