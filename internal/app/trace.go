@@ -29,6 +29,7 @@ import (
 type tracer struct {
 	provider *sdk.TracerProvider
 	tracer   trace.Tracer
+	sampling trace.Tracer // exports nothing; repeats the sampling decision for an event's own trace
 
 	mu   sync.Mutex
 	seen map[int64]bool // events whose publish span was made lately
@@ -39,13 +40,14 @@ type tracer struct {
 const tracedEvents = 4096 // remembered, so that one event has one publish span
 
 func newTracer(ctx context.Context, endpoint, version string, log *slog.Logger) (*tracer, error) {
-	if endpoint == "" {
+	options, enabled := exporterOptions(endpoint, log)
+	if !enabled {
 		return &tracer{}, nil
 	}
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
 		log.Warn("traces couldn't be sent", "error", err)
 	}))
-	exporter, err := otlptracehttp.New(ctx, otlptracehttp.WithEndpointURL(tracesURL(endpoint)), otlptracehttp.WithTimeout(5*time.Second))
+	exporter, err := otlptracehttp.New(ctx, options...)
 	if err != nil {
 		return nil, fmt.Errorf("otlp-endpoint: %w", err)
 	}
@@ -53,11 +55,11 @@ func newTracer(ctx context.Context, endpoint, version string, log *slog.Logger) 
 }
 
 func traceTo(p sdk.SpanProcessor, version string) *tracer {
-	res := resource.NewSchemaless(attribute.String("service.name", "surehook"), attribute.String("service.version", version))
-	provider := sdk.NewTracerProvider(sdk.WithSpanProcessor(p), sdk.WithResource(res), sdk.WithIDGenerator(ids{}),
-		sdk.WithSampler(sdk.ParentBased(sdk.AlwaysSample())))
+	defaults := []attribute.KeyValue{attribute.String("service.name", "surehook"), attribute.String("service.version", version)}
+	res := resource.NewSchemaless(append(defaults, resource.Environment().Attributes()...)...) // later values win
+	provider := sdk.NewTracerProvider(sdk.WithSpanProcessor(p), sdk.WithResource(res), sdk.WithIDGenerator(ids{}))
 	return &tracer{provider: provider, tracer: provider.Tracer("github.com/surehook/surehook"), seen: make(map[int64]bool, tracedEvents),
-		ring: make([]int64, 0, tracedEvents)}
+		ring: make([]int64, 0, tracedEvents), sampling: sdk.NewTracerProvider(sdk.WithIDGenerator(ids{})).Tracer("")}
 }
 
 // stop sends what waits.
@@ -85,8 +87,9 @@ func (t *tracer) attempt(try engine.Try) {
 		t.publish(ctx, own, ev, a)
 	}
 	if !trace.SpanContextFromContext(ctx).IsValid() {
-		ctx = trace.ContextWithRemoteSpanContext(ctx, trace.NewSpanContext(trace.SpanContextConfig{
-			TraceID: own.trace, SpanID: own.span, TraceFlags: trace.FlagsSampled, Remote: true}))
+		_, parent := t.sampling.Start(context.WithValue(ctx, ownIDs{}, own), "webhook publish")
+		parent.End()
+		ctx = trace.ContextWithRemoteSpanContext(ctx, parent.SpanContext())
 	}
 	_, span := t.tracer.Start(ctx, "webhook attempt", trace.WithTimestamp(a.CreatedAt), trace.WithSpanKind(trace.SpanKindClient),
 		trace.WithAttributes(attribute.String("surehook.webhook_id", try.Endpoint.ID), attribute.String("surehook.event_id", ev.ID),
