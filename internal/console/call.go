@@ -103,6 +103,9 @@ func (v *visit) ask(method, path string, body, out any, header ...string) error 
 	rec := &recorder{head: make(http.Header), status: http.StatusOK}
 	v.api.ServeHTTP(rec, req)
 	if rec.status >= 300 {
+		if after := rec.head.Get("Retry-After"); after != "" {
+			v.w.Header().Set("Retry-After", after)
+		}
 		p := &problem{}
 		if err := json.Unmarshal(rec.body.Bytes(), p); err != nil || p.Code == "" {
 			return fmt.Errorf("the API answered %d", rec.status)
