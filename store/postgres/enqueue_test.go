@@ -191,8 +191,8 @@ func TestEnqueueRefusesWhatTheAPIRefuses(t *testing.T) {
 		{"type", `NULL, '1'`}, {"type", `'', '1'`}, {"type", `'secret type', '1'`}, {"type", `'a..b', '1'`}, {"type", `'a.b' || chr(10), '1'`},
 		{"type", `repeat('x', 129), '1'`}, {"type", `'webhook.test', '1'`}, {"type", `'webhook.disabled', '1'`}, {"type", `'ä', '1'`},
 		{"data", `'a.b', NULL`}, {"data", `'a.b', ('"' || repeat('x', 1048575) || '"')::json`}, {"data", `'a.b', ('"' || repeat('é', 524288) || '"')::json`},
-		{"type", `'/', '1'`}, {"data", `'a.b', (repeat('[', 501) || repeat(']', 501))::json`},
-		{"data", `'a.b', (repeat('{"]\"]\\":', 501) || '1' || repeat('}', 501))::json`},
+		{"type", `'/', '1'`}, {"data", `'a.b', (repeat('[', 9991) || repeat(']', 9991))::json`},
+		{"data", `'a.b', (repeat('{"]\"]\\":', 9991) || '1' || repeat('}', 9991))::json`},
 		{"id", `'a.b', '1', id => 'secret.id'`}, {"id", `'a.b', '1', id => '` + long + `'`}, {"id", `'a.b', '1', id => 'ä'`},
 		{"tenant", `'a.b', '1', 'secret tenant'`}, {"tenant", `'a.b', '1', '` + long + `'`},
 		{"owner", `'a.b', '1', owner => 'secrét'`}, {"identity", `'a.b', '1', identity => E'secret\n'`},
@@ -213,7 +213,7 @@ func TestEnqueueRefusesWhatTheAPIRefuses(t *testing.T) {
 	// The largest that is taken, and what may be NULL.
 	enqueue(t, app, `SELECT surehook.enqueue('a.b', ('"' || repeat('x', 1048574) || '"')::json, NULL, NULL, NULL, NULL, NULL, NULL, NULL)`)
 	enqueue(t, app, `SELECT surehook.enqueue(repeat('x', 128), '1', id => repeat('x', 200), tenant => repeat('~', 200), subjects => array_fill(repeat('x', 256), ARRAY[16]))`)
-	enqueue(t, app, `SELECT surehook.enqueue('orders/create:v1', (repeat('[{},"\"[",', 499) || '[]' || repeat(']', 499))::json)`)
+	enqueue(t, app, `SELECT surehook.enqueue('orders/create:v1', (repeat('[{},"\"[",', 9989) || '[]' || repeat(']', 9989))::json)`)
 	if n := len(o.waiting()); n != 3 {
 		t.Errorf("%d events wait, want 3", n)
 	}

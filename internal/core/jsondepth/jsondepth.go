@@ -15,10 +15,11 @@ import (
 )
 
 const (
-	// Limit is the maximum nesting of arrays and objects in an event's data.
-	Limit = 500
+	// Limit is the maximum nesting of arrays and objects in an event's data. It leaves
+	// room for an envelope and a page within the 10,000 levels of encoding/json.
+	Limit = 9990
 	// Rule describes Limit in error messages.
-	Rule = "is nested too deeply: the depth limit is 500 levels"
+	Rule = "is nested too deeply: the depth limit is 9990 levels"
 
 	// foldDepth splits a document into parts that encoding/json can handle.
 	foldDepth = 6000

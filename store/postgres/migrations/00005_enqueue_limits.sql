@@ -2,11 +2,11 @@
 
 -- +goose Up
 -- +goose StatementBegin
--- Reports whether valid JSON is nested more than 500 levels deep. The stored form of
+-- Reports whether valid JSON is nested more than 9990 levels deep. The stored form of
 -- a CloudEvent may add one level.
 CREATE FUNCTION surehook.too_deep(data text) RETURNS boolean LANGUAGE plpgsql IMMUTABLE SET standard_conforming_strings = on AS $$
 DECLARE
-    allowed constant integer := 500 + starts_with(data, '{"$cloudevent":{"source":"')::integer;
+    allowed constant integer := 9990 + starts_with(data, '{"$cloudevent":{"source":"')::integer;
     rest text COLLATE "C" := replace(data, '{', '[');
 BEGIN
     IF octet_length(rest) - octet_length(replace(rest, '[', '')) <= allowed THEN
@@ -61,7 +61,7 @@ BEGIN
             THEN ARRAY['occurred_at', 'must lie in the years 1 to 9999']
         WHEN bytes IS NULL THEN ARRAY['data', 'is required; it may be any JSON value']
         WHEN length(bytes) > 1048576 THEN ARRAY['data', 'is over 1048576 bytes']
-        WHEN surehook.too_deep(data::text) THEN ARRAY['data', 'is nested too deeply: the depth limit is 500 levels']
+        WHEN surehook.too_deep(data::text) THEN ARRAY['data', 'is nested too deeply: the depth limit is 9990 levels']
         WHEN tenant COLLATE "C" !~ '^[!-~]{0,200}$' THEN ARRAY['tenant', 'must be at most 200 printable ASCII characters without spaces']
         WHEN identity COLLATE "C" !~ '^[!-~]{0,200}$' THEN ARRAY['identity', 'must be at most 200 printable ASCII characters without spaces']
         WHEN owner COLLATE "C" !~ '^[!-~]{0,200}$' THEN ARRAY['owner', 'must be at most 200 printable ASCII characters without spaces']
