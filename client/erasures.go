@@ -6,9 +6,10 @@ import (
 )
 
 // Erasure says whose events' data to erase: those with some ids, of one identity,
-// or of a whole tenant.
+// or of a whole tenant. IDs that is empty but not nil is refused. Nil IDs and an empty
+// IdentityID mean "not given", so with TenantID they select the whole tenant.
 type Erasure struct {
-	IDs        []string `json:"ids,omitempty"`
+	IDs        []string `json:"ids,omitzero"`
 	TenantID   string   `json:"tenant_id,omitempty"`
 	IdentityID string   `json:"identity_id,omitempty"`
 	Next       string   `json:"next,omitempty"` // of the answer before, to go on

@@ -121,7 +121,7 @@ func (c *Client) CheckURL(ctx context.Context, url string) (CheckedURL, error) {
 type PortalLinkInput struct {
 	TenantID    string   `json:"tenant_id"`
 	ExpiresIn   int      `json:"expires_in,omitempty"` // seconds; 0: 300
-	Permissions []string `json:"permissions,omitempty"`
+	Permissions []string `json:"permissions,omitzero"`
 }
 
 // PortalLink works once, and is shown this once.

@@ -14,7 +14,7 @@ type SentinelInput struct {
 	Subject   string   `json:"subject,omitempty"`
 	PRURL     string   `json:"prUrl,omitempty"`
 	SessionID string   `json:"sessionId,omitempty"`
-	Types     []string `json:"types,omitempty"`
+	Types     []string `json:"types,omitzero"`
 	Urgency   string   `json:"urgency,omitempty"` // fyi, next-turn, steer or interrupt
 	Until     string   `json:"until,omitempty"`   // subject_terminal or never
 	Provider  string   `json:"provider,omitempty"`
@@ -35,7 +35,7 @@ type SentinelSpec struct {
 // SentinelClause is one of the ways to match.
 type SentinelClause struct {
 	Subject string   `json:"subject"`
-	Types   []string `json:"types,omitempty"`
+	Types   []string `json:"types,omitzero"`
 }
 
 // SentinelUntil says when watching stops: Kind is subject_terminal, at (with MS, Unix

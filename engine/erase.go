@@ -24,7 +24,7 @@ const (
 // identity, or all of a tenant. Tenant names whose ids and whose identity are meant;
 // empty, the events without a tenant are (and of ids, whichever tenant's).
 type EraseRequest struct {
-	IDs              []string
+	IDs              []string // refused if empty but not nil
 	Tenant, Identity string
 	After            int64 // where an earlier request stopped
 }
@@ -112,6 +112,8 @@ func (e *Engine) erase(ctx context.Context, sel surehook.Erasure, a *surehook.Au
 func (e *Engine) selectErasure(ctx context.Context, req EraseRequest, a *surehook.AuditEntry) (surehook.Erasure, int, error) {
 	sel := surehook.Erasure{Tenant: req.Tenant, Identity: req.Identity, After: req.After}
 	switch {
+	case req.IDs != nil && len(req.IDs) == 0:
+		return sel, 0, surehook.Invalid("ids", "must not be empty")
 	case len(req.IDs) > MaxEraseIDs:
 		return sel, 0, surehook.Invalid("ids", fmt.Sprintf("holds more than %d", MaxEraseIDs))
 	case len(req.IDs) > 0 && req.Identity != "":

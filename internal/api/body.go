@@ -2,27 +2,66 @@ package api
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"net/http"
+	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/textfile"
 )
 
-// checkBody refuses a body that isn't JSON, where the document has one, and
-// anything but nothing or {} where it has none: what would be ignored is more
-// likely a mistake of the caller's.
-func checkBody(w http.ResponseWriter, r *http.Request, op *huma.Operation) error {
-	switch {
-	case r.Method == http.MethodGet || r.Method == http.MethodHead || r.Body == nil || r.ContentLength == 0:
-		return nil
-	case op.RequestBody != nil:
-		return checkMedia(r)
+const bodyTimeout = 30 * time.Second // except for publishing
+
+// readRequest replaces the query and body of r with their normalized forms, and
+// returns the body's top-level fields.
+func (s *server) readRequest(w http.ResponseWriter, r *http.Request, op *huma.Operation) (map[string]any, error) {
+	d := requestDecoder{op: op, schemas: s.api.OpenAPI().Components.Schemas}
+	u := *r.URL
+	u.RawQuery = d.query(u.RawQuery)
+	r.URL = &u
+	if r.Method == http.MethodGet || r.Method == http.MethodHead || r.Body == nil || r.ContentLength == 0 || d.err() != nil {
+		return nil, d.err()
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout)) // console requests have no connection
+	body, done, err := s.otherBodies.read(w, r, true)
 	if err != nil {
-		return readError(err, maxBody)
+		return nil, err
+	}
+	defer done()
+	if op.RequestBody == nil {
+		return nil, checkNoBody(r, body)
+	}
+	if err := checkMedia(r); err != nil {
+		return nil, err
+	}
+	if body, err = jsonText(body); err != nil {
+		return nil, err
+	}
+	body, fields := d.body(body)
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	return fields, d.err()
+}
+
+// jsonText skips a UTF-8 byte order mark and refuses UTF-16 and UTF-32 by name.
+func jsonText(body []byte) ([]byte, error) {
+	if len(body) > 1 && body[0] == '{' && body[1] != 0 {
+		return body, nil
+	}
+	if encoding := textfile.Detect(body); encoding.Wide() {
+		return nil, surehook.Invalid("body", fmt.Sprintf("is encoded as %s; send UTF-8", encoding))
+	}
+	return bytes.TrimPrefix(body, []byte("\xef\xbb\xbf")), nil
+}
+
+// checkNoBody accepts only nothing or {} for an operation without a body, because
+// fields that would be ignored are probably a mistake.
+func checkNoBody(r *http.Request, body []byte) error {
+	body, err := jsonText(body)
+	if err != nil {
+		return err
 	}
 	if len(bytes.TrimSpace(body)) == 0 {
 		return nil

@@ -16,6 +16,7 @@ const (
 
 	eventBodyBudget = 16 << 20
 	batchBodyBudget = 64 << 20
+	otherBodyBudget = 16 << 20
 )
 
 // bodyReader reads the request bodies of one route. Large bodies share a memory

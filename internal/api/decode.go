@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/accept"
+	"github.com/surehook/surehook/internal/core/parse"
 )
 
 // The bodies of POST /v1/events are read here and not by encoding/json: data
@@ -233,10 +234,6 @@ func (d *decoder) err() error {
 // event decodes the fields of design's POST /v1/events. A syntax error is
 // returned; everything else is gathered.
 func (d *decoder) event(body []byte, ev *surehook.Event) error {
-	if bytes.HasPrefix(body, []byte("\xef\xbb\xbf")) {
-		d.refuse("body", "begins with a byte order mark")
-		return nil
-	}
 	s := scanner{b: body}
 	if c := s.next(); c != '{' && c != 0 && len(body) > 0 {
 		d.refuse("body", "must be an object with type and data")
@@ -322,8 +319,14 @@ func (d *decoder) time(path string, v []byte, to *time.Time) {
 
 func (d *decoder) at(path, s string, to *time.Time) {
 	t, err := time.Parse(time.RFC3339, s)
-	if err != nil || t.Year() < 1970 || t.Year() > 9998 {
-		d.refuse(path, "must be a time as in RFC 3339, e.g. 2026-01-31T12:00:00Z")
+	if err != nil {
+		if t, err = parse.Time(s); err != nil {
+			d.refuse(path, err.Error())
+			return
+		}
+	}
+	if t.Year() < 1970 || t.Year() > 9998 {
+		d.refuse(path, "must be in the years 1970 to 9998")
 		return
 	}
 	*to = t
@@ -349,9 +352,6 @@ func (d *decoder) subjects(v []byte, ev *surehook.Event) {
 
 // batch cuts the events of POST /v1/events/batch.
 func batch(body []byte) ([][]byte, error) {
-	if bytes.HasPrefix(body, []byte("\xef\xbb\xbf")) {
-		return nil, surehook.Invalid("body", "begins with a byte order mark")
-	}
 	s := scanner{b: body}
 	if s.next() != '{' {
 		return nil, surehook.Invalid("body", "must be an object with events")

@@ -11,7 +11,7 @@ func (s *server) erasures() {
 	route(s, op{method: "POST", path: "/v1/erasures", id: "erase", tag: "Events", perm: surehook.PermAdmin, platform: true, summary: "Erase events' data",
 		about: "For ever: the data of events, and what receivers answered to it, by ids, by identity or of a whole tenant. Pending deliveries end as dead letters with " +
 			"event_unavailable, and no replay brings them back; that the events were, and what became of them, stays. Other nodes follow within seconds; a request that is " +
-			"on the wire ends by itself. Repeating it is safe."}, s.erase)
+			"on the wire ends by itself. Repeating it is safe. A selector that is present but empty or null is refused."}, s.erase)
 }
 
 // EraseInput says whose data to erase.

@@ -207,7 +207,7 @@ func (s *site) admin(method, path, body string, header ...string) answer {
 // key makes an API key.
 func (s *site) key(tenant string, perms ...string) string {
 	s.t.Helper()
-	b, err := json.Marshal(map[string]any{"tenant_id": tenant, "permissions": perms, "name": "test"})
+	b, err := json.Marshal(api.KeyInput{TenantID: tenant, Permissions: perms, Name: "test"})
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -42,9 +42,6 @@ var format = huma.Format{
 		return enc.Encode(v)
 	},
 	Unmarshal: func(data []byte, v any) error {
-		if bytes.HasPrefix(data, []byte("\xef\xbb\xbf")) {
-			return errors.New("begins with a byte order mark")
-		}
 		if !utf8.Valid(data) {
 			return errors.New("must be valid UTF-8")
 		}

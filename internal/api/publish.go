@@ -32,6 +32,11 @@ func (s *server) publishOne(w http.ResponseWriter, r *http.Request, c *call) ([]
 		return nil, err
 	}
 	defer done()
+	if as != formBinary {
+		if body, err = jsonText(body); err != nil {
+			return nil, err
+		}
+	}
 	ev := surehook.Event{Trace: traceparent(r.Header)}
 	if err := s.decode(r, as, body, "", &ev, c); err != nil {
 		return nil, err
@@ -114,6 +119,9 @@ func (s *server) publishMany(w http.ResponseWriter, r *http.Request, c *call) ([
 		return nil, err
 	}
 	defer done()
+	if body, err = jsonText(body); err != nil {
+		return nil, err
+	}
 	read := batch
 	if as == formBatch {
 		read = cloudBatch

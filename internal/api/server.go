@@ -70,7 +70,7 @@ type server struct {
 	flights   flights
 	raw       map[string]rawRoute // by method and path
 
-	eventBodies, batchBodies bodyReader
+	eventBodies, batchBodies, otherBodies bodyReader
 
 	closing context.Context // ends when requests that wait are to be answered
 	close   context.CancelFunc
@@ -107,7 +107,8 @@ func New(opt Options) *Handler {
 	}
 	s := &server{e: opt.Engine, store: opt.Engine.Store(), log: opt.Logger, now: opt.Now, version: opt.Version, opt: opt,
 		raw:         make(map[string]rawRoute),
-		eventBodies: newBodyReader(opt.MaxEventBytes+eventOverhead, eventBodyBudget), batchBodies: newBodyReader(maxBatchBody, batchBodyBudget)}
+		eventBodies: newBodyReader(opt.MaxEventBytes+eventOverhead, eventBodyBudget), batchBodies: newBodyReader(maxBatchBody, batchBodyBudget),
+		otherBodies: newBodyReader(maxBody, otherBodyBudget)}
 	s.closing, s.close = context.WithCancel(context.Background())
 	s.keys = newKeyCache(s.store, s.now, s.log)
 	s.types = newCatalogue(s.store, s.now, s.log)
@@ -238,7 +239,7 @@ func (s *server) authenticated(ctx huma.Context, next func(huma.Context)) {
 		s.fail(w, id, &denied{scope: "platform"})
 		return
 	}
-	if err := checkBody(w, r, ctx.Operation()); err != nil {
+	if _, err := s.readRequest(w, r, ctx.Operation()); err != nil {
 		s.fail(w, id, err)
 		return
 	}
@@ -273,7 +274,7 @@ type op struct {
 // route registers a handler. Its errors become problems here.
 func route[I, O any](s *server, o op, h func(context.Context, *call, *I) (*O, error)) {
 	operation := huma.Operation{Method: o.method, Path: o.path, OperationID: o.id, Tags: []string{o.tag}, Summary: o.summary,
-		Description: o.about, DefaultStatus: o.status, MaxBodyBytes: maxBody, BodyReadTimeout: 30 * time.Second,
+		Description: o.about, DefaultStatus: o.status, MaxBodyBytes: -1, BodyReadTimeout: -1, // readRequest enforces both
 		Metadata: map[string]any{"permission": o.perm, "or": o.or, "platform": o.platform, "partner": o.partner},
 		Security: []map[string][]string{{"key": {o.perm}}}}
 	if o.or != "" {

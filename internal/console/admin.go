@@ -221,8 +221,8 @@ func (v *visit) makeKey() error {
 	}
 	in := map[string]any{"permissions": perms}
 	for _, name := range []string{"name", "tenant_id", "partner_id"} {
-		if x := strings.TrimSpace(f.Get(name)); x != "" {
-			in[name] = x
+		if x := f.Get(name); x != "" {
+			in[name] = strings.TrimSpace(x) // the API refuses a scope of only spaces
 		}
 	}
 	var made apiKey

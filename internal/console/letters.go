@@ -194,6 +194,11 @@ func (v *visit) changeLetters() error {
 // step does a part of all dead letters of the filter: the page shows how far it is,
 // and goes on by itself.
 func (v *visit) step(o *lettersOutcome) error {
+	for _, name := range letterFilter {
+		if slices.Contains(v.r.URL.Query()[name], "") {
+			return surehook.Invalid(name, "must not be empty")
+		}
+	}
 	_, q, err := v.lettersQuery(v.r.URL.Query())
 	if err != nil {
 		return err

@@ -88,16 +88,21 @@ func (s *server) addTools(to *sdk.Server) {
 	yes, no := true, false
 	looks := &sdk.ToolAnnotations{ReadOnlyHint: true, IdempotentHint: true, OpenWorldHint: &no}
 	tool(s, to, &sdk.Tool{Name: "sentinel_watch", Description: "Watch a pull request or another subject: matching events go to a session's inbox.",
-		InputSchema: schema[watchInput](map[string][]any{"urgency": urgencies, "until": untils}, nil), Annotations: &sdk.ToolAnnotations{DestructiveHint: &no, OpenWorldHint: &yes}}, s.watch)
+		InputSchema: schema[watchInput](map[string][]any{"urgency": urgencies, "until": untils}, nonEmpty("sessionId")), Annotations: &sdk.ToolAnnotations{DestructiveHint: &no, OpenWorldHint: &yes}}, s.watch)
 	tool(s, to, &sdk.Tool{Name: "sentinel_list", Description: "List the watches of this key, newest first, with what became of their events.",
 		InputSchema: schema[listInput](map[string][]any{"status": statuses}, func(p map[string]*jsonschema.Schema) { p["limit"].Minimum, p["limit"].Maximum = at(1), at(mostListed) }), Annotations: looks}, s.list)
 	tool(s, to, &sdk.Tool{Name: "sentinel_unwatch", Description: "End a watch for good. What still waits for it isn't delivered any more.",
 		Annotations: &sdk.ToolAnnotations{DestructiveHint: &yes, IdempotentHint: true, OpenWorldHint: &no}}, s.unwatch)
 	tool(s, to, &sdk.Tool{Name: "sentinel_poll_now", Description: "Look for events now rather than when it is time. Only providers that look for themselves (local-gh) do anything; webhook answers 0.",
-		Annotations: &sdk.ToolAnnotations{DestructiveHint: &no, IdempotentHint: true, OpenWorldHint: &yes}}, s.pollNow)
+		InputSchema: schema[pollInput](nil, nonEmpty("id")), Annotations: &sdk.ToolAnnotations{DestructiveHint: &no, IdempotentHint: true, OpenWorldHint: &yes}}, s.pollNow)
 	tool(s, to, &sdk.Tool{Name: "list_sentinel_adapters", Description: "List the providers that events can come by, and whether each is ready.", Annotations: looks}, s.adapters)
 	tool(s, to, &sdk.Tool{Name: "setup_sentinel_provider", Description: "Tell whether a provider is ready, and what a person has to do to make it so. It changes nothing itself.",
 		InputSchema: schema[setupInput](nil, nil), Annotations: looks}, s.setup)
+}
+
+// nonEmpty refuses "" for an optional argument whose absence selects something else.
+func nonEmpty(name string) func(map[string]*jsonschema.Schema) {
+	return func(p map[string]*jsonschema.Schema) { p[name].MinLength = new(1) }
 }
 
 func at(f float64) *float64 { return &f }

@@ -1,0 +1,49 @@
+package api
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/danielgtaylor/huma/v2"
+)
+
+// An empty value is usually an unset variable or a query without rows. Treating it
+// as absent would widen the operation, so operations that change state refuse empty
+// strings and lists in every input that is not listed here.
+
+// mayBeEmpty holds input names, either alone or after an operation ID and a dot.
+var mayBeEmpty = []string{
+	// Free text.
+	"name", "description", "label", "group", "urgency",
+	// Empty means the start.
+	"cursor", "from", "next", "limit", "wait",
+	// Empty selects a default that does not change which events are affected.
+	"profile", "provider", "secret", "waits_ms",
+	// Empty clears the value.
+	"putEventType.requires", "putTenant.partner_id", "updateTenant.partner_id",
+	// Alternatives: the handler requires one of them and has its own error codes.
+	"url", "createSentinel.subject", "createSentinel.prUrl", "createSentinel.sessionId", "createSentinel.routineId",
+}
+
+// destructive lists the operations that refuse null as well. Elsewhere null means
+// "none", as it does in responses.
+var destructive = []string{"erase", "discardDeadLetters"}
+
+// changesState includes pulling a session, which opens it and acknowledges events.
+func changesState(op *huma.Operation) bool {
+	return op.Method != http.MethodGet || op.OperationID == "pullSession"
+}
+
+// emptyError returns why an operation refuses the value of the named input, or "".
+func emptyError(op *huma.Operation, name string, value any) string {
+	if !changesState(op) || slices.Contains(mayBeEmpty, name) || slices.Contains(mayBeEmpty, op.OperationID+"."+name) {
+		return ""
+	}
+	if list, ok := value.([]any); ok && len(list) == 0 || value == "" {
+		return "must not be empty"
+	}
+	if value == nil && slices.Contains(destructive, op.OperationID) {
+		return "must not be null"
+	}
+	return ""
+}
