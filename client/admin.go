@@ -119,10 +119,35 @@ func (c *Client) Tenant(ctx context.Context, id string) (Tenant, error) {
 	return get[Tenant](ctx, c, "/v1/tenants/"+seg(id), nil)
 }
 
-// PutTenant names a tenant, the partner that it belongs to, and how long its events
-// are kept.
+// PutTenant creates or replaces a whole tenant. UpdateTenant changes single fields.
 func (c *Client) PutTenant(ctx context.Context, id string, in TenantInput) (Tenant, error) {
 	return send[Tenant](ctx, c, http.MethodPut, "/v1/tenants/"+seg(id), in)
+}
+
+// TenantPatch holds the fields of a tenant to change. A nil field keeps its value,
+// and a pointer to the zero value clears it.
+type TenantPatch struct {
+	Name, PartnerID *string
+	EventsDays      *int
+}
+
+// UpdateTenant atomically changes the given fields of a tenant, and creates its entry
+// if there is none.
+func (c *Client) UpdateTenant(ctx context.Context, id string, p TenantPatch) (Tenant, error) {
+	body := map[string]any{}
+	for name, value := range map[string]*string{"name": p.Name, "partner_id": p.PartnerID} {
+		switch {
+		case value == nil:
+		case *value == "":
+			body[name] = nil
+		default:
+			body[name] = *value
+		}
+	}
+	if p.EventsDays != nil {
+		body["events_days"] = *p.EventsDays
+	}
+	return send[Tenant](ctx, c, http.MethodPatch, "/v1/tenants/"+seg(id), body)
 }
 
 // DeleteTenant forgets a tenant's name.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/tenantstore"
 )
 
 // MaxEventBytes bounds one event's data.
@@ -15,11 +16,11 @@ func (e *Engine) MaxEventBytes() int { return e.opt.MaxEventBytes }
 // deleted one. It must not be changed.
 func (e *Engine) Endpoint(key int64) *surehook.Endpoint { return e.index.Endpoint(key) }
 
-// PutTenant creates or changes a tenant. Its events belong to its partner from now
+// PutTenant creates or replaces a tenant. Its events belong to its partner from now
 // on; those that were accepted before stay where they were.
 func (e *Engine) PutTenant(ctx context.Context, t *surehook.Tenant, action string, by Actor) error {
-	if t.EventsDays < 0 || t.EventsDays > surehook.MaxEventsDays {
-		return surehook.Invalid("events_days", fmt.Sprintf("must be 1 to %d, or 0 for as long as everybody's", surehook.MaxEventsDays))
+	if err := checkEventsDays(t.EventsDays); err != nil {
+		return err
 	}
 	if t.CreatedAt.IsZero() {
 		t.CreatedAt = e.now()
@@ -34,6 +35,53 @@ func (e *Engine) PutTenant(ctx context.Context, t *surehook.Tenant, action strin
 	signal(e.kept)
 	e.refreshed() // matching by another partner is another configuration
 	return nil
+}
+
+func checkEventsDays(days int) error {
+	if days < 0 || days > surehook.MaxEventsDays {
+		return surehook.Invalid("events_days", fmt.Sprintf("must be 1 to %d, or 0 for as long as everybody's", surehook.MaxEventsDays))
+	}
+	return nil
+}
+
+// TenantPatch holds the fields of a tenant to change. A nil field keeps its value,
+// and a pointer to the zero value clears it.
+type TenantPatch struct {
+	Name, Partner *string
+	EventsDays    *int
+}
+
+func (p TenantPatch) apply(t *surehook.Tenant) {
+	set(&t.Name, p.Name)
+	set(&t.Partner, p.Partner)
+	set(&t.EventsDays, p.EventsDays)
+}
+
+// UpdateTenant atomically changes the given fields of a tenant. A tenant can be used
+// before it has an entry, so a missing entry is created.
+func (e *Engine) UpdateTenant(ctx context.Context, id string, p TenantPatch, by Actor) (*surehook.Tenant, error) {
+	if id == "" {
+		return nil, surehook.Invalid("id", "must not be empty")
+	}
+	if p.EventsDays != nil {
+		if err := checkEventsDays(*p.EventsDays); err != nil {
+			return nil, err
+		}
+	}
+	e.tenancy.Lock()
+	defer e.tenancy.Unlock()
+	var t *surehook.Tenant
+	if err := e.moveTenant(id, func() (_ string, err error) {
+		if t, err = tenantstore.Update(ctx, e.store, id, p.apply, e.audit(by, "tenant.put", id, id, "")); err != nil {
+			return "", err
+		}
+		return t.Partner, nil
+	}); err != nil {
+		return nil, err
+	}
+	signal(e.kept)
+	e.refreshed()
+	return t, nil
 }
 
 // DeleteTenant removes a tenant's entry; its events and endpoints stay.

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/accept"
 )
 
@@ -16,13 +17,15 @@ func (s *server) admin() {
 	admin, read := surehook.PermAdmin, surehook.PermRead
 	const types, tenants, keys = "Event types", "Tenants", "API keys"
 	route(s, op{method: "PUT", path: "/v1/event-types/{name}", id: "putEventType", tag: types, perm: admin, platform: true, summary: "Describe an event type",
-		about: "With validate, published data that the schema refuses is refused."}, s.putType)
+		about: "Replaces the whole entry: omitted fields are cleared. With validate, published data that the schema refuses is refused."}, s.putType)
 	route(s, op{method: "GET", path: "/v1/event-types", id: "listEventTypes", tag: types, perm: read, summary: "The catalogue"}, s.listTypes)
 	route(s, op{method: "GET", path: "/v1/event-types/{name}", id: "getEventType", tag: types, perm: read, summary: "One event type"}, s.getType)
 	route(s, op{method: "DELETE", path: "/v1/event-types/{name}", id: "deleteEventType", tag: types, perm: admin, platform: true, status: http.StatusNoContent,
 		summary: "Take an event type out of the catalogue"}, s.deleteType)
-	route(s, op{method: "PUT", path: "/v1/tenants/{id}", id: "putTenant", tag: tenants, perm: admin, platform: true, summary: "Name a tenant",
-		about: "Tenants need not be named before they are used."}, s.putTenant)
+	route(s, op{method: "PUT", path: "/v1/tenants/{id}", id: "putTenant", tag: tenants, perm: admin, platform: true, summary: "Create or replace a tenant",
+		about: "Replaces the whole tenant: an omitted name, partner or retention is cleared. Use PATCH to change single fields."}, s.putTenant)
+	route(s, op{method: "PATCH", path: "/v1/tenants/{id}", id: "updateTenant", tag: tenants, perm: admin, platform: true, summary: "Update a tenant",
+		about: "Changes only the given fields. Tenants can be used before they have an entry, so a missing entry is created."}, s.updateTenant)
 	route(s, op{method: "GET", path: "/v1/tenants", id: "listTenants", tag: tenants, perm: read, platform: true, partner: true, summary: "Named tenants", about: "A partner's key gets its own."}, s.listTenants)
 	route(s, op{method: "GET", path: "/v1/tenants/{id}", id: "getTenant", tag: tenants, perm: read, platform: true, partner: true, summary: "One tenant"}, s.getTenant)
 	route(s, op{method: "DELETE", path: "/v1/tenants/{id}", id: "deleteTenant", tag: tenants, perm: admin, platform: true, status: http.StatusNoContent,
@@ -165,13 +168,39 @@ var tenantName = regexp.MustCompile(`^[\x21-\x7e]{1,200}$`)
 
 func (s *server) putTenant(ctx context.Context, c *call, in *tenantIn) (*tenantOut, error) {
 	if !accept.Segment(in.ID) {
-		return nil, surehook.Invalid("id", "must be at most 200 printable ASCII characters without spaces, and neither . nor ..")
+		return nil, errPathID
 	}
 	t := &surehook.Tenant{ID: in.ID, Name: in.Body.Name, Partner: in.Body.PartnerID, EventsDays: in.Body.EventsDays, CreatedAt: s.now()}
 	if err := s.e.PutTenant(ctx, t, "tenant.put", c.actor()); err != nil {
 		return nil, err
 	}
 	return s.getTenant(ctx, c, &in.ByID)
+}
+
+var errPathID = surehook.Invalid("id", "must be at most 200 printable ASCII characters without spaces, and neither . nor ..")
+
+// TenantPatch holds the fields of a tenant to change.
+type TenantPatch struct {
+	Name       opt[string] `json:"name,omitempty" required:"false" maxLength:"200" doc:"null or empty: no name"`
+	PartnerID  opt[string] `json:"partner_id,omitempty" required:"false" maxLength:"200" doc:"null: no partner. An empty string is refused"`
+	EventsDays opt[int]    `json:"events_days,omitempty" required:"false" minimum:"0" maximum:"3650" doc:"Retention in days. null or 0: the server's default"`
+}
+
+type updateTenantIn struct {
+	ByID
+	Body TenantPatch
+}
+
+func (s *server) updateTenant(ctx context.Context, c *call, in *updateTenantIn) (*tenantOut, error) {
+	if !accept.Segment(in.ID) {
+		return nil, errPathID
+	}
+	b := &in.Body
+	t, err := s.e.UpdateTenant(ctx, in.ID, engine.TenantPatch{Name: b.Name.patch(""), Partner: b.PartnerID.patch(""), EventsDays: b.EventsDays.patch(0)}, c.actor())
+	if err != nil {
+		return nil, err
+	}
+	return &tenantOut{viewTenant(t)}, nil
 }
 
 func (s *server) listTenants(ctx context.Context, c *call, in *Listing) (*listOut[TenantView], error) {

@@ -20,7 +20,7 @@ var mayBeEmpty = []string{
 	// Empty selects a default that does not change which events are affected.
 	"profile", "provider", "secret", "waits_ms",
 	// Empty clears the value.
-	"putEventType.requires", "putTenant.partner_id", "updateTenant.partner_id",
+	"putEventType.requires", "putTenant.partner_id",
 	// Alternatives: the handler requires one of them and has its own error codes.
 	"url", "createSentinel.subject", "createSentinel.prUrl", "createSentinel.sessionId", "createSentinel.routineId",
 }

@@ -22,8 +22,8 @@ func (s *server) partners() {
 
 // PartnerInput names a partner.
 type PartnerInput struct {
-	Name   string `json:"name,omitempty" maxLength:"200"`
-	Status string `json:"status,omitempty" enum:"active,suspended" doc:"as it was when absent; a new partner is active"`
+	Name   opt[string] `json:"name,omitempty" required:"false" maxLength:"200" doc:"Unchanged when absent"`
+	Status string      `json:"status,omitempty" enum:"active,suspended" doc:"as it was when absent; a new partner is active"`
 }
 
 // PartnerView is a partner.
@@ -52,9 +52,16 @@ type partnerOut struct{ Body PartnerView }
 
 func (s *server) putPartner(ctx context.Context, c *call, in *partnerIn) (*partnerOut, error) {
 	if !accept.Segment(in.ID) {
-		return nil, surehook.Invalid("id", "must be at most 200 printable ASCII characters without spaces, and neither . nor ..")
+		return nil, errPathID
 	}
-	p := &surehook.Partner{ID: in.ID, Name: in.Body.Name, Suspended: in.Body.Status == "suspended"}
+	p := &surehook.Partner{ID: in.ID, Name: in.Body.Name.Value, Suspended: in.Body.Status == "suspended"}
+	if !in.Body.Name.Set {
+		if old, err := s.store.Partner(ctx, in.ID); err == nil {
+			p.Name = old.Name
+		} else if surehook.CodeOf(err) != surehook.NotFound {
+			return nil, err
+		}
+	}
 	put := s.e.PutPartner
 	if in.Body.Status == "" {
 		put = s.e.NamePartner

@@ -43,7 +43,7 @@ func emptyBodies(named map[string]inputSchema, s inputSchema) map[string]string 
 
 func TestEveryChangingOperationRefusesEmptyInputs(t *testing.T) {
 	allowed := map[string]string{
-		"erase": "next", "createKey": "name", "putPartner": "name", "putTenant": "name partner_id", "updateTenant": "name partner_id",
+		"erase": "next", "createKey": "name", "putPartner": "name", "putTenant": "name partner_id", "updateTenant": "name",
 		"putEventType": "description requires", "ackEvents": "cursor", "ackSession": "cursor", "checkURL": "url", "updateSentinel": "secret",
 		"createWebhook": "url description urgency profile secret limits.waits_ms", "updateWebhook": "url description profile limits.waits_ms",
 		"createSentinel": "subject prUrl sessionId provider group label urgency match[0].subject target.url target.secret target.sessionId target.urgency target.routineId",

@@ -66,14 +66,17 @@ does --events-days 0.`,
 	f.StringVar(&in.PartnerID, "partner", "", "partner that it belongs to")
 	f.IntVar(&in.EventsDays, "events-days", 0, "days that its events are kept, with their attempts and dead letters; 0: as long as everybody's")
 	put.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
-		stored, err := stored(f, []string{"name", "partner", "events-days"}, func() (client.Tenant, error) { return api.Tenant(ctx, args[0]) })
-		if err != nil {
-			return err
+		var p client.TenantPatch
+		if f.Changed("name") {
+			p.Name = &in.Name
 		}
-		keep(f, "name", &in.Name, stored.Name)
-		keep(f, "partner", &in.PartnerID, deref(stored.PartnerID))
-		keep(f, "events-days", &in.EventsDays, stored.EventsDays)
-		t, err := api.PutTenant(ctx, args[0], in)
+		if f.Changed("partner") {
+			p.PartnerID = &in.PartnerID
+		}
+		if f.Changed("events-days") {
+			p.EventsDays = &in.EventsDays
+		}
+		t, err := api.UpdateTenant(ctx, args[0], p)
 		if err != nil {
 			return err
 		}

@@ -110,8 +110,7 @@ type tenant struct {
 	CreatedAt  stamp `json:"created_at"`
 }
 
-// tenants lists them. What a tenant has is in the form when it is to be changed: saving
-// replaces all of it.
+// tenants lists them. What a tenant has is in the form when it is to be changed.
 func (v *visit) tenants() error {
 	var p adminPage[tenant]
 	if id := v.r.URL.Query().Get("change"); id != "" {
@@ -123,15 +122,31 @@ func (v *visit) tenants() error {
 		if t.EventsDays > 0 {
 			p.Form.Set("events_days", strconv.Itoa(t.EventsDays))
 		}
+		p.Form.Set("old_id", id)
+		for _, name := range tenantFields {
+			p.Form.Set("old_"+name, p.Form.Get(name))
+		}
 	}
 	return listing(v, http.StatusOK, "tenants.html", "/v1/tenants", p)
 }
 
+var tenantFields = []string{"name", "partner_id", "events_days"}
+
+// saveTenant sends only the fields that differ from the values the form was opened with.
 func (v *visit) saveTenant() error {
 	f := v.r.PostForm
-	in := map[string]any{"name": strings.TrimSpace(f.Get("name")), "partner_id": strings.TrimSpace(f.Get("partner_id"))}
+	in := map[string]any{}
+	for _, name := range tenantFields {
+		switch value := strings.TrimSpace(f.Get(name)); {
+		case !f.Has(name) || value == f.Get("old_"+name):
+		case value == "":
+			in[name] = nil
+		default:
+			in[name] = value
+		}
+	}
 	var err error
-	if days := strings.TrimSpace(f.Get("events_days")); days != "" {
+	if days, ok := in["events_days"].(string); ok {
 		n, e := strconv.Atoi(days)
 		if e != nil {
 			err = refusedForm(map[string]string{"events_days": "must be a whole number of days"})
@@ -143,7 +158,7 @@ func (v *visit) saveTenant() error {
 		err = refusedForm(map[string]string{"id": "is required"})
 	}
 	if err == nil {
-		err = v.ask(http.MethodPut, "/v1/tenants/"+seg(id), in, nil)
+		err = v.ask(http.MethodPatch, "/v1/tenants/"+seg(id), in, nil)
 	}
 	if err != nil {
 		return again[tenant](v, "tenants.html", "/v1/tenants", err)
@@ -186,7 +201,13 @@ func (v *visit) savePartner() error {
 	if id == "" {
 		err = refusedForm(map[string]string{"id": "is required"})
 	} else {
-		err = v.ask(http.MethodPut, "/v1/partners/"+seg(id), map[string]string{"name": strings.TrimSpace(f.Get("name")), "status": f.Get("status")}, nil)
+		in := map[string]string{}
+		for _, name := range []string{"name", "status"} {
+			if value := strings.TrimSpace(f.Get(name)); value != "" {
+				in[name] = value
+			}
+		}
+		err = v.ask(http.MethodPut, "/v1/partners/"+seg(id), in, nil)
 	}
 	if err != nil {
 		return again[partner](v, "partners.html", "/v1/partners", err)

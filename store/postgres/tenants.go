@@ -6,6 +6,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/tenantstore"
 )
 
 const tenantColumns = `key, id, name, partner, events_days, created_at FROM surehook.tenants`
@@ -18,6 +19,19 @@ func scanTenant(r pgx.CollectableRow) (*surehook.Tenant, error) {
 // PutTenant implements surehook.Tenants. Which partner a tenant belongs to
 // decides who sees its events, so appends must match again when that changes.
 func (s *Store) PutTenant(ctx context.Context, t *surehook.Tenant, a *surehook.AuditEntry) error {
+	return s.writeTenant(ctx, t, nil, a)
+}
+
+var _ tenantstore.Updater = (*Store)(nil)
+
+// UpdateTenant applies change to the stored tenant, or to a new one, in one transaction.
+func (s *Store) UpdateTenant(ctx context.Context, id string, change func(*surehook.Tenant), a *surehook.AuditEntry) (*surehook.Tenant, error) {
+	t := &surehook.Tenant{ID: id}
+	return t, s.writeTenant(ctx, t, change, a)
+}
+
+// writeTenant stores t or, if change is not nil, the changed current values.
+func (s *Store) writeTenant(ctx context.Context, t *surehook.Tenant, change func(*surehook.Tenant), a *surehook.AuditEntry) error {
 	var put surehook.Tenant
 	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		put = *t
@@ -30,6 +44,10 @@ func (s *Store) PutTenant(ctx context.Context, t *surehook.Tenant, a *surehook.A
 			return err
 		}
 		put.Key, put.CreatedAt = old.Key, old.CreatedAt
+		if change != nil {
+			put.Name, put.Partner, put.EventsDays = old.Name, old.Partner, old.EventsDays
+			change(&put)
+		}
 		if err := s.putAudit(ctx, tx, now, a); err != nil {
 			return err
 		}

@@ -6,12 +6,26 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/tenantstore"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
 // PutTenant implements surehook.Tenants. Which partner a tenant belongs to
 // decides who sees its events, so appends must match again when that changes.
 func (s *Store) PutTenant(_ context.Context, t *surehook.Tenant, a *surehook.AuditEntry) error {
+	return s.writeTenant(t, nil, a)
+}
+
+var _ tenantstore.Updater = (*Store)(nil)
+
+// UpdateTenant applies change to the stored tenant, or to a new one, in one transaction.
+func (s *Store) UpdateTenant(_ context.Context, id string, change func(*surehook.Tenant), a *surehook.AuditEntry) (*surehook.Tenant, error) {
+	t := &surehook.Tenant{ID: id}
+	return t, s.writeTenant(t, change, a)
+}
+
+// writeTenant stores t or, if change is not nil, the changed current values.
+func (s *Store) writeTenant(t *surehook.Tenant, change func(*surehook.Tenant), a *surehook.AuditEntry) error {
 	row := *t
 	err := s.change(func(c *conn) error {
 		row = *t
@@ -27,6 +41,10 @@ func (s *Store) PutTenant(_ context.Context, t *surehook.Tenant, a *surehook.Aud
 			}
 		default:
 			return err
+		}
+		if change != nil {
+			row.Name, row.Partner, row.EventsDays = old.Name, old.Partner, old.EventsDays
+			change(&row)
 		}
 		if _, err := c.exec(`INSERT INTO tenants (key, id, name, partner, events_days, created_at) VALUES (?1,?2,?3,?4,?5,?6)
 			ON CONFLICT (id) DO UPDATE SET name = ?3, partner = ?4, events_days = ?5`, row.Key, row.ID, row.Name, row.Partner, row.EventsDays, row.CreatedAt); err != nil {

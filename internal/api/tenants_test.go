@@ -1,0 +1,50 @@
+package api_test
+
+import (
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/tenantstore"
+)
+
+func TestUpdatesKeepOmittedFields(t *testing.T) {
+	check := func(t *testing.T, s *site) {
+		for _, c := range []struct{ method, path, body, want, partner string }{
+			{"PATCH", "tenants/t", `{"partner_id":"p","events_days":365}`, `"name":"","partner_id":"p","events_days":365`, "p"},
+			{"PATCH", "tenants/t", `{"name":"n"}`, `"name":"n","partner_id":"p","events_days":365`, "p"},
+			{"PATCH", "tenants/t", `{"name":"` + strings.Repeat("n", 201) + `"}`, `invalid_request`, "p"},
+			{"PATCH", "tenants/t", `{"events_days":-1}`, `invalid_request`, "p"},
+			{"PATCH", "tenants/t", `{"partner_id":null}`, `"name":"n","partner_id":null,"events_days":365`, ""},
+			{"PUT", "tenants/t", `{"name":"m","partner_id":""}`, `"name":"m","partner_id":null,"events_days":0`, ""},
+			{"PUT", "partners/p", `{"name":"P"}`, `"name":"P","status":"active"`, ""},
+			{"PUT", "partners/p", `{"status":"suspended"}`, `"name":"P","status":"suspended"`, ""},
+			{"PUT", "partners/p", `{"name":""}`, `"name":"","status":"suspended"`, ""},
+		} {
+			if a := s.admin(c.method, "/v1/"+c.path, c.body); !strings.Contains(string(a.Raw), c.want) || s.e.Partner("t") != c.partner {
+				t.Errorf("%s %s: %s, routed to %q", c.method, c.body, a.Raw, s.e.Partner("t"))
+			}
+		}
+	}
+	onBoth(t, check)
+}
+
+func TestConcurrentTenantUpdatesAreNotLost(t *testing.T) {
+	onBoth(t, func(t *testing.T, s *site) {
+		increment := func(store surehook.Tenants) {
+			if _, err := tenantstore.Update(t.Context(), store, "t", func(x *surehook.Tenant) { x.EventsDays++ }, nil); err != nil {
+				t.Error(err)
+			}
+		}
+		var wg sync.WaitGroup
+		for range 10 {
+			wg.Go(func() { increment(s.store) })
+		}
+		wg.Wait()
+		increment(struct{ surehook.Tenants }{s.store}) // a store without UpdateTenant
+		if days := s.admin("GET", "/v1/tenants/t", "").field("events_days"); days != 11.0 {
+			t.Errorf("%v of 11 updates were kept", days)
+		}
+	})
+}
