@@ -264,6 +264,9 @@ func changes(t *testing.T, c *client.Client, hook, ev, letter string) {
 	must[client.EventType](t)(c.EventType(ctx, "a"))
 	must[[]client.EventType](t)(c.EventTypes(ctx))
 	must[client.Tenant](t)(c.PutTenant(ctx, "acme", client.TenantInput{Name: "Acme", PartnerID: "p"}))
+	if got := must[client.Tenant](t)(c.UpdateTenant(ctx, "acme", client.TenantPatch{Name: new(""), EventsDays: new(7)})); got.Name != "" || got.PartnerID == nil || got.EventsDays != 7 {
+		t.Errorf("%+v", got)
+	}
 	must[client.Tenant](t)(c.Tenant(ctx, "acme"))
 	must[client.Partner](t)(c.PutPartner(ctx, "p", "Hub", "suspended"))
 	if p := must[client.Partner](t)(c.Partner(ctx, "p")); p.Status != "suspended" || p.Name != "Hub" || len(collect(t, c.Partners(ctx))) != 1 {
@@ -398,5 +401,13 @@ func TestChangesAreSentOnce(t *testing.T) {
 	cancel()
 	if err := <-done; !errors.Is(err, context.Canceled) {
 		t.Errorf("%v", err)
+	}
+}
+
+func TestEmptyListDoesNotEraseATenant(t *testing.T) {
+	_, c := start(t)
+	_, err := c.Erase(t.Context(), client.Erasure{TenantID: "a", IDs: []string{}})
+	if p, ok := errors.AsType[*client.Problem](err); !ok || p.Status != http.StatusBadRequest {
+		t.Error(err)
 	}
 }

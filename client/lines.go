@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/surehook/surehook/internal/core/textfile"
 )
 
 // Bounds of a batch that PublishLines makes.
@@ -45,7 +47,7 @@ type queued struct {
 // Events without an id get one here, so that a batch sent again is no other
 // batch.
 func (c *Client) PublishLines(ctx context.Context, r io.Reader, done func([]Line) error) error {
-	in := bufio.NewReaderSize(r, 64<<10)
+	in := bufio.NewReaderSize(textfile.NewReader(r), 64<<10)
 	var batch []queued
 	size := 0
 	flush := func() error {

@@ -53,7 +53,7 @@ func jsonText(body []byte) ([]byte, error) {
 	if encoding := textfile.Detect(body); encoding.Wide() {
 		return nil, surehook.Invalid("body", fmt.Sprintf("is encoded as %s; send UTF-8", encoding))
 	}
-	return bytes.TrimPrefix(body, []byte("\xef\xbb\xbf")), nil
+	return bytes.TrimPrefix(body, []byte(textfile.BOM)), nil
 }
 
 // checkNoBody accepts only nothing or {} for an operation without a body, because

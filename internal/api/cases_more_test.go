@@ -144,7 +144,7 @@ func TestM03_TimeFilters(t *testing.T) {
 			}
 		}
 	}
-	for _, bad := range []string{"yesterday", "2026-01-01", "1767225600"} {
+	for _, bad := range []string{"yesterday", "01.02.2026", "1767225600"} {
 		for _, path := range []string{"/v1/events", "/v1/dead-letters"} {
 			if a := s.admin("GET", path+"?since="+bad, ""); strings.Contains(string(a.Raw), bad) {
 				t.Errorf("echoed: %s", a.Raw)

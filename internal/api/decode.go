@@ -312,19 +312,31 @@ func (d *decoder) given(path string, v []byte, to *string) {
 
 func (d *decoder) time(path string, v []byte, to *time.Time) {
 	var s string
-	if d.text(path, v, &s) {
-		d.at(path, s, to)
+	if !d.text(path, v, &s) {
+		return
 	}
+	t, err := time.Parse(time.RFC3339, s) // the fast path
+	if err != nil {
+		t, err = parse.Time(s)
+	}
+	if err != nil {
+		d.refuse(path, err.Error())
+		return
+	}
+	d.setTime(path, t, to)
 }
 
+// at accepts only RFC 3339, as CloudEvents requires.
 func (d *decoder) at(path, s string, to *time.Time) {
 	t, err := time.Parse(time.RFC3339, s)
 	if err != nil {
-		if t, err = parse.Time(s); err != nil {
-			d.refuse(path, err.Error())
-			return
-		}
+		d.refuse(path, "must be a time as in RFC 3339, e.g. 2026-01-31T12:00:00Z")
+		return
 	}
+	d.setTime(path, t, to)
+}
+
+func (d *decoder) setTime(path string, t time.Time, to *time.Time) {
 	if t.Year() < 1970 || t.Year() > 9998 {
 		d.refuse(path, "must be in the years 1970 to 9998")
 		return

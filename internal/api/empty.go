@@ -22,7 +22,7 @@ var mayBeEmpty = []string{
 	// Empty clears the value.
 	"putEventType.requires", "putTenant.partner_id",
 	// Alternatives: the handler requires one of them and has its own error codes.
-	"url", "createSentinel.subject", "createSentinel.prUrl", "createSentinel.sessionId", "createSentinel.routineId",
+	"url", "createSentinel.match", "createSentinel.subject", "createSentinel.prUrl", "createSentinel.sessionId", "createSentinel.routineId",
 }
 
 // destructive lists the operations that refuse null as well. Elsewhere null means

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -49,6 +50,9 @@ func (d *requestDecoder) query(raw string) string {
 	return strings.Join(pairs, "&")
 }
 
+// unescapedOffset matches a zone offset whose plus sign was decoded as a space.
+var unescapedOffset = regexp.MustCompile(`(\dT[\d:.]+) (\d\d(?::?\d\d)?)$`)
+
 func (d *requestDecoder) parameter(p *huma.Param, value string) string {
 	for _, choice := range p.Schema.Enum {
 		if s, ok := choice.(string); ok && strings.EqualFold(s, parse.Trim(value)) {
@@ -59,6 +63,9 @@ func (d *requestDecoder) parameter(p *huma.Param, value string) string {
 		if b, err := parse.Bool(value); err == nil {
 			return strconv.FormatBool(b)
 		}
+	}
+	if p.Schema.Format == "date-time" {
+		value = unescapedOffset.ReplaceAllString(value, "$1+$2")
 	}
 	return fmt.Sprint(d.typed(p.Schema, p.Name, p.Name, value))
 }

@@ -46,7 +46,7 @@ func TestEveryChangingOperationRefusesEmptyInputs(t *testing.T) {
 		"erase": "next", "createKey": "name", "putPartner": "name", "putTenant": "name partner_id", "updateTenant": "name",
 		"putEventType": "description requires", "ackEvents": "cursor", "ackSession": "cursor", "checkURL": "url", "updateSentinel": "secret",
 		"createWebhook": "url description urgency profile secret limits.waits_ms", "updateWebhook": "url description profile limits.waits_ms",
-		"createSentinel": "subject prUrl sessionId provider group label urgency match[0].subject target.url target.secret target.sessionId target.urgency target.routineId",
+		"createSentinel": "subject prUrl sessionId provider group label urgency match match[0].subject target.url target.secret target.sessionId target.urgency target.routineId",
 		"publishEvent":   "type subjects subjects[0] occurred_at",
 	}
 	var doc struct {
@@ -128,7 +128,7 @@ func TestCommonFormsOfTypedValues(t *testing.T) {
 	if got := s.admin("GET", "/v1/events/"+id, "").field("occurred_at"); got != "2020-01-02T09:00:00.000Z" {
 		t.Errorf("occurred_at %v", got)
 	}
-	for query, want := range map[string]int{"since=2020-01-02": 1, "until=" + url.QueryEscape("2020-01-02T10:00:00+0000"): 0, "status=Dead": 0, "status=&since=": 1} {
+	for query, want := range map[string]int{"since=2020-01-02": 1, "until=" + url.QueryEscape("2020-01-02T10:00:00+0000"): 0, "since=2020-01-02T10:00:00+01:00": 1, "status=Dead": 0, "status=&since=": 1} {
 		a := s.admin("GET", "/v1/events?"+query, "")
 		if items, ok := a.field("items").([]any); !ok || len(items) != want {
 			t.Errorf("%s: %s", query, a.Raw)

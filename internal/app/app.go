@@ -16,7 +16,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -24,6 +23,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/api"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/textfile"
 )
 
 // The files in a data directory.
@@ -219,12 +219,26 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 	return e, nil
 }
 
+const maxPEMFile = 16 << 20
+
+func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	cert, err := textfile.Read(certFile, maxPEMFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := textfile.Read(keyFile, maxPEMFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
+}
+
 // rootCAs are the authorities to trust; nil: the system's alone.
 func rootCAs(cfg config.Config) (*x509.CertPool, error) {
 	if cfg.CAFile == "" {
 		return nil, nil
 	}
-	pem, err := os.ReadFile(cfg.CAFile)
+	pem, err := textfile.Read(cfg.CAFile, maxPEMFile)
 	if err != nil {
 		return nil, fmt.Errorf("ca-file: %w", err)
 	}
@@ -250,7 +264,7 @@ func engineOptions(cfg config.Config, addr string) (engine.Options, error) {
 		return eo, err
 	}
 	if cfg.ClientCert != "" {
-		cert, err := tls.LoadX509KeyPair(cfg.ClientCert, cfg.ClientKey)
+		cert, err := loadKeyPair(cfg.ClientCert, cfg.ClientKey)
 		if err != nil {
 			return eo, fmt.Errorf("client-cert: %w", err)
 		}

@@ -207,7 +207,7 @@ func (s *site) publish(body string) string {
 
 func (s *site) key(tenant string, perms ...string) string {
 	s.t.Helper()
-	b, err := json.Marshal(map[string]any{"tenant_id": tenant, "permissions": perms, "name": "made for " + tenant})
+	b, err := json.Marshal(api.KeyInput{TenantID: tenant, Permissions: perms, Name: "made for " + tenant})
 	if err != nil {
 		s.t.Fatal(err)
 	}
