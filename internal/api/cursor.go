@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
@@ -41,12 +42,10 @@ func cursorCheck(kind string, b []byte) []byte {
 	return sum[:checkLen]
 }
 
-// page reads the inputs.
+// page returns the rows to read: one more than the caller asked for, which shows
+// whether another page follows.
 func (l Listing) page(kind string) (surehook.Page, error) {
-	p := surehook.Page{Limit: l.Limit}
-	if p.Limit == 0 {
-		p.Limit = 100
-	}
+	p := surehook.Page{Limit: cmp.Or(l.Limit, 100) + 1}
 	if l.Cursor == "" {
 		return p, nil
 	}
@@ -64,21 +63,23 @@ func (l Listing) page(kind string) (surehook.Page, error) {
 func sifted[R, V any](kind string, p surehook.Page, read func(surehook.Page) ([]R, error), key func(R) int64, view func(R) (V, bool)) (*listOut[V], error) {
 	out := &listOut[V]{}
 	out.Body.Items = make([]V, 0)
-	full := p.Limit
-	for p.Limit = max(full, 100); ; {
+	full, last := p.Limit-1, int64(0)
+	for p.Limit = max(p.Limit, 100); ; {
 		rows, err := read(p)
 		if err != nil {
 			return nil, err
 		}
 		for _, r := range rows {
 			p.Cursor = key(r)
-			if v, ok := view(r); ok {
-				out.Body.Items = append(out.Body.Items, v)
+			v, ok := view(r)
+			if !ok {
+				continue
 			}
 			if len(out.Body.Items) == full {
-				out.Body.Next = cursor(kind, p.Cursor)
+				out.Body.Next = cursor(kind, last)
 				return out, nil
 			}
+			out.Body.Items, last = append(out.Body.Items, v), p.Cursor
 		}
 		if len(rows) < p.Limit {
 			return out, nil
@@ -86,18 +87,19 @@ func sifted[R, V any](kind string, p surehook.Page, read func(surehook.Page) ([]
 	}
 }
 
-// paged makes a page of rows. keep may hide some; the next page starts after
-// the last row read, shown or not.
+// paged makes a page of rows. view may hide some; the next page starts after
+// the last row of this one, shown or not.
 func paged[R, V any](kind string, p surehook.Page, rows []R, key func(R) int64, view func(R) (V, bool)) *listOut[V] {
 	out := &listOut[V]{}
+	if len(rows) >= p.Limit {
+		rows = rows[:p.Limit-1]
+		out.Body.Next = cursor(kind, key(rows[len(rows)-1]))
+	}
 	out.Body.Items = make([]V, 0, len(rows))
 	for _, r := range rows {
 		if v, ok := view(r); ok {
 			out.Body.Items = append(out.Body.Items, v)
 		}
-	}
-	if len(rows) >= p.Limit {
-		out.Body.Next = cursor(kind, key(rows[len(rows)-1]))
 	}
 	return out
 }

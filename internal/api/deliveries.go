@@ -259,7 +259,7 @@ func (s *server) listDead(ctx context.Context, c *call, in *deadIn) (*listOut[De
 		f.Endpoint = ep.Key
 	}
 	if in.Data {
-		p.Limit = min(p.Limit, deadWithData)
+		p.Limit = min(p.Limit, deadWithData+1)
 	}
 	rows, err := s.store.ListDeadLetters(ctx, f, p)
 	if err != nil {

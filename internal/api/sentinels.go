@@ -191,7 +191,7 @@ func (s *server) listSentinels(ctx context.Context, c *call, in *sentinelsIn) (*
 	if err != nil {
 		return nil, err
 	}
-	views, next, err := s.opt.Sentinels.List(ctx, c.watcher(tenant), sentinel.Page{Cursor: p.Cursor, Limit: p.Limit, Session: in.Session, Group: in.Group,
+	views, next, err := s.opt.Sentinels.List(ctx, c.watcher(tenant), sentinel.Page{Cursor: p.Cursor, Limit: in.Limit, Session: in.Session, Group: in.Group,
 		Provider: in.Provider, Status: in.Status})
 	if err != nil {
 		return nil, err

@@ -245,7 +245,7 @@ func (s *Service) List(ctx context.Context, c Caller, p Page) (views []View, nex
 		f.Of = ""
 	}
 	var eps []*surehook.Endpoint
-	for page := (surehook.Page{Cursor: p.Cursor, Limit: p.Limit}); len(eps) < p.Limit; {
+	for page := (surehook.Page{Cursor: p.Cursor, Limit: p.Limit}); p.Limit > 0 && next == 0; {
 		rows, err := s.store.ListEndpoints(ctx, f, page)
 		if err != nil {
 			return nil, 0, err
@@ -255,8 +255,8 @@ func (s *Service) List(ctx context.Context, c Caller, p Page) (views []View, nex
 			if c.Sees(ep) && (p.Status == "" || string(ep.SentinelStatus()) == p.Status) {
 				eps = append(eps, ep)
 			}
-			if len(eps) == p.Limit {
-				next = ep.Key
+			if len(eps) > p.Limit {
+				eps, next = eps[:p.Limit], eps[p.Limit-1].Key
 				break
 			}
 		}
