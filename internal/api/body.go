@@ -15,9 +15,21 @@ import (
 
 const bodyTimeout = 30 * time.Second // except for publishing
 
+// admit applies the request limits and prepares the request for huma.
+func (s *server) admit(w http.ResponseWriter, r *http.Request, c *call, op *huma.Operation) error {
+	if err := s.limitRate(r.Context(), c); err != nil {
+		return err
+	}
+	fields, err := s.readRequest(w, r, c, op)
+	if err != nil {
+		return err
+	}
+	return s.limitOutbound(c, op.OperationID, fields)
+}
+
 // readRequest replaces the query and body of r with their normalized forms, and
 // returns the body's top-level fields.
-func (s *server) readRequest(w http.ResponseWriter, r *http.Request, op *huma.Operation) (map[string]any, error) {
+func (s *server) readRequest(w http.ResponseWriter, r *http.Request, c *call, op *huma.Operation) (map[string]any, error) {
 	d := requestDecoder{op: op, schemas: s.api.OpenAPI().Components.Schemas}
 	u := *r.URL
 	u.RawQuery = d.query(u.RawQuery)
@@ -26,7 +38,7 @@ func (s *server) readRequest(w http.ResponseWriter, r *http.Request, op *huma.Op
 		return nil, d.err()
 	}
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout)) // console requests have no connection
-	body, done, err := s.otherBodies.read(w, r, true)
+	body, done, err := s.otherBodies.read(w, r, c, true)
 	if err != nil {
 		return nil, err
 	}

@@ -5,14 +5,14 @@ import (
 	"errors"
 	"io"
 	"net/http"
-
-	"golang.org/x/sync/semaphore"
+	"time"
 
 	"github.com/surehook/surehook"
 )
 
 const (
-	bigBody = 64 << 10 // bodies from this size on count against a budget
+	bigBody     = 64 << 10 // bodies from this size on count against a budget
+	chunkedPace = 1 << 20  // bytes per uploadTimeout that count as progress without a declared length
 
 	eventBodyBudget = 16 << 20
 	batchBodyBudget = 64 << 20
@@ -23,31 +23,39 @@ const (
 // budget and wait until they fit.
 type bodyReader struct {
 	limit  int // of one body
-	budget *semaphore.Weighted
+	budget *uploadBudget
 }
 
 func newBodyReader(limit, budget int) bodyReader {
-	return bodyReader{limit: limit, budget: semaphore.NewWeighted(int64(max(budget, 4*limit)))}
+	return bodyReader{limit: limit, budget: newUploadBudget(int64(max(budget, 4*limit)))}
 }
 
 // read returns the request's body. done returns its memory to the budget.
-func (b bodyReader) read(w http.ResponseWriter, r *http.Request, mayBeEmpty bool) (body []byte, done func(), err error) {
-	size, source := r.ContentLength, r.Body
+func (b bodyReader) read(w http.ResponseWriter, r *http.Request, c *call, mayBeEmpty bool) (body []byte, done func(), err error) {
+	size, source := r.ContentLength, io.Reader(r.Body)
 	if size > int64(b.limit) {
 		return nil, nil, tooLarge(b.limit)
 	}
 	if size < 0 { // a chunked body needs no budget if it turns out to be small
-		source = http.MaxBytesReader(w, source, int64(b.limit))
+		source = http.MaxBytesReader(w, r.Body, int64(b.limit))
 		if body, err = io.ReadAll(io.LimitReader(source, bigBody)); len(body) == bigBody {
 			size = int64(b.limit)
 		}
 	}
 	done = func() {}
 	if size >= bigBody {
-		if err := b.budget.Acquire(r.Context(), size); err != nil {
+		u := &upload{body: source, size: size, expected: size, abort: func() {
+			_ = http.NewResponseController(w).SetReadDeadline(time.Now()) // a body without a connection cannot stall
+		}}
+		if r.ContentLength < 0 {
+			u.expected = min(size, chunkedPace)
+		}
+		if err := b.budget.reserve(r.Context(), c, u); err != nil {
+			w.Header().Set("Connection", "close") // or net/http would wait for the body before it responds
 			return nil, nil, err
 		}
-		done = func() { b.budget.Release(size) }
+		defer b.budget.received(u)
+		source, done = u, func() { b.budget.release(u) }
 	}
 	if r.ContentLength >= 0 {
 		body = make([]byte, size)

@@ -16,7 +16,7 @@ func TestOnlyLargeBodiesUseTheBudget(t *testing.T) {
 		text := strings.Repeat("abcdefg", size)[:size]
 		for name, source := range map[string]io.Reader{"sized": strings.NewReader(text), "chunked": io.MultiReader(strings.NewReader(text))} {
 			b := newBodyReader(limit, budget)
-			body, done, err := b.read(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", source), false)
+			body, done, err := b.read(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", source), &call{key: &surehook.APIKey{ID: "k"}}, false)
 			switch {
 			case size > limit:
 				if surehook.CodeOf(err) != surehook.TooLarge {
@@ -25,12 +25,12 @@ func TestOnlyLargeBodiesUseTheBudget(t *testing.T) {
 			case err != nil || string(body) != text:
 				t.Fatalf("%s, %d bytes: read %d, %v", name, size, len(body), err)
 			case size >= bigBody:
-				if b.budget.TryAcquire(budget) {
+				if b.budget.memory.TryAcquire(budget) {
 					t.Fatalf("%s, %d bytes: no budget is used", name, size)
 				}
 				done()
 			}
-			if !b.budget.TryAcquire(budget) {
+			if !b.budget.memory.TryAcquire(budget) {
 				t.Errorf("%s, %d bytes: budget is still used", name, size)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -20,9 +21,10 @@ import (
 
 // Codes that only HTTP has.
 const (
-	codeMethod  surehook.ErrorCode = "method_not_allowed"
-	codeMedia   surehook.ErrorCode = "unsupported_media_type"
-	codeTimeout surehook.ErrorCode = "request_timeout"
+	codeMethod      surehook.ErrorCode = "method_not_allowed"
+	codeMedia       surehook.ErrorCode = "unsupported_media_type"
+	codeTimeout     surehook.ErrorCode = "request_timeout"
+	codeRateLimited surehook.ErrorCode = "rate_limited"
 )
 
 // statuses is the one map from an error's code to its HTTP status.
@@ -42,6 +44,7 @@ var statuses = map[surehook.ErrorCode]int{
 	codeMethod:              http.StatusMethodNotAllowed,
 	codeMedia:               http.StatusUnsupportedMediaType,
 	codeTimeout:             http.StatusRequestTimeout,
+	codeRateLimited:         http.StatusTooManyRequests,
 
 	sentinel.MissingSubject:       http.StatusBadRequest,
 	sentinel.AmbiguousSubject:     http.StatusBadRequest,
@@ -67,12 +70,15 @@ type Problem struct {
 	Errors    []surehook.FieldError `json:"errors,omitempty" doc:"The inputs that were refused; values are never echoed"`
 	Details   *ProblemDetails       `json:"details,omitempty"`
 	RequestID string                `json:"request_id,omitempty" doc:"As in X-Request-Id; our log has more under it"`
+
+	retryAfter int // seconds, with rate_limited
 }
 
 // ProblemDetails is what some codes add.
 type ProblemDetails struct {
 	Required string   `json:"required,omitempty" doc:"permission_denied: the permission that is missing"`
 	Scope    string   `json:"scope,omitempty" doc:"permission_denied: platform, where a tenant's key isn't enough"`
+	Limit    string   `json:"limit,omitempty" doc:"rate_limited: the limit that was reached"`
 	Reason   string   `json:"reason,omitempty" doc:"create_failed: why the callback wasn't verified: challenge_failed, timeout, non_https, ssrf_blocked or non_2xx"`
 	IDs      []string `json:"ids,omitempty" doc:"store_unavailable: the ids to publish the same events again with"`
 
@@ -94,6 +100,8 @@ func (p *Problem) GetHeaders() http.Header {
 	switch p.Status {
 	case http.StatusServiceUnavailable:
 		h.Set("Retry-After", retryAfter)
+	case http.StatusTooManyRequests:
+		h.Set("Retry-After", strconv.Itoa(p.retryAfter))
 	case http.StatusUnauthorized:
 		h.Set("WWW-Authenticate", `Bearer realm="surehook"`)
 	}
@@ -129,6 +137,9 @@ func (s *server) problem(requestID string, err error) *Problem {
 	p := s.describe(requestID, err)
 	if u, ok := errors.AsType[*unknown](err); ok && p.Code == surehook.Unavailable {
 		p.Details = &ProblemDetails{IDs: u.ids}
+	}
+	if p.Code == codeRateLimited && s.opt.Limits.Refused != nil {
+		s.opt.Limits.Refused(p.Details.Limit)
 	}
 	p.RequestID = requestID
 	return p
@@ -177,12 +188,8 @@ func (s *server) fail(w http.ResponseWriter, requestID string, err error) {
 // document. Its details hold the refused values; they stop here.
 func humaError(status int, detail string, errs ...error) huma.StatusError {
 	switch status {
-	case http.StatusRequestEntityTooLarge:
-		return newProblem(surehook.TooLarge, "the request's body is too large", nil)
 	case http.StatusUnsupportedMediaType:
 		return newProblem(codeMedia, "send application/json", nil)
-	case http.StatusRequestTimeout:
-		return newProblem(codeTimeout, "the request's body didn't arrive in time", nil)
 	case http.StatusBadRequest, http.StatusUnprocessableEntity:
 		fields := make([]surehook.FieldError, 0, len(errs))
 		for _, e := range errs {
@@ -242,8 +249,6 @@ func fieldError(err error) surehook.FieldError {
 		message = "is required"
 	case message == validation.MsgExpectedMatchExactlyOneSchema: // one field alone has several forms
 		message = untilForms
-	case strings.HasPrefix(message, "invalid date/time"):
-		message = "must be a time as in RFC 3339, e.g. 2026-01-31T12:00:00Z"
 	}
 	return surehook.FieldError{Path: clip(path), Message: message}
 }

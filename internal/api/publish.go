@@ -27,7 +27,7 @@ func (s *server) publishOne(w http.ResponseWriter, r *http.Request, c *call) ([]
 	if err != nil {
 		return nil, err
 	}
-	body, done, err := s.eventBodies.read(w, r, as == formBinary)
+	body, done, err := s.eventBodies.read(w, r, c, as == formBinary)
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +114,7 @@ func (s *server) publishMany(w http.ResponseWriter, r *http.Request, c *call) ([
 	if err != nil {
 		return nil, err
 	}
-	body, done, err := s.batchBodies.read(w, r, false)
+	body, done, err := s.batchBodies.read(w, r, c, false)
 	if err != nil {
 		return nil, err
 	}

@@ -107,10 +107,11 @@ type pullWebhookIn struct {
 }
 
 func (s *server) pullWebhook(ctx context.Context, c *call, in *pullWebhookIn) (*pullOut, error) {
-	if _, err := s.endpoint(ctx, c, in.ID); err != nil {
+	ep, err := s.endpoint(ctx, c, in.ID)
+	if err != nil {
 		return nil, err
 	}
-	return s.serveInbox(ctx, c, &in.PullIn, func(ctx context.Context, req engine.PullRequest) (engine.PullPage, error) {
+	return s.serveInbox(ctx, c, ep.Inbox, &in.PullIn, func(ctx context.Context, req engine.PullRequest) (engine.PullPage, error) {
 		return s.e.Pull(ctx, in.ID, req)
 	})
 }
@@ -135,10 +136,17 @@ func (s *server) permitted(c *call, pull pullFunc) pullFunc {
 }
 
 // serveInbox answers with a page, or with a stream.
-func (s *server) serveInbox(ctx context.Context, c *call, in *PullIn, pull pullFunc) (*pullOut, error) {
+func (s *server) serveInbox(ctx context.Context, c *call, inbox int64, in *PullIn, pull pullFunc) (*pullOut, error) {
 	pull = s.permitted(c, pull)
-	if in.stream() {
-		return s.streamInbox(in, pull), nil
+	if in.stream() || in.Wait > 0 {
+		release, err := s.addReader(c.account(), inbox)
+		if err != nil {
+			return nil, err
+		}
+		if in.stream() {
+			return s.streamInbox(in, pull, release), nil
+		}
+		defer release()
 	}
 	ctx, cancel := s.untilClosing(ctx)
 	defer cancel()

@@ -53,6 +53,9 @@ func (s *server) serveRaw(w http.ResponseWriter, r *http.Request, route rawRoute
 	if err == nil && !c.may(route.perm) {
 		err = &denied{required: route.perm}
 	}
+	if err == nil {
+		err = s.limitRate(r.Context(), c)
+	}
 	var body []byte
 	if err == nil {
 		body, err = route.h(w, r, c)

@@ -42,6 +42,7 @@ type Options struct {
 	// Portal is where a tenant's portal is opened; "/portal/open", a path at whatever
 	// host the caller asked.
 	Portal string
+	Limits RequestLimits
 	Now    func() time.Time // time.Now
 }
 
@@ -68,6 +69,7 @@ type server struct {
 	standings *standings
 	started   time.Time
 	flights   flights
+	limits    *limiters
 	raw       map[string]rawRoute // by method and path
 
 	eventBodies, batchBodies, otherBodies bodyReader
@@ -114,6 +116,7 @@ func New(opt Options) *Handler {
 	s.types = newCatalogue(s.store, s.now, s.log)
 	s.sums = &sums{store: s.store, now: s.now}
 	s.standings = &standings{store: s.store, now: s.now}
+	s.limits = newLimiters(opt.Limits)
 	s.started = s.now()
 	mux := &routes{ServeMux: http.NewServeMux()}
 	s.routes = mux
@@ -239,7 +242,7 @@ func (s *server) authenticated(ctx huma.Context, next func(huma.Context)) {
 		s.fail(w, id, &denied{scope: "platform"})
 		return
 	}
-	if _, err := s.readRequest(w, r, ctx.Operation()); err != nil {
+	if err := s.admit(w, r, c, ctx.Operation()); err != nil {
 		s.fail(w, id, err)
 		return
 	}

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -40,7 +41,9 @@ func (h *Handler) As(ctx context.Context, s *surehook.Session) (http.Handler, *s
 	default:
 		return nil, nil, errKey
 	}
+	counted := new(atomic.Bool)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r = r.WithContext(context.WithValue(r.Context(), pageKey{}, counted))
 		h.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), sessionKey{}, key)))
 	}), key, nil
 }

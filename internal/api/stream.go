@@ -48,8 +48,9 @@ func lines(b, data []byte) []byte {
 	return append(b, '\n')
 }
 
-func (s *server) streamInbox(in *PullIn, pull pullFunc) *pullOut {
+func (s *server) streamInbox(in *PullIn, pull pullFunc, release func()) *pullOut {
 	return &pullOut{Body: func(hctx huma.Context) {
+		defer release()
 		r, w := humago.Unwrap(hctx)
 		ctx, cancel := s.untilClosing(r.Context())
 		defer cancel()

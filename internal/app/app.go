@@ -137,7 +137,7 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 		return err
 	}
 	h := api.New(api.Options{Engine: e, Rules: rules, Sentinels: watches, Logger: a.log, Version: opt.Version, MaxEventBytes: int(cfg.MaxEventBytes),
-		Metrics: m.handler(), OpenMetrics: cfg.MetricsAuth == "open", Store: storeName(cfg), Portal: portalOpen(cfg)})
+		Metrics: m.handler(), OpenMetrics: cfg.MetricsAuth == "open", Store: storeName(cfg), Portal: portalOpen(cfg), Limits: requestLimits(cfg, m)})
 	a.stack.push("what the API keeps in memory", func(ctx context.Context) error {
 		h.Close(ctx)
 		return nil

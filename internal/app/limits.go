@@ -1,0 +1,21 @@
+package app
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/surehook/surehook/internal/api"
+	"github.com/surehook/surehook/internal/config"
+)
+
+// requestLimits returns the configured API limits and registers their metric.
+func requestLimits(cfg config.Config, m *metrics) api.RequestLimits {
+	refused := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "surehook_requests_limited_total",
+		Help: "API requests refused with 429, by limit."}, []string{"limit"})
+	for _, name := range api.LimitNames {
+		refused.WithLabelValues(name)
+	}
+	m.registry.MustRegister(refused)
+	return api.RequestLimits{KeyRate: cfg.KeyRate, TenantRate: cfg.TenantRate, TestRate: cfg.TestRate,
+		InboxReaders: cfg.InboxReaders, KeyReaders: cfg.KeyReaders,
+		Refused: func(limit string) { refused.WithLabelValues(limit).Inc() }}
+}
