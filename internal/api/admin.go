@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/accept"
+	"github.com/surehook/surehook/internal/core/validator"
 )
 
 func (s *server) admin() {
@@ -85,7 +86,8 @@ func (s *server) putType(ctx context.Context, c *call, in *putTypeIn) (*typeOut,
 		return nil, surehook.Invalid("requires", badPermission)
 	}
 	if len(b.Schema) > 0 {
-		if _, err := compileSchema(b.Schema); err != nil {
+		compile := func(doc any) (*validator.Schema, error) { return validator.CompileNew(ctx, doc) }
+		if _, err := compileSchema(b.Schema, compile); err != nil {
 			return nil, surehook.Invalid("schema", "isn't a JSON Schema that can be used: "+err.Error())
 		}
 	}

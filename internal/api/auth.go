@@ -20,6 +20,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/validator"
 )
 
 // permissions is every permission, in the order in which they are shown.
@@ -32,6 +33,8 @@ type call struct {
 	requestID string
 	head      http.Header // the answer's
 	at        url.URL     // scheme and host, as the caller knows them
+
+	validation validator.Budget
 }
 
 func (c *call) may(perm string) bool { return slices.Contains(c.key.Permissions, perm) }

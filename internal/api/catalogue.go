@@ -10,10 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/santhosh-tekuri/jsonschema/v6"
-	"github.com/santhosh-tekuri/jsonschema/v6/kind"
-
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/validator"
 	"github.com/surehook/surehook/internal/fanout"
 )
 
@@ -24,15 +22,16 @@ type catalogue struct {
 	now   func() time.Time
 	log   *slog.Logger
 
-	mu   sync.Mutex // held while the store is read
-	snap atomic.Pointer[schemas]
+	mu       sync.Mutex                   // held while the store is read
+	compiled map[string]*validator.Schema // by schema text, so that a refresh compiles only changes
+	snap     atomic.Pointer[schemas]
 }
 
 // schemas is the catalogue as of one moment. A type whose schema doesn't compile
 // has a nil one.
 type schemas struct {
 	at     time.Time
-	byType map[string]*jsonschema.Schema
+	byType map[string]*validator.Schema
 	needs  []need
 }
 
@@ -79,7 +78,9 @@ func (k *catalogue) current(ctx context.Context) (*schemas, error) {
 		k.snap.Store(s)
 		return s, nil
 	}
-	s = &schemas{at: k.now(), byType: make(map[string]*jsonschema.Schema)}
+	s = &schemas{at: k.now(), byType: make(map[string]*validator.Schema)}
+	previous := k.compiled
+	k.compiled = make(map[string]*validator.Schema)
 	for _, t := range rows {
 		if t.Requires != "" {
 			s.needs = append(s.needs, need{t.Name, t.Requires})
@@ -87,9 +88,13 @@ func (k *catalogue) current(ctx context.Context) (*schemas, error) {
 		if !t.Validate {
 			continue
 		}
-		if s.byType[t.Name], err = compileSchema(t.Schema); err != nil {
-			k.log.Error("a stored schema can't be used; its events are refused", "event_type", t.Name, "error", err)
+		schema := previous[string(t.Schema)]
+		if schema == nil {
+			if schema, err = compileSchema(t.Schema, validator.Compile); err != nil {
+				k.log.Error("a stored schema can't be used; its events are refused", "event_type", t.Name, "error", err)
+			}
 		}
+		s.byType[t.Name], k.compiled[string(t.Schema)] = schema, schema
 	}
 	k.snap.Store(s)
 	return s, nil
@@ -115,7 +120,7 @@ func (k *catalogue) permit(ctx context.Context, c *call, patterns []string) erro
 
 // check refuses data that its type's schema refuses. Numbers are compared as
 // they are written, whatever their size.
-func (k *catalogue) check(ctx context.Context, typ string, data []byte) error {
+func (k *catalogue) check(ctx context.Context, typ string, data []byte, budget *validator.Budget) error {
 	s, err := k.current(ctx)
 	if err != nil {
 		return err
@@ -129,46 +134,31 @@ func (k *catalogue) check(ctx context.Context, typ string, data []byte) error {
 	case hugeNumber(data):
 		return surehook.Invalid("data", "holds a number that is too large to be validated")
 	}
-	v, err := jsonschema.UnmarshalJSON(bytes.NewReader(data))
-	if err != nil {
+	violations, err := schema.Validate(ctx, data, budget)
+	switch {
+	case errors.Is(err, validator.ErrNotJSON):
 		return surehook.Invalid("data", "must be one JSON value")
+	case errors.Is(err, validator.ErrTooCostly):
+		return surehook.Invalid("data", "exceeds the work limit of schema validation: send less data in one request, or simplify the event type's schema")
+	case err != nil:
+		return err
 	}
-	return refusal(schema.Validate(v))
+	return refusal(violations)
 }
 
 // refusal names the places that a schema refused, never the values there.
-func refusal(err error) error {
-	if err == nil {
-		return nil
-	}
-	top, ok := errors.AsType[*jsonschema.ValidationError](err)
-	if !ok {
-		return surehook.Invalid("data", "doesn't fit the event type's schema")
-	}
+func refusal(violations []validator.Violation) error {
 	var d decoder
-	leaves(top, &d)
+	for _, v := range violations {
+		message := "doesn't fit the event type's schema"
+		if v.Keyword == "required" {
+			message = "is required by the event type's schema"
+		} else if v.Keyword != "" {
+			message += " (" + v.Keyword + ")"
+		}
+		d.refuse(place(v.Path), message)
+	}
 	return d.err()
-}
-
-func leaves(v *jsonschema.ValidationError, d *decoder) {
-	if len(v.Causes) > 0 {
-		for _, c := range v.Causes {
-			leaves(c, d)
-		}
-		return
-	}
-	path := place(v.InstanceLocation)
-	if r, ok := v.ErrorKind.(*kind.Required); ok {
-		for _, name := range r.Missing {
-			d.refuse(path+"."+name, "is required by the event type's schema")
-		}
-		return
-	}
-	message := "doesn't fit the event type's schema"
-	if words := v.ErrorKind.KeywordPath(); len(words) > 0 {
-		message += " (" + strings.Join(words, "/") + ")"
-	}
-	d.refuse(path, message)
 }
 
 // place writes a JSON pointer's tokens as the other paths are written.

@@ -88,7 +88,7 @@ func (s *server) decode(r *http.Request, as form, body []byte, prefix string, ev
 	if c.partner() != "" && ev.Tenant == "" {
 		return surehook.Invalid(prefix+"tenant_id", "is required with a partner's key: whose event it is")
 	}
-	return s.types.check(r.Context(), ev.Type, ev.Content())
+	return s.types.check(r.Context(), ev.Type, ev.Content(), &c.validation)
 }
 
 // identify gives an event without an id one: from the Idempotency-Key, so that

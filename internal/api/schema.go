@@ -13,16 +13,13 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/santhosh-tekuri/jsonschema/v6/kind"
+
+	"github.com/surehook/surehook/internal/core/validator"
 )
-
-// noRemote keeps schemas from reading files or fetching URLs.
-type noRemote struct{}
-
-func (noRemote) Load(string) (any, error) { return nil, errors.New("remote references aren't fetched") }
 
 // compileSchema reads a JSON Schema. Its error says what is wrong, and where:
 // the place is a JSON pointer into the schema.
-func compileSchema(raw []byte) (*jsonschema.Schema, error) {
+func compileSchema(raw []byte, compile func(doc any) (*validator.Schema, error)) (*validator.Schema, error) {
 	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(raw))
 	if err != nil {
 		return nil, errors.New("it isn't JSON")
@@ -34,13 +31,10 @@ func compileSchema(raw []byte) (*jsonschema.Schema, error) {
 		})
 		return nil, fault(at, "is a number that is too large")
 	}
-	c := jsonschema.NewCompiler()
-	c.UseLoader(noRemote{})
-	const name = "schema.json"
-	if err := c.AddResource(name, doc); err != nil {
-		return nil, explainSchema(doc, err)
+	schema, err := compile(doc)
+	if errors.Is(err, validator.ErrSchemaLimit) {
+		return nil, err
 	}
-	schema, err := c.Compile(name)
 	if err != nil {
 		return nil, explainSchema(doc, err)
 	}
@@ -164,7 +158,7 @@ func search(v any, at []string, wanted func(key string, v any) bool) ([]string, 
 	if wanted(key, v) {
 		return at, true
 	}
-	below := func(key string, v any) ([]string, bool) { return search(v, append(at[:len(at):len(at)], key), wanted) }
+	below := func(key string, v any) ([]string, bool) { return search(v, append(at, key), wanted) }
 	switch v := v.(type) {
 	case map[string]any:
 		for _, key := range slices.Sorted(maps.Keys(v)) {
