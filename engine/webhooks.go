@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/accept"
+	"github.com/surehook/surehook/internal/core/eventtype"
 	"github.com/surehook/surehook/internal/dispatch"
 	"github.com/surehook/surehook/internal/fanout"
 	"github.com/surehook/surehook/profile"
@@ -405,7 +406,7 @@ func (e *Engine) RevokePrevious(ctx context.Context, id string, by Actor) (*sure
 	}, e.audit(by, "webhook.revoke_previous_secret", id, "", ""))
 }
 
-func typePattern(p string) bool { return p == "*" || accept.Dotted(strings.TrimSuffix(p, ".*")) }
+func typePattern(p string) bool { return p == "*" || eventtype.ValidPattern(p) }
 
 // checkEndpoint refuses settings out of bounds, all but the URL.
 func (e *Engine) checkEndpoint(ep *surehook.Endpoint) error {
@@ -435,7 +436,7 @@ func (e *Engine) checkEndpoint(ep *surehook.Endpoint) error {
 		return surehook.Invalid("signature", "must be v1 or v1a")
 	}
 	if i := slices.IndexFunc(ep.EventTypes, func(p string) bool { return !typePattern(p) }); i >= 0 {
-		return surehook.Invalid(fmt.Sprintf("event_types[%d]", i), `must be "*", a type, or a type with a trailing ".*"`)
+		return surehook.Invalid(fmt.Sprintf("event_types[%d]", i), `must be "*", a type, or a type with a trailing ".*", "/*" or ":*"`)
 	}
 	for name, list := range map[string][]string{"subjects": ep.Subjects, "identity_ids": ep.Identities} {
 		if i := slices.IndexFunc(list, func(s string) bool { return s == "" || len(s) > 256 }); i >= 0 {

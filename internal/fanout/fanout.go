@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/eventtype"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -146,7 +147,7 @@ func (x *Index) add(e *surehook.Endpoint) {
 	for _, p := range e.EventTypes {
 		if p == "*" {
 			b.all[e.Key] = e
-		} else if stem, ok := strings.CutSuffix(p, ".*"); ok {
+		} else if stem, ok := eventtype.Prefix(p); ok {
 			put(b.prefix, stem, e)
 		} else {
 			put(b.exact, p, e)
@@ -171,7 +172,7 @@ func (x *Index) remove(e *surehook.Endpoint) {
 	delete(b.all, e.Key)
 	b.watched.remove(e)
 	for _, p := range e.EventTypes {
-		if stem, ok := strings.CutSuffix(p, ".*"); ok {
+		if stem, ok := eventtype.Prefix(p); ok {
 			take(b.prefix, stem, e)
 		} else {
 			take(b.exact, p, e)
@@ -274,8 +275,8 @@ func (b *bucket) match(ev *surehook.Event, out []*surehook.Endpoint) []*surehook
 	out = keep(b.exact[ev.Type], ev, out)
 	if len(b.prefix) > 0 {
 		for i, r := range ev.Type {
-			if r == '.' {
-				out = keep(b.prefix[ev.Type[:i]], ev, out)
+			if eventtype.Separator(r) {
+				out = keep(b.prefix[ev.Type[:i+1]], ev, out)
 			}
 		}
 	}
@@ -310,7 +311,7 @@ func MatchesType(patterns []string, typ string) bool {
 		if p == "*" || p == typ {
 			return true
 		}
-		if stem, ok := strings.CutSuffix(p, "*"); ok && strings.HasSuffix(stem, ".") && strings.HasPrefix(typ, stem) {
+		if stem, ok := eventtype.Prefix(p); ok && strings.HasPrefix(typ, stem) {
 			return true
 		}
 	}
