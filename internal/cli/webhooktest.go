@@ -10,10 +10,17 @@ import (
 )
 
 func (c *cmd) hookTestCmd() *cobra.Command {
-	return &cobra.Command{
-		Use: "test ID", Short: "Send one webhook.test now, and show the answer", Args: exactly("ID"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
-			a, err := api.TestWebhook(ctx, args[0])
+	var event client.TestEvent
+	var data string
+	cc := &cobra.Command{
+		Use: "test ID", Short: "Send a test event now and show the response", Args: exactly("ID"),
+		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) (err error) {
+			if data != "" {
+				if event.Data, err = c.input("data", data); err != nil {
+					return err
+				}
+			}
+			a, err := api.SendTest(ctx, args[0], event)
 			if err != nil {
 				return err
 			}
@@ -23,12 +30,16 @@ func (c *cmd) hookTestCmd() *cobra.Command {
 				err = c.out.fields("result", tested(a.Status), said(a.HTTPStatus), answer(a.HTTPStatus, a.Error).text, "message", printable(deref(a.Message)),
 					"response", printable(deref(a.Response)), "duration", ms(time.Duration(a.DurationMS*1e6)))
 			}
+			c.hintSkipped(args[0], a.Skipped)
 			if err == nil && a.Status != "succeeded" {
 				return &exitError{code: exitFailed, err: errSilent}
 			}
 			return err
 		}),
 	}
+	cc.Flags().StringVar(&event.Type, "type", "", "event type to send (default webhook.test)")
+	cc.Flags().StringVar(&data, "data", "", `event data: JSON, @FILE, or - for standard input (default {"message":"hello"})`)
+	return cc
 }
 
 // tested names the result of a test. The API calls one that failed dead, as every
