@@ -1,18 +1,21 @@
 package validator
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"maps"
 	"reflect"
 	"strings"
+	"time"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
 // Memory limits of one validation.
 const (
-	maxNesting      = 12_000    // subschemas being applied at once
+	maxNesting      = 32_000    // subschemas being applied at once, each with about 2 KB of stack
+	stackNesting    = 200       // the same, on one goroutine
 	maxTracked      = 1_100_000 // items and properties that the library tracks at once
 	maxResults      = 50_000    // cached results
 	minCachedSteps  = 32        // cheaper results are not cached
@@ -31,12 +34,14 @@ type evaluator struct {
 
 // run is the state of one validation.
 type run struct {
-	interrupted func() error
-	steps       int // remaining
-	explaining  bool
-	retained    int // violations that enclosing subschemas hold
-	results     map[resultKey]bool
-	frame       frame
+	ctx        context.Context
+	steps      int           // remaining
+	deep       bool          // holds deepQueue
+	matching   time.Duration // spent on patterns and long strings
+	explaining bool
+	retained   int // violations that enclosing subschemas hold
+	results    map[resultKey]bool
+	frame      frame
 }
 
 // frame describes the subschema that is being applied.
@@ -65,7 +70,7 @@ func (r *run) require(ok bool) {
 
 func (r *run) spend(steps int) {
 	r.steps -= steps
-	r.require(r.steps >= 0 && r.interrupted() == nil)
+	r.require(r.steps >= 0 && r.ctx.Err() == nil)
 }
 
 // evaluate decides first, and collects violations in a second pass if doc is invalid.
@@ -107,6 +112,11 @@ func (e *evaluator) wrap(s *jsonschema.Schema) {
 		}
 	}
 	s.DraftVersion, s.Location, s.RecursiveAnchor, s.DynamicAnchor = k.DraftVersion, k.Location, k.RecursiveAnchor, k.DynamicAnchor
+	if each, ok := k.Items.(*jsonschema.Schema); ok {
+		k.Items, k.Extensions = nil, append(k.Extensions, items{each, 0})
+	} else if k.Items2020 != nil {
+		k.Items2020, k.Extensions = nil, append(k.Extensions, items{k.Items2020, len(k.PrefixItems)})
+	}
 	if k.UniqueItems {
 		k.UniqueItems, k.Extensions = false, append(k.Extensions, uniqueItems{&e.run})
 	}
@@ -142,7 +152,12 @@ func (g *guard) Validate(ctx *jsonschema.ValidatorContext, v any) {
 	if !cached {
 		parent, steps, retained := g.frame, g.steps, g.retained
 		g.enter(v, depth)
-		err := ctx.Validate(g.keywords, v, nil)
+		var err error
+		if g.frame.nesting%stackNesting == 0 {
+			err = g.applyOnNewStack(ctx, v)
+		} else {
+			err = ctx.Validate(g.keywords, v, nil)
+		}
 		g.frame, g.retained = parent, retained
 		if valid = err == nil; !valid && g.explaining && retained < maxRetained {
 			failure = g.summarize(err)
@@ -157,6 +172,24 @@ func (g *guard) Validate(ctx *jsonschema.ValidatorContext, v any) {
 			g.frame.badElements++
 		}
 	}
+}
+
+// applyOnNewStack continues on another goroutine. A single stack grows by copying,
+// which would triple the memory of a deep validation.
+func (g *guard) applyOnNewStack(ctx *jsonschema.ValidatorContext, v any) (err error) {
+	if !g.deep {
+		g.require(deepQueue.Acquire(g.ctx, 1) == nil)
+		g.deep = true
+	}
+	done := make(chan any)
+	go func() {
+		defer func() { done <- recover() }()
+		err = ctx.Validate(g.keywords, v, nil)
+	}()
+	if p := <-done; p != nil {
+		panic(p)
+	}
+	return err
 }
 
 // enter makes the guard's subschema the current frame and charges for it.
@@ -198,7 +231,8 @@ func (r *run) remember(key resultKey, valid bool) {
 
 // appliesToElements reports whether parent fails as soon as one element fails child.
 func appliesToElements(parent, child *jsonschema.Schema) bool {
-	return parent != nil && (parent.Items2020 == child || parent.Items == child || parent.AdditionalProperties == child || parent.PropertyNames == child)
+	return parent != nil && (parent.AdditionalItems == child || parent.UnevaluatedItems == child || parent.UnevaluatedProperties == child ||
+		parent.AdditionalProperties == child || parent.PropertyNames == child)
 }
 
 // length returns the number of items or properties.

@@ -6,6 +6,7 @@ import (
 	"regexp/syntax"
 	"strings"
 	"sync"
+	"time"
 )
 
 // Pattern sizes are estimates of the number of compiled instructions.
@@ -13,6 +14,9 @@ const (
 	maxPatternSize   = 300_000 // of all patterns of a schema
 	unicodeClassSize = 100
 )
+
+// matchTimeLimit applies per document. The cost of a match cannot be told in advance.
+const matchTimeLimit = 3 * time.Second
 
 var errPatternSize = fmt.Errorf("%w: its patterns are too large when their repetitions are expanded", ErrSchemaLimit)
 
@@ -91,16 +95,22 @@ func (p *pattern) MatchString(s string) bool {
 	if len(s) < 256 {
 		return p.Regexp.MatchString(s)
 	}
-	return p.MatchReader(interruptibleReader{strings.NewReader(s), p.run})
+	start := time.Now()
+	defer func() { p.run.matching += time.Since(start) }()
+	return p.MatchReader(&interruptibleReader{text: strings.NewReader(s), run: p.run, start: start})
 }
 
 type interruptibleReader struct {
-	text *strings.Reader
-	run  *run
+	text  *strings.Reader
+	run   *run
+	start time.Time
+	runes int
 }
 
 // ReadRune implements io.RuneReader.
-func (r interruptibleReader) ReadRune() (rune, int, error) {
-	r.run.spend(0)
+func (r *interruptibleReader) ReadRune() (rune, int, error) {
+	if r.runes++; r.runes%64 == 0 {
+		r.run.require(r.run.matching+time.Since(r.start) < matchTimeLimit)
+	}
 	return r.text.ReadRune()
 }

@@ -17,10 +17,10 @@ import (
 
 // A step is roughly the work of applying one subschema to one value.
 const (
-	requestSteps = 2_000_000 // shared by the documents of one request
+	requestSteps = 1_000_000 // shared by the documents of one request
 	stepsPerByte = 10        // added for each document
 
-	timeLimit = 10 * time.Second // per document, for work that steps underestimate
+	timeLimit = 30 * time.Second // per document, for work that steps underestimate
 )
 
 // Errors of Validate.
@@ -49,14 +49,14 @@ const (
 var (
 	smallQueue = semaphore.NewWeighted(concurrency)
 	largeQueue = semaphore.NewWeighted(largeMemory)
+	deepQueue  = semaphore.NewWeighted(1) // for validations that need more than one stack
 )
 
 // admit waits until the decoded form of data fits into memory.
 func admit(ctx context.Context, data []byte) (release func(), err error) {
 	count := func(c byte) int { return bytes.Count(data, []byte{c}) }
 	queue, n := smallQueue, int64(1)
-	// Any container may be another level of nesting, which costs stack space.
-	if estimate := 4*len(data) + 64*count(',') + 4096*(count('{')+count('[')); estimate > smallMemory {
+	if estimate := 4*len(data) + 64*count(',') + 400*count('{') + 64*count('['); estimate > smallMemory {
 		queue, n = largeQueue, int64(min(max(estimate, largeMemory/concurrency), largeMemory))
 	}
 	return func() { queue.Release(n) }, queue.Acquire(ctx, n)
@@ -74,6 +74,9 @@ func (s *Schema) Validate(ctx context.Context, data []byte, budget *Budget) ([]V
 		return nil, err
 	}
 	defer func() {
+		if e.deep {
+			deepQueue.Release(1)
+		}
 		e.run = run{}
 		s.idle <- e
 	}()
@@ -85,7 +88,7 @@ func (s *Schema) Validate(ctx context.Context, data []byte, budget *Budget) ([]V
 	defer cancel()
 	own := stepsPerByte * len(data)
 	allowed := own + max(requestSteps-budget.spent, 0)
-	e.run = run{interrupted: limited.Err, steps: allowed}
+	e.run = run{ctx: limited, steps: allowed}
 	violations, err := e.evaluate(doc)
 	budget.spent += max(allowed-e.steps-own, 0)
 	if ctx.Err() != nil {

@@ -52,7 +52,7 @@ func TestWorkIsProportionalToTheDocument(t *testing.T) {
 	}{
 		"invalid oneOf":  {expressions("oneOf"), nest(`{"op":"and","args":[`, `1`, `]}`, 40), false},
 		"invalid anyOf":  {expressions("anyOf"), nest(`{"op":"and","args":[`, `1`, `]}`, 400), false},
-		"valid oneOf":    {expressions("oneOf"), nest(`{"op":"not","args":[`, `"x"`, `]}`, 400), true},
+		"valid oneOf":    {expressions("oneOf"), nest(`{"op":"not","args":[`, `"x"`, `]}`, 4990), true},
 		"valid allOf":    {twice, nest(`[`, ``, `]`, 100), true},
 		"invalid allOf":  {twice, nest(`[`, `1`, `]`, 100), false},
 		"if and not":     {`{"if":{"items":{"$ref":"#"}},"then":{"not":{"not":{"items":{"$ref":"#"}}}}}`, nest(`[`, ``, `]`, 100), true},

@@ -4,10 +4,28 @@ import (
 	"encoding/json"
 	"hash/maphash"
 	"math/big"
+	"strconv"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/santhosh-tekuri/jsonschema/v6/kind"
 )
+
+// items replaces the library's loop over an array, which never stops early.
+type items struct {
+	schema *jsonschema.Schema
+	first  int
+}
+
+// Validate implements jsonschema.SchemaExt.
+func (it items) Validate(ctx *jsonschema.ValidatorContext, v any) {
+	array, _ := v.([]any)
+	for i, failed := it.first, 0; i < len(array) && failed < maxViolations; i++ {
+		if err := ctx.Validate(it.schema, array[i], []string{strconv.Itoa(i)}); err != nil {
+			ctx.AddErr(err)
+			failed++
+		}
+	}
+}
 
 // uniqueItems replaces the library's keyword, whose hash ignores signs and nesting.
 // Distinct items can collide there, which takes quadratic time.
@@ -17,15 +35,15 @@ var seed = maphash.MakeSeed()
 
 // Validate implements jsonschema.SchemaExt.
 func (u uniqueItems) Validate(ctx *jsonschema.ValidatorContext, v any) {
-	items, _ := v.([]any)
-	if len(items) < 2 {
+	array, _ := v.([]any)
+	if len(array) < 2 {
 		return
 	}
 	seen := map[uint64]int{}
-	for i, item := range items {
+	for i, item := range array {
 		sum := u.hash(item)
 		if j, ok := seen[sum]; ok {
-			if equal, err := ctx.Equals(items[j], item); err == nil && equal {
+			if equal, err := ctx.Equals(array[j], item); err == nil && equal {
 				ctx.AddError(&kind.UniqueItems{Duplicates: [2]int{j, i}})
 				return
 			}
