@@ -170,6 +170,9 @@ func reads(t *testing.T, c *client.Client, hook, ev string) {
 			t.Errorf("%s: %d rows", name, n)
 		}
 	}
+	if got, err := c.Skipped(ctx, hook); err != nil || got.Events != 0 {
+		t.Error(got, err)
+	}
 	if p := must[client.Pending](t)(c.Pending(ctx, hook)); p != (client.Pending{}) {
 		t.Errorf("%+v", p)
 	}

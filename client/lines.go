@@ -14,6 +14,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/surehook/surehook/internal/core/jsondepth"
 	"github.com/surehook/surehook/internal/core/textfile"
 )
 
@@ -236,6 +237,9 @@ func CheckJSON(text []byte) error {
 			return nil
 		}
 		reason = err.Error()
+		if jsondepth.Exceeds(text, jsondepth.Limit) {
+			reason = "it " + jsondepth.Rule
+		}
 		if s, ok := errors.AsType[*json.SyntaxError](err); ok && int(s.Offset) <= len(text) && !unfinished(text, s) {
 			at = max(int(s.Offset)-1, 0) // it counts the byte that is wrong
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/accept"
+	"github.com/surehook/surehook/internal/core/eventtype"
 	"github.com/surehook/surehook/internal/core/validator"
 )
 
@@ -62,7 +63,7 @@ func viewType(t *surehook.EventType) EventTypeView {
 
 // ByName names a thing by its name.
 type ByName struct {
-	Name string `path:"name" maxLength:"128"`
+	Name string `path:"name" maxLength:"128" doc:"Write a slash as %2F"`
 }
 
 type putTypeIn struct {
@@ -72,12 +73,10 @@ type putTypeIn struct {
 
 type typeOut struct{ Body EventTypeView }
 
-var typeName = regexp.MustCompile(`^[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*$`)
-
 func (s *server) putType(ctx context.Context, c *call, in *putTypeIn) (*typeOut, error) {
 	b := &in.Body
-	if !typeName.MatchString(in.Name) {
-		return nil, surehook.Invalid("name", "must be dotted names of letters, digits, - and _")
+	if !eventtype.Valid(in.Name) {
+		return nil, surehook.Invalid("name", eventtype.Rule)
 	}
 	if b.Validate && len(b.Schema) == 0 {
 		return nil, surehook.Invalid("validate", "needs a schema")

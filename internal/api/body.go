@@ -46,12 +46,17 @@ func (s *server) readRequest(w http.ResponseWriter, r *http.Request, c *call, op
 	if op.RequestBody == nil {
 		return nil, checkNoBody(r, body)
 	}
+	if !op.RequestBody.Required && len(bytes.TrimSpace(body)) == 0 {
+		r.Body = http.NoBody
+		return nil, nil
+	}
 	if err := checkMedia(r); err != nil {
 		return nil, err
 	}
 	if body, err = jsonText(body); err != nil {
 		return nil, err
 	}
+	r.Header.Set("Content-Type", "application/json") // huma matches it case-sensitively
 	body, fields := d.body(body)
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	return fields, d.err()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/jsondepth"
 	"github.com/surehook/surehook/internal/core/validator"
 	"github.com/surehook/surehook/internal/fanout"
 )
@@ -136,6 +137,8 @@ func (k *catalogue) check(ctx context.Context, typ string, data []byte, budget *
 	}
 	violations, err := schema.Validate(ctx, data, budget)
 	switch {
+	case err != nil && jsondepth.Exceeds(data, jsondepth.Limit):
+		return surehook.Invalid("data", jsondepth.Rule)
 	case errors.Is(err, validator.ErrNotJSON):
 		return surehook.Invalid("data", "must be one JSON value")
 	case errors.Is(err, validator.ErrTooCostly):

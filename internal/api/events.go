@@ -14,11 +14,11 @@ import (
 // EventInput is an event to publish.
 type EventInput struct {
 	ID         string          `json:"id,omitempty" maxLength:"200" doc:"At most 200 of A-Z a-z 0-9 _ : -; the webhook-id. Made when absent. The same id twice in a tenant is one event; in two tenants it is two, and see alias"`
-	Type       string          `json:"type" maxLength:"128" doc:"Dotted name; need not be in the catalogue" example:"order.paid"`
-	Data       json.RawMessage `json:"data" doc:"Any JSON value; delivered byte for byte"`
+	Type       string          `json:"type" maxLength:"128" doc:"Dotted names of letters, digits and - _ / :; need not be in the catalogue" example:"order.paid"`
+	Data       json.RawMessage `json:"data" doc:"Any JSON value, at most 9990 levels deep; delivered byte for byte"`
 	TenantID   string          `json:"tenant_id,omitempty" doc:"Absent: a platform event; with a tenant's key its own"`
 	IdentityID string          `json:"identity_id,omitempty"`
-	Owner      string          `json:"owner,omitempty" doc:"Names the ordered sequence that the event belongs to"`
+	Owner      string          `json:"owner,omitempty" doc:"Names the ordered sequence that the event belongs to; defaults to identity_id"`
 	Subjects   []string        `json:"subjects,omitempty" maxItems:"16"`
 	OccurredAt *time.Time      `json:"occurred_at,omitempty" doc:"RFC 3339; now when absent"`
 }
@@ -60,7 +60,7 @@ func (s *server) events() {
 		summary: "Publish an event", about: "202 means that it is on the disk. A CloudEvent 1.0 is taken too, structured or in binary mode (headers ce-*).",
 		also: map[string]any{mediaCloudEvent: CloudEventInput{}}}, EventInput{}, Receipt{}, s.publishOne)
 	raw(s, op{method: "POST", path: "/v1/events/batch", id: "publishEvents", tag: "Events", perm: surehook.PermEventsWrite, status: http.StatusAccepted,
-		summary: "Publish up to 1000 events", about: "Each is accepted or refused by itself.",
+		summary: "Publish up to 1000 events", about: "Each is accepted or refused by itself. openapi-python-client needs a setting for this operation: see docs/api.md.",
 		also: map[string]any{mediaBatch: []CloudEventInput{}}}, BatchInput{}, BatchOutput{}, s.publishMany)
 	route(s, op{method: "GET", path: "/v1/events", id: "listEvents", tag: "Events", perm: surehook.PermRead, summary: "List events, newest first",
 		about: "Without their data. With type or subject a page looks through 50,000 events, and with webhook_id through 5,000 deliveries, unless status is pending or dead: it may be short, or empty, while `next` leads on to older ones."}, s.listEvents)
@@ -118,7 +118,7 @@ func viewEvent(c *call, e *surehook.Event) EventView {
 type eventsIn struct {
 	Listing
 	TenantID  string    `query:"tenant_id"`
-	Type      string    `query:"type" doc:"Exact, or with a trailing .*"`
+	Type      string    `query:"type" doc:"Exact, or with a trailing .*, /* or :*"`
 	Subject   string    `query:"subject" maxLength:"256" doc:"With this one among its subjects; give a window of time with it where there are many events"`
 	Since     time.Time `query:"since" doc:"Accepted at or after (RFC 3339)"`
 	Until     time.Time `query:"until" doc:"Accepted before"`

@@ -45,7 +45,7 @@ func (s *server) publishOne(w http.ResponseWriter, r *http.Request, c *call) ([]
 		ev.Data = bytes.Clone(ev.Data) // not to hold what surrounds it
 	}
 	s.identify(&ev, name, -1)
-	rc, err := s.e.Publish(r.Context(), ev)
+	rc, err := s.enqueueOne(r.Context(), as, ev)
 	if err != nil {
 		return nil, unknownOutcome(err, ev.ID)
 	}
@@ -144,7 +144,7 @@ func (s *server) publishMany(w http.ResponseWriter, r *http.Request, c *call) ([
 		good, where, ids = append(good, ev), append(where, i), append(ids, ev.ID)
 	}
 	if len(good) > 0 {
-		rs, err := s.e.Enqueue(r.Context(), good...)
+		rs, err := s.enqueue(r.Context(), as, good...)
 		if err != nil {
 			return nil, unknownOutcome(err, ids...)
 		}

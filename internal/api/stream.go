@@ -42,6 +42,8 @@ func (t *stream) write(b []byte) error {
 
 // lines are a message's data: each of its lines is one of the stream's.
 func lines(b, data []byte) []byte {
+	// A carriage return also ends a line of the stream. In JSON it is only white space.
+	data = bytes.ReplaceAll(data, []byte("\r"), nil)
 	for line := range bytes.SplitSeq(data, []byte("\n")) {
 		b = append(append(append(b, "data: "...), line...), '\n')
 	}

@@ -205,9 +205,6 @@ func (s *server) createWebhook(ctx context.Context, c *call, in *createIn) (*cre
 		if err != nil {
 			return nil, err
 		}
-		if err := noFilter(b.Subjects, b.IdentityIDs); err != nil {
-			return nil, err
-		}
 		partner := b.PartnerID
 		switch {
 		case partner != "" && !c.platform() && partner != c.partner():
@@ -248,19 +245,6 @@ func orAll(patterns []string) []string {
 	return patterns
 }
 
-// noFilter refuses an empty list: it might mean all or none. Leaving it out, or
-// null, is how to say that there is no filter.
-func noFilter(subjects, identities []string) error {
-	const why = "must not be empty; leave it out, or give null, for no filter"
-	switch {
-	case subjects != nil && len(subjects) == 0:
-		return surehook.Invalid("subjects", why)
-	case identities != nil && len(identities) == 0:
-		return surehook.Invalid("identity_ids", why)
-	}
-	return nil
-}
-
 func (s *server) getWebhook(ctx context.Context, c *call, in *ByWebhook) (*webhookOut, error) {
 	ep, err := s.endpoint(ctx, c, in.ID)
 	if err != nil {
@@ -280,9 +264,6 @@ func (s *server) updateWebhook(ctx context.Context, c *call, in *updateIn) (*web
 		return nil, err
 	}
 	b := &in.Body
-	if err := noFilter(b.Subjects.Value, b.IdentityIDs.Value); err != nil {
-		return nil, err
-	}
 	if err := s.mayUpdate(ctx, c, ep, b); err != nil {
 		return nil, err
 	}
