@@ -73,7 +73,7 @@ func TestWritesOverrideDatabaseDefaults(t *testing.T) {
 			if err := ready(dsn); err != nil {
 				t.Fatal(err)
 			}
-			enqueue(t, admin, `SELECT surehook.enqueue('a', '1', subjects => ARRAY['日本\'])`)
+			enqueue(t, admin, `SELECT surehook.enqueue('a', '1', subjects => ARRAY[$1])`, `日本\`)
 			if _, err := admin.Exec(ctx, requireOverrides); err != nil {
 				t.Fatal(err)
 			}

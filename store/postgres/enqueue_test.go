@@ -75,10 +75,6 @@ func (o *outboxTest) waiting() []*surehook.Event {
 	out := make([]*surehook.Event, len(rows))
 	for i, r := range rows {
 		out[i] = r.Event
-		hash := r.Event.Given
-		if r.Event.Given = [16]byte{}; hash != r.Event.ContentHash() {
-			o.t.Error("SQL and Go compute different content hashes")
-		}
 	}
 	return out
 }

@@ -52,13 +52,24 @@ func (s *Store) readOutbox(ctx context.Context, limit int) ([]surehook.OutboxEve
 			if err == nil {
 				e.OccurredAt = at(occurred)
 				e.Subjects, err = row.ParseList(subjects)
-				copy(e.Given[:], hash) // the data may have been cut since it was hashed
+				restoreHash(e, hash)
 			}
 			return o, err
 		})
 		return err
 	})
 	return out, err
+}
+
+// restoreHash sets e.Given if long texts were cut before the event joined its
+// sequence in the outbox.
+func restoreHash(e *surehook.Event, stored []byte) {
+	if row.SequenceOwner(e) == "" {
+		return
+	}
+	if hash := e.ContentHash(); !bytes.Equal(hash[:], stored) {
+		copy(e.Given[:], stored)
+	}
 }
 
 // PutOff implements surehook.Appender.
