@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -51,7 +52,7 @@ func (g *fileGuard) close() {
 }
 
 func (g *fileGuard) check() error {
-	return errors.Join(g.db.moved(), g.wal.moved(), g.shm.moved(), g.overwritten())
+	return cmp.Or(g.db.moved(), g.wal.moved(), g.shm.moved(), g.overwritten())
 }
 
 func (f *guardedFile) open(path string) (err error) {

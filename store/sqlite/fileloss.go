@@ -93,22 +93,28 @@ func (w *writer) rescue() {
 }
 
 // saveRecoveryFile copies the database into its directory, or into the parent if the
-// directory is gone.
+// directory is gone, which may also happen during the copy.
 func (w *writer) saveRecoveryFile(suffix string) (string, error) {
-	db := w.s.files.db
-	dir := filepath.Dir(db.path)
-	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
-		dir = filepath.Dir(dir)
+	dir, name := filepath.Split(w.s.files.db.path + ".recovered" + suffix)
+	path := filepath.Join(dir, name)
+	err := w.copyDatabase(path)
+	if _, missing := os.Stat(dir); missing != nil {
+		path = filepath.Join(dir, "..", name)
+		err = w.copyDatabase(path)
 	}
-	path := filepath.Join(dir, filepath.Base(db.path)+".recovered"+suffix)
-	info, err := db.file.Stat()
+	return path, err
+}
+
+func (w *writer) copyDatabase(path string) error {
+	info, err := w.s.files.db.file.Stat()
 	if err != nil {
-		return path, err
+		return err
 	}
-	if free, ok := diskFree(dir); ok && free < info.Size()+reserveSize {
-		return path, errors.New("not enough free disk space")
+	if free, ok := diskFree(filepath.Dir(path)); ok && free < info.Size()+reserveSize {
+		return errors.New("not enough free disk space")
 	}
-	return path, publishWhole(path, func(partial string) error { return copySnapshot(context.Background(), w.c, partial, nil) })
+	defer func() { _ = w.c.Exec(`ROLLBACK`) }() // ends the snapshot, if one was taken
+	return publishWhole(path, func(partial string) error { return copySnapshot(context.Background(), w.c, partial, nil) })
 }
 
 // abandon closes the connection without the final checkpoint, after which SQLite
