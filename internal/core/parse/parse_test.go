@@ -105,15 +105,19 @@ func FuzzSize(f *testing.F) {
 }
 
 func FuzzTime(f *testing.F) {
-	for _, s := range []string{"2020-12-04T10:00:00.5+01:00", "2020-12-04 10:00+00", "@1", "7d ago"} {
+	instant := func(s string) (time.Time, error) {
+		at, err := Time(s)
+		return at.UTC(), err
+	}
+	for _, s := range []string{"2020-12-04T10:00:00.5+01:00", "2020-12-04 10:00+00", "9999-12-31T23:59:59-14:00", "@1", "7d ago"} {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
 		if at, err := time.Parse(time.RFC3339, s); err == nil && len(s) <= maxLength {
-			accepts(t, Time, at.UTC(), s)
+			accepts(t, instant, at.UTC(), s)
 		}
 		if at, err := TimeOrAgo(s, time.Unix(0, 0)); err == nil && at.Year() >= 0 && at.Year() <= 9999 {
-			accepts(t, Time, at, at.Format(time.RFC3339Nano))
+			accepts(t, instant, at.UTC(), at.Format(time.RFC3339Nano))
 		}
 	})
 }

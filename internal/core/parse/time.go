@@ -105,5 +105,8 @@ func fromFields(m []string, defaultZone string) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, errNoSuchDay
 	}
+	if year := t.UTC().Year(); year < 0 || year > 9999 {
+		return t, nil // RFC 3339 can express this instant only with its offset
+	}
 	return t.UTC(), nil
 }
