@@ -44,7 +44,7 @@ func (a *App) githubRoute(cfg config.Config, e *engine.Engine) (http.Handler, er
 	if err != nil || len(secrets) == 0 {
 		return nil, err
 	}
-	h, err := github.New(github.Options{Publish: e.Publish, Secrets: secrets, Tenant: cfg.GitHubWebhookTenant, Logger: a.log})
+	h, err := github.New(github.Options{Publish: e.Publish, Settings: e.Store(), Secrets: secrets, Tenant: cfg.GitHubWebhookTenant, Logger: a.log})
 	if err != nil {
 		return nil, fmt.Errorf("github-webhook-secret: %w", err)
 	}
