@@ -20,7 +20,7 @@ var serverCommands = []string{"serve", "relay"}
 // mayBeEmpty lists the flags for which an empty value clears a field or means its default.
 var mayBeEmpty = map[string][]string{
 	"webhooks create":   {"description", "profile", "envelope", "ordering", "waits", "signature"},
-	"webhooks update":   {"description", "profile", "envelope", "ordering", "waits", "subject", "identity"},
+	"webhooks update":   {"description", "profile", "envelope", "ordering", "waits"},
 	"events publish":    {"id", "owner", "occurred-at", "data"}, // empty data has its own error
 	"event-types put":   {"description", "example", "schema", "requires"},
 	"tenants put":       {"name", "partner"},
@@ -45,8 +45,7 @@ func refuseEmpty(cc *cobra.Command, args []string) (err error) {
 	exempt := mayBeEmpty[commandName(cc)]
 	cc.Flags().Visit(func(f *pflag.Flag) {
 		switch v, ok := f.Value.(*flagValue); {
-		case !ok:
-		case slices.Contains(exempt, f.Name) && (!v.isList() || slices.Equal(v.given, []string{""})):
+		case !ok, slices.Contains(exempt, f.Name):
 		case slices.ContainsFunc(v.given, isBlank):
 			err = fail(exitUsage, hint, "--%s is empty", f.Name)
 		case slices.ContainsFunc(v.items(), isBlank):
