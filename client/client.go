@@ -23,6 +23,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/surehook/surehook/internal/core/jsondepth"
 	"github.com/surehook/surehook/internal/core/parse"
 )
 
@@ -138,7 +139,7 @@ type request struct {
 }
 
 const (
-	maxAnswer = 64 << 20
+	maxAnswer = 80 << 20 // the largest event that a server can allow is 64 MiB
 	maxTries  = 5
 )
 
@@ -203,7 +204,7 @@ func (c *Client) once(ctx context.Context, r request, out any) error {
 	case out == nil || len(raw) == 0:
 		return nil
 	}
-	if err := json.Unmarshal(raw, out); err != nil {
+	if err := jsondepth.Unmarshal(raw, out); err != nil {
 		return &AnswerError{Host: c.base.Host, Cause: err}
 	}
 	return nil

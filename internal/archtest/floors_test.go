@@ -57,6 +57,7 @@ var siblings = map[string]string{
 	"internal/app -> internal/config":     "the wiring follows the options",
 	"internal/cli -> examples/events":     "the demo publishes the examples, from anywhere",
 	"store/internal/row -> ":              "what it writes down are the domain's values",
+	"internal/accept -> internal/core":    "it enforces the shared type and depth rules",
 	"internal/core -> ":                   "shared contracts use the domain's types",
 	"store/internal/row -> internal/core": "it has the SQL for claim classes",
 	"internal/accept -> ":                 "what it accepts are the domain's events",

@@ -1,14 +1,17 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"io"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/core/jsondepth"
 )
 
 const (
@@ -128,7 +131,12 @@ func (c *cmd) pullAgain(ctx context.Context, err error, follow bool) (again bool
 
 func (c *cmd) printPulled(it client.Pulled) error {
 	if c.json {
-		return c.out.value(it)
+		var line bytes.Buffer
+		if err := jsondepth.Encode(&line, &it, &it.Body); err != nil {
+			return err
+		}
+		_, err := io.WriteString(c.out.w, c.out.jsonText(line.Bytes()))
+		return err
 	}
 	c.out.line("%s %s %s", it.ID, it.Type, verbatim(strings.NewReplacer("\n", " ", "\r", " ").Replace(c.out.jsonText(it.Body))))
 	return nil

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/surehook/surehook/internal/accept"
+	"github.com/surehook/surehook/internal/core/eventtype"
 )
 
 const (
@@ -69,7 +69,7 @@ func eventClasses(v string) (EventClasses, error) {
 		case len(out) == 0:
 			return nil, errors.New("must begin with a class's name and =, such as inbound=message.received,message.quarantined")
 		}
-		if !accept.Dotted(strings.TrimSuffix(typ, ".*")) {
+		if !eventtype.ValidPattern(typ) {
 			return nil, errors.New("a class's types must be event types, such as message.received, or all below one, such as message.*")
 		}
 		c := &out[len(out)-1]

@@ -37,7 +37,7 @@ func TestTextThatYAMLDropsIsReported(t *testing.T) {
 }
 
 func TestUnknownVariablesWarnWithoutTheirValue(t *testing.T) {
-	for name, meant := range map[string]string{"DATABASE_URL": "DATABASE", "RETENTION": "RETAIN", "PORT": "LISTEN", "LOG_LEVLE": "LOG_LEVEL", "DATA_DIR": "DATA", "CONFIG_FILE": "CONFIG", "memory": "MEMORY"} {
+	for name, meant := range map[string]string{"DATABASE_URL": "DATABASE", "RETENTION": "RETAIN", "PORT": "LISTEN", "LOG_LVL": "LOG_LEVEL", "DATA_DIR": "DATA", "CONFIG_FILE": "CONFIG", "memory": "MEMORY"} {
 		_, warnings := loadWithWarnings(t, Source{Environ: []string{Prefix + name + "=hunter2"}})
 		if !strings.Contains(warnings, "did you mean "+Prefix+meant+"?") || strings.Contains(warnings, "hunter2") {
 			t.Errorf("%s: %q", name, warnings)

@@ -156,7 +156,7 @@ var table = []Option{
 	{Name: "log-format", Value: "format", Help: "json or text; text on a terminal and json elsewhere if not set",
 		set: func(c *Config, v string) (err error) { c.LogFormat, err = parse.Choice(v, "json", "text"); return err }},
 
-	{Name: "otlp-endpoint", Value: "url", Help: "OpenTelemetry collector that traces are sent to over OTLP/HTTP; none if not set",
+	{Name: "otlp-endpoint", Value: "url", Help: "OpenTelemetry collector for traces (OTLP/HTTP); a URL with a path is used as given; if not set, the OTEL_EXPORTER_OTLP_* variables apply",
 		set: func(c *Config, v string) error { c.OTLPEndpoint = v; _, err := httpURL(v); return err }},
 	{Name: "carry-traceparent", Default: "false", Flag: true, Help: "send the publisher's traceparent on to receivers",
 		set: func(c *Config, v string) (err error) { c.CarryTraceparent, err = parse.Bool(v); return err }},
