@@ -42,5 +42,8 @@ func replaceCredentials(c *conn, endpoints []*surehook.Endpoint) error {
 			return err
 		}
 	}
-	return nil
+	// Page splits leave copies of rows in unused space, even with secure_delete.
+	// Emptying the table zeroes all of its pages.
+	return c.Exec(`CREATE TEMP TABLE sealed_endpoints AS SELECT * FROM endpoints; DELETE FROM endpoints;
+		INSERT INTO endpoints SELECT * FROM sealed_endpoints; DROP TABLE sealed_endpoints`)
 }
