@@ -33,7 +33,7 @@ func TestCheckHeaders(t *testing.T) {
 		{map[string]string{"": "x"}, "headers"},
 		{map[string]string{"X-A": "a\r\nHost: b"}, "headers"},
 		{map[string]string{"X-" + strings.Repeat("a", 99): "1"}, "headers"},
-		{map[string]string{"X-A": strings.Repeat("a", 1025)}, "headers"},
+		{map[string]string{"X-A": strings.Repeat("a", 8193)}, "headers"},
 	} {
 		err := checkHeaders(c.headers)
 		if c.path == "" {
