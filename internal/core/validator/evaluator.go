@@ -14,8 +14,8 @@ import (
 
 // Memory limits of one validation.
 const (
-	maxNesting      = 32_000    // subschemas being applied at once, each with about 2 KB of stack
-	stackNesting    = 200       // the same, on one goroutine
+	maxNesting      = 32_000    // subschemas being applied at once, each with about 3 KB of stack
+	stackNesting    = 150       // the same, on one goroutine: just under 512 KiB
 	maxTracked      = 1_100_000 // items and properties that the library tracks at once
 	maxResults      = 50_000    // cached results
 	minCachedSteps  = 32        // cheaper results are not cached
