@@ -95,10 +95,10 @@ func TestConcurrentReadersAreLimited(t *testing.T) {
 	server := httptest.NewServer(s.h)
 	t.Cleanup(server.Close)
 	stream := func(path string) func() error {
-		req, _ := http.NewRequestWithContext(t.Context(), "GET", server.URL+path, nil)
+		req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL+path, nil)
 		req.Header = http.Header{"Authorization": {"Bearer " + adminKey}, "Accept": {"text/event-stream"}}
 		res, err := server.Client().Do(req)
-		if err != nil || res.StatusCode != 200 {
+		if err != nil || res.StatusCode != http.StatusOK {
 			t.Fatal(res, err)
 		}
 		t.Cleanup(func() { res.Body.Close() })
