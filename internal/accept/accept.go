@@ -82,9 +82,6 @@ func newULID(now time.Time) string {
 	return ulid.MustNew(ulid.Timestamp(now), cryptorand.Reader).String() // which never fails
 }
 
-// Dotted reports whether s is an event type.
-func Dotted(s string) bool { return eventtype.Valid(s) }
-
 // EventID tells ids that can be a webhook-id: no dot, which the signature uses.
 func EventID(s string) bool {
 	for i := range len(s) {

@@ -35,15 +35,15 @@ func (s *server) enqueue(ctx context.Context, as form, events ...surehook.Event)
 	}
 	var aliased []surehook.Event
 	var positions []int
-	for i, r := range receipts {
-		if r.Err == nil || surehook.CodeOf(r.Err) != surehook.Conflict || errors.Is(r.Err, surehook.ErrConfigChanged) {
+	for i, ev := range events {
+		if r := receipts[i]; r.Err == nil || surehook.CodeOf(r.Err) != surehook.Conflict || errors.Is(r.Err, surehook.ErrConfigChanged) {
 			continue
 		}
 		// If the holder's source is unknown, an extra event is better than a lost one.
-		if holder, err := s.idHolder(ctx, events[i]); err != nil {
+		if holder, err := s.idHolder(ctx, ev); err != nil {
 			receipts[i].Err = err
-		} else if holder == nil || !sameSource(*holder, events[i]) {
-			aliased, positions = append(aliased, withIDAlias(events[i])), append(positions, i)
+		} else if holder == nil || !sameSource(*holder, ev) {
+			aliased, positions = append(aliased, withIDAlias(ev)), append(positions, i)
 		}
 	}
 	if len(aliased) == 0 {

@@ -1,0 +1,49 @@
+package client_test
+
+import (
+	"bytes"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/api"
+	"github.com/surehook/surehook/store/sqlite"
+)
+
+// Earlier versions accepted such events, so the test writes one directly to the store.
+func TestStoredEventBeyondTheDepthLimitCanBeRead(t *testing.T) {
+	ctx, data := t.Context(), strings.Repeat("[", 10000)+strings.Repeat("]", 10000)
+	store := must[*sqlite.Store](t)(sqlite.Open(ctx, filepath.Join(t.TempDir(), "db"), sqlite.Options{}))
+	defer func() { _ = store.Close() }()
+	e := must[*engine.Engine](t)(engine.New(engine.Options{Store: store, MasterKeys: [][]byte{bytes.Repeat([]byte{7}, 32)}}))
+	if err := e.Start(ctx); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = e.Stop(ctx) }()
+	if _, _, err := api.EnsureAdminKey(ctx, e, key); err != nil {
+		t.Fatal(err)
+	}
+	srv := httptest.NewServer(api.New(api.Options{Engine: e}))
+	defer srv.Close()
+	c := must[*client.Client](t)(client.New(srv.URL, key))
+	if _, err := c.CreateWebhook(ctx, client.WebhookInput{Target: "pull"}); err != nil {
+		t.Fatal(err)
+	}
+	endpoints, version, err := store.Changes(ctx, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ep, ev := endpoints[0], &surehook.Event{ID: "deep", Type: "a", OccurredAt: time.Now(), Data: []byte(data)}
+	must[[]surehook.Appended](t)(store.Append(ctx, version, []surehook.Append{{Event: ev, Targets: []surehook.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox}}}}))
+	if page, err := c.Pull(ctx, client.WebhookInbox(ep.ID), client.PullInput{}); err != nil || len(page.Items) != 1 || !bytes.Contains(page.Items[0].Body, ev.Data) {
+		t.Error("the event cannot be pulled:", err)
+	}
+	if got, err := c.Event(ctx, ev.ID); err != nil || string(got.Data) != data {
+		t.Error("the event cannot be read:", err)
+	}
+}
