@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/eventtype"
 	"github.com/surehook/surehook/internal/dispatch"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"
@@ -152,7 +153,7 @@ func printable(s string) bool {
 
 func typeGlob(s string) bool {
 	return !strings.ContainsFunc(s, func(r rune) bool {
-		return !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || strings.ContainsRune("._-*", r))
+		return r != '*' && r != '.' && !eventtype.NameChar(r)
 	})
 }
 
@@ -165,7 +166,7 @@ func checkClause(i int, c surehook.Clause) error {
 	}
 	for _, glob := range c.Types {
 		if glob == "" || len(glob) > maxTypeLen || !typeGlob(glob) {
-			return invalidf(clausePath(i, "types"), "must be types, of at most %d letters, digits and - _ . , in which * stands for any text", maxTypeLen)
+			return invalidf(clausePath(i, "types"), "must be types, of at most %d letters, digits and - _ . / :, in which * stands for any text", maxTypeLen)
 		}
 	}
 	return nil

@@ -302,3 +302,12 @@ func TestSentinelChallengeNeedsHTTPS(t *testing.T) {
 		}
 	}
 }
+
+func TestSentinelTypesMayContainSlashesAndColons(t *testing.T) {
+	b := start(t)
+	b.sentinel(receivertest.New(t, passing(nil)), func(s *engine.Sentinel) { s.Match[0].Types = []string{"repo:pulls/*"} })
+	r, err := b.Publish(t.Context(), surehook.Event{Type: "repo:pulls/open", Subjects: []string{"pr#7"}, Data: []byte(`1`)})
+	if err != nil || r.Deliveries != 1 {
+		t.Errorf("%+v, %v", r, err)
+	}
+}
