@@ -2,6 +2,7 @@
 GO     ?= go
 LINT_V := v2.15.0
 LINT_BASE ?= f8126b0
+FUZZTIME ?= 60s
 export CGO_ENABLED = 0
 
 .PHONY: help demo build test unit race lint fuzz bench proof clean
@@ -47,10 +48,10 @@ proof: ## the long proofs: crashes, model, backlog (about half an hour)
 bench: ## measure against a raw net/http loop, and print the table
 	$(GO) run ./bench --postgres
 
-fuzz: ## fuzz everything that parses, a minute each
+fuzz: ## fuzz everything that parses, FUZZTIME (60s) each
 	@for t in $$($(GO) list ./... ); do \
 	  for f in $$($(GO) test -list '^Fuzz' $$t | grep '^Fuzz'); do \
-	    echo "== $$t $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime 60s $$t || exit 1; \
+	    echo "== $$t $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) $$t || exit 1; \
 	  done; done
 
 LINT = $(shell $(GO) env GOPATH | cut -d: -f1)/bin/golangci-lint
