@@ -22,6 +22,20 @@ func TestReadOnlyKeysSeeNoTokenInAPath(t *testing.T) {
 	})
 }
 
+func TestResponsesRecordedWithACredentialAreRedactedWhenRead(t *testing.T) {
+	onBoth(t, func(t *testing.T, s *site) {
+		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
+			return receivertest.Answer{Status: 401, Body: "bad key s3cr3t-key"}
+		})
+		hook := "/v1/webhooks/" + s.hook(`{"url":"`+r.URL+`"}`)
+		s.admin("POST", hook+"/test", "")
+		s.admin("PATCH", hook, `{"headers":{"X-Key":"s3cr3t-key"}}`)
+		if a := s.do(s.key("", "read"), "GET", hook+"/attempts", ""); !strings.Contains(string(a.Raw), "bad key [hidden]") {
+			t.Errorf("%s", a.Raw)
+		}
+	})
+}
+
 func TestEndpointHeadersReplaceDefaultsAndHoldLongTokens(t *testing.T) {
 	onBoth(t, func(t *testing.T, s *site) {
 		r, token := receivertest.New(t, nil), strings.Repeat("t", 8<<10)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/credential"
 )
 
 // AttemptView is one request and its outcome.
@@ -45,7 +46,11 @@ type Phases struct {
 	ReadMS    float64 `json:"read_ms"`
 }
 
-func viewAttempt(a *surehook.Attempt) AttemptView {
+func (s *server) viewAttempt(stored *surehook.Attempt) AttemptView {
+	a := *stored
+	if ep := s.e.Endpoint(a.EndpointKey); ep != nil && a.HTTPStatus != 0 { // older releases recorded responses unredacted
+		a.Error, a.Response = credential.Redact(a.Error, ep.URL, ep.Headers), []byte(credential.Redact(string(a.Response), ep.URL, ep.Headers))
+	}
 	v := AttemptView{ID: a.ID, EventID: a.EventID, EventType: a.EventType, WebhookID: a.EndpointID, Attempt: a.Number, Status: string(a.Status),
 		HTTPStatus: a.HTTPStatus, Error: text(a.Code), Message: text(a.Error), DurationMS: millis(a.Duration), NextAttemptAt: stamp(a.NextDue),
 		CreatedAt: stamp(a.CreatedAt), Late: a.Late, Test: a.Test,

@@ -269,6 +269,6 @@ func (s *server) eventAttempts(ctx context.Context, c *call, in *eventAttemptsIn
 	visible := s.visibleEndpoints(ctx, c)
 	return sifted("event-attempts", p, read, func(a surehook.Attempt) int64 { return a.Key },
 		func(a surehook.Attempt) (AttemptView, bool) {
-			return viewAttempt(&a), visible(a.EndpointKey, a.EndpointID)
+			return s.viewAttempt(&a), visible(a.EndpointKey, a.EndpointID)
 		})
 }

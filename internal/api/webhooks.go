@@ -401,5 +401,5 @@ func (s *server) webhookAttempts(ctx context.Context, c *call, in *webhookPageIn
 		return nil, err
 	}
 	return paged("attempts", p, rows, func(a surehook.Attempt) int64 { return a.Key },
-		func(a surehook.Attempt) (AttemptView, bool) { return viewAttempt(&a), true }), nil
+		func(a surehook.Attempt) (AttemptView, bool) { return s.viewAttempt(&a), true }), nil
 }
