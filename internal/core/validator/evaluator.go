@@ -28,6 +28,7 @@ type evaluator struct {
 	root     *jsonschema.Schema
 	negated  *jsonschema.Schema // {"not": root}, which the library evaluates without building errors
 	nodes    int
+	cost     int  // steps to apply every subschema once
 	reusable bool // results do not depend on the dynamic scope
 	run
 }
@@ -130,7 +131,9 @@ func (e *evaluator) wrap(s *jsonschema.Schema) {
 	if k.Const != nil {
 		comparisons += compareCost(*k.Const)
 	}
-	s.Extensions = []jsonschema.SchemaExt{&guard{evaluator: e, outer: s, keywords: &k, cost: 1 + comparisons/comparisonsPerStep}}
+	cost := 1 + comparisons/comparisonsPerStep
+	e.cost += cost
+	s.Extensions = []jsonschema.SchemaExt{&guard{evaluator: e, outer: s, keywords: &k, cost: cost}}
 }
 
 // Validate implements jsonschema.SchemaExt.

@@ -17,8 +17,9 @@ import (
 
 // A step is roughly the work of applying one subschema to one value.
 const (
-	requestSteps = 1_000_000 // shared by the documents of one request
-	stepsPerByte = 10        // added for each document
+	requestSteps     = 1_000_000  // shared by the documents of one request
+	largeSchemaSteps = 30_000_000 // the same, for work that is only proportional to schema size times document size
+	stepsPerByte     = 10         // added for each document
 
 	timeLimit = 30 * time.Second // per document, for work that steps underestimate
 )
@@ -62,6 +63,21 @@ func admit(ctx context.Context, data []byte) (release func(), err error) {
 	return func() { queue.Release(n) }, queue.Acquire(ctx, n)
 }
 
+func countValues(v any) int {
+	n := 1
+	switch v := v.(type) {
+	case map[string]any:
+		for _, child := range v {
+			n += countValues(child)
+		}
+	case []any:
+		for _, child := range v {
+			n += countValues(child)
+		}
+	}
+	return n
+}
+
 // Validate returns up to 20 violations, or none if data is valid.
 func (s *Schema) Validate(ctx context.Context, data []byte, budget *Budget) ([]Violation, error) {
 	release, err := admit(ctx, data)
@@ -87,7 +103,8 @@ func (s *Schema) Validate(ctx context.Context, data []byte, budget *Budget) ([]V
 	limited, cancel := context.WithTimeout(ctx, timeLimit)
 	defer cancel()
 	own := stepsPerByte * len(data)
-	allowed := own + max(requestSteps-budget.spent, 0)
+	proportional := min(e.cost*countValues(doc), largeSchemaSteps-budget.spent)
+	allowed := own + max(requestSteps-budget.spent, proportional, 0)
 	e.run = run{ctx: limited, steps: allowed}
 	violations, err := e.evaluate(doc)
 	budget.spent += max(allowed-e.steps-own, 0)

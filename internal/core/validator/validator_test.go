@@ -83,6 +83,19 @@ func TestCostlyValidationEndsAndSpendsTheRequestBudget(t *testing.T) {
 	}
 }
 
+func TestLargeSchemasAcceptEveryEventOfABatch(t *testing.T) {
+	var choices []string
+	for i := range 250 {
+		choices = append(choices, fmt.Sprintf(`{"const":%d,"title":"t"}`, i))
+	}
+	s := mustCompile(t, `{"items":{"oneOf":[`+strings.Join(choices, ",")+`]}}`)
+	for spent, want := range map[int]error{2 * requestSteps: nil, largeSchemaSteps: ErrTooCostly} {
+		if got, err := s.Validate(t.Context(), []byte(array("5", 100)), &Budget{spent: spent}); got != nil || !errors.Is(err, want) {
+			t.Errorf("after %d steps: %v, %v", spent, got, err)
+		}
+	}
+}
+
 func TestConcurrentValidationsReportTheirOwnViolations(t *testing.T) {
 	s := mustCompile(t, `{"required":["id"],"additionalProperties":{"items":{"pattern":"^a+$"}}}`)
 	var wg sync.WaitGroup
