@@ -30,6 +30,9 @@ func openStore(ctx context.Context, cfg config.Config, log *slog.Logger, batch f
 			Lease: cfg.DatabaseLease, Dir: cfg.Data, APIOnly: !cfg.Deliver, Logger: log,
 			OnBatch: func(b postgres.BatchStats) { batch(b.Jobs, b.Duration, b.Err) }})
 	}
+	if err := checkRecoveryFiles(cfg.Data, log); err != nil {
+		return nil, err
+	}
 	sync := sqlite.Full
 	if cfg.Sync == "normal" {
 		sync = sqlite.Normal
