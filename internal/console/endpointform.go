@@ -10,7 +10,7 @@ import (
 	"strings"
 	"unicode"
 
-	valueparse "github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/parse"
 )
 
 // endpointForm is what a person typed; it is shown again as it was when something in
@@ -53,7 +53,7 @@ func number(text string) (float64, bool) {
 }
 
 func readEndpointForm(q url.Values) endpointForm {
-	t := func(name string) string { return valueparse.Trim(q.Get(name)) }
+	t := func(name string) string { return parse.Trim(q.Get(name)) }
 	return endpointForm{URL: t("url"), Description: t("description"), Types: q["types"], Others: t("other_types"), Subjects: t("subjects"), Tenant: t("tenant_id"), Partner: t("partner_id"),
 		Profile: t("profile"), Envelope: t("envelope"), Signature: t("signature"), Ordering: t("ordering"), Timeout: t("timeout"), Rate: t("rate"), Requests: t("concurrency"),
 		Attempts: t("attempts"), Once: t("once"), Pull: t("target") == "pull", Session: t("session_id"), Urgency: t("urgency")}
@@ -102,7 +102,7 @@ func (f endpointForm) input() (map[string]any, map[string]string) {
 			limits[name] = math.Round(n)
 		}
 	}
-	if d, err := valueparse.Duration(f.Timeout); err == nil { // a bare number means seconds
+	if d, err := parse.Duration(f.Timeout); err == nil { // a bare number means seconds
 		f.Timeout = strconv.FormatFloat(d.Seconds(), 'f', -1, 64)
 	}
 	limit("timeout", "timeout_ms", f.Timeout, 1000)
@@ -175,6 +175,11 @@ func refusedForm(problems map[string]string) error {
 func (v *visit) createEndpoint() error {
 	f := readEndpointForm(v.r.PostForm)
 	in, problems := f.input()
+	for field, trimmed := range map[string]string{"tenant_id": f.Tenant, "partner_id": f.Partner} {
+		if trimmed == "" && v.r.PostForm.Get(field) != "" {
+			problems[field] = "contains only white space: enter an ID, or leave it empty to receive every tenant's events"
+		}
+	}
 	if len(problems) > 0 {
 		return v.form("", f, refusedForm(problems))
 	}
@@ -233,6 +238,9 @@ func (v *visit) saveEndpoint() error {
 	}
 	if f.URL == string(e.URL) {
 		delete(in, "url") // it may be hidden in part, and the same one needs no test
+	}
+	if f.Subjects == parse.Trim(joined(e.Subjects)) {
+		delete(in, "subjects") // a subject may contain the separators
 	}
 	if f.Envelope == string(e.Envelope) {
 		delete(in, "envelope") // a profile may have one of its own for the standard one

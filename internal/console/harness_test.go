@@ -393,10 +393,14 @@ func callback(_ int, r receivertest.Request) receivertest.Answer {
 func (s *site) watchAll(tenant, subjects string) string {
 	s.t.Helper()
 	at := receivertest.New(s.t, callback)
-	s.rest("PUT", "/v1/sessions/agent?tenant_id="+tenant, "")
-	of := `"tenant_id":"` + tenant + `","match":[{"subject":"` + subjects + `*"}],"until":{"kind":"never"},"label":"all of ` + subjects + `",`
+	s.rest("PUT", strings.TrimSuffix("/v1/sessions/agent?tenant_id="+tenant, "?tenant_id="), "")
+	scope := ""
+	if tenant != "" {
+		scope = `"tenant_id":"` + tenant + `",`
+	}
+	of := scope + `"match":[{"subject":"` + subjects + `*"}],"until":{"kind":"never"},"label":"all of ` + subjects + `",`
 	s.rest("POST", "/sentinels", `{`+of+`"target":{"kind":"session","sessionId":"agent","urgency":"steer"}}`)
-	s.rest("POST", "/v1/webhooks", `{"tenant_id":"`+tenant+`","target":"pull","session_id":"agent","event_types":["order.paid"],"urgency":"fyi"}`)
+	s.rest("POST", "/v1/webhooks", `{`+scope+`"target":"pull","session_id":"agent","event_types":["order.paid"],"urgency":"fyi"}`)
 	return s.rest("POST", "/sentinels", `{`+of+`"target":{"kind":"webhook","url":"`+at.URL+`/callback?token=its-own","secret":"`+watchSecret+`"}}`)["id"].(string)
 }
 

@@ -34,7 +34,7 @@ func TestBrowserAnEndpointMoves(t *testing.T) {
 		b.signIn(adminKey)
 		b.open("/console/endpoints/" + hook)
 		b.press("Edit")
-		b.see("Another URL disables the endpoint until a test has passed")
+		b.see("A new URL holds all events until a test passes")
 		b.holds("#description", "the shop")
 		b.fill("#url", r.URL+"/new")
 		b.press("Save")
@@ -59,6 +59,8 @@ func TestBrowserAnEndpointMoves(t *testing.T) {
 		missed := s.publish(`{"type":"order.paid","data":1}`)
 		b.press("Enable")
 		b.told("Enabled")
+		b.see("1 event was skipped")
+		b.picture("skipped")
 		b.press("Replay") // as the form stands
 		b.see("1 delivery queued")
 		if got := r.Wait(t, 3)[2]; got.ID() != missed {
