@@ -7,9 +7,12 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/dispatch"
 	"github.com/surehook/surehook/internal/egress"
 )
+
+const maskedValue = "contains the placeholder " + credential.Hidden + ": give the real value, or omit the field to keep it"
 
 func checkHeaders(h map[string]string) error {
 	if len(h) > 20 {
@@ -25,6 +28,8 @@ func checkHeaders(h map[string]string) error {
 			return surehook.Invalid("headers", "the value of "+name+" is longer than 8 KiB")
 		case !egress.ValidHeader(name, value):
 			return surehook.Invalid("headers", "the value of "+name+" contains a line break or another control character")
+		case value == credential.Hidden:
+			return surehook.Invalid("headers."+name, maskedValue)
 		case dispatch.ReservedHeader(name):
 			return surehook.Invalid("headers."+name, "is set by surehook itself or belongs to the connection: leave it out")
 		case seen[lower] != "":

@@ -3,8 +3,10 @@ package engine
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/egress"
 )
 
@@ -30,6 +32,9 @@ func (e *Engine) CheckURL(ctx context.Context, url string) (canonical string, er
 
 // canonical is checkURL without its look-up.
 func (e *Engine) canonical(ep *surehook.Endpoint) error {
+	if strings.Contains(ep.URL, "/"+credential.Hidden) || strings.HasSuffix(ep.URL, "?"+credential.Hidden) {
+		return surehook.Invalid("url", maskedValue)
+	}
 	t, err := e.client.ParseURL(ep.URL)
 	if err != nil {
 		if u, ok := errors.AsType[*egress.URLError](err); ok {

@@ -14,6 +14,8 @@ func TestReadOnlyKeysSeeNoTokenInAPath(t *testing.T) {
 	onBoth(t, func(t *testing.T, s *site) {
 		prefix := receivertest.New(t, nil).URL + "/services/"
 		hook := "/v1/webhooks/" + s.hook(`{"url":"`+prefix+`Xk29fLq0Zr7TbV4mWc81NdYe"}`)
+		s.admin("PATCH", hook, `{"url":"`+prefix+`[hidden]"}`).refused(400, surehook.InvalidRequest, "url")
+		s.admin("PATCH", hook, `{"headers":{"A":"[hidden]"}}`).refused(400, surehook.InvalidRequest, "headers.A")
 		for key, want := range map[string]string{adminKey: "Xk29fLq0Zr7TbV4mWc81NdYe", s.key("", "read"): "[hidden]"} {
 			if got := s.do(key, "GET", hook, "").field("url"); got != prefix+want {
 				t.Errorf("got %s, want %s", got, want)

@@ -55,8 +55,9 @@ func TestRandomTokensAreMasked(t *testing.T) {
 }
 
 func TestRedactRemovesEchoedCredentials(t *testing.T) {
-	headers := map[string]string{"Authorization": "Bearer header-token", "Content-Type": "text/plain", "X-Version": "2"}
+	headers := map[string]string{"Authorization": "Bearer header-token", "Content-Type": "text/plain", "X-Version": "2", "Cookie": "a=b; sid=c00kie/value"}
 	for text, want := range map[string]string{
+		`{"sid":"c00kie\/value"} c00kie%2Fvalue`:  `{"sid":"[hidden]"} [hidden]`,
 		"Cannot POST /hooks/P4thT0k3nP4thT0k3n":   "Cannot POST /hooks/[hidden]",
 		"bad sig query%2Btoken (query+token)":     "bad sig [hidden] ([hidden])",
 		"header-token expired 2 hours ago":        "[hidden] expired 2 hours ago",
