@@ -23,7 +23,7 @@ func TestRestartDoesNotReplaceADeletedStoreWithAnEmptyOne(t *testing.T) {
 	if _, err := openStore(t.Context(), cfg, slog.New(slog.DiscardHandler), nil); err == nil || !strings.Contains(err.Error(), recovery) || !missing(path) {
 		t.Fatalf("starting again: %v", err)
 	}
-	_, err = sqlite.RestoreFile(t.Context(), recovery, path, false, nil)
+	_, err = sqlite.RestoreFile(t.Context(), recovery, path, true, nil)
 	requireNoError(t, err)
 	checkSecrets(t, cfg, secrets, 1)
 }
