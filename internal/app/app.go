@@ -9,7 +9,6 @@ package app
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -23,7 +22,6 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/api"
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/core/textfile"
 )
 
 // The files in a data directory.
@@ -53,6 +51,9 @@ type App struct {
 	log    *slog.Logger
 	stack  stack
 	failed chan error
+
+	listener *net.TCPListener
+	tls      *tls.Config // nil: plain HTTP
 }
 
 // stack stops what was started, last in first out.
@@ -95,12 +96,16 @@ func Start(ctx context.Context, cfg config.Config, opt Options) (_ *App, err err
 	a.stack.push("the log", lines.stop)
 	a.log = newLogger(cfg, opt, lines)
 	m := newMetrics(lines, cfg.EventClasses)
+	a.hangups() // SIGHUP must not end a server that has no files to reload
+	if err := a.startServerTLS(cfg); err != nil {
+		return nil, err
+	}
 
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", cfg.Listen)
 	if err != nil {
 		return nil, fmt.Errorf("can't listen on %s: %w", cfg.Listen, err)
 	}
-	a.Addr = listener.Addr()
+	a.Addr, a.listener = listener.Addr(), listener.(*net.TCPListener)
 	a.stack.push("the listener", func(context.Context) error {
 		if err := listener.Close(); !errors.Is(err, net.ErrClosed) {
 			return err
@@ -176,7 +181,7 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 			return nil, err
 		}
 	}
-	store, err := openStore(ctx, cfg, a.log, m.batch)
+	store, err := a.awaitStore(ctx, cfg, m)
 	if err != nil {
 		return nil, err
 	}
@@ -194,10 +199,7 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 	tell := newTeller(cfg, a.log, opt.Environ) //nolint:contextcheck // it lives as long as the app
 	a.stack.push("notices", tell.stop)
 
-	eo, err := engineOptions(cfg, a.Addr.String())
-	if err != nil {
-		return nil, err
-	}
+	eo := engineOptions(cfg, a.Addr.String())
 	eo.Store, eo.MasterKeys, eo.Version, eo.Logger = store, keys, opt.Version, a.log
 	eo.Observe = observer(a.log, m, tracer, opt.Observe) //nolint:contextcheck // attempts outlive the start
 	eo.Arrived, eo.Died, eo.Ended = m.arrived, m.died, m.endedBy
@@ -205,10 +207,7 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 		m.disabled.WithLabelValues(n.Reason).Inc()
 		tell.tell(n)
 	}
-	if opt.Engine != nil {
-		opt.Engine(&eo)
-	}
-	e, err := engine.New(eo)
+	e, err := a.newEngine(cfg, eo, opt.Engine)
 	if err != nil {
 		return nil, err
 	}
@@ -220,58 +219,13 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 	return e, nil
 }
 
-const maxPEMFile = 16 << 20
-
-func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
-	cert, err := textfile.Read(certFile, maxPEMFile)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	key, err := textfile.Read(keyFile, maxPEMFile)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	return tls.X509KeyPair(cert, key)
-}
-
-// rootCAs are the authorities to trust; nil: the system's alone.
-func rootCAs(cfg config.Config) (*x509.CertPool, error) {
-	if cfg.CAFile == "" {
-		return nil, nil
-	}
-	pem, err := textfile.Read(cfg.CAFile, maxPEMFile)
-	if err != nil {
-		return nil, fmt.Errorf("ca-file: %w", err)
-	}
-	roots, err := x509.SystemCertPool()
-	if err != nil {
-		roots = x509.NewCertPool()
-	}
-	if !roots.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("ca-file: %s holds no certificate in PEM", cfg.CAFile)
-	}
-	return roots, nil
-}
-
 // engineOptions turns settings into the engine's.
-func engineOptions(cfg config.Config, addr string) (engine.Options, error) {
-	eo := engine.Options{AllowNetworks: cfg.AllowNetworks, OwnHosts: append(slices.Clone(cfg.OwnHosts), addr), EgressProxy: cfg.EgressProxy,
+func engineOptions(cfg config.Config, addr string) engine.Options {
+	return engine.Options{AllowNetworks: cfg.AllowNetworks, OwnHosts: append(slices.Clone(cfg.OwnHosts), addr), EgressProxy: cfg.EgressProxy,
 		MaxInFlight: cfg.MaxInFlight, MaxMemory: int(cfg.Memory), MaxEventBytes: int(cfg.MaxEventBytes), MaxWebhooks: cfg.MaxWebhooks, MaxSentinels: cfg.MaxSentinels, KeepSentinels: cfg.KeepSentinels, SentinelQueue: cfg.SentinelQueue,
 		InboxEvents: cfg.InboxEvents, InboxBytes: cfg.InboxBytes, SessionIdle: cfg.SessionIdle, DefaultConcurrency: cfg.DefaultConcurrency,
 		UserAgent: cfg.UserAgent, APIVersion: cfg.APIVersion, TextFields: cfg.TextFields, MaxTextBytes: int(cfg.TextBytes),
 		APIOnly: !cfg.Deliver, CarryTrace: cfg.CarryTraceparent, Retain: cfg.Retain, KeyLost: cfg.KeyLost}
-	var err error
-	if eo.RootCAs, err = rootCAs(cfg); err != nil {
-		return eo, err
-	}
-	if cfg.ClientCert != "" {
-		cert, err := loadKeyPair(cfg.ClientCert, cfg.ClientKey)
-		if err != nil {
-			return eo, fmt.Errorf("client-cert: %w", err)
-		}
-		eo.ClientCertificates = []tls.Certificate{cert}
-	}
-	return eo, nil
 }
 
 // firstKey makes the first admin key, or takes the given one.
@@ -305,7 +259,7 @@ func (a *App) serve(l net.Listener, h http.Handler, closing func()) {
 		srv.RegisterOnShutdown(closing)
 	}
 	go func() {
-		if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+		if err := srv.Serve(a.secure(l)); !errors.Is(err, http.ErrServerClosed) {
 			a.failed <- fmt.Errorf("the API can't be served any more: %w", err)
 		}
 	}()

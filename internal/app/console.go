@@ -22,7 +22,7 @@ func (a *App) withConsole(ctx context.Context, cfg config.Config, opt Options, e
 	if !cfg.Console {
 		return h, nil, nil
 	}
-	c, err := console.New(console.Options{API: h.As, OIDC: login, Sessions: e.Store(), NewID: e.NewID, Logger: a.log, Version: opt.Version, Public: cfg.PublicURL, Retain: cfg.Retain, Proxies: cfg.TrustedProxies,
+	c, err := console.New(console.Options{API: h.As, OIDC: login, Sessions: e.Store(), NewID: e.NewID, Logger: a.log, Version: opt.Version, Public: cfg.PublicURL, TLS: a.tls != nil, Retain: cfg.Retain, Proxies: cfg.TrustedProxies,
 		Theme: console.Theme{Name: cfg.PortalName, Logo: cfg.PortalLogo, Accent: cfg.PortalAccent, Frames: cfg.PortalFrames}})
 	if err != nil {
 		return nil, nil, err

@@ -25,7 +25,7 @@ SUREHOOK_MASTER_KEY and SUREHOOK_ADMIN_KEY are taken from the environment alone.
 
 SIGTERM or SIGINT drains: no new attempts start, those in flight end, and the
 process exits 0. A second signal cancels what is in flight; whatever that was is
-delivered by the next process.`,
+delivered by the next process. SIGHUP reloads TLS files.`,
 		Example: "  surehook serve\n  surehook serve --data /var/lib/surehook --listen 0.0.0.0:8080\n  surehook serve --config surehook.yaml",
 		Args:    exactly(),
 		RunE: func(cc *cobra.Command, _ []string) error {
@@ -102,10 +102,14 @@ func (c *cmd) serve(cc *cobra.Command, cfg config.Config) error {
 		}
 		where = "PostgreSQL at " + place
 	}
+	scheme := "http://"
+	if cfg.TLSCert != "" {
+		scheme = "https://"
+	}
 	return app.Run(cc.Context(), cfg, opt, func(a *app.App) {
-		say("surehook " + version() + " listens on http://" + a.Addr.String() + ", data in " + where)
+		say("surehook " + version() + " listens on " + scheme + a.Addr.String() + ", data in " + where)
 		if a.ConsoleAddr != nil {
-			say("console: http://" + a.ConsoleAddr.String() + "/console/")
+			say("console: " + scheme + a.ConsoleAddr.String() + "/console/")
 		}
 	})
 }

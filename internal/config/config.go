@@ -28,6 +28,7 @@ type Config struct {
 	DatabaseSchema string
 	DatabaseConns  int
 	DatabaseListen string
+	DatabaseWait   time.Duration
 	DatabaseLease  time.Duration
 	API            bool
 	Deliver        bool
@@ -55,6 +56,8 @@ type Config struct {
 	CAFile        string
 	ClientCert    string
 	ClientKey     string
+	TLSCert       string
+	TLSKey        string
 	UserAgent     string // empty: the profile's
 
 	DefaultConcurrency int // 0: adaptive

@@ -154,6 +154,9 @@ func together(c *Config) Problems {
 	if (c.ClientCert == "") != (c.ClientKey == "") {
 		bad = append(bad, Problem{Option: "client-cert", From: "--client-cert and --client-key", Message: "one needs the other"})
 	}
+	if (c.TLSCert == "") != (c.TLSKey == "") {
+		bad = append(bad, Problem{Option: "tls-cert", From: "--tls-cert and --tls-key", Message: "one needs the other"})
+	}
 	if c.MasterKey != "" && c.MasterKeyFile != "" {
 		bad = append(bad, Problem{Option: "master-key", From: "SUREHOOK_MASTER_KEY and master-key-file", Message: "give one of the two"})
 	}

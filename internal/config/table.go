@@ -23,6 +23,10 @@ const Prefix = "SUREHOOK_"
 var table = []Option{
 	{Name: "listen", Default: "127.0.0.1:8080", Value: "host:port", Help: "address of the API and metrics",
 		set: func(c *Config, v string) error { c.Listen = v; return hostPort(v) }},
+	{Name: "tls-cert", Value: "file", Help: "PEM certificate chain for serving the API and console over HTTPS; reloaded when it changes",
+		set: func(c *Config, v string) error { c.TLSCert = v; return nil }},
+	{Name: "tls-key", Value: "file", Help: "PEM key of tls-cert",
+		set: func(c *Config, v string) error { c.TLSKey = v; return nil }},
 	{Name: "data", Default: "surehook-data", Value: "dir", Help: "directory of the SQLite file and the master key; a node's own",
 		set: func(c *Config, v string) error { c.Data = v; return nil }},
 	{Name: "database", Value: "url", Secret: true, Help: "PostgreSQL instead of the SQLite file, as postgres://user:…@host:5432/name or host=… dbname=…; any number of nodes may share it. Better in the environment, which other users can't see",
@@ -33,6 +37,8 @@ var table = []Option{
 		set: func(c *Config, v string) (err error) { c.DatabaseConns, err = number(v, 4, 1000); return err }},
 	{Name: "database-listen", Value: "url", Secret: true, Help: "PostgreSQL: address for notices, straight to the server, where database leads to a pooler in transaction mode",
 		set: func(c *Config, v string) error { c.DatabaseListen = v; return database(v) }},
+	{Name: "database-wait", Default: "60s", Value: "duration", Help: "PostgreSQL: how long to retry at startup while the database is unreachable, missing or refuses the login, up to 24h; /readyz responds with 503 meanwhile. 0 fails immediately",
+		set: func(c *Config, v string) (err error) { c.DatabaseWait, err = duration(v, 0, 24*time.Hour); return err }},
 	{Name: "database-lease", Default: "90s", Value: "duration", Help: "PostgreSQL: how long the deliveries of a node that died wait for it, unless it starts again with the same data directory; an attempt takes 3/4 of it less 5s at most",
 		set: func(c *Config, v string) (err error) {
 			c.DatabaseLease, err = duration(v, 10*time.Second, 10*time.Minute)

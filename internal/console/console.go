@@ -27,7 +27,9 @@ type Options struct {
 	// Public is the address under which browsers reach the pages; cookies are for
 	// TLS alone where it is https. nil: unknown.
 	Public *url.URL
-	Theme  Theme
+	// TLS is set when the server itself serves HTTPS.
+	TLS   bool
+	Theme Theme
 	// Retain is how long events are kept, but for tenants with a time of their own; 0: for ever.
 	Retain time.Duration
 	OIDC   *OIDC // nil: operators sign in by key alone; it needs Public

@@ -46,7 +46,7 @@ func (s *site) cookie() string {
 // there; the forms' own token stands behind it.
 func (s *site) setCookie(w http.ResponseWriter, token string, lasts time.Duration) {
 	c := &http.Cookie{Name: s.cookie(), Value: token, Path: s.base, HttpOnly: true, SameSite: http.SameSiteStrictMode, MaxAge: int(lasts.Seconds()),
-		Secure: s.opt.Public != nil && s.opt.Public.Scheme == "https"}
+		Secure: s.opt.TLS || s.opt.Public != nil && s.opt.Public.Scheme == "https"}
 	if token == "" {
 		c.MaxAge = -1
 	}

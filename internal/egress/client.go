@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -123,11 +124,24 @@ type Client struct {
 	dial      dialer
 	proxy     *proxyDialer
 	pool      *pool
-	tls       *tls.Config
+	tls       atomic.Pointer[tls.Config]
 	http1     http1Origins
 	maxBody   int64
 	maxHeader int64
 	now       func() time.Time
+}
+
+// SetTLS sets the trusted authorities and client certificates of new connections. It
+// drops cached sessions, because a resumed session keeps its old certificate.
+func (c *Client) SetTLS(roots *x509.CertPool, certificates []tls.Certificate) {
+	c.tls.Store(&tls.Config{
+		MinVersion:         tls.VersionTLS12,
+		RootCAs:            roots,
+		Certificates:       certificates,
+		NextProtos:         []string{"h2", "http/1.1"},
+		ClientSessionCache: tls.NewLRUClientSessionCache(maxOrigins),
+		Renegotiation:      tls.RenegotiateOnceAsClient,
+	})
 }
 
 // New makes a client.
@@ -140,17 +154,10 @@ func New(cfg Config) (*Client, error) {
 	}
 	now := func() time.Time { return c.now() }
 	c.dial.guard, c.dial.via = c.Guard, cfg.Dial
-	c.tls = &tls.Config{
-		MinVersion:         tls.VersionTLS12,
-		RootCAs:            cfg.RootCAs,
-		Certificates:       cfg.ClientCertificates,
-		NextProtos:         []string{"h2", "http/1.1"},
-		ClientSessionCache: tls.NewLRUClientSessionCache(maxOrigins),
-		Renegotiation:      tls.RenegotiateOnceAsClient,
-	}
+	c.SetTLS(cfg.RootCAs, cfg.ClientCertificates)
 	grace := time.Duration(0)
 	if cfg.Proxy != nil {
-		p, err := newProxyDialer(cfg.Proxy, c.tls)
+		p, err := newProxyDialer(cfg.Proxy, &c.tls)
 		if err != nil {
 			return nil, err
 		}
@@ -385,9 +392,9 @@ func (c *Client) secure(ctx context.Context, a *attempt, cn *conn, at *time.Time
 		return nil
 	}
 	a.phase = "in the TLS handshake"
-	cfg := c.tls.Clone()
+	cfg := c.tls.Load().Clone()
 	cfg.ServerName = t.host
-	cfg.ClientSessionCache = originSessions{c.tls.ClientSessionCache, a.poolKey()}
+	cfg.ClientSessionCache = originSessions{cfg.ClientSessionCache, a.poolKey()}
 	if a.http1 {
 		cfg.NextProtos = []string{"http/1.1"}
 	}

@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"net/url"
 	"strconv"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -140,11 +141,11 @@ func (d *dialer) race(ctx context.Context, order []netip.AddrPort, lifted bool) 
 // proxyDialer reaches targets through an HTTP proxy, by CONNECT.
 type proxyDialer struct {
 	addr   string
-	useTLS *tls.Config
+	useTLS func() *tls.Config
 	auth   string
 }
 
-func newProxyDialer(u *url.URL, roots *tls.Config) (*proxyDialer, error) {
+func newProxyDialer(u *url.URL, roots *atomic.Pointer[tls.Config]) (*proxyDialer, error) {
 	p := &proxyDialer{}
 	port := u.Port()
 	switch u.Scheme {
@@ -156,10 +157,11 @@ func newProxyDialer(u *url.URL, roots *tls.Config) (*proxyDialer, error) {
 		if port == "" {
 			port = "443"
 		}
-		p.useTLS = roots.Clone()
-		p.useTLS.ServerName = u.Hostname()
-		p.useTLS.NextProtos = nil
-		p.useTLS.Certificates = nil
+		p.useTLS = func() *tls.Config {
+			cfg := roots.Load().Clone()
+			cfg.ServerName, cfg.NextProtos, cfg.Certificates = u.Hostname(), nil, nil
+			return cfg
+		}
 	default:
 		return nil, errors.New("egress: the proxy's scheme must be http or https")
 	}
@@ -189,7 +191,7 @@ func (p *proxyDialer) dial(ctx context.Context) dialed {
 // name, and resolves again for itself.
 func (p *proxyDialer) connect(ctx context.Context, nc net.Conn, t *Target) (net.Conn, error) {
 	if p.useTLS != nil {
-		tc := tls.Client(nc, p.useTLS)
+		tc := tls.Client(nc, p.useTLS())
 		if err := tc.HandshakeContext(ctx); err != nil {
 			return nil, &phaseError{"proxy TLS", err}
 		}

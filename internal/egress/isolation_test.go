@@ -203,7 +203,7 @@ func TestTLSSessionsResumePerPort(t *testing.T) {
 			}
 		}
 		for i := range 4000 {
-			c.tls.ClientSessionCache.Put(strconv.Itoa(i), &tls.ClientSessionState{})
+			c.tls.Load().ClientSessionCache.Put(strconv.Itoa(i), &tls.ClientSessionState{})
 		}
 	}
 }

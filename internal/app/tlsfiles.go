@@ -1,0 +1,183 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/textfile"
+)
+
+const tlsPollInterval = 2 * time.Second
+
+// watchTLS calls load now, and again whenever the content of the files changes. It
+// polls, because mounted secrets are replaced through symbolic links, and also checks
+// on SIGHUP. Only the first error is returned; later ones are logged.
+func (a *App) watchTLS(load func() error, files ...string) error {
+	if files[0] == "" {
+		return nil
+	}
+	loaded := fingerprint(files)
+	if err := load(); err != nil {
+		return err
+	}
+	hangup, stop := a.hangups(), make(chan struct{})
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		for {
+			select {
+			case <-stop:
+				return
+			case <-hangup:
+			case <-time.After(tlsPollInterval):
+			}
+			current := fingerprint(files)
+			if current == loaded {
+				continue
+			}
+			loaded = current
+			if err := load(); err != nil {
+				a.log.Error("cannot load the replaced TLS files; the previous ones stay in use", "error", err)
+			} else {
+				a.log.Info("reloaded TLS files", "file", files[0])
+			}
+		}
+	})
+	a.stack.push("the TLS file watcher", func(context.Context) error {
+		close(stop)
+		watcher.Wait()
+		return nil
+	})
+	return nil
+}
+
+// fingerprint skips pipes, such as a shell's process substitution, which can be read only once.
+func fingerprint(files []string) [sha256.Size]byte {
+	var all []byte
+	for _, file := range files {
+		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() {
+			content, _ := textfile.Read(file, maxPEMFile) // loading reports the error
+			all = append(append(all, content...), 0)
+		}
+	}
+	return sha256.Sum256(all)
+}
+
+// startServerTLS loads the certificate of the API and console, if there is one.
+func (a *App) startServerTLS(cfg config.Config) error {
+	if cfg.TLSCert == "" {
+		return nil
+	}
+	var current atomic.Pointer[tls.Certificate]
+	a.tls = &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"},
+		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return current.Load(), nil }}
+	return a.watchTLS(func() error {
+		cert, err := loadKeyPair(cfg.TLSCert, cfg.TLSKey)
+		if err != nil {
+			return fmt.Errorf("tls-cert: %w", err)
+		}
+		current.Store(&cert)
+		return nil
+	}, cfg.TLSCert, cfg.TLSKey)
+}
+
+// secure adds TLS to a listener if the server has a certificate.
+func (a *App) secure(l net.Listener) net.Listener {
+	if a.tls == nil {
+		return l
+	}
+	return tls.NewListener(l, a.tls)
+}
+
+// deliveryTLS holds the current CA pool and client certificate of deliveries.
+type deliveryTLS struct {
+	mu           sync.Mutex
+	roots        *x509.CertPool
+	certificates []tls.Certificate
+	engine       *engine.Engine // nil until newEngine
+}
+
+func (d *deliveryTLS) update(change func()) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	change()
+	if d.engine != nil {
+		d.engine.SetTLS(d.roots, d.certificates)
+	}
+}
+
+// newEngine creates an engine that follows the CA file and the client certificate.
+// Each is reloaded separately, so that an unusable one does not block the other.
+func (a *App) newEngine(cfg config.Config, options engine.Options, adjust func(*engine.Options)) (*engine.Engine, error) {
+	var d deliveryTLS
+	loadRoots := func() error {
+		roots, err := rootCAs(cfg)
+		if err == nil {
+			d.update(func() { d.roots = roots })
+		}
+		return err
+	}
+	loadCertificate := func() error {
+		cert, err := loadKeyPair(cfg.ClientCert, cfg.ClientKey)
+		if err != nil {
+			return fmt.Errorf("client-cert: %w", err)
+		}
+		d.update(func() { d.certificates = []tls.Certificate{cert} })
+		return nil
+	}
+	err := cmp.Or(a.watchTLS(loadRoots, cfg.CAFile), a.watchTLS(loadCertificate, cfg.ClientCert, cfg.ClientKey))
+	if err != nil {
+		return nil, err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	options.RootCAs, options.ClientCertificates = d.roots, d.certificates
+	if adjust != nil {
+		adjust(&options)
+	}
+	d.engine, err = engine.New(options)
+	return d.engine, err
+}
+
+const maxPEMFile = 16 << 20
+
+func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	cert, err := textfile.Read(certFile, maxPEMFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := textfile.Read(keyFile, maxPEMFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
+}
+
+// rootCAs are the authorities to trust; nil: the system's alone.
+func rootCAs(cfg config.Config) (*x509.CertPool, error) {
+	if cfg.CAFile == "" {
+		return nil, nil
+	}
+	pem, err := textfile.Read(cfg.CAFile, maxPEMFile)
+	if err != nil {
+		return nil, fmt.Errorf("ca-file: %w", err)
+	}
+	roots, err := x509.SystemCertPool()
+	if err != nil {
+		roots = x509.NewCertPool()
+	}
+	if !roots.AppendCertsFromPEM(pem) {
+		return nil, fmt.Errorf("ca-file: %s holds no certificate in PEM", cfg.CAFile)
+	}
+	return roots, nil
+}
