@@ -59,6 +59,7 @@ func masterKeys(cfg config.Config, used bool, notice func(string)) ([][]byte, er
 		}
 		return keys, nil
 	case cfg.MasterKeyFile != "":
+		warnAboutKeyMode(cfg.MasterKeyFile, notice)
 		return seal.ReadKeys(cfg.MasterKeyFile)
 	}
 	if err := os.MkdirAll(cfg.Data, 0o700); err != nil {
@@ -69,11 +70,18 @@ func masterKeys(cfg config.Config, used bool, notice func(string)) ([][]byte, er
 		return nil, fmt.Errorf("the store is in use, but %s holds no %s: put the key that goes with it there, or name it by --master-key-file or SUREHOOK_MASTER_KEY; "+
 			"a new key could open none of its secrets", cfg.Data, KeyFile)
 	}
+	warnAboutKeyMode(path, notice)
 	keys, created, err := seal.LoadOrCreate(path, rand.Reader)
 	if created && notice != nil {
 		notice("A new master key was made in " + path + ". It seals the signing secrets: keep a copy apart from the data, and give every other node the same.")
 	}
 	return keys, err
+}
+
+func warnAboutKeyMode(path string, notice func(string)) {
+	if warning := seal.ModeWarning(path); warning != "" && notice != nil {
+		notice("warning: " + warning)
+	}
 }
 
 // inUse tells whether an engine has run on the store before.

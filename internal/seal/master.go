@@ -72,8 +72,24 @@ func ParseKeys(text string) ([][]byte, error) {
 	return keys, nil
 }
 
-// ReadKeys reads a key file. A file that others than its owner may read is
-// refused: the keys in it may be known already.
+// ModeWarning describes who besides its owner can access a key file, or returns ""
+// if nobody can. This is not an error, because container platforms set such modes
+// on read-only mounts.
+func ModeWarning(path string) string {
+	info, err := os.Stat(path)
+	if err != nil || sharedBits(info.Mode()) == 0 {
+		return ""
+	}
+	who := "its group"
+	if sharedBits(info.Mode())&0o007 != 0 {
+		who = "all users"
+	}
+	return fmt.Sprintf("master key file %s is accessible to %s (mode %04o); this is normal for a container's secrets and volumes, otherwise run chmod 600 on it",
+		path, who, info.Mode().Perm())
+}
+
+// ReadKeys reads a key file. It refuses a file that any user can write, since
+// anyone could have chosen the key.
 func ReadKeys(path string) ([][]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -87,8 +103,8 @@ func ReadKeys(path string) ([][]byte, error) {
 	if !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("master key file %s is not a regular file", path)
 	}
-	if mode := info.Mode().Perm(); loose(mode) {
-		return nil, fmt.Errorf("master key file %s may be read or written by others (mode %04o); make it its owner's alone: chmod 600 %s", path, mode, path)
+	if mode := info.Mode().Perm(); sharedBits(mode)&0o002 != 0 {
+		return nil, fmt.Errorf("master key file %s is writable by all users (mode %04o); run chmod 600 %s, mount it with mode 0440, or use SUREHOOK_MASTER_KEY", path, mode, path)
 	}
 	text, err := textfile.ReadAll(f, maxKeyFile)
 	if err != nil {

@@ -55,16 +55,19 @@ func TestParseKeysOfOneFile(t *testing.T) {
 	}
 }
 
-func TestReadKeysRefusesFilesThatOthersCanRead(t *testing.T) {
+func TestReadKeysRefusesOnlyWorldWritableFiles(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "master.key")
 	text := []byte(hex.EncodeToString(key(1)) + "\n")
-	for mode, ok := range map[fs.FileMode]bool{0o600: true, 0o400: true, 0o640: false, 0o604: false, 0o620: false, 0o644: false, 0o777: false} {
+	for mode, ok := range map[fs.FileMode]bool{0o600: true, 0o400: true, 0o440: true, 0o640: true, 0o660: true, 0o444: true, 0o644: true, 0o666: false, 0o777: false} {
 		if err := errors.Join(os.WriteFile(path, text, 0o600), os.Chmod(path, mode)); err != nil {
 			t.Fatal(err)
 		}
 		keys, err := ReadKeys(path)
 		if (err == nil) != ok || ok && !bytes.Equal(keys[0], key(1)) {
 			t.Errorf("mode %04o: %v", mode, err)
+		}
+		if w := ModeWarning(path); (w != "") != (mode&0o077 != 0) || strings.Contains(w, "all users") != (mode&0o007 != 0) {
+			t.Errorf("mode %04o: warning %q", mode, w)
 		}
 		if err != nil && !strings.Contains(err.Error(), "chmod 600 "+path) {
 			t.Errorf("doesn't say what to do: %v", err)

@@ -8,8 +8,8 @@ import (
 	"os"
 )
 
-// loose reports whether anyone but the owner has a right to the file.
-func loose(mode fs.FileMode) bool { return mode&0o077 != 0 }
+// sharedBits returns the permissions of the group and of other users.
+func sharedBits(mode fs.FileMode) fs.FileMode { return mode & 0o077 }
 
 // syncDir makes the name of a new file survive a crash.
 func syncDir(dir string) error {

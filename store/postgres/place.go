@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/gofrs/flock"
 	"github.com/jackc/pgx/v5"
@@ -25,6 +26,15 @@ func (s *Store) takePlace() error {
 	if s.opt.Dir == "" {
 		return nil
 	}
+	err := s.lockPlace()
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
+		s.log.Warn("the data directory is not writable; after a crash, this node's deliveries wait until its lease expires", "error", err)
+		return nil
+	}
+	return err
+}
+
+func (s *Store) lockPlace() error {
 	if err := os.MkdirAll(s.opt.Dir, 0o700); err != nil {
 		return err
 	}

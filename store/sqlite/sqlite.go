@@ -12,7 +12,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -134,17 +133,8 @@ func Open(ctx context.Context, path string, opt Options) (*Store, error) {
 	return s, nil
 }
 
-// private makes the file, or an old one, readable for its owner alone.
-func private(path string) error {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Chmod(0o600), f.Close())
-}
-
 func (s *Store) start(ctx context.Context) error {
-	if err := private(s.path); err != nil {
+	if err := s.createPrivate(); err != nil {
 		return err
 	}
 	c, err := open(s.path, false, 6<<10, s.opt.Sync)
@@ -163,9 +153,7 @@ func (s *Store) start(ctx context.Context) error {
 		s.reads <- r
 		s.open++
 	}
-	if err := privateLog(s.path); err != nil {
-		return errors.Join(err, s.closeReaders(), c.close())
-	}
+	s.restrictLog()
 	// A log that was recovered after a crash looks like a running checkpoint to the
 	// guard until one has completed.
 	_, _, _ = c.WALCheckpoint("main", sqlite3.CHECKPOINT_PASSIVE) // otherwise the next one does it
@@ -175,17 +163,6 @@ func (s *Store) start(ctx context.Context) error {
 	s.space.start(s)
 	s.w = startWriter(s, c)
 	s.bg.Go(s.watchFiles)
-	return nil
-}
-
-// privateLog does the same for what SQLite keeps beside the file: the log holds
-// events as the file does.
-func privateLog(path string) error {
-	for _, beside := range []string{"-wal", "-shm"} {
-		if err := os.Chmod(path+beside, 0o600); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
 	return nil
 }
 

@@ -344,7 +344,8 @@ func (w *writer) reopen() error {
 		return closing(c, err)
 	}
 	w.c = c
-	return privateLog(w.s.path)
+	w.s.restrictLog()
+	return nil
 }
 
 // checkpoint keeps the write-ahead log small. The automatic checkpoint at each
