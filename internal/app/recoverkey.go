@@ -1,0 +1,52 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/api"
+	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/store/postgres"
+)
+
+// RecoverAdminKey adds an admin key to an existing store. A server on SQLite must
+// be stopped; nodes on PostgreSQL may keep running.
+func RecoverAdminKey(ctx context.Context, cfg config.Config) (id, token string, err error) {
+	if err := requireStore(ctx, cfg); err != nil {
+		return "", "", err
+	}
+	if cfg.Database != "" {
+		cfg.Deliver, cfg.Data = false, "" // take neither endpoints nor a node's directory
+	}
+	store, err := openStore(ctx, cfg, slog.New(slog.DiscardHandler), nil)
+	if err != nil {
+		return "", "", err
+	}
+	defer func() { _ = store.Close() }() // a committed key must be shown even if this fails
+	return api.IssueAdminKey(ctx, store)
+}
+
+// requireStore fails where opening the store would create it.
+func requireStore(ctx context.Context, cfg config.Config) error {
+	if cfg.Database == "" {
+		info, err := os.Stat(filepath.Join(cfg.Data, StoreFile))
+		if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
+			return surehook.Errorf(surehook.NotFound, "there is no store in %s", cfg.Data)
+		}
+		return err
+	}
+	opt := postgres.Options{Schema: cfg.DatabaseSchema}
+	if found, err := postgres.Exists(ctx, cfg.Database, opt); err != nil || found {
+		return err
+	}
+	address, err := postgres.Address(cfg.Database, opt)
+	if err != nil {
+		return err
+	}
+	return surehook.Errorf(surehook.NotFound, "there is no store in %s", address)
+}

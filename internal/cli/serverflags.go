@@ -1,0 +1,23 @@
+package cli
+
+import (
+	"cmp"
+
+	"github.com/spf13/cobra"
+
+	"github.com/surehook/surehook/internal/config"
+)
+
+// serverFlags adds --config and the named flags of serve to a command. The returned
+// function loads the configuration as serve does.
+func (c *cmd) serverFlags(cc *cobra.Command, names ...string) func() (config.Config, error) {
+	selected := map[string]string{}
+	for _, name := range names {
+		selected[name] = ""
+	}
+	config.AddFlags(cc.Flags(), selected)
+	file := cc.Flags().String("config", "", "the server's YAML file of settings [SUREHOOK_CONFIG]")
+	return func() (config.Config, error) {
+		return config.Load(config.Source{File: cmp.Or(*file, c.env.getenv("SUREHOOK_CONFIG")), Environ: c.env.Environ, Flags: cc.Flags(), Warn: c.warn})
+	}
+}
