@@ -182,7 +182,7 @@ may not, guard check blocked an argument, a signature is wrong; 5 unavailable.`,
 	root.PersistentFlags().BoolVar(&c.json, "json", false, "write JSON, one value a line")
 	root.AddGroup(&cobra.Group{ID: "run", Title: "Running:"}, &cobra.Group{ID: "client", Title: "Through the API (SUREHOOK_URL, SUREHOOK_KEY):"},
 		&cobra.Group{ID: "tools", Title: "Tools:"})
-	add(root, "run", c.serveCmd(), c.relayCmd(), c.demoCmd(), c.listenCmd(), c.mcpCmd(), c.backupCmd(), c.restoreCmd(), c.migrateStoreCmd(), c.secretsCmd(), c.recoverAdminKeyCmd())
+	add(root, "run", c.serveCmd(), c.healthcheckCmd(), c.relayCmd(), c.demoCmd(), c.listenCmd(), c.mcpCmd(), c.backupCmd(), c.restoreCmd(), c.migrateStoreCmd(), c.secretsCmd(), c.recoverAdminKeyCmd())
 	add(root, "client", c.clientCmds()...)
 	add(root, "tools", c.signCmd(), c.verifyCmd(), c.conformanceCmd(), c.guardCmd(), c.versionCmd())
 	root.SetCompletionCommandGroupID("tools")

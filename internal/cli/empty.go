@@ -12,7 +12,7 @@ import (
 
 // readOnlyCommands change no stored data, so an empty filter may mean "no filter".
 var readOnlyCommands = []string{"list", "get", "export", "status", "attempts", "stats", "wait", "providers", "deliveries", "audit",
-	"check", "sign", "verify", "listen", "conformance", "demo", "help", cobra.ShellCompRequestCmd}
+	"check", "sign", "verify", "listen", "conformance", "demo", "healthcheck", "help", cobra.ShellCompRequestCmd}
 
 // serverCommands take settings, whose empty values config.Load checks.
 var serverCommands = []string{"serve", "relay"}

@@ -1,0 +1,111 @@
+package cli
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/parse"
+)
+
+const healthTimeout = 3 * time.Second
+
+func (c *cmd) healthcheckCmd() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "healthcheck [URL]",
+		Short: "Exit 0 if the server is ready, and 1 if it is not",
+		Long: `Request /readyz, and exit 0 if the response is 200 within 3 seconds. Otherwise exit 1.
+No API key or proxy is used, and redirects are not followed.
+
+Without a URL, the address comes from the same environment and file as for serve;
+a wildcard address means loopback. With tls-cert set, the request uses HTTPS and
+does not verify the certificate, which rarely names the listen address.
+
+A URL without a path gets /readyz appended. Its certificate is verified.`,
+		Example: "  surehook healthcheck\n  surehook healthcheck http://127.0.0.1:9000/healthz",
+		Args:    upTo(1),
+	}
+	load := c.serverFlags(command, "listen", "tls-cert", "tls-key")
+	command.RunE = func(cc *cobra.Command, args []string) error {
+		target, err := healthURL(args, load)
+		if err != nil {
+			return err // not a usage error: Docker reserves exit code 2
+		}
+		if err := probeHealth(cc.Context(), target, len(args) == 0); err != nil {
+			return fmt.Errorf("%s://%s is not ready: %w", target.Scheme, target.Host, err)
+		}
+		if c.json {
+			return c.out.value(map[string]string{"status": "ready"})
+		}
+		c.out.line("ready")
+		return nil
+	}
+	return command
+}
+
+func healthURL(args []string, load func() (config.Config, error)) (*url.URL, error) {
+	if len(args) == 0 {
+		cfg, err := load()
+		if err != nil {
+			return nil, err
+		}
+		return ownHealthURL(cfg)
+	}
+	u, err := url.Parse(parse.Trim(args[0]))
+	if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return nil, errors.New("the URL must look like http://host:port or https://host:port/path")
+	}
+	if u.Path == "" || u.Path == "/" {
+		u.Path = "/readyz"
+	}
+	return u, nil
+}
+
+func ownHealthURL(cfg config.Config) (*url.URL, error) {
+	host, port, err := net.SplitHostPort(cfg.Listen)
+	if err != nil {
+		return nil, err
+	}
+	if port == "0" {
+		return nil, errors.New("the listen address has no fixed port; give the server's URL")
+	}
+	// Go's listener on [::] also accepts IPv4, and containers often have no ::1.
+	if host == "" || net.ParseIP(host).IsUnspecified() {
+		host = "127.0.0.1"
+	}
+	u := &url.URL{Scheme: "http", Host: net.JoinHostPort(host, port), Path: "/readyz"}
+	if cfg.TLSCert != "" {
+		u.Scheme = "https"
+	}
+	return u, nil
+}
+
+func probeHealth(ctx context.Context, target *url.URL, ownListener bool) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, target.String(), nil)
+	if err != nil {
+		return err
+	}
+	client := http.Client{
+		Timeout:       healthTimeout,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport: &http.Transport{DisableKeepAlives: true,
+			TLSClientConfig: &tls.Config{InsecureSkipVerify: ownListener}}, //nolint:gosec // a local probe that sends no secret
+	}
+	res, err := client.Do(req)
+	if err != nil {
+		return errors.Unwrap(err) // always a *url.Error, whose URL may hold a secret
+	}
+	defer res.Body.Close()
+	if res.StatusCode != http.StatusOK {
+		return fmt.Errorf("HTTP status %d", res.StatusCode)
+	}
+	return nil
+}
