@@ -8,7 +8,7 @@ export CGO_ENABLED = 0
 .PHONY: help demo build test unit race lint fuzz bench proof clean
 
 help: ## print this help
-	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-8s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 demo: ## watch real events being delivered, signed, retried and accounted for
 	$(GO) run ./cmd/surehook demo
@@ -38,6 +38,10 @@ race: ## the packages that share memory, under the race detector (needs a C comp
 	@# Go's race detector crashes when two threads run timers of one synctest bubble at
 	@# once: the dispatcher's tests, which are such bubbles, have one processor.
 	($(RACE) -skip '^TestStore' $(RACED) && $(RACE) -cpu 1 ./internal/dispatch) & a=$$!; $(RACE) -run '$(CROWDED)' ./engine; b=$$?; wait $$a && exit $$b
+
+.PHONY: test-install
+test-install: ## check the Helm chart, Compose files and Dockerfile (needs helm and Docker Compose, but no engine)
+	$(GO) test -tags install -count=1 -timeout 10m ./deploy/installtest
 
 proof-short: ## the proofs, reduced
 	$(GO) test -vet=off -timeout 10m -run 'TestProof' ./bench

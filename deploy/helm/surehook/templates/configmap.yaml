@@ -1,0 +1,7 @@
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "surehook.metadata" . | nindent 2 }}
+data:
+  surehook.yaml: |
+    {{- include "surehook.config" . | nindent 4 }}

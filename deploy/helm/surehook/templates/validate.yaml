@@ -1,0 +1,39 @@
+{{- if not (and .Values.image.repository .Values.image.tag) }}
+  {{- fail "image.repository and image.tag are required: build deploy/Dockerfile and push it to your registry" }}
+{{- end }}
+{{- if not .Values.keys.existingSecret }}
+  {{- fail "keys.existingSecret is required: create a Secret with master-key and admin-key, as docs/install.md shows" }}
+{{- end }}
+{{- if and (gt (int .Values.replicaCount) 1) (not .Values.database.existingSecret) }}
+  {{- fail "SQLite supports only one replica: set replicaCount=1, or set database.existingSecret to use PostgreSQL" }}
+{{- end }}
+{{- if and .Values.ingress.enabled (not .Values.ingress.host) }}
+  {{- fail "ingress.host is required when ingress is enabled" }}
+{{- end }}
+{{- $settings := .Values.settings | default dict }}
+{{- if and .Values.serviceMonitor.enabled (eq (get $settings "metrics-auth") "key") (not .Values.serviceMonitor.existingSecret) }}
+  {{- fail "serviceMonitor.existingSecret is required when metrics-auth is key" }}
+{{- end }}
+
+{{- /* Overriding these would bypass the checks above, or break the probes and mounts. */}}
+{{- $managed := dict
+  "master-key" "keys.existingSecret"
+  "master-key-file" "keys.existingSecret"
+  "admin-key" "keys.existingSecret"
+  "database" "database.existingSecret"
+  "data" "persistence"
+  "listen" "service.port"
+  "config" "settings"
+  "shutdown-grace" "shutdownGraceSeconds"
+  "tls-cert" "ingress.tlsSecret"
+  "tls-key" "ingress.tlsSecret" }}
+{{- range $setting, $value := $managed }}
+  {{- if hasKey $settings $setting }}
+    {{- fail (printf "settings.%s is managed by the chart: use %s" $setting $value) }}
+  {{- end }}
+  {{- range $.Values.extraEnv }}
+    {{- if eq .name (printf "SUREHOOK_%s" ($setting | upper | replace "-" "_")) }}
+      {{- fail (printf "extraEnv %s is managed by the chart: use %s" .name $value) }}
+    {{- end }}
+  {{- end }}
+{{- end }}

@@ -1,0 +1,149 @@
+//go:build install
+
+package installtest
+
+import (
+	"context"
+	"crypto/rand"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+)
+
+const (
+	masterKey = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+	adminKey  = "an-admin-key-for-the-installation-tests"
+)
+
+// container runs the binary as a local process. Its paths move below root and
+// its port moves to a free one on loopback. Owners apply only if the test runs as root.
+type container struct {
+	t           *testing.T
+	root, addr  string
+	args        []string
+	env         map[string]string
+	user        syscall.Credential
+	port        string
+	healthcheck []string
+}
+
+func newContainer(t *testing.T) *container {
+	root, err := os.MkdirTemp(filepath.Dir(binary), "root-")
+	must(t, err)
+	must(t, os.Chmod(root, 0o755))
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	must(t, l.Close())
+	c := &container{t: t, root: root, addr: l.Addr().String(), env: map[string]string{}}
+	c.applyDockerfile()
+	return c
+}
+
+func (c *container) own(path string, uid, gid uint32, mode os.FileMode) {
+	if os.Geteuid() == 0 {
+		must(c.t, os.Chown(path, int(uid), int(gid)))
+	}
+	must(c.t, os.Chmod(path, mode))
+}
+
+func (c *container) command(args ...string) *exec.Cmd {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	c.t.Cleanup(cancel)
+	cmd := exec.CommandContext(ctx, binary, args...)
+	cmd.Dir = c.root
+	for name, value := range c.env {
+		if name == "SUREHOOK_LISTEN" {
+			if value != ":"+c.port {
+				c.t.Fatalf("the server listens on %s, but the declared port is %s", value, c.port)
+			}
+			value = c.addr
+		} else if filepath.IsAbs(value) {
+			value = c.root + value
+		}
+		cmd.Env = append(cmd.Env, name+"="+value)
+	}
+	if os.Geteuid() == 0 {
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &c.user}
+	}
+	return cmd
+}
+
+// start returns once the image's health check passes.
+func (c *container) start() (stop func()) {
+	cmd := c.command(c.args...)
+	cmd.Stderr = c.t.Output()
+	must(c.t, cmd.Start())
+	exited := make(chan struct{})
+	var result error
+	go func() {
+		result = cmd.Wait()
+		close(exited)
+	}()
+	stop = func() {
+		_ = cmd.Process.Signal(syscall.SIGTERM) // it may have exited already
+		<-exited
+		must(c.t, result)
+	}
+	c.t.Cleanup(stop)
+	for {
+		_, err := output(c.command(c.healthcheck...))
+		if err == nil {
+			return stop
+		}
+		select {
+		case <-exited:
+			c.t.Fatalf("the server never became healthy: %v", err)
+		case <-time.After(100 * time.Millisecond):
+		}
+	}
+}
+
+func (c *container) client(args ...string) document {
+	cmd := c.command(append(args, "--json")...)
+	cmd.Env = append(cmd.Env, "SUREHOOK_URL=http://"+c.addr, "SUREHOOK_KEY="+adminKey)
+	out, err := output(cmd)
+	must(c.t, err)
+	return parse(c.t, out)[0]
+}
+
+// subscribe registers a local receiver. The returned function publishes an
+// event through a node and waits for it to arrive with a valid signature.
+func (c *container) subscribe() (deliver func(*container)) {
+	type request struct {
+		body   []byte
+		header http.Header
+	}
+	requests := make(chan request, 16)
+	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body) // a partial body fails verification
+		requests <- request{body, r.Header}
+	}))
+	c.t.Cleanup(receiver.Close)
+	verifier, err := standardwebhooks.NewWebhook(c.client("webhooks", "create", receiver.URL).text("secret"))
+	must(c.t, err)
+	return func(node *container) {
+		marker := rand.Text()
+		node.client("events", "publish", "--type=order.paid", `--data={"order":"`+marker+`"}`)
+		for {
+			select {
+			case r := <-requests:
+				must(c.t, verifier.Verify(r.body, r.header))
+				if strings.Contains(string(r.body), marker) {
+					return
+				}
+			case <-time.After(time.Minute):
+				c.t.Fatal("the event was not delivered")
+			}
+		}
+	}
+}

@@ -1,0 +1,111 @@
+//go:build install
+
+package installtest
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/surehook/surehook/internal/pgserver"
+)
+
+var binary string
+
+func TestMain(m *testing.M) {
+	dir, err := os.MkdirTemp("", "surehook-install-")
+	if err != nil {
+		panic(err)
+	}
+	binary = filepath.Join(dir, "surehook")
+	_, err = output(exec.Command("go", "build", "-o", binary, "../../cmd/surehook"))
+	code := 1
+	if err = errors.Join(err, os.Chmod(dir, 0o755)); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+	} else {
+		code = pgserver.Main(m)
+	}
+	_ = os.RemoveAll(dir)
+	os.Exit(code)
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func wantError(t *testing.T, err error, text string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), text) {
+		t.Errorf("got %v, want an error with %q", err, text)
+	}
+}
+
+func output(cmd *exec.Cmd) (string, error) {
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w\n%s%s", cmd.Args[0], err, out, &stderr)
+	}
+	return string(out), nil
+}
+
+// document is parsed YAML, addressed by paths such as spec/ports/0/name.
+type document struct{ value any }
+
+func parse(t *testing.T, text string) (docs []document) {
+	t.Helper()
+	for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {
+		var d document
+		err := decoder.Decode(&d.value)
+		if errors.Is(err, io.EOF) {
+			return docs
+		}
+		must(t, err)
+		docs = append(docs, d)
+	}
+}
+
+func (d document) at(path string) document {
+	for key := range strings.SplitSeq(path, "/") {
+		list, _ := d.value.([]any)
+		if i, err := strconv.Atoi(key); err == nil && i < len(list) {
+			d.value = list[i]
+		} else {
+			d.value = d.fields()[key]
+		}
+	}
+	return d
+}
+
+func (d document) fields() map[string]any {
+	fields, _ := d.value.(map[string]any)
+	return fields
+}
+
+func (d document) text(path string) string {
+	if v := d.at(path).value; v != nil {
+		return fmt.Sprint(v)
+	}
+	return ""
+}
+
+func (d document) list(path string) (items []document) {
+	list, _ := d.at(path).value.([]any)
+	for _, v := range list {
+		items = append(items, document{v})
+	}
+	return items
+}
