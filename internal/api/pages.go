@@ -43,9 +43,11 @@ func (s *server) pages() {
 	}
 	s.page("/docs", "This document, for people", "text/html", s.docs)
 	s.page("/openapi.json", "This document", js, s.openAPI)
-	s.routes.ServeMux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/docs", http.StatusFound) })
+	s.routes.ServeMux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
+		http.Redirect(w, r, s.opt.Prefix+"/docs", http.StatusFound)
+	})
 	s.routes.ServeMux.HandleFunc("GET /docs/{$}", func(w http.ResponseWriter, r *http.Request) {
-		http.Redirect(w, r, "/docs", http.StatusMovedPermanently)
+		http.Redirect(w, r, s.opt.Prefix+"/docs", http.StatusMovedPermanently)
 	})
 }
 
@@ -126,7 +128,7 @@ var docsPage = template.Must(template.New("docs").Parse(`<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>Surehook API</title><style>` + docsStyle + `</style></head><body>
 <h1>Surehook API <small>{{.Version}}</small></h1>
 <p>Send <code>Authorization: Bearer KEY</code>. Errors are problems as in RFC 9457 with a stable <code>code</code> and, for bad input, <code>errors: [{path, message}]</code>.
-Listings give <code>{items, next?}</code>; send <code>next</code> as <code>cursor</code> for the following page. The same document for machines: <a href="/openapi.json">/openapi.json</a>.</p>
+Listings give <code>{items, next?}</code>; send <code>next</code> as <code>cursor</code> for the following page. The same document for machines: <a href="openapi.json">/openapi.json</a>.</p>
 {{range .Rows}}{{if .Tag}}<section><h2>{{.Tag}}</h2></section>{{end}}
 <h3><span class="p">{{.Perm}}</span><code><span class="m">{{.Method}}</span> {{.Path}}</code></h3><p>{{.Summary}}. {{.About}}</p>
 {{if .Params}}<table>{{range .Params}}<tr><td><code>?{{.Name}}</code></td><td>{{.Type}}</td><td>{{.About}}</td></tr>{{end}}</table>{{end}}

@@ -141,7 +141,7 @@ func (s *server) problem(requestID string, err error) *Problem {
 	if p.Code == codeRateLimited && s.opt.Limits.Refused != nil {
 		s.opt.Limits.Refused(p.Details.Limit)
 	}
-	p.RequestID = requestID
+	p.RequestID, p.Type = requestID, s.opt.Prefix+"/docs#"+string(p.Code)
 	return p
 }
 

@@ -39,6 +39,8 @@ type Options struct {
 	// Rules stand in for API keys in sessions that a login provider's word opened, each
 	// under its Hash. No token opens them.
 	Rules []*surehook.APIKey
+	// Prefix is the path under which a proxy serves the API, for generated links.
+	Prefix string
 	// Portal is where a tenant's portal is opened; "/portal/open", a path at whatever
 	// host the caller asked.
 	Portal string
@@ -158,6 +160,15 @@ func (s *server) config() huma.Config {
 	c.RejectUnknownQueryParameters = true
 	c.CreateHooks = nil // no links to schemas in answers: they hold the documented fields only
 	c.Components.SecuritySchemes = map[string]*huma.SecurityScheme{"key": {Type: "http", Scheme: "bearer", Description: "An API key"}}
+	if s.opt.Prefix != "" {
+		c.Servers = []*huma.Server{{URL: s.opt.Prefix}}
+		c.Transformers = append(c.Transformers, func(_ huma.Context, _ string, body any) (any, error) {
+			if p, ok := body.(*Problem); ok { // huma's own errors do not pass through s.problem
+				p.Type = s.opt.Prefix + "/docs#" + string(p.Code)
+			}
+			return body, nil
+		})
+	}
 	return c
 }
 

@@ -52,6 +52,7 @@ type App struct {
 	stack  stack
 	failed chan error
 
+	prefix   string // the path of the public URL
 	listener *net.TCPListener
 	tls      *tls.Config // nil: plain HTTP
 }
@@ -82,7 +83,7 @@ func (s *stack) unwind(ctx context.Context) error {
 
 // Start opens the store and begins to serve and to deliver.
 func Start(ctx context.Context, cfg config.Config, opt Options) (_ *App, err error) {
-	a := &App{failed: make(chan error, 1)}
+	a := &App{failed: make(chan error, 1), prefix: cfg.PathPrefix()}
 	defer func() {
 		if err != nil {
 			// The clean-up has its own bound: ctx may be what ended the start.
@@ -142,7 +143,7 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 		return err
 	}
 	h := api.New(api.Options{Engine: e, Rules: rules, Sentinels: watches, Logger: a.log, Version: opt.Version, MaxEventBytes: int(cfg.MaxEventBytes),
-		Metrics: m.handler(), OpenMetrics: cfg.MetricsAuth == "open", Store: storeName(cfg), Portal: portalOpen(cfg), Limits: requestLimits(cfg, m)})
+		Metrics: m.handler(), OpenMetrics: cfg.MetricsAuth == "open", Store: storeName(cfg), Portal: portalOpen(cfg), Prefix: a.prefix, Limits: requestLimits(cfg, m)})
 	a.stack.push("what the API keeps in memory", func(ctx context.Context) error {
 		h.Close(ctx)
 		return nil
@@ -253,7 +254,7 @@ func (a *App) Stop(ctx context.Context) error { return a.stack.unwind(ctx) }
 // serve answers requests until the app stops. closing ends what would go on for
 // ever; nil: nothing does.
 func (a *App) serve(l net.Listener, h http.Handler, closing func()) {
-	srv := &http.Server{Handler: h, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: time.Minute, WriteTimeout: 2 * time.Minute,
+	srv := &http.Server{Handler: stripOptionalPrefix(a.prefix, h), ReadHeaderTimeout: 5 * time.Second, ReadTimeout: time.Minute, WriteTimeout: 2 * time.Minute,
 		IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10, ErrorLog: slog.NewLogLogger(a.log.Handler(), slog.LevelDebug)}
 	if closing != nil {
 		srv.RegisterOnShutdown(closing)

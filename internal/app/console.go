@@ -22,7 +22,7 @@ func (a *App) withConsole(ctx context.Context, cfg config.Config, opt Options, e
 	if !cfg.Console {
 		return h, nil, nil
 	}
-	c, err := console.New(console.Options{API: h.As, OIDC: login, Sessions: e.Store(), NewID: e.NewID, Logger: a.log, Version: opt.Version, Public: cfg.PublicURL, TLS: a.tls != nil, Retain: cfg.Retain, Proxies: cfg.TrustedProxies,
+	c, err := console.New(console.Options{API: h.As, OIDC: login, Sessions: e.Store(), NewID: e.NewID, Logger: a.log, Version: opt.Version, Public: cfg.PublicURL, Prefix: a.prefix, TLS: a.tls != nil, Retain: cfg.Retain, Proxies: cfg.TrustedProxies,
 		Theme: console.Theme{Name: cfg.PortalName, Logo: cfg.PortalLogo, Accent: cfg.PortalAccent, Frames: cfg.PortalFrames}})
 	if err != nil {
 		return nil, nil, err
@@ -39,21 +39,21 @@ func (a *App) withConsole(ctx context.Context, cfg config.Config, opt Options, e
 			}
 			return nil
 		})
-		a.serve(l, front(c, http.NotFoundHandler()), c.Close)
+		a.serve(l, a.front(c, http.NotFoundHandler()), c.Close)
 		return h, nil, nil
 	}
 	a.ConsoleAddr = a.Addr
-	return front(c, h), c.Close, nil
+	return a.front(c, h), c.Close, nil
 }
 
 // front leads to the console what is its own, and whoever comes without a path.
-func front(c *console.Console, rest http.Handler) http.Handler {
+func (a *App) front(c *console.Console, rest http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case console.Takes(r.URL.Path):
-			c.ServeHTTP(w, r)
+			c.ServeHTTP(w, withPrefix(a.prefix, r))
 		case r.URL.Path == "/" && r.Method == http.MethodGet:
-			http.Redirect(w, r, "/console/", http.StatusFound)
+			http.Redirect(w, r, a.prefix+"/console/", http.StatusFound)
 		default:
 			rest.ServeHTTP(w, r)
 		}

@@ -57,7 +57,7 @@ func (a *App) awaitStore(ctx context.Context, cfg config.Config, m *metrics) (su
 func (a *App) serveNotReady() (stop func()) {
 	srv := &http.Server{ReadHeaderTimeout: 5 * time.Second, ErrorLog: slog.NewLogLogger(a.log.Handler(), slog.LevelDebug),
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path != "/healthz" {
+			if r.URL.Path != "/healthz" && r.URL.Path != a.prefix+"/healthz" {
 				w.Header().Set("Retry-After", "2")
 				w.Header().Set("Content-Type", "application/problem+json")
 				w.WriteHeader(http.StatusServiceUnavailable)

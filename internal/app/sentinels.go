@@ -32,7 +32,7 @@ func (a *App) sentinels(cfg config.Config, opt Options, e *engine.Engine, served
 			return svc.Reported(ctx, id, broken, message)
 		}})
 	svc = sentinel.New(sentinel.Options{Engine: e, Logger: a.log,
-		Providers: sentinel.NewRegistry(github.Provider{Path: cfg.GitHubWebhookPath, Served: served}, local, sentinel.AgentPush{})})
+		Providers: sentinel.NewRegistry(github.Provider{Path: a.prefix + cfg.GitHubWebhookPath, Served: served}, local, sentinel.AgentPush{})})
 	local.Start() //nolint:contextcheck // it looks until the app stops
 	a.stack.push("the looks through gh", local.Stop)
 	return svc

@@ -109,7 +109,7 @@ func (c *cmd) serve(cc *cobra.Command, cfg config.Config) error {
 	return app.Run(cc.Context(), cfg, opt, func(a *app.App) {
 		say("surehook " + version() + " listens on " + scheme + a.Addr.String() + ", data in " + where)
 		if a.ConsoleAddr != nil {
-			say("console: " + scheme + a.ConsoleAddr.String() + "/console/")
+			say("console: " + scheme + a.ConsoleAddr.String() + cfg.PathPrefix() + "/console/")
 		}
 	})
 }

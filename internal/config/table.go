@@ -53,7 +53,7 @@ var table = []Option{
 		set: func(c *Config, v string) (err error) { c.Console, err = parse.Bool(v); return err }},
 	{Name: "console-listen", Value: "host:port", Help: "address of the console and the portals alone; with the API if not set",
 		set: func(c *Config, v string) error { c.ConsoleListen = v; return hostPort(v) }},
-	{Name: "public-url", Value: "url", Help: "address under which browsers reach the console, such as https://hooks.example.com; links into portals begin with it, and cookies are for TLS alone where it is https",
+	{Name: "public-url", Value: "url", Help: "URL at which browsers reach the server, such as https://hooks.example.com or https://example.com/hooks. Links and cookies use its path, and cookies are Secure if it is https",
 		set: func(c *Config, v string) (err error) { c.PublicURL, err = publicURL(v); return err }},
 	{Name: "oidc-issuer", Value: "url", Help: "OpenID Connect provider that operators may sign in to the console at; it must know public-url/console/oidc/callback; none if not set",
 		set: func(c *Config, v string) (err error) { c.OIDCIssuer, err = v, issuer(v); return err }},
@@ -303,14 +303,6 @@ func httpURL(v string) (*url.URL, error) {
 		return nil, errors.New("must be an http:// or https:// URL")
 	}
 	return u, nil
-}
-
-func publicURL(v string) (*url.URL, error) {
-	u, err := httpURL(v)
-	if err == nil && (u.RawQuery != "" || u.Fragment != "" || u.User != nil || strings.Trim(u.Path, "/") != "") {
-		err = errors.New("must be a scheme and a host alone, such as https://hooks.example.com")
-	}
-	return u, err
 }
 
 // issuer is a provider's name for itself, which it is found under.

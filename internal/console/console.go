@@ -27,6 +27,8 @@ type Options struct {
 	// Public is the address under which browsers reach the pages; cookies are for
 	// TLS alone where it is https. nil: unknown.
 	Public *url.URL
+	// Prefix precedes /console and /portal in requests, links and cookies.
+	Prefix string
 	// TLS is set when the server itself serves HTTPS.
 	TLS   bool
 	Theme Theme
@@ -69,7 +71,7 @@ type Console struct {
 // site is one of the two: the console or the portal.
 type site struct {
 	*Console
-	base  string // "/console" or "/portal"
+	base  string // the prefix, then "/console" or "/portal"
 	kind  surehook.SessionKind
 	pages pages
 }
@@ -108,7 +110,7 @@ func New(opt Options) (*Console, error) {
 			return nil, err
 		}
 	}
-	for _, s := range []*site{{Console: c, base: "/console", kind: surehook.SessionConsole}, {Console: c, base: "/portal", kind: surehook.SessionPortal}} {
+	for _, s := range []*site{{Console: c, base: opt.Prefix + "/console", kind: surehook.SessionConsole}, {Console: c, base: opt.Prefix + "/portal", kind: surehook.SessionPortal}} {
 		words := codes
 		if s.portal() {
 			words = tenants

@@ -69,7 +69,8 @@ var versions = func() map[string]string {
 
 // view is what a template sees.
 type view struct {
-	Base    string // "/console" or "/portal"
+	Prefix  string // the path of the public URL
+	Base    string // Prefix, then "/console" or "/portal"
 	Portal  bool
 	Theme   Theme
 	HasLogo bool
@@ -120,7 +121,7 @@ func (v view) With(data any) view {
 }
 
 func (s *site) view(r *http.Request, data any) view {
-	return view{Base: s.base, Portal: s.portal(), Theme: s.opt.Theme, HasLogo: len(s.logo) > 0, Version: s.opt.Version, Path: r.URL.Path,
+	return view{Prefix: s.opt.Prefix, Base: s.base, Portal: s.portal(), Theme: s.opt.Theme, HasLogo: len(s.logo) > 0, Version: s.opt.Version, Path: r.URL.Path,
 		Done: done[r.URL.Query().Get("done")], Data: data}
 }
 

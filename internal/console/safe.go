@@ -9,7 +9,7 @@ import (
 // files; nobody frames the console, and the portal only those that may.
 func (c *Console) secure(w http.ResponseWriter, r *http.Request) {
 	frames := "'none'"
-	if strings.HasPrefix(r.URL.Path, "/portal") && len(c.opt.Theme.Frames) > 0 {
+	if strings.HasPrefix(r.URL.Path, c.opt.Prefix+"/portal") && len(c.opt.Theme.Frames) > 0 {
 		frames = strings.Join(c.opt.Theme.Frames, " ")
 	}
 	h := w.Header()

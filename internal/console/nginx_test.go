@@ -1,0 +1,93 @@
+//go:build install
+
+package console_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http/httptest"
+	"net/netip"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/receivertest"
+)
+
+const nginxConfig = `daemon off; master_process off; pid nginx.pid; events {}
+http {
+  access_log off;
+  client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;
+  server {
+    listen %s;
+    location /hooks/ { proxy_pass http://%s; proxy_http_version 1.1; proxy_buffering off; client_max_body_size 16m; }
+  }
+}`
+
+// behindNginx runs a server whose only public path is /hooks. An upstream path of
+// "/" makes nginx remove the prefix.
+func behindNginx(t *testing.T, upstreamPath string) *site {
+	free := httptest.NewUnstartedServer(nil).Listener
+	address, cfg := free.Addr().String(), config.Default()
+	cfg.Data, cfg.Listen, cfg.AdminKey = t.TempDir(), "127.0.0.1:0", adminKey
+	cfg.PublicURL, cfg.AllowNetworks = &url.URL{Scheme: "http", Host: address, Path: "/hooks"}, []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
+	a, err := app.Start(t.Context(), cfg, app.Options{Log: io.Discard})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = a.Stop(context.Background()) })
+	file := filepath.Join(cfg.Data, "nginx.conf")
+	nginx := exec.CommandContext(t.Context(), "nginx", "-p", cfg.Data, "-c", file, "-e", "stderr")
+	if err := errors.Join(os.WriteFile(file, fmt.Appendf(nil, nginxConfig, address, a.Addr.String()+upstreamPath), 0o600), free.Close(), nginx.Start()); err != nil {
+		t.Fatalf("starting nginx (Debian package nginx-light): %v", err)
+	}
+	t.Cleanup(func() { _ = nginx.Wait() })
+	s := &site{t: t, srv: &httptest.Server{URL: cfg.PublicURL.String()}}
+	s.until("nginx listens", func() bool {
+		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", address)
+		return err == nil && conn.Close() == nil
+	})
+	return s
+}
+
+func TestBrowserUnderAPathPrefixBehindNginx(t *testing.T) {
+	const staysUnderPrefix = `[...document.querySelectorAll("*")].every(e => [...e.attributes].every(a => !a.value.startsWith("/") || a.value.startsWith("/hooks/")))`
+	for name, upstreamPath := range map[string]string{"kept": "", "removed": "/"} {
+		t.Run(name, func(t *testing.T) {
+			s := behindNginx(t, upstreamPath)
+			b := s.tab(t)
+			b.signIn(adminKey)
+			b.open("/console/endpoints/new")
+			b.fill("#url", receivertest.New(t, nil).URL)
+			b.fill("#tenant_id", "acme")
+			b.press("Create")
+			b.press("Send a test")
+			b.see("The test was delivered")
+			b.wait(staysUnderPrefix)
+			for page := range strings.FieldsSeq("/ /endpoints /events /dead-letters /replays /event-types /sentinels /sessions /tenants /partners /keys /audit /system") {
+				b.open("/console" + page)
+				b.wait(staysUnderPrefix + ` && !!document.querySelector(".side [aria-current]")`)
+			}
+			api, err := client.New(s.srv.URL, adminKey)
+			if err != nil {
+				t.Fatal(err)
+			}
+			link, err := api.CreatePortalLink(t.Context(), client.PortalLinkInput{TenantID: "acme"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			b.open(strings.TrimPrefix(link.URL, s.srv.URL))
+			b.wait(`location.pathname === "/hooks/portal/" && ` + staysUnderPrefix)
+			b.quiet()
+		})
+	}
+}
