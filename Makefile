@@ -40,8 +40,9 @@ race: ## the packages that share memory, under the race detector (needs a C comp
 	($(RACE) -skip '^TestStore' $(RACED) && $(RACE) -cpu 1 ./internal/dispatch) & a=$$!; $(RACE) -run '$(CROWDED)' ./engine; b=$$?; wait $$a && exit $$b
 
 .PHONY: test-install
-test-install: ## check the Helm chart, Compose files and Dockerfile (needs helm and Docker Compose, but no engine)
+test-install: ## check the Helm chart, Compose files, Dockerfile and path prefix (needs helm, nginx and Docker Compose, but no engine)
 	$(GO) test -tags install -count=1 -timeout 10m ./deploy/installtest
+	$(GO) test -tags install -count=1 -run Nginx ./internal/console
 
 proof-short: ## the proofs, reduced
 	$(GO) test -vet=off -timeout 10m -run 'TestProof' ./bench

@@ -207,7 +207,7 @@ var table = []Option{
 
 	{Name: "master-key", Secret: true, EnvOnly: true, Help: "key that seals signing secrets: 32 bytes in base64 or hex, older ones after it, one a line",
 		set: func(c *Config, v string) error { c.MasterKey = v; return nil }},
-	{Name: "master-key-file", Value: "file", Help: "file that holds the master key, mode 0600; master.key in the data directory, made at first start, if not set",
+	{Name: "master-key-file", Value: "file", Help: "file that holds the master key; master.key in the data directory, made at first start, if not set",
 		set: func(c *Config, v string) error { c.MasterKeyFile = v; return nil }},
 	{Name: "master-key-lost", Default: "false", Flag: true, Help: "start with a new master key although the store's secrets were sealed under one that is lost: each webhook fails with secret_unavailable until its secret is rotated",
 		set: func(c *Config, v string) (err error) { c.KeyLost, err = parse.Bool(v); return err }},
