@@ -16,6 +16,18 @@ demo: ## watch real events being delivered, signed, retried and accounted for
 build: ## build bin/surehook
 	$(GO) build -trimpath -o bin/surehook ./cmd/surehook
 
+NFPM_V := v2.48.0
+NFPM = $(shell $(GO) env GOPATH | cut -d: -f1)/bin/nfpm
+DIST = dist
+TARGETS = linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64
+VERSION = $(shell git describe --tags --exact-match --match 'v[0-9]*' 2>/dev/null || git log -1 --format=0.0.0-dev.%ct.g%h)
+
+.PHONY: dist
+dist: ## write release archives, .deb and .rpm packages and checksums to dist/ (installs the pinned nfpm)
+	@$(GO) version -m "$(NFPM)" 2>/dev/null | grep -q 'nfpm/v2[[:space:]]$(NFPM_V)' || \
+	  GOBIN="$$(dirname "$(NFPM)")" $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_V)
+	@GO="$(GO)" NFPM="$(NFPM)" DIST="$(DIST)" TARGETS="$(TARGETS)" VERSION="$(VERSION)" deploy/package/dist.sh
+
 test: vet lint-new unit race proof-short ## the whole suite, as CI runs it
 
 .PHONY: vet proof-short
@@ -40,8 +52,8 @@ race: ## the packages that share memory, under the race detector (needs a C comp
 	($(RACE) -skip '^TestStore' $(RACED) && $(RACE) -cpu 1 ./internal/dispatch) & a=$$!; $(RACE) -run '$(CROWDED)' ./engine; b=$$?; wait $$a && exit $$b
 
 .PHONY: test-install
-test-install: ## check the Helm chart, Compose files, Dockerfile and path prefix (needs helm, nginx and Docker Compose, but no engine)
-	$(GO) test -tags install -count=1 -timeout 10m ./deploy/installtest
+test-install: ## check the .deb, Helm chart, Compose files, Dockerfile and path prefix (needs root, systemd-analyze, helm, nginx and Docker Compose, but no engine)
+	$(GO) test -tags install -count=1 -timeout 20m ./deploy/installtest
 	$(GO) test -tags install -count=1 -run Nginx ./internal/console
 
 proof-short: ## the proofs, reduced

@@ -29,6 +29,7 @@ const (
 // its port moves to a free one on loopback. Owners apply only if the test runs as root.
 type container struct {
 	t           *testing.T
+	binary, key string
 	root, addr  string
 	args        []string
 	env         map[string]string
@@ -44,7 +45,7 @@ func newContainer(t *testing.T) *container {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	must(t, l.Close())
-	c := &container{t: t, root: root, addr: l.Addr().String(), env: map[string]string{}}
+	c := &container{t: t, binary: binary, key: adminKey, root: root, addr: l.Addr().String(), env: map[string]string{}}
 	c.applyDockerfile()
 	return c
 }
@@ -59,7 +60,7 @@ func (c *container) own(path string, uid, gid uint32, mode os.FileMode) {
 func (c *container) command(args ...string) *exec.Cmd {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	c.t.Cleanup(cancel)
-	cmd := exec.CommandContext(ctx, binary, args...)
+	cmd := exec.CommandContext(ctx, c.binary, args...)
 	cmd.Dir = c.root
 	for name, value := range c.env {
 		if name == "SUREHOOK_LISTEN" {
@@ -110,7 +111,7 @@ func (c *container) start() (stop func()) {
 
 func (c *container) client(args ...string) document {
 	cmd := c.command(append(args, "--json")...)
-	cmd.Env = append(cmd.Env, "SUREHOOK_URL=http://"+c.addr, "SUREHOOK_KEY="+adminKey)
+	cmd.Env = append(cmd.Env, "SUREHOOK_URL=http://"+c.addr, "SUREHOOK_KEY="+c.key)
 	out, err := output(cmd)
 	must(c.t, err)
 	return parse(c.t, out)[0]
@@ -119,6 +120,18 @@ func (c *container) client(args ...string) document {
 // subscribe registers a local receiver. The returned function publishes an
 // event through a node and waits for it to arrive with a valid signature.
 func (c *container) subscribe() (deliver func(*container)) {
+	_, await := c.receive()
+	return func(node *container) { await(node.publish()) }
+}
+
+func (c *container) publish() (marker string) {
+	marker = rand.Text()
+	c.client("events", "publish", "--type=order.paid", `--data={"order":"`+marker+`"}`)
+	return marker
+}
+
+// receive registers a local receiver. await waits for a signed event that contains the marker.
+func (c *container) receive() (id string, await func(marker string)) {
 	type request struct {
 		body   []byte
 		header http.Header
@@ -129,11 +142,10 @@ func (c *container) subscribe() (deliver func(*container)) {
 		requests <- request{body, r.Header}
 	}))
 	c.t.Cleanup(receiver.Close)
-	verifier, err := standardwebhooks.NewWebhook(c.client("webhooks", "create", receiver.URL).text("secret"))
+	endpoint := c.client("webhooks", "create", receiver.URL)
+	verifier, err := standardwebhooks.NewWebhook(endpoint.text("secret"))
 	must(c.t, err)
-	return func(node *container) {
-		marker := rand.Text()
-		node.client("events", "publish", "--type=order.paid", `--data={"order":"`+marker+`"}`)
+	return endpoint.text("id"), func(marker string) {
 		for {
 			select {
 			case r := <-requests:
