@@ -147,8 +147,8 @@ type Endpoint struct {
 // Watches tells an endpoint that is, or was, a sentinel's.
 func (e *Endpoint) Watches() bool { return e.Sentinel != nil || strings.HasPrefix(e.ID, "sen_") }
 
-// Untested tells that the URL was changed, and that no test has passed there yet: what
-// waits for the endpoint is held until one does.
+// Untested reports whether the endpoint is disabled because its URL changed. Its
+// deliveries are held until a test passes or it is enabled.
 func (e *Endpoint) Untested() bool {
 	return !e.Enabled && !e.Deleted && e.DisabledReason == ReasonURLChanged
 }

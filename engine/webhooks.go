@@ -280,12 +280,12 @@ func (p *Patch) enable(ep *surehook.Endpoint) error {
 	switch {
 	case p.Enabled == nil:
 	case !*p.Enabled:
-		if ep.Enabled || p.URL == nil && fanout.Queues(ep) {
+		if ep.Enabled || p.URL == nil && fanout.Queues(ep) { // also ends the hold of an earlier URL change
 			ep.Enabled, ep.DisabledReason = false, surehook.ReasonManual
 		}
 	case ep.DisabledReason == surehook.ReasonSession:
 		return surehook.Invalid("enabled", "the session that pulled its events has ended: create another webhook")
-	case ep.Untested() && !fanout.Queues(ep):
+	case ep.Untested() && !fanout.Queues(ep): // the pylota profile requires the test
 		return surehook.Invalid("enabled", "the URL changed: a passing test (POST …/test) enables it")
 	default:
 		ep.Enabled, ep.DisabledReason, ep.Health.ConsecutiveFailures, ep.Health.FirstFailureAt = true, "", 0, time.Time{}

@@ -110,7 +110,7 @@ func (p *Problem) GetHeaders() http.Header {
 
 func newProblem(code surehook.ErrorCode, detail string, fields []surehook.FieldError) *Problem {
 	status := cmp.Or(statuses[code], http.StatusInternalServerError)
-	return &Problem{Type: "/docs#" + string(code), Title: http.StatusText(status), Status: status, Detail: detail, Code: code, Errors: fields}
+	return &Problem{Type: problemType("", code), Title: http.StatusText(status), Status: status, Detail: detail, Code: code, Errors: fields}
 }
 
 // denied is an error about a permission; required and scope go into details.
@@ -131,6 +131,11 @@ type unknown struct {
 
 func (u *unknown) Unwrap() error { return u.error }
 
+// problemType links to the explanation of a code, under the public path prefix.
+func problemType(prefix string, code surehook.ErrorCode) string {
+	return prefix + "/docs#" + string(code)
+}
+
 // problem turns any error into what the caller sees. Its cause is logged under
 // the request's id and never returned.
 func (s *server) problem(requestID string, err error) *Problem {
@@ -141,7 +146,7 @@ func (s *server) problem(requestID string, err error) *Problem {
 	if p.Code == codeRateLimited && s.opt.Limits.Refused != nil {
 		s.opt.Limits.Refused(p.Details.Limit)
 	}
-	p.RequestID, p.Type = requestID, s.opt.Prefix+"/docs#"+string(p.Code)
+	p.RequestID, p.Type = requestID, problemType(s.opt.Prefix, p.Code)
 	return p
 }
 

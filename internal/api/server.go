@@ -164,7 +164,7 @@ func (s *server) config() huma.Config {
 		c.Servers = []*huma.Server{{URL: s.opt.Prefix}}
 		c.Transformers = append(c.Transformers, func(_ huma.Context, _ string, body any) (any, error) {
 			if p, ok := body.(*Problem); ok { // huma's own errors do not pass through s.problem
-				p.Type = s.opt.Prefix + "/docs#" + string(p.Code)
+				p.Type = problemType(s.opt.Prefix, p.Code)
 			}
 			return body, nil
 		})

@@ -37,7 +37,7 @@ func (s *Store) sealExisting(ctx context.Context) (int, error) {
 		return 0, credential.ErrOldNodes
 	}
 	for total, after := 0, int64(0); ; {
-		page, err := list(ctx, s, scanEndpoint, `SELECT `+endpointColumns+` WHERE e.key > $1 ORDER BY e.key LIMIT $2`, after, sealBatch)
+		page, err := list(ctx, s, scanCredentials, `SELECT key, id, url, deleted, headers FROM surehook.endpoints WHERE key > $1 ORDER BY key LIMIT $2`, after, sealBatch)
 		if err != nil || len(page) == 0 {
 			return total, err
 		}
@@ -47,6 +47,17 @@ func (s *Store) sealExisting(ctx context.Context) (int, error) {
 		}
 		total, after = total+sealed, page[len(page)-1].Key
 	}
+}
+
+// scanCredentials reads only the fields that sealing needs.
+func scanCredentials(r pgx.CollectableRow) (*surehook.Endpoint, error) {
+	var e surehook.Endpoint
+	var headers string
+	err := r.Scan(&e.Key, &e.ID, &e.URL, &e.Deleted, &headers)
+	if err == nil {
+		e.Headers, err = row.ParseHeaders(headers)
+	}
+	return &e, err
 }
 
 // sealEndpoints skips rows that were edited since they were read: the edit sealed them.

@@ -14,9 +14,9 @@ func (s *Store) sealExisting(ctx context.Context) (int, error) {
 	var changed []*surehook.Endpoint
 	err := s.change(func(c *conn) error {
 		changed = nil
-		err := c.each(`SELECT `+endpointColumns+fromEndpoints, nil, func(st *sqlite3.Stmt) error {
-			stored, err := scanEndpoint(st)
-			if err != nil {
+		err := c.each(`SELECT key, id, url, deleted, headers FROM endpoints`, nil, func(st *sqlite3.Stmt) (err error) {
+			stored := &surehook.Endpoint{Key: st.ColumnInt64(0), ID: st.ColumnText(1), URL: st.ColumnText(2), Deleted: st.ColumnBool(3)}
+			if stored.Headers, err = row.ParseHeaders(st.ColumnRawText(4)); err != nil {
 				return err
 			}
 			next, err := s.vault.Migrate(stored)
