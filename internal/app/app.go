@@ -55,6 +55,7 @@ type App struct {
 	prefix   string // the path of the public URL
 	listener *net.TCPListener
 	tls      *tls.Config // nil: plain HTTP
+	outbound outboundTLS
 }
 
 // stack stops what was started, last in first out.
@@ -138,7 +139,7 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 		return err
 	}
 	a.stack.push("the cancelling of watches", watches.Stop)
-	login, rules, err := oidcLogin(cfg)
+	login, rules, err := a.oidcLogin(cfg)
 	if err != nil {
 		return err
 	}

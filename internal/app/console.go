@@ -2,7 +2,6 @@ package app
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -61,7 +60,7 @@ func (a *App) front(c *console.Console, rest http.Handler) http.Handler {
 }
 
 // oidcLogin is the provider that operators may sign in at; nil: none.
-func oidcLogin(cfg config.Config) (*console.OIDC, []*surehook.APIKey, error) {
+func (a *App) oidcLogin(cfg config.Config) (*console.OIDC, []*surehook.APIKey, error) {
 	if cfg.OIDCIssuer == "" {
 		return nil, nil, nil
 	}
@@ -75,14 +74,8 @@ func oidcLogin(cfg config.Config) (*console.OIDC, []*surehook.APIKey, error) {
 			return nil, nil, errors.New("oidc-client-secret-file: the file is empty")
 		}
 	}
-	roots, err := rootCAs(cfg)
-	if err != nil {
-		return nil, nil, err
-	}
-	if roots != nil {
-		t := http.DefaultTransport.(*http.Transport).Clone()
-		t.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
-		o.Client = &http.Client{Transport: t}
+	if cfg.CAFile != "" {
+		o.Client = &http.Client{Transport: &a.outbound}
 	}
 	return o, o.Keys(), nil
 }

@@ -2,7 +2,6 @@ package app
 
 import (
 	"context"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -42,9 +41,7 @@ func (a *App) startRelay(ctx context.Context, cfg config.Config, opt Options, m 
 			also(t)
 		}
 	}
-	var roots *x509.CertPool
 	opt.Engine = func(eo *engine.Options) {
-		roots = eo.RootCAs
 		eo.AllowNetworks, eo.OwnHosts = first.Relay.Networks(), nil
 		eo.MaxWebhooks, eo.MaxSubjects, eo.MaxEventBytes = -1, relay.MaxSubjects, relay.MaxEventBytes
 		if change != nil {
@@ -62,7 +59,7 @@ func (a *App) startRelay(ctx context.Context, cfg config.Config, opt Options, m 
 	so := source.Options{States: source.Settings{Store: e.Store(), Scope: scope}, Log: a.log, Stdin: opt.Relay.Stdin}
 	r := relay.New(relay.Options{Engine: e, Open: func(c relayconfig.Source) source.Source { return source.Open(c, so) },
 		Enrich: func(list []relayconfig.Enrichment) (relay.Enricher, error) {
-			return enrich.New(list, enrich.Options{Log: a.log, Agent: profile.PurpleWolf.Agent(opt.Version), RootCAs: roots,
+			return enrich.New(list, enrich.Options{Log: a.log, Agent: profile.PurpleWolf.Agent(opt.Version), RootCAs: a.outbound.rootCAs,
 				Observe: func(enricher string, result enrich.Result) { counts.Enriched(enricher, string(result)) }})
 		}, Metrics: counts, Logger: a.log})
 	a.stack.push("the relay", r.Stop)

@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -99,15 +100,29 @@ func (a *App) secure(l net.Listener) net.Listener {
 	return tls.NewListener(l, a.tls)
 }
 
-// deliveryTLS holds the current CA pool and client certificate of deliveries.
-type deliveryTLS struct {
+// outboundTLS holds the current CA pool, and the client certificate of deliveries.
+type outboundTLS struct {
 	mu           sync.Mutex
 	roots        *x509.CertPool
 	certificates []tls.Certificate
 	engine       *engine.Engine // nil until newEngine
 }
 
-func (d *deliveryTLS) update(change func()) {
+func (d *outboundTLS) rootCAs() *x509.CertPool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.roots
+}
+
+// RoundTrip sends a request on a new connection that trusts the current CA pool. It
+// is meant for infrequent requests, such as those of an OIDC sign-in.
+func (d *outboundTLS) RoundTrip(r *http.Request) (*http.Response, error) {
+	t := http.DefaultTransport.(*http.Transport).Clone()
+	t.TLSClientConfig, t.DisableKeepAlives = &tls.Config{RootCAs: d.rootCAs(), MinVersion: tls.VersionTLS12}, true
+	return t.RoundTrip(r)
+}
+
+func (d *outboundTLS) update(change func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	change()
@@ -119,7 +134,7 @@ func (d *deliveryTLS) update(change func()) {
 // newEngine creates an engine that follows the CA file and the client certificate.
 // Each is reloaded separately, so that an unusable one does not block the other.
 func (a *App) newEngine(cfg config.Config, options engine.Options, adjust func(*engine.Options)) (*engine.Engine, error) {
-	var d deliveryTLS
+	d := &a.outbound
 	loadRoots := func() error {
 		roots, err := rootCAs(cfg)
 		if err == nil {

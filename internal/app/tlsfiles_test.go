@@ -17,12 +17,15 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
 
 	"github.com/surehook/surehook/internal/config"
 )
@@ -104,5 +107,52 @@ func TestReplacedTLSFilesAreUsedAndUnusableOnesIgnored(t *testing.T) {
 	})
 	if !presents("second")() {
 		t.Error("the previous certificate is no longer in use")
+	}
+}
+
+func TestOIDCSignInFollowsTheCAFile(t *testing.T) {
+	provider := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		issuer := "https://" + r.Host
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(map[string]string{"issuer": issuer, "authorization_endpoint": issuer + "/auth", "token_endpoint": issuer + "/token", "jwks_uri": issuer + "/keys"})
+	}))
+	defer provider.Close()
+	cfg := config.Default()
+	cfg.Data, cfg.Listen, cfg.CAFile = t.TempDir(), "127.0.0.1:0", filepath.Join(t.TempDir(), "ca.pem")
+	writeCertificate(t, cfg.CAFile, "unrelated", x509.NewCertPool())
+	a, err := Start(t.Context(), cfg, Options{Log: io.Discard})
+	requireNoError(t, err)
+	defer func() { requireNoError(t, a.Stop(context.Background())) }()
+	cfg.OIDCIssuer = provider.URL
+	login, _, err := a.oidcLogin(cfg)
+	requireNoError(t, err)
+	discovers := func() bool {
+		_, err := oidc.NewProvider(oidc.ClientContext(t.Context(), login.Client), login.Issuer)
+		return err == nil
+	}
+	if discovers() {
+		t.Fatal("an unknown authority is trusted")
+	}
+	requireNoError(t, os.WriteFile(cfg.CAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: provider.Certificate().Raw}), 0o600))
+	requireNoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
+	awaitCondition(t, "the provider is trusted", discovers)
+}
+
+func TestSessionCookiesAreSecureOverTLS(t *testing.T) {
+	pair, trusted := filepath.Join(t.TempDir(), "pair.pem"), x509.NewCertPool()
+	writeCertificate(t, pair, "server", trusted)
+	cfg := config.Default()
+	cfg.Data, cfg.Listen, cfg.TLSCert, cfg.TLSKey = t.TempDir(), "127.0.0.1:0", pair, pair
+	a, err := Start(t.Context(), cfg, Options{Log: io.Discard})
+	requireNoError(t, err)
+	defer func() { requireNoError(t, a.Stop(context.Background())) }()
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "https://"+a.Addr.String()+"/console/login", strings.NewReader(url.Values{"key": {a.AdminKey}}.Encode()))
+	requireNoError(t, err)
+	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	resp, err := (&http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: trusted, MinVersion: tls.VersionTLS12}}).RoundTrip(req)
+	requireNoError(t, err)
+	defer resp.Body.Close()
+	if cookies := resp.Cookies(); resp.StatusCode != http.StatusSeeOther || len(cookies) == 0 || !cookies[0].Secure {
+		t.Errorf("status %d, cookies %v", resp.StatusCode, cookies)
 	}
 }

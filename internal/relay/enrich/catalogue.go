@@ -2,6 +2,7 @@ package enrich
 
 import (
 	"context"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -32,21 +33,23 @@ type catalogue struct {
 	log     *slog.Logger
 	now     func() time.Time
 	agent   string
+	rootCAs func() *x509.CertPool
 	known   *cache[map[string]string]
 	refused *cache[struct{}]
 
 	mu       sync.Mutex
 	failures int // in a row
 	resting  time.Time
+	trusted  *x509.CertPool // the pool that client uses
 }
 
 func newCatalogue(e config.Enrichment, o Options) (*catalogue, error) {
-	client, err := egress.New(egress.Config{AllowNetworks: e.AllowNetworks, Resolver: o.Resolver, DNSCache: egress.DefaultDNSCache, RootCAs: o.RootCAs,
+	client, err := egress.New(egress.Config{AllowNetworks: e.AllowNetworks, Resolver: o.Resolver, DNSCache: egress.DefaultDNSCache,
 		MaxConnsPerHost: atOnce, MaxIdlePerHost: atOnce, MaxResponseBody: maxAnswer})
 	if err != nil {
 		return nil, fmt.Errorf("an enrichment's client: %w", err)
 	}
-	return &catalogue{e: e, client: client, log: o.Log, now: o.Now, agent: o.Agent,
+	return &catalogue{e: e, client: client, log: o.Log, now: o.Now, agent: o.Agent, rootCAs: o.RootCAs,
 		known: newCache[map[string]string](e.CacheCapacity, e.CacheTTL, o.Now), refused: newCache[struct{}](cacheErrors, rest, o.Now)}, nil
 }
 
@@ -89,6 +92,7 @@ func (c *catalogue) askAll(ctx context.Context, values []string, answers map[str
 	if len(values) == 0 {
 		return
 	}
+	c.refreshRootCAs()
 	ctx, cancel := context.WithTimeout(ctx, patience*c.e.Timeout)
 	defer cancel()
 	var mu sync.Mutex
@@ -116,6 +120,18 @@ func (c *catalogue) askAll(ctx context.Context, values []string, answers map[str
 	}
 	close(next)
 	asking.Wait()
+}
+
+func (c *catalogue) refreshRootCAs() {
+	if c.rootCAs == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if current := c.rootCAs(); current != c.trusted {
+		c.trusted = current
+		c.client.SetTLS(current, nil)
+	}
 }
 
 func (c *catalogue) rests() bool {

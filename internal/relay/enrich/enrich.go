@@ -36,8 +36,8 @@ type Options struct {
 	Now      func() time.Time
 	Observe  func(enricher string, r Result) // for each event; enricher is the type
 	Resolver egress.Resolver
-	RootCAs  *x509.CertPool
-	Agent    string // the User-Agent
+	RootCAs  func() *x509.CertPool // returns the current pool; nil: the system's
+	Agent    string                // the User-Agent
 }
 
 // Chain is the enrichments of a configuration, in their order.
