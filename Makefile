@@ -28,7 +28,13 @@ dist: ## write release archives, .deb and .rpm packages and checksums to dist/ (
 	  GOBIN="$$(dirname "$(NFPM)")" $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_V)
 	@GO="$(GO)" NFPM="$(NFPM)" DIST="$(DIST)" TARGETS="$(TARGETS)" VERSION="$(VERSION)" deploy/package/dist.sh
 
-test: vet lint-new unit race proof-short ## the whole suite, as CI runs it
+test: test-deps vet lint-new unit race proof-short ## the whole suite, as CI runs it
+
+.PHONY: test-deps
+test-deps: ## install the programs that make test needs, as root or through sudo
+	@scripts/install-test-deps.sh
+
+unit race proof-short proof: test-deps
 
 .PHONY: vet proof-short
 vet:
@@ -39,22 +45,25 @@ unit: ## unit, store, API, CLI and end-to-end tests
 	$(GO) test -vet=off -p 3 -timeout 15m -skip '^TestProof' ./...
 
 RACED = ./internal/fanout ./internal/egress ./store/...
-RACE = CGO_ENABLED=1 $(GO) test -vet=off -race -short -timeout 15m
+# -short reduces the workloads. SUREHOOK_TEST_EXTENDED keeps the slow and the PostgreSQL tests.
+RACE = SUREHOOK_TEST_EXTENDED=1 CGO_ENABLED=1 $(GO) test -vet=off -race -short -timeout 15m
 # The engine's tests in which much happens at once.
 CROWDED = Storm|Faults|Model|Large|Order|Thousands|Stop|Handoff|Suspend|InFlight|Nodes?$$
 
 race: ## the packages that share memory, under the race detector (needs a C compiler)
-	@command -v cc >/dev/null 2>&1 || { echo "installing gcc"; apt-get update -qq && apt-get install -y -qq gcc libc6-dev; }
 	@# The tests wait more than they work: once built, two runs at a time.
 	$(RACE) -run '^$$' $(RACED) ./internal/dispatch ./engine >/dev/null
 	@# Go's race detector crashes when two threads run timers of one synctest bubble at
 	@# once: the dispatcher's tests, which are such bubbles, have one processor.
 	($(RACE) -skip '^TestStore' $(RACED) && $(RACE) -cpu 1 ./internal/dispatch) & a=$$!; $(RACE) -run '$(CROWDED)' ./engine; b=$$?; wait $$a && exit $$b
 
+INSTALL_TEST = PATH="$$PATH:$(CURDIR)/bin/tools:/usr/sbin" $(GO) test -tags install -count=1
+
 .PHONY: test-install
-test-install: ## check the .deb, Helm chart, Compose files, Dockerfile and path prefix (needs root, systemd-analyze, helm, nginx and Docker Compose, but no engine)
-	$(GO) test -tags install -count=1 -timeout 20m ./deploy/installtest
-	$(GO) test -tags install -count=1 -run Nginx ./internal/console
+test-install: ## check the .deb, Helm chart, Compose files, Dockerfile and path prefix (needs root, but no Docker engine)
+	@scripts/install-test-deps.sh test-install
+	$(INSTALL_TEST) -timeout 20m ./deploy/installtest
+	$(INSTALL_TEST) -run Nginx ./internal/console
 
 proof-short: ## the proofs, reduced
 	$(GO) test -vet=off -timeout 10m -run 'TestProof' ./bench

@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/api"
 	"github.com/surehook/surehook/internal/console"
 	"github.com/surehook/surehook/internal/pgserver"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
 )
@@ -30,6 +31,7 @@ const (
 // The console's and the portal's pages are fast and small, with a million events in the
 // store.
 func TestProofConsolePages(t *testing.T) {
+	testkit.Slow(t)
 	n := 50_000
 	if full() {
 		n = 1_000_000

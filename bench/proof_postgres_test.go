@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/pgserver"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // cluster is node processes on one database, and what was published to them.
@@ -209,9 +210,7 @@ func TestProofPostgresRestart(t *testing.T) {
 // startServer starts a PostgreSQL server that may be stopped and killed.
 func startServer(t *testing.T, cfg pgserver.Config) *pgserver.Server {
 	t.Helper()
-	if err := pgserver.Install(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Needs(t, "PostgreSQL")
 	s, err := pgserver.Start(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)

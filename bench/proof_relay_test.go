@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/pgserver"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 const relaySecret = " the relay's secret\t"
@@ -257,6 +258,7 @@ func TestProofRelayPostgres(t *testing.T) {
 
 func proveRelay(t *testing.T, lines int, args ...string) {
 	t.Helper()
+	testkit.Slow(t)
 	r := newRelayRun(t, args...)
 	r.lines = lines
 	each, all := r.wanted(lines)

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/pgserver"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // full runs the proofs at their whole length; CI runs them reduced.
@@ -75,6 +76,7 @@ var (
 
 func newServer(t *testing.T) *server {
 	t.Helper()
+	testkit.Slow(t)
 	if err := build(); err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 	_ "github.com/ncruces/go-sqlite3/driver"
 
 	"github.com/surehook/surehook/internal/pgserver"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/receiver"
 )
 
@@ -100,10 +101,13 @@ func TestMemoryAfterAPanic(t *testing.T) {
 func databases(t *testing.T) map[string]*sql.DB {
 	t.Helper()
 	dbs := map[string]*sql.DB{}
-	for name, c := range map[string][2]string{
-		"sqlite":   {"sqlite3", "file:" + filepath.ToSlash(filepath.Join(t.TempDir(), "app.db")) + "?_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)&_txlock=immediate"},
-		"postgres": {"pgx", pgserver.Database(t)},
-	} {
+	sources := map[string][2]string{
+		"sqlite": {"sqlite3", "file:" + filepath.ToSlash(filepath.Join(t.TempDir(), "app.db")) + "?_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)&_txlock=immediate"},
+	}
+	if !testkit.Minimal() {
+		sources["postgres"] = [2]string{"pgx", pgserver.Database(t)}
+	}
+	for name, c := range sources {
 		db, err := sql.Open(c[0], c[1])
 		if err != nil {
 			t.Fatal(err)

@@ -7,9 +7,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 func TestSmoke(t *testing.T) {
+	testkit.Slow(t)
 	report, err := Run(t.Context(), Options{
 		Scenarios: "fleet", Stores: storeSQLite,
 		Override: Params{Tenants: 3, Rate: 100, Latency: time.Millisecond, Duration: 100 * time.Millisecond},

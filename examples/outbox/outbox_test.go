@@ -17,12 +17,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gofrs/flock"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/pgserver"
 	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/store/postgres"
 )
 
@@ -30,15 +30,14 @@ func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
 
 func TestPython(t *testing.T) {
 	dir := copied(t, "python", "order.py", "requirements.txt")
-	need(t, dir, []string{"python3", "-m", "venv", ".venv"}, "python3", "python3-venv")
+	run(t, dir, nil, testkit.Python(t), "-m", "venv", ".venv")
 	run(t, dir, nil, ".venv/bin/python", "-m", "pip", "install", "--quiet", "--requirement", "requirements.txt")
 	check(t, dir, ".venv/bin/python", "order.py")
 }
 
 func TestTypeScript(t *testing.T) {
 	dir := copied(t, "typescript", "order.ts", "package.json", "package-lock.json")
-	need(t, dir, []string{"npm", "--version"}, "nodejs", "npm")
-	run(t, dir, nil, "npm", "ci", "--no-audit", "--no-fund", "--loglevel=error")
+	run(t, dir, nil, testkit.Program(t, "npm"), "ci", "--no-audit", "--no-fund", "--loglevel=error")
 	check(t, dir, "node", "--import", "tsx", "order.ts")
 }
 
@@ -154,26 +153,4 @@ func run(t *testing.T, dir string, env []string, name string, args ...string) st
 		t.Fatalf("%s %s: %v\n%s%s", name, strings.Join(args, " "), err, out, stderr.String())
 	}
 	return string(out)
-}
-
-// need runs a command. When it can't, and this is root on a system with apt-get,
-// the packages are installed, and it is run again; else the test fails.
-func need(t *testing.T, dir string, argv []string, packages ...string) {
-	t.Helper()
-	out, missing := command(t, dir, nil, argv[0], argv[1:]...).CombinedOutput()
-	if missing == nil {
-		return
-	}
-	if _, err := exec.LookPath("apt-get"); err != nil || os.Geteuid() != 0 {
-		t.Fatalf("%s: %v: install %s\n%s", strings.Join(argv, " "), missing, strings.Join(packages, " and "), out)
-	}
-	lock := flock.New(filepath.Join(os.TempDir(), "surehook-examples-install.lock"))
-	if _, err := lock.TryLockContext(t.Context(), 100*time.Millisecond); err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = lock.Close() }()
-	env := []string{"DEBIAN_FRONTEND=noninteractive"}
-	_ = command(t, dir, env, "apt-get", "update", "-q").Run() // one list that can't be read is no reason to give up
-	run(t, dir, env, "apt-get", append([]string{"install", "-q", "-y", "--no-install-recommends", "-o", "DPkg::Lock::Timeout=300"}, packages...)...)
-	run(t, dir, nil, argv[0], argv[1:]...)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/cli"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/conformance"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // snippet is a block of code of the documentation, with what the comment before
@@ -96,6 +97,7 @@ func goSnippet(t *testing.T, file string, here bool) string {
 // the receivers to be copied pass the whole kit, and the programs about the
 // official packages show what they claim.
 func TestDocumentedPrograms(t *testing.T) {
+	testkit.Needs(t, "Python, Node.js and the network")
 	t.Parallel()
 	for _, s := range snippets(t) {
 		kind, _, _ := strings.Cut(s.test, " ")
@@ -137,9 +139,7 @@ func asSurehook() {
 // The page's commands run one after the other, as a reader would type them.
 func TestDocumentedCommands(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("curl"); err != nil {
-		need(t, ".", []string{"curl", "--version"}, "curl")
-	}
+	testkit.Program(t, "curl")
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

@@ -2,7 +2,6 @@ package receivers
 
 import (
 	"bytes"
-	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -16,6 +15,8 @@ import (
 	"time"
 
 	"github.com/gofrs/flock"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // What the examples need is installed once, under bin/, and found there by every
@@ -63,8 +64,9 @@ func built(t *testing.T, name string, from []string, fill func(dir string)) stri
 // and the documentation need.
 func python(t *testing.T) string {
 	t.Helper()
+	interpreter := testkit.Python(t)
 	dir := built(t, "python", []string{"python/requirements.txt"}, func(dir string) {
-		need(t, dir, []string{"python3", "-m", "venv", "."}, "python3", "python3-venv")
+		run(t, dir, interpreter, "-m", "venv", ".")
 		run(t, dir, filepath.Join(dir, "bin/python"), "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--requirement", absolute(t, "python/requirements.txt"))
 	})
 	return filepath.Join(dir, "bin/python")
@@ -73,13 +75,13 @@ func python(t *testing.T) string {
 // node gives a folder in which the TypeScript programs run.
 func node(t *testing.T) string {
 	t.Helper()
+	npm := testkit.Program(t, "npm")
 	files := []string{"typescript/package.json", "typescript/package-lock.json"}
 	return built(t, "node", files, func(dir string) {
 		for _, f := range files {
 			copied(t, f, filepath.Join(dir, filepath.Base(f)))
 		}
-		need(t, dir, []string{"npm", "--version"}, "nodejs", "npm")
-		run(t, dir, "npm", "ci", "--no-audit", "--no-fund", "--loglevel=error")
+		run(t, dir, npm, "ci", "--no-audit", "--no-fund", "--loglevel=error")
 	})
 }
 
@@ -113,6 +115,7 @@ var goFolder string // of goPrograms, once it was asked
 
 func goProgram(t *testing.T, name string) string {
 	t.Helper()
+	testkit.Needs(t, "the network, to download web frameworks")
 	dir, err := goPrograms()
 	if err != nil {
 		t.Fatal(err)
@@ -162,29 +165,4 @@ func run(t *testing.T, dir, name string, args ...string) string {
 		t.Fatalf("%s %s: %v\n%s%s", name, strings.Join(args, " "), err, out, stderr.String())
 	}
 	return string(out)
-}
-
-// need runs a command. When it can't, and this is root on a system with apt-get,
-// the packages are installed, and it is run again; else the test fails.
-func need(t *testing.T, dir string, argv []string, packages ...string) {
-	t.Helper()
-	ctx := context.WithoutCancel(t.Context())
-	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
-	cmd.Dir = dir
-	out, missing := cmd.CombinedOutput()
-	if missing == nil {
-		return
-	}
-	if _, err := exec.LookPath("apt-get"); err != nil || os.Geteuid() != 0 {
-		t.Fatalf("%s: %v: install %s\n%s", strings.Join(argv, " "), missing, strings.Join(packages, " and "), out)
-	}
-	lock := flock.New(filepath.Join(os.TempDir(), "surehook-examples-install.lock"))
-	if _, err := lock.TryLockContext(ctx, 100*time.Millisecond); err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = lock.Close() }()
-	_ = exec.CommandContext(ctx, "apt-get", "update", "-q").Run() // one list that can't be read is no reason to give up
-	args := append([]string{"DEBIAN_FRONTEND=noninteractive", "apt-get", "install", "-q", "-y", "--no-install-recommends", "-o", "DPkg::Lock::Timeout=300"}, packages...)
-	run(t, dir, "env", args...)
-	run(t, dir, argv[0], argv[1:]...)
 }

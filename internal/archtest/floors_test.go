@@ -68,7 +68,7 @@ var siblings = map[string]string{
 
 // exempt packages may import anything of the module, and nothing on a floor
 // may import them: they measure, test or show.
-var exempt = []string{"bench", "internal/receivertest", "internal/pgserver", "internal/archtest", "internal/upgradetest", "examples", "deploy", "docs", "internal/tools"}
+var exempt = []string{"bench", "internal/receivertest", "internal/pgserver", "internal/testkit", "internal/archtest", "internal/upgradetest", "examples", "deploy", "docs", "scripts", "internal/tools"}
 
 // pure packages use the standard library and each other alone, so that a
 // receiver who imports them gets nothing else.

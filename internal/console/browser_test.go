@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -18,46 +17,28 @@ import (
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
-// chromium is the one browser of these tests: Debian's package, installed where it
-// is missing.
-var chromium = sync.OnceValues(func() (string, error) {
-	names := []string{"chromium", "chromium-browser", "google-chrome"}
-	find := func() string {
-		for _, n := range names {
-			if path, err := exec.LookPath(n); err == nil {
-				return path
-			}
-		}
-		return ""
-	}
-	if path := find(); path != "" {
-		return path, nil
-	}
-	apt, err := exec.LookPath("apt-get")
-	if err != nil || os.Geteuid() != 0 {
-		return "", fmt.Errorf("there is no chromium: install the package (apt-get install chromium)")
-	}
-	for _, args := range [][]string{{"update", "-qq"}, {"install", "-qq", "--no-install-recommends", "-o", "DPkg::Lock::Timeout=600", "chromium"}} {
-		cmd := exec.Command(apt, append([]string{"-y"}, args...)...)
-		cmd.Env = append(os.Environ(), "DEBIAN_FRONTEND=noninteractive")
-		if out, err := cmd.CombinedOutput(); err != nil && args[0] == "install" {
-			return "", fmt.Errorf("apt-get install chromium: %w\n%s", err, out)
-		}
-	}
-	if path := find(); path != "" {
-		return path, nil
-	}
-	return "", fmt.Errorf("the package chromium holds no browser")
-})
+// chromium is the browser's process, shared by all tests of this binary.
+var chromium struct {
+	once sync.Once
+	ctx  context.Context
+	err  error
+}
 
-// running is the browser's process, shared by all tests of this binary.
-var running = sync.OnceValues(func() (context.Context, error) {
-	path, err := chromium()
-	if err != nil {
-		return nil, err
+func sharedBrowser(t testing.TB) context.Context {
+	t.Helper()
+	path := testkit.Program(t, "chromium", "chromium-browser", "google-chrome")
+	chromium.once.Do(func() { chromium.ctx, chromium.err = startBrowser(path) })
+	if chromium.err != nil {
+		t.Fatal(chromium.err)
 	}
+	return chromium.ctx
+}
+
+func startBrowser(path string) (context.Context, error) {
 	opts := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU,
 		chromedp.Flag("disable-background-networking", true), chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-domain-reliability", true),
 		chromedp.Flag("ignore-certificate-errors-spki-list", certificate()),
@@ -70,7 +51,7 @@ var running = sync.OnceValues(func() (context.Context, error) {
 		stop()
 	})
 	return ctx, chromedp.Do(ctx)
-})
+}
 
 // tab is a window of the browser with cookies of its own.
 type tab struct {
@@ -84,11 +65,7 @@ type tab struct {
 
 func (s *site) tab(t testing.TB) *tab {
 	t.Helper()
-	parent, err := running()
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := chromedp.NewContext(parent, chromedp.WithNewBrowserContext())
+	ctx, cancel := chromedp.NewContext(sharedBrowser(t), chromedp.WithNewBrowserContext())
 	ctx, stop := context.WithTimeout(ctx, 3*time.Minute)
 	t.Cleanup(func() {
 		stop()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook/internal/console"
 	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // Who has to register the URL that a redirect leads to reads it on the page.
@@ -64,6 +65,7 @@ func TestFinalActionsAsk(t *testing.T) {
 // What a page without anything on it says to type does what it says, on a server that is
 // as new as its reader.
 func TestCommandsOfEmptyPages(t *testing.T) {
+	testkit.Program(t, "curl")
 	for page, then := range map[string]string{"events": "order.paid", "sentinels": "github:octocat/hello-world#7", "sessions": "agent-1"} {
 		s := lite(t)
 		b := s.signIn(adminKey)

@@ -12,15 +12,14 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // nodeReceiver starts testdata/receiver.js and returns its URL. The path is the
 // number of renegotiations to request.
 func nodeReceiver(t *testing.T, ca *authority) string {
 	t.Helper()
-	if _, err := exec.LookPath("node"); err != nil {
-		t.Skip("node is not installed")
-	}
+	node := testkit.Program(t, "node")
 	check := func(err error) {
 		if err != nil {
 			t.Fatal(err)
@@ -29,7 +28,7 @@ func nodeReceiver(t *testing.T, ca *authority) string {
 	cert := ca.issue(t, time.Now().Add(time.Hour), "localhost")
 	key, err := x509.MarshalPKCS8PrivateKey(cert.PrivateKey)
 	check(err)
-	cmd := exec.Command("node", "testdata/receiver.js")
+	cmd := exec.Command(node, "testdata/receiver.js")
 	cmd.Stderr = os.Stderr
 	cmd.Env = append(os.Environ(), fmt.Sprintf("PEM=%s%s",
 		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Certificate[0]}),

@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/move"
 	"github.com/surehook/surehook/internal/pgserver"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
 )
@@ -29,6 +30,7 @@ func bulk() int {
 
 // A move, whole and cut off anywhere, brings the same.
 func TestMove(t *testing.T) {
+	testkit.Needs(t, "PostgreSQL")
 	f := fill(t, bulk())
 	whole := pgserver.Database(t)
 	want, err := try(t.Context(), f.path, whole, nil, nil)

@@ -83,7 +83,7 @@ func find(places []string) (string, error) {
 
 // advice says how to get a server here.
 func advice() string {
-	how := "install the package postgresql (Debian, Ubuntu: `apt-get install postgresql`; Fedora: `dnf install postgresql-server`; Alpine: `apk add postgresql`)"
+	how := "install the package postgresql (Debian, Ubuntu: `scripts/install-test-deps.sh`; Fedora: `dnf install postgresql-server`; Alpine: `apk add postgresql`)"
 	switch runtime.GOOS {
 	case "darwin":
 		how = "install it with `brew install postgresql@17`"

@@ -15,6 +15,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"go.uber.org/goleak"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 func TestMain(m *testing.M) {
@@ -29,9 +31,7 @@ var fast = map[string]string{"fsync": "off"}
 
 func start(t *testing.T, cfg Config) *Server {
 	t.Helper()
-	if err := Install(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Needs(t, "PostgreSQL")
 	s, err := Start(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -238,6 +238,7 @@ func TestTakenPort(t *testing.T) {
 }
 
 func TestRefusedStarts(t *testing.T) {
+	testkit.Needs(t, "PostgreSQL")
 	t.Parallel()
 	dir := t.TempDir()
 	if err := os.Chmod(filepath.Dir(dir), 0o755); err != nil {

@@ -13,29 +13,18 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 const poolerPlace = "/usr/sbin/pgbouncer" // where Debian's package puts it, off many a PATH
 
-func findPooler() (string, error) {
-	for _, name := range []string{"pgbouncer", poolerPlace} {
-		if path, err := exec.LookPath(name); err == nil {
-			return path, nil
-		}
-	}
-	return "", errors.New("pgserver: pgbouncer is needed: install the package pgbouncer")
-}
-
 // Pooler runs pgbouncer before a server, in transaction mode and without
 // prepared statements, as it came before version 1.21. It gives the DSN that
-// leads through it to the same database. Where pgbouncer is missing, it is
-// installed, or the test fails. It ends with the test.
+// leads through it to the same database. It ends with the test.
 func Pooler(t testing.TB, dsn string) string {
 	t.Helper()
-	var path string
-	if err := installed(context.Background(), "pgbouncer", func() (err error) { path, err = findPooler(); return err }); err != nil {
-		t.Fatal(err)
-	}
+	path := testkit.Program(t, "pgbouncer", poolerPlace)
 	to, err := url.Parse(dsn)
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // Env names a server that runs already, as a DSN of a user who may create
@@ -34,12 +36,13 @@ var (
 // Shared is the one server of this test binary, started at the first call, or
 // the one that Env names. It forgoes fsync and whole pages in its log, and lives
 // in memory where there is room, since no test can pull the plug of the machine;
-// what it does at a commit is as always. Where PostgreSQL is missing, it is
-// installed, or the test fails; it is never skipped.
+// what it does at a commit is as always. The test is skipped with -short (see
+// testkit.Minimal); otherwise it fails if PostgreSQL is missing.
 //
 // Tests share it: one that stops or kills a server starts its own.
 func Shared(t testing.TB) *Server {
 	t.Helper()
+	testkit.Needs(t, "PostgreSQL")
 	s, err := theOne()
 	if err != nil {
 		t.Fatal(err)
@@ -65,9 +68,6 @@ func startShared(ctx context.Context, dsn string) (*Server, error) {
 	if dsn != "" {
 		return external(dsn)
 	}
-	if err := Install(ctx); err != nil {
-		return nil, err
-	}
 	return Start(ctx, Config{Dir: memory(), Settings: map[string]string{"fsync": "off", "full_page_writes": "off", "max_connections": "200"}})
 }
 
@@ -85,6 +85,7 @@ func external(dsn string) (*Server, error) {
 // ends, it is dropped, whoever is still connected.
 func Database(t testing.TB) string {
 	t.Helper()
+	testkit.Needs(t, "PostgreSQL")
 	dsn, drop, err := Fresh()
 	if err != nil {
 		t.Fatal(err)

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 func TestDatabase(t *testing.T) {
@@ -129,9 +131,7 @@ func beOrphaned() {
 // too.
 func TestOrphanedServerEnds(t *testing.T) {
 	t.Parallel()
-	if err := Install(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Needs(t, "PostgreSQL")
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
 	cmd.Env = append(os.Environ(), orphan+"=1")
 	out, err := cmd.StdoutPipe()

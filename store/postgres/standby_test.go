@@ -9,14 +9,13 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/pgserver"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // own starts a server for one test, which may change and stop it.
 func own(t *testing.T) *pgserver.Server {
 	t.Helper()
-	if err := pgserver.Install(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Needs(t, "PostgreSQL")
 	pg, err := pgserver.Start(t.Context(), pgserver.Config{Settings: map[string]string{"fsync": "off"}})
 	if err != nil {
 		t.Fatal(err)

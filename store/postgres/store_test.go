@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"flag"
 	"os"
 	"strconv"
 	"testing"
@@ -11,10 +12,24 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/pgserver"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/store/storetest"
 )
 
-func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if testkit.Minimal() {
+		// The examples need PostgreSQL, and an example cannot skip itself.
+		skip, pattern := flag.Lookup("test.skip").Value, "^Example"
+		if skip.String() != "" {
+			pattern += "|" + skip.String()
+		}
+		if err := skip.Set(pattern); err != nil {
+			panic(err)
+		}
+	}
+	os.Exit(pgserver.Main(m))
+}
 
 func TestStore(t *testing.T) {
 	if os.Getenv("SUREHOOK_PROOF") != "full" {
