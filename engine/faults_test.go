@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // faulty is a store whose calls fail where the test says so, before they did
@@ -124,6 +125,7 @@ func flawed(t *testing.T, change ...func(*engine.Options)) (*bed, *faulty) {
 // Every n-th call of each kind fails, in each of the ways that a store can, and
 // what was accepted arrives all the same.
 func TestFaultsOfTheStoreLoseNothing(t *testing.T) {
+	testkit.Slow(t)
 	for _, code := range []surehook.ErrorCode{surehook.Unavailable, surehook.Internal} {
 		for _, call := range []string{"append", "record", "claim", "changes", "outbox", "end"} {
 			t.Run(string(code)+" "+call, func(t *testing.T) {

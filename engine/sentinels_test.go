@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 const sentinelSecret = "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3"
@@ -271,6 +272,7 @@ func TestSentinelCountOnNodes(t *testing.T) {
 
 // A callback has 10 s for its challenge, and nothing is kept of one that fails.
 func TestSentinelChallengeTimeout(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := start(t)
 	r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Hang: true} })

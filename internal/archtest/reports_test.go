@@ -49,7 +49,9 @@ func (r reportRow) missing(code string) string {
 			return "there is no " + n[1]
 		}
 	}
-	if len(names) > 0 && !regexp.MustCompile(`\b`+r.id+`\b`).MatchString(code) {
+	// Start just before the first occurrence: the regexp is slow on megabytes of code.
+	start := max(0, strings.Index(code, r.id)-1)
+	if len(names) > 0 && !regexp.MustCompile(`\b`+r.id+`\b`).MatchString(code[start:]) {
 		return "no test is named by it"
 	}
 	return ""

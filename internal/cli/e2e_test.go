@@ -18,6 +18,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // run runs a command in this process.
@@ -52,6 +54,7 @@ func TestDemo(t *testing.T) {
 }
 
 func TestDemoTakesEventsOfOnesOwn(t *testing.T) {
+	testkit.Slow(t)
 	lines := `{"any":"thing", "n": 1e400}` + "\n\n" + `{"type":"order.paid","data":[1,2 , 3]}` + "\n\"text\"\n"
 	code, out, errs := run(t, nil, lines, "demo", "--json", "--events", "-")
 	if code != 0 || errs != "" {
@@ -75,6 +78,7 @@ func TestDemoTakesEventsOfOnesOwn(t *testing.T) {
 
 // A demo that is kept has a console to look at, until it is interrupted.
 func TestDemoKeeps(t *testing.T) {
+	testkit.Slow(t)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	var out journal

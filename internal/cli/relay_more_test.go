@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // write puts a whole configuration in place.
@@ -167,6 +168,7 @@ func TestRelayHangupWhileDraining(t *testing.T) {
 
 // What waits for a subscriber that never answers is in the store, not in memory.
 func TestRelayMemoryUnderABacklog(t *testing.T) {
+	testkit.Slow(t)
 	if runtime.GOOS != "linux" {
 		t.Skip("reads /proc")
 	}

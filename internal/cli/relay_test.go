@@ -19,6 +19,7 @@ import (
 
 	"github.com/surehook/surehook/internal/pgserver"
 	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // relayBed is a relay's surroundings: its file, its log, and the secrets.
@@ -256,6 +257,7 @@ func stores(t *testing.T, f func(t *testing.T, b *relayBed)) {
 // Whatever was read arrives exactly where the filters say, though the relay is
 // killed twice, one subscriber never answers, and another fails at first.
 func TestRelayLosesNothing(t *testing.T) {
+	testkit.Slow(t)
 	stores(t, func(t *testing.T, b *relayBed) {
 		all := receivertest.New(t, nil)
 		high := receivertest.New(t, func(n int, _ receivertest.Request) receivertest.Answer {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/egress"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // holding makes endpoint 1 one that is held while on is set.
@@ -78,6 +79,7 @@ func TestHoldingEmptiesTheQueue(t *testing.T) {
 
 // What leaves its window while it is held ends, within a minute.
 func TestHeldRowsExpire(t *testing.T) {
+	testkit.Slow(t)
 	var on atomic.Bool
 	on.Store(true)
 	bubble(t, func(k *desk) {

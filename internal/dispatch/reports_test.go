@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/dispatch/breaker"
 	"github.com/surehook/surehook/internal/egress"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // spent adds up what the rows that are left have tried, and counts those that died.
@@ -86,6 +87,7 @@ func TestG11_AnOutageOfOursBuriesNothing(t *testing.T) {
 // I-10: a receiver that is away for a week, with ten events each hour, leaves
 // nothing behind in memory.
 func TestI10_AWeekWithoutAReceiver(t *testing.T) {
+	testkit.Slow(t)
 	const limit, size = 64 << 10, 4 << 10
 	bubble(t, func(k *desk) {
 		k.endpoint(1, func(e *surehook.Endpoint) { e.Limits = surehook.Limits{} })
