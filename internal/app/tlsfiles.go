@@ -83,7 +83,7 @@ func (a *App) startServerTLS(cfg config.Config) error {
 	a.tls = &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"},
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return current.Load(), nil }}
 	return a.watchTLS(func() error {
-		cert, err := loadKeyPair(cfg.TLSCert, cfg.TLSKey)
+		cert, err := a.loadKeyPair(cfg.TLSCert, cfg.TLSKey, current.Load() != nil)
 		if err != nil {
 			return fmt.Errorf("tls-cert: %w", err)
 		}
@@ -143,7 +143,7 @@ func (a *App) newEngine(cfg config.Config, options engine.Options, adjust func(*
 		return err
 	}
 	loadCertificate := func() error {
-		cert, err := loadKeyPair(cfg.ClientCert, cfg.ClientKey)
+		cert, err := a.loadKeyPair(cfg.ClientCert, cfg.ClientKey, d.certificates != nil)
 		if err != nil {
 			return fmt.Errorf("client-cert: %w", err)
 		}
@@ -166,7 +166,9 @@ func (a *App) newEngine(cfg config.Config, options engine.Options, adjust func(*
 
 const maxPEMFile = 16 << 20
 
-func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+// loadKeyPair refuses an expired certificate as a replacement. At startup it only
+// warns, so that deliveries which do not need the certificate continue.
+func (a *App) loadKeyPair(certFile, keyFile string, replacement bool) (tls.Certificate, error) {
 	cert, err := textfile.Read(certFile, maxPEMFile)
 	if err != nil {
 		return tls.Certificate{}, err
@@ -175,7 +177,15 @@ func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	return tls.X509KeyPair(cert, key)
+	pair, err := tls.X509KeyPair(cert, key)
+	if err != nil || pair.Leaf == nil || time.Now().Before(pair.Leaf.NotAfter) {
+		return pair, err
+	}
+	if replacement {
+		return tls.Certificate{}, fmt.Errorf("%s expired at %s", certFile, pair.Leaf.NotAfter.Format(time.RFC3339))
+	}
+	a.log.Warn("the TLS certificate has expired; renew it", "file", certFile, "expired_at", pair.Leaf.NotAfter)
+	return pair, nil
 }
 
 // rootCAs are the authorities to trust; nil: the system's alone.

@@ -32,10 +32,14 @@ import (
 
 // writeCertificate writes a self-signed certificate and its key to one file.
 func writeCertificate(t *testing.T, path, name string, trusted *x509.CertPool) {
+	writeCertificateUntil(t, path, name, trusted, time.Now().Add(time.Hour))
+}
+
+func writeCertificateUntil(t *testing.T, path, name string, trusted *x509.CertPool, expiry time.Time) {
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	requireNoError(t, err)
 	template := &x509.Certificate{Subject: pkix.Name{CommonName: name}, IPAddresses: []net.IP{{127, 0, 0, 1}},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour)}
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: expiry}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
 	requireNoError(t, err)
 	key, err := x509.MarshalPKCS8PrivateKey(private)
@@ -104,6 +108,12 @@ func TestReplacedTLSFilesAreUsedAndUnusableOnesIgnored(t *testing.T) {
 	awaitCondition(t, "the failure is logged", func() bool {
 		logged, _ := os.ReadFile(log.Name())
 		return bytes.Contains(logged, []byte("tls-cert: ")) && bytes.Contains(logged, []byte("client-cert: "))
+	})
+	writeCertificateUntil(t, pair, "expired", trusted, time.Now().Add(-time.Minute))
+	requireNoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
+	awaitCondition(t, "both uses of the expired certificate are refused", func() bool {
+		logged, _ := os.ReadFile(log.Name())
+		return bytes.Count(logged, []byte(" expired at ")) >= 2
 	})
 	if !presents("second")() {
 		t.Error("the previous certificate is no longer in use")
