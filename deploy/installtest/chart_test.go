@@ -44,17 +44,21 @@ func TestChartLints(t *testing.T) {
 
 func TestChartRefusesUnsafeValues(t *testing.T) {
 	for values, want := range map[string]string{
-		"replicaCount=2":                       "SQLite supports only one replica",
-		"replicaCount=two":                     "replicaCount",
-		"replicas=2":                           "replicas",
-		"image.tag=":                           "image.tag are required",
-		"keys.existingSecret=":                 "keys.existingSecret is required",
-		"ingress.enabled=true":                 "ingress.host is required",
-		"shutdownGraceSeconds=601":             "shutdownGraceSeconds",
-		"settings.data=/tmp":                   "use persistence",
-		"settings.database=dbname":             "use database.existingSecret",
-		"settings.master-key-file=/other":      "use keys.existingSecret",
-		"extraEnv[0].name=SUREHOOK_MASTER_KEY": "use keys.existingSecret",
+		"replicaCount=2":                                        "SQLite supports only one replica",
+		"replicaCount=two":                                      "replicaCount",
+		"persistence.size=10GB":                                 "size",
+		"ingress.host=https://a.example":                        "host",
+		"settings.gh-command=false":                             "gh-command",
+		"settings.console-listen=:9000":                         "use service.port",
+		"replicas=2":                                            "replicas",
+		"image.tag=":                                            "image.tag are required",
+		"keys.existingSecret=":                                  "keys.existingSecret is required",
+		"ingress.enabled=true":                                  "ingress.host is required",
+		"shutdownGraceSeconds=601":                              "shutdownGraceSeconds",
+		"settings.data=/tmp":                                    "use persistence",
+		"settings.database=dbname":                              "use database.existingSecret",
+		"settings.master-key-file=/other":                       "use keys.existingSecret",
+		"extraEnv[0].name=SUREHOOK_MASTER_KEY":                  "use keys.existingSecret",
 		"serviceMonitor.enabled=true,settings.metrics-auth=key": "serviceMonitor.existingSecret is required",
 	} {
 		_, err := helm("template", values)

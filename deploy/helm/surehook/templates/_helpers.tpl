@@ -19,6 +19,9 @@ labels:
 {{- define "surehook.config" -}}
 {{- $settings := deepCopy (.Values.settings | default dict) }}
 {{- $_ := set $settings "shutdown-grace" (printf "%ds" (int .Values.shutdownGraceSeconds)) }}
+{{- if and .Values.database.existingSecret (not (hasKey $settings "database-wait")) }}
+  {{- $_ = set $settings "database-wait" (printf "%ds" (min (int .Values.startupTimeoutSeconds) 86400)) }}
+{{- end }}
 {{- with .Values.ingress }}
   {{- if and .enabled .tlsSecret (not (hasPrefix "*" .host)) (not (hasKey $settings "public-url")) }}
     {{- $_ = set $settings "public-url" (printf "https://%s" .host) }}

@@ -23,6 +23,7 @@
   "database" "database.existingSecret"
   "data" "persistence"
   "listen" "service.port"
+  "console-listen" "service.port"
   "config" "settings"
   "shutdown-grace" "shutdownGraceSeconds"
   "tls-cert" "ingress.tlsSecret"
