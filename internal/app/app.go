@@ -238,7 +238,7 @@ func (a *App) firstKey(ctx context.Context, e *engine.Engine, cfg config.Config,
 		return err
 	}
 	if a.AdminKey = shown; shown == "" {
-		opt.Notice("The first admin key is the one in SUREHOOK_ADMIN_KEY; from now on it is needed no longer.")
+		opt.Notice("The first admin key is the one in SUREHOOK_ADMIN_KEY; later starts ignore that variable.")
 		return nil
 	}
 	opt.Notice("The first admin key, shown this once: " + shown)

@@ -91,6 +91,8 @@ type cmd struct {
 	out  *output
 	json bool
 	url  string
+
+	configFile string // --config of the offline commands
 }
 
 // Main runs one command and gives its exit code.

@@ -104,6 +104,9 @@ func probeHealth(ctx context.Context, target *url.URL, ownListener bool) error {
 		return errors.Unwrap(err) // always a *url.Error, whose URL may hold a secret
 	}
 	defer res.Body.Close()
+	if res.StatusCode >= 300 && res.StatusCode < 500 {
+		return fmt.Errorf("HTTP status %d; check whether the server uses HTTPS, and that the path ends in /readyz", res.StatusCode)
+	}
 	if res.StatusCode != http.StatusOK {
 		return fmt.Errorf("HTTP status %d", res.StatusCode)
 	}

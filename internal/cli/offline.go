@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,7 @@ func (c *cmd) bar(what string) (show func(done, total int), end func()) {
 
 // dataFlags are the settings that tools on files share with the server.
 func (c *cmd) dataFlags(cc *cobra.Command, data, keyFile *string) {
+	cc.Flags().StringVar(&c.configFile, "config", "", "the server's configuration file [SUREHOOK_CONFIG]")
 	cc.Flags().StringVar(data, "data", "", "data directory of the server [SUREHOOK_DATA]")
 	if keyFile != nil {
 		cc.Flags().StringVar(keyFile, "master-key-file", "", "the server's key file [SUREHOOK_MASTER_KEY_FILE]")
@@ -55,7 +57,7 @@ func (c *cmd) dataConfig(data, keyFile string) (config.Config, error) {
 	if keyFile != "" {
 		environ = append(environ[:len(environ):len(environ)], "SUREHOOK_MASTER_KEY_FILE="+keyFile)
 	}
-	cfg, err := config.Load(config.Source{File: c.env.getenv("SUREHOOK_CONFIG"), Environ: environ, Warn: c.warn})
+	cfg, err := config.Load(config.Source{File: cmp.Or(c.configFile, c.env.getenv("SUREHOOK_CONFIG")), Environ: environ, Warn: c.warn})
 	if err != nil {
 		return cfg, fail(exitUsage, "", "%w", err)
 	}

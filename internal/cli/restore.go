@@ -46,7 +46,7 @@ their ids.`,
 }
 
 func (c *cmd) restore(ctx context.Context, data, from string, force bool) error {
-	cfg, err := c.fileConfig(data, "psql, with what pg_dump --schema=%s wrote")
+	cfg, err := c.fileConfig(data, "pg_restore with a backup from pg_dump --format=custom --schema=%s")
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ const checkText = "surehook"
 
 // ErrOtherKey says that the store's secrets were sealed under a key that the ring lacks.
 var ErrOtherKey = errors.New("the master key isn't the one that sealed this store's secrets: give the one that goes with it, the same on every node; " +
+	"if the key was replaced with --master-key-lost, list both keys, one per line; " +
 	"if it is lost, start once with --master-key-lost and rotate the secret of every webhook, and set its URL and headers again if they held credentials")
 
 // Check compares the ring with the store's mark, which it makes at first use and
