@@ -97,5 +97,9 @@ lint-new: lint-install ## lint the code added since LINT_BASE, tests included
 	  echo "lint-new needs commit $(LINT_BASE): run 'git fetch --unshallow', or set LINT_BASE"; exit 1; \
 	fi
 
+.PHONY: docs
+docs: ## regenerate the reference tables in docs/
+	SUREHOOK_UPDATE_DOCS=1 $(GO) test -count=1 -p 1 -run 'AreDocumented$$' ./internal/...
+
 clean: ## remove what was built
 	rm -rf bin dist artifacts
