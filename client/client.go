@@ -83,7 +83,7 @@ type Details struct {
 func (p *Problem) Error() string {
 	s := p.Detail
 	if s == "" {
-		s = fmt.Sprintf("the server answered %d", p.Status)
+		s = fmt.Sprintf("the server responded with %d", p.Status)
 	}
 	if p.RequestID != "" && p.Status >= 500 {
 		s += " (request " + p.RequestID + ")"
@@ -119,7 +119,7 @@ func (e *AnswerError) Error() string {
 	if errors.Is(e.Cause, errWebPage) {
 		return e.Host + " returned " + e.Cause.Error()
 	}
-	return "the answer of " + e.Host + " isn't what this version of the client knows"
+	return "the response from " + e.Host + " has an unexpected format; check that the client and server versions match"
 }
 
 func (e *AnswerError) Unwrap() error { return e.Cause }
@@ -178,7 +178,7 @@ func (c *Client) once(ctx context.Context, r request, out any) error {
 	}
 	req, err := http.NewRequestWithContext(ctx, r.method, target, body)
 	if err != nil {
-		return errors.New("the request can't be made: check the ids given")
+		return errors.New("cannot build the request; check the IDs")
 	}
 	req.Header.Set("Authorization", "Bearer "+c.key)
 	req.Header.Set("User-Agent", c.agent)
@@ -196,7 +196,7 @@ func (c *Client) once(ctx context.Context, r request, out any) error {
 	raw, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer))
 	switch {
 	case err != nil:
-		return &ReachError{Host: c.base.Host, Cause: fmt.Errorf("the answer broke off: %w", err)}
+		return &ReachError{Host: c.base.Host, Cause: fmt.Errorf("the response was interrupted: %w", err)}
 	case res.StatusCode >= 300:
 		return problem(res, raw)
 	case strings.HasPrefix(res.Header.Get("Content-Type"), "text/html") && len(raw) > 0 && !json.Valid(raw):
@@ -222,7 +222,7 @@ func unwrapURL(err error) error {
 func problem(res *http.Response, raw []byte) error {
 	p := &Problem{}
 	if err := json.Unmarshal(raw, p); err != nil || p.Code == "" {
-		p = &Problem{Detail: "the server answered " + res.Status + ", and not as Surehook does; check the URL"}
+		p = &Problem{Detail: "the server responded with " + res.Status + ", which is not a Surehook response; check the URL"}
 	}
 	p.Status = res.StatusCode
 	if s, err := strconv.Atoi(res.Header.Get("Retry-After")); err == nil {

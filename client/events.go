@@ -73,7 +73,7 @@ func (e Event) encode() ([]byte, error) {
 		e.ID = newID()
 	}
 	if len(bytes.TrimSpace(data)) == 0 {
-		return nil, errors.New("an event needs data: any JSON value")
+		return nil, errors.New("event data is required; it can be any JSON value")
 	}
 	head, err := encode(e)
 	if err != nil {

@@ -62,7 +62,7 @@ func (c *Client) PublishLines(ctx context.Context, r io.Reader, done func([]Line
 	for n := 1; ; n++ {
 		raw, fits, err := readLine(in)
 		if err != nil && !errors.Is(err, io.EOF) {
-			return errors.Join(flush(), fmt.Errorf("line %d can't be read: %w", n, err))
+			return errors.Join(flush(), fmt.Errorf("cannot read line %d: %w", n, err))
 		}
 		if raw = bytes.TrimSpace(raw); len(raw) > 0 {
 			if len(batch) == linesBatch || size+len(raw) > linesBytes {
@@ -70,7 +70,7 @@ func (c *Client) PublishLines(ctx context.Context, r io.Reader, done func([]Line
 					return err
 				}
 			}
-			q := queued{n: n, bad: fmt.Errorf("it is over %d MiB long", maxLine>>20)}
+			q := queued{n: n, bad: fmt.Errorf("the line is longer than %d MiB", maxLine>>20)}
 			if fits {
 				q.event, q.bad = ParseEvent(raw)
 				if q.event.ID == "" {
@@ -139,7 +139,7 @@ func (c *Client) publishAll(ctx context.Context, events []Event) ([]BatchResult,
 	p, ok := errors.AsType[*Problem](err)
 	switch {
 	case err == nil && len(results) != len(events):
-		return nil, errors.New("the server answered for another number of events")
+		return nil, errors.New("the server returned the wrong number of results")
 	case err == nil:
 		for i := range results {
 			results[i].Error.alone(i)
@@ -178,7 +178,7 @@ func (e *BatchError) alone(i int) {
 func ParseEvent(raw []byte) (Event, error) {
 	var e Event
 	if bad, ok := errors.AsType[*JSONError](CheckJSON(raw)); ok {
-		return e, fmt.Errorf("it isn't valid JSON at column %d: %s", bad.Column, bad.Reason)
+		return e, fmt.Errorf("invalid JSON at column %d: %s", bad.Column, bad.Reason)
 	}
 	dec := json.NewDecoder(bytes.NewReader(raw))
 	dec.DisallowUnknownFields()
@@ -186,7 +186,7 @@ func ParseEvent(raw []byte) (Event, error) {
 		return e, misfit(raw, err)
 	}
 	if len(e.Data) == 0 {
-		return e, errors.New("it has no data")
+		return e, errors.New("data is required")
 	}
 	e.Data = bytes.Clone(e.Data)
 	return e, nil
@@ -198,21 +198,21 @@ var eventFields = []string{"id", "type", "tenant_id", "identity_id", "owner", "s
 func misfit(raw []byte, err error) error {
 	var members map[string]json.RawMessage
 	if json.Unmarshal(raw, &members) != nil || members == nil {
-		return errors.New("it must be an object with type and data")
+		return errors.New("expected an object with type and data")
 	}
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		if !slices.ContainsFunc(eventFields, func(f string) bool { return strings.EqualFold(f, name) }) {
-			return fmt.Errorf("%q is not a field of an event; %s are", name, strings.Join(eventFields, ", "))
+			return fmt.Errorf("unknown event field %q; valid fields are %s", name, strings.Join(eventFields, ", "))
 		}
 	}
 	if t, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		want := "a text"
+		want := "a string"
 		if strings.HasPrefix(t.Field, "subjects") {
-			want = "a list of texts"
+			want = "an array of strings"
 		}
 		return fmt.Errorf("%s must be %s", t.Field, want)
 	}
-	return errors.New("it isn't an event as POST /v1/events takes it")
+	return errors.New("not a valid event; see POST /v1/events")
 }
 
 // JSONError says where text isn't one JSON value. Lines and columns count from
@@ -223,13 +223,13 @@ type JSONError struct {
 }
 
 func (e *JSONError) Error() string {
-	return fmt.Sprintf("it isn't valid JSON at line %d, column %d: %s", e.Line, e.Column, e.Reason)
+	return fmt.Sprintf("invalid JSON at line %d, column %d: %s", e.Line, e.Column, e.Reason)
 }
 
 // CheckJSON says where text isn't one JSON value in UTF-8: its error is a
 // *JSONError.
 func CheckJSON(text []byte) error {
-	at, reason := len(text), "it isn't valid UTF-8"
+	at, reason := len(text), "invalid UTF-8"
 	if utf8.Valid(text) {
 		var v json.RawMessage
 		err := json.Unmarshal(text, &v)

@@ -31,16 +31,16 @@ func TestRefusedLinesStopNothing(t *testing.T) {
 	_, c := start(t)
 	const good = `{"type":"a","data":1}`
 	for bad, why := range map[string]string{
-		`{"type":"a"}`:                           "no data",
-		`{"type":"a","data":1,"tennant_id":"x"}`: `"tennant_id" is not a field`,
-		`[]`:                                     "must be an object", `null`: "no data", `7`: "must be an object",
+		`{"type":"a"}`:                           "data is required",
+		`{"type":"a","data":1,"tennant_id":"x"}`: `unknown event field "tennant_id"`,
+		`[]`:                                     "expected an object", `null`: "data is required", `7`: "expected an object",
 		`{`: "JSON at column 2", `{"type":"a","data":1} {}`: "JSON at column 23",
 		"{\"type\":\"a\",\"data\":\"\xff\"}":                        "UTF-8",
-		`{"type":7,"data":1}`:                                       "type must be a text",
-		`{"type":"a","subjects":"x","data":1}`:                      "subjects must be a list",
+		`{"type":7,"data":1}`:                                       "type must be a string",
+		`{"type":"a","subjects":"x","data":1}`:                      "subjects must be an array",
 		`{"type":"a b","data":1}`:                                   "type: must be dotted names",
 		`{"type":"a","id":"x y","data":1}`:                          "id: ",
-		`{"type":"a","data":"` + strings.Repeat("x", 16<<20) + `"}`: "over 16 MiB",
+		`{"type":"a","data":"` + strings.Repeat("x", 16<<20) + `"}`: "longer than 16 MiB",
 		`{"type":"a","data":"` + strings.Repeat("x", 2<<20) + `"}`:  "",
 	} {
 		lines := publishLines(t, c, good+"\n\n"+bad+"\n"+good)

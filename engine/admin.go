@@ -39,7 +39,7 @@ func (e *Engine) PutTenant(ctx context.Context, t *surehook.Tenant, action strin
 
 func checkEventsDays(days int) error {
 	if days < 0 || days > surehook.MaxEventsDays {
-		return surehook.Invalid("events_days", fmt.Sprintf("must be 1 to %d, or 0 for as long as everybody's", surehook.MaxEventsDays))
+		return surehook.Invalid("events_days", fmt.Sprintf("must be 1 to %d, or 0 for the default retention", surehook.MaxEventsDays))
 	}
 	return nil
 }
@@ -134,13 +134,13 @@ func (e *Engine) CheckReplay(ctx context.Context, id string, keys []int64, path 
 		return nil, err
 	}
 	if len(keys) > MaxReplayEvents {
-		return nil, surehook.Invalid(path(MaxReplayEvents), fmt.Sprintf("more than %d events at a time", MaxReplayEvents))
+		return nil, surehook.Invalid(path(MaxReplayEvents), fmt.Sprintf("a request can have at most %d events", MaxReplayEvents))
 	}
 	for i, key := range keys {
 		ev, err := e.store.EventByKey(ctx, key)
 		switch {
 		case surehook.CodeOf(err) == surehook.NotFound:
-			return nil, surehook.Invalid(path(i), "is event_unavailable: the event left retention")
+			return nil, surehook.Invalid(path(i), "is event_unavailable: the event is past its retention period")
 		case err != nil:
 			return nil, err
 		}

@@ -10,7 +10,7 @@ func (e *Engine) Alive() error {
 	case e.stopped:
 		return surehook.Errorf(surehook.Stopping, "the engine is stopping")
 	case !e.started:
-		return surehook.Errorf(surehook.Unavailable, "the engine isn't started")
+		return surehook.Errorf(surehook.Unavailable, "the engine has not been started")
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ func (e *Engine) append(ctx context.Context, events []*surehook.Event, outbox []
 		case !errors.Is(err, surehook.ErrConfigChanged):
 			return out, wide, err
 		case try == giveUp:
-			return nil, nil, surehook.Errorf(surehook.Unavailable, "endpoints change too fast to store events; try again").WithCause(err)
+			return nil, nil, surehook.Errorf(surehook.Unavailable, "the events were not stored because endpoints kept changing; try again").WithCause(err)
 		}
 		if err := e.reload(ctx); err != nil {
 			return nil, nil, err

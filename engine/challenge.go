@@ -36,7 +36,7 @@ type ChallengeError struct {
 }
 
 func (e *ChallengeError) Error() string {
-	return "the callback wasn't verified: " + e.Reason + ": " + e.Detail
+	return "callback verification failed: " + e.Reason + ": " + e.Detail
 }
 
 // passedFor is how long a challenge that passed is good for the same principal, URL
@@ -83,7 +83,7 @@ func (e *Engine) verify(ctx context.Context, principal string, ep *surehook.Endp
 	ep.URL = t.URL()
 	secret, err := signing.ParseSecret(given)
 	if err != nil {
-		return &ChallengeError{Reason: ChallengeFailed, Detail: "the secret must be whsec_ and base64 of 24 to 64 bytes", Secret: true}
+		return &ChallengeError{Reason: ChallengeFailed, Detail: "the secret must be whsec_ followed by 24 to 64 bytes in base64", Secret: true}
 	}
 	key := passedKey(principal, ep.URL, secret.Bytes())
 	if e.passed.fresh(key, e.now()) {
@@ -138,19 +138,19 @@ func judge(res egress.Result, word string) error {
 	case res.Code == surehook.SSRFBlocked:
 		return &ChallengeError{Reason: ChallengeBlocked, Detail: res.Err}
 	case res.Code == surehook.Redirect:
-		return &ChallengeError{Reason: ChallengeBlocked, Detail: "the answer was a redirect, which is never followed"}
+		return &ChallengeError{Reason: ChallengeBlocked, Detail: "the response was a redirect, and redirects are not followed"}
 	case res.Code == surehook.Timeout, res.Code == surehook.Connect, res.Code == surehook.DNS, res.Code == surehook.TLS:
 		return &ChallengeError{Reason: ChallengeTimeout, Detail: res.Err}
 	case res.Status < 200 || res.Status > 299:
-		return &ChallengeError{Reason: ChallengeStatus, Detail: "the answer was " + strconv.Itoa(res.Status)}
+		return &ChallengeError{Reason: ChallengeStatus, Detail: "the response status was " + strconv.Itoa(res.Status)}
 	}
 	var answer map[string]any // a struct's field would take any case of its name
 	d := json.NewDecoder(bytes.NewReader(res.Body))
 	if res.Truncated || d.Decode(&answer) != nil || !errors.Is(extra(d), io.EOF) {
-		return &ChallengeError{Reason: ChallengeFailed, Detail: "the answer isn't a JSON object of at most 4 KiB"}
+		return &ChallengeError{Reason: ChallengeFailed, Detail: "the response is not a JSON object of at most 4 KiB"}
 	}
 	if said, _ := answer["challenge"].(string); subtle.ConstantTimeCompare([]byte(said), []byte(word)) != 1 {
-		return &ChallengeError{Reason: ChallengeFailed, Detail: "the answer doesn't give the challenge back"}
+		return &ChallengeError{Reason: ChallengeFailed, Detail: "the response does not echo the challenge"}
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ const maskedValue = "contains the placeholder " + credential.Hidden + ": give th
 
 func checkHeaders(h map[string]string) error {
 	if len(h) > 20 {
-		return surehook.Invalid("headers", "holds more than 20")
+		return surehook.Invalid("headers", "must have at most 20 entries")
 	}
 	seen := make(map[string]string, len(h))
 	for _, name := range slices.Sorted(maps.Keys(h)) {
@@ -31,9 +31,9 @@ func checkHeaders(h map[string]string) error {
 		case value == credential.Hidden:
 			return surehook.Invalid("headers."+name, maskedValue)
 		case dispatch.ReservedHeader(name):
-			return surehook.Invalid("headers."+name, "is set by surehook itself or belongs to the connection: leave it out")
+			return surehook.Invalid("headers."+name, "is a reserved header; remove it")
 		case seen[lower] != "":
-			return surehook.Invalid("headers."+name, "is there as "+seen[lower]+" too, and case makes no difference: keep one")
+			return surehook.Invalid("headers."+name, "duplicates "+seen[lower]+" (header names are case-insensitive); keep one")
 		}
 		seen[lower] = name
 	}
@@ -57,7 +57,7 @@ func emptyList(list []string) bool { return list != nil && len(list) == 0 }
 func checkLimits(l surehook.Limits) error {
 	switch {
 	case len(l.Waits) > 100 || slices.ContainsFunc(l.Waits, func(d time.Duration) bool { return d < time.Millisecond || d > 24*time.Hour }):
-		return surehook.Invalid("limits.waits_ms", "must be at most 100 waits of 1 ms to 24 h")
+		return surehook.Invalid("limits.waits_ms", "must be at most 100 retry delays, each from 1 ms to 24 h")
 	case l.Attempts < 0 || l.Attempts > 100:
 		return surehook.Invalid("limits.attempts", "must be 1 to 100")
 	case l.Timeout != 0 && (l.Timeout < 100*time.Millisecond || l.Timeout > time.Minute):

@@ -24,10 +24,10 @@ func (e *Engine) sealCredentials(ctx context.Context) {
 	attempt := func(ctx context.Context) bool {
 		n, err := store.SealExisting(ctx)
 		if n > 0 {
-			e.log.Info("sealed the stored credentials of endpoints", "endpoints", n)
+			e.log.Info("encrypted the stored endpoint credentials", "endpoints", n)
 		}
 		if err != nil && !errors.Is(err, previous) && ctx.Err() == nil {
-			e.log.Warn("endpoint credentials cannot be sealed yet; retrying", "error", err)
+			e.log.Warn("cannot encrypt endpoint credentials yet; retrying", "error", err)
 		}
 		previous = err
 		return err == nil

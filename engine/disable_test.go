@@ -210,7 +210,7 @@ func testNewURL(t *testing.T, b *bed) {
 	}
 	_, err := b.UpdateWebhook(t.Context(), x.ep.ID, engine.Patch{Enabled: &on}, engine.Actor{})
 	refused, ok := err.(*surehook.Error) //nolint:errorlint // as it is
-	if !ok || refused.Code != surehook.InvalidRequest || len(refused.Fields) != 1 || refused.Fields[0].Path != "enabled" || !strings.Contains(refused.Fields[0].Message, "passing test") {
+	if !ok || refused.Code != surehook.InvalidRequest || len(refused.Fields) != 1 || refused.Fields[0].Path != "enabled" || !strings.Contains(refused.Fields[0].Message, "successful test") {
 		t.Errorf("enabled without a test: %v", err)
 	}
 	if a, err := b.TestWebhook(t.Context(), x.ep.ID, engine.Actor{}); err != nil || a.Status == surehook.AttemptSucceeded {

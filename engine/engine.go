@@ -269,14 +269,14 @@ func (e *Engine) Start(ctx context.Context) error {
 	e.gate.Lock()
 	if e.started || e.stopped {
 		e.gate.Unlock()
-		return errors.New("engine: it was started before")
+		return errors.New("engine: already started")
 	}
 	e.started = true
 	e.gate.Unlock()
 	err := e.start(ctx)
 	if err != nil {
 		if stop := e.Stop(ctx); stop != nil {
-			e.log.Warn("the engine couldn't be stopped in order", "error", stop)
+			e.log.Warn("the engine did not stop cleanly", "error", stop)
 		}
 	}
 	return err
@@ -382,7 +382,7 @@ func (e *Engine) Stop(ctx context.Context) error {
 		select { // a stop without patience is no error by itself
 		case <-closed:
 		case <-time.After(time.Second):
-			err = surehook.Errorf(surehook.Unavailable, "the store didn't answer before the stop")
+			err = surehook.Errorf(surehook.Unavailable, "the store did not respond before the shutdown deadline")
 		}
 	}
 	err = errors.Join(err, e.disp.Stop(ctx))

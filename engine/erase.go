@@ -115,13 +115,13 @@ func (e *Engine) selectErasure(ctx context.Context, req EraseRequest, a *surehoo
 	case req.IDs != nil && len(req.IDs) == 0:
 		return sel, 0, surehook.Invalid("ids", "must not be empty")
 	case len(req.IDs) > MaxEraseIDs:
-		return sel, 0, surehook.Invalid("ids", fmt.Sprintf("holds more than %d", MaxEraseIDs))
+		return sel, 0, surehook.Invalid("ids", fmt.Sprintf("must have at most %d entries", MaxEraseIDs))
 	case len(req.IDs) > 0 && req.Identity != "":
-		return sel, 0, surehook.Invalid("identity_id", "can't be given together with ids")
+		return sel, 0, surehook.Invalid("identity_id", "cannot be combined with ids")
 	case len(req.IDs) > 0:
 		return e.eraseIDs(ctx, req, a)
 	case req.Identity == "" && req.Tenant == "":
-		return sel, 0, surehook.Invalid("tenant_id", "is required without ids or identity_id")
+		return sel, 0, surehook.Invalid("tenant_id", "is required unless ids or identity_id is set")
 	}
 	gone, err := e.fannedOut(ctx, sel, nil, a)
 	return sel, len(gone), err
@@ -206,7 +206,7 @@ func (e *Engine) fannedOut(ctx context.Context, sel surehook.Erasure, ids []stri
 		case <-ctx.Done():
 			return gone, ctx.Err()
 		case <-limit:
-			return gone, surehook.Errorf(surehook.Unavailable, "%d of the events wait for their fan-out and can't be erased yet: try again in a moment", n)
+			return gone, surehook.Errorf(surehook.Unavailable, "cannot erase events that are still in the outbox (%d); try again shortly", n)
 		case <-time.After(eraseLook):
 		}
 	}

@@ -24,7 +24,7 @@ func (e *Engine) fanOutLoop() {
 	for {
 		n, err := e.fanOut(fanOutRows)
 		if err != nil && e.ctx.Err() == nil {
-			e.log.Warn("the outbox couldn't be fanned out; trying again", "error", err)
+			e.log.Warn("cannot process the outbox; retrying", "error", err)
 		}
 		if err == nil && n >= fanOutRows {
 			continue
@@ -73,13 +73,13 @@ func (e *Engine) putOff(rows []surehook.OutboxEvent, out []surehook.Appended) er
 		switch code := surehook.CodeOf(a.Err); {
 		case a.Err == nil:
 		case code == surehook.Conflict: // its row is gone, and the audit log tells of it
-			e.log.Error("an event of the outbox is refused for good", "event_id", rows[i].Event.ID, "error", a.Err)
+			e.log.Error("an outbox event was permanently rejected", "event_id", rows[i].Event.ID, "error", a.Err)
 		case code == surehook.Unavailable || code == surehook.Stopping || errors.Is(a.Err, surehook.ErrConfigChanged):
 			away = a.Err
 		default:
 			wait := retry.Table(refusedRetry, rows[i].Refused+1)
 			put = append(put, surehook.PutOff{ID: rows[i].ID, Refused: rows[i].Refused, Wait: wait})
-			e.log.Error("an event of the outbox is refused; it is tried again later", "event_id", rows[i].Event.ID, "times", rows[i].Refused+1, "retry_in", wait, "error", a.Err)
+			e.log.Error("an outbox event was rejected and will be retried", "event_id", rows[i].Event.ID, "times", rows[i].Refused+1, "retry_in", wait, "error", a.Err)
 		}
 	}
 	if len(put) > 0 {

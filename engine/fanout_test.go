@@ -198,7 +198,7 @@ func testFanOutRepeated(t *testing.T, b *bed) {
 	if n := len(f.put); n > 0 {
 		t.Errorf("%d were put off", n)
 	}
-	if n := strings.Count(b.logs.String(), "couldn't be fanned out; trying again"); n != 5 {
+	if n := strings.Count(b.logs.String(), "cannot process the outbox"); n != 5 {
 		t.Errorf("%d failures were told of", n)
 	}
 }

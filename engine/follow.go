@@ -67,7 +67,7 @@ func (e *Engine) refreshed() {
 	ctx, cancel := context.WithTimeout(context.Background(), refreshLimit)
 	defer cancel()
 	if err := e.reload(ctx); err != nil {
-		e.log.Warn("the configuration couldn't be read again; trying again", "error", err)
+		e.log.Warn("cannot reload the configuration; retrying", "error", err)
 		signal(e.stale)
 	}
 }
@@ -97,7 +97,7 @@ func (e *Engine) refreshLoop() {
 			next := refreshEvery
 			ctx, cancel := context.WithTimeout(e.ctx, refreshLimit)
 			if err := e.follow(ctx); err != nil && e.ctx.Err() == nil {
-				e.log.Warn("the configuration couldn't be read; trying again", "error", err)
+				e.log.Warn("cannot load the configuration; retrying", "error", err)
 				next = refreshRetry
 			}
 			cancel()
@@ -136,7 +136,7 @@ func (e *Engine) replayLoop() {
 			return
 		case <-tick.C:
 			if err := e.resumeReplays(e.ctx, replayStale); err != nil && e.ctx.Err() == nil {
-				e.log.Warn("running replays couldn't be listed; trying again", "error", err)
+				e.log.Warn("cannot list running replays; retrying", "error", err)
 			}
 		}
 	}

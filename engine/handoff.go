@@ -63,14 +63,14 @@ func (h *handoff) put(ev *surehook.Event) {
 	}
 	if n := h.bytes.Add(size); n > handoffBytes && n > size {
 		h.bytes.Add(-size)
-		h.fail(ev, "too many bytes wait")
+		h.fail(ev, "the queue has reached its size limit")
 		return
 	}
 	select {
 	case h.queue <- *ev:
 	default:
 		h.bytes.Add(-size)
-		h.fail(ev, "too many events wait")
+		h.fail(ev, "the queue has too many events")
 	}
 }
 

@@ -168,7 +168,7 @@ func (e *Engine) trimAll() {
 	states, err := e.store.InboxStates(e.ctx)
 	if err != nil {
 		if e.ctx.Err() == nil {
-			e.log.Warn("inboxes couldn't be looked at; trying again", "error", err)
+			e.log.Warn("cannot check inboxes; retrying", "error", err)
 		}
 		return
 	}
@@ -191,7 +191,7 @@ func (e *Engine) trim(inbox int64, b *surehook.InboxBound, why surehook.Code) er
 				return nil // deleted
 			}
 			if e.ctx.Err() == nil {
-				e.log.Warn("an inbox couldn't be kept within its bound; trying again", "error", err)
+				e.log.Warn("cannot enforce an inbox limit; retrying", "error", err)
 			}
 			return err
 		}
@@ -201,7 +201,7 @@ func (e *Engine) trim(inbox int64, b *surehook.InboxBound, why surehook.Code) er
 		}
 	}
 	if total > 0 {
-		e.log.Warn("events left an inbox unread; they are dead letters", "inbox", inbox, "events", total, "reason", string(why))
+		e.log.Warn("unread inbox events became dead letters", "inbox", inbox, "events", total, "reason", string(why))
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ func (e *Engine) onDisabled(eps []*surehook.Endpoint) {
 	ctx, cancel := context.WithTimeout(context.Background(), refreshLimit)
 	defer cancel()
 	if err := e.reload(ctx); err != nil {
-		e.log.Warn("the configuration couldn't be read again; trying again", "error", err)
+		e.log.Warn("cannot reload the configuration; retrying", "error", err)
 		for _, ep := range eps {
 			e.disp.Update(ep)
 		}

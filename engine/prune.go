@@ -99,9 +99,9 @@ func (e *Engine) pruneSteps(step func() (int64, bool, error)) (total int64, err 
 
 func (e *Engine) pruned(total int64, err error, tenant string) {
 	if err != nil && e.ctx.Err() == nil {
-		e.log.Warn("events past retention couldn't be removed; trying again", "error", err)
+		e.log.Warn("cannot remove expired events; retrying", "error", err)
 	}
 	if total > 0 {
-		e.log.Info("events past retention were removed", "events", total, "tenant_id", tenant)
+		e.log.Info("removed expired events", "events", total, "tenant_id", tenant)
 	}
 }

@@ -114,9 +114,9 @@ func (e *Engine) inboxOf(ctx context.Context, id string) (inbox, error) {
 	case err != nil:
 		return inbox{}, err
 	case !ep.Pulled():
-		return inbox{}, surehook.Errorf(surehook.Conflict, "events are sent to this webhook's URL; only one with target pull can be pulled")
+		return inbox{}, surehook.Errorf(surehook.Conflict, "this endpoint delivers to a URL; only an endpoint with target pull can be pulled")
 	case ep.Inbox != ep.Key:
-		return inbox{}, surehook.Errorf(surehook.Conflict, "this webhook's events wait in the inbox of its session: pull that")
+		return inbox{}, surehook.Errorf(surehook.Conflict, "this endpoint delivers to a session's inbox; pull from the session instead")
 	}
 	return inbox{key: ep.Key, held: func() bool {
 		now := e.index.Endpoint(ep.Key)
@@ -127,7 +127,7 @@ func (e *Engine) inboxOf(ctx context.Context, id string) (inbox, error) {
 func (r *PullRequest) check() error {
 	switch {
 	case r.Cursor != "" && r.From != "":
-		return surehook.Invalid("from", "can't be given beside cursor")
+		return surehook.Invalid("from", "cannot be combined with cursor")
 	case r.Limit < 0 || r.Limit > MaxPullEvents:
 		return surehook.Invalid("limit", fmt.Sprintf("must be 1 to %d", MaxPullEvents))
 	case r.Wait < 0 || r.Wait > MaxPullWait:
@@ -309,11 +309,11 @@ func (p place) expired(key int64, got surehook.Pulled) error {
 	case p.number > got.Last || p.dropped > got.Dropped:
 		next := place{dropped: got.Dropped}
 		return &CursorError{Err: surehook.Errorf(surehook.CursorExpired,
-			"the cursor is from a later state of the store, which was restored since: go on with next_cursor, from the first event that isn't acknowledged"), Next: next.text(key)}
+			"the store was restored to a state older than this cursor; use next_cursor to continue from the first unacknowledged event"), Next: next.text(key)}
 	case p.dropped < got.Dropped:
 		next, n := place{number: p.number, dropped: got.Dropped}, got.Dropped-p.dropped
 		return &CursorError{Err: surehook.Errorf(surehook.CursorExpired,
-			"%d events left the inbox before they were acknowledged, by retention, an erasure or its bound: go on with next_cursor; they are among the dead letters as long as they are kept", n),
+			"unacknowledged events (%d) were removed from the inbox by retention, erasure or the inbox limit; continue with next_cursor, and look for them in the dead letters", n),
 			Next: next.text(key), Dropped: n}
 	}
 	return nil
@@ -340,11 +340,11 @@ func placeCheck(key int64, b []byte) []byte {
 func parsePlace(key int64, text string) (place, error) {
 	b, err := base64.RawURLEncoding.Strict().DecodeString(text)
 	if err != nil || len(b) != placeLen || b[0] != placeVersion || string(placeCheck(key, b[:17])) != string(b[17:]) {
-		return place{}, surehook.Invalid("cursor", "isn't one that this inbox gave; without one, reading goes on with the first event that isn't acknowledged")
+		return place{}, surehook.Invalid("cursor", "is not a cursor of this inbox; omit it to start from the first unacknowledged event")
 	}
 	p := place{number: int64(binary.BigEndian.Uint64(b[1:])), dropped: int64(binary.BigEndian.Uint64(b[9:]))}
 	if p.number < 0 || p.dropped < 0 {
-		return place{}, surehook.Invalid("cursor", "isn't one that this inbox gave")
+		return place{}, surehook.Invalid("cursor", "is not a cursor of this inbox")
 	}
 	return p, nil
 }

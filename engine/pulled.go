@@ -12,11 +12,11 @@ import (
 func (e *Engine) checkPulled(ctx context.Context, ep *surehook.Endpoint, w Webhook) error {
 	switch {
 	case w.URL != "":
-		return surehook.Invalid("url", "must be left out: events with target pull wait until they are pulled")
+		return surehook.Invalid("url", "must be omitted for a pull endpoint")
 	case w.Secret != "":
-		return surehook.Invalid("secret", "must be left out: what is pulled isn't signed")
+		return surehook.Invalid("secret", "must be omitted: pulled events are not signed")
 	case len(w.Urgency) > 100:
-		return surehook.Invalid("urgency", "is over 100 bytes")
+		return surehook.Invalid("urgency", "must be at most 100 bytes")
 	}
 	if err := checkUnsent(ep); err != nil || w.Session == "" {
 		return err
@@ -40,13 +40,13 @@ func checkUnsent(ep *surehook.Endpoint) error {
 	l := ep.Limits
 	switch {
 	case len(ep.Headers) > 0:
-		return surehook.Invalid("headers", "must be left out: nothing is sent to a webhook that is pulled")
+		return surehook.Invalid("headers", "must be omitted: a pull endpoint receives no requests")
 	case ep.Ordered:
-		return surehook.Invalid("ordering", "must be left out: events are pulled in order of arrival, an owner's in its sequence")
+		return surehook.Invalid("ordering", "must be omitted: events are always pulled in order")
 	case len(l.Waits) > 0 || l.MaxWait != 0 || l.Attempts != 0 || l.Timeout != 0 || l.Rate != 0 || l.Concurrency != 0:
-		return surehook.Invalid("limits", "must be left out: nothing is sent to a webhook that is pulled")
+		return surehook.Invalid("limits", "must be omitted: a pull endpoint receives no requests")
 	case ep.Signature != "v1":
-		return surehook.Invalid("signature", "must be left out: what is pulled isn't signed")
+		return surehook.Invalid("signature", "must be omitted: pulled events are not signed")
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ const (
 )
 
 var errNotAlive = surehook.Errorf(surehook.NotAlive,
-	"no such session is alive: it was never opened, was closed, or was idle for too long. The first pull opens it; one that has ended is opened by PUT /v1/sessions/{id} with {\"anew\": true}")
+	"the session is not active: it was never opened, was closed, or timed out. The first pull opens a new session; reopen an ended one with PUT /v1/sessions/{id} and {\"anew\": true}")
 
 // SessionScope says whose session it is: a tenant's, a partner's, or the platform's.
 type SessionScope struct{ Tenant, Partner string }
@@ -179,7 +179,7 @@ func (e *Engine) pullSessionLoop() {
 	for {
 		if lease := e.store.Lease(); len(lease.Nodes) == 0 || lease.Nodes[0] == lease.Epoch {
 			if err := e.endSessions(); err != nil && e.ctx.Err() == nil {
-				e.log.Warn("idle sessions couldn't be ended; trying again", "error", err)
+				e.log.Warn("cannot end idle sessions; retrying", "error", err)
 			}
 		}
 		select {

@@ -120,7 +120,7 @@ func (e *Engine) selectWindow(ctx context.Context, ep *surehook.Endpoint, req Re
 			keys = append(keys, ev.Key)
 		}
 		if len(keys) > MaxReplayEvents {
-			return nil, surehook.Invalid("since", fmt.Sprintf("more than %d events match: narrow the window, or start a background replay", MaxReplayEvents))
+			return nil, surehook.Invalid("since", fmt.Sprintf("more than %d events match; narrow the time range, or start a background replay", MaxReplayEvents))
 		}
 		if len(page) < step {
 			return keys, nil
@@ -148,7 +148,7 @@ func (e *Engine) replayable(ctx context.Context, ep *surehook.Endpoint, ev *sure
 	case ev.Erased:
 		return surehook.Invalid(path, "is event_unavailable: its data was erased")
 	case ev.Type == surehook.TypeTest:
-		return surehook.Invalid(path, "is a test, which is sent once and never again")
+		return surehook.Invalid(path, "is a test event, which cannot be replayed")
 	case !fanout.Wants(ep, ev):
 		return surehook.Invalid(path, "is an event that the endpoint isn't subscribed to")
 	}
@@ -168,14 +168,14 @@ func (e *Engine) replayable(ctx context.Context, ep *surehook.Endpoint, ev *sure
 	return nil
 }
 
-var errReplayWide = surehook.Invalid("since", "the window holds more events than one request can look through: narrow it, or start a background replay")
+var errReplayWide = surehook.Invalid("since", "the time range has too many events for one request; narrow it, or start a background replay")
 
 func checkWindow(req ReplayRequest) error {
 	switch {
 	case emptyList(req.IDs):
 		return surehook.Invalid("ids", "must not be empty")
 	case req.Since.IsZero():
-		return surehook.Invalid("since", "is required without ids")
+		return surehook.Invalid("since", "is required unless ids is set")
 	case !req.Until.IsZero() && !req.Since.Before(req.Until):
 		return surehook.Invalid("until", "must be after since")
 	case !slices.Contains([]string{"", "missed", "dead", "failed", "succeeded"}, req.Status):
@@ -187,7 +187,7 @@ func checkWindow(req ReplayRequest) error {
 func (e *Engine) selectIDs(ctx context.Context, ep *surehook.Endpoint, req ReplayRequest) ([]int64, error) {
 	ids := req.IDs
 	if len(ids) > MaxReplayIDs {
-		return nil, surehook.Invalid("ids", fmt.Sprintf("holds more than %d", MaxReplayIDs))
+		return nil, surehook.Invalid("ids", fmt.Sprintf("must have at most %d entries", MaxReplayIDs))
 	}
 	var tenant *string
 	if ep.Tenant != "" {
@@ -222,7 +222,7 @@ func (e *Engine) selectIDs(ctx context.Context, ep *surehook.Endpoint, req Repla
 // number of events. It goes on after a restart.
 func (e *Engine) StartReplay(ctx context.Context, id string, req ReplayRequest, by Actor) (*surehook.Replay, error) {
 	if len(req.IDs) > 0 {
-		return nil, surehook.Invalid("ids", "a background replay takes a window")
+		return nil, surehook.Invalid("ids", "a background replay needs a time range instead of ids")
 	}
 	if err := checkWindow(req); err != nil {
 		return nil, err
@@ -298,7 +298,7 @@ func (e *Engine) runReplay(r *surehook.Replay) {
 		case surehook.CodeOf(err) != surehook.Unavailable:
 			e.log.Error("a replay failed", "replay_id", r.ID, "error", err)
 			if err := e.store.EndReplay(e.ctx, r.ID, surehook.ReplayFailed, string(surehook.CodeOf(err)), nil); err != nil {
-				e.log.Error("a failed replay couldn't be marked", "replay_id", r.ID, "error", err)
+				e.log.Error("cannot record the failure of a replay", "replay_id", r.ID, "error", err)
 			}
 			return
 		}

@@ -89,7 +89,7 @@ func (e *Engine) storeSentinel(ctx context.Context, ep *surehook.Endpoint, by Ac
 	// Counting in the store would cost each one the more the more there are; this may
 	// let in a few more than the bound, where several nodes make them at once.
 	if most := e.opt.MaxSentinels; most > 0 && e.index.Watches(ep) >= most {
-		return nil, surehook.Errorf(surehook.LimitReached, "the limit of %d sentinels is reached: remove some", most)
+		return nil, surehook.Errorf(surehook.LimitReached, "the limit of %d sentinels has been reached; remove one first", most)
 	}
 	e.changes.RLock()
 	err := e.store.CreateEndpoint(ctx, ep, 0, e.audit(by, "sentinel.create", ep.ID, ep.Tenant, ""))
@@ -116,11 +116,11 @@ func (e *Engine) checkSentinel(ep *surehook.Endpoint) error {
 	n := ep.Sentinel
 	switch {
 	case len(n.Match) == 0:
-		return surehook.Invalid("match", "must hold at least one clause")
+		return surehook.Invalid("match", "must have at least one clause")
 	case len(n.Match) > maxClauses:
-		return invalidf("match", "holds more than %d clauses", maxClauses)
+		return invalidf("match", "must have at most %d clauses", maxClauses)
 	case n.Until.Kind == surehook.UntilAt && !n.Until.At.After(e.now()):
-		return surehook.Invalid("until.ms", "is over already")
+		return surehook.Invalid("until.ms", "must be in the future")
 	case n.Until.Kind == surehook.UntilCount && n.Until.Count < 1:
 		return surehook.Invalid("until.n", "must be at least 1")
 	}
@@ -162,11 +162,11 @@ func checkClause(i int, c surehook.Clause) error {
 	case c.Subject == "" || len(c.Subject) > maxSubject || !printable(c.Subject):
 		return invalidf(clausePath(i, "subject"), "must be 1 to %d bytes of text", maxSubject)
 	case len(c.Types) > maxTypes:
-		return invalidf(clausePath(i, "types"), "holds more than %d", maxTypes)
+		return invalidf(clausePath(i, "types"), "must have at most %d entries", maxTypes)
 	}
 	for _, glob := range c.Types {
 		if glob == "" || len(glob) > maxTypeLen || !typeGlob(glob) {
-			return invalidf(clausePath(i, "types"), "must be types, of at most %d letters, digits and - _ . / :, in which * stands for any text", maxTypeLen)
+			return invalidf(clausePath(i, "types"), "must be event types of at most %d letters, digits and - _ . / :, with * as a wildcard", maxTypeLen)
 		}
 	}
 	return nil
@@ -227,7 +227,7 @@ func (e *Engine) ChangeSentinelSecret(ctx context.Context, principal, id, secret
 	case err != nil:
 		return nil, err
 	case ep.Pulled():
-		return nil, surehook.Errorf(surehook.Conflict, "the sentinel's events are pulled: it has no secret")
+		return nil, surehook.Errorf(surehook.Conflict, "the sentinel has no secret, because its events are pulled")
 	case ep.Sentinel.Status == surehook.SentinelExpired:
 		return nil, surehook.Errorf(surehook.Conflict, "the sentinel has ended (%s); create another one", ep.Sentinel.Ended)
 	}
@@ -246,14 +246,14 @@ func (e *Engine) ChangeSentinelSecret(ctx context.Context, principal, id, secret
 
 // errHasSecret ends a rotation to the secret that the endpoint has by now: a repeated
 // request would have it take the old one's place, which is still to sign.
-var errHasSecret = errors.New("the endpoint has this secret")
+var errHasSecret = errors.New("the endpoint already has this secret")
 
 func (e *Engine) hasSecret(ep *surehook.Endpoint, secret []byte) bool {
 	raw, err := e.keys.Open(dispatch.SecretTable, dispatch.CurrentColumn, ep.ID, ep.Secrets.Current)
 	return err == nil && hmac.Equal(raw, secret)
 }
 
-var errOfSentinel = surehook.Errorf(surehook.Conflict, "this is a sentinel's endpoint: change or remove the sentinel, at /sentinels/{id}")
+var errOfSentinel = surehook.Errorf(surehook.Conflict, "this endpoint belongs to a sentinel; change or remove it at /sentinels/{id}")
 
 var errNoSentinel = surehook.Errorf(surehook.NotFound, "no such sentinel")
 
@@ -385,7 +385,7 @@ func (e *Engine) sentinelLoop() {
 			more = more || again
 		}
 		if err != nil && e.ctx.Err() == nil {
-			e.log.Warn("what follows the end of sentinels couldn't be done; trying again", "error", err)
+			e.log.Warn("cannot clean up ended sentinels; retrying", "error", err)
 		}
 		if wait.Reset(sentinelEvery); more && err == nil {
 			wait.Reset(1) // never 0: see lane.wake of internal/dispatch
@@ -400,7 +400,7 @@ func (e *Engine) reapSentinels() (more bool, err error) {
 	}
 	n, more, err := e.store.ReapSentinels(e.ctx, e.opt.KeepSentinels, reapStep, e.audit(Actor{}, "sentinel.reap", "", "", ""))
 	if n > 0 {
-		e.log.Info("sentinels that had ended were removed", "sentinels", n)
+		e.log.Info("removed ended sentinels", "sentinels", n)
 		e.refreshed()
 	}
 	return more, err
@@ -421,7 +421,7 @@ func (e *Engine) trimSentinels() error {
 		for more := true; more && err == nil; {
 			var n int
 			if n, more, err = e.store.TrimSentinel(e.ctx, ep.Key, e.opt.SentinelQueue, sentinelStep); n > 0 {
-				e.log.Warn("more waited for a sentinel than may; the oldest are dead letters", "webhook_id", ep.ID, "events", n)
+				e.log.Warn("a sentinel's queue is full; its oldest deliveries became dead letters", "webhook_id", ep.ID, "events", n)
 				if e.opt.Ended != nil {
 					e.opt.Ended(surehook.SentinelFull, n)
 				}

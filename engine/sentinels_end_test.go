@@ -70,7 +70,7 @@ func TestSentinelQueue(t *testing.T) {
 			}
 			return all
 		}
-		b.until("the oldest are dead letters", func() bool { return len(letters()) >= len(ids)-5 })
+		b.until("oldest deliveries became dead letters", func() bool { return len(letters()) >= len(ids)-5 })
 		for _, l := range letters() {
 			if l.Code != surehook.SentinelFull || l.EventID >= ids[len(ids)-5] {
 				t.Errorf("%s: %s", l.EventID, l.Code)

@@ -40,7 +40,7 @@ func (e *Engine) canonical(ep *surehook.Endpoint) error {
 		if u, ok := errors.AsType[*egress.URLError](err); ok {
 			return surehook.Invalid("url", u.Message)
 		}
-		return surehook.Invalid("url", "isn't a URL that can be delivered to")
+		return surehook.Invalid("url", "is not a valid endpoint URL")
 	}
 	ep.URL = t.URL()
 	return nil

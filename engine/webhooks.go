@@ -146,7 +146,7 @@ func (e *Engine) secret(ep *surehook.Endpoint, given string) (raw []byte, shown 
 	}
 	if ep.Signature == "v1a" {
 		if given != "" {
-			return nil, "", surehook.Invalid("secret", "can't be given for v1a; a new key is made")
+			return nil, "", surehook.Invalid("secret", "must be omitted for v1a, whose key is generated")
 		}
 		key, err := signing.NewPrivateKey(e.opt.Entropy)
 		if err != nil {
@@ -173,7 +173,7 @@ func (e *Engine) secret(ep *surehook.Endpoint, given string) (raw []byte, shown 
 func (e *Engine) textSecret(given string) (raw []byte, shown string, err error) {
 	switch {
 	case len(given) > maxTextSecret:
-		return nil, "", surehook.Invalid("secret", fmt.Sprintf("is over %d bytes", maxTextSecret))
+		return nil, "", surehook.Invalid("secret", fmt.Sprintf("must be at most %d bytes", maxTextSecret))
 	case given == "":
 		fresh := make([]byte, 32)
 		if _, err := io.ReadFull(e.opt.Entropy, fresh); err != nil {
@@ -228,7 +228,7 @@ func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor
 			return nil, err
 		}
 		if ep.Pulled() {
-			return nil, surehook.Invalid("url", "this webhook's events are pulled: create another one to have them sent")
+			return nil, surehook.Invalid("url", "cannot be set on a pull endpoint; create a new endpoint to deliver to a URL")
 		}
 		ep.URL = *p.URL
 		if err := e.checkURL(ctx, ep); err != nil {
@@ -241,7 +241,7 @@ func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor
 			return errOfSentinel
 		}
 		if p.Profile != nil && (*p.Profile == profile.PurpleWolf.Name) != (ep.Profile == profile.PurpleWolf.Name) {
-			return surehook.Invalid("profile", "signs in another way than the endpoint's, with another kind of secret: create a new endpoint")
+			return surehook.Invalid("profile", "uses a different kind of signing secret than this endpoint; create a new endpoint")
 		}
 		p.apply(ep)
 		if p.URL != nil && *p.URL != ep.URL {
@@ -284,9 +284,9 @@ func (p *Patch) enable(ep *surehook.Endpoint) error {
 			ep.Enabled, ep.DisabledReason = false, surehook.ReasonManual
 		}
 	case ep.DisabledReason == surehook.ReasonSession:
-		return surehook.Invalid("enabled", "the session that pulled its events has ended: create another webhook")
+		return surehook.Invalid("enabled", "the endpoint's session has ended; create a new endpoint")
 	case ep.Untested() && !fanout.Queues(ep): // the pylota profile requires the test
-		return surehook.Invalid("enabled", "the URL changed: a passing test (POST …/test) enables it")
+		return surehook.Invalid("enabled", "the URL has changed; a successful test (POST …/test) enables the endpoint")
 	default:
 		ep.Enabled, ep.DisabledReason, ep.Health.ConsecutiveFailures, ep.Health.FirstFailureAt = true, "", 0, time.Time{}
 	}
@@ -351,7 +351,7 @@ func (e *Engine) rotate(ctx context.Context, id, given string, overlap time.Dura
 	var shown string
 	ep, err := e.change(ctx, id, func(ep *surehook.Endpoint) error {
 		if ep.Pulled() {
-			return surehook.Errorf(surehook.Conflict, "this webhook's events are pulled: it has no secret")
+			return surehook.Errorf(surehook.Conflict, "a pull endpoint has no signing secret")
 		}
 		if ep.Sentinel != nil && given == "" {
 			return errOfSentinel // its callback wouldn't know the new secret
@@ -391,7 +391,7 @@ func (e *Engine) overlapping(ep *surehook.Endpoint, sealed string, overlap time.
 		s.Previous, err = e.keys.Seal(dispatch.SecretTable, dispatch.PreviousColumn, ep.ID, raw)
 	}
 	if err != nil {
-		e.log.Warn("the old secret can't be unsealed, so it doesn't overlap", "webhook_id", ep.ID, "error", err)
+		e.log.Warn("cannot decrypt the previous secret; rotating without an overlap", "webhook_id", ep.ID, "error", err)
 		return s
 	}
 	s.PreviousUntil = e.now().Add(overlap)
@@ -412,11 +412,11 @@ func typePattern(p string) bool { return p == "*" || eventtype.ValidPattern(p) }
 func (e *Engine) checkEndpoint(ep *surehook.Endpoint) error {
 	switch {
 	case len(ep.EventTypes) == 0:
-		return surehook.Invalid("event_types", `must not be empty; leave it out, or give ["*"], for every type`)
+		return surehook.Invalid("event_types", `must not be empty; omit it or use ["*"] for all event types`)
 	case len(ep.EventTypes) > 200 || len(ep.Subjects) > 200 || len(ep.Identities) > 1000:
-		return surehook.Invalid("event_types", "a filter holds too many entries (200 types, 200 subjects, 1,000 identities)")
+		return surehook.Invalid("event_types", "a filter has too many entries; the limits are 200 types, 200 subjects and 1,000 identities")
 	case len(ep.Description) > 1000:
-		return surehook.Invalid("description", "is over 1,000 bytes")
+		return surehook.Invalid("description", "must be at most 1,000 bytes")
 	case !accept.Printable(ep.Tenant):
 		return surehook.Invalid("tenant_id", "must be at most 200 printable ASCII characters without spaces")
 	case !accept.Printable(ep.Partner):
@@ -426,12 +426,12 @@ func (e *Engine) checkEndpoint(ep *surehook.Endpoint) error {
 	case !slices.Contains([]string{profile.Standard.Name, profile.Pylota.Name, profile.Sentinel.Name, profile.PurpleWolf.Name}, ep.Profile):
 		return surehook.Invalid("profile", `must be "standard", "pylota", "sentinel" or "purple-wolf"`)
 	case ep.Profile == profile.PurpleWolf.Name && !ep.Envelope.PurpleWolf():
-		return surehook.Invalid("envelope", "must be purple-wolf.audit/v1, or another version up to v99, with the purple-wolf profile; left out it is v1")
+		return surehook.Invalid("envelope", "must be purple-wolf.audit/v1 (the default) to v99 with the purple-wolf profile")
 	case ep.Profile == profile.PurpleWolf.Name && ep.Signature != "v1":
-		return surehook.Invalid("signature", "the purple-wolf profile has one of its own; leave it out")
+		return surehook.Invalid("signature", "must be omitted: the purple-wolf profile has its own signature scheme")
 	case ep.Profile != profile.PurpleWolf.Name && !slices.Contains([]surehook.Envelope{surehook.EnvelopeStandard, surehook.EnvelopePayload, surehook.EnvelopeThin, surehook.EnvelopeCloudEvents,
 		surehook.EnvelopePylota}, ep.Envelope):
-		return surehook.Invalid("envelope", "must be standard, payload, thin, cloudevents or pylota; purple-wolf's go with that profile")
+		return surehook.Invalid("envelope", "must be standard, payload, thin, cloudevents or pylota; purple-wolf envelopes require that profile")
 	case ep.Signature != "v1" && ep.Signature != "v1a":
 		return surehook.Invalid("signature", "must be v1 or v1a")
 	}

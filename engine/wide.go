@@ -120,7 +120,7 @@ func (e *Engine) endWide(j *wideJob) {
 		return slices.DeleteFunc(all, func(x *wideJob) bool { return x == j })
 	})
 	if err != nil {
-		e.log.Warn("a wide fan-out couldn't be struck off", "event_id", j.ID, "error", err)
+		e.log.Warn("cannot mark a large fan-out as finished", "event_id", j.ID, "error", err)
 	}
 }
 
@@ -161,7 +161,7 @@ func (e *Engine) runWide(j *wideJob, event int64) {
 				}
 				return
 			}
-			e.log.Warn("a wide fan-out waits for the store", "event_id", j.ID, "endpoints", len(j.Keys), "error", err)
+			e.log.Warn("a large fan-out is waiting for the store", "event_id", j.ID, "endpoints", len(j.Keys), "error", err)
 			select {
 			case <-e.ctx.Done():
 				return

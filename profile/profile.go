@@ -97,7 +97,7 @@ func (p Profile) Overlap(d time.Duration) error {
 	case d < 0:
 		return surehook.Invalid("overlap_hours", "must not be negative")
 	case d > 0 && p.OverlapMax == 0:
-		return surehook.Invalid("overlap_hours", "the "+p.Name+" profile signs with one secret; only 0 is possible")
+		return surehook.Invalid("overlap_hours", "the "+p.Name+" profile signs with one secret, so the overlap must be 0")
 	case d > p.OverlapMax:
 		return surehook.Invalid("overlap_hours", "is more than the "+p.Name+" profile allows ("+p.OverlapMax.String()+")")
 	}

@@ -10,15 +10,15 @@ import (
 // Why a request wasn't taken, beside the errors of package signing. They come
 // wrapped in an *Error.
 var (
-	ErrMethod         = errors.New("receiver: only POST is taken")
-	ErrTooLarge       = errors.New("receiver: the body is larger than is taken")
-	ErrBody           = errors.New("receiver: the body didn't arrive whole")
-	ErrSlow           = errors.New("receiver: the body didn't arrive in time")
-	ErrRepeatedHeader = errors.New("receiver: a signature header is there twice")
-	ErrEnvelope       = errors.New("receiver: the body isn't the JSON that this sender sends")
-	ErrSchema         = errors.New("receiver: the schema is of another major version")
-	ErrEventID        = errors.New("receiver: the event's id in the header isn't the one that was signed")
-	ErrStore          = errors.New("receiver: the store of ids failed")
+	ErrMethod         = errors.New("receiver: only POST is allowed")
+	ErrTooLarge       = errors.New("receiver: the body is too large")
+	ErrBody           = errors.New("receiver: the body is incomplete")
+	ErrSlow           = errors.New("receiver: timed out reading the body")
+	ErrRepeatedHeader = errors.New("receiver: duplicate signature header")
+	ErrEnvelope       = errors.New("receiver: the body is not in the sender's JSON format")
+	ErrSchema         = errors.New("receiver: unsupported major schema version")
+	ErrEventID        = errors.New("receiver: the event ID in the header differs from the signed ID")
+	ErrStore          = errors.New("receiver: the deduplication store failed")
 	ErrHandler        = errors.New("receiver: the handler failed")
 )
 

@@ -53,9 +53,9 @@ func NewMemory(most int, keep time.Duration) *Memory {
 func (m *Memory) check(tolerance time.Duration) error {
 	switch {
 	case m.max < 1:
-		return errors.New("receiver: memory for no ids")
+		return errors.New("receiver: the deduplication capacity must be positive")
 	case m.keep < 2*tolerance:
-		return errors.New("receiver: ids must be kept for twice the tolerance at least, or a captured request could be sent again")
+		return errors.New("receiver: IDs must be kept for at least twice the tolerance, to prevent replay attacks")
 	}
 	return nil
 }

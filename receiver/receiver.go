@@ -71,13 +71,13 @@ func New(scheme Scheme, dedupe Dedupe, options ...Option) (*Receiver, error) {
 	case scheme.verify == nil:
 		return nil, errors.New("receiver: no scheme: call Standard, PurpleWolf, GitHub, Stripe, Shopify or Slack")
 	case dedupe == nil:
-		return nil, errors.New("receiver: no store of ids: give NewMemory, NewSQL or NoDedupe")
+		return nil, errors.New("receiver: no deduplication store: use NewMemory, NewSQL or NoDedupe")
 	case rc.tolerance <= 0:
 		return nil, signing.ErrTolerance
 	case rc.maxBody <= 0:
-		return nil, errors.New("receiver: the largest body must be positive")
+		return nil, errors.New("receiver: the maximum body size must be positive")
 	case rc.maxRead <= 0:
-		return nil, errors.New("receiver: the time for a body must be positive")
+		return nil, errors.New("receiver: the read timeout must be positive")
 	}
 	if d, ok := dedupe.(interface{ check(time.Duration) error }); ok {
 		if err := d.check(rc.tolerance); err != nil {
@@ -202,7 +202,7 @@ func FromContext(ctx context.Context) (Message, bool) {
 }
 
 // errHeld rolls back; the handler's own answer tells why.
-var errHeld = errors.New("receiver: the handler answered no 2xx")
+var errHeld = errors.New("receiver: the handler did not respond with 2xx")
 
 // once calls effect unless the event is a duplicate.
 func (rc *Receiver) once(ctx context.Context, m Message, effect func(ctx context.Context) error) error {
@@ -245,7 +245,7 @@ func (rc *Receiver) fail(w http.ResponseWriter, r *http.Request, m Message, err 
 		e = refuse(ErrHandler, err)
 	}
 	if rc.log != nil {
-		rc.log.LogAttrs(r.Context(), slog.LevelWarn, "webhook not taken", slog.String("scheme", rc.scheme.name), slog.String("id", bounded(m.ID)),
+		rc.log.LogAttrs(r.Context(), slog.LevelWarn, "webhook rejected", slog.String("scheme", rc.scheme.name), slog.String("id", bounded(m.ID)),
 			slog.Int("status", e.Status), slog.String("reason", e.Error()))
 	}
 	if e.Status == http.StatusMethodNotAllowed {

@@ -225,7 +225,7 @@ func TestAnswersAndLogs(t *testing.T) {
 		status int
 		words  string
 	}{
-		"too large":        {standard(secret, "e1", at, strings.Repeat("x", 101)), strings.Repeat("x", 101), nil, 413, "larger"},
+		"too large":        {standard(secret, "e1", at, strings.Repeat("x", 101)), strings.Repeat("x", 101), nil, 413, "too large"},
 		"as large as can":  {standard(secret, "e2", at, strings.Repeat("x", 100)), strings.Repeat("x", 100), nil, 200, ""},
 		"too old":          {standard(secret, "e1", at.Add(-301*time.Second), text), text, nil, 401, "too old"},
 		"old":              {standard(secret, "e3", at.Add(-300*time.Second), text), text, nil, 200, ""},

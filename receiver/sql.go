@@ -31,7 +31,7 @@ func NewSQL(db *sql.DB, table string) *SQL {
 	case db == nil:
 		s.err = errors.New("receiver: no database")
 	case !tableName.MatchString(table):
-		s.err = errors.New("receiver: the table's name must be an identifier, with its schema's before it at most")
+		s.err = errors.New("receiver: the table name must be an identifier, optionally qualified by a schema")
 	}
 	return s
 }

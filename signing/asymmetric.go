@@ -36,7 +36,7 @@ func ParsePrivateKey(s string) (PrivateKey, error) {
 // together.
 func PrivateKeyFromBytes(b []byte) (PrivateKey, error) {
 	if len(b) != ed25519.PrivateKeySize {
-		return PrivateKey{}, &KeyError{privateKind, ErrLength, fmt.Sprintf("it holds %d bytes; %d are needed", len(b), ed25519.PrivateKeySize)}
+		return PrivateKey{}, &KeyError{privateKind, ErrLength, fmt.Sprintf("it has %d bytes; expected %d", len(b), ed25519.PrivateKeySize)}
 	}
 	k := ed25519.NewKeyFromSeed(b[:ed25519.SeedSize])
 	if !bytes.Equal(k[ed25519.SeedSize:], b[ed25519.SeedSize:]) {
@@ -110,7 +110,7 @@ func ParsePublicKey(s string) (PublicKey, error) {
 		return PublicKey{}, err
 	}
 	if len(b) != ed25519.PublicKeySize {
-		return PublicKey{}, &KeyError{kind, ErrLength, fmt.Sprintf("it holds %d bytes; %d are needed", len(b), ed25519.PublicKeySize)}
+		return PublicKey{}, &KeyError{kind, ErrLength, fmt.Sprintf("it has %d bytes; expected %d", len(b), ed25519.PublicKeySize)}
 	}
 	return PublicKey{b}, nil
 }

@@ -27,7 +27,7 @@ var (
 	ErrPrefix   = errors.New("wrong prefix")
 	ErrEncoding = errors.New("not standard padded base64")
 	ErrLength   = errors.New("wrong length")
-	ErrMismatch = errors.New("the public half doesn't belong to the private half")
+	ErrMismatch = errors.New("the public key does not match the private key")
 )
 
 // KeyError says what is wrong with the text or bytes of a key, without
@@ -98,7 +98,7 @@ func RawSecret(b []byte) (Secret, error) {
 
 func checkSecret(n int) error {
 	if n < MinSecret || n > MaxSecret {
-		return &KeyError{"secret", ErrLength, fmt.Sprintf("it holds %d bytes; %d to %d are allowed", n, MinSecret, MaxSecret)}
+		return &KeyError{"secret", ErrLength, fmt.Sprintf("it has %d bytes; expected %d to %d", n, MinSecret, MaxSecret)}
 	}
 	return nil
 }
@@ -164,9 +164,9 @@ func decodeKey(kind, prefix, s string) ([]byte, error) {
 	b, err := base64.StdEncoding.Strict().DecodeString(text)
 	if err != nil {
 		if len(text)%4 != 0 {
-			return nil, &KeyError{kind, ErrEncoding, fmt.Sprintf("%d characters follow the prefix, not a multiple of four: the padding is missing, or the text was cut", len(text))}
+			return nil, &KeyError{kind, ErrEncoding, fmt.Sprintf("%d characters follow the prefix, not a multiple of four: the padding is missing, or the text is truncated", len(text))}
 		}
-		return nil, &KeyError{kind, ErrEncoding, "the padding is misplaced, or bits that it doesn't use are set"}
+		return nil, &KeyError{kind, ErrEncoding, "the padding is misplaced, or unused trailing bits are set"}
 	}
 	return b, nil
 }
@@ -185,17 +185,17 @@ func prefixDetail(want, s string) string {
 	case t == "":
 		return "it is empty"
 	case t != s && strings.HasPrefix(t, want):
-		return "white space stands before " + want
+		return "there is white space before " + want
 	case strings.HasPrefix(t, "v1,") || strings.HasPrefix(t, "v1a,"):
 		return "it begins with a signature's version; the key begins with " + want + " after the comma"
 	case strings.HasPrefix(t, `"`) || strings.HasPrefix(t, "'"):
-		return "it is quoted; give it without the quotes"
+		return "it is quoted; remove the quotes"
 	case strings.HasPrefix(strings.ToLower(t), want):
 		return "the prefix must be written " + want
 	}
 	for _, other := range []string{secretPrefix, privatePrefix, publicPrefix} {
 		if other != want && strings.HasPrefix(s, other) {
-			return "it begins with " + other + " where " + want + " is needed: it is another kind of key"
+			return "it begins with " + other + " where " + want + " is required: this is a different kind of key"
 		}
 	}
 	return "it must begin with " + want
@@ -206,7 +206,7 @@ func charDetail(r rune, at int) string {
 	case ' ', '\t', '\n', '\r', '\v', '\f':
 		return fmt.Sprintf("white space at position %d", at+1)
 	case '-', '_':
-		return fmt.Sprintf("position %d uses the URL-safe alphabet; + and / are the standard one", at+1)
+		return fmt.Sprintf("position %d uses the URL-safe alphabet; standard base64 uses + and /", at+1)
 	}
-	return fmt.Sprintf("the character at position %d doesn't belong to base64", at+1)
+	return fmt.Sprintf("the character at position %d is not valid base64", at+1)
 }

@@ -43,7 +43,7 @@ func TestL03_PastedSecretForms(t *testing.T) {
 		{"signature version before it", "v1," + sample, ErrPrefix, "after the comma"},
 		{"quoted", `"` + sample + `"`, ErrPrefix, "quotes"},
 		{"upper-case prefix", "WHSEC_" + sample[6:], ErrPrefix, "must be written whsec_"},
-		{"private key", "whsk_" + encoded(64), ErrPrefix, "another kind of key"},
+		{"private key", "whsk_" + encoded(64), ErrPrefix, "different kind of key"},
 		{"leading space", " " + sample, ErrPrefix, "white space"},
 		{"URL-safe alphabet", "whsec_" + base64.URLEncoding.EncodeToString(bytes.Repeat([]byte{0xfb}, 24)), ErrEncoding, "URL-safe"},
 		{"unpadded", "whsec_" + strings.TrimRight(encoded(25), "="), ErrEncoding, "multiple of four"},

@@ -17,7 +17,7 @@ const Tolerance = 5 * time.Minute
 // Why a request was refused. None of them says anything about the key.
 var (
 	ErrMissingHeader      = errors.New("signing: a signature header is missing")
-	ErrMalformedID        = errors.New("signing: the webhook id holds a dot")
+	ErrMalformedID        = errors.New("signing: the webhook ID contains a dot")
 	ErrMalformedTimestamp = errors.New("signing: the timestamp is not a number of Unix seconds")
 	ErrTooOld             = errors.New("signing: the timestamp is too old")
 	ErrTooNew             = errors.New("signing: the timestamp is too far in the future")

@@ -144,15 +144,15 @@ func check(ev *surehook.Event, most Bounds) error {
 	case !eventtype.Valid(ev.Type):
 		return surehook.Invalid("type", eventtype.Rule)
 	case ev.Type == surehook.TypeTest || ev.Type == surehook.TypeDisabled:
-		return surehook.Invalid("type", "is one that only surehook itself emits")
+		return surehook.Invalid("type", "is reserved for Surehook's own events")
 	case ev.ID != "" && !EventID(ev.ID):
 		return surehook.Invalid("id", "must be at most 200 characters of A-Z a-z 0-9 _ : - (no dot)")
 	case !ev.OccurredAt.IsZero() && (ev.OccurredAt.UTC().Year() < 1 || ev.OccurredAt.UTC().Year() > 9999):
-		return surehook.Invalid("occurred_at", "must lie in the years 1 to 9999")
+		return surehook.Invalid("occurred_at", "must be in the years 1 to 9999")
 	case len(ev.Data) == 0:
 		return surehook.Invalid("data", "is required; it may be any JSON value")
 	case len(ev.Data) > most.Bytes:
-		return surehook.Invalid("data", fmt.Sprintf("is over %d bytes", most.Bytes))
+		return surehook.Invalid("data", fmt.Sprintf("must be at most %d bytes", most.Bytes))
 	case !utf8.Valid(ev.Data):
 		return surehook.Invalid("data", "must be valid UTF-8")
 	case validJSON(ev.Data, jsondepth.Limit):
@@ -167,7 +167,7 @@ func check(ev *surehook.Event, most Bounds) error {
 		}
 	}
 	if len(ev.Subjects) > most.Subjects {
-		return surehook.Invalid("subjects", fmt.Sprintf("holds more than %d", most.Subjects))
+		return surehook.Invalid("subjects", fmt.Sprintf("must have at most %d entries", most.Subjects))
 	}
 	if i := slices.IndexFunc(ev.Subjects, func(s string) bool { return !subject(s) }); i >= 0 {
 		return surehook.Invalid(fmt.Sprintf("subjects[%d]", i), "must be 1 to 256 bytes of UTF-8 without NUL")

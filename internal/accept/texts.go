@@ -32,10 +32,10 @@ type field struct {
 // "extracted_text", "message.text". An array on the way stands for its elements.
 func NewTexts(fields []string, most int) (Texts, error) {
 	if most < 1 || most > MaxText {
-		return Texts{}, fmt.Errorf("texts may be cut to 1 to %d bytes, not to %d", MaxText, most)
+		return Texts{}, fmt.Errorf("the text truncation limit must be 1 to %d bytes, got %d", MaxText, most)
 	}
 	if len(fields) > maxFields {
-		return Texts{}, fmt.Errorf("texts can be cut in %d fields at most", maxFields)
+		return Texts{}, fmt.Errorf("at most %d text fields can be truncated", maxFields)
 	}
 	t := Texts{max: most}
 	for _, f := range fields {
@@ -45,7 +45,7 @@ func NewTexts(fields []string, most int) (Texts, error) {
 		at := t.root
 		for _, name := range strings.Split(f, ".") {
 			if name == "" {
-				return Texts{}, fmt.Errorf("%q doesn't name a field: give names with dots between them, from the top of the data", f)
+				return Texts{}, fmt.Errorf("%q is not a field path; use a dotted path such as message.text", f)
 			}
 			if at.below == nil {
 				at.below = make(map[string]*field)

@@ -105,7 +105,7 @@ func Start(ctx context.Context, cfg config.Config, opt Options) (_ *App, err err
 
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", cfg.Listen)
 	if err != nil {
-		return nil, fmt.Errorf("can't listen on %s: %w", cfg.Listen, err)
+		return nil, fmt.Errorf("cannot listen on %s: %w", cfg.Listen, err)
 	}
 	a.Addr, a.listener = listener.Addr(), listener.(*net.TCPListener)
 	a.stack.push("the listener", func(context.Context) error {
@@ -138,14 +138,14 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 	if err := watches.Start(ctx); err != nil {
 		return err
 	}
-	a.stack.push("the cancelling of watches", watches.Stop)
+	a.stack.push("watch cancellation", watches.Stop)
 	login, rules, err := a.oidcLogin(cfg)
 	if err != nil {
 		return err
 	}
 	h := api.New(api.Options{Engine: e, Rules: rules, Sentinels: watches, Logger: a.log, Version: opt.Version, MaxEventBytes: int(cfg.MaxEventBytes),
 		Metrics: m.handler(), OpenMetrics: cfg.MetricsAuth == "open", Store: storeName(cfg), Portal: portalOpen(cfg), Prefix: a.prefix, Limits: requestLimits(cfg, m)})
-	a.stack.push("what the API keeps in memory", func(ctx context.Context) error {
+	a.stack.push("the API's caches", func(ctx context.Context) error {
 		h.Close(ctx)
 		return nil
 	})
@@ -262,7 +262,7 @@ func (a *App) serve(l net.Listener, h http.Handler, closing func()) {
 	}
 	go func() {
 		if err := srv.Serve(a.secure(l)); !errors.Is(err, http.ErrServerClosed) {
-			a.failed <- fmt.Errorf("the API can't be served any more: %w", err)
+			a.failed <- fmt.Errorf("the API server stopped: %w", err)
 		}
 	}()
 	a.stack.push("the API", func(ctx context.Context) error {

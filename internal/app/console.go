@@ -29,7 +29,7 @@ func (a *App) withConsole(ctx context.Context, cfg config.Config, opt Options, e
 	if cfg.ConsoleListen != "" {
 		l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", cfg.ConsoleListen)
 		if err != nil {
-			return nil, nil, fmt.Errorf("can't listen on %s for the console: %w", cfg.ConsoleListen, err)
+			return nil, nil, fmt.Errorf("cannot listen on %s for the console: %w", cfg.ConsoleListen, err)
 		}
 		a.ConsoleAddr = l.Addr()
 		a.stack.push("the console's listener", func(context.Context) error {

@@ -123,7 +123,7 @@ func logAttempt(log *slog.Logger, t engine.Try) {
 	level, message := slog.LevelInfo, "delivered"
 	switch {
 	case t.Decision == surehook.Bury:
-		level, message = slog.LevelWarn, "delivery is dead"
+		level, message = slog.LevelWarn, "delivery failed permanently"
 	case t.Attempt.Code != surehook.OK:
 		message = "attempt failed"
 	}
@@ -156,7 +156,7 @@ func logAttempt(log *slog.Logger, t engine.Try) {
 // a path that is a secret.
 func withoutPath(a *surehook.Attempt) string {
 	if a.Code == surehook.Redirect {
-		return "answered " + strconv.Itoa(a.HTTPStatus) + "; redirects aren't followed"
+		return "responded with " + strconv.Itoa(a.HTTPStatus) + "; redirects aren't followed"
 	}
 	return a.Error
 }

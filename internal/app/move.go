@@ -31,7 +31,7 @@ func sourceFile(cfg config.Config, from string) (string, error) {
 	}
 	path, ok := strings.CutPrefix(from, "sqlite:")
 	if !ok || path == "" {
-		return "", surehook.Errorf(surehook.InvalidRequest, "--from must be sqlite: and a data directory; stores are moved from SQLite to PostgreSQL only")
+		return "", surehook.Errorf(surehook.InvalidRequest, "--from must be sqlite:DIRECTORY; only migration from SQLite to PostgreSQL is supported")
 	}
 	switch info, err := os.Stat(path); {
 	case errors.Is(err, fs.ErrNotExist): // it may have been meant as the directory or as the file
@@ -56,7 +56,7 @@ func openSource(ctx context.Context, cfg config.Config, from string) (*sqlite.So
 // or goes on with that.
 func Move(ctx context.Context, cfg config.Config, from string, progress move.Progress) (out Moved, err error) {
 	if cfg.Database == "" {
-		return out, surehook.Errorf(surehook.InvalidRequest, "--to must be postgres://user:password@host:5432/name, here or in SUREHOOK_DATABASE")
+		return out, surehook.Errorf(surehook.InvalidRequest, "set --to or SUREHOOK_DATABASE to the target, such as postgres://user:password@host:5432/name")
 	}
 	file, err := sourceFile(cfg, from)
 	if err != nil {

@@ -48,7 +48,7 @@ func CheckNotifyCommand(cfg config.Config) error {
 		_, err = exec.LookPath(command[0])
 	}
 	if err != nil {
-		return fmt.Errorf("notify-command can't be run: %w", err)
+		return fmt.Errorf("cannot run notify-command: %w", err)
 	}
 	return nil
 }
@@ -72,7 +72,7 @@ func (t *teller) tell(n engine.Notice) {
 	}
 	body, err := json.Marshal(n)
 	if err != nil {
-		t.log.Error("a notice can't be written", "error", err)
+		t.log.Error("cannot encode a notification", "error", err)
 		return
 	}
 	t.mu.Lock()
@@ -83,7 +83,7 @@ func (t *teller) tell(n engine.Notice) {
 	select {
 	case t.queue <- body:
 	default:
-		t.log.Error("a notice was dropped: too many wait", "webhook_id", n.WebhookID)
+		t.log.Error("dropped a notification because the queue is full", "webhook_id", n.WebhookID)
 	}
 }
 
@@ -97,7 +97,7 @@ func (t *teller) loop(queue <-chan []byte) {
 		}
 		if t.url != "" {
 			if err := t.post(body); err != nil {
-				t.log.Error("the notice couldn't be posted", "error", err)
+				t.log.Error("cannot post the notification", "error", err)
 			}
 		}
 	}
@@ -138,16 +138,16 @@ func secretEnv(kv string) bool {
 func (t *teller) post(body []byte) error {
 	req, err := http.NewRequestWithContext(t.ctx, http.MethodPost, t.url, bytes.NewReader(body))
 	if err != nil {
-		return errors.New("notify-url can't be used")
+		return errors.New("notify-url is invalid")
 	}
 	req.Header.Set("Content-Type", "application/json")
 	resp, err := t.client.Do(req)
 	if err != nil {
-		return fmt.Errorf("no answer from %s", req.URL.Host)
+		return fmt.Errorf("no response from %s", req.URL.Host)
 	}
 	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, 4<<10)) // so that the connection can be used again
 	if err := resp.Body.Close(); err != nil || resp.StatusCode >= 300 {
-		return fmt.Errorf("%s answered %d", req.URL.Host, resp.StatusCode)
+		return fmt.Errorf("%s responded with %d", req.URL.Host, resp.StatusCode)
 	}
 	return nil
 }

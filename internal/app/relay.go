@@ -68,14 +68,14 @@ func (a *App) startRelay(ctx context.Context, cfg config.Config, opt Options, m 
 	}
 	ready := func(ctx context.Context) error { return errors.Join(e.Store().Health(ctx), e.Alive(), r.Ready()) }
 	if err := counts.Register(m.registry, r.Ready, e.Store(), func(err error) {
-		a.log.Warn("dead letters couldn't be counted", "error", err)
+		a.log.Warn("cannot count dead letters", "error", err)
 	}); err != nil {
 		return err
 	}
 	admin := &relay.Admin{Token: r.Token, Ready: ready, Metrics: m.handler(), Version: opt.Version, SHA: sha}
 	h := api.New(api.Options{Engine: e, Logger: a.log, Version: opt.Version, Operator: admin.Allowed})
 	admin.DeadLetters = api.DeadLettersAlone(h)
-	a.stack.push("what the API keeps in memory", func(ctx context.Context) error {
+	a.stack.push("the API's caches", func(ctx context.Context) error {
 		h.Close(ctx)
 		return nil
 	})
@@ -106,13 +106,13 @@ func (a *App) follow(r *relay.Relay, from *Relay, hangup <-chan os.Signal) {
 			return r.Use(ctx, c)
 		})
 	}()
-	a.stack.push("the relay's file", func(stop context.Context) error {
+	a.stack.push("the relay's configuration watcher", func(stop context.Context) error {
 		cancel()
 		select {
 		case <-done:
 			return nil
 		case <-stop.Done():
-			return fmt.Errorf("a change of the configuration is still under way: %w", context.Cause(stop))
+			return fmt.Errorf("a configuration reload is still in progress: %w", context.Cause(stop))
 		}
 	})
 }

@@ -238,7 +238,7 @@ func (r *rotation) one(ctx context.Context, ep *surehook.Endpoint) error {
 		return err
 	}, nil)
 	if err != nil {
-		return fmt.Errorf("resealing the secret of %s: %w", ep.ID, err)
+		return fmt.Errorf("re-encrypting the secret of %s: %w", ep.ID, err)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -277,21 +277,21 @@ func (r *rotation) prune(ctx context.Context, path string, keys [][]byte, out *R
 // any time.
 func writeKeys(path string, keys [][]byte) error {
 	var text strings.Builder
-	text.WriteString("# Surehook's master keys. The first one seals; the others open what is still sealed under them.\n" +
-		"# Without them no signing secret can be read: keep a copy apart from the data.\n")
+	text.WriteString("# Surehook's master keys. The first encrypts; the others decrypt older values.\n" +
+		"# Signing secrets cannot be read without them. Keep a copy separate from the data.\n")
 	for _, key := range keys {
 		text.WriteString(base64.StdEncoding.EncodeToString(key) + "\n")
 	}
 	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*") // 0600
 	if err != nil {
-		return fmt.Errorf("the key file can't be written: %w", err)
+		return fmt.Errorf("cannot write the key file: %w", err)
 	}
 	_, err = f.WriteString(text.String())
 	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
 		err = os.Rename(f.Name(), path)
 	}
 	if err != nil {
-		return errors.Join(fmt.Errorf("the key file can't be written: %w", err), os.Remove(f.Name()))
+		return errors.Join(fmt.Errorf("cannot write the key file: %w", err), os.Remove(f.Name()))
 	}
 	dir, err := os.Open(filepath.Dir(path))
 	if err != nil {

@@ -243,7 +243,7 @@ func TestADataFolderThatCantBeWritten(t *testing.T) {
 	if err == nil {
 		_ = store.Close()
 	}
-	if err == nil || !strings.Contains(err.Error(), "/sys/surehook can't be written") || !strings.Contains(err.Error(), "--data") {
+	if err == nil || !strings.Contains(err.Error(), "/sys/surehook is not writable") || !strings.Contains(err.Error(), "--data") {
 		t.Errorf("%v", err)
 	}
 }

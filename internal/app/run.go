@@ -12,7 +12,7 @@ import (
 )
 
 // errCut is why a drain ended early.
-var errCut = errors.New("a second signal")
+var errCut = errors.New("interrupted by a second signal")
 
 // Run serves until a signal or a failure, then drains within the grace. A
 // second signal cancels what is in flight at once, a third one kills.

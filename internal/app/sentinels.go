@@ -34,7 +34,7 @@ func (a *App) sentinels(cfg config.Config, opt Options, e *engine.Engine, served
 	svc = sentinel.New(sentinel.Options{Engine: e, Logger: a.log,
 		Providers: sentinel.NewRegistry(github.Provider{Path: a.prefix + cfg.GitHubWebhookPath, Served: served}, local, sentinel.AgentPush{})})
 	local.Start() //nolint:contextcheck // it looks until the app stops
-	a.stack.push("the looks through gh", local.Stop)
+	a.stack.push("the local-gh poller", local.Stop)
 	return svc
 }
 
@@ -71,13 +71,13 @@ func githubSecrets(cfg config.Config) ([]string, error) {
 		switch s := parse.Trim(line); {
 		case s == "":
 		case len(s) < minGitHubSecret:
-			return nil, fmt.Errorf("%s: a secret must have %d characters at least; openssl rand -hex 32 makes a good one", from, minGitHubSecret)
+			return nil, fmt.Errorf("%s: a secret must have at least %d characters; generate one with openssl rand -hex 32", from, minGitHubSecret)
 		default:
 			out = append(out, s)
 		}
 	}
 	if len(out) > 8 {
-		return nil, fmt.Errorf("%s: holds more than 8 secrets", from)
+		return nil, fmt.Errorf("%s: must have at most 8 secrets", from)
 	}
 	return out, nil
 }

@@ -128,10 +128,10 @@ func TestGitHubRouteNeedsASecret(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, change := range map[string]func(*config.Config){
-		"16 characters at least": func(c *config.Config) { c.GitHubWebhookSecret = "short-secret" },
+		"at least 16 characters": func(c *config.Config) { c.GitHubWebhookSecret = "short-secret" },
 		"no such file":           func(c *config.Config) { c.GitHubWebhookSecretFile = empty + "2" },
 		"the file is empty":      func(c *config.Config) { c.GitHubWebhookSecretFile = empty },
-		"more than 8":            func(c *config.Config) { c.GitHubWebhookSecret = strings.Repeat(hookSecret+"\n", 9) },
+		"at most 8":              func(c *config.Config) { c.GitHubWebhookSecret = strings.Repeat(hookSecret+"\n", 9) },
 	} {
 		cfg := config.Default()
 		cfg.Listen, cfg.Data = "127.0.0.1:0", t.TempDir()

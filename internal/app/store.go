@@ -41,7 +41,7 @@ func openStore(ctx context.Context, cfg config.Config, log *slog.Logger, batch f
 		OnBatch: func(b sqlite.BatchStats) { batch(b.Jobs, b.Duration, b.Err) }})
 	switch {
 	case errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS):
-		return nil, fmt.Errorf("the data folder %s can't be written; make it writable, or name another with --data: %w", cfg.Data, err)
+		return nil, fmt.Errorf("the data directory %s is not writable; check the owner and permissions of the directory and its files, or choose another with --data: %w", cfg.Data, err)
 	case err != nil:
 		return nil, err
 	}
@@ -63,17 +63,17 @@ func masterKeys(cfg config.Config, used bool, notice func(string)) ([][]byte, er
 		return seal.ReadKeys(cfg.MasterKeyFile)
 	}
 	if err := os.MkdirAll(cfg.Data, 0o700); err != nil {
-		return nil, fmt.Errorf("the data directory can't be made: %w", err)
+		return nil, fmt.Errorf("cannot create the data directory: %w", err)
 	}
 	path := filepath.Join(cfg.Data, KeyFile)
 	if missing(path) && used {
-		return nil, fmt.Errorf("the store is in use, but %s holds no %s: put the key that goes with it there, or name it by --master-key-file or SUREHOOK_MASTER_KEY; "+
-			"a new key could open none of its secrets", cfg.Data, KeyFile)
+		return nil, fmt.Errorf("the store has data, but %s has no %s: restore that file, or set --master-key-file or SUREHOOK_MASTER_KEY; "+
+			"a new key could not decrypt the existing secrets", cfg.Data, KeyFile)
 	}
 	warnAboutKeyMode(path, notice)
 	keys, created, err := seal.LoadOrCreate(path, rand.Reader)
 	if created && notice != nil {
-		notice("A new master key was made in " + path + ". It seals the signing secrets: keep a copy apart from the data, and give every other node the same.")
+		notice("Created a master key in " + path + ". It encrypts the signing secrets: keep a copy separate from the data, and use the same key on every node.")
 	}
 	return keys, err
 }

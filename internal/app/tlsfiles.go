@@ -202,7 +202,7 @@ func rootCAs(cfg config.Config) (*x509.CertPool, error) {
 		roots = x509.NewCertPool()
 	}
 	if !roots.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("ca-file: %s holds no certificate in PEM", cfg.CAFile)
+		return nil, fmt.Errorf("ca-file: %s contains no PEM certificate", cfg.CAFile)
 	}
 	return roots, nil
 }

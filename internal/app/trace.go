@@ -45,7 +45,7 @@ func newTracer(ctx context.Context, endpoint, version string, log *slog.Logger) 
 		return &tracer{}, nil
 	}
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
-		log.Warn("traces couldn't be sent", "error", err)
+		log.Warn("cannot export traces", "error", err)
 	}))
 	exporter, err := otlptracehttp.New(ctx, options...)
 	if err != nil {

@@ -31,7 +31,7 @@ func try(code surehook.Code, d surehook.Decision) engine.Try {
 	return engine.Try{
 		Endpoint: &surehook.Endpoint{ID: "whk_1", URL: "https://example.com/path?token=planted"},
 		Event:    &surehook.Event{Key: 7, ID: "evt_1", Type: "order.paid", Tenant: "acme", CreatedAt: noon, Data: []byte(`"planted"`)},
-		Attempt: &surehook.Attempt{ID: "dlv_1", Number: 2, Code: code, HTTPStatus: 503, Error: "answered 503", Response: []byte("planted"),
+		Attempt: &surehook.Attempt{ID: "dlv_1", Number: 2, Code: code, HTTPStatus: 503, Error: "responded with 503", Response: []byte("planted"),
 			CreatedAt: noon.Add(time.Second), Duration: 250 * time.Millisecond, Phases: surehook.Phases{Wait: 240 * time.Millisecond}},
 		Decision: d, Wait: 5 * time.Second, Host: "example.com"}
 }
@@ -46,13 +46,13 @@ func TestOneWideLineAnAttempt(t *testing.T) {
 	}
 	for name, want := range map[string]any{"level": "INFO", "webhook_id": "whk_1", "event_id": "evt_1", "attempt_id": "dlv_1", "tenant_id": "acme",
 		"type": "order.paid", "host": "example.com", "attempt": 2.0, "status": 503.0, "code": "status_5xx", "wait_ms": 240.0, "duration_ms": 250.0,
-		"decision": "retry", "error": "answered 503", "next_due": "2026-01-14T12:00:06.25Z"} {
+		"decision": "retry", "error": "responded with 503", "next_due": "2026-01-14T12:00:06.25Z"} {
 		if got[name] != want {
 			t.Errorf("%s is %v, not %v", name, got[name], want)
 		}
 	}
 	moved := try(surehook.Redirect, surehook.Bury)
-	moved.Attempt.Error = "answered 301 to https://example.com/path"
+	moved.Attempt.Error = "responded with 301 to https://example.com/path"
 	logAttempt(log, moved)
 	logAttempt(log, try(surehook.Timeout, surehook.Bury))
 	if s := buf.String(); strings.Contains(s, "planted") || strings.Contains(s, "/path") || !strings.Contains(s, `"WARN"`) {
@@ -312,7 +312,7 @@ func TestANoticeThatCannotBeSentIsLoggedWithoutItsURL(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if s := logged.String(); strings.Contains(s, "planted") || !strings.Contains(s, "answered 403") || !strings.Contains(s, "no answer from") || !strings.Contains(s, "command failed") {
+	if s := logged.String(); strings.Contains(s, "planted") || !strings.Contains(s, "responded with 403") || !strings.Contains(s, "no response from") || !strings.Contains(s, "command failed") {
 		t.Error(s)
 	}
 }

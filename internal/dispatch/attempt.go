@@ -65,7 +65,7 @@ func (d *Dispatcher) request(ctx context.Context, r *route, p *parcel, a *sureho
 	}
 	body := r.body(p, a)
 	if r.profile.MaxBody > 0 && len(body) > r.profile.MaxBody {
-		return egress.Result{Code: surehook.PayloadTooLarge, Err: "the body is over " + strconv.Itoa(r.profile.MaxBody) + " bytes"}
+		return egress.Result{Code: surehook.PayloadTooLarge, Err: "the body is larger than " + strconv.Itoa(r.profile.MaxBody) + " bytes"}
 	}
 	h := r.fields(p.event, a, body)
 	if d.opt.CarryTrace && p.event.Trace != "" {
@@ -152,7 +152,7 @@ func (d *Dispatcher) safeSend(ctx context.Context, r *route, p *parcel, number i
 		if v := recover(); v != nil {
 			d.log.Error("an attempt panicked", "webhook_id", r.ID, "event_id", p.event.ID, "panic", v)
 			a, res = d.begun(r, p, number), egress.Result{Code: surehook.Crashed}
-			a.Code, a.Error = surehook.Crashed, "the attempt failed inside the sender"
+			a.Code, a.Error = surehook.Crashed, "internal error in the sender"
 		}
 	}()
 	return d.send(ctx, r, p, number)

@@ -169,7 +169,7 @@ func (d *Dispatcher) Look() {
 
 func (d *Dispatcher) look() {
 	if err := d.scan(d.open); err != nil && !d.draining.Load() {
-		d.log.Warn("looking for due deliveries failed; trying again", "error", err)
+		d.log.Warn("cannot scan for due deliveries; retrying", "error", err)
 	}
 }
 
@@ -450,4 +450,4 @@ func (d *Dispatcher) drain(ctx context.Context) error {
 	}
 }
 
-var errStuck = surehook.Errorf(surehook.Unavailable, "the store didn't answer before the stop; deliveries in flight will be made again")
+var errStuck = surehook.Errorf(surehook.Unavailable, "the store did not respond before the shutdown deadline; deliveries in flight will be sent again")

@@ -139,13 +139,13 @@ func (l *lane) expire(from surehook.Place) (surehook.Place, error) {
 	n, next, err := l.d.store.Expire(l.d.open, l.key, window, from, expireStep)
 	if err != nil {
 		if l.d.open.Err() == nil {
-			l.d.log.Warn("held deliveries couldn't be looked at; trying again", "webhook_id", id, "error", err)
+			l.d.log.Warn("cannot check held deliveries; retrying", "webhook_id", id, "error", err)
 		}
 		return surehook.Place{}, err
 	}
 	l.d.ended(surehook.EventUnavailable, n)
 	if n > 0 {
-		l.d.log.Info("held deliveries ended: their events left the replay window", "webhook_id", id, "deliveries", n)
+		l.d.log.Info("held deliveries failed because their events are past the replay window", "webhook_id", id, "deliveries", n)
 	}
 	return next, nil
 }

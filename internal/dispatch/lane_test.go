@@ -285,7 +285,7 @@ func TestE04_PanicsAreIsolated(t *testing.T) {
 		k.endpoint(2)
 		k.w.use(func(_ context.Context, h, _ string) egress.Result {
 			if h == host(1) {
-				panic("inside the sender")
+				panic("internal error in the sender")
 			}
 			return egress.Result{Status: 200}
 		})

@@ -47,7 +47,7 @@ func (d *Dispatcher) recall(held []*parcel) {
 		n := min(recallStep, len(keys))
 		erased, err := d.store.ErasedAmong(d.open, keys[:n])
 		if err != nil {
-			d.log.Warn("which events are erased couldn't be read; trying again", "error", err)
+			d.log.Warn("cannot check for erased events; retrying", "error", err)
 			select {
 			case <-d.open.Done():
 			case <-time.After(claimPause):

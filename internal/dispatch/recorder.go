@@ -122,7 +122,7 @@ func (r *recorder) record(batch []result) {
 			r.settle(batch, outcomes, got)
 			return
 		case surehook.CodeOf(err) == surehook.Unavailable:
-			r.d.log.Warn("outcomes wait for the store", "outcomes", len(batch), "error", err)
+			r.d.log.Warn("cannot record attempt results yet; retrying", "outcomes", len(batch), "error", err)
 		case len(batch) > 1:
 			for i := range batch {
 				r.record(batch[i : i+1]) // the one that can't be written must not hold the others
@@ -137,7 +137,7 @@ func (r *recorder) record(batch []result) {
 		select {
 		case <-time.After(wait):
 		case <-r.d.cut:
-			r.d.log.Error("outcomes were not recorded before the stop; those deliveries will be made again", "outcomes", len(batch))
+			r.d.log.Error("attempt results were not recorded before shutdown; those deliveries will be sent again", "outcomes", len(batch))
 			return
 		}
 	}
@@ -146,7 +146,7 @@ func (r *recorder) record(batch []result) {
 // bare strips an outcome that the store refuses to the facts, once.
 func (r *recorder) bare(o *surehook.Outcome, err error) bool {
 	a := o.Attempt
-	r.d.log.Error("an outcome can't be recorded", "error", err, "event_key", o.Delivery.EventKey, "endpoint_key", o.Delivery.EndpointKey)
+	r.d.log.Error("cannot record an attempt result", "error", err, "event_key", o.Delivery.EventKey, "endpoint_key", o.Delivery.EndpointKey)
 	if a == nil || (a.Response == nil && a.Error == "") {
 		return false
 	}

@@ -162,7 +162,7 @@ func (l *lane) beginClaim() (claim.Request, time.Time) {
 func (l *lane) claimFailed(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.d.log.Warn("due deliveries couldn't be claimed; trying again", "endpoint", l.route.ID, "error", err)
+	l.d.log.Warn("cannot claim due deliveries; retrying", "endpoint", l.route.ID, "error", err)
 	l.claiming, l.first.due, l.retries.due = false, false, false
 	l.expect(claim.Any, l.d.now().Add(claimRetry))
 	l.again()

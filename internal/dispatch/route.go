@@ -111,7 +111,7 @@ func (d *Dispatcher) compile(e *surehook.Endpoint) *route {
 	}
 	if r.signer, err = d.signer(r); err != nil {
 		r.broken, r.reason = surehook.SecretUnavailable, err.Error()
-		d.log.Error("an endpoint's secret can't be used; its attempts fail until it is rotated or the master key is back",
+		d.log.Error("cannot decrypt an endpoint's secret; its attempts fail until you rotate the secret or restore the master key",
 			"webhook_id", e.ID, "error", err)
 	}
 	r.header = d.header(r)
@@ -173,7 +173,7 @@ func (d *Dispatcher) key(r *route, column, sealed string) (signing.Key, error) {
 	}
 	raw, err := d.opt.Keyring.Open(SecretTable, column, r.ID, sealed)
 	if err != nil {
-		return nil, fmt.Errorf("unsealing: %w", err)
+		return nil, fmt.Errorf("decrypting: %w", err)
 	}
 	switch {
 	case r.profile.Scheme == profile.PurpleWolfHMAC:

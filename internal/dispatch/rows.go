@@ -24,7 +24,7 @@ func (l *lane) catchUp(version int64) {
 		return
 	}
 	if err := l.d.opt.Refresh(l.d.ctx); err != nil && !l.d.draining.Load() {
-		l.d.log.Warn("the configuration couldn't be read again; the one from before holds until it can", "error", err)
+		l.d.log.Warn("cannot reload the configuration; the previous one stays in use", "error", err)
 	}
 }
 
@@ -41,7 +41,7 @@ func (l *lane) endRows() {
 		l.mu.Lock()
 		l.ending = false
 		if err != nil {
-			l.d.log.Warn("rows of a disabled endpoint couldn't be ended; trying again", "endpoint", l.route.ID, "error", err)
+			l.d.log.Warn("cannot move a disabled endpoint's deliveries to the dead letters; retrying", "endpoint", l.route.ID, "error", err)
 			l.expect(claim.Any, l.d.now().Add(claimRetry))
 		}
 		l.kick() // rows may have come free meanwhile, or the endpoint be enabled again

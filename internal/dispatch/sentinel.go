@@ -64,10 +64,10 @@ func spread(b, data []byte) []byte {
 // lets it. A replay is somebody's wish, however old its event.
 func (r *route) outlived(t *turn, now time.Time) (surehook.Code, string) {
 	if n := r.Sentinel; n != nil && n.Until.Kind == surehook.UntilAt && !now.Before(n.Until.At) {
-		return surehook.ExpiredSentinel, "the sentinel's time was over"
+		return surehook.ExpiredSentinel, "the sentinel expired"
 	}
 	if most := r.profile.MaxAge; most > 0 && t.FirstAttempt == 1 && now.Sub(t.parcel.event.CreatedAt) > most {
-		return surehook.EventUnavailable, "it waited for longer than " + most.String()
+		return surehook.EventUnavailable, "the delivery was pending for longer than " + most.String()
 	}
 	return surehook.OK, ""
 }

@@ -380,7 +380,7 @@ func (c *Client) open(ctx context.Context, a *attempt, h *hostPool, ans *answer)
 func (c *Client) secure(ctx context.Context, a *attempt, cn *conn, at *time.Time) error {
 	t := a.req.Target
 	if c.proxy != nil {
-		a.phase = "asking the proxy"
+		a.phase = "waiting for the proxy"
 		nc, err := c.proxy.connect(ctx, cn.nc, t)
 		a.res.Phases.Connect += a.lap(at)
 		if err != nil {

@@ -48,7 +48,7 @@ func (d *dialer) one(ctx context.Context, ap netip.AddrPort, lifted bool) (net.C
 	nd := net.Dialer{ControlContext: func(_ context.Context, network, address string, _ syscall.RawConn) error {
 		got, err := netip.ParseAddrPort(address)
 		if err != nil || got != want || (network != "tcp4" && network != "tcp6") {
-			return &BlockedError{Addr: got.Addr(), Reason: "not the address that was judged"}
+			return &BlockedError{Addr: got.Addr(), Reason: "not the address that the SSRF guard approved"}
 		}
 		judged := got.Addr()
 		if d.route != nil {

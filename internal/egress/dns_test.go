@@ -189,13 +189,13 @@ var dnsExpect = map[string]struct {
 	"zero.example.com":          {surehook.SSRFBlocked, "0.0.0.0"},
 	"azure.example.com":         {surehook.SSRFBlocked, "168.63.129.16: Azure"},
 	"nx.example.com":            {surehook.DNS, "no such host"},
-	"servfail.example.com":      {surehook.DNS, "name server failed"},
+	"servfail.example.com":      {surehook.DNS, "DNS lookup failed"},
 	"empty.example.com":         {surehook.DNS, "no address"},
-	"blackhole.example.com":     {surehook.DNS, "didn't answer"},
+	"blackhole.example.com":     {surehook.DNS, "did not respond"},
 	"slow.example.com":          {surehook.Timeout, "resolving"},
 	"truncated.example.com":     {surehook.SSRFBlocked, "10.0.0.5"},
 	"aaaa-servfail.example.com": {"", ""},
-	"aaaa-timeout.example.com":  {surehook.DNS, "didn't answer"},
+	"aaaa-timeout.example.com":  {surehook.DNS, "did not respond"},
 	"kubernetes.default.svc":    {surehook.InvalidURL, ""}, // refused by name; see TestSearchDomainsAreNeverAsked
 }
 

@@ -74,7 +74,7 @@ func TestAnswer(t *testing.T) {
 				}
 				continue
 			}
-			want(t, res, surehook.Timeout, "timed out reading the answer")
+			want(t, res, surehook.Timeout, "timed out reading the response")
 			ctx, cancel := context.WithCancel(t.Context())
 			time.AfterFunc(bodyGrace, cancel)
 			r.Timeout = patience

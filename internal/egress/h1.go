@@ -24,7 +24,7 @@ const (
 	readerBytes     = 1 << 10
 )
 
-var errHeadTooBig = errors.New("the answer's head is too large")
+var errHeadTooBig = errors.New("the response headers are too large")
 
 // limitReader fails once n bytes have been read.
 type limitReader struct {
@@ -165,12 +165,12 @@ func (c *Client) exchange(ctx context.Context, a *attempt, cn *conn) (reusable b
 	written, upload := c.write(cn, a.req)
 
 	cn.lim.n = c.maxHeader
-	a.phase = "waiting for the answer"
+	a.phase = "waiting for the response"
 	_, err = cn.br.Peek(1)
 	firstByte, silent := c.now(), err != nil
 	var head responseHead
 	if !silent {
-		a.phase = "reading the answer"
+		a.phase = "reading the response"
 		head, err = readHead(cn.br)
 	}
 	if err == nil {
@@ -240,7 +240,7 @@ func (c *Client) readBody(ctx context.Context, a *attempt, cn *conn, head *respo
 	var err error
 	a.res.Body, a.res.Truncated, err = head.readExcerpt(cn.br, c.maxBody)
 	if waits && (ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)) {
-		a.phase = "reading the answer"
+		a.phase = "reading the response"
 		c.fail(ctx, a, err)
 	}
 }

@@ -181,7 +181,7 @@ func (h *h2Conn) finish(s *h2Stream) bool {
 // can serve another. An error means that there was no response.
 func (c *Client) exchange2(ctx context.Context, a *attempt, cn *conn) (reusable bool, err error) {
 	start := c.now()
-	a.phase = "waiting for the answer"
+	a.phase = "waiting for the response"
 	s := cn.h2.start(a.req)
 	if s == nil {
 		return false, errUnprocessed
@@ -203,7 +203,7 @@ func (c *Client) exchange2(ctx context.Context, a *attempt, cn *conn) (reusable 
 	wrongLength := s.head.hasLength && s.head.length != int64(len(s.body))
 	a.res.Truncated = s.truncated || !s.head.bodyless() && (!s.bodyComplete() || wrongLength)
 	if interrupted != nil && a.res.Truncated && a.waits(&s.head) {
-		a.phase = "reading the answer"
+		a.phase = "reading the response"
 		c.fail(ctx, a, interrupted)
 	}
 	return reusable && !s.head.malformed && !s.head.unframed, nil

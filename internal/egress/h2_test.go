@@ -134,7 +134,7 @@ func TestH2_TimeoutAndGiantHead(t *testing.T) {
 		}
 	})
 	slow := &Request{Target: target(t, c, "https://hooks.example.com/slow"), Timeout: 200 * time.Millisecond}
-	want(t, c.Do(t.Context(), slow), surehook.Timeout, "waiting for the answer")
+	want(t, c.Do(t.Context(), slow), surehook.Timeout, "waiting for the response")
 	want(t, post(t, c, "https://hooks.example.com/big", "{}"), surehook.Connect, "")
 	want(t, post(t, c, "https://hooks.example.com/", "{}"), "", "")
 	if conns.Load() > 2 {

@@ -78,7 +78,7 @@ func TestH03_ProtocolGarbageStaysOutOfErrors(t *testing.T) {
 		}
 	})
 	res := post(t, local(t), rc.url(), "{}")
-	want(t, res, surehook.Connect, "isn't valid HTTP")
+	want(t, res, surehook.Connect, "is not valid HTTP")
 	if !printableASCII(res.Err) || strings.Contains(res.Err, "SECRET") {
 		t.Errorf("%q", res.Err)
 	}
@@ -188,7 +188,7 @@ func TestSlowHeadIsATimeout(t *testing.T) {
 			p.hold()
 		}
 	})
-	want(t, try(t, rc, 100*time.Millisecond), surehook.Timeout, "reading the answer")
+	want(t, try(t, rc, 100*time.Millisecond), surehook.Timeout, "reading the response")
 }
 
 func TestSlowlorisIsBounded(t *testing.T) {
@@ -225,7 +225,7 @@ func TestGiantHeadIsRefused(t *testing.T) {
 				p.flood(piece)
 			}
 		})
-		want(t, post(t, local(t), rc.url(), "{}"), surehook.Connect, "head is too large")
+		want(t, post(t, local(t), rc.url(), "{}"), surehook.Connect, "headers are too large")
 	}
 }
 
@@ -236,7 +236,7 @@ func TestH09_BlackHoleHoldsNothing(t *testing.T) {
 	before := runtime.NumGoroutine()
 	for range 20 {
 		res := c.Do(t.Context(), &Request{Target: tg, Timeout: 20 * time.Millisecond})
-		want(t, res, surehook.Timeout, "waiting for the answer")
+		want(t, res, surehook.Timeout, "waiting for the response")
 	}
 	// What remains are the receiver's own, one per connection.
 	if after := runtime.NumGoroutine(); after > before+25 {
@@ -278,7 +278,7 @@ func TestI15_InterimAnswers(t *testing.T) {
 		t.Errorf("%d connections, %q", rc.conns.Load(), rc.requests()[0])
 	}
 	rc = newReceiver(t, nil, answering("HTTP/1.1 417 No\r\nContent-Length: 0\r\n\r\n"))
-	want(t, post(t, c, rc.url(), "{}"), surehook.Status4xx, "answered 417")
+	want(t, post(t, c, rc.url(), "{}"), surehook.Status4xx, "responded with 417")
 }
 
 func TestI15_InterimFlood(t *testing.T) {
@@ -287,12 +287,12 @@ func TestI15_InterimFlood(t *testing.T) {
 			p.flood("HTTP/1.1 100 Continue\r\n\r\n")
 		}
 	})
-	want(t, post(t, local(t), rc.url(), "{}"), surehook.Connect, "interim")
+	want(t, post(t, local(t), rc.url(), "{}"), surehook.Connect, "1xx")
 }
 
 func TestSwitchingProtocolsIsFinal(t *testing.T) {
 	rc := newReceiver(t, nil, answering("HTTP/1.1 101 Switching Protocols\r\nUpgrade: x\r\nConnection: upgrade\r\n\r\n"))
-	want(t, post(t, local(t), rc.url(), "{}"), surehook.Status5xx, "answered 101")
+	want(t, post(t, local(t), rc.url(), "{}"), surehook.Status5xx, "responded with 101")
 }
 
 // reset makes the close of the connection a RST.
@@ -316,7 +316,7 @@ func TestI16_ResetHalfWay(t *testing.T) {
 	})
 	c := local(t)
 	body := strings.Repeat("b", 8<<20)
-	want(t, post(t, c, rc.url(), body), surehook.Connect, "broke the connection")
+	want(t, post(t, c, rc.url(), body), surehook.Connect, "reset the connection")
 	want(t, post(t, c, rc.url(), body), "", "")
 	if got := rc.requests(); len(got) != 1 || !strings.HasSuffix(got[0], body) {
 		t.Error("the body isn't whole")
@@ -332,7 +332,7 @@ func TestEarlyAnswerToABigBody(t *testing.T) {
 		p.reset()
 	})
 	res := post(t, local(t), rc.url(), strings.Repeat("b", 8<<20))
-	want(t, res, surehook.Status4xx, "answered 413")
+	want(t, res, surehook.Status4xx, "responded with 413")
 }
 
 // I-02, I-03: a request whose connection broke is a failed attempt, once, whatever its
@@ -353,7 +353,7 @@ func TestI02_I03_NothingIsResent(t *testing.T) {
 	}
 	want(t, send(), "", "")
 	res := send()
-	want(t, res, surehook.Connect, "closed the connection before it answered")
+	want(t, res, surehook.Connect, "closed the connection before responding")
 	if n := len(rc.requests()); n != 2 || !res.Reused {
 		t.Errorf("%d copies, reused %v", n, res.Reused)
 	}
@@ -412,7 +412,7 @@ func TestS02_TimeoutIsNotShutdown(t *testing.T) {
 		return c.Do(ctx, &Request{Target: target(t, c, rc.url()), Timeout: timeout})
 	}
 	res := do(t.Context(), 50*time.Millisecond)
-	want(t, res, surehook.Timeout, "timed out waiting for the answer")
+	want(t, res, surehook.Timeout, "timed out waiting for the response")
 	if res.Cancelled {
 		t.Error("a timeout counts as shutdown")
 	}

@@ -22,11 +22,11 @@ import (
 var (
 	errClosed   = errors.New("the client is closed")
 	errBusy     = errors.New("no free connection to the host")
-	errInterim  = errors.New("too many interim answers")
-	errProtocol = errors.New("the answer isn't valid HTTP: its protocol isn't HTTP/1")
-	errStatus   = errors.New("the answer isn't valid HTTP: its status is below 100")
+	errInterim  = errors.New("too many 1xx responses")
+	errProtocol = errors.New("the response is not valid HTTP: the protocol is not HTTP/1")
+	errStatus   = errors.New("the response is not valid HTTP: the status is below 100")
 
-	errMalformed     = &phaseError{text: "the answer isn't valid HTTP"}
+	errMalformed     = &phaseError{text: "the response is not valid HTTP"}
 	errStreamEnded   = &phaseError{text: "the receiver ended the HTTP/2 stream or connection"}
 	errUnprocessed   = &phaseError{text: "the receiver refused the HTTP/2 stream"}
 	errHTTP1Required = &phaseError{text: "the receiver requires HTTP/1.1"}
@@ -75,7 +75,7 @@ func (c *Client) fail(ctx context.Context, a *attempt, err error) {
 // not the attempt's, is a name server that doesn't answer.
 func (c *Client) failResolve(ctx context.Context, a *attempt, err error) {
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = &dnsError{"the name server didn't answer"}
+		err = &dnsError{"the DNS server did not respond"}
 	}
 	c.fail(ctx, a, err)
 }
@@ -100,17 +100,17 @@ func reasonOf(err error) string {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "connection refused"
 	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
-		return "the receiver broke the connection"
+		return "the receiver reset the connection"
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
 		return "the address is unreachable"
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return "no local port or address is free"
 	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
-		return "too many open files on our side"
+		return "the sender has too many open files"
 	case errors.As(err, &dns):
-		return "the host can't be resolved"
+		return "cannot resolve the host name"
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return "the receiver closed the connection before it answered"
+		return "the receiver closed the connection before responding"
 	}
 	return protocolReason(err.Error())
 }
@@ -119,9 +119,9 @@ func reasonOf(err error) string {
 func protocolReason(text string) string {
 	switch {
 	case strings.Contains(text, "Content-Length"):
-		return "the answer has a bad or contradictory Content-Length"
+		return "the response has an invalid or conflicting Content-Length"
 	case strings.Contains(text, "malformed"), strings.Contains(text, "transfer encoding"):
-		return "the answer isn't valid HTTP"
+		return "the response is not valid HTTP"
 	case strings.Contains(text, "connection error"), strings.Contains(text, "http2:"), strings.Contains(text, "stream error"):
 		return "the receiver ended the HTTP/2 stream or connection"
 	}
@@ -167,11 +167,11 @@ func tlsReason(err error) string {
 	case errors.As(err, &invalid):
 		return "the certificate is invalid"
 	case errors.As(err, &record):
-		return "the receiver doesn't speak TLS"
+		return "the receiver does not use TLS on this port"
 	case errors.As(err, &op) && op.Op == "remote error":
 		return "the receiver refused: " + strings.TrimPrefix(op.Err.Error(), "tls: ")
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
-		return "the receiver broke off the TLS handshake"
+		return "the receiver aborted the TLS handshake"
 	}
 	return "the TLS handshake failed"
 }
@@ -184,9 +184,9 @@ func (a *attempt) answered(head *responseHead) {
 	switch res.Code {
 	case surehook.OK:
 	case surehook.Redirect:
-		res.Err = "answered " + strconv.Itoa(res.Status) + leadsTo(a.req.Target, head.location) + "; redirects aren't followed, register the final URL"
+		res.Err = "responded with " + strconv.Itoa(res.Status) + leadsTo(a.req.Target, head.location) + "; redirects aren't followed, register the final URL"
 	default:
-		res.Err = "answered " + strconv.Itoa(res.Status)
+		res.Err = "responded with " + strconv.Itoa(res.Status)
 	}
 	res.ContentType, res.RetryAfter = printable(head.contentType, 128), head.retryAfter
 }

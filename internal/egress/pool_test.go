@@ -189,7 +189,7 @@ func TestWaitingForAConnectionEnds(t *testing.T) {
 	<-arrived
 	res := c.Do(t.Context(), &Request{Target: tg, Timeout: 20 * time.Millisecond})
 	want(t, res, surehook.Timeout, "waiting for a connection")
-	want(t, <-done, surehook.Timeout, "waiting for the answer")
+	want(t, <-done, surehook.Timeout, "waiting for the response")
 }
 
 // Whatever happens to many requests at once, every connection is accounted

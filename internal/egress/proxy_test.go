@@ -120,9 +120,9 @@ func TestProxyResolvesWhatWeCannot(t *testing.T) {
 func TestProxyRefusals(t *testing.T) {
 	for says, text := range map[string]string{
 		"HTTP/1.1 407 Auth\r\nContent-Length: 0\r\n\r\n":                    "the proxy refused the tunnel with 407",
-		"HTTP/1.1 403 No\r\nX: " + strings.Repeat("x", 64<<10) + "\r\n\r\n": "proxy: the answer's head is too large",
+		"HTTP/1.1 403 No\r\nX: " + strings.Repeat("x", 64<<10) + "\r\n\r\n": "proxy: the response headers are too large",
 		"HTTP/1.1 200 OK\r\n\r\nsurprise":                                   "before the tunnel was used",
-		"garbage\r\n\r\n":                                                   "proxy: the answer isn't valid HTTP",
+		"garbage\r\n\r\n":                                                   "proxy: the response is not valid HTTP",
 		"":                                                                  "proxy: ",
 	} {
 		px := newReceiver(t, nil, func(p *peer) {
@@ -141,7 +141,7 @@ func TestMuteProxyIsATimeout(t *testing.T) {
 	px := newReceiver(t, nil, func(p *peer) { p.hold() })
 	c := through(t, Config{Resolver: resolving("hooks.example.com", pub4)}, px.url())
 	res := c.Do(t.Context(), &Request{Target: target(t, c, hooks), Timeout: 50 * time.Millisecond})
-	want(t, res, surehook.Timeout, "asking the proxy")
+	want(t, res, surehook.Timeout, "waiting for the proxy")
 }
 
 func TestProxySettingIsChecked(t *testing.T) {

@@ -213,7 +213,7 @@ func (l *lookups) both(ctx context.Context, host string) ([]netip.Addr, error) {
 	a4, err4 := l.via.LookupNetIP(ctx, "ip4", fqdn)
 	h6 := <-six
 	if timedOut(err4) || timedOut(h6.err) {
-		return nil, &dnsError{"the name server didn't answer"}
+		return nil, &dnsError{"the DNS server did not respond"}
 	}
 	addrs := merge(a4, h6.addrs)
 	if len(addrs) > 0 {
@@ -230,7 +230,7 @@ func (l *lookups) both(ctx context.Context, host string) ([]netip.Addr, error) {
 		if err == nil || errors.As(err, &d) && d.IsNotFound {
 			continue
 		}
-		return nil, &dnsError{"the name server failed"}
+		return nil, &dnsError{"the DNS lookup failed"}
 	}
 	return nil, &dnsError{"no such host, or it has no address"}
 }

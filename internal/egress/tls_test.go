@@ -127,7 +127,7 @@ func TestPlainReceiverBehindHTTPS(t *testing.T) {
 		_, _ = p.br.ReadByte()
 		p.say("HTTP/1.1 400 Bad Request\r\n\r\n")
 	})
-	want(t, post(t, c, hooks, "{}"), surehook.TLS, "doesn't speak TLS")
+	want(t, post(t, c, hooks, "{}"), surehook.TLS, "does not use TLS")
 }
 
 func TestHandshakeBrokenOff(t *testing.T) {

@@ -108,9 +108,9 @@ func checkBytes(raw string) error {
 	for i := range len(raw) {
 		switch c := raw[i]; {
 		case c <= ' ' || c == 0x7f:
-			return refuse("control", "the URL holds a space or a control character")
+			return refuse("control", "the URL contains a space or a control character")
 		case c == '\\':
-			return refuse("backslash", "the URL holds a backslash")
+			return refuse("backslash", "the URL contains a backslash")
 		case c == '#':
 			return refuse("fragment", "the URL has a fragment, which is never sent; remove it")
 		}
@@ -128,9 +128,9 @@ func (g *Guard) authority(t *Target, auth string) error {
 	case auth == "":
 		return refuse("no_host", "the URL has no host")
 	case strings.Contains(auth, "@"):
-		return refuse("userinfo", "the URL holds a user name or password; set a header instead")
+		return refuse("userinfo", "the URL contains a user name or password; set a header instead")
 	case strings.Contains(auth, "%"):
-		return refuse("host", "the host holds a percent sign")
+		return refuse("host", "the host contains a percent sign")
 	}
 	host, port, bracketed, err := splitPort(auth)
 	if err != nil {
@@ -148,7 +148,7 @@ func (g *Guard) authority(t *Target, auth string) error {
 	}
 	if t.scheme == "https" && !portAllowed(t.port) {
 		if len(g.allow) == 0 {
-			return refuse("port", "the port must be 443 or 1024–65535, and not one of a known service")
+			return refuse("port", "the port must be 443 or 1024–65535, excluding the ports of well-known services")
 		}
 		t.lifted = true
 	}

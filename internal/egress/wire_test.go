@@ -182,7 +182,7 @@ func TestD09_NoContentIsSuccess(t *testing.T) {
 func TestAnswerIsRecorded(t *testing.T) {
 	rc := newReceiver(t, nil, answering("HTTP/1.1 503 Busy\r\nRetry-After: 120\r\nRetry-After: 7\r\nContent-Type: text/plain\r\nContent-Length: 4\r\n\r\nbusy"))
 	res := post(t, local(t), rc.url()+"/p?secret=1", "{}")
-	want(t, res, surehook.Status5xx, "answered 503")
+	want(t, res, surehook.Status5xx, "responded with 503")
 	if strings.Join(res.RetryAfter, "|") != "120|7" || res.ContentType != "text/plain" || string(res.Body) != "busy" || res.Truncated {
 		t.Errorf("%+v", res)
 	}
@@ -259,7 +259,7 @@ func TestJ09_D11_RedirectsAreNotFollowed(t *testing.T) {
 	inside := newReceiver(t, nil, answering(noContent))
 	rc := newReceiver(t, nil, answering("HTTP/1.1 302 Found\r\nLocation: "+inside.url()+"/\r\nContent-Length: 0\r\n\r\n"))
 	c := newClient(t, Config{AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}})
-	want(t, post(t, c, rc.url(), "{}"), surehook.Redirect, "answered 302")
+	want(t, post(t, c, rc.url(), "{}"), surehook.Redirect, "responded with 302")
 	if inside.conns.Load() != 0 {
 		t.Error("followed, although even the guard would have let it")
 	}
@@ -269,14 +269,14 @@ func TestJ09_D11_RedirectsAreNotFollowed(t *testing.T) {
 func TestRedirectsSayWhereTheyLead(t *testing.T) {
 	long := strings.Repeat("a", 300)
 	for location, says := range map[string]string{
-		"https://new.example/hook":                       "answered 301 to https://new.example/hook; ",
-		"https://ann:pass@new.example/hook?token=s#part": "answered 301 to https://new.example/hook; ",
-		"//new.example:8443/a%2Fb":                       "answered 301 to http://new.example:8443/a%2Fb; ",
-		"https://[new.example/":                          "answered 301; ",
-		"https://new.example/\u202ex":                    "answered 301 to https://new.example/%E2%80%AEx; ",
-		"https://new.example/" + long:                    "answered 301 to https://new.example/" + long[:180] + "…; ",
-		"javascript:alert(1)":                            "answered 301; ",
-		"":                                               "answered 301; ",
+		"https://new.example/hook":                       "responded with 301 to https://new.example/hook; ",
+		"https://ann:pass@new.example/hook?token=s#part": "responded with 301 to https://new.example/hook; ",
+		"//new.example:8443/a%2Fb":                       "responded with 301 to http://new.example:8443/a%2Fb; ",
+		"https://[new.example/":                          "responded with 301; ",
+		"https://new.example/\u202ex":                    "responded with 301 to https://new.example/%E2%80%AEx; ",
+		"https://new.example/" + long:                    "responded with 301 to https://new.example/" + long[:180] + "…; ",
+		"javascript:alert(1)":                            "responded with 301; ",
+		"":                                               "responded with 301; ",
 	} {
 		rc := newReceiver(t, nil, answering("HTTP/1.1 301 Moved\r\nLocation: "+location+"\r\nContent-Length: 0\r\n\r\n"))
 		if res := post(t, local(t), rc.url(), "{}"); res.Code != surehook.Redirect || !strings.HasPrefix(res.Err, says) {
@@ -338,9 +338,9 @@ func TestFramedTwiceInPieces(t *testing.T) {
 
 func TestOtherProtocolsAreNoAnswer(t *testing.T) {
 	for head, says := range map[string]string{
-		"HTTP/2.0 200 OK": "protocol isn't HTTP/1", "HTTP/3.0 200 OK": "protocol isn't HTTP/1", "HTTP/0.9 200 OK": "protocol isn't HTTP/1",
-		"HTTP/2 200 OK": "isn't valid HTTP", "ICY 200 OK": "isn't valid HTTP", "HTTP/1.1 099 Odd": "below 100", "HTTP/1.1 000 Odd": "below 100",
-		"HTTP/1.1 1000 Odd": "isn't valid HTTP", "HTTP/1.1 2x0 Odd": "isn't valid HTTP",
+		"HTTP/2.0 200 OK": "protocol is not HTTP/1", "HTTP/3.0 200 OK": "protocol is not HTTP/1", "HTTP/0.9 200 OK": "protocol is not HTTP/1",
+		"HTTP/2 200 OK": "is not valid HTTP", "ICY 200 OK": "is not valid HTTP", "HTTP/1.1 099 Odd": "below 100", "HTTP/1.1 000 Odd": "below 100",
+		"HTTP/1.1 1000 Odd": "is not valid HTTP", "HTTP/1.1 2x0 Odd": "is not valid HTTP",
 	} {
 		rc := newReceiver(t, nil, answering(head+"\r\nContent-Length: 0\r\n\r\n"))
 		res := post(t, local(t), rc.url(), "{}")

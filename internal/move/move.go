@@ -168,11 +168,11 @@ func (r *run) begin(ctx context.Context) (resumed bool, err error) {
 	}
 	switch {
 	case r.st != nil && (mark == nil || mark.ID != r.st.Source):
-		return false, surehook.Errorf(surehook.Conflict, "the target holds what another move brought: give it the source of that one, or empty the target and start again")
+		return false, surehook.Errorf(surehook.Conflict, "the target has data from a different source; resume with that source, or empty the target and start again")
 	case r.st != nil:
 		return true, nil
 	case mark != nil && mark.To != r.dst.Name():
-		return false, surehook.Errorf(surehook.Conflict, "this store was moved to %s, or is on the way: finish that, or call with --abandon first", mark.To)
+		return false, surehook.Errorf(surehook.Conflict, "a migration of this store to %s has already started; finish it, or run with --abandon first", mark.To)
 	}
 	fresh := mark == nil
 	if fresh {
@@ -248,7 +248,7 @@ func (r *run) compare(ctx context.Context) ([]TableReport, error) {
 		out = append(out, TableReport{Table: t.Name, Rows: here.Rows, Checksum: here.String(), There: there.Rows, SumThere: there.String(), Equal: same})
 	}
 	if differ != nil {
-		return out, surehook.Errorf(surehook.Conflict, "the target doesn't hold the same as the source in %v: nothing was taken into use; empty the target and start again", differ)
+		return out, surehook.Errorf(surehook.Conflict, "the target differs from the source in %v and was not activated; empty the target and start again", differ)
 	}
 	return out, nil
 }

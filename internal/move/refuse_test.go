@@ -64,15 +64,15 @@ func dbExec(t *testing.T, dsn, sql string) {
 func TestDamagedRows(t *testing.T) {
 	for _, c := range []struct{ damage, mend, says string }{
 		{`UPDATE events SET created_at = 'soon' WHERE id = 'evt_1'`, `UPDATE events SET created_at = 1700000000000 WHERE id = 'evt_1'`, "events: the row with key "},
-		{`UPDATE events SET created_at = 1 << 60 WHERE id = 'evt_1'`, `UPDATE events SET created_at = 1700000000000 WHERE id = 'evt_1'`, "out of its range"},
-		{`UPDATE events SET type = 'a' || char(0) WHERE id = 'evt_0'`, `UPDATE events SET type = 'a.b'`, "type has U+0000 in it"},
-		{`UPDATE events SET subjects = '{' WHERE id = 'evt_0'`, `UPDATE events SET subjects = '[]'`, "subjects isn't the JSON"},
+		{`UPDATE events SET created_at = 1 << 60 WHERE id = 'evt_1'`, `UPDATE events SET created_at = 1700000000000 WHERE id = 'evt_1'`, "out of range"},
+		{`UPDATE events SET type = 'a' || char(0) WHERE id = 'evt_0'`, `UPDATE events SET type = 'a.b'`, "type contains U+0000"},
+		{`UPDATE events SET subjects = '{' WHERE id = 'evt_0'`, `UPDATE events SET subjects = '[]'`, "subjects is not the expected JSON"},
 		{`UPDATE events SET hash = 'text' WHERE id = 'evt_0'`, `UPDATE events SET hash = x'00'`, "event_keys: the row with key "},
 		{`UPDATE events SET data = 7 WHERE id = 'evt_0'`, `UPDATE events SET data = x'37'`, "data is a number"},
 		{`UPDATE pending SET attempt = 1 << 40`, `UPDATE pending SET attempt = 0`, "pending: the row with event_key "},
-		{`DELETE FROM events WHERE id = 'evt_1'`, `DELETE FROM pending`, "event_key can't be told, since the event is gone"},
+		{`DELETE FROM events WHERE id = 'evt_1'`, `DELETE FROM pending`, "event_key cannot be determined, because the event is missing"},
 		{`UPDATE endpoints SET limits = 'x'`, `UPDATE endpoints SET limits = '{}'`, "endpoints: the row with key "},
-		{`UPDATE endpoints SET enabled = 2`, `UPDATE endpoints SET enabled = 1`, "enabled is 2, out of its range"},
+		{`UPDATE endpoints SET enabled = 2`, `UPDATE endpoints SET enabled = 1`, "enabled is 2, out of range"},
 		{`INSERT INTO attempts (event_key, endpoint_key, number, key, id, status, code, http_status, error, created_at, duration_us, resolve_us, connect_us,
 			tls_us, write_us, wait_us, read_us, next_due, flags) VALUES (1,2,3,4,x'00',1,'',0,'',5,0,0,0,0,0,0,0,0,0)`, `DELETE FROM attempts`,
 			"attempts: the row with event_key 1, endpoint_key 2, number 3, key 4 is damaged: id has 1 bytes, not 16"},
@@ -80,7 +80,7 @@ func TestDamagedRows(t *testing.T) {
 		path, dsn := small(t), pgserver.Database(t)
 		sqlExec(t, path, c.damage)
 		_, err := try(t.Context(), path, dsn, nil, nil)
-		if surehook.CodeOf(err) != surehook.Conflict || !strings.Contains(err.Error(), c.says) || !strings.Contains(err.Error(), "call again") {
+		if surehook.CodeOf(err) != surehook.Conflict || !strings.Contains(err.Error(), c.says) || !strings.Contains(err.Error(), "try again") {
 			t.Errorf("%s: %v", c.damage, err)
 			continue
 		}
@@ -134,7 +134,7 @@ func TestRefusedTargets(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	refused(used, "a surehook server runs on the target")
+	refused(used, "a surehook server has a lease on the target")
 	if _, err := s.PutSetting(t.Context(), "a", nil, false); err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +147,7 @@ func TestRefusedTargets(t *testing.T) {
 	if _, err := try(t.Context(), small(t), taken, nil, nil); err != nil {
 		t.Fatal(err)
 	}
-	refused(taken, "another move")
+	refused(taken, "a different source")
 	if _, err := try(t.Context(), filepath.Join(t.TempDir(), "no.db"), pgserver.Database(t), nil, nil); surehook.CodeOf(err) != surehook.NotFound {
 		t.Error(err)
 	}

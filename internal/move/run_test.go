@@ -75,7 +75,7 @@ func refusals(t *testing.T, f *filled, whole string) {
 		t.Errorf("into a second target: %v", err)
 	}
 	abandon(t, f.path)
-	if _, err := try(t.Context(), f.path, whole, nil, nil); surehook.CodeOf(err) != surehook.Conflict || !strings.Contains(err.Error(), "another move") {
+	if _, err := try(t.Context(), f.path, whole, nil, nil); surehook.CodeOf(err) != surehook.Conflict || !strings.Contains(err.Error(), "a different source") {
 		t.Errorf("again after it was abandoned: %v", err)
 	}
 	if _, err := os.Stat(f.path); err != nil {
@@ -126,7 +126,7 @@ func cutOff(t *testing.T, f *filled, want move.Report) {
 		if !errors.Is(err, errCut) || r.Resumed != (call > 0) {
 			t.Fatal(r, err)
 		}
-		if s, err := postgres.Open(t.Context(), dsn, postgres.Options{}); err == nil || !strings.Contains(err.Error(), "call surehook migrate-store again") {
+		if s, err := postgres.Open(t.Context(), dsn, postgres.Options{}); err == nil || !strings.Contains(err.Error(), "run surehook migrate-store again") {
 			t.Fatal("a server starts on half of it:", s, err)
 		}
 		if _, err := sqlite.Open(t.Context(), f.path, sqlite.Options{}); err == nil {

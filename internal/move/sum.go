@@ -60,7 +60,7 @@ func (s *Sum) Add(r Row) error {
 		case [16]byte:
 			b = append(append(b, 5), v[:]...)
 		default:
-			return fmt.Errorf("column %d holds a %T, which nobody counts on", i, v)
+			return fmt.Errorf("column %d has the unexpected type %T", i, v)
 		}
 	}
 	h := sha256.Sum256(b)

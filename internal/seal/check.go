@@ -14,9 +14,9 @@ const CheckSetting = "master_key_check"
 const checkText = "surehook"
 
 // ErrOtherKey says that the store's secrets were sealed under a key that the ring lacks.
-var ErrOtherKey = errors.New("the master key isn't the one that sealed this store's secrets: give the one that goes with it, the same on every node; " +
+var ErrOtherKey = errors.New("the master key does not match this store; use the store's key on every node; " +
 	"if the key was replaced with --master-key-lost, list both keys, one per line; " +
-	"if it is lost, start once with --master-key-lost and rotate the secret of every webhook, and set its URL and headers again if they held credentials")
+	"if it is lost, start once with --master-key-lost, then rotate every endpoint's secret and re-enter any credentials in its URL and headers")
 
 // Check compares the ring with the store's mark, which it makes at first use and
 // keeps under the current key. lost takes the ring for the store's from now on.

@@ -25,7 +25,7 @@ const maxKeyFile = textfile.MaxSecret
 func ParseKey(s string) ([]byte, error) {
 	// The decoder skips line breaks.
 	if strings.ContainsAny(s, " \t\r\n") {
-		return nil, errors.New("bad master key: white space in it")
+		return nil, errors.New("bad master key: it contains white space")
 	}
 	switch len(s) {
 	case hex.EncodedLen(keySize):
@@ -41,7 +41,7 @@ func ParseKey(s string) ([]byte, error) {
 			return key, nil
 		}
 	default:
-		return nil, fmt.Errorf("bad master key: %d characters; 32 bytes are 44 in base64 or 64 in hex", len(s))
+		return nil, fmt.Errorf("bad master key: %d characters; expected 44 in base64 or 64 in hex (32 bytes)", len(s))
 	}
 	return nil, errors.New("bad master key: its characters are neither standard base64 nor hex")
 }
@@ -67,7 +67,7 @@ func ParseKeys(text string) ([][]byte, error) {
 		return nil, errors.New("bad master key: a line is too long")
 	}
 	if len(keys) == 0 {
-		return nil, errors.New("no master key in it")
+		return nil, errors.New("no master key found")
 	}
 	return keys, nil
 }
@@ -127,7 +127,7 @@ func CreateKey(path string, rand io.Reader) ([]byte, error) {
 		return nil, fmt.Errorf("new master key: %w", err)
 	}
 	var text bytes.Buffer
-	fmt.Fprintf(&text, "# Surehook's master key. Without it no signing secret can be read: keep a copy apart from the data.\n%s\n",
+	fmt.Fprintf(&text, "# Surehook's master key. Signing secrets cannot be read without it. Keep a copy separate from the data.\n%s\n",
 		base64.StdEncoding.EncodeToString(key))
 	if err := writeNew(path, text.Bytes()); err != nil {
 		return nil, fmt.Errorf("new master key file: %w", err)

@@ -32,9 +32,9 @@ const (
 
 // Why a value didn't open.
 var (
-	ErrUnknownKey = errors.New("sealed under a master key that isn't loaded")
+	ErrUnknownKey = errors.New("encrypted with a master key that is not loaded")
 	ErrTampered   = errors.New("the value was altered, or belongs to another row or column")
-	ErrFormat     = errors.New("not a sealed value")
+	ErrFormat     = errors.New("not an encrypted value")
 )
 
 var b64 = base64.RawURLEncoding.Strict()
@@ -61,7 +61,7 @@ func NewKeyring(rand io.Reader, keys ...[]byte) (*Keyring, error) {
 	r := &Keyring{rand: rand, keys: make(map[string]cipher.AEAD, len(keys)), current: kid(keys[0])}
 	for i, key := range keys {
 		if len(key) != keySize {
-			return nil, fmt.Errorf("master key %d holds %d bytes; %d are needed", i+1, len(key), keySize)
+			return nil, fmt.Errorf("master key %d has %d bytes; expected %d", i+1, len(key), keySize)
 		}
 		block, err := aes.NewCipher(key)
 		if err != nil {
@@ -169,7 +169,7 @@ func parse(sealed string) (id string, nonce, text []byte, err error) {
 func place(table, column, row string) ([]byte, error) {
 	for _, s := range []string{table, column, row} {
 		if s == "" || strings.Contains(s, "|") {
-			return nil, errors.New(`a place is table, column and row id, none of them empty or with "|"`)
+			return nil, errors.New(`table, column and row ID must not be empty or contain "|"`)
 		}
 	}
 	return []byte(scheme + "|" + table + "|" + column + "|" + row), nil

@@ -43,7 +43,7 @@ func (s *Store) CreateKey(ctx context.Context, k *surehook.APIKey, a *surehook.A
 			return err
 		}
 		if tag.RowsAffected() == 0 {
-			return conflict("this API key exists")
+			return conflict("this API key already exists")
 		}
 		return s.putAudit(ctx, tx, now, a)
 	})

@@ -123,7 +123,7 @@ func (s *Store) appendBatch(jobs []*appendJob) {
 	case len(jobs[0].items) > 1:
 		jobs[0].done <- s.appendEach(jobs[0])
 	default:
-		s.log.Error("an event couldn't be stored", "event_id", jobs[0].items[0].Event.ID, "error", err)
+		s.log.Error("cannot store an event", "event_id", jobs[0].items[0].Event.ID, "error", err)
 		jobs[0].out[0] = surehook.Appended{Err: err}
 		jobs[0].done <- nil
 	}
@@ -274,7 +274,7 @@ func (s *Store) answerTwins(ctx context.Context, twins []*ref) error {
 		f, ok := known[[2]string{r.item.Event.ID, r.item.Event.Tenant}]
 		switch {
 		case !ok: // it went between the two statements: retention is that quick only with very old ids
-			*r.out = surehook.Appended{Err: unavailable("an event with this id was just in the way", nil)}
+			*r.out = surehook.Appended{Err: unavailable("an event with this ID was changed concurrently; try again", nil)}
 		case bytes.Equal(f.hash, r.hash):
 			*r.out = surehook.Appended{Duplicate: true, EventKey: f.key}
 		default:
@@ -284,7 +284,7 @@ func (s *Store) answerTwins(ctx context.Context, twins []*ref) error {
 	return nil
 }
 
-var errTaken = conflict("an event with this id and other content exists")
+var errTaken = conflict("an event with this ID already exists with different content")
 
 // appender gathers calls of Append into transactions.
 type appender struct {

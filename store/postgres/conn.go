@@ -114,7 +114,7 @@ func (s *Store) unnamed(err error) bool {
 		return false
 	}
 	if !s.pooled.Swap(true) {
-		s.log.Info("a pooler in transaction mode lies before the database: going on without prepared statements")
+		s.log.Info("detected a connection pooler in transaction mode; continuing without prepared statements")
 		s.pool.Reset()
 	}
 	return true
@@ -173,23 +173,23 @@ func wrap(err error) error {
 	}
 	switch {
 	case state == "25006":
-		return unavailable("the database takes no writes: it is a standby, or read-only (default_transaction_read_only)", err)
+		return unavailable("the database does not accept writes: it is a standby, or read-only (default_transaction_read_only)", err)
 	case state == "22021":
-		return surehook.Errorf(surehook.InvalidRequest, "the request is invalid: a text has U+0000 in it, or isn't UTF-8").WithCause(err)
+		return surehook.Errorf(surehook.InvalidRequest, "the request is invalid: a string contains U+0000 or is not UTF-8").WithCause(err)
 	case state == "53100":
 		return unavailable("the database's disk is full", err)
 	case class == "40" || state == "55P03" || state == "57014" || class == "25":
 		return unavailable("the database is busy", err)
 	case class == "53":
-		return unavailable("the database has no room for another connection", err)
+		return unavailable("the database has reached its connection limit", err)
 	case class == "57" || class == "58" || class == "08" || class == "XX":
-		return unavailable("the database is going away", err)
+		return unavailable("the database is shutting down or restarting", err)
 	case class == "28" || state == "42501":
-		return unavailable("the database refuses this user", err)
+		return unavailable("the database rejected the login; check the user and password", err)
 	case state != "":
 		return surehook.Errorf(surehook.Internal, "the store failed").WithCause(err)
 	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
-		return unavailable("the database doesn't answer", err)
+		return unavailable("the database is not responding", err)
 	}
 	if _, ok := errors.AsType[net.Error](err); ok {
 		return unavailable("the database can't be reached", err)
@@ -198,7 +198,7 @@ func wrap(err error) error {
 		return unavailable("the database can't be reached", err)
 	}
 	if broken(err) || pgconn.SafeToRetry(err) {
-		return unavailable("the connection to the database broke", err)
+		return unavailable("the connection to the database was lost", err)
 	}
 	return surehook.Errorf(surehook.Internal, "the store failed").WithCause(err)
 }

@@ -41,7 +41,7 @@ func (s *Store) CreateEndpoint(ctx context.Context, e *surehook.Endpoint, most i
 			return err
 		}
 		if tag.RowsAffected() == 0 {
-			return conflict("a webhook with this id exists")
+			return conflict("an endpoint with this ID already exists")
 		}
 		return s.putEndpoint(ctx, tx, &made, now, a)
 	})
@@ -76,7 +76,7 @@ func (s *Store) checkEndpointLimit(ctx context.Context, tx pgx.Tx, e *surehook.E
 		return err
 	}
 	if n >= most {
-		return surehook.Errorf(surehook.LimitReached, "the limit of %d %s is reached", most, what)
+		return surehook.Errorf(surehook.LimitReached, "the limit of %d %s has been reached; delete one first", most, what)
 	}
 	return nil
 }

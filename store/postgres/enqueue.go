@@ -94,7 +94,7 @@ func (s Schema) enqueue(events []surehook.Event, query func(query, arg string) (
 		s = defaultSchema
 	}
 	if !schemaName.MatchString(string(s)) {
-		return nil, surehook.Invalid("schema", "must be lower-case letters, digits and _, at most 63")
+		return nil, surehook.Invalid("schema", "must be at most 63 lowercase letters, digits and underscores")
 	}
 	accepted, err := accept.Events(events, time.Now())
 	if err != nil || len(events) == 0 {
@@ -130,13 +130,13 @@ func (s Schema) refused(err error) error {
 	}
 	switch state.SQLState() {
 	case "23505":
-		return surehook.Errorf(surehook.Conflict, "an event with this id and other content exists").WithCause(err)
+		return surehook.Errorf(surehook.Conflict, "an event with this ID already exists with different content").WithCause(err)
 	case "22023":
-		return surehook.Errorf(surehook.InvalidRequest, "the database refuses the event").WithCause(err)
+		return surehook.Errorf(surehook.InvalidRequest, "the database rejected the event").WithCause(err)
 	case "42501":
 		return surehook.Errorf(surehook.Forbidden, "this role may not add events; it needs USAGE on the schema %s and EXECUTE on its function enqueue", s).WithCause(err)
 	case "3F000", "42883":
-		return surehook.Errorf(surehook.NotFound, "there is no function %s.enqueue in this database; start surehook on it once, or name its schema", s).WithCause(err)
+		return surehook.Errorf(surehook.NotFound, "there is no function %s.enqueue in this database; start surehook on it once, or specify the schema", s).WithCause(err)
 	}
 	return wrap(err)
 }

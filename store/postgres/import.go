@@ -49,7 +49,7 @@ func (t *Target) State(ctx context.Context) (*move.State, error) {
 	}
 	st := &move.State{}
 	if err := json.Unmarshal(note, st); err != nil {
-		return nil, surehook.Errorf(surehook.Conflict, "the target's note of a move can't be read: empty the target and start again").WithCause(err)
+		return nil, surehook.Errorf(surehook.Conflict, "cannot read the target's migration checkpoint; empty the target and start again").WithCause(err)
 	}
 	return st, nil
 }
@@ -63,7 +63,7 @@ func (s *Store) notFilling(ctx context.Context) error {
 	case err != nil:
 		return err
 	case move.Unfinished(note):
-		return surehook.Errorf(surehook.Conflict, "a store is being moved into this database, and not all of it is here: call surehook migrate-store again to finish it")
+		return surehook.Errorf(surehook.Conflict, "a migration into this database is incomplete; run surehook migrate-store again to finish it")
 	}
 	return nil
 }
@@ -101,7 +101,7 @@ func (s *Store) noNodes(ctx context.Context, tx pgx.Tx) error {
 	var used bool
 	err := tx.QueryRow(ctx, s.q(`SELECT EXISTS (SELECT 1 FROM surehook.nodes WHERE expires_at > (SELECT surehook.clock()))`)).Scan(&used)
 	if err == nil && used {
-		err = conflict("a surehook server runs on the target, or ended there less than its lease ago: stop it, wait for that, and call again")
+		err = conflict("a surehook server has a lease on the target; stop it, wait for the lease to expire and try again")
 	}
 	return err
 }
@@ -119,7 +119,7 @@ func (t *Target) note(ctx context.Context, tx pgx.Tx, old, next *move.State) err
 	}
 	tag, err := tx.Exec(ctx, t.s.q(`UPDATE surehook.settings SET value = $3 WHERE name = $1 AND value = $2`), move.Setting, was, is)
 	if err == nil && tag.RowsAffected() == 0 {
-		err = conflict("another surehook migrate-store is at work on this target; let it finish, or call again when it has ended")
+		err = conflict("another surehook migrate-store is running on this target; wait for it to finish")
 	}
 	return err
 }
@@ -155,7 +155,7 @@ func rejected(err error) error {
 	if !ok || !strings.HasPrefix(e.Code, "22") && !strings.HasPrefix(e.Code, "23") {
 		return err
 	}
-	return surehook.Errorf(surehook.Conflict, "the target refuses one of them: %s", e.Message)
+	return surehook.Errorf(surehook.Conflict, "the target rejected a row: %s", e.Message)
 }
 
 // makeDays makes the partitions that rows need.

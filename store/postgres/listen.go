@@ -56,7 +56,7 @@ func (s *Store) listenLoop() {
 		if s.ctx.Err() != nil {
 			return
 		}
-		s.log.Warn("notices can't be heard; polling until they can", "error", wrap(err))
+		s.log.Warn("cannot listen for database notifications; polling instead", "error", wrap(err))
 		select {
 		case <-s.ctx.Done():
 		case <-time.After(listenRetry):
@@ -69,7 +69,7 @@ func (s *Store) listen(ctx context.Context) error {
 	if s.opt.ListenDSN != "" {
 		direct, err := pgdsn.Parse(s.opt.ListenDSN)
 		if err != nil {
-			return unavailable("the address for notices can't be read", err)
+			return unavailable("the database-listen address is invalid", err)
 		}
 		cfg = direct.ConnConfig
 	}
@@ -140,8 +140,8 @@ func (s *Store) echo(ctx context.Context, conn *pgx.Conn) error {
 // poll stands in for notices that don't arrive.
 func (s *Store) poll() {
 	if !s.watch.deaf.Swap(true) {
-		s.log.Warn("notices don't arrive, as behind a pooler in transaction mode: looking for changes every "+deafPoll.String()+
-			" instead; give an address past the pooler for them", "setting", "database-listen")
+		s.log.Warn("database notifications are not arriving, probably because of a pooler in transaction mode; polling every "+deafPoll.String()+
+			" instead; set --database-listen to a direct address", "setting", "database-listen")
 	}
 	s.watch.tell(surehook.Change{Config: true, Outbox: true, Rows: true, Erased: true})
 }
@@ -194,7 +194,7 @@ func (s *Store) callLoop() {
 			continue
 		}
 		if err := s.do(s.ctx, `SELECT pg_notify($1, $2)`, s.opt.Schema, rowsNotice(keys)); err != nil && s.ctx.Err() == nil {
-			s.log.Warn("other nodes couldn't be told of rows; they find them within a minute", "error", wrap(err))
+			s.log.Warn("cannot notify other nodes of new deliveries; they will find them within a minute", "error", wrap(err))
 		}
 		select {
 		case <-s.ctx.Done():

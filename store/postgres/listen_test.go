@@ -192,14 +192,14 @@ func TestN09_NoticesThatAPoolerSwallows(t *testing.T) {
 			t.Errorf("looked again after %s", took)
 		}
 	}
-	if n := h.said("notices don't arrive"); n != 1 {
+	if n := h.said("notifications are not arriving"); n != 1 {
 		t.Errorf("it was said %d times", n)
 	}
 	// Nobody says so where they do.
 	ok := listening(t, migrated(t), Options{listenCheck: 50 * time.Millisecond})
 	ok.next("the start", 10*time.Second, everything)
 	<-time.After(2 * deafPoll)
-	if n := ok.said("notices don't arrive"); n != 0 {
+	if n := ok.said("notifications are not arriving"); n != 0 {
 		t.Error("notices arrive, and it says that they don't")
 	}
 }
@@ -227,7 +227,7 @@ func TestN10_ADeadListenerDoesNotSpin(t *testing.T) {
 	dead := "postgres://nobody@" + l.Addr().String() + "/none?sslmode=disable"
 	h := listening(t, dsn, Options{ListenDSN: dead})
 	<-time.After(3*listenRetry + listenRetry/2)
-	if n := h.said("notices can't be heard"); n < 2 || n > 5 {
+	if n := h.said("cannot listen for database notifications"); n < 2 || n > 5 {
 		t.Errorf("%d tries in 3.5 s", n)
 	}
 	if n := tried.Load(); n < 2 || n > 10 {

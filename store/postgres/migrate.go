@@ -37,7 +37,7 @@ func migrate(ctx context.Context, cfg *pgx.ConnConfig, schema string) error {
 		}
 		if _, err := tx.Exec(ctx, `SELECT pg_advisory_xact_lock($1)`, int64(migrateLock)); err != nil {
 			if sqlState(err) == "55P03" {
-				err = unavailable("another session has held the lock for migrations for a minute (pg_locks, locktype advisory, says which)", err)
+				err = unavailable("another session has held the migration lock for a minute; look for advisory locks in pg_locks", err)
 			}
 			return err
 		}
@@ -47,7 +47,7 @@ func migrate(ctx context.Context, cfg *pgx.ConnConfig, schema string) error {
 			case err != nil:
 				return fmt.Errorf("reading the schema's version: %w", err)
 			case current > target:
-				return fmt.Errorf("the database has schema %d and this version knows %d: a newer surehook migrated it; use that one", current, target)
+				return fmt.Errorf("the database has schema version %d, but this binary supports only %d; use a newer surehook", current, target)
 			case current == target:
 				return nil
 			}

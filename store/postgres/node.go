@@ -79,7 +79,7 @@ func (s *Store) free(ctx context.Context, tx pgx.Tx, epochs []int64, lost int) e
 	if err != nil || tag.RowsAffected() == 0 {
 		return err
 	}
-	s.log.Info("rows of an epoch that ended are free again", "rows", tag.RowsAffected())
+	s.log.Info("released the deliveries of an ended lease", "rows", tag.RowsAffected())
 	now, err := s.now(ctx, tx)
 	if err != nil {
 		return err
@@ -112,7 +112,7 @@ func (s *Store) doubt(epoch int64) {
 				s.calls.add(anyone) // an endpoint may be another node's
 				return
 			}
-			s.log.Warn("the node couldn't take a new epoch; trying again", "error", err)
+			s.log.Warn("cannot acquire a new lease; retrying", "error", err)
 			for s.pause(renewRetry/4) && s.pool.Ping(s.ctx) != nil { //nolint:revive // until it is back
 			}
 			s.pause(outcomesFirst)
@@ -150,7 +150,7 @@ func (s *Store) renewLoop() {
 		}
 		wait = s.renewEvery()
 		if err != nil && s.ctx.Err() == nil {
-			s.log.Warn("the node's lease couldn't be renewed; trying again", "error", err)
+			s.log.Warn("cannot renew the node's lease; retrying", "error", err)
 			wait = renewRetry
 		}
 	}
@@ -183,7 +183,7 @@ func (s *Store) renew(ctx context.Context) error {
 	case err != nil:
 		return err
 	case !alive:
-		s.log.Warn("the node's lease had run out; its deliveries are others' now", "epoch", old.Epoch)
+		s.log.Warn("the node's lease expired; its deliveries were released to other nodes", "epoch", old.Epoch)
 		return s.newEpoch(ctx, old.Epoch) // whoever ended it may have freed nothing
 	}
 	s.leased(old.Epoch, sent, nodes)
@@ -201,7 +201,7 @@ func (s *Store) Alone(ctx context.Context) error {
 		return wrap(err)
 	}
 	if others > 0 {
-		return conflict("surehook runs on this database, or was killed there less than its lease ago: stop every node, or see --online in surehook secrets rotate-master --help")
+		return conflict("a surehook server has a lease on this database; stop every node and wait for the leases to expire, or see --online in surehook secrets rotate-master --help")
 	}
 	return nil
 }
@@ -225,7 +225,7 @@ func (s *Store) reap(ctx context.Context) error {
 			return err
 		}
 		freed = true
-		s.log.Warn("nodes are gone without a word; freeing their rows", "epochs", dead)
+		s.log.Warn("node leases expired; releasing their deliveries", "epochs", dead)
 		return s.free(ctx, tx, dead, 1)
 	})
 	if err == nil && freed {
@@ -243,7 +243,7 @@ func (s *Store) orphans(ctx context.Context) {
 	lost, err := list(ctx, s, pgx.RowTo[int64], `SELECT DISTINCT owner FROM surehook.pending p
 		WHERE owner IS NOT NULL AND NOT EXISTS (SELECT 1 FROM surehook.nodes WHERE epoch = p.owner)`)
 	if err == nil && len(lost) > 0 {
-		s.log.Warn("deliveries are held by nodes that don't exist; freeing them", "epochs", lost)
+		s.log.Warn("deliveries are claimed by unknown nodes; releasing them", "epochs", lost)
 		err = s.change(ctx, func(ctx context.Context, tx pgx.Tx) error { return s.free(ctx, tx, lost, 1) })
 		if err == nil {
 			s.watch.tell(surehook.Change{Rows: true})

@@ -26,7 +26,7 @@ func (s *Store) partitionLoop() {
 			return
 		case <-tick.C:
 			if err := s.ensurePartitions(s.ctx); err != nil && s.ctx.Err() == nil {
-				s.log.Error("partitions for the coming days couldn't be made; trying again", "error", err)
+				s.log.Error("cannot create upcoming partitions; retrying", "error", err)
 			}
 		}
 	}

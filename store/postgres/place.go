@@ -81,11 +81,11 @@ func (s *Store) succeed(ctx context.Context) error {
 			return err
 		}
 		freed = true
-		s.log.Info("taking over from a process that ended here without a word", "epochs", dead)
+		s.log.Info("taking over the deliveries of a crashed process that used this data directory", "epochs", dead)
 		return s.free(ctx, tx, dead, 1)
 	})
 	if sqlState(err) == "55P03" { // lock_not_available
-		s.log.Warn("what a process held that ended here is still locked; it comes free with its lease", "error", err)
+		s.log.Warn("the previous process's deliveries are still locked; they will be released when its lease expires", "error", err)
 		return nil
 	}
 	if err == nil && freed {

@@ -119,7 +119,7 @@ func Open(ctx context.Context, dsn string, opt Options) (*Store, error) {
 func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 	setDefaults(&opt)
 	if !schemaName.MatchString(opt.Schema) {
-		return nil, errors.New("postgres: schema: must be lower-case letters, digits and _, at most 63")
+		return nil, errors.New("postgres: schema: must be at most 63 lowercase letters, digits and underscores")
 	}
 	cfg, err := poolConfig(dsn, opt)
 	if err != nil {
@@ -186,7 +186,7 @@ func setDefaults(o *Options) {
 func poolConfig(dsn string, opt Options) (*pgxpool.Config, error) {
 	cfg, err := pgdsn.Parse(dsn)
 	if err != nil {
-		return nil, fmt.Errorf("postgres: the database's address can't be read: it %w", err)
+		return nil, fmt.Errorf("postgres: the database address %w", err)
 	}
 	if !strings.Contains(dsn, "pool_max_conns") {
 		cfg.MaxConns = int32(opt.MaxConns)
@@ -212,7 +212,7 @@ func (s *Store) start(ctx context.Context) error {
 		return err
 	}
 	if err := s.takePlace(); err != nil {
-		s.log.Warn("the node's directory can't be used; what it holds waits for its lease if it dies", "dir", s.opt.Dir, "error", err)
+		s.log.Warn("cannot use the data directory; after a crash, this node's deliveries wait until its lease expires", "dir", s.opt.Dir, "error", err)
 	}
 	if err := s.succeed(ctx); err != nil {
 		return err
@@ -273,5 +273,5 @@ func (s *Store) MaxTargets() int { return 1 << 20 }
 // Backup implements surehook.Store by refusing: the server's own tools do that,
 // while it runs.
 func (s *Store) Backup(context.Context, string, func(done, total int)) error {
-	return surehook.Errorf(surehook.Conflict, "a PostgreSQL store is backed up by PostgreSQL's own tools, such as pg_dump or pg_basebackup")
+	return surehook.Errorf(surehook.Conflict, "back up a PostgreSQL store with pg_dump or pg_basebackup")
 }

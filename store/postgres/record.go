@@ -85,7 +85,7 @@ func (s *Store) recordAlone(ctx context.Context, o *surehook.Outcome, rules map[
 	if err == nil || surehook.CodeOf(err) == surehook.Unavailable || o.Attempt == nil {
 		return got, err
 	}
-	s.log.Error("an outcome couldn't be stored as it is", "event_key", o.Delivery.EventKey, "error", err)
+	s.log.Error("cannot store an attempt result with its details", "event_key", o.Delivery.EventKey, "error", err)
 	bare := *o
 	a := o.Attempt
 	bare.Attempt = &surehook.Attempt{Key: a.Key, ID: newAttemptID(millis(time.Now())), EventKey: a.EventKey, EndpointKey: a.EndpointKey,
@@ -95,7 +95,7 @@ func (s *Store) recordAlone(ctx context.Context, o *surehook.Outcome, rules map[
 	got, err = s.record(ctx, one, rules)
 	o.Arrived = err == nil && one[0].Arrived
 	if err != nil && surehook.CodeOf(err) != surehook.Unavailable {
-		s.log.Error("an outcome was given up", "event_key", o.Delivery.EventKey, "error", err)
+		s.log.Error("discarded an attempt result that cannot be stored", "event_key", o.Delivery.EventKey, "error", err)
 		err = nil
 	}
 	return got, err

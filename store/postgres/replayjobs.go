@@ -52,7 +52,7 @@ func (s *Store) CreateReplay(ctx context.Context, r *surehook.Replay, a *surehoo
 			return err
 		}
 		if tag.RowsAffected() == 0 {
-			return conflict("a replay with this id exists")
+			return conflict("a replay with this ID already exists")
 		}
 		return s.putAudit(ctx, tx, now, a)
 	})

@@ -34,7 +34,7 @@ func (s *Store) OpenSession(ctx context.Context, n *surehook.Session, link []byt
 			return err
 		}
 		if tag.RowsAffected() == 0 {
-			return conflict("this session exists")
+			return conflict("this session already exists")
 		}
 		now, err := s.now(ctx, tx)
 		if err != nil {

@@ -34,7 +34,7 @@ func (s *Store) CreateKey(_ context.Context, k *surehook.APIKey, a *surehook.Aud
 			VALUES (?,?,?,?,?,?,?,?,?,?,?) ON CONFLICT DO NOTHING`,
 			row.Key, row.ID, row.Name, row.Hash, row.Hint, row.Tenant, row.Partner, row.Permissions, row.CreatedAt, row.RevokedAt, row.LastUsedAt)
 		if err != nil || n == 0 {
-			return orConflict(err, "this API key exists")
+			return orConflict(err, "this API key already exists")
 		}
 		return s.putAudit(c, a)
 	})

@@ -90,7 +90,7 @@ func (s *Store) appendAll(c *conn, items []surehook.Append, hashes [][]byte, out
 			return err
 		}
 		if refused != nil {
-			s.log.Error("an event couldn't be stored", "event_id", items[i].Event.ID, "error", refused)
+			s.log.Error("cannot store an event", "event_id", items[i].Event.ID, "error", refused)
 			out[i] = surehook.Appended{Err: wrap(refused)}
 		}
 	}
@@ -217,7 +217,7 @@ func (s *Store) insertOnce(c *conn, e *surehook.Event, hash []byte) (bool, error
 	s.aliased.Store(true)
 	inserted, err = insertEventRow(c, e, hash)
 	if err == nil && !inserted {
-		err = fmt.Errorf("the row of event %s wasn't taken", e.ID)
+		err = fmt.Errorf("event %s was not inserted", e.ID)
 	}
 	return inserted, err
 }
@@ -288,5 +288,5 @@ func duplicate(c *conn, e *surehook.Event, hash []byte, out *surehook.Appended) 
 }
 
 func errTaken() error {
-	return surehook.Errorf(surehook.Conflict, "an event with this id and other content exists")
+	return surehook.Errorf(surehook.Conflict, "an event with this ID already exists with different content")
 }

@@ -35,7 +35,7 @@ func publishWhole(path string, write func(partial string) error) (err error) {
 		return errTargetExists(err)
 	}
 	if err := f.Close(); err != nil {
-		return unavailable("the backup can't be written", err)
+		return unavailable("cannot write the backup", err)
 	}
 	defer func() {
 		if err != nil {
@@ -50,9 +50,9 @@ func publishWhole(path string, write func(partial string) error) (err error) {
 
 func errTargetExists(err error) error {
 	if err == nil || errors.Is(err, fs.ErrExist) {
-		return surehook.Errorf(surehook.Conflict, "the backup's file exists; it is never overwritten")
+		return surehook.Errorf(surehook.Conflict, "the backup file already exists; choose another name")
 	}
-	return surehook.Errorf(surehook.InvalidRequest, "the backup's file can't be made").WithCause(err)
+	return surehook.Errorf(surehook.InvalidRequest, "cannot create the backup file").WithCause(err)
 }
 
 func removeIfThere(path string) error {
@@ -62,14 +62,14 @@ func removeIfThere(path string) error {
 	return nil
 }
 
-var errBackupCut = surehook.Errorf(surehook.Unavailable, "the store's file was opened anew during the backup; start it again")
+var errBackupCut = surehook.Errorf(surehook.Unavailable, "the database was reopened during the backup; start the backup again")
 
 // copyTo copies the pages.
 func (s *Store) copyTo(ctx context.Context, path string, progress func(done, total int)) error {
 	var b *sqlite3.Backup
 	err := s.bare(func(c *conn) (err error) {
 		if s.w.backup != nil {
-			return surehook.Errorf(surehook.Conflict, "a backup is under way")
+			return surehook.Errorf(surehook.Conflict, "a backup is already in progress")
 		}
 		b, err = c.BackupInit("main", "file:"+escapeURI(path))
 		s.w.backup = b
@@ -132,21 +132,21 @@ func escapeURI(path string) string {
 // file that came meanwhile.
 func publish(partial, path string) error {
 	if err := syncFile(partial); err != nil {
-		return unavailable("the backup can't be written", err)
+		return unavailable("cannot write the backup", err)
 	}
 	if err := os.Link(partial, path); errors.Is(err, fs.ErrExist) {
 		return errTargetExists(err)
 	} else if err != nil {
 		// A file system without links: the target was seen not to be there.
 		if err := os.Rename(partial, path); err != nil {
-			return unavailable("the backup can't be named", err)
+			return unavailable("cannot rename the finished backup", err)
 		}
 	}
 	if err := removeIfThere(partial); err != nil {
-		return unavailable("the backup can't be named", err)
+		return unavailable("cannot rename the finished backup", err)
 	}
 	if err := syncFile(filepath.Dir(path)); err != nil {
-		return unavailable("the backup can't be written", err)
+		return unavailable("cannot write the backup", err)
 	}
 	return nil
 }

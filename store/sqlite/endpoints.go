@@ -20,7 +20,7 @@ func (s *Store) CreateEndpoint(_ context.Context, e *surehook.Endpoint, limit in
 			return err
 		}
 		if n, err := c.int64(`SELECT count(*) FROM endpoints WHERE id = ?`, row.ID); err != nil || n > 0 {
-			return orConflict(err, "a webhook with this id exists")
+			return orConflict(err, "an endpoint with this ID already exists")
 		}
 		row.Key, row.Version, row.UpdatedAt = s.keys.take(1), 1, at(millis(s.now()))
 		if err := feed(c, &row); err != nil {
@@ -69,7 +69,7 @@ func checkEndpointLimit(c *conn, e *surehook.Endpoint, limit int) error {
 		n, err = c.int64(count+has+`'' AND partner = ?`, watches, e.Partner)
 	}
 	if err == nil && n >= int64(limit) {
-		err = surehook.Errorf(surehook.LimitReached, "the limit of %d %s is reached", limit, what)
+		err = surehook.Errorf(surehook.LimitReached, "the limit of %d %s has been reached; delete one first", limit, what)
 	}
 	return err
 }

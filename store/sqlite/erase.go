@@ -167,11 +167,11 @@ func (s *Store) Scrub(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return unavailable("what was erased may still be in the write-ahead log; erase it again", ctx.Err())
+			return unavailable("erased data may remain in the write-ahead log; repeat the erasure", ctx.Err())
 		case <-time.After(scrubWait):
 		}
 	}
-	return unavailable("what was erased may still be in the write-ahead log, which somebody reads; erase it again", err)
+	return unavailable("erased data may remain in the write-ahead log, which a reader has open; repeat the erasure", err)
 }
 
 func truncateLog(c *conn) error {

@@ -54,7 +54,7 @@ func (x *Source) Mark(ctx context.Context) (*move.Mark, error) {
 	}
 	m := &move.Mark{}
 	if err := json.Unmarshal(note, m); err != nil {
-		return nil, fmt.Errorf("settings: the note of a move can't be read; --abandon removes it: %w", err)
+		return nil, fmt.Errorf("settings: cannot read the migration marker; --abandon removes it: %w", err)
 	}
 	return m, nil
 }
@@ -87,8 +87,8 @@ func notMoved(c *conn) error {
 	}
 	m := move.Mark{To: "another store"}
 	_ = json.Unmarshal(note, &m) // a note that can't be read is one too
-	return surehook.Errorf(surehook.Conflict, "this store was moved to %s, or is on the way: start there when surehook migrate-store has finished; "+
-		"surehook migrate-store --abandon takes this one into use again", m.To)
+	return surehook.Errorf(surehook.Conflict, "this store was moved to %s, or is being moved; start the server there once surehook migrate-store has finished; "+
+		"to use this store again, run surehook migrate-store --abandon", m.To)
 }
 
 // Tops implements move.Source.
@@ -176,7 +176,7 @@ func exportRow(st *sqlite3.Stmt, t move.Table) (move.Row, error) {
 func exportSQL(t move.Table, after move.Position) (string, []any, error) {
 	e, ok := exports[t.Name]
 	if !ok {
-		return "", nil, errors.New("nobody knows how to read it")
+		return "", nil, errors.New("has an unsupported column type")
 	}
 	cols := make([]string, 0, len(t.Columns)+len(e.order))
 	for _, c := range t.Columns {
@@ -192,7 +192,7 @@ func exportSQL(t move.Table, after move.Position) (string, []any, error) {
 	if after != nil {
 		var err error
 		if args, err = positionArgs(after); err != nil || len(args) != len(e.order) {
-			return "", nil, errors.Join(errors.New("the note of how far the move got can't be read"), err)
+			return "", nil, errors.Join(errors.New("cannot read the migration checkpoint"), err)
 		}
 		if cond != "" {
 			cond += " AND "
@@ -212,7 +212,7 @@ func position(st *sqlite3.Stmt, t move.Table) (move.Position, error) {
 		case sqlite3.TEXT:
 			vs = append(vs, st.ColumnText(i))
 		default:
-			return nil, damaged("a row is damaged: what names it is %s", typeName(st.ColumnType(i)))
+			return nil, damaged("a row is damaged: its key is %s", typeName(st.ColumnType(i)))
 		}
 	}
 	return json.Marshal(vs)
@@ -248,7 +248,7 @@ func positionArgs(p move.Position) ([]any, error) {
 
 // damaged is an error about a row that can't be moved as it is.
 func damaged(format string, args ...any) error {
-	return surehook.Errorf(surehook.Conflict, format+"; mend or delete it with the sqlite3 tool, or restore a backup, and call again", args...)
+	return surehook.Errorf(surehook.Conflict, format+"; fix or delete it with the sqlite3 tool, or restore a backup, and try again", args...)
 }
 
 func typeName(t sqlite3.Datatype) string {
@@ -256,9 +256,9 @@ func typeName(t sqlite3.Datatype) string {
 	case sqlite3.INTEGER:
 		return "a number"
 	case sqlite3.FLOAT:
-		return "a fraction"
+		return "a floating-point number"
 	case sqlite3.TEXT:
-		return "a text"
+		return "a string"
 	case sqlite3.BLOB:
 		return "bytes"
 	}
@@ -276,7 +276,7 @@ func wants(k move.Kind) sqlite3.Datatype {
 	return sqlite3.INTEGER
 }
 
-var errNoEvent = errors.New("can't be told, since the event is gone")
+var errNoEvent = errors.New("cannot be determined, because the event is missing")
 
 // value reads a column, and refuses what isn't of its kind: SQLite itself stores
 // anything anywhere.
@@ -325,7 +325,7 @@ func number(v int64, k move.Kind) (any, error) {
 	}
 	switch {
 	case v < low || v > high:
-		return nil, fmt.Errorf("is %d, out of its range", v)
+		return nil, fmt.Errorf("is %d, out of range", v)
 	case k == move.Bool:
 		return v == 1, nil
 	}
@@ -346,9 +346,9 @@ func text(s string, k move.Kind) (any, error) {
 	}
 	switch {
 	case err != nil:
-		return nil, errors.New("isn't the JSON that belongs there") // the parser's error may hold some of it
+		return nil, errors.New("is not the expected JSON") // the parser's error may hold some of it
 	case !utf8.ValidString(s) || slices.Contains([]byte(s), 0):
-		return nil, errors.New("has U+0000 in it, or isn't UTF-8")
+		return nil, errors.New("contains U+0000 or is not UTF-8")
 	}
 	return s, nil
 }

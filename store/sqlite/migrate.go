@@ -53,7 +53,7 @@ func checkSchema(ctx context.Context, p *goose.Provider) error {
 		return fmt.Errorf("reading the schema's version: %w", err)
 	}
 	if current > target {
-		return fmt.Errorf("the file has schema %d and this version knows %d: it was written by a newer surehook; use that one, or restore a backup",
+		return fmt.Errorf("the file has schema version %d, but this binary supports only %d; use a newer surehook, or restore a backup",
 			current, target)
 	}
 	return nil

@@ -116,7 +116,7 @@ func (s *Store) recordAlone(c *conn, o *surehook.Outcome, now time.Time, health 
 	if refused == nil || err != nil {
 		return err
 	}
-	s.log.Error("an outcome couldn't be stored as it is", "event_key", o.Delivery.EventKey, "error", refused)
+	s.log.Error("cannot store an attempt result with its details", "event_key", o.Delivery.EventKey, "error", refused)
 	if o.Attempt == nil {
 		return nil
 	}
@@ -128,7 +128,7 @@ func (s *Store) recordAlone(c *conn, o *surehook.Outcome, now time.Time, health 
 	refused, err = c.savepoint(func() error { return s.record(c, &bare, now, health, out) })
 	o.Arrived = bare.Arrived && refused == nil
 	if refused != nil {
-		s.log.Error("an outcome was given up", "event_key", o.Delivery.EventKey, "error", refused)
+		s.log.Error("discarded an attempt result that cannot be stored", "event_key", o.Delivery.EventKey, "error", refused)
 	}
 	return err
 }

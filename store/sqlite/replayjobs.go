@@ -46,7 +46,7 @@ func (s *Store) CreateReplay(ctx context.Context, r *surehook.Replay, a *surehoo
 			row.Key, row.ID, row.EndpointKey, row.Since, row.Until, row.Status, string(row.State), row.Cursor, row.Scanned, row.Queued, row.Total,
 			row.Error, row.CreatedAt, row.UpdatedAt)
 		if err != nil || n == 0 {
-			return orConflict(err, "a replay with this id exists")
+			return orConflict(err, "a replay with this ID already exists")
 		}
 		return s.putAudit(c, a)
 	})

@@ -26,15 +26,15 @@ func RestoreFile(ctx context.Context, from, to string, force bool, progress func
 		return "", err
 	}
 	if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
-		return "", unavailable("the data directory can't be made", err)
+		return "", unavailable("cannot create the data directory", err)
 	}
 	lock := flock.New(to + ".lock")
 	ok, err := lock.TryLock()
 	if err != nil {
-		return "", unavailable("the store can't be locked", err)
+		return "", unavailable("cannot lock the store", err)
 	}
 	if !ok {
-		return "", surehook.Errorf(surehook.Conflict, "%s is open in another surehook process; stop that one first", filepath.Base(to))
+		return "", surehook.Errorf(surehook.Conflict, "%s is open in another surehook process; stop that process first", filepath.Base(to))
 	}
 	defer func() { err = errors.Join(err, lock.Unlock()) }()
 	inheritOwner(lock.Path())
@@ -43,7 +43,7 @@ func RestoreFile(ctx context.Context, from, to string, force bool, progress func
 		return "", err
 	}
 	if taken && !force {
-		return "", surehook.Errorf(surehook.Conflict, "%s holds a store already", filepath.Dir(to))
+		return "", surehook.Errorf(surehook.Conflict, "%s already contains a store", filepath.Dir(to))
 	}
 	partial := to + ".partial" // the lock makes it ours, also one that a crash left
 	defer func() {
@@ -64,7 +64,7 @@ func RestoreFile(ctx context.Context, from, to string, force bool, progress func
 		}
 	}
 	if err := errors.Join(os.Rename(partial, to), syncFile(filepath.Dir(to))); err != nil {
-		return kept, unavailable("the copy can't be named", err)
+		return kept, unavailable("cannot rename the restored file", err)
 	}
 	return kept, nil
 }
@@ -74,17 +74,17 @@ func checkBackupFile(from, to string) error {
 	info, err := os.Stat(from)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return surehook.Errorf(surehook.NotFound, "there is no file %s", from)
+		return surehook.Errorf(surehook.NotFound, "file %s does not exist", from)
 	case err != nil:
-		return surehook.Errorf(surehook.InvalidRequest, "the backup can't be read").WithCause(err)
+		return surehook.Errorf(surehook.InvalidRequest, "cannot read the backup").WithCause(err)
 	case !info.Mode().IsRegular():
 		return surehook.Errorf(surehook.InvalidRequest, "%s isn't a file", from)
 	}
 	if there, err := os.Stat(to); err == nil && os.SameFile(info, there) {
-		return surehook.Errorf(surehook.InvalidRequest, "%s is the data directory's store itself", from)
+		return surehook.Errorf(surehook.InvalidRequest, "%s is the current store, not a backup", from)
 	}
 	if fileSize(from+"-wal") > 0 {
-		return surehook.Errorf(surehook.InvalidRequest, "%s-wal lies beside it: this is a store in use or what is left of one; make a backup of it with surehook backup", filepath.Base(from))
+		return surehook.Errorf(surehook.InvalidRequest, "%s-wal exists, so this store is in use or was not closed cleanly; copy it with surehook backup first", filepath.Base(from))
 	}
 	return nil
 }
@@ -95,7 +95,7 @@ func occupied(path string) (bool, error) {
 		if _, err := os.Lstat(p); err == nil {
 			return true, nil
 		} else if !errors.Is(err, fs.ErrNotExist) {
-			return false, unavailable("the data directory can't be read", err)
+			return false, unavailable("cannot read the data directory", err)
 		}
 	}
 	return false, nil
@@ -110,12 +110,12 @@ func removeStore(path string) error {
 func copyBytes(ctx context.Context, from, to string, progress func(done, total int)) (err error) {
 	in, err := os.Open(from)
 	if err != nil {
-		return surehook.Errorf(surehook.InvalidRequest, "the backup can't be read").WithCause(err)
+		return surehook.Errorf(surehook.InvalidRequest, "cannot read the backup").WithCause(err)
 	}
 	defer func() { err = errors.Join(err, in.Close()) }()
 	out, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
-		return unavailable("the copy can't be written", err)
+		return unavailable("cannot write the restored file", err)
 	}
 	total := int((fileSize(from) + 1<<20 - 1) >> 20)
 	for done := 0; err == nil; done++ {
@@ -133,7 +133,7 @@ func copyBytes(ctx context.Context, from, to string, progress func(done, total i
 		}
 	}
 	if err := errors.Join(err, out.Close()); err != nil {
-		return unavailable("the copy can't be written", err)
+		return unavailable("cannot write the restored file", err)
 	}
 	return nil
 }
@@ -142,7 +142,7 @@ func copyBytes(ctx context.Context, from, to string, progress func(done, total i
 // and makes it durable.
 func checkCopy(ctx context.Context, path string) error {
 	refuse := func(err error) error {
-		return surehook.Errorf(surehook.InvalidRequest, "the backup can't be used").WithCause(err)
+		return surehook.Errorf(surehook.InvalidRequest, "the backup is unusable").WithCause(err)
 	}
 	c, err := open(path, false, 6<<10, Full)
 	if err != nil {
@@ -152,7 +152,7 @@ func checkCopy(ctx context.Context, path string) error {
 	if err == nil {
 		var n int64
 		if n, err = c.int64(`SELECT count(*) FROM sqlite_schema WHERE name IN ('goose_db_version', 'events', 'pending', 'counters') AND type = 'table'`); err == nil && n != 4 {
-			err = errors.New("it isn't a store of surehook")
+			err = errors.New("it is not a Surehook store")
 		}
 	}
 	if err = errors.Join(err, c.close()); err != nil {
@@ -162,10 +162,10 @@ func checkCopy(ctx context.Context, path string) error {
 		return refuse(err)
 	}
 	if n := fileSize(path + "-wal"); n > 0 {
-		return unavailable("the copy can't be finished", fmt.Errorf("%d bytes are left in its log", n))
+		return unavailable("cannot finish the restore", fmt.Errorf("%d bytes remain in the write-ahead log", n))
 	}
 	if err := errors.Join(removeIfThere(path+"-wal"), removeIfThere(path+"-shm"), syncFile(path)); err != nil {
-		return unavailable("the copy can't be written", err)
+		return unavailable("cannot write the restored file", err)
 	}
 	return nil
 }
@@ -198,10 +198,10 @@ func setAside(path string) (string, error) {
 	}
 	dir := filepath.Dir(path)
 	if err := errors.Join(append(errs, syncFile(dir))...); err != nil {
-		return "", unavailable("the store that is there can't be put aside", err)
+		return "", unavailable("cannot rename the existing store", err)
 	}
 	if err := errors.Join(removeStore(path), syncFile(dir)); err != nil {
-		return "", unavailable("the store that is there can't be put aside", err)
+		return "", unavailable("cannot rename the existing store", err)
 	}
 	return kept, nil
 }

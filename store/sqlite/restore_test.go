@@ -61,7 +61,7 @@ func TestRestoreFile(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := RestoreFile(t.Context(), backup, store, false, nil); surehook.CodeOf(err) != surehook.Conflict || !strings.Contains(err.Error(), "holds a store") {
+	if _, err := RestoreFile(t.Context(), backup, store, false, nil); surehook.CodeOf(err) != surehook.Conflict || !strings.Contains(err.Error(), "already contains a store") {
 		t.Fatalf("over a store: %v", err)
 	}
 	if !holds(t, store, "new") {
@@ -121,17 +121,17 @@ func TestRestoreFileRefuses(t *testing.T) {
 		code surehook.ErrorCode
 		says string
 	}{
-		"nothing":     {func(t *testing.T, path string) { _ = os.Remove(path) }, surehook.NotFound, "no file"},
+		"nothing":     {func(t *testing.T, path string) { _ = os.Remove(path) }, surehook.NotFound, "does not exist"},
 		"a directory": {func(t *testing.T, path string) { _ = errors.Join(os.Remove(path), os.Mkdir(path, 0o700)) }, surehook.InvalidRequest, "isn't a file"},
 		"a newer schema": {func(t *testing.T, path string) {
 			alter(t, path, `INSERT INTO goose_db_version (version_id, is_applied) VALUES (9999, 1)`)
 		}, surehook.InvalidRequest, "newer surehook"},
 		"a damaged page":    {func(t *testing.T, path string) { patch(t, path, 2*16384, strings.Repeat("\xff", 16384)) }, surehook.InvalidRequest, "damaged"},
 		"half a file":       {func(t *testing.T, path string) { _ = os.Truncate(path, fileSize(path)/2) }, surehook.InvalidRequest, "malformed"},
-		"an empty file":     {func(t *testing.T, path string) { _ = os.Truncate(path, 0) }, surehook.InvalidRequest, "isn't a store"},
+		"an empty file":     {func(t *testing.T, path string) { _ = os.Truncate(path, 0) }, surehook.InvalidRequest, "not a Surehook store"},
 		"something else":    {func(t *testing.T, path string) { patch(t, path, 0, "no database at all") }, surehook.InvalidRequest, "not a database"},
-		"another database":  {func(t *testing.T, path string) { alter(t, path, `ALTER TABLE pending RENAME TO other`) }, surehook.InvalidRequest, "isn't a store"},
-		"a store in pieces": {func(t *testing.T, path string) { _ = os.WriteFile(path+"-wal", []byte("log"), 0o600) }, surehook.InvalidRequest, "lies beside it"},
+		"another database":  {func(t *testing.T, path string) { alter(t, path, `ALTER TABLE pending RENAME TO other`) }, surehook.InvalidRequest, "not a Surehook store"},
+		"a store in pieces": {func(t *testing.T, path string) { _ = os.WriteFile(path+"-wal", []byte("log"), 0o600) }, surehook.InvalidRequest, "-wal exists"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -29,7 +29,7 @@ func (s *Store) OpenSession(_ context.Context, n *surehook.Session, link []byte,
 			VALUES (?,?,?,?,?,?,?,?,?,?) ON CONFLICT DO NOTHING`,
 			n.Hash, n.ID, string(n.Kind), n.KeyHash, n.Subject, n.Tenant, n.Permissions, n.CreatedAt, n.UsedAt, n.ExpiresAt)
 		if err != nil || made == 0 {
-			return orConflict(err, "this session exists")
+			return orConflict(err, "this session already exists")
 		}
 		return s.putAudit(c, a)
 	})

@@ -114,13 +114,13 @@ func (s *Store) Health(ctx context.Context) error {
 	case <-s.w.gone:
 		return errClosed
 	case <-ctx.Done():
-		return unavailable("the store doesn't answer", ctx.Err())
+		return unavailable("the store is not responding", ctx.Err())
 	}
 	select {
 	case err := <-j.done:
 		return wrap(err)
 	case <-ctx.Done():
-		return unavailable("the store doesn't answer", ctx.Err())
+		return unavailable("the store is not responding", ctx.Err())
 	}
 }
 

@@ -96,17 +96,17 @@ func (p *space) refill(s *Store) {
 	// Written, not truncated to size: a hole reserves nothing.
 	_, err = f.Write(make([]byte, reserveSize))
 	if err := errors.Join(err, f.Close()); err != nil {
-		s.log.Warn("no reserve file could be made: on a full disk, outcomes may be lost to a repeat", "error", err)
+		s.log.Warn("cannot create the reserve file; if the disk fills up, some deliveries may be sent twice", "error", err)
 	}
 }
 
 // check refuses new events while the disk is too full to be sure of them.
 func (p *space) check() error {
 	if free := p.free.Load(); p.floor > 0 && free >= 0 && free < p.floor {
-		return surehook.Errorf(surehook.Unavailable, "the disk is nearly full; free some space, deliveries go on")
+		return surehook.Errorf(surehook.Unavailable, "the disk is nearly full; free some space to publish again (pending deliveries continue)")
 	}
 	if p.wal.Load() > walHardLimit {
-		return surehook.Errorf(surehook.Unavailable, "the store is behind with its write-ahead log; try again shortly")
+		return surehook.Errorf(surehook.Unavailable, "the write-ahead log is too large; try again shortly")
 	}
 	return nil
 }

@@ -121,7 +121,7 @@ func Open(ctx context.Context, path string, opt Options) (*Store, error) {
 		return nil, fmt.Errorf("sqlite: locking %s: %w", filepath.Base(path), err)
 	}
 	if !ok {
-		return nil, fmt.Errorf("sqlite: %s is open in another surehook process; stop that one first", filepath.Base(path))
+		return nil, fmt.Errorf("sqlite: %s is open in another surehook process; stop that process first", filepath.Base(path))
 	}
 	s.space.makeRoom(path)
 	if err := s.start(ctx); err != nil {
@@ -225,7 +225,7 @@ func (s *Store) takeOver(c *conn, crashed bool) error {
 	s.config.Store(config)
 	s.aliased.Store(aliased > 0)
 	if freed > 0 {
-		s.log.Info("rows of an earlier process are free again", "rows", freed)
+		s.log.Info("released the deliveries of a previous process", "rows", freed)
 	}
 	return nil
 }
@@ -336,10 +336,10 @@ func wrap(err error) error {
 	case errors.Is(err, sqlite3.FULL):
 		return unavailable("the disk is full", err)
 	case errors.Is(err, sqlite3.READONLY):
-		return unavailable("the store's file is read-only", err)
+		return unavailable("the database file is read-only", err)
 	case errors.Is(err, sqlite3.IOERR), errors.Is(err, sqlite3.CANTOPEN),
 		errors.Is(err, sqlite3.CORRUPT), errors.Is(err, sqlite3.NOTADB):
-		return unavailable("the store's file can't be used", err)
+		return unavailable("cannot access the database file", err)
 	case errors.Is(err, sqlite3.BUSY), errors.Is(err, sqlite3.LOCKED), errors.Is(err, sqlite3.INTERRUPT):
 		return unavailable("the store is busy", err)
 	}

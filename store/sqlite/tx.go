@@ -128,14 +128,14 @@ func (tx *Tx) run(c *conn) error {
 	return err
 }
 
-var errOver = surehook.Errorf(surehook.Conflict, "the transaction is over")
+var errOver = surehook.Errorf(surehook.Conflict, "the transaction has already ended")
 
 // late tells why the transaction was ended early.
 func (tx *Tx) late() error {
 	if errors.Is(tx.ctx.Err(), context.Canceled) {
-		return unavailable("the transaction was cancelled, and undone", context.Canceled)
+		return unavailable("the transaction was cancelled and rolled back", context.Canceled)
 	}
-	return unavailable(fmt.Sprintf("the transaction took longer than %v, and was undone: others wait for it", tx.limit), context.DeadlineExceeded)
+	return unavailable(fmt.Sprintf("the transaction took longer than %v and was rolled back, because it blocks other writers", tx.limit), context.DeadlineExceeded)
 }
 
 // use runs f on the connection, under the rules for the application's statements
@@ -161,7 +161,7 @@ func (tx *Tx) use(foreign bool, f func(c *conn) error) error {
 	case storeIsGone(err):
 		tx.broken = err
 	case errors.Is(err, sqlite3.AUTH):
-		return surehook.Errorf(surehook.InvalidRequest, "the statement may not run here: it may make and change tables whose names begin with %s, "+
+		return surehook.Errorf(surehook.InvalidRequest, "the statement is not allowed: it may only create and change tables whose names begin with %s, "+
 			"and may not begin or end transactions, set pragmas or attach files", appTable).WithCause(err)
 	}
 	return err

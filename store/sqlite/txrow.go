@@ -49,7 +49,7 @@ func checkTables(c *conn) error {
 		AND f."table" NOT LIKE 'app\_%' ESCAPE '\'`,
 		nil, func(*sqlite3.Stmt) error { return nil })
 	if err == nil && bad {
-		err = surehook.Errorf(surehook.InvalidRequest, "a foreign key may lead to tables whose names begin with %s only", appTable)
+		err = surehook.Errorf(surehook.InvalidRequest, "a foreign key may only reference tables whose names begin with %s", appTable)
 	}
 	return err
 }
@@ -57,7 +57,7 @@ func checkTables(c *conn) error {
 // bindApp binds the application's arguments.
 func bindApp(st *sqlite3.Stmt, args []any) error {
 	if n := st.BindCount(); n != len(args) {
-		return surehook.Errorf(surehook.InvalidRequest, "the statement has %d parameters, and %d arguments are given", n, len(args))
+		return surehook.Errorf(surehook.InvalidRequest, "wrong number of arguments: the statement takes %d, got %d", n, len(args))
 	}
 	for i, a := range args {
 		if err := bindOne(st, i+1, a); err != nil {
@@ -91,7 +91,7 @@ func bindOne(st *sqlite3.Stmt, i int, a any) error {
 	case v.Kind() == reflect.String:
 		return st.BindText(i, v.String())
 	}
-	return surehook.Errorf(surehook.InvalidRequest, "argument %d: a %T can't be stored", i, a)
+	return surehook.Errorf(surehook.InvalidRequest, "argument %d: unsupported type %T", i, a)
 }
 
 // Row is a row of a query's answer.
@@ -108,7 +108,7 @@ func (r Row) Scan(dest ...any) error {
 		case !r.tx.open[r.st]:
 			return errOver
 		case len(dest) != r.st.ColumnCount():
-			return surehook.Errorf(surehook.InvalidRequest, "the row has %d columns, and %d places are given", r.st.ColumnCount(), len(dest))
+			return surehook.Errorf(surehook.InvalidRequest, "wrong number of destinations: the row has %d, got %d", r.st.ColumnCount(), len(dest))
 		}
 		for i, d := range dest {
 			if err := scanOne(r.st, i, d); err != nil {
@@ -134,14 +134,14 @@ func scanOne(st *sqlite3.Stmt, i int, dest any) error {
 		}
 		t, err := time.Parse(time.RFC3339Nano, st.ColumnText(i))
 		if err != nil {
-			return fmt.Errorf("sqlite: column %d is no time in RFC 3339", i+1)
+			return fmt.Errorf("sqlite: column %d is not an RFC 3339 time", i+1)
 		}
 		*d = t
 		return nil
 	}
 	v := reflect.ValueOf(dest)
 	if v.Kind() != reflect.Pointer || v.IsNil() {
-		return surehook.Errorf(surehook.InvalidRequest, "place %d: a pointer is needed, not a %T", i+1, dest)
+		return surehook.Errorf(surehook.InvalidRequest, "destination %d: expected a pointer, got %T", i+1, dest)
 	}
 	switch v = v.Elem(); {
 	case v.Kind() == reflect.Bool:
@@ -155,7 +155,7 @@ func scanOne(st *sqlite3.Stmt, i int, dest any) error {
 	case v.Kind() == reflect.String:
 		v.SetString(st.ColumnText(i))
 	default:
-		return surehook.Errorf(surehook.InvalidRequest, "place %d: column doesn't go into a %T", i+1, dest)
+		return surehook.Errorf(surehook.InvalidRequest, "destination %d: cannot scan the column into %T", i+1, dest)
 	}
 	return nil
 }

@@ -328,7 +328,7 @@ func (w *writer) failed(err error) error {
 		}
 	}
 	if errors.Is(err, sqlite3.IOERR) || errors.Is(err, sqlite3.CORRUPT) || !w.c.GetAutocommit() {
-		w.s.log.Error("the store's file failed; opening it anew", "error", err)
+		w.s.log.Error("I/O error on the database file; reopening it", "error", err)
 		w.abandon()
 	}
 	return err
@@ -370,7 +370,7 @@ func (w *writer) checkpoint() {
 		w.s.log.Warn("the write-ahead log couldn't be checkpointed", "error", err, "bytes", size)
 	}
 	if err := w.c.BusyTimeout(busyTimeout); err != nil {
-		w.s.log.Warn("the wait for locks couldn't be set back", "error", err)
+		w.s.log.Warn("cannot reset the busy timeout", "error", err)
 	}
 	w.s.space.measure(w.s)
 }

@@ -11,7 +11,7 @@ import (
 const OutboxBytes = 4 << 20
 
 // ErrLastAdmin refuses to revoke the key that all others are made with.
-var ErrLastAdmin = surehook.Errorf(surehook.Conflict, "this is the last admin key; make another one first")
+var ErrLastAdmin = surehook.Errorf(surehook.Conflict, "this is the last admin key; create another one first")
 
 // Admin tells a platform key that can make others.
 func Admin(k *surehook.APIKey) bool {
@@ -20,11 +20,11 @@ func Admin(k *surehook.APIKey) bool {
 
 // TooManyWatch refuses another sentinel on a subject.
 func TooManyWatch() error {
-	return surehook.Errorf(surehook.LimitReached, "%d sentinels watch this subject already", surehook.MaxPollSentinels)
+	return surehook.Errorf(surehook.LimitReached, "this subject has reached its limit of %d sentinels", surehook.MaxPollSentinels)
 }
 
 // ErrNumber refuses a number that an inbox hasn't given out.
-var ErrNumber = surehook.Errorf(surehook.CursorExpired, "the inbox hasn't come to this cursor")
+var ErrNumber = surehook.Errorf(surehook.CursorExpired, "the cursor is ahead of the inbox")
 
 // NumberStep is how many rows of an inbox get their numbers at once, where so many
 // have come: more than a small page needs, so that the next ones find theirs.

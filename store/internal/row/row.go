@@ -40,7 +40,7 @@ func ParseList[T string | []byte](raw T) ([]string, error) {
 	}
 	var v []string
 	if err := json.Unmarshal([]byte(raw), &v); err != nil {
-		return nil, fmt.Errorf("a stored list can't be read: %w", err)
+		return nil, fmt.Errorf("cannot read a stored list: %w", err)
 	}
 	return v, nil
 }
@@ -61,7 +61,7 @@ func ParseHeaders[T string | []byte](raw T) (map[string]string, error) {
 	}
 	var v map[string]string
 	if err := json.Unmarshal([]byte(raw), &v); err != nil {
-		return nil, fmt.Errorf("stored headers can't be read: %w", err)
+		return nil, fmt.Errorf("cannot read stored headers: %w", err)
 	}
 	return v, nil
 }
@@ -105,7 +105,7 @@ func Limits(l surehook.Limits) (string, error) {
 func ParseLimits[T string | []byte](raw T, pulled bool) (surehook.Limits, error) {
 	var in limits
 	if err := json.Unmarshal([]byte(raw), &in); err != nil {
-		return surehook.Limits{}, fmt.Errorf("stored limits can't be read: %w", err)
+		return surehook.Limits{}, fmt.Errorf("cannot read stored limits: %w", err)
 	}
 	out := surehook.Limits{Attempts: in.Attempts, Timeout: time.Duration(in.Timeout) * time.Millisecond, Rate: in.Rate, Concurrency: in.Concurrency, Paused: in.Paused}
 	out.MaxWait = time.Duration(in.MaxWait) * time.Millisecond
@@ -138,7 +138,7 @@ const maxBuckets = 10_000
 // Buckets makes the buckets of a window: every step has one.
 func Buckets(since, until time.Time, step time.Duration) ([]surehook.StatsBucket, error) {
 	if step < time.Millisecond || !since.Before(until) {
-		return nil, surehook.Invalid("step", "the window and its step must be positive")
+		return nil, surehook.Invalid("step", "the time range and the step must be positive")
 	}
 	window := until.Sub(since)
 	n := window / step
@@ -146,7 +146,7 @@ func Buckets(since, until time.Time, step time.Duration) ([]surehook.StatsBucket
 		n++
 	}
 	if n > maxBuckets {
-		return nil, surehook.Invalid("step", "is too small for the window")
+		return nil, surehook.Invalid("step", "is too small for the time range")
 	}
 	out := make([]surehook.StatsBucket, n)
 	for i := range out {

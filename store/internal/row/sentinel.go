@@ -12,7 +12,7 @@ import (
 const KnownEvents = 1000
 
 // ErrPlan refuses a sentinel whose watch is being cancelled: it was planned too long ago.
-var ErrPlan error = surehook.Errorf(surehook.Unavailable, "to make the sentinel took too long; nothing is left of it: ask again")
+var ErrPlan error = surehook.Errorf(surehook.Unavailable, "creating the sentinel timed out and nothing was saved; try again")
 
 // clause is how a surehook.Clause is stored.
 type clause struct {
@@ -34,7 +34,7 @@ func Clauses(v []surehook.Clause) string {
 func ParseClauses[T string | []byte](raw T) ([]surehook.Clause, error) {
 	var in []clause
 	if err := json.Unmarshal([]byte(raw), &in); err != nil {
-		return nil, fmt.Errorf("a sentinel's stored clauses can't be read: %w", err)
+		return nil, fmt.Errorf("cannot read a sentinel's stored clauses: %w", err)
 	}
 	out := make([]surehook.Clause, len(in))
 	for i, c := range in {
