@@ -257,13 +257,17 @@ type Attempt struct {
 	Code        Code
 	HTTPStatus  int
 	Error       string // host at most; never a path, query or secret. A redirect's has the path that it leads to: not for logs
-	Response    []byte // excerpt of what a failing receiver answered, ≤ 1 KiB
+	Response    []byte // the start of the response body: up to 1 KiB, or 256 bytes for a success
 	CreatedAt   time.Time
 	Duration    time.Duration
 	Phases      Phases
 	NextDue     time.Time // zero: no further attempt is scheduled
 	Late        bool      // recorded after the row had gone on without it
 	Test        bool
+
+	// Stores keep these opaque values unchanged, and erase ResponseRecord with Response.
+	RequestRecord  []byte // the endpoint settings that the request used; see engine.SentRequest
+	ResponseRecord []byte // the response headers
 }
 
 // Phases are the parts of an attempt's time.

@@ -46,8 +46,11 @@ type Phases struct {
 	ReadMS    float64 `json:"read_ms"`
 }
 
-func (s *server) viewAttempt(stored *surehook.Attempt) AttemptView {
+func (s *server) viewAttempt(ctx context.Context, c *call, stored *surehook.Attempt) AttemptView {
 	a := *stored
+	if a.Code == surehook.OK && len(a.Response) > 0 && s.types.permit(ctx, c, []string{a.EventType}) != nil {
+		a.Response = nil // it may echo the event
+	}
 	if ep := s.e.Endpoint(a.EndpointKey); ep != nil && a.HTTPStatus != 0 { // older releases recorded responses unredacted
 		a.Error, a.Response = credential.Redact(a.Error, ep.URL, ep.Headers), []byte(credential.Redact(string(a.Response), ep.URL, ep.Headers))
 	}

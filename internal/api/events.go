@@ -70,6 +70,8 @@ func (s *server) events() {
 		summary: "What became of an event at each endpoint"}, s.eventDeliveries)
 	route(s, op{method: "GET", path: "/v1/events/{id}/attempts", id: "listEventAttempts", tag: "Events", perm: surehook.PermRead,
 		summary: "Every request that an event caused"}, s.eventAttempts)
+	route(s, op{method: "GET", path: "/v1/events/{id}/attempts/{attempt_id}", id: "getAttempt", tag: "Events", perm: surehook.PermRead,
+		summary: "Get an attempt", about: "Returns the attempt with its request and response. Credentials and the signature are masked."}, s.getAttempt)
 }
 
 // EventView is an event as it is shown.
@@ -269,6 +271,6 @@ func (s *server) eventAttempts(ctx context.Context, c *call, in *eventAttemptsIn
 	visible := s.visibleEndpoints(ctx, c)
 	return sifted("event-attempts", p, read, func(a surehook.Attempt) int64 { return a.Key },
 		func(a surehook.Attempt) (AttemptView, bool) {
-			return s.viewAttempt(&a), visible(a.EndpointKey, a.EndpointID)
+			return s.viewAttempt(ctx, c, &a), visible(a.EndpointKey, a.EndpointID)
 		})
 }

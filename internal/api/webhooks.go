@@ -178,7 +178,8 @@ func (s *server) webhooks() {
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/skipped", id: "webhookSkipped", tag: tag, perm: read, summary: "Count the events skipped while an endpoint was last disabled"}, s.webhookSkipped)
 	route(s, op{method: "POST", path: "/v1/check-url", id: "checkURL", tag: tag, perm: manage, summary: "Would this URL be taken?",
 		about: "Judged as when an endpoint is made, its name looked up; nothing is sent there, and nothing is stored."}, s.checkURL)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}/attempts", id: "listAttempts", tag: tag, perm: read, summary: "An endpoint's attempts, newest first"}, s.webhookAttempts)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/attempts", id: "listAttempts", tag: tag, perm: read, summary: "List an endpoint's attempts",
+		about: "Returns the newest attempts first. With filters, one page searches at most 50,000 attempts, so a page can be short or empty and still have `next`."}, s.webhookAttempts)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/history", id: "webhookHistory", tag: tag, perm: read, summary: "What was done to an endpoint, newest first",
 		about: "What the audit log has of it: changes, by people and by the server itself."}, s.webhookHistory)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/stats", id: "webhookStats", tag: tag, perm: read, summary: "Counts and latency over time"}, s.stats)
@@ -385,21 +386,4 @@ func (s *server) checkURL(ctx context.Context, _ *call, in *checkURLIn) (*checkU
 type webhookPageIn struct {
 	ByWebhook
 	Listing
-}
-
-func (s *server) webhookAttempts(ctx context.Context, c *call, in *webhookPageIn) (*listOut[AttemptView], error) {
-	p, err := in.page("attempts")
-	if err != nil {
-		return nil, err
-	}
-	ep, err := s.endpoint(ctx, c, in.ID)
-	if err != nil {
-		return nil, err
-	}
-	rows, err := s.store.EndpointAttempts(ctx, ep.Key, p)
-	if err != nil {
-		return nil, err
-	}
-	return paged("attempts", p, rows, func(a surehook.Attempt) int64 { return a.Key },
-		func(a surehook.Attempt) (AttemptView, bool) { return s.viewAttempt(&a), true }), nil
 }

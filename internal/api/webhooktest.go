@@ -50,7 +50,7 @@ func (s *server) testWebhook(ctx context.Context, c *call, in *testIn) (*testOut
 		if err != nil {
 			return nil, err
 		}
-		result := TestResult{AttemptView: s.viewAttempt(a)}
+		result := TestResult{AttemptView: s.viewAttempt(ctx, c, a)}
 		if ep.Untested() && a.Status == surehook.AttemptSucceeded {
 			result.Skipped = s.reportSkipped(ctx, ep.ID)
 		}

@@ -8,13 +8,12 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/attemptlog"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/egress"
 	"github.com/surehook/surehook/internal/retry"
 	"github.com/surehook/surehook/profile"
 )
-
-const excerpt = 1 << 10 // of a failing receiver's answer
 
 // ReservedHeader tells names that an endpoint's own headers may not have.
 func ReservedHeader(name string) bool {
@@ -46,12 +45,8 @@ func (d *Dispatcher) send(ctx context.Context, r *route, p *parcel, number int) 
 	a.Code, a.HTTPStatus, a.Error, a.Duration = res.Code, res.Status, res.Err, res.Phases.Total
 	a.Phases = surehook.Phases{Resolve: res.Phases.Resolve, Connect: res.Phases.Connect, TLS: res.Phases.TLS,
 		Write: res.Phases.Write, Wait: res.Phases.Wait, Read: res.Phases.Read}
-	if res.Code != surehook.OK && len(res.Body) > 0 {
-		body := credential.Redact(string(res.Body), r.URL, r.Headers)
-		a.Response = []byte(body[:min(len(body), excerpt)])
-	}
 	if res.Status != 0 { // a redirect's message has the path that it leads to
-		a.Error = credential.Redact(a.Error, r.URL, r.Headers)
+		a.Error = r.redactor.Redact(a.Error)
 	}
 	return a, res
 }
@@ -67,11 +62,14 @@ func (d *Dispatcher) request(ctx context.Context, r *route, p *parcel, a *sureho
 	if r.profile.MaxBody > 0 && len(body) > r.profile.MaxBody {
 		return egress.Result{Code: surehook.PayloadTooLarge, Err: "the body is larger than " + strconv.Itoa(r.profile.MaxBody) + " bytes"}
 	}
-	h := r.fields(p.event, a, body)
-	if d.opt.CarryTrace && p.event.Trace != "" {
-		h = append(h, egress.Field{Name: "traceparent", Value: p.event.Trace})
-	}
-	return d.client.Do(ctx, &egress.Request{Target: r.target, Header: h, Body: body, Timeout: r.timeout, ConnectTimeout: r.profile.ConnectTimeout})
+	signature := r.sign(p.event, a, body)
+	h := r.fields(p.event, a, signature, d.opt.CarryTrace)
+	a.RequestRecord = r.requestRecord(body)
+	res := d.client.Do(ctx, &egress.Request{Target: r.target, Header: h, Body: body, Timeout: r.timeout, ConnectTimeout: r.profile.ConnectTimeout})
+	a.Code = res.Code
+	attemptlog.Record(a, attemptlog.Response{Headers: res.Header, HeadersTruncated: res.HeaderTruncated, Body: res.Body, BodyTruncated: res.Truncated},
+		func(text string) string { return credential.RedactSignature(r.redactor.Redact(text), signature) })
+	return res
 }
 
 // attempt makes a row's next attempt and hands its outcome to the recorder.

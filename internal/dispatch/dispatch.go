@@ -95,7 +95,8 @@ type Dispatcher struct {
 	tasks       chan func() // to idle workers
 	idleWorkers atomic.Int32
 
-	recalls atomic.Int64 // goes up with each Recall
+	recalls    atomic.Int64 // goes up with each Recall
+	lastRecall atomic.Pointer[time.Time]
 
 	mu         sync.Mutex
 	lanes      map[int64]*lane
@@ -361,7 +362,7 @@ func (d *Dispatcher) Test(ctx context.Context, e *surehook.Endpoint, ev *surehoo
 	defer cancel()
 	defer context.AfterFunc(d.ctx, cancel)()
 	r := d.compile(e)
-	r.header = append(r.header, egress.Field{Name: "webhook-test", Value: "true"})
+	r.markTest(ev.Type)
 	a, res := d.safeSend(ctx, r, newParcel(ev), 1)
 	if res.Cancelled {
 		if d.ctx.Err() != nil {
@@ -376,7 +377,7 @@ func (d *Dispatcher) Test(ctx context.Context, e *surehook.Endpoint, ev *surehoo
 		a.Status = surehook.AttemptSucceeded
 	}
 	d.observe(Try{Endpoint: e, Event: ev, Attempt: a, Decision: surehook.Note, Host: r.host()})
-	_, err := d.store.Record(ctx, []surehook.Outcome{{Decision: surehook.Note, Attempt: a, Version: e.Version,
+	_, err := d.record(ctx, []surehook.Outcome{{Decision: surehook.Note, Attempt: a, Version: e.Version,
 		Delivery: surehook.Delivery{EventKey: ev.Key, EndpointKey: e.Key}}}, nil)
 	return a, err
 }

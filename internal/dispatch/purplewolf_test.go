@@ -44,7 +44,7 @@ func onWire(t *testing.T, env surehook.Envelope, ev *surehook.Event, number int)
 		CreatedAt: time.Date(2026, 5, 25, 17, 30, 2, 123456789, time.UTC).Add(time.Duration(number-1) * 1500 * time.Millisecond)}
 	body := r.body(newParcel(ev), a)
 	var b strings.Builder
-	for _, f := range r.fields(ev, a, body) {
+	for _, f := range r.fields(ev, a, r.sign(ev, a, body), false) {
 		fmt.Fprintf(&b, "%s: %s\n", f.Name, f.Value)
 	}
 	fmt.Fprintf(&b, "\n%s\n", body)

@@ -1,6 +1,12 @@
 package dispatch
 
-import "time"
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/surehook/surehook"
+)
 
 // Lanes hold copies of events. When events are erased, Recall finds the copies and
 // marks them: their attempts make no request, and end as event_unavailable. What is
@@ -19,6 +25,7 @@ func (d *Dispatcher) Recalls() int64 { return d.recalls.Load() }
 // Recall keeps erased events from being sent out of this node's lanes.
 func (d *Dispatcher) Recall() {
 	d.recalls.Add(1)
+	d.lastRecall.Store(new(d.now()))
 	var held []*parcel
 	for _, l := range d.all() {
 		l.mu.Lock()
@@ -73,4 +80,30 @@ func (l *lane) lockRecalled(recalls int64, rows []*parcel) {
 		recalls = now
 		l.mu.Lock()
 	}
+}
+
+// record stores outcomes. A response may echo its event, so it is dropped if the event
+// was erased while the request was in flight.
+func (d *Dispatcher) record(ctx context.Context, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
+	var events []int64
+	if last := d.lastRecall.Load(); last != nil {
+		for i := range outcomes {
+			// The margin covers attempts that had left their queue but not yet started.
+			if a := outcomes[i].Attempt; a != nil && len(a.Response)+len(a.ResponseRecord) > 0 && a.CreatedAt.Sub(*last) < time.Second {
+				events = append(events, a.EventKey)
+			}
+		}
+	}
+	if len(events) > 0 {
+		erased, err := d.store.ErasedAmong(ctx, events)
+		if err != nil {
+			return surehook.Recorded{}, err
+		}
+		for i := range outcomes {
+			if a := outcomes[i].Attempt; a != nil && slices.Contains(erased, a.EventKey) {
+				a.Response, a.ResponseRecord = nil, nil
+			}
+		}
+	}
+	return d.store.Record(ctx, outcomes, rules)
 }

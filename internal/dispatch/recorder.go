@@ -116,7 +116,7 @@ func (r *recorder) record(batch []result) {
 		}
 	}
 	for wait := 10 * time.Millisecond; ; wait = min(2*wait, time.Second) {
-		got, err := r.d.store.Record(context.Background(), outcomes, rules)
+		got, err := r.d.record(context.Background(), outcomes, rules)
 		switch {
 		case err == nil:
 			r.settle(batch, outcomes, got)
@@ -147,10 +147,10 @@ func (r *recorder) record(batch []result) {
 func (r *recorder) bare(o *surehook.Outcome, err error) bool {
 	a := o.Attempt
 	r.d.log.Error("cannot record an attempt result", "error", err, "event_key", o.Delivery.EventKey, "endpoint_key", o.Delivery.EndpointKey)
-	if a == nil || (a.Response == nil && a.Error == "") {
+	if a == nil || (a.Response == nil && a.ResponseRecord == nil && a.RequestRecord == nil && a.Error == "") {
 		return false
 	}
-	a.Response, a.Error = nil, ""
+	a.Response, a.ResponseRecord, a.RequestRecord, a.Error = nil, nil, nil, ""
 	return true
 }
 
@@ -159,7 +159,7 @@ func (r *recorder) retry() {
 	var still []result
 	for _, o := range r.aside {
 		one := []surehook.Outcome{o.Outcome}
-		got, err := r.d.store.Record(context.Background(), one, map[int64]surehook.HealthRule{o.Delivery.EndpointKey: o.rule})
+		got, err := r.d.record(context.Background(), one, map[int64]surehook.HealthRule{o.Delivery.EndpointKey: o.rule})
 		if err != nil {
 			still = append(still, o)
 			continue

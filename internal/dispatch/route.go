@@ -49,7 +49,9 @@ type route struct {
 	target      *egress.Target
 	signer      *signing.Signer
 	header      []egress.Field // the same on every request
-	broken      surehook.Code  // why no request can be made
+	snapshot    string         // see requestRecord
+	redactor    credential.Redactor
+	broken      surehook.Code // why no request can be made
 	reason      string
 	expires     time.Time // when to compile anew
 }
@@ -114,20 +116,20 @@ func (d *Dispatcher) compile(e *surehook.Endpoint) *route {
 		d.log.Error("cannot decrypt an endpoint's secret; its attempts fail until you rotate the secret or restore the master key",
 			"webhook_id", e.ID, "error", err)
 	}
-	r.header = d.header(r)
+	r.header, r.snapshot, r.redactor = r.staticHeader(d.userAgent(r)), d.snapshot(r), credential.NewRedactor(e.URL, e.Headers)
 	return r
 }
 
-// header lists the fields that don't change between attempts. The endpoint's
+// staticHeader lists the fields that don't change between attempts. The endpoint's
 // own come last and replace defaults. One that is no valid field stays: egress
 // refuses the request with that reason, where a request without it would be
 // missing something that nobody knows of.
-func (d *Dispatcher) header(r *route) []egress.Field {
+func (r *route) staticHeader(userAgent string) []egress.Field {
 	content := "application/json"
 	if r.Envelope == surehook.EnvelopeCloudEvents {
 		content = "application/cloudevents+json"
 	}
-	h := []egress.Field{{Name: "Content-Type", Value: content}, {Name: "User-Agent", Value: d.userAgent(r)}, {Name: "Accept", Value: "*/*"}}
+	h := []egress.Field{{Name: "Content-Type", Value: content}, {Name: "User-Agent", Value: userAgent}, {Name: "Accept", Value: "*/*"}}
 	for _, name := range slices.Sorted(maps.Keys(r.Headers)) {
 		if !ReservedHeader(name) {
 			h = slices.DeleteFunc(h, func(f egress.Field) bool { return strings.EqualFold(f.Name, name) })

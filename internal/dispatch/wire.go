@@ -13,7 +13,7 @@ import (
 
 // fields lists the header fields of one attempt, by the names that the profile
 // has for them, with those that never change last.
-func (r *route) fields(ev *surehook.Event, a *surehook.Attempt, body []byte) []egress.Field {
+func (r *route) fields(ev *surehook.Event, a *surehook.Attempt, signature string, trace bool) []egress.Field {
 	p := &r.profile
 	h := make([]egress.Field, 0, len(r.header)+8)
 	add := func(name, value string) {
@@ -33,16 +33,24 @@ func (r *route) fields(ev *surehook.Event, a *surehook.Attempt, body []byte) []e
 	if p.AttemptHeader != "" {
 		add(p.AttemptHeader, strconv.Itoa(a.Number))
 	}
-	ts := a.CreatedAt.Unix()
-	add(p.TimestampHeader, strconv.FormatInt(ts, 10))
-	add(p.SignatureHeader, r.signer.Sign(id, ts, body))
+	add(p.TimestampHeader, strconv.FormatInt(a.CreatedAt.Unix(), 10))
+	add(p.SignatureHeader, signature)
 	if p.TimeHeader != "" {
 		add(p.TimeHeader, Timestamp(ev.OccurredAt))
 	}
 	if p.SequenceHeader != "" && ev.Sequence > 0 {
 		add(p.SequenceHeader, strconv.FormatInt(ev.Sequence, 10))
 	}
-	return append(h, r.header...)
+	h = append(h, r.header...)
+	if trace && ev.Trace != "" {
+		add("traceparent", ev.Trace)
+	}
+	return h
+}
+
+// sign returns the value of an attempt's signature header.
+func (r *route) sign(ev *surehook.Event, a *surehook.Attempt, body []byte) string {
+	return r.signer.Sign(ev.WebhookID(r.Scope()), a.CreatedAt.Unix(), body)
 }
 
 // Body is what an endpoint gets of an event by an attempt: in a request, or out of

@@ -115,6 +115,11 @@ type Result struct {
 	Reused      bool
 	Proto       string
 	Remote      netip.AddrPort // the proxy's, if there is one
+
+	// Header has "name:value\n" for each response header, with names in lower case.
+	// A success omits Date and the framing and connection headers.
+	Header          string
+	HeaderTruncated bool // some headers did not fit
 }
 
 // Client sends attempts. It's safe for concurrent use.

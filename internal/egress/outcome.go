@@ -188,6 +188,7 @@ func (a *attempt) answered(head *responseHead) {
 	default:
 		res.Err = "responded with " + strconv.Itoa(res.Status)
 	}
+	res.Header, res.HeaderTruncated = string(head.fields), head.fieldsTruncated
 	res.ContentType, res.RetryAfter = printable(head.contentType, 128), head.retryAfter
 }
 

@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	maxRetryAfter = 4 // Retry-After fields kept from one response
+	maxRetryAfter = 4       // Retry-After fields kept from one response
+	maxKeptHeader = 2 << 10 // bytes of Result.Header
 	protoHTTP10   = "HTTP/1.0"
 	protoHTTP11   = "HTTP/1.1"
 )
@@ -28,6 +29,9 @@ type responseHead struct {
 	contentType string
 	location    string
 	retryAfter  []string
+
+	fields          []byte // see Result.Header
+	fieldsTruncated bool
 
 	length    int64
 	hasLength bool
@@ -44,6 +48,7 @@ type responseHead struct {
 
 // set records one field. The name is in lower case.
 func (h *responseHead) set(name, value string) {
+	h.keep(name, value)
 	switch name {
 	case "content-type":
 		h.contentType = or(h.contentType, value)
@@ -67,6 +72,24 @@ func (h *responseHead) set(name, value string) {
 	case "keep-alive":
 		h.idleFor = or(h.idleFor, keepAlive(value))
 	}
+}
+
+// keep adds a field to Result.Header.
+func (h *responseHead) keep(name, value string) {
+	switch name {
+	case "date", "content-length", "transfer-encoding", "connection", "keep-alive":
+		if h.success() {
+			return
+		}
+	}
+	if len(h.fields)+len(name)+len(value)+2 > maxKeptHeader {
+		h.fieldsTruncated = true
+		return
+	}
+	if h.fields == nil {
+		h.fields = make([]byte, 0, 256)
+	}
+	h.fields = append(append(append(append(h.fields, name...), ':'), value...), '\n')
 }
 
 func hasToken(value, token string) bool {

@@ -92,7 +92,7 @@ var Tables = []Table{
 	table("pull_sessions", of(Int, "key"), of(Text, "tenant", "partner", "id"), of(Int, "created_at", "seen_at", "ended_at"), of(Text, "end_reason")),
 	table("attempts", of(Key, "key", "event_key"), of(Int, "endpoint_key"), of(UUID, "id"), of(Moment, "created_at"), of(Int, "duration_us", "next_due"),
 		of(Int32, "number", "http_status", "resolve_us", "connect_us", "tls_us", "write_us", "wait_us", "read_us"), of(Int16, "status", "flags"),
-		of(Text, "code"), of(Said, "error"), of(MayBytes, "response")),
+		of(Text, "code"), of(Said, "error"), of(MayBytes, "response", "request_record", "response_record")),
 	table("dead_letters", of(Key, "key", "event_key"), of(Int, "endpoint_key", "pending_id"), of(Text, "code"), of(Int32, "http_status", "attempts"),
 		of(Moment, "created_at")),
 	table("replays", of(Key, "key"), of(Text, "id"), of(Int, "endpoint_key", "since", "until"), of(Text, "status", "state"), of(Key, "cursor"),

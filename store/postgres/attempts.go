@@ -14,14 +14,16 @@ import (
 )
 
 const insertAttempts = `INSERT INTO surehook.attempts (key, event_key, endpoint_key, id, created_at, duration_us, next_due, number, http_status,
-	resolve_us, connect_us, tls_us, write_us, wait_us, read_us, status, flags, code, error, response)
+	resolve_us, connect_us, tls_us, write_us, wait_us, read_us, status, flags, code, error, response, request_record, response_record)
 	SELECT key, event, endpoint, id, created, duration, coalesce(due, 0), number, coalesce(http, 0), coalesce(resolve, 0), coalesce(connect, 0),
-		coalesce(tls, 0), coalesce(write, 0), coalesce(wait, 0), coalesce(read, 0), status, coalesce(flags, 0::smallint), coalesce(code, ''), coalesce(error, ''), response
+		coalesce(tls, 0), coalesce(write, 0), coalesce(wait, 0), coalesce(read, 0), status, coalesce(flags, 0::smallint), coalesce(code, ''), coalesce(error, ''), response,
+		request_record, response_record
 	FROM (SELECT unnest($1::bigint[]) AS key, unnest($2::bigint[]) AS event, unnest($3::bigint[]) AS endpoint, unnest($4::uuid[]) AS id,
 		unnest($5::bigint[]) AS created, unnest($6::bigint[]) AS duration, unnest($7::bigint[]) AS due, unnest($8::int[]) AS number,
 		unnest($9::int[]) AS http, unnest($10::int[]) AS resolve, unnest($11::int[]) AS connect, unnest($12::int[]) AS tls, unnest($13::int[]) AS write,
 		unnest($14::int[]) AS wait, unnest($15::int[]) AS read, unnest($16::smallint[]) AS status, unnest($17::smallint[]) AS flags,
-		unnest($18::text[]) AS code, unnest($19::text[]) AS error, unnest($20::bytea[]) AS response) x`
+		unnest($18::text[]) AS code, unnest($19::text[]) AS error, unnest($20::bytea[]) AS response,
+		unnest($21::bytea[]) AS request_record, unnest($22::bytea[]) AS response_record) x`
 
 // orKept is for attempts that may be there already.
 const orKept = ` ON CONFLICT DO NOTHING RETURNING key`
@@ -58,6 +60,7 @@ func attemptArgs(attempts []*surehook.Attempt) ([]any, error) {
 		small[i] = make([]int16, n)
 	}
 	ids, codes, errs, responses := make([][16]byte, n), make([]string, n), make([]string, n), make([][]byte, n)
+	requestRecords, responseRecords := make([][]byte, n), make([][]byte, n)
 	for i, a := range attempts {
 		id, err := ulid.ParseStrict(strings.TrimPrefix(a.ID, "dlv_"))
 		if err != nil {
@@ -79,6 +82,10 @@ func attemptArgs(attempts []*surehook.Attempt) ([]any, error) {
 			small[1][i] |= row.Test
 		}
 		ids[i], codes[i], errs[i], responses[i] = id, string(a.Code), storable(a.Error), a.Response
+		requestRecords[i], responseRecords[i] = a.RequestRecord, a.ResponseRecord
+		if a.Response == nil && a.ResponseRecord != nil {
+			responses[i] = []byte{} // an erasure on an older node skips rows whose response is NULL
+		}
 	}
 	for c := range ints {
 		if c > 0 { // the number is never 0
@@ -86,10 +93,10 @@ func attemptArgs(attempts []*surehook.Attempt) ([]any, error) {
 		}
 	}
 	if !slices.ContainsFunc(responses, func(r []byte) bool { return r != nil }) {
-		responses = nil
+		responses, responseRecords = nil, nil
 	}
 	return []any{big[0], big[1], big[2], ids, big[3], big[4], sparse(big[5], 0), ints[0], ints[1], ints[2], ints[3], ints[4], ints[5], ints[6], ints[7],
-		small[0], sparse(small[1], 0), sparse(codes, ""), sparse(errs, ""), responses}, nil
+		small[0], sparse(small[1], 0), sparse(codes, ""), sparse(errs, ""), responses, requestRecords, responseRecords}, nil
 }
 
 // storable makes text of what a receiver's side may have said: the server takes

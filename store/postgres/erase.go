@@ -40,7 +40,8 @@ func (s *Store) eraseKeys(ctx context.Context, tx pgx.Tx, keys []int64, now int6
 	if err != nil {
 		return err
 	}
-	if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.attempts SET response = NULL WHERE event_key = ANY($1) AND key >= $2 AND response IS NOT NULL`),
+	if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.attempts SET response = NULL, response_record = NULL
+		WHERE event_key = ANY($1) AND key >= $2 AND coalesce(response, response_record) IS NOT NULL`),
 		keys, keys[0]-hourOfKeys); err != nil {
 		return err
 	}

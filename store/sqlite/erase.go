@@ -30,7 +30,8 @@ func (s *Store) Erase(_ context.Context, sel surehook.Erasure, limit int, a *sur
 			if err != nil {
 				return err
 			}
-			if _, err := c.exec(`UPDATE attempts SET response = NULL WHERE event_key = ? AND response IS NOT NULL`, key); err != nil {
+			if _, err := c.exec(`UPDATE attempts SET response = NULL, response_record = NULL
+				WHERE event_key = ? AND coalesce(response, response_record) IS NOT NULL`, key); err != nil {
 				return err
 			}
 			rows, _, err := pendingOf(c, key)

@@ -16,8 +16,8 @@ import (
 )
 
 var attemptInsert = newBulkInsert(`attempts (event_key, endpoint_key, number, key, id, status, code, http_status, error,
-	response, created_at, duration_us, resolve_us, connect_us, tls_us, write_us, wait_us, read_us, next_due, flags)`,
-	`(?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)`)
+	response, created_at, duration_us, resolve_us, connect_us, tls_us, write_us, wait_us, read_us, next_due, flags, request_record, response_record)`,
+	`(?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)`)
 
 // The guard: the row is still ours, and at the attempt that we made.
 const guard = ` WHERE event_key = ? AND endpoint_key = ? AND id = ? AND owner = ? AND attempt = ?`
@@ -276,6 +276,8 @@ func bindAttempt(h *hot, a *surehook.Attempt) {
 	h.micros(18, a.Phases.Read)
 	h.time(19, a.NextDue)
 	h.num(20, int64(flags))
+	h.blob(21, a.RequestRecord)
+	h.blob(22, a.ResponseRecord)
 }
 
 // settleHealth updates each endpoint once, in key order, and only on change.

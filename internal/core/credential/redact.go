@@ -17,19 +17,58 @@ func Redact(text, endpointURL string, headers map[string]string) string {
 	if text == "" {
 		return ""
 	}
+	return NewRedactor(endpointURL, headers).Redact(text)
+}
+
+// Redactor holds one endpoint's credentials and their escaped forms, longest first.
+type Redactor []string
+
+// NewRedactor prepares Redact for repeated use.
+func NewRedactor(endpointURL string, headers map[string]string) Redactor {
 	values := append(urlValues(endpointURL), headerValues(headers)...)
 	for _, value := range values {
 		values = append(values, escapedForms(value)...)
 	}
 	slices.SortFunc(values, func(a, b string) int { return len(b) - len(a) })
-	for _, value := range values {
-		if len(value) < minRedactedLength || strings.Contains(Hidden, value) {
+	return slices.DeleteFunc(slices.Compact(values), func(value string) bool {
+		return len(value) < minRedactedLength || strings.Contains(Hidden, value)
+	})
+}
+
+// Redact replaces the credentials in text with Hidden.
+func (r Redactor) Redact(text string) string {
+	for _, value := range r {
+		if !strings.Contains(text, value[:minRedactedLength]) {
 			continue
 		}
 		text = strings.ReplaceAll(text, value, Hidden)
 		// The text is an excerpt, so it may end within a value.
 		if i := strings.LastIndex(text, value[:minRedactedLength]); i >= 0 && strings.HasPrefix(value, text[i:]) {
 			text = text[:i] + Hidden
+		}
+	}
+	return text
+}
+
+// RedactSignature removes the signatures of a request's signature header from a
+// receiver's text, so that a reader of the response cannot repeat the request.
+func RedactSignature(text, header string) string {
+	const shortestSignature = 44
+	if len(text) < shortestSignature {
+		return text
+	}
+	for entry := range strings.SplitSeq(header, " ") {
+		signature := entry[strings.IndexAny(entry, ",=")+1:] // after "v1," or "sha256="
+		// Escaping changes only punctuation, so every form contains the longest run without it.
+		longest := ""
+		for run := range strings.FieldsFuncSeq(signature, func(c rune) bool { return c == '+' || c == '/' || c == '=' }) {
+			if len(run) > len(longest) {
+				longest = run
+			}
+		}
+		if len(signature) >= shortestSignature && strings.Contains(text, longest) {
+			text = append(Redactor(escapedForms(signature)), signature).Redact(text)
+			text = strings.ReplaceAll(text, longest, Hidden) // in case of an unknown escaping
 		}
 	}
 	return text

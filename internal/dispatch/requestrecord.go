@@ -1,0 +1,102 @@
+package dispatch
+
+import (
+	"cmp"
+	"encoding/binary"
+	"hash/crc32"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/egress"
+)
+
+// Attempt.RequestRecord holds the parts of a request that cannot be derived from the
+// event and the attempt: the CRC-32 of the body, one byte of flags, and the fields
+// below, separated by newlines. It contains no credentials and no signature.
+const (
+	fieldURL      = iota // masked
+	fieldProfile         // empty for standard
+	fieldEnvelope        // empty for standard
+	fieldUserAgent
+	fieldHeaderNames // of the custom headers, separated by spaces
+	fieldTestType    // the event type that a test was sent as
+	recordFields
+)
+
+const (
+	flagTenantScope = 1 << iota
+	flagTraceparent
+)
+
+var testHeader = egress.Field{Name: "webhook-test", Value: "true"}
+
+// snapshot encodes the part of the record that all of a route's attempts share.
+func (d *Dispatcher) snapshot(r *route) string {
+	var flags byte
+	if r.Scope() == surehook.ScopeTenant {
+		flags |= flagTenantScope
+	}
+	if d.opt.CarryTrace {
+		flags |= flagTraceparent
+	}
+	fields := [recordFields]string{fieldURL: credential.MaskURL(r.URL), fieldProfile: omitStandard(r.Profile),
+		fieldEnvelope: omitStandard(string(r.Envelope)), fieldUserAgent: d.userAgent(r),
+		fieldHeaderNames: strings.Join(slices.Sorted(maps.Keys(r.Headers)), " ")}
+	return string([]byte{flags}) + strings.Join(fields[:], "\n")
+}
+
+func omitStandard(name string) string {
+	if name == "standard" {
+		return ""
+	}
+	return name
+}
+
+// markTest makes the route send and record a test of the given event type.
+func (r *route) markTest(eventType string) {
+	r.header = append(r.header, testHeader)
+	r.snapshot += eventType // the last field
+}
+
+func (r *route) requestRecord(body []byte) []byte {
+	record := make([]byte, 0, crc32.Size+len(r.snapshot))
+	return append(binary.BigEndian.AppendUint32(record, crc32.ChecksumIEEE(body)), r.snapshot...)
+}
+
+// SentRequest rebuilds an attempt's request from its record and its event. It returns
+// nil if the attempt has no record.
+func SentRequest(a *surehook.Attempt, stored *surehook.Event) *surehook.SentRequest {
+	if len(a.RequestRecord) <= crc32.Size {
+		return nil
+	}
+	flags, fields := a.RequestRecord[crc32.Size], strings.Split(string(a.RequestRecord[crc32.Size+1:]), "\n")
+	if len(fields) < recordFields {
+		return nil
+	}
+	event := *stored
+	event.Type = cmp.Or(fields[fieldTestType], event.Type)
+	e := &surehook.Endpoint{ID: a.EndpointID, Profile: fields[fieldProfile], Headers: map[string]string{},
+		Envelope: cmp.Or(surehook.Envelope(fields[fieldEnvelope]), surehook.EnvelopeStandard)}
+	if flags&flagTenantScope != 0 {
+		e.Tenant = event.Tenant
+	}
+	for name := range strings.FieldsSeq(fields[fieldHeaderNames]) {
+		e.Headers[name] = credential.Hidden
+	}
+	r := &route{Endpoint: e, profile: profileOf(e), envelope: Envelope(e)}
+	r.header = r.staticHeader(fields[fieldUserAgent])
+	if a.Test {
+		r.header = append(r.header, testHeader)
+	}
+	sent := &surehook.SentRequest{URL: fields[fieldURL], EventType: event.Type}
+	for _, f := range r.fields(&event, a, credential.Hidden, flags&flagTraceparent != 0) {
+		sent.Headers = append(sent.Headers, surehook.Header(f))
+	}
+	if body := r.body(newParcel(&event), a); !event.Erased && crc32.ChecksumIEEE(body) == binary.BigEndian.Uint32(a.RequestRecord) {
+		sent.Body = body
+	}
+	return sent
+}
