@@ -11,11 +11,11 @@ import (
 )
 
 func (c *cmd) keysCmd() *cobra.Command {
-	keys := &cobra.Command{Use: "keys", Short: "API keys", RunE: group}
+	keys := &cobra.Command{Use: "keys", Short: "Manage API keys", RunE: group}
 	var in client.KeyInput
 	create := &cobra.Command{
 		Use:     "create",
-		Short:   "Make an API key, and print it once",
+		Short:   "Create an API key and print it once",
 		Example: "  surehook keys create --name shop --tenant acme --permission events:write,read",
 		Args:    exactly(),
 		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
@@ -26,17 +26,17 @@ func (c *cmd) keysCmd() *cobra.Command {
 			if c.json {
 				return c.out.value(k)
 			}
-			return c.out.fields("id", k.ID, "name", k.Name, "tenant", deref(k.TenantID), "partner", deref(k.PartnerID), "permissions", strings.Join(k.Permissions, ", "), "key, shown this once", k.Key)
+			return c.out.fields("id", k.ID, "name", k.Name, "tenant", deref(k.TenantID), "partner", deref(k.PartnerID), "permissions", strings.Join(k.Permissions, ", "), "key (shown once)", k.Key)
 		}),
 	}
-	create.Flags().StringVar(&in.Name, "name", "", "what it is for")
-	create.Flags().StringVar(&in.TenantID, "tenant", "", "bind it to a tenant (default: a platform key)")
-	create.Flags().StringVar(&in.PartnerID, "partner", "", "bind it to a partner: its endpoints, its tenants and theirs")
-	create.Flags().StringSliceVar(&in.Permissions, "permission", nil, "events:write, events:pull, webhooks:manage, read, admin, and what event types require (required)")
+	create.Flags().StringVar(&in.Name, "name", "", "name of the key")
+	create.Flags().StringVar(&in.TenantID, "tenant", "", "restrict the key to this tenant (default: a platform key)")
+	create.Flags().StringVar(&in.PartnerID, "partner", "", "restrict the key to this partner and its tenants")
+	create.Flags().StringSliceVar(&in.Permissions, "permission", nil, "events:write, events:pull, webhooks:manage, read, admin, or a permission that an event type requires (required)")
 	_ = create.MarkFlagRequired("permission") // it is declared above
 	offer(create, "permission", "events:write", "events:pull", "webhooks:manage", "read", "admin")
 	all := &cobra.Command{
-		Use: "list", Short: "List keys", Args: exactly(),
+		Use: "list", Short: "List API keys", Args: exactly(),
 		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
 			return list(c, api.Keys(ctx), listing[client.Key]{none: "no keys",
 				head: []string{"ID", "NAME", "ENDS IN", "TENANT", "PARTNER", "PERMISSIONS", "CREATED", "LAST USED", "REVOKED"}, row: func(k client.Key) []cell {
@@ -46,7 +46,7 @@ func (c *cmd) keysCmd() *cobra.Command {
 		}),
 	}
 	revoke := &cobra.Command{
-		Use: "revoke ID", Short: "Revoke a key; it is refused within seconds", Args: exactly("ID"),
+		Use: "revoke ID", Short: "Revoke an API key, effective within seconds", Args: exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			if err := api.RevokeKey(ctx, args[0]); err != nil {
 				return err
@@ -59,7 +59,7 @@ func (c *cmd) keysCmd() *cobra.Command {
 }
 
 func (c *cmd) eventTypesCmd() *cobra.Command {
-	types := &cobra.Command{Use: "event-types", Short: "The catalogue of event types", RunE: group}
+	types := &cobra.Command{Use: "event-types", Short: "Manage the event type catalog", RunE: group}
 	show := func(t client.EventType) error {
 		if c.json {
 			return c.out.value(t)
@@ -87,7 +87,7 @@ func (c *cmd) eventTypesCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return list(c, each(found), listing[client.EventType]{none: "no event types in the catalogue; surehook event-types put adds one, and events need none",
+			return list(c, each(found), listing[client.EventType]{none: "no event types in the catalog; add one with surehook event-types put (optional for publishing)",
 				head: []string{"NAME", "VALIDATED", "DESCRIPTION"}, row: func(t client.EventType) []cell {
 					validated := "–"
 					if t.Validate {
@@ -98,7 +98,7 @@ func (c *cmd) eventTypesCmd() *cobra.Command {
 		}),
 	}
 	remove := &cobra.Command{
-		Use: "delete NAME", Short: "Take an event type out of the catalogue", Args: exactly("NAME"),
+		Use: "delete NAME", Short: "Remove an event type from the catalog", Args: exactly("NAME"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			if err := api.DeleteEventType(ctx, args[0]); err != nil {
 				return err
@@ -115,19 +115,19 @@ func (c *cmd) typePutCmd(show func(client.EventType) error) *cobra.Command {
 	var example, schema string
 	put := &cobra.Command{
 		Use:   "put NAME",
-		Short: "Describe an event type, or change it: what isn't given stays",
-		Long: `Describe an event type, or change it: what isn't given stays, and an empty --schema
-or --example takes it away. With --validate, published data that the schema refuses
-is refused.`,
+		Short: "Create or update an event type",
+		Long: `Create or update an event type. Omitted flags keep their current values. An empty
+--schema or --example clears that field. With --validate, events whose data does not
+match the schema are rejected.`,
 		Example: "  surehook event-types put order.paid --description 'An order was paid' --schema @order.json --validate",
 		Args:    exactly("NAME"),
 	}
 	f := put.Flags()
-	f.StringVar(&t.Description, "description", "", "what it tells")
-	f.StringVar(&example, "example", "", "an example of its data: JSON, @FILE, or -")
-	f.StringVar(&schema, "schema", "", "JSON Schema of its data: JSON, @FILE, or -")
-	f.BoolVar(&t.Validate, "validate", false, "refuse data that the schema refuses")
-	f.StringVar(&t.Requires, "requires", "", "permission of a key that subscribes to it or replays it")
+	f.StringVar(&t.Description, "description", "", "description shown in the catalog")
+	f.StringVar(&example, "example", "", "example data: JSON, @FILE, or - for standard input")
+	f.StringVar(&schema, "schema", "", "JSON Schema for the data: JSON, @FILE, or - for standard input")
+	f.BoolVar(&t.Validate, "validate", false, "reject events that do not match the schema")
+	f.StringVar(&t.Requires, "requires", "", "permission required to subscribe to or replay this type")
 	put.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
 		stored, err := stored(f, []string{"description", "example", "schema", "validate", "requires"}, func() (client.EventType, error) { return api.EventType(ctx, args[0]) })
 		if err != nil {

@@ -149,26 +149,24 @@ func (c *cmd) root() *cobra.Command {
 	var showVersion bool
 	root := &cobra.Command{
 		Use:   "surehook",
-		Short: "Webhooks that arrive: events in, signed deliveries out, nothing lost",
-		Long: `Surehook delivers webhooks that arrive.
+		Short: "Send signed webhooks with durable storage and retries",
+		Long: `Surehook sends signed webhooks and retries failed deliveries.
 
-  surehook demo     watch real events being delivered, signed, retried and accounted for
+  surehook demo     run a self-contained demo
   surehook serve    run a server
 
-Client commands read the server's address from SUREHOOK_URL and the API key from
-SUREHOOK_KEY.
+API commands read the server's URL from SUREHOOK_URL and the API key from SUREHOOK_KEY.
 
-With --json standard output holds JSON alone, one value a line; of an empty listing
-that is no line. Errors and notes are plain text on standard error, always.
+With --json, standard output contains one JSON value per line, and an empty list prints
+nothing. Errors and warnings are always plain text on standard error.
 
-Exit codes: 0 done; 1 failed; 2 wrong usage, or a request that the server refuses as
-invalid, such as an endpoint at a private address; 3 not found; 4 refused: the key
-may not, guard check blocked an argument, a signature is wrong; 5 unavailable.`,
+Exit codes: 0 success; 1 failure; 2 usage error or invalid request; 3 not found;
+4 denied (API key, SSRF guard check or signature); 5 unavailable.`,
 		SilenceErrors: true, SilenceUsage: true,
 		PersistentPreRunE: func(cc *cobra.Command, args []string) error {
 			c.out = c.output()
 			if c.json && cc.HasParent() && cc.Parent().Name() == "completion" {
-				return usage("a completion script isn't JSON; leave --json out")
+				return usage("completion scripts do not support --json")
 			}
 			return refuseEmpty(cc, args)
 		},
@@ -179,10 +177,10 @@ may not, guard check blocked an argument, a signature is wrong; 5 unavailable.`,
 			return group(cc, args)
 		},
 	}
-	root.Flags().BoolVar(&showVersion, "version", false, "print the version, as surehook version does")
+	root.Flags().BoolVar(&showVersion, "version", false, "print the version")
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage("%s", err) })
-	root.PersistentFlags().BoolVar(&c.json, "json", false, "write JSON, one value a line")
-	root.AddGroup(&cobra.Group{ID: "run", Title: "Running:"}, &cobra.Group{ID: "client", Title: "Through the API (SUREHOOK_URL, SUREHOOK_KEY):"},
+	root.PersistentFlags().BoolVar(&c.json, "json", false, "print one JSON value per line")
+	root.AddGroup(&cobra.Group{ID: "run", Title: "Server commands:"}, &cobra.Group{ID: "client", Title: "API commands (SUREHOOK_URL, SUREHOOK_KEY):"},
 		&cobra.Group{ID: "tools", Title: "Tools:"})
 	add(root, "run", c.serveCmd(), c.healthcheckCmd(), c.relayCmd(), c.demoCmd(), c.listenCmd(), c.mcpCmd(), c.backupCmd(), c.restoreCmd(), c.migrateStoreCmd(), c.secretsCmd(), c.recoverAdminKeyCmd())
 	add(root, "client", c.clientCmds()...)
@@ -204,7 +202,7 @@ func add(root *cobra.Command, group string, cmds ...*cobra.Command) {
 func group(cc *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		if asJSON, err := cc.Flags().GetBool("json"); err == nil && asJSON {
-			return usage("a command is missing, and help isn't JSON")
+			return usage("--json requires a command")
 		}
 		return cc.Help()
 	}
@@ -219,9 +217,9 @@ func exactly(names ...string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		switch {
 		case len(args) < len(names):
-			return usage("%s is missing", names[len(args)])
+			return usage("missing argument %s", names[len(args)])
 		case len(args) > len(names):
-			return usage("%d arguments are too many; %d are taken", len(args), len(names))
+			return usage("unexpected argument %q", args[len(names)])
 		}
 		return nil
 	}
@@ -231,7 +229,7 @@ func exactly(names ...string) cobra.PositionalArgs {
 func upTo(most int) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) > most {
-			return usage("%d arguments are too many; %d are taken", len(args), most)
+			return usage("unexpected argument %q", args[most])
 		}
 		return nil
 	}

@@ -25,7 +25,7 @@ const defaultURL = "http://127.0.0.1:8080"
 func (c *cmd) clientCmds() []*cobra.Command {
 	cmds := []*cobra.Command{c.eventsCmd(), c.webhooksCmd(), c.pullCmd(), c.deliveriesCmd(), c.deadLettersCmd(), c.replaysCmd(), c.keysCmd(), c.tenantsCmd(), c.partnersCmd(), c.eventTypesCmd(), c.auditCmd(), c.sentinelCmd()}
 	for _, sub := range cmds {
-		sub.PersistentFlags().StringVar(&c.url, "server", "", "address of the server [SUREHOOK_URL] (default "+defaultURL+")")
+		sub.PersistentFlags().StringVar(&c.url, "server", "", "server URL [SUREHOOK_URL] (default "+defaultURL+")")
 	}
 	return cmds
 }
@@ -115,7 +115,7 @@ func each[T any](all []T) iter.Seq2[T, error] {
 
 // limitFlag bounds a listing.
 func limitFlag(cc *cobra.Command, limit *int, otherwise int) {
-	cc.Flags().IntVar(limit, "limit", otherwise, "rows at most; 0: all")
+	cc.Flags().IntVar(limit, "limit", otherwise, "maximum number of rows; 0 for all")
 }
 
 // when is a flag for a moment: RFC 3339, a day, or how long ago.
@@ -214,18 +214,18 @@ func (c *cmd) input(flag, s string) ([]byte, error) {
 		raw, err = textfile.Read(s[1:], maxBody)
 	}
 	if err != nil {
-		return nil, fail(exitUsage, "", "%s can't be read: %w", from, err)
+		return nil, fail(exitUsage, "", "cannot read %s: %w", from, err)
 	}
 	raw = bytes.TrimSuffix(bytes.TrimSuffix(raw, []byte("\n")), []byte("\r"))
 	if len(bytes.TrimSpace(raw)) == 0 {
-		return nil, usage("%s is empty; it may be any JSON value, null too", from)
+		return nil, usage("%s is empty; provide a JSON value, such as {} or null", from)
 	}
 	if e, ok := errors.AsType[*client.JSONError](client.CheckJSON(raw)); ok {
 		hint := ""
 		if from == "--"+flag {
-			hint = "a shell takes quotes away: --" + flag + ` '{"like":"this"}', or put it into a file: --` + flag + " @FILE"
+			hint = "quote the JSON for your shell: --" + flag + ` '{"like":"this"}', or read it from a file: --` + flag + " @FILE"
 		}
-		return nil, fail(exitUsage, hint, "%s isn't valid JSON at line %d, column %d: %s", from, e.Line, e.Column, e.Reason)
+		return nil, fail(exitUsage, hint, "%s is not valid JSON at line %d, column %d: %s", from, e.Line, e.Column, e.Reason)
 	}
 	return raw, nil
 }

@@ -40,9 +40,9 @@ func describeConcurrency(w client.Webhook) string {
 	case w.AdaptiveConcurrency:
 		return "adaptive"
 	case w.LegacyConcurrency:
-		return n + " (the former default)"
+		return n + " (former default)"
 	case w.Limits.Concurrency == 0:
-		return n + " (the default)"
+		return n + " (default)"
 	}
 	return n
 }
@@ -61,7 +61,7 @@ Endpoints created before adaptive concurrency keep a cap of 8 until they are swi
 If the command is interrupted, run it again.`,
 		Example: "  surehook webhooks concurrency adaptive --all\n  surehook webhooks concurrency 4 whk_…",
 	}
-	cc.Flags().BoolVar(&all, "all", false, "every endpoint that has no explicitly set cap")
+	cc.Flags().BoolVar(&all, "all", false, "change every endpoint that has no explicitly set cap")
 	cc.Flags().BoolVar(&overwrite, "overwrite", false, "with --all: also replace explicitly set caps")
 	var value concurrencyFlag
 	cc.Args = func(_ *cobra.Command, args []string) (err error) {

@@ -25,19 +25,18 @@ func (c *cmd) conformanceCmd() *cobra.Command {
 	var effects, retired string
 	run := &cobra.Command{
 		Use:   "conformance URL",
-		Short: "Send a receiver right and wrong requests, and say which it treats wrongly",
-		Long: `Send a receiver some fifty requests: signed, unsigned, tampered, stale, from the
-future, replayed, rotated, with several signatures, huge, binary, in chunks. Say which of
-them it treats wrongly, and what that risks. The right ones are events of type
-conformance.test: the receiver should take them, and do nothing that matters.
+		Short: "Test a receiver with valid and invalid requests",
+		Long: `Send about 50 test requests to your receiver, including valid, unsigned, tampered,
+expired, duplicate and oversized ones. Each failure is reported with its risk. Valid
+requests have the event type conformance.test, which should have no business effects.
 
-Give the receiver's secret and, to test a rotation, the one before after a comma.
---effects is a command that prints how many events the receiver has handled: with it,
-duplicates are judged by what they did, not by their answers alone. Count where events
-are kept, as in an inbox: then an answer that comes before that shows too.
---retired-secret-file has a secret that was valid once: the receiver must refuse it now.
+Provide the receiver's signing secret. To test rotation, add the previous secret after
+a comma. To check that an expired secret is rejected, use --retired-secret-file.
 
-Exit code 1: the receiver failed at least one case.`,
+To test deduplication, set --effects to a command that prints how many events the
+receiver has stored. This also detects a receiver that responds before storing an event.
+
+Exits with 1 if any case fails.`,
 		Example: "  SUREHOOK_SECRET=whsec_… surehook conformance http://127.0.0.1:3000/hooks\n" +
 			"  surehook conformance https://dev.example.com/hooks --secret-file s.txt --profile purple-wolf --effects \"sqlite3 inbox.db 'SELECT count(*) FROM inbox'\"",
 		Args: exactly("URL"),
@@ -65,10 +64,10 @@ Exit code 1: the receiver failed at least one case.`,
 	}
 	secret.add(run.Flags())
 	f := run.Flags()
-	f.StringVar(&o.Profile, "profile", "standard", "how the receiver's endpoint is spoken to")
+	f.StringVar(&o.Profile, "profile", "standard", "delivery profile that the receiver expects")
 	offer(run, "profile", conformance.Profiles()...)
-	f.DurationVar(&o.Timeout, "timeout", 15*time.Second, "how long to wait for an answer")
-	f.StringVar(&retired, "retired-secret-file", "", "file with a secret that was valid once, and must be refused now")
+	f.DurationVar(&o.Timeout, "timeout", 15*time.Second, "timeout for each request")
+	f.StringVar(&retired, "retired-secret-file", "", "file with an expired secret that the receiver must reject")
 	f.StringVar(&effects, "effects", "", "shell command that prints how many events were handled")
 	return run
 }
@@ -98,7 +97,7 @@ func (c *cmd) conformance(ctx context.Context, o conformance.Options) error {
 	case err != nil && ctx.Err() != nil:
 		return fail(exitFailed, "", "interrupted")
 	case err != nil && strings.Contains(err.Error(), "reached"):
-		return fail(exitUnavailable, "is the receiver running, and is that its URL?", "%w", err)
+		return fail(exitUnavailable, "check the URL and that the receiver is running", "%w", err)
 	case err != nil:
 		return usage("%s", err)
 	}
@@ -129,12 +128,12 @@ func (c *cmd) conformed(report *conformance.Report) error {
 		}
 		rows = append(rows, []cell{verdict, text(r.Name), text(r.Want), text(printable(got))})
 	}
-	if err := c.out.table([]string{"", "CASE", "RIGHT IS", "CAME"}, rows); err != nil {
+	if err := c.out.table([]string{"", "CASE", "EXPECTED", "ACTUAL"}, rows); err != nil {
 		return err
 	}
 	for _, r := range report.Results {
 		if !r.Pass && r.Skipped == "" {
-			c.out.line("\n%s  %s\n  right is %s; came %s\n  risk: %s", c.out.paint(red, r.Name), r.What, r.Want, printable(r.Got), c.out.paint(bold, r.Risk))
+			c.out.line("\n%s  %s\n  expected %s; got %s\n  risk: %s", c.out.paint(red, r.Name), r.What, r.Want, printable(r.Got), c.out.paint(bold, r.Risk))
 		}
 	}
 	sum := fmt.Sprintf("%d passed, %d failed", report.Passed, report.Failed)
@@ -143,10 +142,10 @@ func (c *cmd) conformed(report *conformance.Report) error {
 	}
 	c.out.line("\n%s", sum)
 	if report.Late > 0 {
-		c.hint("%s not counted yet when the 2xx came: either --effects counts work that is done later, or the receiver answers before it has kept the event, which a crash then loses", plural(report.Late, "event was", "events were"))
+		c.hint("%s counted only after the 2xx response. Either --effects counts background work, or the receiver responds before storing the event and could lose it in a crash.", plural(report.Late, "event was", "events were"))
 	}
 	if !report.Effects {
-		c.hint("duplicates were judged by their answers alone: --effects counts what they did")
+		c.hint("Duplicates were checked by response status only. Use --effects to check that each event is processed once.")
 	}
 	return nil
 }

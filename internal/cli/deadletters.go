@@ -13,11 +13,11 @@ import (
 )
 
 func (c *cmd) deadLettersCmd() *cobra.Command {
-	dead := &cobra.Command{Use: "dead-letters", Short: "Deliveries that ended dead", RunE: group,
-		Long: `Deliveries that ended dead, at a server or at a relay.
+	dead := &cobra.Command{Use: "dead-letters", Short: "List, replay and discard failed deliveries", RunE: group,
+		Long: `A dead letter is a failed delivery that will not be retried automatically.
 
---subscriber selects the dead letters of a relay's subscriber. Without --server and
-SUREHOOK_URL it asks the relay at ` + relayURL + `; SUREHOOK_KEY is the relay's admin token then.`}
+For a relay, use --subscriber. Unless --server or SUREHOOK_URL is set, the command then
+connects to ` + relayURL + `. Set SUREHOOK_KEY to the relay's admin token.`}
 	dead.AddCommand(c.deadListCmd(), c.deadGetCmd(), c.deadExportCmd(), c.deadReplayCmd(), c.deadDiscardCmd())
 	return dead
 }
@@ -33,11 +33,11 @@ type deadFlags struct {
 }
 
 func (d *deadFlags) add(cc *cobra.Command) {
-	cc.Flags().StringVar(&d.f.WebhookID, "webhook", "", "of this endpoint")
-	cc.Flags().StringVar(&d.subscriber, "subscriber", "", "of this subscriber of a relay; ID@v2 for its second schema's")
-	cc.Flags().StringVar(&d.f.TenantID, "tenant", "", "of this tenant")
-	cc.Flags().Var(&d.since, "since", "died at or after: a time, a day, or how long ago (24h)")
-	cc.Flags().Var(&d.until, "until", "died before")
+	cc.Flags().StringVar(&d.f.WebhookID, "webhook", "", "filter by endpoint ID")
+	cc.Flags().StringVar(&d.subscriber, "subscriber", "", "filter by relay subscriber; use ID@v2 for schema version 2")
+	cc.Flags().StringVar(&d.f.TenantID, "tenant", "", "filter by tenant")
+	cc.Flags().Var(&d.since, "since", "failed at or after this time, date or duration ago (24h)")
+	cc.Flags().Var(&d.until, "until", "failed before this time, date or duration ago")
 	cc.MarkFlagsMutuallyExclusive("webhook", "subscriber")
 }
 
@@ -76,7 +76,7 @@ func (d *deadFlags) refused(err error) error {
 	case !ok || d.subscriber == "":
 		return err
 	case p.Status == http.StatusNotFound && p.Code != "":
-		return fail(exitNotFound, "a subscriber goes by its id in the relay's file, its second schema by ID@v2", "no such subscriber")
+		return fail(exitNotFound, "use the subscriber's id from the relay configuration, or ID@v2 for schema version 2", "no such subscriber")
 	case p.Status == http.StatusForbidden:
 		return fail(exitRefused, "", "%s", p.Detail)
 	}
@@ -92,10 +92,10 @@ func (c *cmd) deadListCmd() *cobra.Command {
 		f.Limit = limit
 		none := "no dead letters"
 		if d.any() {
-			none = "no dead letters of this kind"
+			none = "no dead letters match the filters"
 		}
 		return list(c, api.DeadLetters(ctx, f), listing[client.DeadLetter]{limit: limit, none: none,
-			head: []string{"ID", "EVENT", "TYPE", "WEBHOOK", "WHY", "ATTEMPTS", "DIED"}, row: func(d client.DeadLetter) []cell {
+			head: []string{"ID", "EVENT", "TYPE", "ENDPOINT", "ERROR", "ATTEMPTS", "FAILED AT"}, row: func(d client.DeadLetter) []cell {
 				return []cell{text(d.ID), text(d.EventID), text(d.EventType), text(d.WebhookID), optional(deref(d.Error)), count(d.Attempts), stamp(&d.CreatedAt)}
 			}})
 	})
@@ -107,7 +107,7 @@ func (c *cmd) deadListCmd() *cobra.Command {
 func (c *cmd) deadExportCmd() *cobra.Command {
 	var d deadFlags
 	export := &cobra.Command{
-		Use: "export", Short: "Write dead letters as JSON lines, with the data of their events", Args: exactly(),
+		Use: "export", Short: "Export dead letters and their event data as JSON lines", Args: exactly(),
 		Example: "  surehook dead-letters export --subscriber siem > siem.jsonl",
 	}
 	export.RunE = c.throughRelay(&d, func(ctx context.Context, api *client.Client, _ []string) error {
@@ -133,9 +133,9 @@ func (c *cmd) each100(ctx context.Context, api *client.Client, d *deadFlags, ids
 	const step = 100
 	switch {
 	case len(ids) > 0 && d.any():
-		return usage("name dead letters, or select them by flags; not both")
+		return usage("specify either dead letter IDs or filter flags, not both")
 	case len(ids) == 0 && !d.any():
-		return usage("an ID is missing, or a flag that selects dead letters, such as --subscriber")
+		return usage("specify dead letter IDs or a filter, such as --webhook ID (or --subscriber ID for a relay)")
 	case len(ids) > 0:
 		for chunk := range slices.Chunk(ids, step) {
 			if err := do(chunk); err != nil {
@@ -164,7 +164,7 @@ func (c *cmd) each100(ctx context.Context, api *client.Client, d *deadFlags, ids
 func (c *cmd) deadGetCmd() *cobra.Command {
 	return &cobra.Command{
 		Use: "get ID", Short: "Show a dead letter", Args: exactly("ID"),
-		Example: "  surehook dead-letters get ded_…\n  surehook events get EVENT --attempts    # every request that its event caused",
+		Example: "  surehook dead-letters get ded_…\n  surehook events get EVENT --attempts    # list the event's attempts",
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			d, err := api.DeadLetter(ctx, args[0])
 			if err != nil {
@@ -177,16 +177,16 @@ func (c *cmd) deadGetCmd() *cobra.Command {
 			if d.HTTPStatus != 0 {
 				status = strconv.Itoa(d.HTTPStatus)
 			}
-			return c.out.fields("id", d.ID, "event", d.EventID, "type", d.EventType, "webhook", d.WebhookID, "why", deref(d.Error), "answer", status,
-				"attempts", strconv.Itoa(d.Attempts), "died", moment(d.CreatedAt))
+			return c.out.fields("id", d.ID, "event", d.EventID, "type", d.EventType, "endpoint", d.WebhookID, "error", deref(d.Error), "HTTP status", status,
+				"attempts", strconv.Itoa(d.Attempts), "failed at", moment(d.CreatedAt))
 		}),
 	}
 }
 
 func (c *cmd) deadReplayCmd() *cobra.Command {
 	var d deadFlags
-	replay := &cobra.Command{Use: "replay ID…", Short: "Deliver dead letters again: those named, or all that flags select",
-		Example: "  surehook dead-letters replay ded_7 ded_8\n  surehook dead-letters replay --subscriber siem --since 24h"}
+	replay := &cobra.Command{Use: "replay ID…", Short: "Replay dead letters by ID or filter",
+		Example: "  surehook dead-letters replay ded_7 ded_8\n  surehook dead-letters replay --webhook whk_… --since 24h\n  surehook dead-letters replay --subscriber siem"}
 	replay.RunE = c.throughRelay(&d, func(ctx context.Context, api *client.Client, args []string) error {
 		var sum client.Queued
 		err := c.each100(ctx, api, &d, args, func(ids []string) error {
@@ -209,7 +209,7 @@ func (c *cmd) deadReplayCmd() *cobra.Command {
 
 func (c *cmd) deadDiscardCmd() *cobra.Command {
 	var d deadFlags
-	discard := &cobra.Command{Use: "discard ID…", Short: "Give dead letters up, those named or all that flags select; their attempts stay"}
+	discard := &cobra.Command{Use: "discard ID…", Short: "Discard dead letters by ID or filter, keeping their attempts"}
 	discard.RunE = c.throughRelay(&d, func(ctx context.Context, api *client.Client, args []string) error {
 		gone := 0
 		err := c.each100(ctx, api, &d, args, func(ids []string) error {

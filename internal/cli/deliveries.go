@@ -16,7 +16,7 @@ func (c *cmd) hookAttemptsCmd() *cobra.Command {
 	cc := &cobra.Command{
 		Use: "attempts ID", Short: "List an endpoint's attempts, newest first", Args: exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
-			return list(c, api.WebhookAttempts(ctx, args[0], client.Page{Limit: limit}), attempts(limit, "no attempts at this endpoint yet; surehook webhooks test "+args[0]+" makes one"))
+			return list(c, api.WebhookAttempts(ctx, args[0], client.Page{Limit: limit}), attempts(limit, "no attempts for this endpoint yet; run surehook webhooks test "+args[0]+" to send a test event"))
 		}),
 	}
 	limitFlag(cc, &limit, 50)
@@ -27,13 +27,13 @@ func (c *cmd) hookStatsCmd() *cobra.Command {
 	var since, until when
 	var step time.Duration
 	cc := &cobra.Command{
-		Use: "stats ID", Short: "Counts and latency of an endpoint over time", Args: exactly("ID"),
+		Use: "stats ID", Short: "Show an endpoint's attempt counts and latency over time", Args: exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			buckets, err := api.Stats(ctx, args[0], since.Time, until.Time, step)
 			if err != nil {
 				return err
 			}
-			return list(c, each(buckets), listing[client.StatsBucket]{none: "no attempts in that time; see --since",
+			return list(c, each(buckets), listing[client.StatsBucket]{none: "no attempts in this period; try an earlier --since",
 				head: []string{"FROM", "ATTEMPTS", "SUCCEEDED", "FAILED", "DEAD", "P50", "P99"}, row: func(b client.StatsBucket) []cell {
 					p50, p99 := "–", "–"
 					if b.Attempts > 0 {
@@ -43,9 +43,9 @@ func (c *cmd) hookStatsCmd() *cobra.Command {
 				}})
 		}),
 	}
-	cc.Flags().Var(&since, "since", "from: a time, a day, or how long ago (default 24h)")
-	cc.Flags().Var(&until, "until", "up to (default now)")
-	cc.Flags().DurationVar(&step, "step", time.Hour, "time that a row sums up")
+	cc.Flags().Var(&since, "since", "start time, date or duration ago (default 24h)")
+	cc.Flags().Var(&until, "until", "end time, date or duration ago (default now)")
+	cc.Flags().DurationVar(&step, "step", time.Hour, "interval covered by each row")
 	return cc
 }
 
@@ -60,11 +60,12 @@ func (c *cmd) hookReplayCmd() *cobra.Command {
 	var f replayFlags
 	cc := &cobra.Command{
 		Use:   "replay ID",
-		Short: "Deliver past events to an endpoint again",
-		Long: `Deliver past events to an endpoint again, under the same webhook-id: events by their
-ids (up to 100), or those of a window of time, by what became of them if --status is
-given. More than 1,000 need --background: a job that survives a restart. --wait stays
-with it and shows its progress.`,
+		Short: "Replay past events to an endpoint",
+		Long: `Replay past events to an endpoint with their original webhook-id. Select up to 100
+events with --event, or a time range with --since, --until and an optional --status.
+
+Replaying more than 1,000 events requires --background, which starts a job that
+survives restarts. --wait shows the job's progress until it finishes.`,
 		Example: "  surehook webhooks replay whk_… --event evt_…\n  surehook webhooks replay whk_… --since 24h --status dead --background --wait",
 		Args:    exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
@@ -72,12 +73,12 @@ with it and shows its progress.`,
 		}),
 	}
 	fl := cc.Flags()
-	fl.StringSliceVar(&f.in.IDs, "event", nil, "ids of events")
-	fl.Var(&f.since, "since", "events that occurred at or after: a time, a day, or how long ago (24h)")
-	fl.Var(&f.until, "until", "events that occurred before (default now)")
-	fl.StringVar(&f.in.Status, "status", "", "only those that haven't arrived here and don't wait (missed), that are dead and never succeeded, whose latest attempt failed, or that succeeded once")
-	fl.BoolVar(&f.in.Background, "background", false, "as a job, any number of events")
-	fl.BoolVar(&f.wait, "wait", false, "stay until the job has queued everything")
+	fl.StringSliceVar(&f.in.IDs, "event", nil, "IDs of the events to replay")
+	fl.Var(&f.since, "since", "events that occurred at or after this time, date or duration ago (24h)")
+	fl.Var(&f.until, "until", "events that occurred before this time (default now)")
+	fl.StringVar(&f.in.Status, "status", "", "filter by result: missed (neither delivered nor pending), dead (dead letter, never succeeded), failed (latest attempt failed) or succeeded (at least once)")
+	fl.BoolVar(&f.in.Background, "background", false, "run as a background job, with no limit on events")
+	fl.BoolVar(&f.wait, "wait", false, "wait until the job has queued all deliveries")
 	offer(cc, "status", "missed", "dead", "failed", "succeeded")
 	return cc
 }
@@ -92,7 +93,7 @@ func (c *cmd) replay(ctx context.Context, api *client.Client, id string, f repla
 		}
 	}
 	if len(f.in.IDs) == 0 && f.in.Since == nil {
-		return usage("say which events: --event ID, or --since a time")
+		return usage("specify the events to replay with --event ID or --since TIME")
 	}
 	f.in.Background = f.in.Background || f.wait
 	q, err := api.Replay(ctx, id, f.in)
@@ -110,14 +111,14 @@ func (c *cmd) replay(ctx context.Context, api *client.Client, id string, f repla
 	}
 	c.out.line("%s queued", plural(q.Queued, "delivery", "deliveries"))
 	if q.InProgress > 0 {
-		c.out.line("%s being attempted right now and %s left alone", plural(q.InProgress, "is", "are"), one(q.InProgress, "was", "were"))
+		c.out.line("%s already in progress and %s skipped", plural(q.InProgress, "is", "are"), one(q.InProgress, "was", "were"))
 	}
 	return nil
 }
 
 // watch stays with a background replay until it ends.
 func (c *cmd) watch(ctx context.Context, api *client.Client, id string) error {
-	show, end := c.bar("events looked at")
+	show, end := c.bar("events scanned")
 	defer end()
 	poll := time.NewTicker(200 * time.Millisecond)
 	defer poll.Stop()
@@ -143,7 +144,7 @@ func (c *cmd) watch(ctx context.Context, api *client.Client, id string) error {
 		select {
 		case <-poll.C:
 		case <-ctx.Done():
-			return fail(exitFailed, "surehook replays wait "+id+" stays with it; surehook replays cancel "+id+" ends it", "interrupted; the replay goes on")
+			return fail(exitFailed, "follow it with surehook replays wait "+id+" or stop it with surehook replays cancel "+id, "interrupted; the replay is still running")
 		}
 	}
 }
@@ -158,25 +159,25 @@ func (c *cmd) job(r client.Replay) error {
 		looked = fmt.Sprintf("%d of about %d", r.Scanned, max(r.Total, r.Scanned))
 	}
 	if r.State == "done" && r.Queued == 0 {
-		c.hint("Nothing had to be queued: no such event of that time is for this endpoint, or those that are wait in its queue already.")
+		c.hint("Nothing was queued: no events match this endpoint and period, or their deliveries are already pending.")
 	}
-	return c.out.fields("id", r.ID, "webhook", r.WebhookID, "state", r.State, "since", moment(deref(r.Since)), "until", moment(deref(r.Until)),
-		"status", deref(r.Status), "looked at", looked, "queued", strconv.FormatInt(r.Queued, 10), "error", deref(r.Error))
+	return c.out.fields("id", r.ID, "endpoint", r.WebhookID, "state", r.State, "since", moment(deref(r.Since)), "until", moment(deref(r.Until)),
+		"status", deref(r.Status), "scanned", looked, "queued", strconv.FormatInt(r.Queued, 10), "error", deref(r.Error))
 }
 
 func (c *cmd) replaysCmd() *cobra.Command {
-	replays := &cobra.Command{Use: "replays", Short: "Background replays", RunE: group}
+	replays := &cobra.Command{Use: "replays", Short: "Manage background replays", RunE: group}
 	var hook string
 	all := &cobra.Command{
 		Use: "list", Short: "List background replays, newest first", Args: exactly(),
 		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
-			return list(c, api.Replays(ctx, hook), listing[client.Replay]{none: "no background replays; surehook webhooks replay --background starts one",
-				head: []string{"ID", "WEBHOOK", "STATE", "LOOKED AT", "QUEUED", "STARTED"}, row: func(r client.Replay) []cell {
+			return list(c, api.Replays(ctx, hook), listing[client.Replay]{none: "no background replays; start one with surehook webhooks replay --background",
+				head: []string{"ID", "ENDPOINT", "STATE", "SCANNED", "QUEUED", "STARTED"}, row: func(r client.Replay) []cell {
 					return []cell{text(r.ID), text(r.WebhookID), state(r.State), count(r.Scanned), count(r.Queued), stamp(&r.CreatedAt)}
 				}})
 		}),
 	}
-	all.Flags().StringVar(&hook, "webhook", "", "of this endpoint")
+	all.Flags().StringVar(&hook, "webhook", "", "filter by endpoint ID")
 	one := func(use, short string, do func(context.Context, *client.Client, string) error) *cobra.Command {
 		return &cobra.Command{Use: use + " ID", Short: short, Args: exactly("ID"),
 			RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error { return do(ctx, api, args[0]) })}
@@ -191,8 +192,8 @@ func (c *cmd) replaysCmd() *cobra.Command {
 		}
 	}
 	replays.AddCommand(all, one("get", "Show a background replay", show((*client.Client).GetReplay)),
-		one("cancel", "End a background replay; what it queued stays queued", show((*client.Client).CancelReplay)),
-		one("wait", "Stay with a background replay until it ends", c.watch))
+		one("cancel", "Cancel a background replay, keeping deliveries already queued", show((*client.Client).CancelReplay)),
+		one("wait", "Wait for a background replay to finish", c.watch))
 	return replays
 }
 
@@ -200,20 +201,20 @@ func (c *cmd) deliveriesCmd() *cobra.Command {
 	var hook, event, status string
 	var limit int
 	cc := &cobra.Command{
-		Use: "deliveries", Short: "What became of events at an endpoint", Args: exactly(),
+		Use: "deliveries", Short: "List the deliveries of an endpoint or event", Args: exactly(),
 		Example: "  surehook deliveries --webhook whk_… --status dead\n  surehook deliveries --event evt_…",
 		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
 			switch {
 			case event != "":
 				return list(c, api.EventDeliveries(ctx, event), deliveries(limit, noDeliveries))
 			case hook != "":
-				return list(c, api.Deliveries(ctx, hook, status, client.Page{Limit: limit}), deliveries(limit, "no "+status+" deliveries at this endpoint; see --status"))
+				return list(c, api.Deliveries(ctx, hook, status, client.Page{Limit: limit}), deliveries(limit, "no "+status+" deliveries for this endpoint; try another --status"))
 			}
-			return usage("say whose: --webhook ID or --event ID")
+			return usage("specify --webhook ID or --event ID")
 		}),
 	}
-	cc.Flags().StringVar(&hook, "webhook", "", "at this endpoint")
-	cc.Flags().StringVar(&event, "event", "", "of this event, at every endpoint")
+	cc.Flags().StringVar(&hook, "webhook", "", "list deliveries to this endpoint")
+	cc.Flags().StringVar(&event, "event", "", "list this event's deliveries to all endpoints")
 	cc.Flags().StringVar(&status, "status", "pending", "with --webhook: pending, succeeded or dead")
 	cc.MarkFlagsMutuallyExclusive("webhook", "event")
 	cc.MarkFlagsMutuallyExclusive("status", "event")
@@ -243,7 +244,7 @@ func (c *cmd) oneHook(ctx context.Context, api *client.Client, id string) error 
 		waits = strconv.Itoa(p.Deliveries)
 	}
 	if next := moment(deref(p.NextAttemptAt)); next != "" {
-		waits += ", the next due " + next
+		waits += ", next attempt at " + next
 	}
 	lane, err := api.Lane(ctx, id)
 	if err != nil {

@@ -36,16 +36,15 @@ func (c *cmd) demoCmd() *cobra.Command {
 	var file string
 	demo := &cobra.Command{
 		Use:   "demo",
-		Short: "Watch real events being delivered, signed, retried and accounted for",
-		Long: `Start a server on a temporary SQLite file and a receiver on loopback, register four
-endpoints (one good, one that fails twice and recovers, one that answers 410, one
-black hole that never answers), publish real-shaped events through the REST API,
-and account for every single one. The receiver verifies each signature with code
-of its own. Exit code 0: every number was as it must be.
+		Short: "Run a self-contained demo of signing, delivery and retries",
+		Long: `Start a temporary server and a local receiver, then publish sample events to four
+endpoints: one succeeds, one fails twice and recovers, one responds with 410, and one
+never responds. The receiver verifies every signature independently. The demo exits
+with 0 if every delivery has the expected result.
 
---events takes your own: JSON lines, an array of objects, or indented JSON. An object
-with "type" and "data" is published as POST /v1/events takes it; anything else becomes
-the data of a "demo.event".`,
+Use --events to publish your own JSON lines, JSON array or indented JSON. An object
+with "type" and "data" is sent to POST /v1/events as is. Any other value becomes the
+data of a "demo.event".`,
 		Example: "  surehook demo\n  surehook demo --events mine.jsonl\n  surehook demo --keep",
 		Args:    exactly(),
 		RunE: func(cc *cobra.Command, _ []string) error {
@@ -55,8 +54,8 @@ the data of a "demo.event".`,
 			return d.run(ctx, file)
 		},
 	}
-	demo.Flags().BoolVar(&keep, "keep", false, "leave everything running at the end, and print the API key and the addresses")
-	demo.Flags().StringVar(&file, "events", "", "publish these events instead: a file of JSON lines; - is standard input")
+	demo.Flags().BoolVar(&keep, "keep", false, "keep the server running afterward, and print its URL and API key")
+	demo.Flags().StringVar(&file, "events", "", "file of events to publish instead of the samples; - for standard input")
 	return demo
 }
 
@@ -148,7 +147,7 @@ func (d *demo) start(ctx context.Context) (err error) {
 	for _, r := range d.rs.all {
 		h, err := d.register(ctx, r)
 		if err != nil {
-			return fmt.Errorf("registering the endpoint %s: %w", r.name, err)
+			return fmt.Errorf("creating endpoint %s: %w", r.name, err)
 		}
 		d.hooks = append(d.hooks, h)
 	}
@@ -284,7 +283,7 @@ func (d *demo) wait(ctx context.Context) (*result, error) {
 		select {
 		case <-poll.C:
 		case <-ctx.Done():
-			return nil, fail(exitFailed, "", "interrupted before everything was accounted for")
+			return nil, fail(exitFailed, "", "interrupted before the demo finished")
 		}
 	}
 }
@@ -299,9 +298,9 @@ func (d *demo) intro() {
 		types[ev.Type] = true
 	}
 	o.line("%s", o.paint(bold, "surehook demo"))
-	o.line("server    http://%s on a temporary SQLite file, events synced to disk before they are answered", d.app.Addr)
-	o.line("receiver  http://%s, verifies every signature with code of its own", d.rs.addr)
-	o.line("events    %d of %d types, through POST /v1/events", len(d.events), len(types))
+	o.line("server    http://%s, temporary SQLite database, synced to disk on every publish", d.app.Addr)
+	o.line("receiver  http://%s, verifies every signature independently", d.rs.addr)
+	o.line("events    %d of %s, through POST /v1/events", len(d.events), plural(len(types), "type", "types"))
 	o.line("")
 }
 
@@ -312,8 +311,8 @@ func (d *demo) stay(ctx context.Context) {
 		_ = o.value(map[string]string{"url": base, "console": base + "/console/", "key": d.app.AdminKey, "receiver": "http://" + d.rs.addr, "log": d.log.Name()}) // the verdict is out
 	} else {
 		o.line("")
-		o.line("Still running, until Ctrl-C. The temporary data goes with it.")
-		o.line("  console    %s/console/    sign in with the key", base)
+		o.line("Still running. Press Ctrl-C to stop and delete the temporary data.")
+		o.line("  console    %s/console/    sign in with the API key", base)
 		o.line("  API key    %s", d.app.AdminKey)
 		o.line("  API        %s    documentation %s/docs", base, base)
 		o.line("  receiver   http://%s/good", d.rs.addr)

@@ -47,7 +47,7 @@ func (c *cmd) demoEvents(file string) ([]demoEvent, error) {
 		return nil, err
 	}
 	if len(events) == 0 {
-		return nil, usage("no events to publish: give one JSON value a line")
+		return nil, usage("no events to publish: provide one JSON value per line")
 	}
 	for i, marked := 0, 0; i < len(events) && marked < holeEvents; i++ {
 		if len(events[i].Subjects) < maxSubjects {
@@ -106,7 +106,7 @@ func readEvents(r io.Reader, name string) ([]demoEvent, error) {
 // the data of an event. The data's bytes stay as they are.
 func parseEvent(line []byte) (client.Event, error) {
 	if e, ok := errors.AsType[*client.JSONError](client.CheckJSON(line)); ok {
-		return client.Event{}, fmt.Errorf("it isn't one JSON value, as column %d shows: %s", e.Column, e.Reason)
+		return client.Event{}, fmt.Errorf("invalid JSON at column %d: %s", e.Column, e.Reason)
 	}
 	var shape struct {
 		Type *string

@@ -61,7 +61,7 @@ func (r *demoReceiver) trust(secret string) error {
 	text, ok := strings.CutPrefix(secret, "whsec_")
 	raw, err := base64.StdEncoding.DecodeString(text)
 	if !ok || err != nil {
-		return errors.New("the API's secret isn't whsec_ and base64")
+		return errors.New("the API returned a malformed signing secret")
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -95,13 +95,13 @@ func (r *demoReceiver) take(method, id, timestamp, signatures string, body []byt
 	r.requests++
 	if err := r.signed(id, timestamp, signatures, body, arrived); err != nil || method != http.MethodPost {
 		r.badSigs++
-		r.note("a request's signature: %v", err)
+		r.note("invalid request signature: %v", err)
 		return http.StatusUnauthorized
 	}
 	typ, data, err := r.unwrap(id, body)
 	if err != nil {
 		r.badBody++
-		r.note("a request's body: %v", err)
+		r.note("invalid request body: %v", err)
 		return http.StatusBadRequest
 	}
 	e := r.events[id]
@@ -154,10 +154,10 @@ func (r *demoReceiver) unwrap(id string, body []byte) (string, [sha256.Size]byte
 		Data     json.RawMessage
 	}
 	if err := json.Unmarshal(body, &envelope); err != nil {
-		return "", [sha256.Size]byte{}, errors.New("isn't JSON")
+		return "", [sha256.Size]byte{}, errors.New("not valid JSON")
 	}
 	if envelope.ID != id {
-		return "", [sha256.Size]byte{}, errors.New("its id isn't the webhook-id")
+		return "", [sha256.Size]byte{}, errors.New("the id does not match webhook-id")
 	}
 	return envelope.Type, sha256.Sum256(envelope.Data), nil
 }
@@ -213,7 +213,7 @@ const (
 func listenDemo() (*receivers, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0") //nolint:noctx // there is nothing to wait for on loopback
 	if err != nil {
-		return nil, fmt.Errorf("the demo's receiver can't listen: %w", err)
+		return nil, fmt.Errorf("cannot start the demo receiver: %w", err)
 	}
 	rs := &receivers{addr: l.Addr().String(), quit: make(chan struct{})}
 	good := newReceiver("good", true, rs.quit, func(string, int) int { return http.StatusNoContent })

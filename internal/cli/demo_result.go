@@ -87,7 +87,7 @@ func (r *result) expect(got, must row) {
 		{"disabled", got.Disabled, must.Disabled}, {"signature failures", got.BadSignature, 0},
 	} {
 		if c.got != c.must {
-			r.wrong = append(r.wrong, fmt.Sprintf("%s: %s is %v, and must be %v", got.Endpoint, c.what, c.got, c.must))
+			r.wrong = append(r.wrong, fmt.Sprintf("%s: %s is %v, expected %v", got.Endpoint, c.what, c.got, c.must))
 		}
 	}
 }
@@ -131,7 +131,7 @@ func (d *demo) row(ctx context.Context, h *demoHook, r *result) (row, error) {
 		r.wrong = append(r.wrong, saw.trouble)
 	}
 	if attempts != saw.requests || out.Delivered != saw.delivered {
-		r.wrong = append(r.wrong, fmt.Sprintf("%s: the API tells of %d attempts and %d deliveries, the receiver of %d and %d",
+		r.wrong = append(r.wrong, fmt.Sprintf("%s: counts of attempts and deliveries differ: API %d and %d, receiver %d and %d",
 			h.name, attempts, out.Delivered, saw.requests, saw.delivered))
 	}
 	return out, nil
@@ -177,10 +177,10 @@ func (d *demo) exact(r *result) {
 			}
 		}
 		if missing > 0 {
-			r.wrong = append(r.wrong, fmt.Sprintf("%s: %d events didn't arrive", h.name, missing))
+			r.wrong = append(r.wrong, fmt.Sprintf("%s: events not received: %d", h.name, missing))
 		}
 		if changed > 0 {
-			r.wrong = append(r.wrong, fmt.Sprintf("%s: %d events arrived with other bytes than were published", h.name, changed))
+			r.wrong = append(r.wrong, fmt.Sprintf("%s: events received with altered data: %d", h.name, changed))
 		}
 	}
 }
@@ -217,15 +217,15 @@ func (d *demo) report(r *result) error {
 	o.line("")
 	if !r.OK {
 		o.line("%s  after %.1f s", o.paint(red, "FAILED"), r.Seconds)
-		d.list("not as it must be:", r.wrong)
-		d.list("refused by the API:", r.refused)
+		d.list("unexpected results:", r.wrong)
+		d.list("rejected by the API:", r.refused)
 		return nil
 	}
-	o.line("%s  %d events accepted, %d accounted for, 0 lost, in %.1f s", o.paint(green, "OK"), r.Events, r.Events, r.Seconds)
-	o.line("Every event arrived byte for byte, under signatures that independent code found right; failures were retried until")
-	o.line("they passed or became dead letters, a 410 disabled its endpoint, and a receiver that never answers held nobody up.")
-	o.line("good and flaky got one more than was published: webhook.disabled, the news that gone was disabled. black-hole subscribes to")
-	o.line("%s alone: after their last attempts they are dead letters, which can be replayed.", plural(r.Rows[len(r.Rows)-1].Dead, "event", "events"))
+	o.line("%s  %s accepted, %d accounted for, 0 lost, in %.1f s", o.paint(green, "OK"), plural(r.Events, "event", "events"), r.Events, r.Seconds)
+	o.line("good and flaky received every event unchanged, with a valid signature. flaky needed retries.")
+	o.line("gone responded with 410 and was disabled, which sent one extra event (webhook.disabled) to good and flaky.")
+	o.line("black-hole never responded, and did not delay the other endpoints.")
+	o.line("It was sent %s. Its failed deliveries are kept as dead letters, which you can replay.", plural(r.Rows[len(r.Rows)-1].Dead, "event", "events"))
 	return nil
 }
 

@@ -13,27 +13,26 @@ func (c *cmd) eraseCmd() *cobra.Command {
 	var yes bool
 	cc := &cobra.Command{
 		Use:   "erase [ID...]",
-		Short: "Erase the data of events for ever: by ids, by identity, or of a tenant",
-		Long: `Erase the data of events for ever, and what receivers answered to it: of some ids,
-of one identity, or of a whole tenant. Pending deliveries end as dead letters with
-event_unavailable, and no replay brings them back. That the events were, and what
-became of them, is kept. Backups that were made before still hold the data.`,
+		Short: "Permanently erase event data by ID, identity or tenant",
+		Long: `Permanently erase event data and receivers' responses, by event ID, identity or tenant.
+Pending deliveries fail with event_unavailable and cannot be replayed. Event metadata
+and delivery results are kept. Existing backups still contain the data.`,
 		Example: "  surehook events erase evt_01JD… --yes\n  surehook events erase --tenant acme --identity mbx_7 --yes\n  surehook events erase --tenant acme --yes",
 		Args:    cobra.ArbitraryArgs,
 	}
 	f := cc.Flags()
-	f.StringVar(&e.TenantID, "tenant", "", "all of this tenant; with ids or --identity, whose those are")
-	f.StringVar(&e.IdentityID, "identity", "", "all of this identity; without --tenant, of events without a tenant")
-	f.BoolVar(&yes, "yes", false, "don't ask: it can't be undone")
+	f.StringVar(&e.TenantID, "tenant", "", "erase all of this tenant's events, or restrict IDs or --identity to this tenant")
+	f.StringVar(&e.IdentityID, "identity", "", "erase this identity's events; without --tenant, only events that have no tenant")
+	f.BoolVar(&yes, "yes", false, "confirm the erasure, which cannot be undone")
 	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
 		if len(args) > 0 { // the server refuses an empty list
 			e.IDs = args
 		}
 		switch {
 		case len(args) == 0 && e.TenantID == "" && e.IdentityID == "":
-			return usage("say which: ids, --identity or --tenant")
+			return usage("specify event IDs, --identity or --tenant")
 		case !yes:
-			return usage("it can't be undone: repeat it with --yes")
+			return usage("erasing cannot be undone; add --yes to confirm")
 		}
 		return c.erase(ctx, api, e)
 	})
@@ -56,6 +55,6 @@ func (c *cmd) erase(ctx context.Context, api *client.Client, e client.Erasure) e
 	if c.json {
 		return c.out.value(sum)
 	}
-	c.out.line("%s erased, %s ended", plural(sum.Events, "event", "events"), plural(sum.Deliveries, "delivery", "deliveries"))
+	c.out.line("%s erased, %s canceled", plural(sum.Events, "event", "events"), plural(sum.Deliveries, "delivery", "deliveries"))
 	return nil
 }

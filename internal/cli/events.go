@@ -14,7 +14,7 @@ import (
 )
 
 func (c *cmd) eventsCmd() *cobra.Command {
-	events := &cobra.Command{Use: "events", Short: "Publish events, and see what became of them", RunE: group}
+	events := &cobra.Command{Use: "events", Short: "Publish and inspect events", RunE: group}
 	events.AddCommand(c.publishCmd(), c.eventListCmd(), c.eventGetCmd(), c.eraseCmd())
 	return events
 }
@@ -24,19 +24,18 @@ func (c *cmd) publishCmd() *cobra.Command {
 	var data, lines string
 	publish := &cobra.Command{
 		Use:   "publish",
-		Short: "Publish one event, or a file of them",
-		Long: `Publish one event: its type as a flag, its data as a flag, a file (@FILE) or on
-standard input, byte for byte. When the command ends with 0, the event is on the
-server's disk.
+		Short: "Publish an event or a file of events",
+		Long: `Publish an event. Its data comes from --data, a file (@FILE) or standard input, and is
+preserved byte for byte. Exit code 0 means that the server has stored the event.
 
---lines publishes a file of JSON lines, one event a line as POST /v1/events takes it.
-A line that is refused stops nothing: it is told on standard error with its number
-and the reason, and the exit code is 1 in the end. With --json each line gives one
-object, {"line","id","duplicate","deliveries"} or {"line","error"}, and the sums go
-to standard error. Publishing the same ids again is safe: they are recognised.
+--lines publishes a file with one event per line, in the format of POST /v1/events.
+Rejected lines are reported on standard error, the other lines are still published, and
+the exit code is 1. With --json, each line prints {"line","id","duplicate","deliveries"}
+or {"line","error"}, and totals go to standard error. Events that have an ID are
+deduplicated, so it is safe to publish them again.
 
-The file may also be a JSON array of events or indented JSON, up to 64 MiB. The
-numbers then count events, and an event that spans lines loses its indentation.`,
+The file may also be a JSON array of events or indented JSON, up to 64 MiB. Reported
+positions then count events, and an event that spans lines loses its indentation.`,
 		Example: "  surehook events publish --type order.paid --data '{\"total\":\"42.00\"}'\n  surehook events publish --type order.paid --tenant acme < body.json\n  surehook events publish --lines events.jsonl",
 		Args:    exactly(),
 		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
@@ -47,15 +46,15 @@ numbers then count events, and an event that spans lines loses its indentation.`
 		}),
 	}
 	f := publish.Flags()
-	f.StringVar(&ev.Type, "type", "", "type, dotted")
-	f.StringVar(&data, "data", "-", "data: JSON, @FILE, or - for standard input")
-	f.StringVar(&ev.ID, "id", "", "id (default: a new one)")
-	f.StringVar(&ev.TenantID, "tenant", "", "tenant")
-	f.StringVar(&ev.IdentityID, "identity", "", "identity")
-	f.StringVar(&ev.Owner, "owner", "", "name of the ordered sequence that it belongs to")
-	f.StringArrayVar(&ev.Subjects, "subject", nil, "subject; may be repeated")
-	f.StringVar(&ev.OccurredAt, "occurred-at", "", "when it happened, RFC 3339 (default now)")
-	f.StringVar(&lines, "lines", "", "publish a file of JSON lines, or a JSON array; - is standard input")
+	f.StringVar(&ev.Type, "type", "", "event type, such as order.paid")
+	f.StringVar(&data, "data", "-", "event data: JSON, @FILE, or - for standard input")
+	f.StringVar(&ev.ID, "id", "", "event ID, used for deduplication (default: generated)")
+	f.StringVar(&ev.TenantID, "tenant", "", "tenant that the event belongs to")
+	f.StringVar(&ev.IdentityID, "identity", "", "identity that the event belongs to, such as a user or mailbox")
+	f.StringVar(&ev.Owner, "owner", "", "ordering key; events with the same owner form a sequence")
+	f.StringArrayVar(&ev.Subjects, "subject", nil, "resource that the event is about; may be repeated")
+	f.StringVar(&ev.OccurredAt, "occurred-at", "", "time of the event in RFC 3339 format (default now)")
+	f.StringVar(&lines, "lines", "", "publish a file of JSON lines, or a JSON array; - for standard input")
 	for _, one := range []string{"type", "data", "id", "tenant", "identity", "owner", "subject", "occurred-at"} {
 		publish.MarkFlagsMutuallyExclusive("lines", one) // a line says it all itself
 	}
@@ -64,10 +63,10 @@ numbers then count events, and an event that spans lines loses its indentation.`
 
 func (c *cmd) publish(ctx context.Context, api *client.Client, ev client.Event, data string) error {
 	if ev.Type == "" {
-		return usage("--type is missing")
+		return usage("--type is required")
 	}
 	if data == "-" && c.env.StdinTerminal {
-		return usage("the data is missing: give --data, or the data on standard input")
+		return usage("missing event data: use --data or pipe it to standard input")
 	}
 	if ev.OccurredAt != "" {
 		at, err := parse.Time(ev.OccurredAt)
@@ -88,7 +87,7 @@ func (c *cmd) publish(ctx context.Context, api *client.Client, ev client.Event, 
 		return c.out.value(r)
 	}
 	if r.Duplicate {
-		c.out.line("%s was there already", r.ID)
+		c.out.line("%s was already published", r.ID)
 		return nil
 	}
 	c.out.line("%s accepted, %s", r.ID, plural(r.Deliveries, "delivery", "deliveries"))
@@ -115,9 +114,9 @@ func (c *cmd) eventListCmd() *cobra.Command {
 		Use: "list", Short: "List events, newest first", Args: exactly(),
 		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
 			f.Since, f.Until, f.Limit = since.Time, until.Time, limit
-			none := "no events; surehook events publish makes one"
+			none := "no events; publish one with surehook events publish"
 			if f != (client.EventFilter{Page: f.Page}) {
-				none = "no events of this kind"
+				none = "no events match the filters"
 			}
 			return list(c, api.Events(ctx, f), listing[client.Event]{limit: limit, none: none,
 				head: []string{"ID", "TYPE", "TENANT", "ACCEPTED", "DELIVERIES"}, row: func(e client.Event) []cell {
@@ -126,13 +125,13 @@ func (c *cmd) eventListCmd() *cobra.Command {
 		}),
 	}
 	fl := cc.Flags()
-	fl.StringVar(&f.TenantID, "tenant", "", "of this tenant")
-	fl.StringVar(&f.Type, "type", "", "of this type; a trailing .* for those below it")
-	fl.StringVar(&f.Subject, "subject", "", "with this one among its subjects")
-	fl.StringVar(&f.WebhookID, "webhook", "", "with a delivery at this endpoint")
-	fl.StringVar(&f.Status, "status", "", "with a delivery that is pending, succeeded or dead")
-	fl.Var(&since, "since", "accepted at or after: a time, a day, or how long ago (24h)")
-	fl.Var(&until, "until", "accepted before")
+	fl.StringVar(&f.TenantID, "tenant", "", "filter by tenant")
+	fl.StringVar(&f.Type, "type", "", "filter by event type or prefix, such as order.*")
+	fl.StringVar(&f.Subject, "subject", "", "filter by subject")
+	fl.StringVar(&f.WebhookID, "webhook", "", "only events with a delivery to this endpoint")
+	fl.StringVar(&f.Status, "status", "", "filter by delivery status: pending, succeeded or dead")
+	fl.Var(&since, "since", "accepted at or after this time, date or duration ago (24h)")
+	fl.Var(&until, "until", "accepted before this time, date or duration ago")
 	offer(cc, "status", "pending", "succeeded", "dead")
 	limitFlag(cc, &limit, 50)
 	return cc
@@ -160,8 +159,8 @@ func (c *cmd) eventGetCmd() *cobra.Command {
 				"subjects", printable(strings.Join(ev.Subjects, ", ")), "occurred", moment(ev.OccurredAt), "accepted", moment(ev.CreatedAt), "data", printableJSON(ev.Data), "erased", erasedWord(ev.Erased))
 		}),
 	}
-	cc.Flags().BoolVar(&showDeliveries, "deliveries", false, "what became of it at each endpoint")
-	cc.Flags().BoolVar(&showAttempts, "attempts", false, "every request that it caused")
+	cc.Flags().BoolVar(&showDeliveries, "deliveries", false, "list the event's deliveries")
+	cc.Flags().BoolVar(&showAttempts, "attempts", false, "list the event's attempts")
 	cc.MarkFlagsMutuallyExclusive("deliveries", "attempts")
 	return cc
 }
@@ -169,7 +168,7 @@ func (c *cmd) eventGetCmd() *cobra.Command {
 // erasedWord says that an event's data is gone.
 func erasedWord(erased bool) string {
 	if erased {
-		return "yes: its data is gone for ever"
+		return "yes, permanently"
 	}
 	return ""
 }
@@ -201,15 +200,15 @@ func fate(f *client.Fate) string {
 	return strings.Join(out, ", ")
 }
 
-const noDeliveries = "no deliveries: no endpoint had asked for this event"
+const noDeliveries = "no deliveries: no endpoint was subscribed to this event"
 
 func deliveries(limit int, none string) listing[client.Delivery] {
-	return listing[client.Delivery]{limit: limit, none: none, head: []string{"EVENT", "TYPE", "WEBHOOK", "STATUS", "ATTEMPTS", "LAST", "NEXT", "WAITING"}, row: deliveryRow}
+	return listing[client.Delivery]{limit: limit, none: none, head: []string{"EVENT", "TYPE", "ENDPOINT", "STATUS", "ATTEMPTS", "LAST", "NEXT", "WAITING"}, row: deliveryRow}
 }
 
 func attempts(limit int, none string) listing[client.Attempt] {
 	return listing[client.Attempt]{limit: limit, none: none, row: attemptRow,
-		head: []string{"AT", "EVENT", "WEBHOOK", "ATTEMPT", "STATUS", "ANSWER", "DURATION", "MESSAGE"}}
+		head: []string{"TIME", "EVENT", "ENDPOINT", "ATTEMPT", "STATUS", "RESPONSE", "DURATION", "MESSAGE"}}
 }
 
 func deliveryRow(d client.Delivery) []cell {

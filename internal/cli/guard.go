@@ -18,22 +18,22 @@ import (
 const maxGuardLine = 1 << 20
 
 func (c *cmd) guardCmd() *cobra.Command {
-	guard := &cobra.Command{Use: "guard", Short: "What deliveries may reach", RunE: group}
+	guard := &cobra.Command{Use: "guard", Short: "Inspect the SSRF guard", RunE: group}
 	var ip, lexical bool
 	var networks, own string
 	check := &cobra.Command{
 		Use:   "check [INPUT…]",
-		Short: "Say for URLs or addresses whether they would be delivered to, and why not",
-		Long: `Say for URLs or addresses whether they would be delivered to, and why not.
+		Short: "Check whether the SSRF guard allows a URL or IP address",
+		Long: `Check whether the SSRF guard allows deliveries to a URL or IP address.
 
-Inputs come as arguments, or one a line on standard input. The settings
-SUREHOOK_ALLOW_NETWORKS and SUREHOOK_OWN_HOSTS count as they do for a server.
+Pass inputs as arguments, or one per line on standard input. SUREHOOK_ALLOW_NETWORKS
+and SUREHOOK_OWN_HOSTS apply as they do on a server.
 
-With --json each input gives one line: {"input","verdict","code","reason"}, where
-verdict is allow or block.
+With --json, each input prints {"input","verdict","code","reason"}, where verdict is
+allow or block.
 
-Exit code 4: an argument is blocked. Of lines on standard input the verdicts are the
-result, so the exit code is 0 whatever they are.`,
+Exits with 4 if an argument is blocked. Blocked lines on standard input do not affect
+the exit code.`,
 		Example: "  surehook guard check https://hooks.example.com/in\n  surehook guard check --ip 169.254.169.254\n  surehook guard check --no-resolve --json < urls.txt",
 		RunE: func(cc *cobra.Command, args []string) error {
 			client, err := c.guardClient(networks, own)
@@ -51,10 +51,10 @@ result, so the exit code is 0 whatever they are.`,
 		},
 	}
 	f := check.Flags()
-	f.BoolVar(&ip, "ip", false, "inputs are IP addresses")
-	f.BoolVar(&lexical, "no-resolve", false, "judge the text of the URL alone; ask no name server")
-	f.StringVar(&networks, "allow-networks", "", "private networks or addresses that may be reached, as of the server [SUREHOOK_ALLOW_NETWORKS]")
-	f.StringVar(&own, "own-hosts", "", "our own host names, as of the server [SUREHOOK_OWN_HOSTS]")
+	f.BoolVar(&ip, "ip", false, "treat inputs as IP addresses")
+	f.BoolVar(&lexical, "no-resolve", false, "check the URL without a DNS lookup")
+	f.StringVar(&networks, "allow-networks", "", "private networks or addresses to allow [SUREHOOK_ALLOW_NETWORKS]")
+	f.StringVar(&own, "own-hosts", "", "the server's own host names, which are blocked [SUREHOOK_OWN_HOSTS]")
 	guard.AddCommand(check)
 	return guard
 }
@@ -92,13 +92,13 @@ func (c *cmd) check(ctx context.Context, args []string, judge func(context.Conte
 		return nil
 	}
 	if c.env.StdinTerminal {
-		return usage("nothing to check: give a URL, or one a line on standard input")
+		return usage("nothing to check: pass a URL, or one per line on standard input")
 	}
 	in := bufio.NewReaderSize(textfile.NewReader(c.env.Stdin), 64<<10)
 	for {
 		line, err := in.ReadString('\n')
 		if len(line) > maxGuardLine {
-			return fail(exitFailed, "", "a line is over %d bytes", maxGuardLine)
+			return fail(exitFailed, "", "an input line exceeds %d bytes", maxGuardLine)
 		}
 		ended := strings.HasSuffix(line, "\n")
 		if line = strings.TrimSuffix(strings.TrimSuffix(line, "\n"), "\r"); line != "" || ended {

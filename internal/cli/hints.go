@@ -32,10 +32,10 @@ func (c *cmd) explain(err error) error {
 			return fail(exitFailed, "", "interrupted")
 		}
 		if _, ok := errors.AsType[*client.ReachError](err); ok || errors.Is(err, context.DeadlineExceeded) {
-			return fail(exitUnavailable, "is the server running, and is SUREHOOK_URL its address?", "%w", err)
+			return fail(exitUnavailable, "check that the server is running and that SUREHOOK_URL or --server is correct", "%w", err)
 		}
 		if _, ok := errors.AsType[*client.AnswerError](err); ok {
-			return fail(exitFailed, "look whether it was done before you repeat it; surehook version and the server's /version should agree", "%w", err)
+			return fail(exitFailed, "the request may have succeeded, so check before retrying; also compare surehook version with the server's /version", "%w", err)
 		}
 		return err
 	}
@@ -48,9 +48,9 @@ func (c *cmd) explain(err error) error {
 	code, hint := exitFailed, ""
 	switch {
 	case strings.HasPrefix(p.Code, "provider_"):
-		hint = "surehook sentinel providers NAME tells whether it is ready, and what to do if not"
+		hint = "run surehook sentinel providers NAME for the provider's status and setup steps"
 	case p.Status == 401:
-		code, hint = exitRefused, "set SUREHOOK_KEY to a key of this server"
+		code, hint = exitRefused, "set SUREHOOK_KEY to a valid API key for this server"
 	case p.Status == 403:
 		code, hint = exitRefused, keyHint(p.Details)
 	case p.Status == 404:
@@ -60,7 +60,7 @@ func (c *cmd) explain(err error) error {
 	case p.Status == 429 || p.Status == 503 || p.Status == 502 || p.Status == 504:
 		code, hint = exitUnavailable, "try again in a moment"
 	case p.Status >= 500 && p.RequestID != "":
-		hint = "the server's log has more under the request " + p.RequestID
+		hint = "for details, search the server log for request ID " + p.RequestID
 	}
 	return fail(code, hint, "%s", detail)
 }
@@ -86,14 +86,14 @@ func (c *cmd) wrongServerPath(err error) error {
 
 // keyHint says which kind of key would have been let in.
 func keyHint(d client.Details) string {
-	const from = "; with an admin key, "
+	const from = "; an admin can create one with "
 	switch {
 	case d.Scope == "platform":
-		return "a platform key is needed, one that belongs to no tenant" + from + "surehook keys create without --tenant makes one"
+		return "this requires a platform key" + from + "surehook keys create, without --tenant or --partner"
 	case d.Required != "":
-		return "a key with the permission " + d.Required + " is needed" + from + "surehook keys create --permission " + d.Required + " makes one"
+		return "this requires a key with the " + d.Required + " permission" + from + "surehook keys create --permission " + d.Required
 	}
-	return "use another key; surehook keys list shows what each may do"
+	return "use another API key; surehook keys list shows each key's permissions"
 }
 
 // urlHint adds to the refusal of an endpoint's URL how a private address can be
@@ -113,10 +113,9 @@ func urlHint(ctx context.Context, err error, raw string) error {
 		return err
 	}
 	if strings.Contains(p.Error(), "--allow-networks") { // it has some, and they must stay
-		return fail(exitUsage, "nothing was changed: add "+network+" to what the server has as --allow-networks", "%s", p.Error())
+		return fail(exitUsage, "nothing was changed: add "+network+" to the server's --allow-networks", "%s", p.Error())
 	}
-	return fail(exitUsage, "nothing was changed: deliveries go to public addresses alone; for development, a server may reach others:\n"+
-		"  surehook serve --allow-networks "+network, "%s", p.Error())
+	return fail(exitUsage, "nothing was changed: endpoints must have public addresses. For development, start the server with:\n  surehook serve --allow-networks "+network, "%s", p.Error())
 }
 
 // private gives the network of a URL's host, if that is no public address. The

@@ -23,8 +23,8 @@ func stored[T any](f *pflag.FlagSet, flags []string, get func() (T, error)) (T, 
 	case ok && p.Status == 404:
 		return none, nil
 	case ok && p.Status == 403 && p.Details.Required != "":
-		return none, fail(exitRefused, "use a key that may read, too, or give all of --"+strings.Join(flags, ", --"),
-			"what isn't given is to stay, and can't be looked up: %s", p.Error())
+		return none, fail(exitRefused, "use a key that also has the read permission, or set all of --"+strings.Join(flags, ", --"),
+			"cannot read the current values of omitted flags: %s", p.Error())
 	}
 	return v, err
 }

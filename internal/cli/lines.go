@@ -44,13 +44,13 @@ func (c *cmd) publishLines(ctx context.Context, api *client.Client, file string)
 	if c.json {
 		say = c.say // standard output is for the lines' own objects
 	}
-	say("%d accepted, %d were there already, %d refused", sum.accepted, sum.duplicates, sum.refused)
+	say("%d accepted, %d already published, %d rejected", sum.accepted, sum.duplicates, sum.refused)
 	switch {
 	case err != nil:
-		c.say("It ended after %s %d. Publish the rest again; ids that were given are recognised.", sum.unit, sum.last)
+		c.say("Stopped after %s %d. Publish the rest again; events that have an ID are deduplicated.", sum.unit, sum.last)
 		return err
 	case sum.refused > 0:
-		return fail(exitFailed, "mend these "+sum.unit+"s and publish them again", "%s refused", plural(sum.refused, sum.unit+" was", sum.unit+"s were"))
+		return fail(exitFailed, "fix the rejected "+sum.unit+"s and publish them again", "%s rejected", plural(sum.refused, sum.unit+" was", sum.unit+"s were"))
 	}
 	return nil
 }
@@ -59,7 +59,7 @@ func (c *cmd) publishLines(ctx context.Context, api *client.Client, file string)
 func (c *cmd) lines(file string) (io.ReadCloser, int64, error) {
 	if file == "-" {
 		if c.env.StdinTerminal {
-			return nil, 0, usage("nothing to publish: give a file, or the lines on standard input")
+			return nil, 0, usage("nothing to publish: pass a file or pipe events to standard input")
 		}
 		return io.NopCloser(c.env.Stdin), 0, nil
 	}
@@ -79,7 +79,7 @@ func (c *cmd) imported(sum *imported, l client.Line) error {
 	switch {
 	case l.Error != nil:
 		sum.refused++
-		c.say("%s %d refused: %s", sum.unit, l.N, oneLine(l.Error.Message))
+		c.say("%s %d rejected: %s", sum.unit, l.N, oneLine(l.Error.Message))
 	case l.Duplicate:
 		sum.duplicates++
 	default:

@@ -69,7 +69,7 @@ func (f *failRule) Set(s string) error {
 	f.status, err1 = strconv.Atoi(status)
 	f.times, err2 = strconv.Atoi(times)
 	if err1 != nil || err2 != nil || f.status < 300 || f.status > 599 || f.times < 1 {
-		return errors.New("it must be a status from 300 to 599, a colon, and how often, as 500:3")
+		return errors.New("must be STATUS:COUNT with a status from 300 to 599, such as 500:3")
 	}
 	return nil
 }
@@ -89,16 +89,15 @@ func (c *cmd) listenCmd() *cobra.Command {
 	l := &listener{c: c, now: time.Now, done: make(chan struct{}), seen: map[string]int{}}
 	listen := &cobra.Command{
 		Use:   "listen",
-		Short: "Receive webhooks: verify each signature, say why one is wrong, and print what came",
-		Long: `Receive webhooks on any path, verify each signature, and print what came. Without a
-secret nothing is verified. A request whose signature is wrong is answered 401, with
-the cause on the screen; everything else gets the status that --status says.
+		Short: "Run a local receiver that prints and verifies webhooks",
+		Long: `Receive webhooks on any path and print them. If a signing secret is set, a request with
+an invalid signature gets a 401 response, and the likely cause is printed.
 
---fail, --delay and --status play a receiver in trouble, to see how the sender goes on.
---forward sends what was accepted on to your own program, body and headers as they came,
-and gives its answer back. --record keeps every request, as one line of JSON; --replay
-shows such a file again, or sends it on with --forward. Recorded signatures grow old:
-with --sign-again they are made anew.`,
+Use --fail, --delay and --status to simulate a failing receiver.
+
+--forward passes accepted requests unchanged to your application and returns its
+response. --record saves requests as JSON lines. --replay prints a recording, or sends
+it to --forward. Add --sign-again to replace expired timestamps and signatures.`,
 		Example: "  SUREHOOK_SECRET=whsec_… surehook listen --addr 127.0.0.1:9000\n  surehook listen --fail 500:3 --delay 2s\n" +
 			"  surehook listen --forward http://localhost:3000/hook --record got.jsonl\n  surehook listen --replay got.jsonl --forward http://localhost:3000/hook --sign-again",
 		Args: exactly(),
@@ -111,20 +110,20 @@ with --sign-again they are made anew.`,
 	fl.secret.add(listen.Flags())
 	f := listen.Flags()
 	f.StringVar(&fl.addr, "addr", "127.0.0.1:9000", "address to listen on")
-	f.StringVar(&l.scheme, "scheme", "standard", "who signs, and how")
+	f.StringVar(&l.scheme, "scheme", "standard", "signature scheme: standard, purple-wolf, github, stripe, shopify or slack")
 	offer(listen, "scheme", diagnose.Schemes()...)
-	f.IntVar(&l.status, "status", 200, "status of the answers")
+	f.IntVar(&l.status, "status", 200, "HTTP status to respond with")
 	offer(listen, "status", "200", "204", "400", "410", "429", "500", "503")
-	f.Var(&l.fail, "fail", "answer the first N requests of each event with this status, as 500:3")
+	f.Var(&l.fail, "fail", "fail the first N requests for each event with this status, such as 500:3")
 	offer(listen, "fail", "500:3", "503:1", "429:2")
-	f.DurationVar(&l.delay, "delay", 0, "wait so long before each answer")
-	f.StringVar(&fl.forward, "forward", "", "URL to send on to what was accepted; its answer is given back")
-	f.StringVar(&fl.record, "record", "", "file to add every request to, one line of JSON each")
-	f.StringVar(&fl.replay, "replay", "", "file of such lines to show again, or to send to --forward, in place of listening")
-	f.BoolVar(&fl.again, "sign-again", false, "with --replay and --forward: with a fresh timestamp and signature")
-	f.IntVar(&l.left, "count", 0, "end after this many requests")
-	f.BoolVar(&l.full, "full", false, "print all headers, and whole bodies, not the first 2 KiB")
-	f.BoolVar(&l.raw, "raw", false, "print bodies as they came, not indented")
+	f.DurationVar(&l.delay, "delay", 0, "delay before each response")
+	f.StringVar(&fl.forward, "forward", "", "forward accepted requests to this URL and return its response")
+	f.StringVar(&fl.record, "record", "", "append each request to this file as a JSON line")
+	f.StringVar(&fl.replay, "replay", "", "read requests from a --record file instead of listening")
+	f.BoolVar(&fl.again, "sign-again", false, "with --replay and --forward: use a fresh timestamp and signature")
+	f.IntVar(&l.left, "count", 0, "exit after this many requests")
+	f.BoolVar(&l.full, "full", false, "print all headers and the whole body instead of its first 2 KiB")
+	f.BoolVar(&l.raw, "raw", false, "print bodies without reformatting")
 	return listen
 }
 
@@ -156,7 +155,7 @@ func (l *listener) start(ctx context.Context, fl *listenFlags) error {
 		return l.replay(ctx, fl)
 	}
 	if fl.again {
-		return usage("--sign-again goes with --replay and --forward")
+		return usage("--sign-again requires --replay and --forward")
 	}
 	if fl.record != "" {
 		f, err := os.OpenFile(fl.record, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
@@ -199,23 +198,23 @@ func receiving(name string, secrets []string) (receiver.Scheme, error) {
 	case "slack":
 		return receiver.Slack(secrets...), nil
 	}
-	return receiver.Scheme{}, usage("unknown scheme; it must be %s", strings.Join(diagnose.Schemes(), ", "))
+	return receiver.Scheme{}, usage("unknown scheme; use one of %s", strings.Join(diagnose.Schemes(), ", "))
 }
 
 func (l *listener) run(ctx context.Context, addr string) error {
 	sock, err := (&net.ListenConfig{}).Listen(ctx, "tcp", addr)
 	if err != nil {
-		return fail(exitFailed, "choose another --addr", "can't listen: %w", err)
+		return fail(exitFailed, "choose another --addr", "cannot listen: %w", err)
 	}
 	srv := &http.Server{Handler: l, ConnContext: withHead, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute}
 	failed := make(chan error, 1)
 	go func() { failed <- srv.Serve(heads{sock}) }()
-	how := "verifies signatures (" + l.scheme + ")"
+	how := "verifying signatures (" + l.scheme + ")"
 	if l.rc == nil {
-		how = "verifies nothing: no secret was given"
+		how = "not verifying signatures (no secret set)"
 	}
 	if l.forward != nil {
-		how += ", sends on to " + l.forward.Scheme + "://" + l.forward.Host
+		how += ", forwarding to " + l.forward.Scheme + "://" + l.forward.Host
 	}
 	l.c.say("listening on http://%s, %s", sock.Addr(), how)
 	select {

@@ -77,7 +77,7 @@ func (l *listener) sendOn(w http.ResponseWriter, in *http.Request, r *received) 
 	}
 	resp, err := forwarder.Do(req)
 	if err != nil {
-		l.c.say("surehook: the target of --forward doesn't answer: %s", unreached(err))
+		l.c.say("surehook: no response from the --forward URL: %s", unreached(err))
 		w.WriteHeader(r.Status)
 		return
 	}
@@ -112,7 +112,7 @@ func unreached(err error) error {
 // replay goes through a recorded file.
 func (l *listener) replay(ctx context.Context, fl *listenFlags) error {
 	if fl.again && (l.forward == nil || len(l.secrets) == 0) {
-		return usage("--sign-again goes with --forward, and needs the secret to sign with")
+		return usage("--sign-again requires --forward and a signing secret")
 	}
 	f, err := os.Open(fl.replay)
 	if err != nil {
@@ -128,7 +128,7 @@ func (l *listener) replay(ctx context.Context, fl *listenFlags) error {
 		}
 		var r received
 		if err := json.Unmarshal(in.Bytes(), &r); err != nil || r.Method == "" || r.Header == nil {
-			return fail(exitUsage, "it must be a file that --record wrote", "line %d of --replay isn't a recorded request", n)
+			return fail(exitUsage, "use a file written by --record", "line %d of --replay is not a recorded request", n)
 		}
 		if err := l.replayed(ctx, &r, fl.again); err != nil {
 			return err
@@ -148,7 +148,7 @@ func (l *listener) replay(ctx context.Context, fl *listenFlags) error {
 		return fail(exitFailed, "", "--replay: %w", err)
 	}
 	if failed > 0 && l.forward != nil {
-		return fail(exitFailed, "", "%s no 2xx", plural(failed, "request got", "requests got"))
+		return fail(exitFailed, "", "%s a 2xx response", plural(failed, "request did not get", "requests did not get"))
 	}
 	return nil
 }
@@ -179,7 +179,7 @@ func (l *listener) replayed(ctx context.Context, r *received, again bool) error 
 	}
 	resp, err := forwarder.Do(req)
 	if err != nil {
-		return fail(exitUnavailable, "is it running?", "the target of --forward doesn't answer: %w", unreached(err))
+		return fail(exitUnavailable, "check that your application is running", "no response from the --forward URL: %w", unreached(err))
 	}
 	_ = resp.Body.Close()
 	r.Status = resp.StatusCode
@@ -214,7 +214,7 @@ func (l *listener) signAgain(r *received) error {
 		r.Header.Set(signing.PurpleWolfTimestamp, strconv.FormatInt(now, 10))
 		r.Header.Set(signing.PurpleWolfSignature, signer.Sign("", now, r.body()))
 	default:
-		return usage("--sign-again signs as standard and purple-wolf do")
+		return usage("--sign-again supports only the standard and purple-wolf schemes")
 	}
 	return nil
 }

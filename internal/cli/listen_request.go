@@ -53,8 +53,8 @@ func (l *listener) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 			status = http.StatusRequestEntityTooLarge
 		}
-		l.c.say("a body couldn't be read, answered %d: %s", status, err)
-		http.Error(w, "the body couldn't be read", status)
+		l.c.say("cannot read the request body, responded %d: %s", status, err)
+		http.Error(w, "cannot read the request body", status)
 		return
 	}
 	r := received{Time: l.now().UTC().Truncate(time.Millisecond), Method: req.Method, Path: req.URL.Path, Query: req.URL.RawQuery,
@@ -143,7 +143,7 @@ func (l *listener) print(r *received) {
 	defer l.mu.Unlock()
 	if l.record != nil {
 		if err := (&output{w: l.record}).value(r); err != nil {
-			l.c.say("surehook: a request wasn't recorded: %s", err)
+			l.c.say("surehook: cannot record the request: %s", err)
 		}
 	}
 	if l.c.json {
@@ -167,16 +167,16 @@ func (l *listener) text(r *received) {
 	case r.Signature == "valid":
 		mark = o.paint(green, "valid signature")
 	case l.rc != nil:
-		mark = o.paint(red, "refused: "+r.Signature)
+		mark = o.paint(red, "rejected: "+r.Signature)
 	}
 	again := ""
 	if r.Attempt > 1 {
 		again = fmt.Sprintf(", attempt %d", r.Attempt)
 	}
 	if r.Seen > 0 && r.ID != "" {
-		again += fmt.Sprintf(", came %s before", plural(r.Seen, "time", "times"))
+		again += fmt.Sprintf(", seen %s before", plural(r.Seen, "time", "times"))
 	}
-	o.line("%s  %s %s  %s%s  %s  %d bytes, answered %d", clock(r.Time), printable(r.Method), printable(r.Path), printable(r.ID), again, mark, r.Bytes, r.Status)
+	o.line("%s  %s %s  %s%s  %s  %s, responded %d", clock(r.Time), printable(r.Method), printable(r.Path), printable(r.ID), again, mark, plural(r.Bytes, "byte", "bytes"), r.Status)
 	l.c.causes(r.Causes)
 	l.headers(r.Header)
 	if shown := l.shown(r); shown != "" {
@@ -217,5 +217,5 @@ func (l *listener) shown(r *received) string {
 	for len(cut) > 0 && !utf8.RuneStart(body[len(cut)]) {
 		cut = cut[:len(cut)-1]
 	}
-	return fmt.Sprintf("%s … and %d bytes more", cut, len(body)-len(cut))
+	return fmt.Sprintf("%s … and %s", cut, plural(len(body)-len(cut), "more byte", "more bytes"))
 }

@@ -21,20 +21,19 @@ func (c *cmd) mcpCmd() *cobra.Command {
 	var session, listen string
 	cc := &cobra.Command{
 		Use:   "mcp",
-		Short: "Offer sentinels to agents over the Model Context Protocol",
-		Long: `Offer sentinels to agents over the Model Context Protocol, with the tools sentinel_watch,
-sentinel_list, sentinel_unwatch, sentinel_poll_now, list_sentinel_adapters and
-setup_sentinel_provider.
+		Short: "Run an MCP server that lets agents manage sentinels",
+		Long: `Run a Model Context Protocol server with the tools sentinel_watch, sentinel_list,
+sentinel_unwatch, sentinel_poll_now, list_sentinel_adapters and setup_sentinel_provider.
 
-Without --http one agent is served over standard input and output, with the key in
-SUREHOOK_KEY. With --http any number are served over streamable HTTP, at any path; each
-request brings its own key, as Authorization: Bearer KEY. Put TLS in front of it.`,
+By default it serves one agent over standard input and output, using SUREHOOK_KEY.
+With --http it serves streamable HTTP on any path, and each request must send
+Authorization: Bearer KEY. Put a TLS proxy in front of it.`,
 		Example: "  SUREHOOK_KEY=shk_… surehook mcp --session s1\n  surehook mcp --http 127.0.0.1:8090",
 		Args:    exactly(),
 	}
-	cc.Flags().StringVar(&session, "session", "", "session that events are for when a call names none ["+sessionEnv+"]")
+	cc.Flags().StringVar(&session, "session", "", "default session ID for tool calls ["+sessionEnv+"]")
 	cc.Flags().StringVar(&listen, "http", "", "serve streamable HTTP at this address, host:port")
-	cc.Flags().StringVar(&c.url, "server", "", "address of the server [SUREHOOK_URL] (default "+defaultURL+")")
+	cc.Flags().StringVar(&c.url, "server", "", "server URL [SUREHOOK_URL] (default "+defaultURL+")")
 	cc.RunE = func(cc *cobra.Command, _ []string) error {
 		if session == "" {
 			session = c.env.getenv(sessionEnv)
@@ -66,7 +65,7 @@ func (c *cmd) mcpHTTP(ctx context.Context, opt mcp.Options, listen string) error
 	}
 	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", listen)
 	if err != nil {
-		return fail(exitFailed, "--http takes host:port, e.g. 127.0.0.1:8090", "can't listen: %w", err)
+		return fail(exitFailed, "--http takes host:port, e.g. 127.0.0.1:8090", "cannot listen: %w", err)
 	}
 	c.say("serving the Model Context Protocol at http://%s/", l.Addr())
 	srv := &http.Server{Handler: h, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 30 * time.Second, WriteTimeout: 2 * time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10}

@@ -18,7 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/move"
 )
 
-const sourceHint = "--from or SUREHOOK_DATA says where it is"
+const sourceHint = "set --from or SUREHOOK_DATA to the server's data directory"
 
 // moveFlags are the settings of migrate-store.
 type moveFlags struct {
@@ -30,21 +30,19 @@ func (c *cmd) migrateStoreCmd() *cobra.Command {
 	var f moveFlags
 	cc := &cobra.Command{
 		Use:   "migrate-store",
-		Short: "Move the store of a stopped server from SQLite to PostgreSQL",
-		Long: `Move everything in a SQLite store into an empty PostgreSQL schema: endpoints with
-their sealed secrets, events, what is still to be delivered, dead letters, attempts,
-API keys, replays, the audit log. The server must be stopped, and none may run on the
-target.
+		Short: "Migrate a stopped server from SQLite to PostgreSQL",
+		Long: `Copy a SQLite database into an empty PostgreSQL schema, including endpoints, encrypted
+secrets, events, pending deliveries, dead letters, attempts, API keys, replays and the
+audit log. No server may be running on either database.
 
-It can be interrupted at any time; the next call goes on. At the end both sides are
-read again and compared, by count and by checksum; until they are the same, no server
-starts on the target. Nothing is taken out of the file, but no server starts on it
-from the first row on: what is to be delivered is delivered from one place alone.
+If the command is interrupted, run it again to resume. Servers cannot start on the
+target until its row counts and checksums match the source. The SQLite file keeps its
+data, but servers refuse to start on it once copying begins, to prevent duplicate
+deliveries. --abandon makes it usable again.
 
-The database's address may have a password in it: in SUREHOOK_DATABASE other users
-can't see it.
+Set the target in SUREHOOK_DATABASE to keep its password out of the process list.
 
-The master key isn't moved: give the new nodes the one from the data directory.`,
+The master key is not copied. Give the new nodes the key from the data directory.`,
 		Example: `  SUREHOOK_DATABASE=postgres://surehook:…@db:5432/app surehook migrate-store --from sqlite:/var/lib/surehook
   surehook migrate-store --from sqlite:/var/lib/surehook --to postgres://surehook@db:5432/app
   surehook migrate-store --from sqlite:/var/lib/surehook --abandon`,
@@ -55,10 +53,10 @@ The master key isn't moved: give the new nodes the one from the data directory.`
 			return c.migrateStore(ctx, f)
 		},
 	}
-	cc.Flags().StringVar(&f.from, "from", "", "the store to be moved, as sqlite: and its data directory [SUREHOOK_DATA]")
-	cc.Flags().StringVar(&f.to, "to", "", "where to, as postgres://user:password@host:5432/name [SUREHOOK_DATABASE]")
-	cc.Flags().StringVar(&f.schema, "database-schema", "", "schema that will hold everything [SUREHOOK_DATABASE_SCHEMA]")
-	cc.Flags().BoolVar(&f.abandon, "abandon", false, "take the file into use again, whatever became of its move")
+	cc.Flags().StringVar(&f.from, "from", "", "source data directory, as sqlite:DIR [SUREHOOK_DATA]")
+	cc.Flags().StringVar(&f.to, "to", "", "target database, as postgres://user:password@host:5432/name [SUREHOOK_DATABASE]")
+	cc.Flags().StringVar(&f.schema, "database-schema", "", "target schema [SUREHOOK_DATABASE_SCHEMA]")
+	cc.Flags().BoolVar(&f.abandon, "abandon", false, "make the SQLite file usable again after a partial or completed migration")
 	return cc
 }
 
@@ -102,13 +100,13 @@ func (c *cmd) migrateStore(ctx context.Context, f moveFlags) error {
 	}
 	switch code := surehook.CodeOf(err); {
 	case ctx.Err() != nil:
-		return fail(exitFailed, "call it again to go on", "interrupted after %s", plural(m.Rows, "row", "rows"))
+		return fail(exitFailed, "run the command again to resume", "interrupted after %s", plural(m.Rows, "row", "rows"))
 	case code == surehook.NotFound:
 		return fail(exitNotFound, sourceHint, "%w", err)
 	case code == surehook.InvalidRequest:
 		return usage("%w", err)
 	case code == surehook.Unavailable:
-		return fail(exitUnavailable, "call it again to go on", "%w", err)
+		return fail(exitUnavailable, "run the command again to resume", "%w", err)
 	}
 	return fail(exitFailed, "", "%w", err)
 }
@@ -141,7 +139,7 @@ func (c *cmd) compared(m app.Moved) error {
 		}
 		rows = append(rows, []cell{text(t.Table), count(t.Rows), text(t.Checksum), count(t.There), text(t.SumThere), verdict})
 	}
-	return c.out.table([]string{"TABLE", "ROWS", "CHECKSUM", "ON THE TARGET", "CHECKSUM", ""}, rows)
+	return c.out.table([]string{"TABLE", "ROWS", "CHECKSUM", "TARGET ROWS", "CHECKSUM", ""}, rows)
 }
 
 func (c *cmd) moved(m app.Moved, took time.Duration) error {
@@ -151,12 +149,12 @@ func (c *cmd) moved(m app.Moved, took time.Duration) error {
 		}
 	}
 	if m.Already {
-		c.out.line("nothing to do: %s was moved to %s before", m.From, m.To)
+		c.out.line("nothing to do: %s was already moved to %s", m.From, m.To)
 		return nil
 	}
-	c.out.line("moved %s from %s to %s in %s; both hold the same", plural(m.Rows, "row", "rows"), m.From, m.To, took.Round(time.Second/10))
-	c.out.line("next: give every node this database and the master key in %s, and start: surehook serve", filepath.Join(filepath.Dir(m.From), app.KeyFile))
-	c.out.line("%s isn't used any more; keep it until you trust the new one", m.From)
+	c.out.line("moved %s from %s to %s in %s; row counts and checksums match", plural(m.Rows, "row", "rows"), m.From, m.To, took.Round(time.Second/10))
+	c.out.line("next: configure every node with this database and the master key in %s, then run surehook serve", filepath.Join(filepath.Dir(m.From), app.KeyFile))
+	c.out.line("%s is no longer used; keep it until you have verified the new deployment", m.From)
 	return nil
 }
 
@@ -172,7 +170,7 @@ func (c *cmd) abandon(ctx context.Context, cfg config.Config, f moveFlags) error
 	case c.json:
 		return c.out.value(map[string]string{"file": path})
 	}
-	c.out.line("%s can be served again; what a target holds of it is of no use any more: empty it before another move", path)
-	c.out.line("where the target was in use already, don't serve both: each would deliver what was pending at the move")
+	c.out.line("%s is usable again; empty the target schema before another migration", path)
+	c.out.line("do not run servers on both databases: each would send the deliveries that were pending at migration")
 	return nil
 }

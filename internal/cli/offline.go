@@ -45,7 +45,7 @@ func (c *cmd) dataFlags(cc *cobra.Command, data, keyFile *string) {
 	cc.Flags().StringVar(&c.configFile, "config", "", "the server's configuration file [SUREHOOK_CONFIG]")
 	cc.Flags().StringVar(data, "data", "", "data directory of the server [SUREHOOK_DATA]")
 	if keyFile != nil {
-		cc.Flags().StringVar(keyFile, "master-key-file", "", "the server's key file [SUREHOOK_MASTER_KEY_FILE]")
+		cc.Flags().StringVar(keyFile, "master-key-file", "", "the server's master key file [SUREHOOK_MASTER_KEY_FILE]")
 	}
 }
 
@@ -68,12 +68,12 @@ func (c *cmd) backupCmd() *cobra.Command {
 	var data string
 	backup := &cobra.Command{
 		Use:   "backup FILE",
-		Short: "Copy the store to a file, beside a running server or a stopped one",
-		Long: `Copy the store in the data directory to a new file, as of this moment. The server
-may be running; deliveries go on. The file appears whole or not at all, and an
-existing one is never replaced. A store in PostgreSQL is for pg_dump.
+		Short: "Back up the SQLite database, even while the server is running",
+		Long: `Write a consistent snapshot of the SQLite database to a new file. The server can keep
+running. The file is created atomically and never replaces an existing one. For
+PostgreSQL, use pg_dump.
 
-The master key isn't in the copy: keep it, apart from it, as well.`,
+The backup does not include the master key. Back up the key separately.`,
 		Example: "  surehook backup --data /var/lib/surehook /backup/surehook-2026-01-14.db",
 		Args:    exactly("FILE"),
 		RunE: func(cc *cobra.Command, args []string) error {
@@ -91,7 +91,7 @@ The master key isn't in the copy: keep it, apart from it, as well.`,
 func (c *cmd) fileConfig(data, instead string) (config.Config, error) {
 	cfg, err := c.dataConfig(data, "")
 	if err == nil && cfg.Database != "" {
-		err = fail(exitUsage, "for a SQLite file, take SUREHOOK_DATABASE out of the environment and the file of settings",
+		err = fail(exitUsage, "to use SQLite, unset SUREHOOK_DATABASE and remove database from the configuration file",
 			"this store is in PostgreSQL: use "+instead, cfg.DatabaseSchema)
 	}
 	return cfg, err
@@ -127,7 +127,7 @@ func (c *cmd) local(err error) error {
 	}
 	switch e.Code {
 	case surehook.NotFound:
-		return fail(exitNotFound, "--data or SUREHOOK_DATA says where it is", "%s", e.Message)
+		return fail(exitNotFound, "set --data or SUREHOOK_DATA to the server's data directory", "%s", e.Message)
 	case surehook.Conflict:
 		return fail(exitFailed, "", "%s", e.Message)
 	case surehook.Unavailable:
@@ -138,26 +138,22 @@ func (c *cmd) local(err error) error {
 }
 
 func (c *cmd) secretsCmd() *cobra.Command {
-	secrets := &cobra.Command{Use: "secrets", Short: "Work on the secrets at rest", RunE: group}
+	secrets := &cobra.Command{Use: "secrets", Short: "Manage the encryption of stored secrets", RunE: group}
 	var data, keyFile string
 	var online bool
 	rotate := &cobra.Command{
 		Use:   "rotate-master",
-		Short: "Bring every stored secret under a new master key",
-		Long: `Bring every stored signing secret under a new master key. The server must be
-stopped. The new key is put first in the key file, every secret is sealed again
-under it, and the old key is taken out once nothing is left under it. It can be
-interrupted at any time; the next call goes on.
+		Short: "Re-encrypt all stored secrets with a new master key",
+		Long: `Re-encrypt all stored secrets with a new master key. Stop the server first. The command
+adds a new key to the key file, re-encrypts the secrets, then removes the old key. If it
+is interrupted, run it again to resume.
 
-With the key in SUREHOOK_MASTER_KEY, put the new one in front of the old one there,
-on a line of its own, and run this: it seals everything again under the first.
+If you use SUREHOOK_MASTER_KEY, first add the new key on a line before the old one.
 
-On PostgreSQL every node must be stopped too, or: give each node both keys, the new
-one in front, and restart them one by one; then run this with --online; then take
-the old key away from each.
+To rotate on PostgreSQL without downtime, restart each node with both keys (new key
+first), run this command with --online, then remove the old key from each node.
 
-A backup made before is sealed under the old key: keep that key for as long as you
-keep the backup.`,
+Existing backups need the old key. Keep it for as long as you keep them.`,
 		Args: exactly(),
 		RunE: func(cc *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(cc.Context(), os.Interrupt, syscall.SIGTERM)
@@ -166,7 +162,7 @@ keep the backup.`,
 		},
 	}
 	c.dataFlags(rotate, &data, &keyFile)
-	rotate.Flags().BoolVar(&online, "online", false, "PostgreSQL: nodes run, and every one of them has both keys, the new one first")
+	rotate.Flags().BoolVar(&online, "online", false, "PostgreSQL: rotate while nodes are running; each must have both keys, new key first")
 	secrets.AddCommand(rotate)
 	return secrets
 }
@@ -176,27 +172,27 @@ func (c *cmd) rotateMaster(ctx context.Context, data, keyFile string, online boo
 	if err != nil {
 		return err
 	}
-	show, end := c.bar("secrets sealed again")
+	show, end := c.bar("secrets re-encrypted")
 	r, err := app.RotateMaster(ctx, cfg, online, nil, show)
 	end()
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return fail(exitFailed, "call it again to go on", "interrupted after %s; both keys stay in use", plural(r.Resealed, "secret", "secrets"))
+		return fail(exitFailed, "run the command again to resume", "interrupted after %s; both keys stay in use", plural(r.Resealed, "secret", "secrets"))
 	case err != nil:
 		return c.local(err)
 	}
 	if c.json {
 		return c.out.value(r)
 	}
-	c.out.line("%s sealed again, %s under the current key already", plural(r.Resealed, "secret", "secrets"), plural(r.Current, "was", "were"))
+	c.out.line("%s re-encrypted, %s already up to date", plural(r.Resealed, "secret", "secrets"), plural(r.Current, "was", "were"))
 	switch {
 	case r.FromEnv && r.Kept == 0:
-		c.out.line("nothing is sealed under the older keys in SUREHOOK_MASTER_KEY any more: take them out")
+		c.out.line("the older keys are no longer used; remove them from SUREHOOK_MASTER_KEY")
 	case r.Removed > 0:
-		c.out.line("%s taken out of the key file; keep a copy of the new one apart from the data", plural(r.Removed, "old key was", "old keys were"))
+		c.out.line("%s removed from the key file; back up the new key separately from the data", plural(r.Removed, "old key was", "old keys were"))
 	}
 	if r.Lost > 0 {
-		c.out.line("%s can't be read under any of the keys: rotate %s", plural(r.Lost, "secret", "secrets"), one(r.Lost, "that endpoint's secret", "those endpoints' secrets"))
+		c.out.line("%s cannot be decrypted with any master key: rotate %s", plural(r.Lost, "secret", "secrets"), one(r.Lost, "that endpoint's secret", "those endpoints' secrets"))
 	}
 	return nil
 }

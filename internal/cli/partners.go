@@ -9,9 +9,9 @@ import (
 )
 
 func (c *cmd) partnersCmd() *cobra.Command {
-	partners := &cobra.Command{Use: "partners", Short: "Partners, and which of them are suspended", RunE: group}
+	partners := &cobra.Command{Use: "partners", Short: "Manage partners, which group tenants", RunE: group}
 	get := &cobra.Command{
-		Use: "get ID", Short: "Show a named partner", Args: exactly("ID"),
+		Use: "get ID", Short: "Show a partner", Args: exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			p, err := api.Partner(ctx, args[0])
 			if err != nil {
@@ -21,16 +21,16 @@ func (c *cmd) partnersCmd() *cobra.Command {
 		}),
 	}
 	all := &cobra.Command{
-		Use: "list", Short: "List named partners", Args: exactly(),
+		Use: "list", Short: "List registered partners", Args: exactly(),
 		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
-			return list(c, api.Partners(ctx), listing[client.Partner]{none: "no named partners; surehook partners put names one, and partners need no name",
-				head: []string{"ID", "NAME", "STATUS", "CHANGED"}, row: func(p client.Partner) []cell {
+			return list(c, api.Partners(ctx), listing[client.Partner]{none: "no registered partners; add one with surehook partners put (optional)",
+				head: []string{"ID", "NAME", "STATUS", "UPDATED"}, row: func(p client.Partner) []cell {
 					return []cell{text(p.ID), optional(printable(p.Name)), state(p.Status), stamp(&p.UpdatedAt)}
 				}})
 		}),
 	}
 	remove := &cobra.Command{
-		Use: "delete ID", Short: "Forget a partner's name and suspension; its endpoints and tenants stay", Args: exactly("ID"),
+		Use: "delete ID", Short: "Delete a partner's name and suspension, keeping its endpoints and tenants", Args: exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			if err := api.DeletePartner(ctx, args[0]); err != nil {
 				return err
@@ -46,24 +46,24 @@ func (c *cmd) partner(p client.Partner) error {
 	if c.json {
 		return c.out.value(p)
 	}
-	return c.out.fields("id", p.ID, "name", printable(p.Name), "status", p.Status, "created", moment(p.CreatedAt), "changed", moment(p.UpdatedAt))
+	return c.out.fields("id", p.ID, "name", printable(p.Name), "status", p.Status, "created", moment(p.CreatedAt), "updated", moment(p.UpdatedAt))
 }
 
 func (c *cmd) partnerPutCmd() *cobra.Command {
 	var name, status string
 	put := &cobra.Command{
 		Use:   "put ID",
-		Short: "Name a partner, suspend it or end that: what isn't given stays",
-		Long: `Name a partner, suspend it, or make it active again: what isn't given stays.
+		Short: "Create, update, suspend or reactivate a partner",
+		Long: `Create, update, suspend or reactivate a partner. Omitted flags keep their current values.
 
-While a partner is suspended, nothing but tests is sent to its endpoints and those of its
-tenants. What is to be delivered there waits, and is sent within a minute after it is
-active again; what left the replay window meanwhile is a dead letter then.`,
+While a partner is suspended, its endpoints and its tenants' endpoints receive only test
+events. Deliveries are held and resume within a minute of reactivation. Deliveries that
+are then outside the replay window become dead letters.`,
 		Example: "  surehook partners put hub --status suspended\n  surehook partners put hub --status active",
 		Args:    exactly("ID"),
 	}
 	f := put.Flags()
-	f.StringVar(&name, "name", "", "name")
+	f.StringVar(&name, "name", "", "display name")
 	f.StringVar(&status, "status", "", "active or suspended")
 	offer(put, "status", "active", "suspended")
 	put.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {

@@ -32,19 +32,18 @@ func (c *cmd) pullCmd() *cobra.Command {
 	var f pullFlags
 	cc := &cobra.Command{
 		Use:   "pull WEBHOOK",
-		Short: "Print the events that wait in an inbox, and acknowledge them",
-		Long: `Print the events that wait in the inbox of a webhook with target pull, or with --session
-in that of a session, in order of arrival. Each is acknowledged once it is printed: a
-command that is stopped in the middle gets the rest, and at most its last page again,
-the next time. --no-ack leaves all of them where they are.
+		Short: "Print and acknowledge the events in an inbox",
+		Long: `Print the events in a pull endpoint's inbox, or with --session in a session's inbox, in
+order of arrival. Events are acknowledged after they are printed, unless --no-ack is
+set. After an interruption, the next run repeats at most one page.
 
-Without --json a line is the event's id, its type and its body; with it, the whole item.
---follow waits for more until it is stopped, and rides out a server that is away.`,
+Each line shows the event's ID, type and body. --json prints the whole item.
+--follow waits for new events and reconnects if the server is unavailable.`,
 		Example: "  surehook webhooks create --pull --type 'order.*'\n  surehook pull whk_01… --follow --json",
 		Args:    exactly("WEBHOOK"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			if f.tenant != "" && !f.session {
-				return usage("--tenant says whose session is meant: it goes with --session")
+				return usage("--tenant requires --session")
 			}
 			in := client.WebhookInbox(args[0])
 			if f.session {
@@ -54,11 +53,11 @@ Without --json a line is the event's id, its type and its body; with it, the who
 		}),
 	}
 	fl := cc.Flags()
-	fl.BoolVar(&f.session, "session", false, "the argument is a session's id; the first pull opens it")
-	fl.StringVar(&f.tenant, "tenant", "", "with --session: whose, where the key isn't bound to one")
-	fl.BoolVar(&f.follow, "follow", false, "wait for more")
-	fl.BoolVar(&f.noAck, "no-ack", false, "acknowledge nothing")
-	fl.IntVar(&f.limit, "limit", 0, "events at most; 0: all that there are")
+	fl.BoolVar(&f.session, "session", false, "treat the argument as a session ID; the first pull opens the session")
+	fl.StringVar(&f.tenant, "tenant", "", "with --session: the session's tenant, if the API key has none")
+	fl.BoolVar(&f.follow, "follow", false, "keep waiting for new events")
+	fl.BoolVar(&f.noAck, "no-ack", false, "leave events in the inbox")
+	fl.IntVar(&f.limit, "limit", 0, "maximum number of events; 0 for all")
 	return cc
 }
 
@@ -101,7 +100,7 @@ func (c *cmd) pull(ctx context.Context, api *client.Client, in client.Inbox, f p
 		}
 		if (f.limit > 0 && printed >= f.limit) || (!page.More && !f.follow) {
 			if printed == 0 && !c.json {
-				c.hint("No events wait; --follow waits for some.")
+				c.hint("The inbox is empty. Use --follow to wait for events.")
 			}
 			return nil
 		}
@@ -120,7 +119,7 @@ func (c *cmd) pullAgain(ctx context.Context, err error, follow bool) (again bool
 	case answered && p.Status != 503 && p.Status != 429 || !follow:
 		return false, ""
 	}
-	c.say("%s; trying again", err)
+	c.say("%s; retrying", err)
 	select {
 	case <-ctx.Done():
 		return false, ""

@@ -35,7 +35,7 @@ first. On PostgreSQL, nodes may keep running.`,
 			return c.out.value(map[string]string{"id": id, "key": key})
 		}
 		c.hint("The lost key is still valid: find it with surehook keys list, then run surehook keys revoke.")
-		return c.out.fields("id", id, "key, shown this once", key)
+		return c.out.fields("id", id, "key (shown once)", key)
 	}
 	return command
 }

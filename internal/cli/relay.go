@@ -30,21 +30,21 @@ func (c *cmd) relayCmd() *cobra.Command {
 	var check bool
 	relay := &cobra.Command{
 		Use:   "relay",
-		Short: "Relay a firewall's audit lines to subscribers (purple-wolf)",
-		Long: `Run the purple-wolf relay: read audit lines, and deliver them, signed, to the
-subscribers whose filters let them through. The file is the original relay's.
+		Short: "Relay purple-wolf firewall audit logs to subscribers",
+		Long: `Read purple-wolf audit logs and send each event, signed, to the subscribers whose
+filters match. The configuration file has the same format as purple-wolf-relay's.
 
-What was read is on the disk before its place in the log moves on, so that no crash
-loses any of it; what couldn't be delivered is kept:
+Events are stored before the log position advances, so they survive a crash. To see
+failed deliveries, run:
 
   surehook dead-letters list --subscriber ID
 
-SIGHUP, or a change of the file, takes the file into use without a restart.`,
+The configuration is reloaded when the file changes, or on SIGHUP.`,
 		Example: "  surehook relay --config relay.yaml --validate-only\n  surehook relay --config relay.yaml --data /var/lib/surehook-relay\n  tail -F access.log | surehook relay --config relay.yaml",
 		Args:    exactly(),
 		RunE: func(cc *cobra.Command, _ []string) error {
 			if file = cmp.Or(file, c.env.getenv(relayConfigEnv)); file == "" {
-				return fail(exitUsage, "surehook relay --config relay.yaml", "--config is missing: the relay's file")
+				return fail(exitUsage, "surehook relay --config relay.yaml", "--config is required")
 			}
 			var secretNames []string
 			parsed, err := relayconfig.Load(file, func(name string) (string, bool) {
@@ -67,9 +67,9 @@ SIGHUP, or a change of the file, takes the file into use without a restart.`,
 			return c.relay(cc, cfg, parsed)
 		},
 	}
-	relay.Flags().StringVarP(&file, "config", "c", "", "the relay's file, YAML or JSON (required) ["+relayConfigEnv+"]")
-	relay.Flags().StringVar(&adminAddr, "admin-addr", "", "the original relay's name for --listen ["+relayAddrEnv+"]")
-	relay.Flags().BoolVar(&check, "validate-only", false, "check the file, and end: 0 when it can be used, else 2")
+	relay.Flags().StringVarP(&file, "config", "c", "", "relay configuration file, YAML or JSON (required) ["+relayConfigEnv+"]")
+	relay.Flags().StringVar(&adminAddr, "admin-addr", "", "alias for --listen ["+relayAddrEnv+"]")
+	relay.Flags().BoolVar(&check, "validate-only", false, "validate the configuration and exit with 0 if it is valid, or 2 if not")
 	config.AddFlags(relay.Flags(), relayDefaults)
 	offer(relay, "sync", "full", "normal")
 	offer(relay, "log-level", "debug", "info", "warn", "error")

@@ -21,17 +21,15 @@ func (c *cmd) restoreCmd() *cobra.Command {
 	var force bool
 	restore := &cobra.Command{
 		Use:   "restore FILE",
-		Short: "Put a backup in place of the store of a stopped server",
-		Long: `Put a backup in place of the store in the data directory. The server must be
-stopped. The backup is checked first; the store is replaced whole or not at all,
-and FILE stays as it is.
+		Short: "Restore a stopped server's SQLite database from a backup",
+		Long: `Restore the SQLite database from a backup. Stop the server first. The backup is
+verified, the database is replaced atomically, and FILE is not modified.
 
-The master key isn't in a backup: the one of the backup's time must be in the data
-directory, or be given to the server as usual.
+Backups do not include the master key. The server needs the key that was in use when
+the backup was taken.
 
-Deliveries that were made since the backup are made again, under the same
-webhook-id. Events that were accepted since aren't in it: publish them again, with
-their ids.`,
+Deliveries that were pending in the backup are sent again with the same webhook-id.
+Events accepted after the backup are missing: publish them again with their original IDs.`,
 		Example: "  surehook restore --data /var/lib/surehook /backup/surehook-2026-01-14.db",
 		Args:    exactly("FILE"),
 		RunE: func(cc *cobra.Command, args []string) error {
@@ -41,7 +39,7 @@ their ids.`,
 		},
 	}
 	c.dataFlags(restore, &data, nil)
-	restore.Flags().BoolVar(&force, "force", false, "replace a store that is there; it is kept beside the new one, under a dated name")
+	restore.Flags().BoolVar(&force, "force", false, "replace an existing database, keeping it under a timestamped name")
 	return restore
 }
 
@@ -59,7 +57,7 @@ func (c *cmd) restore(ctx context.Context, data, from string, force bool) error 
 	case code == surehook.NotFound:
 		return fail(exitNotFound, "", "%w", err)
 	case code == surehook.Conflict && !force:
-		return fail(exitFailed, "--force replaces the store of a stopped server, and keeps the old one beside it", "%w", err)
+		return fail(exitFailed, "stop the server and use --force to replace its database; the old file is kept", "%w", err)
 	default:
 		return c.local(err)
 	}
@@ -72,12 +70,12 @@ func (c *cmd) restore(ctx context.Context, data, from string, force bool) error 
 	}
 	c.out.line("restored %s from %s (%d bytes)", to, from, info.Size())
 	if kept != "" {
-		c.out.line("the store that was there is %s now; delete it when you don't need it", kept)
+		c.out.line("the previous database was saved as %s; delete it when you no longer need it", kept)
 	}
 	if _, err := os.Stat(filepath.Join(cfg.Data, app.KeyFile)); errors.Is(err, fs.ErrNotExist) && cfg.MasterKey == "" && cfg.MasterKeyFile == "" {
-		c.out.line("first put the master key of the backup's time there as %s: no other opens its secrets", app.KeyFile)
+		c.out.line("before starting, copy the backup's master key into the data directory as %s", app.KeyFile)
 	}
 	c.out.line("next: surehook serve --data %s", cfg.Data)
-	c.out.line("deliveries made since the backup are made again, under the same webhook-id; events accepted since aren't in it: publish them again, with their ids")
+	c.out.line("deliveries pending in the backup will be sent again with the same webhook-id; publish newer events again with their original IDs")
 	return nil
 }

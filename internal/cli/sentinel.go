@@ -13,10 +13,10 @@ import (
 )
 
 func (c *cmd) sentinelCmd() *cobra.Command {
-	all := &cobra.Command{Use: "sentinel", Aliases: []string{"sentinels"}, Short: "Watches with a lifetime, whose events a session pulls", RunE: group,
-		Long: `Watches with a lifetime on pull requests and other subjects. What happens there waits in
-a session's inbox until the session pulls it. A watch whose events go to a webhook is
-made through the API: POST /sentinels.`}
+	all := &cobra.Command{Use: "sentinel", Aliases: []string{"sentinels"}, Short: "Manage sentinels: temporary subscriptions to a subject", RunE: group,
+		Long: `A sentinel is a temporary subscription to a pull request or another subject. Matching
+events stay in a session's inbox until they are pulled. To create a sentinel that
+delivers to a URL, use POST /sentinels.`}
 	all.AddCommand(c.sentinelWatchCmd(), c.sentinelListCmd(), c.sentinelStatusCmd(), c.sentinelRmCmd(), c.sentinelPollCmd(), c.sentinelProvidersCmd())
 	return all
 }
@@ -30,7 +30,7 @@ func (c *cmd) sentinelWatchCmd() *cobra.Command {
 			in.SessionID = c.env.getenv(sessionEnv)
 		}
 		if in.SessionID == "" {
-			return fail(exitUsage, "name the session that is to pull the events, by --session or in "+sessionEnv, "no session")
+			return fail(exitUsage, "set the session that will pull the events with --session or "+sessionEnv, "missing session ID")
 		}
 		// It lives from now on, pulled or not yet.
 		if _, err := api.OpenSession(ctx, in.SessionID, false); err != nil {
@@ -43,25 +43,25 @@ func (c *cmd) sentinelWatchCmd() *cobra.Command {
 		if err := c.sentinel(made); err != nil {
 			return err
 		}
-		c.hint("Pull its events with: surehook pull --session %s\nEnd it with: surehook sentinel rm %s", in.SessionID, made.ID)
+		c.hint("Pull its events with: surehook pull --session %s\nRemove it with: surehook sentinel rm %s", in.SessionID, made.ID)
 		return nil
 	}
 	watch := &cobra.Command{
 		Use:   "watch SUBJECT",
-		Short: "Watch a subject, or a pull request: watch pr URL",
-		Long: `Watch a subject. With a trailing * it is a prefix: github:octocat/* is every repository
-of octocat's and all their pull requests.`,
+		Short: "Watch a subject or a pull request",
+		Long: `Watch a subject. A trailing * matches a prefix: github:octocat/* matches all of
+octocat's repositories and their pull requests.`,
 		Example: "  surehook sentinel watch github:octocat/hello-world#7 --session s1\n  surehook sentinel watch pr https://github.com/octocat/hello-world/pull/7 --session s1 --urgency interrupt",
 		Args:    exactly("SUBJECT"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			if in.Subject = args[0]; strings.HasPrefix(args[0], "https://") || strings.HasPrefix(args[0], "http://") {
-				return fail(exitUsage, "for a pull request: surehook sentinel watch pr URL", "SUBJECT is a URL")
+				return fail(exitUsage, "for a pull request: surehook sentinel watch pr URL", "SUBJECT must not be a URL")
 			}
 			return run(ctx, api)
 		}),
 	}
 	pr := &cobra.Command{
-		Use: "pr URL", Short: "Watch a pull request of GitHub's", Args: exactly("URL"),
+		Use: "pr URL", Short: "Watch a GitHub pull request", Args: exactly("URL"),
 		Example: "  surehook sentinel watch pr https://github.com/octocat/hello-world/pull/7 --session s1",
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			in.PRURL = args[0]
@@ -78,12 +78,12 @@ of octocat's and all their pull requests.`,
 func watchFlags(cc *cobra.Command, in *client.SentinelInput) {
 	f := cc.Flags()
 	f.StringVar(&in.SessionID, "session", "", "session that pulls the events ["+sessionEnv+"]")
-	f.StringSliceVar(&in.Types, "type", nil, "event types; * stands for any text (default: those that the provider has for the subject)")
-	f.StringVar(&in.Urgency, "urgency", "", "how the session should take an event: fyi, next-turn (default), steer or interrupt")
-	f.StringVar(&in.Until, "until", "", "when it ends by itself: subject_terminal, as when a pull request is closed (default), or never")
-	f.StringVar(&in.Provider, "provider", "", "how the events come: webhook (default) or local-gh; surehook sentinel providers lists them")
-	f.StringVar(&in.Group, "group", "", "what it belongs to, for people")
-	f.StringVar(&in.Label, "label", "", "a name for people")
+	f.StringSliceVar(&in.Types, "type", nil, "event types to match, with * as a wildcard (default: the provider's types for the subject)")
+	f.StringVar(&in.Urgency, "urgency", "", "urgency passed to the session: fyi, next-turn (default), steer or interrupt")
+	f.StringVar(&in.Until, "until", "", "when the sentinel expires: subject_terminal (default), such as a pull request closing, or never")
+	f.StringVar(&in.Provider, "provider", "", "event source: webhook (default) or local-gh; see surehook sentinel providers")
+	f.StringVar(&in.Group, "group", "", "group name for organizing sentinels")
+	f.StringVar(&in.Label, "label", "", "display name")
 	offer(cc, "urgency", "fyi", "next-turn", "steer", "interrupt")
 	offer(cc, "until", "subject_terminal", "never")
 	offer(cc, "provider", "webhook", "local-gh")
@@ -112,7 +112,7 @@ func until(u client.SentinelUntil) string {
 	case "at":
 		return millis(u.MS)
 	case "count":
-		return fmt.Sprintf("%d events", u.N)
+		return plural(int(u.N), "event", "events")
 	}
 	return u.Kind
 }
@@ -128,7 +128,7 @@ func delivered(d *client.SentinelDelivered) string {
 	if d == nil {
 		return ""
 	}
-	out := fmt.Sprintf("%d to be made, %d dead, last %s", d.Active, d.Dead, d.LastStatus)
+	out := fmt.Sprintf("%d pending, %d dead, last %s", d.Active, d.Dead, d.LastStatus)
 	if d.LastError != "" {
 		out += ": " + printable(d.LastError)
 	}
@@ -150,7 +150,7 @@ func (c *cmd) sentinelListCmd() *cobra.Command {
 		Use: "list", Short: "List sentinels, newest first", Args: exactly(),
 		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
 			f.Limit = limit
-			return list(c, api.Sentinels(ctx, f), listing[client.Sentinel]{limit: limit, none: "no sentinels; surehook sentinel watch makes one",
+			return list(c, api.Sentinels(ctx, f), listing[client.Sentinel]{limit: limit, none: "no sentinels; create one with surehook sentinel watch",
 				head: []string{"ID", "STATUS", "UNTIL", "EVENTS", "PROVIDER", "TARGET", "WATCHES"}, row: func(s client.Sentinel) []cell {
 					var subjects []string
 					for _, m := range s.Match {
@@ -160,9 +160,9 @@ func (c *cmd) sentinelListCmd() *cobra.Command {
 				}})
 		}),
 	}
-	cc.Flags().StringVar(&f.Session, "session", "", "of this session")
-	cc.Flags().StringVar(&f.Provider, "provider", "", "of this provider")
-	cc.Flags().StringVar(&f.Group, "group", "", "of this group")
+	cc.Flags().StringVar(&f.Session, "session", "", "filter by session")
+	cc.Flags().StringVar(&f.Provider, "provider", "", "filter by provider")
+	cc.Flags().StringVar(&f.Group, "group", "", "filter by group")
 	offer(cc, "provider", "webhook", "local-gh")
 	limitFlag(cc, &limit, 0)
 	return cc
@@ -183,7 +183,7 @@ func (c *cmd) sentinelStatusCmd() *cobra.Command {
 
 func (c *cmd) sentinelRmCmd() *cobra.Command {
 	return &cobra.Command{
-		Use: "rm ID", Aliases: []string{"delete", "unwatch"}, Short: "End a sentinel for good; what waits for it isn't delivered any more", Args: exactly("ID"),
+		Use: "rm ID", Aliases: []string{"delete", "unwatch"}, Short: "Remove a sentinel and cancel its pending deliveries", Args: exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			if err := api.DeleteSentinel(ctx, args[0]); err != nil {
 				return err
@@ -195,7 +195,7 @@ func (c *cmd) sentinelRmCmd() *cobra.Command {
 
 func (c *cmd) sentinelPollCmd() *cobra.Command {
 	return &cobra.Command{
-		Use: "poll ID", Short: "Have a sentinel's provider look for events now", Args: exactly("ID"),
+		Use: "poll ID", Short: "Poll a sentinel's provider for new events now", Args: exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			p, err := api.PollSentinel(ctx, args[0])
 			switch {
@@ -204,7 +204,7 @@ func (c *cmd) sentinelPollCmd() *cobra.Command {
 			case c.json:
 				return c.out.value(p)
 			}
-			c.out.line("%s %d new events", p.ID, p.Events)
+			c.out.line("%s %s", p.ID, plural(p.Events, "new event", "new events"))
 			return nil
 		}),
 	}
@@ -212,7 +212,7 @@ func (c *cmd) sentinelPollCmd() *cobra.Command {
 
 func (c *cmd) sentinelProvidersCmd() *cobra.Command {
 	return &cobra.Command{
-		Use: "providers [NAME]", Short: "How events come, whether each way is ready, and what to do if not", Args: upTo(1),
+		Use: "providers [NAME]", Short: "Show event providers, their status and setup steps", Args: upTo(1),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			if len(args) == 1 {
 				p, err := api.SentinelProvider(ctx, strings.ToLower(args[0]))
@@ -225,7 +225,7 @@ func (c *cmd) sentinelProvidersCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return list(c, each(all), listing[client.SentinelProvider]{none: "no providers", head: []string{"NAME", "READY", "WHY NOT"}, row: func(p client.SentinelProvider) []cell {
+			return list(c, each(all), listing[client.SentinelProvider]{none: "no providers", head: []string{"NAME", "READY", "REASON"}, row: func(p client.SentinelProvider) []cell {
 				return []cell{text(p.Slug), text(yesNo(p.Ready)), optional(printable(p.Reason))}
 			}})
 		}),
@@ -236,7 +236,7 @@ func (c *cmd) sentinelProvider(p client.SentinelProvider) error {
 	if c.json {
 		return c.out.value(p)
 	}
-	if err := c.out.fields("name", p.Slug, "ready", yesNo(p.Ready), "default", yesNo(p.Default), "why not", printable(p.Reason)); err != nil {
+	if err := c.out.fields("name", p.Slug, "ready", yesNo(p.Ready), "default", yesNo(p.Default), "reason", printable(p.Reason)); err != nil {
 		return err
 	}
 	for i, step := range p.Setup {

@@ -17,15 +17,14 @@ func (c *cmd) serveCmd() *cobra.Command {
 	serve := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a server",
-		Long: `Run a server: the REST API, the web console, and the deliveries.
+		Long: `Run the REST API, the web console and the delivery workers.
 
-Settings come from flags, from the environment (the names in brackets) and from a
-YAML file with the flags' names as keys, in that order of precedence.
-SUREHOOK_MASTER_KEY and SUREHOOK_ADMIN_KEY are taken from the environment alone.
+Flags take precedence over environment variables (shown in brackets), which take
+precedence over the YAML file. The file uses flag names as keys. SUREHOOK_MASTER_KEY
+and SUREHOOK_ADMIN_KEY can be set only in the environment.
 
-SIGTERM or SIGINT drains: no new attempts start, those in flight end, and the
-process exits 0. A second signal cancels what is in flight; whatever that was is
-delivered by the next process. SIGHUP reloads TLS files.`,
+On SIGTERM or SIGINT, the server finishes attempts in flight and exits with 0. A second
+signal cancels them, and they are retried after a restart. SIGHUP reloads TLS files.`,
 		Example: "  surehook serve\n  surehook serve --data /var/lib/surehook --listen 0.0.0.0:8080\n  surehook serve --config surehook.yaml",
 		Args:    exactly(),
 		RunE: func(cc *cobra.Command, _ []string) error {
@@ -46,8 +45,8 @@ delivered by the next process. SIGHUP reloads TLS files.`,
 		},
 	}
 	config.AddFlags(serve.Flags(), nil)
-	serve.Flags().StringVar(&file, "config", "", "YAML file of settings [SUREHOOK_CONFIG]")
-	serve.Flags().BoolVar(&docs, "print-settings", false, "print every setting as a Markdown table, or with --json one a line, and end")
+	serve.Flags().StringVar(&file, "config", "", "YAML configuration file [SUREHOOK_CONFIG]")
+	serve.Flags().BoolVar(&docs, "print-settings", false, "print all settings as a Markdown table (or JSON lines with --json) and exit")
 	offer(serve, "sync", "full", "normal")
 	offer(serve, "log-level", "debug", "info", "warn", "error")
 	offer(serve, "log-format", "json", "text")
@@ -87,10 +86,10 @@ func (c *cmd) serve(cc *cobra.Command, cfg config.Config) error {
 		for i, p := range cfg.AllowNetworks {
 			parts[i] = p.String()
 		}
-		say("Development setting: deliveries may reach " + strings.Join(parts, ", ") + ". Leave --allow-networks out in production.")
+		say("Development setting: deliveries may reach " + strings.Join(parts, ", ") + ". Do not use --allow-networks in production.")
 	}
 	if len(cfg.PortalFrames) > 0 && (cfg.PublicURL == nil || cfg.PublicURL.Scheme != "https") {
-		say("--portal-frames: browsers keep a session in a frame over TLS alone. Give the portal's https:// address as --public-url.")
+		say("--portal-frames: an embedded portal requires HTTPS. Set --public-url to the portal's https:// URL.")
 	}
 	opt := app.Options{Version: version(), Log: c.env.Stderr, Text: c.env.StderrTerminal, Notice: say,
 		Environ: func() []string { return c.env.Environ }}

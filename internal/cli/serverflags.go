@@ -16,7 +16,7 @@ func (c *cmd) serverFlags(cc *cobra.Command, names ...string) func() (config.Con
 		selected[name] = ""
 	}
 	config.AddFlags(cc.Flags(), selected)
-	file := cc.Flags().String("config", "", "the server's YAML file of settings [SUREHOOK_CONFIG]")
+	file := cc.Flags().String("config", "", "the server's configuration file [SUREHOOK_CONFIG]")
 	return func() (config.Config, error) {
 		return config.Load(config.Source{File: cmp.Or(*file, c.env.getenv("SUREHOOK_CONFIG")), Environ: c.env.Environ, Flags: cc.Flags(), Warn: c.warn})
 	}

@@ -27,8 +27,8 @@ var standardKey = regexp.MustCompile(`^wh(sec|sk|pk)_`)
 type secretFlags struct{ text, file string }
 
 func (s *secretFlags) add(f *pflag.FlagSet) {
-	f.StringVar(&s.text, "secret", "", "signing secret, or several with commas between; other users can see it here [SUREHOOK_SECRET]")
-	f.StringVar(&s.file, "secret-file", "", "file with the signing secret, or several, one a line; - is standard input")
+	f.StringVar(&s.text, "secret", "", "comma-separated signing secrets; visible in the process list, so prefer [SUREHOOK_SECRET]")
+	f.StringVar(&s.file, "secret-file", "", "file with one signing secret per line; - for standard input")
 }
 
 // read gives the secrets as text.
@@ -36,7 +36,7 @@ func (s *secretFlags) read(c *cmd) ([]string, error) {
 	text := s.text
 	switch {
 	case text != "" && s.file != "":
-		return nil, usage("give --secret or --secret-file, not both")
+		return nil, usage("use --secret or --secret-file, not both")
 	case s.file == "-":
 		raw, err := textfile.ReadAll(c.env.Stdin, textfile.MaxSecret)
 		if err != nil {
@@ -61,10 +61,10 @@ func (s *secretFlags) read(c *cmd) ([]string, error) {
 		}
 	}
 	if len(list) == 0 && s.file != "" {
-		return nil, usage("a secret is missing: --secret-file is empty")
+		return nil, usage("missing signing secret: --secret-file is empty")
 	}
 	if len(list) == 0 {
-		return nil, usage("a secret is missing: set SUREHOOK_SECRET, or give --secret-file or --secret")
+		return nil, usage("missing signing secret: set SUREHOOK_SECRET, --secret-file or --secret")
 	}
 	return list, nil
 }
@@ -90,9 +90,9 @@ func keys(list []string) ([]signing.Key, error) {
 // the library's name, as Go programs want it.
 func badSecret(err error) error {
 	if e, ok := errors.AsType[*signing.KeyError](err); ok {
-		return usage("the secret can't be used: bad %s: %s: %s", e.Kind, e.Reason, e.Detail)
+		return usage("invalid signing secret: bad %s: %s: %s", e.Kind, e.Reason, e.Detail)
 	}
-	return usage("the secret can't be used: %s", whyNot(err))
+	return usage("invalid signing secret: %s", whyNot(err))
 }
 
 // verdicts are the library's errors in the words that people see.
@@ -101,11 +101,11 @@ var verdicts = []struct {
 	words string
 }{
 	{signing.ErrMissingHeader, "a signature header is missing"},
-	{signing.ErrMalformedID, "the webhook id holds a dot"},
+	{signing.ErrMalformedID, "webhook-id contains a dot"},
 	{signing.ErrMalformedTimestamp, "the timestamp is not a number of Unix seconds"},
 	{signing.ErrTooOld, "the timestamp is too old"},
 	{signing.ErrTooNew, "the timestamp is too far in the future"},
-	{signing.ErrNoKnownVersion, "no signature of a version that the keys can verify"},
+	{signing.ErrNoKnownVersion, "no signature has a version that these keys can verify"},
 	{signing.ErrNoMatch, "no signature matches"},
 	{signing.ErrTolerance, "the tolerance must be positive"},
 	{signing.ErrNoKey, "no key"},
@@ -127,10 +127,10 @@ func (c *cmd) signCmd() *cobra.Command {
 	var id, at string
 	sign := &cobra.Command{
 		Use:   "sign --id ID [--timestamp UNIX] < body",
-		Short: "Sign a body: the three headers of Standard Webhooks",
-		Long: `Sign the body on standard input, byte for byte, and print the three headers of
-Standard Webhooks. A whsec_… secret signs as v1, a whsk_… key as v1a; with several,
-each adds a signature.`,
+		Short: "Sign a body and print its Standard Webhooks headers",
+		Long: `Sign the exact bytes on standard input and print the three Standard Webhooks headers.
+A whsec_… secret produces a v1 signature, and a whsk_… key produces v1a. Each
+additional secret adds a signature.`,
 		Example: "  SUREHOOK_SECRET=whsec_… surehook sign --id evt_1 --timestamp 1674087231 < body.json",
 		Args:    exactly(),
 		RunE: func(*cobra.Command, []string) error {
@@ -154,7 +154,7 @@ func (c *cmd) sign(list []string, id, at string) error {
 		return err
 	}
 	if id == "" || strings.Contains(id, ".") || strings.ContainsAny(id, "\r\n") {
-		return usage("--id must not be empty and must not hold a dot or a line break")
+		return usage("--id must not be empty or contain a dot or line break")
 	}
 	ts := time.Now().Unix()
 	if at != "" {

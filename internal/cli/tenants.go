@@ -10,9 +10,9 @@ import (
 )
 
 func (c *cmd) tenantsCmd() *cobra.Command {
-	tenants := &cobra.Command{Use: "tenants", Short: "Tenants, and the partners that they belong to", RunE: group}
+	tenants := &cobra.Command{Use: "tenants", Short: "Manage tenants", RunE: group}
 	get := &cobra.Command{
-		Use: "get ID", Short: "Show a named tenant", Args: exactly("ID"),
+		Use: "get ID", Short: "Show a tenant", Args: exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			t, err := api.Tenant(ctx, args[0])
 			if err != nil {
@@ -22,16 +22,16 @@ func (c *cmd) tenantsCmd() *cobra.Command {
 		}),
 	}
 	all := &cobra.Command{
-		Use: "list", Short: "List named tenants", Args: exactly(),
+		Use: "list", Short: "List registered tenants", Args: exactly(),
 		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
-			return list(c, api.Tenants(ctx), listing[client.Tenant]{none: "no named tenants; surehook tenants put names one, and tenants need no name",
-				head: []string{"ID", "NAME", "PARTNER", "EVENTS DAYS", "CREATED"}, row: func(t client.Tenant) []cell {
+			return list(c, api.Tenants(ctx), listing[client.Tenant]{none: "no registered tenants; add one with surehook tenants put (optional for publishing)",
+				head: []string{"ID", "NAME", "PARTNER", "RETENTION DAYS", "CREATED"}, row: func(t client.Tenant) []cell {
 					return []cell{text(t.ID), optional(printable(t.Name)), optional(deref(t.PartnerID)), optional(days(t.EventsDays)), stamp(&t.CreatedAt)}
 				}})
 		}),
 	}
 	remove := &cobra.Command{
-		Use: "delete ID", Short: "Forget a tenant's name; its endpoints and events stay", Args: exactly("ID"),
+		Use: "delete ID", Short: "Delete a tenant's record, keeping its endpoints and events", Args: exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			if err := api.DeleteTenant(ctx, args[0]); err != nil {
 				return err
@@ -47,24 +47,23 @@ func (c *cmd) tenant(t client.Tenant) error {
 	if c.json {
 		return c.out.value(t)
 	}
-	return c.out.fields("id", t.ID, "name", printable(t.Name), "partner", deref(t.PartnerID), "events days", days(t.EventsDays), "created", moment(t.CreatedAt))
+	return c.out.fields("id", t.ID, "name", printable(t.Name), "partner", deref(t.PartnerID), "retention days", days(t.EventsDays), "created", moment(t.CreatedAt))
 }
 
 func (c *cmd) tenantPutCmd() *cobra.Command {
 	var in client.TenantInput
 	put := &cobra.Command{
 		Use:   "put ID",
-		Short: "Name a tenant, or change it: what isn't given stays",
-		Long: `Name a tenant, the partner that it belongs to and how long its events are kept, or
-change them: what isn't given stays. An empty --name or --partner takes it away, and so
-does --events-days 0.`,
+		Short: "Create or update a tenant",
+		Long: `Set a tenant's name, partner and retention. Omitted flags keep their current values.
+To clear a value, use --name '', --partner '' or --events-days 0.`,
 		Example: "  surehook tenants put acme --name 'Acme Ltd' --partner hub",
 		Args:    exactly("ID"),
 	}
 	f := put.Flags()
-	f.StringVar(&in.Name, "name", "", "name")
-	f.StringVar(&in.PartnerID, "partner", "", "partner that it belongs to")
-	f.IntVar(&in.EventsDays, "events-days", 0, "days that its events are kept, with their attempts and dead letters; 0: as long as everybody's")
+	f.StringVar(&in.Name, "name", "", "display name")
+	f.StringVar(&in.PartnerID, "partner", "", "ID of the tenant's partner")
+	f.IntVar(&in.EventsDays, "events-days", 0, "days to keep the tenant's events, attempts and dead letters; 0 for the server's retention")
 	put.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
 		var p client.TenantPatch
 		if f.Changed("name") {

@@ -59,13 +59,13 @@ func parseCaptured(raw []byte) (*captured, error) {
 		}
 		name, value, ok := strings.Cut(line, ":")
 		if !ok || strings.ContainsAny(name, " \t") {
-			return nil, fmt.Errorf("line %d isn't a header field", i+1)
+			return nil, fmt.Errorf("line %d is not a header field", i+1)
 		}
 		last = textproto.CanonicalMIMEHeaderKey(name)
 		r.header[last] = append(r.header[last], strings.TrimSpace(value))
 	}
 	if te := r.header.Get("Transfer-Encoding"); strings.Contains(strings.ToLower(te), "chunked") {
-		r.note = "the request was sent in chunks: the saved body must be the decoded one"
+		r.note = "the request used chunked encoding; the saved body must be decoded"
 	}
 	n := len(body)
 	if stated, err := strconv.Atoi(r.header.Get("Content-Length")); err == nil && stated >= 0 {
@@ -74,11 +74,11 @@ func parseCaptured(raw []byte) (*captured, error) {
 	switch {
 	case n == len(body):
 	case n > len(body):
-		return nil, fmt.Errorf("the body has %d bytes, and Content-Length says %d: it isn't whole", len(body), n)
+		return nil, fmt.Errorf("the body is truncated: its length is %d, but Content-Length is %d", len(body), n)
 	case strings.TrimSpace(string(body[n:])) == "":
-		r.body, r.note = body[:n], "line breaks and spaces past Content-Length were left out"
+		r.body, r.note = body[:n], "ignored whitespace beyond Content-Length"
 	default:
-		r.note = fmt.Sprintf("the body has %d bytes, and Content-Length says %d", len(body), n)
+		r.note = fmt.Sprintf("the body's length is %d, but Content-Length is %d", len(body), n)
 	}
 	return r, nil
 }
@@ -96,33 +96,30 @@ func (c *cmd) verifyCmd() *cobra.Command {
 	verify := &cobra.Command{
 		Use:   "verify [FILE|-]",
 		Short: "Verify the signature of a captured request",
-		Long: `Verify the signature of a captured request: a file with its headers, a blank line
-and the body, byte for byte. Or give the headers' values as flags, and the body
-on standard input.
+		Long: `Verify a captured request. The file must contain the headers, a blank line and the
+exact body. Alternatively, pass the header values as flags and the body on standard input.
 
-When the signature is wrong, the mistakes that people make are tried, one and then
-two at once: with the secret, the body, the timestamp, the id, the header. What would
-make it right is named.
+If the signature does not match, the command checks for common mistakes in the secret,
+body, timestamp, ID and headers, and suggests a fix.
 
-Schemes: standard (Standard Webhooks v1 and v1a), purple-wolf, github, stripe,
-shopify, slack. Exit code 4: the request would be refused.`,
+Exits with 4 if the request fails verification.`,
 		Example: "  SUREHOOK_SECRET=whsec_… surehook verify request.txt\n  surehook verify --secret-file s.txt --id evt_1 --timestamp 1674087231 --signature 'v1,…' < body.json",
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return usage("one file at a time")
+				return usage("only one file can be verified at a time")
 			}
 			return c.verify(&f, args)
 		},
 	}
 	f.secret.add(verify.Flags())
 	fs := verify.Flags()
-	fs.StringVar(&f.scheme, "scheme", "standard", "who signed, and how")
+	fs.StringVar(&f.scheme, "scheme", "standard", "signature scheme: standard, purple-wolf, github, stripe, shopify or slack")
 	offer(verify, "scheme", diagnose.Schemes()...)
 	fs.StringVar(&f.id, "id", "", "value of webhook-id")
 	fs.StringVar(&f.ts, "timestamp", "", "value of webhook-timestamp")
 	fs.StringVar(&f.sig, "signature", "", "value of webhook-signature, or of the scheme's own header")
-	fs.DurationVar(&f.tolerance, "tolerance", signing.Tolerance, "how far the timestamp may be from now; 0: any")
-	fs.Int64Var(&f.at, "now", 0, "judge the timestamp as of these Unix seconds (default the clock)")
+	fs.DurationVar(&f.tolerance, "tolerance", signing.Tolerance, "maximum difference between the timestamp and now; 0 skips the check")
+	fs.Int64Var(&f.at, "now", 0, "current time in Unix seconds (default: the system clock)")
 	return verify
 }
 
@@ -172,7 +169,7 @@ func (c *cmd) captured(f *verifyFlags, args []string) (*captured, error) {
 	case len(args) == 1 && args[0] != "-":
 		raw, err = readBodyFile(args[0])
 	case len(args) == 0 && c.env.StdinTerminal:
-		return nil, usage("nothing to verify: give a file, or the request on standard input")
+		return nil, usage("nothing to verify: pass a file or pipe the request to standard input")
 	default:
 		raw, err = readBody(c.env.Stdin)
 	}
@@ -181,7 +178,7 @@ func (c *cmd) captured(f *verifyFlags, args []string) (*captured, error) {
 	}
 	r, err := parseCaptured(raw)
 	if err != nil {
-		return nil, fail(exitUsage, "the file must hold the headers, a blank line, and the body as it arrived", "%w", err)
+		return nil, fail(exitUsage, "the file must contain the headers, a blank line and the raw body", "%w", err)
 	}
 	return r, nil
 }
@@ -215,13 +212,13 @@ func (c *cmd) verified(r *captured, v diagnose.Verdict) error {
 		}
 	} else {
 		if v.Valid {
-			c.out.line("%s  the signature matches the body of %d bytes", c.out.paint(green, "valid"), len(r.body))
+			c.out.line("%s  the signature matches the %d-byte body", c.out.paint(green, "valid"), len(r.body))
 		} else {
-			c.out.line("%s  %s", c.out.paint(red, "refused"), reason)
+			c.out.line("%s  %s", c.out.paint(red, "rejected"), reason)
 		}
 		c.causes(v.Causes)
 		if v.Matches && !v.Valid {
-			c.out.line("  --tolerance 0 leaves the time out")
+			c.out.line("  use --tolerance 0 to skip the timestamp check")
 		}
 		if r.note != "" {
 			c.out.line("  %s", r.note)

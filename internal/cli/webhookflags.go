@@ -26,19 +26,19 @@ type hookFlags struct {
 
 func (h *hookFlags) add(cc *cobra.Command) {
 	f := cc.Flags()
-	f.StringVar(&h.in.Description, "description", "", "what it is for")
-	f.StringSliceVar(&h.in.EventTypes, "type", nil, "event types: names, names with a trailing .*, or * (default: every type)")
-	f.StringSliceVar(&h.in.Subjects, "subject", nil, "only events about these subjects; a trailing * is a prefix")
-	f.StringSliceVar(&h.in.IdentityIDs, "identity", nil, "only events of these identities")
-	f.StringVar(&h.in.Profile, "profile", "", "how it is spoken to: standard, pylota, sentinel or purple-wolf")
-	f.StringVar(&h.in.Envelope, "envelope", "", "body of a request: standard, payload, thin, cloudevents or pylota; with --profile purple-wolf: purple-wolf.audit/v1 or purple-wolf.audit/v2")
+	f.StringVar(&h.in.Description, "description", "", "description of the endpoint")
+	f.StringSliceVar(&h.in.EventTypes, "type", nil, "event types to subscribe to, such as order.paid or order.* (default: all)")
+	f.StringSliceVar(&h.in.Subjects, "subject", nil, "receive only events about these subjects; a trailing * matches a prefix")
+	f.StringSliceVar(&h.in.IdentityIDs, "identity", nil, "receive only events for these identities")
+	f.StringVar(&h.in.Profile, "profile", "", "retry policy and wire format: standard, pylota, sentinel or purple-wolf")
+	f.StringVar(&h.in.Envelope, "envelope", "", "request body format: standard, payload, thin, cloudevents or pylota; with --profile purple-wolf: purple-wolf.audit/v1 or purple-wolf.audit/v2")
 	f.StringArrayVar(&h.headers, "header", nil, "header added to each request, as 'Name: value'; may be repeated")
-	f.Var(&h.waits, "waits", "waits between attempts, e.g. 5s,1m,1h, or default: the profile's")
-	f.IntVar(&h.limits.Attempts, "attempts", 0, "attempts in all; 0: the profile's")
-	f.DurationVar(&h.timeout, "timeout", 0, "of one attempt; 0: the profile's")
-	f.Float64Var(&h.limits.RatePerSecond, "rate", 0, "attempts a second; 0: no limit")
-	f.Var(&h.concurrency, "concurrency", "cap on requests in flight, 1 to 256, or adaptive; 0: the default")
-	f.StringVar(&h.in.Ordering, "ordering", "", "sequence: an owner's events one at a time, in order; none: as they come (default)")
+	f.Var(&h.waits, "waits", "retry delays, such as 5s,1m,1h, or \"default\" for the profile's schedule")
+	f.IntVar(&h.limits.Attempts, "attempts", 0, "maximum attempts per delivery; 0 for the profile default")
+	f.DurationVar(&h.timeout, "timeout", 0, "timeout per attempt; 0 for the profile default")
+	f.Float64Var(&h.limits.RatePerSecond, "rate", 0, "maximum attempts per second; 0 for no limit")
+	f.Var(&h.concurrency, "concurrency", "maximum concurrent requests, 1 to 256, or adaptive; 0 for the default")
+	f.StringVar(&h.in.Ordering, "ordering", "", "delivery order: sequence (in order, per owner) or none (default)")
 	offer(cc, "profile", "standard", "pylota", "sentinel", "purple-wolf")
 	offer(cc, "envelope", "standard", "payload", "thin", "cloudevents", "pylota", "purple-wolf.audit/v1", "purple-wolf.audit/v2")
 	offer(cc, "ordering", "none", "sequence")
@@ -66,7 +66,7 @@ func (w *waits) Set(s string) error {
 	for part := range strings.SplitSeq(s, ",") {
 		d, err := parse.Duration(part)
 		if err != nil || d < 0 {
-			return errors.New("must be durations with commas between, e.g. 5s,1m,1h, or default")
+			return errors.New("must be comma-separated durations, such as 5s,1m,1h, or default")
 		}
 		*w = append(*w, d)
 	}

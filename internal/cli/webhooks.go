@@ -15,7 +15,7 @@ import (
 )
 
 func (c *cmd) webhooksCmd() *cobra.Command {
-	hooks := &cobra.Command{Use: "webhooks", Short: "Manage endpoints: who gets what, and how", RunE: group}
+	hooks := &cobra.Command{Use: "webhooks", Short: "Manage endpoints", RunE: group}
 	hooks.AddCommand(c.hookCreateCmd(), c.hookListCmd(), c.hookGetCmd(), c.hookUpdateCmd(), c.hookDeleteCmd(), c.hookRotateCmd(),
 		c.hookPauseCmd(), c.hookResumeCmd(), c.hookTestCmd(), c.hookReplayCmd(), c.hookAttemptsCmd(), c.hookStatsCmd(), c.hookConcurrencyCmd())
 	return hooks
@@ -27,26 +27,26 @@ func (c *cmd) hookCreateCmd() *cobra.Command {
 	var pull bool
 	cc := &cobra.Command{
 		Use:   "create [URL]",
-		Short: "Register an endpoint, and print its signing secret once",
-		Long: `Register an endpoint. Its signing secret is printed this once: give it to whoever
-receives. --secret-file goes on with an existing one (whsec_…), which isn't printed.
-With --signature v1a what is printed is the public key that receivers verify with.
+		Short: "Create an endpoint and print its signing secret once",
+		Long: `Create an endpoint and print its signing secret. The secret is shown only once. To
+reuse an existing whsec_… secret, pass --secret-file. With --signature v1a, the public
+key is printed instead.
 
-With --pull there is no URL and no secret: events wait in an inbox, for surehook pull.
+Use --tenant for a customer's endpoint. Without --tenant or --partner, the endpoint
+belongs to the platform and receives every tenant's events.
 
-Without --tenant or --partner it is the platform's own endpoint, and gets the events
-of every tenant: a customer's endpoint needs --tenant.`,
+With --pull, the endpoint has no URL or secret. Read its events with surehook pull.`,
 		Example: "  surehook webhooks create https://hooks.example.com/in --tenant acme --type 'order.*'",
 		Args:    urlUnless(&pull),
 	}
 	h.add(cc)
 	f := cc.Flags()
-	f.BoolVar(&pull, "pull", false, "events wait in an inbox until they are pulled")
-	f.StringVar(&h.in.SessionID, "session", "", "with --pull: they wait in this session's inbox")
-	f.StringVar(&h.in.TenantID, "tenant", "", "a tenant's endpoint: it gets that tenant's events")
-	f.StringVar(&h.in.PartnerID, "partner", "", "a partner's endpoint: it gets the events of the partner's tenants")
-	f.StringVar(&h.in.Signature, "signature", "", "v1 (HMAC) or v1a (ed25519)")
-	f.StringVar(&existing, "secret-file", "", "file with an existing secret; - is standard input")
+	f.BoolVar(&pull, "pull", false, "keep events in an inbox until they are pulled")
+	f.StringVar(&h.in.SessionID, "session", "", "with --pull: use this session's inbox")
+	f.StringVar(&h.in.TenantID, "tenant", "", "tenant that owns the endpoint and whose events it receives")
+	f.StringVar(&h.in.PartnerID, "partner", "", "partner that owns the endpoint and whose tenants' events it receives")
+	f.StringVar(&h.in.Signature, "signature", "", "signature version: v1 (HMAC) or v1a (Ed25519)")
+	f.StringVar(&existing, "secret-file", "", "file with an existing secret; - for standard input")
 	offer(cc, "signature", "v1", "v1a")
 	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
 		var err error
@@ -82,7 +82,7 @@ of every tenant: a customer's endpoint needs --tenant.`,
 			c.hint("Read its events with: surehook pull %s", made.ID)
 			return nil
 		}
-		c.hint("Send a first request with: surehook webhooks test %s", made.ID)
+		c.hint("Send a test event with: surehook webhooks test %s", made.ID)
 		return nil
 	})
 	return cc
@@ -119,7 +119,7 @@ func (c *cmd) hook(w client.Webhook, more ...string) error {
 		"description", printable(w.Description), "types", strings.Join(w.EventTypes, ", "), "subjects", strings.Join(w.Subjects, ", "),
 		"identities", strings.Join(w.IdentityIDs, ", "), "profile", w.Profile, "envelope", w.Envelope, "signature", w.Signature,
 		"ordering", w.Ordering,
-		"limits", limits(w), "failures", failures, "old secret signs until", moment(deref(w.PreviousSecretUntil)), "created", moment(w.CreatedAt),
+		"limits", limits(w), "failures", failures, "old secret expires", moment(deref(w.PreviousSecretUntil)), "created", moment(w.CreatedAt),
 		keyLabel(w.Secret), w.Secret}, more...)...); err != nil {
 		return err
 	}
@@ -143,9 +143,9 @@ func limits(w client.Webhook) string {
 		for _, ms := range l.WaitsMS {
 			all = append(all, millis(ms))
 		}
-		say("waits "+all.String(), true, "")
+		say("retry delays "+all.String(), true, "")
 	}
-	const profiles = "the profile's"
+	const profiles = "default"
 	say(fmt.Sprintf("attempts %d", e.Attempts), l.Attempts > 0 || len(l.WaitsMS) > 0, profiles) // one more than waits of its own
 	say("timeout "+millis(e.TimeoutMS).String(), l.TimeoutMS > 0, profiles)
 	if l.RatePerSecond > 0 {
@@ -169,9 +169,9 @@ func (c *cmd) shownOnce(key string) {
 	switch {
 	case key == "":
 	case keyLabel(key) == "secret":
-		c.hint("The secret is shown this once. Give it to whoever receives: it verifies the signatures, and could make some.")
+		c.hint("The signing secret is shown only once. Store it securely: the receiver needs it to verify signatures.")
 	default:
-		c.hint("Give the public key to whoever receives: it verifies the signatures, can't make any, and is no secret. Keep it: it is shown here alone, and what is stored is sealed.")
+		c.hint("Save the public key: the receiver needs it to verify signatures. It is not secret and cannot sign requests.")
 	}
 }
 
@@ -199,9 +199,9 @@ func (c *cmd) hookListCmd() *cobra.Command {
 			case disabled:
 				f.Enabled = "false"
 			}
-			none := "no endpoints; surehook webhooks create registers one"
+			none := "no endpoints; create one with surehook webhooks create"
 			if f != (client.WebhookFilter{Page: f.Page}) {
-				none = "no endpoints of this kind"
+				none = "no endpoints match the filters"
 			}
 			return list(c, api.Webhooks(ctx, f), listing[client.Webhook]{limit: limit, none: none,
 				head: []string{"ID", "STATE", "SCOPE", "TYPES", "FAILURES", "URL"}, row: func(w client.Webhook) []cell {
@@ -213,13 +213,13 @@ func (c *cmd) hookListCmd() *cobra.Command {
 				}})
 		}),
 	}
-	cc.Flags().StringVar(&f.TenantID, "tenant", "", "of this tenant")
-	cc.Flags().StringVar(&f.PartnerID, "partner", "", "of this partner")
-	cc.Flags().BoolVar(&f.Platform, "platform", false, "of the platform alone")
-	cc.Flags().StringVar(&f.State, "state", "", "healthy, failing, paused or disabled ones")
-	cc.Flags().StringVar(&f.Search, "search", "", "with this in their id, description or URL")
-	cc.Flags().BoolVar(&enabled, "enabled", false, "enabled ones")
-	cc.Flags().BoolVar(&disabled, "disabled", false, "disabled ones")
+	cc.Flags().StringVar(&f.TenantID, "tenant", "", "filter by tenant")
+	cc.Flags().StringVar(&f.PartnerID, "partner", "", "filter by partner")
+	cc.Flags().BoolVar(&f.Platform, "platform", false, "list only platform endpoints")
+	cc.Flags().StringVar(&f.State, "state", "", "filter by state: healthy, failing, paused or disabled")
+	cc.Flags().StringVar(&f.Search, "search", "", "search IDs, descriptions and URLs")
+	cc.Flags().BoolVar(&enabled, "enabled", false, "list only enabled endpoints")
+	cc.Flags().BoolVar(&disabled, "disabled", false, "list only disabled endpoints")
 	offer(cc, "state", "healthy", "failing", "paused", "disabled")
 	cc.MarkFlagsMutuallyExclusive("enabled", "disabled", "state")
 	limitFlag(cc, &limit, 0)
@@ -240,27 +240,27 @@ func (c *cmd) hookUpdateCmd() *cobra.Command {
 	var enable, disable bool
 	cc := &cobra.Command{
 		Use:   "update ID",
-		Short: "Change an endpoint: what isn't given stays",
-		Long: `Change an endpoint: what isn't given stays. A limit of 0 (--waits default) goes back
-to the profile's.
+		Short: "Update an endpoint",
+		Long: `Update an endpoint. Omitted flags keep their current values. To restore a default, set
+the limit to 0 or use --waits default.
 
-A new URL holds the endpoint's events until a test passes; add --enable to switch
-without one. The pylota profile requires the test and skips new events meanwhile.`,
+After a URL change, deliveries are held until a test passes; add --enable to switch
+without a test. The pylota profile requires the test and skips new events meanwhile.`,
 		Example: "  surehook webhooks update whk_… --type order.paid,order.created\n  surehook webhooks update whk_… --enable",
 		Args:    exactly("ID"),
 	}
 	h.add(cc)
 	f := cc.Flags()
-	f.StringVar(&h.in.URL, "new-url", "", "another URL")
-	f.BoolVar(&enable, "enable", false, "enable it, and forget its failures")
-	f.BoolVar(&disable, "disable", false, "disable it")
+	f.StringVar(&h.in.URL, "new-url", "", "new URL for the endpoint")
+	f.BoolVar(&enable, "enable", false, "enable the endpoint and reset its failure count")
+	f.BoolVar(&disable, "disable", false, "disable the endpoint")
 	cc.MarkFlagsMutuallyExclusive("enable", "disable")
 	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
 		var names []string
 		cc.LocalNonPersistentFlags().VisitAll(func(fl *pflag.Flag) { names = append(names, fl.Name) })
 		names = slices.DeleteFunc(names, func(n string) bool { return n == "help" })
 		if !given(f, names) {
-			return usage("nothing to change: give at least one of --%s", strings.Join(names, ", --"))
+			return usage("nothing to change: set at least one of --%s", strings.Join(names, ", --"))
 		}
 		p, err := h.patch(f)
 		if err != nil {
@@ -292,7 +292,7 @@ without one. The pylota profile requires the test and skips new events meanwhile
 
 func (c *cmd) hookPauseCmd() *cobra.Command {
 	return &cobra.Command{
-		Use: "pause ID", Short: "Send nothing but tests to an endpoint: what is for it waits", Args: exactly("ID"),
+		Use: "pause ID", Short: "Pause an endpoint and hold its deliveries", Args: exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			w, err := api.PauseWebhook(ctx, args[0])
 			if err != nil {
@@ -301,7 +301,7 @@ func (c *cmd) hookPauseCmd() *cobra.Command {
 			if err := c.hook(w); err != nil {
 				return err
 			}
-			c.hint("What is for it waits, no longer than events are kept. It goes out after: surehook webhooks resume %s", w.ID)
+			c.hint("Deliveries are held until retention expires. Send them with: surehook webhooks resume %s", w.ID)
 			return nil
 		}),
 	}
@@ -309,7 +309,7 @@ func (c *cmd) hookPauseCmd() *cobra.Command {
 
 func (c *cmd) hookResumeCmd() *cobra.Command {
 	return &cobra.Command{
-		Use: "resume ID", Short: "End a pause: what waits goes out", Args: exactly("ID"),
+		Use: "resume ID", Short: "Resume a paused endpoint and send its pending deliveries", Args: exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			w, err := api.ResumeWebhook(ctx, args[0])
 			if err != nil {
@@ -322,7 +322,7 @@ func (c *cmd) hookResumeCmd() *cobra.Command {
 
 func (c *cmd) hookDeleteCmd() *cobra.Command {
 	return &cobra.Command{
-		Use: "delete ID", Short: "Remove an endpoint; what waits for it is dropped", Args: exactly("ID"),
+		Use: "delete ID", Short: "Delete an endpoint and drop its pending deliveries", Args: exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			if err := api.DeleteWebhook(ctx, args[0]); err != nil {
 				return err
@@ -337,10 +337,10 @@ func (c *cmd) hookRotateCmd() *cobra.Command {
 	var revoke bool
 	cc := &cobra.Command{
 		Use:   "rotate-secret ID",
-		Short: "Give an endpoint a new secret, and print it once",
-		Long: `Give an endpoint a new signing secret, and print it this once. For the time of
---overlap the old one signs as well, so that the receiver can change over.
---end-overlap ends that at once.`,
+		Short: "Rotate an endpoint's signing secret",
+		Long: `Create a new signing secret and print it once. During --overlap, requests are signed
+with both secrets so that the receiver has time to switch. --end-overlap expires the
+old secret immediately.`,
 		Args: exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			if revoke {
@@ -356,15 +356,15 @@ func (c *cmd) hookRotateCmd() *cobra.Command {
 			if c.json {
 				return c.out.value(r)
 			}
-			if err := c.out.fields(keyLabel(r.Secret), r.Secret, "old secret signs until", moment(cmp.Or(deref(r.PreviousSecretUntil), r.PreviousSecretExpiresAt))); err != nil {
+			if err := c.out.fields(keyLabel(r.Secret), r.Secret, "old secret expires", moment(cmp.Or(deref(r.PreviousSecretUntil), r.PreviousSecretExpiresAt))); err != nil {
 				return err
 			}
 			c.shownOnce(r.Secret)
 			return nil
 		}),
 	}
-	cc.Flags().DurationVar(&overlap, "overlap", 24*time.Hour, "how long the old secret signs as well, 0 to 168h")
-	cc.Flags().BoolVar(&revoke, "end-overlap", false, "end the overlap of an earlier rotation")
+	cc.Flags().DurationVar(&overlap, "overlap", 24*time.Hour, "how long to keep signing with the old secret too, 0 to 168h")
+	cc.Flags().BoolVar(&revoke, "end-overlap", false, "expire the old secret now, without rotating")
 	cc.MarkFlagsMutuallyExclusive("overlap", "end-overlap")
 	return cc
 }

@@ -61,23 +61,23 @@ func eventClasses(v string) (EventClasses, error) {
 		}
 		switch {
 		case begins && (!className.MatchString(name) || name == defaultClass):
-			return nil, fmt.Errorf("a class's name must have 1 to 32 lower-case letters, digits and _, begin with a letter, and not be %q", defaultClass)
+			return nil, fmt.Errorf("a class name must have 1 to 32 lowercase letters, digits or _, start with a letter, and not be %q", defaultClass)
 		case begins && slices.Contains(out.Names(), name):
-			return nil, fmt.Errorf("the class %q is there twice: give its types after one =", name)
+			return nil, fmt.Errorf("duplicate class %q: list all its types after one =", name)
 		case begins:
 			out = append(out, EventClass{Name: name})
 		case len(out) == 0:
-			return nil, errors.New("must begin with a class's name and =, such as inbound=message.received,message.quarantined")
+			return nil, errors.New("must start with a class name and =, such as inbound=message.received,message.quarantined")
 		}
 		if !eventtype.ValidPattern(typ) {
-			return nil, errors.New("a class's types must be event types, such as message.received, or all below one, such as message.*")
+			return nil, errors.New("a class must list event types or prefixes, such as message.received or message.*")
 		}
 		c := &out[len(out)-1]
 		c.Types = append(c.Types, typ)
 		types++
 	}
 	if len(out) > maxClasses || types > maxClassed {
-		return nil, fmt.Errorf("must be at most %d classes and %d types in all", maxClasses, maxClassed)
+		return nil, fmt.Errorf("must have at most %d classes and %d types in total", maxClasses, maxClassed)
 	}
 	return out, nil
 }

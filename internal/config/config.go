@@ -171,7 +171,7 @@ func (g *given) Type() string       { return g.kind }
 // Markdown is the table of settings for the documentation.
 func Markdown() string {
 	var b strings.Builder
-	b.WriteString("| flag and file key | environment | default | what it does |\n|---|---|---|---|\n")
+	b.WriteString("| Flag and file key | Environment variable | Default | Description |\n|---|---|---|---|\n")
 	for _, o := range table {
 		name := "`--" + o.Name + "`"
 		if o.EnvOnly {

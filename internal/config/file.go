@@ -20,7 +20,7 @@ const maxFile = 1 << 20
 func readDocument(path string) (root *yaml.Node, err error) {
 	text, err := textfile.Read(path, maxFile)
 	if err != nil {
-		return nil, fmt.Errorf("the configuration file can't be read: %w", err)
+		return nil, fmt.Errorf("cannot read the configuration file: %w", err)
 	}
 	for decoder := yaml.NewDecoder(bytes.NewReader(text)); ; {
 		var doc yaml.Node
@@ -28,12 +28,12 @@ func readDocument(path string) (root *yaml.Node, err error) {
 		case errors.Is(err, io.EOF):
 			return root, nil
 		case err != nil:
-			return nil, fmt.Errorf("%s isn't valid YAML: %s", path, strings.TrimPrefix(err.Error(), "yaml: "))
+			return nil, fmt.Errorf("%s is not valid YAML: %s", path, strings.TrimPrefix(err.Error(), "yaml: "))
 		case len(doc.Content) == 0 || doc.Content[0].Tag == "!!null":
 		case root != nil:
 			return nil, fmt.Errorf("%s line %d: a second YAML document starts here; remove the --- line", path, doc.Line)
 		case doc.Content[0].Kind != yaml.MappingNode:
-			return nil, fmt.Errorf("%s: line %d: must hold settings as \"name: value\"", path, doc.Content[0].Line)
+			return nil, fmt.Errorf("%s: line %d: expected settings in the form \"name: value\"", path, doc.Content[0].Line)
 		default:
 			root = doc.Content[0]
 		}
@@ -53,7 +53,7 @@ func (l *loader) readFile() error {
 		case !known:
 			l.refuse(key.Value, at, "unknown setting "+key.Value+didYouMean(closest(key.Value).Name))
 		case o.EnvOnly:
-			l.refuse(o.Name, at, o.Name+" can't stand in a file; set "+o.Env+" in the environment")
+			l.refuse(o.Name, at, o.Name+" cannot be set in a file; set "+o.Env+" in the environment")
 		case seen[o.Name] != 0:
 			l.refuse(o.Name, at, fmt.Sprintf("%s is already defined at line %d", o.Name, seen[o.Name]))
 		case !flat(value):

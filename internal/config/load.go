@@ -27,7 +27,7 @@ func (p Problems) Error() string {
 	for i, x := range p {
 		lines[i] = x.From + ": " + x.Message
 	}
-	return "the configuration can't be used:\n  " + strings.Join(lines, "\n  ")
+	return "invalid configuration:\n  " + strings.Join(lines, "\n  ")
 }
 
 // Source says where settings come from.
@@ -133,7 +133,7 @@ func (l *loader) checkEmpty(o Option, from string, c *Config) {
 	switch o.Name {
 	case "github-webhook-tenant":
 		if c.GitHubWebhookSecret != "" || c.GitHubWebhookSecretFile != "" {
-			l.refuse(o.Name, from, "is empty; name a tenant, or remove the setting to publish GitHub's events as the platform's")
+			l.refuse(o.Name, from, "is empty; set a tenant, or remove the setting to publish GitHub events without one")
 		}
 	case "database":
 		l.warn("%s is empty, so the store is SQLite", from)
@@ -146,31 +146,31 @@ func (l *loader) checkEmpty(o Option, from string, c *Config) {
 func together(c *Config) Problems {
 	var bad Problems
 	if !c.Deliver && c.Database == "" {
-		bad = append(bad, Problem{Option: "deliver", From: "--deliver", Message: "can be false only with --database: nobody else could deliver from a SQLite file"})
+		bad = append(bad, Problem{Option: "deliver", From: "--deliver", Message: "can be false only with --database, because SQLite supports only one node"})
 	}
 	if !c.API && !c.Deliver {
-		bad = append(bad, Problem{Option: "api", From: "--api and --deliver", Message: "one of them must be true"})
+		bad = append(bad, Problem{Option: "api", From: "--api and --deliver", Message: "at least one must be true"})
 	}
 	if (c.ClientCert == "") != (c.ClientKey == "") {
-		bad = append(bad, Problem{Option: "client-cert", From: "--client-cert and --client-key", Message: "one needs the other"})
+		bad = append(bad, Problem{Option: "client-cert", From: "--client-cert and --client-key", Message: "must be set together"})
 	}
 	if (c.TLSCert == "") != (c.TLSKey == "") {
-		bad = append(bad, Problem{Option: "tls-cert", From: "--tls-cert and --tls-key", Message: "one needs the other"})
+		bad = append(bad, Problem{Option: "tls-cert", From: "--tls-cert and --tls-key", Message: "must be set together"})
 	}
 	if c.MasterKey != "" && c.MasterKeyFile != "" {
-		bad = append(bad, Problem{Option: "master-key", From: "SUREHOOK_MASTER_KEY and master-key-file", Message: "give one of the two"})
+		bad = append(bad, Problem{Option: "master-key", From: "SUREHOOK_MASTER_KEY and master-key-file", Message: "set only one of them"})
 	}
 	if c.GitHubWebhookSecret != "" && c.GitHubWebhookSecretFile != "" {
-		bad = append(bad, Problem{Option: "github-webhook-secret", From: "SUREHOOK_GITHUB_WEBHOOK_SECRET and github-webhook-secret-file", Message: "give one of the two"})
+		bad = append(bad, Problem{Option: "github-webhook-secret", From: "SUREHOOK_GITHUB_WEBHOOK_SECRET and github-webhook-secret-file", Message: "set only one of them"})
 	}
 	if c.OIDCClientSecret != "" && c.OIDCClientSecretFile != "" {
-		bad = append(bad, Problem{Option: "oidc-client-secret", From: "SUREHOOK_OIDC_CLIENT_SECRET and oidc-client-secret-file", Message: "give one of the two"})
+		bad = append(bad, Problem{Option: "oidc-client-secret", From: "SUREHOOK_OIDC_CLIENT_SECRET and oidc-client-secret-file", Message: "set only one of them"})
 	}
 	if c.OIDCIssuer != "" && (c.OIDCClientID == "" || len(c.OIDCRules) == 0 || c.PublicURL == nil) {
-		bad = append(bad, Problem{Option: "oidc-issuer", From: "oidc-issuer", Message: "needs oidc-client-id, oidc-rules (nobody is let in without one) and public-url (the provider leads back there) beside it"})
+		bad = append(bad, Problem{Option: "oidc-issuer", From: "oidc-issuer", Message: "also requires oidc-client-id, oidc-rules and public-url"})
 	}
 	if c.Memory < c.MaxEventBytes {
-		bad = append(bad, Problem{Option: "memory", From: "memory and max-event-bytes", Message: "one event must fit into memory"})
+		bad = append(bad, Problem{Option: "memory", From: "memory and max-event-bytes", Message: "memory must be at least max-event-bytes"})
 	}
 	return bad
 }

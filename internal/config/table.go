@@ -21,111 +21,111 @@ import (
 const Prefix = "SUREHOOK_"
 
 var table = []Option{
-	{Name: "listen", Default: "127.0.0.1:8080", Value: "host:port", Help: "address of the API and metrics",
+	{Name: "listen", Default: "127.0.0.1:8080", Value: "host:port", Help: "listen address for the API and metrics",
 		set: func(c *Config, v string) error { c.Listen = v; return hostPort(v) }},
 	{Name: "tls-cert", Value: "file", Help: "PEM certificate chain for serving the API and console over HTTPS; reloaded when it changes",
 		set: func(c *Config, v string) error { c.TLSCert = v; return nil }},
-	{Name: "tls-key", Value: "file", Help: "PEM key of tls-cert",
+	{Name: "tls-key", Value: "file", Help: "PEM private key for tls-cert",
 		set: func(c *Config, v string) error { c.TLSKey = v; return nil }},
-	{Name: "data", Default: "surehook-data", Value: "dir", Help: "directory of the SQLite file and the master key; a node's own",
+	{Name: "data", Default: "surehook-data", Value: "dir", Help: "directory for the SQLite database and master key; each node needs its own",
 		set: func(c *Config, v string) error { c.Data = v; return nil }},
-	{Name: "database", Value: "url", Secret: true, Help: "PostgreSQL instead of the SQLite file, as postgres://user:…@host:5432/name or host=… dbname=…; any number of nodes may share it. Better in the environment, which other users can't see",
+	{Name: "database", Value: "url", Secret: true, Help: "PostgreSQL connection string, as postgres://user:…@host:5432/name or host=… dbname=…; SQLite is used if not set. Prefer the environment variable, which keeps the password out of the process list",
 		set: func(c *Config, v string) error { c.Database = v; return database(v) }},
-	{Name: "database-schema", Default: "surehook", Value: "name", Help: "PostgreSQL: schema that holds everything",
+	{Name: "database-schema", Default: "surehook", Value: "name", Help: "PostgreSQL: schema for Surehook's tables",
 		set: func(c *Config, v string) error { c.DatabaseSchema = v; return schema(v) }},
-	{Name: "database-conns", Default: "12", Value: "n", Help: "PostgreSQL: connections of this node",
+	{Name: "database-conns", Default: "12", Value: "n", Help: "PostgreSQL: maximum connections for this node",
 		set: func(c *Config, v string) (err error) { c.DatabaseConns, err = number(v, 4, 1000); return err }},
-	{Name: "database-listen", Value: "url", Secret: true, Help: "PostgreSQL: address for notices, straight to the server, where database leads to a pooler in transaction mode",
+	{Name: "database-listen", Value: "url", Secret: true, Help: "PostgreSQL: direct connection for LISTEN/NOTIFY, when database points to a pooler in transaction mode",
 		set: func(c *Config, v string) error { c.DatabaseListen = v; return database(v) }},
 	{Name: "database-wait", Default: "60s", Value: "duration", Help: "PostgreSQL: how long to retry at startup while the database is unreachable, missing or refuses the login, up to 24h; /readyz responds with 503 meanwhile. 0 fails immediately",
 		set: func(c *Config, v string) (err error) { c.DatabaseWait, err = duration(v, 0, 24*time.Hour); return err }},
-	{Name: "database-lease", Default: "90s", Value: "duration", Help: "PostgreSQL: how long the deliveries of a node that died wait for it, unless it starts again with the same data directory; an attempt takes 3/4 of it less 5s at most",
+	{Name: "database-lease", Default: "90s", Value: "duration", Help: "PostgreSQL: time before other nodes take over a crashed node's deliveries; restarting it with the same data directory recovers them sooner. Attempts are limited to 3/4 of this time minus 5s",
 		set: func(c *Config, v string) (err error) {
 			c.DatabaseLease, err = duration(v, 10*time.Second, 10*time.Minute)
 			return err
 		}},
-	{Name: "api", Default: "true", Flag: true, Help: "serve the API; without it only health and metrics",
+	{Name: "api", Default: "true", Flag: true, Help: "serve the API; if false, serve only health checks and metrics",
 		set: func(c *Config, v string) (err error) { c.API, err = parse.Bool(v); return err }},
-	{Name: "deliver", Default: "true", Flag: true, Help: "deliver; without it other nodes on the same database must",
+	{Name: "deliver", Default: "true", Flag: true, Help: "send deliveries from this node; if false, another node must send them",
 		set: func(c *Config, v string) (err error) { c.Deliver, err = parse.Bool(v); return err }},
 
-	{Name: "console", Default: "true", Flag: true, Help: "serve the web console under /console and tenants' portals under /portal, beside the API",
+	{Name: "console", Default: "true", Flag: true, Help: "serve the web console at /console and the tenant portal at /portal",
 		set: func(c *Config, v string) (err error) { c.Console, err = parse.Bool(v); return err }},
-	{Name: "console-listen", Value: "host:port", Help: "address of the console and the portals alone; with the API if not set",
+	{Name: "console-listen", Value: "host:port", Help: "separate listen address for the console and portal; defaults to the API's address",
 		set: func(c *Config, v string) error { c.ConsoleListen = v; return hostPort(v) }},
 	{Name: "public-url", Value: "url", Help: "URL at which browsers reach the server, such as https://hooks.example.com or https://example.com/hooks. Links and cookies use its path, and cookies are Secure if it is https",
 		set: func(c *Config, v string) (err error) { c.PublicURL, err = publicURL(v); return err }},
-	{Name: "oidc-issuer", Value: "url", Help: "OpenID Connect provider that operators may sign in to the console at; it must know public-url/console/oidc/callback; none if not set",
+	{Name: "oidc-issuer", Value: "url", Help: "OpenID Connect issuer for console sign-in; register public-url/console/oidc/callback as the redirect URI",
 		set: func(c *Config, v string) (err error) { c.OIDCIssuer, err = v, issuer(v); return err }},
-	{Name: "oidc-client-id", Value: "id", Help: "what this server is called there",
+	{Name: "oidc-client-id", Value: "id", Help: "OIDC client ID",
 		set: func(c *Config, v string) error { c.OIDCClientID = v; return nil }},
-	{Name: "oidc-client-secret", Secret: true, EnvOnly: true, Help: "its secret there; none: a public client, which PKCE alone protects",
+	{Name: "oidc-client-secret", Secret: true, EnvOnly: true, Help: "OIDC client secret; omit for a public client that uses only PKCE",
 		set: func(c *Config, v string) error { c.OIDCClientSecret = v; return nil }},
-	{Name: "oidc-client-secret-file", Value: "file", Help: "file that holds the secret in place of that",
+	{Name: "oidc-client-secret-file", Value: "file", Help: "file containing the OIDC client secret",
 		set: func(c *Config, v string) error { c.OIDCClientSecretFile = v; return nil }},
-	{Name: "oidc-scopes", Default: "email,profile", Value: "scope,...", Help: "scopes that are asked for beside openid, such as groups",
+	{Name: "oidc-scopes", Default: "email,profile", Value: "scope,...", Help: "OIDC scopes to request in addition to openid, such as groups",
 		set: func(c *Config, v string) error { c.OIDCScopes = items(v); return nil }},
-	{Name: "oidc-rules", Value: "rule,...", Help: "whom to let in, as claim=value=role: groups=ops=admin,email=*@example.com=read; role is read, manage, admin or permissions joined by +, and @tenant:id or @partner:id after it bounds it; the first that fits counts",
+	{Name: "oidc-rules", Value: "rule,...", Help: "rules that map OIDC claims to roles, as claim=value=role: groups=ops=admin,email=*@example.com=read. A role is read, manage, admin or permissions joined by +, optionally restricted by @tenant:id or @partner:id. The first match applies",
 		set: func(c *Config, v string) (err error) { c.OIDCRules, err = oidcRules(v); return err }},
-	{Name: "oidc-session", Default: "12h", Value: "duration", Help: "after which who signed in there must sign in again; an hour without a request ends it sooner",
+	{Name: "oidc-session", Default: "12h", Value: "duration", Help: "maximum lifetime of an OIDC session; sessions also expire after an hour of inactivity",
 		set: func(c *Config, v string) (err error) {
 			c.OIDCSession, err = duration(v, 5*time.Minute, 24*time.Hour)
 			return err
 		}},
 
-	{Name: "trusted-proxies", Value: "network,...", Help: "proxies in front of the console, whose X-Forwarded-For says who signs in: the limit of wrong keys counts each address by itself",
+	{Name: "trusted-proxies", Value: "network,...", Help: "proxies whose X-Forwarded-For header is trusted when limiting failed console sign-ins by client address",
 		set: func(c *Config, v string) (err error) { c.TrustedProxies, err = prefixes(v); return err }},
-	{Name: "portal-name", Default: "Webhooks", Value: "name", Help: "what tenants see their portal called",
+	{Name: "portal-name", Default: "Webhooks", Value: "name", Help: "title of the tenant portal",
 		set: func(c *Config, v string) error { c.PortalName = v; return nil }},
-	{Name: "portal-logo", Value: "file", Help: "PNG, JPEG, WebP or SVG of at most 256 KiB, shown in portals",
+	{Name: "portal-logo", Value: "file", Help: "portal logo: PNG, JPEG, WebP or SVG, up to 256 KiB",
 		set: func(c *Config, v string) error { c.PortalLogo = v; return nil }},
-	{Name: "portal-accent", Value: "colour", Help: "colour of buttons and of the menu in portals, as #1d4ed8; texts on it are black or white, whichever is read better",
+	{Name: "portal-accent", Value: "color", Help: "color of the portal's buttons and menu, such as #1d4ed8; black or white text is chosen for contrast",
 		set: func(c *Config, v string) error { c.PortalAccent = v; return colour(v) }},
-	{Name: "portal-frames", Value: "origin,...", Help: "origins whose pages may show a portal in a frame, such as https://app.example.com; the portal must be reached over TLS then; none if not set",
+	{Name: "portal-frames", Value: "origin,...", Help: "origins allowed to embed the portal in a frame, such as https://app.example.com; requires HTTPS",
 		set: func(c *Config, v string) error { c.PortalFrames = items(v); return origins(c.PortalFrames) }},
 
-	{Name: "allow-networks", Value: "network,...", Help: "development only: private networks or addresses that deliveries may reach, and where URL rules are lifted",
+	{Name: "allow-networks", Value: "network,...", Help: "development only: private networks or addresses that deliveries may reach, including over HTTP and on any port",
 		set: func(c *Config, v string) (err error) { c.AllowNetworks, err = prefixes(v); return err }},
-	{Name: "own-hosts", Value: "host,...", Help: "our own public host names, refused as endpoints",
+	{Name: "own-hosts", Value: "host,...", Help: "this service's public host names, which are rejected in endpoint URLs",
 		set: func(c *Config, v string) error { c.OwnHosts = items(v); return nil }},
-	{Name: "egress-proxy", Value: "url", Secret: true, Help: "HTTP proxy that all deliveries go through by CONNECT; the environment's proxies are ignored",
+	{Name: "egress-proxy", Value: "url", Secret: true, Help: "HTTP CONNECT proxy for all deliveries; HTTP_PROXY and HTTPS_PROXY are ignored",
 		set: func(c *Config, v string) (err error) { c.EgressProxy, err = httpURL(v); return err }},
-	{Name: "ca-file", Value: "file", Help: "PEM file of certificate authorities to trust beside the system's",
+	{Name: "ca-file", Value: "file", Help: "PEM file of additional certificate authorities to trust",
 		set: func(c *Config, v string) error { c.CAFile = v; return nil }},
-	{Name: "client-cert", Value: "file", Help: "PEM certificate shown to receivers that ask for one",
+	{Name: "client-cert", Value: "file", Help: "PEM client certificate for receivers that require mutual TLS",
 		set: func(c *Config, v string) error { c.ClientCert = v; return nil }},
-	{Name: "client-key", Value: "file", Help: "PEM key of client-cert",
+	{Name: "client-key", Value: "file", Help: "PEM private key for client-cert",
 		set: func(c *Config, v string) error { c.ClientKey = v; return nil }},
-	{Name: "user-agent", Value: "text", Help: "User-Agent header of deliveries; the profile's if not set",
+	{Name: "user-agent", Value: "text", Help: "User-Agent header for deliveries; the default depends on the profile",
 		set: func(c *Config, v string) error { c.UserAgent = v; return userAgent(v) }},
 
 	{Name: "default-concurrency", Default: "adaptive", Value: "adaptive|n", Help: "requests in flight to an endpoint that has no cap of its own: adaptive, or a fixed cap from 1 to 256; use the same value on every node",
 		set: func(c *Config, v string) (err error) { c.DefaultConcurrency, err = ParseConcurrency(v); return err }},
-	{Name: "max-in-flight", Default: "4096", Value: "n", Help: "requests in flight over all endpoints; lowered if needed to fit the file descriptor limit",
+	{Name: "max-in-flight", Default: "4096", Value: "n", Help: "maximum concurrent requests across all endpoints; lowered if needed to fit the file descriptor limit",
 		set: func(c *Config, v string) (err error) { c.MaxInFlight, err = number(v, 1, 100_000); return err }},
 	{Name: "memory", Default: "16MiB", Value: "size", Help: "event data queued in memory, while the rest waits in the store; request bodies in flight have a separate budget of four times this size",
 		set: func(c *Config, v string) (err error) { c.Memory, err = size(v, 1<<20, 1<<40); return err }},
-	{Name: "max-event-bytes", Default: "1MiB", Value: "size", Help: "largest data of one event",
+	{Name: "max-event-bytes", Default: "1MiB", Value: "size", Help: "maximum size of an event's data",
 		set: func(c *Config, v string) (err error) { c.MaxEventBytes, err = size(v, 1<<10, 64<<20); return err }},
-	{Name: "max-webhooks", Default: "20", Value: "n", Help: "endpoints that a tenant, a partner or the platform may have; -1: any number",
+	{Name: "max-webhooks", Default: "20", Value: "n", Help: "maximum endpoints for each tenant, each partner and the platform; -1: unlimited",
 		set: func(c *Config, v string) (err error) { c.MaxWebhooks, err = webhooks(v); return err }},
-	{Name: "max-sentinels", Default: "100000", Value: "n", Help: "sentinels that a tenant, a partner or the platform may have, beside those that ended; -1: any number",
+	{Name: "max-sentinels", Default: "100000", Value: "n", Help: "maximum sentinels for each tenant, each partner and the platform, excluding ended sentinels; -1: unlimited",
 		set: func(c *Config, v string) (err error) { c.MaxSentinels, err = webhooks(v); return err }},
-	{Name: "keep-sentinels", Default: "168h", Value: "duration", Help: "how long a sentinel that ended, by itself or with its session, is kept before it is removed; 0: until somebody removes it",
+	{Name: "keep-sentinels", Default: "168h", Value: "duration", Help: "how long to keep expired and orphaned sentinels; 0: until they are deleted",
 		set: func(c *Config, v string) (err error) {
 			if c.KeepSentinels, err = duration(v, 0, 100*365*24*time.Hour); c.KeepSentinels == 0 {
 				c.KeepSentinels = -1
 			}
 			return err
 		}},
-	{Name: "sentinel-queue", Default: "0", Value: "n", Help: "events that may wait for the webhook of one sentinel; past it the oldest become dead letters; 0: any number",
+	{Name: "sentinel-queue", Default: "0", Value: "n", Help: "maximum pending deliveries per webhook sentinel, above which the oldest become dead letters; 0: unlimited",
 		set: func(c *Config, v string) (err error) { c.SentinelQueue, err = number(v, 0, 100_000_000); return err }},
 
-	{Name: "inbox-events", Default: "100000", Value: "n", Help: "events that an inbox of a webhook with target pull, or of a session, may hold; past it the oldest become dead letters; -1: any number",
+	{Name: "inbox-events", Default: "100000", Value: "n", Help: "maximum events in a pull endpoint's or session's inbox, above which the oldest become dead letters; -1: unlimited",
 		set: func(c *Config, v string) (err error) { c.InboxEvents, err = inboxEvents(v); return err }},
-	{Name: "inbox-bytes", Default: "256MiB", Value: "size", Help: "data of events that an inbox may hold, likewise",
+	{Name: "inbox-bytes", Default: "256MiB", Value: "size", Help: "maximum event data in an inbox, above which the oldest events become dead letters",
 		set: func(c *Config, v string) (err error) { c.InboxBytes, err = size(v, 1<<20, 1<<40); return err }},
-	{Name: "session-idle", Default: "1h", Value: "duration", Help: "without a pull, after which a session ends with what wasn't pulled",
+	{Name: "session-idle", Default: "1h", Value: "duration", Help: "time without a pull after which a session ends and its unread events are no longer delivered",
 		set: func(c *Config, v string) (err error) {
 			c.SessionIdle, err = duration(v, 2*time.Minute, 30*24*time.Hour)
 			return err
@@ -142,76 +142,76 @@ var table = []Option{
 	{Name: "key-readers", Default: "1024", Value: "n", Help: "concurrent inbox readers for each tenant, partner or platform key on this node; 0: unlimited",
 		set: func(c *Config, v string) (err error) { c.KeyReaders, err = number(v, 0, 1_000_000); return err }},
 
-	{Name: "api-version", Default: "2026-10-01", Value: "date", Help: "api_version in the envelope pylota; events keep the one that they were accepted under",
+	{Name: "api-version", Default: "2026-10-01", Value: "date", Help: "api_version in the pylota envelope; a change applies only to new events",
 		set: func(c *Config, v string) error { c.APIVersion = v; return accept.APIVersion(v) }},
-	{Name: "text-fields", Value: "field,...", Help: "texts in events' data that are cut when they are long, by name from the top of the data: extracted_text,message.text; the same on every node; none if not set",
+	{Name: "text-fields", Value: "field,...", Help: "paths of event data fields to truncate to text-bytes, such as extracted_text,message.text; use the same value on every node",
 		set: func(c *Config, v string) error { c.TextFields = items(v); return textFields(c.TextFields) }},
-	{Name: "text-bytes", Default: "16KiB", Value: "size", Help: "to how many bytes of UTF-8 they are cut, between two characters; 64KiB at most",
+	{Name: "text-bytes", Default: "16KiB", Value: "size", Help: "maximum UTF-8 size of each field in text-fields, up to 64KiB; truncation never splits a character",
 		set: func(c *Config, v string) (err error) { c.TextBytes, err = size(v, 1<<10, accept.MaxText); return err }},
 
-	{Name: "sync", Default: "full", Value: "mode", Help: "full, or normal: faster, but a power cut can lose the last fraction of a second",
+	{Name: "sync", Default: "full", Value: "mode", Help: "disk sync mode: full, or normal, which is faster but can lose the last fraction of a second in a power failure",
 		set: func(c *Config, v string) (err error) { c.Sync, err = parse.Choice(v, "full", "normal"); return err }},
-	{Name: "retain", Default: "720h", Value: "duration", Help: "how long events are kept, with their attempts and dead letters; PostgreSQL drops whole days; 0: for ever",
+	{Name: "retain", Default: "720h", Value: "duration", Help: "retention of events, attempts and dead letters; PostgreSQL deletes whole days; 0: forever",
 		set: func(c *Config, v string) (err error) { c.Retain, err = retention(v); return err }},
 
-	{Name: "log-level", Default: "info", Value: "level", Help: "debug, info, warn or error",
+	{Name: "log-level", Default: "info", Value: "level", Help: "minimum log level: debug, info, warn or error",
 		set: func(c *Config, v string) (err error) {
 			c.LogLevel, err = parse.Choice(v, "debug", "info", "warn", "error")
 			return err
 		}},
-	{Name: "log-format", Value: "format", Help: "json or text; text on a terminal and json elsewhere if not set",
+	{Name: "log-format", Value: "format", Help: "log format: json or text; defaults to text on a terminal and json otherwise",
 		set: func(c *Config, v string) (err error) { c.LogFormat, err = parse.Choice(v, "json", "text"); return err }},
 
 	{Name: "otlp-endpoint", Value: "url", Help: "OpenTelemetry collector for traces (OTLP/HTTP); a URL with a path is used as given; if not set, the OTEL_EXPORTER_OTLP_* variables apply",
 		set: func(c *Config, v string) error { c.OTLPEndpoint = v; _, err := httpURL(v); return err }},
-	{Name: "carry-traceparent", Default: "false", Flag: true, Help: "send the publisher's traceparent on to receivers",
+	{Name: "carry-traceparent", Default: "false", Flag: true, Help: "forward the publisher's traceparent header to receivers",
 		set: func(c *Config, v string) (err error) { c.CarryTraceparent, err = parse.Bool(v); return err }},
 
-	{Name: "notify-command", Value: "command", Help: "program run when an endpoint was disabled, with a JSON notice on its standard input; quotes group arguments, and no shell is used",
+	{Name: "notify-command", Value: "command", Help: "program to run when an endpoint is disabled, with a JSON notification on standard input; quotes group arguments, and no shell is used",
 		set: func(c *Config, v string) error { c.NotifyCommand = v; _, err := parse.Command(v); return err }},
-	{Name: "notify-url", Value: "url", Secret: true, Help: "URL that the same notice is posted to, by a plain HTTP client",
+	{Name: "notify-url", Value: "url", Secret: true, Help: "URL to POST a JSON notification to when an endpoint is disabled; the SSRF guard does not apply",
 		set: func(c *Config, v string) error { c.NotifyURL = v; _, err := httpURL(v); return err }},
 
-	{Name: "github-webhook-path", Default: "/providers/webhook/github", Value: "path", Help: "where GitHub's webhooks are taken, once there is a secret",
+	{Name: "github-webhook-path", Default: "/providers/webhook/github", Value: "path", Help: "path that receives GitHub webhooks when a GitHub webhook secret is set",
 		set: func(c *Config, v string) error { c.GitHubWebhookPath = v; return hookPath(v) }},
-	{Name: "github-webhook-secret", Secret: true, EnvOnly: true, Help: "secret of GitHub's webhooks; while it is changed the new one and the old one, one a line; none: they aren't taken",
+	{Name: "github-webhook-secret", Secret: true, EnvOnly: true, Help: "secret that enables and verifies GitHub webhooks; during rotation, put the new and old secrets on separate lines",
 		set: func(c *Config, v string) error { c.GitHubWebhookSecret = v; return nil }},
-	{Name: "github-webhook-secret-file", Value: "file", Help: "file that holds the secret in place of that",
+	{Name: "github-webhook-secret-file", Value: "file", Help: "file containing the GitHub webhook secret",
 		set: func(c *Config, v string) error { c.GitHubWebhookSecretFile = v; return nil }},
-	{Name: "github-webhook-tenant", Value: "tenant", Help: "whose the events of GitHub's webhooks are; the platform's if not set",
+	{Name: "github-webhook-tenant", Value: "tenant", Help: "tenant for events from GitHub webhooks; defaults to the platform",
 		set: func(c *Config, v string) error { c.GitHubWebhookTenant = v; return tenantName(v) }},
-	{Name: "gh-command", Default: "gh", Value: "program", Help: "GitHub CLI that the sentinel provider local-gh looks through, with the account that it is logged in with; off: none",
+	{Name: "gh-command", Default: "gh", Value: "program", Help: "GitHub CLI executable for the local-gh sentinel provider, which uses its logged-in account; off disables the provider",
 		set: func(c *Config, v string) error {
 			if c.GHCommand = v; strings.EqualFold(v, "off") {
 				c.GHCommand = "off"
 			}
 			return nil
 		}},
-	{Name: "gh-every", Default: "1m", Value: "duration", Help: "how often local-gh looks at a pull request",
+	{Name: "gh-every", Default: "1m", Value: "duration", Help: "interval at which local-gh polls a pull request",
 		set: func(c *Config, v string) (err error) {
 			c.GHEvery, err = duration(v, 10*time.Second, 24*time.Hour)
 			return err
 		}},
 
-	{Name: "metrics-auth", Default: "open", Value: "who", Help: "open: anybody may read /metrics, which names no tenant, endpoint or host; key: an API key that may read",
+	{Name: "metrics-auth", Default: "open", Value: "mode", Help: "access to /metrics: open (no authentication) or key (an API key with the read permission); metrics name no tenant, endpoint or host",
 		set: func(c *Config, v string) (err error) { c.MetricsAuth, err = parse.Choice(v, "open", "key"); return err }},
 
-	{Name: "event-class", Value: "name=type,...", Help: "classes that metrics sum event types by, such as inbound=message.received,message.quarantined,money=invoice.*; all others are the class other",
+	{Name: "event-class", Value: "name=type,...", Help: "groups of event types for metric labels, such as inbound=message.received,message.quarantined,money=invoice.*; unlisted types get the class \"other\"",
 		set: func(c *Config, v string) (err error) { c.EventClasses, err = eventClasses(v); return err }},
 
-	{Name: "shutdown-grace", Default: "10s", Value: "duration", Help: "how long attempts in flight may take to end after SIGTERM; a process ends within this and 5 s",
+	{Name: "shutdown-grace", Default: "10s", Value: "duration", Help: "time for attempts in flight to finish after SIGTERM; the process exits at most 5s later",
 		set: func(c *Config, v string) (err error) {
 			c.ShutdownGrace, err = duration(v, 0, 10*time.Minute)
 			return err
 		}},
 
-	{Name: "master-key", Secret: true, EnvOnly: true, Help: "key that seals signing secrets: 32 bytes in base64 or hex, older ones after it, one a line",
+	{Name: "master-key", Secret: true, EnvOnly: true, Help: "key that encrypts signing secrets: 32 bytes in base64 or hex, with any older keys on the following lines",
 		set: func(c *Config, v string) error { c.MasterKey = v; return nil }},
-	{Name: "master-key-file", Value: "file", Help: "file that holds the master key; master.key in the data directory, made at first start, if not set",
+	{Name: "master-key-file", Value: "file", Help: "file containing the master key; defaults to master.key in the data directory, created at first start",
 		set: func(c *Config, v string) error { c.MasterKeyFile = v; return nil }},
-	{Name: "master-key-lost", Default: "false", Flag: true, Help: "start with a new master key although the store's secrets were sealed under one that is lost: each webhook fails with secret_unavailable until its secret is rotated",
+	{Name: "master-key-lost", Default: "false", Flag: true, Help: "start with a new master key after losing the old one; each endpoint fails with secret_unavailable until its signing secret is rotated",
 		set: func(c *Config, v string) (err error) { c.KeyLost, err = parse.Bool(v); return err }},
-	{Name: "admin-key", Secret: true, EnvOnly: true, Help: "first admin key, taken at first start and ignored later; one is made and printed once if not set",
+	{Name: "admin-key", Secret: true, EnvOnly: true, Help: "initial admin API key, used only at first start; generated and printed once if not set",
 		set: func(c *Config, v string) error { c.AdminKey = v; return adminKey(v) }},
 }
 
@@ -232,7 +232,7 @@ func hostPort(v string) error {
 		return errors.New("must be host:port, e.g. 127.0.0.1:8080")
 	}
 	if n, err := strconv.Atoi(port); err != nil || n < 0 || n > 65535 {
-		return errors.New("its port must be a number from 0 to 65535")
+		return errors.New("the port must be a number from 0 to 65535")
 	}
 	return nil
 }
@@ -240,7 +240,7 @@ func hostPort(v string) error {
 func database(v string) error {
 	_, err := pgdsn.Parse(v)
 	if errors.Is(err, pgdsn.ErrForm) {
-		return fmt.Errorf("%w; for SQLite leave it out, and set data to a directory", err)
+		return fmt.Errorf("%w; for SQLite, omit this setting and set data to a directory", err)
 	}
 	return err
 }
@@ -272,7 +272,7 @@ func tenantName(v string) error {
 func schema(v string) error {
 	for i, r := range v {
 		if r != '_' && (r < 'a' || r > 'z') && (i == 0 || r < '0' || r > '9') {
-			return errors.New("must be lower-case letters, digits and _")
+			return errors.New("must be lowercase letters, digits and _")
 		}
 	}
 	if v == "" || len(v) > 63 {
@@ -312,9 +312,9 @@ func issuer(v string) error {
 	case err != nil:
 		return err
 	case u.RawQuery != "" || u.Fragment != "" || u.User != nil:
-		return errors.New("must be the issuer as the provider writes it, such as https://login.example.com")
+		return errors.New("must be the provider's exact issuer URL, such as https://login.example.com")
 	case u.Scheme != "https" && u.Hostname() != "localhost" && u.Hostname() != "127.0.0.1":
-		return errors.New("must be https, unless it is on this machine")
+		return errors.New("must use https, except on localhost")
 	}
 	return nil
 }
@@ -333,7 +333,7 @@ func oidcRules(v string) ([]console.Rule, error) {
 
 func colour(v string) error {
 	if _, err := strconv.ParseUint(strings.TrimPrefix(v, "#"), 16, 32); err != nil || len(v) != 7 || v[0] != '#' {
-		return errors.New("must be a colour such as #1d4ed8")
+		return errors.New("must be a color such as #1d4ed8")
 	}
 	return nil
 }
@@ -416,7 +416,7 @@ func duration(v string, low, high time.Duration) (time.Duration, error) {
 func retention(v string) (time.Duration, error) {
 	d, err := duration(v, 0, 100*365*24*time.Hour)
 	if _, outside := errors.AsType[rangeError](err); outside || d != 0 && d < 48*time.Hour {
-		return 0, errors.New("must be 48h at least (retries go on for 28 hours) and 36500d at most, such as 30d, or 0 to keep events forever")
+		return 0, errors.New("must be from 48h (retries take up to 28 hours) to 36500d, such as 30d, or 0 to keep events forever")
 	}
 	return d, err
 }
@@ -432,7 +432,7 @@ func adminKey(v string) error {
 	}
 	for _, r := range v {
 		if r <= ' ' || r > '~' {
-			return errors.New("must have printable ASCII characters alone, without spaces")
+			return errors.New("must contain only printable ASCII characters, without spaces")
 		}
 	}
 	return nil

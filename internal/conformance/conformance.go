@@ -127,7 +127,7 @@ func newKit(o Options) (*kit, error) {
 		return nil, fmt.Errorf("unknown profile; it must be one of %s", strings.Join(Profiles(), ", "))
 	}
 	if len(o.Secrets) == 0 || len(o.Secrets) > 2 {
-		return nil, errors.New("give the receiver's secret, and the one before during a rotation")
+		return nil, errors.New("provide the receiver's secret and, optionally, the previous secret")
 	}
 	k := &kit{o: o, u: u, client: o.Client, now: o.Now, scheme: standard()}
 	if o.Profile == "purple-wolf" {
@@ -151,7 +151,7 @@ func newKit(o Options) (*kit, error) {
 	}
 	if o.Retired != "" {
 		if slices.Contains(o.Secrets, o.Retired) {
-			return nil, errors.New("the retired secret is one of the valid ones")
+			return nil, errors.New("the retired secret must differ from the valid secrets")
 		}
 		if k.retired, err = k.scheme.signer(o.Retired); err != nil {
 			return nil, fmt.Errorf("the retired secret: %w", err)
@@ -164,7 +164,7 @@ func newKit(o Options) (*kit, error) {
 func (k *kit) reach(ctx context.Context) error {
 	m := message{method: http.MethodPost, body: []byte("{}"), header: [][2]string{{"Content-Type", "application/json"}}}
 	if a := k.send(ctx, m); a.status == 0 {
-		return errors.New("the receiver can't be reached: " + reason(a.err))
+		return errors.New("the receiver cannot be reached: " + reason(a.err))
 	}
 	return nil
 }
@@ -201,7 +201,7 @@ func (k *kit) run(ctx context.Context, c testCase) (Result, error) {
 		return r, err
 	}
 	if k.o.Effects != nil && did != c.effects && c.effects != anyNumber {
-		wrong = append(wrong, fmt.Sprintf("%d effects, not %d", did, c.effects))
+		wrong = append(wrong, fmt.Sprintf("effect count %d, expected %d", did, c.effects))
 	}
 	r.Pass = len(wrong) == 0
 	if !r.Pass {
@@ -230,11 +230,11 @@ func (k *kit) risk(c testCase, answers []answer) string {
 		switch w := c.stepWant(i); {
 		case right(w, a) || w == accept || w == again || w == once:
 		case a.status == http.StatusGone:
-			return "410 tells the sender to stop for good"
+			return "410 tells the sender to disable the endpoint"
 		case a.status == 0 || a.status >= 500 || a.status == 408 || a.status == 429:
-			return "anybody can make it fail, and a sender would try such a request again and again"
+			return "anyone can trigger a receiver error, and senders keep retrying such requests"
 		case a.status >= 300 && a.status < 400:
-			return "senders don't follow redirects; give them the final URL"
+			return "senders do not follow redirects; use the final URL"
 		}
 	}
 	return c.risk

@@ -72,7 +72,7 @@ func standard() scheme {
 			return asymmetric(secret)
 		}
 		if strings.HasPrefix(secret, "whpk_") {
-			return nil, errors.New("a public key can't sign; give the private one, whsk_…")
+			return nil, errors.New("a public key cannot sign; use the private key (whsk_…)")
 		}
 		key, err := s.key(secret)
 		return s.mac(key), err
@@ -108,7 +108,7 @@ func purpleWolf() scheme {
 		}}
 	s.key = func(secret string) ([]byte, error) {
 		if secret == "" {
-			return nil, errors.New("it is empty")
+			return nil, errors.New("must not be empty")
 		}
 		return []byte(secret), nil
 	}
@@ -143,11 +143,11 @@ func sum(key []byte, head string, body []byte) []byte {
 func (k *kit) lacks(needs string) string {
 	switch {
 	case needs == "rotation" && len(k.signers) < 2:
-		return "it needs two secrets: the current one, and the one before"
+		return "requires two secrets: current and previous"
 	case needs == "retired" && k.retired == nil:
-		return "it needs a secret that is no longer valid"
+		return "requires --retired-secret-file"
 	case needs == "hmac" && strings.HasPrefix(k.o.Secrets[0], "whsk_"):
-		return "it is about symmetric secrets"
+		return "applies only to symmetric secrets"
 	}
 	return ""
 }
@@ -230,7 +230,7 @@ func (a answer) String() string {
 	case a.closed:
 		return "connection closed"
 	}
-	return "no answer: " + reason(a.err)
+	return "no response: " + reason(a.err)
 }
 
 // reason words an error without the URL, which may hold a token.
@@ -312,7 +312,7 @@ type endless struct {
 
 var filler = bytes.Repeat([]byte("x"), 4<<10)
 
-var errEnd = errors.New("it read 64 MiB of a body without a limit")
+var errEnd = errors.New("the receiver read 64 MiB without enforcing a size limit")
 
 // Read implements io.Reader.
 func (e *endless) Read(p []byte) (int, error) {

@@ -40,32 +40,32 @@ func rewritten(body []byte, add func(code, text, advice string, other []byte)) {
 	for _, s := range styles {
 		other := s.write(v)
 		for _, end := range []string{"", "\n"} {
-			text := "the body was re-serialised: what was signed is the same JSON as " + s.name + " writes it"
+			text := "the body was re-serialized: the signature matches the same JSON as " + s.name + " writes it"
 			if end != "" {
-				text += ", and a line break"
+				text += ", plus a trailing newline"
 			}
-			add("body_reserialised", text, "verify the raw bytes, before anything parses them", append(other[:len(other):len(other)], end...))
+			add("body_reserialised", text, "verify the raw bytes before parsing them", append(other[:len(other):len(other)], end...))
 		}
 	}
 }
 
 // decodedBodies undo what frameworks and gateways do to bodies.
 func decodedBodies(body []byte, add func(code, text, advice string, other []byte)) {
-	const rawBytes = "verify the raw bytes, before anything decodes them"
+	const rawBytes = "verify the raw bytes before decoding them"
 	var inner string
 	if json.Unmarshal(body, &inner) == nil {
-		add("body_quoted", "the body is a JSON text that holds what was signed", rawBytes, []byte(inner))
+		add("body_quoted", "the signed body was wrapped in a JSON string", rawBytes, []byte(inner))
 	}
 	if b, err := base64.StdEncoding.DecodeString(string(bytes.TrimSpace(body))); err == nil {
-		add("body_base64", "the body is in base64, as gateways hand over what they take for binary", "decode it first (isBase64Encoded)", b)
+		add("body_base64", "the body was base64-encoded, possibly by an API gateway", "decode it first (isBase64Encoded)", b)
 	}
 	if z, err := gzip.NewReader(bytes.NewReader(body)); err == nil {
 		if b, err := io.ReadAll(io.LimitReader(z, maxTried)); err == nil {
-			add("body_compressed", "the body is compressed, and was signed before that", "decompress it first", b)
+			add("body_compressed", "the body was compressed after signing", "decompress it first", b)
 		}
 	}
 	if b, err := io.ReadAll(httputil.NewChunkedReader(bufio.NewReader(bytes.NewReader(body)))); err == nil {
-		add("body_chunks", "the body is still in chunks", "save the decoded body", b)
+		add("body_chunks", "the body still has chunked encoding", "save the decoded body", b)
 	}
 	if b, ok := latin1(body); ok {
 		add("body_decoded", "the body's UTF-8 was read as Latin-1 and written as UTF-8 again", rawBytes, b)

@@ -54,7 +54,7 @@ const anyAge = time.Duration(math.MaxInt64)
 func Judge(in Input) (Verdict, error) {
 	s, ok := schemes[in.Scheme]
 	if !ok {
-		return Verdict{}, fmt.Errorf("unknown scheme; it must be %s", strings.Join(Schemes(), ", "))
+		return Verdict{}, fmt.Errorf("unknown scheme; use one of %s", strings.Join(Schemes(), ", "))
 	}
 	if len(in.Secrets) == 0 {
 		return Verdict{}, signing.ErrNoKey
@@ -84,11 +84,11 @@ func skew(in Input, s scheme) Cause {
 	sent := time.Unix(seconds(s.stamp(in.Header)), 0)
 	off := in.Now.Sub(sent).Truncate(time.Second)
 	if off > 0 {
-		return Cause{"clock_skew", fmt.Sprintf("the timestamp is %s old, and %s are allowed; the signature itself is right", off, in.Tolerance),
-			"a request that has just come means that a clock is wrong: synchronise both; one that was captured earlier is too old by now"}
+		return Cause{"clock_skew", fmt.Sprintf("the signature matches, but the timestamp is %s old (tolerance %s)", off, in.Tolerance),
+			"this is normal for a saved request; for a live one, synchronize the sender's and receiver's clocks"}
 	}
-	return Cause{"clock_skew", fmt.Sprintf("the timestamp is %s ahead of this clock, and %s are allowed; the signature itself is right", -off, in.Tolerance),
-		"a clock is wrong, this one or the sender's: synchronise both"}
+	return Cause{"clock_skew", fmt.Sprintf("the signature matches, but the timestamp is %s ahead of this clock (tolerance %s)", -off, in.Tolerance),
+		"synchronize the sender's and receiver's clocks"}
 }
 
 func seconds(ts string) int64 {
@@ -116,7 +116,7 @@ type tester func(sigs *signatures, id, ts string, body []byte) *signatures
 func explain(in Input, s scheme, reason error) []Cause {
 	plain := plainly(in, s, reason)
 	if len(in.Body) > maxTried {
-		return append(plain, Cause{"not_tried", fmt.Sprintf("the body is over %d bytes: mistakes with it weren't tried", maxTried), ""})
+		return append(plain, Cause{"not_tried", fmt.Sprintf("the body exceeds %d bytes, so it was not checked for common mistakes", maxTried), ""})
 	}
 	if found := search(in, s); len(found) > 0 {
 		return merge(plain, found)
@@ -137,10 +137,10 @@ const (
 // unknown is the last word, when nothing that was tried helps.
 func unknown(in Input) Cause {
 	if len(in.Body) == 0 {
-		return Cause{"body_empty", "the body is empty, and no signature is of an empty body", "something read the body before it was captured: take the raw bytes first"}
+		return Cause{"body_empty", "the body is empty, and no signature matches an empty body", "capture the raw body before any middleware reads it"}
 	}
-	return Cause{"wrong_secret", "nothing that was tried makes it match: most likely the secret is another endpoint's, or one from before a rotation",
-		"compare the secret with the endpoint's (surehook webhooks rotate-secret gives a new one); if it is right, the body was changed in a way that isn't known here"}
+	return Cause{"wrong_secret", "the secret probably belongs to another endpoint or has been rotated",
+		"check the endpoint's signing secret, or create a new one with surehook webhooks rotate-secret; if the secret is correct, the body was modified"}
 }
 
 // search tries one change, then two.
@@ -261,7 +261,7 @@ func tryTimes(in Input, base attempt, sigs *signatures, keys []attempt) []Cause 
 			at.ts = strconv.FormatInt(ts, 10)
 			for _, k := range keys {
 				if k.what == nil && k.test(sigs, at.id, at.ts, at.body) != nil {
-					return []Cause{{"wrong_timestamp", fmt.Sprintf("the signature is of timestamp %d, and the header says %d", ts, stated),
+					return []Cause{{"wrong_timestamp", fmt.Sprintf("the signature matches timestamp %d, but the header has %d", ts, stated),
 						"each attempt has its own timestamp and signature: take both from the same request"}}
 				}
 			}
@@ -278,19 +278,19 @@ func plainly(in Input, s scheme, reason error) []Cause {
 		values := in.Header.Values(name)
 		switch {
 		case len(values) == 0 || values[0] == "":
-			c := Cause{"missing_header", "the header " + name + " is missing", "a proxy may have dropped it, or the request is another sender's"}
+			c := Cause{"missing_header", "the header " + name + " is missing", "check whether a proxy removed it, and that --scheme matches the sender"}
 			if other := lookalike(in.Header, name); other != "" {
-				c.Text += "; there is one named " + other
-				c.Advice = "the receiver, or what stands before it, renamed the header: read it under the name that was sent"
+				c.Text += "; found a similar header: " + other
+				c.Advice = "check whether a proxy or framework renamed the header"
 			}
 			causes = append(causes, c)
 		case len(values) > 1:
-			causes = append(causes, Cause{"repeated_header", "the header " + name + " is there " + strconv.Itoa(len(values)) + " times; the first one counts here", "which one a receiver takes is chance: refuse such requests"})
+			causes = append(causes, Cause{"repeated_header", "the header " + name + " appears " + strconv.Itoa(len(values)) + " times; the first value was used", "reject such requests, because frameworks differ in which value they use"})
 		}
 	}
 	switch {
 	case errors.Is(reason, signing.ErrMalformedID):
-		causes = append(causes, Cause{"id_with_dot", "the id holds a dot, which separates the signed parts", "such an id can't be signed unambiguously; no sender makes one"})
+		causes = append(causes, Cause{"id_with_dot", "the ID contains a dot, which is the separator in the signed content", "use an ID without dots"})
 	case errors.Is(reason, signing.ErrMalformedTimestamp):
 		causes = append(causes, badTimestamp(s.stamp(in.Header)))
 	case errors.Is(reason, signing.ErrNoKnownVersion):
@@ -298,13 +298,13 @@ func plainly(in Input, s scheme, reason error) []Cause {
 	}
 	var bad *signing.KeyError
 	if errors.As(reason, &bad) {
-		causes = append(causes, Cause{"secret_invalid", "the secret can't be used as it is: " + bad.Reason.Error() + ": " + bad.Detail, "copy it again, whole"})
+		causes = append(causes, Cause{"secret_invalid", "invalid signing secret: " + bad.Reason.Error() + ": " + bad.Detail, "copy the complete secret again"})
 	}
 	return causes
 }
 
 func badTimestamp(ts string) Cause {
-	c := Cause{"bad_timestamp", "the timestamp isn't a number of Unix seconds", "it must be sent and signed as decimal digits"}
+	c := Cause{"bad_timestamp", "the timestamp is not a number of Unix seconds", "it must be sent and signed as decimal digits"}
 	if _, err := time.Parse(time.RFC3339, ts); err == nil {
 		c.Text += ": it is a date"
 	}
@@ -347,15 +347,15 @@ func timeAxis(ts string) []attempt {
 	axis := []attempt{{order: orderTime}}
 	add := func(code, text, other string) {
 		if other != ts {
-			axis = append(axis, attempt{order: orderTime, ts: other, what: &Cause{code, text, "give the header's value as it came"}})
+			axis = append(axis, attempt{order: orderTime, ts: other, what: &Cause{code, text, "use the header value exactly as received"}})
 		}
 	}
-	add("timestamp_space", "white space is around the timestamp", strings.TrimSpace(ts))
+	add("timestamp_space", "the timestamp has surrounding whitespace", strings.TrimSpace(ts))
 	if n, err := strconv.ParseInt(ts, 10, 64); err == nil {
 		if n > 1e11 {
-			add("timestamp_milliseconds", "the timestamp is in milliseconds, and seconds were signed", strconv.FormatInt(n/1000, 10))
+			add("timestamp_milliseconds", "the timestamp is in milliseconds, but was signed in seconds", strconv.FormatInt(n/1000, 10))
 		} else {
-			add("timestamp_seconds", "the timestamp is in seconds, and milliseconds were signed", strconv.FormatInt(n*1000, 10))
+			add("timestamp_seconds", "the timestamp is in seconds, but was signed in milliseconds", strconv.FormatInt(n*1000, 10))
 		}
 		add("timestamp_zeros", "the timestamp has leading zeros or a sign", strconv.FormatInt(n, 10))
 	}
@@ -373,18 +373,18 @@ func idAxis(in Input, s scheme, id string) []attempt {
 	}
 	add := func(text, other string) {
 		if other != "" && other != id {
-			axis = append(axis, attempt{order: orderID, id: other, what: &Cause{"wrong_id", text, "the id that is signed is the value of " + s.id + ", as it came"}})
+			axis = append(axis, attempt{order: orderID, id: other, what: &Cause{"wrong_id", text, "use the value of " + s.id + " exactly as received"}})
 		}
 	}
-	add("white space is around the id", strings.TrimSpace(id))
+	add("the ID has surrounding whitespace", strings.TrimSpace(id))
 	add("the id's case was changed", strings.ToLower(id))
 	add("the id is quoted", strings.Trim(id, `"'`))
 	for _, name := range []string{"id", "event_id", "eventId", "delivery_id"} {
-		add("the signature is of another id, the one in the body as "+name, text(in.Body, name))
+		add("the signature matches a different ID, from the body field "+name, text(in.Body, name))
 	}
 	for name, values := range in.Header {
 		if low := strings.ToLower(name); len(values) > 0 && strings.HasSuffix(low, "id") && !strings.EqualFold(name, s.id) {
-			add("the signature is of another id, the one in the header "+name, values[0])
+			add("the signature matches a different ID, from the header "+name, values[0])
 		}
 	}
 	if upper := strings.ToUpper(id); strings.Contains(id, "_") {
@@ -400,13 +400,13 @@ var crlf, lf = []byte("\r\n"), []byte("\n")
 func lineEnds(body []byte, add func(code, text, advice string, other []byte)) {
 	const editors = "save the body byte for byte: editors and shells add a line break at the end (printf %s, curl --data-binary @file)"
 	trimmed := bytes.TrimRight(body, "\r\n")
-	add("trailing_newline", "the body has a line break at its end that wasn't signed", editors, bytes.TrimSuffix(bytes.TrimSuffix(body, lf), []byte("\r")))
-	add("trailing_newline", "the body has line breaks at its end that weren't signed", editors, trimmed)
-	add("newline_missing", "the line break at the body's end is missing", "something trimmed the body: take the raw bytes", append(bytes.Clone(trimmed), '\n'))
-	add("newline_missing", "the line break at the body's end is missing, a CR LF", "something trimmed the body: take the raw bytes", append(bytes.Clone(trimmed), crlf...))
-	add("body_space", "white space around the body wasn't signed", "take the raw bytes", bytes.TrimSpace(body))
-	add("line_ends", "the body's line ends were changed from LF to CR LF", "copy it as binary", bytes.ReplaceAll(body, crlf, lf))
-	add("line_ends", "the body's line ends were changed from CR LF to LF", "copy it as binary", bytes.ReplaceAll(bytes.ReplaceAll(body, crlf, lf), lf, crlf))
+	add("trailing_newline", "a trailing newline was added to the body after signing", editors, bytes.TrimSuffix(bytes.TrimSuffix(body, lf), []byte("\r")))
+	add("trailing_newline", "trailing newlines were added to the body after signing", editors, trimmed)
+	add("newline_missing", "the body's trailing newline was removed", "use the raw body exactly as received", append(bytes.Clone(trimmed), '\n'))
+	add("newline_missing", "the body's trailing CRLF was removed", "use the raw body exactly as received", append(bytes.Clone(trimmed), crlf...))
+	add("body_space", "whitespace was added around the body after signing", "use the raw body exactly as received", bytes.TrimSpace(body))
+	add("line_ends", "the body's line endings were changed from LF to CRLF", "copy it as binary", bytes.ReplaceAll(body, crlf, lf))
+	add("line_ends", "the body's line endings were changed from CRLF to LF", "copy it as binary", bytes.ReplaceAll(bytes.ReplaceAll(body, crlf, lf), lf, crlf))
 	bom := []byte("\ufeff")
-	add("byte_order_mark", "a byte order mark was put before the body", "save it without one", bytes.TrimPrefix(body, bom))
+	add("byte_order_mark", "a byte order mark was added to the body", "save it without one", bytes.TrimPrefix(body, bom))
 }

@@ -49,7 +49,7 @@ func keyAxis(in Input, s scheme) []attempt {
 
 const (
 	prefix = "whsec_"
-	whole  = "copy the secret as it was shown: whsec_ and what follows, nothing else"
+	whole  = "copy the secret exactly as it was shown, including whsec_"
 )
 
 // secretSlips are those with a whsec_ secret.
@@ -62,17 +62,17 @@ func secretSlips(secret string, add func([]byte, *Cause)) {
 	mended := decoded(bare)
 	switch {
 	case clean != secret:
-		add(mended, &Cause{"secret_space", "white space or quotes are around the secret", "take them away; a file's last line break counts too"})
+		add(mended, &Cause{"secret_space", "the secret has surrounding whitespace or quotes", "remove them, including any trailing newline"})
 	case bare == clean:
-		add(mended, &Cause{"secret_prefix_missing", "the secret lacks its beginning whsec_", whole})
+		add(mended, &Cause{"secret_prefix_missing", "the secret is missing its whsec_ prefix", whole})
 	case strings.HasPrefix(clean, prefix+prefix):
 		add(mended, &Cause{"secret_prefix_twice", "the secret begins with whsec_ twice", whole})
 	default:
-		add(mended, &Cause{"secret_encoding", "the secret isn't standard padded base64; read leniently it fits", whole})
+		add(mended, &Cause{"secret_encoding", "the secret matches, but is not in standard padded base64", whole})
 	}
-	add(decoded(string(mended)), &Cause{"secret_decoded_twice", "what was signed with is the secret decoded twice", "decode the part after whsec_ once, and use those bytes"})
-	add([]byte(bare), &Cause{"secret_not_decoded", "what was signed with is the secret's text after whsec_, not what it encodes", "decode the part after whsec_ from base64 on both sides"})
-	add([]byte(clean), &Cause{"secret_whole_text", "what was signed with is the secret's whole text, whsec_ included, as Stripe does", "use the scheme of that sender (--scheme stripe), or decode on both sides"})
+	add(decoded(string(mended)), &Cause{"secret_decoded_twice", "the sender decoded the secret twice", "decode the part after whsec_ once, and use those bytes"})
+	add([]byte(bare), &Cause{"secret_not_decoded", "the sender signed with the text after whsec_ without decoding it", "decode the part after whsec_ from base64 on both sides"})
+	add([]byte(clean), &Cause{"secret_whole_text", "the sender signed with the secret's full text, including whsec_, as Stripe does", "use the scheme of that sender (--scheme stripe), or decode on both sides"})
 	if raw, err := hex.DecodeString(bare); err == nil {
 		add(raw, &Cause{"secret_hex", "the secret is in hex", whole})
 	}
@@ -82,24 +82,24 @@ func secretSlips(secret string, add func([]byte, *Cause)) {
 }
 
 func encodedAgain() *Cause {
-	return &Cause{"secret_encoded_again", "what was signed with is the secret in base64 once more", whole}
+	return &Cause{"secret_encoded_again", "the sender base64-encoded the secret a second time", whole}
 }
 
 func lineBreak() *Cause {
-	return &Cause{"secret_newline", "what was signed with is the secret and a line break", "the sender's secret has a line break at its end: give it without (printf %s, not echo)"}
+	return &Cause{"secret_newline", "the sender's secret has a trailing newline", "remove the newline from the sender's secret (use printf %s instead of echo)"}
 }
 
 // textSlips are those where the secret's text is the key.
 func textSlips(secret string, add func([]byte, *Cause)) {
 	clean := strings.Trim(strings.TrimSpace(secret), `"'`)
-	add([]byte(clean), &Cause{"secret_space", "white space or quotes are around the secret", "take them away; a file's last line break counts too"})
+	add([]byte(clean), &Cause{"secret_space", "the secret has surrounding whitespace or quotes", "remove them, including any trailing newline"})
 	add([]byte(clean+"\n"), lineBreak())
 	bare := strings.TrimPrefix(clean, prefix)
-	add(decoded(bare), &Cause{"secret_decoded", "what was signed with is the secret decoded from base64, and this scheme takes its text", "for Standard Webhooks give --scheme standard"})
-	add([]byte(bare), &Cause{"secret_prefix", "what was signed with is the secret without whsec_", "give the same text to both sides"})
-	add([]byte(prefix+clean), &Cause{"secret_prefix_missing", "the secret lacks its beginning whsec_", "the whole text is the key, whsec_ included"})
+	add(decoded(bare), &Cause{"secret_decoded", "the sender base64-decoded the secret, but this scheme uses it as text", "for Standard Webhooks, use --scheme standard"})
+	add([]byte(bare), &Cause{"secret_prefix", "the sender signed without the secret's whsec_ prefix", "use the same secret text on both sides"})
+	add([]byte(prefix+clean), &Cause{"secret_prefix_missing", "the secret is missing its whsec_ prefix", "the whole text is the key, whsec_ included"})
 	if raw, err := hex.DecodeString(clean); err == nil {
-		add(raw, &Cause{"secret_hex", "what was signed with is the secret decoded from hex", "give the same text to both sides"})
+		add(raw, &Cause{"secret_hex", "the sender hex-decoded the secret", "use the same secret text on both sides"})
 	}
 	add([]byte(base64.StdEncoding.EncodeToString([]byte(clean))), encodedAgain())
 }

@@ -193,20 +193,20 @@ func (s scheme) signatures(h http.Header) *signatures {
 		}
 	}
 	all := strings.Join(values, " ")
-	add("repeated_header", "the signature header is there more than once, and the right one isn't the first", "a proxy split it: join the values with a blank", all)
-	const fold = "a proxy or a mail-like tool wrapped the header: it must be one line"
-	add("header_folded", "the signature header was folded: white space stands inside a signature", fold, strings.Join(strings.Fields(all), ""))
-	add("signature_plus", "the + of the signature became a blank, as in a form", "take the header's value, not a decoded form's", strings.ReplaceAll(all, " ", "+"))
+	add("repeated_header", "the signature header is repeated, and the matching value is not the first", "a proxy may have split the header; join the values with a space", all)
+	const fold = "keep the header on one line"
+	add("header_folded", "the signature header was folded, adding whitespace inside a signature", fold, strings.Join(strings.Fields(all), ""))
+	add("signature_plus", "form decoding replaced + in the signature with a space", "use the header value exactly as received", strings.ReplaceAll(all, " ", "+"))
 	if un, err := url.PathUnescape(all); err == nil {
-		add("signature_percent", "the signature is percent-encoded", "take the header's value as it came", un)
+		add("signature_percent", "the signature is percent-encoded", "use the header value exactly as received", un)
 	}
-	add("signature_quoted", "the signature is quoted", "take it without the quotes", strings.Trim(strings.TrimSpace(all), `"'`))
-	add("signature_case", "the signature's hex digits are in capitals", "they are sent in lower case", strings.ToLower(all))
+	add("signature_quoted", "the signature is quoted", "remove the quotes", strings.Trim(strings.TrimSpace(all), `"'`))
+	add("signature_case", "the signature's hex digits are uppercase", "use lowercase hex digits", strings.ToLower(all))
 	if s.prefix != "" && !strings.Contains(all, s.prefix) {
-		add("signature_prefix", "the signature has lost its beginning "+s.prefix, "take the header's value, whole", s.prefix+strings.TrimSpace(all))
+		add("signature_prefix", "the signature is missing its prefix "+s.prefix, "use the header value exactly as received", s.prefix+strings.TrimSpace(all))
 	}
 	alphabet := strings.NewReplacer("-", "+", "_", "/").Replace(all)
-	add("signature_alphabet", "the signature is in the URL-safe alphabet, or has lost its padding", "it is sent in standard base64 with padding", padded(alphabet))
+	add("signature_alphabet", "the signature is in the URL-safe alphabet, or has lost its padding", "use standard base64 with padding", padded(alphabet))
 	return base
 }
 

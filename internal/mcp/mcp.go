@@ -36,8 +36,9 @@ const (
 	callLimit  = 90 * time.Second // of one tool's call; a challenge and a look through gh fit in
 )
 
-const instructions = `Watch pull requests and other subjects through Surehook: sentinel_watch starts a watch whose events wait in a session's inbox until they are pulled from
-GET /v1/sessions/{sessionId}/events of the server; sentinel_unwatch ends it. A watch ends by itself when its subject does, unless until is never.`
+const instructions = `Use sentinel_watch to subscribe to a pull request or another subject, and sentinel_unwatch to unsubscribe.
+Matching events stay in a session's inbox. Read them from the Surehook server with GET /v1/sessions/{sessionId}/events.
+A sentinel expires when its subject ends, such as a pull request closing, unless until is "never".`
 
 // server is the tools with what they need.
 type server struct {
@@ -137,10 +138,10 @@ func explain(err error) error {
 	case ok:
 		return errors.New("unexpected_answer: " + p.Error())
 	case errors.Is(err, context.DeadlineExceeded):
-		return errors.New("timeout: the Surehook server didn't answer in time; it may have been done: look with sentinel_list")
+		return errors.New("timeout: the Surehook server did not respond in time; the call may have succeeded, so check sentinel_list before retrying")
 	}
 	if _, ok := errors.AsType[*client.ReachError](err); ok {
-		return errors.New("unreachable: " + err.Error() + "; is SUREHOOK_URL its address?")
+		return errors.New("unreachable: " + err.Error() + "; check SUREHOOK_URL")
 	}
 	return err
 }

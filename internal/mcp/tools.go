@@ -14,32 +14,32 @@ import (
 )
 
 type watchInput struct {
-	Subject   string   `json:"subject,omitempty" jsonschema:"what to watch, e.g. github:octocat/hello-world#7; a trailing * is a prefix; give this or prUrl"`
-	PRURL     string   `json:"prUrl,omitempty" jsonschema:"URL of a GitHub pull request, https://github.com/OWNER/REPO/pull/NUMBER; give this or subject"`
-	SessionID string   `json:"sessionId,omitempty" jsonschema:"session that the events are for; the one that this MCP server was started with if left out"`
-	Types     []string `json:"types,omitempty" jsonschema:"event types, * stands for any text; those that the provider has for the subject if left out"`
-	Urgency   string   `json:"urgency,omitempty" jsonschema:"how the session should take an event"`
-	Until     string   `json:"until,omitempty" jsonschema:"when the watch ends by itself: when its subject does (the default), or never"`
-	Provider  string   `json:"provider,omitempty" jsonschema:"how the events come: webhook (the default) or local-gh; list_sentinel_adapters lists them"`
-	Group     string   `json:"group,omitempty" jsonschema:"what the watch belongs to, for people"`
-	Label     string   `json:"label,omitempty" jsonschema:"a name for people"`
+	Subject   string   `json:"subject,omitempty" jsonschema:"Subject to watch, such as github:octocat/hello-world#7. A trailing * matches a prefix. Set either subject or prUrl."`
+	PRURL     string   `json:"prUrl,omitempty" jsonschema:"GitHub pull request URL: https://github.com/OWNER/REPO/pull/NUMBER. Set either subject or prUrl."`
+	SessionID string   `json:"sessionId,omitempty" jsonschema:"Session that receives the events. Defaults to the MCP server's session."`
+	Types     []string `json:"types,omitempty" jsonschema:"Event types to match, with * as a wildcard. Defaults to the provider's types for the subject."`
+	Urgency   string   `json:"urgency,omitempty" jsonschema:"Urgency passed to the session with each event. Defaults to next-turn."`
+	Until     string   `json:"until,omitempty" jsonschema:"When the sentinel expires: when its subject ends (default), or never."`
+	Provider  string   `json:"provider,omitempty" jsonschema:"Event source: webhook (default) or local-gh. See list_sentinel_adapters."`
+	Group     string   `json:"group,omitempty" jsonschema:"Group name for organizing sentinels."`
+	Label     string   `json:"label,omitempty" jsonschema:"Display name."`
 }
 
 type listInput struct {
-	Session  string `json:"sessionId,omitempty" jsonschema:"only those of this session"`
-	Status   string `json:"status,omitempty" jsonschema:"only those with this status"`
-	Provider string `json:"provider,omitempty" jsonschema:"only those of this provider"`
-	Group    string `json:"group,omitempty" jsonschema:"only those of this group"`
-	Limit    int    `json:"limit,omitempty" jsonschema:"at most so many, newest first; 50 if left out"`
+	Session  string `json:"sessionId,omitempty" jsonschema:"Filter by session."`
+	Status   string `json:"status,omitempty" jsonschema:"Filter by status."`
+	Provider string `json:"provider,omitempty" jsonschema:"Filter by provider."`
+	Group    string `json:"group,omitempty" jsonschema:"Filter by group."`
+	Limit    int    `json:"limit,omitempty" jsonschema:"Maximum number of results. Defaults to 50."`
 }
 
 type listOutput struct {
 	Sentinels []client.Sentinel `json:"sentinels"`
-	More      bool              `json:"more" jsonschema:"there are more than were asked for"`
+	More      bool              `json:"more" jsonschema:"Whether more results exist beyond the limit."`
 }
 
 type idInput struct {
-	ID string `json:"id" jsonschema:"the sentinel's id, sen_…"`
+	ID string `json:"id" jsonschema:"Sentinel ID (sen_…)."`
 }
 
 type doneOutput struct {
@@ -48,11 +48,11 @@ type doneOutput struct {
 }
 
 type pollInput struct {
-	ID string `json:"id,omitempty" jsonschema:"the sentinel's id; all active ones of the key whose provider looks for events, if left out"`
+	ID string `json:"id,omitempty" jsonschema:"Sentinel ID. Omit to poll all active sentinels that use a polling provider."`
 }
 
 type pollOutput struct {
-	Events int          `json:"events" jsonschema:"how many new events were found"`
+	Events int          `json:"events" jsonschema:"Number of new events found."`
 	Polled []pollResult `json:"polled"`
 }
 
@@ -69,7 +69,7 @@ type adaptersOutput struct {
 }
 
 type setupInput struct {
-	Provider string `json:"provider" jsonschema:"its name, as list_sentinel_adapters has it"`
+	Provider string `json:"provider" jsonschema:"Provider name from list_sentinel_adapters."`
 }
 
 const (
@@ -89,14 +89,14 @@ func (s *server) addTools(to *sdk.Server) {
 	looks := &sdk.ToolAnnotations{ReadOnlyHint: true, IdempotentHint: true, OpenWorldHint: &no}
 	tool(s, to, &sdk.Tool{Name: "sentinel_watch", Description: "Watch a pull request or another subject: matching events go to a session's inbox.",
 		InputSchema: schema[watchInput](map[string][]any{"urgency": urgencies, "until": untils}, nonEmpty("sessionId")), Annotations: &sdk.ToolAnnotations{DestructiveHint: &no, OpenWorldHint: &yes}}, s.watch)
-	tool(s, to, &sdk.Tool{Name: "sentinel_list", Description: "List the watches of this key, newest first, with what became of their events.",
+	tool(s, to, &sdk.Tool{Name: "sentinel_list", Description: "List the sentinels visible to this API key, newest first, with their delivery status.",
 		InputSchema: schema[listInput](map[string][]any{"status": statuses}, func(p map[string]*jsonschema.Schema) { p["limit"].Minimum, p["limit"].Maximum = at(1), at(mostListed) }), Annotations: looks}, s.list)
-	tool(s, to, &sdk.Tool{Name: "sentinel_unwatch", Description: "End a watch for good. What still waits for it isn't delivered any more.",
+	tool(s, to, &sdk.Tool{Name: "sentinel_unwatch", Description: "Permanently remove a sentinel and cancel its pending deliveries.",
 		Annotations: &sdk.ToolAnnotations{DestructiveHint: &yes, IdempotentHint: true, OpenWorldHint: &no}}, s.unwatch)
-	tool(s, to, &sdk.Tool{Name: "sentinel_poll_now", Description: "Look for events now rather than when it is time. Only providers that look for themselves (local-gh) do anything; webhook answers 0.",
+	tool(s, to, &sdk.Tool{Name: "sentinel_poll_now", Description: "Poll for new events now. Applies to polling providers (local-gh); the webhook provider always returns 0 events.",
 		InputSchema: schema[pollInput](nil, nonEmpty("id")), Annotations: &sdk.ToolAnnotations{DestructiveHint: &no, IdempotentHint: true, OpenWorldHint: &yes}}, s.pollNow)
-	tool(s, to, &sdk.Tool{Name: "list_sentinel_adapters", Description: "List the providers that events can come by, and whether each is ready.", Annotations: looks}, s.adapters)
-	tool(s, to, &sdk.Tool{Name: "setup_sentinel_provider", Description: "Tell whether a provider is ready, and what a person has to do to make it so. It changes nothing itself.",
+	tool(s, to, &sdk.Tool{Name: "list_sentinel_adapters", Description: "List event providers and whether each is ready.", Annotations: looks}, s.adapters)
+	tool(s, to, &sdk.Tool{Name: "setup_sentinel_provider", Description: "Show whether a provider is ready and the steps to set it up. Makes no changes.",
 		InputSchema: schema[setupInput](nil, nil), Annotations: looks}, s.setup)
 }
 
@@ -134,7 +134,7 @@ func tool[In, Out any](s *server, to *sdk.Server, t *sdk.Tool, f func(context.Co
 		}
 		if err != nil {
 			err = explain(err)
-			s.opt.Logger.Info("a tool failed", "tool", t.Name, "error", err)
+			s.opt.Logger.Info("tool call failed", "tool", t.Name, "error", err)
 			var none Out
 			return nil, none, err
 		}
@@ -196,7 +196,7 @@ func (s *server) pollNow(ctx context.Context, api *client.Client, in pollInput) 
 			continue
 		}
 		if len(out.Polled) == mostPolled {
-			return out, fmt.Errorf("too_many: there are more than %d; the first were polled, name the others by id", mostPolled)
+			return out, fmt.Errorf("too_many: only the first %d sentinels were polled; poll the others by id", mostPolled)
 		}
 		r := pollResult{ID: v.ID}
 		p, err := api.PollSentinel(ctx, v.ID)
@@ -225,7 +225,7 @@ func sentinelID(id string) error {
 	if rest, ok := strings.CutPrefix(id, "sen_"); !ok || rest == "" || len(id) > 100 || strings.ContainsFunc(rest, func(r rune) bool {
 		return (r < '0' || r > '9') && (r < 'A' || r > 'Z') && (r < 'a' || r > 'z')
 	}) {
-		return errors.New("invalid_request: id must be a sentinel's id, sen_ and letters and digits; sentinel_list shows them")
+		return errors.New("invalid_request: id must be a sentinel ID (sen_…); find it with sentinel_list")
 	}
 	return nil
 }

@@ -40,7 +40,7 @@ func (a *Admin) Handler() http.Handler {
 	letters := func(w http.ResponseWriter, r *http.Request) {
 		if len(a.Token()) == 0 {
 			answer(w, http.StatusForbidden, map[string]string{"code": "permission_denied",
-				"detail": "dead letters are served behind a token alone: set relay.admin_token_env or relay.admin_token_file"})
+				"detail": "the dead letter API requires an admin token: set relay.admin_token_env or relay.admin_token_file"})
 			return
 		}
 		a.DeadLetters.ServeHTTP(w, r)
@@ -63,7 +63,7 @@ func (a *Admin) guarded(h http.Handler) http.Handler {
 		scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 		if len(a.Token()) > 0 && (!strings.EqualFold(scheme, "Bearer") || !a.Allowed(strings.TrimSpace(token))) {
 			w.Header().Set("WWW-Authenticate", "Bearer")
-			answer(w, http.StatusUnauthorized, map[string]string{"code": "unauthorized", "detail": "the token is missing or wrong; send Authorization: Bearer TOKEN"})
+			answer(w, http.StatusUnauthorized, map[string]string{"code": "unauthorized", "detail": "missing or invalid admin token; send Authorization: Bearer TOKEN"})
 			return
 		}
 		h.ServeHTTP(w, r)

@@ -46,7 +46,7 @@ func (r *Relay) start(c config.Source) *feed {
 		defer stop()
 		r.store(f, src, batches)
 		if err := src.Close(r.keep); err != nil {
-			r.log.Warn("a source couldn't be closed in order; some of its lines will be read again", "source", src.ID(), "error", err)
+			r.log.Warn("cannot close source cleanly; some lines will be read again", "source", src.ID(), "error", err)
 		}
 	}()
 	return f
@@ -60,12 +60,12 @@ func (r *Relay) fill(ctx context.Context, f *feed, src source.Source, batches ch
 		switch {
 		case err == nil:
 		case errors.Is(err, io.EOF):
-			r.log.Info("a source has ended; what was read is delivered", "source", src.ID())
+			r.log.Info("source ended; pending deliveries continue", "source", src.ID())
 			return
 		case ctx.Err() != nil:
 			return
 		default:
-			r.log.Error("a source can't be read any more", "source", src.ID(), "error", err)
+			r.log.Error("source failed", "source", src.ID(), "error", err)
 			f.failed.Store(&err)
 			return
 		}
@@ -100,13 +100,13 @@ func (r *Relay) store(f *feed, src source.Source, batches <-chan ready) {
 			continue
 		}
 		if err := r.enqueue(f, b.events); err != nil {
-			r.log.Warn("what was read last isn't stored; it will be read again", "source", src.ID(), "error", err)
+			r.log.Warn("last batch was not stored and will be read again", "source", src.ID(), "error", err)
 			lost = true
 			f.stop()
 			continue
 		}
 		if err := src.Committed(r.keep, b.batch); err != nil {
-			r.log.Warn("the bookmark couldn't be moved; some lines may be read again, to no effect", "source", src.ID(), "error", err)
+			r.log.Warn("cannot save the read position; lines that are read again will be deduplicated", "source", src.ID(), "error", err)
 		}
 	}
 }
@@ -124,7 +124,7 @@ func (r *Relay) enqueue(f *feed, events []surehook.Event) error {
 				break
 			}
 		}
-		r.log.Warn("the store doesn't take what is read; trying again", "events", len(events), "error", err)
+		r.log.Warn("cannot store events; retrying", "events", len(events), "error", err)
 		f.stuck.Store(true)
 		select {
 		case <-r.keep.Done():
@@ -145,7 +145,7 @@ func (r *Relay) again(events []surehook.Event, receipts []engine.Receipt) (left 
 			// Read before, and stored then: by other filters, or with other enrichments.
 		case code == surehook.InvalidRequest:
 			r.opt.Metrics.refused()
-			r.log.Error("an audit line can't be delivered", "event_id", events[i].ID, "error", rc.Err)
+			r.log.Error("audit event rejected", "event_id", events[i].ID, "error", rc.Err)
 		default:
 			left, err = append(left, events[i]), rc.Err
 		}

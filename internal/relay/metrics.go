@@ -40,15 +40,15 @@ func NewMetrics(version, sha string) *Metrics {
 	}
 	m := &Metrics{
 		lines:       counter("pwrelay_source_lines_total", "Lines read.", "source_id"),
-		parsed:      counter("pwrelay_parsed_events_total", "Lines by what they are: audit lines (ok), others (not_pw), or audit lines that can't be used (error).", "result"),
-		enriched:    counter("pwrelay_enricher_calls_total", "Calls of enrichments by result.", "enricher", "result"),
-		subscribers: counter("pwrelay_subscribers_matched_total", "Events that a subscriber's filter let through.", "subscriber_id"),
-		deliveries: counter("pwrelay_deliveries_total", "Attempts by outcome. dropped_queue_full and dropped_channel_closed can't happen any more.",
+		parsed:      counter("pwrelay_parsed_events_total", "Lines by parse result: audit event (ok), other log line (not_pw) or invalid audit event (error).", "result"),
+		enriched:    counter("pwrelay_enricher_calls_total", "Enrichment calls by result.", "enricher", "result"),
+		subscribers: counter("pwrelay_subscribers_matched_total", "Events that matched a subscriber's filter.", "subscriber_id"),
+		deliveries: counter("pwrelay_deliveries_total", "Delivery attempts by outcome. dropped_queue_full and dropped_channel_closed are always 0.",
 			"subscriber_id", "outcome"),
 		latency: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "pwrelay_delivery_latency_seconds",
-			Help:    "From the reading of a line to the subscriber's 2xx.",
+			Help:    "Time from reading a line to the subscriber's 2xx response.",
 			Buckets: []float64{.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300, 600, 3600}}, []string{"subscriber_id"}),
-		build: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "pwrelay_build_info", Help: "What runs here; always 1."}, []string{"version", "git_sha"}),
+		build: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "pwrelay_build_info", Help: "Build information; always 1."}, []string{"version", "git_sha"}),
 	}
 	m.build.WithLabelValues(version, sha).Set(1)
 	for _, result := range []string{"ok", "not_pw", "error"} {
@@ -60,7 +60,7 @@ func NewMetrics(version, sha string) *Metrics {
 // Register adds them to a registry, with what is asked of the relay and the
 // store at each scrape.
 func (m *Metrics) Register(to prometheus.Registerer, ready func() error, store surehook.Store, log func(error)) error {
-	isReady := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "pwrelay_ready", Help: "1 while the relay reads and stores, else 0."}, func() float64 {
+	isReady := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "pwrelay_ready", Help: "1 if the relay can read and store events, otherwise 0."}, func() float64 {
 		if ready() != nil {
 			return 0
 		}
@@ -127,7 +127,7 @@ const (
 	depthTimeout = 2 * time.Second
 )
 
-var depthDesc = prometheus.NewDesc("pwrelay_dlq_depth", "Dead letters of a subscriber.", []string{"subscriber_id"}, nil)
+var depthDesc = prometheus.NewDesc("pwrelay_dlq_depth", "Dead letters per subscriber.", []string{"subscriber_id"}, nil)
 
 // depth counts dead letters at a scrape, but not at each of many.
 type depth struct {

@@ -109,7 +109,7 @@ func (r *Relay) withdraw(ctx context.Context, p *plan) error {
 				if _, err := r.opt.Engine.UpdateWebhook(ctx, ep.ID, engine.Patch{Enabled: &off}, by); err != nil {
 					return fmt.Errorf("subscriber %s: %w", ep.ID, err)
 				}
-				r.log.Info("a subscriber is gone from the configuration; what waits for it becomes dead letters", "subscriber_id", ep.ID)
+				r.log.Info("subscriber removed; its pending deliveries become dead letters", "subscriber_id", ep.ID)
 			}
 		}
 		if len(eps) < page.Limit {

@@ -105,7 +105,7 @@ func (r *Relay) Use(ctx context.Context, c *config.Config) error {
 	if r.public == nil {
 		r.public = &c.Relay.PublicOnly
 	} else if *r.public != c.Relay.PublicOnly {
-		r.log.Warn("relay.public_addresses_only was changed: that takes effect at the next start")
+		r.log.Warn("changing relay.public_addresses_only requires a restart")
 	}
 	r.follow(c.Sources)
 	return nil
@@ -124,7 +124,7 @@ func (r *Relay) follow(sources []config.Source) {
 	}
 	for id, f := range r.running() {
 		if !named[id] {
-			r.log.Info("a source isn't read any more", "source", id)
+			r.log.Info("source removed", "source", id)
 			f.stop()
 			r.end(id, f)
 		}
@@ -156,10 +156,10 @@ func (r *Relay) Ready() error {
 			return fmt.Errorf("the source %s failed: %w", id, *err)
 		}
 		if f.stuck.Load() {
-			return errors.New("the store doesn't take what is read")
+			return errors.New("cannot store events")
 		}
 		if err := f.src.Stuck(); err != nil {
-			return fmt.Errorf("the source %s can't be read for now: %w", id, err)
+			return fmt.Errorf("cannot read source %s: %w", id, err)
 		}
 	}
 	return nil

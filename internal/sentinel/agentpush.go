@@ -11,14 +11,14 @@ type AgentPush struct{}
 
 var _ Provider = AgentPush{}
 
-var errAgentPush = errors.New("agentpush is AgentProto's own push service, which Surehook has no connection to")
+var errAgentPush = errors.New("agentpush, AgentProto's push service, is not supported by Surehook")
 
 // Slug implements Provider.
 func (AgentPush) Slug() string { return "agentpush" }
 
 // Readiness implements Provider.
 func (AgentPush) Readiness(context.Context) Readiness {
-	return Readiness{Reason: errAgentPush.Error(), Setup: []string{"Use the provider " + DefaultProvider + ", which needs no set-up, or local-gh."}}
+	return Readiness{Reason: errAgentPush.Error(), Setup: []string{"Use the provider " + DefaultProvider + ", which needs no setup, or local-gh."}}
 }
 
 // DefaultTypes implements Provider.

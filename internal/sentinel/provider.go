@@ -83,7 +83,7 @@ func (r *Registry) ByName(slug string) (Provider, error) {
 	if slug == DefaultProvider {
 		return Pushed{}, nil
 	}
-	return nil, refuse(UnknownProvider, "provider", "isn't the name of a provider; GET /v1/sentinel-providers lists them")
+	return nil, refuse(UnknownProvider, "provider", "is not a known provider; see GET /v1/sentinel-providers")
 }
 
 // Pushed is the provider webhook without any set-up: events come as they are

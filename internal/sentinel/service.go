@@ -122,7 +122,7 @@ func (s *Service) watch(ctx context.Context, p Provider, in *engine.Sentinel) er
 	}
 	if err != nil {
 		s.abandon(*in)
-		return surehook.Errorf(ProviderCreateFailed, "the provider %s can't watch this: %s", p.Slug(), err).WithCause(err)
+		return surehook.Errorf(ProviderCreateFailed, "provider %s cannot watch this subject: %s", p.Slug(), err).WithCause(err)
 	}
 	return nil
 }
@@ -135,7 +135,7 @@ func (s *Service) abandon(in engine.Sentinel) {
 	ctx, cancel := context.WithTimeout(context.Background(), cancelLimit)
 	defer cancel()
 	if err := s.store.PutOffCancel(ctx, surehook.WatchCancel{Key: in.Plan}, 0); err != nil {
-		s.log.Warn("a watch that isn't needed will be cancelled later", "provider", in.Provider, "error", err)
+		s.log.Warn("cannot cancel unused watch; retrying later", "provider", in.Provider, "error", err)
 	}
 	s.ring()
 }
@@ -143,7 +143,7 @@ func (s *Service) abandon(in engine.Sentinel) {
 // clauses are those of a spec, with the provider's types where it names none.
 func clauses(match []MatchClause, p Provider) ([]surehook.Clause, error) {
 	if len(match) == 0 {
-		return nil, refuse(MissingSubject, "match", "must hold at least one clause with a subject")
+		return nil, refuse(MissingSubject, "match", "must contain at least one clause with a subject")
 	}
 	out := make([]surehook.Clause, len(match))
 	for i, c := range match {
@@ -159,10 +159,10 @@ func clauses(match []MatchClause, p Provider) ([]surehook.Clause, error) {
 
 // into takes a target into what is to be created.
 func (t Target) into(in *engine.Sentinel) error {
-	const other = "goes with another kind of target"
+	const other = "is not allowed for this target kind"
 	switch t.Kind {
 	case TargetRoutine:
-		return refuse(NotImplemented, "target.kind", "routine targets aren't implemented; use webhook or session")
+		return refuse(NotImplemented, "target.kind", "routine targets are not implemented; use webhook or session")
 	case TargetWebhook:
 		switch {
 		case t.URL == "":
@@ -180,7 +180,7 @@ func (t Target) into(in *engine.Sentinel) error {
 	case TargetSession:
 		switch {
 		case t.SessionID == "":
-			return refuse(NoCallerIdentity, "target.sessionId", "is required: it names the session that the events are for")
+			return refuse(NoCallerIdentity, "target.sessionId", "is required to identify the session that receives the events")
 		case t.URL != "":
 			return surehook.Invalid("target.url", other)
 		case t.Secret != "":
@@ -320,7 +320,7 @@ func (s *Service) Pause(ctx context.Context, c Caller, id string, paused bool) (
 		return View{}, err
 	}
 	if now := ep.SentinelStatus(); now == surehook.SentinelExpired || now == surehook.SentinelOrphaned {
-		return View{}, surehook.Errorf(surehook.Conflict, "the sentinel is %s for good; create another one", now)
+		return View{}, surehook.Errorf(surehook.Conflict, "the sentinel is %s and cannot be changed; create a new one", now)
 	}
 	action := "sentinel.resume"
 	if paused {
@@ -349,7 +349,7 @@ func (s *Service) PollNow(ctx context.Context, c Caller, id string) (int, error)
 	case err != nil:
 		return 0, err
 	case !ep.SentinelStatus().Matches():
-		return 0, surehook.Errorf(surehook.Conflict, "the sentinel isn't watching: it is %s", ep.SentinelStatus())
+		return 0, surehook.Errorf(surehook.Conflict, "the sentinel is %s and cannot be polled", ep.SentinelStatus())
 	}
 	p, err := s.providers.ByName(ep.Sentinel.Provider)
 	if err != nil {
@@ -357,7 +357,7 @@ func (s *Service) PollNow(ctx context.Context, c Caller, id string) (int, error)
 	}
 	n, err := p.Poll(ctx, ep.Sentinel.Watch)
 	if err != nil {
-		return n, surehook.Errorf(ProviderFailed, "the provider %s couldn't look: %s", p.Slug(), err).WithCause(err)
+		return n, surehook.Errorf(ProviderFailed, "polling provider %s failed: %s", p.Slug(), err).WithCause(err)
 	}
 	return n, nil
 }

@@ -79,9 +79,9 @@ func (s Short) Spec() (Spec, error) {
 	subject := s.Subject
 	switch {
 	case s.Subject == "" && s.PRURL == "":
-		return Spec{}, refuse(MissingSubject, "subject", "is required, or prUrl")
+		return Spec{}, refuse(MissingSubject, "subject", "is required unless prUrl is set")
 	case s.Subject != "" && s.PRURL != "":
-		return Spec{}, refuse(AmbiguousSubject, "prUrl", "is given beside subject: give one of them")
+		return Spec{}, refuse(AmbiguousSubject, "prUrl", "cannot be combined with subject")
 	case s.PRURL != "":
 		var err error
 		if subject, err = PullRequest(s.PRURL); err != nil {
@@ -97,7 +97,7 @@ func (s Short) Spec() (Spec, error) {
 		return Spec{}, surehook.Invalid("until", "must be subject_terminal or never")
 	}
 	if s.SessionID == "" {
-		return Spec{}, refuse(NoCallerIdentity, "sessionId", "is required: it names the session that the events are for")
+		return Spec{}, refuse(NoCallerIdentity, "sessionId", "is required to identify the session that receives the events")
 	}
 	return Spec{Match: []MatchClause{{Subject: subject, Types: s.Types}}, Until: until, Provider: s.Provider, Group: s.Group, Label: s.Label,
 		Target: Target{Kind: TargetSession, SessionID: s.SessionID, Urgency: s.Urgency}}, nil
@@ -149,9 +149,9 @@ func (u Until) domain() (surehook.Until, error) {
 	}
 	switch {
 	case u.MS != 0 && out.Kind != surehook.UntilAt:
-		return out, surehook.Invalid("until.ms", "goes with the kind at alone")
+		return out, surehook.Invalid("until.ms", "is allowed only when kind is \"at\"")
 	case u.N != 0 && out.Kind != surehook.UntilCount:
-		return out, surehook.Invalid("until.n", "goes with the kind count alone")
+		return out, surehook.Invalid("until.n", "is allowed only when kind is \"count\"")
 	}
 	return out, nil
 }

@@ -49,7 +49,7 @@ func (s *Service) loop(ctx context.Context) {
 	defer tick.Stop()
 	for {
 		if n, err := s.cancelWatches(ctx); err != nil && ctx.Err() == nil {
-			s.log.Warn("watches that ended couldn't be cancelled; trying again", "error", err)
+			s.log.Warn("cannot cancel ended watches; retrying", "error", err)
 		} else if n == cancelStep {
 			continue
 		}
@@ -76,7 +76,7 @@ func (s *Service) cancelWatches(ctx context.Context) (int, error) {
 			return 0, ctx.Err()
 		case err != nil:
 			wait := min(cancelWait<<min(w.Tries, 20), cancelMost)
-			s.log.Warn("a watch couldn't be cancelled; trying again", "provider", w.Provider, "times", w.Tries+1, "retry_in", wait, "error", err)
+			s.log.Warn("cannot cancel watch; retrying", "provider", w.Provider, "times", w.Tries+1, "retry_in", wait, "error", err)
 			err = s.store.PutOffCancel(ctx, w, wait)
 		default:
 			err = s.store.Cancelled(ctx, w.Key)

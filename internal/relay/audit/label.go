@@ -15,7 +15,7 @@ const (
 func CheckLabel(key, value string) error {
 	switch {
 	case !labelKey(key):
-		return fmt.Errorf("a label's name must be 1 to %d of a-z 0-9 _ . - and begin with a letter", MaxLabelKey)
+		return fmt.Errorf("a label name must have 1 to %d characters from a-z 0-9 _ . - and begin with a letter", MaxLabelKey)
 	case len(key) >= len(Reserved) && key[:len(Reserved)] == Reserved:
 		return fmt.Errorf("names that begin with %s are reserved", Reserved)
 	case len(value) > MaxLabelValue:

@@ -62,7 +62,7 @@ func (v value) fields(known ...string) func(name string) value {
 	if v.mapping() {
 		for key, val := range v.pairs() {
 			if !slices.Contains(known, key.Value) {
-				v.d.fault(key, join(v.path, key.Value), "isn't a field%s", hint(key.Value, known))
+				v.d.fault(key, join(v.path, key.Value), "is not a known field%s", hint(key.Value, known))
 				continue
 			}
 			found[key.Value] = place(v.d, val, join(v.path, key.Value))
@@ -96,14 +96,14 @@ func (v value) pairs() func(yield func(key, val *yaml.Node) bool) {
 			}
 			switch {
 			case key.Tag == "!!merge":
-				v.d.fault(key, v.path, "merges with <<, which isn't supported; write the fields out")
+				v.d.fault(key, v.path, "uses a YAML merge (<<), which is not supported; list the fields explicitly")
 				continue
 			case !isText(key):
-				v.d.fault(key, v.path, "holds a key that isn't text; put it in quotes")
+				v.d.fault(key, v.path, "has a key that is not a string; put it in quotes")
 				continue
 			}
 			if first := seen[key.Value]; first != 0 {
-				v.d.fault(key, join(v.path, key.Value), "is there already, in line %d", first)
+				v.d.fault(key, join(v.path, key.Value), "is already defined at line %d", first)
 				continue
 			}
 			seen[key.Value] = key.Line
@@ -119,7 +119,7 @@ func hint(name string, known []string) string {
 	if best := parse.Closest(name, known); best != "" {
 		return "; did you mean " + best + "?"
 	}
-	return "; there are " + strings.Join(known, ", ")
+	return "; valid fields are " + strings.Join(known, ", ")
 }
 
 // list gives the entries of a sequence.
@@ -154,7 +154,7 @@ func (v value) text() string {
 		return ""
 	}
 	if !isText(v.node) {
-		v.fault("must be text; put it in quotes")
+		v.fault("must be a string; put it in quotes")
 		return ""
 	}
 	return v.node.Value

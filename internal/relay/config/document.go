@@ -34,7 +34,7 @@ type Problems struct {
 
 func (p *Problems) Error() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s can't be used:", p.File)
+	fmt.Fprintf(&b, "%s is invalid:", p.File)
 	for _, x := range p.List {
 		b.WriteString("\n  ")
 		if x.Line > 0 {
@@ -73,7 +73,7 @@ func parseDocument(path string, text []byte) (*yaml.Node, *Problem) {
 		return nil, syntax(err)
 	}
 	if !atEnd(d) {
-		return nil, &Problem{Message: "holds more than one document, or text behind the first that isn't YAML"}
+		return nil, &Problem{Message: "contains more than one document, or invalid text after the first"}
 	}
 	if len(doc.Content) == 0 {
 		return nil, &Problem{Message: "is empty; it needs sources and subscribers"}
@@ -129,9 +129,9 @@ func syntax(err error) *Problem {
 	text := err.Error()
 	if m := errorLine.FindStringSubmatch(text); m != nil {
 		line, _ := strconv.Atoi(m[1])
-		return &Problem{Line: line, Message: "isn't valid YAML: " + text[len(m[0]):]}
+		return &Problem{Line: line, Message: "is not valid YAML: " + text[len(m[0]):]}
 	}
-	return &Problem{Message: "isn't valid YAML: " + strings.TrimPrefix(text, "yaml: ")}
+	return &Problem{Message: "is not valid YAML: " + strings.TrimPrefix(text, "yaml: ")}
 }
 
 // parseJSON makes the same nodes of a JSON document.
@@ -143,7 +143,7 @@ func parseJSON(text []byte) (*yaml.Node, *Problem) {
 		if e, ok := errors.AsType[*json.SyntaxError](err); ok {
 			at = e.Offset
 		}
-		return nil, &Problem{Line: line(at), Message: "isn't valid JSON: " + err.Error()}
+		return nil, &Problem{Line: line(at), Message: "is not valid JSON: " + err.Error()}
 	}
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
@@ -154,7 +154,7 @@ func parseJSON(text []byte) (*yaml.Node, *Problem) {
 	left := maxNodes
 	n, err := jsonNode(token, d.More, &left, maxDepth)
 	if err != nil {
-		return nil, &Problem{Line: line(d.InputOffset()), Message: "isn't a document that can be used: " + err.Error()}
+		return nil, &Problem{Line: line(d.InputOffset()), Message: "is not a valid document: " + err.Error()}
 	}
 	return n, nil
 }

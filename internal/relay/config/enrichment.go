@@ -69,12 +69,12 @@ func table(parent, v value) map[string]map[string]string {
 func checkTemplate(v value, e Enrichment) {
 	filled := strings.ReplaceAll(e.URL, Placeholder, "x")
 	if filled == e.URL {
-		v.fault("must hold %s, where the label's value goes", Placeholder)
+		v.fault("must contain %s as a placeholder for the label value", Placeholder)
 		return
 	}
 	_, rest, _ := strings.Cut(e.URL, "://")
 	if host := strings.IndexAny(rest, "/?#"); host < 0 || strings.Contains(rest[:host], Placeholder) {
-		v.fault("may hold %s in its path and query alone", Placeholder)
+		v.fault("may contain %s only in its path or query", Placeholder)
 		return
 	}
 	if _, err := egress.NewGuard(e.AllowNetworks, nil).ParseURL(filled); err != nil {

@@ -64,7 +64,7 @@ func byLine(list []Problem) {
 // once alone, where files are read again at each change.
 func readFile(path string, most int64) ([]byte, error) {
 	if fi, err := os.Stat(path); err == nil && !fi.Mode().IsRegular() && !fi.IsDir() {
-		return nil, errors.New("isn't a regular file; it is read again at each change, so a pipe won't do")
+		return nil, errors.New("is not a regular file; pipes are not supported because the file is reloaded on change")
 	}
 	f, err := os.Open(path)
 	if err != nil {
@@ -85,7 +85,7 @@ func plain(err error) error {
 	if e, ok := errors.AsType[*os.PathError](err); ok {
 		err = e.Err
 	}
-	return fmt.Errorf("can't be read: %w", err)
+	return fmt.Errorf("cannot be read: %w", err)
 }
 
 // reader turns values into a Config.
@@ -126,11 +126,11 @@ func (r *reader) config(v value) *Config {
 		c.Enrichments = append(c.Enrichments, r.enrichment(e))
 	}
 	if subs := get("subscribers"); !subs.given() {
-		v.d.fault(v.node, "subscribers", "is required; [] for none yet")
+		v.d.fault(v.node, "subscribers", "is required; use [] for no subscribers")
 	} else {
 		c.Subscribers = r.subscribers(subs)
 		if !slices.ContainsFunc(c.Subscribers, func(s Subscriber) bool { return s.Enabled }) {
-			r.warn(subs, "nobody is enabled: events are stored and go nowhere")
+			r.warn(subs, "has no enabled subscriber, so events are stored but not delivered")
 		}
 	}
 	return c
@@ -138,14 +138,14 @@ func (r *reader) config(v value) *Config {
 
 func (r *reader) sources(parent, v value) []Source {
 	if !v.given() || len(v.node.Content) == 0 {
-		parent.d.fault(parent.node, "sources", "is required: at least one")
+		parent.d.fault(parent.node, "sources", "is required and must list at least one source")
 	}
 	var out []Source
 	seen := map[string]bool{}
 	for _, e := range v.list() {
 		s := r.source(e)
 		if s.Type != "" && seen[s.where()] {
-			e.fault("is there already: each file, and the standard input, can be read once")
+			e.fault("is a duplicate; list each file and standard input only once")
 		}
 		seen[s.where()] = true
 		out = append(out, s)
@@ -191,19 +191,19 @@ func kind(v value, known ...string) string {
 func (r *reader) subscribers(v value) []Subscriber {
 	all := v.list()
 	if len(all) > MaxSubscribers {
-		v.fault("are more than %d; run several relays", MaxSubscribers)
+		v.fault("has more than %d entries; split them across several relays", MaxSubscribers)
 	}
 	var out []Subscriber
 	ids, hooks := map[string]bool{}, map[string]string{} // hook: whose it is
 	for _, e := range all {
 		s := r.subscriber(e)
 		if s.ID != "" && ids[s.ID] {
-			e.d.fault(e.node, join(e.path, "id"), "is another subscriber's already")
+			e.d.fault(e.node, join(e.path, "id"), "is already used by another subscriber")
 		} else {
 			for _, major := range s.Schemas {
 				hook := s.Hook(major)
 				if other, ok := hooks[hook]; ok && other != s.ID {
-					e.d.fault(e.node, join(e.path, "id"), "its version %d goes by the name of %s, and so does a version of the subscriber %s; choose another id", major, hook, other)
+					e.d.fault(e.node, join(e.path, "id"), "schema version %d would use the endpoint ID %s, which conflicts with subscriber %s; choose another id", major, hook, other)
 				}
 				hooks[hook] = s.ID
 			}
@@ -231,7 +231,7 @@ func (r *reader) subscriber(v value) Subscriber {
 	s.Retry = Retry{MaxAttempts: rf("max_attempts").number(1, 100, 8), BaseDelay: ms(rf("base_delay_ms").number(1, day, 500)),
 		MaxDelay: ms(rf("max_delay_ms").number(1, day, 600_000))}
 	if s.Retry.BaseDelay > s.Retry.MaxDelay {
-		retry.fault("base_delay_ms is more than max_delay_ms")
+		retry.fault("base_delay_ms must not exceed max_delay_ms")
 	}
 	s.Timeout = ms(get("timeout_ms").number(100, 60_000, 30_000))
 	s.Enabled = get("enabled").flag(true)
@@ -265,7 +265,7 @@ func schemas(v value) []int {
 	for _, e := range v.list() {
 		n := e.number(1, 99, 0)
 		if n != 0 && slices.Contains(out, n) {
-			e.fault("is there already")
+			e.fault("is a duplicate")
 		}
 		out = append(out, n)
 	}
@@ -280,7 +280,7 @@ func (r *reader) filter(v value) audit.Filter {
 	f := audit.Filter{Labels: get("labels").texts(), RulePattern: get("blocked_rule_pattern").text()}
 	for _, k := range sortedKeys(f.Labels) {
 		if err := audit.CheckLabel(k, f.Labels[k]); err != nil {
-			get("labels").fault("%s: no event has it: %s", k, err)
+			get("labels").fault("%s can never match: %s", k, err)
 		}
 	}
 	if s := get("severity_min"); s.given() {
@@ -303,7 +303,7 @@ func refusal(err error) string {
 	if u, ok := errors.AsType[*egress.URLError](err); ok {
 		return strings.TrimSuffix(u.Message, " (--allow-networks)")
 	}
-	return "isn't a URL that can be sent to"
+	return "is not a valid delivery URL"
 }
 
 func (r *reader) relay(v value) Relay {
@@ -311,7 +311,7 @@ func (r *reader) relay(v value) Relay {
 	out := Relay{InstanceID: get("instance_id").text(), SubscriberQueue: get("subscriber_queue").number(1, 1<<31-1, 10_000),
 		AdminToken: r.adminToken(v, get), PublicOnly: get("public_addresses_only").flag(false)}
 	if q := get("subscriber_queue"); q.given() {
-		r.warn(q, "has no effect: what waits is in the store, and nothing is dropped")
+		r.warn(q, "has no effect: pending deliveries are stored in the database and never dropped")
 	}
 	if !name(out.InstanceID) {
 		get("instance_id").fault("must be at most 128 bytes of text without control characters")

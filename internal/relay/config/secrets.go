@@ -18,9 +18,9 @@ func (r *reader) signingSecret(parent value, get func(string) value) Secret {
 	}
 	const effect = "these bytes are part of the signing key, so signatures do not match the visible text"
 	if enc := textfile.Detect(key); enc != textfile.UTF8 {
-		r.warn(from, "holds a secret in %s: %s; save it as plain UTF-8 unless the subscriber uses the same bytes", enc, effect)
+		r.warn(from, "contains a secret in %s: %s; save it as plain UTF-8 unless the subscriber uses the same bytes", enc, effect)
 	} else if utf8.Valid(key) && parse.Trim(string(key)) != string(key) {
-		r.warn(from, "holds a secret with white space or invisible characters around it: %s", effect)
+		r.warn(from, "contains a secret with whitespace or invisible characters around it: %s", effect)
 	}
 	return key
 }
@@ -34,9 +34,9 @@ func (r *reader) adminToken(parent value, get func(string) value) Secret {
 	text, err := textfile.Decode(raw)
 	token := parse.Trim(string(text))
 	if err != nil {
-		parent.fault("the admin token can't be read: %s", err)
+		parent.fault("the admin token cannot be read: %s", err)
 	} else if token == "" {
-		parent.fault("the admin token is white space alone; that would leave the admin routes open")
+		parent.fault("the admin token contains only whitespace, which would leave the admin routes unprotected")
 	}
 	return Secret(token)
 }
@@ -49,7 +49,7 @@ func (r *reader) secret(parent value, get func(string) value, stem string, must 
 	env, file := get(stem+"_env"), get(stem+"_file")
 	switch {
 	case env.given() && file.given():
-		file.fault("%s_env is there too; one of them alone", stem)
+		file.fault("conflicts with %s_env; set only one of them", stem)
 	case env.given():
 		return r.fromEnv(env)
 	case file.given():
@@ -71,7 +71,7 @@ func (r *reader) fromEnv(v value) Secret {
 	s, ok := r.env(name)
 	switch {
 	case !ok:
-		v.fault("names an environment variable that isn't set")
+		v.fault("names an environment variable that is not set")
 	case s == "":
 		v.fault("names an environment variable that is empty")
 	case len(s) > maxSecret:
@@ -101,7 +101,7 @@ func (r *reader) fromFile(v value) Secret {
 		v.fault("names a file that is empty")
 		return nil
 	case n > maxSecret:
-		v.fault("names a file that holds over %d bytes", maxSecret)
+		v.fault("names a file that is over %d bytes", maxSecret)
 	}
 	return Secret(b)
 }

@@ -92,7 +92,7 @@ func (w *watcher) load(asked bool) {
 	if err == nil && c.sum == w.current.sum {
 		w.refused = ""
 		if asked {
-			w.o.Log.Info("the configuration was read again; it is the same", "file", w.current.path)
+			w.o.Log.Info("configuration reloaded with no changes", "file", w.current.path)
 		}
 		return
 	}
@@ -102,15 +102,15 @@ func (w *watcher) load(asked bool) {
 	}
 	if err != nil {
 		if asked || err.Error() != w.refused {
-			w.o.Log.Error("the configuration was changed but can't be used; the one before stays in force", "file", w.current.path, "error", err)
+			w.o.Log.Error("cannot apply the new configuration; keeping the previous one", "file", w.current.path, "error", err)
 		}
 		w.refused = err.Error()
 		return
 	}
 	w.current, w.refused = c, ""
-	w.o.Log.Info("the configuration was changed", "file", c.path, "subscribers", len(c.Subscribers), "sources", len(c.Sources))
+	w.o.Log.Info("configuration changed", "file", c.path, "subscribers", len(c.Subscribers), "sources", len(c.Sources))
 	for _, p := range c.Warnings {
-		w.o.Log.Warn("a setting is hardly meant so", "file", c.path, "line", p.Line, "setting", p.Path, "problem", p.Message)
+		w.o.Log.Warn("configuration warning", "file", c.path, "line", p.Line, "setting", p.Path, "problem", p.Message)
 	}
 }
 

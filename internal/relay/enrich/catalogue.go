@@ -47,7 +47,7 @@ func newCatalogue(e config.Enrichment, o Options) (*catalogue, error) {
 	client, err := egress.New(egress.Config{AllowNetworks: e.AllowNetworks, Resolver: o.Resolver, DNSCache: egress.DefaultDNSCache,
 		MaxConnsPerHost: atOnce, MaxIdlePerHost: atOnce, MaxResponseBody: maxAnswer})
 	if err != nil {
-		return nil, fmt.Errorf("an enrichment's client: %w", err)
+		return nil, fmt.Errorf("creating the enrichment client: %w", err)
 	}
 	return &catalogue{e: e, client: client, log: o.Log, now: o.Now, agent: o.Agent, rootCAs: o.RootCAs,
 		known: newCache[map[string]string](e.CacheCapacity, e.CacheTTL, o.Now), refused: newCache[struct{}](cacheErrors, rest, o.Now)}, nil
@@ -154,7 +154,7 @@ func (c *catalogue) note(ctx context.Context, value string, err error) {
 	c.refused.put(value, struct{}{})
 	if c.failures++; c.failures >= restAfter && !c.now().Before(c.resting) {
 		c.resting = c.now().Add(rest)
-		c.log.Warn("an enrichment's catalogue fails; events go on without its labels, and it isn't asked for a while",
+		c.log.Warn("enrichment requests are failing and briefly suspended; events are sent without their labels",
 			"on_label", c.e.OnLabel, "host", c.host(), "error", err, "pause", rest)
 	}
 }
@@ -181,13 +181,13 @@ func (c *catalogue) ask(ctx context.Context, value string) (map[string]string, e
 	case res.Code != surehook.OK && res.Err != "":
 		return nil, fmt.Errorf("%s: %s", res.Code, res.Err)
 	case res.Code != surehook.OK || res.Status < 200 || res.Status > 299:
-		return nil, fmt.Errorf("it answered %d", res.Status)
+		return nil, fmt.Errorf("unexpected HTTP status %d", res.Status)
 	case res.Truncated:
-		return nil, fmt.Errorf("its answer is cut, or over %d bytes", maxAnswer)
+		return nil, fmt.Errorf("the response is truncated or exceeds %d bytes", maxAnswer)
 	}
 	var labels map[string]string
 	if json.Unmarshal(res.Body, &labels) != nil || labels == nil {
-		return nil, errors.New("its answer isn't a JSON object of texts")
+		return nil, errors.New("the response is not a JSON object of strings")
 	}
 	return labels, nil
 }

@@ -28,7 +28,7 @@ func (t *tail) begin(ctx context.Context) error {
 	case !fresh && (!marked || st.ours(t.bookmark.present)):
 		t.resume()
 	case marked:
-		t.log.Info("going on where the bookmark beside the log says", "bookmark", t.bookmark.path)
+		t.log.Info("resuming from the bookmark file", "bookmark", t.bookmark.path)
 		st.Files, st.Done = nil, nil
 		err = t.fromBookmark(inode, offset)
 	default:
@@ -62,7 +62,7 @@ func (t *tail) first() error {
 		err = f.seek(offset)
 	}
 	if err == nil {
-		t.log.Info("reading the log from its end on", "path", t.path, "offset", offset)
+		t.log.Info("starting at the end of the log", "path", t.path, "offset", offset)
 	}
 	return err
 }
@@ -107,7 +107,7 @@ func (t *tail) fromBookmark(inode uint64, offset int64) error {
 	}
 	i := slices.IndexFunc(all, func(s sibling) bool { return identOf(s.info).Ino == inode && s.info.Size() >= offset })
 	if i < 0 {
-		t.log.Warn("the file that the bookmark means isn't there any more; what wasn't read of it is lost", "bookmark", t.bookmark.path)
+		t.log.Warn("bookmarked log file no longer exists; its unread lines are lost", "bookmark", t.bookmark.path)
 		t.passOver(time.Time{})
 		return nil
 	}
@@ -133,13 +133,13 @@ func (t *tail) resume() {
 		}
 		f := &file{generation: fs.Generation, born: fs.Born}
 		if !t.locate(f, fs) {
-			t.log.Warn("a file of the log isn't there any more; what wasn't read of it is lost", "path", t.path, "offset", fs.Mark.Offset)
+			t.log.Warn("log file no longer exists; its unread lines are lost", "path", t.path, "offset", fs.Mark.Offset)
 			t.state.finished(known{fs.Ident, fs.Mark})
 			continue
 		}
 		if err := f.seek(fs.Mark.Offset); err != nil { // it was cut just now
 			_ = f.h.Close()
-			t.trouble("a file of the log can't be read", err)
+			t.trouble("cannot read log file", err)
 			continue
 		}
 		t.files = append(t.files, f)

@@ -16,7 +16,7 @@ import (
 func (t *tail) follow() (again bool, stuck error) {
 	fi, err := os.Stat(t.path)
 	if err == nil && !fi.Mode().IsRegular() {
-		err = fmt.Errorf("%s isn't a regular file", t.path)
+		err = fmt.Errorf("%s is not a regular file", t.path)
 	}
 	switch {
 	case err == nil:
@@ -79,7 +79,7 @@ func (t *tail) leave() {
 func (t *tail) adopt(path string, left time.Time) (bool, error) {
 	h, info, err := open(path)
 	if err != nil {
-		t.trouble("a file of the log can't be opened; trying again", err)
+		t.trouble("cannot open log file; retrying", err)
 		t.scan = t.scan || !left.IsZero()
 		return false, err
 	}
@@ -94,10 +94,10 @@ func (t *tail) adopt(path string, left time.Time) (bool, error) {
 	f := t.add(&file{path: path, h: h, info: info, left: left})
 	if err := f.seek(offset); err != nil {
 		t.drop(f)
-		t.trouble("a file of the log can't be read; trying again", err)
+		t.trouble("cannot read log file; retrying", err)
 		return false, err
 	}
-	t.log.Info("reading a file of the log", "path", path, "offset", offset)
+	t.log.Info("reading log file", "path", path, "offset", offset)
 	return true, nil
 }
 
@@ -151,7 +151,7 @@ func (t *tail) catchUp(since time.Time) (again bool) {
 func (t *tail) missed(since time.Time) []sibling {
 	all, err := siblings(t.path)
 	if err != nil {
-		t.trouble("rotated files can't be looked for", err)
+		t.trouble("cannot list rotated log files", err)
 	}
 	log, err := os.Stat(t.path)
 	return slices.DeleteFunc(all, func(s sibling) bool {
@@ -168,7 +168,7 @@ func (t *tail) has(s sibling) bool {
 	}
 	h, info, err := open(s.path)
 	if err != nil {
-		t.trouble("a rotated file can't be looked at", err)
+		t.trouble("cannot inspect rotated log file", err)
 		return true
 	}
 	defer h.Close()
@@ -190,10 +190,10 @@ func (t *tail) cut(f *file) {
 	t.files = t.files[:i]
 	since := f.wrote
 	if c := t.copyOf(f); c != nil {
-		t.log.Info("the log was cut; reading the rest of it from its copy", "path", c.path, "offset", c.read)
+		t.log.Info("log truncated; reading the remaining lines from its copy", "path", c.path, "offset", c.read)
 		t.files, since = append(t.files, c), c.modified()
 	} else if f.read > 0 {
-		t.log.Info("the log was cut, and no copy with more of it is there", "path", f.path, "offset", f.read)
+		t.log.Info("log truncated; no copy with unread lines was found", "path", f.path, "offset", f.read)
 	}
 	fresh := t.add(&file{path: f.path, h: f.h, info: f.info})
 	if err := fresh.seek(0); err != nil {
@@ -215,7 +215,7 @@ func (t *tail) copyOf(f *file) *file {
 	c := &file{generation: f.generation, born: f.born, path: path, h: h, info: info, left: t.o.Now(), frozen: true}
 	if err := c.seek(f.read); err != nil {
 		_ = h.Close()
-		t.trouble("the copy of the log can't be read", err)
+		t.trouble("cannot read the log's copy", err)
 		return nil
 	}
 	c.done = f.done
@@ -229,7 +229,7 @@ func (t *tail) find(m mark, suits func(os.FileInfo) bool) (handle, os.FileInfo, 
 	}
 	all, err := siblings(t.path)
 	if err != nil {
-		t.trouble("rotated files can't be looked for", err)
+		t.trouble("cannot list rotated log files", err)
 		return nil, nil, ""
 	}
 	for _, s := range slices.Backward(all) {

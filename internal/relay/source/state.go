@@ -64,7 +64,7 @@ func load(ctx context.Context, states States, id string) (*state, error) {
 	}
 	s := new(state)
 	if err := json.Unmarshal(b, s); err != nil || len(s.Seed) == 0 {
-		return nil, fmt.Errorf("the state of %s in the store can't be read: %w", id, err)
+		return nil, fmt.Errorf("cannot read the stored state of %s: %w", id, err)
 	}
 	return s, nil
 }
@@ -139,4 +139,4 @@ func (s Settings) Save(ctx context.Context, id string, state []byte) error {
 
 var _ States = Settings{}
 
-var errGone = errors.New("the file isn't what it was")
+var errGone = errors.New("the file was replaced or truncated")

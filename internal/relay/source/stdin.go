@@ -90,7 +90,7 @@ func (s *stdin) fill(ctx context.Context) error {
 			s.err = r.err
 			close(s.ask)
 			if !errors.Is(r.err, io.EOF) {
-				s.o.Log.Error("standard input can't be read any more", "error", r.err)
+				s.o.Log.Error("cannot read standard input", "error", r.err)
 			}
 		}
 		return nil

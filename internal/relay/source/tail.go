@@ -94,7 +94,7 @@ func (t *tail) step(ctx context.Context) (b *Batch, again bool, stuck error) {
 	defer t.mu.Unlock()
 	if t.state == nil {
 		if err := t.begin(ctx); err != nil {
-			t.trouble("the source can't begin; trying again", err)
+			t.trouble("cannot start source; retrying", err)
 			return nil, false, err
 		}
 	}
@@ -111,7 +111,7 @@ func (t *tail) step(ctx context.Context) (b *Batch, again bool, stuck error) {
 		case b != nil:
 			return b, false, nil
 		case errors.Is(err, errGone) && f.frozen:
-			t.trouble("a copy of the log was changed; what wasn't read of it is lost", err)
+			t.trouble("the log's copy was modified; its unread lines are lost", err)
 			f.over = true
 		case errors.Is(err, errGone):
 			t.cut(f)
@@ -277,7 +277,7 @@ func (t *tail) save(ctx context.Context) error {
 	delete(t.told, cantSave)
 	if note != "" {
 		if err := t.bookmark.write(note); err != nil {
-			t.trouble("the bookmark beside the log can't be written; only going back to the original needs it", err)
+			t.trouble("cannot write the bookmark file, which is needed only to switch back to purple-wolf-relay", err)
 		}
 	}
 	return nil
@@ -285,10 +285,10 @@ func (t *tail) save(ctx context.Context) error {
 
 // Troubles that may go on, and end.
 const (
-	cantRead = "the log can't be read; trying again"
-	cantSave = "the source's state can't be saved; trying again"
-	isntHere = "the log isn't there; waiting for it"
-	cantLook = "the log can't be looked at; trying again"
+	cantRead = "cannot read the log; retrying"
+	cantSave = "cannot save source state; retrying"
+	isntHere = "the log does not exist; waiting for it"
+	cantLook = "cannot inspect the log; retrying"
 )
 
 // trouble logs something that may go on, once.

@@ -123,7 +123,7 @@ type data struct {
 }
 
 // ErrPayload is JSON that isn't what GitHub sends for this kind of webhook.
-var ErrPayload = errors.New("the payload isn't what GitHub sends for this event")
+var ErrPayload = errors.New("the payload does not match GitHub's format for this event")
 
 // Map gives the event that a webhook of a kind (X-GitHub-Event) stands for,
 // without its id; false for kinds and actions that nobody watches. The first

@@ -19,11 +19,11 @@ type Provider struct {
 func (p Provider) Readiness(context.Context) sentinel.Readiness {
 	r := sentinel.Readiness{Ready: true}
 	if !p.Served {
-		r.Setup = append(r.Setup, "For events of GitHub's: choose a secret, and start surehook with it in SUREHOOK_GITHUB_WEBHOOK_SECRET or in the file of --github-webhook-secret-file.")
+		r.Setup = append(r.Setup, "To receive GitHub events, choose a secret and start surehook with SUREHOOK_GITHUB_WEBHOOK_SECRET or --github-webhook-secret-file.")
 	}
 	r.Setup = append(r.Setup,
-		"At GitHub, in the settings of the repository or the organisation, add a webhook: payload URL https://THIS-SERVER"+p.Path+", content type application/json, the secret, and the events "+
+		"In the GitHub repository or organization settings, add a webhook with payload URL https://THIS-SERVER"+p.Path+", content type application/json, the secret, and the events "+
 			"Check suites, Issue comments, Pull requests, Pull request reviews and Workflow runs.",
-		"Anything else may publish events about a subject by POST /v1/events, as CloudEvents too.")
+		"Other sources can publish events or CloudEvents with a subject to POST /v1/events.")
 	return r
 }

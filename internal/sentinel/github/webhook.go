@@ -40,7 +40,7 @@ type Webhook struct {
 // New makes one. Secrets are checked here.
 func New(opt Options) (*Webhook, error) {
 	if opt.Publish == nil {
-		return nil, errors.New("github: nobody takes the events")
+		return nil, errors.New("github: Options.Publish is required")
 	}
 	if opt.Logger == nil {
 		opt.Logger = slog.New(slog.DiscardHandler)
@@ -87,7 +87,7 @@ func (h *Webhook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	kind := r.Header.Get("X-GitHub-Event")
 	switch {
 	case !deliveryID(m.ID):
-		h.fail(w, r, http.StatusBadRequest, surehook.InvalidRequest, receiver.GitHubDelivery+" isn't an id of GitHub's: letters, digits and -, at most 100")
+		h.fail(w, r, http.StatusBadRequest, surehook.InvalidRequest, receiver.GitHubDelivery+" must have at most 100 letters, digits and hyphens")
 		return
 	case kind == "":
 		h.fail(w, r, http.StatusBadRequest, surehook.InvalidRequest, "X-GitHub-Event is missing")
@@ -128,7 +128,7 @@ func (h *Webhook) publish(ctx context.Context, id, kind string, body []byte) (an
 	for _, numbers := range candidates {
 		ev, known, invalid := p.event(kind, numbers)
 		if !known {
-			return answer{Ignored: "no event here comes of such"}, invalid
+			return answer{Ignored: "unsupported event or action"}, invalid
 		}
 		ev.ID, ev.Tenant = id, h.opt.Tenant
 		if rc, err = h.opt.Publish(ctx, ev); surehook.CodeOf(err) != surehook.Conflict {
@@ -143,7 +143,7 @@ func (h *Webhook) publishFailed(w http.ResponseWriter, r *http.Request, id strin
 		h.fail(w, r, http.StatusBadRequest, surehook.InvalidRequest, "body: "+err.Error())
 		return
 	}
-	code, detail := surehook.CodeOf(err), "something went wrong here; redeliver later"
+	code, detail := surehook.CodeOf(err), "internal error; redeliver later"
 	if e, ok := errors.AsType[*surehook.Error](err); ok && code != surehook.Internal {
 		detail = e.Message
 	}
@@ -152,12 +152,12 @@ func (h *Webhook) publishFailed(w http.ResponseWriter, r *http.Request, id strin
 	case surehook.InvalidRequest:
 		status = http.StatusBadRequest
 	case surehook.Conflict:
-		status, detail = http.StatusConflict, "another webhook with this "+receiver.GitHubDelivery+" was taken before"
+		status, detail = http.StatusConflict, "another webhook with this "+receiver.GitHubDelivery+" was already accepted"
 	case surehook.Unavailable, surehook.Stopping:
 		status = http.StatusServiceUnavailable
 		w.Header().Set("Retry-After", "1")
 	}
-	h.opt.Logger.Warn("a webhook of GitHub's wasn't published", "event_id", id, "code", code, "error", err)
+	h.opt.Logger.Warn("cannot publish GitHub webhook", "event_id", id, "code", code, "error", err)
 	h.fail(w, r, status, code, detail)
 }
 
@@ -185,7 +185,7 @@ func (h *Webhook) refuse(w http.ResponseWriter, r *http.Request, err error) {
 }
 
 func (h *Webhook) fail(w http.ResponseWriter, r *http.Request, status int, code surehook.ErrorCode, detail string) {
-	h.opt.Logger.Debug("a webhook of GitHub's was refused", "status", status, "code", code, "detail", detail, "remote", r.RemoteAddr)
+	h.opt.Logger.Debug("GitHub webhook rejected", "status", status, "code", code, "detail", detail, "remote", r.RemoteAddr)
 	write(w, status, "application/problem+json", problem{Title: http.StatusText(status), Status: status, Detail: detail, Code: code})
 }
 

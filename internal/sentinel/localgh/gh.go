@@ -54,8 +54,8 @@ type trouble struct {
 func (t *trouble) Error() string { return t.message }
 
 var (
-	errMissing = &trouble{message: "the GitHub CLI gh isn't there: install it for the user that runs surehook, or name it with --gh-command", lasting: true}
-	errLogin   = &trouble{message: "gh isn't logged in: run gh auth login as the user that runs surehook, or set GH_TOKEN for surehook", lasting: true}
+	errMissing = &trouble{message: "the GitHub CLI (gh) was not found: install it for the user that runs surehook, or set --gh-command", lasting: true}
+	errLogin   = &trouble{message: "gh is not logged in: run gh auth login as the user that runs surehook, or set GH_TOKEN for surehook", lasting: true}
 )
 
 // capped keeps the first bytes, and remembers that there were more. It isn't a
@@ -92,7 +92,7 @@ func (g *tool) run(ctx context.Context, args ...string) (stdout []byte, words st
 	exit, ended := errors.AsType[*exec.ExitError](err)
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return nil, words, 0, &trouble{message: "gh didn't answer within " + most.String()}
+		return nil, words, 0, &trouble{message: "gh timed out after " + most.String()}
 	case ctx.Err() != nil:
 		return nil, words, 0, ctx.Err()
 	case out.cut:
@@ -100,7 +100,7 @@ func (g *tool) run(ctx context.Context, args ...string) (stdout []byte, words st
 	case ended:
 		return out.b, words, exit.ExitCode(), nil
 	case err != nil:
-		return nil, words, 0, &trouble{message: "gh can't be run: check that --gh-command names a program", lasting: true}
+		return nil, words, 0, &trouble{message: "gh cannot be run: check that --gh-command names a program", lasting: true}
 	}
 	return out.b, words, 0, nil
 }
@@ -159,9 +159,9 @@ func (g *tool) get(ctx context.Context, path, tag string) (answer, error) {
 	case code == 4:
 		return answer{}, errLogin
 	case !ok && code == 0:
-		return answer{}, &trouble{message: "gh printed something else than GitHub's answer: is --gh-command the GitHub CLI?"}
+		return answer{}, &trouble{message: "unexpected output from gh; check that --gh-command is the GitHub CLI"}
 	case !ok:
-		return answer{}, &trouble{message: "gh failed: " + cmp.Or(words, "it said nothing")}
+		return answer{}, &trouble{message: "gh failed: " + cmp.Or(words, "no error output")}
 	case a.status == http.StatusOK && code == 0, a.status == http.StatusNotModified && tag != "":
 		return a, nil
 	}
@@ -188,15 +188,15 @@ func (g *tool) refused(a answer, words string) error {
 		}
 		return limited(g.until)
 	case a.status == http.StatusNotFound, a.status == http.StatusGone:
-		return &trouble{message: "GitHub knows no such thing, or gh's account may not see it (HTTP " + strconv.Itoa(a.status) + ")", lasting: true}
+		return &trouble{message: "not found on GitHub, or not visible to gh's account (HTTP " + strconv.Itoa(a.status) + ")", lasting: true}
 	case a.status == http.StatusForbidden, a.status == http.StatusUnavailableForLegalReasons:
-		return &trouble{message: "GitHub refuses this to gh's account: " + cmp.Or(words, "HTTP "+strconv.Itoa(a.status)), lasting: true}
+		return &trouble{message: "GitHub denied access to gh's account: " + cmp.Or(words, "HTTP "+strconv.Itoa(a.status)), lasting: true}
 	}
-	return &trouble{message: "GitHub answered " + strconv.Itoa(a.status)}
+	return &trouble{message: "GitHub responded with HTTP " + strconv.Itoa(a.status)}
 }
 
 func limited(until time.Time) error {
-	return &trouble{message: "GitHub's rate limit for gh's account is used up until " + until.UTC().Format(time.RFC3339), until: until}
+	return &trouble{message: "GitHub's rate limit for gh's account is exhausted until " + until.UTC().Format(time.RFC3339), until: until}
 }
 
 // paused keeps everybody from asking while the account has used up its limit.

@@ -81,7 +81,7 @@ func begin(ctx context.Context, gh *tool, t target, terminal bool) (any, error) 
 	return s, nil
 }
 
-var errClosed = errors.New("the pull request is closed already, so nothing would end this watch; to watch it all the same say until never")
+var errClosed = errors.New("the pull request is already closed; to watch it anyway, set until to never")
 
 // lookAt looks at a target, from a stored state: the events, and the state to store
 // once they are; nil: nothing was seen.
@@ -109,7 +109,7 @@ func readPull(body []byte, t target) (pull, error) {
 	return p, nil
 }
 
-var errAnswer = &trouble{message: "GitHub's answer isn't what it documents; nothing was taken from it"}
+var errAnswer = &trouble{message: "ignored a GitHub response with an unexpected format"}
 
 func hexText(s string) bool {
 	return len(s) >= 40 && len(s) <= 64 && strings.Trim(s, "0123456789abcdef") == ""
@@ -282,7 +282,7 @@ func (l *look) pages(path, key string, each func(json.RawMessage) error) error {
 			return odd
 		}
 	}
-	return &trouble{message: fmt.Sprintf("there are more than %d comments, reviews or checks: local-gh doesn't see the rest", perPage*maxPages), lasting: true}
+	return &trouble{message: fmt.Sprintf("there are more than %d comments, reviews or checks; local-gh ignores the rest", perPage*maxPages), lasting: true}
 }
 
 func itemsOf(body []byte, key string) (items []json.RawMessage, err error) {

@@ -102,7 +102,7 @@ func (p *Provider) Stop(context.Context) error {
 
 const off = "off"
 
-var errOff = &trouble{message: "local-gh is switched off here: --gh-command off", lasting: true}
+var errOff = &trouble{message: "local-gh is disabled by --gh-command off", lasting: true}
 
 // Slug implements sentinel.Provider.
 func (p *Provider) Slug() string { return Slug }
@@ -125,7 +125,7 @@ func (p *Provider) Readiness(ctx context.Context) sentinel.Readiness {
 	case errors.Is(err, errOff):
 		r.Setup = []string{"Start surehook with --gh-command gh."}
 	default:
-		r.Setup = []string{"Run gh auth status as the user that runs surehook; it tells more."}
+		r.Setup = []string{"For details, run gh auth status as the user that runs surehook."}
 	}
 	return r
 }
@@ -140,7 +140,7 @@ func (p *Provider) ready(ctx context.Context) error {
 // Handle implements sentinel.Provider.
 func (p *Provider) Handle(w sentinel.Watch) (string, error) {
 	if w.Tenant != "" || w.Partner != "" {
-		return "", errors.New("local-gh sees what the operator's GitHub account sees, so it serves platform keys alone")
+		return "", errors.New("local-gh uses the operator's GitHub account, so only platform keys can use it")
 	}
 	if p.opt.Command == off {
 		return "", errOff
@@ -152,7 +152,7 @@ func (p *Provider) Handle(w sentinel.Watch) (string, error) {
 	}
 	handle := strings.Join(append([]string{w.Sentinel}, w.Subjects...), " ")
 	if len(handle) > maxHandle {
-		return "", errors.New("these are too many subjects for one watch of local-gh: make several")
+		return "", errors.New("too many subjects for one local-gh sentinel; split them across several")
 	}
 	return handle, nil
 }
@@ -288,7 +288,7 @@ func (p *Provider) round(ctx context.Context) time.Duration {
 		polls, next, err := p.opt.Polls.ClaimPolls(ctx, Slug, nil, hold, atOnce)
 		if err != nil {
 			if ctx.Err() == nil {
-				p.log.Error("what local-gh is to look at can't be read", "error", err)
+				p.log.Error("cannot load local-gh watches", "error", err)
 			}
 			return idle
 		}
@@ -307,7 +307,7 @@ func (p *Provider) round(ctx context.Context) time.Duration {
 				defer p.end(poll.Subject)
 				_, err := p.look(ctx, poll)
 				if err != nil && ctx.Err() == nil {
-					p.log.Warn("a look through gh failed", "subject", poll.Subject, "failures", poll.Failures, "error", err)
+					p.log.Warn("local-gh poll failed", "subject", poll.Subject, "failures", poll.Failures, "error", err)
 				}
 			})
 		}
@@ -361,7 +361,7 @@ func (p *Provider) report(ctx context.Context, poll *surehook.Poll, err error) {
 	broken := ok && t.lasting || poll.Failures >= failOften
 	for _, id := range poll.Sentinels {
 		if rerr := p.opt.Report(ctx, id, broken, poll.Error); rerr != nil {
-			p.log.Warn("a sentinel couldn't be told of its watch", "sentinel_id", id, "error", rerr)
+			p.log.Warn("cannot update sentinel status", "sentinel_id", id, "error", rerr)
 		}
 	}
 }
@@ -395,7 +395,7 @@ func (p *Provider) publish(ctx context.Context, events []surehook.Event) (int, e
 	for part := range slices.Chunk(events, 100) {
 		rs, err := p.opt.Publish(ctx, part...)
 		if err != nil {
-			return n, fmt.Errorf("the events can't be stored now: %w", err)
+			return n, fmt.Errorf("cannot store events: %w", err)
 		}
 		for i, r := range rs {
 			switch code := surehook.CodeOf(r.Err); {
@@ -403,9 +403,9 @@ func (p *Provider) publish(ctx context.Context, events []surehook.Event) (int, e
 				n++
 			case r.Err == nil, code == surehook.Conflict:
 			case code == surehook.InvalidRequest, code == surehook.TooLarge:
-				p.log.Error("an event of GitHub's can't be stored", "event_id", part[i].ID, "error", r.Err)
+				p.log.Error("cannot store GitHub event", "event_id", part[i].ID, "error", r.Err)
 			default:
-				return n, fmt.Errorf("the events can't be stored now: %w", r.Err)
+				return n, fmt.Errorf("cannot store events: %w", r.Err)
 			}
 		}
 	}

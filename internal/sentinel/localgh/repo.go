@@ -162,7 +162,7 @@ func (s *repoState) list(ctx context.Context, gh *tool, t target) error {
 		}
 	}
 	s.Listed, s.Tag = listed, ""
-	return &trouble{message: fmt.Sprintf("more than %d pull requests were updated since the last look, and only so many were looked at: use the provider webhook for this repository", listStep*perPage), lasting: true}
+	return &trouble{message: fmt.Sprintf("more than %d pull requests changed since the last poll, and the rest were skipped; use the webhook provider for this repository", listStep*perPage), lasting: true}
 }
 
 // happened takes a pull request in that was updated.

@@ -25,7 +25,7 @@ var (
 // parseTarget reads github:OWNER/REPO or github:OWNER/REPO#N. What it lets through is
 // safe in a path.
 func parseTarget(subject string) (target, error) {
-	bad := errors.New("local-gh watches pull requests, github:OWNER/REPO#NUMBER, and those of a repository, github:OWNER/REPO; for an owner or a prefix use the provider webhook")
+	bad := errors.New("local-gh supports github:OWNER/REPO#NUMBER and github:OWNER/REPO; for an owner or a prefix, use the webhook provider")
 	name, ok := strings.CutPrefix(subject, "github:")
 	if !ok {
 		return target{}, bad
@@ -99,7 +99,7 @@ func (s *state) init() *state {
 func readState[S any](raw []byte) (*S, error) {
 	s := new(S)
 	if err := json.Unmarshal(raw, s); err != nil {
-		return nil, fmt.Errorf("the stored state of a watch can't be read: %w", err)
+		return nil, fmt.Errorf("cannot read the stored watch state: %w", err)
 	}
 	return s, nil
 }
