@@ -219,17 +219,26 @@ func exactly(names ...string) cobra.PositionalArgs {
 		case len(args) < len(names):
 			return usage("missing argument %s", names[len(args)])
 		case len(args) > len(names):
-			return usage("unexpected argument %q", args[len(names)])
+			return unexpectedArgument(args, len(names))
 		}
 		return nil
 	}
+}
+
+// unexpectedArgument reports args[i]. Text that could be a key or a connection
+// string is identified only by its position.
+func unexpectedArgument(args []string, i int) error {
+	if len(args[i]) >= 16 || strings.ContainsAny(args[i], ":=") {
+		return usage("unexpected argument at position %d", i+1)
+	}
+	return usage("unexpected argument %q", args[i])
 }
 
 // upTo takes that many arguments at most.
 func upTo(most int) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) > most {
-			return usage("unexpected argument %q", args[most])
+			return unexpectedArgument(args, most)
 		}
 		return nil
 	}

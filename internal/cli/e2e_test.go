@@ -40,7 +40,7 @@ func TestDemo(t *testing.T) {
 		t.Errorf("took %v", took)
 	}
 	for _, want := range []string{"events    241 of 33 types", "ENDPOINT", "SIGNATURE FAILURES", "OK  241 events accepted, 241 accounted for, 0 lost",
-		"Every event arrived byte for byte"} {
+		"received every event unchanged"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("misses %q in\n%s", want, out)
 		}

@@ -2,8 +2,11 @@ package cli
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"net"
+	"net/http"
 	"net/netip"
 	"net/url"
 	"regexp"
@@ -32,7 +35,7 @@ func (c *cmd) explain(err error) error {
 			return fail(exitFailed, "", "interrupted")
 		}
 		if _, ok := errors.AsType[*client.ReachError](err); ok || errors.Is(err, context.DeadlineExceeded) {
-			return fail(exitUnavailable, "check that the server is running and that SUREHOOK_URL or --server is correct", "%w", err)
+			return fail(exitUnavailable, connectionHint(err), "%w", err)
 		}
 		if _, ok := errors.AsType[*client.AnswerError](err); ok {
 			return fail(exitFailed, "the request may have succeeded, so check before retrying; also compare surehook version with the server's /version", "%w", err)
@@ -55,6 +58,9 @@ func (c *cmd) explain(err error) error {
 		code, hint = exitRefused, keyHint(p.Details)
 	case p.Status == 404:
 		code = exitNotFound
+	case p.Status == 400 && p.Code == "" && !strings.HasPrefix(strings.ToLower(c.server()), "https:"):
+		// The API always sends a code. TLS listeners reject plain HTTP without one.
+		code, hint = exitUsage, "the server appears to expect HTTPS; use https:// in SUREHOOK_URL or --server"
 	case p.Status == 400:
 		code, hint = exitUsage, "nothing was changed"
 	case p.Status == 429 || p.Status == 503 || p.Status == 502 || p.Status == 504:
@@ -63,6 +69,23 @@ func (c *cmd) explain(err error) error {
 		hint = "for details, search the server log for request ID " + p.RequestID
 	}
 	return fail(code, hint, "%s", detail)
+}
+
+// connectionHint suggests a fix for a request that got no response.
+func connectionHint(err error) string {
+	if _, ok := errors.AsType[x509.HostnameError](err); ok {
+		return "set SUREHOOK_URL or --server to a host name that the server's certificate covers"
+	}
+	if e, ok := errors.AsType[x509.CertificateInvalidError](err); ok && e.Reason == x509.Expired {
+		return "renew the server's certificate, or check this machine's clock"
+	}
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return "to trust a private CA, set SSL_CERT_FILE to its PEM certificate (on macOS and Windows, add it to the system trust store)"
+	}
+	if errors.Is(err, http.ErrSchemeMismatch) {
+		return "the server uses plain HTTP; use http:// in SUREHOOK_URL or --server"
+	}
+	return "check that the server is running and that SUREHOOK_URL or --server is correct"
 }
 
 // pagePath matches a path that was copied from the console or the API reference.

@@ -48,7 +48,7 @@ func TestMigrateStore(t *testing.T) {
 	<-s.ended
 	_ = s.cmd.Wait()
 
-	out, errs := migrate(0, "both hold the same")
+	out, errs := migrate(0, "row counts and checksums match")
 	if !strings.Contains(out, "endpoint_secrets") || !strings.Contains(out, filepath.Join(data, "master.key")) || !strings.Contains(errs, "rows, ") {
 		t.Error(out, errs)
 	}
@@ -77,7 +77,7 @@ func TestMigrateStore(t *testing.T) {
 	}
 	namesDatabase(t, s.output.String())
 
-	migrate(0, "can be served again", "--abandon")
+	migrate(0, "is usable again", "--abandon")
 	s = serve(t, data, nil)
 	<-arrived
 	s.stop(syscall.SIGTERM)

@@ -438,7 +438,7 @@ func TestRelayCommand(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(b.dir, "x")); err == nil {
 		t.Error("a file that is wrong made a data directory")
 	}
-	if code, _, errs := run(t, nil, "", "relay"); code != exitUsage || !strings.Contains(errs, "--config is missing") {
+	if code, _, errs := run(t, nil, "", "relay"); code != exitUsage || !strings.Contains(errs, "--config is required") {
 		t.Error(code, errs)
 	}
 	b.file(`id: siem, url: "http://127.0.0.1:9/in", secret_env: WOLF_SECRET`)

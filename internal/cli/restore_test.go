@@ -52,7 +52,7 @@ func TestRestore(t *testing.T) {
 	if code, _ := s.stop(syscall.SIGTERM); code != 0 {
 		t.Fatalf("exit code %d\n%s", code, &s.output)
 	}
-	restore(exitFailed, "--force replaces")
+	restore(exitFailed, "use --force to replace")
 	var r struct{ File, Kept string }
 	if err := json.Unmarshal([]byte(restore(0, "", "--force", "--json")), &r); err != nil || r.File != filepath.Join(data, "surehook.db") {
 		t.Fatal(r, err)

@@ -56,5 +56,5 @@ func said(status int) string {
 	if status == 0 {
 		return "error"
 	}
-	return "status"
+	return "HTTP status"
 }

@@ -97,10 +97,10 @@ func TestFileIsReadStrictly(t *testing.T) {
 	for text, want := range map[string]string{
 		"lisen: x\n":                       "line 1: unknown setting lisen",
 		"# c\nmax_webhooks: 3\n":           "line 2: unknown setting max_webhooks; did you mean max-webhooks?",
-		"data: a\nadmin-key: abcdefghij\n": "line 2: admin-key can't stand in a file; set SUREHOOK_ADMIN_KEY",
+		"data: a\nadmin-key: abcdefghij\n": "line 2: admin-key cannot be set in a file; set SUREHOOK_ADMIN_KEY",
 		"data:\n  dir: x\n":                "line 1: data takes a value",
-		"- a\n":                            "must hold settings",
-		"a: [\n":                           "isn't valid YAML",
+		"- a\n":                            "expected settings",
+		"a: [\n":                           "is not valid YAML",
 		"data: a\ndata: b\n":               "already defined",
 	} {
 		if _, err := Load(Source{File: file(t, text)}); err == nil || !strings.Contains(err.Error(), want) {
@@ -171,7 +171,7 @@ func TestWhereGitHubsWebhooksAreTaken(t *testing.T) {
 		}
 	}
 	_, err := Load(Source{Environ: []string{"SUREHOOK_GITHUB_WEBHOOK_SECRET=planted-secret", "SUREHOOK_GITHUB_WEBHOOK_SECRET_FILE=x"}})
-	if err == nil || !strings.Contains(err.Error(), "give one of the two") || strings.Contains(err.Error(), "planted") {
+	if err == nil || !strings.Contains(err.Error(), "set only one of them") || strings.Contains(err.Error(), "planted") {
 		t.Error(err)
 	}
 }
@@ -183,11 +183,11 @@ func TestLoginProvider(t *testing.T) {
 		t.Errorf("%+v %v", c.OIDCRules, err)
 	}
 	for more, want := range map[string]string{
-		"":                                    "needs oidc-client-id, oidc-rules",
-		"SUREHOOK_OIDC_RULES=,":               "needs oidc-client-id, oidc-rules",
+		"":                                    "requires oidc-client-id, oidc-rules",
+		"SUREHOOK_OIDC_RULES=,":               "requires oidc-client-id, oidc-rules",
 		"SUREHOOK_OIDC_RULES=ops=admin":       "must be claim=value=role",
-		"SUREHOOK_OIDC_ISSUER=http://login.x": "must be https",
-		"SUREHOOK_OIDC_ISSUER=https://l.x?a":  "as the provider writes it",
+		"SUREHOOK_OIDC_ISSUER=http://login.x": "must use https",
+		"SUREHOOK_OIDC_ISSUER=https://l.x?a":  "exact issuer URL",
 		"SUREHOOK_OIDC_SESSION=1m":            "from 5m to 24h, such as 12h",
 	} {
 		if _, err := Load(Source{Environ: append(whole[:len(whole):len(whole)], more)}); err == nil || !strings.Contains(err.Error(), want) {
@@ -195,7 +195,7 @@ func TestLoginProvider(t *testing.T) {
 		}
 	}
 	_, err = Load(Source{Environ: []string{"SUREHOOK_OIDC_CLIENT_SECRET=planted-secret", "SUREHOOK_OIDC_CLIENT_SECRET_FILE=x"}})
-	if err == nil || !strings.Contains(err.Error(), "give one of the two") || strings.Contains(err.Error(), "planted") {
+	if err == nil || !strings.Contains(err.Error(), "set only one of them") || strings.Contains(err.Error(), "planted") {
 		t.Error(err)
 	}
 }

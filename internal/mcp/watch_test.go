@@ -146,7 +146,7 @@ func TestScopes(t *testing.T) {
 			t.Errorf("%s %+v", text, all)
 		}
 		// The operator's account at GitHub isn't a tenant's.
-		if text := call(t, as(acme), "sentinel_watch", map[string]any{"subject": "github:o/r#1", "provider": "local-gh"}, nil); !strings.HasPrefix(text, "provider_create_failed: ") || !strings.Contains(text, "platform keys alone") {
+		if text := call(t, as(acme), "sentinel_watch", map[string]any{"subject": "github:o/r#1", "provider": "local-gh"}, nil); !strings.HasPrefix(text, "provider_create_failed: ") || !strings.Contains(text, "only platform keys") {
 			t.Error(text)
 		}
 	})

@@ -29,7 +29,7 @@ relay:
 
 func TestSigningKeyKeepsInvisibleBytesButAdminTokenIsDecoded(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "secret")
-	for raw, warning := range map[string]string{"\ufeffsecret": "byte order mark", utf16("secret\r\n"): "UTF-16", "\tsecret": "white space"} {
+	for raw, warning := range map[string]string{"\ufeffsecret": "byte order mark", utf16("secret\r\n"): "UTF-16", "\tsecret": "whitespace"} {
 		if err := os.WriteFile(path, []byte(raw), 0o600); err != nil {
 			t.Fatal(err)
 		}

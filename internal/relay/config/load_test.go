@@ -139,7 +139,7 @@ func TestParse_JSON(t *testing.T) {
 		}
 	}
 	_, err := Parse("relay.json", []byte(strings.Replace(text, `"id"`, `"idd"`, 1)), env("S", "x"))
-	problems(t, err, "4:subscribers[0].idd: isn't a field; did you mean id?", "4:subscribers[0].id: is required")
+	problems(t, err, "4:subscribers[0].idd: is not a known field; did you mean id?", "4:subscribers[0].id: is required")
 	_, err = Parse("relay.json", []byte("{\n\"sources\": [},\n"), env())
 	if p := (*Problems)(nil); !errors.As(err, &p) || p.List[0].Line != 2 || !strings.Contains(p.List[0].Message, "JSON") {
 		t.Error(err)
@@ -213,35 +213,35 @@ func TestParse_EveryFaultAtOnce(t *testing.T) {
 	_, err := Parse("relay.yaml", []byte(faulty), env("EMPTY", ""))
 	problems(t, err,
 		"2:sources[0].path: is required",
-		"3:sources[0].pth: isn't a field; did you mean path?",
+		"3:sources[0].pth: is not a known field; did you mean path?",
 		"4:sources[1].type: must be stdin or log_tail",
-		"6:sources[2].path: isn't a field",
-		"7:sources[3]: is there already",
-		"10:enrichments[0].on_label: a label's name must",
-		"11:enrichments[0].table.acme.n: must be text",
-		"11:enrichments[0].table.acme: Owner: a label's name must",
-		"14:enrichments[1].url: may hold {value} in its path and query alone",
+		"6:sources[2].path: is not a known field",
+		"7:sources[3]: is a duplicate",
+		"10:enrichments[0].on_label: a label name must",
+		"11:enrichments[0].table.acme.n: must be a string",
+		"11:enrichments[0].table.acme: Owner: a label name must",
+		"14:enrichments[1].url: may contain {value} only in its path or query",
 		"17:enrichments[2].url: must hold {value}",
 		"18:enrichments[2].allow_networks[0]: must be a network",
 		"21:subscribers[0].url: the URL must start with https://",
-		"22:subscribers[0].secret_env: names an environment variable that isn't set",
+		"22:subscribers[0].secret_env: names an environment variable that is not set",
 		"23:subscribers[1].secret: secret_env or secret_file is required",
-		"23:subscribers[1].id: is another subscriber's already",
-		"25:subscribers[1].secret: isn't a field",
+		"23:subscribers[1].id: is already used by another subscriber",
+		"25:subscribers[1].secret: is not a known field",
 		"26:subscribers[1].retry.max_attempts: must be a whole number from 1 to 100",
-		"26:subscribers[1].retry: base_delay_ms is more than max_delay_ms",
+		"26:subscribers[1].retry: base_delay_ms must not exceed max_delay_ms",
 		"27:subscribers[1].enabled: must be true or false",
 		"28:subscribers[2].id: is required",
 		"28:subscribers[2].url: the URL holds a user name or password",
-		"30:subscribers[2].secret_file: secret_env is there too",
-		"31:subscribers[2].filter.blocked_rule: isn't a field; there are labels, severity_min, blocked_rule_pattern",
+		"30:subscribers[2].secret_file: conflicts with secret_env",
+		"31:subscribers[2].filter.blocked_rule: is not a known field; valid fields are labels, severity_min, blocked_rule_pattern",
 		"31:subscribers[2].filter.labels: must be a mapping",
 		"31:subscribers[2].filter.severity_min: must be one of low, medium, high, critical",
 		"32:subscribers[2].timeout_ms: must be a whole number from 100 to 60000",
-		"33:subscribers[2].timeout_ms: is there already, in line 32",
-		"34:relay.instance: isn't a field; there are instance_id",
-		"34:relay.admin_token_file: names a file that can't be read",
-		"35:extra: isn't a field",
+		"33:subscribers[2].timeout_ms: is already defined at line 32",
+		"34:relay.instance: is not a known field; valid fields are instance_id",
+		"34:relay.admin_token_file: names a file that cannot be read",
+		"35:extra: is not a known field",
 	)
 	for _, secret := range []string{"hunter2", "pass@", "user:"} {
 		if strings.Contains(err.Error(), secret) {
@@ -256,9 +256,9 @@ func TestParse_OddDocuments(t *testing.T) {
 		"# nothing\n":                   "0:: is empty",
 		"~":                             "0:: is empty",
 		"[]":                            "1:: must be a mapping",
-		"a: [":                          "1:: isn't valid YAML",
-		"a: b\n\tc: d":                  "2:: isn't valid YAML",
-		"sources: x\n---\nsources: y":   "0:: holds more than one document",
+		"a: [":                          "1:: is not valid YAML",
+		"a: b\n\tc: d":                  "2:: is not valid YAML",
+		"sources: x\n---\nsources: y":   "0:: contains more than one document",
 		"a: &a [*a]":                    "", // one that holds itself
 		"{\"sources\": [{\"type\": 1}]": "",
 	} {
@@ -289,7 +289,7 @@ func TestParse_AliasesStandForWhatTheyName(t *testing.T) {
 		t.Errorf("%+v", c.Subscribers[1].Retry)
 	}
 	_, err = Parse("r.yaml", []byte("sources: [{type: stdin}]\nx: &r {id: a}\nsubscribers:\n - {<<: *r, url: https://a.example/, secret_env: S}\n"), env("S", "x"))
-	problems(t, err, "2:x: isn't a field", "4:subscribers[0]: merges with <<", "4:subscribers[0].id: is required")
+	problems(t, err, "2:x: is not a known field", "4:subscribers[0]: merges with <<", "4:subscribers[0].id: is required")
 }
 
 func TestParse_SecretFiles(t *testing.T) {
@@ -316,9 +316,9 @@ func TestParse_SecretFiles(t *testing.T) {
 	_, err = Parse("r.yaml", text(write("big", strings.Repeat("x", 70_000))), env())
 	problems(t, err, "3:subscribers[0].secret_file: names a file that is over")
 	_, err = Parse("r.yaml", text(dir), env())
-	problems(t, err, "3:subscribers[0].secret_file: names a file that can't be read")
+	problems(t, err, "3:subscribers[0].secret_file: names a file that cannot be read")
 	_, err = Parse("r.yaml", text(write("long", strings.Repeat("x", 16<<10+1))), env())
-	problems(t, err, "3:subscribers[0].secret_file: names a file that holds over 16384 bytes")
+	problems(t, err, "3:subscribers[0].secret_file: names a file that is over 16384 bytes")
 	_, err = Parse("r.yaml", []byte("sources: [{type: stdin}]\nsubscribers:\n - {id: a, url: https://a.example/, secret_env: S}\n"), env("S", strings.Repeat("x", 16<<10+1)))
 	problems(t, err, "3:subscribers[0].secret_env: names an environment variable that is over 16384 bytes")
 }
@@ -328,10 +328,10 @@ func TestParse_SecretFiles(t *testing.T) {
 func TestParse_WhatClashes(t *testing.T) {
 	const sub = "url: https://a.example/, secret_env: S"
 	for _, c := range []struct{ text, want string }{
-		{"subscribers:\n - {id: a, " + sub + ", schemas: [1, 2]}\n - {id: a@v2, " + sub + "}", "3:subscribers[1].id: its version 1 goes by the name of a@v2, and so does a version of the subscriber a;"},
-		{"subscribers:\n - {id: a@v2, " + sub + "}\n - {id: a, " + sub + ", schemas: [2]}", "3:subscribers[1].id: its version 2 goes by the name of a@v2, and so does a version of the subscriber a@v2;"},
+		{"subscribers:\n - {id: a, " + sub + ", schemas: [1, 2]}\n - {id: a@v2, " + sub + "}", "3:subscribers[1].id: schema version 1 would use the endpoint ID a@v2, which conflicts with subscriber a;"},
+		{"subscribers:\n - {id: a@v2, " + sub + "}\n - {id: a, " + sub + ", schemas: [2]}", "3:subscribers[1].id: schema version 2 would use the endpoint ID a@v2, which conflicts with subscriber a@v2;"},
 		{"subscribers:\n - {id: a@v2, " + sub + ", schemas: [3]}\n - {id: a, " + sub + ", schemas: [1, 2]}", ""},
-		{"relay: {admin_token_env: BLANK}\nsubscribers: []", "1:relay: the admin token is white space alone"},
+		{"relay: {admin_token_env: BLANK}\nsubscribers: []", "1:relay: the admin token contains only whitespace"},
 		{"enrichments: [{type: http, on_label: a, url: 'http://169.254.169.254/{value}'}]\nsubscribers: []", "1:enrichments[0].url: the host is an IP address outside the allowed networks$"},
 	} {
 		_, err := Parse("r.yaml", []byte(c.text+"\nsources: [{type: stdin}]"), env("S", "s", "BLANK", " \t"))
@@ -347,10 +347,10 @@ func TestParse_WhatClashes(t *testing.T) {
 		}
 	}
 	_, err := Parse("r.yaml", []byte("sources:\n - {type: log_tail, path: a.log}\n - {type: log_tail, path: ./b/../a.log}\nsubscribers: []"), env())
-	problems(t, err, "3:sources[1]: is there already")
+	problems(t, err, "3:sources[1]: is a duplicate")
 	many := strings.Repeat(" -\n", MaxSubscribers+1)
 	_, err = Parse("r.yaml", []byte("sources: [{type: stdin}]\nsubscribers:\n"+many), env())
-	if p, ok := errors.AsType[*Problems](err); !ok || !slices.ContainsFunc(p.List, func(p Problem) bool { return strings.HasPrefix(p.Message, "are more than 10000") }) {
+	if p, ok := errors.AsType[*Problems](err); !ok || !slices.ContainsFunc(p.List, func(p Problem) bool { return strings.HasPrefix(p.Message, "has more than 10000") }) {
 		t.Error("more subscribers than an event can name are let through")
 	}
 }

@@ -15,7 +15,7 @@ func TestLoad_Pipe(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := Load(path, env())
-	problems(t, err, "0:: isn't a regular file")
+	problems(t, err, "0:: is not a regular file")
 	_, err = Parse("r.yaml", []byte("sources: [{type: stdin}]\nsubscribers:\n - {id: a, url: https://a.example/, secret_file: "+path+"}\n"), env())
-	problems(t, err, "3:subscribers[0].secret_file: names a file that isn't a regular file")
+	problems(t, err, "3:subscribers[0].secret_file: names a file that is not a regular file")
 }

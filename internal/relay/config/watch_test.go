@@ -173,7 +173,7 @@ func TestWatch_ReloadsWhenAsked(t *testing.T) {
 		w.reload <- syscall.SIGHUP
 		synctest.Wait()
 		w.expect("b=one")
-		if !strings.Contains(w.log.String(), "it is the same") {
+		if !strings.Contains(w.log.String(), "with no changes") {
 			t.Error(w.log.String())
 		}
 		w.pass()

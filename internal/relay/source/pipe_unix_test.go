@@ -15,7 +15,7 @@ func TestTail_Pipe(t *testing.T) {
 		b.must(syscall.Mkfifo(b.path, 0o600))
 		b.start()
 		b.readAll()
-		if err := b.src.Stuck(); err == nil || !strings.Contains(b.said.String(), "isn't a regular file") {
+		if err := b.src.Stuck(); err == nil || !strings.Contains(b.said.String(), "is not a regular file") {
 			t.Errorf("%v\n%s", err, b.said.String())
 		}
 		b.must(os.Remove(b.path))

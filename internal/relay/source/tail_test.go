@@ -322,7 +322,7 @@ func TestTail_BookmarkThatCantBeWritten(t *testing.T) {
 		b.start()
 		b.readAll()
 		b.complete()
-		if n := strings.Count(b.said.String(), "bookmark beside the log can't be written"); n < 1 || n > 2 { // once a run
+		if n := strings.Count(b.said.String(), "cannot write the bookmark file"); n < 1 || n > 2 { // once a run
 			t.Errorf("told %d times:\n%s", n, b.said.String())
 		}
 	})
@@ -385,7 +385,7 @@ func TestTail_NotAFile(t *testing.T) {
 		}
 		b.must(os.Mkdir(b.path, 0o700))
 		b.readAll()
-		if err := b.src.Stuck(); err == nil || !strings.Contains(err.Error(), "isn't a regular file") {
+		if err := b.src.Stuck(); err == nil || !strings.Contains(err.Error(), "is not a regular file") {
 			t.Errorf("a folder for a log: %v", err)
 		}
 		b.must(os.Remove(b.path))
@@ -417,7 +417,7 @@ func TestTail_AStateThatCantBeRead(t *testing.T) {
 		if b.read() {
 			t.Error("lines came")
 		}
-		if !strings.Contains(b.said.String(), "can't be read") {
+		if !strings.Contains(b.said.String(), "cannot read") {
 			t.Error(b.said.String())
 		}
 	})

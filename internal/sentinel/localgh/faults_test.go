@@ -47,19 +47,19 @@ func TestFaults(t *testing.T) {
 	}{
 		{"logged out", "gh auth login", true, &played{Code: 4, Stderr: "To get started with GitHub CLI, please run:  gh auth login\n"}},
 		{"a token that is no longer valid", "gh auth login", true, w.status(401)},
-		{"not there", "may not see it (HTTP 404)", true, w.status(404)},
-		{"a permission that the token lacks", "refuses this to gh's account: gh: no (HTTP 403)", true, w.status(403)},
-		{"a gateway", "GitHub answered 502", false, w.status(502)},
-		{"moved on", "GitHub answered 301", false, w.status(301)},
+		{"not there", "not visible to gh's account (HTTP 404)", true, w.status(404)},
+		{"a permission that the token lacks", "denied access to gh's account: gh: no (HTTP 403)", true, w.status(403)},
+		{"a gateway", "GitHub responded with HTTP 502", false, w.status(502)},
+		{"moved on", "GitHub responded with HTTP 301", false, w.status(301)},
 		{"no network", "gh failed: error connecting to api.github.com", false, &played{Code: 1, Stderr: "error connecting to api.github.com\ncheck your internet connection"}},
 		{"a token in its words", "gh failed: bad [redacted] at https://x/y", false, &played{Code: 1, Stderr: "bad gho_abcDEF123 at https://x/y?access_token=abc"}},
-		{"nothing at all", "gh failed: it said nothing", false, &played{Code: 2}},
-		{"another program", "is --gh-command the GitHub CLI?", false, &played{Stdout: "hello\n"}},
-		{"half an answer", "gh printed something else", false, &played{Stdout: "HTTP/2.0 200 OK\nDate"}},
-		{"no JSON", "isn't what it documents", false, &played{Stdout: "HTTP/2.0 200 OK\n\r\n<html>"}},
-		{"JSON of another kind", "isn't what it documents", false, &played{Stdout: "HTTP/2.0 200 OK\n\r\n[1]"}},
-		{"another pull request", "isn't what it documents", false, &played{Stdout: "HTTP/2.0 200 OK\n\r\n" + `{"id":1,"number":2,"head":{"sha":"` + second + `"},"base":{"repo":{}}}`}},
-		{"no commit", "isn't what it documents", false, &played{Stdout: "HTTP/2.0 200 OK\n\r\n" + `{"id":1,"number":1347,"head":{"sha":"../../x"},"base":{"repo":{}}}`}},
+		{"nothing at all", "gh failed: no error output", false, &played{Code: 2}},
+		{"another program", "check that --gh-command is the GitHub CLI", false, &played{Stdout: "hello\n"}},
+		{"half an answer", "unexpected output from gh", false, &played{Stdout: "HTTP/2.0 200 OK\nDate"}},
+		{"no JSON", "unexpected format", false, &played{Stdout: "HTTP/2.0 200 OK\n\r\n<html>"}},
+		{"JSON of another kind", "unexpected format", false, &played{Stdout: "HTTP/2.0 200 OK\n\r\n[1]"}},
+		{"another pull request", "unexpected format", false, &played{Stdout: "HTTP/2.0 200 OK\n\r\n" + `{"id":1,"number":2,"head":{"sha":"` + second + `"},"base":{"repo":{}}}`}},
+		{"no commit", "unexpected format", false, &played{Stdout: "HTTP/2.0 200 OK\n\r\n" + `{"id":1,"number":1347,"head":{"sha":"../../x"},"base":{"repo":{}}}`}},
 		{"a flood", "more than 16 MiB", false, &played{Flood: true}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -179,7 +179,7 @@ func TestSlowness(t *testing.T) {
 	defer close(hang)
 	w.on("comments", &played{hang: hang})
 	s.gh.most = 200 * time.Millisecond
-	if _, err := s.Poll(t.Context(), h); err == nil || !strings.Contains(err.Error(), "didn't answer within 200ms") {
+	if _, err := s.Poll(t.Context(), h); err == nil || !strings.Contains(err.Error(), "timed out after 200ms") {
 		t.Error(err)
 	}
 	// Stopping doesn't wait for it, and counts no failure.
@@ -204,11 +204,11 @@ func TestReadiness(t *testing.T) {
 		auth                         *played
 	}{
 		{"ready", w.command(), "", "", nil},
-		{"missing", filepath.Join(t.TempDir(), "gh"), "isn't there", "Install the GitHub CLI", nil},
-		{"no program", t.TempDir(), "isn't there", "Install", nil},
-		{"logged out", w.command(), "isn't logged in", "gh auth login", &played{Code: 1, Stderr: "no oauth token"}},
+		{"missing", filepath.Join(t.TempDir(), "gh"), "was not found", "Install the GitHub CLI", nil},
+		{"no program", t.TempDir(), "was not found", "Install", nil},
+		{"logged out", w.command(), "is not logged in", "gh auth login", &played{Code: 1, Stderr: "no oauth token"}},
 		{"too old", w.command(), "too old", "gh auth status", &played{Code: 1, Stderr: `unknown command "token" for "gh auth"`}},
-		{"off", "off", "switched off", "--gh-command gh", nil},
+		{"off", "off", "is disabled", "--gh-command gh", nil},
 	} {
 		w.on("auth", c.auth)
 		p := New(Options{Command: c.command, Environ: w.env})
@@ -229,14 +229,14 @@ func TestSubjectsThatAreRefused(t *testing.T) {
 	for _, bad := range []string{"", "github:", "github:o", "github:o/", "github:o/r#", "github:o/r#0", "github:o/r#-1", "github:o/r#+1", "github:o/r#01", "github:o/r#1x", "github:o/r#99999999999",
 		"github:o/r#1*", "github:o/*", "github:-o/r#1", "github:o-/r#1", "github:../r#1", "github:o/..#1", "github:o/.#1", "github:o/r/s#1", "github:o/r?x#1", "github:o/r%2fx#1", "github:o/r s#1", "github:o/r*", "github:o/r/", "github:/r",
 		"github:{owner}/{repo}#1", "github:o/$(id)#1", "github:o/r`id`#1", "github:o/r\n#1", "github:ö/r#1", "gitlab:o/r#1", "github:" + strings.Repeat("o", 40) + "/r#1", "github:o/" + strings.Repeat("r", 101) + "#1"} {
-		if _, err := s.create(sentinel.Watch{Sentinel: "sen_1", Subjects: []string{bad}}); err == nil || !strings.Contains(err.Error(), "watches pull requests") {
+		if _, err := s.create(sentinel.Watch{Sentinel: "sen_1", Subjects: []string{bad}}); err == nil || !strings.Contains(err.Error(), "supports github:OWNER/REPO") {
 			t.Errorf("%q: %v", bad, err)
 		}
 	}
 	if len(w.args) != 0 {
 		t.Errorf("gh was run: %q", w.args)
 	}
-	if _, err := s.create(sentinel.Watch{Sentinel: "sen_1", Subjects: []string{subject}, Tenant: "acme"}); err == nil || !strings.Contains(err.Error(), "platform keys alone") {
+	if _, err := s.create(sentinel.Watch{Sentinel: "sen_1", Subjects: []string{subject}, Tenant: "acme"}); err == nil || !strings.Contains(err.Error(), "only platform keys") {
 		t.Error(err)
 	}
 	// Of several subjects one that isn't there takes the others back.

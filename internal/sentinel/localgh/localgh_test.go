@@ -262,7 +262,7 @@ func TestClosedAlready(t *testing.T) {
 	w := newWorld(t)
 	w.do(w.merge)
 	s := newSite(t, w)
-	if _, err := s.create(sentinel.Watch{Sentinel: "sen_1", Subjects: []string{subject}, Terminal: true}); err == nil || !strings.Contains(err.Error(), "closed already") {
+	if _, err := s.create(sentinel.Watch{Sentinel: "sen_1", Subjects: []string{subject}, Terminal: true}); err == nil || !strings.Contains(err.Error(), "already closed") {
 		t.Error(err)
 	}
 	h := s.watch("sen_1")

@@ -1,0 +1,35 @@
+package cli
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+)
+
+func TestErrorsSuggestAFix(t *testing.T) {
+	withTLS, withoutTLS := httptest.NewTLSServer(http.NotFoundHandler()), httptest.NewServer(http.NotFoundHandler())
+	defer withTLS.Close()
+	defer withoutTLS.Close()
+	const list = "webhooks list --server "
+	for _, tc := range []struct {
+		name, args, want string
+		code             int
+	}{
+		{"untrusted certificate", list + withTLS.URL, "SSL_CERT_FILE", exitUnavailable},
+		{"wrong host name", list + strings.Replace(withTLS.URL, "127.0.0.1", "localhost", 1), "certificate covers", exitUnavailable},
+		{"HTTP to HTTPS", list + "http://" + withTLS.Listener.Addr().String(), "use https://", exitUsage},
+		{"HTTPS to HTTP", list + "https://" + withoutTLS.Listener.Addr().String(), "use http://", exitUnavailable},
+		{"extra argument", "version no", `unexpected argument "no"`, exitUsage},
+		{"extra argument with a password", "version postgres://u:hunter2@db/app", "unexpected argument at position 1", exitUsage},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			var stderr strings.Builder
+			code := Main(t.Context(), Env{Args: strings.Fields(tc.args), Environ: []string{"SUREHOOK_KEY=hunter2"}, Stdout: io.Discard, Stderr: &stderr})
+			if got := stderr.String(); code != tc.code || !strings.Contains(got, tc.want) || strings.Contains(got, "hunter2") {
+				t.Errorf("exit %d with %q; want %d with %q and no secret", code, got, tc.code, tc.want)
+			}
+		})
+	}
+}
