@@ -11,18 +11,6 @@ import (
 	"github.com/surehook/surehook/client"
 )
 
-func (c *cmd) hookAttemptsCmd() *cobra.Command {
-	var limit int
-	cc := &cobra.Command{
-		Use: "attempts ID", Short: "List an endpoint's attempts, newest first", Args: exactly("ID"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
-			return list(c, api.WebhookAttempts(ctx, args[0], client.Page{Limit: limit}), attempts(limit, "no attempts for this endpoint yet; run surehook webhooks test "+args[0]+" to send a test event"))
-		}),
-	}
-	limitFlag(cc, &limit, 50)
-	return cc
-}
-
 func (c *cmd) hookStatsCmd() *cobra.Command {
 	var since, until when
 	var step time.Duration

@@ -15,7 +15,7 @@ import (
 
 func (c *cmd) eventsCmd() *cobra.Command {
 	events := &cobra.Command{Use: "events", Short: "Publish and inspect events", RunE: group}
-	events.AddCommand(c.publishCmd(), c.eventListCmd(), c.eventGetCmd(), c.eraseCmd())
+	events.AddCommand(c.publishCmd(), c.eventListCmd(), c.eventGetCmd(), c.eventAttemptCmd(), c.eraseCmd())
 	return events
 }
 
@@ -208,7 +208,7 @@ func deliveries(limit int, none string) listing[client.Delivery] {
 
 func attempts(limit int, none string) listing[client.Attempt] {
 	return listing[client.Attempt]{limit: limit, none: none, row: attemptRow,
-		head: []string{"TIME", "EVENT", "ENDPOINT", "ATTEMPT", "STATUS", "RESPONSE", "DURATION", "MESSAGE"}}
+		head: []string{"TIME", "EVENT", "ENDPOINT", "ATTEMPT", "STATUS", "RESPONSE", "DURATION", "ID", "MESSAGE"}}
 }
 
 func deliveryRow(d client.Delivery) []cell {
@@ -218,7 +218,7 @@ func deliveryRow(d client.Delivery) []cell {
 
 func attemptRow(a client.Attempt) []cell {
 	return []cell{stamp(&a.CreatedAt), text(a.EventID), text(a.WebhookID), count(a.Attempt), state(a.Status), answer(a.HTTPStatus, a.Error),
-		{text: fmt.Sprintf("%.1f ms", a.DurationMS), right: true}, optional(printable(deref(a.Message)))}
+		{text: fmt.Sprintf("%.1f ms", a.DurationMS), right: true}, text(a.ID), optional(printable(deref(a.Message)))}
 }
 
 // answer shows what a receiver said, or why it said nothing.

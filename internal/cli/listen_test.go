@@ -129,7 +129,7 @@ func TestListenShows(t *testing.T) {
 	})
 	deliver(t, addr, "evt_1", `{"name":"Łódź","n":1.50,"x":"`+"\u009b2J"+`"}`, func(r *http.Request) { r.Header.Set("X-Else", "hidden") })
 	<-l.done
-	for _, want := range []string{"refused: no signature matches", "the secret probably belongs to another endpoint", "Webhook-Id: evt_1", "  {\n    \"name\": \"Łódź\",\n    \"n\": 1.50,", "answered 401"} {
+	for _, want := range []string{"rejected: no signature matches", "the secret probably belongs to another endpoint", "Webhook-Id: evt_1", "  {\n    \"name\": \"Łódź\",\n    \"n\": 1.50,", "responded 401"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%q isn't in\n%s", want, out)
 		}
@@ -302,9 +302,9 @@ func TestConformanceCommand(t *testing.T) {
 		{[]string{"conformance", good, "--secret", listenSecret}, exitOK, []string{"pass     plain", "skipped  rotation", " 0 failed"}},
 		{[]string{"conformance", good, "--secret", listenSecret, "--json"}, exitOK, []string{`"failed":0`}},
 		{[]string{"conformance", bad.URL, "--secret", listenSecret}, exitFailed, []string{"FAIL     tampered", "risk: anyone can forge events"}},
-		{[]string{"conformance", bad.URL, "--secret", listenSecret, "--json"}, exitFailed, []string{`"pass":false`, `"risk":"anybody`}},
+		{[]string{"conformance", bad.URL, "--secret", listenSecret, "--json"}, exitFailed, []string{`"pass":false`, `"risk":"anyone`}},
 		{[]string{"conformance", good, "--secret", listenSecret, "--retired-secret-file", "/nowhere"}, exitUsage, []string{"--retired-secret-file"}},
-		{[]string{"conformance", good, "--secret", listenSecret, "--effects", "echo 7"}, exitFailed, []string{"0 effects, not 1"}},
+		{[]string{"conformance", good, "--secret", listenSecret, "--effects", "echo 7"}, exitFailed, []string{"effect count 0, expected 1"}},
 		{[]string{"conformance", good, "--secret", listenSecret, "--effects", "echo x"}, exitUsage, []string{"must print one number"}},
 		{[]string{"conformance", good, "--secret", listenSecret, "--profile", "pigeon"}, exitUsage, []string{"unknown profile"}},
 		{[]string{"conformance", "http://127.0.0.1:1", "--secret", listenSecret}, exitUnavailable, []string{"cannot be reached"}},

@@ -107,7 +107,7 @@ func (b *relayBed) start() {
 // reload has the relay read its file, and waits until it has.
 func (b *relayBed) reload() {
 	b.t.Helper()
-	const read = "the configuration was " // changed, or the same
+	const read = "configuration reload" // whatever its result
 	before := strings.Count(b.output.String(), read)
 	if err := b.cmd.Process.Signal(syscall.SIGHUP); err != nil {
 		b.t.Fatal(err)

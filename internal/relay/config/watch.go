@@ -102,13 +102,13 @@ func (w *watcher) load(asked bool) {
 	}
 	if err != nil {
 		if asked || err.Error() != w.refused {
-			w.o.Log.Error("cannot apply the new configuration; keeping the previous one", "file", w.current.path, "error", err)
+			w.o.Log.Error("configuration reload failed; keeping the previous configuration", "file", w.current.path, "error", err)
 		}
 		w.refused = err.Error()
 		return
 	}
 	w.current, w.refused = c, ""
-	w.o.Log.Info("configuration changed", "file", c.path, "subscribers", len(c.Subscribers), "sources", len(c.Sources))
+	w.o.Log.Info("configuration reloaded", "file", c.path, "subscribers", len(c.Subscribers), "sources", len(c.Sources))
 	for _, p := range c.Warnings {
 		w.o.Log.Warn("configuration warning", "file", c.path, "line", p.Line, "setting", p.Path, "problem", p.Message)
 	}

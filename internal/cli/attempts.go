@@ -1,0 +1,111 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/surehook/surehook/client"
+)
+
+func (c *cmd) hookAttemptsCmd() *cobra.Command {
+	var f client.AttemptFilter
+	var since, until when
+	cc := &cobra.Command{
+		Use: "attempts ID", Short: "List an endpoint's attempts, newest first", Args: exactly("ID"),
+		Long: `List an endpoint's attempts, newest first. To see an attempt's request and response,
+pass its EVENT and ID columns to surehook events attempt.`,
+		Example: "  surehook webhooks attempts whk_… --outcome failed --since 1h\n  surehook webhooks attempts whk_… --type 'order.*' --http-status 500",
+		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+			f.Since, f.Until = since.Time, until.Time
+			none := "no attempts for this endpoint yet; send a test event with surehook webhooks test " + args[0]
+			if f != (client.AttemptFilter{Page: f.Page}) {
+				none = "no attempts match the filters"
+			}
+			return list(c, api.SearchAttempts(ctx, args[0], f), attempts(f.Limit, none))
+		}),
+	}
+	fl := cc.Flags()
+	fl.StringVar(&f.Outcome, "outcome", "", "filter by outcome: succeeded, or failed (includes dead)")
+	fl.StringVar(&f.Status, "status", "", "filter by status: succeeded, failed (retry scheduled) or dead (final failure)")
+	fl.StringVar(&f.Error, "error", "", "filter by error code, such as timeout or status_5xx")
+	fl.IntVar(&f.HTTPStatus, "http-status", 0, "filter by the response's HTTP status")
+	fl.StringVar(&f.EventType, "type", "", "filter by event type or prefix, such as order.*")
+	fl.StringVar(&f.EventID, "event", "", "filter by event ID")
+	fl.StringVar(&f.TenantID, "tenant", "", "with --event: the event's tenant, if several tenants use that ID")
+	fl.Var(&since, "since", "attempted at or after this time, date or duration ago (24h)")
+	fl.Var(&until, "until", "attempted before this time, date or duration ago")
+	offer(cc, "outcome", "succeeded", "failed")
+	offer(cc, "status", "succeeded", "failed", "dead")
+	limitFlag(cc, &f.Limit, 50)
+	return cc
+}
+
+func (c *cmd) eventAttemptCmd() *cobra.Command {
+	return &cobra.Command{
+		Use: "attempt EVENT_ID ATTEMPT_ID", Short: "Show an attempt's request and response", Args: exactly("EVENT_ID", "ATTEMPT_ID"),
+		Long: `Show the request that was sent and the receiver's response. Signatures and credentials
+are hidden, and long responses are truncated.
+
+Find attempt IDs with surehook webhooks attempts or surehook events get --attempts.`,
+		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+			a, err := api.Attempt(ctx, args[0], args[1])
+			if err != nil {
+				return err
+			}
+			if c.json {
+				return c.out.value(a)
+			}
+			return c.out.fields("id", a.ID, "event", a.EventID, "endpoint", a.WebhookID, "attempt", strconv.Itoa(a.Attempt.Attempt),
+				"time", moment(a.CreatedAt), "result", a.Status, "error", deref(a.Error), "message", deref(a.Message),
+				"duration", fmt.Sprintf("%.1f ms", a.DurationMS), "request", formatRequest(a.HTTPRequest), "response", formatResponse(a.HTTPResponse))
+		}),
+	}
+}
+
+func formatRequest(r *client.AttemptRequest) string {
+	if r == nil {
+		return "not recorded"
+	}
+	return formatHeaders(r.Method+" "+r.URL, r.Headers) + "\n" + formatBody(r.Body, r.BodyUnavailable)
+}
+
+func formatResponse(r *client.AttemptResponse) string {
+	if r == nil {
+		return "none"
+	}
+	out := formatHeaders("HTTP "+strconv.Itoa(r.Status), r.Headers)
+	if r.HeadersTruncated {
+		out += "(headers truncated)\n"
+	}
+	out += "\n" + formatBody(r.Body, r.BodyUnavailable)
+	if len(r.BodyBase64) > 0 {
+		out += "(binary body; use --json to get it in base64)"
+	}
+	if r.BodyTruncated {
+		out += "\n(body truncated)"
+	}
+	return out
+}
+
+func formatHeaders(startLine string, headers []client.Header) string {
+	out := []byte(startLine + "\n")
+	for _, h := range headers {
+		out = fmt.Appendf(out, "%s: %s\n", h.Name, h.Value)
+	}
+	return string(out)
+}
+
+func formatBody(body, unavailable string) string {
+	switch unavailable {
+	case "":
+		return body
+	case "erased":
+		return "(body erased)"
+	case "forbidden":
+		return "(body hidden: the API key lacks the permission that this event type requires)"
+	}
+	return "(the original body is no longer available)"
+}
