@@ -403,7 +403,7 @@ func TestANodeWithoutTheAPISaysSo(t *testing.T) {
 		t.Error(code, v)
 	}
 	code, out, errs := run(t, []string{"SUREHOOK_URL=" + s.url, "SUREHOOK_KEY=" + testAdmin}, "", "webhooks", "list")
-	if code != exitNotFound || out != "" || !strings.Contains(errs, "this node serves no API: ask one that does") {
+	if code != exitNotFound || out != "" || !strings.Contains(errs, "this node does not serve the API") {
 		t.Error(code, out, errs)
 	}
 	if code, _ := s.stop(syscall.SIGTERM); code != 0 {

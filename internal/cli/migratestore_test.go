@@ -81,7 +81,7 @@ func TestMigrateStore(t *testing.T) {
 	s = serve(t, data, nil)
 	<-arrived
 	s.stop(syscall.SIGTERM)
-	migrate(exitFailed, "another move")
+	migrate(exitFailed, "a different source")
 	for _, args := range [][]string{{"--from", "mysql:x"}, {"--to", "mysql://x"}, {"--from", "sqlite:"}} {
 		migrate(exitUsage, "must be", args...)
 	}

@@ -34,7 +34,7 @@ func testRecoverAdminKey(t *testing.T, database []string) {
 	}
 	s := serve(t, data, append([]string{"SUREHOOK_ADMIN_KEY=" + testAdmin}, database...))
 	if database == nil {
-		issue(exitFailed, "stop that one first")
+		issue(exitFailed, "stop that process first")
 		s.stop(os.Interrupt)
 	}
 	var issued struct{ ID, Key string }

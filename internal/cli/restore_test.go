@@ -75,5 +75,5 @@ func TestRestore(t *testing.T) {
 		t.Error("it doesn't say what to do:", out)
 	}
 	backup += ".nowhere"
-	restore(exitNotFound, "there is no file")
+	restore(exitNotFound, "does not exist")
 }

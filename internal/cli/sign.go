@@ -101,11 +101,11 @@ var verdicts = []struct {
 	words string
 }{
 	{signing.ErrMissingHeader, "a signature header is missing"},
-	{signing.ErrMalformedID, "webhook-id contains a dot"},
+	{signing.ErrMalformedID, "the webhook ID contains a dot"},
 	{signing.ErrMalformedTimestamp, "the timestamp is not a number of Unix seconds"},
 	{signing.ErrTooOld, "the timestamp is too old"},
 	{signing.ErrTooNew, "the timestamp is too far in the future"},
-	{signing.ErrNoKnownVersion, "no signature has a version that these keys can verify"},
+	{signing.ErrNoKnownVersion, "no signature of a version that the keys can verify"},
 	{signing.ErrNoMatch, "no signature matches"},
 	{signing.ErrTolerance, "the tolerance must be positive"},
 	{signing.ErrNoKey, "no key"},

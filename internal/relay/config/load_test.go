@@ -221,7 +221,7 @@ func TestParse_EveryFaultAtOnce(t *testing.T) {
 		"11:enrichments[0].table.acme.n: must be a string",
 		"11:enrichments[0].table.acme: Owner: a label name must",
 		"14:enrichments[1].url: may contain {value} only in its path or query",
-		"17:enrichments[2].url: must hold {value}",
+		"17:enrichments[2].url: must contain {value}",
 		"18:enrichments[2].allow_networks[0]: must be a network",
 		"21:subscribers[0].url: the URL must start with https://",
 		"22:subscribers[0].secret_env: names an environment variable that is not set",
@@ -232,7 +232,7 @@ func TestParse_EveryFaultAtOnce(t *testing.T) {
 		"26:subscribers[1].retry: base_delay_ms must not exceed max_delay_ms",
 		"27:subscribers[1].enabled: must be true or false",
 		"28:subscribers[2].id: is required",
-		"28:subscribers[2].url: the URL holds a user name or password",
+		"28:subscribers[2].url: the URL contains a user name or password",
 		"30:subscribers[2].secret_file: conflicts with secret_env",
 		"31:subscribers[2].filter.blocked_rule: is not a known field; valid fields are labels, severity_min, blocked_rule_pattern",
 		"31:subscribers[2].filter.labels: must be a mapping",
@@ -289,7 +289,7 @@ func TestParse_AliasesStandForWhatTheyName(t *testing.T) {
 		t.Errorf("%+v", c.Subscribers[1].Retry)
 	}
 	_, err = Parse("r.yaml", []byte("sources: [{type: stdin}]\nx: &r {id: a}\nsubscribers:\n - {<<: *r, url: https://a.example/, secret_env: S}\n"), env("S", "x"))
-	problems(t, err, "2:x: is not a known field", "4:subscribers[0]: merges with <<", "4:subscribers[0].id: is required")
+	problems(t, err, "2:x: is not a known field", "4:subscribers[0]: uses a YAML merge (<<)", "4:subscribers[0].id: is required")
 }
 
 func TestParse_SecretFiles(t *testing.T) {
