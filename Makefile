@@ -99,7 +99,7 @@ lint-new: lint-install ## lint the code added since LINT_BASE, tests included
 
 .PHONY: docs
 docs: ## regenerate the reference tables in docs/
-	SUREHOOK_UPDATE_DOCS=1 $(GO) test -count=1 -p 1 -run 'AreDocumented$$' ./internal/...
+	SUREHOOK_UPDATE_DOCS=1 $(GO) test -count=1 -p 1 -run 'AreDocumented$$' ./internal/... ./deploy
 
 clean: ## remove what was built
 	rm -rf bin dist artifacts

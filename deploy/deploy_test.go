@@ -17,6 +17,7 @@ import (
 
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 const (
@@ -107,8 +108,8 @@ func TestDashboardExpressions(t *testing.T) {
 	tool(t, dir, "check", "rules", "panels.yml")
 }
 
-// scrape gives what a running server exposes: each family's labels.
-func scrape(t *testing.T) map[string][]string {
+// exposition returns the /metrics response of a new server.
+func exposition(t *testing.T) string {
 	t.Helper()
 	cfg := config.Default()
 	cfg.Listen, cfg.Data = "127.0.0.1:0", filepath.Join(t.TempDir(), "d")
@@ -134,9 +135,14 @@ func scrape(t *testing.T) map[string][]string {
 	if err != nil || resp.StatusCode != http.StatusOK {
 		t.Fatal(resp.StatusCode, err)
 	}
+	return string(body)
+}
+
+// labelNames returns the label names of each series in an exposition.
+func labelNames(body string) map[string][]string {
 	out := map[string][]string{}
 	sample := regexp.MustCompile(`(?m)^([a-z_]+)(?:\{(.*)\})? \S+$`)
-	for _, m := range sample.FindAllStringSubmatch(string(body), -1) {
+	for _, m := range sample.FindAllStringSubmatch(body, -1) {
 		labels := out[m[1]]
 		for _, l := range label.FindAllStringSubmatch(m[2], -1) {
 			if !slices.Contains(labels, l[1]) {
@@ -173,7 +179,7 @@ func asked(expr string) map[string][]string {
 
 // Whatever the dashboard and the rules ask for, a running server has.
 func TestMetricsExist(t *testing.T) {
-	exposed := scrape(t)
+	exposed := labelNames(exposition(t))
 	check := func(where, expr string) {
 		names := asked(expr)
 		if len(names) == 0 {
@@ -203,36 +209,18 @@ func TestMetricsExist(t *testing.T) {
 
 // The page of metrics has each one, with its labels; and none that isn't there.
 func TestMetricsAreDocumented(t *testing.T) {
-	page, err := os.ReadFile(metricsPage)
-	if err != nil {
-		t.Fatal(err)
-	}
-	documented := map[string]string{}
-	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\| ([^|]*) \\|").FindAllStringSubmatch(string(page), -1) {
-		documented[m[1]] = m[2]
-	}
-	seen := map[string]bool{}
-	for name, labels := range scrape(t) {
+	body := exposition(t)
+	labels := labelNames(body)
+	rows := []string{"| Metric | Type | Description |", "|---|---|---|"}
+	for _, m := range regexp.MustCompile(`# HELP (\w+) (.*)\n# TYPE \w+ (\w+)`).FindAllStringSubmatch(body, -1) {
+		name, help, kind := m[1], m[2], m[3]
 		if !selector.MatchString(name) {
-			continue // the language's and the process's own
+			continue // go_* and process_*
 		}
-		for _, part := range []string{"_bucket", "_sum", "_count"} {
-			name = strings.TrimSuffix(name, part)
+		if names := slices.Concat(labels[name], labels[name+"_count"]); len(names) > 0 {
+			name += "{" + strings.Join(names, ",") + "}"
 		}
-		seen[name] = true
-		row, ok := documented[name]
-		if !ok {
-			t.Errorf("%s isn't in %s", name, metricsPage)
-		}
-		for _, l := range labels {
-			if l != "le" && !strings.Contains(row, "`"+l+"`") {
-				t.Errorf("%s: %s doesn't tell of the label %s", metricsPage, name, l)
-			}
-		}
+		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s |", name, kind, help))
 	}
-	for name := range documented {
-		if !seen[name] {
-			t.Errorf("%s tells of %s, which no server exposes", metricsPage, name)
-		}
-	}
+	testkit.DocSection(t, metricsPage, "metrics", strings.Join(rows, "\n"))
 }

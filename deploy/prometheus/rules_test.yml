@@ -44,8 +44,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: "1 webhook(s) have failed 10 or more times in a row"
-              description: "Their deliveries wait and are tried again. `surehook webhooks list` names them; tell their owners before they are disabled."
+              summary: "1 endpoint(s) have failed 10 or more times in a row"
+              description: "Their deliveries are being retried. Find them with `surehook webhooks list --state failing`, and tell their owners before they are disabled."
 
   - name: addresses that the guard refuses, over two nodes; twenty in an hour are borne
     interval: 1m
@@ -59,8 +59,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: "30 attempts in an hour led to addresses that the guard refuses"
-              description: "Somebody's name points to a private address, by mistake or to look around. The log has the webhook ids: code=ssrf_blocked."
+              summary: "30 attempts in an hour were blocked by the SSRF guard"
+              description: "An endpoint resolves to a private address. Search the log for code=ssrf_blocked to find it."
 
   - name: dead letters, of one class
     interval: 1m
@@ -74,8 +74,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, event_class: inbound}
             exp_annotations:
-              summary: "60 deliveries of class inbound died in the last hour"
-              description: "`surehook dead-letters list` says why. They can be replayed while their events are kept."
+              summary: "60 deliveries of class inbound became dead letters in the last hour"
+              description: "`surehook dead-letters list` shows the cause. Replay them before their events expire."
       - {eval_time: 4h, alertname: SurehookDeadLettersGrowing} # they grow no longer
 
   - name: what waited for a webhook that was disabled
@@ -91,7 +91,7 @@ tests:
           - exp_labels: {severity: warning, code: endpoint_disabled}
             exp_annotations:
               summary: "120 deliveries ended in the last hour without an attempt: endpoint_disabled"
-              description: "endpoint_disabled: they waited for a webhook that was disabled; replay them once it is enabled. event_unavailable: their partner was suspended for too long."
+              description: "endpoint_disabled: enable the endpoint and replay them. event_unavailable: their partner was suspended for too long."
 
   - name: an outbox that nobody empties
     interval: 1m
@@ -104,8 +104,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: "An event has waited 5m 0s for its fan-out"
-              description: "No node that delivers takes events out of the outbox, or the store refuses them. The log says: the outbox couldn't be fanned out."
+              summary: "An event has waited 5m 0s in the outbox"
+              description: "No delivery node is running, or the store rejects the event. Search the log for: cannot process the outbox."
 
   - name: one delivery of ten takes up to two minutes
     interval: 1m
@@ -122,9 +122,9 @@ tests:
           - exp_labels: {severity: critical, event_class: inbound}
             exp_annotations:
               summary: "p95 from event to delivery of class inbound is 90 s"
-              description: "Receivers that failed at first don't count, so it is ours: look at surehook_oldest_due_seconds, surehook_in_flight and store_batch_seconds."
+              description: "Retried deliveries are excluded. Check surehook_oldest_due_seconds, surehook_in_flight and store_batch_seconds."
 
-  - name: a secret that can't be unsealed
+  - name: a secret that cannot be decrypted
     interval: 1m
     input_series:
       - {series: 'surehook_secret_unavailable_total{instance="a"}', values: '0x10 1x60'}
@@ -135,8 +135,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: "Secrets can't be unsealed: attempts fail with secret_unavailable"
-              description: "A node runs with another master key, or a stored secret was altered. The log names the webhooks; their deliveries are tried again."
+              summary: "Secrets cannot be decrypted: attempts fail with secret_unavailable"
+              description: "A node has the wrong master key, or a stored secret was altered. The log names the endpoints; their deliveries are retried."
       - {eval_time: 40m, alertname: SurehookSecretUnavailable}
 
   - name: a node that nobody buries
@@ -151,8 +151,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: "1 node(s) are gone without a word and nobody frees their deliveries"
-              description: "A node that lives does so within a minute. Start one, or look for a transaction that holds rows of surehook.nodes."
+              summary: "1 node lease(s) expired, and their deliveries have not been released"
+              description: "A running node releases them within a minute. Start one, or look for a transaction that locks rows of surehook.nodes."
 
   - name: a node whose clock falls behind
     interval: 1m
