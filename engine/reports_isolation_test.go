@@ -11,7 +11,7 @@ import (
 )
 
 // Faults that let one endpoint of other senders hold up or repeat another's
-// deliveries; see docs/field-reports.md.
+// deliveries.
 
 // E-03, E-04: an endpoint that is down costs its own delivery its own attempts;
 // those that took the event get it once.

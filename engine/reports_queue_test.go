@@ -16,8 +16,7 @@ import (
 	"github.com/surehook/surehook/store/sqlite"
 )
 
-// Faults that left rows of other senders' queues behind; see
-// docs/field-reports.md.
+// Faults that left rows of other senders' queues behind.
 
 // forgetful is a store that now and then doesn't write outcomes, or writes them
 // and says that it didn't.

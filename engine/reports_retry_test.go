@@ -10,7 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/receivertest"
 )
 
-// Faults that other senders had when they sent again; see docs/field-reports.md.
+// Faults that other senders had when they sent again.
 
 // B-04: whatever a request is made for, it carries the id, a timestamp and a
 // signature that verify.

@@ -12,7 +12,7 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// Faults that other senders had with their leases; see docs/field-reports.md.
+// Faults that other senders had with their leases.
 
 // holding appends n events with a row each at one endpoint, which the node holds.
 func holding(t *testing.T, s *Store, n int) *surehook.Endpoint {

@@ -6,8 +6,7 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// reportTests are faults that other senders had with their queues; see
-// docs/field-reports.md.
+// reportTests are faults that other senders had with their queues.
 var reportTests = map[string]func(*env){
 	"Reports/what is exhausted is in nobody's way (C-16)":        reportExhausted,
 	"Reports/rows of ended endpoints are in nobody's way (C-17)": reportOrphans,

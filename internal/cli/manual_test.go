@@ -1,0 +1,125 @@
+package cli
+
+import (
+	"cmp"
+	"net"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook/internal/testkit"
+)
+
+var (
+	// A shell block, optionally followed by a comment such as <!-- the receiver gets: A-17 -->.
+	exampleBlock = regexp.MustCompile("(?s)```sh\n(.*?)\n```\n(?:<!-- the (\\w+) \\w+: (.*?) -->)?")
+	placeholder  = regexp.MustCompile(`[a-z]+_…`)
+)
+
+// tutorial runs the manual's shell examples on free ports.
+type tutorial struct {
+	t                     *testing.T
+	dir, server, receiver string
+	exports               string
+}
+
+func newTutorial(t *testing.T) *tutorial {
+	testkit.Program(t, "curl")
+	server, receiver := httptest.NewUnstartedServer(nil), httptest.NewUnstartedServer(nil)
+	defer server.Close()
+	defer receiver.Close()
+	u := &tutorial{t: t, dir: t.TempDir(), server: server.Listener.Addr().String(), receiver: receiver.Listener.Addr().String()}
+	u.exports = "export SUREHOOK_LISTEN=" + u.server + " SUREHOOK_URL=http://" + u.server + "\n"
+	return u
+}
+
+// printed returns the text of a stream: server, receiver or output.
+func (u *tutorial) printed(stream string) string {
+	text, _ := os.ReadFile(filepath.Join(u.dir, stream)) // missing until first used
+	return string(text)
+}
+
+func (u *tutorial) await(what string, done func() bool) {
+	for deadline := time.After(time.Minute); !done(); {
+		select {
+		case <-deadline:
+			u.t.Fatalf("timed out waiting for %s\n%s%s%s", what, u.printed("server"), u.printed("receiver"), u.printed("output"))
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
+}
+
+func (u *tutorial) shell(line, stream string) *exec.Cmd {
+	command := exec.CommandContext(u.t.Context(), "sh", "-c", u.exports+"exec >>"+stream+" 2>&1\nexec "+line)
+	command.Dir = u.dir
+	return command
+}
+
+func (u *tutorial) start(line, stream, address string) {
+	command := u.shell(line, stream)
+	if err := command.Start(); err != nil {
+		u.t.Fatal(err)
+	}
+	u.t.Cleanup(func() { _ = command.Wait() })
+	u.await(line, func() bool {
+		conn, err := net.Dial("tcp", address)
+		return err == nil && conn.Close() == nil
+	})
+}
+
+func (u *tutorial) run(line string) {
+	line = strings.NewReplacer("127.0.0.1:8080", u.server, "127.0.0.1:9000", u.receiver, "curl ", "curl -fsS ").Replace(line)
+	line = placeholder.ReplaceAllStringFunc(line, func(name string) (value string) {
+		pattern := regexp.MustCompile(strings.TrimSuffix(name, "…") + `[\w+/=-]{20,}`)
+		u.await(name, func() bool {
+			value = cmp.Or(pattern.FindString(u.printed("server")), pattern.FindString(u.printed("output")))
+			return value != ""
+		})
+		return value
+	})
+	switch {
+	case strings.HasPrefix(line, "go "), strings.HasPrefix(line, "make "):
+	case strings.HasPrefix(line, "export "):
+		u.exports += line + "\n"
+	case strings.HasPrefix(line, "surehook serve"):
+		u.start(line, "server", u.server)
+	case strings.HasPrefix(line, "surehook listen"):
+		u.start(line+" --json", "receiver", u.receiver)
+	default:
+		if err := u.shell(line, "output").Run(); err != nil {
+			u.t.Fatalf("%s: %v\n%s", line, err, u.printed("output"))
+		}
+	}
+}
+
+func (u *tutorial) follow(pages ...string) {
+	for _, page := range pages {
+		text, err := os.ReadFile("../../" + page)
+		blocks := exampleBlock.FindAllStringSubmatch(string(text), -1)
+		if len(blocks) == 0 {
+			u.t.Fatalf("%s has no examples: %v", page, err)
+		}
+		for _, block := range blocks {
+			for line := range strings.SplitSeq(strings.ReplaceAll(block[1], "\\\n", ""), "\n") {
+				u.run(line)
+			}
+			if stream, want := block[2], block[3]; want != "" {
+				u.await(want, func() bool { return strings.Contains(u.printed(stream), want) })
+			}
+		}
+	}
+	if got := u.printed("receiver"); !strings.Contains(got, `"signature":"valid"`) || strings.Contains(got, `"status":4`) {
+		u.t.Errorf("the receiver did not verify every request:\n%s", got)
+	}
+}
+
+func TestQuickStart(t *testing.T) { newTutorial(t).follow("README.md") }
+
+func TestManualExamples(t *testing.T) {
+	newTutorial(t).follow("docs/getting-started.md", "docs/publishing.md", "docs/cloudevents.md", "docs/retries.md", "docs/retention.md", "docs/concepts.md")
+}
