@@ -18,42 +18,43 @@ import (
 func (s *server) admin() {
 	admin, read := surehook.PermAdmin, surehook.PermRead
 	const types, tenants, keys = "Event types", "Tenants", "API keys"
-	route(s, op{method: "PUT", path: "/v1/event-types/{name}", id: "putEventType", tag: types, perm: admin, platform: true, summary: "Describe an event type",
-		about: "Replaces the whole entry: omitted fields are cleared. With validate, published data that the schema refuses is refused."}, s.putType)
-	route(s, op{method: "GET", path: "/v1/event-types", id: "listEventTypes", tag: types, perm: read, summary: "The catalogue"}, s.listTypes)
-	route(s, op{method: "GET", path: "/v1/event-types/{name}", id: "getEventType", tag: types, perm: read, summary: "One event type"}, s.getType)
+	route(s, op{method: "PUT", path: "/v1/event-types/{name}", id: "putEventType", tag: types, perm: admin, platform: true, summary: "Create or replace an event type",
+		about: "Replaces the whole catalog entry and clears omitted fields. If `validate` is true, events that do not match the schema are rejected."}, s.putType)
+	route(s, op{method: "GET", path: "/v1/event-types", id: "listEventTypes", tag: types, perm: read, summary: "List event types"}, s.listTypes)
+	route(s, op{method: "GET", path: "/v1/event-types/{name}", id: "getEventType", tag: types, perm: read, summary: "Get an event type"}, s.getType)
 	route(s, op{method: "DELETE", path: "/v1/event-types/{name}", id: "deleteEventType", tag: types, perm: admin, platform: true, status: http.StatusNoContent,
-		summary: "Take an event type out of the catalogue"}, s.deleteType)
+		summary: "Delete an event type"}, s.deleteType)
 	route(s, op{method: "PUT", path: "/v1/tenants/{id}", id: "putTenant", tag: tenants, perm: admin, platform: true, summary: "Create or replace a tenant",
 		about: "Replaces the whole tenant: an omitted name, partner or retention is cleared. Use PATCH to change single fields."}, s.putTenant)
 	route(s, op{method: "PATCH", path: "/v1/tenants/{id}", id: "updateTenant", tag: tenants, perm: admin, platform: true, summary: "Update a tenant",
 		about: "Changes only the given fields. Tenants can be used before they have an entry, so a missing entry is created."}, s.updateTenant)
-	route(s, op{method: "GET", path: "/v1/tenants", id: "listTenants", tag: tenants, perm: read, platform: true, partner: true, summary: "Named tenants", about: "A partner's key gets its own."}, s.listTenants)
-	route(s, op{method: "GET", path: "/v1/tenants/{id}", id: "getTenant", tag: tenants, perm: read, platform: true, partner: true, summary: "One tenant"}, s.getTenant)
+	route(s, op{method: "GET", path: "/v1/tenants", id: "listTenants", tag: tenants, perm: read, platform: true, partner: true, summary: "List tenants", about: "Returns the tenants that have an entry. A partner key sees only its own tenants."}, s.listTenants)
+	route(s, op{method: "GET", path: "/v1/tenants/{id}", id: "getTenant", tag: tenants, perm: read, platform: true, partner: true, summary: "Get a tenant"}, s.getTenant)
 	route(s, op{method: "DELETE", path: "/v1/tenants/{id}", id: "deleteTenant", tag: tenants, perm: admin, platform: true, status: http.StatusNoContent,
-		summary: "Forget a tenant's name", about: "Its endpoints and events stay."}, s.deleteTenant)
-	route(s, op{method: "POST", path: "/v1/keys", id: "createKey", tag: keys, perm: admin, platform: true, status: http.StatusCreated, summary: "Make an API key",
-		about: "The key is in this answer and in no other."}, s.createKey)
-	route(s, op{method: "GET", path: "/v1/keys", id: "listKeys", tag: keys, perm: admin, platform: true, summary: "List keys"}, s.listKeys)
-	route(s, op{method: "DELETE", path: "/v1/keys/{id}", id: "revokeKey", tag: keys, perm: admin, platform: true, status: http.StatusNoContent, summary: "Revoke a key"}, s.revokeKey)
-	route(s, op{method: "GET", path: "/v1/audit-log", id: "listAudit", tag: "Audit log", perm: admin, platform: true, summary: "Who changed what, newest first"}, s.listAudit)
+		summary: "Delete a tenant's entry", about: "Removes the tenant's name, partner and retention setting. Its endpoints and events are kept."}, s.deleteTenant)
+	route(s, op{method: "POST", path: "/v1/keys", id: "createKey", tag: keys, perm: admin, platform: true, status: http.StatusCreated, summary: "Create an API key",
+		about: "Save the returned key. It will not be shown again."}, s.createKey)
+	route(s, op{method: "GET", path: "/v1/keys", id: "listKeys", tag: keys, perm: admin, platform: true, summary: "List API keys"}, s.listKeys)
+	route(s, op{method: "DELETE", path: "/v1/keys/{id}", id: "revokeKey", tag: keys, perm: admin, platform: true, status: http.StatusNoContent, summary: "Revoke an API key"}, s.revokeKey)
+	route(s, op{method: "GET", path: "/v1/audit-log", id: "listAudit", tag: "Audit log", perm: admin, platform: true, summary: "List audit log entries",
+		about: "Returns the newest first."}, s.listAudit)
 }
 
 // EventTypeInput describes an event type.
 type EventTypeInput struct {
-	Description string          `json:"description,omitempty" maxLength:"4000"`
-	Example     json.RawMessage `json:"example,omitempty" doc:"Any JSON value"`
-	Schema      json.RawMessage `json:"schema,omitempty" doc:"JSON Schema of the data; no remote references"`
-	Validate    bool            `json:"validate,omitempty" doc:"Refuse published data that the schema refuses"`
-	Requires    string          `json:"requires,omitempty" maxLength:"64" doc:"Permission of a key that has events of the type sent, e.g. mail:read: that subscribes to it, switches on, redirects or widens what subscribes to it, or replays it. What was subscribed before goes on"`
+	Description string          `json:"description,omitempty" maxLength:"4000" doc:"A description for people to read."`
+	Example     json.RawMessage `json:"example,omitempty" doc:"Example event data, as any JSON value."`
+	Schema      json.RawMessage `json:"schema,omitempty" doc:"JSON Schema for the event data. Remote references are not supported."`
+	Validate    bool            `json:"validate,omitempty" doc:"Whether to reject events whose data does not match the schema."`
+	Requires    string          `json:"requires,omitempty" maxLength:"64" doc:"A custom permission, such as mail:read. An API key needs it to subscribe to, replay or pull this type, and to enable, redirect or widen a subscribed endpoint. Existing subscriptions are not affected."`
 }
 
 // EventTypeView is an entry of the catalogue.
 type EventTypeView struct {
-	Name string `json:"name"`
+	Name string `json:"name" doc:"The event type's name."`
 	EventTypeInput
-	CreatedAt stamp `json:"created_at"`
-	UpdatedAt stamp `json:"updated_at"`
+	CreatedAt stamp `json:"created_at" doc:"When the object was created."`
+	UpdatedAt stamp `json:"updated_at" doc:"When the object was last changed."`
 }
 
 func viewType(t *surehook.EventType) EventTypeView {
@@ -63,7 +64,7 @@ func viewType(t *surehook.EventType) EventTypeView {
 
 // ByName names a thing by its name.
 type ByName struct {
-	Name string `path:"name" maxLength:"128" doc:"Write a slash as %2F"`
+	Name string `path:"name" maxLength:"128" doc:"The event type's name. Encode a slash as %2F."`
 }
 
 type putTypeIn struct {
@@ -79,7 +80,7 @@ func (s *server) putType(ctx context.Context, c *call, in *putTypeIn) (*typeOut,
 		return nil, surehook.Invalid("name", eventtype.Rule)
 	}
 	if b.Validate && len(b.Schema) == 0 {
-		return nil, surehook.Invalid("validate", "needs a schema")
+		return nil, surehook.Invalid("validate", "requires a schema")
 	}
 	if b.Requires != "" && !permission(b.Requires) {
 		return nil, surehook.Invalid("requires", badPermission)
@@ -87,7 +88,7 @@ func (s *server) putType(ctx context.Context, c *call, in *putTypeIn) (*typeOut,
 	if len(b.Schema) > 0 {
 		compile := func(doc any) (*validator.Schema, error) { return validator.CompileNew(ctx, doc) }
 		if _, err := compileSchema(b.Schema, compile); err != nil {
-			return nil, surehook.Invalid("schema", "isn't a JSON Schema that can be used: "+err.Error())
+			return nil, surehook.Invalid("schema", "is not a valid JSON Schema: "+err.Error())
 		}
 	}
 	now := s.now()
@@ -101,7 +102,7 @@ func (s *server) putType(ctx context.Context, c *call, in *putTypeIn) (*typeOut,
 
 type typesOut struct {
 	Body struct {
-		Items []EventTypeView `json:"items"`
+		Items []EventTypeView `json:"items" doc:"The results."`
 	}
 }
 
@@ -140,18 +141,18 @@ func (s *server) deleteType(ctx context.Context, c *call, in *ByName) (*none, er
 
 // TenantInput names a tenant.
 type TenantInput struct {
-	Name       string `json:"name,omitempty" maxLength:"200"`
-	PartnerID  string `json:"partner_id,omitempty" maxLength:"200"`
-	EventsDays int    `json:"events_days,omitempty" minimum:"0" maximum:"3650" doc:"How long its events are kept, with their attempts and dead letters; 0: as long as everybody's (30 days, settable)"`
+	Name       string `json:"name,omitempty" maxLength:"200" doc:"The display name."`
+	PartnerID  string `json:"partner_id,omitempty" maxLength:"200" doc:"The partner's ID."`
+	EventsDays int    `json:"events_days,omitempty" minimum:"0" maximum:"3650" doc:"Days to keep the tenant's events, attempts and dead letters. 0 uses the server's retention, which is 30 days by default."`
 }
 
 // TenantView is a tenant.
 type TenantView struct {
-	ID         string `json:"id"`
-	Name       string `json:"name"`
-	PartnerID  text   `json:"partner_id"`
-	EventsDays int    `json:"events_days" doc:"0: as long as everybody's"`
-	CreatedAt  stamp  `json:"created_at"`
+	ID         string `json:"id" doc:"The object's ID."`
+	Name       string `json:"name" doc:"The display name."`
+	PartnerID  text   `json:"partner_id" doc:"The partner's ID."`
+	EventsDays int    `json:"events_days" doc:"Retention in days. 0 means the server's default."`
+	CreatedAt  stamp  `json:"created_at" doc:"When the object was created."`
 }
 
 func viewTenant(t *surehook.Tenant) TenantView {
@@ -178,13 +179,13 @@ func (s *server) putTenant(ctx context.Context, c *call, in *tenantIn) (*tenantO
 	return s.getTenant(ctx, c, &in.ByID)
 }
 
-var errPathID = surehook.Invalid("id", "must be at most 200 printable ASCII characters without spaces, and neither . nor ..")
+var errPathID = surehook.Invalid("id", "must be at most 200 printable ASCII characters without spaces, and cannot be . or ..")
 
 // TenantPatch holds the fields of a tenant to change.
 type TenantPatch struct {
-	Name       opt[string] `json:"name,omitempty" required:"false" maxLength:"200" doc:"null or empty: no name"`
-	PartnerID  opt[string] `json:"partner_id,omitempty" required:"false" maxLength:"200" doc:"null: no partner. An empty string is refused"`
-	EventsDays opt[int]    `json:"events_days,omitempty" required:"false" minimum:"0" maximum:"3650" doc:"Retention in days. null or 0: the server's default"`
+	Name       opt[string] `json:"name,omitempty" required:"false" maxLength:"200" doc:"The display name. Null or an empty string clears it."`
+	PartnerID  opt[string] `json:"partner_id,omitempty" required:"false" maxLength:"200" doc:"The tenant's partner. Null clears it. An empty string is rejected."`
+	EventsDays opt[int]    `json:"events_days,omitempty" required:"false" minimum:"0" maximum:"3650" doc:"Retention in days. Null or 0 restores the server's default."`
 }
 
 type updateTenantIn struct {
@@ -234,29 +235,29 @@ func (s *server) deleteTenant(ctx context.Context, c *call, in *ByID) (*none, er
 
 // KeyInput is a key to make.
 type KeyInput struct {
-	Name        string   `json:"name,omitempty" maxLength:"200"`
-	TenantID    string   `json:"tenant_id,omitempty" maxLength:"200" doc:"Bound to a tenant"`
-	PartnerID   string   `json:"partner_id,omitempty" maxLength:"200" doc:"Bound to a partner: its endpoints, its tenants and theirs; neither: a platform key"`
-	Permissions []string `json:"permissions" minItems:"1" maxItems:"50" doc:"events:write, events:pull, webhooks:manage, read, admin (platform keys), and what event types require"`
+	Name        string   `json:"name,omitempty" maxLength:"200" doc:"The display name."`
+	TenantID    string   `json:"tenant_id,omitempty" maxLength:"200" doc:"Restricts the key to this tenant."`
+	PartnerID   string   `json:"partner_id,omitempty" maxLength:"200" doc:"Restricts the key to this partner and its tenants. Omit both tenant_id and partner_id to create a platform key."`
+	Permissions []string `json:"permissions" minItems:"1" maxItems:"50" doc:"Any of events:write, events:pull, webhooks:manage, read, admin (platform keys only) and the custom permissions that event types require."`
 }
 
 // KeyView is a key as it is shown: never itself.
 type KeyView struct {
-	ID          string   `json:"id"`
-	Name        string   `json:"name"`
-	Hint        string   `json:"hint" doc:"The key's last four characters"`
-	TenantID    text     `json:"tenant_id"`
-	PartnerID   text     `json:"partner_id"`
-	Permissions []string `json:"permissions"`
-	CreatedAt   stamp    `json:"created_at"`
-	RevokedAt   stamp    `json:"revoked_at"`
-	LastUsedAt  stamp    `json:"last_used_at" doc:"Up to a minute late; null: never"`
+	ID          string   `json:"id" doc:"The object's ID."`
+	Name        string   `json:"name" doc:"The display name."`
+	Hint        string   `json:"hint" doc:"The key's last four characters."`
+	TenantID    text     `json:"tenant_id" doc:"The tenant's ID."`
+	PartnerID   text     `json:"partner_id" doc:"The partner's ID."`
+	Permissions []string `json:"permissions" doc:"The key's permissions."`
+	CreatedAt   stamp    `json:"created_at" doc:"When the object was created."`
+	RevokedAt   stamp    `json:"revoked_at" doc:"When the key was revoked, or null."`
+	LastUsedAt  stamp    `json:"last_used_at" doc:"When the key was last used, or null if never. Can lag by a minute."`
 }
 
 // KeyCreated is a new key.
 type KeyCreated struct {
 	KeyView
-	Key string `json:"key" doc:"Shown this once"`
+	Key string `json:"key" doc:"The API key. It will not be shown again."`
 }
 
 func viewKey(k *surehook.APIKey) KeyView {
@@ -279,7 +280,7 @@ func (s *server) createKey(ctx context.Context, c *call, in *keyIn) (*keyOut, er
 	return once(ctx, s, c, "createKey", in.IdempotencyKey, in.Body, func() (*keyOut, error) { return s.makeKey(ctx, c, b) })
 }
 
-const badPermission = "must be events:write, events:pull, webhooks:manage, read or admin, or one that an event type requires: names with colons between them, such as mail:read"
+const badPermission = "must be events:write, events:pull, webhooks:manage, read, admin or a custom permission with a colon, such as mail:read"
 
 var (
 	otherPermission = regexp.MustCompile(`^[a-z][a-z0-9_-]*(:[a-z0-9_.-]+)+$`)
@@ -296,9 +297,9 @@ func checkKey(b *KeyInput) error {
 	const name = "must be at most 200 printable ASCII characters without spaces"
 	switch {
 	case b.TenantID != "" && b.PartnerID != "":
-		return surehook.Invalid("partner_id", "a key belongs to a tenant or to a partner, not to both")
+		return surehook.Invalid("partner_id", "cannot be combined with tenant_id")
 	case bound && slices.Contains(b.Permissions, surehook.PermAdmin):
-		return surehook.Invalid("permissions", "a tenant's or a partner's key can't have admin")
+		return surehook.Invalid("permissions", "cannot include admin for a tenant or partner key")
 	case b.TenantID != "" && !tenantName.MatchString(b.TenantID):
 		return surehook.Invalid("tenant_id", name)
 	case b.PartnerID != "" && !tenantName.MatchString(b.PartnerID):
@@ -343,19 +344,19 @@ func (s *server) revokeKey(ctx context.Context, c *call, in *ByID) (*none, error
 
 // AuditView is one change.
 type AuditView struct {
-	At        stamp           `json:"at"`
-	Actor     string          `json:"actor" doc:"A key's id, or system"`
-	ActorName text            `json:"actor_name" doc:"The key's name, as it is now"`
-	Action    string          `json:"action"`
-	Target    string          `json:"target"`
-	TenantID  text            `json:"tenant_id"`
-	RequestID text            `json:"request_id"`
-	Details   json.RawMessage `json:"details,omitempty"`
+	At        stamp           `json:"at" doc:"When the change was made."`
+	Actor     string          `json:"actor" doc:"The ID of the API key that made the change, or system."`
+	ActorName text            `json:"actor_name" doc:"The API key's current name."`
+	Action    string          `json:"action" doc:"The kind of change, such as webhook.create."`
+	Target    string          `json:"target" doc:"The ID of the changed object."`
+	TenantID  text            `json:"tenant_id" doc:"The tenant's ID."`
+	RequestID text            `json:"request_id" doc:"The ID of the request that made the change."`
+	Details   json.RawMessage `json:"details,omitempty" doc:"Additional information."`
 }
 
 type auditIn struct {
 	Listing
-	TenantID string `query:"tenant_id"`
+	TenantID string `query:"tenant_id" doc:"Only results for this tenant."`
 }
 
 func (s *server) listAudit(ctx context.Context, _ *call, in *auditIn) (*listOut[AuditView], error) {

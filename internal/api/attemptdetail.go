@@ -20,8 +20,8 @@ type AttemptDetail struct {
 
 // Header is one HTTP header field.
 type Header struct {
-	Name  string `json:"name"`
-	Value string `json:"value"`
+	Name  string `json:"name" doc:"The header's name."`
+	Value string `json:"value" doc:"The header's value."`
 }
 
 // AttemptRequest is the request of an attempt.

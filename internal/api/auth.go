@@ -306,9 +306,9 @@ func first(ctx context.Context, store surehook.Settings, now time.Time) (bool, e
 func checkKeyText(token string) error {
 	switch r := []rune(token); {
 	case len(r) < minKeyText || len(token) > maxKeyText:
-		return surehook.Errorf(surehook.InvalidRequest, "the admin key must have %d to %d characters", minKeyText, maxKeyText)
+		return surehook.Errorf(surehook.InvalidRequest, "the admin key must be %d to %d characters long", minKeyText, maxKeyText)
 	case strings.ContainsFunc(token, func(r rune) bool { return !unicode.IsPrint(r) }), strings.TrimSpace(token) != token:
-		return surehook.Errorf(surehook.InvalidRequest, "the admin key must be printable characters, without blanks at its ends")
+		return surehook.Errorf(surehook.InvalidRequest, "the admin key must contain only printable characters, without leading or trailing spaces")
 	}
 	return nil
 }

@@ -88,10 +88,10 @@ func checkNoBody(r *http.Request, body []byte) error {
 	}
 	s, d := scanner{b: body}, decoder{}
 	if s.next() != '{' {
-		return surehook.Invalid("body", "this route takes none: leave it out, or send {}")
+		return surehook.Invalid("body", "must be omitted or {} for this operation")
 	}
 	err = s.members(func(name string, _ []byte) error {
-		d.refuse(name, "is not a known field: this route takes no body")
+		d.refuse(name, "is not a known field: this operation takes no body")
 		return nil
 	})
 	if err == nil {

@@ -80,9 +80,9 @@ func readError(err error, limit int) error {
 	if _, ok := errors.AsType[*surehook.Error](err); ok {
 		return err
 	}
-	return newProblem(codeTimeout, "the request's body didn't arrive whole", nil)
+	return newProblem(codeTimeout, "the request body was incomplete or arrived too slowly; send the request again", nil)
 }
 
 func tooLarge(limit int) error {
-	return surehook.Errorf(surehook.TooLarge, "the request's body is over %d bytes", limit)
+	return surehook.Errorf(surehook.TooLarge, "the request body exceeds the limit of %d bytes", limit)
 }

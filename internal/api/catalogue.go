@@ -74,7 +74,7 @@ func (k *catalogue) current(ctx context.Context) (*schemas, error) {
 		if s == nil {
 			return nil, err
 		}
-		k.log.Warn("the catalogue couldn't be read again", "error", err)
+		k.log.Warn("cannot reload the event type catalog", "error", err)
 		s = &schemas{at: k.now(), byType: s.byType, needs: s.needs}
 		k.snap.Store(s)
 		return s, nil
@@ -92,7 +92,7 @@ func (k *catalogue) current(ctx context.Context) (*schemas, error) {
 		schema := previous[string(t.Schema)]
 		if schema == nil {
 			if schema, err = compileSchema(t.Schema, validator.Compile); err != nil {
-				k.log.Error("a stored schema can't be used; its events are refused", "event_type", t.Name, "error", err)
+				k.log.Error("cannot compile a stored schema; events of this type are rejected until it is replaced", "event_type", t.Name, "error", err)
 			}
 		}
 		s.byType[t.Name], k.compiled[string(t.Schema)] = schema, schema
@@ -131,9 +131,9 @@ func (k *catalogue) check(ctx context.Context, typ string, data []byte, budget *
 	case !ok || len(data) == 0:
 		return nil
 	case schema == nil:
-		return surehook.Errorf(surehook.Internal, "the schema of this event type can't be used")
+		return surehook.Errorf(surehook.Internal, "cannot compile the schema of this event type")
 	case hugeNumber(data):
-		return surehook.Invalid("data", "holds a number that is too large to be validated")
+		return surehook.Invalid("data", "contains a number that is too large to validate")
 	}
 	violations, err := schema.Validate(ctx, data, budget)
 	switch {
@@ -153,7 +153,7 @@ func (k *catalogue) check(ctx context.Context, typ string, data []byte, budget *
 func refusal(violations []validator.Violation) error {
 	var d decoder
 	for _, v := range violations {
-		message := "doesn't fit the event type's schema"
+		message := "does not match the event type's schema"
 		if v.Keyword == "required" {
 			message = "is required by the event type's schema"
 		} else if v.Keyword != "" {

@@ -105,13 +105,13 @@ type cloud struct {
 func (d *decoder) cloudEvent(body []byte, ev *surehook.Event) error {
 	s := scanner{b: body}
 	if s.next() != '{' {
-		d.refuse("body", "must be a CloudEvent, a JSON object")
+		d.refuse("body", "must be a CloudEvent as a JSON object")
 		return nil
 	}
 	c := cloud{decoder: d, ev: ev, seen: make(map[string]bool, 12)}
 	err := s.members(func(name string, v []byte) error {
 		if c.seen[name] {
-			d.refuse(name, "is given twice")
+			d.refuse(name, "appears more than once")
 		} else if c.seen[name] = true; string(v) != "null" || name == "data" { // null: as if it weren't there
 			c.member(name, v)
 		} else if name != "data_base64" {
@@ -156,7 +156,7 @@ func (c *cloud) member(name string, v []byte) {
 	default:
 		n, err := strconv.ParseInt(string(v), 10, 32)
 		if err != nil || strconv.FormatInt(n, 10) != string(v) {
-			c.refuse(name, "must be a string, true or false, or a whole number of 32 bits")
+			c.refuse(name, "must be a string, a boolean or a 32-bit integer")
 			return
 		}
 		c.attribute(name, n)
@@ -165,7 +165,7 @@ func (c *cloud) member(name string, v []byte) {
 
 func (c *cloud) content(v []byte, base64 bool) {
 	if c.out.Content != nil {
-		c.refuse("data_base64", "and data are both given")
+		c.refuse("data_base64", "cannot be combined with data")
 		return
 	}
 	c.out.Content, c.out.Base64 = v, base64
@@ -182,7 +182,7 @@ func (c *cloud) list(v []byte) {
 	c.decoder.subjects(v, &ev)
 	for i, s := range ev.Subjects {
 		if strings.Contains(s, ",") {
-			c.refuse(fmt.Sprintf("subjects[%d]", i), "must have no comma: a CloudEvent has no arrays, and goes on with its subjects in one string")
+			c.refuse(fmt.Sprintf("subjects[%d]", i), "must not contain a comma, because a CloudEvent's subjects are sent as one comma-separated string")
 		}
 	}
 	c.subjects = ev.Subjects
@@ -221,7 +221,7 @@ func (c *cloud) attribute(name string, v any) {
 	case "dataschema":
 		if c.filled(name, v, &c.out.DataSchema) {
 			if u, err := url.Parse(c.out.DataSchema); err != nil || !u.IsAbs() {
-				c.refuse(name, "must be a URI with its scheme")
+				c.refuse(name, "must be an absolute URI")
 			}
 		}
 	default:
@@ -263,7 +263,7 @@ func (c *cloud) extension(name string, v any) {
 			}
 		}
 		if n, ok := v.(int64); !ok || n < 0 || n > math.MaxInt32 {
-			c.refuse(name, fmt.Sprintf("must be a whole number of 0 to %d", math.MaxInt32))
+			c.refuse(name, fmt.Sprintf("must be an integer from 0 to %d", math.MaxInt32))
 			return
 		}
 	case "summary":
@@ -279,7 +279,7 @@ func (c *cloud) extension(name string, v any) {
 		c.filled(name, v, &c.ev.Owner)
 	}
 	if !extensionName(name) {
-		c.refuse(name, "is no name of an attribute: those have lower-case letters and digits alone")
+		c.refuse(name, "is not a valid attribute name; use only lowercase letters and digits")
 		return
 	}
 	c.extend(name, v)
@@ -305,12 +305,12 @@ func extensionName(s string) bool {
 func (c *cloud) commas(v any) {
 	s, ok := v.(string)
 	if !ok {
-		c.refuse("subjects", "must be an array of strings, or one string with commas between them")
+		c.refuse("subjects", "must be an array of strings or a comma-separated string")
 		return
 	}
 	for one := range strings.SplitSeq(s, ",") {
 		if one = strings.TrimSpace(one); one == "" {
-			c.refuse("subjects", "holds an empty one")
+			c.refuse("subjects", "must not contain an empty subject")
 			return
 		}
 		c.subjects = append(c.subjects, one)
@@ -325,7 +325,7 @@ func (c *cloud) finish() {
 		}
 	}
 	if ct := c.out.DataContentType; ct != "" && !jsonMedia(ct) && c.out.Content != nil && c.out.Content[0] != '"' {
-		c.refuse("data", "must be a string where datacontenttype isn't JSON")
+		c.refuse("data", "must be a string if datacontenttype is not JSON")
 	}
 	if c.out.Subject != "" {
 		c.ev.Subjects = append(c.ev.Subjects, subjectAlias(c.out.Subject))
@@ -357,11 +357,11 @@ func (d *decoder) cloudHeaders(h http.Header, body []byte, ev *surehook.Event) {
 		v, ok := headerText(h[key][0])
 		switch c.seen[name] = true; {
 		case len(h[key]) > 1:
-			d.refuse(name, "is given twice")
+			d.refuse(name, "appears more than once")
 		case name == "datacontenttype":
-			d.refuse(name, "is the header Content-Type in binary mode")
+			d.refuse(name, "must be sent as the Content-Type header in binary mode")
 		case !ok:
-			d.refuse(name, "must be valid UTF-8, once its percent-encoding is undone")
+			d.refuse(name, "must be valid UTF-8 after percent-decoding")
 		default:
 			c.attribute(name, v)
 		}
@@ -388,11 +388,11 @@ func (c *cloud) body(body []byte) {
 	case jsonMedia(ct) && jsondepth.Exceeds(trimmed, jsondepth.Limit):
 		c.refuse("data", jsondepth.Rule)
 	case jsonMedia(ct):
-		c.refuse("data", "must be one JSON value in UTF-8, as its Content-Type says")
+		c.refuse("data", "must be one JSON value in UTF-8 because Content-Type is JSON")
 	case utf && utf8.Valid(body) && (strings.HasPrefix(media, "text/") || strings.HasSuffix(media, "+xml") || media == "application/xml"):
 		c.out.Content, err = json.Marshal(string(body))
 		if err != nil {
-			c.refuse("data", "can't be written as a JSON string")
+			c.refuse("data", "cannot be encoded as a JSON string")
 		}
 	default:
 		c.content(binaryContent(body), true)
@@ -442,21 +442,21 @@ func unquoteHeader(v string) string {
 // CloudEventInput is a CloudEvent, for the document.
 type CloudEventInput struct {
 	_               struct{}        `additionalProperties:"true"`
-	SpecVersion     string          `json:"specversion" enum:"1.0"`
-	ID              string          `json:"id" maxLength:"4096" doc:"Identifies the event together with source. It is also the webhook-id if it is a valid event id that no other source has used"`
-	Source          string          `json:"source" doc:"A URI reference"`
-	Type            string          `json:"type" maxLength:"4096" doc:"Gets an alias if it is not a valid event type"`
-	Subject         string          `json:"subject,omitempty" doc:"The first of the event's subjects; at most 4096 bytes"`
-	Time            *time.Time      `json:"time,omitempty" doc:"The event's occurred_at"`
-	DataContentType string          `json:"datacontenttype,omitempty" doc:"Data is a string where it isn't JSON"`
-	DataSchema      string          `json:"dataschema,omitempty"`
-	Data            json.RawMessage `json:"data,omitempty"`
-	DataBase64      string          `json:"data_base64,omitempty"`
-	Summary         string          `json:"summary,omitempty" doc:"At most 4096 bytes"`
-	Subjects        any             `json:"subjects,omitempty" doc:"Array of strings, or one string with commas between them"`
-	Terminal        bool            `json:"terminal,omitempty" doc:"The last event of its subject"`
-	Seq             int32           `json:"seq,omitempty" minimum:"0"`
-	TenantID        string          `json:"tenantid,omitempty" doc:"The event's tenant_id"`
-	IdentityID      string          `json:"identityid,omitempty" doc:"The event's identity_id"`
-	Owner           string          `json:"owner,omitempty" doc:"The event's owner"`
+	SpecVersion     string          `json:"specversion" enum:"1.0" doc:"The CloudEvents version."`
+	ID              string          `json:"id" maxLength:"4096" doc:"Identifies the event together with source. It is also the webhook-id if it is a valid event ID that no other source has used."`
+	Source          string          `json:"source" doc:"The event's producer, as a URI reference."`
+	Type            string          `json:"type" maxLength:"4096" doc:"The event type. If it is not a valid Surehook event type, the event is stored under an alias."`
+	Subject         string          `json:"subject,omitempty" doc:"The event's first subject, up to 4096 bytes."`
+	Time            *time.Time      `json:"time,omitempty" doc:"When the event occurred. Sets occurred_at."`
+	DataContentType string          `json:"datacontenttype,omitempty" doc:"The media type of data. If it is not JSON, data must be a string."`
+	DataSchema      string          `json:"dataschema,omitempty" doc:"The URI of the data's schema."`
+	Data            json.RawMessage `json:"data,omitempty" doc:"The payload."`
+	DataBase64      string          `json:"data_base64,omitempty" doc:"A binary payload, instead of data."`
+	Summary         string          `json:"summary,omitempty" doc:"A summary of the event, up to 4096 bytes."`
+	Subjects        any             `json:"subjects,omitempty" doc:"The event's subjects, as an array or a comma-separated string."`
+	Terminal        bool            `json:"terminal,omitempty" doc:"Whether this is the last event for its subject."`
+	Seq             int32           `json:"seq,omitempty" minimum:"0" doc:"The producer's sequence number."`
+	TenantID        string          `json:"tenantid,omitempty" doc:"The event's tenant_id."`
+	IdentityID      string          `json:"identityid,omitempty" doc:"The event's identity_id."`
+	Owner           string          `json:"owner,omitempty" doc:"The event's owner."`
 }

@@ -19,14 +19,14 @@ const (
 
 // Listing is what every listing takes.
 type Listing struct {
-	Cursor string `query:"cursor" doc:"The last page's next" maxLength:"64"`
-	Limit  int    `query:"limit" doc:"Rows a page" minimum:"1" maximum:"1000" default:"100"`
+	Cursor string `query:"cursor" doc:"The value of next from the previous page." maxLength:"64"`
+	Limit  int    `query:"limit" doc:"The maximum number of items to return." minimum:"1" maximum:"1000" default:"100"`
 }
 
 // list is one page.
 type list[T any] struct {
-	Items []T    `json:"items"`
-	Next  string `json:"next,omitempty" doc:"The cursor of the next page; absent on the last one"`
+	Items []T    `json:"items" doc:"The results."`
+	Next  string `json:"next,omitempty" doc:"The cursor for the next page. Absent on the last page."`
 }
 
 type listOut[T any] struct{ Body list[T] }
@@ -51,7 +51,7 @@ func (l Listing) page(kind string) (surehook.Page, error) {
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(l.Cursor)
 	if err != nil || len(b) != cursorLen || b[0] != cursorVersion || string(cursorCheck(kind, b[:9])) != string(b[9:]) {
-		return p, surehook.Invalid("cursor", "isn't one that this listing gave")
+		return p, surehook.Invalid("cursor", "is not valid for this list; use the value of next from the previous page")
 	}
 	p.Cursor = int64(binary.BigEndian.Uint64(b[1:9]))
 	return p, nil

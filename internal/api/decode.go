@@ -27,7 +27,7 @@ type scanner struct {
 // syntaxError says where a body stops being JSON.
 type syntaxError struct{ at int }
 
-func (e *syntaxError) Error() string { return fmt.Sprintf("isn't valid JSON (at byte %d)", e.at) }
+func (e *syntaxError) Error() string { return fmt.Sprintf("is not valid JSON (at byte %d)", e.at) }
 
 func (s *scanner) fail() error { return &syntaxError{s.i} }
 
@@ -236,7 +236,7 @@ func (d *decoder) err() error {
 func (d *decoder) event(body []byte, ev *surehook.Event) error {
 	s := scanner{b: body}
 	if c := s.next(); c != '{' && c != 0 && len(body) > 0 {
-		d.refuse("body", "must be an object with type and data")
+		d.refuse("body", "must be an object with the fields type and data")
 		return nil
 	}
 	seen := 0
@@ -247,7 +247,7 @@ func (d *decoder) event(body []byte, ev *surehook.Event) error {
 			d.refuse(name, "is not a known field")
 			return nil
 		case seen&bit != 0:
-			d.refuse(name, "is given twice")
+			d.refuse(name, "appears more than once")
 			return nil
 		}
 		seen |= bit
@@ -306,7 +306,7 @@ func (d *decoder) text(path string, v []byte, to *string) bool {
 // more likely a fault in the caller than a wish.
 func (d *decoder) given(path string, v []byte, to *string) {
 	if d.text(path, v, to) && *to == "" {
-		d.refuse(path, "must not be empty; leave it out instead")
+		d.refuse(path, "must not be empty; omit the field instead")
 	}
 }
 
@@ -330,7 +330,7 @@ func (d *decoder) time(path string, v []byte, to *time.Time) {
 func (d *decoder) at(path, s string, to *time.Time) {
 	t, err := time.Parse(time.RFC3339, s)
 	if err != nil {
-		d.refuse(path, "must be a time as in RFC 3339, e.g. 2026-01-31T12:00:00Z")
+		d.refuse(path, "must be an RFC 3339 time, such as 2026-01-31T12:00:00Z")
 		return
 	}
 	d.setTime(path, t, to)
@@ -358,7 +358,7 @@ func (d *decoder) subjects(v []byte, ev *surehook.Event) {
 		return nil
 	})
 	if err != nil {
-		d.refuse("subjects", "isn't valid JSON")
+		d.refuse("subjects", "is not valid JSON")
 	}
 }
 
@@ -366,7 +366,7 @@ func (d *decoder) subjects(v []byte, ev *surehook.Event) {
 func batch(body []byte) ([][]byte, error) {
 	s := scanner{b: body}
 	if s.next() != '{' {
-		return nil, surehook.Invalid("body", "must be an object with events")
+		return nil, surehook.Invalid("body", "must be an object with an events array")
 	}
 	var d decoder
 	var out [][]byte
@@ -375,7 +375,7 @@ func batch(body []byte) ([][]byte, error) {
 		case name != "events":
 			d.refuse(name, "is not a known field")
 		case out != nil:
-			d.refuse(name, "is given twice")
+			d.refuse(name, "appears more than once")
 		case v[0] != '[':
 			d.refuse(name, "must be an array")
 		default:
@@ -401,9 +401,9 @@ func batch(body []byte) ([][]byte, error) {
 func counted(out [][]byte, path string) ([][]byte, error) {
 	switch {
 	case len(out) == 0:
-		return nil, surehook.Invalid(path, "must hold at least one event")
+		return nil, surehook.Invalid(path, "must contain at least one event")
 	case len(out) > maxBatch:
-		return nil, surehook.Invalid(path, fmt.Sprintf("holds more than %d", maxBatch))
+		return nil, surehook.Invalid(path, fmt.Sprintf("must contain at most %d events", maxBatch))
 	}
 	return out, nil
 }

@@ -17,33 +17,33 @@ import (
 
 // AttemptView is one request and its outcome.
 type AttemptView struct {
-	ID             string  `json:"id"`
-	EventID        string  `json:"event_id"`
-	EventType      string  `json:"event_type"`
-	WebhookID      string  `json:"webhook_id"`
-	Attempt        int     `json:"attempt" doc:"1 for a delivery's first"`
-	Status         string  `json:"status" doc:"succeeded, failed (another follows) or dead (it was the last)"`
-	HTTPStatus     int     `json:"http_status" doc:"0: no answer"`
-	Error          text    `json:"error" doc:"The outcome's code; null after a success"`
-	Message        text    `json:"message" doc:"In words; names the host at most, and where a redirect leads, without its query"`
-	Response       text    `json:"response" doc:"The start of what a failing receiver answered"`
-	ResponseBase64 []byte  `json:"response_base64,omitempty" doc:"In its place, when it isn't text"`
-	DurationMS     float64 `json:"duration_ms"`
-	Phases         Phases  `json:"phases"`
-	NextAttemptAt  stamp   `json:"next_attempt_at"`
-	CreatedAt      stamp   `json:"created_at"`
-	Late           bool    `json:"late,omitempty" doc:"Recorded after the delivery had gone on without it"`
-	Test           bool    `json:"test,omitempty"`
+	ID             string  `json:"id" doc:"The object's ID."`
+	EventID        string  `json:"event_id" doc:"The event's ID."`
+	EventType      string  `json:"event_type" doc:"The event's type."`
+	WebhookID      string  `json:"webhook_id" doc:"The endpoint's ID."`
+	Attempt        int     `json:"attempt" doc:"The attempt's number within its delivery, starting at 1."`
+	Status         string  `json:"status" doc:"One of succeeded, failed (a retry follows) or dead (failed with no retry)."`
+	HTTPStatus     int     `json:"http_status" doc:"The response status, or 0 if there was no response."`
+	Error          text    `json:"error" doc:"The delivery error code, or null for a success."`
+	Message        text    `json:"message" doc:"A description of the failure. It may name the host and a redirect's target, but never a query string."`
+	Response       text    `json:"response" doc:"The first 1 KiB of the response body, or 256 bytes for a success. The endpoint's credentials are masked."`
+	ResponseBase64 []byte  `json:"response_base64,omitempty" doc:"Replaces response if the body is not valid UTF-8."`
+	DurationMS     float64 `json:"duration_ms" doc:"The attempt's duration in milliseconds."`
+	Phases         Phases  `json:"phases" doc:"The time spent in each phase, in milliseconds."`
+	NextAttemptAt  stamp   `json:"next_attempt_at" doc:"When the next attempt is due, or null."`
+	CreatedAt      stamp   `json:"created_at" doc:"When the attempt started."`
+	Late           bool    `json:"late,omitempty" doc:"Whether the result was recorded too late to affect the delivery."`
+	Test           bool    `json:"test,omitempty" doc:"Whether this was a test event."`
 }
 
 // Phases are the parts of an attempt's time.
 type Phases struct {
-	ResolveMS float64 `json:"resolve_ms"`
-	ConnectMS float64 `json:"connect_ms"`
-	TLSMS     float64 `json:"tls_ms"`
-	WriteMS   float64 `json:"write_ms"`
-	WaitMS    float64 `json:"wait_ms"`
-	ReadMS    float64 `json:"read_ms"`
+	ResolveMS float64 `json:"resolve_ms" doc:"DNS lookup."`
+	ConnectMS float64 `json:"connect_ms" doc:"TCP connection."`
+	TLSMS     float64 `json:"tls_ms" doc:"TLS handshake."`
+	WriteMS   float64 `json:"write_ms" doc:"Sending the request."`
+	WaitMS    float64 `json:"wait_ms" doc:"Waiting for the first byte of the response."`
+	ReadMS    float64 `json:"read_ms" doc:"Reading the response."`
 }
 
 func (s *server) viewAttempt(ctx context.Context, c *call, stored *surehook.Attempt) AttemptView {
@@ -69,16 +69,16 @@ func (s *server) viewAttempt(ctx context.Context, c *call, stored *surehook.Atte
 
 // DeliveryView is an event at an endpoint.
 type DeliveryView struct {
-	EventID       string `json:"event_id"`
-	EventType     string `json:"event_type"`
-	WebhookID     string `json:"webhook_id"`
-	Status        string `json:"status" doc:"pending, succeeded or dead"`
-	Attempts      int    `json:"attempts"`
-	NextAttemptAt stamp  `json:"next_attempt_at"`
-	LastError     text   `json:"last_error" doc:"The last outcome's code"`
-	LastStatus    int    `json:"last_http_status"`
-	LastAttemptAt stamp  `json:"last_attempt_at"`
-	WaitingReason text   `json:"waiting_reason" doc:"Why it is pending, as far as this node knows; null for other statuses. One of in_flight, ready, scheduled, sequence, pull, paused, held, disabled, breaker, retry_after, rate_limit, concurrency, server_capacity, memory, store, other_node and no_node; more may be added"`
+	EventID       string `json:"event_id" doc:"The event's ID."`
+	EventType     string `json:"event_type" doc:"The event's type."`
+	WebhookID     string `json:"webhook_id" doc:"The endpoint's ID."`
+	Status        string `json:"status" doc:"One of pending, succeeded or dead (failed permanently)."`
+	Attempts      int    `json:"attempts" doc:"The number of attempts."`
+	NextAttemptAt stamp  `json:"next_attempt_at" doc:"When the next attempt is due, or null."`
+	LastError     text   `json:"last_error" doc:"The error code of the latest attempt."`
+	LastStatus    int    `json:"last_http_status" doc:"The latest attempt's response status, or 0."`
+	LastAttemptAt stamp  `json:"last_attempt_at" doc:"When the latest attempt started."`
+	WaitingReason text   `json:"waiting_reason" doc:"Why the delivery is pending, according to this node. Null for other statuses. One of in_flight, ready, scheduled, sequence, pull, paused, held, disabled, breaker, retry_after, rate_limit, concurrency, server_capacity, memory, store, other_node or no_node. More values may be added."`
 }
 
 func (s *server) viewDelivery(d *surehook.DeliveryView) DeliveryView {
@@ -119,21 +119,23 @@ func (s *server) deliveryFor(ctx context.Context, c *call) func(surehook.Deliver
 func (s *server) deliveries() {
 	const tag, dead = "Deliveries", "Dead letters"
 	manage, read := surehook.PermWebhooksManage, surehook.PermRead
-	route(s, op{method: "GET", path: "/v1/deliveries", id: "listDeliveries", tag: tag, perm: read, summary: "An endpoint's deliveries by status, newest event first"}, s.listDeliveries)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}/deliveries/{event_id}", id: "getDelivery", tag: tag, perm: read, summary: "One delivery"}, s.getDelivery)
+	route(s, op{method: "GET", path: "/v1/deliveries", id: "listDeliveries", tag: tag, perm: read, summary: "List an endpoint's deliveries",
+		about: "Returns the newest first."}, s.listDeliveries)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/deliveries/{event_id}", id: "getDelivery", tag: tag, perm: read, summary: "Get a delivery"}, s.getDelivery)
 	route(s, op{method: "POST", path: "/v1/webhooks/{id}/deliveries/{event_id}/replay", id: "replayDelivery", tag: tag, perm: manage, status: http.StatusAccepted,
-		summary: "Deliver an event again"}, s.replayDelivery)
-	route(s, op{method: "GET", path: "/v1/dead-letters", id: "listDeadLetters", tag: dead, perm: read, summary: "Deliveries that ended dead, newest first"}, s.listDead)
-	route(s, op{method: "GET", path: "/v1/dead-letters/{id}", id: "getDeadLetter", tag: dead, perm: read, summary: "One dead letter"}, s.getDead)
-	route(s, op{method: "POST", path: "/v1/dead-letters/replay", id: "replayDeadLetters", tag: dead, perm: manage, status: http.StatusAccepted, summary: "Deliver dead letters again"}, s.replayDead)
-	route(s, op{method: "POST", path: "/v1/dead-letters/discard", id: "discardDeadLetters", tag: dead, perm: manage, summary: "Give dead letters up",
-		about: "Their attempts stay."}, s.discardDead)
+		summary: "Retry or replay a delivery"}, s.replayDelivery)
+	route(s, op{method: "GET", path: "/v1/dead-letters", id: "listDeadLetters", tag: dead, perm: read, summary: "List dead letters",
+		about: "Returns the newest first."}, s.listDead)
+	route(s, op{method: "GET", path: "/v1/dead-letters/{id}", id: "getDeadLetter", tag: dead, perm: read, summary: "Get a dead letter"}, s.getDead)
+	route(s, op{method: "POST", path: "/v1/dead-letters/replay", id: "replayDeadLetters", tag: dead, perm: manage, status: http.StatusAccepted, summary: "Replay dead letters"}, s.replayDead)
+	route(s, op{method: "POST", path: "/v1/dead-letters/discard", id: "discardDeadLetters", tag: dead, perm: manage, summary: "Discard dead letters",
+		about: "Removes the dead letters without sending them. Their attempts are kept."}, s.discardDead)
 }
 
 type deliveriesIn struct {
 	Listing
-	WebhookID string `query:"webhook_id" required:"true"`
-	Status    string `query:"status" enum:"pending,succeeded,dead" default:"pending"`
+	WebhookID string `query:"webhook_id" required:"true" doc:"Only results for this endpoint."`
+	Status    string `query:"status" enum:"pending,succeeded,dead" default:"pending" doc:"Only results with this status."`
 }
 
 func (s *server) listDeliveries(ctx context.Context, c *call, in *deliveriesIn) (*listOut[DeliveryView], error) {
@@ -156,8 +158,8 @@ func (s *server) listDeliveries(ctx context.Context, c *call, in *deliveriesIn) 
 // ByDelivery names an event at an endpoint.
 type ByDelivery struct {
 	ByWebhook
-	EventID  string `path:"event_id"`
-	TenantID string `query:"tenant_id" doc:"Whose event, where two tenants use the same id"`
+	EventID  string `path:"event_id" doc:"The event's ID."`
+	TenantID string `query:"tenant_id" doc:"The event's tenant. Needed only if several tenants use the same event ID."`
 }
 
 // delivery finds an endpoint and one of its events.
@@ -182,7 +184,7 @@ func (s *server) getDelivery(ctx context.Context, c *call, in *ByDelivery) (*del
 		return nil, err
 	}
 	if len(rows) == 0 || rows[0].EndpointKey != ep.Key {
-		return nil, surehook.Errorf(surehook.NotFound, "the event has no delivery at this endpoint")
+		return nil, surehook.Errorf(surehook.NotFound, "the event has no delivery to this endpoint")
 	}
 	return &deliveryOut{s.viewDelivery(&rows[0])}, nil
 }
@@ -211,16 +213,16 @@ func (s *server) replayDelivery(ctx context.Context, c *call, in *replayDelivery
 
 // DeadLetterView is a delivery that ended dead.
 type DeadLetterView struct {
-	ID         string `json:"id"`
-	EventID    string `json:"event_id"`
-	EventType  string `json:"event_type"`
-	WebhookID  string `json:"webhook_id"`
-	Error      text   `json:"error" doc:"Why: the last outcome's code"`
-	HTTPStatus int    `json:"http_status"`
-	Attempts   int    `json:"attempts"`
-	CreatedAt  stamp  `json:"created_at"`
+	ID         string `json:"id" doc:"The object's ID."`
+	EventID    string `json:"event_id" doc:"The event's ID."`
+	EventType  string `json:"event_type" doc:"The event's type."`
+	WebhookID  string `json:"webhook_id" doc:"The endpoint's ID."`
+	Error      text   `json:"error" doc:"The error code that ended the delivery."`
+	HTTPStatus int    `json:"http_status" doc:"The last attempt's response status, or 0."`
+	Attempts   int    `json:"attempts" doc:"The number of attempts."`
+	CreatedAt  stamp  `json:"created_at" doc:"When the delivery failed."`
 
-	Data json.RawMessage `json:"data,omitempty" doc:"The event's, where it was asked for and is still there"`
+	Data json.RawMessage `json:"data,omitempty" doc:"The event data, if requested with data=true and not erased or expired."`
 }
 
 func viewDead(d *surehook.DeadLetter) DeadLetterView {
@@ -240,11 +242,11 @@ func deadKey(id string) int64 {
 
 type deadIn struct {
 	Listing
-	WebhookID string    `query:"webhook_id"`
-	TenantID  string    `query:"tenant_id"`
-	Since     time.Time `query:"since"`
-	Until     time.Time `query:"until"`
-	Data      bool      `query:"data" doc:"With the data of the events; at most 50 rows a page"`
+	WebhookID string    `query:"webhook_id" doc:"Only results for this endpoint."`
+	TenantID  string    `query:"tenant_id" doc:"Only results for this tenant."`
+	Since     time.Time `query:"since" doc:"Only dead letters created at or after this time."`
+	Until     time.Time `query:"until" doc:"Only dead letters created before this time."`
+	Data      bool      `query:"data" doc:"Whether to include event data. This limits a page to 50 items."`
 }
 
 // deadWithData bounds a page that has the events' data.
@@ -293,7 +295,7 @@ func (s *server) listDead(ctx context.Context, c *call, in *deadIn) (*listOut[De
 
 // ByID names a thing by its id.
 type ByID struct {
-	ID string `path:"id"`
+	ID string `path:"id" doc:"The object's ID."`
 }
 
 type deadOut struct{ Body DeadLetterView }
@@ -317,7 +319,7 @@ func (s *server) getDead(ctx context.Context, c *call, in *ByID) (*deadOut, erro
 type idsIn struct {
 	Once
 	Body struct {
-		IDs []string `json:"ids" minItems:"1" maxItems:"100"`
+		IDs []string `json:"ids" minItems:"1" maxItems:"100" doc:"The IDs of the dead letters."`
 	}
 }
 
@@ -327,7 +329,7 @@ func (s *server) letters(ctx context.Context, c *call, ids []string) ([]*surehoo
 	for i, id := range ids {
 		d, err := s.deadLetter(ctx, c, id)
 		if surehook.CodeOf(err) == surehook.NotFound && err != nil {
-			return nil, surehook.Invalid(fmt.Sprintf("ids[%d]", i), "is unknown")
+			return nil, surehook.Invalid(fmt.Sprintf("ids[%d]", i), "is not the ID of an existing dead letter")
 		}
 		if err != nil {
 			return nil, err
@@ -394,7 +396,7 @@ func (s *server) replayDead(ctx context.Context, c *call, in *idsIn) (*queuedOut
 
 type discardOut struct {
 	Body struct {
-		Discarded int `json:"discarded"`
+		Discarded int `json:"discarded" doc:"The number of dead letters discarded."`
 	}
 }
 

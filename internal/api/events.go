@@ -13,83 +13,83 @@ import (
 
 // EventInput is an event to publish.
 type EventInput struct {
-	ID         string          `json:"id,omitempty" maxLength:"200" doc:"At most 200 of A-Z a-z 0-9 _ : -; the webhook-id. Made when absent. The same id twice in a tenant is one event; in two tenants it is two, and see alias"`
-	Type       string          `json:"type" maxLength:"128" doc:"Dotted names of letters, digits and - _ / :; need not be in the catalogue" example:"order.paid"`
-	Data       json.RawMessage `json:"data" doc:"Any JSON value, at most 9990 levels deep; delivered byte for byte"`
-	TenantID   string          `json:"tenant_id,omitempty" doc:"Absent: a platform event; with a tenant's key its own"`
-	IdentityID string          `json:"identity_id,omitempty"`
-	Owner      string          `json:"owner,omitempty" doc:"Names the ordered sequence that the event belongs to; defaults to identity_id"`
-	Subjects   []string        `json:"subjects,omitempty" maxItems:"16"`
-	OccurredAt *time.Time      `json:"occurred_at,omitempty" doc:"RFC 3339; now when absent"`
+	ID         string          `json:"id,omitempty" maxLength:"200" doc:"The event ID, sent as webhook-id. Up to 200 letters, digits, underscores, colons and hyphens. Generated if omitted. Publishing the same ID again within a tenant creates no new event."`
+	Type       string          `json:"type" maxLength:"128" doc:"The event type: dot-separated names made of letters, digits and the characters - _ / and :. It does not have to be in the catalog." example:"order.paid"`
+	Data       json.RawMessage `json:"data" doc:"The payload: any JSON value up to 9990 levels deep. It is delivered byte for byte."`
+	TenantID   string          `json:"tenant_id,omitempty" doc:"The event's tenant. Defaults to the API key's tenant. With a platform key, omit it to publish a platform event."`
+	IdentityID string          `json:"identity_id,omitempty" doc:"The user or account that the event is about, for filtering and erasure."`
+	Owner      string          `json:"owner,omitempty" doc:"The ordered sequence that the event belongs to. Defaults to identity_id."`
+	Subjects   []string        `json:"subjects,omitempty" maxItems:"16" doc:"The resources that the event is about, for filtering."`
+	OccurredAt *time.Time      `json:"occurred_at,omitempty" doc:"When the event occurred, in RFC 3339 format. Defaults to now."`
 }
 
 // BatchInput is up to a thousand events.
 type BatchInput struct {
-	Events []EventInput `json:"events" maxItems:"1000" doc:"Each is accepted or refused by itself; those accepted share one transaction"`
+	Events []EventInput `json:"events" maxItems:"1000" doc:"The events. Each is accepted or rejected separately, and the accepted events are stored in one transaction."`
 }
 
 // Receipt tells what became of an event.
 type Receipt struct {
-	ID         string `json:"id"`
-	Duplicate  bool   `json:"duplicate" doc:"The id was there already, with the same content"`
-	Deliveries int    `json:"deliveries" doc:"Endpoints that will get it, of those that the key sees; 0 for a duplicate, and while events of its owner wait in the outbox"`
+	ID         string `json:"id" doc:"The event's ID."`
+	Duplicate  bool   `json:"duplicate" doc:"Whether an event with the same ID and content already existed."`
+	Deliveries int    `json:"deliveries" doc:"The number of endpoints visible to the API key that will receive the event. It is 0 for a duplicate, or while earlier events of the same owner are in the outbox."`
 }
 
 // BatchResult is a receipt, or why the event was refused.
 type BatchResult struct {
-	ID         string      `json:"id,omitempty"`
-	Duplicate  bool        `json:"duplicate,omitempty"`
-	Deliveries int         `json:"deliveries,omitempty"`
-	Error      *BatchError `json:"error,omitempty" doc:"Alone, when the event was refused"`
+	ID         string      `json:"id,omitempty" doc:"The event's ID."`
+	Duplicate  bool        `json:"duplicate,omitempty" doc:"Whether the event already existed."`
+	Deliveries int         `json:"deliveries,omitempty" doc:"The number of endpoints that will receive the event."`
+	Error      *BatchError `json:"error,omitempty" doc:"Why the event was rejected. If present, it is the only field."`
 }
 
 // BatchOutput is what became of a batch.
 type BatchOutput struct {
-	Results []BatchResult `json:"results" doc:"In the order of the events"`
+	Results []BatchResult `json:"results" doc:"One result for each event, in request order."`
 }
 
 // BatchError is one event's refusal.
 type BatchError struct {
-	Code    surehook.ErrorCode    `json:"code"`
-	Message string                `json:"message"`
-	Errors  []surehook.FieldError `json:"errors,omitempty"`
+	Code    surehook.ErrorCode    `json:"code" doc:"The error code."`
+	Message string                `json:"message" doc:"A human-readable message."`
+	Errors  []surehook.FieldError `json:"errors,omitempty" doc:"The invalid fields."`
 }
 
 func (s *server) events() {
 	raw(s, op{method: "POST", path: "/v1/events", id: "publishEvent", tag: "Events", perm: surehook.PermEventsWrite, status: http.StatusAccepted,
-		summary: "Publish an event", about: "202 means that it is on the disk. A CloudEvent 1.0 is taken too, structured or in binary mode (headers ce-*).",
+		summary: "Publish an event", about: "Stores the event durably, then delivers it to every matching endpoint. Also accepts a CloudEvent 1.0 in structured or binary mode.",
 		also: map[string]any{mediaCloudEvent: CloudEventInput{}}}, EventInput{}, Receipt{}, s.publishOne)
 	raw(s, op{method: "POST", path: "/v1/events/batch", id: "publishEvents", tag: "Events", perm: surehook.PermEventsWrite, status: http.StatusAccepted,
-		summary: "Publish up to 1000 events", about: "Each is accepted or refused by itself. openapi-python-client needs a setting for this operation: see docs/api.md.",
+		summary: "Publish a batch of events", about: "Accepts up to 1,000 events. Each is accepted or rejected separately, so check every result. For openapi-python-client, see docs/api.md.",
 		also: map[string]any{mediaBatch: []CloudEventInput{}}}, BatchInput{}, BatchOutput{}, s.publishMany)
-	route(s, op{method: "GET", path: "/v1/events", id: "listEvents", tag: "Events", perm: surehook.PermRead, summary: "List events, newest first",
-		about: "Without their data. With type or subject a page looks through 50,000 events, and with webhook_id through 5,000 deliveries, unless status is pending or dead: it may be short, or empty, while `next` leads on to older ones."}, s.listEvents)
-	route(s, op{method: "GET", path: "/v1/events/{id}", id: "getEvent", tag: "Events", perm: surehook.PermRead, summary: "Read an event",
-		about: "Its data is as it was given.", out: EventView{}}, s.getEvent)
+	route(s, op{method: "GET", path: "/v1/events", id: "listEvents", tag: "Events", perm: surehook.PermRead, summary: "List events",
+		about: "Returns events without their data, newest first. Unless `status` is pending or dead, one page searches at most 50,000 events for `type` or `subject`, or 5,000 deliveries for `webhook_id`. A page can therefore be short or empty and still have `next`."}, s.listEvents)
+	route(s, op{method: "GET", path: "/v1/events/{id}", id: "getEvent", tag: "Events", perm: surehook.PermRead, summary: "Get an event",
+		about: "Returns the event with its data exactly as published.", out: EventView{}}, s.getEvent)
 	route(s, op{method: "GET", path: "/v1/events/{id}/deliveries", id: "listEventDeliveries", tag: "Events", perm: surehook.PermRead,
-		summary: "What became of an event at each endpoint"}, s.eventDeliveries)
+		summary: "List an event's deliveries"}, s.eventDeliveries)
 	route(s, op{method: "GET", path: "/v1/events/{id}/attempts", id: "listEventAttempts", tag: "Events", perm: surehook.PermRead,
-		summary: "Every request that an event caused"}, s.eventAttempts)
+		summary: "List an event's attempts"}, s.eventAttempts)
 	route(s, op{method: "GET", path: "/v1/events/{id}/attempts/{attempt_id}", id: "getAttempt", tag: "Events", perm: surehook.PermRead,
 		summary: "Get an attempt", about: "Returns the attempt with its request and response. Credentials and the signature are masked."}, s.getAttempt)
 }
 
 // EventView is an event as it is shown.
 type EventView struct {
-	ID         string          `json:"id"`
-	Alias      string          `json:"alias,omitempty" doc:"Its webhook-id at endpoints of a partner or of the platform, where another tenant's event had its id before; the event is found by it too, and a partner's key finds it by that or with tenant_id"`
-	Type       string          `json:"type"`
-	TenantID   text            `json:"tenant_id"`
-	IdentityID text            `json:"identity_id"`
-	Owner      text            `json:"owner"`
-	Sequence   ordinal         `json:"sequence" doc:"Its place among the owner's events, from 1 without gaps; null without an owner"`
-	Subjects   []string        `json:"subjects,omitempty"`
-	OccurredAt stamp           `json:"occurred_at"`
-	CreatedAt  stamp           `json:"created_at"`
-	Erased     bool            `json:"erased,omitempty" doc:"Its data was erased"`
-	Deliveries *Fate           `json:"deliveries,omitempty" doc:"In listings: what became of it, at the endpoints that the key sees"`
-	CloudEvent json.RawMessage `json:"cloudevent,omitempty" doc:"What a CloudEvent said beside this: an object with its source, subject, time, datacontenttype, dataschema and extensions; absent in listings"`
-	Data       json.RawMessage `json:"data,omitempty" doc:"As it was given; a CloudEvent's own, a string where it is base64; absent in listings"`
+	ID         string          `json:"id" doc:"The object's ID."`
+	Alias      string          `json:"alias,omitempty" doc:"Present if another tenant used the same event ID first. Partner and platform endpoints receive the alias as webhook-id. To get such an event with a partner key, use the alias or pass tenant_id."`
+	Type       string          `json:"type" doc:"The event's type."`
+	TenantID   text            `json:"tenant_id" doc:"The tenant's ID."`
+	IdentityID text            `json:"identity_id" doc:"The user or account that the event is about, for filtering and erasure."`
+	Owner      text            `json:"owner" doc:"The ordered sequence that the event belongs to."`
+	Sequence   ordinal         `json:"sequence" doc:"The event's position among its owner's events, starting at 1 without gaps. Null if it has no owner."`
+	Subjects   []string        `json:"subjects,omitempty" doc:"The resources that the event is about, for filtering."`
+	OccurredAt stamp           `json:"occurred_at" doc:"When the event occurred."`
+	CreatedAt  stamp           `json:"created_at" doc:"When the event was accepted."`
+	Erased     bool            `json:"erased,omitempty" doc:"Whether the event's data was erased."`
+	Deliveries *Fate           `json:"deliveries,omitempty" doc:"Delivery counts for the endpoints visible to the API key. Present only in lists."`
+	CloudEvent json.RawMessage `json:"cloudevent,omitempty" doc:"The attributes of a CloudEvent: source, subject, time, datacontenttype, dataschema and extensions. Absent in lists."`
+	Data       json.RawMessage `json:"data,omitempty" doc:"The data as published. A CloudEvent's binary data is a base64 string. Absent in lists."`
 }
 
 // Fate is what became of an event: its deliveries by status.
@@ -97,7 +97,7 @@ type Fate struct {
 	Pending   int  `json:"pending"`
 	Succeeded int  `json:"succeeded"`
 	Dead      int  `json:"dead"`
-	More      bool `json:"more,omitempty" doc:"There are over 100 of one status: each is counted up to that"`
+	More      bool `json:"more,omitempty" doc:"Whether a count was capped at 100."`
 }
 
 // mostFates is how far the deliveries of an event are counted.
@@ -119,13 +119,13 @@ func viewEvent(c *call, e *surehook.Event) EventView {
 
 type eventsIn struct {
 	Listing
-	TenantID  string    `query:"tenant_id"`
-	Type      string    `query:"type" doc:"Exact, or with a trailing .*, /* or :*"`
-	Subject   string    `query:"subject" maxLength:"256" doc:"With this one among its subjects; give a window of time with it where there are many events"`
-	Since     time.Time `query:"since" doc:"Accepted at or after (RFC 3339)"`
-	Until     time.Time `query:"until" doc:"Accepted before"`
-	WebhookID string    `query:"webhook_id" doc:"With a delivery at this endpoint"`
-	Status    string    `query:"status" enum:"pending,succeeded,dead" doc:"Events with such a delivery, at webhook_id or at an endpoint that the key sees"`
+	TenantID  string    `query:"tenant_id" doc:"Only results for this tenant."`
+	Type      string    `query:"type" doc:"Only events of this type. End it with .*, /* or :* to match a prefix."`
+	Subject   string    `query:"subject" maxLength:"256" doc:"Only events with this subject. Add since and until to speed up the search."`
+	Since     time.Time `query:"since" doc:"Only events accepted at or after this time."`
+	Until     time.Time `query:"until" doc:"Only events accepted before this time."`
+	WebhookID string    `query:"webhook_id" doc:"Only events with a delivery to this endpoint."`
+	Status    string    `query:"status" enum:"pending,succeeded,dead" doc:"Only events with a delivery in this status, to webhook_id or to any endpoint visible to the API key."`
 }
 
 func (s *server) listEvents(ctx context.Context, c *call, in *eventsIn) (*listOut[EventView], error) {
@@ -180,8 +180,8 @@ func (s *server) listEvents(ctx context.Context, c *call, in *eventsIn) (*listOu
 
 // ByEvent names an event.
 type ByEvent struct {
-	ID       string `path:"id"`
-	TenantID string `query:"tenant_id" doc:"Whose event, where two tenants use the same id"`
+	ID       string `path:"id" doc:"The event's ID."`
+	TenantID string `query:"tenant_id" doc:"The event's tenant. Needed only if several tenants use the same event ID."`
 }
 
 // findEvent reads an event that the caller may see.
@@ -245,7 +245,7 @@ func (s *server) eventDeliveries(ctx context.Context, c *call, in *EventPage) (*
 
 type eventAttemptsIn struct {
 	EventPage
-	WebhookID string `query:"webhook_id" doc:"At this endpoint only"`
+	WebhookID string `query:"webhook_id" doc:"Only attempts to this endpoint."`
 }
 
 func (s *server) eventAttempts(ctx context.Context, c *call, in *eventAttemptsIn) (*listOut[AttemptView], error) {

@@ -10,11 +10,11 @@ import (
 
 // HistoryView is one thing that was done to an endpoint.
 type HistoryView struct {
-	At        stamp           `json:"at"`
-	Action    string          `json:"action" doc:"As in the audit log: webhook.create, webhook.update, webhook.disable, webhook.enable, webhook.rotate_secret, webhook.revoke_previous_secret, webhook.replay"`
-	Actor     text            `json:"actor" doc:"The key's id, that of a session in the tenant's portal (ses_…), or system for what the server did by itself; null where it was somebody whom the caller doesn't see"`
-	ActorName text            `json:"actor_name" doc:"The key's name, as it is now"`
-	Details   json.RawMessage `json:"details" doc:"What an action adds, such as the names of what an update changed; null: nothing"`
+	At        stamp           `json:"at" doc:"When the change was made."`
+	Action    string          `json:"action" doc:"The audit log action, such as webhook.create, webhook.update, webhook.disable, webhook.enable, webhook.rotate_secret, webhook.revoke_previous_secret or webhook.replay."`
+	Actor     text            `json:"actor" doc:"Who made the change: an API key ID, a portal session ID (ses_…) or system. Null if the actor is not visible to the caller."`
+	ActorName text            `json:"actor_name" doc:"The API key's current name."`
+	Details   json.RawMessage `json:"details" doc:"Additional information, such as the names of the changed fields, or null."`
 }
 
 // webhookHistory is the audit log of one endpoint, for who sees the endpoint. Whose

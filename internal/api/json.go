@@ -88,16 +88,16 @@ func floats(v any) any {
 
 func jsonError(err error) error {
 	if s, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return fmt.Errorf("isn't valid JSON (at byte %d)", s.Offset)
+		return fmt.Errorf("is not valid JSON (at byte %d)", s.Offset)
 	}
 	if t, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		return errors.New(t.Field + pathMark + "must be " + kindName(t.Type))
 	}
 	if err != nil && errors.Is(err, io.ErrUnexpectedEOF) {
-		return errors.New("isn't valid JSON: it ends early")
+		return errors.New("is not valid JSON: unexpected end of input")
 	}
 	if err != nil {
-		return errors.New("isn't what is documented")
+		return errors.New("does not match the request schema; see /docs")
 	}
 	return nil
 }
@@ -109,7 +109,7 @@ func kindName(t reflect.Type) string {
 	case reflect.String:
 		return "a string"
 	case reflect.Int, reflect.Int64:
-		return "a whole number"
+		return "an integer"
 	case reflect.Float64:
 		return "a number"
 	case reflect.Slice:

@@ -57,7 +57,7 @@ func (u *keyUses) write(ctx context.Context) {
 	if err == nil {
 		return
 	}
-	u.log.Warn("when API keys were used couldn't be written down; trying again later", "keys", len(used), "error", err)
+	u.log.Warn("cannot record when API keys were last used; will retry", "keys", len(used), "error", err)
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.used == nil {

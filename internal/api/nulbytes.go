@@ -14,7 +14,7 @@ import (
 // none.
 func refuseNUL(in any) error {
 	if place, found := nulIn(reflect.ValueOf(in)); found {
-		return surehook.Invalid(place, "must not hold U+0000")
+		return surehook.Invalid(place, "must not contain U+0000")
 	}
 	return nil
 }

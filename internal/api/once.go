@@ -14,7 +14,7 @@ import (
 // Once is what every request takes that changes something and isn't repeatable
 // by itself.
 type Once struct {
-	IdempotencyKey string `header:"Idempotency-Key" maxLength:"255" doc:"A repeat within a day gets the same answer, a secret in it included, and the header Idempotency-Replayed"`
+	IdempotencyKey string `header:"Idempotency-Key" maxLength:"255" doc:"Makes the request safe to retry. For 24 hours, a repeat returns the first response, including any secret, with the header Idempotency-Replayed."`
 }
 
 // Replayed is the header of an answer that was given before.
@@ -44,13 +44,13 @@ func once[O any](ctx context.Context, s *server, c *call, what, key string, body
 	case err != nil:
 		return nil, err
 	case hash != nil && string(hash) != string(sum[:]):
-		return nil, surehook.Errorf(surehook.Conflict, "this Idempotency-Key was used for another request")
+		return nil, surehook.Errorf(surehook.Conflict, "this Idempotency-Key was used for a different request; use a new key")
 	case hash != nil && len(sealed) == 0:
-		return nil, surehook.Errorf(surehook.Conflict, "a request with this Idempotency-Key is under way; try again in a moment, or in two minutes if its server ended meanwhile")
+		return nil, surehook.Errorf(surehook.Conflict, "a request with this Idempotency-Key is in progress; try again shortly, or in two minutes if the server restarted")
 	case hash != nil:
 		plain, err := s.e.OpenAnswer(name, sealed)
 		if err != nil { // the master key was rotated since
-			return nil, surehook.Errorf(surehook.Conflict, "this Idempotency-Key was used, and its answer can't be read any more; use another")
+			return nil, surehook.Errorf(surehook.Conflict, "the request with this Idempotency-Key succeeded, but its saved response can no longer be decrypted; use a new key to run it again")
 		}
 		c.head.Set(Replayed, "true")
 		out := new(O)
@@ -59,7 +59,7 @@ func once[O any](ctx context.Context, s *server, c *call, what, key string, body
 	out, err := do()
 	if err != nil {
 		if gave := s.store.Unreserve(context.WithoutCancel(ctx), scope, key); gave != nil {
-			s.log.Warn("an Idempotency-Key stays reserved for two minutes", "request_id", requestID(ctx), "error", gave)
+			s.log.Warn("cannot release an Idempotency-Key; it stays reserved for two minutes", "request_id", requestID(ctx), "error", gave)
 		}
 		return nil, err
 	}
@@ -101,7 +101,7 @@ func (s *server) remember(ctx context.Context, scope, key, name string, hash []b
 		err = s.store.Remember(context.WithoutCancel(ctx), scope, key, hash, sealed)
 	}
 	if err != nil {
-		s.log.Warn("an answer couldn't be kept for its Idempotency-Key", "request_id", requestID(ctx), "error", err)
+		s.log.Warn("cannot save the response for an Idempotency-Key", "request_id", requestID(ctx), "error", err)
 	}
 }
 

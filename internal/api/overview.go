@@ -11,39 +11,40 @@ import (
 
 func (s *server) overviews() {
 	const tag = "Overview"
-	route(s, op{method: "GET", path: "/v1/overview", id: "overview", tag: tag, perm: surehook.PermRead, summary: "How endpoints do, and what waits",
-		about: "Of those that the key sees."}, s.overview)
-	route(s, op{method: "GET", path: "/v1/stats", id: "stats", tag: tag, perm: surehook.PermRead, summary: "Counts and latency over time, over all endpoints",
-		about: "Of those that the key sees; tests aren't counted. The newest may be 10 s late where since is a whole step."}, s.allStats)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}/lane", id: "webhookLane", tag: tag, perm: surehook.PermRead, summary: "Where an endpoint's lane stands on this node",
-		about: "Each node that delivers has its own."}, s.lane)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}/pending", id: "webhookPending", tag: tag, perm: surehook.PermRead, summary: "How much waits for an endpoint",
-		about: "GET /v1/events lists it by webhook_id and status."}, s.pending)
-	route(s, op{method: "GET", path: "/v1/system", id: "system", tag: tag, perm: surehook.PermRead, platform: true, summary: "What runs here, and what its lanes hold",
-		about: "Lanes are this node's; the rest is of the whole store."}, s.system)
-	route(s, op{method: "GET", path: "/v1/nodes", id: "nodes", tag: tag, perm: surehook.PermRead, platform: true, summary: "The servers that share the store, the oldest first"}, s.nodes)
-	route(s, op{method: "GET", path: "/v1/lanes", id: "lanes", tag: tag, perm: surehook.PermRead, platform: true, summary: "Which endpoints this node is busy with",
-		about: "At most 20: those with most deliveries in memory first, then those whose breaker isn't closed."}, s.lanes)
+	route(s, op{method: "GET", path: "/v1/overview", id: "overview", tag: tag, perm: surehook.PermRead, summary: "Get endpoint and delivery counts",
+		about: "Covers the endpoints visible to the API key."}, s.overview)
+	route(s, op{method: "GET", path: "/v1/stats", id: "stats", tag: tag, perm: surehook.PermRead, summary: "Get statistics for all endpoints",
+		about: "Returns attempt counts and latency over time for the endpoints visible to the API key, excluding tests. If `since` is a multiple of the step, the latest bucket can lag by 10 seconds."}, s.allStats)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/lane", id: "webhookLane", tag: tag, perm: surehook.PermRead, summary: "Get an endpoint's queue",
+		about: "Returns the queue and circuit breaker state on this node. Each delivering node has its own."}, s.lane)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/pending", id: "webhookPending", tag: tag, perm: surehook.PermRead, summary: "Count an endpoint's pending deliveries",
+		about: "To list them, call `GET /v1/events` with `webhook_id` and `status=pending`."}, s.pending)
+	route(s, op{method: "GET", path: "/v1/system", id: "system", tag: tag, perm: surehook.PermRead, platform: true, summary: "Get system status",
+		about: "`lanes` describes this node's queues. The other counts cover the whole database."}, s.system)
+	route(s, op{method: "GET", path: "/v1/nodes", id: "nodes", tag: tag, perm: surehook.PermRead, platform: true, summary: "List nodes",
+		about: "Returns the servers that share the database, oldest first."}, s.nodes)
+	route(s, op{method: "GET", path: "/v1/lanes", id: "lanes", tag: tag, perm: surehook.PermRead, platform: true, summary: "List this node's busiest queues",
+		about: "Returns up to 20 queues: first those with the most deliveries in memory, then those with an open or half-open circuit breaker."}, s.lanes)
 }
 
 // EndpointCounts counts endpoints, each once.
 type EndpointCounts struct {
-	Healthy  int64 `json:"healthy" doc:"Enabled, and the last attempt succeeded, or there was none"`
-	Failing  int64 `json:"failing" doc:"Enabled, and the last attempt failed"`
-	Paused   int64 `json:"paused" doc:"Enabled, and nothing is sent"`
+	Healthy  int64 `json:"healthy" doc:"Enabled endpoints whose latest attempt succeeded, or that have no attempts."`
+	Failing  int64 `json:"failing" doc:"Enabled endpoints whose latest attempt failed."`
+	Paused   int64 `json:"paused" doc:"Enabled endpoints that are paused."`
 	Disabled int64 `json:"disabled"`
 }
 
 type overviewOut struct {
 	Body struct {
 		Webhooks    EndpointCounts `json:"webhooks"`
-		Pending     int64          `json:"pending" doc:"Deliveries that are still to do"`
+		Pending     int64          `json:"pending" doc:"The number of pending deliveries."`
 		DeadLetters int64          `json:"dead_letters"`
 	}
 }
 
 type overviewIn struct {
-	Age int `query:"max_age_ms" minimum:"0" maximum:"60000" doc:"An answer that is so old will do: for who asks again and again"`
+	Age int `query:"max_age_ms" minimum:"0" maximum:"60000" doc:"Accept a cached result up to this many milliseconds old. Useful when polling."`
 }
 
 func (s *server) overview(ctx context.Context, c *call, in *overviewIn) (*overviewOut, error) {
@@ -59,22 +60,22 @@ func (s *server) overview(ctx context.Context, c *call, in *overviewIn) (*overvi
 
 // PendingView counts deliveries that are still to do.
 type PendingView struct {
-	Owned     int64 `json:"owned" doc:"A lane holds them"`
-	Due       int64 `json:"due" doc:"Due now, and in no lane"`
-	Waiting   int64 `json:"waiting" doc:"For their time"`
-	Held      int64 `json:"held" doc:"Due, but their endpoint is paused, or its new URL has passed no test yet, or their partner is suspended"`
+	Owned     int64 `json:"owned" doc:"Deliveries that a node has queued or is sending."`
+	Due       int64 `json:"due" doc:"Deliveries that are due but not yet queued."`
+	Waiting   int64 `json:"waiting" doc:"Deliveries scheduled for later."`
+	Held      int64 `json:"held" doc:"Due deliveries held back by a paused endpoint, an untested new URL or a suspended partner."`
 	OldestDue stamp `json:"oldest_due_at"`
 }
 
 // LanesView is where a node's lanes stand.
 type LanesView struct {
-	Lanes    int   `json:"lanes" doc:"Endpoints that have one"`
-	Queued   int   `json:"queued" doc:"Deliveries in memory"`
-	Bytes    int64 `json:"bytes" doc:"Their events' data"`
-	InFlight int   `json:"in_flight" doc:"Requests"`
-	Backlog  int   `json:"backlog" doc:"Outcomes that wait to be recorded"`
+	Lanes    int   `json:"lanes" doc:"The number of endpoint queues."`
+	Queued   int   `json:"queued" doc:"The number of deliveries in memory."`
+	Bytes    int64 `json:"bytes" doc:"The size of the event data in memory."`
+	InFlight int   `json:"in_flight" doc:"The number of requests in flight."`
+	Backlog  int   `json:"backlog" doc:"The number of attempt results waiting to be recorded."`
 	Open     int   `json:"breakers_open"`
-	HalfOpen int   `json:"breakers_half_open" doc:"One request at a time finds out"`
+	HalfOpen int   `json:"breakers_half_open" doc:"The number of half-open circuit breakers, which allow one request at a time."`
 }
 
 type systemOut struct {
@@ -84,9 +85,9 @@ type systemOut struct {
 		Platform     string      `json:"platform"`
 		Store        string      `json:"store"`
 		StartedAt    stamp       `json:"started_at"`
-		Nodes        int64       `json:"nodes" doc:"That are there"`
-		LostNodes    int64       `json:"lost_nodes" doc:"Gone without a word; their deliveries wait for the end of a lease"`
-		Undispatched stamp       `json:"oldest_undispatched_at" doc:"Of events that wait for their fan-out"`
+		Nodes        int64       `json:"nodes" doc:"The number of live nodes."`
+		LostNodes    int64       `json:"lost_nodes" doc:"The number of nodes that stopped unexpectedly. Their deliveries resume when their leases expire."`
+		Undispatched stamp       `json:"oldest_undispatched_at" doc:"The time of the oldest event that has not been routed to endpoints yet."`
 		Pending      PendingView `json:"pending"`
 		Lanes        LanesView   `json:"lanes"`
 	}
@@ -113,10 +114,10 @@ func (s *server) system(ctx context.Context, _ *call, _ *none) (*systemOut, erro
 
 // NodeView is a server that shares the store.
 type NodeView struct {
-	Name      text  `json:"name" doc:"Its host's"`
-	Here      bool  `json:"here" doc:"It has answered this request"`
-	Delivers  bool  `json:"delivers" doc:"false: it has an API alone"`
-	Lost      bool  `json:"lost" doc:"Gone without a word; its deliveries wait for the end of its lease"`
+	Name      text  `json:"name" doc:"The node's host name."`
+	Here      bool  `json:"here" doc:"Whether this node served the request."`
+	Delivers  bool  `json:"delivers" doc:"Whether the node sends deliveries. If false, it only serves the API."`
+	Lost      bool  `json:"lost" doc:"Whether the node stopped unexpectedly. Its deliveries resume when its lease expires."`
 	StartedAt stamp `json:"started_at"`
 }
 
@@ -146,15 +147,15 @@ func (s *server) lanes(context.Context, *call, *none) (*listOut[LaneView], error
 
 // LaneView is where an endpoint's lane stands on a node.
 type LaneView struct {
-	WebhookID text   `json:"webhook_id"`
-	Queued    int    `json:"queued" doc:"Deliveries in memory"`
-	InFlight  int    `json:"in_flight" doc:"Requests"`
-	Breaker   string `json:"breaker" enum:"closed,open,half_open" doc:"open: attempts are postponed after 10 or more consecutive failures; half_open: one probe at a time is sent"`
-	Since     stamp  `json:"open_since" doc:"When it opened; null while it is closed"`
-	Until     stamp  `json:"open_until" doc:"When the next request may be made; null unless it is open"`
-	Limit     int    `json:"concurrency_limit" doc:"Current limit on this node's requests in flight; 0 if this node is not sending to the endpoint"`
-	Adaptive  bool   `json:"adaptive_concurrency" doc:"The limit follows the receiver's capacity"`
-	Waiting   text   `json:"waiting_reason" doc:"Why this node is not sending due deliveries, with the values of a delivery's waiting_reason; null if nothing delays them"`
+	WebhookID text   `json:"webhook_id" doc:"The endpoint's ID."`
+	Queued    int    `json:"queued" doc:"The number of deliveries in memory."`
+	InFlight  int    `json:"in_flight" doc:"The number of requests in flight."`
+	Breaker   string `json:"breaker" enum:"closed,open,half_open" doc:"The circuit breaker state. It opens after 10 or more consecutive failures and postpones attempts. When half_open, it allows one request at a time."`
+	Since     stamp  `json:"open_since" doc:"When the circuit breaker opened. Null if it is closed."`
+	Until     stamp  `json:"open_until" doc:"When the circuit breaker allows the next request. Null unless it is open."`
+	Limit     int    `json:"concurrency_limit" doc:"The current limit on this node's requests in flight, or 0 if this node is not sending to the endpoint."`
+	Adaptive  bool   `json:"adaptive_concurrency" doc:"Whether the concurrency limit adapts to the receiver's capacity."`
+	Waiting   text   `json:"waiting_reason" doc:"Why this node is not sending due deliveries, or null. The values are the same as for a delivery's waiting_reason."`
 }
 
 func (s *server) viewLane(ep *surehook.Endpoint, l engine.LaneStats) LaneView {
@@ -164,8 +165,8 @@ func (s *server) viewLane(ep *surehook.Endpoint, l engine.LaneStats) LaneView {
 
 type laneOut struct {
 	Body struct {
-		Here bool `json:"here" doc:"This node has a lane for the endpoint"`
-		Held bool `json:"held" doc:"Its partner is suspended: nothing but tests is sent"`
+		Here bool `json:"here" doc:"Whether this node has a queue for the endpoint."`
+		Held bool `json:"held" doc:"Whether the endpoint's partner is suspended, in which case only tests are sent."`
 		LaneView
 	}
 }
@@ -186,9 +187,9 @@ const mostPending = 10_000
 
 type pendingOut struct {
 	Body struct {
-		Deliveries int   `json:"deliveries" doc:"That are still to do, but for those in the memory of other nodes; counted up to 10,000"`
-		More       bool  `json:"more" doc:"There are more than that"`
-		NextAt     stamp `json:"next_attempt_at" doc:"When the first one is due that no lane holds"`
+		Deliveries int   `json:"deliveries" doc:"The number of pending deliveries, up to 10,000, excluding those queued on other nodes."`
+		More       bool  `json:"more" doc:"Whether the count was capped."`
+		NextAt     stamp `json:"next_attempt_at" doc:"When the next delivery that is not yet queued is due."`
 	}
 }
 

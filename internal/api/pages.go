@@ -25,24 +25,24 @@ func (s *server) page(path, summary, media string, h http.HandlerFunc) {
 // they say little.
 func (s *server) pages() {
 	const js = "application/json"
-	s.page("/healthz", "The process answers", js, func(w http.ResponseWriter, _ *http.Request) {
+	s.page("/healthz", "Check liveness", js, func(w http.ResponseWriter, _ *http.Request) {
 		s.json(w, map[string]string{"status": "ok"})
 	})
-	s.page("/readyz", "Events are taken and delivered; 503 when not", js, func(w http.ResponseWriter, r *http.Request) {
+	s.page("/readyz", "Check readiness (503 if not ready)", js, func(w http.ResponseWriter, r *http.Request) {
 		if err := s.isReady(r.Context()); err != nil {
 			s.fail(w, requestID(r.Context()), err)
 			return
 		}
 		s.json(w, map[string]string{"status": "ready"})
 	})
-	s.page("/version", "What runs here", js, func(w http.ResponseWriter, _ *http.Request) {
+	s.page("/version", "Get the server version", js, func(w http.ResponseWriter, _ *http.Request) {
 		s.json(w, map[string]string{"version": s.version})
 	})
 	if s.opt.Metrics != nil {
-		s.page("/metrics", "Prometheus metrics; a platform key that may read, unless they are open", "text/plain", s.metrics)
+		s.page("/metrics", "Get Prometheus metrics (requires a platform key with read by default)", "text/plain", s.metrics)
 	}
-	s.page("/docs", "This document, for people", "text/html", s.docs)
-	s.page("/openapi.json", "This document", js, s.openAPI)
+	s.page("/docs", "View the API reference", "text/html", s.docs)
+	s.page("/openapi.json", "Get the OpenAPI document", js, s.openAPI)
 	s.routes.ServeMux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, s.opt.Prefix+"/docs", http.StatusFound)
 	})
@@ -59,7 +59,7 @@ func PagesAlone(h *Handler) http.Handler {
 		case "/healthz", "/readyz", "/version", "/metrics":
 			h.ServeHTTP(w, r)
 		default:
-			h.fail(w, h.begin(w, r), surehook.Errorf(surehook.NotFound, "this node serves no API: ask one that does"))
+			h.fail(w, h.begin(w, r), surehook.Errorf(surehook.NotFound, "this node does not serve the API; send the request to an API node"))
 		}
 	})
 }
@@ -71,7 +71,7 @@ func DeadLettersAlone(h *Handler) http.Handler {
 			h.ServeHTTP(w, r)
 			return
 		}
-		h.fail(w, h.begin(w, r), surehook.Errorf(surehook.NotFound, "there is nothing here"))
+		h.fail(w, h.begin(w, r), surehook.Errorf(surehook.NotFound, "unknown path"))
 	})
 }
 

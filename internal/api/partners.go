@@ -11,28 +11,29 @@ import (
 func (s *server) partners() {
 	admin, read := surehook.PermAdmin, surehook.PermRead
 	const tag = "Partners"
-	route(s, op{method: "PUT", path: "/v1/partners/{id}", id: "putPartner", tag: tag, perm: admin, platform: true, summary: "Name a partner, suspend it, or end that",
-		about: "While it is suspended, nothing but tests is sent to its endpoints and those of its tenants. What is to be delivered there waits as it is, and is sent within a minute after " +
-			"the suspension; what left the replay window meanwhile is dead with event_unavailable. Partners need not be named before they are used."}, s.putPartner)
-	route(s, op{method: "GET", path: "/v1/partners", id: "listPartners", tag: tag, perm: read, platform: true, summary: "Named partners, newest first"}, s.listPartners)
-	route(s, op{method: "GET", path: "/v1/partners/{id}", id: "getPartner", tag: tag, perm: read, platform: true, summary: "One partner"}, s.getPartner)
+	route(s, op{method: "PUT", path: "/v1/partners/{id}", id: "putPartner", tag: tag, perm: admin, platform: true, summary: "Create, update or suspend a partner",
+		about: "While a partner is suspended, its endpoints and its tenants' endpoints receive only tests. Deliveries stay pending and resume within a minute of " +
+			"reactivation. Deliveries that have left the replay window by then fail with `event_unavailable`. You can use a partner ID without creating it first."}, s.putPartner)
+	route(s, op{method: "GET", path: "/v1/partners", id: "listPartners", tag: tag, perm: read, platform: true, summary: "List partners",
+		about: "Returns the newest first."}, s.listPartners)
+	route(s, op{method: "GET", path: "/v1/partners/{id}", id: "getPartner", tag: tag, perm: read, platform: true, summary: "Get a partner"}, s.getPartner)
 	route(s, op{method: "DELETE", path: "/v1/partners/{id}", id: "deletePartner", tag: tag, perm: admin, platform: true, status: http.StatusNoContent,
-		summary: "Forget a partner's name and suspension", about: "Its endpoints and tenants stay."}, s.deletePartner)
+		summary: "Delete a partner's entry", about: "Removes the partner's name and ends any suspension. Its endpoints and tenants are kept."}, s.deletePartner)
 }
 
 // PartnerInput names a partner.
 type PartnerInput struct {
-	Name   opt[string] `json:"name,omitempty" required:"false" maxLength:"200" doc:"Unchanged when absent"`
-	Status string      `json:"status,omitempty" enum:"active,suspended" doc:"as it was when absent; a new partner is active"`
+	Name   opt[string] `json:"name,omitempty" required:"false" maxLength:"200" doc:"The display name. Unchanged if omitted."`
+	Status string      `json:"status,omitempty" enum:"active,suspended" doc:"The partner's status. Unchanged if omitted. A new partner is active by default."`
 }
 
 // PartnerView is a partner.
 type PartnerView struct {
-	ID        string `json:"id"`
-	Name      string `json:"name"`
-	Status    string `json:"status" doc:"active or suspended"`
-	CreatedAt stamp  `json:"created_at"`
-	UpdatedAt stamp  `json:"updated_at"`
+	ID        string `json:"id" doc:"The object's ID."`
+	Name      string `json:"name" doc:"The display name."`
+	Status    string `json:"status" doc:"Either active or suspended."`
+	CreatedAt stamp  `json:"created_at" doc:"When the object was created."`
+	UpdatedAt stamp  `json:"updated_at" doc:"When the object was last changed."`
 }
 
 func viewPartner(p *surehook.Partner) PartnerView {

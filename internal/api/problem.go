@@ -62,28 +62,28 @@ const retryAfter = "1"
 
 // Problem is an error as RFC 9457 has it, with our code and fields.
 type Problem struct {
-	Type      string                `json:"type" doc:"Where the code is explained" example:"/docs#invalid_request"`
-	Title     string                `json:"title" doc:"The HTTP status in words"`
-	Status    int                   `json:"status" doc:"The HTTP status"`
-	Detail    string                `json:"detail" doc:"What is wrong, for people"`
-	Code      surehook.ErrorCode    `json:"code" doc:"What is wrong, for programs; never changes"`
-	Errors    []surehook.FieldError `json:"errors,omitempty" doc:"The inputs that were refused; values are never echoed"`
-	Details   *ProblemDetails       `json:"details,omitempty"`
-	RequestID string                `json:"request_id,omitempty" doc:"As in X-Request-Id; our log has more under it"`
+	Type      string                `json:"type" doc:"A link to the explanation of the error code." example:"/docs#invalid_request"`
+	Title     string                `json:"title" doc:"The HTTP status text."`
+	Status    int                   `json:"status" doc:"The HTTP status."`
+	Detail    string                `json:"detail" doc:"A human-readable message. Its wording may change."`
+	Code      surehook.ErrorCode    `json:"code" doc:"A stable, machine-readable error code."`
+	Errors    []surehook.FieldError `json:"errors,omitempty" doc:"The invalid fields. Their values are never included."`
+	Details   *ProblemDetails       `json:"details,omitempty" doc:"Additional information."`
+	RequestID string                `json:"request_id,omitempty" doc:"The value of X-Request-Id. Use it to search the server log."`
 
 	retryAfter int // seconds, with rate_limited
 }
 
 // ProblemDetails is what some codes add.
 type ProblemDetails struct {
-	Required string   `json:"required,omitempty" doc:"permission_denied: the permission that is missing"`
-	Scope    string   `json:"scope,omitempty" doc:"permission_denied: platform, where a tenant's key isn't enough"`
-	Limit    string   `json:"limit,omitempty" doc:"rate_limited: the limit that was reached"`
-	Reason   string   `json:"reason,omitempty" doc:"create_failed: why the callback wasn't verified: challenge_failed, timeout, non_https, ssrf_blocked or non_2xx"`
-	IDs      []string `json:"ids,omitempty" doc:"store_unavailable: the ids to publish the same events again with"`
+	Required string   `json:"required,omitempty" doc:"For permission_denied, the missing permission."`
+	Scope    string   `json:"scope,omitempty" doc:"For permission_denied, set to platform if the operation requires a platform key."`
+	Limit    string   `json:"limit,omitempty" doc:"For rate_limited, the limit that was reached."`
+	Reason   string   `json:"reason,omitempty" doc:"For create_failed, why callback verification failed: challenge_failed, timeout, non_https, ssrf_blocked or non_2xx."`
+	IDs      []string `json:"ids,omitempty" doc:"For store_unavailable, the event IDs to use when you retry, to avoid duplicates."`
 
-	NextCursor string `json:"next_cursor,omitempty" doc:"cursor_expired: where to go on"`
-	Dropped    int64  `json:"dropped,omitempty" doc:"cursor_expired: events that left the inbox unread since"`
+	NextCursor string `json:"next_cursor,omitempty" doc:"For cursor_expired, the cursor to continue from."`
+	Dropped    int64  `json:"dropped,omitempty" doc:"For cursor_expired, the number of events that were dropped unread."`
 }
 
 func (p *Problem) Error() string { return p.Detail }
@@ -118,9 +118,9 @@ type denied struct{ required, scope string }
 
 func (d *denied) Error() string {
 	if d.scope != "" {
-		return "this needs a platform key"
+		return "this operation requires a platform API key, not a tenant or partner key"
 	}
-	return "the key lacks the permission " + d.required
+	return "the API key is missing the required permission " + d.required
 }
 
 // unknown is an outcome that isn't known: publishing with the same ids is safe.
@@ -161,7 +161,7 @@ func (s *server) describe(requestID string, err error) *Problem {
 	}
 	if e, ok := errors.AsType[*surehook.Error](err); ok && e.Code != surehook.Internal {
 		if e.Cause != nil && challengeReason(err) == "" {
-			s.log.Warn("a request was refused", "request_id", requestID, "code", e.Code, "error", err)
+			s.log.Warn("request rejected", "request_id", requestID, "code", e.Code, "error", err)
 		}
 		p := newProblem(e.Code, e.Message, e.Fields)
 		if reason := challengeReason(err); reason != "" {
@@ -170,10 +170,10 @@ func (s *server) describe(requestID string, err error) *Problem {
 		return p
 	}
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
-		return newProblem(surehook.Unavailable, "the request ended before it was done", nil)
+		return newProblem(surehook.Unavailable, "the request was canceled or timed out; try again", nil)
 	}
-	s.log.Error("a request failed", "request_id", requestID, "error", err)
-	return newProblem(surehook.Internal, "something went wrong here; the log has it under the request id", nil)
+	s.log.Error("request failed", "request_id", requestID, "error", err)
+	return newProblem(surehook.Internal, "internal server error; search the server log for the request ID", nil)
 }
 
 // write sends a problem where huma isn't in the way.
@@ -194,7 +194,7 @@ func (s *server) fail(w http.ResponseWriter, requestID string, err error) {
 func humaError(status int, detail string, errs ...error) huma.StatusError {
 	switch status {
 	case http.StatusUnsupportedMediaType:
-		return newProblem(codeMedia, "send application/json", nil)
+		return newProblem(codeMedia, "unsupported content type; send Content-Type: application/json", nil)
 	case http.StatusBadRequest, http.StatusUnprocessableEntity:
 		fields := make([]surehook.FieldError, 0, len(errs))
 		for _, e := range errs {
@@ -208,8 +208,8 @@ func humaError(status int, detail string, errs ...error) huma.StatusError {
 	case 0: // huma asks for the type alone
 		return &Problem{}
 	}
-	slog.Default().Error("huma answered by itself", "status", status, "detail", detail)
-	return newProblem(surehook.Internal, "something went wrong here", nil)
+	slog.Default().Error("unexpected error from the API framework", "status", status, "detail", detail)
+	return newProblem(surehook.Internal, "internal server error; see the server log", nil)
 }
 
 func invalid(fields []surehook.FieldError) *Problem {
@@ -227,7 +227,7 @@ const (
 func fieldError(err error) surehook.FieldError {
 	d, ok := err.(huma.ErrorDetailer)
 	if !ok {
-		return surehook.FieldError{Path: "body", Message: "isn't valid"}
+		return surehook.FieldError{Path: "body", Message: "is not valid"}
 	}
 	detail := d.ErrorDetail()
 	path, message := detail.Location, detail.Message

@@ -86,7 +86,7 @@ func (s *server) decode(r *http.Request, as form, body []byte, prefix string, ev
 		return err
 	}
 	if c.partner() != "" && ev.Tenant == "" {
-		return surehook.Invalid(prefix+"tenant_id", "is required with a partner's key: whose event it is")
+		return surehook.Invalid(prefix+"tenant_id", "is required when publishing with a partner key")
 	}
 	return s.types.check(r.Context(), ev.Type, ev.Content(), &c.validation)
 }
@@ -222,14 +222,14 @@ func checkMedia(r *http.Request) error {
 	if charset := params["charset"]; err == nil && media == "application/json" && (charset == "" || strings.EqualFold(charset, "utf-8")) {
 		return nil
 	}
-	return newProblem(codeMedia, "send Content-Type: application/json, in UTF-8", nil)
+	return newProblem(codeMedia, "unsupported content type; send Content-Type: application/json with a UTF-8 body", nil)
 }
 
 // idempotencyKey reads the header, and refuses one that can't be kept.
 func idempotencyKey(r *http.Request) (string, error) {
 	v := r.Header.Get("Idempotency-Key")
 	if len(v) > 255 {
-		return "", surehook.Invalid("Idempotency-Key", "is over 255 characters")
+		return "", surehook.Invalid("Idempotency-Key", "must be at most 255 characters")
 	}
 	return v, nil
 }

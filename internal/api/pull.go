@@ -17,12 +17,12 @@ import (
 
 // PullIn is what every reading of an inbox takes.
 type PullIn struct {
-	Cursor      string `query:"cursor" maxLength:"64" doc:"That of the last event that was dealt with: acknowledges it and all before it, and what follows is given. Absent: from the first that isn't acknowledged"`
-	From        string `query:"from" maxLength:"64" doc:"As cursor, but nothing is acknowledged: to read on while events are still being dealt with"`
-	Limit       int    `query:"limit" minimum:"1" maximum:"1000" default:"100" doc:"Events a page; a page may have fewer, since it holds about 1 MiB at most"`
-	Wait        int    `query:"wait" minimum:"0" maximum:"60" doc:"Seconds to wait for the first event where there is none"`
-	Accept      string `header:"Accept" doc:"text/event-stream: a stream of events, each with its cursor as id"`
-	LastEventID string `header:"Last-Event-ID" doc:"Of a stream, as cursor: what a client sends by itself when it connects again"`
+	Cursor      string `query:"cursor" maxLength:"64" doc:"The cursor of the last event you processed. Acknowledges that event and all earlier ones, and returns the events after it. If omitted, reading starts at the first unacknowledged event."`
+	From        string `query:"from" maxLength:"64" doc:"Like cursor, but acknowledges nothing. Use it to read ahead."`
+	Limit       int    `query:"limit" minimum:"1" maximum:"1000" default:"100" doc:"The maximum number of events to return. A page is also limited to about 1 MiB."`
+	Wait        int    `query:"wait" minimum:"0" maximum:"60" doc:"Seconds to wait for an event if the inbox is empty."`
+	Accept      string `header:"Accept" doc:"Set to text/event-stream for server-sent events. Each message's id is its cursor."`
+	LastEventID string `header:"Last-Event-ID" doc:"Acts as cursor for a stream. Clients send it automatically when they reconnect."`
 }
 
 func (in *PullIn) request() engine.PullRequest {
@@ -35,21 +35,21 @@ const eventStream = "text/event-stream"
 
 // PulledView is an event out of an inbox.
 type PulledView struct {
-	Cursor     string `json:"cursor" doc:"Acknowledges this event and all before it"`
-	ID         string `json:"id" doc:"The webhook-id: the same each time the event is given"`
-	Type       string `json:"type"`
-	WebhookID  string `json:"webhook_id"`
-	Attempt    int    `json:"attempt" doc:"1, or more where the event was replayed"`
-	OccurredAt stamp  `json:"occurred_at"`
-	Urgency    string `json:"urgency,omitempty" doc:"As the webhook has it"`
-	Body       any    `json:"body" doc:"What a request would hold, byte for byte, in the webhook's envelope"`
+	Cursor     string `json:"cursor" doc:"The cursor that acknowledges this event and all earlier ones."`
+	ID         string `json:"id" doc:"The webhook-id. It is the same each time the event is returned, so use it to detect duplicates."`
+	Type       string `json:"type" doc:"The event's type."`
+	WebhookID  string `json:"webhook_id" doc:"The endpoint's ID."`
+	Attempt    int    `json:"attempt" doc:"The attempt number. Greater than 1 if the event was replayed."`
+	OccurredAt stamp  `json:"occurred_at" doc:"When the event occurred."`
+	Urgency    string `json:"urgency,omitempty" doc:"The endpoint's urgency."`
+	Body       any    `json:"body" doc:"The exact body that an HTTP delivery would have, in the endpoint's envelope."`
 }
 
 // PullView is a page of an inbox.
 type PullView struct {
-	Items      []PulledView `json:"items" doc:"In order of arrival"`
-	NextCursor string       `json:"next_cursor" doc:"Where to go on. Given back as cursor it acknowledges the items; as from, it doesn't"`
-	More       bool         `json:"more" doc:"There are more events now"`
+	Items      []PulledView `json:"items" doc:"The events, in order of arrival."`
+	NextCursor string       `json:"next_cursor" doc:"The position after these events. Pass it as cursor to acknowledge them, or as from to read ahead."`
+	More       bool         `json:"more" doc:"Whether more events are available now."`
 }
 
 // putItem writes an item. Its body stands in it as it is.
@@ -84,21 +84,22 @@ type pullOut = huma.StreamResponse
 func (s *server) pulls() {
 	const tag = "Pull"
 	perm := surehook.PermEventsPull
-	about := "With wait the answer may take that long. With Accept: text/event-stream it is a stream without end: see docs/pull.md."
+	about := "Returns events in order of arrival. Set `wait` for long polling, or send `Accept: text/event-stream` for server-sent events."
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/events", id: "pullEvents", tag: tag, perm: perm, out: PullView{}, stream: true,
-		summary: "Pull a webhook's events, in order of arrival", about: about}, s.pullWebhook)
-	route(s, op{method: "POST", path: "/v1/webhooks/{id}/ack", id: "ackEvents", tag: tag, perm: perm, summary: "Acknowledge events up to a cursor",
-		about: "They are delivered then. Doing it twice is fine."}, s.ackWebhook)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}/inbox", id: "getInbox", tag: tag, perm: surehook.PermRead, summary: "How full a webhook's inbox is"}, s.getInbox)
-	route(s, op{method: "GET", path: "/v1/sessions", id: "listSessions", tag: tag, perm: perm, or: surehook.PermRead, summary: "List sessions, newest first"}, s.listSessions)
-	route(s, op{method: "PUT", path: "/v1/sessions/{id}", id: "openSession", tag: tag, perm: perm, summary: "Open a session, or keep it alive",
-		about: "One that has ended is session_not_alive, unless anew is true: then another one begins."}, s.openSession)
-	route(s, op{method: "GET", path: "/v1/sessions/{id}", id: "getSession", tag: tag, perm: perm, or: surehook.PermRead, summary: "Read a session"}, s.getSession)
+		summary: "Pull an endpoint's events", about: about}, s.pullWebhook)
+	route(s, op{method: "POST", path: "/v1/webhooks/{id}/ack", id: "ackEvents", tag: tag, perm: perm, summary: "Acknowledge an endpoint's events",
+		about: "Marks the deliveries up to the cursor as succeeded. This operation is safe to repeat."}, s.ackWebhook)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/inbox", id: "getInbox", tag: tag, perm: surehook.PermRead, summary: "Get an endpoint's inbox size"}, s.getInbox)
+	route(s, op{method: "GET", path: "/v1/sessions", id: "listSessions", tag: tag, perm: perm, or: surehook.PermRead, summary: "List sessions",
+		about: "Returns the newest first."}, s.listSessions)
+	route(s, op{method: "PUT", path: "/v1/sessions/{id}", id: "openSession", tag: tag, perm: perm, summary: "Open a session or keep it alive",
+		about: "If the session has ended, this fails with `session_not_alive`. Set `anew` to start a new session with the same ID."}, s.openSession)
+	route(s, op{method: "GET", path: "/v1/sessions/{id}", id: "getSession", tag: tag, perm: perm, or: surehook.PermRead, summary: "Get a session"}, s.getSession)
 	route(s, op{method: "DELETE", path: "/v1/sessions/{id}", id: "closeSession", tag: tag, perm: perm, status: http.StatusNoContent, summary: "Close a session",
-		about: "What wasn't pulled becomes dead letters, and what feeds it is disabled."}, s.closeSession)
+		about: "Disables the session's endpoints. Events left in its inbox become dead letters."}, s.closeSession)
 	route(s, op{method: "GET", path: "/v1/sessions/{id}/events", id: "pullSession", tag: tag, perm: perm, out: PullView{}, stream: true,
-		summary: "Pull a session's events, in order of arrival", about: "The first pull opens the session. " + about}, s.pullSession)
-	route(s, op{method: "POST", path: "/v1/sessions/{id}/ack", id: "ackSession", tag: tag, perm: perm, summary: "Acknowledge a session's events up to a cursor"}, s.ackSession)
+		summary: "Pull a session's events", about: "The first pull opens the session. " + about}, s.pullSession)
+	route(s, op{method: "POST", path: "/v1/sessions/{id}/ack", id: "ackSession", tag: tag, perm: perm, summary: "Acknowledge a session's events"}, s.ackSession)
 }
 
 type pullWebhookIn struct {
@@ -189,13 +190,13 @@ func (h *Handler) EndWaits() { h.close() }
 type ackWebhookIn struct {
 	ByWebhook
 	Body struct {
-		Cursor string `json:"cursor" maxLength:"64"`
+		Cursor string `json:"cursor" maxLength:"64" doc:"The cursor of the last event to acknowledge."`
 	}
 }
 
 type ackedOut struct {
 	Body struct {
-		Acknowledged int `json:"acknowledged" doc:"Events that weren't before"`
+		Acknowledged int `json:"acknowledged" doc:"The number of newly acknowledged events."`
 	}
 }
 
@@ -217,10 +218,10 @@ func (s *server) ackWebhook(ctx context.Context, c *call, in *ackWebhookIn) (*ac
 
 // InboxView is how full an inbox is.
 type InboxView struct {
-	Events   int64 `json:"events" doc:"That wait; those of the last moment may be missing"`
-	Bytes    int64 `json:"bytes" doc:"Of their data"`
-	OldestAt stamp `json:"oldest_at" doc:"When the first of them was accepted"`
-	Dropped  int64 `json:"dropped" doc:"Events that ever left it unread: retention, erasure, its bound"`
+	Events   int64 `json:"events" doc:"The number of unacknowledged events. Can lag by a few seconds."`
+	Bytes    int64 `json:"bytes" doc:"The total size of the events' data."`
+	OldestAt stamp `json:"oldest_at" doc:"When the oldest event was accepted."`
+	Dropped  int64 `json:"dropped" doc:"The total number of events dropped unread because of retention, erasure or the inbox limit."`
 }
 
 func viewInbox(st surehook.InboxState) InboxView {
@@ -269,9 +270,9 @@ func missing(b *WebhookInput) error {
 	case !pull && b.URL == "":
 		return surehook.Invalid("url", "is required")
 	case !pull && b.SessionID != "":
-		return surehook.Invalid("session_id", "goes with target pull alone")
+		return surehook.Invalid("session_id", "requires target to be pull")
 	case !pull && b.Urgency != "":
-		return surehook.Invalid("urgency", "goes with target pull alone")
+		return surehook.Invalid("urgency", "requires target to be pull")
 	}
 	return nil
 }

@@ -9,16 +9,16 @@ import (
 
 // PullSessionView is a session that pulls.
 type PullSessionView struct {
-	ID        string `json:"id"`
-	TenantID  text   `json:"tenant_id"`
-	PartnerID text   `json:"partner_id"`
-	Alive     bool   `json:"alive"`
-	CreatedAt stamp  `json:"created_at"`
-	SeenAt    stamp  `json:"seen_at" doc:"When it was last heard of, to some seconds"`
+	ID        string `json:"id" doc:"The object's ID."`
+	TenantID  text   `json:"tenant_id" doc:"The tenant's ID."`
+	PartnerID text   `json:"partner_id" doc:"The partner's ID."`
+	Alive     bool   `json:"alive" doc:"Whether the session is open."`
+	CreatedAt stamp  `json:"created_at" doc:"When the object was created."`
+	SeenAt    stamp  `json:"seen_at" doc:"When the session was last active, accurate to a few seconds."`
 	EndedAt   stamp  `json:"ended_at"`
-	EndReason text   `json:"end_reason" doc:"closed, or idle"`
+	EndReason text   `json:"end_reason" doc:"Why the session ended: closed or idle."`
 
-	Inbox InboxView `json:"inbox" doc:"What waits for it"`
+	Inbox InboxView `json:"inbox" doc:"The size of the session's inbox."`
 }
 
 func viewPullSession(p *surehook.PullSession, in InboxView) PullSessionView {
@@ -28,10 +28,10 @@ func viewPullSession(p *surehook.PullSession, in InboxView) PullSessionView {
 
 // BySession names a session, in the caller's scope or that of a tenant which it sees.
 type BySession struct {
-	ID       string `path:"id" maxLength:"200"`
-	TenantID string `query:"tenant_id" doc:"Whose; absent: that of the key's tenant or partner, or the platform's"`
+	ID       string `path:"id" maxLength:"200" doc:"The session's ID, which you choose."`
+	TenantID string `query:"tenant_id" doc:"The session's tenant. Defaults to the API key's scope."`
 
-	PartnerID string `query:"partner_id" doc:"A partner whose own it is, for platform keys"`
+	PartnerID string `query:"partner_id" doc:"The partner that owns the session. For platform keys only."`
 }
 
 func sessionScope(c *call, in BySession) (engine.SessionScope, error) {
@@ -41,7 +41,7 @@ func sessionScope(c *call, in BySession) (engine.SessionScope, error) {
 		return engine.SessionScope{}, err
 	case in.PartnerID == "":
 	case in.TenantID != "":
-		return engine.SessionScope{}, surehook.Invalid("partner_id", "can't be given beside tenant_id")
+		return engine.SessionScope{}, surehook.Invalid("partner_id", "cannot be combined with tenant_id")
 	case c.platform():
 		return engine.SessionScope{Partner: in.PartnerID}, nil
 	case c.partner() != in.PartnerID:
@@ -83,7 +83,7 @@ type openSessionIn struct {
 
 // SessionInput opens a session.
 type SessionInput struct {
-	Anew bool `json:"anew,omitempty" doc:"Begin another one where it has ended"`
+	Anew bool `json:"anew,omitempty" doc:"Whether to start a new session if this one has ended."`
 }
 
 func (s *server) openSession(ctx context.Context, c *call, in *openSessionIn) (*pullSessionOut, error) {
@@ -112,7 +112,7 @@ func (s *server) getSession(ctx context.Context, c *call, in *BySession) (*pullS
 
 type sessionsIn struct {
 	Listing
-	TenantID string `query:"tenant_id" doc:"Whose; absent: all that the key sees"`
+	TenantID string `query:"tenant_id" doc:"Only sessions of this tenant."`
 }
 
 func (s *server) listSessions(ctx context.Context, c *call, in *sessionsIn) (*listOut[PullSessionView], error) {
@@ -170,7 +170,7 @@ func (s *server) pullSession(ctx context.Context, c *call, in *pullSessionIn) (*
 type ackSessionIn struct {
 	BySession
 	Body struct {
-		Cursor string `json:"cursor" maxLength:"64"`
+		Cursor string `json:"cursor" maxLength:"64" doc:"The cursor of the last event to acknowledge."`
 	}
 }
 

@@ -38,8 +38,8 @@ func raw(s *server, o op, in, out any, h rawHandler) {
 	}
 	s.api.OpenAPI().AddOperation(&huma.Operation{Method: o.method, Path: o.path, OperationID: o.id, Tags: []string{o.tag}, Summary: o.summary,
 		Description: o.about, Metadata: map[string]any{"permission": o.perm}, Security: []map[string][]string{{"key": {o.perm}}},
-		Parameters: []*huma.Param{header("Idempotency-Key", "Makes the ids of events that have none, so that a repeat is recognised"),
-			header("traceparent", "Kept with the events (W3C Trace Context)")},
+		Parameters: []*huma.Param{header("Idempotency-Key", "Makes the request safe to retry. Events without an id get one derived from this key."),
+			header("traceparent", "A W3C Trace Context header to store with the events.")},
 		RequestBody: &huma.RequestBody{Required: true, Content: given},
 		Responses: map[string]*huma.Response{strconv.Itoa(o.status): {Description: http.StatusText(o.status), Content: schema(out)},
 			"default": {Description: "Error", Content: map[string]*huma.MediaType{
@@ -81,7 +81,7 @@ func (s *server) rescue(w http.ResponseWriter, id string) {
 	case http.ErrAbortHandler:
 		panic(v)
 	default:
-		s.log.Error("a request panicked", "request_id", id, "panic", v, "stack", string(debug.Stack()))
-		s.fail(w, id, newProblem(surehook.Internal, "something went wrong here; the log has it under the request id", nil))
+		s.log.Error("request handler panicked", "request_id", id, "panic", v, "stack", string(debug.Stack()))
+		s.fail(w, id, newProblem(surehook.Internal, "internal server error; search the server log for the request ID", nil))
 	}
 }

@@ -11,18 +11,18 @@ import (
 
 // ReplayInput says which events to deliver again.
 type ReplayInput struct {
-	IDs        []string   `json:"ids,omitempty" maxItems:"100" doc:"Event ids; or a window:"`
-	Since      *time.Time `json:"since,omitempty" doc:"Occurred at or after; nothing older than the replay window (30 days, or as long as the event is kept) is sent"`
-	Until      *time.Time `json:"until,omitempty" doc:"Occurred before; now by default"`
-	Status     string     `json:"status,omitempty" enum:"missed,dead,failed,succeeded" doc:"Of those, the ones that neither succeeded there nor wait, whether they died or were never queued; that died and never succeeded; whose latest attempt failed; or that succeeded"`
-	Background bool       `json:"background,omitempty" doc:"As a job without the bounds of one request (1000 events, 20000 looked through); it survives restarts"`
+	IDs        []string   `json:"ids,omitempty" maxItems:"100" doc:"The IDs of the events to replay. Cannot be combined with a time range."`
+	Since      *time.Time `json:"since,omitempty" doc:"Replay events that occurred at or after this time. Events older than the replay window (30 days, or the retention period if shorter) are skipped."`
+	Until      *time.Time `json:"until,omitempty" doc:"Replay events that occurred before this time. Defaults to now."`
+	Status     string     `json:"status,omitempty" enum:"missed,dead,failed,succeeded" doc:"Only events with this result at the endpoint: missed (neither succeeded nor pending, including events never sent), dead (failed permanently and never succeeded), failed (the latest attempt failed) or succeeded."`
+	Background bool       `json:"background,omitempty" doc:"Whether to run as a background job that survives restarts. Otherwise one request replays at most 1,000 events and searches at most 20,000."`
 }
 
 // Queued tells what a replay did.
 type Queued struct {
-	Queued     int         `json:"queued"`
-	InProgress int         `json:"in_progress,omitempty" doc:"An attempt is being made right now: left alone"`
-	Replay     *ReplayView `json:"replay,omitempty" doc:"The background job"`
+	Queued     int         `json:"queued" doc:"The number of deliveries queued."`
+	InProgress int         `json:"in_progress,omitempty" doc:"The number of deliveries skipped because an attempt is in progress."`
+	Replay     *ReplayView `json:"replay,omitempty" doc:"The background job."`
 }
 
 type queuedOut struct{ Body Queued }
@@ -33,18 +33,18 @@ func queued(r engine.ReplayReceipt) *queuedOut {
 
 // ReplayView is a background replay.
 type ReplayView struct {
-	ID        string `json:"id"`
-	WebhookID string `json:"webhook_id"`
+	ID        string `json:"id" doc:"The object's ID."`
+	WebhookID string `json:"webhook_id" doc:"The endpoint's ID."`
 	Since     stamp  `json:"since"`
 	Until     stamp  `json:"until"`
-	Status    text   `json:"status" doc:"The filter"`
-	State     string `json:"state" doc:"running, done, cancelled or failed"`
-	Scanned   int64  `json:"scanned"`
-	Queued    int64  `json:"queued"`
-	Total     int64  `json:"total" doc:"Events in the window, estimated"`
-	Error     text   `json:"error"`
-	CreatedAt stamp  `json:"created_at"`
-	UpdatedAt stamp  `json:"updated_at"`
+	Status    text   `json:"status" doc:"The status filter of the replay."`
+	State     string `json:"state" doc:"One of running, done, cancelled or failed."`
+	Scanned   int64  `json:"scanned" doc:"The number of events searched."`
+	Queued    int64  `json:"queued" doc:"The number of deliveries queued."`
+	Total     int64  `json:"total" doc:"The estimated number of events in the time range."`
+	Error     text   `json:"error" doc:"Why the replay failed."`
+	CreatedAt stamp  `json:"created_at" doc:"When the object was created."`
+	UpdatedAt stamp  `json:"updated_at" doc:"When the object was last changed."`
 }
 
 func viewReplay(r *surehook.Replay) ReplayView {
@@ -55,12 +55,13 @@ func viewReplay(r *surehook.Replay) ReplayView {
 func (s *server) replays() {
 	const tag = "Replays"
 	manage, read := surehook.PermWebhooksManage, surehook.PermRead
-	route(s, op{method: "POST", path: "/v1/webhooks/{id}/replay", id: "replay", tag: tag, perm: manage, status: http.StatusAccepted, summary: "Deliver past events again",
-		about: "By ids, by a window of time, or as a background job. The webhook-id stays; a new run of attempts begins."}, s.replay)
-	route(s, op{method: "GET", path: "/v1/replays", id: "listReplays", tag: tag, perm: read, summary: "Background replays, newest first"}, s.listReplays)
-	route(s, op{method: "GET", path: "/v1/replays/{id}", id: "getReplay", tag: tag, perm: read, summary: "A background replay's progress"}, s.getReplay)
-	route(s, op{method: "POST", path: "/v1/replays/{id}/cancel", id: "cancelReplay", tag: tag, perm: manage, summary: "End a background replay",
-		about: "What it queued stays queued."}, s.cancelReplay)
+	route(s, op{method: "POST", path: "/v1/webhooks/{id}/replay", id: "replay", tag: tag, perm: manage, status: http.StatusAccepted, summary: "Replay events",
+		about: "Sends past events to the endpoint again, selected by ID or time range. Each keeps its `webhook-id` and starts a new retry schedule."}, s.replay)
+	route(s, op{method: "GET", path: "/v1/replays", id: "listReplays", tag: tag, perm: read, summary: "List background replays",
+		about: "Returns the newest first."}, s.listReplays)
+	route(s, op{method: "GET", path: "/v1/replays/{id}", id: "getReplay", tag: tag, perm: read, summary: "Get a background replay"}, s.getReplay)
+	route(s, op{method: "POST", path: "/v1/replays/{id}/cancel", id: "cancelReplay", tag: tag, perm: manage, summary: "Cancel a background replay",
+		about: "Deliveries that are already queued are still sent."}, s.cancelReplay)
 }
 
 type replayIn struct {
@@ -88,7 +89,7 @@ func (s *server) startReplay(ctx context.Context, c *call, ep *surehook.Endpoint
 		req.Until = *in.Until
 	}
 	if len(req.IDs) > 0 && (in.Since != nil || in.Until != nil || req.Status != "") {
-		return nil, surehook.Invalid("ids", "can't be given together with a window")
+		return nil, surehook.Invalid("ids", "cannot be combined with a time range")
 	}
 	if in.Background {
 		// Whoever asked is gone when the job meets the events.
@@ -111,7 +112,7 @@ func (s *server) startReplay(ctx context.Context, c *call, ep *surehook.Endpoint
 
 type replaysIn struct {
 	Listing
-	WebhookID string `query:"webhook_id"`
+	WebhookID string `query:"webhook_id" doc:"Only results for this endpoint."`
 }
 
 func (s *server) listReplays(ctx context.Context, c *call, in *replaysIn) (*listOut[ReplayView], error) {

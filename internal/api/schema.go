@@ -22,7 +22,7 @@ import (
 func compileSchema(raw []byte, compile func(doc any) (*validator.Schema, error)) (*validator.Schema, error) {
 	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(raw))
 	if err != nil {
-		return nil, errors.New("it isn't JSON")
+		return nil, errors.New("invalid JSON")
 	}
 	if hugeNumber(raw) {
 		at, _ := search(doc, nil, func(_ string, v any) bool {
@@ -50,23 +50,23 @@ func explainSchema(doc any, err error) error {
 			return misfits(v)
 		}
 	case *jsonschema.LoadURLError:
-		return fault(reference(doc, e.URL), "refers to another document, and none is fetched: bring it in under $defs")
+		return fault(reference(doc, e.URL), "refers to an external document, which is not supported; include it under $defs")
 	case *jsonschema.JSONPointerNotFoundError:
-		return fault(reference(doc, e.URL), "refers to a place that isn't in this schema")
+		return fault(reference(doc, e.URL), "refers to a location that is not in this schema")
 	case *jsonschema.AnchorNotFoundError:
-		return fault(reference(doc, e.Reference), "refers to an anchor that isn't in this schema")
+		return fault(reference(doc, e.Reference), "refers to an anchor that is not in this schema")
 	case *jsonschema.InvalidRegexError:
 		_, at, _ := strings.Cut(e.URL, "#")
 		return fault(tokens(at), badPattern(e.Err))
 	case *jsonschema.UnsupportedDraftError, *jsonschema.UnsupportedVocabularyError, *jsonschema.InvalidMetaSchemaURLError,
 		*jsonschema.MetaSchemaCycleError, *jsonschema.MetaSchemaMismatchError:
-		return fault([]string{"$schema"}, "isn't a draft that is known here: 4, 6, 7, 2019-09 and 2020-12 are")
+		return fault([]string{"$schema"}, "is not a supported draft; use 4, 6, 7, 2019-09 or 2020-12")
 	case *jsonschema.ParseIDError, *jsonschema.DuplicateIDError:
-		return errors.New("an $id in it is malformed or given twice")
+		return errors.New("an $id is malformed or duplicated")
 	case *jsonschema.ParseAnchorError, *jsonschema.DuplicateAnchorError:
-		return errors.New("an $anchor in it is malformed or given twice")
+		return errors.New("an $anchor is malformed or duplicated")
 	}
-	return errors.New("it doesn't compile")
+	return errors.New("it cannot be compiled")
 }
 
 func fault(at []string, what string) error { return fmt.Errorf("%s %s", pointer(at), what) }
@@ -107,7 +107,7 @@ func misfits(top *jsonschema.ValidationError) error {
 func misfit(k jsonschema.ErrorKind) string {
 	switch k := k.(type) {
 	case *kind.Type:
-		return "must be of type " + strings.Join(k.Want, " or ") + ", and is " + k.Got
+		return "must be of type " + strings.Join(k.Want, " or ") + ", not " + k.Got
 	case *kind.Enum:
 		words := make([]string, len(k.Want))
 		for i, w := range k.Want {
@@ -120,22 +120,22 @@ func misfit(k jsonschema.ErrorKind) string {
 		}
 		return "must be a " + k.Want
 	case *kind.Required:
-		return "lacks " + strings.Join(k.Missing, ", ")
+		return "is missing " + strings.Join(k.Missing, ", ")
 	case *kind.Minimum, *kind.ExclusiveMinimum:
 		return "is too small"
 	case *kind.MinItems, *kind.MinProperties:
 		return "must not be empty"
 	case *kind.UniqueItems:
-		return "holds the same value twice"
+		return "contains a duplicate value"
 	}
-	return "doesn't fit (" + strings.Join(k.KeywordPath(), "/") + ")"
+	return "is invalid (" + strings.Join(k.KeywordPath(), "/") + ")"
 }
 
 func badPattern(err error) string {
 	if e, ok := errors.AsType[*syntax.Error](err); ok {
-		return "isn't a regular expression of Go's kind: " + e.Code.String()
+		return "is not a valid RE2 regular expression: " + e.Code.String()
 	}
-	return "isn't a regular expression of Go's kind"
+	return "is not a valid RE2 regular expression"
 }
 
 // reference finds the place of a reference that couldn't be followed; url is

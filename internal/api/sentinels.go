@@ -16,19 +16,19 @@ import (
 // SentinelInput asks for a sentinel: in full (match, until, target), or in short for a
 // session (subject or prUrl, and sessionId).
 type SentinelInput struct {
-	Match    []sentinel.MatchClause `json:"match,omitempty" maxItems:"50" doc:"An event matches when it fits one of them"`
+	Match    []sentinel.MatchClause `json:"match,omitempty" maxItems:"50" doc:"The match rules. An event must satisfy at least one."`
 	Until    until                  `json:"until,omitempty" required:"false"`
 	Target   *sentinel.Target       `json:"target,omitempty"`
-	Provider string                 `json:"provider,omitempty" maxLength:"64" doc:"webhook (default), local-gh or agentpush"`
+	Provider string                 `json:"provider,omitempty" maxLength:"64" doc:"The event source: webhook (default), local-gh or agentpush."`
 	Group    string                 `json:"group,omitempty" maxLength:"200"`
 	Label    string                 `json:"label,omitempty" maxLength:"200"`
-	TenantID string                 `json:"tenant_id,omitempty" doc:"Whose sentinel it is; absent: the key's scope's"`
+	TenantID string                 `json:"tenant_id,omitempty" doc:"The sentinel's tenant. Defaults to the API key's scope."`
 
-	Subject   string   `json:"subject,omitempty" maxLength:"256" example:"github:octocat/hello-world#7" doc:"In short: what to watch"`
-	PRURL     string   `json:"prUrl,omitempty" maxLength:"512" example:"https://github.com/octocat/hello-world/pull/7" doc:"In short: a pull request, in place of subject"`
-	SessionID string   `json:"sessionId,omitempty" maxLength:"200" doc:"In short: the session that pulls the events"`
+	Subject   string   `json:"subject,omitempty" maxLength:"256" example:"github:octocat/hello-world#7" doc:"Short form: the subject to watch."`
+	PRURL     string   `json:"prUrl,omitempty" maxLength:"512" example:"https://github.com/octocat/hello-world/pull/7" doc:"Short form: the URL of a pull request to watch, instead of subject."`
+	SessionID string   `json:"sessionId,omitempty" maxLength:"200" doc:"Short form: the session that pulls the events."`
 	Types     []string `json:"types,omitempty" maxItems:"50"`
-	Urgency   string   `json:"urgency,omitempty" enum:"fyi,next-turn,steer,interrupt" doc:"next-turn when absent"`
+	Urgency   string   `json:"urgency,omitempty" enum:"fyi,next-turn,steer,interrupt" doc:"Short form: the urgency passed to the session. Defaults to next-turn."`
 }
 
 // until is an object, or in short a word.
@@ -39,7 +39,7 @@ type until struct {
 }
 
 // untilForms says what fits, where neither form does.
-const untilForms = "must be subject_terminal or never, or an object: kind is subject_terminal, at (with ms, a whole number), count (with n, a whole number) or never"
+const untilForms = "must be subject_terminal, never, or an object whose kind is subject_terminal, at (with an integer ms), count (with an integer n) or never"
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (u *until) UnmarshalJSON(data []byte) error {
@@ -62,7 +62,7 @@ func (u until) MarshalJSON() ([]byte, error) {
 
 // Schema implements huma.SchemaProvider.
 func (until) Schema(huma.Registry) *huma.Schema {
-	return &huma.Schema{Description: "When watching stops. In full {kind: subject_terminal | at (with ms, Unix milliseconds) | count (with n) | never}; in short the word subject_terminal (default) or never",
+	return &huma.Schema{Description: "When to stop watching. The full form is an object whose kind is subject_terminal, at (with ms, in Unix milliseconds), count (with n) or never. The short form is the string subject_terminal (default) or never.",
 		OneOf: []*huma.Schema{
 			{Type: huma.TypeString, Enum: []any{"subject_terminal", "never"}},
 			{Type: huma.TypeObject, Properties: map[string]*huma.Schema{
@@ -75,7 +75,7 @@ func (until) Schema(huma.Registry) *huma.Schema {
 func (in *SentinelInput) spec() (sentinel.Spec, error) {
 	if in.Target == nil && in.Match == nil {
 		if in.Until.Kind != "" {
-			return sentinel.Spec{}, surehook.Invalid("until", "must be a word here: subject_terminal or never")
+			return sentinel.Spec{}, surehook.Invalid("until", "must be the string subject_terminal or never in the short form")
 		}
 		return sentinel.Short{Subject: in.Subject, PRURL: in.PRURL, SessionID: in.SessionID, Types: in.Types, Urgency: in.Urgency, Until: in.Until.word,
 			Provider: in.Provider, Group: in.Group, Label: in.Label}.Spec()
@@ -85,7 +85,7 @@ func (in *SentinelInput) spec() (sentinel.Spec, error) {
 		given bool
 	}{{"subject", in.Subject != ""}, {"prUrl", in.PRURL != ""}, {"sessionId", in.SessionID != ""}, {"types", in.Types != nil}, {"urgency", in.Urgency != ""}} {
 		if x.given {
-			return sentinel.Spec{}, surehook.Invalid(x.path, "belongs to the short form, without match and target")
+			return sentinel.Spec{}, surehook.Invalid(x.path, "is a short-form field and cannot be combined with match or target")
 		}
 	}
 	switch {
@@ -101,8 +101,8 @@ func (in *SentinelInput) spec() (sentinel.Spec, error) {
 
 // SentinelPatch changes a sentinel.
 type SentinelPatch struct {
-	Secret *string `json:"secret,omitempty" maxLength:"200" doc:"whsec_…; the callback is challenged with it first, and the old one signs beside it for 10 minutes"`
-	Status *string `json:"status,omitempty" enum:"active,paused" doc:"paused: nothing matches until it is active again"`
+	Secret *string `json:"secret,omitempty" maxLength:"200" doc:"A new signing secret (whsec_…). The callback must first pass a challenge signed with it. Both secrets then sign requests for 10 minutes."`
+	Status *string `json:"status,omitempty" enum:"active,paused" doc:"The new status. A paused sentinel matches no events."`
 }
 
 type sentinelOut struct{ Body sentinel.View }
@@ -110,30 +110,31 @@ type sentinelOut struct{ Body sentinel.View }
 type sentinelsOut struct {
 	Body struct {
 		Sentinels []sentinel.View `json:"sentinels"`
-		Next      string          `json:"next,omitempty" doc:"The cursor of the next page; absent on the last one"`
+		Next      string          `json:"next,omitempty" doc:"The cursor for the next page. Absent on the last page."`
 	}
 }
 
 type sentinelGone struct {
 	Body struct {
 		OK bool   `json:"ok"`
-		ID string `json:"id"`
+		ID string `json:"id" doc:"The object's ID."`
 	}
 }
 
 func (s *server) sentinels() {
 	const tag = "Sentinels"
 	manage, read := surehook.PermWebhooksManage, surehook.PermRead
-	route(s, op{method: "POST", path: "/sentinels", id: "createSentinel", tag: tag, perm: manage, status: http.StatusCreated, summary: "Watch subjects for a time",
-		about: "A webhook's callback is sent a challenge first, and must give it back within 10 s; nothing else is sent to it before."}, s.createSentinel)
-	route(s, op{method: "GET", path: "/sentinels", id: "listSentinels", tag: tag, perm: read, summary: "List sentinels, newest first"}, s.listSentinels)
-	route(s, op{method: "GET", path: "/sentinels/{id}", id: "getSentinel", tag: tag, perm: read, summary: "Read a sentinel"}, s.getSentinel)
-	route(s, op{method: "PATCH", path: "/sentinels/{id}", id: "updateSentinel", tag: tag, perm: manage, summary: "Change a sentinel's secret, or pause it"}, s.updateSentinel)
-	route(s, op{method: "DELETE", path: "/sentinels/{id}", id: "deleteSentinel", tag: tag, perm: manage, summary: "Remove a sentinel",
-		about: "Its secret goes, its provider stops watching, and what waits for it ends as dead letters with sentinel_removed."}, s.deleteSentinel)
-	route(s, op{method: "POST", path: "/sentinels/{id}/poll", id: "pollSentinel", tag: tag, perm: manage, summary: "Have a sentinel's provider look now"}, s.pollSentinel)
-	route(s, op{method: "GET", path: "/v1/sentinel-providers", id: "listSentinelProviders", tag: tag, perm: read, summary: "Who can watch, and whether they are ready"}, s.sentinelProviders)
-	route(s, op{method: "GET", path: "/v1/sentinel-providers/{slug}", id: "getSentinelProvider", tag: tag, perm: read, summary: "One provider"}, s.sentinelProvider)
+	route(s, op{method: "POST", path: "/sentinels", id: "createSentinel", tag: tag, perm: manage, status: http.StatusCreated, summary: "Create a sentinel",
+		about: "A callback URL first receives a challenge and must echo it within 10 seconds. No events are sent until it does."}, s.createSentinel)
+	route(s, op{method: "GET", path: "/sentinels", id: "listSentinels", tag: tag, perm: read, summary: "List sentinels",
+		about: "Returns the newest first."}, s.listSentinels)
+	route(s, op{method: "GET", path: "/sentinels/{id}", id: "getSentinel", tag: tag, perm: read, summary: "Get a sentinel"}, s.getSentinel)
+	route(s, op{method: "PATCH", path: "/sentinels/{id}", id: "updateSentinel", tag: tag, perm: manage, summary: "Update a sentinel"}, s.updateSentinel)
+	route(s, op{method: "DELETE", path: "/sentinels/{id}", id: "deleteSentinel", tag: tag, perm: manage, summary: "Delete a sentinel",
+		about: "Deletes the signing secret and stops watching. Pending deliveries become dead letters with `sentinel_removed`."}, s.deleteSentinel)
+	route(s, op{method: "POST", path: "/sentinels/{id}/poll", id: "pollSentinel", tag: tag, perm: manage, summary: "Poll a sentinel's provider now"}, s.pollSentinel)
+	route(s, op{method: "GET", path: "/v1/sentinel-providers", id: "listSentinelProviders", tag: tag, perm: read, summary: "List sentinel providers"}, s.sentinelProviders)
+	route(s, op{method: "GET", path: "/v1/sentinel-providers/{slug}", id: "getSentinelProvider", tag: tag, perm: read, summary: "Get a sentinel provider"}, s.sentinelProvider)
 }
 
 // watcher is the caller as the sentinels' service knows it.
@@ -175,11 +176,11 @@ func (s *server) createSentinel(ctx context.Context, c *call, in *createSentinel
 
 type sentinelsIn struct {
 	Listing
-	TenantID string `query:"tenant_id"`
-	Session  string `query:"session"`
-	Group    string `query:"group"`
-	Provider string `query:"provider"`
-	Status   string `query:"status" enum:"active,paused,expired,orphaned,error"`
+	TenantID string `query:"tenant_id" doc:"Only results for this tenant."`
+	Session  string `query:"session" doc:"Only sentinels that deliver to this session."`
+	Group    string `query:"group" doc:"Only sentinels in this group."`
+	Provider string `query:"provider" doc:"Only sentinels that use this provider."`
+	Status   string `query:"status" enum:"active,paused,expired,orphaned,error" doc:"Only results with this status."`
 }
 
 func (s *server) listSentinels(ctx context.Context, c *call, in *sentinelsIn) (*sentinelsOut, error) {
@@ -222,13 +223,13 @@ func (s *server) updateSentinel(ctx context.Context, c *call, in *updateSentinel
 	var err error
 	switch {
 	case b.Secret != nil && b.Status != nil:
-		return nil, surehook.Invalid("status", "can't be changed together with the secret: send two requests")
+		return nil, surehook.Invalid("status", "cannot be changed together with secret; send two requests")
 	case b.Secret != nil:
 		v, err = s.opt.Sentinels.ChangeSecret(ctx, who, in.ID, *b.Secret)
 	case b.Status != nil:
 		v, err = s.opt.Sentinels.Pause(ctx, who, in.ID, *b.Status == string(surehook.SentinelPaused))
 	default:
-		return nil, surehook.Invalid("body", "must hold secret or status")
+		return nil, surehook.Invalid("body", "must contain secret or status")
 	}
 	if err != nil {
 		return nil, err
@@ -247,8 +248,8 @@ func (s *server) deleteSentinel(ctx context.Context, c *call, in *ByID) (*sentin
 
 type polledOut struct {
 	Body struct {
-		ID     string `json:"id"`
-		Events int    `json:"events" doc:"That were new"`
+		ID     string `json:"id" doc:"The object's ID."`
+		Events int    `json:"events" doc:"The number of new events."`
 	}
 }
 
@@ -264,8 +265,8 @@ func (s *server) pollSentinel(ctx context.Context, c *call, in *ByID) (*polledOu
 
 // SentinelProviderView is a way by which events come.
 type SentinelProviderView struct {
-	Slug    string `json:"slug"`
-	Default bool   `json:"default" doc:"It serves when a sentinel names none"`
+	Slug    string `json:"slug" doc:"The provider's name."`
+	Default bool   `json:"default" doc:"Whether sentinels use this provider by default."`
 	sentinel.Readiness
 }
 
@@ -289,7 +290,7 @@ func (s *server) sentinelProviders(ctx context.Context, _ *call, _ *none) (*prov
 }
 
 type bySlug struct {
-	Slug string `path:"slug"`
+	Slug string `path:"slug" doc:"The provider's name."`
 }
 
 type providerOut struct{ Body SentinelProviderView }

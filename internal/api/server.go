@@ -153,13 +153,13 @@ func (m *routes) HandleFunc(pattern string, h func(http.ResponseWriter, *http.Re
 
 func (s *server) config() huma.Config {
 	c := huma.DefaultConfig("Surehook", s.version)
-	c.Info.Description = "Events in, signed webhooks out. Every error is a problem as in RFC 9457 with a stable `code`; only what isn't valid HTTP is refused in plain text."
+	c.Info.Description = "Publish events, manage the endpoints that receive them, and inspect deliveries. Errors are RFC 9457 problem details with a stable `code`. Only malformed HTTP requests get a plain-text error."
 	c.Formats = map[string]huma.Format{"application/json": format, "json": format}
 	c.DefaultFormat = "application/json"
 	c.DocsPath, c.SchemasPath, c.OpenAPIPath = "", "", "" // pages.go has ours
 	c.RejectUnknownQueryParameters = true
 	c.CreateHooks = nil // no links to schemas in answers: they hold the documented fields only
-	c.Components.SecuritySchemes = map[string]*huma.SecurityScheme{"key": {Type: "http", Scheme: "bearer", Description: "An API key"}}
+	c.Components.SecuritySchemes = map[string]*huma.SecurityScheme{"key": {Type: "http", Scheme: "bearer", Description: "An API key, sent as a bearer token."}}
 	if s.opt.Prefix != "" {
 		c.Servers = []*huma.Server{{URL: s.opt.Prefix}}
 		c.Transformers = append(c.Transformers, func(_ huma.Context, _ string, body any) (any, error) {
@@ -228,10 +228,10 @@ func (s *server) unrouted(w http.ResponseWriter, r *http.Request, id string) {
 	}
 	if len(allowed) > 0 {
 		w.Header().Set("Allow", strings.Join(allowed, ", "))
-		s.fail(w, id, surehook.Errorf(codeMethod, "this path takes %s", strings.Join(allowed, ", ")))
+		s.fail(w, id, surehook.Errorf(codeMethod, "method not allowed; this path supports %s", strings.Join(allowed, ", ")))
 		return
 	}
-	s.fail(w, id, surehook.Errorf(surehook.NotFound, "there is nothing here; /docs has the routes"))
+	s.fail(w, id, surehook.Errorf(surehook.NotFound, "unknown path; see /docs for the API reference"))
 }
 
 // authenticated puts the caller into the context of every operation that names

@@ -71,23 +71,23 @@ func NewToken() (token string, hash []byte) {
 
 func (s *server) sessions() {
 	route(s, op{method: "POST", path: "/v1/portal-links", id: "createPortalLink", tag: "Portal", perm: surehook.PermAdmin, platform: true, status: http.StatusCreated,
-		summary: "Make a link into a tenant's portal", about: "It works once, and is in this answer alone. Who follows it sees that tenant's endpoints, events and attempts, within the permissions, " +
-			"for eight hours at most and one without a request; revoking the key that made the link ends it at once."}, s.createPortalLink)
+		summary: "Create a portal link", about: "Returns a single-use link to a tenant's portal, which shows the tenant's endpoints, events and attempts. " +
+			"The session ends after eight hours, after one idle hour, or when the API key that created the link is revoked."}, s.createPortalLink)
 }
 
 // PortalLinkInput asks for a link.
 type PortalLinkInput struct {
-	TenantID    string   `json:"tenant_id" minLength:"1" maxLength:"200"`
-	ExpiresIn   int      `json:"expires_in,omitempty" minimum:"10" maximum:"86400" default:"300" doc:"Seconds in which the link must be followed"`
-	Permissions []string `json:"permissions,omitempty" maxItems:"50" doc:"read, webhooks:manage, and what event types require; read when absent"`
+	TenantID    string   `json:"tenant_id" minLength:"1" maxLength:"200" doc:"The tenant's ID."`
+	ExpiresIn   int      `json:"expires_in,omitempty" minimum:"10" maximum:"86400" default:"300" doc:"Seconds until the unused link expires."`
+	Permissions []string `json:"permissions,omitempty" maxItems:"50" doc:"The session's permissions: read (default), webhooks:manage and the custom permissions that event types require."`
 }
 
 type portalLinkIn struct{ Body PortalLinkInput }
 
 type portalLinkOut struct {
 	Body struct {
-		URL       string `json:"url" doc:"Shown this once; at the host that was asked, where the server wasn't told its own (public-url)"`
-		ExpiresAt stamp  `json:"expires_at"`
+		URL       string `json:"url" doc:"The link. It will not be shown again. It uses the server's public-url setting, or else the request's host."`
+		ExpiresAt stamp  `json:"expires_at" doc:"When the unused link expires."`
 	}
 }
 
@@ -106,11 +106,11 @@ func (s *server) createPortalLink(ctx context.Context, c *call, in *portalLinkIn
 	}
 	for i, p := range b.Permissions {
 		if !slices.Contains(portalPermissions, p) && (!permission(p) || slices.Contains(permissions, p)) {
-			return nil, surehook.Invalid(fmt.Sprintf("permissions[%d]", i), "must be read or webhooks:manage, or one that an event type requires, such as mail:read")
+			return nil, surehook.Invalid(fmt.Sprintf("permissions[%d]", i), "must be read, webhooks:manage or a custom permission such as mail:read")
 		}
 	}
 	if !slices.Contains(perms, surehook.PermRead) {
-		return nil, surehook.Invalid("permissions", "needs read: a portal is looked at")
+		return nil, surehook.Invalid("permissions", "must include read")
 	}
 	now := s.now()
 	token, hash := NewToken()

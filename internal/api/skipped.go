@@ -8,10 +8,10 @@ import (
 
 // SkippedView reports the events that an endpoint missed while it was last disabled.
 type SkippedView struct {
-	Events int    `json:"events" doc:"Replayable events of that period that are neither delivered nor pending"`
-	More   bool   `json:"more" doc:"There may be more: counting stops at 10,000 events or after 2 s"`
-	Since  stamp  `json:"since" doc:"A replay with status missed from this time delivers them"`
-	Replay string `json:"replay,omitempty" doc:"The request that replays them"`
+	Events int    `json:"events" doc:"The number of replayable events from the disabled period that are neither delivered nor pending."`
+	More   bool   `json:"more" doc:"Whether counting stopped early, at 10,000 events or after 2 seconds."`
+	Since  stamp  `json:"since" doc:"To deliver the skipped events, replay from this time with status missed."`
+	Replay string `json:"replay,omitempty" doc:"The API request that replays the skipped events."`
 }
 
 type skippedOut struct{ Body SkippedView }

@@ -9,10 +9,10 @@ import (
 
 // StatsWindow says what is summed.
 type StatsWindow struct {
-	Since time.Time `query:"since" doc:"A day ago by default"`
-	Until time.Time `query:"until" doc:"Now by default"`
-	Step  int       `query:"step_s" minimum:"60" maximum:"86400" default:"3600" doc:"Seconds a bucket"`
-	Wait  int       `query:"wait_ms" minimum:"0" maximum:"60000" doc:"After so many milliseconds the newest buckets are answered, and the others are left out: ask again for more. So are attempts that were recorded over five minutes after they began. 0: all of them. since and until must be on whole steps"`
+	Since time.Time `query:"since" doc:"The start of the time range. Defaults to 24 hours ago."`
+	Until time.Time `query:"until" doc:"The end of the time range. Defaults to now."`
+	Step  int       `query:"step_s" minimum:"60" maximum:"86400" default:"3600" doc:"The length of each bucket, in seconds."`
+	Wait  int       `query:"wait_ms" minimum:"0" maximum:"60000" doc:"A time limit in milliseconds. When it passes, only the newest buckets are returned; repeat the request for more. Requires since and until to be multiples of step_s, and omits attempts recorded more than five minutes after they started. 0 means no limit."`
 }
 
 type statsIn struct {
@@ -23,7 +23,7 @@ type statsIn struct {
 // StatsBucket sums the attempts of one step of time.
 type StatsBucket struct {
 	Start     stamp   `json:"start"`
-	Attempts  int64   `json:"attempts"`
+	Attempts  int64   `json:"attempts" doc:"The number of attempts."`
 	Succeeded int64   `json:"succeeded"`
 	Failed    int64   `json:"failed"`
 	Dead      int64   `json:"dead"`
@@ -34,8 +34,8 @@ type StatsBucket struct {
 
 type statsOut struct {
 	Body struct {
-		Items []StatsBucket `json:"items"`
-		From  stamp         `json:"from" doc:"Where the items begin: after since where wait_ms was over"`
+		Items []StatsBucket `json:"items" doc:"The results."`
+		From  stamp         `json:"from" doc:"The start of the first bucket. It is later than since if wait_ms ran out."`
 	}
 }
 
@@ -68,14 +68,14 @@ func (s *server) sum(ctx context.Context, f surehook.StatsFilter, in StatsWindow
 	case !since.Before(until):
 		return nil, surehook.Invalid("until", "must be after since")
 	case until.Sub(since)/step > maxBuckets:
-		return nil, surehook.Invalid("step_s", "makes more than 1000 buckets of that window")
+		return nil, surehook.Invalid("step_s", "produces more than 1000 buckets; use a larger step or a shorter time range")
 	}
 	var rows []surehook.StatsBucket
 	var err error
 	from := since
 	if in.Wait > 0 {
 		if since.UnixNano()%int64(step) != 0 || until.UnixNano()%int64(step) != 0 {
-			return nil, surehook.Invalid("wait_ms", "needs since and until on whole steps")
+			return nil, surehook.Invalid("wait_ms", "requires since and until to be multiples of step_s")
 		}
 		f.Late = 5 * time.Minute
 		rows, from, err = s.sums.newest(ctx, f, since, until, step, time.Duration(in.Wait)*time.Millisecond)

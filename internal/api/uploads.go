@@ -101,7 +101,7 @@ func (b *uploadBudget) enter(ctx context.Context, u *upload, owner account, size
 	b.mu.Unlock()
 	err := b.wait(ctx, s.room, u.size, func() error {
 		if b.stalledBytes(s)+u.size > s.size {
-			return rateLimited(limitUploads, stallAfter, "too many uploads of this key or its tenant are stalled or slow")
+			return rateLimited(limitUploads, stallAfter, "too many uploads from this API key or its tenant are stalled or slow")
 		}
 		return nil
 	})

@@ -8,13 +8,13 @@ import (
 
 type webhooksIn struct {
 	Listing
-	TenantID  string `query:"tenant_id"`
-	PartnerID string `query:"partner_id"`
-	Scope     string `query:"scope" enum:"platform" doc:"The platform's own only"`
-	Enabled   string `query:"enabled" enum:"true,false"`
-	State     string `query:"state" enum:"healthy,failing,paused,disabled" doc:"failing: enabled, and the last attempt failed; each endpoint has one state"`
-	Search    string `query:"search" maxLength:"200" doc:"Part of the id, of the description, or of the URL before its query; ASCII letters in any case"`
-	SessionID string `query:"session_id" maxLength:"200" doc:"Those that feed the inbox of this session, of the tenant, of the partner, or else of the key's own scope"`
+	TenantID  string `query:"tenant_id" doc:"Only results for this tenant."`
+	PartnerID string `query:"partner_id" doc:"Only results for this partner."`
+	Scope     string `query:"scope" enum:"platform" doc:"Set to platform to list only endpoints without a tenant or partner."`
+	Enabled   string `query:"enabled" enum:"true,false" doc:"Only enabled or only disabled endpoints."`
+	State     string `query:"state" enum:"healthy,failing,paused,disabled" doc:"Only endpoints in this state. A failing endpoint is enabled and its latest attempt failed."`
+	Search    string `query:"search" maxLength:"200" doc:"Text to find in the ID, description or URL, excluding the query string. Ignores ASCII case."`
+	SessionID string `query:"session_id" maxLength:"200" doc:"Only endpoints that deliver to this session. The session is looked up in tenant_id, partner_id or the API key's scope."`
 }
 
 func (s *server) listWebhooks(ctx context.Context, c *call, in *webhooksIn) (*listOut[WebhookView], error) {

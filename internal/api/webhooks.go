@@ -14,11 +14,11 @@ import (
 
 // Limits override the profile's, within bounds.
 type Limits struct {
-	WaitsMS       []int64 `json:"waits_ms,omitempty" maxItems:"100" doc:"Between attempts, 1 to 86400000"`
-	Attempts      int     `json:"attempts,omitempty" minimum:"0" maximum:"100"`
-	TimeoutMS     int64   `json:"timeout_ms,omitempty" minimum:"0" maximum:"60000" doc:"Of one attempt, from 100"`
-	RatePerSecond float64 `json:"rate_per_second,omitempty" minimum:"0"`
-	Concurrency   int     `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"Cap on requests in flight over all nodes. Absent or 0: the server's default, normally adaptive; a legacy cap stays"`
+	WaitsMS       []int64 `json:"waits_ms,omitempty" maxItems:"100" doc:"The retry delays in milliseconds, each from 1 to 86400000."`
+	Attempts      int     `json:"attempts,omitempty" minimum:"0" maximum:"100" doc:"The maximum number of attempts per delivery, including the first."`
+	TimeoutMS     int64   `json:"timeout_ms,omitempty" minimum:"0" maximum:"60000" doc:"The timeout of one attempt in milliseconds, at least 100."`
+	RatePerSecond float64 `json:"rate_per_second,omitempty" minimum:"0" doc:"The maximum number of requests per second."`
+	Concurrency   int     `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"The maximum number of concurrent requests across all nodes. If omitted or 0, the server's default applies, which is normally adaptive. An existing legacy limit is kept."`
 }
 
 func (l *Limits) domain() surehook.Limits {
@@ -42,86 +42,86 @@ func viewLimits(l surehook.Limits) Limits {
 
 // WebhookInput is an endpoint to create.
 type WebhookInput struct {
-	Target      string            `json:"target,omitempty" enum:"webhook,pull" doc:"webhook (default): events are sent to url. pull: they wait in an inbox, without url and secret"`
-	URL         string            `json:"url,omitempty" maxLength:"2048" doc:"https, a public host name; required unless target is pull" example:"https://hooks.example.com/in"`
-	SessionID   string            `json:"session_id,omitempty" maxLength:"200" doc:"With target pull: they wait in the inbox of this session, which lives"`
-	Urgency     string            `json:"urgency,omitempty" maxLength:"100" doc:"With target pull: goes with each event"`
-	Description string            `json:"description,omitempty" maxLength:"1000"`
-	EventTypes  opt[[]string]     `json:"event_types,omitempty" required:"false" doc:"Exact names, a trailing .*, or *; absent or null: every type. An empty list is refused"`
-	Subjects    []string          `json:"subjects,omitempty" nullable:"true" doc:"Absent or null: no filter. A trailing * is a prefix. An empty list is refused"`
-	IdentityIDs []string          `json:"identity_ids,omitempty" nullable:"true" doc:"Absent or null: no filter; else events without an identity don't match. An empty list is refused"`
-	TenantID    string            `json:"tenant_id,omitempty" doc:"A tenant's endpoint"`
-	PartnerID   string            `json:"partner_id,omitempty" doc:"A partner's endpoint; neither: the platform's, or that of the key's tenant or partner"`
-	Profile     string            `json:"profile,omitempty" doc:"standard (default), pylota, sentinel or purple-wolf"`
-	Envelope    string            `json:"envelope,omitempty" enum:"standard,payload,thin,cloudevents,pylota,purple-wolf.audit/v1,purple-wolf.audit/v2"`
-	Signature   string            `json:"signature,omitempty" enum:"v1,v1a"`
-	Headers     map[string]string `json:"headers,omitempty" doc:"Up to 20 headers with values of up to 8 KiB, stored encrypted. They may replace Accept, Content-Type and User-Agent, but not signature, delivery or connection headers"`
-	Limits      *Limits           `json:"limits,omitempty"`
-	Ordering    string            `json:"ordering,omitempty" enum:"none,sequence" doc:"sequence: of each owner's events one at a time, in their order; the first one blocks those behind it until it succeeds or is dead. none (default): as they come"`
-	Secret      string            `json:"secret,omitempty" maxLength:"200" doc:"An existing whsec_ secret to go on with, or with purple-wolf any text; absent: a new one"`
-	Enabled     *bool             `json:"enabled,omitempty"`
+	Target      string            `json:"target,omitempty" enum:"webhook,pull" doc:"How events are delivered: webhook (default) sends them to url, and pull keeps them in an inbox."`
+	URL         string            `json:"url,omitempty" maxLength:"2048" doc:"The receiver's HTTPS URL, with a public host name. Required unless target is pull." example:"https://hooks.example.com/in"`
+	SessionID   string            `json:"session_id,omitempty" maxLength:"200" doc:"For a pull endpoint, the open session whose inbox receives the events."`
+	Urgency     string            `json:"urgency,omitempty" maxLength:"100" doc:"For a pull endpoint, a hint that is returned with each event."`
+	Description string            `json:"description,omitempty" maxLength:"1000" doc:"A description for people to read."`
+	EventTypes  opt[[]string]     `json:"event_types,omitempty" required:"false" doc:"The event types to receive: exact names, prefixes such as order.*, or *. Omit it to receive all types. An empty list is rejected."`
+	Subjects    []string          `json:"subjects,omitempty" nullable:"true" doc:"Receive only events with one of these subjects. A trailing * matches a prefix. An empty list is rejected."`
+	IdentityIDs []string          `json:"identity_ids,omitempty" nullable:"true" doc:"Receive only events with one of these identities. An empty list is rejected."`
+	TenantID    string            `json:"tenant_id,omitempty" doc:"The tenant whose events the endpoint receives."`
+	PartnerID   string            `json:"partner_id,omitempty" doc:"The partner whose tenants' events the endpoint receives. Without tenant_id or partner_id, the endpoint has the API key's scope."`
+	Profile     string            `json:"profile,omitempty" doc:"The retry policy and wire format: standard (default), pylota, sentinel or purple-wolf."`
+	Envelope    string            `json:"envelope,omitempty" enum:"standard,payload,thin,cloudevents,pylota,purple-wolf.audit/v1,purple-wolf.audit/v2" doc:"The format of the request body."`
+	Signature   string            `json:"signature,omitempty" enum:"v1,v1a" doc:"The signature scheme: v1 (HMAC-SHA256) or v1a (Ed25519)."`
+	Headers     map[string]string `json:"headers,omitempty" doc:"Up to 20 headers with values of up to 8 KiB, stored encrypted. They may replace Accept, Content-Type and User-Agent, but not signature, delivery or connection headers."`
+	Limits      *Limits           `json:"limits,omitempty" doc:"Overrides for the profile's retry schedule, timeout, rate and concurrency."`
+	Ordering    string            `json:"ordering,omitempty" enum:"none,sequence" doc:"With sequence, each owner's events are sent in order, and an event blocks later ones until it succeeds or fails permanently. With none (default), order is not guaranteed."`
+	Secret      string            `json:"secret,omitempty" maxLength:"200" doc:"An existing signing secret (whsec_…, or any text for purple-wolf). Generated if omitted."`
+	Enabled     *bool             `json:"enabled,omitempty" doc:"Whether the endpoint receives new events."`
 }
 
 // WebhookPatch changes an endpoint: what is absent stays.
 type WebhookPatch struct {
-	URL         *string                `json:"url,omitempty" maxLength:"2048" doc:"A new URL disables the endpoint and holds pending and new events until a test passes or enabled is set to true. The pylota profile requires the test and skips new events meanwhile"`
-	Description opt[string]            `json:"description,omitempty" required:"false"`
-	EventTypes  opt[[]string]          `json:"event_types,omitempty" required:"false" doc:"null: every type"`
-	Subjects    opt[[]string]          `json:"subjects,omitempty" required:"false" doc:"null: no filter"`
-	IdentityIDs opt[[]string]          `json:"identity_ids,omitempty" required:"false" doc:"null: no filter"`
-	Profile     *string                `json:"profile,omitempty"`
-	Envelope    *string                `json:"envelope,omitempty" enum:"standard,payload,thin,cloudevents,pylota,purple-wolf.audit/v1,purple-wolf.audit/v2"`
-	Headers     opt[map[string]string] `json:"headers,omitempty" required:"false" doc:"null: none"`
-	Limits      opt[Limits]            `json:"limits,omitempty" required:"false" doc:"null: the profile's"`
-	Ordering    *string                `json:"ordering,omitempty" enum:"none,sequence" doc:"sequence orders the events that are accepted from then on"`
-	Enabled     *bool                  `json:"enabled,omitempty" doc:"true resets the count of failures"`
-	Paused      *bool                  `json:"paused,omitempty" doc:"true: nothing but tests is sent, and what is for the endpoint waits, until false"`
-	Concurrency *int                   `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"Sets limits.concurrency and keeps the other limits. 0 removes the cap, including a legacy one"`
+	URL         *string                `json:"url,omitempty" maxLength:"2048" doc:"A new URL disables the endpoint and holds pending and new events until a test passes or enabled is set to true. The pylota profile requires the test and skips new events meanwhile."`
+	Description opt[string]            `json:"description,omitempty" required:"false" doc:"A description for people to read."`
+	EventTypes  opt[[]string]          `json:"event_types,omitempty" required:"false" doc:"The event types to receive. Null selects all types."`
+	Subjects    opt[[]string]          `json:"subjects,omitempty" required:"false" doc:"Replaces this filter. Null removes it."`
+	IdentityIDs opt[[]string]          `json:"identity_ids,omitempty" required:"false" doc:"Replaces this filter. Null removes it."`
+	Profile     *string                `json:"profile,omitempty" doc:"The retry policy and wire format."`
+	Envelope    *string                `json:"envelope,omitempty" enum:"standard,payload,thin,cloudevents,pylota,purple-wolf.audit/v1,purple-wolf.audit/v2" doc:"The format of the request body."`
+	Headers     opt[map[string]string] `json:"headers,omitempty" required:"false" doc:"Replaces all custom headers. Null removes them."`
+	Limits      opt[Limits]            `json:"limits,omitempty" required:"false" doc:"The endpoint's limits. Null restores the profile's defaults."`
+	Ordering    *string                `json:"ordering,omitempty" enum:"none,sequence" doc:"The delivery order. Changing it to sequence affects only events accepted afterward."`
+	Enabled     *bool                  `json:"enabled,omitempty" doc:"Enables or disables the endpoint. Enabling it resets the failure count."`
+	Paused      *bool                  `json:"paused,omitempty" doc:"Pauses or resumes the endpoint. While it is paused, deliveries stay pending and only tests are sent."`
+	Concurrency *int                   `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"Sets limits.concurrency and keeps the other limits. 0 removes the cap, including a legacy one."`
 }
 
 // WebhookView is an endpoint as it is shown: never with a secret.
 type WebhookView struct {
-	ID                  string            `json:"id"`
-	Scope               string            `json:"scope"`
-	TenantID            text              `json:"tenant_id"`
-	PartnerID           text              `json:"partner_id"`
-	Target              string            `json:"target" enum:"webhook,pull" doc:"pull: events wait in an inbox until they are pulled"`
-	URL                 string            `json:"url" doc:"Empty with target pull. The query and token-like path segments are hidden from keys without webhooks:manage"`
-	Description         string            `json:"description"`
-	EventTypes          []string          `json:"event_types"`
-	Subjects            []string          `json:"subjects,omitempty"`
-	IdentityIDs         []string          `json:"identity_ids,omitempty"`
-	Profile             string            `json:"profile"`
-	Envelope            string            `json:"envelope" doc:"Of the bodies that it gets; profile pylota has its own for standard"`
-	Signature           string            `json:"signature"`
-	Headers             map[string]string `json:"headers,omitempty"`
-	Limits              Limits            `json:"limits" doc:"Its own"`
-	Effective           Limits            `json:"effective_limits" doc:"Those that hold: its own, or else its profile's"`
-	Adaptive            bool              `json:"adaptive_concurrency" doc:"The concurrency limit follows the receiver's capacity, starting at effective_limits.concurrency"`
-	Legacy              bool              `json:"legacy_concurrency" doc:"The endpoint predates adaptive concurrency and keeps the former default cap of 8"`
-	Ordering            string            `json:"ordering" enum:"none,sequence"`
-	Enabled             bool              `json:"enabled"`
-	Paused              bool              `json:"paused" doc:"Nothing is sent; deliveries wait"`
-	DisabledReason      text              `json:"disabled_reason"`
-	ConsecutiveFailures int               `json:"consecutive_failures"`
-	FirstFailureAt      stamp             `json:"first_failure_at"`
-	LastFailureAt       stamp             `json:"last_failure_at"`
-	LastSuccessAt       stamp             `json:"last_success_at" doc:"Of a healthy endpoint it is from when its last trouble ended: its attempts tell the latest"`
-	PreviousSecretUntil stamp             `json:"previous_secret_until" doc:"A rotated secret signs beside the new one until then"`
-	CreatedAt           stamp             `json:"created_at"`
-	UpdatedAt           stamp             `json:"updated_at"`
-	SessionID           text              `json:"session_id" doc:"With target pull: the session in whose inbox its events wait; null: it has its own"`
-	Urgency             string            `json:"urgency,omitempty" doc:"With target pull: goes with each event"`
-	LastError           text              `json:"last_error,omitempty" doc:"In lists, of one that has failures in a row: the code of its latest attempt's outcome"`
-	LastStatus          int               `json:"last_http_status,omitempty" doc:"The same attempt's; absent: no answer"`
-	Inbox               *InboxView        `json:"inbox,omitempty" doc:"In lists, with target pull and an inbox of its own"`
-	Skipped             *SkippedView      `json:"skipped,omitempty" doc:"Present if this request enabled the endpoint and events were skipped while it was disabled"`
+	ID                  string            `json:"id" doc:"The object's ID."`
+	Scope               string            `json:"scope" doc:"Who owns the endpoint: tenant, partner or platform."`
+	TenantID            text              `json:"tenant_id" doc:"The tenant's ID."`
+	PartnerID           text              `json:"partner_id" doc:"The partner's ID."`
+	Target              string            `json:"target" enum:"webhook,pull" doc:"How events are delivered: webhook sends them to url, and pull keeps them in an inbox."`
+	URL                 string            `json:"url" doc:"The receiver's URL. Empty for a pull endpoint. The query and token-like path segments are hidden from keys without webhooks:manage."`
+	Description         string            `json:"description" doc:"A description for people to read."`
+	EventTypes          []string          `json:"event_types" doc:"The event types that the endpoint receives."`
+	Subjects            []string          `json:"subjects,omitempty" doc:"The subject filter."`
+	IdentityIDs         []string          `json:"identity_ids,omitempty" doc:"The identity filter."`
+	Profile             string            `json:"profile" doc:"The retry policy and wire format."`
+	Envelope            string            `json:"envelope" doc:"The format of the request body. The pylota profile replaces standard with its own format."`
+	Signature           string            `json:"signature" doc:"The signature scheme: v1 (HMAC-SHA256) or v1a (Ed25519)."`
+	Headers             map[string]string `json:"headers,omitempty" doc:"The custom headers. Values are hidden from keys without webhooks:manage."`
+	Limits              Limits            `json:"limits" doc:"The limits set on this endpoint."`
+	Effective           Limits            `json:"effective_limits" doc:"The limits in effect, including the profile's defaults."`
+	Adaptive            bool              `json:"adaptive_concurrency" doc:"Whether concurrency adapts to the receiver's capacity, starting at effective_limits.concurrency."`
+	Legacy              bool              `json:"legacy_concurrency" doc:"Whether the endpoint predates adaptive concurrency and keeps the former default limit of 8."`
+	Ordering            string            `json:"ordering" enum:"none,sequence" doc:"The delivery order: none or sequence."`
+	Enabled             bool              `json:"enabled" doc:"Whether the endpoint receives new events."`
+	Paused              bool              `json:"paused" doc:"Whether the endpoint is paused. Its deliveries stay pending."`
+	DisabledReason      text              `json:"disabled_reason" doc:"Why the endpoint was disabled, or null."`
+	ConsecutiveFailures int               `json:"consecutive_failures" doc:"The number of failures since the last success."`
+	FirstFailureAt      stamp             `json:"first_failure_at" doc:"When the current run of failures began."`
+	LastFailureAt       stamp             `json:"last_failure_at" doc:"When the latest failure occurred."`
+	LastSuccessAt       stamp             `json:"last_success_at" doc:"The time of a successful attempt. For a healthy endpoint, this is when it last recovered; list its attempts to find the latest success."`
+	PreviousSecretUntil stamp             `json:"previous_secret_until" doc:"When the previous signing secret stops signing requests."`
+	CreatedAt           stamp             `json:"created_at" doc:"When the object was created."`
+	UpdatedAt           stamp             `json:"updated_at" doc:"When the object was last changed."`
+	SessionID           text              `json:"session_id" doc:"For a pull endpoint, the session that receives its events. Null if it has its own inbox."`
+	Urgency             string            `json:"urgency,omitempty" doc:"For a pull endpoint, a hint that is returned with each event."`
+	LastError           text              `json:"last_error,omitempty" doc:"The error code of a failing endpoint's latest attempt. Present only in lists."`
+	LastStatus          int               `json:"last_http_status,omitempty" doc:"The response status that goes with last_error. Absent if there was no response."`
+	Inbox               *InboxView        `json:"inbox,omitempty" doc:"The size of a pull endpoint's own inbox. Present only in lists."`
+	Skipped             *SkippedView      `json:"skipped,omitempty" doc:"Present if this request enabled the endpoint and events were skipped while it was disabled."`
 }
 
 // WebhookCreated is a new endpoint with its secret.
 type WebhookCreated struct {
 	WebhookView
-	Secret string `json:"secret,omitempty" doc:"Shown this once; for v1a the public key that receivers verify with"`
+	Secret string `json:"secret,omitempty" doc:"The signing secret, or the public key for v1a signatures. It will not be shown again."`
 }
 
 // inSequence is the ordering that isn't the default.
@@ -152,7 +152,7 @@ func (s *server) viewWebhook(c *call, e *surehook.Endpoint) WebhookView {
 
 // ByWebhook names an endpoint.
 type ByWebhook struct {
-	ID string `path:"id"`
+	ID string `path:"id" doc:"The endpoint's ID."`
 }
 
 type webhookOut struct{ Body WebhookView }
@@ -162,34 +162,34 @@ type none struct{}
 func (s *server) webhooks() {
 	const tag = "Webhooks"
 	manage, read := surehook.PermWebhooksManage, surehook.PermRead
-	route(s, op{method: "POST", path: "/v1/webhooks", id: "createWebhook", tag: tag, perm: manage, status: http.StatusCreated, summary: "Register an endpoint",
-		about: "The secret is in this answer and in no other."}, s.createWebhook)
+	route(s, op{method: "POST", path: "/v1/webhooks", id: "createWebhook", tag: tag, perm: manage, status: http.StatusCreated, summary: "Create an endpoint",
+		about: "Save the returned signing secret. It will not be shown again."}, s.createWebhook)
 	route(s, op{method: "GET", path: "/v1/webhooks", id: "listWebhooks", tag: tag, perm: read, summary: "List endpoints"}, s.listWebhooks)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}", id: "getWebhook", tag: tag, perm: read, summary: "Read an endpoint"}, s.getWebhook)
-	route(s, op{method: "PATCH", path: "/v1/webhooks/{id}", id: "updateWebhook", tag: tag, perm: manage, summary: "Change an endpoint"}, s.updateWebhook)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}", id: "getWebhook", tag: tag, perm: read, summary: "Get an endpoint"}, s.getWebhook)
+	route(s, op{method: "PATCH", path: "/v1/webhooks/{id}", id: "updateWebhook", tag: tag, perm: manage, summary: "Update an endpoint"}, s.updateWebhook)
 	route(s, op{method: "DELETE", path: "/v1/webhooks/{id}", id: "deleteWebhook", tag: tag, perm: manage, status: http.StatusNoContent,
-		summary: "Remove an endpoint", about: "What waits for it is dropped."}, s.deleteWebhook)
-	route(s, op{method: "POST", path: "/v1/webhooks/{id}/rotate-secret", id: "rotateSecret", tag: tag, perm: manage, summary: "Give an endpoint a new secret",
+		summary: "Delete an endpoint", about: "Its pending deliveries are discarded."}, s.deleteWebhook)
+	route(s, op{method: "POST", path: "/v1/webhooks/{id}/rotate-secret", id: "rotateSecret", tag: tag, perm: manage, summary: "Rotate the signing secret",
 		about: "Requests are signed with both secrets for overlap_hours. Without overlap_hours, the old secret is revoked immediately and receivers that still use it reject deliveries."}, s.rotateSecret)
 	route(s, op{method: "DELETE", path: "/v1/webhooks/{id}/previous-secret", id: "revokePreviousSecret", tag: tag, perm: manage, status: http.StatusNoContent,
-		summary: "End a rotation's overlap at once"}, s.revokeSecret)
-	route(s, op{method: "POST", path: "/v1/webhooks/{id}/test", id: "testWebhook", tag: tag, perm: manage, summary: "Make one attempt now",
+		summary: "Revoke the previous signing secret"}, s.revokeSecret)
+	route(s, op{method: "POST", path: "/v1/webhooks/{id}/test", id: "testWebhook", tag: tag, perm: manage, summary: "Send a test event",
 		about: "Sends webhook.test, or the given type and data, with the header webhook-test: true, and returns the attempt. Works on a disabled endpoint."}, s.testWebhook)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}/skipped", id: "webhookSkipped", tag: tag, perm: read, summary: "Count the events skipped while an endpoint was last disabled"}, s.webhookSkipped)
-	route(s, op{method: "POST", path: "/v1/check-url", id: "checkURL", tag: tag, perm: manage, summary: "Would this URL be taken?",
-		about: "Judged as when an endpoint is made, its name looked up; nothing is sent there, and nothing is stored."}, s.checkURL)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/skipped", id: "webhookSkipped", tag: tag, perm: read, summary: "Count events skipped while disabled"}, s.webhookSkipped)
+	route(s, op{method: "POST", path: "/v1/check-url", id: "checkURL", tag: tag, perm: manage, summary: "Check an endpoint URL",
+		about: "Validates the URL and resolves its host name, as when creating an endpoint. Nothing is sent or stored."}, s.checkURL)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/attempts", id: "listAttempts", tag: tag, perm: read, summary: "List an endpoint's attempts",
 		about: "Returns the newest attempts first. With filters, one page searches at most 50,000 attempts, so a page can be short or empty and still have `next`."}, s.webhookAttempts)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}/history", id: "webhookHistory", tag: tag, perm: read, summary: "What was done to an endpoint, newest first",
-		about: "What the audit log has of it: changes, by people and by the server itself."}, s.webhookHistory)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}/stats", id: "webhookStats", tag: tag, perm: read, summary: "Counts and latency over time"}, s.stats)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/history", id: "webhookHistory", tag: tag, perm: read, summary: "List an endpoint's changes",
+		about: "Returns the endpoint's audit log entries, newest first, including automatic changes."}, s.webhookHistory)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/stats", id: "webhookStats", tag: tag, perm: read, summary: "Get an endpoint's statistics"}, s.stats)
 }
 
 // endpoint reads an endpoint that the caller may see.
 func (s *server) endpoint(ctx context.Context, c *call, id string) (*surehook.Endpoint, error) {
 	ep, err := s.store.Endpoint(ctx, id)
-	if err == nil && !c.seesEndpoint(ep) {
-		err = surehook.Errorf(surehook.NotFound, "no such webhook")
+	if surehook.CodeOf(err) == surehook.NotFound || err == nil && !c.seesEndpoint(ep) {
+		err = surehook.Errorf(surehook.NotFound, "no such endpoint")
 	}
 	return ep, err
 }
@@ -319,15 +319,15 @@ type rotateIn struct {
 	ByWebhook
 	Once
 	Body struct {
-		OverlapHours float64 `json:"overlap_hours,omitempty" minimum:"0" maximum:"168" example:"24" doc:"How long the old secret keeps signing. The default, 0, revokes it immediately"`
+		OverlapHours float64 `json:"overlap_hours,omitempty" minimum:"0" maximum:"168" example:"24" doc:"How long the old secret keeps signing. The default, 0, revokes it immediately."`
 	}
 }
 
 type secretOut struct {
 	Body struct {
-		Secret              string `json:"secret" doc:"Shown this once"`
-		PreviousSecretUntil stamp  `json:"previous_secret_until" doc:"End of the overlap; null without one"`
-		PreviousExpiresAt   stamp  `json:"previous_secret_expires_at" doc:"When the old secret stops signing: the end of the overlap, or the time of this rotation"`
+		Secret              string `json:"secret" doc:"The API key. It will not be shown again."`
+		PreviousSecretUntil stamp  `json:"previous_secret_until" doc:"When the overlap ends. Null if there is no overlap."`
+		PreviousExpiresAt   stamp  `json:"previous_secret_expires_at" doc:"When the old secret stops signing: the end of the overlap, or the time of this rotation."`
 	}
 }
 
@@ -357,15 +357,15 @@ func (s *server) revokeSecret(ctx context.Context, c *call, in *ByWebhook) (*non
 
 type checkURLIn struct {
 	Body struct {
-		URL string `json:"url" maxLength:"2048"`
+		URL string `json:"url" maxLength:"2048" doc:"The URL to check."`
 	}
 }
 
 type checkURLOut struct {
 	Body struct {
-		URL     string `json:"url,omitempty" doc:"In the form that is stored"`
-		Allowed bool   `json:"allowed"`
-		Reason  string `json:"reason,omitempty" doc:"Why not, for people"`
+		URL     string `json:"url,omitempty" doc:"The URL in normalized form."`
+		Allowed bool   `json:"allowed" doc:"Whether an endpoint can use the URL."`
+		Reason  string `json:"reason,omitempty" doc:"Why the URL is not allowed."`
 	}
 }
 

@@ -10,14 +10,14 @@ import (
 
 // TestInput chooses the content of a test delivery.
 type TestInput struct {
-	Type string          `json:"type,omitempty" doc:"The event type to send. Default: webhook.test"`
-	Data json.RawMessage `json:"data,omitempty" doc:"Any JSON value. Default: {\"message\":\"hello\"}"`
+	Type string          `json:"type,omitempty" doc:"The event type to send. Default: webhook.test."`
+	Data json.RawMessage `json:"data,omitempty" doc:"Any JSON value. Default: {\"message\":\"hello\"}."`
 }
 
 // TestResult is the attempt that a test delivery made.
 type TestResult struct {
 	AttemptView
-	Skipped *SkippedView `json:"skipped,omitempty" doc:"Present if the test enabled the endpoint and events were skipped while it was disabled"`
+	Skipped *SkippedView `json:"skipped,omitempty" doc:"Present if the test enabled the endpoint and events were skipped while it was disabled."`
 }
 
 type testIn struct {
