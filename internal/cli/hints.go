@@ -88,6 +88,9 @@ func connectionHint(err error) string {
 	return "check that the server is running and that SUREHOOK_URL or --server is correct"
 }
 
+// unknownPath matches the 404 for a path that is not a route, from current and older servers.
+var unknownPath = regexp.MustCompile(`unknown path|route`)
+
 // pagePath matches a path that was copied from the console or the API reference.
 var pagePath = regexp.MustCompile(`/(console|portal|docs|v1)(/.*)?$`)
 
@@ -96,7 +99,7 @@ var pagePath = regexp.MustCompile(`/(console|portal|docs|v1)(/.*)?$`)
 func (c *cmd) wrongServerPath(err error) error {
 	_, notAPI := errors.AsType[*client.AnswerError](err)
 	if p, ok := errors.AsType[*client.Problem](err); ok {
-		notAPI = p.Status < 500 && (p.Code == "" || p.Status == 404 && strings.Contains(p.Detail, "route"))
+		notAPI = p.Status < 500 && (p.Code == "" || p.Status == 404 && unknownPath.MatchString(p.Detail))
 	}
 	if u, bad := url.Parse(c.server()); bad == nil && notAPI {
 		if m := pagePath.FindStringSubmatch(u.Path); m != nil {

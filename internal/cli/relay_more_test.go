@@ -218,7 +218,7 @@ func TestRelayRefusals(t *testing.T) {
 	}
 	b.write(subscriber + "relay: {admin_token_env: WOLF_TOKEN}\n")
 	b.start()
-	if code, errs := ask("nobody"); code != exitNotFound || !strings.Contains(errs, "no such subscriber") || strings.Contains(errs, "webhook") {
+	if code, errs := ask("nobody"); code != exitNotFound || !strings.Contains(errs, "no such subscriber") || strings.Contains(errs, "endpoint") {
 		t.Error(code, errs)
 	}
 	b.end()
