@@ -28,7 +28,7 @@ func TestLoginProvider(t *testing.T) {
 		c.PublicURL = &url.URL{Scheme: "https", Host: "hooks.example.com"}
 	}
 	a, base := hooked(t, login)
-	if status, page := get(t, base+"/console/login", a.AdminKey); status != 200 || !strings.Contains(page, "Sign in at login.invalid") {
+	if status, page := get(t, base+"/console/login", a.AdminKey); status != 200 || !strings.Contains(page, "Sign in with login.invalid") {
 		t.Error(status, page)
 	}
 	if status, page := get(t, base+"/console/oidc", a.AdminKey); status != 502 || strings.Contains(page, "its-secret") {

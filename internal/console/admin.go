@@ -238,7 +238,7 @@ func (v *visit) makeKey() error {
 	f := v.r.PostForm
 	perms := append(append([]string{}, f["permissions"]...), split(f.Get("others"))...)
 	if len(perms) == 0 {
-		return again[apiKey](v, "keys.html", "/v1/keys", refusedForm(map[string]string{"none": "Tick at least one permission."}))
+		return again[apiKey](v, "keys.html", "/v1/keys", refusedForm(map[string]string{"none": "Select at least one permission."}))
 	}
 	in := map[string]any{"permissions": perms}
 	for _, name := range []string{"name", "tenant_id", "partner_id"} {

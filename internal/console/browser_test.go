@@ -303,7 +303,7 @@ func (s *site) lookAtAll(t *testing.T, base string, w world, enter func(b *tab, 
 			paths = append(paths, path)
 		}
 	}
-	names := strings.NewReplacer(w.well, "well", w.failing, "failing", w.event, "one", w.replay, "one", w.watch, "one", w.inbox, "inbox")
+	names := strings.NewReplacer(w.attempt, "/attempt", w.well, "well", w.failing, "failing", w.event, "one", w.replay, "one", w.watch, "one", w.inbox, "inbox")
 	for i := range tabs {
 		t.Run(fmt.Sprint("tab ", i+1), func(t *testing.T) {
 			t.Parallel()
@@ -331,6 +331,7 @@ func (b *tab) look(path, name string, everyPicture bool) {
 // looks does so with the page that is there.
 func (b *tab) looks(what, name string, everyPicture bool) {
 	b.t.Helper()
+	everyPicture = everyPicture || os.Getenv("SUREHOOK_TEST_SCREENSHOTS") == "all"
 	b.wait(`!document.querySelector(".waiting") && !document.querySelector("time:not([data-local])")`)
 	b.accessible(what, allRules)
 	b.picture(name)

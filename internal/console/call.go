@@ -27,7 +27,7 @@ func (p *problem) Error() string { return p.Detail }
 // words are what a form says above its fields: those say themselves what is wrong.
 func (p *problem) words() string {
 	if len(p.Fields) > 0 {
-		return "Some fields need another look."
+		return "Correct the errors below and try again."
 	}
 	return p.Detail
 }
@@ -37,15 +37,15 @@ func (p *problem) words() string {
 var ofSchemas = []struct{ says, means string }{
 	{"expected number >= ", "must be at least %s"},
 	{"expected number <= ", "must be at most %s"},
-	{"expected length <= ", "is too long: it may have %s characters"},
+	{"expected length <= ", "must be at most %s characters"},
 	{"expected length >= ", "is required"},
-	{"expected array length <= ", "are too many: at most %s"},
-	{"expected array length >= ", "needs at least one"},
+	{"expected array length <= ", "must have at most %s items"},
+	{"expected array length >= ", "must have at least one item"},
 	{"expected value to be one of ", "must be one of %s"},
 	{"must be 100 to 60000", "must be 0.1 to 60"}, // of a timeout, which forms have in seconds
 	{"expected integer", "must be a whole number"},
 	{"expected number", "must be a number"},
-	{"expected ", "isn't valid"},
+	{"expected ", "is invalid"},
 }
 
 // ofOperators takes out of refusals what only who runs the server can set.
@@ -91,7 +91,7 @@ func (v *visit) ask(method, path string, body, out any, header ...string) error 
 	}
 	req, err := http.NewRequestWithContext(v.r.Context(), method, path, bytes.NewReader(raw)) //nolint:gosec // within the process: nothing is sent
 	if err != nil {
-		return surehook.Errorf(surehook.NotFound, "there is nothing here")
+		return surehook.Errorf(surehook.NotFound, "This page does not exist. Check the URL.")
 	}
 	req.Host, req.TLS = v.r.Host, v.r.TLS // links that the API makes lead to where this page is
 	if body != nil {
@@ -108,7 +108,7 @@ func (v *visit) ask(method, path string, body, out any, header ...string) error 
 		}
 		p := &problem{}
 		if err := json.Unmarshal(rec.body.Bytes(), p); err != nil || p.Code == "" {
-			return fmt.Errorf("the API answered %d", rec.status)
+			return fmt.Errorf("the API returned status %d", rec.status)
 		}
 		p.Status = rec.status
 		p.plain()

@@ -85,7 +85,7 @@ func (v *visit) saveType() error {
 		switch {
 		case text == "":
 		case !json.Valid([]byte(text)):
-			problems[name] = "isn't JSON"
+			problems[name] = "must be valid JSON"
 		default:
 			in[name] = json.RawMessage(text)
 		}
@@ -110,7 +110,7 @@ func (v *visit) saveType() error {
 
 func (v *visit) deleteType() error {
 	if !v.sure() {
-		return v.showType(http.StatusBadRequest, map[string]string{"sure": "tick the box first: they can't be brought back"})
+		return v.showType(http.StatusBadRequest, map[string]string{"sure": "Select the checkbox to confirm."})
 	}
 	if err := v.ask(http.MethodDelete, "/v1/event-types/"+seg(v.r.PathValue("name")), nil, nil); err != nil {
 		return err

@@ -3,6 +3,7 @@ package console
 import (
 	"fmt"
 	"html/template"
+	"math"
 	"strings"
 	"time"
 )
@@ -30,19 +31,36 @@ func totals(bs []bucket) (out bucket) {
 	return out
 }
 
-// mostAttempts and slowest are what the top lines of the two pictures stand for.
-func mostAttempts(bs []bucket) (n int64) {
+// axisTop returns the upper end of a vertical axis: a round, even number that is at
+// least the largest value.
+func axisTop(bs []bucket, value func(bucket) float64) float64 {
+	most := 2.0
 	for _, b := range bs {
-		n = max(n, b.Attempts)
+		most = max(most, value(b))
 	}
-	return n
+	step := 2 * math.Pow10(int(math.Log10(most)))
+	if most == step/2 {
+		return most
+	}
+	return math.Ceil(most/step) * step
 }
 
-func slowest(bs []bucket) (ms float64) {
-	for _, b := range bs {
-		ms = max(ms, b.P99)
-	}
-	return ms
+func countTop(bs []bucket) float64 {
+	return axisTop(bs, func(b bucket) float64 { return float64(b.Attempts) })
+}
+
+func latencyTop(bs []bucket) float64 { return axisTop(bs, func(b bucket) float64 { return b.P99 }) }
+
+// CountLabels labels the grid lines of the bar chart, from the top.
+func (c chartPart) CountLabels() []string {
+	top := int64(countTop(c.Buckets))
+	return []string{count(top), count(top / 2), "0"}
+}
+
+// LatencyLabels labels the grid lines of the line chart, from the top.
+func (c chartPart) LatencyLabels() []string {
+	top := int64(latencyTop(c.Buckets))
+	return []string{delay(top), delay(top / 2), "0"}
 }
 
 const (
@@ -53,7 +71,7 @@ const (
 // bars draws how many attempts succeeded, failed and died in each step, one above
 // the other. Its numbers are in the table beside it: the picture is for the eye.
 func bars(bs []bucket) template.HTML {
-	most := max(mostAttempts(bs), 1)
+	most := countTop(bs)
 	var s strings.Builder
 	fmt.Fprintf(&s, `<svg class="chart" viewBox="0 0 %d %d" preserveAspectRatio="none" aria-hidden="true" focusable="false">`, chartW, chartH)
 	grid(&s)
@@ -67,7 +85,7 @@ func bars(bs []bucket) template.HTML {
 			if part.n == 0 {
 				continue
 			}
-			h := max(float64(part.n)/float64(most)*(chartH-chartPad), 1.5)
+			h := max(float64(part.n)/most*(chartH-chartPad), 1.5)
 			y -= h
 			fmt.Fprintf(&s, `<rect class="%s" x="%.2f" y="%.2f" width="%.2f" height="%.2f"/>`, part.class, float64(i)*w+w*0.08, max(y, 0), w*0.84, h)
 		}
@@ -81,7 +99,7 @@ func bars(bs []bucket) template.HTML {
 const marks = 4
 
 func grid(s *strings.Builder) {
-	for _, y := range []int{chartPad, chartH / 2, chartH - 1} {
+	for _, y := range []int{chartPad, (chartH + chartPad) / 2, chartH - 1} {
 		fmt.Fprintf(s, `<line class="grid" x1="0" x2="%d" y1="%d" y2="%d"/>`, chartW, y, y)
 	}
 	for i := range marks {
@@ -109,14 +127,14 @@ func tips(s *strings.Builder, bs []bucket, w float64) {
 			continue
 		}
 		at := b.Start.UTC()
-		fmt.Fprintf(s, `<rect class="step" x="%.2f" y="0" width="%.2f" height="%d"><title data-at="%s">%s UTC%c%s: %s succeeded, %s failed, %s dead%cp50 %s, p95 %s, p99 %s</title></rect>`, float64(i)*w, w, chartH,
+		fmt.Fprintf(s, `<rect class="step" x="%.2f" y="0" width="%.2f" height="%d"><title data-at="%s">%s UTC%c%s: %s succeeded, %s failed with retry, %s failed without retry%cp50 %s, p95 %s, p99 %s</title></rect>`, float64(i)*w, w, chartH,
 			at.Format(time.RFC3339), at.Format("2 Jan 15:04"), '\n', plural(b.Attempts, "attempt", "attempts"), count(b.Succeeded), count(b.Failed), count(b.Dead), '\n', millis(b.P50), millis(b.P95), millis(b.P99))
 	}
 }
 
 // lines draws the latencies; steps without attempts are gaps.
 func lines(bs []bucket) template.HTML {
-	most := max(slowest(bs), 1)
+	most := latencyTop(bs)
 	var s strings.Builder
 	fmt.Fprintf(&s, `<svg class="chart" viewBox="0 0 %d %d" preserveAspectRatio="none" aria-hidden="true" focusable="false">`, chartW, chartH)
 	grid(&s)
@@ -167,7 +185,7 @@ type phase struct {
 // Said is the phase in words.
 func (p phase) Said() string {
 	if p.Name == "" {
-		return "waited " + millis(p.MS) + " for an answer, and none came"
+		return "no response after " + millis(p.MS)
 	}
 	return p.Name + " " + millis(p.MS)
 }

@@ -115,7 +115,7 @@ func New(opt Options) (*Console, error) {
 		if s.portal() {
 			words = tenants
 		}
-		if s.pages, err = parseTemplates(words); err != nil {
+		if s.pages, err = parseTemplates(words, s.portal()); err != nil {
 			return nil, err
 		}
 		s.routes()

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"net/http"
@@ -11,6 +12,8 @@ import (
 	"unicode"
 
 	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/retry"
+	"github.com/surehook/surehook/profile"
 )
 
 // endpointForm is what a person typed; it is shown again as it was when something in
@@ -28,6 +31,8 @@ type endpointForm struct {
 	Once                    string
 	Pull                    bool // events wait in an inbox
 	Session, Urgency        string
+	Headers                 []headerRow
+	defaultAttempts         int // set by custom retry delays
 }
 
 // formPage shows the form.
@@ -37,6 +42,7 @@ type formPage struct {
 	Problems map[string]string // by field
 	Problem  string            // of the whole
 	Types    []eventType
+	Defaults limits // shown as placeholders
 }
 
 // Ticked tells whether a type is chosen.
@@ -56,7 +62,7 @@ func readEndpointForm(q url.Values) endpointForm {
 	t := func(name string) string { return parse.Trim(q.Get(name)) }
 	return endpointForm{URL: t("url"), Description: t("description"), Types: q["types"], Others: t("other_types"), Subjects: t("subjects"), Tenant: t("tenant_id"), Partner: t("partner_id"),
 		Profile: t("profile"), Envelope: t("envelope"), Signature: t("signature"), Ordering: t("ordering"), Timeout: t("timeout"), Rate: t("rate"), Requests: t("concurrency"),
-		Attempts: t("attempts"), Once: t("once"), Pull: t("target") == "pull", Session: t("session_id"), Urgency: t("urgency")}
+		Attempts: t("attempts"), Once: t("once"), Pull: t("target") == "pull", Session: t("session_id"), Urgency: t("urgency"), Headers: readHeaderRows(q)}
 }
 
 // input is what the API is asked for.
@@ -122,6 +128,9 @@ func fields(p *problem) map[string]string {
 		if other, ok := names[name]; ok {
 			name = other
 		}
+		if header, ok := strings.CutPrefix(f.Path, "headers."); ok {
+			name, f.Message = "headers", inert(header)+" "+f.Message
+		}
 		out[name] = f.Message
 	}
 	return out
@@ -133,6 +142,9 @@ func (v *visit) form(id string, f endpointForm, err error) error {
 		f.Once = newToken()
 	}
 	p := formPage{ID: id, Form: f, Problems: map[string]string{}}
+	if defaults, ok := profile.ByName(cmp.Or(f.Profile, profile.Standard.Name)); ok && (id == "" || f.Profile != "") {
+		p.Defaults = limits{TimeoutMS: defaults.Timeout.Milliseconds(), Attempts: cmp.Or(f.defaultAttempts, retry.Attempts(defaults.Retry))}
+	}
 	status := http.StatusOK
 	if err != nil {
 		refused, ok := errors.AsType[*problem](err)
@@ -165,7 +177,7 @@ func (v *visit) form(id string, f endpointForm, err error) error {
 }
 
 func refusedForm(problems map[string]string) error {
-	p := &problem{Status: http.StatusBadRequest, Detail: "Some fields need another look."}
+	p := &problem{Status: http.StatusBadRequest, Detail: "Correct the errors below and try again."}
 	for name, why := range problems {
 		p.Fields = append(p.Fields, fieldError(name, why))
 	}
@@ -195,6 +207,9 @@ func (v *visit) createEndpoint() error {
 	if in["subjects"] == nil {
 		delete(in, "subjects")
 	}
+	if err := f.applyHeaders(nil, in); err != nil {
+		return v.form("", f, err)
+	}
 	var made endpoint
 	if err := v.ask(http.MethodPost, "/v1/webhooks", in, &made, v.once()...); err != nil {
 		return v.form("", f, err)
@@ -222,6 +237,10 @@ func (v *visit) editEndpoint() error {
 	if e.Legacy {
 		f.Requests = strconv.Itoa(e.Effective.Concurrency)
 	}
+	if n := len(e.Limits.WaitsMS); n > 0 {
+		f.defaultAttempts = n + 1
+	}
+	f.Headers = savedHeaderRows(e.Headers)
 	return v.form(string(e.ID), f, nil)
 }
 
@@ -235,6 +254,9 @@ func (v *visit) saveEndpoint() error {
 	e, err := v.endpointOf()
 	if err != nil {
 		return err
+	}
+	if err := f.applyHeaders(e.Headers, in); err != nil {
+		return v.form(id, f, err)
 	}
 	if f.URL == string(e.URL) {
 		delete(in, "url") // it may be hidden in part, and the same one needs no test

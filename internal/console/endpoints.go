@@ -23,41 +23,41 @@ type limits struct {
 
 // endpoint is an endpoint as the API shows it.
 type endpoint struct {
-	ID                  word            `json:"id"`
-	Scope               word            `json:"scope"`
-	TenantID            word            `json:"tenant_id"`
-	PartnerID           word            `json:"partner_id"`
-	Target              string          `json:"target"`
-	SessionID           word            `json:"session_id"`
-	Urgency             word            `json:"urgency"`
-	Inbox               *inbox          `json:"inbox"` // in lists
-	URL                 word            `json:"url"`
-	Description         word            `json:"description"`
-	EventTypes          []word          `json:"event_types"`
-	Subjects            []word          `json:"subjects"`
-	IdentityIDs         []word          `json:"identity_ids"`
-	Profile             word            `json:"profile"`
-	Envelope            word            `json:"envelope"`
-	Signature           word            `json:"signature"`
-	Headers             map[string]word `json:"headers"`
-	Limits              limits          `json:"limits"`
-	Effective           limits          `json:"effective_limits"`
-	Adaptive            bool            `json:"adaptive_concurrency"`
-	Legacy              bool            `json:"legacy_concurrency"`
-	Ordering            word            `json:"ordering"`
-	Enabled             bool            `json:"enabled"`
-	Paused              bool            `json:"paused"`
-	DisabledReason      string          `json:"disabled_reason"`
-	ConsecutiveFailures int             `json:"consecutive_failures"`
-	FirstFailureAt      stamp           `json:"first_failure_at"`
-	LastFailureAt       stamp           `json:"last_failure_at"`
-	LastSuccessAt       stamp           `json:"last_success_at"`
-	LastError           word            `json:"last_error"` // in lists, while it fails
-	LastStatus          int             `json:"last_http_status"`
-	PreviousSecretUntil stamp           `json:"previous_secret_until"`
-	CreatedAt           stamp           `json:"created_at"`
-	UpdatedAt           stamp           `json:"updated_at"`
-	Secret              string          `json:"secret"`
+	ID                  word              `json:"id"`
+	Scope               word              `json:"scope"`
+	TenantID            word              `json:"tenant_id"`
+	PartnerID           word              `json:"partner_id"`
+	Target              string            `json:"target"`
+	SessionID           word              `json:"session_id"`
+	Urgency             word              `json:"urgency"`
+	Inbox               *inbox            `json:"inbox"` // in lists
+	URL                 word              `json:"url"`
+	Description         word              `json:"description"`
+	EventTypes          []word            `json:"event_types"`
+	Subjects            []word            `json:"subjects"`
+	IdentityIDs         []word            `json:"identity_ids"`
+	Profile             word              `json:"profile"`
+	Envelope            word              `json:"envelope"`
+	Signature           word              `json:"signature"`
+	Headers             map[string]string `json:"headers"` // verbatim, for updates; values are never shown
+	Limits              limits            `json:"limits"`
+	Effective           limits            `json:"effective_limits"`
+	Adaptive            bool              `json:"adaptive_concurrency"`
+	Legacy              bool              `json:"legacy_concurrency"`
+	Ordering            word              `json:"ordering"`
+	Enabled             bool              `json:"enabled"`
+	Paused              bool              `json:"paused"`
+	DisabledReason      string            `json:"disabled_reason"`
+	ConsecutiveFailures int               `json:"consecutive_failures"`
+	FirstFailureAt      stamp             `json:"first_failure_at"`
+	LastFailureAt       stamp             `json:"last_failure_at"`
+	LastSuccessAt       stamp             `json:"last_success_at"`
+	LastError           word              `json:"last_error"` // in lists, while it fails
+	LastStatus          int               `json:"last_http_status"`
+	PreviousSecretUntil stamp             `json:"previous_secret_until"`
+	CreatedAt           stamp             `json:"created_at"`
+	UpdatedAt           stamp             `json:"updated_at"`
+	Secret              string            `json:"secret"`
 }
 
 // State is how the endpoint does, in one word.
@@ -80,9 +80,9 @@ func (e endpoint) Pulled() bool { return e.Target == "pull" }
 func (e endpoint) Host() string {
 	switch {
 	case e.SessionID != "":
-		return "inbox of session " + string(e.SessionID)
+		return "Inbox of session " + string(e.SessionID)
 	case e.Pulled():
-		return "inbox " + string(e.ID)
+		return "Inbox " + string(e.ID)
 	}
 	u, err := url.Parse(string(e.URL))
 	if err != nil {
@@ -103,6 +103,14 @@ func (e endpoint) Path() string {
 // Address is the URL without the receiver's credentials.
 func (e endpoint) Address() string {
 	return strings.ReplaceAll(credential.MaskURL(string(e.URL)), credential.Hidden, "…")
+}
+
+// Subscription lists the event types that the endpoint receives.
+func (e endpoint) Subscription() string {
+	if types := joined(e.EventTypes); types != "*" {
+		return types
+	}
+	return "All events"
 }
 
 // Session is the page of the session whose inbox it feeds.
@@ -135,11 +143,14 @@ func (s *site) endpointRoutes() {
 	s.page("GET", "/endpoints/{id}/history", (*visit).history)
 	s.page("GET", "/endpoints/{id}/edit", (*visit).editEndpoint)
 	s.page("POST", "/endpoints/{id}", (*visit).saveEndpoint)
+	s.page("GET", "/endpoints/{id}/events/{event}/attempts/{attempt}", (*visit).showAttempt)
+	s.page("GET", "/endpoints/{id}/events/{event}/attempts/{attempt}/curl", (*visit).downloadCurl)
+	s.page("GET", "/endpoints/{id}/test", (*visit).testForm)
 	s.page("POST", "/endpoints/{id}/test", (*visit).testEndpoint)
 	s.page("POST", "/endpoints/{id}/rotate", (*visit).rotate)
 	s.page("POST", "/endpoints/{id}/revoke-previous", func(v *visit) error {
 		if !v.sure() {
-			return v.refused(refusedForm(map[string]string{"old": "tick the box first: the old secret can't be brought back"}))
+			return v.refused(refusedForm(map[string]string{"old": "Select the checkbox to confirm."}))
 		}
 		return v.change(http.MethodDelete, "/previous-secret", nil, "revoked")
 	})
@@ -199,6 +210,9 @@ type endpointPage struct {
 	Since    string // from when on events may be missing there
 	Pulled   stamp  // when events were acknowledged last
 	Command  string // to pull with
+
+	Filter        url.Values // of the attempts
+	FilterProblem string
 
 	now time.Time
 
@@ -272,7 +286,7 @@ func (v *visit) endpoint() error {
 
 // pulled adds how full the endpoint's inbox is, and how to read it.
 func (p *endpointPage) pulled(v *visit) error {
-	if !p.Endpoint.Pulled() || p.Endpoint.SessionID != "" || v.r.URL.Query().Get("cursor") != "" {
+	if !p.Endpoint.Pulled() || p.Endpoint.SessionID != "" || len(p.Filter) > 0 || v.r.URL.Query().Get("cursor") != "" {
 		return nil
 	}
 	path := "/v1/webhooks/" + seg(p.Endpoint.ID)
@@ -289,7 +303,7 @@ func (p *endpointPage) pulled(v *visit) error {
 
 // latest finds why the endpoint fails: once it has answered, what was before is no reason.
 func (p *endpointPage) latest(v *visit) {
-	if p.Endpoint.ConsecutiveFailures == 0 && p.Endpoint.Enabled || p.Tested != nil || v.r.URL.Query().Get("cursor") != "" {
+	if p.Endpoint.ConsecutiveFailures == 0 && p.Endpoint.Enabled || p.Tested != nil || len(p.Filter) > 0 || v.r.URL.Query().Get("cursor") != "" {
 		return
 	}
 	for i, a := range p.Attempts.Items {
@@ -315,12 +329,12 @@ func (v *visit) showEndpoint(status int, p endpointPage) error {
 		return err
 	}
 	p.now = v.now()
-	q := only(v.r.URL.Query(), "cursor")
-	q.Set("limit", "25")
-	if p.Attempts, err = get[list[attempt]](v, "/v1/webhooks/"+seg(p.Endpoint.ID)+"/attempts", q); err != nil {
+	if err := p.filterAttempts(v); err != nil {
 		return err
 	}
-	p.More = more(nil, p.Attempts.Next)
+	if p.FilterProblem != "" {
+		status = http.StatusBadRequest
+	}
 	if err := p.pulled(v); err != nil {
 		return err
 	}
@@ -345,19 +359,11 @@ func (v *visit) showEndpoint(status int, p endpointPage) error {
 	return v.showAs(status, "endpoint.html", p)
 }
 
-func (v *visit) testEndpoint() error {
-	a := &attempt{}
-	if err := v.ask(http.MethodPost, "/v1/webhooks/"+seg(v.r.PathValue("id"))+"/test", nil, a); err != nil {
-		return err
-	}
-	return v.showEndpoint(http.StatusOK, endpointPage{Tested: a})
-}
-
 // rotate shows the new secret in its own answer: no URL and no other page has it.
 func (v *visit) rotate() error {
 	hours, ok := number(v.r.PostForm.Get("overlap_hours"))
 	if !ok {
-		return v.refused(refusedForm(map[string]string{"overlap_hours": "must be a number of hours, 0 to 168"}))
+		return v.refused(refusedForm(map[string]string{"overlap_hours": "must be between 0 and 168 hours"}))
 	}
 	var out struct {
 		Secret string `json:"secret"`
@@ -402,7 +408,7 @@ func (v *visit) patch(field string, value any, note string) error {
 
 func (v *visit) deleteEndpoint() error {
 	if !v.sure() {
-		return v.refused(refusedForm(map[string]string{"sure": "tick the box first: what waits for the endpoint is dropped with it"}))
+		return v.refused(refusedForm(map[string]string{"sure": "Select the checkbox to confirm."}))
 	}
 	if err := v.ask(http.MethodDelete, "/v1/webhooks/"+seg(v.r.PathValue("id")), nil, nil); err != nil {
 		return err

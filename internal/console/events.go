@@ -44,6 +44,7 @@ type attempt struct {
 	EventID        word    `json:"event_id"`
 	EventType      word    `json:"event_type"`
 	WebhookID      word    `json:"webhook_id"`
+	TenantID       word    `json:"tenant_id"`
 	Attempt        int     `json:"attempt"`
 	Status         string  `json:"status"`
 	HTTPStatus     int     `json:"http_status"`
@@ -192,6 +193,9 @@ type eventPage struct {
 	Deliveries []delivery
 	More       bool // there are more deliveries than are shown
 	Query      string
+	NotSent    string // the reason, if there are no deliveries
+	Exclusions []exclusion
+	Attempts   []attempt // of an event without deliveries, such as a test
 }
 
 func (v *visit) eventOf() (event, string, error) {
@@ -234,7 +238,15 @@ func (v *visit) event() error {
 	if err != nil {
 		return err
 	}
+	for i := range as.Items {
+		as.Items[i].TenantID = e.TenantID
+	}
 	p.Deliveries, p.More = ds.Items, ds.Next != ""
+	if len(ds.Items) == 0 {
+		if p.Attempts = as.Items; len(p.Attempts) == 0 {
+			p.explainNotSent(v)
+		}
+	}
 	ids := make([]word, len(ds.Items))
 	for i, d := range ds.Items {
 		ids[i] = d.WebhookID
@@ -262,14 +274,24 @@ func (v *visit) eventData() error {
 		return err
 	}
 	if e.Erased {
-		return surehook.Errorf(surehook.NotFound, "the event's data was erased")
+		return surehook.Errorf(surehook.NotFound, "This event’s data was erased.")
 	}
+	v.download("event.json", e.Data)
+	return nil
+}
+
+// download responds with a file that browsers save and never render.
+func (v *visit) download(name string, content []byte) {
 	h := v.w.Header()
 	h.Set("Content-Type", "application/octet-stream")
-	h.Set("Content-Disposition", `attachment; filename="event.json"`)
+	h.Set("Content-Disposition", `attachment; filename="`+name+`"`)
 	h.Set("Content-Security-Policy", "default-src 'none'; sandbox")
-	_, _ = v.w.Write(e.Data) // the reader may have gone
-	return nil
+	_, _ = v.w.Write(content) // the reader may have gone
+}
+
+// Retryable reports that a pending delivery is waiting for its retry delay.
+func (d delivery) Retryable() bool {
+	return d.Waiting == "scheduled" || d.Attempts > 0 && (d.Waiting == "breaker" || d.Waiting == "retry_after" || d.Waiting == "other_node")
 }
 
 // replayEvent delivers an event again at one endpoint.

@@ -66,8 +66,7 @@ var funcs = template.FuncMap{
 	"dict":    dict,
 	"inert":   func(s any) string { return inert(fmt.Sprint(s)) },
 	"bars":    bars,
-	"most":    mostAttempts,
-	"slowest": slowest,
+	"delay":   delay,
 	"lines":   lines,
 	"axis":    axis,
 	"tick":    tick,
@@ -161,7 +160,7 @@ func countAny(n any) string { return count(whole(n)) }
 func count(n int64) string {
 	s := strconv.FormatInt(n, 10)
 	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
-		s = s[:i] + "\u202f" + s[i:]
+		s = s[:i] + "," + s[i:]
 	}
 	return s
 }
@@ -189,13 +188,13 @@ func percent(part, whole int64) string {
 	case whole == 0:
 		return "–"
 	case part == whole:
-		return "100 %"
+		return "100%"
 	}
 	share := min(99.99, float64(part)/float64(whole)*100)
 	if share < 99 {
-		return strconv.FormatFloat(share, 'f', 1, 64) + " %"
+		return strconv.FormatFloat(share, 'f', 1, 64) + "%"
 	}
-	return strconv.FormatFloat(share, 'f', 2, 64) + " %"
+	return strconv.FormatFloat(share, 'f', 2, 64) + "%"
 }
 
 func joined(words any) string {
@@ -217,7 +216,7 @@ func dict(pairs ...any) (map[string]any, error) {
 	for i := 0; i+1 < len(pairs); i += 2 {
 		name, ok := pairs[i].(string)
 		if !ok {
-			return nil, fmt.Errorf("%v is no name", pairs[i])
+			return nil, fmt.Errorf("dict key %v is not a string", pairs[i])
 		}
 		out[name] = pairs[i+1]
 	}

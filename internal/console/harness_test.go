@@ -341,7 +341,7 @@ func (s *site) portal(tenant string, perms ...string) *browser {
 // world fills the store with something of everything, and gives an endpoint that is
 // well, one that fails, an event that both got, a replay, a sentinel with a callback,
 // and an endpoint with an inbox.
-type world struct{ well, failing, event, replay, watch, inbox string }
+type world struct{ well, failing, event, replay, watch, inbox, attempt string }
 
 func (s *site) world() world { return s.worldOf("") }
 
@@ -361,7 +361,7 @@ func (s *site) worldOf(tenant string) world {
 	s.rest("PUT", "/v1/partners/north", `{"name":"North"}`)
 	var w world
 	w.well = s.hook(`{` + of + `"url":"` + good.URL + `/in","description":"orders to the shop"}`)
-	w.failing = s.hook(`{` + of + `"url":"` + bad.URL + `/hooks/in","event_types":["order.*"],"limits":{"attempts":2,"waits_ms":[1]}}`)
+	w.failing = s.hook(`{` + of + `"url":"` + bad.URL + `/hooks/in","headers":{"X-Gateway-Key":"gateway-token"},"event_types":["order.*"],"limits":{"attempts":2,"waits_ms":[1]}}`)
 	paused := s.hook(`{"url":"` + good.URL + `/paused","tenant_id":"acme"}`)
 	s.rest("PATCH", "/v1/webhooks/"+paused, `{"paused":true}`)
 	s.hook(`{` + of + `"url":"` + good.URL + `/off","enabled":false}`)
@@ -376,6 +376,7 @@ func (s *site) worldOf(tenant string) world {
 	})
 	w.replay = s.rest("POST", "/v1/webhooks/"+w.well+"/replay", `{"since":"2020-01-01T00:00:00Z","background":true}`)["replay"].(map[string]any)["id"].(string)
 	s.until("the replay is done", func() bool { return s.rest("GET", "/v1/replays/"+w.replay, "")["state"] == "done" })
+	w.attempt = s.latestAttempt(w.failing)
 	return w
 }
 
@@ -408,7 +409,8 @@ func (s *site) watchAll(tenant, subjects string) string {
 func (w world) paths(base string) []string {
 	all := []string{"/", "/?chart=1", "/chart?endpoint=", "/endpoints", "/endpoints/new", "/endpoints/" + w.well, "/endpoints/" + w.failing + "?chart=1", "/endpoints/" + w.failing + "/edit",
 		"/events", "/events/" + w.event, "/events/nothing", "/dead-letters", "/sentinels", "/sentinels/" + w.watch, "/sentinels?status=paused", "/sessions", "/sessions/agent", "/endpoints/" + w.inbox,
-		"/endpoints/" + w.inbox + "/edit", "/replays", "/replays/" + w.replay, "/event-types", "/event-types/order.paid", "/nothing"}
+		"/endpoints/" + w.inbox + "/edit", "/replays", "/replays/" + w.replay, "/event-types", "/event-types/order.paid", "/nothing",
+		"/endpoints/" + w.well + "/test", w.attempt}
 	if base == "/console" {
 		all = append(all, "/tenants", "/partners", "/keys", "/audit", "/system")
 	}

@@ -35,7 +35,7 @@ func (m moment) latest() time.Time {
 func (m moment) Said() string {
 	switch {
 	case m.Events > 0:
-		return plural(m.Events, "past event was", "past events were") + " queued again."
+		return plural(m.Events, "past event was", "past events were") + " replayed."
 	case m.Times > 1:
 		return fmt.Sprintf("%s (%s times)", m.What, count(int64(m.Times)))
 	}
@@ -108,7 +108,7 @@ func (v *visit) missingSince(e endpoint) (string, error) {
 }
 
 // settings are what the fields of an endpoint are called on its page.
-var settings = strings.NewReplacer("url", "URL", "event_types", "event types", "identity_ids", "identities", "ordering", "order")
+var settings = strings.NewReplacer("url", "URL", "event_types", "event types", "identity_ids", "identities")
 
 // moment says in words what was done.
 func (d deed) moment() moment {
@@ -119,20 +119,20 @@ func (d deed) moment() moment {
 	case d.Action == "webhook.disable":
 		m.Class, m.What = "bad", disabledBecause[x.Reason].what
 	case d.Action == "webhook.enable":
-		m.Class, m.What = "good", "A test passed, so it was enabled."
+		m.Class, m.What = "good", "Enabled after a successful test."
 	case d.Action == "webhook.rotate_secret":
-		m.What = fmt.Sprintf("The secret was rotated; the old one signed for %s more.", spell(time.Duration(x.Overlap*float64(time.Hour))))
+		m.What = fmt.Sprintf("Signing secret rotated with an overlap of %s.", spell(time.Duration(x.Overlap*float64(time.Hour))))
 		if x.Overlap == 0 {
-			m.What = "The secret was rotated; the old one ended at once."
+			m.What = "Signing secret rotated with no overlap."
 		}
 	case d.Action == "webhook.revoke_previous_secret":
-		m.What = "The old secret was ended."
+		m.What = "Previous secret revoked."
 	case d.Action == "webhook.replay" && x.Job != "":
-		m.What = "A replay of past events was started."
+		m.What = "Replay started."
 	case d.Action == "webhook.replay":
-		m.What = "Past events were queued again."
+		m.What = "Past events were replayed."
 	case slices.Contains(x.Changed, "url"):
-		m.Class, m.What = "warn", "The URL was changed; a test must pass before events are sent there."
+		m.Class, m.What = "warn", "URL changed. Deliveries were put on hold for a test."
 	case x.Enabled != nil && *x.Enabled:
 		m.Class, m.What = "good", "Enabled."
 	case x.Enabled != nil:
@@ -144,7 +144,7 @@ func (d deed) moment() moment {
 	case len(x.Changed) > 0:
 		m.What = "Changed: " + settings.Replace(strings.Join(x.Changed, ", ")) + "."
 	default:
-		m.What = "Settings were changed."
+		m.What = "Settings changed."
 	}
 	return m
 }

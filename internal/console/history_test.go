@@ -39,15 +39,15 @@ func TestHistory(t *testing.T) {
 		tags := regexp.MustCompile(`<[^>]*>`)
 		words := func(page string) string { return html.UnescapeString(tags.ReplaceAllString(page, " ")) }
 		page := words(b.get("/console/endpoints/" + id + "/history").Body)
-		for _, want := range []string{"A test passed, so it was enabled.", "The URL was changed; a test must pass", "Changed: event types, limits.", "Disabled.", "Enabled.",
-			"The receiver answered 410 Gone, so it was disabled.", "system", "The old secret was ended.", "The secret was rotated; the old one signed for 2 h more.", "Resumed.", "Paused.", "Created.",
+		for _, want := range []string{"Enabled after a successful test.", "URL changed. Deliveries were put on hold", "Changed: event types, limits.", "Disabled.", "Enabled.",
+			"The endpoint was disabled because the receiver returned 410 Gone.", "system", "Previous secret revoked.", "Signing secret rotated with an overlap of 2 h.", "Resumed.", "Paused.", "Created.",
 			"1 of 1 attempt failed.", "by  first admin key"} {
 			i := strings.Index(page, want)
 			if i < 0 && want != "1 of 1 attempt failed." || want == "1 of 1 attempt failed." && !regexp.MustCompile(`\d of \d attempts? failed`).MatchString(page) {
 				t.Errorf("it lacks %q: %s", want, page)
 			}
 		}
-		if whole := words(b.get("/console/endpoints/" + id + "?chart=1").Body); !strings.Contains(whole, "The old secret was ended.") {
+		if whole := words(b.get("/console/endpoints/" + id + "?chart=1").Body); !strings.Contains(whole, "Previous secret revoked.") {
 			t.Error("without JavaScript there is no history")
 		}
 		p := s.portal("acme", "read")
@@ -77,7 +77,7 @@ func TestHistoryOfAReplay(t *testing.T) {
 		}
 		b := s.signIn(adminKey)
 		newest := b.get("/console/endpoints/" + id + "/history").Body
-		if !strings.Contains(newest, "60 past events were queued again.") || strings.Count(newest, "queued again") != 1 || !strings.Contains(newest, "Resumed.") || strings.Contains(newest, "Created.") {
+		if !strings.Contains(newest, "60 past events were replayed.") || strings.Count(newest, " replayed.") != 1 || !strings.Contains(newest, "Resumed.") || strings.Contains(newest, "Created.") {
 			t.Errorf("the newest: %s", newest)
 		}
 		for _, which := range []string{"href", "hx-get"} { // without JavaScript, and with it
@@ -86,7 +86,7 @@ func TestHistoryOfAReplay(t *testing.T) {
 				t.Fatal(newest)
 			}
 			page := b.get(html.UnescapeString(older[1])).Body
-			if _, page, _ = strings.Cut(page, `<div class="history">`); !strings.Contains(page, "Created.") || strings.Contains(page, "queued again") || strings.Contains(page, "past=") {
+			if _, page, _ = strings.Cut(page, `<div class="history">`); !strings.Contains(page, "Created.") || strings.Contains(page, " replayed.") || strings.Contains(page, "past=") {
 				t.Errorf("%s: %s", which, page)
 			}
 		}

@@ -79,6 +79,7 @@ func TestHostileTextIsInert(t *testing.T) {
 
 // No page holds a secret but the answer that made it, and that one once.
 func TestSecretsAreShownOnce(t *testing.T) {
+	withoutBarePrefix := strings.NewReplacer("&#43;", "+", "&#34;whsec_&#34;", "") // verification code names the prefix
 	both(t, func(t *testing.T, s *site) {
 		r := receivertest.New(t, nil)
 		b := s.signIn(adminKey)
@@ -106,7 +107,7 @@ func TestSecretsAreShownOnce(t *testing.T) {
 			b.get("/console/keys")
 			p := b.post(f[0], f[1:]...)
 			for _, s := range []string{secret, second, key, "whsec_"} {
-				if p.Status >= 300 || strings.Contains(strings.ReplaceAll(p.Body, "&#43;", "+"), s) || !strings.Contains(p.Body, "shown then") {
+				if p.Status >= 300 || strings.Contains(withoutBarePrefix.Replace(p.Body), s) || !strings.Contains(p.Body, "already submitted") {
 					t.Errorf("%s, reloaded: %d holds a secret, or doesn't say where it is", f[0], p.Status)
 				}
 			}
@@ -117,7 +118,7 @@ func TestSecretsAreShownOnce(t *testing.T) {
 		for _, path := range []string{"/console/endpoints/" + id, "/console/endpoints/" + id + "/edit", "/console/endpoints", "/console/keys", "/console/audit", "/console/"} {
 			p := b.get(path)
 			for _, s := range []string{secret, second, key, adminKey, "whsec_"} {
-				if strings.Contains(strings.ReplaceAll(p.Body, "&#43;", "+"), s) {
+				if strings.Contains(withoutBarePrefix.Replace(p.Body), s) {
 					t.Errorf("%s holds a secret", path)
 				}
 			}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 )
 
 // kept is a form that can't be taken now, as it was sent. Browsers don't keep the page
@@ -30,6 +31,10 @@ func (s *site) keep(r *http.Request) *kept {
 			continue
 		case "secret", "key", "token": // no page holds them
 			return nil
+		case "header_value":
+			if strings.Join(r.PostForm[name], "") != "" {
+				return nil
+			}
 		case "once":
 		default:
 			typed = true
@@ -54,7 +59,7 @@ func (s *site) later(w http.ResponseWriter, r *http.Request) bool {
 	if k == nil {
 		return false
 	}
-	s.render(w, r, http.StatusUnauthorized, "error.html", errorPage{Status: http.StatusUnauthorized, Title: "Your session is over", Kept: k, SignIn: true,
-		Detail: "Nothing was done. Sign in in another tab, then send the form again from here."})
+	s.render(w, r, http.StatusUnauthorized, "error.html", errorPage{Status: http.StatusUnauthorized, Title: "Your session has expired", Kept: k, SignIn: true,
+		Detail: "No changes were made. Sign in using a new tab, then resubmit the form here."})
 	return true
 }

@@ -64,10 +64,10 @@ func TestFormsOutliveTheirSession(t *testing.T) {
 		b := s.signIn(adminKey)
 		s.leap(time.Hour)
 		p := b.post("/console/tenants", "id", "acme", "name", `"A" & <b>`)
-		b.sees(p, 401, "Your session is over", `value="&#34;A&#34; &amp; &lt;b&gt;"`, `href="/console/login" target="_blank"`)
+		b.sees(p, 401, "Your session has expired", `value="&#34;A&#34; &amp; &lt;b&gt;"`, `href="/console/login" target="_blank"`)
 		b.do("POST", "/console/login", url.Values{"key": {adminKey}}) // in another tab
 		p = b.again(p)
-		b.sees(p, 403, "under another session", "Nothing was done")
+		b.sees(p, 403, "in a different session", "No changes were made")
 		b.sees(b.again(p), 200, "acme")
 		if got := s.rest("GET", "/v1/tenants/acme", "")["name"]; got != `"A" & <b>` {
 			t.Errorf("the name is %v", got)

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -74,9 +75,9 @@ type refusal struct {
 
 // Title sums it up.
 func (o *lettersOutcome) Title() string {
-	title, none := plural(int64(o.Done), "delivery", "deliveries")+" queued again", "Nothing was replayed"
+	title, none := plural(int64(o.Done), "delivery", "deliveries")+" queued for replay", "Nothing was replayed"
 	if o.Action == "discard" {
-		title, none = plural(int64(o.Done), "dead letter", "dead letters")+" discarded", "Nothing was discarded"
+		title, none = plural(int64(o.Done), "delivery", "deliveries")+" discarded", "Nothing was discarded"
 	}
 	if o.Done > 0 || o.Busy > 0 || len(o.Refused) == 0 {
 		return title
@@ -157,13 +158,13 @@ func (v *visit) changeLetters() error {
 		return surehook.Invalid("action", "must be replay or discard")
 	}
 	if action == "discard" && !v.sure() {
-		return v.stay("To discard, tick the box beside it first: a discarded dead letter can't be replayed from here any more.")
+		return v.stay("Select Confirm to discard. Discarded deliveries are permanently removed from this list.")
 	}
 	o := &lettersOutcome{Action: action}
 	if v.r.PostForm.Get("all") != "yes" {
 		ids := v.r.PostForm["ids"]
 		if len(ids) == 0 {
-			return v.stay("Nothing was done: tick at least one dead letter, or choose all of the filter.")
+			return v.stay("Select at least one delivery.")
 		}
 		if len(ids) > lettersAtOnce {
 			ids = ids[:lettersAtOnce]
@@ -214,7 +215,7 @@ func (v *visit) step(o *lettersOutcome) error {
 	for _, text := range v.r.PostForm["refused"] {
 		var r refusal
 		if err := json.Unmarshal([]byte(text), &r); err != nil {
-			return surehook.Invalid("refused", "isn't what the step before gave")
+			return surehook.Invalid("refused", "is invalid: reload the page and start again")
 		}
 		o.Refused = append(o.Refused, r)
 	}
@@ -298,7 +299,7 @@ func (o *lettersOutcome) refuse(p *problem, hook word) {
 	if p.Code == surehook.Conflict {
 		r.Off = hook
 	} else if len(p.Fields) > 0 {
-		r.Why = "the event " + p.Fields[0].Message
+		r.Why = "the event " + strings.Replace(p.Fields[0].Message, "event_unavailable", "no longer available", 1)
 	}
 	for i, x := range o.Refused {
 		if x.Why == r.Why && x.Off == r.Off {

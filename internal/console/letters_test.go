@@ -45,12 +45,12 @@ func TestDeadLettersOfADisabledEndpoint(t *testing.T) {
 		const path, none = "/console/dead-letters", "Nothing was replayed: the endpoint is disabled"
 		b.get(path)
 		p, steps := b.allSteps(path, b.post(path, "action", "replay", "all", "yes"), none)
-		b.sees(p, 200, `<section class="card warn" role="status">`, none, "1\u202f000 dead letters stay", `<a href="/console/endpoints/`+hook+`">Enable it</a>`)
+		b.sees(p, 200, `<section class="card warn" role="status">`, none, "1,000 deliveries were skipped", `<a href="/console/endpoints/`+hook+`">Enable it</a>`)
 		if steps < 2 {
 			t.Errorf("%d steps", steps)
 		}
 		one := regexp.MustCompile(`name="ids" value="([^"]*)"`).FindStringSubmatch(p.Body)
-		b.sees(b.post(path, "action", "replay", "ids", one[1]), 200, none, "1 dead letter stays", `">Enable it</a>`)
+		b.sees(b.post(path, "action", "replay", "ids", one[1]), 200, none, "1 delivery was skipped", `">Enable it</a>`)
 	})
 }
 
@@ -63,9 +63,9 @@ func TestNeverSent(t *testing.T) {
 		s.rest("PATCH", "/v1/webhooks/"+hook, `{"enabled":false,"paused":false}`)
 		s.until("it is dead", func() bool { return s.rest("GET", "/v1/overview", "")["dead_letters"] == 1.0 })
 		b := s.signIn(adminKey)
-		b.sees(b.get("/console/events/"+event), 200, "<b>Never sent</b>: The endpoint was disabled while the delivery waited.")
-		b.sees(b.get("/console/endpoints/"+hook), 200, "never sent")
-		if p := b.get("/console/chart?endpoint=" + hook); !strings.Contains(p.Body, "No attempt was made in this time") {
+		b.sees(b.get("/console/events/"+event), 200, "<b>Not sent</b>: The endpoint was disabled while the delivery was pending.")
+		b.sees(b.get("/console/endpoints/"+hook), 200, "Not sent")
+		if p := b.get("/console/chart?endpoint=" + hook); !strings.Contains(p.Body, "No attempts in this period") {
 			t.Errorf("%s", p.Body)
 		}
 	})
@@ -80,7 +80,7 @@ func TestWaitingForANewURL(t *testing.T) {
 		event := s.publish(`{"type":"a","data":1}`)
 		s.rest("PATCH", "/v1/webhooks/"+hook, `{"url":"`+r.URL+`/new","paused":false}`)
 		b := s.signIn(adminKey)
-		b.sees(b.get("/console/events/"+event), 200, "It waits until a test has passed at the endpoint’s new URL")
+		b.sees(b.get("/console/events/"+event), 200, "Waiting for a successful test of the endpoint’s new URL")
 		b.post("/console/endpoints/" + hook + "/test")
 		r.Wait(t, 2)
 		s.until("it is there", func() bool { return s.rest("GET", "/v1/overview", "")["pending"] == 0.0 })
@@ -114,16 +114,16 @@ func TestAllDeadLettersOfAFilter(t *testing.T) {
 		b := s.signIn(adminKey)
 		path := "/console/dead-letters?webhook_id=" + hook
 		b.get(path)
-		if p := b.post(path, "action", "discard", "all", "yes"); p.Status != 400 || !strings.Contains(p.Body, "tick the box") {
+		if p := b.post(path, "action", "discard", "all", "yes"); p.Status != 400 || !strings.Contains(p.Body, "Select Confirm") {
 			t.Errorf("discarded without being sure: %d", p.Status)
 		}
 		b.get(path)
-		if p := b.post(path, "action", "replay"); p.Status != 400 || !strings.Contains(p.Body, "tick at least one") {
+		if p := b.post(path, "action", "replay"); p.Status != 400 || !strings.Contains(p.Body, "Select at least one") {
 			t.Errorf("nothing is ticked: %d", p.Status)
 		}
 		b.get(path)
-		p, steps := b.allSteps(path, b.post(path, "action", "replay", "all", "yes"), "deliveries queued again")
-		if !strings.Contains(p.Body, fmt.Sprintf("1\u202f%03d deliveries queued again", n+1-1000)) || !strings.Contains(p.Body, "1 dead letter") || steps < 3 {
+		p, steps := b.allSteps(path, b.post(path, "action", "replay", "all", "yes"), "deliveries queued for replay")
+		if !strings.Contains(p.Body, fmt.Sprintf("1,%03d deliveries queued for replay", n+1-1000)) || !strings.Contains(p.Body, "1 delivery was skipped") || steps < 3 {
 			t.Errorf("after %d steps: %s", steps, p.Body)
 		}
 		s.until("they are delivered", func() bool { return s.rest("GET", "/v1/overview", "")["dead_letters"] == 2.0 })

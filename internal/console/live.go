@@ -23,11 +23,11 @@ const (
 func (v *visit) stream() error {
 	who := string(v.session.KeyHash) + v.session.Tenant + "\x00" + v.session.Subject
 	if !v.places.take(who) {
-		return surehook.Errorf(surehook.Unavailable, "too many pages show live numbers at once; reload to see the present ones")
+		return surehook.Errorf(surehook.Unavailable, "Too many pages are receiving live updates. Reload to see the current numbers.")
 	}
 	defer v.places.leave(who)
 	if v.Console.live.Err() != nil {
-		return surehook.Errorf(surehook.Stopping, "the server is stopping")
+		return surehook.Errorf(surehook.Stopping, "The server is shutting down. Try again shortly.")
 	}
 	v.streams.Add(1)
 	defer v.streams.Done()

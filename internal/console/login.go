@@ -73,18 +73,18 @@ func (s *site) login(w http.ResponseWriter, r *http.Request) {
 		s.render(w, r, status, "login.html", p)
 	}
 	if err := s.origin.Check(r); err != nil {
-		again(http.StatusForbidden, "The form was sent from another site: sign in here.")
+		again(http.StatusForbidden, "This form came from another site. Sign in on this page instead.")
 		return
 	}
 	given := parse.Trim(r.PostFormValue("key"))
 	if given == "" { // or the form was cut off: that is no try
-		again(http.StatusBadRequest, "Paste an API key.")
+		again(http.StatusBadRequest, "Enter an API key.")
 		return
 	}
 	address := s.address(r)
 	if wait := s.limiter.try(address); wait > 0 {
 		w.Header().Set("Retry-After", seconds(wait))
-		again(http.StatusTooManyRequests, "Too many wrong keys were tried: wait "+seconds(wait)+" s, then try again.")
+		again(http.StatusTooManyRequests, "Too many failed sign-in attempts. Wait "+seconds(wait)+" s, then try again.")
 		return
 	}
 	n := &surehook.Session{Kind: surehook.SessionConsole, KeyHash: hashOf(given)}
@@ -94,13 +94,13 @@ func (s *site) login(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case err != nil && surehook.CodeOf(err) == surehook.Unauthorized:
-		again(http.StatusUnauthorized, "This key is unknown or revoked. Check that all of it was pasted; surehook keys create makes a new one.")
+		again(http.StatusUnauthorized, "This API key is invalid or revoked. Check that you pasted the whole key.")
 		return
 	case err != nil:
 		s.refuse(w, r, err)
 		return
 	case !(&visit{key: key}).may(surehook.PermRead):
-		again(http.StatusForbidden, "This key may not read: use one with the permission read.")
+		again(http.StatusForbidden, "This API key lacks the read permission, which the console requires.")
 		return
 	}
 	if err := s.open(w, r, n, nil, &surehook.AuditEntry{Actor: key.ID, Action: "session.open", Tenant: key.Tenant}); err != nil {

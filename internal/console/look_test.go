@@ -20,7 +20,7 @@ func TestBrowserFilterTimes(t *testing.T) {
 	const at = "2026-03-01T06:15:00Z" // noon in Kathmandu
 	for _, path := range []string{"/console/events", "/console/dead-letters"} {
 		b.open(path + "?since=" + at)
-		b.wait(`document.querySelector("#f-since").value === "2026-03-01T12:00" && document.querySelector("label[for=f-since]").textContent.includes("your time")`)
+		b.wait(`document.querySelector("#f-since").value === "2026-03-01T12:00" && document.querySelector("label[for=f-since]").textContent.includes("local time")`)
 		ask[int](b, `document.querySelector("#f-until").value = "2026-03-02T00:30", document.querySelector(".filter button").click(), 0`)
 		b.wait(`new URLSearchParams(location.search).get("since") === "` + at + `" && new URLSearchParams(location.search).get("until") === "2026-03-01T18:45:00Z"
 			&& document.querySelector("#f-until") && document.querySelector("#f-until").value === "2026-03-02T00:30"`)
@@ -52,11 +52,11 @@ func TestEndpointsHaveNames(t *testing.T) {
 		b.sees(b.get("/console/"), 200, "/in</a></span>")
 		page := b.get("/console/events/" + event)
 		page.Body = html.UnescapeString(page.Body)
-		b.sees(page, 200, "every type, of order:*", "order.paid, urgency fyi", "sentinel all of order:")
+		b.sees(page, 200, "all events, subjects order:*", "order.paid, urgency fyi", "sentinel all of order:")
 		_, fanned, _ := strings.Cut(page.Body, `<li class="step good"><span class="time"><time datetime="`)
 		accepted, fanned, _ := strings.Cut(fanned, `"`)
 		_, fanned, ok := strings.Cut(fanned, `<li class="step good"><span class="time"><time datetime="`)
-		if !ok || !strings.HasPrefix(fanned, accepted) || !strings.Contains(fanned, "Fanned out") {
+		if !ok || !strings.HasPrefix(fanned, accepted) || !strings.Contains(fanned, "Queued") {
 			t.Errorf("when it was fanned out: %.200s", fanned)
 		}
 		made := s.rest("GET", "/v1/webhooks/"+hook, "")["created_at"].(string)

@@ -35,10 +35,10 @@ func (e endpoint) Apart() string {
 	}
 	about := []string{joined(e.EventTypes)}
 	if about[0] == "*" {
-		about[0] = "every type"
+		about[0] = "all events"
 	}
 	if len(e.Subjects) > 0 {
-		about = append(about, "of "+joined(e.Subjects))
+		about = append(about, "subjects "+joined(e.Subjects))
 	}
 	if e.Urgency != "" {
 		about = append(about, "urgency "+string(e.Urgency))

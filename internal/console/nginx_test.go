@@ -70,8 +70,9 @@ func TestBrowserUnderAPathPrefixBehindNginx(t *testing.T) {
 			b.fill("#url", receivertest.New(t, nil).URL)
 			b.fill("#tenant_id", "acme")
 			b.press("Create")
-			b.press("Send a test")
-			b.see("The test was delivered")
+			b.press("Send test event")
+			b.press("Send")
+			b.see("Test succeeded")
 			b.wait(staysUnderPrefix)
 			for page := range strings.FieldsSeq("/ /endpoints /events /dead-letters /replays /event-types /sentinels /sessions /tenants /partners /keys /audit /system") {
 				b.open("/console" + page)

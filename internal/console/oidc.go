@@ -61,7 +61,7 @@ type provider struct {
 
 func newProvider(o OIDC, public *url.URL, now func() time.Time) (*provider, error) {
 	if public == nil {
-		return nil, errors.New("signing in at a provider needs the public URL, which it leads back to")
+		return nil, errors.New("OIDC sign-in requires a public URL for its redirect: set --public-url")
 	}
 	if o.Client == nil {
 		o.Client = &http.Client{}
@@ -77,7 +77,7 @@ func newProvider(o OIDC, public *url.URL, now func() time.Time) (*provider, erro
 func (p *provider) Host() string {
 	u, err := url.Parse(p.Issuer)
 	if err != nil {
-		return "the login provider"
+		return "your identity provider"
 	}
 	return u.Host
 }
@@ -128,7 +128,7 @@ func (s *site) leave(w http.ResponseWriter, r *http.Request) {
 	next := s.next(r.URL.Query().Get("next"))
 	found, err := s.oidc.get()
 	if err != nil {
-		s.turnDown(w, r, next, &denial{http.StatusBadGateway, "The login provider can't be reached: try again in a moment, or sign in with an API key. The server's log says why.", err})
+		s.turnDown(w, r, next, &denial{http.StatusBadGateway, "The identity provider is unreachable. Try again shortly, or sign in with an API key. See the server log for details.", err})
 		return
 	}
 	seed := newToken()
@@ -149,7 +149,7 @@ func (r *denial) Error() string { return r.say }
 func (s *site) turnDown(w http.ResponseWriter, r *http.Request, next string, why *denial) {
 	if why.cause != nil {
 		text := why.cause.Error()
-		s.log.Warn("a login by OIDC failed", "why", why.say, "error", text[:min(len(text), 300)])
+		s.log.Warn("OIDC sign-in failed", "why", why.say, "error", text[:min(len(text), 300)])
 	}
 	s.render(w, r, why.status, "login.html", s.gate(next, why.say))
 }
@@ -161,7 +161,7 @@ func (s *site) comeBack(w http.ResponseWriter, r *http.Request) {
 	address := s.address(r)
 	if wait := s.limiter.wait(address); wait > 0 {
 		w.Header().Set("Retry-After", seconds(wait))
-		s.turnDown(w, r, "", &denial{http.StatusTooManyRequests, "Too many logins failed: wait " + seconds(wait) + " s, then try again.", nil})
+		s.turnDown(w, r, "", &denial{http.StatusTooManyRequests, "Too many failed sign-in attempts. Wait " + seconds(wait) + " s, then try again.", nil})
 		return
 	}
 	var seed, next string
@@ -199,24 +199,24 @@ func (s *site) comeBack(w http.ResponseWriter, r *http.Request) {
 func (s *site) vouched(r *http.Request, seed string) (rule *Rule, who string, err error) {
 	q := r.URL.Query()
 	if seed == "" || subtle.ConstantTimeCompare([]byte(q.Get("state")), []byte(derive(seed, "state"))) != 1 {
-		return nil, "", &denial{http.StatusBadRequest, "This login was begun elsewhere, was used already, or took over ten minutes: sign in again.", nil}
+		return nil, "", &denial{http.StatusBadRequest, "This sign-in request has expired, was already used or was started in another browser. Sign in again.", nil}
 	}
 	if code := q.Get("error"); code != "" {
-		return nil, "", &denial{http.StatusForbidden, "The login provider said no: " + inert(clip(code+" "+q.Get("error_description"))) + ". Sign in again, or ask who runs it.", nil}
+		return nil, "", &denial{http.StatusForbidden, "The identity provider denied the request: " + inert(clip(code+" "+q.Get("error_description"))) + ". Sign in again, or contact your administrator.", nil}
 	}
 	claims, err := s.oidc.claims(r.Context(), q.Get("code"), seed)
 	if err != nil {
-		return nil, "", &denial{http.StatusBadGateway, "The login provider's answer can't be taken: sign in again. If that doesn't help, ask who runs this server to look into its log.", err}
+		return nil, "", &denial{http.StatusBadGateway, "The identity provider’s response could not be verified. Sign in again, or ask your administrator to check the server log.", err}
 	}
 	who = subject(claims)
 	rule, err = choose(s.oidc.Rules, claims)
 	switch {
 	case err != nil && verification(claims) == nil:
-		return nil, "", &denial{http.StatusForbidden, "The login provider sent no email_verified claim (xms_edov for Entra ID) for your e-mail address. Ask its administrator to add the claim.", nil}
+		return nil, "", &denial{http.StatusForbidden, "The identity provider sent no email_verified claim (xms_edov for Entra ID) for your email address. Ask its administrator to add the claim.", nil}
 	case err != nil:
-		return nil, "", &denial{http.StatusForbidden, "The login provider hasn't verified the e-mail address of " + inert(who) + ": have it verified there, then sign in again.", nil}
+		return nil, "", &denial{http.StatusForbidden, "The identity provider has not verified the email address of " + inert(who) + ". Verify it with the provider, then sign in again.", nil}
 	case rule == nil:
-		return nil, "", &denial{http.StatusForbidden, "You are " + inert(who) + ", but nothing lets you in here: ask who runs this server for a rule (oidc-rules), or sign in as somebody else.", nil}
+		return nil, "", &denial{http.StatusForbidden, "The account " + inert(who) + " does not have access. Ask your administrator to add it to --oidc-rules, or use another account.", nil}
 	}
 	return rule, who, nil
 }
@@ -231,7 +231,7 @@ func (p *provider) claims(ctx context.Context, code, seed string) (map[string]an
 	ctx = p.context(ctx)
 	token, err := p.config(found).Exchange(ctx, code, oauth2.VerifierOption(derive(seed, "verifier")))
 	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
-		return nil, fmt.Errorf("the token endpoint answered %d %s", refused.Response.StatusCode, clip(refused.ErrorCode)) // its body stays out of the log
+		return nil, fmt.Errorf("the token endpoint returned %d %s", refused.Response.StatusCode, clip(refused.ErrorCode)) // its body stays out of the log
 	}
 	if err != nil {
 		return nil, err
@@ -242,14 +242,14 @@ func (p *provider) claims(ctx context.Context, code, seed string) (map[string]an
 		return nil, err
 	}
 	if subtle.ConstantTimeCompare([]byte(id.Nonce), []byte(derive(seed, "nonce"))) != 1 {
-		return nil, errors.New("the ID token is of another login: its nonce is another one")
+		return nil, errors.New("the ID token's nonce does not match this sign-in request")
 	}
 	var claims map[string]any
 	if err := id.Claims(&claims); err != nil {
 		return nil, err
 	}
 	if azp, ok := claims["azp"].(string); ok && azp != p.ClientID || !ok && len(id.Audience) > 1 {
-		return nil, errors.New("the ID token was made for another client: its azp is another one, or missing")
+		return nil, errors.New("the ID token's azp claim is missing or names another client")
 	}
 	return p.withUserInfo(ctx, found, token, claims)
 }

@@ -40,7 +40,7 @@ func TestOIDC(t *testing.T) {
 		p := newIDP(t)
 		rules := p.login("groups=ops=admin", "email=*@EXAMPLE.com=read+mail:read@tenant:acme", "access.roles=viewer=read")
 		s.serve(rules)
-		if page := s.browser().get("/console/login?next=/console/events"); !strings.Contains(page.Body, `href="/console/oidc?next=%2fconsole%2fevents"`) || !strings.Contains(page.Body, "Sign in at localhost:") {
+		if page := s.browser().get("/console/login?next=/console/events"); !strings.Contains(page.Body, `href="/console/oidc?next=%2fconsole%2fevents"`) || !strings.Contains(page.Body, "Sign in with localhost:") {
 			t.Errorf("%s", page.Body)
 		}
 		ann := s.browser()
@@ -171,7 +171,7 @@ func (p *idp) wrong() map[string]turnedDown {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	const cant, elsewhere, nobody = "answer can&#39;t be taken", "begun elsewhere", "nothing lets you in"
+	const cant, elsewhere, nobody = "response could not be verified", "started in another browser", "does not have access"
 	say := func(claims ...any) script {
 		c := map[string]any{}
 		for i := 0; i < len(claims); i += 2 {
@@ -212,9 +212,9 @@ func (p *idp) wrong() map[string]turnedDown {
 			return `{"access_token":"a","token_type":"Bearer","id_token":"` + t[:len(t)/2] + `"}`
 		}), 502, cant},
 		"a failing provider":   {answer(500, func(t string) string { return `{"error":"oops","error_description":"` + t + `"}` }), 502, cant},
-		"an unverified e-mail": {say("email_verified", false, "groups", nil), 403, "hasn&#39;t verified"},
+		"an unverified e-mail": {say("email_verified", false, "groups", nil), 403, "has not verified"},
 		"one that says so not": {say("email_verified", nil, "groups", nil), 403, "no email_verified claim"},
-		"nobody we know":       {say("email", "eve@example.com", "groups", []string{"op", "OPS", "ops2"}), 403, "eve@example.com, but " + nobody},
+		"nobody we know":       {say("email", "eve@example.com", "groups", []string{"op", "OPS", "ops2"}), 403, "eve@example.com " + nobody},
 		"a group within one":   {say("email", "eve@example.com", "groups", map[string]any{"ops": "ops"}), 403, nobody},
 		"a refusal":            {script{refuse: url.Values{"error": {"access_denied"}, "error_description": {"<b>no\x1b[31m"}}}, 403, "access_denied &lt;b&gt;no␛"},
 		"no state":             {script{back: func(q url.Values) { q.Del("state") }}, 400, elsewhere},
@@ -247,7 +247,7 @@ func TestOIDCTurnsDown(t *testing.T) {
 		}
 		s.leap(time.Minute) // of the limit
 	}
-	if !strings.Contains(log.String(), "expected audience") || !strings.Contains(log.String(), "answered 400 invalid_grant") {
+	if !strings.Contains(log.String(), "expected audience") || !strings.Contains(log.String(), "returned 400 invalid_grant") {
 		t.Errorf("the log says little: %s", log)
 	}
 }
@@ -269,7 +269,7 @@ func TestOIDCGoesOnce(t *testing.T) {
 		return mustParse(t, page.Header.Get("Location")).RequestURI()
 	}
 	back := begin(b)
-	if page := s.browser().get(back); page.Status != http.StatusBadRequest || !strings.Contains(page.Body, "sign in again") {
+	if page := s.browser().get(back); page.Status != http.StatusBadRequest || !strings.Contains(page.Body, "Sign in again") {
 		t.Errorf("in another browser: %d", page.Status)
 	}
 	seed := b.client.Jar.Cookies(mustParse(t, s.srv.URL+"/console/oidc/callback"))
@@ -323,7 +323,7 @@ func TestOIDCProviderIsDown(t *testing.T) {
 	p := newIDP(t)
 	p.play(script{offline: true})
 	s := lite(t, p.login("groups=ops=read"))
-	if page := s.browser().get("/console/oidc"); page.Status != http.StatusBadGateway || !strings.Contains(page.Body, "can&#39;t be reached") || !strings.Contains(page.Body, `id="key"`) {
+	if page := s.browser().get("/console/oidc"); page.Status != http.StatusBadGateway || !strings.Contains(page.Body, "is unreachable") || !strings.Contains(page.Body, `id="key"`) {
 		t.Errorf("%d %s", page.Status, page.Body)
 	}
 	s.signIn(adminKey)

@@ -167,4 +167,4 @@ func (v *visit) chart() error {
 	return v.part("overview.html", "chart", c)
 }
 
-var errNothing = surehook.Errorf(surehook.NotFound, "there is no such page")
+var errNothing = surehook.Errorf(surehook.NotFound, "This page does not exist. Check the URL.")

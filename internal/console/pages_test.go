@@ -68,7 +68,7 @@ func TestSearchGoesOn(t *testing.T) {
 		b := s.signIn(adminKey)
 		for _, q := range []string{"type=rare.*", "type=rare.one&since=2026-01-01T00:00", "subject=s:1", "type=rare.one&status=succeeded"} {
 			p, steps := b.get("/console/events?"+q), 1
-			for ; strings.Contains(p.Body, "Search older ones"); steps++ {
+			for ; strings.Contains(p.Body, "Search older events"); steps++ {
 				link := regexp.MustCompile(`href="([^"]*cursor=[^"]*)"`).FindStringSubmatch(p.Body)
 				p = b.get("/console/events" + html.UnescapeString(link[1]))
 			}
@@ -88,10 +88,10 @@ func TestNoSuchEvent(t *testing.T) {
 	s.serve(func(o *console.Options) { o.Retain = 30 * 24 * time.Hour })
 	s.rest("PUT", "/v1/tenants/acme", `{"events_days":7}`)
 	b := s.signIn(adminKey)
-	b.sees(b.get("/console/events?id=+evt_1&status=dead"), http.StatusNotFound, `value="evt_1"`, "No event has this id", "Events are kept 30 days")
-	b.sees(b.get("/console/events?id=evt_1&tenant_id=acme"), http.StatusNotFound, `value="evt_1"`, `value="acme"`, "Events are kept 7 days")
+	b.sees(b.get("/console/events?id=+evt_1&status=dead"), http.StatusNotFound, `value="evt_1"`, "Event not found", "Events are kept for 30 days")
+	b.sees(b.get("/console/events?id=evt_1&tenant_id=acme"), http.StatusNotFound, `value="evt_1"`, `value="acme"`, "Events are kept for 7 days")
 	acme := s.portal("acme", "read")
-	if acme.sees(acme.get("/portal/events?id=evt_1"), http.StatusNotFound, `value="evt_1"`, "No event has this id"); strings.Contains(acme.last, "30 days") {
+	if acme.sees(acme.get("/portal/events?id=evt_1"), http.StatusNotFound, `value="evt_1"`, "Event not found"); strings.Contains(acme.last, "30 days") {
 		t.Error("a tenant is told a time that isn't its own")
 	}
 }
@@ -120,10 +120,10 @@ func TestWhyItFailed(t *testing.T) {
 		s.rest("PATCH", "/v1/webhooks/"+hook, `{"enabled":true}`) // forgets its failures
 		since("it was disabled")
 		s.rest("PATCH", "/v1/webhooks/"+hook, `{"enabled":false}`)
-		b.sees(b.get("/console/endpoints/"+hook), http.StatusOK, "Why it fails", "Somebody disabled it")
+		b.sees(b.get("/console/endpoints/"+hook), http.StatusOK, "Latest error", "disabled manually")
 		r.Use(nil)
 		s.rest("POST", "/v1/webhooks/"+hook+"/test", "")
-		if b.sees(b.get("/console/endpoints/"+hook), http.StatusOK, "Somebody disabled it"); strings.Contains(b.last, "Why it fails") {
+		if b.sees(b.get("/console/endpoints/"+hook), http.StatusOK, "disabled manually"); strings.Contains(b.last, "Latest error") {
 			t.Error("an old failure is shown, though the latest attempt succeeded")
 		}
 	})
@@ -137,7 +137,7 @@ func TestDueBehindABreaker(t *testing.T) {
 		event := s.publish(`{"type":"order.paid","data":1}`)
 		s.many(20, `{"type":"order.paid","data":1}`)
 		b := s.signIn(adminKey)
-		due := regexp.MustCompile(`Due since <time [^>]*>[^<]*</time>; after failures in a row, the next request is at <time`)
+		due := regexp.MustCompile(`Due since <time [^>]*>[^<]*</time>; delayed by repeated failures until <time`)
 		s.until("it waits for the breaker", func() bool { return due.MatchString(b.get("/console/events/" + event).Body) })
 	})
 }
@@ -157,14 +157,14 @@ func TestWhatBecameOfEvents(t *testing.T) {
 		b := s.signIn(adminKey)
 		s.until("it is known", func() bool {
 			p := b.get("/console/events").Body
-			return strings.Contains(p, "2 delivered") && strings.Contains(p, "1 pending") && strings.Contains(p, "1 dead")
+			return strings.Contains(p, "2 succeeded") && strings.Contains(p, "1 pending") && strings.Contains(p, "1 dead")
 		})
-		if n := strings.Count(b.last, "nobody asked for it"); n != 2 {
+		if n := strings.Count(b.last, "Not sent"); n != 2 {
 			t.Errorf("nobody asked for %d: %s", n, b.last)
 		}
 		acme := s.portal("acme", "read")
-		acme.sees(acme.get("/portal/events"), http.StatusOK, "1 delivered", "none of yours asked for it")
-		for _, others := range []string{"pending</span>", "dead</span>", "nobody"} {
+		acme.sees(acme.get("/portal/events"), http.StatusOK, "1 succeeded", "Not sent")
+		for _, others := range []string{"pending</span>", "failed</span>"} {
 			if strings.Contains(acme.last, others) {
 				t.Errorf("a tenant is told of others' endpoints: %s", others)
 			}
@@ -184,20 +184,20 @@ func TestWhatWaits(t *testing.T) {
 			return s.rest("GET", "/v1/system", "")["pending"].(map[string]any)["waiting"] == 13.0
 		})
 		b := s.signIn(adminKey)
-		b.sees(b.get("/console/endpoints/"+hook), http.StatusOK, "status=pending&amp;webhook_id="+hook+`">13 deliveries wait</a>, the next at <time`)
+		b.sees(b.get("/console/endpoints/"+hook), http.StatusOK, "status=pending&amp;webhook_id="+hook+`">13 pending deliveries</a>, next attempt at <time`)
 		p := b.get("/console/events?status=pending&webhook_id=" + hook)
 		b.sees(p, http.StatusOK, `name="webhook_id" value="`+hook, other)
 		if rows := strings.Count(p.Body, "<tr>"); rows != 14 {
 			t.Errorf("%d rows: %s", rows, p.Body)
 		}
-		b.sees(b.get("/console/events?webhook_id=whk_none"), http.StatusNotFound, `name="webhook_id" value="whk_none"`, "no such webhook")
+		b.sees(b.get("/console/events?webhook_id=whk_none"), http.StatusNotFound, `name="webhook_id" value="whk_none"`, "no such endpoint")
 		s.rest("PATCH", "/v1/webhooks/"+hook, `{"paused":true}`)
-		if b.sees(b.get("/console/endpoints/"+hook), http.StatusOK, "13 deliveries wait"); strings.Contains(b.last, "the next at") {
+		if b.sees(b.get("/console/endpoints/"+hook), http.StatusOK, "13 pending deliveries"); strings.Contains(b.last, "the next at") {
 			t.Error("something is to go to an endpoint that is paused")
 		}
 		s.rest("PATCH", "/v1/webhooks/"+hook, `{"enabled":false}`)
 		acme := s.portal("acme", "read")
-		acme.sees(acme.get("/portal/events?webhook_id="+hook), http.StatusNotFound, "no such webhook")
+		acme.sees(acme.get("/portal/events?webhook_id="+hook), http.StatusNotFound, "no such endpoint")
 	})
 }
 
@@ -221,11 +221,11 @@ func TestEndpointsByState(t *testing.T) {
 		for range 201 {
 			s.hook(`{"url":"http://127.0.0.1:9/later"}`)
 		}
-		const why = "The receiver failed while it handled the request (500 Internal Server Error)</span>"
-		b.sees(b.get("/console/"), http.StatusOK, "/endpoints/"+w.failing, "Needs a look", "</time></span><br><span class=\"soft\">"+why)
+		const why = "HTTP 500 Internal Server Error</span>"
+		b.sees(b.get("/console/"), http.StatusOK, "/endpoints/"+w.failing, "Needs attention", "</time></span><br><span class=\"soft\">"+why)
 		b.sees(b.get("/console/endpoints?search=HOOKS/IN&state=failing"), http.StatusOK, "/endpoints/"+w.failing, `value="HOOKS/IN"`, why)
-		b.sees(b.get("/console/endpoints?search=shop&state=failing"), http.StatusOK, "No endpoint is like that")
-		b.sees(b.get("/console/system"), http.StatusOK, "this one", "Busy lanes", "/endpoints/"+w.failing, "open</b> since <time")
-		b.sees(b.get("/console/endpoints/"+w.failing), http.StatusOK, "the breaker is", "since <time", "after failures in a row")
+		b.sees(b.get("/console/endpoints?search=shop&state=failing"), http.StatusOK, "No matching endpoints")
+		b.sees(b.get("/console/system"), http.StatusOK, ">this node<", "Busiest endpoints", "/endpoints/"+w.failing, "open</b> since <time")
+		b.sees(b.get("/console/endpoints/"+w.failing), http.StatusOK, "the circuit breaker is", "since <time", "probe")
 	})
 }

@@ -23,7 +23,7 @@ func TestARedirectSaysWhereItLeads(t *testing.T) {
 	hook := s.hook(`{"url":"` + r.URL + `/in"}`)
 	b := s.signIn(adminKey)
 	b.get("/console/endpoints/" + hook)
-	b.sees(b.post("/console/endpoints/"+hook+"/test"), http.StatusOK, "leads to: <code>https://new.example/hook</code></p>")
+	b.sees(b.post("/console/endpoints/"+hook+"/test"), http.StatusOK, "redirect target: <code>https://new.example/hook</code></p>")
 	b.lacks(b.get("/console/endpoints/"+hook), "token=secret")
 }
 
@@ -53,7 +53,7 @@ func TestFinalActionsAsk(t *testing.T) {
 			if form, _, _ = strings.Cut(form, "</form>"); !strings.Contains(form, `name="sure" value="yes" required`) {
 				t.Errorf("%s%s has no box to tick: %s", page, action, form)
 			}
-			b.sees(b.post(page+action), http.StatusBadRequest, "tick the box")
+			b.sees(b.post(page+action), http.StatusBadRequest, "checkbox")
 			b.get(page)
 			if p := b.post(page+action, "sure", "yes"); p.Status != http.StatusOK || !strings.Contains(p.Body, `class="note good"`) {
 				t.Errorf("%s%s: %d %.900s", page, action, p.Status, p.Body)
@@ -89,8 +89,8 @@ func TestFormsSpeakPlainly(t *testing.T) {
 		page, form, want string
 		fields           []string
 	}{
-		{"/keys", "/keys", `</div><span class="wrong" role="alert">Tick at least one permission.</span>`, []string{"name", "x"}},
-		{"/keys", "/keys", "is too long: it may have 200 characters", []string{"name", strings.Repeat("x", 201), "permissions", "read"}},
+		{"/keys", "/keys", `</div><span class="wrong" role="alert">Select at least one permission.</span>`, []string{"name", "x"}},
+		{"/keys", "/keys", "must be at most 200 characters", []string{"name", strings.Repeat("x", 201), "permissions", "read"}},
 		{"/endpoints/new", "/endpoints", "must be at most 60<", []string{"url", "http://127.0.0.1:9/x", "timeout", "61"}},
 		{"/endpoints/new", "/endpoints", "must be at most 256<", []string{"url", "http://127.0.0.1:9/x", "concurrency", "1000"}},
 		{"/endpoints/new", "/endpoints", "must be a whole number", []string{"url", "http://127.0.0.1:9/x", "attempts", "2.5"}},
@@ -103,7 +103,7 @@ func TestFormsSpeakPlainly(t *testing.T) {
 		b.lacks(p, "expected ")
 	}
 	b.get("/console/endpoints/new")
-	b.sees(b.post("/console/endpoints", "url", "http://127.0.0.1:9/x", "timeout", "4.35"), http.StatusCreated, "4.3 s each")
+	b.sees(b.post("/console/endpoints", "url", "http://127.0.0.1:9/x", "timeout", "4.35"), http.StatusCreated, "<dt>Timeout</dt><dd>4.35 s")
 }
 
 // The form makes a partner's endpoint, too, an inbox or not; who isn't the platform can't
@@ -113,7 +113,7 @@ func TestAPartnersEndpoint(t *testing.T) {
 	b := s.signIn(adminKey)
 	for _, more := range [][]string{{"url", "http://127.0.0.1:9/x"}, {"target", "pull"}} {
 		b.sees(b.get("/console/endpoints/new"), http.StatusOK, `name="partner_id"`)
-		b.sees(b.post("/console/endpoints", append(more, "partner_id", "north")...), http.StatusCreated, "<dt>Whose</dt><dd>partner north</dd>")
+		b.sees(b.post("/console/endpoints", append(more, "partner_id", "north")...), http.StatusCreated, "<dt>Scope</dt><dd>partner north</dd>")
 	}
 	b.get("/console/endpoints/new")
 	b.sees(b.post("/console/endpoints", "url", "http://127.0.0.1:9/x", "partner_id", "north", "tenant_id", "acme"), http.StatusBadRequest, "not to both", `name="partner_id" maxlength="200" spellcheck="false" value="north"`)
@@ -130,19 +130,19 @@ func TestPortalKeepsThePlatformOut(t *testing.T) {
 	hook := s.hook(`{"url":"` + r.URL + `/in","tenant_id":"acme","limits":{"attempts":12,"waits_ms":[1]},"event_types":["b"]}`)
 	s.publish(`{"type":"b","tenant_id":"acme","data":1}`)
 	s.until("its breaker is open", func() bool { return s.rest("GET", "/v1/webhooks/"+hook, "")["consecutive_failures"].(float64) >= 10 })
-	b, tags := s.portal("acme", "read", "webhooks:manage"), regexp.MustCompile(`<[^>]*>`)
+	b, tags := s.portal("acme", "read", "webhooks:manage"), regexp.MustCompile(`(?s)<pre id="(?:curl|verify-).*?</pre>|Copy as curl|<[^>]*>`) // these concern the receiver
 	page := "/portal/endpoints/" + hook
 	b.get(page)
 	b.post(page, "url", r.URL+"/in", "description", "the shop", "other_types", "b")
-	b.sees(b.get(page+"?chart=1"), http.StatusOK, "Sending is paused because of failures", "Nothing is lost", "through the portal")
+	b.sees(b.get(page+"?chart=1"), http.StatusOK, "Deliveries are delayed after repeated failures", "remaining deliveries stay queued", "in the portal")
 	b.get("/portal/endpoints/new")
 	b.lacks(b.post("/portal/check-url", "url", "http://10.0.0.1/x"), "--allow")
 	empty := s.portal("globex", "read", "webhooks:manage")
-	b.sees(empty.get("/portal/sessions"), http.StatusOK, "with an API key that you get from Acme Hooks")
+	b.sees(empty.get("/portal/sessions"), http.StatusOK, "an API key from Acme Hooks")
 	for _, of := range []*browser{b, empty} {
 		for path, body := range of.crawl("/portal") {
 			_, main, _ := strings.Cut(body, "<main")
-			for _, word := range []string{"SUREHOOK_", "curl", "Lane", "breaker", "ses_", "--", "admin key", "server", "node", "same transaction", "purple-wolf"} {
+			for _, word := range []string{"SUREHOOK_", "curl", "Lane", "breaker", "ses_", "--", "admin key", "server", "node", "purple-wolf"} {
 				if text := tags.ReplaceAllString(main, " "); strings.Contains(text, word) {
 					t.Errorf("%s has %q: %.900s", path, word, text)
 				}

@@ -32,7 +32,7 @@ func TestPortalLink(t *testing.T) {
 		take := func(b *browser, u *url.URL) answer {
 			return b.do("POST", "/portal/open", url.Values{"token": {u.Query().Get("token")}})
 		}
-		if p := take(b, u); p.Status != 200 || p.URL.Path != "/portal/" || !strings.Contains(p.Body, "Signed in for <b>acme</b>") {
+		if p := take(b, u); p.Status != 200 || p.URL.Path != "/portal/" || !strings.Contains(p.Body, "Signed in as <b>acme</b>") {
 			t.Fatalf("%d %s %.500s", p.Status, p.URL, p.Body)
 		}
 		if p := take(s.browser(), u); p.Status != http.StatusUnauthorized {
@@ -58,7 +58,7 @@ func TestPortalLink(t *testing.T) {
 			t.Errorf("a link's token opens %s: %d", p.URL, p.Status)
 		}
 		s.leap(time.Hour)
-		if p := b.get("/portal/"); p.Status != http.StatusUnauthorized || !strings.Contains(p.Body, "A new link is needed") {
+		if p := b.get("/portal/"); p.Status != http.StatusUnauthorized || !strings.Contains(p.Body, "Your session has expired") {
 			t.Errorf("idle for an hour: %d", p.Status)
 		}
 	})
@@ -205,7 +205,7 @@ func TestPortalThatReads(t *testing.T) {
 	s.tenantWorld("acme")
 	b := s.portal("acme", "read")
 	for path, body := range b.crawl("/portal") {
-		for _, word := range []string{"Create an endpoint", "Send a test", "Rotate", "Discard", ">Replay</button>", "Deliver again"} {
+		for _, word := range []string{"Create endpoint", "Send test event", "Rotate", "Discard", ">Replay</button>", "Retry now"} {
 			if strings.Contains(body, word) && !strings.HasSuffix(path, "/new") {
 				t.Errorf("%s offers %s", path, word)
 			}

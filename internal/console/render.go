@@ -16,14 +16,14 @@ import (
 	"github.com/surehook/surehook"
 )
 
-//go:embed templates static
+//go:embed templates static snippets
 var files embed.FS
 
 // pages are the templates, each with the layout around it.
 type pages map[string]*template.Template
 
-func parseTemplates(words glossary) (pages, error) {
-	layout, err := template.New("").Funcs(funcs).Funcs(words.funcs()).ParseFS(files, "templates/layout.html", "templates/parts.html")
+func parseTemplates(words glossary, portal bool) (pages, error) {
+	layout, err := template.New("").Funcs(funcs).Funcs(words.funcs(portal)).ParseFS(files, "templates/layout.html", "templates/parts.html")
 	if err != nil {
 		return nil, err
 	}
@@ -81,6 +81,8 @@ type view struct {
 	Live    bool // a session is there
 	Done    string
 	Data    any
+
+	used map[string]bool // the portal's optional sections that have content
 }
 
 // Section tells the menu where a page belongs.
@@ -131,6 +133,9 @@ func (v *visit) show(name string, data any) error { return v.showAs(http.StatusO
 func (v *visit) showAs(status int, name string, data any) error {
 	x := v.view(v.r, data)
 	x.Form, x.Key, x.Live = formToken(v.token), v.key, true
+	if v.portal() && status < http.StatusInternalServerError {
+		x.used = v.usedSections()
+	}
 	return v.write(v.w, status, name, "layout", x)
 }
 
@@ -144,7 +149,7 @@ func (v *visit) part(page, name string, data any) error {
 // render answers who has no session.
 func (s *site) render(w http.ResponseWriter, r *http.Request, status int, name string, data any) {
 	if err := s.write(w, status, name, "layout", s.view(r, data)); err != nil {
-		s.log.Error("a page failed", "page", name, "error", err)
+		s.log.Error("failed to render page", "page", name, "error", err)
 	}
 }
 
@@ -153,7 +158,7 @@ func (s *site) render(w http.ResponseWriter, r *http.Request, status int, name s
 func (s *site) write(w http.ResponseWriter, status int, page, name string, x view) error {
 	t, ok := s.pages[page]
 	if !ok {
-		return fmt.Errorf("there is no page %s", page)
+		return fmt.Errorf("unknown page template %s", page)
 	}
 	var b bytes.Buffer
 	if err := t.ExecuteTemplate(&b, name, x); err != nil {
@@ -185,14 +190,14 @@ func (v *visit) fail(err error) {
 	case p.Status >= http.StatusInternalServerError:
 		p.Kept = v.keep(v.r)
 	case p.Status == http.StatusNotFound && v.r.Method == http.MethodPost && !errors.Is(err, errNothing):
-		p.Detail = "Nothing was done: what the form is about was deleted since its page was opened, or never was here."
+		p.Detail = "No changes were made. This item does not exist, or was deleted after you opened the page."
 	case errors.Is(err, errForm) && !v.portal(): // there the session before may have been another tenant's
 		if p.Kept = v.keep(v.r); p.Kept != nil {
-			p.Detail = "Nothing was done: the form was opened under another session. Look who you are signed in as now, then send it again."
+			p.Detail = "No changes were made because the form was opened in a different session. Check who you are signed in as, then resubmit."
 		}
 	}
 	if e := v.showAs(p.Status, "error.html", p); e != nil {
-		v.log.Error("a page failed", "page", "error.html", "error", e)
+		v.log.Error("failed to render page", "page", "error.html", "error", e)
 	}
 }
 
@@ -227,12 +232,12 @@ func (s *site) describe(err error) errorPage {
 			return errorPage{Status: status, Title: http.StatusText(status), Detail: e.Message}
 		}
 	}
-	s.log.Error("a page failed", "error", err)
-	more := " The server's log has more."
+	s.log.Error("failed to render page", "error", err)
+	more := " See the server log for details."
 	if s.portal() {
-		more = " Try again in a while."
+		more = " Try again later."
 	}
-	return errorPage{Status: status, Title: http.StatusText(status), Detail: "Something went wrong here." + more}
+	return errorPage{Status: status, Title: http.StatusText(status), Detail: "Something went wrong." + more}
 }
 
 // static serves our own files.

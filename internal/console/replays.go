@@ -24,6 +24,12 @@ type replay struct {
 	Endpoint *endpoint `json:"-"` // nil: it isn't there any more
 }
 
+// Selection names the replay's status filter.
+func (r replay) Selection() string {
+	return map[word]string{"": "All events", "missed": "Events not yet delivered", "dead": "Failed deliveries",
+		"failed": "Deliveries whose last attempt failed", "succeeded": "Succeeded deliveries"}[r.Status]
+}
+
 // Running tells that there is progress to wait for.
 func (r replay) Running() bool { return r.State == "running" }
 

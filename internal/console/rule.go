@@ -36,7 +36,7 @@ func ParseRule(text string) (Rule, error) {
 	claim, rest, ok := strings.Cut(text, "=")
 	i := strings.LastIndex(rest, "=")
 	if !ok || claim == "" || i < 1 || strings.Contains(rest[1:i], "*") {
-		return Rule{}, fmt.Errorf("%q must be claim=value=role, such as groups=ops=admin or email=*@example.com=read; a * stands at the value's beginning alone", text)
+		return Rule{}, fmt.Errorf("%q must be claim=value=role, such as groups=ops=admin or email=*@example.com=read; * is allowed only at the start of the value", text)
 	}
 	r := Rule{Claim: claim, Value: rest[:i], text: text}
 	rights, of, bound := strings.Cut(rest[i+1:], "@")
@@ -45,7 +45,7 @@ func ParseRule(text string) (Rule, error) {
 		kind = strings.ToLower(kind)
 		switch {
 		case id == "" || kind != "tenant" && kind != "partner":
-			return Rule{}, fmt.Errorf("%q: after @ stands tenant:id or partner:id", text)
+			return Rule{}, fmt.Errorf("%q: @ must be followed by tenant:id or partner:id", text)
 		case kind == "tenant":
 			r.Key.Tenant = id
 		default:
@@ -57,7 +57,7 @@ func ParseRule(text string) (Rule, error) {
 		name = parse.Trim(name)
 		switch given, role := roles[strings.ToLower(name)]; {
 		case role && strings.EqualFold(name, "admin") && bound:
-			return Rule{}, fmt.Errorf("%q: a tenant or a partner has no admin; manage is the most", text)
+			return Rule{}, fmt.Errorf("%q: the admin role cannot be limited to a tenant or partner; use manage", text)
 		case role:
 			for _, p := range given {
 				perms[p] = true
@@ -65,7 +65,7 @@ func ParseRule(text string) (Rule, error) {
 		case strings.Contains(name, ":") && !strings.ContainsFunc(name, func(c rune) bool { return c <= ' ' || c > '~' }):
 			perms[name] = true
 		default:
-			return Rule{}, fmt.Errorf("%q: %q is no role: read, manage, admin, or a permission such as mail:read, joined by +", text, name)
+			return Rule{}, fmt.Errorf("%q: unknown role %q; use read, manage, admin, or a permission such as mail:read, joined by +", text, name)
 		}
 	}
 	r.Key.Permissions = slices.Sorted(maps.Keys(perms))
@@ -88,7 +88,7 @@ func (o *OIDC) warnAboutRules(log *slog.Logger) {
 	}
 }
 
-var errUnverified = errors.New("the provider hasn't verified this e-mail address")
+var errUnverified = errors.New("the identity provider has not verified this email address")
 
 // match tells whether claims have what the rule asks for.
 func (r *Rule) match(claims map[string]any) (bool, error) {

@@ -175,7 +175,7 @@ func (v *visit) patchSentinel(field, value, note string) error {
 
 func (v *visit) deleteSentinel() error {
 	if !v.sure() {
-		return v.showSentinel(http.StatusBadRequest, sentinelPage{Problems: map[string]string{"sure": "tick the box first: what waits for it becomes dead letters"}})
+		return v.showSentinel(http.StatusBadRequest, sentinelPage{Problems: map[string]string{"sure": "Select the checkbox to confirm."}})
 	}
 	return v.forget("/sentinels/", "/sentinels", "unwatching")
 }

@@ -54,24 +54,24 @@ func TestSentinels(t *testing.T) {
 		id := s.watchAll("", "order:")
 		s.publish(`{"type":"order.paid","subjects":["order:1"],"data":{}}`)
 		b := s.signIn(adminKey)
-		s.until("it is delivered", func() bool { return strings.Contains(b.get("/console/sentinels").Body, "delivered") })
+		s.until("it is delivered", func() bool { return strings.Contains(b.get("/console/sentinels").Body, "</span>succeeded") })
 		b.sees(b.get("/console/sentinels?status=active"), 200, "all of order:", `href="/console/sessions/agent"`, "steer", "127.0.0.1")
-		b.sees(b.get("/console/sentinels?status=expired"), 200, "No sentinel is like that")
+		b.sees(b.get("/console/sentinels?status=expired"), 200, "No matching sentinels")
 		path := "/console/sentinels/" + id
 		if p := b.get("/console/endpoints/" + id); p.URL.Path != path {
 			t.Errorf("%s", p.URL)
 		}
-		b.sees(b.get(path), 200, "order:*", "every type", "when it is removed", "Delivered", "1 event")
+		b.sees(b.get(path), 200, "order:*", "All events", "When removed", "Succeeded", "1 event")
 		if strings.Contains(b.last, "its-own") {
 			t.Error("the page holds what may be the receiver's secret")
 		}
-		b.sees(b.post(path+"/pause"), 200, "Paused: nothing matches", "isn’t made up for")
-		b.sees(b.post(path+"/resume"), 200, "it watches again")
+		b.sees(b.post(path+"/pause"), 200, "Sentinel paused.", "will not be sent later")
+		b.sees(b.post(path+"/resume"), 200, "Sentinel resumed")
 		p := b.post(path+"/secret", "secret", "whsec_d3Jvbmc=")
 		if b.sees(p, p.Status, `role="alert"`); p.Status < 400 || p.Status >= 500 || strings.Contains(p.Body, "d3Jvbmc") {
 			t.Errorf("a wrong secret: %d", p.Status)
 		}
-		b.sees(b.post(path+"/secret", "secret", strings.Replace(watchSecret, "MDEy", "MDEx", 1)), 200, "passed the challenge")
+		b.sees(b.post(path+"/secret", "secret", strings.Replace(watchSecret, "MDEy", "MDEx", 1)), 200, "Signing secret changed")
 		reader := s.signIn(s.key("", "read"))
 		p = reader.get(path)
 		for _, word := range []string{"Pause", "Remove", "secret", "its-own"} {
@@ -81,8 +81,8 @@ func TestSentinels(t *testing.T) {
 		}
 		b.sees(reader.post(path+"/delete", "sure", "yes"), http.StatusForbidden)
 		b.get(path)
-		b.sees(b.post(path+"/delete"), 400, "tick the box first")
-		b.sees(b.post(path+"/delete", "sure", "yes"), 200, "Removed: its secret is gone")
+		b.sees(b.post(path+"/delete"), 400, "Select the checkbox")
+		b.sees(b.post(path+"/delete", "sure", "yes"), 200, "Sentinel removed")
 		b.sees(b.get(path), 404)
 	})
 }
@@ -99,18 +99,18 @@ func TestSessionsAndInboxes(t *testing.T) {
 		b.sees(p, 201, "0 events", `/events?wait=60&#34;`, "$SUREHOOK_KEY")
 		s.publish(`{"type":"order.paid","tenant_id":"acme","subjects":["order:1"],"data":{}}`)
 		s.until("both wait", func() bool {
-			return strings.Count(b.get("/console/endpoints").Body, "1 event waits") == 1 && strings.Contains(b.get("/console/sessions").Body, `<td class="num" data-name="waiting">2</td>`)
+			return strings.Count(b.get("/console/endpoints").Body, "1 pending event") == 1 && strings.Contains(b.get("/console/sessions").Body, `<td class="num" data-name="pending">2</td>`)
 		})
 		b.sees(b.get("/console/sessions?tenant_id=acme"), 200, "alive", "agent", "acme")
-		b.sees(b.get("/console/sessions?tenant_id=other"), 200, "No session is like that")
+		b.sees(b.get("/console/sessions?tenant_id=other"), 200, "No matching sessions")
 		path := "/console/sessions/agent"
 		b.sees(b.get(path+"?tenant_id=acme"), 200, "2 events", "steer", "fyi", "all of order:", "order.paid", "/v1/sessions/agent/events?tenant_id=acme&amp;wait=60")
 		b.sees(b.get(path), 404)
 		b.get(path + "?tenant_id=acme")
-		b.sees(b.post(path+"/close?tenant_id=acme"), 400, "tick the box first")
-		b.sees(b.post(path+"/close?tenant_id=acme", "sure", "yes"), 200, "Closed: nothing waits", "It was closed")
+		b.sees(b.post(path+"/close?tenant_id=acme"), 400, "Select the checkbox")
+		b.sees(b.post(path+"/close?tenant_id=acme", "sure", "yes"), 200, "Session closed.", "The session ended at")
 		b.sees(b.get("/console/sentinels?status=orphaned"), 200, "all of order:")
-		if p := s.portal("acme", "read", "webhooks:manage").get("/portal/sessions/agent"); p.Status != 200 || strings.Contains(p.Body, "Close the session") {
+		if p := s.portal("acme", "read", "webhooks:manage").get("/portal/sessions/agent"); p.Status != 200 || strings.Contains(p.Body, "Close session") {
 			t.Errorf("%d %s", p.Status, p.Body)
 		}
 	})
@@ -128,18 +128,17 @@ func TestBrowserInboxesSentinelsSessions(t *testing.T) {
 		b.wait(`!document.querySelector("#url").checkVisibility() && document.querySelector("#session_id").checkVisibility()`)
 		b.do(chromedp.SendKeys("#session_id", "agent"), chromedp.SendKeys("#urgency", "steer"), chromedp.SendKeys("#description", "to my laptop"))
 		b.press("Create")
-		b.see("an inbox: events wait there until they are pulled, by session agent")
-		b.see("inbox of session agent")
+		b.see("Inbox of session agent")
 		s.publish(`{"type":"order.paid","subjects":["order:1"],"data":{}}`)
 		s.until("three wait", func() bool { return s.rest("GET", "/v1/sessions/agent", "")["inbox"].(map[string]any)["events"] == 3.0 })
 		b.press("agent")
 		b.see("3 events")
 		b.picture("session-waiting")
 		b.press("all of order:")
-		b.see("when it is removed")
+		b.see("When removed")
 		b.open("/console/sentinels/" + id)
 		b.do(chromedp.SendKeys("#secret", "whsec_short"))
-		b.press("Change the secret")
+		b.press("Change secret")
 		b.wait(`document.querySelector("[role=alert]") && document.querySelector("#secret").value === ""`)
 		b.picture("sentinel-secret-refused")
 		b.quiet()

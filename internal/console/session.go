@@ -20,7 +20,7 @@ const (
 	noteUseEvery = time.Minute
 )
 
-var errSession = surehook.Errorf(surehook.Unauthorized, "the session is over: sign in again")
+var errSession = surehook.Errorf(surehook.Unauthorized, "Your session has expired. Sign in again.")
 
 func newToken() string {
 	var b [32]byte
@@ -107,7 +107,7 @@ func (s *site) visit(w http.ResponseWriter, r *http.Request) (*visit, error) {
 	}
 	if now := s.now(); now.Sub(n.UsedAt) >= noteUseEvery && r.Header.Get("X-Surehook-Live") == "" && r.Pattern != "GET "+s.base+"/live" {
 		if err := s.opt.Sessions.UseSession(r.Context(), n.Hash, now); err != nil {
-			s.log.Warn("that a session was used couldn't be noted", "session_id", n.ID, "error", err)
+			s.log.Warn("failed to record session activity", "session_id", n.ID, "error", err)
 		}
 	}
 	return v, nil
@@ -119,7 +119,7 @@ func formToken(token string) string {
 	return base64.RawURLEncoding.EncodeToString(sum[:18])
 }
 
-var errForm = surehook.Errorf(surehook.Forbidden, "the form was sent from elsewhere, or under another session: go back, reload the page, and send it again")
+var errForm = surehook.Errorf(surehook.Forbidden, "This form came from another site or session. Go back, reload the page and try again.")
 
 // checkForm refuses what doesn't come from a page of this session.
 func (v *visit) checkForm() error {
@@ -130,7 +130,7 @@ func (v *visit) checkForm() error {
 		return errForm
 	}
 	if err := v.r.ParseForm(); err != nil {
-		return surehook.Errorf(surehook.TooLarge, "the form can't be read, or is over %d KiB", maxForm>>10)
+		return surehook.Errorf(surehook.TooLarge, "The form is malformed or larger than %d KiB.", maxForm>>10)
 	}
 	if subtle.ConstantTimeCompare([]byte(v.r.PostForm.Get("form")), []byte(formToken(v.token))) != 1 {
 		return errForm

@@ -122,7 +122,7 @@ func TestSignInIsLimited(t *testing.T) {
 	try := func(key string) answer {
 		return b.do("POST", "/console/login", url.Values{"key": {key}, "next": {"/console/keys"}})
 	}
-	if p := try("events only"); p.Status != http.StatusUnauthorized || !strings.Contains(p.Body, "unknown or revoked") || !strings.Contains(p.Body, `value="/console/keys"`) {
+	if p := try("events only"); p.Status != http.StatusUnauthorized || !strings.Contains(p.Body, "invalid or revoked") || !strings.Contains(p.Body, `value="/console/keys"`) {
 		t.Errorf("%d %s", p.Status, p.Body)
 	}
 	if p := try(s.key("", "events:write")); p.Status != http.StatusForbidden {
@@ -205,11 +205,11 @@ func TestRightsOfAKey(t *testing.T) {
 		mine := s.hook(`{"url":"http://127.0.0.1:9/mine","tenant_id":"acme"}`)
 		b := s.signIn(s.key("acme", "read"))
 		for path, absent := range map[string][]string{
-			"/console/":                   {"Tenants", "API keys", "Create an endpoint"},
-			"/console/endpoints":          {"Create an endpoint", w.well, w.failing},
-			"/console/endpoints/" + mine:  {"Send a test", "Rotate", "Delete"},
+			"/console/":                   {"Tenants", "API keys", "Create endpoint"},
+			"/console/endpoints":          {"Create endpoint", w.well, w.failing},
+			"/console/endpoints/" + mine:  {"Send test event", "Rotate", "Delete"},
 			"/console/events":             {w.event},
-			"/console/event-types":        {"Describe a type"},
+			"/console/event-types":        {"Add event type"},
 			"/console/dead-letters":       {w.failing},
 			"/console/replays":            {w.replay},
 			"/console/events?tenant_id=b": {w.event},

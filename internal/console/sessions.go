@@ -121,7 +121,7 @@ func (v *visit) showSession(status int, problem string) error {
 func (v *visit) closeSession() error {
 	q := only(v.r.URL.Query(), "tenant_id", "partner_id")
 	if !v.sure() {
-		return v.showSession(http.StatusBadRequest, "tick the box first: what waits becomes dead letters")
+		return v.showSession(http.StatusBadRequest, "Select the checkbox to confirm.")
 	}
 	path := "/v1/sessions/" + seg(v.r.PathValue("id"))
 	if len(q) > 0 {

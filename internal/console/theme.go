@@ -20,13 +20,13 @@ func readLogo(path string) ([]byte, error) {
 	}
 	b, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("the portal's logo: %w", err)
+		return nil, fmt.Errorf("cannot read the portal logo: %w", err)
 	}
 	if len(b) > maxLogo {
-		return nil, fmt.Errorf("the portal's logo has %d bytes; %d are allowed", len(b), maxLogo)
+		return nil, fmt.Errorf("the portal logo is %d bytes; the limit is %d", len(b), maxLogo)
 	}
 	if logoType(b) == "" { // whoever has the address may read it
-		return nil, errors.New("the portal's logo is no PNG, JPEG, WebP or SVG")
+		return nil, errors.New("the portal logo must be a PNG, JPEG, WebP or SVG file")
 	}
 	return b, nil
 }

@@ -5,22 +5,22 @@ type waitReason string
 
 var waitDescriptions = map[waitReason]string{
 	"in_flight":       "the request is in flight",
-	"ready":           "the next attempt is on its way",
+	"ready":           "the next attempt is about to start",
 	"scheduled":       "the next attempt is scheduled",
-	"sequence":        "an earlier event of its sequence is still pending",
+	"sequence":        "an earlier event with the same owner is still pending",
 	"pull":            "the inbox has not been pulled",
 	"paused":          "the endpoint is paused",
 	"held":            "the endpoint is on hold",
 	"disabled":        "the endpoint is disabled",
-	"breaker":         "only probes are sent after repeated failures",
+	"breaker":         "requests are slowed after repeated failures",
 	"retry_after":     "the receiver asked for a pause",
 	"rate_limit":      "the endpoint’s rate limit is reached",
 	"concurrency":     "the endpoint’s concurrency limit is reached",
 	"server_capacity": "the endpoint is using its full share of the sending capacity",
 	"memory":          "the endpoint is using its full share of the sender’s memory",
 	"store":           "the sender is waiting for its database",
-	"other_node":      "another instance is responsible for sending",
-	"no_node":         "no instance is delivering",
+	"other_node":      "another node is responsible for sending",
+	"no_node":         "no node is delivering",
 }
 
 // Description returns the reason as a lower-case clause.

@@ -17,45 +17,52 @@ type glossary map[string]said
 
 // codes are all of them, in words for who runs the receiver, or this server.
 var codes = glossary{
-	"timeout":            {"The receiver didn't answer in time.", "Answer with 2xx as soon as the request is stored, and do the work afterwards."},
-	"dns":                {"The receiver's host name has no address.", "Check the URL for a slip, and the name's DNS records."},
-	"tls":                {"The TLS handshake failed, or the certificate was refused.", "Check that the certificate is valid, not expired, for this host name, and sent with its intermediates."},
-	"connect":            {"No connection to the receiver could be made, or it broke before an answer.", "Check that the receiver runs, listens on this port, and that no firewall is in between."},
-	"redirect":           {"The receiver answered with a redirect, which is never followed.", "Register the URL that the redirect leads to."},
-	"status_4xx":         {"The receiver refused the request.", "See what it said. Often it is the signature: check the secret, and that the raw body is verified."},
-	"status_410":         {"The receiver wants no more requests, ever.", "Enable the endpoint again once the receiver takes requests."},
-	"status_429":         {"The receiver asked for fewer requests.", "Set a rate for the endpoint, or raise the receiver's limit."},
-	"status_5xx":         {"The receiver failed while it handled the request.", "See what it said, and its log at that time."},
-	"ssrf_blocked":       {"The host leads to an address that must not be reached, such as a private one.", "Use a host name with public addresses alone."},
-	"invalid_url":        {"The URL isn't one that may be delivered to.", "Change the endpoint's URL."},
-	"secret_unavailable": {"The endpoint's secret can't be unsealed: the master key is another one.", "Rotate the endpoint's secret, or start the server with the master key that sealed it."},
-	"event_unavailable":  {"The event's data is gone: it was erased, or left retention.", "It can't be delivered any more. Publish a new event if it is still needed."},
-	"endpoint_disabled":  {"The endpoint was disabled while the delivery waited.", "Enable the endpoint, then replay its dead letters."},
-	"inbox_full":         {"Its inbox was full, and this was the oldest that waited.", "Pull more often. It can be replayed, which puts it at the end of the inbox."},
-	"session_ended":      {"The session ended before it was pulled.", "Begin the session anew, enable what feeds it, then replay."},
-	"sentinel_expired":   {"The sentinel's time was over before it was sent.", "Make the sentinel again with a later end if its events are still needed."},
-	"sentinel_removed":   {"The sentinel was removed before it was sent.", "Nothing needs to be done, unless it was removed by mistake: then make another one."},
-	"sentinel_full":      {"More waited for its sentinel than may wait, and this was the oldest.", "Repair the receiver, or raise --sentinel-queue."},
-	"payload_too_large":  {"The body was larger than the profile allows.", "Publish less data, or use the thin envelope."},
-	"crashed":            {"The server's process ended again and again during this delivery.", "See the server's log; replay the delivery alone."},
+	"timeout":            {"The request timed out.", "Respond with a 2xx status as soon as you have stored the event, and process it afterward."},
+	"dns":                {"The hostname could not be resolved.", "Check the URL for typos, and check the hostname’s DNS records."},
+	"tls":                {"The TLS handshake failed.", "Check that the certificate is trusted, has not expired, matches the hostname and includes its intermediate certificates."},
+	"connect":            {"The connection failed or closed before a response.", "Check that the receiver is running, listens on this port and is not blocked by a firewall."},
+	"redirect":           {"The receiver returned a redirect.", "Redirects are not followed. Change the endpoint’s URL to the redirect target."},
+	"status_4xx":         {"The receiver rejected the request.", "Check the response body. If signature verification failed, check the signing secret and verify the raw request body."},
+	"status_410":         {"The receiver asked to stop deliveries.", "Enable the endpoint when the receiver accepts requests again."},
+	"status_429":         {"The receiver is rate limiting requests.", "Set a rate limit on the endpoint, or raise the receiver’s limit."},
+	"status_5xx":         {"The receiver returned a server error.", "Check the response body and the receiver’s logs."},
+	"ssrf_blocked":       {"The hostname resolves to a private or blocked address.", "Use a hostname that resolves only to public IP addresses."},
+	"invalid_url":        {"The URL is not allowed.", "Change the endpoint's URL."},
+	"secret_unavailable": {"The signing secret cannot be decrypted with the current master key.", "Rotate the signing secret, or start the server with the master key that encrypted it."},
+	"event_unavailable":  {"The event’s data was erased or has expired.", "The event can no longer be delivered. Publish a new event if it is still needed."},
+	"endpoint_disabled":  {"The endpoint was disabled while the delivery was pending.", "Enable the endpoint, then replay its failed deliveries."},
+	"inbox_full":         {"The inbox was full, so its oldest event was dropped.", "Pull more often. Replay the event to add it to the end of the inbox."},
+	"session_ended":      {"The session ended before the event was pulled.", "Reopen the session, enable its sources, then replay the event."},
+	"sentinel_expired":   {"The sentinel expired before the event was sent.", "If you still need these events, create a sentinel that expires later."},
+	"sentinel_removed":   {"The sentinel was removed before the event was sent.", "If you still need these events, create a new sentinel."},
+	"sentinel_full":      {"The sentinel’s queue was full, so its oldest event was dropped.", "Fix the receiver, or raise --sentinel-queue."},
+	"payload_too_large":  {"The request body exceeds the profile’s size limit.", "Publish less data, or use the thin envelope."},
+	"crashed":            {"The server crashed repeatedly during this delivery.", "Check the server log, then replay this delivery by itself."},
 }
 
 // tenants have no server to look after: what only its operators can do isn't asked of them.
 var tenants = func() glossary {
 	g := maps.Clone(codes)
 	maps.Copy(g, glossary{
-		"secret_unavailable": {"The endpoint's secret can't be used right now.", "Rotate the endpoint's secret."},
-		"event_unavailable":  {"The event's data is gone: it was erased, or is too old.", "It can't be delivered any more."},
-		"sentinel_full":      {"More waited for its sentinel than may wait, and this was the oldest.", "Repair the receiver."},
-		"payload_too_large":  {"The event is larger than this endpoint takes.", "Choose the thin envelope for the endpoint."},
-		"crashed":            {"It failed again and again before it was sent.", "Deliver it again."},
+		"secret_unavailable": {"The signing secret is unavailable.", "Rotate the signing secret."},
+		"event_unavailable":  {"The event’s data was erased or has expired.", "The event can no longer be delivered."},
+		"sentinel_full":      {"The sentinel’s queue was full, so its oldest event was dropped.", "Fix the receiver."},
+		"payload_too_large":  {"The event exceeds this endpoint’s size limit.", "Choose the thin envelope for the endpoint."},
+		"crashed":            {"An internal error prevented this delivery.", "Replay the delivery."},
 	})
 	return g
 }()
 
 // funcs are what templates call them by.
-func (g glossary) funcs() template.FuncMap {
-	return template.FuncMap{"reason": g.reason, "advice": g.advice, "why": g.why}
+func (g glossary) funcs(portal bool) template.FuncMap {
+	status := func(value any) string {
+		name := fmt.Sprint(value)
+		if portal && name == "dead" {
+			return "failed"
+		}
+		return name
+	}
+	return template.FuncMap{"reason": g.reason, "advice": g.advice, "why": g.why, "status": status}
 }
 
 // reason says what an outcome's code means.
@@ -68,7 +75,11 @@ func (g glossary) reason(code any, status int) string {
 	if status == 0 || strings.Contains(s.what, strconv.Itoa(status)) {
 		return s.what
 	}
-	return fmt.Sprintf("%s (%s)", strings.TrimSuffix(s.what, "."), strings.TrimSpace(strconv.Itoa(status)+" "+http.StatusText(status)))
+	line := strings.TrimSpace(strconv.Itoa(status) + " " + http.StatusText(status))
+	if c == "status_4xx" || c == "status_5xx" { // the status says it all
+		return "HTTP " + line
+	}
+	return fmt.Sprintf("%s (%s)", strings.TrimSuffix(s.what, "."), line)
 }
 
 // advice says what to do about it.
@@ -76,21 +87,21 @@ func (g glossary) advice(code any) string { return g[fmt.Sprint(code)].then }
 
 // disabledBecause says why an endpoint is disabled, and what ends that.
 var disabledBecause = map[string]said{
-	"manual":      {"Somebody disabled it.", "Enable it when it should get events again. What was published meanwhile isn't queued; replay brings it."},
-	"failing":     {"It failed for too long, so it was disabled.", "Repair the receiver, send a test, then enable it and replay what it missed."},
-	"gone":        {"The receiver answered 410 Gone, so it was disabled.", "Enable it if the receiver takes requests again."},
-	"url_changed": {"Its URL was changed.", "Pending and new events are held. They are sent after a test passes or you enable the endpoint."},
+	"manual":      {"The endpoint was disabled manually.", "Enable it to receive events again, then replay the events it missed."},
+	"failing":     {"The endpoint was disabled after repeated failures.", "Fix the receiver and send a test event. Then enable the endpoint and replay the events it missed."},
+	"gone":        {"The endpoint was disabled because the receiver returned 410 Gone.", "Enable it when the receiver accepts requests again."},
+	"url_changed": {"The endpoint’s URL was changed.", "Pending and new events are held. They are sent after a test passes or you enable the endpoint."},
 
-	"session_not_alive": {"The session that pulled its events has ended.", "Have the session's reader begin it anew, then enable this."},
-	"expired":           {"Its sentinel's time is over.", "Remove the sentinel; make another one to watch on."},
+	"session_not_alive": {"The endpoint’s session has ended.", "Reopen the session, then enable the endpoint."},
+	"expired":           {"The endpoint’s sentinel has expired.", "Remove the sentinel and create a new one to keep watching."},
 }
 
 // watchStates say what a sentinel's status means, and what to do about it.
 var watchStates = map[string]said{
-	"paused":   {"It is paused.", "Nothing matches, and what happens meanwhile isn’t made up for. What was matched before is delivered."},
-	"error":    {"Its provider can’t watch.", "Mend what it says; it tries again by itself. Events that come another way match all the same."},
-	"orphaned": {"Its session has ended.", "Nothing matches any more. Remove it, and make another one for a session that lives."},
-	"expired":  {"It has ended, as it was meant to.", "Nothing matches any more. It stays here until it is removed."},
+	"paused":   {"Sentinel paused", "New events are ignored and will not be sent later. Events that already matched are still delivered."},
+	"error":    {"Provider error", "Fix the error above. The provider retries automatically, and events from other sources still match."},
+	"orphaned": {"Session ended", "This sentinel no longer matches events. Remove it and create a new one for an active session."},
+	"expired":  {"Sentinel expired", "This sentinel reached its end condition and no longer matches events. It stays listed until you remove it."},
 }
 
 // why puts the last error of a sentinel's deliveries in plain words.
@@ -102,23 +113,23 @@ func (g glossary) why(text any) string {
 
 // done are the notes that a page shows after a change, by what its URL says.
 var done = map[string]string{
-	"created":     "The endpoint was created.",
-	"saved":       "Saved.",
-	"paused":      "Paused: deliveries wait until you resume.",
-	"resumed":     "Resumed: what waited is being sent.",
-	"enabled":     "Enabled.",
-	"disabled":    "Disabled: nothing is queued for it any more.",
+	"created":     "Endpoint created.",
+	"saved":       "Changes saved.",
+	"paused":      "Endpoint paused.",
+	"resumed":     "Endpoint resumed. Pending deliveries are being sent.",
+	"enabled":     "Endpoint enabled.",
+	"disabled":    "Endpoint disabled.",
 	"deleted":     "Deleted.",
-	"revoked":     "The old secret doesn't sign any more.",
-	"key":         "The key was revoked.",
-	"unwatched":   "Paused: nothing matches until you resume.",
-	"watched":     "Resumed: it watches again.",
-	"secret":      "The callback passed the challenge, and the new secret signs. The old one signs beside it for 10 minutes.",
-	"unwatching":  "Removed: its secret is gone, and nothing is watched.",
-	"closed":      "Closed: nothing waits for it any more.",
-	"replayed":    "Queued: the next attempts are on their way.",
-	"started":     "The replay runs in the background; this page shows its progress.",
-	"cancelled":   "The replay was cancelled. What it had queued stays queued.",
+	"revoked":     "Previous secret revoked.",
+	"key":         "API key revoked.",
+	"unwatched":   "Sentinel paused.",
+	"watched":     "Sentinel resumed.",
+	"secret":      "Signing secret changed. The previous secret stays valid for 10 minutes.",
+	"unwatching":  "Sentinel removed.",
+	"closed":      "Session closed.",
+	"replayed":    "Delivery queued. Reload the page to see the result.",
+	"started":     "Replay started. It continues if you leave this page.",
+	"cancelled":   "Replay canceled. Deliveries that were already queued will still be sent.",
 	"discarded":   "Discarded.",
-	"in-progress": "An attempt is being made right now; nothing was changed.",
+	"in-progress": "An attempt is already in progress.",
 }

@@ -27,7 +27,7 @@ func TestEveryCodeHasWords(t *testing.T) {
 			}
 		}
 	}
-	for text, want := range map[string]string{"delivered_rejected: status_410: HTTP 410": "The receiver wants no more requests, ever (410 Gone)", "sentinel_expired": "The sentinel's time was over before it was sent.", "else": "else"} {
+	for text, want := range map[string]string{"delivered_rejected: status_410: HTTP 410": "The receiver asked to stop deliveries (410 Gone)", "sentinel_expired": "The sentinel expired before the event was sent.", "else": "else"} {
 		if got := codes.why(text); got != want {
 			t.Errorf("%s: %s", text, got)
 		}
@@ -36,7 +36,7 @@ func TestEveryCodeHasWords(t *testing.T) {
 
 // Who waited for an answer in vain isn't told of a first byte.
 func TestPhasesOfASilentReceiver(t *testing.T) {
-	for status, want := range map[int]string{0: "waited 2.0 s for an answer, and none came", 200: "first byte 2.0 s"} {
+	for status, want := range map[int]string{0: "no response after 2.0 s", 200: "first byte 2.0 s"} {
 		each := attempt{HTTPStatus: status, Phases: phases{Wait: 2000}}.Spent().Each()
 		if len(each) != 1 || each[0].Said() != want {
 			t.Errorf("%d: %+v", status, each)

@@ -27,7 +27,7 @@
   function fields() {
     for (const f of document.querySelectorAll(moments)) {
       const zone = f.labels[0].querySelector("[data-zone]");
-      if (zone) zone.textContent = "(your time)";
+      if (zone) zone.textContent = "(local time)";
       const at = new Date(f.value + "Z");
       if (isNaN(at) || f.value !== f.defaultValue) continue;
       f.value = new Date(at - at.getTimezoneOffset() * 60000).toISOString().slice(0, f.value.length);
@@ -65,6 +65,20 @@
     const name = e.target.dataset && e.target.dataset.all;
     if (!name) return;
     for (const box of e.target.form.querySelectorAll('input[type=checkbox][name="' + name + '"]')) box.checked = e.target.checked;
+  });
+
+  document.addEventListener("click", function (e) {
+    if (!e.target.matches("[data-add-row]")) return;
+    const row = e.target.previousElementSibling.cloneNode(true);
+    for (const input of row.querySelectorAll("input")) input.value = "";
+    e.target.before(row);
+    row.querySelector("input").focus();
+  });
+
+  // The defaults in the placeholders belong to the profile that the page was rendered with.
+  document.addEventListener("change", function (e) {
+    if (e.target.id !== "profile") return;
+    for (const input of e.target.form.querySelectorAll("#timeout, #attempts")) input.placeholder = "Default";
   });
 
   // A form that takes a while says so, and is sent once.
