@@ -254,16 +254,16 @@ func TestQ02_CursorsOfEveryListing(t *testing.T) {
 	}
 }
 
-func TestQ04_TheDocsPageIsInert(t *testing.T) {
+func TestQ04_TheDocsPageRunsOnlyItsOwnScripts(t *testing.T) {
 	s := open(t)
 	a := s.do("", "GET", "/docs", "")
 	page, policy := string(a.Raw), a.Header.Get("Content-Security-Policy")
-	for _, word := range []string{"<script", "http://", "https://fonts", "//cdn", " onclick", "javascript:", "src="} {
+	for _, word := range []string{"<script>", "http://", "https://fonts", "//cdn", " onclick", "javascript:", `src="http`, `src="//`} {
 		if strings.Contains(page, word) {
 			t.Errorf("the page holds %q", word)
 		}
 	}
-	if strings.Contains(policy, "unsafe") || !strings.Contains(policy, "default-src 'none'") || !strings.Contains(policy, "style-src 'sha256-") {
+	if strings.Contains(policy, "unsafe") || !strings.Contains(policy, "default-src 'none'") || !strings.Contains(policy, "script-src 'self';") {
 		t.Errorf("policy %q", policy)
 	}
 	for path := range s.doc.Paths {

@@ -34,3 +34,16 @@ var DecodeEvent = func(body []byte) (*surehook.Event, error) {
 	}
 	return &ev, d.err()
 }
+
+// The sources of the generated tables in docs.
+var RequestCodes, DeliveryCodes = requestCodes, deliveryCodes
+
+const (
+	LookupsPerTest    = lookupsPerTest
+	UploadTimeout     = uploadTimeout
+	BodyTimeout       = bodyTimeout
+	MaxBatch          = maxBatch
+	MaxBatchBody      = maxBatchBody
+	MaxBody           = maxBody
+	MaxAttributeBytes = maxAttributeBytes
+)

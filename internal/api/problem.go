@@ -16,7 +16,6 @@ import (
 	"github.com/danielgtaylor/huma/v2/validation"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/sentinel"
 )
 
 // Codes that only HTTP has.
@@ -26,36 +25,6 @@ const (
 	codeTimeout     surehook.ErrorCode = "request_timeout"
 	codeRateLimited surehook.ErrorCode = "rate_limited"
 )
-
-// statuses is the one map from an error's code to its HTTP status.
-var statuses = map[surehook.ErrorCode]int{
-	surehook.InvalidRequest: http.StatusBadRequest,
-	surehook.Unauthorized:   http.StatusUnauthorized,
-	surehook.Forbidden:      http.StatusForbidden,
-	surehook.NotFound:       http.StatusNotFound,
-	surehook.Conflict:       http.StatusConflict,
-	surehook.LimitReached:   http.StatusUnprocessableEntity,
-	surehook.TooLarge:       http.StatusRequestEntityTooLarge,
-	surehook.CursorExpired:  http.StatusGone,
-	surehook.NotAlive:       http.StatusConflict,
-	surehook.Unavailable:    http.StatusServiceUnavailable,
-	surehook.Stopping:       http.StatusServiceUnavailable,
-	surehook.Internal:       http.StatusInternalServerError,
-	codeMethod:              http.StatusMethodNotAllowed,
-	codeMedia:               http.StatusUnsupportedMediaType,
-	codeTimeout:             http.StatusRequestTimeout,
-	codeRateLimited:         http.StatusTooManyRequests,
-
-	sentinel.MissingSubject:       http.StatusBadRequest,
-	sentinel.AmbiguousSubject:     http.StatusBadRequest,
-	sentinel.InvalidPRURL:         http.StatusBadRequest,
-	sentinel.NoCallerIdentity:     http.StatusBadRequest,
-	sentinel.UnknownProvider:      http.StatusBadRequest,
-	sentinel.ProviderCreateFailed: http.StatusBadGateway,
-	sentinel.ProviderFailed:       http.StatusBadGateway,
-	sentinel.CreateFailed:         http.StatusUnprocessableEntity,
-	sentinel.NotImplemented:       http.StatusNotImplemented,
-}
 
 // retryAfter is what a 503 asks callers to wait, in seconds.
 const retryAfter = "1"
@@ -109,7 +78,7 @@ func (p *Problem) GetHeaders() http.Header {
 }
 
 func newProblem(code surehook.ErrorCode, detail string, fields []surehook.FieldError) *Problem {
-	status := cmp.Or(statuses[code], http.StatusInternalServerError)
+	status := statusOf(code)
 	return &Problem{Type: problemType("", code), Title: http.StatusText(status), Status: status, Detail: detail, Code: code, Errors: fields}
 }
 

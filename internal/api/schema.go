@@ -50,11 +50,11 @@ func explainSchema(doc any, err error) error {
 			return misfits(v)
 		}
 	case *jsonschema.LoadURLError:
-		return fault(reference(doc, e.URL), "refers to an external document, which is not supported; include it under $defs")
+		return fault(findReference(doc, e.URL), "refers to an external document, which is not supported; include it under $defs")
 	case *jsonschema.JSONPointerNotFoundError:
-		return fault(reference(doc, e.URL), "refers to a location that is not in this schema")
+		return fault(findReference(doc, e.URL), "refers to a location that is not in this schema")
 	case *jsonschema.AnchorNotFoundError:
-		return fault(reference(doc, e.Reference), "refers to an anchor that is not in this schema")
+		return fault(findReference(doc, e.Reference), "refers to an anchor that is not in this schema")
 	case *jsonschema.InvalidRegexError:
 		_, at, _ := strings.Cut(e.URL, "#")
 		return fault(tokens(at), badPattern(e.Err))
@@ -138,9 +138,9 @@ func badPattern(err error) string {
 	return "is not a valid RE2 regular expression"
 }
 
-// reference finds the place of a reference that couldn't be followed; url is
+// findReference finds the place of a reference that couldn't be followed; url is
 // what it resolved to.
-func reference(doc any, url string) []string {
+func findReference(doc any, url string) []string {
 	at, _ := search(doc, nil, func(key string, v any) bool {
 		s, ok := v.(string)
 		return ok && s != "" && strings.HasSuffix(url, s) && slices.Contains([]string{"$ref", "$dynamicRef", "$recursiveRef", "$schema"}, key)

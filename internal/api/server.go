@@ -16,6 +16,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/api/reference"
 	"github.com/surehook/surehook/internal/sentinel"
 )
 
@@ -154,6 +155,8 @@ func (m *routes) HandleFunc(pattern string, h func(http.ResponseWriter, *http.Re
 func (s *server) config() huma.Config {
 	c := huma.DefaultConfig("Surehook", s.version)
 	c.Info.Description = "Publish events, manage the endpoints that receive them, and inspect deliveries. Errors are RFC 9457 problem details with a stable `code`. Only malformed HTTP requests get a plain-text error."
+	c.Tags = tags
+	c.OnAddOperation = append(c.OnAddOperation, reference.RecordOrder(), describeOperation)
 	c.Formats = map[string]huma.Format{"application/json": format, "json": format}
 	c.DefaultFormat = "application/json"
 	c.DocsPath, c.SchemasPath, c.OpenAPIPath = "", "", "" // pages.go has ours

@@ -1,0 +1,74 @@
+package api_test
+
+import (
+	"fmt"
+	"sort"
+	"strings"
+	"testing"
+
+	"github.com/tidwall/gjson"
+	"golang.org/x/text/language"
+	"golang.org/x/text/message"
+
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/api"
+	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/eventtype"
+	"github.com/surehook/surehook/internal/core/jsondepth"
+	"github.com/surehook/surehook/internal/testkit"
+)
+
+// largestAccepted finds a limit that has no constant by searching for it.
+func (s *site) largestAccepted(method, path string, body func(n int) string) int {
+	return sort.Search(1<<14, func(n int) bool { return s.admin(method, path, body(n+1)).Status >= 400 })
+}
+
+func TestLimitsAreDocumented(t *testing.T) {
+	s, c, f := open(t), config.Default(), message.NewPrinter(language.English).Sprintf
+	hook, spec := "/v1/webhooks/"+s.hook(`{"url":"`+echoReceiver(t, 200, func() {})+`","enabled":false}`), s.do("", "GET", "/openapi.json", "").Raw
+	idLength := s.largestAccepted("POST", "/v1/events", func(n int) string { return `{"type":"a","data":1,"id":"` + strings.Repeat("x", n) + `"}` })
+	headerBytes := s.largestAccepted("PATCH", hook, func(n int) string { return `{"headers":{"A":"` + strings.Repeat("x", n) + `"}}` })
+	headers := s.largestAccepted("PATCH", hook, func(n int) string {
+		fields := make([]string, n)
+		for i := range fields {
+			fields[i] = fmt.Sprintf(`"X-%d":"v"`, i)
+		}
+		return `{"headers":{` + strings.Join(fields, ",") + `}}`
+	})
+	count := func(n int) string {
+		if n == 0 {
+			return "unlimited"
+		}
+		return f("%d", n)
+	}
+	fromSpec := func(path string) string { return f("%d", gjson.GetBytes(spec, path).Int()) }
+	lines := []string{"| Limit | Default | [Setting](configuration.md) | Response |", "|---|---|---|---|"}
+	for _, row := range [][]string{
+		{"Requests per second, per key", count(c.KeyRate), "`key-rate`", "429 `key_rate`"},
+		{"Requests per second, per tenant or partner", count(c.TenantRate), "`tenant-rate`", "429 `tenant_rate`"},
+		{"Test events per minute, per account", count(c.TestRate), "`test-rate`", "429 `tests`"},
+		{"Other outbound calls per minute, per account", count(api.LookupsPerTest * c.TestRate), f("%d × `test-rate`", api.LookupsPerTest), "429 `lookups`"},
+		{"Long polls and streams, per inbox", count(c.InboxReaders), "`inbox-readers`", "429 `inbox_readers`"},
+		{"Long polls and streams, per account", count(c.KeyReaders), "`key-readers`", "429 `key_readers`"},
+		{"Stalled uploads", "see [Uploads](#uploads)", "", "429 `uploads`"},
+		{"Time to send a body", f("%.0f s for events, otherwise %.0f s", api.UploadTimeout.Seconds(), api.BodyTimeout.Seconds()), "", "408"},
+		{"Event data", f("%d MiB", c.MaxEventBytes>>20), "`max-event-bytes`", "413"},
+		{"Body of a batch", f("%d MiB", api.MaxBatchBody>>20), "", "413"},
+		{"Body of other operations", f("%d KiB", api.MaxBody>>10), "", "413"},
+		{"Events in a batch", count(api.MaxBatch), "", "400"},
+		{"Items in a page", fromSpec(`paths./v1/events.get.parameters.#(name=="limit").schema.maximum`), "", "400"},
+		{"Nesting of event data", f("%d levels", jsondepth.Limit), "", "400"},
+		{"Event type", f("%d characters", eventtype.MaxLength), "", "400"},
+		{"Event ID", f("%d characters", idLength), "", "400"},
+		{"[CloudEvents](cloudevents.md) `id`, `type` and `subject`", f("%d bytes each", api.MaxAttributeBytes), "", "400"},
+		{"Event IDs in an erasure", count(engine.MaxEraseIDs), "", "400"},
+		{"Event IDs in a replay", count(engine.MaxReplayIDs), "", "400"},
+		{"Dead letters in a replay or discard", fromSpec(`components.schemas.IdsInBody.properties.ids.maxItems`), "", "400"},
+		{"Custom headers of an endpoint", f("%d, with values of up to %d KiB", headers, headerBytes>>10), "", "400"},
+		{"Endpoints of a tenant, a partner or the platform", count(c.MaxWebhooks), "`max-webhooks`", "422"},
+		{"Event schemas", "see [Schema validation](#schema-validation)", "", "400"},
+	} {
+		lines = append(lines, "| "+strings.Join(row, " | ")+" |")
+	}
+	testkit.DocSection(t, "../../docs/limits.md", "limits", strings.Join(lines, "\n"))
+}

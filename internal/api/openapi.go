@@ -1,0 +1,108 @@
+package api
+
+import (
+	"encoding/json"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+)
+
+// tags lists the groups of operations in reading order. Generated clients name their
+// modules after the tags, so a name never changes; x-displayName overrides it in /docs.
+var tags = []*huma.Tag{
+	{Name: "Events", Description: "Publish events and look up their deliveries."},
+	{Name: "Webhooks", Description: "Manage the endpoints that receive events.", Extensions: map[string]any{"x-displayName": "Endpoints"}},
+	{Name: "Deliveries", Description: "A delivery is one event sent to one endpoint, with all of its attempts."},
+	{Name: "Replays", Description: "Send past events again."},
+	{Name: "Dead letters", Description: "A dead letter is a delivery that failed permanently."},
+	{Name: "Event types", Description: "Describe and validate events with the optional catalog."},
+	{Name: "Tenants", Description: "A tenant is one of your customers."},
+	{Name: "Portal", Description: "Let tenants manage and debug their own endpoints."},
+	{Name: "Partners", Description: "A partner manages a group of tenants."},
+	{Name: "API keys", Description: "Control access to this API."},
+	{Name: "Pull", Description: "Fetch events from an inbox instead of receiving HTTP requests."},
+	{Name: "Sentinels", Description: "A sentinel is a temporary subscription to a subject."},
+	{Name: "Overview", Description: "Monitor deliveries, queues and nodes.", Extensions: map[string]any{"x-displayName": "Monitoring"}},
+	{Name: "Audit log", Description: "See who changed what."},
+	{Name: "Pages", Description: "Health checks, metrics and documentation.", Extensions: map[string]any{"x-displayName": "Server"}},
+}
+
+// requestExamples has a JSON body for every operation that takes one.
+var requestExamples = map[string]string{
+	"publishEvent":       `{"type":"order.paid","tenant_id":"acme","data":{"order_id":"1042","total":4999}}`,
+	"publishEvents":      `{"events":[{"id":"order-1042-paid","type":"order.paid","tenant_id":"acme","data":{"order_id":"1042"}}]}`,
+	"erase":              `{"tenant_id":"acme","identity_id":"user-17"}`,
+	"createWebhook":      `{"url":"https://hooks.example.com/orders","tenant_id":"acme","event_types":["order.*"]}`,
+	"updateWebhook":      `{"event_types":["order.*","invoice.paid"]}`,
+	"rotateSecret":       `{"overlap_hours":24}`,
+	"testWebhook":        `{"type":"order.paid","data":{"order_id":"1042"}}`,
+	"checkURL":           `{"url":"https://hooks.example.com/orders"}`,
+	"replay":             `{"since":"2026-01-31T12:00:00Z","status":"missed"}`,
+	"replayDeadLetters":  `{"ids":["ded_1042"]}`,
+	"discardDeadLetters": `{"ids":["ded_1042"]}`,
+	"putEventType":       `{"description":"An order was paid.","example":{"order_id":"1042"},"schema":{"type":"object","required":["order_id"]},"validate":true}`,
+	"putTenant":          `{"name":"Acme","events_days":14}`,
+	"updateTenant":       `{"name":"Acme Ltd"}`,
+	"putPartner":         `{"name":"Northwind","status":"active"}`,
+	"createKey":          `{"name":"Acme backend","tenant_id":"acme","permissions":["events:write","read"]}`,
+	"createPortalLink":   `{"tenant_id":"acme","permissions":["read","webhooks:manage"]}`,
+	"ackEvents":          `{"cursor":"NEXT_CURSOR"}`,
+	"ackSession":         `{"cursor":"NEXT_CURSOR"}`,
+	"openSession":        `{"anew":true}`,
+	"createSentinel":     `{"prUrl":"https://github.com/acme/shop/pull/42","sessionId":"agent-1"}`,
+	"updateSentinel":     `{"status":"paused"}`,
+}
+
+const (
+	exampleAttempt = `{"id":"dlv_01KG9YQ5G0V43BEGDXPA5717X2","event_id":"order-1042-paid","event_type":"order.paid",
+		"webhook_id":"whk_01KG9YP8KP3WVBA45FJFZW1JH7","attempt":1,"status":"succeeded","http_status":200,"error":null,"message":null,
+		"response":"ok","duration_ms":84,"phases":{"resolve_ms":2,"connect_ms":11,"tls_ms":24,"write_ms":1,"wait_ms":45,"read_ms":1},
+		"next_attempt_at":null,"created_at":"2026-01-31T12:00:00.000Z"}`
+	exampleDelivery = `{"event_id":"order-1042-paid","event_type":"order.paid","webhook_id":"whk_01KG9YP8KP3WVBA45FJFZW1JH7",
+		"status":"pending","attempts":1,"next_attempt_at":"2026-01-31T12:00:30.000Z","last_error":"status_5xx","last_http_status":503,
+		"last_attempt_at":"2026-01-31T12:00:00.000Z","waiting_reason":"scheduled"}`
+	exampleProblem = `{"type":"/docs#unauthorized","title":"Unauthorized","status":401,"code":"unauthorized",
+		"detail":"the API key is missing, unknown or revoked; send Authorization: Bearer KEY","request_id":"req_01KG9YQ5G08TEHZD8MNE6R5S39"}`
+)
+
+// responseExamples has successful responses. The viewer derives the others from their schemas.
+var responseExamples = map[string]string{
+	"publishEvent":  `{"id":"evt_01KG9YQ5G03AFF9CJ9CVQFSE2Q","duplicate":false,"deliveries":1}`,
+	"publishEvents": `{"results":[{"id":"order-1042-paid","deliveries":1}]}`,
+	"getEvent": `{"id":"order-1042-paid","type":"order.paid","tenant_id":"acme","identity_id":null,"owner":null,"sequence":null,
+		"occurred_at":"2026-01-31T12:00:00.000Z","created_at":"2026-01-31T12:00:00.000Z","data":{"order_id":"1042"}}`,
+	"getDelivery":         exampleDelivery,
+	"listDeliveries":      `{"items":[` + exampleDelivery + `]}`,
+	"listEventDeliveries": `{"items":[` + exampleDelivery + `]}`,
+	"listAttempts":        `{"items":[` + exampleAttempt + `]}`,
+	"listEventAttempts":   `{"items":[` + exampleAttempt + `]}`,
+	"replay":              `{"queued":12,"in_progress":1}`,
+}
+
+// describeOperation adds the required permission and the examples to an operation.
+func describeOperation(_ *huma.OpenAPI, o *huma.Operation) {
+	if permission, _ := o.Metadata["permission"].(string); permission != "" {
+		if other, _ := o.Metadata["or"].(string); other != "" {
+			permission += "` or `" + other
+		}
+		key := "an API key"
+		if partner, _ := o.Metadata["partner"].(bool); partner {
+			key = "a platform or partner key"
+		} else if platform, _ := o.Metadata["platform"].(bool); platform {
+			key = "a platform key"
+		}
+		o.Description = strings.TrimSpace(o.Description + "\n\nRequires " + key + " with the `" + permission + "` permission.")
+	}
+	setExample := func(media *huma.MediaType, example string) {
+		if media != nil && example != "" {
+			media.Example = json.RawMessage(example)
+		}
+	}
+	if o.RequestBody != nil {
+		setExample(o.RequestBody.Content["application/json"], requestExamples[o.OperationID])
+	}
+	for _, response := range o.Responses {
+		setExample(response.Content["application/json"], responseExamples[o.OperationID])
+		setExample(response.Content["application/problem+json"], exampleProblem)
+	}
+}
