@@ -252,6 +252,7 @@ type Attempt struct {
 	EventID     string // filled when read
 	EventType   string // filled when read
 	EndpointID  string // filled when read
+	EventTenant string // filled when read
 	Number      int    // 1 for a delivery's first
 	Status      AttemptStatus
 	Code        Code

@@ -173,6 +173,7 @@ type Attempt struct {
 	ID             string  `json:"id"`
 	EventID        string  `json:"event_id"`
 	EventType      string  `json:"event_type"`
+	TenantID       string  `json:"tenant_id,omitempty"` // of the event
 	WebhookID      string  `json:"webhook_id"`
 	Attempt        int     `json:"attempt"`
 	Status         string  `json:"status"`

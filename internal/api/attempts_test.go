@@ -60,7 +60,7 @@ func TestAttemptShowsTheRequestAsSentAfterTheEndpointChanged(t *testing.T) {
 				var detail client.AttemptDetail
 				s.admin("GET", paths[n]+"?webhook_id="+hook, "").into(&detail)
 				got := detail.HTTPRequest
-				if got == nil || got.URL != r.URL+"/in?[hidden]" || got.Body != string(want.Body) || len(got.Headers) != len(want.Header)-2 {
+				if got == nil || detail.TenantID != fmt.Sprint("t", i) || got.URL != r.URL+"/in?[hidden]" || got.Body != string(want.Body) || len(got.Headers) != len(want.Header)-2 {
 					t.Fatalf("%s: got %+v, sent %s %s", setting, got, want.Header, want.Body)
 				}
 				for _, h := range got.Headers {

@@ -20,6 +20,7 @@ type AttemptView struct {
 	ID             string  `json:"id" doc:"The object's ID."`
 	EventID        string  `json:"event_id" doc:"The event's ID."`
 	EventType      string  `json:"event_type" doc:"The event's type."`
+	TenantID       string  `json:"tenant_id,omitempty" doc:"The event's tenant, if it has one."`
 	WebhookID      string  `json:"webhook_id" doc:"The endpoint's ID."`
 	Attempt        int     `json:"attempt" doc:"The attempt's number within its delivery, starting at 1."`
 	Status         string  `json:"status" doc:"One of succeeded, failed (a retry follows) or dead (failed with no retry)."`
@@ -56,7 +57,7 @@ func (s *server) viewAttempt(ctx context.Context, c *call, stored *surehook.Atte
 	}
 	v := AttemptView{ID: a.ID, EventID: a.EventID, EventType: a.EventType, WebhookID: a.EndpointID, Attempt: a.Number, Status: string(a.Status),
 		HTTPStatus: a.HTTPStatus, Error: text(a.Code), Message: text(a.Error), DurationMS: millis(a.Duration), NextAttemptAt: stamp(a.NextDue),
-		CreatedAt: stamp(a.CreatedAt), Late: a.Late, Test: a.Test,
+		CreatedAt: stamp(a.CreatedAt), TenantID: a.EventTenant, Late: a.Late, Test: a.Test,
 		Phases: Phases{ResolveMS: millis(a.Phases.Resolve), ConnectMS: millis(a.Phases.Connect), TLSMS: millis(a.Phases.TLS),
 			WriteMS: millis(a.Phases.Write), WaitMS: millis(a.Phases.Wait), ReadMS: millis(a.Phases.Read)}}
 	if utf8.Valid(a.Response) {

@@ -160,7 +160,7 @@ func (d *Dispatcher) safeSend(ctx context.Context, r *route, p *parcel, number i
 func (d *Dispatcher) begun(r *route, p *parcel, number int) *surehook.Attempt {
 	now := d.now()
 	return &surehook.Attempt{ID: "dlv_" + d.opt.NewID(now), EventKey: p.event.Key, EndpointKey: r.Key, EventID: p.event.ID,
-		EventType: p.event.Type, EndpointID: r.ID, Number: number, CreatedAt: now}
+		EventType: p.event.Type, EventTenant: p.event.Tenant, EndpointID: r.ID, Number: number, CreatedAt: now}
 }
 
 // decide is the one place where an outcome becomes a decision.

@@ -194,7 +194,7 @@ func names(of string) string {
 // attemptColumns are an attempt a with the names of what it belongs to.
 const attemptColumns = `a.key, a.id, a.event_key, a.endpoint_key, a.number, a.status, a.code, a.http_status, a.error, a.response,
 	a.created_at, a.duration_us, a.resolve_us, a.connect_us, a.tls_us, a.write_us, a.wait_us, a.read_us, a.next_due, a.flags,
-	coalesce(e.id, ''), coalesce(e.type, ''), coalesce(w.id, ''), a.request_record, a.response_record`
+	coalesce(e.id, ''), coalesce(e.type, ''), coalesce(w.id, ''), a.request_record, a.response_record, coalesce(e.tenant, '')`
 
 func scanAttempt(r pgx.CollectableRow) (surehook.Attempt, error) {
 	var a surehook.Attempt
@@ -203,7 +203,7 @@ func scanAttempt(r pgx.CollectableRow) (surehook.Attempt, error) {
 	err := r.Scan(&a.Key, (*[16]byte)(&id), &a.EventKey, &a.EndpointKey, &a.Number, intoStatus{&a.Status}, &a.Code, &a.HTTPStatus, &a.Error, &a.Response,
 		intoTime{&a.CreatedAt}, intoDuration{&a.Duration}, intoDuration{&a.Phases.Resolve}, intoDuration{&a.Phases.Connect},
 		intoDuration{&a.Phases.TLS}, intoDuration{&a.Phases.Write}, intoDuration{&a.Phases.Wait}, intoDuration{&a.Phases.Read},
-		intoTime{&a.NextDue}, &flags, &a.EventID, &a.EventType, &a.EndpointID, &a.RequestRecord, &a.ResponseRecord)
+		intoTime{&a.NextDue}, &flags, &a.EventID, &a.EventType, &a.EndpointID, &a.RequestRecord, &a.ResponseRecord, &a.EventTenant)
 	a.ID, a.Late, a.Test = "dlv_"+id.String(), flags&row.Late != 0, flags&row.Test != 0
 	return a, err
 }

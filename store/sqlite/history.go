@@ -172,7 +172,7 @@ func (q *query) startFrom(table string, f surehook.EventFilter) string {
 // attemptColumns are an attempt with the names of what it belongs to.
 const attemptColumns = `a.key, a.id, a.event_key, a.endpoint_key, a.number, a.status, a.code, a.http_status, a.error, a.response,
 	a.created_at, a.duration_us, a.resolve_us, a.connect_us, a.tls_us, a.write_us, a.wait_us, a.read_us, a.next_due, a.flags,
-	ifnull(e.id, ''), ifnull(e.type, ''), ifnull(w.id, ''), a.request_record, a.response_record
+	ifnull(e.id, ''), ifnull(e.type, ''), ifnull(w.id, ''), a.request_record, a.response_record, ifnull(e.tenant, '')
 	FROM attempts a LEFT JOIN events e ON e.key = a.event_key LEFT JOIN endpoints w ON w.key = a.endpoint_key`
 
 func scanAttempt(st *sqlite3.Stmt) surehook.Attempt {
@@ -187,7 +187,7 @@ func scanAttempt(st *sqlite3.Stmt) surehook.Attempt {
 			Wait: micros(st, 16), Read: micros(st, 17)},
 		NextDue: at(st.ColumnInt64(18)), Late: flags&row.Late != 0, Test: flags&row.Test != 0,
 		EventID: st.ColumnText(20), EventType: st.ColumnText(21), EndpointID: st.ColumnText(22),
-		RequestRecord: st.ColumnBlob(23, nil), ResponseRecord: st.ColumnBlob(24, nil),
+		RequestRecord: st.ColumnBlob(23, nil), ResponseRecord: st.ColumnBlob(24, nil), EventTenant: st.ColumnText(25),
 	}
 }
 
