@@ -19,7 +19,7 @@ func BenchmarkRecordedResponse(b *testing.B) {
 			b.Run(store+"/"+response, func(b *testing.B) {
 				s := scenario{Endpoints: 1, Remote: remote{URL: respondingReceiver(b, response == "typical")}}
 				if store == "postgres" {
-					s.Database = pgserver.Copy(b, "empty", func(string) error { return nil })
+					s.Database = pgserver.Database(b)
 				}
 				r, err := newRig(b.Context(), s)
 				if err != nil {

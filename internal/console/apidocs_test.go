@@ -21,6 +21,7 @@ func TestBrowserAPIReference(t *testing.T) {
 	server := httptest.NewServer(http.StripPrefix("/hooks", api.New(api.Options{Engine: s.e, Prefix: "/hooks", Version: "test"})))
 	t.Cleanup(server.Close)
 	b := s.tab(t)
+	defer b.quiet() // a request to another host would violate the content security policy
 
 	b.do(chromedp.Navigate(server.URL + "/hooks/docs#create_failed"))
 	b.wait(`(r => r.height > 0 && r.top >= 0 && r.bottom <= innerHeight)(document.querySelector("#create_failed").getBoundingClientRect())`)
@@ -55,7 +56,6 @@ func TestBrowserAPIReference(t *testing.T) {
 	b.press("Execute")
 	b.wait(`document.querySelector(".live-responses-table")?.innerText.includes("evt_")`)
 	b.checkReferenceView("request")
-	b.quiet() // a request to another host would violate the content security policy
 }
 
 // checkReferenceView checks the current view in light, in dark and at 320 px.

@@ -1,6 +1,5 @@
 // Shows the part of the reference that the URL's fragment names: "#/operationId" in
 // Swagger UI, or else the section that contains the element with that ID.
-"use strict";
 
 const $ = (selector) => document.querySelector(selector);
 const all = (selector, root = document) => [...root.querySelectorAll(selector)];
