@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"errors"
 	"net/http"
 	"net/url"
@@ -89,7 +88,7 @@ func (v *visit) loadAttempt() (attemptPage, error) {
 	q := only(v.r.URL.Query(), "tenant_id")
 	q.Set("webhook_id", string(e.ID))
 	p, err := get[attemptPage](v, "/v1/events/"+seg(v.r.PathValue("event"))+"/attempts/"+seg(v.r.PathValue("attempt")), q)
-	p.Endpoint, p.TenantID = e, cmp.Or(p.TenantID, word(q.Get("tenant_id")), e.TenantID)
+	p.Endpoint = e
 	if p.Request != nil && p.Request.BodyUnavailable == "" {
 		p.Curl = curlCommand(p.Request, e.Scheme())
 	}

@@ -13,7 +13,7 @@ import (
 const bodyChunk = 192
 
 const (
-	requireSecret = `: "${WEBHOOK_SECRET:?set it to the signing secret of the endpoint}"
+	signPreamble = `: "${WEBHOOK_SECRET:?set it to the signing secret of the endpoint}"
 timestamp=$(date +%s)
 `
 	signStandard = `key=$(printf %s "${WEBHOOK_SECRET#whsec_}" | openssl base64 -d -A | od -An -vtx1 | tr -d ' \n')
@@ -41,10 +41,10 @@ func curlCommand(r *httpMessage, scheme string) string {
 	timestamp, signature := signing.HeaderTimestamp, signing.HeaderSignature
 	switch scheme {
 	case "v1":
-		b.WriteString(requireSecret + "id=" + shellWord(r.header(signing.HeaderID)) + "\n" + signStandard)
+		b.WriteString(signPreamble + "id=" + shellWord(r.header(signing.HeaderID)) + "\n" + signStandard)
 	case "purple-wolf":
 		timestamp, signature = signing.PurpleWolfTimestamp, signing.PurpleWolfSignature
-		b.WriteString(requireSecret + signPurpleWolf)
+		b.WriteString(signPreamble + signPurpleWolf)
 	default:
 		timestamp, signature = "", ""
 	}

@@ -73,7 +73,7 @@ func TestAttemptPagesTellTenantsWithTheSameEventIDApart(t *testing.T) {
 		s.publish(`{"id":"order-1","tenant_id":"` + tenant + `","type":"order.paid","data":"data of ` + tenant + `"}`)
 		s.until("it is delivered", func() bool { return s.latestAttempt(hook) != previous })
 		previous = s.latestAttempt(hook)
-		b.sees(b.get("/console/events/order-1?tenant_id="+tenant), 200, previous+"?tenant_id="+tenant)
+		b.sees(b.get("/console/endpoints/"+hook), 200, previous+"?tenant_id="+tenant)
 		b.sees(b.get("/console"+previous+"?tenant_id="+tenant), 200, "data of "+tenant)
 	}
 }

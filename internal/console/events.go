@@ -238,9 +238,6 @@ func (v *visit) event() error {
 	if err != nil {
 		return err
 	}
-	for i := range as.Items {
-		as.Items[i].TenantID = e.TenantID
-	}
 	p.Deliveries, p.More = ds.Items, ds.Next != ""
 	if len(ds.Items) == 0 {
 		if p.Attempts = as.Items; len(p.Attempts) == 0 {
