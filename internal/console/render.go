@@ -16,7 +16,7 @@ import (
 	"github.com/surehook/surehook"
 )
 
-//go:embed templates static snippets
+//go:embed templates static
 var files embed.FS
 
 // pages are the templates, each with the layout around it.

@@ -5,7 +5,7 @@ import (
 	"text/template"
 )
 
-var snippetTemplates = template.Must(template.ParseFS(files, "snippets/*.tmpl"))
+var snippetTemplates = template.Must(template.ParseFS(files, "templates/snippets/*.tmpl"))
 
 // snippet is a function that verifies an endpoint's signatures.
 type snippet struct{ ID, Language, Code string }
