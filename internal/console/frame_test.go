@@ -134,7 +134,7 @@ func TestBrowserPortalInAFrame(t *testing.T) {
 		f.do(chromedp.SendKeys("#url", r.URL+"/in"))
 		f.wait(`document.querySelector("#url-verdict .right")`)
 		f.press("Create")
-		f.see("will not be shown again")
+		f.see("Your signing secret")
 		f.press("Copy")
 		f.see("Copied")
 		f.press("Send test event")

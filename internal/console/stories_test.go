@@ -43,7 +43,7 @@ func TestBrowserAnEndpointsLife(t *testing.T) {
 		b.picture("form-refused")
 		b.clear("#other_types")
 		b.press("Create")
-		b.see("will not be shown again")
+		b.see("Your signing secret")
 		b.picture("secret-shown")
 		if secret := ask[string](b, `document.querySelector("#secret").textContent`); !strings.HasPrefix(secret, "whsec_") {
 			t.Errorf("%q", secret)
