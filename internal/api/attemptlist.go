@@ -16,7 +16,7 @@ type attemptsIn struct {
 	Status     string    `query:"status" enum:"succeeded,failed,dead" doc:"Only attempts with this status."`
 	Error      string    `query:"error" maxLength:"64" doc:"Only attempts with this delivery error code, such as timeout."`
 	HTTPStatus int       `query:"http_status" minimum:"100" maximum:"999" doc:"Only attempts with this response status."`
-	EventType  string    `query:"event_type" maxLength:"130" doc:"Only attempts for this event type. End it with .*, /* or :* to match a prefix."`
+	EventType  string    `query:"event_type" maxLength:"130" doc:"Only attempts for this event type. To match a prefix, put * after a dot, slash or colon."`
 	EventID    string    `query:"event_id" maxLength:"256" doc:"Only attempts for this event."`
 	TenantID   string    `query:"tenant_id" doc:"The tenant of event_id. Needed only if several tenants use the same event ID."`
 	Since      time.Time `query:"since" doc:"Only attempts that started at or after this time."`

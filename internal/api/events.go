@@ -120,7 +120,7 @@ func viewEvent(c *call, e *surehook.Event) EventView {
 type eventsIn struct {
 	Listing
 	TenantID  string    `query:"tenant_id" doc:"Only results for this tenant."`
-	Type      string    `query:"type" doc:"Only events of this type. End it with .*, /* or :* to match a prefix."`
+	Type      string    `query:"type" doc:"Only events of this type. To match a prefix, put * after a dot, slash or colon."`
 	Subject   string    `query:"subject" maxLength:"256" doc:"Only events with this subject. Add since and until to speed up the search."`
 	Since     time.Time `query:"since" doc:"Only events accepted at or after this time."`
 	Until     time.Time `query:"until" doc:"Only events accepted before this time."`

@@ -47,7 +47,7 @@ type WebhookInput struct {
 	SessionID   string            `json:"session_id,omitempty" maxLength:"200" doc:"For a pull endpoint, the open session whose inbox receives the events."`
 	Urgency     string            `json:"urgency,omitempty" maxLength:"100" doc:"For a pull endpoint, a hint that is returned with each event."`
 	Description string            `json:"description,omitempty" maxLength:"1000" doc:"A description for people to read."`
-	EventTypes  opt[[]string]     `json:"event_types,omitempty" required:"false" doc:"The event types to receive: exact names, prefixes such as order.*, or *. Omit it to receive all types. An empty list is rejected."`
+	EventTypes  opt[[]string]     `json:"event_types,omitempty" required:"false" doc:"The event types to receive: exact names, prefixes such as order.* or a single asterisk. Omit it to receive all types. An empty list is rejected."`
 	Subjects    []string          `json:"subjects,omitempty" nullable:"true" doc:"Receive only events with one of these subjects. A trailing * matches a prefix. An empty list is rejected."`
 	IdentityIDs []string          `json:"identity_ids,omitempty" nullable:"true" doc:"Receive only events with one of these identities. An empty list is rejected."`
 	TenantID    string            `json:"tenant_id,omitempty" doc:"The tenant whose events the endpoint receives."`

@@ -26,9 +26,6 @@ func TestBrowserAPIReference(t *testing.T) {
 	b.do(chromedp.Navigate(server.URL + "/hooks/docs#create_failed"))
 	b.wait(`(r => r.height > 0 && r.top >= 0 && r.bottom <= innerHeight)(document.querySelector("#create_failed").getBoundingClientRect())`)
 	b.checkReferenceView("errors")
-	b.click(`nav a[href="#introduction"]`)
-	b.see("Pagination")
-	b.checkReferenceView("introduction")
 
 	b.do(chromedp.SendKeys("#search", "list attempts filters\r"))
 	b.see("1 result")
@@ -54,8 +51,15 @@ func TestBrowserAPIReference(t *testing.T) {
 	b.click(".close-modal")
 	b.press("Try it out")
 	b.press("Execute")
-	b.wait(`document.querySelector(".live-responses-table")?.innerText.includes("evt_")`)
+	b.see("Server response")
+	if got := ask[string](b, `document.querySelector(".live-responses-table").innerText`); !strings.Contains(got, "evt_") {
+		t.Errorf("the request from the page returned %s", got)
+	}
 	b.checkReferenceView("request")
+
+	b.click(`nav a[href="#introduction"]`)
+	b.see("Pagination")
+	b.checkReferenceView("introduction")
 }
 
 // checkReferenceView checks the current view in light, in dark and at 320 px.

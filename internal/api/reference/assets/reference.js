@@ -42,10 +42,19 @@ function fixAccessibility() {
   for (const field of all("#viewer textarea")) field.ariaLabel = "Request body";
   for (const button of all("#viewer .copy-to-clipboard button")) button.ariaLabel = "Copy";
   for (const button of all("#viewer .close-modal")) button.ariaLabel = "Close";
+  for (const button of all("#viewer .modal-btn")) button.ariaLabel = null; // it contradicts the visible text
+}
+
+function loadSwaggerUI() {
+  window.noZensmooth = true; // or its scrolling library intercepts links and suppresses hashchange
+  return new Promise((onload, reject) => {
+    const onerror = () => reject(new Error("swagger-ui.js is unavailable"));
+    document.head.append(Object.assign(document.createElement("script"), { src: "docs/swagger-ui.js", onload, onerror }));
+  });
 }
 
 async function startViewer() {
-  const response = await fetch("openapi.json");
+  const [response] = await Promise.all([fetch("openapi.json"), loadSwaggerUI()]);
   if (!response.ok) throw new Error(`HTTP ${response.status}`);
   const spec = await response.json();
   spec.servers = [{ url: baseURL }];
@@ -112,6 +121,10 @@ function search() {
 $("#search").addEventListener("input", search);
 $("#search").addEventListener("keydown", (event) => {
   if (event.key === "Enter") $("#menu li:not([hidden]) a")?.click();
+});
+$("#viewer").addEventListener("click", (event) => {
+  // Swagger UI has no request body to send until the editor's tab has been shown.
+  if (event.target.matches(".try-out__btn")) $('.opblock-section-request-body [data-name="example"]')?.click();
 });
 $("#copy").hidden = !navigator.clipboard; // requires HTTPS or localhost
 $("#copy").addEventListener("click", async () => {
