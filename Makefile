@@ -10,7 +10,7 @@ export CGO_ENABLED = 0
 help: ## print this help
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-demo: ## watch real events being delivered, signed, retried and accounted for
+demo: ## watch events being signed, delivered and retried
 	$(GO) run ./cmd/surehook demo
 
 build: ## build bin/surehook
@@ -65,16 +65,16 @@ test-install: ## check the .deb, Helm chart, Compose files, Dockerfile and path 
 	$(INSTALL_TEST) -timeout 20m ./deploy/installtest
 	$(INSTALL_TEST) -run Nginx ./internal/console
 
-proof-short: ## the proofs, reduced
+proof-short: ## the end-to-end crash tests, with small workloads
 	$(GO) test -vet=off -timeout 10m -run 'TestProof' ./bench
 
-proof: ## the long proofs: crashes, model, backlog (about half an hour)
+proof: ## the end-to-end crash tests at full length (about half an hour)
 	SUREHOOK_PROOF=full $(GO) test -timeout 60m -v -run 'TestProof' ./bench
 
 bench: ## measure against a raw net/http loop, and print the table
 	$(GO) run ./bench --postgres
 
-fuzz: ## fuzz everything that parses, FUZZTIME (60s) each
+fuzz: ## fuzz every parser, FUZZTIME (60s) each
 	@for t in $$($(GO) list ./... ); do \
 	  for f in $$($(GO) test -list '^Fuzz' $$t | grep '^Fuzz'); do \
 	    echo "== $$t $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) $$t || exit 1; \
@@ -101,5 +101,5 @@ lint-new: lint-install ## lint the code added since LINT_BASE, tests included
 docs: ## regenerate the reference tables in docs/
 	SUREHOOK_UPDATE_DOCS=1 $(GO) test -count=1 -p 1 -run 'AreDocumented$$' ./internal/... ./deploy
 
-clean: ## remove what was built
+clean: ## remove build output
 	rm -rf bin dist artifacts
