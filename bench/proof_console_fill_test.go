@@ -107,7 +107,7 @@ func fillFile(t *testing.T, path string, who cast, n int) {
 		n, first, now, week.Milliseconds(), who.hooks[0], crowd)
 	attempts := func(endpoint, from string) string {
 		return series + `INSERT INTO attempts SELECT e.key, ` + endpoint + `, 1, e.key + 1, randomblob(16), CASE WHEN n % 100 < 2 THEN 2 ELSE 1 END, CASE WHEN n % 100 < 2 THEN 'status_5xx' ELSE '' END,
-			200, '', NULL, at, 1000 + n % 50000, 0, 200, 0, 100, 700, 0, 0, 0 FROM ` + from
+			200, '', NULL, at, 1000 + n % 50000, 0, 200, 0, 100, 700, 0, 0, 0, NULL, NULL FROM ` + from
 	}
 	waits := func(endpoint, inbox int64, where string) string {
 		return series + fmt.Sprintf(`INSERT INTO pending (event_key, endpoint_key, id, owner, attempt, first_attempt, due, lost, inbox, number, size)
