@@ -25,7 +25,7 @@ func BenchmarkRecordedResponse(b *testing.B) {
 				if err != nil {
 					b.Fatal(err)
 				}
-				defer r.close()
+				defer func() { _ = r.close() }()
 				got, err := r.flood(b.Context(), 1, 64, 1024, time.Second/2, 2*time.Second)
 				if err != nil {
 					b.Fatal(err)

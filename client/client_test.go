@@ -159,6 +159,10 @@ func TestEveryRouteHasAMethod(t *testing.T) {
 func reads(t *testing.T, c *client.Client, hook, ev string) {
 	t.Helper()
 	ctx := t.Context()
+	attempt := collect(t, c.EventAttempts(ctx, ev))[0]
+	if got := must[client.AttemptDetail](t)(c.Attempt(ctx, attempt.EventID, attempt.ID)); got.HTTPRequest == nil || got.HTTPResponse == nil {
+		t.Errorf("attempt without its request or response: %+v", got)
+	}
 	for name, n := range map[string]int{
 		"events": len(collect(t, c.Events(ctx, client.EventFilter{Type: "order.*", WebhookID: hook, Since: time.Now().Add(-time.Hour)}))), "event's deliveries": len(collect(t, c.EventDeliveries(ctx, ev))),
 		"event's attempts": len(collect(t, c.EventAttempts(ctx, ev))), "webhooks": len(collect(t, c.Webhooks(ctx, client.WebhookFilter{Platform: true, Enabled: "true", State: "failing", Search: hook}))),

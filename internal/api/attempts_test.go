@@ -193,7 +193,7 @@ func TestErasureByAnOlderNodeRemovesResponseHeaders(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer conn.Close(t.Context())
+	defer func() { _ = conn.Close(t.Context()) }()
 	var headers []byte
 	err = conn.QueryRow(t.Context(), `UPDATE surehook.attempts SET response = NULL WHERE response IS NOT NULL RETURNING response_record`).Scan(&headers)
 	if err != nil || headers != nil {
