@@ -23,7 +23,7 @@ func checkHeaders(h map[string]string) error {
 		value, lower := h[name], strings.ToLower(name)
 		switch {
 		case len(name) > 100 || !egress.ValidHeader(name, ""):
-			return surehook.Invalid("headers", "a header name is invalid or longer than 100 bytes")
+			return surehook.Invalid("headers", "a header name is invalid: use up to 100 letters, digits and hyphens, without spaces or a colon")
 		case len(value) > 8<<10:
 			return surehook.Invalid("headers", "the value of "+name+" is longer than 8 KiB")
 		case !egress.ValidHeader(name, value):

@@ -51,6 +51,7 @@ find_missing() {
 	if [ "$suite" = test ]; then
 		have pgbouncer /usr/sbin/pgbouncer || apt="$apt pgbouncer"
 		have curl || apt="$apt curl"
+		have openssl || apt="$apt openssl"
 		have node || apt="$apt nodejs"
 		have npm || apt="$apt npm"
 		python3 -c 'import venv, ensurepip' 2>/dev/null || apt="$apt python3 python3-venv"

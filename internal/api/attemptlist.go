@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/attemptlog"
+	"github.com/surehook/surehook/internal/core/eventtype"
 )
 
 type attemptsIn struct {
@@ -47,6 +48,12 @@ func (s *server) webhookAttempts(ctx context.Context, c *call, in *attemptsIn) (
 func (s *server) searchAttempts(ctx context.Context, c *call, ep *surehook.Endpoint, in *attemptsIn, p surehook.Page) (rows []surehook.Attempt, resume int64, err error) {
 	f := attemptlog.Filter{Endpoint: ep.Key, EventType: in.EventType, Status: surehook.AttemptStatus(in.Status),
 		Outcome: surehook.AttemptStatus(in.Outcome), Code: surehook.Code(in.Error), HTTPStatus: in.HTTPStatus, Since: in.Since, Until: in.Until}
+	if in.EventType != "" && in.EventType != "*" && !eventtype.ValidPattern(in.EventType) {
+		return nil, 0, surehook.Invalid("event_type", "must be an event type, or a prefix such as order.*")
+	}
+	if !in.Until.IsZero() && in.Until.Before(in.Since) {
+		return nil, 0, surehook.Invalid("until", "must be after since")
+	}
 	if in.EventID != "" {
 		ev, err := s.findEvent(ctx, c, ByEvent{ID: in.EventID, TenantID: cmp.Or(ep.Tenant, in.TenantID)})
 		if surehook.CodeOf(err) == surehook.NotFound {

@@ -168,7 +168,7 @@ func (s *server) webhooks() {
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}", id: "getWebhook", tag: tag, perm: read, summary: "Get an endpoint"}, s.getWebhook)
 	route(s, op{method: "PATCH", path: "/v1/webhooks/{id}", id: "updateWebhook", tag: tag, perm: manage, summary: "Update an endpoint"}, s.updateWebhook)
 	route(s, op{method: "DELETE", path: "/v1/webhooks/{id}", id: "deleteWebhook", tag: tag, perm: manage, status: http.StatusNoContent,
-		summary: "Delete an endpoint", about: "Its pending deliveries are discarded."}, s.deleteWebhook)
+		summary: "Delete an endpoint", about: "Deletes the endpoint and its pending deliveries."}, s.deleteWebhook)
 	route(s, op{method: "POST", path: "/v1/webhooks/{id}/rotate-secret", id: "rotateSecret", tag: tag, perm: manage, summary: "Rotate the signing secret",
 		about: "Requests are signed with both secrets for overlap_hours. Without overlap_hours, the old secret is revoked immediately and receivers that still use it reject deliveries."}, s.rotateSecret)
 	route(s, op{method: "DELETE", path: "/v1/webhooks/{id}/previous-secret", id: "revokePreviousSecret", tag: tag, perm: manage, status: http.StatusNoContent,

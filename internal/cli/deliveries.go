@@ -66,7 +66,7 @@ survives restarts. --wait shows the job's progress until it finishes.`,
 	fl.Var(&f.until, "until", "events that occurred before this time (default now)")
 	fl.StringVar(&f.in.Status, "status", "", "filter by result: missed (neither delivered nor pending), dead (dead letter, never succeeded), failed (latest attempt failed) or succeeded (at least once)")
 	fl.BoolVar(&f.in.Background, "background", false, "run as a background job, with no limit on events")
-	fl.BoolVar(&f.wait, "wait", false, "wait until the job has queued all deliveries")
+	fl.BoolVar(&f.wait, "wait", false, "run as a background job and wait until it has queued all deliveries")
 	offer(cc, "status", "missed", "dead", "failed", "succeeded")
 	return cc
 }

@@ -32,7 +32,7 @@ func (h *hookFlags) add(cc *cobra.Command) {
 	f.StringSliceVar(&h.in.IdentityIDs, "identity", nil, "receive only events for these identities")
 	f.StringVar(&h.in.Profile, "profile", "", "retry policy and wire format: standard, pylota, sentinel or purple-wolf")
 	f.StringVar(&h.in.Envelope, "envelope", "", "request body format: standard, payload, thin, cloudevents or pylota; with --profile purple-wolf: purple-wolf.audit/v1 or purple-wolf.audit/v2")
-	f.StringArrayVar(&h.headers, "header", nil, "header added to each request, as 'Name: value'; may be repeated")
+	f.StringArrayVar(&h.headers, "header", nil, "header added to each request, as 'Name: value'; may be repeated, and replaces all existing custom headers")
 	f.Var(&h.waits, "waits", "retry delays, such as 5s,1m,1h, or \"default\" for the profile's schedule")
 	f.IntVar(&h.limits.Attempts, "attempts", 0, "maximum attempts per delivery; 0 for the profile default")
 	f.DurationVar(&h.timeout, "timeout", 0, "timeout per attempt; 0 for the profile default")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -118,7 +119,7 @@ func (c *cmd) hook(w client.Webhook, more ...string) error {
 	if err := c.out.fields(append([]string{"id", w.ID, "target", pulled(w), "url", w.URL, "state", hookState(w), "scope", w.Scope, "tenant", deref(w.TenantID), "partner", deref(w.PartnerID),
 		"description", printable(w.Description), "types", strings.Join(w.EventTypes, ", "), "subjects", strings.Join(w.Subjects, ", "),
 		"identities", strings.Join(w.IdentityIDs, ", "), "profile", w.Profile, "envelope", w.Envelope, "signature", w.Signature,
-		"ordering", w.Ordering,
+		"ordering", w.Ordering, "headers", strings.Join(slices.Sorted(maps.Keys(w.Headers)), ", "),
 		"limits", limits(w), "failures", failures, "old secret expires", moment(deref(w.PreviousSecretUntil)), "created", moment(w.CreatedAt),
 		keyLabel(w.Secret), w.Secret}, more...)...); err != nil {
 		return err
@@ -340,14 +341,14 @@ func (c *cmd) hookRotateCmd() *cobra.Command {
 		Short: "Rotate an endpoint's signing secret",
 		Long: `Create a new signing secret and print it once. During --overlap, requests are signed
 with both secrets so that the receiver has time to switch. --end-overlap expires the
-old secret immediately.`,
+old secret immediately. So does rotating again: at most two secrets are active.`,
 		Args: exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			if revoke {
 				if err := api.RevokePreviousSecret(ctx, args[0]); err != nil {
 					return err
 				}
-				return c.did(args[0], "signs with its current secret alone")
+				return c.did(args[0], "now signs only with its current secret")
 			}
 			r, err := api.RotateSecret(ctx, args[0], overlap)
 			if err != nil {

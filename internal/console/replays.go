@@ -26,7 +26,7 @@ type replay struct {
 
 // Selection names the replay's status filter.
 func (r replay) Selection() string {
-	return map[word]string{"": "All events", "missed": "Events not yet delivered", "dead": "Failed deliveries",
+	return map[word]string{"": "All events", "missed": "Missed events", "dead": "Deliveries with no retries left",
 		"failed": "Deliveries whose last attempt failed", "succeeded": "Succeeded deliveries"}[r.Status]
 }
 
