@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/dispatch"
+	"github.com/surehook/surehook/internal/seal"
 )
 
 // Declare makes the endpoint of an id, or brings it to what w says, secret
@@ -45,7 +45,7 @@ func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*
 	}
 	return e.change(ctx, id, func(ep *surehook.Endpoint) error {
 		if !sameSecret {
-			sealed, err := e.keys.Seal(dispatch.SecretTable, dispatch.CurrentColumn, id, raw)
+			sealed, err := e.keys.Seal(seal.SecretTable, seal.CurrentColumn, id, raw)
 			if err != nil {
 				return err
 			}
@@ -63,7 +63,7 @@ func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*
 
 // holds tells whether an endpoint's secret is this one.
 func (e *Engine) holds(ep *surehook.Endpoint, raw []byte) bool {
-	has, err := e.keys.Open(dispatch.SecretTable, dispatch.CurrentColumn, ep.ID, ep.Secrets.Current)
+	has, err := e.keys.Open(seal.SecretTable, seal.CurrentColumn, ep.ID, ep.Secrets.Current)
 	return err == nil && ep.Secrets.Previous == "" && bytes.Equal(has, raw)
 }
 

@@ -15,7 +15,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/dispatch"
 	"github.com/surehook/surehook/internal/receivertest"
 	"github.com/surehook/surehook/internal/seal"
 )
@@ -64,7 +63,7 @@ func TestRotationSealsForTheColumn(t *testing.T) {
 			if !strings.HasPrefix(sealed, "pm1."+ring.Current()+".") {
 				t.Errorf("%s holds %.30s", column, sealed)
 			}
-			raw, err := ring.Open(dispatch.SecretTable, column, before.ID, sealed)
+			raw, err := ring.Open(seal.SecretTable, column, before.ID, sealed)
 			if err != nil {
 				t.Errorf("%s: %v", column, err)
 			}
@@ -85,7 +84,7 @@ func TestRotationSealsForTheColumn(t *testing.T) {
 			t.Error("the ciphertext was copied")
 		}
 		for column, sealed := range map[string]string{"secret_enc": after.Secrets.Previous, "prev_secret_enc": after.Secrets.Current} {
-			if _, err := ring.Open(dispatch.SecretTable, column, before.ID, sealed); !errors.Is(err, seal.ErrTampered) {
+			if _, err := ring.Open(seal.SecretTable, column, before.ID, sealed); !errors.Is(err, seal.ErrTampered) {
 				t.Errorf("another column's opens as %s: %v", column, err)
 			}
 		}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/eventtype"
-	"github.com/surehook/surehook/internal/dispatch"
+	"github.com/surehook/surehook/internal/seal"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"
 )
@@ -59,7 +59,7 @@ func (e *Engine) CreateSentinel(ctx context.Context, s Sentinel, by Actor) (*sur
 		if err != nil {
 			return nil, err // it was parsed for the challenge
 		}
-		if ep.Secrets.Current, err = e.keys.Seal(dispatch.SecretTable, dispatch.CurrentColumn, ep.ID, secret.Bytes()); err != nil {
+		if ep.Secrets.Current, err = e.keys.Seal(seal.SecretTable, seal.CurrentColumn, ep.ID, secret.Bytes()); err != nil {
 			return nil, err
 		}
 	}
@@ -249,7 +249,7 @@ func (e *Engine) ChangeSentinelSecret(ctx context.Context, principal, id, secret
 var errHasSecret = errors.New("the endpoint already has this secret")
 
 func (e *Engine) hasSecret(ep *surehook.Endpoint, secret []byte) bool {
-	raw, err := e.keys.Open(dispatch.SecretTable, dispatch.CurrentColumn, ep.ID, ep.Secrets.Current)
+	raw, err := e.keys.Open(seal.SecretTable, seal.CurrentColumn, ep.ID, ep.Secrets.Current)
 	return err == nil && hmac.Equal(raw, secret)
 }
 

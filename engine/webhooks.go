@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/core/eventtype"
 	"github.com/surehook/surehook/internal/dispatch"
 	"github.com/surehook/surehook/internal/fanout"
+	"github.com/surehook/surehook/internal/seal"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"
 )
@@ -86,7 +87,7 @@ func (e *Engine) create(ctx context.Context, ep *surehook.Endpoint, given string
 		if raw, shown, err = e.secret(ep, given); err != nil {
 			return nil, "", err
 		}
-		if ep.Secrets.Current, err = e.keys.Seal(dispatch.SecretTable, dispatch.CurrentColumn, ep.ID, raw); err != nil {
+		if ep.Secrets.Current, err = e.keys.Seal(seal.SecretTable, seal.CurrentColumn, ep.ID, raw); err != nil {
 			return nil, "", err
 		}
 	}
@@ -368,7 +369,7 @@ func (e *Engine) rotate(ctx context.Context, id, given string, overlap time.Dura
 		if shown = s; overlap > 0 && e.hasSecret(ep, raw) {
 			return errHasSecret
 		}
-		sealed, err := e.keys.Seal(dispatch.SecretTable, dispatch.CurrentColumn, ep.ID, raw)
+		sealed, err := e.keys.Seal(seal.SecretTable, seal.CurrentColumn, ep.ID, raw)
 		if err != nil {
 			return err
 		}
@@ -386,9 +387,9 @@ func (e *Engine) overlapping(ep *surehook.Endpoint, sealed string, overlap time.
 	if overlap == 0 {
 		return s
 	}
-	raw, err := e.keys.Open(dispatch.SecretTable, dispatch.CurrentColumn, ep.ID, ep.Secrets.Current)
+	raw, err := e.keys.Open(seal.SecretTable, seal.CurrentColumn, ep.ID, ep.Secrets.Current)
 	if err == nil {
-		s.Previous, err = e.keys.Seal(dispatch.SecretTable, dispatch.PreviousColumn, ep.ID, raw)
+		s.Previous, err = e.keys.Seal(seal.SecretTable, seal.PreviousColumn, ep.ID, raw)
 	}
 	if err != nil {
 		e.log.Warn("cannot decrypt the previous secret; rotating without an overlap", "webhook_id", ep.ID, "error", err)

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/filter"
 	"github.com/surehook/surehook/internal/core/jsondepth"
 	"github.com/surehook/surehook/internal/core/validator"
-	"github.com/surehook/surehook/internal/fanout"
 )
 
 // catalogue keeps the compiled schemas of the types whose data is validated, and
@@ -112,7 +112,7 @@ func (k *catalogue) permit(ctx context.Context, c *call, patterns []string) erro
 		return err
 	}
 	for _, n := range s.needs {
-		if !c.may(n.perm) && fanout.MatchesType(patterns, n.typ) {
+		if !c.may(n.perm) && filter.MatchesType(patterns, n.typ) {
 			return &denied{required: n.perm}
 		}
 	}

@@ -16,7 +16,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/credential"
-	"github.com/surehook/surehook/internal/dispatch"
 	"github.com/surehook/surehook/internal/seal"
 )
 
@@ -177,11 +176,11 @@ func (r *rotation) sealed(ep *surehook.Endpoint) (s surehook.Endpoint, changed b
 	for _, x := range []struct {
 		column string
 		text   *string
-	}{{dispatch.CurrentColumn, &s.Secrets.Current}, {dispatch.PreviousColumn, &s.Secrets.Previous}} {
+	}{{seal.CurrentColumn, &s.Secrets.Current}, {seal.PreviousColumn, &s.Secrets.Previous}} {
 		if *x.text == "" {
 			continue
 		}
-		fresh, moved, err := r.ring.Reseal(dispatch.SecretTable, x.column, ep.ID, *x.text)
+		fresh, moved, err := r.ring.Reseal(seal.SecretTable, x.column, ep.ID, *x.text)
 		if err != nil {
 			return s, false, err
 		}

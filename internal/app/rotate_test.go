@@ -18,7 +18,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/dispatch"
 	"github.com/surehook/surehook/internal/pgserver"
 	"github.com/surehook/surehook/internal/seal"
 )
@@ -92,10 +91,10 @@ func checkSecrets(t *testing.T, cfg config.Config, want map[string]string, keysL
 		t.Fatal(len(eps), err)
 	}
 	for _, ep := range eps {
-		if _, err := ring.Open(dispatch.SecretTable, dispatch.CurrentColumn, ep.ID, ep.Secrets.Current); err != nil {
+		if _, err := ring.Open(seal.SecretTable, seal.CurrentColumn, ep.ID, ep.Secrets.Current); err != nil {
 			t.Errorf("%s: %v", ep.ID, err)
 		}
-		if _, err := ring.Open(dispatch.SecretTable, dispatch.PreviousColumn, ep.ID, ep.Secrets.Previous); ep.Secrets.Previous != "" && err != nil {
+		if _, err := ring.Open(seal.SecretTable, seal.PreviousColumn, ep.ID, ep.Secrets.Previous); ep.Secrets.Previous != "" && err != nil {
 			t.Errorf("%s, previous: %v", ep.ID, err)
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"net/url"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/fanout"
+	"github.com/surehook/surehook/internal/core/filter"
 )
 
 // exclusion explains why an endpoint has no delivery of an event.
@@ -37,18 +37,14 @@ func (p *eventPage) explainNotSent(v *visit) {
 
 // exclusionReason applies the engine's matcher to one filter at a time.
 func exclusionReason(e endpoint, ev event) string {
-	passes := func(filter surehook.Endpoint) bool {
-		filter.Enabled, filter.EventTypes = true, []string{string(ev.Type)}
-		return fanout.Wants(&filter, &surehook.Event{Type: string(ev.Type), Subjects: plainStrings(ev.Subjects), Identity: string(ev.IdentityID)})
-	}
 	switch {
 	case e.CreatedAt.After(ev.CreatedAt.Time):
 		return "Created after this event."
-	case !fanout.MatchesType(plainStrings(e.EventTypes), string(ev.Type)):
+	case !filter.MatchesType(plainStrings(e.EventTypes), string(ev.Type)):
 		return "Not subscribed to " + string(ev.Type) + "."
-	case len(e.Subjects) > 0 && !passes(surehook.Endpoint{Subjects: plainStrings(e.Subjects)}):
+	case !filter.MatchesSubjects(plainStrings(e.Subjects), plainStrings(ev.Subjects)):
 		return "The subject filter does not match."
-	case len(e.IdentityIDs) > 0 && !passes(surehook.Endpoint{Identities: plainStrings(e.IdentityIDs)}):
+	case !filter.MatchesIdentity(plainStrings(e.IdentityIDs), string(ev.IdentityID)):
 		return "The identity filter does not match."
 	case !e.Enabled:
 		return "The endpoint is disabled."

@@ -7,6 +7,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/payload"
 )
 
 // originalCloudEvent renders the CloudEvent that e was published as. attributes
@@ -25,8 +26,8 @@ func originalCloudEvent(b []byte, e *surehook.Event, id string, attributes, cont
 		}
 		return true
 	})
-	b = member(append(b, `{"specversion":"1.0",`...), "id", id)
-	b = append(member(append(b, ','), "type", typ), others...)
+	b = payload.Member(append(b, `{"specversion":"1.0",`...), "id", id)
+	b = append(payload.Member(append(b, ','), "type", typ), others...)
 	switch {
 	case content == nil:
 		return append(b, '}')

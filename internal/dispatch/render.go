@@ -2,12 +2,12 @@ package dispatch
 
 import (
 	"cmp"
-	"encoding/json"
 	"strconv"
 	"sync/atomic"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/payload"
 )
 
 // parcel is an event on its way to any number of endpoints. Each envelope is
@@ -75,22 +75,22 @@ func Render(e *surehook.Event, env surehook.Envelope, id string) []byte {
 	case surehook.EnvelopePayload:
 		return data
 	case surehook.EnvelopeThin:
-		b = member(append(b, '{'), "id", id)
-		b = member(append(b, ','), "type", e.Type)
-		b = member(append(b, ','), "timestamp", Timestamp(e.OccurredAt))
+		b = payload.Member(append(b, '{'), "id", id)
+		b = payload.Member(append(b, ','), "type", e.Type)
+		b = payload.Member(append(b, ','), "timestamp", Timestamp(e.OccurredAt))
 		return append(b, '}')
 	case surehook.EnvelopeCloudEvents:
 		if attributes, content, base64, ok := surehook.SplitCloudEvent(e.Data); ok {
 			return originalCloudEvent(b, e, id, attributes, content, base64)
 		}
 		b = append(b, `{"specversion":"1.0",`...)
-		b = member(b, "id", id)
-		b = member(append(b, ','), "source", source(e))
-		b = member(append(b, ','), "type", e.Type)
+		b = payload.Member(b, "id", id)
+		b = payload.Member(append(b, ','), "source", source(e))
+		b = payload.Member(append(b, ','), "type", e.Type)
 		if len(e.Subjects) > 0 {
-			b = member(append(b, ','), "subject", e.Subjects[0])
+			b = payload.Member(append(b, ','), "subject", e.Subjects[0])
 		}
-		b = member(append(b, ','), "time", Timestamp(e.OccurredAt))
+		b = payload.Member(append(b, ','), "time", Timestamp(e.OccurredAt))
 		b = append(b, `,"datacontenttype":"application/json","data":`...)
 		return append(append(b, data...), '}')
 	case surehook.EnvelopeSentinel:
@@ -98,9 +98,9 @@ func Render(e *surehook.Event, env surehook.Envelope, id string) []byte {
 	case surehook.EnvelopePylota:
 		return append(append(pylotaHead(b, e, id), data...), '}')
 	}
-	b = member(append(b, '{'), "id", id)
-	b = member(append(b, ','), "type", e.Type)
-	b = member(append(b, ','), "timestamp", Timestamp(e.OccurredAt))
+	b = payload.Member(append(b, '{'), "id", id)
+	b = payload.Member(append(b, ','), "type", e.Type)
+	b = payload.Member(append(b, ','), "timestamp", Timestamp(e.OccurredAt))
 	b = append(b, `,"data":`...)
 	return append(append(b, data...), '}')
 }
@@ -111,12 +111,12 @@ const PylotaVersion = "2026-10-01"
 
 // pylotaHead is all of the envelope before the data. What an event hasn't is null.
 func pylotaHead(b []byte, e *surehook.Event, id string) []byte {
-	b = member(append(b, '{'), "id", id)
-	b = member(append(b, ','), "type", e.Type)
-	b = member(append(b, ','), "api_version", cmp.Or(e.APIVersion, PylotaVersion))
-	b = member(append(b, ','), "occurred_at", Timestamp(e.OccurredAt))
-	b = orNull(append(b, ','), "tenant_id", e.Tenant)
-	b = orNull(append(b, ','), "identity_id", e.Identity)
+	b = payload.Member(append(b, '{'), "id", id)
+	b = payload.Member(append(b, ','), "type", e.Type)
+	b = payload.Member(append(b, ','), "api_version", cmp.Or(e.APIVersion, PylotaVersion))
+	b = payload.Member(append(b, ','), "occurred_at", Timestamp(e.OccurredAt))
+	b = payload.OrNull(append(b, ','), "tenant_id", e.Tenant)
+	b = payload.OrNull(append(b, ','), "identity_id", e.Identity)
 	if e.Sequence == 0 {
 		return append(b, `,"sequence":null,"data":`...)
 	}
@@ -124,40 +124,5 @@ func pylotaHead(b []byte, e *surehook.Event, id string) []byte {
 	return append(b, `,"data":`...)
 }
 
-func orNull(b []byte, name, value string) []byte {
-	if value != "" {
-		return member(b, name, value)
-	}
-	return append(append(append(b, '"'), name...), `":null`...)
-}
-
 // Timestamp is how times stand in bodies: RFC 3339, UTC, milliseconds.
 func Timestamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
-
-func member(b []byte, name, value string) []byte {
-	b = append(b, '"')
-	b = append(b, name...)
-	return quoted(append(b, `":`...), value)
-}
-
-// quoted writes a JSON string.
-func quoted(b []byte, s string) []byte {
-	if plain(s) {
-		return append(append(append(b, '"'), s...), '"')
-	}
-	quoted, err := json.Marshal(s)
-	if err != nil {
-		quoted = []byte(`""`) // a string always marshals
-	}
-	return append(b, quoted...)
-}
-
-// plain tells strings that need no escaping in JSON.
-func plain(s string) bool {
-	for i := range len(s) {
-		if c := s[i]; c < 0x20 || c >= 0x7f || c == '"' || c == '\\' || c == '<' || c == '>' || c == '&' {
-			return false
-		}
-	}
-	return true
-}

@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/egress"
 	"github.com/surehook/surehook/internal/retry"
+	"github.com/surehook/surehook/internal/seal"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"
 )
@@ -25,13 +26,6 @@ const (
 	// flight: a lane uses them for secretTTL, and forgets them at the next look.
 	secretTTL = 50 * time.Second
 	shedEvery = 10 * time.Second
-)
-
-// Where a sealed secret stands; part of its associated data.
-const (
-	SecretTable    = "webhook_endpoints"
-	CurrentColumn  = "secret_enc"
-	PreviousColumn = "prev_secret_enc"
 )
 
 // route is an endpoint's configuration, compiled for sending: the checked URL,
@@ -150,7 +144,7 @@ func (d *Dispatcher) userAgent(r *route) string {
 // signer unseals the endpoint's secrets: the current one, then the previous
 // while the overlap lasts.
 func (d *Dispatcher) signer(r *route) (*signing.Signer, error) {
-	current, err := d.key(r, CurrentColumn, r.Secrets.Current)
+	current, err := d.key(r, seal.CurrentColumn, r.Secrets.Current)
 	if err != nil {
 		return nil, err
 	}
@@ -159,7 +153,7 @@ func (d *Dispatcher) signer(r *route) (*signing.Signer, error) {
 	}
 	keys := []signing.Key{current}
 	if left := r.Secrets.PreviousUntil.Sub(d.now()); r.Secrets.Previous != "" && left > 0 {
-		previous, err := d.key(r, PreviousColumn, r.Secrets.Previous)
+		previous, err := d.key(r, seal.PreviousColumn, r.Secrets.Previous)
 		if err != nil {
 			return nil, err
 		}
@@ -173,7 +167,7 @@ func (d *Dispatcher) key(r *route, column, sealed string) (signing.Key, error) {
 	if sealed == "" {
 		return nil, errors.New("the endpoint has no secret")
 	}
-	raw, err := d.opt.Keyring.Open(SecretTable, column, r.ID, sealed)
+	raw, err := d.opt.Keyring.Open(seal.SecretTable, column, r.ID, sealed)
 	if err != nil {
 		return nil, fmt.Errorf("decrypting: %w", err)
 	}

@@ -6,11 +6,11 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/eventtype"
+	"github.com/surehook/surehook/internal/core/filter"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -302,34 +302,10 @@ func Wants(e *surehook.Endpoint, ev *surehook.Event) bool {
 		what, _ := e.Sentinel.Sighting(ev, ev.Terminal)
 		return slices.Contains(visible(ev), scopeOf(e)) && !what.Silent
 	}
-	return slices.Contains(visible(ev), scopeOf(e)) && MatchesType(e.EventTypes, ev.Type) && filters(e, ev)
+	return slices.Contains(visible(ev), scopeOf(e)) && filter.MatchesType(e.EventTypes, ev.Type) && filters(e, ev)
 }
 
-// MatchesType tells whether a type is among the patterns of an endpoint.
-func MatchesType(patterns []string, typ string) bool {
-	for _, p := range patterns {
-		if p == "*" || p == typ {
-			return true
-		}
-		if stem, ok := eventtype.Prefix(p); ok && strings.HasPrefix(typ, stem) {
-			return true
-		}
-	}
-	return false
-}
-
-// filters checks what the buckets don't: subjects and identities. An event
-// without an identity matches only endpoints without an identity filter.
+// filters checks what the buckets don't: subjects and identities.
 func filters(e *surehook.Endpoint, ev *surehook.Event) bool {
-	if len(e.Identities) > 0 && !slices.Contains(e.Identities, ev.Identity) {
-		return false
-	}
-	return len(e.Subjects) == 0 || slices.ContainsFunc(ev.Subjects, func(s string) bool {
-		return slices.ContainsFunc(e.Subjects, func(p string) bool {
-			if stem, ok := strings.CutSuffix(p, "*"); ok {
-				return strings.HasPrefix(s, stem)
-			}
-			return p == s
-		})
-	})
+	return filter.MatchesIdentity(e.Identities, ev.Identity) && filter.MatchesSubjects(e.Subjects, ev.Subjects)
 }

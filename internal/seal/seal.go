@@ -183,3 +183,10 @@ func (*Keyring) GoString() string { return "[redacted]" }
 
 // LogValue hides the keys.
 func (*Keyring) LogValue() slog.Value { return slog.StringValue("[redacted]") }
+
+// Where a sealed secret stands; part of its associated data.
+const (
+	SecretTable    = "webhook_endpoints"
+	CurrentColumn  = "secret_enc"
+	PreviousColumn = "prev_secret_enc"
+)
