@@ -63,7 +63,7 @@ INSTALL_TEST = PATH="$$PATH:$(CURDIR)/bin/tools:/usr/sbin" $(GO) test -tags inst
 test-install: ## check the .deb, Helm chart, Compose files, Dockerfile and path prefix (needs root, but no Docker engine)
 	@scripts/install-test-deps.sh test-install
 	$(INSTALL_TEST) -timeout 20m ./deploy/installtest
-	$(INSTALL_TEST) -run Nginx ./internal/console
+	$(INSTALL_TEST) -run Nginx ./internal/server/console
 
 proof-short: ## the end-to-end crash tests, with small workloads
 	$(GO) test -vet=off -timeout 10m -run 'TestProof' ./bench

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/surehook/surehook/internal/api"
+	"github.com/surehook/surehook/internal/server/api"
 )
 
 const restKey = "bench-admin-key-0123456789"

@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/api"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/server/api"
 )
 
 // The files in a data directory.

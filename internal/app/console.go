@@ -9,10 +9,10 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/api"
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/console"
 	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/server/console"
 )
 
 // withConsole gives the handler of the API's address: the API, and the console

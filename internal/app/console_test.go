@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/console"
+	"github.com/surehook/surehook/internal/server/console"
 )
 
 // A server with a login provider offers it, though it can't be reached, and says at

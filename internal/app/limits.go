@@ -3,8 +3,8 @@ package app
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/surehook/surehook/internal/api"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/server/api"
 )
 
 // requestLimits returns the configured API limits and registers their metric.

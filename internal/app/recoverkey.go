@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/api"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/store/postgres"
 )
 

@@ -12,12 +12,12 @@ import (
 	"syscall"
 
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/api"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/relay"
 	relayconfig "github.com/surehook/surehook/internal/relay/config"
 	"github.com/surehook/surehook/internal/relay/enrich"
 	"github.com/surehook/surehook/internal/relay/source"
+	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/profile"
 )
 

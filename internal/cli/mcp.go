@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/surehook/surehook/internal/mcp"
+	"github.com/surehook/surehook/internal/server/mcp"
 )
 
 func (c *cmd) mcpCmd() *cobra.Command {

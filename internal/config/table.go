@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/accept"
-	"github.com/surehook/surehook/internal/console"
 	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/core/pgdsn"
+	"github.com/surehook/surehook/internal/server/console"
 )
 
 // Prefix begins the name of every setting in the environment.

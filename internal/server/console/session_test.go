@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/console"
+	"github.com/surehook/surehook/internal/server/console"
 )
 
 // A session opens with a key, may do what its key may, and ends when it should.

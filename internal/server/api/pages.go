@@ -7,7 +7,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/api/reference"
+	"github.com/surehook/surehook/internal/server/api/reference"
 )
 
 // page registers and documents a route outside the API proper.

@@ -19,7 +19,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/console"
+	"github.com/surehook/surehook/internal/server/console"
 )
 
 // goOn signs in at the provider, and goes on as the page does.

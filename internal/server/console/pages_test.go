@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook/internal/api"
-	"github.com/surehook/surehook/internal/console"
 	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/server/console"
 )
 
 // Every page answers on both stores, small, inert to frames, and without anything

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook/internal/api"
+	"github.com/surehook/surehook/internal/server/api"
 )
 
 // Of nodes that start at once on an empty store, one makes the first admin key.

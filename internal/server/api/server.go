@@ -16,8 +16,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/api/reference"
 	"github.com/surehook/surehook/internal/sentinel"
+	"github.com/surehook/surehook/internal/server/api/reference"
 )
 
 // Options of the API. Engine is required.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/api"
+	"github.com/surehook/surehook/internal/server/api"
 )
 
 // faulty is a store that can be told to fail.

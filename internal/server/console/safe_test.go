@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/surehook/surehook/internal/console"
+	"github.com/surehook/surehook/internal/server/console"
 )
 
 // posts lists what the pages take, as the sources register it.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/surehook/surehook/internal/console"
 	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/server/console"
 	"github.com/surehook/surehook/internal/testkit"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/surehook/surehook/internal/console"
+	"github.com/surehook/surehook/internal/server/console"
 )
 
 func TestOIDCReadsMissingClaimsFromUserInfo(t *testing.T) {

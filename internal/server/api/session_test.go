@@ -13,7 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/api"
+	"github.com/surehook/surehook/internal/server/api"
 )
 
 func sum(text string) []byte {

@@ -186,7 +186,7 @@ func (b *tab) picture(name string) {
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	dir := filepath.Join("..", "..", "artifacts", "console", b.name)
+	dir := filepath.Join("..", "..", "..", "artifacts", "console", b.name)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		b.t.Fatal(err)
 	}

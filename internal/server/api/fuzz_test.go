@@ -6,7 +6,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/surehook/surehook/internal/api"
+	"github.com/surehook/surehook/internal/server/api"
 )
 
 // FuzzDecodeEvent: what is taken means to encoding/json what it means to us, and

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook/internal/console"
 	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/server/console"
 )
 
 // A link works once, in its time, for whoever opens it; looking at it doesn't use it

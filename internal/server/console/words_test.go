@@ -13,7 +13,7 @@ func TestEveryCodeHasWords(t *testing.T) {
 		is    string
 		words glossary
 	}{"outcome.go": {`Code = "([a-z0-9_]+)"`, codes}, "surehook.go": {`Reason\w+ += "([a-z_]+)"`, disabledBecause}} {
-		text, err := os.ReadFile("../../" + file)
+		text, err := os.ReadFile("../../../" + file)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,10 +11,10 @@ import (
 	"golang.org/x/text/message"
 
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/api"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/eventtype"
 	"github.com/surehook/surehook/internal/core/jsondepth"
+	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -70,5 +70,5 @@ func TestLimitsAreDocumented(t *testing.T) {
 	} {
 		lines = append(lines, "| "+strings.Join(row, " | ")+" |")
 	}
-	testkit.DocSection(t, "../../docs/limits.md", "limits", strings.Join(lines, "\n"))
+	testkit.DocSection(t, "../../../docs/limits.md", "limits", strings.Join(lines, "\n"))
 }

@@ -4,8 +4,8 @@ import (
 	"net/http"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/api/reference"
 	"github.com/surehook/surehook/internal/sentinel"
+	"github.com/surehook/surehook/internal/server/api/reference"
 )
 
 func requestCode(code surehook.ErrorCode, status int, meaning, action string) reference.Code {

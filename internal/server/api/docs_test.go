@@ -9,7 +9,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"github.com/surehook/surehook/internal/api"
+	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -22,13 +22,13 @@ func TestErrorCodesAreDocumented(t *testing.T) {
 	for _, c := range api.DeliveryCodes {
 		deliveries = append(deliveries, fmt.Sprintf("| `%s` | %s | %s |", c.Name, c.Meaning, c.Action))
 	}
-	testkit.DocSection(t, "../../docs/errors.md", "request-errors", strings.Join(requests, "\n"))
-	testkit.DocSection(t, "../../docs/errors.md", "delivery-errors", strings.Join(deliveries, "\n"))
+	testkit.DocSection(t, "../../../docs/errors.md", "request-errors", strings.Join(requests, "\n"))
+	testkit.DocSection(t, "../../../docs/errors.md", "delivery-errors", strings.Join(deliveries, "\n"))
 }
 
 func TestEveryDeclaredCodeHasAnAnchorInTheReference(t *testing.T) {
 	page := string(open(t).do("", "GET", "/docs", "").Raw)
-	for file, prefix := range map[string]string{"../../errors.go": "", "problem.go": "", "../sentinel/errors.go": "", "../../outcome.go": "delivery-"} {
+	for file, prefix := range map[string]string{"../../../errors.go": "", "problem.go": "", "../../sentinel/errors.go": "", "../../../outcome.go": "delivery-"} {
 		source, err := os.ReadFile(file)
 		codes := regexp.MustCompile(`Code = "(\w+)"`).FindAllStringSubmatch(string(source), -1)
 		if len(codes) == 0 {
