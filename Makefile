@@ -44,7 +44,7 @@ vet:
 unit: ## unit, store, API, CLI and end-to-end tests
 	$(GO) test -vet=off -p 3 -timeout 15m -skip '^TestProof' ./...
 
-RACED = ./internal/fanout ./internal/egress ./store/...
+RACED = ./engine/internal/fanout ./internal/egress ./store/...
 # -short reduces the workloads. SUREHOOK_TEST_EXTENDED keeps the slow and the PostgreSQL tests.
 RACE = SUREHOOK_TEST_EXTENDED=1 CGO_ENABLED=1 $(GO) test -vet=off -race -short -timeout 15m
 # The engine's tests in which much happens at once.
@@ -52,10 +52,10 @@ CROWDED = Storm|Faults|Model|Large|Order|Thousands|Stop|Handoff|Suspend|InFlight
 
 race: ## the packages that share memory, under the race detector (needs a C compiler)
 	@# The tests wait more than they work: once built, two runs at a time.
-	$(RACE) -run '^$$' $(RACED) ./internal/dispatch ./engine >/dev/null
+	$(RACE) -run '^$$' $(RACED) ./engine/internal/dispatch ./engine >/dev/null
 	@# Go's race detector crashes when two threads run timers of one synctest bubble at
 	@# once: the dispatcher's tests, which are such bubbles, have one processor.
-	($(RACE) -skip '^TestStore' $(RACED) && $(RACE) -cpu 1 ./internal/dispatch) & a=$$!; $(RACE) -run '$(CROWDED)' ./engine; b=$$?; wait $$a && exit $$b
+	($(RACE) -skip '^TestStore' $(RACED) && $(RACE) -cpu 1 ./engine/internal/dispatch) & a=$$!; $(RACE) -run '$(CROWDED)' ./engine; b=$$?; wait $$a && exit $$b
 
 INSTALL_TEST = PATH="$$PATH:$(CURDIR)/bin/tools:/usr/sbin" $(GO) test -tags install -count=1
 

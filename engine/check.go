@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/internal/core/credential"
-	"github.com/surehook/surehook/internal/dispatch"
 	"github.com/surehook/surehook/internal/egress"
 )
 

@@ -33,11 +33,11 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/accept"
 	"github.com/surehook/surehook/internal/core/credential"
-	"github.com/surehook/surehook/internal/dispatch"
 	"github.com/surehook/surehook/internal/egress"
-	"github.com/surehook/surehook/internal/fanout"
 	"github.com/surehook/surehook/internal/seal"
 )
 

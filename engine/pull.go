@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/dispatch"
 )
 
 // Bounds of one pull.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/fanout"
+	"github.com/surehook/surehook/engine/internal/fanout"
 )
 
 // Bounds of one replay request; a background job has none.

@@ -388,7 +388,7 @@ func (e *Engine) sentinelLoop() {
 			e.log.Warn("cannot clean up ended sentinels; retrying", "error", err)
 		}
 		if wait.Reset(sentinelEvery); more && err == nil {
-			wait.Reset(1) // never 0: see lane.wake of internal/dispatch
+			wait.Reset(1) // never 0: see lane.wake of engine/internal/dispatch
 		}
 	}
 }

@@ -2,7 +2,7 @@ package engine
 
 import (
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/dispatch"
 )
 
 // SentRequest returns the request of attempt a for its event ev. Later changes to the

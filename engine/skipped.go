@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/fanout"
+	"github.com/surehook/surehook/engine/internal/fanout"
 )
 
 // Limits on counting skipped events.

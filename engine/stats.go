@@ -2,7 +2,7 @@ package engine
 
 import (
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/dispatch"
 )
 
 // Stats is where an engine's lanes stand at one moment.

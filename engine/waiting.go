@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/dispatch"
 )
 
 // Reasons for waiting that a lane cannot know. Package dispatch has the others.

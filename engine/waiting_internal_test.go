@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/dispatch"
 )
 
 func TestWaitingReasonInACluster(t *testing.T) {

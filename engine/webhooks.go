@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/accept"
 	"github.com/surehook/surehook/internal/core/eventtype"
-	"github.com/surehook/surehook/internal/dispatch"
-	"github.com/surehook/surehook/internal/fanout"
 	"github.com/surehook/surehook/internal/seal"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"

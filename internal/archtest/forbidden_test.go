@@ -101,8 +101,8 @@ func TestBans(t *testing.T) {
 	}{
 		{"engine", "math/rand", false, true},
 		{"engine", "math/rand", true, true},
-		{"internal/dispatch", "math/rand/v2", false, true},
-		{"internal/dispatch", "math/rand/v2", true, false},
+		{"engine/internal/dispatch", "math/rand/v2", false, true},
+		{"engine/internal/dispatch", "math/rand/v2", true, false},
 		{"engine", "log", false, true},
 		{"engine", "log/slog", false, false},
 		{"internal/server/api", "database/sql", false, true},

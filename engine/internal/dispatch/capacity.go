@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/dispatch/fairshare"
+	"github.com/surehook/surehook/engine/internal/dispatch/fairshare"
 )
 
 const (

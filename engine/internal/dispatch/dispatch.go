@@ -18,8 +18,8 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch/fairshare"
 	"github.com/surehook/surehook/internal/core/claim"
-	"github.com/surehook/surehook/internal/dispatch/fairshare"
 	"github.com/surehook/surehook/internal/egress"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/dispatch/breaker"
+	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
 	"github.com/surehook/surehook/internal/egress"
 )
 

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/dispatch/breaker"
-	"github.com/surehook/surehook/internal/dispatch/limiter"
+	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
+	"github.com/surehook/surehook/engine/internal/dispatch/limiter"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/dispatch/breaker"
-	"github.com/surehook/surehook/internal/dispatch/limiter"
+	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
+	"github.com/surehook/surehook/engine/internal/dispatch/limiter"
 )
 
 // maxPause bounds how long one response can pause an endpoint's other deliveries.

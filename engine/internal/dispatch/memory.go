@@ -3,7 +3,7 @@ package dispatch
 import (
 	"sync/atomic"
 
-	"github.com/surehook/surehook/internal/dispatch/fairshare"
+	"github.com/surehook/surehook/engine/internal/dispatch/fairshare"
 )
 
 // claimBytes is what a lane may claim although memory is over its limit, so that
