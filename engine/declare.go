@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/seal"
+	"github.com/surehook/surehook/internal/core/seal"
 )
 
 // Declare makes the endpoint of an id, or brings it to what w says, secret

@@ -15,8 +15,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/seal"
 	"github.com/surehook/surehook/internal/receivertest"
-	"github.com/surehook/surehook/internal/seal"
 )
 
 // The bytes of an event are those of the time when it was accepted: on a retry

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/accept"
+	"github.com/surehook/surehook/internal/core/accept"
 )
 
 // Receipt says what became of a published event.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/accept"
+	"github.com/surehook/surehook/internal/core/accept"
 )
 
 const (

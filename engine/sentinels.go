@@ -13,7 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/eventtype"
-	"github.com/surehook/surehook/internal/seal"
+	"github.com/surehook/surehook/internal/core/seal"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"
 )

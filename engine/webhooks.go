@@ -14,9 +14,9 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/fanout"
-	"github.com/surehook/surehook/internal/accept"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/eventtype"
-	"github.com/surehook/surehook/internal/seal"
+	"github.com/surehook/surehook/internal/core/seal"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/retry"
+	"github.com/surehook/surehook/internal/core/retry"
 )
 
 func every(t *testing.T) []Profile {

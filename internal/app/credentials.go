@@ -10,7 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/credential"
-	"github.com/surehook/surehook/internal/seal"
+	"github.com/surehook/surehook/internal/core/seal"
 	"github.com/surehook/surehook/store/sqlite"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/credential"
-	"github.com/surehook/surehook/internal/seal"
+	"github.com/surehook/surehook/internal/core/seal"
 )
 
 const (

@@ -18,8 +18,8 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/seal"
 	"github.com/surehook/surehook/internal/pgserver"
-	"github.com/surehook/surehook/internal/seal"
 )
 
 func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }

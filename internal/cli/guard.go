@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/textfile"
-	"github.com/surehook/surehook/internal/egress"
 )
 
 const maxGuardLine = 1 << 20

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/egress"
 )
 
 // explain gives an error of the API its exit code, and says what to do next.

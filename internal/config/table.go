@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/surehook/surehook/internal/accept"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/core/pgdsn"
 	"github.com/surehook/surehook/internal/server/console"

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/retry"
 	"github.com/surehook/surehook/internal/relay/config"
-	"github.com/surehook/surehook/internal/retry"
 	"github.com/surehook/surehook/profile"
 )
 

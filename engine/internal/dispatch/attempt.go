@@ -10,8 +10,8 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/attemptlog"
 	"github.com/surehook/surehook/internal/core/credential"
-	"github.com/surehook/surehook/internal/egress"
-	"github.com/surehook/surehook/internal/retry"
+	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/retry"
 	"github.com/surehook/surehook/profile"
 )
 

@@ -20,7 +20,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/fairshare"
 	"github.com/surehook/surehook/internal/core/claim"
-	"github.com/surehook/surehook/internal/egress"
+	"github.com/surehook/surehook/internal/core/egress"
 )
 
 // Options of a dispatcher. Every field is required unless it says otherwise.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/egress"
+	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/testkit"
 )
 

@@ -13,7 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/egress"
+	"github.com/surehook/surehook/internal/core/egress"
 )
 
 // step is one thing that happens to a dispatcher.

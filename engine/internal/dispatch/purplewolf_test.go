@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/payload"
-	"github.com/surehook/surehook/internal/egress"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
-	"github.com/surehook/surehook/internal/egress"
+	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/testkit"
 )
 

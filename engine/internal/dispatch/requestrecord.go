@@ -10,7 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
-	"github.com/surehook/surehook/internal/egress"
+	"github.com/surehook/surehook/internal/core/egress"
 )
 
 // Attempt.RequestRecord holds the parts of a request that cannot be derived from the

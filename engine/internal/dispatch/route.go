@@ -11,9 +11,9 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
-	"github.com/surehook/surehook/internal/egress"
-	"github.com/surehook/surehook/internal/retry"
-	"github.com/surehook/surehook/internal/seal"
+	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/retry"
+	"github.com/surehook/surehook/internal/core/seal"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/egress"
+	"github.com/surehook/surehook/internal/core/egress"
 )
 
 // These tests run the whole dispatcher against scripted receivers on virtual time.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
-	"github.com/surehook/surehook/internal/egress"
-	"github.com/surehook/surehook/internal/seal"
+	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/seal"
 )
 
 const origin = "https://hooks-0123456789abcdef.example.com:8443"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/surehook/surehook/internal/egress"
+	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/relay/audit"
 )
 

@@ -15,8 +15,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/egress"
 	"github.com/surehook/surehook/internal/relay/audit"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/accept"
+	"github.com/surehook/surehook/internal/core/accept"
 )
 
 func (s *server) partners() {

@@ -12,7 +12,7 @@ import (
 	"unicode"
 
 	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/retry"
+	"github.com/surehook/surehook/internal/core/retry"
 	"github.com/surehook/surehook/profile"
 )
 

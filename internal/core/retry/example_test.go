@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/retry"
+	"github.com/surehook/surehook/internal/core/retry"
 )
 
 // A receiver that asks for two minutes gets them; the table says five seconds.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/surehook/surehook/internal/seal"
+	"github.com/surehook/surehook/internal/core/seal"
 )
 
 // An operator rotates the master key: the new one first, the old one beside it
