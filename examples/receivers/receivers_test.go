@@ -15,7 +15,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/conformance"
+	"github.com/surehook/surehook/internal/cli/conformance"
 	"github.com/surehook/surehook/store/sqlite"
 )
 

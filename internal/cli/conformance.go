@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/surehook/surehook/internal/conformance"
+	"github.com/surehook/surehook/internal/cli/conformance"
 	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/core/textfile"
 )

@@ -16,7 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/surehook/surehook/internal/diagnose"
+	"github.com/surehook/surehook/internal/cli/diagnose"
 	"github.com/surehook/surehook/receiver"
 	"github.com/surehook/surehook/signing"
 )

@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/surehook/surehook/internal/diagnose"
+	"github.com/surehook/surehook/internal/cli/diagnose"
 	"github.com/surehook/surehook/receiver"
 	"github.com/surehook/surehook/signing"
 )

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook/internal/conformance"
+	"github.com/surehook/surehook/internal/cli/conformance"
 	"github.com/surehook/surehook/signing"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/surehook/surehook/internal/cli/diagnose"
 	"github.com/surehook/surehook/internal/core/textfile"
-	"github.com/surehook/surehook/internal/diagnose"
 	"github.com/surehook/surehook/signing"
 )
 

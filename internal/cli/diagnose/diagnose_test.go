@@ -206,11 +206,11 @@ func TestStylesAreTheLanguages(t *testing.T) {
 		t.Fatal("no JSON")
 	}
 	for name, want := range map[string]string{
-		"JavaScript's JSON.stringify":     `{"b":[1,2.5,1e+21,1e-7],"a":"é🚀/<&'+\u0001"}`,
-		"Python's json.dumps":             `{"b": [1, 2.5, 1e+21, 1e-07], "a": "\u00e9\ud83d\ude80/<&'+\u0001"}`,
-		"PHP's json_encode":               `{"b":[1,2.50,1e21,0.0000001],"a":"\u00e9\ud83d\ude80\/<&'+\u0001"}`,
-		"Go's json.Marshal of a map":      `{"a":"é🚀/\u003c\u0026'+\u0001","b":[1,2.5,1e+21,1e-7]}`,
-		".NET's System.Text.Json":         `{"b":[1,2.50,1e21,0.0000001],"a":"\u00E9\uD83D\uDE80/\u003C\u0026\u0027\u002B\u0001"}`,
+		"JavaScript's JSON.stringify":   `{"b":[1,2.5,1e+21,1e-7],"a":"é🚀/<&'+\u0001"}`,
+		"Python's json.dumps":           `{"b": [1, 2.5, 1e+21, 1e-07], "a": "\u00e9\ud83d\ude80/<&'+\u0001"}`,
+		"PHP's json_encode":             `{"b":[1,2.50,1e21,0.0000001],"a":"\u00e9\ud83d\ude80\/<&'+\u0001"}`,
+		"Go's json.Marshal of a map":    `{"a":"é🚀/\u003c\u0026'+\u0001","b":[1,2.5,1e+21,1e-7]}`,
+		".NET's System.Text.Json":       `{"b":[1,2.50,1e21,0.0000001],"a":"\u00E9\uD83D\uDE80/\u003C\u0026\u0027\u002B\u0001"}`,
 		"a writer with tab indentation": "{\n\t\"b\": [\n\t\t1,\n\t\t2.50,\n\t\t1e21,\n\t\t0.0000001\n\t],\n\t\"a\": \"é🚀/<&'+\\u0001\"\n}",
 	} {
 		i := slices.IndexFunc(styles, func(s style) bool { return s.name == name })
