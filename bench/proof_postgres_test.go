@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook/internal/pgserver"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 // cluster is node processes on one database, and what was published to them.

@@ -22,8 +22,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook/internal/pgserver"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 const relaySecret = " the relay's secret\t"

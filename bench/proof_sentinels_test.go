@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook/internal/pgserver"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/signing"
 )
 

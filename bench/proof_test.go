@@ -19,8 +19,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook/internal/pgserver"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 // full runs the proofs at their whole length; CI runs them reduced.

@@ -19,8 +19,8 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/receivertest"
 	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/sqlite"
 )
 

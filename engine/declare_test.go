@@ -6,7 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // An endpoint that stands in a file keeps its id and what waits for it, whatever

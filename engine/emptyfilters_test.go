@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func TestEmptyListsDoNotWidenEndpointsOrReplays(t *testing.T) {

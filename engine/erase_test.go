@@ -9,7 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // E-1: what is erased isn't sent any more: not what waits for its retry, not what a

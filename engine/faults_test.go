@@ -10,8 +10,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/receivertest"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // faulty is a store whose calls fail where the test says so, before they did

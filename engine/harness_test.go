@@ -19,8 +19,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/pgserver"
-	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/sqlite"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/receivertest"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // H-01: however long an answer is, it is recorded with a short excerpt, and the

@@ -9,7 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // M-04, M-05: publishers, changes by the API, listings, claims of retries and

@@ -13,8 +13,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/receivertest"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 const sentinelSecret = "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3"

@@ -35,7 +35,7 @@ have() {
 }
 
 have_postgres() {
-	# internal/pgserver searches the same places, and checks the version.
+	# internal/testkit/pgserver searches the same places, and checks the version.
 	have initdb /usr/lib/postgresql/*/bin/initdb /usr/pgsql-*/bin/initdb /usr/libexec/postgresql*/initdb \
 		/opt/homebrew/opt/postgresql@*/bin/initdb /usr/local/opt/postgresql@*/bin/initdb /usr/local/pgsql/bin/initdb \
 		/Library/PostgreSQL/*/bin/initdb /Applications/Postgres.app/*/*/*/bin/initdb /opt/local/lib/postgresql*/bin/initdb \

@@ -15,7 +15,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/surehook/surehook/internal/pgserver"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/surehook/surehook/internal/pgserver"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 var composeEnv = []string{"SUREHOOK_MASTER_KEY=" + masterKey, "SUREHOOK_ADMIN_KEY=" + adminKey, "POSTGRES_PASSWORD=test"}

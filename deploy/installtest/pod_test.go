@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/surehook/surehook/internal/pgserver"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 const allowLoopback = "--set-json=settings={\"allow-networks\":[\"127.0.0.0/8\"],\"inbox-events\":5000000}"

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/client"
-	"github.com/surehook/surehook/internal/pgserver"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 const rollingAdminKey = "rolling-upgrade-admin-key"

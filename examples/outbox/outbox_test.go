@@ -20,9 +20,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/pgserver"
-	"github.com/surehook/surehook/internal/receivertest"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/postgres"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/seal"
-	"github.com/surehook/surehook/internal/pgserver"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/receivertest"
 	relayconfig "github.com/surehook/surehook/internal/relay/config"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 type loopback struct{}

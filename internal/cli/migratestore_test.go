@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/surehook/surehook/internal/pgserver"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 // A server's store is moved; the next server goes on from there, with its keys,

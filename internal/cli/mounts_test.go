@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/surehook/surehook/internal/pgserver"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 // pod is a directory with a secret and a volume, laid out as Kubernetes does with fsGroup.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/client"
-	"github.com/surehook/surehook/internal/pgserver"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 // publishOn publishes events until that fails: killed in the middle, whether the

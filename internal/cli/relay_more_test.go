@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook/internal/receivertest"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // write puts a whole configuration in place.

@@ -17,9 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook/internal/pgserver"
-	"github.com/surehook/surehook/internal/receivertest"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // relayBed is a relay's surroundings: its file, its log, and the secrets.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/receivertest"
 	"github.com/surehook/surehook/internal/relay/config"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func TestLegacyCapStaysUntilTheFileSetsConcurrency(t *testing.T) {

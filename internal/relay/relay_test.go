@@ -18,10 +18,10 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/payload"
-	"github.com/surehook/surehook/internal/receivertest"
 	"github.com/surehook/surehook/internal/relay/audit"
 	"github.com/surehook/surehook/internal/relay/config"
 	"github.com/surehook/surehook/internal/relay/source"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/sqlite"
 )
 

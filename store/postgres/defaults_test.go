@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/pgserver"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 type logBuffer struct {

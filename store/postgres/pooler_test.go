@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/pgserver"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/store/storetest"
 )
 

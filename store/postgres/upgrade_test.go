@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/pgserver"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 // nextSchema is what a later version may do to the schema while nodes of this

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // The names that scripts rely on (design: contracts).

@@ -14,9 +14,9 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
-	"github.com/surehook/surehook/internal/pgserver"
-	"github.com/surehook/surehook/internal/receivertest"
 	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/postgres"
 )
 

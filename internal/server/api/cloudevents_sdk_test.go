@@ -17,7 +17,7 @@ import (
 	"github.com/cloudevents/sdk-go/v2/types"
 	"pgregory.net/rapid"
 
-	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // The official SDK is the oracle: what it sends in either mode, it reads again,

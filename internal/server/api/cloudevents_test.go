@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 const cloudJSON = "application/cloudevents+json"

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // A callback has the challenge's 10 s for all of its answer, not for its head alone.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func TestEventsDuringAURLChangeAreHeldAndThenDelivered(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // walk reads a listing row by row, and gives its rows. Each page but the last is

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // latestAttempt waits for an endpoint's first attempt and returns the page of its latest.

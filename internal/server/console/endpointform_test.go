@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func TestBlankFormFieldsDoNotWidenAnEndpoint(t *testing.T) {

@@ -17,9 +17,9 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
-	"github.com/surehook/surehook/internal/receivertest"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/console"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // certificate is the hash of the key that httptest's servers have. The browser trusts it

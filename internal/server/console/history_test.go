@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // An endpoint's page tells what happened to it, in words, and who did what; a tenant

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // nasty is what somebody would write who wants a page to run it, to hide something,

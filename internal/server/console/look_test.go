@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // A time that is filtered by is shown in the viewer's zone, and the address that comes

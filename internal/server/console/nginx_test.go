@@ -20,7 +20,7 @@ import (
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 const nginxConfig = `daemon off; master_process off; pid nginx.pid; events {}

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook/internal/receivertest"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/console"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // Every page answers on both stores, small, inert to frames, and without anything

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/surehook/surehook/internal/receivertest"
 	"github.com/surehook/surehook/internal/server/console"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // Who has to register the URL that a redirect leads to reads it on the page.

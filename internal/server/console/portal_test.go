@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook/internal/receivertest"
 	"github.com/surehook/surehook/internal/server/console"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // A link works once, in its time, for whoever opens it; looking at it doesn't use it

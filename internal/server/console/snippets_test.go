@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/surehook/surehook/internal/receivertest"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // Each driver prints the result of verify for the cases on standard input.

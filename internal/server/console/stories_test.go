@@ -8,8 +8,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/surehook/surehook/internal/receivertest"
 	"github.com/surehook/surehook/internal/server/console"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // An operator signs in, creates an endpoint while its URL is judged, tests it,

@@ -3,7 +3,7 @@ package console_test
 import (
 	"testing"
 
-	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // A sentinel is paused and resumed, its callback passes the challenge with a new secret,

@@ -3,7 +3,7 @@ package console_test
 import (
 	"testing"
 
-	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // A form or a filter that is refused comes back as it was sent, with what is wrong.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/receivertest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func TestBrowserShowsLimitAndWaitingReason(t *testing.T) {

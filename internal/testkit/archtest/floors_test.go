@@ -68,7 +68,7 @@ var siblings = map[string]string{
 
 // exempt packages may import anything of the module, and nothing on a floor
 // may import them: they measure, test or show.
-var exempt = []string{"bench", "internal/receivertest", "internal/pgserver", "internal/testkit", "internal/archtest", "internal/upgradetest", "examples", "deploy", "docs", "scripts", "internal/tools"}
+var exempt = []string{"bench", "internal/testkit/receivertest", "internal/testkit/pgserver", "internal/testkit", "internal/testkit/archtest", "internal/testkit/upgradetest", "examples", "deploy", "docs", "scripts", "internal/tools"}
 
 // pure packages use the standard library and each other alone, so that a
 // receiver who imports them gets nothing else.
@@ -219,7 +219,7 @@ func TestJudge(t *testing.T) {
 		{"signing", "", false},
 		{"internal/cli", "internal/app", true},
 		{"internal/app", "internal/cli", false},
-		{"engine", "internal/receivertest", false},
+		{"engine", "internal/testkit/receivertest", false},
 		{"bench", "internal/cli", true},
 		{"examples/receivers/go", "receiver", true},
 	} {

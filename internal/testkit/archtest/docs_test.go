@@ -9,5 +9,5 @@ import (
 
 // The page of settings is generated; this is where a stale one shows.
 func TestSettingsAreDocumented(t *testing.T) {
-	testkit.DocSection(t, "../../docs/configuration.md", "settings", config.Markdown())
+	testkit.DocSection(t, "../../../docs/configuration.md", "settings", config.Markdown())
 }

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/mod/zip"
 )
 
-const moduleRoot = "../.."
+const moduleRoot = "../../.."
 
 // go install and go get fail if any file breaks the rules for module archives,
 // for example by having a name that Windows reserves.

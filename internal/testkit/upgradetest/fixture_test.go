@@ -21,9 +21,9 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/move"
-	"github.com/surehook/surehook/internal/pgserver"
-	"github.com/surehook/surehook/internal/receivertest"
 	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
 )

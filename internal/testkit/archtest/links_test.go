@@ -34,7 +34,7 @@ func hasAnchor(page, anchor string) bool {
 
 func TestDocumentationLinksResolve(t *testing.T) {
 	for _, dir := range []string{".", "docs", "docs/adr", "bench", "examples/*"} {
-		pages, _ := filepath.Glob("../../" + dir + "/*.md")
+		pages, _ := filepath.Glob("../../../" + dir + "/*.md")
 		if len(pages) == 0 {
 			t.Errorf("%s has no pages", dir)
 		}
