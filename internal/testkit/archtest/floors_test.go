@@ -20,55 +20,33 @@ const module = "github.com/surehook/surehook"
 var floors = map[string]int{
 	"":                         0,
 	"signing":                  0,
-	"store/internal/row":       0,
-	"internal/core":            0,
-	"internal/core/accept":     0,
-	"internal/core/move":       0,
-	"receiver":                 1,
+	"examples/events":          0,
 	"profile":                  1,
-	"internal/core/retry":      1,
-	"internal/core/egress":     1,
-	"internal/core/seal":       1,
-	"internal/cli/conformance": 1,
-	"internal/cli/diagnose":    1,
-	"store/sqlite":             1,
-	"store/postgres":           1,
-	"store/storetest":          1,
-	"engine/internal/fanout":   2,
-	"engine/internal/dispatch": 2,
-	"engine":                   3,
-	"internal/server/api":      4,
-	"internal/server/console":  4,
-	"internal/sentinel":        4,
-	"internal/relay":           4,
-	"client":                   4,
-	"internal/server/mcp":      5,
-	"internal/config":          5,
-	"internal/app":             5,
-	"internal/cli":             5,
-	"cmd/surehook":             5,
-}
-
-// Sibling imports that the table allows, each with its reason.
-var siblings = map[string]string{
-	"cmd/surehook -> internal/cli":             "main starts the commands",
-	"internal/cli -> internal/app":             "the serve command starts the wiring",
-	"internal/cli -> internal/config":          "every command reads its options",
-	"internal/app -> internal/config":          "the wiring follows the options",
-	"internal/cli -> examples/events":          "the demo publishes the examples, from anywhere",
-	"store/internal/row -> ":                   "what it writes down are the domain's values",
-	"internal/core/accept -> internal/core":    "it enforces the shared type and depth rules",
-	"internal/core -> ":                        "shared contracts use the domain's types",
-	"store/internal/row -> internal/core":      "it has the SQL for claim classes",
-	"internal/core/accept -> ":                 "what it accepts are the domain's events",
-	"internal/server/api -> internal/sentinel": "it answers what callers see of sentinels",
-	"internal/core/move -> ":                   "its errors are the domain's",
-	"internal/cli -> internal/server/mcp":      "the mcp command starts it",
+	"receiver":                 1,
+	"internal/core":            2,
+	"store/internal":           3,
+	"client":                   3,
+	"store/sqlite":             4,
+	"store/postgres":           4,
+	"store/storetest":          4,
+	"engine/internal/fanout":   5,
+	"engine/internal/dispatch": 5,
+	"engine":                   6,
+	"internal/relay":           7,
+	"internal/sentinel":        7,
+	"internal/service":         8,
+	"internal/server/api":      9,
+	"internal/server/console":  9,
+	"internal/server/mcp":      9,
+	"internal/config":          10,
+	"internal/app":             11,
+	"internal/cli":             12,
+	"cmd/surehook":             13,
 }
 
 // exempt packages may import anything of the module, and nothing on a floor
 // may import them: they measure, test or show.
-var exempt = []string{"bench", "internal/testkit/receivertest", "internal/testkit/pgserver", "internal/testkit", "internal/testkit/archtest", "internal/testkit/upgradetest", "examples", "deploy", "docs", "scripts", "internal/tools"}
+var exempt = []string{"bench", "e2e", "internal/testkit", "examples", "deploy", "scripts"}
 
 // pure packages use the standard library and each other alone, so that a
 // receiver who imports them gets nothing else.
@@ -144,7 +122,7 @@ func judge(from, to string) string {
 	if isExempt(from) {
 		return ""
 	}
-	if isExempt(to) && siblings[from+" -> "+to] == "" {
+	if _, listed := floors[to]; isExempt(to) && !listed {
 		return "it is for tests and measuring only"
 	}
 	fromHome, fromFloor, ok := floor(from)
@@ -159,7 +137,7 @@ func judge(from, to string) string {
 		return ""
 	case toFloor > fromFloor:
 		return "imports point down only"
-	case toFloor == fromFloor && siblings[fromHome+" -> "+toHome] == "":
+	case toFloor == fromFloor:
 		return "siblings on a floor don't import each other"
 	}
 	return ""
