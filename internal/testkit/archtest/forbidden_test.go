@@ -51,6 +51,9 @@ func (b ban) covers(imported string) bool {
 }
 
 func (b ban) excepts(pkg string) bool {
+	if strings.HasPrefix(pkg, "engine/internal/") {
+		return false // a separate layer, which does not inherit the engine's exceptions
+	}
 	return slices.ContainsFunc(b.except, func(e string) bool { return pkg == e || strings.HasPrefix(pkg, e+"/") })
 }
 

@@ -53,7 +53,7 @@ def wait_for(condition):
 
 def build(commit, tmp):
     """Build the unmodified release with a standard library whose clock is set back."""
-    run("tar", "-xC", tmp, input=run("git", "archive", commit, cwd=HERE.parents[2]))
+    run("tar", "-xC", tmp, input=run("git", "archive", commit, cwd=HERE.parents[3]))
     source = Path(run("go", "env", "GOROOT", text=True).strip(), "src/time/time.go")
     line = "sec, nsec, mono := runtimeNow()\n"
     assert line in source.read_text()
