@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/retry"
+	released "github.com/surehook/surehook/internal/dispatch"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -26,15 +27,7 @@ func ReservedHeader(name string) bool {
 }
 
 // Try is one attempt as observers see it.
-type Try struct {
-	Endpoint *surehook.Endpoint
-	Event    *surehook.Event
-	Attempt  *surehook.Attempt
-	Decision surehook.Decision
-	Wait     time.Duration // until the next attempt
-	Host     string
-	First    bool // the delivery's first attempt
-}
+type Try = released.Try
 
 // send makes one attempt, whatever for: first try, retry, replay and test come
 // this way. The timestamp and the signatures are fresh; the bytes are only where
@@ -99,15 +92,7 @@ func (l *lane) attempt(t *turn) {
 }
 
 // Arrival is a delivery's first success, after it was recorded.
-type Arrival struct {
-	Attempt    *surehook.Attempt
-	OccurredAt time.Time // of the event
-}
-
-// Latency is the time from the event to the receiver's answer.
-func (a Arrival) Latency() time.Duration {
-	return max(a.Attempt.CreatedAt.Add(a.Attempt.Duration).Sub(a.OccurredAt), 0)
-}
+type Arrival = released.Arrival
 
 // arrived tells of a first success.
 func (d *Dispatcher) arrived(a Arrival) {

@@ -5,19 +5,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/surehook/surehook"
+	released "github.com/surehook/surehook/internal/dispatch"
 )
 
 // Stats is where the lanes stand at one moment.
-type Stats struct {
-	Lanes    int
-	Queued   int   // rows that lanes hold
-	Bytes    int64 // of event data that they hold
-	InFlight int   // requests
-	Backlog  int   // outcomes that wait to be recorded
-
-	Closed, Open, HalfOpen int // lanes by the state of their breaker
-}
+type Stats = released.Stats
 
 // Stats looks at every lane.
 func (d *Dispatcher) Stats() Stats {
@@ -43,21 +35,10 @@ func (d *Dispatcher) Stats() Stats {
 }
 
 // LaneStats is where one endpoint's lane stands.
-type LaneStats struct {
-	Endpoint *surehook.Endpoint
-	Queued   int       // rows that it holds
-	InFlight int       // requests
-	Breaker  string    // closed, open or half_open
-	Since    time.Time // when it opened
-	Until    time.Time // while it is open: of the next request
-
-	Limit    int        // current concurrency limit on this node
-	Adaptive bool       // Limit follows the receiver's capacity instead of a configured cap
-	Waiting  WaitReason // why due deliveries are not being sent; empty if nothing delays them
-}
+type LaneStats = released.LaneStats
 
 // WaitReason says why a lane is not sending its due deliveries.
-type WaitReason string
+type WaitReason = released.WaitReason
 
 // The reasons for a lane to wait.
 const (

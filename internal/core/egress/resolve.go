@@ -7,13 +7,13 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	released "github.com/surehook/surehook/internal/egress"
 )
 
 // Resolver looks up one address family of a fully qualified name.
 // *net.Resolver is one.
-type Resolver interface {
-	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
-}
+type Resolver = released.Resolver
 
 // DefaultDNSCache is how long an answer serves in production.
 const DefaultDNSCache = 5 * time.Second

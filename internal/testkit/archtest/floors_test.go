@@ -23,6 +23,8 @@ var floors = map[string]int{
 	"examples/events":          0,
 	"profile":                  1,
 	"receiver":                 1,
+	"internal/dispatch":        1,
+	"internal/egress":          1,
 	"internal/core":            2,
 	"store/internal":           3,
 	"client":                   3,
