@@ -14,8 +14,8 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/core/move"
 	"github.com/surehook/surehook/internal/core/pgdsn"
+	"github.com/surehook/surehook/internal/move"
 )
 
 const sourceHint = "set --from or SUREHOOK_DATA to the server's data directory"

@@ -17,7 +17,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/move"
+	"github.com/surehook/surehook/internal/move"
 	"github.com/surehook/surehook/store/internal/row"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/move"
+	"github.com/surehook/surehook/internal/move"
 	"github.com/surehook/surehook/store/internal/row"
 )
 

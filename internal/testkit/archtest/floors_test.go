@@ -25,6 +25,7 @@ var floors = map[string]int{
 	"receiver":                 1,
 	"internal/dispatch":        1,
 	"internal/egress":          1,
+	"internal/move":            1,
 	"internal/core":            2,
 	"store/internal":           3,
 	"client":                   3,
@@ -36,7 +37,6 @@ var floors = map[string]int{
 	"engine":                   6,
 	"internal/relay":           7,
 	"internal/sentinel":        7,
-	"internal/service":         8,
 	"internal/server/api":      9,
 	"internal/server/console":  9,
 	"internal/server/mcp":      9,
@@ -48,7 +48,7 @@ var floors = map[string]int{
 
 // exempt packages may import anything of the module, and nothing on a floor
 // may import them: they measure, test or show.
-var exempt = []string{"bench", "e2e", "internal/testkit", "examples", "deploy", "scripts"}
+var exempt = []string{"bench", "internal/testkit", "examples", "deploy", "scripts"}
 
 // pure packages use the standard library and each other alone, so that a
 // receiver who imports them gets nothing else.
