@@ -11,7 +11,7 @@ import (
 // make docs sets, it rewrites the section instead.
 func DocSection(t testing.TB, path, name, content string) {
 	t.Helper()
-	page, err := os.ReadFile(path) //nolint:gosec // a file of the repository
+	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,7 +26,7 @@ func DocSection(t testing.TB, path, name, content string) {
 	case os.Getenv("SUREHOOK_UPDATE_DOCS") != "1":
 		t.Errorf("section %q of %s is out of date: run make docs", name, path)
 	default:
-		if err := os.WriteFile(path, []byte(before+begin+"\n\n"+content+"\n\n"+end+after), 0o600); err != nil { //nolint:gosec // as above
+		if err := os.WriteFile(path, []byte(before+begin+"\n\n"+content+"\n\n"+end+after), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
