@@ -99,7 +99,7 @@ func TestSQLitePodKeepsItsKeyThroughAnUpgrade(t *testing.T) {
 	c.applyPod(render(t, "keys.existingSecret=other", "--is-upgrade"), secrets)
 	_, err := output(c.command(c.args...))
 	wantError(t, err, "exit status")
-	wantError(t, err, "sealed")
+	wantError(t, err, "master key does not match")
 
 	c.applyPod(render(t, "image.tag=b", allowLoopback, "--is-upgrade"), secrets)
 	c.start()
