@@ -69,5 +69,5 @@ linters:
     rules:
       - path: _test\.go|receivertest
         linters: [gosec, noctx, unparam, bodyclose, perfsprint] # fixtures: fixed seeds, plain http on loopback, short lives
-      - path: ^bench/
+      - path: ^(bench|e2e)/
         linters: [forbidigo, noctx, gosec] # a load generator paces itself by sleeping, on loopback

@@ -66,10 +66,10 @@ test-install: ## check the .deb, Helm chart, Compose files, Dockerfile and path 
 	$(INSTALL_TEST) -run Nginx ./internal/server/console
 
 proof-short: ## the end-to-end crash tests, with small workloads
-	$(GO) test -vet=off -timeout 10m -run 'TestProof' ./bench
+	$(GO) test -vet=off -timeout 10m -run 'TestProof' ./e2e
 
 proof: ## the end-to-end crash tests at full length (about half an hour)
-	SUREHOOK_PROOF=full $(GO) test -timeout 60m -v -run 'TestProof' ./bench
+	SUREHOOK_PROOF=full $(GO) test -timeout 60m -v -run 'TestProof' ./e2e
 
 bench: ## measure against a raw net/http loop, and print the table
 	$(GO) run ./bench --postgres

@@ -4,12 +4,15 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"testing"
 	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
+
+func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
 
 // BenchmarkRecordedResponse measures the cost of recording successful responses. The
 // CPU time includes publishing and the receiver, but not the PostgreSQL server.

@@ -48,7 +48,7 @@ var floors = map[string]int{
 
 // exempt packages may import anything of the module, and nothing on a floor
 // may import them: they measure, test or show.
-var exempt = []string{"bench", "internal/testkit", "examples", "deploy", "scripts"}
+var exempt = []string{"bench", "e2e", "internal/testkit", "examples", "deploy", "scripts"}
 
 // pure packages use the standard library and each other alone, so that a
 // receiver who imports them gets nothing else.

@@ -1,4 +1,6 @@
-package main
+// Package e2e checks that Surehook loses no events through crashes, restarts and
+// network faults. make proof-short runs it, and make proof uses full workloads.
+package e2e
 
 import (
 	"bytes"
