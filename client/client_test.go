@@ -1,7 +1,6 @@
 package client_test
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,8 +8,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"net/netip"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -20,8 +17,8 @@ import (
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
-	"github.com/surehook/surehook/store/sqlite"
 )
 
 const key = "test-admin-key-0123456789"
@@ -38,28 +35,10 @@ type server struct {
 
 func start(t *testing.T) (*server, *client.Client) {
 	t.Helper()
-	store, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "surehook.db"), sqlite.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	e, err := engine.New(engine.Options{Store: store, MasterKeys: [][]byte{bytes.Repeat([]byte{7}, 32)},
-		AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := e.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	e := enginetest.Start(t, engine.Options{AllowNetworks: enginetest.Loopback()})
 	s := &server{api: api.New(api.Options{Engine: e, Version: "test"}), seen: map[string]bool{}, docs: http.NewServeMux()}
 	s.Server = httptest.NewServer(s)
-	t.Cleanup(func() {
-		s.Close()
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-		defer cancel()
-		if err := errors.Join(e.Stop(ctx), store.Close()); err != nil {
-			t.Error(err)
-		}
-	})
+	t.Cleanup(s.Close)
 	if _, _, err := api.EnsureAdminKey(t.Context(), e, key); err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,6 @@ package client_test
 import (
 	"bytes"
 	"net/http/httptest"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -12,19 +11,14 @@ import (
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/server/api"
-	"github.com/surehook/surehook/store/sqlite"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // Earlier versions accepted such events, so the test writes one directly to the store.
 func TestStoredEventBeyondTheDepthLimitCanBeRead(t *testing.T) {
 	ctx, data := t.Context(), strings.Repeat("[", 10000)+strings.Repeat("]", 10000)
-	store := must[*sqlite.Store](t)(sqlite.Open(ctx, filepath.Join(t.TempDir(), "db"), sqlite.Options{}))
-	defer func() { _ = store.Close() }()
-	e := must[*engine.Engine](t)(engine.New(engine.Options{Store: store, MasterKeys: [][]byte{bytes.Repeat([]byte{7}, 32)}}))
-	if err := e.Start(ctx); err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = e.Stop(ctx) }()
+	store := enginetest.SQLite(t)
+	e := enginetest.Start(t, engine.Options{Store: store})
 	if _, _, err := api.EnsureAdminKey(ctx, e, key); err != nil {
 		t.Fatal(err)
 	}

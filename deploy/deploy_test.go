@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -18,6 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/apptest"
 )
 
 const (
@@ -111,17 +111,7 @@ func TestDashboardExpressions(t *testing.T) {
 // exposition returns the /metrics response of a new server.
 func exposition(t *testing.T) string {
 	t.Helper()
-	cfg := config.Default()
-	cfg.Listen, cfg.Data = "127.0.0.1:0", filepath.Join(t.TempDir(), "d")
-	a, err := app.Start(t.Context(), cfg, app.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if err := a.Stop(context.WithoutCancel(t.Context())); err != nil {
-			t.Error(err)
-		}
-	}()
+	a := apptest.Start(t, config.Default(), app.Options{})
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+a.Addr.String()+"/metrics", nil)
 	if err != nil {
 		t.Fatal(err)

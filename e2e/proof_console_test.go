@@ -1,8 +1,6 @@
 package e2e
 
 import (
-	"bytes"
-	"context"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -17,8 +15,8 @@ import (
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/console"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
-	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
 )
 
@@ -55,11 +53,7 @@ func TestProofConsolePages(t *testing.T) {
 	})
 	t.Run("PostgreSQL", func(t *testing.T) {
 		dsn := pgserver.Database(t)
-		s, err := postgres.Open(t.Context(), dsn, postgres.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = s.Close() })
+		s := enginetest.Postgres(t, dsn)
 		fillDatabase(t, dsn, newCast(t, s), n)
 		visit(t, s, n)
 	})
@@ -77,20 +71,7 @@ type pages struct {
 // visit opens every kind of page, and measures.
 func visit(t *testing.T, store surehook.Store, n int) {
 	t.Helper()
-	e, err := engine.New(engine.Options{Store: store, MasterKeys: [][]byte{bytes.Repeat([]byte{7}, 32)}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := e.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-		defer cancel()
-		if err := e.Stop(ctx); err != nil {
-			t.Error(err)
-		}
-	})
+	e := enginetest.Start(t, engine.Options{Store: store})
 	if _, _, err := api.EnsureAdminKey(t.Context(), e, "console-proof-key"); err != nil {
 		t.Fatal(err)
 	}

@@ -1,14 +1,12 @@
 package e2e
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"net/netip"
 	"net/url"
 	"sync"
 	"testing"
@@ -16,6 +14,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/store/postgres"
 )
@@ -183,25 +182,13 @@ func (p *pair) start(name, dsn string) *engine.Engine {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	e, err := engine.New(engine.Options{Store: s, MasterKeys: [][]byte{bytes.Repeat([]byte{7}, 32)}, UserAgent: name,
-		AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}})
-	if err != nil {
-		p.t.Fatal(err)
-	}
 	p.t.Cleanup(func() {
-		p.wire.set(wireOpen)
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-		defer cancel()
-		if err := e.Stop(ctx); err != nil {
-			p.t.Error(err)
-		}
 		if err := s.Close(); err != nil {
 			p.t.Error(err)
 		}
 	})
-	if err := e.Start(p.t.Context()); err != nil {
-		p.t.Fatal(err)
-	}
+	e := enginetest.Start(p.t, engine.Options{Store: s, UserAgent: name, AllowNetworks: enginetest.Loopback()})
+	p.t.Cleanup(func() { p.wire.set(wireOpen) }) // the engine needs its database to stop
 	return e
 }
 

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -68,12 +67,7 @@ func TestMain(m *testing.M) {
 
 var (
 	exe   string
-	build = sync.OnceValue(func() error {
-		if out, err := exec.Command("go", "build", "-o", exe, "../cmd/surehook").CombinedOutput(); err != nil {
-			return fmt.Errorf("building: %w\n%s", err, out)
-		}
-		return nil
-	})
+	build = sync.OnceValue(func() error { return testkit.Build(context.Background(), exe) })
 )
 
 func newServer(t *testing.T) *server {
@@ -82,15 +76,7 @@ func newServer(t *testing.T) *server {
 	if err := build(); err != nil {
 		t.Fatal(err)
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := l.Addr().String()
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
-	s := &server{t: t, dir: filepath.Join(t.TempDir(), "data"), addr: addr}
+	s := &server{t: t, dir: filepath.Join(t.TempDir(), "data"), addr: testkit.FreeAddr(t)}
 	t.Cleanup(func() {
 		if s.cmd != nil {
 			s.kill()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -105,7 +106,7 @@ func TestEchoedCredentialsAreNotRecorded(t *testing.T) {
 }
 
 func TestStartSealsExistingCredentials(t *testing.T) {
-	onBoth(t, func(t *testing.T, dsn string) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		b := prepare(t)
 		b.dsn = dsn
 		var old []*surehook.Endpoint
@@ -141,7 +142,7 @@ func TestSealingWaitsForOldNodesAndThenExcludesThem(t *testing.T) {
 	}
 	const registerOldNode = `INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place)
 		SELECT nextval('surehook.epochs'), 'old', false, ms, ms + 300000, '' FROM surehook.clock() ms`
-	dsn := database(t)
+	dsn := enginetest.Database(t)
 	b := prepare(t)
 	b.dsn = dsn
 	b.sql(registerOldNode)

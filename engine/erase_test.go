@@ -9,6 +9,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -135,9 +137,9 @@ func TestEraseRefusals(t *testing.T) {
 // without its data.
 func TestEraseOnAnotherNode(t *testing.T) {
 	t.Parallel() // it waits, mostly
-	dsn := database(t)
-	heeding := &heeding{Store: openStore(t, dsn), recalled: make(chan struct{})}
-	holder, eraser := member(t, heeding), member(t, openStore(t, dsn), func(o *engine.Options) { o.APIOnly = true })
+	dsn := enginetest.Database(t)
+	heeding := &heeding{Store: enginetest.Open(t, dsn), recalled: make(chan struct{})}
+	holder, eraser := member(t, heeding), member(t, enginetest.Open(t, dsn), func(o *engine.Options) { o.APIOnly = true })
 	gate := make(chan struct{})
 	release := sync.OnceFunc(func() { close(gate) })
 	defer release()
@@ -168,7 +170,7 @@ func TestEraseOnAnotherNode(t *testing.T) {
 	}
 	release()
 	r.Wait(t, 2)
-	soon(t, "all is done", func() bool {
+	testkit.WaitFor(t, 20*time.Second, "all is done", func() bool {
 		n, err := holder.Store().PendingCount(t.Context())
 		return err == nil && n == surehook.PendingCount{}
 	})
@@ -200,18 +202,4 @@ func (h *heeding) Erasures(ctx context.Context) (int64, error) {
 	n, err := h.Store.Erasures(ctx)
 	h.last = n
 	return n, err
-}
-
-// soon waits for what another node does.
-func soon(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for limit := time.After(20 * time.Second); !ok(); {
-		select {
-		case <-tick.C:
-		case <-limit:
-			t.Fatal("waited 20 s: ", what)
-		}
-	}
 }

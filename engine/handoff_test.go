@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -14,8 +12,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
-	"github.com/surehook/surehook/store/postgres"
 )
 
 // follower is a function that events are handed to.
@@ -42,7 +40,7 @@ func (f *follower) ids() (out []string) {
 
 // Whichever way an event comes, it is handed over once its deliveries are queued,
 // and with what it got at its acceptance.
-func TestHandoffSeesWhatIsFannedOut(t *testing.T) { onBoth(t, testHandoffSees) }
+func TestHandoffSeesWhatIsFannedOut(t *testing.T) { enginetest.EachStore(t, testHandoffSees) }
 
 func testHandoffSees(t *testing.T, dsn string) {
 	f := &follower{}
@@ -92,7 +90,7 @@ func testHandoffSees(t *testing.T, dsn string) {
 
 // A function that hangs costs the hand-offs for which there is no room, and
 // nothing else: not even a stop waits longer than it may.
-func TestHandoffThatHangsDelaysNothing(t *testing.T) { onBoth(t, testHandoffThatHangs) }
+func TestHandoffThatHangsDelaysNothing(t *testing.T) { enginetest.EachStore(t, testHandoffThatHangs) }
 
 func testHandoffThatHangs(t *testing.T, dsn string) {
 	const waiting, more = 1024, 7 // what is kept, and what there is no room for
@@ -177,7 +175,7 @@ func TestHandoffThatFails(t *testing.T) {
 }
 
 // A stop hands over what waits.
-func TestStopHandsOver(t *testing.T) { onBoth(t, testStopHandsOver) }
+func TestStopHandsOver(t *testing.T) { enginetest.EachStore(t, testStopHandsOver) }
 
 func testStopHandsOver(t *testing.T, dsn string) {
 	f := &follower{}
@@ -200,7 +198,7 @@ func testStopHandsOver(t *testing.T, dsn string) {
 }
 
 // The end of a wide fan-out is when all its deliveries are queued.
-func TestHandoffFollowsAWideFanOut(t *testing.T) { onBoth(t, testHandoffFollows) }
+func TestHandoffFollowsAWideFanOut(t *testing.T) { enginetest.EachStore(t, testHandoffFollows) }
 
 func testHandoffFollows(t *testing.T, dsn string) {
 	f := &follower{}
@@ -234,31 +232,12 @@ func (narrow) MaxTargets() int { return 5 }
 
 // Of several nodes one sees an event: the one that fanned it out.
 func TestHandoffOnOneNodeOfTwo(t *testing.T) {
-	dsn := database(t)
+	dsn := enginetest.Database(t)
 	var followers [2]*follower
 	var engines [2]*engine.Engine
 	for i := range engines {
 		followers[i] = &follower{}
-		store, err := postgres.Open(t.Context(), dsn, postgres.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = store.Close() })
-		engines[i], err = engine.New(engine.Options{Store: store, MasterKeys: [][]byte{masterKey}, Handoff: followers[i].handoff,
-			AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Logger: slog.New(slog.DiscardHandler)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := engines[i].Start(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-			defer cancel()
-			if err := engines[i].Stop(ctx); err != nil {
-				t.Error(err)
-			}
-		})
+		engines[i] = member(t, enginetest.Postgres(t, dsn), func(o *engine.Options) { o.Handoff = followers[i].handoff })
 	}
 	var want []string
 	for i, e := range engines {

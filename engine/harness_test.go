@@ -19,6 +19,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/sqlite"
@@ -38,7 +39,7 @@ type bed struct {
 	t     testing.TB
 	store surehook.Store
 	path  string
-	logs  *safeBuffer
+	logs  *testkit.Buffer
 	opt   engine.Options
 	wrap  func(surehook.Store) surehook.Store // what the engine gets in place of store
 	dsn   string                              // set: of the PostgreSQL database that takes the place of the file
@@ -47,23 +48,6 @@ type bed struct {
 	tries []engine.Try
 	rung  chan struct{}
 	clock time.Duration // added to the real time
-}
-
-type safeBuffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (s *safeBuffer) Write(p []byte) (int, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.b.Write(p)
-}
-
-func (s *safeBuffer) String() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.b.String()
 }
 
 var masterKey = bytes.Repeat([]byte{7}, 32)
@@ -78,7 +62,7 @@ func start(t testing.TB, change ...func(*engine.Options)) *bed {
 // prepare is start without the start.
 func prepare(t testing.TB, change ...func(*engine.Options)) *bed {
 	t.Helper()
-	b := &bed{t: t, path: filepath.Join(t.TempDir(), "surehook.db"), logs: &safeBuffer{}, rung: make(chan struct{}, 1)}
+	b := &bed{t: t, path: filepath.Join(t.TempDir(), "surehook.db"), logs: &testkit.Buffer{}, rung: make(chan struct{}, 1)}
 	b.opt = engine.Options{MasterKeys: [][]byte{masterKey}, AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
 		Observe: b.observe, Logger: slog.New(slog.NewTextHandler(b.logs, &slog.HandlerOptions{Level: slog.LevelDebug})), Now: b.now}
 	for _, f := range change {

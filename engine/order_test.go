@@ -1,20 +1,19 @@
 package engine_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
-	"net/netip"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 const (
@@ -98,24 +97,10 @@ func publishInOrder(t *testing.T, engines []*engine.Engine) {
 func testOrder(t *testing.T, stores ...surehook.Store) {
 	r := &orderReceiver{}
 	server := httptest.NewServer(r)
-	defer server.Close()
+	t.Cleanup(server.Close)
 	var engines []*engine.Engine
 	for _, store := range stores {
-		e, err := engine.New(engine.Options{Store: store, MasterKeys: [][]byte{masterKey}, AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := e.Start(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		defer func() {
-			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-			defer cancel()
-			if err := e.Stop(ctx); err != nil {
-				t.Error(err)
-			}
-		}()
-		engines = append(engines, e)
+		engines = append(engines, member(t, store))
 	}
 	limits := surehook.Limits{Attempts: orderTries, Concurrency: 16}
 	for range orderTries {
@@ -162,10 +147,10 @@ func waitIdle(t *testing.T, store surehook.Store) {
 
 // E-13: in order where the endpoint says so, many at once, with failures between.
 func TestOrder(t *testing.T) {
-	onBoth(t, func(t *testing.T, dsn string) { testOrder(t, openStore(t, dsn)) })
+	enginetest.EachStore(t, func(t *testing.T, dsn string) { testOrder(t, enginetest.Open(t, dsn)) })
 }
 
 func TestOrderOverTwoNodes(t *testing.T) {
-	dsn := database(t)
-	testOrder(t, openStore(t, dsn), openStore(t, dsn))
+	dsn := enginetest.Database(t)
+	testOrder(t, enginetest.Open(t, dsn), enginetest.Open(t, dsn))
 }

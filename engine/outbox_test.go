@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/netip"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -17,6 +16,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
@@ -29,16 +30,13 @@ type outboxBed struct {
 	t     *testing.T
 	dsn   string
 	store *postgres.Store
-	logs  *safeBuffer
+	logs  *testkit.Buffer
 }
 
 func startOutbox(t *testing.T) *outboxBed {
 	t.Helper()
-	b := &outboxBed{t: t, dsn: database(t), logs: &safeBuffer{}}
-	var err error
-	if b.store, err = postgres.Open(t.Context(), b.dsn, postgres.Options{}); err != nil {
-		t.Fatal(err)
-	}
+	b := &outboxBed{t: t, dsn: enginetest.Database(t), logs: &testkit.Buffer{}}
+	b.store = enginetest.Postgres(t, b.dsn)
 	b.run(b.store)
 	return b
 }
@@ -46,18 +44,7 @@ func startOutbox(t *testing.T) *outboxBed {
 // run starts an engine on the store, or on one that stands before it.
 func (b *outboxBed) run(store surehook.Store) {
 	b.t.Helper()
-	var err error
-	b.Engine, err = engine.New(engine.Options{Store: store, MasterKeys: [][]byte{masterKey}, Logger: slog.New(slog.NewTextHandler(b.logs, nil)),
-		AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}})
-	b.end(err)
-	b.end(b.Start(b.t.Context()))
-	b.t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-		defer cancel()
-		if err := errors.Join(b.Stop(ctx), b.store.Close()); err != nil {
-			b.t.Error(err)
-		}
-	})
+	b.Engine = enginetest.Start(b.t, engine.Options{Store: store, Logger: slog.New(slog.NewTextHandler(b.logs, nil)), AllowNetworks: enginetest.Loopback()})
 }
 
 func (b *outboxBed) connect() *pgx.Conn {
@@ -224,13 +211,10 @@ func (s slow) Outbox(ctx context.Context, limit int) ([]surehook.OutboxEvent, er
 // An endpoint gets what was accepted after it was made: what counts is the commit,
 // neither the statement nor the fan-out.
 func TestOutboxAndYoungerEndpoints(t *testing.T) {
-	dsn := database(t)
-	store, err := postgres.Open(t.Context(), dsn, postgres.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	dsn := enginetest.Database(t)
+	store := enginetest.Postgres(t, dsn)
 	gate := make(chan struct{})
-	b := &outboxBed{t: t, dsn: dsn, store: store, logs: &safeBuffer{}}
+	b := &outboxBed{t: t, dsn: dsn, store: store, logs: &testkit.Buffer{}}
 	b.run(slow{store, gate})
 	early, before, after := receivertest.New(t, nil), receivertest.New(t, nil), receivertest.New(t, nil)
 	b.hook(early)
@@ -285,12 +269,9 @@ func (h heard) Outbox(ctx context.Context, limit int) ([]surehook.OutboxEvent, e
 // When nothing else goes on, it is the commit's notice that wakes the fan-out, and
 // not its slow poll.
 func TestOutboxWakesTheFanOut(t *testing.T) {
-	dsn := database(t)
-	store, err := postgres.Open(t.Context(), dsn, postgres.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	b := &outboxBed{t: t, dsn: dsn, store: store, logs: &safeBuffer{}}
+	dsn := enginetest.Database(t)
+	store := enginetest.Postgres(t, dsn)
+	b := &outboxBed{t: t, dsn: dsn, store: store, logs: &testkit.Buffer{}}
 	b.run(heard{store, &atomic.Bool{}})
 	r := receivertest.New(t, nil)
 	b.hook(r)

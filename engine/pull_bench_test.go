@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // BenchmarkPull reads an inbox from end to end, each page acknowledged by the next.
@@ -21,7 +22,7 @@ func BenchmarkPull(b *testing.B) {
 func benchmarkPull(b *testing.B, store string, limit int) {
 	dsn := ""
 	if store == "PostgreSQL" {
-		dsn = database(b) // it outlives the engine
+		dsn = enginetest.Database(b) // it outlives the engine
 	}
 	bed := prepare(b, func(o *engine.Options) { o.InboxEvents, o.InboxBytes = -1, -1 })
 	bed.dsn = dsn

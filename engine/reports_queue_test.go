@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
@@ -119,7 +120,7 @@ func node(t *testing.T, dsn string) (e *engine.Engine, stop func()) {
 // twice.
 func TestC02_AnotherNodeTakesOver(t *testing.T) {
 	const events = 100
-	dsn := database(t)
+	dsn := enginetest.Database(t)
 	first, stop := node(t, dsn)
 	gate := make(chan struct{})
 	r := receivertest.New(t, always(receivertest.Answer{Gate: gate}))

@@ -2,12 +2,10 @@ package engine_test
 
 import (
 	"bytes"
-	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/netip"
 	"strings"
 	"sync"
 	"testing"
@@ -16,39 +14,25 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/seal"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // member starts an engine, one of those on its store, that ends with the test.
 func member(t *testing.T, store surehook.Store, change ...func(*engine.Options)) *engine.Engine {
 	t.Helper()
-	opt := engine.Options{Store: store, MasterKeys: [][]byte{masterKey}, Logger: slog.New(slog.DiscardHandler),
-		AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}}
+	opt := engine.Options{Store: store, Logger: slog.New(slog.DiscardHandler), AllowNetworks: enginetest.Loopback()}
 	for _, f := range change {
 		f(&opt)
 	}
-	e, err := engine.New(opt)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := e.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-		defer cancel()
-		if err := e.Stop(ctx); err != nil {
-			t.Error(err)
-		}
-	})
-	return e
+	return enginetest.Start(t, opt)
 }
 
 // A rotation seals the old secret anew, for its new column: as it stood it wouldn't
 // open there, and neither opens elsewhere.
 func TestRotationSealsForTheColumn(t *testing.T) {
-	onBoth(t, func(t *testing.T, dsn string) {
-		store := openStore(t, dsn)
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		store := enginetest.Open(t, dsn)
 		e := member(t, store)
 		before, _, err := e.CreateWebhook(t.Context(), engine.Webhook{URL: "http://127.0.0.1:9/in"}, engine.Actor{})
 		if err != nil {
@@ -103,8 +87,8 @@ func TestRotationSealsForTheColumn(t *testing.T) {
 // What is published after a rotation is signed by the new secret alone, whichever
 // node takes it and whichever sends it, while the endpoint is busy.
 func TestRotationHoldsOnEveryNode(t *testing.T) {
-	dsn := database(t)
-	nodes := []*engine.Engine{member(t, openStore(t, dsn)), member(t, openStore(t, dsn))}
+	dsn := enginetest.Database(t)
+	nodes := []*engine.Engine{member(t, enginetest.Open(t, dsn)), member(t, enginetest.Open(t, dsn))}
 	r := receivertest.New(t, func(n int, _ receivertest.Request) receivertest.Answer {
 		if n%7 == 0 { // so that some are claimed, by either node
 			return receivertest.Answer{Status: 500}
@@ -166,9 +150,9 @@ func (deaf) Watch(func(surehook.Change)) {}
 // A retry that is claimed after a rotation elsewhere goes by the new secret, also
 // on a node that heard nothing of it.
 func TestRotationReachesADeafNode(t *testing.T) {
-	dsn := database(t)
-	front := member(t, openStore(t, dsn), func(o *engine.Options) { o.APIOnly = true })
-	sender := member(t, deaf{openStore(t, dsn)})
+	dsn := enginetest.Database(t)
+	front := member(t, enginetest.Open(t, dsn), func(o *engine.Options) { o.APIOnly = true })
+	sender := member(t, deaf{enginetest.Open(t, dsn)})
 	r := receivertest.New(t, always(receivertest.Answer{Status: 500}))
 	ep, old, err := front.CreateWebhook(t.Context(), engine.Webhook{URL: r.URL, Limits: surehook.Limits{Waits: []time.Duration{700 * time.Millisecond}}}, engine.Actor{})
 	if err != nil {

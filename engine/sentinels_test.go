@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -236,7 +237,7 @@ func TestSentinelCountOnNodes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run, under the race detector, has SQLite alone; the whole one has both")
 	}
-	dsn := database(t)
+	dsn := enginetest.Database(t)
 	nodes := make([]*bed, 2)
 	for i := range nodes {
 		nodes[i] = prepare(t)

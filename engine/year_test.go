@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 const (
@@ -181,7 +182,7 @@ func TestAYear(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a year takes two minutes under the race detector; it runs whole without")
 	}
-	onBoth(t, func(t *testing.T, dsn string) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		synctest.Test(t, func(t *testing.T) { aYear(t, dsn) })
 	})
 }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"crypto/rand"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -18,6 +17,8 @@ import (
 	"time"
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 const (
@@ -42,10 +43,7 @@ func newContainer(t *testing.T) *container {
 	root, err := os.MkdirTemp(filepath.Dir(binary), "root-")
 	must(t, err)
 	must(t, os.Chmod(root, 0o755))
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	must(t, l.Close())
-	c := &container{t: t, binary: binary, key: adminKey, root: root, addr: l.Addr().String(), env: map[string]string{}}
+	c := &container{t: t, binary: binary, key: adminKey, root: root, addr: testkit.FreeAddr(t), env: map[string]string{}}
 	c.applyDockerfile()
 	return c
 }

@@ -4,6 +4,7 @@ package installtest
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -16,6 +17,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
@@ -27,7 +29,7 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	binary = filepath.Join(dir, "surehook")
-	_, err = output(exec.Command("go", "build", "-o", binary, "../../cmd/surehook"))
+	err = testkit.Build(context.Background(), binary)
 	code := 1
 	if err = errors.Join(err, os.Chmod(dir, 0o755)); err != nil {
 		fmt.Fprintln(os.Stderr, err)

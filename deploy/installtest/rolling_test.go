@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
@@ -29,15 +30,6 @@ func buildFirstRelease(t *testing.T) string {
 	return filepath.Join(dir, "old")
 }
 
-func awaitCluster(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(3 * time.Minute); !holds(); <-time.After(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out: %s", what)
-		}
-	}
-}
-
 type rollingNode struct {
 	address, data, database string
 	api                     *client.Client
@@ -45,11 +37,10 @@ type rollingNode struct {
 }
 
 func newRollingNode(t *testing.T, database, program string) *rollingNode {
-	free := httptest.NewUnstartedServer(nil).Listener
-	must(t, free.Close())
-	api, err := client.New("http://"+free.Addr().String(), rollingAdminKey)
+	address := testkit.FreeAddr(t)
+	api, err := client.New("http://"+address, rollingAdminKey)
 	must(t, err)
-	n := &rollingNode{address: free.Addr().String(), data: t.TempDir(), database: database, api: api}
+	n := &rollingNode{address: address, data: t.TempDir(), database: database, api: api}
 	t.Cleanup(func() { _ = n.process.Wait() })
 	n.start(t, program)
 	return n
@@ -60,7 +51,7 @@ func (n *rollingNode) start(t *testing.T, program string) {
 	n.process.Env = []string{"SUREHOOK_DATABASE=" + n.database, "SUREHOOK_ADMIN_KEY=" + rollingAdminKey, "SUREHOOK_MASTER_KEY=" + strings.Repeat("Bw", 21) + "c="}
 	n.process.Stderr = t.Output()
 	must(t, n.process.Start())
-	awaitCluster(t, "the node is ready", func() bool {
+	testkit.WaitFor(t, 3*time.Minute, "the node is ready", func() bool {
 		return exec.CommandContext(t.Context(), binary, "healthcheck", "http://"+n.address).Run() == nil
 	})
 }
@@ -102,7 +93,7 @@ func TestRollingUpgradeUnderLoadLosesNothing(t *testing.T) {
 	}
 	publishMore := func() {
 		target := count.Load() + 2000
-		awaitCluster(t, "more events are accepted", func() bool { return count.Load() >= target })
+		testkit.WaitFor(t, 3*time.Minute, "more events are accepted", func() bool { return count.Load() >= target })
 	}
 	for _, n := range nodes {
 		publishMore()
@@ -116,7 +107,7 @@ func TestRollingUpgradeUnderLoadLosesNothing(t *testing.T) {
 	for id := range accepted.Range {
 		for _, ordering := range orderings {
 			delivery := fmt.Sprint("/", ordering, id)
-			awaitCluster(t, delivery+" arrives", func() bool { _, ok := arrived.Load(delivery); return ok })
+			testkit.WaitFor(t, 3*time.Minute, delivery+" arrives", func() bool { _, ok := arrived.Load(delivery); return ok })
 		}
 	}
 	t.Logf("%d events arrived at both endpoints", count.Load())

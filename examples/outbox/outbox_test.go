@@ -5,9 +5,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
-	"net/netip"
 	"net/url"
 	"os"
 	"os/exec"
@@ -15,15 +13,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
-	"github.com/surehook/surehook/store/postgres"
 )
 
 func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
@@ -63,25 +60,7 @@ func copied(t *testing.T, from string, names ...string) string {
 func check(t *testing.T, dir string, program ...string) {
 	t.Helper()
 	dsn := pgserver.Database(t)
-	store, err := postgres.Open(t.Context(), dsn, postgres.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	e, err := engine.New(engine.Options{Store: store, MasterKeys: [][]byte{bytes.Repeat([]byte{7}, 32)},
-		AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := e.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-		defer cancel()
-		if err := errors.Join(e.Stop(ctx), store.Close()); err != nil {
-			t.Error(err)
-		}
-	}()
+	e := enginetest.Start(t, engine.Options{Store: enginetest.Postgres(t, dsn), AllowNetworks: enginetest.Loopback()})
 	r := receivertest.New(t, nil)
 	if _, _, err := e.CreateWebhook(t.Context(), engine.Webhook{URL: r.URL + "/in", EventTypes: []string{"order.paid"}}, engine.Actor{}); err != nil {
 		t.Fatal(err)

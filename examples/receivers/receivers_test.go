@@ -4,9 +4,6 @@ package receivers
 
 import (
 	"bytes"
-	"context"
-	"errors"
-	"net/netip"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,7 +13,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/cli/conformance"
-	"github.com/surehook/surehook/store/sqlite"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // example is one program and how it is run.
@@ -105,29 +102,11 @@ type sender struct {
 
 func newSender(t *testing.T) *sender {
 	t.Helper()
-	store, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "surehook.db"), sqlite.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
 	s := &sender{told: map[string]chan engine.Try{}}
 	for _, x := range examples {
 		s.told[tenant(x)] = make(chan engine.Try, 1000)
 	}
-	s.Engine, err = engine.New(engine.Options{Store: store, MasterKeys: [][]byte{bytes.Repeat([]byte{7}, 32)},
-		AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Observe: func(try engine.Try) { s.told[try.Event.Tenant] <- try }})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-		defer cancel()
-		if err := errors.Join(s.Stop(ctx), store.Close()); err != nil {
-			t.Error(err)
-		}
-	})
+	s.Engine = enginetest.Start(t, engine.Options{AllowNetworks: enginetest.Loopback(), Observe: func(try engine.Try) { s.told[try.Event.Tenant] <- try }})
 	return s
 }
 

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // relay is the real one, as a process, with all of the examples as subscribers.
@@ -171,13 +173,5 @@ func (w *wire) requests() int {
 // until asks again and again, for a minute at most.
 func until(t *testing.T, is func() bool) {
 	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for limit := time.After(time.Minute); !is(); {
-		select {
-		case <-tick.C:
-		case <-limit:
-			t.Fatal("it didn't come about in a minute")
-		}
-	}
+	testkit.WaitFor(t, time.Minute, "the condition holds", is)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -14,17 +13,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
-
-func awaitCondition(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !holds(); <-time.After(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out: %s", what)
-		}
-	}
-}
 
 func probe(t *testing.T, address, path string) int {
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+address+path, nil)
@@ -43,17 +34,14 @@ func TestServerWaitsForItsDatabaseAndIsNotReadyMeanwhile(t *testing.T) {
 	late, err := url.Parse(existing)
 	requireNoError(t, err)
 	late.Path += "_late"
-	free, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	requireNoError(t, err)
 	cfg := config.Default()
-	cfg.Data, cfg.Database, cfg.Listen = t.TempDir(), late.String(), free.Addr().String()
-	requireNoError(t, free.Close())
+	cfg.Data, cfg.Database, cfg.Listen = t.TempDir(), late.String(), testkit.FreeAddr(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	done := make(chan error, 1)
 	go func() { done <- Run(ctx, cfg, Options{Log: io.Discard}, nil) }()
 
-	awaitCondition(t, "alive", func() bool { return probe(t, cfg.Listen, "/healthz") == http.StatusOK })
+	testkit.WaitFor(t, time.Minute, "alive", func() bool { return probe(t, cfg.Listen, "/healthz") == http.StatusOK })
 	if status := probe(t, cfg.Listen, "/readyz"); status != http.StatusServiceUnavailable {
 		t.Errorf("/readyz without a database: %d", status)
 	}
@@ -62,7 +50,7 @@ func TestServerWaitsForItsDatabaseAndIsNotReadyMeanwhile(t *testing.T) {
 	name := pgx.Identifier{late.Path[1:]}.Sanitize()
 	_, err = conn.Exec(ctx, "CREATE DATABASE "+name)
 	requireNoError(t, err)
-	awaitCondition(t, "ready", func() bool { return probe(t, cfg.Listen, "/readyz") == http.StatusOK })
+	testkit.WaitFor(t, time.Minute, "ready", func() bool { return probe(t, cfg.Listen, "/readyz") == http.StatusOK })
 	cancel()
 	requireNoError(t, <-done)
 	_, err = conn.Exec(t.Context(), "DROP DATABASE "+name+" WITH (FORCE)")

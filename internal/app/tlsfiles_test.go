@@ -28,6 +28,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // writeCertificate writes a self-signed certificate and its key to one file.
@@ -97,21 +98,21 @@ func TestReplacedTLSFilesAreUsedAndUnusableOnesIgnored(t *testing.T) {
 		t.Fatalf("an untrusted receiver: %+v", got)
 	}
 	requireNoError(t, os.WriteFile(cfg.CAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: receiver.Certificate().Raw}), 0o600))
-	awaitCondition(t, "the new CA is trusted", presents("first"))
+	testkit.WaitFor(t, time.Minute, "the new CA is trusted", presents("first"))
 
 	writeCertificate(t, pair, "second", trusted)
 	requireNoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
-	awaitCondition(t, "the new certificate is presented", presents("second"))
+	testkit.WaitFor(t, time.Minute, "the new certificate is presented", presents("second"))
 
 	requireNoError(t, os.WriteFile(pair, []byte("damaged"), 0o600))
 	requireNoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
-	awaitCondition(t, "the failure is logged", func() bool {
+	testkit.WaitFor(t, time.Minute, "the failure is logged", func() bool {
 		logged, _ := os.ReadFile(log.Name())
 		return bytes.Contains(logged, []byte("tls-cert: ")) && bytes.Contains(logged, []byte("client-cert: "))
 	})
 	writeCertificateUntil(t, pair, "expired", trusted, time.Now().Add(-time.Minute))
 	requireNoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
-	awaitCondition(t, "both uses of the expired certificate are refused", func() bool {
+	testkit.WaitFor(t, time.Minute, "both uses of the expired certificate are refused", func() bool {
 		logged, _ := os.ReadFile(log.Name())
 		return bytes.Count(logged, []byte(" expired at ")) >= 2
 	})
@@ -145,7 +146,7 @@ func TestOIDCSignInFollowsTheCAFile(t *testing.T) {
 	}
 	requireNoError(t, os.WriteFile(cfg.CAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: provider.Certificate().Raw}), 0o600))
 	requireNoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
-	awaitCondition(t, "the provider is trusted", discovers)
+	testkit.WaitFor(t, time.Minute, "the provider is trusted", discovers)
 }
 
 func TestSessionCookiesAreSecureOverTLS(t *testing.T) {

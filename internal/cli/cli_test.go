@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/testkit/apptest"
 	"github.com/surehook/surehook/signing"
 )
 
@@ -197,16 +197,8 @@ func TestTheDemosVerdict(t *testing.T) {
 // The demo's expectations rest on a server whose metrics can be closed, too.
 func TestMetricsCanBeClosed(t *testing.T) {
 	cfg := config.Default()
-	cfg.Listen, cfg.Data, cfg.MetricsAuth = "127.0.0.1:0", filepath.Join(t.TempDir(), "d"), "key"
-	a, err := app.Start(t.Context(), cfg, app.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if err := a.Stop(context.WithoutCancel(t.Context())); err != nil {
-			t.Error(err)
-		}
-	}()
+	cfg.MetricsAuth = "key"
+	a := apptest.Start(t, cfg, app.Options{})
 	for key, want := range map[string]int{"": http.StatusUnauthorized, a.AdminKey: http.StatusOK} {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+a.Addr.String()+"/metrics", nil)
 		if err != nil {

@@ -14,7 +14,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -87,8 +86,8 @@ func TestDemoKeeps(t *testing.T) {
 		ended <- Main(ctx, Env{Args: []string{"demo", "--keep", "--json", "--events", "-"}, Stdin: strings.NewReader("1"), Stdout: &out, Stderr: io.Discard})
 	}()
 	out.wait(t, `"console"`, 0)
-	address := regexp.MustCompile(`"console": *"([^"]+)"`).FindSubmatch(out.text)
-	res, err := http.Get(string(address[1]))
+	address := regexp.MustCompile(`"console": *"([^"]+)"`).FindStringSubmatch(out.String())
+	res, err := http.Get(address[1])
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,49 +111,14 @@ type server struct {
 }
 
 // journal is what a process has written so far.
-type journal struct {
-	mu    sync.Mutex
-	text  []byte
-	wrote chan struct{} // closed at the next write, if somebody waits for it
-}
-
-func (j *journal) Write(b []byte) (int, error) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.text = append(j.text, b...)
-	if j.wrote != nil {
-		close(j.wrote)
-		j.wrote = nil
-	}
-	return len(b), nil
-}
+type journal struct{ testkit.Buffer }
 
 // wait waits until the text holds a phrase more than n times.
 func (j *journal) wait(t *testing.T, phrase string, n int) {
 	t.Helper()
-	for late := time.After(time.Minute); ; {
-		j.mu.Lock()
-		text, wrote := string(j.text), j.wrote
-		if wrote == nil {
-			wrote = make(chan struct{})
-			j.wrote = wrote
-		}
-		j.mu.Unlock()
-		if strings.Count(text, phrase) > n {
-			return
-		}
-		select {
-		case <-wrote:
-		case <-late:
-			t.Fatalf("waited a minute for %q:\n%s", phrase, text)
-		}
+	if !testkit.Eventually(time.Minute, func() bool { return strings.Count(j.String(), phrase) > n }) {
+		t.Fatalf("waited a minute for %q:\n%s", phrase, j)
 	}
-}
-
-func (j *journal) String() string {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return string(j.text)
 }
 
 var listens = regexp.MustCompile(`listens on (http://\S+),`)

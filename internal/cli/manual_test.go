@@ -45,12 +45,8 @@ func (u *tutorial) printed(stream string) string {
 }
 
 func (u *tutorial) await(what string, done func() bool) {
-	for deadline := time.After(time.Minute); !done(); {
-		select {
-		case <-deadline:
-			u.t.Fatalf("timed out waiting for %s\n%s%s%s", what, u.printed("server"), u.printed("receiver"), u.printed("output"))
-		case <-time.After(20 * time.Millisecond):
-		}
+	if !testkit.Eventually(time.Minute, done) {
+		u.t.Fatalf("timed out waiting for %s\n%s%s%s", what, u.printed("server"), u.printed("receiver"), u.printed("output"))
 	}
 }
 

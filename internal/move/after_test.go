@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -49,7 +50,7 @@ func (f *filled) signed(t *testing.T, e *engine.Engine, from int) {
 		}
 		return out
 	}
-	f.await(t, "what was pending", func() bool {
+	testkit.WaitFor(t, time.Minute, "what was pending", func() bool {
 		return len(ids("/broken/waiting")) >= 4 && ids("/ok")["evt_outbox"] && ids("/tenant")["evt_outbox"] && ids("/broken/dead")["evt_outbox"]
 	})
 	for _, r := range f.to("/broken/waiting", from) {
@@ -67,7 +68,7 @@ func (f *filled) signed(t *testing.T, e *engine.Engine, from int) {
 	if ids("/broken/deleted")["evt_outbox"] || ids("/partner")["evt_outbox"] || ids("/younger")["evt_outbox"] {
 		t.Error("an endpoint got what isn't for it")
 	}
-	f.await(t, "the replay", func() bool {
+	testkit.WaitFor(t, time.Minute, "the replay", func() bool {
 		r, err := e.Store().GetReplay(t.Context(), f.running)
 		f.must(t, err)
 		return r.State == surehook.ReplayDone
@@ -133,11 +134,11 @@ func (f *filled) looks(t *testing.T, e *engine.Engine) {
 	if r, err := e.Replay(ctx, f.ids["waiting"], engine.ReplayRequest{IDs: []string{"one-0"}}, engine.Actor{}); err != nil || r.Queued == 0 {
 		t.Errorf("%+v, %v", r, err)
 	}
-	f.await(t, "the replay of an event", func() bool { return len(f.to("/broken/waiting", 0)) > before })
+	testkit.WaitFor(t, time.Minute, "the replay of an event", func() bool { return len(f.to("/broken/waiting", 0)) > before })
 	if _, err := e.Publish(ctx, surehook.Event{ID: "evt_new", Type: "one.new", Owner: "owner", Data: []byte(`1`)}); err != nil {
 		t.Error(err)
 	}
-	f.await(t, "what is new, at an endpoint that is younger than the outbox", func() bool { return len(f.to("/younger", 0)) > 0 })
+	testkit.WaitFor(t, time.Minute, "what is new, at an endpoint that is younger than the outbox", func() bool { return len(f.to("/younger", 0)) > 0 })
 	evs, err := s.ListEvents(ctx, surehook.EventFilter{}, one)
 	if err != nil || len(evs) != 1 || evs[0].ID != "evt_new" {
 		t.Errorf("%+v, %v", evs, err)

@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/move"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/postgres"
@@ -206,9 +207,9 @@ func (f *filled) publish(t *testing.T, e *engine.Engine, events int) {
 			f.must(t, err)
 		}
 	}
-	f.await(t, "the bulk", func() bool { return f.pending(t, e, "ok") == 0 })
+	testkit.WaitFor(t, time.Minute, "the bulk", func() bool { return f.pending(t, e, "ok") == 0 })
 	for _, name := range []string{"dead", "waiting", "ordered", "deleted"} {
-		f.await(t, name, func() bool {
+		testkit.WaitFor(t, time.Minute, name, func() bool {
 			as, err := e.Store().EndpointAttempts(t.Context(), f.key(t, e, name), surehook.Page{Limit: 1})
 			f.must(t, err)
 			return len(as) > 0
@@ -228,18 +229,6 @@ func (f *filled) pending(t *testing.T, e *engine.Engine, name string) int {
 	ds, err := e.Store().ListDeliveries(t.Context(), surehook.DeliveryFilter{Endpoint: f.key(t, e, name), Status: surehook.Pending}, surehook.Page{Limit: 1000})
 	f.must(t, err)
 	return len(ds)
-}
-
-func (f *filled) await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	limit := time.After(time.Minute)
-	for tick := time.NewTicker(20 * time.Millisecond); !done(); {
-		select {
-		case <-limit:
-			t.Fatalf("%s: not within a minute", what)
-		case <-tick.C:
-		}
-	}
 }
 
 // catalogue fills what the API would.

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -21,6 +20,7 @@ import (
 	"github.com/surehook/surehook/internal/relay/audit"
 	"github.com/surehook/surehook/internal/relay/config"
 	"github.com/surehook/surehook/internal/relay/source"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/sqlite"
 )
@@ -120,26 +120,16 @@ func (f *failing) Append(ctx context.Context, version int64, items []surehook.Ap
 
 func open(t *testing.T, url string) (*Relay, *lines, *failing) {
 	t.Helper()
-	file, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "r.db"), sqlite.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	store := &failing{Store: file}
+	store := &failing{Store: enginetest.SQLite(t)}
 	conf := &config.Config{Sources: []config.Source{{Type: config.Stdin}}, Subscribers: []config.Subscriber{{ID: "siem", URL: url, Secret: config.Secret("s"), Enabled: true,
 		Schemas: []int{1}, Timeout: time.Second, Retry: config.Retry{MaxAttempts: 2, BaseDelay: time.Millisecond, MaxDelay: time.Millisecond}}}}
-	e, err := engine.New(engine.Options{Store: store, MasterKeys: [][]byte{make([]byte, 32)}, AllowNetworks: conf.Relay.Networks(), MaxWebhooks: -1, MaxSubjects: MaxSubjects})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := e.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	e := enginetest.Start(t, engine.Options{Store: store, AllowNetworks: conf.Relay.Networks(), MaxWebhooks: -1, MaxSubjects: MaxSubjects})
 	src := &lines{batches: make(chan *source.Batch), committed: make(chan *source.Batch, 10)}
 	r := New(Options{Engine: e, Open: func(config.Source) source.Source { return src }, Metrics: NewMetrics("v", "sha"), Logger: slog.New(slog.DiscardHandler)})
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
-		if err := errors.Join(r.Stop(ctx), r.Stop(ctx), e.Stop(ctx), file.Close()); err != nil {
+		if err := errors.Join(r.Stop(ctx), r.Stop(ctx)); err != nil {
 			t.Error(err)
 		}
 	})

@@ -13,6 +13,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
@@ -81,28 +83,18 @@ type world struct {
 }
 
 func both(t *testing.T, f func(t *testing.T, w *world)) {
-	run := func(t *testing.T, open func() (surehook.Store, error)) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		path := filepath.Join(t.TempDir(), "surehook.db")
+		open := func() (surehook.Store, error) {
+			if dsn == "" {
+				return sqlite.Open(context.Background(), path, sqlite.Options{})
+			}
+			return postgres.Open(context.Background(), dsn, postgres.Options{})
+		}
 		w := &world{t: t, open: open, p: &remote{watches: map[string]bool{}}, after: time.Minute}
 		w.start()
 		t.Cleanup(w.stop)
 		f(t, w)
-	}
-	t.Run("SQLite", func(t *testing.T) {
-		path := filepath.Join(t.TempDir(), "surehook.db")
-		run(t, func() (surehook.Store, error) { return sqlite.Open(context.Background(), path, sqlite.Options{}) })
-	})
-	t.Run("PostgreSQL", func(t *testing.T) {
-		if testing.Short() {
-			t.Skip("the short run, under the race detector, has SQLite alone; the whole one has both")
-		}
-		dsn := pgserver.Copy(t, "migrated", func(dsn string) error {
-			s, err := postgres.Open(context.Background(), dsn, postgres.Options{})
-			if err != nil {
-				return err
-			}
-			return s.Close()
-		})
-		run(t, func() (surehook.Store, error) { return postgres.Open(context.Background(), dsn, postgres.Options{}) })
 	})
 }
 
@@ -153,10 +145,8 @@ func (w *world) look() int {
 
 func (w *world) until(what string, ok func() bool) {
 	w.t.Helper()
-	for end := time.Now().Add(10 * time.Second); !ok(); <-time.After(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			w.t.Fatalf("waited 10 s: %s; watches: %q", what, w.p.live())
-		}
+	if !testkit.Eventually(10*time.Second, ok) {
+		w.t.Fatalf("waited 10 s: %s; watches: %q", what, w.p.live())
 	}
 }
 

@@ -1,5 +1,6 @@
-// Package testkit decides which tests run under go test -short, which has to
-// be quick and to pass on a machine that has only Go.
+// Package testkit has the test helpers that import no other Surehook package.
+// It also decides which tests run under go test -short, which has to be quick
+// and to pass on a machine that has only Go.
 package testkit
 
 import (

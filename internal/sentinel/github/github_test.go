@@ -16,7 +16,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/store/sqlite"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 func read(t testing.TB, name string) []byte {
@@ -149,25 +149,7 @@ const secret = "a secret of the webhook"
 // site is a webhook over a real engine.
 func site(t *testing.T) (*Webhook, *engine.Engine) {
 	t.Helper()
-	store, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "surehook.db"), sqlite.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	e, err := engine.New(engine.Options{Store: store, MasterKeys: [][]byte{bytes.Repeat([]byte{7}, 32)}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := e.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := e.Stop(t.Context()); err != nil {
-			t.Log(err)
-		}
-		if err := store.Close(); err != nil {
-			t.Error(err)
-		}
-	})
+	e := enginetest.Start(t, engine.Options{})
 	h, err := New(Options{Publish: e.Publish, Secrets: []string{"the previous secret", secret}, Tenant: "acme"})
 	if err != nil {
 		t.Fatal(err)

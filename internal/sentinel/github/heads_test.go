@@ -1,30 +1,17 @@
 package github
 
 import (
-	"errors"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/store/sqlite"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 func TestChecksFromForksAreMatchedByHeadCommit(t *testing.T) {
-	store, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "surehook.db"), sqlite.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	e, err := engine.New(engine.Options{Store: store, MasterKeys: [][]byte{make([]byte, 32)}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if err := errors.Join(e.Stop(t.Context()), store.Close()); err != nil {
-			t.Error(err)
-		}
-	}()
+	store := enginetest.SQLite(t)
+	e := enginetest.New(t, engine.Options{Store: store})
 	const (
 		check  = `{"head_sha":"abc","pull_requests":[]}`
 		pull7  = `{"number":7,"head":{"sha":"abc"}}`

@@ -1,17 +1,13 @@
 package console_test
 
 import (
-	"bytes"
-	"context"
 	"encoding/json"
 	"io"
 	"net/http"
 	"net/http/cookiejar"
 	"net/http/httptest"
-	"net/netip"
 	"net/url"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
@@ -22,10 +18,10 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/console"
+	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
-	"github.com/surehook/surehook/store/postgres"
-	"github.com/surehook/surehook/store/sqlite"
 )
 
 func TestMain(m *testing.M) {
@@ -61,59 +57,22 @@ func both(t *testing.T, f func(*testing.T, *site), change ...func(*console.Optio
 }
 
 func stores(t *testing.T, f func(*testing.T, surehook.Store)) {
-	t.Run("SQLite", func(t *testing.T) {
-		s, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "surehook.db"), sqlite.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		f(t, s)
-	})
-	if testing.Short() {
-		return
-	}
-	t.Run("PostgreSQL", func(t *testing.T) {
-		s, err := postgres.Open(t.Context(), pgserver.Database(t), postgres.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		f(t, s)
-	})
+	enginetest.EachStore(t, func(t *testing.T, dsn string) { f(t, enginetest.Open(t, dsn)) })
 }
 
 // lite is a site over SQLite, for what no store has a part in.
 func lite(t testing.TB, change ...func(*console.Options)) *site {
 	t.Helper()
-	s, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "surehook.db"), sqlite.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return open(t, s, change...)
+	return open(t, enginetest.SQLite(t), change...)
 }
 
 func open(t testing.TB, store surehook.Store, change ...func(*console.Options)) *site {
 	t.Helper()
-	e, err := engine.New(engine.Options{Store: store, MasterKeys: [][]byte{bytes.Repeat([]byte{7}, 32)}, MaxWebhooks: -1,
-		AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := e.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	e := enginetest.Start(t, engine.Options{Store: store, MaxWebhooks: -1, AllowNetworks: enginetest.Loopback()})
 	if _, _, err := api.EnsureAdminKey(t.Context(), e, adminKey); err != nil {
 		t.Fatal(err)
 	}
 	s := &site{t: t, e: e, store: store}
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-		defer cancel()
-		if err := e.Stop(ctx); err != nil {
-			t.Error(err)
-		}
-		if err := store.Close(); err != nil {
-			t.Error(err)
-		}
-	})
 	s.serve(change...)
 	return s
 }
@@ -216,11 +175,7 @@ func (s *site) key(tenant string, perms ...string) string {
 
 func (s *site) until(what string, right func() bool) {
 	s.t.Helper()
-	for end := time.Now().Add(20 * time.Second); !right(); {
-		if time.Now().After(end) {
-			s.t.Fatalf("never: %s", what)
-		}
-	}
+	testkit.WaitFor(s.t, 20*time.Second, what, right)
 }
 
 // browser is a caller with a cookie jar.

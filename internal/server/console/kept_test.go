@@ -5,7 +5,6 @@ import (
 	"html"
 	"net/http"
 	"net/url"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"sync/atomic"
@@ -13,7 +12,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/store/sqlite"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // troubled is a store that takes no tenants, and holds those who look up keys, while it
@@ -93,11 +92,7 @@ func TestFormsOutliveTheirSession(t *testing.T) {
 
 func trouble(t *testing.T) (*troubled, *site) {
 	t.Helper()
-	db, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "surehook.db"), sqlite.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	store := &troubled{Store: db}
+	store := &troubled{Store: enginetest.SQLite(t)}
 	return store, open(t, store)
 }
 

@@ -3,7 +3,6 @@
 package console_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -20,6 +19,8 @@ import (
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/apptest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -36,18 +37,13 @@ http {
 // behindNginx runs a server whose only public path is /hooks. An upstream path of
 // "/" makes nginx remove the prefix.
 func behindNginx(t *testing.T, upstreamPath string) *site {
-	free := httptest.NewUnstartedServer(nil).Listener
-	address, cfg := free.Addr().String(), config.Default()
-	cfg.Data, cfg.Listen, cfg.AdminKey = t.TempDir(), "127.0.0.1:0", adminKey
+	address, dir, cfg := testkit.FreeAddr(t), t.TempDir(), config.Default()
+	cfg.AdminKey = adminKey
 	cfg.PublicURL, cfg.AllowNetworks = &url.URL{Scheme: "http", Host: address, Path: "/hooks"}, []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
-	a, err := app.Start(t.Context(), cfg, app.Options{Log: io.Discard})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = a.Stop(context.Background()) })
-	file := filepath.Join(cfg.Data, "nginx.conf")
-	nginx := exec.CommandContext(t.Context(), "nginx", "-p", cfg.Data, "-c", file, "-e", "stderr")
-	if err := errors.Join(os.WriteFile(file, fmt.Appendf(nil, nginxConfig, address, a.Addr.String()+upstreamPath), 0o600), free.Close(), nginx.Start()); err != nil {
+	a := apptest.Start(t, cfg, app.Options{Log: io.Discard})
+	file := filepath.Join(dir, "nginx.conf")
+	nginx := exec.CommandContext(t.Context(), "nginx", "-p", dir, "-c", file, "-e", "stderr")
+	if err := errors.Join(os.WriteFile(file, fmt.Appendf(nil, nginxConfig, address, a.Addr.String()+upstreamPath), 0o600), nginx.Start()); err != nil {
 		t.Fatalf("starting nginx (Debian package nginx-light): %v", err)
 	}
 	t.Cleanup(func() { _ = nginx.Wait() })

@@ -1,7 +1,6 @@
 package console_test
 
 import (
-	"bytes"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -12,7 +11,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -20,6 +18,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/console"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // goOn signs in at the provider, and goes on as the page does.
@@ -140,24 +139,6 @@ func (s *site) portalOf(b *browser, tenant string) string {
 	return token
 }
 
-// noted is what was logged.
-type noted struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (n *noted) Write(b []byte) (int, error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.b.Write(b)
-}
-
-func (n *noted) String() string {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.b.String()
-}
-
 // turnedDown is what a provider does, and what becomes of it.
 type turnedDown struct {
 	script
@@ -228,7 +209,7 @@ func (p *idp) wrong() map[string]turnedDown {
 // what to do, and neither it nor the log holds a code, a token or the secret.
 func TestOIDCTurnsDown(t *testing.T) {
 	p := newIDP(t)
-	log := &noted{}
+	log := &testkit.Buffer{}
 	s := lite(t, p.login("groups=ops=admin", "email=ann@example.com=read"), func(o *console.Options) { o.Logger = slog.New(slog.NewTextHandler(log, nil)) })
 	for name, c := range p.wrong() {
 		p.play(c.script)

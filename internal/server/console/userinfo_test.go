@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/internal/server/console"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 func TestOIDCReadsMissingClaimsFromUserInfo(t *testing.T) {
@@ -38,7 +39,7 @@ func TestOIDCReadsMissingClaimsFromUserInfo(t *testing.T) {
 
 func TestWildcardEmailRuleWithGoogleLogsAWarning(t *testing.T) {
 	for rule, want := range map[string]bool{"email=*@example.com=read": true, "email=ann@example.com=read": false, "hd=example.com=read": false} {
-		var log noted
+		var log testkit.Buffer
 		lite(t, newIDP(t).login(rule), func(o *console.Options) {
 			o.OIDC.Issuer, o.Logger = "https://accounts.google.com", slog.New(slog.NewTextHandler(&log, nil)) // contacted only at a login
 		})

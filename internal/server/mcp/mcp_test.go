@@ -1,8 +1,6 @@
 package mcp
 
 import (
-	"bytes"
-	"context"
 	"encoding/json"
 	"io"
 	"log/slog"
@@ -10,7 +8,6 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
@@ -18,50 +15,27 @@ import (
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/apptest"
 )
 
 // site is a real server, and what agents of one of its keys see.
 type site struct {
 	url, key string
 	api      *client.Client
-	log      *safe
-}
-
-// safe is a log that may be read while it is written.
-type safe struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (s *safe) Write(p []byte) (int, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.b.Write(p)
-}
-
-func (s *safe) String() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.b.String()
+	log      *testkit.Buffer
 }
 
 func newSite(t *testing.T, change func(*config.Config)) *site {
 	t.Helper()
 	cfg := config.Default()
-	cfg.Listen, cfg.Data, cfg.GHCommand = "127.0.0.1:0", t.TempDir(), "off"
+	cfg.GHCommand = "off"
 	if change != nil {
 		change(&cfg)
 	}
-	a, err := app.Start(t.Context(), cfg, app.Options{Version: "test"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := a.Stop(context.WithoutCancel(t.Context())); err != nil {
-			t.Error(err)
-		}
-	})
-	s := &site{url: "http://" + a.Addr.String(), key: a.AdminKey, log: &safe{}}
+	a := apptest.Start(t, cfg, app.Options{Version: "test"})
+	s := &site{url: "http://" + a.Addr.String(), key: a.AdminKey, log: &testkit.Buffer{}}
+	var err error
 	if s.api, err = client.New(s.url, s.key); err != nil {
 		t.Fatal(err)
 	}
@@ -282,7 +256,7 @@ func TestUnreachable(t *testing.T) {
 // raw sends lines to a server over standard input, and gives what it prints.
 func raw(t *testing.T, s *site, lines ...string) string {
 	t.Helper()
-	var out safe
+	var out testkit.Buffer
 	err := Stdio(t.Context(), s.options(), s.key, io.NopCloser(strings.NewReader(strings.Join(lines, "\n")+"\n")), nopCloser{&out})
 	if err != nil {
 		_, _ = s.log.Write([]byte(err.Error()))

@@ -22,6 +22,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/move"
 	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/postgres"
@@ -139,14 +140,9 @@ func start(t *testing.T, store surehook.Store, opt engine.Options) *server {
 	opt.Dial = func(ctx context.Context, _ netip.AddrPort) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "tcp", strings.TrimPrefix(r.URL, "http://"))
 	}
-	e, err := engine.New(opt)
-	check(t, err)
-	check(t, e.Start(t.Context()))
+	e := enginetest.Start(t, opt)
 	h := api.New(api.Options{Engine: e, Logger: slog.New(slog.DiscardHandler)})
-	t.Cleanup(func() {
-		h.Close(context.Background())
-		check(t, e.Stop(context.Background()))
-	})
+	t.Cleanup(func() { h.Close(context.Background()) })
 	return &server{handler: h, receiver: r}
 }
 

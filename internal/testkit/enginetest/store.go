@@ -1,0 +1,72 @@
+package enginetest
+
+import (
+	"io"
+	"path/filepath"
+	"testing"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/store/postgres"
+	"github.com/surehook/surehook/store/sqlite"
+)
+
+// EachStore runs test with an empty DSN, meaning SQLite, and then with that of
+// a new PostgreSQL database. With -short, as in make race, it runs only SQLite.
+func EachStore(t *testing.T, test func(t *testing.T, dsn string)) {
+	t.Run("SQLite", func(t *testing.T) { test(t, "") })
+	if !testing.Short() {
+		t.Run("PostgreSQL", func(t *testing.T) { test(t, Database(t)) })
+	}
+}
+
+// Database returns the DSN of a new PostgreSQL database with the current schema.
+func Database(t testing.TB) string {
+	t.Helper()
+	return pgserver.Copy(t, "migrated", func(dsn string) error {
+		s, err := postgres.Open(t.Context(), dsn, postgres.Options{})
+		if err != nil {
+			return err
+		}
+		return s.Close()
+	})
+}
+
+// Open opens the PostgreSQL store at dsn, or a new SQLite store if dsn is empty.
+func Open(t testing.TB, dsn string) surehook.Store {
+	t.Helper()
+	if dsn == "" {
+		return SQLite(t)
+	}
+	return Postgres(t, dsn)
+}
+
+// SQLite opens a new store in a temporary directory.
+func SQLite(t testing.TB) *sqlite.Store {
+	t.Helper()
+	s, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "surehook.db"), sqlite.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	closeOnCleanup(t, s)
+	return s
+}
+
+// Postgres opens the store at dsn.
+func Postgres(t testing.TB, dsn string) *postgres.Store {
+	t.Helper()
+	s, err := postgres.Open(t.Context(), dsn, postgres.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	closeOnCleanup(t, s)
+	return s
+}
+
+func closeOnCleanup(t testing.TB, store io.Closer) {
+	t.Cleanup(func() {
+		if err := store.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+}
