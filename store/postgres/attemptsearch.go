@@ -13,23 +13,23 @@ import (
 // SearchAttempts implements attemptlog.Searcher.
 func (s *Store) SearchAttempts(ctx context.Context, f attemptlog.Filter, p surehook.Page, scanLimit int) (rows []surehook.Attempt, resume int64, err error) {
 	keyRange := func() (q query) {
-		q.before(`a.key`, p.Cursor)
+		q.Before(`a.key`, p.Cursor)
 		q.keysWithin(`a.key`, f.Since, f.Until)
 		return q
 	}
 	if f.Event == 0 {
 		q := keyRange()
-		q.add(`a.endpoint_key = ?`, f.Endpoint)
-		sql := `SELECT coalesce((SELECT a.key FROM surehook.attempts a` + q.where() + ` ORDER BY a.key DESC LIMIT 1 OFFSET ` + q.arg(scanLimit-1) + `), 0)`
-		if resume, err = find(ctx, s, "attempt", pgx.RowTo[int64], sql, q.args...); err != nil {
+		q.Add(`a.endpoint_key = ?`, f.Endpoint)
+		sql := `SELECT coalesce((SELECT a.key FROM surehook.attempts a` + q.Where() + ` ORDER BY a.key DESC LIMIT 1 OFFSET ` + q.Arg(scanLimit-1) + `), 0)`
+		if resume, err = find(ctx, s, "attempt", pgx.RowTo[int64], sql, q.Args...); err != nil {
 			return nil, 0, err
 		}
 	}
 	q := keyRange()
-	q.add(`a.key >= ?`, max(resume, f.Event-hourOfKeys))
+	q.Add(`a.key >= ?`, max(resume, f.Event-hourOfKeys))
 	q.within(`a.created_at`, f.Since, f.Until)
-	row.AttemptConditions(f, q.add)
-	sql := `SELECT ` + attemptColumns + ` FROM surehook.attempts a` + names(`a`) + q.where() + ` ORDER BY a.key DESC` + q.limit(p)
-	rows, err = list(ctx, s, scanAttempt, sql, q.args...)
+	row.AttemptConditions(f, q.Add)
+	sql := `SELECT ` + attemptColumns + ` FROM surehook.attempts a` + names(`a`) + q.Where() + ` ORDER BY a.key DESC` + q.Limit(p)
+	rows, err = list(ctx, s, scanAttempt, sql, q.Args...)
 	return rows, resume, err
 }

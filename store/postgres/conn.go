@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 )
 
 // txTries is how often a transaction is begun again that another one got in the
@@ -102,7 +103,7 @@ func contended(err error) bool {
 }
 
 // errInTheWay is our own word for it.
-var errInTheWay = unavailable("the database is busy", nil)
+var errInTheWay = admin.ErrRetry
 
 // unnamed tells errors of prepared statements that a pooler in transaction mode
 // has sent to another session, and does without them from then on: a statement

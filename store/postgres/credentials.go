@@ -13,21 +13,6 @@ import (
 // sealBatch is the number of endpoints that sealExisting reads at a time.
 const sealBatch = 500
 
-// readEndpoint scans an endpoint and decrypts its credentials.
-func (s *Store) readEndpoint(r pgx.CollectableRow) (*surehook.Endpoint, error) {
-	e, err := scanEndpoint(r)
-	s.vault.Open(e)
-	return e, err
-}
-
-// storedForm seals an endpoint's credentials, unless older nodes still have to read them.
-func (s *Store) storedForm(ctx context.Context, tx pgx.Tx, e *surehook.Endpoint) (*surehook.Endpoint, error) {
-	if sealing, err := s.usesFormat(ctx, tx, formatSealedCredentials); err != nil || !sealing {
-		return e, err
-	}
-	return s.vault.Sealed(e)
-}
-
 // sealExisting implements credential.Store.
 func (s *Store) sealExisting(ctx context.Context) (int, error) {
 	switch sealing, err := s.adoptFormat(ctx, formatSealedCredentials); {

@@ -20,17 +20,17 @@ func scanLetter(r pgx.CollectableRow) (surehook.DeadLetter, error) {
 // ListDeadLetters implements surehook.DeadLetters.
 func (s *Store) ListDeadLetters(ctx context.Context, f surehook.DeadLetterFilter, p surehook.Page) ([]surehook.DeadLetter, error) {
 	var q query
-	q.before(`d.key`, p.Cursor)
+	q.Before(`d.key`, p.Cursor)
 	if f.Endpoint != 0 {
-		q.add(`d.endpoint_key = ?`, f.Endpoint)
+		q.Add(`d.endpoint_key = ?`, f.Endpoint)
 	}
 	if f.Tenant != "" {
-		q.add(`e.tenant = ?`, f.Tenant)
+		q.Add(`e.tenant = ?`, f.Tenant)
 	}
-	q.sees(f.For, `d.endpoint_key`)
+	q.VisibleTo(f.For, `d.endpoint_key`)
 	q.keysWithin(`d.key`, f.Since, f.Until)
 	q.within(`d.created_at`, f.Since, f.Until)
-	return list(ctx, s, scanLetter, `SELECT `+letterColumns+q.where()+` ORDER BY d.key DESC`+q.limit(p), q.args...)
+	return list(ctx, s, scanLetter, `SELECT `+letterColumns+q.Where()+` ORDER BY d.key DESC`+q.Limit(p), q.Args...)
 }
 
 // DeadLetter implements surehook.DeadLetters.

@@ -108,13 +108,13 @@ func (s *Store) endRows(ctx context.Context, tx pgx.Tx, rows []surehook.Delivery
 func inOutbox(sel surehook.Erasure, ids []string) query {
 	var q query
 	if len(ids) > 0 {
-		q.add(`event_id = ANY(?)`, ids)
+		q.Add(`event_id = ANY(?)`, ids)
 	}
 	if len(ids) == 0 || sel.Tenant != "" {
-		q.add(`tenant = ?`, sel.Tenant)
+		q.Add(`tenant = ?`, sel.Tenant)
 	}
 	if sel.Identity != "" {
-		q.add(`identity = ?`, sel.Identity)
+		q.Add(`identity = ?`, sel.Identity)
 	}
 	return q
 }
@@ -122,11 +122,11 @@ func inOutbox(sel surehook.Erasure, ids []string) query {
 // EraseRefused implements surehook.Erasing.
 func (s *Store) EraseRefused(ctx context.Context, sel surehook.Erasure, ids []string, limit int, a *surehook.AuditEntry) ([]string, error) {
 	q := inOutbox(sel, ids)
-	q.add(`refused > ?`, 0)
+	q.Add(`refused > ?`, 0)
 	var gone []string
 	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) (err error) {
 		gone, err = collect(ctx, tx, pgx.RowTo[string], s.q(`DELETE FROM surehook.outbox WHERE id IN (
-			SELECT id FROM surehook.outbox`+q.where()+` ORDER BY id`+q.limit(surehook.Page{Limit: limit})+` FOR UPDATE SKIP LOCKED) RETURNING event_id`), q.args...)
+			SELECT id FROM surehook.outbox`+q.Where()+` ORDER BY id`+q.Limit(surehook.Page{Limit: limit})+` FOR UPDATE SKIP LOCKED) RETURNING event_id`), q.Args...)
 		if err != nil || len(gone) == 0 {
 			return err
 		}
@@ -143,10 +143,10 @@ func (s *Store) EraseRefused(ctx context.Context, sel surehook.Erasure, ids []st
 func (s *Store) ErasureWaits(ctx context.Context, sel surehook.Erasure, ids []string, before int64) (n int, last int64, err error) {
 	q := inOutbox(sel, ids)
 	if before > 0 {
-		q.add(`id <= ?`, before)
+		q.Add(`id <= ?`, before)
 	}
 	err = s.read(ctx, func(tx pgx.Tx) error {
-		return tx.QueryRow(ctx, s.q(`SELECT count(*), coalesce(max(id), 0) FROM surehook.outbox`+q.where()), q.args...).Scan(&n, &last)
+		return tx.QueryRow(ctx, s.q(`SELECT count(*), coalesce(max(id), 0) FROM surehook.outbox`+q.Where()), q.Args...).Scan(&n, &last)
 	})
 	return n, last, err
 }

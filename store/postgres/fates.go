@@ -6,22 +6,23 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 )
 
 // Fates implements surehook.History. Each part stops at its bound, and is sought by the
 // event's key: OFFSET 0 keeps the server from reading a whole table for all events at once.
 func (s *Store) Fates(ctx context.Context, events []int64, of surehook.Viewer, most int) (map[int64]surehook.Fate, error) {
 	var q query
-	keys := q.arg(events)
+	keys := q.Arg(events)
 	part := func(table, cond string) string {
-		sub := query{args: q.args}
-		sub.add(`x.event_key = k.key` + cond)
+		sub := query{admin.Query{Args: q.Args}}
+		sub.Add(`x.event_key = k.key` + cond)
 		sub.among(of, `x.endpoint_key`)
-		sql := `SELECT DISTINCT x.endpoint_key FROM surehook.` + table + ` x` + sub.where() + ` LIMIT ` + sub.arg(most)
-		q.args = sub.args
+		sql := `SELECT DISTINCT x.endpoint_key FROM surehook.` + table + ` x` + sub.Where() + ` LIMIT ` + sub.Arg(most)
+		q.Args = sub.Args
 		return sql
 	}
-	sql := `SELECT k.key, p.n, least(d.n + a.dead, ` + q.arg(most) + `), a.n - a.dead FROM unnest(` + keys + `::bigint[]) k(key)
+	sql := `SELECT k.key, p.n, least(d.n + a.dead, ` + q.Arg(most) + `), a.n - a.dead FROM unnest(` + keys + `::bigint[]) k(key)
 		CROSS JOIN LATERAL (SELECT count(*) AS n FROM (` + part(`pending`, ``) + `) x) p
 		CROSS JOIN LATERAL (SELECT count(*) AS n FROM (` + part(`dead_letters`, ``) + `) x) d
 		CROSS JOIN LATERAL (SELECT count(*) AS n, count(*) FILTER (WHERE ` + ended + ` <> 1) AS dead FROM (` + part(`attempts`, ` AND x.key >= k.key - `+keyHour+` AND x.flags & 2 = 0
@@ -29,7 +30,7 @@ func (s *Store) Fates(ctx context.Context, events []int64, of surehook.Viewer, m
 			AND NOT EXISTS (SELECT 1 FROM surehook.dead_letters y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key OFFSET 0)`) + `) x) a`
 	out := make(map[int64]surehook.Fate)
 	err := s.read(ctx, func(tx pgx.Tx) error {
-		rows, err := tx.Query(ctx, s.q(sql), q.args...)
+		rows, err := tx.Query(ctx, s.q(sql), q.Args...)
 		if err != nil {
 			return err
 		}

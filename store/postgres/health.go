@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -101,7 +102,7 @@ func (s *Store) disable(ctx context.Context, tx pgx.Tx, st standing, reason stri
 	if err := s.bumpConfig(ctx, tx, st.key); err != nil {
 		return err
 	}
-	e, err := s.endpointByKey(ctx, tx, st.key)
+	e, err := admin.EndpointByKey(s.adminTx(ctx, tx), st.key)
 	if err != nil {
 		return err
 	}

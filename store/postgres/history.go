@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/eventtype"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -17,13 +18,13 @@ import (
 func (s *Store) Event(ctx context.Context, tenant *string, id string) (*surehook.Event, error) {
 	var q query
 	if tenant != nil {
-		q.add(`id IN (?, ?) AND tenant = ?`, id, sharedID(id, *tenant), *tenant)
+		q.Add(`id IN (?, ?) AND tenant = ?`, id, sharedID(id, *tenant), *tenant)
 	} else {
-		q.add(`id = ?`, id)
+		q.Add(`id = ?`, id)
 	}
 	var e *surehook.Event
 	err := s.read(ctx, func(tx pgx.Tx) error {
-		key, err := one(ctx, tx, "event", pgx.RowTo[int64], s.q(`SELECT key FROM surehook.event_keys`+q.where()+` ORDER BY key DESC LIMIT 1`), q.args...)
+		key, err := one(ctx, tx, "event", pgx.RowTo[int64], s.q(`SELECT key FROM surehook.event_keys`+q.Where()+` ORDER BY key DESC LIMIT 1`), q.Args...)
 		if of, aliased := row.Unalias(id); aliased && tenant == nil && surehook.CodeOf(err) == surehook.NotFound {
 			e, err = s.eventByAlias(ctx, tx, of, id)
 			return err
@@ -76,35 +77,35 @@ func eventQuery(f surehook.EventFilter, p surehook.Page) (string, []any) {
 	case f.Endpoint != 0:
 		from, key = q.startFromEndpoint(f, p), `x.event_key`
 	case f.Status == surehook.Succeeded:
-		seen, args := seenBy(f.For, `x.endpoint_key`)
-		q.add(`EXISTS (SELECT 1 FROM surehook.attempts x WHERE x.event_key = e.key AND x.key >= e.key - `+keyHour+` AND `+succeeded+seen+` OFFSET 0)`, args...)
+		seen, args := admin.AndVisibleTo(f.For, `x.endpoint_key`)
+		q.Add(`EXISTS (SELECT 1 FROM surehook.attempts x WHERE x.event_key = e.key AND x.key >= e.key - `+keyHour+` AND `+succeeded+seen+` OFFSET 0)`, args...)
 	}
 	q.ofWindow(key, f, p.Cursor)
 	if f.Above > 0 {
-		q.add(key+` >= ?`, f.Above)
+		q.Add(key+` >= ?`, f.Above)
 	}
 	if f.Subject != "" {
-		q.add(`position(? IN e.subjects) > 0`, row.Item(f.Subject))
+		q.Add(`position(? IN e.subjects) > 0`, row.Item(f.Subject))
 	}
 	switch prefix, ok := eventtype.Prefix(f.Type); {
 	case ok:
-		q.add(`starts_with(e.type, ?)`, prefix)
+		q.Add(`starts_with(e.type, ?)`, prefix)
 	case f.Type != "":
-		q.add(`e.type = ?`, f.Type)
+		q.Add(`e.type = ?`, f.Type)
 	}
-	return `SELECT ` + eventColumns + from + q.where() + ` ORDER BY ` + key + ` DESC` + q.limit(p), q.args
+	return `SELECT ` + eventColumns + from + q.Where() + ` ORDER BY ` + key + ` DESC` + q.Limit(p), q.Args
 }
 
 // ofWindow asks for a filter's tenant and partner, in its window, below a cursor.
 func (q *query) ofWindow(key string, f surehook.EventFilter, cursor int64) {
-	q.before(key, cursor)
+	q.Before(key, cursor)
 	q.keysWithin(key, f.Since, f.Until)
 	q.within(`e.created_at`, f.Since, f.Until)
 	if f.Tenant != "" {
-		q.add(`e.tenant = ? AND e.tenant <> ''`, f.Tenant) // the second half lets the partial index in
+		q.Add(`e.tenant = ? AND e.tenant <> ''`, f.Tenant) // the second half lets the partial index in
 	}
 	if f.Partner != "" {
-		q.add(`e.partner = ? AND e.partner <> ''`, f.Partner)
+		q.Add(`e.partner = ? AND e.partner <> ''`, f.Partner)
 	}
 }
 
@@ -126,12 +127,12 @@ func (s *Store) EventBelow(ctx context.Context, f surehook.EventFilter, cursor i
 	}
 	var q query
 	q.ofWindow(`e.key`, f, cursor)
-	sql := `SELECT coalesce((SELECT e.key FROM surehook.events e` + q.where() + ` ORDER BY e.key DESC LIMIT 1 OFFSET ` + q.arg(n-1) + `), 0)`
+	sql := `SELECT coalesce((SELECT e.key FROM surehook.events e` + q.Where() + ` ORDER BY e.key DESC LIMIT 1 OFFSET ` + q.Arg(n-1) + `), 0)`
 	err = s.read(ctx, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, `SELECT set_config('enable_sort', 'off', true), set_config('enable_bitmapscan', 'off', true), set_config('enable_seqscan', 'off', true)`); err != nil {
 			return err
 		}
-		key, err = one(ctx, tx, "event", pgx.RowTo[int64], s.q(sql), q.args...)
+		key, err = one(ctx, tx, "event", pgx.RowTo[int64], s.q(sql), q.Args...)
 		return err
 	})
 	return key, err
@@ -141,10 +142,10 @@ func (s *Store) EventBelow(ctx context.Context, f surehook.EventFilter, cursor i
 func (q *query) startFrom(table string, f surehook.EventFilter) string {
 	q.among(f.For, `x.endpoint_key`)
 	if f.Endpoint != 0 {
-		q.add(`x.endpoint_key = ?`, f.Endpoint)
+		q.Add(`x.endpoint_key = ?`, f.Endpoint)
 	} else {
-		seen, args := seenBy(f.For, `y.endpoint_key`)
-		q.add(`NOT EXISTS (SELECT 1 FROM `+table+` y WHERE y.event_key = x.event_key AND y.endpoint_key < x.endpoint_key`+seen+` OFFSET 0)`, args...)
+		seen, args := admin.AndVisibleTo(f.For, `y.endpoint_key`)
+		q.Add(`NOT EXISTS (SELECT 1 FROM `+table+` y WHERE y.event_key = x.event_key AND y.endpoint_key < x.endpoint_key`+seen+` OFFSET 0)`, args...)
 	}
 	return ` FROM ` + table + ` x` + eventOf(`x`)
 }
@@ -153,23 +154,23 @@ func (q *query) startFrom(table string, f surehook.EventFilter) string {
 // a status, of all that is known of its deliveries.
 func (q *query) startFromEndpoint(f surehook.EventFilter, p surehook.Page) string {
 	part := func(table, cond string) string {
-		sub := query{args: q.args}
-		sub.add(`x.endpoint_key = ?`+cond, f.Endpoint)
+		sub := query{admin.Query{Args: q.Args}}
+		sub.Add(`x.endpoint_key = ?`+cond, f.Endpoint)
 		sub.among(f.For, `x.endpoint_key`)
-		sub.before(`x.event_key`, p.Cursor)
+		sub.Before(`x.event_key`, p.Cursor)
 		sub.keysWithin(`x.event_key`, time.Time{}, f.Until)
 		low := f.Above
 		if !f.Since.IsZero() {
 			low = max(low, lowKey(f.Since))
 		}
 		if low > 0 {
-			sub.add(`x.event_key >= ?`, low)
+			sub.Add(`x.event_key >= ?`, low)
 		}
 		if low > 0 && table == `attempts` {
-			sub.add(`x.key >= ?`, low-hourOfKeys)
+			sub.Add(`x.key >= ?`, low-hourOfKeys)
 		}
-		q.args = sub.args
-		return `SELECT x.event_key FROM surehook.` + table + ` x` + sub.where()
+		q.Args = sub.Args
+		return `SELECT x.event_key FROM surehook.` + table + ` x` + sub.Where()
 	}
 	if f.Status == surehook.Succeeded {
 		return ` FROM (` + part(`attempts`, and+succeeded) + ` GROUP BY x.event_key) x` + eventOf(`x`)
@@ -211,9 +212,9 @@ func scanAttempt(r pgx.CollectableRow) (surehook.Attempt, error) {
 // EventAttempts implements surehook.History, newest first by Key.
 func (s *Store) EventAttempts(ctx context.Context, event, endpoint int64, p surehook.Page) ([]surehook.Attempt, error) {
 	var q query
-	q.add(`event_key = ? AND key >= ?`, event, event-hourOfKeys)
+	q.Add(`event_key = ? AND key >= ?`, event, event-hourOfKeys)
 	if endpoint != 0 {
-		q.add(`endpoint_key = ?`, endpoint)
+		q.Add(`endpoint_key = ?`, endpoint)
 	}
 	return s.attempts(ctx, &q, p)
 }
@@ -221,15 +222,15 @@ func (s *Store) EventAttempts(ctx context.Context, event, endpoint int64, p sure
 // EndpointAttempts implements surehook.History.
 func (s *Store) EndpointAttempts(ctx context.Context, endpoint int64, p surehook.Page) ([]surehook.Attempt, error) {
 	var q query
-	q.add(`endpoint_key = ?`, endpoint)
+	q.Add(`endpoint_key = ?`, endpoint)
 	return s.attempts(ctx, &q, p)
 }
 
 // attempts finds the page first, and then the names for it alone.
 func (s *Store) attempts(ctx context.Context, q *query, p surehook.Page) ([]surehook.Attempt, error) {
-	q.before(`key`, p.Cursor)
-	page := `(SELECT * FROM surehook.attempts` + q.where() + ` ORDER BY key DESC` + q.limit(p) + `) a`
-	return list(ctx, s, scanAttempt, `SELECT `+attemptColumns+` FROM `+page+names(`a`)+` ORDER BY a.key DESC`, q.args...)
+	q.Before(`key`, p.Cursor)
+	page := `(SELECT * FROM surehook.attempts` + q.Where() + ` ORDER BY key DESC` + q.Limit(p) + `) a`
+	return list(ctx, s, scanAttempt, `SELECT `+attemptColumns+` FROM `+page+names(`a`)+` ORDER BY a.key DESC`, q.Args...)
 }
 
 // LatestAttempts implements surehook.History.

@@ -18,25 +18,6 @@ import (
 // gets a higher one. Who has that lock waits for no row: one that somebody else is at
 // gets its number the next time.
 
-// feed sees to the inbox of an endpoint that is being made: its own, or that of a
-// session that lives, which can't end before the commit.
-func (s *Store) feed(ctx context.Context, tx pgx.Tx, e *surehook.Endpoint) error {
-	switch e.Inbox {
-	case 0:
-		return nil
-	case surehook.OwnInbox:
-		e.Inbox = e.Key
-		_, err := tx.Exec(ctx, s.q(`INSERT INTO surehook.inboxes (key) VALUES ($1)`), e.Key)
-		return err
-	}
-	ended, err := one(ctx, tx, "session", pgx.RowTo[int64], s.q(`SELECT ended_at FROM surehook.pull_sessions WHERE key = $1 AND tenant = $2 AND partner = $3 FOR SHARE`),
-		e.Inbox, e.Tenant, e.Partner)
-	if err == nil && ended != 0 {
-		err = errNotAlive
-	}
-	return err
-}
-
 // newRows are those of an inbox that have no number yet: inbox, limit.
 const newRows = `SELECT p.event_key, p.endpoint_key, p.due, p.sequence FROM surehook.endpoints e
 	CROSS JOIN LATERAL (SELECT event_key, endpoint_key, due, sequence FROM surehook.pending WHERE endpoint_key = e.key AND owner IS NULL

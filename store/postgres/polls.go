@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -21,63 +20,6 @@ func scanPoll(r pgx.CollectableRow) (*surehook.Poll, error) {
 		p.Sentinels, err = row.ParseList(sentinels)
 	}
 	return p, err
-}
-
-// lockPoll gives one, and keeps others from changing it; nil: there is none.
-func (s *Store) lockPoll(ctx context.Context, tx pgx.Tx, provider, subject string) (*surehook.Poll, error) {
-	found, err := collect(ctx, tx, scanPoll, s.q(`SELECT `+pollColumns+` FROM surehook.polls p WHERE provider = $1 AND subject = $2 FOR UPDATE`), provider, subject)
-	if err != nil || len(found) == 0 {
-		return nil, err
-	}
-	return found[0], nil
-}
-
-// WatchPoll implements surehook.Polls.
-func (s *Store) WatchPoll(ctx context.Context, provider, subject, sentinel string, state []byte, wait time.Duration) error {
-	return s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		now, err := s.now(ctx, tx)
-		if err != nil {
-			return err
-		}
-		tag, err := tx.Exec(ctx, s.q(`INSERT INTO surehook.polls (provider, subject, sentinels, state, due, failures, error) VALUES ($1, $2, $3, $4, $5, 0, '')
-			ON CONFLICT (provider, subject) DO NOTHING`), provider, subject, row.List([]string{sentinel}), orEmpty(state), now+wait.Milliseconds())
-		if err != nil || tag.RowsAffected() == 1 {
-			return err
-		}
-		p, err := s.lockPoll(ctx, tx, provider, subject)
-		switch {
-		case err != nil:
-			return err
-		case p == nil: // its last sentinel went between the two
-			return errInTheWay
-		case slices.Contains(p.Sentinels, sentinel):
-			return nil
-		case len(p.Sentinels) >= surehook.MaxPollSentinels:
-			return row.TooManyWatch()
-		}
-		return s.setPollers(ctx, tx, p, append(p.Sentinels, sentinel))
-	})
-}
-
-func (s *Store) setPollers(ctx context.Context, tx pgx.Tx, p *surehook.Poll, sentinels []string) error {
-	_, err := tx.Exec(ctx, s.q(`UPDATE surehook.polls SET sentinels = $3 WHERE provider = $1 AND subject = $2`), p.Provider, p.Subject, row.List(sentinels))
-	return err
-}
-
-// UnwatchPoll implements surehook.Polls.
-func (s *Store) UnwatchPoll(ctx context.Context, provider, subject, sentinel string) error {
-	return s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		p, err := s.lockPoll(ctx, tx, provider, subject)
-		if err != nil || p == nil {
-			return err
-		}
-		left := slices.DeleteFunc(p.Sentinels, func(id string) bool { return id == sentinel })
-		if len(left) > 0 {
-			return s.setPollers(ctx, tx, p, left)
-		}
-		_, err = tx.Exec(ctx, s.q(`DELETE FROM surehook.polls WHERE provider = $1 AND subject = $2`), provider, subject)
-		return err
-	})
 }
 
 // ClaimPolls implements surehook.Polls. What another node is claiming right now is
@@ -106,19 +48,4 @@ func (s *Store) ClaimPolls(ctx context.Context, provider string, subjects []stri
 		return err
 	})
 	return polls, next, err
-}
-
-// SavePoll implements surehook.Polls.
-func (s *Store) SavePoll(ctx context.Context, p *surehook.Poll, wait time.Duration) (saved bool, err error) {
-	err = s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		now, err := s.now(ctx, tx)
-		if err != nil {
-			return err
-		}
-		tag, err := tx.Exec(ctx, s.q(`UPDATE surehook.polls SET state = $3, due = $4, failures = $5, error = $6 WHERE provider = $1 AND subject = $2 AND due = $7`),
-			p.Provider, p.Subject, orEmpty(p.State), now+wait.Milliseconds(), p.Failures, p.Error, p.Due.UnixMilli())
-		saved = tag.RowsAffected() == 1
-		return err
-	})
-	return saved, err
 }

@@ -3,13 +3,13 @@ package postgres
 import (
 	"context"
 	"errors"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -57,64 +57,28 @@ func find[T any](ctx context.Context, s *Store, what string, scan pgx.RowToFunc[
 	return out, err
 }
 
-// query gathers the conditions of a listing, and the values of its parameters.
-type query struct {
-	conds string
-	args  []any
-}
-
-// arg adds a value and gives its parameter.
-func (q *query) arg(v any) string {
-	q.args = append(q.args, v)
-	return "$" + strconv.Itoa(len(q.args))
-}
-
-// add adds a condition in which each ? stands for the next value.
-func (q *query) add(cond string, args ...any) {
-	if q.conds != "" {
-		q.conds += " AND "
-	}
-	for _, a := range args {
-		cond = strings.Replace(cond, "?", q.arg(a), 1)
-	}
-	q.conds += cond
-}
-
-// before asks for rows below a cursor; 0 is the top.
-func (q *query) before(column string, cursor int64) {
-	if cursor > 0 {
-		q.add(column+` < ?`, cursor)
-	}
-}
+// query adds the conditions that depend on PostgreSQL's keys and planner.
+type query struct{ admin.Query }
 
 // within asks for since ≤ column < until; a zero time is no bound.
 func (q *query) within(column string, since, until time.Time) {
 	if !since.IsZero() {
-		q.add(column+` >= ?`, row.CeilMillis(since))
+		q.Add(column+` >= ?`, row.CeilMillis(since))
 	}
 	if !until.IsZero() {
-		q.add(column+` < ?`, row.CeilMillis(until))
+		q.Add(column+` < ?`, row.CeilMillis(until))
 	}
 }
 
 // keysWithin bounds keys so that all rows of a window are among them.
 func (q *query) keysWithin(column string, since, until time.Time) {
 	if !since.IsZero() {
-		q.add(column+` >= ?`, lowKey(since))
+		q.Add(column+` >= ?`, lowKey(since))
 	}
 	if !until.IsZero() {
-		q.add(column+` < ?`, highKey(until))
+		q.Add(column+` < ?`, highKey(until))
 	}
 }
-
-func (q *query) where() string {
-	if q.conds == "" {
-		return ""
-	}
-	return " WHERE " + q.conds
-}
-
-func (q *query) limit(p surehook.Page) string { return " LIMIT " + q.arg(row.PageSize(p)) }
 
 // keySlack is how much wider than a time's key bounds are taken: an attempt
 // began up to a timeout and a stay in the recorder before it got its key, and
@@ -137,3 +101,13 @@ func highKey(t time.Time) int64 { return timeKey(t.Add(keySlack)) }
 
 // timeKey is keyAt for times that others choose: keys have room for 69 years.
 func timeKey(t time.Time) int64 { return keyAt(min(t.UnixMilli(), keyEpoch+maxKey>>keyBits)) }
+
+const and = ` AND `
+
+// among is VisibleTo where many rows are looked through: the endpoints are found once,
+// and IS TRUE keeps the server from making a join of it, which would come last.
+func (q *query) among(v surehook.Viewer, key string) {
+	if cond, args := admin.AndVisibleTo(v, `k.key`); cond != "" {
+		q.Add(`(`+key+` IN (SELECT k.key FROM surehook.endpoints k WHERE `+strings.TrimPrefix(cond, and)+`)) IS TRUE`, args...)
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -18,7 +19,7 @@ import (
 func (s *Store) Replay(ctx context.Context, endpoint int64, events []int64, a *surehook.AuditEntry) ([]surehook.ReplayResult, error) {
 	var out []surehook.ReplayResult
 	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		if err := s.replayTarget(ctx, tx, endpoint); err != nil {
+		if err := admin.RequireEndpoint(s.adminTx(ctx, tx), endpoint); err != nil {
 			return err
 		}
 		found, err := s.replayEvents(ctx, tx, events)
@@ -51,11 +52,6 @@ func (s *Store) Replay(ctx context.Context, endpoint int64, events []int64, a *s
 		return nil, err
 	}
 	return out, nil
-}
-
-func (s *Store) replayTarget(ctx context.Context, tx pgx.Tx, endpoint int64) error {
-	_, err := one(ctx, tx, "webhook", pgx.RowTo[int64], s.q(`SELECT key FROM surehook.endpoints WHERE key = $1 AND NOT deleted`), endpoint)
-	return err
 }
 
 // replayEvent is an event that is to be replayed.

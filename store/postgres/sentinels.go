@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -12,64 +11,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/store/internal/row"
 )
-
-// sentinelColumns are a sentinel, in the order of sentinelRow; all null where an
-// endpoint has none.
-const sentinelColumns = `n.endpoint_key, n.clauses, n.until_kind, n.until_at, n.until_count, n.status, n.ended, n.provider, n.watch, n.grouping, n.label,
-	n.session, n.principal, n.events, n.last_event_at, n.last_error, n.created_at, n.ended_at`
-
-// sentinelRow is a row that may not be there.
-type sentinelRow struct {
-	key, untilAt, untilCount, events, lastAt, created, endedAt   *int64
-	clauses, until, status, ended, provider, watch, group, label *string
-	session, principal, lastError                                *string
-}
-
-func (n *sentinelRow) targets() []any {
-	return []any{&n.key, &n.clauses, &n.until, &n.untilAt, &n.untilCount, &n.status, &n.ended, &n.provider, &n.watch, &n.group, &n.label,
-		&n.session, &n.principal, &n.events, &n.lastAt, &n.lastError, &n.created, &n.endedAt}
-}
-
-// sentinel gives it; nil: there is none.
-func (n *sentinelRow) sentinel(id string) (*surehook.Sentinel, error) {
-	if n.key == nil {
-		return nil, nil
-	}
-	match, err := row.ParseClauses(*n.clauses)
-	return &surehook.Sentinel{EndpointKey: *n.key, ID: id, Match: match, Until: surehook.Until{Kind: surehook.UntilKind(*n.until), At: at(*n.untilAt), Count: *n.untilCount},
-		Status: surehook.SentinelStatus(*n.status), Ended: surehook.UntilKind(*n.ended), Provider: *n.provider, Watch: *n.watch, Group: *n.group, Label: *n.label,
-		Session: *n.session, Principal: *n.principal, Events: *n.events, LastEventAt: at(*n.lastAt), LastError: *n.lastError, CreatedAt: at(*n.created), EndedAt: at(*n.endedAt)}, err
-}
-
-// lockSentinel keeps appends from an endpoint's sentinel, if it has one. The
-// endpoint's row is locked before; whoever stores events locks sentinels alone.
-func (s *Store) lockSentinel(ctx context.Context, tx pgx.Tx, endpoint int64) error {
-	_, err := tx.Exec(ctx, s.q(`SELECT 1 FROM surehook.sentinels WHERE endpoint_key = $1 FOR UPDATE`), endpoint)
-	return err
-}
-
-// putSentinel stores the sentinel of an endpoint: a new one, or what may be changed
-// of it.
-func (s *Store) putSentinel(ctx context.Context, tx pgx.Tx, e *surehook.Endpoint) error {
-	n := e.Sentinel
-	if n == nil {
-		return nil
-	}
-	n.EndpointKey, n.ID = e.Key, e.ID
-	if n.Plan != 0 {
-		tag, err := tx.Exec(ctx, s.q(`DELETE FROM surehook.watch_cancels WHERE key = $1 AND retry_at > surehook.clock()`), n.Plan)
-		if err != nil || tag.RowsAffected() == 0 {
-			return cmp.Or(err, row.ErrPlan)
-		}
-	}
-	_, err := tx.Exec(ctx, s.q(`INSERT INTO surehook.sentinels (endpoint_key, clauses, until_kind, until_at, until_count, status, ended, settled, provider, watch,
-		grouping, label, session, principal, events, last_event_at, last_error, created_at)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, true, $8, $9, $10, $11, $12, $13, 0, 0, $14, $15)
-		ON CONFLICT (endpoint_key) DO UPDATE SET status = $6, ended = $7, watch = $9, grouping = $10, label = $11, last_error = $14`),
-		e.Key, row.Clauses(n.Match), string(n.Until.Kind), millis(n.Until.At), n.Until.Count, string(n.Status), string(n.Ended), n.Provider, n.Watch, n.Group, n.Label,
-		n.Session, n.Principal, n.LastError, millis(e.CreatedAt))
-	return err
-}
 
 // dropEndpoints removes endpoints, which are locked, with what is theirs. What goes with
 // a sentinel is bounded, to about twice row.KnownEvents.

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -28,16 +29,16 @@ func (s *Store) Stats(ctx context.Context, f surehook.StatsFilter, since, until 
 	start := since.UnixMilli()
 	err = s.read(ctx, func(tx pgx.Tx) error {
 		late := cmp.Or(f.Late, keySlack)
-		q := query{args: []any{timeKey(since.Add(-late)), timeKey(until.Add(late)), row.CeilMillis(since), row.CeilMillis(until),
-			start, since.Sub(time.UnixMilli(start)).Nanoseconds(), step.Nanoseconds()}}
+		q := query{admin.Query{Args: []any{timeKey(since.Add(-late)), timeKey(until.Add(late)), row.CeilMillis(since), row.CeilMillis(until),
+			start, since.Sub(time.UnixMilli(start)).Nanoseconds(), step.Nanoseconds()}}}
 		if f.Endpoint != 0 {
-			q.add(`endpoint_key = ?`, f.Endpoint)
+			q.Add(`endpoint_key = ?`, f.Endpoint)
 		}
 		q.among(f.For, `endpoint_key`)
-		if q.conds != "" {
-			q.conds = and + q.conds
+		if q.Conds != "" {
+			q.Conds = and + q.Conds
 		}
-		rows, err := tx.Query(ctx, s.q(statsSQL+q.conds+` GROUP BY step`), q.args...)
+		rows, err := tx.Query(ctx, s.q(statsSQL+q.Conds+` GROUP BY step`), q.Args...)
 		if err != nil {
 			return err
 		}
@@ -64,15 +65,15 @@ func (s *Store) Standing(ctx context.Context, of surehook.Viewer) (surehook.Stan
 	var out surehook.Standing
 	var q query
 	part := func(column string) string {
-		q.conds = "true"
-		q.sees(of, column)
-		return q.conds
+		q.Conds = "true"
+		q.VisibleTo(of, column)
+		return q.Conds
 	}
 	sql := `SELECT count(*) FILTER (WHERE state = 'healthy'), count(*) FILTER (WHERE state = 'failing'), count(*) FILTER (WHERE state = 'paused'), count(*) FILTER (WHERE state = 'disabled'),
 		(SELECT count(*) FROM surehook.pending x WHERE ` + part(`x.endpoint_key`) + `), (SELECT count(*) FROM surehook.dead_letters x WHERE ` + part(`x.endpoint_key`) + `)
 		FROM (SELECT ` + row.StateSQL + ` AS state FROM surehook.endpoints e WHERE NOT e.deleted AND NOT EXISTS (SELECT 1 FROM surehook.sentinels n WHERE n.endpoint_key = e.key) AND ` + part(`e.key`) + `) e`
 	err := s.read(ctx, func(tx pgx.Tx) error {
-		return tx.QueryRow(ctx, s.q(sql), q.args...).Scan(&out.Healthy, &out.Failing, &out.Paused, &out.Disabled, &out.Pending, &out.DeadLetters)
+		return tx.QueryRow(ctx, s.q(sql), q.Args...).Scan(&out.Healthy, &out.Failing, &out.Paused, &out.Disabled, &out.Pending, &out.DeadLetters)
 	})
 	return out, err
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -89,7 +90,7 @@ func (s *Store) DiscardDeadLetters(_ context.Context, keys []int64, a *surehook.
 		if gone == 0 {
 			return nil
 		}
-		return s.putAudit(c, a)
+		return admin.Audit(s.adminTx(c), a)
 	})
 	return gone, err
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 )
 
 const (
@@ -43,7 +44,7 @@ func (s *Store) Erase(_ context.Context, sel surehook.Erasure, limit int, a *sur
 			}
 			out.Events, out.Deliveries = out.Events+int(n), out.Deliveries+len(rows)
 		}
-		return s.putAudit(c, a)
+		return admin.Audit(s.adminTx(c), a)
 	})
 	return out, err
 }
@@ -113,7 +114,7 @@ func (s *Store) EraseRefused(_ context.Context, sel surehook.Erasure, ids []stri
 		}); err != nil || len(gone) == 0 {
 			return err
 		}
-		return s.putAudit(c, a)
+		return admin.Audit(s.adminTx(c), a)
 	})
 	return gone, err
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/move"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -77,8 +78,8 @@ func (x *Source) SetMark(_ context.Context, m *move.Mark) error {
 
 // notMoved refuses a file that is on its way into another store, or is there: its
 // deliveries are made from there.
-func notMoved(c *conn) error {
-	note, err := setting(c, move.Setting)
+func (s *Store) notMoved(c *conn) error {
+	note, err := admin.ReadSetting(s.adminTx(c), move.Setting)
 	if surehook.CodeOf(err) == surehook.NotFound {
 		return nil
 	}

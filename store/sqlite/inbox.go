@@ -18,33 +18,6 @@ import (
 // its number in an inbox; then it is due never, as parked ones are. The writer is one,
 // so numbers ascend in the order of commits.
 
-// feed sees to the inbox of an endpoint that is being made: its own, or that of a
-// session that lives.
-func feed(c *conn, e *surehook.Endpoint) error {
-	switch e.Inbox {
-	case 0:
-		return nil
-	case surehook.OwnInbox:
-		e.Inbox = e.Key
-		_, err := c.exec(`INSERT INTO inboxes (key) VALUES (?)`, e.Key)
-		return err
-	}
-	var ended int64
-	found, err := c.one(`SELECT ended_at FROM pull_sessions WHERE key = ? AND tenant = ? AND partner = ?`, []any{e.Inbox, e.Tenant, e.Partner}, func(st *sqlite3.Stmt) error {
-		ended = st.ColumnInt64(0)
-		return nil
-	})
-	switch {
-	case err != nil:
-		return err
-	case !found:
-		return notFound("session")
-	case ended != 0:
-		return errNotAlive
-	}
-	return nil
-}
-
 const (
 	// newOf are rows of an inbox that have no number yet.
 	newOf = ` FROM endpoints e CROSS JOIN pending p ON p.endpoint_key = e.key AND p.owner IS NULL AND p.due <= ?2

@@ -9,6 +9,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -143,7 +144,7 @@ func (s *Store) giveUp(c *conn, before time.Time, limit int, where string, args 
 		if _, err := c.exec(`DELETE FROM outbox WHERE id = ?`, r.id); err != nil {
 			return 0, err
 		}
-		if err := s.putAudit(c, row.GivenUpEvent(r.tenant, r.name, r.times)); err != nil {
+		if err := admin.Audit(s.adminTx(c), row.GivenUpEvent(r.tenant, r.name, r.times)); err != nil {
 			return 0, err
 		}
 	}
@@ -152,4 +153,6 @@ func (s *Store) giveUp(c *conn, before time.Time, limit int, where string, args 
 
 // refused leaves word of an event that was in the outbox and whose id is taken:
 // nobody waits for an answer any more.
-func (s *Store) refused(c *conn, e *surehook.Event) error { return s.putAudit(c, row.RefusedEvent(e)) }
+func (s *Store) refused(c *conn, e *surehook.Event) error {
+	return admin.Audit(s.adminTx(c), row.RefusedEvent(e))
+}

@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/ncruces/go-sqlite3"
@@ -19,53 +18,6 @@ func scanPoll(st *sqlite3.Stmt) (*surehook.Poll, error) {
 	var err error
 	p.Sentinels, err = row.ParseList(st.ColumnText(2))
 	return p, err
-}
-
-// poll gives one; nil: there is none.
-func poll(c *conn, provider, subject string) (p *surehook.Poll, err error) {
-	_, err = c.one(pollColumns+` WHERE provider = ? AND subject = ?`, []any{provider, subject}, func(st *sqlite3.Stmt) (err error) {
-		p, err = scanPoll(st)
-		return err
-	})
-	return p, err
-}
-
-// WatchPoll implements surehook.Polls.
-func (s *Store) WatchPoll(_ context.Context, provider, subject, sentinel string, state []byte, wait time.Duration) error {
-	return s.change(func(c *conn) error {
-		p, err := poll(c, provider, subject)
-		switch {
-		case err != nil:
-			return err
-		case p == nil:
-			_, err = c.exec(`INSERT INTO polls (provider, subject, sentinels, state, due, failures, error) VALUES (?,?,?,?,?,0,'')`,
-				provider, subject, row.List([]string{sentinel}), append([]byte{}, state...), s.now().Add(wait))
-			return err
-		case slices.Contains(p.Sentinels, sentinel):
-			return nil
-		case len(p.Sentinels) >= surehook.MaxPollSentinels:
-			return row.TooManyWatch()
-		}
-		_, err = c.exec(`UPDATE polls SET sentinels = ? WHERE provider = ? AND subject = ?`, row.List(append(p.Sentinels, sentinel)), provider, subject)
-		return err
-	})
-}
-
-// UnwatchPoll implements surehook.Polls.
-func (s *Store) UnwatchPoll(_ context.Context, provider, subject, sentinel string) error {
-	return s.change(func(c *conn) error {
-		p, err := poll(c, provider, subject)
-		if err != nil || p == nil {
-			return err
-		}
-		left := slices.DeleteFunc(p.Sentinels, func(id string) bool { return id == sentinel })
-		if len(left) == 0 {
-			_, err = c.exec(`DELETE FROM polls WHERE provider = ? AND subject = ?`, provider, subject)
-			return err
-		}
-		_, err = c.exec(`UPDATE polls SET sentinels = ? WHERE provider = ? AND subject = ?`, row.List(left), provider, subject)
-		return err
-	})
 }
 
 // ClaimPolls implements surehook.Polls.
@@ -106,15 +58,4 @@ func (s *Store) ClaimPolls(_ context.Context, provider string, subjects []string
 		return err
 	})
 	return out, next, err
-}
-
-// SavePoll implements surehook.Polls.
-func (s *Store) SavePoll(_ context.Context, p *surehook.Poll, wait time.Duration) (bool, error) {
-	var n int64
-	err := s.change(func(c *conn) (err error) {
-		n, err = c.exec(`UPDATE polls SET state = ?, due = ?, failures = ?, error = ? WHERE provider = ? AND subject = ? AND due = ?`,
-			append([]byte{}, p.State...), s.now().Add(wait), p.Failures, p.Error, p.Provider, p.Subject, p.Due)
-		return err
-	})
-	return n == 1, err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -333,12 +334,11 @@ func (s *Store) disable(c *conn, key, version int64, reason string, trigger *sur
 	if err := s.bumpConfig(c, key); err != nil {
 		return err
 	}
-	e, err := endpointByKey(c, key)
+	e, err := admin.EndpointByKey(s.adminTx(c), key)
 	if err != nil {
 		return err
 	}
-	s.vault.Open(e)
-	if err := s.putAudit(c, row.Disabling(e, reason, trigger)); err != nil {
+	if err := admin.Audit(s.adminTx(c), row.Disabling(e, reason, trigger)); err != nil {
 		return err
 	}
 	out.Disabled = append(out.Disabled, e)

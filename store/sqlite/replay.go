@@ -10,6 +10,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -18,7 +19,7 @@ func (s *Store) Replay(_ context.Context, endpoint int64, events []int64, a *sur
 	var out []surehook.ReplayResult
 	err := s.change(func(c *conn) error {
 		out = make([]surehook.ReplayResult, 0, len(events))
-		if err := replayTarget(c, endpoint); err != nil {
+		if err := admin.RequireEndpoint(s.adminTx(c), endpoint); err != nil {
 			return err
 		}
 		now := s.now()
@@ -38,20 +39,12 @@ func (s *Store) Replay(_ context.Context, endpoint int64, events []int64, a *sur
 			}
 			out = append(out, surehook.ReplayResult{EventKey: event, InProgress: !queued})
 		}
-		return s.putAudit(c, a)
+		return admin.Audit(s.adminTx(c), a)
 	})
 	if err != nil {
 		return nil, err
 	}
 	return out, nil
-}
-
-func replayTarget(c *conn, endpoint int64) error {
-	n, err := c.int64(`SELECT count(*) FROM endpoints WHERE key = ? AND deleted = 0`, endpoint)
-	if err == nil && n == 0 {
-		err = notFound("webhook")
-	}
-	return err
 }
 
 // What can become of an event that is to be replayed.

@@ -1,59 +1,15 @@
 package sqlite
 
 import (
-	"cmp"
 	"context"
 	"time"
 
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
-
-// sentinelColumns are a sentinel, in the order of scanSentinel; all null where an
-// endpoint has none.
-const (
-	sentinelColumns = `n.endpoint_key, n.clauses, n.until_kind, n.until_at, n.until_count, n.status, n.ended, n.provider, n.watch, n.grouping, n.label,
-		n.session, n.principal, n.events, n.last_event_at, n.last_error, n.created_at, n.ended_at`
-	fromSentinels = ` LEFT JOIN sentinels n ON n.endpoint_key = e.key`
-)
-
-// scanSentinel reads the columns from i on; nil: there is none.
-func scanSentinel(st *sqlite3.Stmt, i int, id string) (*surehook.Sentinel, error) {
-	if st.ColumnType(i) == sqlite3.NULL {
-		return nil, nil
-	}
-	match, err := row.ParseClauses(st.ColumnRawText(i + 1))
-	return &surehook.Sentinel{EndpointKey: st.ColumnInt64(i), ID: id, Match: match,
-		Until:  surehook.Until{Kind: surehook.UntilKind(st.ColumnText(i + 2)), At: at(st.ColumnInt64(i + 3)), Count: st.ColumnInt64(i + 4)},
-		Status: surehook.SentinelStatus(st.ColumnText(i + 5)), Ended: surehook.UntilKind(st.ColumnText(i + 6)), Provider: st.ColumnText(i + 7),
-		Watch: st.ColumnText(i + 8), Group: st.ColumnText(i + 9), Label: st.ColumnText(i + 10), Session: st.ColumnText(i + 11), Principal: st.ColumnText(i + 12),
-		Events: st.ColumnInt64(i + 13), LastEventAt: at(st.ColumnInt64(i + 14)), LastError: st.ColumnText(i + 15), CreatedAt: at(st.ColumnInt64(i + 16)),
-		EndedAt: at(st.ColumnInt64(i + 17))}, err
-}
-
-// putSentinel stores the sentinel of an endpoint: a new one, or what may be changed
-// of it.
-func (s *Store) putSentinel(c *conn, e *surehook.Endpoint) error {
-	n := e.Sentinel
-	if n == nil {
-		return nil
-	}
-	n.EndpointKey, n.ID = e.Key, e.ID
-	if n.Plan != 0 {
-		struck, err := c.exec(`DELETE FROM watch_cancels WHERE key = ? AND retry_at > ?`, n.Plan, s.now())
-		if err != nil || struck == 0 {
-			return cmp.Or(err, row.ErrPlan)
-		}
-	}
-	_, err := c.exec(`INSERT INTO sentinels (endpoint_key, clauses, until_kind, until_at, until_count, status, ended, settled, provider, watch, grouping, label,
-		session, principal, events, last_event_at, last_error, created_at) VALUES (?1,?2,?3,?4,?5,?6,?7,1,?8,?9,?10,?11,?12,?13,0,0,?14,?15)
-		ON CONFLICT DO UPDATE SET status = ?6, ended = ?7, watch = ?9, grouping = ?10, label = ?11, last_error = ?14`,
-		e.Key, row.Clauses(n.Match), string(n.Until.Kind), n.Until.At, n.Until.Count, string(n.Status), string(n.Ended), n.Provider, n.Watch, n.Group, n.Label,
-		n.Session, n.Principal, n.LastError, e.CreatedAt)
-	return err
-}
 
 // dropEndpoint removes an endpoint with what is its own. What goes with a sentinel is
 // bounded, to about twice row.KnownEvents.
@@ -147,7 +103,7 @@ func (s *Store) EndSentinels(_ context.Context, limit int) (int, bool, error) {
 	err := s.change(func(c *conn) error {
 		ended, more = ended[:0], false
 		now := s.now()
-		over, err := keys(c, `SELECT endpoint_key FROM sentinels WHERE until_kind = 'at' AND status <> 'expired' AND until_at <= ? ORDER BY until_at LIMIT ?`, now, limit)
+		over, err := c.int64s(`SELECT endpoint_key FROM sentinels WHERE until_kind = 'at' AND status <> 'expired' AND until_at <= ? ORDER BY until_at LIMIT ?`, now, limit)
 		if err != nil {
 			return err
 		}
@@ -160,7 +116,7 @@ func (s *Store) EndSentinels(_ context.Context, limit int) (int, bool, error) {
 				return err
 			}
 		}
-		if ended, err = keys(c, `SELECT endpoint_key FROM sentinels WHERE settled = 0 ORDER BY endpoint_key LIMIT ?`, limit); err != nil {
+		if ended, err = c.int64s(`SELECT endpoint_key FROM sentinels WHERE settled = 0 ORDER BY endpoint_key LIMIT ?`, limit); err != nil {
 			return err
 		}
 		for _, key := range ended {
@@ -182,7 +138,7 @@ func (s *Store) ReapSentinels(_ context.Context, ended time.Duration, limit int,
 	var reaped []int64
 	err := s.change(func(c *conn) error {
 		var err error
-		reaped, err = keys(c, `SELECT n.endpoint_key FROM sentinels n JOIN endpoints e ON e.key = n.endpoint_key AND e.deleted = 0
+		reaped, err = c.int64s(`SELECT n.endpoint_key FROM sentinels n JOIN endpoints e ON e.key = n.endpoint_key AND e.deleted = 0
 			WHERE n.ended_at > 0 AND n.ended_at <= ? AND n.settled = 1 AND NOT EXISTS (
 				SELECT 1 FROM sentinel_events x JOIN pending p ON p.event_key = x.event_key AND p.endpoint_key = x.endpoint_key WHERE x.endpoint_key = n.endpoint_key)
 			ORDER BY n.ended_at LIMIT ?`, s.now().Add(-ended), limit)
@@ -197,7 +153,7 @@ func (s *Store) ReapSentinels(_ context.Context, ended time.Duration, limit int,
 			}); err != nil {
 				return err
 			}
-			if err := s.putAudit(c, &entry); err != nil {
+			if err := admin.Audit(s.adminTx(c), &entry); err != nil {
 				return err
 			}
 			if err := s.dropEndpoint(c, key); err != nil {
@@ -256,15 +212,6 @@ func (s *Store) bumpAll(c *conn, endpoints []int64) error {
 		}
 	}
 	return nil
-}
-
-func keys(c *conn, sql string, args ...any) ([]int64, error) {
-	var out []int64
-	err := c.each(sql, args, func(st *sqlite3.Stmt) error {
-		out = append(out, st.ColumnInt64(0))
-		return nil
-	})
-	return out, err
 }
 
 // Cancels implements surehook.Sentinels.

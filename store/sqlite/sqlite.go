@@ -176,7 +176,7 @@ func (s *Store) prepare(ctx context.Context, c *conn) error {
 		return err
 	}
 	if !s.opt.source {
-		if err := notMoved(c); err != nil {
+		if err := s.notMoved(c); err != nil {
 			return err
 		}
 	}
@@ -352,3 +352,6 @@ func notFound(what string) error {
 
 // wal is the write-ahead log's file.
 func (s *Store) wal() string { return strings.TrimPrefix(s.path, "file:") + "-wal" }
+
+// Partners implements surehook.Tenants: nobody else changes the file.
+func (s *Store) Partners(context.Context, int64) (map[string]string, error) { return nil, nil }

@@ -1,0 +1,110 @@
+// Package admin holds the administrative SQL that both stores share. Appending,
+// claiming, recording and history queries are tuned for each database and stay there.
+//
+// Statements are written for PostgreSQL, in a subset that the SQLite adapter can
+// translate by replacing text: the surehook. prefix, surehook.clock(), $n parameters
+// and row locks. Compare booleans with "= true" or "= false", so that SQLite can use
+// its partial indexes. Anything else that differs is a method of DB or Tx.
+package admin
+
+import (
+	"context"
+	"time"
+
+	"github.com/surehook/surehook"
+)
+
+// DB is a store's database. Read and Write may run f more than once.
+type DB interface {
+	// Read runs f in one snapshot.
+	Read(ctx context.Context, f func(Tx) error) error
+	// Write runs f atomically and waits for the commit, even if ctx is canceled.
+	Write(ctx context.Context, f func(Tx) error) error
+	// RetentionChanged drops what the store has cached about tenants' retention.
+	RetentionChanged()
+	// EndpointSearch returns a condition that finds the text ? in the ID, description or
+	// URL of the endpoint e. It ignores ASCII case, and the URL's query and fragment.
+	EndpointSearch() string
+}
+
+// Tx is a transaction.
+//
+// Arguments are of type string, int, int64, bool, []byte, []string or time.Time.
+// Scan destinations are pointers to those types, or an Encoded.
+type Tx interface {
+	// Exec runs a statement and returns the number of rows that it changed.
+	Exec(sql string, args ...any) (int64, error)
+	// Query scans each row into dest and then calls visit. It skips NULL columns.
+	Query(sql string, args, dest []any, visit func()) error
+	// Now returns the store's time in whole milliseconds. The first call fixes it.
+	Now() (time.Time, error)
+	// NewKey returns a key for a new row, and Now.
+	NewKey() (int64, time.Time, error)
+	// Lock blocks other transactions that lock the same name until this one ends.
+	Lock(name string) error
+	// DeleteExpired deletes up to limit unlocked rows whose column is at or before cutoff.
+	DeleteExpired(table, primaryKey, column string, cutoff time.Time, limit int) error
+
+	// ConfigChanged increments the configuration version and notifies other nodes.
+	// It locks the version counter, so all other locks must be taken first.
+	ConfigChanged() error
+	// PartnerChanged is ConfigChanged for a tenant whose partner has changed.
+	PartnerChanged(tenant string) error
+	// EndpointChanged is ConfigChanged for a locked endpoint.
+	EndpointChanged(key int64) error
+
+	// Seal returns an endpoint with its credentials in their stored form.
+	Seal(e *surehook.Endpoint) (*surehook.Endpoint, error)
+	// Unseal decrypts an endpoint's credentials in place.
+	Unseal(e *surehook.Endpoint)
+	// DropEndpoint marks a locked endpoint as deleted, and removes its secrets and sentinel.
+	DropEndpoint(key int64) error
+
+	// LockClaims blocks claims for an ordered endpoint until the transaction ends.
+	LockClaims(endpoint int64) error
+	// ReleaseParked makes deliveries due that wait for their turn in a sequence.
+	ReleaseParked(endpoint int64, now time.Time) error
+	// Requeue replays events that still have their data, and returns how many it queued.
+	Requeue(endpoint int64, events []int64) (int64, error)
+}
+
+// ErrRetry makes Write run a transaction again after it lost a race. It cannot
+// occur on SQLite, which has a single writer.
+var ErrRetry error = surehook.Errorf(surehook.Unavailable, "the database is busy")
+
+func notFound(what string) error { return surehook.Errorf(surehook.NotFound, "no such %s", what) }
+
+func isNotFound(err error) bool { return surehook.CodeOf(err) == surehook.NotFound }
+
+// exec runs one statement in a transaction of its own.
+func exec(ctx context.Context, db DB, sql string, args ...any) error {
+	return db.Write(ctx, func(tx Tx) error {
+		_, err := tx.Exec(sql, args...)
+		return err
+	})
+}
+
+// save runs f on a copy of *v in a transaction, and updates *v only after the commit.
+func save[T any](ctx context.Context, db DB, v *T, f func(Tx, *T) error) error {
+	var draft T
+	err := db.Write(ctx, func(tx Tx) error {
+		draft = *v
+		return f(tx, &draft)
+	})
+	if err == nil {
+		*v = draft
+	}
+	return err
+}
+
+// scalar queries a single value. If there is no row, the error names what is missing.
+func scalar[T any](tx Tx, what, sql string, args ...any) (v T, err error) {
+	found := false
+	if err = tx.Query(sql, args, []any{&v}, func() { found = true }); err == nil && !found {
+		err = notFound(what)
+	}
+	return v, err
+}
+
+// orEmpty replaces nil, which is stored as NULL, with an empty slice.
+func orEmpty(b []byte) []byte { return append([]byte{}, b...) }

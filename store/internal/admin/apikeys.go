@@ -1,0 +1,76 @@
+package admin
+
+import (
+	"context"
+	"slices"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/row"
+)
+
+var apiKeys = source[surehook.APIKey]{what: "API key", from: `api_keys`, columns: func(k *surehook.APIKey) columns {
+	return columns{
+		{"key", &k.Key}, {"id", &k.ID}, {"name", &k.Name}, {"hash", &k.Hash}, {"hint", &k.Hint},
+		{"tenant", &k.Tenant}, {"partner", &k.Partner}, {"permissions", &k.Permissions},
+		{"created_at", &k.CreatedAt}, {"revoked_at", &k.RevokedAt}, {"last_used_at", &k.LastUsedAt},
+	}
+}}
+
+// CreateKey stores a new API key.
+func CreateKey(ctx context.Context, db DB, k *surehook.APIKey, a *surehook.AuditEntry) error {
+	return save(ctx, db, k, func(tx Tx, k *surehook.APIKey) error {
+		key, now, err := tx.NewKey()
+		if err != nil {
+			return err
+		}
+		k.Key = key
+		if k.CreatedAt.IsZero() {
+			k.CreatedAt = now
+		}
+		if err := apiKeys.columns(k).create(tx, `api_keys`, "this API key"); err != nil {
+			return err
+		}
+		return Audit(tx, a)
+	})
+}
+
+// KeyByHash finds an API key, even a revoked one.
+func KeyByHash(ctx context.Context, db DB, hash []byte) (*surehook.APIKey, error) {
+	return apiKeys.find(ctx, db, `WHERE hash = $1`, hash)
+}
+
+// ListKeys lists API keys, newest first.
+func ListKeys(ctx context.Context, db DB, p surehook.Page) ([]*surehook.APIKey, error) {
+	return apiKeys.page(ctx, db, Query{}, `key`, p)
+}
+
+// RevokeKey revokes an API key, unless it is the last admin key.
+func RevokeKey(ctx context.Context, db DB, id string, a *surehook.AuditEntry) error {
+	return db.Write(ctx, func(tx Tx) error {
+		// Without the lock, the last two admin keys could be revoked concurrently.
+		if err := tx.Lock("api keys"); err != nil {
+			return err
+		}
+		k, err := apiKeys.one(tx, `WHERE id = $1 FOR NO KEY UPDATE`, id)
+		if err != nil || !k.RevokedAt.IsZero() {
+			return err
+		}
+		if row.Admin(k) {
+			others, err := apiKeys.all(tx, `WHERE revoked_at = 0 AND tenant = '' AND id <> $1`, id)
+			if err != nil {
+				return err
+			}
+			if !slices.ContainsFunc(others, row.Admin) {
+				return row.ErrLastAdmin
+			}
+		}
+		now, err := tx.Now()
+		if err != nil {
+			return err
+		}
+		if _, err := tx.Exec(`UPDATE surehook.api_keys SET revoked_at = $2 WHERE id = $1`, id, now); err != nil {
+			return err
+		}
+		return Audit(tx, row.OfTenant(a, k.Tenant))
+	})
+}

@@ -1,0 +1,80 @@
+package admin
+
+import (
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/row"
+)
+
+// endpointColumns lists the columns of the endpoints table that an update writes.
+// Inserts and reads use it too, so a new setting is added only here, in the
+// migrations and in internal/move/tables.go.
+func endpointColumns(e *surehook.Endpoint) columns {
+	return columns{
+		{"version", &e.Version},
+		{"tenant", &e.Tenant},
+		{"partner", &e.Partner},
+		{"url", &e.URL},
+		{"description", &e.Description},
+		{"event_types", &e.EventTypes},
+		{"subjects", &e.Subjects},
+		{"identities", &e.Identities},
+		{"profile", &e.Profile},
+		{"envelope", (*string)(&e.Envelope)},
+		{"signature", &e.Signature},
+		{"headers", encoded(&e.Headers, row.Headers, row.ParseHeaders)},
+		{"limits", encodedLimits(e)},
+		{"ordered", &e.Ordered},
+		{"urgency", &e.Urgency},
+		{"enabled", &e.Enabled},
+		{"disabled_reason", &e.DisabledReason},
+		{"consecutive_failures", &e.Health.ConsecutiveFailures},
+		{"first_failure_at", &e.Health.FirstFailureAt},
+		{"last_failure_at", &e.Health.LastFailureAt},
+		{"last_success_at", &e.Health.LastSuccessAt},
+		{"created_at", &e.CreatedAt},
+		{"updated_at", &e.UpdatedAt},
+	}
+}
+
+// secretColumns is the same for endpoint_secrets, whose row is deleted with the endpoint.
+func secretColumns(e *surehook.Endpoint) columns {
+	return columns{
+		{"secret_enc", &e.Secrets.Current},
+		{"prev_secret_enc", &e.Secrets.Previous},
+		{"prev_until", &e.Secrets.PreviousUntil},
+	}
+}
+
+// fixedEndpointColumns lists the columns that an update leaves alone.
+func fixedEndpointColumns(e *surehook.Endpoint) columns {
+	return columns{{"key", &e.Key}, {"id", &e.ID}, {"inbox", &e.Inbox}, {"deleted", &e.Deleted}}
+}
+
+// encodedLimits must be scanned after the inbox column, which Pulled depends on.
+func encodedLimits(e *surehook.Endpoint) Encoded {
+	return Encoded{
+		Encode: func() (string, error) { return row.Limits(e.Limits) },
+		Decode: func(text string) (err error) {
+			e.Limits, err = row.ParseLimits(text, e.Pulled())
+			return err
+		},
+	}
+}
+
+// sentinelColumns lists the columns that an update of the sentinel's endpoint writes.
+func sentinelColumns(n *surehook.Sentinel) columns {
+	return columns{
+		{"status", (*string)(&n.Status)}, {"ended", (*string)(&n.Ended)}, {"watch", &n.Watch},
+		{"grouping", &n.Group}, {"label", &n.Label}, {"last_error", &n.LastError},
+	}
+}
+
+// fixedSentinelColumns lists the columns that such an update leaves alone.
+func fixedSentinelColumns(n *surehook.Sentinel) columns {
+	return columns{
+		{"endpoint_key", &n.EndpointKey}, {"clauses", encoded(&n.Match, row.Clauses, row.ParseClauses)},
+		{"until_kind", (*string)(&n.Until.Kind)}, {"until_at", &n.Until.At}, {"until_count", &n.Until.Count},
+		{"provider", &n.Provider}, {"session", &n.Session}, {"principal", &n.Principal},
+		{"events", &n.Events}, {"last_event_at", &n.LastEventAt}, {"created_at", &n.CreatedAt}, {"ended_at", &n.EndedAt},
+	}
+}

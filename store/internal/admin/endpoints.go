@@ -1,0 +1,94 @@
+package admin
+
+import (
+	"context"
+	"slices"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/row"
+)
+
+// endpoints reads endpoints with their secrets and sentinels, and decrypts their credentials.
+var endpoints = source[surehook.Endpoint]{
+	what: "endpoint",
+	from: `endpoints e LEFT JOIN surehook.endpoint_secrets s ON s.endpoint_key = e.key LEFT JOIN surehook.sentinels n ON n.endpoint_key = e.key`,
+	columns: func(e *surehook.Endpoint) columns {
+		e.Sentinel = new(surehook.Sentinel) // a scan buffer that all rows share
+		return slices.Concat(fixedEndpointColumns(e).of("e"), endpointColumns(e).of("e"), secretColumns(e).of("s"),
+			fixedSentinelColumns(e.Sentinel).of("n"), sentinelColumns(e.Sentinel).of("n"))
+	},
+	finish: func(tx Tx, e *surehook.Endpoint) {
+		buffer := e.Sentinel
+		e.Sentinel = nil
+		if buffer.EndpointKey == e.Key {
+			e.Sentinel = new(*buffer)
+			e.Sentinel.ID = e.ID
+		}
+		tx.Unseal(e)
+	},
+}
+
+// EndpointByKey reads an endpoint, even a deleted one.
+func EndpointByKey(tx Tx, key int64) (*surehook.Endpoint, error) {
+	return endpoints.one(tx, `WHERE e.key = $1`, key)
+}
+
+// RequireEndpoint fails if an endpoint is missing or deleted.
+func RequireEndpoint(tx Tx, key int64) error {
+	_, err := scalar[int64](tx, "endpoint", `SELECT key FROM surehook.endpoints WHERE key = $1 AND deleted = false`, key)
+	return err
+}
+
+// Endpoint finds an endpoint that is not deleted.
+func Endpoint(ctx context.Context, db DB, id string) (*surehook.Endpoint, error) {
+	return endpoints.find(ctx, db, `WHERE e.id = $1 AND e.deleted = false`, id)
+}
+
+// Tombstone finds a deleted endpoint.
+func Tombstone(ctx context.Context, db DB, key int64) (*surehook.Endpoint, error) {
+	return endpoints.find(ctx, db, `WHERE e.key = $1 AND e.deleted = true`, key)
+}
+
+// ListEndpoints lists the endpoints that match f, newest first.
+func ListEndpoints(ctx context.Context, db DB, f surehook.EndpointFilter, p surehook.Page) ([]*surehook.Endpoint, error) {
+	var q Query
+	q.Add(`e.deleted = false`)
+	q.filter(`e.tenant = ?`, f.Tenant)
+	q.filter(`e.partner = ?`, f.Partner)
+	q.filter(`(e.partner = ? OR e.tenant IN (SELECT id FROM surehook.tenants WHERE partner = ? AND partner <> ''))`, f.Of)
+	q.filter(row.StateSQL+` = ?`, string(f.State))
+	q.filter(db.EndpointSearch(), f.Search)
+	q.filter(`n.provider = ?`, f.Provider)
+	q.filter(`n.grouping = ?`, f.Group)
+	q.filter(`n.session = ?`, f.Session)
+	if f.Platform {
+		q.Add(`e.tenant = '' AND e.partner = ''`)
+	}
+	if f.Enabled != nil {
+		q.Add(`e.enabled = ?`, *f.Enabled)
+	}
+	if f.Inbox != 0 {
+		q.Add(`e.inbox = ?`, f.Inbox)
+	}
+	switch f.Kind {
+	case surehook.Webhooks:
+		q.Add(`n.endpoint_key IS NULL`)
+	case surehook.SentinelsOnly:
+		q.Add(`n.endpoint_key IS NOT NULL`)
+	case surehook.AnyKind:
+	}
+	return endpoints.page(ctx, db, q, `e.key`, p)
+}
+
+// Changes returns the endpoints that changed after a configuration version, and the current version.
+func Changes(ctx context.Context, db DB, version int64) (changed []*surehook.Endpoint, current int64, err error) {
+	err = db.Read(ctx, func(tx Tx) error {
+		current, err = scalar[int64](tx, "counter", `SELECT value FROM surehook.counters WHERE name = 'config'`)
+		if err != nil || current == version {
+			return err
+		}
+		changed, err = endpoints.all(tx, `WHERE e.changed > $1 ORDER BY e.key`, version)
+		return err
+	})
+	return changed, current, err
+}

@@ -1,0 +1,206 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/row"
+)
+
+const (
+	findEndpointKey = `SELECT key FROM surehook.endpoints WHERE id = $1 AND deleted = false`
+	lockEndpointKey = findEndpointKey + ` FOR NO KEY UPDATE`
+)
+
+// CreateEndpoint stores a new endpoint, unless its scope already has limit endpoints.
+func CreateEndpoint(ctx context.Context, db DB, e *surehook.Endpoint, limit int, a *surehook.AuditEntry) error {
+	return save(ctx, db, e, func(tx Tx, e *surehook.Endpoint) (err error) {
+		if err := checkEndpointLimit(tx, e, limit); err != nil {
+			return err
+		}
+		if e.Key, e.UpdatedAt, err = tx.NewKey(); err != nil {
+			return err
+		}
+		e.Version = 1
+		if e.CreatedAt.IsZero() {
+			e.CreatedAt = e.UpdatedAt
+		}
+		if err := attachInbox(tx, e); err != nil {
+			return err
+		}
+		// Reserve the ID with a blank row, which putEndpoint fills in.
+		blank := &surehook.Endpoint{Key: e.Key, ID: e.ID, Inbox: e.Inbox}
+		all := slices.Concat(fixedEndpointColumns(blank), endpointColumns(blank), columns{{"changed", new(0)}})
+		if err := all.create(tx, `endpoints`, "an endpoint with this ID"); err != nil {
+			return err
+		}
+		return putEndpoint(tx, e, a)
+	})
+}
+
+// checkEndpointLimit counts the endpoints of the same scope and kind. It locks the
+// scope, so that two transactions cannot both take the last place.
+func checkEndpointLimit(tx Tx, e *surehook.Endpoint, limit int) error {
+	if limit <= 0 {
+		return nil
+	}
+	scope, cond, owner := "partner ", `e.tenant = '' AND e.partner = $1`, e.Partner
+	if e.Tenant != "" {
+		scope, cond, owner = "tenant ", `e.tenant = $1`, e.Tenant
+	}
+	if err := tx.Lock("endpoints of " + scope + owner); err != nil {
+		return err
+	}
+	what := "endpoints"
+	if e.Sentinel != nil {
+		what = "sentinels"
+	}
+	n, err := scalar[int](tx, what, `SELECT count(*) FROM surehook.endpoints e WHERE `+cond+` AND e.deleted = false
+		AND $2 = EXISTS (SELECT 1 FROM surehook.sentinels n WHERE n.endpoint_key = e.key)`, owner, e.Sentinel != nil)
+	if err == nil && n >= limit {
+		return surehook.Errorf(surehook.LimitReached, "the limit of %d %s has been reached; delete one first", limit, what)
+	}
+	return err
+}
+
+// attachInbox creates a pulled endpoint's own inbox, or checks that its session is
+// open and keeps it open until the commit.
+func attachInbox(tx Tx, e *surehook.Endpoint) error {
+	switch e.Inbox {
+	case 0:
+		return nil
+	case surehook.OwnInbox:
+		e.Inbox = e.Key
+		_, err := tx.Exec(insertInbox, e.Key)
+		return err
+	}
+	session, err := pullSessions.one(tx, `WHERE key = $1 AND tenant = $2 AND partner = $3 FOR SHARE`, e.Inbox, e.Tenant, e.Partner)
+	if err == nil && !session.EndedAt.IsZero() {
+		return errSessionEnded
+	}
+	return err
+}
+
+// UpdateEndpoint applies change to a locked endpoint and returns what was stored.
+func UpdateEndpoint(ctx context.Context, db DB, id string, change func(*surehook.Endpoint) error, a *surehook.AuditEntry) (*surehook.Endpoint, error) {
+	var e *surehook.Endpoint
+	var refused error // from change; returned without wrapping
+	err := db.Write(ctx, func(tx Tx) (err error) {
+		refused = nil
+		if e, err = lockForUpdate(tx, id); err != nil {
+			return err
+		}
+		old := *e
+		if refused = change(e); refused != nil {
+			return refused
+		}
+		// The store owns these fields.
+		e.Key, e.ID, e.Inbox, e.CreatedAt, e.Deleted = old.Key, old.ID, old.Inbox, old.CreatedAt, false
+		e.Version = old.Version + 1
+		if e.UpdatedAt, err = tx.Now(); err != nil {
+			return err
+		}
+		if e.Sentinel == nil || old.Sentinel == nil {
+			e.Sentinel = old.Sentinel
+		}
+		if old.Ordered && !e.Ordered {
+			if err := tx.ReleaseParked(e.Key, e.UpdatedAt); err != nil {
+				return err
+			}
+		}
+		if err := putEndpoint(tx, e, a); err != nil {
+			return err
+		}
+		e, err = EndpointByKey(tx, e.Key)
+		return err
+	})
+	if refused != nil {
+		return nil, refused
+	}
+	if err != nil {
+		return nil, err
+	}
+	return e, nil
+}
+
+// lockForUpdate locks an endpoint's claims (its ordering may change), its row and
+// its sentinel (which appends update), in that order, and reads the endpoint.
+func lockForUpdate(tx Tx, id string) (*surehook.Endpoint, error) {
+	key, err := scalar[int64](tx, "endpoint", findEndpointKey, id)
+	if err != nil {
+		return nil, err
+	}
+	if err := tx.LockClaims(key); err != nil {
+		return nil, err
+	}
+	if _, err := scalar[int64](tx, "endpoint", lockEndpointKey, id); err != nil {
+		return nil, err
+	}
+	if _, err := tx.Exec(`SELECT 1 FROM surehook.sentinels WHERE endpoint_key = $1 FOR UPDATE`, key); err != nil {
+		return nil, err
+	}
+	// A separate statement sees the changes of the locks' previous holders.
+	return EndpointByKey(tx, key)
+}
+
+// putEndpoint writes a new or locked endpoint with its secrets and sentinel.
+func putEndpoint(tx Tx, e *surehook.Endpoint, a *surehook.AuditEntry) error {
+	e, err := tx.Seal(e)
+	if err != nil {
+		return err
+	}
+	if err := endpointColumns(e).update(tx, `endpoints`, e.Key); err != nil {
+		return err
+	}
+	owner := columns{{"endpoint_key", &e.Key}}
+	if err := owner.upsert(tx, `endpoint_secrets`, `endpoint_key`, secretColumns(e)); err != nil {
+		return err
+	}
+	if err := putSentinel(tx, e); err != nil {
+		return err
+	}
+	return recordEndpointChange(tx, e.Key, a)
+}
+
+// putSentinel creates or updates an endpoint's sentinel, if it has one.
+func putSentinel(tx Tx, e *surehook.Endpoint) error {
+	if e.Sentinel == nil {
+		return nil
+	}
+	e.Sentinel.EndpointKey, e.Sentinel.ID = e.Key, e.ID
+	n := *e.Sentinel
+	if n.Plan != 0 {
+		deleted, err := tx.Exec(`DELETE FROM surehook.watch_cancels WHERE key = $1 AND retry_at > surehook.clock()`, n.Plan)
+		if err != nil || deleted == 0 {
+			return cmp.Or(err, row.ErrPlan)
+		}
+	}
+	n.CreatedAt, n.Events, n.LastEventAt, n.EndedAt = e.CreatedAt, 0, time.Time{}, time.Time{}
+	initial := append(columns{{"settled", new(true)}}, fixedSentinelColumns(&n)...)
+	return initial.upsert(tx, `sentinels`, `endpoint_key`, sentinelColumns(&n))
+}
+
+// DeleteEndpoint replaces an endpoint with a tombstone.
+func DeleteEndpoint(ctx context.Context, db DB, id string, a *surehook.AuditEntry) error {
+	return db.Write(ctx, func(tx Tx) error {
+		key, err := scalar[int64](tx, "endpoint", lockEndpointKey, id)
+		if err != nil {
+			return err
+		}
+		if err := tx.DropEndpoint(key); err != nil {
+			return err
+		}
+		return recordEndpointChange(tx, key, a)
+	})
+}
+
+// recordEndpointChange is the last write when an endpoint is created, updated or deleted.
+func recordEndpointChange(tx Tx, key int64, a *surehook.AuditEntry) error {
+	if err := Audit(tx, a); err != nil {
+		return err
+	}
+	return tx.EndpointChanged(key)
+}

@@ -1,0 +1,52 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/surehook/surehook"
+)
+
+var eventTypes = source[surehook.EventType]{from: `event_types`, columns: func(t *surehook.EventType) columns {
+	return columns{
+		{"name", &t.Name}, {"description", &t.Description}, {"example", &t.Example}, {"schema", &t.Schema},
+		{"validate", &t.Validate}, {"requires", &t.Requires}, {"created_at", &t.CreatedAt}, {"updated_at", &t.UpdatedAt},
+	}
+}}
+
+// PutEventType creates or updates an event type.
+func PutEventType(ctx context.Context, db DB, t *surehook.EventType, a *surehook.AuditEntry) error {
+	return save(ctx, db, t, func(tx Tx, t *surehook.EventType) (err error) {
+		if t.UpdatedAt, err = tx.Now(); err != nil {
+			return err
+		}
+		if t.CreatedAt.IsZero() {
+			t.CreatedAt = t.UpdatedAt
+		}
+		t.CreatedAt, err = scalar[time.Time](tx, "event type", `INSERT INTO surehook.event_types
+			(name, description, example, schema, validate, requires, created_at, updated_at) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)
+			ON CONFLICT (name) DO UPDATE SET description = $2, example = $3, schema = $4, validate = $5, requires = $6, updated_at = $8
+			RETURNING created_at`, t.Name, t.Description, t.Example, t.Schema, t.Validate, t.Requires, t.CreatedAt, t.UpdatedAt)
+		if err != nil {
+			return err
+		}
+		return Audit(tx, a)
+	})
+}
+
+// EventTypes lists all event types by name.
+func EventTypes(ctx context.Context, db DB) ([]*surehook.EventType, error) {
+	return eventTypes.list(ctx, db, `ORDER BY name`)
+}
+
+// DeleteEventType deletes an event type.
+func DeleteEventType(ctx context.Context, db DB, name string, a *surehook.AuditEntry) error {
+	return db.Write(ctx, func(tx Tx) error {
+		n, err := tx.Exec(`DELETE FROM surehook.event_types WHERE name = $1`, name)
+		if err != nil || n == 0 {
+			return cmp.Or(err, notFound("event type"))
+		}
+		return Audit(tx, a)
+	})
+}

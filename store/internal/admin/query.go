@@ -1,0 +1,77 @@
+package admin
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/row"
+)
+
+// Query collects the conditions of a listing and the values of its parameters.
+type Query struct {
+	Args  []any
+	Conds string // joined with AND
+}
+
+// Arg adds a value and returns its placeholder.
+func (q *Query) Arg(v any) string {
+	q.Args = append(q.Args, v)
+	return "$" + strconv.Itoa(len(q.Args))
+}
+
+// Add adds a condition in which each ? stands for the next value.
+func (q *Query) Add(cond string, args ...any) {
+	for _, a := range args {
+		cond = strings.Replace(cond, "?", q.Arg(a), 1)
+	}
+	if q.Conds != "" {
+		q.Conds += " AND "
+	}
+	q.Conds += cond
+}
+
+// filter adds a condition on value, unless value is empty.
+func (q *Query) filter(cond, value string) {
+	if value != "" {
+		q.Add(strings.ReplaceAll(cond, "?", q.Arg(value)))
+	}
+}
+
+// Before selects rows below a cursor, or all rows if it is 0.
+func (q *Query) Before(column string, cursor int64) {
+	if cursor > 0 {
+		q.Add(column+` < ?`, cursor)
+	}
+}
+
+// Where returns the WHERE clause, if there are conditions.
+func (q *Query) Where() string {
+	if q.Conds == "" {
+		return ""
+	}
+	return " WHERE " + q.Conds
+}
+
+// Limit returns the LIMIT clause of a page.
+func (q *Query) Limit(p surehook.Page) string { return " LIMIT " + q.Arg(row.PageSize(p)) }
+
+// VisibleTo selects rows whose key column refers to an endpoint that v may see.
+func (q *Query) VisibleTo(v surehook.Viewer, key string) {
+	if cond, args := AndVisibleTo(v, key); cond != "" {
+		q.Add(strings.TrimPrefix(cond, ` AND `), args...)
+	}
+}
+
+// AndVisibleTo returns the condition of VisibleTo with a leading AND, or nothing
+// if v may see every endpoint.
+func AndVisibleTo(v surehook.Viewer, key string) (cond string, args []any) {
+	own := ` AND EXISTS (SELECT 1 FROM surehook.endpoints w WHERE w.key = ` + key + ` AND w.deleted = false AND `
+	switch {
+	case v.Tenant != "":
+		return own + `w.tenant = ?)`, []any{v.Tenant}
+	case v.Partner != "":
+		return own + `(w.partner = ? OR w.tenant <> '' AND EXISTS (SELECT 1 FROM surehook.tenants t WHERE t.id = w.tenant AND t.partner = ?)))`, []any{v.Partner, v.Partner}
+	}
+	return "", nil
+}

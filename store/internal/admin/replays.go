@@ -1,0 +1,113 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/surehook/surehook"
+)
+
+var replays = source[surehook.Replay]{
+	what: "replay",
+	from: `replays r LEFT JOIN surehook.endpoints w ON w.key = r.endpoint_key`,
+	columns: func(r *surehook.Replay) columns {
+		return append(columns{{"w.id", &r.EndpointID}}, replayColumns(r).of("r")...)
+	},
+}
+
+const lockReplay = `WHERE r.id = $1 FOR NO KEY UPDATE OF r`
+
+func replayColumns(r *surehook.Replay) columns {
+	return columns{
+		{"key", &r.Key}, {"id", &r.ID}, {"endpoint_key", &r.EndpointKey}, {"since", &r.Since}, {"until", &r.Until},
+		{"status", &r.Status}, {"state", (*string)(&r.State)}, {"cursor", &r.Cursor}, {"scanned", &r.Scanned},
+		{"queued", &r.Queued}, {"total", &r.Total}, {"error", &r.Error}, {"created_at", &r.CreatedAt}, {"updated_at", &r.UpdatedAt},
+	}
+}
+
+// CreateReplay stores a replay job. If r.Total is 0, estimate supplies it.
+func CreateReplay(ctx context.Context, db DB, r *surehook.Replay, estimate func(context.Context, *surehook.Replay) (int64, error), a *surehook.AuditEntry) (err error) {
+	total := r.Total
+	if total == 0 {
+		if total, err = estimate(ctx, r); err != nil {
+			return err
+		}
+	}
+	return save(ctx, db, r, func(tx Tx, r *surehook.Replay) (err error) {
+		if err := RequireEndpoint(tx, r.EndpointKey); err != nil {
+			return err
+		}
+		if r.Key, r.CreatedAt, err = tx.NewKey(); err != nil {
+			return err
+		}
+		r.Total, r.State, r.UpdatedAt = total, cmp.Or(r.State, surehook.ReplayRunning), r.CreatedAt
+		if err := replayColumns(r).create(tx, `replays`, "a replay with this ID"); err != nil {
+			return err
+		}
+		return Audit(tx, a)
+	})
+}
+
+// AdvanceReplay queues events and moves a running job's cursor forward to r.Cursor.
+// It sets r to the stored job.
+func AdvanceReplay(ctx context.Context, db DB, r *surehook.Replay, events []int64) error {
+	return save(ctx, db, r, func(tx Tx, job *surehook.Replay) error {
+		stored, err := replays.one(tx, lockReplay, r.ID)
+		if err != nil {
+			return err
+		}
+		*job = *stored
+		if job.State != surehook.ReplayRunning || r.Cursor <= job.Cursor {
+			return nil
+		}
+		queued, err := tx.Requeue(job.EndpointKey, events)
+		if err != nil {
+			return err
+		}
+		job.Cursor, job.Scanned, job.Queued = r.Cursor, r.Scanned, job.Queued+queued
+		if job.UpdatedAt, err = tx.Now(); err != nil {
+			return err
+		}
+		_, err = tx.Exec(`UPDATE surehook.replays SET cursor = $2, scanned = $3, queued = $4, updated_at = $5 WHERE key = $1`,
+			job.Key, job.Cursor, job.Scanned, job.Queued, job.UpdatedAt)
+		return err
+	})
+}
+
+// GetReplay finds a replay job by ID.
+func GetReplay(ctx context.Context, db DB, id string) (*surehook.Replay, error) {
+	return replays.find(ctx, db, `WHERE r.id = $1`, id)
+}
+
+// ListReplays lists the jobs that v may see, newest first. An endpoint of 0 means any.
+func ListReplays(ctx context.Context, db DB, endpoint int64, v surehook.Viewer, p surehook.Page) ([]*surehook.Replay, error) {
+	var q Query
+	if endpoint != 0 {
+		q.Add(`r.endpoint_key = ?`, endpoint)
+	}
+	q.VisibleTo(v, `r.endpoint_key`)
+	return replays.page(ctx, db, q, `r.key`, p)
+}
+
+// RunningReplays lists running jobs, oldest first.
+func RunningReplays(ctx context.Context, db DB) ([]*surehook.Replay, error) {
+	return replays.list(ctx, db, `WHERE r.state = 'running' ORDER BY r.key`)
+}
+
+// EndReplay sets a job's final state, unless it has already ended.
+func EndReplay(ctx context.Context, db DB, id string, state surehook.ReplayState, errText string, a *surehook.AuditEntry) error {
+	return db.Write(ctx, func(tx Tx) error {
+		job, err := replays.one(tx, lockReplay, id)
+		if err != nil || job.State != surehook.ReplayRunning {
+			return err
+		}
+		now, err := tx.Now()
+		if err != nil {
+			return err
+		}
+		if _, err := tx.Exec(`UPDATE surehook.replays SET state = $2, error = $3, updated_at = $4 WHERE key = $1`, job.Key, string(state), errText, now); err != nil {
+			return err
+		}
+		return Audit(tx, a)
+	})
+}

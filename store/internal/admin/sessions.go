@@ -1,0 +1,51 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/surehook/surehook"
+)
+
+var sessions = source[surehook.Session]{what: "session", from: `sessions`, columns: func(s *surehook.Session) columns {
+	return columns{
+		{"hash", &s.Hash}, {"id", &s.ID}, {"kind", (*string)(&s.Kind)}, {"key_hash", &s.KeyHash},
+		{"subject", &s.Subject}, {"tenant", &s.Tenant}, {"permissions", &s.Permissions},
+		{"created_at", &s.CreatedAt}, {"used_at", &s.UsedAt}, {"expires_at", &s.ExpiresAt},
+	}
+}}
+
+// OpenSession stores a session, consumes its link if there is one, and deletes some expired sessions.
+func OpenSession(ctx context.Context, db DB, s *surehook.Session, link []byte, a *surehook.AuditEntry) error {
+	return db.Write(ctx, func(tx Tx) error {
+		if link != nil {
+			n, err := tx.Exec(`DELETE FROM surehook.sessions WHERE hash = $1 AND kind = $2`, link, string(surehook.SessionLink))
+			if err != nil || n == 0 {
+				return cmp.Or(err, notFound("link"))
+			}
+		}
+		if err := tx.DeleteExpired(`sessions`, `hash`, `expires_at`, s.CreatedAt, expireBatch); err != nil {
+			return err
+		}
+		if err := sessions.columns(s).create(tx, `sessions`, "this session"); err != nil {
+			return err
+		}
+		return Audit(tx, a)
+	})
+}
+
+// Session finds a session, even an expired one.
+func Session(ctx context.Context, db DB, hash []byte) (*surehook.Session, error) {
+	return sessions.find(ctx, db, `WHERE hash = $1`, hash)
+}
+
+// UseSession advances the time of a session's last use.
+func UseSession(ctx context.Context, db DB, hash []byte, at time.Time) error {
+	return exec(ctx, db, `UPDATE surehook.sessions SET used_at = $2 WHERE hash = $1 AND used_at < $2`, hash, at)
+}
+
+// EndSession deletes a session if it exists.
+func EndSession(ctx context.Context, db DB, hash []byte) error {
+	return exec(ctx, db, `DELETE FROM surehook.sessions WHERE hash = $1`, hash)
+}

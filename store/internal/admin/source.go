@@ -1,0 +1,95 @@
+package admin
+
+import (
+	"context"
+
+	"github.com/surehook/surehook"
+)
+
+// source reads values of type T. Its methods take the SQL that follows the FROM clause.
+type source[T any] struct {
+	what    string // names a T in errors
+	from    string // a table without its schema, and any joins
+	columns func(*T) columns
+	finish  func(Tx, *T) // optional; completes a scanned value
+}
+
+// query runs a complete statement that returns the source's columns.
+func (s source[T]) query(tx Tx, sql string, args ...any) ([]*T, error) {
+	var scanned T
+	var dest []any
+	for _, c := range s.columns(&scanned) {
+		dest = append(dest, c.field)
+	}
+	blank, out := scanned, []*T{}
+	err := tx.Query(sql, args, dest, func() {
+		v := scanned
+		if s.finish != nil {
+			s.finish(tx, &v)
+		}
+		scanned, out = blank, append(out, &v)
+	})
+	return out, err
+}
+
+func (s source[T]) all(tx Tx, rest string, args ...any) ([]*T, error) {
+	return s.query(tx, `SELECT `+s.columns(new(T)).names()+` FROM surehook.`+s.from+` `+rest, args...)
+}
+
+func (s source[T]) one(tx Tx, rest string, args ...any) (*T, error) {
+	return s.first(s.all(tx, rest, args...))
+}
+
+// list is all in a snapshot of its own.
+func (s source[T]) list(ctx context.Context, db DB, rest string, args ...any) (out []*T, err error) {
+	err = db.Read(ctx, func(tx Tx) error {
+		out, err = s.all(tx, rest, args...)
+		return err
+	})
+	return out, err
+}
+
+// find is one in a snapshot of its own.
+func (s source[T]) find(ctx context.Context, db DB, rest string, args ...any) (*T, error) {
+	return s.first(s.list(ctx, db, rest, args...))
+}
+
+// page lists one page of the rows that match q, by descending key column.
+func (s source[T]) page(ctx context.Context, db DB, q Query, key string, p surehook.Page) ([]*T, error) {
+	q.Before(key, p.Cursor)
+	rest := q.Where() + ` ORDER BY ` + key + ` DESC` + q.Limit(p)
+	return s.list(ctx, db, rest, q.Args...)
+}
+
+func (s source[T]) first(rows []*T, err error) (*T, error) {
+	if err != nil {
+		return nil, err
+	}
+	if len(rows) == 0 {
+		return nil, notFound(s.what)
+	}
+	return rows[0], nil
+}
+
+// lockOrCreate locks and returns the row with the given ID. If there is none, it
+// inserts blank, so that the second of two concurrent creators sees the first's row.
+func (s source[T]) lockOrCreate(tx Tx, id string, blank *T) (*T, error) {
+	for {
+		if _, err := s.columns(blank).insert(tx, s.from, `(id) DO NOTHING`); err != nil {
+			return nil, err
+		}
+		if v, err := s.one(tx, `WHERE id = $1 FOR NO KEY UPDATE`, id); !isNotFound(err) {
+			return v, err
+		}
+		// The row was deleted before it could be locked.
+	}
+}
+
+// values dereferences the result of a listing.
+func values[T any](rows []*T, err error) ([]T, error) {
+	out := make([]T, len(rows))
+	for i, v := range rows {
+		out[i] = *v
+	}
+	return out, err
+}

@@ -1,0 +1,145 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
+	"github.com/surehook/surehook/store/internal/row"
+)
+
+// adminDB implements admin.DB.
+type adminDB struct{ s *Store }
+
+func (d adminDB) Read(ctx context.Context, f func(admin.Tx) error) error {
+	return d.s.read(ctx, func(tx pgx.Tx) error { return f(d.s.adminTx(ctx, tx)) })
+}
+
+func (d adminDB) Write(ctx context.Context, f func(admin.Tx) error) error {
+	return d.s.change(ctx, func(ctx context.Context, tx pgx.Tx) error { return f(d.s.adminTx(ctx, tx)) })
+}
+
+func (d adminDB) RetentionChanged() { d.s.days.forget() }
+
+func (adminDB) EndpointSearch() string {
+	return `strpos(lower((e.id || ' ' || e.description || ' ' || split_part(split_part(e.url, '#', 1), chr(63), 1)) COLLATE "C"), lower(?::text COLLATE "C")) > 0`
+}
+
+// adminTx implements admin.Tx.
+type adminTx struct {
+	s   *Store
+	ctx context.Context
+	tx  pgx.Tx
+	now int64 // 0 until it is read
+}
+
+func (s *Store) adminTx(ctx context.Context, tx pgx.Tx) *adminTx {
+	return &adminTx{s: s, ctx: ctx, tx: tx}
+}
+
+// putAudit is admin.Audit for a transaction that has already read the clock.
+func (s *Store) putAudit(ctx context.Context, tx pgx.Tx, now int64, a *surehook.AuditEntry) error {
+	return admin.Audit(&adminTx{s: s, ctx: ctx, tx: tx, now: now}, a)
+}
+
+// forDriver converts the arguments or scan destinations that have a stored form of their own.
+func forDriver(values []any) []any {
+	out := slices.Clone(values)
+	for i, v := range values {
+		switch v := v.(type) {
+		case time.Time:
+			out[i] = millis(v)
+		case *time.Time:
+			out[i] = intoTime{v}
+		case []string:
+			out[i] = row.List(v)
+		case *[]string:
+			out[i] = intoList{v}
+		case admin.Encoded:
+			out[i] = intoEncoded(v)
+		}
+	}
+	return out
+}
+
+func (t *adminTx) Exec(sql string, args ...any) (int64, error) {
+	tag, err := t.tx.Exec(t.ctx, t.s.q(sql), forDriver(args)...)
+	return tag.RowsAffected(), err
+}
+
+func (t *adminTx) Query(sql string, args, dest []any, visit func()) error {
+	rows, err := t.tx.Query(t.ctx, t.s.q(sql), forDriver(args)...)
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	all, present := forDriver(dest), make([]any, len(dest))
+	for rows.Next() {
+		clear(present) // Scan skips nil destinations
+		for i, raw := range rows.RawValues() {
+			if raw != nil {
+				present[i] = all[i]
+			}
+		}
+		if err := rows.Scan(present...); err != nil {
+			return err
+		}
+		visit()
+	}
+	return rows.Err()
+}
+
+func (t *adminTx) Now() (_ time.Time, err error) {
+	if t.now == 0 {
+		t.now, err = t.s.now(t.ctx, t.tx)
+	}
+	return at(t.now), err
+}
+
+func (t *adminTx) NewKey() (key int64, now time.Time, err error) {
+	if now, err = t.Now(); err == nil {
+		key, err = t.s.key(t.ctx, t.tx, t.now)
+	}
+	return key, now, err
+}
+
+func (t *adminTx) DeleteExpired(table, _, column string, cutoff time.Time, limit int) error {
+	_, err := t.Exec(fmt.Sprintf(`DELETE FROM surehook.%[1]s WHERE ctid = ANY (ARRAY(
+		SELECT ctid FROM surehook.%[1]s WHERE %[2]s <= $1 ORDER BY %[2]s LIMIT $2 FOR UPDATE SKIP LOCKED))`, table, column), cutoff, limit)
+	return err
+}
+
+func (t *adminTx) ConfigChanged() error {
+	_, err := t.s.nextConfig(t.ctx, t.tx)
+	return err
+}
+
+func (t *adminTx) Lock(name string) error             { return t.s.exclude(t.ctx, t.tx, name) }
+func (t *adminTx) PartnerChanged(tenant string) error { return t.s.partnerChanged(t.ctx, t.tx, tenant) }
+func (t *adminTx) EndpointChanged(key int64) error    { return t.s.bumpConfig(t.ctx, t.tx, key) }
+func (t *adminTx) LockClaims(endpoint int64) error    { return t.s.excludeClaims(t.ctx, t.tx, endpoint) }
+func (t *adminTx) Unseal(e *surehook.Endpoint)        { t.s.vault.Open(e) }
+
+// Seal leaves credentials in clear text while older nodes still have to read them.
+func (t *adminTx) Seal(e *surehook.Endpoint) (*surehook.Endpoint, error) {
+	if sealing, err := t.s.usesFormat(t.ctx, t.tx, formatSealedCredentials); err != nil || !sealing {
+		return e, err
+	}
+	return t.s.vault.Sealed(e)
+}
+
+func (t *adminTx) DropEndpoint(key int64) error {
+	if _, err := t.Now(); err != nil {
+		return err
+	}
+	return t.s.dropEndpoints(t.ctx, t.tx, []int64{key}, t.now)
+}
+
+func (t *adminTx) ReleaseParked(endpoint int64, now time.Time) error {
+	return t.s.disorder(t.ctx, t.tx, endpoint, millis(now))
+}

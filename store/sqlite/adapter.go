@@ -1,0 +1,135 @@
+package sqlite
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ncruces/go-sqlite3"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
+)
+
+// dialect translates the statements of package admin. The single writer needs no row
+// locks, and a partial index is used only if its condition is spelled the same way.
+var dialect = strings.NewReplacer(
+	"surehook.", "", "$", "?",
+	"= true", "= 1", "= false", "= 0",
+	" FOR NO KEY UPDATE OF r", "", " FOR NO KEY UPDATE", "", " FOR UPDATE", "", " FOR SHARE", "",
+)
+
+// adminDB implements admin.DB.
+type adminDB struct{ s *Store }
+
+func (d adminDB) Read(ctx context.Context, f func(admin.Tx) error) error {
+	return d.s.read(ctx, func(c *conn) error { return f(d.s.adminTx(c)) })
+}
+
+func (d adminDB) Write(_ context.Context, f func(admin.Tx) error) error {
+	return d.s.change(func(c *conn) error { return f(d.s.adminTx(c)) })
+}
+
+func (d adminDB) RetentionChanged() { d.s.pruneAnew() }
+
+func (adminDB) EndpointSearch() string {
+	return `instr(lower(e.id || ' ' || e.description || ' ' || substr(e.url, 1, instr(replace(e.url, '#', char(63)) || char(63), char(63)) - 1)), lower(?)) > 0`
+}
+
+// adminTx implements admin.Tx.
+type adminTx struct {
+	s   *Store
+	c   *conn
+	now time.Time // zero until it is read
+}
+
+func (s *Store) adminTx(c *conn) *adminTx { return &adminTx{s: s, c: c} }
+
+// translate applies dialect, and passes the store's clock as one more argument.
+func (t *adminTx) translate(sql string, args []any) (string, []any) {
+	if clock := "surehook.clock()"; strings.Contains(sql, clock) {
+		args = append(slices.Clip(args), t.s.now())
+		sql = strings.ReplaceAll(sql, clock, "$"+strconv.Itoa(len(args)))
+	}
+	return dialect.Replace(sql), args
+}
+
+func (t *adminTx) Exec(sql string, args ...any) (int64, error) {
+	sql, args = t.translate(sql, args)
+	return t.c.exec(sql, args...)
+}
+
+func (t *adminTx) Query(sql string, args, dest []any, visit func()) error {
+	sql, args = t.translate(sql, args)
+	return t.c.each(sql, args, func(st *sqlite3.Stmt) error {
+		for i, d := range dest {
+			if err := scanColumn(st, i, d); err != nil {
+				return err
+			}
+		}
+		visit()
+		return nil
+	})
+}
+
+func scanColumn(st *sqlite3.Stmt, i int, dest any) (err error) {
+	if st.ColumnType(i) == sqlite3.NULL {
+		return nil
+	}
+	switch d := dest.(type) {
+	case *string:
+		*d = st.ColumnText(i)
+	case *int:
+		*d = st.ColumnInt(i)
+	case *int64:
+		*d = st.ColumnInt64(i)
+	case *bool:
+		*d = st.ColumnBool(i)
+	case *[]byte:
+		*d = st.ColumnBlob(i, nil)
+	case *[]string:
+		*d, err = unlist(st.ColumnRawText(i))
+	case *time.Time:
+		*d = at(st.ColumnInt64(i))
+	case admin.Encoded:
+		err = d.Decode(st.ColumnText(i))
+	default:
+		err = fmt.Errorf("sqlite: cannot scan into a %T", dest)
+	}
+	return err
+}
+
+func (t *adminTx) Now() (time.Time, error) {
+	if t.now.IsZero() {
+		t.now = at(millis(t.s.now()))
+	}
+	return t.now, nil
+}
+
+func (t *adminTx) NewKey() (int64, time.Time, error) {
+	now, err := t.Now()
+	return t.s.keys.take(1), now, err
+}
+
+func (t *adminTx) DeleteExpired(table, primaryKey, column string, cutoff time.Time, limit int) error {
+	_, err := t.c.exec(fmt.Sprintf(`DELETE FROM %[1]s WHERE (%[2]s) IN (SELECT %[2]s FROM %[1]s WHERE %[3]s <= ? ORDER BY %[3]s LIMIT ?)`,
+		table, primaryKey, column), cutoff, limit)
+	return err
+}
+
+func (t *adminTx) Lock(string) error               { return nil }
+func (t *adminTx) ConfigChanged() error            { return t.s.bumpConfig(t.c, 0) }
+func (t *adminTx) PartnerChanged(string) error     { return t.ConfigChanged() }
+func (t *adminTx) EndpointChanged(key int64) error { return t.s.bumpConfig(t.c, key) }
+func (t *adminTx) DropEndpoint(key int64) error    { return t.s.dropEndpoint(t.c, key) }
+func (t *adminTx) LockClaims(int64) error          { return nil }
+func (t *adminTx) Unseal(e *surehook.Endpoint)     { t.s.vault.Open(e) }
+
+func (t *adminTx) Seal(e *surehook.Endpoint) (*surehook.Endpoint, error) { return t.s.vault.Sealed(e) }
+
+func (t *adminTx) ReleaseParked(endpoint int64, now time.Time) error {
+	return disorder(t.c, endpoint, now)
+}
