@@ -22,6 +22,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // The files in a data directory.
@@ -232,7 +233,7 @@ func engineOptions(cfg config.Config, addr string) engine.Options {
 
 // firstKey makes the first admin key, or takes the given one.
 func (a *App) firstKey(ctx context.Context, e *engine.Engine, cfg config.Config, opt Options) error {
-	shown, created, err := api.EnsureAdminKey(ctx, e, cfg.AdminKey)
+	shown, created, err := service.EnsureAdminKey(ctx, e, cfg.AdminKey)
 	if err != nil || !created || opt.Notice == nil {
 		a.AdminKey = shown
 		return err

@@ -10,7 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/store/postgres"
 )
 
@@ -28,7 +28,7 @@ func RecoverAdminKey(ctx context.Context, cfg config.Config) (id, token string, 
 		return "", "", err
 	}
 	defer func() { _ = store.Close() }() // a committed key must be shown even if this fails
-	return api.IssueAdminKey(ctx, store)
+	return service.IssueAdminKey(ctx, store)
 }
 
 // requireStore fails where opening the store would create it.

@@ -5,37 +5,46 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/service"
 )
 
 const bodyTimeout = 30 * time.Second // except for publishing
 
-// admit applies the request limits and prepares the request for huma.
-func (s *server) admit(w http.ResponseWriter, r *http.Request, c *call, op *huma.Operation) error {
-	if err := s.limitRate(r.Context(), c); err != nil {
+// admit applies the access rule and the request limits, and prepares the request for huma.
+func (s *server) admit(w http.ResponseWriter, r *http.Request, c *service.Principal, op *huma.Operation) error {
+	if err := s.svc.Admit(c, op.OperationID); err != nil {
 		return err
 	}
 	fields, err := s.readRequest(w, r, c, op)
 	if err != nil {
 		return err
 	}
-	return s.limitOutbound(c, op.OperationID, fields)
+	return s.svc.ReserveOutbound(c, op.OperationID, func(path string) bool {
+		var value any = fields
+		for name := range strings.SplitSeq(path, ".") {
+			object, _ := value.(map[string]any)
+			value = object[name]
+		}
+		return value != nil
+	})
 }
 
 // readRequest replaces the query and body of r with their normalized forms, and
 // returns the body's top-level fields.
-func (s *server) readRequest(w http.ResponseWriter, r *http.Request, c *call, op *huma.Operation) (map[string]any, error) {
+func (s *server) readRequest(w http.ResponseWriter, r *http.Request, c *service.Principal, op *huma.Operation) (map[string]any, error) {
 	d := requestDecoder{op: op, schemas: s.api.OpenAPI().Components.Schemas}
 	u := *r.URL
 	u.RawQuery = d.query(u.RawQuery)
 	r.URL = &u
-	if r.Method == http.MethodGet || r.Method == http.MethodHead || r.Body == nil || r.ContentLength == 0 || d.err() != nil {
-		return nil, d.err()
+	if r.Method == http.MethodGet || r.Method == http.MethodHead || r.Body == nil || r.ContentLength == 0 || d.Err() != nil {
+		return nil, d.Err()
 	}
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout)) // console requests have no connection
 	body, done, err := s.otherBodies.read(w, r, c, true)
@@ -59,7 +68,7 @@ func (s *server) readRequest(w http.ResponseWriter, r *http.Request, c *call, op
 	r.Header.Set("Content-Type", "application/json") // huma matches it case-sensitively
 	body, fields := d.body(body)
 	r.Body = io.NopCloser(bytes.NewReader(body))
-	return fields, d.err()
+	return fields, d.Err()
 }
 
 // jsonText skips a UTF-8 byte order mark and refuses UTF-16 and UTF-32 by name.
@@ -91,7 +100,7 @@ func checkNoBody(r *http.Request, body []byte) error {
 		return surehook.Invalid("body", "must be omitted or {} for this operation")
 	}
 	err = s.members(func(name string, _ []byte) error {
-		d.refuse(name, "is not a known field: this operation takes no body")
+		d.Refuse(name, "is not a known field: this operation takes no body")
 		return nil
 	})
 	if err == nil {
@@ -100,5 +109,5 @@ func checkNoBody(r *http.Request, body []byte) error {
 	if err != nil {
 		return bodyError(err)
 	}
-	return d.err()
+	return d.Err()
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service"
 )
 
 const (
@@ -31,7 +32,7 @@ func newBodyReader(limit, budget int) bodyReader {
 }
 
 // read returns the request's body. done returns its memory to the budget.
-func (b bodyReader) read(w http.ResponseWriter, r *http.Request, c *call, mayBeEmpty bool) (body []byte, done func(), err error) {
+func (b bodyReader) read(w http.ResponseWriter, r *http.Request, c *service.Principal, mayBeEmpty bool) (body []byte, done func(), err error) {
 	size, source := r.ContentLength, io.Reader(r.Body)
 	if size > int64(b.limit) {
 		return nil, nil, tooLarge(b.limit)

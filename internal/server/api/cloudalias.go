@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/eventtype"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // A CloudEvent's id, type and subject may be any string. A value that an event cannot
@@ -20,23 +21,19 @@ const maxAttributeBytes = 4096
 func (c *cloud) applyAliases() {
 	for _, a := range [...]struct{ name, value string }{{"id", c.ev.ID}, {"type", c.ev.Type}, {"subject", c.out.Subject}} {
 		if len(a.value) > maxAttributeBytes {
-			c.refuse(a.name, fmt.Sprintf("must be at most %d bytes", maxAttributeBytes))
+			c.Refuse(a.name, fmt.Sprintf("must be at most %d bytes", maxAttributeBytes))
 		} else if a.name != "subject" && strings.ContainsFunc(a.value, unicode.IsControl) {
-			c.refuse(a.name, "must not contain control characters")
+			c.Refuse(a.name, "must not contain control characters")
 		}
 	}
 	if !accept.EventID(c.ev.ID) {
 		c.extend("id", c.ev.ID)
-		c.ev.ID = idAlias(c.out.Source, c.ev.ID)
+		c.ev.ID = service.CloudEventAlias(c.out.Source, c.ev.ID)
 	}
 	if !eventtype.Valid(c.ev.Type) {
 		c.extend("type", c.ev.Type)
 		c.ev.Type = typeAlias(c.ev.Type)
 	}
-}
-
-func idAlias(source, id string) string {
-	return "ce_" + hexDigest(source + "\x00" + id)[:40] // an id cannot contain NUL
 }
 
 // typeAlias keeps as much of the type as it can, so that wildcards still match.
@@ -61,11 +58,7 @@ func subjectAlias(subject string) string {
 
 // withDigest appends a digest of original to as much of prefix as fits in limit bytes.
 func withDigest(prefix, original string, limit int) string {
-	suffix := "-" + hexDigest(original)[:16]
+	sum := sha256.Sum256([]byte(original))
+	suffix := "-" + hex.EncodeToString(sum[:8])
 	return strings.ToValidUTF8(prefix[:min(len(prefix), limit-len(suffix))], "") + suffix
-}
-
-func hexDigest(s string) string {
-	sum := sha256.Sum256([]byte(s))
-	return hex.EncodeToString(sum[:])
 }

@@ -105,13 +105,13 @@ type cloud struct {
 func (d *decoder) cloudEvent(body []byte, ev *surehook.Event) error {
 	s := scanner{b: body}
 	if s.next() != '{' {
-		d.refuse("body", "must be a CloudEvent as a JSON object")
+		d.Refuse("body", "must be a CloudEvent as a JSON object")
 		return nil
 	}
 	c := cloud{decoder: d, ev: ev, seen: make(map[string]bool, 12)}
 	err := s.members(func(name string, v []byte) error {
 		if c.seen[name] {
-			d.refuse(name, "appears more than once")
+			d.Refuse(name, "appears more than once")
 		} else if c.seen[name] = true; string(v) != "null" || name == "data" { // null: as if it weren't there
 			c.member(name, v)
 		} else if name != "data_base64" {
@@ -140,7 +140,7 @@ func (c *cloud) member(name string, v []byte) {
 		}
 		data, err := base64.StdEncoding.DecodeString(s)
 		if err != nil {
-			c.refuse(name, "must be base64")
+			c.Refuse(name, "must be base64")
 			return
 		}
 		c.content(binaryContent(data), true)
@@ -156,7 +156,7 @@ func (c *cloud) member(name string, v []byte) {
 	default:
 		n, err := strconv.ParseInt(string(v), 10, 32)
 		if err != nil || strconv.FormatInt(n, 10) != string(v) {
-			c.refuse(name, "must be a string, a boolean or a 32-bit integer")
+			c.Refuse(name, "must be a string, a boolean or a 32-bit integer")
 			return
 		}
 		c.attribute(name, n)
@@ -165,7 +165,7 @@ func (c *cloud) member(name string, v []byte) {
 
 func (c *cloud) content(v []byte, base64 bool) {
 	if c.out.Content != nil {
-		c.refuse("data_base64", "cannot be combined with data")
+		c.Refuse("data_base64", "cannot be combined with data")
 		return
 	}
 	c.out.Content, c.out.Base64 = v, base64
@@ -182,7 +182,7 @@ func (c *cloud) list(v []byte) {
 	c.decoder.subjects(v, &ev)
 	for i, s := range ev.Subjects {
 		if strings.Contains(s, ",") {
-			c.refuse(fmt.Sprintf("subjects[%d]", i), "must not contain a comma, because a CloudEvent's subjects are sent as one comma-separated string")
+			c.Refuse(fmt.Sprintf("subjects[%d]", i), "must not contain a comma, because a CloudEvent's subjects are sent as one comma-separated string")
 		}
 	}
 	c.subjects = ev.Subjects
@@ -194,7 +194,7 @@ func (c *cloud) attribute(name string, v any) {
 	switch name {
 	case "specversion":
 		if v != "1.0" {
-			c.refuse(name, "must be 1.0")
+			c.Refuse(name, "must be 1.0")
 		}
 	case "id":
 		c.filled(name, v, &c.ev.ID)
@@ -203,7 +203,7 @@ func (c *cloud) attribute(name string, v any) {
 	case "source":
 		if c.filled(name, v, &c.out.Source) {
 			if _, err := url.Parse(c.out.Source); err != nil {
-				c.refuse(name, "must be a URI reference")
+				c.Refuse(name, "must be a URI reference")
 			}
 		}
 	case "subject":
@@ -215,13 +215,13 @@ func (c *cloud) attribute(name string, v any) {
 	case "datacontenttype":
 		if c.filled(name, v, &c.out.DataContentType) {
 			if _, _, err := mime.ParseMediaType(c.out.DataContentType); err != nil {
-				c.refuse(name, "must be a media type")
+				c.Refuse(name, "must be a media type")
 			}
 		}
 	case "dataschema":
 		if c.filled(name, v, &c.out.DataSchema) {
 			if u, err := url.Parse(c.out.DataSchema); err != nil || !u.IsAbs() {
-				c.refuse(name, "must be an absolute URI")
+				c.Refuse(name, "must be an absolute URI")
 			}
 		}
 	default:
@@ -232,9 +232,9 @@ func (c *cloud) attribute(name string, v any) {
 func (c *cloud) filled(name string, v any, to *string) bool {
 	s, ok := v.(string)
 	if !ok {
-		c.refuse(name, "must be a string")
+		c.Refuse(name, "must be a string")
 	} else if strings.TrimSpace(s) == "" {
-		c.refuse(name, "must not be empty")
+		c.Refuse(name, "must not be empty")
 		return false
 	}
 	*to = s
@@ -253,7 +253,7 @@ func (c *cloud) extension(name string, v any) {
 			v = s == "true"
 		}
 		if _, ok := v.(bool); !ok {
-			c.refuse(name, "must be true or false")
+			c.Refuse(name, "must be true or false")
 			return
 		}
 	case "seq":
@@ -263,12 +263,12 @@ func (c *cloud) extension(name string, v any) {
 			}
 		}
 		if n, ok := v.(int64); !ok || n < 0 || n > math.MaxInt32 {
-			c.refuse(name, fmt.Sprintf("must be an integer from 0 to %d", math.MaxInt32))
+			c.Refuse(name, fmt.Sprintf("must be an integer from 0 to %d", math.MaxInt32))
 			return
 		}
 	case "summary":
 		if s, ok := v.(string); !ok || len(s) > maxSummary {
-			c.refuse(name, fmt.Sprintf("must be a string of at most %d bytes", maxSummary))
+			c.Refuse(name, fmt.Sprintf("must be a string of at most %d bytes", maxSummary))
 			return
 		}
 	case "tenantid":
@@ -279,7 +279,7 @@ func (c *cloud) extension(name string, v any) {
 		c.filled(name, v, &c.ev.Owner)
 	}
 	if !extensionName(name) {
-		c.refuse(name, "is not a valid attribute name; use only lowercase letters and digits")
+		c.Refuse(name, "is not a valid attribute name; use only lowercase letters and digits")
 		return
 	}
 	c.extend(name, v)
@@ -305,12 +305,12 @@ func extensionName(s string) bool {
 func (c *cloud) commas(v any) {
 	s, ok := v.(string)
 	if !ok {
-		c.refuse("subjects", "must be an array of strings or a comma-separated string")
+		c.Refuse("subjects", "must be an array of strings or a comma-separated string")
 		return
 	}
 	for one := range strings.SplitSeq(s, ",") {
 		if one = strings.TrimSpace(one); one == "" {
-			c.refuse("subjects", "must not contain an empty subject")
+			c.Refuse("subjects", "must not contain an empty subject")
 			return
 		}
 		c.subjects = append(c.subjects, one)
@@ -321,11 +321,11 @@ func (c *cloud) commas(v any) {
 func (c *cloud) finish() {
 	for _, name := range [...]string{"specversion", "id", "source", "type"} {
 		if !c.seen[name] {
-			c.refuse(name, "is required in a CloudEvent")
+			c.Refuse(name, "is required in a CloudEvent")
 		}
 	}
 	if ct := c.out.DataContentType; ct != "" && !jsonMedia(ct) && c.out.Content != nil && c.out.Content[0] != '"' {
-		c.refuse("data", "must be a string if datacontenttype is not JSON")
+		c.Refuse("data", "must be a string if datacontenttype is not JSON")
 	}
 	if c.out.Subject != "" {
 		c.ev.Subjects = append(c.ev.Subjects, subjectAlias(c.out.Subject))
@@ -357,11 +357,11 @@ func (d *decoder) cloudHeaders(h http.Header, body []byte, ev *surehook.Event) {
 		v, ok := headerText(h[key][0])
 		switch c.seen[name] = true; {
 		case len(h[key]) > 1:
-			d.refuse(name, "appears more than once")
+			d.Refuse(name, "appears more than once")
 		case name == "datacontenttype":
-			d.refuse(name, "must be sent as the Content-Type header in binary mode")
+			d.Refuse(name, "must be sent as the Content-Type header in binary mode")
 		case !ok:
-			d.refuse(name, "must be valid UTF-8 after percent-decoding")
+			d.Refuse(name, "must be valid UTF-8 after percent-decoding")
 		default:
 			c.attribute(name, v)
 		}
@@ -386,13 +386,13 @@ func (c *cloud) body(body []byte) {
 	case (ct == "" || jsonMedia(ct)) && utf && json.Valid(trimmed) && utf8.Valid(trimmed):
 		c.out.Content = trimmed
 	case jsonMedia(ct) && jsondepth.Exceeds(trimmed, jsondepth.Limit):
-		c.refuse("data", jsondepth.Rule)
+		c.Refuse("data", jsondepth.Rule)
 	case jsonMedia(ct):
-		c.refuse("data", "must be one JSON value in UTF-8 because Content-Type is JSON")
+		c.Refuse("data", "must be one JSON value in UTF-8 because Content-Type is JSON")
 	case utf && utf8.Valid(body) && (strings.HasPrefix(media, "text/") || strings.HasSuffix(media, "+xml") || media == "application/xml"):
 		c.out.Content, err = json.Marshal(string(body))
 		if err != nil {
-			c.refuse("data", "cannot be encoded as a JSON string")
+			c.Refuse("data", "cannot be encoded as a JSON string")
 		}
 	default:
 		c.content(binaryContent(body), true)

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // The bodies of POST /v1/events are read here and not by encoding/json: data
@@ -210,33 +211,14 @@ func unquote(raw []byte) (string, bool) {
 }
 
 // decoder gathers what is wrong with one event.
-type decoder struct {
-	prefix string // "" or "events[3]."
-	errs   []surehook.FieldError
-}
-
-const maxFieldErrors = 20
-
-func (d *decoder) refuse(path, message string) {
-	if len(d.errs) < maxFieldErrors {
-		d.errs = append(d.errs, surehook.FieldError{Path: d.prefix + clip(path), Message: message})
-	}
-}
-
-func (d *decoder) err() error {
-	if len(d.errs) == 0 {
-		return nil
-	}
-	f := d.errs[0]
-	return &surehook.Error{Code: surehook.InvalidRequest, Message: "the request is invalid: " + f.Path + ": " + f.Message, Fields: d.errs}
-}
+type decoder struct{ service.FieldErrors }
 
 // event decodes the fields of design's POST /v1/events. A syntax error is
 // returned; everything else is gathered.
 func (d *decoder) event(body []byte, ev *surehook.Event) error {
 	s := scanner{b: body}
 	if c := s.next(); c != '{' && c != 0 && len(body) > 0 {
-		d.refuse("body", "must be an object with the fields type and data")
+		d.Refuse("body", "must be an object with the fields type and data")
 		return nil
 	}
 	seen := 0
@@ -244,10 +226,10 @@ func (d *decoder) event(body []byte, ev *surehook.Event) error {
 		bit, ok := eventFields[name]
 		switch {
 		case !ok:
-			d.refuse(name, "is not a known field")
+			d.Refuse(name, "is not a known field")
 			return nil
 		case seen&bit != 0:
-			d.refuse(name, "appears more than once")
+			d.Refuse(name, "appears more than once")
 			return nil
 		}
 		seen |= bit
@@ -290,12 +272,12 @@ func (d *decoder) field(name string, v []byte, ev *surehook.Event) {
 
 func (d *decoder) text(path string, v []byte, to *string) bool {
 	if v[0] != '"' {
-		d.refuse(path, "must be a string")
+		d.Refuse(path, "must be a string")
 		return false
 	}
 	s, ok := unquote(v)
 	if !ok {
-		d.refuse(path, "must be a JSON string of valid UTF-8")
+		d.Refuse(path, "must be a JSON string of valid UTF-8")
 		return false
 	}
 	*to = s
@@ -306,7 +288,7 @@ func (d *decoder) text(path string, v []byte, to *string) bool {
 // more likely a fault in the caller than a wish.
 func (d *decoder) given(path string, v []byte, to *string) {
 	if d.text(path, v, to) && *to == "" {
-		d.refuse(path, "must not be empty; omit the field instead")
+		d.Refuse(path, "must not be empty; omit the field instead")
 	}
 }
 
@@ -320,7 +302,7 @@ func (d *decoder) time(path string, v []byte, to *time.Time) {
 		t, err = parse.Time(s)
 	}
 	if err != nil {
-		d.refuse(path, err.Error())
+		d.Refuse(path, err.Error())
 		return
 	}
 	d.setTime(path, t, to)
@@ -330,7 +312,7 @@ func (d *decoder) time(path string, v []byte, to *time.Time) {
 func (d *decoder) at(path, s string, to *time.Time) {
 	t, err := time.Parse(time.RFC3339, s)
 	if err != nil {
-		d.refuse(path, "must be an RFC 3339 time, such as 2026-01-31T12:00:00Z")
+		d.Refuse(path, "must be an RFC 3339 time, such as 2026-01-31T12:00:00Z")
 		return
 	}
 	d.setTime(path, t, to)
@@ -338,7 +320,7 @@ func (d *decoder) at(path, s string, to *time.Time) {
 
 func (d *decoder) setTime(path string, t time.Time, to *time.Time) {
 	if t.Year() < 1970 || t.Year() > 9998 {
-		d.refuse(path, "must be in the years 1970 to 9998")
+		d.Refuse(path, "must be in the years 1970 to 9998")
 		return
 	}
 	*to = t
@@ -346,7 +328,7 @@ func (d *decoder) setTime(path string, t time.Time, to *time.Time) {
 
 func (d *decoder) subjects(v []byte, ev *surehook.Event) {
 	if v[0] != '[' {
-		d.refuse("subjects", "must be an array of strings")
+		d.Refuse("subjects", "must be an array of strings")
 		return
 	}
 	s := scanner{b: v}
@@ -358,7 +340,7 @@ func (d *decoder) subjects(v []byte, ev *surehook.Event) {
 		return nil
 	})
 	if err != nil {
-		d.refuse("subjects", "is not valid JSON")
+		d.Refuse("subjects", "is not valid JSON")
 	}
 }
 
@@ -373,11 +355,11 @@ func batch(body []byte) ([][]byte, error) {
 	err := s.members(func(name string, v []byte) error {
 		switch {
 		case name != "events":
-			d.refuse(name, "is not a known field")
+			d.Refuse(name, "is not a known field")
 		case out != nil:
-			d.refuse(name, "appears more than once")
+			d.Refuse(name, "appears more than once")
 		case v[0] != '[':
-			d.refuse(name, "must be an array")
+			d.Refuse(name, "must be an array")
 		default:
 			var err error
 			out, err = cut(v)
@@ -391,21 +373,18 @@ func batch(body []byte) ([][]byte, error) {
 	switch {
 	case err != nil:
 		return nil, bodyError(err)
-	case d.err() != nil:
-		return nil, d.err()
+	case d.Err() != nil:
+		return nil, d.Err()
 	}
 	return counted(out, "events")
 }
 
 // counted refuses too few events and too many.
 func counted(out [][]byte, path string) ([][]byte, error) {
-	switch {
-	case len(out) == 0:
+	if len(out) == 0 {
 		return nil, surehook.Invalid(path, "must contain at least one event")
-	case len(out) > maxBatch:
-		return nil, surehook.Invalid(path, fmt.Sprintf("must contain at most %d events", maxBatch))
 	}
-	return out, nil
+	return out, service.CheckBatchSize(path, len(out))
 }
 
 // cut gives the values of an array, one more than a batch may have at most.
@@ -413,7 +392,7 @@ func cut(v []byte) ([][]byte, error) {
 	out := make([][]byte, 0, 64)
 	s := scanner{b: v}
 	err := s.items(func(_ int, v []byte) error {
-		if len(out) <= maxBatch {
+		if len(out) <= service.MaxBatch {
 			out = append(out, v)
 		}
 		return nil

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // Patterns lists the routes that a handler answers, "METHOD /path".
@@ -16,13 +17,9 @@ func Patterns(h http.Handler) []string {
 	return out
 }
 
-// First claims the making of the first admin key.
-var First = first
-
 // The decoding of events, for fuzzing.
 var (
-	Batch      = batch
-	HugeNumber = hugeNumber
+	Batch = batch
 )
 
 // DecodeEvent decodes one event.
@@ -32,17 +29,17 @@ var DecodeEvent = func(body []byte) (*surehook.Event, error) {
 	if err := d.event(body, &ev); err != nil {
 		return nil, err
 	}
-	return &ev, d.err()
+	return &ev, d.Err()
 }
 
 // The sources of the generated tables in docs.
 var RequestCodes, DeliveryCodes = requestCodes, deliveryCodes
 
 const (
-	LookupsPerTest    = lookupsPerTest
+	LookupsPerTest    = service.LookupsPerTest
 	UploadTimeout     = uploadTimeout
 	BodyTimeout       = bodyTimeout
-	MaxBatch          = maxBatch
+	MaxBatch          = service.MaxBatch
 	MaxBatchBody      = maxBatchBody
 	MaxBody           = maxBody
 	MaxAttributeBytes = maxAttributeBytes

@@ -1,8 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"encoding/json"
-	"strings"
+	"reflect"
 
 	"github.com/danielgtaylor/huma/v2"
 )
@@ -79,20 +80,8 @@ var responseExamples = map[string]string{
 	"replay":              `{"queued":12,"in_progress":1}`,
 }
 
-// describeOperation adds the required permission and the examples to an operation.
+// describeOperation adds the examples to an operation.
 func describeOperation(_ *huma.OpenAPI, o *huma.Operation) {
-	if permission, _ := o.Metadata["permission"].(string); permission != "" {
-		if other, _ := o.Metadata["or"].(string); other != "" {
-			permission += "` or `" + other
-		}
-		key := "an API key"
-		if partner, _ := o.Metadata["partner"].(bool); partner {
-			key = "a platform or partner key"
-		} else if platform, _ := o.Metadata["platform"].(bool); platform {
-			key = "a platform key"
-		}
-		o.Description = strings.TrimSpace(o.Description + "\n\nRequires " + key + " with the `" + permission + "` permission.")
-	}
 	setExample := func(media *huma.MediaType, example string) {
 		if media != nil && example != "" {
 			media.Example = json.RawMessage(example)
@@ -105,4 +94,29 @@ func describeOperation(_ *huma.OpenAPI, o *huma.Operation) {
 		setExample(response.Content["application/json"], responseExamples[o.OperationID])
 		setExample(response.Content["application/problem+json"], exampleProblem)
 	}
+}
+
+// schemaNames maps Go types to their published names, which generated clients use.
+var schemaNames = map[string]string{
+	"AckResult":            "AckedOutBody",
+	"CheckURLInput":        "CheckURLInBody",
+	"DeletedSentinel":      "SentinelGoneBody",
+	"DiscardResult":        "DiscardOutBody",
+	"EventTypeList":        "TypesOutBody",
+	"Overview":             "OverviewOutBody",
+	"PendingCount":         "PendingOutBody",
+	"PollResult":           "PolledOutBody",
+	"PortalLink":           "PortalLinkOutBody",
+	"RotatedSecret":        "SecretOutBody",
+	"SentinelList":         "SentinelsOutBody",
+	"SentinelProviderList": "ProvidersOutBody",
+	"Stats":                "StatsOutBody",
+	"SystemStatus":         "SystemOutBody",
+	"URLCheck":             "CheckURLOutBody",
+	"WebhookQueue":         "LaneOutBody",
+}
+
+func schemaName(t reflect.Type, hint string) string {
+	name := huma.DefaultSchemaNamer(t, hint)
+	return cmp.Or(schemaNames[name], name)
 }

@@ -26,14 +26,14 @@ func (s *server) pages() {
 		s.json(w, map[string]string{"status": "ok"})
 	})
 	s.page("/readyz", "Check readiness (503 if not ready)", js, func(w http.ResponseWriter, r *http.Request) {
-		if err := s.isReady(r.Context()); err != nil {
+		if err := s.svc.Ready(r.Context()); err != nil {
 			s.fail(w, requestID(r.Context()), err)
 			return
 		}
 		s.json(w, map[string]string{"status": "ready"})
 	})
 	s.page("/version", "Get the server version", js, func(w http.ResponseWriter, _ *http.Request) {
-		s.json(w, map[string]string{"version": s.version})
+		s.json(w, map[string]string{"version": s.opt.Version})
 	})
 	if s.opt.Metrics != nil {
 		s.page("/metrics", "Get Prometheus metrics (requires a platform key with read by default)", "text/plain", s.metrics)
@@ -83,15 +83,11 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) {
 	if !s.opt.OpenMetrics {
 		id := requestID(r.Context())
 		c, err := s.authenticate(r, id)
-		switch {
-		case err != nil:
+		if err == nil {
+			err = s.svc.AuthorizeMetrics(c)
+		}
+		if err != nil {
 			s.fail(w, id, err)
-			return
-		case !c.platform():
-			s.fail(w, id, &denied{scope: "platform"})
-			return
-		case !c.may("read"):
-			s.fail(w, id, &denied{required: "read"})
 			return
 		}
 	}

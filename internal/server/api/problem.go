@@ -16,6 +16,9 @@ import (
 	"github.com/danielgtaylor/huma/v2/validation"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/sentinel"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // Codes that only HTTP has.
@@ -82,24 +85,6 @@ func newProblem(code surehook.ErrorCode, detail string, fields []surehook.FieldE
 	return &Problem{Type: problemType("", code), Title: http.StatusText(status), Status: status, Detail: detail, Code: code, Errors: fields}
 }
 
-// denied is an error about a permission; required and scope go into details.
-type denied struct{ required, scope string }
-
-func (d *denied) Error() string {
-	if d.scope != "" {
-		return "this operation requires a platform API key, not a tenant or partner key"
-	}
-	return "the API key is missing the required permission " + d.required
-}
-
-// unknown is an outcome that isn't known: publishing with the same ids is safe.
-type unknown struct {
-	error
-	ids []string
-}
-
-func (u *unknown) Unwrap() error { return u.error }
-
 // problemType links to the explanation of a code, under the public path prefix.
 func problemType(prefix string, code surehook.ErrorCode) string {
 	return prefix + "/docs#" + string(code)
@@ -109,8 +94,8 @@ func problemType(prefix string, code surehook.ErrorCode) string {
 // the request's id and never returned.
 func (s *server) problem(requestID string, err error) *Problem {
 	p := s.describe(requestID, err)
-	if u, ok := errors.AsType[*unknown](err); ok && p.Code == surehook.Unavailable {
-		p.Details = &ProblemDetails{IDs: u.ids}
+	if u, ok := errors.AsType[*service.UnknownOutcomeError](err); ok && p.Code == surehook.Unavailable {
+		p.Details = &ProblemDetails{IDs: u.IDs}
 	}
 	if p.Code == codeRateLimited && s.opt.Limits.Refused != nil {
 		s.opt.Limits.Refused(p.Details.Limit)
@@ -123,9 +108,19 @@ func (s *server) describe(requestID string, err error) *Problem {
 	if p, ok := errors.AsType[*Problem](err); ok {
 		return p
 	}
-	if d, ok := errors.AsType[*denied](err); ok {
+	if l, ok := errors.AsType[*service.RateLimitError](err); ok {
+		p := newProblem(codeRateLimited, l.Error(), nil)
+		p.Details, p.retryAfter = &ProblemDetails{Limit: l.Limit}, l.RetryAfter
+		return p
+	}
+	if gap, ok := errors.AsType[*engine.CursorError](err); ok {
+		p := newProblem(surehook.CursorExpired, gap.Error(), nil)
+		p.Details = &ProblemDetails{NextCursor: gap.Next, Dropped: gap.Dropped}
+		return p
+	}
+	if d, ok := errors.AsType[*service.PermissionError](err); ok {
 		p := newProblem(surehook.Forbidden, d.Error(), nil)
-		p.Details = &ProblemDetails{Required: d.required, Scope: d.scope}
+		p.Details = &ProblemDetails{Required: d.Required, Scope: d.Scope}
 		return p
 	}
 	if e, ok := errors.AsType[*surehook.Error](err); ok && e.Code != surehook.Internal {
@@ -189,7 +184,6 @@ func invalid(fields []surehook.FieldError) *Problem {
 const (
 	requiredPrefix = "expected required property "
 	requiredSuffix = " to be present"
-	maxPath        = 200
 )
 
 // fieldError turns huma's location into the name that the caller wrote.
@@ -224,18 +218,16 @@ func fieldError(err error) surehook.FieldError {
 	case message == validation.MsgExpectedMatchExactlyOneSchema: // one field alone has several forms
 		message = untilForms
 	}
-	return surehook.FieldError{Path: clip(path), Message: message}
+	return surehook.FieldError{Path: service.ClipPath(path), Message: message}
 }
 
-// clip bounds a name that came from the caller, and keeps it printable.
-func clip(path string) string {
-	if len(path) > maxPath {
-		path = path[:maxPath] + "…"
+// challengeReason says why a callback wasn't verified, for programs.
+func challengeReason(err error) string {
+	if r, ok := errors.AsType[*sentinel.CallbackError](err); ok {
+		return r.Reason
 	}
-	return strings.Map(func(r rune) rune {
-		if r < 0x20 || r == 0x7f || r == 0xfffd {
-			return '?'
-		}
-		return r
-	}, path)
+	return ""
 }
+
+// untilForms says what fits, where neither form does.
+const untilForms = "must be subject_terminal, never, or an object whose kind is subject_terminal, at (with an integer ms), count (with an integer n) or never"

@@ -2,8 +2,6 @@ package api
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/base32"
 	"encoding/json"
 	"fmt"
 	"mime"
@@ -13,14 +11,15 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service"
 )
 
 const eventOverhead = 64 << 10 // an event's fields beside its data
 
 // publishOne answers POST /v1/events.
-func (s *server) publishOne(w http.ResponseWriter, r *http.Request, c *call) ([]byte, error) {
-	name, err := idempotencyKey(r)
-	if err != nil {
+func (s *server) publishOne(w http.ResponseWriter, r *http.Request, c *service.Principal) ([]byte, error) {
+	name := r.Header.Get("Idempotency-Key")
+	if err := service.CheckIdempotencyKey(name); err != nil {
 		return nil, err
 	}
 	as, err := formOf(r, false)
@@ -38,32 +37,22 @@ func (s *server) publishOne(w http.ResponseWriter, r *http.Request, c *call) ([]
 		}
 	}
 	ev := surehook.Event{Trace: traceparent(r.Header)}
-	if err := s.decode(r, as, body, "", &ev, c); err != nil {
+	if err := decodeEvent(r, as, body, "", &ev); err != nil {
 		return nil, err
 	}
 	if 2*len(ev.Data) < len(body) {
 		ev.Data = bytes.Clone(ev.Data) // not to hold what surrounds it
 	}
-	s.identify(&ev, name, -1)
-	rc, err := s.enqueueOne(r.Context(), as, ev)
+	rc, err := s.svc.Publish(r.Context(), c, service.PublishRequest{Event: ev, IdempotencyKey: name, CloudEvent: as != formPlain})
 	if err != nil {
-		return nil, unknownOutcome(err, ev.ID)
+		return nil, err
 	}
-	s.counted(c, &ev, &rc)
 	return append(receipt(make([]byte, 0, 128), &rc), '\n'), nil
 }
 
-// unknownOutcome adds the ids to publish with again, where the store can't tell.
-func unknownOutcome(err error, ids ...string) error {
-	if surehook.CodeOf(err) != surehook.Unavailable {
-		return err
-	}
-	return &unknown{error: err, ids: ids}
-}
-
-// decode reads one event and settles its tenant and its schema.
-func (s *server) decode(r *http.Request, as form, body []byte, prefix string, ev *surehook.Event, c *call) error {
-	d := decoder{prefix: prefix}
+// decodeEvent reads one event.
+func decodeEvent(r *http.Request, as form, body []byte, prefix string, ev *surehook.Event) error {
+	d := decoder{service.FieldErrors{Prefix: prefix}}
 	var err error
 	switch as {
 	case formBinary:
@@ -79,35 +68,13 @@ func (s *server) decode(r *http.Request, as form, body []byte, prefix string, ev
 		}
 		return bodyError(err)
 	}
-	if err := d.err(); err != nil {
-		return err
-	}
-	if ev.Tenant, err = c.scope(ev.Tenant); err != nil {
-		return err
-	}
-	if c.partner() != "" && ev.Tenant == "" {
-		return surehook.Invalid(prefix+"tenant_id", "is required when publishing with a partner key")
-	}
-	return s.types.check(r.Context(), ev.Type, ev.Content(), &c.validation)
-}
-
-// identify gives an event without an id one: from the Idempotency-Key, so that
-// the store's own test for repeats answers, or a new one.
-func (s *server) identify(ev *surehook.Event, name string, index int) {
-	switch {
-	case ev.ID != "":
-	case name != "":
-		sum := sha256.Sum256(fmt.Appendf(nil, "surehook event\x00%s\x00%s\x00%d", ev.Tenant, name, index))
-		ev.ID = "evt_" + base32.HexEncoding.EncodeToString(sum[:20])
-	default:
-		ev.ID = s.e.NewID("evt")
-	}
+	return d.Err()
 }
 
 // publishMany answers POST /v1/events/batch.
-func (s *server) publishMany(w http.ResponseWriter, r *http.Request, c *call) ([]byte, error) {
-	name, err := idempotencyKey(r)
-	if err != nil {
+func (s *server) publishMany(w http.ResponseWriter, r *http.Request, c *service.Principal) ([]byte, error) {
+	name := r.Header.Get("Idempotency-Key")
+	if err := service.CheckIdempotencyKey(name); err != nil {
 		return nil, err
 	}
 	as, err := formOf(r, true)
@@ -130,33 +97,28 @@ func (s *server) publishMany(w http.ResponseWriter, r *http.Request, c *call) ([
 	if err != nil {
 		return nil, err
 	}
-	receipts := make([]engine.Receipt, len(raw))
-	good, where := make([]surehook.Event, 0, len(raw)), make([]int, 0, len(raw))
-	ids := make([]string, 0, len(raw))
+	in := service.PublishBatchRequest{Events: make([]surehook.Event, len(raw)), IdempotencyKey: name, CloudEvents: as == formBatch}
 	trace := traceparent(r.Header)
 	for i := range raw {
-		ev := surehook.Event{Trace: trace}
-		if receipts[i].Err = s.decode(r, as, raw[i], fmt.Sprintf("events[%d].", i), &ev, c); receipts[i].Err != nil {
+		ev := &in.Events[i]
+		ev.Trace = trace
+		if err := decodeEvent(r, as, raw[i], fmt.Sprintf("events[%d].", i), ev); err != nil {
+			if in.Malformed == nil {
+				in.Malformed = map[int]error{}
+			}
+			in.Malformed[i] = err
 			continue
 		}
 		ev.Data = bytes.Clone(ev.Data) // one event in a lane must not hold the whole body
-		s.identify(&ev, name, i)
-		good, where, ids = append(good, ev), append(where, i), append(ids, ev.ID)
 	}
-	if len(good) > 0 {
-		rs, err := s.enqueue(r.Context(), as, good...)
-		if err != nil {
-			return nil, unknownOutcome(err, ids...)
-		}
-		for j := range rs {
-			s.counted(c, &good[j], &rs[j])
-			receipts[where[j]] = rs[j]
-		}
+	receipts, err := s.svc.PublishBatch(r.Context(), c, in)
+	if err != nil {
+		return nil, err
 	}
 	return s.results(receipts, c), nil
 }
 
-func (s *server) results(receipts []engine.Receipt, c *call) []byte {
+func (s *server) results(receipts []engine.Receipt, c *service.Principal) []byte {
 	b := append(make([]byte, 0, 80*len(receipts)+16), `{"results":[`...)
 	for i := range receipts {
 		if i > 0 {
@@ -172,8 +134,8 @@ func (s *server) results(receipts []engine.Receipt, c *call) []byte {
 }
 
 // refusal is one event's error, with its paths as they stand in the batch.
-func (s *server) refusal(i int, err error, c *call) []byte {
-	p := s.problem(c.requestID, err)
+func (s *server) refusal(i int, err error, c *service.Principal) []byte {
+	p := s.problem(c.RequestID, err)
 	prefix := fmt.Sprintf("events[%d]", i)
 	out := BatchResult{Error: &BatchError{Code: p.Code, Message: p.Detail, Errors: make([]surehook.FieldError, len(p.Errors))}}
 	for j, f := range p.Errors {
@@ -191,14 +153,6 @@ func (s *server) refusal(i int, err error, c *call) []byte {
 		return []byte(`{"error":{"code":"internal","message":""}}`) // strings always marshal
 	}
 	return b
-}
-
-// counted leaves out of a receipt's deliveries those to endpoints that the caller
-// doesn't see: that others subscribe to a tenant's events isn't for it to know.
-func (s *server) counted(c *call, ev *surehook.Event, r *engine.Receipt) {
-	if r.Deliveries > 0 && !c.platform() {
-		r.Deliveries = s.e.Matching(*ev, c.seesEndpoint)
-	}
 }
 
 // receipt appends {id, duplicate, deliveries}.
@@ -223,15 +177,6 @@ func checkMedia(r *http.Request) error {
 		return nil
 	}
 	return newProblem(codeMedia, "unsupported content type; send Content-Type: application/json with a UTF-8 body", nil)
-}
-
-// idempotencyKey reads the header, and refuses one that can't be kept.
-func idempotencyKey(r *http.Request) (string, error) {
-	v := r.Header.Get("Idempotency-Key")
-	if len(v) > 255 {
-		return "", surehook.Invalid("Idempotency-Key", "must be at most 255 characters")
-	}
-	return v, nil
 }
 
 // traceparent gives the publisher's trace context when it is a valid one of

@@ -9,15 +9,16 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // rawHandler answers a request whose body it reads itself: the body of the
 // answer, or an error.
-type rawHandler func(w http.ResponseWriter, r *http.Request, c *call) ([]byte, error)
+type rawHandler func(w http.ResponseWriter, r *http.Request, c *service.Principal) ([]byte, error)
 
 // rawRoute is a route that doesn't pass through huma.
 type rawRoute struct {
-	perm   string
+	id     string
 	status int
 	h      rawHandler
 }
@@ -36,25 +37,22 @@ func raw(s *server, o op, in, out any, h rawHandler) {
 	header := func(name, about string) *huma.Param {
 		return &huma.Param{Name: name, In: "header", Description: about, Schema: &huma.Schema{Type: "string"}}
 	}
-	s.api.OpenAPI().AddOperation(&huma.Operation{Method: o.method, Path: o.path, OperationID: o.id, Tags: []string{o.tag}, Summary: o.summary,
-		Description: o.about, Metadata: map[string]any{"permission": o.perm}, Security: []map[string][]string{{"key": {o.perm}}},
-		Parameters: []*huma.Param{header("Idempotency-Key", "Makes the request safe to retry. Events without an id get one derived from this key."),
-			header("traceparent", "A W3C Trace Context header to store with the events.")},
-		RequestBody: &huma.RequestBody{Required: true, Content: given},
-		Responses: map[string]*huma.Response{strconv.Itoa(o.status): {Description: http.StatusText(o.status), Content: schema(out)},
-			"default": {Description: "Error", Content: map[string]*huma.MediaType{
-				"application/problem+json": {Schema: schemas.Schema(reflect.TypeFor[Problem](), true, "Problem")}}}}})
-	s.raw[o.method+" "+o.path] = rawRoute{perm: o.perm, status: o.status, h: h}
+	operation := o.operation()
+	operation.Parameters = []*huma.Param{header("Idempotency-Key", "Makes the request safe to retry. Events without an id get one derived from this key."),
+		header("traceparent", "A W3C Trace Context header to store with the events.")}
+	operation.RequestBody = &huma.RequestBody{Required: true, Content: given}
+	operation.Responses = map[string]*huma.Response{strconv.Itoa(o.status): {Description: http.StatusText(o.status), Content: schema(out)},
+		"default": {Description: "Error", Content: map[string]*huma.MediaType{
+			"application/problem+json": {Schema: schemas.Schema(reflect.TypeFor[Problem](), true, "Problem")}}}}
+	s.api.OpenAPI().AddOperation(&operation)
+	s.raw[o.method+" "+o.path] = rawRoute{id: o.id, status: o.status, h: h}
 }
 
 // serveRaw runs such a route.
 func (s *server) serveRaw(w http.ResponseWriter, r *http.Request, route rawRoute, id string) {
 	c, err := s.authenticate(r, id)
-	if err == nil && !c.may(route.perm) {
-		err = &denied{required: route.perm}
-	}
 	if err == nil {
-		err = s.limitRate(r.Context(), c)
+		err = s.svc.Admit(c, route.id)
 	}
 	var body []byte
 	if err == nil {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // requestDecoder inspects a request before huma decodes it into a struct, where
@@ -40,9 +42,9 @@ func (d *requestDecoder) query(raw string) string {
 		}
 		value, err := url.QueryUnescape(escaped)
 		if err != nil {
-			d.refuse(name, "has invalid percent-encoding")
-		} else if why := emptyError(d.op, name, value); why != "" {
-			d.refuse(name, why)
+			d.Refuse(name, "has invalid percent-encoding")
+		} else if why := service.EmptyValueError(d.op.OperationID, name, value); why != "" && changesState(d.op) {
+			d.Refuse(name, why)
 		} else if value != "" {
 			pairs[i] = name + "=" + url.QueryEscape(d.parameter(d.op.Parameters[at], value))
 		}
@@ -97,14 +99,14 @@ func (d *requestDecoder) value(schema *huma.Schema, path, name string, v any) an
 	if schema == nil || schema.Type == "" { // an unknown field, or arbitrary JSON
 		return v
 	}
-	if why := emptyError(d.op, name, v); why != "" {
-		d.refuse(path, why)
+	if why := service.EmptyValueError(d.op.OperationID, name, v); why != "" {
+		d.Refuse(path, why)
 		return v
 	}
 	switch v := v.(type) {
 	case map[string]any:
 		for _, key := range slices.Sorted(maps.Keys(v)) {
-			v[key] = d.value(schema.Properties[key], join(path, key), key, v[key])
+			v[key] = d.value(schema.Properties[key], service.JoinPath(path, key), key, v[key])
 		}
 	case []any:
 		for i := range v {
@@ -126,7 +128,7 @@ func (d *requestDecoder) typed(schema *huma.Schema, path, name, text string) any
 		}
 		t, err := parse.Time(text)
 		if err != nil {
-			d.refuse(path, err.Error())
+			d.Refuse(path, err.Error())
 		}
 		return t.Format(time.RFC3339Nano)
 	}
@@ -151,4 +153,9 @@ func durationUnit(name string) time.Duration {
 		return 24 * time.Hour
 	}
 	return 0
+}
+
+// changesState includes pulling a session, which opens it and acknowledges events.
+func changesState(op *huma.Operation) bool {
+	return op.Method != http.MethodGet || op.OperationID == "pullSession"
 }

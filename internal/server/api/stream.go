@@ -2,23 +2,20 @@ package api
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service"
 )
 
-const (
-	streamBeat  = 15 * time.Second // between two signs of life, at each of which the key is looked at again
-	streamWrite = 30 * time.Second // that a reader may take for what is written to it
-)
+const streamWrite = 30 * time.Second // that a reader may take for what is written to it
 
 // stream is one reader of an inbox by server-sent events. It holds a page at most: a
 // reader that is slow is waited for, and cut off after streamWrite; what it hasn't
@@ -50,72 +47,38 @@ func lines(b, data []byte) []byte {
 	return append(b, '\n')
 }
 
-func (s *server) streamInbox(in *PullIn, pull pullFunc, release func()) *pullOut {
-	return &pullOut{Body: func(hctx huma.Context) {
-		defer release()
-		r, w := humago.Unwrap(hctx)
-		ctx, cancel := s.untilClosing(r.Context())
-		defer cancel()
-		t := &stream{w: w, out: http.NewResponseController(w)}
-		h := w.Header()
-		h.Set("Content-Type", eventStream)
-		h.Set("X-Accel-Buffering", "no")
-		_ = t.out.SetReadDeadline(time.Time{}) // nothing more is read
-		req := in.request()
-		if in.LastEventID != "" {
-			req.Cursor, req.From = in.LastEventID, ""
-		}
-		if t.write([]byte("retry: 1000\n\n")) == nil {
-			s.runStream(ctx, r, t, req, pull)
-		}
-	}}
-}
-
-// runStream goes on until the reader has gone, may read no more, or the server stops.
-func (s *server) runStream(ctx context.Context, r *http.Request, t *stream, req engine.PullRequest, pull pullFunc) {
-	id := requestID(r.Context())
-	for {
-		req.Wait = streamBeat
-		page, err := pull(ctx, req)
-		if gap, ok := errors.AsType[*engine.CursorError](err); ok {
-			req.Cursor, req.From = "", gap.Next
-			if t.write(fmt.Appendf(nil, "event: gap\nid: %s\ndata: {\"dropped\":%d,\"next_cursor\":\"%s\"}\n\n", gap.Next, gap.Dropped, gap.Next)) != nil {
-				return
-			}
-			continue
-		}
-		if err != nil {
-			if ctx.Err() == nil {
-				t.fail(s.problem(id, err))
-			}
+// streamInbox goes on until the reader has gone, may read no more, or the server stops.
+func (s *server) streamInbox(hctx huma.Context, inbox *service.Stream, lastEventID string) {
+	defer inbox.Close()
+	r, w := humago.Unwrap(hctx)
+	t := &stream{w: w, out: http.NewResponseController(w)}
+	h := w.Header()
+	h.Set("Content-Type", eventStream)
+	h.Set("X-Accel-Buffering", "no")
+	_ = t.out.SetReadDeadline(time.Time{}) // nothing more is read
+	if lastEventID != "" {
+		inbox.Resume(lastEventID)
+	}
+	for b := []byte("retry: 1000\n\n"); t.write(b) == nil; {
+		page, err := inbox.Next(r.Context())
+		b = nil
+		switch gap, isGap := errors.AsType[*engine.CursorError](err); {
+		case isGap:
+			b = fmt.Appendf(nil, "event: gap\nid: %s\ndata: {\"dropped\":%d,\"next_cursor\":\"%s\"}\n\n", gap.Next, gap.Dropped, gap.Next)
+		case err == io.EOF: //nolint:errorlint // a wrapped EOF is a failure of the store
 			return
-		}
-		var b []byte
-		for i := range page.Items {
-			b = append(append(append(b, "id: "...), page.Items[i].Cursor...), '\n')
-			b = lines(b, putItem(nil, &page.Items[i]))
-		}
-		if len(b) == 0 {
+		case err != nil:
+			t.fail(s.problem(requestID(r.Context()), err))
+			return
+		case len(page.Items) == 0:
 			b = []byte(": \n\n")
-			if err := s.still(r, id); err != nil {
-				t.fail(s.problem(id, err))
-				return
+		default:
+			for i := range page.Items {
+				b = append(append(append(b, "id: "...), page.Items[i].Cursor...), '\n')
+				b = lines(b, putItem(nil, &page.Items[i]))
 			}
 		}
-		if t.write(b) != nil || ctx.Err() != nil {
-			return
-		}
-		req.Cursor, req.From = "", page.Next
 	}
-}
-
-// still tells whether the key that a stream was opened with may still read it.
-func (s *server) still(r *http.Request, id string) error {
-	c, err := s.authenticate(r, id)
-	if err == nil && !c.may(surehook.PermEventsPull) {
-		err = &denied{required: surehook.PermEventsPull}
-	}
-	return err
 }
 
 // fail tells why a stream ends, as a problem.

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/semaphore"
+
+	"github.com/surehook/surehook/internal/service"
 )
 
 const (
@@ -28,12 +30,12 @@ type uploadBudget struct {
 	memory *semaphore.Weighted
 
 	mu        sync.Mutex
-	shares    map[account]*share
+	shares    map[service.Account]*share
 	receiving map[*upload]struct{}
 }
 
 type share struct {
-	owner account
+	owner service.Account
 	size  int64
 	room  *semaphore.Weighted
 	users int // uploads that hold room or wait for it
@@ -64,15 +66,15 @@ func (u *upload) stalled() bool { return int64(time.Since(u.started)) > u.due.Lo
 
 func newUploadBudget(size int64) *uploadBudget {
 	return &uploadBudget{size: size, memory: semaphore.NewWeighted(size),
-		shares: map[account]*share{}, receiving: map[*upload]struct{}{}}
+		shares: map[service.Account]*share{}, receiving: map[*upload]struct{}{}}
 }
 
 // reserve waits for room. After a success, the caller must call received when it stops
 // reading, and release when it no longer needs the body.
-func (b *uploadBudget) reserve(ctx context.Context, c *call, u *upload) error {
-	err := b.enter(ctx, u, account{key: c.key.ID}, b.size/2)
-	if err == nil && !c.platform() {
-		err = b.enter(ctx, u, c.account(), b.size-b.size/4)
+func (b *uploadBudget) reserve(ctx context.Context, c *service.Principal, u *upload) error {
+	err := b.enter(ctx, u, service.Account{Key: c.Key.ID}, b.size/2)
+	if err == nil && !c.IsPlatform() {
+		err = b.enter(ctx, u, c.Account(), b.size-b.size/4)
 	}
 	if err == nil {
 		err = b.wait(ctx, b.memory, u.size, func() error { b.abortStalled(); return nil })
@@ -90,7 +92,7 @@ func (b *uploadBudget) reserve(ctx context.Context, c *call, u *upload) error {
 }
 
 // enter takes room in the owner's share.
-func (b *uploadBudget) enter(ctx context.Context, u *upload, owner account, size int64) error {
+func (b *uploadBudget) enter(ctx context.Context, u *upload, owner service.Account, size int64) error {
 	b.mu.Lock()
 	s := b.shares[owner]
 	if s == nil {
@@ -101,7 +103,7 @@ func (b *uploadBudget) enter(ctx context.Context, u *upload, owner account, size
 	b.mu.Unlock()
 	err := b.wait(ctx, s.room, u.size, func() error {
 		if b.stalledBytes(s)+u.size > s.size {
-			return rateLimited(limitUploads, stallAfter, "too many uploads from this API key or its tenant are stalled or slow")
+			return service.NewRateLimitError(service.LimitUploads, stallAfter, "too many uploads from this API key or its tenant are stalled or slow")
 		}
 		return nil
 	})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // pacedConn delivers a request body in pieces, until its read deadline is set.
@@ -54,7 +55,7 @@ func startUpload(b bodyReader, tenant, key string, length int64, pause time.Dura
 		conn := &pacedConn{httptest.NewRecorder(), uploadSize, pause, make(chan struct{}, 1)}
 		r := httptest.NewRequest(http.MethodPost, "/", conn)
 		r.ContentLength = length
-		_, done, err := b.read(conn, r, &call{key: &surehook.APIKey{ID: key, Tenant: tenant}}, false)
+		_, done, err := b.read(conn, r, &service.Principal{Key: &surehook.APIKey{ID: key, Tenant: tenant}}, false)
 		if err != nil {
 			status <- new(server).problem("", err).Status
 			return

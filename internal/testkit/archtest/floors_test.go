@@ -37,6 +37,7 @@ var floors = map[string]int{
 	"engine":                   6,
 	"internal/relay":           7,
 	"internal/sentinel":        7,
+	"internal/service":         8,
 	"internal/server/api":      9,
 	"internal/server/console":  9,
 	"internal/server/mcp":      9,

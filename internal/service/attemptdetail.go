@@ -1,0 +1,139 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/attemptlog"
+)
+
+// AttemptDetail is an attempt with its request and response.
+type AttemptDetail struct {
+	AttemptView
+	HTTPRequest  *AttemptRequest  `json:"http_request,omitempty" doc:"The request, with the endpoint's settings at the time of the attempt. Absent if no request was built or an older release recorded the attempt."`
+	HTTPResponse *AttemptResponse `json:"http_response,omitempty" doc:"The response. Absent if the receiver did not respond."`
+}
+
+// Header is one HTTP header field.
+type Header struct {
+	Name  string `json:"name" doc:"The header's name."`
+	Value string `json:"value" doc:"The header's value."`
+}
+
+// AttemptRequest is the request of an attempt.
+type AttemptRequest struct {
+	Method          string   `json:"method" doc:"The HTTP method."`
+	URL             string   `json:"url" doc:"The URL. Its query and token-like path segments are replaced with [hidden]."`
+	Headers         []Header `json:"headers" doc:"The headers, except Host and Content-Length. The signature and the values of custom headers are replaced with [hidden]."`
+	Body            string   `json:"body" doc:"The exact body. Empty if body_unavailable is set."`
+	BodyUnavailable string   `json:"body_unavailable,omitempty" doc:"Why the body is missing: erased, forbidden (the event type requires a permission that the API key lacks) or changed (the exact bytes cannot be reproduced)."`
+}
+
+// AttemptResponse is the recorded part of a receiver's response.
+type AttemptResponse struct {
+	Status           int      `json:"status" doc:"The HTTP status."`
+	Headers          []Header `json:"headers" doc:"The headers, with names in lower case and credentials replaced with [hidden]. Successes omit Date, Content-Length and connection headers."`
+	HeadersTruncated bool     `json:"headers_truncated" doc:"Whether headers were dropped to stay within 1 KiB, or 256 bytes for a success."`
+	Body             string   `json:"body" doc:"The first 1 KiB of the body, or 256 bytes for a success. The endpoint's credentials are replaced with [hidden]."`
+	BodyBase64       []byte   `json:"body_base64,omitempty" doc:"Replaces body if it is not valid UTF-8."`
+	BodyTruncated    bool     `json:"body_truncated" doc:"Whether the body is incomplete."`
+	BodyUnavailable  string   `json:"body_unavailable,omitempty" doc:"Why the body and headers are missing: erased or forbidden."`
+}
+
+// GetAttemptRequest is the input of GetAttempt.
+type GetAttemptRequest struct {
+	ByEvent
+	AttemptID string `path:"attempt_id" doc:"The attempt's ID."`
+	WebhookID string `query:"webhook_id" doc:"The attempt's endpoint. Speeds up the request if the event was sent to many endpoints."`
+}
+
+// GetAttempt returns an attempt.
+func (s *Service) GetAttempt(ctx context.Context, c *Principal, in GetAttemptRequest) (*AttemptDetail, error) {
+	if err := s.begin(c, "getAttempt", &in); err != nil {
+		return nil, err
+	}
+	var endpoint int64
+	if in.WebhookID != "" {
+		ep, err := s.endpoint(ctx, c, in.WebhookID)
+		if err != nil {
+			return nil, err
+		}
+		endpoint, in.TenantID = ep.Key, cmp.Or(in.TenantID, ep.Tenant)
+	}
+	ev, err := s.findEvent(ctx, c, in.ByEvent)
+	if err != nil {
+		return nil, err
+	}
+	a, err := s.findAttempt(ctx, c, ev.Key, endpoint, in.AttemptID)
+	if err != nil {
+		return nil, err
+	}
+	sent, eventType := engine.SentRequest(a, ev), ev.Type
+	if sent != nil {
+		eventType = sent.EventType
+	}
+	withheld := ""
+	switch err := s.types.permit(ctx, c, []string{eventType}); {
+	case ev.Erased:
+		withheld = "erased"
+	case errors.As(err, new(*PermissionError)):
+		withheld = "forbidden"
+	case err != nil:
+		return nil, err
+	}
+	if withheld != "" {
+		a.Response, a.ResponseRecord = nil, nil // a response may echo the event
+	}
+	view := s.viewAttempt(ctx, c, a)
+	return &AttemptDetail{view, viewRequest(sent, withheld), viewResponse(a, &view, withheld)}, nil
+}
+
+func (s *Service) findAttempt(ctx context.Context, c *Principal, event, endpoint int64, id string) (*surehook.Attempt, error) {
+	for p := (surehook.Page{Limit: 1000}); ; {
+		rows, err := s.store.EventAttempts(ctx, event, endpoint, p)
+		if err != nil {
+			return nil, err
+		}
+		for i := range rows {
+			if a := &rows[i]; a.ID == id && s.visibleEndpoints(ctx, c)(a.EndpointKey, a.EndpointID) {
+				return a, nil
+			}
+		}
+		if len(rows) < p.Limit {
+			return nil, surehook.Errorf(surehook.NotFound, "no such attempt")
+		}
+		p.Cursor = rows[len(rows)-1].Key
+	}
+}
+
+func viewRequest(sent *surehook.SentRequest, withheld string) *AttemptRequest {
+	if sent == nil {
+		return nil
+	}
+	v := &AttemptRequest{Method: "POST", URL: sent.URL, BodyUnavailable: withheld}
+	for _, h := range sent.Headers {
+		v.Headers = append(v.Headers, Header(h))
+	}
+	if sent.Body == nil {
+		v.BodyUnavailable = cmp.Or(withheld, "changed")
+	} else if withheld == "" {
+		v.Body = string(sent.Body)
+	}
+	return v
+}
+
+func viewResponse(a *surehook.Attempt, view *AttemptView, withheld string) *AttemptResponse {
+	if a.HTTPStatus == 0 {
+		return nil
+	}
+	recorded := attemptlog.Recorded(a)
+	v := &AttemptResponse{Status: a.HTTPStatus, Headers: []Header{}, HeadersTruncated: recorded.HeadersTruncated,
+		Body: string(view.Response), BodyBase64: view.ResponseBase64, BodyTruncated: recorded.BodyTruncated, BodyUnavailable: withheld}
+	for name, value := range recorded.Fields {
+		v.Headers = append(v.Headers, Header{name, value})
+	}
+	return v
+}

@@ -1,0 +1,217 @@
+package service
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/filter"
+	"github.com/surehook/surehook/internal/core/jsondepth"
+	"github.com/surehook/surehook/internal/core/validator"
+)
+
+// catalogue keeps the compiled schemas of the types whose data is validated, and
+// which types require a permission.
+type catalogue struct {
+	store surehook.Catalogue
+	now   func() time.Time
+	log   *slog.Logger
+
+	mu       sync.Mutex                   // held while the store is read
+	compiled map[string]*validator.Schema // by schema text, so that a refresh compiles only changes
+	snap     atomic.Pointer[schemas]
+}
+
+// schemas is the catalogue as of one moment. A type whose schema doesn't compile
+// has a nil one.
+type schemas struct {
+	at     time.Time
+	byType map[string]*validator.Schema
+	needs  []need
+}
+
+// need is the permission that a type requires of who subscribes to it.
+type need struct{ typ, perm string }
+
+const catalogueAge = 5 * time.Second
+
+func newCatalogue(store surehook.Catalogue, now func() time.Time, log *slog.Logger) *catalogue {
+	return &catalogue{store: store, now: now, log: log}
+}
+
+// forget makes the next event read the catalogue again. It waits for a reading
+// that began before the change.
+func (k *catalogue) forget() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.snap.Store(nil)
+}
+
+// current gives the catalogue, at most catalogueAge old. One caller reads it
+// again while the others go on with the old one; when it can't be read, all do.
+func (k *catalogue) current(ctx context.Context) (*schemas, error) {
+	s := k.snap.Load()
+	if s != nil && k.now().Sub(s.at) < catalogueAge {
+		return s, nil
+	}
+	if s == nil {
+		k.mu.Lock()
+	} else if !k.mu.TryLock() {
+		return s, nil
+	}
+	defer k.mu.Unlock()
+	if again := k.snap.Load(); again != nil && again != s {
+		return again, nil
+	}
+	rows, err := k.store.EventTypes(context.WithoutCancel(ctx))
+	if err != nil {
+		if s == nil {
+			return nil, err
+		}
+		k.log.Warn("cannot reload the event type catalog", "error", err)
+		s = &schemas{at: k.now(), byType: s.byType, needs: s.needs}
+		k.snap.Store(s)
+		return s, nil
+	}
+	s = &schemas{at: k.now(), byType: make(map[string]*validator.Schema)}
+	previous := k.compiled
+	k.compiled = make(map[string]*validator.Schema)
+	for _, t := range rows {
+		if t.Requires != "" {
+			s.needs = append(s.needs, need{t.Name, t.Requires})
+		}
+		if !t.Validate {
+			continue
+		}
+		schema := previous[string(t.Schema)]
+		if schema == nil {
+			if schema, err = compileSchema(t.Schema, validator.Compile); err != nil {
+				k.log.Error("cannot compile a stored schema; events of this type are rejected until it is replaced", "event_type", t.Name, "error", err)
+			}
+		}
+		s.byType[t.Name], k.compiled[string(t.Schema)] = schema, schema
+	}
+	k.snap.Store(s)
+	return s, nil
+}
+
+// permit refuses types, by their patterns, that require a permission which the key
+// lacks. A platform key with admin could make one that has it.
+func (k *catalogue) permit(ctx context.Context, c *Principal, patterns []string) error {
+	if c.may(surehook.PermAdmin) {
+		return nil
+	}
+	s, err := k.current(ctx)
+	if err != nil {
+		return err
+	}
+	for _, n := range s.needs {
+		if !c.may(n.perm) && filter.MatchesType(patterns, n.typ) {
+			return &PermissionError{Required: n.perm}
+		}
+	}
+	return nil
+}
+
+// check refuses data that its type's schema refuses. Numbers are compared as
+// they are written, whatever their size.
+func (k *catalogue) check(ctx context.Context, typ string, data []byte, budget *validator.Budget) error {
+	s, err := k.current(ctx)
+	if err != nil {
+		return err
+	}
+	schema, ok := s.byType[typ]
+	switch {
+	case !ok || len(data) == 0:
+		return nil
+	case schema == nil:
+		return surehook.Errorf(surehook.Internal, "cannot compile the schema of this event type")
+	case hugeNumber(data):
+		return surehook.Invalid("data", "contains a number that is too large to validate")
+	}
+	violations, err := schema.Validate(ctx, data, budget)
+	switch {
+	case err != nil && jsondepth.Exceeds(data, jsondepth.Limit):
+		return surehook.Invalid("data", jsondepth.Rule)
+	case errors.Is(err, validator.ErrNotJSON):
+		return surehook.Invalid("data", "must be one JSON value")
+	case errors.Is(err, validator.ErrTooCostly):
+		return surehook.Invalid("data", "exceeds the work limit of schema validation: send less data in one request, or simplify the event type's schema")
+	case err != nil:
+		return err
+	}
+	return refusal(violations)
+}
+
+// refusal names the places that a schema refused, never the values there.
+func refusal(violations []validator.Violation) error {
+	var d FieldErrors
+	for _, v := range violations {
+		message := "does not match the event type's schema"
+		if v.Keyword == "required" {
+			message = "is required by the event type's schema"
+		} else if v.Keyword != "" {
+			message += " (" + v.Keyword + ")"
+		}
+		d.Refuse(place(v.Path), message)
+	}
+	return d.Err()
+}
+
+// place writes a JSON pointer's tokens as the other paths are written.
+func place(tokens []string) string {
+	var path strings.Builder
+	path.WriteString("data")
+	for _, t := range tokens {
+		if t != "" && strings.Trim(t, "0123456789") == "" {
+			path.WriteString("[" + t + "]")
+		} else {
+			path.WriteString("." + t)
+		}
+	}
+	return path.String()
+}
+
+// Validation computes with exact fractions: 1e999999999 would be a number of a
+// billion digits.
+const (
+	maxDigits   = 1000
+	maxExponent = 3 // digits
+)
+
+// hugeNumber tells whether JSON text holds a number that is costly to compute
+// with.
+func hugeNumber(data []byte) bool {
+	for i := 0; i < len(data); {
+		switch c := data[i]; {
+		case c == '"':
+			for i = accept.SkipText(data, i+1); i < len(data) && data[i] != '"'; i = accept.SkipText(data, i+1) {
+				if data[i] == '\\' {
+					i++
+				}
+			}
+			i++
+		case c >= '0' && c <= '9':
+			end := i
+			for end < len(data) && bytes.IndexByte([]byte("0123456789.eE+-"), data[end]) >= 0 {
+				end++
+			}
+			number := data[i:end]
+			e := bytes.IndexAny(number, "eE")
+			if len(number) > maxDigits || (e >= 0 && len(bytes.TrimLeft(number[e+1:], "+-0")) > maxExponent) {
+				return true
+			}
+			i = end
+		default:
+			i++
+		}
+	}
+	return false
+}

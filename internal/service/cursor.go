@@ -1,0 +1,103 @@
+package service
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/binary"
+
+	"github.com/surehook/surehook"
+)
+
+// A cursor is a version, a key, and a check over both and the listing, so that
+// a mangled one, or one of another listing, is refused and not misread.
+const (
+	cursorVersion = 1
+	checkLen      = 4
+	cursorLen     = 1 + 8 + checkLen
+)
+
+// Listing is what every listing takes.
+type Listing struct {
+	Cursor string `query:"cursor" doc:"The value of next from the previous page." maxLength:"64"`
+	Limit  int    `query:"limit" doc:"The maximum number of items to return." minimum:"1" maximum:"1000" default:"100"`
+}
+
+// List is one page.
+type List[T any] struct {
+	Items []T    `json:"items" doc:"The results."`
+	Next  string `json:"next,omitempty" doc:"The cursor for the next page. Absent on the last page."`
+}
+
+func cursor(kind string, key int64) string {
+	b := binary.BigEndian.AppendUint64([]byte{cursorVersion}, uint64(key))
+	b = append(b, cursorCheck(kind, b)...)
+	return base64.RawURLEncoding.EncodeToString(b)
+}
+
+func cursorCheck(kind string, b []byte) []byte {
+	sum := sha256.Sum256(append([]byte(kind+"\x00"), b...))
+	return sum[:checkLen]
+}
+
+// page returns the rows to read: one more than the caller asked for, which shows
+// whether another page follows.
+func (l Listing) page(kind string) (surehook.Page, error) {
+	p := surehook.Page{Limit: cmp.Or(l.Limit, 100) + 1}
+	if l.Cursor == "" {
+		return p, nil
+	}
+	b, err := base64.RawURLEncoding.Strict().DecodeString(l.Cursor)
+	if err != nil || len(b) != cursorLen || b[0] != cursorVersion || string(cursorCheck(kind, b[:9])) != string(b[9:]) {
+		return p, surehook.Invalid("cursor", "is not valid for this list; use the value of next from the previous page")
+	}
+	p.Cursor = int64(binary.BigEndian.Uint64(b[1:9]))
+	return p, nil
+}
+
+// sifted makes a page of rows of which the caller sees only some. It reads on until
+// the page is full of those: a short or an empty one with a next would tell that
+// there are others.
+func sifted[R, V any](kind string, p surehook.Page, read func(surehook.Page) ([]R, error), key func(R) int64, view func(R) (V, bool)) (*List[V], error) {
+	out := &List[V]{}
+	out.Items = make([]V, 0)
+	full, last := p.Limit-1, int64(0)
+	for p.Limit = max(p.Limit, 100); ; {
+		rows, err := read(p)
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range rows {
+			p.Cursor = key(r)
+			v, ok := view(r)
+			if !ok {
+				continue
+			}
+			if len(out.Items) == full {
+				out.Next = cursor(kind, last)
+				return out, nil
+			}
+			out.Items, last = append(out.Items, v), p.Cursor
+		}
+		if len(rows) < p.Limit {
+			return out, nil
+		}
+	}
+}
+
+// paged makes a page of rows. view may hide some; the next page starts after
+// the last row of this one, shown or not.
+func paged[R, V any](kind string, p surehook.Page, rows []R, key func(R) int64, view func(R) (V, bool)) *List[V] {
+	out := &List[V]{}
+	if len(rows) >= p.Limit {
+		rows = rows[:p.Limit-1]
+		out.Next = cursor(kind, key(rows[len(rows)-1]))
+	}
+	out.Items = make([]V, 0, len(rows))
+	for _, r := range rows {
+		if v, ok := view(r); ok {
+			out.Items = append(out.Items, v)
+		}
+	}
+	return out
+}

@@ -1,0 +1,423 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/credential"
+)
+
+// AttemptView is one request and its outcome.
+type AttemptView struct {
+	ID             string     `json:"id" doc:"The object's ID."`
+	EventID        string     `json:"event_id" doc:"The event's ID."`
+	EventType      string     `json:"event_type" doc:"The event's type."`
+	TenantID       string     `json:"tenant_id,omitempty" doc:"The event's tenant, if it has one."`
+	WebhookID      string     `json:"webhook_id" doc:"The endpoint's ID."`
+	Attempt        int        `json:"attempt" doc:"The attempt's number within its delivery, starting at 1."`
+	Status         string     `json:"status" doc:"One of succeeded, failed (a retry follows) or dead (failed with no retry)."`
+	HTTPStatus     int        `json:"http_status" doc:"The response status, or 0 if there was no response."`
+	Error          NullString `json:"error" doc:"The delivery error code, or null for a success."`
+	Message        NullString `json:"message" doc:"A description of the failure. It may name the host and a redirect's target, but never a query string."`
+	Response       NullString `json:"response" doc:"The first 1 KiB of the response body, or 256 bytes for a success. The endpoint's credentials are masked."`
+	ResponseBase64 []byte     `json:"response_base64,omitempty" doc:"Replaces response if the body is not valid UTF-8."`
+	DurationMS     float64    `json:"duration_ms" doc:"The attempt's duration in milliseconds."`
+	Phases         Phases     `json:"phases" doc:"The time spent in each phase, in milliseconds."`
+	NextAttemptAt  Timestamp  `json:"next_attempt_at" doc:"When the next attempt is due, or null."`
+	CreatedAt      Timestamp  `json:"created_at" doc:"When the attempt started."`
+	Late           bool       `json:"late,omitempty" doc:"Whether the result was recorded too late to affect the delivery."`
+	Test           bool       `json:"test,omitempty" doc:"Whether this was a test event."`
+}
+
+// Phases are the parts of an attempt's time.
+type Phases struct {
+	ResolveMS float64 `json:"resolve_ms" doc:"DNS lookup."`
+	ConnectMS float64 `json:"connect_ms" doc:"TCP connection."`
+	TLSMS     float64 `json:"tls_ms" doc:"TLS handshake."`
+	WriteMS   float64 `json:"write_ms" doc:"Sending the request."`
+	WaitMS    float64 `json:"wait_ms" doc:"Waiting for the first byte of the response."`
+	ReadMS    float64 `json:"read_ms" doc:"Reading the response."`
+}
+
+func (s *Service) viewAttempt(ctx context.Context, c *Principal, stored *surehook.Attempt) AttemptView {
+	a := *stored
+	if a.Code == surehook.OK && len(a.Response) > 0 && s.types.permit(ctx, c, []string{a.EventType}) != nil {
+		a.Response = nil // it may echo the event
+	}
+	if ep := s.e.Endpoint(a.EndpointKey); ep != nil && a.HTTPStatus != 0 { // older releases recorded responses unredacted
+		a.Error, a.Response = credential.Redact(a.Error, ep.URL, ep.Headers), []byte(credential.Redact(string(a.Response), ep.URL, ep.Headers))
+	}
+	v := AttemptView{ID: a.ID, EventID: a.EventID, EventType: a.EventType, WebhookID: a.EndpointID, Attempt: a.Number, Status: string(a.Status),
+		HTTPStatus: a.HTTPStatus, Error: NullString(a.Code), Message: NullString(a.Error), DurationMS: millis(a.Duration), NextAttemptAt: Timestamp(a.NextDue),
+		CreatedAt: Timestamp(a.CreatedAt), TenantID: a.EventTenant, Late: a.Late, Test: a.Test,
+		Phases: Phases{ResolveMS: millis(a.Phases.Resolve), ConnectMS: millis(a.Phases.Connect), TLSMS: millis(a.Phases.TLS),
+			WriteMS: millis(a.Phases.Write), WaitMS: millis(a.Phases.Wait), ReadMS: millis(a.Phases.Read)}}
+	if utf8.Valid(a.Response) {
+		v.Response = NullString(a.Response)
+	} else {
+		v.ResponseBase64 = a.Response
+	}
+	return v
+}
+
+// DeliveryView is an event at an endpoint.
+type DeliveryView struct {
+	EventID       string     `json:"event_id" doc:"The event's ID."`
+	EventType     string     `json:"event_type" doc:"The event's type."`
+	WebhookID     string     `json:"webhook_id" doc:"The endpoint's ID."`
+	Status        string     `json:"status" doc:"One of pending, succeeded or dead (failed permanently)."`
+	Attempts      int        `json:"attempts" doc:"The number of attempts."`
+	NextAttemptAt Timestamp  `json:"next_attempt_at" doc:"When the next attempt is due, or null."`
+	LastError     NullString `json:"last_error" doc:"The error code of the latest attempt."`
+	LastStatus    int        `json:"last_http_status" doc:"The latest attempt's response status, or 0."`
+	LastAttemptAt Timestamp  `json:"last_attempt_at" doc:"When the latest attempt started."`
+	WaitingReason NullString `json:"waiting_reason" doc:"Why the delivery is pending, according to this node. Null for other statuses. One of in_flight, ready, scheduled, sequence, pull, paused, held, disabled, breaker, retry_after, rate_limit, concurrency, server_capacity, memory, store, other_node or no_node. More values may be added."`
+}
+
+func (s *Service) viewDelivery(d *surehook.DeliveryView) DeliveryView {
+	return DeliveryView{EventID: d.EventID, EventType: d.EventType, WebhookID: d.EndpointID, Status: string(d.Status), Attempts: d.Attempts,
+		NextAttemptAt: Timestamp(d.NextAttemptAt), LastError: NullString(d.LastCode), LastStatus: d.LastStatus, LastAttemptAt: Timestamp(d.LastAttemptAt),
+		WaitingReason: NullString(s.e.WaitingReason(d))}
+}
+
+// visibleEndpoints tells which endpoints' deliveries the caller may see: a
+// tenant sees its own, and not that platform endpoints get its events too. The store
+// is asked for those alone that the engine doesn't know.
+func (s *Service) visibleEndpoints(ctx context.Context, c *Principal) func(key int64, id string) bool {
+	if c.IsPlatform() {
+		return func(int64, string) bool { return true }
+	}
+	known := map[string]bool{}
+	return func(key int64, id string) bool {
+		if ep := s.e.Endpoint(key); ep != nil {
+			return c.seesEndpoint(ep)
+		}
+		v, ok := known[id]
+		if !ok {
+			_, err := s.endpoint(ctx, c, id)
+			v = err == nil
+			known[id] = v
+		}
+		return v
+	}
+}
+
+func (s *Service) deliveryFor(ctx context.Context, c *Principal) func(surehook.DeliveryView) (DeliveryView, bool) {
+	visible := s.visibleEndpoints(ctx, c)
+	return func(d surehook.DeliveryView) (DeliveryView, bool) {
+		return s.viewDelivery(&d), visible(d.EndpointKey, d.EndpointID)
+	}
+}
+
+// ListDeliveriesRequest is the input of ListDeliveries.
+type ListDeliveriesRequest struct {
+	Listing
+	WebhookID string `query:"webhook_id" required:"true" doc:"Only results for this endpoint."`
+	Status    string `query:"status" enum:"pending,succeeded,dead" default:"pending" doc:"Only results with this status."`
+}
+
+// ListDeliveries lists an endpoint's deliveries.
+func (s *Service) ListDeliveries(ctx context.Context, c *Principal, in ListDeliveriesRequest) (*List[DeliveryView], error) {
+	p, err := s.beginList(c, "listDeliveries", &in, "deliveries")
+	if err != nil {
+		return nil, err
+	}
+	ep, err := s.endpoint(ctx, c, in.WebhookID)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := s.store.ListDeliveries(ctx, surehook.DeliveryFilter{Endpoint: ep.Key, Status: surehook.DeliveryStatus(in.Status)}, p)
+	if err != nil {
+		return nil, err
+	}
+	return paged("deliveries", p, rows, func(d surehook.DeliveryView) int64 { return d.EventKey },
+		func(d surehook.DeliveryView) (DeliveryView, bool) { return s.viewDelivery(&d), true }), nil
+}
+
+// ByDelivery names an event at an endpoint.
+type ByDelivery struct {
+	ByWebhook
+	EventID  string `path:"event_id" doc:"The event's ID."`
+	TenantID string `query:"tenant_id" doc:"The event's tenant. Needed only if several tenants use the same event ID."`
+}
+
+// delivery finds an endpoint and one of its events.
+func (s *Service) delivery(ctx context.Context, c *Principal, in ByDelivery) (*surehook.Endpoint, *surehook.Event, error) {
+	ep, err := s.endpoint(ctx, c, in.ID)
+	if err != nil {
+		return nil, nil, err
+	}
+	ev, err := s.findEvent(ctx, c, ByEvent{ID: in.EventID, TenantID: cmp.Or(ep.Tenant, in.TenantID)})
+	return ep, ev, err
+}
+
+// GetDelivery returns a delivery.
+func (s *Service) GetDelivery(ctx context.Context, c *Principal, in ByDelivery) (*DeliveryView, error) {
+	if err := s.begin(c, "getDelivery", &in); err != nil {
+		return nil, err
+	}
+	ep, ev, err := s.delivery(ctx, c, in)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := s.store.EventDeliveries(ctx, ev.Key, surehook.Page{Cursor: ep.Key - 1, Limit: 1})
+	if err != nil {
+		return nil, err
+	}
+	if len(rows) == 0 || rows[0].EndpointKey != ep.Key {
+		return nil, surehook.Errorf(surehook.NotFound, "the event has no delivery to this endpoint")
+	}
+	return new(s.viewDelivery(&rows[0])), nil
+}
+
+// ReplayDeliveryRequest is the input of ReplayDelivery.
+type ReplayDeliveryRequest struct {
+	ByDelivery
+	Idempotency
+}
+
+// ReplayDelivery retries or replays a delivery.
+func (s *Service) ReplayDelivery(ctx context.Context, c *Principal, in ReplayDeliveryRequest) (*Queued, error) {
+	if err := s.begin(c, "replayDelivery", &in); err != nil {
+		return nil, err
+	}
+	ep, ev, err := s.delivery(ctx, c, in.ByDelivery)
+	if err == nil {
+		err = s.types.permit(ctx, c, []string{ev.Type})
+	}
+	if err != nil {
+		return nil, err
+	}
+	return once(ctx, s, c, fmt.Sprintf("replayDelivery:%s:%d", ep.ID, ev.Key), in.IdempotencyKey, nil, func() (*Queued, error) {
+		r, err := s.e.ReplayEvents(ctx, ep.ID, []int64{ev.Key}, func(int) string { return "event_id" }, c.actor())
+		if err != nil {
+			return nil, err
+		}
+		return queued(r), nil
+	})
+}
+
+// DeadLetterView is a delivery that ended dead.
+type DeadLetterView struct {
+	ID         string     `json:"id" doc:"The object's ID."`
+	EventID    string     `json:"event_id" doc:"The event's ID."`
+	EventType  string     `json:"event_type" doc:"The event's type."`
+	WebhookID  string     `json:"webhook_id" doc:"The endpoint's ID."`
+	Error      NullString `json:"error" doc:"The error code that ended the delivery."`
+	HTTPStatus int        `json:"http_status" doc:"The last attempt's response status, or 0."`
+	Attempts   int        `json:"attempts" doc:"The number of attempts."`
+	CreatedAt  Timestamp  `json:"created_at" doc:"When the delivery failed."`
+
+	Data json.RawMessage `json:"data,omitempty" doc:"The event data, if requested with data=true and not erased or expired."`
+}
+
+func viewDead(d *surehook.DeadLetter) DeadLetterView {
+	return DeadLetterView{ID: deadID(d.Key), EventID: d.EventID, EventType: d.EventType, WebhookID: d.EndpointID, Error: NullString(d.Code),
+		HTTPStatus: d.HTTPStatus, Attempts: d.Attempts, CreatedAt: Timestamp(d.CreatedAt)}
+}
+
+func deadID(key int64) string { return fmt.Sprintf("ded_%d", key) }
+
+func deadKey(id string) int64 {
+	var key int64
+	if _, err := fmt.Sscanf(id, "ded_%d", &key); err != nil || deadID(key) != id {
+		return 0
+	}
+	return key
+}
+
+// ListDeadLettersRequest is the input of ListDeadLetters.
+type ListDeadLettersRequest struct {
+	Listing
+	WebhookID string    `query:"webhook_id" doc:"Only results for this endpoint."`
+	TenantID  string    `query:"tenant_id" doc:"Only results for this tenant."`
+	Since     time.Time `query:"since" doc:"Only dead letters created at or after this time."`
+	Until     time.Time `query:"until" doc:"Only dead letters created before this time."`
+	Data      bool      `query:"data" doc:"Whether to include event data. This limits a page to 50 items."`
+}
+
+// deadWithData bounds a page that has the events' data.
+const deadWithData = 50
+
+// ListDeadLetters lists dead letters.
+func (s *Service) ListDeadLetters(ctx context.Context, c *Principal, in ListDeadLettersRequest) (*List[DeadLetterView], error) {
+	p, err := s.beginList(c, "listDeadLetters", &in, "dead-letters")
+	if err != nil {
+		return nil, err
+	}
+	f := surehook.DeadLetterFilter{For: c.viewer(), Since: in.Since, Until: in.Until}
+	if f.Tenant, err = c.scope(in.TenantID); err != nil {
+		return nil, err
+	}
+	if in.WebhookID != "" {
+		ep, err := s.endpoint(ctx, c, in.WebhookID)
+		if err != nil {
+			return nil, err
+		}
+		f.Endpoint = ep.Key
+	}
+	if in.Data {
+		p.Limit = min(p.Limit, deadWithData+1)
+	}
+	rows, err := s.store.ListDeadLetters(ctx, f, p)
+	if err != nil {
+		return nil, err
+	}
+	out := paged("dead-letters", p, rows, func(d surehook.DeadLetter) int64 { return d.Key },
+		func(d surehook.DeadLetter) (DeadLetterView, bool) {
+			v := viewDead(&d)
+			if !in.Data {
+				return v, true
+			}
+			ev, failed := s.store.EventByKey(ctx, d.EventKey)
+			switch {
+			case failed == nil && !ev.Erased:
+				v.Data = ev.Content()
+			case surehook.CodeOf(failed) != surehook.NotFound:
+				err = failed
+			}
+			return v, true
+		})
+	return out, err
+}
+
+// ByID names a thing by its id.
+type ByID struct {
+	ID string `path:"id" doc:"The object's ID."`
+}
+
+func (s *Service) deadLetter(ctx context.Context, c *Principal, id string) (*surehook.DeadLetter, error) {
+	d, err := s.store.DeadLetter(ctx, deadKey(id))
+	if err == nil && !s.visibleEndpoints(ctx, c)(d.EndpointKey, d.EndpointID) {
+		err = surehook.Errorf(surehook.NotFound, "no such dead letter")
+	}
+	return d, err
+}
+
+// GetDeadLetter returns a dead letter.
+func (s *Service) GetDeadLetter(ctx context.Context, c *Principal, in ByID) (*DeadLetterView, error) {
+	if err := s.begin(c, "getDeadLetter", &in); err != nil {
+		return nil, err
+	}
+	d, err := s.deadLetter(ctx, c, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	return new(viewDead(d)), nil
+}
+
+// DeadLettersRequest names dead letters to replay or discard.
+type DeadLettersRequest struct {
+	Idempotency
+	Body struct {
+		IDs []string `json:"ids" minItems:"1" maxItems:"100" doc:"The IDs of the dead letters."`
+	} `nameHint:"IdsInBody"`
+}
+
+// letters reads the dead letters that a request names, all or none.
+func (s *Service) letters(ctx context.Context, c *Principal, ids []string) ([]*surehook.DeadLetter, error) {
+	out := make([]*surehook.DeadLetter, len(ids))
+	for i, id := range ids {
+		d, err := s.deadLetter(ctx, c, id)
+		if surehook.CodeOf(err) == surehook.NotFound && err != nil {
+			return nil, surehook.Invalid(fmt.Sprintf("ids[%d]", i), "is not the ID of an existing dead letter")
+		}
+		if err != nil {
+			return nil, err
+		}
+		out[i] = d
+	}
+	return out, nil
+}
+
+// batchOf is one endpoint's part of a request.
+type batchOf struct {
+	hook string
+	keys []int64
+	at   []int // where they stood in the request
+}
+
+func (b *batchOf) path(i int) string { return fmt.Sprintf("ids[%d]", b.at[min(i, len(b.at)-1)]) }
+
+func byHook(letters []*surehook.DeadLetter) []*batchOf {
+	var out []*batchOf
+	found := make(map[string]*batchOf)
+	for i, d := range letters {
+		b := found[d.EndpointID]
+		if b == nil {
+			b = &batchOf{hook: d.EndpointID}
+			found[d.EndpointID], out = b, append(out, b)
+		}
+		if !slices.Contains(b.keys, d.EventKey) {
+			b.keys, b.at = append(b.keys, d.EventKey), append(b.at, i)
+		}
+	}
+	return out
+}
+
+// ReplayDeadLetters replays dead letters.
+func (s *Service) ReplayDeadLetters(ctx context.Context, c *Principal, in DeadLettersRequest) (*Queued, error) {
+	if err := s.begin(c, "replayDeadLetters", &in); err != nil {
+		return nil, err
+	}
+	return once(ctx, s, c, "replayDead", in.IdempotencyKey, in.Body, func() (*Queued, error) {
+		letters, err := s.letters(ctx, c, in.Body.IDs)
+		if err != nil {
+			return nil, err
+		}
+		for _, d := range letters {
+			if err := s.types.permit(ctx, c, []string{d.EventType}); err != nil {
+				return nil, err
+			}
+		}
+		batches := byHook(letters)
+		for _, b := range batches { // nothing is queued unless everything can be
+			if _, err := s.e.CheckReplay(ctx, b.hook, b.keys, b.path); err != nil {
+				return nil, err
+			}
+		}
+		var sum engine.ReplayReceipt
+		for _, b := range batches {
+			r, err := s.e.ReplayEvents(ctx, b.hook, b.keys, b.path, c.actor())
+			if err != nil {
+				return nil, err
+			}
+			sum.Queued += r.Queued
+			sum.InProgress += r.InProgress
+		}
+		return queued(sum), nil
+	})
+}
+
+// DiscardResult counts discarded dead letters.
+type DiscardResult struct {
+	Discarded int `json:"discarded" doc:"The number of dead letters discarded."`
+}
+
+// DiscardDeadLetters discards dead letters.
+func (s *Service) DiscardDeadLetters(ctx context.Context, c *Principal, in DeadLettersRequest) (*DiscardResult, error) {
+	if err := s.begin(c, "discardDeadLetters", &in); err != nil {
+		return nil, err
+	}
+	return once(ctx, s, c, "discardDead", in.IdempotencyKey, in.Body, func() (*DiscardResult, error) {
+		letters, err := s.letters(ctx, c, in.Body.IDs)
+		if err != nil {
+			return nil, err
+		}
+		keys := make([]int64, len(letters))
+		for i, d := range letters {
+			keys[i] = d.Key
+		}
+		n, err := s.store.DiscardDeadLetters(ctx, keys, s.audit(c, "dead_letter.discard", "", fmt.Sprintf(`{"dead_letters":%d}`, len(keys))))
+		out := &DiscardResult{}
+		out.Discarded = n
+		return out, err
+	})
+}

@@ -1,0 +1,209 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"time"
+
+	"github.com/surehook/surehook"
+)
+
+// EventView is an event as it is shown.
+type EventView struct {
+	ID         string          `json:"id" doc:"The object's ID."`
+	Alias      string          `json:"alias,omitempty" doc:"Present if another tenant used the same event ID first. Partner and platform endpoints receive the alias as webhook-id. To get such an event with a partner key, use the alias or pass tenant_id."`
+	Type       string          `json:"type" doc:"The event's type."`
+	TenantID   NullString      `json:"tenant_id" doc:"The tenant's ID."`
+	IdentityID NullString      `json:"identity_id" doc:"The user or account that the event is about, for filtering and erasure."`
+	Owner      NullString      `json:"owner" doc:"The ordered sequence that the event belongs to."`
+	Sequence   NullInt         `json:"sequence" doc:"The event's position among its owner's events, starting at 1 without gaps. Null if it has no owner."`
+	Subjects   []string        `json:"subjects,omitempty" doc:"The resources that the event is about, for filtering."`
+	OccurredAt Timestamp       `json:"occurred_at" doc:"When the event occurred."`
+	CreatedAt  Timestamp       `json:"created_at" doc:"When the event was accepted."`
+	Erased     bool            `json:"erased,omitempty" doc:"Whether the event's data was erased."`
+	Deliveries *Fate           `json:"deliveries,omitempty" doc:"Delivery counts for the endpoints visible to the API key. Present only in lists."`
+	CloudEvent json.RawMessage `json:"cloudevent,omitempty" doc:"The attributes of a CloudEvent: source, subject, time, datacontenttype, dataschema and extensions. Absent in lists."`
+	Data       json.RawMessage `json:"data,omitempty" doc:"The data as published. A CloudEvent's binary data is a base64 string. Absent in lists."`
+}
+
+// Fate is what became of an event: its deliveries by status.
+type Fate struct {
+	Pending   int  `json:"pending"`
+	Succeeded int  `json:"succeeded"`
+	Dead      int  `json:"dead"`
+	More      bool `json:"more,omitempty" doc:"Whether a count was capped at 100."`
+}
+
+// mostFates is how far the deliveries of an event are counted.
+const mostFates = 100
+
+func viewFate(f surehook.Fate) *Fate {
+	return &Fate{min(f.Pending, mostFates), min(f.Succeeded, mostFates), min(f.Dead, mostFates), max(f.Pending, f.Succeeded, f.Dead) > mostFates}
+}
+
+func viewEvent(c *Principal, e *surehook.Event) EventView {
+	v := EventView{ID: e.ID, Type: e.Type, TenantID: NullString(e.Tenant), IdentityID: NullString(e.Identity), Owner: NullString(e.Owner), Sequence: NullInt(e.Sequence), Subjects: e.Subjects,
+		OccurredAt: Timestamp(e.OccurredAt), CreatedAt: Timestamp(e.CreatedAt), Erased: e.Erased}
+	if c.tenant() == "" { // no tenant need know that another one has its id
+		v.Alias = e.Alias
+	}
+	v.CloudEvent, _, _, _ = surehook.SplitCloudEvent(e.Data)
+	return v
+}
+
+// ListEventsRequest is the input of ListEvents.
+type ListEventsRequest struct {
+	Listing
+	TenantID  string    `query:"tenant_id" doc:"Only results for this tenant."`
+	Type      string    `query:"type" doc:"Only events of this type. To match a prefix, put * after a dot, slash or colon."`
+	Subject   string    `query:"subject" maxLength:"256" doc:"Only events with this subject. Add since and until to speed up the search."`
+	Since     time.Time `query:"since" doc:"Only events accepted at or after this time."`
+	Until     time.Time `query:"until" doc:"Only events accepted before this time."`
+	WebhookID string    `query:"webhook_id" doc:"Only events with a delivery to this endpoint."`
+	Status    string    `query:"status" enum:"pending,succeeded,dead" doc:"Only events with a delivery in this status, to webhook_id or to any endpoint visible to the API key."`
+}
+
+// ListEvents lists events.
+func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsRequest) (*List[EventView], error) {
+	p, err := s.beginList(c, "listEvents", &in, "events")
+	if err != nil {
+		return nil, err
+	}
+	tenant, err := c.scope(in.TenantID)
+	if err != nil {
+		return nil, err
+	}
+	f := surehook.EventFilter{Tenant: tenant, Partner: c.partner(), Type: in.Type, Subject: in.Subject, Since: in.Since, Until: in.Until,
+		Status: surehook.DeliveryStatus(in.Status), For: c.viewer()}
+	if in.WebhookID != "" {
+		ep, err := s.endpoint(ctx, c, in.WebhookID)
+		if err != nil {
+			return nil, err
+		}
+		f.Endpoint, f.Tenant = ep.Key, cmp.Or(f.Tenant, ep.Tenant) // it gets no other tenant's
+	}
+	if (f.Type != "" || f.Subject != "" || f.Endpoint != 0) && (f.Status == "" || f.Status == surehook.Succeeded) { // no index has these
+		most := s.opt.LookThrough
+		if f.Endpoint != 0 {
+			most = (most + 9) / 10 // each costs more
+		}
+		if f.Above, err = s.store.EventBelow(ctx, f, p.Cursor, most); err != nil {
+			return nil, err
+		}
+	}
+	rows, err := s.store.ListEvents(ctx, f, p)
+	if err != nil {
+		return nil, err
+	}
+	keys := make([]int64, len(rows))
+	for i, e := range rows {
+		keys[i] = e.Key
+	}
+	fates, err := s.store.Fates(ctx, keys, c.viewer(), mostFates+1)
+	if err != nil {
+		return nil, err
+	}
+	out := paged("events", p, rows, func(e *surehook.Event) int64 { return e.Key }, func(e *surehook.Event) (EventView, bool) {
+		v := viewEvent(c, e)
+		v.Deliveries = viewFate(fates[e.Key])
+		return v, c.seesEvent(e)
+	})
+	if out.Next == "" && f.Above > 0 {
+		out.Next = cursor("events", f.Above)
+	}
+	return out, nil
+}
+
+// ByEvent names an event.
+type ByEvent struct {
+	ID       string `path:"id" doc:"The event's ID."`
+	TenantID string `query:"tenant_id" doc:"The event's tenant. Needed only if several tenants use the same event ID."`
+}
+
+// findEvent reads an event that the caller may see.
+func (s *Service) findEvent(ctx context.Context, c *Principal, in ByEvent) (*surehook.Event, error) {
+	tenant, err := c.scope(in.TenantID)
+	if err != nil {
+		return nil, err
+	}
+	var of *string
+	if tenant != "" {
+		of = &tenant
+	}
+	ev, err := s.store.Event(ctx, of, in.ID)
+	if err == nil && !c.seesEvent(ev) {
+		err = surehook.Errorf(surehook.NotFound, "no such event")
+	}
+	return ev, err
+}
+
+// GetEvent returns an event with its data exactly as published.
+func (s *Service) GetEvent(ctx context.Context, c *Principal, in ByEvent) (*EventView, error) {
+	if err := s.begin(c, "getEvent", &in); err != nil {
+		return nil, err
+	}
+	ev, err := s.findEvent(ctx, c, in)
+	if err != nil {
+		return nil, err
+	}
+	v := viewEvent(c, ev)
+	if !ev.Erased {
+		v.Data = ev.Content()
+	}
+	return &v, nil
+}
+
+// EventPage asks for a page of what belongs to an event.
+type EventPage struct {
+	ByEvent
+	Listing
+}
+
+// ListEventDeliveries lists an event's deliveries.
+func (s *Service) ListEventDeliveries(ctx context.Context, c *Principal, in EventPage) (*List[DeliveryView], error) {
+	p, err := s.beginList(c, "listEventDeliveries", &in, "event-deliveries")
+	if err != nil {
+		return nil, err
+	}
+	ev, err := s.findEvent(ctx, c, in.ByEvent)
+	if err != nil {
+		return nil, err
+	}
+	read := func(p surehook.Page) ([]surehook.DeliveryView, error) { return s.store.EventDeliveries(ctx, ev.Key, p) }
+	return sifted("event-deliveries", p, read, func(d surehook.DeliveryView) int64 { return d.EndpointKey }, s.deliveryFor(ctx, c))
+}
+
+// ListEventAttemptsRequest is the input of ListEventAttempts.
+type ListEventAttemptsRequest struct {
+	EventPage
+	WebhookID string `query:"webhook_id" doc:"Only attempts to this endpoint."`
+}
+
+// ListEventAttempts lists an event's attempts.
+func (s *Service) ListEventAttempts(ctx context.Context, c *Principal, in ListEventAttemptsRequest) (*List[AttemptView], error) {
+	p, err := s.beginList(c, "listEventAttempts", &in, "event-attempts")
+	if err != nil {
+		return nil, err
+	}
+	ev, err := s.findEvent(ctx, c, in.ByEvent)
+	if err != nil {
+		return nil, err
+	}
+	endpoint := int64(0)
+	if in.WebhookID != "" {
+		ep, err := s.endpoint(ctx, c, in.WebhookID)
+		if err != nil {
+			return nil, err
+		}
+		endpoint = ep.Key
+	}
+	read := func(p surehook.Page) ([]surehook.Attempt, error) {
+		return s.store.EventAttempts(ctx, ev.Key, endpoint, p)
+	}
+	visible := s.visibleEndpoints(ctx, c)
+	return sifted("event-attempts", p, read, func(a surehook.Attempt) int64 { return a.Key },
+		func(a surehook.Attempt) (AttemptView, bool) {
+			return s.viewAttempt(ctx, c, &a), visible(a.EndpointKey, a.EndpointID)
+		})
+}

@@ -1,0 +1,57 @@
+package service
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/store/sqlite"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// newService returns a Service over a running engine and a SQLite file.
+func newService(t *testing.T, limits RequestLimits) *Service {
+	store := must(sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "surehook.db"), sqlite.Options{}))
+	e := must(engine.New(engine.Options{Store: store, MasterKeys: [][]byte{bytes.Repeat([]byte{7}, 32)},
+		AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}}))
+	if err := e.Start(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	s := New(Options{Engine: e, Limits: limits})
+	t.Cleanup(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+		defer cancel()
+		s.Close(ctx)
+		if err := errors.Join(e.Stop(ctx), store.Close()); err != nil {
+			t.Error(err)
+		}
+	})
+	return s
+}
+
+// newPrincipal stores an API key and authenticates with it.
+func newPrincipal(t *testing.T, s *Service, in KeyInput) *Principal {
+	key := must(s.makeKey(t.Context(), &Principal{Key: &surehook.APIKey{ID: "test"}}, &in))
+	return must(s.Authenticate(t.Context(), key.Key, "req_1"))
+}
+
+// failingReceiver returns the URL of a server that responds with 500.
+func failingReceiver(t *testing.T) string {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) }))
+	t.Cleanup(server.Close)
+	return server.URL
+}

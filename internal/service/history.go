@@ -1,0 +1,45 @@
+package service
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+
+	"github.com/surehook/surehook"
+)
+
+// HistoryView is one thing that was done to an endpoint.
+type HistoryView struct {
+	At        Timestamp       `json:"at" doc:"When the change was made."`
+	Action    string          `json:"action" doc:"The audit log action, such as webhook.create, webhook.update, webhook.disable, webhook.enable, webhook.rotate_secret, webhook.revoke_previous_secret or webhook.replay."`
+	Actor     NullString      `json:"actor" doc:"Who made the change: an API key ID, a portal session ID (ses_…) or system. Null if the actor is not visible to the caller."`
+	ActorName NullString      `json:"actor_name" doc:"The API key's current name."`
+	Details   json.RawMessage `json:"details" doc:"Additional information, such as the names of the changed fields, or null."`
+}
+
+// ListWebhookHistory is the audit log of one endpoint, for who sees the endpoint. Whose
+// keys the others are is the platform's to know.
+func (s *Service) ListWebhookHistory(ctx context.Context, c *Principal, in ListWebhookHistoryRequest) (*List[HistoryView], error) {
+	p, err := s.beginList(c, "webhookHistory", &in, "history")
+	if err != nil {
+		return nil, err
+	}
+	ep, err := s.endpoint(ctx, c, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := s.store.AuditOf(ctx, ep.ID, p)
+	if err != nil {
+		return nil, err
+	}
+	return paged("history", p, rows, func(a surehook.AuditEntry) int64 { return a.Key }, func(a surehook.AuditEntry) (HistoryView, bool) {
+		v := HistoryView{At: Timestamp(a.At), Action: a.Action}
+		if c.IsPlatform() || a.Actor == c.Key.ID || a.Actor == "system" || strings.HasPrefix(a.Actor, "ses_") { // a portal's session is the tenant's own
+			v.Actor, v.ActorName = NullString(a.Actor), NullString(a.ActorName)
+		}
+		if a.Details != "" {
+			v.Details = json.RawMessage(a.Details)
+		}
+		return v, true
+	}), nil
+}

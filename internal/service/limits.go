@@ -1,0 +1,183 @@
+package service
+
+import (
+	"cmp"
+	"maps"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+)
+
+// RequestLimits bounds each caller on one node. A zero field means unlimited.
+type RequestLimits struct {
+	KeyRate, TenantRate      int                // requests per second
+	TestRate                 int                // test deliveries per minute
+	InboxReaders, KeyReaders int                // concurrent long polls and streams
+	Refused                  func(limit string) // called with one of LimitNames; may be nil
+}
+
+// The names of the limits. Transports enforce LimitUploads.
+const (
+	limitKeyRate      = "key_rate"
+	limitTenantRate   = "tenant_rate"
+	limitTests        = "tests"
+	limitLookups      = "lookups"
+	limitInboxReaders = "inbox_readers"
+	limitKeyReaders   = "key_readers"
+	LimitUploads      = "uploads"
+
+	// LookupsPerTest is the rate of other outbound calls as a multiple of TestRate.
+	LookupsPerTest = 5
+)
+
+// LimitNames lists the limits that respond with 429.
+var LimitNames = []string{limitKeyRate, limitTenantRate, limitTests, limitLookups, limitInboxReaders, limitKeyReaders, LimitUploads}
+
+// Account identifies callers that share a limit. Exactly one field is set.
+type Account struct{ Tenant, Partner, Key string }
+
+// Account groups all keys and portal sessions of a tenant or partner. Each platform
+// key is its own account.
+func (c *Principal) Account() Account {
+	if c.IsPlatform() {
+		return Account{Key: c.Key.ID}
+	}
+	return Account{Tenant: c.tenant(), Partner: c.partner()}
+}
+
+// limiters holds the state of RequestLimits.
+type limiters struct {
+	keys, tenants, tests, lookups *rateLimiter
+
+	mu             sync.Mutex
+	inboxReaders   map[int64]int
+	accountReaders map[Account]int
+}
+
+func newLimiters(l RequestLimits) *limiters {
+	return &limiters{
+		keys:           newRateLimiter(limitKeyRate, l.KeyRate, time.Second, "requests per second for this key"),
+		tenants:        newRateLimiter(limitTenantRate, l.TenantRate, time.Second, "requests per second for this tenant or partner"),
+		tests:          newRateLimiter(limitTests, l.TestRate, time.Minute, "test deliveries per minute"),
+		lookups:        newRateLimiter(limitLookups, LookupsPerTest*l.TestRate, time.Minute, "URL checks and sentinel calls per minute"),
+		inboxReaders:   map[int64]int{},
+		accountReaders: map[Account]int{},
+	}
+}
+
+// rateLimiter gives each account a token bucket that holds one period's requests.
+type rateLimiter struct {
+	name, unit string
+	count      int
+	period     time.Duration
+
+	mu      sync.Mutex
+	buckets map[Account]*rate.Limiter
+	pruned  time.Time
+}
+
+func newRateLimiter(name string, count int, period time.Duration, unit string) *rateLimiter {
+	return &rateLimiter{name: name, unit: unit, count: count, period: period, buckets: map[Account]*rate.Limiter{}}
+}
+
+func (l *rateLimiter) take(a Account, clock func() time.Time) error {
+	if l.count == 0 {
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := clock()
+	if now.Sub(l.pruned) > time.Minute { // a full bucket is the same as none
+		l.pruned = now
+		maps.DeleteFunc(l.buckets, func(_ Account, b *rate.Limiter) bool { return b.TokensAt(now) >= float64(l.count) })
+	}
+	b := l.buckets[a]
+	if b == nil {
+		b = rate.NewLimiter(rate.Limit(float64(l.count)/l.period.Seconds()), l.count)
+		l.buckets[a] = b
+	}
+	if b.AllowN(now, 1) {
+		return nil
+	}
+	wait := time.Duration((1 - b.TokensAt(now)) * float64(l.period) / float64(l.count))
+	return NewRateLimitError(l.name, wait, "the limit is %d %s", l.count, l.unit)
+}
+
+// limitRate applies the key and tenant rates.
+func (s *Service) limitRate(c *Principal) error {
+	if cmp.Or(s.opt.Limits.KeyRate, s.opt.Limits.TenantRate) == 0 {
+		return nil
+	}
+	if c.counted != nil && c.counted.Load() {
+		return nil
+	}
+	err := s.limits.keys.take(Account{Key: c.Key.ID}, s.now)
+	if err == nil && !c.IsPlatform() {
+		err = s.limits.tenants.take(c.Account(), s.now)
+	}
+	if err == nil && c.counted != nil {
+		c.counted.Store(true)
+	}
+	return err
+}
+
+// ReserveOutbound counts the caller's next call of an operation against the outbound
+// limits before its input is decoded. given reports whether the input has a field.
+// It is optional: without it, the use case counts the call.
+func (s *Service) ReserveOutbound(c *Principal, operation string, given func(path string) bool) error {
+	err := s.limitOutbound(c, operation, given)
+	if err == nil {
+		c.prepaid = operation
+	}
+	return err
+}
+
+// limitOutbound limits operations that send a request, resolve a name or run a
+// program on demand.
+func (s *Service) limitOutbound(c *Principal, operation string, given func(path string) bool) error {
+	lookup := false
+	switch operation {
+	case "testWebhook":
+		return s.limits.tests.take(c.Account(), s.now)
+	case "checkURL", "pollSentinel", "listSentinelProviders", "getSentinelProvider":
+		lookup = true
+	case "updateSentinel":
+		lookup = given("secret")
+	case "createSentinel":
+		lookup = given("target.url")
+	case "createWebhook", "updateWebhook": // platforms and partners import endpoints in bulk
+		lookup = given("url") && c.tenant() != ""
+	}
+	if !lookup {
+		return nil
+	}
+	return s.limits.lookups.take(c.Account(), s.now)
+}
+
+// addReader counts a waiting reader of an inbox until release is called.
+func (s *Service) addReader(a Account, inbox int64) (release func(), err error) {
+	l := s.limits
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if most := s.opt.Limits.InboxReaders; most > 0 && l.inboxReaders[inbox] >= most {
+		return nil, NewRateLimitError(limitInboxReaders, time.Second, "the limit is %d concurrent readers of one inbox", most)
+	}
+	if most := s.opt.Limits.KeyReaders; most > 0 && l.accountReaders[a] >= most {
+		return nil, NewRateLimitError(limitKeyReaders, time.Second, "the limit is %d concurrent readers for one tenant, partner or platform key", most)
+	}
+	l.inboxReaders[inbox]++
+	l.accountReaders[a]++
+	return func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		decrement(l.inboxReaders, inbox)
+		decrement(l.accountReaders, a)
+	}, nil
+}
+
+func decrement[K comparable](counts map[K]int, key K) {
+	if counts[key]--; counts[key] == 0 {
+		delete(counts, key)
+	}
+}

@@ -1,0 +1,203 @@
+package service
+
+import (
+	"context"
+	"runtime"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+)
+
+// EndpointCounts counts endpoints, each once.
+type EndpointCounts struct {
+	Healthy  int64 `json:"healthy" doc:"Enabled endpoints whose latest attempt succeeded, or that have no attempts."`
+	Failing  int64 `json:"failing" doc:"Enabled endpoints whose latest attempt failed."`
+	Paused   int64 `json:"paused" doc:"Enabled endpoints that are paused."`
+	Disabled int64 `json:"disabled"`
+}
+
+// Overview counts endpoints and deliveries.
+type Overview struct {
+	Webhooks    EndpointCounts `json:"webhooks"`
+	Pending     int64          `json:"pending" doc:"The number of pending deliveries."`
+	DeadLetters int64          `json:"dead_letters"`
+}
+
+// GetOverviewRequest is the input of GetOverview.
+type GetOverviewRequest struct {
+	Age int `query:"max_age_ms" minimum:"0" maximum:"60000" doc:"Accept a cached result up to this many milliseconds old. Useful when polling."`
+}
+
+// GetOverview returns endpoint and delivery counts.
+func (s *Service) GetOverview(ctx context.Context, c *Principal, in GetOverviewRequest) (*Overview, error) {
+	if err := s.begin(c, "overview", &in); err != nil {
+		return nil, err
+	}
+	st, err := s.standings.get(ctx, c.viewer(), time.Duration(in.Age)*time.Millisecond)
+	if err != nil {
+		return nil, err
+	}
+	out := &Overview{}
+	out.Webhooks = EndpointCounts{Healthy: st.Healthy, Failing: st.Failing, Paused: st.Paused, Disabled: st.Disabled}
+	out.Pending, out.DeadLetters = st.Pending, st.DeadLetters
+	return out, nil
+}
+
+// PendingView counts deliveries that are still to do.
+type PendingView struct {
+	Owned     int64     `json:"owned" doc:"Deliveries that a node has queued or is sending."`
+	Due       int64     `json:"due" doc:"Deliveries that are due but not yet queued."`
+	Waiting   int64     `json:"waiting" doc:"Deliveries scheduled for later."`
+	Held      int64     `json:"held" doc:"Due deliveries held back by a paused endpoint, an untested new URL or a suspended partner."`
+	OldestDue Timestamp `json:"oldest_due_at"`
+}
+
+// LanesView is where a node's lanes stand.
+type LanesView struct {
+	Lanes    int   `json:"lanes" doc:"The number of endpoint queues."`
+	Queued   int   `json:"queued" doc:"The number of deliveries in memory."`
+	Bytes    int64 `json:"bytes" doc:"The size of the event data in memory."`
+	InFlight int   `json:"in_flight" doc:"The number of requests in flight."`
+	Backlog  int   `json:"backlog" doc:"The number of attempt results waiting to be recorded."`
+	Open     int   `json:"breakers_open"`
+	HalfOpen int   `json:"breakers_half_open" doc:"The number of half-open circuit breakers, which allow one request at a time."`
+}
+
+// SystemStatus describes this node and its database.
+type SystemStatus struct {
+	Version      string      `json:"version"`
+	Go           string      `json:"go"`
+	Platform     string      `json:"platform"`
+	Store        string      `json:"store"`
+	StartedAt    Timestamp   `json:"started_at"`
+	Nodes        int64       `json:"nodes" doc:"The number of live nodes."`
+	LostNodes    int64       `json:"lost_nodes" doc:"The number of nodes that stopped unexpectedly. Their deliveries resume when their leases expire."`
+	Undispatched Timestamp   `json:"oldest_undispatched_at" doc:"The time of the oldest event that has not been routed to endpoints yet."`
+	Pending      PendingView `json:"pending"`
+	Lanes        LanesView   `json:"lanes"`
+}
+
+// GetSystemStatus returns system status.
+func (s *Service) GetSystemStatus(ctx context.Context, c *Principal, in NoInput) (*SystemStatus, error) {
+	if err := s.begin(c, "system", &in); err != nil {
+		return nil, err
+	}
+	counts, err := s.store.Counts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	p, err := s.store.PendingCount(ctx)
+	if err != nil {
+		return nil, err
+	}
+	l := s.e.Stats()
+	out := &SystemStatus{}
+	out.Version, out.Go, out.Platform, out.Store, out.StartedAt = s.opt.Version, runtime.Version(), runtime.GOOS+"/"+runtime.GOARCH, s.opt.Store, Timestamp(s.started)
+	out.Nodes, out.LostNodes, out.Undispatched = counts.Leases, counts.ExpiredLeases, Timestamp(counts.Undispatched)
+	out.Pending = PendingView{Owned: p.Owned, Due: p.Due, Waiting: p.Waiting, Held: p.Held, OldestDue: Timestamp(p.OldestDue)}
+	out.Lanes = LanesView{Lanes: l.Lanes, Queued: l.Queued, Bytes: l.Bytes, InFlight: l.InFlight, Backlog: l.Backlog, Open: l.Open, HalfOpen: l.HalfOpen}
+	return out, nil
+}
+
+// NodeView is a server that shares the store.
+type NodeView struct {
+	Name      NullString `json:"name" doc:"The node's host name."`
+	Here      bool       `json:"here" doc:"Whether this node served the request."`
+	Delivers  bool       `json:"delivers" doc:"Whether the node sends deliveries. If false, it only serves the API."`
+	Lost      bool       `json:"lost" doc:"Whether the node stopped unexpectedly. Its deliveries resume when its lease expires."`
+	StartedAt Timestamp  `json:"started_at"`
+}
+
+// ListNodes lists nodes.
+func (s *Service) ListNodes(ctx context.Context, c *Principal, in NoInput) (*List[NodeView], error) {
+	if err := s.begin(c, "nodes", &in); err != nil {
+		return nil, err
+	}
+	nodes, err := s.store.Nodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	out := &List[NodeView]{Items: []NodeView{}}
+	here := s.store.Lease().Epoch
+	for _, n := range nodes {
+		out.Items = append(out.Items, NodeView{Name: NullString(n.Name), Here: n.Epoch == here, Delivers: n.Delivers, Lost: n.Lost, StartedAt: Timestamp(n.StartedAt)})
+	}
+	return out, nil
+}
+
+// mostLanes bounds how many lanes are listed: all of them would be as many as endpoints.
+const mostLanes = 20
+
+// ListQueues lists this node's busiest queues.
+func (s *Service) ListQueues(_ context.Context, c *Principal, in NoInput) (*List[LaneView], error) {
+	if err := s.begin(c, "lanes", &in); err != nil {
+		return nil, err
+	}
+	out := &List[LaneView]{Items: []LaneView{}}
+	for _, l := range s.e.Lanes(mostLanes) {
+		out.Items = append(out.Items, s.viewLane(l.Endpoint, l))
+	}
+	return out, nil
+}
+
+// LaneView is where an endpoint's lane stands on a node.
+type LaneView struct {
+	WebhookID NullString `json:"webhook_id" doc:"The endpoint's ID."`
+	Queued    int        `json:"queued" doc:"The number of deliveries in memory."`
+	InFlight  int        `json:"in_flight" doc:"The number of requests in flight."`
+	Breaker   string     `json:"breaker" enum:"closed,open,half_open" doc:"The circuit breaker state. It opens after 10 or more consecutive failures and postpones attempts. When half_open, it allows one request at a time."`
+	Since     Timestamp  `json:"open_since" doc:"When the circuit breaker opened. Null if it is closed."`
+	Until     Timestamp  `json:"open_until" doc:"When the circuit breaker allows the next request. Null unless it is open."`
+	Limit     int        `json:"concurrency_limit" doc:"The current limit on this node's requests in flight, or 0 if this node is not sending to the endpoint."`
+	Adaptive  bool       `json:"adaptive_concurrency" doc:"Whether the concurrency limit adapts to the receiver's capacity."`
+	Waiting   NullString `json:"waiting_reason" doc:"Why this node is not sending due deliveries, or null. The values are the same as for a delivery's waiting_reason."`
+}
+
+func (s *Service) viewLane(ep *surehook.Endpoint, l engine.LaneStats) LaneView {
+	return LaneView{WebhookID: NullString(ep.ID), Queued: l.Queued, InFlight: l.InFlight, Breaker: l.Breaker, Since: Timestamp(l.Since), Until: Timestamp(l.Until),
+		Limit: l.Limit, Adaptive: s.e.Adaptive(ep), Waiting: NullString(s.e.EndpointWaitingReason(ep))}
+}
+
+// WebhookQueue is an endpoint's queue on this node.
+type WebhookQueue struct {
+	Here bool `json:"here" doc:"Whether this node has a queue for the endpoint."`
+	Held bool `json:"held" doc:"Whether the endpoint's partner is suspended, in which case only tests are sent."`
+	LaneView
+}
+
+// GetWebhookQueue returns an endpoint's queue.
+func (s *Service) GetWebhookQueue(ctx context.Context, c *Principal, in ByWebhook) (*WebhookQueue, error) {
+	ep, err := s.beginWebhook(ctx, c, "webhookLane", &in, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	l, here := s.e.LaneStats(ep.Key)
+	out := &WebhookQueue{}
+	out.Here, out.Held, out.LaneView = here, s.e.Held(ep), s.viewLane(ep, l)
+	return out, nil
+}
+
+// mostPending is how far what waits for one endpoint is counted.
+const mostPending = 10_000
+
+// PendingCount counts an endpoint's pending deliveries.
+type PendingCount struct {
+	Deliveries int       `json:"deliveries" doc:"The number of pending deliveries, up to 10,000, excluding those queued on other nodes."`
+	More       bool      `json:"more" doc:"Whether the count was capped."`
+	NextAt     Timestamp `json:"next_attempt_at" doc:"When the next delivery that is not yet queued is due."`
+}
+
+// CountPending counts an endpoint's pending deliveries.
+func (s *Service) CountPending(ctx context.Context, c *Principal, in ByWebhook) (*PendingCount, error) {
+	ep, err := s.beginWebhook(ctx, c, "webhookPending", &in, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	w, err := s.store.Waiting(ctx, ep.Key, mostPending+1)
+	l, _ := s.e.LaneStats(ep.Key)
+	n := w.Deliveries + l.Queued + l.InFlight
+	out := &PendingCount{}
+	out.Deliveries, out.More, out.NextAt = min(n, mostPending), n > mostPending, Timestamp(w.Next)
+	return out, err
+}

@@ -1,0 +1,97 @@
+package service
+
+import (
+	"context"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
+)
+
+// PartnerInput names a partner.
+type PartnerInput struct {
+	Name   Optional[string] `json:"name,omitempty" required:"false" maxLength:"200" doc:"The display name. Unchanged if omitted."`
+	Status string           `json:"status,omitempty" enum:"active,suspended" doc:"The partner's status. Unchanged if omitted. A new partner is active by default."`
+}
+
+// PartnerView is a partner.
+type PartnerView struct {
+	ID        string    `json:"id" doc:"The object's ID."`
+	Name      string    `json:"name" doc:"The display name."`
+	Status    string    `json:"status" doc:"Either active or suspended."`
+	CreatedAt Timestamp `json:"created_at" doc:"When the object was created."`
+	UpdatedAt Timestamp `json:"updated_at" doc:"When the object was last changed."`
+}
+
+func viewPartner(p *surehook.Partner) PartnerView {
+	v := PartnerView{ID: p.ID, Name: p.Name, Status: "active", CreatedAt: Timestamp(p.CreatedAt), UpdatedAt: Timestamp(p.UpdatedAt)}
+	if p.Suspended {
+		v.Status = "suspended"
+	}
+	return v
+}
+
+// PutPartnerRequest is the input of PutPartner.
+type PutPartnerRequest struct {
+	ByID
+	Body PartnerInput
+}
+
+// PutPartner creates, updates or suspends a partner.
+func (s *Service) PutPartner(ctx context.Context, c *Principal, in PutPartnerRequest) (*PartnerView, error) {
+	if err := s.begin(c, "putPartner", &in); err != nil {
+		return nil, err
+	}
+	if !accept.Segment(in.ID) {
+		return nil, errPathID
+	}
+	p := &surehook.Partner{ID: in.ID, Name: in.Body.Name.Value, Suspended: in.Body.Status == "suspended"}
+	if !in.Body.Name.Set {
+		if old, err := s.store.Partner(ctx, in.ID); err == nil {
+			p.Name = old.Name
+		} else if surehook.CodeOf(err) != surehook.NotFound {
+			return nil, err
+		}
+	}
+	put := s.e.PutPartner
+	if in.Body.Status == "" {
+		put = s.e.NamePartner
+	}
+	if err := put(ctx, p, c.actor()); err != nil {
+		return nil, err
+	}
+	return new(viewPartner(p)), nil
+}
+
+// ListPartners lists partners.
+func (s *Service) ListPartners(ctx context.Context, c *Principal, in Listing) (*List[PartnerView], error) {
+	p, err := s.beginList(c, "listPartners", &in, "partners")
+	if err != nil {
+		return nil, err
+	}
+	rows, err := s.store.ListPartners(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	return paged("partners", p, rows, func(p *surehook.Partner) int64 { return p.Key },
+		func(p *surehook.Partner) (PartnerView, bool) { return viewPartner(p), true }), nil
+}
+
+// GetPartner returns a partner.
+func (s *Service) GetPartner(ctx context.Context, c *Principal, in ByID) (*PartnerView, error) {
+	if err := s.begin(c, "getPartner", &in); err != nil {
+		return nil, err
+	}
+	p, err := s.store.Partner(ctx, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	return new(viewPartner(p)), nil
+}
+
+// DeletePartner deletes a partner's entry.
+func (s *Service) DeletePartner(ctx context.Context, c *Principal, in ByID) error {
+	if err := s.begin(c, "deletePartner", &in); err != nil {
+		return err
+	}
+	return s.e.DeletePartner(ctx, in.ID, c.actor())
+}

@@ -1,0 +1,147 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/base32"
+	"fmt"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+)
+
+// MaxBatch is the maximum number of events in a batch.
+const MaxBatch = 1000
+
+// PublishRequest is one event to publish.
+type PublishRequest struct {
+	Event          surehook.Event
+	IdempotencyKey string // determines the ID of an event without one
+	CloudEvent     bool   // the ID is unique only within the event's source
+}
+
+// Publish stores an event durably and queues its deliveries. The engine validates the
+// event's fields, so this path uses no reflection.
+func (s *Service) Publish(ctx context.Context, c *Principal, in PublishRequest) (engine.Receipt, error) {
+	if err := cmp.Or(s.Admit(c, "publishEvent"), CheckIdempotencyKey(in.IdempotencyKey)); err != nil {
+		return engine.Receipt{}, err
+	}
+	if err := s.prepare(ctx, c, &in.Event, in.IdempotencyKey, -1); err != nil {
+		return engine.Receipt{}, err
+	}
+	receipts, err := s.enqueue(ctx, in.CloudEvent, in.Event)
+	if err == nil {
+		err = receipts[0].Err
+	}
+	if err != nil {
+		return engine.Receipt{}, unknownOutcome(err, in.Event.ID)
+	}
+	s.counted(c, &in.Event, &receipts[0])
+	return receipts[0], nil
+}
+
+// PublishBatchRequest is a PublishRequest for up to MaxBatch events.
+type PublishBatchRequest struct {
+	Events         []surehook.Event // overwritten by PublishBatch
+	Malformed      map[int]error    // by index, the events that could not be decoded
+	IdempotencyKey string
+	CloudEvents    bool
+}
+
+// PublishBatch accepts or rejects each event separately, and returns a receipt for each.
+func (s *Service) PublishBatch(ctx context.Context, c *Principal, in PublishBatchRequest) ([]engine.Receipt, error) {
+	n := len(in.Events)
+	if err := cmp.Or(s.Admit(c, "publishEvents"), CheckIdempotencyKey(in.IdempotencyKey), CheckBatchSize("events", n)); err != nil {
+		return nil, err
+	}
+	receipts := make([]engine.Receipt, n)
+	good, where, ids := in.Events[:0], make([]int, 0, n), make([]string, 0, n)
+	for i, ev := range in.Events {
+		if receipts[i].Err = in.Malformed[i]; receipts[i].Err != nil {
+			continue
+		}
+		if receipts[i].Err = s.prepare(ctx, c, &ev, in.IdempotencyKey, i); receipts[i].Err == nil {
+			good, where, ids = append(good, ev), append(where, i), append(ids, ev.ID)
+		}
+	}
+	if len(good) == 0 {
+		return receipts, nil
+	}
+	if in.CloudEvents {
+		if err := s.aliasSequenced(ctx, good); err != nil {
+			return nil, unknownOutcome(err, ids...)
+		}
+	}
+	stored, err := s.enqueue(ctx, in.CloudEvents, good...)
+	if err != nil {
+		return nil, unknownOutcome(err, ids...)
+	}
+	for j := range stored {
+		s.counted(c, &good[j], &stored[j])
+		receipts[where[j]] = stored[j]
+	}
+	return receipts, nil
+}
+
+// CheckIdempotencyKey refuses a key that is too long to publish with.
+func CheckIdempotencyKey(key string) error {
+	if len(key) > 255 {
+		return surehook.Invalid("Idempotency-Key", "must be at most 255 characters")
+	}
+	return nil
+}
+
+// CheckBatchSize refuses more than MaxBatch events in the named field.
+func CheckBatchSize(path string, n int) error {
+	if n > MaxBatch {
+		return surehook.Invalid(path, fmt.Sprintf("must contain at most %d events", MaxBatch))
+	}
+	return nil
+}
+
+// prepare sets an event's tenant and ID, and checks its data against the catalog.
+// index is its position in a batch, or -1.
+func (s *Service) prepare(ctx context.Context, c *Principal, ev *surehook.Event, key string, index int) (err error) {
+	if ev.Tenant, err = c.scope(ev.Tenant); err != nil {
+		return err
+	}
+	if c.partner() != "" && ev.Tenant == "" {
+		path := "tenant_id"
+		if index >= 0 {
+			path = fmt.Sprintf("events[%d].tenant_id", index)
+		}
+		return surehook.Invalid(path, "is required when publishing with a partner key")
+	}
+	s.identify(ev, key, index)
+	return s.types.check(ctx, ev.Type, ev.Content(), &c.validation)
+}
+
+// identify gives an event without an id one: from the Idempotency-Key, so that
+// the store's own test for repeats answers, or a new one.
+func (s *Service) identify(ev *surehook.Event, name string, index int) {
+	switch {
+	case ev.ID != "":
+	case name != "":
+		sum := sha256.Sum256(fmt.Appendf(nil, "surehook event\x00%s\x00%s\x00%d", ev.Tenant, name, index))
+		ev.ID = "evt_" + base32.HexEncoding.EncodeToString(sum[:20])
+	default:
+		ev.ID = s.e.NewID("evt")
+	}
+}
+
+// unknownOutcome adds the ids to publish with again, where the store can't tell.
+func unknownOutcome(err error, ids ...string) error {
+	if surehook.CodeOf(err) != surehook.Unavailable {
+		return err
+	}
+	return &UnknownOutcomeError{error: err, IDs: ids}
+}
+
+// counted leaves out of a receipt's deliveries those to endpoints that the caller
+// doesn't see: that others subscribe to a tenant's events isn't for it to know.
+func (s *Service) counted(c *Principal, ev *surehook.Event, r *engine.Receipt) {
+	if r.Deliveries > 0 && !c.IsPlatform() {
+		r.Deliveries = s.e.Matching(*ev, c.seesEndpoint)
+	}
+}

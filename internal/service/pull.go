@@ -1,0 +1,189 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+)
+
+// PullOptions is what every reading of an inbox takes.
+type PullOptions struct {
+	Cursor string `query:"cursor" maxLength:"64" doc:"The cursor of the last event you processed. Acknowledges that event and all earlier ones, and returns the events after it. If omitted, reading starts at the first unacknowledged event."`
+	From   string `query:"from" maxLength:"64" doc:"Like cursor, but acknowledges nothing. Use it to read ahead."`
+	Limit  int    `query:"limit" minimum:"1" maximum:"1000" default:"100" doc:"The maximum number of events to return. A page is also limited to about 1 MiB."`
+	Wait   int    `query:"wait" minimum:"0" maximum:"60" doc:"Seconds to wait for an event if the inbox is empty."`
+	Stream bool   // return a Stream instead of a page
+}
+
+func (in *PullOptions) request() engine.PullRequest {
+	return engine.PullRequest{Cursor: in.Cursor, From: in.From, Limit: in.Limit, Wait: time.Duration(in.Wait) * time.Second}
+}
+
+// PullResult is a page of an inbox, or the Stream that was requested.
+type PullResult struct {
+	Page   engine.PullPage
+	Stream *Stream
+}
+
+// pullFunc reads an inbox.
+type pullFunc func(ctx context.Context, req engine.PullRequest) (engine.PullPage, error)
+
+// PullWebhookRequest is the input of PullWebhook.
+type PullWebhookRequest struct {
+	ByWebhook
+	PullOptions
+}
+
+// PullWebhook pulls an endpoint's events.
+func (s *Service) PullWebhook(ctx context.Context, c *Principal, in PullWebhookRequest) (*PullResult, error) {
+	ep, err := s.beginWebhook(ctx, c, "pullEvents", &in, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	return s.serveInbox(ctx, c, ep.Inbox, &in.PullOptions, func(ctx context.Context, req engine.PullRequest) (engine.PullPage, error) {
+		return s.e.Pull(ctx, in.ID, req)
+	})
+}
+
+// permitted refuses pages with events whose type requires a permission that the key
+// lacks. A page isn't acknowledged by being asked for, so they wait for another key.
+func (s *Service) permitted(c *Principal, pull pullFunc) pullFunc {
+	return func(ctx context.Context, req engine.PullRequest) (engine.PullPage, error) {
+		page, err := pull(ctx, req)
+		if err != nil {
+			return page, err
+		}
+		for i := range page.Items {
+			if typ := page.Items[i].Type; i == 0 || typ != page.Items[i-1].Type {
+				if err := s.types.permit(ctx, c, []string{typ}); err != nil {
+					return engine.PullPage{}, err
+				}
+			}
+		}
+		return page, nil
+	}
+}
+
+// serveInbox answers with a page, or with a stream.
+func (s *Service) serveInbox(ctx context.Context, c *Principal, inbox int64, in *PullOptions, pull pullFunc) (*PullResult, error) {
+	pull = s.permitted(c, pull)
+	if in.Stream || in.Wait > 0 {
+		release, err := s.addReader(c.Account(), inbox)
+		if err != nil {
+			return nil, err
+		}
+		if in.Stream {
+			return &PullResult{Stream: &Stream{s: s, caller: c, req: in.request(), pull: pull, release: release}}, nil
+		}
+		defer release()
+	}
+	ctx, cancel := s.untilClosing(ctx)
+	defer cancel()
+	page, err := pull(ctx, in.request())
+	if err != nil && !(s.isClosing() && errors.Is(err, context.Canceled)) {
+		return nil, err
+	}
+	return &PullResult{Page: page}, nil
+}
+
+// untilClosing ends with the request, or when the server stops taking requests.
+func (s *Service) untilClosing(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(s.closing, cancel)
+	return ctx, func() { stop(); cancel() }
+}
+
+func (s *Service) isClosing() bool { return s.closing.Err() != nil }
+
+// AckWebhookRequest is the input of AckWebhook.
+type AckWebhookRequest struct {
+	ByWebhook
+	Body struct {
+		Cursor string `json:"cursor" maxLength:"64" doc:"The cursor of the last event to acknowledge."`
+	} `nameHint:"AckWebhookInBody"`
+}
+
+// AckResult counts acknowledged events.
+type AckResult struct {
+	Acknowledged int `json:"acknowledged" doc:"The number of newly acknowledged events."`
+}
+
+func acked(n int, err error) (*AckResult, error) {
+	if err != nil {
+		return nil, err
+	}
+	out := &AckResult{}
+	out.Acknowledged = n
+	return out, nil
+}
+
+// AckWebhook acknowledges an endpoint's events.
+func (s *Service) AckWebhook(ctx context.Context, c *Principal, in AckWebhookRequest) (*AckResult, error) {
+	if _, err := s.beginWebhook(ctx, c, "ackEvents", &in, in.ID); err != nil {
+		return nil, err
+	}
+	return acked(s.e.Ack(ctx, in.ID, in.Body.Cursor))
+}
+
+// InboxView is how full an inbox is.
+type InboxView struct {
+	Events   int64     `json:"events" doc:"The number of unacknowledged events. Can lag by a few seconds."`
+	Bytes    int64     `json:"bytes" doc:"The total size of the events' data."`
+	OldestAt Timestamp `json:"oldest_at" doc:"When the oldest event was accepted."`
+	Dropped  int64     `json:"dropped" doc:"The total number of events dropped unread because of retention, erasure or the inbox limit."`
+}
+
+func viewInbox(st surehook.InboxState) InboxView {
+	return InboxView{Events: st.Events, Bytes: st.Bytes, OldestAt: Timestamp(st.Oldest), Dropped: st.Dropped}
+}
+
+// inboxes tells how full some are, by key.
+func (s *Service) inboxes(ctx context.Context, keys []int64) (map[int64]InboxView, error) {
+	out := make(map[int64]InboxView, len(keys))
+	if len(keys) == 0 {
+		return out, nil // with none, the store would give all
+	}
+	states, err := s.store.InboxStates(ctx, keys...)
+	for _, st := range states {
+		out[st.Inbox] = viewInbox(st)
+	}
+	return out, err
+}
+
+// GetInbox returns an endpoint's inbox size.
+func (s *Service) GetInbox(ctx context.Context, c *Principal, in ByWebhook) (*InboxView, error) {
+	if _, err := s.beginWebhook(ctx, c, "getInbox", &in, in.ID); err != nil {
+		return nil, err
+	}
+	st, err := s.e.InboxState(ctx, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	return new(viewInbox(st)), nil
+}
+
+const toPull = "pull"
+
+func target(e *surehook.Endpoint) string {
+	if e.Pulled() {
+		return toPull
+	}
+	return "webhook"
+}
+
+// missing refuses what doesn't go with a webhook's target.
+func missing(b *WebhookInput) error {
+	pull := b.Target == toPull
+	switch {
+	case !pull && b.URL == "":
+		return surehook.Invalid("url", "is required")
+	case !pull && b.SessionID != "":
+		return surehook.Invalid("session_id", "requires target to be pull")
+	case !pull && b.Urgency != "":
+		return surehook.Invalid("urgency", "requires target to be pull")
+	}
+	return nil
+}

@@ -1,0 +1,191 @@
+package service
+
+import (
+	"context"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+)
+
+// PullSessionView is a session that pulls.
+type PullSessionView struct {
+	ID        string     `json:"id" doc:"The object's ID."`
+	TenantID  NullString `json:"tenant_id" doc:"The tenant's ID."`
+	PartnerID NullString `json:"partner_id" doc:"The partner's ID."`
+	Alive     bool       `json:"alive" doc:"Whether the session is open."`
+	CreatedAt Timestamp  `json:"created_at" doc:"When the object was created."`
+	SeenAt    Timestamp  `json:"seen_at" doc:"When the session was last active, accurate to a few seconds."`
+	EndedAt   Timestamp  `json:"ended_at"`
+	EndReason NullString `json:"end_reason" doc:"Why the session ended: closed or idle."`
+
+	Inbox InboxView `json:"inbox" doc:"The size of the session's inbox."`
+}
+
+func viewPullSession(p *surehook.PullSession, in InboxView) PullSessionView {
+	return PullSessionView{ID: p.ID, TenantID: NullString(p.Tenant), PartnerID: NullString(p.Partner), Alive: p.EndedAt.IsZero(), CreatedAt: Timestamp(p.CreatedAt),
+		SeenAt: Timestamp(p.SeenAt), EndedAt: Timestamp(p.EndedAt), EndReason: NullString(p.EndReason), Inbox: in}
+}
+
+// BySession names a session, in the caller's scope or that of a tenant which it sees.
+type BySession struct {
+	ID       string `path:"id" maxLength:"200" doc:"The session's ID, which you choose."`
+	TenantID string `query:"tenant_id" doc:"The session's tenant. Defaults to the API key's scope."`
+
+	PartnerID string `query:"partner_id" doc:"The partner that owns the session. For platform keys only."`
+}
+
+func sessionScope(c *Principal, in BySession) (engine.SessionScope, error) {
+	tenant, err := c.scope(in.TenantID)
+	switch {
+	case err != nil:
+		return engine.SessionScope{}, err
+	case in.PartnerID == "":
+	case in.TenantID != "":
+		return engine.SessionScope{}, surehook.Invalid("partner_id", "cannot be combined with tenant_id")
+	case c.IsPlatform():
+		return engine.SessionScope{Partner: in.PartnerID}, nil
+	case c.partner() != in.PartnerID:
+		return engine.SessionScope{}, &PermissionError{Required: surehook.PermAdmin, Scope: "platform"}
+	}
+	if tenant != "" {
+		return engine.SessionScope{Tenant: tenant}, nil
+	}
+	return engine.SessionScope{Partner: c.partner()}, nil
+}
+
+func (s *Service) pullSessionView(ctx context.Context, p *surehook.PullSession) (*PullSessionView, error) {
+	inboxes, err := s.inboxes(ctx, []int64{p.Key})
+	if err != nil {
+		return nil, err
+	}
+	return new(viewPullSession(p, inboxes[p.Key])), nil
+}
+
+// inboxOf finds a session's inbox.
+func (s *Service) inboxOf(ctx context.Context, c *Principal, in BySession) (int64, error) {
+	of, err := sessionScope(c, in)
+	if err != nil {
+		return 0, err
+	}
+	p, err := s.store.PullSession(ctx, of.Tenant, of.Partner, in.ID)
+	if err != nil {
+		return 0, err
+	}
+	return p.Key, nil
+}
+
+// OpenSessionRequest is the input of OpenSession.
+type OpenSessionRequest struct {
+	BySession
+	Body *SessionInput
+}
+
+// SessionInput opens a session.
+type SessionInput struct {
+	Anew bool `json:"anew,omitempty" doc:"Whether to start a new session if this one has ended."`
+}
+
+// OpenSession opens a session or keeps it alive.
+func (s *Service) OpenSession(ctx context.Context, c *Principal, in OpenSessionRequest) (*PullSessionView, error) {
+	of, err := s.beginSession(c, "openSession", &in, in.BySession)
+	if err != nil {
+		return nil, err
+	}
+	p, err := s.e.OpenSession(ctx, of, in.ID, in.Body != nil && in.Body.Anew, c.actor())
+	if err != nil {
+		return nil, err
+	}
+	return s.pullSessionView(ctx, p)
+}
+
+// GetSession returns a session.
+func (s *Service) GetSession(ctx context.Context, c *Principal, in BySession) (*PullSessionView, error) {
+	of, err := s.beginSession(c, "getSession", &in, in)
+	if err != nil {
+		return nil, err
+	}
+	p, err := s.store.PullSession(ctx, of.Tenant, of.Partner, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	return s.pullSessionView(ctx, p)
+}
+
+// ListSessionsRequest is the input of ListSessions.
+type ListSessionsRequest struct {
+	Listing
+	TenantID string `query:"tenant_id" doc:"Only sessions of this tenant."`
+}
+
+// ListSessions lists sessions.
+func (s *Service) ListSessions(ctx context.Context, c *Principal, in ListSessionsRequest) (*List[PullSessionView], error) {
+	p, err := s.beginList(c, "listSessions", &in, "sessions")
+	if err != nil {
+		return nil, err
+	}
+	of := c.viewer()
+	if of.Tenant, err = c.scope(in.TenantID); err != nil {
+		return nil, err
+	}
+	rows, err := s.store.ListPullSessions(ctx, of, p)
+	if err != nil {
+		return nil, err
+	}
+	keys := make([]int64, len(rows))
+	for i, r := range rows {
+		keys[i] = r.Key
+	}
+	inboxes, err := s.inboxes(ctx, keys)
+	if err != nil {
+		return nil, err
+	}
+	return paged("sessions", p, rows, func(x *surehook.PullSession) int64 { return x.Key },
+		func(x *surehook.PullSession) (PullSessionView, bool) { return viewPullSession(x, inboxes[x.Key]), true }), nil
+}
+
+// CloseSession closes a session.
+func (s *Service) CloseSession(ctx context.Context, c *Principal, in BySession) error {
+	of, err := s.beginSession(c, "closeSession", &in, in)
+	if err != nil {
+		return err
+	}
+	return s.e.CloseSession(ctx, of, in.ID, c.actor())
+}
+
+// PullSessionRequest is the input of PullSession.
+type PullSessionRequest struct {
+	BySession
+	PullOptions
+}
+
+// PullSession pulls a session's events.
+func (s *Service) PullSession(ctx context.Context, c *Principal, in PullSessionRequest) (*PullResult, error) {
+	of, err := s.beginSession(c, "pullSession", &in, in.BySession)
+	if err != nil {
+		return nil, err
+	}
+	session, err := s.e.OpenSession(ctx, of, in.ID, false, c.actor())
+	if err != nil {
+		return nil, err // before a stream begins
+	}
+	return s.serveInbox(ctx, c, session.Key, &in.PullOptions, func(ctx context.Context, req engine.PullRequest) (engine.PullPage, error) {
+		return s.e.PullSession(ctx, of, in.ID, req, c.actor())
+	})
+}
+
+// AckSessionRequest is the input of AckSession.
+type AckSessionRequest struct {
+	BySession
+	Body struct {
+		Cursor string `json:"cursor" maxLength:"64" doc:"The cursor of the last event to acknowledge."`
+	} `nameHint:"AckSessionInBody"`
+}
+
+// AckSession acknowledges a session's events.
+func (s *Service) AckSession(ctx context.Context, c *Principal, in AckSessionRequest) (*AckResult, error) {
+	of, err := s.beginSession(c, "ackSession", &in, in.BySession)
+	if err != nil {
+		return nil, err
+	}
+	return acked(s.e.AckSession(ctx, of, in.ID, in.Body.Cursor, c.actor()))
+}

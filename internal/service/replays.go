@@ -1,0 +1,159 @@
+package service
+
+import (
+	"context"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+)
+
+// ReplayInput says which events to deliver again.
+type ReplayInput struct {
+	IDs        []string   `json:"ids,omitempty" maxItems:"100" doc:"The IDs of the events to replay. Cannot be combined with a time range."`
+	Since      *time.Time `json:"since,omitempty" doc:"Replay events that occurred at or after this time. Events older than the replay window (30 days, or the retention period if shorter) are skipped."`
+	Until      *time.Time `json:"until,omitempty" doc:"Replay events that occurred before this time. Defaults to now."`
+	Status     string     `json:"status,omitempty" enum:"missed,dead,failed,succeeded" doc:"Only events with this result at the endpoint: missed (neither succeeded nor pending, including events never sent), dead (failed permanently and never succeeded), failed (the latest attempt failed) or succeeded."`
+	Background bool       `json:"background,omitempty" doc:"Whether to run as a background job that survives restarts. Otherwise one request replays at most 1,000 events and searches at most 20,000."`
+}
+
+// Queued tells what a replay did.
+type Queued struct {
+	Queued     int         `json:"queued" doc:"The number of deliveries queued."`
+	InProgress int         `json:"in_progress,omitempty" doc:"The number of deliveries skipped because an attempt is in progress."`
+	Replay     *ReplayView `json:"replay,omitempty" doc:"The background job."`
+}
+
+func queued(r engine.ReplayReceipt) *Queued {
+	return &Queued{Queued: r.Queued, InProgress: r.InProgress}
+}
+
+// ReplayView is a background replay.
+type ReplayView struct {
+	ID        string     `json:"id" doc:"The object's ID."`
+	WebhookID string     `json:"webhook_id" doc:"The endpoint's ID."`
+	Since     Timestamp  `json:"since"`
+	Until     Timestamp  `json:"until"`
+	Status    NullString `json:"status" doc:"The status filter of the replay."`
+	State     string     `json:"state" doc:"One of running, done, cancelled or failed."`
+	Scanned   int64      `json:"scanned" doc:"The number of events searched."`
+	Queued    int64      `json:"queued" doc:"The number of deliveries queued."`
+	Total     int64      `json:"total" doc:"The estimated number of events in the time range."`
+	Error     NullString `json:"error" doc:"Why the replay failed."`
+	CreatedAt Timestamp  `json:"created_at" doc:"When the object was created."`
+	UpdatedAt Timestamp  `json:"updated_at" doc:"When the object was last changed."`
+}
+
+func viewReplay(r *surehook.Replay) ReplayView {
+	return ReplayView{ID: r.ID, WebhookID: r.EndpointID, Since: Timestamp(r.Since), Until: Timestamp(r.Until), Status: NullString(r.Status), State: string(r.State),
+		Scanned: r.Scanned, Queued: r.Queued, Total: r.Total, Error: NullString(r.Error), CreatedAt: Timestamp(r.CreatedAt), UpdatedAt: Timestamp(r.UpdatedAt)}
+}
+
+// ReplayRequest is the input of Replay.
+type ReplayRequest struct {
+	ByWebhook
+	Idempotency
+	Body ReplayInput
+}
+
+// Replay replays events.
+func (s *Service) Replay(ctx context.Context, c *Principal, in ReplayRequest) (*Queued, error) {
+	ep, err := s.beginWebhook(ctx, c, "replay", &in, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	return once(ctx, s, c, "replay:"+in.ID, in.IdempotencyKey, in.Body, func() (*Queued, error) {
+		return s.startReplay(ctx, c, ep, &in.Body)
+	})
+}
+
+func (s *Service) startReplay(ctx context.Context, c *Principal, ep *surehook.Endpoint, in *ReplayInput) (*Queued, error) {
+	req := engine.ReplayRequest{IDs: in.IDs, Status: in.Status, Permit: func(typ string) error { return s.types.permit(ctx, c, []string{typ}) }}
+	if in.Since != nil {
+		req.Since = *in.Since
+	}
+	if in.Until != nil {
+		req.Until = *in.Until
+	}
+	if len(req.IDs) > 0 && (in.Since != nil || in.Until != nil || req.Status != "") {
+		return nil, surehook.Invalid("ids", "cannot be combined with a time range")
+	}
+	if in.Background {
+		// Whoever asked is gone when the job meets the events.
+		if err := s.types.permit(ctx, c, ep.EventTypes); err != nil {
+			return nil, err
+		}
+		job, err := s.e.StartReplay(ctx, ep.ID, req, c.actor())
+		if err != nil {
+			return nil, err
+		}
+		v := viewReplay(job)
+		return &Queued{Replay: &v}, nil
+	}
+	r, err := s.e.Replay(ctx, ep.ID, req, c.actor())
+	if err != nil {
+		return nil, err
+	}
+	return queued(r), nil
+}
+
+// ListReplaysRequest is the input of ListReplays.
+type ListReplaysRequest struct {
+	Listing
+	WebhookID string `query:"webhook_id" doc:"Only results for this endpoint."`
+}
+
+// ListReplays lists background replays.
+func (s *Service) ListReplays(ctx context.Context, c *Principal, in ListReplaysRequest) (*List[ReplayView], error) {
+	p, err := s.beginList(c, "listReplays", &in, "replays")
+	if err != nil {
+		return nil, err
+	}
+	endpoint := int64(0)
+	if in.WebhookID != "" {
+		ep, err := s.endpoint(ctx, c, in.WebhookID)
+		if err != nil {
+			return nil, err
+		}
+		endpoint = ep.Key
+	}
+	rows, err := s.store.ListReplays(ctx, endpoint, c.viewer(), p)
+	if err != nil {
+		return nil, err
+	}
+	return paged("replays", p, rows, func(r *surehook.Replay) int64 { return r.Key },
+		func(r *surehook.Replay) (ReplayView, bool) { return viewReplay(r), true }), nil
+}
+
+func (s *Service) findReplay(ctx context.Context, c *Principal, id string) (*ReplayView, error) {
+	r, err := s.store.GetReplay(ctx, id)
+	if err == nil && !s.visibleEndpoints(ctx, c)(r.EndpointKey, r.EndpointID) {
+		err = surehook.Errorf(surehook.NotFound, "no such replay")
+	}
+	if err != nil {
+		return nil, err
+	}
+	return new(viewReplay(r)), nil
+}
+
+// GetReplay returns a background replay.
+func (s *Service) GetReplay(ctx context.Context, c *Principal, in ByID) (*ReplayView, error) {
+	if err := s.begin(c, "getReplay", &in); err != nil {
+		return nil, err
+	}
+	return s.findReplay(ctx, c, in.ID)
+}
+
+// CancelReplay cancels a background replay.
+func (s *Service) CancelReplay(ctx context.Context, c *Principal, in ByID) (*ReplayView, error) {
+	if err := s.begin(c, "cancelReplay", &in); err != nil {
+		return nil, err
+	}
+	if _, err := s.findReplay(ctx, c, in.ID); err != nil {
+		return nil, err
+	}
+	if err := s.e.CancelReplay(ctx, in.ID, c.actor()); err != nil {
+		return nil, err
+	}
+	return s.findReplay(ctx, c, in.ID)
+}

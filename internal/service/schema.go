@@ -1,0 +1,205 @@
+package service
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp/syntax"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
+	"github.com/santhosh-tekuri/jsonschema/v6/kind"
+
+	"github.com/surehook/surehook/internal/core/validator"
+)
+
+// compileSchema reads a JSON Schema. Its error says what is wrong, and where:
+// the place is a JSON pointer into the schema.
+func compileSchema(raw []byte, compile func(doc any) (*validator.Schema, error)) (*validator.Schema, error) {
+	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(raw))
+	if err != nil {
+		return nil, errors.New("invalid JSON")
+	}
+	if hugeNumber(raw) {
+		at, _ := search(doc, nil, func(_ string, v any) bool {
+			n, ok := v.(json.Number)
+			return ok && hugeNumber([]byte(n))
+		})
+		return nil, fault(at, "is a number that is too large")
+	}
+	schema, err := compile(doc)
+	if errors.Is(err, validator.ErrSchemaLimit) {
+		return nil, err
+	}
+	if err != nil {
+		return nil, explainSchema(doc, err)
+	}
+	return schema, nil
+}
+
+// explainSchema words what the compiler found. Its own words would show where
+// the process runs: it makes references absolute.
+func explainSchema(doc any, err error) error {
+	switch e := err.(type) { //nolint:errorlint // the compiler gives these as they are
+	case *jsonschema.SchemaValidationError:
+		if v, ok := errors.AsType[*jsonschema.ValidationError](e.Err); ok {
+			return misfits(v)
+		}
+	case *jsonschema.LoadURLError:
+		return fault(findReference(doc, e.URL), "refers to an external document, which is not supported; include it under $defs")
+	case *jsonschema.JSONPointerNotFoundError:
+		return fault(findReference(doc, e.URL), "refers to a location that is not in this schema")
+	case *jsonschema.AnchorNotFoundError:
+		return fault(findReference(doc, e.Reference), "refers to an anchor that is not in this schema")
+	case *jsonschema.InvalidRegexError:
+		_, at, _ := strings.Cut(e.URL, "#")
+		return fault(tokens(at), badPattern(e.Err))
+	case *jsonschema.UnsupportedDraftError, *jsonschema.UnsupportedVocabularyError, *jsonschema.InvalidMetaSchemaURLError,
+		*jsonschema.MetaSchemaCycleError, *jsonschema.MetaSchemaMismatchError:
+		return fault([]string{"$schema"}, "is not a supported draft; use 4, 6, 7, 2019-09 or 2020-12")
+	case *jsonschema.ParseIDError, *jsonschema.DuplicateIDError:
+		return errors.New("an $id is malformed or duplicated")
+	case *jsonschema.ParseAnchorError, *jsonschema.DuplicateAnchorError:
+		return errors.New("an $anchor is malformed or duplicated")
+	}
+	return errors.New("it cannot be compiled")
+}
+
+func fault(at []string, what string) error { return fmt.Errorf("%s %s", pointer(at), what) }
+
+const maxMisfits = 5 // a schema that is none has one at every place
+
+// misfits tells where a schema isn't what schemas must be.
+func misfits(top *jsonschema.ValidationError) error {
+	var places []string
+	reasons := make(map[string][]string)
+	var walk func(v *jsonschema.ValidationError)
+	walk = func(v *jsonschema.ValidationError) {
+		for _, c := range v.Causes {
+			walk(c)
+		}
+		if len(v.Causes) > 0 {
+			return
+		}
+		at, why := pointer(v.InstanceLocation), misfit(v.ErrorKind)
+		if reasons[at] == nil {
+			places = append(places, at)
+		}
+		if !slices.Contains(reasons[at], why) {
+			reasons[at] = append(reasons[at], why)
+		}
+	}
+	walk(top)
+	slices.Sort(places) // the compiler ranges over maps
+	lines := make([]string, 0, maxMisfits)
+	for _, at := range places[:min(len(places), maxMisfits)] {
+		slices.Sort(reasons[at])
+		lines = append(lines, at+" "+strings.Join(reasons[at], ", or "))
+	}
+	return errors.New(strings.Join(lines, "; "))
+}
+
+// misfit words one of them, without the value that stands there.
+func misfit(k jsonschema.ErrorKind) string {
+	switch k := k.(type) {
+	case *kind.Type:
+		return "must be of type " + strings.Join(k.Want, " or ") + ", not " + k.Got
+	case *kind.Enum:
+		words := make([]string, len(k.Want))
+		for i, w := range k.Want {
+			words[i] = fmt.Sprint(w)
+		}
+		return "must be one of " + strings.Join(words, ", ")
+	case *kind.Format:
+		if k.Want == "regex" {
+			return badPattern(k.Err)
+		}
+		return "must be a " + k.Want
+	case *kind.Required:
+		return "is missing " + strings.Join(k.Missing, ", ")
+	case *kind.Minimum, *kind.ExclusiveMinimum:
+		return "is too small"
+	case *kind.MinItems, *kind.MinProperties:
+		return "must not be empty"
+	case *kind.UniqueItems:
+		return "contains a duplicate value"
+	}
+	return "is invalid (" + strings.Join(k.KeywordPath(), "/") + ")"
+}
+
+func badPattern(err error) string {
+	if e, ok := errors.AsType[*syntax.Error](err); ok {
+		return "is not a valid RE2 regular expression: " + e.Code.String()
+	}
+	return "is not a valid RE2 regular expression"
+}
+
+// findReference finds the place of a reference that couldn't be followed; url is
+// what it resolved to.
+func findReference(doc any, url string) []string {
+	at, _ := search(doc, nil, func(key string, v any) bool {
+		s, ok := v.(string)
+		return ok && s != "" && strings.HasSuffix(url, s) && slices.Contains([]string{"$ref", "$dynamicRef", "$recursiveRef", "$schema"}, key)
+	})
+	return at
+}
+
+// search gives the first place, in the order of the names, whose key and value
+// are wanted.
+func search(v any, at []string, wanted func(key string, v any) bool) ([]string, bool) {
+	key := ""
+	if len(at) > 0 {
+		key = at[len(at)-1]
+	}
+	if wanted(key, v) {
+		return at, true
+	}
+	below := func(key string, v any) ([]string, bool) { return search(v, append(at, key), wanted) }
+	switch v := v.(type) {
+	case map[string]any:
+		for _, key := range slices.Sorted(maps.Keys(v)) {
+			if found, ok := below(key, v[key]); ok {
+				return found, true
+			}
+		}
+	case []any:
+		for i, item := range v {
+			if found, ok := below(strconv.Itoa(i), item); ok {
+				return found, true
+			}
+		}
+	}
+	return nil, false
+}
+
+var (
+	escapeToken   = strings.NewReplacer("~", "~0", "/", "~1")
+	unescapeToken = strings.NewReplacer("~1", "/", "~0", "~")
+)
+
+// pointer writes a JSON pointer; the whole schema's is /.
+func pointer(tokens []string) string {
+	if len(tokens) == 0 {
+		return "/"
+	}
+	var b strings.Builder
+	for _, t := range tokens {
+		b.WriteString("/" + escapeToken.Replace(t))
+	}
+	return ClipPath(b.String())
+}
+
+func tokens(pointer string) []string {
+	if pointer == "" || pointer == "/" {
+		return nil
+	}
+	parts := strings.Split(strings.TrimPrefix(pointer, "/"), "/")
+	for i, p := range parts {
+		parts[i] = unescapeToken.Replace(p)
+	}
+	return parts
+}

@@ -1,0 +1,308 @@
+package service
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/sentinel"
+)
+
+// SentinelInput asks for a sentinel: in full (match, until, target), or in short for a
+// session (subject or prUrl, and sessionId).
+type SentinelInput struct {
+	Match    []sentinel.MatchClause `json:"match,omitempty" maxItems:"50" doc:"The match rules. An event must satisfy at least one."`
+	Until    SentinelUntil          `json:"until,omitempty" required:"false"`
+	Target   *sentinel.Target       `json:"target,omitempty"`
+	Provider string                 `json:"provider,omitempty" maxLength:"64" doc:"The event source: webhook (default), local-gh or agentpush."`
+	Group    string                 `json:"group,omitempty" maxLength:"200"`
+	Label    string                 `json:"label,omitempty" maxLength:"200"`
+	TenantID string                 `json:"tenant_id,omitempty" doc:"The sentinel's tenant. Defaults to the API key's scope."`
+
+	Subject   string   `json:"subject,omitempty" maxLength:"256" example:"github:octocat/hello-world#7" doc:"Short form: the subject to watch."`
+	PRURL     string   `json:"prUrl,omitempty" maxLength:"512" example:"https://github.com/octocat/hello-world/pull/7" doc:"Short form: the URL of a pull request to watch, instead of subject."`
+	SessionID string   `json:"sessionId,omitempty" maxLength:"200" doc:"Short form: the session that pulls the events."`
+	Types     []string `json:"types,omitempty" maxItems:"50"`
+	Urgency   string   `json:"urgency,omitempty" enum:"fyi,next-turn,steer,interrupt" doc:"Short form: the urgency passed to the session. Defaults to next-turn."`
+}
+
+// SentinelUntil is an object, or in short a word.
+type SentinelUntil struct {
+	sentinel.Until
+	word string
+	set  bool
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (u *SentinelUntil) UnmarshalJSON(data []byte) error {
+	u.set = string(data) != "null"
+	if len(data) > 0 && data[0] == '"' {
+		return json.Unmarshal(data, &u.word)
+	}
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.DisallowUnknownFields()
+	return d.Decode(&u.Until)
+}
+
+// MarshalJSON implements json.Marshaler, for the hash of a repeated request.
+func (u SentinelUntil) MarshalJSON() ([]byte, error) {
+	if u.word != "" {
+		return json.Marshal(u.word)
+	}
+	return json.Marshal(u.Until)
+}
+
+// Schema implements huma.SchemaProvider.
+func (SentinelUntil) Schema(huma.Registry) *huma.Schema {
+	return &huma.Schema{Description: "When to stop watching. The full form is an object whose kind is subject_terminal, at (with ms, in Unix milliseconds), count (with n) or never. The short form is the string subject_terminal (default) or never.",
+		OneOf: []*huma.Schema{
+			{Type: huma.TypeString, Enum: []any{"subject_terminal", "never"}},
+			{Type: huma.TypeObject, Properties: map[string]*huma.Schema{
+				"kind": {Type: huma.TypeString, Enum: []any{"subject_terminal", "at", "count", "never"}},
+				"ms":   {Type: huma.TypeInteger, Format: "int64"}, "n": {Type: huma.TypeInteger, Format: "int64"}},
+				Required: []string{"kind"}, AdditionalProperties: false}}}
+}
+
+// spec reads either form.
+func (in *SentinelInput) spec() (sentinel.Spec, error) {
+	if in.Target == nil && in.Match == nil {
+		if in.Until.Kind != "" {
+			return sentinel.Spec{}, surehook.Invalid("until", "must be the string subject_terminal or never in the short form")
+		}
+		return sentinel.Short{Subject: in.Subject, PRURL: in.PRURL, SessionID: in.SessionID, Types: in.Types, Urgency: in.Urgency, Until: in.Until.word,
+			Provider: in.Provider, Group: in.Group, Label: in.Label}.Spec()
+	}
+	for _, x := range [...]struct {
+		path  string
+		given bool
+	}{{"subject", in.Subject != ""}, {"prUrl", in.PRURL != ""}, {"sessionId", in.SessionID != ""}, {"types", in.Types != nil}, {"urgency", in.Urgency != ""}} {
+		if x.given {
+			return sentinel.Spec{}, surehook.Invalid(x.path, "is a short-form field and cannot be combined with match or target")
+		}
+	}
+	switch {
+	case in.Target == nil:
+		return sentinel.Spec{}, surehook.Invalid("target", "is required")
+	case in.Until.word != "":
+		in.Until.Kind = in.Until.word
+	case !in.Until.set && in.Until.Kind == "":
+		return sentinel.Spec{}, surehook.Invalid("until", "is required")
+	}
+	return sentinel.Spec{Match: in.Match, Until: in.Until.Until, Target: *in.Target, Provider: in.Provider, Group: in.Group, Label: in.Label}, nil
+}
+
+// SentinelPatch changes a sentinel.
+type SentinelPatch struct {
+	Secret *string `json:"secret,omitempty" maxLength:"200" doc:"A new signing secret (whsec_…). The callback must first pass a challenge signed with it. Both secrets then sign requests for 10 minutes."`
+	Status *string `json:"status,omitempty" enum:"active,paused" doc:"The new status. A paused sentinel matches no events."`
+}
+
+// SentinelList is a page of sentinels.
+type SentinelList struct {
+	Sentinels []sentinel.View `json:"sentinels"`
+	Next      string          `json:"next,omitempty" doc:"The cursor for the next page. Absent on the last page."`
+}
+
+// DeletedSentinel confirms a deletion.
+type DeletedSentinel struct {
+	OK bool   `json:"ok"`
+	ID string `json:"id" doc:"The object's ID."`
+}
+
+// watcher is the caller as the sentinels' service knows it.
+func (c *Principal) watcher(tenant string) sentinel.Caller {
+	w := sentinel.Caller{Principal: c.Key.ID, Tenant: tenant, Manages: c.may(surehook.PermWebhooksManage), Sees: c.seesEndpoint, Actor: c.actor()}
+	if tenant == "" {
+		w.Partner = c.partner()
+	}
+	return w
+}
+
+// CreateSentinelRequest is the input of CreateSentinel.
+type CreateSentinelRequest struct {
+	Idempotency
+	Body SentinelInput
+}
+
+// CreateSentinel creates a sentinel.
+func (s *Service) CreateSentinel(ctx context.Context, c *Principal, in CreateSentinelRequest) (*sentinel.View, error) {
+	if err := s.begin(c, "createSentinel", &in); err != nil {
+		return nil, err
+	}
+	return once(ctx, s, c, "createSentinel", in.IdempotencyKey, in.Body, func() (*sentinel.View, error) {
+		tenant, err := c.scope(in.Body.TenantID)
+		if err != nil {
+			return nil, err
+		}
+		spec, err := in.Body.spec()
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range spec.Match {
+			if err := s.types.permit(ctx, c, orAll(m.Types)); err != nil {
+				return nil, err
+			}
+		}
+		v, err := s.opt.Sentinels.Create(ctx, c.watcher(tenant), spec)
+		if err != nil {
+			return nil, err
+		}
+		return &v, nil
+	})
+}
+
+// ListSentinelsRequest is the input of ListSentinels.
+type ListSentinelsRequest struct {
+	Listing
+	TenantID string `query:"tenant_id" doc:"Only results for this tenant."`
+	Session  string `query:"session" doc:"Only sentinels that deliver to this session."`
+	Group    string `query:"group" doc:"Only sentinels in this group."`
+	Provider string `query:"provider" doc:"Only sentinels that use this provider."`
+	Status   string `query:"status" enum:"active,paused,expired,orphaned,error" doc:"Only results with this status."`
+}
+
+// ListSentinels lists sentinels.
+func (s *Service) ListSentinels(ctx context.Context, c *Principal, in ListSentinelsRequest) (*SentinelList, error) {
+	p, err := s.beginList(c, "listSentinels", &in, "sentinels")
+	if err != nil {
+		return nil, err
+	}
+	tenant, err := c.scope(in.TenantID)
+	if err != nil {
+		return nil, err
+	}
+	views, next, err := s.opt.Sentinels.List(ctx, c.watcher(tenant), sentinel.Page{Cursor: p.Cursor, Limit: in.Limit, Session: in.Session, Group: in.Group,
+		Provider: in.Provider, Status: in.Status})
+	if err != nil {
+		return nil, err
+	}
+	out := &SentinelList{}
+	if out.Sentinels = views; next != 0 {
+		out.Next = cursor("sentinels", next)
+	}
+	return out, nil
+}
+
+// GetSentinel returns a sentinel.
+func (s *Service) GetSentinel(ctx context.Context, c *Principal, in ByID) (*sentinel.View, error) {
+	if err := s.begin(c, "getSentinel", &in); err != nil {
+		return nil, err
+	}
+	v, err := s.opt.Sentinels.Get(ctx, c.watcher(c.tenant()), in.ID)
+	if err != nil {
+		return nil, err
+	}
+	return &v, nil
+}
+
+// UpdateSentinelRequest is the input of UpdateSentinel.
+type UpdateSentinelRequest struct {
+	ByID
+	Body SentinelPatch
+}
+
+// UpdateSentinel updates a sentinel.
+func (s *Service) UpdateSentinel(ctx context.Context, c *Principal, in UpdateSentinelRequest) (*sentinel.View, error) {
+	if err := s.begin(c, "updateSentinel", &in); err != nil {
+		return nil, err
+	}
+	b, who := &in.Body, c.watcher(c.tenant())
+	var v sentinel.View
+	var err error
+	switch {
+	case b.Secret != nil && b.Status != nil:
+		return nil, surehook.Invalid("status", "cannot be changed together with secret; send two requests")
+	case b.Secret != nil:
+		v, err = s.opt.Sentinels.ChangeSecret(ctx, who, in.ID, *b.Secret)
+	case b.Status != nil:
+		v, err = s.opt.Sentinels.Pause(ctx, who, in.ID, *b.Status == string(surehook.SentinelPaused))
+	default:
+		return nil, surehook.Invalid("body", "must contain secret or status")
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &v, nil
+}
+
+// DeleteSentinel deletes a sentinel.
+func (s *Service) DeleteSentinel(ctx context.Context, c *Principal, in ByID) (*DeletedSentinel, error) {
+	if err := s.begin(c, "deleteSentinel", &in); err != nil {
+		return nil, err
+	}
+	if err := s.opt.Sentinels.Remove(ctx, c.watcher(c.tenant()), in.ID); err != nil {
+		return nil, err
+	}
+	out := &DeletedSentinel{}
+	out.OK, out.ID = true, in.ID
+	return out, nil
+}
+
+// PollResult counts the events that a poll found.
+type PollResult struct {
+	ID     string `json:"id" doc:"The object's ID."`
+	Events int    `json:"events" doc:"The number of new events."`
+}
+
+// PollSentinel polls a sentinel's provider now.
+func (s *Service) PollSentinel(ctx context.Context, c *Principal, in ByID) (*PollResult, error) {
+	if err := s.begin(c, "pollSentinel", &in); err != nil {
+		return nil, err
+	}
+	n, err := s.opt.Sentinels.PollNow(ctx, c.watcher(c.tenant()), in.ID)
+	if err != nil {
+		return nil, err
+	}
+	out := &PollResult{}
+	out.ID, out.Events = in.ID, n
+	return out, nil
+}
+
+// SentinelProviderView is a way by which events come.
+type SentinelProviderView struct {
+	Slug    string `json:"slug" doc:"The provider's name."`
+	Default bool   `json:"default" doc:"Whether sentinels use this provider by default."`
+	sentinel.Readiness
+}
+
+// SentinelProviderList holds all sentinel providers.
+type SentinelProviderList struct {
+	Providers []SentinelProviderView `json:"providers"`
+}
+
+func viewProvider(ctx context.Context, p sentinel.Provider) SentinelProviderView {
+	return SentinelProviderView{Slug: p.Slug(), Default: p.Slug() == sentinel.DefaultProvider, Readiness: p.Readiness(ctx)}
+}
+
+// ListSentinelProviders lists sentinel providers.
+func (s *Service) ListSentinelProviders(ctx context.Context, c *Principal, in NoInput) (*SentinelProviderList, error) {
+	if err := s.begin(c, "listSentinelProviders", &in); err != nil {
+		return nil, err
+	}
+	out := &SentinelProviderList{}
+	out.Providers = []SentinelProviderView{}
+	for _, p := range s.opt.Sentinels.Providers().All() {
+		out.Providers = append(out.Providers, viewProvider(ctx, p))
+	}
+	return out, nil
+}
+
+// GetSentinelProviderRequest is the input of GetSentinelProvider.
+type GetSentinelProviderRequest struct {
+	Slug string `path:"slug" doc:"The provider's name."`
+}
+
+// GetSentinelProvider returns a sentinel provider.
+func (s *Service) GetSentinelProvider(ctx context.Context, c *Principal, in GetSentinelProviderRequest) (*SentinelProviderView, error) {
+	if err := s.begin(c, "getSentinelProvider", &in); err != nil {
+		return nil, err
+	}
+	p, err := s.opt.Sentinels.Providers().ByName(in.Slug)
+	if err != nil {
+		return nil, surehook.Errorf(surehook.NotFound, "no such provider")
+	}
+	return new(viewProvider(ctx, p)), nil
+}

@@ -1,0 +1,116 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/sentinel"
+)
+
+// Options configures a Service. Engine is required.
+type Options struct {
+	Engine    *engine.Engine
+	Sentinels *sentinel.Service // nil: one of its own, where events are pushed alone
+	Logger    *slog.Logger
+	Version   string
+	// Operator tells whether a bearer token is that of the operator, who may do
+	// everything; there are no API keys then. nil: API keys.
+	Operator func(token string) bool
+	Store    string // which store it is, for people
+	// LookThrough bounds the events that one page of a search by type or subject looks
+	// through; 50,000.
+	LookThrough int
+	// Rules stand in for API keys in sessions that a login provider's word opened, each
+	// under its Hash. No token opens them.
+	Rules []*surehook.APIKey
+	// Portal is where a tenant's portal is opened; "/portal/open", a path at whatever
+	// host the caller asked.
+	Portal string
+	Limits RequestLimits
+	Now    func() time.Time // time.Now
+}
+
+// Service implements the use cases. It holds caches and rate limits, so all
+// transports of a node share one.
+type Service struct {
+	e         *engine.Engine
+	store     surehook.Store
+	log       *slog.Logger
+	now       func() time.Time
+	keys      *keyCache
+	types     *catalogue
+	opt       Options
+	ready     readiness
+	sums      *sums
+	standings *standings
+	started   time.Time
+	flights   flights
+	limits    *limiters
+
+	closing context.Context // ends when requests that wait are to be answered
+	close   context.CancelFunc
+}
+
+// New returns a Service.
+func New(opt Options) *Service {
+	opt.Logger = cmp.Or(opt.Logger, slog.New(slog.DiscardHandler))
+	opt.Portal = cmp.Or(opt.Portal, "/portal/open")
+	opt.LookThrough = cmp.Or(opt.LookThrough, 50_000)
+	if opt.Now == nil {
+		opt.Now = time.Now
+	}
+	if opt.Sentinels == nil {
+		opt.Sentinels = sentinel.New(sentinel.Options{Engine: opt.Engine, Logger: opt.Logger})
+	}
+	s := &Service{e: opt.Engine, store: opt.Engine.Store(), log: opt.Logger, now: opt.Now, opt: opt}
+	s.closing, s.close = context.WithCancel(context.Background())
+	s.keys = newKeyCache(s.store, s.now, s.log)
+	s.types = newCatalogue(s.store, s.now, s.log)
+	s.sums = &sums{store: s.store, now: s.now}
+	s.standings = &standings{store: s.store, now: s.now}
+	s.limits = newLimiters(opt.Limits)
+	s.started = s.now()
+	return s
+}
+
+// EndWaits ends long polls and streams, because the server is about to stop.
+func (s *Service) EndWaits() { s.close() }
+
+// Close saves what is kept in memory. Call it after the last request.
+func (s *Service) Close(ctx context.Context) {
+	s.EndWaits()
+	s.keys.uses.close(ctx)
+}
+
+// NewRequestID returns an ID for a request that came without one.
+func (s *Service) NewRequestID() string { return s.e.NewID("req") }
+
+// readiness remembers for a moment whether the store could be written.
+type readiness struct {
+	mu  sync.Mutex
+	at  time.Time
+	err error
+}
+
+// Ready returns an error unless the store is writable and the engine is running.
+func (s *Service) Ready(ctx context.Context) error {
+	s.ready.mu.Lock()
+	defer s.ready.mu.Unlock()
+	if now := s.now(); now.Sub(s.ready.at) > time.Second || now.Before(s.ready.at) {
+		s.ready.at, s.ready.err = now, s.store.Health(context.WithoutCancel(ctx))
+		if s.ready.err == nil {
+			s.ready.err = s.e.Alive()
+		}
+	}
+	return s.ready.err
+}
+
+// audit makes an entry for a change that doesn't pass through the engine.
+func (s *Service) audit(c *Principal, action, target, details string) *surehook.AuditEntry {
+	return &surehook.AuditEntry{At: s.now(), Actor: c.Key.ID, Action: action, Target: target, Tenant: c.tenant(), RequestID: c.RequestID, Details: details}
+}

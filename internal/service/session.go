@@ -1,0 +1,112 @@
+package service
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/surehook/surehook"
+)
+
+// AuthenticateSession returns the principal of a live session: its key, or one tenant's
+// portal. It fails with Unauthorized once the API key that opened the session is
+// revoked, or its login rule is gone.
+func (s *Service) AuthenticateSession(ctx context.Context, session *surehook.Session) (*Principal, error) {
+	if len(session.KeyHash) != sha256.Size {
+		return nil, errKey
+	}
+	key, err := s.stands(ctx, session)
+	if err != nil {
+		return nil, err
+	}
+	switch session.Kind {
+	case surehook.SessionConsole:
+	case surehook.SessionPortal, surehook.SessionLink:
+		if session.Tenant == "" {
+			return nil, errKey
+		}
+		key = &surehook.APIKey{ID: session.ID, Name: "portal", Tenant: session.Tenant, Permissions: session.Permissions}
+	default:
+		return nil, errKey
+	}
+	return &Principal{Key: key, partnerOf: s.e.Partner, counted: new(atomic.Bool)}, nil
+}
+
+// stands gives what a session stands on: an API key, or a rule of who may sign in.
+func (s *Service) stands(ctx context.Context, session *surehook.Session) (*surehook.APIKey, error) {
+	for _, rule := range s.opt.Rules {
+		if bytes.Equal(rule.Hash, session.KeyHash) {
+			key := *rule
+			key.ID, key.Name = session.Subject, strings.TrimPrefix(session.Subject, "oidc:")
+			return &key, nil
+		}
+	}
+	return s.keys.findHash(ctx, [sha256.Size]byte(session.KeyHash))
+}
+
+// newToken makes a session's token, and its hash.
+func newToken() (token string, hash []byte) {
+	var b [32]byte
+	rand.Read(b[:])
+	token = base64.RawURLEncoding.EncodeToString(b[:])
+	sum := sha256.Sum256([]byte(token))
+	return token, sum[:]
+}
+
+// PortalLinkInput asks for a link.
+type PortalLinkInput struct {
+	TenantID    string   `json:"tenant_id" minLength:"1" maxLength:"200" doc:"The tenant's ID."`
+	ExpiresIn   int      `json:"expires_in,omitempty" minimum:"10" maximum:"86400" default:"300" doc:"Seconds until the unused link expires."`
+	Permissions []string `json:"permissions,omitempty" maxItems:"50" doc:"The session's permissions: read (default), webhooks:manage and the custom permissions that event types require."`
+}
+
+// PortalLink is a single-use link. Its URL is relative if Options.Portal is.
+type PortalLink struct {
+	URL       string    `json:"url" doc:"The link. It will not be shown again. It uses the server's public-url setting, or else the request's host."`
+	ExpiresAt Timestamp `json:"expires_at" doc:"When the unused link expires."`
+}
+
+// portalPermissions are those that a portal can have beside those that event types
+// require.
+var portalPermissions = []string{surehook.PermRead, surehook.PermWebhooksManage}
+
+// CreatePortalLink creates a portal link.
+func (s *Service) CreatePortalLink(ctx context.Context, c *Principal, in PortalLinkInput) (*PortalLink, error) {
+	if err := s.begin(c, "createPortalLink", &in); err != nil {
+		return nil, err
+	}
+	if !tenantName.MatchString(in.TenantID) {
+		return nil, surehook.Invalid("tenant_id", "must be at most 200 printable ASCII characters without spaces")
+	}
+	perms := []string{surehook.PermRead}
+	if in.Permissions != nil {
+		perms = slices.Compact(slices.Sorted(slices.Values(in.Permissions)))
+	}
+	for i, p := range in.Permissions {
+		if !slices.Contains(portalPermissions, p) && (!permission(p) || slices.Contains(permissions, p)) {
+			return nil, surehook.Invalid(fmt.Sprintf("permissions[%d]", i), "must be read, webhooks:manage or a custom permission such as mail:read")
+		}
+	}
+	if !slices.Contains(perms, surehook.PermRead) {
+		return nil, surehook.Invalid("permissions", "must include read")
+	}
+	now := s.now()
+	token, hash := newToken()
+	link := &surehook.Session{ID: s.e.NewID("ses"), Kind: surehook.SessionLink, Hash: hash, KeyHash: c.Key.Hash, Tenant: in.TenantID, Permissions: perms,
+		CreatedAt: now, UsedAt: now, ExpiresAt: now.Add(time.Duration(in.ExpiresIn) * time.Second)}
+	a := s.audit(c, "portal_link.create", link.ID, "")
+	a.Tenant = in.TenantID
+	if err := s.store.OpenSession(ctx, link, nil, a); err != nil {
+		return nil, err
+	}
+	out := &PortalLink{}
+	out.URL, out.ExpiresAt = s.opt.Portal+"?token="+token, Timestamp(link.ExpiresAt)
+	return out, nil
+}

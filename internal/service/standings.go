@@ -1,0 +1,61 @@
+package service
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/singleflight"
+
+	"github.com/surehook/surehook"
+)
+
+// maxStandings bounds how many viewers' answers are remembered.
+const maxStandings = 1000
+
+// standings remembers how endpoints stood a moment ago, for those who ask again and
+// again: hundreds of open pages together have it counted as often as one.
+type standings struct {
+	store surehook.Endpoints
+	now   func() time.Time
+	once  singleflight.Group
+
+	mu     sync.Mutex
+	latest map[surehook.Viewer]standingAt
+}
+
+type standingAt struct {
+	surehook.Standing
+	at time.Time
+}
+
+// get counts anew unless an answer of that age is there.
+func (s *standings) get(ctx context.Context, of surehook.Viewer, age time.Duration) (surehook.Standing, error) {
+	if age <= 0 {
+		return s.store.Standing(ctx, of)
+	}
+	s.mu.Lock()
+	l, ok := s.latest[of]
+	s.mu.Unlock()
+	if old := s.now().Sub(l.at); ok && old >= 0 && old < age {
+		return l.Standing, nil
+	}
+	fresh, err, _ := s.once.Do(of.Tenant+"\x00"+of.Partner, func() (any, error) {
+		at := s.now()
+		st, err := s.store.Standing(context.WithoutCancel(ctx), of) // its caller's end must not fail the others
+		if err == nil {
+			s.keep(of, standingAt{st, at})
+		}
+		return st, err
+	})
+	return fresh.(surehook.Standing), err
+}
+
+func (s *standings) keep(of surehook.Viewer, l standingAt) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.latest == nil || len(s.latest) >= maxStandings {
+		s.latest = make(map[surehook.Viewer]standingAt)
+	}
+	s.latest[of] = l
+}

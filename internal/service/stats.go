@@ -1,0 +1,98 @@
+package service
+
+import (
+	"context"
+	"time"
+
+	"github.com/surehook/surehook"
+)
+
+// StatsWindow says what is summed.
+type StatsWindow struct {
+	Since time.Time `query:"since" doc:"The start of the time range. Defaults to 24 hours ago."`
+	Until time.Time `query:"until" doc:"The end of the time range. Defaults to now."`
+	Step  int       `query:"step_s" minimum:"60" maximum:"86400" default:"3600" doc:"The length of each bucket, in seconds."`
+	Wait  int       `query:"wait_ms" minimum:"0" maximum:"60000" doc:"A time limit in milliseconds. When it passes, only the newest buckets are returned; repeat the request for more. Requires since and until to be multiples of step_s, and omits attempts recorded more than five minutes after they started. 0 means no limit."`
+}
+
+// GetWebhookStatsRequest is the input of GetWebhookStats.
+type GetWebhookStatsRequest struct {
+	ByWebhook
+	StatsWindow
+}
+
+// StatsBucket sums the attempts of one step of time.
+type StatsBucket struct {
+	Start     Timestamp `json:"start"`
+	Attempts  int64     `json:"attempts" doc:"The number of attempts."`
+	Succeeded int64     `json:"succeeded"`
+	Failed    int64     `json:"failed"`
+	Dead      int64     `json:"dead"`
+	P50MS     float64   `json:"p50_ms"`
+	P95MS     float64   `json:"p95_ms"`
+	P99MS     float64   `json:"p99_ms"`
+}
+
+// Stats holds attempt counts and latency over time.
+type Stats struct {
+	Items []StatsBucket `json:"items" doc:"The results."`
+	From  Timestamp     `json:"from" doc:"The start of the first bucket. It is later than since if wait_ms ran out."`
+}
+
+const maxBuckets = 1000
+
+// GetWebhookStats returns an endpoint's statistics.
+func (s *Service) GetWebhookStats(ctx context.Context, c *Principal, in GetWebhookStatsRequest) (*Stats, error) {
+	ep, err := s.beginWebhook(ctx, c, "webhookStats", &in, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	return s.sum(ctx, surehook.StatsFilter{Endpoint: ep.Key}, in.StatsWindow)
+}
+
+// GetStats sums over all endpoints that the caller sees.
+func (s *Service) GetStats(ctx context.Context, c *Principal, in StatsWindow) (*Stats, error) {
+	if err := s.begin(c, "stats", &in); err != nil {
+		return nil, err
+	}
+	return s.sum(ctx, surehook.StatsFilter{For: c.viewer()}, in)
+}
+
+func (s *Service) sum(ctx context.Context, f surehook.StatsFilter, in StatsWindow) (*Stats, error) {
+	until, since, step := in.Until, in.Since, time.Duration(in.Step)*time.Second
+	if until.IsZero() {
+		until = s.now()
+	}
+	if since.IsZero() {
+		since = until.Add(-24 * time.Hour)
+	}
+	switch {
+	case !since.Before(until):
+		return nil, surehook.Invalid("until", "must be after since")
+	case until.Sub(since)/step > maxBuckets:
+		return nil, surehook.Invalid("step_s", "produces more than 1000 buckets; use a larger step or a shorter time range")
+	}
+	var rows []surehook.StatsBucket
+	var err error
+	from := since
+	if in.Wait > 0 {
+		if since.UnixNano()%int64(step) != 0 || until.UnixNano()%int64(step) != 0 {
+			return nil, surehook.Invalid("wait_ms", "requires since and until to be multiples of step_s")
+		}
+		f.Late = 5 * time.Minute
+		rows, from, err = s.sums.newest(ctx, f, since, until, step, time.Duration(in.Wait)*time.Millisecond)
+	} else {
+		rows, err = s.sums.get(ctx, f, since, until, step)
+	}
+	if err != nil {
+		return nil, err
+	}
+	out := &Stats{}
+	out.From = Timestamp(from)
+	out.Items = make([]StatsBucket, len(rows))
+	for i, b := range rows {
+		out.Items[i] = StatsBucket{Start: Timestamp(b.Start), Attempts: b.Attempts, Succeeded: b.Succeeded, Failed: b.Failed, Dead: b.Dead,
+			P50MS: millis(b.P50), P95MS: millis(b.P95), P99MS: millis(b.P99)}
+	}
+	return out, nil
+}

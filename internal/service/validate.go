@@ -1,0 +1,129 @@
+package service
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+	"sync"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/surehook/surehook"
+)
+
+// inputCheck validates a use case's input. It applies the defaults and limits in the
+// struct tags, and refuses empty selectors and U+0000, which no store can hold.
+type inputCheck struct {
+	operation string
+	given     []string // the paths of the fields that are set
+}
+
+// optional is implemented by every Optional.
+type optional interface{ given() (value any, ok bool) }
+
+// value checks v, which belongs to field f. It is explicit if even a zero value was
+// given on purpose: behind a pointer, in an Optional or in a list.
+func (k *inputCheck) value(v reflect.Value, f reflect.StructField, path string, explicit bool) error {
+	switch v.Kind() {
+	case reflect.Pointer:
+		return k.value(v.Elem(), f, path, true) // nil has no kind
+	case reflect.Struct:
+		return k.fields(v, f, path)
+	case reflect.Map:
+		for key, item := range v.Seq2() {
+			if err := cmp.Or(refuseNUL(path, key.String()), k.value(item, reflect.StructField{}, JoinPath(path, key.String()), false)); err != nil {
+				return err
+			}
+		}
+	case reflect.Slice:
+		if v.Type().Elem().Kind() == reflect.Uint8 { // raw JSON is kept as it came
+			return nil
+		}
+		err := k.limits(v, make([]any, v.Len()), f, path, explicit)
+		for i := 0; err == nil && i < v.Len(); i++ {
+			err = k.value(v.Index(i), f, fmt.Sprintf("%s[%d]", path, i), true)
+		}
+		return err
+	case reflect.String:
+		return cmp.Or(k.limits(v, v.String(), f, path, explicit), refuseNUL(path, v.String()))
+	default:
+		if v.CanInt() || v.CanUint() || v.CanFloat() {
+			return k.limits(v, v.Interface(), f, path, explicit)
+		}
+	}
+	return nil
+}
+
+func (k *inputCheck) fields(v reflect.Value, parent reflect.StructField, path string) error {
+	if o, ok := v.Interface().(optional); ok {
+		if value, ok := o.given(); ok {
+			return k.value(reflect.ValueOf(value), parent, path, true)
+		}
+		return nil
+	}
+	for f, field := range v.Fields() {
+		if !f.IsExported() {
+			continue
+		}
+		if err := k.value(field, f, JoinPath(path, fieldName(f)), false); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// limits checks a string, a number or the length of a list. plain is v as huma
+// validates it.
+func (k *inputCheck) limits(v reflect.Value, plain any, f reflect.StructField, path string, explicit bool) error {
+	schema := tagSchema(reflect.TypeOf(plain), f.Tag)
+	switch tag := f.Tag.Get("json"); {
+	case explicit || !v.IsZero():
+		k.given = append(k.given, path)
+		if why := EmptyValueError(k.operation, fieldName(f), plain); why != "" {
+			return surehook.Invalid(path, why)
+		}
+	case schema.Default != nil:
+		v.Set(reflect.ValueOf(schema.Default).Convert(v.Type()))
+		return nil
+	case f.Tag.Get("required") == "true":
+		return surehook.Invalid(path, "is required")
+	case tag == "" || strings.Contains(tag, ",omitempty"):
+		return nil
+	}
+	var result huma.ValidateResult
+	huma.Validate(tagRegistry, schema, huma.NewPathBuffer(nil, 0), huma.ModeWriteToServer, plain, &result)
+	if detail, ok := errors.AsType[*huma.ErrorDetail](errors.Join(result.Errors...)); ok {
+		return surehook.Invalid(path, detail.Message) // without the value, which may be a secret
+	}
+	return nil
+}
+
+var (
+	tagRegistry = huma.NewMapRegistry("", huma.DefaultSchemaNamer) // never written: only structs are registered
+	tagSchemas  sync.Map                                           // by type and tag
+)
+
+func tagSchema(t reflect.Type, tag reflect.StructTag) *huma.Schema {
+	key := [2]any{t, tag}
+	schema, ok := tagSchemas.Load(key)
+	if !ok {
+		schema = huma.SchemaFromField(tagRegistry, reflect.StructField{Type: t, Tag: tag}, "")
+		tagSchemas.Store(key, schema)
+	}
+	return schema.(*huma.Schema)
+}
+
+func refuseNUL(path, s string) error {
+	if strings.IndexByte(s, 0) >= 0 {
+		return surehook.Invalid(path, "must not contain U+0000")
+	}
+	return nil
+}
+
+// fieldName is a field's name for the caller; none for what only holds others.
+func fieldName(f reflect.StructField) string {
+	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+	return cmp.Or(f.Tag.Get("path"), f.Tag.Get("query"), f.Tag.Get("header"), name)
+}

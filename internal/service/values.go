@@ -1,0 +1,140 @@
+package service
+
+import (
+	"encoding/json"
+	"reflect"
+	"strconv"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+)
+
+// layout is how times stand in answers: RFC 3339, UTC, milliseconds.
+const layout = "2006-01-02T15:04:05.000Z"
+
+// Timestamp is a time in an answer; the zero time is null.
+type Timestamp time.Time
+
+// The first and the last time that the layout can hold.
+var (
+	firstStamp = time.Date(0, 1, 1, 0, 0, 0, 0, time.UTC)
+	lastStamp  = time.Date(9999, 12, 31, 23, 59, 59, 999e6, time.UTC)
+)
+
+// MarshalJSON implements json.Marshaler. A time that was given in another zone may be
+// past the years of RFC 3339 in UTC: nobody could read the answer that held it, and all
+// that is beside it.
+func (t Timestamp) MarshalJSON() ([]byte, error) {
+	at := time.Time(t).UTC()
+	switch {
+	case at.IsZero():
+		return []byte("null"), nil
+	case at.Before(firstStamp):
+		at = firstStamp
+	case at.After(lastStamp):
+		at = lastStamp
+	}
+	return []byte(at.Format(`"` + layout + `"`)), nil
+}
+
+// UnmarshalJSON reads what MarshalJSON wrote.
+func (t *Timestamp) UnmarshalJSON(data []byte) error {
+	var at *time.Time
+	if err := json.Unmarshal(data, &at); err != nil || at == nil {
+		return err
+	}
+	*t = Timestamp(*at)
+	return nil
+}
+
+// Schema implements huma.SchemaProvider.
+func (Timestamp) Schema(huma.Registry) *huma.Schema {
+	return &huma.Schema{Type: "string", Format: "date-time", Nullable: true}
+}
+
+// NullString is a string in an answer; the empty one is null.
+type NullString string
+
+// MarshalJSON implements json.Marshaler.
+func (t NullString) MarshalJSON() ([]byte, error) {
+	if t == "" {
+		return []byte("null"), nil
+	}
+	return json.Marshal(string(t))
+}
+
+// UnmarshalJSON reads what MarshalJSON wrote.
+func (t *NullString) UnmarshalJSON(data []byte) error {
+	var v *string
+	if err := json.Unmarshal(data, &v); err != nil || v == nil {
+		return err
+	}
+	*t = NullString(*v)
+	return nil
+}
+
+// Schema implements huma.SchemaProvider.
+func (NullString) Schema(huma.Registry) *huma.Schema {
+	return &huma.Schema{Type: "string", Nullable: true}
+}
+
+// NullInt is a number from 1 in an answer; 0 is null.
+type NullInt int64
+
+// MarshalJSON implements json.Marshaler.
+func (p NullInt) MarshalJSON() ([]byte, error) {
+	if p == 0 {
+		return []byte("null"), nil
+	}
+	return strconv.AppendInt(nil, int64(p), 10), nil
+}
+
+// Schema implements huma.SchemaProvider.
+func (NullInt) Schema(huma.Registry) *huma.Schema {
+	return &huma.Schema{Type: "integer", Format: "int64", Nullable: true}
+}
+
+// Optional is an input that tells "not given" from null.
+type Optional[T any] struct {
+	Set   bool
+	Null  bool
+	Value T
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (o *Optional[T]) UnmarshalJSON(data []byte) error {
+	o.Set = true
+	if string(data) == "null" {
+		o.Null = true
+		return nil
+	}
+	return json.Unmarshal(data, &o.Value)
+}
+
+// Schema implements huma.SchemaProvider: T's, or null.
+func (Optional[T]) Schema(r huma.Registry) *huma.Schema {
+	s := *r.Schema(reflect.TypeFor[T](), false, "")
+	s.Nullable = true
+	return &s
+}
+
+func (o Optional[T]) given() (any, bool) { return o.Value, o.Set && !o.Null }
+
+// patch gives what to set: nothing, the value, or empty for null.
+func (o Optional[T]) patch(empty T) *T {
+	switch {
+	case !o.Set:
+		return nil
+	case o.Null:
+		return &empty
+	}
+	return &o.Value
+}
+
+// millis gives a duration in milliseconds, to the microsecond.
+func millis(d time.Duration) float64 {
+	return float64(d.Microseconds()) / 1000
+}
+
+// NoInput is the input of a use case that needs none.
+type NoInput struct{}

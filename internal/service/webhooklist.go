@@ -1,0 +1,115 @@
+package service
+
+import (
+	"context"
+
+	"github.com/surehook/surehook"
+)
+
+// ListWebhooksRequest is the input of ListWebhooks.
+type ListWebhooksRequest struct {
+	Listing
+	TenantID  string `query:"tenant_id" doc:"Only results for this tenant."`
+	PartnerID string `query:"partner_id" doc:"Only results for this partner."`
+	Scope     string `query:"scope" enum:"platform" doc:"Set to platform to list only endpoints without a tenant or partner."`
+	Enabled   string `query:"enabled" enum:"true,false" doc:"Only enabled or only disabled endpoints."`
+	State     string `query:"state" enum:"healthy,failing,paused,disabled" doc:"Only endpoints in this state. A failing endpoint is enabled and its latest attempt failed."`
+	Search    string `query:"search" maxLength:"200" doc:"Text to find in the ID, description or URL, excluding the query string. Ignores ASCII case."`
+	SessionID string `query:"session_id" maxLength:"200" doc:"Only endpoints that deliver to this session. The session is looked up in tenant_id, partner_id or the API key's scope."`
+}
+
+// ListWebhooks lists endpoints.
+func (s *Service) ListWebhooks(ctx context.Context, c *Principal, in ListWebhooksRequest) (*List[WebhookView], error) {
+	p, err := s.beginList(c, "listWebhooks", &in, "webhooks")
+	if err != nil {
+		return nil, err
+	}
+	f := surehook.EndpointFilter{Partner: in.PartnerID, Of: c.partner(), Kind: surehook.Webhooks, Platform: in.Scope == "platform",
+		State: surehook.EndpointState(in.State), Search: in.Search}
+	if f.Tenant, err = c.scope(in.TenantID); err != nil {
+		return nil, err
+	}
+	if in.Enabled != "" {
+		on := in.Enabled == "true"
+		f.Enabled = &on
+	}
+	if in.SessionID != "" {
+		if f.Inbox, err = s.inboxOf(ctx, c, BySession{ID: in.SessionID, TenantID: in.TenantID, PartnerID: in.PartnerID}); err != nil {
+			return nil, err
+		}
+	}
+	rows, err := s.store.ListEndpoints(ctx, f, p)
+	if err != nil {
+		return nil, err
+	}
+	views, err := s.fullViews(ctx, c, rows)
+	if err != nil {
+		return nil, err
+	}
+	return paged("webhooks", p, rows, func(e *surehook.Endpoint) int64 { return e.Key },
+		func(e *surehook.Endpoint) (WebhookView, bool) { return views[e.Key], c.seesEndpoint(e) }), nil
+}
+
+// fullViews shows the endpoints of a list, by key, with how full their inboxes are
+// and why they fail.
+func (s *Service) fullViews(ctx context.Context, c *Principal, rows []*surehook.Endpoint) (map[int64]WebhookView, error) {
+	shown, err := s.views(ctx, c, rows...)
+	if err != nil {
+		return nil, err
+	}
+	var keys, failing []int64
+	for _, e := range rows {
+		if e.Pulled() && e.Inbox == e.Key {
+			keys = append(keys, e.Key)
+		}
+		if e.Health.ConsecutiveFailures > 0 {
+			failing = append(failing, e.Key)
+		}
+	}
+	latest := map[int64]surehook.Attempt{}
+	if len(failing) > 0 {
+		if latest, err = s.store.LatestAttempts(ctx, failing); err != nil {
+			return nil, err
+		}
+	}
+	inboxes, err := s.inboxes(ctx, keys)
+	out := make(map[int64]WebhookView, len(rows))
+	for i, e := range rows {
+		if in, ok := inboxes[e.Key]; ok {
+			shown[i].Inbox = &in
+		}
+		if a, ok := latest[e.Key]; ok && a.Status != surehook.AttemptSucceeded {
+			shown[i].LastError, shown[i].LastStatus = NullString(a.Code), a.HTTPStatus
+		}
+		out[e.Key] = shown[i]
+	}
+	return out, err
+}
+
+// views shows endpoints, and whose session's inbox they feed.
+func (s *Service) views(ctx context.Context, c *Principal, eps ...*surehook.Endpoint) ([]WebhookView, error) {
+	out, sessions := make([]WebhookView, len(eps)), map[int64]NullString{}
+	for i, e := range eps {
+		out[i] = s.viewWebhook(c, e)
+		if !e.Pulled() || e.Inbox == e.Key {
+			continue
+		}
+		if _, known := sessions[e.Inbox]; !known {
+			p, err := s.store.PullSessionOf(ctx, e.Inbox)
+			if err != nil {
+				return nil, err
+			}
+			sessions[e.Inbox] = NullString(p.ID)
+		}
+		out[i].SessionID = sessions[e.Inbox]
+	}
+	return out, nil
+}
+
+func (s *Service) oneWebhook(ctx context.Context, c *Principal, e *surehook.Endpoint) (*WebhookView, error) {
+	v, err := s.views(ctx, c, e)
+	if err != nil {
+		return nil, err
+	}
+	return &v[0], nil
+}

@@ -1,0 +1,372 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/credential"
+)
+
+// Limits override the profile's, within bounds.
+type Limits struct {
+	WaitsMS       []int64 `json:"waits_ms,omitempty" maxItems:"100" doc:"The retry delays in milliseconds, each from 1 to 86400000."`
+	Attempts      int     `json:"attempts,omitempty" minimum:"0" maximum:"100" doc:"The maximum number of attempts per delivery, including the first."`
+	TimeoutMS     int64   `json:"timeout_ms,omitempty" minimum:"0" maximum:"60000" doc:"The timeout of one attempt in milliseconds, at least 100."`
+	RatePerSecond float64 `json:"rate_per_second,omitempty" minimum:"0" doc:"The maximum number of requests per second."`
+	Concurrency   int     `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"The maximum number of concurrent requests across all nodes. If omitted or 0, the server's default applies, which is normally adaptive. An existing legacy limit is kept."`
+}
+
+func (l *Limits) domain() surehook.Limits {
+	if l == nil {
+		return surehook.Limits{}
+	}
+	out := surehook.Limits{Attempts: l.Attempts, Timeout: time.Duration(l.TimeoutMS) * time.Millisecond, Rate: l.RatePerSecond, Concurrency: l.Concurrency}
+	for _, ms := range l.WaitsMS {
+		out.Waits = append(out.Waits, time.Duration(min(ms, 1<<40))*time.Millisecond)
+	}
+	return out
+}
+
+func viewLimits(l surehook.Limits) Limits {
+	out := Limits{Attempts: l.Attempts, TimeoutMS: l.Timeout.Milliseconds(), RatePerSecond: l.Rate, Concurrency: l.Concurrency}
+	for _, w := range l.Waits {
+		out.WaitsMS = append(out.WaitsMS, w.Milliseconds())
+	}
+	return out
+}
+
+// WebhookInput is an endpoint to create.
+type WebhookInput struct {
+	Target      string             `json:"target,omitempty" enum:"webhook,pull" doc:"How events are delivered: webhook (default) sends them to url, and pull keeps them in an inbox."`
+	URL         string             `json:"url,omitempty" maxLength:"2048" doc:"The receiver's HTTPS URL, with a public host name. Required unless target is pull." example:"https://hooks.example.com/in"`
+	SessionID   string             `json:"session_id,omitempty" maxLength:"200" doc:"For a pull endpoint, the open session whose inbox receives the events."`
+	Urgency     string             `json:"urgency,omitempty" maxLength:"100" doc:"For a pull endpoint, a hint that is returned with each event."`
+	Description string             `json:"description,omitempty" maxLength:"1000" doc:"A description for people to read."`
+	EventTypes  Optional[[]string] `json:"event_types,omitempty" required:"false" doc:"The event types to receive: exact names, prefixes such as order.* or a single asterisk. Omit it to receive all types. An empty list is rejected."`
+	Subjects    []string           `json:"subjects,omitempty" nullable:"true" doc:"Receive only events with one of these subjects. A trailing * matches a prefix. An empty list is rejected."`
+	IdentityIDs []string           `json:"identity_ids,omitempty" nullable:"true" doc:"Receive only events with one of these identities. An empty list is rejected."`
+	TenantID    string             `json:"tenant_id,omitempty" doc:"The tenant whose events the endpoint receives."`
+	PartnerID   string             `json:"partner_id,omitempty" doc:"The partner whose tenants' events the endpoint receives. Without tenant_id or partner_id, the endpoint has the API key's scope."`
+	Profile     string             `json:"profile,omitempty" doc:"The retry policy and wire format: standard (default), pylota, sentinel or purple-wolf."`
+	Envelope    string             `json:"envelope,omitempty" enum:"standard,payload,thin,cloudevents,pylota,purple-wolf.audit/v1,purple-wolf.audit/v2" doc:"The format of the request body."`
+	Signature   string             `json:"signature,omitempty" enum:"v1,v1a" doc:"The signature scheme: v1 (HMAC-SHA256) or v1a (Ed25519)."`
+	Headers     map[string]string  `json:"headers,omitempty" doc:"Up to 20 headers with values of up to 8 KiB, stored encrypted. They may replace Accept, Content-Type and User-Agent, but not signature, delivery or connection headers."`
+	Limits      *Limits            `json:"limits,omitempty" doc:"Overrides for the profile's retry schedule, timeout, rate and concurrency."`
+	Ordering    string             `json:"ordering,omitempty" enum:"none,sequence" doc:"With sequence, each owner's events are sent in order, and an event blocks later ones until it succeeds or fails permanently. With none (default), order is not guaranteed."`
+	Secret      string             `json:"secret,omitempty" maxLength:"200" doc:"An existing signing secret (whsec_…, or any text for purple-wolf). Generated if omitted."`
+	Enabled     *bool              `json:"enabled,omitempty" doc:"Whether the endpoint receives new events."`
+}
+
+// WebhookPatch changes an endpoint: what is absent stays.
+type WebhookPatch struct {
+	URL         *string                     `json:"url,omitempty" maxLength:"2048" doc:"A new URL disables the endpoint and holds pending and new events until a test passes or enabled is set to true. The pylota profile requires the test and skips new events meanwhile."`
+	Description Optional[string]            `json:"description,omitempty" required:"false" doc:"A description for people to read."`
+	EventTypes  Optional[[]string]          `json:"event_types,omitempty" required:"false" doc:"The event types to receive. Null selects all types."`
+	Subjects    Optional[[]string]          `json:"subjects,omitempty" required:"false" doc:"Replaces this filter. Null removes it."`
+	IdentityIDs Optional[[]string]          `json:"identity_ids,omitempty" required:"false" doc:"Replaces this filter. Null removes it."`
+	Profile     *string                     `json:"profile,omitempty" doc:"The retry policy and wire format."`
+	Envelope    *string                     `json:"envelope,omitempty" enum:"standard,payload,thin,cloudevents,pylota,purple-wolf.audit/v1,purple-wolf.audit/v2" doc:"The format of the request body."`
+	Headers     Optional[map[string]string] `json:"headers,omitempty" required:"false" doc:"Replaces all custom headers. Null removes them."`
+	Limits      Optional[Limits]            `json:"limits,omitempty" required:"false" doc:"The endpoint's limits. Null restores the profile's defaults."`
+	Ordering    *string                     `json:"ordering,omitempty" enum:"none,sequence" doc:"The delivery order. Changing it to sequence affects only events accepted afterward."`
+	Enabled     *bool                       `json:"enabled,omitempty" doc:"Enables or disables the endpoint. Enabling it resets the failure count."`
+	Paused      *bool                       `json:"paused,omitempty" doc:"Pauses or resumes the endpoint. While it is paused, deliveries stay pending and only tests are sent."`
+	Concurrency *int                        `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"Sets limits.concurrency and keeps the other limits. 0 removes the cap, including a legacy one."`
+}
+
+// WebhookView is an endpoint as it is shown: never with a secret.
+type WebhookView struct {
+	ID                  string            `json:"id" doc:"The object's ID."`
+	Scope               string            `json:"scope" doc:"Who owns the endpoint: tenant, partner or platform."`
+	TenantID            NullString        `json:"tenant_id" doc:"The tenant's ID."`
+	PartnerID           NullString        `json:"partner_id" doc:"The partner's ID."`
+	Target              string            `json:"target" enum:"webhook,pull" doc:"How events are delivered: webhook sends them to url, and pull keeps them in an inbox."`
+	URL                 string            `json:"url" doc:"The receiver's URL. Empty for a pull endpoint. The query and token-like path segments are hidden from keys without webhooks:manage."`
+	Description         string            `json:"description" doc:"A description for people to read."`
+	EventTypes          []string          `json:"event_types" doc:"The event types that the endpoint receives."`
+	Subjects            []string          `json:"subjects,omitempty" doc:"The subject filter."`
+	IdentityIDs         []string          `json:"identity_ids,omitempty" doc:"The identity filter."`
+	Profile             string            `json:"profile" doc:"The retry policy and wire format."`
+	Envelope            string            `json:"envelope" doc:"The format of the request body. The pylota profile replaces standard with its own format."`
+	Signature           string            `json:"signature" doc:"The signature scheme: v1 (HMAC-SHA256) or v1a (Ed25519)."`
+	Headers             map[string]string `json:"headers,omitempty" doc:"The custom headers. Values are hidden from keys without webhooks:manage."`
+	Limits              Limits            `json:"limits" doc:"The limits set on this endpoint."`
+	Effective           Limits            `json:"effective_limits" doc:"The limits in effect, including the profile's defaults."`
+	Adaptive            bool              `json:"adaptive_concurrency" doc:"Whether concurrency adapts to the receiver's capacity, starting at effective_limits.concurrency."`
+	Legacy              bool              `json:"legacy_concurrency" doc:"Whether the endpoint predates adaptive concurrency and keeps the former default limit of 8."`
+	Ordering            string            `json:"ordering" enum:"none,sequence" doc:"The delivery order: none or sequence."`
+	Enabled             bool              `json:"enabled" doc:"Whether the endpoint receives new events."`
+	Paused              bool              `json:"paused" doc:"Whether the endpoint is paused. Its deliveries stay pending."`
+	DisabledReason      NullString        `json:"disabled_reason" doc:"Why the endpoint was disabled, or null."`
+	ConsecutiveFailures int               `json:"consecutive_failures" doc:"The number of failures since the last success."`
+	FirstFailureAt      Timestamp         `json:"first_failure_at" doc:"When the current run of failures began."`
+	LastFailureAt       Timestamp         `json:"last_failure_at" doc:"When the latest failure occurred."`
+	LastSuccessAt       Timestamp         `json:"last_success_at" doc:"The time of a successful attempt. For a healthy endpoint, this is when it last recovered; list its attempts to find the latest success."`
+	PreviousSecretUntil Timestamp         `json:"previous_secret_until" doc:"When the previous signing secret stops signing requests."`
+	CreatedAt           Timestamp         `json:"created_at" doc:"When the object was created."`
+	UpdatedAt           Timestamp         `json:"updated_at" doc:"When the object was last changed."`
+	SessionID           NullString        `json:"session_id" doc:"For a pull endpoint, the session that receives its events. Null if it has its own inbox."`
+	Urgency             string            `json:"urgency,omitempty" doc:"For a pull endpoint, a hint that is returned with each event."`
+	LastError           NullString        `json:"last_error,omitempty" doc:"The error code of a failing endpoint's latest attempt. Present only in lists."`
+	LastStatus          int               `json:"last_http_status,omitempty" doc:"The response status that goes with last_error. Absent if there was no response."`
+	Inbox               *InboxView        `json:"inbox,omitempty" doc:"The size of a pull endpoint's own inbox. Present only in lists."`
+	Skipped             *SkippedView      `json:"skipped,omitempty" doc:"Present if this request enabled the endpoint and events were skipped while it was disabled."`
+}
+
+// WebhookCreated is a new endpoint with its secret.
+type WebhookCreated struct {
+	WebhookView
+	Secret string `json:"secret,omitempty" doc:"The signing secret, or the public key for v1a signatures. It will not be shown again."`
+}
+
+// inSequence is the ordering that isn't the default.
+const inSequence = "sequence"
+
+func ordering(ordered bool) string {
+	if ordered {
+		return inSequence
+	}
+	return "none"
+}
+
+// viewWebhook shows an endpoint. A URL and headers may hold the
+// receiver's own secrets, so only keys that manage webhooks see them.
+func (s *Service) viewWebhook(c *Principal, e *surehook.Endpoint) WebhookView {
+	v := WebhookView{ID: e.ID, Scope: string(e.Scope()), TenantID: NullString(e.Tenant), PartnerID: NullString(e.Partner), Target: target(e), Description: e.Description,
+		EventTypes: e.EventTypes, Subjects: e.Subjects, IdentityIDs: e.Identities, Profile: e.Profile, Envelope: string(engine.Envelope(e)),
+		Signature: e.Signature, Limits: viewLimits(e.Limits), Effective: viewLimits(s.e.EffectiveLimits(e)), Ordering: ordering(e.Ordered), Enabled: e.Enabled, Paused: e.Limits.Paused, DisabledReason: NullString(e.DisabledReason),
+		ConsecutiveFailures: e.Health.ConsecutiveFailures, FirstFailureAt: Timestamp(e.Health.FirstFailureAt), LastFailureAt: Timestamp(e.Health.LastFailureAt), LastSuccessAt: Timestamp(e.Health.LastSuccessAt),
+		PreviousSecretUntil: Timestamp(e.Secrets.PreviousUntil), CreatedAt: Timestamp(e.CreatedAt), UpdatedAt: Timestamp(e.UpdatedAt), Urgency: e.Urgency}
+	v.Adaptive, v.Legacy = s.e.Adaptive(e), e.Limits.LegacyConcurrency
+	if v.Legacy {
+		v.Limits.Concurrency = 0 // a client that sends these limits back must not turn the cap into a chosen one
+	}
+	v.URL, v.Headers = credential.Display(e.URL, e.Headers, c.may(surehook.PermWebhooksManage))
+	return v
+}
+
+// ByWebhook names an endpoint.
+type ByWebhook struct {
+	ID string `path:"id" doc:"The endpoint's ID."`
+}
+
+// endpoint reads an endpoint that the caller may see.
+func (s *Service) endpoint(ctx context.Context, c *Principal, id string) (*surehook.Endpoint, error) {
+	ep, err := s.store.Endpoint(ctx, id)
+	if surehook.CodeOf(err) == surehook.NotFound || err == nil && !c.seesEndpoint(ep) {
+		err = surehook.Errorf(surehook.NotFound, "no such endpoint")
+	}
+	return ep, err
+}
+
+// CreateWebhookRequest is the input of CreateWebhook.
+type CreateWebhookRequest struct {
+	Idempotency
+	Body WebhookInput
+}
+
+// CreateWebhook creates an endpoint.
+func (s *Service) CreateWebhook(ctx context.Context, c *Principal, in CreateWebhookRequest) (*WebhookCreated, error) {
+	if err := s.begin(c, "createWebhook", &in); err != nil {
+		return nil, err
+	}
+	return once(ctx, s, c, "createWebhook", in.IdempotencyKey, in.Body, func() (*WebhookCreated, error) {
+		b := &in.Body
+		tenant, err := c.scope(b.TenantID)
+		if err != nil {
+			return nil, err
+		}
+		partner := b.PartnerID
+		switch {
+		case partner != "" && !c.IsPlatform() && partner != c.partner():
+			return nil, &PermissionError{Scope: "platform"}
+		case partner == "" && tenant == "":
+			partner = c.partner()
+		}
+		w := engine.Webhook{Tenant: tenant, Partner: partner, URL: b.URL, Description: b.Description, Subjects: b.Subjects, Identities: b.IdentityIDs,
+			Profile: b.Profile, Envelope: surehook.Envelope(b.Envelope), Signature: b.Signature, Headers: b.Headers, Limits: b.Limits.domain(),
+			Ordered: b.Ordering == inSequence, Secret: b.Secret, Disabled: b.Enabled != nil && !*b.Enabled,
+			Pull: b.Target == toPull, Session: b.SessionID, Urgency: b.Urgency}
+		if err := missing(b); err != nil {
+			return nil, err
+		}
+		if b.EventTypes.Set && !b.EventTypes.Null {
+			w.EventTypes = append([]string{}, b.EventTypes.Value...)
+		}
+		if err := s.types.permit(ctx, c, orAll(w.EventTypes)); err != nil {
+			return nil, err
+		}
+		ep, secret, err := s.e.CreateWebhook(ctx, w, c.actor())
+		if err != nil {
+			return nil, err
+		}
+		v, err := s.views(ctx, c, ep)
+		if err != nil {
+			return nil, err
+		}
+		return &WebhookCreated{WebhookView: v[0], Secret: secret}, nil
+	})
+}
+
+// orAll gives an endpoint's patterns; none given are all types.
+func orAll(patterns []string) []string {
+	if patterns == nil {
+		return []string{"*"}
+	}
+	return patterns
+}
+
+// GetWebhook returns an endpoint.
+func (s *Service) GetWebhook(ctx context.Context, c *Principal, in ByWebhook) (*WebhookView, error) {
+	ep, err := s.beginWebhook(ctx, c, "getWebhook", &in, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	return s.oneWebhook(ctx, c, ep)
+}
+
+// UpdateWebhookRequest is the input of UpdateWebhook.
+type UpdateWebhookRequest struct {
+	ByWebhook
+	Body WebhookPatch
+}
+
+// UpdateWebhook updates an endpoint.
+func (s *Service) UpdateWebhook(ctx context.Context, c *Principal, in UpdateWebhookRequest) (*WebhookView, error) {
+	ep, err := s.beginWebhook(ctx, c, "updateWebhook", &in, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	b := &in.Body
+	if err := s.mayUpdate(ctx, c, ep, b); err != nil {
+		return nil, err
+	}
+	p := engine.Patch{URL: b.URL, Description: b.Description.patch(""), EventTypes: b.EventTypes.patch([]string{"*"}), Subjects: b.Subjects.patch(nil),
+		Identities: b.IdentityIDs.patch(nil), Profile: b.Profile, Headers: b.Headers.patch(nil), Enabled: b.Enabled, Paused: b.Paused, Concurrency: b.Concurrency}
+	if n := b.Limits.Value.Concurrency; n != 0 && b.Concurrency != nil && n != *b.Concurrency {
+		return nil, surehook.Invalid("concurrency", "conflicts with limits.concurrency")
+	}
+	if b.Envelope != nil {
+		env := surehook.Envelope(*b.Envelope)
+		p.Envelope = &env
+	}
+	if l := b.Limits.patch(Limits{}); l != nil {
+		d := l.domain()
+		p.Limits = &d
+	}
+	if b.Ordering != nil {
+		ordered := *b.Ordering == inSequence
+		p.Ordered = &ordered
+	}
+	updated, err := s.e.UpdateWebhook(ctx, in.ID, p, c.actor())
+	if err != nil {
+		return nil, err
+	}
+	out, err := s.oneWebhook(ctx, c, updated)
+	if err == nil && updated.Enabled && !ep.Enabled {
+		out.Skipped = s.reportSkipped(ctx, ep.ID)
+	}
+	return out, err
+}
+
+// mayUpdate refuses what brings events of types that require a permission to an
+// endpoint, or more of them, or more of what they say, or brings them elsewhere.
+func (s *Service) mayUpdate(ctx context.Context, c *Principal, ep *surehook.Endpoint, b *WebhookPatch) error {
+	types := ep.EventTypes
+	if given := b.EventTypes.patch([]string{"*"}); given != nil {
+		types = *given
+	} else if on := b.Enabled != nil && *b.Enabled && !ep.Enabled; !on && b.URL == nil && b.Profile == nil && b.Envelope == nil && !b.Subjects.Set && !b.IdentityIDs.Set {
+		return nil
+	}
+	return s.types.permit(ctx, c, types)
+}
+
+// DeleteWebhook deletes an endpoint.
+func (s *Service) DeleteWebhook(ctx context.Context, c *Principal, in ByWebhook) error {
+	if _, err := s.beginWebhook(ctx, c, "deleteWebhook", &in, in.ID); err != nil {
+		return err
+	}
+	return s.e.DeleteWebhook(ctx, in.ID, c.actor())
+}
+
+// RotateSecretRequest is the input of RotateSecret.
+type RotateSecretRequest struct {
+	ByWebhook
+	Idempotency
+	Body struct {
+		OverlapHours float64 `json:"overlap_hours,omitempty" minimum:"0" maximum:"168" example:"24" doc:"How long the old secret keeps signing. The default, 0, revokes it immediately."`
+	} `nameHint:"RotateInBody"`
+}
+
+// RotatedSecret is an endpoint's new signing secret.
+type RotatedSecret struct {
+	Secret              string    `json:"secret" doc:"The API key. It will not be shown again."`
+	PreviousSecretUntil Timestamp `json:"previous_secret_until" doc:"When the overlap ends. Null if there is no overlap."`
+	PreviousExpiresAt   Timestamp `json:"previous_secret_expires_at" doc:"When the old secret stops signing: the end of the overlap, or the time of this rotation."`
+}
+
+// RotateSecret rotates the signing secret.
+func (s *Service) RotateSecret(ctx context.Context, c *Principal, in RotateSecretRequest) (*RotatedSecret, error) {
+	if _, err := s.beginWebhook(ctx, c, "rotateSecret", &in, in.ID); err != nil {
+		return nil, err
+	}
+	return once(ctx, s, c, "rotateSecret:"+in.ID, in.IdempotencyKey, in.Body, func() (*RotatedSecret, error) {
+		ep, secret, err := s.e.RotateSecret(ctx, in.ID, time.Duration(in.Body.OverlapHours*float64(time.Hour)), c.actor())
+		if err != nil {
+			return nil, err
+		}
+		out := &RotatedSecret{}
+		out.Secret, out.PreviousSecretUntil = secret, Timestamp(ep.Secrets.PreviousUntil)
+		out.PreviousExpiresAt = Timestamp(cmp.Or(ep.Secrets.PreviousUntil, ep.UpdatedAt))
+		return out, nil
+	})
+}
+
+// RevokePreviousSecret revokes the previous signing secret.
+func (s *Service) RevokePreviousSecret(ctx context.Context, c *Principal, in ByWebhook) error {
+	if _, err := s.beginWebhook(ctx, c, "revokePreviousSecret", &in, in.ID); err != nil {
+		return err
+	}
+	_, err := s.e.RevokePrevious(ctx, in.ID, c.actor())
+	return err
+}
+
+// CheckURLInput is a URL to check.
+type CheckURLInput struct {
+	URL string `json:"url" maxLength:"2048" doc:"The URL to check."`
+}
+
+// URLCheck reports whether an endpoint can use a URL.
+type URLCheck struct {
+	URL     string `json:"url,omitempty" doc:"The URL in normalized form."`
+	Allowed bool   `json:"allowed" doc:"Whether an endpoint can use the URL."`
+	Reason  string `json:"reason,omitempty" doc:"Why the URL is not allowed."`
+}
+
+// CheckURL checks an endpoint URL.
+func (s *Service) CheckURL(ctx context.Context, c *Principal, in CheckURLInput) (*URLCheck, error) {
+	if err := s.begin(c, "checkURL", &in); err != nil {
+		return nil, err
+	}
+	out := &URLCheck{}
+	canonical, err := s.e.CheckURL(ctx, in.URL)
+	if e, ok := errors.AsType[*surehook.Error](err); ok && e.Code == surehook.InvalidRequest {
+		out.Reason = e.Message
+		if len(e.Fields) > 0 {
+			out.Reason = e.Fields[0].Message
+		}
+		return out, nil
+	}
+	out.URL, out.Allowed = canonical, err == nil
+	return out, err
+}
+
+// ListWebhookHistoryRequest is the input of ListWebhookHistory.
+type ListWebhookHistoryRequest struct {
+	ByWebhook
+	Listing
+}

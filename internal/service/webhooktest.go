@@ -1,0 +1,59 @@
+package service
+
+import (
+	"context"
+	"encoding/json"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+)
+
+// TestInput chooses the content of a test delivery.
+type TestInput struct {
+	Type string          `json:"type,omitempty" doc:"The event type to send. Default: webhook.test."`
+	Data json.RawMessage `json:"data,omitempty" doc:"Any JSON value. Default: {\"message\":\"hello\"}."`
+}
+
+// TestResult is the attempt that a test delivery made.
+type TestResult struct {
+	AttemptView
+	Skipped *SkippedView `json:"skipped,omitempty" doc:"Present if the test enabled the endpoint and events were skipped while it was disabled."`
+}
+
+// TestWebhookRequest is the input of TestWebhook.
+type TestWebhookRequest struct {
+	ByWebhook
+	Idempotency
+	Body *TestInput
+}
+
+// TestWebhook sends a test event.
+func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookRequest) (*TestResult, error) {
+	ep, err := s.beginWebhook(ctx, c, "testWebhook", &in, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	var event engine.TestEvent
+	var request any // nil for both an absent and an empty body
+	if b := in.Body; b != nil && (b.Type != "" || b.Data != nil) {
+		event, request = engine.TestEvent{Type: b.Type, Data: b.Data}, b
+	}
+	types := []string{event.Type}
+	if ep.Untested() { // a passing test enables it
+		types = append(types, ep.EventTypes...)
+	}
+	if err := s.types.permit(ctx, c, types); err != nil {
+		return nil, err
+	}
+	return once(ctx, s, c, "testWebhook:"+in.ID, in.IdempotencyKey, request, func() (*TestResult, error) {
+		a, err := s.e.SendTest(ctx, in.ID, event, c.actor())
+		if err != nil {
+			return nil, err
+		}
+		result := TestResult{AttemptView: s.viewAttempt(ctx, c, a)}
+		if ep.Untested() && a.Status == surehook.AttemptSucceeded {
+			result.Skipped = s.reportSkipped(ctx, ep.ID)
+		}
+		return &result, nil
+	})
+}
