@@ -16,7 +16,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/surehook/surehook/internal/server/console"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // Config is what a server needs to know. Make one with Load or Default.
@@ -47,7 +47,7 @@ type Config struct {
 	OIDCClientSecret     string
 	OIDCClientSecretFile string
 	OIDCScopes           []string
-	OIDCRules            []console.Rule
+	OIDCRules            []service.LoginRule
 	OIDCSession          time.Duration
 
 	AllowNetworks []netip.Prefix

@@ -14,7 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/core/pgdsn"
-	"github.com/surehook/surehook/internal/server/console"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // Prefix begins the name of every setting in the environment.
@@ -319,10 +319,10 @@ func issuer(v string) error {
 	return nil
 }
 
-func oidcRules(v string) ([]console.Rule, error) {
-	var out []console.Rule
+func oidcRules(v string) ([]service.LoginRule, error) {
+	var out []service.LoginRule
 	for _, text := range strings.FieldsFunc(v, func(r rune) bool { return r == ',' || r == '\n' }) { // a group's name may hold blanks
-		r, err := console.ParseRule(strings.TrimSpace(text))
+		r, err := service.ParseLoginRule(strings.TrimSpace(text))
 		if err != nil {
 			return nil, err
 		}

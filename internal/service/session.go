@@ -3,9 +3,7 @@ package service
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"crypto/sha256"
-	"encoding/base64"
 	"fmt"
 	"slices"
 	"strings"
@@ -51,15 +49,6 @@ func (s *Service) stands(ctx context.Context, session *surehook.Session) (*sureh
 	return s.keys.findHash(ctx, [sha256.Size]byte(session.KeyHash))
 }
 
-// newToken makes a session's token, and its hash.
-func newToken() (token string, hash []byte) {
-	var b [32]byte
-	rand.Read(b[:])
-	token = base64.RawURLEncoding.EncodeToString(b[:])
-	sum := sha256.Sum256([]byte(token))
-	return token, sum[:]
-}
-
 // PortalLinkInput asks for a link.
 type PortalLinkInput struct {
 	TenantID    string   `json:"tenant_id" minLength:"1" maxLength:"200" doc:"The tenant's ID."`
@@ -98,8 +87,8 @@ func (s *Service) CreatePortalLink(ctx context.Context, c *Principal, in PortalL
 		return nil, surehook.Invalid("permissions", "must include read")
 	}
 	now := s.now()
-	token, hash := newToken()
-	link := &surehook.Session{ID: s.e.NewID("ses"), Kind: surehook.SessionLink, Hash: hash, KeyHash: c.Key.Hash, Tenant: in.TenantID, Permissions: perms,
+	token := NewToken()
+	link := &surehook.Session{ID: s.e.NewID("ses"), Kind: surehook.SessionLink, Hash: hashToken(token), KeyHash: c.Key.Hash, Tenant: in.TenantID, Permissions: perms,
 		CreatedAt: now, UsedAt: now, ExpiresAt: now.Add(time.Duration(in.ExpiresIn) * time.Second)}
 	a := s.audit(c, "portal_link.create", link.ID, "")
 	a.Tenant = in.TenantID

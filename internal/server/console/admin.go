@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/surehook/surehook/internal/service"
 )
 
 func (s *site) adminRoutes() {
@@ -79,7 +81,7 @@ func (p adminPage[T]) Chosen(name, value string) bool {
 
 func listing[T any](v *visit, status int, page, path string, p adminPage[T], names ...string) error {
 	if p.Form == nil {
-		p.Form = url.Values{"once": {newToken()}}
+		p.Form = url.Values{"once": {service.NewToken()}}
 	}
 	p.Query = only(v.r.URL.Query(), names...)
 	q := only(v.r.URL.Query(), append(names, "cursor")...)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // Options of the pages. API, Sessions and NewID are required.
@@ -58,6 +59,7 @@ type Console struct {
 	log     *slog.Logger
 	now     func() time.Time
 	mux     *http.ServeMux
+	logins  *service.Logins
 	limiter limiter
 	live    context.Context // ends the streams
 	stop    context.CancelFunc
@@ -94,6 +96,11 @@ func New(opt Options) (*Console, error) {
 	}
 	c := &Console{opt: opt, log: opt.Logger, now: opt.Now, mux: http.NewServeMux(), origin: http.NewCrossOriginProtection()}
 	c.live, c.stop = context.WithCancel(context.Background())
+	c.logins = &service.Logins{Store: opt.Sessions, NewID: opt.NewID, Now: opt.Now,
+		Key: func(ctx context.Context, s *surehook.Session) (*surehook.APIKey, error) {
+			_, key, err := opt.API(ctx, s)
+			return key, err
+		}}
 	c.limiter = limiter{now: opt.Now}
 	var err error
 	if c.logo, err = readLogo(opt.Theme.Logo); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/core/retry"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -139,7 +140,7 @@ func fields(p *problem) map[string]string {
 // form shows the form, new or again.
 func (v *visit) form(id string, f endpointForm, err error) error {
 	if f.Once == "" {
-		f.Once = newToken()
+		f.Once = service.NewToken()
 	}
 	p := formPage{ID: id, Form: f, Problems: map[string]string{}}
 	if defaults, ok := profile.ByName(cmp.Or(f.Profile, profile.Standard.Name)); ok && (id == "" || f.Profile != "") {

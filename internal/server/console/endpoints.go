@@ -1,6 +1,7 @@
 package console
 
 import (
+	"crypto/sha256"
 	"encoding/base64"
 	"errors"
 	"maps"
@@ -382,7 +383,8 @@ func (v *visit) once() []string {
 	}
 	typed := maps.Clone(v.r.PostForm)
 	typed.Del("form") // after signing in anew it is still the same request
-	return []string{"Idempotency-Key", base64.RawURLEncoding.EncodeToString(hashOf(typed.Encode()))}
+	sum := sha256.Sum256([]byte(typed.Encode()))
+	return []string{"Idempotency-Key", base64.RawURLEncoding.EncodeToString(sum[:])}
 }
 
 // first gives a secret when it is first shown. A page that is reloaded sends its form

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/core/display"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // word is a text that somebody else wrote, as a page shows it: whatever could move
@@ -70,7 +71,7 @@ var funcs = template.FuncMap{
 	"lines":   lines,
 	"axis":    axis,
 	"tick":    tick,
-	"once":    newToken,
+	"once":    service.NewToken,
 	"typed":   typed,
 	"typedAt": whenTyped,
 	"after":   after,

@@ -71,7 +71,7 @@ func (v *visit) stream() error {
 		case <-v.Console.live.Done():
 			return errGone
 		}
-		if _, _, err := v.find(v.r.Context(), v.r); err != nil {
+		if _, err := v.logins.Find(v.r.Context(), v.kind, v.token); err != nil {
 			last = ""
 			v.key = &surehook.APIKey{} // what comes next is refused
 			v.api = http.NotFoundHandler()

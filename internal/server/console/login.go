@@ -1,6 +1,7 @@
 package console
 
 import (
+	"errors"
 	"net/http"
 	"net/url"
 	stdpath "path"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // loginPage is what the page to sign in shows.
@@ -27,7 +29,7 @@ func (s *site) loginRoutes() {
 		s.render(w, r, http.StatusOK, "login.html", s.gate(s.next(r.URL.Query().Get("next")), ""))
 	})
 	s.page("POST", "/logout", func(v *visit) error {
-		if err := v.opt.Sessions.EndSession(v.r.Context(), v.session.Hash); err != nil {
+		if err := v.logins.End(v.r.Context(), v.session); err != nil {
 			return err
 		}
 		v.setCookie(v.w, "", 0)
@@ -87,26 +89,23 @@ func (s *site) login(w http.ResponseWriter, r *http.Request) {
 		again(http.StatusTooManyRequests, "Too many failed sign-in attempts. Wait "+seconds(wait)+" s, then try again.")
 		return
 	}
-	n := &surehook.Session{Kind: surehook.SessionConsole, KeyHash: hashOf(given)}
-	_, key, err := s.opt.API(r.Context(), n)
-	if surehook.CodeOf(err) != surehook.Unauthorized {
-		s.limiter.right(address)
-	}
+	login, err := s.logins.WithKey(r.Context(), given, func(err error) {
+		if surehook.CodeOf(err) != surehook.Unauthorized {
+			s.limiter.right(address)
+		}
+	})
 	switch {
 	case err != nil && surehook.CodeOf(err) == surehook.Unauthorized:
 		again(http.StatusUnauthorized, "This API key is invalid or revoked. Check that you pasted the whole key.")
 		return
+	case errors.As(err, new(*service.PermissionError)):
+		again(http.StatusForbidden, "This API key lacks the read permission, which the console requires.")
+		return
 	case err != nil:
 		s.refuse(w, r, err)
 		return
-	case !(&visit{key: key}).may(surehook.PermRead):
-		again(http.StatusForbidden, "This API key lacks the read permission, which the console requires.")
-		return
 	}
-	if err := s.open(w, r, n, nil, &surehook.AuditEntry{Actor: key.ID, Action: "session.open", Tenant: key.Tenant}); err != nil {
-		s.refuse(w, r, err)
-		return
-	}
+	s.setCookie(w, login.Token, login.Lifetime)
 	to := s.next(r.PostFormValue("next"))
 	if to == "" {
 		to = s.base + "/"
@@ -131,20 +130,10 @@ func (s *site) takeLink(w http.ResponseWriter, r *http.Request) {
 		s.refuse(w, r, errForm)
 		return
 	}
-	token := r.PostFormValue("token")
-	link, err := s.opt.Sessions.Session(r.Context(), hashOf(token))
-	if err == nil && (link.Kind != surehook.SessionLink || !s.now().Before(link.ExpiresAt)) {
-		err = errSession
-	}
-	if err == nil {
-		_, _, err = s.opt.API(r.Context(), link)
-	}
-	if err == nil {
-		n := &surehook.Session{KeyHash: link.KeyHash, Tenant: link.Tenant, Permissions: link.Permissions}
-		err = s.open(w, r, n, link.Hash, &surehook.AuditEntry{Actor: link.ID, Action: "portal.open", Tenant: link.Tenant})
-	}
+	login, err := s.logins.WithLink(r.Context(), r.PostFormValue("token"))
 	switch code := surehook.CodeOf(err); {
 	case err == nil:
+		s.setCookie(w, login.Token, login.Lifetime)
 		http.Redirect(w, r, s.base+"/", http.StatusSeeOther)
 	case code == surehook.NotFound, code == surehook.Unauthorized:
 		s.over(w, r)

@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // OIDC is the provider that operators may sign in at, beside by key.
@@ -24,7 +26,7 @@ type OIDC struct {
 	Issuer, ClientID string
 	ClientSecret     string // empty: a public client, by PKCE alone
 	Scopes           []string
-	Rules            []Rule // the first that fits counts
+	Rules            []service.LoginRule // the first that fits counts
 	Lasts            time.Duration
 	Client           *http.Client // nil: one with the system's roots
 }
@@ -33,7 +35,7 @@ type OIDC struct {
 func (o *OIDC) Keys() []*surehook.APIKey {
 	var out []*surehook.APIKey
 	for i := range o.Rules {
-		o.Rules[i].bind(o.Issuer, o.ClientID)
+		o.Rules[i].Bind(o.Issuer, o.ClientID)
 		out = append(out, &o.Rules[i].Key)
 	}
 	return out
@@ -131,7 +133,7 @@ func (s *site) leave(w http.ResponseWriter, r *http.Request) {
 		s.turnDown(w, r, next, &denial{http.StatusBadGateway, "The identity provider is unreachable. Try again shortly, or sign in with an API key. See the server log for details.", err})
 		return
 	}
-	seed := newToken()
+	seed := service.NewToken()
 	s.setLogin(w, seed+"."+base64.RawURLEncoding.EncodeToString([]byte(next)), int(loginFor.Seconds()))
 	http.Redirect(w, r, s.oidc.config(found).AuthCodeURL(derive(seed, "state"), oidc.Nonce(derive(seed, "nonce")), oauth2.S256ChallengeOption(derive(seed, "verifier"))), http.StatusSeeOther)
 }
@@ -176,8 +178,10 @@ func (s *site) comeBack(w http.ResponseWriter, r *http.Request) {
 	s.setLogin(w, "", -1) // it is good for one way
 	rule, who, err := s.vouched(r, seed)
 	if err == nil {
-		n := &surehook.Session{KeyHash: rule.Key.Hash, Subject: "oidc:" + who}
-		err = s.open(w, r, n, nil, &surehook.AuditEntry{Actor: n.Subject, Action: "session.open", Tenant: rule.Key.Tenant})
+		var login service.Login
+		if login, err = s.logins.WithRule(r.Context(), rule, who, s.oidc.Lasts); err == nil {
+			s.setCookie(w, login.Token, login.Lifetime)
+		}
 	}
 	if why, ok := errors.AsType[*denial](err); ok {
 		s.limiter.failed(address)
@@ -196,7 +200,7 @@ func (s *site) comeBack(w http.ResponseWriter, r *http.Request) {
 }
 
 // vouched gives who comes from the provider, and the rule that lets them in.
-func (s *site) vouched(r *http.Request, seed string) (rule *Rule, who string, err error) {
+func (s *site) vouched(r *http.Request, seed string) (rule *service.LoginRule, who string, err error) {
 	q := r.URL.Query()
 	if seed == "" || subtle.ConstantTimeCompare([]byte(q.Get("state")), []byte(derive(seed, "state"))) != 1 {
 		return nil, "", &denial{http.StatusBadRequest, "This sign-in request has expired, was already used or was started in another browser. Sign in again.", nil}
@@ -209,9 +213,9 @@ func (s *site) vouched(r *http.Request, seed string) (rule *Rule, who string, er
 		return nil, "", &denial{http.StatusBadGateway, "The identity provider’s response could not be verified. Sign in again, or ask your administrator to check the server log.", err}
 	}
 	who = subject(claims)
-	rule, err = choose(s.oidc.Rules, claims)
+	rule, err = service.MatchLoginRule(s.oidc.Rules, claims)
 	switch {
-	case err != nil && verification(claims) == nil:
+	case err != nil && service.EmailVerification(claims) == nil:
 		return nil, "", &denial{http.StatusForbidden, "The identity provider sent no email_verified claim (xms_edov for Entra ID) for your email address. Ask its administrator to add the claim.", nil}
 	case err != nil:
 		return nil, "", &denial{http.StatusForbidden, "The identity provider has not verified the email address of " + inert(who) + ". Verify it with the provider, then sign in again.", nil}
@@ -257,7 +261,7 @@ func (p *provider) claims(ctx context.Context, code, seed string) (map[string]an
 // subject is who signs in, as the audit log names them: by the address that the
 // provider has verified, or by its own name for them.
 func subject(claims map[string]any) string {
-	if mail, ok := claims["email"].(string); ok && mail != "" && verified(claims) {
+	if mail, ok := claims["email"].(string); ok && mail != "" && service.EmailVerified(claims) {
 		return clip(mail)
 	}
 	sub, _ := claims["sub"].(string)
@@ -271,4 +275,13 @@ func clip(s string) string {
 		s = string(r[:200])
 	}
 	return s
+}
+
+// warnAboutRules reports rules that admit more people than they appear to.
+func (o *OIDC) warnAboutRules(log *slog.Logger) {
+	for _, r := range o.Rules {
+		if strings.TrimSuffix(o.Issuer, "/") == "https://accounts.google.com" && r.Claim == "email" && strings.HasPrefix(r.Value, "*") {
+			log.Warn("a wildcard email rule also admits personal Google accounts of former members; match the Workspace domain instead, as in hd=example.com=read", "rule", r.Text)
+		}
+	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/console"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -322,7 +323,7 @@ func TestParseRule(t *testing.T) {
 		"realm.roles=a=b=mail:read@partner:north": "realm.roles a=b @north mail:read,read",
 		"sub=*=manage+mail:read@tenant:acme":      "sub * acme mail:read,read,webhooks:manage",
 	} {
-		r, err := console.ParseRule(text)
+		r, err := service.ParseLoginRule(text)
 		perms := strings.Replace(strings.Join(r.Key.Permissions, ","), "admin,", "", 1)
 		of := r.Key.Tenant
 		if r.Key.Partner != "" {
@@ -333,7 +334,7 @@ func TestParseRule(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"", "ops", "groups=ops", "=ops=admin", "groups==admin", "groups=a*=read", "groups=a=root", "groups=a=", "groups=a=read+", "groups=a=admin@tenant:x", "groups=a=read@acme", "groups=a=read@tenant:"} {
-		if r, err := console.ParseRule(text); err == nil {
+		if r, err := service.ParseLoginRule(text); err == nil {
 			t.Errorf("%s: %+v", text, r)
 		}
 	}

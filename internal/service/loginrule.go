@@ -1,10 +1,9 @@
-package console
+package service
 
 import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -13,14 +12,13 @@ import (
 	"github.com/surehook/surehook/internal/core/parse"
 )
 
-// Rule gives whom a login provider vouches for the rights of a key: who has a claim
+// LoginRule gives whom a login provider vouches for the rights of a key: who has a claim
 // with a value.
-type Rule struct {
+type LoginRule struct {
 	Claim string // its name; with dots where it is within another
 	Value string // the whole of it, or what it ends with after a *
 	Key   surehook.APIKey
-
-	text string
+	Text  string // as it was configured
 }
 
 // roles are names of many permissions. Any other permission goes by its own name.
@@ -30,22 +28,22 @@ var roles = map[string][]string{
 	"admin":  {surehook.PermRead, surehook.PermWebhooksManage, surehook.PermEventsWrite, surehook.PermEventsPull, surehook.PermAdmin},
 }
 
-// ParseRule reads claim=value=role, such as groups=ops=admin; @tenant:acme or
+// ParseLoginRule reads claim=value=role, such as groups=ops=admin; @tenant:acme or
 // @partner:north after it bounds it to what is theirs.
-func ParseRule(text string) (Rule, error) {
+func ParseLoginRule(text string) (LoginRule, error) {
 	claim, rest, ok := strings.Cut(text, "=")
 	i := strings.LastIndex(rest, "=")
 	if !ok || claim == "" || i < 1 || strings.Contains(rest[1:i], "*") {
-		return Rule{}, fmt.Errorf("%q must be claim=value=role, such as groups=ops=admin or email=*@example.com=read; * is allowed only at the start of the value", text)
+		return LoginRule{}, fmt.Errorf("%q must be claim=value=role, such as groups=ops=admin or email=*@example.com=read; * is allowed only at the start of the value", text)
 	}
-	r := Rule{Claim: claim, Value: rest[:i], text: text}
+	r := LoginRule{Claim: claim, Value: rest[:i], Text: text}
 	rights, of, bound := strings.Cut(rest[i+1:], "@")
 	if bound {
 		kind, id, _ := strings.Cut(of, ":")
 		kind = strings.ToLower(kind)
 		switch {
 		case id == "" || kind != "tenant" && kind != "partner":
-			return Rule{}, fmt.Errorf("%q: @ must be followed by tenant:id or partner:id", text)
+			return LoginRule{}, fmt.Errorf("%q: @ must be followed by tenant:id or partner:id", text)
 		case kind == "tenant":
 			r.Key.Tenant = id
 		default:
@@ -57,7 +55,7 @@ func ParseRule(text string) (Rule, error) {
 		name = parse.Trim(name)
 		switch given, role := roles[strings.ToLower(name)]; {
 		case role && strings.EqualFold(name, "admin") && bound:
-			return Rule{}, fmt.Errorf("%q: the admin role cannot be limited to a tenant or partner; use manage", text)
+			return LoginRule{}, fmt.Errorf("%q: the admin role cannot be limited to a tenant or partner; use manage", text)
 		case role:
 			for _, p := range given {
 				perms[p] = true
@@ -65,35 +63,26 @@ func ParseRule(text string) (Rule, error) {
 		case strings.Contains(name, ":") && !strings.ContainsFunc(name, func(c rune) bool { return c <= ' ' || c > '~' }):
 			perms[name] = true
 		default:
-			return Rule{}, fmt.Errorf("%q: unknown role %q; use read, manage, admin, or a permission such as mail:read, joined by +", text, name)
+			return LoginRule{}, fmt.Errorf("%q: unknown role %q; use read, manage, admin, or a permission such as mail:read, joined by +", text, name)
 		}
 	}
 	r.Key.Permissions = slices.Sorted(maps.Keys(perms))
 	return r, nil
 }
 
-// bind gives the rule's key its name: another provider, or a changed rule, is another
+// Bind gives the rule's key its name: another provider, or a changed rule, is another
 // key, and ends the sessions of the one before.
-func (r *Rule) bind(issuer, client string) {
-	sum := sha256.Sum256([]byte("oidc\x00" + issuer + "\x00" + client + "\x00" + r.text))
+func (r *LoginRule) Bind(issuer, client string) {
+	sum := sha256.Sum256([]byte("oidc\x00" + issuer + "\x00" + client + "\x00" + r.Text))
 	r.Key.Hash = sum[:]
-}
-
-// warnAboutRules reports rules that admit more people than they appear to.
-func (o *OIDC) warnAboutRules(log *slog.Logger) {
-	for _, r := range o.Rules {
-		if strings.TrimSuffix(o.Issuer, "/") == "https://accounts.google.com" && r.Claim == "email" && strings.HasPrefix(r.Value, "*") {
-			log.Warn("a wildcard email rule also admits personal Google accounts of former members; match the Workspace domain instead, as in hd=example.com=read", "rule", r.text)
-		}
-	}
 }
 
 var errUnverified = errors.New("the identity provider has not verified this email address")
 
 // match tells whether claims have what the rule asks for.
-func (r *Rule) match(claims map[string]any) (bool, error) {
+func (r *LoginRule) match(claims map[string]any) (bool, error) {
 	found := false
-	for _, v := range values(claims, r.Claim) {
+	for _, v := range claimValues(claims, r.Claim) {
 		want := r.Value
 		if r.Claim == "email" { // the same mailbox, however it is written
 			v, want = strings.ToLower(v), strings.ToLower(want)
@@ -102,21 +91,21 @@ func (r *Rule) match(claims map[string]any) (bool, error) {
 			found = true
 		}
 	}
-	if found && r.Claim == "email" && !verified(claims) {
+	if found && r.Claim == "email" && !EmailVerified(claims) {
 		return false, errUnverified
 	}
 	return found, nil
 }
 
-// verified tells whether the provider says that the address is the person's. Some
+// EmailVerified tells whether the provider says that the address is the person's. Some
 // write it as a text.
-func verified(claims map[string]any) bool {
-	flag := verification(claims)
+func EmailVerified(claims map[string]any) bool {
+	flag := EmailVerification(claims)
 	return flag == true || flag == "true" || flag == "1"
 }
 
-// values are a claim's texts, one or many.
-func values(claims map[string]any, name string) []string {
+// claimValues are a claim's texts, one or many.
+func claimValues(claims map[string]any, name string) []string {
 	v, ok := claims[name]
 	for !ok {
 		outer, inner, more := strings.Cut(name, ".")
@@ -142,8 +131,8 @@ func values(claims map[string]any, name string) []string {
 	return nil
 }
 
-// choose gives the first rule that lets somebody in; nil: none does.
-func choose(rules []Rule, claims map[string]any) (*Rule, error) {
+// MatchLoginRule gives the first rule that lets somebody in; nil: none does.
+func MatchLoginRule(rules []LoginRule, claims map[string]any) (*LoginRule, error) {
 	var why error
 	for i := range rules {
 		ok, err := rules[i].match(claims)
@@ -155,4 +144,31 @@ func choose(rules []Rule, claims map[string]any) (*Rule, error) {
 		}
 	}
 	return nil, why
+}
+
+// EmailVerificationClaims say whether the email claim is verified, in order of
+// precedence. Microsoft Entra ID sends only the second.
+var EmailVerificationClaims = []string{"email_verified", "xms_edov"}
+
+// EmailVerification returns the email's verification flag, or nil if there is none.
+func EmailVerification(claims map[string]any) any {
+	for _, name := range EmailVerificationClaims {
+		if flag := claims[name]; flag != nil {
+			return flag
+		}
+	}
+	return nil
+}
+
+// NeedsUserInfo reports whether the ID token lacks a claim that decides which rule applies.
+func NeedsUserInfo(rules []LoginRule, claims map[string]any) bool {
+	for i, rule := range rules {
+		if matches, _ := rules[i].match(claims); matches {
+			return false
+		}
+		if len(claimValues(claims, rule.Claim)) == 0 || rule.Claim == "email" && EmailVerification(claims) == nil {
+			return true
+		}
+	}
+	return false
 }

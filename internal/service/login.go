@@ -1,0 +1,121 @@
+package service
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"slices"
+	"time"
+
+	"github.com/surehook/surehook"
+)
+
+// How long a session lasts: so long without a request, and so long at most.
+const (
+	idleFor      = time.Hour
+	consoleFor   = 12 * time.Hour
+	portalFor    = 8 * time.Hour
+	noteUseEvery = time.Minute
+)
+
+var errSession = surehook.Errorf(surehook.Unauthorized, "Your session has expired. Sign in again.")
+
+// Logins opens, checks and ends the browser sessions of the console and the portal.
+type Logins struct {
+	Store surehook.Sessions
+	// Key returns the key behind a session, as Service.AuthenticateSession finds it.
+	Key   func(context.Context, *surehook.Session) (*surehook.APIKey, error)
+	NewID func(prefix string) string
+	Now   func() time.Time
+}
+
+// Login is the token of a new session.
+type Login struct {
+	Token    string
+	Lifetime time.Duration
+}
+
+// WithKey opens a console session for an API key with the read permission. checked is
+// told the result of authentication before the session is stored.
+func (l *Logins) WithKey(ctx context.Context, apiKey string, checked func(error)) (Login, error) {
+	session := &surehook.Session{Kind: surehook.SessionConsole, KeyHash: hashToken(apiKey)}
+	key, err := l.Key(ctx, session)
+	checked(err)
+	if err != nil {
+		return Login{}, err
+	}
+	if !slices.Contains(key.Permissions, surehook.PermRead) {
+		return Login{}, &PermissionError{Required: surehook.PermRead}
+	}
+	return l.open(ctx, session, consoleFor, nil, &surehook.AuditEntry{Actor: key.ID, Action: "session.open", Tenant: key.Tenant})
+}
+
+// WithRule opens a console session for a user whose verified claims match rule.
+func (l *Logins) WithRule(ctx context.Context, rule *LoginRule, user string, lifetime time.Duration) (Login, error) {
+	session := &surehook.Session{Kind: surehook.SessionConsole, KeyHash: rule.Key.Hash, Subject: "oidc:" + user}
+	return l.open(ctx, session, lifetime, nil, &surehook.AuditEntry{Actor: session.Subject, Action: "session.open", Tenant: rule.Key.Tenant})
+}
+
+// WithLink uses up a portal link and opens its session.
+func (l *Logins) WithLink(ctx context.Context, token string) (Login, error) {
+	link, err := l.Find(ctx, surehook.SessionLink, token)
+	if err == nil {
+		_, err = l.Key(ctx, link)
+	}
+	if err != nil {
+		return Login{}, err
+	}
+	session := &surehook.Session{Kind: surehook.SessionPortal, KeyHash: link.KeyHash, Tenant: link.Tenant, Permissions: link.Permissions}
+	return l.open(ctx, session, portalFor, link.Hash, &surehook.AuditEntry{Actor: link.ID, Action: "portal.open", Tenant: link.Tenant})
+}
+
+// open stores a session. link is the hash of the link that it replaces, or nil.
+func (l *Logins) open(ctx context.Context, s *surehook.Session, lifetime time.Duration, link []byte, a *surehook.AuditEntry) (Login, error) {
+	token, now := NewToken(), l.Now()
+	s.ID, s.Hash, s.CreatedAt, s.UsedAt, s.ExpiresAt = l.NewID("ses"), hashToken(token), now, now, now.Add(lifetime)
+	a.At, a.Target = now, s.ID
+	return Login{token, lifetime}, l.Store.OpenSession(ctx, s, link, a)
+}
+
+// Find returns the live session of a token. A link expires, but is never idle.
+func (l *Logins) Find(ctx context.Context, kind surehook.SessionKind, token string) (*surehook.Session, error) {
+	if token == "" || len(token) > 100 {
+		return nil, errSession
+	}
+	s, err := l.Store.Session(ctx, hashToken(token))
+	switch now := l.Now(); {
+	case surehook.CodeOf(err) == surehook.NotFound:
+		return nil, errSession
+	case err != nil:
+		return nil, err
+	case s.Kind != kind, !now.Before(s.ExpiresAt), kind != surehook.SessionLink && now.Sub(s.UsedAt) >= idleFor:
+		return nil, errSession
+	}
+	return s, nil
+}
+
+// Touch records that a session was used, at most once a minute.
+func (l *Logins) Touch(ctx context.Context, s *surehook.Session) error {
+	if now := l.Now(); now.Sub(s.UsedAt) >= noteUseEvery {
+		return l.Store.UseSession(ctx, s.Hash, now)
+	}
+	return nil
+}
+
+// End signs a session out.
+func (l *Logins) End(ctx context.Context, s *surehook.Session) error {
+	return l.Store.EndSession(ctx, s.Hash)
+}
+
+// NewToken returns 32 random bytes as URL-safe text.
+func NewToken() string {
+	var b [32]byte
+	rand.Read(b[:])
+	return base64.RawURLEncoding.EncodeToString(b[:])
+}
+
+func hashToken(text string) []byte {
+	sum := sha256.Sum256([]byte(text))
+	return sum[:]
+}
