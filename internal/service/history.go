@@ -17,8 +17,7 @@ type HistoryView struct {
 	Details   json.RawMessage `json:"details" doc:"Additional information, such as the names of the changed fields, or null."`
 }
 
-// ListWebhookHistory is the audit log of one endpoint, for who sees the endpoint. Whose
-// keys the others are is the platform's to know.
+// ListWebhookHistory lists an endpoint's audit log. Only platform keys see other keys' IDs.
 func (s *Service) ListWebhookHistory(ctx context.Context, c *Principal, in ListWebhookHistoryRequest) (*List[HistoryView], error) {
 	p, err := s.beginList(c, "webhookHistory", &in, "history")
 	if err != nil {

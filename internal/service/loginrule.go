@@ -12,8 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/core/parse"
 )
 
-// LoginRule gives whom a login provider vouches for the rights of a key: who has a claim
-// with a value.
+// LoginRule grants the permissions and scope of a key to OIDC users whose claim has a value.
 type LoginRule struct {
 	Claim string // its name; with dots where it is within another
 	Value string // the whole of it, or what it ends with after a *
@@ -70,8 +69,7 @@ func ParseLoginRule(text string) (LoginRule, error) {
 	return r, nil
 }
 
-// Bind gives the rule's key its name: another provider, or a changed rule, is another
-// key, and ends the sessions of the one before.
+// Bind derives the key's hash, so that changing the provider or the rule ends its sessions.
 func (r *LoginRule) Bind(issuer, client string) {
 	sum := sha256.Sum256([]byte("oidc\x00" + issuer + "\x00" + client + "\x00" + r.Text))
 	r.Key.Hash = sum[:]
@@ -97,8 +95,7 @@ func (r *LoginRule) match(claims map[string]any) (bool, error) {
 	return found, nil
 }
 
-// EmailVerified tells whether the provider says that the address is the person's. Some
-// write it as a text.
+// EmailVerified reports whether the provider verified the email address. Some send a string.
 func EmailVerified(claims map[string]any) bool {
 	flag := EmailVerification(claims)
 	return flag == true || flag == "true" || flag == "1"
@@ -131,7 +128,7 @@ func claimValues(claims map[string]any, name string) []string {
 	return nil
 }
 
-// MatchLoginRule gives the first rule that lets somebody in; nil: none does.
+// MatchLoginRule returns the first rule that matches the claims, or nil.
 func MatchLoginRule(rules []LoginRule, claims map[string]any) (*LoginRule, error) {
 	var why error
 	for i := range rules {

@@ -11,8 +11,7 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// Idempotency is what every request takes that changes something and isn't repeatable
-// by itself.
+// Idempotency is embedded in the input of a use case that is not otherwise safe to retry.
 type Idempotency struct {
 	IdempotencyKey string `header:"Idempotency-Key" maxLength:"255" doc:"Makes the request safe to retry. For 24 hours, a repeat returns the first response, including any secret, with the header Idempotency-Replayed."`
 }

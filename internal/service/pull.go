@@ -9,7 +9,7 @@ import (
 	"github.com/surehook/surehook/engine"
 )
 
-// PullOptions is what every reading of an inbox takes.
+// PullOptions controls how an inbox is read.
 type PullOptions struct {
 	Cursor string `query:"cursor" maxLength:"64" doc:"The cursor of the last event you processed. Acknowledges that event and all earlier ones, and returns the events after it. If omitted, reading starts at the first unacknowledged event."`
 	From   string `query:"from" maxLength:"64" doc:"Like cursor, but acknowledges nothing. Use it to read ahead."`

@@ -12,7 +12,7 @@ import (
 // layout is how times stand in answers: RFC 3339, UTC, milliseconds.
 const layout = "2006-01-02T15:04:05.000Z"
 
-// Timestamp is a time in an answer; the zero time is null.
+// Timestamp is a time in a result. The zero time is null in JSON.
 type Timestamp time.Time
 
 // The first and the last time that the layout can hold.
@@ -52,7 +52,7 @@ func (Timestamp) Schema(huma.Registry) *huma.Schema {
 	return &huma.Schema{Type: "string", Format: "date-time", Nullable: true}
 }
 
-// NullString is a string in an answer; the empty one is null.
+// NullString is a string that is null in JSON when empty.
 type NullString string
 
 // MarshalJSON implements json.Marshaler.
@@ -78,7 +78,7 @@ func (NullString) Schema(huma.Registry) *huma.Schema {
 	return &huma.Schema{Type: "string", Nullable: true}
 }
 
-// NullInt is a number from 1 in an answer; 0 is null.
+// NullInt is a number that is null in JSON when 0.
 type NullInt int64
 
 // MarshalJSON implements json.Marshaler.
@@ -94,7 +94,7 @@ func (NullInt) Schema(huma.Registry) *huma.Schema {
 	return &huma.Schema{Type: "integer", Format: "int64", Nullable: true}
 }
 
-// Optional is an input that tells "not given" from null.
+// Optional is an input that distinguishes an absent value from null.
 type Optional[T any] struct {
 	Set   bool
 	Null  bool
