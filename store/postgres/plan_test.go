@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 )
 
 const (
@@ -162,7 +163,7 @@ func traced(t *testing.T, s *Store) (*Store, *statements) {
 	}
 	t.Cleanup(pool.Close)
 	r := &Store{opt: s.opt, log: s.log, pool: pool, schema: s.schema}
-	r.ids.s = r
+	r.ids.s, r.sharedMethods = r, admin.New(adminDB{r})
 	return r, seen
 }
 

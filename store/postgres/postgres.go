@@ -31,6 +31,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/pgdsn"
+	"github.com/surehook/surehook/store/internal/admin"
 )
 
 const (
@@ -71,7 +72,9 @@ type BatchStats struct {
 }
 
 // Store is a schema in a PostgreSQL database. Make one with Open.
+// It has all methods of [surehook.Store], including those not listed here.
 type Store struct {
+	sharedMethods
 	opt    Options
 	log    *slog.Logger
 	pool   *pgxpool.Pool
@@ -126,6 +129,7 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{opt: opt, log: opt.Logger, schema: pgx.Identifier{opt.Schema}.Sanitize()}
+	s.sharedMethods = admin.New(adminDB{s})
 	cfg.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
 		if s.pooled.Load() {
 			c.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe

@@ -11,6 +11,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
@@ -21,6 +22,23 @@ var dialect = strings.NewReplacer(
 	"= true", "= 1", "= false", "= 0",
 	" FOR NO KEY UPDATE OF r", "", " FOR NO KEY UPDATE", "", " FOR UPDATE", "", " FOR SHARE", "",
 )
+
+// sharedMethods lets Store embed admin.Store without exporting a field.
+type sharedMethods = admin.Store
+
+// Tombstone implements surehook.Endpoints.
+func (s *Store) Tombstone(ctx context.Context, key int64) (*surehook.Endpoint, error) {
+	if credential.Provide(ctx, credential.Store{Vault: &s.vault, SealExisting: s.sealExisting}) {
+		return nil, notFound("endpoint")
+	}
+	return admin.Tombstone(ctx, adminDB{s}, key)
+}
+
+// CreateReplay implements surehook.Replays. It fills in Key and times, and
+// Total unless it is set.
+func (s *Store) CreateReplay(ctx context.Context, r *surehook.Replay, a *surehook.AuditEntry) error {
+	return admin.CreateReplay(ctx, adminDB{s}, r, s.estimate, a)
+}
 
 // adminDB implements admin.DB.
 type adminDB struct{ s *Store }

@@ -25,6 +25,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/store/internal/admin"
 )
 
 // Sync is SQLite's synchronous setting.
@@ -66,7 +67,9 @@ type BatchStats struct {
 }
 
 // Store is a SQLite file. Make one with Open.
+// It has all methods of [surehook.Store], including those not listed here.
 type Store struct {
+	sharedMethods
 	path   string
 	opt    Options
 	log    *slog.Logger
@@ -115,6 +118,7 @@ func Open(ctx context.Context, path string, opt Options) (*Store, error) {
 		return nil, fmt.Errorf("sqlite: %w", err)
 	}
 	s := &Store{path: path, opt: opt, log: opt.Logger, now: opt.Now, opened: opt.Now(), closing: make(chan struct{}), failed: make(chan struct{})}
+	s.sharedMethods = admin.New(adminDB{s})
 	s.lock = flock.New(path + ".lock")
 	ok, err := s.lock.TryLock()
 	if err != nil {

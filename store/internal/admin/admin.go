@@ -14,6 +14,13 @@ import (
 	"github.com/surehook/surehook"
 )
 
+// Store implements the administrative methods of surehook.Store. Both stores embed it,
+// so each exported method becomes part of their public API.
+type Store struct{ db DB }
+
+// New returns a Store that runs its statements on db.
+func New(db DB) Store { return Store{db} }
+
 // DB is a store's database. Read and Write may run f more than once.
 type DB interface {
 	// Read runs f in one snapshot.

@@ -17,8 +17,8 @@ var apiKeys = source[surehook.APIKey]{what: "API key", from: `api_keys`, columns
 }}
 
 // CreateKey stores a new API key.
-func CreateKey(ctx context.Context, db DB, k *surehook.APIKey, a *surehook.AuditEntry) error {
-	return save(ctx, db, k, func(tx Tx, k *surehook.APIKey) error {
+func (s Store) CreateKey(ctx context.Context, k *surehook.APIKey, a *surehook.AuditEntry) error {
+	return save(ctx, s.db, k, func(tx Tx, k *surehook.APIKey) error {
 		key, now, err := tx.NewKey()
 		if err != nil {
 			return err
@@ -35,18 +35,18 @@ func CreateKey(ctx context.Context, db DB, k *surehook.APIKey, a *surehook.Audit
 }
 
 // KeyByHash finds an API key, even a revoked one.
-func KeyByHash(ctx context.Context, db DB, hash []byte) (*surehook.APIKey, error) {
-	return apiKeys.find(ctx, db, `WHERE hash = $1`, hash)
+func (s Store) KeyByHash(ctx context.Context, hash []byte) (*surehook.APIKey, error) {
+	return apiKeys.find(ctx, s.db, `WHERE hash = $1`, hash)
 }
 
 // ListKeys lists API keys, newest first.
-func ListKeys(ctx context.Context, db DB, p surehook.Page) ([]*surehook.APIKey, error) {
-	return apiKeys.page(ctx, db, Query{}, `key`, p)
+func (s Store) ListKeys(ctx context.Context, p surehook.Page) ([]*surehook.APIKey, error) {
+	return apiKeys.page(ctx, s.db, Query{}, `key`, p)
 }
 
 // RevokeKey revokes an API key, unless it is the last admin key.
-func RevokeKey(ctx context.Context, db DB, id string, a *surehook.AuditEntry) error {
-	return db.Write(ctx, func(tx Tx) error {
+func (s Store) RevokeKey(ctx context.Context, id string, a *surehook.AuditEntry) error {
+	return s.db.Write(ctx, func(tx Tx) error {
 		// Without the lock, the last two admin keys could be revoked concurrently.
 		if err := tx.Lock("api keys"); err != nil {
 			return err

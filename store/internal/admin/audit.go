@@ -34,15 +34,15 @@ func Audit(tx Tx, a *surehook.AuditEntry) error {
 }
 
 // ListAudit lists a tenant's audit entries, or all entries, newest first.
-func ListAudit(ctx context.Context, db DB, tenant string, p surehook.Page) ([]surehook.AuditEntry, error) {
+func (s Store) ListAudit(ctx context.Context, tenant string, p surehook.Page) ([]surehook.AuditEntry, error) {
 	var q Query
 	q.filter(`tenant = ?`, tenant)
-	return values(auditLog.page(ctx, db, q, `key`, p))
+	return values(auditLog.page(ctx, s.db, q, `key`, p))
 }
 
 // AuditOf lists the audit entries about a target, newest first.
-func AuditOf(ctx context.Context, db DB, target string, p surehook.Page) ([]surehook.AuditEntry, error) {
+func (s Store) AuditOf(ctx context.Context, target string, p surehook.Page) ([]surehook.AuditEntry, error) {
 	var q Query
 	q.Add(`target = ?`, target)
-	return values(auditLog.page(ctx, db, q, `key`, p))
+	return values(auditLog.page(ctx, s.db, q, `key`, p))
 }

@@ -40,8 +40,8 @@ func RequireEndpoint(tx Tx, key int64) error {
 }
 
 // Endpoint finds an endpoint that is not deleted.
-func Endpoint(ctx context.Context, db DB, id string) (*surehook.Endpoint, error) {
-	return endpoints.find(ctx, db, `WHERE e.id = $1 AND e.deleted = false`, id)
+func (s Store) Endpoint(ctx context.Context, id string) (*surehook.Endpoint, error) {
+	return endpoints.find(ctx, s.db, `WHERE e.id = $1 AND e.deleted = false`, id)
 }
 
 // Tombstone finds a deleted endpoint.
@@ -50,14 +50,14 @@ func Tombstone(ctx context.Context, db DB, key int64) (*surehook.Endpoint, error
 }
 
 // ListEndpoints lists the endpoints that match f, newest first.
-func ListEndpoints(ctx context.Context, db DB, f surehook.EndpointFilter, p surehook.Page) ([]*surehook.Endpoint, error) {
+func (s Store) ListEndpoints(ctx context.Context, f surehook.EndpointFilter, p surehook.Page) ([]*surehook.Endpoint, error) {
 	var q Query
 	q.Add(`e.deleted = false`)
 	q.filter(`e.tenant = ?`, f.Tenant)
 	q.filter(`e.partner = ?`, f.Partner)
 	q.filter(`(e.partner = ? OR e.tenant IN (SELECT id FROM surehook.tenants WHERE partner = ? AND partner <> ''))`, f.Of)
 	q.filter(row.StateSQL+` = ?`, string(f.State))
-	q.filter(db.EndpointSearch(), f.Search)
+	q.filter(s.db.EndpointSearch(), f.Search)
 	q.filter(`n.provider = ?`, f.Provider)
 	q.filter(`n.grouping = ?`, f.Group)
 	q.filter(`n.session = ?`, f.Session)
@@ -77,12 +77,12 @@ func ListEndpoints(ctx context.Context, db DB, f surehook.EndpointFilter, p sure
 		q.Add(`n.endpoint_key IS NOT NULL`)
 	case surehook.AnyKind:
 	}
-	return endpoints.page(ctx, db, q, `e.key`, p)
+	return endpoints.page(ctx, s.db, q, `e.key`, p)
 }
 
 // Changes returns the endpoints that changed after a configuration version, and the current version.
-func Changes(ctx context.Context, db DB, version int64) (changed []*surehook.Endpoint, current int64, err error) {
-	err = db.Read(ctx, func(tx Tx) error {
+func (s Store) Changes(ctx context.Context, version int64) (changed []*surehook.Endpoint, current int64, err error) {
+	err = s.db.Read(ctx, func(tx Tx) error {
 		current, err = scalar[int64](tx, "counter", `SELECT value FROM surehook.counters WHERE name = 'config'`)
 		if err != nil || current == version {
 			return err

@@ -16,8 +16,8 @@ const (
 )
 
 // CreateEndpoint stores a new endpoint, unless its scope already has limit endpoints.
-func CreateEndpoint(ctx context.Context, db DB, e *surehook.Endpoint, limit int, a *surehook.AuditEntry) error {
-	return save(ctx, db, e, func(tx Tx, e *surehook.Endpoint) (err error) {
+func (s Store) CreateEndpoint(ctx context.Context, e *surehook.Endpoint, limit int, a *surehook.AuditEntry) error {
+	return save(ctx, s.db, e, func(tx Tx, e *surehook.Endpoint) (err error) {
 		if err := checkEndpointLimit(tx, e, limit); err != nil {
 			return err
 		}
@@ -85,10 +85,11 @@ func attachInbox(tx Tx, e *surehook.Endpoint) error {
 }
 
 // UpdateEndpoint applies change to a locked endpoint and returns what was stored.
-func UpdateEndpoint(ctx context.Context, db DB, id string, change func(*surehook.Endpoint) error, a *surehook.AuditEntry) (*surehook.Endpoint, error) {
+// change must be quick, and may run more than once.
+func (s Store) UpdateEndpoint(ctx context.Context, id string, change func(*surehook.Endpoint) error, a *surehook.AuditEntry) (*surehook.Endpoint, error) {
 	var e *surehook.Endpoint
 	var refused error // from change; returned without wrapping
-	err := db.Write(ctx, func(tx Tx) (err error) {
+	err := s.db.Write(ctx, func(tx Tx) (err error) {
 		refused = nil
 		if e, err = lockForUpdate(tx, id); err != nil {
 			return err
@@ -184,8 +185,8 @@ func putSentinel(tx Tx, e *surehook.Endpoint) error {
 }
 
 // DeleteEndpoint replaces an endpoint with a tombstone.
-func DeleteEndpoint(ctx context.Context, db DB, id string, a *surehook.AuditEntry) error {
-	return db.Write(ctx, func(tx Tx) error {
+func (s Store) DeleteEndpoint(ctx context.Context, id string, a *surehook.AuditEntry) error {
+	return s.db.Write(ctx, func(tx Tx) error {
 		key, err := scalar[int64](tx, "endpoint", lockEndpointKey, id)
 		if err != nil {
 			return err

@@ -16,8 +16,8 @@ var eventTypes = source[surehook.EventType]{from: `event_types`, columns: func(t
 }}
 
 // PutEventType creates or updates an event type.
-func PutEventType(ctx context.Context, db DB, t *surehook.EventType, a *surehook.AuditEntry) error {
-	return save(ctx, db, t, func(tx Tx, t *surehook.EventType) (err error) {
+func (s Store) PutEventType(ctx context.Context, t *surehook.EventType, a *surehook.AuditEntry) error {
+	return save(ctx, s.db, t, func(tx Tx, t *surehook.EventType) (err error) {
 		if t.UpdatedAt, err = tx.Now(); err != nil {
 			return err
 		}
@@ -36,13 +36,13 @@ func PutEventType(ctx context.Context, db DB, t *surehook.EventType, a *surehook
 }
 
 // EventTypes lists all event types by name.
-func EventTypes(ctx context.Context, db DB) ([]*surehook.EventType, error) {
-	return eventTypes.list(ctx, db, `ORDER BY name`)
+func (s Store) EventTypes(ctx context.Context) ([]*surehook.EventType, error) {
+	return eventTypes.list(ctx, s.db, `ORDER BY name`)
 }
 
 // DeleteEventType deletes an event type.
-func DeleteEventType(ctx context.Context, db DB, name string, a *surehook.AuditEntry) error {
-	return db.Write(ctx, func(tx Tx) error {
+func (s Store) DeleteEventType(ctx context.Context, name string, a *surehook.AuditEntry) error {
+	return s.db.Write(ctx, func(tx Tx) error {
 		n, err := tx.Exec(`DELETE FROM surehook.event_types WHERE name = $1`, name)
 		if err != nil || n == 0 {
 			return cmp.Or(err, notFound("event type"))

@@ -18,8 +18,8 @@ const (
 )
 
 // Reserve claims an idempotency key. If it is taken, Reserve returns what is stored for it.
-func Reserve(ctx context.Context, db DB, scope, key string, hash []byte) (requestHash, response []byte, err error) {
-	err = db.Write(ctx, func(tx Tx) error {
+func (s Store) Reserve(ctx context.Context, scope, key string, hash []byte) (requestHash, response []byte, err error) {
+	err = s.db.Write(ctx, func(tx Tx) error {
 		requestHash, response = nil, nil
 		now, err := tx.Now()
 		if err != nil {
@@ -43,13 +43,13 @@ func Reserve(ctx context.Context, db DB, scope, key string, hash []byte) (reques
 }
 
 // Unreserve releases an idempotency key that has no response.
-func Unreserve(ctx context.Context, db DB, scope, key string) error {
-	return exec(ctx, db, `DELETE FROM surehook.idempotency WHERE scope = $1 AND name = $2 AND length(answer) = 0`, scope, key)
+func (s Store) Unreserve(ctx context.Context, scope, key string) error {
+	return exec(ctx, s.db, `DELETE FROM surehook.idempotency WHERE scope = $1 AND name = $2 AND length(answer) = 0`, scope, key)
 }
 
 // Remember stores the response for an idempotency key, and deletes some expired keys.
-func Remember(ctx context.Context, db DB, scope, key string, requestHash, response []byte) error {
-	return db.Write(ctx, func(tx Tx) error {
+func (s Store) Remember(ctx context.Context, scope, key string, requestHash, response []byte) error {
+	return s.db.Write(ctx, func(tx Tx) error {
 		now, err := tx.Now()
 		if err != nil {
 			return err

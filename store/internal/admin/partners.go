@@ -16,8 +16,8 @@ func partnerColumns(p *surehook.Partner) columns {
 }
 
 // PutPartner creates or updates a partner. With keep, its suspension does not change.
-func PutPartner(ctx context.Context, db DB, p *surehook.Partner, keep bool, a *surehook.AuditEntry) error {
-	return save(ctx, db, p, func(tx Tx, p *surehook.Partner) error {
+func (s Store) PutPartner(ctx context.Context, p *surehook.Partner, keep bool, a *surehook.AuditEntry) error {
+	return save(ctx, s.db, p, func(tx Tx, p *surehook.Partner) error {
 		key, now, err := tx.NewKey()
 		if err != nil {
 			return err
@@ -41,18 +41,18 @@ func PutPartner(ctx context.Context, db DB, p *surehook.Partner, keep bool, a *s
 }
 
 // Partner finds a partner by ID.
-func Partner(ctx context.Context, db DB, id string) (*surehook.Partner, error) {
-	return partners.find(ctx, db, `WHERE id = $1`, id)
+func (s Store) Partner(ctx context.Context, id string) (*surehook.Partner, error) {
+	return partners.find(ctx, s.db, `WHERE id = $1`, id)
 }
 
 // ListPartners lists partners, newest first.
-func ListPartners(ctx context.Context, db DB, p surehook.Page) ([]*surehook.Partner, error) {
-	return partners.page(ctx, db, Query{}, `key`, p)
+func (s Store) ListPartners(ctx context.Context, p surehook.Page) ([]*surehook.Partner, error) {
+	return partners.page(ctx, s.db, Query{}, `key`, p)
 }
 
 // DeletePartner deletes a partner's record, which ends its suspension.
-func DeletePartner(ctx context.Context, db DB, id string, a *surehook.AuditEntry) error {
-	return db.Write(ctx, func(tx Tx) error {
+func (s Store) DeletePartner(ctx context.Context, id string, a *surehook.AuditEntry) error {
+	return s.db.Write(ctx, func(tx Tx) error {
 		suspended, err := scalar[bool](tx, "partner", `DELETE FROM surehook.partners WHERE id = $1 RETURNING suspended`, id)
 		if err != nil {
 			return err
@@ -65,7 +65,7 @@ func DeletePartner(ctx context.Context, db DB, id string, a *surehook.AuditEntry
 }
 
 // Suspended lists the IDs of suspended partners in order.
-func Suspended(ctx context.Context, db DB) ([]string, error) {
+func (s Store) Suspended(ctx context.Context) ([]string, error) {
 	ids := source[string]{from: `partners`, columns: func(id *string) columns { return columns{{"id", id}} }}
-	return values(ids.list(ctx, db, `WHERE suspended = true ORDER BY id`))
+	return values(ids.list(ctx, s.db, `WHERE suspended = true ORDER BY id`))
 }

@@ -15,8 +15,8 @@ const (
 )
 
 // WatchPoll adds a sentinel to a subject's poll, and creates the poll if necessary.
-func WatchPoll(ctx context.Context, db DB, provider, subject, sentinel string, state []byte, wait time.Duration) error {
-	return db.Write(ctx, func(tx Tx) error {
+func (s Store) WatchPoll(ctx context.Context, provider, subject, sentinel string, state []byte, wait time.Duration) error {
+	return s.db.Write(ctx, func(tx Tx) error {
 		n, err := tx.Exec(`INSERT INTO surehook.polls (provider, subject, sentinels, state, due, failures, error)
 			VALUES ($1, $2, $3, $4, surehook.clock() + $5, 0, '') ON CONFLICT (provider, subject) DO NOTHING`,
 			provider, subject, []string{sentinel}, orEmpty(state), wait.Milliseconds())
@@ -38,8 +38,8 @@ func WatchPoll(ctx context.Context, db DB, provider, subject, sentinel string, s
 }
 
 // UnwatchPoll removes a sentinel from a poll, and deletes the poll with its last sentinel.
-func UnwatchPoll(ctx context.Context, db DB, provider, subject, sentinel string) error {
-	return db.Write(ctx, func(tx Tx) error {
+func (s Store) UnwatchPoll(ctx context.Context, provider, subject, sentinel string) error {
+	return s.db.Write(ctx, func(tx Tx) error {
 		watchers, err := scalar[[]string](tx, "poll", lockWatchers, provider, subject)
 		if isNotFound(err) {
 			return nil
@@ -57,8 +57,8 @@ func UnwatchPoll(ctx context.Context, db DB, provider, subject, sentinel string)
 }
 
 // SavePoll stores a poll's result, unless the poll has been claimed again.
-func SavePoll(ctx context.Context, db DB, p *surehook.Poll, wait time.Duration) (saved bool, err error) {
-	err = db.Write(ctx, func(tx Tx) error {
+func (s Store) SavePoll(ctx context.Context, p *surehook.Poll, wait time.Duration) (saved bool, err error) {
+	err = s.db.Write(ctx, func(tx Tx) error {
 		n, err := tx.Exec(`UPDATE surehook.polls SET state = $3, due = surehook.clock() + $4, failures = $5, error = $6
 			WHERE provider = $1 AND subject = $2 AND due = $7`,
 			p.Provider, p.Subject, orEmpty(p.State), wait.Milliseconds(), p.Failures, p.Error, p.Due)

@@ -34,37 +34,37 @@ const (
 
 // OpenPullSession resumes a live session or creates one. It reuses the ID of an
 // ended session only with reopen.
-func OpenPullSession(ctx context.Context, db DB, s *surehook.PullSession, idle time.Duration, reopen bool, a *surehook.AuditEntry) error {
-	return save(ctx, db, s, func(tx Tx, s *surehook.PullSession) error {
+func (s Store) OpenPullSession(ctx context.Context, session *surehook.PullSession, idle time.Duration, reopen bool, a *surehook.AuditEntry) error {
+	return save(ctx, s.db, session, func(tx Tx, session *surehook.PullSession) error {
 		now, err := tx.Now()
 		if err != nil {
 			return err
 		}
 		// The update locks the session, so it cannot end before the commit.
 		live, err := pullSessions.query(tx, `UPDATE surehook.pull_sessions SET seen_at = CASE WHEN seen_at < $4 THEN $4 ELSE seen_at END
-			WHERE tenant = $1 AND partner = $2 AND id = $3 AND ended_at = 0 AND seen_at > $5 RETURNING `+pullSessions.columns(s).names(),
-			s.Tenant, s.Partner, s.ID, now, now.Add(-idle))
+			WHERE tenant = $1 AND partner = $2 AND id = $3 AND ended_at = 0 AND seen_at > $5 RETURNING `+pullSessions.columns(session).names(),
+			session.Tenant, session.Partner, session.ID, now, now.Add(-idle))
 		if err != nil {
 			return err
 		}
 		if len(live) == 1 {
-			*s = *live[0]
+			*session = *live[0]
 			return nil
 		}
-		switch latest, err := pullSessions.all(tx, latestPullSession, s.Tenant, s.Partner, s.ID); {
+		switch latest, err := pullSessions.all(tx, latestPullSession, session.Tenant, session.Partner, session.ID); {
 		case err != nil:
 			return err
 		case len(latest) > 0 && (!reopen || latest[0].EndedAt.IsZero()):
 			return errSessionEnded
 		}
-		*s = surehook.PullSession{ID: s.ID, Tenant: s.Tenant, Partner: s.Partner, SeenAt: now}
-		if s.Key, s.CreatedAt, err = tx.NewKey(); err != nil {
+		*session = surehook.PullSession{ID: session.ID, Tenant: session.Tenant, Partner: session.Partner, SeenAt: now}
+		if session.Key, session.CreatedAt, err = tx.NewKey(); err != nil {
 			return err
 		}
-		if inserted, err := pullSessions.columns(s).insert(tx, `pull_sessions`, `DO NOTHING`); err != nil || !inserted {
+		if inserted, err := pullSessions.columns(session).insert(tx, `pull_sessions`, `DO NOTHING`); err != nil || !inserted {
 			return cmp.Or(err, ErrRetry)
 		}
-		if _, err := tx.Exec(insertInbox, s.Key); err != nil {
+		if _, err := tx.Exec(insertInbox, session.Key); err != nil {
 			return err
 		}
 		return Audit(tx, a)
@@ -72,32 +72,32 @@ func OpenPullSession(ctx context.Context, db DB, s *surehook.PullSession, idle t
 }
 
 // PullSession finds the latest session with an ID.
-func PullSession(ctx context.Context, db DB, tenant, partner, id string) (*surehook.PullSession, error) {
-	return pullSessions.find(ctx, db, latestPullSession, tenant, partner, id)
+func (s Store) PullSession(ctx context.Context, tenant, partner, id string) (*surehook.PullSession, error) {
+	return pullSessions.find(ctx, s.db, latestPullSession, tenant, partner, id)
 }
 
 // PullSessionOf finds the session that owns an inbox.
-func PullSessionOf(ctx context.Context, db DB, inbox int64) (*surehook.PullSession, error) {
-	return pullSessions.find(ctx, db, `WHERE key = $1`, inbox)
+func (s Store) PullSessionOf(ctx context.Context, inbox int64) (*surehook.PullSession, error) {
+	return pullSessions.find(ctx, s.db, `WHERE key = $1`, inbox)
 }
 
 // ListPullSessions lists the sessions that v may see, newest first.
-func ListPullSessions(ctx context.Context, db DB, v surehook.Viewer, p surehook.Page) ([]*surehook.PullSession, error) {
+func (s Store) ListPullSessions(ctx context.Context, v surehook.Viewer, p surehook.Page) ([]*surehook.PullSession, error) {
 	var q Query
 	if v.Tenant != "" {
 		q.Add(`s.tenant = ?`, v.Tenant)
 	} else {
 		q.filter(`(s.partner = ? OR s.tenant IN (SELECT id FROM surehook.tenants WHERE partner = ?))`, v.Partner)
 	}
-	return pullSessions.page(ctx, db, q, `key`, p)
+	return pullSessions.page(ctx, s.db, q, `key`, p)
 }
 
 // IdlePullSessions lists open sessions that have not been used for idle, oldest first.
-func IdlePullSessions(ctx context.Context, db DB, idle time.Duration, limit int) ([]*surehook.PullSession, error) {
-	return pullSessions.list(ctx, db, `WHERE ended_at = 0 AND seen_at <= surehook.clock() - $1 ORDER BY seen_at LIMIT $2`, idle.Milliseconds(), limit)
+func (s Store) IdlePullSessions(ctx context.Context, idle time.Duration, limit int) ([]*surehook.PullSession, error) {
+	return pullSessions.list(ctx, s.db, `WHERE ended_at = 0 AND seen_at <= surehook.clock() - $1 ORDER BY seen_at LIMIT $2`, idle.Milliseconds(), limit)
 }
 
 // EndedPullSessions lists ended sessions that still have deliveries, oldest first.
-func EndedPullSessions(ctx context.Context, db DB, limit int) ([]*surehook.PullSession, error) {
-	return pullSessions.list(ctx, db, `WHERE ended_at > 0 AND `+sessionHasRows+` ORDER BY ended_at LIMIT $1`, limit)
+func (s Store) EndedPullSessions(ctx context.Context, limit int) ([]*surehook.PullSession, error) {
+	return pullSessions.list(ctx, s.db, `WHERE ended_at > 0 AND `+sessionHasRows+` ORDER BY ended_at LIMIT $1`, limit)
 }

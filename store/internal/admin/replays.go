@@ -50,8 +50,8 @@ func CreateReplay(ctx context.Context, db DB, r *surehook.Replay, estimate func(
 
 // AdvanceReplay queues events and moves a running job's cursor forward to r.Cursor.
 // It sets r to the stored job.
-func AdvanceReplay(ctx context.Context, db DB, r *surehook.Replay, events []int64) error {
-	return save(ctx, db, r, func(tx Tx, job *surehook.Replay) error {
+func (s Store) AdvanceReplay(ctx context.Context, r *surehook.Replay, events []int64) error {
+	return save(ctx, s.db, r, func(tx Tx, job *surehook.Replay) error {
 		stored, err := replays.one(tx, lockReplay, r.ID)
 		if err != nil {
 			return err
@@ -75,28 +75,28 @@ func AdvanceReplay(ctx context.Context, db DB, r *surehook.Replay, events []int6
 }
 
 // GetReplay finds a replay job by ID.
-func GetReplay(ctx context.Context, db DB, id string) (*surehook.Replay, error) {
-	return replays.find(ctx, db, `WHERE r.id = $1`, id)
+func (s Store) GetReplay(ctx context.Context, id string) (*surehook.Replay, error) {
+	return replays.find(ctx, s.db, `WHERE r.id = $1`, id)
 }
 
 // ListReplays lists the jobs that v may see, newest first. An endpoint of 0 means any.
-func ListReplays(ctx context.Context, db DB, endpoint int64, v surehook.Viewer, p surehook.Page) ([]*surehook.Replay, error) {
+func (s Store) ListReplays(ctx context.Context, endpoint int64, v surehook.Viewer, p surehook.Page) ([]*surehook.Replay, error) {
 	var q Query
 	if endpoint != 0 {
 		q.Add(`r.endpoint_key = ?`, endpoint)
 	}
 	q.VisibleTo(v, `r.endpoint_key`)
-	return replays.page(ctx, db, q, `r.key`, p)
+	return replays.page(ctx, s.db, q, `r.key`, p)
 }
 
 // RunningReplays lists running jobs, oldest first.
-func RunningReplays(ctx context.Context, db DB) ([]*surehook.Replay, error) {
-	return replays.list(ctx, db, `WHERE r.state = 'running' ORDER BY r.key`)
+func (s Store) RunningReplays(ctx context.Context) ([]*surehook.Replay, error) {
+	return replays.list(ctx, s.db, `WHERE r.state = 'running' ORDER BY r.key`)
 }
 
 // EndReplay sets a job's final state, unless it has already ended.
-func EndReplay(ctx context.Context, db DB, id string, state surehook.ReplayState, errText string, a *surehook.AuditEntry) error {
-	return db.Write(ctx, func(tx Tx) error {
+func (s Store) EndReplay(ctx context.Context, id string, state surehook.ReplayState, errText string, a *surehook.AuditEntry) error {
+	return s.db.Write(ctx, func(tx Tx) error {
 		job, err := replays.one(tx, lockReplay, id)
 		if err != nil || job.State != surehook.ReplayRunning {
 			return err

@@ -17,18 +17,18 @@ var sessions = source[surehook.Session]{what: "session", from: `sessions`, colum
 }}
 
 // OpenSession stores a session, consumes its link if there is one, and deletes some expired sessions.
-func OpenSession(ctx context.Context, db DB, s *surehook.Session, link []byte, a *surehook.AuditEntry) error {
-	return db.Write(ctx, func(tx Tx) error {
+func (s Store) OpenSession(ctx context.Context, session *surehook.Session, link []byte, a *surehook.AuditEntry) error {
+	return s.db.Write(ctx, func(tx Tx) error {
 		if link != nil {
 			n, err := tx.Exec(`DELETE FROM surehook.sessions WHERE hash = $1 AND kind = $2`, link, string(surehook.SessionLink))
 			if err != nil || n == 0 {
 				return cmp.Or(err, notFound("link"))
 			}
 		}
-		if err := tx.DeleteExpired(`sessions`, `hash`, `expires_at`, s.CreatedAt, expireBatch); err != nil {
+		if err := tx.DeleteExpired(`sessions`, `hash`, `expires_at`, session.CreatedAt, expireBatch); err != nil {
 			return err
 		}
-		if err := sessions.columns(s).create(tx, `sessions`, "this session"); err != nil {
+		if err := sessions.columns(session).create(tx, `sessions`, "this session"); err != nil {
 			return err
 		}
 		return Audit(tx, a)
@@ -36,16 +36,16 @@ func OpenSession(ctx context.Context, db DB, s *surehook.Session, link []byte, a
 }
 
 // Session finds a session, even an expired one.
-func Session(ctx context.Context, db DB, hash []byte) (*surehook.Session, error) {
-	return sessions.find(ctx, db, `WHERE hash = $1`, hash)
+func (s Store) Session(ctx context.Context, hash []byte) (*surehook.Session, error) {
+	return sessions.find(ctx, s.db, `WHERE hash = $1`, hash)
 }
 
 // UseSession advances the time of a session's last use.
-func UseSession(ctx context.Context, db DB, hash []byte, at time.Time) error {
-	return exec(ctx, db, `UPDATE surehook.sessions SET used_at = $2 WHERE hash = $1 AND used_at < $2`, hash, at)
+func (s Store) UseSession(ctx context.Context, hash []byte, at time.Time) error {
+	return exec(ctx, s.db, `UPDATE surehook.sessions SET used_at = $2 WHERE hash = $1 AND used_at < $2`, hash, at)
 }
 
 // EndSession deletes a session if it exists.
-func EndSession(ctx context.Context, db DB, hash []byte) error {
-	return exec(ctx, db, `DELETE FROM surehook.sessions WHERE hash = $1`, hash)
+func (s Store) EndSession(ctx context.Context, hash []byte) error {
+	return exec(ctx, s.db, `DELETE FROM surehook.sessions WHERE hash = $1`, hash)
 }

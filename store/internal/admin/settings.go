@@ -14,8 +14,8 @@ func ReadSetting(tx Tx, name string) ([]byte, error) {
 }
 
 // Setting is ReadSetting in a snapshot of its own.
-func Setting(ctx context.Context, db DB, name string) (value []byte, err error) {
-	err = db.Read(ctx, func(tx Tx) error {
+func (s Store) Setting(ctx context.Context, name string) (value []byte, err error) {
+	err = s.db.Read(ctx, func(tx Tx) error {
 		value, err = ReadSetting(tx, name)
 		return err
 	})
@@ -23,12 +23,12 @@ func Setting(ctx context.Context, db DB, name string) (value []byte, err error) 
 }
 
 // PutSetting stores a setting if it is new or overwrite is set, and returns the stored value.
-func PutSetting(ctx context.Context, db DB, name string, value []byte, overwrite bool) (stored []byte, err error) {
+func (s Store) PutSetting(ctx context.Context, name string, value []byte, overwrite bool) (stored []byte, err error) {
 	action := `DO NOTHING`
 	if overwrite {
 		action = `DO UPDATE SET value = $2`
 	}
-	err = db.Write(ctx, func(tx Tx) error {
+	err = s.db.Write(ctx, func(tx Tx) error {
 		_, err := tx.Exec(`INSERT INTO surehook.settings (name, value) VALUES ($1, $2) ON CONFLICT (name) `+action, name, orEmpty(value))
 		if err == nil {
 			stored, err = ReadSetting(tx, name)

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/tenantstore"
 )
 
 var tenants = source[surehook.Tenant]{what: "tenant", from: `tenants`, columns: func(t *surehook.Tenant) columns {
@@ -15,9 +16,21 @@ func tenantColumns(t *surehook.Tenant) columns {
 	return columns{{"name", &t.Name}, {"partner", &t.Partner}, {"events_days", &t.EventsDays}}
 }
 
-// PutTenant stores t or, if change is not nil, the changed current values.
-func PutTenant(ctx context.Context, db DB, t *surehook.Tenant, change func(*surehook.Tenant), a *surehook.AuditEntry) error {
-	err := save(ctx, db, t, func(tx Tx, t *surehook.Tenant) error {
+var _ tenantstore.Updater = Store{}
+
+// PutTenant creates or replaces a tenant.
+func (s Store) PutTenant(ctx context.Context, t *surehook.Tenant, a *surehook.AuditEntry) error {
+	return s.putTenant(ctx, t, nil, a)
+}
+
+// UpdateTenant applies change to the stored tenant, or to a new one, in one transaction.
+func (s Store) UpdateTenant(ctx context.Context, id string, change func(*surehook.Tenant), a *surehook.AuditEntry) (*surehook.Tenant, error) {
+	t := &surehook.Tenant{ID: id}
+	return t, s.putTenant(ctx, t, change, a)
+}
+
+func (s Store) putTenant(ctx context.Context, t *surehook.Tenant, change func(*surehook.Tenant), a *surehook.AuditEntry) error {
+	err := save(ctx, s.db, t, func(tx Tx, t *surehook.Tenant) error {
 		key, now, err := tx.NewKey()
 		if err != nil {
 			return err
@@ -43,26 +56,26 @@ func PutTenant(ctx context.Context, db DB, t *surehook.Tenant, change func(*sure
 		return tx.PartnerChanged(t.ID)
 	})
 	if err == nil {
-		db.RetentionChanged()
+		s.db.RetentionChanged()
 	}
 	return err
 }
 
 // Tenant finds a tenant by ID.
-func Tenant(ctx context.Context, db DB, id string) (*surehook.Tenant, error) {
-	return tenants.find(ctx, db, `WHERE id = $1`, id)
+func (s Store) Tenant(ctx context.Context, id string) (*surehook.Tenant, error) {
+	return tenants.find(ctx, s.db, `WHERE id = $1`, id)
 }
 
 // ListTenants lists a partner's tenants, or all tenants, newest first.
-func ListTenants(ctx context.Context, db DB, partner string, p surehook.Page) ([]*surehook.Tenant, error) {
+func (s Store) ListTenants(ctx context.Context, partner string, p surehook.Page) ([]*surehook.Tenant, error) {
 	var q Query
 	q.filter(`partner = ? AND partner <> ''`, partner)
-	return tenants.page(ctx, db, q, `key`, p)
+	return tenants.page(ctx, s.db, q, `key`, p)
 }
 
 // DeleteTenant deletes a tenant's record.
-func DeleteTenant(ctx context.Context, db DB, id string, a *surehook.AuditEntry) error {
-	err := db.Write(ctx, func(tx Tx) error {
+func (s Store) DeleteTenant(ctx context.Context, id string, a *surehook.AuditEntry) error {
+	err := s.db.Write(ctx, func(tx Tx) error {
 		partner, err := scalar[string](tx, "tenant", `DELETE FROM surehook.tenants WHERE id = $1 RETURNING partner`, id)
 		if err != nil {
 			return err
@@ -73,7 +86,7 @@ func DeleteTenant(ctx context.Context, db DB, id string, a *surehook.AuditEntry)
 		return tx.PartnerChanged(id)
 	})
 	if err == nil {
-		db.RetentionChanged()
+		s.db.RetentionChanged()
 	}
 	return err
 }
