@@ -9,7 +9,7 @@ import (
 	"github.com/surehook/surehook/engine"
 )
 
-const streamBeat = 15 * time.Second // between two signs of life, at each of which the key is looked at again
+const streamBeat = 15 * time.Second // the interval between heartbeats
 
 // Stream reads an inbox page by page. It counts as a reader until it is closed.
 type Stream struct {
@@ -44,8 +44,10 @@ func (t *Stream) Next(ctx context.Context) (engine.PullPage, error) {
 		t.req.From = gap.Next
 	case err != nil && t.ended:
 		err = io.EOF
-	case err == nil && len(page.Items) == 0 && t.caller.token != "":
-		_, err = t.s.Authenticate(ctx, t.caller.token, t.caller.RequestID) // the key may have been revoked
+	case err == nil && t.caller.token != "": // the key may have been revoked
+		if _, err = t.s.Authenticate(ctx, t.caller.token, t.caller.RequestID); err != nil {
+			return engine.PullPage{}, err
+		}
 	}
 	return page, err
 }
