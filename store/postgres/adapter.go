@@ -151,6 +151,11 @@ func (t *adminTx) Seal(e *surehook.Endpoint) (*surehook.Endpoint, error) {
 	return t.s.vault.Sealed(e)
 }
 
+func (t *adminTx) Enqueue(e *surehook.Event) error {
+	_, err := t.s.putOutbox(t.ctx, t.tx, e)
+	return err
+}
+
 func (t *adminTx) DropEndpoint(key int64) error {
 	if _, err := t.Now(); err != nil {
 		return err

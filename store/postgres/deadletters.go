@@ -6,6 +6,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 )
 
 var letterColumns = `d.key, d.event_key, d.endpoint_key, d.code, d.http_status, d.attempts, d.created_at,
@@ -42,20 +43,6 @@ func (s *Store) DeadLetter(ctx context.Context, key int64) (*surehook.DeadLetter
 	return &d, nil
 }
 
-// CountDeadLetters implements surehook.DeadLetters.
-func (s *Store) CountDeadLetters(ctx context.Context) (map[int64]int64, error) {
-	type count struct{ endpoint, letters int64 }
-	rows, err := list(ctx, s, func(r pgx.CollectableRow) (c count, err error) {
-		err = r.Scan(&c.endpoint, &c.letters)
-		return c, err
-	}, `SELECT endpoint_key, count(*) FROM surehook.dead_letters GROUP BY endpoint_key`)
-	out := make(map[int64]int64, len(rows))
-	for _, c := range rows {
-		out[c.endpoint] = c.letters
-	}
-	return out, err
-}
-
 // DiscardDeadLetters implements surehook.DeadLetters.
 func (s *Store) DiscardDeadLetters(ctx context.Context, keys []int64, a *surehook.AuditEntry) (int, error) {
 	var gone int
@@ -67,11 +54,7 @@ func (s *Store) DiscardDeadLetters(ctx context.Context, keys []int64, a *surehoo
 		if gone = int(tag.RowsAffected()); gone == 0 {
 			return nil
 		}
-		now, err := s.now(ctx, tx)
-		if err != nil {
-			return err
-		}
-		return s.putAudit(ctx, tx, now, a)
+		return admin.Audit(s.adminTx(ctx, tx), a)
 	})
 	return gone, err
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 )
 
 // Erase implements surehook.Erasing. What is held is its node's to end: it hears of
@@ -130,11 +131,7 @@ func (s *Store) EraseRefused(ctx context.Context, sel surehook.Erasure, ids []st
 		if err != nil || len(gone) == 0 {
 			return err
 		}
-		now, err := s.now(ctx, tx)
-		if err != nil {
-			return err
-		}
-		return s.putAudit(ctx, tx, now, a)
+		return admin.Audit(s.adminTx(ctx, tx), a)
 	})
 	return gone, err
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/store/internal/admin"
-	"github.com/surehook/surehook/store/internal/row"
 )
 
 const healthOf = `SELECT key, version, enabled, consecutive_failures, first_failure_at, last_failure_at, last_success_at
@@ -89,37 +88,5 @@ func (s *Store) disableIfBroken(ctx context.Context, tx pgx.Tx, st standing, t *
 	if reason == "" || !st.enabled {
 		return nil
 	}
-	return s.disable(ctx, tx, st, reason, trigger, rule, out)
-}
-
-// disable is guarded by the row's lock: one update wins, and the winner's
-// transaction also holds the event that tells of it.
-func (s *Store) disable(ctx context.Context, tx pgx.Tx, st standing, reason string, trigger *surehook.Attempt, rule surehook.HealthRule, out *surehook.Recorded) error {
-	if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.endpoints SET enabled = false, disabled_reason = $2, version = version + 1, updated_at = surehook.clock()
-		WHERE key = $1`), st.key, reason); err != nil {
-		return err
-	}
-	if err := s.bumpConfig(ctx, tx, st.key); err != nil {
-		return err
-	}
-	e, err := admin.EndpointByKey(s.adminTx(ctx, tx), st.key)
-	if err != nil {
-		return err
-	}
-	now, err := s.now(ctx, tx)
-	if err != nil {
-		return err
-	}
-	if err := s.putAudit(ctx, tx, now, row.Disabling(e, reason, trigger)); err != nil {
-		return err
-	}
-	out.Disabled = append(out.Disabled, e)
-	if rule.Disabled == nil {
-		return nil
-	}
-	if ev := rule.Disabled(e, reason, trigger); ev != nil {
-		_, err := s.putOutbox(ctx, tx, ev)
-		return err
-	}
-	return nil
+	return admin.DisableEndpoint(s.adminTx(ctx, tx), st.key, reason, trigger, rule, out)
 }

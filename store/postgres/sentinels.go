@@ -341,48 +341,6 @@ func (s *Store) TrimSentinel(ctx context.Context, endpoint int64, most, limit in
 	return ended, more, err
 }
 
-// PlanWatch implements surehook.Sentinels.
-func (s *Store) PlanWatch(ctx context.Context, provider, watch string, wait time.Duration) (int64, error) {
-	var plan int64
-	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		now, err := s.now(ctx, tx)
-		if err != nil {
-			return err
-		}
-		if plan, err = s.key(ctx, tx, now); err != nil {
-			return err
-		}
-		_, err = tx.Exec(ctx, s.q(`INSERT INTO surehook.watch_cancels (key, provider, watch, tries, retry_at) VALUES ($1, $2, $3, 0, $4)`), plan, provider, watch, now+wait.Milliseconds())
-		return err
-	})
-	return plan, err
-}
-
-// Cancels implements surehook.Sentinels.
-func (s *Store) Cancels(ctx context.Context, limit int) ([]surehook.WatchCancel, error) {
-	return list(ctx, s, func(r pgx.CollectableRow) (surehook.WatchCancel, error) {
-		var w surehook.WatchCancel
-		return w, r.Scan(&w.Key, &w.Provider, &w.Watch, &w.Tries)
-	}, `SELECT key, provider, watch, tries FROM surehook.watch_cancels WHERE retry_at <= surehook.clock() ORDER BY retry_at, key LIMIT $1`, limit)
-}
-
-// Cancelled implements surehook.Sentinels.
-func (s *Store) Cancelled(ctx context.Context, key int64) error {
-	return s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		_, err := tx.Exec(ctx, s.q(`DELETE FROM surehook.watch_cancels WHERE key = $1`), key)
-		return err
-	})
-}
-
-// PutOffCancel implements surehook.Sentinels.
-func (s *Store) PutOffCancel(ctx context.Context, w surehook.WatchCancel, wait time.Duration) error {
-	return s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		_, err := tx.Exec(ctx, s.q(`UPDATE surehook.watch_cancels SET tries = tries + 1, retry_at = surehook.clock() + $3 WHERE key = $1 AND tries = $2`),
-			w.Key, w.Tries, wait.Milliseconds())
-		return err
-	})
-}
-
 // SentinelDeliveries implements surehook.Sentinels.
 func (s *Store) SentinelDeliveries(ctx context.Context, endpoints []int64) (map[int64]surehook.SentinelDelivery, error) {
 	out := make(map[int64]surehook.SentinelDelivery)

@@ -143,6 +143,7 @@ func (t *adminTx) ConfigChanged() error            { return t.s.bumpConfig(t.c, 
 func (t *adminTx) PartnerChanged(string) error     { return t.ConfigChanged() }
 func (t *adminTx) EndpointChanged(key int64) error { return t.s.bumpConfig(t.c, key) }
 func (t *adminTx) DropEndpoint(key int64) error    { return t.s.dropEndpoint(t.c, key) }
+func (t *adminTx) Enqueue(e *surehook.Event) error { return t.s.putOutbox(t.c, e) }
 func (t *adminTx) LockClaims(int64) error          { return nil }
 func (t *adminTx) Unseal(e *surehook.Endpoint)     { t.s.vault.Open(e) }
 

@@ -47,7 +47,7 @@ func (s *Store) Record(_ context.Context, outcomes []surehook.Outcome, rules map
 				if err := s.recordNew(c, outcomes, now, health, &out); err != nil {
 					return err
 				}
-				return s.settleHealth(c, health, rules, now, &out)
+				return s.settleHealth(c, health, rules, &out)
 			}
 			for i := range outcomes {
 				record := s.record
@@ -58,7 +58,7 @@ func (s *Store) Record(_ context.Context, outcomes []surehook.Outcome, rules map
 					return err
 				}
 			}
-			return s.settleHealth(c, health, rules, now, &out)
+			return s.settleHealth(c, health, rules, &out)
 		})
 	}
 	err := run(false)
@@ -282,21 +282,21 @@ func bindAttempt(h *hot, a *surehook.Attempt) {
 }
 
 // settleHealth updates each endpoint once, in key order, and only on change.
-func (s *Store) settleHealth(c *conn, health map[int64]*surehook.Tally, rules map[int64]surehook.HealthRule, now time.Time, out *surehook.Recorded) error {
+func (s *Store) settleHealth(c *conn, health map[int64]*surehook.Tally, rules map[int64]surehook.HealthRule, out *surehook.Recorded) error {
 	keys := make([]int64, 0, len(health))
 	for k := range health {
 		keys = append(keys, k)
 	}
 	slices.Sort(keys)
 	for _, k := range keys {
-		if err := s.settleOne(c, k, health[k], rules[k], now, out); err != nil {
+		if err := s.settleOne(c, k, health[k], rules[k], out); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *Store) settleOne(c *conn, key int64, t *surehook.Tally, rule surehook.HealthRule, now time.Time, out *surehook.Recorded) error {
+func (s *Store) settleOne(c *conn, key int64, t *surehook.Tally, rule surehook.HealthRule, out *surehook.Recorded) error {
 	var h surehook.Health
 	var version int64
 	var enabled bool
@@ -320,33 +320,5 @@ func (s *Store) settleOne(c *conn, key int64, t *surehook.Tally, rule surehook.H
 	if reason == "" || !enabled {
 		return nil
 	}
-	return s.disable(c, key, version, reason, trigger, rule, now, out)
-}
-
-// disable is guarded: one update wins, and the winner's transaction also holds
-// the event that tells of it.
-func (s *Store) disable(c *conn, key, version int64, reason string, trigger *surehook.Attempt, rule surehook.HealthRule, now time.Time, out *surehook.Recorded) error {
-	n, err := c.exec(`UPDATE endpoints SET enabled = 0, disabled_reason = ?, version = version + 1, updated_at = ?
-		WHERE key = ? AND enabled = 1 AND version = ?`, reason, now, key, version)
-	if err != nil || n == 0 {
-		return err
-	}
-	if err := s.bumpConfig(c, key); err != nil {
-		return err
-	}
-	e, err := admin.EndpointByKey(s.adminTx(c), key)
-	if err != nil {
-		return err
-	}
-	if err := admin.Audit(s.adminTx(c), row.Disabling(e, reason, trigger)); err != nil {
-		return err
-	}
-	out.Disabled = append(out.Disabled, e)
-	if rule.Disabled == nil {
-		return nil
-	}
-	if e := rule.Disabled(e, reason, trigger); e != nil {
-		return s.putOutbox(c, e)
-	}
-	return nil
+	return admin.DisableEndpoint(s.adminTx(c), key, reason, trigger, rule, out)
 }

@@ -189,15 +189,6 @@ func (s *Store) TrimSentinel(_ context.Context, endpoint int64, most, limit int)
 	return ended, more, err
 }
 
-// PlanWatch implements surehook.Sentinels.
-func (s *Store) PlanWatch(_ context.Context, provider, watch string, wait time.Duration) (int64, error) {
-	plan := s.keys.take(1)
-	return plan, s.write(1, func(c *conn) error {
-		_, err := c.exec(`INSERT INTO watch_cancels (key, provider, watch, tries, retry_at) VALUES (?, ?, ?, 0, ?)`, plan, provider, watch, s.now().Add(wait))
-		return err
-	})
-}
-
 // bumpAll marks endpoints as changed, under one new version.
 func (s *Store) bumpAll(c *conn, endpoints []int64) error {
 	if len(endpoints) == 0 {
@@ -212,35 +203,6 @@ func (s *Store) bumpAll(c *conn, endpoints []int64) error {
 		}
 	}
 	return nil
-}
-
-// Cancels implements surehook.Sentinels.
-func (s *Store) Cancels(ctx context.Context, limit int) ([]surehook.WatchCancel, error) {
-	var out []surehook.WatchCancel
-	err := s.read(ctx, func(c *conn) error {
-		out = out[:0]
-		return c.each(`SELECT key, provider, watch, tries FROM watch_cancels WHERE retry_at <= ? ORDER BY retry_at, key LIMIT ?`, []any{s.now(), limit}, func(st *sqlite3.Stmt) error {
-			out = append(out, surehook.WatchCancel{Key: st.ColumnInt64(0), Provider: st.ColumnText(1), Watch: st.ColumnText(2), Tries: st.ColumnInt(3)})
-			return nil
-		})
-	})
-	return out, err
-}
-
-// Cancelled implements surehook.Sentinels.
-func (s *Store) Cancelled(_ context.Context, key int64) error {
-	return s.write(1, func(c *conn) error {
-		_, err := c.exec(`DELETE FROM watch_cancels WHERE key = ?`, key)
-		return err
-	})
-}
-
-// PutOffCancel implements surehook.Sentinels.
-func (s *Store) PutOffCancel(_ context.Context, w surehook.WatchCancel, wait time.Duration) error {
-	return s.write(1, func(c *conn) error {
-		_, err := c.exec(`UPDATE watch_cancels SET tries = tries + 1, retry_at = ? WHERE key = ? AND tries = ?`, s.now().Add(wait), w.Key, w.Tries)
-		return err
-	})
 }
 
 // SentinelDeliveries implements surehook.Sentinels.

@@ -71,6 +71,8 @@ type Tx interface {
 	LockClaims(endpoint int64) error
 	// ReleaseParked makes deliveries due that wait for their turn in a sequence.
 	ReleaseParked(endpoint int64, now time.Time) error
+	// Enqueue adds an event to the outbox, unless it is already there.
+	Enqueue(e *surehook.Event) error
 	// Requeue replays events that still have their data, and returns how many it queued.
 	Requeue(endpoint int64, events []int64) (int64, error)
 }

@@ -92,3 +92,14 @@ func (s Store) Changes(ctx context.Context, version int64) (changed []*surehook.
 	})
 	return changed, current, err
 }
+
+// CountDeadLetters counts the dead letters of each endpoint that has any.
+func (s Store) CountDeadLetters(ctx context.Context) (map[int64]int64, error) {
+	counts := make(map[int64]int64)
+	return counts, s.db.Read(ctx, func(tx Tx) error {
+		clear(counts)
+		var endpoint, n int64
+		return tx.Query(`SELECT endpoint_key, count(*) FROM surehook.dead_letters GROUP BY endpoint_key`, nil, []any{&endpoint, &n},
+			func() { counts[endpoint] = n })
+	})
+}

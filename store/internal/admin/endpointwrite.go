@@ -205,3 +205,25 @@ func recordEndpointChange(tx Tx, key int64, a *surehook.AuditEntry) error {
 	}
 	return tx.EndpointChanged(key)
 }
+
+// DisableEndpoint disables a locked, enabled endpoint because of a failed attempt. The
+// audit entry and the event that report it are written in the same transaction.
+func DisableEndpoint(tx Tx, key int64, reason string, trigger *surehook.Attempt, rule surehook.HealthRule, out *surehook.Recorded) error {
+	_, err := tx.Exec(`UPDATE surehook.endpoints SET enabled = false, disabled_reason = $2, version = version + 1, updated_at = surehook.clock()
+		WHERE key = $1`, key, reason)
+	if err != nil {
+		return err
+	}
+	e, err := EndpointByKey(tx, key)
+	if err != nil {
+		return err
+	}
+	out.Disabled = append(out.Disabled, e)
+	if err := recordEndpointChange(tx, key, row.Disabling(e, reason, trigger)); err != nil || rule.Disabled == nil {
+		return err
+	}
+	if event := rule.Disabled(e, reason, trigger); event != nil {
+		return tx.Enqueue(event)
+	}
+	return nil
+}
