@@ -28,6 +28,8 @@ const (
 	RemovedSentinel   Code = "sentinel_removed"   // its sentinel was removed before it was sent
 	SentinelFull      Code = "sentinel_full"      // more waited for its sentinel than may, and this was the oldest
 	Crashed           Code = "crashed"            // the row was lost with its process too often
+	FilterFailed      Code = "filter_failed"      // the endpoint's filter could not be evaluated for this event
+	TransformFailed   Code = "transform_failed"   // the endpoint's transform could not produce a body for this event
 )
 
 // Final reports whether another attempt can't change the outcome, whatever the
@@ -35,7 +37,8 @@ const (
 // so it is this process's settings that refuse it, and those may be put right.
 func (c Code) Final() bool {
 	switch c {
-	case EventUnavailable, EndpointDisabled, PayloadTooLarge, InboxFull, SessionEnded, ExpiredSentinel, RemovedSentinel, SentinelFull, Crashed:
+	case EventUnavailable, EndpointDisabled, PayloadTooLarge, InboxFull, SessionEnded, ExpiredSentinel, RemovedSentinel, SentinelFull, Crashed,
+		FilterFailed, TransformFailed:
 		return true
 	}
 	return false

@@ -139,6 +139,13 @@ type Endpoint struct {
 	UpdatedAt      time.Time
 	Deleted        bool // a tombstone, kept while rows point at it
 
+	Filter          string    // CEL expression that selects events; empty: no filter
+	FilterChangedAt time.Time // zero if the filter is the one that the endpoint was created with
+	Transform       string    // CEL expression whose value replaces the envelope; empty: none
+	SuccessStatuses []int     // statuses that count as success in addition to the profile's
+	Credentials     Credentials
+	Metadata        map[string]string
+
 	// Sentinel chooses the endpoint's events, where it is there; EventTypes, Subjects
 	// and Identities are nothing to it then.
 	Sentinel *Sentinel
@@ -298,6 +305,10 @@ type Tenant struct {
 	Partner    string
 	EventsDays int // how long its events are kept; 0: as everybody's
 	CreatedAt  time.Time
+
+	// Metadata is a pointer so that Tenant stays comparable. Saving nil keeps the
+	// stored metadata, and an empty map removes it.
+	Metadata *map[string]string
 }
 
 // MaxEventsDays bounds how long a tenant's events may be kept.

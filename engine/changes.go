@@ -26,6 +26,8 @@ func changes(was, is *surehook.Endpoint) string {
 		{"identity_ids", was.Identities, is.Identities}, {"profile", was.Profile, is.Profile}, {"envelope", was.Envelope, is.Envelope}, {"signature", was.Signature, is.Signature},
 		{"headers", was.Headers, is.Headers}, {"limits", wasLimits, isLimits}, {"ordering", was.Ordered, is.Ordered}, {"secret", was.Secrets.Current, is.Secrets.Current},
 		{"enabled", was.Enabled, is.Enabled}, {"paused", was.Limits.Paused, is.Limits.Paused},
+		{"filter", was.Filter, is.Filter}, {"transform", was.Transform, is.Transform},
+		{"success_statuses", was.SuccessStatuses, is.SuccessStatuses}, {"metadata", was.Metadata, is.Metadata},
 	} {
 		if !reflect.DeepEqual(c.was, c.is) {
 			out.Changed = append(out.Changed, c.name)

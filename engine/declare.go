@@ -56,6 +56,7 @@ func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*
 		}
 		ep.URL, ep.Description, ep.EventTypes, ep.Subjects, ep.Identities = want.URL, want.Description, want.EventTypes, want.Subjects, want.Identities
 		ep.Profile, ep.Envelope, ep.Signature, ep.Headers, ep.Limits, ep.Ordered = want.Profile, want.Envelope, want.Signature, want.Headers, want.Limits, want.Ordered
+		ep.Filter, ep.Transform, ep.SuccessStatuses, ep.Metadata = want.Filter, want.Transform, want.SuccessStatuses, want.Metadata
 		ep.Enabled, ep.DisabledReason, ep.UpdatedAt = want.Enabled, want.DisabledReason, e.now()
 		return nil
 	}, e.audit(by, "webhook.update", id, was.Tenant, ""))
@@ -73,6 +74,7 @@ func declared(a, b *surehook.Endpoint) bool {
 		slices.Equal(a.Identities, b.Identities) && a.Profile == b.Profile && a.Envelope == b.Envelope && a.Signature == b.Signature &&
 		maps.Equal(a.Headers, b.Headers) && slices.Equal(a.Limits.Waits, b.Limits.Waits) && a.Limits.Attempts == b.Limits.Attempts &&
 		a.Limits.Timeout == b.Limits.Timeout && a.Limits.Rate == b.Limits.Rate && a.Limits.Concurrency == b.Limits.Concurrency &&
+		a.Filter == b.Filter && a.Transform == b.Transform && slices.Equal(a.SuccessStatuses, b.SuccessStatuses) && maps.Equal(a.Metadata, b.Metadata) &&
 		a.Limits.LegacyConcurrency == b.Limits.LegacyConcurrency &&
 		a.Limits.MaxWait == b.Limits.MaxWait && a.Limits.Paused == b.Limits.Paused && a.Ordered == b.Ordered && a.Enabled == b.Enabled && a.DisabledReason == b.DisabledReason
 }

@@ -3,12 +3,8 @@ package engine
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
-	"encoding/hex"
 	"fmt"
-	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -18,12 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/core/eventtype"
 	"github.com/surehook/surehook/internal/core/seal"
 	"github.com/surehook/surehook/profile"
-	"github.com/surehook/surehook/signing"
 )
-
-// MaxOverlap bounds how long a rotated secret goes on signing, whatever the
-// profile.
-const MaxOverlap = 168 * time.Hour
 
 // Actor is who asks for a change, for the audit log.
 type Actor struct {
@@ -55,6 +46,12 @@ type Webhook struct {
 	Ordered         bool   // events of one owner go out one at a time, in sequence
 	Secret          string // an existing whsec_… to go on with; empty: a new one
 	Disabled        bool
+
+	Filter          string // CEL expression that selects events
+	Transform       string // CEL expression whose value is the request body
+	SuccessStatuses []int  // additional statuses that count as success
+	Credentials     surehook.Credentials
+	Metadata        map[string]string
 
 	Pull    bool   // its events wait in an inbox until they are pulled
 	Session string // with Pull: in that of its scope's session with this id, which lives
@@ -106,7 +103,8 @@ func (e *Engine) endpoint(id string, w Webhook) *surehook.Endpoint {
 	now := e.now()
 	ep := &surehook.Endpoint{ID: id, Version: 1, Tenant: w.Tenant, Partner: w.Partner, URL: w.URL, Description: w.Description,
 		EventTypes: w.EventTypes, Subjects: w.Subjects, Identities: w.Identities, Profile: w.Profile, Envelope: w.Envelope,
-		Signature: w.Signature, Headers: w.Headers, Limits: w.Limits, Ordered: w.Ordered, Enabled: !w.Disabled, CreatedAt: now, UpdatedAt: now}
+		Signature: w.Signature, Headers: w.Headers, Limits: w.Limits, Ordered: w.Ordered, Enabled: !w.Disabled, CreatedAt: now, UpdatedAt: now,
+		Filter: w.Filter, Transform: w.Transform, SuccessStatuses: w.SuccessStatuses, Metadata: w.Metadata}
 	if w.Disabled {
 		ep.DisabledReason = surehook.ReasonManual
 	}
@@ -139,54 +137,6 @@ func Effective(ep *surehook.Endpoint) surehook.Limits { return dispatch.Effectiv
 // that its profile sends for the standard one.
 func Envelope(ep *surehook.Endpoint) surehook.Envelope { return dispatch.Envelope(ep) }
 
-// secret makes a signing secret, or takes an existing one: its bytes, and how it
-// is shown once.
-func (e *Engine) secret(ep *surehook.Endpoint, given string) (raw []byte, shown string, err error) {
-	if ep.Profile == profile.PurpleWolf.Name {
-		return e.textSecret(given)
-	}
-	if ep.Signature == "v1a" {
-		if given != "" {
-			return nil, "", surehook.Invalid("secret", "must be omitted for v1a, whose key is generated")
-		}
-		key, err := signing.NewPrivateKey(e.opt.Entropy)
-		if err != nil {
-			return nil, "", err
-		}
-		raw, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(key.Encode(), "whsk_"))
-		return raw, key.Public().Encode(), err // receivers need the public half alone
-	}
-	if given != "" {
-		s, err := signing.ParseSecret(given)
-		if err != nil {
-			return nil, "", surehook.Invalid("secret", err.Error())
-		}
-		return s.Bytes(), given, nil
-	}
-	s, err := signing.NewSecret(e.opt.Entropy)
-	if err != nil {
-		return nil, "", err
-	}
-	return s.Bytes(), s.Encode(), nil
-}
-
-// textSecret makes a secret, or takes one, whose bytes are the key as they stand.
-func (e *Engine) textSecret(given string) (raw []byte, shown string, err error) {
-	switch {
-	case len(given) > maxTextSecret:
-		return nil, "", surehook.Invalid("secret", fmt.Sprintf("must be at most %d bytes", maxTextSecret))
-	case given == "":
-		fresh := make([]byte, 32)
-		if _, err := io.ReadFull(e.opt.Entropy, fresh); err != nil {
-			return nil, "", err
-		}
-		given = hex.EncodeToString(fresh)
-	}
-	return []byte(given), given, nil
-}
-
-const maxTextSecret = 16 << 10
-
 // Patch changes an endpoint: nil fields stay. The next attempt of whatever is
 // pending goes by the new settings. Filters choose among new events alone: what
 // was queued before is finished, also of a type that isn't selected any more. So
@@ -208,6 +158,16 @@ type Patch struct {
 	// Concurrency sets the cap alone, after Limits is applied. Zero removes the cap,
 	// including a legacy one, which Limits without a Concurrency leaves in place.
 	Concurrency *int
+
+	// A pointer to the zero value removes each of these settings.
+	Filter             *string
+	Transform          *string
+	SuccessStatuses    *[]int
+	Metadata           *map[string]string
+	OAuth2             *surehook.OAuth2
+	BasicAuth          *surehook.BasicAuth
+	TLS                *surehook.ClientTLS
+	SecondarySignature *surehook.SecondarySignature
 }
 
 // UpdateWebhook changes an endpoint. A new URL disables it and holds its deliveries,
@@ -269,6 +229,10 @@ func (p *Patch) apply(ep *surehook.Endpoint) {
 	set(&ep.Headers, p.Headers)
 	ep.Limits = p.limits(ep.Limits)
 	set(&ep.Ordered, p.Ordered)
+	set(&ep.Filter, p.Filter)
+	set(&ep.Transform, p.Transform)
+	set(&ep.SuccessStatuses, p.SuccessStatuses)
+	set(&ep.Metadata, p.Metadata)
 }
 
 func set[T any](to *T, from *T) {
@@ -300,6 +264,9 @@ func (e *Engine) change(ctx context.Context, id string, f func(*surehook.Endpoin
 		a.Tenant = ep.Tenant
 		was := *ep
 		err := f(ep)
+		if ep.Filter != was.Filter {
+			ep.FilterChangedAt = e.now()
+		}
 		if a.Action == "webhook.update" {
 			a.Details = changes(&was, ep)
 		}
@@ -330,81 +297,6 @@ func (e *Engine) DeleteWebhook(ctx context.Context, id string, by Actor) error {
 	}
 	e.refreshed()
 	return nil
-}
-
-// RotateSecret gives an endpoint a new secret. The old one signs beside it for
-// overlap; 0 ends it at once.
-func (e *Engine) RotateSecret(ctx context.Context, id string, overlap time.Duration, by Actor) (*surehook.Endpoint, string, error) {
-	return e.rotate(ctx, id, "", overlap, by)
-}
-
-// SetSecret gives an endpoint a secret that somebody else made, in place of the
-// old one, at once.
-func (e *Engine) SetSecret(ctx context.Context, id, secret string, by Actor) error {
-	_, _, err := e.rotate(ctx, id, secret, 0, by)
-	return err
-}
-
-func (e *Engine) rotate(ctx context.Context, id, given string, overlap time.Duration, by Actor) (*surehook.Endpoint, string, error) {
-	if overlap < 0 || overlap > MaxOverlap {
-		return nil, "", surehook.Invalid("overlap_hours", "must be 0 to 168")
-	}
-	var shown string
-	ep, err := e.change(ctx, id, func(ep *surehook.Endpoint) error {
-		if ep.Pulled() {
-			return surehook.Errorf(surehook.Conflict, "a pull endpoint has no signing secret")
-		}
-		if ep.Sentinel != nil && given == "" {
-			return errOfSentinel // its callback wouldn't know the new secret
-		}
-		if p, ok := profile.ByName(ep.Profile); ok {
-			if err := p.Overlap(overlap); err != nil {
-				return err
-			}
-		}
-		raw, s, err := e.secret(ep, given)
-		if err != nil {
-			return err
-		}
-		if shown = s; overlap > 0 && e.hasSecret(ep, raw) {
-			return errHasSecret
-		}
-		sealed, err := e.keys.Seal(seal.SecretTable, seal.CurrentColumn, ep.ID, raw)
-		if err != nil {
-			return err
-		}
-		ep.Secrets, ep.UpdatedAt = e.overlapping(ep, sealed, overlap), e.now()
-		return nil
-	}, e.audit(by, "webhook.rotate_secret", id, "", fmt.Sprintf(`{"overlap_hours":%g}`, overlap.Hours())))
-	return ep, shown, err
-}
-
-// overlapping moves the current secret to the previous one's column, sealed for
-// that column. A secret that can't be unsealed can't overlap: rotation is the
-// way out of that.
-func (e *Engine) overlapping(ep *surehook.Endpoint, sealed string, overlap time.Duration) surehook.Secrets {
-	s := surehook.Secrets{Current: sealed}
-	if overlap == 0 {
-		return s
-	}
-	raw, err := e.keys.Open(seal.SecretTable, seal.CurrentColumn, ep.ID, ep.Secrets.Current)
-	if err == nil {
-		s.Previous, err = e.keys.Seal(seal.SecretTable, seal.PreviousColumn, ep.ID, raw)
-	}
-	if err != nil {
-		e.log.Warn("cannot decrypt the previous secret; rotating without an overlap", "webhook_id", ep.ID, "error", err)
-		return s
-	}
-	s.PreviousUntil = e.now().Add(overlap)
-	return s
-}
-
-// RevokePrevious ends a rotation's overlap at once. Doing it twice is fine.
-func (e *Engine) RevokePrevious(ctx context.Context, id string, by Actor) (*surehook.Endpoint, error) {
-	return e.change(ctx, id, func(ep *surehook.Endpoint) error {
-		ep.Secrets.Previous, ep.Secrets.PreviousUntil, ep.UpdatedAt = "", time.Time{}, e.now()
-		return nil
-	}, e.audit(by, "webhook.revoke_previous_secret", id, "", ""))
 }
 
 func typePattern(p string) bool { return p == "*" || eventtype.ValidPattern(p) }
@@ -444,5 +336,5 @@ func (e *Engine) checkEndpoint(ep *surehook.Endpoint) error {
 			return surehook.Invalid(fmt.Sprintf("%s[%d]", name, i), "must be 1 to 256 bytes")
 		}
 	}
-	return checkLimits(ep.Limits)
+	return cmp.Or(checkLimits(ep.Limits), checkMetadata(ep.Metadata))
 }

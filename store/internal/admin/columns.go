@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"encoding/json"
 	"reflect"
 	"slices"
 	"strings"
@@ -28,6 +29,25 @@ func encoded[T any](field *T, format func(T) string, parse func(string) (T, erro
 		Decode: func(text string) (err error) {
 			*field, err = parse(text)
 			return err
+		},
+	}
+}
+
+// asJSON stores *field as JSON. Nil and empty values are stored as "" and read as nil.
+func asJSON[T any](field *T) Encoded {
+	return Encoded{
+		Encode: func() (string, error) {
+			b, err := json.Marshal(*field)
+			if text := string(b); text != "null" && text != "{}" && text != "[]" {
+				return text, err
+			}
+			return "", nil
+		},
+		Decode: func(text string) error {
+			if text == "" {
+				return nil
+			}
+			return json.Unmarshal([]byte(text), field)
 		},
 	}
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/surehook/surehook"
@@ -13,7 +14,7 @@ var tenants = source[surehook.Tenant]{what: "tenant", from: `tenants`, columns: 
 
 // tenantColumns lists the columns that an update writes.
 func tenantColumns(t *surehook.Tenant) columns {
-	return columns{{"name", &t.Name}, {"partner", &t.Partner}, {"events_days", &t.EventsDays}}
+	return columns{{"name", &t.Name}, {"partner", &t.Partner}, {"events_days", &t.EventsDays}, {"metadata", asJSON(&t.Metadata)}}
 }
 
 var _ tenantstore.Updater = Store{}
@@ -47,6 +48,7 @@ func (s Store) putTenant(ctx context.Context, t *surehook.Tenant, change func(*s
 			*t = *old
 			change(t)
 		}
+		t.Metadata = cmp.Or(t.Metadata, old.Metadata)
 		if err := tenantColumns(t).update(tx, `tenants`, t.Key); err != nil {
 			return err
 		}
