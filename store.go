@@ -127,13 +127,14 @@ const (
 	Again                   // failed: due again after Wait
 	Bury                    // failed for good: the row becomes a dead letter
 	Note                    // no row: a test's attempt is recorded alone
+	Skip                    // the endpoint's filter rejected the event: delete the row and record nothing
 )
 
 // Outcome is one attempt to be recorded.
 type Outcome struct {
 	Delivery Delivery
 	Decision Decision
-	Attempt  *Attempt // nil for Release
+	Attempt  *Attempt // nil for Release and Skip
 	Wait     time.Duration
 	Version  int64 // of the endpoint, as the attempt used it
 	Arrived  bool  // filled in: by this attempt the delivery succeeded for the first time

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -19,7 +20,7 @@ func (e *Engine) Endpoint(key int64) *surehook.Endpoint { return e.index.Endpoin
 // PutTenant creates or replaces a tenant. Its events belong to its partner from now
 // on; those that were accepted before stay where they were.
 func (e *Engine) PutTenant(ctx context.Context, t *surehook.Tenant, action string, by Actor) error {
-	if err := checkEventsDays(t.EventsDays); err != nil {
+	if err := cmp.Or(checkEventsDays(t.EventsDays), checkTenantMetadata(t.Metadata)); err != nil {
 		return err
 	}
 	if t.CreatedAt.IsZero() {
@@ -44,17 +45,26 @@ func checkEventsDays(days int) error {
 	return nil
 }
 
+func checkTenantMetadata(metadata *map[string]string) error {
+	if metadata == nil {
+		return nil
+	}
+	return checkMetadata(*metadata)
+}
+
 // TenantPatch holds the fields of a tenant to change. A nil field keeps its value,
 // and a pointer to the zero value clears it.
 type TenantPatch struct {
 	Name, Partner *string
 	EventsDays    *int
+	Metadata      *map[string]string
 }
 
 func (p TenantPatch) apply(t *surehook.Tenant) {
 	set(&t.Name, p.Name)
 	set(&t.Partner, p.Partner)
 	set(&t.EventsDays, p.EventsDays)
+	t.Metadata = cmp.Or(p.Metadata, t.Metadata)
 }
 
 // UpdateTenant atomically changes the given fields of a tenant. A tenant can be used
@@ -62,6 +72,9 @@ func (p TenantPatch) apply(t *surehook.Tenant) {
 func (e *Engine) UpdateTenant(ctx context.Context, id string, p TenantPatch, by Actor) (*surehook.Tenant, error) {
 	if id == "" {
 		return nil, surehook.Invalid("id", "must not be empty")
+	}
+	if err := checkTenantMetadata(p.Metadata); err != nil {
+		return nil, err
 	}
 	if p.EventsDays != nil {
 		if err := checkEventsDays(*p.EventsDays); err != nil {

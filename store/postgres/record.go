@@ -30,6 +30,8 @@ var moves = map[surehook.Decision]string{
 		FROM ` + moved + `, (SELECT surehook.clock() AS ms OFFSET 0) t` + guarded + ` RETURNING x.n, p.due, coalesce(p.order_key, 0)`,
 	surehook.Bury:   `DELETE FROM surehook.pending p USING ` + moved + guarded + found,
 	surehook.Finish: `DELETE FROM surehook.pending p USING ` + moved + itsRow + found,
+	// Rows in an inbox have no owner.
+	surehook.Skip: `DELETE FROM surehook.pending p USING ` + moved + itsRow + ` AND (p.owner = x.owner OR p.inbox IS NOT NULL) AND p.attempt = x.attempt` + found,
 }
 
 // inOrder makes the server find rows in the order in which they were asked for,
@@ -208,7 +210,7 @@ func (s *Store) plan(ctx context.Context, tx pgx.Tx, r *round) error {
 	}
 	for _, o := range r.list {
 		d, a := &o.Delivery, o.Attempt
-		if o.Decision == surehook.Release {
+		if o.Decision == surehook.Release || o.Decision == surehook.Skip {
 			continue
 		}
 		o.Arrived = o.hit && o.Decision == surehook.Finish
@@ -281,7 +283,7 @@ func (s *Store) firstSuccesses(ctx context.Context, tx pgx.Tx, list []*outcome) 
 func tally(round []*outcome, kept map[int64]bool, health map[int64]*surehook.Tally, out *surehook.Recorded) {
 	for _, o := range round {
 		a := o.Attempt
-		if o.Decision == surehook.Release || !kept[a.Key] {
+		if o.Decision == surehook.Release || o.Decision == surehook.Skip || !kept[a.Key] {
 			continue
 		}
 		if a.Late {
@@ -339,7 +341,7 @@ func (s *Store) move(ctx context.Context, tx pgx.Tx, r *round) error {
 		AND (consecutive_failures > 0 OR last_success_at = 0))`), endpointsOf(r.list)).QueryRow(func(row pgx.Row) error {
 		return row.Scan(&r.now, &r.unwell)
 	})
-	for _, d := range []surehook.Decision{surehook.Release, surehook.Finish, surehook.Again, surehook.Bury} {
+	for _, d := range []surehook.Decision{surehook.Release, surehook.Finish, surehook.Again, surehook.Bury, surehook.Skip} {
 		args := moveArgs(r.list, d)
 		if args == nil {
 			continue

@@ -163,6 +163,9 @@ func (s *Store) record(c *conn, o *surehook.Outcome, now time.Time, health map[i
 		if hit, err = c.exec(`DELETE FROM pending`+guard, d.EventKey, d.EndpointKey, d.ID, d.Epoch, d.Attempt); err == nil && hit == 1 {
 			err = s.bury(c, d, a.Code, a.HTTPStatus, a.Number, now)
 		}
+	case surehook.Skip: // rows in an inbox have no owner
+		hit, err = c.exec(`DELETE FROM pending WHERE event_key = ? AND endpoint_key = ? AND id = ? AND (owner = ? OR inbox IS NOT NULL) AND attempt = ?`,
+			d.EventKey, d.EndpointKey, d.ID, d.Epoch, d.Attempt)
 	case surehook.Note:
 	default:
 		err = fmt.Errorf("unknown decision %d", o.Decision)
@@ -170,7 +173,7 @@ func (s *Store) record(c *conn, o *surehook.Outcome, now time.Time, health map[i
 	if err == nil && hit == 1 && order != 0 {
 		err = unpark(c, row.Sequences{{Endpoint: d.EndpointKey, Order: order}}, now, 1)
 	}
-	if err != nil || o.Decision == surehook.Release {
+	if err != nil || o.Decision == surehook.Release || o.Decision == surehook.Skip {
 		return err
 	}
 	late := hit == 0 && (o.Decision == surehook.Again || o.Decision == surehook.Bury)

@@ -193,7 +193,7 @@ func (r *recorder) settle(batch []result, outcomes []surehook.Outcome, got sureh
 			o.lane.dueAt(claim.Retry, due)
 		case surehook.Release:
 			o.lane.freed()
-		case surehook.Finish, surehook.Bury:
+		case surehook.Finish, surehook.Bury, surehook.Skip:
 			if o.lane.ordered() {
 				o.lane.freed() // the next one of its sequence is due now
 			}
