@@ -136,6 +136,8 @@ type TenantInput struct {
 	Name       string `json:"name,omitempty" maxLength:"200" doc:"The display name."`
 	PartnerID  string `json:"partner_id,omitempty" maxLength:"200" doc:"The partner's ID."`
 	EventsDays int    `json:"events_days,omitempty" minimum:"0" maximum:"3650" doc:"Days to keep the tenant's events, attempts and dead letters. 0 uses the server's retention, which is 30 days by default."`
+
+	Metadata Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Your own keys and values, up to 4 KiB in total. If omitted, the stored metadata is kept. Null removes it."`
 }
 
 // TenantView is a tenant.
@@ -145,10 +147,16 @@ type TenantView struct {
 	PartnerID  NullString `json:"partner_id" doc:"The partner's ID."`
 	EventsDays int        `json:"events_days" doc:"Retention in days. 0 means the server's default."`
 	CreatedAt  Timestamp  `json:"created_at" doc:"When the object was created."`
+
+	Metadata map[string]string `json:"metadata,omitempty" doc:"Your own keys and values."`
 }
 
 func viewTenant(t *surehook.Tenant) TenantView {
-	return TenantView{ID: t.ID, Name: t.Name, PartnerID: NullString(t.Partner), EventsDays: t.EventsDays, CreatedAt: Timestamp(t.CreatedAt)}
+	v := TenantView{ID: t.ID, Name: t.Name, PartnerID: NullString(t.Partner), EventsDays: t.EventsDays, CreatedAt: Timestamp(t.CreatedAt)}
+	if t.Metadata != nil {
+		v.Metadata = *t.Metadata
+	}
+	return v
 }
 
 // PutTenantRequest is the input of PutTenant.
@@ -167,7 +175,8 @@ func (s *Service) PutTenant(ctx context.Context, c *Principal, in PutTenantReque
 	if !accept.Segment(in.ID) {
 		return nil, errPathID
 	}
-	t := &surehook.Tenant{ID: in.ID, Name: in.Body.Name, Partner: in.Body.PartnerID, EventsDays: in.Body.EventsDays, CreatedAt: s.now()}
+	t := &surehook.Tenant{ID: in.ID, Name: in.Body.Name, Partner: in.Body.PartnerID, EventsDays: in.Body.EventsDays, CreatedAt: s.now(),
+		Metadata: in.Body.Metadata.patch(map[string]string{})}
 	if err := s.e.PutTenant(ctx, t, "tenant.put", c.actor()); err != nil {
 		return nil, err
 	}

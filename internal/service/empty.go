@@ -11,11 +11,11 @@ import (
 // mayBeEmpty holds input names, either alone or after an operation ID and a dot.
 var mayBeEmpty = []string{
 	// Free text.
-	"name", "description", "label", "group", "urgency",
+	"name", "description", "label", "group", "urgency", "username", "password", "prefix",
 	// Empty means the start.
 	"cursor", "from", "next", "limit", "wait",
 	// Empty selects a default that does not change which events are affected.
-	"profile", "provider", "secret", "waits_ms",
+	"profile", "provider", "secret", "waits_ms", "scopes", "success_statuses",
 	// Empty clears the value.
 	"putEventType.requires", "putTenant.partner_id",
 	// Alternatives: the handler requires one of them and has its own error codes.

@@ -147,7 +147,7 @@ func (s *Service) limitOutbound(c *Principal, operation string, given func(path 
 	case "createSentinel":
 		lookup = given("target.url")
 	case "createWebhook", "updateWebhook": // platforms and partners import endpoints in bulk
-		lookup = given("url") && c.tenant() != ""
+		lookup = (given("url") || given("oauth2.token_url")) && c.tenant() != ""
 	}
 	if !lookup {
 		return nil

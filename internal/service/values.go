@@ -120,6 +120,14 @@ func (Optional[T]) Schema(r huma.Registry) *huma.Schema {
 
 func (o Optional[T]) given() (any, bool) { return o.Value, o.Set && !o.Null }
 
+// pointer returns the value, or nil if it is absent or null.
+func (o Optional[T]) pointer() *T {
+	if !o.Set || o.Null {
+		return nil
+	}
+	return &o.Value
+}
+
 // patch gives what to set: nothing, the value, or empty for null.
 func (o Optional[T]) patch(empty T) *T {
 	switch {

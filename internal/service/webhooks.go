@@ -59,6 +59,15 @@ type WebhookInput struct {
 	Ordering    string             `json:"ordering,omitempty" enum:"none,sequence" doc:"With sequence, each owner's events are sent in order, and an event blocks later ones until it succeeds or fails permanently. With none (default), order is not guaranteed."`
 	Secret      string             `json:"secret,omitempty" maxLength:"200" doc:"An existing signing secret (whsec_…, or any text for purple-wolf). Generated if omitted."`
 	Enabled     *bool              `json:"enabled,omitempty" doc:"Whether the endpoint receives new events."`
+
+	Filter             string                   `json:"filter,omitempty" doc:"A CEL expression that selects events, such as event.data.total > 100."`
+	Transform          string                   `json:"transform,omitempty" doc:"A CEL expression whose value becomes the JSON body, such as slack(event)."`
+	SuccessStatuses    []int                    `json:"success_statuses,omitempty" doc:"HTTP statuses that count as success in addition to 2xx. Redirects are not followed."`
+	Metadata           map[string]string        `json:"metadata,omitempty" doc:"Your own keys and values, up to 4 KiB in total."`
+	OAuth2             *OAuth2Input             `json:"oauth2,omitempty" doc:"Sends a bearer token from the OAuth 2.0 client credentials grant."`
+	BasicAuth          *BasicAuthInput          `json:"basic_auth,omitempty" doc:"Sends a user name and password."`
+	TLS                *TLSInput                `json:"tls,omitempty" doc:"A client certificate, trusted CAs, or both."`
+	SecondarySignature *SecondarySignatureInput `json:"secondary_signature,omitempty" doc:"Sends an HMAC in addition to the standard signature."`
 }
 
 // WebhookPatch changes an endpoint: what is absent stays.
@@ -76,6 +85,15 @@ type WebhookPatch struct {
 	Enabled     *bool                       `json:"enabled,omitempty" doc:"Enables or disables the endpoint. Enabling it resets the failure count."`
 	Paused      *bool                       `json:"paused,omitempty" doc:"Pauses or resumes the endpoint. While it is paused, deliveries stay pending and only tests are sent."`
 	Concurrency *int                        `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"Sets limits.concurrency and keeps the other limits. 0 removes the cap, including a legacy one."`
+
+	Filter             Optional[string]                  `json:"filter,omitempty" required:"false" doc:"A CEL expression that selects events, such as event.data.total > 100. Replaces the whole setting. Null removes it."`
+	Transform          Optional[string]                  `json:"transform,omitempty" required:"false" doc:"A CEL expression whose value becomes the JSON body, such as slack(event). Replaces the whole setting. Null removes it."`
+	SuccessStatuses    Optional[[]int]                   `json:"success_statuses,omitempty" required:"false" doc:"HTTP statuses that count as success in addition to 2xx. Redirects are not followed. Replaces the whole setting. Null removes it."`
+	Metadata           Optional[map[string]string]       `json:"metadata,omitempty" required:"false" doc:"Your own keys and values, up to 4 KiB in total. Replaces the whole setting. Null removes it."`
+	OAuth2             Optional[OAuth2Input]             `json:"oauth2,omitempty" required:"false" doc:"Sends a bearer token from the OAuth 2.0 client credentials grant. Replaces the whole setting. Null removes it."`
+	BasicAuth          Optional[BasicAuthInput]          `json:"basic_auth,omitempty" required:"false" doc:"Sends a user name and password. Replaces the whole setting. Null removes it."`
+	TLS                Optional[TLSInput]                `json:"tls,omitempty" required:"false" doc:"A client certificate, trusted CAs, or both. Replaces the whole setting. Null removes it."`
+	SecondarySignature Optional[SecondarySignatureInput] `json:"secondary_signature,omitempty" required:"false" doc:"Sends an HMAC in addition to the standard signature. Replaces the whole setting. Null removes it."`
 }
 
 // WebhookView is an endpoint as it is shown: never with a secret.
@@ -115,6 +133,12 @@ type WebhookView struct {
 	LastStatus          int               `json:"last_http_status,omitempty" doc:"The response status that goes with last_error. Absent if there was no response."`
 	Inbox               *InboxView        `json:"inbox,omitempty" doc:"The size of a pull endpoint's own inbox. Present only in lists."`
 	Skipped             *SkippedView      `json:"skipped,omitempty" doc:"Present if this request enabled the endpoint and events were skipped while it was disabled."`
+
+	Filter          string            `json:"filter,omitempty" doc:"A CEL expression that selects events, such as event.data.total > 100."`
+	Transform       string            `json:"transform,omitempty" doc:"A CEL expression whose value becomes the JSON body, such as slack(event). Hidden from keys without webhooks:manage."`
+	SuccessStatuses []int             `json:"success_statuses,omitempty" doc:"HTTP statuses that count as success in addition to 2xx. Redirects are not followed."`
+	Metadata        map[string]string `json:"metadata,omitempty" doc:"Your own keys and values, up to 4 KiB in total."`
+	CredentialsView
 }
 
 // WebhookCreated is a new endpoint with its secret.
@@ -146,6 +170,8 @@ func (s *Service) viewWebhook(c *Principal, e *surehook.Endpoint) WebhookView {
 		v.Limits.Concurrency = 0 // a client that sends these limits back must not turn the cap into a chosen one
 	}
 	v.URL, v.Headers = credential.Display(e.URL, e.Headers, c.may(surehook.PermWebhooksManage))
+	v.Filter, v.Transform, v.SuccessStatuses, v.Metadata = e.Filter, c.forManagers(e.Transform), e.SuccessStatuses, e.Metadata
+	v.CredentialsView = viewCredentials(c, e.Credentials)
 	return v
 }
 
@@ -190,8 +216,9 @@ func (s *Service) CreateWebhook(ctx context.Context, c *Principal, in CreateWebh
 		w := engine.Webhook{Tenant: tenant, Partner: partner, URL: b.URL, Description: b.Description, Subjects: b.Subjects, Identities: b.IdentityIDs,
 			Profile: b.Profile, Envelope: surehook.Envelope(b.Envelope), Signature: b.Signature, Headers: b.Headers, Limits: b.Limits.domain(),
 			Ordered: b.Ordering == inSequence, Secret: b.Secret, Disabled: b.Enabled != nil && !*b.Enabled,
-			Pull: b.Target == toPull, Session: b.SessionID, Urgency: b.Urgency}
-		if err := missing(b); err != nil {
+			Pull: b.Target == toPull, Session: b.SessionID, Urgency: b.Urgency,
+			Filter: b.Filter, Transform: b.Transform, SuccessStatuses: b.SuccessStatuses, Metadata: b.Metadata, Credentials: b.credentials()}
+		if err := cmp.Or(missing(b), refuseEmptyCredentials(b.OAuth2, b.BasicAuth, b.TLS)); err != nil {
 			return nil, err
 		}
 		if b.EventTypes.Set && !b.EventTypes.Null {
@@ -246,7 +273,13 @@ func (s *Service) UpdateWebhook(ctx context.Context, c *Principal, in UpdateWebh
 		return nil, err
 	}
 	p := engine.Patch{URL: b.URL, Description: b.Description.patch(""), EventTypes: b.EventTypes.patch([]string{"*"}), Subjects: b.Subjects.patch(nil),
-		Identities: b.IdentityIDs.patch(nil), Profile: b.Profile, Headers: b.Headers.patch(nil), Enabled: b.Enabled, Paused: b.Paused, Concurrency: b.Concurrency}
+		Identities: b.IdentityIDs.patch(nil), Profile: b.Profile, Headers: b.Headers.patch(nil), Enabled: b.Enabled, Paused: b.Paused, Concurrency: b.Concurrency,
+		Filter: b.Filter.patch(""), Transform: b.Transform.patch(""), SuccessStatuses: b.SuccessStatuses.patch(nil), Metadata: b.Metadata.patch(nil),
+		OAuth2: (*surehook.OAuth2)(b.OAuth2.patch(OAuth2Input{})), BasicAuth: (*surehook.BasicAuth)(b.BasicAuth.patch(BasicAuthInput{})),
+		TLS: (*surehook.ClientTLS)(b.TLS.patch(TLSInput{})), SecondarySignature: (*surehook.SecondarySignature)(b.SecondarySignature.patch(SecondarySignatureInput{}))}
+	if err := refuseEmptyCredentials(b.OAuth2.pointer(), b.BasicAuth.pointer(), b.TLS.pointer()); err != nil {
+		return nil, err
+	}
 	if n := b.Limits.Value.Concurrency; n != 0 && b.Concurrency != nil && n != *b.Concurrency {
 		return nil, surehook.Invalid("concurrency", "conflicts with limits.concurrency")
 	}
@@ -279,7 +312,8 @@ func (s *Service) mayUpdate(ctx context.Context, c *Principal, ep *surehook.Endp
 	types := ep.EventTypes
 	if given := b.EventTypes.patch([]string{"*"}); given != nil {
 		types = *given
-	} else if on := b.Enabled != nil && *b.Enabled && !ep.Enabled; !on && b.URL == nil && b.Profile == nil && b.Envelope == nil && !b.Subjects.Set && !b.IdentityIDs.Set {
+	} else if on := b.Enabled != nil && *b.Enabled && !ep.Enabled; !on && b.URL == nil && b.Profile == nil && b.Envelope == nil && !b.Subjects.Set && !b.IdentityIDs.Set &&
+		!b.Filter.Set && !b.Transform.Set {
 		return nil
 	}
 	return s.types.permit(ctx, c, types)
@@ -304,7 +338,7 @@ type RotateSecretRequest struct {
 
 // RotatedSecret is an endpoint's new signing secret.
 type RotatedSecret struct {
-	Secret              string    `json:"secret" doc:"The API key. It will not be shown again."`
+	Secret              string    `json:"secret" doc:"The new signing secret, or the public key for v1a signatures. It will not be shown again."`
 	PreviousSecretUntil Timestamp `json:"previous_secret_until" doc:"When the overlap ends. Null if there is no overlap."`
 	PreviousExpiresAt   Timestamp `json:"previous_secret_expires_at" doc:"When the old secret stops signing: the end of the overlap, or the time of this rotation."`
 }

@@ -1,0 +1,133 @@
+package service
+
+import (
+	"crypto/x509"
+	"encoding/pem"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
+)
+
+// OAuth2Input configures the client credentials grant.
+type OAuth2Input struct {
+	TokenURL     string   `json:"token_url" doc:"The token endpoint. The rules for endpoint URLs apply."`
+	ClientID     string   `json:"client_id" doc:"The client's ID."`
+	ClientSecret string   `json:"client_secret" doc:"The client's secret. It is never returned."`
+	Scopes       []string `json:"scopes,omitempty" doc:"The scopes to request."`
+}
+
+// BasicAuthInput configures HTTP basic authentication.
+type BasicAuthInput struct {
+	Username string `json:"username" doc:"The user name, without a colon."`
+	Password string `json:"password" doc:"The password, which may be empty. It is never returned."`
+}
+
+// TLSInput is a client certificate, trusted CAs, or both.
+type TLSInput struct {
+	Certificate string `json:"certificate,omitempty" doc:"The client certificate and its intermediates, in PEM format."`
+	PrivateKey  string `json:"private_key,omitempty" doc:"The certificate's unencrypted key, in PEM format. It is never returned."`
+	CA          string `json:"ca,omitempty" doc:"The CA certificates that verify the receiver, in PEM format."`
+}
+
+// SecondarySignatureInput configures an additional HMAC header.
+type SecondarySignatureInput struct {
+	Format    string `json:"format" enum:"github,stripe,shopify,hmac" doc:"The signature's format."`
+	Header    string `json:"header,omitempty" doc:"The header's name. Required for hmac; the other formats have a default."`
+	Secret    string `json:"secret" doc:"The key, used without decoding. It is never returned."`
+	Algorithm string `json:"algorithm,omitempty" enum:"sha256,sha1,sha512" doc:"For hmac, the hash function. Default: sha256."`
+	Encoding  string `json:"encoding,omitempty" enum:"hex,base64" doc:"For hmac, the digest's encoding. Default: hex."`
+	Prefix    string `json:"prefix,omitempty" doc:"For hmac, text before the digest, such as sha256=."`
+}
+
+// CredentialsView describes an endpoint's credentials without their secrets.
+type CredentialsView struct {
+	OAuth2             *OAuth2View             `json:"oauth2,omitempty" doc:"The OAuth 2.0 client, without its secret."`
+	BasicAuth          *BasicAuthView          `json:"basic_auth,omitempty" doc:"Basic authentication, without the password."`
+	TLS                *TLSView                `json:"tls,omitempty" doc:"A summary of the client certificate and CA."`
+	SecondarySignature *SecondarySignatureView `json:"secondary_signature,omitempty" doc:"The additional signature, without its secret."`
+}
+
+// OAuth2View is an OAuth2Input without its secret.
+type OAuth2View struct {
+	TokenURL string   `json:"token_url" doc:"The token endpoint. Hidden from keys without webhooks:manage."`
+	ClientID string   `json:"client_id" doc:"The client's ID."`
+	Scopes   []string `json:"scopes,omitempty" doc:"The requested scopes."`
+}
+
+// BasicAuthView is a BasicAuthInput without its password.
+type BasicAuthView struct {
+	Username string `json:"username" doc:"The user name. Hidden from keys without webhooks:manage, and from all keys if the password is empty."`
+}
+
+// TLSView summarizes a TLSInput.
+type TLSView struct {
+	Subject   string    `json:"subject,omitempty" doc:"The client certificate's subject."`
+	ExpiresAt Timestamp `json:"expires_at" doc:"When the client certificate expires. Null if there is none."`
+	HasCA     bool      `json:"has_ca" doc:"Whether the endpoint has its own CA certificates."`
+}
+
+// SecondarySignatureView is a SecondarySignatureInput without its secret.
+type SecondarySignatureView struct {
+	Format    string `json:"format" doc:"The signature's format: github, stripe, shopify or hmac."`
+	Header    string `json:"header,omitempty" doc:"The header's name. If absent, the format's default applies."`
+	Algorithm string `json:"algorithm,omitempty" doc:"For hmac, the hash function."`
+	Encoding  string `json:"encoding,omitempty" doc:"For hmac, the digest's encoding."`
+	Prefix    string `json:"prefix,omitempty" doc:"For hmac, text before the digest."`
+}
+
+func (b *WebhookInput) credentials() surehook.Credentials {
+	return surehook.Credentials{OAuth2: (*surehook.OAuth2)(b.OAuth2), BasicAuth: (*surehook.BasicAuth)(b.BasicAuth),
+		TLS: (*surehook.ClientTLS)(b.TLS), SecondarySignature: (*surehook.SecondarySignature)(b.SecondarySignature)}
+}
+
+// refuseEmptyCredentials rejects objects that the engine would treat as a removal.
+// They usually come from unset variables.
+func refuseEmptyCredentials(oauth2 *OAuth2Input, basic *BasicAuthInput, tls *TLSInput) error {
+	switch {
+	case oauth2 != nil && oauth2.TokenURL == "":
+		return surehook.Invalid("oauth2.token_url", "is required")
+	case basic != nil && *basic == BasicAuthInput{}:
+		return surehook.Invalid("basic_auth", "must have a username or a password")
+	case tls != nil && *tls == TLSInput{}:
+		return surehook.Invalid("tls", "must have a certificate with its private key, a CA, or both")
+	}
+	return nil
+}
+
+// forManagers hides text that may contain a receiver's token from keys without webhooks:manage.
+func (c *Principal) forManagers(text string) string {
+	if text == "" || c.may(surehook.PermWebhooksManage) {
+		return text
+	}
+	return credential.Hidden
+}
+
+func viewCredentials(c *Principal, saved surehook.Credentials) (v CredentialsView) {
+	if o := saved.OAuth2; o != nil {
+		v.OAuth2 = &OAuth2View{TokenURL: c.forManagers(o.TokenURL), ClientID: o.ClientID, Scopes: o.Scopes}
+	}
+	if b := saved.BasicAuth; b != nil {
+		v.BasicAuth = &BasicAuthView{Username: c.forManagers(b.Username)}
+		if b.Password == "" { // the user name is an API key
+			v.BasicAuth.Username = credential.Hidden
+		}
+	}
+	if saved.TLS != nil {
+		v.TLS = viewTLS(saved.TLS)
+	}
+	if s := saved.SecondarySignature; s != nil {
+		v.SecondarySignature = &SecondarySignatureView{Format: s.Format, Header: s.Header, Algorithm: s.Algorithm, Encoding: s.Encoding, Prefix: s.Prefix}
+	}
+	return v
+}
+
+func viewTLS(t *surehook.ClientTLS) *TLSView {
+	v := &TLSView{HasCA: t.CA != ""}
+	for block, rest := pem.Decode([]byte(t.Certificate)); block != nil; block, rest = pem.Decode(rest) {
+		if leaf, err := x509.ParseCertificate(block.Bytes); err == nil {
+			v.Subject, v.ExpiresAt = leaf.Subject.String(), Timestamp(leaf.NotAfter)
+			break
+		}
+	}
+	return v
+}
