@@ -28,6 +28,7 @@ const (
 	RemovedSentinel   Code = "sentinel_removed"   // its sentinel was removed before it was sent
 	SentinelFull      Code = "sentinel_full"      // more waited for its sentinel than may, and this was the oldest
 	Crashed           Code = "crashed"            // the row was lost with its process too often
+	TokenFailed       Code = "token_failed"       // no OAuth 2.0 access token could be obtained
 	FilterFailed      Code = "filter_failed"      // the endpoint's filter could not be evaluated for this event
 	TransformFailed   Code = "transform_failed"   // the endpoint's transform could not produce a body for this event
 )

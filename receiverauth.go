@@ -1,11 +1,20 @@
 package surehook
 
+import (
+	"crypto/x509"
+	"encoding/pem"
+	"time"
+)
+
 // Credentials authenticate Surehook to a receiver. Nil fields are unused.
+//
+// The engine takes ClientSecret, Password, PrivateKey and Secret in clear text. In
+// an Endpoint, these four fields always hold ciphertext.
 type Credentials struct {
-	OAuth2             *OAuth2
-	BasicAuth          *BasicAuth
-	TLS                *ClientTLS
-	SecondarySignature *SecondarySignature
+	OAuth2             *OAuth2             `json:",omitempty"`
+	BasicAuth          *BasicAuth          `json:",omitempty"`
+	TLS                *ClientTLS          `json:",omitempty"`
+	SecondarySignature *SecondarySignature `json:",omitempty"`
 }
 
 // OAuth2 configures the OAuth 2.0 client credentials grant.
@@ -16,7 +25,8 @@ type OAuth2 struct {
 	Scopes       []string
 }
 
-// BasicAuth configures HTTP basic authentication.
+// BasicAuth configures HTTP basic authentication. Without a password, the username is
+// treated as an API key and encrypted.
 type BasicAuth struct {
 	Username string
 	Password string
@@ -27,6 +37,24 @@ type ClientTLS struct {
 	Certificate string
 	PrivateKey  string
 	CA          string
+}
+
+// TLSSummary describes a ClientTLS for display.
+type TLSSummary struct {
+	Subject  string    // empty without a client certificate
+	NotAfter time.Time // zero without a client certificate
+	HasCA    bool
+}
+
+// Summary describes the settings without any PEM text.
+func (c ClientTLS) Summary() TLSSummary {
+	summary := TLSSummary{HasCA: c.CA != ""}
+	if block, _ := pem.Decode([]byte(c.Certificate)); block != nil {
+		if leaf, err := x509.ParseCertificate(block.Bytes); err == nil {
+			summary.Subject, summary.NotAfter = leaf.Subject.String(), leaf.NotAfter
+		}
+	}
+	return summary
 }
 
 // SecondarySignature is an HMAC that is sent in addition to the standard signature.

@@ -28,6 +28,8 @@ func changes(was, is *surehook.Endpoint) string {
 		{"enabled", was.Enabled, is.Enabled}, {"paused", was.Limits.Paused, is.Limits.Paused},
 		{"filter", was.Filter, is.Filter}, {"transform", was.Transform, is.Transform},
 		{"success_statuses", was.SuccessStatuses, is.SuccessStatuses}, {"metadata", was.Metadata, is.Metadata},
+		{"oauth2", was.Credentials.OAuth2, is.Credentials.OAuth2}, {"basic_auth", was.Credentials.BasicAuth, is.Credentials.BasicAuth},
+		{"tls", was.Credentials.TLS, is.Credentials.TLS}, {"secondary_signature", was.Credentials.SecondarySignature, is.Credentials.SecondarySignature},
 	} {
 		if !reflect.DeepEqual(c.was, c.is) {
 			out.Changed = append(out.Changed, c.name)

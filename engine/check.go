@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -68,6 +69,19 @@ func checkLimits(l surehook.Limits) error {
 		return surehook.Invalid("limits.max_wait", "must be 1 ms to 24 h")
 	case l.Concurrency < 0 || l.Concurrency > 256:
 		return surehook.Invalid("limits.concurrency", "must be 1 to 256")
+	}
+	return nil
+}
+
+func checkSuccessStatuses(ep *surehook.Endpoint) error {
+	switch {
+	case len(ep.SuccessStatuses) > 0 && ep.Pulled():
+		return surehook.Invalid("success_statuses", notForPull)
+	case len(ep.SuccessStatuses) > 20:
+		return surehook.Invalid("success_statuses", "must have at most 20 entries")
+	}
+	if i := slices.IndexFunc(ep.SuccessStatuses, func(status int) bool { return status < 200 || status > 599 }); i >= 0 {
+		return surehook.Invalid(fmt.Sprintf("success_statuses[%d]", i), "must be an HTTP status from 200 to 599")
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"reflect"
 	"slices"
 
 	"github.com/surehook/surehook"
@@ -28,6 +29,9 @@ func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*
 	}
 	was, err := e.store.Endpoint(ctx, id)
 	if surehook.CodeOf(err) == surehook.NotFound && err != nil {
+		if err := e.setCredentials(want, w.Credentials); err != nil {
+			return nil, err
+		}
 		was, _, err = e.create(ctx, want, w.Secret, by)
 		return was, err
 	}
@@ -36,6 +40,10 @@ func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*
 	}
 	raw, _, err := e.secret(want, w.Secret)
 	if err != nil {
+		return nil, err
+	}
+	want.Credentials = was.Credentials
+	if err := e.setCredentials(want, w.Credentials); err != nil {
 		return nil, err
 	}
 	want.Limits = keepLegacyCap(was.Limits, w.Limits)
@@ -57,6 +65,7 @@ func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*
 		ep.URL, ep.Description, ep.EventTypes, ep.Subjects, ep.Identities = want.URL, want.Description, want.EventTypes, want.Subjects, want.Identities
 		ep.Profile, ep.Envelope, ep.Signature, ep.Headers, ep.Limits, ep.Ordered = want.Profile, want.Envelope, want.Signature, want.Headers, want.Limits, want.Ordered
 		ep.Filter, ep.Transform, ep.SuccessStatuses, ep.Metadata = want.Filter, want.Transform, want.SuccessStatuses, want.Metadata
+		ep.Credentials = want.Credentials
 		ep.Enabled, ep.DisabledReason, ep.UpdatedAt = want.Enabled, want.DisabledReason, e.now()
 		return nil
 	}, e.audit(by, "webhook.update", id, was.Tenant, ""))
@@ -75,6 +84,6 @@ func declared(a, b *surehook.Endpoint) bool {
 		maps.Equal(a.Headers, b.Headers) && slices.Equal(a.Limits.Waits, b.Limits.Waits) && a.Limits.Attempts == b.Limits.Attempts &&
 		a.Limits.Timeout == b.Limits.Timeout && a.Limits.Rate == b.Limits.Rate && a.Limits.Concurrency == b.Limits.Concurrency &&
 		a.Filter == b.Filter && a.Transform == b.Transform && slices.Equal(a.SuccessStatuses, b.SuccessStatuses) && maps.Equal(a.Metadata, b.Metadata) &&
-		a.Limits.LegacyConcurrency == b.Limits.LegacyConcurrency &&
+		a.Limits.LegacyConcurrency == b.Limits.LegacyConcurrency && reflect.DeepEqual(a.Credentials, b.Credentials) &&
 		a.Limits.MaxWait == b.Limits.MaxWait && a.Limits.Paused == b.Limits.Paused && a.Ordered == b.Ordered && a.Enabled == b.Enabled && a.DisabledReason == b.DisabledReason
 }

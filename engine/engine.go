@@ -53,7 +53,7 @@ type Options struct {
 	OwnHosts  []string // our own API's and console's hosts, refused as endpoints
 
 	AllowNetworks      []netip.Prefix // development only: private networks that may be reached
-	EgressProxy        *url.URL       // HTTP CONNECT; the environment's proxies are ignored
+	EgressProxy        *url.URL       // HTTP CONNECT or SOCKS5; the environment's proxies are ignored
 	RootCAs            *x509.CertPool
 	ClientCertificates []tls.Certificate
 	Resolver           egress.Resolver // the system's

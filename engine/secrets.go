@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -71,6 +72,23 @@ const maxTextSecret = 16 << 10
 // overlap; 0 ends it at once.
 func (e *Engine) RotateSecret(ctx context.Context, id string, overlap time.Duration, by Actor) (*surehook.Endpoint, string, error) {
 	return e.rotate(ctx, id, "", overlap, by)
+}
+
+// RotateSecretTo is RotateSecret with a secret supplied by the caller, under the
+// same rules as Webhook.Secret. If secret is empty, a new one is generated.
+func (e *Engine) RotateSecretTo(ctx context.Context, id, secret string, overlap time.Duration, by Actor) (*surehook.Endpoint, string, error) {
+	ep, err := e.store.Endpoint(ctx, id)
+	if err != nil {
+		return nil, "", err
+	}
+	if ep.Sentinel != nil {
+		return nil, "", errOfSentinel
+	}
+	ep, shown, err := e.rotate(ctx, id, secret, overlap, by)
+	if errors.Is(err, errHasSecret) {
+		return nil, "", surehook.Invalid("secret", "is already the endpoint's current secret")
+	}
+	return ep, shown, err
 }
 
 // SetSecret gives an endpoint a secret that somebody else made, in place of the

@@ -72,6 +72,12 @@ func (e *Engine) CreateWebhook(ctx context.Context, w Webhook, by Actor) (*sureh
 	} else if err := e.checkURL(ctx, ep); err != nil {
 		return nil, "", err
 	}
+	if err := e.setCredentials(ep, w.Credentials); err != nil {
+		return nil, "", err
+	}
+	if err := e.checkTokenAddress(ctx, w.Credentials.OAuth2); err != nil {
+		return nil, "", err
+	}
 	return e.create(ctx, ep, w.Secret, by)
 }
 
@@ -159,7 +165,8 @@ type Patch struct {
 	// including a legacy one, which Limits without a Concurrency leaves in place.
 	Concurrency *int
 
-	// A pointer to the zero value removes each of these settings.
+	// A pointer to the zero value removes each of these settings. An empty secret
+	// keeps the stored one, unless the token URL or the username changes.
 	Filter             *string
 	Transform          *string
 	SuccessStatuses    *[]int
@@ -182,6 +189,9 @@ func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor
 		if err := checkHeaders(*p.Headers); err != nil {
 			return nil, err
 		}
+	}
+	if err := e.checkTokenAddress(ctx, p.OAuth2); err != nil {
+		return nil, err
 	}
 	if p.URL != nil {
 		ep, err := e.store.Endpoint(ctx, id)
@@ -212,7 +222,7 @@ func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor
 			return err
 		}
 		ep.UpdatedAt = e.now()
-		if err := checkUnsent(ep); err != nil {
+		if err := cmp.Or(checkUnsent(ep), e.setCredentials(ep, p.credentials(ep.Credentials))); err != nil {
 			return err
 		}
 		return e.checkEndpoint(ep)
@@ -336,5 +346,5 @@ func (e *Engine) checkEndpoint(ep *surehook.Endpoint) error {
 			return surehook.Invalid(fmt.Sprintf("%s[%d]", name, i), "must be 1 to 256 bytes")
 		}
 	}
-	return cmp.Or(checkLimits(ep.Limits), checkMetadata(ep.Metadata))
+	return cmp.Or(checkLimits(ep.Limits), checkSuccessStatuses(ep), checkOperationalTypes(ep.EventTypes), checkMetadata(ep.Metadata))
 }

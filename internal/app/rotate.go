@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -148,7 +149,7 @@ func (r *rotation) load(ctx context.Context, keys [][]byte) (err error) {
 			case stale:
 				r.old++
 			}
-			for _, s := range append(credential.Ciphertexts(ep), ep.Secrets.Current, ep.Secrets.Previous) {
+			for _, s := range slices.Concat(credential.Ciphertexts(ep), credential.Secrets(ep.Credentials), []string{ep.Secrets.Current, ep.Secrets.Previous}) {
 				if id, err := seal.KeyID(s); err == nil {
 					r.used[id] = true
 				}

@@ -58,7 +58,7 @@ func (d *Dispatcher) request(ctx context.Context, r *route, p *parcel, a *sureho
 	signature := r.sign(p.event, a, body)
 	h := r.fields(p.event, a, signature, d.opt.CarryTrace)
 	a.RequestRecord = r.requestRecord(body)
-	res := d.client.Do(ctx, &egress.Request{Target: r.target, Header: h, Body: body, Timeout: r.timeout, ConnectTimeout: r.profile.ConnectTimeout})
+	res := d.exchange(ctx, r, a, &egress.Request{Target: r.target, Header: h, Body: body, Timeout: r.timeout, ConnectTimeout: r.profile.ConnectTimeout})
 	a.Code = res.Code
 	attemptlog.Record(a, attemptlog.Response{Headers: res.Header, HeadersTruncated: res.HeaderTruncated, Body: res.Body, BodyTruncated: res.Truncated},
 		func(text string) string { return credential.RedactSignature(r.redactor.Redact(text), signature) })
@@ -150,6 +150,9 @@ func (d *Dispatcher) begun(r *route, p *parcel, number int) *surehook.Attempt {
 
 // decide is the one place where an outcome becomes a decision.
 func (d *Dispatcher) decide(r *route, a *surehook.Attempt, first int, after time.Duration) (surehook.Decision, time.Duration) {
+	if a.Code == surehook.OK && r.extraSuccess(a.HTTPStatus) {
+		return surehook.Finish, 0
+	}
 	switch profile.Classify(r.profile, a.Code, a.HTTPStatus) {
 	case profile.Succeeded:
 		return surehook.Finish, 0

@@ -19,6 +19,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/fairshare"
+	"github.com/surehook/surehook/internal/core/auth"
 	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/egress"
 )
@@ -91,6 +92,7 @@ type Dispatcher struct {
 	draining atomic.Bool
 	started  atomic.Bool
 
+	tokens      auth.Tokens
 	createdAt   time.Time
 	tasks       chan func() // to idle workers
 	idleWorkers atomic.Int32
@@ -229,6 +231,9 @@ func (d *Dispatcher) all() []*lane {
 // Update takes an endpoint's new configuration, tombstones included. One that is
 // older than what the lane has changes nothing.
 func (d *Dispatcher) Update(e *surehook.Endpoint) {
+	if e.Credentials.OAuth2 == nil {
+		d.tokens.Forget(e.Key)
+	}
 	if d.opt.Off {
 		return // no lanes: nothing is promised, handed over or claimed
 	}

@@ -54,6 +54,7 @@ func (r *route) feedback(a *surehook.Attempt, retryAfter time.Duration) feedback
 	var f feedback
 	f.health, f.load = r.classify(a)
 	switch {
+	case a.Code == surehook.OK: // even a throttling status, if the endpoint counts it as success
 	case a.Code == surehook.Status410 && r.profile.Gone:
 		f.pause = maxPause // nothing more is sent while the disabling is written
 	case r.profile.Retry.HonourRetryAfter && r.profile.Throttles(a.HTTPStatus):

@@ -44,7 +44,7 @@ func (d *Dispatcher) snapshot(r *route) string {
 	}
 	fields := [recordFields]string{fieldURL: credential.MaskURL(r.URL), fieldProfile: omitStandard(r.Profile),
 		fieldEnvelope: omitStandard(string(r.Envelope)), fieldUserAgent: d.userAgent(r),
-		fieldHeaderNames: strings.Join(slices.Sorted(maps.Keys(r.Headers)), " ")}
+		fieldHeaderNames: strings.Join(slices.Sorted(maps.Keys(r.customHeaders())), " ")}
 	return string([]byte{flags}) + strings.Join(fields[:], "\n")
 }
 

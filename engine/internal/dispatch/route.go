@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/auth"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/retry"
@@ -42,6 +43,7 @@ type route struct {
 	adaptive    bool // no cap is configured
 	target      *egress.Target
 	signer      *signing.Signer
+	auth        *auth.Sender   // nil without credentials
 	header      []egress.Field // the same on every request
 	snapshot    string         // see requestRecord
 	redactor    credential.Redactor
@@ -111,6 +113,7 @@ func (d *Dispatcher) compile(e *surehook.Endpoint) *route {
 			"webhook_id", e.ID, "error", err)
 	}
 	r.header, r.snapshot, r.redactor = r.staticHeader(d.userAgent(r)), d.snapshot(r), credential.NewRedactor(e.URL, e.Headers)
+	d.compileAuth(r)
 	return r
 }
 
@@ -124,10 +127,11 @@ func (r *route) staticHeader(userAgent string) []egress.Field {
 		content = "application/cloudevents+json"
 	}
 	h := []egress.Field{{Name: "Content-Type", Value: content}, {Name: "User-Agent", Value: userAgent}, {Name: "Accept", Value: "*/*"}}
-	for _, name := range slices.Sorted(maps.Keys(r.Headers)) {
+	custom := r.customHeaders()
+	for _, name := range slices.Sorted(maps.Keys(custom)) {
 		if !ReservedHeader(name) {
 			h = slices.DeleteFunc(h, func(f egress.Field) bool { return strings.EqualFold(f.Name, name) })
-			h = append(h, egress.Field{Name: name, Value: r.Headers[name]})
+			h = append(h, egress.Field{Name: name, Value: custom[name]})
 		}
 	}
 	return h

@@ -139,7 +139,7 @@ func (l *lane) shed(now time.Time) {
 		return
 	}
 	r := *l.route // attempts in flight keep theirs
-	r.signer = nil
+	r.signer, r.auth = nil, nil
 	l.route = &r
 }
 

@@ -23,9 +23,9 @@ func Redact(text, endpointURL string, headers map[string]string) string {
 // Redactor holds one endpoint's credentials and their escaped forms, longest first.
 type Redactor []string
 
-// NewRedactor prepares Redact for repeated use.
-func NewRedactor(endpointURL string, headers map[string]string) Redactor {
-	values := append(urlValues(endpointURL), headerValues(headers)...)
+// NewRedactor prepares Redact for repeated use, with any additional secrets.
+func NewRedactor(endpointURL string, headers map[string]string, secrets ...string) Redactor {
+	values := slices.Concat(urlValues(endpointURL), headerValues(headers), secrets)
 	for _, value := range values {
 		values = append(values, escapedForms(value)...)
 	}
@@ -43,8 +43,11 @@ func (r Redactor) Redact(text string) string {
 		}
 		text = strings.ReplaceAll(text, value, Hidden)
 		// The text is an excerpt, so it may end within a value.
-		if i := strings.LastIndex(text, value[:minRedactedLength]); i >= 0 && strings.HasPrefix(value, text[i:]) {
-			text = text[:i] + Hidden
+		for i := max(0, len(text)-len(value)); i <= len(text)-minRedactedLength; i++ {
+			if strings.HasPrefix(value, text[i:]) {
+				text = text[:i] + Hidden
+				break
+			}
 		}
 	}
 	return text

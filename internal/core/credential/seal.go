@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/seal"
 )
 
 // A sealed URL is its masked form, urlMarker and the ciphertext. A sealed header
@@ -16,7 +17,7 @@ import (
 const (
 	urlMarker    = "#sealed:"
 	headerMarker = "\nsealed:"
-	table        = "webhook_endpoints"
+	table        = seal.SecretTable
 )
 
 // Keyring encrypts values and binds each to its place in the store.
@@ -89,6 +90,14 @@ func Reseal(keys Keyring, e *surehook.Endpoint) (changed bool, err error) {
 		ciphertext, moved, err := keys.Reseal(table, f.column, e.ID, ciphertext)
 		changed = changed || moved
 		return visible + f.marker + ciphertext, err
+	})
+	if err != nil {
+		return changed, err
+	}
+	e.Credentials, err = mapSecrets(e.Credentials, func(path, ciphertext string) (string, error) {
+		ciphertext, moved, err := keys.Reseal(table, path, e.ID, ciphertext)
+		changed = changed || moved
+		return ciphertext, err
 	})
 	return changed, err
 }

@@ -34,7 +34,8 @@ type Config struct {
 	// Proxy is an HTTP proxy that every connection goes through by CONNECT.
 	// The URL rules hold before it, and so do the address rules where the
 	// target resolves here; where it doesn't, the proxy decides. The
-	// environment's proxies are ignored.
+	// environment's proxies are ignored. With the scheme socks5, the proxy is
+	// given the approved address, so the target must resolve here.
 	Proxy *url.URL
 
 	// Dial opens connections to addresses that were judged, in place of the
@@ -80,6 +81,20 @@ type Request struct {
 	Body           []byte
 	Timeout        time.Duration // of the whole attempt; 0: 15 s
 	ConnectTimeout time.Duration // of resolving, and of connecting; 0: 5 s
+
+	TLS           *TLSCredentials // nil: the client's settings
+	LargeResponse bool            // read up to MaxLargeResponse bytes of the body
+}
+
+// MaxLargeResponse fits in the initial HTTP/2 stream window, which is never extended.
+const MaxLargeResponse = 64 << 10
+
+// bodyLimit returns the number of response body bytes to keep.
+func (c *Client) bodyLimit(r *Request) int64 {
+	if r.LargeResponse {
+		return MaxLargeResponse
+	}
+	return c.maxBody
 }
 
 // payload returns the body to send.
@@ -114,7 +129,7 @@ type Result struct {
 	Phases      Phases
 	Reused      bool
 	Proto       string
-	Remote      netip.AddrPort // the proxy's, if there is one
+	Remote      netip.AddrPort // the HTTP proxy's, if there is one
 
 	// Header has "name:value\n" for each response header, with names in lower case.
 	// A success omits Date and the framing and connection headers.
@@ -161,7 +176,12 @@ func New(cfg Config) (*Client, error) {
 	c.dial.guard, c.dial.via = c.Guard, cfg.Dial
 	c.SetTLS(cfg.RootCAs, cfg.ClientCertificates)
 	grace := time.Duration(0)
-	if cfg.Proxy != nil {
+	if cfg.Proxy != nil && cfg.Proxy.Scheme == "socks5" {
+		var err error
+		if c.dial.via, err = socksDialer(cfg.Proxy); err != nil {
+			return nil, err
+		}
+	} else if cfg.Proxy != nil {
 		p, err := newProxyDialer(cfg.Proxy, &c.tls)
 		if err != nil {
 			return nil, err
@@ -279,12 +299,17 @@ func (c *Client) do(ctx context.Context, a *attempt) {
 	}
 }
 
-// poolKey keeps an origin's HTTP/1.1 fallback apart from its HTTP/2 connections.
+// poolKey keeps an origin's HTTP/1.1 fallback apart from its HTTP/2 connections, and
+// different TLS credentials apart from each other. It is also the TLS session key.
 func (a *attempt) poolKey() string {
-	if a.http1 {
-		return a.req.Target.key + " http/1.1"
+	key := a.req.Target.key
+	if a.req.TLS != nil {
+		key += a.req.TLS.key
 	}
-	return a.req.Target.key
+	if a.http1 {
+		key += " http/1.1"
+	}
+	return key
 }
 
 // send sends the request once. An error means that there was no response.
@@ -398,6 +423,9 @@ func (c *Client) secure(ctx context.Context, a *attempt, cn *conn, at *time.Time
 	}
 	a.phase = "in the TLS handshake"
 	cfg := c.tls.Load().Clone()
+	if a.req.TLS != nil {
+		a.req.TLS.apply(cfg)
+	}
 	cfg.ServerName = t.host
 	cfg.ClientSessionCache = originSessions{cfg.ClientSessionCache, a.poolKey()}
 	if a.http1 {

@@ -29,7 +29,7 @@ type dialer struct {
 	// route is nil but in tests: where the kernel is sent once an address
 	// has been judged.
 	route func(netip.AddrPort) netip.AddrPort
-	via   func(context.Context, netip.AddrPort) (net.Conn, error) // Config.Dial
+	via   func(context.Context, netip.AddrPort) (net.Conn, error) // Config.Dial, or a SOCKS5 proxy
 }
 
 // one dials exactly ap. The control hook sees what the kernel is about to
@@ -163,7 +163,7 @@ func newProxyDialer(u *url.URL, roots *atomic.Pointer[tls.Config]) (*proxyDialer
 			return cfg
 		}
 	default:
-		return nil, errors.New("egress: the proxy's scheme must be http or https")
+		return nil, errors.New("egress: the proxy's scheme must be http, https or socks5")
 	}
 	if u.Hostname() == "" {
 		return nil, errors.New("egress: the proxy has no host")

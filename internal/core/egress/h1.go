@@ -236,9 +236,9 @@ func (c *Client) readBody(ctx context.Context, a *attempt, cn *conn, head *respo
 			}
 		}
 	}
-	cn.lim.n = c.maxBody + bodyMargin
+	cn.lim.n = c.bodyLimit(a.req) + bodyMargin
 	var err error
-	a.res.Body, a.res.Truncated, err = head.readExcerpt(cn.br, c.maxBody)
+	a.res.Body, a.res.Truncated, err = head.readExcerpt(cn.br, c.bodyLimit(a.req))
 	if waits && (ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)) {
 		a.phase = "reading the response"
 		c.fail(ctx, a, err)

@@ -65,6 +65,7 @@ type h2Stream struct {
 	headAt    time.Time
 	interim   int
 	body      []byte
+	maxBody   int32
 	truncated bool
 	ended     bool // the receiver sent END_STREAM
 	closed    bool // the receiver reset the stream, or the connection ended
@@ -96,7 +97,7 @@ func (h *h2Conn) reserve(active, size int) bool {
 // start queues a reserved request. It returns nil if the connection has stopped
 // accepting streams since the reservation.
 func (h *h2Conn) start(r *Request) *h2Stream {
-	s := &h2Stream{changed: make(chan struct{}, 1), unsent: r.payload()}
+	s := &h2Stream{changed: make(chan struct{}, 1), unsent: r.payload(), maxBody: int32(h.client.bodyLimit(r))}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.retired || len(h.streams) >= h.maxStreams {

@@ -229,7 +229,7 @@ func (r *h2Reader) onData(f *http2.DataFrame) {
 		return
 	}
 	data := f.Data()
-	if room := int(r.client.maxBody) - len(s.body); len(data) > room {
+	if room := int(s.maxBody) - len(s.body); len(data) > room {
 		data, s.truncated = data[:room], true
 	}
 	s.body = append(s.body, data...)

@@ -145,7 +145,7 @@ func TestMuteProxyIsATimeout(t *testing.T) {
 }
 
 func TestProxySettingIsChecked(t *testing.T) {
-	for _, bad := range []string{"socks5://127.0.0.1:1080", "http://", "ftp://proxy"} {
+	for _, bad := range []string{"socks5://", "http://", "ftp://proxy"} {
 		u, err := url.Parse(bad)
 		if err != nil {
 			t.Fatal(err)

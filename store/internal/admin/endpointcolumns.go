@@ -47,6 +47,7 @@ func secretColumns(e *surehook.Endpoint) columns {
 		{"secret_enc", &e.Secrets.Current},
 		{"prev_secret_enc", &e.Secrets.Previous},
 		{"prev_until", &e.Secrets.PreviousUntil},
+		{"credentials", asJSON(&e.Credentials)},
 	}
 }
 

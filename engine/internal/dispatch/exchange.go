@@ -1,0 +1,59 @@
+package dispatch
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/auth"
+	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/egress"
+)
+
+// compileAuth decrypts the endpoint's credentials, if it has any.
+func (d *Dispatcher) compileAuth(r *route) {
+	if r.Credentials == (surehook.Credentials{}) || r.broken != surehook.OK {
+		return
+	}
+	plain, err := credential.OpenSecrets(d.opt.Keyring, r.Endpoint)
+	if err == nil {
+		r.auth, err = auth.NewSender(d.client, plain, d.tokens.For(r.Key, plain, d.now), d.userAgent(r))
+	}
+	if err != nil {
+		r.broken, r.reason = surehook.SecretUnavailable, err.Error()
+		d.log.Error("cannot load an endpoint's credentials", "webhook_id", r.ID, "error", err)
+	}
+}
+
+// customHeaders returns the endpoint's headers, with placeholders for those that
+// auth.Sender fills in. Attempt details therefore show both kinds masked.
+func (r *route) customHeaders() map[string]string {
+	if r.Credentials == (surehook.Credentials{}) {
+		return r.Headers
+	}
+	headers := auth.Placeholders(r.Credentials)
+	maps.Copy(headers, r.Headers)
+	return headers
+}
+
+// exchange sends a request with the endpoint's credentials and applies its extra
+// success statuses to the result.
+func (d *Dispatcher) exchange(ctx context.Context, r *route, a *surehook.Attempt, req *egress.Request) (res egress.Result) {
+	if r.auth == nil {
+		res = d.client.Do(ctx, req)
+	} else {
+		res = r.auth.Do(ctx, req, a.CreatedAt)
+	}
+	switch {
+	case res.Code == surehook.TokenFailed:
+		a.RequestRecord = nil // the outcome is not that of a request to the receiver
+	case r.extraSuccess(res.Status):
+		res.Code, res.Err = surehook.OK, ""
+	}
+	return res
+}
+
+func (r *route) extraSuccess(status int) bool {
+	return status >= 300 && slices.Contains(r.SuccessStatuses, status)
+}

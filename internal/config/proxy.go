@@ -1,0 +1,18 @@
+package config
+
+import (
+	"errors"
+	"net/url"
+)
+
+// proxyURL parses the egress proxy. Errors omit the value, which may contain a password.
+func proxyURL(v string) (*url.URL, error) {
+	u, err := url.Parse(v)
+	switch {
+	case err == nil && u.Scheme == "socks5h":
+		return nil, errors.New("must use socks5:// instead of socks5h://: Surehook resolves host names itself to check their addresses")
+	case err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" && u.Scheme != "socks5":
+		return nil, errors.New("must be an http://, https:// or socks5:// URL; percent-encode special characters in a password")
+	}
+	return u, nil
+}

@@ -1,0 +1,103 @@
+package auth
+
+import (
+	"cmp"
+	"crypto/rsa"
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
+)
+
+const (
+	maxName    = 1024
+	maxScopes  = 50
+	maxPEM     = 32 << 10
+	maxRSABits = 4096 // bounds the CPU time of a handshake
+)
+
+// scopePattern is the scope-token of RFC 6749, with a length limit.
+var scopePattern = regexp.MustCompile(`^[!#-\[\]-~]{1,256}$`)
+
+// CheckOAuth2 validates clear-text settings, except for the token URL.
+func CheckOAuth2(o surehook.OAuth2) error {
+	switch {
+	case o.ClientID == "":
+		return surehook.Invalid("oauth2.client_id", "is required")
+	case len(o.Scopes) > maxScopes:
+		return surehook.Invalid("oauth2.scopes", fmt.Sprintf("must have at most %d entries", maxScopes))
+	}
+	for i, scope := range o.Scopes {
+		if !scopePattern.MatchString(scope) {
+			return surehook.Invalid(fmt.Sprintf("oauth2.scopes[%d]", i), "must be one scope of 1 to 256 ASCII characters without spaces, quotes or backslashes")
+		}
+	}
+	return cmp.Or(checkText("oauth2.client_id", o.ClientID, maxName),
+		checkPrintable(credential.ClientSecret, o.ClientSecret))
+}
+
+// CheckBasicAuth validates a username and a clear-text password.
+func CheckBasicAuth(username, password string) error {
+	if username == credential.Hidden || strings.Contains(username, ":") {
+		return surehook.Invalid(credential.Username, "must not contain a colon or be the placeholder "+credential.Hidden)
+	}
+	return cmp.Or(checkText(credential.Username, username, maxName), checkPrintable(credential.Password, password))
+}
+
+func checkText(path, value string, limit int) error {
+	if len(value) > limit {
+		return surehook.Invalid(path, fmt.Sprintf("must be at most %d bytes", limit))
+	}
+	return checkPrintable(path, value)
+}
+
+func checkPrintable(path, value string) error {
+	if !utf8.ValidString(value) || strings.ContainsFunc(value, unicode.IsControl) {
+		return surehook.Invalid(path, "must be UTF-8 text without line breaks or other control characters")
+	}
+	return nil
+}
+
+// CheckCertificates validates the public parts of TLS settings.
+func CheckCertificates(c surehook.ClientTLS) error {
+	leaf, err := firstCertificate("tls.certificate", c.Certificate)
+	switch {
+	case err != nil:
+		return err
+	case leaf == nil && c.PrivateKey != "":
+		return surehook.Invalid("tls.certificate", "is required with private_key")
+	case leaf != nil:
+		if key, ok := leaf.PublicKey.(*rsa.PublicKey); ok && key.N.BitLen() > maxRSABits {
+			return surehook.Invalid("tls.certificate", fmt.Sprintf("must not have an RSA key of more than %d bits", maxRSABits))
+		}
+	}
+	_, err = firstCertificate("tls.ca", c.CA)
+	return err
+}
+
+// firstCertificate checks every block of a PEM text. It returns nil for an empty text.
+func firstCertificate(path, text string) (first *x509.Certificate, err error) {
+	switch {
+	case len(text) > maxPEM:
+		return nil, surehook.Invalid(path, fmt.Sprintf("must be at most %d bytes", maxPEM))
+	case strings.Contains(text, "PRIVATE KEY"): // this field is not encrypted
+		return nil, surehook.Invalid(path, "must contain only certificates; put the key in private_key")
+	}
+	valid := 0
+	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
+		if certificate, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" && len(block.Headers) == 0 {
+			first = cmp.Or(first, certificate)
+			valid++
+		}
+	}
+	if text != "" && (valid == 0 || valid != strings.Count(text, "-----BEGIN")) {
+		return nil, surehook.Invalid(path, "must be one or more valid certificates in PEM format")
+	}
+	return first, nil
+}

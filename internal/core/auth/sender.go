@@ -1,0 +1,128 @@
+// Package auth authenticates requests to receivers with OAuth 2.0, basic
+// authentication, client certificates and secondary signatures. Secrets, tokens and
+// signatures are removed from the results that it returns.
+package auth
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/egress"
+)
+
+const authorization = "Authorization"
+
+// Client sends requests through the SSRF guard.
+type Client interface {
+	ParseURL(raw string) (*egress.Target, error)
+	Do(ctx context.Context, r *egress.Request) egress.Result
+}
+
+// Sender sends requests with one endpoint's credentials. It is safe for concurrent use.
+type Sender struct {
+	client      Client
+	credentials surehook.Credentials
+	tokens      *TokenCache
+	userAgent   string
+	basic       string // header value
+	tls         *egress.TLSCredentials
+	redactor    credential.Redactor
+}
+
+// NewSender takes decrypted credentials. tokens is nil unless they include OAuth 2.0.
+func NewSender(client Client, c surehook.Credentials, tokens *TokenCache, userAgent string) (s *Sender, err error) {
+	s = &Sender{client: client, credentials: c, tokens: tokens, userAgent: userAgent}
+	secrets := credential.Secrets(c)
+	if b := c.BasicAuth; b != nil {
+		encoded := base64.StdEncoding.EncodeToString([]byte(b.Username + ":" + b.Password))
+		s.basic, secrets = "Basic "+encoded, append(secrets, encoded)
+	}
+	s.redactor = credential.NewRedactor("", nil, secrets...)
+	if c.TLS != nil {
+		s.tls, err = egress.NewTLSCredentials(*c.TLS)
+	}
+	return s, err
+}
+
+// Placeholders returns the headers that a request must contain for Do to fill in.
+func Placeholders(c surehook.Credentials) map[string]string {
+	headers := map[string]string{}
+	if c.OAuth2 != nil || c.BasicAuth != nil {
+		headers[authorization] = credential.Hidden
+	}
+	if c.SecondarySignature != nil {
+		headers[c.SecondarySignature.Header] = credential.Hidden
+	}
+	return headers
+}
+
+// Do completes req and sends it. signedAt is the timestamp for the signature.
+func (s *Sender) Do(ctx context.Context, req *egress.Request, signedAt time.Time) (res egress.Result) {
+	req.TLS = s.tls
+	if signature := s.credentials.SecondarySignature; signature != nil {
+		prefix, digest := sign(signature, signedAt, req.Body)
+		fill(req, signature.Header, prefix+digest)
+		defer redact(&res, credential.NewRedactor("", nil, digest))
+	}
+	if s.basic != "" {
+		fill(req, authorization, s.basic)
+	}
+	if s.tokens != nil {
+		start := time.Now()
+		res = s.doWithToken(ctx, req)
+		res.Phases.Total = time.Since(start)
+	} else {
+		res = s.client.Do(ctx, req)
+	}
+	redact(&res, s.redactor)
+	return res
+}
+
+// doWithToken resends the request once if the receiver rejects the token. All steps
+// share the request's timeout.
+func (s *Sender) doWithToken(ctx context.Context, req *egress.Request) egress.Result {
+	ctx, cancel := context.WithTimeout(ctx, req.Timeout)
+	defer cancel()
+	var used credential.Redactor
+	for resent := false; ; resent = true {
+		t, err := s.tokens.get(ctx, s.fetchToken)
+		if err != nil {
+			return egress.Result{Code: surehook.TokenFailed, Err: "cannot get an OAuth 2.0 token: " + err.Error(),
+				Cancelled: errors.Is(ctx.Err(), context.Canceled)}
+		}
+		fill(req, authorization, t.header)
+		used = append(used, t.redactor...)
+		res := s.client.Do(ctx, req)
+		if res.Code == surehook.OK {
+			t.accepted.Store(true)
+		}
+		if res.Status != http.StatusUnauthorized || resent || !s.tokens.reject(t) {
+			redact(&res, used)
+			return res
+		}
+	}
+}
+
+func fill(req *egress.Request, name, value string) {
+	for i := range req.Header {
+		if req.Header[i].Name == name {
+			req.Header[i].Value = value
+		}
+	}
+}
+
+func redact(res *egress.Result, r credential.Redactor) {
+	res.Body, res.Header = []byte(r.Redact(string(res.Body))), r.Redact(res.Header)
+	if res.Code == surehook.Redirect { // the message has the location, which may be shortened
+		message, rest, shortened := strings.Cut(res.Err, "…")
+		if res.Err = r.Redact(message); shortened {
+			res.Err += "…" + rest
+		}
+	}
+}
