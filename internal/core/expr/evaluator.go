@@ -1,0 +1,179 @@
+package expr
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/surehook/surehook"
+)
+
+// Evaluator runs the expressions of one engine. It is safe for concurrent use.
+type Evaluator struct {
+	programs [2]sync.Map // by Kind: endpoint key → *cachedProgram
+	data     dataCache
+	throttle *throttle
+}
+
+// A long expression can take 100 ms to compile, so it is compiled under the throttle.
+const (
+	inlineBytes = 256
+	compileWait = 5 * time.Millisecond // enough for an ordinary one
+)
+
+type cachedProgram struct {
+	source  string
+	ready   chan struct{} // closed when program or err is set
+	program *program
+	err     error
+}
+
+func (c *cachedProgram) compiled() bool {
+	select {
+	case <-c.ready:
+		return true
+	default:
+		return false
+	}
+}
+
+// NewEvaluator returns an Evaluator.
+func NewEvaluator() *Evaluator { return &Evaluator{throttle: newThrottle()} }
+
+func sourceOf(kind Kind, ep *surehook.Endpoint) string {
+	if kind == Filter {
+		return ep.Filter
+	}
+	return ep.Transform
+}
+
+// program returns an endpoint's expression, and starts to compile it on first use.
+func (v *Evaluator) program(kind Kind, ep *surehook.Endpoint) *cachedProgram {
+	source := sourceOf(kind, ep)
+	entry, _ := v.programs[kind].Load(ep.Key)
+	if cached, ok := entry.(*cachedProgram); ok && cached.source == source {
+		return cached
+	}
+	c := &cachedProgram{source: source, ready: make(chan struct{})}
+	build := func() {
+		c.program, c.err = compile(kind, source)
+		close(c.ready)
+	}
+	if len(source) <= inlineBytes {
+		build()
+		v.programs[kind].Store(ep.Key, c)
+		return c
+	}
+	v.programs[kind].Store(ep.Key, c)
+	go func() { _ = v.throttle.do(context.Background(), owner{ep.Tenant, ep.Partner}, build) }() // cannot be canceled
+	select {
+	case <-c.ready:
+	case <-time.After(compileWait):
+	}
+	return c
+}
+
+// Forget drops the programs of a deleted endpoint.
+func (v *Evaluator) Forget(endpoint int64) {
+	v.programs[Filter].Delete(endpoint)
+	v.programs[Transform].Delete(endpoint)
+}
+
+// Select removes, in place, the endpoints whose filter rejects ev. It does not wait for
+// the throttle: endpoints whose filter fails or is expensive stay, and Prepare decides.
+func (v *Evaluator) Select(endpoints []*surehook.Endpoint, ev *surehook.Event) []*surehook.Endpoint {
+	var data *node
+	return slices.DeleteFunc(endpoints, func(ep *surehook.Endpoint) bool {
+		if ep.Filter == "" {
+			return false
+		}
+		if data == nil {
+			data = v.data.get(ev)
+		}
+		c := v.program(Filter, ep)
+		return c.compiled() && c.err == nil && c.program.run(Filter, ev, data, InlineCost).Rejected()
+	})
+}
+
+// Rejected reports whether a filter excludes the event. A filter that fails does not:
+// its delivery is queued and becomes a dead letter.
+func (r Result) Rejected() bool { return !r.Matched && r.Failure == nil }
+
+// Evaluate runs an endpoint's expression, which must be set. It returns an error only
+// if ctx ends while it waits for the throttle.
+func (v *Evaluator) Evaluate(ctx context.Context, kind Kind, ep *surehook.Endpoint, ev *surehook.Event) (Result, error) {
+	c := v.program(kind, ep)
+	if !c.compiled() {
+		select {
+		case <-c.ready:
+		case <-ctx.Done():
+			return Result{}, ctx.Err()
+		}
+	}
+	if c.program == nil {
+		return Result{Failure: c.err}, nil
+	}
+	data := v.data.get(ev)
+	result := c.program.run(kind, ev, data, InlineCost)
+	if !errors.Is(result.Failure, errCost) {
+		result.Deferred = len(c.source) > inlineBytes
+		return result, nil
+	}
+	err := v.throttle.do(ctx, owner{ep.Tenant, ep.Partner}, func() { result = c.program.run(kind, ev, data, MaxCost) })
+	result.Deferred = true
+	return result, err
+}
+
+// Try compiles an expression that is not saved yet, under its owner's throttle, and
+// evaluates it unless ev is nil. An invalid expression is an InvalidRequest error.
+func (v *Evaluator) Try(ctx context.Context, kind Kind, ep *surehook.Endpoint, ev *surehook.Event) (result Result, err error) {
+	source := sourceOf(kind, ep)
+	if source == "" {
+		return Result{Matched: true}, nil
+	}
+	var invalid error
+	err = v.throttle.do(ctx, owner{ep.Tenant, ep.Partner}, func() {
+		var p *program
+		if p, invalid = compile(kind, source); invalid == nil && ev != nil {
+			result = p.run(kind, ev, v.data.get(ev), MaxCost)
+		}
+	})
+	if invalid != nil {
+		err = surehook.Invalid([...]string{Filter: "filter", Transform: "transform"}[kind], invalid.Error())
+	}
+	return result, err
+}
+
+// Plan says what to do with a queued delivery. The zero value sends it unchanged.
+type Plan struct {
+	Skip   bool          // the filter rejects the event
+	Code   surehook.Code // if set, the delivery becomes a dead letter
+	Reason string
+	Body   []byte // replaces the envelope
+}
+
+// Prepare applies an endpoint's expressions to a queued delivery. Retries and tests
+// pass false for filter. The error is that of Evaluate.
+func (v *Evaluator) Prepare(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event, filter bool) (Plan, error) {
+	if filter && ep.Filter != "" {
+		switch result, err := v.Evaluate(ctx, Filter, ep, ev); {
+		case err != nil:
+			return Plan{}, err
+		case result.Failure != nil:
+			return Plan{Code: surehook.FilterFailed, Reason: result.Failure.Error()}, err
+		case result.Rejected() && result.Deferred && !ev.CreatedAt.Before(ep.FilterChangedAt):
+			// Any other rejected delivery was queued under an earlier filter, and is sent.
+			return Plan{Skip: true}, nil
+		}
+	}
+	if ep.Transform == "" {
+		return Plan{}, nil
+	}
+	result, err := v.Evaluate(ctx, Transform, ep, ev)
+	if result.Failure != nil {
+		return Plan{Code: surehook.TransformFailed, Reason: result.Failure.Error()}, err
+	}
+	return Plan{Body: result.Body}, err
+}
