@@ -52,7 +52,7 @@ func (e *Engine) tryAppend(ctx context.Context, events []*surehook.Event, outbox
 	var jobs map[int]*wideJob
 	for i, ev := range events {
 		e.settle(ev)
-		matched, v := e.index.Match(ev)
+		matched, v := e.match(ev)
 		if outbox != nil && len(outbox[i].NotFor) > 0 {
 			matched = without(matched, outbox[i].NotFor)
 		}

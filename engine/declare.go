@@ -24,7 +24,7 @@ func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*
 	if err := cmp.Or(e.checkEndpoint(want), checkHeaders(w.Headers), checkFilters(&w.Subjects, &w.Identities)); err != nil {
 		return nil, err
 	}
-	if err := e.canonical(want); err != nil {
+	if err := cmp.Or(e.canonical(want), e.checkExpressions(ctx, want)); err != nil {
 		return nil, err
 	}
 	was, err := e.store.Endpoint(ctx, id)

@@ -38,6 +38,7 @@ import (
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/expr"
 	"github.com/surehook/surehook/internal/core/seal"
 )
 
@@ -130,6 +131,8 @@ type Notice struct {
 
 // Engine takes events in and delivers them. Make one with New.
 type Engine struct {
+	expressions *expr.Evaluator
+
 	opt    Options
 	store  surehook.Store
 	log    *slog.Logger
@@ -211,8 +214,9 @@ func New(opt Options) (*Engine, error) {
 	if store, builtIn := credential.Find(e.ctx, e.store); builtIn {
 		store.SetDefaultKeys(keys) // endpoints can be managed before Start
 	}
+	e.expressions = expr.NewEvaluator()
 	e.handoff = newHandoff(opt.Handoff, opt.Logger)
-	e.disp = dispatch.New(dispatch.Options{Store: opt.Store, Client: client, Keyring: keys, Logger: opt.Logger, Now: opt.Now,
+	e.disp = dispatch.New(dispatch.Options{Store: opt.Store, Client: client, Keyring: keys, Expressions: e.expressions, Logger: opt.Logger, Now: opt.Now,
 		Random: opt.Random, NewID: e.newULID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace,
 		Off: opt.APIOnly, MaxInFlight: requests, MaxMemory: opt.MaxMemory, DisabledEvent: e.disabledEvent, OnDisabled: e.onDisabled,
 		Gone: e.gone, Held: e.suspended, Window: opt.window(), Refresh: e.reload, DefaultConcurrency: opt.DefaultConcurrency})

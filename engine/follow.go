@@ -51,6 +51,9 @@ func (e *Engine) reload(ctx context.Context) error {
 	}
 	for _, ep := range changed {
 		e.disp.Update(ep) // before the index: a matched endpoint has its lane
+		if ep.Deleted {
+			e.expressions.Forget(ep.Key)
+		}
 	}
 	e.index.Apply(changed, version)
 	if regate {

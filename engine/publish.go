@@ -30,7 +30,7 @@ func (e *Engine) Publish(ctx context.Context, ev surehook.Event) (Receipt, error
 func (e *Engine) Matching(ev surehook.Event, sees func(*surehook.Endpoint) bool) int {
 	ev.Partner = e.index.Partner(ev.Tenant)
 	n := 0
-	matched, _ := e.index.Match(&ev)
+	matched, _ := e.match(&ev)
 	for _, ep := range matched {
 		if sees(ep) {
 			n++

@@ -161,7 +161,7 @@ func (e *Engine) pull(ctx context.Context, in inbox, req PullRequest) (PullPage,
 	defer wait.Stop()
 	for {
 		page, err := e.page(ctx, in, from, req.Cursor+req.From == "", req.Limit)
-		if err != nil || len(page.Items) > 0 || req.Wait == 0 {
+		if err != nil || len(page.Items) > 0 || page.More || req.Wait == 0 {
 			return page, err
 		}
 		select {
@@ -199,18 +199,9 @@ func (e *Engine) page(ctx context.Context, in inbox, from place, fresh bool, lim
 	if limit == 0 {
 		got.Items, page.More = nil, false
 	}
-	for _, it := range got.Items {
-		next.number = it.Number
-		ep, err := e.known(ctx, it.Delivery.EndpointKey)
-		if err != nil {
-			return PullPage{}, err
-		}
-		if ep == nil {
-			continue // deleted just now: what waits goes with it
-		}
-		page.Items = append(page.Items, e.pulled(ep, it, next.text(in.key)))
+	if err := e.fillPage(ctx, &page, in.key, next, got.Items); err != nil {
+		return PullPage{}, err
 	}
-	page.Next = next.text(in.key)
 	e.inboxes.gave.Add(int64(len(page.Items)))
 	return page, nil
 }

@@ -111,7 +111,13 @@ func (e *Engine) selectWindow(ctx context.Context, ep *surehook.Endpoint, req Re
 			return nil, err
 		}
 		for _, ev := range page {
-			if after = ev.Key; !fanout.Wants(ep, ev) {
+			after = ev.Key
+			switch wanted, err := e.wants(bound, ep, ev); {
+			case err != nil && bound.Err() != nil && ctx.Err() == nil:
+				return nil, errReplayWide
+			case err != nil:
+				return nil, err
+			case !wanted:
 				continue
 			}
 			if err := req.permit(ev.Type); err != nil {
@@ -151,6 +157,11 @@ func (e *Engine) replayable(ctx context.Context, ep *surehook.Endpoint, ev *sure
 		return surehook.Invalid(path, "is a test event, which cannot be replayed")
 	case !fanout.Wants(ep, ev):
 		return surehook.Invalid(path, "is an event that the endpoint isn't subscribed to")
+	}
+	if wanted, err := e.wants(ctx, ep, ev); err != nil {
+		return err
+	} else if !wanted {
+		return surehook.Invalid(path, "is an event that does not match the endpoint's filter")
 	}
 	days := 0
 	if ev.Tenant != "" {
@@ -325,7 +336,9 @@ func (e *Engine) stepReplay(r *surehook.Replay) (more bool, err error) {
 	for _, ev := range page {
 		next.Cursor = ev.Key
 		next.Scanned++
-		if fanout.Wants(ep, ev) {
+		if wanted, err := e.wants(e.ctx, ep, ev); err != nil {
+			return false, err
+		} else if wanted {
 			keys = append(keys, ev.Key)
 		}
 	}

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"context"
+
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
 )
@@ -10,4 +12,22 @@ import (
 // was recorded by a release that did not keep requests.
 func SentRequest(a *surehook.Attempt, ev *surehook.Event) *surehook.SentRequest {
 	return dispatch.SentRequest(a, ev)
+}
+
+// Transformed reports whether the body of attempt a came from a transform.
+func Transformed(a *surehook.Attempt) bool { return dispatch.Transformed(a) }
+
+// SentRequest is like the function of that name, and also rebuilds a transformed body
+// if the endpoint's current transform still produces it.
+func (e *Engine) SentRequest(ctx context.Context, a *surehook.Attempt, ev *surehook.Event) *surehook.SentRequest {
+	sent, ep := SentRequest(a, ev), e.index.Endpoint(a.EndpointKey)
+	if sent == nil || ep == nil || ev.Erased || !Transformed(a) {
+		return sent
+	}
+	asSent := *ev
+	asSent.Type = sent.EventType
+	if plan, err := e.expressions.Prepare(ctx, ep, &asSent, false); err == nil && dispatch.SentBody(a, plan.Body) {
+		sent.Body = plan.Body
+	}
+	return sent
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine/internal/fanout"
 )
 
 // Limits on counting skipped events.
@@ -105,10 +104,14 @@ func (e *Engine) countSkipped(ctx context.Context, ep *surehook.Endpoint, from, 
 			return out, err
 		}
 		for _, ev := range page {
+			wanted, err := e.wants(ctx, ep, ev)
+			if err != nil {
+				return out, err
+			}
 			switch after = ev.Key; {
 			case ev.CreatedAt.After(until.Add(slack)):
 				return out, nil
-			case ev.CreatedAt.Before(from) || !fanout.Wants(ep, ev):
+			case ev.CreatedAt.Before(from) || !wanted:
 				continue
 			case out.Events == maxSkippedCount:
 				out.More = true

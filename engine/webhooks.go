@@ -65,6 +65,9 @@ func (e *Engine) CreateWebhook(ctx context.Context, w Webhook, by Actor) (*sureh
 	if err := cmp.Or(e.checkEndpoint(ep), checkHeaders(w.Headers), checkFilters(&w.Subjects, &w.Identities)); err != nil {
 		return nil, "", err
 	}
+	if err := e.checkExpressions(ctx, ep); err != nil {
+		return nil, "", err
+	}
 	if ep.Pulled() {
 		if err := e.checkPulled(ctx, ep, w); err != nil {
 			return nil, "", err
@@ -183,6 +186,9 @@ type Patch struct {
 // endpoint resets its count of failures.
 func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor) (*surehook.Endpoint, error) {
 	if err := checkFilters(p.Subjects, p.Identities); err != nil {
+		return nil, err
+	}
+	if err := e.checkPatchedExpressions(ctx, id, &p); err != nil {
 		return nil, err
 	}
 	if p.Headers != nil {
@@ -346,5 +352,5 @@ func (e *Engine) checkEndpoint(ep *surehook.Endpoint) error {
 			return surehook.Invalid(fmt.Sprintf("%s[%d]", name, i), "must be 1 to 256 bytes")
 		}
 	}
-	return cmp.Or(checkLimits(ep.Limits), checkSuccessStatuses(ep), checkOperationalTypes(ep.EventTypes), checkMetadata(ep.Metadata))
+	return cmp.Or(checkLimits(ep.Limits), checkSuccessStatuses(ep), checkOperationalTypes(ep.EventTypes), checkMetadata(ep.Metadata), checkTransformable(ep))
 }

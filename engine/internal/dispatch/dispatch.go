@@ -22,6 +22,7 @@ import (
 	"github.com/surehook/surehook/internal/core/auth"
 	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/expr"
 )
 
 // Options of a dispatcher. Every field is required unless it says otherwise.
@@ -29,6 +30,7 @@ type Options struct {
 	Store       store
 	Client      client
 	Keyring     sealed
+	Expressions *expr.Evaluator
 	Logger      *slog.Logger
 	Now         func() time.Time
 	Random      func() float64           // in [0,1)
@@ -366,7 +368,11 @@ func (d *Dispatcher) Test(ctx context.Context, e *surehook.Endpoint, ev *surehoo
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(d.ctx, cancel)()
-	r := d.compile(e)
+	plan, err := d.opt.Expressions.Prepare(ctx, e, ev, false)
+	if err != nil {
+		return nil, err
+	}
+	r := d.compile(e).with(plan)
 	r.markTest(ev.Type)
 	a, res := d.safeSend(ctx, r, newParcel(ev), 1)
 	if res.Cancelled {
@@ -382,7 +388,7 @@ func (d *Dispatcher) Test(ctx context.Context, e *surehook.Endpoint, ev *surehoo
 		a.Status = surehook.AttemptSucceeded
 	}
 	d.observe(Try{Endpoint: e, Event: ev, Attempt: a, Decision: surehook.Note, Host: r.host()})
-	_, err := d.record(ctx, []surehook.Outcome{{Decision: surehook.Note, Attempt: a, Version: e.Version,
+	_, err = d.record(ctx, []surehook.Outcome{{Decision: surehook.Note, Attempt: a, Version: e.Version,
 		Delivery: surehook.Delivery{EventKey: ev.Key, EndpointKey: e.Key}}}, nil)
 	return a, err
 }

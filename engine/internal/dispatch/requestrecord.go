@@ -29,6 +29,7 @@ const (
 const (
 	flagTenantScope = 1 << iota
 	flagTraceparent
+	flagTransformed
 )
 
 var testHeader = egress.Field{Name: "webhook-test", Value: "true"}
@@ -38,6 +39,9 @@ func (d *Dispatcher) snapshot(r *route) string {
 	var flags byte
 	if r.Scope() == surehook.ScopeTenant {
 		flags |= flagTenantScope
+	}
+	if r.Transform != "" {
+		flags |= flagTransformed
 	}
 	if d.opt.CarryTrace {
 		flags |= flagTraceparent
@@ -95,8 +99,18 @@ func SentRequest(a *surehook.Attempt, stored *surehook.Event) *surehook.SentRequ
 	for _, f := range r.fields(&event, a, credential.Hidden, flags&flagTraceparent != 0) {
 		sent.Headers = append(sent.Headers, surehook.Header(f))
 	}
-	if body := r.body(newParcel(&event), a); !event.Erased && crc32.ChecksumIEEE(body) == binary.BigEndian.Uint32(a.RequestRecord) {
+	if body := r.body(newParcel(&event), a); !event.Erased && SentBody(a, body) {
 		sent.Body = body
 	}
 	return sent
+}
+
+// SentBody reports whether body is the one that an attempt with a record sent.
+func SentBody(a *surehook.Attempt, body []byte) bool {
+	return crc32.ChecksumIEEE(body) == binary.BigEndian.Uint32(a.RequestRecord)
+}
+
+// Transformed reports whether an attempt's body came from a transform.
+func Transformed(a *surehook.Attempt) bool {
+	return len(a.RequestRecord) > crc32.Size && a.RequestRecord[crc32.Size]&flagTransformed != 0
 }

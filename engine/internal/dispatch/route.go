@@ -46,6 +46,7 @@ type route struct {
 	auth        *auth.Sender   // nil without credentials
 	header      []egress.Field // the same on every request
 	snapshot    string         // see requestRecord
+	transformed []byte         // the body, in the route of one attempt; see with
 	redactor    credential.Redactor
 	broken      surehook.Code // why no request can be made
 	reason      string

@@ -153,7 +153,9 @@ func (l *lane) start(now time.Time, b *backlog, it item) {
 // deliver makes an attempt and then frees its capacity.
 func (l *lane) deliver(t *turn) {
 	t.parcel = t.route.compact(t.parcel)
-	l.attempt(t)
+	if l.applyExpressions(t) {
+		l.attempt(t)
+	}
 	l.d.memory.drop(t.parcel)
 	t.parcel = nil // an idle worker may still refer to t
 	for _, g := range l.d.scheduler.Release(t.grant, l.d.now().Sub(t.started)) {

@@ -69,6 +69,9 @@ func WebhookID(e *surehook.Endpoint, ev *surehook.Event) string {
 // body is what is sent: the event's bytes, or around them what tells of this
 // attempt, where the profile wants that.
 func (r *route) body(p *parcel, a *surehook.Attempt) []byte {
+	if r.transformed != nil {
+		return r.transformed
+	}
 	if r.profile.PerAttempt {
 		return r.audit(p, a)
 	}
@@ -78,7 +81,7 @@ func (r *route) body(p *parcel, a *surehook.Attempt) []byte {
 // compact returns a parcel whose event data points into its rendered body, so
 // that a large request in flight keeps one copy of the data alive instead of two.
 func (r *route) compact(p *parcel) *parcel {
-	if !large(p.size()) || r.profile.PerAttempt || p.erased.Load() {
+	if !large(p.size()) || r.profile.PerAttempt || r.Transform != "" || p.erased.Load() {
 		return p
 	}
 	event, id := *p.event, p.event.WebhookID(r.Scope())

@@ -1,0 +1,128 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/fanout"
+	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/expr"
+)
+
+// MaxExpressionBytes is the size limit of a filter or a transform.
+const MaxExpressionBytes = expr.MaxBytes
+
+// Preview shows what an endpoint's filter and transform do with an event.
+type Preview struct {
+	Matched        bool   // the filter is true, or there is none
+	MissingField   string // the absent field that made the filter false, if any
+	FilterError    string // why the filter would make a dead letter
+	Body           []byte // the request body, whether or not the filter matched
+	TransformError string // why the transform would make a dead letter
+}
+
+// Preview evaluates the expressions of ep, which need not be saved, for a stored or an
+// example event. It stores and sends nothing, and ignores the endpoint's event types,
+// subjects and identities.
+func (e *Engine) Preview(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (Preview, error) {
+	if ev.Erased {
+		return Preview{}, surehook.Invalid("event_id", "is event_unavailable: its data was erased")
+	}
+	if ev.Key == 0 {
+		example := *ev
+		if err := e.acceptExample(&example); err != nil {
+			return Preview{}, err
+		}
+		ev = &example
+	}
+	filter, filterErr := e.expressions.Try(ctx, expr.Filter, ep, ev)
+	transform, transformErr := e.expressions.Try(ctx, expr.Transform, ep, ev)
+	if err := cmp.Or(filterErr, transformErr, checkTransformable(ep)); err != nil {
+		return Preview{}, err
+	}
+	if ep.Transform == "" {
+		transform.Body = dispatch.Body(ep, ev, e.pullAttempt(surehook.Delivery{}))
+	}
+	return Preview{Matched: filter.Matched, MissingField: filter.MissingField, FilterError: errorText(filter.Failure),
+		Body: transform.Body, TransformError: errorText(transform.Failure)}, nil
+}
+
+// acceptExample applies the rules for published events, but allows reserved types.
+func (e *Engine) acceptExample(ev *surehook.Event) error {
+	eventType := ev.Type
+	if reservedType(eventType) {
+		ev.Type = "example"
+	}
+	if err := accept.Event(ev, accept.Bounds{Bytes: e.opt.MaxEventBytes, Subjects: e.opt.MaxSubjects}, e.now(), e.newULID); err != nil {
+		return err
+	}
+	ev.Type = eventType
+	e.settle(ev)
+	return nil
+}
+
+func reservedType(name string) bool {
+	return name == surehook.TypeTest || name == surehook.TypeDisabled
+}
+
+func errorText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}
+
+// checkExpressions compiles an endpoint's expressions. It may wait for the throttle, so
+// it must not run in a transaction.
+func (e *Engine) checkExpressions(ctx context.Context, ep *surehook.Endpoint) error {
+	_, err := e.expressions.Try(ctx, expr.Filter, ep, nil)
+	if err == nil {
+		_, err = e.expressions.Try(ctx, expr.Transform, ep, nil)
+	}
+	return err
+}
+
+func (e *Engine) checkPatchedExpressions(ctx context.Context, id string, p *Patch) error {
+	if p.Filter == nil && p.Transform == nil {
+		return nil
+	}
+	ep, err := e.store.Endpoint(ctx, id)
+	if err != nil {
+		return err
+	}
+	set(&ep.Filter, p.Filter)
+	set(&ep.Transform, p.Transform)
+	return e.checkExpressions(ctx, ep)
+}
+
+// checkTransformable rejects a transform where the request's headers describe the body.
+func checkTransformable(ep *surehook.Endpoint) error {
+	if ep.Transform != "" && (ep.Envelope == surehook.EnvelopeCloudEvents || ep.Envelope.PurpleWolf()) {
+		return surehook.Invalid("transform", "cannot be combined with the "+string(ep.Envelope)+" envelope, because it replaces the body")
+	}
+	return nil
+}
+
+// match returns the endpoints that a new event is queued for, and their configuration version.
+func (e *Engine) match(ev *surehook.Event) ([]*surehook.Endpoint, int64) {
+	subscribed, version := e.index.Match(ev)
+	return e.expressions.Select(subscribed, ev), version
+}
+
+// wants is match for one endpoint and a stored event, whose data it loads if needed.
+func (e *Engine) wants(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (ok bool, err error) {
+	if ok = fanout.Wants(ep, ev); !ok || ep.Filter == "" {
+		return ok, nil
+	}
+	if ev.Data == nil {
+		if ev, err = e.store.EventByKey(ctx, ev.Key); surehook.CodeOf(err) == surehook.NotFound {
+			return false, nil // removed by retention just now
+		} else if err != nil {
+			return false, err
+		}
+	}
+	result, err := e.expressions.Evaluate(ctx, expr.Filter, ep, ev)
+	return !result.Rejected(), err
+}

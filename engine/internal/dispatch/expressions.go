@@ -1,0 +1,46 @@
+package dispatch
+
+import (
+	"context"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/expr"
+)
+
+// throttleWait bounds the wait for an expensive expression. It is below leaseMargin, so
+// that the attempt still ends within the lease.
+const throttleWait = 2 * time.Second
+
+// applyExpressions runs the endpoint's filter and transform, and reports whether an
+// attempt follows. Otherwise the delivery was skipped or returned to the store.
+func (l *lane) applyExpressions(t *turn) bool {
+	r, p := t.route, t.parcel
+	if r.Filter == "" && r.Transform == "" || p.event.Erased || p.erased.Load() {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(l.d.open, throttleWait)
+	defer cancel()
+	plan, err := l.d.opt.Expressions.Prepare(ctx, r.Endpoint, p.event, t.Attempt < t.FirstAttempt)
+	if err == nil && !plan.Skip {
+		t.route = r.with(plan)
+		return true
+	}
+	decision := surehook.Skip
+	if err != nil {
+		decision = surehook.Release
+	}
+	l.finished(t, feedback{})
+	l.d.recorder.put(result{Outcome: surehook.Outcome{Delivery: t.Delivery, Decision: decision}, lane: l})
+	return false
+}
+
+// with returns the route of one attempt, which sends the plan's body or reports its failure.
+func (r *route) with(plan expr.Plan) *route {
+	planned := *r
+	planned.transformed = plan.Body
+	if plan.Code != surehook.OK {
+		planned.broken, planned.reason = plan.Code, plan.Reason
+	}
+	return &planned
+}
