@@ -23,6 +23,7 @@ type OAuth2 struct {
 	ClientID     string
 	ClientSecret string
 	Scopes       []string
+	Audience     string // optional; some providers require it
 }
 
 // BasicAuth configures HTTP basic authentication. Without a password, the username is

@@ -36,6 +36,7 @@ var accessRules = []struct {
 		"webhookSkipped", "listAttempts", "webhookHistory", "webhookStats", "listReplays", "getReplay", "listDeliveries",
 		"getDelivery", "listDeadLetters", "getDeadLetter", "listEventTypes", "getEventType", "listSentinels", "getSentinel",
 		"listSentinelProviders", "getSentinelProvider", "getInbox", "overview", "stats", "webhookLane", "webhookPending",
+		"preview",
 	}},
 	{Access{[]string{surehook.PermWebhooksManage}, AnyScope}, []string{
 		"createWebhook", "updateWebhook", "deleteWebhook", "rotateSecret", "revokePreviousSecret", "testWebhook", "checkURL",

@@ -74,6 +74,7 @@ func tenantUseCases(f fixture) []useCase {
 		{"ListWebhookHistory", ListWebhookHistoryRequest{ByWebhook: hook}, read},
 		{"ListEvents", ListEventsRequest{}, list},
 		{"GetEvent", event, read},
+		{"Preview", PreviewInput{EventID: event.ID}, read},
 		{"ListEventDeliveries", EventPage{ByEvent: event}, read},
 		{"ListEventAttempts", ListEventAttemptsRequest{EventPage: EventPage{ByEvent: event}}, read},
 		{"GetAttempt", GetAttemptRequest{ByEvent: event, AttemptID: f.attempt}, read},

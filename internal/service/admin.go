@@ -56,6 +56,9 @@ func (s *Service) PutEventType(ctx context.Context, c *Principal, in PutEventTyp
 	if !eventtype.Valid(in.Name) {
 		return nil, surehook.Invalid("name", eventtype.Rule)
 	}
+	if surehook.IsOperational(in.Name) {
+		return nil, surehook.Invalid("name", "is reserved for operational events")
+	}
 	if b.Validate && len(b.Schema) == 0 {
 		return nil, surehook.Invalid("validate", "requires a schema")
 	}
@@ -190,6 +193,8 @@ type TenantPatch struct {
 	Name       Optional[string] `json:"name,omitempty" required:"false" maxLength:"200" doc:"The display name. Null or an empty string clears it."`
 	PartnerID  Optional[string] `json:"partner_id,omitempty" required:"false" maxLength:"200" doc:"The tenant's partner. Null clears it. An empty string is rejected."`
 	EventsDays Optional[int]    `json:"events_days,omitempty" required:"false" minimum:"0" maximum:"3650" doc:"Retention in days. Null or 0 restores the server's default."`
+
+	Metadata Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Replaces all metadata. Null removes it."`
 }
 
 // UpdateTenantRequest is the input of UpdateTenant.
@@ -207,7 +212,8 @@ func (s *Service) UpdateTenant(ctx context.Context, c *Principal, in UpdateTenan
 		return nil, errPathID
 	}
 	b := &in.Body
-	t, err := s.e.UpdateTenant(ctx, in.ID, engine.TenantPatch{Name: b.Name.patch(""), Partner: b.PartnerID.patch(""), EventsDays: b.EventsDays.patch(0)}, c.actor())
+	t, err := s.e.UpdateTenant(ctx, in.ID, engine.TenantPatch{Name: b.Name.patch(""), Partner: b.PartnerID.patch(""), EventsDays: b.EventsDays.patch(0),
+		Metadata: b.Metadata.patch(map[string]string{})}, c.actor())
 	if err != nil {
 		return nil, err
 	}

@@ -29,7 +29,7 @@ type AttemptRequest struct {
 	URL             string   `json:"url" doc:"The URL. Its query and token-like path segments are replaced with [hidden]."`
 	Headers         []Header `json:"headers" doc:"The headers, except Host and Content-Length. The signature and the values of custom headers are replaced with [hidden]."`
 	Body            string   `json:"body" doc:"The exact body. Empty if body_unavailable is set."`
-	BodyUnavailable string   `json:"body_unavailable,omitempty" doc:"Why the body is missing: erased, forbidden (the event type requires a permission that the API key lacks) or changed (the exact bytes cannot be reproduced)."`
+	BodyUnavailable string   `json:"body_unavailable,omitempty" doc:"Why the body is missing: erased, forbidden (the event type requires a permission that the API key lacks, or the body was transformed and the key lacks webhooks:manage) or changed (the exact bytes cannot be reproduced)."`
 }
 
 // AttemptResponse is the recorded part of a receiver's response.
@@ -71,7 +71,7 @@ func (s *Service) GetAttempt(ctx context.Context, c *Principal, in GetAttemptReq
 	if err != nil {
 		return nil, err
 	}
-	sent, eventType := engine.SentRequest(a, ev), ev.Type
+	sent, eventType := s.e.SentRequest(ctx, a, ev), ev.Type
 	if sent != nil {
 		eventType = sent.EventType
 	}
@@ -79,7 +79,7 @@ func (s *Service) GetAttempt(ctx context.Context, c *Principal, in GetAttemptReq
 	switch err := s.types.permit(ctx, c, []string{eventType}); {
 	case ev.Erased:
 		withheld = "erased"
-	case errors.As(err, new(*PermissionError)):
+	case errors.As(err, new(*PermissionError)), c.transformHidden(a):
 		withheld = "forbidden"
 	case err != nil:
 		return nil, err
@@ -89,6 +89,11 @@ func (s *Service) GetAttempt(ctx context.Context, c *Principal, in GetAttemptReq
 	}
 	view := s.viewAttempt(ctx, c, a)
 	return &AttemptDetail{view, viewRequest(sent, withheld), viewResponse(a, &view, withheld)}, nil
+}
+
+// transformHidden reports whether an attempt may quote a transform that the caller cannot see.
+func (c *Principal) transformHidden(a *surehook.Attempt) bool {
+	return (engine.Transformed(a) || a.Code == surehook.TransformFailed) && !c.may(surehook.PermWebhooksManage)
 }
 
 func (s *Service) findAttempt(ctx context.Context, c *Principal, event, endpoint int64, id string) (*surehook.Attempt, error) {

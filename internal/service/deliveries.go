@@ -48,6 +48,12 @@ type Phases struct {
 
 func (s *Service) viewAttempt(ctx context.Context, c *Principal, stored *surehook.Attempt) AttemptView {
 	a := *stored
+	if c.transformHidden(stored) {
+		a.Response = nil
+		if a.Code == surehook.TransformFailed {
+			a.Error = credential.Hidden
+		}
+	}
 	if a.Code == surehook.OK && len(a.Response) > 0 && s.types.permit(ctx, c, []string{a.EventType}) != nil {
 		a.Response = nil // it may echo the event
 	}

@@ -17,7 +17,7 @@ var mayBeEmpty = []string{
 	// Empty selects a default that does not change which events are affected.
 	"profile", "provider", "secret", "waits_ms", "scopes", "success_statuses",
 	// Empty clears the value.
-	"putEventType.requires", "putTenant.partner_id",
+	"putEventType.requires", "putTenant.partner_id", "preview.subjects",
 	// Alternatives: the handler requires one of them and has its own error codes.
 	"url", "createSentinel.match", "createSentinel.subject", "createSentinel.prUrl", "createSentinel.sessionId", "createSentinel.routineId",
 }
@@ -28,6 +28,9 @@ var destructive = []string{"erase", "discardDeadLetters"}
 
 // EmptyValueError returns why an operation refuses the value of the named input, or "".
 func EmptyValueError(operation, name string, value any) string {
+	if operation == "rotateSecret" && value == "" { // a generated secret would lock out the receiver
+		return "must not be empty"
+	}
 	if slices.Contains(mayBeEmpty, name) || slices.Contains(mayBeEmpty, operation+"."+name) {
 		return ""
 	}

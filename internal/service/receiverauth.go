@@ -1,9 +1,6 @@
 package service
 
 import (
-	"crypto/x509"
-	"encoding/pem"
-
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
 )
@@ -12,20 +9,21 @@ import (
 type OAuth2Input struct {
 	TokenURL     string   `json:"token_url" doc:"The token endpoint. The rules for endpoint URLs apply."`
 	ClientID     string   `json:"client_id" doc:"The client's ID."`
-	ClientSecret string   `json:"client_secret" doc:"The client's secret. It is never returned."`
+	ClientSecret string   `json:"client_secret,omitempty" doc:"The client's secret. It is never returned. An update with the same token_url may omit it to keep it."`
 	Scopes       []string `json:"scopes,omitempty" doc:"The scopes to request."`
+	Audience     string   `json:"audience,omitempty" doc:"The audience parameter, which some providers require."`
 }
 
 // BasicAuthInput configures HTTP basic authentication.
 type BasicAuthInput struct {
 	Username string `json:"username" doc:"The user name, without a colon."`
-	Password string `json:"password" doc:"The password, which may be empty. It is never returned."`
+	Password string `json:"password,omitempty" doc:"The password. It is never returned. An update with the same username may omit it to keep it."`
 }
 
 // TLSInput is a client certificate, trusted CAs, or both.
 type TLSInput struct {
 	Certificate string `json:"certificate,omitempty" doc:"The client certificate and its intermediates, in PEM format."`
-	PrivateKey  string `json:"private_key,omitempty" doc:"The certificate's unencrypted key, in PEM format. It is never returned."`
+	PrivateKey  string `json:"private_key,omitempty" doc:"The certificate's unencrypted key, in PEM format. It is never returned. An update may omit it if the stored key matches the certificate."`
 	CA          string `json:"ca,omitempty" doc:"The CA certificates that verify the receiver, in PEM format."`
 }
 
@@ -33,7 +31,7 @@ type TLSInput struct {
 type SecondarySignatureInput struct {
 	Format    string `json:"format" enum:"github,stripe,shopify,hmac" doc:"The signature's format."`
 	Header    string `json:"header,omitempty" doc:"The header's name. Required for hmac; the other formats have a default."`
-	Secret    string `json:"secret" doc:"The key, used without decoding. It is never returned."`
+	Secret    string `json:"secret,omitempty" doc:"The key, used without decoding. It is never returned. An update may omit it to keep it."`
 	Algorithm string `json:"algorithm,omitempty" enum:"sha256,sha1,sha512" doc:"For hmac, the hash function. Default: sha256."`
 	Encoding  string `json:"encoding,omitempty" enum:"hex,base64" doc:"For hmac, the digest's encoding. Default: hex."`
 	Prefix    string `json:"prefix,omitempty" doc:"For hmac, text before the digest, such as sha256=."`
@@ -52,6 +50,7 @@ type OAuth2View struct {
 	TokenURL string   `json:"token_url" doc:"The token endpoint. Hidden from keys without webhooks:manage."`
 	ClientID string   `json:"client_id" doc:"The client's ID."`
 	Scopes   []string `json:"scopes,omitempty" doc:"The requested scopes."`
+	Audience string   `json:"audience,omitempty" doc:"The requested audience."`
 }
 
 // BasicAuthView is a BasicAuthInput without its password.
@@ -104,7 +103,7 @@ func (c *Principal) forManagers(text string) string {
 
 func viewCredentials(c *Principal, saved surehook.Credentials) (v CredentialsView) {
 	if o := saved.OAuth2; o != nil {
-		v.OAuth2 = &OAuth2View{TokenURL: c.forManagers(o.TokenURL), ClientID: o.ClientID, Scopes: o.Scopes}
+		v.OAuth2 = &OAuth2View{TokenURL: c.forManagers(o.TokenURL), ClientID: o.ClientID, Scopes: o.Scopes, Audience: o.Audience}
 	}
 	if b := saved.BasicAuth; b != nil {
 		v.BasicAuth = &BasicAuthView{Username: c.forManagers(b.Username)}
@@ -113,21 +112,11 @@ func viewCredentials(c *Principal, saved surehook.Credentials) (v CredentialsVie
 		}
 	}
 	if saved.TLS != nil {
-		v.TLS = viewTLS(saved.TLS)
+		summary := saved.TLS.Summary()
+		v.TLS = &TLSView{Subject: summary.Subject, ExpiresAt: Timestamp(summary.NotAfter), HasCA: summary.HasCA}
 	}
 	if s := saved.SecondarySignature; s != nil {
 		v.SecondarySignature = &SecondarySignatureView{Format: s.Format, Header: s.Header, Algorithm: s.Algorithm, Encoding: s.Encoding, Prefix: s.Prefix}
-	}
-	return v
-}
-
-func viewTLS(t *surehook.ClientTLS) *TLSView {
-	v := &TLSView{HasCA: t.CA != ""}
-	for block, rest := pem.Decode([]byte(t.Certificate)); block != nil; block, rest = pem.Decode(rest) {
-		if leaf, err := x509.ParseCertificate(block.Bytes); err == nil {
-			v.Subject, v.ExpiresAt = leaf.Subject.String(), Timestamp(leaf.NotAfter)
-			break
-		}
 	}
 	return v
 }

@@ -333,6 +333,7 @@ type RotateSecretRequest struct {
 	Idempotency
 	Body struct {
 		OverlapHours float64 `json:"overlap_hours,omitempty" minimum:"0" maximum:"168" example:"24" doc:"How long the old secret keeps signing. The default, 0, revokes it immediately."`
+		Secret       string  `json:"secret,omitempty" maxLength:"200" doc:"The new signing secret (whsec_…, or any text for purple-wolf). Generated if omitted."`
 	} `nameHint:"RotateInBody"`
 }
 
@@ -349,7 +350,7 @@ func (s *Service) RotateSecret(ctx context.Context, c *Principal, in RotateSecre
 		return nil, err
 	}
 	return once(ctx, s, c, "rotateSecret:"+in.ID, in.IdempotencyKey, in.Body, func() (*RotatedSecret, error) {
-		ep, secret, err := s.e.RotateSecret(ctx, in.ID, time.Duration(in.Body.OverlapHours*float64(time.Hour)), c.actor())
+		ep, secret, err := s.e.RotateSecretTo(ctx, in.ID, in.Body.Secret, time.Duration(in.Body.OverlapHours*float64(time.Hour)), c.actor())
 		if err != nil {
 			return nil, err
 		}

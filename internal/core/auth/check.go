@@ -38,7 +38,7 @@ func CheckOAuth2(o surehook.OAuth2) error {
 			return surehook.Invalid(fmt.Sprintf("oauth2.scopes[%d]", i), "must be one scope of 1 to 256 ASCII characters without spaces, quotes or backslashes")
 		}
 	}
-	return cmp.Or(checkText("oauth2.client_id", o.ClientID, maxName),
+	return cmp.Or(checkText("oauth2.client_id", o.ClientID, maxName), checkText("oauth2.audience", o.Audience, maxName),
 		checkPrintable(credential.ClientSecret, o.ClientSecret))
 }
 

@@ -70,6 +70,9 @@ func (s *Sender) requestToken(ctx context.Context, secretInBody bool) (*token, e
 	if secretInBody {
 		config.AuthStyle = oauth2.AuthStyleInParams
 	}
+	if o.Audience != "" {
+		config.EndpointParams = url.Values{"audience": {o.Audience}}
+	}
 	transport := &tokenTransport{sender: s}
 	t, err := config.Token(context.WithValue(ctx, oauth2.HTTPClient, &http.Client{Transport: transport}))
 	// The library's messages contain the URL and the response body, so none is passed on.

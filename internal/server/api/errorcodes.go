@@ -147,6 +147,12 @@ var deliveryCodes = []reference.Code{
 		"Create a new sentinel if you still need its events."),
 	deliveryCode(surehook.SentinelFull, "The sentinel had too many pending deliveries, and this was the oldest.",
 		"Fix the callback, or narrow the sentinel's match rules."),
+	deliveryCode(surehook.FilterFailed, "The endpoint's filter could not be evaluated for this event.",
+		"Read the attempt's message, correct the filter, then replay."),
+	deliveryCode(surehook.TransformFailed, "The endpoint's transform could not produce a body for this event.",
+		"Read the attempt's message, correct the transform, then replay."),
+	deliveryCode(surehook.TokenFailed, "No OAuth 2.0 access token could be obtained.",
+		"Read the attempt's message. Check the token URL, client ID, client secret and scopes."),
 	deliveryCode(surehook.Crashed, "The attempt failed inside Surehook, or the server crashed repeatedly while it held this delivery.",
 		"Check the server's log and memory limit, then replay."),
 }

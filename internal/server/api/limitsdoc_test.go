@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/eventtype"
+	"github.com/surehook/surehook/internal/core/expr"
 	"github.com/surehook/surehook/internal/core/jsondepth"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/testkit"
@@ -65,6 +66,11 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"Event IDs in a replay", count(engine.MaxReplayIDs), "", "400"},
 		{"Dead letters in a replay or discard", fromSpec(`components.schemas.IdsInBody.properties.ids.maxItems`), "", "400"},
 		{"Custom headers of an endpoint", f("%d, with values of up to %d KiB", headers, headerBytes>>10), "", "400"},
+		{"Metadata of an endpoint or a tenant", f("%d entries, %d KiB in total", engine.MaxMetadataEntries, engine.MaxMetadataBytes>>10), "", "400"},
+		{"[Filter or transform](expressions.md)", f("%d bytes", engine.MaxExpressionBytes), "", "400"},
+		{"Cost of evaluating an expression", count(expr.MaxCost), "", "dead letter"},
+		{"Transformed body", f("%d KiB + 2 × event data", expr.BaseBodyBytes>>10), "", "dead letter"},
+		{"Receiver credentials and success statuses", "see [Receiver authentication](authentication.md)", "", "400"},
 		{"Endpoints of a tenant, a partner or the platform", count(c.MaxWebhooks), "`max-webhooks`", "422"},
 		{"Event schemas", "see [Schema validation](#schema-validation)", "", "400"},
 	} {

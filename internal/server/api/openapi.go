@@ -37,6 +37,7 @@ var requestExamples = map[string]string{
 	"updateWebhook":      `{"event_types":["order.*","invoice.paid"]}`,
 	"rotateSecret":       `{"overlap_hours":24}`,
 	"testWebhook":        `{"type":"order.paid","data":{"order_id":"1042"}}`,
+	"preview":            `{"filter":"event.data.total > 100","transform":"slack(event)","event":{"type":"order.paid","data":{"total":4999}}}`,
 	"checkURL":           `{"url":"https://hooks.example.com/orders"}`,
 	"replay":             `{"since":"2026-01-31T12:00:00Z","status":"missed"}`,
 	"replayDeadLetters":  `{"ids":["ded_1042"]}`,

@@ -46,6 +46,8 @@ func (s *server) webhooks() {
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/skipped", id: "webhookSkipped", tag: tag, summary: "Count events skipped while disabled"}, s.svc.CountSkipped)
 	routeBody(s, op{method: "POST", path: "/v1/check-url", id: "checkURL", tag: tag, summary: "Check an endpoint URL",
 		about: "Validates the URL and resolves its host name, as when creating an endpoint. Nothing is sent or stored."}, s.svc.CheckURL)
+	routeBody(s, op{method: "POST", path: "/v1/preview", id: "preview", tag: tag, summary: "Preview a filter and a transform",
+		about: "Returns the filter's verdict and the request body for a stored or example event. Nothing is sent or stored."}, s.svc.Preview)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/attempts", id: "listAttempts", tag: tag, summary: "List an endpoint's attempts",
 		about: "Returns the newest attempts first. With filters, one page searches at most 50,000 attempts, so a page can be short or empty and still have `next`."}, s.svc.ListWebhookAttempts)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/history", id: "webhookHistory", tag: tag, summary: "List an endpoint's changes",

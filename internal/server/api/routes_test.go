@@ -43,7 +43,7 @@ func TestEveryRouteSucceeds(t *testing.T) {
 	h, e := "/v1/webhooks/"+hook, "/v1/events/"+event
 	for _, c := range [][3]string{
 		{"GET", "/v1/events?type=order.*&status=dead", ""}, {"GET", e, ""}, {"GET", e + "/deliveries", ""}, {"GET", e + "/attempts?webhook_id=" + hook, ""},
-		{"GET", s.latestAttempt(hook), ""},
+		{"GET", s.latestAttempt(hook), ""}, {"POST", "/v1/preview", `{"event_id":"` + event + `"}`},
 		{"POST", "/v1/events/batch", `{"events":[{"type":"a","data":null},{"type":"a"}]}`},
 		{"GET", "/v1/webhooks?enabled=true&scope=platform", ""}, {"GET", h, ""}, {"PATCH", h, `{"description":"orders","limits":{"waits_ms":[10],"timeout_ms":2000}}`},
 		{"POST", h + "/rotate-secret", `{"overlap_hours":1.5}`}, {"DELETE", h + "/previous-secret", ""}, {"POST", h + "/test", ""},

@@ -1,0 +1,120 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"strings"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/profile"
+)
+
+// PreviewInput selects the expressions and the event of a preview.
+type PreviewInput struct {
+	WebhookID string           `json:"webhook_id,omitempty" maxLength:"200" doc:"The endpoint whose settings to use."`
+	Filter    Optional[string] `json:"filter,omitempty" required:"false" doc:"A filter to use instead of the endpoint's. Null means no filter."`
+	Transform Optional[string] `json:"transform,omitempty" required:"false" doc:"A transform to use instead of the endpoint's. Null means no transform."`
+	TenantID  string           `json:"tenant_id,omitempty" maxLength:"200" doc:"The event's tenant. Default: the endpoint's or the API key's."`
+	EventID   string           `json:"event_id,omitempty" doc:"A stored event. Pass either event_id or event."`
+	Event     *ExampleEvent    `json:"event,omitempty" doc:"An example event, which is not stored."`
+}
+
+// ExampleEvent is an event that exists only for a preview.
+type ExampleEvent struct {
+	Type     string          `json:"type" doc:"The event's type."`
+	Data     json.RawMessage `json:"data,omitempty" doc:"Any JSON value. Default: the type's example in the catalog."`
+	Subjects []string        `json:"subjects,omitempty" doc:"The resources that the event is about."`
+}
+
+// PreviewResult is the filter's verdict and the body for one event.
+type PreviewResult struct {
+	Matched        bool   `json:"matched" doc:"Whether the filter accepts the event. True if there is no filter."`
+	MissingField   string `json:"missing_field" doc:"The field whose absence prevented a match, or empty."`
+	FilterError    string `json:"filter_error" doc:"Why the filter failed, or empty. Such an event becomes a dead letter."`
+	Body           string `json:"body" doc:"The exact request body. The output of a saved transform is hidden from keys without webhooks:manage."`
+	TransformError string `json:"transform_error" doc:"Why the transform failed, or empty. Such an event becomes a dead letter."`
+}
+
+// Preview evaluates a filter and a transform without storing or sending anything.
+func (s *Service) Preview(ctx context.Context, c *Principal, in PreviewInput) (*PreviewResult, error) {
+	if err := s.begin(c, "preview", &in); err != nil {
+		return nil, err
+	}
+	tenant, err := c.scope(in.TenantID)
+	if err != nil {
+		return nil, err
+	}
+	ep := surehook.Endpoint{Tenant: tenant, Profile: profile.Standard.Name, Envelope: surehook.EnvelopeStandard}
+	if tenant == "" {
+		ep.Partner = c.partner()
+	}
+	if in.WebhookID != "" {
+		saved, err := s.endpoint(ctx, c, in.WebhookID)
+		if err != nil {
+			return nil, err
+		}
+		ep = *saved
+	}
+	ep.Filter, ep.Transform = *cmp.Or(in.Filter.patch(""), &ep.Filter), *cmp.Or(in.Transform.patch(""), &ep.Transform)
+	ev, err := s.previewEvent(ctx, c, &in, cmp.Or(tenant, ep.Tenant))
+	if err != nil {
+		return nil, err
+	}
+	p, err := s.e.Preview(ctx, &ep, ev)
+	if err != nil {
+		return nil, qualifyExampleError(err)
+	}
+	out := &PreviewResult{Matched: p.Matched, MissingField: p.MissingField, FilterError: p.FilterError, Body: string(p.Body), TransformError: p.TransformError}
+	if ep.Transform != "" && !in.Transform.Set {
+		out.Body, out.TransformError = c.forManagers(out.Body), c.forManagers(out.TransformError)
+	}
+	return out, nil
+}
+
+// qualifyExampleError turns the engine's path for an event's field into the request's.
+func qualifyExampleError(err error) error {
+	if e, ok := errors.AsType[*surehook.Error](err); ok && e.Code == surehook.InvalidRequest && len(e.Fields) > 0 {
+		if f := e.Fields[0]; f.Path == "type" || f.Path == "data" || strings.HasPrefix(f.Path, "subjects") {
+			return surehook.Invalid("event."+f.Path, f.Message)
+		}
+	}
+	return err
+}
+
+func (s *Service) previewEvent(ctx context.Context, c *Principal, in *PreviewInput, tenant string) (*surehook.Event, error) {
+	switch {
+	case in.EventID == "" && in.Event == nil:
+		return nil, surehook.Invalid("event", "is required unless event_id is given")
+	case in.EventID != "" && in.Event != nil:
+		return nil, surehook.Invalid("event", "cannot be combined with event_id")
+	case in.Event != nil:
+		return s.exampleEvent(ctx, in.Event, tenant)
+	}
+	ev, err := s.findEvent(ctx, c, ByEvent{ID: in.EventID, TenantID: tenant})
+	if err != nil {
+		return nil, err
+	}
+	return ev, s.types.permit(ctx, c, []string{ev.Type})
+}
+
+func (s *Service) exampleEvent(ctx context.Context, in *ExampleEvent, tenant string) (*surehook.Event, error) {
+	data := in.Data
+	for _, t := range surehook.OperationalEventTypes() {
+		if len(data) == 0 && t.Name == in.Type {
+			data = t.Example
+		}
+	}
+	if len(data) == 0 {
+		t, err := s.eventType(ctx, in.Type)
+		if surehook.CodeOf(err) == surehook.NotFound || err == nil && len(t.Example) == 0 {
+			err = surehook.Invalid("event.data", "is required, because the catalog has no example of this type")
+		}
+		if err != nil {
+			return nil, err
+		}
+		data = t.Example
+	}
+	return &surehook.Event{Tenant: tenant, Type: in.Type, Subjects: in.Subjects, Data: data}, nil
+}
