@@ -110,6 +110,8 @@ type tenant struct {
 	PartnerID  word  `json:"partner_id"`
 	EventsDays int   `json:"events_days"`
 	CreatedAt  stamp `json:"created_at"`
+
+	Metadata map[string]string `json:"metadata"`
 }
 
 // tenants lists them. What a tenant has is in the form when it is to be changed.
@@ -125,6 +127,8 @@ func (v *visit) tenants() error {
 			p.Form.Set("events_days", strconv.Itoa(t.EventsDays))
 		}
 		p.Form.Set("old_id", id)
+		p.Form.Set("metadata", metadataText(t.Metadata))
+		p.Form.Set("old_metadata", p.Form.Get("metadata"))
 		for _, name := range tenantFields {
 			p.Form.Set("old_"+name, p.Form.Get(name))
 		}
@@ -147,7 +151,7 @@ func (v *visit) saveTenant() error {
 			in[name] = value
 		}
 	}
-	var err error
+	err := readField(f, "metadata").apply(in, "metadata", parseMetadata)
 	if days, ok := in["events_days"].(string); ok {
 		n, e := strconv.Atoi(days)
 		if e != nil {

@@ -90,7 +90,7 @@ func (v *visit) loadAttempt() (attemptPage, error) {
 	p, err := get[attemptPage](v, "/v1/events/"+seg(v.r.PathValue("event"))+"/attempts/"+seg(v.r.PathValue("attempt")), q)
 	p.Endpoint = e
 	if p.Request != nil && p.Request.BodyUnavailable == "" {
-		p.Curl = curlCommand(p.Request, e.Scheme())
+		p.Curl = curlCommand(p.Request, e)
 	}
 	return p, err
 }

@@ -31,7 +31,7 @@ signature=v1,$({ printf %s "$id.$timestamp."; body; } |
 //
 // The body goes through a pipe: an argument is limited in size, and curl would read
 // a file if it began with @.
-func curlCommand(r *httpMessage, scheme string) string {
+func curlCommand(r *httpMessage, e endpoint) string {
 	var b strings.Builder
 	b.WriteString("(\nbody() {\n  printf %b")
 	for chunk := range slices.Chunk([]byte(r.Body), bodyChunk) {
@@ -39,7 +39,7 @@ func curlCommand(r *httpMessage, scheme string) string {
 	}
 	b.WriteString("\n}\n")
 	timestamp, signature := signing.HeaderTimestamp, signing.HeaderSignature
-	switch scheme {
+	switch e.Scheme() {
 	case "v1":
 		b.WriteString(signPreamble + "id=" + shellWord(r.header(signing.HeaderID)) + "\n" + signStandard)
 	case "purple-wolf":
@@ -48,7 +48,9 @@ func curlCommand(r *httpMessage, scheme string) string {
 	default:
 		timestamp, signature = "", ""
 	}
-	b.WriteString("body | curl -sS --include --globoff --path-as-is --url " + shellWord(r.URL))
+	secondary, signSecondary := secondarySigner(r, e.SecondarySignature)
+	b.WriteString(signSecondary)
+	b.WriteString("body | curl -sS --include --globoff --path-as-is --url " + shellWord(r.URL) + curlTLSOptions(e))
 	for _, h := range r.Headers {
 		argument := shellWord(h.Name + ": " + h.Value)
 		switch {
@@ -56,6 +58,8 @@ func curlCommand(r *httpMessage, scheme string) string {
 			argument = `"` + timestamp + `: $timestamp"`
 		case strings.EqualFold(h.Name, signature):
 			argument = `"` + signature + `: $signature"`
+		case strings.EqualFold(h.Name, secondary):
+			argument = shellWord(h.Name+": ") + `"$secondary"`
 		case h.Value == "":
 			argument = shellWord(h.Name + ";") // curl omits "Name:"
 		}

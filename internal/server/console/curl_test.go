@@ -33,7 +33,7 @@ func TestCurlCommandSendsAnyRequestVerbatim(t *testing.T) {
 		for _, body := range []string{"", "@file", "-n", hostile, "a\r\n)\n}\n\n", "é\u202e😀", string(everyByte), strings.Repeat(hostile, 8000)} {
 			r := receivertest.New(t, nil)
 			command := curlCommand(&httpMessage{URL: r.URL + path, Body: body,
-				Headers: slices.Concat(headers, []httpHeader{{"X-Empty", ""}, {"Webhook-Timestamp", "1"}, {"Webhook-Signature", "[hidden]"}})}, "v1")
+				Headers: slices.Concat(headers, []httpHeader{{"X-Empty", ""}, {"Webhook-Timestamp", "1"}, {"Webhook-Signature", "[hidden]"}})}, endpoint{Signature: "v1"})
 			for line := range strings.SplitSeq(command, "\n") {
 				if len(line) >= 1024 || strings.ContainsFunc(line, unprintable) {
 					t.Fatalf("unsafe to paste: %q", line)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/core/retry"
 	"github.com/surehook/surehook/internal/service"
@@ -33,6 +34,8 @@ type endpointForm struct {
 	Pull                    bool // events wait in an inbox
 	Session, Urgency        string
 	Headers                 []headerRow
+	Statuses, Metadata      editedField
+	Preset                  string
 	defaultAttempts         int // set by custom retry delays
 }
 
@@ -49,6 +52,21 @@ type formPage struct {
 // Ticked tells whether a type is chosen.
 func (p formPage) Ticked(name word) bool { return slices.Contains(p.Form.Types, string(name)) }
 
+// Operational lists the event types that the server itself publishes.
+func (formPage) Operational() []eventType { return operationalTypes() }
+
+// OperationalTicked reports whether an operational type is chosen.
+func (p formPage) OperationalTicked() bool {
+	return slices.ContainsFunc(p.Form.Types, surehook.IsOperational)
+}
+
+func operationalTypes() (types []eventType) {
+	for _, t := range surehook.OperationalEventTypes() {
+		types = append(types, eventType{Name: word(t.Name), Description: word(t.Description), Example: t.Example})
+	}
+	return types
+}
+
 func split(s string) []string {
 	return strings.FieldsFunc(s, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }
@@ -63,7 +81,8 @@ func readEndpointForm(q url.Values) endpointForm {
 	t := func(name string) string { return parse.Trim(q.Get(name)) }
 	return endpointForm{URL: t("url"), Description: t("description"), Types: q["types"], Others: t("other_types"), Subjects: t("subjects"), Tenant: t("tenant_id"), Partner: t("partner_id"),
 		Profile: t("profile"), Envelope: t("envelope"), Signature: t("signature"), Ordering: t("ordering"), Timeout: t("timeout"), Rate: t("rate"), Requests: t("concurrency"),
-		Attempts: t("attempts"), Once: t("once"), Pull: t("target") == "pull", Session: t("session_id"), Urgency: t("urgency"), Headers: readHeaderRows(q)}
+		Attempts: t("attempts"), Once: t("once"), Pull: t("target") == "pull", Session: t("session_id"), Urgency: t("urgency"), Headers: readHeaderRows(q),
+		Statuses: readField(q, "success_statuses"), Metadata: readField(q, "metadata"), Preset: t("preset")}
 }
 
 // input is what the API is asked for.
@@ -120,6 +139,17 @@ func (f endpointForm) input() (map[string]any, map[string]string) {
 	return in, problems
 }
 
+// applySettings adds the settings that are sent only if the form changes them.
+func (f endpointForm) applySettings(headers map[string]string, in map[string]any) error {
+	if err := f.Metadata.apply(in, "metadata", parseMetadata); err != nil || f.Pull {
+		return err
+	}
+	if f.Preset != "" {
+		in["transform"] = presetTransform(f.Preset)
+	}
+	return cmp.Or(f.Statuses.apply(in, "success_statuses", parseStatuses), f.applyHeaders(headers, in))
+}
+
 // fields turns the API's names of what it refused into the form's.
 func fields(p *problem) map[string]string {
 	out := map[string]string{}
@@ -131,6 +161,9 @@ func fields(p *problem) map[string]string {
 		}
 		if header, ok := strings.CutPrefix(f.Path, "headers."); ok {
 			name, f.Message = "headers", inert(header)+" "+f.Message
+		}
+		if key, ok := strings.CutPrefix(f.Path, "metadata."); ok {
+			name, f.Message = "metadata", key+" "+f.Message
 		}
 		out[name] = f.Message
 	}
@@ -162,11 +195,11 @@ func (v *visit) form(id string, f endpointForm, err error) error {
 	if err == nil && status == http.StatusOK && id != "" {
 		// Types that aren't in the catalogue go to the text field.
 		known := func(name string) bool {
-			return slices.ContainsFunc(p.Types, func(t eventType) bool { return string(t.Name) == name })
+			return slices.ContainsFunc(slices.Concat(p.Types, p.Operational()), func(t eventType) bool { return string(t.Name) == name })
 		}
 		var others []string
 		for _, t := range f.Types {
-			if !known(t) && t != "*" {
+			if !known(t) && (t != "*" || len(f.Types) > 1) {
 				others = append(others, t)
 			}
 		}
@@ -208,7 +241,7 @@ func (v *visit) createEndpoint() error {
 	if in["subjects"] == nil {
 		delete(in, "subjects")
 	}
-	if err := f.applyHeaders(nil, in); err != nil {
+	if err := f.applySettings(nil, in); err != nil {
 		return v.form("", f, err)
 	}
 	var made endpoint
@@ -241,6 +274,7 @@ func (v *visit) editEndpoint() error {
 	if n := len(e.Limits.WaitsMS); n > 0 {
 		f.defaultAttempts = n + 1
 	}
+	f.Statuses, f.Metadata = savedField(e.ExtraStatuses()), savedField(metadataText(e.Metadata))
 	f.Headers = savedHeaderRows(e.Headers)
 	return v.form(string(e.ID), f, nil)
 }
@@ -256,7 +290,7 @@ func (v *visit) saveEndpoint() error {
 	if err != nil {
 		return err
 	}
-	if err := f.applyHeaders(e.Headers, in); err != nil {
+	if err := f.applySettings(e.Headers, in); err != nil {
 		return v.form(id, f, err)
 	}
 	if f.URL == string(e.URL) {

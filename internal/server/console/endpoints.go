@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // limits are an endpoint's, as the API shows them.
@@ -59,6 +60,12 @@ type endpoint struct {
 	CreatedAt           stamp             `json:"created_at"`
 	UpdatedAt           stamp             `json:"updated_at"`
 	Secret              string            `json:"secret"`
+
+	Filter          string            `json:"filter"`
+	Transform       string            `json:"transform"`
+	SuccessStatuses []int             `json:"success_statuses"`
+	Metadata        map[string]string `json:"metadata"`
+	service.CredentialsView
 }
 
 // State is how the endpoint does, in one word.
@@ -146,6 +153,10 @@ func (s *site) endpointRoutes() {
 	s.page("POST", "/endpoints/{id}", (*visit).saveEndpoint)
 	s.page("GET", "/endpoints/{id}/events/{event}/attempts/{attempt}", (*visit).showAttempt)
 	s.page("GET", "/endpoints/{id}/events/{event}/attempts/{attempt}/curl", (*visit).downloadCurl)
+	s.page("GET", "/endpoints/{id}/expressions", (*visit).editExpressions)
+	s.page("POST", "/endpoints/{id}/expressions", (*visit).submitExpressions)
+	s.page("GET", "/endpoints/{id}/authentication", (*visit).editAuthentication)
+	s.page("POST", "/endpoints/{id}/authentication", (*visit).saveAuthentication)
 	s.page("GET", "/endpoints/{id}/test", (*visit).testForm)
 	s.page("POST", "/endpoints/{id}/test", (*visit).testEndpoint)
 	s.page("POST", "/endpoints/{id}/rotate", (*visit).rotate)
@@ -366,11 +377,18 @@ func (v *visit) rotate() error {
 	if !ok {
 		return v.refused(refusedForm(map[string]string{"overlap_hours": "must be between 0 and 168 hours"}))
 	}
+	in, supplied := map[string]any{"overlap_hours": hours}, strings.TrimSpace(v.r.PostForm.Get("new_secret"))
+	if supplied != "" {
+		in["secret"] = supplied
+	}
 	var out struct {
 		Secret string `json:"secret"`
 	}
-	if err := v.ask(http.MethodPost, "/v1/webhooks/"+seg(v.r.PathValue("id"))+"/rotate-secret", map[string]float64{"overlap_hours": hours}, &out, v.once()...); err != nil {
+	if err := v.ask(http.MethodPost, "/v1/webhooks/"+seg(v.r.PathValue("id"))+"/rotate-secret", in, &out, v.once()...); err != nil {
 		return v.refused(err)
+	}
+	if supplied != "" {
+		return v.redirect("/endpoints/" + seg(v.r.PathValue("id")) + "?done=rotated")
 	}
 	return v.showEndpoint(http.StatusOK, endpointPage{Secret: v.first(out.Secret), Again: v.again, Rotated: true})
 }

@@ -366,7 +366,7 @@ func (w world) paths(base string) []string {
 	all := []string{"/", "/?chart=1", "/chart?endpoint=", "/endpoints", "/endpoints/new", "/endpoints/" + w.well, "/endpoints/" + w.failing + "?chart=1", "/endpoints/" + w.failing + "/edit",
 		"/events", "/events/" + w.event, "/events/nothing", "/dead-letters", "/sentinels", "/sentinels/" + w.watch, "/sentinels?status=paused", "/sessions", "/sessions/agent", "/endpoints/" + w.inbox,
 		"/endpoints/" + w.inbox + "/edit", "/replays", "/replays/" + w.replay, "/event-types", "/event-types/order.paid", "/nothing",
-		"/endpoints/" + w.well + "/test", w.attempt}
+		"/endpoints/" + w.well + "/test", "/endpoints/" + w.well + "/expressions", "/endpoints/" + w.well + "/authentication", w.attempt}
 	if base == "/console" {
 		all = append(all, "/tenants", "/partners", "/keys", "/audit", "/system")
 	}

@@ -66,7 +66,7 @@ func (f endpointForm) applyHeaders(current map[string]string, in map[string]any)
 			return refusedForm(map[string]string{"headers": inert(problem)})
 		}
 	}
-	if !f.Pull && !maps.Equal(headers, current) {
+	if !maps.Equal(headers, current) {
 		in["headers"] = headers
 	}
 	return nil

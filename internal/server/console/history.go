@@ -108,7 +108,8 @@ func (v *visit) missingSince(e endpoint) (string, error) {
 }
 
 // settings are what the fields of an endpoint are called on its page.
-var settings = strings.NewReplacer("url", "URL", "event_types", "event types", "identity_ids", "identities")
+var settings = strings.NewReplacer("url", "URL", "event_types", "event types", "identity_ids", "identities",
+	"success_statuses", "success statuses", "oauth2", "OAuth 2.0", "basic_auth", "basic authentication", "tls", "TLS", "secondary_signature", "secondary signature")
 
 // moment says in words what was done.
 func (d deed) moment() moment {

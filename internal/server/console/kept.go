@@ -29,9 +29,9 @@ func (s *site) keep(r *http.Request) *kept {
 		switch name {
 		case "form": // the session's own
 			continue
-		case "secret", "key", "token": // no page holds them
+		case "secret", "key", "token", "client_secret", "password", "private_key": // no page holds them
 			return nil
-		case "header_value":
+		case "header_value", "new_secret":
 			if strings.Join(r.PostForm[name], "") != "" {
 				return nil
 			}

@@ -1,10 +1,12 @@
 package console
 
 import (
+	"net/http"
 	"net/url"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/filter"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // exclusion explains why an endpoint has no delivery of an event.
@@ -31,12 +33,12 @@ func (p *eventPage) explainNotSent(v *visit) {
 		p.NotSent = "you have no endpoints."
 	}
 	for _, e := range l.Items {
-		p.Exclusions = append(p.Exclusions, exclusion{e, exclusionReason(e, p.Event)})
+		p.Exclusions = append(p.Exclusions, exclusion{e, v.exclusionReason(e, p.Event)})
 	}
 }
 
 // exclusionReason applies the engine's matcher to one filter at a time.
-func exclusionReason(e endpoint, ev event) string {
+func (v *visit) exclusionReason(e endpoint, ev event) string {
 	switch {
 	case e.CreatedAt.After(ev.CreatedAt.Time):
 		return "Created after this event."
@@ -48,8 +50,26 @@ func exclusionReason(e endpoint, ev event) string {
 		return "The identity filter does not match."
 	case !e.Enabled:
 		return "The endpoint is disabled."
+	case e.Filter != "":
+		return v.filterVerdict(e, ev)
 	}
-	return "Matches now. The endpoint may have been disabled or had different filters at the time, or the event is still being routed."
+	return matchesNow
+}
+
+const matchesNow = "Matches now. The endpoint may have been disabled or had different filters at the time, or the event is still being routed."
+
+func (v *visit) filterVerdict(e endpoint, ev event) string {
+	in := map[string]any{"webhook_id": e.ID, "event_id": ev.ID, "transform": nil}
+	var result service.PreviewResult
+	switch err := v.ask(http.MethodPost, "/v1/preview", in, &result); {
+	case err != nil || result.FilterError != "":
+		return "The current filter cannot be evaluated for this event."
+	case result.MissingField != "":
+		return "The filter does not match: the event has no field " + inert(result.MissingField) + "."
+	case !result.Matched:
+		return "The filter does not match."
+	}
+	return matchesNow
 }
 
 func plainStrings(words []word) (out []string) {

@@ -34,6 +34,7 @@ func (v *visit) showTestForm(status int, p testPage) (err error) {
 	if err != nil {
 		return err
 	}
+	types.Items = append(types.Items, operationalTypes()...)
 	example := `{"message": "hello"}`
 	for _, t := range types.Items {
 		if string(t.Name) == p.Type {

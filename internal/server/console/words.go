@@ -37,6 +37,9 @@ var codes = glossary{
 	"sentinel_removed":   {"The sentinel was removed before the event was sent.", "If you still need these events, create a new sentinel."},
 	"sentinel_full":      {"The sentinel’s queue was full, so its oldest event was dropped.", "Fix the receiver, or raise --sentinel-queue."},
 	"payload_too_large":  {"The request body exceeds the profile’s size limit.", "Publish less data, or use the thin envelope."},
+	"filter_failed":      {"The filter could not be evaluated for this event.", "Preview the event to see why. Correct the filter, then replay the delivery."},
+	"transform_failed":   {"The transform could not produce a body for this event.", "Preview the event to see why. Correct the transform, then replay the delivery."},
+	"token_failed":       {"No OAuth 2.0 access token could be obtained.", "Check the token URL, client ID, client secret and scopes."},
 	"crashed":            {"The server crashed repeatedly during this delivery.", "Check the server log, then replay this delivery by itself."},
 }
 
@@ -120,6 +123,7 @@ var done = map[string]string{
 	"enabled":     "Endpoint enabled.",
 	"disabled":    "Endpoint disabled.",
 	"deleted":     "Deleted.",
+	"rotated":     "Signing secret rotated.",
 	"revoked":     "Previous secret revoked.",
 	"key":         "API key revoked.",
 	"unwatched":   "Sentinel paused.",

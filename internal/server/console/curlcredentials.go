@@ -1,0 +1,46 @@
+package console
+
+import (
+	"cmp"
+
+	"github.com/surehook/surehook/internal/service"
+)
+
+// secondarySigner returns the header of a secondary signature, and the shell commands
+// that put its value in $secondary. Both are empty if the request had no such header.
+func secondarySigner(r *httpMessage, s *service.SecondarySignatureView) (header, script string) {
+	if s == nil {
+		return "", ""
+	}
+	prefix, message, encoding := shellWord(s.Prefix), "body", s.Encoding
+	switch s.Format {
+	case "github":
+		header, prefix = "X-Hub-Signature-256", "sha256="
+	case "stripe":
+		header, prefix, message = "Stripe-Signature", `"t=$now,v1="`, `{ printf %s "$now."; body; }`
+		script = "now=$(date +%s)\n"
+	case "shopify":
+		header, encoding = "X-Shopify-Hmac-Sha256", "base64"
+	}
+	if header = cmp.Or(s.Header, header); r.header(header) == "" {
+		return "", ""
+	}
+	encode := `od -An -vtx1 | tr -d ' \n'`
+	if encoding == "base64" {
+		encode = "openssl base64 -A"
+	}
+	return header, `: "${SECONDARY_SECRET:?set it to the secret of the secondary signature}"` + "\n" + script +
+		"secondary=" + prefix + "$(" + message + " |\n  openssl dgst " + shellWord("-"+cmp.Or(s.Algorithm, "sha256")) +
+		` -hmac "$SECONDARY_SECRET" -binary | ` + encode + ")\n"
+}
+
+// curlTLSOptions names the endpoint's PEM files through environment variables.
+func curlTLSOptions(e endpoint) (options string) {
+	if !e.CertificateExpiry().IsZero() {
+		options = " \\\n" + `  --cert "${CLIENT_CERT:?set it to a PEM file}" --key "${CLIENT_KEY:?set it to a PEM file}"`
+	}
+	if valueOrZero(e.TLS).HasCA {
+		options += " \\\n" + `  --cacert "${CA_CERT:?set it to a PEM file}"`
+	}
+	return options
+}

@@ -1,0 +1,146 @@
+package console
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/surehook/surehook/internal/core/display"
+	"github.com/surehook/surehook/internal/service"
+)
+
+// expressionsPage edits and previews an endpoint's filter and transform.
+type expressionsPage struct {
+	Endpoint          endpoint
+	Filter, Transform editedField
+	Events            []event
+	Types             []eventType
+	Event             string // the Reference of a stored event; empty selects the example
+	Type, Data        string
+	Subjects          string
+	Preview           *service.PreviewResult
+	Problem           string
+	Problems          map[string]string
+}
+
+// Reference identifies an event among those of all tenants.
+func (e event) Reference() string {
+	return url.Values{"event_id": {string(e.ID)}, "tenant_id": {string(e.TenantID)}}.Encode()
+}
+
+// editableExpression writes invisible characters as CEL string escapes.
+func editableExpression(text string) editedField {
+	return savedField(display.Escape(unixNewlines.Replace(text), func(r rune) string { return fmt.Sprintf(`\U%08x`, r) }))
+}
+
+func presetTransform(name string) string { return name + "(event)" }
+
+// invalidInput returns the API's error if a form can show it.
+func invalidInput(err error) (*problem, bool) {
+	p, ok := errors.AsType[*problem](err)
+	return p, ok && p.Status < http.StatusInternalServerError
+}
+
+func (v *visit) editExpressions() error {
+	e, err := v.endpointOf()
+	if err != nil {
+		return err
+	}
+	return v.showExpressions(http.StatusOK, expressionsPage{Endpoint: e, Filter: editableExpression(e.Filter), Transform: editableExpression(e.Transform)})
+}
+
+func (v *visit) showExpressions(status int, p expressionsPage) error {
+	q := url.Values{"limit": {"20"}}
+	if tenant := p.Endpoint.TenantID; tenant != "" {
+		q.Set("tenant_id", string(tenant))
+	}
+	events, err := get[list[event]](v, "/v1/events", q)
+	if err != nil {
+		return err
+	}
+	types, err := get[list[eventType]](v, "/v1/event-types", nil)
+	if err != nil {
+		return err
+	}
+	p.Types = types.Items
+	listed := p.Event == ""
+	for _, e := range events.Items {
+		if !e.Erased {
+			p.Events, listed = append(p.Events, e), listed || e.Reference() == p.Event
+		}
+	}
+	if chosen, err := url.ParseQuery(p.Event); err == nil && !listed { // newer events have displaced it
+		p.Events = append(p.Events, event{ID: word(inert(chosen.Get("event_id"))), TenantID: word(inert(chosen.Get("tenant_id")))})
+	}
+	if v.r.Method != http.MethodPost {
+		p.chooseDefaultEvent()
+	}
+	p.Types = append(p.Types, operationalTypes()...)
+	return v.showAs(status, "endpoint-expressions.html", p)
+}
+
+func (p *expressionsPage) chooseDefaultEvent() {
+	if len(p.Events) > 0 {
+		p.Event = p.Events[0].Reference()
+	}
+	p.Type, p.Data = "order.paid", `{"order": "1042", "total": 250}`
+	for _, t := range p.Types {
+		if len(t.Example) > 0 {
+			p.Type, p.Data = string(t.Name), ""
+			break
+		}
+	}
+}
+
+// submitExpressions saves the form if Save was pressed, and otherwise previews it.
+func (v *visit) submitExpressions() error {
+	e, err := v.endpointOf()
+	if err != nil {
+		return err
+	}
+	form := v.r.PostForm
+	p := expressionsPage{Endpoint: e, Filter: readField(form, "filter"), Transform: readField(form, "transform"), Event: form.Get("event"),
+		Type: strings.TrimSpace(form.Get("type")), Data: strings.TrimSpace(form.Get("data")), Subjects: form.Get("subjects")}
+	if preset := form.Get("preset"); preset != "" {
+		p.Transform.Value = presetTransform(preset)
+	}
+	in := map[string]any{}
+	verbatim := func(text string) (any, error) { return text, nil } // trimming would shift the positions in errors
+	if err := cmp.Or(p.Filter.apply(in, "filter", verbatim), p.Transform.apply(in, "transform", verbatim)); err != nil {
+		return err
+	}
+	if form.Has("save") {
+		err = v.change(http.MethodPatch, "", in, "saved")
+	} else if err = p.preview(v, in); err == nil {
+		return v.showExpressions(http.StatusOK, p)
+	}
+	if refused, ok := invalidInput(err); ok {
+		p.Problem, p.Problems = refused.Detail, fields(refused)
+		if p.Problems["filter"]+p.Problems["transform"] != "" {
+			p.Problem = refused.words()
+		}
+		return v.showExpressions(refused.Status, p)
+	}
+	return err
+}
+
+func (p *expressionsPage) preview(v *visit, in map[string]any) error {
+	in["webhook_id"] = p.Endpoint.ID
+	if p.Event != "" {
+		chosen, _ := url.ParseQuery(p.Event) // the API rejects a missing ID
+		for name, values := range only(chosen, "event_id", "tenant_id") {
+			in[name] = values[0]
+		}
+	} else {
+		example := service.ExampleEvent{Type: p.Type, Subjects: split(p.Subjects)}
+		if err := json.Unmarshal([]byte(p.Data), &example.Data); p.Data != "" && err != nil {
+			return refusedForm(map[string]string{"event.data": "must be valid JSON: " + err.Error()})
+		}
+		in["event"] = example
+	}
+	return v.ask(http.MethodPost, "/v1/preview", in, &p.Preview)
+}

@@ -1,0 +1,178 @@
+package console
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/service"
+)
+
+// credentialField is an input of a credentialForm, named as in the API.
+type credentialField struct {
+	Name, Label, Hint string
+	Secret, PEM       bool // neither kind is written to a page
+	Options           []string
+	HMACOnly          bool
+	Value, Problem    string
+}
+
+// credentialForm replaces or removes one of an endpoint's credentials.
+type credentialForm struct {
+	Name, Title, About string
+	Saved              bool
+	Fields             []credentialField
+	Problem            string
+}
+
+type authenticationPage struct {
+	Endpoint endpoint
+	Forms    []credentialForm
+}
+
+func valueOrZero[T any](p *T) (value T) {
+	if p != nil {
+		value = *p
+	}
+	return value
+}
+
+// CertificateExpiry is zero if the endpoint has no client certificate.
+func (e endpoint) CertificateExpiry() stamp {
+	return stamp{Time: time.Time(valueOrZero(e.TLS).ExpiresAt)}
+}
+
+func credentialForms(c service.CredentialsView) []credentialForm {
+	oauth2, basic, signature := valueOrZero(c.OAuth2), valueOrZero(c.BasicAuth), valueOrZero(c.SecondarySignature)
+	if basic.Username == credential.Hidden {
+		basic.Username = ""
+	}
+	return []credentialForm{
+		{Name: "oauth2", Title: "OAuth 2.0", Saved: c.OAuth2 != nil,
+			About: "Requests carry a bearer token from the client credentials grant.", Fields: []credentialField{
+				{Name: "token_url", Label: "Token URL", Value: oauth2.TokenURL},
+				{Name: "client_id", Label: "Client ID", Value: oauth2.ClientID},
+				{Name: "client_secret", Label: "Client secret", Secret: true},
+				{Name: "scopes", Label: "Scopes", Hint: "optional, separated by spaces", Value: strings.Join(oauth2.Scopes, " ")},
+				{Name: "audience", Label: "Audience", Hint: "optional", Value: oauth2.Audience},
+			}},
+		{Name: "basic_auth", Title: "Basic authentication", Saved: c.BasicAuth != nil,
+			About: "Requests carry a user name and password. This cannot be combined with OAuth 2.0.", Fields: []credentialField{
+				{Name: "username", Label: "User name", Value: basic.Username},
+				{Name: "password", Label: "Password", Secret: true},
+			}},
+		{Name: "tls", Title: "TLS", Saved: c.TLS != nil,
+			About: "Present a client certificate, trust a private CA, or both.", Fields: []credentialField{
+				{Name: "certificate", Label: "Client certificate", Hint: "PEM", PEM: true},
+				{Name: "private_key", Label: "Private key", Hint: "PEM, unencrypted", PEM: true},
+				{Name: "ca", Label: "CA certificates", Hint: "PEM", PEM: true},
+			}},
+		{Name: "secondary_signature", Title: "Secondary signature", Saved: c.SecondarySignature != nil,
+			About: "Add a signature in the format that your receiver already verifies.", Fields: []credentialField{
+				{Name: "format", Label: "Format", Options: []string{"github", "stripe", "shopify", "hmac"}, Value: signature.Format},
+				{Name: "header", Label: "Header name", Hint: "required for hmac", Value: signature.Header},
+				{Name: "secret", Label: "Secret", Secret: true},
+				{Name: "algorithm", Label: "Algorithm", HMACOnly: true, Options: []string{"sha256", "sha1", "sha512"}, Value: signature.Algorithm},
+				{Name: "encoding", Label: "Encoding", HMACOnly: true, Options: []string{"hex", "base64"}, Value: signature.Encoding},
+				{Name: "prefix", Label: "Prefix", Hint: "optional, such as sha256=", HMACOnly: true, Value: signature.Prefix},
+			}},
+	}
+}
+
+// input returns the API's object for a submitted form.
+func (f *credentialForm) input(form url.Values) map[string]any {
+	in := map[string]any{}
+	for _, field := range f.Fields {
+		switch text := unixNewlines.Replace(form.Get(field.Name)); {
+		case field.HMACOnly && form.Get("format") != "hmac":
+		case field.Secret && text != "", field.Name == "username", field.Name == "prefix": // spaces are significant
+			in[field.Name] = text
+		case strings.TrimSpace(text) == "":
+		case field.Name == "scopes":
+			in[field.Name] = strings.Fields(text)
+		default:
+			in[field.Name] = strings.TrimSpace(text)
+		}
+	}
+	return in
+}
+
+// checkReentered refuses a form that would drop a saved value because the page cannot show it.
+func (f *credentialForm) checkReentered(e endpoint, form url.Values) error {
+	saved := map[string]bool{
+		"password":    e.BasicAuth != nil && e.BasicAuth.Username != credential.Hidden && e.BasicAuth.Username != form.Get("username"),
+		"certificate": !e.CertificateExpiry().IsZero(),
+		"ca":          valueOrZero(e.TLS).HasCA,
+	}
+	for _, field := range f.Fields {
+		if saved[field.Name] && strings.TrimSpace(form.Get(field.Name)) == "" {
+			return refusedForm(map[string]string{f.Name + "." + field.Name: "Enter this again. If you no longer need it, remove these settings first."})
+		}
+	}
+	return nil
+}
+
+// reject puts the API's errors and the submitted values, except secrets, into the form.
+func (f *credentialForm) reject(form url.Values, refused *problem) {
+	problems := fields(refused)
+	f.Problem = refused.Detail
+	for i := range f.Fields {
+		field := &f.Fields[i]
+		if field.Problem = inert(problems[f.Name+"."+field.Name]); field.Problem != "" {
+			f.Problem = "Correct the errors below, and enter any secrets again."
+		}
+		apiKey := field.Name == "username" && form.Get("password") == ""
+		if form.Has(field.Name) && !field.Secret && !field.PEM && !apiKey {
+			field.Value = form.Get(field.Name)
+		}
+	}
+}
+
+func (v *visit) loadAuthentication() (authenticationPage, error) {
+	e, err := v.endpointOf()
+	if err == nil && e.Pulled() {
+		err = errNothing
+	}
+	return authenticationPage{e, credentialForms(e.CredentialsView)}, err
+}
+
+func (v *visit) editAuthentication() error {
+	p, err := v.loadAuthentication()
+	if err != nil {
+		return err
+	}
+	return v.show("endpoint-authentication.html", p)
+}
+
+func (v *visit) saveAuthentication() error {
+	p, err := v.loadAuthentication()
+	if err != nil {
+		return err
+	}
+	for i := range p.Forms {
+		if f := &p.Forms[i]; f.Name == v.r.PostForm.Get("setting") {
+			err := v.saveCredential(p.Endpoint, f)
+			if refused, ok := invalidInput(err); ok {
+				f.reject(v.r.PostForm, refused)
+				return v.showAs(refused.Status, "endpoint-authentication.html", p)
+			}
+			return err
+		}
+	}
+	return errNothing
+}
+
+func (v *visit) saveCredential(e endpoint, f *credentialForm) error {
+	if v.r.PostForm.Has("remove") {
+		if !v.sure() {
+			return &problem{Status: http.StatusBadRequest, Detail: "Select the checkbox to confirm."}
+		}
+		return v.patch(f.Name, nil, "saved")
+	}
+	if err := f.checkReentered(e, v.r.PostForm); err != nil {
+		return err
+	}
+	return v.patch(f.Name, f.input(v.r.PostForm), "saved")
+}
