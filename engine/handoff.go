@@ -50,7 +50,7 @@ func newHandoff(f func(context.Context, surehook.Event) error, log *slog.Logger)
 
 // put queues an event whose deliveries are queued.
 func (h *handoff) put(ev *surehook.Event) {
-	if h == nil || ev.Type == surehook.TypeTest {
+	if h == nil || ev.Type == surehook.TypeTest || surehook.IsOperational(ev.Type) {
 		return
 	}
 	h.start.Do(func() { go h.run() })

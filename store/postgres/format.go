@@ -2,13 +2,17 @@ package postgres
 
 import (
 	"context"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/surehook/surehook"
 )
 
 // Data formats. A format is written only after every node can read it.
 const (
 	formatSealedCredentials = 1
+	formatReceiverSettings  = formatSealedCredentials // introduced by the same release
 
 	nodeFormat = formatSealedCredentials // the newest that this release reads
 )
@@ -23,16 +27,55 @@ func (s *Store) usesFormat(ctx context.Context, tx pgx.Tx, format int) (inUse bo
 // reports whether the format is in use. Older nodes cannot register afterwards.
 func (s *Store) adoptFormat(ctx context.Context, format int) (inUse bool, err error) {
 	err = s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		// Lock first, so that the next statement sees a node that is registering now.
-		if _, err := tx.Exec(ctx, s.q(`SELECT FROM surehook.counters WHERE name = 'format' AND value < $1 FOR UPDATE`), format); err != nil {
-			return err
-		}
-		_, err := tx.Exec(ctx, s.q(`UPDATE surehook.counters SET value = $1 WHERE name = 'format' AND value < $1
-			AND NOT EXISTS (SELECT FROM surehook.nodes WHERE format < $1)`), format)
-		if err == nil {
-			inUse, err = s.usesFormat(ctx, tx, format)
-		}
+		inUse, err = s.adoptFormatIn(ctx, tx, format)
 		return err
 	})
 	return inUse, err
+}
+
+func (s *Store) adoptFormatIn(ctx context.Context, tx pgx.Tx, format int) (inUse bool, err error) {
+	// Lock first, so that the next statement sees a node that is registering now.
+	if _, err := tx.Exec(ctx, s.q(`SELECT FROM surehook.counters WHERE name = 'format' AND value < $1 FOR UPDATE`), format); err != nil {
+		return false, err
+	}
+	if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.counters SET value = $1 WHERE name = 'format' AND value < $1
+		AND NOT EXISTS (SELECT FROM surehook.nodes WHERE format < $1)`), format); err != nil {
+		return false, err
+	}
+	return s.usesFormat(ctx, tx, format)
+}
+
+// requireFormat refuses an endpoint with a setting that a registered node would ignore.
+func (s *Store) requireFormat(ctx context.Context, tx pgx.Tx, e *surehook.Endpoint) error {
+	setting := receiverSetting(e)
+	if setting == "" {
+		return nil
+	}
+	if inUse, err := s.adoptFormatIn(ctx, tx, formatReceiverSettings); err != nil || inUse {
+		return err
+	}
+	return surehook.Errorf(surehook.Conflict, "%s cannot be used while a node of an older release is registered; upgrade or stop that node first", setting)
+}
+
+// receiverSetting names the first setting of e that needs formatReceiverSettings, if any.
+func receiverSetting(e *surehook.Endpoint) string {
+	switch {
+	case e.Filter != "":
+		return "filter"
+	case e.Transform != "":
+		return "transform"
+	case len(e.SuccessStatuses) > 0:
+		return "success_statuses"
+	case e.Credentials.OAuth2 != nil:
+		return "oauth2"
+	case e.Credentials.BasicAuth != nil:
+		return "basic_auth"
+	case e.Credentials.TLS != nil:
+		return "tls"
+	case e.Credentials.SecondarySignature != nil:
+		return "secondary_signature"
+	case slices.ContainsFunc(e.EventTypes, surehook.IsOperational):
+		return "operational events"
+	}
+	return ""
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
-const healthOf = `SELECT key, version, enabled, consecutive_failures, first_failure_at, last_failure_at, last_success_at
+const healthOf = `SELECT key, version, enabled, consecutive_failures, first_failure_at, last_failure_at, last_success_at, reported_failing
 	FROM surehook.endpoints WHERE key = ANY($1) AND NOT deleted`
 
 // standing is what decides about an endpoint's health.
@@ -19,11 +19,20 @@ type standing struct {
 	key, version int64
 	enabled      bool
 	health       surehook.Health
+	failing      bool // as last reported by an operational event
+}
+
+// after returns the standing after a batch, and whether it has to be stored.
+func (st standing) after(t *admin.Tally, rule surehook.HealthRule) (next standing, changed bool) {
+	next = st
+	next.health, changed, _, _ = t.Settle(st.health, st.version, rule)
+	next.failing = t.Failing(st.failing, next.health)
+	return next, changed || next.failing != st.failing
 }
 
 // settleHealth updates each endpoint once, in key order, and only on change: a
 // batch of successes of healthy endpoints locks nothing.
-func (s *Store) settleHealth(ctx context.Context, tx pgx.Tx, health map[int64]*surehook.Tally, rules map[int64]surehook.HealthRule, out *surehook.Recorded) error {
+func (s *Store) settleHealth(ctx context.Context, tx pgx.Tx, health map[int64]*admin.Tally, rules map[int64]surehook.HealthRule, out *surehook.Recorded) error {
 	if len(health) == 0 {
 		return nil
 	}
@@ -34,18 +43,21 @@ func (s *Store) settleHealth(ctx context.Context, tx pgx.Tx, health map[int64]*s
 	}
 	keys = keys[:0]
 	for _, st := range seen {
-		if _, changed, reason, _ := health[st.key].Settle(st.health, st.version, rules[st.key]); changed || reason != "" {
+		if _, changed := st.after(health[st.key], rules[st.key]); changed {
 			keys = append(keys, st.key)
 		}
 	}
 	if len(keys) == 0 {
-		return nil
+		return admin.EmitOutcomes(s.adminTx(ctx, tx), health)
 	}
 	slices.Sort(keys)
 	if seen, err = s.standings(ctx, tx, healthOf+` ORDER BY key FOR NO KEY UPDATE`, keys); err != nil {
 		return err
 	}
 	if err := s.updateHealth(ctx, tx, seen, health, rules); err != nil {
+		return err
+	}
+	if err := admin.EmitOutcomes(s.adminTx(ctx, tx), health); err != nil {
 		return err
 	}
 	for _, st := range seen {
@@ -64,26 +76,27 @@ func (s *Store) standings(ctx context.Context, tx pgx.Tx, sql string, keys []int
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (standing, error) {
 		var st standing
 		var first, last, success int64
-		err := row.Scan(&st.key, &st.version, &st.enabled, &st.health.ConsecutiveFailures, &first, &last, &success)
+		err := row.Scan(&st.key, &st.version, &st.enabled, &st.health.ConsecutiveFailures, &first, &last, &success, &st.failing)
 		st.health.FirstFailureAt, st.health.LastFailureAt, st.health.LastSuccessAt = at(first), at(last), at(success)
 		return st, err
 	})
 }
 
 // updateHealth stores the new health of locked endpoints in one round trip.
-func (s *Store) updateHealth(ctx context.Context, tx pgx.Tx, locked []standing, health map[int64]*surehook.Tally, rules map[int64]surehook.HealthRule) error {
+func (s *Store) updateHealth(ctx context.Context, tx pgx.Tx, locked []standing, health map[int64]*admin.Tally, rules map[int64]surehook.HealthRule) error {
 	batch := &pgx.Batch{}
 	for _, st := range locked {
-		if next, changed, _, _ := health[st.key].Settle(st.health, st.version, rules[st.key]); changed {
-			batch.Queue(s.q(`UPDATE surehook.endpoints SET consecutive_failures = $2, first_failure_at = $3, last_failure_at = $4, last_success_at = $5
-				WHERE key = $1`), st.key, next.ConsecutiveFailures, millis(next.FirstFailureAt), millis(next.LastFailureAt), millis(next.LastSuccessAt))
+		if next, changed := st.after(health[st.key], rules[st.key]); changed {
+			h := next.health
+			batch.Queue(s.q(`UPDATE surehook.endpoints SET consecutive_failures = $2, first_failure_at = $3, last_failure_at = $4, last_success_at = $5,
+				reported_failing = $6 WHERE key = $1`), st.key, h.ConsecutiveFailures, millis(h.FirstFailureAt), millis(h.LastFailureAt), millis(h.LastSuccessAt), next.failing)
 		}
 	}
 	return tx.SendBatch(ctx, batch).Close()
 }
 
 // disableIfBroken disables an endpoint whose outcomes violate its health rule.
-func (s *Store) disableIfBroken(ctx context.Context, tx pgx.Tx, st standing, t *surehook.Tally, rule surehook.HealthRule, out *surehook.Recorded) error {
+func (s *Store) disableIfBroken(ctx context.Context, tx pgx.Tx, st standing, t *admin.Tally, rule surehook.HealthRule, out *surehook.Recorded) error {
 	_, _, reason, trigger := t.Settle(st.health, st.version, rule)
 	if reason == "" || !st.enabled {
 		return nil

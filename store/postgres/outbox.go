@@ -22,6 +22,7 @@ const outboxSQL = `SELECT b.id, b.tenant, b.event_id, b.type, b.identity, b.owne
 // Outbox implements surehook.Appender. It also keeps the mark by which the
 // callers' transactions know whether anybody must be woken.
 func (s *Store) Outbox(ctx context.Context, limit int) ([]surehook.OutboxEvent, error) {
+	s.windows.Sweep(ctx, adminDB{s}, s.log)
 	out, err := s.readOutbox(ctx, limit)
 	if err != nil || (len(out) == 0) == s.watch.asleep.Load() {
 		return out, err

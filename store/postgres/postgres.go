@@ -75,17 +75,18 @@ type BatchStats struct {
 // It has all methods of [surehook.Store], including those not listed here.
 type Store struct {
 	sharedMethods
-	opt    Options
-	log    *slog.Logger
-	pool   *pgxpool.Pool
-	schema string // quoted
-	sql    sync.Map
-	ids    allocator
-	lease  atomic.Pointer[surehook.Lease]
-	append *appender
-	watch  watchers
-	calls  calls
-	vault  credential.Vault
+	opt     Options
+	log     *slog.Logger
+	pool    *pgxpool.Pool
+	schema  string // quoted
+	sql     sync.Map
+	ids     allocator
+	lease   atomic.Pointer[surehook.Lease]
+	append  *appender
+	watch   watchers
+	calls   calls
+	vault   credential.Vault
+	windows admin.WindowSweeper
 
 	days days
 

@@ -10,6 +10,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -128,7 +129,7 @@ func (s *Store) record(ctx context.Context, outcomes []surehook.Outcome, rules m
 // well, takes two round trips.
 func (s *Store) recordIn(ctx context.Context, tx *terseTx, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
 	var out surehook.Recorded
-	health := make(map[int64]*surehook.Tally)
+	health := make(map[int64]*admin.Tally)
 	all := rounds(outcomes)
 	for i, list := range all {
 		r := &round{list: list, first: i == 0, only: len(all) == 1}
@@ -234,7 +235,7 @@ func (s *Store) plan(ctx context.Context, tx pgx.Tx, r *round) error {
 }
 
 // keep stores a round's attempts, and what else comes of them.
-func (s *Store) keep(ctx context.Context, tx pgx.Tx, r *round, health map[int64]*surehook.Tally, out *surehook.Recorded) error {
+func (s *Store) keep(ctx context.Context, tx pgx.Tx, r *round, health map[int64]*admin.Tally, out *surehook.Recorded) error {
 	if err := s.firstSuccesses(ctx, tx, r.list); err != nil {
 		return err
 	}
@@ -280,7 +281,7 @@ func (s *Store) firstSuccesses(ctx context.Context, tx pgx.Tx, list []*outcome) 
 }
 
 // tally counts the attempts that were stored for the first time.
-func tally(round []*outcome, kept map[int64]bool, health map[int64]*surehook.Tally, out *surehook.Recorded) {
+func tally(round []*outcome, kept map[int64]bool, health map[int64]*admin.Tally, out *surehook.Recorded) {
 	for _, o := range round {
 		a := o.Attempt
 		if o.Decision == surehook.Release || o.Decision == surehook.Skip || !kept[a.Key] {
@@ -294,7 +295,7 @@ func tally(round []*outcome, kept map[int64]bool, health map[int64]*surehook.Tal
 		}
 		t := health[a.EndpointKey]
 		if t == nil {
-			t = &surehook.Tally{}
+			t = &admin.Tally{}
 			health[a.EndpointKey] = t
 		}
 		t.Add(o.Outcome)
@@ -338,7 +339,7 @@ func (s *Store) move(ctx context.Context, tx pgx.Tx, r *round) error {
 		}
 	}
 	batch.Queue(s.q(`SELECT surehook.clock(), EXISTS (SELECT 1 FROM surehook.endpoints WHERE key = ANY($1) AND NOT deleted
-		AND (consecutive_failures > 0 OR last_success_at = 0))`), endpointsOf(r.list)).QueryRow(func(row pgx.Row) error {
+		AND (consecutive_failures > 0 OR last_success_at = 0 OR reported_failing))`), endpointsOf(r.list)).QueryRow(func(row pgx.Row) error {
 		return row.Scan(&r.now, &r.unwell)
 	})
 	for _, d := range []surehook.Decision{surehook.Release, surehook.Finish, surehook.Again, surehook.Bury, surehook.Skip} {

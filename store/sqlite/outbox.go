@@ -29,6 +29,7 @@ func scanOutbox(st *sqlite3.Stmt) (surehook.OutboxEvent, error) {
 // Outbox implements surehook.Appender. One writer gives out all keys, so that an
 // endpoint with a higher one than the row is younger than the row's commit.
 func (s *Store) Outbox(ctx context.Context, limit int) ([]surehook.OutboxEvent, error) {
+	s.windows.Sweep(ctx, adminDB{s}, s.log)
 	var out []surehook.OutboxEvent
 	err := s.read(ctx, func(c *conn) error {
 		out = out[:0]

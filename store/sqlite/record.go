@@ -42,7 +42,7 @@ func (s *Store) Record(_ context.Context, outcomes []surehook.Outcome, rules map
 			for i := range outcomes {
 				outcomes[i].Arrived = false
 			}
-			health := make(map[int64]*surehook.Tally)
+			health := make(map[int64]*admin.Tally)
 			if !careful && !repeat {
 				if err := s.recordNew(c, outcomes, now, health, &out); err != nil {
 					return err
@@ -70,7 +70,7 @@ func (s *Store) Record(_ context.Context, outcomes []surehook.Outcome, rules map
 
 // recordNew records outcomes whose attempts cannot have been stored before. It
 // handles each run of plain successes in bulk, and the other outcomes in order.
-func (s *Store) recordNew(c *conn, outcomes []surehook.Outcome, now time.Time, health map[int64]*surehook.Tally, out *surehook.Recorded) error {
+func (s *Store) recordNew(c *conn, outcomes []surehook.Outcome, now time.Time, health map[int64]*admin.Tally, out *surehook.Recorded) error {
 	start := 0
 	for i := range outcomes {
 		o := &outcomes[i]
@@ -89,7 +89,7 @@ func (s *Store) recordNew(c *conn, outcomes []surehook.Outcome, now time.Time, h
 }
 
 // recordSuccesses finishes deliveries that are neither replayed nor ordered.
-func (s *Store) recordSuccesses(c *conn, outcomes []surehook.Outcome, health map[int64]*surehook.Tally) error {
+func (s *Store) recordSuccesses(c *conn, outcomes []surehook.Outcome, health map[int64]*admin.Tally) error {
 	attempts := make([]*surehook.Attempt, len(outcomes))
 	for i := range outcomes {
 		o := &outcomes[i]
@@ -112,7 +112,7 @@ func (s *Store) recordSuccesses(c *conn, outcomes []surehook.Outcome, health map
 // recordAlone records one outcome so that a bad one doesn't hold its batch up:
 // its row must move, or it would be sent again, so what can't be stored of the
 // attempt is left out.
-func (s *Store) recordAlone(c *conn, o *surehook.Outcome, now time.Time, health map[int64]*surehook.Tally, out *surehook.Recorded) error {
+func (s *Store) recordAlone(c *conn, o *surehook.Outcome, now time.Time, health map[int64]*admin.Tally, out *surehook.Recorded) error {
 	refused, err := c.savepoint(func() error { return s.record(c, o, now, health, out) })
 	if refused == nil || err != nil {
 		return err
@@ -139,7 +139,7 @@ func newAttemptID(now time.Time) string {
 }
 
 // record moves one row and keeps its attempt.
-func (s *Store) record(c *conn, o *surehook.Outcome, now time.Time, health map[int64]*surehook.Tally, out *surehook.Recorded) error {
+func (s *Store) record(c *conn, o *surehook.Outcome, now time.Time, health map[int64]*admin.Tally, out *surehook.Recorded) error {
 	d, a := &o.Delivery, o.Attempt
 	order, err := s.orderOf(c, d.EventKey, d.EndpointKey)
 	if err != nil {
@@ -212,7 +212,7 @@ func (s *Store) bury(c *conn, d *surehook.Delivery, code surehook.Code, status, 
 }
 
 // keep stores the attempt. Only one that wasn't there yet counts for health.
-func (s *Store) keep(c *conn, o *surehook.Outcome, late bool, due time.Time, health map[int64]*surehook.Tally, out *surehook.Recorded) error {
+func (s *Store) keep(c *conn, o *surehook.Outcome, late bool, due time.Time, health map[int64]*admin.Tally, out *surehook.Recorded) error {
 	a := o.Attempt
 	a.Late, a.NextDue = late, due
 	if late {
@@ -230,14 +230,14 @@ func (s *Store) keep(c *conn, o *surehook.Outcome, late bool, due time.Time, hea
 }
 
 // tally counts a newly stored attempt towards its endpoint's health.
-func tally(health map[int64]*surehook.Tally, o *surehook.Outcome) {
+func tally(health map[int64]*admin.Tally, o *surehook.Outcome) {
 	a := o.Attempt
 	if a.Test {
 		return
 	}
 	t := health[a.EndpointKey]
 	if t == nil {
-		t = &surehook.Tally{}
+		t = &admin.Tally{}
 		health[a.EndpointKey] = t
 	}
 	t.Add(o)
@@ -285,7 +285,7 @@ func bindAttempt(h *hot, a *surehook.Attempt) {
 }
 
 // settleHealth updates each endpoint once, in key order, and only on change.
-func (s *Store) settleHealth(c *conn, health map[int64]*surehook.Tally, rules map[int64]surehook.HealthRule, out *surehook.Recorded) error {
+func (s *Store) settleHealth(c *conn, health map[int64]*admin.Tally, rules map[int64]surehook.HealthRule, out *surehook.Recorded) error {
 	keys := make([]int64, 0, len(health))
 	for k := range health {
 		keys = append(keys, k)
@@ -296,16 +296,16 @@ func (s *Store) settleHealth(c *conn, health map[int64]*surehook.Tally, rules ma
 			return err
 		}
 	}
-	return nil
+	return admin.EmitOutcomes(s.adminTx(c), health)
 }
 
-func (s *Store) settleOne(c *conn, key int64, t *surehook.Tally, rule surehook.HealthRule, out *surehook.Recorded) error {
+func (s *Store) settleOne(c *conn, key int64, t *admin.Tally, rule surehook.HealthRule, out *surehook.Recorded) error {
 	var h surehook.Health
 	var version int64
-	var enabled bool
-	found, err := c.one(`SELECT version, enabled, consecutive_failures, first_failure_at, last_failure_at, last_success_at
+	var enabled, wasFailing bool
+	found, err := c.one(`SELECT version, enabled, consecutive_failures, first_failure_at, last_failure_at, last_success_at, reported_failing
 		FROM endpoints WHERE key = ? AND deleted = 0`, []any{key}, func(st *sqlite3.Stmt) error {
-		version, enabled = st.ColumnInt64(0), st.ColumnBool(1)
+		version, enabled, wasFailing = st.ColumnInt64(0), st.ColumnBool(1), st.ColumnBool(6)
 		h = surehook.Health{ConsecutiveFailures: st.ColumnInt(2), FirstFailureAt: at(st.ColumnInt64(3)),
 			LastFailureAt: at(st.ColumnInt64(4)), LastSuccessAt: at(st.ColumnInt64(5))}
 		return nil
@@ -314,9 +314,9 @@ func (s *Store) settleOne(c *conn, key int64, t *surehook.Tally, rule surehook.H
 		return err
 	}
 	next, changed, reason, trigger := t.Settle(h, version, rule)
-	if changed {
-		if _, err := c.exec(`UPDATE endpoints SET consecutive_failures = ?, first_failure_at = ?, last_failure_at = ?, last_success_at = ? WHERE key = ?`,
-			next.ConsecutiveFailures, next.FirstFailureAt, next.LastFailureAt, next.LastSuccessAt, key); err != nil {
+	if failing := t.Failing(wasFailing, next); changed || failing != wasFailing {
+		if _, err := c.exec(`UPDATE endpoints SET consecutive_failures = ?, first_failure_at = ?, last_failure_at = ?, last_success_at = ?, reported_failing = ? WHERE key = ?`,
+			next.ConsecutiveFailures, next.FirstFailureAt, next.LastFailureAt, next.LastSuccessAt, failing, key); err != nil {
 			return err
 		}
 	}

@@ -70,19 +70,20 @@ type BatchStats struct {
 // It has all methods of [surehook.Store], including those not listed here.
 type Store struct {
 	sharedMethods
-	path   string
-	opt    Options
-	log    *slog.Logger
-	now    func() time.Time
-	lock   *flock.Flock
-	w      *writer
-	reads  chan *conn
-	open   int // connections of readers
-	opened time.Time
-	keys   allocator
-	space  space
-	vault  credential.Vault
-	epoch  atomic.Int64
+	path    string
+	opt     Options
+	log     *slog.Logger
+	now     func() time.Time
+	lock    *flock.Flock
+	w       *writer
+	reads   chan *conn
+	open    int // connections of readers
+	opened  time.Time
+	keys    allocator
+	space   space
+	vault   credential.Vault
+	windows admin.WindowSweeper
+	epoch   atomic.Int64
 
 	watch     atomic.Pointer[func(surehook.Change)]
 	config    atomic.Int64   // the configuration version that appends are checked against

@@ -271,8 +271,11 @@ func visible(ev *surehook.Event) []scope {
 }
 
 func (b *bucket) match(ev *surehook.Event, out []*surehook.Endpoint) []*surehook.Endpoint {
-	out = keep(b.all, ev, out)
 	out = keep(b.exact[ev.Type], ev, out)
+	if surehook.IsOperational(ev.Type) {
+		return out
+	}
+	out = keep(b.all, ev, out)
 	if len(b.prefix) > 0 {
 		for i, r := range ev.Type {
 			if eventtype.Separator(r) {
@@ -300,7 +303,7 @@ func Wants(e *surehook.Endpoint, ev *surehook.Event) bool {
 	}
 	if e.Sentinel != nil {
 		what, _ := e.Sentinel.Sighting(ev, ev.Terminal)
-		return slices.Contains(visible(ev), scopeOf(e)) && !what.Silent
+		return slices.Contains(visible(ev), scopeOf(e)) && !what.Silent && !surehook.IsOperational(ev.Type)
 	}
 	return slices.Contains(visible(ev), scopeOf(e)) && filter.MatchesType(e.EventTypes, ev.Type) && filters(e, ev)
 }

@@ -143,7 +143,7 @@ func check(ev *surehook.Event, most Bounds) error {
 		return surehook.Invalid("type", "is required")
 	case !eventtype.Valid(ev.Type):
 		return surehook.Invalid("type", eventtype.Rule)
-	case ev.Type == surehook.TypeTest || ev.Type == surehook.TypeDisabled:
+	case ev.Type == surehook.TypeTest || ev.Type == surehook.TypeDisabled || surehook.IsOperational(ev.Type):
 		return surehook.Invalid("type", "is reserved for Surehook's own events")
 	case ev.ID != "" && !EventID(ev.ID):
 		return surehook.Invalid("id", "must be at most 200 characters of A-Z a-z 0-9 _ : - (no dot)")

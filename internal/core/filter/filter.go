@@ -5,11 +5,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/eventtype"
 )
 
 // MatchesType tells whether a type is among the patterns of an endpoint.
 func MatchesType(patterns []string, typ string) bool {
+	if surehook.IsOperational(typ) {
+		return slices.Contains(patterns, typ) // wildcards never match operational events
+	}
 	for _, p := range patterns {
 		if p == "*" || p == typ {
 			return true

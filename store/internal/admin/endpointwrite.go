@@ -37,7 +37,13 @@ func (s Store) CreateEndpoint(ctx context.Context, e *surehook.Endpoint, limit i
 		if err := all.create(tx, `endpoints`, "an endpoint with this ID"); err != nil {
 			return err
 		}
-		return putEndpoint(tx, e, a)
+		if err := putEndpoint(tx, e); err != nil {
+			return err
+		}
+		if err := emit(tx, e.Key, surehook.TypeEndpointCreated, surehook.OperationalData{DisabledReason: e.DisabledReason}); err != nil {
+			return err
+		}
+		return recordEndpointChange(tx, e.Key, a)
 	})
 }
 
@@ -112,11 +118,16 @@ func (s Store) UpdateEndpoint(ctx context.Context, id string, change func(*sureh
 				return err
 			}
 		}
-		if err := putEndpoint(tx, e, a); err != nil {
+		if err := putEndpoint(tx, e); err != nil {
 			return err
 		}
-		e, err = EndpointByKey(tx, e.Key)
-		return err
+		if e, err = EndpointByKey(tx, e.Key); err != nil {
+			return err
+		}
+		if err := emitUpdate(tx, &old, e, a); err != nil {
+			return err
+		}
+		return recordEndpointChange(tx, e.Key, a)
 	})
 	if refused != nil {
 		return nil, refused
@@ -148,7 +159,7 @@ func lockForUpdate(tx Tx, id string) (*surehook.Endpoint, error) {
 }
 
 // putEndpoint writes a new or locked endpoint with its secrets and sentinel.
-func putEndpoint(tx Tx, e *surehook.Endpoint, a *surehook.AuditEntry) error {
+func putEndpoint(tx Tx, e *surehook.Endpoint) error {
 	e, err := tx.Seal(e)
 	if err != nil {
 		return err
@@ -160,10 +171,7 @@ func putEndpoint(tx Tx, e *surehook.Endpoint, a *surehook.AuditEntry) error {
 	if err := owner.upsert(tx, `endpoint_secrets`, `endpoint_key`, secretColumns(e)); err != nil {
 		return err
 	}
-	if err := putSentinel(tx, e); err != nil {
-		return err
-	}
-	return recordEndpointChange(tx, e.Key, a)
+	return putSentinel(tx, e)
 }
 
 // putSentinel creates or updates an endpoint's sentinel, if it has one.
@@ -194,6 +202,9 @@ func (s Store) DeleteEndpoint(ctx context.Context, id string, a *surehook.AuditE
 		if err := tx.DropEndpoint(key); err != nil {
 			return err
 		}
+		if err := emit(tx, key, surehook.TypeEndpointDeleted, surehook.OperationalData{}); err != nil {
+			return err
+		}
 		return recordEndpointChange(tx, key, a)
 	})
 }
@@ -219,6 +230,11 @@ func DisableEndpoint(tx Tx, key int64, reason string, trigger *surehook.Attempt,
 		return err
 	}
 	out.Disabled = append(out.Disabled, e)
+	if reportable(trigger) {
+		if err := emit(tx, key, surehook.TypeEndpointUpdated, surehook.OperationalData{Changed: []string{"enabled"}, DisabledReason: reason}); err != nil {
+			return err
+		}
+	}
 	if err := recordEndpointChange(tx, key, row.Disabling(e, reason, trigger)); err != nil || rule.Disabled == nil {
 		return err
 	}

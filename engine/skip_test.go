@@ -1,0 +1,43 @@
+package engine_test
+
+import (
+	"testing"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+)
+
+func TestSkipRemovesAnOwnedRowAndUnblocksItsSequence(t *testing.T) {
+	scripted(t, func(t *testing.T, s scriptedBed) {
+		ep := s.create(engine.Webhook{Ordered: true})
+		for range 2 {
+			_, err := s.Publish(t.Context(), surehook.Event{Type: "a", Owner: "o", Data: []byte("1")})
+			s.ok(err)
+		}
+		first := s.claim(ep, 1)[0].Delivery
+		otherNode, otherAttempt := first, first
+		otherNode.Epoch++
+		otherAttempt.Attempt++
+		s.record(surehook.Outcome{Delivery: otherNode, Decision: surehook.Skip}, surehook.Outcome{Delivery: otherAttempt, Decision: surehook.Skip})
+		s.claim(ep, 0)
+		s.record(surehook.Outcome{Delivery: first, Decision: surehook.Skip})
+		s.record(surehook.Outcome{Delivery: s.claim(ep, 1)[0].Delivery, Decision: surehook.Skip})
+		s.idle()
+		s.equal(len(s.attempts(ep)), 0)
+	})
+}
+
+func TestSkipRemovesAnInboxRow(t *testing.T) {
+	scripted(t, func(t *testing.T, s scriptedBed) {
+		ep, _, err := s.CreateWebhook(t.Context(), engine.Webhook{Pull: true}, engine.Actor{})
+		s.ok(err)
+		s.publish("a", "1")
+		s.publish("a", "2")
+		got, err := s.store.Pull(t.Context(), ep.Inbox, 0, 10, 1<<20)
+		s.ok(err)
+		s.record(surehook.Outcome{Delivery: got.Items[0].Delivery, Decision: surehook.Skip})
+		got, err = s.store.Pull(t.Context(), ep.Inbox, 0, 10, 1<<20)
+		s.ok(err)
+		s.equal([]int{len(got.Items), int(got.Dropped), len(s.attempts(ep))}, []int{1, 0, 0})
+	})
+}

@@ -1,0 +1,149 @@
+package admin
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/surehook/surehook"
+)
+
+// notice is an operational event that has yet to pass its rate limit.
+type notice struct {
+	Type string                   `json:"type"`
+	Data surehook.OperationalData `json:"data"`
+}
+
+// rateLimit allows a number of events per endpoint and period. The newest of the
+// rest is emitted when the period ends, with a count of those that it replaced.
+type rateLimit struct {
+	topic  string
+	types  []string
+	events int
+	period time.Duration
+}
+
+// Windows are locked in order of endpoint and topic.
+var (
+	exhaustedLimit = rateLimit{"exhausted", []string{surehook.TypeDeliveryExhausted}, 10, time.Minute}
+	healthLimit    = rateLimit{"health", []string{surehook.TypeEndpointFailing, surehook.TypeEndpointRecovered}, 4, 5 * time.Minute}
+)
+
+// window is the current period of a rateLimit at one endpoint.
+type window struct {
+	endpoint int64
+	topic    string
+	endsAt   time.Time
+	emitted  int
+	held     *notice
+}
+
+var windows = source[window]{what: "rate limit window", from: `operational_windows`, columns: func(w *window) columns {
+	return append(w.key(), w.state()...)
+}}
+
+func (w *window) key() columns { return columns{{"endpoint_key", &w.endpoint}, {"topic", &w.topic}} }
+
+func (w *window) state() columns {
+	return columns{{"ends_at", &w.endsAt}, {"emitted", &w.emitted}, {"held", asJSON(&w.held)}}
+}
+
+func (w *window) emitHeld(tx Tx) error {
+	if w.held == nil {
+		return nil
+	}
+	return emit(tx, w.endpoint, w.held.Type, w.held.Data)
+}
+
+func (l rateLimit) emit(tx Tx, endpoint int64, notices []notice) error {
+	if len(notices) == 0 {
+		return nil
+	}
+	if subject, err := subjectOf(tx, endpoint, l.types...); err != nil || subject == nil {
+		return err
+	}
+	w, err := l.lockWindow(tx, endpoint)
+	if err != nil {
+		return err
+	}
+	for _, n := range notices {
+		if w.emitted < l.events {
+			w.emitted++
+			if err := emit(tx, endpoint, n.Type, n.Data); err != nil {
+				return err
+			}
+			continue
+		}
+		if w.held != nil {
+			n.Data.Suppressed = w.held.Data.Suppressed + 1
+		}
+		w.held = &n
+	}
+	return w.key().upsert(tx, `operational_windows`, `endpoint_key, topic`, w.state())
+}
+
+// lockWindow returns an endpoint's current window, and starts one if necessary.
+func (l rateLimit) lockWindow(tx Tx, endpoint int64) (*window, error) {
+	now, err := tx.Now()
+	if err != nil {
+		return nil, err
+	}
+	if _, err := tx.Exec(`INSERT INTO surehook.operational_windows (endpoint_key, topic) VALUES ($1, $2)
+		ON CONFLICT (endpoint_key, topic) DO UPDATE SET topic = $2`, endpoint, l.topic); err != nil {
+		return nil, err
+	}
+	w, err := windows.one(tx, `WHERE endpoint_key = $1 AND topic = $2`, endpoint, l.topic)
+	if err != nil || now.Before(w.endsAt) {
+		return w, err
+	}
+	return &window{endpoint: endpoint, topic: l.topic, endsAt: now.Add(l.period)}, w.emitHeld(tx)
+}
+
+const (
+	sweepInterval = 2 * time.Second
+	sweepBatch    = 100
+	windowEnded   = `WHERE ends_at <= (SELECT surehook.clock())`
+)
+
+// WindowSweeper emits the events that rate limits held back. The zero value is ready to use.
+type WindowSweeper struct{ idleSince atomic.Pointer[time.Time] }
+
+// Sweep closes a batch of ended windows, unless it recently found none. The stores
+// call it before they read the outbox. It only logs a failure, which must not stop
+// the fan-out of other events.
+func (s *WindowSweeper) Sweep(ctx context.Context, db DB, log *slog.Logger) {
+	if since := s.idleSince.Load(); since != nil && time.Since(*since) < sweepInterval {
+		return
+	}
+	var found bool
+	err := db.Read(ctx, func(tx Tx) (err error) {
+		found, err = scalar[bool](tx, "result", `SELECT EXISTS (SELECT 1 FROM surehook.operational_windows `+windowEnded+`)`)
+		return err
+	})
+	if err == nil && found {
+		if err = db.Write(ctx, closeWindows); err == nil {
+			return
+		}
+	}
+	if err != nil && ctx.Err() == nil {
+		log.Warn("cannot emit rate-limited operational events; retrying", "error", err)
+	}
+	s.idleSince.Store(new(time.Now()))
+}
+
+func closeWindows(tx Tx) error {
+	ended, err := windows.all(tx, windowEnded+` ORDER BY endpoint_key, topic LIMIT $1 FOR UPDATE`, sweepBatch)
+	if err != nil {
+		return err
+	}
+	for _, w := range ended {
+		if err := w.emitHeld(tx); err != nil {
+			return err
+		}
+		if _, err := tx.Exec(`DELETE FROM surehook.operational_windows WHERE endpoint_key = $1 AND topic = $2`, w.endpoint, w.topic); err != nil {
+			return err
+		}
+	}
+	return nil
+}
