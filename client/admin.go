@@ -100,6 +100,8 @@ type Tenant struct {
 	PartnerID  *string `json:"partner_id"`
 	EventsDays int     `json:"events_days"` // how long its events are kept; 0: as long as everybody's
 	CreatedAt  string  `json:"created_at"`
+
+	Metadata *map[string]string `json:"metadata,omitempty"` // a pointer, so that Tenant is comparable
 }
 
 // TenantInput is what is said of a tenant. Empty fields take away what was.
@@ -107,6 +109,8 @@ type TenantInput struct {
 	Name       string `json:"name"`
 	PartnerID  string `json:"partner_id,omitempty"`
 	EventsDays int    `json:"events_days,omitempty"`
+
+	Metadata *map[string]string `json:"metadata,omitempty"` // nil keeps the stored metadata; an empty map removes it
 }
 
 // Tenants lists tenants.
@@ -129,6 +133,7 @@ func (c *Client) PutTenant(ctx context.Context, id string, in TenantInput) (Tena
 type TenantPatch struct {
 	Name, PartnerID *string
 	EventsDays      *int
+	Metadata        *map[string]string
 }
 
 // UpdateTenant atomically changes the given fields of a tenant, and creates its entry
@@ -143,6 +148,9 @@ func (c *Client) UpdateTenant(ctx context.Context, id string, p TenantPatch) (Te
 		default:
 			body[name] = *value
 		}
+	}
+	if p.Metadata != nil {
+		body["metadata"] = *p.Metadata
 	}
 	if p.EventsDays != nil {
 		body["events_days"] = *p.EventsDays

@@ -37,6 +37,15 @@ type WebhookInput struct {
 	Ordering    string            `json:"ordering,omitempty"` // "none" by default, or "sequence"
 	Secret      string            `json:"secret,omitempty"`
 	Enabled     *bool             `json:"enabled,omitempty"`
+
+	Filter             string              `json:"filter,omitempty"`    // CEL expression that selects events
+	Transform          string              `json:"transform,omitempty"` // CEL expression for the request body
+	SuccessStatuses    []int               `json:"success_statuses,omitempty"`
+	Metadata           map[string]string   `json:"metadata,omitempty"`
+	OAuth2             *OAuth2             `json:"oauth2,omitempty"`
+	BasicAuth          *BasicAuth          `json:"basic_auth,omitempty"`
+	TLS                *TLS                `json:"tls,omitempty"`
+	SecondarySignature *SecondarySignature `json:"secondary_signature,omitempty"`
 }
 
 // WebhookPatch changes an endpoint: nil fields stay.
@@ -58,8 +67,19 @@ type WebhookPatch struct {
 	// removes the cap, including a legacy one, so that the server's default applies.
 	Concurrency *int `json:"concurrency,omitempty"`
 
+	Filter             *string             `json:"filter,omitempty"`    // CEL expression that selects events
+	Transform          *string             `json:"transform,omitempty"` // CEL expression for the request body
+	SuccessStatuses    *[]int              `json:"success_statuses,omitempty"`
+	Metadata           *map[string]string  `json:"metadata,omitempty"`
+	OAuth2             *OAuth2             `json:"oauth2,omitempty"`
+	BasicAuth          *BasicAuth          `json:"basic_auth,omitempty"`
+	TLS                *TLS                `json:"tls,omitempty"`
+	SecondarySignature *SecondarySignature `json:"secondary_signature,omitempty"`
+
 	// Clear names fields to set to null: event_types (every type), subjects and
-	// identity_ids (no filter), headers (none), limits (the profile's), description.
+	// identity_ids (no filter), headers (none), limits (the profile's), description,
+	// filter, transform, success_statuses, metadata, oauth2, basic_auth, tls and
+	// secondary_signature.
 	Clear []string `json:"-"`
 }
 
@@ -117,6 +137,15 @@ type Webhook struct {
 
 	AdaptiveConcurrency bool `json:"adaptive_concurrency"` // Effective.Concurrency is only the starting limit; Lane has the current one
 	LegacyConcurrency   bool `json:"legacy_concurrency"`   // the endpoint keeps the former default cap of 8
+
+	Filter             string              `json:"filter,omitempty"`    // CEL expression that selects events
+	Transform          string              `json:"transform,omitempty"` // CEL expression for the request body
+	SuccessStatuses    []int               `json:"success_statuses,omitempty"`
+	Metadata           map[string]string   `json:"metadata,omitempty"`
+	OAuth2             *OAuth2             `json:"oauth2,omitempty"`
+	BasicAuth          *BasicAuthInfo      `json:"basic_auth,omitempty"`
+	TLS                *TLSInfo            `json:"tls,omitempty"`
+	SecondarySignature *SecondarySignature `json:"secondary_signature,omitempty"`
 
 	Skipped *Skipped `json:"skipped,omitempty"` // set if an update enabled an endpoint that skipped events
 }
@@ -187,6 +216,11 @@ type Rotated struct {
 // overlap.
 func (c *Client) RotateSecret(ctx context.Context, id string, overlap time.Duration) (Rotated, error) {
 	return send[Rotated](ctx, c, http.MethodPost, "/v1/webhooks/"+seg(id)+"/rotate-secret", map[string]float64{"overlap_hours": overlap.Hours()})
+}
+
+// RotateSecretTo is RotateSecret with a secret that the caller supplies.
+func (c *Client) RotateSecretTo(ctx context.Context, id, secret string, overlap time.Duration) (Rotated, error) {
+	return send[Rotated](ctx, c, http.MethodPost, "/v1/webhooks/"+seg(id)+"/rotate-secret", map[string]any{"overlap_hours": overlap.Hours(), "secret": secret})
 }
 
 // RevokePreviousSecret ends a rotation's overlap at once.

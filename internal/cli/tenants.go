@@ -47,16 +47,23 @@ func (c *cmd) tenant(t client.Tenant) error {
 	if c.json {
 		return c.out.value(t)
 	}
-	return c.out.fields("id", t.ID, "name", printable(t.Name), "partner", deref(t.PartnerID), "retention days", days(t.EventsDays), "created", moment(t.CreatedAt))
+	metadata := ""
+	if t.Metadata != nil {
+		metadata = describeMetadata(*t.Metadata)
+	}
+	return c.out.fields("id", t.ID, "name", printable(t.Name), "partner", deref(t.PartnerID), "retention days", days(t.EventsDays),
+		"metadata", metadata, "created", moment(t.CreatedAt))
 }
 
 func (c *cmd) tenantPutCmd() *cobra.Command {
 	var in client.TenantInput
+	var entries []string
+	var cleared string
 	put := &cobra.Command{
 		Use:   "put ID",
 		Short: "Create or update a tenant",
-		Long: `Set a tenant's name, partner and retention. Omitted flags keep their current values.
-To clear a value, use --name '', --partner '' or --events-days 0.`,
+		Long: `Set a tenant's name, partner, retention and metadata. Omitted flags keep their current values.
+To clear a value, use --name '', --partner '', --events-days 0 or --clear metadata.`,
 		Example: "  surehook tenants put acme --name 'Acme Ltd' --partner hub",
 		Args:    exactly("ID"),
 	}
@@ -64,6 +71,9 @@ To clear a value, use --name '', --partner '' or --events-days 0.`,
 	f.StringVar(&in.Name, "name", "", "display name")
 	f.StringVar(&in.PartnerID, "partner", "", "ID of the tenant's partner")
 	f.IntVar(&in.EventsDays, "events-days", 0, "days to keep the tenant's events, attempts and dead letters; 0 for the server's retention")
+	f.StringArrayVar(&entries, "metadata", nil, metadataHelp)
+	f.StringVar(&cleared, "clear", "", "setting to remove: metadata")
+	put.MarkFlagsMutuallyExclusive("metadata", "clear")
 	put.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
 		var p client.TenantPatch
 		if f.Changed("name") {
@@ -74,6 +84,16 @@ To clear a value, use --name '', --partner '' or --events-days 0.`,
 		}
 		if f.Changed("events-days") {
 			p.EventsDays = &in.EventsDays
+		}
+		if cleared != "" && cleared != "metadata" {
+			return usage("--clear must be metadata")
+		}
+		if len(entries) > 0 || cleared != "" {
+			metadata, err := metadataOf(entries)
+			if err != nil {
+				return err
+			}
+			p.Metadata = &metadata
 		}
 		t, err := api.UpdateTenant(ctx, args[0], p)
 		if err != nil {

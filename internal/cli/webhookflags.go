@@ -22,9 +22,11 @@ type hookFlags struct {
 	headers []string
 
 	concurrency concurrencyFlag
+	receiver    receiverFlags
 }
 
 func (h *hookFlags) add(cc *cobra.Command) {
+	h.receiver.add(cc)
 	f := cc.Flags()
 	f.StringVar(&h.in.Description, "description", "", "description of the endpoint")
 	f.StringSliceVar(&h.in.EventTypes, "type", nil, "event types to subscribe to, such as order.paid or order.* (default: all)")

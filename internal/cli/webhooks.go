@@ -18,7 +18,7 @@ import (
 func (c *cmd) webhooksCmd() *cobra.Command {
 	hooks := &cobra.Command{Use: "webhooks", Short: "Manage endpoints", RunE: group}
 	hooks.AddCommand(c.hookCreateCmd(), c.hookListCmd(), c.hookGetCmd(), c.hookUpdateCmd(), c.hookDeleteCmd(), c.hookRotateCmd(),
-		c.hookPauseCmd(), c.hookResumeCmd(), c.hookTestCmd(), c.hookReplayCmd(), c.hookAttemptsCmd(), c.hookStatsCmd(), c.hookConcurrencyCmd())
+		c.hookPauseCmd(), c.hookResumeCmd(), c.hookTestCmd(), c.hookPreviewCmd(), c.hookReplayCmd(), c.hookAttemptsCmd(), c.hookStatsCmd(), c.hookConcurrencyCmd())
 	return hooks
 }
 
@@ -50,7 +50,10 @@ With --pull, the endpoint has no URL or secret. Read its events with surehook pu
 	f.StringVar(&existing, "secret-file", "", "file with an existing secret; - for standard input")
 	offer(cc, "signature", "v1", "v1a")
 	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
-		var err error
+		err := h.receiver.read(c.filesOf(f), &h.in)
+		if err != nil {
+			return err
+		}
 		if pull {
 			h.in.Target = "pull"
 		} else {
@@ -116,12 +119,12 @@ func (c *cmd) hook(w client.Webhook, more ...string) error {
 	if w.ConsecutiveFailures > 0 {
 		failures = fmt.Sprintf("%d in a row", w.ConsecutiveFailures)
 	}
-	if err := c.out.fields(append([]string{"id", w.ID, "target", pulled(w), "url", w.URL, "state", hookState(w), "scope", w.Scope, "tenant", deref(w.TenantID), "partner", deref(w.PartnerID),
+	if err := c.out.fields(slices.Concat([]string{"id", w.ID, "target", pulled(w), "url", w.URL, "state", hookState(w), "scope", w.Scope, "tenant", deref(w.TenantID), "partner", deref(w.PartnerID),
 		"description", printable(w.Description), "types", strings.Join(w.EventTypes, ", "), "subjects", strings.Join(w.Subjects, ", "),
 		"identities", strings.Join(w.IdentityIDs, ", "), "profile", w.Profile, "envelope", w.Envelope, "signature", w.Signature,
 		"ordering", w.Ordering, "headers", strings.Join(slices.Sorted(maps.Keys(w.Headers)), ", "),
-		"limits", limits(w), "failures", failures, "old secret expires", moment(deref(w.PreviousSecretUntil)), "created", moment(w.CreatedAt),
-		keyLabel(w.Secret), w.Secret}, more...)...); err != nil {
+		"limits", limits(w)}, receiverFields(w), []string{"failures", failures, "old secret expires", moment(deref(w.PreviousSecretUntil)), "created", moment(w.CreatedAt),
+		keyLabel(w.Secret), w.Secret}, more)...); err != nil {
 		return err
 	}
 	c.shownOnce(w.Secret)
@@ -243,7 +246,8 @@ func (c *cmd) hookUpdateCmd() *cobra.Command {
 		Use:   "update ID",
 		Short: "Update an endpoint",
 		Long: `Update an endpoint. Omitted flags keep their current values. To restore a default, set
-the limit to 0 or use --waits default.
+the limit to 0 or use --waits default. --clear removes a setting. The --oauth2, --basic-auth,
+--tls and --secondary flags each replace their whole setting.
 
 After a URL change, deliveries are held until a test passes; add --enable to switch
 without a test. The pylota profile requires the test and skips new events meanwhile.`,
@@ -253,6 +257,7 @@ without a test. The pylota profile requires the test and skips new events meanwh
 	h.add(cc)
 	f := cc.Flags()
 	f.StringVar(&h.in.URL, "new-url", "", "new URL for the endpoint")
+	f.StringSliceVar(&h.receiver.cleared, "clear", nil, "settings to remove: "+clearableSettings())
 	f.BoolVar(&enable, "enable", false, "enable the endpoint and reset its failure count")
 	f.BoolVar(&disable, "disable", false, "disable the endpoint")
 	cc.MarkFlagsMutuallyExclusive("enable", "disable")
@@ -265,6 +270,9 @@ without a test. The pylota profile requires the test and skips new events meanwh
 		}
 		p, err := h.patch(f)
 		if err != nil {
+			return err
+		}
+		if err := h.receiver.patch(ctx, api, args[0], c.filesOf(f), &p); err != nil {
 			return err
 		}
 		if given(f, limitFlags) { // the API takes them together
@@ -336,6 +344,7 @@ func (c *cmd) hookDeleteCmd() *cobra.Command {
 func (c *cmd) hookRotateCmd() *cobra.Command {
 	var overlap time.Duration
 	var revoke bool
+	var flags *pflag.FlagSet
 	cc := &cobra.Command{
 		Use:   "rotate-secret ID",
 		Short: "Rotate an endpoint's signing secret",
@@ -350,7 +359,7 @@ old secret immediately. So does rotating again: at most two secrets are active.`
 				}
 				return c.did(args[0], "now signs only with its current secret")
 			}
-			r, err := api.RotateSecret(ctx, args[0], overlap)
+			r, err := rotateSecret(ctx, api, args[0], overlap, c.filesOf(flags))
 			if err != nil {
 				return err
 			}
@@ -364,8 +373,25 @@ old secret immediately. So does rotating again: at most two secrets are active.`
 			return nil
 		}),
 	}
-	cc.Flags().DurationVar(&overlap, "overlap", 24*time.Hour, "how long to keep signing with the old secret too, 0 to 168h")
-	cc.Flags().BoolVar(&revoke, "end-overlap", false, "expire the old secret now, without rotating")
+	flags = cc.Flags()
+	flags.String("secret-file", "", "file with the new secret, instead of generating one; - for standard input")
+	flags.DurationVar(&overlap, "overlap", 24*time.Hour, "how long to keep signing with the old secret too, 0 to 168h")
+	flags.BoolVar(&revoke, "end-overlap", false, "expire the old secret now, without rotating")
 	cc.MarkFlagsMutuallyExclusive("overlap", "end-overlap")
+	cc.MarkFlagsMutuallyExclusive("secret-file", "end-overlap")
 	return cc
+}
+
+// rotateSecret returns the new secret only if the server generated it.
+func rotateSecret(ctx context.Context, api *client.Client, id string, overlap time.Duration, files *flagFiles) (client.Rotated, error) {
+	secret := files.secret("secret-file")
+	if files.err != nil {
+		return client.Rotated{}, files.err
+	}
+	if secret == "" {
+		return api.RotateSecret(ctx, id, overlap)
+	}
+	r, err := api.RotateSecretTo(ctx, id, secret, overlap)
+	r.Secret = ""
+	return r, err
 }

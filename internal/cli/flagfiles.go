@@ -1,0 +1,88 @@
+package cli
+
+import (
+	"errors"
+	"io/fs"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/textfile"
+)
+
+// flagFiles reads the files that a command's flags name, and keeps the first error.
+type flagFiles struct {
+	c     *cmd
+	flags *pflag.FlagSet
+	err   error
+}
+
+// filesOf also checks that at most one flag reads standard input.
+func (c *cmd) filesOf(flags *pflag.FlagSet) *flagFiles {
+	r := &flagFiles{c: c, flags: flags}
+	var readers []string
+	flags.Visit(func(f *pflag.Flag) {
+		readsFile := strings.HasSuffix(f.Name, "-file") || f.Name == "filter" || f.Name == "transform" || f.Name == "data"
+		if value := f.Value.String(); readsFile && (value == "-" || value == "@-") {
+			readers = append(readers, "--"+f.Name)
+		}
+	})
+	if len(readers) > 1 {
+		r.err = usage("only one of %s can read standard input", strings.Join(readers, " and "))
+	}
+	return r
+}
+
+func (r *flagFiles) value(flag string) string { return r.flags.Lookup(flag).Value.String() }
+
+func (r *flagFiles) read(flag, path string, limit int64) string {
+	if r.err != nil || !r.flags.Changed(flag) {
+		return ""
+	}
+	var text []byte
+	var err error
+	if path == "-" {
+		text, err = textfile.ReadAll(r.c.env.Stdin, limit)
+	} else {
+		text, err = textfile.Read(path, limit)
+	}
+	if e, ok := errors.AsType[*fs.PathError](err); ok {
+		err = e.Err // the path may be a secret that was passed in place of its file
+	}
+	if err != nil {
+		r.err = usage("cannot read the file for --%s: %v", flag, err)
+	}
+	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text))
+}
+
+func (r *flagFiles) nonEmpty(flag, text string) string {
+	if r.err == nil && r.flags.Changed(flag) && isBlank(text) {
+		r.err = usage("--%s is empty", flag)
+	}
+	return text
+}
+
+func (r *flagFiles) pem(flag string) string {
+	return r.nonEmpty(flag, r.read(flag, r.value(flag), maxBody))
+}
+
+// line reads a file with at most one line, and removes surrounding white space.
+func (r *flagFiles) line(flag string) string {
+	text := parse.Trim(r.read(flag, r.value(flag), textfile.MaxSecret))
+	if r.err == nil && strings.Contains(text, "\n") {
+		r.err = usage("--%s must contain only one line", flag)
+	}
+	return text
+}
+
+func (r *flagFiles) secret(flag string) string { return r.nonEmpty(flag, r.line(flag)) }
+
+// expression reads a flag whose value is the text itself, @FILE or -.
+func (r *flagFiles) expression(flag string) string {
+	text := r.value(flag)
+	if path, ok := strings.CutPrefix(text, "@"); ok || text == "-" {
+		text = strings.TrimRight(r.read(flag, path, maxBody), " \t\n")
+	}
+	return r.nonEmpty(flag, text)
+}

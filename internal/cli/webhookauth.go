@@ -1,0 +1,114 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/surehook/surehook/client"
+)
+
+// authFlags are an endpoint's receiver credentials. Secrets are read only from files,
+// because arguments are visible in the process list.
+type authFlags struct {
+	oauth2    client.OAuth2
+	basic     client.BasicAuth
+	secondary client.SecondarySignature
+}
+
+func (a *authFlags) add(cc *cobra.Command) {
+	f := cc.Flags()
+	file := func(name, content string) { f.String(name, "", "file with "+content+"; - for standard input") }
+	f.StringVar(&a.oauth2.TokenURL, "oauth2-token-url", "", "token endpoint for the OAuth 2.0 client credentials grant")
+	f.StringVar(&a.oauth2.ClientID, "oauth2-client-id", "", "OAuth 2.0 client ID")
+	file("oauth2-secret-file", "the OAuth 2.0 client secret")
+	f.StringSliceVar(&a.oauth2.Scopes, "oauth2-scope", nil, "OAuth 2.0 scopes to request")
+	f.StringVar(&a.oauth2.Audience, "oauth2-audience", "", "audience parameter of the token request")
+	f.StringVar(&a.basic.Username, "basic-auth-user", "", "user name for HTTP basic authentication")
+	file("basic-auth-password-file", "the password, which may be empty")
+	file("tls-cert-file", "the client certificate in PEM format")
+	file("tls-key-file", "the client certificate's key in PEM format")
+	file("tls-ca-file", "the CA certificates that verify the receiver, in PEM format")
+	f.StringVar(&a.secondary.Format, "secondary-signature", "", "format of an additional signature: github, stripe, shopify or hmac")
+	file("secondary-secret-file", "the additional signature's secret")
+	f.StringVar(&a.secondary.Header, "secondary-header", "", "header name of the additional signature; required for hmac")
+	f.StringVar(&a.secondary.Algorithm, "secondary-algorithm", "", "for hmac: sha256 (default), sha1 or sha512")
+	f.StringVar(&a.secondary.Encoding, "secondary-encoding", "", "for hmac: hex (default) or base64")
+	f.StringVar(&a.secondary.Prefix, "secondary-prefix", "", "for hmac: text before the digest, such as sha256=")
+	offer(cc, "secondary-signature", "github", "stripe", "shopify", "hmac")
+	offer(cc, "secondary-algorithm", "sha256", "sha1", "sha512")
+	offer(cc, "secondary-encoding", "hex", "base64")
+}
+
+// requiredAuthFlags lists the flags that each group needs once one of its flags is used.
+var requiredAuthFlags = []struct{ group, required []string }{
+	{settingFlags["oauth2"], []string{"oauth2-token-url", "oauth2-client-id", "oauth2-secret-file"}},
+	{settingFlags["basic_auth"], settingFlags["basic_auth"]},
+	{[]string{"tls-cert-file", "tls-key-file"}, []string{"tls-cert-file", "tls-key-file"}},
+	{settingFlags["secondary_signature"], []string{"secondary-signature", "secondary-secret-file"}},
+}
+
+// read sets the credentials whose flags were given.
+func (a *authFlags) read(files *flagFiles, in *client.WebhookInput) error {
+	f := files.flags
+	for _, r := range requiredAuthFlags {
+		missing := slices.DeleteFunc(slices.Clone(r.required), f.Changed)
+		if i := slices.IndexFunc(r.group, f.Changed); i >= 0 && len(missing) > 0 {
+			return usage("--%s also needs --%s", r.group[i], strings.Join(missing, " and --"))
+		}
+	}
+	if given(f, settingFlags["oauth2"]) {
+		a.oauth2.ClientSecret = files.secret("oauth2-secret-file")
+		a.oauth2.Scopes = strings.Fields(strings.Join(a.oauth2.Scopes, " ")) // providers list them with spaces
+		in.OAuth2 = &a.oauth2
+	}
+	if given(f, settingFlags["basic_auth"]) {
+		a.basic.Password = files.line("basic-auth-password-file")
+		in.BasicAuth = &a.basic
+	}
+	if given(f, settingFlags["tls"]) {
+		in.TLS = &client.TLS{Certificate: files.pem("tls-cert-file"), PrivateKey: files.pem("tls-key-file"), CA: files.pem("tls-ca-file")}
+	}
+	if given(f, settingFlags["secondary_signature"]) {
+		a.secondary.Secret = files.secret("secondary-secret-file")
+		in.SecondarySignature = &a.secondary
+	}
+	return files.err
+}
+
+// checkTLSReplacement keeps a certificate renewal from removing the CA, and the reverse.
+func checkTLSReplacement(ctx context.Context, api *client.Client, id string, next *client.TLS) error {
+	w, err := api.Webhook(ctx, id)
+	switch {
+	case err != nil || w.TLS == nil:
+		return err
+	case w.TLS.HasCA && next.CA == "":
+		return usage("this would remove the endpoint's CA: pass --tls-ca-file again, or add --clear tls")
+	case w.TLS.ExpiresAt != nil && next.Certificate == "":
+		return usage("this would remove the client certificate: pass --tls-cert-file and --tls-key-file again, or add --clear tls")
+	}
+	return nil
+}
+
+// authFields returns the labels and values that describe an endpoint's credentials.
+func authFields(w client.Webhook) (fields []string) {
+	if o := w.OAuth2; o != nil {
+		fields = append(fields, "oauth2 token URL", o.TokenURL, "oauth2 client", o.ClientID, "oauth2 scopes", strings.Join(o.Scopes, ", "), "oauth2 audience", o.Audience)
+	}
+	if b := w.BasicAuth; b != nil {
+		fields = append(fields, "basic auth", cmp.Or(b.Username, "set"))
+	}
+	if t := w.TLS; t != nil {
+		fields = append(fields, "client certificate", t.Subject, "certificate expires", moment(deref(t.ExpiresAt)))
+		if t.HasCA {
+			fields = append(fields, "custom CA", "set")
+		}
+	}
+	if s := w.SecondarySignature; s != nil {
+		fields = append(fields, "secondary signature", strings.Join(slices.DeleteFunc([]string{s.Format, s.Header, s.Algorithm, s.Encoding, s.Prefix}, isBlank), ", "))
+	}
+	return fields
+}

@@ -1,0 +1,106 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/surehook/surehook/client"
+)
+
+var presets = []string{"slack", "discord", "teams"}
+
+func addExpressionFlags(cc *cobra.Command) {
+	f := cc.Flags()
+	f.String("filter", "", "CEL expression that selects events: text, @FILE, or - for standard input")
+	f.String("transform", "", "CEL expression for the request body: text, @FILE, or - for standard input")
+	f.String("preset", "", "transform events into chat messages: slack, discord or teams")
+	offer(cc, "preset", presets...)
+	cc.MarkFlagsMutuallyExclusive("transform", "preset")
+}
+
+func expressionsOf(files *flagFiles) (filter, transform string, err error) {
+	filter, transform = files.expression("filter"), files.expression("transform")
+	if preset := strings.ToLower(files.value("preset")); preset != "" {
+		if !slices.Contains(presets, preset) {
+			return "", "", usage("--preset must be one of %s", strings.Join(presets, ", "))
+		}
+		transform = preset + "(event)"
+	}
+	return filter, transform, files.err
+}
+
+func (c *cmd) hookPreviewCmd() *cobra.Command {
+	var in client.PreviewInput
+	var example client.ExampleEvent
+	var data string
+	cc := &cobra.Command{
+		Use:   "preview [ID]",
+		Short: "Show a filter's verdict and the request body for an event",
+		Long: `Evaluate a filter and a transform for a stored event (--event) or an example (--type).
+With an ID, the endpoint's settings apply unless flags override them. Nothing is stored
+or sent. The exit code is 1 if an expression fails to evaluate, and 0 for "no match".`,
+		Example: `  surehook webhooks preview whk_… --event evt_…
+  surehook webhooks preview --filter 'event.data.total > 100' --preset slack --type order.paid --data '{"total":150}'`,
+		Args: func(cc *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return nil
+			}
+			return exactly("ID")(cc, args)
+		},
+	}
+	addExpressionFlags(cc)
+	f := cc.Flags()
+	f.StringVar(&in.EventID, "event", "", "ID of a stored event")
+	f.StringVar(&in.TenantID, "tenant", "", "tenant of the event (default: the endpoint's)")
+	f.StringVar(&example.Type, "type", "", "type of an example event")
+	f.StringVar(&data, "data", "", "data of the example: JSON, @FILE, or - for standard input (default: the catalog's example)")
+	f.StringSliceVar(&example.Subjects, "subject", nil, "subjects of the example")
+	for _, flag := range []string{"type", "data", "subject"} {
+		cc.MarkFlagsMutuallyExclusive("event", flag)
+	}
+	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) (err error) {
+		if len(args) > 0 {
+			in.WebhookID = args[0]
+		}
+		if example.Type != "" {
+			in.Event = &example
+		} else if in.EventID == "" {
+			return usage("missing event: set --event or --type")
+		}
+		if in.Filter, in.Transform, err = expressionsOf(c.filesOf(f)); err != nil {
+			return err
+		}
+		if data != "" {
+			if example.Data, err = c.input("data", data); err != nil {
+				return err
+			}
+		}
+		p, err := api.Preview(ctx, in)
+		if err != nil {
+			return err
+		}
+		return c.showPreview(p)
+	})
+	return cc
+}
+
+func (c *cmd) showPreview(p client.Preview) (err error) {
+	verdict := "no match"
+	if p.FilterError != "" {
+		verdict = "failed: " + p.FilterError
+	} else if p.Matched {
+		verdict = "match"
+	}
+	if c.json {
+		err = c.out.value(p)
+	} else {
+		err = c.out.fields("filter", verdict, "missing field", p.MissingField, "transform error", p.TransformError, "body", printableJSON([]byte(p.Body)))
+	}
+	if err == nil && p.FilterError+p.TransformError != "" {
+		return &exitError{code: exitFailed, err: errSilent}
+	}
+	return err
+}

@@ -1,0 +1,116 @@
+package cli
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/surehook/surehook/client"
+)
+
+// settingFlags maps each API field that --clear can remove to the flags that set it.
+var settingFlags = map[string][]string{
+	"filter":              {"filter"},
+	"transform":           {"transform", "preset"},
+	"success_statuses":    {"success-status"},
+	"metadata":            {"metadata"},
+	"headers":             {"header"},
+	"subjects":            {"subject"},
+	"identity_ids":        {"identity"},
+	"oauth2":              {"oauth2-token-url", "oauth2-client-id", "oauth2-secret-file", "oauth2-scope", "oauth2-audience"},
+	"basic_auth":          {"basic-auth-user", "basic-auth-password-file"},
+	"tls":                 {"tls-cert-file", "tls-key-file", "tls-ca-file"},
+	"secondary_signature": {"secondary-signature", "secondary-secret-file", "secondary-header", "secondary-algorithm", "secondary-encoding", "secondary-prefix"},
+}
+
+func clearableSettings() string { return strings.Join(slices.Sorted(maps.Keys(settingFlags)), ", ") }
+
+// receiverFlags are an endpoint's expressions, credentials, success statuses and metadata.
+type receiverFlags struct {
+	auth                        authFlags
+	statuses, metadata, cleared []string
+}
+
+func (r *receiverFlags) add(cc *cobra.Command) {
+	addExpressionFlags(cc)
+	r.auth.add(cc)
+	cc.Flags().StringSliceVar(&r.statuses, "success-status", nil, "additional HTTP statuses that count as success, such as 409")
+	cc.Flags().StringArrayVar(&r.metadata, "metadata", nil, metadataHelp)
+}
+
+// read sets the fields of in whose flags were given.
+func (r *receiverFlags) read(files *flagFiles, in *client.WebhookInput) (err error) {
+	for _, text := range r.statuses {
+		status, err := strconv.Atoi(strings.TrimSpace(text))
+		if err != nil {
+			return usage("--success-status must list HTTP status codes, such as 404,409")
+		}
+		in.SuccessStatuses = append(in.SuccessStatuses, status)
+	}
+	if in.Metadata, err = metadataOf(r.metadata); err != nil {
+		return err
+	}
+	if in.Filter, in.Transform, err = expressionsOf(files); err != nil {
+		return err
+	}
+	return r.auth.read(files, in)
+}
+
+// patch is read for an update of the endpoint id. It also applies --clear.
+func (r *receiverFlags) patch(ctx context.Context, api *client.Client, id string, files *flagFiles, p *client.WebhookPatch) (err error) {
+	var in client.WebhookInput
+	if err := r.read(files, &in); err != nil {
+		return err
+	}
+	if in.Filter != "" {
+		p.Filter = &in.Filter
+	}
+	if in.Transform != "" {
+		p.Transform = &in.Transform
+	}
+	if len(in.SuccessStatuses) > 0 {
+		p.SuccessStatuses = &in.SuccessStatuses
+	}
+	if len(in.Metadata) > 0 {
+		p.Metadata = &in.Metadata
+	}
+	p.OAuth2, p.BasicAuth, p.TLS, p.SecondarySignature = in.OAuth2, in.BasicAuth, in.TLS, in.SecondarySignature
+	if p.Clear, err = r.clearedFields(files.flags); err != nil || p.TLS == nil {
+		return err
+	}
+	if !slices.Contains(p.Clear, "tls") {
+		return checkTLSReplacement(ctx, api, id, p.TLS)
+	}
+	p.Clear = slices.DeleteFunc(p.Clear, func(field string) bool { return field == "tls" })
+	return nil
+}
+
+func (r *receiverFlags) clearedFields(f *pflag.FlagSet) (fields []string, err error) {
+	for _, name := range r.cleared {
+		field := strings.ReplaceAll(strings.ToLower(name), "-", "_")
+		flags, ok := settingFlags[field]
+		if !ok {
+			return nil, usage("--clear must list some of %s", clearableSettings())
+		}
+		if i := slices.IndexFunc(flags, f.Changed); i >= 0 && field != "tls" {
+			return nil, usage("use --%s or --clear %s, not both", flags[i], name)
+		}
+		fields = append(fields, field)
+	}
+	return fields, nil
+}
+
+// receiverFields returns the labels and values of the settings that receiverFlags sets.
+func receiverFields(w client.Webhook) []string {
+	var statuses []string
+	for _, status := range w.SuccessStatuses {
+		statuses = append(statuses, strconv.Itoa(status))
+	}
+	return append([]string{"filter", w.Filter, "transform", w.Transform, "success statuses", strings.Join(statuses, ", "),
+		"metadata", describeMetadata(w.Metadata)}, authFields(w)...)
+}
