@@ -3,7 +3,7 @@ package auth
 import (
 	"cmp"
 	"crypto/hmac"
-	"crypto/sha1"
+	"crypto/sha1" //nolint:gosec // for existing receivers; HMAC does not rely on collision resistance
 	"crypto/sha256"
 	"crypto/sha512"
 	"encoding/base64"

@@ -7,6 +7,8 @@ import (
 )
 
 // Paths of the secrets in surehook.Credentials. Each ciphertext is bound to its path.
+//
+//nolint:gosec // field names, not credentials
 const (
 	ClientSecret    = "oauth2.client_secret"
 	Password        = "basic_auth.password"
