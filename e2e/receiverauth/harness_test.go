@@ -119,7 +119,7 @@ func answering(t *testing.T, a receivertest.Answer) *receivertest.Receiver {
 }
 
 func oauth(tokenURL string) surehook.Credentials {
-	return surehook.Credentials{OAuth2: &surehook.OAuth2{TokenURL: tokenURL, ClientID: "client", ClientSecret: "planted-secret", Scopes: []string{"a", "b"}}}
+	return surehook.Credentials{OAuth2: &surehook.OAuth2{TokenURL: tokenURL, ClientID: "client", ClientSecret: "planted-secret", Scopes: []string{"a", "b"}, Audience: "api"}}
 }
 
 func certificate(t *testing.T, name string, validFor time.Duration, ca string) *surehook.ClientTLS {

@@ -26,7 +26,7 @@ func TestTokenIsSharedUntilRejectedOrReconfigured(t *testing.T) {
 	check(t, h.update(id, engine.Patch{Description: new("edited"), OAuth2: oauth(tokens.URL).OAuth2}))
 	h.test(id, surehook.OK)
 	equal(t, "fetches", len(tokens.Requests()), 1)
-	equal(t, "token request", string(tokens.Requests()[0].Body), "grant_type=client_credentials&scope=a+b")
+	equal(t, "token request", string(tokens.Requests()[0].Body), "audience=api&grant_type=client_credentials&scope=a+b")
 
 	receiver.Use(func(_ int, r receivertest.Request) (a receivertest.Answer) {
 		if r.Get("Authorization") == "Bearer token-1" {
