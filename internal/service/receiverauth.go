@@ -80,13 +80,15 @@ func (b *WebhookInput) credentials() surehook.Credentials {
 }
 
 // refuseEmptyCredentials rejects objects that the engine would treat as a removal.
-// They usually come from unset variables.
+// They usually come from unset variables. It also rejects a masked user name.
 func refuseEmptyCredentials(oauth2 *OAuth2Input, basic *BasicAuthInput, tls *TLSInput) error {
 	switch {
 	case oauth2 != nil && oauth2.TokenURL == "":
 		return surehook.Invalid("oauth2.token_url", "is required")
 	case basic != nil && *basic == BasicAuthInput{}:
 		return surehook.Invalid("basic_auth", "must have a username or a password")
+	case basic != nil && basic.Username == credential.Hidden:
+		return surehook.Invalid("basic_auth.username", "is the placeholder from a response; omit basic_auth to keep the stored value")
 	case tls != nil && *tls == TLSInput{}:
 		return surehook.Invalid("tls", "must have a certificate with its private key, a CA, or both")
 	}

@@ -36,6 +36,7 @@ func TestReceiverSettingsAreKeptUntilRemoved(t *testing.T) {
 				t.Errorf("%s was not removed", name)
 			}
 		}
+		s.admin("PATCH", hook, `{"basic_auth":{"username":"[hidden]"}}`).refused(400, surehook.InvalidRequest, "basic_auth.username")
 		s.admin("PUT", "/v1/tenants/t", `{"metadata":{"a":"b"}}`).succeeded()
 		if s.admin("PUT", "/v1/tenants/t", `{"name":"T"}`).field("metadata") == nil || s.admin("PATCH", "/v1/tenants/t", `{"metadata":null}`).field("metadata") != nil {
 			t.Error("a tenant's metadata must survive a PUT, and null must remove it")

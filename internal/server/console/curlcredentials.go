@@ -15,14 +15,14 @@ func secondarySigner(r *httpMessage, s *service.SecondarySignatureView) (header,
 	prefix, message, encoding := shellWord(s.Prefix), "body", s.Encoding
 	switch s.Format {
 	case "github":
-		header, prefix = "X-Hub-Signature-256", "sha256="
+		prefix = "sha256="
 	case "stripe":
-		header, prefix, message = "Stripe-Signature", `"t=$now,v1="`, `{ printf %s "$now."; body; }`
+		prefix, message = `"t=$now,v1="`, `{ printf %s "$now."; body; }`
 		script = "now=$(date +%s)\n"
 	case "shopify":
-		header, encoding = "X-Shopify-Hmac-Sha256", "base64"
+		encoding = "base64"
 	}
-	if header = cmp.Or(s.Header, header); r.header(header) == "" {
+	if header = cmp.Or(s.Header, defaultSignatureHeaders[s.Format]); r.header(header) == "" {
 		return "", ""
 	}
 	encode := `od -An -vtx1 | tr -d ' \n'`

@@ -170,6 +170,9 @@ func fields(p *problem) map[string]string {
 	return out
 }
 
+// settingsOnOtherPages can conflict with the endpoint form, which has no field for their errors.
+var settingsOnOtherPages = []string{"filter", "transform", "oauth2", "basic_auth", "tls", "secondary_signature"}
+
 // form shows the form, new or again.
 func (v *visit) form(id string, f endpointForm, err error) error {
 	if f.Once == "" {
@@ -186,6 +189,11 @@ func (v *visit) form(id string, f endpointForm, err error) error {
 			return err
 		}
 		status, p.Problems, p.Problem = refused.Status, fields(refused), refused.words()
+		for path := range p.Problems {
+			if name, _, _ := strings.Cut(path, "."); slices.Contains(settingsOnOtherPages, name) {
+				p.Problem = refused.Detail
+			}
+		}
 	}
 	types, err := get[list[eventType]](v, "/v1/event-types", nil)
 	if err != nil {
@@ -292,6 +300,10 @@ func (v *visit) saveEndpoint() error {
 	}
 	if err := f.applySettings(e.Headers, in); err != nil {
 		return v.form(id, f, err)
+	}
+	ordinary := func(name string) bool { return !surehook.IsOperational(name) }
+	if joined(e.EventTypes) == "*" && f.Others == "" && !slices.ContainsFunc(f.Types, ordinary) {
+		in["event_types"] = append([]string{"*"}, f.Types...) // adding operational events must not unsubscribe from all others
 	}
 	if f.URL == string(e.URL) {
 		delete(in, "url") // it may be hidden in part, and the same one needs no test

@@ -44,10 +44,15 @@ func (e endpoint) CertificateExpiry() stamp {
 	return stamp{Time: time.Time(valueOrZero(e.TLS).ExpiresAt)}
 }
 
+var defaultSignatureHeaders = map[string]string{"github": "X-Hub-Signature-256", "stripe": "Stripe-Signature", "shopify": "X-Shopify-Hmac-Sha256"}
+
 func credentialForms(c service.CredentialsView) []credentialForm {
 	oauth2, basic, signature := valueOrZero(c.OAuth2), valueOrZero(c.BasicAuth), valueOrZero(c.SecondarySignature)
 	if basic.Username == credential.Hidden {
 		basic.Username = ""
+	}
+	if strings.EqualFold(signature.Header, defaultSignatureHeaders[signature.Format]) {
+		signature.Header = "" // so that another format gets its own default
 	}
 	return []credentialForm{
 		{Name: "oauth2", Title: "OAuth 2.0", Saved: c.OAuth2 != nil,

@@ -102,6 +102,7 @@ func TestCredentialFormsNeverShowSecrets(t *testing.T) {
 	submit(400, "Enter this again", "tls", "ca", cert)
 	submit(200, "Custom CA", "tls", "certificate", cert, "ca", cert)
 	submit(200, "github", "secondary_signature", "format", "github", "secret", "hunter2", "algorithm", "sha1")
+	b.sees(b.get(page+"/authentication"), 200, `name="header" spellcheck="false" value=""`)
 	s.hasSettings(hook, "oauth2", "<nil>", "basic_auth", "map[username:ann]")
 	for secret, status := range map[string]int{"hunter2": 400, "whsec_" + strings.Repeat("hunter2A", 4): 200} {
 		b.sees(b.post(page+"/rotate", "overlap_hours", "1", "new_secret", secret), status)
@@ -144,4 +145,12 @@ func TestCurlScriptReproducesSecondarySignatures(t *testing.T) {
 			t.Errorf("%s is %q, want %q", header, got, sent.Get(header))
 		}
 	}
+}
+
+func TestEndpointFormReportsConflictsAndKeepsItsSubscription(t *testing.T) {
+	s, target := lite(t), receivertest.New(t, nil).URL+"/in"
+	b, hook := s.signIn(adminKey), s.hook(`{"url":"`+target+`","transform":"[1]"}`)
+	b.sees(b.post("/console/endpoints/"+hook, "url", target, "envelope", "cloudevents"), 400, "cannot be combined")
+	b.sees(b.post("/console/endpoints/"+hook, "url", target, "types", "surehook:endpoint.deleted"), 200, "*, surehook:endpoint.deleted")
+	b.sees(b.post("/console/endpoints/"+hook+"/test", "type", "surehook:endpoint.deleted"), 200, "Test succeeded")
 }
