@@ -125,6 +125,10 @@ func TestEveryRouteHasAMethod(t *testing.T) {
 	if d := must[client.Delivery](t)(c.Delivery(ctx, hook.ID, ev.ID)); d.Status != "dead" {
 		t.Errorf("%+v", d)
 	}
+	preview := must[client.Preview](t)(c.Preview(ctx, client.PreviewInput{WebhookID: hook.ID, EventID: ev.ID, Transform: "[event.type]"}))
+	if preview != (client.Preview{Matched: true, Body: `["order.paid"]`}) {
+		t.Errorf("%+v", preview)
+	}
 	reads(t, c, hook.ID, ev.ID)
 	pulls(t, c)
 	changes(t, c, hook.ID, ev.ID, letters[0].ID)
