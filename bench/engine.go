@@ -27,6 +27,7 @@ type rig struct {
 	dir       string
 	schema    string       // in PostgreSQL
 	back      atomic.Int64 // how far the clock of SQLite is behind
+	data      []byte       // if set, each event has this JSON object, with a unique first field
 	delivered atomic.Int64
 	done      chan struct{} // a token a delivery that counted
 }
@@ -97,7 +98,13 @@ func (r *rig) close() error {
 
 // publish stores one event for endpoint i.
 func (r *rig) publish(ctx context.Context, i, size int) error {
-	_, err := r.e.Publish(ctx, surehook.Event{Type: fmt.Sprintf("bench.%d", i), Data: payload(size, time.Now())})
+	var data []byte
+	if r.data == nil {
+		data = payload(size, time.Now())
+	} else {
+		data = fmt.Appendf(nil, `{"n":%d,%s`, time.Now().UnixNano(), r.data[1:])
+	}
+	_, err := r.e.Publish(ctx, surehook.Event{Type: fmt.Sprintf("bench.%d", i), Data: data})
 	return err
 }
 

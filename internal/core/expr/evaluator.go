@@ -163,7 +163,7 @@ func (v *Evaluator) Prepare(ctx context.Context, ep *surehook.Endpoint, ev *sure
 			return Plan{}, err
 		case result.Failure != nil:
 			return Plan{Code: surehook.FilterFailed, Reason: result.Failure.Error()}, err
-		case result.Rejected() && result.Deferred && !ev.CreatedAt.Before(ep.FilterChangedAt):
+		case result.Rejected() && result.Deferred && ev.CreatedAt.Truncate(time.Millisecond).After(ep.FilterChangedAt):
 			// Any other rejected delivery was queued under an earlier filter, and is sent.
 			return Plan{Skip: true}, nil
 		}

@@ -14,7 +14,7 @@ const order = ` {"total":150,"price":9.5,"order":"A<1>","id":9007199254740993,"m
 "note":null,"private":"hunter2","items":[{"sku":"a","n":1.10},{"sku":"b"}],"tags":{"z":1,"a":2,"z":3}} `
 
 func event(data string) *surehook.Event {
-	return &surehook.Event{ID: "evt_1", Type: "order.paid", Tenant: "acme", Subjects: []string{"eu"}, OccurredAt: time.UnixMilli(1500), Data: []byte(data)}
+	return &surehook.Event{ID: "evt_1", Type: "order.paid", Tenant: "acme", Subjects: []string{"eu"}, OccurredAt: time.UnixMilli(1500), CreatedAt: time.Now(), Data: []byte(data)}
 }
 
 func try(t testing.TB, kind Kind, source, data string) Result {
