@@ -21,6 +21,9 @@ const (
 	itsRow  = ` WHERE p.event_key = x.event_key AND p.endpoint_key = x.endpoint_key AND p.id = x.id`
 	guarded = itsRow + ` AND p.owner = x.owner AND p.attempt = x.attempt` // still ours, and at the attempt that we made
 	found   = ` RETURNING x.n, 0::bigint, coalesce(p.order_key, 0)`
+
+	// removable is guarded, and also admits rows in an inbox, which have no owner.
+	removable = itsRow + ` AND (p.owner = x.owner OR p.inbox IS NOT NULL) AND p.attempt = x.attempt`
 )
 
 // moves are what the decisions do to their rows. A success counts whoever holds
@@ -29,10 +32,9 @@ var moves = map[surehook.Decision]string{
 	surehook.Release: `UPDATE surehook.pending p SET owner = NULL FROM ` + moved + guarded + found,
 	surehook.Again: `UPDATE surehook.pending p SET owner = NULL, attempt = p.attempt + 1, lost = 0, due = t.ms + x.wait
 		FROM ` + moved + `, (SELECT surehook.clock() AS ms OFFSET 0) t` + guarded + ` RETURNING x.n, p.due, coalesce(p.order_key, 0)`,
-	surehook.Bury:   `DELETE FROM surehook.pending p USING ` + moved + guarded + found,
+	surehook.Bury:   `DELETE FROM surehook.pending p USING ` + moved + removable + found,
 	surehook.Finish: `DELETE FROM surehook.pending p USING ` + moved + itsRow + found,
-	// Rows in an inbox have no owner.
-	surehook.Skip: `DELETE FROM surehook.pending p USING ` + moved + itsRow + ` AND (p.owner = x.owner OR p.inbox IS NOT NULL) AND p.attempt = x.attempt` + found,
+	surehook.Skip:   `DELETE FROM surehook.pending p USING ` + moved + removable + found,
 }
 
 // inOrder makes the server find rows in the order in which they were asked for,

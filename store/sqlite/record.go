@@ -159,13 +159,12 @@ func (s *Store) record(c *conn, o *surehook.Outcome, now time.Time, health map[i
 		due = now.Add(o.Wait)
 		hit, err = c.exec(`UPDATE pending SET owner = NULL, attempt = attempt + 1, lost = 0, due = ?`+guard,
 			due, d.EventKey, d.EndpointKey, d.ID, d.Epoch, d.Attempt)
-	case surehook.Bury:
-		if hit, err = c.exec(`DELETE FROM pending`+guard, d.EventKey, d.EndpointKey, d.ID, d.Epoch, d.Attempt); err == nil && hit == 1 {
-			err = s.bury(c, d, a.Code, a.HTTPStatus, a.Number, now)
-		}
-	case surehook.Skip: // rows in an inbox have no owner
+	case surehook.Bury, surehook.Skip: // rows in an inbox have no owner
 		hit, err = c.exec(`DELETE FROM pending WHERE event_key = ? AND endpoint_key = ? AND id = ? AND (owner = ? OR inbox IS NOT NULL) AND attempt = ?`,
 			d.EventKey, d.EndpointKey, d.ID, d.Epoch, d.Attempt)
+		if err == nil && hit == 1 && o.Decision == surehook.Bury {
+			err = s.bury(c, d, a.Code, a.HTTPStatus, a.Number, now)
+		}
 	case surehook.Note:
 	default:
 		err = fmt.Errorf("unknown decision %d", o.Decision)
