@@ -64,7 +64,7 @@ func (e *Engine) acceptExample(ev *surehook.Event) error {
 }
 
 func reservedType(name string) bool {
-	return name == surehook.TypeTest || name == surehook.TypeDisabled
+	return name == surehook.TypeTest || name == surehook.TypeDisabled || isOperationalType(name)
 }
 
 func errorText(err error) string {

@@ -75,7 +75,7 @@ func (e *Engine) checkTest(ep *surehook.Endpoint, test *TestEvent) error {
 	if ep.Pulled() && test.Type != surehook.TypeTest {
 		return surehook.Invalid("type", "cannot be set for a pull endpoint, whose reader recognizes a test only by its type")
 	}
-	if test.Type == surehook.TypeTest || test.Type == surehook.TypeDisabled || isOperationalType(test.Type) {
+	if reservedType(test.Type) {
 		checked.Type = "test" // these types are valid here, but reserved in publishing
 	}
 	return accept.Event(&checked, bounds, e.now(), e.newULID)

@@ -11,6 +11,8 @@ package dispatch
 import (
 	"context"
 	"log/slog"
+	"reflect"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -253,7 +255,8 @@ func (d *Dispatcher) Update(e *surehook.Endpoint) {
 	if old.Version > e.Version {
 		return
 	}
-	if old.URL != e.URL || old.Profile != e.Profile || (!old.live && r.live) {
+	if old.URL != e.URL || old.Profile != e.Profile || (!old.live && r.live) ||
+		!reflect.DeepEqual(old.Credentials, e.Credentials) || !slices.Equal(old.SuccessStatuses, e.SuccessStatuses) {
 		l.control = &control{} // another receiver, or another chance
 	}
 	if old.Limits.Rate != e.Limits.Rate {
