@@ -60,6 +60,6 @@ func (e *Engine) removal(ep *surehook.Endpoint, it surehook.Item, plan expr.Plan
 	}
 	a := e.pullAttempt(it.Delivery)
 	a.Status, a.Code, a.Error = surehook.AttemptDead, plan.Code, plan.Reason
-	a.EventID, a.EventType, a.EndpointID = it.Event.ID, it.Event.Type, ep.ID
+	a.EventID, a.EventType, a.EventTenant, a.EndpointID = it.Event.ID, it.Event.Type, it.Event.Tenant, ep.ID
 	return surehook.Outcome{Delivery: it.Delivery, Decision: surehook.Bury, Attempt: a, Version: ep.Version}
 }
