@@ -293,7 +293,7 @@ func (e *Engine) change(ctx context.Context, id string, f func(*surehook.Endpoin
 		return nil, err
 	}
 	e.refreshed()
-	if e.now().Sub(ep.FilterChangedAt) < time.Millisecond {
+	if ep.FilterChangedAt.Equal(ep.UpdatedAt) {
 		<-time.After(time.Millisecond) // so that the caller's next event is stored as newer than the filter
 	}
 	return ep, nil

@@ -8,6 +8,7 @@ package expr
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -96,13 +97,26 @@ func compile(kind Kind, source string) (*program, error) {
 	return p, nil
 }
 
+// plainMessages rewords CEL's errors for common mistakes.
+var plainMessages = []struct {
+	pattern     *regexp.Regexp
+	replacement string
+}{
+	{regexp.MustCompile(` \(in container ''\)| expecting \{.*`), ""},
+	{regexp.MustCompile(`mismatched input '<EOF>'`), "the expression is incomplete"},
+	{regexp.MustCompile(`(?s)token recognition error at: '=.*`), "use == to compare"},
+	{regexp.MustCompile(`invalid int literal`), "an integer literal must fit in 64 bits"},
+	{regexp.MustCompile(`found no matching overload for '[_@]?(.+?)_?' applied to '(.*)'`), "cannot apply $1 to $2"},
+	{regexp.MustCompile(`undeclared reference to '(slack|discord|teams)'`), "$0; write ${1}(event)"},
+	{regexp.MustCompile(`undeclared reference to '\w+'$`), "$0; the published data is in event.data"},
+}
+
 func firstIssue(issues *cel.Issues) error {
 	issue := issues.Errors()[0]
-	message := strings.Replace(issue.Message, " (in container '')", "", 1)
-	if before, _, cut := strings.Cut(message, " expecting {"); cut { // a list of the grammar's tokens
-		message = before
+	message := issue.Message
+	for _, m := range plainMessages {
+		message = m.pattern.ReplaceAllString(message, m.replacement)
 	}
-	message = strings.Replace(message, "mismatched input '<EOF>'", "the expression is incomplete", 1)
 	return positioned(issue.Location.Line(), issue.Location.Column(), message)
 }
 

@@ -95,6 +95,19 @@ func TestABusyThrottleBlocksOnlyExpensiveEvaluations(t *testing.T) {
 	}
 }
 
+func TestABurstOfCostlyFiltersMovesOutOfFanOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v, ev := NewEvaluator(), event("["+strings.Repeat("0,", 500)+"0]")
+		ep, deferred := &surehook.Endpoint{Filter: `1 in event.data`}, 0
+		for range 1000 {
+			deferred += len(v.Select([]*surehook.Endpoint{ep}, ev))
+		}
+		if plan, _ := v.Prepare(t.Context(), ep, ev, true); deferred < 900 || deferred == 1000 || !plan.Skip {
+			t.Errorf("%d of 1000 were deferred, with the plan %+v", deferred, plan)
+		}
+	})
+}
+
 func TestATenantsBacklogDoesNotDelayAnotherTenant(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const task = 20 * time.Millisecond

@@ -25,7 +25,8 @@ type Result struct {
 	MissingField string // the absent field that made the filter false, if any
 	Body         []byte // the transform's value
 	Failure      error  // why the expression has no value
-	Deferred     bool   // Select may have left the evaluation to Prepare
+
+	cost int
 }
 
 // evaluation is the state of one run of a program, and provides its variables.
@@ -78,8 +79,9 @@ func (e *evaluation) ResolveName(name string) (any, bool) {
 }
 
 // run evaluates the program. If the budget is too small, the failure is errCost.
-func (p *program) run(kind Kind, ev *surehook.Event, data *node, budget int) Result {
+func (p *program) run(kind Kind, ev *surehook.Event, data *node, budget int) (result Result) {
 	e := &evaluation{event: ev, data: data, budget: budget}
+	defer func() { result.cost = budget - e.budget }()
 	value, _, err := p.plan.Eval(e)
 	if err != nil {
 		return p.failed(kind, e, err)
@@ -125,6 +127,8 @@ func (p *program) failed(kind Kind, e *evaluation, err error) Result {
 			return Result{MissingField: field}
 		}
 		message = fmt.Sprintf("the field %q is missing", field)
+	} else if strings.HasPrefix(err.Error(), "unsupported index") {
+		message = "a list has no fields; its index must be an integer"
 	} else if strings.HasPrefix(err.Error(), "index out of bounds") {
 		message = "a list index is out of range"
 	}

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/surehook/surehook"
 )
 
@@ -24,10 +26,11 @@ const (
 )
 
 type cachedProgram struct {
-	source  string
-	ready   chan struct{} // closed when program or err is set
-	program *program
-	err     error
+	source    string
+	ready     chan struct{} // closed when program or err is set
+	program   *program
+	err       error
+	allowance *rate.Limiter
 }
 
 func (c *cachedProgram) compiled() bool {
@@ -56,7 +59,7 @@ func (v *Evaluator) program(kind Kind, ep *surehook.Endpoint) *cachedProgram {
 	if cached, ok := entry.(*cachedProgram); ok && cached.source == source {
 		return cached
 	}
-	c := &cachedProgram{source: source, ready: make(chan struct{})}
+	c := &cachedProgram{source: source, ready: make(chan struct{}), allowance: rate.NewLimiter(allowancePerSec, allowanceBurst)}
 	build := func() {
 		c.program, c.err = compile(kind, source)
 		close(c.ready)
@@ -92,9 +95,26 @@ func (v *Evaluator) Select(endpoints []*surehook.Endpoint, ev *surehook.Event) [
 		if data == nil {
 			data = v.data.get(ev)
 		}
-		c := v.program(Filter, ep)
-		return c.compiled() && c.err == nil && c.program.run(Filter, ev, data, InlineCost).Rejected()
+		return v.program(Filter, ep).rejectsInline(ev, data)
 	})
+}
+
+// At fan-out, a filter's evaluations of more than freeCost steps draw on an allowance.
+const (
+	freeCost        = 250
+	allowancePerSec = 100_000
+	allowanceBurst  = 50_000
+)
+
+func (c *cachedProgram) rejectsInline(ev *surehook.Event, data *node) bool {
+	if !c.compiled() || c.err != nil || c.allowance.Tokens() < InlineCost {
+		return false
+	}
+	result := c.program.run(Filter, ev, data, InlineCost)
+	if result.cost > freeCost {
+		c.allowance.ReserveN(time.Now(), min(result.cost, InlineCost))
+	}
+	return result.Rejected()
 }
 
 // Rejected reports whether a filter excludes the event. A filter that fails does not:
@@ -118,11 +138,9 @@ func (v *Evaluator) Evaluate(ctx context.Context, kind Kind, ep *surehook.Endpoi
 	data := v.data.get(ev)
 	result := c.program.run(kind, ev, data, InlineCost)
 	if !errors.Is(result.Failure, errCost) {
-		result.Deferred = len(c.source) > inlineBytes
 		return result, nil
 	}
 	err := v.throttle.do(ctx, owner{ep.Tenant, ep.Partner}, func() { result = c.program.run(kind, ev, data, MaxCost) })
-	result.Deferred = true
 	return result, err
 }
 
@@ -163,8 +181,8 @@ func (v *Evaluator) Prepare(ctx context.Context, ep *surehook.Endpoint, ev *sure
 			return Plan{}, err
 		case result.Failure != nil:
 			return Plan{Code: surehook.FilterFailed, Reason: result.Failure.Error()}, err
-		case result.Rejected() && result.Deferred && ev.CreatedAt.Truncate(time.Millisecond).After(ep.FilterChangedAt):
-			// Any other rejected delivery was queued under an earlier filter, and is sent.
+		case result.Rejected() && ev.CreatedAt.Truncate(time.Millisecond).After(ep.FilterChangedAt):
+			// An older event was queued under an earlier filter, and is sent.
 			return Plan{Skip: true}, nil
 		}
 	}

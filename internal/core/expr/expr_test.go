@@ -67,6 +67,7 @@ func TestFailuresNameTheCauseWithoutEventData(t *testing.T) {
 		`event.data.total / 0 == 1`:                       "division by zero",
 		`event.data.items[5] == 1`:                        "index is out of range",
 		`event.data.private.all(x, true)`:                 "wrong type",
+		`event.data.items.sku == "a"`:                     "a list has no fields",
 		`timestamp(event.data.private) > event.timestamp`: "timestamp(string) has an invalid argument",
 	}, Transform: {
 		"{\n'a': event.data.absent}":     `line 2, column 16: the field "absent" is missing`,
@@ -114,7 +115,9 @@ func TestInvalidExpressionsAreRejected(t *testing.T) {
 		"true &&\n  event.data.total >":     "line 2, column 21: Syntax error: the expression is incomplete",
 		`data.total > 1`:                    "line 1, column 1: undeclared reference to 'data'",
 		`event.tenant == "a"`:               `event has no field "tenant"`,
-		`event.type > 1`:                    "line 1, column 12",
+		`event.type > 1`:                    "line 1, column 12: cannot apply > to (string, int)",
+		`event.data.n = 1`:                  "use == to compare",
+		`slack`:                             "write slack(event)",
 		`event.type`:                        "true or false",
 		`event.type.matches("(")`:           "line 1, column 19: error parsing regexp",
 		`event.type.matches(event.id)`:      "string literal",

@@ -110,6 +110,9 @@ func (s Store) UpdateEndpoint(ctx context.Context, id string, change func(*sureh
 		if e.UpdatedAt, err = tx.Now(); err != nil {
 			return err
 		}
+		if e.Filter != old.Filter {
+			e.FilterChangedAt = e.UpdatedAt // the same clock as that of events
+		}
 		if e.Sentinel == nil || old.Sentinel == nil {
 			e.Sentinel = old.Sentinel
 		}
