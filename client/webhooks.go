@@ -267,6 +267,7 @@ type Queued struct {
 	Queued     int     `json:"queued"`
 	InProgress int     `json:"in_progress"`
 	Replay     *Replay `json:"replay,omitempty"`
+	Filtered   int     `json:"filtered,omitempty"` // rejected by the endpoint's filter
 }
 
 // Replay is a background replay.

@@ -130,14 +130,22 @@ func (e *Engine) Partner(tenant string) string { return e.index.Partner(tenant) 
 func (e *Engine) PartnerOf(ep *surehook.Endpoint) string { return e.index.PartnerOf(ep) }
 
 // ReplayEvents queues given events for an endpoint again; at most
-// MaxReplayEvents. path names the i-th event in an error. All are queued, or
-// none.
+// MaxReplayEvents. path names the i-th event in an error. All that match the endpoint's
+// filter are queued, or none.
 func (e *Engine) ReplayEvents(ctx context.Context, id string, keys []int64, path func(i int) string, by Actor) (ReplayReceipt, error) {
 	ep, err := e.CheckReplay(ctx, id, keys, path)
 	if err != nil || len(keys) == 0 {
 		return ReplayReceipt{}, err
 	}
-	return e.replay(ctx, ep, keys, e.audit(by, "webhook.replay", id, ep.Tenant, fmt.Sprintf(`{"events":%d}`, len(keys))))
+	var receipt ReplayReceipt
+	wanted, err := e.wantedKeys(ctx, ep, keys)
+	if len(wanted) > 0 {
+		receipt, err = e.replay(ctx, ep, wanted, e.audit(by, "webhook.replay", id, ep.Tenant, fmt.Sprintf(`{"events":%d}`, len(wanted))))
+	}
+	if err == nil {
+		receipt.Filtered = len(keys) - len(wanted)
+	}
+	return receipt, err
 }
 
 // CheckReplay tells whether ReplayEvents would queue these events.

@@ -126,3 +126,22 @@ func (e *Engine) wants(ctx context.Context, ep *surehook.Endpoint, ev *surehook.
 	result, err := e.expressions.Evaluate(ctx, expr.Filter, ep, ev)
 	return !result.Rejected(), err
 }
+
+// wantedKeys returns the keys of the events that the endpoint's filter does not reject.
+func (e *Engine) wantedKeys(ctx context.Context, ep *surehook.Endpoint, keys []int64) (wanted []int64, err error) {
+	if ep.Filter == "" {
+		return keys, nil
+	}
+	for _, key := range keys {
+		ev, err := e.store.EventByKey(ctx, key)
+		if err != nil {
+			return nil, err
+		}
+		if ok, err := e.wants(ctx, ep, ev); err != nil {
+			return nil, err
+		} else if ok {
+			wanted = append(wanted, key)
+		}
+	}
+	return wanted, nil
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -100,6 +101,22 @@ func TestFilterAppliesToNewEventsAndReplays(t *testing.T) {
 		x.check(err)
 		x.receiver.Wait(x, 3)
 		x.expect("large", "large", "text")
+	})
+}
+
+func TestReplayingDeadLettersLeavesThoseThatTheFilterRejects(t *testing.T) {
+	withExpressions(t, engine.Webhook{Filter: `event.data > 100`}, func(x *expressionTest) {
+		x.publish("large", `"150"`)
+		x.publish("small", `"5"`)
+		x.expect("large:filter_failed", "small:filter_failed")
+		x.update(engine.Patch{Filter: new(`int(event.data) > 100`)})
+		letters, err := x.store.ListDeadLetters(x.Context(), surehook.DeadLetterFilter{}, surehook.Page{Limit: 2})
+		x.check(err)
+		got, err := x.engine.ReplayEvents(x.Context(), x.endpoint.ID, []int64{letters[0].EventKey, letters[1].EventKey}, strconv.Itoa, engine.Actor{})
+		if x.check(err); got != (engine.ReplayReceipt{Queued: 1, Filtered: 1}) {
+			x.Errorf("got %+v", got)
+		}
+		x.expect("large", "small:filter_failed")
 	})
 }
 

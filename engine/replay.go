@@ -42,6 +42,7 @@ func (r *ReplayRequest) permit(eventType string) error {
 type ReplayReceipt struct {
 	Queued     int
 	InProgress int // an attempt is being made right now: left alone
+	Filtered   int // left out by ReplayEvents because the endpoint's filter rejects them
 }
 
 // Replay queues past events for an endpoint again, each with a new run of
@@ -158,11 +159,6 @@ func (e *Engine) replayable(ctx context.Context, ep *surehook.Endpoint, ev *sure
 	case !fanout.Wants(ep, ev):
 		return surehook.Invalid(path, "is an event that the endpoint isn't subscribed to")
 	}
-	if wanted, err := e.wants(ctx, ep, ev); err != nil {
-		return err
-	} else if !wanted {
-		return surehook.Invalid(path, "is an event that does not match the endpoint's filter")
-	}
 	days := 0
 	if ev.Tenant != "" {
 		t, err := e.store.Tenant(ctx, ev.Tenant)
@@ -217,6 +213,11 @@ func (e *Engine) selectIDs(ctx context.Context, ep *surehook.Endpoint, req Repla
 		}
 		if err := e.replayable(ctx, ep, ev, path); err != nil {
 			return nil, err
+		}
+		if wanted, err := e.wants(ctx, ep, ev); err != nil {
+			return nil, err
+		} else if !wanted {
+			return nil, surehook.Invalid(path, "is an event that does not match the endpoint's filter")
 		}
 		if err := req.permit(ev.Type); err != nil {
 			return nil, err

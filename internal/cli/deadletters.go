@@ -192,6 +192,7 @@ func (c *cmd) deadReplayCmd() *cobra.Command {
 		err := c.each100(ctx, api, &d, args, func(ids []string) error {
 			q, err := api.ReplayDeadLetters(ctx, ids)
 			sum.Queued, sum.InProgress = sum.Queued+q.Queued, sum.InProgress+q.InProgress
+			sum.Filtered += q.Filtered
 			return err
 		})
 		if err != nil {
@@ -201,6 +202,9 @@ func (c *cmd) deadReplayCmd() *cobra.Command {
 			return c.out.value(sum)
 		}
 		c.out.line("%s queued", plural(sum.Queued, "delivery", "deliveries"))
+		if sum.Filtered > 0 {
+			c.out.line("%s not replayed: rejected by the endpoint's filter", plural(sum.Filtered, "dead letter", "dead letters"))
+		}
 		return nil
 	})
 	d.add(replay)

@@ -206,6 +206,9 @@ func (s *Service) ReplayDelivery(ctx context.Context, c *Principal, in ReplayDel
 		if err != nil {
 			return nil, err
 		}
+		if r.Filtered > 0 {
+			return nil, surehook.Invalid("event_id", "is an event that does not match the endpoint's filter")
+		}
 		return queued(r), nil
 	})
 }
@@ -397,6 +400,7 @@ func (s *Service) ReplayDeadLetters(ctx context.Context, c *Principal, in DeadLe
 			}
 			sum.Queued += r.Queued
 			sum.InProgress += r.InProgress
+			sum.Filtered += r.Filtered
 		}
 		return queued(sum), nil
 	})

@@ -22,10 +22,11 @@ type Queued struct {
 	Queued     int         `json:"queued" doc:"The number of deliveries queued."`
 	InProgress int         `json:"in_progress,omitempty" doc:"The number of deliveries skipped because an attempt is in progress."`
 	Replay     *ReplayView `json:"replay,omitempty" doc:"The background job."`
+	Filtered   int         `json:"filtered,omitempty" doc:"The number of deliveries left out because the endpoint's filter rejects their events."`
 }
 
 func queued(r engine.ReplayReceipt) *Queued {
-	return &Queued{Queued: r.Queued, InProgress: r.InProgress}
+	return &Queued{Queued: r.Queued, InProgress: r.InProgress, Filtered: r.Filtered}
 }
 
 // ReplayView is a background replay.

@@ -250,12 +250,16 @@ func (v *visit) apply(o *lettersOutcome, letters []letter) error {
 	var out struct {
 		Queued     int `json:"queued"`
 		InProgress int `json:"in_progress"`
+		Filtered   int `json:"filtered"`
 		Discarded  int `json:"discarded"`
 	}
 	err := v.ask(http.MethodPost, "/v1/dead-letters/"+o.Action, map[string][]string{"ids": ids}, &out)
 	if err == nil {
 		o.Done += out.Queued + out.Discarded
 		o.Busy += out.InProgress
+		for range out.Filtered {
+			o.refuse(&problem{Detail: "the event does not match the endpoint's filter"}, "")
+		}
 		return nil
 	}
 	refused, ok := errors.AsType[*problem](err)
