@@ -12,6 +12,13 @@ import (
 // that the attempt still ends within the lease.
 const throttleWait = 2 * time.Second
 
+// noWait is already canceled. It spares cheap expressions the cost of a timer.
+var noWait = func() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
+}()
+
 // applyExpressions runs the endpoint's filter and transform, and reports whether an
 // attempt follows. Otherwise the delivery was skipped or returned to the store.
 func (l *lane) applyExpressions(t *turn) bool {
@@ -19,9 +26,13 @@ func (l *lane) applyExpressions(t *turn) bool {
 	if r.Filter == "" && r.Transform == "" || p.event.Erased || p.erased.Load() {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(l.d.open, throttleWait)
-	defer cancel()
-	plan, err := l.d.opt.Expressions.Prepare(ctx, r.Endpoint, p.event, t.Attempt < t.FirstAttempt)
+	first := t.Attempt < t.FirstAttempt
+	plan, err := l.d.opt.Expressions.Prepare(noWait, r.Endpoint, p.event, first)
+	if err != nil {
+		ctx, cancel := context.WithTimeout(l.d.open, throttleWait)
+		defer cancel()
+		plan, err = l.d.opt.Expressions.Prepare(ctx, r.Endpoint, p.event, first)
+	}
 	if err == nil && !plan.Skip {
 		t.route = r.with(plan)
 		return true

@@ -32,7 +32,7 @@ type Result struct {
 // evaluation is the state of one run of a program, and provides its variables.
 type evaluation struct {
 	event   *surehook.Event
-	data    *node
+	data    *document
 	budget  int
 	failure error // of the last call that failed, or the reason for aborting
 }
@@ -73,13 +73,13 @@ func (e *evaluation) ResolveName(name string) (any, bool) {
 		for _, field := range eventFields {
 			fields[field], _ = e.ResolveName("event." + field)
 		}
-		return &object{Mapper: types.NewStringInterfaceMap(nodeAdapter{}, fields), keys: types.NewStringList(nodeAdapter{}, eventFields), isEvent: true}, true
+		return &orderedMap{Mapper: types.NewStringInterfaceMap(nodeAdapter{}, fields), keys: types.NewStringList(nodeAdapter{}, eventFields), isEvent: true}, true
 	}
 	return nil, false
 }
 
 // run evaluates the program. If the budget is too small, the failure is errCost.
-func (p *program) run(kind Kind, ev *surehook.Event, data *node, budget int) (result Result) {
+func (p *program) run(kind Kind, ev *surehook.Event, data *document, budget int) (result Result) {
 	e := &evaluation{event: ev, data: data, budget: budget}
 	defer func() { result.cost = budget - e.budget }()
 	value, _, err := p.plan.Eval(e)

@@ -87,7 +87,7 @@ func (v *Evaluator) Forget(endpoint int64) {
 // Select removes, in place, the endpoints whose filter rejects ev. It does not wait for
 // the throttle: endpoints whose filter fails or is expensive stay, and Prepare decides.
 func (v *Evaluator) Select(endpoints []*surehook.Endpoint, ev *surehook.Event) []*surehook.Endpoint {
-	var data *node
+	var data *document
 	return slices.DeleteFunc(endpoints, func(ep *surehook.Endpoint) bool {
 		if ep.Filter == "" {
 			return false
@@ -106,11 +106,14 @@ const (
 	allowanceBurst  = 50_000
 )
 
-func (c *cachedProgram) rejectsInline(ev *surehook.Event, data *node) bool {
+func (c *cachedProgram) rejectsInline(ev *surehook.Event, data *document) bool {
 	if !c.compiled() || c.err != nil || c.allowance.Tokens() < InlineCost {
 		return false
 	}
 	result := c.program.run(Filter, ev, data, InlineCost)
+	if result.Matched {
+		data.lastMatch.Store(&match{c.program, ev})
+	}
 	if result.cost > freeCost {
 		c.allowance.ReserveN(time.Now(), min(result.cost, InlineCost))
 	}
@@ -136,6 +139,9 @@ func (v *Evaluator) Evaluate(ctx context.Context, kind Kind, ep *surehook.Endpoi
 		return Result{Failure: c.err}, nil
 	}
 	data := v.data.get(ev)
+	if last := data.lastMatch.Load(); last != nil && *last == (match{c.program, ev}) {
+		return Result{Matched: true}, nil
+	}
 	result := c.program.run(kind, ev, data, InlineCost)
 	if !errors.Is(result.Failure, errCost) {
 		return result, nil

@@ -3,6 +3,7 @@ package expr
 import (
 	"encoding/json"
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -106,6 +107,18 @@ func TestTransformBodiesAreExactAndRepeatable(t *testing.T) {
 				t.Errorf("%s = %s (%v), want %s", source, got.Body, got.Failure, want)
 				break
 			}
+		}
+	}
+}
+
+func TestWideObjectsKeepEveryField(t *testing.T) {
+	for _, n := range []int{maxLinearSearch - 1, maxLinearSearch, 200} {
+		data := []byte(`{"0":"replaced"`)
+		for i := n - 1; i >= 0; i-- {
+			data = fmt.Appendf(data, `,"%d":%d`, i, i)
+		}
+		if got := try(t, Transform, `event.data.filter(k, event.data[k] == int(k)).size()`, string(data)+"}"); string(got.Body) != strconv.Itoa(n) {
+			t.Errorf("found %s of %d fields: %v", got.Body, n, got.Failure)
 		}
 	}
 }

@@ -58,6 +58,8 @@ func (in *instrumenter) implementation(call interpreter.InterpretableCall) (func
 	switch {
 	case presets[name] != nil:
 		return presets[name].apply, nil
+	case name == "dyn":
+		return func(_ *evaluation, args []ref.Val) ref.Val { return args[0] }, nil
 	case name == "matches":
 		return in.matcher(call.Args()[1])
 	case name == "json.encode":

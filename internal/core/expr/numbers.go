@@ -100,9 +100,4 @@ func (n bigInt) Value() any                              { return string(n) }
 func (bigInt) Type() ref.Type                            { return bigIntType }
 func (bigInt) ConvertToNative(reflect.Type) (any, error) { return nil, errors.ErrUnsupported }
 
-func (bigInt) ConvertToType(to ref.Type) ref.Val {
-	if to == types.TypeType {
-		return types.IntType
-	}
-	return types.NoSuchOverloadErr()
-}
+func (bigInt) ConvertToType(to ref.Type) ref.Val { return typeOnly(types.IntType, to) }

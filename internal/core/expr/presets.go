@@ -45,7 +45,7 @@ var presets = map[string]*preset{
 // apply formats a string, a summary of the event, or any other value as JSON.
 func (p *preset) apply(e *evaluation, args []ref.Val) ref.Val {
 	message := text(args[0])
-	if o, ok := args[0].(*object); ok && o.isEvent {
+	if o, ok := args[0].(*orderedMap); ok && o.isEvent {
 		message = e.summary()
 	} else if args[0].Type() != types.StringType {
 		message = string(e.encode(nil, args[0]))
