@@ -144,8 +144,13 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 	if err != nil {
 		return err
 	}
-	h := api.New(api.Options{Engine: e, Rules: rules, Sentinels: watches, Logger: a.log, Version: opt.Version, MaxEventBytes: int(cfg.MaxEventBytes),
-		Metrics: m.handler(), OpenMetrics: cfg.MetricsAuth == "open", Store: storeName(cfg), Portal: portalOpen(cfg), Prefix: a.prefix, Limits: requestLimits(cfg, m)})
+	jwt, err := svixJWT(cfg)
+	if err != nil {
+		return err
+	}
+	limits := requestLimits(cfg, m)
+	h := api.New(api.Options{Engine: e, SvixJWT: jwt, Rules: rules, Sentinels: watches, Logger: a.log, Version: opt.Version, MaxEventBytes: int(cfg.MaxEventBytes),
+		Metrics: m.handler(), OpenMetrics: cfg.MetricsAuth == "open", Store: storeName(cfg), Portal: portalOpen(cfg), Prefix: a.prefix, Limits: limits})
 	a.stack.push("the API's caches", func(ctx context.Context) error {
 		h.Close(ctx)
 		return nil
@@ -157,6 +162,9 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 	all, closing, err := a.withConsole(ctx, cfg, opt, e, h, login)
 	if err != nil {
 		return err
+	}
+	if cfg.SvixAPI {
+		all = a.withSvix(h, limits, all)
 	}
 	if hooks != nil {
 		all = at(cfg.GitHubWebhookPath, hooks, all)

@@ -21,7 +21,11 @@ func (a *App) withConsole(ctx context.Context, cfg config.Config, opt Options, e
 	if !cfg.Console {
 		return h, nil, nil
 	}
-	c, err := console.New(console.Options{API: h.As, OIDC: login, Sessions: e.Store(), NewID: e.NewID, Logger: a.log, Version: opt.Version, Public: cfg.PublicURL, Prefix: a.prefix, TLS: a.tls != nil, Retain: cfg.Retain, Proxies: cfg.TrustedProxies,
+	appToken := h.Service().AuthenticateAppToken
+	if !cfg.SvixAPI {
+		appToken = nil
+	}
+	c, err := console.New(console.Options{API: h.As, AppToken: appToken, OIDC: login, Sessions: e.Store(), NewID: e.NewID, Logger: a.log, Version: opt.Version, Public: cfg.PublicURL, Prefix: a.prefix, TLS: a.tls != nil, Retain: cfg.Retain, Proxies: cfg.TrustedProxies,
 		Theme: console.Theme{Name: cfg.PortalName, Logo: cfg.PortalLogo, Accent: cfg.PortalAccent, Frames: cfg.PortalFrames}})
 	if err != nil {
 		return nil, nil, err

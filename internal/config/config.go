@@ -111,6 +111,11 @@ type Config struct {
 	MasterKeyFile string
 	KeyLost       bool
 	AdminKey      string
+
+	SvixAPI           bool
+	SvixJWTSecret     string
+	SvixJWTSecretFile string
+	SvixOrg           string
 }
 
 // Option is one setting and everything that is said about it.

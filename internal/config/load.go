@@ -163,6 +163,9 @@ func together(c *Config) Problems {
 	if c.GitHubWebhookSecret != "" && c.GitHubWebhookSecretFile != "" {
 		bad = append(bad, Problem{Option: "github-webhook-secret", From: "SUREHOOK_GITHUB_WEBHOOK_SECRET and github-webhook-secret-file", Message: "set only one of them"})
 	}
+	if c.SvixJWTSecret != "" && c.SvixJWTSecretFile != "" {
+		bad = append(bad, Problem{Option: "svix-jwt-secret", From: "SUREHOOK_SVIX_JWT_SECRET and svix-jwt-secret-file", Message: "set only one of them"})
+	}
 	if c.OIDCClientSecret != "" && c.OIDCClientSecretFile != "" {
 		bad = append(bad, Problem{Option: "oidc-client-secret", From: "SUREHOOK_OIDC_CLIENT_SECRET and oidc-client-secret-file", Message: "set only one of them"})
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/core/pgdsn"
+	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -49,6 +50,19 @@ var table = []Option{
 	{Name: "deliver", Default: "true", Flag: true, Help: "send deliveries from this node; if false, another node must send them",
 		set: func(c *Config, v string) (err error) { c.Deliver, err = parse.Bool(v); return err }},
 
+	{Name: "svix-api", Default: "true", Flag: true, Help: "serve the Svix-compatible API at /api/v1",
+		set: func(c *Config, v string) (err error) { c.SvixAPI, err = parse.Bool(v); return err }},
+	{Name: "svix-jwt-secret", Secret: true, EnvOnly: true, Help: "HS256 secret of a Svix server whose tokens should keep working at /api/v1",
+		set: func(c *Config, v string) error { c.SvixJWTSecret = v; return nil }},
+	{Name: "svix-jwt-secret-file", Value: "file", Help: "file containing the Svix JWT secret",
+		set: func(c *Config, v string) error { c.SvixJWTSecretFile = v; return nil }},
+	{Name: "svix-org", Value: "id", Default: "org_23rb8YdGqMT0qIzpgGwdXfHirMu", Help: "Svix organization whose tokens are accepted; the default is that of a self-hosted server",
+		set: func(c *Config, v string) error {
+			if c.SvixOrg = v; !svixid.Valid(svixid.Organization, v) {
+				return errors.New("must be org_ followed by 27 letters and digits, as in the sub claim of your token")
+			}
+			return nil
+		}},
 	{Name: "console", Default: "true", Flag: true, Help: "serve the web console at /console and the tenant portal at /portal",
 		set: func(c *Config, v string) (err error) { c.Console, err = parse.Bool(v); return err }},
 	{Name: "console-listen", Value: "host:port", Help: "separate listen address for the console and portal; defaults to the API's address",

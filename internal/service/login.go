@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/hex"
+	"errors"
 	"slices"
 	"time"
 
@@ -28,6 +30,8 @@ type Logins struct {
 	Key   func(context.Context, *surehook.Session) (*surehook.APIKey, error)
 	NewID func(prefix string) string
 	Now   func() time.Time
+	// AppToken is Service.AuthenticateAppToken, or nil if app tokens do not open the portal.
+	AppToken func(ctx context.Context, token string) (*surehook.Session, error)
 }
 
 // Login is the token of a new session.
@@ -57,9 +61,12 @@ func (l *Logins) WithRule(ctx context.Context, rule *LoginRule, user string, lif
 	return l.open(ctx, session, lifetime, nil, &surehook.AuditEntry{Actor: session.Subject, Action: "session.open", Tenant: rule.Key.Tenant})
 }
 
-// WithLink uses up a portal link and opens its session.
+// WithLink uses up a portal link and opens its session. It also takes an app token.
 func (l *Logins) WithLink(ctx context.Context, token string) (Login, error) {
 	link, err := l.Find(ctx, surehook.SessionLink, token)
+	if errors.Is(err, errSession) && l.AppToken != nil {
+		return l.withAppToken(ctx, token)
+	}
 	if err == nil {
 		_, err = l.Key(ctx, link)
 	}
@@ -68,6 +75,16 @@ func (l *Logins) WithLink(ctx context.Context, token string) (Login, error) {
 	}
 	session := &surehook.Session{Kind: surehook.SessionPortal, KeyHash: link.KeyHash, Tenant: link.Tenant, Permissions: link.Permissions}
 	return l.open(ctx, session, portalFor, link.Hash, &surehook.AuditEntry{Actor: link.ID, Action: "portal.open", Tenant: link.Tenant})
+}
+
+func (l *Logins) withAppToken(ctx context.Context, token string) (Login, error) {
+	app, err := l.AppToken(ctx, token)
+	if err != nil {
+		return Login{}, err
+	}
+	session := &surehook.Session{Kind: surehook.SessionPortal, KeyHash: app.KeyHash, Tenant: app.Tenant, Permissions: app.Permissions,
+		Subject: appTokenPrefix + hex.EncodeToString(app.Hash)}
+	return l.open(ctx, session, portalFor, nil, &surehook.AuditEntry{Actor: app.ID, Action: "portal.open", Tenant: app.Tenant})
 }
 
 // open stores a session. link is the hash of the link that it replaces, or nil.

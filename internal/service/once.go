@@ -66,6 +66,18 @@ func once[O any](ctx context.Context, s *Service, c *Principal, what, key string
 	return out, nil
 }
 
+// Idempotent runs do once for each caller, URL and key, and returns its saved result to
+// repeats, whatever their input. Without a key, it always runs do.
+func Idempotent[O any](ctx context.Context, s *Service, c *Principal, url, key string, do func() (*O, error)) (*O, error) {
+	if err := CheckIdempotencyKey(key); err != nil {
+		return nil, err
+	}
+	if key != "" {
+		key = rowName(url, key)
+	}
+	return once(ctx, s, c, "url", key, nil, do)
+}
+
 // underWay is how long a repeat waits for the request before it, which another
 // node may be at.
 const underWay = 5 * time.Second

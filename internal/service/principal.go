@@ -18,7 +18,8 @@ type Principal struct {
 	// earlier request with the same idempotency key.
 	Replayed bool
 
-	token      string // empty for a session
+	token      string            // empty for a session
+	appToken   *surehook.Session // nil for other credentials
 	partnerOf  func(tenant string) string
 	admitted   string       // the operation that Admit last allowed
 	prepaid    string       // the operation that ReserveOutbound has counted

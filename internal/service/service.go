@@ -30,9 +30,10 @@ type Options struct {
 	Rules []*surehook.APIKey
 	// Portal is where a tenant's portal is opened; "/portal/open", a path at whatever
 	// host the caller asked.
-	Portal string
-	Limits RequestLimits
-	Now    func() time.Time // time.Now
+	Portal  string
+	Limits  RequestLimits
+	SvixJWT SvixJWT
+	Now     func() time.Time // time.Now
 }
 
 // Service implements the use cases. It holds caches and rate limits, so all
@@ -51,6 +52,7 @@ type Service struct {
 	started   time.Time
 	flights   flights
 	limits    *limiters
+	svixKey   *surehook.APIKey // nil without a JWT secret
 
 	closing context.Context // ends when requests that wait are to be answered
 	close   context.CancelFunc
@@ -74,6 +76,7 @@ func New(opt Options) *Service {
 	s.sums = &sums{store: s.store, now: s.now}
 	s.standings = &standings{store: s.store, now: s.now}
 	s.limits = newLimiters(opt.Limits)
+	s.svixKey = opt.SvixJWT.key()
 	s.started = s.now()
 	return s
 }

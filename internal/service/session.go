@@ -30,6 +30,9 @@ func (s *Service) AuthenticateSession(ctx context.Context, session *surehook.Ses
 		if session.Tenant == "" {
 			return nil, errKey
 		}
+		if err := s.checkParentToken(ctx, session); err != nil {
+			return nil, err
+		}
 		key = &surehook.APIKey{ID: session.ID, Name: "portal", Tenant: session.Tenant, Permissions: session.Permissions}
 	default:
 		return nil, errKey
@@ -39,6 +42,9 @@ func (s *Service) AuthenticateSession(ctx context.Context, session *surehook.Ses
 
 // stands gives what a session stands on: an API key, or a rule of who may sign in.
 func (s *Service) stands(ctx context.Context, session *surehook.Session) (*surehook.APIKey, error) {
+	if s.svixKey != nil && bytes.Equal(s.svixKey.Hash, session.KeyHash) {
+		return s.svixKey, nil
+	}
 	for _, rule := range s.opt.Rules {
 		if bytes.Equal(rule.Hash, session.KeyHash) {
 			key := *rule

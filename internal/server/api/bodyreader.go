@@ -31,6 +31,14 @@ func newBodyReader(limit, budget int) bodyReader {
 	return bodyReader{limit: limit, budget: newUploadBudget(int64(max(budget, 4*limit)))}
 }
 
+// BodyReader lets another API read bodies of up to limit bytes within the budget for events.
+func (h *Handler) BodyReader(limit int) func(http.ResponseWriter, *http.Request, *service.Principal) ([]byte, func(), error) {
+	b := bodyReader{limit: limit, budget: h.eventBodies.budget}
+	return func(w http.ResponseWriter, r *http.Request, c *service.Principal) ([]byte, func(), error) {
+		return b.read(w, r, c, true)
+	}
+}
+
 // read returns the request's body. done returns its memory to the budget.
 func (b bodyReader) read(w http.ResponseWriter, r *http.Request, c *service.Principal, mayBeEmpty bool) (body []byte, done func(), err error) {
 	size, source := r.ContentLength, io.Reader(r.Body)
@@ -81,7 +89,7 @@ func readError(err error, limit int) error {
 	if _, ok := errors.AsType[*surehook.Error](err); ok {
 		return err
 	}
-	return newProblem(codeTimeout, "the request body was incomplete or arrived too slowly; send the request again", nil)
+	return surehook.Errorf(codeTimeout, "the request body was incomplete or arrived too slowly; send the request again")
 }
 
 func tooLarge(limit int) error {

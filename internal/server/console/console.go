@@ -17,6 +17,9 @@ import (
 
 // Options of the pages. API, Sessions and NewID are required.
 type Options struct {
+	// AppToken lets Svix app tokens open the portal; nil: they do not.
+	AppToken func(ctx context.Context, token string) (*surehook.Session, error)
+
 	// API gives the REST API as a session sees it, and the key that stands for it;
 	// Unauthorized: the session's key is no more.
 	API      func(context.Context, *surehook.Session) (http.Handler, *surehook.APIKey, error)
@@ -96,7 +99,7 @@ func New(opt Options) (*Console, error) {
 	}
 	c := &Console{opt: opt, log: opt.Logger, now: opt.Now, mux: http.NewServeMux(), origin: http.NewCrossOriginProtection()}
 	c.live, c.stop = context.WithCancel(context.Background())
-	c.logins = &service.Logins{Store: opt.Sessions, NewID: opt.NewID, Now: opt.Now,
+	c.logins = &service.Logins{Store: opt.Sessions, NewID: opt.NewID, Now: opt.Now, AppToken: opt.AppToken,
 		Key: func(ctx context.Context, s *surehook.Session) (*surehook.APIKey, error) {
 			_, key, err := opt.API(ctx, s)
 			return key, err

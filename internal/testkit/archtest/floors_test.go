@@ -40,6 +40,7 @@ var floors = map[string]int{
 	"internal/service":         8,
 	"internal/server/api":      9,
 	"internal/server/console":  9,
+	"internal/server/svix":     9,
 	"internal/server/mcp":      9,
 	"internal/config":          10,
 	"internal/app":             11,

@@ -1,0 +1,35 @@
+package app
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/server/svix"
+	"github.com/surehook/surehook/internal/service"
+)
+
+func svixJWT(cfg config.Config) (service.SvixJWT, error) {
+	if !cfg.SvixAPI {
+		return service.SvixJWT{}, nil
+	}
+	secret := cfg.SvixJWTSecret
+	if cfg.SvixJWTSecretFile != "" {
+		var err error
+		if secret, err = textfile.ReadSecret(cfg.SvixJWTSecretFile); err == nil && secret == "" {
+			err = errors.New("the file is empty")
+		}
+		if err != nil {
+			return service.SvixJWT{}, fmt.Errorf("svix-jwt-secret-file: %w", err)
+		}
+	}
+	return service.SvixJWT{Secret: []byte(secret), Organization: cfg.SvixOrg}, nil
+}
+
+// withSvix serves the Svix API in front of next.
+func (a *App) withSvix(h *api.Handler, limits api.RequestLimits, next http.Handler) http.Handler {
+	return svix.New(svix.Options{Service: h.Service(), Logger: a.log, ReadBody: h.BodyReader(svix.MaxBody), Refused: limits.Refused, Next: next})
+}

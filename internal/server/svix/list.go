@@ -1,0 +1,48 @@
+package svix
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/surehook/surehook"
+)
+
+const (
+	defaultLimit = 50
+	maxLimit     = 250
+)
+
+// paging selects one page of a list.
+type paging struct {
+	limit    int
+	iterator string // the ID next to the page; empty for the first page
+	backward bool   // the page precedes iterator
+}
+
+func (r *request) paging() (p paging, err error) {
+	p.iterator, p.backward = strings.CutPrefix(r.query.Get("iterator"), "-")
+	if p.limit = defaultLimit; r.query.Has("limit") {
+		p.limit, err = strconv.Atoi(r.query.Get("limit"))
+	}
+	if err != nil || p.limit < 1 || p.limit > maxLimit {
+		return p, surehook.Invalid("query.limit", fmt.Sprintf("must be 1 to %d", maxLimit))
+	}
+	return p, nil
+}
+
+// list is one page of results.
+type list[T any] struct {
+	Data         []T     `json:"data"`
+	Iterator     *string `json:"iterator"`
+	PrevIterator *string `json:"prevIterator"`
+	Done         bool    `json:"done"`
+}
+
+// newList wraps items, which are in the list's order even when paging backward.
+func newList[T any](items []T, done bool, id func(T) string) list[T] {
+	if len(items) == 0 {
+		return list[T]{Data: []T{}, Done: done}
+	}
+	return list[T]{items, new(id(items[len(items)-1])), new("-" + id(items[0])), done}
+}

@@ -1,0 +1,25 @@
+package svix
+
+import (
+	"net/http"
+)
+
+func (s *server) routes() {
+	s.healthRoutes()
+
+	s.routeDirect("", "/", 0, func(*request) (any, error) {
+		return nil, &apiError{http.StatusNotImplemented, "not_implemented", "Surehook does not support this method and path"}
+	})
+}
+
+func (s *server) healthRoutes() {
+	s.mux.HandleFunc("GET "+basePath+"/health/ping", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
+	s.mux.HandleFunc("GET "+basePath+"/health", func(w http.ResponseWriter, r *http.Request) {
+		if err := s.svc.Ready(r.Context()); err != nil {
+			s.fail(w, err)
+			return
+		}
+		// The database is also the queue and the cache.
+		(&response{http.StatusOK, []byte(`{"database":{"status":"ok"},"queue":{"status":"ok"},"cache":{"status":"ok"}}`)}).write(w)
+	})
+}

@@ -1,0 +1,152 @@
+// Package svix serves Svix's REST API under /api/v1, so that Svix's clients work
+// unmodified. It only translates: all rules and data are those of package service.
+package svix
+
+import (
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"path"
+	"runtime/debug"
+	"strings"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service"
+)
+
+const (
+	basePath = "/api/v1"
+
+	// MaxBody is the size limit of a request body.
+	MaxBody = 2 << 20
+)
+
+// Options configures the API. All fields are required.
+type Options struct {
+	Service *service.Service
+	Logger  *slog.Logger
+	// ReadBody reads up to MaxBody bytes within the server's memory budget, and done releases them.
+	ReadBody func(http.ResponseWriter, *http.Request, *service.Principal) (body []byte, done func(), err error)
+	Refused  func(limit string) // counts a 429
+	Next     http.Handler       // serves all other paths
+}
+
+type server struct {
+	svc *service.Service
+	opt Options
+	mux *http.ServeMux
+}
+
+// New returns the API's handler.
+func New(opt Options) http.Handler {
+	s := &server{svc: opt.Service, opt: opt, mux: http.NewServeMux()}
+	s.routes()
+	return s
+}
+
+func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if !strings.HasPrefix(r.URL.Path, basePath+"/") {
+		s.opt.Next.ServeHTTP(w, r)
+		return
+	}
+	// Any origin may call: this API ignores cookies, so a page needs a token.
+	h, values := w.Header(), []string{s.svc.NewRequestID(), "no-store", "nosniff", "*"}
+	for i, name := range []string{"X-Request-Id", "Cache-Control", "X-Content-Type-Options", "Access-Control-Allow-Origin"} {
+		h[name] = values[i : i+1 : i+1]
+	}
+	defer func() {
+		if v := recover(); v != nil {
+			s.fail(w, fmt.Errorf("panic: %v\n%s", v, debug.Stack()))
+		}
+	}()
+	if trimmed, slash := strings.CutSuffix(r.URL.Path, "/"); slash && trimmed != basePath {
+		r = r.Clone(r.Context())
+		r.URL.Path, r.URL.RawPath = trimmed, strings.TrimSuffix(r.URL.RawPath, "/")
+	}
+	switch {
+	case r.Method == http.MethodOptions:
+		h.Set("Access-Control-Allow-Methods", "GET, HEAD, POST, PUT, PATCH, DELETE")
+		h["Access-Control-Allow-Headers"] = r.Header["Access-Control-Request-Headers"]
+		h.Set("Access-Control-Max-Age", "600")
+	case path.Clean(r.URL.Path) != r.URL.Path || !storable(r.URL.Path): // a redirect could lead to another resource
+		s.fail(w, surehook.Errorf(surehook.NotFound, "the path has an empty or invalid segment"))
+	default:
+		s.mux.ServeHTTP(w, r)
+	}
+}
+
+// handler serves one route. It returns nil, a json.RawMessage or a value to encode.
+type handler func(r *request) (any, error)
+
+// response is an encoded result, as it is saved for an idempotency key.
+type response struct {
+	Status int
+	Body   []byte
+}
+
+// route registers a handler for a method and a path below basePath. A POST that repeats
+// an idempotency key gets the first response.
+func (s *server) route(method, pattern string, status int, h handler) {
+	s.routeDirect(method, pattern, status, func(r *request) (any, error) {
+		if method != http.MethodPost {
+			return h(r)
+		}
+		saved, err := service.Idempotent(r.Context(), s.svc, r.caller, r.URL.RequestURI(), r.idempotencyKey(), func() (*response, error) { return h.run(r) })
+		if err != nil {
+			return nil, err
+		}
+		r.status = saved.Status
+		return json.RawMessage(saved.Body), nil
+	})
+}
+
+// routeDirect is route for a handler that deals with idempotency keys itself.
+func (s *server) routeDirect(method, pattern string, status int, h handler) {
+	s.mux.HandleFunc(strings.TrimSpace(method+" "+basePath+pattern), func(w http.ResponseWriter, r *http.Request) {
+		out, err := s.serve(w, &request{Request: r, status: status}, h)
+		if err != nil {
+			s.fail(w, err)
+			return
+		}
+		out.write(w)
+	})
+}
+
+func (s *server) serve(w http.ResponseWriter, r *request, h handler) (_ *response, err error) {
+	if r.caller, err = s.svc.AuthenticateSvix(r.Context(), r.bearer(), requestID(w)); err != nil {
+		return nil, err
+	}
+	if err := r.parseQuery(); err != nil {
+		return nil, err
+	}
+	body, done, err := s.opt.ReadBody(w, r.Request, r.caller)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	r.body = body
+	return h.run(r)
+}
+
+func (h handler) run(r *request) (*response, error) {
+	result, err := h(r)
+	if err != nil {
+		return nil, err
+	}
+	body, encoded := result.(json.RawMessage)
+	if !encoded && result != nil {
+		body, err = json.Marshal(result)
+	}
+	return &response{r.status, body}, err
+}
+
+func (out *response) write(w http.ResponseWriter) {
+	if len(out.Body) > 0 {
+		w.Header().Set("Content-Type", "application/json")
+	}
+	w.WriteHeader(out.Status)
+	_, _ = w.Write(out.Body) // the caller may have gone
+}
+
+func requestID(w http.ResponseWriter) string { return w.Header()["X-Request-Id"][0] }

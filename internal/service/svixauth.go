@@ -1,0 +1,100 @@
+package service
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"strings"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/svixid"
+)
+
+// SvixJWT accepts the tokens that a Svix server issued for one organization.
+type SvixJWT struct {
+	Secret       []byte // empty: no JWT is accepted
+	Organization string
+}
+
+const maxJWTBytes = 4096
+
+var (
+	errSvixToken = surehook.Errorf(surehook.Unauthorized, "the token is missing, invalid, expired or revoked")
+
+	jwtParser = jwt.NewParser(jwt.WithValidMethods([]string{"HS256"}), jwt.WithStrictDecoding(), jwt.WithExpirationRequired())
+)
+
+type svixClaims struct {
+	jwt.RegisteredClaims
+	Organization string   `json:"org"`
+	FeatureFlags []string `json:"feature_flags"`
+}
+
+// key returns the key that organization tokens act as. Its hash depends on the secret,
+// so changing the secret also ends the app tokens and sessions that they created.
+func (j SvixJWT) key() *surehook.APIKey {
+	if len(j.Secret) == 0 {
+		return nil
+	}
+	mac := hmac.New(sha256.New, j.Secret)
+	mac.Write([]byte("surehook organization key\x00" + j.Organization))
+	return &surehook.APIKey{ID: j.Organization, Name: "Svix token", Hash: mac.Sum(nil), Permissions: permissions}
+}
+
+// AuthenticateSvix is Authenticate for the Svix API, which also takes app tokens and Svix's JWTs.
+func (s *Service) AuthenticateSvix(ctx context.Context, token, requestID string) (*Principal, error) {
+	var app *surehook.Session
+	var err error
+	switch claims := s.verifyJWT(token); {
+	case claims != nil && claims.Organization == "" && claims.Subject == s.svixKey.ID:
+		return &Principal{Key: s.svixKey, RequestID: requestID, partnerOf: s.e.Partner}, nil
+	case claims != nil && claims.Organization == s.svixKey.ID && svixid.Valid(svixid.App, claims.Subject):
+		app, err = s.adoptJWT(ctx, token, claims)
+	case strings.HasPrefix(token, appTokenPrefix):
+		app, err = s.liveAppToken(ctx, hashToken(token))
+	default:
+		c, err := s.Authenticate(ctx, token, requestID)
+		if surehook.CodeOf(err) == surehook.Unauthorized {
+			err = errSvixToken
+		}
+		return c, err
+	}
+	if err != nil {
+		return nil, err
+	}
+	key := &surehook.APIKey{ID: app.ID, Name: "app token", Tenant: app.Tenant, Permissions: app.Permissions}
+	return &Principal{Key: key, RequestID: requestID, partnerOf: s.e.Partner, appToken: app}, nil
+}
+
+// verifyJWT returns the claims of a valid token, or nil.
+func (s *Service) verifyJWT(token string) *svixClaims {
+	if s.svixKey == nil || len(token) > maxJWTBytes || strings.Count(token, ".") != 2 {
+		return nil
+	}
+	claims := new(svixClaims)
+	if _, err := jwtParser.ParseWithClaims(token, claims, func(*jwt.Token) (any, error) { return s.opt.SvixJWT.Secret, nil }); err != nil {
+		return nil
+	}
+	return claims
+}
+
+// adoptJWT stores a verified app token on first use, so that it can be revoked like ours.
+func (s *Service) adoptJWT(ctx context.Context, token string, claims *svixClaims) (*surehook.Session, error) {
+	hash := hashToken(token[:strings.LastIndexByte(token, '.')]) // a signature has several spellings
+	_, err := s.store.Session(ctx, hash)
+	if surehook.CodeOf(err) == surehook.NotFound {
+		app := &surehook.Session{ID: "jwt_" + hex.EncodeToString(hash[:12]), Kind: sessionApp, Hash: hash, KeyHash: s.svixKey.Hash,
+			Tenant: claims.Subject, Permissions: appPermissions(false, claims.FeatureFlags), ExpiresAt: claims.ExpiresAt.Time}
+		if claims.IssuedAt != nil && claims.IssuedAt.Before(s.now()) {
+			app.CreatedAt = claims.IssuedAt.Time
+		}
+		err = s.store.OpenSession(ctx, app, nil, nil)
+	}
+	if err != nil && surehook.CodeOf(err) != surehook.Conflict { // a concurrent request stored it
+		return nil, err
+	}
+	return s.liveAppToken(ctx, hash)
+}
