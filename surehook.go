@@ -84,6 +84,9 @@ const (
 	EnvelopeSentinel    Envelope = "sentinel"    // {eventId, name, timestamp, data with subject and summary, cursor}; what the profile of that name sends for the standard one
 	EnvelopePylota      Envelope = "pylota"      // with tenant, identity and sequence; what the profile of that name sends for the standard one
 
+	// EnvelopeSvixOperational is {type, data} with the names of Svix's operational webhooks.
+	EnvelopeSvixOperational Envelope = "svix-operational"
+
 	// What the profile purple-wolf sends, and nothing else does; see PurpleWolfEnvelope.
 	EnvelopePurpleWolf Envelope = "purple-wolf.audit/v1"
 )
@@ -145,6 +148,8 @@ type Endpoint struct {
 	SuccessStatuses []int     // statuses that count as success in addition to the profile's
 	Credentials     Credentials
 	Metadata        map[string]string
+	UID             string          // the caller's own name in the Svix API; unique within the tenant
+	RetiredSecrets  []RetiredSecret // newest first; the svix profile uses them instead of Secrets.Previous
 
 	// Sentinel chooses the endpoint's events, where it is there; EventTypes, Subjects
 	// and Identities are nothing to it then.
@@ -204,6 +209,14 @@ type Secrets struct {
 	Current       string
 	Previous      string
 	PreviousUntil time.Time
+	Readable      bool // Current was set under the svix profile, which allows reading it back
+}
+
+// RetiredSecret is a replaced secret that still signs during its grace period.
+type RetiredSecret struct {
+	Sealed    string
+	Signature string // "v1" or "v1a"
+	Until     time.Time
 }
 
 // Delivery is event × endpoint, while there is something to do for it.
@@ -309,6 +322,11 @@ type Tenant struct {
 	// Metadata is a pointer so that Tenant stays comparable. Saving nil keeps the
 	// stored metadata, and an empty map removes it.
 	Metadata *map[string]string
+
+	// Only the Svix API sets these fields. PutTenant keeps their stored values.
+	UID          string // a unique, changeable alias of ID
+	ThrottleRate int    // stored for clients, and not enforced
+	UpdatedAt    time.Time
 }
 
 // MaxEventsDays bounds how long a tenant's events may be kept.

@@ -116,6 +116,7 @@ func (e *Engine) moveTenant(id string, write func() (partner string, err error))
 	e.refresh.Lock()
 	defer e.refresh.Unlock()
 	partner, err := write()
+	e.apps.Store(nil)
 	if err == nil {
 		e.index.SetPartner(id, partner)
 	}

@@ -131,6 +131,8 @@ type Notice struct {
 
 // Engine takes events in and delivers them. Make one with New.
 type Engine struct {
+	apps applicationCache
+
 	expressions *expr.Evaluator
 
 	opt    Options

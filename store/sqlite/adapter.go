@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/tenantstore"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
@@ -19,7 +20,7 @@ import (
 // locks, and a partial index is used only if its condition is spelled the same way.
 var dialect = strings.NewReplacer(
 	"surehook.", "", "$", "?",
-	"= true", "= 1", "= false", "= 0",
+	"= true", "= 1", "= false", "= 0", ` COLLATE "C"`, "",
 	" FOR NO KEY UPDATE OF r", "", " FOR NO KEY UPDATE", "", " FOR UPDATE", "", " FOR SHARE", "",
 )
 
@@ -28,7 +29,7 @@ type sharedMethods = admin.Store
 
 // Tombstone implements surehook.Endpoints.
 func (s *Store) Tombstone(ctx context.Context, key int64) (*surehook.Endpoint, error) {
-	if credential.Provide(ctx, credential.Store{Vault: &s.vault, SealExisting: s.sealExisting}) {
+	if credential.Provide(ctx, credential.Store{Vault: &s.vault, SealExisting: s.sealExisting}) || tenantstore.Provide(ctx, admin.Applications{DB: adminDB{s}}) {
 		return nil, notFound("endpoint")
 	}
 	return admin.Tombstone(ctx, adminDB{s}, key)

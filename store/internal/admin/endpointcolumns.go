@@ -30,6 +30,7 @@ func endpointColumns(e *surehook.Endpoint) columns {
 		{"transform_expr", &e.Transform},
 		{"success_statuses", asJSON(&e.SuccessStatuses)},
 		{"metadata", asJSON(&e.Metadata)},
+		{"uid", &e.UID},
 		{"enabled", &e.Enabled},
 		{"disabled_reason", &e.DisabledReason},
 		{"consecutive_failures", &e.Health.ConsecutiveFailures},
@@ -47,6 +48,8 @@ func secretColumns(e *surehook.Endpoint) columns {
 		{"secret_enc", &e.Secrets.Current},
 		{"prev_secret_enc", &e.Secrets.Previous},
 		{"prev_until", &e.Secrets.PreviousUntil},
+		{"readable", &e.Secrets.Readable},
+		{"retired", asJSON(&e.RetiredSecrets)},
 		{"credentials", asJSON(&e.Credentials)},
 	}
 }

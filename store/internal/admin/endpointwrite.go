@@ -21,6 +21,9 @@ func (s Store) CreateEndpoint(ctx context.Context, e *surehook.Endpoint, limit i
 		if err := checkEndpointLimit(tx, e, limit); err != nil {
 			return err
 		}
+		if err := requireApplication(tx, e); err != nil {
+			return err
+		}
 		if e.Key, e.UpdatedAt, err = tx.NewKey(); err != nil {
 			return err
 		}
@@ -163,6 +166,9 @@ func lockForUpdate(tx Tx, id string) (*surehook.Endpoint, error) {
 
 // putEndpoint writes a new or locked endpoint with its secrets and sentinel.
 func putEndpoint(tx Tx, e *surehook.Endpoint) error {
+	if err := claimEndpointUID(tx, e); err != nil {
+		return err
+	}
 	e, err := tx.Seal(e)
 	if err != nil {
 		return err

@@ -1,0 +1,53 @@
+package tenantstore
+
+import (
+	"context"
+
+	"github.com/surehook/surehook"
+)
+
+// Range selects rows in the byte order of their IDs.
+type Range struct {
+	After      string // exclusive; it need not exist
+	Descending bool
+	Limit      int
+}
+
+// Applications treats tenants as Svix's applications, which have uids and own their endpoints.
+type Applications interface {
+	// Find prefers a uid, so that a tenant created later cannot take over its messages.
+	Find(ctx context.Context, idOrUID string) (*surehook.Tenant, error)
+	List(ctx context.Context, partner string, r Range) ([]*surehook.Tenant, error)
+	// Save creates a tenant, or changes an existing one. A taken ID or uid is a Conflict.
+	Save(ctx context.Context, id string, create bool, change func(*surehook.Tenant), a *surehook.AuditEntry) (*surehook.Tenant, error)
+	// Delete removes a tenant and its endpoints atomically.
+	Delete(ctx context.Context, id string, a *surehook.AuditEntry) error
+	// Endpoint and Endpoints skip pull endpoints and sentinels. Without a tenant, they
+	// read operational webhook endpoints.
+	Endpoint(ctx context.Context, tenant, idOrUID string) (*surehook.Endpoint, error)
+	Endpoints(ctx context.Context, tenant string, r Range) ([]*surehook.Endpoint, error)
+	// Audit records an action that changes nothing.
+	Audit(ctx context.Context, a *surehook.AuditEntry) error
+}
+
+type findKey struct{}
+
+// ApplicationsOf finds the built-in store behind s, even through a wrapper, in the
+// same way as credential.Find.
+func ApplicationsOf(ctx context.Context, s surehook.Endpoints) (found Applications, err error) {
+	ctx, cancel := context.WithCancel(context.WithValue(ctx, findKey{}, &found))
+	cancel()
+	if _, _ = s.Tombstone(ctx, 0); found == nil {
+		return nil, surehook.Errorf(surehook.Internal, "applications require the SQLite or PostgreSQL store")
+	}
+	return found, nil
+}
+
+// Provide responds to ApplicationsOf, and reports whether ctx came from there.
+func Provide(ctx context.Context, apps Applications) bool {
+	found, ok := ctx.Value(findKey{}).(*Applications)
+	if ok {
+		*found = apps
+	}
+	return ok
+}

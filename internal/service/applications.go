@@ -1,0 +1,139 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"reflect"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/core/tenantstore"
+)
+
+var errNoApplication = surehook.Errorf(surehook.NotFound, "no such application")
+
+// ApplicationInput is a tenant as the Svix API writes it.
+type ApplicationInput struct {
+	Name         Optional[string]            `json:"name" minLength:"1" maxLength:"1000"`
+	UID          Optional[string]            `json:"uid" minLength:"1"`
+	ThrottleRate Optional[int]               `json:"throttleRate" minimum:"1" maximum:"65535"`
+	RateLimit    Optional[int]               `json:"rateLimit" minimum:"1" maximum:"65535"` // the older name
+	Metadata     Optional[map[string]string] `json:"metadata"`
+	Import       *ImportedResource           `json:"surehookImport"`
+}
+
+// ImportedResource keeps the identity that an application or endpoint had in Svix.
+type ImportedResource struct {
+	ID        string     `json:"id"`
+	CreatedAt *time.Time `json:"createdAt"`
+	Paused    bool       `json:"paused"` // endpoints only
+}
+
+// identity returns the identity of a new resource. in is nil unless it is imported.
+func (in *ImportedResource) identity(c *Principal, prefix string) (ImportedResource, error) {
+	switch {
+	case in == nil:
+		return ImportedResource{ID: svixid.NewOrdered(prefix)}, nil
+	case !c.IsPlatform():
+		return *in, &PermissionError{Scope: "platform"}
+	case !c.may(surehook.PermAdmin):
+		return *in, &PermissionError{Required: surehook.PermAdmin}
+	case !svixid.Valid(prefix, in.ID):
+		return *in, surehook.Invalid("surehookImport.id", "must be "+prefix+" followed by 27 letters and digits")
+	case in.CreatedAt != nil && (in.CreatedAt.Unix() <= 0 || time.Until(*in.CreatedAt) > 24*time.Hour):
+		return *in, surehook.Invalid("surehookImport.createdAt", "must be between 1970 and now")
+	}
+	return *in, nil
+}
+
+// assigned returns the value to store, or nil to keep the stored one. With replace,
+// an absent value counts as null.
+func (o Optional[T]) assigned(replace bool) *T {
+	if !o.Set && !replace {
+		return nil
+	}
+	return &o.Value
+}
+
+// or merges a field with its older name.
+func (o Optional[T]) or(older Optional[T]) Optional[T] {
+	if !o.Set || o.Null && older.Set {
+		return older
+	}
+	return o
+}
+
+func (in *ApplicationInput) patch(replace bool) (engine.ApplicationPatch, error) {
+	p := engine.ApplicationPatch{Name: in.Name.assigned(replace), UID: in.UID.assigned(replace),
+		ThrottleRate: in.ThrottleRate.or(in.RateLimit).assigned(replace), Metadata: in.Metadata.assigned(replace)}
+	if p.Name != nil && *p.Name == "" {
+		return p, surehook.Invalid("name", "is required")
+	}
+	return p, nil
+}
+
+// application finds a tenant that the caller may see. The result is cached and shared.
+func (s *Service) application(ctx context.Context, c *Principal, idOrUID string) (*surehook.Tenant, error) {
+	app, err := s.e.Application(ctx, idOrUID)
+	if err == nil && !c.sees(app.ID) {
+		return nil, errNoApplication
+	}
+	return app, err
+}
+
+// ensureApplication is application, but creates a missing one from in unless that is
+// nil. Any platform key may do so, as it may publish for an unregistered tenant.
+func (s *Service) ensureApplication(ctx context.Context, c *Principal, idOrUID string, in *ApplicationInput) (*surehook.Tenant, error) {
+	app, err := s.application(ctx, c, idOrUID)
+	if in == nil || surehook.CodeOf(err) != surehook.NotFound || !c.IsPlatform() {
+		return app, err
+	}
+	if in.UID.Value != idOrUID {
+		return nil, surehook.Invalid("application.uid", "must equal the application in the path")
+	}
+	if err := new(inputCheck).value(reflect.ValueOf(in), reflect.StructField{}, "application", false); err != nil {
+		return nil, err
+	}
+	app, _, err = s.createApplication(ctx, c, in, true)
+	return app, err
+}
+
+// appEndpoint finds an endpoint of an application that the caller may see.
+func (s *Service) appEndpoint(ctx context.Context, c *Principal, app *surehook.Tenant, idOrUID string) (*surehook.Endpoint, error) {
+	apps, err := tenantstore.ApplicationsOf(ctx, s.store)
+	if err != nil || !c.sees(app.ID) {
+		return nil, cmp.Or(err, error(errNoApplication))
+	}
+	return apps.Endpoint(ctx, app.ID, idOrUID)
+}
+
+func (s *Service) createApplication(ctx context.Context, c *Principal, in *ApplicationInput, getIfExists bool) (_ *surehook.Tenant, created bool, _ error) {
+	identity, denied := in.Import.identity(c, svixid.App)
+	p, invalid := in.patch(true)
+	if err := cmp.Or(denied, invalid); err != nil {
+		return nil, false, err
+	}
+	p.Create, p.CreatedAt = true, identity.CreatedAt
+	app, err := s.e.SaveApplication(ctx, identity.ID, p, c.actor())
+	if getIfExists && surehook.CodeOf(err) == surehook.Conflict {
+		if holder, err := s.currentApplication(ctx, c, *p.UID); err == nil {
+			return holder, false, nil
+		}
+	}
+	return app, err == nil, err
+}
+
+// currentApplication is application without the cache.
+func (s *Service) currentApplication(ctx context.Context, c *Principal, idOrUID string) (*surehook.Tenant, error) {
+	apps, err := tenantstore.ApplicationsOf(ctx, s.store)
+	if err != nil {
+		return nil, err
+	}
+	app, err := apps.Find(ctx, idOrUID)
+	if err == nil && !c.sees(app.ID) {
+		return nil, errNoApplication
+	}
+	return app, err
+}

@@ -1,0 +1,166 @@
+package admin
+
+import (
+	"context"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/core/tenantstore"
+)
+
+// Applications implements tenantstore.Applications.
+type Applications struct{ DB DB }
+
+var applications = source[surehook.Tenant]{what: "application", from: tenants.from, columns: tenants.columns}
+
+// Find finds a tenant by uid or ID.
+func (s Applications) Find(ctx context.Context, idOrUID string) (*surehook.Tenant, error) {
+	return applications.find(ctx, s.DB, `WHERE id = coalesce((SELECT id FROM surehook.tenants WHERE uid = $1 AND uid <> ''), $1)`, idOrUID)
+}
+
+// List lists a partner's tenants, or all tenants.
+func (s Applications) List(ctx context.Context, partner string, r tenantstore.Range) ([]*surehook.Tenant, error) {
+	var q Query
+	q.filter(`partner = ? AND partner <> ''`, partner)
+	return readRange(ctx, s.DB, applications, q, `id`, r)
+}
+
+func readRange[T any](ctx context.Context, db DB, from source[T], q Query, column string, r tenantstore.Range) (rows []*T, err error) {
+	column += ` COLLATE "C"`
+	after, order := column+` > ?`, column
+	if r.Descending {
+		after, order = column+` < ?`, column+` DESC`
+	}
+	q.filter(after, r.After)
+	clauses := q.Where() + ` ORDER BY ` + order + ` LIMIT ` + q.Arg(r.Limit)
+	err = db.Read(ctx, func(tx Tx) error {
+		rows, err = from.all(tx, clauses, q.Args...)
+		return err
+	})
+	return rows, err
+}
+
+// Save creates or changes a tenant.
+func (s Applications) Save(ctx context.Context, id string, create bool, change func(*surehook.Tenant), a *surehook.AuditEntry) (t *surehook.Tenant, err error) {
+	err = s.DB.Write(ctx, func(tx Tx) error {
+		key, now, err := tx.NewKey()
+		if err != nil {
+			return err
+		}
+		if t = (&surehook.Tenant{Key: key, ID: id, CreatedAt: now}); create {
+			err = tenants.columns(t).create(tx, `tenants`, "an application with this ID")
+		} else {
+			t, err = applications.one(tx, `WHERE id = $1 FOR UPDATE`, id)
+		}
+		if err != nil {
+			return err
+		}
+		oldUID := t.UID
+		t.UpdatedAt = now
+		if change(t); t.UID != oldUID && t.UID != "" {
+			if err := claimUID(tx, "application", t.UID, `tenants WHERE (uid = $1 AND uid <> '' OR id = $1) AND id <> $2`, id); err != nil {
+				return err
+			}
+		}
+		if err := append(tenantColumns(t), columns{{"created_at", &t.CreatedAt}}...).update(tx, `tenants`, t.Key); err != nil {
+			return err
+		}
+		if err := Audit(tx, a); err != nil || oldUID == "" || oldUID == t.UID {
+			return err
+		}
+		return tx.ConfigChanged() // other nodes drop the cached uid
+	})
+	return t, err
+}
+
+// claimUID locks a uid until the commit, and fails if the query finds another holder of $1.
+func claimUID(tx Tx, kind, uid, holders string, args ...any) error {
+	if err := tx.Lock(kind + " uid " + uid); err != nil {
+		return err
+	}
+	taken, err := scalar[bool](tx, "result", `SELECT EXISTS (SELECT 1 FROM surehook.`+holders+`)`, append([]any{uid}, args...)...)
+	if err == nil && taken {
+		return surehook.Errorf(surehook.Conflict, "an %s with this uid already exists", kind)
+	}
+	return err
+}
+
+func claimEndpointUID(tx Tx, e *surehook.Endpoint) error {
+	if e.UID == "" {
+		return nil
+	}
+	return claimUID(tx, "endpoint", e.UID, `endpoints WHERE tenant = $2 AND (uid = $1 OR id = $1) AND deleted = false AND key <> $3`, e.Tenant, e.Key)
+}
+
+// requireApplication keeps a new endpoint of the Svix API from outliving an application
+// that is being deleted. Other endpoints need no registered tenant.
+func requireApplication(tx Tx, e *surehook.Endpoint) error {
+	if e.Tenant == "" || e.Profile != "svix" || !svixid.Valid(svixid.Endpoint, e.ID) {
+		return nil
+	}
+	_, err := applications.one(tx, `WHERE id = $1 FOR SHARE`, e.Tenant)
+	return err
+}
+
+// Delete removes a tenant and its endpoints.
+func (s Applications) Delete(ctx context.Context, id string, a *surehook.AuditEntry) error {
+	defer s.DB.RetentionChanged()
+	return s.DB.Write(ctx, func(tx Tx) error {
+		if _, err := applications.one(tx, `WHERE id = $1 FOR UPDATE`, id); err != nil {
+			return err
+		}
+		if err := dropEndpointsOf(tx, id); err != nil {
+			return err
+		}
+		if _, err := tx.Exec(`DELETE FROM surehook.tenants WHERE id = $1`, id); err != nil {
+			return err
+		}
+		if err := Audit(tx, a); err != nil {
+			return err
+		}
+		return tx.PartnerChanged(id)
+	})
+}
+
+func dropEndpointsOf(tx Tx, tenant string) error {
+	var key int64
+	var keys []int64
+	if err := tx.Query(`SELECT key FROM surehook.endpoints WHERE tenant = $1 AND deleted = false ORDER BY key FOR NO KEY UPDATE`,
+		[]any{tenant}, []any{&key}, func() { keys = append(keys, key) }); err != nil {
+		return err
+	}
+	report := func(key int64) error { return emit(tx, key, surehook.TypeEndpointDeleted, surehook.OperationalData{}) }
+	for _, step := range []func(int64) error{tx.DropEndpoint, report, tx.EndpointChanged} { // the version counter is locked last
+		for _, key := range keys {
+			if err := step(key); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func endpointsOf(tenant string) (q Query) {
+	q.Add(`e.tenant = ? AND e.deleted = false AND e.inbox = 0 AND n.endpoint_key IS NULL`, tenant)
+	if tenant == "" {
+		q.Add(`e.partner = '' AND e.envelope = ?`, string(surehook.EnvelopeSvixOperational))
+	}
+	return q
+}
+
+// Endpoint finds a tenant's endpoint by ID or uid.
+func (s Applications) Endpoint(ctx context.Context, tenant, idOrUID string) (*surehook.Endpoint, error) {
+	q := endpointsOf(tenant)
+	q.Add(`(e.id = ? OR e.uid = ? AND e.uid <> '')`, idOrUID, idOrUID)
+	return endpoints.find(ctx, s.DB, q.Where(), q.Args...)
+}
+
+// Endpoints lists a tenant's endpoints.
+func (s Applications) Endpoints(ctx context.Context, tenant string, r tenantstore.Range) ([]*surehook.Endpoint, error) {
+	return readRange(ctx, s.DB, endpoints, endpointsOf(tenant), `e.id`, r)
+}
+
+// Audit stores an audit entry.
+func (s Applications) Audit(ctx context.Context, a *surehook.AuditEntry) error {
+	return s.DB.Write(ctx, func(tx Tx) error { return Audit(tx, a) })
+}
