@@ -409,6 +409,8 @@ type EventType struct {
 	Requires    string // permission of a key that subscribes to it or replays it; empty: none
 	CreatedAt   time.Time
 	UpdatedAt   time.Time
+
+	Attributes *EventTypeAttributes // saving nil keeps the stored ones
 }
 
 // Replay is a background job that queues past events for an endpoint again.

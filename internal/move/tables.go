@@ -71,7 +71,7 @@ var Tables = []Table{
 	table("partner_changes", of(Text, "tenant"), of(Int, "changed")),
 	table("api_keys", of(Int, "key"), of(Text, "id"), of(Said, "name"), of(Bytes, "hash"), of(Text, "hint", "tenant", "partner"), of(List, "permissions"),
 		of(Int, "created_at", "revoked_at", "last_used_at")),
-	table("event_types", of(Text, "name"), of(Said, "description"), of(MayBytes, "example", "schema"), of(Bool, "validate"), of(Text, "requires"),
+	table("event_types", of(Text, "name"), of(Said, "description"), of(MayBytes, "example", "schema"), of(Bool, "validate"), of(Text, "requires", "attributes"),
 		of(Int, "created_at", "updated_at")),
 	table("endpoints", of(Int, "key"), of(Text, "id"), of(Int, "version", "changed"), of(Text, "tenant", "partner", "url"), of(Said, "description"),
 		of(List, "event_types", "subjects", "identities"), of(Text, "profile", "envelope", "signature"), of(Headers, "headers"), of(Limits, "limits"),

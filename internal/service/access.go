@@ -34,7 +34,7 @@ var accessRules = []struct {
 	{Access{[]string{surehook.PermRead}, AnyScope}, []string{
 		"listEvents", "getEvent", "listEventDeliveries", "listEventAttempts", "getAttempt", "listWebhooks", "getWebhook",
 		"webhookSkipped", "listAttempts", "webhookHistory", "webhookStats", "listReplays", "getReplay", "listDeliveries",
-		"getDelivery", "listDeadLetters", "getDeadLetter", "listEventTypes", "getEventType", "listSentinels", "getSentinel",
+		"getDelivery", "listDeadLetters", "getDeadLetter", "listEventTypes", "listVersionedEventTypes", "getEventType", "listSentinels", "getSentinel",
 		"listSentinelProviders", "getSentinelProvider", "getInbox", "overview", "stats", "webhookLane", "webhookPending",
 		"preview",
 	}},
@@ -52,7 +52,7 @@ var accessRules = []struct {
 		"listPartners", "getPartner", "system", "nodes", "lanes",
 	}},
 	{Access{[]string{surehook.PermAdmin}, PlatformScope}, []string{
-		"putEventType", "deleteEventType", "putTenant", "updateTenant", "deleteTenant", "createKey", "listKeys", "revokeKey",
+		"putEventType", "changeEventType", "deleteEventType", "putTenant", "updateTenant", "deleteTenant", "createKey", "listKeys", "revokeKey",
 		"listAudit", "putPartner", "deletePartner", "erase", "createPortalLink",
 	}},
 }

@@ -127,6 +127,8 @@ func adminUseCases(f fixture) []useCase {
 	return []useCase{
 		{"PutEventType", PutEventTypeRequest{ByName: ByName{"order.sent"}}, admin},
 		{"ListEventTypes", NoInput{}, everyone},
+		{"ListVersionedEventTypes", NoInput{}, everyone},
+		{"ChangeEventType", EventTypeChange{Name: "order.paid"}, admin},
 		{"GetEventType", ByName{"order.paid"}, everyone},
 		{"DeleteEventType", ByName{"order.paid"}, admin},
 		{"CreateKey", CreateKeyRequest{Body: KeyInput{Permissions: []string{"read"}}}, admin},
@@ -218,7 +220,7 @@ func TestAccessToEveryUseCase(t *testing.T) {
 }
 
 func TestEveryUseCaseIsInTheAccessTable(t *testing.T) {
-	known := []string{"Admit", "Authenticate", "AuthenticateSession", "AuthorizeMetrics", "Close", "EndWaits", "NewRequestID", "Ready", "ReserveOutbound"}
+	known := []string{"Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeMetrics", "Close", "EndWaits", "NewRequestID", "Ready", "ReserveOutbound"}
 	for _, u := range useCases(fixture{}) {
 		known = append(known, u.method)
 	}

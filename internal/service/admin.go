@@ -38,7 +38,7 @@ func viewType(t *surehook.EventType) EventTypeView {
 
 // ByName names a thing by its name.
 type ByName struct {
-	Name string `path:"name" maxLength:"128" doc:"The event type's name. Encode a slash as %2F."`
+	Name string `path:"name" maxLength:"256" doc:"The event type's name. Encode a slash as %2F."`
 }
 
 // PutEventTypeRequest is the input of PutEventType.
@@ -77,7 +77,7 @@ func (s *Service) PutEventType(ctx context.Context, c *Principal, in PutEventTyp
 		return nil, err
 	}
 	s.types.forget()
-	return s.eventType(ctx, in.Name)
+	return s.eventType(ctx, c, in.Name)
 }
 
 // EventTypeList is the event catalog.
@@ -90,10 +90,11 @@ func (s *Service) ListEventTypes(ctx context.Context, c *Principal, in NoInput) 
 	if err := s.begin(c, "listEventTypes", &in); err != nil {
 		return nil, err
 	}
-	rows, err := s.store.EventTypes(ctx)
+	rows, err := s.visibleTypes(ctx, c)
 	if err != nil {
 		return nil, err
 	}
+	rows = slices.DeleteFunc(rows, func(t *surehook.EventType) bool { return c.tenant() != "" && attributesOf(t).Archived })
 	out := &EventTypeList{}
 	out.Items = make([]EventTypeView, len(rows))
 	for i, t := range rows {
@@ -107,19 +108,19 @@ func (s *Service) GetEventType(ctx context.Context, c *Principal, in ByName) (*E
 	if err := s.begin(c, "getEventType", &in); err != nil {
 		return nil, err
 	}
-	return s.eventType(ctx, in.Name)
+	return s.eventType(ctx, c, in.Name)
 }
 
-func (s *Service) eventType(ctx context.Context, name string) (*EventTypeView, error) {
-	rows, err := s.store.EventTypes(ctx)
+func (s *Service) eventType(ctx context.Context, c *Principal, name string) (*EventTypeView, error) {
+	rows, err := s.visibleTypes(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(rows, func(t *surehook.EventType) bool { return t.Name == name })
-	if i < 0 {
+	t := findType(rows, name)
+	if t == nil {
 		return nil, surehook.Errorf(surehook.NotFound, "no such event type")
 	}
-	return new(viewType(rows[i])), nil
+	return new(viewType(t)), nil
 }
 
 // DeleteEventType deletes an event type.

@@ -90,7 +90,7 @@ func (s *Service) previewEvent(ctx context.Context, c *Principal, in *PreviewInp
 	case in.EventID != "" && in.Event != nil:
 		return nil, surehook.Invalid("event", "cannot be combined with event_id")
 	case in.Event != nil:
-		return s.exampleEvent(ctx, in.Event, tenant)
+		return s.exampleEvent(ctx, c, in.Event, tenant)
 	}
 	ev, err := s.findEvent(ctx, c, ByEvent{ID: in.EventID, TenantID: tenant})
 	if err != nil {
@@ -99,7 +99,7 @@ func (s *Service) previewEvent(ctx context.Context, c *Principal, in *PreviewInp
 	return ev, s.types.permit(ctx, c, []string{ev.Type})
 }
 
-func (s *Service) exampleEvent(ctx context.Context, in *ExampleEvent, tenant string) (*surehook.Event, error) {
+func (s *Service) exampleEvent(ctx context.Context, c *Principal, in *ExampleEvent, tenant string) (*surehook.Event, error) {
 	data := in.Data
 	for _, t := range surehook.OperationalEventTypes() {
 		if len(data) == 0 && t.Name == in.Type {
@@ -107,7 +107,7 @@ func (s *Service) exampleEvent(ctx context.Context, in *ExampleEvent, tenant str
 		}
 	}
 	if len(data) == 0 {
-		t, err := s.eventType(ctx, in.Type)
+		t, err := s.eventType(ctx, c, in.Type)
 		if surehook.CodeOf(err) == surehook.NotFound || err == nil && len(t.Example) == 0 {
 			err = surehook.Invalid("event.data", "is required, because the catalog has no example of this type")
 		}

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"strings"
+	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 
@@ -24,7 +25,8 @@ const maxJWTBytes = 4096
 var (
 	errSvixToken = surehook.Errorf(surehook.Unauthorized, "the token is missing, invalid, expired or revoked")
 
-	jwtParser = jwt.NewParser(jwt.WithValidMethods([]string{"HS256"}), jwt.WithStrictDecoding(), jwt.WithExpirationRequired())
+	// The leeway admits a new token from a host whose clock is ahead.
+	jwtParser = jwt.NewParser(jwt.WithValidMethods([]string{"HS256"}), jwt.WithStrictDecoding(), jwt.WithLeeway(time.Minute))
 )
 
 type svixClaims struct {
@@ -51,7 +53,7 @@ func (s *Service) AuthenticateSvix(ctx context.Context, token, requestID string)
 	switch claims := s.verifyJWT(token); {
 	case claims != nil && claims.Organization == "" && claims.Subject == s.svixKey.ID:
 		return &Principal{Key: s.svixKey, RequestID: requestID, partnerOf: s.e.Partner}, nil
-	case claims != nil && claims.Organization == s.svixKey.ID && svixid.Valid(svixid.App, claims.Subject):
+	case claims != nil && claims.Organization == s.svixKey.ID && svixid.Valid(svixid.App, claims.Subject) && claims.ExpiresAt != nil:
 		app, err = s.adoptJWT(ctx, token, claims)
 	case strings.HasPrefix(token, appTokenPrefix):
 		app, err = s.liveAppToken(ctx, hashToken(token))
@@ -76,6 +78,9 @@ func (s *Service) verifyJWT(token string) *svixClaims {
 	}
 	claims := new(svixClaims)
 	if _, err := jwtParser.ParseWithClaims(token, claims, func(*jwt.Token) (any, error) { return s.opt.SvixJWT.Secret, nil }); err != nil {
+		return nil
+	}
+	if claims.ExpiresAt != nil && !s.now().Before(claims.ExpiresAt.Time) { // without leeway
 		return nil
 	}
 	return claims

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -60,7 +61,9 @@ func (r *request) decode(v any) error {
 	err := json.Unmarshal(r.body, v)
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		given, _, _ := strings.Cut(wrong.Value, " ")
-		return surehook.Invalid(cmp.Or(wrong.Field, "body"), "cannot be this JSON "+given)
+		// Capitalized segments are the names of embedded structs.
+		field := slices.DeleteFunc(strings.Split(wrong.Field, "."), func(name string) bool { return name < "a" })
+		return surehook.Invalid(cmp.Or(strings.Join(field, "."), "body"), "cannot be this JSON "+given)
 	}
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		return surehook.Invalid("body", fmt.Sprintf("is not valid JSON at byte %d", syntax.Offset))

@@ -5,6 +5,7 @@ import (
 )
 
 func (s *server) routes() {
+	s.eventTypeRoutes()
 	s.healthRoutes()
 
 	s.routeDirect("", "/", 0, func(*request) (any, error) {

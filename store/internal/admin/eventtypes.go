@@ -12,6 +12,7 @@ var eventTypes = source[surehook.EventType]{from: `event_types`, columns: func(t
 	return columns{
 		{"name", &t.Name}, {"description", &t.Description}, {"example", &t.Example}, {"schema", &t.Schema},
 		{"validate", &t.Validate}, {"requires", &t.Requires}, {"created_at", &t.CreatedAt}, {"updated_at", &t.UpdatedAt},
+		{"attributes", asJSON(&t.Attributes)},
 	}
 }}
 
@@ -24,10 +25,15 @@ func (s Store) PutEventType(ctx context.Context, t *surehook.EventType, a *sureh
 		if t.CreatedAt.IsZero() {
 			t.CreatedAt = t.UpdatedAt
 		}
+		attributes, err := asJSON(&t.Attributes).Encode()
+		if err != nil {
+			return err
+		}
 		t.CreatedAt, err = scalar[time.Time](tx, "event type", `INSERT INTO surehook.event_types
-			(name, description, example, schema, validate, requires, created_at, updated_at) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)
-			ON CONFLICT (name) DO UPDATE SET description = $2, example = $3, schema = $4, validate = $5, requires = $6, updated_at = $8
-			RETURNING created_at`, t.Name, t.Description, t.Example, t.Schema, t.Validate, t.Requires, t.CreatedAt, t.UpdatedAt)
+			(name, description, example, schema, validate, requires, created_at, updated_at, attributes) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)
+			ON CONFLICT (name) DO UPDATE SET description = $2, example = $3, schema = $4, validate = $5, requires = $6, updated_at = $8,
+				attributes = coalesce(nullif($9, ''), event_types.attributes)
+			RETURNING created_at`, t.Name, t.Description, t.Example, t.Schema, t.Validate, t.Requires, t.CreatedAt, t.UpdatedAt, attributes)
 		if err != nil {
 			return err
 		}

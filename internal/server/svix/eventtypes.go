@@ -1,0 +1,118 @@
+package svix
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service"
+)
+
+func (s *server) eventTypeRoutes() {
+	s.route("GET", "/event-type", http.StatusOK, s.listEventTypes)
+	s.route("POST", "/event-type", http.StatusCreated, s.saveEventType)
+	s.route("GET", "/event-type/{name}", http.StatusOK, s.getEventType)
+	s.route("PUT", "/event-type/{name}", http.StatusOK, s.saveEventType)
+	s.route("PATCH", "/event-type/{name}", http.StatusOK, s.saveEventType)
+	s.route("DELETE", "/event-type/{name}", http.StatusNoContent, s.deleteEventType)
+}
+
+type eventTypeOut struct {
+	Name         string                     `json:"name"`
+	Description  string                     `json:"description"`
+	Archived     bool                       `json:"archived"`
+	Deprecated   bool                       `json:"deprecated"`
+	Schemas      map[string]json.RawMessage `json:"schemas"`
+	GroupName    service.NullString         `json:"groupName"`
+	FeatureFlag  service.NullString         `json:"featureFlag"`
+	FeatureFlags []string                   `json:"featureFlags"`
+	CreatedAt    service.Timestamp          `json:"createdAt"`
+	UpdatedAt    service.Timestamp          `json:"updatedAt"`
+}
+
+func viewEventType(t service.VersionedEventType) eventTypeOut {
+	return eventTypeOut{t.Name, t.Description, t.Archived, t.Deprecated, t.Schemas, service.NullString(t.Group),
+		service.NullString(cmp.Or(t.FeatureFlags...)), t.FeatureFlags, t.CreatedAt, t.UpdatedAt}
+}
+
+func (s *server) listEventTypes(r *request) (any, error) {
+	all, err := s.svc.ListVersionedEventTypes(r.Context(), r.caller, service.NoInput{})
+	page, pageErr := r.paging()
+	archived, archivedErr := r.flag("include_archived", false)
+	content, contentErr := r.flag("with_content", false)
+	if err := cmp.Or(err, pageErr, archivedErr, contentErr); err != nil {
+		return nil, err
+	}
+	direction := 1
+	if (r.query.Get("order") == "descending") != page.backward {
+		slices.Reverse(all)
+		direction = -1
+	}
+	all = slices.DeleteFunc(all, func(t service.VersionedEventType) bool {
+		return t.Archived && !archived || page.iterator != "" && strings.Compare(t.Name, page.iterator) != direction
+	})
+	items := make([]eventTypeOut, min(len(all), page.limit))
+	for i := range items {
+		if items[i] = viewEventType(all[i]); !content {
+			items[i].Schemas = nil
+		}
+	}
+	if page.backward {
+		slices.Reverse(items)
+	}
+	return newList(items, len(items) == len(all), func(t eventTypeOut) string { return t.Name }), nil
+}
+
+func (s *server) getEventType(r *request) (any, error) {
+	all, err := s.svc.ListVersionedEventTypes(r.Context(), r.caller, service.NoInput{})
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range all {
+		if t.Name == r.PathValue("name") {
+			return viewEventType(t), nil
+		}
+	}
+	return nil, surehook.Errorf(surehook.NotFound, "no such event type")
+}
+
+func (s *server) saveEventType(r *request) (any, error) {
+	var in struct {
+		service.EventTypeChange
+		FeatureFlag service.Optional[string] `json:"featureFlag"` // older clients
+	}
+	if err := r.decode(&in); err != nil {
+		return nil, err
+	}
+	if flag := in.FeatureFlag; flag.Set && len(in.FeatureFlags.Value) == 0 {
+		in.FeatureFlags.Set, in.FeatureFlags.Null = true, flag.Null
+		if !flag.Null {
+			in.FeatureFlags.Value = []string{flag.Value}
+		}
+	}
+	in.Name, in.Replace, in.Create = cmp.Or(r.PathValue("name"), in.Name), r.Method != http.MethodPatch, r.Method == http.MethodPost
+	t, err := s.svc.ChangeEventType(r.Context(), r.caller, in.EventTypeChange)
+	switch {
+	case surehook.CodeOf(err) == surehook.Conflict:
+		return nil, &apiError{http.StatusConflict, "event_type_exists", describe(err).Detail}
+	case err != nil:
+		return nil, err
+	case t.Created:
+		r.status = http.StatusCreated
+	}
+	return viewEventType(t.VersionedEventType), nil
+}
+
+func (s *server) deleteEventType(r *request) (any, error) {
+	name := r.PathValue("name")
+	expunge, err := r.flag("expunge", false)
+	if expunge {
+		err = s.svc.DeleteEventType(r.Context(), r.caller, service.ByName{Name: name})
+	} else if err == nil {
+		_, err = s.svc.ChangeEventType(r.Context(), r.caller, service.EventTypeChange{Name: name, Archived: service.Optional[bool]{Set: true, Value: true}})
+	}
+	return nil, err
+}
