@@ -36,7 +36,7 @@ var accessRules = []struct {
 		"webhookSkipped", "listAttempts", "webhookHistory", "webhookStats", "listReplays", "getReplay", "listDeliveries",
 		"getDelivery", "listDeadLetters", "getDeadLetter", "listEventTypes", "listVersionedEventTypes", "getEventType", "listSentinels", "getSentinel",
 		"listSentinelProviders", "getSentinelProvider", "getInbox", "overview", "stats", "webhookLane", "webhookPending",
-		"preview",
+		"preview", "logout",
 	}},
 	{Access{[]string{surehook.PermWebhooksManage}, AnyScope}, []string{
 		"createWebhook", "updateWebhook", "deleteWebhook", "rotateSecret", "revokePreviousSecret", "testWebhook", "checkURL",
@@ -53,7 +53,7 @@ var accessRules = []struct {
 	}},
 	{Access{[]string{surehook.PermAdmin}, PlatformScope}, []string{
 		"putEventType", "changeEventType", "deleteEventType", "putTenant", "updateTenant", "deleteTenant", "createKey", "listKeys", "revokeKey",
-		"listAudit", "putPartner", "deletePartner", "erase", "createPortalLink",
+		"listAudit", "putPartner", "deletePartner", "erase", "createPortalLink", "createAppToken", "expireAppTokens",
 	}},
 }
 

@@ -135,6 +135,9 @@ func adminUseCases(f fixture) []useCase {
 		{"ListKeys", Listing{}, admin},
 		{"RevokeKey", ByID{f.key}, admin},
 		{"ListAudit", ListAuditRequest{}, admin},
+		{"CreateAppToken", AppTokenInput{App: "acme"}, admin},
+		{"ExpireAppTokens", ExpireAppTokensInput{App: "acme"}, admin},
+		{"Logout", NoInput{}, outcomes{denied, denied, denied, denied, denied}}, // needs an app token
 		{"CreatePortalLink", PortalLinkInput{TenantID: "acme"}, admin},
 		{"Erase", EraseInput{TenantID: "acme"}, admin},
 		{"ListTenants", Listing{}, readPartner},

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
-	"encoding/json"
-	"slices"
+	"errors"
 	"strings"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/tenantstore"
 )
 
 // An app token is a session that reaches one tenant through the Svix API and opens its portal.
@@ -17,9 +17,98 @@ const (
 	sessionApp     surehook.SessionKind = "app"
 	sessionRevoked surehook.SessionKind = "revoked" // marks an app token that was logged out
 
+	appTokenLifetime  = 28 * 24 * time.Hour
 	appTokenPrefix    = "appsk_"
 	featureFlagPrefix = "flag " // among permissions, none of which contains a space
 )
+
+// AppTokenInput is the input of CreateAppToken.
+type AppTokenInput struct {
+	App          string            `json:"-"`
+	Application  *ApplicationInput `json:"application"` // creates App if it is missing
+	ReadOnly     bool              `json:"readOnly"`
+	FeatureFlags []string          `json:"featureFlags" maxItems:"100" maxLength:"256"`
+	Expiry       *int              `json:"expiry" minimum:"1" maximum:"2419200"` // seconds
+	SessionID    string            `json:"sessionId" maxLength:"256"`
+}
+
+// AppToken is a new token. Its portal URL is relative if Options.Portal is.
+type AppToken struct {
+	URL   string `json:"url"`
+	Token string `json:"token"`
+}
+
+// CreateAppToken creates a token for one application.
+func (s *Service) CreateAppToken(ctx context.Context, c *Principal, in AppTokenInput) (*AppToken, error) {
+	if err := s.begin(c, "createAppToken", &in); err != nil {
+		return nil, err
+	}
+	tenant, err := s.ensureApplication(ctx, c, in.App, in.Application)
+	if err != nil {
+		return nil, err
+	}
+	token, now, lifetime := appTokenPrefix+NewToken(), s.now(), appTokenLifetime
+	if in.Expiry != nil {
+		lifetime = time.Duration(*in.Expiry) * time.Second
+	}
+	app := &surehook.Session{ID: s.e.NewID("ses"), Kind: sessionApp, Hash: hashToken(token), KeyHash: c.Key.Hash, Subject: in.SessionID,
+		Tenant: tenant.ID, Permissions: appPermissions(in.ReadOnly, in.FeatureFlags), CreatedAt: now, UsedAt: now, ExpiresAt: now.Add(lifetime)}
+	a := s.audit(c, "app_token.create", app.ID, "")
+	a.Tenant = tenant.ID
+	if err := s.store.OpenSession(ctx, app, nil, a); err != nil {
+		return nil, err
+	}
+	return &AppToken{s.opt.Portal + "?token=" + token, token}, nil
+}
+
+// ExpireAppTokensInput is the input of ExpireAppTokens.
+type ExpireAppTokensInput struct {
+	App        string   `json:"-"`
+	Expiry     int      `json:"expiry" minimum:"0" maximum:"2419200"`      // seconds from now
+	SessionIDs []string `json:"sessionIds" maxItems:"100" maxLength:"256"` // none: all tokens
+}
+
+type sessionExpirer interface {
+	ExpireSessions(ctx context.Context, kind surehook.SessionKind, tenant string, subjects []string, at time.Time, a *surehook.AuditEntry) error
+}
+
+// ExpireAppTokens ends an application's current tokens and their portal sessions.
+func (s *Service) ExpireAppTokens(ctx context.Context, c *Principal, in ExpireAppTokensInput) error {
+	if err := s.begin(c, "expireAppTokens", &in); err != nil {
+		return err
+	}
+	tenant, err := s.application(ctx, c, in.App)
+	if err != nil {
+		return err
+	}
+	apps, err := tenantstore.ApplicationsOf(ctx, s.store)
+	store, ok := apps.(sessionExpirer)
+	if !ok {
+		return cmp.Or(err, errors.ErrUnsupported)
+	}
+	at := s.now().Add(time.Duration(in.Expiry) * time.Second)
+	if len(in.SessionIDs) == 0 {
+		if err := s.expireJWTs(ctx, tenant.ID, at); err != nil {
+			return err
+		}
+	}
+	a := s.audit(c, "app_token.expire", tenant.ID, "")
+	a.Tenant = tenant.ID
+	return store.ExpireSessions(ctx, sessionApp, tenant.ID, in.SessionIDs, at, a)
+}
+
+// Logout revokes the caller's app token. Deleting its session would let a JWT be adopted again.
+func (s *Service) Logout(ctx context.Context, c *Principal, in NoInput) error {
+	if err := s.begin(c, "logout", &in); err != nil {
+		return err
+	}
+	if c.appToken == nil {
+		return surehook.Errorf(surehook.Forbidden, "only an app token can log out")
+	}
+	marker := *c.appToken
+	marker.Kind, marker.Hash = sessionRevoked, revocationHash(c.appToken)
+	return s.store.OpenSession(ctx, &marker, nil, s.audit(c, "app_token.revoke", marker.ID, ""))
+}
 
 func appPermissions(readOnly bool, featureFlags []string) []string {
 	granted := []string{surehook.PermRead}
@@ -43,39 +132,11 @@ func (s *Service) liveAppToken(ctx context.Context, hash []byte) (*surehook.Sess
 	if _, err := s.store.Session(ctx, revocationHash(app)); surehook.CodeOf(err) != surehook.NotFound {
 		return nil, cmp.Or(err, error(errSvixToken))
 	}
-	for _, delayed := range []bool{false, true} {
-		cutoffs, err := s.cutoffs(ctx, cutoffSetting(app.Tenant, delayed))
-		if err != nil || slices.ContainsFunc(cutoffs, func(c cutoff) bool { return !app.CreatedAt.After(c.IssuedUntil) && !s.now().Before(c.At) }) {
-			return nil, cmp.Or(err, error(errSvixToken))
-		}
-	}
 	_, err = s.stands(ctx, app)
 	return app, err
 }
 
 func revocationHash(app *surehook.Session) []byte { return hashToken("revoked\x00" + string(app.Hash)) }
-
-// cutoff ends a tenant's earlier app tokens at a time. Deleting them would not do: a JWT
-// is unknown until its first use.
-type cutoff struct{ IssuedUntil, At time.Time }
-
-// cutoffSetting keeps immediate cutoffs apart, so that a concurrent delayed one cannot overwrite them.
-func cutoffSetting(tenant string, delayed bool) string {
-	if delayed {
-		return "app_tokens_expiring:" + tenant
-	}
-	return "app_tokens_expired:" + tenant
-}
-
-func (s *Service) cutoffs(ctx context.Context, setting string) (all []cutoff, err error) {
-	stored, err := s.store.Setting(ctx, setting)
-	if err == nil {
-		err = json.Unmarshal(stored, &all)
-	} else if surehook.CodeOf(err) == surehook.NotFound {
-		err = nil
-	}
-	return all, err
-}
 
 // AuthenticateAppToken returns the session of an app token, for opening the portal.
 func (s *Service) AuthenticateAppToken(ctx context.Context, token string) (*surehook.Session, error) {

@@ -17,7 +17,7 @@ var mayBeEmpty = []string{
 	// Empty selects a default that does not change which events are affected.
 	"profile", "provider", "secret", "waits_ms", "scopes", "success_statuses",
 	// Empty clears the value.
-	"featureFlags", "groupName", "putEventType.requires", "putTenant.partner_id", "preview.subjects",
+	"featureFlags", "groupName", "sessionIds", "putEventType.requires", "putTenant.partner_id", "preview.subjects",
 	// Alternatives: the handler requires one of them and has its own error codes.
 	"url", "createSentinel.match", "createSentinel.subject", "createSentinel.prUrl", "createSentinel.sessionId", "createSentinel.routineId",
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"strings"
 	"time"
 
@@ -89,17 +90,53 @@ func (s *Service) verifyJWT(token string) *svixClaims {
 // adoptJWT stores a verified app token on first use, so that it can be revoked like ours.
 func (s *Service) adoptJWT(ctx context.Context, token string, claims *svixClaims) (*surehook.Session, error) {
 	hash := hashToken(token[:strings.LastIndexByte(token, '.')]) // a signature has several spellings
-	_, err := s.store.Session(ctx, hash)
-	if surehook.CodeOf(err) == surehook.NotFound {
-		app := &surehook.Session{ID: "jwt_" + hex.EncodeToString(hash[:12]), Kind: sessionApp, Hash: hash, KeyHash: s.svixKey.Hash,
-			Tenant: claims.Subject, Permissions: appPermissions(false, claims.FeatureFlags), ExpiresAt: claims.ExpiresAt.Time}
-		if claims.IssuedAt != nil && claims.IssuedAt.Before(s.now()) {
-			app.CreatedAt = claims.IssuedAt.Time
+	app := &surehook.Session{ID: "jwt_" + hex.EncodeToString(hash[:12]), Kind: sessionApp, Hash: hash, KeyHash: s.svixKey.Hash,
+		Tenant: claims.Subject, Permissions: appPermissions(false, claims.FeatureFlags), CreatedAt: s.now(), ExpiresAt: claims.ExpiresAt.Time}
+	cutoff, err := s.jwtCutoff(ctx, app.Tenant)
+	if err != nil {
+		return nil, err
+	}
+	if cutoff != nil && (claims.IssuedAt == nil || !claims.IssuedAt.After(cutoff.IssuedUntil)) && cutoff.At.Before(app.ExpiresAt) {
+		if app.ExpiresAt = cutoff.At; !s.now().Before(cutoff.At) {
+			return nil, errSvixToken
 		}
+	}
+	if _, err = s.store.Session(ctx, hash); surehook.CodeOf(err) == surehook.NotFound {
 		err = s.store.OpenSession(ctx, app, nil, nil)
 	}
 	if err != nil && surehook.CodeOf(err) != surehook.Conflict { // a concurrent request stored it
 		return nil, err
 	}
 	return s.liveAppToken(ctx, hash)
+}
+
+// jwtCutoff ends a tenant's earlier JWTs at a time, including those not yet adopted.
+type jwtCutoff struct{ IssuedUntil, At time.Time }
+
+const jwtCutoffSetting = "svix_jwt_cutoff:"
+
+func (s *Service) jwtCutoff(ctx context.Context, tenant string) (cutoff *jwtCutoff, err error) {
+	stored, err := s.store.Setting(ctx, jwtCutoffSetting+tenant)
+	if err == nil {
+		err = json.Unmarshal(stored, &cutoff)
+	} else if surehook.CodeOf(err) == surehook.NotFound {
+		err = nil
+	}
+	return cutoff, err
+}
+
+// expireJWTs never postpones an earlier cutoff, which would revive tokens.
+func (s *Service) expireJWTs(ctx context.Context, tenant string, at time.Time) error {
+	previous, err := s.jwtCutoff(ctx, tenant)
+	if err != nil {
+		return err
+	}
+	if previous != nil && previous.At.Before(at) {
+		at = previous.At
+	}
+	stored, err := json.Marshal(jwtCutoff{s.now(), at})
+	if err == nil {
+		_, err = s.store.PutSetting(ctx, jwtCutoffSetting+tenant, stored, true)
+	}
+	return err
 }

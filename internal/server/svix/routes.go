@@ -5,6 +5,7 @@ import (
 )
 
 func (s *server) routes() {
+	s.authRoutes()
 	s.eventTypeRoutes()
 	s.healthRoutes()
 

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"strings"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -48,4 +49,24 @@ func (s Store) UseSession(ctx context.Context, hash []byte, at time.Time) error 
 // EndSession deletes a session if it exists.
 func (s Store) EndSession(ctx context.Context, hash []byte) error {
 	return exec(ctx, s.db, `DELETE FROM surehook.sessions WHERE hash = $1`, hash)
+}
+
+// ExpireSessions makes a tenant's sessions of one kind expire no later than at. With
+// subjects, it affects only the sessions that have one of them.
+func (s Applications) ExpireSessions(ctx context.Context, kind surehook.SessionKind, tenant string, subjects []string, at time.Time, a *surehook.AuditEntry) error {
+	var q Query
+	q.Add(`expires_at > ? AND kind = ? AND tenant = ?`, at, string(kind), tenant)
+	if len(subjects) > 0 {
+		params := make([]string, len(subjects))
+		for i, subject := range subjects {
+			params[i] = q.Arg(subject)
+		}
+		q.Add(`subject IN (` + strings.Join(params, ", ") + `)`)
+	}
+	return s.DB.Write(ctx, func(tx Tx) error {
+		if _, err := tx.Exec(`UPDATE surehook.sessions SET expires_at = $1`+q.Where(), q.Args...); err != nil {
+			return err
+		}
+		return Audit(tx, a)
+	})
 }

@@ -1,0 +1,52 @@
+package svix
+
+import (
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service"
+)
+
+func (s *server) authRoutes() {
+	s.route("POST", "/auth/app-portal-access/{app}", http.StatusOK, s.createAppToken)
+	s.route("POST", "/auth/dashboard-access/{app}", http.StatusOK, s.createAppToken)
+	s.route("POST", "/auth/app/{app}/expire-all", http.StatusNoContent, func(r *request) (any, error) {
+		in := service.ExpireAppTokensInput{App: r.PathValue("app")}
+		if err := r.decode(&in); err != nil {
+			return nil, err
+		}
+		return nil, s.svc.ExpireAppTokens(r.Context(), r.caller, in)
+	})
+	s.routeDirect("POST", "/auth/logout", http.StatusNoContent, func(r *request) (any, error) {
+		return nil, s.svc.Logout(r.Context(), r.caller, service.NoInput{})
+	})
+}
+
+func (s *server) createAppToken(r *request) (any, error) {
+	var in struct {
+		service.AppTokenInput
+		Capabilities []string `json:"capabilities"`
+	}
+	if err := r.decode(&in); err != nil {
+		return nil, err
+	}
+	switch {
+	case slices.Equal(in.Capabilities, []string{"ViewBase"}):
+		in.ReadOnly = true
+	case in.Capabilities != nil && (!slices.Contains(in.Capabilities, "ManageEndpoint") || !slices.Contains(in.Capabilities, "CreateAttempts")):
+		return nil, surehook.Invalid("capabilities", "must be ViewBase alone, or include both ManageEndpoint and CreateAttempts")
+	}
+	in.App = r.PathValue("app")
+	token, err := s.svc.CreateAppToken(r.Context(), r.caller, in.AppTokenInput)
+	if err == nil && strings.HasPrefix(token.URL, "/") {
+		origin := url.URL{Scheme: "http", Host: r.Host}
+		if r.TLS != nil {
+			origin.Scheme = "https"
+		}
+		token.URL = origin.String() + token.URL
+	}
+	return token, err
+}
