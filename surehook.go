@@ -49,6 +49,8 @@ type Event struct {
 	// Given is ContentHash of the event as the caller gave it, where texts in Data
 	// were cut since; zero: of the event as it is.
 	Given [16]byte
+
+	Message *Message // nil unless it was published through the Svix API
 }
 
 // WebhookID is the webhook-id of an event at an endpoint. Ids are a tenant's own,
@@ -229,6 +231,9 @@ type Delivery struct {
 	FirstAttempt int // number of the first attempt of the current run: 1, or a replay's
 	Due          time.Time
 	Lost         int // how often a crash took the row with it
+
+	Manual bool // the next attempt is a resend
+	Last   bool // no retry follows the next attempt
 }
 
 // DeliveryStatus is what became of an event at an endpoint.
@@ -430,6 +435,8 @@ type Replay struct {
 	Error       string
 	CreatedAt   time.Time
 	UpdatedAt   time.Time
+
+	Task *MessageFilter // set for a background task of the Svix API, whose kind is Status
 }
 
 // ReplayState is where a background replay stands.

@@ -52,7 +52,7 @@ func (e *Engine) tryAppend(ctx context.Context, events []*surehook.Event, outbox
 	var jobs map[int]*wideJob
 	for i, ev := range events {
 		e.settle(ev)
-		matched, v := e.match(ev)
+		matched, v := e.targets(ev)
 		if outbox != nil && len(outbox[i].NotFor) > 0 {
 			matched = without(matched, outbox[i].NotFor)
 		}
@@ -92,6 +92,9 @@ func (e *Engine) settle(ev *surehook.Event) {
 		ev.Partner = e.index.Partner(ev.Tenant)
 	}
 	ev.APIVersion = e.opt.APIVersion
+	if ev.Message != nil {
+		return // its payload is sent byte for byte
+	}
 	if cut := e.cut(ev); len(cut) < len(ev.Data) {
 		ev.Given, ev.Data = ev.ContentHash(), cut // a repeat is told by what its caller gives
 	}

@@ -324,9 +324,15 @@ func (e *Engine) runReplay(r *surehook.Replay) {
 
 func (e *Engine) stepReplay(r *surehook.Replay) (more bool, err error) {
 	const step = 500
+	if r.Status == surehook.TaskPurge {
+		return e.stepPurge(r)
+	}
 	ep := e.index.Endpoint(r.EndpointKey)
 	if ep == nil || !fanout.Queues(ep) {
 		return false, e.store.EndReplay(e.ctx, r.ID, surehook.ReplayFailed, "the endpoint was disabled or deleted", nil)
+	}
+	if r.Task != nil {
+		return e.stepTask(r, ep)
 	}
 	page, err := e.store.Replayable(e.ctx, r.EndpointKey, e.replayFilter(r.Since, r.Until, r.Status), r.Cursor, step)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/messagelog"
 )
 
 // plainKeysSQL takes the ids of a batch, in one order for all nodes, and fails when
@@ -45,13 +46,14 @@ const batchSQL = `SELECT surehook.clock() AS ms, (SELECT value FROM surehook.cou
 // Lists that say nothing come as NULL (see sparse).
 const (
 	insertEvents = `INSERT INTO surehook.events (key, tenant, id, type, identity, owner, sequence, subjects, occurred_at, created_at, trace, about, partner, alias,
-		api_version, data)
+		api_version, data, message, request_key)
 	SELECT key, coalesce(tenant, ''), id, type, coalesce(identity, ''), coalesce(owner, ''), coalesce(sequence, 0), coalesce(subjects, '[]'), occurred_at,
-		$10::bigint, coalesce(trace, ''), coalesce(about, ''), coalesce(partner, ''), coalesce(alias, ''), coalesce(api_version, ''), data
+		$10::bigint, coalesce(trace, ''), coalesce(about, ''), coalesce(partner, ''), coalesce(alias, ''), coalesce(api_version, ''), data,
+		coalesce(message, ''), coalesce(request_key, '')
 	FROM (SELECT unnest($1::bigint[]) AS key, unnest($2::text[]) AS tenant, unnest($3::text[]) AS id, unnest($4::text[]) AS type, unnest($5::text[]) AS identity,
 		unnest($6::text[]) AS owner, unnest($7::bigint[]) AS sequence, unnest($8::text[]) AS subjects, unnest($9::bigint[]) AS occurred_at,
 		unnest($11::text[]) AS trace, unnest($12::text[]) AS about, unnest($13::text[]) AS partner, unnest($14::text[]) AS alias,
-		unnest($15::text[]) AS api_version, unnest($16::bytea[]) AS data) x`
+		unnest($15::text[]) AS api_version, unnest($16::bytea[]) AS data, unnest($17::text[]) AS message, unnest($18::text[]) AS request_key) x`
 
 	insertPending = `INSERT INTO surehook.pending (event_key, endpoint_key, id, owner, due, order_key, sequence, attempt, first_attempt, size)
 	SELECT event, endpoint, id, nullif(owner, 0), $5::bigint, nullif(order_key, 0), coalesce(sequence, 0), 0, 1, size
@@ -273,6 +275,8 @@ func (s *Store) answerTwins(ctx context.Context, twins []*ref) error {
 	for _, r := range twins {
 		f, ok := known[[2]string{r.item.Event.ID, r.item.Event.Tenant}]
 		switch {
+		case !ok && r.item.Event.Message != nil:
+			*r.out = surehook.Appended{Err: messagelog.ErrKeyTaken}
 		case !ok: // it went between the two statements: retention is that quick only with very old ids
 			*r.out = surehook.Appended{Err: unavailable("an event with this ID was changed concurrently; try again", nil)}
 		case bytes.Equal(f.hash, r.hash):

@@ -46,6 +46,7 @@ type appendBatch struct {
 	byID   []int       // the refs' places, sorted by id and tenant
 	ms     int64       // the time of its transaction
 	config int64       // the configuration's version, as the transaction saw it
+	plain  bool        // a key that is taken fails the transaction
 	owners [][2]string // tenant and owner of the events that get a sequence, sorted
 }
 
@@ -130,7 +131,7 @@ func (b *appendBatch) eventArgs() []any {
 	n := len(b.refs)
 	key, sequence, occurred := make([]int64, 0, n), make([]int64, 0, n), make([]int64, 0, n)
 	data := make([][]byte, 0, n)
-	text := make([][]string, 11)
+	text := make([][]string, 13)
 	for i := range text {
 		text[i] = make([]string, 0, n)
 	}
@@ -140,7 +141,8 @@ func (b *appendBatch) eventArgs() []any {
 			continue
 		}
 		e := r.item.Event
-		for c, v := range [...]string{e.Tenant, e.ID, e.Type, e.Identity, row.SequenceOwner(e), row.List(e.Subjects), e.Trace, e.About, e.Partner, r.alias, e.APIVersion} {
+		message, requestKey := row.Message(e.Message)
+		for c, v := range [...]string{e.Tenant, e.ID, e.Type, e.Identity, row.SequenceOwner(e), row.List(e.Subjects), e.Trace, e.About, e.Partner, r.alias, e.APIVersion, message, requestKey} {
 			text[c] = append(text[c], v)
 		}
 		key, sequence, occurred, data = append(key, r.key), append(sequence, r.sequence), append(occurred, millis(e.OccurredAt)), append(data, orEmpty(e.Data))
@@ -148,10 +150,10 @@ func (b *appendBatch) eventArgs() []any {
 	if len(key) == 0 {
 		return nil
 	}
-	for c, nothing := range [...]string{5: "[]", 10: ""} {
+	for c, nothing := range [...]string{5: "[]", 12: ""} {
 		text[c] = sparse(text[c], nothing)
 	}
-	return []any{key, text[0], text[1], text[2], text[3], text[4], sparse(sequence, 0), text[5], occurred, b.ms, text[6], text[7], text[8], text[9], text[10], data}
+	return []any{key, text[0], text[1], text[2], text[3], text[4], sparse(sequence, 0), text[5], occurred, b.ms, text[6], text[7], text[8], text[9], text[10], data, text[11], text[12]}
 }
 
 // pendingArgs are the parameters of insertPending; nil: there are none.
@@ -226,6 +228,9 @@ func (s *Store) appendIn(ctx context.Context, tx *terseTx, epoch int64, b *appen
 		}
 	}
 	rest := &pgx.Batch{}
+	if err := s.takeMessageKeys(ctx, tx, b, rest); err != nil {
+		return err
+	}
 	if err := s.see(ctx, tx, b.sightings(), b.ms, rest); err != nil {
 		return err
 	}
@@ -352,7 +357,7 @@ func (b *appendBatch) fannedOut() map[int64]*ref {
 
 // reset forgets what an earlier try came to.
 func (b *appendBatch) reset() {
-	b.ms = 0
+	b.ms, b.plain = 0, false
 	for i := range b.refs {
 		r := &b.refs[i]
 		r.state, r.sequence, r.alias, r.dropped, r.ended = left, 0, "", nil, nil

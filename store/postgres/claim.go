@@ -32,7 +32,8 @@ func eligibleRows(class claim.Class) string {
 }
 
 func claimRows(sel claim.Selection) string {
-	return `SELECT event_key, id, attempt, first_attempt, due, lost, size, coalesce(order_key, 0), sequence` + eligibleRows(sel.Class) +
+	return `SELECT event_key, id, attempt, first_attempt, due, lost, size, coalesce(order_key, 0), sequence,
+		manual_attempt > attempt, last_attempt > attempt` + eligibleRows(sel.Class) +
 		` AND due <= (SELECT surehook.clock())` + row.ClaimOrder(sel) + ` LIMIT $3 FOR UPDATE SKIP LOCKED`
 }
 
@@ -180,7 +181,7 @@ func (s *Store) candidates(ctx context.Context, tx pgx.Tx, epoch, endpoint int64
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (candidate, error) {
 		c := candidate{Delivery: surehook.Delivery{EndpointKey: endpoint, Epoch: epoch}}
 		var due int64
-		err := row.Scan(&c.EventKey, &c.ID, &c.Attempt, &c.FirstAttempt, &due, &c.Lost, &c.size, &c.order, &c.sequence)
+		err := row.Scan(&c.EventKey, &c.ID, &c.Attempt, &c.FirstAttempt, &due, &c.Lost, &c.size, &c.order, &c.sequence, &c.Manual, &c.Last)
 		c.Due = at(due)
 		return c, err
 	})

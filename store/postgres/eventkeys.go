@@ -49,6 +49,7 @@ func (s *Store) takePlainKeys(ctx context.Context, tx *terseTx, epoch int64, b *
 				return errNotPlain
 			}
 		}
+		b.plain = true
 		b.take(places, ms, config, me, func(int64) bool { return true })
 		return nil
 	})

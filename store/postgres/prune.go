@@ -287,6 +287,9 @@ func (s *Store) pruneEvents(ctx context.Context, tx pgx.Tx, p partition, after i
 		n, err = s.pruneKeys(ctx, tx, keys)
 		return n, last, len(all), err
 	}
+	if _, err := tx.Exec(ctx, s.q(pruneMessageKeys), keys, after); err != nil {
+		return 0, after, 0, err
+	}
 	// An id may be a later event's by now.
 	gone, err := tx.Exec(ctx, s.q(`DELETE FROM surehook.event_keys WHERE id = ANY($1) AND key <= $2`), ids, last)
 	return gone.RowsAffected(), last, len(all), err
@@ -330,6 +333,7 @@ func (s *Store) pruneKeys(ctx context.Context, tx pgx.Tx, keys []int64) (int64, 
 		`DELETE FROM surehook.attempts WHERE event_key = ANY($1) AND key >= $2`,
 		`DELETE FROM surehook.event_keys k USING surehook.events e WHERE e.key = ANY($1) AND e.key >= $2
 			AND k.id IN (e.id, e.id || ' ' || e.tenant) AND k.key = e.key`,
+		pruneMessageKeys,
 	} {
 		if _, err := tx.Exec(ctx, s.q(sql), keys, keys[0]-hourOfKeys); err != nil {
 			return 0, err

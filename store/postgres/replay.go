@@ -38,7 +38,7 @@ func (s *Store) Replay(ctx context.Context, endpoint int64, events []int64, a *s
 		if err != nil {
 			return err
 		}
-		held, err := s.requeue(ctx, tx, endpoint, found, now)
+		held, err := s.requeue(ctx, tx, endpoint, found, now, false)
 		if err != nil {
 			return err
 		}
@@ -104,7 +104,7 @@ const requeueNew = `WITH a AS (
 // no row can't get one from elsewhere, and no two wait for each other. Whoever
 // ends a row has it locked: the lock is waited for, and then the row is gone, its
 // last attempt and its dead letter are there.
-func (s *Store) requeue(ctx context.Context, tx pgx.Tx, endpoint int64, found map[int64]replayEvent, now int64) (held map[int64]bool, err error) {
+func (s *Store) requeue(ctx context.Context, tx pgx.Tx, endpoint int64, found map[int64]replayEvent, now int64, manual bool) (held map[int64]bool, err error) {
 	events := slices.Sorted(maps.Keys(found))
 	if len(events) == 0 {
 		return nil, nil
@@ -130,7 +130,7 @@ func (s *Store) requeue(ctx context.Context, tx pgx.Tx, endpoint int64, found ma
 		return nil, err
 	}
 	if len(free) > 0 {
-		if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.pending SET due = $3, first_attempt = attempt + 1, inbox = NULL, number = NULL
+		if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.pending SET due = $3, `+row.Requeued(manual)+`, inbox = NULL, number = NULL
 			WHERE endpoint_key = $1 AND event_key = ANY($2)`),
 			endpoint, free, now); err != nil {
 			return nil, err
@@ -139,6 +139,11 @@ func (s *Store) requeue(ctx context.Context, tx pgx.Tx, endpoint int64, found ma
 	fresh := slices.DeleteFunc(events, func(e int64) bool { _, ok := held[e]; return ok })
 	if err := s.requeueFresh(ctx, tx, endpoint, fresh, found, now); err != nil {
 		return nil, err
+	}
+	if manual && len(fresh) > 0 {
+		if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.pending SET `+row.SingleAttempt+` WHERE endpoint_key = $1 AND event_key = ANY($2)`), endpoint, fresh); err != nil {
+			return nil, err
+		}
 	}
 	if len(free)+len(fresh) > 0 { // other nodes may be the ones to send them
 		_, err = tx.Exec(ctx, `SELECT pg_notify($1, $2)`, s.opt.Schema, "rows "+strconv.FormatInt(endpoint, 36))

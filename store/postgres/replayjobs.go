@@ -35,7 +35,7 @@ func (s *Store) estimate(ctx context.Context, r *surehook.Replay) (int64, error)
 }
 
 // Requeue implements admin.Tx.
-func (t *adminTx) Requeue(endpoint int64, events []int64) (n int64, err error) {
+func (t *adminTx) Requeue(endpoint int64, events []int64, manual bool) (n int64, err error) {
 	found, err := t.s.replayEvents(t.ctx, t.tx, events)
 	if err != nil {
 		return 0, err
@@ -44,7 +44,7 @@ func (t *adminTx) Requeue(endpoint int64, events []int64) (n int64, err error) {
 		return 0, err
 	}
 	maps.DeleteFunc(found, func(_ int64, e replayEvent) bool { return e.erased })
-	held, err := t.s.requeue(t.ctx, t.tx, endpoint, found, t.now)
+	held, err := t.s.requeue(t.ctx, t.tx, endpoint, found, t.now, manual)
 	for event := range found {
 		if !held[event] {
 			n++

@@ -35,6 +35,13 @@ func (i intoList) ScanText(v pgtype.Text) (err error) {
 	return err
 }
 
+type intoMessage struct{ to **surehook.Message }
+
+func (i intoMessage) ScanText(v pgtype.Text) (err error) {
+	*i.to, err = row.ParseMessage(v.String)
+	return err
+}
+
 // intoEncoded reads text in a field's own format.
 type intoEncoded admin.Encoded
 
@@ -52,11 +59,11 @@ func (i intoStatus) ScanInt64(v pgtype.Int8) error {
 
 // eventColumns are an event without its bytes, in the order of scanEvent.
 const eventColumns = `e.key, e.tenant, e.id, e.type, e.identity, e.owner, e.sequence, e.subjects, e.occurred_at, e.created_at, e.trace, e.about, e.partner, e.alias, e.api_version,
-	e.data IS NULL`
+	e.data IS NULL, e.message`
 
 func eventTargets(e *surehook.Event) []any {
 	return []any{&e.Key, &e.Tenant, &e.ID, &e.Type, &e.Identity, &e.Owner, &e.Sequence, intoList{&e.Subjects}, intoTime{&e.OccurredAt},
-		intoTime{&e.CreatedAt}, &e.Trace, &e.About, &e.Partner, &e.Alias, &e.APIVersion, &e.Erased}
+		intoTime{&e.CreatedAt}, &e.Trace, &e.About, &e.Partner, &e.Alias, &e.APIVersion, &e.Erased, intoMessage{&e.Message}}
 }
 
 func scanEvent(r pgx.CollectableRow) (*surehook.Event, error) {

@@ -14,7 +14,8 @@ import (
 
 const (
 	insertEvent = `INSERT INTO events (key, tenant, id, type, identity, owner, sequence, subjects,
-		occurred_at, created_at, trace, about, partner, alias, api_version, hash, data) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?) ON CONFLICT DO NOTHING`
+		occurred_at, created_at, trace, about, partner, alias, api_version, hash, data, message, request_key)
+		VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?) ON CONFLICT DO NOTHING`
 
 	// A tenant's event with an id is in one of two indexes.
 	eventKeyByID = `SELECT key FROM events WHERE id = ?1 AND tenant = ?2 AND alias = ''
@@ -101,6 +102,9 @@ func (s *Store) appendAll(c *conn, items []surehook.Append, hashes [][]byte, out
 // leaves nothing behind.
 func (s *Store) append(c *conn, a *surehook.Append, hash []byte, now time.Time, out *surehook.Appended) error {
 	e := a.Event
+	if e.Message != nil {
+		return s.appendMessage(c, a, hash, now, out)
+	}
 	if a.Outbox != 0 {
 		if n, err := c.exec(`DELETE FROM outbox WHERE id = ?`, a.Outbox); err != nil || n == 0 {
 			out.Duplicate = true // another fan-out took it
@@ -252,6 +256,9 @@ func insertEventRow(c *conn, e *surehook.Event, hash []byte) (bool, error) {
 	h.text(15, e.APIVersion)
 	h.blob(16, hash)
 	h.blob(17, data)
+	message, requestKey := row.Message(e.Message)
+	h.text(18, message)
+	h.text(19, requestKey)
 	n, err := h.run()
 	return n == 1, err
 }

@@ -60,6 +60,8 @@ var exports = map[string]export{
 		as: map[string]string{"key": timeKey(`x.created_at`, `x.key`)}},
 	"event_keys": {from: `events x`, order: []string{`x.key`},
 		as: map[string]string{"key": timeKey(`x.created_at`, `x.key`), "id": `CASE WHEN x.alias <> '' THEN x.id || ' ' || x.tenant ELSE x.id END`}},
+	"message_keys": {from: `message_keys x LEFT JOIN events e ON e.key = x.key`, order: []string{`x.id`},
+		as: map[string]string{"key": timeKey(`ifnull(e.created_at, 0)`, `x.key`)}},
 	"pending": {from: `pending` + eventOf, order: []string{`x.event_key`, `x.endpoint_key`},
 		as: map[string]string{"event_key": timeKey(`e.created_at`, `x.event_key`), "size": `ifnull(length(e.data), 0)`}},
 	"inboxes":       {from: `inboxes x`, order: []string{`x.key`}},

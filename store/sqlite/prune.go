@@ -130,7 +130,7 @@ func (s *Store) prune(c *conn, key int64, before time.Time) (bool, error) {
 	if err := s.end(c, rows, surehook.EventUnavailable, now, true, len(rows)); err != nil {
 		return false, err
 	}
-	for _, sql := range []string{`DELETE FROM dead_letters WHERE event_key = ?`, `DELETE FROM events WHERE key = ?`} {
+	for _, sql := range []string{`DELETE FROM dead_letters WHERE event_key = ?`, pruneMessageKeys, `DELETE FROM events WHERE key = ?`} {
 		if _, err := c.exec(sql, key); err != nil {
 			return false, err
 		}

@@ -33,7 +33,7 @@ func (s *Store) Replay(_ context.Context, endpoint int64, events []int64, a *sur
 			case state == eventErased:
 				return surehook.Errorf(surehook.Conflict, "the event's data was erased")
 			}
-			queued, err := s.requeue(c, event, endpoint, now)
+			queued, err := s.requeue(c, event, endpoint, now, false)
 			if err != nil {
 				return err
 			}
@@ -60,7 +60,7 @@ func replayState(c *conn, event int64) (int64, error) {
 
 // requeue starts a new run of a delivery, due at once. It tells false, and
 // changes nothing, when an attempt is being made right now.
-func (s *Store) requeue(c *conn, event, endpoint int64, now time.Time) (bool, error) {
+func (s *Store) requeue(c *conn, event, endpoint int64, now time.Time, manual bool) (bool, error) {
 	owned := false
 	found, err := c.one(`SELECT owner IS NOT NULL FROM pending WHERE event_key = ? AND endpoint_key = ?`, []any{event, endpoint}, func(st *sqlite3.Stmt) error {
 		owned = st.ColumnBool(0)
@@ -70,7 +70,7 @@ func (s *Store) requeue(c *conn, event, endpoint int64, now time.Time) (bool, er
 	case err != nil || owned:
 		return false, err
 	case found:
-		_, err = c.exec(`UPDATE pending SET due = ?, first_attempt = attempt + 1, inbox = NULL, number = NULL WHERE event_key = ? AND endpoint_key = ? AND owner IS NULL`, now, event, endpoint)
+		_, err = c.exec(`UPDATE pending SET due = ?, `+row.Requeued(manual)+`, inbox = NULL, number = NULL WHERE event_key = ? AND endpoint_key = ? AND owner IS NULL`, now, event, endpoint)
 		return err == nil, err
 	}
 	attempt, err := c.int64(`SELECT ifnull(max(number), 0) FROM attempts WHERE event_key = ? AND endpoint_key = ?`, event, endpoint)
@@ -86,6 +86,9 @@ func (s *Store) requeue(c *conn, event, endpoint int64, now time.Time) (bool, er
 	}
 	_, err = c.exec(`INSERT INTO pending (event_key, endpoint_key, id, attempt, first_attempt, due, order_key, sequence, replayed) VALUES (?,?,?,?,?,?,nullif(?,0),?,1)`,
 		event, endpoint, s.keys.take(1), attempt, attempt+1, now, order, sequence)
+	if err == nil && manual {
+		_, err = c.exec(`UPDATE pending SET `+row.SingleAttempt+` WHERE event_key = ? AND endpoint_key = ?`, event, endpoint)
+	}
 	return err == nil, err
 }
 

@@ -32,7 +32,7 @@ func (s *Store) estimate(ctx context.Context, r *surehook.Replay) (int64, error)
 }
 
 // Requeue implements admin.Tx.
-func (t *adminTx) Requeue(endpoint int64, events []int64) (n int64, err error) {
+func (t *adminTx) Requeue(endpoint int64, events []int64, manual bool) (n int64, err error) {
 	now := t.s.now()
 	for _, event := range events {
 		state, err := replayState(t.c, event)
@@ -42,7 +42,7 @@ func (t *adminTx) Requeue(endpoint int64, events []int64) (n int64, err error) {
 		if state != eventThere {
 			continue
 		}
-		queued, err := t.s.requeue(t.c, event, endpoint, now)
+		queued, err := t.s.requeue(t.c, event, endpoint, now, manual)
 		if err != nil {
 			return 0, err
 		}

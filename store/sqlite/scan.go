@@ -1,26 +1,30 @@
 package sqlite
 
 import (
+	"cmp"
+
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/row"
 )
 
 // eventColumns are an event without its bytes, in the order of scanEvent.
 const (
-	eventColumns     = `e.key, e.tenant, e.id, e.type, e.identity, e.owner, e.sequence, e.subjects, e.occurred_at, e.created_at, e.trace, e.about, e.partner, e.alias, e.api_version, e.data IS NULL`
-	eventColumnCount = 16
+	eventColumns     = `e.key, e.tenant, e.id, e.type, e.identity, e.owner, e.sequence, e.subjects, e.occurred_at, e.created_at, e.trace, e.about, e.partner, e.alias, e.api_version, e.data IS NULL, e.message`
+	eventColumnCount = 17
 )
 
 func scanEvent(st *sqlite3.Stmt, i int) (*surehook.Event, error) {
 	subjects, err := unlist(st.ColumnRawText(i + 7))
+	message, messageErr := row.ParseMessage(st.ColumnText(i + 16))
 	return &surehook.Event{
 		Key: st.ColumnInt64(i), Tenant: st.ColumnText(i + 1), ID: st.ColumnText(i + 2), Type: st.ColumnText(i + 3),
 		Identity: st.ColumnText(i + 4), Owner: st.ColumnText(i + 5), Sequence: st.ColumnInt64(i + 6), Subjects: subjects,
 		OccurredAt: at(st.ColumnInt64(i + 8)), CreatedAt: at(st.ColumnInt64(i + 9)), Trace: st.ColumnText(i + 10),
 		About: st.ColumnText(i + 11), Partner: st.ColumnText(i + 12), Alias: st.ColumnText(i + 13), APIVersion: st.ColumnText(i + 14),
-		Erased: st.ColumnBool(i + 15),
-	}, err
+		Erased: st.ColumnBool(i + 15), Message: message,
+	}, cmp.Or(err, messageErr)
 }
 
 // bumpConfig marks an endpoint as changed, in the transaction that changes it.

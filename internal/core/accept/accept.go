@@ -37,7 +37,13 @@ var Usual = Bounds{Bytes: 1 << 20, Subjects: 16}
 // isn't the caller's to say is cleared, and an id and a time are given where
 // there are none.
 func Event(ev *surehook.Event, most Bounds, now time.Time, newULID func(time.Time) string) error {
-	if err := check(ev, most); err != nil {
+	var err error
+	if ev.Message != nil {
+		err = checkMessage(ev, most)
+	} else {
+		err = check(ev, most)
+	}
+	if err != nil {
 		return err
 	}
 	ev.Key, ev.Sequence, ev.About, ev.Erased = 0, 0, "", false // ours to say
@@ -60,6 +66,7 @@ func Events(events []surehook.Event, now time.Time) ([]*surehook.Event, error) {
 	out := make([]*surehook.Event, len(events))
 	for i := range events {
 		ev := events[i]
+		ev.Message = nil // the outbox does not store it
 		if err := Event(&ev, Usual, now, newULID); err != nil {
 			return nil, among(err, i, len(events))
 		}

@@ -74,7 +74,8 @@ type Tx interface {
 	// Enqueue adds an event to the outbox, unless it is already there.
 	Enqueue(e *surehook.Event) error
 	// Requeue replays events that still have their data, and returns how many it queued.
-	Requeue(endpoint int64, events []int64) (int64, error)
+	// With manual, each gets one extra attempt instead of a new retry schedule.
+	Requeue(endpoint int64, events []int64, manual bool) (int64, error)
 }
 
 // ErrRetry makes Write run a transaction again after it lost a race. It cannot

@@ -22,6 +22,7 @@ func replayColumns(r *surehook.Replay) columns {
 		{"key", &r.Key}, {"id", &r.ID}, {"endpoint_key", &r.EndpointKey}, {"since", &r.Since}, {"until", &r.Until},
 		{"status", &r.Status}, {"state", (*string)(&r.State)}, {"cursor", &r.Cursor}, {"scanned", &r.Scanned},
 		{"queued", &r.Queued}, {"total", &r.Total}, {"error", &r.Error}, {"created_at", &r.CreatedAt}, {"updated_at", &r.UpdatedAt},
+		{"task", asJSON(&r.Task)},
 	}
 }
 
@@ -34,8 +35,10 @@ func CreateReplay(ctx context.Context, db DB, r *surehook.Replay, estimate func(
 		}
 	}
 	return save(ctx, db, r, func(tx Tx, r *surehook.Replay) (err error) {
-		if err := RequireEndpoint(tx, r.EndpointKey); err != nil {
-			return err
+		if r.Status != surehook.TaskPurge {
+			if err := RequireEndpoint(tx, r.EndpointKey); err != nil {
+				return err
+			}
 		}
 		if r.Key, r.CreatedAt, err = tx.NewKey(); err != nil {
 			return err
@@ -60,7 +63,7 @@ func (s Store) AdvanceReplay(ctx context.Context, r *surehook.Replay, events []i
 		if job.State != surehook.ReplayRunning || r.Cursor <= job.Cursor {
 			return nil
 		}
-		queued, err := tx.Requeue(job.EndpointKey, events)
+		queued, err := tx.Requeue(job.EndpointKey, events, job.Task != nil)
 		if err != nil {
 			return err
 		}
@@ -81,7 +84,7 @@ func (s Store) GetReplay(ctx context.Context, id string) (*surehook.Replay, erro
 
 // ListReplays lists the jobs that v may see, newest first. An endpoint of 0 means any.
 func (s Store) ListReplays(ctx context.Context, endpoint int64, v surehook.Viewer, p surehook.Page) ([]*surehook.Replay, error) {
-	var q Query
+	q := Query{Conds: `r.endpoint_key <> 0`} // leaves out purges
 	if endpoint != 0 {
 		q.Add(`r.endpoint_key = ?`, endpoint)
 	}

@@ -1,0 +1,169 @@
+package engine
+
+import (
+	"context"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/fanout"
+	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/svixid"
+)
+
+// Manual reports whether Resend or a task caused an attempt.
+func Manual(a *surehook.Attempt) bool { return dispatch.Manual(a) }
+
+// SentURL returns the masked URL of an attempt, or "" if it was not recorded.
+func SentURL(a *surehook.Attempt) string { return dispatch.SentURL(a) }
+
+// targets is match for an event that may name its endpoints.
+func (e *Engine) targets(ev *surehook.Event) (endpoints []*surehook.Endpoint, version int64) {
+	if ev.Message == nil || !ev.Message.Directed {
+		return e.match(ev)
+	}
+	version = e.index.Version()
+	for _, key := range ev.Message.Endpoints {
+		if ep := e.index.Endpoint(key); ep != nil && ep.Tenant == ev.Tenant && fanout.Queues(ep) {
+			endpoints = append(endpoints, ep)
+		}
+	}
+	return endpoints, version
+}
+
+// Resend makes one more attempt, whatever event types and subjects the endpoint subscribes
+// to. A retry that was waiting still follows if it fails. It does nothing if the endpoint is
+// disabled, or if an attempt is still in progress after about two seconds.
+func (e *Engine) Resend(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event, by Actor) error {
+	if ep.Tenant != ev.Tenant || ep.Scope() != surehook.ScopeTenant {
+		return surehook.Errorf(surehook.NotFound, "no such message")
+	}
+	log, err := messagelog.Of(e.store)
+	if err != nil || !fanout.Queues(ep) {
+		return err
+	}
+	defer e.wake(ep.Key)
+	for wait := 15 * time.Millisecond; ; wait *= 2 {
+		queued, err := log.Resend(ctx, ep.Key, ev.Key, e.audit(by, "webhook.replay", ep.ID, ep.Tenant, `{"events":1}`))
+		if err != nil || queued || wait > time.Second {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(wait):
+		}
+	}
+}
+
+// StartTask starts a background replay that has a Task, and the task's kind as its Status.
+// It continues after a restart.
+func (e *Engine) StartTask(ctx context.Context, r surehook.Replay, by Actor) (*surehook.Replay, error) {
+	if r.Task == nil || r.Task.Tenant == "" {
+		return nil, surehook.Invalid("tenant_id", "is required")
+	}
+	if now := e.now().Truncate(time.Millisecond).Add(time.Millisecond); r.Until.IsZero() || r.Until.After(now) {
+		r.Until = now
+	}
+	r.ID = svixid.FromNative(svixid.Task, e.NewID("rpl"))
+	audit := e.eraseAudit(EraseRequest{Tenant: r.Task.Tenant}, by)
+	if r.Status != surehook.TaskPurge {
+		audit = e.audit(by, "webhook.replay", r.EndpointID, r.Task.Tenant, `{"job":"`+r.ID+`"}`)
+		r.Since = e.replayFilter(r.Since, r.Until, "").Since
+	}
+	leave, err := e.enter()
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	if err := e.reload(ctx); err != nil { // another node may just have enabled the endpoint
+		return nil, err
+	}
+	if err := e.store.CreateReplay(ctx, &r, audit); err != nil {
+		return nil, err
+	}
+	job := r
+	e.bg.Go(func() { e.runReplay(&job) })
+	return &r, nil
+}
+
+// stepTask is stepReplay for a task that resends messages.
+func (e *Engine) stepTask(r *surehook.Replay, ep *surehook.Endpoint) (more bool, err error) {
+	return e.advanceTask(r, func(messages []*messagelog.Message) (keys []int64, err error) {
+		for _, m := range messages {
+			if m.Tenant == ep.Tenant && !messagelog.Expired(&m.Event, e.now()) && resends(r.Status, ep, m) {
+				keys = append(keys, m.Key)
+			}
+		}
+		return keys, nil
+	})
+}
+
+// resends reports whether a kind of task sends a message to ep.
+func resends(kind string, ep *surehook.Endpoint, m *messagelog.Message) bool {
+	switch {
+	case kind == surehook.TaskRecover:
+		return !m.Succeeded && (m.Status == messagelog.Fail || m.Status == messagelog.Sending)
+	case m.Status == messagelog.NotQueued:
+		return (m.Message == nil || !m.Message.Directed) && fanout.Wants(ep, &m.Event)
+	case kind == surehook.TaskReplayMissing:
+		return !m.Succeeded && m.Status == messagelog.Fail && fanout.Wants(ep, &m.Event)
+	}
+	return true
+}
+
+// stepPurge is stepReplay for a task that erases payloads.
+func (e *Engine) stepPurge(r *surehook.Replay) (more bool, err error) {
+	return e.advanceTask(r, func(messages []*messagelog.Message) ([]int64, error) {
+		var keys []int64
+		for _, m := range messages {
+			keys = append(keys, m.Key)
+		}
+		if len(keys) > 0 {
+			if _, err := e.store.Erase(e.ctx, surehook.Erasure{Keys: keys}, len(keys), nil); err != nil {
+				return nil, err
+			}
+			e.disp.Recall()
+		}
+		if len(keys) < taskStep {
+			return nil, e.store.Scrub(e.ctx)
+		}
+		return nil, nil
+	})
+}
+
+const taskStep = 500 // messages in one transaction
+
+// advanceTask passes a task's next messages to process, and resends the events that it returns.
+func (e *Engine) advanceTask(r *surehook.Replay, process func([]*messagelog.Message) ([]int64, error)) (more bool, err error) {
+	log, err := messagelog.Of(e.store)
+	if err != nil {
+		return false, err
+	}
+	page, err := log.Messages(e.ctx, messagelog.Search{MessageFilter: *r.Task, Endpoint: r.EndpointKey, Unqueued: true,
+		After: r.Since.Add(-time.Millisecond), Before: r.Until, Cursor: r.Cursor, Ascending: true, Limit: taskStep, ScanLimit: 10 * taskStep})
+	if err != nil {
+		return false, err
+	}
+	keys, err := process(page.Rows)
+	if err != nil {
+		return false, err
+	}
+	next := *r
+	next.Scanned += int64(len(page.Rows))
+	if page.Resume != nil {
+		next.Cursor = page.Resume.Key
+	} else if len(page.Rows) > 0 {
+		next.Cursor = page.Rows[len(page.Rows)-1].Key
+	}
+	if err := e.store.AdvanceReplay(e.ctx, &next, keys); err != nil {
+		return false, err
+	}
+	if *r = next; len(keys) > 0 {
+		e.wake(r.EndpointKey)
+	}
+	if page.Resume == nil && len(page.Rows) < taskStep {
+		return false, e.store.EndReplay(e.ctx, r.ID, surehook.ReplayDone, "", nil)
+	}
+	return r.State == surehook.ReplayRunning, nil
+}

@@ -1,0 +1,57 @@
+package admin
+
+import (
+	"context"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/messagelog"
+)
+
+type messageLog struct{ db DB }
+
+// MessageLog returns the queries of the Svix API. It is for Surehook's own use.
+func (s Store) MessageLog() messagelog.Store { return messageLog(s) }
+
+func (m messageLog) KeyHolder(ctx context.Context, key string) (event int64, err error) {
+	err = m.db.Read(ctx, func(tx Tx) error {
+		event, err = scalar[int64](tx, "message", `SELECT key FROM surehook.message_keys WHERE id = $1`, key)
+		return err
+	})
+	return event, err
+}
+
+func (m messageLog) ReleaseKey(ctx context.Context, key string, event int64) error {
+	return exec(ctx, m.db, `DELETE FROM surehook.message_keys WHERE id = $1 AND key = $2`, key, event)
+}
+
+func (m messageLog) ExpungeResponse(ctx context.Context, of *surehook.Attempt, a *surehook.AuditEntry) error {
+	return m.db.Write(ctx, func(tx Tx) error {
+		if _, err := tx.Exec(`UPDATE surehook.attempts SET response = $1, response_record = NULL WHERE event_key = $2 AND endpoint_key = $3 AND key = $4`,
+			[]byte(messagelog.Expunged), of.EventKey, of.EndpointKey, of.Key); err != nil {
+			return err
+		}
+		return Audit(tx, a)
+	})
+}
+
+func (m messageLog) Resend(ctx context.Context, endpoint, event int64, a *surehook.AuditEntry) (queued bool, err error) {
+	err = m.db.Write(ctx, func(tx Tx) error {
+		if err := RequireEndpoint(tx, endpoint); err != nil {
+			return err
+		}
+		n, err := tx.Requeue(endpoint, []int64{event}, true)
+		if queued = n > 0; err != nil || !queued {
+			return err
+		}
+		return Audit(tx, a)
+	})
+	return queued, err
+}
+
+func (m messageLog) Tasks(ctx context.Context, s messagelog.Search, kind string, states []string) ([]*surehook.Replay, error) {
+	q := Query{Conds: `r.task <> ''`}
+	q.filter(`r.status = ?`, kind)
+	q.oneOf(`r.state`, states)
+	rest := q.beyond(`r.key`, s) + ` LIMIT ` + q.Arg(s.Limit)
+	return replays.list(ctx, m.db, q.Where()+rest, q.Args...)
+}
