@@ -26,7 +26,7 @@ func changes(was, is *surehook.Endpoint) string {
 		{"identity_ids", was.Identities, is.Identities}, {"profile", was.Profile, is.Profile}, {"envelope", was.Envelope, is.Envelope}, {"signature", was.Signature, is.Signature},
 		{"headers", was.Headers, is.Headers}, {"limits", wasLimits, isLimits}, {"ordering", was.Ordered, is.Ordered}, {"secret", was.Secrets.Current, is.Secrets.Current},
 		{"enabled", was.Enabled, is.Enabled}, {"paused", was.Limits.Paused, is.Limits.Paused},
-		{"filter", was.Filter, is.Filter}, {"transform", was.Transform, is.Transform},
+		{"uid", was.UID, is.UID}, {"filter", was.Filter, is.Filter}, {"transform", was.Transform, is.Transform},
 		{"success_statuses", was.SuccessStatuses, is.SuccessStatuses}, {"metadata", was.Metadata, is.Metadata},
 		{"oauth2", was.Credentials.OAuth2, is.Credentials.OAuth2}, {"basic_auth", was.Credentials.BasicAuth, is.Credentials.BasicAuth},
 		{"tls", was.Credentials.TLS, is.Credentials.TLS}, {"secondary_signature", was.Credentials.SecondarySignature, is.Credentials.SecondarySignature},

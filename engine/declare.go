@@ -57,7 +57,7 @@ func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*
 			if err != nil {
 				return err
 			}
-			ep.Secrets = surehook.Secrets{Current: sealed}
+			ep.Secrets, ep.RetiredSecrets = surehook.Secrets{Current: sealed, Readable: isSvix(want)}, nil
 		}
 		if !ep.Enabled && want.Enabled {
 			ep.Health = surehook.Health{LastSuccessAt: ep.Health.LastSuccessAt}
@@ -74,7 +74,7 @@ func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*
 // holds tells whether an endpoint's secret is this one.
 func (e *Engine) holds(ep *surehook.Endpoint, raw []byte) bool {
 	has, err := e.keys.Open(seal.SecretTable, seal.CurrentColumn, ep.ID, ep.Secrets.Current)
-	return err == nil && ep.Secrets.Previous == "" && bytes.Equal(has, raw)
+	return err == nil && ep.Secrets.Previous == "" && len(ep.RetiredSecrets) == 0 && bytes.Equal(has, raw)
 }
 
 // declared tells whether an endpoint is what is wanted, all but its secret.

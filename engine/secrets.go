@@ -26,6 +26,9 @@ func (e *Engine) secret(ep *surehook.Endpoint, given string) (raw []byte, shown 
 	if ep.Profile == profile.PurpleWolf.Name {
 		return e.textSecret(given)
 	}
+	if isSvix(ep) && (given != "" || ep.Signature != "v1a") {
+		return e.svixSecret(ep, given)
+	}
 	if ep.Signature == "v1a" {
 		if given != "" {
 			return nil, "", surehook.Invalid("secret", "must be omitted for v1a, whose key is generated")
@@ -115,12 +118,19 @@ func (e *Engine) rotate(ctx context.Context, id, given string, overlap time.Dura
 				return err
 			}
 		}
+		old := *ep
 		raw, s, err := e.secret(ep, given)
 		if err != nil {
 			return err
 		}
 		if shown = s; overlap > 0 && e.hasSecret(ep, raw) {
 			return errHasSecret
+		}
+		if overlap == 0 || !isSvix(ep) {
+			ep.RetiredSecrets, old.RetiredSecrets, old.Secrets.Previous = nil, nil, ""
+		}
+		if isSvix(ep) {
+			return e.replaceSvixSecret(ep, &old, raw, overlap)
 		}
 		sealed, err := e.keys.Seal(seal.SecretTable, seal.CurrentColumn, ep.ID, raw)
 		if err != nil {
@@ -156,6 +166,7 @@ func (e *Engine) overlapping(ep *surehook.Endpoint, sealed string, overlap time.
 func (e *Engine) RevokePrevious(ctx context.Context, id string, by Actor) (*surehook.Endpoint, error) {
 	return e.change(ctx, id, func(ep *surehook.Endpoint) error {
 		ep.Secrets.Previous, ep.Secrets.PreviousUntil, ep.UpdatedAt = "", time.Time{}, e.now()
+		ep.RetiredSecrets = nil
 		return nil
 	}, e.audit(by, "webhook.revoke_previous_secret", id, "", ""))
 }

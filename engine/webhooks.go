@@ -61,7 +61,11 @@ type Webhook struct {
 // CreateWebhook registers an endpoint and gives its secret, which can't be read
 // again.
 func (e *Engine) CreateWebhook(ctx context.Context, w Webhook, by Actor) (*surehook.Endpoint, string, error) {
-	ep := e.endpoint(e.NewID("whk"), w)
+	return e.register(ctx, e.endpoint(e.NewID("whk"), w), w, by)
+}
+
+// register checks and stores the endpoint that was built from w.
+func (e *Engine) register(ctx context.Context, ep *surehook.Endpoint, w Webhook, by Actor) (*surehook.Endpoint, string, error) {
 	if err := cmp.Or(e.checkEndpoint(ep), checkHeaders(w.Headers), checkFilters(&w.Subjects, &w.Identities)); err != nil {
 		return nil, "", err
 	}
@@ -93,12 +97,13 @@ func (e *Engine) create(ctx context.Context, ep *surehook.Endpoint, given string
 		if raw, shown, err = e.secret(ep, given); err != nil {
 			return nil, "", err
 		}
+		ep.Secrets.Readable = isSvix(ep)
 		if ep.Secrets.Current, err = e.keys.Seal(seal.SecretTable, seal.CurrentColumn, ep.ID, raw); err != nil {
 			return nil, "", err
 		}
 	}
 	e.changes.RLock()
-	err = e.store.CreateEndpoint(ctx, ep, max(e.opt.MaxWebhooks, 0), e.audit(by, "webhook.create", ep.ID, ep.Tenant, ""))
+	err = e.store.CreateEndpoint(ctx, ep, e.endpointLimit(ep), e.audit(by, "webhook.create", ep.ID, ep.Tenant, ""))
 	e.changes.RUnlock()
 	if err != nil {
 		return nil, "", err
@@ -168,6 +173,10 @@ type Patch struct {
 	// including a legacy one, which Limits without a Concurrency leaves in place.
 	Concurrency *int
 
+	UID          *string
+	Rate         *float64            // sets Limits.Rate alone
+	MergeHeaders *map[string]*string // applied after Headers, ignoring case; a nil value removes a header
+
 	// A pointer to the zero value removes each of these settings. An empty secret
 	// keeps the stored one, unless the token URL or the username changes.
 	Filter             *string
@@ -183,7 +192,7 @@ type Patch struct {
 // UpdateWebhook changes an endpoint. A new URL disables it and holds its deliveries,
 // new ones included, until a test passes or it is enabled. The pylota profile
 // requires the test and skips new events meanwhile; see Skipped. Enabling an
-// endpoint resets its count of failures.
+// endpoint resets its count of failures. With the svix profile, a new URL applies at once.
 func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor) (*surehook.Endpoint, error) {
 	if err := checkFilters(p.Subjects, p.Identities); err != nil {
 		return nil, err
@@ -221,7 +230,12 @@ func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor
 			return surehook.Invalid("profile", "uses a different kind of signing secret than this endpoint; create a new endpoint")
 		}
 		p.apply(ep)
-		if p.URL != nil && *p.URL != ep.URL {
+		if err := p.mergeHeaders(ep); err != nil {
+			return err
+		}
+		if isSvix(ep) {
+			set(&ep.URL, p.URL)
+		} else if p.URL != nil && *p.URL != ep.URL {
 			ep.URL, ep.Enabled, ep.DisabledReason = *p.URL, false, surehook.ReasonURLChanged
 		}
 		if err := p.enable(ep); err != nil {
@@ -244,6 +258,8 @@ func (p *Patch) apply(ep *surehook.Endpoint) {
 	set(&ep.Envelope, p.Envelope)
 	set(&ep.Headers, p.Headers)
 	ep.Limits = p.limits(ep.Limits)
+	set(&ep.Limits.Rate, p.Rate)
+	set(&ep.UID, p.UID)
 	set(&ep.Ordered, p.Ordered)
 	set(&ep.Filter, p.Filter)
 	set(&ep.Transform, p.Transform)
@@ -335,19 +351,19 @@ func (e *Engine) checkEndpoint(ep *surehook.Endpoint) error {
 		return surehook.Invalid("partner_id", "must be at most 200 printable ASCII characters without spaces")
 	case ep.Tenant != "" && ep.Partner != "":
 		return surehook.Invalid("partner_id", "an endpoint belongs to a tenant or to a partner, not to both")
-	case !slices.Contains([]string{profile.Standard.Name, profile.Pylota.Name, profile.Sentinel.Name, profile.PurpleWolf.Name}, ep.Profile):
-		return surehook.Invalid("profile", `must be "standard", "pylota", "sentinel" or "purple-wolf"`)
+	case !slices.Contains([]string{profile.Standard.Name, profile.Pylota.Name, profile.Sentinel.Name, profile.PurpleWolf.Name, profile.Svix.Name}, ep.Profile):
+		return surehook.Invalid("profile", `must be "standard", "pylota", "sentinel", "svix" or "purple-wolf"`)
 	case ep.Profile == profile.PurpleWolf.Name && !ep.Envelope.PurpleWolf():
 		return surehook.Invalid("envelope", "must be purple-wolf.audit/v1 (the default) to v99 with the purple-wolf profile")
 	case ep.Profile == profile.PurpleWolf.Name && ep.Signature != "v1":
 		return surehook.Invalid("signature", "must be omitted: the purple-wolf profile has its own signature scheme")
 	case ep.Profile != profile.PurpleWolf.Name && !slices.Contains([]surehook.Envelope{surehook.EnvelopeStandard, surehook.EnvelopePayload, surehook.EnvelopeThin, surehook.EnvelopeCloudEvents,
-		surehook.EnvelopePylota}, ep.Envelope):
+		surehook.EnvelopePylota, surehook.EnvelopeSvixOperational}, ep.Envelope):
 		return surehook.Invalid("envelope", "must be standard, payload, thin, cloudevents or pylota; purple-wolf envelopes require that profile")
 	case ep.Signature != "v1" && ep.Signature != "v1a":
 		return surehook.Invalid("signature", "must be v1 or v1a")
 	}
-	if i := slices.IndexFunc(ep.EventTypes, func(p string) bool { return !typePattern(p) }); i >= 0 {
+	if i := slices.IndexFunc(ep.EventTypes, func(p string) bool { return !typePattern(p) && !svixType(ep, p) }); i >= 0 {
 		return surehook.Invalid(fmt.Sprintf("event_types[%d]", i), `must be "*", a type, or a type with a trailing ".*", "/*" or ":*"`)
 	}
 	for name, list := range map[string][]string{"subjects": ep.Subjects, "identity_ids": ep.Identities} {
@@ -355,5 +371,5 @@ func (e *Engine) checkEndpoint(ep *surehook.Endpoint) error {
 			return surehook.Invalid(fmt.Sprintf("%s[%d]", name, i), "must be 1 to 256 bytes")
 		}
 	}
-	return cmp.Or(checkLimits(ep.Limits), checkSuccessStatuses(ep), checkOperationalTypes(ep.EventTypes), checkMetadata(ep.Metadata), checkTransformable(ep))
+	return cmp.Or(checkLimits(ep.Limits), checkSuccessStatuses(ep), checkSubscriptions(ep), checkSvixSettings(ep), checkMetadata(ep.Metadata), checkTransformable(ep))
 }

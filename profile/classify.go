@@ -42,6 +42,9 @@ func Classify(p Profile, code surehook.Code, status int) Decision {
 	case code == surehook.OK && status >= 200 && status <= 299:
 		return Succeeded
 	case code == surehook.Status410 || (code == surehook.OK && status == 410):
+		if p.RetryGone {
+			return Retry
+		}
 		if p.Gone {
 			return Disable
 		}

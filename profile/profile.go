@@ -49,6 +49,7 @@ type Profile struct {
 	SubscriptionHeader string
 	TimeHeader         string // when the event occurred
 	SequenceHeader     string // the event's place with its owner; absent where it has none
+	SvixHeaders        bool   // the ID, timestamp and signature are also sent as svix-*
 	BareIDs            bool   // ids are ULIDs alone: our own go without their prefix
 	UserAgent          string // "{version}" stands for the version
 	UserAgentSettable  bool
@@ -65,6 +66,7 @@ type Profile struct {
 	Final      []Statuses      // answers that end the delivery at once
 	FinalCodes []surehook.Code // outcomes that do, beyond those that always do
 	Gone       bool            // a 410 disables the endpoint; else it ends the delivery alone
+	RetryGone  bool            // a 410 is an ordinary failure
 	Throttle   []int           // statuses that slow the endpoint's lane down
 	Disable    DisableRule
 

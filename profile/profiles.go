@@ -17,10 +17,11 @@ var (
 	Pylota     = pylota()
 	Sentinel   = sentinel()
 	PurpleWolf = purpleWolf()
+	Svix       = svix()
 )
 
 // Each call makes a fresh value, so that no caller can change another's.
-var all = []func() Profile{standard, pylota, sentinel, purpleWolf}
+var all = []func() Profile{standard, pylota, sentinel, purpleWolf, svix}
 
 // standard is Standard Webhooks as its specification advises, and the default.
 func standard() Profile {
@@ -128,4 +129,15 @@ func purpleWolf() Profile {
 		Throttle: []int{429, 502, 504},
 		Timeout:  30 * time.Second,
 	}
+}
+
+// svix delivers as a Svix server does: the payload alone, on the standard schedule.
+func svix() Profile {
+	p := standard()
+	p.Name = "svix"
+	p.Envelope = surehook.EnvelopePayload
+	p.SvixHeaders = true
+	p.Gone, p.RetryGone = false, true
+	p.Timeout, p.ConnectTimeout = 30*time.Second, 0
+	return p
 }

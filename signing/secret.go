@@ -96,9 +96,11 @@ func RawSecret(b []byte) (Secret, error) {
 	return Secret{hide(newKeyed(b))}, nil
 }
 
-func checkSecret(n int) error {
-	if n < MinSecret || n > MaxSecret {
-		return &KeyError{"secret", ErrLength, fmt.Sprintf("it has %d bytes; expected %d to %d", n, MinSecret, MaxSecret)}
+func checkSecret(n int) error { return checkLength(n, MaxSecret) }
+
+func checkLength(n, limit int) error {
+	if n < MinSecret || n > limit {
+		return &KeyError{"secret", ErrLength, fmt.Sprintf("it has %d bytes; expected %d to %d", n, MinSecret, limit)}
 	}
 	return nil
 }

@@ -60,11 +60,13 @@ type Signer struct {
 // NewSigner signs by Standard Webhooks with every key, in the order given: the
 // current one first, then the previous while a rotation's overlap lasts. A
 // Secret signs v1, a PrivateKey v1a.
-func NewSigner(keys ...Key) (*Signer, error) {
+func NewSigner(keys ...Key) (*Signer, error) { return newSigner(keys, MaxKeys, MaxSecret) }
+
+func newSigner(keys []Key, maxKeys, maxSecret int) (*Signer, error) {
 	if len(keys) == 0 {
 		return nil, ErrNoKey
 	}
-	if len(keys) > MaxKeys {
+	if len(keys) > maxKeys {
 		return nil, ErrTooManyKeys
 	}
 	for _, k := range keys {
@@ -75,7 +77,7 @@ func NewSigner(keys ...Key) (*Signer, error) {
 		case PublicKey:
 			return nil, errors.New("signing: a public key can't sign")
 		case Secret:
-			if err := checkSecret(k.Len()); err != nil {
+			if err := checkLength(k.Len(), maxSecret); err != nil {
 				return nil, err
 			}
 		}

@@ -149,7 +149,11 @@ func (r *rotation) load(ctx context.Context, keys [][]byte) (err error) {
 			case stale:
 				r.old++
 			}
-			for _, s := range slices.Concat(credential.Ciphertexts(ep), credential.Secrets(ep.Credentials), []string{ep.Secrets.Current, ep.Secrets.Previous}) {
+			secrets := []string{ep.Secrets.Current, ep.Secrets.Previous}
+			for _, old := range ep.RetiredSecrets {
+				secrets = append(secrets, old.Sealed)
+			}
+			for _, s := range slices.Concat(credential.Ciphertexts(ep), credential.Secrets(ep.Credentials), secrets) {
 				if id, err := seal.KeyID(s); err == nil {
 					r.used[id] = true
 				}
@@ -174,10 +178,16 @@ func (r *rotation) sealed(ep *surehook.Endpoint) (s surehook.Endpoint, changed b
 	if changed, err = credential.Reseal(r.ring, &s); err != nil {
 		return s, false, err
 	}
-	for _, x := range []struct {
+	type secret struct {
 		column string
 		text   *string
-	}{{seal.CurrentColumn, &s.Secrets.Current}, {seal.PreviousColumn, &s.Secrets.Previous}} {
+	}
+	secrets := []secret{{seal.CurrentColumn, &s.Secrets.Current}, {seal.PreviousColumn, &s.Secrets.Previous}}
+	s.RetiredSecrets = slices.Clone(s.RetiredSecrets)
+	for i := range s.RetiredSecrets {
+		secrets = append(secrets, secret{seal.PreviousColumn, &s.RetiredSecrets[i].Sealed})
+	}
+	for _, x := range secrets {
 		if *x.text == "" {
 			continue
 		}

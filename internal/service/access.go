@@ -47,7 +47,12 @@ var accessRules = []struct {
 		"pullEvents", "ackEvents", "openSession", "closeSession", "pullSession", "ackSession",
 	}},
 	{Access{[]string{surehook.PermEventsPull, surehook.PermRead}, AnyScope}, []string{"listSessions", "getSession"}},
-	{Access{[]string{surehook.PermRead}, PartnerScope}, []string{"listTenants", "getTenant"}},
+	{Access{[]string{surehook.PermRead}, AnyScope}, []string{"getApplication", "listAppEndpoints", "getAppEndpoint", "getAppHeaders"}},
+	{Access{[]string{surehook.PermWebhooksManage}, AnyScope}, []string{
+		"createAppEndpoint", "updateAppEndpoint", "deleteAppEndpoint", "setAppHeaders", "getAppSecret", "rotateAppSecret",
+	}},
+	{Access{[]string{surehook.PermAdmin}, PlatformScope}, []string{"createApplication", "updateApplication", "deleteApplication"}},
+	{Access{[]string{surehook.PermRead}, PartnerScope}, []string{"listApplications", "listTenants", "getTenant"}},
 	{Access{[]string{surehook.PermRead}, PlatformScope}, []string{
 		"listPartners", "getPartner", "system", "nodes", "lanes",
 	}},

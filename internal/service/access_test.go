@@ -54,7 +54,9 @@ type useCase struct {
 }
 
 // useCases lists every use case. They run in order, so deletions follow other uses.
-func useCases(f fixture) []useCase { return append(tenantUseCases(f), adminUseCases(f)...) }
+func useCases(f fixture) []useCase {
+	return slices.Concat(applicationUseCases(f), tenantUseCases(f), adminUseCases(f))
+}
 
 func tenantUseCases(f fixture) []useCase {
 	hook, inbox, event, session := ByWebhook{f.hook}, ByWebhook{f.inbox}, ByEvent{ID: f.dead[0].EventID}, acmeSession

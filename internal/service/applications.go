@@ -137,3 +137,67 @@ func (s *Service) currentApplication(ctx context.Context, c *Principal, idOrUID 
 	}
 	return app, err
 }
+
+// IDRange selects a page of applications or endpoints.
+type IDRange = tenantstore.Range
+
+// ListApplications lists the registered tenants that the caller may see.
+func (s *Service) ListApplications(ctx context.Context, c *Principal, in IDRange) ([]*surehook.Tenant, error) {
+	apps, err := tenantstore.ApplicationsOf(ctx, s.store)
+	if err := cmp.Or(s.begin(c, "listApplications", &in), err); err != nil {
+		return nil, err
+	}
+	return apps.List(ctx, c.partner(), in)
+}
+
+// GetApplication finds a tenant by ID or uid.
+func (s *Service) GetApplication(ctx context.Context, c *Principal, in ByID) (*surehook.Tenant, error) {
+	if err := s.begin(c, "getApplication", &NoInput{}); err != nil {
+		return nil, err
+	}
+	return s.currentApplication(ctx, c, in.ID)
+}
+
+// SaveApplicationRequest is the input of CreateApplication and UpdateApplication.
+type SaveApplicationRequest struct {
+	App         string // for an update
+	Replace     bool   // the update resets omitted fields, and creates a missing application
+	GetIfExists bool   // a creation returns the holder of the uid instead of a conflict
+	Body        ApplicationInput
+}
+
+// CreateApplication registers a tenant under a new ID.
+func (s *Service) CreateApplication(ctx context.Context, c *Principal, in SaveApplicationRequest) (_ *surehook.Tenant, created bool, _ error) {
+	if err := s.begin(c, "createApplication", &in); err != nil {
+		return nil, false, err
+	}
+	return s.createApplication(ctx, c, &in.Body, in.GetIfExists)
+}
+
+// UpdateApplication changes a tenant, and keeps its partner and retention.
+func (s *Service) UpdateApplication(ctx context.Context, c *Principal, in SaveApplicationRequest) (_ *surehook.Tenant, created bool, _ error) {
+	p, invalid := in.Body.patch(in.Replace)
+	if err := cmp.Or(s.begin(c, "updateApplication", &in), invalid); err != nil {
+		return nil, false, err
+	}
+	app, err := s.currentApplication(ctx, c, in.App)
+	if in.Replace && surehook.CodeOf(err) == surehook.NotFound {
+		app, created, err = s.createApplication(ctx, c, &in.Body, *p.UID == in.App)
+	}
+	if err == nil && !created {
+		app, err = s.e.SaveApplication(ctx, app.ID, p, c.actor())
+	}
+	return app, created, err
+}
+
+// DeleteApplication deletes a tenant and its endpoints.
+func (s *Service) DeleteApplication(ctx context.Context, c *Principal, in ByID) error {
+	if err := s.begin(c, "deleteApplication", &NoInput{}); err != nil {
+		return err
+	}
+	app, err := s.currentApplication(ctx, c, in.ID)
+	if err != nil {
+		return err
+	}
+	return s.e.DeleteApplication(ctx, app.ID, c.actor())
+}

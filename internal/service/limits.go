@@ -146,7 +146,7 @@ func (s *Service) limitOutbound(c *Principal, operation string, given func(path 
 		lookup = given("secret")
 	case "createSentinel":
 		lookup = given("target.url")
-	case "createWebhook", "updateWebhook": // platforms and partners import endpoints in bulk
+	case "createWebhook", "updateWebhook", "createAppEndpoint", "updateAppEndpoint": // platforms and partners import endpoints in bulk
 		lookup = (given("url") || given("oauth2.token_url")) && c.tenant() != ""
 	}
 	if !lookup {

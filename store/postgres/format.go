@@ -60,6 +60,8 @@ func (s *Store) requireFormat(ctx context.Context, tx pgx.Tx, e *surehook.Endpoi
 // receiverSetting names the first setting of e that needs formatReceiverSettings, if any.
 func receiverSetting(e *surehook.Endpoint) string {
 	switch {
+	case e.Profile == "svix":
+		return "the svix profile"
 	case e.Filter != "":
 		return "filter"
 	case e.Transform != "":

@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/payload"
+	"github.com/surehook/surehook/internal/core/svixid"
 )
 
 // parcel is an event on its way to any number of endpoints. Each envelope is
@@ -21,7 +22,7 @@ type parcel struct {
 	tail   atomic.Pointer[[]byte] // of the purple-wolf envelope, whose head is another on each attempt
 }
 
-const forms = 6 // of bodies
+const forms = 7 // of bodies
 
 func newParcel(e *surehook.Event) *parcel { return &parcel{event: e, refs: &references{}} }
 
@@ -59,6 +60,8 @@ func envelopeIndex(env surehook.Envelope) int {
 		return 4
 	case surehook.EnvelopeSentinel:
 		return 5
+	case surehook.EnvelopeSvixOperational:
+		return 6
 	}
 	return 0
 }
@@ -93,6 +96,9 @@ func Render(e *surehook.Event, env surehook.Envelope, id string) []byte {
 		b = payload.Member(append(b, ','), "time", Timestamp(e.OccurredAt))
 		b = append(b, `,"datacontenttype":"application/json","data":`...)
 		return append(append(b, data...), '}')
+	case surehook.EnvelopeSvixOperational:
+		b = payload.Member(append(b, '{'), "type", svixid.OperationalName(e.Type))
+		return append(append(append(b, `,"data":`...), data...), '}')
 	case surehook.EnvelopeSentinel:
 		return sentinelBody(e, id, data)
 	case surehook.EnvelopePylota:

@@ -149,7 +149,7 @@ func (d *Dispatcher) userAgent(r *route) string {
 // signer unseals the endpoint's secrets: the current one, then the previous
 // while the overlap lasts.
 func (d *Dispatcher) signer(r *route) (*signing.Signer, error) {
-	current, err := d.key(r, seal.CurrentColumn, r.Secrets.Current)
+	current, err := d.key(r, seal.CurrentColumn, r.Secrets.Current, r.Signature)
 	if err != nil {
 		return nil, err
 	}
@@ -158,17 +158,29 @@ func (d *Dispatcher) signer(r *route) (*signing.Signer, error) {
 	}
 	keys := []signing.Key{current}
 	if left := r.Secrets.PreviousUntil.Sub(d.now()); r.Secrets.Previous != "" && left > 0 {
-		previous, err := d.key(r, seal.PreviousColumn, r.Secrets.Previous)
+		previous, err := d.key(r, seal.PreviousColumn, r.Secrets.Previous, r.Signature)
 		if err != nil {
 			return nil, err
 		}
 		keys = append(keys, previous)
 		r.expires = d.now().Add(min(left, secretTTL))
 	}
-	return signing.NewSigner(keys...)
+	for _, old := range r.RetiredSecrets {
+		if !old.Until.After(d.now()) {
+			continue
+		}
+		key, err := d.key(r, seal.PreviousColumn, old.Sealed, old.Signature)
+		if err != nil {
+			return nil, err
+		}
+		if keys = append(keys, key); old.Until.Before(r.expires) {
+			r.expires = old.Until
+		}
+	}
+	return signing.NewSvixSigner(keys...) // an endpoint keeps its keys when it leaves that profile
 }
 
-func (d *Dispatcher) key(r *route, column, sealed string) (signing.Key, error) {
+func (d *Dispatcher) key(r *route, column, sealed, signature string) (signing.Key, error) {
 	if sealed == "" {
 		return nil, errors.New("the endpoint has no secret")
 	}
@@ -179,10 +191,10 @@ func (d *Dispatcher) key(r *route, column, sealed string) (signing.Key, error) {
 	switch {
 	case r.profile.Scheme == profile.PurpleWolfHMAC:
 		return signing.RawSecret(raw)
-	case r.Signature == "v1a":
+	case signature == "v1a":
 		return signing.PrivateKeyFromBytes(raw)
 	}
-	return signing.SecretFromBytes(raw)
+	return signing.RawSecret(raw) // the signer checks its length
 }
 
 // rule is what disables the endpoint.

@@ -15,7 +15,11 @@ import (
 // has for them, with those that never change last.
 func (r *route) fields(ev *surehook.Event, a *surehook.Attempt, signature string, trace bool) []egress.Field {
 	p := &r.profile
-	h := make([]egress.Field, 0, len(r.header)+8)
+	size := len(r.header) + 8
+	if p.SvixHeaders {
+		size += 3
+	}
+	h := make([]egress.Field, 0, size)
 	add := func(name, value string) {
 		h = append(h, egress.Field{Name: name, Value: value})
 	}
@@ -33,8 +37,14 @@ func (r *route) fields(ev *surehook.Event, a *surehook.Attempt, signature string
 	if p.AttemptHeader != "" {
 		add(p.AttemptHeader, strconv.Itoa(a.Number))
 	}
-	add(p.TimestampHeader, strconv.FormatInt(a.CreatedAt.Unix(), 10))
+	timestamp := strconv.FormatInt(a.CreatedAt.Unix(), 10)
+	add(p.TimestampHeader, timestamp)
 	add(p.SignatureHeader, signature)
+	if p.SvixHeaders {
+		add("svix-id", id)
+		add("svix-timestamp", timestamp)
+		add("svix-signature", signature)
+	}
 	if p.TimeHeader != "" {
 		add(p.TimeHeader, Timestamp(ev.OccurredAt))
 	}

@@ -7,6 +7,8 @@ import (
 func (s *server) routes() {
 	s.authRoutes()
 	s.eventTypeRoutes()
+	s.applicationRoutes()
+	s.endpointRoutes("/app/{app}/endpoint")
 	s.healthRoutes()
 
 	s.routeDirect("", "/", 0, func(*request) (any, error) {

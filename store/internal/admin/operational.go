@@ -76,7 +76,7 @@ func emitUpdate(tx Tx, old, e *surehook.Endpoint, a *surehook.AuditEntry) error 
 		if err := emit(tx, e.Key, surehook.TypeSecretRotated, data); err != nil {
 			return err
 		}
-	} else if old.Secrets.Previous != e.Secrets.Previous {
+	} else if old.Secrets.Previous != e.Secrets.Previous || len(old.RetiredSecrets) != len(e.RetiredSecrets) {
 		changed = append(changed, "previous_secret")
 	}
 	if len(changed) == 0 {

@@ -1,0 +1,103 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/profile"
+)
+
+// MaxApplicationEndpoints replaces a lower Options.MaxWebhooks for endpoints with the svix
+// profile whose tenant was created through the Svix API.
+const MaxApplicationEndpoints = 1000
+
+func isSvix(ep *surehook.Endpoint) bool { return ep.Profile == profile.Svix.Name }
+
+// endpointLimit returns how many endpoints the scope of a new one may have; 0 is unlimited.
+func (e *Engine) endpointLimit(ep *surehook.Endpoint) int {
+	if e.opt.MaxWebhooks > 0 && isSvix(ep) && svixid.Valid(svixid.App, ep.Tenant) {
+		return max(e.opt.MaxWebhooks, MaxApplicationEndpoints)
+	}
+	return max(e.opt.MaxWebhooks, 0)
+}
+
+// SvixWebhook is an endpoint to create with the svix profile. Its tenant must be registered.
+type SvixWebhook struct {
+	Webhook
+	ID, UID   string
+	CreatedAt *time.Time // nil: now
+}
+
+// CreateSvixWebhook registers an endpoint. ReadSecret returns its secret.
+func (e *Engine) CreateSvixWebhook(ctx context.Context, w SvixWebhook, by Actor) (*surehook.Endpoint, error) {
+	if !svixid.Valid(svixid.Endpoint, w.ID) {
+		return nil, surehook.Invalid("id", "must be ep_ followed by 27 letters and digits")
+	}
+	w.Profile = profile.Svix.Name
+	ep := e.endpoint(w.ID, w.Webhook)
+	ep.UID = w.UID
+	set(&ep.CreatedAt, w.CreatedAt)
+	ep, _, err := e.register(ctx, ep, w.Webhook, by)
+	return ep, err
+}
+
+func svixType(ep *surehook.Endpoint, name string) bool {
+	return isSvix(ep) && svixid.CheckName("", name) == nil
+}
+
+func checkSvixSettings(ep *surehook.Endpoint) error {
+	names := slices.Sorted(maps.Keys(ep.Headers))
+	if s := ep.Credentials.SecondarySignature; s != nil {
+		names = append(names, s.Header)
+	}
+	for _, name := range names {
+		if isSvix(ep) && strings.HasPrefix(strings.ToLower(name), "svix-") {
+			return surehook.Invalid("headers", "names that start with svix- are reserved with the svix profile")
+		}
+	}
+	if ep.UID == "" {
+		return nil
+	}
+	return svixid.CheckUID("uid", svixid.Endpoint, ep.UID)
+}
+
+// checkSubscriptions keeps Svix's operational webhooks apart from all other events.
+func checkSubscriptions(ep *surehook.Endpoint) error {
+	if ep.Envelope != surehook.EnvelopeSvixOperational {
+		return checkOperationalTypes(ep.EventTypes)
+	}
+	if ep.Scope() != surehook.ScopePlatform {
+		return surehook.Invalid("envelope", "svix-operational requires a platform endpoint")
+	}
+	known := svixid.OperationalTypes()
+	if i := slices.IndexFunc(ep.EventTypes, func(name string) bool { return !slices.Contains(known, name) }); i >= 0 {
+		return surehook.Invalid(fmt.Sprintf("event_types[%d]", i),
+			"must be one of Svix's operational events: "+strings.ReplaceAll(strings.Join(known, ", "), svixid.OperationalPrefix, ""))
+	}
+	return nil
+}
+
+func (p *Patch) mergeHeaders(ep *surehook.Endpoint) error {
+	if p.MergeHeaders == nil {
+		return nil
+	}
+	merged, replaced := map[string]string{}, map[string]bool{}
+	for name, value := range *p.MergeHeaders {
+		if replaced[strings.ToLower(name)] = true; value != nil {
+			merged[name] = *value
+		}
+	}
+	for name, value := range ep.Headers {
+		if !replaced[strings.ToLower(name)] {
+			merged[name] = value
+		}
+	}
+	ep.Headers = merged
+	return checkHeaders(merged)
+}

@@ -1,0 +1,96 @@
+package svix
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service"
+)
+
+type applicationOut struct {
+	ID           string             `json:"id"`
+	UID          service.NullString `json:"uid"`
+	Name         string             `json:"name"`
+	ThrottleRate service.NullInt    `json:"throttleRate"`
+	RateLimit    service.NullInt    `json:"rateLimit"`
+	Metadata     map[string]string  `json:"metadata"`
+	CreatedAt    service.Timestamp  `json:"createdAt"`
+	UpdatedAt    service.Timestamp  `json:"updatedAt"`
+}
+
+func viewApplication(t *surehook.Tenant) applicationOut {
+	rate := service.NullInt(t.ThrottleRate)
+	out := applicationOut{t.ID, service.NullString(t.UID), cmp.Or(t.Name, t.ID), rate, rate, map[string]string{},
+		service.Timestamp(t.CreatedAt), service.Timestamp(cmp.Or(t.UpdatedAt, t.CreatedAt))}
+	if t.Metadata != nil && *t.Metadata != nil {
+		out.Metadata = *t.Metadata
+	}
+	return out
+}
+
+func (s *server) applicationRoutes() {
+	s.route("GET", "/app", http.StatusOK, s.listApplications)
+	s.route("POST", "/app", http.StatusOK, s.saveApplication)
+	s.route("PUT", "/app/{app}", http.StatusOK, s.saveApplication)
+	s.route("PATCH", "/app/{app}", http.StatusOK, s.saveApplication)
+	s.route("GET", "/app/{app}", http.StatusOK, func(r *request) (any, error) {
+		app, err := s.svc.GetApplication(r.Context(), r.caller, service.ByID{ID: r.PathValue("app")})
+		if err != nil {
+			return nil, err
+		}
+		return viewApplication(app), nil
+	})
+	s.route("DELETE", "/app/{app}", http.StatusNoContent, func(r *request) (any, error) {
+		return nil, s.svc.DeleteApplication(r.Context(), r.caller, service.ByID{ID: r.PathValue("app")})
+	})
+}
+
+func (s *server) saveApplication(r *request) (any, error) {
+	getIfExists, err := r.flag("get_if_exists", false)
+	in := service.SaveApplicationRequest{App: r.PathValue("app"), Replace: r.Method == http.MethodPut, GetIfExists: getIfExists}
+	if err := cmp.Or(err, r.decode(&in.Body)); err != nil {
+		return nil, err
+	}
+	save := s.svc.UpdateApplication
+	if r.Method == http.MethodPost {
+		save = s.svc.CreateApplication
+	}
+	app, created, err := save(r.Context(), r.caller, in)
+	if err != nil {
+		return nil, err
+	}
+	if created {
+		r.status = http.StatusCreated
+	}
+	return viewApplication(app), nil
+}
+
+func (s *server) listApplications(r *request) (any, error) {
+	return listByID(r, "ascending", func(a applicationOut) string { return a.ID }, func(ids service.IDRange) (out []applicationOut, _ error) {
+		apps, err := s.svc.ListApplications(r.Context(), r.caller, ids)
+		for _, app := range apps {
+			out = append(out, viewApplication(app))
+		}
+		return out, err
+	})
+}
+
+// listByID serves a page of a list that is sorted by ID in either order.
+func listByID[T any](r *request, defaultOrder string, id func(T) string, read func(service.IDRange) ([]T, error)) (any, error) {
+	p, err := r.paging()
+	if err != nil {
+		return nil, err
+	}
+	order := cmp.Or(r.query.Get("order"), defaultOrder)
+	if order != "ascending" && order != "descending" {
+		return nil, surehook.Invalid("query.order", "must be ascending or descending")
+	}
+	items, err := read(service.IDRange{After: p.iterator, Descending: (order == "descending") != p.backward, Limit: p.limit + 1})
+	page := items[:min(len(items), p.limit)]
+	if p.backward {
+		slices.Reverse(page)
+	}
+	return newList(page, len(items) <= p.limit, id), err
+}

@@ -1,0 +1,82 @@
+package svix
+
+import (
+	"net/http"
+	"regexp"
+
+	"github.com/surehook/surehook/internal/service"
+)
+
+// endpointRoutes serves a collection of endpoints. Without {app} in base, they are
+// the operational webhook endpoints.
+func (s *server) endpointRoutes(base string) {
+	item := base + "/{ep}"
+	s.route("GET", base, http.StatusOK, s.listEndpoints)
+	s.route("POST", base, http.StatusCreated, s.saveEndpoint)
+	s.route("POST", item+"/secret/rotate", http.StatusOK, s.rotateSecret)
+	for _, method := range []string{"PUT", "PATCH"} {
+		s.route(method, item, http.StatusOK, s.saveEndpoint)
+		s.route(method, item+"/headers", http.StatusNoContent, s.setHeaders)
+	}
+	s.route("GET", item, http.StatusOK, func(r *request) (any, error) {
+		return s.svc.GetAppEndpoint(r.Context(), r.caller, r.endpointRef())
+	})
+	s.route("GET", item+"/secret", http.StatusOK, func(r *request) (any, error) {
+		return s.svc.GetAppSecret(r.Context(), r.caller, r.endpointRef())
+	})
+	s.route("GET", item+"/headers", http.StatusOK, func(r *request) (any, error) {
+		return s.svc.GetAppHeaders(r.Context(), r.caller, r.endpointRef())
+	})
+	s.route("DELETE", item, http.StatusNoContent, func(r *request) (any, error) {
+		return nil, s.svc.DeleteAppEndpoint(r.Context(), r.caller, r.endpointRef())
+	})
+}
+
+func (r *request) endpointRef() service.EndpointRef {
+	return service.EndpointRef{App: r.PathValue("app"), Endpoint: r.PathValue("ep")}
+}
+
+func (s *server) listEndpoints(r *request) (any, error) {
+	return listByID(r, "descending", func(e *service.AppEndpointView) string { return e.ID }, func(ids service.IDRange) ([]*service.AppEndpointView, error) {
+		return s.svc.ListAppEndpoints(r.Context(), r.caller, service.ListAppEndpointsRequest{App: r.PathValue("app"), Range: ids})
+	})
+}
+
+func (s *server) saveEndpoint(r *request) (any, error) {
+	in := service.SaveAppEndpointRequest{EndpointRef: r.endpointRef(), Replace: r.Method == http.MethodPut}
+	if err := r.decode(&in.Body); err != nil {
+		return nil, err
+	}
+	if r.Method == http.MethodPost {
+		return s.svc.CreateAppEndpoint(r.Context(), r.caller, in)
+	}
+	view, created, err := s.svc.UpdateAppEndpoint(r.Context(), r.caller, in)
+	if created {
+		r.status = http.StatusCreated
+	}
+	return view, err
+}
+
+// expectsRotatedKey matches clients from version 2 on. All others get 204, as from a Svix server.
+var expectsRotatedKey = regexp.MustCompile(`^svix-libs/([2-9]|[1-9]\d+)\.`)
+
+func (s *server) rotateSecret(r *request) (any, error) {
+	in := service.RotateAppSecretRequest{EndpointRef: r.endpointRef(), DiscardsResult: !expectsRotatedKey.MatchString(r.UserAgent())}
+	if err := r.decode(&in.Body); err != nil {
+		return nil, err
+	}
+	secret, err := s.svc.RotateAppSecret(r.Context(), r.caller, in)
+	if in.DiscardsResult {
+		r.status = http.StatusNoContent
+		return nil, err
+	}
+	return secret, err
+}
+
+func (s *server) setHeaders(r *request) (any, error) {
+	in := service.SetAppHeadersRequest{EndpointRef: r.endpointRef(), Replace: r.Method == http.MethodPut}
+	if err := r.decode(&in.Body); err != nil {
+		return nil, err
+	}
+	return nil, s.svc.SetAppHeaders(r.Context(), r.caller, in)
+}

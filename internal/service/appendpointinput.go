@@ -1,0 +1,143 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/profile"
+)
+
+const maxEndpointChannels = 10
+
+// AppEndpointInput is an endpoint as the Svix API writes it.
+type AppEndpointInput struct {
+	URL          Optional[string]            `json:"url" maxLength:"8192"`
+	UID          Optional[string]            `json:"uid"`
+	Description  Optional[string]            `json:"description"`
+	Disabled     Optional[bool]              `json:"disabled"`
+	EventTypes   Optional[[]string]          `json:"eventTypes" maxItems:"200"`
+	FilterTypes  Optional[[]string]          `json:"filterTypes" maxItems:"200"` // the older name
+	Channels     Optional[[]string]          `json:"channels" maxItems:"200"`
+	ThrottleRate Optional[int]               `json:"throttleRate" minimum:"1" maximum:"65535"`
+	RateLimit    Optional[int]               `json:"rateLimit" minimum:"1" maximum:"65535"` // the older name
+	Metadata     Optional[map[string]string] `json:"metadata"`
+
+	// These apply only to a new endpoint.
+	Secret  Optional[string]  `json:"secret" minLength:"1" maxLength:"200"`
+	Headers map[string]string `json:"headers"`
+	Import  *ImportedResource `json:"surehookImport"`
+}
+
+// endpointPatch validates in as a change of ep. Values that ep already has are accepted
+// even if Svix would refuse them, so that a client can send back what it has read.
+// Such a client may send both names of a field, and then the changed one counts.
+func (s *Service) endpointPatch(ctx context.Context, ep *surehook.Endpoint, in *AppEndpointInput, replace bool) (p engine.Patch, err error) {
+	p = engine.Patch{UID: in.UID.assigned(replace), Description: in.Description.assigned(replace),
+		Subjects: in.Channels.assigned(replace), Metadata: in.Metadata.assigned(replace)}
+	rate, types := in.ThrottleRate.or(in.RateLimit), in.EventTypes.or(in.FilterTypes)
+	if in.RateLimit.Value != 0 && rate.Value == throttleRate(ep) {
+		rate = in.RateLimit
+	}
+	if in.FilterTypes.Value != nil && slices.Equal(storedTypes(ep, types.Value), ep.EventTypes) {
+		types = in.FilterTypes
+	}
+	if rate.Set || replace {
+		if p.Rate = new(float64(rate.Value)); rate.Value == throttleRate(ep) {
+			p.Rate = &ep.Limits.Rate // before rounding
+		}
+	}
+	if in.URL.Set || replace {
+		err = patchURL(&p, ep, in.URL.Value)
+	}
+	if types.Set || replace {
+		p.EventTypes = new(storedTypes(ep, types.Value))
+	}
+	newTypes, badType := addedNames("filterTypes", types.Value, ep.EventTypes)
+	newChannels, badChannel := addedNames("channels", in.Channels.Value, ep.Subjects)
+	if len(newChannels) > 0 && len(in.Channels.Value) > maxEndpointChannels {
+		badChannel = surehook.Invalid("channels", fmt.Sprintf("must have at most %d entries", maxEndpointChannels))
+	} else if len(newChannels) > 0 && ep.Tenant == "" {
+		badChannel = surehook.Invalid("channels", "must be omitted: operational webhooks have no channels")
+	}
+	if err = cmp.Or(err, badType, badChannel); err == nil && len(newTypes) > 0 && ep.Tenant != "" && in.Import == nil {
+		err = s.checkRegistered(ctx, "filterTypes", newTypes)
+	}
+	return p, err
+}
+
+// addedNames validates and returns the names that are not stored yet.
+func addedNames(field string, names, stored []string) (added []string, err error) {
+	for i, name := range names {
+		if !slices.Contains(stored, name) {
+			added, err = append(added, name), cmp.Or(err, svixid.CheckName(fmt.Sprintf("%s[%d]", field, i), name))
+		}
+	}
+	return added, err
+}
+
+// allTypes is the stored form of an absent type filter.
+func allTypes(ep *surehook.Endpoint) []string {
+	if ep.Tenant == "" {
+		return svixid.OperationalTypes()
+	}
+	return []string{"*"}
+}
+
+func storedTypes(ep *surehook.Endpoint, names []string) (stored []string) {
+	if names == nil {
+		return allTypes(ep)
+	}
+	for _, name := range names {
+		if ep.Tenant == "" {
+			name = svixid.OperationalPrefix + name
+		}
+		if !slices.Contains(stored, name) {
+			stored = append(stored, name)
+		}
+	}
+	return stored
+}
+
+// patchURL moves a URL's credentials to basic authentication. They are never shown again,
+// so a URL without any keeps them, unless it would send them to another server.
+// Empty credentials, as in https://@example.com, remove them.
+func patchURL(p *engine.Patch, ep *surehook.Endpoint, raw string) error {
+	u, err := url.Parse(raw)
+	if err != nil || u.Host == "" || u.Scheme == "" {
+		return surehook.Invalid("url", "must be an absolute URL, with special characters percent-encoded") // err would quote the credentials
+	}
+	if u.User != nil {
+		password, _ := u.User.Password()
+		p.BasicAuth = &surehook.BasicAuth{Username: u.User.Username(), Password: password}
+		// Cut the text instead of encoding u again, so that the guard sees the rest as given.
+		scheme, rest, _ := strings.Cut(raw, "//")
+		authority := rest[:strings.IndexAny(rest+"/", "/?#")]
+		raw = scheme + "//" + rest[strings.LastIndexByte(authority, '@')+1:]
+	} else if old, err := url.Parse(ep.URL); ep.Profile == profile.Svix.Name && (err != nil || urlOrigin(old) != urlOrigin(u)) {
+		p.BasicAuth = &surehook.BasicAuth{}
+	}
+	if raw != ep.URL {
+		p.URL = &raw
+	}
+	return nil
+}
+
+func urlOrigin(u *url.URL) [3]string {
+	return [3]string{u.Scheme, strings.ToLower(u.Hostname()), cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])}
+}
+
+// renameField reports an invalid setting under the input field that it came from.
+func renameField(err error, setting, field string) error {
+	if e, ok := errors.AsType[*surehook.Error](err); ok && len(e.Fields) == 1 && strings.HasPrefix(e.Fields[0].Path, setting) {
+		return surehook.Invalid(field, e.Fields[0].Path+": "+e.Fields[0].Message)
+	}
+	return err
+}

@@ -1,0 +1,204 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/core/tenantstore"
+	"github.com/surehook/surehook/profile"
+)
+
+// EndpointRef names an application and its endpoint, each by ID or uid. An empty App
+// selects the platform's operational webhook endpoints.
+type EndpointRef struct{ App, Endpoint string }
+
+// AppEndpointView is an endpoint in the Svix API, with the field names of all client versions.
+type AppEndpointView struct {
+	ID           string            `json:"id"`
+	UID          NullString        `json:"uid"`
+	URL          string            `json:"url"`
+	Description  string            `json:"description"`
+	Disabled     bool              `json:"disabled"`
+	EventTypes   []string          `json:"eventTypes"`
+	FilterTypes  []string          `json:"filterTypes"`
+	Channels     []string          `json:"channels"`
+	ThrottleRate NullInt           `json:"throttleRate"`
+	RateLimit    NullInt           `json:"rateLimit"`
+	Metadata     map[string]string `json:"metadata"`
+	Version      int               `json:"version"`
+	CreatedAt    Timestamp         `json:"createdAt"`
+	UpdatedAt    Timestamp         `json:"updatedAt"`
+	Credentials  bool              `json:"surehookCredentials,omitempty"` // it has credentials that are not shown
+}
+
+func viewAppEndpoint(c *Principal, ep *surehook.Endpoint) *AppEndpointView {
+	v := &AppEndpointView{ID: ep.ID, UID: NullString(ep.UID), Description: ep.Description, Disabled: !ep.Enabled,
+		Channels: append([]string(nil), ep.Subjects...), ThrottleRate: NullInt(throttleRate(ep)), Metadata: ep.Metadata, Version: 1,
+		CreatedAt: Timestamp(ep.CreatedAt), UpdatedAt: Timestamp(ep.UpdatedAt), Credentials: ep.Credentials != surehook.Credentials{}}
+	v.URL, _ = credential.Display(ep.URL, nil, c.may(surehook.PermWebhooksManage))
+	if !slices.Equal(ep.EventTypes, allTypes(ep)) {
+		for _, name := range ep.EventTypes {
+			v.EventTypes = append(v.EventTypes, svixid.OperationalName(name))
+		}
+	}
+	if v.Metadata == nil {
+		v.Metadata = map[string]string{}
+	}
+	v.FilterTypes, v.RateLimit = v.EventTypes, v.ThrottleRate
+	return v
+}
+
+// throttleRate is an endpoint's rate as the 16-bit integer that Svix's clients expect.
+func throttleRate(ep *surehook.Endpoint) int {
+	return int(min(math.Ceil(ep.Limits.Rate), math.MaxUint16))
+}
+
+// beginOwner is begin for the endpoints of an application, or of the platform if app is empty.
+func (s *Service) beginOwner(ctx context.Context, c *Principal, operation string, in any, app string) (*surehook.Tenant, error) {
+	switch err := s.begin(c, operation, in); {
+	case err != nil:
+		return nil, err
+	case app != "":
+		return s.currentApplication(ctx, c, app)
+	case !c.IsPlatform():
+		return nil, &PermissionError{Scope: "platform"}
+	}
+	return &surehook.Tenant{}, nil
+}
+
+func (s *Service) beginEndpointRef(ctx context.Context, c *Principal, operation string, in any, ref EndpointRef) (*surehook.Endpoint, error) {
+	app, err := s.beginOwner(ctx, c, operation, in, ref.App)
+	if err != nil {
+		return nil, err
+	}
+	return s.appEndpoint(ctx, c, app, ref.Endpoint)
+}
+
+// ListAppEndpointsRequest is the input of ListAppEndpoints.
+type ListAppEndpointsRequest struct {
+	App   string
+	Range IDRange
+}
+
+// ListAppEndpoints lists an application's endpoints.
+func (s *Service) ListAppEndpoints(ctx context.Context, c *Principal, in ListAppEndpointsRequest) (views []*AppEndpointView, _ error) {
+	app, denied := s.beginOwner(ctx, c, "listAppEndpoints", &in, in.App)
+	apps, err := tenantstore.ApplicationsOf(ctx, s.store)
+	if err := cmp.Or(denied, err); err != nil {
+		return nil, err
+	}
+	endpoints, err := apps.Endpoints(ctx, app.ID, in.Range)
+	for _, ep := range endpoints {
+		views = append(views, viewAppEndpoint(c, ep))
+	}
+	return views, err
+}
+
+// GetAppEndpoint returns an application's endpoint.
+func (s *Service) GetAppEndpoint(ctx context.Context, c *Principal, in EndpointRef) (*AppEndpointView, error) {
+	ep, err := s.beginEndpointRef(ctx, c, "getAppEndpoint", &in, in)
+	if err != nil {
+		return nil, err
+	}
+	return viewAppEndpoint(c, ep), nil
+}
+
+// DeleteAppEndpoint deletes an application's endpoint.
+func (s *Service) DeleteAppEndpoint(ctx context.Context, c *Principal, in EndpointRef) error {
+	ep, err := s.beginEndpointRef(ctx, c, "deleteAppEndpoint", &in, in)
+	if err != nil {
+		return err
+	}
+	return s.e.DeleteWebhook(ctx, ep.ID, c.actor())
+}
+
+// SaveAppEndpointRequest is the input of CreateAppEndpoint and UpdateAppEndpoint.
+type SaveAppEndpointRequest struct {
+	EndpointRef
+	Replace bool // the update resets omitted fields, and creates a missing endpoint
+	Body    AppEndpointInput
+}
+
+// CreateAppEndpoint creates an endpoint with the svix profile.
+func (s *Service) CreateAppEndpoint(ctx context.Context, c *Principal, in SaveAppEndpointRequest) (*AppEndpointView, error) {
+	app, err := s.beginOwner(ctx, c, "createAppEndpoint", &in, in.App)
+	if err != nil {
+		return nil, err
+	}
+	return s.createAppEndpoint(ctx, c, app, &in.Body)
+}
+
+func (s *Service) createAppEndpoint(ctx context.Context, c *Principal, app *surehook.Tenant, in *AppEndpointInput) (*AppEndpointView, error) {
+	identity, err := in.Import.identity(c, svixid.Endpoint)
+	if err := cmp.Or(err, checkSvixHeaders(in.Headers, nil)); err != nil {
+		return nil, err
+	}
+	p, err := s.endpointPatch(ctx, &surehook.Endpoint{Tenant: app.ID}, in, true)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.types.permit(ctx, c, *p.EventTypes); err != nil {
+		return nil, err
+	}
+	w := engine.Webhook{Tenant: app.ID, URL: *p.URL, Description: *p.Description, EventTypes: *p.EventTypes, Subjects: *p.Subjects,
+		Headers: in.Headers, Secret: in.Secret.Value, Disabled: in.Disabled.Value, Metadata: *p.Metadata, Envelope: surehook.EnvelopePayload,
+		Limits: surehook.Limits{Rate: *p.Rate, Paused: identity.Paused}, Credentials: surehook.Credentials{BasicAuth: p.BasicAuth}}
+	if app.ID == "" {
+		w.Envelope = surehook.EnvelopeSvixOperational
+	}
+	ep, err := s.e.CreateSvixWebhook(ctx, engine.SvixWebhook{Webhook: w, ID: identity.ID, UID: *p.UID, CreatedAt: identity.CreatedAt}, c.actor())
+	if err != nil {
+		return nil, renameField(err, "basic_auth", "url")
+	}
+	return viewAppEndpoint(c, ep), nil
+}
+
+// UpdateAppEndpoint changes the settings that the Svix API shows, and keeps all others.
+func (s *Service) UpdateAppEndpoint(ctx context.Context, c *Principal, in SaveAppEndpointRequest) (_ *AppEndpointView, created bool, _ error) {
+	app, err := s.beginOwner(ctx, c, "updateAppEndpoint", &in, in.App)
+	if err != nil {
+		return nil, false, err
+	}
+	in.Body.Import = nil
+	ep, err := s.appEndpoint(ctx, c, app, in.Endpoint)
+	if in.Replace && surehook.CodeOf(err) == surehook.NotFound {
+		view, failed := s.createAppEndpoint(ctx, c, app, &in.Body)
+		if surehook.CodeOf(failed) != surehook.Conflict {
+			return view, true, failed
+		}
+		if ep, err = s.appEndpoint(ctx, c, app, in.Endpoint); err != nil { // unless a concurrent request created it
+			err = failed
+		}
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	if in.Body.Secret.Value != "" && !in.Replace {
+		return nil, false, surehook.Invalid("secret", "cannot be patched; rotate the secret instead")
+	}
+	p, err := s.endpointPatch(ctx, ep, &in.Body, in.Replace)
+	if err != nil {
+		return nil, false, err
+	}
+	enabled := !*cmp.Or(in.Body.Disabled.assigned(in.Replace), new(!ep.Enabled))
+	// Enabling resets the failure count, so it is requested only for a change, or to
+	// lift the hold that other profiles put on a new URL.
+	if enabled != ep.Enabled || p.URL != nil && ep.Profile != profile.Svix.Name {
+		p.Enabled = &enabled
+	}
+	if p.URL != nil || p.EventTypes != nil || p.Subjects != nil || enabled && !ep.Enabled {
+		if err := s.types.permit(ctx, c, *cmp.Or(p.EventTypes, &ep.EventTypes)); err != nil {
+			return nil, false, err
+		}
+	}
+	if ep, err = s.e.UpdateWebhook(ctx, ep.ID, p, c.actor()); err != nil {
+		return nil, false, renameField(err, "basic_auth", "url")
+	}
+	return viewAppEndpoint(c, ep), false, nil
+}
