@@ -98,6 +98,8 @@ func storedTypes(ep *surehook.Endpoint, names []string) (stored []string) {
 	for _, name := range names {
 		if ep.Tenant == "" {
 			name = svixid.OperationalPrefix + name
+		} else if !slices.Contains(ep.EventTypes, name) {
+			name = svixid.StoredType(name)
 		}
 		if !slices.Contains(stored, name) {
 			stored = append(stored, name)

@@ -44,7 +44,7 @@ func viewAppEndpoint(c *Principal, ep *surehook.Endpoint) *AppEndpointView {
 	v.URL, _ = credential.Display(ep.URL, nil, c.may(surehook.PermWebhooksManage))
 	if !slices.Equal(ep.EventTypes, allTypes(ep)) {
 		for _, name := range ep.EventTypes {
-			v.EventTypes = append(v.EventTypes, svixid.OperationalName(name))
+			v.EventTypes = append(v.EventTypes, svixid.TypeName(svixid.OperationalName(name)))
 		}
 	}
 	if v.Metadata == nil {

@@ -84,6 +84,7 @@ func (l *lane) attempt(t *turn) {
 	o := surehook.Outcome{Delivery: t.Delivery, Attempt: a, Version: r.Version}
 	later := retry.After(res.RetryAfter, d.now())
 	o.Decision, o.Wait = d.decide(r, a, t.FirstAttempt, later)
+	settleManual(&o)
 	a.Status = statusOf(o.Decision)
 	l.finished(t, r.feedback(a, later))
 	d.observe(Try{Endpoint: r.Endpoint, Event: t.parcel.event, Attempt: a, Decision: o.Decision, Wait: o.Wait,

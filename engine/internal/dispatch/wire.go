@@ -52,6 +52,7 @@ func (r *route) fields(ev *surehook.Event, a *surehook.Attempt, signature string
 		add(p.SequenceHeader, strconv.FormatInt(ev.Sequence, 10))
 	}
 	h = append(h, r.header...)
+	r.setContentType(h, ev)
 	if trace && ev.Trace != "" {
 		add("traceparent", ev.Trace)
 	}
@@ -85,7 +86,7 @@ func (r *route) body(p *parcel, a *surehook.Attempt) []byte {
 	if r.profile.PerAttempt {
 		return r.audit(p, a)
 	}
-	return p.body(r.envelope, p.event.WebhookID(r.Scope()))
+	return r.enveloped(p)
 }
 
 // compact returns a parcel whose event data points into its rendered body, so
