@@ -31,9 +31,12 @@ const (
 // MessageFilter selects a tenant's events. Other zero fields match everything.
 type MessageFilter struct {
 	Tenant      string   `json:"tenant"`
+	Partner     string   `json:"partner,omitempty"`
 	Types       []string `json:"types,omitempty"`
 	Channel     string   `json:"channel,omitempty"`
 	Tag         string   `json:"tag,omitempty"`
 	Status      *int     `json:"status,omitempty"`       // of a delivery or an attempt, in Svix's numbering
 	StatusClass *int     `json:"status_class,omitempty"` // of the latest response: 0, 100, ... 500
+
+	SubscribedOnly bool `json:"subscribed_only,omitempty"` // a task skips what its endpoint no longer subscribes to
 }

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -16,6 +17,12 @@ func Manual(a *surehook.Attempt) bool { return dispatch.Manual(a) }
 
 // SentURL returns the masked URL of an attempt, or "" if it was not recorded.
 func SentURL(a *surehook.Attempt) string { return dispatch.SentURL(a) }
+
+// Subscribed reports whether an endpoint of an event's tenant subscribes to its type and subjects.
+func (e *Engine) Subscribed(ev *surehook.Event) bool {
+	matched, _ := e.index.Match(ev)
+	return slices.ContainsFunc(matched, func(ep *surehook.Endpoint) bool { return ep.Tenant == ev.Tenant })
+}
 
 // targets is match for an event that may name its endpoints.
 func (e *Engine) targets(ev *surehook.Event) (endpoints []*surehook.Endpoint, version int64) {
@@ -91,7 +98,7 @@ func (e *Engine) StartTask(ctx context.Context, r surehook.Replay, by Actor) (*s
 func (e *Engine) stepTask(r *surehook.Replay, ep *surehook.Endpoint) (more bool, err error) {
 	return e.advanceTask(r, func(messages []*messagelog.Message) (keys []int64, err error) {
 		for _, m := range messages {
-			if m.Tenant == ep.Tenant && !messagelog.Expired(&m.Event, e.now()) && resends(r.Status, ep, m) {
+			if m.Tenant == ep.Tenant && !messagelog.Expired(&m.Event, e.now()) && resends(r, ep, m) {
 				keys = append(keys, m.Key)
 			}
 		}
@@ -99,14 +106,16 @@ func (e *Engine) stepTask(r *surehook.Replay, ep *surehook.Endpoint) (more bool,
 	})
 }
 
-// resends reports whether a kind of task sends a message to ep.
-func resends(kind string, ep *surehook.Endpoint, m *messagelog.Message) bool {
+// resends reports whether a task sends a message to ep.
+func resends(r *surehook.Replay, ep *surehook.Endpoint, m *messagelog.Message) bool {
 	switch {
-	case kind == surehook.TaskRecover:
+	case r.Task.SubscribedOnly && !fanout.Wants(ep, &m.Event):
+		return false
+	case r.Status == surehook.TaskRecover:
 		return !m.Succeeded && (m.Status == messagelog.Fail || m.Status == messagelog.Sending)
 	case m.Status == messagelog.NotQueued:
 		return (m.Message == nil || !m.Message.Directed) && fanout.Wants(ep, &m.Event)
-	case kind == surehook.TaskReplayMissing:
+	case r.Status == surehook.TaskReplayMissing:
 		return !m.Succeeded && m.Status == messagelog.Fail && fanout.Wants(ep, &m.Event)
 	}
 	return true

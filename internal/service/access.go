@@ -30,7 +30,10 @@ var accessRules = []struct {
 	Access
 	operations []string
 }{
-	{Access{[]string{surehook.PermEventsWrite}, AnyScope}, []string{"publishEvent", "publishEvents"}},
+	{Access{[]string{surehook.PermEventsWrite}, AnyScope}, []string{"publishEvent", "publishEvents", "createMessage", "precheckMessage", "sendExample"}},
+	{Access{[]string{surehook.PermRead}, AnyScope}, []string{
+		"getMessage", "listMessages", "listDestinations", "listMessageAttempts", "getMessageAttempt", "countAttempts", "getTask",
+	}},
 	{Access{[]string{surehook.PermRead}, AnyScope}, []string{
 		"listEvents", "getEvent", "listEventDeliveries", "listEventAttempts", "getAttempt", "listWebhooks", "getWebhook",
 		"webhookSkipped", "listAttempts", "webhookHistory", "webhookStats", "listReplays", "getReplay", "listDeliveries",
@@ -41,7 +44,7 @@ var accessRules = []struct {
 	{Access{[]string{surehook.PermWebhooksManage}, AnyScope}, []string{
 		"createWebhook", "updateWebhook", "deleteWebhook", "rotateSecret", "revokePreviousSecret", "testWebhook", "checkURL",
 		"replay", "cancelReplay", "replayDelivery", "replayDeadLetters", "discardDeadLetters", "createSentinel",
-		"updateSentinel", "deleteSentinel", "pollSentinel",
+		"updateSentinel", "deleteSentinel", "pollSentinel", "resendMessage", "startReplayTask",
 	}},
 	{Access{[]string{surehook.PermEventsPull}, AnyScope}, []string{
 		"pullEvents", "ackEvents", "openSession", "closeSession", "pullSession", "ackSession",
@@ -54,9 +57,10 @@ var accessRules = []struct {
 	{Access{[]string{surehook.PermAdmin}, PlatformScope}, []string{"createApplication", "updateApplication", "deleteApplication"}},
 	{Access{[]string{surehook.PermRead}, PartnerScope}, []string{"listApplications", "listTenants", "getTenant"}},
 	{Access{[]string{surehook.PermRead}, PlatformScope}, []string{
-		"listPartners", "getPartner", "system", "nodes", "lanes",
+		"listPartners", "getPartner", "system", "nodes", "lanes", "listTasks",
 	}},
 	{Access{[]string{surehook.PermAdmin}, PlatformScope}, []string{
+		"expungeMessage", "expungeResponse", "expungeAllMessages",
 		"putEventType", "changeEventType", "deleteEventType", "putTenant", "updateTenant", "deleteTenant", "createKey", "listKeys", "revokeKey",
 		"listAudit", "putPartner", "deletePartner", "erase", "createPortalLink", "createAppToken", "expireAppTokens",
 	}},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/svixid"
 )
 
 var allButAdmin = []string{"events:write", "events:pull", "webhooks:manage", "read"}
@@ -58,6 +59,28 @@ func useCases(f fixture) []useCase {
 	return slices.Concat(applicationUseCases(f), tenantUseCases(f), adminUseCases(f))
 }
 
+func messageUseCases(f fixture) []useCase {
+	path := MessagePath{App: "acme", Endpoint: f.hook, Message: f.dead[0].EventID, Attempt: svixid.FromNative(svixid.Attempt, f.attempt)}
+	query, message := MessageQuery{MessagePath: path}, CreateMessageRequest{App: "acme", Body: MessageInput{EventType: "order.paid", Payload: []byte("{}")}}
+	spare := MessagePath{App: "acme", Endpoint: f.inbox, Message: f.dead[1].EventID}
+	return []useCase{
+		{"GetMessage", path, read},
+		{"ListMessages", query, read},
+		{"ListDestinations", query, read},
+		{"ListMessageAttempts", query, read},
+		{"GetMessageAttempt", path, read},
+		{"CountAttempts", query, read},
+		{"GetTask", ByID{f.task}, read},
+		{"ListTasks", TaskQuery{}, readPlatform},
+		{"CreateMessage", message, write},
+		{"PrecheckMessage", message, write},
+		{"SendExample", ExampleRequest{MessagePath: path, EventType: "svix.ping"}, write},
+		{"ResendMessage", spare, write},
+		{"StartReplayTask", ReplayTaskRequest{MessagePath: spare, Since: time.Now()}, write},
+		{"ExpungeResponse", path, admin},
+	}
+}
+
 func tenantUseCases(f fixture) []useCase {
 	hook, inbox, event, session := ByWebhook{f.hook}, ByWebhook{f.inbox}, ByEvent{ID: f.dead[0].EventID}, acmeSession
 	delivery := ByDelivery{ByWebhook: hook, EventID: event.ID}
@@ -65,7 +88,7 @@ func tenantUseCases(f fixture) []useCase {
 	ackWebhook.Body.Cursor, ackSession.Body.Cursor = f.inboxCursor, f.sessionCursor
 	var discard, replay DeadLettersRequest
 	discard.Body.IDs, replay.Body.IDs = []string{f.dead[0].ID}, []string{f.dead[1].ID}
-	return []useCase{
+	return append(messageUseCases(f), []useCase{
 		{"GetWebhook", hook, read},
 		{"ListWebhooks", ListWebhooksRequest{}, list},
 		{"CountSkipped", hook, read},
@@ -122,7 +145,7 @@ func tenantUseCases(f fixture) []useCase {
 		{"RotateSecret", RotateSecretRequest{ByWebhook: hook}, write},
 		{"RevokePreviousSecret", hook, write},
 		{"DeleteWebhook", hook, write},
-	}
+	}...)
 }
 
 func adminUseCases(f fixture) []useCase {
@@ -141,6 +164,8 @@ func adminUseCases(f fixture) []useCase {
 		{"ExpireAppTokens", ExpireAppTokensInput{App: "acme"}, admin},
 		{"Logout", NoInput{}, outcomes{denied, denied, denied, denied, denied}}, // needs an app token
 		{"CreatePortalLink", PortalLinkInput{TenantID: "acme"}, admin},
+		{"ExpungeMessage", MessagePath{App: "acme", Message: f.dead[0].EventID}, admin},
+		{"ExpungeAllMessages", MessagePath{App: "acme"}, admin},
 		{"Erase", EraseInput{TenantID: "acme"}, admin},
 		{"ListTenants", Listing{}, readPartner},
 		{"GetTenant", ByID{"acme"}, readPartner},
@@ -160,8 +185,8 @@ var (
 )
 
 type fixture struct {
-	url, hook, inbox, attempt, replay, sentinel, key, inboxCursor, sessionCursor string
-	dead                                                                         [2]DeadLetterView
+	url, hook, inbox, attempt, replay, task, sentinel, key, inboxCursor, sessionCursor string
+	dead                                                                               [2]DeadLetterView
 }
 
 func newFixture(t *testing.T, s *Service) fixture {
@@ -173,6 +198,7 @@ func newFixture(t *testing.T, s *Service) fixture {
 	f.hook = must(s.CreateWebhook(ctx, c, CreateWebhookRequest{Body: WebhookInput{TenantID: "acme", URL: f.url, Limits: &Limits{Attempts: 1}}})).ID
 	f.inbox = must(s.CreateWebhook(ctx, c, CreateWebhookRequest{Body: WebhookInput{TenantID: "acme", Target: "pull"}})).ID
 	f.replay = must(s.Replay(ctx, c, ReplayRequest{ByWebhook: ByWebhook{f.inbox}, Body: ReplayInput{Since: new(time.Now().Add(-time.Hour)), Status: "dead", Background: true}})).Replay.ID
+	f.task = must(s.StartReplayTask(ctx, c, ReplayTaskRequest{MessagePath: MessagePath{App: "acme", Endpoint: f.inbox}, Since: time.Now()})).ID
 	f.sessionCursor = must(s.PullSession(ctx, c, PullSessionRequest{BySession: acmeSession})).Page.Next
 	f.sentinel = must(s.CreateSentinel(ctx, c, CreateSentinelRequest{Body: SentinelInput{TenantID: "acme", Subject: "order:1", SessionID: "agent"}})).ID
 	must(s.PublishBatch(ctx, c, PublishBatchRequest{Events: []surehook.Event{acmeEvent, acmeEvent}}))

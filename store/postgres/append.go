@@ -279,7 +279,7 @@ func (s *Store) answerTwins(ctx context.Context, twins []*ref) error {
 			*r.out = surehook.Appended{Err: messagelog.ErrKeyTaken}
 		case !ok: // it went between the two statements: retention is that quick only with very old ids
 			*r.out = surehook.Appended{Err: unavailable("an event with this ID was changed concurrently; try again", nil)}
-		case bytes.Equal(f.hash, r.hash):
+		case bytes.Equal(f.hash, r.hash) && r.item.Event.Message == nil:
 			*r.out = surehook.Appended{Duplicate: true, EventKey: f.key}
 		default:
 			*r.out = surehook.Appended{EventKey: f.key, Err: errTaken}

@@ -104,6 +104,7 @@ func Keys(e *surehook.Event) (keys []string) {
 func Payload(e *surehook.Event) []byte {
 	switch m := e.Message; {
 	case m == nil || len(e.Data) == 0:
+		return e.Content()
 	case m.Padded:
 		return e.Data[1:]
 	case m.Raw:
@@ -112,7 +113,7 @@ func Payload(e *surehook.Event) []byte {
 			return []byte(text)
 		}
 	}
-	return e.Content()
+	return e.Data
 }
 
 // Expired reports whether a payload was erased or is past its own retention period.

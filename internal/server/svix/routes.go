@@ -10,6 +10,9 @@ func (s *server) routes() {
 	s.applicationRoutes()
 	s.endpointRoutes("/app/{app}/endpoint")
 	s.healthRoutes()
+	s.messageRoutes()
+	s.attemptRoutes()
+	s.taskRoutes()
 
 	s.routeDirect("", "/", 0, func(*request) (any, error) {
 		return nil, &apiError{http.StatusNotImplemented, "not_implemented", "Surehook does not support this method and path"}

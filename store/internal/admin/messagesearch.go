@@ -144,6 +144,7 @@ func (m messageLog) AttemptKey(ctx context.Context, s messagelog.Search, id ulid
 // matchEvent filters the event e, and leaves out Surehook's own events.
 func (q *Query) matchEvent(f surehook.MessageFilter) {
 	q.Add(`e.about = '' AND e.type <> 'webhook.test'`)
+	q.filter(`e.partner = ?`, f.Partner)
 	q.oneOf(`e.type`, f.Types)
 	if f.Channel != "" {
 		q.Add(`replace(e.subjects, ?, '') <> e.subjects`, row.Item(f.Channel))

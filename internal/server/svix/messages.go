@@ -1,0 +1,202 @@
+package svix
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/service"
+)
+
+func (s *server) messageRoutes() {
+	const message = "/app/{app}/msg/{msg}"
+	s.routeDirect("POST", "/app/{app}/msg", http.StatusAccepted, s.createMessage)
+	s.routeDirect("POST", "/app/{app}/msg/precheck/active", http.StatusOK, s.precheckMessage)
+	s.route("GET", "/app/{app}/msg", http.StatusOK, s.listMessages)
+	s.route("GET", "/app/{app}/endpoint/{ep}/msg", http.StatusOK, s.listMessages)
+	s.route("POST", "/app/{app}/endpoint/{ep}/send-example", http.StatusOK, s.sendExample)
+	s.route("GET", message, http.StatusOK, s.getMessage)
+	s.route("GET", message+"/endpoint", http.StatusOK, s.listDestinations)
+	s.route("POST", message+"/endpoint/{ep}/resend", http.StatusAccepted, s.resendMessage)
+	s.route("DELETE", message+"/content", http.StatusNoContent, func(r *request) (any, error) {
+		return nil, s.svc.ExpungeMessage(r.Context(), r.caller, r.messagePath())
+	})
+}
+
+type messageOut struct {
+	ID        string          `json:"id"`
+	EventID   *string         `json:"eventId"`
+	EventType string          `json:"eventType"`
+	Channels  []string        `json:"channels"`
+	Tags      []string        `json:"tags,omitempty"`
+	Timestamp time.Time       `json:"timestamp"`
+	Payload   json.RawMessage `json:"payload,omitempty"`
+	*deliveryOut
+}
+
+type statusOut struct {
+	Status     int    `json:"status"`
+	StatusText string `json:"statusText"`
+}
+
+func viewStatus(status int) statusOut {
+	return statusOut{status, [...]string{"success", "pending", "fail", "sending"}[status]}
+}
+
+type deliveryOut struct {
+	statusOut
+	NextAttempt *time.Time `json:"nextAttempt"`
+}
+
+func viewDelivery(status int, next time.Time) *deliveryOut {
+	out := &deliveryOut{statusOut: viewStatus(status)}
+	if status == messagelog.Sending && !next.IsZero() && next.Year() <= 9999 { // a delivery that waits in a sequence is never due
+		out.NextAttempt = new(next.UTC())
+	}
+	return out
+}
+
+func viewMessage(ev *surehook.Event, content bool) messageOut {
+	m := cmp.Or(ev.Message, &surehook.Message{})
+	out := messageOut{ID: ev.ID, EventType: svixid.TypeName(ev.Type), Channels: ev.Subjects, Tags: m.Tags,
+		Timestamp: cmp.Or(m.OriginalTime, ev.OccurredAt).UTC(), Payload: []byte("{}")}
+	if m.UID != "" {
+		out.EventID = &m.UID
+	}
+	if content {
+		// Clients fail on anything but an object, so Svix shows other payloads as expired too.
+		if out.Payload = bytes.Trim(messagelog.Payload(ev), " \t\r\n"); !bytes.HasPrefix(out.Payload, []byte("{")) || m.Raw && !json.Valid(out.Payload) {
+			out.Payload = []byte(`{"expired":true}`)
+		}
+	}
+	return out
+}
+
+// encode copies the payload, which json.Marshal would parse and compact.
+func (m messageOut) encode() (any, error) {
+	payload := m.Payload
+	m.Payload = nil
+	head, err := json.Marshal(m)
+	if err != nil {
+		return nil, err
+	}
+	return json.RawMessage(slices.Concat(head[:len(head)-1], []byte(`,"payload":`), payload, []byte("}"))), nil
+}
+
+// decodeMessage keeps the payload away from the slow general decoder. The engine validates it.
+func (r *request) decodeMessage(in *service.MessageInput) error {
+	payload := gjson.GetBytes(r.body, "payload")
+	if payload.IsObject() && payload.Index > 0 {
+		rest := request{body: slices.Concat(r.body[:payload.Index], []byte(`[]`), r.body[payload.Index+len(payload.Raw):])}
+		if rest.decode(in) == nil && string(in.Payload) == `[]` && in.Params.RawPayload == nil && in.Application == nil {
+			in.Payload = []byte(payload.Raw)
+			return nil
+		}
+	}
+	return r.decode(in)
+}
+
+func (s *server) createMessage(r *request) (any, error) {
+	content, err := r.flag("with_content", true)
+	if err != nil {
+		return nil, err
+	}
+	in := service.CreateMessageRequest{App: r.PathValue("app"), IdempotencyKey: r.idempotencyKey()}
+	in.Malformed = r.decodeMessage(&in.Body)
+	ev, err := s.svc.CreateMessage(r.Context(), r.caller, in)
+	if err != nil {
+		return nil, err
+	}
+	return viewMessage(ev, content).encode()
+}
+
+func (s *server) precheckMessage(r *request) (any, error) {
+	in := service.CreateMessageRequest{App: r.PathValue("app")}
+	in.Malformed = r.decode(&in.Body)
+	active, err := s.svc.PrecheckMessage(r.Context(), r.caller, in)
+	return map[string]bool{"active": active}, err
+}
+
+func (s *server) sendExample(r *request) (any, error) {
+	in := service.ExampleRequest{MessagePath: r.messagePath()}
+	if err := r.decode(&in); err != nil {
+		return nil, err
+	}
+	ev, err := s.svc.SendExample(r.Context(), r.caller, in)
+	if err != nil {
+		return nil, err
+	}
+	return viewMessage(ev, true).encode()
+}
+
+func (s *server) getMessage(r *request) (any, error) {
+	content, invalid := r.flag("with_content", true)
+	ev, err := s.svc.GetMessage(r.Context(), r.caller, r.messagePath())
+	if err := cmp.Or(err, invalid); err != nil {
+		return nil, err
+	}
+	return viewMessage(ev, content).encode()
+}
+
+func (s *server) listMessages(r *request) (any, error) {
+	q, err := r.messageQuery()
+	if err != nil {
+		return nil, err
+	}
+	page, err := s.svc.ListMessages(r.Context(), r.caller, q)
+	if err != nil {
+		return nil, err
+	}
+	return messageList(page, func(m messageOut) string { return m.ID }, func(m *messagelog.Message) messageOut {
+		out := viewMessage(&m.Event, q.Payloads)
+		if q.Endpoint != "" {
+			out.deliveryOut = viewDelivery(m.Status, m.NextAttempt)
+		}
+		return out
+	}), nil
+}
+
+type destinationOut struct {
+	*service.AppEndpointView
+	*deliveryOut
+}
+
+func (s *server) listDestinations(r *request) (any, error) {
+	q, err := r.messageQuery()
+	if err != nil {
+		return nil, err
+	}
+	page, err := s.svc.ListDestinations(r.Context(), r.caller, q)
+	if err != nil {
+		return nil, err
+	}
+	return messageList(page, func(d destinationOut) string { return d.ID }, func(d service.Destination) destinationOut {
+		status := messagelog.Sending
+		switch {
+		case d.Delivery.Status == surehook.Succeeded:
+			status = messagelog.Success
+		case d.Delivery.Status == surehook.Dead:
+			status = messagelog.Fail
+		case d.Delivery.Attempts == 0:
+			status = messagelog.Pending
+		}
+		return destinationOut{d.Endpoint, viewDelivery(status, d.Delivery.NextAttemptAt)}
+	}), nil
+}
+
+func (s *server) resendMessage(r *request) (any, error) {
+	err := s.svc.ResendMessage(r.Context(), r.caller, r.messagePath())
+	if errors.Is(err, service.ErrMissingPayload) {
+		err = &apiError{http.StatusBadRequest, "missing_payload", err.Error()}
+	}
+	return struct{}{}, err
+}

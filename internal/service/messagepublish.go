@@ -1,0 +1,273 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"mime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/svixid"
+)
+
+const (
+	requestKeyLifetime = 12 * time.Hour
+	maxRetentionHours  = 90 * 24
+	maxMessageLabels   = 5 // channels or tags
+)
+
+// MessageInput is an event as the Svix API publishes it.
+type MessageInput struct {
+	EventID        *string           `json:"eventId"`
+	EventType      string            `json:"eventType"`
+	Payload        json.RawMessage   `json:"payload"`
+	Channels       []string          `json:"channels"`
+	Tags           []string          `json:"tags"`
+	Application    *ApplicationInput `json:"application"`
+	DeliverAt      any               `json:"deliverAt"`
+	RetentionDays  *int              `json:"payloadRetentionPeriod"`
+	RetentionHours *int              `json:"payloadRetentionHours"`
+	Params         struct {
+		RawPayload json.RawMessage   `json:"rawPayload"`
+		Headers    map[string]string `json:"headers"`
+	} `json:"transformationsParams"`
+	Import *struct {
+		ImportedResource
+		Endpoints []string `json:"endpoints"`
+	} `json:"surehookImport"`
+}
+
+// CreateMessageRequest is the input of CreateMessage.
+type CreateMessageRequest struct {
+	App            string
+	IdempotencyKey string
+	Body           MessageInput
+	Malformed      error // why Body could not be decoded
+}
+
+// CreateMessage publishes a message. A repeated idempotency key returns the first message,
+// whatever the body. The key is stored with the event, and looked up only after a failure.
+func (s *Service) CreateMessage(ctx context.Context, c *Principal, in CreateMessageRequest) (*surehook.Event, error) {
+	if err := cmp.Or(s.Admit(c, "createMessage"), CheckIdempotencyKey(in.IdempotencyKey)); err != nil {
+		return nil, err
+	}
+	key := ""
+	if in.IdempotencyKey != "" {
+		sum := sha256.Sum256([]byte(c.Key.ID + "\x00" + in.App + "\x00" + in.IdempotencyKey))
+		key = base64.RawURLEncoding.EncodeToString(sum[:12])
+	}
+	ev, err := s.newMessage(ctx, c, &in, key)
+	for range 3 {
+		if ev != nil {
+			if _, err = s.e.Publish(ctx, *ev); err == nil {
+				return ev, nil
+			}
+		}
+		if surehook.CodeOf(err) == surehook.Unavailable {
+			return nil, err
+		}
+		if first, err := s.keyHolder(ctx, key, s.now().Add(-requestKeyLifetime)); err != nil || first != nil && c.seesEvent(first) {
+			return first, err
+		}
+		if !errors.Is(err, messagelog.ErrKeyTaken) {
+			return nil, err
+		}
+		if other, failed := s.keyHolder(ctx, messagelog.UIDKey(ev.Tenant, ev.Message.UID), time.Time{}); failed != nil || other != nil {
+			return nil, cmp.Or(failed, err)
+		}
+	}
+	return nil, surehook.Errorf(surehook.Unavailable, "concurrent requests use the same idempotency key or eventId; try again")
+}
+
+// keyHolder returns the message that holds a key, if any. It releases the key if that
+// message is gone or was created before since.
+func (s *Service) keyHolder(ctx context.Context, key string, since time.Time) (*surehook.Event, error) {
+	log, err := messagelog.Of(s.store)
+	if err != nil || key == "" {
+		return nil, err
+	}
+	holder, err := log.KeyHolder(ctx, key)
+	if surehook.CodeOf(err) == surehook.NotFound {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	ev, err := s.store.EventByKey(ctx, holder)
+	if surehook.CodeOf(err) == surehook.NotFound || err == nil && ev.OccurredAt.Before(since) {
+		return nil, log.ReleaseKey(ctx, key, holder)
+	}
+	return ev, err
+}
+
+func (s *Service) blankMessage(eventType string, payload []byte) *surehook.Event {
+	return &surehook.Event{ID: svixid.FromNative(svixid.Message, s.e.NewID("evt")), Type: eventType, Data: payload,
+		OccurredAt: s.now().UTC().Truncate(time.Millisecond), Message: &surehook.Message{}}
+}
+
+func (s *Service) newMessage(ctx context.Context, c *Principal, req *CreateMessageRequest, key string) (*surehook.Event, error) {
+	in := &req.Body
+	ev := s.blankMessage(in.EventType, in.Payload)
+	if err := cmp.Or(req.Malformed, in.setLabels(ev), in.setPayload(ev), in.setRetention(ev.Message)); err != nil {
+		return nil, err
+	}
+	content := ev.Data
+	if ev.Message.Raw {
+		if raw := messagelog.Payload(ev); json.Valid(raw) {
+			content = raw
+		}
+	}
+	if err := s.types.check(ctx, ev.Type, content, &c.validation); err != nil {
+		return nil, err
+	}
+	app, err := s.ensureApplication(ctx, c, req.App, in.Application)
+	if err == nil && in.Import != nil {
+		err = s.importMessage(ctx, c, app, in, ev)
+	}
+	if err != nil {
+		return nil, err
+	}
+	ev.Tenant, ev.Message.RequestKey = app.ID, key
+	return ev, nil
+}
+
+func (in *MessageInput) setLabels(ev *surehook.Event) error {
+	switch {
+	case in.DeliverAt != nil:
+		return surehook.Invalid("deliverAt", "is not supported: messages are delivered at once")
+	case len(in.Channels) > maxMessageLabels || in.Channels != nil && len(in.Channels) == 0:
+		return surehook.Invalid("channels", "must have 1 to 5 entries, or be null")
+	case len(in.Tags) > maxMessageLabels || slices.ContainsFunc(in.Tags, func(tag string) bool { return !shortText(tag) || strings.Contains(tag, `"`) }):
+		return surehook.Invalid("tags", "must have at most 5 entries of 1 to 128 printable ASCII characters without quotes")
+	}
+	for _, channel := range in.Channels {
+		if err := svixid.CheckName("channels", channel); err != nil {
+			return err
+		}
+	}
+	if in.EventID != nil {
+		if err := svixid.CheckUID("eventId", svixid.Message, *in.EventID); err != nil {
+			return err
+		}
+		ev.Message.UID = *in.EventID
+	}
+	ev.Subjects, ev.Message.Tags = in.Channels, in.Tags
+	return svixid.CheckName("eventType", in.EventType)
+}
+
+func shortText(s string) bool {
+	return s != "" && len(s) <= 128 && !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' })
+}
+
+func (in *MessageInput) setPayload(ev *surehook.Event) error {
+	for name, value := range in.Params.Headers {
+		if _, _, err := mime.ParseMediaType(value); err != nil || !shortText(value) || !strings.EqualFold(name, "content-type") {
+			return surehook.Invalid("transformationsParams.headers", "may only set content-type, to a media type of at most 128 characters")
+		}
+		ev.Message.ContentType = value
+	}
+	switch raw := in.Params.RawPayload; {
+	case len(raw) == 0 || string(raw) == "null":
+		return checkObject(in.Payload)
+	case raw[0] != '"':
+		return surehook.Invalid("transformationsParams.rawPayload", "must be a string")
+	}
+	ev.Data, ev.Message.Raw = in.Params.RawPayload, true
+	return nil
+}
+
+func checkObject(payload []byte) error {
+	if len(payload) == 0 || payload[0] != '{' {
+		return surehook.Invalid("payload", "must be a JSON object")
+	}
+	return nil
+}
+
+// setRetention prefers the hours, because clients add a default number of days.
+func (in *MessageInput) setRetention(m *surehook.Message) error {
+	switch days, hours := in.RetentionDays, in.RetentionHours; {
+	case days != nil && (*days < 5 || *days > maxRetentionHours/24):
+		return surehook.Invalid("payloadRetentionPeriod", "must be 5 to 90")
+	case hours != nil && (*hours < 1 || *hours > maxRetentionHours):
+		return surehook.Invalid("payloadRetentionHours", "must be 1 to 2160")
+	case hours != nil:
+		m.RetentionHours = *hours
+	case days != nil && *days < maxRetentionHours/24:
+		m.RetentionHours = *days * 24
+	}
+	return nil
+}
+
+// importMessage keeps the original time only for display: retention and retries count from now.
+func (s *Service) importMessage(ctx context.Context, c *Principal, app *surehook.Tenant, in *MessageInput, ev *surehook.Event) error {
+	identity, err := in.Import.identity(c, svixid.Message)
+	if err != nil {
+		return err
+	}
+	m := ev.Message
+	if ev.ID, m.Directed = identity.ID, true; identity.CreatedAt != nil {
+		m.OriginalTime = *identity.CreatedAt
+	}
+	for i, id := range in.Import.Endpoints {
+		ep, err := s.appEndpoint(ctx, c, app, id)
+		if surehook.CodeOf(err) == surehook.NotFound {
+			return surehook.Invalid(fmt.Sprintf("surehookImport.endpoints[%d]", i), "is not an endpoint of the application")
+		} else if err != nil {
+			return err
+		}
+		m.Endpoints = append(m.Endpoints, ep.Key)
+	}
+	slices.Sort(m.Endpoints)
+	m.Endpoints = slices.Compact(m.Endpoints)
+	return nil
+}
+
+// ExampleRequest is the input of SendExample.
+type ExampleRequest struct {
+	MessagePath `json:"-"`
+	EventType   string           `json:"eventType"`
+	Index       int              `json:"exampleIndex" minimum:"0"`
+	Payload     *json.RawMessage `json:"payload"` // replaces the example
+}
+
+// SendExample publishes an event type's example to one endpoint.
+func (s *Service) SendExample(ctx context.Context, c *Principal, in ExampleRequest) (*surehook.Event, error) {
+	at, err := s.beginMessages(ctx, c, "sendExample", &in, in.MessagePath)
+	if err != nil {
+		return nil, err
+	}
+	if err := svixid.CheckName("eventType", in.EventType); err != nil {
+		return nil, err
+	}
+	ev := s.blankMessage(in.EventType, nil)
+	if in.Payload == nil {
+		ev.Data, err = s.exampleOf(ctx, in.EventType, in.Index)
+	} else {
+		ev.Data = *in.Payload
+		err = cmp.Or(checkObject(ev.Data), s.types.check(ctx, ev.Type, ev.Data, &c.validation))
+	}
+	if err != nil {
+		return nil, err
+	}
+	ev.Tenant, ev.Message.Directed, ev.Message.Endpoints = at.app.ID, true, []int64{at.endpoint.Key}
+	_, err = s.e.Publish(ctx, *ev)
+	return ev, err
+}
+
+// PrecheckMessage reports whether an endpoint of the application would get a message.
+func (s *Service) PrecheckMessage(ctx context.Context, c *Principal, in CreateMessageRequest) (bool, error) {
+	ev := s.blankMessage(svixid.StoredType(in.Body.EventType), nil)
+	at, err := s.beginMessages(ctx, c, "precheckMessage", nil, MessagePath{App: in.App})
+	if err := cmp.Or(err, in.Malformed, in.Body.setLabels(ev)); err != nil {
+		return false, err
+	}
+	ev.Tenant = at.app.ID
+	return s.e.Subscribed(ev), nil
+}

@@ -1,0 +1,252 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/svixid"
+)
+
+// maxPagePayloads is the size of payloads in bytes at which a page ends early.
+const maxPagePayloads = 16 << 20
+
+var (
+	errNoMessage       = surehook.Errorf(surehook.NotFound, "no such message")
+	errMessageIterator = surehook.Invalid("query.iterator", "is not the ID of an item that this list still has")
+
+	// ErrMissingPayload refuses to resend a message without a payload.
+	ErrMissingPayload = errors.New("the payload has expired or was expunged")
+)
+
+// MessagePath names an application and, as a use case needs them, its resources, by ID or uid.
+type MessagePath struct{ App, Endpoint, Message, Attempt string }
+
+// messageScope holds what a MessagePath names.
+type messageScope struct {
+	log      messagelog.Store
+	app      *surehook.Tenant
+	endpoint *surehook.Endpoint
+	event    *surehook.Event
+}
+
+// beginMessages is begin for a use case about an application's messages.
+func (s *Service) beginMessages(ctx context.Context, c *Principal, operation string, in any, path MessagePath) (at messageScope, err error) {
+	if err = s.begin(c, operation, in); err != nil {
+		return at, err
+	}
+	if at.log, err = messagelog.Of(s.store); err == nil {
+		at.app, err = s.application(ctx, c, path.App)
+	}
+	if err == nil && path.Endpoint != "" {
+		at.endpoint, err = s.appEndpoint(ctx, c, at.app, path.Endpoint)
+	}
+	if err == nil && path.Message != "" {
+		if at.event, err = s.findMessage(ctx, at.app.ID, path.Message); err == nil && !c.seesEvent(at.event) {
+			err = errNoMessage
+		}
+	}
+	return at, err
+}
+
+func (s *Service) findMessage(ctx context.Context, app, idOrUID string) (*surehook.Event, error) {
+	if !strings.HasPrefix(idOrUID, svixid.Message) {
+		if ev, err := s.keyHolder(ctx, messagelog.UIDKey(app, idOrUID), time.Time{}); err != nil || ev != nil {
+			return ev, err
+		}
+	}
+	ev, err := s.store.Event(ctx, &app, idOrUID)
+	if surehook.CodeOf(err) == surehook.NotFound || err == nil && (ev.About != "" || ev.Type == surehook.TypeTest) {
+		return nil, errNoMessage
+	}
+	return ev, err
+}
+
+// MessageQuery selects a page of messages, attempts or destinations, newest first.
+type MessageQuery struct {
+	MessagePath
+	Filter        surehook.MessageFilter
+	After, Before time.Time
+	Limit         int    `default:"50" minimum:"1" maximum:"250"`
+	Iterator      string // the ID next to the page
+	Backward      bool   // the page precedes Iterator
+	Payloads      bool
+}
+
+// MessagePage is the result of a MessageQuery.
+type MessagePage[T any] struct {
+	Items    []T
+	Done     bool
+	Backward bool
+	Resume   string // the ID to continue from, if it is not that of an item
+}
+
+func (s *Service) messageSearch(c *Principal, at messageScope, in *MessageQuery) messagelog.Search {
+	q := messagelog.Search{MessageFilter: at.filter(c, in.Filter), After: in.After, Before: in.Before, Limit: in.Limit + 1,
+		Ascending: in.Backward || in.Iterator == "" && !in.After.IsZero() && in.Before.IsZero(), ScanLimit: s.opt.LookThrough}
+	if at.endpoint != nil {
+		q.Endpoint, q.ScanLimit = at.endpoint.Key, (q.ScanLimit+4)/5 // each row costs more
+	}
+	if at.event != nil {
+		q.Event = at.event.Key
+	}
+	return q
+}
+
+// filter restricts f to the application and the caller.
+func (at messageScope) filter(c *Principal, f surehook.MessageFilter) surehook.MessageFilter {
+	f.Tenant, f.Partner, f.Types = at.app.ID, c.partner(), slices.Clone(f.Types)
+	for i, name := range f.Types {
+		f.Types[i] = svixid.StoredType(name)
+	}
+	return f
+}
+
+// messagePage builds a page from a search for one row more than it holds. view also returns
+// the size of an item's payload.
+func messagePage[R, T any](q messagelog.Search, found messagelog.Page[R], id func(*R) string, view func(*R) (T, int, error)) (*MessagePage[T], error) {
+	page, total := &MessagePage[T]{Backward: q.Ascending}, 0
+	for i := 0; i < min(len(found.Rows), q.Limit-1) && total < maxPagePayloads; i++ {
+		item, size, err := view(found.Rows[i])
+		if err != nil {
+			return nil, err
+		}
+		page.Items, total = append(page.Items, item), total+size
+	}
+	if page.Done = len(page.Items) == len(found.Rows); page.Done && found.Resume != nil {
+		page.Done, page.Resume = false, id(found.Resume)
+	}
+	if q.Ascending {
+		slices.Reverse(page.Items)
+	}
+	return page, nil
+}
+
+// loadPayload reads a listed event's data, unless it has expired.
+func (s *Service) loadPayload(ctx context.Context, ev *surehook.Event) error {
+	if ev.Data != nil || messagelog.Expired(ev, s.now()) {
+		return nil
+	}
+	stored, err := s.store.EventByKey(ctx, ev.Key)
+	if err == nil {
+		ev.Data = stored.Data
+	} else if surehook.CodeOf(err) == surehook.NotFound {
+		return nil
+	}
+	return err
+}
+
+// GetMessage returns a message. It has no data if the payload has expired.
+func (s *Service) GetMessage(ctx context.Context, c *Principal, in MessagePath) (*surehook.Event, error) {
+	at, err := s.beginMessages(ctx, c, "getMessage", &in, in)
+	if err != nil {
+		return nil, err
+	}
+	if messagelog.Expired(at.event, s.now()) {
+		at.event.Data = nil
+	}
+	return at.event, nil
+}
+
+// ListMessages lists an application's messages, or those with a delivery to an endpoint.
+func (s *Service) ListMessages(ctx context.Context, c *Principal, in MessageQuery) (*MessagePage[*messagelog.Message], error) {
+	at, err := s.beginMessages(ctx, c, "listMessages", &in, in.MessagePath)
+	if err != nil {
+		return nil, err
+	}
+	q := s.messageSearch(c, at, &in)
+	if in.Iterator != "" {
+		ev, err := s.store.Event(ctx, &at.app.ID, in.Iterator)
+		if err != nil {
+			return nil, iteratorError(err)
+		}
+		q.Cursor = ev.Key
+	}
+	found, err := at.log.Messages(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	return messagePage(q, found, func(m *messagelog.Message) string { return m.ID }, func(m *messagelog.Message) (_ *messagelog.Message, _ int, err error) {
+		if in.Payloads {
+			err = s.loadPayload(ctx, &m.Event)
+		}
+		return m, len(m.Data), err
+	})
+}
+
+func iteratorError(err error) error {
+	if surehook.CodeOf(err) == surehook.NotFound {
+		return errMessageIterator
+	}
+	return err
+}
+
+// Destination is an endpoint with the state of one message's delivery.
+type Destination struct {
+	Endpoint *AppEndpointView
+	Delivery surehook.DeliveryView
+}
+
+// ListDestinations lists the application's endpoints that a message was queued for.
+func (s *Service) ListDestinations(ctx context.Context, c *Principal, in MessageQuery) (*MessagePage[Destination], error) {
+	at, err := s.beginMessages(ctx, c, "listDestinations", &in, in.MessagePath)
+	if err != nil {
+		return nil, err
+	}
+	var all []surehook.DeliveryView
+	for p := (surehook.Page{Limit: 1000}); ; p.Cursor = all[len(all)-1].EndpointKey {
+		rows, err := s.store.EventDeliveries(ctx, at.event.Key, p)
+		if err != nil {
+			return nil, err
+		}
+		if all = append(all, rows...); len(rows) < p.Limit {
+			break
+		}
+	}
+	if !in.Backward {
+		slices.Reverse(all)
+	}
+	start := 0
+	if in.Iterator != "" {
+		if start = 1 + slices.IndexFunc(all, func(d surehook.DeliveryView) bool { return d.EndpointID == in.Iterator }); start == 0 {
+			return nil, errMessageIterator
+		}
+	}
+	var found messagelog.Page[Destination]
+	for i := start; i < len(all) && len(found.Rows) <= in.Limit; i++ {
+		ep, err := s.appEndpoint(ctx, c, at.app, all[i].EndpointID)
+		if err == nil {
+			found.Rows = append(found.Rows, &Destination{viewAppEndpoint(c, ep), all[i]})
+		} else if surehook.CodeOf(err) != surehook.NotFound {
+			return nil, err
+		}
+	}
+	return messagePage(messagelog.Search{Limit: in.Limit + 1, Ascending: in.Backward}, found, nil, func(d *Destination) (Destination, int, error) { return *d, 0, nil })
+}
+
+// ExpungeMessage erases a message's payload and the responses to it.
+func (s *Service) ExpungeMessage(ctx context.Context, c *Principal, in MessagePath) error {
+	at, err := s.beginMessages(ctx, c, "expungeMessage", &in, in)
+	if err == nil {
+		_, err = s.e.Erase(ctx, engine.EraseRequest{IDs: []string{at.event.ID}, Tenant: at.app.ID}, c.actor())
+	}
+	return err
+}
+
+// ResendMessage makes one more attempt to deliver a message to an endpoint.
+func (s *Service) ResendMessage(ctx context.Context, c *Principal, in MessagePath) error {
+	at, err := s.beginMessages(ctx, c, "resendMessage", &in, in)
+	if err != nil {
+		return err
+	}
+	if err := s.types.permit(ctx, c, []string{at.event.Type}); err != nil || messagelog.Expired(at.event, s.now()) {
+		return cmp.Or(err, ErrMissingPayload)
+	}
+	return s.e.Resend(ctx, at.endpoint, at.event, c.actor())
+}
