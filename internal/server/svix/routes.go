@@ -9,6 +9,7 @@ func (s *server) routes() {
 	s.eventTypeRoutes()
 	s.applicationRoutes()
 	s.endpointRoutes("/app/{app}/endpoint")
+	s.endpointRoutes("/operational-webhook/endpoint")
 	s.healthRoutes()
 	s.messageRoutes()
 	s.attemptRoutes()

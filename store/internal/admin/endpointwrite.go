@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -240,7 +241,11 @@ func DisableEndpoint(tx Tx, key int64, reason string, trigger *surehook.Attempt,
 	}
 	out.Disabled = append(out.Disabled, e)
 	if reportable(trigger) {
-		if err := emit(tx, key, surehook.TypeEndpointUpdated, surehook.OperationalData{Changed: []string{"enabled"}, DisabledReason: reason}); err != nil {
+		failing := surehook.OperationalData{FailingSince: cmp.Or(e.Health.FirstFailureAt, e.UpdatedAt)}
+		if err := emitSvix(tx, key, notice{Type: svixid.EndpointDisabled, Data: failing}); err != nil {
+			return err
+		}
+		if err := emitNative(tx, key, surehook.TypeEndpointUpdated, surehook.OperationalData{Changed: []string{"enabled"}, DisabledReason: reason}); err != nil {
 			return err
 		}
 	}

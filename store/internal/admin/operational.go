@@ -8,6 +8,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/svixid"
 )
 
 // subscribers repeats the condition of the index endpoints_operational. Disabled
@@ -34,8 +35,16 @@ func subjectOf(tx Tx, key int64, eventTypes ...string) (*surehook.OperationalDat
 	return nil, nil
 }
 
-// emit adds an operational event about an endpoint to the outbox, if it has a subscriber.
+// emit is emitNative, and also emits Svix's equivalent of the event.
 func emit(tx Tx, key int64, eventType string, data surehook.OperationalData) error {
+	if err := emitNative(tx, key, eventType, data); err != nil || svixEquivalent[eventType] == "" {
+		return err
+	}
+	return emitSvix(tx, key, notice{Type: svixEquivalent[eventType]})
+}
+
+// emitNative adds an operational event about an endpoint to the outbox, if it has a subscriber.
+func emitNative(tx Tx, key int64, eventType string, data surehook.OperationalData) error {
 	subject, err := subjectOf(tx, key, eventType)
 	if err != nil || subject == nil {
 		return err
@@ -70,6 +79,11 @@ func emitUpdate(tx Tx, old, e *surehook.Endpoint, a *surehook.AuditEntry) error 
 	changed := slices.DeleteFunc(details.Changed, func(name string) bool { return name == "secret" })
 	if old.Enabled != e.Enabled && !slices.Contains(changed, "enabled") {
 		changed = append(changed, "enabled")
+	}
+	if e.Enabled && !old.Enabled {
+		if err := emitSvix(tx, e.Key, notice{Type: svixid.EndpointEnabled}); err != nil {
+			return err
+		}
 	}
 	if old.Secrets.Current != e.Secrets.Current {
 		data := surehook.OperationalData{PreviousSecretExpiresAt: e.Secrets.PreviousUntil.UTC()}

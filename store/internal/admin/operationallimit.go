@@ -13,6 +13,15 @@ import (
 type notice struct {
 	Type string                   `json:"type"`
 	Data surehook.OperationalData `json:"data"`
+
+	EventKey int64 `json:"event_key,omitempty"` // set only for Svix's events about a message
+}
+
+func (n notice) emit(tx Tx, endpoint int64) error {
+	if n.EventKey != 0 {
+		return emitSvix(tx, endpoint, n)
+	}
+	return emitNative(tx, endpoint, n.Type, n.Data)
 }
 
 // rateLimit allows a number of events per endpoint and period. The newest of the
@@ -53,7 +62,7 @@ func (w *window) emitHeld(tx Tx) error {
 	if w.held == nil {
 		return nil
 	}
-	return emit(tx, w.endpoint, w.held.Type, w.held.Data)
+	return w.held.emit(tx, w.endpoint)
 }
 
 func (l rateLimit) emit(tx Tx, endpoint int64, notices []notice) error {
@@ -70,7 +79,7 @@ func (l rateLimit) emit(tx Tx, endpoint int64, notices []notice) error {
 	for _, n := range notices {
 		if w.emitted < l.events {
 			w.emitted++
-			if err := emit(tx, endpoint, n.Type, n.Data); err != nil {
+			if err := n.emit(tx, endpoint); err != nil {
 				return err
 			}
 			continue

@@ -14,11 +14,13 @@ type Tally struct {
 	success, failure *surehook.Attempt // the last of each
 	exhausted        []notice
 	health           []notice
+	messages         []notice // in Svix's format
 }
 
 // Add counts an outcome whose attempt was stored for the first time.
 func (t *Tally) Add(o *surehook.Outcome) {
 	t.Tally.Add(o)
+	t.addMessageNotice(o)
 	a := o.Attempt
 	if a.Status == surehook.AttemptSucceeded {
 		t.success = a
@@ -69,7 +71,7 @@ func attemptNotice(eventType string, a *surehook.Attempt) notice {
 func EmitOutcomes(tx Tx, tallies map[int64]*Tally) error {
 	var keys []int64
 	for key, t := range tallies {
-		if len(t.exhausted)+len(t.health) > 0 {
+		if len(t.exhausted)+len(t.health)+len(t.messages) > 0 {
 			keys = append(keys, key)
 		}
 	}
@@ -85,6 +87,9 @@ func EmitOutcomes(tx Tx, tallies map[int64]*Tally) error {
 			return err
 		}
 		if err := healthLimit.emit(tx, key, tallies[key].health); err != nil {
+			return err
+		}
+		if err := tallies[key].emitMessageNotices(tx, key); err != nil {
 			return err
 		}
 	}
