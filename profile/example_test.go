@@ -18,4 +18,5 @@ func ExampleClassify() {
 	// pylota disable retry
 	// sentinel dead retry
 	// purple-wolf dead dead
+	// svix retry retry
 }

@@ -232,9 +232,9 @@ func TestD24_PylotaRetryTable(t *testing.T) {
 	}
 }
 
-func TestOnlyStandardHonoursRetryAfter(t *testing.T) {
+func TestOnlyStandardAndSvixHonorRetryAfter(t *testing.T) {
 	for _, p := range every(t) {
-		if p.Retry.HonourRetryAfter != (p.Name == "standard") {
+		if p.Retry.HonourRetryAfter != (p.Name == "standard" || p.Name == "svix") {
 			t.Error(p.Name)
 		}
 	}
@@ -272,7 +272,7 @@ func TestL08_OverlapIsBounded(t *testing.T) {
 }
 
 func TestNamesAndAgents(t *testing.T) {
-	if got := Names(); !slices.Equal(got, []string{"standard", "pylota", "sentinel", "purple-wolf"}) {
+	if got := Names(); !slices.Equal(got, []string{"standard", "pylota", "sentinel", "purple-wolf", "svix"}) {
 		t.Error(got)
 	}
 	if p, ok := ByName(""); !ok || p.Name != "standard" {

@@ -56,12 +56,13 @@ func filled(t *testing.T, database string, n int) (config.Config, map[string]str
 	}
 	secrets := map[string]string{}
 	for i := range n {
-		ep, secret, err := e.CreateWebhook(t.Context(), engine.Webhook{URL: fmt.Sprintf("http://127.0.0.1/%d", i)}, engine.Actor{})
+		profile := []string{"standard", "svix"}[i/2%2]
+		ep, secret, err := e.CreateWebhook(t.Context(), engine.Webhook{Profile: profile, URL: fmt.Sprintf("http://127.0.0.1/%d", i)}, engine.Actor{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		if i%2 == 1 { // in an overlap: both of its secrets are to be sealed anew
-			if ep, secret, err = e.RotateSecret(t.Context(), ep.ID, time.Hour, engine.Actor{}); err != nil || ep.Secrets.Previous == "" {
+			if ep, secret, err = e.RotateSecret(t.Context(), ep.ID, time.Hour, engine.Actor{}); err != nil || ep.Secrets.Previous == "" && len(ep.RetiredSecrets) == 0 {
 				t.Fatal(err)
 			}
 		}
@@ -93,6 +94,11 @@ func checkSecrets(t *testing.T, cfg config.Config, want map[string]string, keysL
 	for _, ep := range eps {
 		if _, err := ring.Open(seal.SecretTable, seal.CurrentColumn, ep.ID, ep.Secrets.Current); err != nil {
 			t.Errorf("%s: %v", ep.ID, err)
+		}
+		for _, old := range ep.RetiredSecrets {
+			if _, err := ring.Open(seal.SecretTable, seal.PreviousColumn, ep.ID, old.Sealed); err != nil {
+				t.Errorf("%s, retired: %v", ep.ID, err)
+			}
 		}
 		if _, err := ring.Open(seal.SecretTable, seal.PreviousColumn, ep.ID, ep.Secrets.Previous); ep.Secrets.Previous != "" && err != nil {
 			t.Errorf("%s, previous: %v", ep.ID, err)

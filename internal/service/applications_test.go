@@ -1,5 +1,13 @@
 package service
 
+import (
+	"net/url"
+	"testing"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+)
+
 func applicationUseCases(f fixture) []useCase {
 	byUID := EndpointRef{"acme", "main"}
 	return []useCase{
@@ -18,4 +26,20 @@ func applicationUseCases(f fixture) []useCase {
 		{"RotateAppSecret", RotateAppSecretRequest{EndpointRef: byUID}, write},
 		{"DeleteAppEndpoint", byUID, write},
 	}
+}
+
+func FuzzURLCredentials(f *testing.F) {
+	for _, seed := range []string{"https://a:b@example.com/x@y?z=@", "https://a@b:c@example.com", "https://@example.com#@", "//a@b"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, raw string) {
+		var p engine.Patch
+		if patchURL(&p, &surehook.Endpoint{}, raw) != nil {
+			return
+		}
+		want := must(url.Parse(raw))
+		if want.User = nil; must(url.Parse(*p.URL)).String() != want.String() {
+			t.Errorf("%q became %q", raw, *p.URL)
+		}
+	})
 }
