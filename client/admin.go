@@ -102,6 +102,8 @@ type Tenant struct {
 	CreatedAt  string  `json:"created_at"`
 
 	Metadata *map[string]string `json:"metadata,omitempty"` // a pointer, so that Tenant is comparable
+
+	UID string `json:"uid,omitempty"` // set through the Svix API
 }
 
 // TenantInput is what is said of a tenant. Empty fields take away what was.

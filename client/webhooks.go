@@ -148,6 +148,8 @@ type Webhook struct {
 	SecondarySignature *SecondarySignature `json:"secondary_signature,omitempty"`
 
 	Skipped *Skipped `json:"skipped,omitempty"` // set if an update enabled an endpoint that skipped events
+
+	UID string `json:"uid,omitempty"` // set through the Svix API
 }
 
 // CreateWebhook registers an endpoint and gives its secret.

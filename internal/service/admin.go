@@ -153,10 +153,11 @@ type TenantView struct {
 	CreatedAt  Timestamp  `json:"created_at" doc:"When the object was created."`
 
 	Metadata map[string]string `json:"metadata,omitempty" doc:"Your own keys and values."`
+	UID      string            `json:"uid,omitempty" doc:"The alias that was set through the Svix API."`
 }
 
 func viewTenant(t *surehook.Tenant) TenantView {
-	v := TenantView{ID: t.ID, Name: t.Name, PartnerID: NullString(t.Partner), EventsDays: t.EventsDays, CreatedAt: Timestamp(t.CreatedAt)}
+	v := TenantView{ID: t.ID, UID: t.UID, Name: t.Name, PartnerID: NullString(t.Partner), EventsDays: t.EventsDays, CreatedAt: Timestamp(t.CreatedAt)}
 	if t.Metadata != nil {
 		v.Metadata = *t.Metadata
 	}

@@ -51,7 +51,7 @@ type WebhookInput struct {
 	IdentityIDs []string           `json:"identity_ids,omitempty" nullable:"true" doc:"Receive only events with one of these identities. An empty list is rejected."`
 	TenantID    string             `json:"tenant_id,omitempty" doc:"The tenant whose events the endpoint receives."`
 	PartnerID   string             `json:"partner_id,omitempty" doc:"The partner whose tenants' events the endpoint receives. Without tenant_id or partner_id, the endpoint has the API key's scope."`
-	Profile     string             `json:"profile,omitempty" doc:"The retry policy and wire format: standard (default), pylota, sentinel or purple-wolf."`
+	Profile     string             `json:"profile,omitempty" doc:"The retry policy and wire format: standard (default), pylota, sentinel, purple-wolf or svix."`
 	Envelope    string             `json:"envelope,omitempty" enum:"standard,payload,thin,cloudevents,pylota,purple-wolf.audit/v1,purple-wolf.audit/v2" doc:"The format of the request body."`
 	Signature   string             `json:"signature,omitempty" enum:"v1,v1a" doc:"The signature scheme: v1 (HMAC-SHA256) or v1a (Ed25519)."`
 	Headers     map[string]string  `json:"headers,omitempty" doc:"Up to 20 headers with values of up to 8 KiB, stored encrypted. They may replace Accept, Content-Type and User-Agent, but not signature, delivery or connection headers."`
@@ -72,7 +72,7 @@ type WebhookInput struct {
 
 // WebhookPatch changes an endpoint: what is absent stays.
 type WebhookPatch struct {
-	URL         *string                     `json:"url,omitempty" maxLength:"2048" doc:"A new URL disables the endpoint and holds pending and new events until a test passes or enabled is set to true. The pylota profile requires the test and skips new events meanwhile."`
+	URL         *string                     `json:"url,omitempty" maxLength:"2048" doc:"A new URL disables the endpoint and holds pending and new events until a test passes or enabled is set to true. The pylota profile requires the test and skips new events meanwhile. With the svix profile, the URL applies at once."`
 	Description Optional[string]            `json:"description,omitempty" required:"false" doc:"A description for people to read."`
 	EventTypes  Optional[[]string]          `json:"event_types,omitempty" required:"false" doc:"The event types to receive. Null selects all types."`
 	Subjects    Optional[[]string]          `json:"subjects,omitempty" required:"false" doc:"Replaces this filter. Null removes it."`
@@ -138,6 +138,7 @@ type WebhookView struct {
 	Transform       string            `json:"transform,omitempty" doc:"A CEL expression whose value becomes the JSON body, such as slack(event). Hidden from keys without webhooks:manage."`
 	SuccessStatuses []int             `json:"success_statuses,omitempty" doc:"HTTP statuses that count as success in addition to 2xx. Redirects are not followed."`
 	Metadata        map[string]string `json:"metadata,omitempty" doc:"Your own keys and values, up to 4 KiB in total."`
+	UID             string            `json:"uid,omitempty" doc:"The alias that was set through the Svix API."`
 	CredentialsView
 }
 
@@ -171,7 +172,7 @@ func (s *Service) viewWebhook(c *Principal, e *surehook.Endpoint) WebhookView {
 	}
 	v.URL, v.Headers = credential.Display(e.URL, e.Headers, c.may(surehook.PermWebhooksManage))
 	v.Filter, v.Transform, v.SuccessStatuses, v.Metadata = e.Filter, c.forManagers(e.Transform), e.SuccessStatuses, e.Metadata
-	v.CredentialsView = viewCredentials(c, e.Credentials)
+	v.UID, v.CredentialsView = e.UID, viewCredentials(c, e.Credentials)
 	return v
 }
 

@@ -105,6 +105,7 @@ func again[T any](v *visit, page, path string, err error) error {
 
 // tenant is a tenant that has a name.
 type tenant struct {
+	UID        word  `json:"uid"`
 	ID         word  `json:"id"`
 	Name       word  `json:"name"`
 	PartnerID  word  `json:"partner_id"`

@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/core/retry"
+	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/profile"
 )
@@ -179,7 +180,7 @@ func (v *visit) form(id string, f endpointForm, err error) error {
 		f.Once = service.NewToken()
 	}
 	p := formPage{ID: id, Form: f, Problems: map[string]string{}}
-	if defaults, ok := profile.ByName(cmp.Or(f.Profile, profile.Standard.Name)); ok && (id == "" || f.Profile != "") {
+	if defaults, ok := profile.ByName(cmp.Or(f.Profile, v.defaultProfile(f))); ok && (id == "" || f.Profile != "") {
 		p.Defaults = limits{TimeoutMS: defaults.Timeout.Milliseconds(), Attempts: cmp.Or(f.defaultAttempts, retry.Attempts(defaults.Retry))}
 	}
 	status := http.StatusOK
@@ -226,6 +227,14 @@ func refusedForm(problems map[string]string) error {
 	return p
 }
 
+// defaultProfile gives the receivers of a Svix application the format that they expect.
+func (v *visit) defaultProfile(f endpointForm) string {
+	if !f.Pull && svixid.Valid(svixid.App, cmp.Or(v.key.Tenant, f.Tenant)) {
+		return profile.Svix.Name
+	}
+	return profile.Standard.Name
+}
+
 func (v *visit) createEndpoint() error {
 	f := readEndpointForm(v.r.PostForm)
 	in, problems := f.input()
@@ -237,6 +246,7 @@ func (v *visit) createEndpoint() error {
 	if len(problems) > 0 {
 		return v.form("", f, refusedForm(problems))
 	}
+	f.Profile = cmp.Or(f.Profile, v.defaultProfile(f))
 	more := map[string]string{"profile": f.Profile, "signature": f.Signature, "tenant_id": f.Tenant, "partner_id": f.Partner}
 	if f.Pull {
 		more = map[string]string{"profile": f.Profile, "tenant_id": f.Tenant, "partner_id": f.Partner, "target": "pull", "session_id": f.Session, "urgency": f.Urgency}
@@ -298,6 +308,7 @@ func (v *visit) saveEndpoint() error {
 	if err != nil {
 		return err
 	}
+	f.Profile = string(e.Profile) // for the hints, if the form is shown again
 	if err := f.applySettings(e.Headers, in); err != nil {
 		return v.form(id, f, err)
 	}

@@ -25,6 +25,7 @@ type limits struct {
 
 // endpoint is an endpoint as the API shows it.
 type endpoint struct {
+	UID                 word              `json:"uid"`
 	ID                  word              `json:"id"`
 	Scope               word              `json:"scope"`
 	TenantID            word              `json:"tenant_id"`

@@ -126,13 +126,15 @@ func (d deed) moment() moment {
 		if x.Overlap == 0 {
 			m.What = "Signing secret rotated with no overlap."
 		}
+	case d.Action == "webhook.read_secret":
+		m.What = "Signing secret read."
 	case d.Action == "webhook.revoke_previous_secret":
 		m.What = "Previous secret revoked."
 	case d.Action == "webhook.replay" && x.Job != "":
 		m.What = "Replay started."
 	case d.Action == "webhook.replay":
 		m.What = "Past events were replayed."
-	case slices.Contains(x.Changed, "url"):
+	case slices.Contains(x.Changed, "url") && x.Reason == "url_changed":
 		m.Class, m.What = "warn", "URL changed. Deliveries were put on hold for a test."
 	case x.Enabled != nil && *x.Enabled:
 		m.Class, m.What = "good", "Enabled."
