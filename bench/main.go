@@ -26,6 +26,7 @@ import (
 type options struct {
 	quick, json bool
 	postgres    bool
+	svixOnly    bool
 	rounds      int
 	history     int
 	size        int
@@ -37,6 +38,7 @@ func main() {
 	flag.BoolVar(&o.quick, "quick", false, "the main figures, in under a minute")
 	flag.BoolVar(&o.json, "json", false, "print one JSON object")
 	flag.BoolVar(&o.postgres, "postgres", false, "measure PostgreSQL as well, on a server of our own")
+	flag.BoolVar(&o.svixOnly, "svix", false, "only compare publishing through /api/v1 with /v1/events")
 	flag.IntVar(&o.history, "history", 0, "finished events to fill in, and retention to remove them (10000000 takes some minutes and 10 GB; on SQLite a million at most); with --quick little else")
 	flag.IntVar(&o.rounds, "rounds", 5, "alternating rounds of each comparison")
 	flag.IntVar(&o.size, "size", 1024, "bytes of a body")
@@ -130,6 +132,7 @@ type scenario struct {
 	PerS      float64 `json:"per_s,omitempty"`
 	Pending   int     `json:"pending,omitempty"`
 	Profile   string  `json:"profile,omitempty"`
+	Rounds    int     `json:"rounds,omitempty"`
 	Nodes     int     `json:"nodes,omitempty"`
 	InFlight  int     `json:"in_flight,omitempty"` // requests at once; 0: the engine's default
 	Database  string  `json:"database,omitempty"`  // of PostgreSQL; empty: SQLite
@@ -150,7 +153,7 @@ func child(ctx context.Context, role, arg string) error {
 		"raw": func(_ context.Context, s scenario) (any, error) {
 			return rawLoop(s.Remote.URL, workers, s.Size, s.warm(), s.run())
 		},
-		"rate": engineRate, "latency": engineLatency, "noisy": engineNoisy, "backlog": engineBacklog, "rest": restPublish,
+		"rate": engineRate, "latency": engineLatency, "noisy": engineNoisy, "backlog": engineBacklog, "rest": restPublish, "svix": svixPublish,
 		"nodes": engineNodes, "sql": sqlPublish, "history": engineHistory,
 	}
 	f, ok := roles[role]

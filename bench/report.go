@@ -50,6 +50,7 @@ type storeReport struct {
 	CPU     float64     `json:"cpu_us_per_delivery"` // of the sender; a database server's comes on top
 	RSS     float64     `json:"rss_mb"`
 	Hundred *rateReport `json:"endpoints_100,omitempty"`
+	Svix    *svixReport `json:"svix_publish,omitempty"`
 	REST    float64     `json:"rest_publish_per_s,omitempty"`
 }
 
@@ -94,6 +95,9 @@ func (b *bench) table() {
 			row(s.name+", 100 endpoints", "%.0f/s, **%.2f × raw**", q.Hundred.PerS, q.Hundred.Ratio)
 		}
 		row(s.name+", publish to arrival at half load", "p50 %.1f ms, p99 %.1f ms", q.P50, q.P99)
+		if q.Svix != nil {
+			row(s.name+", publishing through the Svix API", "%s", q.Svix)
+		}
 		if q.REST > 0 {
 			row(s.name+", publishing through the REST API", "%.0f/s", q.REST)
 		}

@@ -39,18 +39,28 @@ func (r *rig) rest(ctx context.Context, s scenario) (figures, error) {
 	srv := &http.Server{Handler: api.New(api.Options{Engine: r.e, Version: "bench"}), ReadHeaderTimeout: 10 * time.Second}
 	go func() { _ = srv.Serve(l) }() // ends with Close
 	defer srv.Close()
+	return r.publishRate(ctx, s, func() error {
+		body := append([]byte(`{"type":"bench.0","data":`), payload(s.Size, time.Now())...)
+		return postJSON(ctx, "http://"+l.Addr().String()+"/v1/events", "", append(body, '}'), io.Discard)
+	})
+}
 
+const publishers = 64
+
+var restClient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: publishers}}
+
+// publishRate calls publish from all publishers, and then waits for the deliveries.
+func (r *rig) publishRate(ctx context.Context, s scenario, publish func() error) (figures, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.warm()+s.run())
 	defer cancel()
-	const publishers = 64
-	c := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: publishers}}
+	cpu := cpuTime()
 	var accepted atomic.Int64
 	errs := make(chan error, publishers)
 	var wg sync.WaitGroup
 	for range publishers {
 		wg.Go(func() {
 			for ctx.Err() == nil {
-				if err := restPost(ctx, c, "http://"+l.Addr().String()+"/v1/events", s.Size); err != nil {
+				if err := publish(); err != nil {
 					if ctx.Err() == nil {
 						errs <- err
 					}
@@ -69,26 +79,29 @@ func (r *rig) rest(ctx context.Context, s scenario) (figures, error) {
 		return figures{}, err
 	default:
 	}
-	return figures{PerS: float64(n) / took.Seconds()}, r.idle(context.WithoutCancel(ctx), 0)
+	err := r.idle(context.WithoutCancel(ctx), 0)
+	return figures{PerS: float64(n) / took.Seconds(), CPU: micros(cpuTime()-cpu) / float64(accepted.Load())}, err
 }
 
-func restPost(ctx context.Context, c *http.Client, url string, size int) error {
-	body := append([]byte(`{"type":"bench.0","data":`), payload(size, time.Now())...)
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(append(body, '}')))
+func postJSON(ctx context.Context, url, idempotencyKey string, body []byte, response io.Writer) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
 	req.Header.Set("Authorization", "Bearer "+restKey)
 	req.Header.Set("Content-Type", "application/json")
-	res, err := c.Do(req)
+	if idempotencyKey != "" {
+		req.Header.Set("Idempotency-Key", idempotencyKey)
+	}
+	res, err := restClient.Do(req)
 	if err != nil {
 		return err
 	}
 	defer res.Body.Close()
-	if _, err := io.Copy(io.Discard, res.Body); err != nil {
+	if _, err := io.Copy(response, res.Body); err != nil {
 		return err
 	}
-	if res.StatusCode != http.StatusAccepted {
+	if res.StatusCode/100 != 2 {
 		return fmt.Errorf("status %d", res.StatusCode)
 	}
 	return nil

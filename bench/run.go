@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"os"
 
 	"github.com/surehook/surehook/internal/testkit/pgserver"
@@ -41,10 +42,13 @@ func run(ctx context.Context, o options) error {
 	}
 	steps := []func(context.Context) error{b.rates, b.half, b.noisy}
 	if !o.quick {
-		steps = append(steps, b.hundred, b.rest, b.loads, b.many, b.cluster, b.backlog, b.old)
+		steps = append(steps, b.hundred, b.rest, b.svix, b.loads, b.many, b.cluster, b.backlog, b.old)
 	}
 	if o.quick && o.history > 0 {
 		steps = []func(context.Context) error{b.rates, b.old}
+	}
+	if o.svixOnly {
+		steps = []func(context.Context) error{b.svix}
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
@@ -53,6 +57,12 @@ func run(ctx context.Context, o options) error {
 	}
 	if o.json {
 		return json.NewEncoder(os.Stdout).Encode(b.rep)
+	}
+	if o.svixOnly {
+		for _, st := range b.stores {
+			fmt.Printf("%s: %s\n", st.name, (*st.report(&b.rep)).Svix)
+		}
+		return nil
 	}
 	b.table()
 	return nil

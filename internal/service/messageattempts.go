@@ -32,8 +32,8 @@ func (s *Service) viewMessageAttempt(ctx context.Context, c *Principal, a *messa
 		Succeeded: a.Status == surehook.AttemptSucceeded, Manual: engine.Manual(&a.Attempt), CreatedAt: a.CreatedAt, Duration: a.Duration, Event: a.Event}
 	if ep := s.e.Endpoint(a.EndpointKey); ep != nil {
 		masked := credential.MaskURL(ep.URL)
-		if v.URL = cmp.Or(v.URL, masked); v.URL == masked && c.may(surehook.PermWebhooksManage) {
-			v.URL = ep.URL
+		if v.URL = cmp.Or(v.URL, masked); v.URL == masked {
+			v.URL, _ = credential.Display(ep.URL, nil, c.may(surehook.PermWebhooksManage))
 		}
 	}
 	a.EventType = a.Event.Type

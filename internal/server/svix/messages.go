@@ -3,6 +3,7 @@ package svix
 import (
 	"bytes"
 	"cmp"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -92,12 +93,15 @@ func (m messageOut) encode() (any, error) {
 	return json.RawMessage(slices.Concat(head[:len(head)-1], []byte(`,"payload":`), payload, []byte("}"))), nil
 }
 
+// payloadMarker stands in for a payload, and cannot be mistaken for a second one.
+var payloadMarker = `"` + rand.Text() + `"`
+
 // decodeMessage keeps the payload away from the slow general decoder. The engine validates it.
 func (r *request) decodeMessage(in *service.MessageInput) error {
 	payload := gjson.GetBytes(r.body, "payload")
 	if payload.IsObject() && payload.Index > 0 {
-		rest := request{body: slices.Concat(r.body[:payload.Index], []byte(`[]`), r.body[payload.Index+len(payload.Raw):])}
-		if rest.decode(in) == nil && string(in.Payload) == `[]` && in.Params.RawPayload == nil && in.Application == nil {
+		rest := request{body: slices.Concat(r.body[:payload.Index], []byte(payloadMarker), r.body[payload.Index+len(payload.Raw):])}
+		if rest.decode(in) == nil && string(in.Payload) == payloadMarker && in.Params.RawPayload == nil && in.Application == nil {
 			in.Payload = []byte(payload.Raw)
 			return nil
 		}
