@@ -15,7 +15,9 @@ func changes(was, is *surehook.Endpoint) string {
 		Enabled *bool    `json:"enabled,omitempty"`
 		Reason  string   `json:"reason,omitempty"`
 		Paused  *bool    `json:"paused,omitempty"`
-	}{Changed: []string{}}
+
+		URLApplied bool `json:"url_applied,omitempty"` // the new URL needed no test
+	}{Changed: []string{}, URLApplied: was.URL != is.URL && isSvix(is)}
 	wasLimits, isLimits := was.Limits, is.Limits
 	wasLimits.Paused, isLimits.Paused = false, false
 	for _, c := range []struct {

@@ -79,12 +79,14 @@ type deed struct {
 		Overlap float64  `json:"overlap_hours"`
 		Events  int64    `json:"events"`
 		Job     string   `json:"job"`
+
+		URLApplied bool `json:"url_applied"`
 	} `json:"details"`
 }
 
 // ends tells what has had the endpoint get nothing more.
 func (d deed) ends() bool {
-	return d.Action == "webhook.disable" || d.Details.Enabled != nil && !*d.Details.Enabled || slices.Contains(d.Details.Changed, "url")
+	return d.Action == "webhook.disable" || d.Details.Enabled != nil && !*d.Details.Enabled || slices.Contains(d.Details.Changed, "url") && !d.Details.URLApplied
 }
 
 // missingSince is when an endpoint's trouble began, for the form that delivers past events
@@ -134,7 +136,7 @@ func (d deed) moment() moment {
 		m.What = "Replay started."
 	case d.Action == "webhook.replay":
 		m.What = "Past events were replayed."
-	case slices.Contains(x.Changed, "url") && x.Reason == "url_changed":
+	case slices.Contains(x.Changed, "url") && !x.URLApplied:
 		m.Class, m.What = "warn", "URL changed. Deliveries were put on hold for a test."
 	case x.Enabled != nil && *x.Enabled:
 		m.Class, m.What = "good", "Enabled."
