@@ -12,6 +12,6 @@ import (
 func NewOrdered(prefix string) string {
 	now := time.Now()
 	id, _ := ksuid.NewRandomWithTime(now)                           // crypto/rand does not fail
-	binary.BigEndian.PutUint32(id[4:], uint32(now.Nanosecond())<<2) //nolint:gosec // below 2^30
+	binary.BigEndian.PutUint32(id[4:], uint32(now.Nanosecond())<<2) // below 2^30
 	return prefix + id.String()
 }

@@ -13,7 +13,7 @@ import (
 
 // The table of profiles holds what the code does; this is where a stale one shows.
 func TestProfilesAreDocumented(t *testing.T) {
-	testkit.DocSection(t, "../../../docs/profiles.md", "profiles", profileTable(profile.Standard, profile.Pylota, profile.Sentinel, profile.PurpleWolf))
+	testkit.DocSection(t, "../../../docs/profiles.md", "profiles", profileTable(profile.Standard, profile.Pylota, profile.Sentinel, profile.PurpleWolf, profile.Svix))
 }
 
 func profileTable(all ...profile.Profile) string {
