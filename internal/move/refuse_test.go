@@ -295,7 +295,8 @@ func TestNothingIsForgotten(t *testing.T) {
 		t.Errorf("PostgreSQL has no %v", known)
 	}
 	// Attempts whose events are gone go with their day's partition.
-	known = moved("outbox.id", "outbox.refused", "outbox.refused_at", "outbox.retry_at", "pending.owner", "events.hash", "orphans.event_key", "orphans.at")
+	known = moved("outbox.id", "outbox.refused", "outbox.refused_at", "outbox.retry_at", "pending.owner", "events.hash", "orphans.event_key", "orphans.at",
+		"request_key_log.key", "request_key_log.id") // moved as message_keys
 	for _, c := range sqliteColumns(t, small(t)) {
 		if !known[c] {
 			t.Errorf("SQLite's %s isn't moved", c)

@@ -25,6 +25,8 @@ type EventView struct {
 	Deliveries *Fate           `json:"deliveries,omitempty" doc:"Delivery counts for the endpoints visible to the API key. Present only in lists."`
 	CloudEvent json.RawMessage `json:"cloudevent,omitempty" doc:"The attributes of a CloudEvent: source, subject, time, datacontenttype, dataschema and extensions. Absent in lists."`
 	Data       json.RawMessage `json:"data,omitempty" doc:"The data as published. A CloudEvent's binary data is a base64 string. Absent in lists."`
+
+	Message *surehook.Message `json:"-"` // for the console
 }
 
 // Fate is what became of an event: its deliveries by status.
@@ -44,7 +46,7 @@ func viewFate(f surehook.Fate) *Fate {
 
 func viewEvent(c *Principal, e *surehook.Event) EventView {
 	v := EventView{ID: e.ID, Type: e.Type, TenantID: NullString(e.Tenant), IdentityID: NullString(e.Identity), Owner: NullString(e.Owner), Sequence: NullInt(e.Sequence), Subjects: e.Subjects,
-		OccurredAt: Timestamp(e.OccurredAt), CreatedAt: Timestamp(e.CreatedAt), Erased: e.Erased}
+		OccurredAt: Timestamp(e.OccurredAt), CreatedAt: Timestamp(e.CreatedAt), Erased: e.Erased, Message: e.Message}
 	if c.tenant() == "" { // no tenant need know that another one has its id
 		v.Alias = e.Alias
 	}

@@ -28,6 +28,8 @@ type conn struct {
 	stmts map[string]*sqlite3.Stmt
 	hots  map[string]*hot
 
+	requestKeys *keyBuffer // the writer loads it on first use
+
 	staged []pendingRow // see insertStaged
 
 	foreign bool // the statement at hand is the application's

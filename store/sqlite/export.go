@@ -38,6 +38,9 @@ func OpenSource(ctx context.Context, path string, opt Options) (*Source, error) 
 	if err != nil {
 		return nil, err
 	}
+	if err := s.write(1, func(c *conn) error { return c.Exec(indexLoggedKeys + ` ORDER BY id, key DESC`) }); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
 	return &Source{s}, nil
 }
 

@@ -7,38 +7,54 @@ import (
 	"github.com/surehook/surehook/internal/core/messagelog"
 )
 
-const pruneMessageKeys = `DELETE FROM message_keys WHERE key = ?1 AND id IN (
-	SELECT request_key FROM events WHERE key = ?1 UNION ALL SELECT tenant || ' ' || (nullif(message, '') ->> 'uid') FROM events WHERE key = ?1)`
-
 // appendMessage stores an event with its message keys, unless one of them is taken.
 func (s *Store) appendMessage(c *conn, a *surehook.Append, hash []byte, now time.Time, out *surehook.Appended) error {
-	e := a.Event
-	if inserted, err := s.insert(c, e, hash, now); err != nil || !inserted {
+	e, m := a.Event, a.Event.Message
+	free, err := s.insert(c, e, hash, now)
+	if err != nil || !free {
 		out.Err = errTaken()
 		return err
 	}
-	for _, key := range messagelog.Keys(e) {
-		h, err := c.hot(`INSERT OR IGNORE INTO message_keys (id, key) VALUES (?,?)`)
-		if err != nil {
-			return err
-		}
-		h.text(1, key)
-		h.num(2, e.Key)
-		if n, err := h.run(); err != nil {
-			return err
-		} else if n == 0 {
-			out.Err = messagelog.ErrKeyTaken
-			return deleteMessage(c, e.Key)
-		}
+	if m.UID != "" {
+		free, err = c.insertKey(`INSERT OR IGNORE INTO message_keys (id, key) VALUES (?,?)`, messagelog.UIDKey(e.Tenant, m.UID), e.Key)
+	}
+	if free && m.RequestKey != "" {
+		free, err = c.takeRequestKey(m.RequestKey, e.Key)
+	}
+	if err != nil {
+		return err
+	}
+	if !free {
+		out.Err = messagelog.ErrKeyTaken
+		return deleteEvent(c, e.Key)
 	}
 	out.EventKey = e.Key
 	return s.stageTargets(c, e, a.Targets, now, out)
 }
 
-func deleteMessage(c *conn, key int64) error {
-	_, err := c.exec(pruneMessageKeys, key)
-	if err == nil {
-		_, err = c.exec(`DELETE FROM events WHERE key = ?`, key)
+func (c *conn) insertKey(sql, id string, event int64) (inserted bool, err error) {
+	h, err := c.hot(sql)
+	if err != nil {
+		return false, err
 	}
-	return err
+	h.text(1, id)
+	h.num(2, event)
+	n, err := h.run()
+	return err == nil && n == 1, err
+}
+
+// deleteEvent removes an event with its keys and dead letters.
+func deleteEvent(c *conn, key int64) error {
+	for _, sql := range []string{
+		`DELETE FROM message_keys WHERE key = ?1 AND id = (SELECT request_key FROM events WHERE key = ?1)`,
+		`DELETE FROM message_keys WHERE key = ?1 AND id = (SELECT tenant || ' ' || (message ->> 'uid') FROM events WHERE key = ?1 AND message <> '')`,
+		`DELETE FROM request_key_log WHERE key = ?`,
+		`DELETE FROM dead_letters WHERE event_key = ?`,
+		`DELETE FROM events WHERE key = ?`,
+	} {
+		if _, err := c.exec(sql, key); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -130,10 +130,8 @@ func (s *Store) prune(c *conn, key int64, before time.Time) (bool, error) {
 	if err := s.end(c, rows, surehook.EventUnavailable, now, true, len(rows)); err != nil {
 		return false, err
 	}
-	for _, sql := range []string{`DELETE FROM dead_letters WHERE event_key = ?`, pruneMessageKeys, `DELETE FROM events WHERE key = ?`} {
-		if _, err := c.exec(sql, key); err != nil {
-			return false, err
-		}
+	if err := deleteEvent(c, key); err != nil {
+		return false, err
 	}
 	if _, err := c.exec(`DELETE FROM attempts WHERE event_key = ? AND created_at < ?`, key, before); err != nil {
 		return false, err

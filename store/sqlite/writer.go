@@ -309,7 +309,7 @@ func (w *writer) work(batch []*job) error {
 	if err := w.s.keys.settle(w.c); err != nil {
 		return err
 	}
-	return w.c.commit()
+	return w.c.commitWithKeys()
 }
 
 // failed rolls back. An I/O error leaves it unknown what is in the file, so

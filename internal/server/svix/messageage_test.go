@@ -1,0 +1,90 @@
+package svix_test
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
+)
+
+// agingApp is an application behind a service with its own clock, which scans 3 rows a page.
+type agingApp struct {
+	*service.Service
+	t      *testing.T
+	store  surehook.Store
+	caller *service.Principal
+	hours  atomic.Int64 // ahead of the real time
+}
+
+func eachAgingApp(t *testing.T, test func(t *testing.T, a *agingApp)) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		a := &agingApp{t: t, store: enginetest.Open(t, dsn), caller: &service.Principal{Key: &surehook.APIKey{Permissions: []string{"read", "events:write"}}}}
+		if err := a.store.PutTenant(t.Context(), &surehook.Tenant{ID: "a"}, nil); err != nil {
+			t.Fatal(err)
+		}
+		a.Service = service.New(service.Options{Engine: enginetest.Start(t, engine.Options{Store: a.store}), LookThrough: 3,
+			Now: func() time.Time { return time.Now().Add(time.Duration(a.hours.Load()) * time.Hour) }})
+		defer a.Close(context.Background())
+		test(t, a)
+	})
+}
+
+func (a *agingApp) publish(key string, in service.MessageInput) *surehook.Event {
+	in.EventType, in.Payload = "t", []byte("{}")
+	ev, err := a.CreateMessage(a.t.Context(), a.caller, service.CreateMessageRequest{App: "a", IdempotencyKey: key, Body: in})
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	return ev
+}
+
+func TestMessageKeysAndPayloadsExpire(t *testing.T) {
+	eachAgingApp(t, func(t *testing.T, a *agingApp) {
+		first := a.publish("k", service.MessageInput{EventID: new("u"), RetentionHours: new(12)})
+		for _, hours := range []int64{11, 13} {
+			a.hours.Store(hours)
+			got, err := a.GetMessage(t.Context(), a.caller, service.MessagePath{App: "a", Message: "u"})
+			if repeat := a.publish("k", service.MessageInput{}).ID == first.ID; err != nil || repeat != (hours < 12) || (got.Data != nil) != repeat {
+				t.Errorf("after %d hours: repeat %v, %+v, %v", hours, repeat, got, err)
+			}
+		}
+		if _, _, err := a.store.PruneTenant(t.Context(), "a", time.Now().Add(time.Hour), 10); err != nil {
+			t.Fatal(err)
+		}
+		log, _ := messagelog.Of(a.store)
+		for _, key := range messagelog.Keys(first) {
+			if _, err := log.KeyHolder(t.Context(), key); surehook.CodeOf(err) != surehook.NotFound {
+				t.Errorf("%s outlived its event: %v", key, err)
+			}
+		}
+	})
+}
+
+func TestMessageSearchResumesAfterItsScanLimit(t *testing.T) {
+	eachAgingApp(t, func(t *testing.T, a *agingApp) {
+		for _, tag := range "x-x----x" {
+			a.publish("", service.MessageInput{Tags: []string{string(tag)}})
+		}
+		for backward, want := range map[bool][]int{false: {1, 1, 1}, true: {2, 0, 1}} {
+			q := service.MessageQuery{MessagePath: service.MessagePath{App: "a"}, Filter: surehook.MessageFilter{Tag: "x"}, Backward: backward}
+			var sizes []int
+			for done := false; !done && len(sizes) < 10; {
+				page, err := a.ListMessages(t.Context(), a.caller, q)
+				if err != nil {
+					t.Fatal(err)
+				}
+				sizes, done, q.Iterator = append(sizes, len(page.Items)), page.Done, page.Resume
+			}
+			if !slices.Equal(sizes, want) {
+				t.Errorf("backward %v: pages of %v, want %v", backward, sizes, want)
+			}
+		}
+	})
+}
