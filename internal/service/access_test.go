@@ -62,7 +62,7 @@ func useCases(f fixture) []useCase {
 func messageUseCases(f fixture) []useCase {
 	path := MessagePath{App: "acme", Endpoint: f.hook, Message: f.dead[0].EventID, Attempt: svixid.FromNative(svixid.Attempt, f.attempt)}
 	query, message := MessageQuery{MessagePath: path}, CreateMessageRequest{App: "acme", Body: MessageInput{EventType: "order.paid", Payload: []byte("{}")}}
-	spare := MessagePath{App: "acme", Endpoint: f.inbox, Message: f.dead[1].EventID}
+	spare := MessagePath{App: "acme", Endpoint: f.idle, Message: f.dead[1].EventID}
 	return []useCase{
 		{"GetMessage", path, read},
 		{"ListMessages", query, read},
@@ -185,8 +185,8 @@ var (
 )
 
 type fixture struct {
-	url, hook, inbox, attempt, replay, task, sentinel, key, inboxCursor, sessionCursor string
-	dead                                                                               [2]DeadLetterView
+	url, hook, inbox, attempt, replay, task, idle, sentinel, key, inboxCursor, sessionCursor string
+	dead                                                                                     [2]DeadLetterView
 }
 
 func newFixture(t *testing.T, s *Service) fixture {
@@ -198,7 +198,8 @@ func newFixture(t *testing.T, s *Service) fixture {
 	f.hook = must(s.CreateWebhook(ctx, c, CreateWebhookRequest{Body: WebhookInput{TenantID: "acme", URL: f.url, Limits: &Limits{Attempts: 1}}})).ID
 	f.inbox = must(s.CreateWebhook(ctx, c, CreateWebhookRequest{Body: WebhookInput{TenantID: "acme", Target: "pull"}})).ID
 	f.replay = must(s.Replay(ctx, c, ReplayRequest{ByWebhook: ByWebhook{f.inbox}, Body: ReplayInput{Since: new(time.Now().Add(-time.Hour)), Status: "dead", Background: true}})).Replay.ID
-	f.task = must(s.StartReplayTask(ctx, c, ReplayTaskRequest{MessagePath: MessagePath{App: "acme", Endpoint: f.inbox}, Since: time.Now()})).ID
+	f.idle = must(s.CreateWebhook(ctx, c, CreateWebhookRequest{Body: WebhookInput{TenantID: "acme", URL: f.url, EventTypes: []string{"unused"}}})).ID
+	f.task = must(s.StartReplayTask(ctx, c, ReplayTaskRequest{MessagePath: MessagePath{App: "acme", Endpoint: f.idle}, Since: time.Now()})).ID
 	f.sessionCursor = must(s.PullSession(ctx, c, PullSessionRequest{BySession: acmeSession})).Page.Next
 	f.sentinel = must(s.CreateSentinel(ctx, c, CreateSentinelRequest{Body: SentinelInput{TenantID: "acme", Subject: "order:1", SessionID: "agent"}})).ID
 	must(s.PublishBatch(ctx, c, PublishBatchRequest{Events: []surehook.Event{acmeEvent, acmeEvent}}))

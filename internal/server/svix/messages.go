@@ -8,6 +8,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tidwall/gjson"
@@ -138,6 +139,9 @@ func (s *server) sendExample(r *request) (any, error) {
 	ev, err := s.svc.SendExample(r.Context(), r.caller, in)
 	if err != nil {
 		return nil, err
+	}
+	if agent := r.UserAgent(); strings.HasPrefix(agent, "svix-libs/1.") && strings.Contains(agent, "/python") {
+		r.status = http.StatusAccepted // early versions raise on any other status
 	}
 	return viewMessage(ev, true).encode()
 }
