@@ -155,6 +155,8 @@ func (im *importer) createEndpoint(ctx context.Context, item Item, ep endpoint) 
 			body["secret"], reasons = nil, append(reasons, err.Error()+"; give the receiver the new one")
 		case rejectsField(err, "headers") && body["headers"] != nil:
 			body["headers"], reasons = nil, append(reasons, "the destination rejects some of its headers")
+		case hasStatus(err, http.StatusConflict):
+			return skipError(err.Error() + "; an endpoint that was deleted there is not imported again")
 		case err != nil:
 			return err
 		default:

@@ -48,7 +48,7 @@ func TestImportPausesIncompleteEndpointsAndKeepsRepairs(t *testing.T) {
 	to.call("POST", path+plain+"/secret/rotate", `{}`)
 	to.call("DELETE", path+transformed, "")
 	delete(want, hidden)
-	want[plain], want[transformed] = "differs: the destination keeps its own description, secret\n", "not_copied"
+	want[plain], want[transformed] = "differs: the destination keeps its own description, secret\n", "deleted there"
 	problems(t, to.importFrom(from.server, 1), want)
 	equal(t, to.get(path+plain, "description"), "edited")
 }
