@@ -2,8 +2,6 @@ package receivers
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"flag"
 	"os"
@@ -12,60 +10,16 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
-
-	"github.com/gofrs/flock"
 
 	"github.com/surehook/surehook/internal/testkit"
 )
-
-// What the examples need is installed once, under bin/, and found there by every
-// later run: a folder's name is a hash of what it was made from.
-
-// built gives such a folder, made by fill where it isn't there yet.
-func built(t *testing.T, name string, from []string, fill func(dir string)) string {
-	t.Helper()
-	hash := sha256.New()
-	for _, file := range from {
-		b, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		hash.Write(b)
-	}
-	root, err := filepath.Abs("../../bin/examples")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.MkdirAll(root, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	lock := flock.New(filepath.Join(root, name+".lock"))
-	if _, err := lock.TryLockContext(t.Context(), 100*time.Millisecond); err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = lock.Close() }()
-	dir := filepath.Join(root, name+"-"+hex.EncodeToString(hash.Sum(nil))[:12])
-	whole := filepath.Join(dir, ".whole")
-	if _, err := os.Stat(whole); err == nil {
-		return dir
-	}
-	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o755)); err != nil {
-		t.Fatal(err)
-	}
-	fill(dir)
-	if err := os.WriteFile(whole, nil, 0o644); err != nil {
-		t.Fatal(err)
-	}
-	return dir
-}
 
 // python gives the interpreter of a virtual environment with what the examples
 // and the documentation need.
 func python(t *testing.T) string {
 	t.Helper()
 	interpreter := testkit.Python(t)
-	dir := built(t, "python", []string{"python/requirements.txt"}, func(dir string) {
+	dir := testkit.Cached(t, "python", []string{"python/requirements.txt"}, func(dir string) {
 		run(t, dir, interpreter, "-m", "venv", ".")
 		run(t, dir, filepath.Join(dir, "bin/python"), "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--requirement", absolute(t, "python/requirements.txt"))
 	})
@@ -77,7 +31,7 @@ func node(t *testing.T) string {
 	t.Helper()
 	npm := testkit.Program(t, "npm")
 	files := []string{"typescript/package.json", "typescript/package-lock.json"}
-	return built(t, "node", files, func(dir string) {
+	return testkit.Cached(t, "node", files, func(dir string) {
 		for _, f := range files {
 			copied(t, f, filepath.Join(dir, filepath.Base(f)))
 		}
