@@ -198,7 +198,7 @@ func newFixture(t *testing.T, s *Service) fixture {
 	f.hook = must(s.CreateWebhook(ctx, c, CreateWebhookRequest{Body: WebhookInput{TenantID: "acme", URL: f.url, Limits: &Limits{Attempts: 1}}})).ID
 	f.inbox = must(s.CreateWebhook(ctx, c, CreateWebhookRequest{Body: WebhookInput{TenantID: "acme", Target: "pull"}})).ID
 	f.replay = must(s.Replay(ctx, c, ReplayRequest{ByWebhook: ByWebhook{f.inbox}, Body: ReplayInput{Since: new(time.Now().Add(-time.Hour)), Status: "dead", Background: true}})).Replay.ID
-	f.idle = must(s.CreateWebhook(ctx, c, CreateWebhookRequest{Body: WebhookInput{TenantID: "acme", URL: f.url, EventTypes: []string{"unused"}}})).ID
+	f.idle = must(s.CreateWebhook(ctx, c, CreateWebhookRequest{Body: WebhookInput{TenantID: "acme", URL: f.url, EventTypes: Optional[[]string]{Set: true, Value: []string{"unused"}}}})).ID
 	f.task = must(s.StartReplayTask(ctx, c, ReplayTaskRequest{MessagePath: MessagePath{App: "acme", Endpoint: f.idle}, Since: time.Now()})).ID
 	f.sessionCursor = must(s.PullSession(ctx, c, PullSessionRequest{BySession: acmeSession})).Page.Next
 	f.sentinel = must(s.CreateSentinel(ctx, c, CreateSentinelRequest{Body: SentinelInput{TenantID: "acme", Subject: "order:1", SessionID: "agent"}})).ID
