@@ -75,11 +75,11 @@ func TestAppTokensReachOneApplicationUntilLogout(t *testing.T) {
 			user.call(200, "GET", "/portal/endpoints", "", "Cookie", cookie)
 			user.call(204, "POST", "auth/logout", "")
 			user.call(401, "GET", "app/"+id, "")
-			user.call(401, "GET", "/portal/endpoints", "", "Cookie", cookie)
+			user.call(303, "GET", "/portal/endpoints", "", "Cookie", cookie)
 		}
 		cookie := s.asAppToken(id, "").openPortal()
 		s.call(204, "DELETE", "app/"+id, "")
-		s.call(401, "GET", "/portal/endpoints", "", "Cookie", cookie)
+		s.call(303, "GET", "/portal/endpoints", "", "Cookie", cookie)
 	})
 }
 
