@@ -16,6 +16,10 @@ const (
 	maxBufferedKeys = 32 << 10
 
 	indexLoggedKeys = `INSERT OR IGNORE INTO message_keys (id, key) SELECT id, key FROM request_key_log`
+
+	// These insert nothing if the subquery is NULL.
+	logKey         = `INSERT OR IGNORE INTO request_key_log (id, key) VALUES ((SELECT ?1 WHERE NOT EXISTS (SELECT 1 FROM message_keys WHERE id = ?1)), ?2)`
+	indexLoggedKey = `INSERT OR IGNORE INTO message_keys (id, key) VALUES (?1, (SELECT key FROM request_key_log WHERE key = ?2))`
 )
 
 // keyBuffer lets the writer find the request keys that are not in message_keys yet.
@@ -58,7 +62,7 @@ func (c *conn) indexKey(id string) error {
 	if !buffered {
 		return nil
 	}
-	_, err := c.exec(indexLoggedKeys+` WHERE key = ?`, event)
+	_, err := c.insertKey(indexLoggedKey, id, event)
 	if err == nil {
 		_, err = c.exec(`DELETE FROM request_key_log WHERE key = ?`, event)
 	}
@@ -70,7 +74,7 @@ func (c *conn) takeRequestKey(id string, event int64) (bool, error) {
 	if err := c.indexKey(id); err != nil {
 		return false, err
 	}
-	free, err := c.insertKey(`INSERT OR IGNORE INTO request_key_log (id, key) SELECT ?1, ?2 WHERE NOT EXISTS (SELECT 1 FROM message_keys WHERE id = ?1)`, id, event)
+	free, err := c.insertKey(logKey, id, event)
 	if free {
 		c.requestKeys.add(id, event)
 	}
@@ -90,7 +94,7 @@ func (c *conn) commitWithKeys() error {
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(group.events)) {
-		if _, err := c.insertKey(indexLoggedKeys+` WHERE id = ? AND key = ?`, id, group.events[id]); err != nil {
+		if _, err := c.insertKey(indexLoggedKey, id, group.events[id]); err != nil {
 			return err
 		}
 	}

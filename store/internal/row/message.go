@@ -2,6 +2,7 @@ package row
 
 import (
 	"encoding/json"
+	"reflect"
 	"strings"
 
 	"github.com/surehook/surehook"
@@ -16,11 +17,12 @@ func Message(m *surehook.Message) (message, requestKey string) {
 		return "", ""
 	}
 	stored := *m
-	stored.Tags = nil
+	stored.Tags, stored.RequestKey = nil, ""
 	for _, tag := range m.Tags {
 		stored.Tags = append(stored.Tags, TagPrefix+tag)
 	}
-	if b, _ := json.Marshal(&stored); string(b) != "{}" { // its fields always marshal
+	if !reflect.ValueOf(&stored).Elem().IsZero() {
+		b, _ := json.Marshal(&stored) // its fields always marshal
 		message = string(b)
 	}
 	return message, m.RequestKey
