@@ -92,7 +92,7 @@ lint: lint-install ## lint all code (installs the pinned golangci-lint)
 
 lint-new: lint-install ## lint the code added since LINT_BASE, tests included
 	@if git cat-file -e '$(LINT_BASE)^{commit}' 2>/dev/null; then \
-	  set -x; "$(LINT)" run --allow-serial-runners --new-from-rev $(LINT_BASE) ./...; \
+	  set -x; "$(LINT)" run --allow-serial-runners --new-from-rev $(LINT_BASE) ./... && scripts/lint-scripts.sh $(LINT_BASE); \
 	else \
 	  echo "lint-new needs commit $(LINT_BASE): run 'git fetch --unshallow', or set LINT_BASE"; exit 1; \
 	fi

@@ -97,7 +97,7 @@ def fill(api, receiver):
         for n in (1, 2, 3):
             api("POST", "/v1/events", {"id": f"{name}-{n}", "type": name + ".created", "tenant_id": "acme", "owner": name, "data": {"n": n, "text": "é<&>"}})
             paths += [f"/v1/events/{name}-{n}{part}" for part in ("", "/deliveries", "/attempts")]
-        wait_for(lambda: len(api("GET", path + "/attempts")["items"]) == attempts)
+        wait_for(lambda path=path, attempts=attempts: len(api("GET", path + "/attempts")["items"]) == attempts)
     api("GET", f"/v1/webhooks/{ids['pull']}/events")  # numbers the inbox
     time.sleep(3)  # endpoint health is written in the background
     return {"endpoints": ids, "responses": {p: api("GET", p) for p in paths}}

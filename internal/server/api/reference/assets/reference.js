@@ -1,3 +1,4 @@
+/* global SwaggerUIBundle */
 // Shows the part of the reference that the URL's fragment names: "#/operationId" in
 // Swagger UI, or else the section that contains the element with that ID.
 
