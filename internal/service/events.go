@@ -26,7 +26,8 @@ type EventView struct {
 	CloudEvent json.RawMessage `json:"cloudevent,omitempty" doc:"The attributes of a CloudEvent: source, subject, time, datacontenttype, dataschema and extensions. Absent in lists."`
 	Data       json.RawMessage `json:"data,omitempty" doc:"The data as published. A CloudEvent's binary data is a base64 string. Absent in lists."`
 
-	Message *surehook.Message `json:"-"` // for the console
+	UID  string   `json:"uid,omitempty" doc:"The eventId of a message from the Svix API."`
+	Tags []string `json:"tags,omitempty" doc:"The tags of a message from the Svix API."`
 }
 
 // Fate is what became of an event: its deliveries by status.
@@ -46,7 +47,10 @@ func viewFate(f surehook.Fate) *Fate {
 
 func viewEvent(c *Principal, e *surehook.Event) EventView {
 	v := EventView{ID: e.ID, Type: e.Type, TenantID: NullString(e.Tenant), IdentityID: NullString(e.Identity), Owner: NullString(e.Owner), Sequence: NullInt(e.Sequence), Subjects: e.Subjects,
-		OccurredAt: Timestamp(e.OccurredAt), CreatedAt: Timestamp(e.CreatedAt), Erased: e.Erased, Message: e.Message}
+		OccurredAt: Timestamp(e.OccurredAt), CreatedAt: Timestamp(e.CreatedAt), Erased: e.Erased}
+	if e.Message != nil {
+		v.UID, v.Tags = e.Message.UID, e.Message.Tags
+	}
 	if c.tenant() == "" { // no tenant need know that another one has its id
 		v.Alias = e.Alias
 	}

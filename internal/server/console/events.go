@@ -16,6 +16,8 @@ import (
 type event struct {
 	ID         word            `json:"id"`
 	Alias      word            `json:"alias"`
+	UID        word            `json:"uid"`
+	Tags       []word          `json:"tags"`
 	Type       word            `json:"type"`
 	TenantID   word            `json:"tenant_id"`
 	IdentityID word            `json:"identity_id"`

@@ -122,3 +122,12 @@ func TestAppTokenRestrictionsAreHonoredOrRefused(t *testing.T) {
 	s.asAppToken("a", `{"featureFlags":[]}`).call(404, "GET", "event-type/hidden", "")
 	s.asAppToken("a", `{"featureFlags":["beta"]}`).call(200, "GET", "event-type/hidden", "")
 }
+
+func TestThePortalShowsAMessage(t *testing.T) {
+	s := newSite(t, nil)
+	id := s.call(202, "POST", "app/a/msg", `{"eventType":"t","eventId":"order-17","tags":["tag-18"],"payload":{},"application":{"name":"n","uid":"a"}}`).Get("id").Str
+	page := s.call(200, "GET", "/portal/events/"+id, "", "Cookie", s.asAppToken("a", "").openPortal()).Raw
+	if !strings.Contains(page, "order-17") || !strings.Contains(page, "tag-18") {
+		t.Error("the page lacks the eventId or the tag")
+	}
+}
