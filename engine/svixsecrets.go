@@ -58,7 +58,10 @@ func (e *Engine) ReadSecret(ctx context.Context, id string, by Actor) (string, e
 	if err != nil {
 		return "", err
 	}
-	if !isSvix(ep) || !ep.Secrets.Readable {
+	if !isSvix(ep) {
+		return "", surehook.Errorf(surehook.Forbidden, "a secret can be read back only while its endpoint has the svix profile")
+	}
+	if !ep.Secrets.Readable {
 		return "", surehook.Errorf(surehook.Forbidden, "only a secret that was set under the svix profile can be read back; rotate it to get a new one")
 	}
 	raw, err := e.keys.Open(seal.SecretTable, seal.CurrentColumn, ep.ID, ep.Secrets.Current)

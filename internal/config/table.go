@@ -119,7 +119,7 @@ var table = []Option{
 		set: func(c *Config, v string) (err error) { c.MaxInFlight, err = number(v, 1, 100_000); return err }},
 	{Name: "memory", Default: "16MiB", Value: "size", Help: "event data queued in memory, while the rest waits in the store; request bodies in flight have a separate budget of four times this size",
 		set: func(c *Config, v string) (err error) { c.Memory, err = size(v, 1<<20, 1<<40); return err }},
-	{Name: "max-event-bytes", Default: "1MiB", Value: "size", Help: "maximum size of an event's data",
+	{Name: "max-event-bytes", Default: "1MiB", Value: "size", Help: "maximum size of an event's data; at the default, /api/v1 allows Svix's 2 MiB",
 		set: func(c *Config, v string) (err error) { c.MaxEventBytes, err = size(v, 1<<10, 64<<20); return err }},
 	{Name: "max-webhooks", Default: "20", Value: "n", Help: "maximum endpoints for each tenant, each partner and the platform; -1: unlimited",
 		set: func(c *Config, v string) (err error) { c.MaxWebhooks, err = webhooks(v); return err }},

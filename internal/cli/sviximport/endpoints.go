@@ -127,7 +127,7 @@ func (im *importer) createEndpoint(ctx context.Context, item Item, ep endpoint) 
 		return err
 	}
 	collection := endpointsPath(item.Application)
-	if err := im.checkUID(ctx, collection, ep.ID, ep.UID); err != nil {
+	if err := im.checkIdentity(ctx, collection, ep.ID, ep.UID); err != nil {
 		return err
 	}
 	c, err := readCredentials(ctx, im.Source, item)

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/surehook/surehook/internal/core/svixid"
 )
 
 const workers = 4
@@ -203,15 +205,18 @@ func (im *importer) copyApplication(ctx context.Context, item Item, app applicat
 		im.differences(item, body.differences(current.fields()))
 		return true, nil
 	}
-	if err := im.checkUID(ctx, appsPath, app.ID, app.UID); err != nil {
+	if err := im.checkIdentity(ctx, appsPath, app.ID, app.UID); err != nil {
 		return false, err
 	}
 	body["surehookImport"] = origin{ID: app.ID, CreatedAt: app.CreatedAt}
 	return false, im.create(ctx, appsPath, item, body)
 }
 
-// checkUID fails if another item of a collection holds uid.
-func (im *importer) checkUID(ctx context.Context, collection, id, uid string) error {
+// checkIdentity fails if an ID is not in Svix's format, or another item of a collection holds uid.
+func (im *importer) checkIdentity(ctx context.Context, collection, id, uid string) error {
+	if !svixid.Valid(svixid.App, id) && !svixid.Valid(svixid.Endpoint, id) {
+		return skipError("it was not created through the Svix API; create it at the destination yourself")
+	}
 	if uid == "" {
 		return nil
 	}

@@ -125,7 +125,8 @@ func TestImportFromSurehook(t *testing.T) {
 	from.call("DELETE", app+"/endpoint/off", "")
 	to.call("POST", "/api/v1/app", `{"name":"Here","uid":"taken"}`)
 	taken := from.call("POST", "/api/v1/app", `{"name":"There","uid":"taken"}`).Get("id").Str
-	problems(t, to.importFrom(from, 1), map[string]string{sealed: "paused: its receiver credentials", taken: "already identifies", to.get(app+"/endpoint/off", "id"): "only at the destination"})
+	from.call("PUT", "/v1/tenants/native", `{}`)
+	problems(t, to.importFrom(from, 1), map[string]string{"native": "not created through the Svix API", sealed: "paused: its receiver credentials", taken: "already identifies", to.get(app+"/endpoint/off", "id"): "only at the destination"})
 }
 
 func TestBadInputChangesNothing(t *testing.T) {

@@ -120,7 +120,7 @@ func (im *importer) copyMessage(ctx context.Context, item Item, endpoints []stri
 	if m.unreadable() {
 		return false, skipError("its payload has expired, was expunged or is not JSON, so the source does not return it")
 	}
-	if err := im.checkUID(ctx, collection, m.ID, m.EventID); err != nil {
+	if err := im.checkIdentity(ctx, collection, m.ID, m.EventID); err != nil {
 		return false, err
 	}
 	body := fields{"eventType": m.EventType, "eventId": m.EventID, "channels": m.Channels, "tags": m.Tags, "payload": m.Payload,
