@@ -25,6 +25,8 @@ import (
 
 const adminKey = "svix-clients-admin-key-0123456789"
 
+var masterKeySetting = "SUREHOOK_MASTER_KEY=" + base64.StdEncoding.EncodeToString([]byte(adminKey[:32]))
+
 func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
 
 func TestOfficialClients(t *testing.T) {
@@ -40,7 +42,11 @@ func TestOfficialClients(t *testing.T) {
 			command := install(t, major)
 			for _, store := range []string{"sqlite", "postgres"} {
 				t.Run(store, func(t *testing.T) {
-					run(t, ".", []string{"SERVER_URL=" + serve(t, binary, store), "SERVER_TOKEN=" + adminKey, "RECEIVER_URL=" + receiver(t), "no_proxy=127.0.0.1"}, command...)
+					var settings []string
+					if store == "postgres" {
+						settings = []string{"SUREHOOK_DATABASE=" + pgserver.Database(t)}
+					}
+					run(t, ".", []string{"SERVER_URL=" + serve(t, binary, settings...), "SERVER_TOKEN=" + adminKey, "RECEIVER_URL=" + receiver(t), "no_proxy=127.0.0.1"}, command...)
 				})
 			}
 		})
@@ -90,13 +96,10 @@ func run(t *testing.T, dir string, env []string, command ...string) {
 }
 
 // serve runs the binary until the test ends, and returns its URL.
-func serve(t *testing.T, binary, store string) string {
-	env := []string{"SUREHOOK_ADMIN_KEY=" + adminKey}
-	if store == "postgres" {
-		env = append(env, "SUREHOOK_DATABASE="+pgserver.Database(t), "SUREHOOK_MASTER_KEY="+base64.StdEncoding.EncodeToString([]byte(adminKey[:32])))
-	}
+func serve(t *testing.T, binary string, storeSettings ...string) string {
+	env := append([]string{"SUREHOOK_ADMIN_KEY=" + adminKey, masterKeySetting, "SUREHOOK_DATA=" + filepath.Join(t.TempDir(), "data")}, storeSettings...)
 	addr := testkit.FreeAddr(t)
-	cmd := exec.CommandContext(t.Context(), binary, "serve", "--data", filepath.Join(t.TempDir(), "data"), "--listen", addr, "--allow-networks", "127.0.0.1", "--log-level", "error")
+	cmd := exec.CommandContext(t.Context(), binary, "serve", "--listen", addr, "--allow-networks", "127.0.0.1", "--log-level", "error")
 	cmd.Env, cmd.Stderr = env, t.Output()
 	check(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // killed when the test's context ends
