@@ -112,10 +112,15 @@ func (e *Engine) match(ev *surehook.Event) ([]*surehook.Endpoint, int64) {
 }
 
 // wants is match for one endpoint and a stored event, whose data it loads if needed.
-func (e *Engine) wants(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (ok bool, err error) {
-	if ok = fanout.Wants(ep, ev); !ok || ep.Filter == "" {
+func (e *Engine) wants(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (bool, error) {
+	if ok := fanout.Wants(ep, ev); !ok || ep.Filter == "" {
 		return ok, nil
 	}
+	return e.passesFilter(ctx, ep, ev)
+}
+
+// passesFilter needs only the key of an event without data.
+func (e *Engine) passesFilter(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (_ bool, err error) {
 	if ev.Data == nil {
 		if ev, err = e.store.EventByKey(ctx, ev.Key); surehook.CodeOf(err) == surehook.NotFound {
 			return false, nil // removed by retention just now
@@ -133,11 +138,7 @@ func (e *Engine) wantedKeys(ctx context.Context, ep *surehook.Endpoint, keys []i
 		return keys, nil
 	}
 	for _, key := range keys {
-		ev, err := e.store.EventByKey(ctx, key)
-		if err != nil {
-			return nil, err
-		}
-		if ok, err := e.wants(ctx, ep, ev); err != nil {
+		if ok, err := e.passesFilter(ctx, ep, &surehook.Event{Key: key}); err != nil {
 			return nil, err
 		} else if ok {
 			wanted = append(wanted, key)

@@ -102,7 +102,7 @@ func (e *Engine) stepTask(r *surehook.Replay, ep *surehook.Endpoint) (more bool,
 				keys = append(keys, m.Key)
 			}
 		}
-		return keys, nil
+		return e.wantedKeys(e.ctx, ep, keys)
 	})
 }
 

@@ -26,12 +26,9 @@ func (l *lane) applyExpressions(t *turn) bool {
 	if r.Filter == "" && r.Transform == "" || p.event.Erased || p.erased.Load() {
 		return true
 	}
-	first := t.Attempt < t.FirstAttempt
-	plan, err := l.d.opt.Expressions.Prepare(noWait, r.Endpoint, p.event, first)
-	if err != nil {
-		ctx, cancel := context.WithTimeout(l.d.open, throttleWait)
-		defer cancel()
-		plan, err = l.d.opt.Expressions.Prepare(ctx, r.Endpoint, p.event, first)
+	plan, err := l.prepare(t, t.Attempt < t.FirstAttempt)
+	if plan.Skip && t.Manual { // a resend overrides the filter's verdict
+		plan, err = l.prepare(t, false)
 	}
 	if err == nil && !plan.Skip {
 		t.route = r.with(plan)
@@ -44,6 +41,15 @@ func (l *lane) applyExpressions(t *turn) bool {
 	l.finished(t, feedback{})
 	l.d.recorder.put(result{Outcome: surehook.Outcome{Delivery: t.Delivery, Decision: decision}, lane: l})
 	return false
+}
+
+func (l *lane) prepare(t *turn, filter bool) (expr.Plan, error) {
+	if plan, err := l.d.opt.Expressions.Prepare(noWait, t.route.Endpoint, t.parcel.event, filter); err == nil {
+		return plan, nil
+	}
+	ctx, cancel := context.WithTimeout(l.d.open, throttleWait)
+	defer cancel()
+	return l.d.opt.Expressions.Prepare(ctx, t.route.Endpoint, t.parcel.event, filter)
 }
 
 // with returns the route of one attempt, which sends the plan's body or reports its failure.

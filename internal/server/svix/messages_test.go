@@ -134,7 +134,7 @@ func TestConcurrentRepeatsCreateOneMessage(t *testing.T) {
 		}
 		wg.Wait()
 		m.has(m.call(202, "POST", "app/a/msg", messageWith(`"eventId":"free"`), "Idempotency-Key", strconv.Itoa(slices.Index(statuses, 409))), "eventId", `"free"`)
-		responses = slices.Compact(append(responses, m.call(202, "POST", "app/a/msg", "{", "Idempotency-Key", "k").Raw))
+		responses = slices.Compact(slices.Insert(responses, 0, m.call(202, "POST", "app/a/msg", "{", "Idempotency-Key", "k").Raw))
 		if slices.Sort(statuses); len(responses) != 1 || statuses[0] != 202 || statuses[1] != 409 || statuses[11] != 409 {
 			t.Errorf("responses to one key: %v\nstatuses for one eventId: %v", responses, statuses)
 		}
@@ -204,6 +204,17 @@ func TestResendingMakesOneManualAttempt(t *testing.T) {
 		m.await("app/a/endpoint/filtered/msg", "data.#.eventType", `["svix.ping","t"]`)
 		m.has(m.call(200, "GET", "background-task?status=finished&order=ascending&limit=2", ""), "data.#.task", `["endpoint.recover","endpoint.bulk-replay"]`)
 		m.call(422, "POST", "app/a/endpoint/e/recover", `{"since":"2020-01-01T00:00:00Z"}`)
+	})
+}
+
+func TestOnlyAResendIgnoresTheFilterExpression(t *testing.T) {
+	eachMailer(t, func(m mailer) {
+		m.call(200, "PATCH", "/v1/webhooks/"+m.call(200, "GET", "app/a/endpoint/e", "").Get("id").Str, `{"filter":"false"}`)
+		m.publish(`"eventId":"m"`)
+		m.runTask("endpoint/e/replay-missing", "")
+		m.has(m.call(200, "GET", "app/a/endpoint/e/msg", ""), "data", "[]")
+		m.call(202, "POST", "app/a/msg/m/endpoint/e/resend", "")
+		m.await("app/a/msg/m/attempt", "data.#.status", "[0]")
 	})
 }
 
