@@ -175,7 +175,8 @@ func fill(t *testing.T, events int) *filled {
 		INSERT INTO sentinel_events SELECT endpoint_key, 'one-0', 't1', event_key FROM pending ORDER BY event_key DESC LIMIT 1;
 		INSERT INTO sentinel_events SELECT endpoint_key, 'pruned', '', 1 FROM pending LIMIT 1;
 		INSERT INTO watch_cancels VALUES (1, 'local-gh', 'w0', 3, 5);
-		INSERT INTO operational_windows SELECT min(key), 'health', 4102444800000, 4, '' FROM endpoints;
+		INSERT INTO operational_windows SELECT min(key), 'health', (unixepoch() + 86400) * 1000, 4, '' FROM endpoints;
+		INSERT INTO message_keys SELECT 'a request key', max(key) FROM events;
 		UPDATE events SET data = NULL WHERE id = 'bulk-1';
 		DELETE FROM events WHERE id = 'bulk-2'`)
 	return f

@@ -214,7 +214,7 @@ func (im *importer) copyApplication(ctx context.Context, item Item, app applicat
 
 // checkIdentity fails if an ID is not in Svix's format, or another item of a collection holds uid.
 func (im *importer) checkIdentity(ctx context.Context, collection, id, uid string) error {
-	if !svixid.Valid(svixid.App, id) && !svixid.Valid(svixid.Endpoint, id) {
+	if !svixid.Valid(svixid.App, id) && !svixid.Valid(svixid.Endpoint, id) && !svixid.Valid(svixid.Message, id) {
 		return skipError("it was not created through the Svix API; create it at the destination yourself")
 	}
 	if uid == "" {

@@ -91,7 +91,7 @@ func (m messageOut) encode() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return json.RawMessage(slices.Concat(head[:len(head)-1], []byte(`,"payload":`), payload, []byte("}"))), nil
+	return slices.Concat[json.RawMessage](head[:len(head)-1], []byte(`,"payload":`), payload, []byte("}")), nil
 }
 
 // payloadMarker stands in for a payload, and cannot be mistaken for a second one.
