@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -137,9 +138,7 @@ func TestStartSealsExistingCredentials(t *testing.T) {
 }
 
 func TestSealingWaitsForOldNodesAndThenExcludesThem(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs PostgreSQL")
-	}
+	testkit.Needs(t, "PostgreSQL")
 	const registerOldNode = `INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place)
 		SELECT nextval('surehook.epochs'), 'old', false, ms, ms + 300000, '' FROM surehook.clock() ms`
 	dsn := enginetest.Database(t)

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/engine/internal/fanout"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -182,9 +183,7 @@ func TestOperationalEventsAreDeliveredAndCannotBePublished(t *testing.T) {
 }
 
 func TestNewSettingsAreRefusedWhileAnOldNodeIsRegistered(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs PostgreSQL")
-	}
+	testkit.Needs(t, "PostgreSQL")
 	dsn := enginetest.Database(t)
 	s := scriptedBed{prepare(t)}
 	s.dsn = dsn
