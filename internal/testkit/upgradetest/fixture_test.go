@@ -2,6 +2,7 @@ package upgradetest
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"encoding/json"
@@ -14,6 +15,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -22,6 +24,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/move"
 	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/server/svix"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -35,6 +38,12 @@ const (
 	signingSecret = "whsec_AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
 )
 
+// Each release has a directory in testdata.
+const (
+	firstRelease  = "f8126b0"
+	secondRelease = "d35415f"
+)
+
 func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
 
 func check(t *testing.T, err error) {
@@ -44,9 +53,9 @@ func check(t *testing.T, err error) {
 	}
 }
 
-func readFixture(t *testing.T, name string) []byte {
+func readFixture(t *testing.T, release, name string) []byte {
 	t.Helper()
-	f, err := os.Open(filepath.Join("testdata", "f8126b0", name+".gz"))
+	f, err := os.Open(filepath.Join("testdata", release, name+".gz"))
 	check(t, err)
 	defer f.Close()
 	r, err := gzip.NewReader(f)
@@ -56,33 +65,33 @@ func readFixture(t *testing.T, name string) []byte {
 	return content
 }
 
-func oldSQLite(t *testing.T) (path string) {
+func oldSQLite(t *testing.T, release string) (path string) {
 	path = filepath.Join(t.TempDir(), "surehook.db")
-	check(t, os.WriteFile(path, readFixture(t, "sqlite.db"), 0o600))
+	check(t, os.WriteFile(path, readFixture(t, release, "sqlite.db"), 0o600))
 	return path
 }
 
-func restoredSQLite(t *testing.T) (path string) {
+func restoredSQLite(t *testing.T, release string) (path string) {
 	backup, path := filepath.Join(t.TempDir(), "backup.db"), filepath.Join(t.TempDir(), "surehook.db")
-	check(t, sqlite.BackupFile(t.Context(), oldSQLite(t), backup, nil))
+	check(t, sqlite.BackupFile(t.Context(), oldSQLite(t, release), backup, nil))
 	_, err := sqlite.RestoreFile(t.Context(), backup, path, false, nil)
 	check(t, err)
 	return path
 }
 
-func oldPostgres(t *testing.T) (dsn string) {
+func oldPostgres(t *testing.T, release string) (dsn string) {
 	dsn = pgserver.Database(t)
 	conn, err := pgx.Connect(t.Context(), dsn)
 	check(t, err)
-	_, err = conn.Exec(t.Context(), string(readFixture(t, "postgres.sql")))
+	_, err = conn.Exec(t.Context(), string(readFixture(t, release, "postgres.sql")))
 	check(t, err)
 	check(t, conn.Close(t.Context()))
 	return dsn
 }
 
-func movedToPostgres(t *testing.T) (dsn string) {
+func movedToPostgres(t *testing.T, release string) (dsn string) {
 	dsn = pgserver.Database(t)
-	src, err := sqlite.OpenSource(t.Context(), oldSQLite(t), sqlite.Options{})
+	src, err := sqlite.OpenSource(t.Context(), oldSQLite(t, release), sqlite.Options{})
 	check(t, err)
 	dst, err := postgres.OpenTarget(t.Context(), dsn, postgres.Options{})
 	check(t, err)
@@ -97,13 +106,22 @@ func movedToPostgres(t *testing.T) (dsn string) {
 type server struct {
 	Endpoints map[string]string // IDs by name
 	Responses map[string]any    // the released version's responses by path
+	TLS       *tlsFixture       // nil for the first release
 
-	handler  http.Handler
-	receiver *receivertest.Receiver
+	handler   http.Handler
+	receiver  *receivertest.Receiver
+	tlsEvents sync.Map // IDs of the events that the TLS receiver got
 }
 
-// eachUpgrade runs a test for each way in which old data reaches this version.
-func eachUpgrade(t *testing.T, opt engine.Options, test func(*testing.T, *server)) {
+// eachRelease runs a test on every upgrade from every release.
+func eachRelease(t *testing.T, opt engine.Options, test func(*testing.T, *server)) {
+	for _, release := range []string{firstRelease, secondRelease} {
+		t.Run(release, func(t *testing.T) { eachUpgrade(t, release, opt, test) })
+	}
+}
+
+// eachUpgrade runs a test for each way in which a release's data reaches this version.
+func eachUpgrade(t *testing.T, release string, opt engine.Options, test func(*testing.T, *server)) {
 	openSQLite := func(ctx context.Context, path string) (surehook.Store, error) {
 		return sqlite.Open(ctx, path, sqlite.Options{})
 	}
@@ -112,7 +130,7 @@ func eachUpgrade(t *testing.T, opt engine.Options, test func(*testing.T, *server
 	}
 	for _, c := range []struct {
 		name, responses string
-		prepare         func(*testing.T) string
+		prepare         func(*testing.T, string) string
 		open            func(context.Context, string) (surehook.Store, error)
 	}{
 		{"SQLite", "sqlite.json", oldSQLite, openSQLite},
@@ -121,40 +139,52 @@ func eachUpgrade(t *testing.T, opt engine.Options, test func(*testing.T, *server
 		{"migrate-store", "sqlite.json", movedToPostgres, openPostgres},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			store, err := c.open(t.Context(), c.prepare(t))
+			store, err := c.open(t.Context(), c.prepare(t, release))
 			check(t, err)
 			t.Cleanup(func() { check(t, store.Close()) })
-			s := start(t, store, opt)
-			check(t, json.Unmarshal(readFixture(t, c.responses), s))
+			s := new(server)
+			check(t, json.Unmarshal(readFixture(t, release, c.responses), s))
+			s.start(t, store, opt)
 			test(t, s)
 		})
 	}
 }
 
 // start runs an engine without retention or a replay window, because the data is
-// years old. All requests go to the test's receiver, whatever port was stored.
-func start(t *testing.T, store surehook.Store, opt engine.Options) *server {
-	r := receivertest.New(t, nil)
+// years old. All requests go to the test's receivers, whatever port was stored.
+func (s *server) start(t *testing.T, store surehook.Store, opt engine.Options) {
+	s.receiver = receivertest.New(t, respond)
+	addresses := map[uint16]string{}
+	if s.TLS != nil {
+		addresses[s.TLS.Port] = s.startTLSReceiver(t)
+	}
 	opt.Store, opt.MasterKeys, opt.ReplayWindow = store, [][]byte{bytes.Repeat([]byte{7}, 32)}, -1
 	opt.AllowNetworks = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
-	opt.Dial = func(ctx context.Context, _ netip.AddrPort) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "tcp", strings.TrimPrefix(r.URL, "http://"))
+	opt.Dial = func(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+		address := cmp.Or(addresses[to.Port()], strings.TrimPrefix(s.receiver.URL, "http://"))
+		return new(net.Dialer).DialContext(ctx, "tcp", address)
 	}
 	e := enginetest.Start(t, opt)
-	h := api.New(api.Options{Engine: e, Logger: slog.New(slog.DiscardHandler)})
+	logger := slog.New(slog.DiscardHandler)
+	h := api.New(api.Options{Engine: e, Logger: logger})
 	t.Cleanup(func() { h.Close(context.Background()) })
-	return &server{handler: h, receiver: r}
+	s.handler = svix.New(svix.Options{Service: h.Service(), Logger: logger, ReadBody: h.BodyReader(svix.MaxBody), Refused: func(string) {}, Next: h})
 }
 
 func (s *server) webhook(name string) string { return "/v1/webhooks/" + s.Endpoints[name] }
 
-func (s *server) call(t *testing.T, method, path, body string) (response map[string]any) {
-	t.Helper()
+func (s *server) request(method, path, body string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	r.Header.Set("Authorization", "Bearer "+adminKey)
 	r.Header.Set("Content-Type", "application/json")
 	w := httptest.NewRecorder()
 	s.handler.ServeHTTP(w, r)
+	return w
+}
+
+func (s *server) call(t *testing.T, method, path, body string) (response map[string]any) {
+	t.Helper()
+	w := s.request(method, path, body)
 	if w.Code >= http.StatusMultipleChoices {
 		t.Fatalf("%s %s: %d %s", method, path, w.Code, w.Body)
 	}

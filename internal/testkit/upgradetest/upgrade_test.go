@@ -12,7 +12,7 @@ import (
 )
 
 func TestResponsesAreUnchanged(t *testing.T) {
-	eachUpgrade(t, engine.Options{APIOnly: true}, func(t *testing.T, s *server) {
+	eachRelease(t, engine.Options{APIOnly: true}, func(t *testing.T, s *server) {
 		if len(s.Responses) == 0 {
 			t.Fatal("the fixture has no responses")
 		}
@@ -33,6 +33,9 @@ func compare(t *testing.T, path string, got, want any) {
 	case map[string]any:
 		fields, _ := got.(map[string]any)
 		for name, value := range want {
+			if name == "waiting_reason" { // it depends on the time and the running nodes
+				continue
+			}
 			compare(t, path+"."+name, fields[name], value)
 		}
 	case []any:
@@ -53,7 +56,7 @@ func compare(t *testing.T, path string, got, want any) {
 func TestStoredEventsAreDelivered(t *testing.T) {
 	secret, err := signing.ParseSecret(signingSecret)
 	check(t, err)
-	eachUpgrade(t, engine.Options{}, func(t *testing.T, s *server) {
+	eachRelease(t, engine.Options{}, func(t *testing.T, s *server) {
 		s.call(t, "PATCH", s.webhook("paused"), `{"paused":false}`)
 		s.call(t, "POST", s.webhook("dead")+"/deliveries/dead-2/replay", "")
 		s.call(t, "POST", "/v1/events", `{"id":"ordered-4","type":"ordered.created","tenant_id":"acme","owner":"ordered","data":1}`)
@@ -82,7 +85,7 @@ func TestStoredEventsAreDelivered(t *testing.T) {
 }
 
 func TestEndpointsKeepTheirCapUntilSwitched(t *testing.T) {
-	eachUpgrade(t, engine.Options{APIOnly: true}, func(t *testing.T, s *server) {
+	eachUpgrade(t, firstRelease, engine.Options{APIOnly: true}, func(t *testing.T, s *server) {
 		for _, step := range []struct {
 			endpoint, patch  string
 			legacy, adaptive bool

@@ -6,7 +6,7 @@ the API's responses in testdata/COMMIT. The clocks of the server and of PostgreS
 are set back three years, so every retention period and replay window has already
 passed and the fixtures behave the same on any later date.
 
-Run as root. Needs Go and the Debian packages postgresql and faketime.
+Run as root. Needs Go and the Debian packages postgresql, faketime and openssl.
 """
 import glob
 import gzip
@@ -28,6 +28,7 @@ AGE_DAYS = 3 * 365
 ADMIN_KEY = "upgrade-test-admin-key"
 MASTER_KEY = "07" * 32
 SECRET = "whsec_" + "A" * 32
+FIRST_RELEASE = "f8126b0"  # it has no endpoint credentials, expressions or Svix API
 
 
 def run(*args, **options):
@@ -66,15 +67,17 @@ def build(commit, tmp):
 class Receiver(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         self.rfile.read(int(self.headers["Content-Length"]))
-        self.send_response(200 if self.path == "/ok" else 500)
+        self.send_response({"/ok": 200, "/recorded": 409, "/svix": 200}.get(self.path, 500))
+        self.send_header("X-Receiver", "fixture")
         self.end_headers()
+        self.wfile.write(b"recorded response")
 
     def log_message(self, *_):
         pass
 
 
 def fill(api, receiver):
-    """Create three events for each kind of endpoint and return the API's view of them."""
+    """Create three events for each kind of endpoint and return the endpoint IDs and the paths to record."""
     api("PUT", "/v1/partners/hub", {"name": "Hub"})
     api("PUT", "/v1/tenants/acme", {"name": "Acme Zürich", "partner_id": "hub"})
     endpoints = {  # name: (settings, attempts to wait for)
@@ -99,18 +102,99 @@ def fill(api, receiver):
             paths += [f"/v1/events/{name}-{n}{part}" for part in ("", "/deliveries", "/attempts")]
         wait_for(lambda path=path, attempts=attempts: len(api("GET", path + "/attempts")["items"]) == attempts)
     api("GET", f"/v1/webhooks/{ids['pull']}/events")  # numbers the inbox
+    return ids, paths
+
+
+def certificate():
+    """Return a self-signed certificate and its key. It serves as client certificate, server certificate and CA."""
+    pem = run("faketime", "-f", f"-{AGE_DAYS + 1}d", "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+              "-nodes", "-keyout", "-", "-days", "1000000", "-subj", "/CN=upgrade-test", "-addext", "subjectAltName=IP:127.0.0.1", text=True)
+    start = pem.index("-----BEGIN CERTIFICATE-----")
+    return {"certificate": pem[start:], "private_key": pem[:start]}
+
+
+def fill_settings(api, receiver, tls, ids):
+    """Create paused endpoints with credentials and expressions, each with a pending delivery."""
+    api("PUT", "/v1/tenants/globex", {"name": "Globex", "metadata": {"plan": "gold"}})
+    endpoints = {
+        "operational": {"event_types": ["surehook:delivery.exhausted"]},
+        "headers": {"url": receiver + "/headers?token=url-token", "headers": {"X-Api-Key": "header-secret"}, "metadata": {"team": "billing"}},
+        "basic": {"basic_auth": {"username": "surehook", "password": "basic-secret"}},
+        "oauth": {"oauth2": {"token_url": receiver + "/token", "client_id": "surehook", "client_secret": "oauth-secret", "scopes": ["hooks.write"]}},
+        "mtls": {"url": f"https://127.0.0.1:{tls['port']}/mtls",
+                 "tls": {"certificate": tls["certificate"], "private_key": tls["private_key"], "ca": tls["certificate"]}},
+        "signature": {"secondary_signature": {"format": "github", "secret": "github-secret"}},
+        "expressions": {"filter": "event.data.total > 100", "transform": '{"amount": event.data.total}'},
+        "recorded": {"success_statuses": [409], "basic_auth": {"username": "surehook", "password": "basic-secret"}},
+        "exhausted": {"limits": {"attempts": 1}},
+    }
+    paths = ["/v1/tenants/globex"]
+    for name, settings in endpoints.items():
+        defaults = {"tenant_id": "globex", "event_types": [name + ".*"], "url": f"{receiver}/{name}", "secret": SECRET}
+        ids[name] = api("POST", "/v1/webhooks", {**defaults, **settings})["id"]
+        path = "/v1/webhooks/" + ids[name]
+        paths.append(path)
+        attempted = name in ("recorded", "exhausted")
+        if not attempted:
+            api("PATCH", path, {"paused": True})
+        if name == "operational":
+            continue
+        event = f"/v1/events/{name}-1"
+        api("POST", "/v1/events", {"id": name + "-1", "type": name + ".created", "tenant_id": "globex", "data": {"total": 150}})
+        paths += [event, event + "/deliveries", event + "/attempts"]
+        if attempted:
+            wait_for(lambda event=event: api("GET", event + "/attempts")["items"])
+            paths.append(event + "/attempts/" + api("GET", event + "/attempts")["items"][0]["id"])
+    return paths
+
+
+def fill_svix(api, receiver, ids):
+    """Create a Svix application with one delivered message and one pending message."""
+    app = "/api/v1/app/initech"
+    endpoint = app + "/endpoint/orders"
+    api("POST", "/api/v1/event-type", {"name": "invoice.paid", "description": "Paid", "deprecated": True, "featureFlags": ["beta"],
+                                       "schemas": {"1": {"type": "object"}, "2": {"type": "object", "required": ["n"]}}})
+    api("POST", "/api/v1/app", {"name": "Initech", "uid": "initech", "throttleRate": 50, "metadata": {"region": "eu"}})
+    ids["svix"] = api("POST", app + "/endpoint", {"url": receiver + "/svix", "uid": "orders", "channels": ["eu"],
+                                                  "filterTypes": ["invoice.paid"], "metadata": {"team": "orders"}})["id"]
+    api("POST", endpoint + "/secret/rotate", {"key": SECRET})
+    api("PATCH", endpoint + "/headers", {"headers": {"X-Region": "eu"}})
+    paths = ["/api/v1/event-type/invoice.paid", "/api/v1/app", app, endpoint, endpoint + "/secret", endpoint + "/headers"]
+
+    def send(n):
+        message = {"eventType": "invoice.paid", "eventId": f"invoice-{n}", "channels": ["eu"], "tags": ["vip"], "payload": {"n": n}}
+        created = api("POST", app + "/msg", message, {"Idempotency-Key": f"request-{n}"})
+        attempts = f"{app}/attempt/msg/invoice-{n}"
+        paths.extend([f"{app}/msg/invoice-{n}?with_content=false", "/v1/events/" + created["id"], attempts])
+        return attempts
+
+    attempts = send(1)
+    wait_for(lambda: any(a["status"] == 0 for a in api("GET", attempts)["data"]))
+    api("PATCH", "/v1/webhooks/" + ids["svix"], {"paused": True})
+    send(2)
+    return [*paths, app + "/msg?with_content=false"]
+
+
+def snapshot(commit, api, receiver):
+    """Fill the store with everything that the release supports and return the API's view of it."""
+    ids, paths = fill(api, receiver)
+    fixture = {"endpoints": ids}
+    if commit != FIRST_RELEASE:
+        fixture["tls"] = {"port": free_port(), **certificate()}
+        paths += fill_settings(api, receiver, fixture["tls"], ids)
+        paths += fill_svix(api, receiver, ids)
     time.sleep(3)  # endpoint health is written in the background
-    return {"endpoints": ids, "responses": {p: api("GET", p) for p in paths}}
+    return {**fixture, "responses": {p: api("GET", p) for p in paths}}
 
 
-def record(binary, data, *flags):
+def record(commit, binary, data, *flags):
     address = f"127.0.0.1:{free_port()}"
 
-    def api(method, path, body=None):
-        headers = {"Authorization": "Bearer " + ADMIN_KEY, "Content-Type": "application/json"}
+    def api(method, path, body=None, extra_headers=None):
+        headers = {"Authorization": "Bearer " + ADMIN_KEY, "Content-Type": "application/json", **(extra_headers or {})}
         request = urllib.request.Request(f"http://{address}{path}", body and json.dumps(body).encode(), headers, method=method)
         with urllib.request.urlopen(request) as response:
-            return json.load(response)
+            return json.loads(response.read() or "null")
 
     receiver = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Receiver)
     threading.Thread(target=receiver.serve_forever, daemon=True).start()
@@ -118,13 +202,13 @@ def record(binary, data, *flags):
                               env={"SUREHOOK_ADMIN_KEY": ADMIN_KEY, "SUREHOOK_MASTER_KEY": MASTER_KEY})
     try:
         wait_for(lambda: api("GET", "/v1/webhooks"))
-        return json.dumps(fill(api, f"http://127.0.0.1:{receiver.server_port}"), indent=1).encode()
+        return json.dumps(snapshot(commit, api, f"http://127.0.0.1:{receiver.server_port}"), indent=1).encode()
     finally:
         server.terminate()
         server.wait()
 
 
-def record_postgres(binary, tmp):
+def record_postgres(commit, binary, tmp):
     tools, data, port = max(glob.glob("/usr/lib/postgresql/*/bin")), tmp / "pg", free_port()
     data.mkdir()
     shutil.chown(data, "postgres")
@@ -135,7 +219,7 @@ def record_postgres(binary, tmp):
     try:
         url = f"postgres://postgres@127.0.0.1:{port}/postgres"
         wait_for(lambda: subprocess.call([tools + "/pg_isready", "-qd", url]) == 0)
-        responses = record(binary, tmp / "node", "--database", url)
+        responses = record(commit, binary, tmp / "node", "--database", url)
         dump = run(tools + "/pg_dump", "--inserts", "--no-owner", url)
         return responses, b"".join(l for l in dump.splitlines(True) if not l.startswith(b"\\"))  # without psql commands
     finally:
@@ -148,8 +232,8 @@ def main(commit):
         tmp = Path(name)
         tmp.chmod(0o755)
         binary = build(commit, tmp)
-        files = {"sqlite.json": record(binary, tmp / "lite"), "sqlite.db": (tmp / "lite/surehook.db").read_bytes()}
-        files["postgres.json"], files["postgres.sql"] = record_postgres(binary, tmp)
+        files = {"sqlite.json": record(commit, binary, tmp / "lite"), "sqlite.db": (tmp / "lite/surehook.db").read_bytes()}
+        files["postgres.json"], files["postgres.sql"] = record_postgres(commit, binary, tmp)
     (HERE / commit).mkdir(exist_ok=True)
     for name, content in files.items():
         (HERE / commit / (name + ".gz")).write_bytes(gzip.compress(content, mtime=0))
