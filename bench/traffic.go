@@ -22,7 +22,7 @@ func runTraffic(ctx context.Context, o traffic.Options, asJSON bool) error {
 		return err
 	}
 	if !asJSON {
-		return errors.Join(err, report.WriteTable(os.Stdout))
+		return errors.Join(err, report.WriteTable(os.Stdout), report.WriteMarkdown(os.Stdout))
 	}
 	out := json.NewEncoder(os.Stdout)
 	out.SetEscapeHTML(false)

@@ -17,7 +17,7 @@ type event struct {
 	id        int
 	tenant    string
 	published time.Duration
-	arrived   time.Duration // forever until a receiver accepts the event
+	arrived   time.Duration // forever until a receiver calls arrive
 }
 
 // ledger maps the ids in payloads to events.
@@ -48,15 +48,17 @@ func (l *ledger) find(id int) *event {
 	return l.events[id]
 }
 
-// arrive records the event's first arrival and ignores duplicates.
-func (e *event) arrive() {
+// arrive records the event's first arrival and reports whether this is it.
+func (e *event) arrive() (first bool) {
 	s := e.stream
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e.arrived == forever {
-		e.arrived = time.Since(s.start)
-		s.pending--
+	if e.arrived != forever {
+		return false
 	}
+	e.arrived = time.Since(s.start)
+	s.pending--
+	return true
 }
 
 // stream is a group of events that are published and measured together.

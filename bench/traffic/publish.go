@@ -28,6 +28,7 @@ type load struct {
 	rate     int  // events per second for the duration; 0 is as fast as the server accepts
 	size     int  // bytes of data; 0 is eventBytes
 	poisoned bool // receivers respond with 500
+	hangs    bool // receivers never respond
 }
 
 func only(tenant string) func(int) string { return func(int) string { return tenant } }

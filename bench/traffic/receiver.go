@@ -93,7 +93,7 @@ func (r *rig) listen(b behavior) string {
 			return ctx
 		},
 	}
-	s.Protocols.SetHTTP1(true)
+	s.Protocols.SetHTTP1(!r.env.HTTP2)
 	s.Protocols.SetHTTP2(r.env.HTTP2)
 	r.receivers = append(r.receivers, s)
 	go func() { _ = s.ServeTLS(l, "", "") }() // returns when the rig closes
@@ -107,8 +107,14 @@ func (r *rig) handler(b behavior) http.HandlerFunc {
 			w.WriteHeader(http.StatusBadRequest)
 		case e.stream.poisoned:
 			w.WriteHeader(http.StatusInternalServerError)
+		case e.stream.hangs:
+			<-req.Context().Done()
 		default:
-			w.WriteHeader(b(req.Context(), e))
+			status := b(req.Context(), e)
+			if status == http.StatusTooManyRequests {
+				w.Header().Set("Retry-After", "1")
+			}
+			w.WriteHeader(status)
 		}
 	}
 }

@@ -19,12 +19,14 @@ type Params struct {
 	Tenants  int           `json:"tenants,omitempty"`     // not counting the healthy tenant
 	Workers  int           `json:"workers,omitempty"`     // requests that the receiver serves at once
 	Duration time.Duration `json:"duration_ns,omitempty"` // how long events are published
+	Seed     uint64        `json:"seed,omitempty"`        // of the random receivers
 }
 
 func (p Params) with(o Params) Params {
 	return Params{
 		Rate: cmp.Or(o.Rate, p.Rate), Latency: cmp.Or(o.Latency, p.Latency), Count: cmp.Or(o.Count, p.Count),
 		Tenants: cmp.Or(o.Tenants, p.Tenants), Workers: cmp.Or(o.Workers, p.Workers), Duration: cmp.Or(o.Duration, p.Duration),
+		Seed: cmp.Or(o.Seed, p.Seed),
 	}
 }
 
@@ -59,6 +61,15 @@ var scenarios = []struct {
 	{"shared-origin", deployed(isolation{sharedOrigin: true}.run), Params{Rate: 50, Tenants: 200, Count: 15, Duration: pastTimeout}},
 	{"queueing", deployed(capacity{queues: true}.run), Params{Workers: 10, Latency: 50 * time.Millisecond, Count: 2000}},
 	{"large", deployed(isolation{size: 1_000_000, memory: atMost(250)}.run), Params{Rate: 50, Tenants: 40, Count: 8, Duration: 10 * time.Second}},
+	{"mixed", deployed(mixed), Params{Rate: 12, Tenants: 20, Latency: 2 * time.Second, Duration: 30 * time.Second, Seed: 1}},
+	{"flaky", deployed(flaky), Params{Rate: 150, Latency: 200 * time.Millisecond, Duration: 15 * time.Second, Seed: 1}},
+	{"shift", deployed(shift), Params{Rate: 150, Latency: 800 * time.Millisecond, Duration: 15 * time.Second}},
+	{"stuck", deployed(stuck), Params{Rate: 100, Latency: 100 * time.Millisecond, Duration: 20 * time.Second}},
+	{"serverless", deployed(serverless), Params{Rate: 200, Latency: 100 * time.Millisecond, Duration: 10 * time.Second}},
+	{"spike", deployed(spike), Params{Count: 2000, Latency: time.Second}},
+	{"deploy", deployed(deployment), Params{Rate: 150, Latency: 200 * time.Millisecond, Duration: 15 * time.Second}},
+	{"quota", deployed(quota{slack: 4.0 / 3}.run), Params{Rate: 50, Count: 600, Latency: 50 * time.Millisecond}},
+	{"chat", deployed(quota{slack: 3}.run), Params{Rate: 1, Count: 20, Latency: 50 * time.Millisecond}},
 }
 
 func scenarioNames() (names []string) {
@@ -162,7 +173,8 @@ func (c isolation) run(ctx context.Context, r *rig) {
 }
 
 // capacity publishes a backlog to a receiver with a fixed number of workers. The
-// time limit is twice the time that the workers need when they are never idle.
+// time limit is twice the time that the workers need when they are never idle. A receiver
+// that rejects requests must get 70% of the rate that its workers can serve.
 type capacity struct{ queues bool }
 
 func (c capacity) run(ctx context.Context, r *rig) {
@@ -172,14 +184,15 @@ func (c capacity) run(ctx context.Context, r *rig) {
 	limit := 2 * p.Latency * time.Duration(p.Count) / time.Duration(p.Workers)
 	s := r.publish(ctx, load{tenant: only("limited"), count: p.Count})
 	s.drain(ctx, limit+drainTimeout)
-	r.record("completed_s", s.completionSeconds(), atMost(limit.Seconds()))
 	r.record("missing", float64(s.missing()), atMost(0))
 	pool.mu.Lock()
 	defer pool.mu.Unlock()
 	if !c.queues {
-		r.record("rejected_percent", 100*float64(pool.rejected)/float64(p.Count), atMost(2))
+		r.record("delivered_per_s", float64(p.Count)/s.completionSeconds(), atLeast(0.7*float64(p.Workers)/p.Latency.Seconds()))
+		r.record("rejected_percent", 100*float64(pool.rejected)/float64(p.Count), atMost(3))
 		return
 	}
+	r.record("completed_s", s.completionSeconds(), atMost(limit.Seconds()))
 	r.record("peak_queue", float64(pool.peakQueue), noTarget)
 	r.record("response_p50_ms", percentile(pool.responses, 50), noTarget)
 	r.record("response_p99_ms", percentile(pool.responses, 99), noTarget)

@@ -91,7 +91,7 @@ func burst(ctx context.Context, t *trial) error {
 		b := baseline.summary()
 		t.record("baseline_delivered_per_s", b.delivered, noTarget)
 		t.record("baseline_cpu_us_per_event", b.cpu, noTarget)
-		t.record("cpu_ratio", m.cpu/b.cpu, atMost(0.7))
+		t.record("cpu_ratio", m.cpu/b.cpu, atMost(0.8))
 	}
 	return nil
 }

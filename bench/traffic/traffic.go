@@ -24,13 +24,15 @@ const (
 	storeCluster  = "cluster" // two nodes on one PostgreSQL database
 )
 
+var allStores = []string{storeSQLite, storePostgres, storeCluster}
+
 // Options selects the scenarios, stores and binaries of a run.
 type Options struct {
 	Scenarios string // comma-separated; empty selects all
 	Stores    string // comma-separated; empty selects all
 	Binary    string // empty builds the checkout
 	Baseline  string // a binary or a git revision; empty or "none" skips the comparison
-	HTTP2     bool   // receivers offer HTTP/2
+	HTTP2     bool   // receivers speak only HTTP/2
 	Logs      string // directory that keeps the servers' logs
 	Override  Params // non-zero fields replace each scenario's defaults
 }
@@ -40,16 +42,17 @@ func (o *Options) RegisterFlags(fs *flag.FlagSet) {
 	fs.StringVar(&o.Scenarios, "scenario", "", "traffic: any of "+strings.Join(scenarioNames(), ",")+" (default all)")
 	fs.StringVar(&o.Stores, "store", "", "traffic: any of sqlite,postgres,cluster (default all)")
 	fs.StringVar(&o.Binary, "binary", "", "traffic: surehook binary to measure (default: build the checkout)")
-	fs.StringVar(&o.Baseline, "baseline", "f8126b0", "traffic: binary or git revision that burst compares CPU time with, or none")
-	fs.BoolVar(&o.HTTP2, "http2", false, "traffic: receivers offer HTTP/2")
+	fs.StringVar(&o.Baseline, "baseline", "d35415f", "traffic: binary or git revision that burst compares CPU time with, or none")
+	fs.BoolVar(&o.HTTP2, "http2", false, "traffic: receivers speak only HTTP/2")
 	fs.StringVar(&o.Logs, "logs", "", "traffic: keep the servers' logs in this directory")
 	p := &o.Override
-	fs.IntVar(&p.Rate, "rate", 0, "traffic: override the measured events per second (fleet and burst default to full load)")
-	fs.DurationVar(&p.Latency, "latency", 0, "traffic: override the receivers' response time")
+	fs.IntVar(&p.Rate, "rate", 0, "traffic: override the measured events per second (per tenant in mixed; the rate limit in quota and chat; fleet and burst default to full load)")
+	fs.DurationVar(&p.Latency, "latency", 0, "traffic: override the receivers' response time (the highest median in mixed; the later one in shift)")
 	fs.IntVar(&p.Count, "count", 0, "traffic: override the number of events published at once, per tenant")
 	fs.IntVar(&p.Tenants, "tenants", 0, "traffic: override the number of tenants")
 	fs.IntVar(&p.Workers, "workers", 0, "traffic: override the receiver's workers in fragile and queueing")
 	fs.DurationVar(&p.Duration, "duration", 0, "traffic: override how long events are published")
+	fs.Uint64Var(&p.Seed, "seed", 0, "traffic: override the random seed of mixed and flaky, which is 1")
 }
 
 // environment holds the resources that all scenarios of a run share.
@@ -65,7 +68,7 @@ type environment struct {
 // the scenarios that finished.
 func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err error) {
 	names, nameErr := choose("scenario", o.Scenarios, scenarioNames())
-	stores, storeErr := choose("store", o.Stores, []string{storeSQLite, storePostgres, storeCluster})
+	stores, storeErr := choose("store", o.Stores, allStores)
 	if err := errors.Join(nameErr, storeErr, o.Override.validate()); err != nil {
 		return report, err
 	}

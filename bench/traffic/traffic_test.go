@@ -54,3 +54,20 @@ func TestInvalidOptions(t *testing.T) {
 		}
 	}
 }
+
+func TestMarkdownHasOneColumnPerStore(t *testing.T) {
+	var report Report
+	for store, p90 := range map[string]float64{storeSQLite: 12, storeCluster: 340} {
+		result := Result{Scenario: "flaky", Store: store}
+		result.record("p50_ms", 1, noTarget)
+		result.record("p90_ms", p90, atMost(100))
+		report.Results = append(report.Results, result)
+	}
+	var table strings.Builder
+	if err := report.WriteMarkdown(&table); err != nil {
+		t.Fatal(err)
+	}
+	if want := "---|\n| `flaky` | p90_ms | ≤ 100 | 12 | - | **340** |\n"; !strings.HasSuffix(table.String(), want) {
+		t.Errorf("got %s, want it to end with %s", &table, want)
+	}
+}
