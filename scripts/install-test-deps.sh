@@ -48,8 +48,11 @@ find_missing() {
 	have_postgres || apt="$apt postgresql"
 	have chromium chromium-browser google-chrome || apt="$apt chromium"
 	have git || apt="$apt git"
+	have nginx /usr/sbin/nginx || apt="$apt nginx"
 	if [ "$suite" = test ]; then
 		have pgbouncer /usr/sbin/pgbouncer || apt="$apt pgbouncer"
+		# apache2-bin has the server and its modules, and no service.
+		have apache2 /usr/sbin/apache2 || apt="$apt apache2-bin"
 		have curl || apt="$apt curl"
 		have openssl || apt="$apt openssl"
 		have node || apt="$apt nodejs"
@@ -58,7 +61,6 @@ find_missing() {
 		echo '#include <stdlib.h>' | cc -E - >/dev/null 2>&1 || apt="$apt gcc libc6-dev"
 		have promtool || unpack=' promtool'
 	else
-		have nginx /usr/sbin/nginx || apt="$apt nginx"
 		have systemd-analyze || apt="$apt systemd"
 		have zip || apt="$apt zip"
 		have helm || conda="$conda kubernetes-helm"
