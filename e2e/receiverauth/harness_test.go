@@ -140,6 +140,9 @@ func encodePEM(kind string, der []byte) string {
 func serveTLS(t *testing.T, http2 bool, handler http.HandlerFunc) (url, ca string) {
 	s := httptest.NewUnstartedServer(handler)
 	s.EnableHTTP2, s.TLS = http2, &tls.Config{ClientAuth: tls.RequestClientCert}
+	s.Config.Protocols = new(http.Protocols) // only one, because the client prefers HTTP/1.1
+	s.Config.Protocols.SetHTTP1(!http2)
+	s.Config.Protocols.SetHTTP2(http2)
 	s.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
 	s.StartTLS()
 	t.Cleanup(s.Close)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"net"
 	"net/netip"
 	"net/url"
@@ -84,9 +83,14 @@ type Request struct {
 
 	TLS           *TLSCredentials // nil: the client's settings
 	LargeResponse bool            // read up to MaxLargeResponse bytes of the body
+
+	// ResendOnIdleClose sends the request once more, on a new connection, if a reused
+	// connection ends without a response soon after the request was written. The
+	// receiver has usually not seen the first request, but that is not certain.
+	ResendOnIdleClose bool
 }
 
-// MaxLargeResponse fits in the initial HTTP/2 stream window, which is never extended.
+// MaxLargeResponse is the body limit of a request that sets LargeResponse.
 const MaxLargeResponse = 64 << 10
 
 // bodyLimit returns the number of response body bytes to keep.
@@ -104,10 +108,6 @@ func (r *Request) payload() []byte {
 	}
 	return r.Body
 }
-
-// maxSends bounds how often one attempt sends a request that HTTP/2 receivers
-// declare unprocessed.
-const maxSends = 5
 
 // Phases are the times that an attempt spent.
 type Phases struct {
@@ -145,7 +145,7 @@ type Client struct {
 	proxy     *proxyDialer
 	pool      *pool
 	tls       atomic.Pointer[tls.Config]
-	http1     http1Origins
+	http2     originSet // origins that refused HTTP/1.1
 	maxBody   int64
 	maxHeader int64
 	now       func() time.Time
@@ -158,7 +158,7 @@ func (c *Client) SetTLS(roots *x509.CertPool, certificates []tls.Certificate) {
 		MinVersion:         tls.VersionTLS12,
 		RootCAs:            roots,
 		Certificates:       certificates,
-		NextProtos:         []string{"h2", "http/1.1"},
+		NextProtos:         []string{alpnHTTP1},
 		ClientSessionCache: tls.NewLRUClientSessionCache(maxOrigins),
 		Renegotiation:      tls.RenegotiateOnceAsClient,
 	})
@@ -237,8 +237,12 @@ type attempt struct {
 	start    time.Time
 	deadline time.Time
 	phase    string // what it was doing, for error texts
-	http1    bool   // do not offer HTTP/2
 	now      func() time.Time
+
+	offerHTTP2 bool
+	// These describe the latest send.
+	noALPN bool // the TLS handshake selected no protocol
+	silent bool // no byte of a response arrived
 }
 
 // lap returns the time since *at and moves *at to now.
@@ -280,62 +284,22 @@ func (c *Client) do(ctx context.Context, a *attempt) {
 		c.failResolve(ctx, a, err)
 		return
 	}
-	t, size := a.req.Target, len(a.req.payload())
-	a.http1 = c.http1.has(t.key, at)
-	for sends := 1; ; sends++ {
-		// A request that was refused twice stops competing for shared connections.
-		err = c.send(ctx, a, &connRequest{key: a.poolKey(), ans: ans, size: size, deadline: a.deadline,
-			alone: size > h2SharedBytes || sends > 2, plain: t.scheme != "https"})
-		switch {
-		case err == nil:
-			return
-		case errors.Is(err, errHTTP1Required):
-			a.http1 = true
-			c.http1.add(t.key, at)
-		case !errors.Is(err, errUnprocessed) || sends >= maxSends:
-			c.fail(ctx, a, err)
-			return
-		}
+	if err := c.negotiate(ctx, a, ans); err != nil {
+		c.fail(ctx, a, err)
 	}
 }
 
-// poolKey keeps an origin's HTTP/1.1 fallback apart from its HTTP/2 connections, and
+// poolKey keeps an origin's HTTP/2 fallback apart from its HTTP/1.1 connections, and
 // different TLS credentials apart from each other. It is also the TLS session key.
 func (a *attempt) poolKey() string {
 	key := a.req.Target.key
 	if a.req.TLS != nil {
 		key += a.req.TLS.key
 	}
-	if a.http1 {
-		key += " http/1.1"
+	if a.offerHTTP2 {
+		key += " h2"
 	}
 	return key
-}
-
-// send sends the request once. An error means that there was no response.
-func (c *Client) send(ctx context.Context, a *attempt, r *connRequest) error {
-	a.res.Reused = false
-	cn, err := c.connection(ctx, a, r)
-	if err != nil {
-		return err
-	}
-	a.res.Remote = cn.remote
-	var reusable bool
-	if cn.h2 != nil {
-		reusable, err = c.exchange2(ctx, a, cn)
-	} else {
-		stop := context.AfterFunc(ctx, cn.abort)
-		reusable, err = c.exchange(ctx, a, cn)
-		// Once abort has begun to run it may spoil the next request's deadline.
-		reusable = stop() && reusable
-	}
-	if err != nil && a.res.Reused && !c.now().Before(a.deadline) {
-		// If a gateway dropped this connection silently, it has also dropped
-		// those that were idle for longer. Each would cost another attempt.
-		c.pool.dropIdleSince(cn.host, a.start)
-	}
-	c.pool.put(cn, reusable)
-	return err
 }
 
 // until bounds one step by the connect timeout.
@@ -361,7 +325,7 @@ func (c *Client) connection(ctx context.Context, a *attempt, r *connRequest) (*c
 			}
 			return cn, err
 		}
-		if cn.h2 != nil || cn.quiet(a.deadline) {
+		if cn.usable(a.deadline) {
 			a.res.Reused = true
 			return cn, nil
 		}
@@ -387,7 +351,7 @@ func (c *Client) open(ctx context.Context, a *attempt, h *hostPool, ans *answer)
 	}
 	_ = d.nc.SetDeadline(a.deadline)
 	stop := context.AfterFunc(ctx, func() { _ = d.nc.SetDeadline(longAgo) })
-	cn := &conn{socket: pausableConn{Conn: d.nc}, tcp: d.nc, remote: d.at, host: h, born: at, refs: 1, proxied: c.proxy != nil}
+	cn := &conn{socket: pausableConn{Conn: d.nc}, tcp: d.nc, remote: d.at, host: h, born: at, proxied: c.proxy != nil}
 	cn.nc = &cn.socket
 	cn.abort = func() { _ = cn.tcp.SetDeadline(longAgo) }
 	err := c.secure(ctx, a, cn, &at)
@@ -395,7 +359,7 @@ func (c *Client) open(ctx context.Context, a *attempt, h *hostPool, ans *answer)
 		err = context.Cause(ctx)
 	}
 	if err == nil {
-		err = c.speak(cn, a.req)
+		err = c.speak(ctx, cn)
 	}
 	if err != nil {
 		_ = d.nc.Close()
@@ -428,8 +392,8 @@ func (c *Client) secure(ctx context.Context, a *attempt, cn *conn, at *time.Time
 	}
 	cfg.ServerName = t.host
 	cfg.ClientSessionCache = originSessions{cfg.ClientSessionCache, a.poolKey()}
-	if a.http1 {
-		cfg.NextProtos = []string{"http/1.1"}
+	if a.offerHTTP2 {
+		cfg.NextProtos = []string{alpnHTTP2, alpnHTTP1}
 	}
 	tc := tls.Client(cn.nc, cfg)
 	// The handshake needs a large stack, which this goroutine would otherwise
@@ -446,15 +410,13 @@ func (c *Client) secure(ctx context.Context, a *attempt, cn *conn, at *time.Time
 }
 
 // speak settles the protocol of a new connection.
-func (c *Client) speak(cn *conn, first *Request) error {
+func (c *Client) speak(ctx context.Context, cn *conn) error {
 	if tc, ok := cn.nc.(*tls.Conn); ok {
 		state := tc.ConnectionState()
-		if state.NegotiatedProtocol == "h2" {
-			_ = cn.tcp.SetDeadline(time.Time{})
-			cn.h2 = newH2Conn(c, cn)
-			cn.h2.reserve(0, len(first.payload())) // always succeeds on a new connection
-			return nil
+		if state.NegotiatedProtocol == alpnHTTP2 {
+			return c.startHTTP2(ctx, cn)
 		}
+		cn.noALPN = state.NegotiatedProtocol == ""
 		if state.Version < tls.VersionTLS13 {
 			cn.tls12, cn.handshakeID = tc, bytes.Clone(state.TLSUnique)
 		}

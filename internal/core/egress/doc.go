@@ -9,12 +9,13 @@
 //     goes to a judged address, and the judgement is repeated on the address
 //     that the kernel is asked to connect to. A pooled connection is reused
 //     only while its peer is in the latest answer.
-//   - [Client.Do] sends a request again only if an HTTP/2 receiver declares it
-//     unprocessed or requires HTTP/1.1. No redirect is followed.
-//   - A valid final status decides the outcome, however malformed the rest of
-//     the response is, unless the header exceeds the time or size limit.
-//   - A request never waits for the streams or the flow control window that
-//     other requests hold. It uses another connection.
+//   - [Client.Do] sends a request again only if the receiver refused its protocol
+//     or declared it unprocessed, or as [Request.ResendOnIdleClose] allows. No
+//     redirect is followed.
+//   - A valid final HTTP/1 status decides the outcome, however malformed the rest
+//     of the response is, unless the header exceeds the time or size limit.
+//   - A connection carries one request at a time, so a stalled request delays no
+//     other. HTTP/2 is used only for origins that refuse HTTP/1.1.
 //   - One deadline covers resolving, connecting, TLS, writing and waiting. A
 //     response body, slow, endless or cut, never changes the outcome that the
 //     response head decided.

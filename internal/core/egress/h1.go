@@ -18,7 +18,6 @@ import (
 const (
 	copyLimit       = 16 << 10               // bodies up to this join the head in one write
 	bodyGrace       = 250 * time.Millisecond // for the body of an answer that's already decided
-	maxInterim      = 8                      // 1xx answers before the final one
 	bodyMargin      = 16 << 10               // wire bytes allowed beyond the body limit: chunk framing
 	maxPooledBuffer = 128 << 10
 	readerBytes     = 1 << 10
@@ -168,6 +167,7 @@ func (c *Client) exchange(ctx context.Context, a *attempt, cn *conn) (reusable b
 	a.phase = "waiting for the response"
 	_, err = cn.br.Peek(1)
 	firstByte, silent := c.now(), err != nil
+	a.silent = silent
 	var head responseHead
 	if !silent {
 		a.phase = "reading the response"

@@ -1,6 +1,7 @@
 package egress
 
 import (
+	"bytes"
 	"crypto/tls"
 	"io"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
 
 	"github.com/surehook/surehook"
 )
@@ -23,20 +25,22 @@ type h2Exchange struct {
 }
 
 func (x h2Exchange) headers(end bool, status string, fields ...string) {
-	block := appendLiteral(nil, ":status", status)
+	var block bytes.Buffer
+	encoder := hpack.NewEncoder(&block)
+	fields = append([]string{":status", status}, fields...)
 	for i := 0; i < len(fields); i += 2 {
-		block = appendLiteral(block, fields[i], fields[i+1])
+		_ = encoder.WriteField(hpack.HeaderField{Name: fields[i], Value: fields[i+1], Sensitive: true})
 	}
-	_ = x.WriteHeaders(http2.HeadersFrameParam{StreamID: x.id, BlockFragment: block, EndHeaders: true, EndStream: end})
+	_ = x.WriteHeaders(http2.HeadersFrameParam{StreamID: x.id, BlockFragment: block.Bytes(), EndHeaders: true, EndStream: end})
 }
 
 // scriptedH2 calls script for each HTTP/2 request that has a body. HTTP/1.1
-// requests get 204.
+// requests get 204, but the client starts as if the origin had refused one.
 func scriptedH2(t *testing.T, script func(h2Exchange)) (*receiver, *Client) {
 	ca := newAuthority(t)
 	conf := ca.serverConfig(t, "hooks.example.com")
 	conf.NextProtos = []string{"h2", "http/1.1"}
-	return secured(t, conf, Config{RootCAs: ca.pool, DNSCache: time.Hour}, func(p *peer) {
+	rc, c := secured(t, conf, Config{RootCAs: ca.pool, DNSCache: time.Hour}, func(p *peer) {
 		if tc := p.Conn.(*tls.Conn); tc.Handshake() != nil || tc.ConnectionState().NegotiatedProtocol != "h2" {
 			answering(noContent)(p)
 			return
@@ -50,6 +54,8 @@ func scriptedH2(t *testing.T, script func(h2Exchange)) (*receiver, *Client) {
 			}
 		}
 	})
+	c.http2.add(target(t, c, hooks).key, time.Now())
+	return rc, c
 }
 
 func TestH2SilentConnectionCostsOneAttempt(t *testing.T) {
@@ -108,10 +114,10 @@ func TestH2RepeatsOnlyUnprocessedRequests(t *testing.T) {
 		times, sends int32
 		code         surehook.Code
 	}{
-		"refused":                {refuse, 2, 3, surehook.OK},
-		"above the last stream":  {goAway, 2, 3, surehook.OK},
-		"always refused":         {refuse, 99, maxSends, surehook.Connect},
-		"always going away":      {goAway, 99, maxSends, surehook.Connect},
+		"refused":                {refuse, 1, 2, surehook.OK},
+		"above the last stream":  {goAway, 1, 2, surehook.OK},
+		"always refused":         {refuse, 99, 4, surehook.Connect},
+		"always going away":      {goAway, 99, 2, surehook.Connect},
 		"refused after a status": {func(x h2Exchange) { x.headers(false, "500"); refuse(x) }, 1, 1, surehook.Status5xx},
 		"another reset":          {func(x h2Exchange) { _ = x.WriteRSTStream(x.id, http2.ErrCodeInternal) }, 1, 1, surehook.Connect},
 		"the last stream":        {func(x h2Exchange) { _ = x.WriteGoAway(x.id, http2.ErrCodeNo, nil); x.peer.reset() }, 1, 1, surehook.Connect},
@@ -144,19 +150,10 @@ func TestH2FallsBackWhenHTTP1IsRequired(t *testing.T) {
 	}
 }
 
-func TestH2StatusDecidesDespiteMalformedResponse(t *testing.T) {
-	const status200, invalidIndex = 0x88, 0x80
+func TestH2StatusDecidesDespiteBrokenBody(t *testing.T) {
 	for name, script := range map[string]func(h2Exchange){
-		"invalid name":  func(x h2Exchange) { x.headers(true, "200", "a b", "c") },
-		"invalid value": func(x h2Exchange) { x.headers(true, "200", "a", "\n") },
-		"second status": func(x h2Exchange) { x.headers(true, "200", ":status", "500") },
-		"two lengths":   func(x h2Exchange) { x.headers(true, "200", "content-length", "1", "content-length", "2") },
-		"chunked":       func(x h2Exchange) { x.headers(true, "200", "transfer-encoding", "chunked") },
-		"reset":         func(x h2Exchange) { x.headers(false, "200"); _ = x.WriteRSTStream(x.id, http2.ErrCodeProtocol) },
-		"closed":        func(x h2Exchange) { x.headers(false, "103"); x.headers(false, "200"); x.peer.reset() },
-		"invalid HPACK": func(x h2Exchange) {
-			_ = x.WriteHeaders(http2.HeadersFrameParam{StreamID: x.id, BlockFragment: []byte{status200, invalidIndex}, EndHeaders: true})
-		},
+		"reset":  func(x h2Exchange) { x.headers(false, "200"); _ = x.WriteRSTStream(x.id, http2.ErrCodeProtocol) },
+		"closed": func(x h2Exchange) { x.headers(false, "103"); x.headers(false, "200"); _ = x.peer.Close() },
 	} {
 		_, c := scriptedH2(t, script)
 		for range 2 {
@@ -171,19 +168,19 @@ func TestH2ProtocolViolationsFailTheAttempt(t *testing.T) {
 	for name, script := range map[string]func(h2Exchange){
 		"invalid status":  func(x h2Exchange) { x.headers(true, "2x0") },
 		"data first":      func(x h2Exchange) { _ = x.WriteData(x.id, true, nil) },
-		"window overflow": func(x h2Exchange) { _ = x.WriteWindowUpdate(0, h2MaxWindow) },
+		"window overflow": func(x h2Exchange) { _ = x.WriteWindowUpdate(0, 1<<31-1) },
 		"push": func(x h2Exchange) {
 			_ = x.WritePushPromise(http2.PushPromiseParam{StreamID: x.id, PromiseID: 2, EndHeaders: true})
 		},
 		"endless interim responses": func(x h2Exchange) {
-			for range maxInterim {
+			for range 2000 {
 				x.headers(false, "100")
 			}
 		},
 		"endless header": func(x h2Exchange) {
 			err := x.WriteHeaders(http2.HeadersFrameParam{StreamID: x.id, BlockFragment: []byte{0x88}})
 			for err == nil {
-				err = x.WriteContinuation(x.id, false, nil)
+				err = x.WriteContinuation(x.id, false, bytes.Repeat([]byte{0x90}, 1000))
 			}
 		},
 	} {

@@ -25,11 +25,13 @@ func eachProtocol(t *testing.T, test func(t *testing.T, h2 bool)) {
 	t.Run("HTTP2", func(t *testing.T) { test(t, true) })
 }
 
-// tlsServer serves *.example.com with at most four streams per connection.
+// tlsServer serves *.example.com with only one protocol.
 func tlsServer(t *testing.T, ca *authority, h2 bool, h http.HandlerFunc) netip.AddrPort {
 	s := httptest.NewUnstartedServer(h)
-	s.TLS, s.EnableHTTP2 = ca.serverConfig(t, "*.example.com"), h2
-	s.Config.HTTP2 = &http.HTTP2Config{MaxConcurrentStreams: 4}
+	s.TLS = ca.serverConfig(t, "*.example.com")
+	if h2 {
+		refuseHTTP1(s)
+	}
 	s.Config.ErrorLog = log.New(io.Discard, "", 0)
 	s.StartTLS()
 	t.Cleanup(s.Close)
@@ -87,15 +89,16 @@ func TestStalledRequestsDoNotBlockTheirOrigin(t *testing.T) {
 }
 
 func TestStalledHandshakesDoNotBlockTheirOrigin(t *testing.T) {
+	const stalled = 4
 	ca, arrived := newAuthority(t), make(chan struct{})
 	_, c := secured(t, ca.serverConfig(t, "hooks.example.com"), Config{RootCAs: ca.pool}, func(p *peer) {
-		if p.nr <= 2*burstDials {
+		if p.nr <= stalled {
 			arrived <- struct{}{}
 			p.hold()
 		}
 		answering(noContent)(p)
 	})
-	for range 2 * burstDials {
+	for range stalled {
 		stall(t, c, nil)
 		<-arrived
 	}

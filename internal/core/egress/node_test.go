@@ -16,8 +16,8 @@ import (
 )
 
 // nodeReceiver starts testdata/receiver.js and returns its URL. The path is the
-// number of renegotiations to request.
-func nodeReceiver(t *testing.T, ca *authority) string {
+// number of renegotiations to request. The script describes its arguments.
+func nodeReceiver(t *testing.T, ca *authority, args ...string) string {
 	t.Helper()
 	node := testkit.Program(t, "node")
 	check := func(err error) {
@@ -28,7 +28,7 @@ func nodeReceiver(t *testing.T, ca *authority) string {
 	cert := ca.issue(t, time.Now().Add(time.Hour), "localhost")
 	key, err := x509.MarshalPKCS8PrivateKey(cert.PrivateKey)
 	check(err)
-	cmd := exec.Command(node, "testdata/receiver.js")
+	cmd := exec.Command(node, append([]string{"testdata/receiver.js"}, args...)...)
 	cmd.Stderr = os.Stderr
 	cmd.Env = append(os.Environ(), fmt.Sprintf("PEM=%s%s",
 		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Certificate[0]}),
@@ -45,12 +45,12 @@ func nodeReceiver(t *testing.T, ca *authority) string {
 	return fmt.Sprintf("https://localhost:%d/", port)
 }
 
-func TestFallbackAndRenegotiationWithNode(t *testing.T) {
+func TestRenegotiationWithNode(t *testing.T) {
 	ca := newAuthority(t)
 	url := nodeReceiver(t, ca)
 	for name, certs := range map[string][]tls.Certificate{"anonymous": nil, "leaf": {ca.issue(t, time.Now().Add(time.Hour))}} {
 		c := newClient(t, Config{AllowNetworks: loopback, RootCAs: ca.pool, ClientCertificates: certs})
-		for renegotiations, format := range []string{"2.0 %d anonymous", "1.1 %d " + name} {
+		for renegotiations, format := range []string{"1.1 %d anonymous", "1.1 %d " + name} {
 			for _, size := range []int{2, 0, 1 << 20, 2, 2} {
 				res := post(t, c, fmt.Sprint(url, renegotiations), strings.Repeat("b", size))
 				if expected := fmt.Sprintf(format, size); string(res.Body) != expected {

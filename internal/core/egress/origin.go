@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	maxOrigins  = 8192 // origins whose TLS session or protocol is remembered
-	http1Period = time.Hour
+	maxOrigins = 8192      // origins whose TLS session or protocol is remembered
+	originTTL  = time.Hour // how long an originSet remembers an origin
 )
 
 // originSessions stores TLS sessions by origin. crypto/tls uses the host name
@@ -22,23 +22,38 @@ func (s originSessions) Get(string) (*tls.ClientSessionState, bool) { return s.c
 
 func (s originSessions) Put(_ string, state *tls.ClientSessionState) { s.cache.Put(s.origin, state) }
 
-// http1Origins remembers the origins that responded with HTTP_1_1_REQUIRED.
-type http1Origins struct {
+// originSet is a bounded set of origins whose entries expire.
+type originSet struct {
 	mu    sync.RWMutex
 	until map[string]time.Time
 }
 
-func (o *http1Origins) has(origin string, now time.Time) bool {
+func (o *originSet) has(origin string, now time.Time) bool {
 	o.mu.RLock()
 	defer o.mu.RUnlock()
 	return now.Before(o.until[origin])
 }
 
-func (o *http1Origins) add(origin string, now time.Time) {
+// add evicts an arbitrary origin if the set is full.
+func (o *originSet) add(origin string, now time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.until == nil || len(o.until) >= maxOrigins {
-		o.until = map[string]time.Time{} // forgetting costs one refused stream per origin
+	if o.until == nil {
+		o.until = map[string]time.Time{}
 	}
-	o.until[origin] = now.Add(http1Period)
+	o.until[origin] = now.Add(originTTL)
+	for other := range o.until {
+		if len(o.until) <= maxOrigins {
+			break
+		}
+		if other != origin {
+			delete(o.until, other)
+		}
+	}
+}
+
+func (o *originSet) remove(origin string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	delete(o.until, origin)
 }

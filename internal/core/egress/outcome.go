@@ -27,7 +27,6 @@ var (
 	errStatus   = errors.New("the response is not valid HTTP: the status is below 100")
 
 	errMalformed     = &phaseError{text: "the response is not valid HTTP"}
-	errStreamEnded   = &phaseError{text: "the receiver ended the HTTP/2 stream or connection"}
 	errUnprocessed   = &phaseError{text: "the receiver refused the HTTP/2 stream"}
 	errHTTP1Required = &phaseError{text: "the receiver requires HTTP/1.1"}
 )

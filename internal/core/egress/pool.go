@@ -11,16 +11,7 @@ import (
 	"time"
 )
 
-// When a burst reaches an origin that may speak HTTP/2, burstDials requests dial
-// and the others wait to share their connections. The wait ends burstWait after
-// the first dial began, so stalled handshakes do not delay later requests.
-const (
-	burstDials = 2
-	burstWait  = 100 * time.Millisecond
-)
-
-// conn is one guarded connection: HTTP/1.1 for one request at a time, or
-// HTTP/2 shared by several.
+// conn is one guarded connection. It carries one request at a time.
 type conn struct {
 	nc      net.Conn // TLS or plain
 	tcp     net.Conn
@@ -42,25 +33,19 @@ type conn struct {
 	tls12       *tls.Conn // set if the receiver can renegotiate
 	handshakeID []byte    // tls-unique of the first handshake
 
-	h2   *h2Conn
-	refs int  // requests in flight; under the pool's lock
-	gone bool // out of the pool; closed when refs reaches 0
+	h2     *http2Conn // nil for HTTP/1.1
+	noALPN bool       // the TLS handshake selected no protocol
 
-	inHost link[conn] // in hostPool.idle or hostPool.shared
+	inHost link[conn] // in hostPool.idle
 	inPool link[conn] // in pool.lru
 }
 
 type hostPool struct {
-	key    string
-	idle   list[conn] // most recently used first
-	shared list[conn] // HTTP/2 connections in use that may have room
-	open   int        // connections, idle or not, and dials
-	wait   list[waiter]
-	first  netip.Addr // the address that worked last
-
-	dialing  int
-	burstEnd time.Time
-	http1    bool // the latest connection did not negotiate HTTP/2
+	key   string
+	idle  list[conn] // most recently used first
+	open  int        // connections, idle or not, and dials
+	wait  list[waiter]
+	first netip.Addr // the address that worked last
 }
 
 type limits struct {
@@ -91,9 +76,7 @@ type pool struct {
 type connRequest struct {
 	key      string
 	ans      *answer
-	size     int  // of the body
-	alone    bool // do not join other requests on a connection
-	plain    bool // no TLS, and therefore no HTTP/2
+	fresh    bool // do not reuse a connection
 	deadline time.Time
 }
 
@@ -140,6 +123,8 @@ func (p *pool) unlock() {
 
 func (p *pool) full() bool { return p.total > 0 && p.sockets >= p.total }
 
+func (p *pool) hostFull(h *hostPool) bool { return p.perHost > 0 && h.open >= p.perHost }
+
 func (p *pool) hasSocket() bool { return !p.full() || p.count > 0 }
 
 // takeSocket counts a new socket and releases the lock. At the limit, the socket
@@ -173,14 +158,14 @@ func (p *pool) returnSocket() {
 }
 
 // get returns a connection to reuse, or nil and the right to dial one, which the
-// caller ends with opened or failed. The caller checks that an HTTP/1.1
+// caller ends with opened or failed. The caller checks that a reused
 // connection is still alive. get waits while a limit is reached.
 func (p *pool) get(ctx context.Context, r *connRequest) (*conn, *hostPool, error) {
 	p.mu.Lock()
 	for waited := false; !p.closed; waited = true {
 		h, now := p.hosts[r.key], p.now()
 		if h == nil {
-			h = &hostPool{key: r.key, http1: r.plain}
+			h = &hostPool{key: r.key}
 		}
 		if c := p.take(h, r, now); c != nil {
 			wakeFirst(&h.wait) // there may be room for more
@@ -188,22 +173,14 @@ func (p *pool) get(ctx context.Context, r *connRequest) (*conn, *hostPool, error
 			return c, h, nil
 		}
 		p.hosts[r.key] = h // dropping the last stale connection took it out
-		inBurst := !h.http1 && !r.alone && h.dialing >= burstDials && now.Before(h.burstEnd)
-		mayDial := !inBurst && (p.perHost <= 0 || h.open < p.perHost)
+		mayDial := !p.hostFull(h)
 		if mayDial && p.hasSocket() {
 			h.open++
-			if h.dialing++; h.dialing == 1 {
-				h.burstEnd = now.Add(burstWait)
-			}
 			wakeFirst(&h.wait)
 			p.takeSocket()
 			return nil, h, nil
 		}
-		timeout := r.deadline.Sub(now)
-		if inBurst {
-			timeout = min(timeout, h.burstEnd.Sub(now))
-		}
-		p.await(ctx, p.enqueue(h, mayDial, waited), timeout)
+		p.await(ctx, p.enqueue(h, mayDial, waited), r.deadline.Sub(now))
 		if ctx.Err() != nil || !p.now().Before(r.deadline) {
 			wakeFirst(&h.wait) // pass on a wake-up that this request may have received
 			p.forgetUnused(h)
@@ -246,28 +223,19 @@ func (p *pool) await(ctx context.Context, w *waiter, timeout time.Duration) {
 
 // take finds a connection that may be reused, and drops those that never may again.
 func (p *pool) take(h *hostPool, r *connRequest, now time.Time) *conn {
-	for !r.alone && h.shared.front != nil {
-		switch c := h.shared.front.item; {
-		case p.expired(c, now) || !c.serves(r.ans):
-			p.drop(c)
-		case c.h2.reserve(c.refs, r.size):
-			c.refs++
-			return c
-		default:
-			c.inHost.remove() // until one of its requests ends
+	if r.fresh {
+		if p.hostFull(h) && h.idle.back != nil {
+			p.drop(h.idle.back.item) // makes room for the new connection
 		}
+		return nil
 	}
 	for h.idle.front != nil {
 		c := h.idle.front.item
-		if p.expired(c, now) || !c.serves(r.ans) || c.h2 != nil && !c.h2.reserve(0, r.size) {
+		if p.expired(c, now) || !c.serves(r.ans) {
 			p.drop(c)
 			continue
 		}
 		p.unlink(c)
-		c.refs = 1
-		if c.h2 != nil {
-			h.shared.pushBack(&c.inHost, c)
-		}
 		return c
 	}
 	return nil
@@ -281,35 +249,19 @@ func (p *pool) expired(c *conn, now time.Time) bool {
 	if p.age > 0 && now.Sub(c.born) >= p.age {
 		return true
 	}
-	if c.refs > 0 {
-		return false
-	}
 	idle := now.Sub(c.idleAt)
 	return idle >= p.idleFor || c.keep > 0 && idle >= c.keep
 }
 
-// drop takes c out of the pool. It is closed when its last request ends.
+// drop takes c out of the pool. The next unlock closes it.
 func (p *pool) drop(c *conn) {
-	if c.gone {
-		return
-	}
 	p.detach(c)
-	if c.refs == 0 {
-		p.closing = append(p.closing, c)
-	}
+	p.closing = append(p.closing, c)
 }
 
 func (p *pool) detach(c *conn) {
-	c.gone = true
 	p.unlink(c)
 	p.closedOne(c.host)
-}
-
-// retire stops new requests from using c.
-func (p *pool) retire(c *conn) {
-	p.mu.Lock()
-	p.drop(c)
-	p.unlock()
 }
 
 // dropIdleSince closes the connections of h that have been idle since before t.
@@ -337,8 +289,6 @@ func (p *pool) forgetUnused(h *hostPool) {
 // failed gives back the right to dial.
 func (p *pool) failed(h *hostPool) {
 	p.mu.Lock()
-	h.dialing--
-	h.burstEnd = time.Time{}
 	p.sockets--
 	p.closedOne(h)
 	p.unlock()
@@ -354,22 +304,7 @@ func (p *pool) firstOf(h *hostPool) netip.Addr {
 // opened records a successful dial.
 func (p *pool) opened(c *conn) {
 	p.mu.Lock()
-	h := c.host
-	h.dialing--
-	h.first, h.http1 = c.remote.Addr(), c.h2 == nil
-	if h.http1 {
-		wakeFirst(&h.wait)
-	}
-	p.unlock()
-}
-
-// share offers an HTTP/2 connection to other requests once its limits are known.
-func (p *pool) share(c *conn) {
-	p.mu.Lock()
-	if !c.gone && c.refs > 0 {
-		c.host.shared.pushBack(&c.inHost, c)
-		wakeFirst(&c.host.wait)
-	}
+	c.host.first = c.remote.Addr()
 	p.unlock()
 }
 
@@ -377,19 +312,9 @@ func (p *pool) share(c *conn) {
 func (p *pool) put(c *conn, reusable bool) {
 	p.mu.Lock()
 	defer p.unlock()
-	c.refs--
 	switch h := c.host; {
-	case c.gone:
-		if c.refs == 0 {
-			p.closing = append(p.closing, c)
-		}
-	case p.closed, !reusable, c.refs == 0 && h.idle.size >= p.idlePerHost:
+	case p.closed, !reusable, h.idle.size >= p.idlePerHost:
 		p.drop(c)
-	case c.refs > 0:
-		if c.inHost.list == nil {
-			h.shared.pushBack(&c.inHost, c)
-		}
-		wakeFirst(&h.wait)
 	default:
 		p.link(c)
 		wakeFirst(&h.wait)

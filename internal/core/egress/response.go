@@ -121,35 +121,60 @@ func (h *responseHead) reusable() bool {
 	return h.chunked != h.hasLength
 }
 
-// readHead reads an HTTP/1 response header, skipping interim responses. After
-// a valid final status line, only the time and size limits cause an error.
+// readHead reads an HTTP/1 response header, skipping interim responses. They
+// count towards the reader's size limit, which is all that bounds their number.
+// After a valid final status line, only the time and size limits cause an error.
 func readHead(br *bufio.Reader) (responseHead, error) {
+	if startsWithFrame(br) {
+		return responseHead{}, errMalformed
+	}
 	var h responseHead
-	for range maxInterim {
+	for interim := 0; ; interim++ {
 		h = responseHead{malformed: h.malformed}
-		line, err := readLine(br)
-		for err == nil && len(line) == 0 {
-			h.malformed = true
-			line, err = readLine(br)
-		}
-		if err != nil && (len(line) == 0 || overLimit(err)) {
+		err := h.read(br)
+		if h.final() {
 			return h, err
 		}
-		if invalid := h.parseStatus(line); invalid != nil {
-			return h, invalid
-		}
-		if err == nil {
-			err = h.readFields(br)
-		}
-		if h.final() && !overLimit(err) {
-			h.unframed = h.unframed || err != nil
-			return h, nil
+		if interim > 0 && errors.Is(err, errHeadTooBig) {
+			return h, errInterim
 		}
 		if err != nil {
 			return h, err
 		}
 	}
-	return h, errInterim
+}
+
+// startsWithFrame detects the first frame of an HTTP/2 server, whose length begins
+// with a zero byte. Waiting for the end of that "line" could take until the deadline.
+func startsWithFrame(br *bufio.Reader) bool {
+	first, err := br.Peek(1)
+	if err != nil {
+		return false
+	}
+	return first[0] == 0
+}
+
+// read reads one status line and its fields.
+func (h *responseHead) read(br *bufio.Reader) error {
+	line, err := readLine(br)
+	for err == nil && len(line) == 0 {
+		h.malformed = true
+		line, err = readLine(br)
+	}
+	if err != nil && (len(line) == 0 || overLimit(err)) {
+		return err
+	}
+	if invalid := h.parseStatus(line); invalid != nil {
+		return invalid
+	}
+	if err == nil {
+		err = h.readFields(br)
+	}
+	if h.final() && !overLimit(err) {
+		h.unframed = h.unframed || err != nil
+		return nil
+	}
+	return err
 }
 
 func overLimit(err error) bool {
