@@ -74,6 +74,11 @@ type Profile struct {
 	// receiver, so no circuit breaker postpones attempts.
 	FixedSchedule bool
 
+	// ResendOnIdleClose lets an attempt send its request once more if the receiver
+	// closes a reused connection without responding. It is off where the contract
+	// with the receiver fixes the number of requests.
+	ResendOnIdleClose bool
+
 	Timeout          time.Duration // of one attempt
 	ConnectTimeout   time.Duration // its share for connecting; 0: all of it
 	MaxAge           time.Duration // how long after its event was accepted a delivery's first run may begin; 0: for ever

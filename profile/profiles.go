@@ -51,6 +51,8 @@ func standard() Profile {
 		ConnectTimeout: 5 * time.Second,
 		OverlapDefault: day,
 		OverlapMax:     7 * day,
+
+		ResendOnIdleClose: true,
 	}
 }
 
@@ -61,6 +63,7 @@ func pylota() Profile {
 	p.Name = "pylota"
 	p.Envelope = surehook.EnvelopePylota
 	p.UserAgentSettable = true
+	p.ResendOnIdleClose = false
 	p.Retry = surehook.RetryPolicy{
 		Waits: []time.Duration{30 * time.Second, 2 * time.Minute, 10 * time.Minute, 30 * time.Minute,
 			time.Hour, 2 * time.Hour, 4 * time.Hour, 8 * time.Hour, 12 * time.Hour, 12 * time.Hour, 12 * time.Hour, 19 * time.Hour},
@@ -91,6 +94,7 @@ func sentinel() Profile {
 	p.Final = []Statuses{{413, 413}}
 	p.FinalCodes = []surehook.Code{surehook.SecretUnavailable}
 	p.FixedSchedule = true
+	p.ResendOnIdleClose = false
 	p.Gone = false
 	p.Disable = DisableRule{}
 	p.ConnectTimeout = 0
