@@ -205,7 +205,7 @@ func New(opt Options) (*Engine, error) {
 	}
 	client, err := egress.New(egress.Config{AllowNetworks: opt.AllowNetworks, OwnHosts: opt.OwnHosts, Proxy: opt.EgressProxy,
 		RootCAs: opt.RootCAs, ClientCertificates: opt.ClientCertificates, Resolver: opt.Resolver, Dial: opt.Dial, DNSCache: max(opt.DNSCache, 0),
-		MaxConns: connections, MaxConnsPerHost: connections, MaxIdlePerHost: 1024, MaxIdle: min(connections, max(requests, 2048))})
+		MaxConns: connections, MaxConnsPerHost: connections, MaxIdlePerHost: connections, MaxIdle: min(connections, max(requests, 2048))})
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
