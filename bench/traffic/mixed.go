@@ -24,7 +24,7 @@ type randomReceiver struct {
 }
 
 func newRandom(seed, sequence uint64) *rand.Rand {
-	return rand.New(rand.NewPCG(seed, sequence)) //nolint:gosec // a run must be reproducible
+	return rand.New(rand.NewPCG(seed, sequence))
 }
 
 func (c *randomReceiver) handle(ctx context.Context, e *event) int {

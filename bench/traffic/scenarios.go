@@ -64,7 +64,7 @@ var scenarios = []struct {
 	{"mixed", deployed(mixed), Params{Rate: 12, Tenants: 20, Latency: 2 * time.Second, Duration: 30 * time.Second, Seed: 1}},
 	{"flaky", deployed(flaky), Params{Rate: 150, Latency: 200 * time.Millisecond, Duration: 15 * time.Second, Seed: 1}},
 	{"shift", deployed(shift), Params{Rate: 150, Latency: 800 * time.Millisecond, Duration: 15 * time.Second}},
-	{"stuck", deployed(stuck), Params{Rate: 100, Latency: 100 * time.Millisecond, Duration: 20 * time.Second}},
+	{"stuck", deployed(stuck), Params{Rate: 100, Latency: 100 * time.Millisecond, Duration: 40 * time.Second}},
 	{"serverless", deployed(serverless), Params{Rate: 200, Latency: 100 * time.Millisecond, Duration: 10 * time.Second}},
 	{"spike", deployed(spike), Params{Count: 2000, Latency: time.Second}},
 	{"deploy", deployed(deployment), Params{Rate: 150, Latency: 200 * time.Millisecond, Duration: 15 * time.Second}},

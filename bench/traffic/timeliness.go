@@ -57,6 +57,7 @@ func shift(ctx context.Context, r *rig) {
 
 // stuck adds one event that hangs on every attempt for every 20 good events to
 // the same endpoint. Only the good events are measured.
+// It needs about 40 s, so that the retries of the first hanging events time out too.
 func stuck(ctx context.Context, r *rig) {
 	r.subscribe(ctx, singleTenant, r.listen(respondAfter(r.Params.Latency)))
 	var wg sync.WaitGroup
