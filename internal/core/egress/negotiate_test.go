@@ -35,6 +35,8 @@ func netHTTP(http1 bool) serverFunc {
 }
 
 // priorKnowledge starts HTTP/2 whatever the handshake selected, as gRPC servers do.
+//
+//nolint:staticcheck // net/http has no server that sends its settings before the client's preface
 func priorKnowledge(t *testing.T, ln net.Listener, conf *tls.Config, h http.Handler) {
 	options := &http2.ServeConnOpts{Handler: h, BaseConfig: &http.Server{ErrorLog: log.New(io.Discard, "", 0)}}
 	go func() {

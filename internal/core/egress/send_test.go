@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/testkit"
 )
 
 func postResending(t *testing.T, c *Client, url string) Result {
@@ -179,7 +178,7 @@ func TestManyInterimResponses(t *testing.T) {
 
 func TestLargeBurstsReuseConnectionsAndResumeSessions(t *testing.T) {
 	burst := 2000
-	if testkit.Minimal() {
+	if testing.Short() {
 		burst = 100
 	}
 	together := &barrier{size: burst}
