@@ -21,13 +21,12 @@ const (
 	heavyWeight    = 32
 )
 
-// Under load, a transaction that waits a moment for company costs each of its
-// jobs less: a commit writes whole pages, and the last pages of a few tables
-// take most of them. Below busyAppends nobody waits.
+// A commit has a large fixed cost: a sync, and the last pages of several tables.
+// After a transaction with at least busyAppends appends, the next one therefore
+// waits for the same publishers, until gatherLimit after the commit.
 const (
 	busyAppends = 12
-	gatherLimit = time.Millisecond
-	gatherPause = 500 * time.Microsecond
+	gatherLimit = 5 * time.Millisecond
 )
 
 // A checkpoint waits this long for readers, and is tried no sooner again.
@@ -61,8 +60,9 @@ type writer struct {
 	heavyAppends chan *job
 	quit         chan struct{}
 	gone         chan struct{}
-	lastAppends  int   // jobs from appends in the last transaction
-	err          error // of closing; read after gone
+	lastAppends  int       // jobs from appends in the last transaction
+	committed    time.Time // when the last transaction ended
+	err          error     // of closing; read after gone
 
 	rescued bool
 	again   time.Time       // when the write-ahead log may be checkpointed next
@@ -137,6 +137,7 @@ func (w *writer) loop() {
 		}
 		if len(batch) > 0 {
 			w.commit(batch)
+			w.committed = time.Now()
 		}
 		if bare != nil {
 			bare.done <- w.alone(bare)
@@ -163,6 +164,7 @@ func (w *writer) gather() (batch []*job, bare *job) {
 	light.fill(w.appends)
 	if w.lastAppends >= busyAppends {
 		w.awaitAppends(&light)
+		light.fill(w.appends)
 	}
 	w.lastAppends = len(light.jobs)
 	heavy.fill(w.heavyAppends)
@@ -173,14 +175,16 @@ func (w *writer) gather() (batch []*job, bare *job) {
 }
 
 // awaitAppends gives the callers of the last transaction time to return with
-// their next events. It stops when as many have arrived, when a pause brings no
-// new job, or at gatherLimit.
+// their next events. It stops when as many have arrived, or at gatherLimit.
 func (w *writer) awaitAppends(s *share) {
 	expected := len(s.jobs) + w.lastAppends - 1 // the job that woke the writer may be one of them
-	for start := time.Now(); len(s.jobs) < expected && !s.full() && time.Since(start) < gatherLimit; {
-		before := len(s.jobs)
-		time.Sleep(gatherPause) //nolint:forbidigo // cheaper than waking the writer for every job
-		if s.fill(w.appends); len(s.jobs) == before {
+	deadline := time.NewTimer(gatherLimit - time.Since(w.committed))
+	defer deadline.Stop()
+	for len(s.jobs) < expected && !s.full() {
+		select {
+		case j := <-w.appends:
+			s.add(j)
+		case <-deadline.C:
 			return
 		}
 	}
