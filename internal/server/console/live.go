@@ -90,7 +90,7 @@ func (v *visit) liveNumbers() (string, error) {
 	x := v.view(v.r, st)
 	x.Form, x.Key, x.Live = formToken(v.token), v.key, true
 	var b bytes.Buffer
-	if err := v.pages["overview.html"].ExecuteTemplate(&b, "numbers", x); err != nil {
+	if err := v.pages.execute(&b, "overview.html", "numbers", x); err != nil {
 		return "", err
 	}
 	return "event: numbers\ndata: " + strings.ReplaceAll(strings.TrimSpace(b.String()), "\n", "\ndata: ") + "\n\n", nil

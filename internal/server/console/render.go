@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"path"
 	"strings"
+	"sync"
 
 	"github.com/surehook/surehook"
 )
@@ -19,8 +20,9 @@ import (
 //go:embed templates static
 var files embed.FS
 
-// pages are the templates, each with the layout around it.
-type pages map[string]*template.Template
+// pages are the templates, each with the layout around it. Each is parsed on first
+// use: together they take 10 MB, which every garbage collection would have to scan.
+type pages map[string]func() (*template.Template, error)
 
 func parseTemplates(words glossary, portal bool) (pages, error) {
 	layout, err := template.New("").Funcs(funcs).Funcs(words.funcs(portal)).ParseFS(files, "templates/layout.html", "templates/parts.html")
@@ -37,15 +39,28 @@ func parseTemplates(words glossary, portal bool) (pages, error) {
 		if base == "layout.html" || base == "parts.html" {
 			continue
 		}
-		t, err := layout.Clone()
-		if err != nil {
-			return nil, err
-		}
-		if out[base], err = t.ParseFS(files, name); err != nil {
-			return nil, err
-		}
+		out[base] = sync.OnceValues(func() (*template.Template, error) {
+			t, err := layout.Clone()
+			if err != nil {
+				return nil, err
+			}
+			return t.ParseFS(files, name)
+		})
 	}
 	return out, nil
+}
+
+// execute renders one of a page's templates.
+func (p pages) execute(b *bytes.Buffer, page, name string, x view) error {
+	parse, ok := p[page]
+	if !ok {
+		return fmt.Errorf("unknown page template %s", page)
+	}
+	t, err := parse()
+	if err != nil {
+		return fmt.Errorf("parsing page template %s: %w", page, err)
+	}
+	return t.ExecuteTemplate(b, name, x)
 }
 
 // versions of the static files: they are kept by browsers for ever under a name
@@ -156,12 +171,8 @@ func (s *site) render(w http.ResponseWriter, r *http.Request, status int, name s
 // write makes the whole page before its first byte goes out: half a page would hide
 // that something went wrong.
 func (s *site) write(w http.ResponseWriter, status int, page, name string, x view) error {
-	t, ok := s.pages[page]
-	if !ok {
-		return fmt.Errorf("unknown page template %s", page)
-	}
 	var b bytes.Buffer
-	if err := t.ExecuteTemplate(&b, name, x); err != nil {
+	if err := s.pages.execute(&b, page, name, x); err != nil {
 		return err
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
