@@ -26,6 +26,10 @@ func (s *server) publishOne(w http.ResponseWriter, r *http.Request, c *service.P
 	if err != nil {
 		return nil, err
 	}
+	if conn, ok := connOf(r); ok {
+		conn.ignoreDisconnect.Store(true)
+		defer conn.ignoreDisconnect.Store(false)
+	}
 	body, done, err := s.eventBodies.read(w, r, c, as == formBinary)
 	if err != nil {
 		return nil, err
@@ -52,23 +56,37 @@ func (s *server) publishOne(w http.ResponseWriter, r *http.Request, c *service.P
 
 // decodeEvent reads one event.
 func decodeEvent(r *http.Request, as form, body []byte, prefix string, ev *surehook.Event) error {
+	if as != formPlain {
+		var err error
+		*ev, err = decodeCloudEvent(r, as, body, prefix, *ev)
+		return err
+	}
 	d := decoder{service.FieldErrors{Prefix: prefix}}
-	var err error
-	switch as {
-	case formBinary:
-		d.cloudHeaders(r.Header, body, ev)
-	case formStructured, formBatch:
-		err = d.cloudEvent(body, ev)
-	default:
-		err = d.event(body, ev)
+	return d.result(d.event(body, ev))
+}
+
+// decodeCloudEvent works on a copy of the event. Its decoder moves the event to
+// the heap, and plain events should not pay for that.
+func decodeCloudEvent(r *http.Request, as form, body []byte, prefix string, ev surehook.Event) (surehook.Event, error) {
+	d := decoder{service.FieldErrors{Prefix: prefix}}
+	var syntax error
+	if as == formBinary {
+		d.cloudHeaders(r.Header, body, &ev)
+	} else {
+		syntax = d.cloudEvent(body, &ev)
 	}
-	if err != nil {
-		if prefix != "" {
-			return surehook.Invalid(strings.TrimSuffix(prefix, "."), err.Error())
-		}
-		return bodyError(err)
+	return ev, d.result(syntax)
+}
+
+// result returns the syntax error if there is one, and otherwise the field errors.
+func (d *decoder) result(syntax error) error {
+	switch {
+	case syntax == nil:
+		return d.Err()
+	case d.Prefix != "":
+		return surehook.Invalid(strings.TrimSuffix(d.Prefix, "."), syntax.Error())
 	}
-	return d.Err()
+	return bodyError(syntax)
 }
 
 // publishMany answers POST /v1/events/batch.
