@@ -96,10 +96,9 @@ type Dispatcher struct {
 	draining atomic.Bool
 	started  atomic.Bool
 
-	tokens      auth.Tokens
-	createdAt   time.Time
-	tasks       chan func() // to idle workers
-	idleWorkers atomic.Int32
+	tokens    auth.Tokens
+	createdAt time.Time
+	idle      idleWorkers
 
 	recalls    atomic.Int64 // goes up with each Recall
 	lastRecall atomic.Pointer[time.Time]
@@ -121,7 +120,7 @@ type Dispatcher struct {
 // New makes a dispatcher. Start runs it.
 func New(opt Options) *Dispatcher {
 	d := &Dispatcher{opt: opt, store: opt.Store, client: opt.Client, log: opt.Logger, now: opt.Now, cut: make(chan struct{}),
-		lanes: make(map[int64]*lane), claims: make(chan struct{}, maxClaims), rows: make(chan struct{}, 1), tasks: make(chan func()),
+		lanes: make(map[int64]*lane), claims: make(chan struct{}, maxClaims), rows: make(chan struct{}, 1),
 		claimer: claim.For(opt.Store), scheduler: fairshare.New[*lane](opt.MaxInFlight, inFlightFactor*opt.MaxMemory),
 		createdAt: opt.Now(), rampBudget: newRampBudget()}
 	d.memory.limit = int64(opt.MaxMemory)
@@ -429,6 +428,7 @@ func (d *Dispatcher) Stop(ctx context.Context) error {
 func (d *Dispatcher) drain(ctx context.Context) error {
 	d.draining.Store(true)
 	d.halt()
+	d.stopIdleWorkers()
 	defer d.cancel()
 	if !d.started.Load() {
 		return nil

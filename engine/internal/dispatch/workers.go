@@ -1,39 +1,69 @@
 package dispatch
 
+import "sync"
+
 // maxIdleWorkers bounds the goroutines that are kept for reuse.
 const maxIdleWorkers = 256
+
+// idleWorkers is a stack of goroutines that wait for a task, each on its own
+// channel. The most recent one goes first, because its memory is still in the CPU's cache.
+type idleWorkers struct {
+	mu    sync.Mutex
+	stack []chan func()
+}
 
 // run starts a task that a drain waits for. It reuses an idle goroutine if there
 // is one, because a new one must grow its stack several times during a request.
 func (d *Dispatcher) run(task func()) {
-	select {
-	case d.tasks <- task:
-	default:
-		d.work.Go(func() { d.worker(task) })
+	if tasks := d.idle.pop(); tasks != nil {
+		tasks <- task
+		return
+	}
+	d.work.Go(func() { d.worker(task) })
+}
+
+func (d *Dispatcher) worker(first func()) {
+	tasks := make(chan func(), 1)
+	tasks <- first
+	for task := range tasks {
+		task()
+		if !d.keepWorker(tasks) {
+			return
+		}
 	}
 }
 
-func (d *Dispatcher) worker(task func()) {
-	for task != nil {
-		task()
-		task = nil
-		if d.idleWorkers.Add(1) <= maxIdleWorkers {
-			select {
-			case task = <-d.tasks:
-			case <-d.open.Done():
-			}
-		}
-		d.idleWorkers.Add(-1)
+// keepWorker adds a worker to the idle ones, unless it should exit. The check for
+// a drain is made under the lock, so that stopIdleWorkers cannot miss a worker.
+func (d *Dispatcher) keepWorker(tasks chan func()) bool {
+	d.idle.mu.Lock()
+	defer d.idle.mu.Unlock()
+	if d.draining.Load() || len(d.idle.stack) >= maxIdleWorkers {
+		return false
 	}
+	d.idle.stack = append(d.idle.stack, tasks)
+	return true
+}
+
+// pop returns the channel of an idle worker, or nil.
+func (w *idleWorkers) pop() chan func() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.stack) == 0 {
+		return nil
+	}
+	last := len(w.stack) - 1
+	tasks := w.stack[last]
+	w.stack = w.stack[:last]
+	return tasks
 }
 
 // stopIdleWorkers ends the goroutines that are waiting for a task.
 func (d *Dispatcher) stopIdleWorkers() {
-	for range maxIdleWorkers {
-		select {
-		case d.tasks <- nil:
-		default:
-			return
-		}
+	d.idle.mu.Lock()
+	defer d.idle.mu.Unlock()
+	for _, tasks := range d.idle.stack {
+		close(tasks)
 	}
+	d.idle.stack = nil
 }
