@@ -134,5 +134,6 @@ func (e *Event) ContentHash() [16]byte {
 		part([]byte(s))
 	}
 	part(e.Data)
-	return [16]byte(h.Sum(nil)[:16])
+	var sum [sha256.Size]byte
+	return [16]byte(h.Sum(sum[:0]))
 }

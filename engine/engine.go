@@ -421,16 +421,21 @@ func (e *Engine) observe(t Try) {
 	}
 }
 
-func (e *Engine) newULID(t time.Time) string { return e.entropy.next(t) }
+func (e *Engine) newULID(t time.Time) string { return e.entropy.next(t).String() }
 
 // NewID makes an id with a prefix, e.g. "evt".
-func (e *Engine) NewID(prefix string) string { return prefix + "_" + e.newULID(e.now()) }
+func (e *Engine) NewID(prefix string) string {
+	var text [ulid.EncodedSize]byte
+	_ = e.entropy.next(e.now()).MarshalTextTo(text[:]) // fails only for a buffer of another size
+	return prefix + "_" + string(text[:])
+}
 
 // lockedEntropy makes ULIDs that ascend within a millisecond. It reads its
 // random bytes in bulk: one read of the system's an id would be felt.
 type lockedEntropy struct {
 	mu  sync.Mutex
 	src *ulid.MonotonicEntropy
+	id  ulid.ULID // filled in place, because ulid.New allocates
 }
 
 func newEntropy(r io.Reader) *lockedEntropy {
@@ -441,12 +446,13 @@ func newEntropy(r io.Reader) *lockedEntropy {
 	return &lockedEntropy{src: ulid.Monotonic(rand.NewChaCha8(seed), 0)}
 }
 
-func (l *lockedEntropy) next(t time.Time) string {
+func (l *lockedEntropy) next(t time.Time) ulid.ULID {
+	const timeBytes = 6
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	id, err := ulid.New(ulid.Timestamp(t), l.src)
-	if err != nil { // 2^80 ids in one millisecond
-		id = ulid.MustNew(ulid.Timestamp(t)+1, l.src)
+	ms := ulid.Timestamp(t)
+	if err := cmp.Or(l.id.SetTime(ms), l.src.MonotonicRead(ms, l.id[timeBytes:])); err != nil { // 2^80 ids in one millisecond
+		return ulid.MustNew(ms+1, l.src)
 	}
-	return id.String()
+	return l.id
 }

@@ -273,10 +273,13 @@ func (e *Engine) SentinelCounts() map[surehook.SentinelStatus]int { return e.ind
 // sight says, of the targets that are sentinels', what the event is to them. What
 // only ends one needs no place in a lane.
 func (e *Engine) sight(ev *surehook.Event, endpoints []*surehook.Endpoint, targets []surehook.Target) {
-	terminal := sync.OnceValue(ev.Terminal)
+	var terminal func() bool
 	for i, ep := range endpoints {
 		if ep.Sentinel == nil {
 			continue
+		}
+		if terminal == nil {
+			terminal = sync.OnceValue(ev.Terminal)
 		}
 		t := &targets[i]
 		if t.Sighting, _ = ep.Sentinel.Sighting(ev, terminal); t.Sighting.Silent && t.Owned {

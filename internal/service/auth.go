@@ -72,6 +72,11 @@ func (k *keyCache) findHash(ctx context.Context, sum [32]byte) (*surehook.APIKey
 		k.uses.saw(e.key.Key, now)
 		return e.key, nil
 	}
+	return k.findUncached(ctx, sum, now)
+}
+
+// findUncached is separate from findHash because it moves sum to the heap.
+func (k *keyCache) findUncached(ctx context.Context, sum [32]byte, now time.Time) (*surehook.APIKey, error) {
 	found, err, _ := k.once.Do(string(sum[:]), func() (any, error) {
 		// One caller's end must not fail the others that wait for the same key.
 		return k.load(context.WithoutCancel(ctx), sum)

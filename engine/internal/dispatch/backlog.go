@@ -69,7 +69,7 @@ func (b *backlog) next(newest bool) int {
 
 func (b *backlog) remove(i int) item {
 	it := b.items[i]
-	if i > 0 {
+	if i > 0 || len(b.items) == 1 { // an emptied queue keeps its capacity
 		b.items = slices.Delete(b.items, i, i+1)
 	} else {
 		b.items[0], b.items = item{}, b.items[1:]

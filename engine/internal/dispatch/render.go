@@ -73,14 +73,15 @@ func Render(e *surehook.Event, env surehook.Envelope, id string) []byte {
 	if len(data) == 0 {
 		data = []byte("null")
 	}
+	if env == surehook.EnvelopePayload {
+		return data
+	}
 	b := make([]byte, 0, len(data)+len(id)+len(e.Type)+128)
 	switch env {
-	case surehook.EnvelopePayload:
-		return data
 	case surehook.EnvelopeThin:
 		b = payload.Member(append(b, '{'), "id", id)
 		b = payload.Member(append(b, ','), "type", e.Type)
-		b = payload.Member(append(b, ','), "timestamp", Timestamp(e.OccurredAt))
+		b = timeMember(append(b, ','), "timestamp", e.OccurredAt)
 		return append(b, '}')
 	case surehook.EnvelopeCloudEvents:
 		if attributes, content, base64, ok := surehook.SplitCloudEvent(e.Data); ok {
@@ -93,7 +94,7 @@ func Render(e *surehook.Event, env surehook.Envelope, id string) []byte {
 		if len(e.Subjects) > 0 {
 			b = payload.Member(append(b, ','), "subject", e.Subjects[0])
 		}
-		b = payload.Member(append(b, ','), "time", Timestamp(e.OccurredAt))
+		b = timeMember(append(b, ','), "time", e.OccurredAt)
 		b = append(b, `,"datacontenttype":"application/json","data":`...)
 		return append(append(b, data...), '}')
 	case surehook.EnvelopeSvixOperational:
@@ -106,7 +107,7 @@ func Render(e *surehook.Event, env surehook.Envelope, id string) []byte {
 	}
 	b = payload.Member(append(b, '{'), "id", id)
 	b = payload.Member(append(b, ','), "type", e.Type)
-	b = payload.Member(append(b, ','), "timestamp", Timestamp(e.OccurredAt))
+	b = timeMember(append(b, ','), "timestamp", e.OccurredAt)
 	b = append(b, `,"data":`...)
 	return append(append(b, data...), '}')
 }
@@ -120,7 +121,7 @@ func pylotaHead(b []byte, e *surehook.Event, id string) []byte {
 	b = payload.Member(append(b, '{'), "id", id)
 	b = payload.Member(append(b, ','), "type", e.Type)
 	b = payload.Member(append(b, ','), "api_version", cmp.Or(e.APIVersion, PylotaVersion))
-	b = payload.Member(append(b, ','), "occurred_at", Timestamp(e.OccurredAt))
+	b = timeMember(append(b, ','), "occurred_at", e.OccurredAt)
 	b = payload.OrNull(append(b, ','), "tenant_id", e.Tenant)
 	b = payload.OrNull(append(b, ','), "identity_id", e.Identity)
 	if e.Sequence == 0 {
@@ -131,4 +132,21 @@ func pylotaHead(b []byte, e *surehook.Event, id string) []byte {
 }
 
 // Timestamp is how times stand in bodies: RFC 3339, UTC, milliseconds.
-func Timestamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
+func Timestamp(t time.Time) string { return string(appendTimestamp(make([]byte, 0, 32), t)) }
+
+// appendTimestamp adds the milliseconds itself, because package time has a fast
+// path only for its predefined RFC 3339 layouts.
+func appendTimestamp(b []byte, t time.Time) []byte {
+	b = t.UTC().AppendFormat(b, time.RFC3339)
+	b = b[:len(b)-len("Z")]
+	ms := t.Nanosecond() / int(time.Millisecond)
+	return append(b, '.', byte('0'+ms/100), byte('0'+ms/10%10), byte('0'+ms%10), 'Z')
+}
+
+// timeMember appends a JSON member whose value is a Timestamp.
+func timeMember(b []byte, name string, t time.Time) []byte {
+	b = append(b, '"')
+	b = append(b, name...)
+	b = append(b, `":"`...)
+	return append(appendTimestamp(b, t), '"')
+}
