@@ -229,8 +229,10 @@ func (d *drill) arrives() {
 func (d *drill) onceAnswersAreLost() {
 	d.t.Helper()
 	d.wire.play("lost")
-	if n := d.send(); n != 2 {
-		d.t.Errorf("%d attempts after a lost answer", n)
+	before := d.wire.requests()
+	d.send() // the second request is a resend or a retry, depending on the profile
+	if n := d.wire.requests() - before; n != 2 {
+		d.t.Errorf("%d requests after a lost response", n)
 	}
 	limits := surehook.Limits{Waits: slices.Repeat([]time.Duration{50 * time.Millisecond}, 9), Attempts: 10, Timeout: time.Second}
 	if _, err := d.s.UpdateWebhook(d.t.Context(), d.hook, engine.Patch{Limits: &limits}, engine.Actor{}); err != nil {
