@@ -307,7 +307,7 @@ const (
 	appendWorkers = 2 // the second one goes on when the first is slow: one large transaction costs less than two small ones
 	appendSlow    = 20 * time.Millisecond
 	appendWeight  = 768 // rows in one transaction, about
-	busyWeight    = 24  // from there on the next transaction waits for company: half as long as the last one took
+	busyWeight    = 24  // from there on the next transaction waits; see gatherer
 	mostPause     = 10 * time.Millisecond
 )
 
@@ -320,10 +320,11 @@ func startAppender(s *Store) *appender {
 	a := &appender{s: s, jobs: make(chan *appendJob), large: make(chan *appendJob),
 		turn: make(chan struct{}, 1), quit: make(chan struct{}), gone: make(chan struct{})}
 	var workers sync.WaitGroup
+	small := &gatherer{jobs: a.jobs}
 	for range appendWorkers {
-		workers.Go(func() { a.work(a.jobs, a.turn) })
+		workers.Go(func() { a.work(small, a.turn) })
 	}
-	workers.Go(func() { a.work(a.large, make(chan struct{}, 1)) })
+	workers.Go(func() { a.work(&gatherer{jobs: a.large}, make(chan struct{}, 1)) })
 	go func() {
 		workers.Wait()
 		close(a.gone)
@@ -350,9 +351,8 @@ func (a *appender) do(j *appendJob) error {
 	}
 }
 
-func (a *appender) work(jobs <-chan *appendJob, turn chan struct{}) {
+func (a *appender) work(g *gatherer, turn chan struct{}) {
 	mine := false
-	var pause time.Duration
 	for {
 		if mine {
 			<-turn
@@ -365,34 +365,20 @@ func (a *appender) work(jobs <-chan *appendJob, turn chan struct{}) {
 		}
 		var first *appendJob
 		select {
-		case first = <-jobs:
+		case first = <-g.jobs:
 		case <-a.quit:
 			select {
-			case first = <-jobs:
+			case first = <-g.jobs:
 			default:
 				return
 			}
 		}
-		if pause > 0 {
-			time.Sleep(pause) //nolint:forbidigo // the pause is the point
-		}
-		batch, weight, size := []*appendJob{first}, first.weight(), first.dataBytes()
-	gather:
-		for weight < appendWeight && size < appendBytes {
-			select {
-			case j := <-jobs:
-				batch, weight, size = append(batch, j), weight+j.weight(), size+j.dataBytes()
-			default:
-				break gather
-			}
-		}
+		batch := g.gather(first)
 		start := time.Now()
-		a.s.appendBatch(batch)
-		if pause = 0; weight >= busyWeight {
-			pause = min(time.Since(start), mostPause)
-		}
+		a.s.appendBatch(batch.jobs)
+		g.committed(batch, time.Since(start))
 		if a.s.opt.OnBatch != nil {
-			a.s.opt.OnBatch(BatchStats{Jobs: len(batch), Duration: time.Since(start)})
+			a.s.opt.OnBatch(BatchStats{Jobs: len(batch.jobs), Duration: time.Since(start)})
 		}
 	}
 }

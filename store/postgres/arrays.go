@@ -16,6 +16,10 @@ func registerArrayCodecs(m *pgtype.Map) {
 		func(buf []byte, v int64) []byte { return be.AppendUint64(buf, uint64(v)) })
 	registerArray(m, pgtype.Int4ArrayOID, func(int32) int { return 4 },
 		func(buf []byte, v int32) []byte { return be.AppendUint32(buf, uint32(v)) })
+	registerArray(m, pgtype.Int2ArrayOID, func(int16) int { return 2 },
+		func(buf []byte, v int16) []byte { return be.AppendUint16(buf, uint16(v)) })
+	registerArray(m, pgtype.UUIDArrayOID, func(v [16]byte) int { return len(v) },
+		func(buf []byte, v [16]byte) []byte { return append(buf, v[:]...) })
 	registerArray(m, pgtype.TextArrayOID, func(v string) int { return len(v) },
 		func(buf []byte, v string) []byte { return append(buf, v...) })
 	registerArray(m, pgtype.ByteaArrayOID, byteaLength,

@@ -13,6 +13,8 @@ func TestArrayCodecsMatchPgx(t *testing.T) {
 	for oid, values := range map[uint32][]any{
 		pgtype.Int8ArrayOID:  {[]int64(nil), []int64{}, []int64{0, -1, 1 << 62}, []int{1}},
 		pgtype.Int4ArrayOID:  {[]int32{0, -1, 1 << 30}, []int64{1}},
+		pgtype.Int2ArrayOID:  {[]int16(nil), []int16{0, -1, 1 << 14}},
+		pgtype.UUIDArrayOID:  {[][16]byte{{}, {1, 15: 255}}},
 		pgtype.TextArrayOID:  {[]string(nil), []string{}, []string{"", "é", "NULL"}},
 		pgtype.ByteaArrayOID: {[][]byte{{0, 255}, {}}, [][]byte{nil, {1}}},
 	} {

@@ -51,11 +51,12 @@ type appendBatch struct {
 }
 
 func (s *Store) newAppendBatch(ctx context.Context, jobs []*appendJob) (*appendBatch, error) {
-	b := &appendBatch{}
-	rows := 0
+	var rows, events int
 	for _, j := range jobs {
 		rows += j.weight()
+		events += len(j.items)
 	}
+	b := &appendBatch{refs: make([]ref, 0, events), byID: make([]int, 0, events)}
 	var ids []int64
 	if err := s.again(ctx, func() (err error) {
 		ids, err = s.ids.take(ctx, s.pool, rows)
