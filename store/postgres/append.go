@@ -307,8 +307,7 @@ const (
 	appendWorkers = 2 // the second one goes on when the first is slow: one large transaction costs less than two small ones
 	appendSlow    = 20 * time.Millisecond
 	appendWeight  = 768 // rows in one transaction, about
-	busyWeight    = 24  // from there on the next transaction waits; see gatherer
-	mostPause     = 10 * time.Millisecond
+	busyWeight    = 24  // from there on the next transaction waits; see package groupcommit
 )
 
 const (

@@ -9,6 +9,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/groupcommit"
 )
 
 // batchWeight bounds each queue's share of a transaction: about this many rows.
@@ -21,13 +22,9 @@ const (
 	heavyWeight    = 32
 )
 
-// A commit has a large fixed cost: a sync, and the last pages of several tables.
-// After a transaction with at least busyAppends appends, the next one therefore
-// waits for the same publishers, until gatherLimit after the commit.
-const (
-	busyAppends = 12
-	gatherLimit = 5 * time.Millisecond
-)
+// After a transaction with this many appends, the next one waits for their
+// callers; see package groupcommit.
+const busyAppends = 12
 
 // A checkpoint waits this long for readers, and is tried no sooner again.
 const (
@@ -60,9 +57,9 @@ type writer struct {
 	heavyAppends chan *job
 	quit         chan struct{}
 	gone         chan struct{}
-	lastAppends  int       // jobs from appends in the last transaction
-	committed    time.Time // when the last transaction ended
-	err          error     // of closing; read after gone
+	waiter       groupcommit.Waiter[*job] // for appends
+	lastAppends  int                      // jobs from appends in the last transaction
+	err          error                    // of closing; read after gone
 
 	rescued bool
 	again   time.Time       // when the write-ahead log may be checkpointed next
@@ -137,7 +134,6 @@ func (w *writer) loop() {
 		}
 		if len(batch) > 0 {
 			w.commit(batch)
-			w.committed = time.Now()
 		}
 		if bare != nil {
 			bare.done <- w.alone(bare)
@@ -162,32 +158,14 @@ func (w *writer) gather() (batch []*job, bare *job) {
 	case <-w.quit:
 	}
 	light.fill(w.appends)
-	if w.lastAppends >= busyAppends {
-		w.awaitAppends(&light)
-		light.fill(w.appends)
-	}
+	w.waiter.Await(w.appends, light.add, light.full)
+	light.fill(w.appends)
 	w.lastAppends = len(light.jobs)
 	heavy.fill(w.heavyAppends)
 	other.fill(w.jobs)
 	// Appends run first, so that claims see their rows and a configuration change
 	// in the same transaction does not invalidate them.
 	return slices.Concat(light.jobs, heavy.jobs, other.jobs), other.bare
-}
-
-// awaitAppends gives the callers of the last transaction time to return with
-// their next events. It stops when as many have arrived, or at gatherLimit.
-func (w *writer) awaitAppends(s *share) {
-	expected := len(s.jobs) + w.lastAppends - 1 // the job that woke the writer may be one of them
-	deadline := time.NewTimer(gatherLimit - time.Since(w.committed))
-	defer deadline.Stop()
-	for len(s.jobs) < expected && !s.full() {
-		select {
-		case j := <-w.appends:
-			s.add(j)
-		case <-deadline.C:
-			return
-		}
-	}
 }
 
 // share is the part of a transaction that comes from one queue.
@@ -270,8 +248,14 @@ func (w *writer) commit(batch []*job) {
 			j.done <- err
 		}
 	}
+	took := time.Since(start)
+	if w.lastAppends >= busyAppends {
+		w.waiter.Busy(w.lastAppends, took)
+	} else {
+		w.waiter.Idle()
+	}
 	if w.s.opt.OnBatch != nil {
-		w.s.opt.OnBatch(BatchStats{Jobs: len(batch), Duration: time.Since(start), Err: err})
+		w.s.opt.OnBatch(BatchStats{Jobs: len(batch), Duration: took, Err: err})
 	}
 }
 

@@ -4,8 +4,6 @@ import (
 	"slices"
 	"strconv"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/surehook/surehook"
 )
@@ -34,38 +32,6 @@ func TestEveryQueueGetsAShareOfATransaction(t *testing.T) {
 	left := []int{len(w.jobs), len(w.appends), len(w.heavyAppends)}
 	if len(batch) != 6 || !slices.Equal(left, []int{8, 8, 8}) {
 		t.Errorf("took %d jobs and left %v, want two from each queue", len(batch), left)
-	}
-}
-
-func TestWriterWaitsOnlyForRecentPublishers(t *testing.T) {
-	const interval = 100 * time.Microsecond // between two appends
-	for _, tc := range []struct {
-		name        string
-		lastAppends int
-		idle        time.Duration // since the last commit
-		publishers  int
-		wantJobs    int
-		wantWait    time.Duration
-	}{
-		{"low load", busyAppends - 1, 0, 20, 1, 0},
-		{"all return", 20, 0, 30, 20, 19 * interval},
-		{"some return", 20, 0, 5, 5, gatherLimit},
-		{"after a pause", 20, gatherLimit, 5, 1, 0},
-	} {
-		t.Run(tc.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := &writer{appends: make(chan *job, tc.publishers), lastAppends: tc.lastAppends, committed: time.Now()}
-				time.Sleep(tc.idle)
-				start := time.Now()
-				for i := range tc.publishers {
-					time.AfterFunc(time.Duration(i)*interval, func() { w.appends <- &job{weight: 1} })
-				}
-				batch, _ := w.gather()
-				if waited := time.Since(start); len(batch) != tc.wantJobs || waited != tc.wantWait {
-					t.Errorf("gathered %d jobs in %v, want %d in %v", len(batch), waited, tc.wantJobs, tc.wantWait)
-				}
-			})
-		})
 	}
 }
 
