@@ -16,6 +16,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/socket"
 )
 
 // Config is the operator's settings. The zero value is the strict guard with
@@ -351,7 +352,7 @@ func (c *Client) open(ctx context.Context, a *attempt, h *hostPool, ans *answer)
 	}
 	_ = d.nc.SetDeadline(a.deadline)
 	stop := context.AfterFunc(ctx, func() { _ = d.nc.SetDeadline(longAgo) })
-	cn := &conn{socket: pausableConn{Conn: d.nc}, tcp: d.nc, remote: d.at, host: h, born: at, proxied: c.proxy != nil}
+	cn := &conn{socket: pausableConn{Conn: socket.Wrap(d.nc)}, tcp: d.nc, remote: d.at, host: h, born: at, proxied: c.proxy != nil}
 	cn.nc = &cn.socket
 	cn.abort = func() { _ = cn.tcp.SetDeadline(longAgo) }
 	err := c.secure(ctx, a, cn, &at)

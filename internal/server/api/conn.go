@@ -5,6 +5,8 @@ import (
 	"net"
 	"net/http"
 	"sync/atomic"
+
+	"github.com/surehook/surehook/internal/core/socket"
 )
 
 // While a handler runs, net/http keeps a one-byte read pending on the connection,
@@ -13,7 +15,7 @@ import (
 // nothing from them, because a commit is never canceled. The types in this file
 // let a handler turn that read off. They never inspect or change any data.
 
-// Listener wraps the connections of a plain TCP listener. Use it together with
+// Listener wraps the connections of a TCP listener. Use it together with
 // ConnContext. Without them the API behaves the same, but publishing is slower.
 func Listener(l net.Listener) net.Listener { return listener{l} }
 
@@ -22,13 +24,13 @@ type listener struct{ net.Listener }
 func (l listener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
 	if tcp, ok := c.(*net.TCPConn); ok {
-		return &conn{TCPConn: tcp}, nil
+		return &conn{Conn: socket.New(tcp)}, nil
 	}
 	return c, err
 }
 
 type conn struct {
-	*net.TCPConn
+	*socket.Conn
 	ignoreDisconnect atomic.Bool
 }
 
@@ -37,7 +39,7 @@ func (c *conn) Read(p []byte) (int, error) {
 	if len(p) == 1 && c.ignoreDisconnect.CompareAndSwap(true, false) {
 		return 0, nil
 	}
-	return c.TCPConn.Read(p)
+	return c.Conn.Read(p)
 }
 
 type connKey struct{}

@@ -23,7 +23,8 @@ var bans = []ban{
 	{path: "log", why: "use log/slog with an injected logger"},
 	{path: "database/sql", why: "the stores use their drivers' native API, which is what the speed rests on",
 		except: []string{"store/sqlite", "store/postgres", "engine", "examples", "receiver"}}, // receiver works in its user's database
-	{path: "unsafe", why: "nothing here needs it"},
+	{path: "unsafe", why: "only direct system calls need it",
+		except: []string{"internal/core/socket"}},
 	{path: "plugin", why: "needs cgo"},
 	{path: "expvar", why: "publishes on the default mux and in global variables; metrics go through a registry"},
 	{path: "net/http/pprof", why: "registers itself on the default mux",
