@@ -1,6 +1,9 @@
 package dispatch
 
-import "sync"
+import (
+	"runtime"
+	"sync"
+)
 
 // maxIdleWorkers bounds the goroutines that are kept for reuse.
 const maxIdleWorkers = 256
@@ -26,6 +29,9 @@ func (d *Dispatcher) worker(first func()) {
 	tasks := make(chan func(), 1)
 	tasks <- first
 	for task := range tasks {
+		// A woken goroutine runs next. Yielding lets a commit's other publishers
+		// respond first, and similar work is cheaper when it runs back to back.
+		runtime.Gosched()
 		task()
 		if !d.keepWorker(tasks) {
 			return

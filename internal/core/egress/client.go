@@ -350,9 +350,10 @@ func (c *Client) open(ctx context.Context, a *attempt, h *hostPool, ans *answer)
 	if d.err != nil {
 		return nil, d.err
 	}
+	d.nc = socket.Wrap(d.nc)
 	_ = d.nc.SetDeadline(a.deadline)
 	stop := context.AfterFunc(ctx, func() { _ = d.nc.SetDeadline(longAgo) })
-	cn := &conn{socket: pausableConn{Conn: socket.Wrap(d.nc)}, tcp: d.nc, remote: d.at, host: h, born: at, proxied: c.proxy != nil}
+	cn := &conn{socket: pausableConn{Conn: d.nc}, tcp: d.nc, remote: d.at, host: h, born: at, proxied: c.proxy != nil}
 	cn.nc = &cn.socket
 	cn.abort = func() { _ = cn.tcp.SetDeadline(longAgo) }
 	err := c.secure(ctx, a, cn, &at)

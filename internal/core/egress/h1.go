@@ -68,7 +68,6 @@ func (c *conn) newH1() {
 // quiet reports whether an idle connection has neither ended nor said anything
 // since its last answer, and sets its next deadline. Nothing of this waits.
 func (c *conn) quiet(deadline time.Time) bool {
-	// The last attempt's deadline may have passed, and would fail the look.
 	_ = c.tcp.SetDeadline(deadline)
 	if !c.alive() {
 		return false

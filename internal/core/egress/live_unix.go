@@ -7,10 +7,9 @@ import "syscall"
 // watch prepares the look that decides whether an idle connection is alive.
 func (c *conn) watch() {
 	var b [1]byte
-	c.peek = func(fd uintptr) bool {
+	c.peek = func(fd uintptr) {
 		_, _, err := syscall.Recvfrom(int(fd), b[:], syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
 		c.dead = err != syscall.EAGAIN
-		return true
 	}
 }
 
@@ -18,5 +17,5 @@ func (c *conn) watch() {
 // read, be it the end, an alert or an answer to no question, says no.
 func (c *conn) alive() bool {
 	c.dead = true
-	return c.raw != nil && c.raw.Read(c.peek) == nil && !c.dead
+	return c.raw != nil && c.raw.Control(c.peek) == nil && !c.dead
 }

@@ -28,7 +28,7 @@ type conn struct {
 	lim  limitReader
 	br   *bufio.Reader
 	dead bool // set by peek
-	peek func(fd uintptr) bool
+	peek func(fd uintptr)
 
 	tls12       *tls.Conn // set if the receiver can renegotiate
 	handshakeID []byte    // tls-unique of the first handshake

@@ -7,46 +7,61 @@ import (
 	"io"
 	"net"
 	"os"
+	"runtime"
 	"sync"
+	"sync/atomic"
 	"syscall"
+	"time"
 	"unsafe"
 )
 
-// maxDirectBytes bounds one direct call, because the runtime cannot preempt it.
-const maxDirectBytes = 32 << 10
+// maxCallBytes bounds one system call, because the runtime cannot preempt it.
+const maxCallBytes = 64 << 10
 
-// Conn is a TCP connection whose short reads and writes bypass the scheduler.
+// Conn is a TCP connection for requests and responses.
 type Conn struct {
-	*net.TCPConn
+	net.Conn // hides the methods of tcp that would use an outdated deadline
+
+	tcp            *net.TCPConn
 	raw            syscall.RawConn
 	reader, writer transfer
+	wrote          atomic.Bool // since the last read
 }
 
-// transfer is the call in progress in one direction. It is kept in the Conn, so
-// that a call allocates no closure.
+// transfer is one direction of a connection. It holds the call in progress, so that
+// a call allocates no closure.
 type transfer struct {
+	op       string
+	poll     func(try func(fd uintptr) bool) error // calls try whenever the socket is ready
+	try      func(fd uintptr) (finished bool)
+	deadline deadline
+
 	mu     sync.Mutex
-	try    func(fd uintptr) (finished bool)
 	buffer []byte
 	done   int
 	errno  syscall.Errno
 }
 
-// New wraps a connection.
+// New wraps a connection without deadlines. Set them only through the result.
 func New(tcp *net.TCPConn) *Conn {
-	c := &Conn{TCPConn: tcp}
-	c.raw, _ = tcp.SyscallConn() // fails only for a zero TCPConn
-	c.reader.try = c.reader.receive
-	c.writer.try = c.writer.send
+	raw, _ := tcp.SyscallConn() // fails only for a zero TCPConn
+	c := &Conn{Conn: tcp, tcp: tcp, raw: raw}
+	c.reader = transfer{op: "read", poll: raw.Read, try: c.reader.receive, deadline: deadline{arm: tcp.SetReadDeadline}}
+	c.writer = transfer{op: "write", poll: raw.Write, try: c.writer.send, deadline: deadline{arm: tcp.SetWriteDeadline}}
 	return c
 }
 
-// Read implements net.Conn.
+// Read implements net.Conn. The reply to a write cannot have arrived yet, so other
+// goroutines run first. On a busy server it is there afterwards, which saves a
+// failed read and a wakeup.
 func (c *Conn) Read(p []byte) (int, error) {
-	if len(p) == 0 || len(p) > maxDirectBytes {
-		return c.TCPConn.Read(p)
+	if len(p) == 0 {
+		return c.tcp.Read(p)
 	}
-	n, err := c.run(&c.reader, "read", c.raw.Read, p)
+	if c.wrote.Swap(false) {
+		runtime.Gosched()
+	}
+	n, err := c.run(&c.reader, p)
 	if err != nil {
 		return 0, err
 	}
@@ -58,26 +73,44 @@ func (c *Conn) Read(p []byte) (int, error) {
 
 // Write implements net.Conn.
 func (c *Conn) Write(p []byte) (int, error) {
-	if len(p) == 0 || len(p) > maxDirectBytes {
-		return c.TCPConn.Write(p)
-	}
-	return c.run(&c.writer, "write", c.raw.Write, p)
+	c.wrote.Store(true)
+	return c.run(&c.writer, p)
 }
 
-// run has poll call t.try whenever the socket is ready, until it has finished.
-func (c *Conn) run(t *transfer, op string, poll func(func(uintptr) bool) error, p []byte) (int, error) {
+// SetDeadline implements net.Conn.
+func (c *Conn) SetDeadline(t time.Time) error {
+	return errors.Join(c.SetReadDeadline(t), c.SetWriteDeadline(t))
+}
+
+// SetReadDeadline implements net.Conn.
+func (c *Conn) SetReadDeadline(t time.Time) error { return c.reader.deadline.set(t) }
+
+// SetWriteDeadline implements net.Conn.
+func (c *Conn) SetWriteDeadline(t time.Time) error { return c.writer.deadline.set(t) }
+
+// CloseWrite shuts down the writing side.
+func (c *Conn) CloseWrite() error { return c.tcp.CloseWrite() }
+
+// SyscallConn implements syscall.Conn. Use only the result's Control method: the
+// others may time out early.
+func (c *Conn) SyscallConn() (syscall.RawConn, error) { return c.raw, nil }
+
+func (c *Conn) run(t *transfer, p []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.buffer = p
 	t.done = 0
 	t.errno = 0
-	err := poll(t.try)
+	err := t.poll(t.try)
+	for errors.Is(err, os.ErrDeadlineExceeded) && t.deadline.extend() {
+		err = t.poll(t.try)
+	}
 	t.buffer = nil
 	if err != nil {
-		return t.done, c.opError(op, errors.Unwrap(err)) // RawConn's error names another operation
+		return t.done, c.opError(t.op, errors.Unwrap(err)) // RawConn's error names another operation
 	}
 	if t.errno != 0 {
-		return t.done, c.opError(op, os.NewSyscallError(op, t.errno))
+		return t.done, c.opError(t.op, os.NewSyscallError(t.op, t.errno))
 	}
 	return t.done, nil
 }
@@ -106,6 +139,7 @@ func (t *transfer) send(fd uintptr) (finished bool) {
 
 // call makes a recvfrom or sendto system call without an address.
 func call(trap, fd uintptr, p []byte, flags uintptr) (int, syscall.Errno) {
+	p = p[:min(len(p), maxCallBytes)]
 	for {
 		n, _, errno := syscall.RawSyscall6(trap, fd, uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), flags, 0, 0) //nolint:gosec // the form that package unsafe allows for system calls
 		if errno == 0 {

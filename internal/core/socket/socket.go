@@ -1,10 +1,11 @@
-// Package socket makes short reads and writes on TCP connections cheaper.
+// Package socket makes reads and writes on TCP connections cheaper.
 //
 // Go's sockets never block, but the runtime treats each read and write as a call
 // that might. It gives the processor to another thread after 20 µs, which a busy
 // server's writes often exceed, and polls at that rate for as long as it finds such
 // calls. On Linux, this package makes the calls without notifying the scheduler.
-// Waiting, deadlines and errors remain those of package net.
+// It also updates deadline timers only when needed. Timeouts and errors are the
+// same as with package net.
 package socket
 
 import "net"

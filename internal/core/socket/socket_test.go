@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 	"reflect"
 	"testing"
 	"time"
@@ -48,8 +49,8 @@ func TestPartialWritesKeepTheData(t *testing.T) {
 	if err := client.SetWriteBuffer(1); err != nil {
 		t.Fatal(err)
 	}
-	const chunk = 30_000
-	sent := make([]byte, 10*chunk)
+	const chunk = 100_000
+	sent := make([]byte, 3*chunk)
 	for i := range sent {
 		sent[i] = byte(i % 251)
 	}
@@ -68,6 +69,33 @@ func TestPartialWritesKeepTheData(t *testing.T) {
 	}
 	if string(received) != string(sent) {
 		t.Errorf("received %d bytes that differ from the %d sent", len(received), len(sent))
+	}
+}
+
+func TestOnlyTheLatestDeadlineCounts(t *testing.T) {
+	past := time.Now().Add(-time.Hour)
+	future := time.Now().Add(time.Hour)
+	client, server := connect(t)
+	c := New(client)
+	go func() { _, _ = io.Copy(server, server) }() // echoes until the test ends
+	for _, deadlines := range [][]time.Time{
+		{past, future}, {past, {}}, {future, past}, {{}, past}, {past, past.Add(time.Minute)}, {past, {}, future}, {future, {}},
+	} {
+		for _, d := range deadlines {
+			if err := c.SetDeadline(d); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var want error
+		if last := deadlines[len(deadlines)-1]; !last.IsZero() && last.Before(future) {
+			want = os.ErrDeadlineExceeded
+		}
+		if _, err := c.Write([]byte{1}); !errors.Is(err, want) {
+			t.Fatalf("write after %v: got %v, want %v", deadlines, err, want)
+		}
+		if _, err := c.Read(make([]byte, 1)); !errors.Is(err, want) {
+			t.Fatalf("read after %v: got %v, want %v", deadlines, err, want)
+		}
 	}
 }
 
