@@ -16,6 +16,10 @@ demo: ## watch events being signed, delivered and retried
 build: ## build bin/surehook
 	$(GO) build -trimpath -o bin/surehook ./cmd/surehook
 
+.PHONY: pgo
+pgo: ## regenerate cmd/surehook/default.pgo, the CPU profile that guides the compiler (needs PostgreSQL)
+	@GO="$(GO)" scripts/pgo.sh
+
 NFPM_V := v2.48.0
 NFPM = $(shell $(GO) env GOPATH | cut -d: -f1)/bin/nfpm
 DIST = dist
@@ -35,6 +39,9 @@ test-deps: ## install the programs that make test needs, as root or through sudo
 	@scripts/install-test-deps.sh
 
 unit race proof-short proof: test-deps
+
+# With its profile, cmd/surehook would need a second compilation of every package.
+vet unit race proof-short proof test-install lint lint-new fuzz: export GOFLAGS := $(shell $(GO) env GOFLAGS) -pgo=off
 
 .PHONY: vet proof-short
 vet:

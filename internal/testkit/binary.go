@@ -10,7 +10,7 @@ import (
 
 // Build compiles the surehook command to path.
 func Build(ctx context.Context, path string) error {
-	cmd := exec.CommandContext(ctx, "go", "build", "-o", path, "github.com/surehook/surehook/cmd/surehook") //nolint:gosec // the test chooses the output path
+	cmd := exec.CommandContext(ctx, "go", "build", "-pgo=off", "-o", path, "github.com/surehook/surehook/cmd/surehook") //nolint:gosec // the test chooses the output path
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("building surehook: %w\n%s", err, out)
 	}
