@@ -25,17 +25,20 @@ func (d *Dispatcher) run(task func()) {
 	d.work.Go(func() { d.worker(task) })
 }
 
+// worker runs its first task at once. Workers are created when many attempts begin
+// together, and a healthy endpoint's attempt must not queue behind their handshakes.
 func (d *Dispatcher) worker(first func()) {
+	first()
 	tasks := make(chan func(), 1)
-	tasks <- first
-	for task := range tasks {
+	for d.keepWorker(tasks) {
+		task, ok := <-tasks
+		if !ok {
+			return
+		}
 		// A woken goroutine runs next. Yielding lets a commit's other publishers
 		// respond first, and similar work is cheaper when it runs back to back.
 		runtime.Gosched()
 		task()
-		if !d.keepWorker(tasks) {
-			return
-		}
 	}
 }
 
