@@ -1,0 +1,261 @@
+package dispatch
+
+import (
+	"container/heap"
+	"math/rand/v2"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/profile"
+)
+
+// simulator runs the real limiter, breaker and retry decision against a receiver
+// model. It replaces the lanes' goroutines and the store with a discrete event
+// queue, which makes it fast enough for thousands of receivers.
+type simulator struct {
+	workload
+	fixedLimit int // replaces the limiter if positive
+	receiver   *receiverState
+	route      *route
+	dispatcher *Dispatcher
+	senders    []*simNode
+	first      []*simDelivery // due first attempts, shared by the nodes like the store
+	retries    []*simDelivery
+	agenda     agenda
+	origin     time.Time
+	now        time.Duration
+	simResult
+}
+
+type simResult struct {
+	published, delivered, requests, loadFailures int
+	late                                         int // events whose first attempt waited for over 2 s
+	responseTime                                 time.Duration
+}
+
+type simDelivery struct {
+	surehook.Delivery
+	published time.Duration
+	steady    bool
+}
+
+type simNode struct {
+	control
+	running    int
+	sinceRetry int
+	wakeAt     time.Duration
+}
+
+type action struct {
+	at  time.Duration
+	run func()
+}
+
+type agenda []action
+
+func (a agenda) Len() int           { return len(a) }
+func (a agenda) Less(i, j int) bool { return a[i].at < a[j].at }
+func (a agenda) Swap(i, j int)      { a[i], a[j] = a[j], a[i] }
+func (a *agenda) Push(x any)        { *a = append(*a, x.(action)) }
+func (a *agenda) Pop() any {
+	last := (*a)[len(*a)-1]
+	*a = (*a)[:len(*a)-1]
+	return last
+}
+
+// simulate runs a workload with the adaptive limiter, or on one node with a fixed limit.
+func (w workload) simulate(fixedLimit int) simResult {
+	if fixedLimit > 0 {
+		w.nodes = 1
+	}
+	s := &simulator{workload: w, fixedLimit: fixedLimit, receiver: w.start(w.seed), origin: time.Now()}
+	s.route = &route{Endpoint: &surehook.Endpoint{}, profile: profile.Standard, retry: profile.Standard.Retry, timeout: modelTimeout}
+	s.dispatcher = &Dispatcher{opt: Options{Random: rand.New(rand.NewPCG(w.seed, 3)).Float64}}
+	for range w.nodes {
+		n := &simNode{}
+		s.configure(n)
+		s.senders = append(s.senders, n)
+	}
+	s.publishFrom(rand.New(rand.NewPCG(w.seed, 4)))
+	for len(s.agenda) > 0 && s.agenda[0].at < w.duration {
+		next := heap.Pop(&s.agenda).(action)
+		s.now = next.at
+		next.run()
+	}
+	for _, d := range s.first {
+		s.noteWait(d)
+	}
+	return s.simResult
+}
+
+func (s *simulator) clock() time.Time { return s.origin.Add(s.now) }
+
+func (s *simulator) after(delay time.Duration, run func()) {
+	heap.Push(&s.agenda, action{at: s.now + delay, run: run})
+}
+
+// publishFrom publishes the next event or burst, and schedules the one after it.
+func (s *simulator) publishFrom(random *rand.Rand) {
+	count, pause := 1, seconds(random.ExpFloat64()/s.rate)
+	if s.period > 0 {
+		count = int(s.rate * s.period.Seconds())
+		pause = s.period
+	}
+	for range count {
+		node := random.IntN(len(s.senders))
+		d := &simDelivery{Delivery: surehook.Delivery{FirstAttempt: 1}, published: s.now}
+		s.published++
+		s.arrive(s.senders[node], d)
+		s.first = append(s.first, d)
+		s.fillFrom(node)
+	}
+	s.after(pause, func() { s.publishFrom(random) })
+}
+
+func (s *simulator) fillFrom(node int) {
+	for i := range s.senders {
+		s.fill(s.senders[(node+i)%len(s.senders)])
+	}
+}
+
+// fill starts what a lane would start.
+func (s *simulator) fill(n *simNode) {
+	for len(s.first)+len(s.retries) > 0 && s.waitUntil(n, n.pausedUntil) && s.waitUntil(n, s.notBefore(n)) {
+		free := n.running < s.limit(n)
+		first := len(s.first) > 0 && s.breakerAllows(n, false)
+		retry := free && len(s.retries) > 0 && s.breakerAllows(n, true)
+		last := len(s.first) - 1
+		var d *simDelivery
+		switch {
+		case retry && (!first || n.sinceRetry >= retryShare-1):
+			d, s.retries = s.retries[0], s.retries[1:]
+			n.sinceRetry = -1
+		case !first:
+			return
+		case free && !n.breaker.PrefersNewest():
+			d, s.first = s.first[0], s.first[1:]
+		case free || s.exceedsLimit(n, s.first[last]):
+			d, s.first = s.first[last], s.first[:last]
+		default:
+			return
+		}
+		n.sinceRetry++
+		s.send(n, d)
+	}
+}
+
+func (s *simulator) breakerAllows(n *simNode, retry bool) bool {
+	ok, again := n.breaker.Allow(s.clock(), retry)
+	if !ok {
+		s.waitUntil(n, again)
+	}
+	return ok
+}
+
+// waitUntil reports whether a time has come, and otherwise wakes the node then.
+func (s *simulator) waitUntil(n *simNode, t time.Time) bool {
+	if !t.After(s.clock()) {
+		return true
+	}
+	if at := t.Sub(s.origin); n.wakeAt <= s.now || at < n.wakeAt {
+		n.wakeAt = at
+		s.after(at-s.now, func() { s.fill(n) })
+	}
+	return false
+}
+
+func (s *simulator) noteWait(d *simDelivery) {
+	if d.Attempt == 0 && s.now-d.published > 2*time.Second {
+		s.late++
+	}
+}
+
+func (s *simulator) send(n *simNode, d *simDelivery) {
+	s.noteWait(d)
+	ticket := s.begin(n, d)
+	res := s.receiver.handle(s.now)
+	n.running++
+	s.requests++
+	if res.byLoad {
+		s.loadFailures++
+	}
+	s.after(res.took, func() {
+		n.running--
+		o := surehook.Outcome{Delivery: d.Delivery, Attempt: &surehook.Attempt{Number: d.Attempt + 1, HTTPStatus: res.status, Code: codeOf(res.status)}}
+		s.finish(n, ticket, &o, res.retryAfter)
+		s.record(d, &o, res)
+		s.fill(n)
+	})
+}
+
+// record does the store's part.
+func (s *simulator) record(d *simDelivery, o *surehook.Outcome, res response) {
+	if o.Decision == surehook.Finish {
+		s.delivered++
+		s.responseTime += res.took
+	}
+	if o.Decision != surehook.Again {
+		return
+	}
+	d.Attempt++
+	s.extra(d, o)
+	s.after(o.Wait, func() {
+		s.retries = append(s.retries, d)
+		s.fillFrom(s.requests % len(s.senders))
+	})
+}
+
+func codeOf(status int) surehook.Code {
+	switch {
+	case status == 0:
+		return surehook.Timeout
+	case status == 429:
+		return surehook.Status429
+	case status >= 500:
+		return surehook.Status5xx
+	case status >= 400:
+		return surehook.Status4xx
+	}
+	return surehook.OK
+}
+
+func (s *simulator) configure(n *simNode) {
+	n.limiter.SetShared(s.nodes > 1)
+	n.limiter.SetBounds(max(initialConcurrency/s.nodes, 1), maxAdaptiveConcurrency)
+}
+
+func (s *simulator) limit(n *simNode) int {
+	if s.fixedLimit > 0 {
+		return s.fixedLimit
+	}
+	return n.limiter.Limit()
+}
+
+func (s *simulator) notBefore(n *simNode) time.Time {
+	if s.fixedLimit > 0 {
+		return time.Time{}
+	}
+	return n.limiter.NotBefore()
+}
+
+func (s *simulator) arrive(n *simNode, _ *simDelivery)        { n.breaker.NewEvent() }
+func (s *simulator) exceedsLimit(*simNode, *simDelivery) bool { return false }
+func (s *simulator) extra(*simDelivery, *surehook.Outcome)    {}
+
+func (s *simulator) begin(n *simNode, d *simDelivery) *turn {
+	return &turn{probe: n.breaker.Start(d.Attempt > 0), request: n.limiter.Start(s.clock(), d.Attempt > 0)}
+}
+
+func (s *simulator) finish(n *simNode, t *turn, o *surehook.Outcome, retryAfter time.Duration) {
+	o.Decision, o.Wait = s.dispatcher.decide(s.route, o.Attempt, o.Delivery.FirstAttempt, retryAfter)
+	o.Attempt.Status = statusOf(o.Decision)
+	f := s.route.feedback(o.Attempt, retryAfter)
+	if t.probe.Probe && o.Decision == surehook.Finish {
+		n.limiter.Recovered()
+	}
+	n.limiter.Done(s.clock(), t.request, f.load)
+	n.breaker.Done(s.clock(), t.probe, f.health)
+	if until := s.clock().Add(f.pause); until.After(n.pausedUntil) {
+		n.pausedUntil = until
+	}
+}
