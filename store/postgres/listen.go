@@ -172,6 +172,9 @@ func (c *calls) add(endpoint int64) {
 	}
 }
 
+// Announce tells the other nodes that an endpoint has due deliveries. It does not block.
+func (s *Store) Announce(endpoint int64) { s.calls.add(endpoint) }
+
 func (c *calls) take() map[int64]bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -216,7 +219,7 @@ func rowsNotice(keys map[int64]bool) string {
 	return b.String()
 }
 
-// heard takes a notice: "config", "erased", "outbox", or "rows" with the endpoints whose
+// heard takes a notice: "config", "erased", "outbox", "nodes", or "rows" with the endpoints whose
 // rows are due. An echo says nothing.
 func (s *Store) heard(n *pgconn.Notification) {
 	what, rest, _ := strings.Cut(n.Payload, " ")
@@ -227,6 +230,11 @@ func (s *Store) heard(n *pgconn.Notification) {
 		s.watch.tell(surehook.Change{Erased: true})
 	case "outbox":
 		s.watch.tell(surehook.Change{Outbox: true})
+	case "nodes":
+		select {
+		case s.nodesChanged <- struct{}{}:
+		default:
+		}
 	case "rows":
 		c := surehook.Change{Rows: rest == ""}
 		for f := range strings.FieldsSeq(rest) {

@@ -42,6 +42,9 @@ func (s *Store) newEpoch(ctx context.Context, old int64) error {
 				return err
 			}
 		}
+		if err := s.announceNodes(ctx, tx); err != nil {
+			return err
+		}
 		return tx.QueryRow(ctx, s.q(`INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place, format)
 			SELECT nextval('surehook.epochs'), $1, $2, ms, ms + $3, $4, $5 FROM surehook.clock() ms RETURNING epoch`),
 			s.opt.Name, !s.opt.APIOnly, s.opt.Lease.Milliseconds(), s.place, nodeFormat).Scan(&epoch)
@@ -53,11 +56,20 @@ func (s *Store) newEpoch(ctx context.Context, old int64) error {
 	return s.renew(ctx)
 }
 
+// announceNodes has all nodes read the list of nodes again when the transaction commits.
+func (s *Store) announceNodes(ctx context.Context, tx pgx.Tx) error {
+	_, err := tx.Exec(ctx, `SELECT pg_notify($1, 'nodes')`, s.opt.Schema)
+	return err
+}
+
 // free ends epochs and frees their rows. The rows are looked for by a statement
 // of its own, after the epochs' rows in nodes are locked: it sees what their last
 // transactions brought.
 func (s *Store) free(ctx context.Context, tx pgx.Tx, epochs []int64, lost int) error {
 	if _, err := tx.Exec(ctx, s.q(`DELETE FROM surehook.nodes WHERE epoch = ANY($1)`), epochs); err != nil {
+		return err
+	}
+	if err := s.announceNodes(ctx, tx); err != nil {
 		return err
 	}
 	ordered, err := collect(ctx, tx, pgx.RowTo[int64], s.q(`SELECT DISTINCT endpoint_key FROM surehook.pending WHERE owner = ANY($1) AND order_key IS NOT NULL`), epochs)
@@ -137,6 +149,7 @@ func (s *Store) renewLoop() {
 		case <-s.ctx.Done():
 			return
 		case <-time.After(wait):
+		case <-s.nodesChanged:
 		}
 		s.renewing.Lock()
 		err := s.renew(s.ctx)

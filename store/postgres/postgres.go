@@ -75,18 +75,20 @@ type BatchStats struct {
 // It has all methods of [surehook.Store], including those not listed here.
 type Store struct {
 	sharedMethods
-	opt     Options
-	log     *slog.Logger
-	pool    *pgxpool.Pool
-	schema  string // quoted
-	sql     sync.Map
-	ids     allocator
-	lease   atomic.Pointer[surehook.Lease]
-	append  *appender
-	watch   watchers
-	calls   calls
-	vault   credential.Vault
-	windows admin.WindowSweeper
+	opt    Options
+	log    *slog.Logger
+	pool   *pgxpool.Pool
+	schema string // quoted
+	sql    sync.Map
+	ids    allocator
+	lease  atomic.Pointer[surehook.Lease]
+	append *appender
+	watch  watchers
+	calls  calls
+
+	nodesChanged chan struct{} // wakes renewLoop
+	vault        credential.Vault
+	windows      admin.WindowSweeper
 
 	days days
 
@@ -153,6 +155,7 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 	}
 	s.ids.s = s
 	s.calls.ring = make(chan struct{}, 1)
+	s.nodesChanged = make(chan struct{}, 1)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s, nil
 }

@@ -66,6 +66,12 @@ type Claimer interface {
 	ClaimByClass(ctx context.Context, r Request) ([]surehook.Claim, error)
 }
 
+// Announcer is a store that several nodes share.
+type Announcer interface {
+	// Announce tells the other nodes that an endpoint has due deliveries. It does not block.
+	Announce(endpoint int64)
+}
+
 // Oldest implements surehook.Queue.Claim with a Claimer.
 func Oldest(ctx context.Context, c Claimer, endpoint int64, limit, maxBytes int) (surehook.Claim, error) {
 	claims, err := c.ClaimByClass(ctx, Request{Endpoint: endpoint, Crashes: DefaultCrashPolicy,
