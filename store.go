@@ -138,6 +138,10 @@ type Outcome struct {
 	Wait     time.Duration
 	Version  int64 // of the endpoint, as the attempt used it
 	Arrived  bool  // filled in: by this attempt the delivery succeeded for the first time
+
+	// Extra, with Again, means that the attempt does not count in the retry schedule:
+	// the delivery's FirstAttempt increases by one. Only the built-in stores receive it.
+	Extra bool
 }
 
 // HealthRule says when an endpoint's failures disable it.

@@ -17,7 +17,7 @@ import (
 // Each move takes its rows as columns, and tells the places of those that it
 // found, with what became of them.
 const (
-	moved   = `unnest($1::int[], $2::bigint[], $3::bigint[], $4::bigint[], $5::bigint[], $6::int[], $7::bigint[]) x(n, event_key, endpoint_key, id, owner, attempt, wait)`
+	moved   = `unnest($1::int[], $2::bigint[], $3::bigint[], $4::bigint[], $5::bigint[], $6::int[], $7::bigint[], $8::bool[]) x(n, event_key, endpoint_key, id, owner, attempt, wait, extra)`
 	itsRow  = ` WHERE p.event_key = x.event_key AND p.endpoint_key = x.endpoint_key AND p.id = x.id`
 	guarded = itsRow + ` AND p.owner = x.owner AND p.attempt = x.attempt` // still ours, and at the attempt that we made
 	found   = ` RETURNING x.n, 0::bigint, coalesce(p.order_key, 0)`
@@ -30,7 +30,8 @@ const (
 // the row.
 var moves = map[surehook.Decision]string{
 	surehook.Release: `UPDATE surehook.pending p SET owner = NULL FROM ` + moved + guarded + found,
-	surehook.Again: `UPDATE surehook.pending p SET owner = NULL, attempt = p.attempt + 1, lost = 0, due = t.ms + x.wait
+	surehook.Again: `UPDATE surehook.pending p SET owner = NULL, attempt = p.attempt + 1, first_attempt = p.first_attempt + x.extra::int,
+		lost = 0, due = t.ms + x.wait
 		FROM ` + moved + `, (SELECT surehook.clock() AS ms OFFSET 0) t` + guarded + ` RETURNING x.n, p.due, coalesce(p.order_key, 0)`,
 	surehook.Bury:   `DELETE FROM surehook.pending p USING ` + moved + removable + found,
 	surehook.Finish: `DELETE FROM surehook.pending p USING ` + moved + itsRow + found,
@@ -393,6 +394,7 @@ func endpointsOf(list []*outcome) []int64 {
 func moveArgs(round []*outcome, d surehook.Decision) []any {
 	var n, attempt []int32
 	var event, endpoint, id, owner, wait []int64
+	var extra []bool
 	for i, o := range round {
 		if o.Decision != d {
 			continue
@@ -400,9 +402,10 @@ func moveArgs(round []*outcome, d surehook.Decision) []any {
 		r := &o.Delivery
 		n, event, endpoint, id = append(n, int32(i)), append(event, r.EventKey), append(endpoint, r.EndpointKey), append(id, r.ID)
 		owner, attempt, wait = append(owner, r.Epoch), append(attempt, int32(r.Attempt)), append(wait, o.Wait.Milliseconds())
+		extra = append(extra, o.Extra)
 	}
 	if n == nil {
 		return nil
 	}
-	return []any{n, event, endpoint, id, owner, attempt, wait}
+	return []any{n, event, endpoint, id, owner, attempt, wait, extra}
 }

@@ -157,8 +157,8 @@ func (s *Store) record(c *conn, o *surehook.Outcome, now time.Time, health map[i
 		}
 	case surehook.Again:
 		due = now.Add(o.Wait)
-		hit, err = c.exec(`UPDATE pending SET owner = NULL, attempt = attempt + 1, lost = 0, due = ?`+guard,
-			due, d.EventKey, d.EndpointKey, d.ID, d.Epoch, d.Attempt)
+		hit, err = c.exec(`UPDATE pending SET owner = NULL, attempt = attempt + 1, first_attempt = first_attempt + ?, lost = 0, due = ?`+guard,
+			o.Extra, due, d.EventKey, d.EndpointKey, d.ID, d.Epoch, d.Attempt)
 	case surehook.Bury, surehook.Skip: // rows in an inbox have no owner
 		hit, err = c.exec(`DELETE FROM pending WHERE event_key = ? AND endpoint_key = ? AND id = ? AND (owner = ? OR inbox IS NOT NULL) AND attempt = ?`,
 			d.EventKey, d.EndpointKey, d.ID, d.Epoch, d.Attempt)

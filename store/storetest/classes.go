@@ -12,6 +12,7 @@ var classTests = map[string]func(*env){
 	"ClaimByClass/separates first attempts from retries and replays": withClaimer(claimSeparatesClasses),
 	"ClaimByClass/newest first keeps the order of a sequence":        withClaimer(claimNewestKeepsOrder),
 	"ClaimByClass/follows the crash policy":                          withClaimer(claimFollowsCrashPolicy),
+	"Record/an extra attempt does not advance the schedule":          withClaimer(recordExtraAttempt),
 }
 
 type claimFunc func(*surehook.Endpoint, claim.CrashPolicy, ...claim.Selection) []surehook.Claim
@@ -77,4 +78,26 @@ func claimFollowsCrashPolicy(e *env, take claimFunc) {
 	for _, want := range []int{1, 0} {
 		e.same("isolated rows", len(take(ep, claim.CrashPolicy{IsolateFrom: 5, DeferFrom: 8}, all)[0].Rows), want)
 	}
+}
+
+func recordExtraAttempt(e *env, _ claimFunc) {
+	ep := e.endpoint()
+	d := e.publish(true, ep)[0]
+	for _, step := range []struct {
+		extra bool
+		first int
+	}{{true, 2}, {false, 2}, {true, 3}} {
+		o := e.outcome(d, surehook.Again)
+		o.Extra = step.extra
+		e.record(o)
+		e.record(o) // a repeated write changes nothing
+		e.clock.Advance(o.Wait)
+		attempts := d.Attempt + 1
+		d = e.claimOne(ep)
+		e.same("attempt and start of the schedule", []int{d.Attempt, d.FirstAttempt}, []int{attempts, step.first})
+	}
+	outcomes := []surehook.Outcome{e.outcome(d, surehook.Finish)}
+	_, err := e.s.Record(e.ctx, outcomes, nil)
+	e.ok(err)
+	e.same("first success", outcomes[0].Arrived, true)
 }
