@@ -1,7 +1,7 @@
 // Package breaker is a circuit breaker that distinguishes a failing receiver from
 // failing events.
 //
-// Consecutive failures open it, and it then allows one probe at a time. Failed
+// Failures of consecutively started requests open it, and it then allows only probes. Failed
 // retries restrict only retries, because those events may be the cause. A newly
 // published event may probe early, because it is the best test of the receiver.
 //
@@ -16,14 +16,16 @@ const (
 	// MaxProbeDelay is the longest time between the end of a probe and the next one.
 	MaxProbeDelay = 10 * time.Second
 
-	minProbeDelay  = time.Second
-	earlyProbeStep = 200 * time.Millisecond // added to a new event's delay by each new event that failed
+	// The delay between probes is this fraction of the outage so far, so a receiver's
+	// recovery is noticed about that much late. A new event halves it.
+	probeFraction = 4
+	minProbeDelay = 200 * time.Millisecond
 
 	firstAttemptThreshold = 3  // first attempts among the failures, from which first attempts are restricted too
 	recoveryResponses     = 32 // responses after which the oldest events go first again
 
-	falseAlarmProbes = 3 // an opening that ends before this many probes fail was caused by events
-	maxFalseAlarms   = 4 // each one doubles firstAttemptThreshold, and Threshold for Failed outcomes
+	falseAlarmWithin = 2 * time.Second // an opening whose probes fail for less time was caused by events
+	maxFalseAlarms   = 4               // each one doubles firstAttemptThreshold, and Threshold for Failed outcomes
 	falseAlarmMemory = time.Minute
 )
 
@@ -42,7 +44,9 @@ const (
 type Breaker struct {
 	outage outage
 
+	started      int // attempts so far
 	probing      bool
+	probingEarly bool
 	recovery     int // responses left until PrefersNewest ends
 	falseAlarms  int
 	falseAlarmAt time.Time
@@ -51,17 +55,20 @@ type Breaker struct {
 // outage describes the failures since the receiver was last up.
 type outage struct {
 	failures, firstAttempts, unavailable int
+	lowest, highest                      int // of the failed attempts' numbers
 
-	openedAt, failedAt  time.Time // failedAt is the opening, or the end of the last probe
-	probes, earlyProbes int
-	restrictsFirst      bool // enough first attempts have failed to restrict them too
-	newEvent            bool // an event was published since the last probe started
+	openedAt, failedAt time.Time // failedAt is the opening, or the end of the last probe
+	newEventFailed     time.Time // the end of the last failed probe with a new event
+	restrictsFirst     bool      // enough first attempts have failed to restrict them too
+	newEvent           bool      // an event was published since the last probe started
 }
 
 // Attempt identifies a request between Start and Done.
 type Attempt struct {
-	Probe bool
-	retry bool
+	Probe  bool
+	early  bool // a new event's probe
+	retry  bool
+	number int
 }
 
 // OpenedAt returns when the breaker opened, or the zero time if it is closed.
@@ -72,7 +79,7 @@ func (b *Breaker) State(now time.Time) string {
 	switch {
 	case b.outage.openedAt.IsZero():
 		return "closed"
-	case !b.probing && now.Before(b.NextProbe(false)):
+	case !b.probing && !b.probingEarly && now.Before(b.NextProbe(false)):
 		return "open"
 	}
 	return "half_open"
@@ -83,6 +90,10 @@ func (b *Breaker) Restricts(retry bool) bool {
 	return !b.outage.openedAt.IsZero() && (retry || b.outage.restrictsFirst)
 }
 
+// OnlyServerErrors reports whether the breaker is open, and every failure since the
+// receiver was last up may have been caused by its event.
+func (b *Breaker) OnlyServerErrors() bool { return b.Restricts(true) && b.outage.unavailable == 0 }
+
 // PrefersNewest reports whether first attempts should be made newest first, so
 // that they do not wait behind a run of failing events.
 func (b *Breaker) PrefersNewest() bool { return b.recovery > 0 }
@@ -90,14 +101,16 @@ func (b *Breaker) PrefersNewest() bool { return b.recovery > 0 }
 // NewEvent notes that a new event is pending.
 func (b *Breaker) NewEvent() { b.outage.newEvent = b.Restricts(false) }
 
+func (b *Breaker) early(retry bool) bool { return b.outage.newEvent && !retry }
+
 // NextProbe returns the earliest start of the next probe of an open breaker.
 func (b *Breaker) NextProbe(retry bool) time.Time {
 	o := &b.outage
-	delay := min(minProbeDelay<<min(o.probes, 4), MaxProbeDelay)
-	if o.newEvent && !retry {
-		delay = min(delay, time.Duration(o.earlyProbes+1)*earlyProbeStep)
+	delay := max(o.failedAt.Sub(o.openedAt)/probeFraction, minProbeDelay)
+	if b.early(retry) {
+		delay /= 2
 	}
-	return o.failedAt.Add(delay)
+	return o.failedAt.Add(min(delay, MaxProbeDelay))
 }
 
 // Allow reports whether an attempt may start. If not, it returns when to ask
@@ -106,7 +119,8 @@ func (b *Breaker) Allow(now time.Time, retry bool) (bool, time.Time) {
 	if !b.Restricts(retry) {
 		return true, time.Time{}
 	}
-	if b.probing {
+	// A new event does not wait for the probe of an old one, which may hang.
+	if b.probingEarly || (b.probing && !b.early(retry)) {
 		return false, time.Time{}
 	}
 	next := b.NextProbe(retry)
@@ -115,24 +129,34 @@ func (b *Breaker) Allow(now time.Time, retry bool) (bool, time.Time) {
 
 // Start registers an attempt that Allow permitted.
 func (b *Breaker) Start(retry bool) Attempt {
-	a := Attempt{Probe: b.Restricts(retry), retry: retry}
-	b.probing = b.probing || a.Probe
-	if a.Probe && !retry && b.outage.newEvent {
+	b.started++
+	a := Attempt{Probe: b.Restricts(retry), retry: retry, number: b.started}
+	switch {
+	case !a.Probe:
+	case b.early(retry):
+		a.early = true
+		b.probingEarly = true
 		b.outage.newEvent = false
-		b.outage.earlyProbes++
+	default:
+		b.probing = true
 	}
 	return a
 }
 
 // Done registers the outcome of an attempt.
 func (b *Breaker) Done(now time.Time, a Attempt, outcome Outcome) {
-	if a.Probe {
+	if a.early {
+		b.probingEarly = false
+	} else if a.Probe {
 		b.probing = false
 	}
 	switch outcome {
 	case Up:
-		if b.Restricts(true) && b.outage.probes < falseAlarmProbes {
+		if b.Restricts(true) && b.outage.failedAt.Sub(b.outage.openedAt) < falseAlarmWithin {
 			b.falseAlarms, b.falseAlarmAt = min(b.falseAlarms+1, maxFalseAlarms), now
+		}
+		if b.outage.newEventFailed.Sub(b.outage.openedAt) >= falseAlarmWithin {
+			b.recovery = 0 // the receiver was down, so the oldest events are as good as any
 		}
 		b.outage, b.recovery = outage{}, max(b.recovery-1, 0)
 	case Failed, Unavailable:
@@ -142,7 +166,12 @@ func (b *Breaker) Done(now time.Time, a Attempt, outcome Outcome) {
 
 func (b *Breaker) fail(now time.Time, a Attempt, outcome Outcome) {
 	o := &b.outage
+	if o.failures == 0 {
+		o.lowest = a.number
+	}
 	o.failures++
+	o.lowest = min(o.lowest, a.number)
+	o.highest = max(o.highest, a.number)
 	if !a.retry {
 		o.firstAttempts++
 	}
@@ -158,8 +187,13 @@ func (b *Breaker) fail(now time.Time, a Attempt, outcome Outcome) {
 	switch {
 	case !o.openedAt.IsZero():
 		if a.Probe {
-			o.probes, o.failedAt = o.probes+1, now
+			o.failedAt = now
 		}
+		if a.early {
+			o.newEventFailed = now
+		}
+	case !o.consecutive():
+		return
 	case o.unavailable >= Threshold || o.failures >= Threshold<<b.falseAlarms:
 		// The backlog may end with events unlike those that failed, so it counts as new.
 		o.openedAt, o.failedAt, o.newEvent = now, now, o.restrictsFirst
@@ -168,3 +202,8 @@ func (b *Breaker) fail(now time.Time, a Attempt, outcome Outcome) {
 		b.recovery = recoveryResponses
 	}
 }
+
+// consecutive reports whether nearly all requests from the first failed one to the
+// last have failed. Failures are often faster than successes, so a run of failed
+// responses alone is no outage.
+func (o *outage) consecutive() bool { return 10*o.failures >= 9*(o.highest-o.lowest+1) }

@@ -28,7 +28,7 @@ func TestAReceiverThatIsDownIsSpared(t *testing.T) {
 	for _, c := range []struct {
 		newEvents    bool
 		minute, hour int
-	}{{false, 20, 375}, {true, 35, 395}} {
+	}{{false, 35, 390}, {true, 55, 410}} {
 		var b Breaker
 		start, sent := time.Now(), 0
 		for at := time.Duration(0); at < time.Hour; at += 10 * time.Millisecond {
@@ -53,7 +53,7 @@ func TestANewEventProbesEarlyAndAlone(t *testing.T) {
 	var b Breaker
 	now := time.Now()
 	attempts(&b, now, Threshold+20, false, Failed)
-	now = now.Add(time.Second)
+	now = now.Add(minProbeDelay / 2)
 	if ok, _ := b.Allow(now, false); ok {
 		t.Fatal("the backlog may probe early")
 	}
@@ -87,5 +87,33 @@ func TestAFalseAlarmRaisesTheThresholdForServerErrorsOnly(t *testing.T) {
 		if got := b.State(now); got != c.want {
 			t.Errorf("%+v: %s", c, got)
 		}
+	}
+}
+
+func TestFastFailuresAmongSlowRequestsAreNoOutage(t *testing.T) {
+	var b Breaker
+	now := time.Now()
+	for i := range 20 * Threshold {
+		if a := b.Start(false); i%4 == 0 {
+			b.Done(now, a, Unavailable)
+		}
+	}
+	if got := b.State(now); got != "closed" {
+		t.Errorf("the breaker is %s, although three quarters of the requests are still in flight", got)
+	}
+}
+
+func TestANewEventDoesNotWaitForAHangingProbe(t *testing.T) {
+	var b Breaker
+	now := time.Now()
+	attempts(&b, now, Threshold, false, Unavailable)
+	now = now.Add(time.Second)
+	b.Start(true)
+	b.NewEvent()
+	if ok, _ := b.Allow(now, true); ok {
+		t.Error("a second retry may probe")
+	}
+	if ok, _ := b.Allow(now, false); !ok {
+		t.Error("the new event may not probe")
 	}
 }
