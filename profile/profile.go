@@ -73,6 +73,9 @@ type Profile struct {
 	// FixedSchedule means that the retry schedule is part of the contract with the
 	// receiver, so no circuit breaker postpones attempts.
 	FixedSchedule bool
+	// OverloadRetries allows attempts outside the retry schedule after a 429 or 503,
+	// while other deliveries to the endpoint succeed.
+	OverloadRetries bool
 
 	// ResendOnIdleClose lets an attempt send its request once more if the receiver
 	// closes a reused connection without responding. It is off where the contract

@@ -53,6 +53,7 @@ func standard() Profile {
 		OverlapMax:     7 * day,
 
 		ResendOnIdleClose: true,
+		OverloadRetries:   true,
 	}
 }
 
@@ -64,6 +65,7 @@ func pylota() Profile {
 	p.Envelope = surehook.EnvelopePylota
 	p.UserAgentSettable = true
 	p.ResendOnIdleClose = false
+	p.OverloadRetries = false
 	p.Retry = surehook.RetryPolicy{
 		Waits: []time.Duration{30 * time.Second, 2 * time.Minute, 10 * time.Minute, 30 * time.Minute,
 			time.Hour, 2 * time.Hour, 4 * time.Hour, 8 * time.Hour, 12 * time.Hour, 12 * time.Hour, 12 * time.Hour, 19 * time.Hour},
@@ -95,6 +97,7 @@ func sentinel() Profile {
 	p.FinalCodes = []surehook.Code{surehook.SecretUnavailable}
 	p.FixedSchedule = true
 	p.ResendOnIdleClose = false
+	p.OverloadRetries = false
 	p.Gone = false
 	p.Disable = DisableRule{}
 	p.ConnectTimeout = 0

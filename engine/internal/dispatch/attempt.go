@@ -85,6 +85,9 @@ func (l *lane) attempt(t *turn) {
 	later := retry.After(res.RetryAfter, d.now())
 	o.Decision, o.Wait = d.decide(r, a, t.FirstAttempt, later)
 	settleManual(&o)
+	if r.overloadRetries && l.serving(t, a, later) {
+		d.retrySoon(&o, later)
+	}
 	a.Status = statusOf(o.Decision)
 	l.finished(t, r.feedback(a, later))
 	d.observe(Try{Endpoint: r.Endpoint, Event: t.parcel.event, Attempt: a, Decision: o.Decision, Wait: o.Wait,

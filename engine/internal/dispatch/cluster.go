@@ -4,6 +4,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch/limiter"
 )
 
 // share is this node's part of an endpoint's cap: the whole where it is alone,
@@ -60,16 +61,27 @@ func (l *lane) cap(lease *surehook.Lease) int {
 // reports whether the node may send at all. Callers hold mu.
 func (l *lane) setBounds(lease *surehook.Lease) bool {
 	maximum := l.cap(lease)
-	switch {
-	case maximum == 0:
+	if maximum == 0 {
 		return false
-	case l.route.adaptive:
-		l.limiter.SetShared(len(lease.Nodes) > 1)
-		l.limiter.SetBounds(max(initialConcurrency/max(len(lease.Nodes), 1), 1), maximum)
-	default:
-		l.limiter.SetBounds(maximum, maximum)
+	}
+	nodes := max(len(lease.Nodes), 1)
+	secondary := nodes > 1 && l.d.announcer != nil && home(lease.Nodes, l.key) != lease.Epoch
+	l.limiter.Configure(l.route.limiterConfig(maximum, nodes, secondary))
+	if l.standingBy() {
+		l.wake(l.limiter.StandbyUntil())
+		return false
 	}
 	return true
+}
+
+// limiterConfig returns the limits of a node whose part of the cap is maximum.
+func (r *route) limiterConfig(maximum, nodes int, secondary bool) limiter.Config {
+	c := limiter.Config{Initial: maximum, Maximum: maximum, Nodes: nodes, Timeout: r.timeout}
+	if r.adaptive {
+		c.Initial = max(initialConcurrency/nodes, minInitialConcurrency)
+		c.Secondary = secondary && r.Limits.Rate == 0 // a node has only its part of a rate limit
+	}
+	return c
 }
 
 // mine tells whether this node sends to the endpoint at all.
@@ -77,7 +89,22 @@ func (l *lane) mine() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	lease := l.d.store.Lease()
-	return l.cap(&lease) > 0
+	return l.cap(&lease) > 0 && !l.standingBy()
+}
+
+// standingBy reports whether the lane leaves its receiver to the endpoint's home node.
+// Callers hold mu.
+func (l *lane) standingBy() bool {
+	until := l.limiter.StandbyUntil()
+	return !until.IsZero() && l.d.now().Before(until)
+}
+
+// handOver tells the home node about due rows that only this node knows of, if this
+// node will not send them. Callers hold mu.
+func (l *lane) handOver() {
+	if l.standingBy() {
+		l.d.announcer.Announce(l.key)
+	}
 }
 
 // atRate sets the limiter to this node's part of the endpoint's rate. Where one

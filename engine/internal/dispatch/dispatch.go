@@ -81,12 +81,13 @@ const recordGrace = 3 * time.Second
 
 // Dispatcher runs the lanes of one node.
 type Dispatcher struct {
-	opt     Options
-	store   store
-	claimer claim.Claimer
-	client  client
-	log     *slog.Logger
-	now     func() time.Time
+	opt       Options
+	store     store
+	claimer   claim.Claimer
+	announcer claim.Announcer // nil if the store has none
+	client    client
+	log       *slog.Logger
+	now       func() time.Time
 
 	open     context.Context // ends when the drain begins
 	halt     context.CancelFunc
@@ -123,6 +124,7 @@ func New(opt Options) *Dispatcher {
 		lanes: make(map[int64]*lane), claims: make(chan struct{}, maxClaims), rows: make(chan struct{}, 1),
 		claimer: claim.For(opt.Store), scheduler: fairshare.New[*lane](opt.MaxInFlight, inFlightFactor*opt.MaxMemory),
 		createdAt: opt.Now(), rampBudget: newRampBudget()}
+	d.announcer, _ = opt.Store.(claim.Announcer)
 	d.memory.limit = int64(opt.MaxMemory)
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	d.open, d.halt = context.WithCancel(d.ctx)

@@ -138,6 +138,9 @@ func (m *model) Record(_ context.Context, outcomes []surehook.Outcome, rules map
 		case surehook.Again:
 			if held {
 				r.owner, r.Attempt, r.Due = 0, r.Attempt+1, time.Now().Add(o.Wait)
+				if o.Extra {
+					r.FirstAttempt++
+				}
 			} else {
 				out.Late++
 			}
@@ -315,61 +318,6 @@ func (m *model) Lease() surehook.Lease {
 func (m *model) PendingCount(context.Context) (surehook.PendingCount, error) {
 	return surehook.PendingCount{}, nil
 }
-
-// wire is a client whose receivers are functions.
-type wire struct {
-	*egress.Guard
-	mu      sync.Mutex
-	answer  func(ctx context.Context, host, id string) egress.Result
-	sent    map[string]int // by host
-	ids     map[string]int // by webhook-id and host
-	flying  int
-	highest int
-}
-
-func (w *wire) Do(ctx context.Context, r *egress.Request) egress.Result {
-	host, id := r.Target.Host(), r.Header[0].Value
-	if r.Header[1].Name == "webhook-id" { // the sentinel profile sends another header first
-		id = r.Header[1].Value
-	}
-	w.mu.Lock()
-	w.sent[host]++
-	w.ids[id+"@"+host]++
-	w.flying++
-	w.highest = max(w.highest, w.flying)
-	answer := w.answer
-	w.mu.Unlock()
-	defer func() {
-		w.mu.Lock()
-		w.flying--
-		w.mu.Unlock()
-	}()
-	if ctx.Err() != nil {
-		return egress.Result{Cancelled: true}
-	}
-	if answer == nil {
-		return egress.Result{Status: 200}
-	}
-	return answer(ctx, host, id)
-}
-
-func (w *wire) use(f func(ctx context.Context, host, id string) egress.Result) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.answer = f
-}
-
-func (w *wire) count(host string) int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.sent[host]
-}
-
-func status(code surehook.Code, n int) func(context.Context, string, string) egress.Result {
-	return func(context.Context, string, string) egress.Result { return egress.Result{Code: code, Status: n} }
-}
-
-var fails500 = status(surehook.Status5xx, 500)
 
 type openKeys struct{}
 

@@ -15,6 +15,7 @@ type item struct {
 	surehook.Delivery
 	parcel   *parcel
 	isolated bool // may be the cause of crashes; see crashPolicy
+	arrival
 }
 
 // lane is an endpoint's queue on this node. It applies the limiter, the breaker
@@ -74,14 +75,25 @@ func (l *lane) reserve(size int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now, b := l.d.now(), &l.first
-	if !l.route.live || l.held || l.d.draining.Load() || l.breaker.Restricts(false) || (b.overdue(now, passFor) && !l.newestFirst(b)) {
+	if !l.route.live || l.held || l.d.draining.Load() || l.breaker.Restricts(false) {
 		return false
 	}
-	if n := b.occupied(); n >= l.depth() || !l.d.memory.fits(n, size, l.account.responsive(now)) {
+	if !l.hasPlace(now) || !l.d.memory.fits(b.occupied(), size, l.account.responsive(now)) {
 		return false
 	}
 	b.reserved++
 	return true
+}
+
+// hasPlace reports whether a new row may join the queue. A steady event may join a full
+// one, because it will leave at once. Callers hold mu.
+func (l *lane) hasPlace(now time.Time) bool {
+	b := &l.first
+	overtakes := b.overdue(now, passFor) && !l.newestFirst(b)
+	if !overtakes && b.occupied() < l.depth() {
+		return true
+	}
+	return b.occupied() < 2*l.depth() && !l.belowLimit(now, b) && l.limiter.ExpectsSteady(now)
 }
 
 // unreserve takes a promise back: the append failed or was a duplicate.
@@ -97,8 +109,8 @@ func (l *lane) push(it item, recalls int64) {
 	l.d.memory.hold(it.parcel)
 	l.lockRecalled(recalls, []*parcel{it.parcel})
 	l.first.reserved--
+	it.arrival = l.arrive(l.d.now())
 	l.first.add(it)
-	l.breaker.NewEvent()
 	l.kick()
 	l.mu.Unlock()
 }
@@ -114,7 +126,7 @@ func (l *lane) take(b *backlog, i int) item {
 func (l *lane) overflow(class claim.Class) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.breaker.NewEvent()
+	l.arrive(l.d.now())
 	l.markDue(class)
 	l.kick()
 }
@@ -124,6 +136,7 @@ func (l *lane) freed() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.markDue(claim.Any)
+	l.handOver()
 	l.kick()
 }
 
@@ -180,6 +193,7 @@ func (l *lane) woken() {
 			l.wake(b.nextDue)
 		default:
 			b.due, b.nextDue = true, time.Time{}
+			l.handOver()
 		}
 	}
 	l.kick()

@@ -57,7 +57,7 @@ func TestPromisesTakenBackWakeTheLane(t *testing.T) {
 	bubble(t, func(k *desk) {
 		e := k.endpoint(1)
 		var held [][]surehook.Target
-		for range queueStart {
+		for range 2 * initialConcurrency {
 			held = append(held, k.Reserve([]*surehook.Endpoint{e}, 1))
 		}
 		k.publish(1, 1) // no place: it stays in the store

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -33,10 +34,11 @@ type receiverModel struct {
 	status     int     // of a rejection
 	retryAfter time.Duration
 
-	errorRate  float64 // independent of load
-	fastErrors bool
-	hangRate   float64
-	coldStart  time.Duration // added when no warm instance is idle
+	errorRate   float64 // independent of load
+	fastErrors  bool
+	errorStatus int // 0 means any of 500, 502, 503 and 504
+	hangRate    float64
+	coldStart   time.Duration // added when no warm instance is idle
 
 	changeAt       time.Duration
 	latencyFactor  float64 // from changeAt on; 0 means no change
@@ -179,7 +181,7 @@ func (r *receiverState) handle(now time.Duration) response {
 	}
 	status := 200
 	if r.random.chance(r.errorRate) {
-		status = oneOf(r.random, 500, 502, 503, 504)
+		status = cmp.Or(r.errorStatus, oneOf(r.random, 500, 502, 503, 504))
 	}
 	if status != 200 && r.fastErrors {
 		return response{status: status, took: r.rtt}

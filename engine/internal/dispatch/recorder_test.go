@@ -262,16 +262,16 @@ func TestE10_GatesWriteNothing(t *testing.T) {
 			}
 			return egress.Result{Status: 200}
 		})
-		for range 30 {
+		for range 60 {
 			k.publish(1, 2)
 		}
 		synctest.Wait()
 		opened := k.m.count("claim")
 		after(time.Minute)
-		if n := k.m.count("claim") - opened; n > 10 { // one a probe
+		if n := k.m.count("claim") - opened; n > 30 { // one a probe
 			t.Errorf("%d claims of an endpoint that fails", n)
 		}
-		if n := k.w.count(host(2)); n > 25 {
+		if n := k.w.count(host(2)); n > initialConcurrency+25 {
 			t.Errorf("%d requests to an endpoint that fails", n)
 		}
 		k.w.use(nil)

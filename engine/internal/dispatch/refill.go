@@ -122,7 +122,8 @@ func (l *lane) claim() {
 		b := l.backlogs()[request.Selections[i].Class]
 		for _, r := range c.Rows {
 			l.d.memory.hold(parcels[0])
-			b.add(item{Delivery: r.Delivery, parcel: parcels[0], isolated: r.Delivery.Lost >= request.Crashes.IsolateFrom})
+			b.add(item{Delivery: r.Delivery, parcel: parcels[0], isolated: r.Delivery.Lost >= request.Crashes.IsolateFrom,
+				arrival: l.claimedArrival(&r.Delivery, c.More)})
 			parcels = parcels[1:]
 		}
 		if b.retry() && len(b.items) == 0 {
@@ -141,6 +142,16 @@ func (l *lane) claim() {
 		l.release() // the drain has been here
 	}
 	l.again()
+}
+
+// claimedArrival treats a row that another node or the outbox has just stored like one
+// that was handed over, unless it is part of a backlog. Callers hold mu.
+func (l *lane) claimedArrival(d *surehook.Delivery, backlog bool) arrival {
+	now := l.d.now()
+	if backlog || d.Attempt > 0 || now.Sub(d.Due) > onTimeFor {
+		return arrival{}
+	}
+	return l.meter(now)
 }
 
 // beginClaim decides what to claim, and clears the due marks that the claim's

@@ -45,7 +45,7 @@ func TestF09_AnOpenBreakerOutlastsTheRetries(t *testing.T) {
 		sent := k.w.count(host(1))
 		attempts, dead := k.spent()
 		want(t, "attempts of rows that wait and of those that died", attempts+run*dead, sent)
-		if probes := 15 * 6; sent < probes/2 || sent > probes+2*breaker.Threshold+30 {
+		if probes := 15 * 6; sent < probes/2 || sent > probes+2*breaker.Threshold+initialConcurrency+30 {
 			t.Errorf("%d requests in 15 minutes of an open breaker", sent)
 		}
 		k.w.use(nil)

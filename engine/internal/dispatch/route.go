@@ -20,7 +20,8 @@ import (
 )
 
 const (
-	initialConcurrency     = 8    // of an adaptive endpoint, over all nodes
+	initialConcurrency     = 32   // of an adaptive endpoint, over all nodes
+	minInitialConcurrency  = 4    // per node
 	maxAdaptiveConcurrency = 1024 // per node
 
 	// Unsealed secrets stay in memory for a minute at most, but for attempts in
@@ -34,23 +35,24 @@ const (
 // the outcome of every attempt until it changes.
 type route struct {
 	*surehook.Endpoint
-	live        bool // enabled and not deleted
-	profile     profile.Profile
-	envelope    surehook.Envelope // of the body: the endpoint's, or the profile's own
-	retry       surehook.RetryPolicy
-	timeout     time.Duration
-	concurrency int  // the highest limit
-	adaptive    bool // no cap is configured
-	target      *egress.Target
-	signer      *signing.Signer
-	auth        *auth.Sender   // nil without credentials
-	header      []egress.Field // the same on every request
-	snapshot    string         // see requestRecord
-	transformed []byte         // the body, in the route of one attempt; see with
-	redactor    credential.Redactor
-	broken      surehook.Code // why no request can be made
-	reason      string
-	expires     time.Time // when to compile anew
+	live            bool // enabled and not deleted
+	profile         profile.Profile
+	envelope        surehook.Envelope // of the body: the endpoint's, or the profile's own
+	retry           surehook.RetryPolicy
+	overloadRetries bool // see retrySoon
+	timeout         time.Duration
+	concurrency     int  // the highest limit
+	adaptive        bool // no cap is configured
+	target          *egress.Target
+	signer          *signing.Signer
+	auth            *auth.Sender   // nil without credentials
+	header          []egress.Field // the same on every request
+	snapshot        string         // see requestRecord
+	transformed     []byte         // the body, in the route of one attempt; see with
+	redactor        credential.Redactor
+	broken          surehook.Code // why no request can be made
+	reason          string
+	expires         time.Time // when to compile anew
 }
 
 // Effective gives the limits that hold for an endpoint: its own, or else its
@@ -88,6 +90,7 @@ func (d *Dispatcher) compile(e *surehook.Endpoint) *route {
 	p, l := profileOf(e), Effective(e)
 	r := &route{Endpoint: e, live: e.Enabled && !e.Deleted || e.Untested(), profile: p, envelope: Envelope(e), retry: p.Retry.With(e.Limits), timeout: l.Timeout,
 		expires: d.now().Add(secretTTL)}
+	r.overloadRetries = d.allowsOverloadRetries(r)
 	r.concurrency = cmp.Or(e.Limits.Concurrency, d.opt.DefaultConcurrency)
 	if r.concurrency == 0 {
 		r.adaptive, r.concurrency = true, maxAdaptiveConcurrency

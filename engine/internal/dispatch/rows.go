@@ -135,6 +135,7 @@ func (l *lane) fresh(now time.Time) *route {
 func (l *lane) shed(now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.limiter.Expire(now)
 	if l.route.signer == nil || !now.After(l.route.expires) {
 		return
 	}

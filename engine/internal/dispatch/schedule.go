@@ -4,8 +4,6 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
-	"github.com/surehook/surehook/engine/internal/dispatch/limiter"
 )
 
 const (
@@ -28,8 +26,7 @@ type turn struct {
 	started time.Time
 	grant   *grant
 	control *control // replaced in the lane when the endpoint's URL changes
-	probe   breaker.Attempt
-	request limiter.Request
+	ticket  ticket
 }
 
 // startAttempts starts queued deliveries until a limit is reached. Callers hold mu.
@@ -39,7 +36,7 @@ func (l *lane) startAttempts(now time.Time, lease *surehook.Lease) {
 		if b == nil {
 			return
 		}
-		i := b.next(l.newestFirst(b))
+		i := l.next(now, b)
 		switch it := &b.items[i]; {
 		case it.Epoch != lease.Epoch: // the row was freed when its epoch ended
 			l.d.memory.drop(l.take(b, i).parcel)
@@ -76,7 +73,31 @@ func (l *lane) retriesTurn() bool {
 func (l *lane) newestFirst(b *backlog) bool { return !b.retry() && l.breaker.PrefersNewest() }
 
 func (l *lane) mayStart(now time.Time, b *backlog) bool {
-	return len(b.items) > 0 && l.belowLimit(now, b) && !l.paused(now) && l.breakerAllows(now, b)
+	if len(b.items) == 0 {
+		return false
+	}
+	if !l.belowLimit(now, b) && !l.admitsNewest(now, b) {
+		if again := l.limiter.Blocked(now); !again.IsZero() {
+			l.wake(again)
+		}
+		if !l.belowLimit(now, b) {
+			return false
+		}
+	}
+	return !l.paused(now) && l.breakerAllows(now, b)
+}
+
+// admitsNewest reports whether the last row of a backlog may start beyond the limit.
+func (l *lane) admitsNewest(now time.Time, b *backlog) bool {
+	return b.items[len(b.items)-1].onTime(now) && l.limiter.AdmitsSteady()
+}
+
+// next returns the index of the row to start. mayStart must have allowed one.
+func (l *lane) next(now time.Time, b *backlog) int {
+	if !l.belowLimit(now, b) {
+		return len(b.items) - 1
+	}
+	return b.next(l.newestFirst(b))
 }
 
 // belowLimit reports whether the concurrency limit allows one more attempt of a class.
@@ -137,7 +158,7 @@ func (l *lane) paced(now time.Time) bool {
 // start begins an attempt with the lane's spare grant. Callers hold mu.
 func (l *lane) start(now time.Time, b *backlog, it item) {
 	t := &turn{item: it, route: l.fresh(now), backlog: b, started: now, grant: l.account.spare, control: l.control,
-		probe: l.breaker.Start(b.retry()), request: l.limiter.Start(now, it.Attempt >= it.FirstAttempt)}
+		ticket: l.begin(now, &it.Delivery, it.onTime(now))}
 	l.account.spare, l.prefetch.eventSize = nil, it.parcel.size()
 	b.running++
 	b.lastStart = now

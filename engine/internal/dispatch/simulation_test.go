@@ -4,22 +4,32 @@ import (
 	"cmp"
 	"flag"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 )
 
 var (
-	simReceivers = flag.Int("receivers", 200, "how many receivers TestRandomReceivers draws")
+	simReceivers = flag.Int("receivers", 150, "how many receivers TestRandomReceivers draws")
+	simList      = flag.Int("list-misses", 0, "how many receivers that miss a target are listed")
 	simFirstSeed = flag.Uint64("first-seed", 1, "the seed of the first receiver")
+)
+
+const (
+	goodputTarget = 0.8
+	failureTarget = 0.03
 )
 
 // score compares the limiter with the best fixed limit on one workload.
 type score struct {
 	workload
-	goodput      float64 // as a multiple of the best fixed limit's
-	loadFailures float64 // share of requests
-	late         float64 // share of events
-	latency      float64 // mean response time as a multiple of the idle receiver's
+	goodput       float64 // as a multiple of the best fixed limit's
+	loadFailures  float64 // share of requests
+	laterFailures float64 // the same after the warm-up
+	attainable    bool    // some fixed limit meets both targets
+	late          float64 // share of events
+	latency       float64 // mean response time as a multiple of the idle receiver's
 }
 
 // fixedLimits returns the candidates for the best fixed limit: the receiver's
@@ -41,21 +51,26 @@ func (w workload) fixedLimits() []int {
 
 func (w workload) score() score {
 	got := w.simulate(0)
+	var fixed []simResult
 	best := 1
 	for _, limit := range w.fixedLimits() {
-		best = max(best, w.simulate(limit).delivered)
+		fixed = append(fixed, w.simulate(limit))
+		best = max(best, fixed[len(fixed)-1].delivered)
 	}
 	return score{
-		workload:     w,
-		goodput:      float64(got.delivered) / float64(best),
-		loadFailures: float64(got.loadFailures) / float64(got.requests),
-		late:         float64(got.late) / float64(got.published),
-		latency:      got.responseTime.Seconds() / float64(got.delivered) / (w.meanService() + w.rtt).Seconds(),
+		workload:      w,
+		goodput:       float64(got.delivered) / float64(best),
+		loadFailures:  got.requests.share(),
+		laterFailures: got.afterWarmUp.share(),
+		late:          float64(got.late) / float64(got.published),
+		latency:       got.responseTime.Seconds() / float64(got.delivered) / (w.meanService() + w.rtt).Seconds(),
+		attainable: slices.ContainsFunc(fixed, func(r simResult) bool {
+			return float64(r.delivered) >= goodputTarget*float64(best) && r.requests.share() <= failureTarget
+		}),
 	}
 }
 
-// distribution logs the percentiles of a figure and its worst workloads. It returns
-// the share of scores that are acceptable.
+// distribution logs the percentiles of a figure. It returns the share of scores that are acceptable.
 func distribution(t *testing.T, name string, scores []score, figure func(score) float64, acceptable func(float64) bool) float64 {
 	t.Helper()
 	if len(scores) == 0 {
@@ -66,7 +81,7 @@ func distribution(t *testing.T, name string, scores []score, figure func(score) 
 	misses := slices.DeleteFunc(slices.Clone(scores), func(s score) bool { return acceptable(figure(s)) })
 	t.Logf("%s: min %.3f, p1 %.3f, p10 %.3f, p50 %.3f, p90 %.3f, p99 %.3f, max %.3f; %d of %d miss the target",
 		name, at(0), at(0.01), at(0.1), at(0.5), at(0.9), at(0.99), at(1), len(misses), len(scores))
-	for _, s := range misses[:min(len(misses), 400)] {
+	for _, s := range misses[:min(len(misses), *simList)] {
 		t.Logf("  %s %.3f, %v", name, figure(s), s.workload)
 	}
 	return 1 - float64(len(misses))/float64(len(scores))
@@ -77,16 +92,55 @@ func only(scores []score, keep func(score) bool) []score {
 }
 
 // TestRandomReceivers compares the limiter with the best fixed limit for each of
-// many generated receivers. The full run takes -receivers 2000.
+// many generated receivers. bench/README.md has the full run.
 func TestRandomReceivers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes a minute under the race detector")
+	}
 	var scores []score
 	for i := range uint64(*simReceivers) {
 		scores = append(scores, drawWorkload(*simFirstSeed+i).score())
 	}
-	distribution(t, "goodput", scores, func(s score) float64 { return s.goodput }, func(v float64) bool { return v >= 0.8 })
-	distribution(t, "load failures", scores, func(s score) float64 { return s.loadFailures }, func(v float64) bool { return v <= 0.03 })
+	attainable := only(scores, func(s score) bool { return s.attainable })
 	healthy := only(scores, func(s score) bool { return s.kind == unlimited && s.period == 0 && s.outage == 0 })
-	distribution(t, "late events", healthy, func(s score) float64 { return s.late }, func(v float64) bool { return v <= 0.01 })
 	queues := only(scores, func(s score) bool { return s.kind == queueing && s.latencyFactor == 0 })
-	distribution(t, "queue latency", queues, func(s score) float64 { return s.latency }, func(v float64) bool { return v <= 5 })
+	goodput := func(s score) float64 { return s.goodput }
+	failures := func(s score) float64 { return s.loadFailures }
+	for _, c := range []struct {
+		name       string
+		scores     []score
+		figure     func(score) float64
+		acceptable func(float64) bool
+		share      float64 // of the scores that must be acceptable
+	}{
+		{"goodput", scores, goodput, atLeast(goodputTarget), 0.94},
+		{"goodput", scores, goodput, atLeast(0.5), 0.99},
+		{"load failures", scores, failures, atMost(failureTarget), 0.7},
+		{"load failures", scores, failures, atMost(0.1), 0.9},
+		{"load failures after the warm-up", scores, func(s score) float64 { return s.laterFailures }, atMost(failureTarget), 0.85},
+		{"goodput where a fixed limit meets both targets", attainable, goodput, atLeast(goodputTarget), 0.95},
+		{"load failures where a fixed limit meets both targets", attainable, failures, atMost(failureTarget), 0.75},
+		{"late events at healthy receivers", healthy, func(s score) float64 { return s.late }, atMost(0.01), 0.99},
+		{"latency of queues", queues, func(s score) float64 { return s.latency }, atMost(5), 0.8},
+	} {
+		if got := distribution(t, c.name, c.scores, c.figure, c.acceptable); got < c.share {
+			t.Errorf("%s: %.3f of the receivers are acceptable, want %.3f", c.name, got, c.share)
+		}
+	}
+}
+
+func atLeast(bound float64) func(float64) bool { return func(v float64) bool { return v >= bound } }
+func atMost(bound float64) func(float64) bool  { return func(v float64) bool { return v <= bound } }
+
+// Errors and latency that do not depend on load must not make steady events late.
+func TestHealthyReceiversGetSteadyEventsOnTime(t *testing.T) {
+	for i := range uint64(2 * *simReceivers) {
+		d := dice{rand.New(rand.NewPCG(*simFirstSeed+i, 5))}
+		w := workload{seed: *simFirstSeed + i, nodes: oneOf(d, 1, 1, 2), rate: d.logBetween(2, 100), duration: 30 * time.Second}
+		w.receiverModel = receiverModel{kind: unlimited, median: seconds(d.logBetween(0.05, 2)), sigma: d.between(0.1, 0.8), rtt: ms,
+			errorRate: d.between(0, 0.2), fastErrors: d.chance(0.5), errorStatus: oneOf(d, 0, 500, 502, 503, 429)}
+		if got := w.simulate(0); got.late > got.published/10 {
+			t.Errorf("%d of %d events are late: %v", got.late, got.published, w)
+		}
+	}
 }

@@ -27,16 +27,33 @@ type simulator struct {
 	simResult
 }
 
+// warmUp is the number of successes after which a limiter should know its receiver.
+const warmUp = 500
+
 type simResult struct {
-	published, delivered, requests, loadFailures int
-	late                                         int // events whose first attempt waited for over 2 s
-	responseTime                                 time.Duration
+	published, delivered  int
+	requests, afterWarmUp loadFailures
+	late                  int // events whose first attempt waited for over 2 s
+	responseTime          time.Duration
 }
+
+// loadFailures counts requests, and the failures among them that load caused.
+type loadFailures struct{ total, failed int }
+
+func (l *loadFailures) add(failed bool) {
+	l.total++
+	if failed {
+		l.failed++
+	}
+}
+
+func (l loadFailures) share() float64 { return float64(l.failed) / float64(max(l.total, 1)) }
 
 type simDelivery struct {
 	surehook.Delivery
 	published time.Duration
-	steady    bool
+	node      *simNode // that accepted the event
+	arrival
 }
 
 type simNode struct {
@@ -69,11 +86,11 @@ func (w workload) simulate(fixedLimit int) simResult {
 		w.nodes = 1
 	}
 	s := &simulator{workload: w, fixedLimit: fixedLimit, receiver: w.start(w.seed), origin: time.Now()}
-	s.route = &route{Endpoint: &surehook.Endpoint{}, profile: profile.Standard, retry: profile.Standard.Retry, timeout: modelTimeout}
+	s.route = &route{Endpoint: &surehook.Endpoint{}, profile: profile.Standard, retry: profile.Standard.Retry, timeout: modelTimeout, adaptive: true}
 	s.dispatcher = &Dispatcher{opt: Options{Random: rand.New(rand.NewPCG(w.seed, 3)).Float64}}
-	for range w.nodes {
+	for i := range w.nodes {
 		n := &simNode{}
-		s.configure(n)
+		n.limiter.Configure(s.route.limiterConfig(maxAdaptiveConcurrency, w.nodes, i > 0))
 		s.senders = append(s.senders, n)
 	}
 	s.publishFrom(rand.New(rand.NewPCG(w.seed, 4)))
@@ -103,9 +120,13 @@ func (s *simulator) publishFrom(random *rand.Rand) {
 	}
 	for range count {
 		node := random.IntN(len(s.senders))
+		if s.senders[node].limiter.StandbyUntil().After(s.clock()) {
+			node = 0 // the home node
+		}
 		d := &simDelivery{Delivery: surehook.Delivery{FirstAttempt: 1}, published: s.now}
 		s.published++
-		s.arrive(s.senders[node], d)
+		d.node = s.senders[node]
+		d.arrival = d.node.arrive(s.clock())
 		s.first = append(s.first, d)
 		s.fillFrom(node)
 	}
@@ -120,7 +141,10 @@ func (s *simulator) fillFrom(node int) {
 
 // fill starts what a lane would start.
 func (s *simulator) fill(n *simNode) {
-	for len(s.first)+len(s.retries) > 0 && s.waitUntil(n, n.pausedUntil) && s.waitUntil(n, s.notBefore(n)) {
+	for len(s.first)+len(s.retries) > 0 && s.unpaused(n) {
+		if n.running >= s.limit(n) && s.fixedLimit == 0 {
+			s.waitUntil(n, n.limiter.Blocked(s.clock()))
+		}
 		free := n.running < s.limit(n)
 		first := len(s.first) > 0 && s.breakerAllows(n, false)
 		retry := free && len(s.retries) > 0 && s.breakerAllows(n, true)
@@ -134,7 +158,7 @@ func (s *simulator) fill(n *simNode) {
 			return
 		case free && !n.breaker.PrefersNewest():
 			d, s.first = s.first[0], s.first[1:]
-		case free || s.exceedsLimit(n, s.first[last]):
+		case free || s.admitsBeyondLimit(n, s.first[last]):
 			d, s.first = s.first[last], s.first[:last]
 		default:
 			return
@@ -172,12 +196,12 @@ func (s *simulator) noteWait(d *simDelivery) {
 
 func (s *simulator) send(n *simNode, d *simDelivery) {
 	s.noteWait(d)
-	ticket := s.begin(n, d)
+	ticket := n.begin(s.clock(), &d.Delivery, d.Attempt == 0 && d.onTime(s.clock()))
 	res := s.receiver.handle(s.now)
 	n.running++
-	s.requests++
-	if res.byLoad {
-		s.loadFailures++
+	s.requests.add(res.byLoad)
+	if s.delivered >= warmUp {
+		s.afterWarmUp.add(res.byLoad)
 	}
 	s.after(res.took, func() {
 		n.running--
@@ -198,10 +222,12 @@ func (s *simulator) record(d *simDelivery, o *surehook.Outcome, res response) {
 		return
 	}
 	d.Attempt++
-	s.extra(d, o)
+	if o.Extra {
+		d.FirstAttempt++
+	}
 	s.after(o.Wait, func() {
 		s.retries = append(s.retries, d)
-		s.fillFrom(s.requests % len(s.senders))
+		s.fillFrom(s.requests.total % len(s.senders))
 	})
 }
 
@@ -219,11 +245,6 @@ func codeOf(status int) surehook.Code {
 	return surehook.OK
 }
 
-func (s *simulator) configure(n *simNode) {
-	n.limiter.SetShared(s.nodes > 1)
-	n.limiter.SetBounds(max(initialConcurrency/s.nodes, 1), maxAdaptiveConcurrency)
-}
-
 func (s *simulator) limit(n *simNode) int {
 	if s.fixedLimit > 0 {
 		return s.fixedLimit
@@ -231,31 +252,31 @@ func (s *simulator) limit(n *simNode) int {
 	return n.limiter.Limit()
 }
 
-func (s *simulator) notBefore(n *simNode) time.Time {
-	if s.fixedLimit > 0 {
-		return time.Time{}
+func (s *simulator) unpaused(n *simNode) bool {
+	if !s.waitUntil(n, n.pausedUntil) {
+		return false
 	}
-	return n.limiter.NotBefore()
+	if s.fixedLimit > 0 {
+		return true
+	}
+	return s.waitUntil(n, n.limiter.NotBefore()) && s.waitUntil(n, n.limiter.StandbyUntil())
 }
 
-func (s *simulator) arrive(n *simNode, _ *simDelivery)        { n.breaker.NewEvent() }
-func (s *simulator) exceedsLimit(*simNode, *simDelivery) bool { return false }
-func (s *simulator) extra(*simDelivery, *surehook.Outcome)    {}
-
-func (s *simulator) begin(n *simNode, d *simDelivery) *turn {
-	return &turn{probe: n.breaker.Start(d.Attempt > 0), request: n.limiter.Start(s.clock(), d.Attempt > 0)}
-}
-
-func (s *simulator) finish(n *simNode, t *turn, o *surehook.Outcome, retryAfter time.Duration) {
+// finish does the part of lane.attempt that follows a request.
+func (s *simulator) finish(n *simNode, t ticket, o *surehook.Outcome, retryAfter time.Duration) {
 	o.Decision, o.Wait = s.dispatcher.decide(s.route, o.Attempt, o.Delivery.FirstAttempt, retryAfter)
+	if n.servesOthers(s.clock(), o.Attempt, retryAfter) {
+		s.dispatcher.retrySoon(o, retryAfter)
+	}
 	o.Attempt.Status = statusOf(o.Decision)
 	f := s.route.feedback(o.Attempt, retryAfter)
-	if t.probe.Probe && o.Decision == surehook.Finish {
-		n.limiter.Recovered()
-	}
-	n.limiter.Done(s.clock(), t.request, f.load)
-	n.breaker.Done(s.clock(), t.probe, f.health)
+	n.end(s.clock(), t, f)
 	if until := s.clock().Add(f.pause); until.After(n.pausedUntil) {
 		n.pausedUntil = until
 	}
+}
+
+// admitsBeyondLimit does the part of lane.admitsNewest.
+func (s *simulator) admitsBeyondLimit(n *simNode, d *simDelivery) bool {
+	return s.fixedLimit == 0 && d.node == n && d.onTime(s.clock()) && n.limiter.AdmitsSteady()
 }

@@ -92,8 +92,9 @@ func TestAnOpenBreakerKeepsNoSuspect(t *testing.T) {
 		}
 		l.mu.Unlock()
 		close(gate)
-		after(2 * time.Second)
+		after(50 * time.Millisecond) // before the first probe
 		want(t, "suspect at the endpoint that fails", k.sent("evt_s", 1), 0)
+		after(2 * time.Second)
 		want(t, "suspect at the other one", k.sent("evt_t", 2), 1)
 		well.Store(true)
 		after(2 * time.Hour)

@@ -55,14 +55,14 @@ func (s *traffic) receive(ctx context.Context, _, id string) egress.Result {
 	s.lock.Lock()
 	e := s.events[id]
 	e.attempts = append(e.attempts, time.Since(e.published))
+	r := e.reply
 	s.lock.Unlock()
 	select {
-	case <-time.After(e.latency):
+	case <-time.After(r.latency):
 	case <-ctx.Done():
 		return egress.Result{Cancelled: true}
 	}
-	codes := map[int]surehook.Code{0: surehook.Timeout, 400: surehook.Status4xx, 429: surehook.Status429, 500: surehook.Status5xx, 503: surehook.Status5xx}
-	return egress.Result{Status: e.status, Code: codes[e.status], RetryAfter: e.retryAfter}
+	return egress.Result{Status: r.status, Code: codeOf(r.status), RetryAfter: r.retryAfter}
 }
 
 // send publishes n events of a size to an endpoint, pausing after each.
@@ -130,8 +130,8 @@ func TestRejectedEventsDoNotDelayGoodOnes(t *testing.T) {
 				bad := s.send(1, c.bad, 1, 0, reply{status: status, latency: c.latency})
 				after(c.gap + ms)
 				limit := 2 * time.Second
-				if status == 503 && c.latency > 0 {
-					limit = time.Minute // the receiver reports overload, so the concurrency limit drops
+				if status == 503 {
+					limit = 10*time.Second + 500*c.latency // the receiver reports overload, so its limits drop
 				}
 				s.attemptedWithin(s.send(1, 160, 1, c.pause, reply{status: 200, latency: c.latency}), 1, limit)
 				s.attemptedWithin(bad, 2, 2*time.Hour)
@@ -179,11 +179,50 @@ func TestASteadyShareOfFailuresDoesNotThrottleAnEndpoint(t *testing.T) {
 	}
 }
 
-func TestHangingEventsBlockAnEndpointForOneTimeout(t *testing.T) {
-	simulate(t, "ten events", func(s *traffic) {
-		s.send(1, 10, 1, ms, hangs)
-		s.attemptedWithin(s.send(1, 120, 1, 500*ms, reply{status: 200})[32:], 1, time.Second)
+func TestHangingEventsDoNotDelayGoodOnes(t *testing.T) {
+	good := reply{status: 200, latency: 100 * ms}
+	for _, n := range []int{10, 40, 300} {
+		simulate(t, fmt.Sprint(n, " at once"), func(s *traffic) {
+			s.send(1, n, 1, 0, hangs)
+			after(time.Second)
+			s.attemptedWithin(s.send(1, 400, 1, 100*ms, good), 1, time.Second)
+		})
+	}
+	simulate(t, "a steady share", func(s *traffic) {
+		var events []*sentEvent
+		for range 200 {
+			s.send(1, 1, 1, 0, hangs)
+			events = append(events, s.send(1, 10, 1, 20*ms, good)...)
+		}
+		s.attemptedWithin(events, 1, 100*ms)
 	})
+}
+
+func TestSteadyEventsDoNotWaitWhenLatencyRises(t *testing.T) {
+	for _, slow := range []time.Duration{300 * ms, 800 * ms, 3 * time.Second} {
+		simulate(t, slow, func(s *traffic) {
+			s.send(1, 300, 1, time.Second/150, reply{status: 200, latency: 50 * ms})
+			s.attemptedWithin(s.send(1, 1500, 1, time.Second/150, reply{status: 200, latency: slow}), 1, 100*ms)
+		})
+	}
+}
+
+func TestAShortOutageLeavesNoLimitBehind(t *testing.T) {
+	for _, latency := range []time.Duration{20 * ms, 200 * ms, time.Second} {
+		for _, failing := range []int{15, 50, 200} {
+			simulate(t, fmt.Sprint(latency, failing), func(s *traffic) {
+				good := reply{status: 200, latency: latency}
+				s.send(1, 300, 1, 10*ms, good)
+				outage := s.send(1, failing, 1, 10*ms, reply{status: 502})
+				s.lock.Lock()
+				for _, e := range outage {
+					e.reply = good
+				}
+				s.lock.Unlock()
+				s.attemptedWithin(s.send(1, 800, 1, 10*ms, good), 1, time.Second+2*latency)
+			})
+		}
+	}
 }
 
 func TestRetriesAndFirstAttemptsShareAnEndpoint(t *testing.T) {

@@ -1,9 +1,13 @@
-// Package limiter finds how many concurrent requests a receiver can handle.
+// Package limiter decides how much load a receiver gets.
 //
-// The limit doubles every round trip while it is in use and latency is stable.
-// Failures and rising latency lower it and set a ceiling, above which it grows
-// cautiously. A decrease that does not help is undone, because the failures or the
-// latency then do not depend on load. The limit stays between 1 and the maximum.
+// A receiver is assumed to have capacity until its responses get worse as the load
+// rises. Errors or latency that are the same at every load are no such evidence.
+//
+//   - The window follows the requests that succeed. It multiplies every round trip
+//     while latency stays flat, and stops near the knee if latency rises with it.
+//   - Events that arrive at a steady rate extend the window instead of waiting for it.
+//   - If failures are more frequent above some concurrency or request rate, that load
+//     becomes a ceiling, which is probed from time to time.
 //
 // The package has no clock, goroutines or locks.
 package limiter
@@ -14,14 +18,11 @@ import (
 )
 
 const (
-	minHold = time.Second // without growth after a failure; doubles each time growth fails again
-	maxHold = 16 * time.Second
+	windowMemory  = time.Minute      // without requests, after which the window starts again
+	ceilingMemory = 10 * time.Minute // without requests, after which everything does
 
-	failedAloneMemory = 5 * time.Second  // for which an error without concurrency excuses other errors
-	margin            = 0.9              // share of the measured capacity to use
-	retryHold         = 10 * time.Second // without growth after an overload, while retries are being sent
-	idleReset         = time.Minute      // without requests, after which the limit starts again
-	maxDeclined       = 64               // the highest limit that Declined outcomes can reach
+	pacingCatchUp = 100 * time.Millisecond // by which a paced request may be late without delaying the next
+	maxBackoff    = 0.9                    // share of the limit
 )
 
 // Outcome is how a request ended.
@@ -29,211 +30,219 @@ type Outcome int
 
 // The outcomes.
 const (
-	Ignored     Outcome = iota // says nothing about capacity
-	Succeeded                  // a 2xx
-	Declined                   // rejected for a reason other than load
-	Failed                     // an error that load may have caused
-	Overloaded                 // a 502, 503 or 504
-	RateLimited                // a 429
-	TimedOut
+	Ignored   Outcome = iota // says nothing about the receiver
+	Succeeded                // a 2xx
+	Declined                 // rejected for a reason other than load
+	Failed                   // an error or timeout that load may have caused
 )
 
-// Limiter is the concurrency limit of one endpoint. Call SetBounds before use.
+// Config is a node's part of an endpoint's limits.
+type Config struct {
+	Initial, Maximum int           // requests in flight; if they are equal, the window is fixed
+	Nodes            int           // that send to the receiver, including this one
+	Secondary        bool          // another node can take over this node's requests
+	Timeout          time.Duration // of a request
+}
+
+// Limiter limits one node's requests to one endpoint. Call Configure before use.
 type Limiter struct {
-	initial, maximum float64
-	limit            float64
-	ceiling          float64 // the limit after the last decrease; 0 during slow start
-	inFlight         int
-	served           int // requests in flight at the last decrease, less those that have failed since
-	generation       int // counts decreases, to recognize requests that started before the last one
+	config   Config
+	window   window
+	arrivals arrivalMeter
+	history  history
+	capacity capacity
+	silence  silence
 
-	hold                           time.Duration
-	holdUntil, overloadAt, retryAt time.Time
-	lastLatency                    time.Duration // of the last success
-	lastSuccess, lastDone          time.Time
-	failedAloneAt                  time.Time
-
-	latency  latencyMonitor
-	failures failureMonitor
-	pacer    pacer
+	failures     int // so far
+	inFlight     int
+	lastSteady   time.Time // start of a steady event
+	standbyUntil time.Time
+	nextStart    time.Time
+	// backoff is the part of the limit that recent failures leave unused. It keeps fast
+	// failures from consuming a backlog, and yields samples at a lower concurrency.
+	backoff float64
 }
 
 // Request identifies a request between Start and Done.
 type Request struct {
-	started    time.Time
-	inFlight   int // including this request
-	generation int
-	round      int
+	started     time.Time
+	index       int // in the order of starts
+	concurrency int // including this request
+	steady      bool
+	failures    int // of the limiter, at the start
 }
 
-// SetBounds sets the initial and the highest limit. A change restarts the limit.
-func (l *Limiter) SetBounds(initial, maximum int) {
-	if i, m := float64(initial), float64(maximum); i != l.initial || m != l.maximum {
-		l.initial, l.maximum, l.limit, l.ceiling = i, m, i, 0
+// Configure sets the limits. A change restarts the window.
+func (l *Limiter) Configure(c Config) {
+	if c != l.config {
+		l.config = c
+		l.window = newWindow(c)
+		l.standbyUntil = time.Time{}
 	}
 }
 
-// SetShared tells the limiter whether other nodes send to the same receiver.
-func (l *Limiter) SetShared(shared bool) { l.latency.shared = shared }
-
 // Limit returns how many requests may be in flight.
-func (l *Limiter) Limit() int { return int(l.limit) }
+func (l *Limiter) Limit() int {
+	limit := l.allowance()
+	limit -= min(max(math.Floor(l.backoff)-1, 0), limit*maxBackoff)
+	total := max(int(limit), 1) + l.history.stalled
+	return min(max(total, l.silence.limit), l.config.Maximum)
+}
+
+// allowance returns the limit before backoff, for requests that are not stalled.
+func (l *Limiter) allowance() float64 {
+	return min(l.window.size, l.capacity.concurrency().limit())
+}
+
+// active returns the number of requests in flight that are not stalled.
+func (l *Limiter) active() int { return l.inFlight - l.history.stalled }
+
+// Blocked notes that a delivery is waiting for the limit. If the requests in flight
+// may all be hanging, it raises the limit by one. It returns when to call it again,
+// or the zero time.
+func (l *Limiter) Blocked(now time.Time) time.Time {
+	if l.inFlight == 0 || l.inFlight >= l.config.Maximum {
+		return time.Time{}
+	}
+	return l.silence.blocked(now, l.inFlight)
+}
+
+// Shared reports whether other nodes send to the same receiver.
+func (l *Limiter) Shared() bool { return l.config.Nodes > 1 }
 
 // NotBefore returns the earliest start of the next request. It is in the future
-// only for a receiver that responds with 429 even to one request at a time.
-func (l *Limiter) NotBefore() time.Time { return l.pacer.next }
+// only under a rate ceiling, or while most requests fail.
+func (l *Limiter) NotBefore() time.Time { return l.nextStart }
 
-// Recovered resumes slow start after an outage, whose failures say nothing about
-// the receiver's capacity.
+// Arrived registers a new event, and reports whether it is part of a steady stream
+// rather than of a burst.
+func (l *Limiter) Arrived(now time.Time) (steady bool) {
+	return l.arrivals.add(now)
+}
+
+// AdmitsSteady reports whether a steady event may start although the limit is reached.
+func (l *Limiter) AdmitsSteady() bool {
+	if l.inFlight >= l.config.Maximum {
+		return false
+	}
+	return !l.capacity.concurrency().set() && !l.window.restrictsSteady()
+}
+
+// ExpectsSteady reports whether an event that arrives now would start although the
+// limit is reached.
+func (l *Limiter) ExpectsSteady(now time.Time) bool {
+	arrivals := l.arrivals
+	return l.AdmitsSteady() && arrivals.add(now)
+}
+
+// Recovered undoes the effects of an outage, whose failures say nothing about capacity.
 func (l *Limiter) Recovered() {
-	l.restore(l.limit)
-	l.failures.episode = episode{}
+	l.capacity.undo(&l.history)
+	l.nextStart = time.Time{}
+	l.backoff = 0
 }
 
 // Unthrottle undoes the effects of all failures.
 func (l *Limiter) Unthrottle() {
+	l.capacity.confirmed = ceilings{}
 	l.Recovered()
-	l.limit, l.pacer = max(l.limit, l.initial), pacer{}
 }
 
-// Start registers a request.
-func (l *Limiter) Start(now time.Time, retry bool) Request {
-	if l.inFlight == 0 && now.Sub(l.lastDone) > idleReset {
-		l.limit, l.hold = min(l.limit, l.initial), 0
-	}
-	if retry {
-		l.retryAt = now
-	}
-	l.inFlight++
-	l.pacer.start(now)
-	return Request{started: now, inFlight: l.inFlight, generation: l.generation, round: l.latency.start(l.limit)}
-}
-
-// Done registers the outcome of a request.
-func (l *Limiter) Done(now time.Time, r Request, outcome Outcome) {
-	took := now.Sub(r.started)
-	if l.latency.done(r, took, outcome == Succeeded) {
-		l.endRound()
-	}
-	switch outcome {
-	case Ignored:
-	case Succeeded:
-		l.failures.succeeded(r.generation == l.generation)
-		l.pacer.succeeded()
-		l.lastSuccess, l.lastLatency = now, took
-		if r.generation == l.generation && l.latency.stable(took) {
-			l.grow(now, r)
-		}
-	case Declined:
-		if l.limit < maxDeclined {
-			l.grow(now, r)
-		}
-	default:
-		l.failed(now, r, outcome)
-	}
-	l.inFlight--
-	l.lastDone = now
-}
-
-func (l *Limiter) endRound() {
-	floor := l.initial
-	if l.lastLatency > longLatency && l.initial < l.maximum {
-		floor = 1 // even the initial limit may queue requests until they time out
-	}
-	switch verdict, limit := l.latency.evaluate(l.limit, floor); verdict {
-	case decrease:
-		l.limit, l.ceiling = limit, limit
-	case restore:
-		l.limit, l.ceiling = min(limit, l.maximum), 0
-	}
-}
-
-// grow adds one per response below the ceiling, which doubles the limit every
-// round trip. Above the ceiling, only the excess doubles.
-func (l *Limiter) grow(now time.Time, r Request) {
-	unused := l.limit >= l.initial && float64(2*max(r.inFlight, l.inFlight)) < l.limit
-	// A second rejection postpones an event by minutes, so retries do not test the ceiling.
-	retrying := now.Sub(l.overloadAt) < retryHold && now.Sub(l.retryAt) < minHold
-	if unused || retrying || now.Before(l.holdUntil) || l.pacer.interval > 0 {
+// Expire forgets what an idle receiver's responses have shown, and frees its memory.
+func (l *Limiter) Expire(now time.Time) {
+	if l.inFlight > 0 {
 		return
 	}
-	step := min((l.limit-l.ceiling+1)/l.limit, 1)
-	switch {
-	case l.limit < l.ceiling:
-		step = 1
-	case l.hold > minHold && l.limit < 4*l.ceiling: // the ceiling was confirmed by a second failure
-		step = min(step, 0.1)
+	idle := now.Sub(l.silence.since)
+	if idle > windowMemory {
+		l.window.size = min(l.window.size, float64(l.config.Initial))
+		l.backoff = 0
 	}
-	l.limit = min(l.limit+step, l.maximum)
-}
-
-func (l *Limiter) failed(now time.Time, r Request, outcome Outcome) {
-	alone := r.inFlight == 1 && l.inFlight == 1
-	if r.inFlight == 1 && outcome == Failed {
-		l.failedAloneAt = now
-		l.restore(l.initial)
+	if idle > ceilingMemory {
+		l.window = newWindow(l.config)
+		l.history = history{}
+		l.capacity = capacity{}
 	}
-	// Overload is less likely to be the cause while much of a grown limit is unused.
-	ambiguous := outcome == Failed || (l.limit > l.initial && float64(max(r.inFlight, l.inFlight)) < 0.75*l.limit)
-	switch {
-	case l.failures.tolerate(l.limit, ambiguous):
-	case outcome == RateLimited && (alone || l.pacer.interval > 0):
-		if rate := l.pacer.rejected(now); rate > 0 {
-			l.failures.setBackground(rate)
-			l.restore(l.initial)
-		}
-	case alone && outcome != TimedOut: // no limit would have prevented this failure
-		if before, useless := l.failures.decreased(1, 1, false); useless {
-			l.restore(max(before, l.initial))
-		}
-	default:
-		l.backOff(now, r, outcome)
+	if idle > ceilingMemory && now.Sub(l.standbyUntil) < ceilingMemory {
+		l.window.size = 1 // the other node is probably still using the receiver's capacity
 	}
 }
 
-// restore raises the limit to at least the given value and resumes slow start.
-func (l *Limiter) restore(limit float64) {
-	l.limit, l.ceiling = min(max(l.limit, limit), l.maximum), 0
-	l.hold, l.holdUntil, l.overloadAt = 0, time.Time{}, time.Time{}
+// Start registers a request. steady is the result of Arrived for its event.
+func (l *Limiter) Start(now time.Time, steady bool) Request {
+	if l.inFlight == 0 {
+		l.Expire(now)
+		l.silence.since = now
+	}
+	if steady {
+		l.lastSteady = now
+	}
+	l.inFlight++
+	r := Request{started: now, concurrency: l.active(), steady: steady, failures: l.failures}
+	r.index = l.history.add(now, r.concurrency, l.capacity.accepted.add(now, 1))
+	l.window.started(r)
+	l.pace(now)
+	return r
 }
 
-// floor returns how far a failure may lower the limit.
-func (l *Limiter) floor(now time.Time, r Request, outcome Outcome) float64 {
-	switch {
-	case outcome == Failed && (now.Sub(l.failedAloneAt) < failedAloneMemory || now.Sub(l.lastSuccess) > 2*l.lastLatency):
-		// An overloaded receiver would keep completing requests, and would accept a single one.
-		return min(l.limit, l.initial)
-	case outcome == Failed && now.Sub(r.started) > l.lastLatency*3/4: // shedding load is faster than working
-		return min(l.limit, l.initial)
-	case outcome == TimedOut && l.lastLatency < now.Sub(r.started)/4:
-		// No queue was building up, so single events may hang. They must not hold the only request.
-		return min(l.limit, max(l.initial/2, 1))
+// pace spaces requests under the rate ceiling.
+func (l *Limiter) pace(now time.Time) {
+	rate := &l.capacity.ceilings[rateLoad]
+	if !rate.set() {
+		return
 	}
-	return 1
+	l.delayStart(now.Add(-pacingCatchUp))
+	l.nextStart = l.nextStart.Add(time.Duration(float64(time.Second) / rate.limit()))
 }
 
-func (l *Limiter) backOff(now time.Time, r Request, outcome Outcome) {
-	limit, floor := l.limit, l.floor(now, r, outcome)
-	if floor == 1 {
-		l.overloadAt = now
+func (l *Limiter) delayStart(until time.Time) {
+	if until.After(l.nextStart) {
+		l.nextStart = until
 	}
-	if r.generation == l.generation {
-		grown := l.limit >= l.ceiling+1
-		if grown {
-			l.hold = min(max(2*l.hold, minHold), maxHold)
-		}
-		if before, useless := l.failures.decreased(l.limit, floor, grown); useless {
-			l.restore(before)
-			return
-		}
-		if outcome == TimedOut {
-			limit /= 2 // the receiver may still be working on abandoned requests
-		}
-		l.generation++
-		l.served = l.inFlight
-		l.latency.restart()
+}
+
+// Done registers the outcome of a request, with the status of its response or 0.
+func (l *Limiter) Done(now time.Time, r Request, outcome Outcome, status int) {
+	l.inFlight--
+	l.history.finish(r, outcome, status)
+	l.silence.responded(now, r, outcome)
+	l.window.done(now, r, outcome, l.active())
+	switch outcome {
+	case Succeeded:
+		l.reduceBackoff()
+		l.succeeded(now, r)
+	case Declined:
+		l.reduceBackoff()
+	case Failed:
+		l.failed(now, r, status)
 	}
-	l.served--
-	l.limit = max(math.Floor(min(limit, float64(l.served)*margin+0.5)), floor)
-	l.ceiling, l.holdUntil = l.limit, now.Add(max(l.hold, minHold))
+	// The window must not have run far ahead when a ceiling is lifted.
+	l.window.size = min(l.window.size, max(2*l.capacity.concurrency().limit(), float64(l.config.Initial)/2))
+	l.considerStandby(now, r, outcome, status)
+}
+
+// reduceBackoff lets two responses make up for a failure, or fewer after many failures.
+func (l *Limiter) reduceBackoff() { l.backoff = max(l.backoff-max(0.5, l.backoff/32), 0) }
+
+func (l *Limiter) succeeded(now time.Time, r Request) {
+	latency := now.Sub(r.started)
+	l.history.stallBefore(r.started.Add(-l.silence.stallAfter(latency)))
+	l.capacity.succeeded(r)
+	if l.backoff < l.window.size/3 {
+		l.window.grow(r, latency)
+	}
+}
+
+func (l *Limiter) failed(now time.Time, r Request, status int) {
+	l.backoff = min(l.backoff+1, l.allowance())
+	if l.backoff > max(l.allowance()/2, 2) {
+		// Even one request at a time could fail much faster than the receiver works.
+		l.delayStart(now.Add(time.Duration(2 * float64(l.silence.latency) / l.allowance())))
+	}
+	f := failure{Request: r, status: status, onTime: now.Sub(l.lastSteady) < streamGap, others: l.failures - r.failures, active: l.active()}
+	l.capacity.failed(now, f, &l.history)
+	l.failures++
+	if r.index < l.capacity.firstAfter && l.capacity.concurrency().set() {
+		l.backoff = 0 // the ceiling accounts for this failure
+	}
 }

@@ -1,0 +1,111 @@
+package dispatch
+
+import (
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
+	"github.com/surehook/surehook/engine/internal/dispatch/limiter"
+)
+
+const (
+	// onTimeFor is how long after its arrival a steady event may exceed the limit.
+	onTimeFor = time.Second
+	// minOutage separates an outage from the exhaustion of a quota per second, which
+	// also opens the breaker.
+	minOutage = 1500 * time.Millisecond
+)
+
+// control is what a lane has learned about its receiver. It has no clock or lock of
+// its own, so that a simulation can drive it.
+type control struct {
+	limiter   limiter.Limiter
+	breaker   breaker.Breaker
+	badEvents badEvents
+
+	failures    int // consecutive failed attempts
+	lastStatus  int // of the last failure
+	lastSuccess time.Time
+	pausedUntil time.Time
+	pauseReason WaitReason
+}
+
+// arrival is how a new event reached its lane.
+type arrival struct {
+	steadyUntil time.Time // zero if the event is part of a burst or a backlog
+}
+
+func (a arrival) onTime(now time.Time) bool { return now.Before(a.steadyUntil) }
+
+// ticket is an attempt's registration with the limiter and the breaker.
+type ticket struct {
+	probe   breaker.Attempt
+	request limiter.Request
+	retry   bool
+}
+
+// arrive registers an event that has just been published.
+func (c *control) arrive(now time.Time) arrival {
+	c.breaker.NewEvent()
+	return c.meter(now)
+}
+
+// meter tells whether a new event is part of a steady stream.
+func (c *control) meter(now time.Time) arrival {
+	if !c.limiter.Arrived(now) {
+		return arrival{}
+	}
+	return arrival{steadyUntil: now.Add(onTimeFor)}
+}
+
+// begin registers an attempt.
+func (c *control) begin(now time.Time, d *surehook.Delivery, onTime bool) ticket {
+	retry := d.Attempt > 0
+	return ticket{retry: retry, probe: c.breaker.Start(retry), request: c.limiter.Start(now, onTime)}
+}
+
+// end registers the result of an attempt.
+func (c *control) end(now time.Time, t ticket, f feedback) {
+	switch f.load {
+	case limiter.Succeeded:
+		c.failures = 0
+		c.lastSuccess = now
+		c.badEvents.succeeded(t.retry)
+	case limiter.Failed:
+		f.load = c.failed(now, t, f)
+	}
+	if f.health == breaker.Up && t.probe.Probe && c.breaker.Restricts(true) {
+		c.recovered(now)
+	}
+	c.limiter.Done(now, t.request, f.load, f.status)
+	c.breaker.Done(now, t.probe, f.health)
+}
+
+// failed returns what a failure means for the limiter.
+func (c *control) failed(now time.Time, t ticket, f feedback) limiter.Outcome {
+	if t.retry && c.badEvents.retryFailed(now, f.status, c.failures == 0) {
+		c.limiter.Unthrottle()
+	}
+	c.failures++
+	c.lastStatus = f.status
+	switch {
+	case f.fixedSchedule && c.failures > breaker.Threshold:
+		// The receiver is down, not overloaded. A low limit would only break the schedule.
+		c.limiter.Unthrottle()
+		return limiter.Declined
+	case c.badEvents.explain(now, f.status):
+		return limiter.Ignored
+	}
+	return limiter.Failed
+}
+
+// recovered undoes the limiter's reaction to a run of failures that a probe has ended.
+// No request survived it, so no lower concurrency would have helped.
+func (c *control) recovered(now time.Time) {
+	if c.breaker.OnlyServerErrors() {
+		c.badEvents.suspect(now, c.lastStatus)
+	}
+	if !limiter.Refusal(c.lastStatus) || now.Sub(c.breaker.OpenedAt()) > minOutage {
+		c.limiter.Recovered()
+	}
+}

@@ -1,0 +1,205 @@
+package limiter
+
+import (
+	"math"
+	"net/http"
+	"time"
+)
+
+const (
+	minRate   = 0.8  // requests per second
+	cutFactor = 0.92 // of a load at which requests failed
+
+	// Failures above this rate are tested with cuts, although no knee is visible.
+	plausibleBackground = 0.3
+)
+
+// ceilings has one ceiling for each kind of load.
+type ceilings [loadKinds]ceiling
+
+func (c *ceilings) limited() bool { return c[concurrencyLoad].set() || c[rateLoad].set() }
+
+// capacity holds what failures have shown about a receiver.
+type capacity struct {
+	ceilings  ceilings
+	confirmed ceilings  // the last ones under which a request succeeded
+	accepted  rateMeter // requests that have not been refused
+
+	load       loadKind // that the last evidence concerned
+	status     int      // of the failures in that evidence
+	background background
+
+	firstAfter int // index of the first request under the present ceilings
+	successes  int // of those requests
+}
+
+// failure is a failed request.
+type failure struct {
+	Request
+	status int
+	onTime bool // steady events are being sent on arrival
+	others int  // failures while it was in flight
+	active int  // requests that remain in flight
+}
+
+// served returns how many of the requests beside the failed one did not fail.
+func (f failure) served() float64 {
+	return float64(max(f.concurrency-1-f.others, f.concurrency/8, 1))
+}
+
+// Refusal reports whether a status declares overload or a rate limit.
+func Refusal(status int) bool {
+	return status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable
+}
+
+func (c *capacity) concurrency() *ceiling { return &c.ceilings[concurrencyLoad] }
+
+func (c *capacity) succeeded(r Request) {
+	c.concurrency().succeeded(float64(r.concurrency))
+	c.ceilings[rateLoad].succeeded(c.accepted.rate)
+	if r.index < c.firstAfter {
+		return
+	}
+	c.successes++
+	c.confirmed = c.ceilings
+	if c.ceilings[c.load].holding() {
+		c.background.observe(false)
+	}
+}
+
+// undo restores the last ceilings under which a request succeeded.
+func (c *capacity) undo(h *history) {
+	c.ceilings = c.confirmed
+	c.firstAfter = h.next()
+	c.background.firstCut = cut{}
+	h.forget()
+}
+
+// failed lowers a ceiling if load explains a failure.
+func (c *capacity) failed(now time.Time, f failure, h *history) {
+	if Refusal(f.status) {
+		c.accepted.add(now, -decay(now.Sub(f.started), rateMemory))
+	}
+	known := c.ceilings.limited() && f.status == c.status
+	if f.index < c.firstAfter {
+		// The ceiling was set while this request still counted as served.
+		if ceiling := c.concurrency(); known && c.load == concurrencyLoad {
+			ceiling.knee = min(ceiling.knee, max(f.served(), float64(f.active)))
+		}
+		return
+	}
+	if known && c.successes == 0 {
+		return // an outage, or a quota that is used up
+	}
+	required := float64(excessSignificance)
+	if f.onTime && !c.ceilings.limited() {
+		required = onTimeSignificance
+	}
+	if e, found := h.evidence(f.index, c.mayBeRate(f), c.load); found && e.strength >= required {
+		c.learn(f, e)
+		c.lowerToKnee(now, f, e.knee, h)
+		h.discard(e)
+		return
+	}
+	// Requests at one constant load show no knee, so they are compared with the background.
+	if known {
+		c.compareWithBackground(now, f, h)
+		return
+	}
+	if _, strength := h.excess(f.index, c.firstAfter, plausibleBackground); strength >= required && h.interleaved(f.index) {
+		c.learn(f, evidence{load: concurrencyLoad})
+		c.lowerToKnee(now, f, 1, h)
+	}
+}
+
+// mayBeRate reports whether a rate limit may explain a failure.
+func (c *capacity) mayBeRate(f failure) bool {
+	if !Refusal(f.status) || !c.accepted.settled() {
+		return false
+	}
+	// While the concurrency is being probed, the rate rises with it.
+	probing := c.load == concurrencyLoad && c.concurrency().probing()
+	return !probing || float64(f.concurrency) <= c.concurrency().knee
+}
+
+func (c *capacity) learn(f failure, e evidence) {
+	if f.status != c.status || !c.ceilings.limited() {
+		c.background = newBackground(f.status, e.below)
+		if f.onTime {
+			c.background.tested = min(e.overall, plausibleBackground) // it has made no event late so far
+		}
+	}
+	c.background.kneeFound(e.below)
+	c.load = e.load
+	c.status = f.status
+}
+
+// lowerToKnee sets a ceiling after new evidence. A concurrency is not set below what
+// the receiver is serving, because the evidence has gaps where nothing was sent.
+func (c *capacity) lowerToKnee(now time.Time, f failure, concurrency float64, h *history) {
+	ceiling := &c.ceilings[c.load]
+	if c.load == concurrencyLoad {
+		c.lower(max(concurrency, min(f.served(), ceiling.limit()-1)), h)
+		return
+	}
+	rate := c.accepted.add(now, 0)
+	switch {
+	case ceiling.probing(): // a quota's burst allowance lets a probe overshoot
+		rate = max(ceiling.knee*0.98, min(rate, ceiling.limit())*0.8)
+	case ceiling.holding(): // a pause makes the recent rate too low
+		rate = min(max(rate, ceiling.knee*deepestCut), ceiling.knee) * cutFactor
+	default:
+		rate *= cutFactor
+	}
+	c.lower(rate, h)
+}
+
+// compareWithBackground lowers a ceiling under which failures continue, or undoes such
+// cuts if they do not help.
+func (c *capacity) compareWithBackground(now time.Time, f failure, h *history) {
+	ceiling := &c.ceilings[c.load]
+	tolerated := c.background.rate() + toleratedExcess
+	if ceiling.holding() {
+		c.background.observe(true)
+	}
+	if ceiling.holding() && c.load == concurrencyLoad {
+		tolerated += 0.1 / ceiling.knee // one request less is a large part of a low limit
+	}
+	recent, strength := h.excess(f.index, c.firstAfter, tolerated)
+	if strength < excessSignificance {
+		return
+	}
+	if !ceiling.holding() {
+		c.background.firstCut = cut{}
+		c.lowerToKnee(now, f, min(ceiling.knee, f.served()), h)
+		return
+	}
+	if c.load == concurrencyLoad && ceiling.knee == 1 && c.mayBeRate(f) {
+		c.load = rateLoad // one request at a time is still too many
+		c.lowerToKnee(now, f, 0, h)
+		return
+	}
+	failing := recent.failureRate()
+	switch c.background.judge(cut{ceiling: ceiling.knee, failureRate: failing}, c.load, c.successes) {
+	case undoCuts:
+		ceiling.knee = c.background.adopt(failing)
+		c.firstAfter = h.next()
+	case cutAgain:
+		if c.load == rateLoad {
+			c.lower(ceiling.knee*(1-max(failing-c.background.rate(), 0))*cutFactor, h)
+			return
+		}
+		c.lower(max(min(f.served(), ceiling.knee*cutFactor), ceiling.knee*(1-failing)-1), h)
+	}
+}
+
+// lower sets the ceiling of the load that the last evidence concerned.
+func (c *capacity) lower(knee float64, h *history) {
+	if c.load == concurrencyLoad {
+		c.concurrency().lower(max(math.Floor(knee), 1), 1)
+	} else {
+		c.ceilings[rateLoad].lower(max(knee, minRate), 0)
+	}
+	c.firstAfter = h.next()
+	c.successes = 0
+}

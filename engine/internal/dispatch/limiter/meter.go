@@ -1,0 +1,74 @@
+package limiter
+
+import (
+	"math"
+	"time"
+)
+
+const (
+	rateMemory = time.Second // over which request rates are averaged
+
+	steadyInterval = 2 * time.Millisecond // events that arrive closer together on average are a burst
+	steadyJitter   = 64                   // events that a steady stream may deliver at once
+	steadyAfter    = 200 * time.Millisecond
+	streamGap      = 2 * time.Second // without events, after which a stream has ended
+)
+
+func decay(elapsed, memory time.Duration) float64 {
+	return math.Exp(-max(elapsed, 0).Seconds() / memory.Seconds())
+}
+
+// rateMeter is a moving average of events per second.
+type rateMeter struct {
+	rate  float64
+	at    time.Time
+	since time.Time // the first event after a gap
+}
+
+// add counts n events and returns the rate.
+func (m *rateMeter) add(now time.Time, n float64) float64 {
+	if now.Sub(m.at) > streamGap {
+		m.since = now
+	}
+	m.rate = max(m.rate*decay(now.Sub(m.at), rateMemory)+n/rateMemory.Seconds(), 0)
+	m.at = now
+	return m.rate
+}
+
+// settled reports whether the meter has run for long enough to know a rate.
+func (m *rateMeter) settled() bool { return m.at.Sub(m.since) >= rateMemory }
+
+// arrivalMeter tells a steady stream of events from a burst. It is a leaky bucket that
+// every event fills. A stream is steady once it has not overflowed for a while.
+type arrivalMeter struct {
+	empty time.Time // when the bucket will be
+	since time.Time // the stream's start, or its last overflow
+}
+
+// add counts an event, and reports whether it is part of a steady stream.
+func (m *arrivalMeter) add(now time.Time) bool {
+	const size = steadyJitter * steadyInterval
+	level := max(m.empty.Sub(now), 0) + steadyInterval
+	if level > size || now.Sub(m.empty) > streamGap {
+		m.since = now
+	}
+	m.empty = now.Add(min(level, size))
+	return now.Sub(m.since) >= steadyAfter
+}
+
+// goodputMeter is a moving average of successes per second.
+type goodputMeter struct {
+	successes, seconds float64
+	at                 time.Time
+}
+
+func (m *goodputMeter) add(now time.Time, memory time.Duration) float64 {
+	if !m.at.IsZero() {
+		kept := decay(now.Sub(m.at), memory)
+		m.successes *= kept
+		m.seconds = m.seconds*kept + (1-kept)*memory.Seconds()
+	}
+	m.successes++
+	m.at = now
+	return m.successes / max(m.seconds, 1e-3)
+}

@@ -1,0 +1,47 @@
+package limiter
+
+import "math"
+
+// measurement is the mean concurrency of a round, and its geometric mean latency.
+type measurement struct{ concurrency, latency float64 }
+
+// round is a sample of consecutively started requests. Sampling by completion
+// instead would favor the fast ones.
+type round struct {
+	first, size     int // size is 0 until the next request starts
+	done, steady    int
+	successes       float64
+	concurrency     float64 // sums over the successes
+	log, logSquared float64
+}
+
+func (r *round) mean() measurement {
+	return measurement{concurrency: r.concurrency / r.successes, latency: math.Exp(r.log / r.successes)}
+}
+
+// uncertainty returns the likely error of the mean latency, as a factor.
+func (r *round) uncertainty() float64 {
+	mean := r.log / r.successes
+	variance := max(r.logSquared/r.successes-mean*mean, 0)
+	return math.Exp(1.5 * math.Sqrt(variance/r.successes))
+}
+
+// add records the end of a request, and reports whether the round is complete. A
+// round does not wait for its slowest quarter.
+func (r *round) add(req Request, latency float64, outcome Outcome) bool {
+	if req.index < r.first || req.index >= r.first+r.size {
+		return false
+	}
+	r.done++
+	if req.steady {
+		r.steady++
+	}
+	if outcome == Succeeded {
+		log := math.Log(latency)
+		r.successes++
+		r.concurrency += float64(req.concurrency)
+		r.log += log
+		r.logSquared += log * log
+	}
+	return 4*r.done >= 3*r.size
+}

@@ -1,0 +1,40 @@
+package limiter
+
+import "time"
+
+const (
+	// standby is longer than ceilingMemory, so that the node returns without old evidence.
+	standby = 15 * time.Minute
+
+	// A single node can certainly send this load.
+	singleNodeRate        = 1000
+	singleNodeConcurrency = 512
+)
+
+// StandbyUntil returns until when this node leaves the receiver to another one.
+func (l *Limiter) StandbyUntil() time.Time { return l.standbyUntil }
+
+// considerStandby leaves a receiver that has shown a limit to one node. Several nodes
+// would each mistake the effects of the others' requests for background noise.
+func (l *Limiter) considerStandby(now time.Time, r Request, outcome Outcome, status int) {
+	nodes := l.config.Nodes
+	switch {
+	case !l.config.Secondary:
+	case l.capacity.accepted.rate*float64(nodes) > singleNodeRate:
+	case r.concurrency*nodes > singleNodeConcurrency:
+	case l.showsLimit(r, outcome, status):
+		l.standbyUntil = now.Add(standby)
+	}
+}
+
+func (l *Limiter) showsLimit(r Request, outcome Outcome, status int) bool {
+	switch {
+	case outcome == Succeeded:
+		return l.capacity.confirmed.limited() || l.window.knee > 0
+	case outcome == Failed && Refusal(status):
+		// Other nodes may leave this one too few successes to find a knee.
+		_, strength := l.history.excess(r.index, 0, plausibleBackground)
+		return strength >= significance
+	}
+	return false
+}
