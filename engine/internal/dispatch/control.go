@@ -6,6 +6,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
 	"github.com/surehook/surehook/engine/internal/dispatch/limiter"
+	"github.com/surehook/surehook/internal/core/claim"
 )
 
 const (
@@ -59,9 +60,8 @@ func (c *control) meter(now time.Time) arrival {
 }
 
 // begin registers an attempt.
-func (c *control) begin(now time.Time, d *surehook.Delivery, onTime bool) ticket {
-	retry := d.Attempt > 0
-	return ticket{retry: retry, probe: c.breaker.Start(retry), request: c.limiter.Start(now, onTime)}
+func (c *control) begin(now time.Time, d *surehook.Delivery, class claim.Class, onTime bool) ticket {
+	return ticket{retry: d.Attempt > 0, probe: c.breaker.Start(class == claim.Retry), request: c.limiter.Start(now, onTime)}
 }
 
 // end registers the result of an attempt.

@@ -93,6 +93,9 @@ func (l *lane) hasPlace(now time.Time) bool {
 	if !overtakes && b.occupied() < l.depth() {
 		return true
 	}
+	if !l.route.adaptive {
+		return false
+	}
 	return b.occupied() < 2*l.depth() && !l.belowLimit(now, b) && l.limiter.ExpectsSteady(now)
 }
 

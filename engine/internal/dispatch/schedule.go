@@ -89,7 +89,7 @@ func (l *lane) mayStart(now time.Time, b *backlog) bool {
 
 // admitsNewest reports whether the last row of a backlog may start beyond the limit.
 func (l *lane) admitsNewest(now time.Time, b *backlog) bool {
-	return b.items[len(b.items)-1].onTime(now) && l.limiter.AdmitsSteady()
+	return l.route.adaptive && b.items[len(b.items)-1].onTime(now) && l.limiter.AdmitsSteady()
 }
 
 // next returns the index of the row to start. mayStart must have allowed one.
@@ -158,7 +158,7 @@ func (l *lane) paced(now time.Time) bool {
 // start begins an attempt with the lane's spare grant. Callers hold mu.
 func (l *lane) start(now time.Time, b *backlog, it item) {
 	t := &turn{item: it, route: l.fresh(now), backlog: b, started: now, grant: l.account.spare, control: l.control,
-		ticket: l.begin(now, &it.Delivery, it.onTime(now))}
+		ticket: l.begin(now, &it.Delivery, b.class, it.onTime(now))}
 	l.account.spare, l.prefetch.eventSize = nil, it.parcel.size()
 	b.running++
 	b.lastStart = now

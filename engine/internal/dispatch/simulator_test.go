@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -196,7 +197,11 @@ func (s *simulator) noteWait(d *simDelivery) {
 
 func (s *simulator) send(n *simNode, d *simDelivery) {
 	s.noteWait(d)
-	ticket := n.begin(s.clock(), &d.Delivery, d.Attempt == 0 && d.onTime(s.clock()))
+	class := claim.First
+	if d.Attempt > 0 {
+		class = claim.Retry
+	}
+	ticket := n.begin(s.clock(), &d.Delivery, class, d.Attempt == 0 && d.onTime(s.clock()))
 	res := s.receiver.handle(s.now)
 	n.running++
 	s.requests.add(res.byLoad)

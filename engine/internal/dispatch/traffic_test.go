@@ -120,6 +120,28 @@ func TestConcurrencyAdaptsUnlessItIsCapped(t *testing.T) {
 	}
 }
 
+func TestACapIsUsedAgainAfterOverload(t *testing.T) {
+	simulate(t, "64", func(s *traffic) {
+		s.change(1, func(e *surehook.Endpoint) { e.Limits.Concurrency = 64 })
+		s.send(1, 8, 1, 0, reply{status: 200, latency: 100 * ms})
+		rejected := s.send(1, 40, 1, 0, reply{status: 503})
+		after(50 * ms)
+		if got, _ := s.LaneStats(1); got.Limit > 8 {
+			s.t.Errorf("the limit is %d, although the receiver serves only 8 requests", got.Limit)
+		}
+		s.lock.Lock()
+		for _, e := range rejected {
+			e.status = 200
+		}
+		s.lock.Unlock()
+		s.send(1, 1000, 1, 0, reply{status: 200, latency: 100 * ms})
+		after(10 * time.Second)
+		got, _ := s.LaneStats(1)
+		want(s.t, "limit", got.Limit, 64)
+		want(s.t, "highest concurrency", s.w.highest, 64)
+	})
+}
+
 func TestRejectedEventsDoNotDelayGoodOnes(t *testing.T) {
 	for _, status := range []int{400, 500, 503} {
 		for _, c := range []struct {

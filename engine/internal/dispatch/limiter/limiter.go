@@ -216,8 +216,7 @@ func (l *Limiter) Done(now time.Time, r Request, outcome Outcome, status int) {
 	case Failed:
 		l.failed(now, r, status)
 	}
-	// The window must not have run far ahead when a ceiling is lifted.
-	l.window.size = min(l.window.size, max(2*l.capacity.concurrency().limit(), float64(l.config.Initial)/2))
+	l.window.stayNear(l.capacity.concurrency().limit())
 	l.considerStandby(now, r, outcome, status)
 }
 

@@ -80,6 +80,13 @@ func (w *window) done(now time.Time, r Request, outcome Outcome, active int) {
 	}
 }
 
+// stayNear keeps the window from running far ahead of a ceiling, which may be lifted.
+func (w *window) stayNear(ceiling float64) {
+	if !w.fixed() {
+		w.size = min(w.size, max(2*ceiling, float64(w.config.Initial)/2))
+	}
+}
+
 // grow raises the window after a success, if it is in use. The gain per round trip
 // falls to 1 as the latency reaches the tolerance.
 func (w *window) grow(r Request, took time.Duration) {
