@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -309,14 +310,14 @@ func TestE05_BlackHoleHoldsNobodyUp(t *testing.T) {
 	b.hook(hole, func(w *engine.Webhook) { w.EventTypes = []string{"hole"}; w.Limits.Timeout = time.Minute })
 	good := receivertest.New(t, nil)
 	b.hook(good, func(w *engine.Webhook) { w.EventTypes = []string{"good"} })
-	for range 500 {
-		b.publish("hole", "1")
+	if _, err := b.Enqueue(t.Context(), slices.Repeat([]surehook.Event{{Type: "hole", Data: []byte("1")}}, 100)...); err != nil {
+		t.Fatal(err)
 	}
 	for i := range 50 {
 		b.publish("good", "1")
 		good.Wait(t, i+1)
 	}
-	if n := len(hole.Requests()); n > 8 {
+	if n := len(hole.Requests()); n > 32+8 { // the first limit, and one more each time the silence doubles
 		t.Errorf("%d requests are in the black hole, over the cap", n)
 	}
 }

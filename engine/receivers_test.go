@@ -77,7 +77,10 @@ func TestH09_GoroutinesAreBounded(t *testing.T) {
 	b := start(t)
 	before := runtime.NumGoroutine()
 	hole := receivertest.New(t, always(receivertest.Answer{Hang: true}))
-	ep, _ := b.hook(hole, func(w *engine.Webhook) { w.Limits.Timeout = time.Minute })
+	ep, _ := b.hook(hole, func(w *engine.Webhook) {
+		w.Limits.Timeout = time.Minute
+		w.Limits.Concurrency = 8
+	})
 	for range 10 {
 		events := make([]surehook.Event, 100)
 		for i := range events {

@@ -14,8 +14,6 @@ const (
 	// retryShare: when both classes are waiting, retries get one start in this many.
 	// They also leave this fraction of the concurrency limit free for first attempts.
 	retryShare = 4
-	// headroomFor is how long after the last first attempt retries leave part of a fixed cap free.
-	headroomFor = time.Hour
 )
 
 // turn is an attempt in flight, with its registrations in the lane's policies.
@@ -103,10 +101,19 @@ func (l *lane) next(now time.Time, b *backlog) int {
 // belowLimit reports whether the concurrency limit allows one more attempt of a class.
 func (l *lane) belowLimit(now time.Time, b *backlog) bool {
 	limit, headroom := l.limiter.Limit(), 0
-	if b.retry() && (l.route.adaptive || now.Sub(l.first.lastStart) < headroomFor) {
+	if b.retry() && now.Sub(l.first.lastStart) < l.headroomFor() {
 		headroom = min(max(limit/retryShare, 1), limit-1)
 	}
 	return l.running() < limit-headroom || (l.running() < limit && l.retriesTurn())
+}
+
+// headroomFor returns how long after the last first attempt retries leave part of the
+// limit free. An adaptive limit can also be exceeded by the next steady event.
+func (l *lane) headroomFor() time.Duration {
+	if l.route.adaptive {
+		return time.Minute
+	}
+	return time.Hour
 }
 
 // paused reports whether the lane is paused, and sets the timer for the pause's end.

@@ -3,6 +3,7 @@ package dispatch
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"testing"
@@ -225,6 +226,22 @@ func TestSteadyEventsDoNotWaitWhenLatencyRises(t *testing.T) {
 		simulate(t, slow, func(s *traffic) {
 			s.send(1, 300, 1, time.Second/150, reply{status: 200, latency: 50 * ms})
 			s.attemptedWithin(s.send(1, 1500, 1, time.Second/150, reply{status: 200, latency: slow}), 1, 100*ms)
+		})
+	}
+}
+
+func TestSteadyEventsDoNotWaitWhileLatencyDrifts(t *testing.T) {
+	for name, latency := range map[string]func(t float64) float64{
+		"rises to 8 s": func(t float64) float64 { return 0.1 + min(max(t-10, 0)/15, 1)*7.9 },
+		"steps to 9 s": func(t float64) float64 { return 0.1 + 8.9*min(math.Floor(t/10), 1) },
+		"oscillates":   func(t float64) float64 { return 2.55 - 2.5*math.Cos(2*math.Pi*t/20) },
+	} {
+		simulate(t, name, func(s *traffic) {
+			var events []*sentEvent
+			for i := range 700 {
+				events = append(events, s.send(1, 1, 1, 100*ms, reply{status: 200, latency: seconds(latency(float64(i) / 10))})...)
+			}
+			s.attemptedWithin(events, 1, 100*ms)
 		})
 	}
 }

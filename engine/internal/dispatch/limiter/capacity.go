@@ -91,7 +91,7 @@ func (c *capacity) failed(now time.Time, f failure, h *history) {
 	if known && c.successes == 0 {
 		return // an outage, or a quota that is used up
 	}
-	required := float64(excessSignificance)
+	required := float64(significance)
 	if f.onTime && !c.ceilings.limited() {
 		required = onTimeSignificance
 	}

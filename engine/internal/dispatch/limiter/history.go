@@ -28,7 +28,8 @@ type sample struct {
 // history holds the recent requests in the order of their starts.
 type history struct {
 	samples []sample
-	first   int // index of samples[0]
+	first   int       // index of samples[0]
+	epoch   time.Time // the first start
 
 	// Requests in flight with an index below stalledBelow have been overtaken by many
 	// later ones. They are not waiting in a queue, so they do not count as load.
@@ -38,13 +39,16 @@ type history struct {
 
 // add records a request and returns its index.
 func (h *history) add(now time.Time, concurrency int, rate float64) int {
+	if h.epoch.IsZero() {
+		h.epoch = now
+	}
 	keep := max(minHistory, historyRounds*concurrency)
 	if drop := len(h.samples) - keep; drop >= keep {
 		h.stallBelow(h.first + drop)
 		h.samples = slices.Delete(h.samples, 0, drop)
 		h.first += drop
 	}
-	s := sample{started: millis(now), state: inFlight}
+	s := sample{started: h.millis(now), state: inFlight}
 	s.bins[concurrencyLoad] = binOf(concurrency)
 	s.bins[rateLoad] = binOf(int(rate*rateScale + 0.5))
 	h.samples = append(h.samples, s)
@@ -70,15 +74,12 @@ func (h *history) finish(r Request, outcome Outcome, status int) {
 	}
 }
 
-// epoch makes the samples' times monotonic.
-var epoch = time.Now()
-
 // millis returns a time in a form that wraps around, so only differences are meaningful.
-func millis(t time.Time) int32 { return int32(t.Sub(epoch).Milliseconds()) }
+func (h *history) millis(t time.Time) int32 { return int32(t.Sub(h.epoch).Milliseconds()) }
 
 // stallBefore counts the requests in flight that started before t as stalled.
 func (h *history) stallBefore(t time.Time) {
-	index, limit := h.stalledBelow, millis(t)
+	index, limit := h.stalledBelow, h.millis(t)
 	for index < h.next() && limit-h.samples[index-h.first].started >= 0 {
 		index++
 	}

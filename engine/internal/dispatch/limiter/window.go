@@ -12,6 +12,7 @@ const (
 
 	minLatency = 1e-6
 
+	nearTimeout  = 0.85  // share of the timeout from which even steady events wait for a trial
 	deepestTrial = 0.125 // the smallest share of the concurrency that a trial assumes for the knee
 	slowRun      = 6     // consecutive slow responses that are no chance
 
@@ -75,8 +76,9 @@ func (w *window) done(now time.Time, r Request, outcome Outcome, active int) {
 	w.slow++
 	// By Little's law, the requests in flight would take this long to finish.
 	wait := float64(active) / w.goodput.add(now, w.config.Timeout/4)
-	if w.slow >= slowRun && wait > w.config.Timeout.Seconds()/2 && w.goodput.seconds > min(latency/2, 1) {
+	if w.slow >= slowRun && wait > nearTimeout*w.config.Timeout.Seconds() && w.goodput.seconds > min(latency/2, 1) {
 		w.startTrial(measurement{concurrency: float64(active), latency: wait})
+		w.size = max(w.size, float64(active)/2) // the receiver may only be getting slower
 	}
 }
 
