@@ -3,7 +3,7 @@ package engine
 import "github.com/surehook/surehook"
 
 // EffectiveLimits is like Effective, but also applies Options.DefaultConcurrency.
-// For an adaptive endpoint, Concurrency is the starting limit.
+// For an adaptive endpoint, Concurrency is a nominal 8; LaneStats has the current limit.
 func (e *Engine) EffectiveLimits(ep *surehook.Endpoint) surehook.Limits {
 	l := Effective(ep)
 	if ep.Limits.Concurrency == 0 && e.opt.DefaultConcurrency > 0 {

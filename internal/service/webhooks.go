@@ -114,7 +114,7 @@ type WebhookView struct {
 	Headers             map[string]string `json:"headers,omitempty" doc:"The custom headers. Values are hidden from keys without webhooks:manage."`
 	Limits              Limits            `json:"limits" doc:"The limits set on this endpoint."`
 	Effective           Limits            `json:"effective_limits" doc:"The limits in effect, including the profile's defaults."`
-	Adaptive            bool              `json:"adaptive_concurrency" doc:"Whether concurrency adapts to the receiver's capacity, starting at effective_limits.concurrency."`
+	Adaptive            bool              `json:"adaptive_concurrency" doc:"Whether concurrency adapts to the receiver's capacity. If so, effective_limits.concurrency is a nominal 8, and the endpoint's lane has the current limit."`
 	Legacy              bool              `json:"legacy_concurrency" doc:"Whether the endpoint predates adaptive concurrency and keeps the former default limit of 8."`
 	Ordering            string            `json:"ordering" enum:"none,sequence" doc:"The delivery order: none or sequence."`
 	Enabled             bool              `json:"enabled" doc:"Whether the endpoint receives new events."`

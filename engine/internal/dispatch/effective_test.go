@@ -17,8 +17,8 @@ func TestEffectiveLimits(t *testing.T) {
 		profile   string
 		own, want surehook.Limits
 	}{
-		{"", surehook.Limits{}, surehook.Limits{Waits: profile.Standard.Retry.Waits, Attempts: 8, Timeout: 15 * time.Second, Concurrency: initialConcurrency}},
-		{"pylota", surehook.Limits{Attempts: 3}, surehook.Limits{Waits: profile.Pylota.Retry.Waits, Attempts: 3, Timeout: 15 * time.Second, Concurrency: initialConcurrency}},
+		{"", surehook.Limits{}, surehook.Limits{Waits: profile.Standard.Retry.Waits, Attempts: 8, Timeout: 15 * time.Second, Concurrency: 8}},
+		{"pylota", surehook.Limits{Attempts: 3}, surehook.Limits{Waits: profile.Pylota.Retry.Waits, Attempts: 3, Timeout: 15 * time.Second, Concurrency: 8}},
 		{"standard", surehook.Limits{Waits: own, Timeout: time.Second, Rate: 2, Concurrency: 1}, surehook.Limits{Waits: own, Attempts: 3, Timeout: time.Second, Rate: 2, Concurrency: 1}},
 	} {
 		if got := Effective(&surehook.Endpoint{Profile: c.profile, Limits: c.own}); !reflect.DeepEqual(got, c.want) {

@@ -21,6 +21,7 @@ import (
 
 const (
 	initialConcurrency     = 32   // of an adaptive endpoint, over all nodes
+	nominalConcurrency     = 8    // reported for such an endpoint; programs may copy it into a cap
 	minInitialConcurrency  = 4    // per node
 	maxAdaptiveConcurrency = 1024 // per node
 
@@ -66,7 +67,7 @@ func Effective(e *surehook.Endpoint) surehook.Limits {
 			l.Waits = append(l.Waits, retry.Table(policy, k))
 		}
 	}
-	l.Timeout, l.Concurrency = cmp.Or(l.Timeout, p.Timeout), cmp.Or(l.Concurrency, initialConcurrency)
+	l.Timeout, l.Concurrency = cmp.Or(l.Timeout, p.Timeout), cmp.Or(l.Concurrency, nominalConcurrency)
 	return l
 }
 
