@@ -135,7 +135,7 @@ type Webhook struct {
 	Inbox               *InboxState       `json:"inbox,omitempty"`            // in lists, where it has its own
 	Secret              string            `json:"secret,omitempty"`
 
-	AdaptiveConcurrency bool `json:"adaptive_concurrency"` // Effective.Concurrency is only the starting limit; Lane has the current one
+	AdaptiveConcurrency bool `json:"adaptive_concurrency"` // Effective.Concurrency is then a nominal 8; Lane has the current one
 	LegacyConcurrency   bool `json:"legacy_concurrency"`   // the endpoint keeps the former default cap of 8
 
 	Filter             string              `json:"filter,omitempty"`    // CEL expression that selects events
