@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
+	"github.com/surehook/surehook/store/postgres"
 )
 
 // E-1: what is erased isn't sent any more: not what waits for its retry, not what a
@@ -139,7 +140,12 @@ func TestEraseOnAnotherNode(t *testing.T) {
 	t.Parallel() // it waits, mostly
 	dsn := enginetest.Database(t)
 	heeding := &heeding{Store: enginetest.Open(t, dsn), recalled: make(chan struct{})}
-	holder, eraser := member(t, heeding), member(t, enginetest.Open(t, dsn), func(o *engine.Options) { o.APIOnly = true })
+	apiOnly, err := postgres.Open(t.Context(), dsn, postgres.Options{APIOnly: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = apiOnly.Close() }) // the database is dropped anyway
+	holder, eraser := member(t, heeding), member(t, apiOnly, func(o *engine.Options) { o.APIOnly = true })
 	gate := make(chan struct{})
 	release := sync.OnceFunc(func() { close(gate) })
 	defer release()

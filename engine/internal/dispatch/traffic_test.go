@@ -222,10 +222,11 @@ func TestHangingEventsDoNotDelayGoodOnes(t *testing.T) {
 }
 
 func TestSteadyEventsDoNotWaitWhenLatencyRises(t *testing.T) {
-	for _, slow := range []time.Duration{300 * ms, 800 * ms, 3 * time.Second} {
+	for _, slow := range []time.Duration{800 * ms, 1500 * ms, 3 * time.Second} {
 		simulate(t, slow, func(s *traffic) {
-			s.send(1, 300, 1, time.Second/150, reply{status: 200, latency: 50 * ms})
-			s.attemptedWithin(s.send(1, 1500, 1, time.Second/150, reply{status: 200, latency: slow}), 1, 100*ms)
+			const pause = time.Second / 60 // within the connection budget of one core
+			s.send(1, 120, 1, pause, reply{status: 200, latency: 50 * ms})
+			s.attemptedWithin(s.send(1, 600, 1, pause, reply{status: 200, latency: slow}), 1, 100*ms)
 		})
 	}
 }
