@@ -56,6 +56,7 @@ type Limiter struct {
 	failures     int // so far
 	inFlight     int
 	lastSteady   time.Time // start of a steady event
+	lastRefusal  time.Time
 	standbyUntil time.Time
 	nextStart    time.Time
 	// backoff is the part of the limit that recent failures leave unused. It keeps fast
@@ -191,7 +192,11 @@ func (l *Limiter) pace(now time.Time) {
 	if !rate.set() {
 		return
 	}
-	l.delayStart(now.Add(-pacingCatchUp))
+	catchUp := pacingCatchUp
+	if now.Sub(l.lastRefusal) < 2*rateMemory {
+		catchUp = rateMemory // the quota has refilled if the refusal caused a pause
+	}
+	l.delayStart(now.Add(-catchUp))
 	l.nextStart = l.nextStart.Add(time.Duration(float64(time.Second) / rate.limit()))
 }
 
@@ -241,6 +246,9 @@ func (l *Limiter) failed(now time.Time, r Request, status int) {
 	f := failure{Request: r, status: status, onTime: now.Sub(l.lastSteady) < streamGap, others: l.failures - r.failures, active: l.active()}
 	l.capacity.failed(now, f, &l.history)
 	l.failures++
+	if Refusal(status) {
+		l.lastRefusal = now
+	}
 	if r.index < l.capacity.firstAfter && l.capacity.concurrency().set() {
 		l.backoff = 0 // the ceiling accounts for this failure
 	}
