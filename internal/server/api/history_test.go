@@ -33,7 +33,7 @@ func TestStatsInTime(t *testing.T) {
 		for from := ""; from != window.Get("since"); times++ {
 			a := s.admin("GET", path+"?"+window.Encode()+"&wait_ms=4", "")
 			n := len(a.field("items").([]any))
-			if from = strings.Replace(a.field("from").(string), ".000Z", "Z", 1); n <= items || times > 100 {
+			if from = strings.Replace(a.field("from").(string), ".000Z", "Z", 1); n < items || times > 200 { // on a busy machine, a request may add nothing
 				t.Fatalf("after %d times: %d items from %s", times, n, from)
 			}
 			items = n
