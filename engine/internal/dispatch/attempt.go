@@ -29,12 +29,18 @@ func ReservedHeader(name string) bool {
 // Try is one attempt as observers see it.
 type Try = released.Try
 
+// sending describes one attempt at an event.
+type sending struct {
+	number  int
+	mayHang bool // see egress.Request
+}
+
 // send makes one attempt, whatever for: first try, retry, replay and test come
 // this way. The timestamp and the signatures are fresh; the bytes are only where
 // the profile says so.
-func (d *Dispatcher) send(ctx context.Context, r *route, p *parcel, number int) (*surehook.Attempt, egress.Result) {
-	a := d.begun(r, p, number)
-	res := d.request(ctx, r, p, a)
+func (d *Dispatcher) send(ctx context.Context, r *route, p *parcel, s sending) (*surehook.Attempt, egress.Result) {
+	a := d.begun(r, p, s.number)
+	res := d.request(ctx, r, p, a, s.mayHang)
 	a.Code, a.HTTPStatus, a.Error, a.Duration = res.Code, res.Status, res.Err, res.Phases.Total
 	a.Phases = surehook.Phases{Resolve: res.Phases.Resolve, Connect: res.Phases.Connect, TLS: res.Phases.TLS,
 		Write: res.Phases.Write, Wait: res.Phases.Wait, Read: res.Phases.Read}
@@ -44,7 +50,7 @@ func (d *Dispatcher) send(ctx context.Context, r *route, p *parcel, number int) 
 	return a, res
 }
 
-func (d *Dispatcher) request(ctx context.Context, r *route, p *parcel, a *surehook.Attempt) egress.Result {
+func (d *Dispatcher) request(ctx context.Context, r *route, p *parcel, a *surehook.Attempt, mayHang bool) egress.Result {
 	switch {
 	case r.broken != surehook.OK:
 		return egress.Result{Code: r.broken, Err: r.reason}
@@ -58,7 +64,8 @@ func (d *Dispatcher) request(ctx context.Context, r *route, p *parcel, a *sureho
 	signature := r.sign(p.event, a, body)
 	h := r.fields(p.event, a, signature, d.opt.CarryTrace)
 	a.RequestRecord = r.requestRecord(body)
-	res := d.exchange(ctx, r, a, &egress.Request{Target: r.target, Header: h, Body: body, Timeout: r.timeout, ConnectTimeout: r.profile.ConnectTimeout})
+	res := d.exchange(ctx, r, a, &egress.Request{Target: r.target, Header: h, Body: body, Timeout: r.timeout,
+		ConnectTimeout: r.profile.ConnectTimeout, MayHang: mayHang})
 	a.Code = res.Code
 	attemptlog.Record(a, attemptlog.Response{Headers: res.Header, HeadersTruncated: res.HeaderTruncated, Body: res.Body, BodyTruncated: res.Truncated},
 		func(text string) string { return credential.RedactSignature(r.redactor.Redact(text), signature) })
@@ -74,7 +81,7 @@ func (l *lane) attempt(t *turn) {
 		a = d.begun(r, t.parcel, t.Attempt+1)
 		a.Code, a.Error = code, why
 	} else {
-		a, res = d.safeSend(d.ctx, r, t.parcel, t.Attempt+1)
+		a, res = d.safeSend(d.ctx, r, t.parcel, sending{number: t.Attempt + 1, mayHang: t.mayHang})
 	}
 	if res.Cancelled {
 		l.finished(t, feedback{})
@@ -134,15 +141,15 @@ func (d *Dispatcher) spare(of string, f func()) {
 
 // safeSend keeps a panic in one attempt from taking the process, and every other
 // delivery, with it.
-func (d *Dispatcher) safeSend(ctx context.Context, r *route, p *parcel, number int) (a *surehook.Attempt, res egress.Result) {
+func (d *Dispatcher) safeSend(ctx context.Context, r *route, p *parcel, s sending) (a *surehook.Attempt, res egress.Result) {
 	defer func() {
 		if v := recover(); v != nil {
 			d.log.Error("an attempt panicked", "webhook_id", r.ID, "event_id", p.event.ID, "panic", v)
-			a, res = d.begun(r, p, number), egress.Result{Code: surehook.Crashed}
+			a, res = d.begun(r, p, s.number), egress.Result{Code: surehook.Crashed}
 			a.Code, a.Error = surehook.Crashed, "internal error in the sender"
 		}
 	}()
-	return d.send(ctx, r, p, number)
+	return d.send(ctx, r, p, s)
 }
 
 // begun is the record of an attempt that starts now.

@@ -378,7 +378,7 @@ func (d *Dispatcher) Test(ctx context.Context, e *surehook.Endpoint, ev *surehoo
 	}
 	r := d.compile(e).with(plan)
 	r.markTest(ev.Type)
-	a, res := d.safeSend(ctx, r, newParcel(ev), 1)
+	a, res := d.safeSend(ctx, r, newParcel(ev), sending{number: 1})
 	if res.Cancelled {
 		if d.ctx.Err() != nil {
 			return nil, surehook.Errorf(surehook.Stopping, "the engine is stopping")

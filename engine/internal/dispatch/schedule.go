@@ -25,6 +25,7 @@ type turn struct {
 	grant   *grant
 	control *control // replaced in the lane when the endpoint's URL changes
 	ticket  ticket
+	mayHang bool // the endpoint has other requests in flight, and no recent response
 }
 
 // startAttempts starts queued deliveries until a limit is reached. Callers hold mu.
@@ -166,6 +167,7 @@ func (l *lane) paced(now time.Time) bool {
 func (l *lane) start(now time.Time, b *backlog, it item) {
 	t := &turn{item: it, route: l.fresh(now), backlog: b, started: now, grant: l.account.spare, control: l.control,
 		ticket: l.begin(now, &it.Delivery, b.class, it.onTime(now))}
+	t.mayHang = l.running() > 0 && !l.account.responsive(now)
 	l.account.spare, l.prefetch.eventSize = nil, it.parcel.size()
 	b.running++
 	b.lastStart = now

@@ -89,6 +89,10 @@ type Request struct {
 	// connection ends without a response soon after the request was written. The
 	// receiver has usually not seen the first request, but that is not certain.
 	ResendOnIdleClose bool
+
+	// MayHang marks a request whose receiver is not responding. It leaves the origin's
+	// last idle connections to other requests, which would otherwise have to dial.
+	MayHang bool
 }
 
 // MaxLargeResponse is the body limit of a request that sets LargeResponse.

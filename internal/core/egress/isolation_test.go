@@ -210,3 +210,32 @@ func TestTLSSessionsResumePerPort(t *testing.T) {
 		}
 	}
 }
+
+func TestRequestsThatMayHangLeaveIdleConnections(t *testing.T) {
+	arrived := make(chan struct{})
+	c := origin(t, false, Config{}, stalling(t, arrived))
+	want(t, post(t, c, "https://hooks.example.com/ok", "{}"), "", "")
+	ctx, cancel := context.WithCancel(t.Context())
+	var hanging sync.WaitGroup
+	defer hanging.Wait()
+	defer cancel()
+	for range 5 {
+		r := &Request{Target: target(t, c, "https://hooks.example.com/stall"), Timeout: time.Hour, MayHang: true}
+		hanging.Go(func() { c.Do(ctx, r) })
+		<-arrived
+		if res := post(t, c, "https://hooks.example.com/ok", "{}"); !res.Reused {
+			t.Fatalf("the healthy request did not reuse its connection: %+v", res)
+		}
+	}
+}
+
+func TestRequestsThatMayHangReuseConnectionsBeyondTheReserve(t *testing.T) {
+	rc := newReceiver(t, nil, answering(noContent))
+	c := local(t)
+	for range 20 {
+		want(t, c.Do(t.Context(), &Request{Target: target(t, c, rc.url()), MayHang: true}), "", "")
+	}
+	if n := rc.conns.Load(); n != idleReserve+1 {
+		t.Errorf("%d connections, want %d", n, idleReserve+1)
+	}
+}

@@ -72,11 +72,15 @@ type pool struct {
 	closed  bool
 }
 
+// idleReserve is how many of an origin's idle connections a request that may hang leaves.
+const idleReserve = 2
+
 // connRequest describes the connection that a request needs.
 type connRequest struct {
 	key      string
 	ans      *answer
 	fresh    bool // do not reuse a connection
+	mayHang  bool // see Request.MayHang
 	deadline time.Time
 }
 
@@ -229,6 +233,9 @@ func (p *pool) take(h *hostPool, r *connRequest, now time.Time) *conn {
 		}
 		return nil
 	}
+	if r.mayHang && p.keepsReserve(h) {
+		return nil
+	}
 	for h.idle.front != nil {
 		c := h.idle.front.item
 		if p.expired(c, now) || !c.serves(r.ans) {
@@ -239,6 +246,14 @@ func (p *pool) take(h *hostPool, r *connRequest, now time.Time) *conn {
 		return c
 	}
 	return nil
+}
+
+// keepsReserve reports whether h has only its reserve, and there is room to dial instead.
+func (p *pool) keepsReserve(h *hostPool) bool {
+	if p.hostFull(h) || p.full() {
+		return false
+	}
+	return h.idle.size <= idleReserve
 }
 
 // serves reports whether c leads where the latest answer says. A proxy's own

@@ -29,7 +29,7 @@ func (c *Client) send(ctx context.Context, a *attempt, ans *answer) error {
 }
 
 func (a *attempt) connRequest(ans *answer) *connRequest {
-	return &connRequest{key: a.poolKey(), ans: ans, deadline: a.deadline}
+	return &connRequest{key: a.poolKey(), ans: ans, deadline: a.deadline, mayHang: a.req.MayHang}
 }
 
 func (a *attempt) mayResend(err error) bool {
