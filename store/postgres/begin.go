@@ -34,6 +34,11 @@ const (
 	// beginEach begins a snapshot without a time limit.
 	beginEach = beginSnapshot + `; ` + noLimits
 
+	// lockTimeout bounds a schema change's wait for a table, because every writer queues
+	// behind it. It exceeds the default deadlock_timeout, after which autovacuum yields.
+	lockTimeout       = `SET LOCAL lock_timeout = '1500ms'`
+	beginSchemaChange = beginMaintenance + `; ` + lockTimeout
+
 	// migrationPreamble runs first in the transaction that goose begins.
-	migrationPreamble = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED;\n" + noLimits + `;`
+	migrationPreamble = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED;\n" + noLimits + ";\n" + lockTimeout + `;`
 )

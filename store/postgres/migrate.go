@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"strings"
 	"testing/fstest"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/stdlib"
@@ -21,11 +23,37 @@ var migrations embed.FS
 // migrateLock is held while one process migrates; others wait.
 const migrateLock = 0x5375_7265_686f_6f6b // "Surehook"
 
-// migrate brings the schema up to date. A transaction of its own holds the lock,
+const (
+	migrationPause = 2 * time.Second // at least, for writers to catch up between two tries
+	migrationRetry = time.Minute     // at most, while the same transactions are in the way
+)
+
+// migrate brings the schema up to date. While another session, such as a backup, has
+// locked a table, it waits without holding or requesting any lock.
+func migrate(ctx context.Context, cfg *pgx.ConnConfig, schema string, log *slog.Logger) error {
+	cfg = namedSession(cfg, "surehook migration")
+	for {
+		var blockers []blocker
+		stop := watchBlockers(ctx, cfg, func(found []blocker) { blockers = found })
+		err := tryMigrate(ctx, cfg, schema)
+		stop()
+		if !errors.Is(err, errTableInUse) {
+			return err
+		}
+		log.Warn("the schema migration is waiting for a table that another session has locked; running nodes are not affected",
+			"blocked_by", describeBlockers(blockers))
+		awaitBlockers(ctx, cfg, blockers, migrationRetry)
+		if !sleep(ctx, migrationPause) {
+			return fmt.Errorf("waiting to migrate the schema: %w", ctx.Err())
+		}
+	}
+}
+
+var errTableInUse = unavailable("another session has locked a table that the migration changes", nil)
+
+// tryMigrate applies the missing migrations. A transaction of its own holds migrateLock,
 // which works behind a pooler too.
-func migrate(ctx context.Context, cfg *pgx.ConnConfig, schema string) error {
-	cfg = cfg.Copy()
-	cfg.DefaultQueryExecMode = pgx.QueryExecModeExec // no statement is prepared: a pooler may be in the way
+func tryMigrate(ctx context.Context, cfg *pgx.ConnConfig, schema string) error {
 	conn, err := pgx.ConnectConfig(ctx, cfg)
 	if err != nil {
 		return wrap(err)
@@ -51,7 +79,11 @@ func migrate(ctx context.Context, cfg *pgx.ConnConfig, schema string) error {
 			case current == target:
 				return nil
 			}
-			if _, err := p.Up(ctx); err != nil {
+			_, err = p.Up(ctx)
+			switch {
+			case sqlState(err) == "55P03", contended(err): // lock_not_available
+				return errTableInUse
+			case err != nil:
 				return fmt.Errorf("migrating the schema: %w", err)
 			}
 			return nil

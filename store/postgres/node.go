@@ -133,14 +133,7 @@ func (s *Store) doubt(epoch int64) {
 }
 
 // pause waits, and tells whether the store is still open then.
-func (s *Store) pause(d time.Duration) bool {
-	select {
-	case <-s.ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
-}
+func (s *Store) pause(d time.Duration) bool { return sleep(s.ctx, d) }
 
 func (s *Store) renewLoop() {
 	var looked time.Time // for orphans

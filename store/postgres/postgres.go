@@ -147,7 +147,7 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 	if err := adaptToServer(ctx, cfg.ConnConfig, s.log); err != nil {
 		return nil, fmt.Errorf("postgres: %w", err)
 	}
-	if err := migrate(ctx, cfg.ConnConfig, opt.Schema); err != nil {
+	if err := migrate(ctx, cfg.ConnConfig, opt.Schema, s.log); err != nil {
 		return nil, fmt.Errorf("postgres: %w", err)
 	}
 	if s.pool, err = pgxpool.NewWithConfig(ctx, cfg); err != nil {
@@ -237,6 +237,7 @@ func (s *Store) start(ctx context.Context) error {
 	s.bg.Go(s.listenLoop)
 	s.bg.Go(s.callLoop)
 	s.bg.Go(s.strandedLoop)
+	s.startIndexBuilder(ctx, onlineIndexes)
 	return nil
 }
 

@@ -418,14 +418,23 @@ func (s *Store) dropDay(ctx context.Context, table string, day int64) error {
 	if err != nil && err != pgx.ErrNoRows { //nolint:errorlint // pgx gives it as it is
 		return err
 	}
-	how := "CONCURRENTLY"
-	if halfway {
-		how = "FINALIZE"
-	}
-	if attached {
-		if _, err := s.pool.Exec(ctx, fmt.Sprintf(`ALTER TABLE %[1]s.%[2]s DETACH PARTITION %[1]s.%[3]s %[4]s`, s.schema, table, p.name(), how)); err != nil {
-			return err
+	// These statements wait for a running backup, so they do not use the pool.
+	cfg := namedSession(s.pool.Config().ConnConfig, "surehook retention")
+	defer watchBlockers(ctx, cfg, logBlockers(s.log, "retention is waiting for another session's transaction"))()
+	return withConnection(ctx, cfg, func(conn *pgx.Conn) error {
+		name := s.schema + "." + p.name()
+		detach := fmt.Sprintf(`ALTER TABLE %s.%s DETACH PARTITION %s`, s.schema, table, name)
+		sql := detach + ` CONCURRENTLY`
+		if halfway {
+			// Waiting for the partition with the parent locked would block new partitions.
+			sql = fmt.Sprintf(`%s; LOCK TABLE %s; %s FINALIZE; COMMIT`, beginMaintenance, name, detach)
 		}
-	}
-	return s.maintain(ctx, fmt.Sprintf(`DROP TABLE IF EXISTS %s.%s`, s.schema, p.name()))
+		if attached {
+			if _, err := conn.Exec(ctx, sql); err != nil {
+				return err
+			}
+		}
+		_, err := conn.Exec(ctx, fmt.Sprintf(`%s; DROP TABLE IF EXISTS %s; COMMIT`, beginMaintenance, name))
+		return err
+	})
 }

@@ -85,6 +85,9 @@ func ready(dsn string, statements ...string) error {
 			return err
 		}
 	}
+	if err := s.buildIndexes(ctx, onlineIndexes); err != nil {
+		return err
+	}
 	return s.ensurePartitions(ctx)
 }
 

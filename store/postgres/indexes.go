@@ -1,0 +1,170 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// onlineIndexes are built in the background, without blocking writes. Queries must
+// be correct without them. See "Adding an index" in CONTRIBUTING.md.
+var onlineIndexes = []onlineIndex{}
+
+// onlineIndex is a non-unique index on a plain or partitioned table.
+type onlineIndex struct {
+	name       string // at most 54 bytes, because a partition's index adds the day
+	table      string
+	definition string // what follows the table's name in CREATE INDEX
+}
+
+const (
+	indexLock      = migrateLock + 1 // held by the node that builds
+	indexStartWait = 3 * time.Second // long enough for a small store to start with its indexes
+	indexRetry     = time.Minute
+)
+
+var errIndexBusy = errors.New("another session is building an index")
+
+// startIndexBuilder builds the missing indexes in the background. It waits briefly
+// for the first try.
+func (s *Store) startIndexBuilder(ctx context.Context, indexes []onlineIndex) {
+	ctx, tried := context.WithTimeout(ctx, indexStartWait)
+	defer tried()
+	s.bg.Go(func() {
+		for open := true; open; open = s.pause(indexRetry) {
+			err := s.buildIndexes(s.ctx, indexes)
+			tried()
+			switch {
+			case err == nil, s.ctx.Err() != nil:
+				return
+			case !errors.Is(err, errIndexBusy):
+				s.log.Warn("cannot build an index; retrying in a minute", "error", err)
+			}
+		}
+	})
+	<-ctx.Done()
+}
+
+// buildIndexes may be interrupted at any point: the catalog shows what is left to do.
+func (s *Store) buildIndexes(ctx context.Context, indexes []onlineIndex) error {
+	for _, index := range indexes {
+		var missing []string
+		err := s.read(ctx, func(tx pgx.Tx) (err error) {
+			missing, err = s.tablesWithout(ctx, tx, index)
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("looking for index %s: %w", index.name, err)
+		}
+		if len(missing) == 0 {
+			continue
+		}
+		if err := s.buildExclusively(ctx, index); err != nil {
+			return fmt.Errorf("building index %s: %w", index.name, err)
+		}
+	}
+	return nil
+}
+
+// tablesWithout lists the table, or its partitions, that lack a usable copy of the index.
+// The validity of a partitioned index is no guide: it stays invalid if retention drops
+// the last partition that lacked it. The planner uses the partitions' indexes anyway.
+func (s *Store) tablesWithout(ctx context.Context, q rowsQuerier, index onlineIndex) ([]string, error) {
+	return collect(ctx, q, pgx.RowTo[string], `SELECT t.relname::text FROM pg_class t WHERE t.oid = to_regclass($1)
+			AND NOT EXISTS (SELECT FROM pg_index x WHERE x.indexrelid = to_regclass($2) AND (x.indisvalid OR t.relkind = 'p'))
+		UNION ALL SELECT t.relname::text FROM pg_inherits p JOIN pg_class t ON t.oid = p.inhrelid
+			WHERE p.inhparent = to_regclass($1) AND NOT p.inhdetachpending AND NOT EXISTS (
+				SELECT FROM pg_inherits i JOIN pg_index x ON x.indexrelid = i.inhrelid WHERE i.inhparent = to_regclass($2) AND x.indrelid = t.oid)
+		ORDER BY 1`, s.schema+"."+index.table, s.schema+"."+index.name)
+}
+
+// buildExclusively uses two connections outside the pool, because a build can take
+// hours. One holds indexLock in a transaction, which also works behind a pooler.
+func (s *Store) buildExclusively(ctx context.Context, index onlineIndex) error {
+	cfg := namedSession(s.pool.Config().ConnConfig, "surehook index build")
+	return withConnection(ctx, cfg, func(lock *pgx.Conn) error {
+		// The simple protocol leaves no snapshot open. The build would wait for one forever.
+		tag, err := lock.Exec(ctx, fmt.Sprintf(`%s; SELECT WHERE pg_try_advisory_xact_lock(%d)`, beginMaintenance, int64(indexLock)))
+		if err != nil {
+			return err
+		}
+		if tag.RowsAffected() == 0 {
+			return errIndexBusy
+		}
+		defer func() { _, _ = lock.Exec(ctx, `ROLLBACK`) }() // closing the connection also unlocks, but later
+		log := s.log.With("index", index.name)
+		log.Info("building an index in the background; some reads are slower until it is ready")
+		defer watchBlockers(ctx, cfg, logBlockers(log, "the index build is waiting for another session's transaction"))()
+		if err := withConnection(ctx, cfg, func(conn *pgx.Conn) error { return s.buildIndex(ctx, conn, index) }); err != nil {
+			return err
+		}
+		log.Info("the index is ready")
+		return nil
+	})
+}
+
+func (s *Store) buildIndex(ctx context.Context, conn *pgx.Conn, index onlineIndex) error {
+	var isPartitioned bool
+	err := conn.QueryRow(ctx, `SELECT relkind = 'p' FROM pg_class WHERE oid = to_regclass($1)`, s.schema+"."+index.table).Scan(&isPartitioned)
+	if err != nil {
+		return err
+	}
+	if !isPartitioned {
+		return s.buildConcurrently(ctx, conn, index)
+	}
+	// The parent's index has no data. Partitions that are attached after this get their own.
+	err = execWithLockTimeout(ctx, conn, fmt.Sprintf(`CREATE INDEX IF NOT EXISTS %s ON ONLY %s.%s %s`, index.name, s.schema, index.table, index.definition))
+	if err != nil {
+		return err
+	}
+	tables, err := s.tablesWithout(ctx, conn, index)
+	if err != nil {
+		return err
+	}
+	for _, table := range tables {
+		part := onlineIndex{name: index.name + strings.TrimPrefix(table, index.table), table: table, definition: index.definition}
+		if err := s.buildConcurrently(ctx, conn, part); err != nil {
+			return err
+		}
+		err := execWithLockTimeout(ctx, conn, fmt.Sprintf(`ALTER INDEX %[1]s.%[2]s ATTACH PARTITION %[1]s.%[3]s`, s.schema, index.name, part.name))
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// buildConcurrently indexes one plain table or partition. It replaces the invalid
+// index that an interrupted build leaves behind.
+func (s *Store) buildConcurrently(ctx context.Context, conn *pgx.Conn, index onlineIndex) error {
+	name := s.schema + "." + index.name
+	var valid, building bool
+	// The server continues a build whose node was killed.
+	err := conn.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_index WHERE indexrelid = to_regclass($1) AND indisvalid),
+		EXISTS (SELECT FROM pg_stat_progress_create_index WHERE datname = current_database() AND index_relid = to_regclass($1))`, name).Scan(&valid, &building)
+	switch {
+	case err != nil:
+		return err
+	case valid:
+		return nil
+	case building:
+		return errIndexBusy
+	}
+	if _, err := conn.Exec(ctx, `DROP INDEX CONCURRENTLY IF EXISTS `+name); err != nil {
+		return err
+	}
+	_, err = conn.Exec(ctx, fmt.Sprintf(`CREATE INDEX CONCURRENTLY %s ON %s.%s %s`, index.name, s.schema, index.table, index.definition))
+	return err
+}
+
+// execWithLockTimeout runs a statement whose lock makes other sessions wait.
+func execWithLockTimeout(ctx context.Context, conn *pgx.Conn, sql string) error {
+	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: beginSchemaChange}, func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, sql)
+		return err
+	})
+}
