@@ -1,7 +1,9 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -28,8 +30,14 @@ func keyAt(ms int64) int64 { return max(ms-keyEpoch, 0) << keyBits }
 // allocator gives out ids that no two nodes share and none is given out twice:
 // a sequence of the database gives blocks of them.
 type allocator struct {
-	s          *Store
-	mu         sync.Mutex
+	s      *Store
+	mu     sync.Mutex // never held during a query: transactions wait for it with their connections
+	blocks []idRange  // ascending
+	issued int64      // the last id given out
+}
+
+// idRange is the unused part of a block.
+type idRange struct {
 	next, high int64
 	until      time.Time
 }
@@ -42,26 +50,53 @@ type querier interface {
 // take gives n ids, ascending; not always consecutive. Who holds a connection
 // already lends it: waiting for a second one, all could wait for each other.
 func (a *allocator) take(ctx context.Context, q querier, n int) ([]int64, error) {
+	for {
+		ids, issued := a.takeReserved(n)
+		if len(ids) == n {
+			return ids, nil
+		}
+		block := idRange{until: time.Now().Add(blockAge)}
+		if err := q.QueryRow(ctx, a.s.q(`SELECT nextval('surehook.ids')`)).Scan(&block.next); err != nil {
+			return nil, err
+		}
+		block.high = block.next + idBlock
+		a.reserve(block, issued)
+	}
+}
+
+// takeReserved returns n ids, or none if fewer are reserved, and the last id given out.
+func (a *allocator) takeReserved(n int) (ids []int64, issued int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	out := make([]int64, 0, n)
-	if time.Now().After(a.until) {
-		a.next = a.high
+	now := time.Now()
+	a.blocks = slices.DeleteFunc(a.blocks, func(b idRange) bool { return b.next == b.high || now.After(b.until) })
+	var available int64
+	for _, b := range a.blocks {
+		available += b.high - b.next
 	}
-	for len(out) < n {
-		if a.next == a.high {
-			if err := q.QueryRow(ctx, a.s.q(`SELECT nextval('surehook.ids')`)).Scan(&a.next); err != nil {
-				return nil, err
-			}
-			a.high, a.until = a.next+idBlock, time.Now().Add(blockAge)
-		}
-		k := min(int64(n-len(out)), a.high-a.next)
-		for range k {
-			out = append(out, a.next)
-			a.next++
+	if available < int64(n) {
+		return nil, a.issued
+	}
+	ids = make([]int64, 0, n)
+	for i := 0; len(ids) < n; i++ {
+		for b := &a.blocks[i]; b.next < b.high && len(ids) < n; b.next++ {
+			ids = append(ids, b.next)
+			a.issued = b.next
 		}
 	}
-	return out, nil
+	return ids, a.issued
+}
+
+// reserve adds a block that was requested when issued was the last id. It drops the block
+// if a later one has come into use since then, so that ids keep ascending.
+func (a *allocator) reserve(block idRange, issued int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if issued < block.next && block.next < a.issued {
+		return
+	}
+	a.blocks = append(a.blocks, block)
+	slices.SortFunc(a.blocks, func(x, y idRange) int { return cmp.Compare(x.next, y.next) })
 }
 
 // key makes one key for a time.
