@@ -203,7 +203,9 @@ func TestRetentionBlocksNothingDuringABackup(t *testing.T) {
 				other := connect(t, dsn)
 				testkit.WaitFor(t, time.Minute, "the detach to begin", func() bool { return countOf(t, other, `pg_inherits WHERE inhdetachpending`) == 1 })
 				must(t, conn.PgConn().CancelRequest(t.Context()))
-				<-detached
+				if err := <-detached; sqlState(err) != "57014" {
+					t.Fatalf("the canceled detach: %v", err)
+				}
 			}
 			dropped := inBackground(func() error { return s.dropDay(t.Context(), "events", today-40) })
 			awaitLog(t, &log, session)
