@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/store/internal/row"
 	"github.com/surehook/surehook/store/storetest"
 )
 
@@ -54,16 +55,16 @@ func TestN02_ClaimsReadWhatIsDue(t *testing.T) {
 		args []any
 		most int
 	}{
-		{claimRows(claim.Selection{Class: claim.Any}), []any{1, 8, 50}, 400},   // of thousands that are due
-		{claimRows(claim.Selection{Class: claim.Any}), []any{50, 8, 50}, 400},  // of some
-		{claimRows(claim.Selection{Class: claim.Any}), []any{101, 8, 50}, 30},  // of none
-		{claimRows(claim.Selection{Class: claim.Any}), []any{9999, 8, 50}, 30}, // at no endpoint
+		{claimRows(claim.Selection{Class: claim.Any}), []any{1, 1, 3, 8, 0, 50}, 400},   // of thousands that are due
+		{claimRows(claim.Selection{Class: claim.Any}), []any{50, 1, 3, 8, 0, 50}, 400},  // of some
+		{claimRows(claim.Selection{Class: claim.Any}), []any{101, 1, 3, 8, 0, 50}, 30},  // of none
+		{claimRows(claim.Selection{Class: claim.Any}), []any{9999, 1, 3, 8, 0, 50}, 30}, // at no endpoint
 		{claimGate, []any{1, 1, 3}, 30},
-		{claimRows(claim.Selection{Class: claim.First, Newest: true}), []any{1, 8, 50}, 30}, // does not walk over retries
-		{claimRows(claim.Selection{Class: claim.Retry}), []any{1, 8, 50}, 400},
-		{claimNext(claim.First), []any{1, 8}, 30},
-		{claimNext(claim.Any), []any{1, 8}, 30},
-		{claimNext(claim.Any), []any{101, 3}, 30},
+		{claimRows(claim.Selection{Class: claim.First, Newest: true}), []any{1, 1, 3, 8, 0, 50}, 30}, // does not walk over retries
+		{claimRows(claim.Selection{Class: claim.Retry}), []any{1, 1, 3, 8, 0, 50}, 400},
+		{claimNext(claim.First), []any{1, 8, 0, row.Parked}, 30},
+		{claimNext(claim.Any), []any{1, 8, 0, row.Parked}, 30},
+		{claimNext(claim.Any), []any{101, 3, 0, row.Parked}, 30},
 	} {
 		pages, plan := looked(t, s, c.sql, c.args...)
 		if pages > c.most || strings.Contains(plan, "Seq Scan on pending") || strings.Contains(plan, "attempts") {
@@ -91,14 +92,14 @@ func TestN01_AnOldSnapshotDoesNotSlowClaims(t *testing.T) {
 		t.Fatal(err)
 	}
 	churn(t, s, ep, 1, true)
-	before, _ := looked(t, s, claimRows(claim.Selection{Class: claim.Any}), ep.Key, 8, 50)
+	before, _ := looked(t, s, claimRows(claim.Selection{Class: claim.Any}), ep.Key, 1, 3, 8, 0, 50)
 	churn(t, s, ep, 50, true)
-	after, plan := looked(t, s, claimRows(claim.Selection{Class: claim.Any}), ep.Key, 8, 50)
+	after, plan := looked(t, s, claimRows(claim.Selection{Class: claim.Any}), ep.Key, 1, 3, 8, 0, 50)
 	if after > before+20 {
 		t.Errorf("%d pages after 5,000 deliveries, %d before\n%s", after, before, plan)
 	}
 	churn(t, s, ep, 50, false)
-	if after, plan = looked(t, s, claimRows(claim.Selection{Class: claim.Any}), ep.Key, 8, 50); after > before+5_000/20 {
+	if after, plan = looked(t, s, claimRows(claim.Selection{Class: claim.Any}), ep.Key, 1, 3, 8, 0, 50); after > before+5_000/20 {
 		t.Errorf("%d pages after 5,000 more that were claimed\n%s", after, plan)
 	}
 }

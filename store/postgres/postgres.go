@@ -85,6 +85,7 @@ type Store struct {
 	append *appender
 	watch  watchers
 	calls  calls
+	bounds dueBounds
 
 	nodesChanged chan struct{} // wakes renewLoop
 	vault        credential.Vault

@@ -57,6 +57,7 @@ type outcome struct {
 
 // Record implements surehook.Queue.
 func (s *Store) Record(ctx context.Context, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
+	defer s.bounds.released(outcomes)
 	start := time.Now()
 	for i := range outcomes {
 		outcomes[i].Arrived = false

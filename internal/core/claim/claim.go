@@ -56,6 +56,10 @@ type Request struct {
 	Endpoint   int64
 	Selections []Selection
 	Crashes    CrashPolicy
+
+	// MayPostpone lets the store overlook, for some seconds, rows that became available
+	// long after their due time. Next then says when to claim again.
+	MayPostpone bool
 }
 
 // Claimer is a store that can claim by class.

@@ -1,0 +1,115 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/row"
+)
+
+// End implements surehook.Queue.
+func (s *Store) End(ctx context.Context, endpoint int64, code surehook.Code, dueOnly, letters bool, limit int) (int, error) {
+	n := 0
+	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
+		n = 0
+		if _, err := tx.Exec(ctx, s.q(excludeAll), []int64{endpoint}, s.opt.Schema+claimsOf); err != nil {
+			return err
+		}
+		// It may have been enabled again since the caller looked.
+		var live bool
+		var now int64
+		if err := tx.QueryRow(ctx, s.q(`SELECT surehook.clock(), EXISTS (SELECT 1 FROM surehook.endpoints WHERE key = $1 AND enabled AND NOT deleted)`),
+			endpoint).Scan(&now, &live); err != nil || live {
+			return err
+		}
+		before := now
+		if !dueOnly {
+			before = maxKey
+		}
+		// Of an ordered endpoint, more rows come due as those before them end.
+		for n < limit {
+			rows, err := s.ending(ctx, tx, endpoint, before, limit-n)
+			if err != nil || len(rows) == 0 {
+				return err
+			}
+			n += len(rows)
+			if err := s.end(ctx, tx, endpoint, rows, code, now, letters, limit-n); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return n, err
+}
+
+// ending locks rows that are to be ended.
+func (s *Store) ending(ctx context.Context, tx pgx.Tx, endpoint, before int64, limit int) ([]surehook.Delivery, error) {
+	rows, err := tx.Query(ctx, s.q(`SELECT event_key, id, attempt, first_attempt FROM surehook.pending
+		WHERE endpoint_key = $1 AND owner IS NULL AND due <= $2 ORDER BY due, event_key LIMIT $3 FOR UPDATE SKIP LOCKED`), endpoint, before, limit)
+	if err != nil {
+		return nil, err
+	}
+	return pgx.CollectRows(rows, func(r pgx.CollectableRow) (surehook.Delivery, error) {
+		d := surehook.Delivery{EndpointKey: endpoint}
+		err := r.Scan(&d.EventKey, &d.ID, &d.Attempt, &d.FirstAttempt)
+		return d, err
+	})
+}
+
+// end removes locked rows; with letters each leaves a dead letter, and an
+// attempt that tells why no request was made. Of the rows that waited for them,
+// about as many as more come due: of each sequence one at least.
+func (s *Store) end(ctx context.Context, tx pgx.Tx, endpoint int64, rows []surehook.Delivery, code surehook.Code, now int64, letters bool, more int) error {
+	if len(rows) == 0 {
+		return nil
+	}
+	events := make([]int64, len(rows))
+	for i := range rows {
+		events[i] = rows[i].EventKey
+	}
+	gone, err := tx.Query(ctx, s.q(`DELETE FROM surehook.pending WHERE endpoint_key = $1 AND event_key = ANY($2)
+		RETURNING coalesce(order_key, 0), coalesce(inbox, (SELECT e.inbox FROM surehook.endpoints e WHERE e.key = $1), 0)`), endpoint, events)
+	if err != nil {
+		return err
+	}
+	var orders row.Sequences
+	var order, inbox, its int64
+	dropped := 0
+	if _, err := pgx.ForEachRow(gone, []any{&order, &its}, func() error {
+		orders.Add(endpoint, order)
+		if its != 0 {
+			inbox, dropped = its, dropped+1
+		}
+		return nil
+	}); err != nil {
+		return err
+	}
+	if err := s.dropped(ctx, tx, inbox, dropped); err != nil {
+		return err
+	}
+	if letters {
+		if err := s.endLetters(ctx, tx, endpoint, rows, code, now); err != nil {
+			return err
+		}
+	}
+	return s.unpark(ctx, tx, orders, now, more)
+}
+
+func (s *Store) endLetters(ctx context.Context, tx pgx.Tx, endpoint int64, rows []surehook.Delivery, code surehook.Code, now int64) error {
+	ids, err := s.ids.take(ctx, tx, 2*len(rows))
+	if err != nil {
+		return err
+	}
+	attempts, dead := make([]*surehook.Attempt, len(rows)), make([]letter, len(rows))
+	for i, d := range rows {
+		attempts[i] = &surehook.Attempt{Key: keyOf(now, ids[2*i]), ID: newAttemptID(now), EventKey: d.EventKey, EndpointKey: endpoint,
+			Number: d.Attempt + 1, Status: surehook.AttemptDead, Code: code, CreatedAt: at(now)}
+		dead[i] = letter{key: keyOf(now, ids[2*i+1]), event: d.EventKey, endpoint: endpoint, pending: d.ID, code: code, attempts: d.Attempt + 1}
+	}
+	if _, err := s.insertAttempts(ctx, tx, attempts); err != nil {
+		return err
+	}
+	return s.insertLetters(ctx, tx, dead, now)
+}
