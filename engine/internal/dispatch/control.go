@@ -24,8 +24,9 @@ type control struct {
 	breaker   breaker.Breaker
 	badEvents badEvents
 
-	failures    int // consecutive failed attempts
-	lastStatus  int // of the last failure
+	wasUp       bool // the receiver has accepted or rejected an event
+	failures    int  // consecutive failed attempts
+	lastStatus  int  // of the last failure
 	lastSuccess time.Time
 	pausedUntil time.Time
 	pauseReason WaitReason
@@ -74,6 +75,7 @@ func (c *control) end(now time.Time, t ticket, f feedback) {
 	case limiter.Failed:
 		f.load = c.failed(now, t, f)
 	}
+	c.wasUp = c.wasUp || f.health == breaker.Up
 	if f.health == breaker.Up && t.probe.Probe && c.breaker.Restricts(true) {
 		c.recovered(now)
 	}

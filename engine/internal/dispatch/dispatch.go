@@ -110,7 +110,8 @@ type Dispatcher struct {
 	scheduler  *fairshare.Scheduler[*lane]
 	rampBudget *rate.Limiter
 	memory     memory
-	claims     chan struct{}
+	claims     [claimKinds]claimQueue
+	probes     probeBudget
 	rows       chan struct{} // rung when rows may have come that no lane knows of
 	work       sync.WaitGroup
 	sweep      sync.WaitGroup
@@ -121,7 +122,7 @@ type Dispatcher struct {
 // New makes a dispatcher. Start runs it.
 func New(opt Options) *Dispatcher {
 	d := &Dispatcher{opt: opt, store: opt.Store, client: opt.Client, log: opt.Logger, now: opt.Now, cut: make(chan struct{}),
-		lanes: make(map[int64]*lane), claims: make(chan struct{}, maxClaims), rows: make(chan struct{}, 1),
+		lanes: make(map[int64]*lane), rows: make(chan struct{}, 1),
 		claimer: claim.For(opt.Store), scheduler: fairshare.New[*lane](opt.MaxInFlight, inFlightFactor*opt.MaxMemory),
 		createdAt: opt.Now(), rampBudget: newRampBudget()}
 	d.announcer, _ = opt.Store.(claim.Announcer)
@@ -411,11 +412,6 @@ func (d *Dispatcher) gather() {
 	case <-time.After(wait):
 	case <-d.open.Done():
 	}
-}
-
-func (d *Dispatcher) claimTurn() (release func()) {
-	d.claims <- struct{}{}
-	return func() { <-d.claims }
 }
 
 // Stop drains: no new attempts start, queued rows are freed, attempts in flight

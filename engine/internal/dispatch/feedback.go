@@ -71,6 +71,9 @@ func (l *lane) finished(t *turn, f feedback) {
 		l.account.responded(now, now.Sub(t.started), f.timedOut)
 		l.prefetch.done(f.load == limiter.Succeeded)
 	}
+	if t.ticket.probe.Probe && f.health == breaker.Up {
+		l.d.probes.charge(now, -l.d.probeCost())
+	}
 	t.control.end(now, t.ticket, f)
 	if f.pause > 0 && t.control == l.control {
 		l.pause(now.Add(f.pause), WaitRetryAfter)

@@ -29,7 +29,7 @@ type item struct {
 //	held                                 Regate, and the end of reopen
 //	pause, breaker, ramp, store error    the timer
 //	places reserved                      push or unreserve
-//	claim or endRows running             their completion
+//	claim queued, or endRows running     their completion
 //	rows that this node is unaware of    the scan each minute
 type lane struct {
 	d   *Dispatcher
@@ -45,6 +45,8 @@ type lane struct {
 	account account
 	rate    *rate.Limiter // nil without a rate limit
 	holdState
+
+	claimQueued [claimKinds]bool
 
 	claiming bool
 	ending   bool
@@ -222,7 +224,7 @@ func (l *lane) kick() {
 			l.refill(now)
 		}
 	}
-	if !l.claiming {
+	if !l.awaitsClaim() {
 		l.returnSpare()
 	}
 }

@@ -5,13 +5,13 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
 	"github.com/surehook/surehook/internal/core/claim"
 )
 
 const (
 	claimRetry = time.Second            // until a claim that failed is tried again
 	claimPause = 100 * time.Millisecond // at least, after a claim that found nothing: the store's clock may be behind ours
-	maxClaims  = 16                     // concurrent claims of a node
 
 	// probation is how long a process must run before it is considered stable.
 	probation = 5 * time.Second
@@ -36,12 +36,13 @@ func (l *lane) depth() int {
 	return l.prefetch.rows
 }
 
-// refill starts a claim if the lane needs rows from the store. Callers hold mu.
+// refill queues a claim if the lane needs rows from the store. Callers hold mu.
 func (l *lane) refill(now time.Time) {
-	if !l.claiming && len(l.selections(now)) > 0 {
-		l.prefetch.drained()
-		l.claiming = true
-		l.d.run(l.claim)
+	if l.claiming || l.claimQueued[healthyClaim] {
+		return
+	}
+	if selections := l.selections(now); len(selections) > 0 {
+		l.queueClaim(l.kindOf(selections))
 	}
 }
 
@@ -71,6 +72,8 @@ func (l *lane) selection(now time.Time, b *backlog) claim.Selection {
 	switch {
 	case l.breaker.Restricts(b.retry()):
 		depth = 1
+	case b.retry() && l.untried():
+		depth = max(breaker.Threshold-l.failures, 1) - b.running // enough to open the breaker
 	case s.Newest:
 		depth /= 2 // leaves room for new events
 	}
@@ -92,18 +95,22 @@ func (l *lane) selection(now time.Time, b *backlog) claim.Selection {
 	return s
 }
 
+// untried reports whether the receiver may be down without the breaker knowing it yet.
+// After a restart, thousands of such endpoints can have retries due. Callers hold mu.
+func (l *lane) untried() bool { return !l.wasUp && !l.route.profile.FixedSchedule }
+
 // claim moves due rows from the store into the lane.
-func (l *lane) claim() {
-	release := l.d.claimTurn()
-	defer release()
-	request, dueSince := l.beginClaim()
-	var claims []surehook.Claim
-	var err error
-	recalls := l.d.recalls.Load()
-	if len(request.Selections) > 0 {
-		// An error must mean that nothing was claimed, so the claim can't be cancelled.
-		claims, err = l.d.claimer.ClaimByClass(context.WithoutCancel(l.d.ctx), request)
+func (l *lane) claim(kind claimKind) {
+	request, dueSince := l.beginClaim(kind)
+	if len(request.Selections) == 0 {
+		return
 	}
+	if kind == probeClaim {
+		l.d.probes.charge(l.d.now(), l.d.probeCost())
+	}
+	recalls := l.d.recalls.Load()
+	// An error must mean that nothing was claimed, so the claim can't be cancelled.
+	claims, err := l.d.claimer.ClaimByClass(context.WithoutCancel(l.d.ctx), request)
 	if err != nil {
 		l.claimFailed(err)
 		return
@@ -156,13 +163,23 @@ func (l *lane) claimedArrival(d *surehook.Delivery, backlog bool) arrival {
 
 // beginClaim decides what to claim, and clears the due marks that the claim's
 // result will replace. It also returns since when first attempts have been due.
-func (l *lane) beginClaim() (claim.Request, time.Time) {
+func (l *lane) beginClaim(kind claimKind) (claim.Request, time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	r, dueSince := claim.Request{Endpoint: l.key, Crashes: l.d.crashPolicy()}, l.first.dueSince
+	l.claimQueued[kind] = false
+	if l.claiming {
+		return claim.Request{}, time.Time{}
+	}
+	r := claim.Request{Endpoint: l.key, Crashes: l.d.crashPolicy(), MayPostpone: true}
 	if l.route.live && !l.held && !l.d.draining.Load() {
 		r.Selections = l.selections(l.d.now())
 	}
+	if len(r.Selections) == 0 || l.kindOf(r.Selections) > kind {
+		l.again() // the lane's state has changed while it waited
+		return claim.Request{}, time.Time{}
+	}
+	l.claiming = true
+	dueSince := l.first.dueSince
 	for _, s := range r.Selections {
 		b := l.backlogs()[s.Class]
 		b.due, b.dueSince = false, time.Time{}

@@ -1,0 +1,139 @@
+package dispatch
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
+	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/egress"
+)
+
+const (
+	deadEndpoints = 2000
+	claimTime     = 10 * time.Millisecond
+	healthyKey    = deadEndpoints + 1
+)
+
+// deadFleet is a store in which the first endpoints always have retries due.
+type deadFleet struct {
+	*model
+	claiming atomic.Int32 // claims of dead endpoints in progress
+	highest  atomic.Int32
+	rows     atomic.Int64
+
+	recovered atomic.Bool
+	arrived   [deadEndpoints + 1]atomic.Bool
+}
+
+func (f *deadFleet) ClaimByClass(ctx context.Context, r claim.Request) ([]surehook.Claim, error) {
+	if r.Endpoint > deadEndpoints {
+		time.Sleep(claimTime)
+		return f.model.ClaimByClass(ctx, r)
+	}
+	f.highest.Store(max(f.highest.Load(), f.claiming.Add(1)))
+	defer f.claiming.Add(-1)
+	time.Sleep(claimTime)
+	out := make([]surehook.Claim, len(r.Selections))
+	for i, s := range r.Selections {
+		if s.Class != claim.Retry || f.arrived[r.Endpoint].Load() {
+			continue
+		}
+		out[i].More = true
+		for range s.Limit {
+			d := surehook.Delivery{ID: -f.rows.Add(1), EndpointKey: r.Endpoint, Epoch: 1, Attempt: 1, FirstAttempt: 1}
+			e := &surehook.Event{ID: fmt.Sprint("dead_", r.Endpoint), OccurredAt: time.Now()}
+			out[i].Rows = append(out[i].Rows, surehook.Claimed{Delivery: d, Event: e})
+		}
+	}
+	return out, nil
+}
+
+// withDeadFleet starts a test at the moment when every dead endpoint has retries due.
+func withDeadFleet(t *testing.T, test func(k *desk, f *deadFleet, healthyFails *atomic.Bool)) {
+	f := &deadFleet{}
+	bubble(t, func(k *desk) {
+		var healthyFails atomic.Bool
+		k.w.use(func(_ context.Context, _, id string) egress.Result {
+			fails := healthyFails.Load()
+			if key, dead := strings.CutPrefix(id, "dead_"); dead {
+				fails = !f.recovered.Load()
+				f.noteArrival(key, !fails)
+			}
+			if fails {
+				return egress.Result{Code: surehook.Status5xx, Status: 503}
+			}
+			return egress.Result{Status: 200}
+		})
+		for key := range int64(deadEndpoints) {
+			k.endpoint(key + 1)
+			k.lane(key+1).dueAt(claim.Retry, time.Now())
+		}
+		test(k, f, &healthyFails)
+	}, func(o *Options) {
+		f.model = o.Store.(*model)
+		o.Store = f
+	})
+}
+
+func (f *deadFleet) noteArrival(key string, arrived bool) {
+	var n int
+	_, _ = fmt.Sscan(key, &n)
+	f.arrived[n].Store(arrived)
+}
+
+func TestDeadEndpointsDoNotDelayClaims(t *testing.T) {
+	withDeadFleet(t, func(k *desk, f *deadFleet, _ *atomic.Bool) {
+		k.endpoint(healthyKey, func(e *surehook.Endpoint) { e.Ordered = true }) // its events need a claim
+		for range 60 {
+			after(500 * time.Millisecond)
+			k.publish(1, healthyKey)
+			after(3 * claimTime)
+			want(t, "undelivered events", k.left(), 0)
+		}
+		if n := f.highest.Load(); n > maxUnprovenClaims+maxProbeClaims {
+			t.Errorf("%d concurrent claims of dead endpoints", n)
+		}
+		if n, most := f.rows.Load(), int64(deadEndpoints*(breaker.Threshold+1)); n > most {
+			t.Errorf("%d attempts, want at most %d", n, most)
+		}
+	})
+}
+
+func TestProbesShareABudget(t *testing.T) {
+	withDeadFleet(t, func(k *desk, f *deadFleet, healthyFails *atomic.Bool) {
+		after(30 * time.Second)
+		before := f.rows.Load()
+		after(20 * time.Second)
+		if n, budget := f.rows.Load()-before, int64(20*time.Second/probeInterval); n > budget+maxProbeClaims || n < budget*9/10 {
+			t.Errorf("%d probes, want about %d", n, budget)
+		}
+
+		// A short outage does not wait behind the long ones.
+		k.endpoint(healthyKey)
+		healthyFails.Store(true)
+		for range 3 * breaker.Threshold {
+			k.publish(1, healthyKey)
+			after(50 * time.Millisecond)
+		}
+		healthyFails.Store(false)
+		after(3 * time.Second)
+		if state := k.lane(healthyKey).breaker.State(time.Now()); state != "closed" {
+			t.Errorf("the breaker of the endpoint that recovered is %s", state)
+		}
+
+		// Successful probes are free, so all recover sooner than the budget would allow.
+		f.recovered.Store(true)
+		after(deadEndpoints * probeInterval / 2)
+		for key := 1; key <= deadEndpoints; key++ {
+			if !f.arrived[key].Load() {
+				t.Fatalf("endpoint %d has not recovered", key)
+			}
+		}
+	})
+}
