@@ -323,7 +323,8 @@ type History interface {
 	// EventBelow gives the key of the n-th newest event below the cursor that is of the
 	// filter's tenant and partner, and in its window, whatever else it asks for; 0: there
 	// are fewer. With an Endpoint it is one above which that has no more than n attempts,
-	// nor pending rows, nor dead letters.
+	// nor pending rows, nor dead letters. With a Status, a store may count only the rows
+	// that can have that status.
 	EventBelow(ctx context.Context, f EventFilter, cursor int64, n int) (int64, error)
 	EventDeliveries(ctx context.Context, event int64, p Page) ([]DeliveryView, error)
 	// Fates counts the deliveries of events by status, at the endpoints that a viewer sees,

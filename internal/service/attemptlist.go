@@ -74,5 +74,7 @@ func (s *Service) searchAttempts(ctx context.Context, c *Principal, ep *surehook
 	if !ok {
 		return nil, 0, surehook.Errorf(surehook.InvalidRequest, "this store does not support attempt filters")
 	}
-	return searcher.SearchAttempts(ctx, f, p, s.opt.LookThrough)
+	return searchInSteps(p, s.opt.LookThrough, func(p surehook.Page, n int) ([]surehook.Attempt, int64, error) {
+		return searcher.SearchAttempts(ctx, f, p, n)
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/pagescan"
 )
 
 // A cursor is a version, a key, and a check over both and the listing, so that
@@ -100,4 +101,22 @@ func paged[R, V any](kind string, p surehook.Page, rows []R, key func(R) int64, 
 		}
 	}
 	return out
+}
+
+// searchInSteps fills a page of a filtered list. step examines n rows below a cursor, and
+// returns the matches, and the cursor for the next step unless the list has ended. If the
+// search stops early, resume is the cursor from which to continue.
+func searchInSteps[R any](p surehook.Page, scanLimit int, step func(p surehook.Page, n int) ([]R, int64, error)) (rows []R, resume int64, err error) {
+	for n := range pagescan.Steps(p.Limit, scanLimit) {
+		found, next, err := step(p, n)
+		if err != nil {
+			return nil, 0, err
+		}
+		rows = append(rows, found...)
+		p = surehook.Page{Cursor: next, Limit: p.Limit - len(found)}
+		if next == 0 || p.Limit == 0 {
+			return rows, 0, nil
+		}
+	}
+	return rows, p.Cursor, nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 	"unicode/utf8"
@@ -279,22 +280,22 @@ func (s *Service) ListDeadLetters(ctx context.Context, c *Principal, in ListDead
 	if err != nil {
 		return nil, err
 	}
-	out := paged("dead-letters", p, rows, func(d surehook.DeadLetter) int64 { return d.Key },
+	var keys []int64
+	if in.Data {
+		for _, d := range rows[:min(len(rows), p.Limit-1)] {
+			keys = append(keys, d.EventKey)
+		}
+	}
+	data, err := s.payloads(ctx, keys, math.MaxInt)
+	if err != nil {
+		return nil, err
+	}
+	return paged("dead-letters", p, rows, func(d surehook.DeadLetter) int64 { return d.Key },
 		func(d surehook.DeadLetter) (DeadLetterView, bool) {
 			v := viewDead(&d)
-			if !in.Data {
-				return v, true
-			}
-			ev, failed := s.store.EventByKey(ctx, d.EventKey)
-			switch {
-			case failed == nil && !ev.Erased:
-				v.Data = ev.Content()
-			case surehook.CodeOf(failed) != surehook.NotFound:
-				err = failed
-			}
+			v.Data = (&surehook.Event{Data: data[d.EventKey]}).Content()
 			return v, true
-		})
-	return out, err
+		}), nil
 }
 
 // ByID names a thing by its id.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"math"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -89,16 +90,7 @@ func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsReq
 		}
 		f.Endpoint, f.Tenant = ep.Key, cmp.Or(f.Tenant, ep.Tenant) // it gets no other tenant's
 	}
-	if (f.Type != "" || f.Subject != "" || f.Endpoint != 0) && (f.Status == "" || f.Status == surehook.Succeeded) { // no index has these
-		most := s.opt.LookThrough
-		if f.Endpoint != 0 {
-			most = (most + 9) / 10 // each costs more
-		}
-		if f.Above, err = s.store.EventBelow(ctx, f, p.Cursor, most); err != nil {
-			return nil, err
-		}
-	}
-	rows, err := s.store.ListEvents(ctx, f, p)
+	rows, resume, err := s.searchEvents(ctx, f, p)
 	if err != nil {
 		return nil, err
 	}
@@ -115,10 +107,46 @@ func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsReq
 		v.Deliveries = viewFate(fates[e.Key])
 		return v, c.seesEvent(e)
 	})
-	if out.Next == "" && f.Above > 0 {
-		out.Next = cursor("events", f.Above)
+	if out.Next == "" && resume > 0 {
+		out.Next = cursor("events", resume)
 	}
 	return out, nil
+}
+
+// searchEvents reads a page of events. If it stopped early, resume is the cursor from which to continue.
+func (s *Service) searchEvents(ctx context.Context, f surehook.EventFilter, p surehook.Page) (rows []*surehook.Event, resume int64, err error) {
+	scanLimit := s.eventScanLimit(f)
+	if scanLimit == 0 {
+		rows, err = s.store.ListEvents(ctx, f, p)
+		return rows, 0, err
+	}
+	return searchInSteps(p, scanLimit, func(p surehook.Page, n int) (rows []*surehook.Event, resume int64, err error) {
+		if f.Above, err = s.store.EventBelow(ctx, f, p.Cursor, n); err != nil {
+			return nil, 0, err
+		}
+		rows, err = s.store.ListEvents(ctx, f, p)
+		return rows, f.Above, err
+	})
+}
+
+// eventScanLimit returns how many rows one page may examine, or 0 if an index serves the
+// whole filter. Clients may stop at a short page, so a limit must never be added or lowered.
+func (s *Service) eventScanLimit(f surehook.EventFilter) int {
+	byContent := f.Type != "" || f.Subject != ""
+	switch {
+	case f.Status == surehook.Pending || f.Status == surehook.Dead:
+		if byContent {
+			return math.MaxInt
+		}
+	case f.Endpoint != 0:
+		// A tenth, because each row costs more, for each of attempts, pending rows and dead letters.
+		return 3 * ((s.opt.LookThrough + 9) / 10)
+	case byContent:
+		return s.opt.LookThrough
+	case f.Status == surehook.Succeeded:
+		return math.MaxInt
+	}
+	return 0
 }
 
 // ByEvent names an event.

@@ -72,12 +72,14 @@ func (s *Service) ListMessageAttempts(ctx context.Context, c *Principal, in Mess
 	if err != nil {
 		return nil, err
 	}
-	return messagePage(q, found, messageAttemptID, func(a *messagelog.Attempt) (_ MessageAttempt, _ int, err error) {
-		if in.Payloads {
-			err = s.loadPayload(ctx, a.Event)
+	if in.Payloads {
+		if err := loadPayloads(ctx, s, found.Rows, func(a *messagelog.Attempt) *surehook.Event { return a.Event }); err != nil {
+			return nil, err
 		}
-		return s.viewMessageAttempt(ctx, c, a), len(a.Event.Data), err
-	})
+	}
+	return messagePage(q, found, messageAttemptID, func(a *messagelog.Attempt) (MessageAttempt, int) {
+		return s.viewMessageAttempt(ctx, c, a), len(a.Event.Data)
+	}), nil
 }
 
 func (s *Service) beginAttempt(ctx context.Context, c *Principal, operation string, in MessagePath) (messageScope, *messagelog.Attempt, error) {

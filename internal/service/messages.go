@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/core/tenantstore"
 )
 
 // maxPagePayloads is the size of payloads in bytes at which a page ends early.
@@ -110,13 +111,10 @@ func (at messageScope) filter(c *Principal, f surehook.MessageFilter) surehook.M
 
 // messagePage builds a page from a search for one row more than it holds. view also returns
 // the size of an item's payload.
-func messagePage[R, T any](q messagelog.Search, found messagelog.Page[R], id func(*R) string, view func(*R) (T, int, error)) (*MessagePage[T], error) {
+func messagePage[R, T any](q messagelog.Search, found messagelog.Page[R], id func(*R) string, view func(*R) (T, int)) *MessagePage[T] {
 	page, total := &MessagePage[T]{Backward: q.Ascending}, 0
 	for i := 0; i < min(len(found.Rows), q.Limit-1) && total < maxPagePayloads; i++ {
-		item, size, err := view(found.Rows[i])
-		if err != nil {
-			return nil, err
-		}
+		item, size := view(found.Rows[i])
 		page.Items, total = append(page.Items, item), total+size
 	}
 	if page.Done = len(page.Items) == len(found.Rows); page.Done && found.Resume != nil {
@@ -125,19 +123,21 @@ func messagePage[R, T any](q messagelog.Search, found messagelog.Page[R], id fun
 	if q.Ascending {
 		slices.Reverse(page.Items)
 	}
-	return page, nil
+	return page
 }
 
-// loadPayload reads a listed event's data, unless it has expired.
-func (s *Service) loadPayload(ctx context.Context, ev *surehook.Event) error {
-	if ev.Data != nil || messagelog.Expired(ev, s.now()) {
-		return nil
+// loadPayloads reads the data of a page's events that have not expired, up to maxPagePayloads.
+func loadPayloads[R any](ctx context.Context, s *Service, rows []*R, event func(*R) *surehook.Event) error {
+	var keys []int64
+	for _, r := range rows {
+		if ev := event(r); !messagelog.Expired(ev, s.now()) {
+			keys = append(keys, ev.Key)
+		}
 	}
-	stored, err := s.store.EventByKey(ctx, ev.Key)
-	if err == nil {
-		ev.Data = stored.Data
-	} else if surehook.CodeOf(err) == surehook.NotFound {
-		return nil
+	data, err := s.payloads(ctx, keys, maxPagePayloads)
+	for _, r := range rows {
+		ev := event(r)
+		ev.Data = data[ev.Key]
 	}
 	return err
 }
@@ -172,12 +172,13 @@ func (s *Service) ListMessages(ctx context.Context, c *Principal, in MessageQuer
 	if err != nil {
 		return nil, err
 	}
-	return messagePage(q, found, func(m *messagelog.Message) string { return m.ID }, func(m *messagelog.Message) (_ *messagelog.Message, _ int, err error) {
-		if in.Payloads {
-			err = s.loadPayload(ctx, &m.Event)
+	if in.Payloads {
+		if err := loadPayloads(ctx, s, found.Rows, func(m *messagelog.Message) *surehook.Event { return &m.Event }); err != nil {
+			return nil, err
 		}
-		return m, len(m.Data), err
-	})
+	}
+	return messagePage(q, found, func(m *messagelog.Message) string { return m.ID },
+		func(m *messagelog.Message) (*messagelog.Message, int) { return m, len(m.Data) }), nil
 }
 
 func iteratorError(err error) error {
@@ -218,16 +219,39 @@ func (s *Service) ListDestinations(ctx context.Context, c *Principal, in Message
 			return nil, errMessageIterator
 		}
 	}
-	var found messagelog.Page[Destination]
-	for i := start; i < len(all) && len(found.Rows) <= in.Limit; i++ {
-		ep, err := s.appEndpoint(ctx, c, at.app, all[i].EndpointID)
-		if err == nil {
-			found.Rows = append(found.Rows, &Destination{viewAppEndpoint(c, ep), all[i]})
-		} else if surehook.CodeOf(err) != surehook.NotFound {
-			return nil, err
+	rows, err := s.destinations(ctx, c, at.app, all[start:])
+	if err != nil {
+		return nil, err
+	}
+	return messagePage(messagelog.Search{Limit: in.Limit + 1, Ascending: in.Backward}, messagelog.Page[Destination]{Rows: rows}, nil,
+		func(d *Destination) (Destination, int) { return *d, 0 }), nil
+}
+
+// destinations pairs deliveries with their endpoints, and leaves out those that are not the application's.
+func (s *Service) destinations(ctx context.Context, c *Principal, app *surehook.Tenant, deliveries []surehook.DeliveryView) ([]*Destination, error) {
+	apps, err := tenantstore.ApplicationsOf(ctx, s.store)
+	if err != nil {
+		return nil, err
+	}
+	keys := make([]int64, len(deliveries))
+	for i, d := range deliveries {
+		keys[i] = d.EndpointKey
+	}
+	endpoints, err := apps.EndpointsByKey(ctx, app.ID, keys)
+	if err != nil {
+		return nil, err
+	}
+	byKey := make(map[int64]*surehook.Endpoint, len(endpoints))
+	for _, ep := range endpoints {
+		byKey[ep.Key] = ep
+	}
+	var out []*Destination
+	for _, d := range deliveries {
+		if ep := byKey[d.EndpointKey]; ep != nil {
+			out = append(out, &Destination{viewAppEndpoint(c, ep), d})
 		}
 	}
-	return messagePage(messagelog.Search{Limit: in.Limit + 1, Ascending: in.Backward}, found, nil, func(d *Destination) (Destination, int, error) { return *d, 0, nil })
+	return out, nil
 }
 
 // ExpungeMessage erases a message's payload and the responses to it.

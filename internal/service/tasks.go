@@ -92,5 +92,5 @@ func (s *Service) ListTasks(ctx context.Context, c *Principal, in TaskQuery) (*M
 	if err != nil {
 		return nil, err
 	}
-	return messagePage(q, messagelog.Page[surehook.Replay]{Rows: rows}, nil, func(r *surehook.Replay) (*surehook.Replay, int, error) { return r, 0, nil })
+	return messagePage(q, messagelog.Page[surehook.Replay]{Rows: rows}, nil, func(r *surehook.Replay) (*surehook.Replay, int) { return r, 0 }), nil
 }

@@ -39,6 +39,22 @@ func (d adminDB) Read(ctx context.Context, f func(admin.Tx) error) error {
 	return d.s.read(ctx, func(tx pgx.Tx) error { return f(d.s.adminTx(ctx, tx)) })
 }
 
+func (d adminDB) ReadOnce(ctx context.Context, f func(admin.Tx) error) error {
+	if d.s.closed.Load() {
+		return errClosed
+	}
+	ctx, cancel := context.WithTimeout(ctx, readLimit)
+	defer cancel()
+	return wrap(d.s.again(ctx, func() error { return f(autocommit{d.s.adminTx(ctx, nil)}) }))
+}
+
+// autocommit runs its queries outside a transaction.
+type autocommit struct{ *adminTx }
+
+func (t autocommit) Query(sql string, args, dest []any, visit func()) error {
+	return t.queryOn(t.s.pool, sql, args, dest, visit)
+}
+
 func (d adminDB) Write(ctx context.Context, f func(admin.Tx) error) error {
 	return d.s.change(ctx, func(ctx context.Context, tx pgx.Tx) error { return f(d.s.adminTx(ctx, tx)) })
 }
@@ -92,7 +108,11 @@ func (t *adminTx) Exec(sql string, args ...any) (int64, error) {
 }
 
 func (t *adminTx) Query(sql string, args, dest []any, visit func()) error {
-	rows, err := t.tx.Query(t.ctx, t.s.q(sql), forDriver(args)...)
+	return t.queryOn(t.tx, sql, args, dest, visit)
+}
+
+func (t *adminTx) queryOn(db rowsQuerier, sql string, args, dest []any, visit func()) error {
+	rows, err := db.Query(t.ctx, t.s.q(sql), forDriver(args)...)
 	if err != nil {
 		return err
 	}

@@ -21,12 +21,19 @@ const txTries = 10
 
 // read runs f in one snapshot; each of its statements takes at most readLimit.
 func (s *Store) read(ctx context.Context, f func(tx pgx.Tx) error) error {
+	return s.readIn(ctx, beginRead, func(_ context.Context, tx pgx.Tx) error { return f(tx) })
+}
+
+// readIn is read with its own statements to begin the transaction.
+func (s *Store) readIn(ctx context.Context, begin string, f func(ctx context.Context, tx pgx.Tx) error) error {
 	if s.closed.Load() {
 		return errClosed
 	}
 	ctx, cancel := context.WithTimeout(ctx, readLimit)
 	defer cancel()
-	return wrap(s.again(ctx, func() error { return pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{BeginQuery: beginRead}, f) }))
+	return wrap(s.again(ctx, func() error {
+		return pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{BeginQuery: begin}, func(tx pgx.Tx) error { return f(ctx, tx) })
+	}))
 }
 
 // change runs f in a transaction and waits for its commit, whatever becomes of
@@ -179,6 +186,8 @@ func wrap(err error) error {
 		return surehook.Errorf(surehook.InvalidRequest, "the request is invalid: a string contains U+0000 or is not UTF-8").WithCause(err)
 	case state == "53100":
 		return unavailable("the database's disk is full", err)
+	case state == "53200":
+		return unavailable("the database is out of memory, or its lock table is full (max_locks_per_transaction)", err)
 	case class == "40" || state == "55P03" || state == "57014" || class == "25":
 		return unavailable("the database is busy", err)
 	case class == "53":

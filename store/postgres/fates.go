@@ -3,51 +3,74 @@ package postgres
 import (
 	"context"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
-// Fates implements surehook.History. Each part stops at its bound, and is sought by the
-// event's key: OFFSET 0 keeps the server from reading a whole table for all events at once.
+// Fates implements surehook.History. Each count stops at its bound.
 func (s *Store) Fates(ctx context.Context, events []int64, of surehook.Viewer, most int) (map[int64]surehook.Fate, error) {
-	var q query
-	keys := q.Arg(events)
-	part := func(table, cond string) string {
-		sub := query{admin.Query{Args: q.Args}}
-		sub.Add(`x.event_key = k.key` + cond)
-		sub.among(of, `x.endpoint_key`)
-		sql := `SELECT DISTINCT x.endpoint_key FROM surehook.` + table + ` x` + sub.Where() + ` LIMIT ` + sub.Arg(most)
-		q.Args = sub.Args
-		return sql
-	}
-	sql := `SELECT k.key, p.n, least(d.n + a.dead, ` + q.Arg(most) + `), a.n - a.dead FROM unnest(` + keys + `::bigint[]) k(key)
-		CROSS JOIN LATERAL (SELECT count(*) AS n FROM (` + part(`pending`, ``) + `) x) p
-		CROSS JOIN LATERAL (SELECT count(*) AS n FROM (` + part(`dead_letters`, ``) + `) x) d
-		CROSS JOIN LATERAL (SELECT count(*) AS n, count(*) FILTER (WHERE ` + ended + ` <> 1) AS dead FROM (` + part(`attempts`, ` AND x.key >= k.key - `+keyHour+` AND x.flags & 2 = 0
-			AND NOT EXISTS (SELECT 1 FROM surehook.pending y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key OFFSET 0)
-			AND NOT EXISTS (SELECT 1 FROM surehook.dead_letters y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key OFFSET 0)`) + `) x) a`
 	out := make(map[int64]surehook.Fate)
-	err := s.read(ctx, func(tx pgx.Tx) error {
-		rows, err := tx.Query(ctx, s.q(sql), q.Args...)
-		if err != nil {
+	if len(events) == 0 {
+		return out, nil
+	}
+	var visible query
+	visible.among(of, `x.endpoint_key`)
+	err := s.readHistory(ctx, func(tx *historyTx) error {
+		clear(out)
+		if err := tx.countOpen(events, visible.Query, most, out); err != nil {
 			return err
 		}
-		var key int64
-		var f surehook.Fate
-		_, err = pgx.ForEachRow(rows, []any{&key, &f.Pending, &f.Dead, &f.Succeeded}, func() error {
-			if f != (surehook.Fate{}) {
-				out[key] = f
-			}
-			return nil
-		})
-		return err
+		return tx.countSettled(events, visible.Query, most, out)
 	})
 	return out, err
 }
 
-// ended is what the attempts at an endpoint came to: as in lastAttempts, late ones count
-// where there are no others.
-const ended = `(SELECT y.status FROM surehook.attempts y WHERE y.event_key = k.key AND y.endpoint_key = x.endpoint_key AND y.key >= k.key - ` + keyHour + ` AND y.flags & 2 = 0
-	ORDER BY y.flags & 1, y.key DESC LIMIT 1)`
+// countOpen counts pending rows and dead letters.
+func (t *historyTx) countOpen(events []int64, visible admin.Query, most int, out map[int64]surehook.Fate) error {
+	q := visible.Clone()
+	q.Add(`x.event_key = k.key`)
+	rest := q.Where() + ` LIMIT ` + q.Arg(most)
+	sql := `SELECT k.key, (SELECT count(*) FROM (SELECT FROM surehook.pending x` + rest + `) x),
+		(SELECT count(*) FROM (SELECT FROM surehook.dead_letters x` + rest + `) x) FROM ` + eachKey(&q, events)
+	var key int64
+	var fate surehook.Fate
+	return t.Query(sql, q.Args, []any{&key, &fate.Pending, &fate.Dead}, func() {
+		if fate != (surehook.Fate{}) {
+			out[key] = fate
+		}
+	})
+}
+
+// countSettled adds the other deliveries, by the attempt that was recorded last. Late
+// attempts count only if there are no others.
+func (t *historyTx) countSettled(events []int64, visible admin.Query, most int, out map[int64]surehook.Fate) error {
+	type result struct {
+		late, succeeded bool
+		key             int64
+	}
+	var delivery [2]int64 // event and endpoint
+	var r result
+	last := make(map[[2]int64]result)
+	err := t.byAttemptDays(events, visible, func(from string, q admin.Query) error {
+		q.Add(`x.event_key = k.key AND ` + admin.Settled)
+		sql := `SELECT k.key, x.* FROM ` + from + ` CROSS JOIN LATERAL (
+			SELECT DISTINCT ON (x.endpoint_key) x.endpoint_key, x.flags & 1 <> 0, x.status = 1, x.key FROM surehook.attempts x` + q.Where() + `
+			ORDER BY x.endpoint_key, x.flags & 1, x.key DESC LIMIT ` + q.Arg(most) + `) x`
+		return t.Query(sql, q.Args, []any{&delivery[0], &delivery[1], &r.late, &r.succeeded, &r.key}, func() {
+			old, seen := last[delivery]
+			if !seen || old.late && !r.late || old.late == r.late && old.key < r.key {
+				last[delivery] = r
+			}
+		})
+	})
+	for delivery, r := range last {
+		fate := out[delivery[0]]
+		if r.succeeded {
+			fate.Succeeded = min(fate.Succeeded+1, most)
+		} else {
+			fate.Dead = min(fate.Dead+1, most)
+		}
+		out[delivery[0]] = fate
+	}
+	return err
+}

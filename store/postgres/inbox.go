@@ -3,7 +3,6 @@ package postgres
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -36,12 +35,13 @@ const (
 	) UPDATE surehook.pending p SET inbox = $1, number = i.last - (SELECT count(*) FROM n) + n.place, due = $3
 		FROM n, i WHERE p.event_key = n.event_key AND p.endpoint_key = n.endpoint_key`
 
-	// inboxPage gives rows after a number with their events: inbox, number, limit, bytes.
+	// inboxPage gives rows after a number with their events: inbox, number, limit, bytes,
+	// and the lowest and highest event key, which rule out the other partitions.
 	inboxPage = `SELECT p.number, p.id, p.endpoint_key, p.attempt, p.first_attempt, ` + eventColumns + `, e.data FROM (
 			SELECT *, sum(size) OVER (ORDER BY number) - size AS before FROM (
 				SELECT event_key, endpoint_key, id, attempt, first_attempt, number, size FROM surehook.pending
 				WHERE inbox = $1 AND number > $2 ORDER BY number LIMIT $3) f
-		) p CROSS JOIN LATERAL (SELECT * FROM surehook.events WHERE key = p.event_key OFFSET 0) e
+		) p CROSS JOIN LATERAL (SELECT * FROM surehook.events WHERE key = p.event_key AND key BETWEEN $5 AND $6 OFFSET 0) e
 		WHERE p.before < $4 ORDER BY p.number`
 
 	// unread tells of rows without a number.
@@ -132,16 +132,19 @@ func (s *Store) numberIn(ctx context.Context, tx pgx.Tx, inbox int64, limit int)
 
 func (s *Store) page(ctx context.Context, tx pgx.Tx, inbox, after int64, limit, maxBytes int) (surehook.Pulled, error) {
 	var out surehook.Pulled
-	var last int64
-	err := tx.QueryRow(ctx, s.q(`SELECT dropped, last, coalesce((SELECT max(number) FROM surehook.pending WHERE inbox = $1), 0) FROM surehook.inboxes WHERE key = $1`), inbox).
-		Scan(&out.Dropped, &out.Last, &last)
+	var last, lowest, highest int64
+	err := tx.QueryRow(ctx, s.q(`SELECT dropped, last, coalesce((SELECT max(number) FROM surehook.pending WHERE inbox = $1), 0), lowest, highest
+		FROM surehook.inboxes, (SELECT coalesce(min(event_key), 0) AS lowest, coalesce(max(event_key), 0) AS highest FROM (
+			SELECT event_key FROM surehook.pending WHERE inbox = $1 AND number > $2 ORDER BY number LIMIT $3) p) page
+		WHERE key = $1`), inbox, after, limit).
+		Scan(&out.Dropped, &out.Last, &last, &lowest, &highest)
 	if err == pgx.ErrNoRows { //nolint:errorlint // pgx gives it as it is
 		return out, notFound("inbox")
 	}
 	if err != nil || last <= after {
 		return out, err
 	}
-	out.Items, err = collect(ctx, tx, scanItem, s.q(inboxPage), inbox, after, limit, max(maxBytes, 1))
+	out.Items, err = collect(ctx, tx, scanItem, s.q(inboxPage), inbox, after, limit, max(maxBytes, 1), lowest, highest)
 	if n := len(out.Items); err == nil && n > 0 {
 		out.More = out.Items[n-1].Number < last
 	}
@@ -238,25 +241,4 @@ func (s *Store) dropped(ctx context.Context, tx pgx.Tx, inbox int64, n int) erro
 	}
 	_, err := tx.Exec(ctx, s.q(`UPDATE surehook.inboxes SET dropped = dropped + $2 WHERE key = $1`), inbox, n)
 	return err
-}
-
-// InboxStates implements surehook.Inboxes.
-func (s *Store) InboxStates(ctx context.Context, inboxes ...int64) ([]surehook.InboxState, error) {
-	cond := `EXISTS (SELECT 1 FROM surehook.pending p WHERE p.inbox = i.key)`
-	var args []any
-	if len(inboxes) > 0 {
-		cond, args = `i.key = ANY($1)`, []any{inboxes}
-	}
-	return list(ctx, s, func(r pgx.CollectableRow) (st surehook.InboxState, err error) {
-		var oldest int64
-		err = r.Scan(&st.Inbox, &st.Dropped, &st.Events, &st.Bytes, &oldest)
-		if oldest != 0 {
-			st.Oldest = time.UnixMilli(oldest).UTC()
-		}
-		return st, err
-	}, `SELECT i.key, i.dropped, n.events, n.bytes, coalesce((SELECT e.created_at FROM surehook.pending p JOIN surehook.events e ON e.key = p.event_key
-			WHERE p.inbox = i.key AND p.number = n.first LIMIT 1), 0)
-		FROM surehook.inboxes i CROSS JOIN LATERAL (SELECT count(*) AS events, coalesce(sum(size), 0) AS bytes, min(number) AS first
-			FROM surehook.pending WHERE inbox = i.key) n
-		WHERE `+cond+` ORDER BY i.key`, args...)
 }

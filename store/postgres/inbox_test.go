@@ -195,7 +195,7 @@ func TestInboxPlans(t *testing.T) {
 		t.Error(err)
 	}
 	for sql, args := range map[string][]any{
-		inboxPage:          {ep.Key, 9000, 100, 1 << 20},
+		inboxPage:          {ep.Key, 9000, 100, 1 << 20, 0, maxKey},
 		`SELECT ` + unread: {ep.Key},
 		overBound:          {ep.Key, 100, 1000},
 	} {

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -33,25 +34,19 @@ func TestQueryPlans(t *testing.T) {
 		t.Fatalf("only %d statements were used", len(seen.statements))
 	}
 	ctx := t.Context()
-	tx, err := s.pool.BeginTx(ctx, pgx.TxOptions{BeginQuery: beginRead})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = tx.Rollback(context.Background()) }()
 	for sql, args := range seen.statements {
 		if strings.Contains(sql, "FOR NO KEY UPDATE") || !strings.HasPrefix(sql, "SELECT") && !strings.HasPrefix(sql, "(") {
 			continue // a read-only transaction doesn't explain it
 		}
-		lines, err := collect(ctx, tx, pgx.RowTo[string], `EXPLAIN (COSTS OFF) `+sql, args...)
+		var lines []string
+		err := s.readIn(ctx, cmp.Or(seen.begunBy[sql], beginRead), func(ctx context.Context, tx pgx.Tx) (err error) {
+			lines, err = collect(ctx, tx, pgx.RowTo[string], `EXPLAIN (COSTS OFF) `+sql, args...)
+			return err
+		})
 		if err != nil {
 			t.Fatalf("%s: %v", sql, err)
 		}
 		plan := strings.Join(lines, "\n")
-		// What waits for one endpoint is looked for among what waits for all: an index of it
-		// would cost every delivery.
-		if strings.Contains(sql, "UNION SELECT x.event_key FROM surehook.pending x") {
-			plan = strings.ReplaceAll(plan, "Seq Scan on pending", "")
-		}
 		if readsWhole(plan) {
 			t.Errorf("%s\n%s", sql, plan)
 		}
@@ -125,12 +120,19 @@ func fill(t *testing.T, s *Store) (newest int64) {
 type statements struct {
 	mu         sync.Mutex
 	statements map[string][]any
+	begin      string            // of the current transaction
+	begunBy    map[string]string // by statement
+	ended      func(*pgx.Conn)   // optional; called after each statement
 }
 
 func (s *statements) keep(sql string, args []any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.statements[sql] = args
+	if strings.HasPrefix(sql, "BEGIN") {
+		s.begin = sql
+	}
+	s.begunBy[sql] = s.begin
 }
 
 func (s *statements) TraceQueryStart(ctx context.Context, _ *pgx.Conn, d pgx.TraceQueryStartData) context.Context {
@@ -145,7 +147,12 @@ func (s *statements) TraceBatchStart(ctx context.Context, _ *pgx.Conn, d pgx.Tra
 	return ctx
 }
 
-func (*statements) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
+func (s *statements) TraceQueryEnd(_ context.Context, conn *pgx.Conn, _ pgx.TraceQueryEndData) {
+	if s.ended != nil {
+		s.ended(conn)
+	}
+}
+
 func (*statements) TraceBatchQuery(context.Context, *pgx.Conn, pgx.TraceBatchQueryData) {
 }
 func (*statements) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData) {}
@@ -154,7 +161,7 @@ func (*statements) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndDa
 // remembers its statements.
 func traced(t *testing.T, s *Store) (*Store, *statements) {
 	t.Helper()
-	seen := &statements{statements: make(map[string][]any)}
+	seen := &statements{statements: make(map[string][]any), begunBy: make(map[string]string)}
 	cfg := s.pool.Config()
 	cfg.ConnConfig.Tracer = seen
 	pool, err := pgxpool.NewWithConfig(t.Context(), cfg)

@@ -3,14 +3,12 @@ package postgres
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/store/internal/admin"
-	"github.com/surehook/surehook/store/internal/row"
 )
 
 // collect runs a query for all its rows.
@@ -60,26 +58,6 @@ func find[T any](ctx context.Context, s *Store, what string, scan pgx.RowToFunc[
 // query adds the conditions that depend on PostgreSQL's keys and planner.
 type query struct{ admin.Query }
 
-// within asks for since ≤ column < until; a zero time is no bound.
-func (q *query) within(column string, since, until time.Time) {
-	if !since.IsZero() {
-		q.Add(column+` >= ?`, row.CeilMillis(since))
-	}
-	if !until.IsZero() {
-		q.Add(column+` < ?`, row.CeilMillis(until))
-	}
-}
-
-// keysWithin bounds keys so that all rows of a window are among them.
-func (q *query) keysWithin(column string, since, until time.Time) {
-	if !since.IsZero() {
-		q.Add(column+` >= ?`, lowKey(since))
-	}
-	if !until.IsZero() {
-		q.Add(column+` < ?`, highKey(until))
-	}
-}
-
 // keySlack is how much wider than a time's key bounds are taken: an attempt
 // began up to a timeout and a stay in the recorder before it got its key, and
 // clocks are set back.
@@ -102,12 +80,10 @@ func highKey(t time.Time) int64 { return timeKey(t.Add(keySlack)) }
 // timeKey is keyAt for times that others choose: keys have room for 69 years.
 func timeKey(t time.Time) int64 { return keyAt(min(t.UnixMilli(), keyEpoch+maxKey>>keyBits)) }
 
-const and = ` AND `
-
 // among is VisibleTo where many rows are looked through: the endpoints are found once,
 // and IS TRUE keeps the server from making a join of it, which would come last.
 func (q *query) among(v surehook.Viewer, key string) {
-	if cond, args := admin.AndVisibleTo(v, `k.key`); cond != "" {
-		q.Add(`(`+key+` IN (SELECT k.key FROM surehook.endpoints k WHERE `+strings.TrimPrefix(cond, and)+`)) IS TRUE`, args...)
+	if sql, args := admin.VisibleKeys(v); sql != "" {
+		q.Add(`(`+key+` IN (`+sql+`)) IS TRUE`, args...)
 	}
 }

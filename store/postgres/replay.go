@@ -225,7 +225,7 @@ func replayable(from, key, cond string) string {
 // hasAttempt asks for an attempt of a status that counted.
 func hasAttempt(status int) string {
 	return fmt.Sprintf(`EXISTS (SELECT 1 FROM surehook.attempts x WHERE x.event_key = e.key AND x.endpoint_key = $3 AND x.status = %d AND x.flags = 0
-		AND x.key >= e.key - %s OFFSET 0)`, status, keyHour)
+		AND x.key >= e.key - %[2]s AND x.key > $4 - %[2]s OFFSET 0)`, status, keyHour)
 }
 
 // missed asks for what neither succeeded nor waits: it died, or was never queued, since the

@@ -21,6 +21,7 @@ import (
 var dialect = strings.NewReplacer(
 	"surehook.", "", "$", "?",
 	"= true", "= 1", "= false", "= 0", ` COLLATE "C"`, "",
+	"= ANY(", "IN (SELECT value FROM json_each(", "::bigint[])", "))", "/*unindexed*/", "+",
 	" FOR NO KEY UPDATE OF r", "", " FOR NO KEY UPDATE", "", " FOR UPDATE", "", " FOR SHARE", "",
 )
 
@@ -47,6 +48,8 @@ type adminDB struct{ s *Store }
 func (d adminDB) Read(ctx context.Context, f func(admin.Tx) error) error {
 	return d.s.read(ctx, func(c *conn) error { return f(d.s.adminTx(c)) })
 }
+
+func (d adminDB) ReadOnce(ctx context.Context, f func(admin.Tx) error) error { return d.Read(ctx, f) }
 
 func (d adminDB) Write(_ context.Context, f func(admin.Tx) error) error {
 	return d.s.change(func(c *conn) error { return f(d.s.adminTx(c)) })

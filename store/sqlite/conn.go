@@ -219,6 +219,8 @@ func bind(s *sqlite3.Stmt, args []any) error {
 			err = s.BindInt64(i+1, v.Milliseconds())
 		case []string:
 			err = s.BindText(i+1, row.List(v))
+		case []int64:
+			err = s.BindText(i+1, jsonKeys(v))
 		case nil:
 			err = s.BindNull(i + 1)
 		default:

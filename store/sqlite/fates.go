@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"encoding/json"
 
 	"github.com/ncruces/go-sqlite3"
 
@@ -10,16 +9,12 @@ import (
 )
 
 // ended tells what the attempts at an endpoint came to that has neither a pending row nor a
-// dead letter of the event: as in viewDelivery, late ones count where there are no others.
+// dead letter of the event: late ones count where there are no others.
 const ended = `(SELECT y.status FROM attempts y WHERE y.event_key = d.event_key AND y.endpoint_key = d.endpoint_key AND y.flags & 2 = 0 ORDER BY +y.flags & 1, y.key DESC LIMIT 1)`
 
 // Fates implements surehook.History. Each part stops at its bound. Attempts bring two
 // numbers at once: those that succeeded count as one each, and the others as 2³².
 func (s *Store) Fates(ctx context.Context, events []int64, of surehook.Viewer, most int) (map[int64]surehook.Fate, error) {
-	keys, err := json.Marshal(events)
-	if err != nil {
-		return nil, err
-	}
 	var args []any
 	part := func(what, table, cond string) string {
 		var q query
@@ -33,8 +28,8 @@ func (s *Store) Fates(ctx context.Context, events []int64, of surehook.Viewer, m
 		AND NOT EXISTS (SELECT 1 FROM pending y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key)
 		AND NOT EXISTS (SELECT 1 FROM dead_letters y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key)`) + ` FROM json_each(?) k`
 	out := make(map[int64]surehook.Fate)
-	err = s.read(ctx, func(c *conn) error {
-		return c.each(sql, append(args, string(keys)), func(st *sqlite3.Stmt) error {
+	err := s.read(ctx, func(c *conn) error {
+		return c.each(sql, append(args, jsonKeys(events)), func(st *sqlite3.Stmt) error {
 			tried := st.ColumnInt64(3)
 			f := surehook.Fate{Pending: st.ColumnInt(1), Succeeded: int(tried & (1<<32 - 1)), Dead: min(st.ColumnInt(2)+int(tried>>32), most)}
 			if f != (surehook.Fate{}) {

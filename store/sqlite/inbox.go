@@ -229,29 +229,3 @@ func dropping(c *conn, d *surehook.Delivery) error {
 		WHERE p.event_key = ? AND p.endpoint_key = ?)`, d.EventKey, d.EndpointKey)
 	return err
 }
-
-// InboxStates implements surehook.Inboxes.
-func (s *Store) InboxStates(ctx context.Context, inboxes ...int64) ([]surehook.InboxState, error) {
-	var out []surehook.InboxState
-	err := s.read(ctx, func(c *conn) error {
-		if len(inboxes) == 0 {
-			keys, err := c.int64s(`SELECT i.key FROM inboxes i WHERE EXISTS (SELECT 1 FROM pending p WHERE p.inbox = i.key) ORDER BY i.key`)
-			if err != nil {
-				return err
-			}
-			inboxes = keys
-		}
-		for _, key := range inboxes {
-			if err := c.each(`SELECT i.dropped, count(p.number), ifnull(sum(p.size), 0), ifnull((SELECT e.created_at FROM pending f JOIN events e ON e.key = f.event_key
-					WHERE f.inbox = i.key ORDER BY f.number LIMIT 1), 0)
-				FROM inboxes i LEFT JOIN pending p ON p.inbox = i.key WHERE i.key = ? GROUP BY i.key`, []any{key}, func(st *sqlite3.Stmt) error {
-				out = append(out, surehook.InboxState{Inbox: key, Dropped: st.ColumnInt64(0), Events: st.ColumnInt64(1), Bytes: st.ColumnInt64(2), Oldest: at(st.ColumnInt64(3))})
-				return nil
-			}); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	return out, err
-}

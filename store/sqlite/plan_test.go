@@ -33,15 +33,12 @@ func TestQueryPlans(t *testing.T) {
 	scan := regexp.MustCompile(`SCAN (e|a|x|p|attempts|events|pending)\b`)
 	wholeLog := regexp.MustCompile(`attempts_endpoint \(endpoint_key=\?\)`)
 	allowed := []string{
-		`count(*) FILTER`,                   // PendingCount: each row, by design
-		`SELECT count(*) FROM pending x`,    // Standing: the same
-		`lost = lost + ?`,                   // once at start
-		`WHERE alias <> '')`,                // once at start, in an index of those alone: the first one
-		`WHERE order_key IS NOT NULL`,       // once at start, those alone that are in sequences
-		`INDEXED BY attempts_endpoint`,      // succeeded deliveries: among the endpoint's attempts, in an index that holds all
-		`WHERE a.endpoint_key = ? ORDER BY`, // the endpoint's attempts, in order: stops at the limit
-		`ORDER BY y.key DESC LIMIT 1`,       // an endpoint's latest attempt: the first in that order
-		`FROM endpoints e `,                 // endpoints are few, or asked for as a whole
+		`count(*) FILTER`,               // PendingCount: each row, by design
+		`lost = lost + ?`,               // once at start
+		`WHERE alias <> '')`,            // once at start, in an index of those alone: the first one
+		`WHERE order_key IS NOT NULL`,   // once at start, those alone that are in sequences
+		`SELECT max(key) FROM attempts`, // an endpoint's last key: one index entry
+		`FROM endpoints e `,             // endpoints are few, or asked for as a whole
 	}
 	for sql, plan := range plans {
 		if strings.Contains(sql, "FROM pending x") && strings.Contains(sql, "w.tenant = ?") && !strings.Contains(plan, "LIST SUBQUERY") {

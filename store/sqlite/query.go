@@ -1,12 +1,12 @@
 package sqlite
 
 import (
-	"strings"
-	"time"
+	"encoding/json"
+
+	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/store/internal/admin"
-	"github.com/surehook/surehook/store/internal/row"
 )
 
 // query gathers the conditions of a listing.
@@ -23,23 +23,6 @@ func (q *query) add(cond string, args ...any) {
 	q.args = append(q.args, args...)
 }
 
-// before asks for rows below a cursor; 0 is the top.
-func (q *query) before(column string, cursor int64) {
-	if cursor > 0 {
-		q.add(column+` < ?`, cursor)
-	}
-}
-
-// within asks for since ≤ column < until; a zero time is no bound.
-func (q *query) within(column string, since, until time.Time) {
-	if !since.IsZero() {
-		q.add(column+` >= ?`, row.CeilMillis(since))
-	}
-	if !until.IsZero() {
-		q.add(column+` < ?`, row.CeilMillis(until))
-	}
-}
-
 func (q *query) where() string {
 	if q.conds == "" {
 		return ""
@@ -49,24 +32,25 @@ func (q *query) where() string {
 
 func (q *query) with(more ...any) []any { return append(q.args[:len(q.args):len(q.args)], more...) }
 
-// sees asks for rows at endpoints that a viewer sees.
-func (q *query) sees(v surehook.Viewer, key string) {
-	if cond, args := seenBy(v, key); cond != "" {
-		q.add(strings.TrimPrefix(cond, and), args...)
-	}
-}
-
-const and = ` AND `
-
-// among is the same where many rows are looked through: the endpoints are found once.
+// among asks for rows at endpoints that a viewer sees. The endpoints are found once.
 func (q *query) among(v surehook.Viewer, key string) {
-	if cond, args := seenBy(v, `k.key`); cond != "" {
-		q.add(key+` IN (SELECT k.key FROM endpoints k WHERE `+strings.TrimPrefix(cond, and)+`)`, args...)
+	if sql, args := admin.VisibleKeys(v); sql != "" {
+		q.add(key+` IN (`+dialect.Replace(sql)+`)`, args...)
 	}
 }
 
-// seenBy is admin.AndVisibleTo in SQLite's dialect.
-func seenBy(v surehook.Viewer, key string) (cond string, args []any) {
-	cond, args = admin.AndVisibleTo(v, key)
-	return dialect.Replace(cond), args
+// int64s runs a query for a column of numbers.
+func (c *conn) int64s(sql string, args ...any) ([]int64, error) {
+	var out []int64
+	err := c.each(sql, args, func(st *sqlite3.Stmt) error {
+		out = append(out, st.ColumnInt64(0))
+		return nil
+	})
+	return out, err
+}
+
+// jsonKeys formats keys for json_each.
+func jsonKeys(keys []int64) string {
+	b, _ := json.Marshal(append([]int64{}, keys...)) // numbers always marshal
+	return string(b)
 }

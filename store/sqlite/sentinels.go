@@ -204,35 +204,3 @@ func (s *Store) bumpAll(c *conn, endpoints []int64) error {
 	}
 	return nil
 }
-
-// SentinelDeliveries implements surehook.Sentinels.
-func (s *Store) SentinelDeliveries(ctx context.Context, endpoints []int64) (map[int64]surehook.SentinelDelivery, error) {
-	out := make(map[int64]surehook.SentinelDelivery)
-	err := s.read(ctx, func(c *conn) error {
-		clear(out)
-		for _, key := range endpoints {
-			var d surehook.SentinelDelivery
-			if _, err := c.one(`SELECT EXISTS (SELECT 1 FROM sentinel_events WHERE endpoint_key = ?1),
-				(SELECT count(*) FROM sentinel_events x JOIN pending p ON p.event_key = x.event_key AND p.endpoint_key = x.endpoint_key WHERE x.endpoint_key = ?1),
-				(SELECT count(*) FROM dead_letters WHERE endpoint_key = ?1)`, []any{key}, func(st *sqlite3.Stmt) error {
-				d.Any, d.Pending, d.Dead = st.ColumnBool(0), st.ColumnInt64(1), st.ColumnInt64(2)
-				return nil
-			}); err != nil {
-				return err
-			}
-			if !d.Any {
-				continue
-			}
-			if _, err := c.one(`SELECT `+attemptColumns+` WHERE a.endpoint_key = ? AND a.flags & 2 = 0 ORDER BY a.key DESC LIMIT 1`, []any{key}, func(st *sqlite3.Stmt) error {
-				a := scanAttempt(st)
-				d.Last = &a
-				return nil
-			}); err != nil {
-				return err
-			}
-			out[key] = d
-		}
-		return nil
-	})
-	return out, err
-}

@@ -40,7 +40,8 @@ type Search struct {
 // Page is the result of a search.
 type Page[T any] struct {
 	Rows []*T
-	// Resume is the last row examined, matching or not, if the search stopped at ScanLimit.
+	// Resume is the last row examined, matching or not, if the search stopped at ScanLimit
+	// or ran out of time.
 	Resume *T
 }
 
@@ -65,6 +66,8 @@ type Store interface {
 	Attempts(ctx context.Context, q Search) (Page[Attempt], error)
 	// AttemptKey finds an attempt of the search's event or endpoint.
 	AttemptKey(ctx context.Context, q Search, id ulid.ULID) (int64, error)
+	// Payloads reads the data of distinct events in the given order, until it has maxBytes.
+	Payloads(ctx context.Context, events []int64, maxBytes int) (map[int64][]byte, error)
 	ExpungeResponse(ctx context.Context, of *surehook.Attempt, a *surehook.AuditEntry) error
 	// KeyHolder returns the event that holds one of Keys, and ReleaseKey takes it away.
 	KeyHolder(ctx context.Context, key string) (event int64, err error)

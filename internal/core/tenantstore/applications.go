@@ -22,10 +22,11 @@ type Applications interface {
 	Save(ctx context.Context, id string, create bool, change func(*surehook.Tenant), a *surehook.AuditEntry) (*surehook.Tenant, error)
 	// Delete removes a tenant and its endpoints atomically.
 	Delete(ctx context.Context, id string, a *surehook.AuditEntry) error
-	// Endpoint and Endpoints skip pull endpoints and sentinels. Without a tenant, they
+	// The next three skip pull endpoints and sentinels. Without a tenant, they
 	// read operational webhook endpoints.
 	Endpoint(ctx context.Context, tenant, idOrUID string) (*surehook.Endpoint, error)
 	Endpoints(ctx context.Context, tenant string, r Range) ([]*surehook.Endpoint, error)
+	EndpointsByKey(ctx context.Context, tenant string, keys []int64) ([]*surehook.Endpoint, error)
 	// Audit records an action that changes nothing.
 	Audit(ctx context.Context, a *surehook.AuditEntry) error
 }

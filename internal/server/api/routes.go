@@ -17,7 +17,7 @@ func (s *server) events() {
 		summary: "Publish a batch of events", about: "Accepts up to 1,000 events. Each is accepted or rejected separately, so check every result. For openapi-python-client, see docs/api.md.",
 		also: map[string]any{mediaBatch: []CloudEventInput{}}}, BatchInput{}, BatchOutput{}, s.publishMany)
 	route(s, op{method: "GET", path: "/v1/events", id: "listEvents", tag: "Events", summary: "List events",
-		about: "Returns events without their data, newest first. Unless `status` is pending or dead, one page searches at most 50,000 events for `type` or `subject`, or 5,000 deliveries for `webhook_id`. A page can therefore be short or empty and still have `next`."}, s.svc.ListEvents)
+		about: "Returns events without their data, newest first. Unless `status` is pending or dead, one page searches at most 50,000 events for `type` or `subject`, or 15,000 deliveries for `webhook_id`. Any filtered search also stops after about 5 seconds. A page can therefore be short or empty and still have `next`."}, s.svc.ListEvents)
 	register(s, op{method: "GET", path: "/v1/events/{id}", id: "getEvent", tag: "Events", summary: "Get an event",
 		about: "Returns the event with its data exactly as published.", out: service.EventView{}}, s.getEvent)
 	route(s, op{method: "GET", path: "/v1/events/{id}/deliveries", id: "listEventDeliveries", tag: "Events",

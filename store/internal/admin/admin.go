@@ -1,10 +1,10 @@
-// Package admin holds the administrative SQL that both stores share. Appending,
-// claiming, recording and history queries are tuned for each database and stay there.
+// Package admin holds the administrative SQL and the lists that both stores share.
+// Appending, claiming and recording are tuned for each database and stay there.
 //
 // Statements are written for PostgreSQL, in a subset that the SQLite adapter can
-// translate by replacing text: the surehook. prefix, surehook.clock(), $n parameters
-// and row locks. Compare booleans with "= true" or "= false", so that SQLite can use
-// its partial indexes. Anything else that differs is a method of DB or Tx.
+// translate by replacing text: the surehook. prefix, surehook.clock(), $n parameters,
+// = ANY($n::bigint[]) and row locks. Compare booleans with "= true" or "= false", so that
+// SQLite can use its partial indexes. Anything else that differs is a method of DB or Tx.
 package admin
 
 import (
@@ -25,6 +25,10 @@ func New(db DB) Store { return Store{db} }
 type DB interface {
 	// Read runs f in one snapshot.
 	Read(ctx context.Context, f func(Tx) error) error
+	// ReadHistory is Read for events, attempts and deliveries.
+	ReadHistory(ctx context.Context, f func(HistoryTx) error) error
+	// ReadOnce is Read in one round trip. f may run only one query, for one row by its key.
+	ReadOnce(ctx context.Context, f func(Tx) error) error
 	// Write runs f atomically and waits for the commit, even if ctx is canceled.
 	Write(ctx context.Context, f func(Tx) error) error
 	// RetentionChanged drops what the store has cached about tenants' retention.
@@ -36,8 +40,8 @@ type DB interface {
 
 // Tx is a transaction.
 //
-// Arguments are of type string, int, int64, bool, []byte, []string or time.Time.
-// Scan destinations are pointers to those types, or an Encoded.
+// Arguments are of type string, int, int64, bool, []byte, []string, []int64 or time.Time.
+// Scan destinations are pointers to those types except []int64, or an Encoded.
 type Tx interface {
 	// Exec runs a statement and returns the number of rows that it changed.
 	Exec(sql string, args ...any) (int64, error)

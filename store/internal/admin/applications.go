@@ -14,8 +14,12 @@ type Applications struct{ DB DB }
 var applications = source[surehook.Tenant]{what: "application", from: tenants.from, columns: tenants.columns}
 
 // Find finds a tenant by uid or ID.
-func (s Applications) Find(ctx context.Context, idOrUID string) (*surehook.Tenant, error) {
-	return applications.find(ctx, s.DB, `WHERE id = coalesce((SELECT id FROM surehook.tenants WHERE uid = $1 AND uid <> ''), $1)`, idOrUID)
+func (s Applications) Find(ctx context.Context, idOrUID string) (t *surehook.Tenant, err error) {
+	err = s.DB.ReadOnce(ctx, func(tx Tx) error {
+		t, err = applications.one(tx, `WHERE id = coalesce((SELECT id FROM surehook.tenants WHERE uid = $1 AND uid <> ''), $1)`, idOrUID)
+		return err
+	})
+	return t, err
 }
 
 // List lists a partner's tenants, or all tenants.
@@ -158,6 +162,13 @@ func (s Applications) Endpoint(ctx context.Context, tenant, idOrUID string) (*su
 // Endpoints lists a tenant's endpoints.
 func (s Applications) Endpoints(ctx context.Context, tenant string, r tenantstore.Range) ([]*surehook.Endpoint, error) {
 	return readRange(ctx, s.DB, endpoints, endpointsOf(tenant), `e.id`, r)
+}
+
+// EndpointsByKey reads those of some endpoints that are a tenant's.
+func (s Applications) EndpointsByKey(ctx context.Context, tenant string, keys []int64) ([]*surehook.Endpoint, error) {
+	q := endpointsOf(tenant)
+	q.anyOf(`e.key`, keys)
+	return endpoints.list(ctx, s.DB, q.Where(), q.Args...)
 }
 
 // Audit stores an audit entry.

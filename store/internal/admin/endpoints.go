@@ -54,8 +54,11 @@ func (s Store) ListEndpoints(ctx context.Context, f surehook.EndpointFilter, p s
 	var q Query
 	q.Add(`e.deleted = false`)
 	q.filter(`e.tenant = ?`, f.Tenant)
-	q.filter(`e.partner = ?`, f.Partner)
-	q.filter(`(e.partner = ? OR e.tenant IN (SELECT id FROM surehook.tenants WHERE partner = ? AND partner <> ''))`, f.Of)
+	q.filter(`e.tenant = '' AND e.partner = ?`, f.Partner)
+	if f.Of != "" {
+		sql, args := VisibleKeys(surehook.Viewer{Partner: f.Of})
+		q.Add(`e.key IN (`+sql+`)`, args...)
+	}
 	q.filter(row.StateSQL+` = ?`, string(f.State))
 	q.filter(s.db.EndpointSearch(), f.Search)
 	q.filter(`n.provider = ?`, f.Provider)
@@ -75,6 +78,9 @@ func (s Store) ListEndpoints(ctx context.Context, f surehook.EndpointFilter, p s
 		q.Add(`n.endpoint_key IS NULL`)
 	case surehook.SentinelsOnly:
 		q.Add(`n.endpoint_key IS NOT NULL`)
+		if f.Tenant == "" && f.Of == "" {
+			q.Add(`e.key IN (SELECT endpoint_key FROM surehook.sentinels)`) // SQLite then starts from the sentinels
+		}
 	case surehook.AnyKind:
 	}
 	return endpoints.page(ctx, s.db, q, `e.key`, p)

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -9,136 +10,222 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/pagescan"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// These describe the delivery of the event e to the endpoint $1.
-const (
-	ofPending      = ` FROM surehook.pending p WHERE p.event_key = e.key AND p.endpoint_key = $1`
-	ofAttempts     = ` FROM surehook.attempts x WHERE x.event_key = e.key AND x.endpoint_key = $1`
-	ofLatest       = ofAttempts + ` ORDER BY x.number DESC, x.status LIMIT 1`
-	deliveryStatus = `coalesce((SELECT CASE WHEN p.attempt = 0 THEN 1 ELSE 3 END` + ofPending + `),
-		(SELECT CASE WHEN x.status = 1 THEN 0 ELSE 2 END` + ofLatest + `), -1)`
-)
+// keySlack is how far the order of keys may deviate from the order of times. An attempt
+// gets its key when it has ended, up to a lease after it started.
+const keySlack = 2 * time.Minute
 
-func eventColumns(e *surehook.Event) columns {
-	return columns{
-		{"key", &e.Key}, {"tenant", &e.Tenant}, {"partner", &e.Partner}, {"id", &e.ID}, {"type", &e.Type}, {"identity", &e.Identity},
-		{"subjects", &e.Subjects}, {"occurred_at", &e.OccurredAt}, {"created_at", &e.CreatedAt}, {"data IS NULL", &e.Erased},
-		{"message", encoded(&e.Message, nil, row.ParseMessage)},
-	}.of("e")
+// searcher is one of the Svix API's lists.
+type searcher[T any] interface {
+	// timeline returns the rows to examine, regardless of cursor and direction.
+	timeline(tx HistoryTx) (timeline, error)
+	// matches reads the rows that pass the filter, from a part with at most n rows.
+	matches(tx HistoryTx, part timeline, n int) ([]*T, error)
+	// first reads the first row of a part, whether it passes the filter or not.
+	first(tx HistoryTx, part timeline) (*T, error)
 }
 
-var (
-	events = source[surehook.Event]{what: "message", from: `events e`, columns: eventColumns}
-
-	messages = source[messagelog.Message]{what: "message", from: `events e`,
-		columns: func(m *messagelog.Message) columns { return eventColumns(&m.Event) }}
-
-	deliveries = source[messagelog.Message]{what: "message", from: `events e`, columns: func(m *messagelog.Message) columns {
-		return append(eventColumns(&m.Event), columns{
-			{deliveryStatus, &m.Status}, {`(SELECT p.due` + ofPending + `)`, &m.NextAttempt}, {`(SELECT min(x.status) = 1` + ofAttempts + `)`, &m.Succeeded},
-		}...)
-	}}
-)
-
-// attemptSource returns a source for one search at a time.
-func attemptSource() source[messagelog.Attempt] {
-	var id []byte
-	var status int
-	return source[messagelog.Attempt]{what: "attempt", from: `attempts a`,
-		columns: func(a *messagelog.Attempt) columns {
-			return columns{
-				{"a.key", &a.Key}, {"a.id", &id}, {"a.event_key", &a.EventKey}, {"a.endpoint_key", &a.EndpointKey}, {"a.status", &status},
-				{"a.code", (*string)(&a.Code)}, {"a.http_status", &a.HTTPStatus}, {"a.error", &a.Error}, {"a.response", &a.Response},
-				{"a.created_at", &a.CreatedAt}, {"a.duration_us * 1000", (*int64)(&a.Duration)}, {"a.request_record", &a.RequestRecord},
-				{"(SELECT w.id FROM surehook.endpoints w WHERE w.key = a.endpoint_key)", &a.EndpointID},
+// search examines a list in steps, each in a snapshot of its own, until it has a page.
+func search[T any](ctx context.Context, db DB, list searcher[T], s messagelog.Search) (page messagelog.Page[T], err error) {
+	for n := range pagescan.Steps(s.Limit, s.ScanLimit) {
+		var rows []*T
+		var last int64
+		err = db.ReadHistory(ctx, func(tx HistoryTx) error {
+			page.Resume = nil
+			t, err := list.timeline(tx)
+			if err != nil {
+				return err
 			}
-		},
-		finish: func(_ Tx, a *messagelog.Attempt) {
-			a.ID, a.Status = "dlv_"+ulid.ULID(id).String(), row.Statuses[status]
-		},
-	}
-}
-
-func (m messageLog) Messages(ctx context.Context, s messagelog.Search) (page messagelog.Page[messagelog.Message], err error) {
-	from, t := messages, timeline{table: `events e`, key: `e.key`, time: `e.occurred_at`}
-	if s.Endpoint != 0 {
-		from = deliveries
-		t.scope.Add(`CAST(? AS bigint) <> 0`, s.Endpoint) // every statement has to use $1
-	}
-	t.scope.Add(`e.tenant = ? AND e.tenant <> ''`, s.Tenant)
-	err = m.db.Read(ctx, func(tx Tx) error {
-		page, err = search(tx, from, t, s, func(q *Query) {
-			q.matchEvent(s.MessageFilter)
-			switch {
-			case s.Endpoint == 0:
-				return
-			case s.Status != nil:
-				q.Add(deliveryStatus+` = ?`, *s.Status)
-			case !s.Unqueued:
-				q.Add(deliveryStatus + ` >= 0`)
+			t.ascending = s.Ascending
+			t = t.after(s.Cursor)
+			if last, err = t.nth(tx, n); err != nil {
+				return err
 			}
-			if s.StatusClass != nil {
-				q.Add(`(SELECT x.http_status / 100 * 100`+ofLatest+`) = ?`, *s.StatusClass)
+			if rows, err = list.matches(tx, t.through(last), n); err != nil {
+				return err
 			}
-		})
-		return err
-	})
-	return page, err
-}
-
-func attemptTimeline(s messagelog.Search) timeline {
-	t := timeline{table: `attempts a`, key: `a.key`, time: `a.created_at`}
-	if s.Event != 0 {
-		t.key, t.short = `+a.key`, true // + sorts the event's few attempts instead of walking the endpoint's index
-		t.scope.Add(`a.event_key = ?`, s.Event)
-		t.scope.VisibleTo(surehook.Viewer{Tenant: s.Tenant}, `a.endpoint_key`)
-	}
-	if s.Endpoint != 0 {
-		t.scope.Add(`a.endpoint_key = ?`, s.Endpoint)
-	}
-	return t
-}
-
-func (m messageLog) Attempts(ctx context.Context, s messagelog.Search) (page messagelog.Page[messagelog.Attempt], err error) {
-	err = m.db.Read(ctx, func(tx Tx) error {
-		page, err = search(tx, attemptSource(), attemptTimeline(s), s, func(q *Query) {
-			if s.Status != nil {
-				q.Add(`CASE WHEN a.status = 1 THEN 0 ELSE 2 END = ?`, *s.Status)
+			if last != 0 && len(page.Rows)+len(rows) < s.Limit {
+				t.keys = KeyRange{last, last + 1}
+				page.Resume, err = list.first(tx, t)
 			}
-			if s.StatusClass != nil {
-				q.Add(`a.http_status / 100 * 100 = ?`, *s.StatusClass)
-			}
-			event := Query{Args: q.Args}
-			event.matchEvent(s.MessageFilter)
-			q.Args = event.Args
-			q.Add(`(SELECT ` + event.Conds + ` FROM surehook.events e WHERE e.key = a.event_key)`)
-		})
-		read := map[int64]*surehook.Event{}
-		for _, a := range page.Rows {
-			if err == nil && read[a.EventKey] == nil {
-				read[a.EventKey], err = events.one(tx, `WHERE e.key = $1`, a.EventKey)
-			}
-			a.Event = read[a.EventKey]
-		}
-		return err
-	})
-	return page, err
-}
-
-func (m messageLog) AttemptKey(ctx context.Context, s messagelog.Search, id ulid.ULID) (key int64, err error) {
-	started, t := ulid.Time(id.Time()), attemptTimeline(s)
-	err = m.db.Read(ctx, func(tx Tx) error {
-		q, err := t.between(tx, started.Add(-time.Second), started.Add(time.Second))
-		if err != nil {
 			return err
+		})
+		if err != nil {
+			return page, err
 		}
-		q.Add(`a.id = ?`, id[:])
-		key, err = scalar[int64](tx, "attempt", `SELECT a.key FROM surehook.attempts a`+q.Where()+` LIMIT 1`, q.Args...)
-		return err
+		page.Rows = append(page.Rows, rows[:min(len(rows), s.Limit-len(page.Rows))]...)
+		if page.Resume == nil {
+			break
+		}
+		s.Cursor = last
+	}
+	return page, nil
+}
+
+// between narrows t to the rows whose column is strictly between two times. A zero time is no bound.
+func (t timeline) between(tx HistoryTx, column string, after, before time.Time) (timeline, error) {
+	keys, err := keysAround(tx, after, before, keySlack)
+	t.keys = KeyRange{max(t.keys.Low, keys.Low), min(t.keys.High, keys.High)}
+	if !after.IsZero() {
+		t.scope.Add(column+` > ?`, after.UnixMilli())
+	}
+	t.scope.Within(column, time.Time{}, before)
+	return t, err
+}
+
+func (m messageLog) Messages(ctx context.Context, s messagelog.Search) (messagelog.Page[messagelog.Message], error) {
+	return search(ctx, m.db, messageList(s), s)
+}
+
+type messageList messagelog.Search
+
+var messages = source[messagelog.Message]{what: "message", from: `events e`,
+	columns: func(m *messagelog.Message) columns { return eventColumns(&m.Event) }}
+
+func (l messageList) timeline(tx HistoryTx) (timeline, error) {
+	t := timeline{table: `events e`, key: `e.key`, keys: AllKeys}
+	t.scope.Add(`e.tenant = ? AND e.tenant <> ''`, l.Tenant)
+	return t.between(tx, `e.occurred_at`, l.After, l.Before)
+}
+
+func (messageList) first(tx HistoryTx, part timeline) (*messagelog.Message, error) {
+	return messages.first(messages.along(tx, part, 1))
+}
+
+func (l messageList) matches(tx HistoryTx, part timeline, n int) ([]*messagelog.Message, error) {
+	rows, err := messages.along(tx, part.where(func(q *Query) { q.matchEvent(l.MessageFilter) }), n)
+	if err != nil {
+		return nil, err
+	}
+	if l.Endpoint == 0 || len(rows) == 0 {
+		return rows, nil
+	}
+	records, err := readDeliveries(tx, keysOf(rows, func(m *messagelog.Message) int64 { return m.Key }), atEndpoints(l.Endpoint, l.Endpoint))
+	if err != nil {
+		return nil, err
+	}
+	var out []*messagelog.Message
+	for _, m := range rows {
+		record := records[deliveryKey{m.Key, l.Endpoint}]
+		record.describe(m)
+		if l.wants(m.Status, record.latest()) {
+			out = append(out, m)
+		}
+	}
+	return out, nil
+}
+
+// wants reports whether a delivery passes the filter. latest is nil if it has no attempts.
+func (l messageList) wants(status int, latest *attemptResult) bool {
+	if l.StatusClass != nil && (latest == nil || latest.httpStatus/100*100 != *l.StatusClass) {
+		return false
+	}
+	if l.Status != nil {
+		return status == *l.Status
+	}
+	return l.Unqueued || status != messagelog.NotQueued
+}
+
+// latest returns the attempt with the highest number, preferring a success, or nil.
+func (r deliveryRecord) latest() *attemptResult {
+	if len(r.attempts) == 0 {
+		return nil
+	}
+	return new(slices.MaxFunc(r.attempts, func(a, b attemptResult) int {
+		return cmp.Or(cmp.Compare(a.number, b.number), cmp.Compare(b.status, a.status))
+	}))
+}
+
+// describe sets the fields of a message that are about its delivery.
+func (r deliveryRecord) describe(m *messagelog.Message) {
+	m.Succeeded = slices.ContainsFunc(r.attempts, attemptResult.succeeded)
+	if r.pending != nil {
+		m.NextAttempt = r.pending.dueAt()
+	}
+	switch latest := r.latest(); {
+	case r.pending != nil && r.pending.attempt == 0:
+		m.Status = messagelog.Pending
+	case r.pending != nil:
+		m.Status = messagelog.Sending
+	case latest == nil:
+		m.Status = messagelog.NotQueued
+	case latest.succeeded():
+		m.Status = messagelog.Success
+	default:
+		m.Status = messagelog.Fail
+	}
+}
+
+func (m messageLog) Attempts(ctx context.Context, s messagelog.Search) (messagelog.Page[messagelog.Attempt], error) {
+	return search(ctx, m.db, attemptList(s), s)
+}
+
+type attemptList messagelog.Search
+
+func (l attemptList) timeline(tx HistoryTx) (timeline, error) {
+	t := endpointTimeline(l.Endpoint, AllKeys)
+	if l.Event != 0 {
+		t = eventAttemptTimeline(tx, l.Event, l.Endpoint)
+		t.scope.VisibleTo(surehook.Viewer{Tenant: l.Tenant}, `a.endpoint_key`)
+	}
+	return t.between(tx, `a.created_at`, l.After, l.Before)
+}
+
+func (attemptList) first(tx HistoryTx, part timeline) (*messagelog.Attempt, error) {
+	from := attemptSource()
+	a, err := from.first(from.along(tx, part, 1))
+	if err != nil {
+		return nil, err
+	}
+	return &messagelog.Attempt{Attempt: *a}, nil
+}
+
+func (l attemptList) matches(tx HistoryTx, part timeline, n int) ([]*messagelog.Attempt, error) {
+	rows, err := attemptSource().along(tx, part.where(func(q *Query) {
+		if l.Status != nil {
+			q.Add(`CASE WHEN a.status = 1 THEN 0 ELSE 2 END = ?`, *l.Status)
+		}
+		if l.StatusClass != nil {
+			q.Add(`a.http_status / 100 * 100 = ?`, *l.StatusClass)
+		}
+	}), n)
+	if err != nil {
+		return nil, err
+	}
+	var where Query
+	where.matchEvent(l.MessageFilter)
+	found, err := nameEvents(tx, rows, where)
+	var out []*messagelog.Attempt
+	for _, a := range rows {
+		if e := found[a.EventKey]; e != nil {
+			out = append(out, &messagelog.Attempt{Attempt: *a, Event: e})
+		}
+	}
+	return out, err
+}
+
+func (m messageLog) AttemptKey(ctx context.Context, s messagelog.Search, id ulid.ULID) (int64, error) {
+	s.After = ulid.Time(id.Time()).Add(-time.Second)
+	s.Before = s.After.Add(2 * time.Second)
+	return readHistory(ctx, m.db, func(tx HistoryTx) (int64, error) {
+		t, err := attemptList(s).timeline(tx)
+		if err != nil {
+			return 0, err
+		}
+		t.scope.Add(`a.id = ?`, id[:])
+		a, err := attemptList(s).first(tx, t)
+		if err != nil {
+			return 0, err
+		}
+		return a.Key, nil
 	})
-	return key, err
+}
+
+func (m messageLog) Payloads(ctx context.Context, events []int64, maxBytes int) (map[int64][]byte, error) {
+	return readHistory(ctx, m.db, func(tx HistoryTx) (map[int64][]byte, error) { return tx.Payloads(events, maxBytes) })
 }
 
 // matchEvent filters the event e, and leaves out Surehook's own events.
@@ -146,9 +233,7 @@ func (q *Query) matchEvent(f surehook.MessageFilter) {
 	q.Add(`e.about = '' AND e.type <> 'webhook.test'`)
 	q.filter(`e.partner = ?`, f.Partner)
 	q.oneOf(`e.type`, f.Types)
-	if f.Channel != "" {
-		q.Add(`replace(e.subjects, ?, '') <> e.subjects`, row.Item(f.Channel))
-	}
+	q.aboutSubject(f.Channel)
 	if f.Tag != "" {
 		q.Add(`replace(e.message, ?, '') <> e.message`, row.Item(row.TagPrefix+f.Tag))
 	}
@@ -170,5 +255,3 @@ func (q *Query) beyond(key string, s messagelog.Search) string {
 	q.Before(key, s.Cursor)
 	return ` ORDER BY ` + key + ` DESC`
 }
-
-func (q *Query) clone() Query { return Query{Args: slices.Clone(q.Args), Conds: q.Conds} }

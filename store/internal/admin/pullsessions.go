@@ -87,7 +87,9 @@ func (s Store) ListPullSessions(ctx context.Context, v surehook.Viewer, p sureho
 	if v.Tenant != "" {
 		q.Add(`s.tenant = ?`, v.Tenant)
 	} else {
-		q.filter(`(s.partner = ? OR s.tenant IN (SELECT id FROM surehook.tenants WHERE partner = ?))`, v.Partner)
+		q.filter(`s.key IN (SELECT p.key FROM surehook.pull_sessions p WHERE p.tenant = '' AND p.partner = ?
+			UNION ALL SELECT p.key FROM surehook.tenants t CROSS JOIN surehook.pull_sessions p
+			WHERE t.partner = ? AND t.partner <> '' AND p.tenant = t.id)`, v.Partner)
 	}
 	return pullSessions.page(ctx, s.db, q, `key`, p)
 }

@@ -1,8 +1,10 @@
 package admin
 
 import (
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/store/internal/row"
@@ -44,6 +46,31 @@ func (q *Query) Before(column string, cursor int64) {
 		q.Add(column+` < ?`, cursor)
 	}
 }
+
+// InRange selects rows whose column is in a range of keys.
+func (q *Query) InRange(column string, keys KeyRange) {
+	q.Add(column+` >= ? AND `+column+` < ?`, keys.Low, keys.High)
+}
+
+// Within selects rows with since ≤ column < until. A zero time is no bound.
+func (q *Query) Within(column string, since, until time.Time) {
+	if !since.IsZero() {
+		q.Add(column+` >= ?`, row.CeilMillis(since))
+	}
+	if !until.IsZero() {
+		q.Add(column+` < ?`, row.CeilMillis(until))
+	}
+}
+
+// anyOf selects rows whose column is one of some keys.
+func (q *Query) anyOf(column string, keys []int64) { q.Add(column+` = ANY(?::bigint[])`, keys) }
+
+// unindexed precedes a column that SQLite must not use to choose an index. PostgreSQL
+// takes it for a comment.
+const unindexed = `/*unindexed*/`
+
+// Clone returns a copy to which conditions can be added.
+func (q *Query) Clone() Query { return Query{Args: slices.Clone(q.Args), Conds: q.Conds} }
 
 // Where returns the WHERE clause, if there are conditions.
 func (q *Query) Where() string {

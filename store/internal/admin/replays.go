@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/row"
 )
 
 var replays = source[surehook.Replay]{
@@ -84,12 +85,23 @@ func (s Store) GetReplay(ctx context.Context, id string) (*surehook.Replay, erro
 
 // ListReplays lists the jobs that v may see, newest first. An endpoint of 0 means any.
 func (s Store) ListReplays(ctx context.Context, endpoint int64, v surehook.Viewer, p surehook.Page) ([]*surehook.Replay, error) {
-	q := Query{Conds: `r.endpoint_key <> 0`} // leaves out purges
-	if endpoint != 0 {
-		q.Add(`r.endpoint_key = ?`, endpoint)
-	}
-	q.VisibleTo(v, `r.endpoint_key`)
-	return replays.page(ctx, s.db, q, `r.key`, p)
+	return readHistory(ctx, s.db, func(tx HistoryTx) ([]*surehook.Replay, error) {
+		set, err := VisibleEndpoints(tx, v, endpoint)
+		if err != nil {
+			return nil, err
+		}
+		q := Query{Conds: `r.endpoint_key <> 0`} // leaves out purges
+		q.Before(`r.key`, p.Cursor)
+		if !set.All {
+			keys, err := set.highest(tx, replayJobs, AllKeys.below(p.Cursor), row.PageSize(p))
+			if err != nil {
+				return nil, err
+			}
+			q.anyOf(`r.key`, keys)
+		}
+		rest := q.Where() + ` ORDER BY r.key DESC` + q.Limit(p)
+		return replays.all(tx, rest, q.Args...)
+	})
 }
 
 // RunningReplays lists running jobs, oldest first.

@@ -16,13 +16,18 @@ type source[T any] struct {
 
 // query runs a complete statement that returns the source's columns.
 func (s source[T]) query(tx Tx, sql string, args ...any) ([]*T, error) {
+	return s.scan(tx, func(dest []any, visit func()) error { return tx.Query(sql, args, dest, visit) })
+}
+
+// scan collects the rows of a query that returns the source's columns.
+func (s source[T]) scan(tx Tx, query func(dest []any, visit func()) error) ([]*T, error) {
 	var scanned T
 	var dest []any
 	for _, c := range s.columns(&scanned) {
 		dest = append(dest, c.field)
 	}
 	blank, out := scanned, []*T{}
-	err := tx.Query(sql, args, dest, func() {
+	err := query(dest, func() {
 		v := scanned
 		if s.finish != nil {
 			s.finish(tx, &v)
@@ -32,8 +37,10 @@ func (s source[T]) query(tx Tx, sql string, args ...any) ([]*T, error) {
 	return out, err
 }
 
+func (s source[T]) names() string { return s.columns(new(T)).names() }
+
 func (s source[T]) all(tx Tx, rest string, args ...any) ([]*T, error) {
-	return s.query(tx, `SELECT `+s.columns(new(T)).names()+` FROM surehook.`+s.from+` `+rest, args...)
+	return s.query(tx, `SELECT `+s.names()+` FROM surehook.`+s.from+` `+rest, args...)
 }
 
 func (s source[T]) one(tx Tx, rest string, args ...any) (*T, error) {

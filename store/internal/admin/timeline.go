@@ -1,105 +1,81 @@
 package admin
 
-import (
-	"time"
-
-	"github.com/surehook/surehook/internal/core/messagelog"
-	"github.com/surehook/surehook/store/internal/row"
-)
-
-// keySlack is how far the order of keys may deviate from the order of times. An attempt
-// gets its key when it has ended, up to a lease after it started.
-const keySlack = 2 * time.Minute
-
-// timeline is the rows of a table that one index returns in key order.
+// timeline is the rows of a partitioned table that one index returns in key order.
 type timeline struct {
-	table, key, time string
-	scope            Query
-	short            bool // there are too few rows to bound their keys
+	table, key string
+	scope      Query // the conditions of the index, and of the time range
+	keys       KeyRange
+	ascending  bool
 }
 
-// between selects the rows strictly between two times. A zero time is no bound.
-func (t timeline) between(tx Tx, after, before time.Time) (Query, error) {
-	q := t.scope.clone()
-	for _, bound := range []struct {
-		at         time.Time
-		millis     int64
-		slack      time.Duration
-		comparison string
-	}{{after, after.UnixMilli() + 1, -keySlack, ` >= ?`}, {before, row.CeilMillis(before), keySlack, ` < ?`}} {
-		if bound.at.IsZero() {
-			continue
-		}
-		q.Add(t.time+bound.comparison, bound.millis)
-		if !t.short {
-			key, err := t.keyAt(tx, bound.at.Add(bound.slack))
-			if err != nil {
-				return q, err
-			}
-			q.Add(t.key+bound.comparison, key)
-		}
+// walk calls f with the conditions and the ORDER BY clause for one part of t after another.
+func (t timeline) walk(tx HistoryTx, f func(q Query, order string) (done bool, err error)) error {
+	order := ` ORDER BY ` + t.key
+	if !t.ascending {
+		order += ` DESC`
 	}
-	return q, nil
+	return tx.Walk(t.keys, t.ascending, func(part KeyRange) (bool, error) {
+		q := t.scope.Clone()
+		q.InRange(t.key, part)
+		return f(q, order)
+	})
 }
 
-// keyAt finds, by bisection, the key that separates the rows created before a time from the rest.
-func (t timeline) keyAt(tx Tx, at time.Time) (int64, error) {
-	low, high := int64(0), int64(1<<62)
-	for up := true; low < high; up = !up { // probing in both directions skips the gaps between keys
-		q, mid, order := t.scope.clone(), low+(high-low)/2, ``
-		from, to := mid, high
-		if !up {
-			from, to, order = low, mid+1, ` DESC`
-		}
-		q.Add(t.key+` >= ? AND `+t.key+` < ?`, from, to)
-		key, created := int64(-1), time.Time{}
-		err := tx.Query(`SELECT key, created_at FROM surehook.`+t.table+q.Where()+` ORDER BY key`+order+` LIMIT 1`, q.Args, []any{&key, &created}, func() {})
-		switch found := key >= 0; {
-		case err != nil:
-			return 0, err
-		case up && found && created.Before(at):
-			low = key + 1
-		case up:
-			high = mid
-		case found && !created.Before(at):
-			high = key
-		default:
-			low = mid + 1
-		}
+// nth returns the key of the nth row, or 0 if there are fewer.
+func (t timeline) nth(tx HistoryTx, n int) (int64, error) {
+	last := `min(key)`
+	if t.ascending {
+		last = `max(key)`
 	}
-	return low, nil
+	var key int64
+	err := t.walk(tx, func(q Query, order string) (bool, error) {
+		count := 0
+		sql := `SELECT count(*), ` + last + ` FROM (SELECT key FROM surehook.` + t.table + q.Where() + order + ` LIMIT ` + q.Arg(n) + `) part`
+		err := tx.Query(sql, q.Args, []any{&count, &key}, func() {})
+		n -= count
+		return n == 0, err
+	})
+	if n > 0 {
+		return 0, err
+	}
+	return key, err
 }
 
-// search reads one page of a timeline. filter adds the conditions that no index serves.
-// Most pages fill up early, so it widens the scan in steps.
-func search[T any](tx Tx, from source[T], t timeline, s messagelog.Search, filter func(*Query)) (page messagelog.Page[T], err error) {
-	window, err := t.between(tx, s.After, s.Before)
-	if err != nil {
-		return page, err
+// after returns the part of t that follows a key, or all of t if the key is 0.
+func (t timeline) after(key int64) timeline {
+	if t.ascending {
+		t.keys.Low = max(t.keys.Low, key+1)
+	} else {
+		t.keys = t.keys.below(key)
 	}
-	for left, step := s.ScanLimit, 2*s.Limit; left > 0; left, step = left-step, 4*step {
-		q := window.clone()
-		order := q.beyond(t.key, s)
-		probe := q.clone()
-		sql := `SELECT key FROM surehook.` + t.table + probe.Where() + order + ` LIMIT 1 OFFSET ` + probe.Arg(min(step, left)-1)
-		s.Cursor, err = scalar[int64](tx, from.what, sql, probe.Args...)
-		switch {
-		case isNotFound(err):
-		case err != nil:
-			return page, err
-		case s.Ascending:
-			q.Add(t.key+` <= ?`, s.Cursor)
-		default:
-			q.Add(t.key+` >= ?`, s.Cursor)
-		}
-		filter(&q)
-		rest := q.Where() + order + ` LIMIT ` + q.Arg(s.Limit-len(page.Rows))
-		rows, err := from.all(tx, rest, q.Args...)
-		if page.Rows = append(page.Rows, rows...); err != nil || s.Cursor == 0 || len(page.Rows) == s.Limit {
-			return page, err
-		}
+	return t
+}
+
+// through returns the part of t that ends with a key, or all of t if the key is 0.
+func (t timeline) through(key int64) timeline {
+	if t.ascending && key != 0 {
+		t.keys.High = key + 1
+	} else {
+		t.keys.Low = max(t.keys.Low, key)
 	}
-	window.Add(t.key+` = ?`, s.Cursor)
-	page.Resume, err = from.one(tx, window.Where(), window.Args...)
-	return page, err
+	return t
+}
+
+// where returns the rows of t that also meet the conditions that filter adds.
+func (t timeline) where(filter func(*Query)) timeline {
+	t.scope = t.scope.Clone()
+	filter(&t.scope)
+	return t
+}
+
+// along reads the first n rows of a timeline.
+func (s source[T]) along(tx HistoryTx, t timeline, n int) ([]*T, error) {
+	var out []*T
+	err := t.walk(tx, func(q Query, order string) (bool, error) {
+		rest := q.Where() + order + ` LIMIT ` + q.Arg(n-len(out))
+		rows, err := s.all(tx, rest, q.Args...)
+		out = append(out, rows...)
+		return len(out) == n, err
+	})
+	return out, err
 }

@@ -1,0 +1,96 @@
+package admin
+
+import (
+	"context"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/row"
+)
+
+// Standing counts the endpoints that v may see by state, and their pending deliveries and dead letters.
+func (s Store) Standing(ctx context.Context, v surehook.Viewer) (out surehook.Standing, err error) {
+	err = s.db.Read(ctx, func(tx Tx) error {
+		set, err := VisibleEndpoints(tx, v, 0)
+		if err != nil {
+			return err
+		}
+		var args []any
+		ofPending, ofDead, ofEndpoints := ``, ``, ``
+		if !set.All {
+			// With the keys as constants, PostgreSQL can tell a small tenant from a large one.
+			args = []any{set.Keys}
+			ofDead = ` WHERE endpoint_key = ANY($1::bigint[])`
+			ofPending = ofDead + ` AND ` + usePendingEndpoint
+			ofEndpoints = ` AND e.key = ANY($1::bigint[])`
+		}
+		return tx.Query(`SELECT count(*) FILTER (WHERE state = 'healthy'), count(*) FILTER (WHERE state = 'failing'),
+			count(*) FILTER (WHERE state = 'paused'), count(*) FILTER (WHERE state = 'disabled'),
+			(SELECT count(*) FROM surehook.pending`+ofPending+`), (SELECT count(*) FROM surehook.dead_letters`+ofDead+`)
+			FROM (SELECT `+row.StateSQL+` AS state FROM surehook.endpoints e WHERE e.deleted = false`+ofEndpoints+`
+				AND NOT EXISTS (SELECT 1 FROM surehook.sentinels n WHERE n.endpoint_key = e.key)) states`,
+			args, []any{&out.Healthy, &out.Failing, &out.Paused, &out.Disabled, &out.Pending, &out.DeadLetters}, func() {})
+	})
+	return out, err
+}
+
+// InboxStates describes some inboxes or, without any, all that are not empty.
+func (s Store) InboxStates(ctx context.Context, inboxes ...int64) ([]surehook.InboxState, error) {
+	const ofInbox = ` FROM surehook.pending p WHERE p.inbox = i.key`
+	var q Query
+	if len(inboxes) > 0 {
+		q.anyOf(`i.key`, inboxes)
+	} else {
+		q.Add(`EXISTS (SELECT 1` + ofInbox + `)`)
+	}
+	return readHistory(ctx, s.db, func(tx HistoryTx) ([]surehook.InboxState, error) {
+		var states []surehook.InboxState
+		var state surehook.InboxState
+		var oldest []int64
+		var event int64
+		err := tx.Query(`SELECT i.key, i.dropped, (SELECT count(*)`+ofInbox+`), (SELECT coalesce(sum(p.size), 0)`+ofInbox+`),
+			coalesce((SELECT p.event_key`+ofInbox+` ORDER BY p.number LIMIT 1), 0) FROM surehook.inboxes i`+q.Where()+` ORDER BY i.key`,
+			q.Args, []any{&state.Inbox, &state.Dropped, &state.Events, &state.Bytes, &event}, func() {
+				states = append(states, state)
+				oldest = append(oldest, event)
+			})
+		if err != nil {
+			return nil, err
+		}
+		found, err := eventsByKey(tx, oldest, Query{})
+		for i, key := range oldest {
+			if e := found[key]; e != nil {
+				states[i].Oldest = e.CreatedAt
+			}
+		}
+		return states, err
+	})
+}
+
+// SentinelDeliveries sums up the deliveries of each sentinel that has had an event.
+func (s Store) SentinelDeliveries(ctx context.Context, endpoints []int64) (map[int64]surehook.SentinelDelivery, error) {
+	return readHistory(ctx, s.db, func(tx HistoryTx) (map[int64]surehook.SentinelDelivery, error) {
+		out := make(map[int64]surehook.SentinelDelivery)
+		var active []int64
+		var key int64
+		d := surehook.SentinelDelivery{Any: true}
+		err := tx.Query(`SELECT w.key,
+			(SELECT count(*) FROM surehook.sentinel_events x JOIN surehook.pending p ON p.event_key = x.event_key AND p.endpoint_key = x.endpoint_key
+				WHERE x.endpoint_key = w.key),
+			(SELECT count(*) FROM surehook.dead_letters d WHERE d.endpoint_key = w.key)
+			FROM surehook.endpoints w WHERE w.key = ANY($1::bigint[]) AND EXISTS (SELECT 1 FROM surehook.sentinel_events x WHERE x.endpoint_key = w.key)`,
+			[]any{endpoints}, []any{&key, &d.Pending, &d.Dead}, func() {
+				out[key] = d
+				active = append(active, key)
+			})
+		if err != nil {
+			return nil, err
+		}
+		latest, err := latestAttempts(tx, active, Query{Conds: `a.flags & 2 = 0`})
+		for _, a := range latest {
+			d := out[a.EndpointKey]
+			d.Last = a
+			out[a.EndpointKey] = d
+		}
+		return out, err
+	})
+}

@@ -1,0 +1,72 @@
+package admin
+
+import (
+	"context"
+	"slices"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/row"
+)
+
+var deadLetters = source[surehook.DeadLetter]{what: "dead letter", from: `dead_letters d`, columns: func(d *surehook.DeadLetter) columns {
+	return columns{
+		{"d.key", &d.Key}, {"d.event_key", &d.EventKey}, {"d.endpoint_key", &d.EndpointKey}, {"d.code", (*string)(&d.Code)},
+		{"d.http_status", &d.HTTPStatus}, {"d.attempts", &d.Attempts}, {"d.created_at", &d.CreatedAt},
+		{"(SELECT w.id FROM surehook.endpoints w WHERE w.key = d.endpoint_key)", &d.EndpointID},
+	}
+}}
+
+// ListDeadLetters lists the dead letters that match f, newest first.
+func (s Store) ListDeadLetters(ctx context.Context, f surehook.DeadLetterFilter, p surehook.Page) ([]surehook.DeadLetter, error) {
+	return values(readHistory(ctx, s.db, func(tx HistoryTx) ([]*surehook.DeadLetter, error) {
+		window, err := keysAround(tx, f.Since, f.Until, clockSlack)
+		if err != nil {
+			return nil, err
+		}
+		set, err := receivers(tx, f.For, f.Endpoint, f.Tenant)
+		if err != nil {
+			return nil, err
+		}
+		return fill(row.PageSize(p), window.below(p.Cursor).High, func(below int64, n int) ([]*surehook.DeadLetter, int64, error) {
+			keys, err := set.highest(tx, deadLetterIDs, window.below(below), n)
+			if err != nil {
+				return nil, 0, err
+			}
+			letters, err := readDeadLetters(tx, keys, f)
+			return letters, lastOf(keys, n), err
+		})
+	}))
+}
+
+// DeadLetter finds a dead letter by its key.
+func (s Store) DeadLetter(ctx context.Context, key int64) (*surehook.DeadLetter, error) {
+	return deadLetters.first(readHistory(ctx, s.db, func(tx HistoryTx) ([]*surehook.DeadLetter, error) {
+		return readDeadLetters(tx, []int64{key}, surehook.DeadLetterFilter{})
+	}))
+}
+
+// readDeadLetters reads those of some dead letters that match a filter's time range and tenant.
+func readDeadLetters(tx HistoryTx, keys []int64, f surehook.DeadLetterFilter) ([]*surehook.DeadLetter, error) {
+	if len(keys) == 0 {
+		return nil, nil
+	}
+	var q, ofTenant Query
+	q.anyOf(`d.key`, keys)
+	q.Within(`d.created_at`, f.Since, f.Until)
+	letters, err := deadLetters.all(tx, q.Where()+` ORDER BY d.key DESC`, q.Args...)
+	if err != nil {
+		return nil, err
+	}
+	ofTenant.filter(`e.tenant = ?`, f.Tenant)
+	found, err := eventsByKey(tx, keysOf(letters, func(d *surehook.DeadLetter) int64 { return d.EventKey }), ofTenant)
+	for _, d := range letters {
+		if e := found[d.EventKey]; e != nil {
+			d.EventID = e.ID
+			d.EventType = e.Type
+		}
+	}
+	if f.Tenant != "" {
+		letters = slices.DeleteFunc(letters, func(d *surehook.DeadLetter) bool { return found[d.EventKey] == nil })
+	}
+	return letters, err
+}

@@ -1,0 +1,94 @@
+package admin
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/surehook/surehook"
+)
+
+// VisibleKeys returns a query for the keys of the endpoints that v may see, with a ? for
+// each argument. It is empty if v may see every endpoint. Unlike VisibleTo, it starts from
+// the viewer, and so reads nothing of other tenants.
+func VisibleKeys(v surehook.Viewer) (sql string, args []any) {
+	switch {
+	case v.Tenant != "":
+		return `SELECT w.key FROM surehook.endpoints w WHERE w.tenant = ? AND w.deleted = false`, []any{v.Tenant}
+	case v.Partner != "":
+		return `SELECT w.key FROM surehook.endpoints w WHERE w.tenant = '' AND w.partner = ? AND w.deleted = false
+			UNION ALL SELECT w.key FROM surehook.tenants t CROSS JOIN surehook.endpoints w
+			WHERE t.partner = ? AND t.partner <> '' AND w.tenant = t.id AND w.deleted = false`, []any{v.Partner, v.Partner}
+	}
+	return "", nil
+}
+
+// EndpointSet is all endpoints, or those with the given keys.
+type EndpointSet struct {
+	All  bool
+	Keys []int64
+}
+
+// VisibleEndpoints returns the endpoints that v may see. If endpoint is not 0, it leaves
+// out all others.
+func VisibleEndpoints(tx Tx, v surehook.Viewer, endpoint int64) (EndpointSet, error) {
+	var q Query
+	sql, args := VisibleKeys(v)
+	switch {
+	case sql == "" && endpoint == 0:
+		return EndpointSet{All: true}, nil
+	case sql == "":
+		return EndpointSet{Keys: []int64{endpoint}}, nil
+	case endpoint == 0:
+		q.Add(sql, args...)
+	default:
+		q.Add(`SELECT e.key FROM surehook.endpoints e WHERE e.key = ?`, endpoint)
+		q.VisibleTo(v, `e.key`)
+	}
+	keys, err := queryKeys(tx, q.Conds, q.Args...)
+	return EndpointSet{Keys: keys}, err
+}
+
+// maxReceivers is the number of endpoints above which it is cheaper to scan a table than
+// to look each of them up.
+const maxReceivers = 10_000
+
+// receivers is VisibleEndpoints for a list of one tenant's events, unless tenant is empty.
+// It may leave out endpoints that cannot receive those events.
+func receivers(tx Tx, v surehook.Viewer, endpoint int64, tenant string) (EndpointSet, error) {
+	set, err := VisibleEndpoints(tx, v, endpoint)
+	if err != nil {
+		return set, err
+	}
+	if !set.All || tenant == "" {
+		return set, nil
+	}
+	keys, err := queryKeys(tx, `SELECT key FROM surehook.endpoints WHERE tenant IN ('', $1) AND deleted = false
+		UNION ALL SELECT key FROM surehook.endpoints WHERE tenant IN ('', $1) AND deleted = true LIMIT $2`, tenant, maxReceivers)
+	return EndpointSet{All: len(keys) == maxReceivers, Keys: keys}, err
+}
+
+// Among selects rows whose column is the key of an endpoint in the set.
+func (q *Query) Among(column string, set EndpointSet) {
+	if !set.All {
+		q.anyOf(column, set.Keys)
+	}
+}
+
+// highest returns the n highest distinct values in a range that an index has for the set.
+func (set EndpointSet) highest(tx HistoryTx, index EndpointIndex, keys KeyRange, n int) ([]int64, error) {
+	if !set.All {
+		return tx.Highest(index, set.Keys, keys, n)
+	}
+	var q Query
+	q.InRange(index.Column, keys)
+	sql := `SELECT DISTINCT ` + index.Column + ` FROM surehook.` + index.Table + q.Where() + ` ORDER BY 1 DESC LIMIT ` + q.Arg(n)
+	return queryKeys(tx, sql, q.Args...)
+}
+
+// topKeys returns the n highest distinct keys of two lists, in descending order.
+func topKeys(n int, a, b []int64) []int64 {
+	keys := slices.Concat(a, b)
+	slices.SortFunc(keys, func(x, y int64) int { return cmp.Compare(y, x) })
+	keys = slices.Compact(keys)
+	return keys[:min(n, len(keys))]
+}
