@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/routetable"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -61,7 +62,7 @@ type Console struct {
 	opt     Options
 	log     *slog.Logger
 	now     func() time.Time
-	mux     *http.ServeMux
+	mux     routetable.Mux
 	logins  *service.Logins
 	limiter limiter
 	live    context.Context // ends the streams
@@ -97,7 +98,7 @@ func New(opt Options) (*Console, error) {
 	if opt.Theme.Name == "" {
 		opt.Theme.Name = unnamed
 	}
-	c := &Console{opt: opt, log: opt.Logger, now: opt.Now, mux: http.NewServeMux(), origin: http.NewCrossOriginProtection()}
+	c := &Console{opt: opt, log: opt.Logger, now: opt.Now, origin: http.NewCrossOriginProtection()}
 	c.live, c.stop = context.WithCancel(context.Background())
 	c.logins = &service.Logins{Store: opt.Sessions, NewID: opt.NewID, Now: opt.Now, AppToken: opt.AppToken,
 		Key: func(ctx context.Context, s *surehook.Session) (*surehook.APIKey, error) {
@@ -132,6 +133,9 @@ func New(opt Options) (*Console, error) {
 	}
 	return c, nil
 }
+
+// Routes lists the methods and paths of the console and the portal, as patterns of an http.ServeMux.
+func (c *Console) Routes() []string { return c.mux.Patterns() }
 
 // Close ends the streams; requests that come later are answered all the same.
 func (c *Console) Close() {

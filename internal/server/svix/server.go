@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/routetable"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -35,14 +36,21 @@ type Options struct {
 type server struct {
 	svc *service.Service
 	opt Options
-	mux *http.ServeMux
+	mux routetable.Mux
 }
 
 // New returns the API's handler.
 func New(opt Options) http.Handler {
-	s := &server{svc: opt.Service, opt: opt, mux: http.NewServeMux()}
+	s := &server{svc: opt.Service, opt: opt}
 	s.routes()
 	return s
+}
+
+// Routes lists the API's methods and paths, as patterns of an http.ServeMux.
+func Routes() []string {
+	s := new(server)
+	s.routes()
+	return s.mux.Patterns()
 }
 
 func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {

@@ -1,0 +1,156 @@
+package growthtest
+
+import (
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/surehook/surehook/internal/testkit"
+)
+
+// The exceptions map a pattern for a request's name to the reason why its cost may grow.
+var (
+	growsWithOthers = map[string]string{
+		`platform (/v1/(overview|system|stats)|/console/(system|chart)?)\?`: "it counts the whole installation",
+		`platform /v1/webhooks\?state=`:                                     "it searches all endpoints",
+	}
+	growsWithHistory = map[string]string{
+		`PostgreSQL small .*(/events|/msg|/attempts|/deliveries|/attempt/endpoint/\{ep}|/endpoints/\{id}|/expressions)\?`: "a list that is shorter than a page has to ask each daily partition",
+		`/endpoint/\{ep}/stats\?`: "it counts the attempts of 28 days",
+	}
+)
+
+const (
+	// Differences up to these amounts are not growth, but for example another level in an index.
+	spareStatements = 2
+	spareWork       = 20
+
+	// tries is how often a request is measured at most. Background work only adds to a cost.
+	tries = 8
+)
+
+func TestReadsDoNotGrow(t *testing.T) {
+	testkit.Slow(t)
+	t.Run("SQLite", func(t *testing.T) {
+		t.Parallel()
+		startSite(t, false).checkGrowth()
+	})
+	t.Run("PostgreSQL", func(t *testing.T) {
+		testkit.Needs(t, "PostgreSQL")
+		t.Parallel()
+		startSite(t, true).checkGrowth()
+	})
+}
+
+func (s *site) checkGrowth() {
+	s.call("PUT", "/v1/event-types/a.b", `{}`, "")
+	busy := s.addTenant("p1")
+	small := s.addTenant("p2")
+	s.stopDelivering()
+	s.addDays(baseDays)
+	s.addOwn(busy, 1, 0, baseDays*busyPerDay, true)
+	s.addOwn(small, 2, 0, 4, true)
+	s.addPeers(0, baseTenants)
+	s.analyze()
+	for _, t := range []tenant{busy, small} {
+		t["dead letter"] = s.call("GET", "/v1/dead-letters?tenant_id="+t["tenant"], "", "items.0.id")
+	}
+	requests := s.servedRequests(busy, small)
+	costs := make(map[string]cost)
+	for _, r := range requests {
+		costs[r.name] = s.cheapest(r, 1, cost{})
+	}
+	if !slices.ContainsFunc(requests, func(r request) bool { return costs[r.name].work > 10*spareWork }) {
+		s.t.Fatal("nothing was counted")
+	}
+	s.checkPageSizes(requests)
+
+	s.addPeers(baseTenants, 10*baseTenants)
+	s.compare("other tenants' data", requests, costs, growsWithOthers)
+
+	s.addDays(10 * baseDays)
+	s.addOwn(busy, 1, baseDays*busyPerDay, 10*baseDays*busyPerDay, false)
+	s.compare("history", requests, costs, growsWithHistory)
+}
+
+// servedRequests leaves out the requests that their caller may not make. Each route must keep one.
+func (s *site) servedRequests(busy, small tenant) []request {
+	routes := s.readRoutes()
+	requests := slices.DeleteFunc(s.allRequests(routes, busy, small), func(r request) bool {
+		res, text := s.send("GET", r.path, "", r.header)
+		if res.StatusCode >= http.StatusInternalServerError {
+			s.t.Errorf("%s: %s", r.name, text)
+		}
+		return res.StatusCode >= http.StatusMultipleChoices
+	})
+	for _, route := range routes {
+		if !slices.ContainsFunc(requests, func(r request) bool { return r.route == route }) {
+			s.t.Errorf("no request for %s succeeded: add its data or its filters", route)
+		}
+	}
+	s.t.Logf("%d requests for %d routes", len(requests), len(routes))
+	return requests
+}
+
+// cheapest measures a request up to n times, until it is within a limit.
+func (s *site) cheapest(r request, n int, limit cost) cost {
+	best := cost{1 << 60, 1 << 60}
+	for ; n > 0 && !best.within(limit); n-- {
+		before := s.cost()
+		res, text := s.send("GET", r.path, "", r.header)
+		after := s.cost()
+		if res.StatusCode >= http.StatusMultipleChoices {
+			s.t.Fatalf("%s: %s", r.name, text)
+		}
+		best.statements = min(best.statements, after.statements-before.statements)
+		best.work = min(best.work, after.work-before.work)
+	}
+	return best
+}
+
+func (c cost) within(limit cost) bool {
+	return c.statements <= limit.statements && c.work <= limit.work
+}
+
+func (c cost) doubled() cost { return cost{2*c.statements + spareStatements, 2*c.work + spareWork} }
+
+// compare measures the requests after something has grown tenfold, and updates their costs.
+func (s *site) compare(what string, requests []request, costs map[string]cost, exceptions map[string]string) {
+	s.analyze()
+	for _, r := range requests {
+		before := costs[r.name]
+		if reason(exceptions, r.name) != "" {
+			costs[r.name] = s.cheapest(r, 2, before.doubled())
+			continue
+		}
+		after := s.cheapest(r, tries, before.doubled())
+		if !after.within(before.doubled()) {
+			s.t.Errorf("with ten times the %s, %s costs %+v instead of %+v", what, r.name, after, before)
+		}
+		costs[r.name] = after
+	}
+}
+
+var listResponse = regexp.MustCompile(`"(items|data|events)":\[`)
+
+// checkPageSizes compares only statements, because a larger page has to read more rows.
+func (s *site) checkPageSizes(requests []request) {
+	for _, r := range requests {
+		path := r.path
+		r.path = path + "&limit=10"
+		if !strings.Contains(r.route, "/v1/") {
+			continue // the console's pages have a fixed size
+		}
+		if _, text := s.send("GET", r.path, "", r.header); !listResponse.MatchString(text) {
+			continue
+		}
+		small := s.cheapest(r, 1, cost{})
+		limit := cost{small.doubled().statements, 1 << 59}
+		r.path = path + "&limit=100"
+		if large := s.cheapest(r, tries, limit); !large.within(limit) {
+			s.t.Errorf("with ten times the page size, %s takes %d statements instead of %d", r.name, large.statements, small.statements)
+		}
+	}
+}
