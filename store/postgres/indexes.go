@@ -12,7 +12,11 @@ import (
 
 // onlineIndexes are built in the background, without blocking writes. Queries must
 // be correct without them. See "Adding an index" in CONTRIBUTING.md.
-var onlineIndexes = []onlineIndex{}
+var onlineIndexes = []onlineIndex{
+	// Every row meets the condition. Only queries that state it use the index, so claims keep their plans.
+	{name: "pending_endpoint", table: "pending", definition: "(endpoint_key, event_key) WHERE first_attempt >= 0"},
+	{name: "endpoints_deleted", table: "endpoints", definition: "(tenant) WHERE deleted = true"},
+}
 
 // onlineIndex is a non-unique index on a plain or partitioned table.
 type onlineIndex struct {
