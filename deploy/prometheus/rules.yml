@@ -4,6 +4,24 @@
 groups:
   - name: surehook
     rules:
+      # Every node exports this gauge, whatever its role and the name of its job. If
+      # Prometheus scrapes several installations or a log relay, add a job selector.
+      - alert: SurehookDown
+        expr: absent(surehook_in_flight)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "No Surehook node is up"
+          description: "No events are accepted or delivered. Check the processes and the scrape targets. A node that is waiting for its database at startup serves no metrics."
+
+      - alert: SurehookStoreUnreachable
+        expr: surehook_store_up == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write to its store"
+          description: "The node cannot accept events. Its /readyz response gives the cause. Check the database, the network and the disk."
+
       - alert: SurehookWebhookFailing
         expr: max(surehook_webhooks_failing) > 0
         for: 1m

@@ -7,6 +7,8 @@ tests:
   - name: all is well
     interval: 1m
     input_series:
+      - {series: 'surehook_in_flight{instance="a"}', values: '0x180'}
+      - {series: 'surehook_store_up{instance="a"}', values: '1x180'}
       - {series: 'surehook_webhooks_failing{instance="a"}', values: '0x180'}
       - {series: 'webhook_ssrf_blocked_total{instance="a"}', values: '0x180'}
       - {series: 'webhook_dead_total{instance="a",event_class="other"}', values: '7x180'}
@@ -23,6 +25,8 @@ tests:
       - {series: 'webhook_delivery_latency_seconds_bucket{instance="a",event_class="other",first_attempt="failed",le="30"}', values: '0x180'}
       - {series: 'webhook_delivery_latency_seconds_bucket{instance="a",event_class="other",first_attempt="failed",le="+Inf"}', values: '0+100x180'}
     alert_rule_test:
+      - {eval_time: 2h, alertname: SurehookDown}
+      - {eval_time: 2h, alertname: SurehookStoreUnreachable}
       - {eval_time: 2h, alertname: SurehookWebhookFailing}
       - {eval_time: 2h, alertname: SurehookSSRFBlocked}
       - {eval_time: 2h, alertname: SurehookDeadLettersGrowing}
@@ -169,3 +173,35 @@ tests:
             exp_annotations:
               summary: "The clock of b differs from the database's by 6m 0s"
               description: "Receivers reject requests whose timestamp is a few minutes off. Check time synchronization on the node and on the database server."
+
+  - name: one node stops, then the other, and one returns
+    interval: 1m
+    input_series:
+      - {series: 'surehook_in_flight{instance="a"}', values: '0 stale'}
+      - {series: 'surehook_in_flight{instance="b"}', values: '0x9 stale _x4 0'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: SurehookDown}
+      - {eval_time: 11m, alertname: SurehookDown}
+      - eval_time: 12m
+        alertname: SurehookDown
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: "No Surehook node is up"
+              description: "No events are accepted or delivered. Check the processes and the scrape targets. A node that is waiting for its database at startup serves no metrics."
+      - {eval_time: 15m, alertname: SurehookDown}
+
+  - name: one node loses its store briefly, and the other for good
+    interval: 1m
+    input_series:
+      - {series: 'surehook_store_up{instance="a"}', values: '1 0 1x10'}
+      - {series: 'surehook_store_up{instance="b"}', values: '1 0x10'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: SurehookStoreUnreachable}
+      - eval_time: 2m
+        alertname: SurehookStoreUnreachable
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: b}
+            exp_annotations:
+              summary: "b cannot write to its store"
+              description: "The node cannot accept events. Its /readyz response gives the cause. Check the database, the network and the disk."
