@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/eventtype"
 	"github.com/surehook/surehook/internal/core/filter"
 	"github.com/surehook/surehook/profile"
 )
@@ -34,16 +33,6 @@ func scopeOf(e *surehook.Endpoint) scope {
 		return scope{tenant: e.Tenant}
 	}
 	return scope{partner: e.Partner}
-}
-
-// bucket holds one scope's queueing endpoints by the pattern that finds them,
-// so that an event looks at the endpoints of its type and not at all of them.
-type bucket struct {
-	all    map[int64]*surehook.Endpoint            // "*"
-	exact  map[string]map[int64]*surehook.Endpoint // "order.paid"
-	prefix map[string]map[int64]*surehook.Endpoint // "order" for "order.*"
-
-	watched watched // sentinels' endpoints, which are in none of the others
 }
 
 // New makes an empty index.
@@ -136,30 +125,10 @@ func (x *Index) add(e *surehook.Endpoint) {
 	}
 	b := x.scopes[scopeOf(e)]
 	if b == nil {
-		b = &bucket{all: map[int64]*surehook.Endpoint{}, exact: map[string]map[int64]*surehook.Endpoint{},
-			prefix: map[string]map[int64]*surehook.Endpoint{}, watched: newWatched()}
+		b = &bucket{}
 		x.scopes[scopeOf(e)] = b
 	}
-	if e.Sentinel != nil {
-		b.watched.add(e)
-		return
-	}
-	for _, p := range e.EventTypes {
-		if p == "*" {
-			b.all[e.Key] = e
-		} else if stem, ok := eventtype.Prefix(p); ok {
-			put(b.prefix, stem, e)
-		} else {
-			put(b.exact, p, e)
-		}
-	}
-}
-
-func put(m map[string]map[int64]*surehook.Endpoint, name string, e *surehook.Endpoint) {
-	if m[name] == nil {
-		m[name] = map[int64]*surehook.Endpoint{}
-	}
-	m[name][e.Key] = e
+	b.add(e)
 }
 
 func (x *Index) remove(e *surehook.Endpoint) {
@@ -169,24 +138,9 @@ func (x *Index) remove(e *surehook.Endpoint) {
 	if b == nil {
 		return
 	}
-	delete(b.all, e.Key)
-	b.watched.remove(e)
-	for _, p := range e.EventTypes {
-		if stem, ok := eventtype.Prefix(p); ok {
-			take(b.prefix, stem, e)
-		} else {
-			take(b.exact, p, e)
-		}
-	}
-	if len(b.all)+len(b.exact)+len(b.prefix) == 0 && b.watched.empty() {
+	b.remove(e)
+	if b.empty() {
 		delete(x.scopes, scopeOf(e)) // tenants come and go
-	}
-}
-
-func take(m map[string]map[int64]*surehook.Endpoint, name string, e *surehook.Endpoint) {
-	delete(m[name], e.Key)
-	if len(m[name]) == 0 {
-		delete(m, name)
 	}
 }
 
@@ -197,7 +151,7 @@ func (x *Index) Retire(endpoints []int64) {
 	defer x.mu.Unlock()
 	for _, key := range endpoints {
 		if e := x.byKey[key]; e != nil {
-			if b := x.scopes[scopeOf(e)]; b != nil {
+			if b := x.scopes[scopeOf(e)]; b != nil && b.watched != nil {
 				b.watched.remove(e)
 			}
 		}
@@ -268,31 +222,6 @@ func visible(ev *surehook.Event) []scope {
 		s = append(s, scope{partner: ev.Partner})
 	}
 	return s
-}
-
-func (b *bucket) match(ev *surehook.Event, out []*surehook.Endpoint) []*surehook.Endpoint {
-	out = keep(b.exact[ev.Type], ev, out)
-	if surehook.IsOperational(ev.Type) {
-		return out
-	}
-	out = keep(b.all, ev, out)
-	if len(b.prefix) > 0 {
-		for i, r := range ev.Type {
-			if eventtype.Separator(r) {
-				out = keep(b.prefix[ev.Type[:i+1]], ev, out)
-			}
-		}
-	}
-	return b.watched.match(ev, out)
-}
-
-func keep(from map[int64]*surehook.Endpoint, ev *surehook.Event, out []*surehook.Endpoint) []*surehook.Endpoint {
-	for _, e := range from {
-		if e.ID != ev.About && filters(e, ev) {
-			out = append(out, e)
-		}
-	}
-	return out
 }
 
 // Wants tells whether one endpoint would get an event, whether or not it is

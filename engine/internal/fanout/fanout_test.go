@@ -155,6 +155,11 @@ func TestIndexAgreesWithALookAtAll(t *testing.T) {
 			e := endpoint(key, func(e *surehook.Endpoint) {
 				e.Version = int64(v + 1)
 				e.EventTypes = rapid.SliceOfN(pattern, 1, 3).Draw(r, "types")
+				if rapid.IntRange(0, 5).Draw(r, "large") == 0 { // the scope switches to its index of types
+					for i := range maxListed {
+						e.EventTypes = append(e.EventTypes, fmt.Sprint("other", i))
+					}
+				}
 				e.Enabled = rapid.Bool().Draw(r, "enabled")
 				e.Deleted = rapid.IntRange(0, 4).Draw(r, "deleted") == 0
 				e.Tenant = rapid.SampledFrom([]string{"", "t"}).Draw(r, "tenant")

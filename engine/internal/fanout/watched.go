@@ -18,8 +18,8 @@ type watched struct {
 	of     map[int]int                             // how many prefixes have a length
 }
 
-func newWatched() watched {
-	return watched{exact: map[string]map[int64]*surehook.Endpoint{}, prefix: map[string]map[int64]*surehook.Endpoint{}, of: map[int]int{}}
+func newWatched() *watched {
+	return &watched{exact: map[string]map[int64]*surehook.Endpoint{}, prefix: map[string]map[int64]*surehook.Endpoint{}, of: map[int]int{}}
 }
 
 func (w *watched) empty() bool { return len(w.exact)+len(w.prefix) == 0 }
