@@ -54,7 +54,7 @@ type Options struct {
 	DisabledEvent func(*surehook.Endpoint, string, *surehook.Attempt) *surehook.Event
 	// OnDisabled hears of endpoints that a batch of outcomes disabled.
 	OnDisabled func([]*surehook.Endpoint)
-	// Gone gives the tombstone of an endpoint without a lane; nil: it isn't a deleted one.
+	// Gone gives the tombstone of an unknown endpoint; nil: it isn't a deleted one. It may call Update.
 	Gone func(ctx context.Context, key int64) *surehook.Endpoint
 	// Held tells endpoints that nothing is sent to for a while, although they are
 	// enabled; nil: none. When it changes its mind, Regate is called.
@@ -106,6 +106,7 @@ type Dispatcher struct {
 
 	mu         sync.Mutex
 	lanes      map[int64]*lane
+	dormant    map[int64]*surehook.Endpoint // endpoints without a lane; see lanes.go
 	recorder   *recorder
 	scheduler  *fairshare.Scheduler[*lane]
 	rampBudget *rate.Limiter
@@ -125,6 +126,7 @@ func New(opt Options) *Dispatcher {
 		lanes: make(map[int64]*lane), rows: make(chan struct{}, 1),
 		claimer: claim.For(opt.Store), scheduler: fairshare.New[*lane](opt.MaxInFlight, inFlightFactor*opt.MaxMemory),
 		createdAt: opt.Now(), rampBudget: newRampBudget()}
+	d.dormant = make(map[int64]*surehook.Endpoint)
 	d.announcer, _ = opt.Store.(claim.Announcer)
 	d.memory.limit = int64(opt.MaxMemory)
 	d.ctx, d.cancel = context.WithCancel(context.Background())
@@ -141,10 +143,13 @@ func (d *Dispatcher) Start() error {
 	if d.opt.Off {
 		return nil
 	}
-	if err := d.scan(d.open); err != nil {
+	unknown, err := d.scan(d.open)
+	if err != nil {
 		return err
 	}
-	d.forgetTombstones()
+	if len(unknown) > 0 {
+		d.Look()
+	}
 	d.sweep.Go(func() {
 		tick, shed := time.NewTicker(time.Minute), time.NewTicker(shedEvery)
 		defer tick.Stop()
@@ -156,6 +161,7 @@ func (d *Dispatcher) Start() error {
 			case <-tick.C:
 				d.look()
 				d.expireHeld()
+				d.dropIdleLanes()
 			case <-shed.C:
 				d.shed()
 				d.stopIdleWorkers()
@@ -177,43 +183,36 @@ func (d *Dispatcher) Look() {
 }
 
 func (d *Dispatcher) look() {
-	if err := d.scan(d.open); err != nil && !d.draining.Load() {
+	unknown, err := d.scan(d.open)
+	if err != nil && !d.draining.Load() {
 		d.log.Warn("cannot scan for due deliveries; retrying", "error", err)
+	}
+	for _, e := range unknown {
+		if d.draining.Load() {
+			return
+		}
+		if l := d.resolve(d.open, e.EndpointKey); l != nil {
+			l.dueAt(claim.Any, e.Due)
+		}
 	}
 }
 
 // scan asks the store which endpoints have rows due, behind the lanes' own
-// timers: rows that nobody in this process knows of are found here.
-func (d *Dispatcher) scan(ctx context.Context) error {
+// timers: rows that nobody in this process knows of are found here. It returns
+// the endpoints that are deleted or not loaded yet.
+func (d *Dispatcher) scan(ctx context.Context) (unknown []surehook.EndpointDue, err error) {
 	due, err := d.store.Due(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, e := range due {
 		if l := d.lane(e.EndpointKey); l != nil {
 			l.dueAt(claim.Any, e.Due)
-		} else if gone := d.opt.Gone(ctx, e.EndpointKey); gone != nil {
-			// Rows that an epoch left behind after the lane was forgotten.
-			if err := d.drop(ctx, gone); err != nil {
-				return err
-			}
+		} else {
+			unknown = append(unknown, e)
 		}
 	}
-	return nil
-}
-
-// drop ends all rows of a deleted endpoint, in bounded steps.
-func (d *Dispatcher) drop(ctx context.Context, ep *surehook.Endpoint) error {
-	code, letters := endCode(ep)
-	for {
-		n, err := d.store.End(ctx, ep.Key, code, false, letters, endStep)
-		if letters {
-			d.ended(code, n)
-		}
-		if err != nil || n < endStep || ctx.Err() != nil {
-			return err
-		}
-	}
+	return unknown, nil
 }
 
 // shed lets idle lanes forget their secrets.
@@ -222,16 +221,6 @@ func (d *Dispatcher) shed() {
 	for _, l := range d.all() {
 		l.shed(now)
 	}
-}
-
-func (d *Dispatcher) all() []*lane {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	lanes := make([]*lane, 0, len(d.lanes))
-	for _, l := range d.lanes {
-		lanes = append(lanes, l)
-	}
-	return lanes
 }
 
 // Update takes an endpoint's new configuration, tombstones included. One that is
@@ -243,14 +232,11 @@ func (d *Dispatcher) Update(e *surehook.Endpoint) {
 	if d.opt.Off {
 		return // no lanes: nothing is promised, handed over or claimed
 	}
-	r := d.compile(e)
-	d.mu.Lock()
-	l := d.lanes[e.Key]
+	l := d.laneToUpdate(e)
 	if l == nil {
-		l = d.newLane(r)
-		d.lanes[e.Key] = l
+		return
 	}
-	d.mu.Unlock()
+	r := d.describe(e)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	old := l.route
@@ -277,37 +263,6 @@ func rateLimiter(perSecond float64) *rate.Limiter {
 		return nil
 	}
 	return rate.NewLimiter(rate.Limit(perSecond), burst(perSecond))
-}
-
-// forgetTombstones drops the lanes of deleted endpoints that have no rows, after
-// the first scan.
-func (d *Dispatcher) forgetTombstones() {
-	for _, l := range d.all() {
-		d.forget(l)
-	}
-}
-
-// forget drops a lane that nothing comes from any more.
-func (d *Dispatcher) forget(l *lane) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if d.lanes[l.key] != l || !l.quiet() {
-		return
-	}
-	if l.timer != nil {
-		l.timer.Stop()
-	}
-	delete(d.lanes, l.key)
-	d.scheduler.Remove(l.account.flow)
-	l.gone = true
-}
-
-func (d *Dispatcher) lane(key int64) *lane {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.lanes[key]
 }
 
 // Reserve promises lane places for an event that is about to be appended: one
@@ -363,9 +318,12 @@ func (d *Dispatcher) HandOff(e *surehook.Event, targets []surehook.Target, rows 
 
 // Wake tells a lane that rows became due by other means: a replay.
 func (d *Dispatcher) Wake(endpoint int64) {
-	if l := d.lane(endpoint); l != nil {
-		l.overflow(claim.Any)
+	l := d.lane(endpoint)
+	if l == nil {
+		d.Look() // another node's notification can arrive before its new endpoint is loaded
+		return
 	}
+	l.overflow(claim.Any)
 }
 
 // Test makes one attempt at an endpoint, disabled or not, and records it.

@@ -35,6 +35,8 @@ type lane struct {
 	d   *Dispatcher
 	key int64
 
+	idleMinutes int // guarded by the dispatcher's lock
+
 	mu    sync.Mutex
 	route *route // compiled configuration; never nil
 
@@ -55,11 +57,10 @@ type lane struct {
 	timer    *time.Timer
 }
 
-func (d *Dispatcher) newLane(r *route) *lane {
-	l := &lane{d: d, key: r.Key, route: r, control: &control{}, rate: rateLimiter(r.Limits.Rate),
+// newLane returns a lane that the scheduler does not know yet.
+func (d *Dispatcher) newLane(e *surehook.Endpoint) *lane {
+	return &lane{d: d, key: e.Key, route: d.describe(e), control: &control{}, rate: rateLimiter(e.Limits.Rate), holdState: holdState{held: d.held(e)},
 		first: backlog{class: claim.First}, retries: backlog{class: claim.Retry}, prefetch: prefetch{rows: queueStart}}
-	l.account.flow = d.scheduler.Add(fairnessGroup(r.Endpoint), l)
-	return l
 }
 
 // backlogs returns both backlogs, indexed by class.
@@ -77,7 +78,7 @@ func (l *lane) reserve(size int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now, b := l.d.now(), &l.first
-	if !l.route.live || l.held || l.d.draining.Load() || l.breaker.Restricts(false) {
+	if l.gone || !l.route.live || l.held || l.d.draining.Load() || l.breaker.Restricts(false) {
 		return false
 	}
 	if !l.hasPlace(now) || !l.d.memory.fits(b.occupied(), size, l.account.responsive(now)) {

@@ -84,11 +84,11 @@ func TestWhatComesDuringAClaim(t *testing.T) {
 		e := k.endpoint(1, func(e *surehook.Endpoint) { e.Limits.Concurrency = 1 })
 		var held [][]surehook.Target
 		promised := func(n int) int {
-			before := k.lanes[1].first.reserved
+			before := k.lane(1).first.reserved
 			for range n {
 				held = append(held, k.Reserve([]*surehook.Endpoint{e}, 1))
 			}
-			return k.lanes[1].first.reserved - before
+			return k.lane(1).first.reserved - before
 		}
 		want(t, "promises", promised(queueStart), queueStart)
 		k.publish(1, 1) // no place: it stays in the store
@@ -404,7 +404,7 @@ func TestTombstonesAreForgotten(t *testing.T) {
 		}
 		after(time.Minute)
 		want(t, "rows", k.left(), 0)
-		want(t, "lanes", len(k.lanes), 0)
+		want(t, "lanes", k.Stats().Lanes, 0)
 	})
 }
 

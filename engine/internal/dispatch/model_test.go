@@ -139,7 +139,7 @@ func play(t *testing.T, steps []step) error {
 	defer k.end()
 	if n := k.left(); n != 0 {
 		for _, r := range k.m.rows {
-			l := k.lanes[r.EndpointKey]
+			l := k.lane(r.EndpointKey)
 			return fmt.Errorf("%d rows are left, one is %+v, owner %d, its endpoint is deleted: %t, its lane %+v", n, r.Delivery, r.owner, deleted[r.EndpointKey], l)
 		}
 	}
@@ -153,8 +153,8 @@ func play(t *testing.T, steps []step) error {
 		return fmt.Errorf("sent again: %v", w.again)
 	}
 	want := 4 - len(deleted)
-	if len(k.lanes) != want {
-		return fmt.Errorf("%d lanes, want %d", len(k.lanes), want)
+	if got := k.Stats().Lanes; got != want {
+		return fmt.Errorf("%d lanes, want %d", got, want)
 	}
 	return k.wrong()
 }

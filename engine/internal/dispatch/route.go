@@ -87,10 +87,14 @@ func Envelope(e *surehook.Endpoint) surehook.Envelope {
 	return e.Envelope
 }
 
-func (d *Dispatcher) compile(e *surehook.Endpoint) *route {
-	p, l := profileOf(e), Effective(e)
-	r := &route{Endpoint: e, live: e.Enabled && !e.Deleted || e.Untested(), profile: p, envelope: Envelope(e), retry: p.Retry.With(e.Limits), timeout: l.Timeout,
-		expires: d.now().Add(secretTTL)}
+func isLive(e *surehook.Endpoint) bool { return e.Enabled && !e.Deleted || e.Untested() }
+
+// describe returns the part of a route that scheduling needs. lane.fresh compiles the
+// rest for the first attempt.
+func (d *Dispatcher) describe(e *surehook.Endpoint) *route {
+	p := profileOf(e)
+	r := &route{Endpoint: e, live: isLive(e), profile: p, envelope: Envelope(e), retry: p.Retry.With(e.Limits),
+		timeout: cmp.Or(e.Limits.Timeout, p.Timeout), expires: d.now().Add(secretTTL)}
 	r.overloadRetries = d.allowsOverloadRetries(r)
 	r.concurrency = cmp.Or(e.Limits.Concurrency, d.opt.DefaultConcurrency)
 	if r.concurrency == 0 {
@@ -99,6 +103,11 @@ func (d *Dispatcher) compile(e *surehook.Endpoint) *route {
 	if length := d.store.Lease().Length; length > 0 {
 		r.timeout = min(r.timeout, length*3/4-leaseMargin) // or a lease that is due to be renewed would never last for it
 	}
+	return r
+}
+
+func (d *Dispatcher) compile(e *surehook.Endpoint) *route {
+	r := d.describe(e)
 	if e.Deleted || e.Pulled() {
 		return r // nothing is sent
 	}

@@ -143,8 +143,3 @@ func (l *lane) shed(now time.Time) {
 	r.signer, r.auth = nil, nil
 	l.route = &r
 }
-
-// quiet tells a lane that nothing comes from any more. Callers hold mu.
-func (l *lane) quiet() bool {
-	return l.route.Deleted && l.queued() == 0 && l.first.reserved == 0 && l.running() == 0 && !l.awaitsClaim() && !l.ending && !l.looking && !l.due()
-}

@@ -45,6 +45,8 @@ func TestAnotherCiphertextIsUnsealedAtOnce(t *testing.T) {
 	bubble(t, func(k *desk) {
 		k.endpoint(1)
 		k.endpoint(2)
+		k.publish(1, 1, 2) // the first attempts unseal the secrets
+		synctest.Wait()
 		before := opened.Load()
 		k.publish(1, 1)
 		k.publish(1, 2)

@@ -11,10 +11,10 @@ import (
 // Stats is where the lanes stand at one moment.
 type Stats = released.Stats
 
-// Stats looks at every lane.
+// Stats looks at every lane. A dormant endpoint counts as an empty lane.
 func (d *Dispatcher) Stats() Stats {
-	lanes := d.all()
-	s := Stats{Lanes: len(lanes), Bytes: d.memory.used.Load(), Backlog: d.recorder.backlog()}
+	lanes, dormant := d.census()
+	s := Stats{Lanes: len(lanes) + dormant, Closed: dormant, Bytes: d.memory.used.Load(), Backlog: d.recorder.backlog()}
 	now := d.now()
 	for _, l := range lanes {
 		l.mu.Lock()
@@ -99,7 +99,7 @@ func (l *lane) waitReason(now time.Time, limit int) WaitReason {
 
 // LaneStats looks at one lane; false: this process has none for the endpoint.
 func (d *Dispatcher) LaneStats(endpoint int64) (LaneStats, bool) {
-	l := d.lane(endpoint)
+	l := d.inspect(endpoint)
 	if l == nil {
 		return LaneStats{Breaker: "closed"}, false
 	}
@@ -108,7 +108,7 @@ func (d *Dispatcher) LaneStats(endpoint int64) (LaneStats, bool) {
 
 // Queued reports whether an event is in an endpoint's queue on this node.
 func (d *Dispatcher) Queued(endpoint, event int64) bool {
-	l := d.lane(endpoint)
+	l := d.inspect(endpoint)
 	if l == nil {
 		return false
 	}

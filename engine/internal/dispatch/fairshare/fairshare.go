@@ -16,13 +16,14 @@ import (
 
 // Scheduler grants capacity to flows. T identifies a flow's owner to the caller.
 type Scheduler[T any] struct {
-	mu      sync.Mutex
-	pools   pools
-	flows   int
-	tenants map[string]*tenant[T]
-	queues  [queueCount]waitQueue[T]
-	clock   time.Duration // the highest timeHeld at which a waiting tenant was served
-	tickets int64
+	mu       sync.Mutex
+	pools    pools
+	flows    int
+	expected int // flows that may be added later
+	tenants  map[string]*tenant[T]
+	queues   [queueCount]waitQueue[T]
+	clock    time.Duration // the highest timeHeld at which a waiting tenant was served
+	tickets  int64
 }
 
 type tenant[T any] struct {
@@ -83,8 +84,16 @@ func (s *Scheduler[T]) Add(tenantName string, owner T) *Flow[T] {
 	}
 	t.flows++
 	s.flows++
-	s.pools.resize(s.flows)
+	s.pools.resize(s.flows + s.expected)
 	return &Flow[T]{owner: owner, tenant: t, queue: notWaiting}
+}
+
+// Expect reserves capacity for n flows besides those that were added.
+func (s *Scheduler[T]) Expect(n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.expected = n
+	s.pools.resize(s.flows + s.expected)
 }
 
 // Remove unregisters a flow. Its grants must still be released.
@@ -96,7 +105,7 @@ func (s *Scheduler[T]) Remove(f *Flow[T]) {
 		delete(s.tenants, f.tenant.name)
 	}
 	s.flows--
-	s.pools.resize(s.flows)
+	s.pools.resize(s.flows + s.expected)
 }
 
 // Acquire returns a grant, or queues the flow and returns nil. A later Release
