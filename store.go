@@ -60,7 +60,23 @@ type Append struct {
 	Event   *Event // Key and CreatedAt are filled in
 	Targets []Target
 	Outbox  int64 // the outbox row that this fan-out takes away; 0: none
+	Check   VersionCheck
 }
+
+// VersionCheck selects the configuration changes that make Append return
+// ErrConfigChanged. A store may check more than it is asked to.
+type VersionCheck uint8
+
+// The checks, from the strictest.
+const (
+	// CheckAll refuses the event after any change.
+	CheckAll VersionCheck = iota
+	// CheckScopes refuses it after a change to its targets, its tenant, its partner,
+	// or an endpoint of that tenant, that partner or the platform.
+	CheckScopes
+	// CheckNone is for a caller that has read the configuration since it received the event.
+	CheckNone
+)
 
 // Target is a pending row to be written.
 type Target struct {
@@ -101,7 +117,7 @@ type PutOff struct {
 type Appender interface {
 	// Append stores events and their pending rows in one transaction, which
 	// concurrent callers share. An event that can't be stored is refused alone.
-	// ErrConfigChanged: endpoints changed since version; match again.
+	// ErrConfigChanged: endpoints changed since version; match again. See VersionCheck.
 	//
 	// An event with an owner gets the next Sequence of its tenant and owner, in
 	// order of acceptance and without gaps. While others of the owner wait in the

@@ -33,7 +33,7 @@ func (e *Engine) PutTenant(ctx context.Context, t *surehook.Tenant, action strin
 	}); err != nil {
 		return err
 	}
-	signal(e.kept)
+	e.retentionSet(t)
 	e.refreshed() // matching by another partner is another configuration
 	return nil
 }
@@ -92,7 +92,7 @@ func (e *Engine) UpdateTenant(ctx context.Context, id string, p TenantPatch, by 
 	}); err != nil {
 		return nil, err
 	}
-	signal(e.kept)
+	e.retentionSet(t)
 	e.refreshed()
 	return t, nil
 }
@@ -113,8 +113,8 @@ func (e *Engine) DeleteTenant(ctx context.Context, id string, by Actor) error {
 // moveTenant keeps the new configuration version from being taken into use before
 // the tenant's partner is.
 func (e *Engine) moveTenant(id string, write func() (partner string, err error)) error {
-	e.refresh.Lock()
-	defer e.refresh.Unlock()
+	e.refresh.lock()
+	defer e.refresh.unlock()
 	partner, err := write()
 	e.apps.Store(nil)
 	if err == nil {

@@ -23,7 +23,7 @@ func (e *Engine) append(ctx context.Context, events []*surehook.Event, outbox []
 		if err := ctx.Err(); err != nil {
 			return nil, nil, err
 		}
-		out, wide, err := e.tryAppend(ctx, events, outbox, try > calmAfter)
+		out, wide, err := e.tryAppend(ctx, events, outbox, try)
 		switch {
 		case !errors.Is(err, surehook.ErrConfigChanged):
 			return out, wide, err
@@ -36,11 +36,20 @@ func (e *Engine) append(ctx context.Context, events []*surehook.Event, outbox []
 	}
 }
 
-// tryAppend stores the events for the configuration as it is known. calm keeps
-// this process's own changes of endpoints off meanwhile: a storm of them, one in
-// each transaction, would turn every append away.
-func (e *Engine) tryAppend(ctx context.Context, events []*surehook.Event, outbox []surehook.OutboxEvent, calm bool) ([]surehook.Appended, map[int]*wideJob, error) {
-	if calm {
+// versionCheck returns the check for one try of an append. Every try after the first
+// follows a reload, and so knows all changes that were made before the event arrived.
+func versionCheck(try int) surehook.VersionCheck {
+	if try == 1 {
+		return surehook.CheckScopes
+	}
+	return surehook.CheckNone
+}
+
+// tryAppend stores the events for the configuration as it is known. Late tries keep
+// this process's own changes of endpoints off meanwhile: in a store that checks every
+// try, a storm of them, one in each transaction, would turn every append away.
+func (e *Engine) tryAppend(ctx context.Context, events []*surehook.Event, outbox []surehook.OutboxEvent, try int) ([]surehook.Appended, map[int]*wideJob, error) {
+	if try > calmAfter {
 		e.changes.Lock()
 		defer e.changes.Unlock()
 		if err := e.reload(ctx); err != nil {
@@ -68,7 +77,7 @@ func (e *Engine) tryAppend(ctx context.Context, events []*surehook.Event, outbox
 			matched = matched[:most]
 		}
 		rows += len(matched)
-		item := surehook.Append{Event: ev, Targets: e.disp.Reserve(matched, len(ev.Data))}
+		item := surehook.Append{Event: ev, Targets: e.disp.Reserve(matched, len(ev.Data)), Check: versionCheck(try)}
 		e.sight(ev, matched, item.Targets)
 		if outbox != nil {
 			item.Outbox = outbox[i].ID

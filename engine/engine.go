@@ -36,6 +36,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/configfeed"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/expr"
@@ -137,6 +138,7 @@ type Engine struct {
 
 	opt    Options
 	store  surehook.Store
+	feed   configfeed.Feed
 	log    *slog.Logger
 	now    func() time.Time
 	keys   *seal.Keyring
@@ -147,7 +149,7 @@ type Engine struct {
 	texts  accept.Texts
 
 	entropy  *lockedEntropy
-	refresh  sync.Mutex   // one refresh of the configuration at a time
+	refresh  *reloader
 	changes  sync.RWMutex // held for reading by those that change endpoints; see append
 	tenancy  sync.Mutex   // tenants change in the store and here in one order
 	held     suspensions
@@ -212,6 +214,8 @@ func New(opt Options) (*Engine, error) {
 	e := &Engine{opt: opt, store: opt.Store, log: opt.Logger, now: opt.Now, keys: keys, client: client, texts: texts, index: fanout.New(),
 		entropy: newEntropy(opt.Entropy), outbox: make(chan struct{}, 1), stale: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 		ended: make(chan struct{}, 1), erased: make(chan struct{}, 1), kept: make(chan struct{}, 1)}
+	e.feed = configfeed.For(opt.Store)
+	e.refresh = newReloader()
 	e.ctx, e.cancel = context.WithCancel(context.Background())
 	if store, builtIn := credential.Find(e.ctx, e.store); builtIn {
 		store.SetDefaultKeys(keys) // endpoints can be managed before Start
@@ -297,11 +301,9 @@ func (e *Engine) start(ctx context.Context) error {
 		return err
 	}
 	e.sealCredentials(ctx)
-	if err := e.loadTenants(ctx); err != nil {
-		return err
-	}
+	e.refresh.loadAgain() // tenants may have been written directly to the store since an earlier load
 	if err := e.reload(ctx); err != nil {
-		return err
+		return fmt.Errorf("loading the configuration: %w", err)
 	}
 	if err := e.disp.Start(); err != nil {
 		return err
@@ -325,33 +327,17 @@ func (e *Engine) start(ctx context.Context) error {
 	return nil
 }
 
-func (e *Engine) loadTenants(ctx context.Context) error {
-	for p := (surehook.Page{Limit: 1000}); ; {
-		ts, err := e.store.ListTenants(ctx, "", p)
-		if err != nil {
-			return err
-		}
-		for _, t := range ts {
-			e.index.SetPartner(t.ID, t.Partner)
-		}
-		if len(ts) < p.Limit {
-			return nil
-		}
-		p.Cursor = ts[len(ts)-1].Key
-	}
-}
-
-// gone tells whether an endpoint that has rows is deleted. One that was made past
-// this engine a moment ago isn't known yet, so the configuration is read first.
+// gone returns the tombstone of an endpoint that has rows and is not loaded. If there is
+// none, another node may just have created the endpoint, so gone reloads.
 func (e *Engine) gone(ctx context.Context, key int64) *surehook.Endpoint {
-	if e.index.Endpoint(key) != nil || e.reload(ctx) != nil || e.index.Endpoint(key) != nil {
-		return nil
-	}
 	ep, err := e.store.Tombstone(ctx, key)
-	if err != nil {
-		return nil
+	if err == nil {
+		return ep
 	}
-	return ep
+	if err := e.reload(ctx); err != nil {
+		signal(e.stale)
+	}
+	return nil
 }
 
 // enter holds the gate for something that Stop must wait for.

@@ -28,41 +28,6 @@ func (e *Engine) heard(c surehook.Change) {
 	}
 }
 
-// reload brings the index and the lanes to the store's configuration version.
-func (e *Engine) reload(ctx context.Context) error {
-	e.refresh.Lock()
-	defer e.refresh.Unlock()
-	changed, version, err := e.store.Changes(ctx, e.index.Version())
-	if err != nil {
-		return err
-	}
-	if version != e.index.Version() {
-		partners, err := e.store.Partners(ctx, e.index.Version())
-		if err != nil {
-			return err
-		}
-		for tenant, partner := range partners {
-			e.index.SetPartner(tenant, partner)
-		}
-	}
-	regate, err := e.followSuspensions(ctx, version)
-	if err != nil {
-		return err
-	}
-	for _, ep := range changed {
-		e.disp.Update(ep) // before the index: a matched endpoint has its lane
-		if ep.Deleted {
-			e.expressions.Forget(ep.Key)
-		}
-	}
-	e.index.Apply(changed, version)
-	if regate {
-		e.disp.Regate()
-		e.inboxes.all()
-	}
-	return nil
-}
-
 // refreshed is reload after a change that is in the store already: whoever asked
 // for it may be gone by now, and it must reach the lanes all the same. Where
 // that fails, refreshLoop goes on.
@@ -98,12 +63,10 @@ func (e *Engine) refreshLoop() {
 			wait.Reset(1) // never 0: see lane.wake of engine/internal/dispatch
 		case <-wait.C:
 			next := refreshEvery
-			ctx, cancel := context.WithTimeout(e.ctx, refreshLimit)
-			if err := e.follow(ctx); err != nil && e.ctx.Err() == nil {
+			if err := e.follow(e.ctx); err != nil && e.ctx.Err() == nil {
 				e.log.Warn("cannot load the configuration; retrying", "error", err)
 				next = refreshRetry
 			}
-			cancel()
 			wait.Reset(next)
 		}
 	}
@@ -115,6 +78,8 @@ func (e *Engine) follow(ctx context.Context) error {
 	if err := e.reload(ctx); err != nil {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, refreshLimit)
+	defer cancel()
 	n, err := e.store.Erasures(ctx)
 	if err != nil || n == e.erasures {
 		return err

@@ -30,12 +30,11 @@ func (e *Engine) suspended(ep *surehook.Endpoint) bool {
 	return found && p != ""
 }
 
-// followSuspensions reads which partners are suspended, if the configuration has
-// changed, and tells whether other endpoints may be held now. Callers hold refresh.
-func (e *Engine) followSuspensions(ctx context.Context, version int64) (bool, error) {
-	if version == e.index.Version() {
-		return false, nil
-	}
+// followSuspensions reads which partners are suspended, and tells
+// whether other endpoints may be held now. Callers hold refresh.
+func (e *Engine) followSuspensions(ctx context.Context) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, refreshLimit)
+	defer cancel()
 	now, err := e.store.Suspended(ctx)
 	if err != nil {
 		return false, err

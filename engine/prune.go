@@ -48,26 +48,23 @@ func (e *Engine) prune() {
 // pruneTenants goes through the tenants that say themselves how long their events
 // are kept.
 func (e *Engine) pruneTenants() {
-	for p := (surehook.Page{Limit: 1000}); ; {
-		ts, err := e.store.ListTenants(e.ctx, "", p)
+	failed := ""
+	err := e.feed.Retentions(e.ctx, func(tenant string, days int) error {
+		before := e.now().Add(-time.Duration(days) * 24 * time.Hour)
+		total, err := e.pruneSteps(func() (int64, bool, error) { return e.store.PruneTenant(e.ctx, tenant, before, pruneStep) })
+		e.pruned(total, nil, tenant)
 		if err != nil {
-			e.pruned(0, err, "")
-			return
+			failed = tenant
 		}
-		for _, t := range ts {
-			if t.EventsDays == 0 {
-				continue
-			}
-			before := e.now().Add(-time.Duration(t.EventsDays) * 24 * time.Hour)
-			total, err := e.pruneSteps(func() (int64, bool, error) { return e.store.PruneTenant(e.ctx, t.ID, before, pruneStep) })
-			if e.pruned(total, err, t.ID); err != nil {
-				return
-			}
-		}
-		if len(ts) < p.Limit {
-			return
-		}
-		p.Cursor = ts[len(ts)-1].Key
+		return err
+	})
+	e.pruned(0, err, failed)
+}
+
+// retentionSet starts pruneTenants soon if a tenant that was saved has its own retention.
+func (e *Engine) retentionSet(t *surehook.Tenant) {
+	if t.EventsDays > 0 {
+		signal(e.kept)
 	}
 }
 

@@ -56,6 +56,7 @@ func (e *Engine) testInbox(ctx context.Context, ep *surehook.Endpoint, ev *sureh
 	e.settle(ev)
 	item := []surehook.Append{{Event: ev, Targets: []surehook.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox, Remote: true}}}}
 	for try := 1; ; try++ {
+		item[0].Check = versionCheck(try)
 		out, err := e.store.Append(ctx, e.index.Version(), item)
 		if errors.Is(err, surehook.ErrConfigChanged) && try < giveUp {
 			err = e.reload(ctx)

@@ -23,15 +23,13 @@ const plainKeysSQL = `WITH t AS MATERIALIZED (` + batchSQL + `), k AS (
 )
 SELECT ms, config, me, aliases FROM t`
 
-// keysSQL does so too, but leaves out ids that were there, and items whose
-// configuration version is not today's; and tells which it took, by the low bits
-// of their keys. To look for each id first, and for its alias, makes it twice as dear.
+// keysSQL does so too, but leaves out ids that were there, and tells which it took, by
+// the low bits of their keys. To look for each id first, and for its alias, makes it twice as dear.
 const keysSQL = `WITH t AS MATERIALIZED (` + batchSQL + `), k AS (
 	INSERT INTO surehook.event_keys (id, tenant, key, hash)
 	SELECT i.id, i.tenant, (((SELECT ms FROM t) - 1577836800000) << 22) | i.low, i.hash
-	FROM (SELECT unnest($2::text[]) AS id, unnest($3::text[]) AS tenant, unnest($4::bigint[]) AS low, unnest($5::bytea[]) AS hash,
-		unnest($6::bigint[]) AS version) i
-	WHERE i.version = (SELECT config FROM t) AND NOT EXISTS (SELECT FROM surehook.event_keys y WHERE y.id = i.id || ' ' || i.tenant OFFSET 0)
+	FROM (SELECT unnest($2::text[]) AS id, unnest($3::text[]) AS tenant, unnest($4::bigint[]) AS low, unnest($5::bytea[]) AS hash) i
+	WHERE NOT EXISTS (SELECT FROM surehook.event_keys y WHERE y.id = i.id || ' ' || i.tenant OFFSET 0)
 	ON CONFLICT DO NOTHING RETURNING key & 4194303 AS low
 )
 SELECT ms, config, me, ARRAY(SELECT low FROM k) FROM t`
@@ -77,7 +75,8 @@ type appendJob struct {
 	version int64
 	items   []surehook.Append
 	out     []surehook.Appended
-	changed bool // the configuration isn't that of version
+	checked bool // checkConfig has set changed
+	changed bool // the job is refused with ErrConfigChanged
 	done    chan error
 }
 
@@ -168,9 +167,9 @@ func (s *Store) tryAppend(jobs []*appendJob) error {
 		if s.append.plain() {
 			take = s.takePlainKeys
 		}
-		err := s.terse(ctx, func(tx *terseTx) error { return s.appendIn(ctx, tx, epoch, b, take) })
+		err := s.appendCurrent(ctx, epoch, b, take)
 		if s.append.notPlain(err) {
-			err = s.terse(ctx, func(tx *terseTx) error { return s.appendIn(ctx, tx, epoch, b, s.takeKeys) })
+			err = s.appendCurrent(ctx, epoch, b, s.takeKeys)
 		}
 		return err
 	})
@@ -196,9 +195,7 @@ func (s *Store) answer(ctx context.Context, b *appendBatch) error {
 		out, item := r.out, r.item
 		switch r.state {
 		case left:
-			if r.job.version != b.config {
-				r.job.changed = true
-			} else {
+			if !r.job.changed {
 				*out = surehook.Appended{Duplicate: true} // another fan-out took its outbox row
 			}
 		case queued:

@@ -40,8 +40,11 @@ type ref struct {
 	epoch         int64
 }
 
+func (r *ref) needsNoKey() bool { return r.state == queued || r.gone || r.job.changed }
+
 // appendBatch is the events of some jobs as columns.
 type appendBatch struct {
+	jobs   []*appendJob
 	refs   []ref
 	byID   []int       // the refs' places, sorted by id and tenant
 	ms     int64       // the time of its transaction
@@ -56,7 +59,7 @@ func (s *Store) newAppendBatch(ctx context.Context, jobs []*appendJob) (*appendB
 		rows += j.weight()
 		events += len(j.items)
 	}
-	b := &appendBatch{refs: make([]ref, 0, events), byID: make([]int, 0, events)}
+	b := &appendBatch{jobs: jobs, refs: make([]ref, 0, events), byID: make([]int, 0, events)}
 	var ids []int64
 	if err := s.again(ctx, func() (err error) {
 		ids, err = s.ids.take(ctx, s.pool, rows)
@@ -91,10 +94,10 @@ func (s *Store) newAppendBatch(ctx context.Context, jobs []*appendJob) (*appendB
 func (b *appendBatch) keyArgs(epoch int64, places []int) []any {
 	n := len(places)
 	ids, tenants, hashes := make([]string, 0, n), make([]string, 0, n), make([][]byte, 0, n)
-	low, version := make([]int64, 0, n), make([]int64, 0, n)
+	low := make([]int64, 0, n)
 	for _, i := range places {
 		r := &b.refs[i]
-		if r.state == queued || r.gone {
+		if r.needsNoKey() {
 			continue
 		}
 		id := r.item.Event.ID
@@ -102,9 +105,9 @@ func (b *appendBatch) keyArgs(epoch int64, places []int) []any {
 			id = sharedID(id, r.item.Event.Tenant)
 		}
 		ids, tenants, hashes = append(ids, id), append(tenants, r.item.Event.Tenant), append(hashes, r.hash)
-		low, version = append(low, r.low&keyMask), append(version, r.job.version)
+		low = append(low, r.low&keyMask)
 	}
-	return []any{epoch, ids, tenants, low, hashes, version}
+	return []any{epoch, ids, tenants, low, hashes}
 }
 
 // take notes what keysSQL answered for the refs at some places.
@@ -114,7 +117,7 @@ func (b *appendBatch) take(places []int, ms, config int64, me *int64, fresh func
 	}
 	for _, i := range places {
 		r := &b.refs[i]
-		if r.state == queued || r.gone || r.job.version != config {
+		if r.needsNoKey() {
 			continue
 		}
 		r.state, r.key, r.epoch = twin, keyOf(ms, r.low), 0
@@ -214,6 +217,9 @@ func (s *Store) appendIn(ctx context.Context, tx *terseTx, epoch int64, b *appen
 	if err := take(ctx, tx, epoch, b, b.byID); err != nil {
 		return err
 	}
+	if err := s.checkConfig(ctx, tx, b); err != nil {
+		return err
+	}
 	if foreign, err := s.foreign(ctx, tx, b); err != nil {
 		return err
 	} else if len(foreign) > 0 {
@@ -222,7 +228,7 @@ func (s *Store) appendIn(ctx context.Context, tx *terseTx, epoch int64, b *appen
 		}
 	}
 	for _, r := range joining {
-		if r.job.version != b.config {
+		if r.job.changed {
 			r.state = left
 		} else if err := s.joinOutbox(ctx, tx, r); err != nil {
 			return err

@@ -7,11 +7,9 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
-
-// sealBatch is the number of endpoints that sealExisting reads at a time.
-const sealBatch = 500
 
 // sealExisting implements credential.Store.
 func (s *Store) sealExisting(ctx context.Context) (int, error) {
@@ -21,28 +19,16 @@ func (s *Store) sealExisting(ctx context.Context) (int, error) {
 	case !sealing:
 		return 0, credential.ErrOldNodes
 	}
-	for total, after := 0, int64(0); ; {
-		page, err := list(ctx, s, scanCredentials, `SELECT key, id, url, deleted, headers FROM surehook.endpoints WHERE key > $1 ORDER BY key LIMIT $2`, after, sealBatch)
-		if err != nil || len(page) == 0 {
-			return total, err
-		}
+	total := 0
+	version, err := admin.UncheckedCredentials(ctx, adminDB{s}, func(page []*surehook.Endpoint) error {
 		sealed, err := s.sealEndpoints(ctx, page)
-		if err != nil {
-			return total, err
-		}
-		total, after = total+sealed, page[len(page)-1].Key
+		total += sealed
+		return err
+	})
+	if err != nil {
+		return total, err
 	}
-}
-
-// scanCredentials reads only the fields that sealing needs.
-func scanCredentials(r pgx.CollectableRow) (*surehook.Endpoint, error) {
-	var e surehook.Endpoint
-	var headers string
-	err := r.Scan(&e.Key, &e.ID, &e.URL, &e.Deleted, &headers)
-	if err == nil {
-		e.Headers, err = row.ParseHeaders(headers)
-	}
-	return &e, err
+	return total, admin.MarkCredentialsChecked(ctx, adminDB{s}, version)
 }
 
 // sealEndpoints skips rows that were edited since they were read: the edit sealed them.

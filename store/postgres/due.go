@@ -10,31 +10,35 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// Due implements surehook.Queue by a skip scan: one index probe an endpoint,
-// whatever the number of rows.
+// dueSQL skips from each endpoint's first free row to the next endpoint's: $2 of them, after key $1.
+const dueSQL = `WITH RECURSIVE d AS (
+	(SELECT endpoint_key, due FROM surehook.pending WHERE owner IS NULL AND endpoint_key > $1 ORDER BY endpoint_key, due LIMIT 1)
+	UNION ALL
+	SELECT n.endpoint_key, n.due FROM d, LATERAL (SELECT endpoint_key, due FROM surehook.pending
+		WHERE owner IS NULL AND endpoint_key > d.endpoint_key ORDER BY endpoint_key, due LIMIT 1) n
+) SELECT endpoint_key, due FROM d LIMIT $2`
+
+// Due implements surehook.Queue by a skip scan: one index probe for each endpoint.
 func (s *Store) Due(ctx context.Context) ([]surehook.EndpointDue, error) {
+	type first struct{ Endpoint, Due int64 }
 	var out []surehook.EndpointDue
-	err := s.read(ctx, func(tx pgx.Tx) error {
-		rows, err := tx.Query(ctx, s.q(`WITH RECURSIVE d AS (
-			(SELECT endpoint_key, due FROM surehook.pending WHERE owner IS NULL ORDER BY endpoint_key, due LIMIT 1)
-			UNION ALL
-			SELECT n.endpoint_key, n.due FROM d, LATERAL (SELECT endpoint_key, due FROM surehook.pending
-				WHERE owner IS NULL AND endpoint_key > d.endpoint_key ORDER BY endpoint_key, due LIMIT 1) n
-		) SELECT endpoint_key, due FROM d WHERE due < $1`), row.Parked)
+	after := int64(-1)
+	for {
+		page, err := list(ctx, s, pgx.RowToStructByPos[first], dueSQL, after, row.DuePage)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		out, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (surehook.EndpointDue, error) {
-			var d surehook.EndpointDue
-			var due int64
-			err := row.Scan(&d.EndpointKey, &due)
-			d.Due = at(due)
-			return d, err
-		})
-		return err
-	})
-	s.bounds.scanned(out, time.Now())
-	return out, err
+		for _, f := range page {
+			if f.Due < row.Parked {
+				out = append(out, surehook.EndpointDue{EndpointKey: f.Endpoint, Due: at(f.Due)})
+			}
+			after = max(after, f.Endpoint)
+		}
+		if len(page) < row.DuePage {
+			s.bounds.scanned(out, time.Now())
+			return out, nil
+		}
+	}
 }
 
 // heldSQL finds the endpoints that are paused, whose partners are suspended, or whose new

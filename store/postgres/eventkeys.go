@@ -34,7 +34,7 @@ func (s *Store) takeKeys(ctx context.Context, tx *terseTx, epoch int64, b *appen
 // takePlainKeys takes them all or fails, at half the price.
 func (s *Store) takePlainKeys(ctx context.Context, tx *terseTx, epoch int64, b *appendBatch, places []int) error {
 	keys := &pgx.Batch{}
-	keys.Queue(s.q(plainKeysSQL), b.keyArgs(epoch, places)[:5]...).QueryRow(func(row pgx.Row) error {
+	keys.Queue(s.q(plainKeysSQL), b.keyArgs(epoch, places)...).QueryRow(func(row pgx.Row) error {
 		var ms, config, aliases int64
 		var me *int64
 		if err := row.Scan(&ms, &config, &me, &aliases); err != nil {
@@ -43,11 +43,6 @@ func (s *Store) takePlainKeys(ctx context.Context, tx *terseTx, epoch int64, b *
 		if aliases > 0 {
 			s.append.aliases.Store(true)
 			return errNotPlain
-		}
-		for _, i := range places {
-			if b.refs[i].job.version != config {
-				return errNotPlain
-			}
 		}
 		b.plain = true
 		b.take(places, ms, config, me, func(int64) bool { return true })

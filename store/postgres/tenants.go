@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/surehook/surehook/store/internal/admin"
 )
 
 // partnerChanged marks a tenant for the nodes that follow.
@@ -17,21 +19,29 @@ func (s *Store) partnerChanged(ctx context.Context, tx pgx.Tx, tenant string) er
 	return err
 }
 
+// partnerChangesSQL reads the changes after version $1: $2 of them, and those that share
+// the last one's version.
+const partnerChangesSQL = `SELECT p.changed, p.tenant, coalesce((SELECT t.partner FROM surehook.tenants t WHERE t.id = p.tenant), '')
+	FROM (SELECT changed, tenant FROM surehook.partner_changes WHERE changed > $1 ORDER BY changed FETCH FIRST ($2::int) ROWS WITH TIES) p`
+
 // Partners implements surehook.Tenants.
 func (s *Store) Partners(ctx context.Context, version int64) (map[string]string, error) {
+	type change struct {
+		Version         int64
+		Tenant, Partner string
+	}
 	out := make(map[string]string)
-	err := s.read(ctx, func(tx pgx.Tx) error {
-		rows, err := tx.Query(ctx, s.q(`SELECT p.tenant, coalesce(t.partner, '') FROM surehook.partner_changes p
-			LEFT JOIN surehook.tenants t ON t.id = p.tenant WHERE p.changed > $1`), version)
+	for {
+		page, err := list(ctx, s, pgx.RowToStructByPos[change], partnerChangesSQL, version, admin.FeedPage)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		var tenant, partner string
-		_, err = pgx.ForEachRow(rows, []any{&tenant, &partner}, func() error {
-			out[tenant] = partner
-			return nil
-		})
-		return err
-	})
-	return out, err
+		for _, c := range page {
+			out[c.Tenant] = c.Partner
+			version = max(version, c.Version)
+		}
+		if len(page) < admin.FeedPage {
+			return out, nil
+		}
+	}
 }

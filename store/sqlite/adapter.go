@@ -143,8 +143,8 @@ func (t *adminTx) DeleteExpired(table, primaryKey, column string, cutoff time.Ti
 }
 
 func (t *adminTx) Lock(string) error               { return nil }
-func (t *adminTx) ConfigChanged() error            { return t.s.bumpConfig(t.c, 0) }
-func (t *adminTx) PartnerChanged(string) error     { return t.ConfigChanged() }
+func (t *adminTx) ConfigChanged() error            { return t.s.configChanged(t.c) }
+func (t *adminTx) PartnerChanged(id string) error  { return t.s.partnerChanged(t.c, id) }
 func (t *adminTx) EndpointChanged(key int64) error { return t.s.bumpConfig(t.c, key) }
 func (t *adminTx) DropEndpoint(key int64) error    { return t.s.dropEndpoint(t.c, key) }
 func (t *adminTx) Enqueue(e *surehook.Event) error { return t.s.putOutbox(t.c, e) }

@@ -43,7 +43,11 @@ func (s *Store) Append(_ context.Context, version int64, items []surehook.Append
 		return s.writeEvents(weight, func(c *conn) error {
 			// Outside a transaction of ours nobody changes it: the writer is one. It
 			// is no error here, so that the others in the transaction don't suffer.
-			if changed = version != s.config.Load(); changed {
+			var err error
+			if changed, err = s.outdated(c, version, items); err != nil {
+				return err
+			}
+			if changed {
 				return nil
 			}
 			return s.appendAll(c, items, hashes, out, careful)

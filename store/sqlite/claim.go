@@ -242,30 +242,6 @@ func ending(c *conn, endpoint, before int64, limit int) ([]surehook.Delivery, er
 	return rows, err
 }
 
-// Due implements surehook.Queue by a skip scan: one index probe an endpoint,
-// whatever the number of rows.
-func (s *Store) Due(ctx context.Context) ([]surehook.EndpointDue, error) {
-	var out []surehook.EndpointDue
-	err := s.read(ctx, func(c *conn) error {
-		out = out[:0]
-		last := int64(-1)
-		for {
-			found, err := c.one(`SELECT endpoint_key, due FROM pending WHERE owner IS NULL AND endpoint_key > ?
-				ORDER BY endpoint_key, due LIMIT 1`, []any{last}, func(st *sqlite3.Stmt) error {
-				last = st.ColumnInt64(0)
-				if due := st.ColumnInt64(1); due < row.Parked {
-					out = append(out, surehook.EndpointDue{EndpointKey: last, Due: at(due)})
-				}
-				return nil
-			})
-			if err != nil || !found {
-				return err
-			}
-		}
-	})
-	return out, err
-}
-
 // heldSQL finds the endpoints that are paused, whose partners are suspended, or whose new
 // URLs have passed no test yet.
 const heldSQL = `SELECT e.key FROM partners p CROSS JOIN endpoints e ON e.tenant = '' AND e.partner = p.id AND e.deleted = 0 WHERE p.suspended = 1 AND e.enabled = 1

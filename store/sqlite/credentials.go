@@ -2,45 +2,74 @@ package sqlite
 
 import (
 	"context"
-
-	"github.com/ncruces/go-sqlite3"
+	"maps"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
 // sealExisting implements credential.Store.
 func (s *Store) sealExisting(ctx context.Context) (int, error) {
-	var changed []*surehook.Endpoint
-	err := s.change(func(c *conn) error {
-		changed = nil
-		err := c.each(`SELECT key, id, url, deleted, headers FROM endpoints`, nil, func(st *sqlite3.Stmt) (err error) {
-			stored := &surehook.Endpoint{Key: st.ColumnInt64(0), ID: st.ColumnText(1), URL: st.ColumnText(2), Deleted: st.ColumnBool(3)}
-			if stored.Headers, err = row.ParseHeaders(st.ColumnRawText(4)); err != nil {
-				return err
-			}
-			next, err := s.vault.Migrate(stored)
-			if next != nil {
-				changed = append(changed, next)
-			}
-			return err
-		})
-		if err != nil || len(changed) == 0 {
-			return err
-		}
-		return replaceCredentials(c, changed)
-	})
-	if err != nil || len(changed) == 0 {
+	var plan sealPlan
+	version, err := admin.UncheckedCredentials(ctx, adminDB{s}, func(page []*surehook.Endpoint) error { return s.planSealing(&plan, page) })
+	if err != nil {
 		return 0, err
 	}
-	return len(changed), s.Scrub(ctx)
+	if len(plan.replacements) > 0 {
+		if err := s.change(plan.apply); err != nil {
+			return 0, err
+		}
+	}
+	if plan.clearText {
+		if err := s.Scrub(ctx); err != nil {
+			return len(plan.replacements), err
+		}
+	}
+	return len(plan.replacements), admin.MarkCredentialsChecked(ctx, adminDB{s}, version)
 }
 
-func replaceCredentials(c *conn, endpoints []*surehook.Endpoint) error {
-	for _, e := range endpoints {
-		if _, err := c.exec(`UPDATE endpoints SET url = ?, headers = ? WHERE key = ?`, e.URL, row.Headers(e.Headers), e.Key); err != nil {
+// sealPlan holds the rows that sealExisting writes in one transaction.
+type sealPlan struct {
+	replacements []storedCredentials
+	clearText    bool // otherwise, deleted endpoints only lose sealed values
+}
+
+type storedCredentials struct {
+	key, version int64
+	url, headers string
+}
+
+func (s *Store) planSealing(plan *sealPlan, page []*surehook.Endpoint) error {
+	for _, stored := range page {
+		next, err := s.vault.Migrate(stored)
+		if err != nil {
 			return err
 		}
+		if next == nil {
+			continue
+		}
+		plan.replacements = append(plan.replacements, storedCredentials{key: next.Key, version: next.Version, url: next.URL, headers: row.Headers(next.Headers)})
+		sealed, err := s.vault.Sealed(stored)
+		if err != nil {
+			return err
+		}
+		if sealed.URL != stored.URL || !maps.Equal(sealed.Headers, stored.Headers) {
+			plan.clearText = true
+		}
+	}
+	return nil
+}
+
+// apply skips rows that were edited since they were read. The next check includes them.
+func (p *sealPlan) apply(c *conn) error {
+	for _, r := range p.replacements {
+		if _, err := c.exec(`UPDATE endpoints SET url = ?, headers = ? WHERE key = ? AND version = ?`, r.url, r.headers, r.key, r.version); err != nil {
+			return err
+		}
+	}
+	if !p.clearText {
+		return nil
 	}
 	// Page splits leave copies of rows in unused space, even with secure_delete.
 	// Emptying the table zeroes all of its pages.

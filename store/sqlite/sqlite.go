@@ -86,7 +86,8 @@ type Store struct {
 	epoch   atomic.Int64
 
 	watch     atomic.Pointer[func(surehook.Change)]
-	config    atomic.Int64   // the configuration version that appends are checked against
+	config    atomic.Int64 // the configuration version that appends are checked against
+	moves     tenantMoves
 	aliased   atomic.Bool    // there may be events with an alias
 	pruned    atomic.Int64   // up to this key, retention has left what tenants keep for longer alone
 	unpruned  atomic.Int64   // times that was forgotten
@@ -228,6 +229,7 @@ func (s *Store) takeOver(c *conn, crashed bool) error {
 	}
 	s.epoch.Store(epoch)
 	s.config.Store(config)
+	s.moves.completeFrom = config
 	s.aliased.Store(aliased > 0)
 	if freed > 0 {
 		s.log.Info("released the deliveries of a previous process", "rows", freed)

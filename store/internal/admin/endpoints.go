@@ -86,19 +86,6 @@ func (s Store) ListEndpoints(ctx context.Context, f surehook.EndpointFilter, p s
 	return endpoints.page(ctx, s.db, q, `e.key`, p)
 }
 
-// Changes returns the endpoints that changed after a configuration version, and the current version.
-func (s Store) Changes(ctx context.Context, version int64) (changed []*surehook.Endpoint, current int64, err error) {
-	err = s.db.Read(ctx, func(tx Tx) error {
-		current, err = scalar[int64](tx, "counter", `SELECT value FROM surehook.counters WHERE name = 'config'`)
-		if err != nil || current == version {
-			return err
-		}
-		changed, err = endpoints.all(tx, `WHERE e.changed > $1 ORDER BY e.key`, version)
-		return err
-	})
-	return changed, current, err
-}
-
 // CountDeadLetters counts the dead letters of each endpoint that has any.
 func (s Store) CountDeadLetters(ctx context.Context) (map[int64]int64, error) {
 	counts := make(map[int64]int64)

@@ -21,3 +21,6 @@ func ClaimOrder(s claim.Selection) string {
 	}
 	return ` ORDER BY due, event_key`
 }
+
+// DuePage is the number of endpoints that Due examines in one read.
+const DuePage = 5000

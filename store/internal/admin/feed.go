@@ -1,0 +1,78 @@
+package admin
+
+import (
+	"context"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/configfeed"
+)
+
+// ConfigFeed returns the reader with which the engine loads the configuration in pages.
+func (s Store) ConfigFeed() configfeed.Feed { return feed(s) }
+
+// feed implements configfeed.Feed.
+type feed struct{ db DB }
+
+func (f feed) Version(ctx context.Context) (version int64, err error) {
+	err = f.db.Read(ctx, func(tx Tx) error {
+		version, err = scalar[int64](tx, "counter", configVersionSQL)
+		return err
+	})
+	return version, err
+}
+
+func (f feed) Endpoints(ctx context.Context, visit func([]*surehook.Endpoint)) error {
+	return f.pager(visit).byKey(ctx, `e.deleted = false`)
+}
+
+func (f feed) Changes(ctx context.Context, since int64, visit func([]*surehook.Endpoint)) (int64, error) {
+	return f.pager(visit).changedSince(ctx, since)
+}
+
+func (f feed) pager(visit func([]*surehook.Endpoint)) endpointPager {
+	return endpointPager{db: f.db, rows: endpoints, visit: func(page []*surehook.Endpoint) error {
+		visit(page)
+		return nil
+	}}
+}
+
+// tenantSettings reads only the columns that the feed needs.
+var tenantSettings = source[surehook.Tenant]{from: `tenants`, columns: func(t *surehook.Tenant) columns {
+	return columns{{"key", &t.Key}, {"id", &t.ID}, {"partner", &t.Partner}, {"events_days", &t.EventsDays}}
+}}
+
+func (f feed) Partners(ctx context.Context, visit func(tenant, partner string)) error {
+	last := &surehook.Tenant{}
+	for {
+		page, err := tenantSettings.list(ctx, f.db, `WHERE partner <> '' AND (partner, key) > ($1, $2) ORDER BY partner, key LIMIT $3`, last.Partner, last.Key, FeedPage)
+		if err != nil {
+			return err
+		}
+		for _, t := range page {
+			visit(t.ID, t.Partner)
+		}
+		if len(page) < FeedPage {
+			return nil
+		}
+		last = page[len(page)-1]
+	}
+}
+
+func (f feed) Retentions(ctx context.Context, visit func(tenant string, days int) error) error {
+	after := ""
+	for {
+		page, err := tenantSettings.list(ctx, f.db, `WHERE events_days > 0 AND id > $1 ORDER BY id LIMIT $2`, after, FeedPage)
+		if err != nil {
+			return err
+		}
+		for _, t := range page {
+			if err := visit(t.ID, t.EventsDays); err != nil {
+				return err
+			}
+		}
+		if len(page) < FeedPage {
+			return nil
+		}
+		after = page[len(page)-1].ID
+	}
+}

@@ -1,0 +1,99 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/configcheck"
+)
+
+// recentChangesSQL reads up to $2 changes of each kind after version $1, from columns
+// that every release maintains. A suspension has no version, so each suspended partner
+// among $3 counts as changed at the current version, $4.
+const recentChangesSQL = `(SELECT changed, key, tenant, partner FROM surehook.endpoints WHERE changed > $1 ORDER BY changed LIMIT $2)
+	UNION ALL (SELECT changed, 0, tenant, '' FROM surehook.partner_changes WHERE changed > $1 ORDER BY changed LIMIT $2)
+	UNION ALL SELECT $4::bigint, 0, '', id FROM surehook.partners WHERE id = ANY($3) AND suspended`
+
+// errOutdated rolls back a transaction that took event IDs for a refused job.
+var errOutdated = errors.New("a job was matched with an outdated configuration")
+
+// appendCurrent stores a batch, except for the jobs that checkConfig refuses.
+func (s *Store) appendCurrent(ctx context.Context, epoch int64, b *appendBatch, take takeKeys) error {
+	store := func(tx *terseTx) error { return s.appendIn(ctx, tx, epoch, b, take) }
+	err := s.terse(ctx, store)
+	if !errors.Is(err, errOutdated) {
+		return err
+	}
+	if slices.ContainsFunc(b.jobs, func(j *appendJob) bool { return !j.changed }) {
+		return s.terse(ctx, store)
+	}
+	b.reset()
+	return nil
+}
+
+// checkConfig refuses the jobs that are affected by a change after their version. It
+// checks each job once: a later change is concurrent with the job's call of Append.
+func (s *Store) checkConfig(ctx context.Context, tx pgx.Tx, b *appendBatch) error {
+	var changes []configcheck.Change
+	if oldest := b.oldestScopedVersion(); oldest < b.config {
+		var err error
+		changes, err = collect(ctx, tx, pgx.RowToStructByPos[configcheck.Change], s.q(recentChangesSQL),
+			oldest, configcheck.MaxChanges, b.partners(), b.config)
+		if err != nil {
+			return err
+		}
+	}
+	var refused error
+	for _, j := range b.jobs {
+		if j.checked {
+			continue
+		}
+		j.checked = true
+		j.changed = j.outdated(b.config, changes)
+		if j.changed {
+			refused = errOutdated
+		}
+	}
+	return refused
+}
+
+func (j *appendJob) outdated(config int64, changes []configcheck.Change) bool {
+	if j.version >= config {
+		return j.version > config
+	}
+	switch configcheck.Strictest(j.items) {
+	case surehook.CheckNone:
+		return false
+	case surehook.CheckScopes:
+		return configcheck.Affects(changes, j.version, j.items)
+	default:
+		return true
+	}
+}
+
+// oldestScopedVersion returns the version after which checkConfig needs the changes.
+func (b *appendBatch) oldestScopedVersion() int64 {
+	oldest := b.config
+	for _, j := range b.jobs {
+		if !j.checked && j.version < oldest && configcheck.Strictest(j.items) == surehook.CheckScopes {
+			oldest = j.version
+		}
+	}
+	return oldest
+}
+
+// partners lists the partners of the batch's events.
+func (b *appendBatch) partners() []string {
+	var ids []string
+	for i := range b.refs {
+		if id := b.refs[i].item.Event.Partner; id != "" {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
