@@ -182,7 +182,7 @@ Exit codes: 0 success; 1 failure; 2 usage error or invalid request; 3 not found;
 	root.PersistentFlags().BoolVar(&c.json, "json", false, "print one JSON value per line")
 	root.AddGroup(&cobra.Group{ID: "run", Title: "Server commands:"}, &cobra.Group{ID: "client", Title: "API commands (SUREHOOK_URL, SUREHOOK_KEY):"},
 		&cobra.Group{ID: "tools", Title: "Tools:"})
-	add(root, "run", c.serveCmd(), c.healthcheckCmd(), c.relayCmd(), c.demoCmd(), c.listenCmd(), c.mcpCmd(), c.backupCmd(), c.restoreCmd(), c.migrateStoreCmd(), c.secretsCmd(), c.recoverAdminKeyCmd())
+	add(root, "run", c.serveCmd(), c.healthcheckCmd(), c.relayCmd(), c.demoCmd(), c.listenCmd(), c.mcpCmd(), c.backupCmd(), c.restoreCmd(), c.compactCmd(), c.migrateStoreCmd(), c.secretsCmd(), c.recoverAdminKeyCmd())
 	add(root, "client", c.clientCmds()...)
 	add(root, "tools", c.signCmd(), c.verifyCmd(), c.conformanceCmd(), c.guardCmd(), c.versionCmd())
 	root.SetCompletionCommandGroupID("tools")

@@ -14,8 +14,8 @@ import (
 
 const (
 	insertEvent = `INSERT INTO events (key, tenant, id, type, identity, owner, sequence, subjects,
-		occurred_at, created_at, trace, about, partner, alias, api_version, hash, data, message, request_key)
-		VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?) ON CONFLICT DO NOTHING`
+		occurred_at, created_at, trace, about, partner, alias, api_version, hash, data, message, request_key, original_size)
+		VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?) ON CONFLICT DO NOTHING`
 
 	// A tenant's event with an id is in one of two indexes.
 	eventKeyByID = `SELECT key FROM events WHERE id = ?1 AND tenant = ?2 AND alias = ''
@@ -30,11 +30,13 @@ func (s *Store) Append(_ context.Context, version int64, items []surehook.Append
 	if err := s.space.check(); err != nil {
 		return nil, err
 	}
-	hashes := make([][]byte, len(items))
+	encoded := make([]encodedEvent, len(items))
 	weight := 0
 	for i := range items {
-		h := items[i].Event.ContentHash()
-		hashes[i] = h[:]
+		var err error
+		if encoded[i], err = s.compressor.encode(items[i].Event); err != nil {
+			return nil, wrap(err)
+		}
 		weight += 1 + len(items[i].Targets) + len(items[i].Event.Data)/bytesPerWeight
 	}
 	out := make([]surehook.Appended, len(items))
@@ -50,7 +52,7 @@ func (s *Store) Append(_ context.Context, version int64, items []surehook.Append
 			if changed {
 				return nil
 			}
-			return s.appendAll(c, items, hashes, out, careful)
+			return s.appendAll(c, items, encoded, out, careful)
 		})
 	}
 	err := run(false)
@@ -68,12 +70,12 @@ func (s *Store) Append(_ context.Context, version int64, items []surehook.Append
 
 // appendAll stores the events. When careful, one that the store can't take is
 // refused alone.
-func (s *Store) appendAll(c *conn, items []surehook.Append, hashes [][]byte, out []surehook.Appended, careful bool) error {
+func (s *Store) appendAll(c *conn, items []surehook.Append, encoded []encodedEvent, out []surehook.Appended, careful bool) error {
 	now := s.now()
 	for i := range items {
 		put := func() error {
 			out[i] = surehook.Appended{}
-			return s.append(c, &items[i], hashes[i], now, &out[i])
+			return s.append(c, &items[i], &encoded[i], now, &out[i])
 		}
 		if !careful {
 			if err := put(); err != nil {
@@ -104,10 +106,10 @@ func (s *Store) appendAll(c *conn, items []surehook.Append, hashes [][]byte, out
 
 // append stores one event. An event that is refused alone sets out.Err and
 // leaves nothing behind.
-func (s *Store) append(c *conn, a *surehook.Append, hash []byte, now time.Time, out *surehook.Appended) error {
+func (s *Store) append(c *conn, a *surehook.Append, enc *encodedEvent, now time.Time, out *surehook.Appended) error {
 	e := a.Event
 	if e.Message != nil {
-		return s.appendMessage(c, a, hash, now, out)
+		return s.appendMessage(c, a, enc, now, out)
 	}
 	if a.Outbox != 0 {
 		if n, err := c.exec(`DELETE FROM outbox WHERE id = ?`, a.Outbox); err != nil || n == 0 {
@@ -120,15 +122,15 @@ func (s *Store) append(c *conn, a *surehook.Append, hash []byte, now time.Time, 
 		case err != nil:
 			return err
 		case waits:
-			return s.enqueue(c, e, hash, out)
+			return s.enqueue(c, e, enc.hash[:], out)
 		}
 	}
-	inserted, err := s.insert(c, e, hash, now)
+	inserted, err := s.insert(c, e, enc, now)
 	if err != nil {
 		return err
 	}
 	if !inserted {
-		if _, err := duplicate(c, e, hash, out); err != nil || out.Err == nil || a.Outbox == 0 {
+		if _, err := duplicate(c, e, enc.hash[:], out); err != nil || out.Err == nil || a.Outbox == 0 {
 			return err
 		}
 		return s.refused(c, e)
@@ -186,18 +188,18 @@ func (s *Store) stageTargets(c *conn, e *surehook.Event, targets []surehook.Targ
 }
 
 // insert stores the event unless its id is taken.
-func (s *Store) insert(c *conn, e *surehook.Event, hash []byte, now time.Time) (bool, error) {
+func (s *Store) insert(c *conn, e *surehook.Event, enc *encodedEvent, now time.Time) (bool, error) {
 	// Taken anew at each run: keys ascend in the order of acceptance.
 	e.Key, e.CreatedAt, e.Sequence, e.Alias = s.keys.take(1), now, 0, ""
 	if row.SequenceOwner(e) == "" {
-		return s.insertOnce(c, e, hash)
+		return s.insertOnce(c, e, enc)
 	}
 	next, err := nextSequence(c, e)
 	if err != nil {
 		return false, err
 	}
 	e.Sequence = next
-	inserted, err := s.insertOnce(c, e, hash)
+	inserted, err := s.insertOnce(c, e, enc)
 	if err != nil || !inserted {
 		e.Sequence = 0 // an event that is there already takes none
 		return false, err
@@ -207,14 +209,14 @@ func (s *Store) insert(c *conn, e *surehook.Event, hash []byte, now time.Time) (
 
 // insertOnce stores the event unless its tenant has one with its id. Where another
 // tenant has, it gets an alias.
-func (s *Store) insertOnce(c *conn, e *surehook.Event, hash []byte) (bool, error) {
+func (s *Store) insertOnce(c *conn, e *surehook.Event, enc *encodedEvent) (bool, error) {
 	// Where the event that had its id first is gone, its alias alone tells of it.
 	if s.aliased.Load() {
 		if mine, err := hasEvent(c, e); err != nil || mine {
 			return false, err
 		}
 	}
-	inserted, err := insertEventRow(c, e, hash)
+	inserted, err := insertEventRow(c, e, enc)
 	if err != nil || inserted {
 		return inserted, err
 	}
@@ -223,7 +225,7 @@ func (s *Store) insertOnce(c *conn, e *surehook.Event, hash []byte) (bool, error
 	}
 	e.Alias = row.Alias(e.ID)
 	s.aliased.Store(true)
-	inserted, err = insertEventRow(c, e, hash)
+	inserted, err = insertEventRow(c, e, enc)
 	if err == nil && !inserted {
 		err = fmt.Errorf("event %s was not inserted", e.ID)
 	}
@@ -234,11 +236,7 @@ func hasEvent(c *conn, e *surehook.Event) (bool, error) {
 	return c.one(eventKeyByID, []any{e.ID, e.Tenant}, func(*sqlite3.Stmt) error { return nil })
 }
 
-func insertEventRow(c *conn, e *surehook.Event, hash []byte) (bool, error) {
-	data := e.Data
-	if data == nil {
-		data = []byte{}
-	}
+func insertEventRow(c *conn, e *surehook.Event, enc *encodedEvent) (bool, error) {
 	h, err := c.hot(insertEvent)
 	if err != nil {
 		return false, err
@@ -258,11 +256,12 @@ func insertEventRow(c *conn, e *surehook.Event, hash []byte) (bool, error) {
 	h.text(13, e.Partner)
 	h.text(14, e.Alias)
 	h.text(15, e.APIVersion)
-	h.blob(16, hash)
-	h.blob(17, data)
+	h.blob(16, enc.hash[:])
+	h.blob(17, enc.data)
 	message, requestKey := row.Message(e.Message)
 	h.text(18, message)
 	h.text(19, requestKey)
+	h.num(20, int64(enc.originalSize))
 	n, err := h.run()
 	return n == 1, err
 }

@@ -18,8 +18,15 @@ const backupStep = 100 // pages; a few milliseconds
 // Backup implements surehook.Store. It steps on the writer's connection between
 // transactions: what is written meanwhile reaches the copy too, so it never
 // starts over, and it is as of its last step. The target appears whole or not
-// at all.
+// at all. A file with much free space is instead rebuilt from a snapshot, as of the call.
 func (s *Store) Backup(ctx context.Context, path string, progress func(done, total int)) error {
+	usage, err := s.pageUsage(ctx)
+	if err != nil {
+		return err
+	}
+	if usage.worthRebuilding() {
+		return BackupFile(ctx, s.path, path, progress)
+	}
 	return publishWhole(path, func(partial string) error { return s.copyTo(ctx, partial, progress) })
 }
 

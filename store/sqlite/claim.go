@@ -130,7 +130,7 @@ func (s *Store) claim(c *conn, q *claimScope, sel claim.Selection, out *surehook
 	endpoint, now := q.endpoint, q.now
 	var crashed []surehook.Delivery
 	epoch, size, full := s.epoch.Load(), 0, false
-	sql := `SELECT p.event_key, p.id, p.attempt, p.first_attempt, p.due, p.lost, ` + eventColumns + `, e.data, p.manual_attempt > p.attempt, p.last_attempt > p.attempt` +
+	sql := `SELECT p.event_key, p.id, p.attempt, p.first_attempt, p.due, p.lost, ` + eventColumns + `, ` + eventData + `, p.manual_attempt > p.attempt, p.last_attempt > p.attempt` +
 		eligibleRows(sel.Class, ` JOIN events e ON e.key = p.event_key`) + ` AND due <= ?3` + row.ClaimOrder(sel) + ` LIMIT ?4`
 	err := c.each(sql, []any{endpoint, q.skipFrom(), now, sel.Limit}, func(st *sqlite3.Stmt) error {
 		d := surehook.Delivery{EventKey: st.ColumnInt64(0), EndpointKey: endpoint, ID: st.ColumnInt64(1), Epoch: epoch,

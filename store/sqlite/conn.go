@@ -61,6 +61,9 @@ func open(path string, readOnly bool, cacheKiB int, sync Sync) (*conn, error) {
 	if err := c.Exec(pragmas); err != nil {
 		return nil, fmt.Errorf("preparing the connection: %w", closing(out, err))
 	}
+	if err := registerDecompress(c); err != nil {
+		return nil, closing(out, err)
+	}
 	if !readOnly {
 		if err := out.setAutoCheckpoint(); err != nil {
 			return nil, closing(out, err)

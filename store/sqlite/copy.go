@@ -34,6 +34,13 @@ func BackupFile(ctx context.Context, from, to string, progress func(done, total 
 // copySnapshot copies within one read transaction: without it, each write of
 // the other process would make the copy start over.
 func copySnapshot(ctx context.Context, c *conn, path string, progress func(done, total int)) error {
+	usage, err := c.pageUsage()
+	if err != nil {
+		return wrap(fmt.Errorf("reading the store: %w", err))
+	}
+	if usage.worthRebuilding() {
+		return rebuildWithProgress(ctx, c, path, int(usage.total-usage.free), progress)
+	}
 	if err := c.Exec(`BEGIN`); err != nil {
 		return wrap(err)
 	}
@@ -46,6 +53,19 @@ func copySnapshot(ctx context.Context, c *conn, path string, progress func(done,
 	}
 	err = stepAll(ctx, b, progress)
 	return wrap(errors.Join(err, b.Close()))
+}
+
+// rebuildWithProgress reports only the start and the end, because a rebuild has no steps.
+func rebuildWithProgress(ctx context.Context, c *conn, path string, pages int, progress func(done, total int)) error {
+	if progress == nil {
+		progress = func(int, int) {}
+	}
+	progress(0, pages)
+	if err := rebuildInto(ctx, c, path); err != nil {
+		return err
+	}
+	progress(pages, pages)
+	return nil
 }
 
 func stepAll(ctx context.Context, b *sqlite3.Backup, progress func(done, total int)) error {

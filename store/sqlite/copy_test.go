@@ -24,7 +24,7 @@ func TestBackupFileBesideAWriter(t *testing.T) {
 	defer func() { _ = s.Close() }()
 	put := func(n int) {
 		t.Helper()
-		e := &surehook.Event{ID: fmt.Sprintf("e%d", n), Type: "a.b", Data: make([]byte, 64<<10)}
+		e := &surehook.Event{ID: fmt.Sprintf("e%d", n), Type: "a.b", Data: noise(64 << 10)}
 		if _, err := s.Append(t.Context(), s.config.Load(), []surehook.Append{{Event: e}}); err != nil {
 			t.Fatal(err)
 		}

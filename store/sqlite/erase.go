@@ -27,7 +27,7 @@ func (s *Store) Erase(_ context.Context, sel surehook.Erasure, limit int, a *sur
 		out = surehook.Erased{Next: next}
 		now := s.now()
 		for _, key := range keys {
-			n, err := c.exec(`UPDATE events SET data = NULL WHERE key = ? AND data IS NOT NULL`, key)
+			n, err := c.exec(`UPDATE events SET data = NULL, original_size = 0 WHERE key = ? AND data IS NOT NULL`, key)
 			if err != nil {
 				return err
 			}

@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/move"
@@ -57,13 +58,13 @@ var exports = map[string]export{
 	"partner_changes": {from: `tenants x`, where: `x.partner <> ''`, order: []string{`x.id`},
 		as: map[string]string{"tenant": `x.id`, "changed": `(SELECT value FROM counters WHERE name = 'config')`}},
 	"events": {from: `events x`, order: []string{`x.key`},
-		as: map[string]string{"key": timeKey(`x.created_at`, `x.key`)}},
+		as: map[string]string{"key": timeKey(`x.created_at`, `x.key`), "data": strings.ReplaceAll(eventData, "e.", "x.")}},
 	"event_keys": {from: `events x`, order: []string{`x.key`},
 		as: map[string]string{"key": timeKey(`x.created_at`, `x.key`), "id": `CASE WHEN x.alias <> '' THEN x.id || ' ' || x.tenant ELSE x.id END`}},
 	"message_keys": {from: `message_keys x LEFT JOIN events e ON e.key = x.key`, order: []string{`x.id`},
 		as: map[string]string{"key": timeKey(`ifnull(e.created_at, 0)`, `x.key`)}},
 	"pending": {from: `pending` + eventOf, order: []string{`x.event_key`, `x.endpoint_key`},
-		as: map[string]string{"event_key": timeKey(`e.created_at`, `x.event_key`), "size": `ifnull(length(e.data), 0)`}},
+		as: map[string]string{"event_key": timeKey(`e.created_at`, `x.event_key`), "size": `ifnull(` + eventDataSize + `, 0)`}},
 	"inboxes":       {from: `inboxes x`, order: []string{`x.key`}},
 	"pull_sessions": {from: `pull_sessions x`, order: []string{`x.key`}},
 	"attempts": {from: `attempts` + eventOf, order: []string{`x.event_key`, `x.endpoint_key`, `x.number`, `x.key`},

@@ -29,7 +29,7 @@ func (s *Store) EventByKey(ctx context.Context, key int64) (*surehook.Event, err
 func (s *Store) event(ctx context.Context, where string, args ...any) (*surehook.Event, error) {
 	var e *surehook.Event
 	err := s.read(ctx, func(c *conn) error {
-		found, err := c.one(`SELECT `+eventColumns+`, e.data FROM events e WHERE `+where, args, func(st *sqlite3.Stmt) (err error) {
+		found, err := c.one(`SELECT `+eventColumns+`, `+eventData+` FROM events e WHERE `+where, args, func(st *sqlite3.Stmt) (err error) {
 			e, err = scanEventData(st)
 			return err
 		})

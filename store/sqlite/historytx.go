@@ -97,7 +97,7 @@ var errEnoughPayloads = errors.New("the payloads have reached their limit")
 
 func (t historyTx) Payloads(events []int64, maxBytes int) (map[int64][]byte, error) {
 	out := make(map[int64][]byte, len(events))
-	err := t.c.each(`SELECT `+eventColumns+`, e.data FROM json_each(?) k CROSS JOIN events e ON e.key = k.value`, []any{events},
+	err := t.c.each(`SELECT `+eventColumns+`, `+eventData+` FROM json_each(?) k CROSS JOIN events e ON e.key = k.value`, []any{events},
 		func(st *sqlite3.Stmt) error {
 			e, err := scanEventData(st)
 			if err != nil {

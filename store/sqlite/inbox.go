@@ -22,11 +22,11 @@ const (
 	// newOf are rows of an inbox that have no number yet.
 	newOf = ` FROM endpoints e CROSS JOIN pending p ON p.endpoint_key = e.key AND p.owner IS NULL AND p.due <= ?2
 		WHERE e.inbox = ?1 AND e.inbox <> 0 AND e.deleted = 0`
-	newRows = `SELECT p.event_key, p.due, ifnull((SELECT length(v.data) FROM events v WHERE v.key = p.event_key), 0)
+	newRows = `SELECT p.event_key, p.due, ifnull((SELECT ` + eventDataSize + ` FROM events e WHERE e.key = p.event_key), 0)
 		FROM pending p WHERE p.endpoint_key = ? AND p.owner IS NULL AND p.due <= ? ORDER BY p.due, p.event_key LIMIT ?`
 	numberRow = `UPDATE pending SET inbox = ?, number = ?, size = ?, due = ? WHERE event_key = ? AND endpoint_key = ?`
 
-	inboxPage = `SELECT p.number, p.id, p.endpoint_key, p.attempt, p.first_attempt, ` + eventColumns + `, e.data
+	inboxPage = `SELECT p.number, p.id, p.endpoint_key, p.attempt, p.first_attempt, ` + eventColumns + `, ` + eventData + `
 		FROM pending p CROSS JOIN events e ON e.key = p.event_key WHERE p.inbox = ? AND p.number > ? ORDER BY p.number LIMIT ?`
 )
 

@@ -153,7 +153,7 @@ func add(t *testing.T, s *Store, id string, size int, owned bool) (surehook.Appe
 		t.Fatal(err)
 	}
 	out, err := s.Append(t.Context(), s.config.Load(), []surehook.Append{{
-		Event:   &surehook.Event{ID: id, Type: "a.b", OccurredAt: s.now(), Data: make([]byte, size)},
+		Event:   &surehook.Event{ID: id, Type: "a.b", OccurredAt: s.now(), Data: noise(size)},
 		Targets: []surehook.Target{{EndpointKey: ep.Key, Owned: owned}},
 	}})
 	if err != nil {

@@ -8,9 +8,9 @@ import (
 )
 
 // appendMessage stores an event with its message keys, unless one of them is taken.
-func (s *Store) appendMessage(c *conn, a *surehook.Append, hash []byte, now time.Time, out *surehook.Appended) error {
+func (s *Store) appendMessage(c *conn, a *surehook.Append, enc *encodedEvent, now time.Time, out *surehook.Appended) error {
 	e, m := a.Event, a.Event.Message
-	free, err := s.insert(c, e, hash, now)
+	free, err := s.insert(c, e, enc, now)
 	if err != nil || !free {
 		out.Err = errTaken()
 		return err

@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -20,6 +21,7 @@ const (
 // outcomes of what is being delivered.
 type space struct {
 	free, wal atomic.Int64
+	reusable  atomic.Int64 // bytes in free pages; measured only while the disk is nearly full
 	reserve   string
 	floor     int64
 }
@@ -46,6 +48,7 @@ func (p *space) start(s *Store) {
 				return
 			case <-tick.C:
 				p.measure(s)
+				p.measureReusable(s)
 				if p.floor > 0 {
 					p.refill(s)
 				}
@@ -59,6 +62,27 @@ func (p *space) measure(s *Store) {
 	if free, ok := diskFree(filepath.Dir(s.path)); ok {
 		p.free.Store(free)
 	}
+}
+
+func (p *space) measureReusable(s *Store) {
+	if !p.belowFloor() {
+		p.reusable.Store(0)
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	usage, _ := s.pageUsage(ctx) // after an error, no pages count as free
+	p.reusable.Store(usage.freeBytes())
+}
+
+func (p *space) belowFloor() bool {
+	free := p.free.Load()
+	return free >= 0 && free < p.floor
+}
+
+// nearlyFull lets free pages stand in for half of the floor. The write-ahead log needs the rest.
+func (p *space) nearlyFull() bool {
+	return p.belowFloor() && p.free.Load()+min(p.reusable.Load(), p.floor/2) < p.floor
 }
 
 func (p *space) walSize() int64 { return p.wal.Load() }
@@ -102,7 +126,7 @@ func (p *space) refill(s *Store) {
 
 // check refuses new events while the disk is too full to be sure of them.
 func (p *space) check() error {
-	if free := p.free.Load(); p.floor > 0 && free >= 0 && free < p.floor {
+	if p.nearlyFull() {
 		return surehook.Errorf(surehook.Unavailable, "the disk is nearly full; free some space to publish again (pending deliveries continue)")
 	}
 	if p.wal.Load() > walHardLimit {

@@ -85,6 +85,8 @@ type Store struct {
 	windows admin.WindowSweeper
 	epoch   atomic.Int64
 
+	compressor compressor
+
 	watch     atomic.Pointer[func(surehook.Change)]
 	config    atomic.Int64 // the configuration version that appends are checked against
 	moves     tenantMoves

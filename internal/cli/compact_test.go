@@ -1,0 +1,31 @@
+package cli
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/store/sqlite"
+)
+
+func TestCompact(t *testing.T) {
+	data := t.TempDir()
+	compact := func(wantCode int, wantText string) {
+		t.Helper()
+		code, out, errs := run(t, nil, "", "compact", "--data", data)
+		if code != wantCode || !strings.Contains(out+errs, wantText) {
+			t.Errorf("exit %d, want %d and %q:\n%s%s", code, wantCode, wantText, out, errs)
+		}
+	}
+	compact(exitNotFound, "there is no store")
+	store, err := sqlite.Open(t.Context(), filepath.Join(data, app.StoreFile), sqlite.Options{FreeFloor: -1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	compact(exitFailed, "stop that process first")
+	if err := store.Close(); err != nil {
+		t.Fatal(err)
+	}
+	compact(0, "compacted")
+}
