@@ -107,16 +107,17 @@ func paged[R, V any](kind string, p surehook.Page, rows []R, key func(R) int64, 
 // returns the matches, and the cursor for the next step unless the list has ended. If the
 // search stops early, resume is the cursor from which to continue.
 func searchInSteps[R any](p surehook.Page, scanLimit int, step func(p surehook.Page, n int) ([]R, int64, error)) (rows []R, resume int64, err error) {
-	for n := range pagescan.Steps(p.Limit, scanLimit) {
+	err = pagescan.Run(p.Limit, scanLimit, func(n int) (bool, error) {
 		found, next, err := step(p, n)
 		if err != nil {
-			return nil, 0, err
+			return false, err
 		}
 		rows = append(rows, found...)
 		p = surehook.Page{Cursor: next, Limit: p.Limit - len(found)}
-		if next == 0 || p.Limit == 0 {
-			return rows, 0, nil
+		if p.Limit == 0 {
+			p.Cursor = 0
 		}
-	}
-	return rows, p.Cursor, nil
+		return p.Cursor == 0, nil
+	})
+	return rows, p.Cursor, err
 }

@@ -2,8 +2,9 @@
 package pagescan
 
 import (
-	"iter"
 	"time"
+
+	"github.com/surehook/surehook"
 )
 
 const (
@@ -14,20 +15,30 @@ const (
 	maxStep = 8192
 )
 
-// Steps yields how many rows to examine next for a page of pageSize rows. Most pages
-// fill up at once, so the first step is little more than a page, and later steps grow.
-// It stops after scanLimit rows or TimeLimit.
-func Steps(pageSize, scanLimit int) iter.Seq[int] {
-	return func(yield func(int) bool) {
-		start := time.Now()
-		step := max(pageSize+pageSize/4, 1)
-		for left := scanLimit; left > 0; step = Grow(step) {
-			if !yield(min(step, left)) || time.Since(start) >= TimeLimit {
-				return
-			}
-			left -= step
+// Run calls step with the number of rows to examine next, until step is done, or for
+// scanLimit rows or TimeLimit. Most pages fill up at once, so the first step is little
+// more than a page, and later steps grow.
+//
+// If a later step runs out of time, the page ends where the previous step did. A step that
+// fails must therefore leave the page and its cursor unchanged.
+func Run(pageSize, scanLimit int, step func(n int) (done bool, err error)) error {
+	start := time.Now()
+	n := max(pageSize+pageSize/4, 1)
+	for left := scanLimit; left > 0; n = Grow(n) {
+		done, err := step(min(n, left))
+		late := time.Since(start) >= TimeLimit
+		if late && left < scanLimit && surehook.CodeOf(err) == surehook.Unavailable {
+			return nil
 		}
+		if err != nil {
+			return err
+		}
+		if done || late {
+			return nil
+		}
+		left -= n
 	}
+	return nil
 }
 
 // Grow returns the size of the step that follows one of n rows.

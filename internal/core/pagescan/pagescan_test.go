@@ -6,26 +6,47 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/surehook/surehook"
 )
 
 func TestStepsAddUpToTheScanLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		got := slices.Collect(Steps(100, 20_000))
-		if want := []int{125, 500, 2000, 8000, 8192, 1183}; !slices.Equal(got, want) {
-			t.Errorf("steps are %v, want %v", got, want)
+		var got []int
+		err := Run(100, 20_000, func(n int) (bool, error) {
+			got = append(got, n)
+			return false, nil
+		})
+		if want := []int{125, 500, 2000, 8000, 8192, 1183}; err != nil || !slices.Equal(got, want) {
+			t.Errorf("steps are %v, want %v: %v", got, want, err)
 		}
 	})
 }
 
-func TestStepsEndAtTheTimeLimit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		steps := 0
-		for range Steps(100, math.MaxInt) {
-			steps++
-			time.Sleep(TimeLimit / 4)
-		}
-		if steps != 4 {
-			t.Errorf("%d steps were started, want 4", steps)
-		}
-	})
+func TestSearchEndsAtTheTimeLimit(t *testing.T) {
+	for name, c := range map[string]struct {
+		stepTime           time.Duration
+		failingStep, steps int
+		wantError          bool
+	}{
+		"slow steps":                 {stepTime: TimeLimit / 4, steps: 4},
+		"a later step times out":     {stepTime: TimeLimit / 2, failingStep: 2, steps: 2},
+		"the first step times out":   {stepTime: TimeLimit, failingStep: 1, steps: 1, wantError: true},
+		"a later step fails at once": {failingStep: 2, steps: 2, wantError: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			steps := 0
+			err := Run(100, math.MaxInt, func(int) (bool, error) {
+				steps++
+				<-time.After(c.stepTime)
+				if steps == c.failingStep {
+					return false, surehook.Errorf(surehook.Unavailable, "the database is busy")
+				}
+				return false, nil
+			})
+			if steps != c.steps || (err != nil) != c.wantError {
+				t.Errorf("%s: %d steps, %v", name, steps, err)
+			}
+		})
+	}
 }

@@ -65,7 +65,7 @@ func (s *site) addTenant(partner string) tenant {
 // clone copies a table's first row that matches where, for each n from first up to end
 // that matches keep. set has SQL for the columns that differ.
 func (s *site) clone(table, where string, first, end int, keep string, set map[string]string) {
-	rows, err := s.db.QueryContext(s.t.Context(), `SELECT * FROM `+table+` LIMIT 0`) //nolint:gosec // the test's own table names
+	rows, err := s.db.QueryContext(s.t.Context(), `SELECT * FROM `+table+` LIMIT 0`)
 	s.check(err)
 	names, err := rows.Columns()
 	s.check(cmp.Or(err, rows.Err(), rows.Close()))

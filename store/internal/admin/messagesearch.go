@@ -30,11 +30,12 @@ type searcher[T any] interface {
 
 // search examines a list in steps, each in a snapshot of its own, until it has a page.
 func search[T any](ctx context.Context, db DB, list searcher[T], s messagelog.Search) (page messagelog.Page[T], err error) {
-	for n := range pagescan.Steps(s.Limit, s.ScanLimit) {
+	err = pagescan.Run(s.Limit, s.ScanLimit, func(n int) (bool, error) {
 		var rows []*T
+		var resume *T
 		var last int64
-		err = db.ReadHistory(ctx, func(tx HistoryTx) error {
-			page.Resume = nil
+		err := db.ReadHistory(ctx, func(tx HistoryTx) error {
+			resume = nil
 			t, err := list.timeline(tx)
 			if err != nil {
 				return err
@@ -49,20 +50,19 @@ func search[T any](ctx context.Context, db DB, list searcher[T], s messagelog.Se
 			}
 			if last != 0 && len(page.Rows)+len(rows) < s.Limit {
 				t.keys = KeyRange{last, last + 1}
-				page.Resume, err = list.first(tx, t)
+				resume, err = list.first(tx, t)
 			}
 			return err
 		})
 		if err != nil {
-			return page, err
+			return false, err
 		}
 		page.Rows = append(page.Rows, rows[:min(len(rows), s.Limit-len(page.Rows))]...)
-		if page.Resume == nil {
-			break
-		}
+		page.Resume = resume
 		s.Cursor = last
-	}
-	return page, nil
+		return resume == nil, nil
+	})
+	return page, err
 }
 
 // between narrows t to the rows whose column is strictly between two times. A zero time is no bound.
