@@ -35,6 +35,7 @@ func search[T any](ctx context.Context, db DB, list searcher[T], s messagelog.Se
 		var resume *T
 		var last int64
 		err := db.ReadHistory(ctx, func(tx HistoryTx) error {
+			rows = nil
 			resume = nil
 			t, err := list.timeline(tx)
 			if err != nil {
@@ -42,13 +43,17 @@ func search[T any](ctx context.Context, db DB, list searcher[T], s messagelog.Se
 			}
 			t.ascending = s.Ascending
 			t = t.after(s.Cursor)
-			if last, err = t.nth(tx, n); err != nil {
+			var count int
+			if last, count, err = t.reach(tx, n); err != nil {
 				return err
+			}
+			if count == 0 {
+				return nil
 			}
 			if rows, err = list.matches(tx, t.through(last), n); err != nil {
 				return err
 			}
-			if last != 0 && len(page.Rows)+len(rows) < s.Limit {
+			if count == n && len(page.Rows)+len(rows) < s.Limit {
 				t.keys = KeyRange{last, last + 1}
 				resume, err = list.first(tx, t)
 			}

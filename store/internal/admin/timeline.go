@@ -23,22 +23,27 @@ func (t timeline) walk(tx HistoryTx, f func(q Query, order string) (done bool, e
 
 // nth returns the key of the nth row, or 0 if there are fewer.
 func (t timeline) nth(tx HistoryTx, n int) (int64, error) {
+	key, count, err := t.reach(tx, n)
+	if count < n {
+		return 0, err
+	}
+	return key, err
+}
+
+// reach counts the first n rows, and returns the key of the last of them.
+func (t timeline) reach(tx HistoryTx, n int) (key int64, total int, err error) {
 	last := `min(key)`
 	if t.ascending {
 		last = `max(key)`
 	}
-	var key int64
-	err := t.walk(tx, func(q Query, order string) (bool, error) {
+	err = t.walk(tx, func(q Query, order string) (bool, error) {
 		count := 0
-		sql := `SELECT count(*), ` + last + ` FROM (SELECT key FROM surehook.` + t.table + q.Where() + order + ` LIMIT ` + q.Arg(n) + `) part`
+		sql := `SELECT count(*), ` + last + ` FROM (SELECT key FROM surehook.` + t.table + q.Where() + order + ` LIMIT ` + q.Arg(n-total) + `) part`
 		err := tx.Query(sql, q.Args, []any{&count, &key}, func() {})
-		n -= count
-		return n == 0, err
+		total += count
+		return total == n, err
 	})
-	if n > 0 {
-		return 0, err
-	}
-	return key, err
+	return key, total, err
 }
 
 // after returns the part of t that follows a key, or all of t if the key is 0.
