@@ -12,16 +12,11 @@ import (
 
 // adaptToServer inspects the settings that a transaction cannot override. It adds
 // startup parameters to cfg where they help, and otherwise warns or refuses.
-func adaptToServer(ctx context.Context, cfg *pgx.ConnConfig, log *slog.Logger) error {
-	conn, err := pgx.ConnectConfig(ctx, cfg)
-	if err != nil {
-		return wrap(err)
-	}
-	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }() // nothing was written
+func adaptToServer(ctx context.Context, conn *pgx.Conn, cfg *pgx.ConnConfig, log *slog.Logger) error {
 	var encoding string
 	var charBytes int
 	var disabled []string
-	err = pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: beginRead}, func(tx pgx.Tx) error {
+	err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: beginRead}, func(tx pgx.Tx) error {
 		return tx.QueryRow(ctx, `SELECT getdatabaseencoding()::text, pg_encoding_max_length(pg_char_to_encoding(getdatabaseencoding())),
 			ARRAY(SELECT name FROM unnest(ARRAY['fsync', 'full_page_writes', 'autovacuum']) name WHERE current_setting(name) = 'off')`,
 			pgx.QueryExecModeExec).Scan(&encoding, &charBytes, &disabled)

@@ -121,7 +121,7 @@ func TestRiskyServerSettingsAreReported(t *testing.T) {
 		}
 		t.Cleanup(func() { _, _ = admin.Exec(context.Background(), `DROP DATABASE `+cfg.Database+` WITH (FORCE)`) })
 		var log logBuffer
-		err := adaptToServer(t.Context(), cfg, log.options().Logger)
+		err := withConnection(t.Context(), cfg, func(conn *pgx.Conn) error { return adaptToServer(t.Context(), conn, cfg, log.options().Logger) })
 		if (err != nil) != refused || refused && !strings.Contains(err.Error(), encoding) || !refused && log.count(encoding) != 1 {
 			t.Errorf("%s: %v, %d warnings", encoding, err, log.count(encoding))
 		}

@@ -15,7 +15,7 @@ func Exists(ctx context.Context, dsn string, opt Options) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	conn, err := pgx.ConnectConfig(ctx, cfg.ConnConfig)
+	conn, err := new(hostList).connect(ctx, cfg.ConnConfig, newSocketGroup())
 	if err != nil {
 		return false, fmt.Errorf("postgres: %w", err)
 	}

@@ -89,7 +89,7 @@ func (s *Store) tablesWithout(ctx context.Context, q rowsQuerier, index onlineIn
 // buildExclusively uses two connections outside the pool, because a build can take
 // hours. One holds indexLock in a transaction, which also works behind a pooler.
 func (s *Store) buildExclusively(ctx context.Context, index onlineIndex) error {
-	cfg := namedSession(s.pool.Config().ConnConfig, "surehook index build")
+	cfg := namedSession(s.connConfig(), "surehook index build")
 	return withConnection(ctx, cfg, func(lock *pgx.Conn) error {
 		// The simple protocol leaves no snapshot open. The build would wait for one forever.
 		tag, err := lock.Exec(ctx, fmt.Sprintf(`%s; SELECT WHERE pg_try_advisory_xact_lock(%d)`, beginMaintenance, int64(indexLock)))

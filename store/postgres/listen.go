@@ -64,16 +64,22 @@ func (s *Store) listenLoop() {
 	}
 }
 
-func (s *Store) listen(ctx context.Context) error {
-	cfg := s.pool.Config().ConnConfig
-	if s.opt.ListenDSN != "" {
-		direct, err := pgdsn.Parse(s.opt.ListenDSN)
-		if err != nil {
-			return unavailable("the database-listen address is invalid", err)
-		}
-		cfg = direct.ConnConfig
+func (s *Store) connectListener(ctx context.Context) (*pgx.Conn, error) {
+	if s.opt.ListenDSN == "" {
+		return s.hosts.connect(ctx, s.base, s.sockets.Load())
 	}
-	conn, err := pgx.ConnectConfig(ctx, cfg)
+	direct, err := pgdsn.Parse(s.opt.ListenDSN)
+	if err != nil {
+		return nil, unavailable("the database-listen address is invalid", err)
+	}
+	if direct.ConnConfig.ConnectTimeout == 0 {
+		direct.ConnConfig.ConnectTimeout = connectTimeout
+	}
+	return s.listenHosts.connect(ctx, direct.ConnConfig, s.sockets.Load())
+}
+
+func (s *Store) listen(ctx context.Context) error {
+	conn, err := s.connectListener(ctx)
 	if err != nil {
 		return err
 	}

@@ -30,9 +30,9 @@ const (
 
 // migrate brings the schema up to date. While another session, such as a backup, has
 // locked a table, it waits without holding or requesting any lock.
-func migrate(ctx context.Context, cfg *pgx.ConnConfig, schema string, log *slog.Logger) error {
-	cfg = namedSession(cfg, "surehook migration")
+func migrate(ctx context.Context, connConfig func() *pgx.ConnConfig, schema string, log *slog.Logger) error {
 	for {
+		cfg := namedSession(connConfig(), "surehook migration")
 		var blockers []blocker
 		stop := watchBlockers(ctx, cfg, func(found []blocker) { blockers = found })
 		err := tryMigrate(ctx, cfg, schema)

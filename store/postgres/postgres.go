@@ -91,6 +91,11 @@ type Store struct {
 	vault        credential.Vault
 	windows      admin.WindowSweeper
 
+	base        *pgx.ConnConfig // see connConfig
+	hosts       hostList
+	listenHosts hostList // of opt.ListenDSN
+	sockets     atomic.Pointer[socketGroup]
+
 	days days
 
 	clockOffset atomic.Int64 // a time.Duration
@@ -135,6 +140,7 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 	s := &Store{opt: opt, log: opt.Logger, schema: pgx.Identifier{opt.Schema}.Sanitize()}
 	s.sharedMethods = admin.New(adminDB{s})
 	cfg.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
+		*c = *s.hosts.configure(c, s.sockets.Load())
 		if s.pooled.Load() {
 			c.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
 		}
@@ -145,10 +151,18 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 		return prepareSession(ctx, c)
 	}
 	cfg.ConnConfig.OnNotice = noticed
-	if err := adaptToServer(ctx, cfg.ConnConfig, s.log); err != nil {
+	s.base = cfg.ConnConfig
+	s.sockets.Store(newSocketGroup())
+	first, err := s.hosts.connect(ctx, s.base, s.sockets.Load())
+	if err != nil {
+		return nil, fmt.Errorf("postgres: %w", wrap(err))
+	}
+	err = adaptToServer(ctx, first, s.base, s.log)
+	_ = first.Close(context.WithoutCancel(ctx)) // nothing was written
+	if err != nil {
 		return nil, fmt.Errorf("postgres: %w", err)
 	}
-	if err := migrate(ctx, cfg.ConnConfig, opt.Schema, s.log); err != nil {
+	if err := migrate(ctx, s.connConfig, opt.Schema, s.log); err != nil {
 		return nil, fmt.Errorf("postgres: %w", err)
 	}
 	if s.pool, err = pgxpool.NewWithConfig(ctx, cfg); err != nil {
@@ -233,6 +247,8 @@ func (s *Store) start(ctx context.Context) error {
 		return err
 	}
 	s.append = startAppender(s)
+	beat := s.openHeartbeat(ctx) // before any work, so that no silence goes unnoticed
+	s.bg.Go(func() { s.heartbeatLoop(beat) })
 	s.bg.Go(s.renewLoop)
 	s.bg.Go(s.partitionLoop)
 	s.bg.Go(s.listenLoop)

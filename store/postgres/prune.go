@@ -419,7 +419,7 @@ func (s *Store) dropDay(ctx context.Context, table string, day int64) error {
 		return err
 	}
 	// These statements wait for a running backup, so they do not use the pool.
-	cfg := namedSession(s.pool.Config().ConnConfig, "surehook retention")
+	cfg := namedSession(s.connConfig(), "surehook retention")
 	defer watchBlockers(ctx, cfg, logBlockers(s.log, "retention is waiting for another session's transaction"))()
 	return withConnection(ctx, cfg, func(conn *pgx.Conn) error {
 		name := s.schema + "." + p.name()
