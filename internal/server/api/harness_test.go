@@ -58,7 +58,7 @@ func onBoth(t *testing.T, f func(t *testing.T, s *site), with ...func(*engine.Op
 			}
 			return store.Close()
 		})
-		store, err := postgres.Open(t.Context(), dsn, postgres.Options{})
+		store, err := postgres.Open(t.Context(), dsn, postgres.Options{MaxConns: 4}) // the lowest --database-conns
 		if err != nil {
 			t.Fatal(err)
 		}

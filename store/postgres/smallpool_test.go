@@ -1,0 +1,23 @@
+package postgres
+
+import (
+	"os"
+	"testing"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/storetest"
+)
+
+// A call that waits for a second connection while it holds one can deadlock a pool
+// of any size under load. With one connection, it always does.
+func TestStoreWithOneConnection(t *testing.T) {
+	run := storetest.Run
+	if os.Getenv("SUREHOOK_PROOF") != "full" {
+		run = storetest.Model
+		few(t, "rapid.checks", "3")
+	}
+	run(t, func(t *testing.T, clock *storetest.Clock) (surehook.Store, func() surehook.Store) {
+		open := reopenable(t, timed(t, clock), Options{MaxConns: 1})
+		return open(), func() surehook.Store { return open() }
+	})
+}
