@@ -4,6 +4,7 @@
 //	go run ./bench            # the whole table, several minutes
 //	go run ./bench --quick --json
 //	go run ./bench --traffic  # the real binary against slow and failing receivers
+//	go run ./bench --aged     # the real binary on a large, old store
 package main
 
 import (
@@ -53,7 +54,7 @@ func main() {
 	switch {
 	case role != "":
 		err = child(ctx, role, arg)
-	case *trafficMode:
+	case *trafficMode || trafficOptions.Aged:
 		err = runTraffic(ctx, trafficOptions, o.json)
 	default:
 		err = run(ctx, o)

@@ -44,7 +44,7 @@ func startNode(ctx context.Context, binary string, log *os.File, settings []stri
 		_ = cmd.Wait() // the log explains an early exit
 		close(n.exited)
 	}()
-	if !poll(ctx, 30*time.Second, func() bool { return !n.running() || n.ready() }) || !n.running() {
+	if !poll(ctx, 5*time.Minute, func() bool { return !n.running() || n.ready() }) || !n.running() {
 		n.kill()
 		output, _ := os.ReadFile(log.Name()) // only adds detail to the error
 		return nil, fmt.Errorf("%s did not become ready: %s", binary, output)

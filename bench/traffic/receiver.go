@@ -77,14 +77,16 @@ func (p *workerPool) admit() bool {
 }
 
 // listen starts an HTTPS receiver on a new loopback port and returns its origin.
-func (r *rig) listen(b behavior) string {
+func (r *rig) listen(b behavior) string { return r.serve(r.handler(b)) }
+
+func (r *rig) serve(handler http.Handler) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		r.fail(fmt.Errorf("start receiver: %w", err))
 		return ""
 	}
 	s := &http.Server{
-		Handler:   r.handler(b),
+		Handler:   handler,
 		TLSConfig: &tls.Config{Certificates: []tls.Certificate{r.env.cert.pair}},
 		Protocols: new(http.Protocols),
 		ErrorLog:  slog.NewLogLogger(slog.DiscardHandler, slog.LevelError), // killing a node interrupts handshakes

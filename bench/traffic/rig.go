@@ -21,7 +21,8 @@ import (
 // trial is one scenario on one store.
 type trial struct {
 	Result
-	env *environment
+	env      *environment
+	settings []string // for every node; they override the rig's own
 }
 
 // rig is a running deployment with its receivers. Its methods report errors
@@ -29,7 +30,9 @@ type trial struct {
 type rig struct {
 	*trial
 	fail        context.CancelCauseFunc
+	binary, dir string
 	adminKey    string
+	masterKey   [32]byte
 	nodes       []*node
 	receivers   []*http.Server
 	ledger      ledger
@@ -53,9 +56,10 @@ func (t *trial) deploy(ctx context.Context, binary string, measure func(context.
 	}
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	r := &rig{trial: t, fail: fail, adminKey: rand.Text()}
+	r := &rig{trial: t, fail: fail, binary: binary, dir: dir, adminKey: rand.Text()}
+	_, _ = rand.Read(r.masterKey[:]) // never fails
 	defer r.close()
-	if err := r.startNodes(ctx, binary, dir); err != nil {
+	if err := r.startNodes(ctx); err != nil {
 		return err
 	}
 	measure(ctx, r)
@@ -71,9 +75,7 @@ func (e *environment) execSQL(ctx context.Context, statement string) error {
 	return errors.Join(err, conn.Close(ctx))
 }
 
-func (r *rig) startNodes(ctx context.Context, binary, dir string) error {
-	masterKey := make([]byte, 32)
-	_, _ = rand.Read(masterKey) // never fails
+func (r *rig) startNodes(ctx context.Context) error {
 	count := 1
 	if r.Store == storeCluster {
 		count = 2
@@ -83,17 +85,17 @@ func (r *rig) startNodes(ctx context.Context, binary, dir string) error {
 			"SUREHOOK_ALLOW_NETWORKS=127.0.0.0/8",
 			"SUREHOOK_CA_FILE=" + r.env.cert.file,
 			"SUREHOOK_ADMIN_KEY=" + r.adminKey,
-			"SUREHOOK_MASTER_KEY=" + base64.StdEncoding.EncodeToString(masterKey),
-			"SUREHOOK_DATA=" + filepath.Join(dir, strconv.Itoa(i)),
+			"SUREHOOK_MASTER_KEY=" + base64.StdEncoding.EncodeToString(r.masterKey[:]),
+			"SUREHOOK_DATA=" + r.dataDir(i),
 		}
 		if r.Store != storeSQLite {
 			settings = append(settings, "SUREHOOK_DATABASE="+r.env.postgres.DSN("traffic"))
 		}
-		log, err := os.Create(filepath.Join(cmp.Or(r.env.Logs, dir), fmt.Sprintf("%s-%s-%d.log", r.Scenario, r.Store, i+1)))
+		log, err := os.Create(filepath.Join(cmp.Or(r.env.Logs, r.dir), fmt.Sprintf("%s-%s-%d.log", r.Scenario, r.Store, i+1)))
 		if err != nil {
 			return err
 		}
-		n, err := startNode(ctx, binary, log, settings)
+		n, err := startNode(ctx, r.binary, log, append(settings, r.settings...))
 		log.Close()
 		if err != nil {
 			return err
@@ -101,6 +103,17 @@ func (r *rig) startNodes(ctx context.Context, binary, dir string) error {
 		r.nodes = append(r.nodes, n)
 	}
 	return nil
+}
+
+func (r *rig) dataDir(node int) string { return filepath.Join(r.dir, strconv.Itoa(node)) }
+
+// stopNodes shuts the nodes down in order, so that they leave no lease behind.
+func (r *rig) stopNodes() {
+	for _, n := range r.nodes {
+		_ = n.process.Signal(os.Interrupt) // fails only if the process has exited
+		<-n.exited
+	}
+	r.nodes = nil
 }
 
 func (r *rig) close() {

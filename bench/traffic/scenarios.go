@@ -45,11 +45,13 @@ const (
 	pastTimeout = 17 * time.Second
 )
 
-var scenarios = []struct {
+type scenario struct {
 	name     string
 	run      func(context.Context, *trial) error
 	defaults Params
-}{
+}
+
+var scenarios = []scenario{
 	{"distant", deployed(distant), Params{Rate: 150, Latency: 200 * time.Millisecond, Duration: 6 * time.Second}},
 	{"poison", deployed(poison), Params{Rate: 20, Count: 100, Duration: 8 * time.Second}},
 	{"slow", deployed(isolation{}.run), Params{Rate: 50, Tenants: 200, Count: 15, Latency: 10 * time.Second, Duration: 12 * time.Second}},

@@ -5,6 +5,7 @@
 package traffic
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -32,6 +33,7 @@ type Options struct {
 	Stores    string // comma-separated; empty selects all
 	Binary    string // empty builds the checkout
 	Baseline  string // a binary or a git revision; empty or "none" skips the comparison
+	Aged      bool   // run only the scenario of a large, old installation
 	HTTP2     bool   // receivers speak only HTTP/2
 	Logs      string // directory that keeps the servers' logs
 	Override  Params // non-zero fields replace each scenario's defaults
@@ -43,6 +45,7 @@ func (o *Options) RegisterFlags(fs *flag.FlagSet) {
 	fs.StringVar(&o.Stores, "store", "", "traffic: any of sqlite,postgres,cluster (default all)")
 	fs.StringVar(&o.Binary, "binary", "", "traffic: surehook binary to measure (default: build the checkout)")
 	fs.StringVar(&o.Baseline, "baseline", "d35415f", "traffic: binary or git revision that burst compares CPU time with, or none")
+	fs.BoolVar(&o.Aged, "aged", false, "run the real binary on a large, old store; takes the traffic flags")
 	fs.BoolVar(&o.HTTP2, "http2", false, "traffic: receivers speak only HTTP/2")
 	fs.StringVar(&o.Logs, "logs", "", "traffic: keep the servers' logs in this directory")
 	p := &o.Override
@@ -67,7 +70,13 @@ type environment struct {
 // target is part of the report, not an error. After an error, the report holds
 // the scenarios that finished.
 func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err error) {
+	available := scenarios
 	names, nameErr := choose("scenario", o.Scenarios, scenarioNames())
+	if o.Aged {
+		available = []scenario{agedScenario}
+		names = []string{agedScenario.name}
+		o.Stores = cmp.Or(o.Stores, storeSQLite+","+storeCluster)
+	}
 	stores, storeErr := choose("store", o.Stores, allStores)
 	if err := errors.Join(nameErr, storeErr, o.Override.validate()); err != nil {
 		return report, err
@@ -82,7 +91,7 @@ func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err
 		return report, err
 	}
 	for _, store := range stores {
-		for _, s := range scenarios {
+		for _, s := range available {
 			if !slices.Contains(names, s.name) {
 				continue
 			}

@@ -33,12 +33,12 @@ type deadFleet struct {
 
 func (f *deadFleet) ClaimByClass(ctx context.Context, r claim.Request) ([]surehook.Claim, error) {
 	if r.Endpoint > deadEndpoints {
-		time.Sleep(claimTime)
+		<-time.After(claimTime)
 		return f.model.ClaimByClass(ctx, r)
 	}
 	f.highest.Store(max(f.highest.Load(), f.claiming.Add(1)))
 	defer f.claiming.Add(-1)
-	time.Sleep(claimTime)
+	<-time.After(claimTime)
 	out := make([]surehook.Claim, len(r.Selections))
 	for i, s := range r.Selections {
 		if s.Class != claim.Retry || f.arrived[r.Endpoint].Load() {

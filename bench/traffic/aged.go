@@ -1,0 +1,181 @@
+package traffic
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/surehook/surehook/internal/testkit/pgserver"
+)
+
+const (
+	databaseDistance = 2 * time.Millisecond
+	changesPerSecond = 10
+	listsPerSecond   = 10
+	// settledRate is the rate of requests to dead endpoints at which the first burst of retries is over.
+	settledRate = 100
+)
+
+var agedScenario = scenario{"aged", aged, Params{Rate: 50, Tenants: 100_000, Duration: 30 * time.Second}}
+
+var agedLists = []string{
+	"/v1/events",
+	"/v1/events?tenant_id=" + healthyTenant,
+	"/v1/events?status=pending&tenant_id=" + healthyTenant,
+	"/v1/overview",
+	"/v1/dead-letters",
+	"/v1/webhooks",
+	"/v1/tenants",
+}
+
+// agedResult is what one deployment measured.
+type agedResult struct {
+	healthy      *stream
+	start        time.Duration
+	settle       time.Duration
+	megabytes    float64
+	requests     atomic.Int64
+	serverErrors atomic.Int64
+}
+
+// aged compares a healthy tenant's latency on a large, old store with that on an empty one.
+// Endpoint changes, list requests and a backup run beside it on both.
+func aged(ctx context.Context, t *trial) error {
+	var empty, old agedResult
+	for _, run := range []struct {
+		result    *agedResult
+		endpoints int
+	}{{&empty, 0}, {&old, t.Params.Tenants}} {
+		t.settings = []string{"SUREHOOK_RETAIN=400d"}
+		err := t.deploy(ctx, t.env.Binary, func(ctx context.Context, r *rig) {
+			if err := r.measureAged(ctx, run.endpoints, run.result); err != nil {
+				r.fail(err)
+			}
+		})
+		if err != nil {
+			return err
+		}
+	}
+	t.record("empty_p50_ms", empty.healthy.percentile(50), noTarget)
+	t.record("empty_p99_ms", empty.healthy.percentile(99), noTarget)
+	t.record("p50_ms", old.healthy.percentile(50), atMost(2*empty.healthy.percentile(50)))
+	t.record("p99_ms", old.healthy.percentile(99), atMost(3*empty.healthy.percentile(99)))
+	t.record("missing", float64(empty.healthy.missing()+old.healthy.missing()), atMost(0))
+	t.record("server_errors", float64(empty.serverErrors.Load()+old.serverErrors.Load()), atMost(0))
+	t.record("other_requests", float64(old.requests.Load()), noTarget)
+	t.record("start_s", old.start.Seconds(), noTarget)
+	t.record("first_retries_s", old.settle.Seconds(), noTarget)
+	t.record("peak_rss_mb", old.megabytes, noTarget)
+	return nil
+}
+
+func (r *rig) measureAged(ctx context.Context, endpoints int, result *agedResult) error {
+	var probes atomic.Int64
+	origin := r.listen(respondAfter(0))
+	deadOrigin := r.serve(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		probes.Add(1)
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	r.subscribe(ctx, healthyTenant, origin)
+	if err := r.age(ctx, endpoints, deadOrigin); err != nil {
+		return fmt.Errorf("building the store: %w", err)
+	}
+	if r.Store != storeSQLite {
+		dsn, err := distantDatabase(ctx, r.env.postgres.DSN("traffic"), databaseDistance)
+		if err != nil {
+			return err
+		}
+		r.settings = append(r.settings, "SUREHOOK_DATABASE="+dsn)
+	}
+	began := time.Now()
+	if err := r.startNodes(ctx); err != nil {
+		return err
+	}
+	result.start = time.Since(began) / time.Duration(len(r.nodes))
+	began = time.Now()
+	poll(ctx, 5*time.Minute, func() bool {
+		sleep(ctx, 3*time.Second)
+		return probes.Swap(0) < 3*settledRate
+	})
+	result.settle = time.Since(began)
+
+	var others sync.WaitGroup
+	others.Go(func() { r.backUp(ctx) })
+	others.Go(func() {
+		r.repeat(ctx, changesPerSecond, func(i int) {
+			r.call(ctx, result, i, http.MethodPost, "/v1/webhooks", fmt.Sprintf(`{"tenant_id":"new-%d","url":%q}`, i, origin))
+		})
+	})
+	others.Go(func() {
+		r.repeat(ctx, listsPerSecond, func(i int) { r.call(ctx, result, i, http.MethodGet, agedLists[i%len(agedLists)], "") })
+	})
+	result.healthy = r.publish(ctx, load{tenant: only(healthyTenant), rate: r.Params.Rate, duration: r.Params.Duration})
+	others.Wait()
+	result.healthy.drain(ctx, pastTimeout)
+	result.megabytes = r.peakMegabytes()
+	return nil
+}
+
+// repeat starts calls at a fixed rate for the scenario's duration, and waits for them.
+func (r *rig) repeat(ctx context.Context, perSecond int, call func(i int)) {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	for i := range int(r.Params.Duration.Seconds() * float64(perSecond)) {
+		if !sleep(ctx, time.Second/time.Duration(perSecond)) {
+			return
+		}
+		calls.Go(func() { call(i) })
+	}
+}
+
+// call sends the i-th request of a series. It counts a 5xx, and fails the run for a 4xx.
+func (r *rig) call(ctx context.Context, result *agedResult, i int, method, path, body string) {
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+r.nodes[i%len(r.nodes)].addr+path, strings.NewReader(body))
+	if err != nil {
+		r.fail(err)
+		return
+	}
+	req.Header.Set("Authorization", "Bearer "+r.adminKey)
+	req.Header.Set("Content-Type", "application/json")
+	res, err := http.DefaultClient.Do(req)
+	if err != nil {
+		r.fail(err)
+		return
+	}
+	defer res.Body.Close()
+	detail, _ := io.ReadAll(res.Body) // only adds detail to an error
+	result.requests.Add(1)
+	switch {
+	case res.StatusCode >= http.StatusInternalServerError:
+		result.serverErrors.Add(1)
+	case res.StatusCode >= http.StatusBadRequest:
+		r.fail(fmt.Errorf("%s %s: %s: %s", method, path, res.Status, detail))
+	}
+}
+
+// backUp runs the backup command that the manual recommends for the store.
+func (r *rig) backUp(ctx context.Context) {
+	file := filepath.Join(r.dir, "backup")
+	command := []string{r.binary, "backup", "--data", r.dataDir(0), file}
+	if r.Store != storeSQLite {
+		programs, err := pgserver.Find()
+		if err != nil {
+			r.fail(err)
+			return
+		}
+		command = []string{filepath.Join(programs, "pg_dump"), "--schema=surehook", "--format=custom", "--file=" + file, r.env.postgres.DSN("traffic")}
+	}
+	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
+	cmd.Stderr = os.Stderr
+	if err := cmd.Run(); err != nil {
+		r.fail(fmt.Errorf("backing up: %w", err))
+	}
+}
