@@ -296,6 +296,7 @@ func TestNothingIsForgotten(t *testing.T) {
 	}
 	// Attempts whose events are gone go with their day's partition.
 	known = moved("outbox.id", "outbox.refused", "outbox.refused_at", "outbox.retry_at", "pending.owner", "events.hash", "orphans.event_key", "orphans.at",
+		"events.original_size",                      // the data is moved uncompressed
 		"request_key_log.key", "request_key_log.id") // moved as message_keys
 	for _, c := range sqliteColumns(t, small(t)) {
 		if !known[c] {
