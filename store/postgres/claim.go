@@ -152,6 +152,7 @@ func (c *claimTx) skipFrom() int { return c.request.Crashes.SkipFrom(c.held) }
 func (c *claimTx) lockCandidates(ctx context.Context) error {
 	s, r := c.s, c.request
 	b := &pgx.Batch{}
+	b.Queue(byIndex)
 	b.Queue(s.q(claimLease), c.epoch).Exec(func(tag pgconn.CommandTag) error {
 		c.leased = tag.RowsAffected() > 0
 		return nil

@@ -42,7 +42,11 @@ var moves = map[surehook.Decision]string{
 // by index: all transactions lock in one order, and none reads the whole table.
 // Different decisions are statements of their own, so their rows are locked
 // together before, by lockRows.
-const inOrder = `SELECT set_config('plan_cache_mode', 'force_generic_plan', true), set_config('enable_hashjoin', 'off', true), set_config('enable_mergejoin', 'off', true),
+const inOrder = byIndex + `, set_config('plan_cache_mode', 'force_generic_plan', true)`
+
+// byIndex allows only index scans. A plan that was cached while pending was nearly
+// empty would otherwise read the whole table after it has grown.
+const byIndex = `SELECT set_config('enable_hashjoin', 'off', true), set_config('enable_mergejoin', 'off', true),
 	set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true)`
 
 const lockRows = `SELECT 1 FROM surehook.pending p JOIN unnest($1::bigint[], $2::bigint[]) x(event_key, endpoint_key)
