@@ -130,12 +130,13 @@ func TestBrowserTimesKeysAndHostileText(t *testing.T) {
 		return receivertest.Answer{Status: 500, Body: nasty}
 	})
 	hook := s.hook(`{"url":"` + evil.URL + `/in","description":"<script>alert(4)</script>","limits":{"attempts":1}}`)
-	event := s.publish(`{"type":"order.paid","occurred_at":"2026-03-01T01:30:00.123Z","data":"<script>alert(5)</script>"}`)
+	yesterday := time.Now().UTC().AddDate(0, 0, -1).Format(time.DateOnly)
+	event := s.publish(`{"type":"order.paid","occurred_at":"` + yesterday + `T01:30:00.123Z","data":"<script>alert(5)</script>"}`)
 	s.until("it is dead", func() bool { return s.rest("GET", "/v1/overview", "")["dead_letters"] == 1.0 })
 	b := s.tab(t)
 	b.signIn(adminKey)
 	b.open("/console/events/" + event)
-	b.wait(`[...document.querySelectorAll("time")].some(t => /7:15:00/.test(t.textContent) && t.title === "2026-03-01 01:30:00.123 UTC")`) // Kathmandu is 5:45 ahead
+	b.wait(`[...document.querySelectorAll("time")].some(t => /7:15:00/.test(t.textContent) && t.title === "` + yesterday + ` 01:30:00.123 UTC")`) // Kathmandu is 5:45 ahead
 	for _, path := range []string{"/console/", "/console/endpoints", "/console/endpoints/" + hook, "/console/events/" + event, "/console/dead-letters"} {
 		b.open(path)
 		b.wait(`!document.querySelector(".waiting")`)
