@@ -15,7 +15,7 @@ type claimKind int
 
 const (
 	healthyClaim  claimKind = iota
-	unprovenClaim           // only retries, for an endpoint that has had no success on this node
+	unprovenClaim           // for an endpoint that is failing, or has had neither a success nor a new event on this node
 	probeClaim              // for an open breaker
 	claimKinds
 )
@@ -24,6 +24,9 @@ const (
 	maxClaims         = 16 // concurrent claims for healthy endpoints
 	maxUnprovenClaims = 3
 	maxProbeClaims    = 2
+
+	// crowdedQueue is the number of waiting claims from which an untried endpoint gets fewer retries at once.
+	crowdedQueue = 32
 
 	// All nodes together make one failing probe per probeInterval, after a burst.
 	probeInterval = time.Second / 50
@@ -55,6 +58,12 @@ func (q *claimQueue) push(w waitingClaim, maxWorkers int) bool {
 	}
 	q.workers++
 	return true
+}
+
+func (q *claimQueue) crowded() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.waiting) >= crowdedQueue
 }
 
 // pop returns the next lane, or nil if the worker must exit. Lanes go in the order of their
@@ -124,10 +133,14 @@ func (l *lane) kindOf(selections []claim.Selection) claimKind {
 	switch {
 	case l.breaker.Restricts(retry):
 		return probeClaim
-	case retry && l.lastSuccess.IsZero():
-		return unprovenClaim
+	case l.breaker.Restricts(true):
+		return unprovenClaim // a scan has every failing endpoint look for first attempts
+	case !l.lastSuccess.IsZero():
+		return healthyClaim
+	case !retry && l.hadNewEvent:
+		return healthyClaim
 	}
-	return healthyClaim
+	return unprovenClaim
 }
 
 // queueClaim adds the lane to a queue, unless it is there. It may also be in another

@@ -72,7 +72,7 @@ func withDeadFleet(t *testing.T, test func(k *desk, f *deadFleet, healthyFails *
 		})
 		for key := range int64(deadEndpoints) {
 			k.endpoint(key + 1)
-			k.lane(key+1).dueAt(claim.Retry, time.Now())
+			k.lane(key+1).dueAt(claim.Any, time.Now()) // as a scan does
 		}
 		test(k, f, &healthyFails)
 	}, func(o *Options) {
@@ -99,7 +99,7 @@ func TestDeadEndpointsDoNotDelayClaims(t *testing.T) {
 		if n := f.highest.Load(); n > maxUnprovenClaims+maxProbeClaims {
 			t.Errorf("%d concurrent claims of dead endpoints", n)
 		}
-		if n, most := f.rows.Load(), int64(deadEndpoints*(breaker.Threshold+1)); n > most {
+		if n, most := f.rows.Load(), int64(deadEndpoints*(breaker.Threshold+4)); n > most {
 			t.Errorf("%d attempts, want at most %d", n, most)
 		}
 	})

@@ -24,6 +24,7 @@ type control struct {
 	breaker   breaker.Breaker
 	badEvents badEvents
 
+	hadNewEvent bool // an event was published while this node ran
 	wasUp       bool // the receiver has accepted or rejected an event
 	failures    int  // consecutive failed attempts
 	lastStatus  int  // of the last failure
@@ -48,6 +49,7 @@ type ticket struct {
 
 // arrive registers an event that has just been published.
 func (c *control) arrive(now time.Time) arrival {
+	c.hadNewEvent = true
 	c.breaker.NewEvent()
 	return c.meter(now)
 }

@@ -72,7 +72,7 @@ func (l *lane) selection(now time.Time, b *backlog) claim.Selection {
 	switch {
 	case l.breaker.Restricts(b.retry()):
 		depth = 1
-	case b.retry() && l.untried():
+	case b.retry() && l.untried() && l.d.claims[unprovenClaim].crowded():
 		depth = max(breaker.Threshold-l.failures, 1) - b.running // enough to open the breaker
 	case s.Newest:
 		depth /= 2 // leaves room for new events
