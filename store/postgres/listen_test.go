@@ -40,8 +40,20 @@ func listening(t *testing.T, dsn string, opt Options) *hearing {
 	t.Helper()
 	h := &hearing{t: t, heard: make(chan surehook.Change, 10_000)}
 	opt.Logger = slog.New(slog.NewTextHandler(h, nil))
-	h.Store = reopenable(t, dsn, opt)()
-	h.Watch(func(c surehook.Change) { h.heard <- c })
+	var err error
+	if h.Store, err = dial(t.Context(), dsn, opt); err != nil {
+		t.Fatal(err)
+	}
+	h.Watch(func(c surehook.Change) { h.heard <- c }) // before the listener's first notification
+	if err := h.start(t.Context()); err != nil {
+		h.disconnect()
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := h.Close(); err != nil {
+			t.Error(err)
+		}
+	})
 	return h
 }
 
