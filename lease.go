@@ -11,6 +11,9 @@ type Lease struct {
 	// that it would never fit in.
 	Length time.Duration
 	Nodes  []int64 // epochs of all that deliver from this store, ascending; nil: nobody else does
+	// Silent has the nodes of Nodes that missed several renewals. For each epoch it lists,
+	// in ascending order, the keys of the endpoints whose deliveries that node still holds.
+	Silent map[int64][]int64
 }
 
 // Lasts tells whether the lease holds for so long from now on. Of the wall clock

@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -23,8 +22,8 @@ const (
 func (s *Store) renewEvery() time.Duration { return s.opt.Lease / 9 }
 
 // leased is the lease as it stands after a word to the database at that time.
-func (s *Store) leased(epoch int64, sent time.Time, nodes []int64) {
-	s.lease.Store(&surehook.Lease{Epoch: epoch, Until: sent.Add(s.opt.Lease), Length: s.opt.Lease, Nodes: nodes})
+func (s *Store) leased(epoch int64, sent time.Time, m members) {
+	s.lease.Store(&surehook.Lease{Epoch: epoch, Until: sent.Add(s.opt.Lease), Length: s.opt.Lease, Nodes: m.nodes, Silent: m.silent})
 }
 
 // Lease implements surehook.Queue.
@@ -52,7 +51,7 @@ func (s *Store) newEpoch(ctx context.Context, old int64) error {
 	if err != nil {
 		return err
 	}
-	s.leased(epoch, sent, []int64{epoch})
+	s.leased(epoch, sent, members{nodes: []int64{epoch}})
 	return s.renew(ctx)
 }
 
@@ -168,9 +167,10 @@ func (s *Store) renewLoop() {
 func (s *Store) renew(ctx context.Context) error {
 	old, sent := s.Lease(), time.Now()
 	var alive bool
-	var nodes []int64
+	var found members
 	err := s.within(ctx, min(writeLimit, s.opt.Lease/3), func(ctx context.Context, tx pgx.Tx) error {
-		tag, err := tx.Exec(ctx, s.q(`UPDATE surehook.nodes SET expires_at = surehook.clock() + $2 WHERE epoch = $1`), old.Epoch, s.opt.Lease.Milliseconds())
+		tag, err := tx.Exec(ctx, s.q(`UPDATE surehook.nodes SET expires_at = ms + $2, silent_at = ms + $3 FROM surehook.clock() ms WHERE epoch = $1`),
+			old.Epoch, s.opt.Lease.Milliseconds(), s.silentAfter().Milliseconds())
 		if err != nil {
 			return err
 		}
@@ -178,11 +178,7 @@ func (s *Store) renew(ctx context.Context) error {
 		if err := s.measureClockOffset(ctx, tx); err != nil {
 			return err
 		}
-		rows, err := tx.Query(ctx, s.q(`SELECT epoch FROM surehook.nodes WHERE delivers AND expires_at > (SELECT surehook.clock()) ORDER BY epoch`))
-		if err != nil {
-			return err
-		}
-		nodes, err = pgx.CollectRows(rows, pgx.RowTo[int64])
+		found, err = s.readMembers(ctx, tx, old)
 		return err
 	})
 	switch {
@@ -192,8 +188,8 @@ func (s *Store) renew(ctx context.Context) error {
 		s.log.Warn("the node's lease expired; its deliveries were released to other nodes", "epoch", old.Epoch)
 		return s.newEpoch(ctx, old.Epoch) // whoever ended it may have freed nothing
 	}
-	s.leased(old.Epoch, sent, nodes)
-	if !slices.Equal(nodes, old.Nodes) {
+	s.leased(old.Epoch, sent, found)
+	if !found.equal(old) {
 		s.watch.tell(surehook.Change{Rows: true}) // endpoints may have got another home
 	}
 	return nil

@@ -1,6 +1,8 @@
 package dispatch
 
 import (
+	"slices"
+
 	"golang.org/x/time/rate"
 
 	"github.com/surehook/surehook"
@@ -12,17 +14,31 @@ import (
 // node has the whole cap and the others none. So the cap holds over all nodes,
 // but for the seconds in which they learn of one that came or went.
 func share(lease *surehook.Lease, endpoint int64, limit int) int {
-	n := len(lease.Nodes)
+	nodes := senders(lease, endpoint)
+	n := len(nodes)
 	if n <= 1 {
 		return limit
 	}
 	if limit >= n {
 		return limit / n
 	}
-	if home(lease.Nodes, endpoint) == lease.Epoch {
+	if home(nodes, endpoint) == lease.Epoch {
 		return limit
 	}
 	return 0
+}
+
+// senders returns the nodes that share an endpoint. A silent node counts only while it
+// holds some of the endpoint's deliveries, because it may still be sending them.
+func senders(lease *surehook.Lease, endpoint int64) []int64 {
+	if len(lease.Silent) == 0 {
+		return lease.Nodes
+	}
+	return slices.DeleteFunc(slices.Clone(lease.Nodes), func(node int64) bool {
+		held, silent := lease.Silent[node]
+		_, holds := slices.BinarySearch(held, endpoint)
+		return silent && !holds
+	})
 }
 
 // home is the node that an endpoint falls to: the one with the highest hash, so
@@ -64,8 +80,9 @@ func (l *lane) setBounds(lease *surehook.Lease) bool {
 	if maximum == 0 {
 		return false
 	}
-	nodes := max(len(lease.Nodes), 1)
-	secondary := nodes > 1 && l.d.announcer != nil && home(lease.Nodes, l.key) != lease.Epoch
+	sharing := senders(lease, l.key)
+	nodes := max(len(sharing), 1)
+	secondary := nodes > 1 && l.d.announcer != nil && home(sharing, l.key) != lease.Epoch
 	l.limiter.Configure(l.route.limiterConfig(maximum, nodes, secondary))
 	if l.standingBy() {
 		l.wake(l.limiter.StandbyUntil())
@@ -111,7 +128,8 @@ func (l *lane) handOver() {
 // node has the whole cap it has the whole rate. Callers hold mu.
 func (l *lane) atRate() {
 	perSecond := l.route.Limits.Rate
-	if n := len(l.d.store.Lease().Nodes); n > 1 && l.route.concurrency >= n {
+	lease := l.d.store.Lease()
+	if n := len(senders(&lease, l.key)); n > 1 && l.route.concurrency >= n {
 		perSecond /= float64(n)
 	}
 	if l.rate.Limit() != rate.Limit(perSecond) {

@@ -1,0 +1,77 @@
+package postgres
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/surehook/surehook"
+)
+
+// members describes the delivering nodes, as the fields Nodes and Silent of surehook.Lease do.
+type members struct {
+	nodes  []int64
+	silent map[int64][]int64
+}
+
+func (m members) equal(l surehook.Lease) bool {
+	return slices.Equal(m.nodes, l.Nodes) && maps.EqualFunc(m.silent, l.Silent, slices.Equal)
+}
+
+// silentAfter is the time without a renewal after which a node counts as silent.
+// Other nodes notice at their next renewal, which is after three missed ones on average.
+func (s *Store) silentAfter() time.Duration { return s.renewEvery() * 5 / 2 }
+
+// readMembers lists the delivering nodes during the renewal of the lease old.
+func (s *Store) readMembers(ctx context.Context, tx pgx.Tx, old surehook.Lease) (members, error) {
+	rows, err := tx.Query(ctx, s.q(`SELECT epoch, coalesce(silent_at <= ms, false) FROM surehook.nodes, surehook.clock() ms
+		WHERE delivers AND expires_at > ms ORDER BY epoch`))
+	if err != nil {
+		return members{}, err
+	}
+	var m members
+	var silent []int64
+	var epoch int64
+	var overdue bool
+	_, err = pgx.ForEachRow(rows, []any{&epoch, &overdue}, func() error {
+		m.nodes = append(m.nodes, epoch)
+		if overdue {
+			silent = append(silent, epoch)
+		}
+		return nil
+	})
+	if err != nil {
+		return members{}, err
+	}
+	if !old.Lasts(time.Now(), old.Length-s.silentAfter()) {
+		// This node was silent itself, so the others must learn that it is back. It does not
+		// judge them yet: after an outage of the database, they are about to renew too.
+		return m, s.announceNodes(ctx, tx)
+	}
+	if len(silent) == 0 {
+		return m, nil
+	}
+	m.silent, err = s.heldEndpoints(ctx, tx, silent)
+	return m, err
+}
+
+// heldEndpoints returns, for each epoch, the sorted keys of the endpoints whose deliveries it holds.
+func (s *Store) heldEndpoints(ctx context.Context, tx pgx.Tx, epochs []int64) (map[int64][]int64, error) {
+	held := make(map[int64][]int64, len(epochs))
+	for _, epoch := range epochs {
+		held[epoch] = nil
+	}
+	rows, err := tx.Query(ctx, s.q(`SELECT DISTINCT owner, endpoint_key FROM surehook.pending WHERE owner = ANY($1) ORDER BY 1, 2`), epochs)
+	if err != nil {
+		return nil, err
+	}
+	var epoch, endpoint int64
+	_, err = pgx.ForEachRow(rows, []any{&epoch, &endpoint}, func() error {
+		held[epoch] = append(held[epoch], endpoint)
+		return nil
+	})
+	return held, err
+}
