@@ -415,6 +415,9 @@ func (e *Engine) trimSentinels() error {
 	if e.opt.SentinelQueue <= 0 {
 		return nil
 	}
+	if !e.index.HasSentinels() {
+		return nil // the scan's cost grows with other endpoints' backlog
+	}
 	due, err := e.store.Due(e.ctx)
 	for _, d := range due {
 		ep := e.index.Endpoint(d.EndpointKey)

@@ -179,6 +179,18 @@ func (x *Index) Sentinels() map[surehook.SentinelStatus]int {
 	return maps.Clone(x.sentinels)
 }
 
+// HasSentinels reports whether any endpoint belongs to a sentinel, ended or not.
+func (x *Index) HasSentinels() bool {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	for _, n := range x.sentinels {
+		if n > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // Watches counts the sentinels of an endpoint's scope that haven't ended.
 func (x *Index) Watches(e *surehook.Endpoint) int {
 	x.mu.RLock()
