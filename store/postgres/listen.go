@@ -2,6 +2,8 @@ package postgres
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -20,7 +22,7 @@ const (
 	listenCheck = 30 * time.Second // a silent connection is asked whether it is still there
 	listenReply = 5 * time.Second  // and has this long to answer
 	deafPoll    = 2 * time.Second  // between looks while notices don't arrive
-	notifyMost  = 400              // endpoints that one notice names; past it: all
+	notifyMost  = 400              // endpoints that one notice names
 )
 
 // watchers are who wants to hear of changes.
@@ -202,7 +204,7 @@ func (s *Store) callLoop() {
 		if len(keys) == 0 {
 			continue
 		}
-		if err := s.do(s.ctx, `SELECT pg_notify($1, $2)`, s.opt.Schema, rowsNotice(keys)); err != nil && s.ctx.Err() == nil {
+		if err := s.do(s.ctx, `SELECT pg_notify($1, unnest($2::text[]))`, s.opt.Schema, rowsNotices(keys)); err != nil && s.ctx.Err() == nil {
 			s.log.Warn("cannot notify other nodes of new deliveries; they will find them within a minute", "error", wrap(err))
 		}
 		select {
@@ -212,17 +214,22 @@ func (s *Store) callLoop() {
 	}
 }
 
-// rowsNotice names the endpoints, or none when they are too many for a notice.
-func rowsNotice(keys map[int64]bool) string {
-	var b strings.Builder
-	b.WriteString("rows")
-	if len(keys) > notifyMost || keys[anyone] {
-		return b.String()
+// rowsNotices returns the payloads that name the endpoints. A payload without names makes
+// every node scan all pending deliveries, so it is used only when the endpoints are unknown.
+func rowsNotices(keys map[int64]bool) []string {
+	if keys[anyone] {
+		return []string{"rows"}
 	}
-	for k := range keys {
-		b.WriteString(" " + strconv.FormatInt(k, 36))
+	var notices []string
+	for chunk := range slices.Chunk(slices.Collect(maps.Keys(keys)), notifyMost) {
+		var b strings.Builder
+		b.WriteString("rows")
+		for _, k := range chunk {
+			b.WriteString(" " + strconv.FormatInt(k, 36))
+		}
+		notices = append(notices, b.String())
 	}
-	return b.String()
+	return notices
 }
 
 // heard takes a notice: "config", "erased", "outbox", "nodes", or "rows" with the endpoints whose

@@ -134,13 +134,19 @@ func (l *lane) kindOf(selections []claim.Selection) claimKind {
 	case l.breaker.Restricts(retry):
 		return probeClaim
 	case l.breaker.Restricts(true):
-		return unprovenClaim // a scan has every failing endpoint look for first attempts
+		return unprovenClaim
 	case !l.lastSuccess.IsZero():
 		return healthyClaim
 	case !retry && l.hadNewEvent:
 		return healthyClaim
 	}
 	return unprovenClaim
+}
+
+// probesOnlyRetries reports whether the breaker is open for retries, but not for first attempts.
+// Callers hold mu.
+func (l *lane) probesOnlyRetries() bool {
+	return l.breaker.Restricts(true) && !l.breaker.Restricts(false)
 }
 
 // queueClaim adds the lane to a queue, unless it is there. It may also be in another

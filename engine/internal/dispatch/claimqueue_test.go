@@ -27,6 +27,8 @@ type deadFleet struct {
 	highest  atomic.Int32
 	rows     atomic.Int64
 
+	firstClaims atomic.Int64 // of the first attempts of endpoint 1
+
 	recovered atomic.Bool
 	arrived   [deadEndpoints + 1]atomic.Bool
 }
@@ -41,6 +43,9 @@ func (f *deadFleet) ClaimByClass(ctx context.Context, r claim.Request) ([]sureho
 	<-time.After(claimTime)
 	out := make([]surehook.Claim, len(r.Selections))
 	for i, s := range r.Selections {
+		if r.Endpoint == 1 && s.Class == claim.First {
+			f.firstClaims.Add(1)
+		}
 		if s.Class != claim.Retry || f.arrived[r.Endpoint].Load() {
 			continue
 		}
@@ -72,7 +77,7 @@ func withDeadFleet(t *testing.T, test func(k *desk, f *deadFleet, healthyFails *
 		})
 		for key := range int64(deadEndpoints) {
 			k.endpoint(key + 1)
-			k.lane(key+1).dueAt(claim.Any, time.Now()) // as a scan does
+			k.lane(key + 1).scanned(time.Now())
 		}
 		test(k, f, &healthyFails)
 	}, func(o *Options) {
@@ -109,6 +114,9 @@ func TestProbesShareABudget(t *testing.T) {
 	withDeadFleet(t, func(k *desk, f *deadFleet, healthyFails *atomic.Bool) {
 		after(30 * time.Second)
 		before := f.rows.Load()
+		for key := range int64(deadEndpoints) {
+			k.lane(key + 1).scanned(time.Now()) // a scan must not add probes
+		}
 		after(20 * time.Second)
 		if n, budget := f.rows.Load()-before, int64(20*time.Second/probeInterval); n > budget+maxProbeClaims || n < budget*9/10 {
 			t.Errorf("%d probes, want about %d", n, budget)
@@ -134,6 +142,19 @@ func TestProbesShareABudget(t *testing.T) {
 			if !f.arrived[key].Load() {
 				t.Fatalf("endpoint %d has not recovered", key)
 			}
+		}
+	})
+}
+
+// A scan is the only sign of a delivery whose notification was lost.
+func TestScanFindsFirstAttemptsBehindFailingRetries(t *testing.T) {
+	withDeadFleet(t, func(k *desk, f *deadFleet, _ *atomic.Bool) {
+		after(30 * time.Second)
+		before := f.firstClaims.Load()
+		k.lane(1).scanned(time.Now())
+		after(3 * deadEndpoints * probeInterval)
+		if f.firstClaims.Load() == before {
+			t.Error("the endpoint never looked for first attempts")
 		}
 	})
 }

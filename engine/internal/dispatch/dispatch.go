@@ -192,7 +192,7 @@ func (d *Dispatcher) look() {
 			return
 		}
 		if l := d.resolve(d.open, e.EndpointKey); l != nil {
-			l.dueAt(claim.Any, e.Due)
+			l.scanned(e.Due)
 		}
 	}
 }
@@ -207,7 +207,7 @@ func (d *Dispatcher) scan(ctx context.Context) (unknown []surehook.EndpointDue, 
 	}
 	for _, e := range due {
 		if l := d.lane(e.EndpointKey); l != nil {
-			l.dueAt(claim.Any, e.Due)
+			l.scanned(e.Due)
 		} else {
 			unknown = append(unknown, e)
 		}

@@ -164,6 +164,26 @@ func (l *lane) dueAt(class claim.Class, t time.Time) {
 	l.expect(class, t)
 }
 
+// scanned notes the first due time that a scan found, whose class is unknown.
+func (l *lane) scanned(due time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case l.route.Deleted:
+		l.again()
+	case !l.route.live:
+		l.expect(claim.Any, due)
+	case l.standingBy():
+		// Every node scans for itself, so these rows are not announced to the home node.
+		l.markDue(claim.Any)
+		l.wake(l.limiter.StandbyUntil())
+	case l.probesOnlyRetries():
+		l.expect(claim.Retry, due) // the probe's claim also looks for first attempts
+	default:
+		l.expect(claim.Any, due)
+	}
+}
+
 // expect notes when a row will be due. Callers hold mu.
 func (l *lane) expect(class claim.Class, t time.Time) {
 	for _, b := range l.backlogs() {

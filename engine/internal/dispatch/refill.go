@@ -170,6 +170,9 @@ func (l *lane) beginClaim(kind claimKind) (claim.Request, time.Time) {
 	if l.claiming {
 		return claim.Request{}, time.Time{}
 	}
+	if kind == probeClaim && l.probesOnlyRetries() {
+		l.markDue(claim.First) // see scanned
+	}
 	r := claim.Request{Endpoint: l.key, Crashes: l.d.crashPolicy(), MayPostpone: true}
 	if l.route.live && !l.held && !l.d.draining.Load() {
 		r.Selections = l.selections(l.d.now())
