@@ -40,7 +40,7 @@ func migrate(ctx context.Context, connConfig func() *pgx.ConnConfig, schema stri
 		if !errors.Is(err, errTableInUse) {
 			return err
 		}
-		log.Warn("the schema migration is waiting for a table that another session has locked; running nodes are not affected",
+		log.Warn("the schema migration is waiting for a table that another session has locked; running nodes continue, with a short pause at each try",
 			"blocked_by", describeBlockers(blockers))
 		awaitBlockers(ctx, cfg, blockers, migrationRetry)
 		if !sleep(ctx, migrationPause) {
