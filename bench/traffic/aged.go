@@ -30,7 +30,7 @@ var agedLists = []string{
 	"/v1/events",
 	"/v1/events?tenant_id=" + healthyTenant,
 	"/v1/events?status=pending&tenant_id=" + healthyTenant,
-	"/v1/overview",
+	"/v1/overview?max_age_ms=10000", // counts every pending delivery, so a dashboard accepts a cached result
 	"/v1/dead-letters",
 	"/v1/webhooks",
 	"/v1/tenants",
@@ -171,7 +171,7 @@ func (r *rig) backUp(ctx context.Context) {
 			r.fail(err)
 			return
 		}
-		command = []string{filepath.Join(programs, "pg_dump"), "--schema=surehook", "--format=custom", "--file=" + file, r.env.postgres.DSN("traffic")}
+		command = []string{filepath.Join(programs, "pg_dump"), "--schema=surehook", "--format=custom", "--compress=0", "--file=" + file, r.env.postgres.DSN("traffic")}
 	}
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Stderr = os.Stderr
