@@ -19,6 +19,9 @@ import (
 const (
 	firstDatabaseRetry = 250 * time.Millisecond
 	maxDatabaseRetry   = 2 * time.Second
+
+	// slowOpen is how long requests wait for the store to open. A migration can take much longer.
+	slowOpen = 5 * time.Second
 )
 
 // databaseNotReady includes a missing database and a refused login: a role that has
@@ -32,7 +35,9 @@ func databaseNotReady(err error) bool {
 // starting or being provisioned.
 func (a *App) awaitStore(ctx context.Context, cfg config.Config, m *metrics) (surehook.Store, error) {
 	deadline := time.Now().Add(cfg.DatabaseWait)
+	stopProbes := a.serveNotReadyAfter(slowOpen)
 	store, err := openStore(ctx, cfg, a.log, m.batch)
+	stopProbes()
 	if cfg.Database == "" || cfg.DatabaseWait == 0 || !databaseNotReady(err) {
 		return store, err
 	}
@@ -51,6 +56,17 @@ func (a *App) awaitStore(ctx context.Context, cfg config.Config, m *metrics) (su
 		store, err = openStore(ctx, cfg, a.log, m.batch)
 	}
 	return store, err
+}
+
+// serveNotReadyAfter starts serveNotReady after a delay, unless stop is called before.
+func (a *App) serveNotReadyAfter(delay time.Duration) (stop func()) {
+	started := make(chan func(), 1)
+	timer := time.AfterFunc(delay, func() { started <- a.serveNotReady() })
+	return func() {
+		if !timer.Stop() {
+			(<-started)()
+		}
+	}
 }
 
 // serveNotReady responds to probes until stop is called, which leaves the listener open.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -69,4 +70,26 @@ func TestDatabaseWaitEndsAtItsLimitOrWhenCanceled(t *testing.T) {
 	if _, err := Start(t.Context(), cfg, Options{Log: io.Discard}); err == nil || !strings.Contains(err.Error(), "--database-wait") || strings.Contains(err.Error(), "hunter2") {
 		t.Errorf("at the limit: %v", err)
 	}
+}
+
+func TestServerIsAliveWhileItsStoreOpensSlowly(t *testing.T) {
+	silent, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0") // never accepts
+	requireNoError(t, err)
+	defer func() { _ = silent.Close() }()
+	cfg := config.Default()
+	cfg.Data = t.TempDir()
+	cfg.Database = "postgres://u@" + silent.Addr().String() + "/app?connect_timeout=600"
+	cfg.DatabaseWait = 0
+	cfg.Listen = testkit.FreeAddr(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	done := make(chan error, 1)
+	go func() { done <- Run(ctx, cfg, Options{Log: io.Discard}, nil) }()
+
+	testkit.WaitFor(t, time.Minute, "alive", func() bool { return probe(t, cfg.Listen, "/healthz") == http.StatusOK })
+	if status := probe(t, cfg.Listen, "/readyz"); status != http.StatusServiceUnavailable {
+		t.Errorf("/readyz while the store opens: %d", status)
+	}
+	cancel()
+	<-done
 }
