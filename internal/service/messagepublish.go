@@ -32,7 +32,7 @@ type MessageInput struct {
 	Channels       []string          `json:"channels"`
 	Tags           []string          `json:"tags"`
 	Application    *ApplicationInput `json:"application"`
-	DeliverAt      any               `json:"deliverAt"`
+	DeliverAt      *json.RawMessage  `json:"deliverAt"`
 	RetentionDays  *int              `json:"payloadRetentionPeriod"`
 	RetentionHours *int              `json:"payloadRetentionHours"`
 	Params         struct {

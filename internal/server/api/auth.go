@@ -34,9 +34,26 @@ func (h *Handler) As(ctx context.Context, s *surehook.Session) (http.Handler, *s
 	if err != nil {
 		return nil, nil, err
 	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		h.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), sessionKey{}, c)))
-	}), c.Key, nil
+	return sessionAPI{h.server, c}, c.Key, nil
+}
+
+// sessionAPI serves the calls behind one page of the console or the portal.
+type sessionAPI struct {
+	server *server
+	caller *service.Principal
+}
+
+func (a sessionAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	a.server.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), sessionKey{}, a.caller)))
+}
+
+// Admit writes a problem to w unless the session may call operation now. The page's
+// later calls are not counted against the rate limits again.
+func (a sessionAPI) Admit(w http.ResponseWriter, operation string) {
+	c := *a.caller
+	if err := a.server.svc.Admit(&c, operation); err != nil {
+		a.server.fail(w, a.server.svc.NewRequestID(), err)
+	}
 }
 
 func (s *server) authenticate(r *http.Request, requestID string) (*service.Principal, error) {

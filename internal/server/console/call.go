@@ -102,29 +102,37 @@ func (v *visit) ask(method, path string, body, out any, header ...string) error 
 	}
 	rec := &recorder{head: make(http.Header), status: http.StatusOK}
 	v.api.ServeHTTP(rec, req)
-	if rec.status >= 300 {
-		if after := rec.head.Get("Retry-After"); after != "" {
-			v.w.Header().Set("Retry-After", after)
-		}
-		p := &problem{}
-		if err := json.Unmarshal(rec.body.Bytes(), p); err != nil || p.Code == "" {
-			return fmt.Errorf("the API returned status %d", rec.status)
-		}
-		p.Status = rec.status
-		p.plain()
-		if v.portal() {
-			p.Detail = ofOperators.Replace(p.Detail)
-			for i, f := range p.Fields {
-				p.Fields[i].Message = ofOperators.Replace(f.Message)
-			}
-		}
-		return p
+	if err := v.refusal(rec); err != nil {
+		return err
 	}
 	v.again = v.again || rec.head.Get("Idempotency-Replayed") != ""
 	if out == nil {
 		return nil
 	}
 	return jsondepth.Unmarshal(rec.body.Bytes(), out)
+}
+
+// refusal returns the error in an API response, or nil if it succeeded.
+func (v *visit) refusal(rec *recorder) error {
+	if rec.status < 300 {
+		return nil
+	}
+	if after := rec.head.Get("Retry-After"); after != "" {
+		v.w.Header().Set("Retry-After", after)
+	}
+	p := &problem{}
+	if err := json.Unmarshal(rec.body.Bytes(), p); err != nil || p.Code == "" {
+		return fmt.Errorf("the API returned status %d", rec.status)
+	}
+	p.Status = rec.status
+	p.plain()
+	if v.portal() {
+		p.Detail = ofOperators.Replace(p.Detail)
+		for i, f := range p.Fields {
+			p.Fields[i].Message = ofOperators.Replace(f.Message)
+		}
+	}
+	return p
 }
 
 // get reads one thing.

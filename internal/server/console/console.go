@@ -156,7 +156,7 @@ func Takes(path string) bool {
 // ServeHTTP implements http.Handler.
 func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.secure(w, r)
-	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
+	r.Body = http.MaxBytesReader(w, r.Body, c.formLimit(r))
 	c.mux.ServeHTTP(w, r)
 }
 

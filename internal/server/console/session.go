@@ -72,6 +72,9 @@ func (v *visit) checkForm() error {
 	if err := v.origin.Check(v.r); err != nil {
 		return errForm
 	}
+	if err := v.admitForm(); err != nil {
+		return err
+	}
 	if err := v.r.ParseForm(); err != nil {
 		return surehook.Errorf(surehook.TooLarge, "The form is malformed or larger than %d KiB.", maxForm>>10)
 	}

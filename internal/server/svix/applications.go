@@ -31,18 +31,18 @@ func viewApplication(t *surehook.Tenant) applicationOut {
 }
 
 func (s *server) applicationRoutes() {
-	s.route("GET", "/app", http.StatusOK, s.listApplications)
-	s.route("POST", "/app", http.StatusOK, s.saveApplication)
-	s.route("PUT", "/app/{app}", http.StatusOK, s.saveApplication)
-	s.route("PATCH", "/app/{app}", http.StatusOK, s.saveApplication)
-	s.route("GET", "/app/{app}", http.StatusOK, func(r *request) (any, error) {
+	s.route("GET", "/app", "listApplications", http.StatusOK, s.listApplications)
+	s.route("POST", "/app", "createApplication", http.StatusOK, s.saveApplication)
+	s.route("PUT", "/app/{app}", "updateApplication", http.StatusOK, s.saveApplication)
+	s.route("PATCH", "/app/{app}", "updateApplication", http.StatusOK, s.saveApplication)
+	s.route("GET", "/app/{app}", "getApplication", http.StatusOK, func(r *request) (any, error) {
 		app, err := s.svc.GetApplication(r.Context(), r.caller, service.ByID{ID: r.PathValue("app")})
 		if err != nil {
 			return nil, err
 		}
 		return viewApplication(app), nil
 	})
-	s.route("DELETE", "/app/{app}", http.StatusNoContent, func(r *request) (any, error) {
+	s.route("DELETE", "/app/{app}", "deleteApplication", http.StatusNoContent, func(r *request) (any, error) {
 		return nil, s.svc.DeleteApplication(r.Context(), r.caller, service.ByID{ID: r.PathValue("app")})
 	})
 }

@@ -11,11 +11,11 @@ import (
 
 func (s *server) attemptRoutes() {
 	for _, path := range []string{"attempt/endpoint/{ep}", "attempt/msg/{msg}", "msg/{msg}/attempt", "msg/{msg}/endpoint/{ep}/attempt"} {
-		s.route("GET", "/app/{app}/"+path, http.StatusOK, s.listAttempts)
+		s.route("GET", "/app/{app}/"+path, "listMessageAttempts", http.StatusOK, s.listAttempts)
 	}
-	s.route("GET", "/app/{app}/endpoint/{ep}/stats", http.StatusOK, s.countAttempts)
-	s.route("GET", "/app/{app}/msg/{msg}/attempt/{attempt}", http.StatusOK, s.getAttempt)
-	s.route("DELETE", "/app/{app}/msg/{msg}/attempt/{attempt}/content", http.StatusNoContent, func(r *request) (any, error) {
+	s.route("GET", "/app/{app}/endpoint/{ep}/stats", "countAttempts", http.StatusOK, s.countAttempts)
+	s.route("GET", "/app/{app}/msg/{msg}/attempt/{attempt}", "getMessageAttempt", http.StatusOK, s.getAttempt)
+	s.route("DELETE", "/app/{app}/msg/{msg}/attempt/{attempt}/content", "expungeResponse", http.StatusNoContent, func(r *request) (any, error) {
 		return nil, s.svc.ExpungeResponse(r.Context(), r.caller, r.messagePath())
 	})
 }

@@ -11,16 +11,16 @@ import (
 )
 
 func (s *server) authRoutes() {
-	s.route("POST", "/auth/app-portal-access/{app}", http.StatusOK, s.createAppToken)
-	s.route("POST", "/auth/dashboard-access/{app}", http.StatusOK, s.createAppToken)
-	s.route("POST", "/auth/app/{app}/expire-all", http.StatusNoContent, func(r *request) (any, error) {
+	s.route("POST", "/auth/app-portal-access/{app}", "createAppToken", http.StatusOK, s.createAppToken)
+	s.route("POST", "/auth/dashboard-access/{app}", "createAppToken", http.StatusOK, s.createAppToken)
+	s.route("POST", "/auth/app/{app}/expire-all", "expireAppTokens", http.StatusNoContent, func(r *request) (any, error) {
 		in := service.ExpireAppTokensInput{App: r.PathValue("app")}
 		if err := r.decode(&in); err != nil {
 			return nil, err
 		}
 		return nil, s.svc.ExpireAppTokens(r.Context(), r.caller, in)
 	})
-	s.routeDirect("POST", "/auth/logout", http.StatusNoContent, func(r *request) (any, error) {
+	s.routeDirect("POST", "/auth/logout", "logout", http.StatusNoContent, func(r *request) (any, error) {
 		return nil, s.svc.Logout(r.Context(), r.caller, service.NoInput{})
 	})
 }

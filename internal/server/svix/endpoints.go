@@ -11,23 +11,23 @@ import (
 // the operational webhook endpoints.
 func (s *server) endpointRoutes(base string) {
 	item := base + "/{ep}"
-	s.route("GET", base, http.StatusOK, s.listEndpoints)
-	s.route("POST", base, http.StatusCreated, s.saveEndpoint)
-	s.route("POST", item+"/secret/rotate", http.StatusOK, s.rotateSecret)
+	s.route("GET", base, "listAppEndpoints", http.StatusOK, s.listEndpoints)
+	s.route("POST", base, "createAppEndpoint", http.StatusCreated, s.saveEndpoint)
+	s.route("POST", item+"/secret/rotate", "rotateAppSecret", http.StatusOK, s.rotateSecret)
 	for _, method := range []string{"PUT", "PATCH"} {
-		s.route(method, item, http.StatusOK, s.saveEndpoint)
-		s.route(method, item+"/headers", http.StatusNoContent, s.setHeaders)
+		s.route(method, item, "updateAppEndpoint", http.StatusOK, s.saveEndpoint)
+		s.route(method, item+"/headers", "setAppHeaders", http.StatusNoContent, s.setHeaders)
 	}
-	s.route("GET", item, http.StatusOK, func(r *request) (any, error) {
+	s.route("GET", item, "getAppEndpoint", http.StatusOK, func(r *request) (any, error) {
 		return s.svc.GetAppEndpoint(r.Context(), r.caller, r.endpointRef())
 	})
-	s.route("GET", item+"/secret", http.StatusOK, func(r *request) (any, error) {
+	s.route("GET", item+"/secret", "getAppSecret", http.StatusOK, func(r *request) (any, error) {
 		return s.svc.GetAppSecret(r.Context(), r.caller, r.endpointRef())
 	})
-	s.route("GET", item+"/headers", http.StatusOK, func(r *request) (any, error) {
+	s.route("GET", item+"/headers", "getAppHeaders", http.StatusOK, func(r *request) (any, error) {
 		return s.svc.GetAppHeaders(r.Context(), r.caller, r.endpointRef())
 	})
-	s.route("DELETE", item, http.StatusNoContent, func(r *request) (any, error) {
+	s.route("DELETE", item, "deleteAppEndpoint", http.StatusNoContent, func(r *request) (any, error) {
 		return nil, s.svc.DeleteAppEndpoint(r.Context(), r.caller, r.endpointRef())
 	})
 }

@@ -12,12 +12,12 @@ import (
 )
 
 func (s *server) eventTypeRoutes() {
-	s.route("GET", "/event-type", http.StatusOK, s.listEventTypes)
-	s.route("POST", "/event-type", http.StatusCreated, s.saveEventType)
-	s.route("GET", "/event-type/{name}", http.StatusOK, s.getEventType)
-	s.route("PUT", "/event-type/{name}", http.StatusOK, s.saveEventType)
-	s.route("PATCH", "/event-type/{name}", http.StatusOK, s.saveEventType)
-	s.route("DELETE", "/event-type/{name}", http.StatusNoContent, s.deleteEventType)
+	s.route("GET", "/event-type", "listVersionedEventTypes", http.StatusOK, s.listEventTypes)
+	s.route("POST", "/event-type", "changeEventType", http.StatusCreated, s.saveEventType)
+	s.route("GET", "/event-type/{name}", "listVersionedEventTypes", http.StatusOK, s.getEventType)
+	s.route("PUT", "/event-type/{name}", "changeEventType", http.StatusOK, s.saveEventType)
+	s.route("PATCH", "/event-type/{name}", "changeEventType", http.StatusOK, s.saveEventType)
+	s.route("DELETE", "/event-type/{name}", "deleteEventType", http.StatusNoContent, s.deleteEventType)
 }
 
 type eventTypeOut struct {

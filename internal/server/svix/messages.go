@@ -21,15 +21,15 @@ import (
 
 func (s *server) messageRoutes() {
 	const message = "/app/{app}/msg/{msg}"
-	s.routeDirect("POST", "/app/{app}/msg", http.StatusAccepted, s.createMessage)
-	s.routeDirect("POST", "/app/{app}/msg/precheck/active", http.StatusOK, s.precheckMessage)
-	s.route("GET", "/app/{app}/msg", http.StatusOK, s.listMessages)
-	s.route("GET", "/app/{app}/endpoint/{ep}/msg", http.StatusOK, s.listMessages)
-	s.route("POST", "/app/{app}/endpoint/{ep}/send-example", http.StatusOK, s.sendExample)
-	s.route("GET", message, http.StatusOK, s.getMessage)
-	s.route("GET", message+"/endpoint", http.StatusOK, s.listDestinations)
-	s.route("POST", message+"/endpoint/{ep}/resend", http.StatusAccepted, s.resendMessage)
-	s.route("DELETE", message+"/content", http.StatusNoContent, func(r *request) (any, error) {
+	s.routeDirect("POST", "/app/{app}/msg", "createMessage", http.StatusAccepted, s.createMessage)
+	s.routeDirect("POST", "/app/{app}/msg/precheck/active", "precheckMessage", http.StatusOK, s.precheckMessage)
+	s.route("GET", "/app/{app}/msg", "listMessages", http.StatusOK, s.listMessages)
+	s.route("GET", "/app/{app}/endpoint/{ep}/msg", "listMessages", http.StatusOK, s.listMessages)
+	s.route("POST", "/app/{app}/endpoint/{ep}/send-example", "sendExample", http.StatusOK, s.sendExample)
+	s.route("GET", message, "getMessage", http.StatusOK, s.getMessage)
+	s.route("GET", message+"/endpoint", "listDestinations", http.StatusOK, s.listDestinations)
+	s.route("POST", message+"/endpoint/{ep}/resend", "resendMessage", http.StatusAccepted, s.resendMessage)
+	s.route("DELETE", message+"/content", "expungeMessage", http.StatusNoContent, func(r *request) (any, error) {
 		return nil, s.svc.ExpungeMessage(r.Context(), r.caller, r.messagePath())
 	})
 }

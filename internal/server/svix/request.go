@@ -27,7 +27,7 @@ type request struct {
 	status int // of a successful response; a handler may change it
 }
 
-func (r *request) bearer() string {
+func bearer(r *http.Request) string {
 	if scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
 		return strings.TrimSpace(token)
 	}
@@ -57,6 +57,9 @@ func (r *request) decode(v any) error {
 	}
 	if !utf8.Valid(r.body) {
 		return surehook.Invalid("body", "must be UTF-8")
+	}
+	if err := checkValueCount(r.body); err != nil {
+		return err
 	}
 	err := json.Unmarshal(r.body, v)
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {

@@ -9,14 +9,18 @@ func (s *server) routes() {
 	s.eventTypeRoutes()
 	s.applicationRoutes()
 	s.endpointRoutes("/app/{app}/endpoint")
-	s.endpointRoutes("/operational-webhook/endpoint")
+	s.endpointRoutes(operationalPath)
 	s.healthRoutes()
 	s.messageRoutes()
 	s.attemptRoutes()
 	s.taskRoutes()
 
-	s.routeDirect("", "/", 0, func(*request) (any, error) {
-		return nil, &apiError{http.StatusNotImplemented, "not_implemented", "Surehook does not support this method and path"}
+	s.mux.HandleFunc(basePath+"/", func(w http.ResponseWriter, r *http.Request) {
+		if _, err := s.svc.AuthenticateSvix(r.Context(), bearer(r), requestID(w)); err != nil {
+			s.fail(w, err)
+			return
+		}
+		s.fail(w, &apiError{http.StatusNotImplemented, "not_implemented", "Surehook does not support this method and path"})
 	})
 }
 

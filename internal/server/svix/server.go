@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	basePath = "/api/v1"
+	basePath        = "/api/v1"
+	operationalPath = "/operational-webhook/endpoint"
 
 	// MaxBody is the size limit of a request body.
 	MaxBody = 2 << 20
@@ -93,10 +94,11 @@ type response struct {
 	Body   []byte
 }
 
-// route registers a handler for a method and a path below basePath. A POST that repeats
-// an idempotency key gets the first response.
-func (s *server) route(method, pattern string, status int, h handler) {
-	s.routeDirect(method, pattern, status, func(r *request) (any, error) {
+// route registers a handler for a method and a path below basePath. The caller must be
+// admitted to operation before the body is read. A POST that repeats an idempotency key
+// gets the first response.
+func (s *server) route(method, pattern, operation string, status int, h handler) {
+	s.routeDirect(method, pattern, operation, status, func(r *request) (any, error) {
 		if method != http.MethodPost {
 			return h(r)
 		}
@@ -110,9 +112,9 @@ func (s *server) route(method, pattern string, status int, h handler) {
 }
 
 // routeDirect is route for a handler that deals with idempotency keys itself.
-func (s *server) routeDirect(method, pattern string, status int, h handler) {
-	s.mux.HandleFunc(strings.TrimSpace(method+" "+basePath+pattern), func(w http.ResponseWriter, r *http.Request) {
-		out, err := s.serve(w, &request{Request: r, status: status}, h)
+func (s *server) routeDirect(method, pattern, operation string, status int, h handler) {
+	s.mux.HandleFunc(method+" "+basePath+pattern, func(w http.ResponseWriter, r *http.Request) {
+		out, err := s.serve(w, &request{Request: r, status: status}, operation, h)
 		if err != nil {
 			s.fail(w, err)
 			return
@@ -121,8 +123,11 @@ func (s *server) routeDirect(method, pattern string, status int, h handler) {
 	})
 }
 
-func (s *server) serve(w http.ResponseWriter, r *request, h handler) (_ *response, err error) {
-	if r.caller, err = s.svc.AuthenticateSvix(r.Context(), r.bearer(), requestID(w)); err != nil {
+func (s *server) serve(w http.ResponseWriter, r *request, operation string, h handler) (_ *response, err error) {
+	if r.caller, err = s.svc.AuthenticateSvix(r.Context(), bearer(r.Request), requestID(w)); err != nil {
+		return nil, err
+	}
+	if err := s.admit(r, operation); err != nil {
 		return nil, err
 	}
 	if err := r.parseQuery(); err != nil {
@@ -135,6 +140,17 @@ func (s *server) serve(w http.ResponseWriter, r *request, h handler) (_ *respons
 	defer done()
 	r.body = body
 	return h.run(r)
+}
+
+// admit applies the permission, scope and rate limits, none of which depend on the body.
+func (s *server) admit(r *request, operation string) error {
+	if err := s.svc.Admit(r.caller, operation); err != nil {
+		return err
+	}
+	if strings.HasPrefix(r.URL.Path, basePath+operationalPath) && !r.caller.IsPlatform() {
+		return &service.PermissionError{Scope: "platform"}
+	}
+	return nil
 }
 
 func (h handler) run(r *request) (*response, error) {

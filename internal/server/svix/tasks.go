@@ -11,18 +11,18 @@ import (
 
 func (s *server) taskRoutes() {
 	for path, kind := range map[string]string{"recover": surehook.TaskRecover, "replay-missing": surehook.TaskReplayMissing, "bulk-replay": surehook.TaskBulkReplay} {
-		s.route("POST", "/app/{app}/endpoint/{ep}/"+path, http.StatusAccepted, func(r *request) (any, error) { return s.startReplay(r, kind) })
+		s.route("POST", "/app/{app}/endpoint/{ep}/"+path, "startReplayTask", http.StatusAccepted, func(r *request) (any, error) { return s.startReplay(r, kind) })
 	}
-	s.route("POST", "/app/{app}/msg/expunge-all-contents", http.StatusAccepted, func(r *request) (any, error) {
+	s.route("POST", "/app/{app}/msg/expunge-all-contents", "expungeAllMessages", http.StatusAccepted, func(r *request) (any, error) {
 		return taskResult(s.svc.ExpungeAllMessages(r.Context(), r.caller, r.messagePath()))
 	})
-	s.route("GET", "/background-task", http.StatusOK, s.listTasks)
-	s.route("GET", "/background-task/{id}", http.StatusOK, func(r *request) (any, error) {
+	s.route("GET", "/background-task", "listTasks", http.StatusOK, s.listTasks)
+	s.route("GET", "/background-task/{id}", "getTask", http.StatusOK, func(r *request) (any, error) {
 		return taskResult(s.svc.GetTask(r.Context(), r.caller, service.ByID{ID: r.PathValue("id")}))
 	})
 	// Svix's DLQ holds queue items that its workers could not process, not failed
 	// deliveries. Surehook has no such queue, so there is never anything to redrive.
-	s.routeDirect("POST", "/admin/redrive-dlq", http.StatusNoContent, func(r *request) (any, error) { return nil, s.svc.Admit(r.caller, "listTasks") })
+	s.routeDirect("POST", "/admin/redrive-dlq", "listTasks", http.StatusNoContent, func(*request) (any, error) { return nil, nil })
 }
 
 var taskStatuses = map[surehook.ReplayState]string{

@@ -1,0 +1,53 @@
+package console
+
+import (
+	"net/http"
+	"strings"
+)
+
+// maxLoginForm limits the forms that anyone may send, which hold only a token and a path.
+const maxLoginForm = 16 << 10
+
+// admitter is the part of a session's API that checks access without a request.
+type admitter interface {
+	Admit(w http.ResponseWriter, operation string)
+}
+
+// formLimit returns the size limit of a request's body.
+func (c *Console) formLimit(r *http.Request) int64 {
+	switch strings.TrimPrefix(r.URL.Path, c.opt.Prefix) {
+	case "/console/login", "/console/logout", "/portal/open", "/portal/logout":
+		return maxLoginForm
+	}
+	return maxForm
+}
+
+// admitForm applies the permission and the rate limits before a form is read.
+func (v *visit) admitForm() error {
+	operation := formOperation(strings.TrimPrefix(v.r.Pattern, v.r.Method+" "+v.base))
+	api, ok := v.api.(admitter)
+	if !ok || operation == "" {
+		return nil
+	}
+	rec := &recorder{head: make(http.Header), status: http.StatusOK}
+	api.Admit(rec, operation)
+	return v.refusal(rec)
+}
+
+// formOperation returns an operation with the access rule that a form's route needs,
+// or "" if every session may send the form at any rate.
+func formOperation(route string) string {
+	if route == "/endpoints/{id}/expressions" {
+		return "preview" // saving is checked when it calls the API
+	}
+	section, _, _ := strings.Cut(strings.TrimPrefix(route, "/"), "/")
+	switch section {
+	case "logout":
+		return ""
+	case "event-types", "tenants", "partners", "keys":
+		return "putTenant"
+	case "sessions":
+		return "closeSession"
+	}
+	return "updateWebhook"
+}
