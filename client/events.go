@@ -31,6 +31,9 @@ type Event struct {
 	Erased     bool            `json:"erased,omitempty"`      // its data was erased; read only
 	Deliveries *Fate           `json:"deliveries,omitempty"`  // in listings
 	Data       json.RawMessage `json:"data,omitempty"`
+
+	// OtherTenants also have an event with this ID. It is read only, and absent in listings.
+	OtherTenants []string `json:"other_tenants,omitempty"`
 }
 
 // Fate is what became of an event: its deliveries by status, each counted up to 100.

@@ -22,16 +22,24 @@ type cachedApplications struct {
 	version int64 // of the configuration
 	since   time.Time
 	byName  sync.Map
+
+	tenantIDs sync.Map    // by name
+	noUIDs    atomic.Bool // no tenant has a uid
 }
 
-// Application finds a registered tenant by ID or uid. The result is cached and must not
-// be changed. Uid changes and deletions reach other nodes with the configuration.
-func (e *Engine) Application(ctx context.Context, idOrUID string) (*surehook.Tenant, error) {
+func (e *Engine) applicationCache() *cachedApplications {
 	cache := e.apps.Load()
 	if version := e.index.Version(); cache == nil || cache.version != version || time.Since(cache.since) > applicationTTL {
 		cache = &cachedApplications{version: version, since: time.Now()}
 		e.apps.Store(cache)
 	}
+	return cache
+}
+
+// Application finds a registered tenant by ID or uid. The result is cached and must not
+// be changed. Uid changes and deletions reach other nodes with the configuration.
+func (e *Engine) Application(ctx context.Context, idOrUID string) (*surehook.Tenant, error) {
+	cache := e.applicationCache()
 	if t, ok := cache.byName.Load(idOrUID); ok {
 		return t.(*surehook.Tenant), nil
 	}
@@ -56,8 +64,10 @@ type ApplicationPatch struct {
 }
 
 // SaveApplication creates or changes a tenant. A taken ID or uid is a Conflict.
+// A new tenant's ID must be an application ID, or equal its uid.
 func (e *Engine) SaveApplication(ctx context.Context, id string, p ApplicationPatch, by Actor) (*surehook.Tenant, error) {
-	if p.Create && !svixid.Valid(svixid.App, id) {
+	ownUID := p.UID != nil && *p.UID == id
+	if p.Create && !ownUID && !svixid.Valid(svixid.App, id) {
 		return nil, surehook.Invalid("id", "must be app_ followed by 27 letters and digits")
 	}
 	if p.UID != nil && *p.UID != "" {
@@ -78,7 +88,9 @@ func (e *Engine) SaveApplication(ctx context.Context, id string, p ApplicationPa
 		set(&t.ThrottleRate, p.ThrottleRate)
 		set(&t.CreatedAt, p.CreatedAt)
 	}, e.audit(by, "tenant.put", id, id, ""))
-	if !p.Create {
+	if p.Create {
+		e.forgetTenantID(p.UID)
+	} else {
 		e.apps.Store(nil)
 		e.refreshed()
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/tenantstore"
 )
 
 // Bounds of one erasure.
@@ -22,7 +23,7 @@ const (
 
 // EraseRequest says whose events lose their data: those with some ids, those of one
 // identity, or all of a tenant. Tenant names whose ids and whose identity are meant;
-// empty, the events without a tenant are (and of ids, whichever tenant's).
+// empty, the events without a tenant are (and of ids, the only tenant's that has each).
 type EraseRequest struct {
 	IDs              []string // refused if empty but not nil
 	Tenant, Identity string
@@ -173,10 +174,32 @@ func (e *Engine) eraseID(ctx context.Context, sel *surehook.Erasure, id string) 
 	if surehook.CodeOf(err) == surehook.NotFound {
 		return false, nil
 	}
-	if err == nil {
-		sel.Keys = append(sel.Keys, ev.Key)
+	if err != nil {
+		return false, err
 	}
-	return err == nil, err
+	if sel.Tenant == "" {
+		if err := e.refuseSharedID(ctx, ev, id); err != nil {
+			return false, err
+		}
+	}
+	sel.Keys = append(sel.Keys, ev.Key)
+	return true, nil
+}
+
+// refuseSharedID fails if an ID without a tenant could mean another event than ev. An alias
+// is unique, and an event without a tenant has no other name.
+func (e *Engine) refuseSharedID(ctx context.Context, ev *surehook.Event, id string) error {
+	if ev.ID != id || ev.Tenant == "" {
+		return nil
+	}
+	others, err := tenantstore.OtherTenants(ctx, e.store, ev)
+	if err != nil {
+		return err
+	}
+	if len(others) > 0 {
+		return surehook.Invalid("tenant_id", fmt.Sprintf("is required, because the tenants %q and %q both have an event with the ID %q", ev.Tenant, others[0], id))
+	}
+	return nil
 }
 
 // fannedOut waits until those of the selected events that were accepted by now are

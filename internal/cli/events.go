@@ -155,7 +155,8 @@ func (c *cmd) eventGetCmd() *cobra.Command {
 			if c.json {
 				return c.out.value(ev)
 			}
-			return c.out.fields("id", ev.ID, "type", ev.Type, "tenant", ev.TenantID, "identity", ev.IdentityID, "owner", ev.Owner, "sequence", ordinal(ev.Sequence),
+			return c.out.fields("id", ev.ID, "type", ev.Type, "tenant", ev.TenantID, "same id at", strings.Join(ev.OtherTenants, ", "),
+				"identity", ev.IdentityID, "owner", ev.Owner, "sequence", ordinal(ev.Sequence),
 				"subjects", printable(strings.Join(ev.Subjects, ", ")), "occurred", moment(ev.OccurredAt), "accepted", moment(ev.CreatedAt), "data", printableJSON(ev.Data), "erased", erasedWord(ev.Erased))
 		}),
 	}

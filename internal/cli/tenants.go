@@ -32,6 +32,7 @@ func (c *cmd) tenantsCmd() *cobra.Command {
 	}
 	remove := &cobra.Command{
 		Use: "delete ID", Short: "Delete a tenant's record, keeping its endpoints and events", Args: exactly("ID"),
+		Long: "Delete a tenant's record, keeping its endpoints and events. An application of the Svix API keeps its record, without its partner and retention.",
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			if err := api.DeleteTenant(ctx, args[0]); err != nil {
 				return err

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/core/eventtype"
 	"github.com/surehook/surehook/internal/core/validator"
 )
@@ -180,12 +181,16 @@ func (s *Service) PutTenant(ctx context.Context, c *Principal, in PutTenantReque
 	if !accept.Segment(in.ID) {
 		return nil, errPathID
 	}
-	t := &surehook.Tenant{ID: in.ID, Name: in.Body.Name, Partner: in.Body.PartnerID, EventsDays: in.Body.EventsDays, CreatedAt: s.now(),
+	id, err := c.tenantID(in.ID)
+	if err != nil {
+		return nil, err
+	}
+	t := &surehook.Tenant{ID: id, Name: in.Body.Name, Partner: in.Body.PartnerID, EventsDays: in.Body.EventsDays, CreatedAt: s.now(),
 		Metadata: in.Body.Metadata.patch(map[string]string{})}
 	if err := s.e.PutTenant(ctx, t, "tenant.put", c.actor()); err != nil {
 		return nil, err
 	}
-	return s.tenant(ctx, c, in.ID)
+	return s.tenant(ctx, c, id)
 }
 
 var errPathID = surehook.Invalid("id", "must be at most 200 printable ASCII characters without spaces, and cannot be . or ..")
@@ -213,8 +218,12 @@ func (s *Service) UpdateTenant(ctx context.Context, c *Principal, in UpdateTenan
 	if !accept.Segment(in.ID) {
 		return nil, errPathID
 	}
+	id, err := c.tenantID(in.ID)
+	if err != nil {
+		return nil, err
+	}
 	b := &in.Body
-	t, err := s.e.UpdateTenant(ctx, in.ID, engine.TenantPatch{Name: b.Name.patch(""), Partner: b.PartnerID.patch(""), EventsDays: b.EventsDays.patch(0),
+	t, err := s.e.UpdateTenant(ctx, id, engine.TenantPatch{Name: b.Name.patch(""), Partner: b.PartnerID.patch(""), EventsDays: b.EventsDays.patch(0),
 		Metadata: b.Metadata.patch(map[string]string{})}, c.actor())
 	if err != nil {
 		return nil, err
@@ -241,7 +250,11 @@ func (s *Service) GetTenant(ctx context.Context, c *Principal, in ByID) (*Tenant
 	if err := s.begin(c, "getTenant", &in); err != nil {
 		return nil, err
 	}
-	return s.tenant(ctx, c, in.ID)
+	id, err := c.tenantID(in.ID)
+	if err != nil {
+		return nil, err
+	}
+	return s.tenant(ctx, c, id)
 }
 
 func (s *Service) tenant(ctx context.Context, c *Principal, id string) (*TenantView, error) {
@@ -255,12 +268,32 @@ func (s *Service) tenant(ctx context.Context, c *Principal, id string) (*TenantV
 	return new(viewTenant(t)), nil
 }
 
-// DeleteTenant deletes a tenant's entry.
+// DeleteTenant deletes a tenant's entry. An application of the Svix API needs its entry,
+// so only its partner and retention are cleared.
 func (s *Service) DeleteTenant(ctx context.Context, c *Principal, in ByID) error {
 	if err := s.begin(c, "deleteTenant", &in); err != nil {
 		return err
 	}
-	return s.e.DeleteTenant(ctx, in.ID, c.actor())
+	t, err := s.store.Tenant(ctx, in.ID)
+	if surehook.CodeOf(err) == surehook.NotFound {
+		t, err = s.tenantByUID(ctx, c, in.ID)
+	}
+	if err != nil {
+		return err
+	}
+	if t.UID == "" && !svixid.Valid(svixid.App, t.ID) {
+		return s.e.DeleteTenant(ctx, t.ID, c.actor())
+	}
+	_, err = s.e.UpdateTenant(ctx, t.ID, engine.TenantPatch{Partner: new(""), EventsDays: new(0)}, c.actor())
+	return err
+}
+
+func (s *Service) tenantByUID(ctx context.Context, c *Principal, uid string) (*surehook.Tenant, error) {
+	id, err := c.tenantID(uid)
+	if err != nil {
+		return nil, err
+	}
+	return s.store.Tenant(ctx, id)
 }
 
 // KeyInput is a key to make.
@@ -345,9 +378,14 @@ func checkKey(b *KeyInput) error {
 }
 
 func (s *Service) makeKey(ctx context.Context, c *Principal, b *KeyInput) (*KeyCreated, error) {
+	tenant, err := c.tenantID(b.TenantID)
+	if err != nil {
+		return nil, err
+	}
 	token := newKeyText()
 	k := newKey(s.e.NewID("key"), b.Name, token, slices.Compact(slices.Sorted(slices.Values(b.Permissions))), s.now())
-	k.Tenant, k.Partner = b.TenantID, b.PartnerID
+	k.Tenant = tenant
+	k.Partner = b.PartnerID
 	a := s.audit(c, "key.create", k.ID, "")
 	a.Tenant = k.Tenant
 	if err := s.store.CreateKey(ctx, k, a); err != nil {
@@ -404,7 +442,11 @@ func (s *Service) ListAudit(ctx context.Context, c *Principal, in ListAuditReque
 	if err != nil {
 		return nil, err
 	}
-	rows, err := s.store.ListAudit(ctx, in.TenantID, p)
+	tenant, err := c.tenantID(in.TenantID)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := s.store.ListAudit(ctx, tenant, p)
 	if err != nil {
 		return nil, err
 	}

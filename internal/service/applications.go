@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"errors"
 	"reflect"
 	"time"
 
@@ -117,6 +118,9 @@ func (s *Service) createApplication(ctx context.Context, c *Principal, in *Appli
 	}
 	p.Create, p.CreatedAt = true, identity.CreatedAt
 	app, err := s.e.SaveApplication(ctx, identity.ID, p, c.actor())
+	if errors.Is(err, tenantstore.ErrUnregisteredHolder) && in.Import == nil {
+		app, err = s.e.SaveApplication(ctx, *p.UID, p, c.actor()) // the tenant becomes the application
+	}
 	if getIfExists && surehook.CodeOf(err) == surehook.Conflict {
 		if holder, err := s.currentApplication(ctx, c, *p.UID); err == nil {
 			return holder, false, nil
@@ -190,13 +194,16 @@ func (s *Service) UpdateApplication(ctx context.Context, c *Principal, in SaveAp
 	return app, created, err
 }
 
-// DeleteApplication deletes a tenant and its endpoints.
+// DeleteApplication deletes a tenant and its endpoints, and ends its tokens and portal sessions.
 func (s *Service) DeleteApplication(ctx context.Context, c *Principal, in ByID) error {
 	if err := s.begin(c, "deleteApplication", &NoInput{}); err != nil {
 		return err
 	}
 	app, err := s.currentApplication(ctx, c, in.ID)
 	if err != nil {
+		return err
+	}
+	if err := s.expireJWTs(ctx, app.ID, jwtCutoff{IssuedUntil: s.now(), At: s.now()}); err != nil {
 		return err
 	}
 	return s.e.DeleteApplication(ctx, app.ID, c.actor())

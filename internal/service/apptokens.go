@@ -88,7 +88,7 @@ func (s *Service) ExpireAppTokens(ctx context.Context, c *Principal, in ExpireAp
 	}
 	at := s.now().Add(time.Duration(in.Expiry) * time.Second)
 	if len(in.SessionIDs) == 0 {
-		if err := s.expireJWTs(ctx, tenant.ID, at); err != nil {
+		if err := s.expireJWTs(ctx, tenant.ID, jwtCutoff{IssuedUntil: s.now().Add(jwtLeeway), At: at}); err != nil {
 			return err
 		}
 	}

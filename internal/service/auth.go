@@ -134,7 +134,7 @@ func (s *Service) Authenticate(ctx context.Context, token, requestID string) (*P
 	if err != nil {
 		return nil, err
 	}
-	return &Principal{Key: key, RequestID: requestID, token: token, partnerOf: s.e.Partner}, nil
+	return &Principal{Key: key, RequestID: requestID, token: token, tenants: s.e}, nil
 }
 
 var errOperator = surehook.Errorf(surehook.Unauthorized, "the token is missing or wrong; send Authorization: Bearer TOKEN")

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/surehook/surehook"
@@ -9,7 +10,7 @@ import (
 
 // EraseInput says whose data to erase.
 type EraseInput struct {
-	IDs        []string `json:"ids,omitempty" maxItems:"100" doc:"The IDs of the events to erase."`
+	IDs        []string `json:"ids,omitempty" maxItems:"100" doc:"The IDs of the events to erase. An ID that several tenants use needs tenant_id."`
 	TenantID   string   `json:"tenant_id,omitempty" maxLength:"200" doc:"By itself, erases all events of this tenant. With ids or identity_id, names the tenant that they belong to."`
 	IdentityID string   `json:"identity_id,omitempty" maxLength:"200" doc:"Erases all events of this identity. Without tenant_id, it matches only events that have no tenant."`
 	Next       string   `json:"next,omitempty" maxLength:"64" doc:"The value of next from the previous response, to continue an erasure."`
@@ -31,7 +32,7 @@ func (s *Service) Erase(ctx context.Context, c *Principal, in EraseInput) (*Eras
 	if err != nil {
 		return nil, surehook.Invalid("next", "must be the value of next from the previous erasure response")
 	}
-	got, err := s.e.Erase(ctx, engine.EraseRequest{IDs: in.IDs, Tenant: in.TenantID, Identity: in.IdentityID, After: p.Cursor}, c.actor())
+	got, err := s.eraseNamed(ctx, c, engine.EraseRequest{IDs: in.IDs, Tenant: in.TenantID, Identity: in.IdentityID, After: p.Cursor})
 	if err != nil {
 		return nil, err
 	}
@@ -40,4 +41,30 @@ func (s *Service) Erase(ctx context.Context, c *Principal, in EraseInput) (*Eras
 		out.Next = cursor("erasure", got.Next)
 	}
 	return out, nil
+}
+
+// eraseNamed resolves the request's tenant. Events that were stored under an application's uid,
+// for example through the outbox, belong to the same customer, so they are erased too.
+func (s *Service) eraseNamed(ctx context.Context, c *Principal, named engine.EraseRequest) (engine.EraseReceipt, error) {
+	req := named
+	var err error
+	if req.Tenant, err = c.tenantID(named.Tenant); err != nil {
+		return engine.EraseReceipt{}, err
+	}
+	got, err := s.e.Erase(ctx, req, c.actor())
+	switch {
+	case req.Tenant == named.Tenant:
+		return got, err
+	case len(req.IDs) > 0 && surehook.CodeOf(err) == surehook.InvalidRequest:
+		return s.e.Erase(ctx, named, c.actor())
+	case err != nil || len(req.IDs) > 0:
+		return got, err
+	}
+	more, err := s.e.Erase(ctx, named, c.actor())
+	got.Events += more.Events
+	got.Deliveries += more.Deliveries
+	if more.Next != 0 {
+		got.Next = min(cmp.Or(got.Next, more.Next), more.Next)
+	}
+	return got, err
 }

@@ -5,9 +5,11 @@ import (
 	"context"
 	"encoding/json"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/tenantstore"
 )
 
 // EventView is an event as it is shown.
@@ -26,6 +28,8 @@ type EventView struct {
 	Deliveries *Fate           `json:"deliveries,omitempty" doc:"Delivery counts for the endpoints visible to the API key. Present only in lists."`
 	CloudEvent json.RawMessage `json:"cloudevent,omitempty" doc:"The attributes of a CloudEvent: source, subject, time, datacontenttype, dataschema and extensions. Absent in lists."`
 	Data       json.RawMessage `json:"data,omitempty" doc:"The data as published. A CloudEvent's binary data is a base64 string. Absent in lists."`
+
+	OtherTenants []string `json:"other_tenants,omitempty" doc:"Up to 20 other tenants that have an event with this ID. Select one with tenant_id. Absent in lists, and for tenant keys."`
 
 	UID  string   `json:"uid,omitempty" doc:"The eventId of a message from the Svix API."`
 	Tags []string `json:"tags,omitempty" doc:"The tags of a message from the Svix API."`
@@ -166,6 +170,9 @@ func (s *Service) findEvent(ctx context.Context, c *Principal, in ByEvent) (*sur
 		of = &tenant
 	}
 	ev, err := s.store.Event(ctx, of, in.ID)
+	if surehook.CodeOf(err) == surehook.NotFound && in.TenantID != "" && in.TenantID != tenant {
+		ev, err = s.store.Event(ctx, &in.TenantID, in.ID) // it may be stored under the uid
+	}
 	if err == nil && !c.seesEvent(ev) {
 		err = surehook.Errorf(surehook.NotFound, "no such event")
 	}
@@ -185,6 +192,14 @@ func (s *Service) GetEvent(ctx context.Context, c *Principal, in ByEvent) (*Even
 	if !ev.Erased {
 		v.Data = ev.Content()
 	}
+	if c.tenant() != "" {
+		return &v, nil
+	}
+	others, err := tenantstore.OtherTenants(ctx, s.store, ev)
+	if err != nil {
+		return nil, err
+	}
+	v.OtherTenants = slices.DeleteFunc(others, func(tenant string) bool { return tenant == "" || !c.sees(tenant) })
 	return &v, nil
 }
 

@@ -20,7 +20,7 @@ type Principal struct {
 
 	token      string            // empty for a session
 	appToken   *surehook.Session // nil for other credentials
-	partnerOf  func(tenant string) string
+	tenants    tenantDirectory
 	admitted   string       // the operation that Admit last allowed
 	prepaid    string       // the operation that ReserveOutbound has counted
 	counted    *atomic.Bool // shared by the calls behind one console page, which count as one request
@@ -52,7 +52,7 @@ func (c *Principal) actor() engine.Actor {
 // sees reports whether a tenant exists for this caller.
 func (c *Principal) sees(tenant string) bool {
 	if p := c.partner(); p != "" {
-		return tenant != "" && c.partnerOf(tenant) == p
+		return tenant != "" && c.tenants.Partner(tenant) == p
 	}
 	return c.tenant() == "" || c.tenant() == tenant
 }
@@ -78,17 +78,4 @@ func (c *Principal) seesEvent(ev *surehook.Event) bool {
 		return ev.Partner == p
 	}
 	return c.sees(ev.Tenant)
-}
-
-// scope gives the tenant that a request is about: the key's own, or the one it
-// names; none for all that the key sees. Another's is refused in the same words
-// whether it exists or not.
-func (c *Principal) scope(given string) (string, error) {
-	switch {
-	case given == "":
-		return c.tenant(), nil
-	case !c.sees(given):
-		return "", &PermissionError{Required: surehook.PermAdmin, Scope: "platform"}
-	}
-	return given, nil
 }

@@ -103,7 +103,7 @@ func CheckBatchSize(path string, n int) error {
 // prepare sets an event's tenant and ID, and checks its data against the catalog.
 // index is its position in a batch, or -1.
 func (s *Service) prepare(ctx context.Context, c *Principal, ev *surehook.Event, key string, index int) (err error) {
-	if ev.Tenant, err = c.scope(ev.Tenant); err != nil {
+	if ev.Tenant, err = c.publishScope(ev.Tenant); err != nil {
 		return err
 	}
 	if c.partner() != "" && ev.Tenant == "" {

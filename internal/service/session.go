@@ -37,7 +37,7 @@ func (s *Service) AuthenticateSession(ctx context.Context, session *surehook.Ses
 	default:
 		return nil, errKey
 	}
-	return &Principal{Key: key, partnerOf: s.e.Partner, counted: new(atomic.Bool)}, nil
+	return &Principal{Key: key, tenants: s.e, counted: new(atomic.Bool)}, nil
 }
 
 // stands gives what a session stands on: an API key, or a rule of who may sign in.
@@ -92,12 +92,16 @@ func (s *Service) CreatePortalLink(ctx context.Context, c *Principal, in PortalL
 	if !slices.Contains(perms, surehook.PermRead) {
 		return nil, surehook.Invalid("permissions", "must include read")
 	}
+	tenant, err := c.tenantID(in.TenantID)
+	if err != nil {
+		return nil, err
+	}
 	now := s.now()
 	token := NewToken()
-	link := &surehook.Session{ID: s.e.NewID("ses"), Kind: surehook.SessionLink, Hash: hashToken(token), KeyHash: c.Key.Hash, Tenant: in.TenantID, Permissions: perms,
+	link := &surehook.Session{ID: s.e.NewID("ses"), Kind: surehook.SessionLink, Hash: hashToken(token), KeyHash: c.Key.Hash, Tenant: tenant, Permissions: perms,
 		CreatedAt: now, UsedAt: now, ExpiresAt: now.Add(time.Duration(in.ExpiresIn) * time.Second)}
 	a := s.audit(c, "portal_link.create", link.ID, "")
-	a.Tenant = in.TenantID
+	a.Tenant = tenant
 	if err := s.store.OpenSession(ctx, link, nil, a); err != nil {
 		return nil, err
 	}

@@ -5,7 +5,6 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"strings"
 	"time"
 
@@ -21,13 +20,17 @@ type SvixJWT struct {
 	Organization string
 }
 
-const maxJWTBytes = 4096
+const (
+	maxJWTBytes = 4096
+
+	// jwtLeeway admits a new token from a host whose clock is ahead.
+	jwtLeeway = time.Minute
+)
 
 var (
 	errSvixToken = surehook.Errorf(surehook.Unauthorized, "the token is missing, invalid, expired or revoked")
 
-	// The leeway admits a new token from a host whose clock is ahead.
-	jwtParser = jwt.NewParser(jwt.WithValidMethods([]string{"HS256"}), jwt.WithStrictDecoding(), jwt.WithLeeway(time.Minute))
+	jwtParser = jwt.NewParser(jwt.WithValidMethods([]string{"HS256"}), jwt.WithStrictDecoding(), jwt.WithLeeway(jwtLeeway))
 )
 
 type svixClaims struct {
@@ -53,7 +56,7 @@ func (s *Service) AuthenticateSvix(ctx context.Context, token, requestID string)
 	var err error
 	switch claims := s.verifyJWT(token); {
 	case claims != nil && claims.Organization == "" && claims.Subject == s.svixKey.ID:
-		return &Principal{Key: s.svixKey, RequestID: requestID, partnerOf: s.e.Partner}, nil
+		return &Principal{Key: s.svixKey, RequestID: requestID, tenants: s.e}, nil
 	case claims != nil && claims.Organization == s.svixKey.ID && svixid.Valid(svixid.App, claims.Subject) && claims.ExpiresAt != nil:
 		app, err = s.adoptJWT(ctx, token, claims)
 	case strings.HasPrefix(token, appTokenPrefix):
@@ -69,7 +72,7 @@ func (s *Service) AuthenticateSvix(ctx context.Context, token, requestID string)
 		return nil, err
 	}
 	key := &surehook.APIKey{ID: app.ID, Name: "app token", Tenant: app.Tenant, Permissions: app.Permissions}
-	return &Principal{Key: key, RequestID: requestID, partnerOf: s.e.Partner, appToken: app}, nil
+	return &Principal{Key: key, RequestID: requestID, tenants: s.e, appToken: app}, nil
 }
 
 // verifyJWT returns the claims of a valid token, or nil.
@@ -91,15 +94,14 @@ func (s *Service) verifyJWT(token string) *svixClaims {
 func (s *Service) adoptJWT(ctx context.Context, token string, claims *svixClaims) (*surehook.Session, error) {
 	hash := hashToken(token[:strings.LastIndexByte(token, '.')]) // a signature has several spellings
 	app := &surehook.Session{ID: "jwt_" + hex.EncodeToString(hash[:12]), Kind: sessionApp, Hash: hash, KeyHash: s.svixKey.Hash,
-		Tenant: claims.Subject, Permissions: appPermissions(false, claims.FeatureFlags), CreatedAt: s.now(), ExpiresAt: claims.ExpiresAt.Time}
-	cutoff, err := s.jwtCutoff(ctx, app.Tenant)
+		Tenant: claims.Subject, Permissions: appPermissions(false, claims.FeatureFlags), CreatedAt: s.now()}
+	cutoffs, err := s.jwtCutoffs(ctx, app.Tenant)
 	if err != nil {
 		return nil, err
 	}
-	if cutoff != nil && (claims.IssuedAt == nil || !claims.IssuedAt.After(cutoff.IssuedUntil)) && cutoff.At.Before(app.ExpiresAt) {
-		if app.ExpiresAt = cutoff.At; !s.now().Before(cutoff.At) {
-			return nil, errSvixToken
-		}
+	app.ExpiresAt = jwtExpiry(claims, cutoffs)
+	if !s.now().Before(app.ExpiresAt) {
+		return nil, errSvixToken
 	}
 	if _, err = s.store.Session(ctx, hash); surehook.CodeOf(err) == surehook.NotFound {
 		err = s.store.OpenSession(ctx, app, nil, nil)
@@ -108,35 +110,4 @@ func (s *Service) adoptJWT(ctx context.Context, token string, claims *svixClaims
 		return nil, err
 	}
 	return s.liveAppToken(ctx, hash)
-}
-
-// jwtCutoff ends a tenant's earlier JWTs at a time, including those not yet adopted.
-type jwtCutoff struct{ IssuedUntil, At time.Time }
-
-const jwtCutoffSetting = "svix_jwt_cutoff:"
-
-func (s *Service) jwtCutoff(ctx context.Context, tenant string) (cutoff *jwtCutoff, err error) {
-	stored, err := s.store.Setting(ctx, jwtCutoffSetting+tenant)
-	if err == nil {
-		err = json.Unmarshal(stored, &cutoff)
-	} else if surehook.CodeOf(err) == surehook.NotFound {
-		err = nil
-	}
-	return cutoff, err
-}
-
-// expireJWTs never postpones an earlier cutoff, which would revive tokens.
-func (s *Service) expireJWTs(ctx context.Context, tenant string, at time.Time) error {
-	previous, err := s.jwtCutoff(ctx, tenant)
-	if err != nil {
-		return err
-	}
-	if previous != nil && previous.At.Before(at) {
-		at = previous.At
-	}
-	stored, err := json.Marshal(jwtCutoff{s.now(), at})
-	if err == nil {
-		_, err = s.store.PutSetting(ctx, jwtCutoffSetting+tenant, stored, true)
-	}
-	return err
 }

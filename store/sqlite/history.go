@@ -21,6 +21,18 @@ func (s *Store) Event(ctx context.Context, tenant *string, id string) (*surehook
 	return s.event(ctx, `e.key IN (`+eventKeyByID+`)`, id, *tenant)
 }
 
+// EventTenants returns some of the tenants that have an event with an ID. It is for the engine's use.
+func (s *Store) EventTenants(ctx context.Context, id string, limit int) ([]string, error) {
+	var tenants []string
+	err := s.read(ctx, func(c *conn) error {
+		var tenant string
+		return s.adminTx(c).Query(`SELECT tenant FROM surehook.events WHERE id = $1 AND alias = ''
+			UNION ALL SELECT tenant FROM surehook.events WHERE id = $1 AND alias <> '' LIMIT $2`,
+			[]any{id, limit}, []any{&tenant}, func() { tenants = append(tenants, tenant) })
+	})
+	return tenants, err
+}
+
 // EventByKey implements surehook.History.
 func (s *Store) EventByKey(ctx context.Context, key int64) (*surehook.Event, error) {
 	return s.event(ctx, `e.key = ?`, key)

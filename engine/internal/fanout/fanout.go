@@ -179,6 +179,13 @@ func (x *Index) Sentinels() map[surehook.SentinelStatus]int {
 	return maps.Clone(x.sentinels)
 }
 
+// HasEndpoints reports whether a tenant has endpoints that get events.
+func (x *Index) HasEndpoints(tenant string) bool {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	return x.scopes[scope{tenant: tenant}] != nil
+}
+
 // HasSentinels reports whether any endpoint belongs to a sentinel, ended or not.
 func (x *Index) HasSentinels() bool {
 	x.mu.RLock()

@@ -2,6 +2,7 @@ package tenantstore
 
 import (
 	"context"
+	"errors"
 
 	"github.com/surehook/surehook"
 )
@@ -17,10 +18,14 @@ type Range struct {
 type Applications interface {
 	// Find prefers a uid, so that a tenant created later cannot take over its messages.
 	Find(ctx context.Context, idOrUID string) (*surehook.Tenant, error)
+	// TenantID returns the ID of the application with a uid. It returns name itself if there
+	// is none, or if endpoints exist under that name. anyUID is false if no tenant has a uid.
+	TenantID(ctx context.Context, name string) (id string, anyUID bool, err error)
 	List(ctx context.Context, partner string, r Range) ([]*surehook.Tenant, error)
 	// Save creates a tenant, or changes an existing one. A taken ID or uid is a Conflict.
+	// So is a uid that is the ID of an unregistered tenant with endpoints.
 	Save(ctx context.Context, id string, create bool, change func(*surehook.Tenant), a *surehook.AuditEntry) (*surehook.Tenant, error)
-	// Delete removes a tenant and its endpoints atomically.
+	// Delete removes a tenant and its endpoints, and ends its sessions, atomically.
 	Delete(ctx context.Context, id string, a *surehook.AuditEntry) error
 	// The next three skip pull endpoints and sentinels. Without a tenant, they
 	// read operational webhook endpoints.
@@ -30,6 +35,9 @@ type Applications interface {
 	// Audit records an action that changes nothing.
 	Audit(ctx context.Context, a *surehook.AuditEntry) error
 }
+
+// ErrUnregisteredHolder is the cause of a Conflict with a tenant that has endpoints but no entry.
+var ErrUnregisteredHolder = errors.New("the uid is the ID of an unregistered tenant")
 
 type findKey struct{}
 

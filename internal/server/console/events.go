@@ -27,6 +27,8 @@ type event struct {
 	OccurredAt stamp           `json:"occurred_at"`
 	CreatedAt  stamp           `json:"created_at"`
 	Erased     bool            `json:"erased"`
+	Withheld   word            `json:"data_unavailable"`
+	Others     []word          `json:"other_tenants"`
 	Deliveries fate            `json:"deliveries"` // in listings
 	CloudEvent json.RawMessage `json:"cloudevent"`
 	Data       json.RawMessage `json:"data"`

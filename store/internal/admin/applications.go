@@ -22,6 +22,17 @@ func (s Applications) Find(ctx context.Context, idOrUID string) (t *surehook.Ten
 	return t, err
 }
 
+const hasEndpoints = `EXISTS (SELECT 1 FROM surehook.endpoints WHERE tenant = $1 AND deleted = false)`
+
+// TenantID resolves a tenant's name.
+func (s Applications) TenantID(ctx context.Context, name string) (id string, anyUID bool, err error) {
+	err = s.DB.ReadOnce(ctx, func(tx Tx) error {
+		return tx.Query(`SELECT coalesce((SELECT id FROM surehook.tenants WHERE uid = $1 AND uid <> '' AND NOT `+hasEndpoints+`), $1),
+			(SELECT min(uid) FROM surehook.tenants WHERE uid <> '') IS NOT NULL`, []any{name}, []any{&id, &anyUID}, func() {})
+	})
+	return id, anyUID, err
+}
+
 // List lists a partner's tenants, or all tenants.
 func (s Applications) List(ctx context.Context, partner string, r tenantstore.Range) ([]*surehook.Tenant, error) {
 	var q Query
@@ -62,19 +73,39 @@ func (s Applications) Save(ctx context.Context, id string, create bool, change f
 		oldUID := t.UID
 		t.UpdatedAt = now
 		if change(t); t.UID != oldUID && t.UID != "" {
-			if err := claimUID(tx, "application", t.UID, `tenants WHERE (uid = $1 AND uid <> '' OR id = $1) AND id <> $2`, id); err != nil {
+			if err := claimApplicationUID(tx, t); err != nil {
 				return err
 			}
 		}
 		if err := append(tenantColumns(t), columns{{"created_at", &t.CreatedAt}}...).update(tx, `tenants`, t.Key); err != nil {
 			return err
 		}
-		if err := Audit(tx, a); err != nil || oldUID == "" || oldUID == t.UID {
+		if err := Audit(tx, a); err != nil {
 			return err
+		}
+		if create || oldUID == t.UID {
+			return nil
 		}
 		return tx.ConfigChanged() // other nodes drop the cached uid
 	})
 	return t, err
+}
+
+func claimApplicationUID(tx Tx, t *surehook.Tenant) error {
+	if err := claimUID(tx, "application", t.UID, `tenants WHERE (uid = $1 AND uid <> '' OR id = $1) AND id <> $2`, t.ID); err != nil {
+		return err
+	}
+	if t.UID == t.ID {
+		return nil
+	}
+	taken, err := scalar[bool](tx, "result", `SELECT `+hasEndpoints, t.UID)
+	if err != nil {
+		return err
+	}
+	if taken {
+		return surehook.Errorf(surehook.Conflict, "this uid is the ID of a tenant that has endpoints").WithCause(tenantstore.ErrUnregisteredHolder)
+	}
+	return nil
 }
 
 // claimUID locks a uid until the commit, and fails if the query finds another holder of $1.
@@ -106,11 +137,14 @@ func requireApplication(tx Tx, e *surehook.Endpoint) error {
 	return err
 }
 
-// Delete removes a tenant and its endpoints.
+// Delete removes a tenant with its endpoints, app tokens, portal links and portal sessions.
 func (s Applications) Delete(ctx context.Context, id string, a *surehook.AuditEntry) error {
 	defer s.DB.RetentionChanged()
 	return s.DB.Write(ctx, func(tx Tx) error {
 		if _, err := applications.one(tx, `WHERE id = $1 FOR UPDATE`, id); err != nil {
+			return err
+		}
+		if _, err := tx.Exec(`DELETE FROM surehook.sessions WHERE tenant = $1`, id); err != nil {
 			return err
 		}
 		if err := dropEndpointsOf(tx, id); err != nil {
