@@ -291,6 +291,10 @@ type Attempt struct {
 	Late        bool      // recorded after the row had gone on without it
 	Test        bool
 
+	// EventPartner and EventErased describe the event. They are filled when read.
+	EventPartner string
+	EventErased  bool
+
 	// Stores keep these opaque values unchanged, and erase ResponseRecord with Response.
 	RequestRecord  []byte // the endpoint settings that the request used; see engine.SentRequest
 	ResponseRecord []byte // the response headers
@@ -313,6 +317,8 @@ type DeadLetter struct {
 	HTTPStatus  int
 	Attempts    int
 	CreatedAt   time.Time
+
+	EventPartner string // filled when read
 }
 
 // Tenant is a customer of the platform; it may belong to one partner.

@@ -149,7 +149,7 @@ func (e *Engine) advanceTask(r *surehook.Replay, process func([]*messagelog.Mess
 	if err != nil {
 		return false, err
 	}
-	page, err := log.Messages(e.ctx, messagelog.Search{MessageFilter: *r.Task, Endpoint: r.EndpointKey, Unqueued: true,
+	page, err := log.Messages(e.ctx, messagelog.Search{MessageFilter: *r.Task, Endpoint: r.EndpointKey, Unqueued: true, OwnEvents: r.Status == surehook.TaskPurge,
 		After: r.Since.Add(-time.Millisecond), Before: r.Until, Cursor: r.Cursor, Ascending: true, Limit: taskStep, ScanLimit: 10 * taskStep})
 	if err != nil {
 		return false, err

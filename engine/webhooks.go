@@ -187,6 +187,10 @@ type Patch struct {
 	BasicAuth          *surehook.BasicAuth
 	TLS                *surehook.ClientTLS
 	SecondarySignature *surehook.SecondarySignature
+
+	// RequireSecrets is for an editor who may not know the stored credentials. They must then be
+	// given again if the URL's origin changes, or the OAuth scopes, audience or resource.
+	RequireSecrets bool
 }
 
 // UpdateWebhook changes an endpoint. A new URL disables it and holds its deliveries,
@@ -228,6 +232,9 @@ func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor
 		}
 		if p.Profile != nil && (*p.Profile == profile.PurpleWolf.Name) != (ep.Profile == profile.PurpleWolf.Name) {
 			return surehook.Invalid("profile", "uses a different kind of signing secret than this endpoint; create a new endpoint")
+		}
+		if err := p.guardCredentials(ep); err != nil {
+			return err
 		}
 		p.apply(ep)
 		if err := p.mergeHeaders(ep); err != nil {

@@ -4,13 +4,13 @@ import (
 	"context"
 	"io"
 	"log/slog"
-	"strconv"
 	"sync"
 	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/attemptlog"
 )
 
 // lineBuffer bounds the log lines that wait for a slow reader. Past it lines
@@ -141,7 +141,7 @@ func logAttempt(log *slog.Logger, t engine.Try) {
 		slog.Float64("duration_ms", millis(a.Duration)), slog.String("decision", decisionName(t.Decision)),
 	}
 	if a.Error != "" {
-		attrs = append(attrs, slog.String("error", withoutPath(a)))
+		attrs = append(attrs, slog.String("error", attemptlog.ErrorWithoutTarget(a)))
 	}
 	if t.Decision == surehook.Again {
 		attrs = append(attrs, slog.Time("next_due", a.CreatedAt.Add(a.Duration+t.Wait)))
@@ -150,15 +150,6 @@ func logAttempt(log *slog.Logger, t engine.Try) {
 		return
 	}
 	log.LogAttrs(ctx, level, message, attrs...)
-}
-
-// withoutPath is an attempt's error for logs and traces: where a redirect leads may be
-// a path that is a secret.
-func withoutPath(a *surehook.Attempt) string {
-	if a.Code == surehook.Redirect {
-		return "responded with " + strconv.Itoa(a.HTTPStatus) + "; redirects aren't followed"
-	}
-	return a.Error
 }
 
 func decisionName(d surehook.Decision) string {

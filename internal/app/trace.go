@@ -21,6 +21,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/attemptlog"
 )
 
 // tracer makes spans after the fact, from the times that an attempt has: no
@@ -99,7 +100,7 @@ func (t *tracer) attempt(try engine.Try) {
 			attribute.Int("http.response.status_code", a.HTTPStatus)))
 	if a.Code != surehook.OK {
 		span.SetAttributes(attribute.String("error.type", string(a.Code)))
-		span.SetStatus(codes.Error, withoutPath(a))
+		span.SetStatus(codes.Error, attemptlog.ErrorWithoutTarget(a))
 	}
 	span.End(trace.WithTimestamp(a.CreatedAt.Add(a.Duration)))
 }

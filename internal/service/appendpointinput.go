@@ -12,7 +12,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/svixid"
-	"github.com/surehook/surehook/profile"
 )
 
 const maxEndpointChannels = 10
@@ -109,7 +108,7 @@ func storedTypes(ep *surehook.Endpoint, names []string) (stored []string) {
 }
 
 // patchURL moves a URL's credentials to basic authentication. They are never shown again,
-// so a URL without any keeps them, unless it would send them to another server.
+// so a URL without any keeps them. The engine removes them if the server changes.
 // Empty credentials, as in https://@example.com, remove them.
 func patchURL(p *engine.Patch, ep *surehook.Endpoint, raw string) error {
 	u, err := url.Parse(raw)
@@ -123,17 +122,11 @@ func patchURL(p *engine.Patch, ep *surehook.Endpoint, raw string) error {
 		scheme, rest, _ := strings.Cut(raw, "//")
 		authority := rest[:strings.IndexAny(rest+"/", "/?#")]
 		raw = scheme + "//" + rest[strings.LastIndexByte(authority, '@')+1:]
-	} else if old, err := url.Parse(ep.URL); ep.Profile == profile.Svix.Name && (err != nil || urlOrigin(old) != urlOrigin(u)) {
-		p.BasicAuth = &surehook.BasicAuth{}
 	}
 	if raw != ep.URL {
 		p.URL = &raw
 	}
 	return nil
-}
-
-func urlOrigin(u *url.URL) [3]string {
-	return [3]string{u.Scheme, strings.ToLower(u.Hostname()), cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])}
 }
 
 // renameField reports an invalid setting under the input field that it came from.

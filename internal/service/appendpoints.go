@@ -197,6 +197,7 @@ func (s *Service) UpdateAppEndpoint(ctx context.Context, c *Principal, in SaveAp
 			return nil, false, err
 		}
 	}
+	p.RequireSecrets = c.endUser
 	if ep, err = s.e.UpdateWebhook(ctx, ep.ID, p, c.actor()); err != nil {
 		return nil, false, renameField(err, "basic_auth", "url")
 	}

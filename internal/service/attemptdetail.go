@@ -3,10 +3,8 @@ package service
 import (
 	"cmp"
 	"context"
-	"errors"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/attemptlog"
 )
 
@@ -71,29 +69,13 @@ func (s *Service) GetAttempt(ctx context.Context, c *Principal, in GetAttemptReq
 	if err != nil {
 		return nil, err
 	}
-	sent, eventType := s.e.SentRequest(ctx, a, ev), ev.Type
-	if sent != nil {
-		eventType = sent.EventType
-	}
-	withheld := ""
-	switch err := s.types.permit(ctx, c, []string{eventType}); {
-	case ev.Erased:
-		withheld = "erased"
-	case errors.As(err, new(*PermissionError)), c.transformHidden(a):
-		withheld = "forbidden"
-	case err != nil:
+	describeEvent(a, ev)
+	withheld, err := s.bodiesWithheld(ctx, c, a)
+	if err != nil {
 		return nil, err
 	}
-	if withheld != "" {
-		a.Response, a.ResponseRecord = nil, nil // a response may echo the event
-	}
 	view := s.viewAttempt(ctx, c, a)
-	return &AttemptDetail{view, viewRequest(sent, withheld), viewResponse(a, &view, withheld)}, nil
-}
-
-// transformHidden reports whether an attempt may quote a transform that the caller cannot see.
-func (c *Principal) transformHidden(a *surehook.Attempt) bool {
-	return (engine.Transformed(a) || a.Code == surehook.TransformFailed) && !c.may(surehook.PermWebhooksManage)
+	return &AttemptDetail{view, viewRequest(s.e.SentRequest(ctx, a, ev), withheld), viewResponse(new(s.visibleAttempt(ctx, c, a)), &view, withheld)}, nil
 }
 
 func (s *Service) findAttempt(ctx context.Context, c *Principal, event, endpoint int64, id string) (*surehook.Attempt, error) {

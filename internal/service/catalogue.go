@@ -114,10 +114,24 @@ func (k *catalogue) permit(ctx context.Context, c *Principal, patterns []string)
 	}
 	for _, n := range s.needs {
 		if !c.may(n.perm) && filter.MatchesType(patterns, n.typ) {
-			return &PermissionError{Required: n.perm}
+			return s.refusal(c, n.perm, patterns)
 		}
 	}
 	return nil
+}
+
+// refusal reports a missing permission. An end user has no API key, and is told the types instead.
+func (s *schemas) refusal(c *Principal, permission string, patterns []string) error {
+	refused := &PermissionError{Required: permission}
+	if !c.endUser {
+		return refused
+	}
+	for _, n := range s.needs {
+		if !c.may(n.perm) && filter.MatchesType(patterns, n.typ) {
+			refused.Types = append(refused.Types, n.typ)
+		}
+	}
+	return refused
 }
 
 // check refuses data that its type's schema refuses. Numbers are compared as

@@ -48,16 +48,7 @@ type Phases struct {
 }
 
 func (s *Service) viewAttempt(ctx context.Context, c *Principal, stored *surehook.Attempt) AttemptView {
-	a := *stored
-	if c.transformHidden(stored) {
-		a.Response = nil
-		if a.Code == surehook.TransformFailed {
-			a.Error = credential.Hidden
-		}
-	}
-	if a.Code == surehook.OK && len(a.Response) > 0 && s.types.permit(ctx, c, []string{a.EventType}) != nil {
-		a.Response = nil // it may echo the event
-	}
+	a := s.visibleAttempt(ctx, c, stored)
 	if ep := s.e.Endpoint(a.EndpointKey); ep != nil && a.HTTPStatus != 0 { // older releases recorded responses unredacted
 		a.Error, a.Response = credential.Redact(a.Error, ep.URL, ep.Headers), []byte(credential.Redact(string(a.Response), ep.URL, ep.Headers))
 	}
@@ -225,7 +216,7 @@ type DeadLetterView struct {
 	Attempts   int        `json:"attempts" doc:"The number of attempts."`
 	CreatedAt  Timestamp  `json:"created_at" doc:"When the delivery failed."`
 
-	Data json.RawMessage `json:"data,omitempty" doc:"The event data, if requested with data=true and not erased or expired."`
+	Data json.RawMessage `json:"data,omitempty" doc:"The event data, if requested with data=true and not erased, expired or hidden from the caller."`
 }
 
 func viewDead(d *surehook.DeadLetter) DeadLetterView {
@@ -283,7 +274,13 @@ func (s *Service) ListDeadLetters(ctx context.Context, c *Principal, in ListDead
 	var keys []int64
 	if in.Data {
 		for _, d := range rows[:min(len(rows), p.Limit-1)] {
-			keys = append(keys, d.EventKey)
+			forbidden, err := s.dataForbidden(ctx, c, d.EventType, d.EventPartner)
+			if err != nil {
+				return nil, err
+			}
+			if !forbidden {
+				keys = append(keys, d.EventKey)
+			}
 		}
 	}
 	data, err := s.payloads(ctx, keys, math.MaxInt)

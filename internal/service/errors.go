@@ -10,11 +10,23 @@ import (
 )
 
 // PermissionError reports a missing permission, or a key whose scope is too narrow.
-type PermissionError struct{ Required, Scope string }
+type PermissionError struct {
+	Required, Scope string
+	Types           []string // for a caller without an API key, the restricted event types
+}
+
+const maxNamedTypes = 10
 
 func (e *PermissionError) Error() string {
 	if e.Scope != "" {
 		return "this operation requires a platform API key, not a tenant or partner key"
+	}
+	if len(e.Types) > 0 {
+		names := strings.Join(e.Types[:min(len(e.Types), maxNamedTypes)], ", ")
+		if len(e.Types) > maxNamedTypes {
+			names += fmt.Sprintf(" and %d more", len(e.Types)-maxNamedTypes)
+		}
+		return "you do not have access to these event types: " + names + "; select other types by name instead of all events or a prefix"
 	}
 	return "the API key is missing the required permission " + e.Required
 }

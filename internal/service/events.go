@@ -29,7 +29,8 @@ type EventView struct {
 	CloudEvent json.RawMessage `json:"cloudevent,omitempty" doc:"The attributes of a CloudEvent: source, subject, time, datacontenttype, dataschema and extensions. Absent in lists."`
 	Data       json.RawMessage `json:"data,omitempty" doc:"The data as published. A CloudEvent's binary data is a base64 string. Absent in lists."`
 
-	OtherTenants []string `json:"other_tenants,omitempty" doc:"Up to 20 other tenants that have an event with this ID. Select one with tenant_id. Absent in lists, and for tenant keys."`
+	DataUnavailable string   `json:"data_unavailable,omitempty" doc:"In the portal, forbidden if the event type requires a permission that the session lacks."`
+	OtherTenants    []string `json:"other_tenants,omitempty" doc:"Up to 20 other tenants that have an event with this ID. Select one with tenant_id. Absent in lists, and for tenant keys."`
 
 	UID  string   `json:"uid,omitempty" doc:"The eventId of a message from the Svix API."`
 	Tags []string `json:"tags,omitempty" doc:"The tags of a message from the Svix API."`
@@ -188,8 +189,17 @@ func (s *Service) GetEvent(ctx context.Context, c *Principal, in ByEvent) (*Even
 	if err != nil {
 		return nil, err
 	}
+	forbidden, err := s.dataForbidden(ctx, c, ev.Type, ev.Partner)
+	if err != nil {
+		return nil, err
+	}
+	if forbidden {
+		ev.Data = nil
+	}
 	v := viewEvent(c, ev)
-	if !ev.Erased {
+	if forbidden {
+		v.DataUnavailable = withheldForbidden
+	} else if !ev.Erased {
 		v.Data = ev.Content()
 	}
 	if c.tenant() != "" {

@@ -36,13 +36,13 @@ func (s *Service) viewMessageAttempt(ctx context.Context, c *Principal, a *messa
 			v.URL, _ = credential.Display(ep.URL, nil, c.may(surehook.PermWebhooksManage))
 		}
 	}
-	a.EventType = a.Event.Type
+	describeEvent(&a.Attempt, a.Event)
 	switch native := s.viewAttempt(ctx, c, &a.Attempt); {
 	case string(a.Response) == messagelog.Expunged, a.Event.Erased && a.HTTPStatus != 0:
 		v.Response = messagelog.Expunged
 	case a.HTTPStatus == 0:
 		v.Response = string(cmp.Or(native.Message, native.Error))
-	case s.types.permit(ctx, c, []string{a.EventType}) == nil: // a response may echo the payload
+	default:
 		v.Response = string(native.Response) + string(native.ResponseBase64)
 	}
 	return v
@@ -73,7 +73,7 @@ func (s *Service) ListMessageAttempts(ctx context.Context, c *Principal, in Mess
 		return nil, err
 	}
 	if in.Payloads {
-		if err := loadPayloads(ctx, s, found.Rows, func(a *messagelog.Attempt) *surehook.Event { return a.Event }); err != nil {
+		if err := loadPayloads(ctx, s, c, found.Rows, func(a *messagelog.Attempt) *surehook.Event { return a.Event }); err != nil {
 			return nil, err
 		}
 	}

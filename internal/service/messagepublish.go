@@ -235,6 +235,8 @@ type ExampleRequest struct {
 	EventType   string           `json:"eventType"`
 	Index       int              `json:"exampleIndex" minimum:"0"`
 	Payload     *json.RawMessage `json:"payload"` // replaces the example
+
+	IdempotencyKey string `json:"-"`
 }
 
 // SendExample publishes an event type's example to one endpoint.
@@ -243,6 +245,24 @@ func (s *Service) SendExample(ctx context.Context, c *Principal, in ExampleReque
 	if err != nil {
 		return nil, err
 	}
+	// Only the ID is saved, so a repeat cannot show a payload that was erased since.
+	var sent *surehook.Event
+	id, err := Idempotent(ctx, s, c, "example:"+at.endpoint.ID, in.IdempotencyKey, func() (_ *string, err error) {
+		if sent, err = s.publishExample(ctx, c, at, &in); err != nil {
+			return nil, err
+		}
+		return &sent.ID, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	if sent != nil {
+		return sent, nil
+	}
+	return s.findMessage(ctx, at.app.ID, *id)
+}
+
+func (s *Service) publishExample(ctx context.Context, c *Principal, at messageScope, in *ExampleRequest) (_ *surehook.Event, err error) {
 	if err := svixid.CheckName("eventType", in.EventType); err != nil {
 		return nil, err
 	}

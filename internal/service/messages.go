@@ -126,12 +126,16 @@ func messagePage[R, T any](q messagelog.Search, found messagelog.Page[R], id fun
 	return page
 }
 
-// loadPayloads reads the data of a page's events that have not expired, up to maxPagePayloads.
-func loadPayloads[R any](ctx context.Context, s *Service, rows []*R, event func(*R) *surehook.Event) error {
+// loadPayloads reads the data of a page's events that the caller may read, up to maxPagePayloads.
+func loadPayloads[R any](ctx context.Context, s *Service, c *Principal, rows []*R, event func(*R) *surehook.Event) error {
 	var keys []int64
 	for _, r := range rows {
-		if ev := event(r); !messagelog.Expired(ev, s.now()) {
-			keys = append(keys, ev.Key)
+		visible, err := s.payloadVisible(ctx, c, event(r))
+		if err != nil {
+			return err
+		}
+		if visible {
+			keys = append(keys, event(r).Key)
 		}
 	}
 	data, err := s.payloads(ctx, keys, maxPagePayloads)
@@ -142,13 +146,26 @@ func loadPayloads[R any](ctx context.Context, s *Service, rows []*R, event func(
 	return err
 }
 
-// GetMessage returns a message. It has no data if the payload has expired.
+// payloadVisible reports whether a message's payload has not expired, and the caller may read it.
+func (s *Service) payloadVisible(ctx context.Context, c *Principal, ev *surehook.Event) (bool, error) {
+	if messagelog.Expired(ev, s.now()) {
+		return false, nil
+	}
+	forbidden, err := s.dataForbidden(ctx, c, ev.Type, ev.Partner)
+	return !forbidden, err
+}
+
+// GetMessage returns a message. It has no data if the payload has expired or is hidden from the caller.
 func (s *Service) GetMessage(ctx context.Context, c *Principal, in MessagePath) (*surehook.Event, error) {
 	at, err := s.beginMessages(ctx, c, "getMessage", &in, in)
 	if err != nil {
 		return nil, err
 	}
-	if messagelog.Expired(at.event, s.now()) {
+	visible, err := s.payloadVisible(ctx, c, at.event)
+	if err != nil {
+		return nil, err
+	}
+	if !visible {
 		at.event.Data = nil
 	}
 	return at.event, nil
@@ -173,7 +190,7 @@ func (s *Service) ListMessages(ctx context.Context, c *Principal, in MessageQuer
 		return nil, err
 	}
 	if in.Payloads {
-		if err := loadPayloads(ctx, s, found.Rows, func(m *messagelog.Message) *surehook.Event { return &m.Event }); err != nil {
+		if err := loadPayloads(ctx, s, c, found.Rows, func(m *messagelog.Message) *surehook.Event { return &m.Event }); err != nil {
 			return nil, err
 		}
 	}

@@ -20,6 +20,7 @@ type Principal struct {
 
 	token      string            // empty for a session
 	appToken   *surehook.Session // nil for other credentials
+	endUser    bool              // a portal session or an app token, which the operator gives to a customer
 	tenants    tenantDirectory
 	admitted   string       // the operation that Admit last allowed
 	prepaid    string       // the operation that ReserveOutbound has counted

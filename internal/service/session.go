@@ -37,7 +37,7 @@ func (s *Service) AuthenticateSession(ctx context.Context, session *surehook.Ses
 	default:
 		return nil, errKey
 	}
-	return &Principal{Key: key, tenants: s.e, counted: new(atomic.Bool)}, nil
+	return &Principal{Key: key, tenants: s.e, counted: new(atomic.Bool), endUser: session.Kind != surehook.SessionConsole}, nil
 }
 
 // stands gives what a session stands on: an API key, or a rule of who may sign in.

@@ -296,6 +296,7 @@ func (s *Service) UpdateWebhook(ctx context.Context, c *Principal, in UpdateWebh
 		ordered := *b.Ordering == inSequence
 		p.Ordered = &ordered
 	}
+	p.RequireSecrets = c.endUser
 	updated, err := s.e.UpdateWebhook(ctx, in.ID, p, c.actor())
 	if err != nil {
 		return nil, err

@@ -45,15 +45,25 @@ func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookR
 	if err := s.types.permit(ctx, c, types); err != nil {
 		return nil, err
 	}
-	return once(ctx, s, c, "testWebhook:"+in.ID, in.IdempotencyKey, request, func() (*TestResult, error) {
+	var first *TestResult
+	saved, err := once(ctx, s, c, "testWebhook:"+in.ID, in.IdempotencyKey, request, func() (*TestResult, error) {
 		a, err := s.e.SendTest(ctx, in.ID, event, c.actor())
 		if err != nil {
 			return nil, err
 		}
+		a.EventPartner = c.partner() // the caller has just created the event
 		result := TestResult{AttemptView: s.viewAttempt(ctx, c, a)}
 		if ep.Untested() && a.Status == surehook.AttemptSucceeded {
 			result.Skipped = s.reportSkipped(ctx, ep.ID)
 		}
-		return &result, nil
+		first = &result
+		return result.withoutResponse(), nil
 	})
+	if err != nil {
+		return nil, err
+	}
+	if first != nil {
+		return first, nil
+	}
+	return s.repeatTest(ctx, c, ep, saved)
 }

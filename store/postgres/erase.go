@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/attemptlog"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
@@ -41,8 +42,8 @@ func (s *Store) eraseKeys(ctx context.Context, tx pgx.Tx, keys []int64, now int6
 	if err != nil {
 		return err
 	}
-	if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.attempts SET response = NULL, response_record = NULL
-		WHERE event_key = ANY($1) AND key >= $2 AND coalesce(response, response_record) IS NOT NULL`),
+	if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.attempts SET response = NULL, response_record = NULL, error = `+attemptlog.ErrorWithoutTargetSQL+`
+		WHERE event_key = ANY($1) AND key >= $2 AND (coalesce(response, response_record) IS NOT NULL OR code = 'redirect')`),
 		keys, keys[0]-hourOfKeys); err != nil {
 		return err
 	}

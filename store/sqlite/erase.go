@@ -8,6 +8,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/attemptlog"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
@@ -31,8 +32,8 @@ func (s *Store) Erase(_ context.Context, sel surehook.Erasure, limit int, a *sur
 			if err != nil {
 				return err
 			}
-			if _, err := c.exec(`UPDATE attempts SET response = NULL, response_record = NULL
-				WHERE event_key = ? AND coalesce(response, response_record) IS NOT NULL`, key); err != nil {
+			if _, err := c.exec(`UPDATE attempts SET response = NULL, response_record = NULL, error = `+attemptlog.ErrorWithoutTargetSQL+`
+				WHERE event_key = ? AND (coalesce(response, response_record) IS NOT NULL OR code = 'redirect')`, key); err != nil {
 				return err
 			}
 			rows, _, err := pendingOf(c, key)

@@ -29,6 +29,7 @@ type Search struct {
 	surehook.MessageFilter
 	Endpoint      int64
 	Event         int64     // for attempts; required unless Endpoint is set
+	OwnEvents     bool      // include tests and other events that Surehook created
 	Unqueued      bool      // include messages without a delivery to Endpoint
 	After, Before time.Time // exclusive; zero: no bound
 	Cursor        int64     // continue beyond this key; 0: from the start

@@ -277,6 +277,9 @@ func (v *visit) eventData() error {
 	if e.Erased {
 		return surehook.Errorf(surehook.NotFound, "This event’s data was erased.")
 	}
+	if e.Withheld != "" {
+		return surehook.Errorf(surehook.Forbidden, "You do not have access to the data of this event type.")
+	}
 	v.download("event.json", e.Data)
 	return nil
 }

@@ -25,7 +25,7 @@ func (s *server) messageRoutes() {
 	s.routeDirect("POST", "/app/{app}/msg/precheck/active", "precheckMessage", http.StatusOK, s.precheckMessage)
 	s.route("GET", "/app/{app}/msg", "listMessages", http.StatusOK, s.listMessages)
 	s.route("GET", "/app/{app}/endpoint/{ep}/msg", "listMessages", http.StatusOK, s.listMessages)
-	s.route("POST", "/app/{app}/endpoint/{ep}/send-example", "sendExample", http.StatusOK, s.sendExample)
+	s.routeDirect("POST", "/app/{app}/endpoint/{ep}/send-example", "sendExample", http.StatusOK, s.sendExample)
 	s.route("GET", message, "getMessage", http.StatusOK, s.getMessage)
 	s.route("GET", message+"/endpoint", "listDestinations", http.StatusOK, s.listDestinations)
 	s.route("POST", message+"/endpoint/{ep}/resend", "resendMessage", http.StatusAccepted, s.resendMessage)
@@ -132,7 +132,7 @@ func (s *server) precheckMessage(r *request) (any, error) {
 }
 
 func (s *server) sendExample(r *request) (any, error) {
-	in := service.ExampleRequest{MessagePath: r.messagePath()}
+	in := service.ExampleRequest{MessagePath: r.messagePath(), IdempotencyKey: r.idempotencyKey()}
 	if err := r.decode(&in); err != nil {
 		return nil, err
 	}

@@ -64,6 +64,8 @@ func nameEvents(tx HistoryTx, attempts []*surehook.Attempt, where Query) (map[in
 			a.EventID = e.ID
 			a.EventType = e.Type
 			a.EventTenant = e.Tenant
+			a.EventPartner = e.Partner
+			a.EventErased = e.Erased
 		}
 	}
 	return found, err

@@ -61,6 +61,7 @@ func readDeadLetters(tx HistoryTx, keys []int64, f surehook.DeadLetterFilter) ([
 	found, err := eventsByKey(tx, keysOf(letters, func(d *surehook.DeadLetter) int64 { return d.EventKey }), ofTenant)
 	for _, d := range letters {
 		if e := found[d.EventKey]; e != nil {
+			d.EventPartner = e.Partner
 			d.EventID = e.ID
 			d.EventType = e.Type
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/attemptlog"
 	"github.com/surehook/surehook/internal/core/messagelog"
 )
 
@@ -26,7 +27,8 @@ func (m messageLog) ReleaseKey(ctx context.Context, key string, event int64) err
 
 func (m messageLog) ExpungeResponse(ctx context.Context, of *surehook.Attempt, a *surehook.AuditEntry) error {
 	return m.db.Write(ctx, func(tx Tx) error {
-		if _, err := tx.Exec(`UPDATE surehook.attempts SET response = $1, response_record = NULL WHERE event_key = $2 AND endpoint_key = $3 AND key = $4`,
+		if _, err := tx.Exec(`UPDATE surehook.attempts SET response = $1, response_record = NULL, error = `+attemptlog.ErrorWithoutTargetSQL+`
+			WHERE event_key = $2 AND endpoint_key = $3 AND key = $4`,
 			[]byte(messagelog.Expunged), of.EventKey, of.EndpointKey, of.Key); err != nil {
 			return err
 		}

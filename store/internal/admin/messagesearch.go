@@ -101,7 +101,7 @@ func (messageList) first(tx HistoryTx, part timeline) (*messagelog.Message, erro
 }
 
 func (l messageList) matches(tx HistoryTx, part timeline, n int) ([]*messagelog.Message, error) {
-	rows, err := messages.along(tx, part.where(func(q *Query) { q.matchEvent(l.MessageFilter) }), n)
+	rows, err := messages.along(tx, part.where(func(q *Query) { q.matchEvent(l.MessageFilter, l.OwnEvents) }), n)
 	if err != nil {
 		return nil, err
 	}
@@ -201,7 +201,7 @@ func (l attemptList) matches(tx HistoryTx, part timeline, n int) ([]*messagelog.
 		return nil, err
 	}
 	var where Query
-	where.matchEvent(l.MessageFilter)
+	where.matchEvent(l.MessageFilter, l.OwnEvents)
 	found, err := nameEvents(tx, rows, where)
 	var out []*messagelog.Attempt
 	for _, a := range rows {
@@ -233,9 +233,11 @@ func (m messageLog) Payloads(ctx context.Context, events []int64, maxBytes int) 
 	return readHistory(ctx, m.db, func(tx HistoryTx) (map[int64][]byte, error) { return tx.Payloads(events, maxBytes) })
 }
 
-// matchEvent filters the event e, and leaves out Surehook's own events.
-func (q *Query) matchEvent(f surehook.MessageFilter) {
-	q.Add(`e.about = '' AND e.type <> 'webhook.test'`)
+// matchEvent filters the event e. It leaves out Surehook's own events unless ownEvents is set.
+func (q *Query) matchEvent(f surehook.MessageFilter, ownEvents bool) {
+	if !ownEvents {
+		q.Add(`e.about = '' AND e.type <> 'webhook.test'`)
+	}
 	q.filter(`e.partner = ?`, f.Partner)
 	q.oneOf(`e.type`, f.Types)
 	q.aboutSubject(f.Channel)

@@ -1,0 +1,104 @@
+package service
+
+import (
+	"context"
+	"errors"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/attemptlog"
+	"github.com/surehook/surehook/internal/core/credential"
+)
+
+// This file decides who may see an event's data, and the bodies of its attempts.
+// Every use case that returns either must ask here.
+
+// The reasons for withholding content.
+const (
+	withheldErased    = "erased"
+	withheldForbidden = "forbidden"
+)
+
+// seesPartner reports whether the caller may see the content of an event that was
+// accepted under a partner. A tenant's new partner does not inherit its earlier events.
+func (c *Principal) seesPartner(eventPartner string) bool {
+	return c.partner() == "" || c.partner() == eventPartner
+}
+
+// typeForbidden reports whether an event type requires a permission that the caller lacks.
+func (s *Service) typeForbidden(ctx context.Context, c *Principal, eventType string) (bool, error) {
+	err := s.types.permit(ctx, c, []string{eventType})
+	if _, forbidden := errors.AsType[*PermissionError](err); forbidden {
+		return true, nil
+	}
+	return false, err
+}
+
+// dataForbidden reports whether the caller may not read an event's data. A type's
+// required permission applies to portal sessions and app tokens, but not to API keys.
+func (s *Service) dataForbidden(ctx context.Context, c *Principal, eventType, eventPartner string) (bool, error) {
+	if !c.seesPartner(eventPartner) {
+		return true, nil
+	}
+	if !c.endUser {
+		return false, nil
+	}
+	return s.typeForbidden(ctx, c, eventType)
+}
+
+// bodiesWithheld returns why the caller may not see an attempt's request body and response,
+// or "" if it may. A response can repeat the request.
+func (s *Service) bodiesWithheld(ctx context.Context, c *Principal, a *surehook.Attempt) (string, error) {
+	switch {
+	case a.EventErased:
+		return withheldErased, nil
+	case !c.seesPartner(a.EventPartner), c.transformHidden(a):
+		return withheldForbidden, nil
+	}
+	forbidden, err := s.typeForbidden(ctx, c, sentType(a))
+	if err != nil {
+		return withheldForbidden, err
+	}
+	if forbidden {
+		return withheldForbidden, nil
+	}
+	return "", nil
+}
+
+// sentType returns the type that an attempt sent. A test is stored as webhook.test, whichever type it names.
+func sentType(a *surehook.Attempt) string {
+	if !a.Test {
+		return a.EventType
+	}
+	if sent := engine.SentRequest(a, &surehook.Event{Type: a.EventType, Erased: true}); sent != nil {
+		return sent.EventType
+	}
+	return a.EventType
+}
+
+// transformHidden reports whether an attempt may quote a transform that the caller cannot see.
+func (c *Principal) transformHidden(a *surehook.Attempt) bool {
+	return (engine.Transformed(a) || a.Code == surehook.TransformFailed) && !c.may(surehook.PermWebhooksManage)
+}
+
+// describeEvent fills an attempt's fields about its event.
+func describeEvent(a *surehook.Attempt, ev *surehook.Event) {
+	a.EventType = ev.Type
+	a.EventPartner = ev.Partner
+	a.EventErased = ev.Erased
+}
+
+// visibleAttempt returns a copy of an attempt without the parts that the caller may not see.
+func (s *Service) visibleAttempt(ctx context.Context, c *Principal, stored *surehook.Attempt) surehook.Attempt {
+	a := *stored
+	if withheld, _ := s.bodiesWithheld(ctx, c, stored); withheld == "" { // an error withholds too
+		return a
+	}
+	a.Response = nil
+	a.ResponseRecord = nil
+	a.Error = attemptlog.ErrorWithoutTarget(stored)
+	if a.Code == surehook.TransformFailed && c.transformHidden(stored) {
+		a.Error = credential.Hidden
+	}
+	return a
+}
