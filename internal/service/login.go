@@ -38,6 +38,7 @@ type Logins struct {
 type Login struct {
 	Token    string
 	Lifetime time.Duration
+	Tenant   string // of a portal session
 }
 
 // WithKey opens a console session for an API key with the read permission. checked is
@@ -92,7 +93,7 @@ func (l *Logins) open(ctx context.Context, s *surehook.Session, lifetime time.Du
 	token, now := NewToken(), l.Now()
 	s.ID, s.Hash, s.CreatedAt, s.UsedAt, s.ExpiresAt = l.NewID("ses"), hashToken(token), now, now, now.Add(lifetime)
 	a.At, a.Target = now, s.ID
-	return Login{token, lifetime}, l.Store.OpenSession(ctx, s, link, a)
+	return Login{Token: token, Lifetime: lifetime, Tenant: s.Tenant}, l.Store.OpenSession(ctx, s, link, a)
 }
 
 // Find returns the live session of a token. A link expires, but is never idle.

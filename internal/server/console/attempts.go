@@ -135,7 +135,7 @@ func (p *endpointPage) filterAttempts(v *visit) (err error) {
 		return nil
 	}
 	if p.Attempts.Next != "" {
-		p.More = v.base + "/endpoints/" + seg(p.Endpoint.ID) + more(p.Filter, p.Attempts.Next) + "#attempts"
+		p.More = v.linkBase(v.r) + "/endpoints/" + seg(p.Endpoint.ID) + more(p.Filter, p.Attempts.Next) + "#attempts"
 	}
 	return err
 }

@@ -156,6 +156,7 @@ func Takes(path string) bool {
 // ServeHTTP implements http.Handler.
 func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.secure(w, r)
+	r = c.extractTenantTag(r)
 	r.Body = http.MaxBytesReader(w, r.Body, c.formLimit(r))
 	c.mux.ServeHTTP(w, r)
 }
@@ -208,6 +209,10 @@ func (s *site) page(method, path string, h func(*visit) error) {
 // outside answers who has no session, or none any more: who asked for a page is
 // asked to sign in, and comes back to it.
 func (s *site) outside(w http.ResponseWriter, r *http.Request, err error) {
+	if errors.Is(err, errSessionReplaced) {
+		s.replaced(w, r)
+		return
+	}
 	if surehook.CodeOf(err) != surehook.Unauthorized {
 		p := s.describe(err)
 		p.Kept = s.keep(r)
@@ -231,7 +236,7 @@ func (s *site) outside(w http.ResponseWriter, r *http.Request, err error) {
 
 // redirect leads to a page of this site.
 func (v *visit) redirect(path string) error {
-	http.Redirect(v.w, v.r, v.base+path, http.StatusSeeOther) //nolint:gosec // to our own page
+	http.Redirect(v.w, v.r, v.linkBase(v.r)+path, http.StatusSeeOther) //nolint:gosec // to our own page
 	return nil
 }
 

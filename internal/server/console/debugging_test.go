@@ -50,7 +50,7 @@ func TestCustomerInspectsAndRetriesAnAttempt(t *testing.T) {
 		other.sees(other.get(failed+"/curl"), 404)
 
 		r.Use(func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Body: "thanks"} })
-		b.sees(b.get("/portal/events/"+event), 200, "Retry now", failed)
+		b.sees(b.get("/portal/events/"+event), 200, "Retry now", strings.TrimPrefix(failed, "/portal"))
 		b.sees(b.post("/portal/events/"+event+"/replay", "webhook_id", hook), 200, "Delivery queued")
 		s.until("the retry is recorded", func() bool { return "/portal"+s.latestAttempt(hook) != failed })
 		b.sees(b.get("/portal"+s.latestAttempt(hook)), 200, "thanks")
@@ -121,6 +121,7 @@ func TestBrowserSendsCatalogTestEventWithCustomHeaders(t *testing.T) {
 	b := s.tab(t)
 	b.signIn(adminKey)
 	b.open("/console/endpoints/new")
+	b.tick("#all-tenants")
 	b.fill("#url", r.URL)
 	for _, name := range []string{"X-One", "X-Two"} {
 		b.fill(".header-row:last-of-type [name=header_name]", name)
@@ -167,7 +168,7 @@ func TestEventPageExplainsWhyNothingWasSent(t *testing.T) {
 func TestPortalMenuHidesUnusedSections(t *testing.T) {
 	s := lite(t)
 	b := s.portal("acme", "read")
-	links := []string{`/portal/sentinels"`, `/portal/sessions"`, `/portal/replays"`, `/portal/event-types"`}
+	links := []string{`/sentinels"`, `/sessions"`, `/replays"`, `/event-types"`}
 	b.omits(append(links, "publish", "Dead letters")...)
 	s.worldOf("acme")
 	for _, link := range links {

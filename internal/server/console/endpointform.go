@@ -27,6 +27,7 @@ type endpointForm struct {
 	Others                  string   // typed
 	Subjects                string
 	Tenant, Partner         string
+	AllTenants              bool
 	Profile, Envelope       string
 	Signature, Ordering     string
 	Timeout, Rate, Requests string
@@ -83,7 +84,7 @@ func readEndpointForm(q url.Values) endpointForm {
 	return endpointForm{URL: t("url"), Description: t("description"), Types: q["types"], Others: t("other_types"), Subjects: t("subjects"), Tenant: t("tenant_id"), Partner: t("partner_id"),
 		Profile: t("profile"), Envelope: t("envelope"), Signature: t("signature"), Ordering: t("ordering"), Timeout: t("timeout"), Rate: t("rate"), Requests: t("concurrency"),
 		Attempts: t("attempts"), Once: t("once"), Pull: t("target") == "pull", Session: t("session_id"), Urgency: t("urgency"), Headers: readHeaderRows(q),
-		Statuses: readField(q, "success_statuses"), Metadata: readField(q, "metadata"), Preset: t("preset")}
+		Statuses: readField(q, "success_statuses"), Metadata: readField(q, "metadata"), Preset: t("preset"), AllTenants: t("scope") == "platform"}
 }
 
 // input is what the API is asked for.
@@ -238,11 +239,7 @@ func (v *visit) defaultProfile(f endpointForm) string {
 func (v *visit) createEndpoint() error {
 	f := readEndpointForm(v.r.PostForm)
 	in, problems := f.input()
-	for field, trimmed := range map[string]string{"tenant_id": f.Tenant, "partner_id": f.Partner} {
-		if trimmed == "" && v.r.PostForm.Get(field) != "" {
-			problems[field] = "contains only white space: enter an ID, or leave it empty to receive every tenant's events"
-		}
-	}
+	v.checkScope(f, problems)
 	if len(problems) > 0 {
 		return v.form("", f, refusedForm(problems))
 	}
@@ -311,6 +308,9 @@ func (v *visit) saveEndpoint() error {
 	f.Profile = string(e.Profile) // for the hints, if the form is shown again
 	if err := f.applySettings(e.Headers, in); err != nil {
 		return v.form(id, f, err)
+	}
+	if len(f.Types) == 0 && f.Others == "" && joined(e.EventTypes) != "*" {
+		return v.form(id, f, refusedForm(map[string]string{"event_types": noEventTypes}))
 	}
 	ordinary := func(name string) bool { return !surehook.IsOperational(name) }
 	if joined(e.EventTypes) == "*" && f.Others == "" && !slices.ContainsFunc(f.Types, ordinary) {

@@ -145,7 +145,7 @@ func (s said) Then() string { return s.then }
 
 func (s *site) endpointRoutes() {
 	s.page("GET", "/endpoints", (*visit).endpoints)
-	s.page("GET", "/endpoints/new", func(v *visit) error { return v.form("", endpointForm{}, nil) })
+	s.page("GET", "/endpoints/new", (*visit).newEndpoint)
 	s.page("POST", "/endpoints", (*visit).createEndpoint)
 	s.page("POST", "/check-url", (*visit).checkURL)
 	s.page("GET", "/endpoints/{id}", (*visit).endpoint)
@@ -215,6 +215,7 @@ type endpointPage struct {
 	Secret   string   // just made: shown this once
 	Again    bool     // it was made before, and shown then
 	Rotated  bool
+	Warnings []string // about the settings that were just saved
 	Latest   *attempt // while it failed
 	Lane     lane
 	Pending  pending
@@ -334,6 +335,9 @@ func (v *visit) showEndpoint(status int, p endpointPage) error {
 	var err error
 	if p.Endpoint, err = v.endpointOf(); err != nil {
 		return err
+	}
+	if status == http.StatusCreated || v.r.URL.Query().Get("done") == "saved" {
+		p.Warnings = v.spellingWarnings(p.Endpoint)
 	}
 	if p.Lane, err = get[lane](v, "/v1/webhooks/"+seg(p.Endpoint.ID)+"/lane", nil); err != nil {
 		return err

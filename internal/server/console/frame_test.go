@@ -191,6 +191,7 @@ func TestBrowserWithoutTLS(t *testing.T) {
 	b.signIn(adminKey)
 	b.press("Create endpoint")
 	b.do(chromedp.SendKeys("#url", "http://127.0.0.1:9/in"))
+	b.tick("#all-tenants")
 	b.press("Create")
 	secret := b.secret("")
 	b.press("Copy") // which browsers allow with TLS alone

@@ -288,7 +288,7 @@ func (s *site) portal(tenant string, perms ...string) *browser {
 	if p := b.get(u.RequestURI()); p.Status != 200 {
 		s.t.Fatalf("%d %s", p.Status, p.Body)
 	}
-	if p := b.do("POST", "/portal/open", url.Values{"token": {u.Query().Get("token")}}); p.Status != 200 || p.URL.Path != "/portal/" {
+	if p := b.do("POST", "/portal/open", url.Values{"token": {u.Query().Get("token")}}); p.Status != 200 || !portalHome.MatchString(p.URL.Path) {
 		s.t.Fatalf("%d %s: %.500s", p.Status, p.URL, p.Body)
 	}
 	return b

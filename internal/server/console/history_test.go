@@ -34,7 +34,7 @@ func TestHistory(t *testing.T) {
 		do("/disable")
 		s.rest("PATCH", "/v1/webhooks/"+id, `{"event_types":["a","b"],"limits":{"attempts":2}}`)
 		r.Use(nil)
-		do("", "url", r.URL+"/other")
+		do("", "url", r.URL+"/other", "other_types", "*")
 		do("/test")
 		tags := regexp.MustCompile(`<[^>]*>`)
 		words := func(page string) string { return html.UnescapeString(tags.ReplaceAllString(page, " ")) }

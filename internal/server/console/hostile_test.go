@@ -84,7 +84,7 @@ func TestSecretsAreShownOnce(t *testing.T) {
 		r := receivertest.New(t, nil)
 		b := s.signIn(adminKey)
 		b.get("/console/endpoints/new")
-		p := b.post("/console/endpoints", "url", r.URL+"/in?token=receivers-own", "other_types", "order.*", "once", "a-form")
+		p := b.post("/console/endpoints", "scope", "platform", "url", r.URL+"/in?token=receivers-own", "other_types", "order.*", "once", "a-form")
 		secret := regexp.MustCompile(`whsec_[A-Za-z0-9+/=]{20,}`).FindString(strings.ReplaceAll(p.Body, "&#43;", "+"))
 		if p.Status != 201 || secret == "" {
 			t.Fatalf("%d %.800s", p.Status, p.Body)
@@ -102,7 +102,7 @@ func TestSecretsAreShownOnce(t *testing.T) {
 			t.Fatalf("%d %.800s", p.Status, p.Body)
 		}
 		// The same forms again, as a reload sends them: nothing is made, and nothing shown.
-		for _, f := range [][]string{{"/console/endpoints", "url", r.URL + "/in?token=receivers-own", "other_types", "order.*", "once", "a-form"}, {"/console/endpoints/" + id + "/rotate", "overlap_hours", "1", "once", "another"},
+		for _, f := range [][]string{{"/console/endpoints", "scope", "platform", "url", r.URL + "/in?token=receivers-own", "other_types", "order.*", "once", "a-form"}, {"/console/endpoints/" + id + "/rotate", "overlap_hours", "1", "once", "another"},
 			{"/console/keys", "name", "ci", "permissions", "read", "once", "third"}} {
 			b.get("/console/keys")
 			p := b.post(f[0], f[1:]...)

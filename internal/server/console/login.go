@@ -134,7 +134,7 @@ func (s *site) takeLink(w http.ResponseWriter, r *http.Request) {
 	switch code := surehook.CodeOf(err); {
 	case err == nil:
 		s.setCookie(w, login.Token, login.Lifetime)
-		http.Redirect(w, r, s.base+"/", http.StatusSeeOther)
+		http.Redirect(w, r, s.linkBase(withTag(r, tenantTag(login.Tenant)))+"/", http.StatusSeeOther) //nolint:gosec // a path of this site
 	case code == surehook.NotFound, code == surehook.Unauthorized:
 		s.over(w, r)
 	default:

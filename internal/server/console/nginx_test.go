@@ -83,7 +83,7 @@ func TestBrowserUnderAPathPrefixBehindNginx(t *testing.T) {
 				t.Fatal(err)
 			}
 			b.open(strings.TrimPrefix(link.URL, s.srv.URL))
-			b.wait(`location.pathname === "/hooks/portal/" && ` + staysUnderPrefix)
+			b.wait(`location.pathname.startsWith("/hooks/portal/t/") && ` + staysUnderPrefix)
 			b.quiet()
 		})
 	}

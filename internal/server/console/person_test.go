@@ -93,5 +93,5 @@ func (b *tab) hides(text string) {
 func (b *tab) enter(link string) {
 	b.t.Helper()
 	b.do(chromedp.Navigate(link), chromedp.WaitVisible(".side"))
-	b.wait(`location.pathname === "/portal/"`)
+	b.wait(`location.pathname.startsWith("/portal/t/")`)
 }

@@ -91,10 +91,10 @@ func TestFormsSpeakPlainly(t *testing.T) {
 	}{
 		{"/keys", "/keys", `</div><span class="wrong" role="alert">Select at least one permission.</span>`, []string{"name", "x"}},
 		{"/keys", "/keys", "must be at most 200 characters", []string{"name", strings.Repeat("x", 201), "permissions", "read"}},
-		{"/endpoints/new", "/endpoints", "must be at most 60<", []string{"url", "http://127.0.0.1:9/x", "timeout", "61"}},
-		{"/endpoints/new", "/endpoints", "must be at most 256<", []string{"url", "http://127.0.0.1:9/x", "concurrency", "1000"}},
-		{"/endpoints/new", "/endpoints", "must be a whole number", []string{"url", "http://127.0.0.1:9/x", "attempts", "2.5"}},
-		{"/endpoints/new", "/endpoints", "must be one of", []string{"url", "http://127.0.0.1:9/x", "envelope", "x"}},
+		{"/endpoints/new", "/endpoints", "must be at most 60<", []string{"scope", "platform", "url", "http://127.0.0.1:9/x", "timeout", "61"}},
+		{"/endpoints/new", "/endpoints", "must be at most 256<", []string{"scope", "platform", "url", "http://127.0.0.1:9/x", "concurrency", "1000"}},
+		{"/endpoints/new", "/endpoints", "must be a whole number", []string{"scope", "platform", "url", "http://127.0.0.1:9/x", "attempts", "2.5"}},
+		{"/endpoints/new", "/endpoints", "must be one of", []string{"scope", "platform", "url", "http://127.0.0.1:9/x", "envelope", "x"}},
 		{"/tenants", "/tenants", "must be at least 0", []string{"id", "acme", "events_days", "-1"}},
 	} {
 		b.get("/console" + x.page)
@@ -103,7 +103,7 @@ func TestFormsSpeakPlainly(t *testing.T) {
 		b.lacks(p, "expected ")
 	}
 	b.get("/console/endpoints/new")
-	b.sees(b.post("/console/endpoints", "url", "http://127.0.0.1:9/x", "timeout", "4.35"), http.StatusCreated, "<dt>Timeout</dt><dd>4.35 s")
+	b.sees(b.post("/console/endpoints", "scope", "platform", "url", "http://127.0.0.1:9/x", "timeout", "4.35"), http.StatusCreated, "<dt>Timeout</dt><dd>4.35 s")
 }
 
 // The form makes a partner's endpoint, too, an inbox or not; who isn't the platform can't

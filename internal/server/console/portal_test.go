@@ -32,7 +32,7 @@ func TestPortalLink(t *testing.T) {
 		take := func(b *browser, u *url.URL) answer {
 			return b.do("POST", "/portal/open", url.Values{"token": {u.Query().Get("token")}})
 		}
-		if p := take(b, u); p.Status != 200 || p.URL.Path != "/portal/" || !strings.Contains(p.Body, "Signed in as <b>acme</b>") {
+		if p := take(b, u); p.Status != 200 || !portalHome.MatchString(p.URL.Path) || !strings.Contains(p.Body, "Signed in as <b>acme</b>") {
 			t.Fatalf("%d %s %.500s", p.Status, p.URL, p.Body)
 		}
 		if p := take(s.browser(), u); p.Status != http.StatusUnauthorized {
@@ -170,7 +170,7 @@ func TestPortalsAreApart(t *testing.T) {
 			if !ids.MatchString(path) {
 				continue
 			}
-			p := b.get(path)
+			p := b.get(tenantTag.ReplaceAllString(path, "/portal/"))
 			if p.Status == http.StatusOK && !strings.Contains(path, "?") || strings.Contains(p.Body, "alpha1") {
 				t.Errorf("%s: %d %.300s", path, p.Status, p.Body)
 			}
@@ -182,7 +182,7 @@ func TestPortalsAreApart(t *testing.T) {
 		}
 		b.get("/portal/endpoints")
 		for path := range pages["alpha1"] {
-			if m := regexp.MustCompile(`^/portal/endpoints/(whk_[0-9A-Z]+)$`).FindStringSubmatch(path); m != nil {
+			if m := regexp.MustCompile(`^/portal/t/\w+/endpoints/(whk_[0-9A-Z]+)$`).FindStringSubmatch(path); m != nil {
 				for _, action := range []string{"/pause", "/test", "/rotate", "/delete", "/disable", ""} {
 					b.get("/portal/endpoints/new")
 					if p := b.post("/portal/endpoints/"+m[1]+action, "overlap_hours", "0", "sure", "yes", "url", "http://127.0.0.1:9/x"); p.Status != http.StatusNotFound {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -60,7 +61,7 @@ func credentialForms(c service.CredentialsView) []credentialForm {
 				{Name: "token_url", Label: "Token URL", Value: oauth2.TokenURL},
 				{Name: "client_id", Label: "Client ID", Value: oauth2.ClientID},
 				{Name: "client_secret", Label: "Client secret", Secret: true},
-				{Name: "scopes", Label: "Scopes", Hint: "optional, separated by spaces", Value: strings.Join(oauth2.Scopes, " ")},
+				{Name: "scopes", Label: "Scopes", Hint: "optional, separated by spaces or commas", Value: strings.Join(oauth2.Scopes, " ")},
 				{Name: "audience", Label: "Audience", Hint: "optional", Value: oauth2.Audience},
 			}},
 		{Name: "basic_auth", Title: "Basic authentication", Saved: c.BasicAuth != nil,
@@ -90,15 +91,18 @@ func credentialForms(c service.CredentialsView) []credentialForm {
 func (f *credentialForm) input(form url.Values) map[string]any {
 	in := map[string]any{}
 	for _, field := range f.Fields {
-		switch text := unixNewlines.Replace(form.Get(field.Name)); {
+		raw := unixNewlines.Replace(form.Get(field.Name))
+		switch text := parse.Trim(raw); {
 		case field.HMACOnly && form.Get("format") != "hmac":
-		case field.Secret && text != "", field.Name == "username", field.Name == "prefix": // spaces are significant
-			in[field.Name] = text
-		case strings.TrimSpace(text) == "":
-		case field.Name == "scopes":
+		case field.Name == "username", field.Name == "prefix": // shown on the page, and spaces are significant
+			in[field.Name] = raw
+		case text == "":
+		case field.Name == "scopes" && text == field.Value: // a saved scope may contain a comma
 			in[field.Name] = strings.Fields(text)
+		case field.Name == "scopes":
+			in[field.Name] = split(text)
 		default:
-			in[field.Name] = strings.TrimSpace(text)
+			in[field.Name] = text
 		}
 	}
 	return in

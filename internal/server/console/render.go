@@ -85,7 +85,7 @@ var versions = func() map[string]string {
 // view is what a template sees.
 type view struct {
 	Prefix  string // the path of the public URL
-	Base    string // Prefix, then "/console" or "/portal"
+	Base    string // the start of links: root, and in the portal the tenant's tag
 	Portal  bool
 	Theme   Theme
 	HasLogo bool
@@ -97,18 +97,19 @@ type view struct {
 	Done    string
 	Data    any
 
+	root string          // Prefix, then "/console" or "/portal"
 	used map[string]bool // the portal's optional sections that have content
 }
 
 // Section tells the menu where a page belongs.
 func (v view) Section() string {
-	section, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(v.Path, v.Base), "/"), "/")
+	section, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(v.Path, v.root), "/"), "/")
 	return section
 }
 
 // Static is the address of one of our own files.
 func (v view) Static(name string) string {
-	return v.Base + "/static/" + name + "?v=" + versions[name]
+	return v.root + "/static/" + name + "?v=" + versions[name]
 }
 
 // May tells whether the session's key has a permission.
@@ -138,7 +139,7 @@ func (v view) With(data any) view {
 }
 
 func (s *site) view(r *http.Request, data any) view {
-	return view{Prefix: s.opt.Prefix, Base: s.base, Portal: s.portal(), Theme: s.opt.Theme, HasLogo: len(s.logo) > 0, Version: s.opt.Version, Path: r.URL.Path,
+	return view{Prefix: s.opt.Prefix, Base: s.linkBase(r), root: s.base, Portal: s.portal(), Theme: s.opt.Theme, HasLogo: len(s.logo) > 0, Version: s.opt.Version, Path: r.URL.Path,
 		Done: done[r.URL.Query().Get("done")], Data: data}
 }
 

@@ -32,7 +32,7 @@ func (b *browser) watchesNothingOf(tenant string, pages map[string]string) {
 	}
 	asked := 0
 	for path := range pages {
-		if m := regexp.MustCompile(`^/portal/sentinels/(sen_[0-9A-Z]+)$`).FindStringSubmatch(path); m != nil {
+		if m := regexp.MustCompile(`^/portal/t/\w+/sentinels/(sen_[0-9A-Z]+)$`).FindStringSubmatch(path); m != nil {
 			for _, action := range []string{"/pause", "/resume", "/secret", "/delete"} {
 				asked++
 				b.get("/portal/endpoints/new")
@@ -94,7 +94,7 @@ func TestSessionsAndInboxes(t *testing.T) {
 		s.watchAll("acme", "order:")
 		b := s.signIn(adminKey)
 		b.get("/console/endpoints/new")
-		b.sees(b.post("/console/endpoints", "target", "pull", "session_id", "nobody", "urgency", "fyi", "description", "to a laptop"), 409, `value="nobody"`, `value="fyi"`, `value="to a laptop"`, `value="pull" checked`)
+		b.sees(b.post("/console/endpoints", "scope", "platform", "target", "pull", "session_id", "nobody", "urgency", "fyi", "description", "to a laptop"), 409, `value="nobody"`, `value="fyi"`, `value="to a laptop"`, `value="pull" checked`)
 		p := b.post("/console/endpoints", "target", "pull", "tenant_id", "acme", "description", "to a laptop", "url", "left over", "attempts", "3")
 		b.sees(p, 201, "0 events", `/events?wait=60&#34;`, "$SUREHOOK_KEY")
 		s.publish(`{"type":"order.paid","tenant_id":"acme","subjects":["order:1"],"data":{}}`)
@@ -124,6 +124,7 @@ func TestBrowserInboxesSentinelsSessions(t *testing.T) {
 		b := s.tab(t)
 		b.signIn(adminKey)
 		b.open("/console/endpoints/new")
+		b.tick("#all-tenants")
 		b.do(chromedp.Click("#to-inbox"))
 		b.wait(`!document.querySelector("#url").checkVisibility() && document.querySelector("#session_id").checkVisibility()`)
 		b.do(chromedp.SendKeys("#session_id", "agent"), chromedp.SendKeys("#urgency", "steer"), chromedp.SendKeys("#description", "to my laptop"))

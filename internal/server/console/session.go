@@ -44,6 +44,9 @@ func (s *site) visit(w http.ResponseWriter, r *http.Request) (*visit, error) {
 	if err != nil {
 		return nil, err
 	}
+	if r, err = s.bindTenant(r, n); err != nil {
+		return nil, err
+	}
 	v := &visit{site: s, w: w, r: r, session: n, token: token}
 	if v.api, v.key, err = s.opt.API(r.Context(), n); err != nil {
 		return nil, err

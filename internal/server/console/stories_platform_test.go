@@ -87,7 +87,7 @@ func TestBrowserATenantGetsItsPortal(t *testing.T) {
 		reader.see("Signed in as acme")
 		reader.menu("Endpoints")
 		reader.see("No endpoints yet")
-		reader.hides("/portal/endpoints/new")
+		reader.hides("/endpoints/new")
 
 		theirs := s.tab(t)
 		theirs.enter(change)

@@ -45,7 +45,7 @@ func TestNumbersAndTimesPastTheirEnds(t *testing.T) {
 		for _, n := range []string{"NaN", "inf", "-Infinity", "1e308", "1e999"} {
 			b.sees(b.post(path+"/rotate", "overlap_hours", n), 400, `value="`+n+`"`, `role="alert"`)
 			for _, field := range []string{"timeout", "rate", "concurrency", "attempts"} {
-				b.sees(b.post("/console/endpoints", "url", r.URL+"/other", field, n), 400, `value="`+n+`"`, `value="`+r.URL+`/other"`, `role="alert"`)
+				b.sees(b.post("/console/endpoints", "scope", "platform", "url", r.URL+"/other", field, n), 400, `value="`+n+`"`, `value="`+r.URL+`/other"`, `role="alert"`)
 				b.sees(b.post(path, "url", r.URL+"/in", field, n), 400, `value="`+n+`"`, `role="alert"`)
 			}
 		}
@@ -97,7 +97,7 @@ func TestAFormThatWasChanged(t *testing.T) {
 			made int
 		}{{"/one", 1}, {"/one", 1}, {"/two", 2}, {"/one", 2}, {"/two", 2}} {
 			b.get("/console/endpoints/new")
-			b.sees(b.post("/console/endpoints", "url", r.URL+want.path, "once", "a-form"), 201, want.path)
+			b.sees(b.post("/console/endpoints", "scope", "platform", "url", r.URL+want.path, "once", "a-form"), 201, want.path)
 			if n := len(s.rest("GET", "/v1/webhooks", "")["items"].([]any)); n != want.made {
 				t.Errorf("after %s: %d endpoints, want %d", want.path, n, want.made)
 			}
