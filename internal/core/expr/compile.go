@@ -8,7 +8,6 @@ package expr
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -49,10 +48,14 @@ var environment = sync.OnceValues(func() (*cel.Env, error) {
 		cel.ParserRecursionLimit(maxNesting),
 		cel.ParserErrorRecoveryLimit(1),
 		cel.ASTValidators(cel.ValidateDurationLiterals(), cel.ValidateTimestampLiterals()),
-		cel.OptionalTypes(cel.OptionalTypesVersion(1)),
+		cel.OptionalTypes(cel.OptionalTypesVersion(2)),
 		ext.Strings(ext.StringsVersion(4), ext.StringsMaxPrecision(20)),
 		ext.Encoders(ext.EncodersVersion(0)),
 		ext.Bindings(ext.BindingsVersion(0)),
+		ext.TwoVarComprehensions(ext.TwoVarComprehensionsVersion(0)),
+		ext.Lists(ext.ListsVersion(5)),
+		ext.Sets(ext.SetsVersion(0)),
+		ext.Math(ext.MathVersion(2)),
 	)...)
 })
 
@@ -77,47 +80,25 @@ func compile(kind Kind, source string) (*program, error) {
 	}
 	tree, issues := env.Parse(source)
 	if len(issues.Errors()) > 0 {
-		return nil, firstIssue(issues)
+		return nil, syntaxError(source, issues)
 	}
 	p := &program{source: source, positions: tree.NativeRep().SourceInfo()}
 	if err := p.checkEventFields(tree.NativeRep()); err != nil {
 		return nil, err
 	}
+	uses := findNameUses(tree.NativeRep())
 	wrapOperands(tree.NativeRep())
 	if tree, issues = env.Check(tree); len(issues.Errors()) > 0 {
-		return nil, firstIssue(issues)
+		return nil, uses.typeError(issues)
 	}
 	if result := tree.OutputType(); kind == Filter && !result.IsAssignableType(cel.BoolType) {
 		return nil, p.errorAt(tree.NativeRep().Expr().ID(), "a filter must be true or false, not "+result.String())
 	}
-	p.plan, err = env.Program(tree, cel.CustomDecoratorV2(newInstrumenter(p, tree.NativeRep()).decorate))
+	p.plan, err = env.Program(tree, cel.CustomDecoratorV2(newInstrumenter(p, kind, tree.NativeRep()).decorate))
 	if err != nil {
 		return nil, err
 	}
 	return p, nil
-}
-
-// plainMessages rewords CEL's errors for common mistakes.
-var plainMessages = []struct {
-	pattern     *regexp.Regexp
-	replacement string
-}{
-	{regexp.MustCompile(` \(in container ''\)| expecting \{.*`), ""},
-	{regexp.MustCompile(`mismatched input '<EOF>'`), "the expression is incomplete"},
-	{regexp.MustCompile(`(?s)token recognition error at: '=.*`), "use == to compare"},
-	{regexp.MustCompile(`invalid int literal`), "an integer literal must fit in 64 bits"},
-	{regexp.MustCompile(`found no matching overload for '[_@]?(.+?)_?' applied to '(.*)'`), "cannot apply $1 to $2"},
-	{regexp.MustCompile(`undeclared reference to '(slack|discord|teams)'`), "$0; write ${1}(event)"},
-	{regexp.MustCompile(`undeclared reference to '\w+'$`), "$0; the published data is in event.data"},
-}
-
-func firstIssue(issues *cel.Issues) error {
-	issue := issues.Errors()[0]
-	message := issue.Message
-	for _, m := range plainMessages {
-		message = m.pattern.ReplaceAllString(message, m.replacement)
-	}
-	return positioned(issue.Location.Line(), issue.Location.Column(), message)
 }
 
 func (p *program) errorAt(node int64, message string) error {
@@ -174,6 +155,8 @@ func wrapOperands(tree *ast.AST) {
 			wrap("dyn", call.Args()...)
 		case operators.LogicalAnd, operators.LogicalOr:
 			wrap(logicalOperand, call.Args()...)
+		case "ceil", "floor", "round", "trunc": // so that the double can be combined with an integer
+			wrap("dyn", e)
 		}
 	}))
 }

@@ -159,14 +159,14 @@ func rawJSON(v ref.Val) string {
 	return ""
 }
 
-// sortKeys orders a map literal.
+// sortKeys gives a map a fixed order.
 func sortKeys(m traits.Mapper) ref.Val {
 	keys := slices.Collect(elements(m))
 	for _, key := range keys {
 		switch key.(type) {
 		case types.String, types.Int, types.Uint, types.Bool:
 		default:
-			panic(interpreter.EvalCancelledError{Message: "map keys must be strings, integers or booleans"})
+			panic(interpreter.EvalCancelledError{Message: "map keys must be strings, integers or booleans" + quotedKeyHint})
 		}
 	}
 	slices.SortFunc(keys, func(a, b ref.Val) int {

@@ -60,7 +60,10 @@ func (e *evaluation) chargeCall(name string, args []ref.Val) {
 		}
 	default:
 		e.charge(size / decodedPerStep)
-		e.chargeTextFunction(name, args)
+		if len(args) > 0 {
+			e.chargeTextFunction(name, args)
+			e.chargeCollectionFunction(name, args)
+		}
 	}
 }
 

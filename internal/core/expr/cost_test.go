@@ -36,6 +36,25 @@ var expensive = map[string]string{
 	"string doubling": `["aaaaaaaa"]` + strings.Repeat(`.map(a, a + a + a)`, 25),
 	"list doubling":   `[[1]]` + strings.Repeat(`.map(a, a + a + a)`, 25),
 	"shared values":   doubledMap + ` == ` + doubledMap,
+	"slice":           inLoops(`event.data.l.slice(0, 5000) == []`),
+	"reverse":         inLoops(`event.data.l.reverse() == []`),
+	"range":           `lists.range(9223372036854775807)`,
+	"ranges":          inLoops(`size(lists.range(100000)) == 0`),
+	"flatten":         `[[1]]` + strings.Repeat(`.map(a, [a, a, a, a])`, 20) + `.flatten(99).size()`,
+	"distinct":        `lists.range(50000).distinct().size()`,
+	"distinct trees":  `[` + doubledMap + `, ` + doubledMap + `].distinct().size()`,
+	"sort":            `event.data.l.map(a, event.data.s).sort().size()`,
+	"sortBy":          `event.data.l.sortBy(a, event.data.s).size()`,
+	"sets":            `sets.intersects(lists.range(5000).map(a, -1), event.data.l)`,
+	"sets of text":    `event.data.l.map(a, event.data.s).hasAny([event.data.s.substring(1) + "b"])`,
+	"greatest":        inLoops(`math.greatest(event.data.l) == 0`),
+	"unwrap":          `cel.bind(o, event.data.l.map(a, optional.of(a)), event.data.l.map(a, size(o.unwrapOpt())))`,
+	"merge":           `cel.bind(m, event.data.l.transformMap(i, v, v), event.data.l.map(a, size(m.merge(m))))`,
+	"map entries":     `cel.bind(m, event.data.l.transformMap(i, v, v), event.data.l.map(a, size([1].transformMapEntry(i, v, m))))`,
+	"two variables":   `cel.bind(m, {event.data.s: 1}, event.data.l.map(a, m.all(k, v, true)))`,
+	"truncate":        inLoops(`event.data.s.truncate(499999) == ""`),
+	"default":         inLoops(`default(event.data[event.data.s], false)`),
+	"nulls":           inLoops(`dyn(null) > 1 && false`),
 	"format":          `"%s".format(` + doubledMap + `)`,
 }
 
@@ -48,7 +67,8 @@ func TestExpensiveExpressionsReachTheCostLimit(t *testing.T) {
 }
 
 func TestOrdinaryExpressionsHandleLargeEvents(t *testing.T) {
-	for _, source := range []string{`event`, `slack(event)`, `event.data.l.map(n, {"n": n + 1})`, `event.data.s.lowerAscii().contains("b")`} {
+	for _, source := range []string{`event`, `slack(event)`, `event.data.l.map(n, {"n": n + 1})`, `event.data.s.lowerAscii().contains("b")`,
+		`event.data.l.transformMap(i, v, v).size()`, `event.data.l.sort()`, `event.data.merge({"a": 1})`, `event.data.s.truncate(80)`, `event.data.l.hasAny([2, 3])`} {
 		if got := try(t, Transform, source, largeData); got.Failure != nil {
 			t.Errorf("%s: %v", source, got.Failure)
 		}

@@ -22,7 +22,7 @@ const stateVariable = "#state"
 // Result is the outcome of an expression for one event.
 type Result struct {
 	Matched      bool   // the filter is true
-	MissingField string // the absent field that made the filter false, if any
+	MissingField string // the absent or null field that made the filter false, if any
 	Body         []byte // the transform's value
 	Failure      error  // why the expression has no value
 
@@ -114,19 +114,22 @@ func (p *program) failed(kind Kind, e *evaluation, err error) Result {
 	if aborted, ok := errors.AsType[interpreter.EvalCancelledError](err); ok {
 		return Result{Failure: aborted}
 	}
+	if result, ok := p.nullResult(kind, err); ok {
+		return result
+	}
 	cause, ok := errors.AsType[*types.Err](err)
 	if !ok {
 		return Result{Failure: errInternal}
 	}
 	message := "a value has the wrong type"
-	if field, missing := strings.CutPrefix(err.Error(), "no such key: "); missing {
+	if field, missing := strings.CutPrefix(err.Error(), missingPrefix); missing {
 		if !strings.Contains(p.source, field) {
-			field = "(computed)" // the name came from event data
+			field = computedField // the name came from event data
 		}
 		if kind == Filter {
 			return Result{MissingField: field}
 		}
-		message = fmt.Sprintf("the field %q is missing", field)
+		message = fmt.Sprintf("the field %q is missing", field) + defaultHint
 	} else if strings.HasPrefix(err.Error(), "unsupported index") {
 		message = "a list has no fields; its index must be an integer"
 	} else if strings.HasPrefix(err.Error(), "index out of bounds") {

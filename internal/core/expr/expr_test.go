@@ -61,7 +61,7 @@ func TestFilterVerdicts(t *testing.T) {
 func TestFailuresNameTheCauseWithoutEventData(t *testing.T) {
 	for kind, cases := range map[Kind]map[string]string{Filter: {
 		`event.data.private > 1`:                          "line 1, column 20: cannot apply > to string and int",
-		`event.data.absent || event.data.note > 1`:        "cannot apply > to null and int",
+		`event.data.note > 1 || event.data.private > 1`:   "cannot apply > to string and int",
 		`event.data.absent || event.data.private`:         "true or false",
 		`event.data.absent || event.data.items[5] == 1`:   "index is out of range",
 		`event.data.private`:                              "true or false, not string",

@@ -23,7 +23,11 @@ func functionDeclarations() []cel.EnvOption {
 	declare := func(name string, result *cel.Type) cel.EnvOption {
 		return cel.Function(name, cel.Overload(name+"_dyn", []*cel.Type{cel.DynType}, result))
 	}
+	anyMap := cel.MapType(cel.DynType, cel.DynType)
 	all := []cel.EnvOption{declare("json.encode", cel.StringType),
+		cel.Function(defaultFunction, cel.Overload("default_dyn_dyn", []*cel.Type{cel.DynType, cel.DynType}, cel.DynType)),
+		cel.Function("merge", cel.MemberOverload("map_merge_map", []*cel.Type{anyMap, anyMap}, anyMap)),
+		cel.Function("truncate", cel.MemberOverload("string_truncate_int", []*cel.Type{cel.StringType, cel.IntType}, cel.StringType)),
 		cel.Function(logicalOperand, cel.Overload("logical_operand", []*cel.Type{cel.BoolType}, cel.BoolType))}
 	for name := range presets {
 		all = append(all, declare(name, cel.MapType(cel.StringType, cel.DynType)))
@@ -62,6 +66,12 @@ func (in *instrumenter) implementation(call interpreter.InterpretableCall) (func
 		return func(_ *evaluation, args []ref.Val) ref.Val { return args[0] }, nil
 	case name == "matches":
 		return in.matcher(call.Args()[1])
+	case name == "merge":
+		return mergeMaps, nil
+	case name == "sort", name == sortByKeys:
+		return sortList, nil
+	case name == "truncate":
+		return truncate, nil
 	case name == "json.encode":
 		return func(e *evaluation, args []ref.Val) ref.Val { return types.String(e.encode(nil, args[0])) }, nil
 	}
@@ -93,6 +103,25 @@ func invoke(o *functions.Overload, args []ref.Val) ref.Val {
 		return o.Function(args...)
 	}
 	return types.NoSuchOverloadErr()
+}
+
+// truncate implements text.truncate(n), which keeps at most n code points.
+func truncate(_ *evaluation, args []ref.Val) ref.Val {
+	s, isString := args[0].(types.String)
+	limit, isInt := args[1].(types.Int)
+	switch {
+	case !isString || !isInt:
+		return types.NoSuchOverloadErr()
+	case limit < 0:
+		return types.NewErr("the length is negative")
+	}
+	for offset := range string(s) {
+		if limit == 0 {
+			return s[:offset]
+		}
+		limit--
+	}
+	return s
 }
 
 // concatLists copies the operands of list + list, and returns nil for other calls.

@@ -1,6 +1,7 @@
 package expr
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -20,22 +21,93 @@ type step = interpreter.InterpretableV2
 // and one replace or matches on a large string can take gigabytes or seconds.
 type instrumenter struct {
 	program     *program
-	loops       map[int64]int // a loop condition's ID → the cost of one iteration
-	patternSize int           // of all regular expressions so far
+	loops       map[int64]int          // a loop condition's ID → the cost of one iteration
+	hooks       map[int64][]resultHook // by the ID of the expression
+	operands    map[int64][]ast.Expr   // by the ID of the call
+	indexes     map[int64]bool         // a[computed] expressions whose index is not planned yet
+	patternSize int                    // of all regular expressions so far
 }
 
-func newInstrumenter(p *program, tree *ast.AST) *instrumenter {
-	in := &instrumenter{program: p, loops: map[int64]int{}}
+// resultHook inspects or replaces the value of an expression.
+type resultHook func(*evaluation, ref.Val) ref.Val
+
+const nullCondition = "a condition must be true or false, not null"
+
+func newInstrumenter(p *program, kind Kind, tree *ast.AST) *instrumenter {
+	in := &instrumenter{program: p, loops: map[int64]int{}, hooks: map[int64][]resultHook{}, operands: map[int64][]ast.Expr{}, indexes: map[int64]bool{}}
 	ast.PostOrderVisit(tree.Expr(), ast.NewExprVisitor(func(e ast.Expr) {
-		if e.Kind() == ast.ComprehensionKind {
-			loop := e.AsComprehension()
-			ast.PostOrderVisit(loop.LoopStep(), ast.NewExprVisitor(func(ast.Expr) { in.loops[loop.LoopCondition().ID()]++ }))
+		switch e.Kind() {
+		case ast.ComprehensionKind:
+			in.noteLoop(e)
+		case ast.CallKind:
+			in.noteCall(e)
 		}
 	}))
+	if kind == Filter {
+		in.addHook(tree.Expr(), rejectNull(tree.Expr(), nullCondition))
+	}
 	return in
 }
 
+func (in *instrumenter) addHook(e ast.Expr, hook resultHook) {
+	in.hooks[e.ID()] = append(in.hooks[e.ID()], hook)
+}
+
+func (in *instrumenter) noteLoop(e ast.Expr) {
+	loop := e.AsComprehension()
+	ast.PostOrderVisit(loop.LoopStep(), ast.NewExprVisitor(func(ast.Expr) { in.loops[loop.LoopCondition().ID()]++ }))
+	in.addHook(loop.IterRange(), rejectNull(loop.IterRange(), "cannot loop over null"))
+	if !loop.HasIterVar2() {
+		return
+	}
+	in.addHook(loop.IterRange(), chargeLookups)
+	if loop.AccuInit().Kind() == ast.MapKind {
+		in.addHook(e, orderComputedMap)
+	}
+}
+
+func (in *instrumenter) noteCall(e ast.Expr) {
+	operands := callOperands(e)
+	in.operands[e.ID()] = operands
+	switch e.AsCall().FunctionName() {
+	case operators.Conditional, logicalOperand:
+		in.addHook(operands[0], rejectNull(operands[0], nullCondition))
+	case operators.Index, operators.OptIndex:
+		if operands[1].Kind() != ast.LiteralKind {
+			in.indexes[e.ID()] = true
+			in.addHook(operands[1], rejectNull(operands[1], "an index cannot be null"))
+		}
+	}
+}
+
 func (in *instrumenter) decorate(original step) (step, error) {
+	metered, err := in.meter(original)
+	if err != nil {
+		return nil, err
+	}
+	if in.indexes[original.ID()] { // the planner gives the index the ID of the whole expression
+		delete(in.indexes, original.ID())
+		return metered, nil
+	}
+	hooks := in.hooks[original.ID()]
+	if len(hooks) == 0 {
+		return metered, nil
+	}
+	// The planner may wrap the step in an attribute with the same ID, which must stay one.
+	delete(in.hooks, original.ID())
+	return customStep{original.ID(), func(frame *interpreter.ExecutionFrame) ref.Val {
+		v := metered.Exec(frame)
+		if _, ok := v.(types.Bool); ok { // the usual value, which no hook changes
+			return v
+		}
+		for _, hook := range hooks {
+			v = hook(evaluationOf(frame), v)
+		}
+		return v
+	}}, nil
+}
+
+func (in *instrumenter) meter(original step) (step, error) {
 	if cost, ok := in.loops[original.ID()]; ok {
 		return customStep{original.ID(), func(frame *interpreter.ExecutionFrame) ref.Val {
 			evaluationOf(frame).charge(cost)
@@ -46,6 +118,9 @@ func (in *instrumenter) decorate(original step) (step, error) {
 	case interpreter.InterpretableCall:
 		if s.Function() == logicalOperand {
 			return in.recordFailure(s.ID(), s.Args()[0]), nil
+		}
+		if s.Function() == defaultFunction {
+			return withDefault(s), nil
 		}
 		return in.meterCall(s)
 	case interpreter.InterpretableConstructor:
@@ -73,6 +148,10 @@ func (in *instrumenter) meterCall(call interpreter.InterpretableCall) (step, err
 	if err != nil {
 		return nil, in.program.errorAt(call.ID(), err.Error())
 	}
+	var fields []string
+	for _, operand := range in.operands[call.ID()] {
+		fields = append(fields, fieldName(operand))
+	}
 	return customStep{call.ID(), func(frame *interpreter.ExecutionFrame) ref.Val {
 		args := make([]ref.Val, len(operands))
 		for i, operand := range operands {
@@ -83,10 +162,16 @@ func (in *instrumenter) meterCall(call interpreter.InterpretableCall) (step, err
 		e := evaluationOf(frame)
 		e.chargeCall(name, args)
 		result := apply(e, args)
-		if failure, failed := result.(*types.Err); failed {
-			e.charge(errorCost)
-			e.failure = in.program.errorAt(call.ID(), describeFailure(name, args, failure.Error()))
+		failure, failed := result.(*types.Err)
+		if !failed {
+			return result
 		}
+		e.charge(errorCost)
+		message := describeFailure(name, args, failure.Error())
+		if i := nullArgument(name, args); i >= 0 {
+			return types.WrapErr(&nullError{field: fields[i], node: call.ID(), message: message})
+		}
+		e.failure = in.program.errorAt(call.ID(), message)
 		return result
 	}}, nil
 }
@@ -119,18 +204,19 @@ func describeFailure(function string, args []ref.Val, message string) string {
 	if symbol, ok := operators.FindReverse(function); ok {
 		function = symbol
 	}
+	function = cmp.Or(macroNames[function], function)
 	names := make([]string, len(args))
 	for i, arg := range args {
 		names[i] = typeName(arg)
 	}
 	if strings.HasPrefix(message, "no such overload") {
-		return fmt.Sprintf("cannot apply %s to %s", function, strings.Join(names, " and "))
+		return fmt.Sprintf("cannot apply %s to %s", function, strings.Join(names, " and ")) + callHint(function, names)
 	}
 	switch message {
 	case "division by zero", "modulus by zero", "integer overflow", "unsigned integer overflow", "timestamp overflow":
 		return message
 	}
-	return fmt.Sprintf("%s(%s) has an invalid argument", function, strings.Join(names, ", "))
+	return fmt.Sprintf("%s(%s) has an invalid argument", function, strings.Join(names, ", ")) + callHint(function, names)
 }
 
 func typeName(v ref.Val) string {

@@ -51,6 +51,12 @@ func adaptNumbers(name string, args []ref.Val) ref.Val {
 				}
 			}
 		}
+	case "math.ceil", "math.floor", "math.round", "math.trunc":
+		return roundInteger(args[0])
+	case "math.isNaN", "math.isInf", "math.isFinite":
+		if roundInteger(args[0]) != nil {
+			args[0] = types.Double(0) // finite, like every integer
+		}
 	case "string", "double":
 		if n, ok := args[0].(bigInt); ok {
 			args[0] = types.String(n)
@@ -58,6 +64,22 @@ func adaptNumbers(name string, args []ref.Val) ref.Val {
 		if f, ok := args[0].(types.Double); ok && name == "string" {
 			return types.String(formatDouble(float64(f)))
 		}
+	}
+	return nil
+}
+
+// roundInteger returns an integer as a double, unless that would lose digits.
+// It returns nil for other values.
+func roundInteger(v ref.Val) ref.Val {
+	const maxExact = 1 << 53
+	switch n := v.(type) {
+	case types.Int:
+		if -maxExact <= n && n <= maxExact {
+			return types.Double(n)
+		}
+		return v
+	case types.Uint, bigInt:
+		return v
 	}
 	return nil
 }
