@@ -9,7 +9,7 @@ import (
 // TestEvent chooses the content of a test delivery.
 type TestEvent struct {
 	Type string          `json:"type,omitempty"` // default: webhook.test
-	Data json.RawMessage `json:"data,omitempty"` // default: {"message":"hello"}
+	Data json.RawMessage `json:"data,omitempty"` // default: the type's example, or {"message":"hello"}
 }
 
 // TestResult is the attempt that a test delivery made.

@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -12,7 +13,7 @@ import (
 // TestEvent chooses the content of a test delivery.
 type TestEvent struct {
 	Type string // default: webhook.test
-	Data []byte // one JSON value; default: {"message":"hello"}
+	Data []byte // one JSON value; default: the type's example, or {"message":"hello"}
 }
 
 // TestWebhook makes one attempt with a webhook.test event and gives it. It works
@@ -28,6 +29,11 @@ func (e *Engine) SendTest(ctx context.Context, id string, test TestEvent, by Act
 	ep, err := e.store.Endpoint(ctx, id)
 	if err != nil {
 		return nil, err
+	}
+	if test.Data == nil {
+		if test.Data, err = e.exampleOf(ctx, test.Type); err != nil {
+			return nil, err
+		}
 	}
 	if err := e.checkTest(ep, &test); err != nil {
 		return nil, err
@@ -62,6 +68,26 @@ func (e *Engine) SendTest(ctx context.Context, id string, test TestEvent, by Act
 		return nil
 	}, e.audit(by, "webhook.enable", id, ep.Tenant, `{"by":"test"}`))
 	return a, err
+}
+
+// exampleOf returns the example data of an event type, or nil if it has none.
+func (e *Engine) exampleOf(ctx context.Context, name string) ([]byte, error) {
+	if name == "" {
+		return nil, nil
+	}
+	types, err := e.store.EventTypes(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("loading the example of an event type: %w", err)
+	}
+	for _, t := range surehook.OperationalEventTypes() {
+		types = append(types, &t)
+	}
+	for _, t := range types {
+		if t.Name == name && len(t.Example) > 0 {
+			return t.Example, nil
+		}
+	}
+	return nil, nil
 }
 
 // checkTest fills in the defaults and applies the rules for published events.

@@ -38,7 +38,7 @@ func (c *cmd) hookTestCmd() *cobra.Command {
 		}),
 	}
 	cc.Flags().StringVar(&event.Type, "type", "", "event type to send (default webhook.test)")
-	cc.Flags().StringVar(&data, "data", "", `event data: JSON, @FILE, or - for standard input (default {"message":"hello"})`)
+	cc.Flags().StringVar(&data, "data", "", `event data: JSON, @FILE, or - for standard input (default: the type's example, or {"message":"hello"})`)
 	return cc
 }
 

@@ -11,7 +11,7 @@ import (
 // TestInput chooses the content of a test delivery.
 type TestInput struct {
 	Type string          `json:"type,omitempty" doc:"The event type to send. Default: webhook.test."`
-	Data json.RawMessage `json:"data,omitempty" doc:"Any JSON value. Default: {\"message\":\"hello\"}."`
+	Data json.RawMessage `json:"data,omitempty" doc:"Any JSON value. Default: the type's example in the catalog, or {\"message\":\"hello\"}."`
 }
 
 // TestResult is the attempt that a test delivery made.
