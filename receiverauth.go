@@ -24,6 +24,7 @@ type OAuth2 struct {
 	ClientSecret string
 	Scopes       []string
 	Audience     string // optional; some providers require it
+	Resource     string `json:",omitempty"` // optional; selects the API, as in RFC 8707
 }
 
 // BasicAuth configures HTTP basic authentication. Without a password, the username is

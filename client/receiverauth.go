@@ -7,6 +7,7 @@ type OAuth2 struct {
 	ClientSecret string   `json:"client_secret,omitempty"` // never returned
 	Scopes       []string `json:"scopes,omitempty"`
 	Audience     string   `json:"audience,omitempty"`
+	Resource     string   `json:"resource,omitempty"`
 }
 
 // BasicAuth configures HTTP basic authentication for an endpoint.

@@ -126,6 +126,7 @@ func (e *Engine) prepareBasicAuth(id string, next *surehook.BasicAuth, old sureh
 }
 
 func (e *Engine) prepareTLS(id string, next *surehook.ClientTLS, old surehook.ClientTLS) error {
+	auth.UnindentPEM(next)
 	err := auth.CheckCertificates(*next)
 	if err != nil || next.Certificate == "" {
 		return err

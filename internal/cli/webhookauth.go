@@ -27,6 +27,7 @@ func (a *authFlags) add(cc *cobra.Command) {
 	file("oauth2-secret-file", "the OAuth 2.0 client secret")
 	f.StringSliceVar(&a.oauth2.Scopes, "oauth2-scope", nil, "OAuth 2.0 scopes to request")
 	f.StringVar(&a.oauth2.Audience, "oauth2-audience", "", "audience parameter of the token request")
+	f.StringVar(&a.oauth2.Resource, "oauth2-resource", "", "resource parameter of the token request (RFC 8707)")
 	f.StringVar(&a.basic.Username, "basic-auth-user", "", "user name for HTTP basic authentication")
 	file("basic-auth-password-file", "the password, which may be empty")
 	file("tls-cert-file", "the client certificate in PEM format")
@@ -96,7 +97,8 @@ func checkTLSReplacement(ctx context.Context, api *client.Client, id string, nex
 // authFields returns the labels and values that describe an endpoint's credentials.
 func authFields(w client.Webhook) (fields []string) {
 	if o := w.OAuth2; o != nil {
-		fields = append(fields, "oauth2 token URL", o.TokenURL, "oauth2 client", o.ClientID, "oauth2 scopes", strings.Join(o.Scopes, ", "), "oauth2 audience", o.Audience)
+		fields = append(fields, "oauth2 token URL", o.TokenURL, "oauth2 client", o.ClientID, "oauth2 scopes", strings.Join(o.Scopes, ", "), "oauth2 audience", o.Audience,
+			"oauth2 resource", o.Resource)
 	}
 	if b := w.BasicAuth; b != nil {
 		fields = append(fields, "basic auth", cmp.Or(b.Username, "set"))

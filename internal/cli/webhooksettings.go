@@ -22,7 +22,7 @@ var settingFlags = map[string][]string{
 	"headers":             {"header"},
 	"subjects":            {"subject"},
 	"identity_ids":        {"identity"},
-	"oauth2":              {"oauth2-token-url", "oauth2-client-id", "oauth2-secret-file", "oauth2-scope", "oauth2-audience"},
+	"oauth2":              {"oauth2-token-url", "oauth2-client-id", "oauth2-secret-file", "oauth2-scope", "oauth2-audience", "oauth2-resource"},
 	"basic_auth":          {"basic-auth-user", "basic-auth-password-file"},
 	"tls":                 {"tls-cert-file", "tls-key-file", "tls-ca-file"},
 	"secondary_signature": {"secondary-signature", "secondary-secret-file", "secondary-header", "secondary-algorithm", "secondary-encoding", "secondary-prefix"},

@@ -12,6 +12,7 @@ type OAuth2Input struct {
 	ClientSecret string   `json:"client_secret,omitempty" doc:"The client's secret. It is never returned. An update with the same token_url may omit it to keep it."`
 	Scopes       []string `json:"scopes,omitempty" doc:"The scopes to request."`
 	Audience     string   `json:"audience,omitempty" doc:"The audience parameter, which some providers require."`
+	Resource     string   `json:"resource,omitempty" doc:"The resource parameter of RFC 8707, with which some providers select the API."`
 }
 
 // BasicAuthInput configures HTTP basic authentication.
@@ -51,6 +52,7 @@ type OAuth2View struct {
 	ClientID string   `json:"client_id" doc:"The client's ID."`
 	Scopes   []string `json:"scopes,omitempty" doc:"The requested scopes."`
 	Audience string   `json:"audience,omitempty" doc:"The requested audience."`
+	Resource string   `json:"resource,omitempty" doc:"The requested resource."`
 }
 
 // BasicAuthView is a BasicAuthInput without its password.
@@ -105,7 +107,7 @@ func (c *Principal) forManagers(text string) string {
 
 func viewCredentials(c *Principal, saved surehook.Credentials) (v CredentialsView) {
 	if o := saved.OAuth2; o != nil {
-		v.OAuth2 = &OAuth2View{TokenURL: c.forManagers(o.TokenURL), ClientID: o.ClientID, Scopes: o.Scopes, Audience: o.Audience}
+		v.OAuth2 = &OAuth2View{TokenURL: c.forManagers(o.TokenURL), ClientID: o.ClientID, Scopes: o.Scopes, Audience: o.Audience, Resource: o.Resource}
 	}
 	if b := saved.BasicAuth; b != nil {
 		v.BasicAuth = &BasicAuthView{Username: c.forManagers(b.Username)}

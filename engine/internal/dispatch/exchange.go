@@ -23,7 +23,9 @@ func (d *Dispatcher) compileAuth(r *route) {
 	if err != nil {
 		r.broken, r.reason = surehook.SecretUnavailable, err.Error()
 		d.log.Error("cannot load an endpoint's credentials", "webhook_id", r.ID, "error", err)
+		return
 	}
+	r.auth.SuccessStatuses = r.SuccessStatuses
 }
 
 // customHeaders returns the endpoint's headers, with placeholders for those that

@@ -63,6 +63,9 @@ func omitStandard(name string) string {
 func (r *route) markTest(eventType string) {
 	r.header = append(r.header, testHeader)
 	r.snapshot += eventType // the last field
+	if r.auth != nil {
+		r.auth.Test = true
+	}
 }
 
 func (r *route) requestRecord(body []byte) []byte {

@@ -39,7 +39,7 @@ func CheckOAuth2(o surehook.OAuth2) error {
 		}
 	}
 	return cmp.Or(checkText("oauth2.client_id", o.ClientID, maxName), checkText("oauth2.audience", o.Audience, maxName),
-		checkPrintable(credential.ClientSecret, o.ClientSecret))
+		checkText("oauth2.resource", o.Resource, maxName), checkPrintable(credential.ClientSecret, o.ClientSecret))
 }
 
 // CheckBasicAuth validates a username and a clear-text password.
@@ -62,6 +62,18 @@ func checkPrintable(path, value string) error {
 		return surehook.Invalid(path, "must be UTF-8 text without line breaks or other control characters")
 	}
 	return nil
+}
+
+// indentation is the white space at the start of a line, with a byte order mark.
+var indentation = regexp.MustCompile(`(?m)^[\t\p{Zs}\x{feff}]+`)
+
+// UnindentPEM removes the indentation that PEM text has when it is copied from YAML.
+func UnindentPEM(c *surehook.ClientTLS) {
+	for _, text := range []*string{&c.Certificate, &c.PrivateKey, &c.CA} {
+		if strings.Contains(*text, "-----BEGIN") {
+			*text = indentation.ReplaceAllString(*text, "")
+		}
+	}
 }
 
 // CheckCertificates validates the public parts of TLS settings.

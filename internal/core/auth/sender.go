@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,6 +27,10 @@ type Client interface {
 
 // Sender sends requests with one endpoint's credentials. It is safe for concurrent use.
 type Sender struct {
+	// These are set before the first request.
+	SuccessStatuses []int // statuses that are no refusal of the token
+	Test            bool  // the request must not fail because of a cached token
+
 	client      Client
 	credentials surehook.Credentials
 	tokens      *TokenCache
@@ -91,7 +96,12 @@ func (s *Sender) doWithToken(ctx context.Context, req *egress.Request) egress.Re
 	defer cancel()
 	var used credential.Redactor
 	for resent := false; ; resent = true {
-		t, err := s.tokens.get(ctx, s.fetchToken)
+		fetched := false
+		t, err := s.tokens.get(ctx, func(ctx context.Context) (*token, error) {
+			t, err := s.fetchToken(ctx)
+			fetched = err == nil
+			return t, err
+		})
 		if err != nil {
 			return egress.Result{Code: surehook.TokenFailed, Err: "cannot get an OAuth 2.0 token: " + err.Error(),
 				Cancelled: errors.Is(ctx.Err(), context.Canceled)}
@@ -102,11 +112,26 @@ func (s *Sender) doWithToken(ctx context.Context, req *egress.Request) egress.Re
 		if res.Code == surehook.OK {
 			t.accepted.Store(true)
 		}
-		if res.Status != http.StatusUnauthorized || resent || !s.tokens.reject(t) {
+		if resent || !s.handleRefusal(t, res.Status, fetched) {
 			redact(&res, used)
 			return res
 		}
 	}
+}
+
+// handleRefusal discards a token that the receiver refused, and reports whether to
+// resend the request. A 403 often has another cause, so it leaves that to the next attempt.
+func (s *Sender) handleRefusal(t *token, status int, fetched bool) (resend bool) {
+	switch {
+	case status != http.StatusUnauthorized && status != http.StatusForbidden:
+		return false
+	case slices.Contains(s.SuccessStatuses, status):
+		return false
+	case s.Test && !fetched:
+		s.tokens.discard(t)
+		return true
+	}
+	return s.tokens.reject(t) && status == http.StatusUnauthorized
 }
 
 func fill(req *egress.Request, name, value string) {

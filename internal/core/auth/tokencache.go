@@ -19,7 +19,7 @@ const (
 	maxRenewalMargin  = 30 * time.Second // before a token expires
 	failurePause      = time.Second      // after a failed fetch
 	maxRejectionPause = time.Minute
-	rejectionBurst    = 10 // renewals after a 401; then one per second
+	rejectionBurst    = 10 // renewals after a 401 or 403; then one per second
 )
 
 var errTokenTimeout = errors.New("timed out waiting for the token server")
@@ -71,9 +71,9 @@ type fetchFunc func(context.Context) (*token, error)
 
 // TokenCache keeps one access token and allows one fetch at a time.
 type TokenCache struct {
-	settings     [sha256.Size]byte
-	now          func() time.Time
-	secretInBody atomic.Bool // the client authentication style that worked last
+	settings [sha256.Size]byte
+	now      func() time.Time
+	style    atomic.Int32 // the clientStyle that worked last
 
 	mu        sync.Mutex
 	current   *token
@@ -144,7 +144,16 @@ func (c *TokenCache) renew(ctx context.Context, fetch fetchFunc) (*token, error)
 	return nil, err
 }
 
-// reject handles a 401 for t, and reports whether to resend with another token.
+// discard drops t, without the pause that limits renewals.
+func (c *TokenCache) discard(t *token) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if t == c.current {
+		c.current = nil
+	}
+}
+
+// reject handles a 401 or 403 for t, and reports whether t is no longer in use.
 // Renewals become rarer for as long as the receiver rejects new tokens too.
 func (c *TokenCache) reject(t *token) bool {
 	c.mu.Lock()

@@ -2,13 +2,18 @@ package auth
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"net/url"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -45,35 +50,65 @@ func maybeWrongStyle(err error) bool {
 	return ok && r.status <= http.StatusInternalServerError && r.status != http.StatusTooManyRequests && r.code != "invalid_scope"
 }
 
-// fetchToken tries both client authentication styles and remembers which one works.
-func (s *Sender) fetchToken(ctx context.Context) (*token, error) {
-	inBody := s.tokens.secretInBody.Load()
-	t, first := s.requestToken(ctx, inBody)
-	if !maybeWrongStyle(first) {
-		return t, first
+// clientStyle is how a token request carries the client's ID and secret.
+type clientStyle int32
+
+const (
+	encodedBasic clientStyle = iota // percent-encoded, as RFC 6749 says
+	inForm
+	plainBasic // for servers that do not decode
+)
+
+// clientStyles lists the styles to try, starting with the one that worked last.
+func (s *Sender) clientStyles() []clientStyle {
+	o := s.credentials.OAuth2
+	styles := []clientStyle{encodedBasic, inForm}
+	if both := o.ClientID + o.ClientSecret; url.QueryEscape(both) != both {
+		styles = append(styles, plainBasic)
 	}
-	t, second := s.requestToken(ctx, !inBody)
-	switch {
-	case second == nil:
-		s.tokens.secretInBody.Store(!inBody)
-		return t, nil
-	case first.Error() == second.Error():
-		return nil, first
-	}
-	return nil, fmt.Errorf("%w; with the other client authentication style, %w", first, second)
+	last := clientStyle(s.tokens.style.Load())
+	others := slices.DeleteFunc(styles, func(style clientStyle) bool { return style == last })
+	return append([]clientStyle{last}, others...)
 }
 
-func (s *Sender) requestToken(ctx context.Context, secretInBody bool) (*token, error) {
+// fetchToken tries the client authentication styles and remembers which one works.
+func (s *Sender) fetchToken(ctx context.Context) (*token, error) {
+	var failures error
+	for _, style := range s.clientStyles() {
+		t, err := s.requestToken(ctx, style)
+		switch {
+		case err == nil:
+			s.tokens.style.Store(int32(style))
+			return t, nil
+		case failures == nil:
+			failures = err
+		case !strings.Contains(failures.Error(), err.Error()):
+			failures = fmt.Errorf("%w; with another client authentication style, %w", failures, err)
+		}
+		if !maybeWrongStyle(err) {
+			break
+		}
+	}
+	return nil, failures
+}
+
+func (s *Sender) requestToken(ctx context.Context, style clientStyle) (*token, error) {
 	o := s.credentials.OAuth2
 	config := clientcredentials.Config{TokenURL: o.TokenURL, ClientID: o.ClientID, ClientSecret: o.ClientSecret, Scopes: o.Scopes,
-		AuthStyle: oauth2.AuthStyleInHeader}
-	if secretInBody {
+		AuthStyle: oauth2.AuthStyleInHeader, EndpointParams: url.Values{}}
+	if style == inForm {
 		config.AuthStyle = oauth2.AuthStyleInParams
 	}
 	if o.Audience != "" {
-		config.EndpointParams = url.Values{"audience": {o.Audience}}
+		config.EndpointParams.Set("audience", o.Audience)
+	}
+	if o.Resource != "" {
+		config.EndpointParams.Set("resource", o.Resource)
 	}
 	transport := &tokenTransport{sender: s}
+	if style == plainBasic {
+		transport.authorization = "Basic " + base64.StdEncoding.EncodeToString([]byte(o.ClientID+":"+o.ClientSecret))
+	}
 	t, err := config.Token(context.WithValue(ctx, oauth2.HTTPClient, &http.Client{Transport: transport}))
 	// The library's messages contain the URL and the response body, so none is passed on.
 	if failed, ok := errors.AsType[*url.Error](err); ok {
@@ -97,7 +132,7 @@ func (s *Sender) requestToken(ctx context.Context, secretInBody bool) (*token, e
 // tokenTransport sends one token request through the guarded client.
 type tokenTransport struct {
 	sender        *Sender
-	authorization string // as sent
+	authorization string // as sent; if set in advance, it replaces the library's
 }
 
 func (t *tokenTransport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -116,7 +151,7 @@ func (t *tokenTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if deadline, ok := r.Context().Deadline(); ok {
 		req.Timeout = time.Until(deadline)
 	}
-	if t.authorization = r.Header.Get(authorization); t.authorization != "" {
+	if t.authorization = cmp.Or(t.authorization, r.Header.Get(authorization)); t.authorization != "" {
 		req.Header = append(req.Header, egress.Field{Name: authorization, Value: t.authorization})
 	}
 	res := s.client.Do(r.Context(), req)
@@ -129,7 +164,34 @@ func (t *tokenTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, fmt.Errorf("the token server's response is incomplete or larger than %d bytes", egress.MaxLargeResponse)
 	case json.Valid(res.Body):
 		res.ContentType = "application/json" // the library would parse text/plain as a form
+		res.Body = wholeLifetime(res.Body)
 	}
 	return &http.Response{StatusCode: res.Status, Header: http.Header{"Content-Type": {res.ContentType}},
 		Body: io.NopCloser(bytes.NewReader(res.Body)), Request: r}, nil
+}
+
+// wholeLifetime rounds down the expires_in of a JSON response, because the library
+// refuses a number with a fraction or an exponent.
+func wholeLifetime(body []byte) []byte {
+	var fields map[string]json.RawMessage
+	if json.Unmarshal(body, &fields) != nil {
+		return body
+	}
+	var lifetime json.Number // also accepts a number in quotes
+	if json.Unmarshal(fields["expires_in"], &lifetime) != nil {
+		return body
+	}
+	seconds, err := lifetime.Float64()
+	if err != nil {
+		return body
+	}
+	if seconds != 0 { // 0 means that the lifetime is unknown
+		seconds = min(max(seconds, 1), math.MaxInt32)
+	}
+	fields["expires_in"] = strconv.AppendInt(nil, int64(seconds), 10)
+	rounded, err := json.Marshal(fields)
+	if err != nil {
+		return body
+	}
+	return rounded
 }

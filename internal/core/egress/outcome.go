@@ -157,6 +157,8 @@ func tlsReason(err error) string {
 	var record tls.RecordHeaderError
 	var op *net.OpError
 	switch {
+	case errors.As(err, &host) && len(host.Certificate.DNSNames)+len(host.Certificate.IPAddresses) == 0:
+		return "the certificate has no subject alternative name for a host; its common name is not used"
 	case errors.As(err, &host):
 		return "the certificate is for another host"
 	case errors.As(err, &unknown):

@@ -49,6 +49,7 @@ func TestI17_I18_CustomCA(t *testing.T) {
 		"unknown":           {ca.issue(t, hour, "hooks.example.com"), Config{RootCAs: other.pool}, "unknown authority"},
 		"system roots":      {ca.issue(t, hour, "hooks.example.com"), Config{}, "unknown authority"},
 		"wrong host":        {ca.issue(t, hour, "other.example.com"), Config{RootCAs: ca.pool}, "for another host"},
+		"only common name":  {ca.issue(t, hour), Config{RootCAs: ca.pool}, "no subject alternative name"},
 		"expired":           {ca.issue(t, time.Now().Add(-time.Minute), "hooks.example.com"), Config{RootCAs: ca.pool}, "expired"},
 	} {
 		t.Run(name, func(t *testing.T) {

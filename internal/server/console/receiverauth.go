@@ -63,6 +63,7 @@ func credentialForms(c service.CredentialsView) []credentialForm {
 				{Name: "client_secret", Label: "Client secret", Secret: true},
 				{Name: "scopes", Label: "Scopes", Hint: "optional, separated by spaces or commas", Value: strings.Join(oauth2.Scopes, " ")},
 				{Name: "audience", Label: "Audience", Hint: "optional", Value: oauth2.Audience},
+				{Name: "resource", Label: "Resource", Hint: "optional", Value: oauth2.Resource},
 			}},
 		{Name: "basic_auth", Title: "Basic authentication", Saved: c.BasicAuth != nil,
 			About: "Requests carry a user name and password. This cannot be combined with OAuth 2.0.", Fields: []credentialField{
