@@ -87,7 +87,8 @@ func keepsClientSecret(stored, given *surehook.OAuth2) bool {
 
 // sameGrant reports whether two clients ask for tokens with the same rights.
 func sameGrant(a, b *surehook.OAuth2) bool {
-	return a.Audience == b.Audience && slices.Equal(slices.Sorted(slices.Values(a.Scopes)), slices.Sorted(slices.Values(b.Scopes)))
+	return a.Audience == b.Audience && a.Resource == b.Resource &&
+		slices.Equal(slices.Sorted(slices.Values(a.Scopes)), slices.Sorted(slices.Values(b.Scopes)))
 }
 
 func sameOrigin(a, b string) bool {

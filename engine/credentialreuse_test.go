@@ -10,6 +10,8 @@ func TestStoredSecretsAreNotReusedForAnotherServer(t *testing.T) {
 	oauth := func(secret, audience string, scopes ...string) *surehook.OAuth2 {
 		return &surehook.OAuth2{TokenURL: "https://id.example/token", ClientID: "c", ClientSecret: secret, Audience: audience, Scopes: scopes}
 	}
+	withResource := oauth("", "api", "a", "b")
+	withResource.Resource = "urn:other"
 	withOAuth := surehook.Credentials{OAuth2: oauth("sealed", "api", "a", "b")}
 	withPassword := surehook.Credentials{BasicAuth: &surehook.BasicAuth{Username: "u", Password: "sealed"}}
 	withKey := surehook.Credentials{TLS: &surehook.ClientTLS{Certificate: "pem", PrivateKey: "sealed"}}
@@ -25,6 +27,7 @@ func TestStoredSecretsAreNotReusedForAnotherServer(t *testing.T) {
 		"new port, OAuth removed": {withOAuth, Patch{URL: otherPort, OAuth2: &surehook.OAuth2{}}, false},
 		"reordered scopes":        {withOAuth, Patch{OAuth2: oauth("", "api", "b", "a")}, false},
 		"new scope":               {withOAuth, Patch{OAuth2: oauth("", "api", "a", "b", "c")}, true},
+		"new resource":            {withOAuth, Patch{OAuth2: withResource}, true},
 		"new audience":            {withOAuth, Patch{OAuth2: oauth("", "other", "a", "b")}, true},
 		"password omitted":        {withPassword, Patch{URL: otherPort, BasicAuth: &surehook.BasicAuth{Username: "u"}}, true},
 		"password untouched":      {withPassword, Patch{URL: otherPort}, true},
