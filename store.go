@@ -388,6 +388,9 @@ type ReplayFilter struct {
 	Since, Until time.Time // zero: no bound
 	Status       string    // "": whatever
 	Window       Window
+
+	// Horizon only narrows the search: no event whose Window starts earlier is still in it.
+	Horizon time.Time
 }
 
 // Replays puts past events into the queue again.

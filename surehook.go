@@ -319,6 +319,7 @@ type DeadLetter struct {
 	CreatedAt   time.Time
 
 	EventPartner string // filled when read
+	EventTenant  string // filled when read
 }
 
 // Tenant is a customer of the platform; it may belong to one partner.
@@ -354,10 +355,21 @@ type Partner struct {
 	UpdatedAt time.Time
 }
 
-// Window says how long after it occurred an event may still be delivered again.
+// Window says how long after its start an event may still be delivered again.
 type Window struct {
 	Most time.Duration // whatever is kept for longer; 0: no bound
 	Kept time.Duration // how long events are kept, those of tenants with EventsDays apart; 0: for ever
+
+	// FromAcceptance starts the window when an event was accepted, if it occurred earlier.
+	FromAcceptance bool
+}
+
+// Start returns the time from which an event's window runs.
+func (w Window) Start(ev *Event) time.Time {
+	if w.FromAcceptance && ev.CreatedAt.After(ev.OccurredAt) {
+		return ev.CreatedAt
+	}
+	return ev.OccurredAt
 }
 
 // Of is the window of events of a tenant with so many EventsDays; 0: no bound.

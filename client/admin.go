@@ -18,6 +18,7 @@ type DeadLetter struct {
 	HTTPStatus int     `json:"http_status"`
 	Attempts   int     `json:"attempts"`
 	CreatedAt  string  `json:"created_at"`
+	TenantID   string  `json:"tenant_id,omitempty"` // the event's
 
 	Data json.RawMessage `json:"data,omitempty"` // the event's, where the filter asked for it and it is still there
 }

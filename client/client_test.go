@@ -245,6 +245,9 @@ func changes(t *testing.T, c *client.Client, hook, ev, letter string) {
 	must[client.Rotated](t)(c.RotateSecret(ctx, hook, 90*time.Minute))
 	must[client.Attempt](t)(c.TestWebhook(ctx, hook))
 	must[client.Queued](t)(c.ReplayDeadLetters(ctx, []string{letter}))
+	if got := must[client.BulkReplay](t)(c.ReplayMatchingDeadLetters(ctx, client.DeadLetterFilter{TenantID: "nobody"})); got.Queued != 0 {
+		t.Errorf("%+v", got)
+	}
 	must[client.Queued](t)(c.ReplayDelivery(ctx, hook, ev))
 	since := time.Now().Add(-time.Hour)
 	job := must[client.Queued](t)(c.Replay(ctx, hook, client.ReplayInput{Since: &since, Background: true})).Replay

@@ -262,6 +262,8 @@ type ReplayInput struct {
 	Until      *time.Time `json:"until,omitempty"`
 	Status     string     `json:"status,omitempty"` // missed, dead, failed, succeeded
 	Background bool       `json:"background,omitempty"`
+
+	AcceptedSince *time.Time `json:"accepted_since,omitempty"` // leaves out events that were accepted earlier
 }
 
 // Queued tells what a replay did.

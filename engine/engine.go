@@ -89,7 +89,7 @@ type Options struct {
 	MaxTextBytes int           // to which: 16 KiB; at most 64 KiB
 	CarryTrace   bool
 	Retain       time.Duration // how long events are kept, with all that belongs to them; 0: for ever. A tenant may have EventsDays of its own
-	ReplayWindow time.Duration // how long after it occurred an event may be replayed, if it is kept so long; 30 days, negative: as long as it is kept
+	ReplayWindow time.Duration // how long after it occurred or was accepted an event may be replayed, if it is kept so long; 30 days, negative: as long as it is kept
 
 	// Handoff sees the events that this process fans out: those that were accepted
 	// here, and those that it took out of the outbox, which one node alone does

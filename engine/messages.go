@@ -76,7 +76,7 @@ func (e *Engine) StartTask(ctx context.Context, r surehook.Replay, by Actor) (*s
 	audit := e.eraseAudit(EraseRequest{Tenant: r.Task.Tenant}, by)
 	if r.Status != surehook.TaskPurge {
 		audit = e.audit(by, "webhook.replay", r.EndpointID, r.Task.Tenant, `{"job":"`+r.ID+`"}`)
-		r.Since = e.replayFilter(r.Since, r.Until, "").Since
+		r.Since = latest(r.Since, e.replayHorizon())
 	}
 	leave, err := e.enter()
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/fanout"
 )
 
@@ -26,6 +27,8 @@ type ReplayRequest struct {
 	IDs          []string
 	Since, Until time.Time
 	Status       string // "", missed, dead, failed, succeeded
+	// AcceptedSince leaves events that were accepted earlier out of a time range.
+	AcceptedSince time.Time
 	// Permit is asked about the type of each event that would be queued; its error
 	// ends the request, and nothing is queued. nil: all are permitted.
 	Permit func(eventType string) error
@@ -101,9 +104,13 @@ func (e *Engine) selectWindow(ctx context.Context, ep *surehook.Endpoint, req Re
 	const step = 500
 	bound, cancel := context.WithTimeout(ctx, maxReplayTime)
 	defer cancel()
-	f := e.replayFilter(req.Since, req.Until, req.Status)
+	f := e.replayFilter(ep, req.Since, req.Until, req.Status)
+	first, err := e.keyBefore(ctx, ep, req.AcceptedSince)
+	if err != nil {
+		return nil, err
+	}
 	var keys []int64
-	for after, seen := int64(0), 0; ; {
+	for after, seen := first, 0; ; {
 		page, err := e.store.Replayable(bound, ep.Key, f, after, step)
 		if err != nil && bound.Err() != nil && ctx.Err() == nil {
 			return nil, errReplayWide
@@ -138,41 +145,17 @@ func (e *Engine) selectWindow(ctx context.Context, ep *surehook.Endpoint, req Re
 	}
 }
 
-// replayFilter looks no further back than events may be replayed.
-func (e *Engine) replayFilter(since, until time.Time, status string) surehook.ReplayFilter {
-	w := e.opt.window()
-	if w.Most > 0 {
-		if oldest := e.now().Add(-w.Most); since.Before(oldest) {
-			since = oldest
-		}
-	}
-	return surehook.ReplayFilter{Since: since, Until: until, Status: status, Window: w}
+// replayFilter selects only events that are in the endpoint's replay window.
+func (e *Engine) replayFilter(ep *surehook.Endpoint, since, until time.Time, status string) surehook.ReplayFilter {
+	return surehook.ReplayFilter{Since: since, Until: until, Status: status, Window: dispatch.Window(e.opt.window(), ep), Horizon: e.replayHorizon()}
 }
 
-// replayable tells why an event can't be delivered again at an endpoint; nil: it can.
-func (e *Engine) replayable(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event, path string) error {
-	switch {
-	case ev.Erased:
-		return surehook.Invalid(path, "is event_unavailable: its data was erased")
-	case ev.Type == surehook.TypeTest:
-		return surehook.Invalid(path, "is a test event, which cannot be replayed")
-	case !fanout.Wants(ep, ev):
-		return surehook.Invalid(path, "is an event that the endpoint isn't subscribed to")
+// replayHorizon returns the start of the replay window, or zero if it has no limit.
+func (e *Engine) replayHorizon() time.Time {
+	if most := e.opt.window().Most; most > 0 {
+		return e.now().Add(-most)
 	}
-	days := 0
-	if ev.Tenant != "" {
-		t, err := e.store.Tenant(ctx, ev.Tenant)
-		switch {
-		case err == nil:
-			days = t.EventsDays
-		case surehook.CodeOf(err) != surehook.NotFound:
-			return err
-		}
-	}
-	if w := e.opt.window().Of(days); w > 0 && ev.OccurredAt.Before(e.now().Add(-w)) {
-		return surehook.Invalid(path, fmt.Sprintf("is event_unavailable: it occurred more than %d days ago", int(w.Hours()/24)))
-	}
-	return nil
+	return time.Time{}
 }
 
 var errReplayWide = surehook.Invalid("since", "the time range has too many events for one request; narrow it, or start a background replay")
@@ -181,7 +164,7 @@ func checkWindow(req ReplayRequest) error {
 	switch {
 	case emptyList(req.IDs):
 		return surehook.Invalid("ids", "must not be empty")
-	case req.Since.IsZero():
+	case req.Since.IsZero() && req.AcceptedSince.IsZero():
 		return surehook.Invalid("since", "is required unless ids is set")
 	case !req.Until.IsZero() && !req.Since.Before(req.Until):
 		return surehook.Invalid("until", "must be after since")
@@ -249,6 +232,9 @@ func (e *Engine) StartReplay(ctx context.Context, id string, req ReplayRequest, 
 	}
 	r := &surehook.Replay{ID: e.NewID("rpl"), EndpointKey: ep.Key, EndpointID: ep.ID, Since: req.Since, Until: req.Until, Status: req.Status,
 		State: surehook.ReplayRunning, CreatedAt: now, UpdatedAt: now}
+	if r.Cursor, err = e.keyBefore(ctx, ep, req.AcceptedSince); err != nil {
+		return nil, err
+	}
 	leave, err := e.enter()
 	if err != nil {
 		return nil, err
@@ -334,7 +320,7 @@ func (e *Engine) stepReplay(r *surehook.Replay) (more bool, err error) {
 	if r.Task != nil {
 		return e.stepTask(r, ep)
 	}
-	page, err := e.store.Replayable(e.ctx, r.EndpointKey, e.replayFilter(r.Since, r.Until, r.Status), r.Cursor, step)
+	page, err := e.store.Replayable(e.ctx, r.EndpointKey, e.replayFilter(ep, r.Since, r.Until, r.Status), r.Cursor, step)
 	if err != nil {
 		return false, err
 	}

@@ -72,7 +72,10 @@ func testReplayRefusals(t *testing.T, b *bed) {
 	if err := b.PutTenant(t.Context(), &surehook.Tenant{ID: "brief", EventsDays: 5}, "tenant.put", engine.Actor{}); err != nil {
 		t.Fatal(err)
 	}
-	ep, _ := b.hook(r, func(w *engine.Webhook) { w.EventTypes = []string{"a", surehook.TypeTest} })
+	ep, _ := b.hook(r, func(w *engine.Webhook) {
+		w.EventTypes = []string{"a", surehook.TypeTest}
+		w.Profile = "pylota" // its window starts at occurred_at
+	})
 	publish := func(typ, tenant string, ago time.Duration) string {
 		t.Helper()
 		got, err := b.Publish(t.Context(), surehook.Event{Type: typ, Tenant: tenant, OccurredAt: b.now().Add(-ago), Data: []byte(`1`)})

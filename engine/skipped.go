@@ -2,127 +2,213 @@ package engine
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/surehook/surehook"
 )
 
-// Limits on counting skipped events.
+// Limits on counting undelivered events.
 const (
 	maxSkippedCount = 10_000
 	maxSkippedTime  = 2 * time.Second
 )
 
-// Skipped describes the events that an endpoint missed while it was last disabled.
-// A replay with status "missed" from Since delivers them.
+const (
+	clockSlack = 5 * time.Second // keys and commits follow the clock only roughly
+	scanStep   = 500
+)
+
+var errCountLimit = errors.New("too many events to count")
+
+// Skipped describes the events that an endpoint's last outage left undelivered.
+// A replay with status "missed" from Since and AcceptedSince delivers them.
 type Skipped struct {
-	Events int
+	Events int  // accepted while the endpoint was disabled
 	More   bool // counting stopped at 10,000 events or after 2 s
 	Since  time.Time
+
+	// Failed counts the other events, whose deliveries became dead letters in the outage.
+	Failed int
+	// AcceptedSince is set if an event occurred long before it was accepted. It keeps
+	// events from before the outage out of the replay. It is also set with More, and
+	// then replaces Since, because uncounted events may have occurred at any time.
+	AcceptedSince time.Time
 }
 
-// Skipped counts the replayable events that were accepted while an endpoint was
-// last disabled, and that are neither delivered nor pending there.
+// Skipped counts the replayable events that an endpoint's last outage left undelivered.
+// The outage starts at the last successful delivery before the endpoint was last disabled,
+// so it can include several disabled periods and the failures around them.
 func (e *Engine) Skipped(ctx context.Context, id string) (Skipped, error) {
 	ep, err := e.store.Endpoint(ctx, id)
 	if err != nil {
 		return Skipped{}, err
 	}
-	from, until, err := e.lastDisabled(ctx, ep)
-	if err != nil || until.IsZero() {
-		return Skipped{}, err
+	o, err := e.lastOutage(ctx, ep)
+	if err != nil {
+		return Skipped{}, fmt.Errorf("finding the last outage: %w", err)
 	}
+	if o == nil {
+		return Skipped{}, nil
+	}
+	c := &outageCount{e: e, ep: ep, outage: o, failed: map[int64]bool{}, occurred: o.firstDisabled(), accepted: o.firstDisabled()}
 	bounded, cancel := context.WithTimeout(ctx, maxSkippedTime)
 	defer cancel()
-	skipped, err := e.countSkipped(bounded, ep, from, until)
-	if err != nil && bounded.Err() != nil && ctx.Err() == nil {
-		skipped.More, err = true, nil
+	err = c.count(bounded)
+	if errors.Is(err, errCountLimit) || timedOut(ctx, bounded, err) {
+		err = c.coverUncounted(ctx)
 	}
-	return skipped, err
-}
-
-// lastDisabled finds an endpoint's most recent disabled period in the audit log.
-// until is zero if there was none.
-func (e *Engine) lastDisabled(ctx context.Context, ep *surehook.Endpoint) (from, until time.Time, err error) {
-	if !ep.Enabled {
-		until = e.now()
-	}
-	for page := (surehook.Page{Limit: 200}); ; {
-		entries, err := e.store.AuditOf(ctx, ep.ID, page)
-		if err != nil {
-			return from, until, err
-		}
-		for _, entry := range entries {
-			switch enabled, changed := enabledBy(entry); {
-			case changed && !enabled:
-				return entry.At, until, nil
-			case changed && until.IsZero():
-				until = entry.At
-			}
-			page.Cursor = entry.Key
-		}
-		if len(entries) < page.Limit {
-			return ep.CreatedAt, until, nil
-		}
-	}
-}
-
-// enabledBy reports whether an audit entry enabled or disabled its endpoint.
-func enabledBy(entry surehook.AuditEntry) (enabled, changed bool) {
-	if entry.Action == "webhook.enable" || entry.Action == "webhook.disable" {
-		return entry.Action == "webhook.enable", true
-	}
-	var details struct {
-		Enabled *bool `json:"enabled"`
-	}
-	if json.Unmarshal([]byte(entry.Details), &details) != nil || details.Enabled == nil {
-		return false, false
-	}
-	return *details.Enabled, true
-}
-
-// countSkipped selects events by when they were accepted. Replays select by when
-// they occurred, which publishers may set to an earlier time.
-func (e *Engine) countSkipped(ctx context.Context, ep *surehook.Endpoint, from, until time.Time) (Skipped, error) {
-	const (
-		step  = 500
-		slack = 5 * time.Second // keys and commits follow the clock only roughly
-	)
-	out := Skipped{Since: from}
-	earlier, err := e.store.ListEvents(ctx, surehook.EventFilter{Until: from.Add(-slack)}, surehook.Page{Limit: 1})
 	if err != nil {
-		return out, err
+		return Skipped{}, fmt.Errorf("counting undelivered events: %w", err)
 	}
-	var after int64
-	if len(earlier) > 0 {
-		after = earlier[0].Key
+	c.result.Since = earliest(c.occurred, c.accepted)
+	if c.result.More || c.accepted.Sub(c.occurred) > time.Minute {
+		c.result.AcceptedSince = c.accepted
 	}
-	for filter := e.replayFilter(time.Time{}, time.Time{}, "missed"); ; {
-		page, err := e.store.Replayable(ctx, ep.Key, filter, after, step)
+	return c.result, nil
+}
+
+// outageCount collects the events that an outage left undelivered.
+type outageCount struct {
+	e      *Engine
+	ep     *surehook.Endpoint
+	outage *outage
+
+	result             Skipped
+	failed             map[int64]bool // keys of the events with a dead letter from the outage
+	failedCounted      bool
+	occurred, accepted time.Time // the earliest of the events so far
+}
+
+func (c *outageCount) count(ctx context.Context) error {
+	if err := c.countFailed(ctx); err != nil {
+		return err
+	}
+	c.failedCounted = true
+	after, err := c.e.keyBefore(ctx, c.ep, c.outage.firstDisabled())
+	if err != nil {
+		return err
+	}
+	return c.scan(ctx, "missed", after, func(ev *surehook.Event) bool { return !c.failed[ev.Key] && c.outage.skips(ev) })
+}
+
+// countFailed starts from the dead letters, because a delivery that was pending when the
+// outage began can be much older than the outage.
+func (c *outageCount) countFailed(ctx context.Context) error {
+	filter := surehook.DeadLetterFilter{Endpoint: c.ep.Key, Since: c.outage.start.Truncate(time.Millisecond), Until: c.outage.end().Add(clockSlack)}
+	var oldest int64
+	for page := (surehook.Page{Limit: 200}); ; {
+		letters, err := c.e.store.ListDeadLetters(ctx, filter, page)
 		if err != nil {
-			return out, err
+			return err
+		}
+		for _, d := range letters {
+			c.failed[d.EventKey] = true
+			page.Cursor = d.Key
+			if oldest == 0 || d.EventKey < oldest {
+				oldest = d.EventKey
+			}
+		}
+		if len(letters) < page.Limit || len(c.failed) > maxSkippedCount {
+			break
+		}
+	}
+	if oldest == 0 {
+		return nil
+	}
+	if err := c.scan(ctx, "dead", oldest-1, func(ev *surehook.Event) bool { return c.failed[ev.Key] }); err != nil {
+		return err
+	}
+	if len(c.failed) > maxSkippedCount {
+		return errCountLimit
+	}
+	return nil
+}
+
+// scan counts the selected events that have a replay status and follow a key.
+func (c *outageCount) scan(ctx context.Context, status string, after int64, selected func(*surehook.Event) bool) error {
+	for filter := c.e.replayFilter(c.ep, time.Time{}, time.Time{}, status); ; {
+		page, err := c.e.store.Replayable(ctx, c.ep.Key, filter, after, scanStep)
+		if err != nil {
+			return err
 		}
 		for _, ev := range page {
-			wanted, err := e.wants(ctx, ep, ev)
-			if err != nil {
-				return out, err
+			after = ev.Key
+			if ev.CreatedAt.After(c.outage.end().Add(clockSlack)) {
+				return nil
 			}
-			switch after = ev.Key; {
-			case ev.CreatedAt.After(until.Add(slack)):
-				return out, nil
-			case ev.CreatedAt.Before(from) || !wanted:
+			if !selected(ev) {
 				continue
-			case out.Events == maxSkippedCount:
-				out.More = true
-				return out, nil
-			case ev.OccurredAt.Before(out.Since):
-				out.Since = ev.OccurredAt
 			}
-			out.Events++
+			if err := c.add(ctx, ev); err != nil {
+				return err
+			}
 		}
-		if len(page) < step {
-			return out, nil
+		if len(page) < scanStep {
+			return nil
+		}
+	}
+}
+
+func (c *outageCount) add(ctx context.Context, ev *surehook.Event) error {
+	wanted, err := c.e.wants(ctx, c.ep, ev)
+	switch {
+	case err != nil:
+		return err
+	case !wanted:
+		return nil
+	case c.result.Events+c.result.Failed == maxSkippedCount:
+		return errCountLimit
+	case c.failed[ev.Key]:
+		c.result.Failed++
+	default:
+		c.result.Events++
+	}
+	c.occurred = earliest(c.occurred, ev.OccurredAt)
+	c.accepted = earliest(c.accepted, ev.CreatedAt)
+	return nil
+}
+
+// coverUncounted widens the replay after counting stopped early.
+func (c *outageCount) coverUncounted(ctx context.Context) error {
+	c.result.More = true
+	if c.failedCounted {
+		return nil
+	}
+	oldest, err := c.e.store.Replayable(ctx, c.ep.Key, c.e.replayFilter(c.ep, time.Time{}, time.Time{}, "dead"), 0, 1)
+	for _, ev := range oldest {
+		c.accepted = earliest(c.accepted, ev.CreatedAt)
+	}
+	return err
+}
+
+// keyBefore returns a key below those of all events accepted at or after t, or 0 if t is zero.
+func (e *Engine) keyBefore(ctx context.Context, ep *surehook.Endpoint, t time.Time) (int64, error) {
+	if t.IsZero() {
+		return 0, nil
+	}
+	earlier, err := e.store.ListEvents(ctx, surehook.EventFilter{Until: t.Add(-clockSlack)}, surehook.Page{Limit: 1})
+	if err != nil {
+		return 0, err
+	}
+	var key int64
+	if len(earlier) > 0 {
+		key = earlier[0].Key
+	}
+	for {
+		page, err := e.store.Replayable(ctx, ep.Key, surehook.ReplayFilter{}, key, scanStep)
+		if err != nil {
+			return 0, err
+		}
+		for _, ev := range page {
+			if !ev.CreatedAt.Before(t.Truncate(time.Millisecond)) {
+				return key, nil
+			}
+			key = ev.Key
+		}
+		if len(page) < scanStep {
+			return key, nil
 		}
 	}
 }

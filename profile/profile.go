@@ -77,6 +77,10 @@ type Profile struct {
 	// while other deliveries to the endpoint succeed.
 	OverloadRetries bool
 
+	// WindowFromOccurrence starts the replay window at an event's occurred_at, even if
+	// the event was accepted later.
+	WindowFromOccurrence bool
+
 	// ResendOnIdleClose lets an attempt send its request once more if the receiver
 	// closes a reused connection without responding. It is off where the contract
 	// with the receiver fixes the number of requests.

@@ -64,6 +64,7 @@ func pylota() Profile {
 	p.Name = "pylota"
 	p.Envelope = surehook.EnvelopePylota
 	p.UserAgentSettable = true
+	p.WindowFromOccurrence = true
 	p.ResendOnIdleClose = false
 	p.OverloadRetries = false
 	p.Retry = surehook.RetryPolicy{

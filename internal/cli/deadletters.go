@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -95,8 +96,8 @@ func (c *cmd) deadListCmd() *cobra.Command {
 			none = "no dead letters match the filters"
 		}
 		return list(c, api.DeadLetters(ctx, f), listing[client.DeadLetter]{limit: limit, none: none,
-			head: []string{"ID", "EVENT", "TYPE", "ENDPOINT", "ERROR", "ATTEMPTS", "FAILED AT"}, row: func(d client.DeadLetter) []cell {
-				return []cell{text(d.ID), text(d.EventID), text(d.EventType), text(d.WebhookID), optional(deref(d.Error)), count(d.Attempts), stamp(&d.CreatedAt)}
+			head: []string{"ID", "EVENT", "TYPE", "ENDPOINT", "ERROR", "ATTEMPTS", "FAILED AT", "TENANT"}, row: func(d client.DeadLetter) []cell {
+				return []cell{text(d.ID), text(d.EventID), text(d.EventType), text(d.WebhookID), optional(deref(d.Error)), count(d.Attempts), stamp(&d.CreatedAt), optional(d.TenantID)}
 			}})
 	})
 	d.add(all)
@@ -127,17 +128,18 @@ func (c *cmd) deadExportCmd() *cobra.Command {
 	return export
 }
 
+const lettersPerRequest = 100
+
 // each100 does something to the dead letters that are named, or to all that are
 // selected, in steps of what one request may name.
 func (c *cmd) each100(ctx context.Context, api *client.Client, d *deadFlags, ids []string, do func([]string) error) error {
-	const step = 100
 	switch {
 	case len(ids) > 0 && d.any():
 		return usage("specify either dead letter IDs or filter flags, not both")
 	case len(ids) == 0 && !d.any():
 		return usage("specify dead letter IDs or a filter, such as --webhook ID (or --subscriber ID for a relay)")
 	case len(ids) > 0:
-		for chunk := range slices.Chunk(ids, step) {
+		for chunk := range slices.Chunk(ids, lettersPerRequest) {
 			if err := do(chunk); err != nil {
 				return err
 			}
@@ -148,7 +150,7 @@ func (c *cmd) each100(ctx context.Context, api *client.Client, d *deadFlags, ids
 		if err != nil {
 			return err
 		}
-		if ids = append(ids, letter.ID); len(ids) == step {
+		if ids = append(ids, letter.ID); len(ids) == lettersPerRequest {
 			if err := do(ids); err != nil {
 				return err
 			}
@@ -177,7 +179,7 @@ func (c *cmd) deadGetCmd() *cobra.Command {
 			if d.HTTPStatus != 0 {
 				status = strconv.Itoa(d.HTTPStatus)
 			}
-			return c.out.fields("id", d.ID, "event", d.EventID, "type", d.EventType, "endpoint", d.WebhookID, "error", deref(d.Error), "HTTP status", status,
+			return c.out.fields("id", d.ID, "event", d.EventID, "tenant", d.TenantID, "type", d.EventType, "endpoint", d.WebhookID, "error", deref(d.Error), "HTTP status", status,
 				"attempts", strconv.Itoa(d.Attempts), "failed at", moment(d.CreatedAt))
 		}),
 	}
@@ -186,8 +188,16 @@ func (c *cmd) deadGetCmd() *cobra.Command {
 func (c *cmd) deadReplayCmd() *cobra.Command {
 	var d deadFlags
 	replay := &cobra.Command{Use: "replay ID…", Short: "Replay dead letters by ID or filter",
+		Long: `Replay dead letters. With a filter, the command queues all that it can, oldest event
+first, and reports the others by reason. With IDs, it queues all of them or none.`,
 		Example: "  surehook dead-letters replay ded_7 ded_8\n  surehook dead-letters replay --webhook whk_… --since 24h\n  surehook dead-letters replay --subscriber siem"}
 	replay.RunE = c.throughRelay(&d, func(ctx context.Context, api *client.Client, args []string) error {
+		if len(args) == 0 && d.any() {
+			return c.replayMatching(ctx, api, d.filter())
+		}
+		if len(args) > lettersPerRequest { // oldest first, for ordered endpoints
+			slices.SortFunc(args, func(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) })
+		}
 		var sum client.Queued
 		err := c.each100(ctx, api, &d, args, func(ids []string) error {
 			q, err := api.ReplayDeadLetters(ctx, ids)
@@ -209,6 +219,39 @@ func (c *cmd) deadReplayCmd() *cobra.Command {
 	})
 	d.add(replay)
 	return replay
+}
+
+// replayMatching fails only if disabled endpoints kept it from queuing anything.
+func (c *cmd) replayMatching(ctx context.Context, api *client.Client, f client.DeadLetterFilter) error {
+	result, err := api.ReplayMatchingDeadLetters(ctx, f)
+	if err != nil {
+		return err
+	}
+	var filtered int
+	var disabled string
+	for _, s := range result.Skipped {
+		switch s.Reason {
+		case "filtered":
+			filtered += s.Count
+		case "endpoint_disabled":
+			disabled = s.WebhookID
+		}
+	}
+	if c.json {
+		err = c.out.value(struct {
+			client.BulkReplay
+			Filtered int `json:"filtered,omitempty"`
+		}{result, filtered})
+	} else {
+		c.out.line("%s queued", plural(result.Queued, "delivery", "deliveries"))
+		for _, s := range result.Skipped {
+			c.out.line("%s not replayed: %s (%s)", plural(s.Count, "dead letter", "dead letters"), s.Message, s.WebhookID)
+		}
+	}
+	if result.Queued == 0 && disabled != "" {
+		return fail(exitFailed, "surehook webhooks update "+disabled+" --enable", "nothing was replayed: the endpoint %s is disabled", disabled)
+	}
+	return err
 }
 
 func (c *cmd) deadDiscardCmd() *cobra.Command {

@@ -42,6 +42,7 @@ type replayFlags struct {
 	in           client.ReplayInput
 	since, until when
 	wait         bool
+	accepted     when
 }
 
 func (c *cmd) hookReplayCmd() *cobra.Command {
@@ -64,6 +65,7 @@ survives restarts. --wait shows the job's progress until it finishes.`,
 	fl.StringSliceVar(&f.in.IDs, "event", nil, "IDs of the events to replay")
 	fl.Var(&f.since, "since", "events that occurred at or after this time, date or duration ago (24h)")
 	fl.Var(&f.until, "until", "events that occurred before this time (default now)")
+	fl.Var(&f.accepted, "accepted-since", "events that were accepted at or after this time, whenever they occurred")
 	fl.StringVar(&f.in.Status, "status", "", "filter by result: missed (neither delivered nor pending), dead (dead letter, never succeeded), failed (latest attempt failed) or succeeded (at least once)")
 	fl.BoolVar(&f.in.Background, "background", false, "run as a background job, with no limit on events")
 	fl.BoolVar(&f.wait, "wait", false, "run as a background job and wait until it has queued all deliveries")
@@ -75,12 +77,12 @@ func (c *cmd) replay(ctx context.Context, api *client.Client, id string, f repla
 	for _, t := range []struct {
 		from *when
 		to   **time.Time
-	}{{&f.since, &f.in.Since}, {&f.until, &f.in.Until}} {
+	}{{&f.since, &f.in.Since}, {&f.until, &f.in.Until}, {&f.accepted, &f.in.AcceptedSince}} {
 		if !t.from.IsZero() {
 			*t.to = &t.from.Time
 		}
 	}
-	if len(f.in.IDs) == 0 && f.in.Since == nil {
+	if len(f.in.IDs) == 0 && f.in.Since == nil && f.in.AcceptedSince == nil {
 		return usage("specify the events to replay with --event ID or --since TIME")
 	}
 	f.in.Background = f.in.Background || f.wait

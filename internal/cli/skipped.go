@@ -18,15 +18,26 @@ func (c *cmd) hintDisabled(w client.Webhook) {
 	}
 }
 
-// hintSkipped prints the command that replays skipped events, if there are any.
+// hintSkipped prints the command that replays what an outage left undelivered, if anything.
 func (c *cmd) hintSkipped(id string, s *client.Skipped) {
 	if s == nil || s.Since == nil {
 		return
 	}
-	amount := plural(s.Events, "event was", "events were")
-	if s.More {
-		amount = "At least " + amount
+	summary := plural(s.Events, "event was", "events were") + " skipped while the endpoint was disabled"
+	if failed := plural(s.Failed, "delivery", "deliveries") + " failed"; s.Failed > 0 && s.Events > 0 {
+		summary += ", and " + failed
+	} else if s.Failed > 0 {
+		summary = failed + " in the outage"
 	}
-	c.hint("%s skipped while the endpoint was disabled. To replay: surehook webhooks replay %s --status missed --since %s --wait",
-		amount, id, s.Since.UTC().Format(time.RFC3339Nano))
+	if s.More {
+		summary = "At least " + summary
+	}
+	var bounds string
+	if !s.More || s.AcceptedSince == nil {
+		bounds = " --since " + s.Since.UTC().Format(time.RFC3339Nano)
+	}
+	if s.AcceptedSince != nil {
+		bounds += " --accepted-since " + s.AcceptedSince.UTC().Format(time.RFC3339Nano)
+	}
+	c.hint("%s. To replay: surehook webhooks replay %s --status missed%s --wait", summary, id, bounds)
 }

@@ -44,7 +44,7 @@ var accessRules = []struct {
 	{Access{[]string{surehook.PermWebhooksManage}, AnyScope}, []string{
 		"createWebhook", "updateWebhook", "deleteWebhook", "rotateSecret", "revokePreviousSecret", "testWebhook", "checkURL",
 		"replay", "cancelReplay", "replayDelivery", "replayDeadLetters", "discardDeadLetters", "createSentinel",
-		"updateSentinel", "deleteSentinel", "pollSentinel", "resendMessage", "startReplayTask",
+		"updateSentinel", "deleteSentinel", "pollSentinel", "resendMessage", "startReplayTask", "bulkReplayDeadLetters",
 	}},
 	{Access{[]string{surehook.PermEventsPull}, AnyScope}, []string{
 		"pullEvents", "ackEvents", "openSession", "closeSession", "pullSession", "ackSession",

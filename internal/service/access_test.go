@@ -133,6 +133,7 @@ func tenantUseCases(f fixture) []useCase {
 		{"CloseSession", session, writeNamed},
 		{"DiscardDeadLetters", discard, writeByIDs},
 		{"ReplayDeadLetters", replay, writeByIDs},
+		{"BulkReplayDeadLetters", BulkReplayRequest{Body: BulkReplayInput{WebhookID: &f.idle}}, write},
 		{"ReplayDelivery", ReplayDeliveryRequest{ByDelivery: delivery}, write},
 		{"Replay", ReplayRequest{ByWebhook: hook, Body: ReplayInput{IDs: []string{event.ID}}}, write},
 		{"CancelReplay", ByID{f.replay}, write},

@@ -210,6 +210,7 @@ type DeadLetterView struct {
 	ID         string     `json:"id" doc:"The object's ID."`
 	EventID    string     `json:"event_id" doc:"The event's ID."`
 	EventType  string     `json:"event_type" doc:"The event's type."`
+	TenantID   string     `json:"tenant_id,omitempty" doc:"The event's tenant, if it has one."`
 	WebhookID  string     `json:"webhook_id" doc:"The endpoint's ID."`
 	Error      NullString `json:"error" doc:"The error code that ended the delivery."`
 	HTTPStatus int        `json:"http_status" doc:"The last attempt's response status, or 0."`
@@ -221,7 +222,7 @@ type DeadLetterView struct {
 
 func viewDead(d *surehook.DeadLetter) DeadLetterView {
 	return DeadLetterView{ID: deadID(d.Key), EventID: d.EventID, EventType: d.EventType, WebhookID: d.EndpointID, Error: NullString(d.Code),
-		HTTPStatus: d.HTTPStatus, Attempts: d.Attempts, CreatedAt: Timestamp(d.CreatedAt)}
+		TenantID: d.EventTenant, HTTPStatus: d.HTTPStatus, Attempts: d.Attempts, CreatedAt: Timestamp(d.CreatedAt)}
 }
 
 func deadID(key int64) string { return fmt.Sprintf("ded_%d", key) }
@@ -253,16 +254,9 @@ func (s *Service) ListDeadLetters(ctx context.Context, c *Principal, in ListDead
 	if err != nil {
 		return nil, err
 	}
-	f := surehook.DeadLetterFilter{For: c.viewer(), Since: in.Since, Until: in.Until}
-	if f.Tenant, err = c.scope(in.TenantID); err != nil {
+	f, err := s.deadLetterFilter(ctx, c, &in)
+	if err != nil {
 		return nil, err
-	}
-	if in.WebhookID != "" {
-		ep, err := s.endpoint(ctx, c, in.WebhookID)
-		if err != nil {
-			return nil, err
-		}
-		f.Endpoint = ep.Key
 	}
 	if in.Data {
 		p.Limit = min(p.Limit, deadWithData+1)

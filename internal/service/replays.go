@@ -15,6 +15,8 @@ type ReplayInput struct {
 	Until      *time.Time `json:"until,omitempty" doc:"Replay events that occurred before this time. Defaults to now."`
 	Status     string     `json:"status,omitempty" enum:"missed,dead,failed,succeeded" doc:"Only events with this result at the endpoint: missed (neither succeeded nor pending, including events never sent), dead (failed permanently and never succeeded), failed (the latest attempt failed) or succeeded."`
 	Background bool       `json:"background,omitempty" doc:"Whether to run as a background job that survives restarts. Otherwise one request replays at most 1,000 events and searches at most 20,000."`
+
+	AcceptedSince *time.Time `json:"accepted_since,omitempty" doc:"Leave out events that were accepted before this time, whenever they occurred. It makes since optional."`
 }
 
 // Queued tells what a replay did.
@@ -76,7 +78,10 @@ func (s *Service) startReplay(ctx context.Context, c *Principal, ep *surehook.En
 	if in.Until != nil {
 		req.Until = *in.Until
 	}
-	if len(req.IDs) > 0 && (in.Since != nil || in.Until != nil || req.Status != "") {
+	if in.AcceptedSince != nil {
+		req.AcceptedSince = *in.AcceptedSince
+	}
+	if len(req.IDs) > 0 && (in.Since != nil || in.Until != nil || in.AcceptedSince != nil || req.Status != "") {
 		return nil, surehook.Invalid("ids", "cannot be combined with a time range")
 	}
 	if in.Background {

@@ -132,7 +132,7 @@ type WebhookView struct {
 	LastError           NullString        `json:"last_error,omitempty" doc:"The error code of a failing endpoint's latest attempt. Present only in lists."`
 	LastStatus          int               `json:"last_http_status,omitempty" doc:"The response status that goes with last_error. Absent if there was no response."`
 	Inbox               *InboxView        `json:"inbox,omitempty" doc:"The size of a pull endpoint's own inbox. Present only in lists."`
-	Skipped             *SkippedView      `json:"skipped,omitempty" doc:"Present if this request enabled the endpoint and events were skipped while it was disabled."`
+	Skipped             *SkippedView      `json:"skipped,omitempty" doc:"Present if this request enabled the endpoint and its outage left events undelivered."`
 
 	Filter          string            `json:"filter,omitempty" doc:"A CEL expression that selects events, such as event.data.total > 100."`
 	Transform       string            `json:"transform,omitempty" doc:"A CEL expression whose value becomes the JSON body, such as slack(event). Hidden from keys without webhooks:manage."`

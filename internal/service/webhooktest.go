@@ -17,7 +17,7 @@ type TestInput struct {
 // TestResult is the attempt that a test delivery made.
 type TestResult struct {
 	AttemptView
-	Skipped *SkippedView `json:"skipped,omitempty" doc:"Present if the test enabled the endpoint and events were skipped while it was disabled."`
+	Skipped *SkippedView `json:"skipped,omitempty" doc:"Present if the test enabled the endpoint and its outage left events undelivered."`
 }
 
 // TestWebhookRequest is the input of TestWebhook.

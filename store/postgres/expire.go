@@ -8,10 +8,11 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/row"
 )
 
-// cutoff is before which time an event e of the tenant t must have occurred to be
-// out of its window: the most of any, and what is kept of tenants without days of
+// cutoff is the earliest start of a window that is still open for an event e of the
+// tenant t: the most of any, and what is kept of tenants without days of
 // their own. In milliseconds; parameters $1 and $2.
 const cutoff = `(surehook.clock() - least($1::bigint, CASE WHEN t.events_days > 0 THEN t.events_days * 86400000::bigint ELSE $2::bigint END))`
 
@@ -27,7 +28,7 @@ func windowArgs(w surehook.Window) []any {
 }
 
 // expired finds rows after a place, and tells which are out of their window.
-const expired = `SELECT p.event_key, p.id, p.attempt, p.first_attempt, p.due, coalesce(e.occurred_at < ` + cutoff + `, true)
+const expired = `SELECT p.event_key, p.id, p.attempt, p.first_attempt, p.due, coalesce(` + row.WindowStart + ` < ` + cutoff + `, true)
 	FROM (SELECT * FROM surehook.pending WHERE endpoint_key = $3 AND owner IS NULL AND (due, event_key) > ($4, $5) ORDER BY due, event_key LIMIT $6) p
 	LEFT JOIN LATERAL (SELECT * FROM surehook.events WHERE key = p.event_key OFFSET 0) e ON true
 	LEFT JOIN surehook.tenants t ON t.id = e.tenant ORDER BY p.due, p.event_key`
@@ -39,7 +40,7 @@ func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, a
 	var events []int64
 	seen := 0
 	err := s.read(ctx, func(tx pgx.Tx) error {
-		rows, err := tx.Query(ctx, s.q(expired), append(windowArgs(w), endpoint, millis(after.Due), after.Event, limit)...)
+		rows, err := tx.Query(ctx, s.q(row.InWindow(expired, w)), append(windowArgs(w), endpoint, millis(after.Due), after.Event, limit)...)
 		if err != nil {
 			return err
 		}

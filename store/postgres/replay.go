@@ -218,7 +218,7 @@ func eventOf(of string) string {
 
 func replayable(from, key, cond string) string {
 	return `SELECT ` + eventColumns + from + ` LEFT JOIN surehook.tenants t ON t.id = e.tenant WHERE ` + key + ` > $4 AND ` + key + ` <= $5 AND ` + cond + `
-		AND e.occurred_at >= $6 AND e.occurred_at < $7 AND e.occurred_at >= ` + cutoff + `
+		AND e.occurred_at >= $6 AND e.occurred_at < $7 AND ` + row.WindowStart + ` >= ` + cutoff + `
 		AND e.data IS NOT NULL AND e.type <> 'webhook.test' ORDER BY ` + key + ` LIMIT $8`
 }
 
@@ -244,10 +244,13 @@ func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.Repla
 	if !ok {
 		return nil, surehook.Invalid("status", "must be missed, dead, failed or succeeded")
 	}
-	q := replaySearch{s: s, args: append(windowArgs(f.Window), endpoint), first: -1 << 62, last: maxKey, after: after, limit: limit}
+	q := replaySearch{s: s, window: f.Window, args: append(windowArgs(f.Window), endpoint), first: -1 << 62, last: maxKey, after: after, limit: limit}
 	low, high := int64(0), maxKey
 	if !f.Since.IsZero() {
-		low, q.first = lowKey(f.Since.Add(-oddness)), row.CeilMillis(f.Since)
+		q.first = row.CeilMillis(f.Since)
+	}
+	if from := row.SearchFrom(f); !from.IsZero() {
+		low = lowKey(from.Add(-oddness))
 	}
 	if !f.Until.IsZero() {
 		high, q.last = highKey(f.Until.Add(oddness)), row.CeilMillis(f.Until)
@@ -272,6 +275,7 @@ func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.Repla
 // replaySearch gathers events in the order of their keys.
 type replaySearch struct {
 	s           *Store
+	window      surehook.Window
 	args        []any // but for the bounds
 	first, last int64 // of the time
 	after       int64
@@ -291,7 +295,7 @@ func (q *replaySearch) find(ctx context.Context, sql string, upTo int64, chunked
 				}
 			}
 			args := slices.Concat(q.args, []any{q.after, end, q.first, q.last, q.limit - len(q.out)})
-			found, err := collect(ctx, tx, scanEvent, q.s.q(sql), args...)
+			found, err := collect(ctx, tx, scanEvent, q.s.q(row.InWindow(sql, q.window)), args...)
 			q.out, q.after = append(q.out, found...), end
 			return err
 		}); err != nil {

@@ -8,10 +8,11 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/row"
 )
 
-// cutoff is before which time an event e of the tenant t must have occurred to be
-// out of its window: the most of any, and what is kept of tenants without days of
+// cutoff is the earliest start of a window that is still open for an event e of the
+// tenant t: the most of any, and what is kept of tenants without days of
 // their own. In milliseconds; parameters ?1 (now), ?2 and ?3.
 const cutoff = `(?1 - min(?2, iif(ifnull(t.events_days, 0) > 0, t.events_days * 86400000, ?3)))`
 
@@ -34,9 +35,9 @@ func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, a
 	now, seen := s.now(), 0
 	args := append(windowArgs(now, w), endpoint, after.Due, after.Event, limit)
 	if err := s.read(ctx, func(c *conn) error {
-		return c.each(`SELECT p.event_key, p.id, p.attempt, p.first_attempt, p.due, ifnull(e.occurred_at < `+cutoff+`, 1)
+		return c.each(row.InWindow(`SELECT p.event_key, p.id, p.attempt, p.first_attempt, p.due, ifnull(`+row.WindowStart+` < `+cutoff+`, 1)
 			FROM pending p LEFT JOIN events e ON e.key = p.event_key LEFT JOIN tenants t ON t.id = e.tenant
-			WHERE p.endpoint_key = ?4 AND p.owner IS NULL AND p.due >= ?5 AND (p.due, p.event_key) > (?5, ?6) ORDER BY p.due, p.event_key LIMIT ?7`,
+			WHERE p.endpoint_key = ?4 AND p.owner IS NULL AND p.due >= ?5 AND (p.due, p.event_key) > (?5, ?6) ORDER BY p.due, p.event_key LIMIT ?7`, w),
 			args, func(st *sqlite3.Stmt) error {
 				seen++
 				d := surehook.Delivery{EventKey: st.ColumnInt64(0), EndpointKey: endpoint, ID: st.ColumnInt64(1), Attempt: st.ColumnInt(2), FirstAttempt: st.ColumnInt(3)}

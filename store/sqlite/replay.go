@@ -146,7 +146,7 @@ func replayable(from, key, cond string) string {
 
 func replayableIn(from, key, cond string) string {
 	return from + ` LEFT JOIN tenants t ON t.id = e.tenant WHERE ` + key + ` > ?5 AND ` + key + ` <= ?6 AND ` + cond + `
-		AND e.occurred_at >= ?7 AND e.occurred_at < ?8 AND e.occurred_at >= ` + cutoff + `
+		AND e.occurred_at >= ?7 AND e.occurred_at < ?8 AND ` + row.WindowStart + ` >= ` + cutoff + `
 		AND e.data IS NOT NULL AND e.type <> 'webhook.test'`
 }
 
@@ -181,7 +181,7 @@ func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.Repla
 	if err != nil {
 		return nil, err
 	}
-	q := replaySearch{s: s, args: append(windowArgs(s.now(), f.Window), endpoint), first: -1 << 62, last: 1 << 62, after: after, limit: limit}
+	q := replaySearch{s: s, window: f.Window, args: append(windowArgs(s.now(), f.Window), endpoint), first: -1 << 62, last: 1 << 62, after: after, limit: limit}
 	if !f.Since.IsZero() {
 		q.first = row.CeilMillis(f.Since)
 	}
@@ -207,6 +207,7 @@ func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.Repla
 // replaySearch gathers events in the order of their keys.
 type replaySearch struct {
 	s           *Store
+	window      surehook.Window
 	args        []any // but for the bounds
 	first, last int64 // of the time
 	after       int64
@@ -219,7 +220,7 @@ func (q *replaySearch) find(ctx context.Context, sql string, upTo, chunk int64) 
 	for ; q.after < upTo && len(q.out) < q.limit; q.after += min(chunk, upTo-q.after) {
 		args := slices.Concat(q.args, []any{q.after, q.after + min(chunk, upTo-q.after), q.first, q.last, q.limit - len(q.out)})
 		if err := q.s.read(ctx, func(c *conn) error {
-			return c.each(sql, args, func(st *sqlite3.Stmt) error {
+			return c.each(row.InWindow(sql, q.window), args, func(st *sqlite3.Stmt) error {
 				e, err := scanEvent(st, 0)
 				q.out = append(q.out, e)
 				return err
@@ -234,7 +235,7 @@ func (q *replaySearch) find(ctx context.Context, sql string, upTo, chunk int64) 
 // replayRange bounds the keys of those events of a window that were accepted about
 // when they occurred, low ≤ key ≤ high, and gives the newest key of all.
 func (s *Store) replayRange(ctx context.Context, f surehook.ReplayFilter) (low, high, newest int64, err error) {
-	since, until := f.Since, f.Until
+	since, until := row.SearchFrom(f), f.Until
 	if !since.IsZero() {
 		since = since.Add(-oddness)
 	}

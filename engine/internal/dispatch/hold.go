@@ -131,7 +131,7 @@ func (d *Dispatcher) expireHeld() {
 // is the end.
 func (l *lane) expire(from surehook.Place) (surehook.Place, error) {
 	l.mu.Lock()
-	id, window := l.route.ID, l.d.opt.Window
+	id, window := l.route.ID, Window(l.d.opt.Window, l.route.Endpoint)
 	if most := l.route.profile.MaxAge; most > 0 && (window.Most == 0 || most < window.Most) {
 		window.Most = most
 	}

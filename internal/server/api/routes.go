@@ -77,6 +77,8 @@ func (s *server) deliveries() {
 		about: "Returns the newest first."}, s.svc.ListDeadLetters)
 	route(s, op{method: "GET", path: "/v1/dead-letters/{id}", id: "getDeadLetter", tag: dead, summary: "Get a dead letter"}, s.svc.GetDeadLetter)
 	route(s, op{method: "POST", path: "/v1/dead-letters/replay", id: "replayDeadLetters", tag: dead, status: http.StatusAccepted, summary: "Replay dead letters"}, s.svc.ReplayDeadLetters)
+	route(s, op{method: "POST", path: "/v1/dead-letters/bulk-replay", id: "bulkReplayDeadLetters", tag: dead, status: http.StatusAccepted, summary: "Replay dead letters by filter",
+		about: "Queues up to 500 dead letters, each endpoint's oldest events first, and reports those that cannot be replayed. Repeat the request with next_cursor until that is null."}, s.svc.BulkReplayDeadLetters)
 	route(s, op{method: "POST", path: "/v1/dead-letters/discard", id: "discardDeadLetters", tag: dead, summary: "Discard dead letters",
 		about: "Removes the dead letters without sending them. Their attempts are kept."}, s.svc.DiscardDeadLetters)
 }

@@ -294,7 +294,10 @@ func (a auditEntry) Said() string {
 // Link is the page of what was changed; empty: it has none.
 func (a auditEntry) Link() string {
 	prefix, _, _ := strings.Cut(string(a.Target), "_")
-	if page, ok := map[string]string{"whk": "/endpoints/", "sen": "/sentinels/", "evt": "/events/", "rpl": "/replays/"}[prefix]; ok {
+	if prefix == "evt" {
+		return eventLink(a.Target, a.TenantID)
+	}
+	if page, ok := map[string]string{"whk": "/endpoints/", "sen": "/sentinels/", "rpl": "/replays/"}[prefix]; ok {
 		return page + seg(a.Target)
 	}
 	return ""

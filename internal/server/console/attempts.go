@@ -60,20 +60,22 @@ type attemptPage struct {
 func (p attemptPage) Masked() bool { return strings.Contains(p.Curl, credential.Hidden) }
 
 // Link returns the path of the attempt's page.
-func (a attempt) Link() string { return a.path() + a.tenantQuery() }
+func (a attempt) Link() string { return a.path() + tenantQuery(a.TenantID) }
 
 // CurlLink returns the path of the curl script.
-func (a attempt) CurlLink() string { return a.path() + "/curl" + a.tenantQuery() }
+func (a attempt) CurlLink() string { return a.path() + "/curl" + tenantQuery(a.TenantID) }
 
 // EventLink returns the path of the event's page.
-func (a attempt) EventLink() string { return "/events/" + seg(a.EventID) + a.tenantQuery() }
+func (a attempt) EventLink() string { return eventLink(a.EventID, a.TenantID) }
+
+func eventLink(id, tenant word) string { return "/events/" + seg(id) + tenantQuery(tenant) }
 
 // tenantQuery is needed because event IDs are unique only within a tenant.
-func (a attempt) tenantQuery() string {
-	if a.TenantID == "" {
+func tenantQuery(tenant word) string {
+	if tenant == "" {
 		return ""
 	}
-	return "?tenant_id=" + url.QueryEscape(string(a.TenantID))
+	return "?tenant_id=" + url.QueryEscape(string(tenant))
 }
 
 func (a attempt) path() string {

@@ -7,10 +7,10 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // letter is a delivery that ended dead.
@@ -18,6 +18,7 @@ type letter struct {
 	ID         word  `json:"id"`
 	EventID    word  `json:"event_id"`
 	EventType  word  `json:"event_type"`
+	TenantID   word  `json:"tenant_id"`
 	WebhookID  word  `json:"webhook_id"`
 	Error      word  `json:"error"`
 	HTTPStatus int   `json:"http_status"`
@@ -26,6 +27,9 @@ type letter struct {
 
 	Endpoint *endpoint `json:"-"` // nil: it isn't there any more
 }
+
+// EventLink returns the path of the event's page.
+func (l letter) EventLink() string { return eventLink(l.EventID, l.TenantID) }
 
 func (s *site) letterRoutes() {
 	s.page("GET", "/dead-letters", (*visit).letters)
@@ -70,7 +74,6 @@ type refusal struct {
 	Off   word   `json:"off,omitempty"` // the endpoint that is disabled
 
 	Endpoint *endpoint `json:"-"`
-	now      bool      // this step was told so
 }
 
 // Title sums it up.
@@ -169,11 +172,7 @@ func (v *visit) changeLetters() error {
 		if len(ids) > lettersAtOnce {
 			ids = ids[:lettersAtOnce]
 		}
-		ticked := make([]letter, len(ids))
-		for i, id := range ids {
-			ticked[i].ID = word(id)
-		}
-		if err := v.apply(o, ticked); err != nil {
+		if err := v.applyTicked(o, ids); err != nil {
 			return err
 		}
 	} else if err := v.step(o); err != nil {
@@ -204,7 +203,6 @@ func (v *visit) step(o *lettersOutcome) error {
 	if err != nil {
 		return err
 	}
-	q.Set("limit", strconv.Itoa(lettersAtOnce))
 	q.Del("cursor")
 	if from := v.r.PostForm.Get("from"); from != "" {
 		q.Set("cursor", from)
@@ -219,13 +217,55 @@ func (v *visit) step(o *lettersOutcome) error {
 		}
 		o.Refused = append(o.Refused, r)
 	}
+	if o.Action == "discard" {
+		return v.discardMatching(o, q)
+	}
+	filter := map[string]string{}
+	for name := range q {
+		filter[name] = q.Get(name)
+	}
+	return v.replayLetters(o, filter)
+}
+
+func (v *visit) applyTicked(o *lettersOutcome, ids []string) error {
+	if o.Action == "discard" {
+		return v.discard(o, ids)
+	}
+	return v.replayLetters(o, map[string][]string{"ids": ids})
+}
+
+// replayLetters makes one step of a bulk replay.
+func (v *visit) replayLetters(o *lettersOutcome, selection any) error {
+	var result service.BulkReplayResult
+	if err := v.ask(http.MethodPost, "/v1/dead-letters/bulk-replay", selection, &result); err != nil {
+		return err
+	}
+	o.Done += result.Queued
+	o.Busy += result.InProgress
+	o.Next = string(result.Next)
+	for _, s := range result.Skipped {
+		r := refusal{Why: s.Message, Count: s.Count}
+		if s.Reason == "endpoint_disabled" {
+			r.Off = word(s.WebhookID)
+		}
+		o.refuse(r)
+	}
+	return nil
+}
+
+func (v *visit) discardMatching(o *lettersOutcome, q url.Values) error {
+	q.Set("limit", strconv.Itoa(lettersAtOnce))
 	for end, n := time.Now().Add(lettersTime), 0; ; {
 		l, err := get[list[letter]](v, "/v1/dead-letters", q)
 		if err != nil {
 			return err
 		}
-		if len(l.Items) > 0 {
-			if err := v.apply(o, l.Items); err != nil {
+		var ids []string
+		for _, x := range l.Items {
+			ids = append(ids, string(x.ID))
+		}
+		if len(ids) > 0 {
+			if err := v.discard(o, ids); err != nil {
 				return err
 			}
 		}
@@ -240,75 +280,32 @@ func (v *visit) step(o *lettersOutcome) error {
 	}
 }
 
-// apply changes some dead letters. The API takes all or none, so where it refuses
-// they go one by one, and each that stays says why.
-func (v *visit) apply(o *lettersOutcome, letters []letter) error {
-	ids := make([]string, len(letters))
-	for i, x := range letters {
-		ids[i] = string(x.ID)
-	}
-	var out struct {
-		Queued     int `json:"queued"`
-		InProgress int `json:"in_progress"`
-		Filtered   int `json:"filtered"`
-		Discarded  int `json:"discarded"`
-	}
-	err := v.ask(http.MethodPost, "/v1/dead-letters/"+o.Action, map[string][]string{"ids": ids}, &out)
-	if err == nil {
-		o.Done += out.Queued + out.Discarded
-		o.Busy += out.InProgress
-		for range out.Filtered {
-			o.refuse(&problem{Detail: "the event does not match the endpoint's filter"}, "")
-		}
-		return nil
-	}
+// discard removes some dead letters. The API takes all or none, so after a refusal they
+// are sent one by one.
+func (v *visit) discard(o *lettersOutcome, ids []string) error {
+	var result service.DiscardResult
+	err := v.ask(http.MethodPost, "/v1/dead-letters/discard", map[string][]string{"ids": ids}, &result)
+	o.Done += result.Discarded
 	refused, ok := errors.AsType[*problem](err)
-	if !ok || refused.Status >= 500 || refused.Status == http.StatusUnauthorized {
+	if !ok || refused.Status != http.StatusBadRequest {
 		return err
 	}
-	if len(letters) == 1 {
-		x := letters[0]
-		if refused.Code == surehook.Conflict && x.WebhookID == "" { // it was ticked
-			if x, err = get[letter](v, "/v1/dead-letters/"+seg(x.ID), nil); err != nil {
-				return err
-			}
-		}
-		o.refuse(refused, x.WebhookID)
+	if len(ids) == 1 {
+		o.refuse(refusal{Why: "it was already replayed or discarded", Count: 1})
 		return nil
 	}
-	for _, x := range letters {
-		if o.off(x.WebhookID) {
-			continue
-		}
-		if err := v.apply(o, []letter{x}); err != nil {
+	for _, id := range ids {
+		if err := v.discard(o, []string{id}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// off counts a dead letter of an endpoint that this step knows to be disabled.
-func (o *lettersOutcome) off(hook word) bool {
-	for i, r := range o.Refused {
-		if r.now && r.Off != "" && r.Off == hook {
-			o.Refused[i].Count++
-			return true
-		}
-	}
-	return false
-}
-
-func (o *lettersOutcome) refuse(p *problem, hook word) {
-	r := refusal{Why: p.Detail, Count: 1, now: true}
-	if p.Code == surehook.Conflict {
-		r.Off = hook
-	} else if len(p.Fields) > 0 {
-		r.Why = "the event " + strings.Replace(p.Fields[0].Message, "event_unavailable", "no longer available", 1)
-	}
+func (o *lettersOutcome) refuse(r refusal) {
 	for i, x := range o.Refused {
 		if x.Why == r.Why && x.Off == r.Off {
-			r.Count += x.Count
-			o.Refused[i] = r
+			o.Refused[i].Count += r.Count
 			return
 		}
 	}

@@ -90,7 +90,7 @@ func (v *visit) cancelReplay() error {
 // startReplay delivers an endpoint's past events again, as a background job.
 func (v *visit) startReplay() error {
 	in := map[string]any{"background": true}
-	for _, name := range []string{"since", "until"} {
+	for _, name := range []string{"since", "until", "accepted_since"} {
 		text := v.r.PostForm.Get(name)
 		if text == "" {
 			continue

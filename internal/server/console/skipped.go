@@ -1,10 +1,13 @@
 package console
 
-// skipped counts the events that an endpoint missed while it was disabled.
+// skipped counts the events that an endpoint's last outage left undelivered.
 type skipped struct {
 	Events int64  `json:"events"`
 	More   bool   `json:"more"`
 	Since  string `json:"since"`
+
+	Failed        int64  `json:"failed"`
+	AcceptedSince string `json:"accepted_since"`
 }
 
 // loadSkipped counts only after an action that can enable the endpoint, because

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/deadletter"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -38,6 +39,39 @@ func (s Store) ListDeadLetters(ctx context.Context, f surehook.DeadLetterFilter,
 	}))
 }
 
+// ScanDeadLetters implements deadletter.Scanner.
+func (s Store) ScanDeadLetters(ctx context.Context, f surehook.DeadLetterFilter, after deadletter.Position, limit int) ([]surehook.DeadLetter, deadletter.Position, error) {
+	var next deadletter.Position
+	letters, err := values(readHistory(ctx, s.db, func(tx HistoryTx) ([]*surehook.DeadLetter, error) {
+		set, err := receivers(tx, f.For, f.Endpoint, f.Tenant)
+		if err != nil {
+			return nil, err
+		}
+		// Two index ranges: the rest of the position's endpoint, and then later endpoints.
+		var rest, later Query
+		rest.Add(`endpoint_key = ? AND event_key > ?`, after.Endpoint, after.Event)
+		later.Add(`endpoint_key > ?`, after.Endpoint)
+		later.Among(`endpoint_key`, set)
+		ranges := []Query{later}
+		if set.All || slices.Contains(set.Keys, after.Endpoint) {
+			ranges = []Query{rest, later}
+		}
+		var keys []int64
+		var key int64
+		for _, q := range ranges {
+			sql := `SELECT key, endpoint_key, event_key FROM surehook.dead_letters` + q.Where() + ` ORDER BY endpoint_key, event_key LIMIT ` + q.Arg(limit-len(keys))
+			if err := tx.Query(sql, q.Args, []any{&key, &next.Endpoint, &next.Event}, func() { keys = append(keys, key) }); err != nil {
+				return nil, err
+			}
+		}
+		if len(keys) < limit {
+			next = deadletter.Position{}
+		}
+		return readDeadLetters(tx, keys, f)
+	}))
+	return letters, next, err
+}
+
 // DeadLetter finds a dead letter by its key.
 func (s Store) DeadLetter(ctx context.Context, key int64) (*surehook.DeadLetter, error) {
 	return deadLetters.first(readHistory(ctx, s.db, func(tx HistoryTx) ([]*surehook.DeadLetter, error) {
@@ -64,6 +98,7 @@ func readDeadLetters(tx HistoryTx, keys []int64, f surehook.DeadLetterFilter) ([
 			d.EventPartner = e.Partner
 			d.EventID = e.ID
 			d.EventType = e.Type
+			d.EventTenant = e.Tenant
 		}
 	}
 	if f.Tenant != "" {
