@@ -58,8 +58,9 @@ var table = []Option{
 		set: func(c *Config, v string) error { c.SvixJWTSecretFile = v; return nil }},
 	{Name: "svix-org", Value: "id", Default: "org_23rb8YdGqMT0qIzpgGwdXfHirMu", Help: "Svix organization whose tokens are accepted; the default is that of a self-hosted server",
 		set: func(c *Config, v string) error {
-			if c.SvixOrg = v; !svixid.Valid(svixid.Organization, v) {
-				return errors.New("must be org_ followed by 27 letters and digits, as in the sub claim of your token")
+			c.SvixOrg = v
+			if !svixid.ValidOrganization(v) {
+				return errors.New("must start with org_ and have at most 256 bytes of printable text, as in the sub claim of your token")
 			}
 			return nil
 		}},

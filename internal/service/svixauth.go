@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -29,6 +30,8 @@ const (
 
 var (
 	errSvixToken = surehook.Errorf(surehook.Unauthorized, "the token is missing, invalid, expired or revoked")
+
+	errSvixOrganization = surehook.Errorf(surehook.Unauthorized, "the token belongs to another organization than the one that the server's --svix-org names")
 
 	jwtParser = jwt.NewParser(jwt.WithValidMethods([]string{"HS256"}), jwt.WithStrictDecoding(), jwt.WithLeeway(jwtLeeway))
 )
@@ -59,6 +62,8 @@ func (s *Service) AuthenticateSvix(ctx context.Context, token, requestID string)
 		return &Principal{Key: s.svixKey, RequestID: requestID, tenants: s.e}, nil
 	case claims != nil && claims.Organization == s.svixKey.ID && svixid.Valid(svixid.App, claims.Subject) && claims.ExpiresAt != nil:
 		app, err = s.adoptJWT(ctx, token, claims)
+	case claims != nil && cmp.Or(claims.Organization, claims.Subject) != s.svixKey.ID:
+		return nil, errSvixOrganization
 	case strings.HasPrefix(token, appTokenPrefix):
 		app, err = s.liveAppToken(ctx, hashToken(token))
 	default:

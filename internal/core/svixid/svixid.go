@@ -3,6 +3,8 @@ package svixid
 
 import (
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/segmentio/ksuid"
 
@@ -27,6 +29,14 @@ func New(prefix string) string { return prefix + ksuid.New().String() }
 func Valid(prefix, id string) bool {
 	rest, ok := strings.CutPrefix(id, prefix)
 	return ok && len(rest) == 27 && !strings.ContainsFunc(rest, func(r rune) bool { return !alphanumeric(r) })
+}
+
+// ValidOrganization reports whether id can name an organization. Svix checks only the prefix.
+func ValidOrganization(id string) bool {
+	if len(id) > MaxName || !utf8.ValidString(id) {
+		return false
+	}
+	return strings.HasPrefix(id, Organization) && !strings.ContainsFunc(id, unicode.IsControl)
 }
 
 // CheckName validates an event type or a channel.
