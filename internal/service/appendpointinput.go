@@ -8,9 +8,11 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/core/svixid"
 )
 
@@ -54,7 +56,7 @@ func (s *Service) endpointPatch(ctx context.Context, ep *surehook.Endpoint, in *
 		}
 	}
 	if in.URL.Set || replace {
-		err = patchURL(&p, ep, in.URL.Value)
+		err = patchURL(&p, ep, pastedURL(in.URL.Value))
 	}
 	if types.Set || replace {
 		p.EventTypes = new(storedTypes(ep, types.Value))
@@ -105,6 +107,26 @@ func storedTypes(ep *surehook.Endpoint, names []string) (stored []string) {
 		}
 	}
 	return stored
+}
+
+// pastedURL trims a URL and encodes the white space after its host, as Svix does.
+// Control characters stay, for the guard to refuse.
+func pastedURL(raw string) string {
+	scheme, rest, ok := strings.Cut(parse.Trim(raw), "://")
+	if !ok {
+		return raw
+	}
+	end := strings.IndexAny(rest+"/", "/?#")
+	var out strings.Builder
+	out.WriteString(scheme + "://" + rest[:end])
+	for _, r := range rest[end:] {
+		if parse.IsBlank(r) && !unicode.IsControl(r) {
+			out.WriteString(url.PathEscape(string(r)))
+		} else {
+			out.WriteRune(r)
+		}
+	}
+	return out.String()
 }
 
 // patchURL moves a URL's credentials to basic authentication. They are never shown again,

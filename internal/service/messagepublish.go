@@ -21,7 +21,7 @@ import (
 const (
 	requestKeyLifetime = 12 * time.Hour
 	maxRetentionHours  = 90 * 24
-	maxMessageLabels   = 5 // channels or tags
+	maxMessageChannels = 5
 )
 
 // MessageInput is an event as the Svix API publishes it.
@@ -29,8 +29,9 @@ type MessageInput struct {
 	EventID        *string           `json:"eventId"`
 	EventType      string            `json:"eventType"`
 	Payload        json.RawMessage   `json:"payload"`
+	Data           json.RawMessage   `json:"data"` // Svix's other name for payload
 	Channels       []string          `json:"channels"`
-	Tags           []string          `json:"tags"`
+	Tags           MessageTags       `json:"tags"`
 	Application    *ApplicationInput `json:"application"`
 	DeliverAt      *json.RawMessage  `json:"deliverAt"`
 	RetentionDays  *int              `json:"payloadRetentionPeriod"`
@@ -114,6 +115,9 @@ func (s *Service) blankMessage(eventType string, payload []byte) *surehook.Event
 
 func (s *Service) newMessage(ctx context.Context, c *Principal, req *CreateMessageRequest, key string) (*surehook.Event, error) {
 	in := &req.Body
+	if in.Payload == nil {
+		in.Payload = in.Data
+	}
 	ev := s.blankMessage(in.EventType, in.Payload)
 	if err := cmp.Or(req.Malformed, in.setLabels(ev), in.setPayload(ev), in.setRetention(ev.Message)); err != nil {
 		return nil, err
@@ -142,10 +146,8 @@ func (in *MessageInput) setLabels(ev *surehook.Event) error {
 	switch {
 	case in.DeliverAt != nil:
 		return surehook.Invalid("deliverAt", "is not supported: messages are delivered at once")
-	case len(in.Channels) > maxMessageLabels || in.Channels != nil && len(in.Channels) == 0:
+	case len(in.Channels) > maxMessageChannels || in.Channels != nil && len(in.Channels) == 0:
 		return surehook.Invalid("channels", "must have 1 to 5 entries, or be null")
-	case len(in.Tags) > maxMessageLabels || slices.ContainsFunc(in.Tags, func(tag string) bool { return !shortText(tag) || strings.Contains(tag, `"`) }):
-		return surehook.Invalid("tags", "must have at most 5 entries of 1 to 128 printable ASCII characters without quotes")
 	}
 	for _, channel := range in.Channels {
 		if err := svixid.CheckName("channels", channel); err != nil {

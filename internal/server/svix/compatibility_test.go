@@ -30,3 +30,37 @@ func TestAnOrganizationMayHaveAnyName(t *testing.T) {
 		}
 	}
 }
+
+func TestMessagesThatSvixAcceptsAreNotLost(t *testing.T) {
+	eachMailer(t, func(m mailer) {
+		m.has(m.call(202, "POST", "app/a/msg", `{"eventType":"t","data":{"n": 1}}`), "payload", `{"n": 1}`)
+		if body := string(m.receiver.Wait(m.T, 1)[0].Body); body != `{"n": 1}` {
+			m.Errorf("delivered %s", body)
+		}
+		m.has(m.publish(`"tags":["müller","say \"hi\"","3","4","5","6"]`), "tags.#", "6")
+		for _, tag := range []string{"müller", `say "hi"`, "6"} {
+			m.has(m.call(200, "GET", "app/a/msg?tag="+url.QueryEscape(tag), ""), "data.#", "1")
+		}
+		m.has(m.publish(`"tags":["",7,null,"a\"#b","`+strings.Repeat("x", 513)+`","kept"]`), "tags", `["kept"]`)
+		m.has(m.publish(`"tags":[`+strings.Repeat(`"x",`, 200)+`"y"]`), "tags.#", "100")
+	})
+}
+
+func TestSpellingsThatSvixAccepts(t *testing.T) {
+	m := newMailer(newSite(t, nil))
+	for given, want := range map[string]string{"/a b?c=d e ": "/a%20b?c=d%20e", `?q=\u00a0x\r\n`: "/?q=%C2%A0x"} {
+		base := strings.Join(strings.SplitN(m.receiver.URL, "/", 4)[:3], "/")
+		m.has(m.call(201, "POST", "app/a/endpoint", `{"url":"\n `+base+given+`"}`), "url", `"`+base+want+`"`)
+	}
+	m.publish(`"eventId":"m"`)
+	earlier := time.Now().Add(-time.Hour).UTC()
+	for _, layout := range []string{"2006-01-02 15:04:05+00:00", "2006-01-02T15:04:05+0000", "2006-01-02 15:04:05.000 UTC"} {
+		at := earlier.Format(layout)
+		m.has(m.call(200, "GET", "app/a/msg?after="+url.QueryEscape(at), ""), "data.#", "1")
+		m.has(m.call(200, "GET", "app/a/msg?before="+url.QueryEscape(at), ""), "data.#", "0")
+		m.call(200, "GET", "app/a/endpoint/e/stats?since="+url.QueryEscape(at), "")
+		m.call(202, "POST", "app/a/endpoint/"+m.addEndpoint(`"uid":null`)+"/recover", fmt.Sprintf(`{"since":%q}`, at))
+	}
+	m.has(m.call(422, "POST", "app/a/endpoint/e/recover", `{"since":"soon"}`), "detail.0.loc", `["body","since"]`)
+	m.has(m.call(200, "GET", "//api/v1/app/a/", ""), "uid", `"a"`)
+}

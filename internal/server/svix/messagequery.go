@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/service"
 )
@@ -45,8 +46,8 @@ func checkFilter(f *surehook.MessageFilter, prefix, types, class string) (err er
 		return surehook.Invalid(prefix+class, "must be 0, 100, 200, 300, 400 or 500")
 	case len(f.Types) > maxQueryTypes:
 		return surehook.Invalid(prefix+types, fmt.Sprintf("must have at most %d entries", maxQueryTypes))
-	case len(f.Tag) > 128:
-		return surehook.Invalid(prefix+"tag", "must be at most 128 characters")
+	case len(f.Tag) > service.MaxTagBytes:
+		return surehook.Invalid(prefix+"tag", fmt.Sprintf("must be at most %d bytes", service.MaxTagBytes))
 	case f.Channel != "":
 		err = svixid.CheckName(prefix+"channel", f.Channel)
 	}
@@ -72,8 +73,8 @@ func (r *request) queryTime(name string, to *time.Time) (err error) {
 	if !r.query.Has(name) {
 		return nil
 	}
-	if *to, err = time.Parse(time.RFC3339, r.query.Get(name)); err != nil {
-		return surehook.Invalid("query."+name, "must be a URL-encoded RFC 3339 time with a time zone")
+	if *to, err = parse.Time(r.query.Get(name)); err != nil {
+		return surehook.Invalid("query."+name, err.Error()+"; in a URL, write + as %2B")
 	}
 	return nil
 }
@@ -92,4 +93,15 @@ func messageList[T, V any](page *service.MessagePage[T], id func(V) string, view
 		out.Iterator = &page.Resume
 	}
 	return out
+}
+
+// bodyTime reads a time from a field of the body, unless the field is absent.
+func bodyTime(name string, text *string, to *time.Time) (err error) {
+	if text == nil {
+		return nil
+	}
+	if *to, err = parse.Time(*text); err != nil {
+		return surehook.Invalid(name, err.Error())
+	}
+	return nil
 }

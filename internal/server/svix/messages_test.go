@@ -101,7 +101,7 @@ func TestPayloadsArriveByteForByte(t *testing.T) {
 func TestInvalidMessagesChangeNothing(t *testing.T) {
 	m := newMailer(newSite(t, nil))
 	for field, value := range map[string]string{
-		"eventType": `"a b"`, "payload": `[]`, "eventId": `"msg_1"`, "channels": `[]`, "tags": `[""]`, "deliverAt": `"2100-01-01T00:00:00Z"`,
+		"eventType": `"a b"`, "payload": `[]`, "eventId": `"msg_1"`, "channels": `[]`, "deliverAt": `"2100-01-01T00:00:00Z"`,
 		"payloadRetentionPeriod": `4`, "payloadRetentionHours": `0`, "transformationsParams": `{"headers":{"x":"y"}}`,
 	} {
 		m.has(m.call(422, "POST", "app/new/msg", messageWith(`"application":{"name":"N","uid":"new"},"`+field+`":`+value)), "detail.0.loc.1", `"`+field+`"`)

@@ -55,10 +55,11 @@ func Routes() []string {
 }
 
 func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !strings.HasPrefix(r.URL.Path, basePath+"/") {
+	if !strings.HasPrefix(strings.TrimLeft(r.URL.Path, "/"), basePath[1:]+"/") {
 		s.opt.Next.ServeHTTP(w, r)
 		return
 	}
+	r = withoutOuterSlashes(r)
 	// Any origin may call: this API ignores cookies, so a page needs a token.
 	h, values := w.Header(), []string{s.svc.NewRequestID(), "no-store", "nosniff", "*"}
 	for i, name := range []string{"X-Request-Id", "Cache-Control", "X-Content-Type-Options", "Access-Control-Allow-Origin"} {
@@ -69,10 +70,6 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			s.fail(w, fmt.Errorf("panic: %v\n%s", v, debug.Stack()))
 		}
 	}()
-	if trimmed, slash := strings.CutSuffix(r.URL.Path, "/"); slash && trimmed != basePath {
-		r = r.Clone(r.Context())
-		r.URL.Path, r.URL.RawPath = trimmed, strings.TrimSuffix(r.URL.RawPath, "/")
-	}
 	switch {
 	case r.Method == http.MethodOptions:
 		h.Set("Access-Control-Allow-Methods", "GET, HEAD, POST, PUT, PATCH, DELETE")
@@ -83,6 +80,25 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		s.mux.ServeHTTP(w, r)
 	}
+}
+
+// withoutOuterSlashes removes a trailing slash, and the extra leading ones that come from
+// a base URL that ends in a slash.
+func withoutOuterSlashes(r *http.Request) *http.Request {
+	if !strings.HasPrefix(r.URL.Path, "//") && !strings.HasSuffix(r.URL.Path, "/") {
+		return r
+	}
+	trim := func(p string) string {
+		p = "/" + strings.TrimLeft(p, "/")
+		if p == basePath+"/" {
+			return p
+		}
+		return strings.TrimSuffix(p, "/")
+	}
+	r = r.Clone(r.Context())
+	r.URL.Path = trim(r.URL.Path)
+	r.URL.RawPath = trim(r.URL.RawPath)
+	return r
 }
 
 // handler serves one route. It returns nil, a json.RawMessage or a value to encode.

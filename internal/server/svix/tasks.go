@@ -1,6 +1,7 @@
 package svix
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"time"
@@ -50,18 +51,21 @@ func taskResult(r *surehook.Replay, err error) (any, error) {
 
 func (s *server) startReplay(r *request, kind string) (any, error) {
 	var body struct {
-		Since       time.Time `json:"since"`
-		Until       time.Time `json:"until"`
-		Types       []string  `json:"eventTypes"`
-		Channel     string    `json:"channel"`
-		Tag         string    `json:"tag"`
-		Status      *int      `json:"status"`
-		StatusClass *int      `json:"statusCodeClass"`
+		Since       *string  `json:"since"`
+		Until       *string  `json:"until"`
+		Types       []string `json:"eventTypes"`
+		Channel     string   `json:"channel"`
+		Tag         string   `json:"tag"`
+		Status      *int     `json:"status"`
+		StatusClass *int     `json:"statusCodeClass"`
 	}
 	if err := r.decode(&body); err != nil {
 		return nil, err
 	}
-	in := service.ReplayTaskRequest{MessagePath: r.messagePath(), Kind: kind, Since: body.Since, Until: body.Until}
+	in := service.ReplayTaskRequest{MessagePath: r.messagePath(), Kind: kind}
+	if err := cmp.Or(bodyTime("since", body.Since, &in.Since), bodyTime("until", body.Until, &in.Until)); err != nil {
+		return nil, err
+	}
 	if kind == surehook.TaskBulkReplay {
 		if body.Types != nil && len(body.Types) == 0 {
 			return nil, surehook.Invalid("eventTypes", "must not be empty; omit it to replay all types")
