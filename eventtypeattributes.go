@@ -8,5 +8,5 @@ type EventTypeAttributes struct {
 	Deprecated   bool                       `json:"deprecated"`
 	Group        string                     `json:"group,omitempty"`
 	FeatureFlags []string                   `json:"feature_flags,omitempty"` // shown only to app tokens with one of these
-	Schemas      map[string]json.RawMessage `json:"schemas,omitempty"`       // by version; EventType.Schema is version 1
+	Schemas      map[string]json.RawMessage `json:"schemas,omitzero"`        // by version; EventType.Schema is version 1
 }

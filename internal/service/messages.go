@@ -69,7 +69,7 @@ func (s *Service) findMessage(ctx context.Context, app, idOrUID string) (*sureho
 	return ev, err
 }
 
-// MessageQuery selects a page of messages, attempts or destinations, newest first.
+// MessageQuery selects a page of messages or attempts, newest first, or of destinations.
 type MessageQuery struct {
 	MessagePath
 	Filter        surehook.MessageFilter
@@ -211,7 +211,7 @@ type Destination struct {
 	Delivery surehook.DeliveryView
 }
 
-// ListDestinations lists the application's endpoints that a message was queued for.
+// ListDestinations lists the application's endpoints that a message was queued for, oldest first.
 func (s *Service) ListDestinations(ctx context.Context, c *Principal, in MessageQuery) (*MessagePage[Destination], error) {
 	at, err := s.beginMessages(ctx, c, "listDestinations", &in, in.MessagePath)
 	if err != nil {
@@ -227,7 +227,7 @@ func (s *Service) ListDestinations(ctx context.Context, c *Principal, in Message
 			break
 		}
 	}
-	if !in.Backward {
+	if in.Backward {
 		slices.Reverse(all)
 	}
 	start := 0

@@ -164,6 +164,9 @@ func setSchemas(ctx context.Context, t *surehook.EventType, versions map[string]
 	}
 	t.Schema, t.Attributes.Schemas = versions[primaryVersion], maps.Clone(versions)
 	delete(t.Attributes.Schemas, primaryVersion)
+	if len(versions) > 0 && len(t.Attributes.Schemas) == 0 {
+		t.Attributes.Schemas = nil // an empty map stands for schemas: {}
+	}
 	if !t.Validate {
 		return nil
 	}

@@ -68,6 +68,12 @@ func (s *server) saveApplication(r *request) (any, error) {
 }
 
 func (s *server) listApplications(r *request) (any, error) {
+	if err := r.checkIterator(func(id string) bool {
+		_, err := s.svc.GetApplication(r.Context(), r.caller, service.ByID{ID: id})
+		return surehook.CodeOf(err) != surehook.NotFound
+	}); err != nil {
+		return nil, err
+	}
 	return listByID(r, "ascending", func(a applicationOut) string { return a.ID }, func(ids service.IDRange) (out []applicationOut, _ error) {
 		apps, err := s.svc.ListApplications(r.Context(), r.caller, ids)
 		for _, app := range apps {

@@ -64,3 +64,27 @@ func TestSpellingsThatSvixAccepts(t *testing.T) {
 	m.has(m.call(422, "POST", "app/a/endpoint/e/recover", `{"since":"soon"}`), "detail.0.loc", `["body","since"]`)
 	m.has(m.call(200, "GET", "//api/v1/app/a/", ""), "uid", `"a"`)
 }
+
+func TestListsBehaveAsInSvix(t *testing.T) {
+	eachMailer(t, func(m mailer) {
+		for _, list := range []string{"app", "app/a/endpoint", "operational-webhook/endpoint", "event-type"} {
+			for _, iterator := range []string{"BAD-$$$", "-a%20b"} {
+				m.has(m.call(422, "GET", list+"?iterator="+iterator, ""), "detail.0.loc", `["query","iterator"]`)
+			}
+		}
+		m.send("PUT", "/v1/tenants/native:1", `{}`)
+		m.call(200, "GET", "app?iterator=native:1", "")
+
+		m.addEndpoint(`"uid":"f"`)
+		m.addEndpoint(`"uid":"g"`)
+		m.publish(`"eventId":"m"`)
+		first := m.await("app/a/msg/m/endpoint?limit=2", "data.#.uid", `["e","f"]`)
+		second := m.await("app/a/msg/m/endpoint?iterator="+first.Get("iterator").Str, "data.#.uid", `["g"]`)
+		m.await("app/a/msg/m/endpoint?iterator="+second.Get("prevIterator").Str, "data.#.uid", `["e","f"]`)
+
+		for _, schemas := range []string{"{}", "null"} {
+			m.send("PUT", "event-type/t", `{"description":"","schemas":`+schemas+`}`)
+			m.has(m.call(200, "GET", "event-type/t", ""), "schemas", schemas)
+		}
+	})
+}

@@ -36,7 +36,13 @@ func (r *request) endpointRef() service.EndpointRef {
 	return service.EndpointRef{App: r.PathValue("app"), Endpoint: r.PathValue("ep")}
 }
 
+// endpointIterator matches the IDs of endpoints from both APIs.
+var endpointIterator = regexp.MustCompile(`^(-?(ep|whk)_\w+)?$`)
+
 func (s *server) listEndpoints(r *request) (any, error) {
+	if !endpointIterator.MatchString(r.query.Get("iterator")) {
+		return nil, errIterator
+	}
 	return listByID(r, "descending", func(e *service.AppEndpointView) string { return e.ID }, func(ids service.IDRange) ([]*service.AppEndpointView, error) {
 		return s.svc.ListAppEndpoints(r.Context(), r.caller, service.ListAppEndpointsRequest{App: r.PathValue("app"), Range: ids})
 	})

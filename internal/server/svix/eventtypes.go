@@ -46,6 +46,11 @@ func (s *server) listEventTypes(r *request) (any, error) {
 	if err := cmp.Or(err, pageErr, archivedErr, contentErr); err != nil {
 		return nil, err
 	}
+	if err := r.checkIterator(func(name string) bool {
+		return slices.ContainsFunc(all, func(t service.VersionedEventType) bool { return t.Name == name })
+	}); err != nil {
+		return nil, err
+	}
 	direction := 1
 	if (r.query.Get("order") == "descending") != page.backward {
 		slices.Reverse(all)

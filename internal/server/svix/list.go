@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/svixid"
 )
 
 const (
@@ -29,6 +30,21 @@ func (r *request) paging() (p paging, err error) {
 		return p, surehook.Invalid("query.limit", fmt.Sprintf("must be 1 to %d", maxLimit))
 	}
 	return p, nil
+}
+
+var errIterator = surehook.Invalid("query.iterator", "is malformed; use the iterator or prevIterator of a page")
+
+// checkIterator accepts a name in Svix's format even if its item is gone. /v1 allows more
+// characters, so any other name is accepted if its item exists.
+func (r *request) checkIterator(exists func(name string) bool) error {
+	name := strings.TrimPrefix(r.query.Get("iterator"), "-")
+	if name == "" || svixid.CheckName("", name) == nil {
+		return nil
+	}
+	if !exists(name) {
+		return errIterator
+	}
+	return nil
 }
 
 // list is one page of results.
