@@ -162,7 +162,7 @@ func checkCredentialConflicts(ep *surehook.Endpoint) error {
 		return surehook.Invalid("basic_auth", "cannot be combined with oauth2; remove one of them")
 	case c.OAuth2 != nil && used["authorization"]:
 		return surehook.Invalid("oauth2", withHeader)
-	case c.BasicAuth != nil && used["authorization"]:
+	case c.BasicAuth != nil && used["authorization"] && !isSvix(ep): // there the header wins
 		return surehook.Invalid("basic_auth", withHeader)
 	case c.OAuth2 != nil && slices.Contains(ep.SuccessStatuses, http.StatusUnauthorized):
 		return surehook.Invalid("success_statuses", "cannot contain 401 with oauth2, where it means that the token must be renewed")

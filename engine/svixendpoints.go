@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/profile"
 )
@@ -18,6 +19,15 @@ import (
 const MaxApplicationEndpoints = 1000
 
 func isSvix(ep *surehook.Endpoint) bool { return ep.Profile == profile.Svix.Name }
+
+// typeLimit returns how many event types an endpoint may list. Svix's filters have no
+// wildcards, so they can name a whole catalog.
+func typeLimit(ep *surehook.Endpoint) int {
+	if isSvix(ep) {
+		return 2000
+	}
+	return 200
+}
 
 // endpointLimit returns how many endpoints the scope of a new one may have; 0 is unlimited.
 func (e *Engine) endpointLimit(ep *surehook.Endpoint) int {
@@ -53,6 +63,9 @@ func svixType(ep *surehook.Endpoint, name string) bool {
 
 func checkSvixSettings(ep *surehook.Endpoint) error {
 	names := slices.Sorted(maps.Keys(ep.Headers))
+	if i := slices.IndexFunc(names, dispatch.SvixOnlyHeader); i >= 0 && !isSvix(ep) {
+		return surehook.Invalid("headers."+names[i], "is a reserved header; remove it")
+	}
 	if s := ep.Credentials.SecondarySignature; s != nil {
 		names = append(names, s.Header)
 	}

@@ -348,8 +348,8 @@ func (e *Engine) checkEndpoint(ep *surehook.Endpoint) error {
 	switch {
 	case len(ep.EventTypes) == 0:
 		return surehook.Invalid("event_types", `must not be empty; omit it or use ["*"] for all event types`)
-	case len(ep.EventTypes) > 200 || len(ep.Subjects) > 200 || len(ep.Identities) > 1000:
-		return surehook.Invalid("event_types", "a filter has too many entries; the limits are 200 types, 200 subjects and 1,000 identities")
+	case len(ep.EventTypes) > typeLimit(ep) || len(ep.Subjects) > 200 || len(ep.Identities) > 1000:
+		return surehook.Invalid("event_types", "a filter has too many entries; the limits are 200 types (2,000 with the svix profile), 200 subjects and 1,000 identities")
 	case len(ep.Description) > 1000:
 		return surehook.Invalid("description", "must be at most 1,000 bytes")
 	case !accept.Printable(ep.Tenant):

@@ -27,7 +27,7 @@ func TestCheckHeaders(t *testing.T) {
 		{map[string]string{"Upgrade": "h2c"}, "headers.Upgrade"},
 		{map[string]string{"expect": "100-continue"}, "headers.expect"},
 		{map[string]string{"Webhook-Id": "1"}, "headers.Webhook-Id"},
-		{map[string]string{"webhook-anything": "1"}, "headers.webhook-anything"},
+		{map[string]string{"webhook-test": "1"}, "headers.webhook-test"},
 		{map[string]string{"Surehook-Attempt": "1"}, "headers.Surehook-Attempt"},
 		{map[string]string{" host ": "x"}, "headers"},
 		{map[string]string{"": "x"}, "headers"},

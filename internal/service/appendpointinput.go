@@ -24,8 +24,8 @@ type AppEndpointInput struct {
 	UID          Optional[string]            `json:"uid"`
 	Description  Optional[string]            `json:"description"`
 	Disabled     Optional[bool]              `json:"disabled"`
-	EventTypes   Optional[[]string]          `json:"eventTypes" maxItems:"200"`
-	FilterTypes  Optional[[]string]          `json:"filterTypes" maxItems:"200"` // the older name
+	EventTypes   Optional[[]string]          `json:"eventTypes" maxItems:"2000"`
+	FilterTypes  Optional[[]string]          `json:"filterTypes" maxItems:"2000"` // the older name
 	Channels     Optional[[]string]          `json:"channels" maxItems:"200"`
 	ThrottleRate Optional[int]               `json:"throttleRate" minimum:"1" maximum:"65535"`
 	RateLimit    Optional[int]               `json:"rateLimit" minimum:"1" maximum:"65535"` // the older name

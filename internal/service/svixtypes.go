@@ -189,8 +189,12 @@ func (s *Service) checkRegistered(ctx context.Context, field string, names []str
 	if err != nil {
 		return err
 	}
+	registered := make(map[string]bool, len(all))
+	for _, t := range all {
+		registered[t.Name] = !attributesOf(t).Archived
+	}
 	for _, name := range names {
-		if t := findType(all, name); t == nil || attributesOf(t).Archived {
+		if !registered[name] {
 			return surehook.Invalid(field, "has an event type that is not registered or is archived: "+ClipPath(name))
 		}
 	}

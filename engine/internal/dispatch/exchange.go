@@ -18,6 +18,7 @@ func (d *Dispatcher) compileAuth(r *route) {
 	}
 	plain, err := credential.OpenSecrets(d.opt.Keyring, r.Endpoint)
 	if err == nil {
+		plain = r.effectiveCredentials(plain)
 		r.auth, err = auth.NewSender(d.client, plain, d.tokens.For(r.Key, plain, d.now), d.userAgent(r))
 	}
 	if err != nil {
@@ -34,7 +35,7 @@ func (r *route) customHeaders() map[string]string {
 	if r.Credentials == (surehook.Credentials{}) {
 		return r.Headers
 	}
-	headers := auth.Placeholders(r.Credentials)
+	headers := auth.Placeholders(r.effectiveCredentials(r.Credentials))
 	maps.Copy(headers, r.Headers)
 	return headers
 }

@@ -143,7 +143,7 @@ func (r *route) staticHeader(userAgent string) []egress.Field {
 	h := []egress.Field{{Name: "Content-Type", Value: content}, {Name: "User-Agent", Value: userAgent}, {Name: "Accept", Value: "*/*"}}
 	custom := r.customHeaders()
 	for _, name := range slices.Sorted(maps.Keys(custom)) {
-		if !ReservedHeader(name) {
+		if r.sendsHeader(name) {
 			h = slices.DeleteFunc(h, func(f egress.Field) bool { return strings.EqualFold(f.Name, name) })
 			h = append(h, egress.Field{Name: name, Value: custom[name]})
 		}

@@ -1,6 +1,7 @@
 package svix_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -118,5 +119,30 @@ func TestOperationalWebhookEndpoints(t *testing.T) {
 		s.call(201, "POST", shopEndpoints, s.withURL(`"uid":null`))
 		s.call(204, "DELETE", "app/shop", "")
 		expect("endpoint.enabled", "endpoint.created", "endpoint.deleted", "endpoint.deleted")
+	})
+}
+
+func TestEndpointSettingsThatSvixAllows(t *testing.T) {
+	eachShop(t, func(s shop) {
+		types := `"order.paid"`
+		for i := range 1999 {
+			types += fmt.Sprintf(`,"type.%d"`, i)
+		}
+		s.call(204, "DELETE", mainEndpoint, "")
+		id := "ep_" + strings.Repeat("1", 27)
+		s.has(s.call(201, "POST", shopEndpoints, `{"uid":"main","url":"`+strings.Replace(s.receiver.URL, "//", "//a:b@", 1)+`","filterTypes":[`+types+`],
+			"headers":{"Webhook-Secret":"s","AUTHORIZATION":"Bearer t"},"surehookImport":{"id":"`+id+`"}}`), "filterTypes.#", "2000")
+		if r := s.deliver(); r.Get("Webhook-Secret") != "s" || r.Get("Authorization") != "Bearer t" {
+			s.Errorf("got %v", r.Header)
+		}
+		s.call(204, "PATCH", mainEndpoint+"/headers", `{"headers":{"authorization":null}}`)
+		if got := s.deliver().Get("Authorization"); got != "Basic YTpi" {
+			s.Errorf("without the header, Authorization is %q", got)
+		}
+		for _, name := range []string{"Webhook-Id", "webhook-timestamp", "WEBHOOK-SIGNATURE", "webhook-test"} {
+			s.call(422, "PATCH", mainEndpoint+"/headers", `{"headers":{"`+name+`":"x"}}`)
+		}
+		s.has(s.call(400, "PATCH", "/v1/webhooks/"+id, `{"profile":"standard","event_types":["*"]}`), "errors.0.path", `"headers.Webhook-Secret"`)
+		s.call(400, "POST", "/v1/webhooks", s.withURL(`"headers":{"Webhook-Secret":"s"}`))
 	})
 }
