@@ -55,6 +55,7 @@ type Options struct {
 	OwnHosts  []string // our own API's and console's hosts, refused as endpoints
 
 	AllowNetworks      []netip.Prefix // development only: private networks that may be reached
+	AllowHTTP          bool           // endpoints at public addresses may use http; the address guard still applies
 	EgressProxy        *url.URL       // HTTP CONNECT or SOCKS5; the environment's proxies are ignored
 	RootCAs            *x509.CertPool
 	ClientCertificates []tls.Certificate
@@ -205,7 +206,7 @@ func New(opt Options) (*Engine, error) {
 		opt.Logger.Warn("the open file limit lowers the maximum number of requests in flight; raise it with ulimit -n or LimitNOFILE",
 			"open_files", files, "max_in_flight", requests, "configured", opt.MaxInFlight)
 	}
-	client, err := egress.New(egress.Config{AllowNetworks: opt.AllowNetworks, OwnHosts: opt.OwnHosts, Proxy: opt.EgressProxy,
+	client, err := egress.New(egress.Config{AllowNetworks: opt.AllowNetworks, AllowHTTP: opt.AllowHTTP, OwnHosts: opt.OwnHosts, Proxy: opt.EgressProxy,
 		RootCAs: opt.RootCAs, ClientCertificates: opt.ClientCertificates, Resolver: opt.Resolver, Dial: opt.Dial, DNSCache: max(opt.DNSCache, 0),
 		MaxConns: connections, MaxConnsPerHost: connections, MaxIdlePerHost: connections, MaxIdle: min(connections, max(requests, 2048))})
 	if err != nil {

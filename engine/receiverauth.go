@@ -91,6 +91,9 @@ func (e *Engine) prepareOAuth2(id string, next *surehook.OAuth2, old surehook.OA
 	if err != nil {
 		return surehook.Invalid("oauth2.token_url", err.Error())
 	}
+	if target.PublicHTTP() {
+		return surehook.Invalid("oauth2.token_url", "must start with https://, because it receives the client secret")
+	}
 	next.TokenURL, next.Scopes = target.URL(), append([]string(nil), next.Scopes...)
 	// Otherwise an editor could read the stored secret by having it sent to their own server.
 	if old.TokenURL != "" && old.TokenURL != next.TokenURL && (next.ClientSecret == "" || next.ClientSecret == old.ClientSecret) {

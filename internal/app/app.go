@@ -232,7 +232,7 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 
 // engineOptions turns settings into the engine's.
 func engineOptions(cfg config.Config, addr string) engine.Options {
-	return engine.Options{AllowNetworks: cfg.AllowNetworks, OwnHosts: append(slices.Clone(cfg.OwnHosts), addr), EgressProxy: cfg.EgressProxy,
+	return engine.Options{AllowNetworks: cfg.AllowNetworks, AllowHTTP: cfg.AllowHTTP, OwnHosts: append(slices.Clone(cfg.OwnHosts), addr), EgressProxy: cfg.EgressProxy,
 		MaxInFlight: cfg.MaxInFlight, MaxMemory: int(cfg.Memory), MaxEventBytes: int(cfg.MaxEventBytes), MaxWebhooks: cfg.MaxWebhooks, MaxSentinels: cfg.MaxSentinels, KeepSentinels: cfg.KeepSentinels, SentinelQueue: cfg.SentinelQueue,
 		InboxEvents: cfg.InboxEvents, InboxBytes: cfg.InboxBytes, SessionIdle: cfg.SessionIdle, DefaultConcurrency: cfg.DefaultConcurrency,
 		UserAgent: cfg.UserAgent, APIVersion: cfg.APIVersion, TextFields: cfg.TextFields, MaxTextBytes: int(cfg.TextBytes),

@@ -26,8 +26,8 @@ func (c *cmd) guardCmd() *cobra.Command {
 		Short: "Check whether the SSRF guard allows a URL or IP address",
 		Long: `Check whether the SSRF guard allows deliveries to a URL or IP address.
 
-Pass inputs as arguments, or one per line on standard input. SUREHOOK_ALLOW_NETWORKS
-and SUREHOOK_OWN_HOSTS apply as they do on a server.
+Pass inputs as arguments, or one per line on standard input. SUREHOOK_ALLOW_NETWORKS,
+SUREHOOK_ALLOW_HTTP and SUREHOOK_OWN_HOSTS apply as they do on a server.
 
 With --json, each input prints {"input","verdict","code","reason"}, where verdict is
 allow or block.
@@ -68,11 +68,14 @@ func (c *cmd) guardClient(networks, own string) (*egress.Client, error) {
 	if own != "" {
 		environ[1] = "SUREHOOK_OWN_HOSTS=" + own
 	}
+	if allow := c.env.getenv("SUREHOOK_ALLOW_HTTP"); allow != "" {
+		environ = append(environ, "SUREHOOK_ALLOW_HTTP="+allow)
+	}
 	cfg, err := config.Load(config.Source{Environ: environ})
 	if err != nil {
 		return nil, usage("%s", err)
 	}
-	return egress.New(egress.Config{AllowNetworks: cfg.AllowNetworks, OwnHosts: cfg.OwnHosts, DNSCache: egress.DefaultDNSCache})
+	return egress.New(egress.Config{AllowNetworks: cfg.AllowNetworks, AllowHTTP: cfg.AllowHTTP, OwnHosts: cfg.OwnHosts, DNSCache: egress.DefaultDNSCache})
 }
 
 // check judges the arguments, or each line of standard input.

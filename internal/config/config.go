@@ -51,6 +51,7 @@ type Config struct {
 	OIDCSession          time.Duration
 
 	AllowNetworks []netip.Prefix
+	AllowHTTP     bool
 	OwnHosts      []string
 	EgressProxy   *url.URL
 	CAFile        string

@@ -101,6 +101,8 @@ var table = []Option{
 
 	{Name: "allow-networks", Value: "network,...", Help: "development only: private networks or addresses that deliveries may reach, including over HTTP and on any port",
 		set: func(c *Config, v string) (err error) { c.AllowNetworks, err = prefixes(v); return err }},
+	{Name: "allow-http", Default: "false", Flag: true, Help: "permit endpoints with unencrypted http URLs at public addresses; private addresses stay blocked",
+		set: func(c *Config, v string) (err error) { c.AllowHTTP, err = parse.Bool(v); return err }},
 	{Name: "own-hosts", Value: "host,...", Help: "this service's public host names, which are rejected in endpoint URLs",
 		set: func(c *Config, v string) error { c.OwnHosts = items(v); return nil }},
 	{Name: "egress-proxy", Value: "url", Secret: true, Help: "proxy for all deliveries: http://, https:// or socks5://, with an optional user:password@; HTTP_PROXY and HTTPS_PROXY are ignored",

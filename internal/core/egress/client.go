@@ -25,6 +25,8 @@ type Config struct {
 	// AllowNetworks are for development: inside them, and only there, the
 	// rules on scheme, IP literals, ports and names don't hold.
 	AllowNetworks []netip.Prefix
+	// AllowHTTP permits http URLs, on port 80 too. All other rules still apply to them.
+	AllowHTTP bool
 	// OwnHosts are refused as targets, as "host" or "host:port".
 	OwnHosts []string
 
@@ -178,6 +180,7 @@ func New(cfg Config) (*Client, error) {
 		now:       time.Now,
 	}
 	now := func() time.Time { return c.now() }
+	c.Guard.http = cfg.AllowHTTP
 	c.dial.guard, c.dial.via = c.Guard, cfg.Dial
 	c.SetTLS(cfg.RootCAs, cfg.ClientCertificates)
 	grace := time.Duration(0)

@@ -5,11 +5,12 @@ import (
 	"strings"
 )
 
-// Guard holds the operator's two settings that bear on what may be reached.
+// Guard holds the operator's settings that bear on what may be reached.
 // It keeps no state and opens nothing.
 type Guard struct {
 	allow []netip.Prefix
 	own   map[string]bool
+	http  bool // public addresses may be reached without TLS
 }
 
 // NewGuard makes a guard. allow are networks that development may reach

@@ -45,6 +45,9 @@ func (t *Target) Host() string { return t.host }
 // Port returns the port.
 func (t *Target) Port() int { return int(t.port) }
 
+// PublicHTTP reports whether requests may cross the internet without TLS.
+func (t *Target) PublicHTTP() bool { return t.scheme == "http" && !t.lifted }
+
 // URL returns the canonical URL. It may hold a secret: store it, don't log it.
 func (t *Target) URL() string { return t.scheme + "://" + t.auth + t.path }
 
@@ -68,6 +71,8 @@ func (g *Guard) ParseURL(raw string) (*Target, error) {
 	t := &Target{scheme: strings.ToLower(scheme), port: 443}
 	switch {
 	case t.scheme == "https":
+	case t.scheme == "http" && g.http:
+		t.port = 80
 	case t.scheme == "http" && len(g.allow) > 0:
 		t.port, t.lifted = 80, true
 	default:
@@ -146,7 +151,10 @@ func (g *Guard) authority(t *Target, auth string) error {
 	if err := g.host(t, host, bracketed); err != nil {
 		return err
 	}
-	if t.scheme == "https" && !portAllowed(t.port) {
+	if t.scheme == "http" && t.port == 80 {
+		return nil
+	}
+	if !portAllowed(t.port) {
 		if len(g.allow) == 0 {
 			return refuse("port", "the port must be 443 or 1024–65535, excluding the ports of well-known services")
 		}
