@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"github.com/surehook/surehook"
 )
 
 // RequestLimits bounds each caller on one node. A zero field means unlimited.
@@ -140,7 +142,9 @@ func (s *Service) limitOutbound(c *Principal, operation string, given func(path 
 	switch operation {
 	case "testWebhook":
 		return s.limits.tests.take(c.Account(), s.now)
-	case "checkURL", "pollSentinel", "listSentinelProviders", "getSentinelProvider":
+	case "checkURL": // an import checks every endpoint
+		lookup = !c.IsPlatform() || !c.may(surehook.PermAdmin)
+	case "pollSentinel", "listSentinelProviders", "getSentinelProvider":
 		lookup = true
 	case "updateSentinel":
 		lookup = given("secret")

@@ -78,6 +78,9 @@ func TestOutboundCallsAreLimitedPerTenant(t *testing.T) {
 	s.do(key, "POST", hook+"/test", "").limited("tests", "60")
 	s.portalPage("a").do("", "POST", hook+"/test", "").limited("tests", "60")
 	s.admin("POST", hook+"/test", "").succeeded()
+	for range 10 {
+		s.admin("POST", "/v1/check-url", target).succeeded()
+	}
 	for range 4 {
 		s.do(key, "POST", "/v1/check-url", target).succeeded()
 	}
