@@ -35,12 +35,14 @@ type AppEndpointView struct {
 	CreatedAt    Timestamp         `json:"createdAt"`
 	UpdatedAt    Timestamp         `json:"updatedAt"`
 	Credentials  bool              `json:"surehookCredentials,omitempty"` // it has credentials that are not shown
+	Paused       bool              `json:"surehookPaused,omitempty"`      // its messages are queued and not sent
 }
 
 func viewAppEndpoint(c *Principal, ep *surehook.Endpoint) *AppEndpointView {
 	v := &AppEndpointView{ID: ep.ID, UID: NullString(ep.UID), Description: ep.Description, Disabled: !ep.Enabled,
 		Channels: append([]string(nil), ep.Subjects...), ThrottleRate: NullInt(throttleRate(ep)), Metadata: ep.Metadata, Version: 1,
 		CreatedAt: Timestamp(ep.CreatedAt), UpdatedAt: Timestamp(ep.UpdatedAt), Credentials: ep.Credentials != surehook.Credentials{}}
+	v.Paused = ep.Limits.Paused
 	v.URL, _ = credential.Display(ep.URL, nil, c.may(surehook.PermWebhooksManage))
 	if !slices.Equal(ep.EventTypes, allTypes(ep)) {
 		for _, name := range ep.EventTypes {
@@ -125,6 +127,12 @@ type SaveAppEndpointRequest struct {
 	Body    AppEndpointInput
 }
 
+// resumes reports whether the request patches disabled to false. A replacement does not
+// count, because clients send that field with every edit.
+func (in *SaveAppEndpointRequest) resumes() bool {
+	return !in.Replace && in.Body.Disabled == Optional[bool]{Set: true}
+}
+
 // CreateAppEndpoint creates an endpoint with the svix profile.
 func (s *Service) CreateAppEndpoint(ctx context.Context, c *Principal, in SaveAppEndpointRequest) (*AppEndpointView, error) {
 	app, err := s.beginOwner(ctx, c, "createAppEndpoint", &in, in.App)
@@ -191,6 +199,9 @@ func (s *Service) UpdateAppEndpoint(ctx context.Context, c *Principal, in SaveAp
 	// lift the hold that other profiles put on a new URL.
 	if enabled != ep.Enabled || p.URL != nil && ep.Profile != profile.Svix.Name {
 		p.Enabled = &enabled
+	}
+	if in.resumes() {
+		p.Paused = new(false)
 	}
 	if p.URL != nil || p.EventTypes != nil || p.Subjects != nil || enabled && !ep.Enabled {
 		if err := s.types.permit(ctx, c, *cmp.Or(p.EventTypes, &ep.EventTypes)); err != nil {

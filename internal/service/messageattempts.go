@@ -123,8 +123,14 @@ func (s *Service) ExpungeResponse(ctx context.Context, c *Principal, in MessageP
 	return s.store.Scrub(ctx)
 }
 
+// AttemptCounts is the result of CountAttempts.
+type AttemptCounts struct {
+	surehook.StatsBucket
+	Unattempted int64 // deliveries that wait for their first attempt, up to mostPending
+}
+
 // CountAttempts sums an endpoint's attempts between After and Before, for up to 28 days.
-func (s *Service) CountAttempts(ctx context.Context, c *Principal, in MessageQuery) (sum surehook.StatsBucket, err error) {
+func (s *Service) CountAttempts(ctx context.Context, c *Principal, in MessageQuery) (sum AttemptCounts, err error) {
 	const longest = 28 * 24 * time.Hour
 	at, err := s.beginMessages(ctx, c, "countAttempts", &in, in.MessagePath)
 	if err != nil {
@@ -142,5 +148,7 @@ func (s *Service) CountAttempts(ctx context.Context, c *Principal, in MessageQue
 	if err != nil {
 		return sum, err
 	}
-	return buckets[0], nil
+	sum.StatsBucket = buckets[0]
+	sum.Unattempted, err = at.log.Unattempted(ctx, messagelog.Search{Endpoint: at.endpoint.Key, After: since, Before: until, ScanLimit: mostPending})
+	return sum, err
 }

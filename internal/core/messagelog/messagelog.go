@@ -65,6 +65,9 @@ type Store interface {
 	Messages(ctx context.Context, q Search) (Page[Message], error)
 	// Attempts leaves out tests, and endpoints that are not the tenant's own.
 	Attempts(ctx context.Context, q Search) (Page[Attempt], error)
+	// Unattempted counts the deliveries to the search's endpoint that have no attempt yet,
+	// among its ScanLimit newest pending ones. It uses the search's times and no other filter.
+	Unattempted(ctx context.Context, q Search) (int64, error)
 	// AttemptKey finds an attempt of the search's event or endpoint.
 	AttemptKey(ctx context.Context, q Search, id ulid.ULID) (int64, error)
 	// Payloads reads the data of distinct events in the given order, until it has maxBytes.

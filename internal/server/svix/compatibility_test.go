@@ -88,3 +88,20 @@ func TestListsBehaveAsInSvix(t *testing.T) {
 		}
 	})
 }
+
+func TestAPausedEndpointShowsItsBacklogAndResumes(t *testing.T) {
+	eachMailer(t, func(m mailer) {
+		const path = "app/a/endpoint/paused"
+		m.call(204, "DELETE", "app/a/endpoint/e", "")
+		m.addEndpoint(`"uid":"paused","surehookImport":{"id":"ep_` + strings.Repeat("1", 27) + `","paused":true}`)
+		for range 3 {
+			m.publish(`"eventId":null`)
+		}
+		m.await(path+"/stats", "pending", "3")
+		m.has(m.call(200, "GET", path+"/stats?until="+time.Now().Add(-time.Minute).UTC().Format(time.RFC3339), ""), "pending", "0")
+		m.has(m.call(200, "PUT", path, m.call(200, "GET", path, "").Raw), "surehookPaused", "true")
+		m.has(m.call(200, "PATCH", path, `{"disabled":null}`), "surehookPaused", "true")
+		m.has(m.call(200, "PATCH", path, `{"disabled":false}`), "surehookPaused", "")
+		m.await(path+"/stats", "[success,pending]", "[3,0]")
+	})
+}

@@ -1,0 +1,23 @@
+package admin
+
+import (
+	"context"
+
+	"github.com/surehook/surehook/internal/core/messagelog"
+)
+
+func (m messageLog) Unattempted(ctx context.Context, s messagelog.Search) (int64, error) {
+	return readHistory(ctx, m.db, func(tx HistoryTx) (int64, error) {
+		keys, err := keysAround(tx, s.After, s.Before, keySlack)
+		if err != nil {
+			return 0, err
+		}
+		var q Query
+		q.Add(`endpoint_key = ? AND `+usePendingEndpoint, s.Endpoint)
+		q.InRange(`event_key`, keys)
+		newest := `SELECT event_key, attempt FROM surehook.pending` + q.Where() + ` ORDER BY event_key DESC LIMIT ` + q.Arg(s.ScanLimit)
+		q.Conds = `p.attempt = 0`
+		q.Within(`(SELECT e.occurred_at FROM surehook.events e WHERE e.key = p.event_key)`, s.After, s.Before)
+		return scalar[int64](tx, "result", `SELECT count(*) FROM (`+newest+`) p`+q.Where(), q.Args...)
+	})
+}
