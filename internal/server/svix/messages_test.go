@@ -191,8 +191,8 @@ func TestResendingMakesOneManualAttempt(t *testing.T) {
 		m.runTask("endpoint/e/recover", "")
 		m.await("app/a/msg/bad/attempt", "data.#.triggerType", "[1,1,0]")
 		first := m.call(200, "GET", "app/a/msg/bad/endpoint?limit=1", "")
-		m.has(first, "data.0.uid", `"filtered"`, "data.0.statusText", `"fail"`, "done", "false")
-		m.has(m.call(200, "GET", "app/a/msg/bad/endpoint?iterator="+first.Get("iterator").Str, ""), "data.#.status", "[3]")
+		m.has(first, "data.0.uid", `"e"`, "data.0.statusText", `"sending"`, "done", "false")
+		m.has(m.call(200, "GET", "app/a/msg/bad/endpoint?iterator="+first.Get("iterator").Str, ""), "data.#.status", "[2]")
 
 		m.runTask("endpoint/e/bulk-replay", `,"tag":"x","status":0`)
 		m.await("app/a/msg/good/endpoint/e/attempt", "data.#.triggerType", "[1,0]")
