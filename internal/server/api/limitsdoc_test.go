@@ -48,7 +48,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"Requests per second, per key", count(c.KeyRate), "`key-rate`", "429 `key_rate`"},
 		{"Requests per second, per tenant or partner", count(c.TenantRate), "`tenant-rate`", "429 `tenant_rate`"},
 		{"Test events per minute, per account", count(c.TestRate), "`test-rate`", "429 `tests`"},
-		{"Other outbound calls per minute, per account", count(api.LookupsPerTest * c.TestRate), f("%d × `test-rate`", api.LookupsPerTest), "429 `lookups`"},
+		{"Other outbound calls per minute, per account, except a platform admin key's URL checks", count(api.LookupsPerTest * c.TestRate), f("%d × `test-rate`", api.LookupsPerTest), "429 `lookups`"},
 		{"Long polls and streams, per inbox", count(c.InboxReaders), "`inbox-readers`", "429 `inbox_readers`"},
 		{"Long polls and streams, per account", count(c.KeyReaders), "`key-readers`", "429 `key_readers`"},
 		{"Stalled uploads", "see [Uploads](#uploads)", "", "429 `uploads`"},
