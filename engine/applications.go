@@ -70,12 +70,7 @@ func (e *Engine) SaveApplication(ctx context.Context, id string, p ApplicationPa
 	if p.Create && !ownUID && !svixid.Valid(svixid.App, id) {
 		return nil, surehook.Invalid("id", "must be app_ followed by 27 letters and digits")
 	}
-	if p.UID != nil && *p.UID != "" {
-		if err := svixid.CheckUID("uid", svixid.App, *p.UID); err != nil {
-			return nil, err
-		}
-	}
-	if err := checkTenantMetadata(p.Metadata); err != nil {
+	if err := p.Check(); err != nil {
 		return nil, err
 	}
 	apps, err := tenantstore.ApplicationsOf(ctx, e.store)
@@ -95,6 +90,16 @@ func (e *Engine) SaveApplication(ctx context.Context, id string, p ApplicationPa
 		e.refreshed()
 	}
 	return t, err
+}
+
+// Check validates the fields that do not depend on other tenants.
+func (p ApplicationPatch) Check() error {
+	if p.UID != nil && *p.UID != "" {
+		if err := svixid.CheckUID("uid", svixid.App, *p.UID); err != nil {
+			return err
+		}
+	}
+	return checkTenantMetadata(p.Metadata)
 }
 
 // DeleteApplication removes a tenant together with its endpoints and their pending deliveries.

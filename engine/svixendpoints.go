@@ -46,6 +46,31 @@ type SvixWebhook struct {
 
 // CreateSvixWebhook registers an endpoint. ReadSecret returns its secret.
 func (e *Engine) CreateSvixWebhook(ctx context.Context, w SvixWebhook, by Actor) (*surehook.Endpoint, error) {
+	ep, err := e.svixEndpoint(w)
+	if err != nil {
+		return nil, err
+	}
+	ep, _, err = e.register(ctx, ep, w.Webhook, by)
+	return ep, err
+}
+
+// CheckSvixWebhook validates w as CreateSvixWebhook does, and stores nothing. It returns the
+// canonical URL and the number of endpoints that the tenant may have, or 0 for any number.
+func (e *Engine) CheckSvixWebhook(ctx context.Context, w SvixWebhook) (url string, limit int, err error) {
+	ep, err := e.svixEndpoint(w)
+	if err != nil {
+		return "", 0, err
+	}
+	if err := e.prepare(ctx, ep, w.Webhook); err != nil {
+		return "", 0, err
+	}
+	if _, _, err := e.secret(ep, w.Secret); err != nil {
+		return "", 0, err
+	}
+	return ep.URL, e.endpointLimit(ep), nil
+}
+
+func (e *Engine) svixEndpoint(w SvixWebhook) (*surehook.Endpoint, error) {
 	if !svixid.Valid(svixid.Endpoint, w.ID) {
 		return nil, surehook.Invalid("id", "must be ep_ followed by 27 letters and digits")
 	}
@@ -53,8 +78,7 @@ func (e *Engine) CreateSvixWebhook(ctx context.Context, w SvixWebhook, by Actor)
 	ep := e.endpoint(w.ID, w.Webhook)
 	ep.UID = w.UID
 	set(&ep.CreatedAt, w.CreatedAt)
-	ep, _, err := e.register(ctx, ep, w.Webhook, by)
-	return ep, err
+	return ep, nil
 }
 
 func svixType(ep *surehook.Endpoint, name string) bool {

@@ -66,26 +66,34 @@ func (e *Engine) CreateWebhook(ctx context.Context, w Webhook, by Actor) (*sureh
 
 // register checks and stores the endpoint that was built from w.
 func (e *Engine) register(ctx context.Context, ep *surehook.Endpoint, w Webhook, by Actor) (*surehook.Endpoint, string, error) {
-	if err := cmp.Or(e.checkEndpoint(ep), checkHeaders(w.Headers), checkFilters(&w.Subjects, &w.Identities)); err != nil {
-		return nil, "", err
-	}
-	if err := e.checkExpressions(ctx, ep); err != nil {
-		return nil, "", err
-	}
-	if ep.Pulled() {
-		if err := e.checkPulled(ctx, ep, w); err != nil {
-			return nil, "", err
-		}
-	} else if err := e.checkURL(ctx, ep); err != nil {
-		return nil, "", err
-	}
-	if err := e.setCredentials(ep, w.Credentials); err != nil {
-		return nil, "", err
-	}
-	if err := e.checkTokenAddress(ctx, w.Credentials.OAuth2); err != nil {
+	if err := e.prepare(ctx, ep, w); err != nil {
 		return nil, "", err
 	}
 	return e.create(ctx, ep, w.Secret, by)
+}
+
+// prepare checks the endpoint that was built from w, and seals its credentials.
+func (e *Engine) prepare(ctx context.Context, ep *surehook.Endpoint, w Webhook) error {
+	if err := cmp.Or(e.checkEndpoint(ep), checkHeaders(w.Headers), checkFilters(&w.Subjects, &w.Identities)); err != nil {
+		return err
+	}
+	if err := e.checkExpressions(ctx, ep); err != nil {
+		return err
+	}
+	if ep.Pulled() {
+		if err := e.checkPulled(ctx, ep, w); err != nil {
+			return err
+		}
+	} else if err := e.checkURL(ctx, ep); err != nil {
+		return err
+	}
+	if err := e.setCredentials(ep, w.Credentials); err != nil {
+		return err
+	}
+	if err := e.checkTokenAddress(ctx, w.Credentials.OAuth2); err != nil {
+		return err
+	}
+	return nil
 }
 
 // create stores an endpoint that was checked.

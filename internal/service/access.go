@@ -54,7 +54,7 @@ var accessRules = []struct {
 	{Access{[]string{surehook.PermWebhooksManage}, AnyScope}, []string{
 		"createAppEndpoint", "updateAppEndpoint", "deleteAppEndpoint", "setAppHeaders", "getAppSecret", "rotateAppSecret",
 	}},
-	{Access{[]string{surehook.PermAdmin}, PlatformScope}, []string{"createApplication", "updateApplication", "deleteApplication"}},
+	{Access{[]string{surehook.PermAdmin}, PlatformScope}, []string{"createApplication", "updateApplication", "deleteApplication", "checkImport"}},
 	{Access{[]string{surehook.PermRead}, PartnerScope}, []string{"listApplications", "listTenants", "getTenant"}},
 	{Access{[]string{surehook.PermRead}, PlatformScope}, []string{
 		"listPartners", "getPartner", "system", "nodes", "lanes", "listTasks",

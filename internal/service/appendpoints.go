@@ -142,7 +142,8 @@ func (s *Service) CreateAppEndpoint(ctx context.Context, c *Principal, in SaveAp
 	return s.createAppEndpoint(ctx, c, app, &in.Body)
 }
 
-func (s *Service) createAppEndpoint(ctx context.Context, c *Principal, app *surehook.Tenant, in *AppEndpointInput) (*AppEndpointView, error) {
+// newSvixWebhook validates and translates a new endpoint.
+func (s *Service) newSvixWebhook(ctx context.Context, c *Principal, app *surehook.Tenant, in *AppEndpointInput) (*engine.SvixWebhook, error) {
 	identity, err := in.Import.identity(c, svixid.Endpoint)
 	if err := cmp.Or(err, checkSvixHeaders(in.Headers, nil)); err != nil {
 		return nil, err
@@ -160,7 +161,15 @@ func (s *Service) createAppEndpoint(ctx context.Context, c *Principal, app *sure
 	if app.ID == "" {
 		w.Envelope = surehook.EnvelopeSvixOperational
 	}
-	ep, err := s.e.CreateSvixWebhook(ctx, engine.SvixWebhook{Webhook: w, ID: identity.ID, UID: *p.UID, CreatedAt: identity.CreatedAt}, c.actor())
+	return &engine.SvixWebhook{Webhook: w, ID: identity.ID, UID: *p.UID, CreatedAt: identity.CreatedAt}, nil
+}
+
+func (s *Service) createAppEndpoint(ctx context.Context, c *Principal, app *surehook.Tenant, in *AppEndpointInput) (*AppEndpointView, error) {
+	w, err := s.newSvixWebhook(ctx, c, app, in)
+	if err != nil {
+		return nil, err
+	}
+	ep, err := s.e.CreateSvixWebhook(ctx, *w, c.actor())
 	if err != nil {
 		return nil, renameField(err, "basic_auth", "url")
 	}
@@ -173,6 +182,7 @@ func (s *Service) UpdateAppEndpoint(ctx context.Context, c *Principal, in SaveAp
 	if err != nil {
 		return nil, false, err
 	}
+	imported := in.Body.Import
 	in.Body.Import = nil
 	ep, err := s.appEndpoint(ctx, c, app, in.Endpoint)
 	if in.Replace && surehook.CodeOf(err) == surehook.NotFound {
@@ -189,6 +199,9 @@ func (s *Service) UpdateAppEndpoint(ctx context.Context, c *Principal, in SaveAp
 	}
 	if in.Body.Secret.Value != "" && !in.Replace {
 		return nil, false, surehook.Invalid("secret", "cannot be patched; rotate the secret instead")
+	}
+	if _, denied := imported.identity(c, svixid.Endpoint); denied == nil {
+		in.Body.Import = imported // an import may filter by archived event types
 	}
 	p, err := s.endpointPatch(ctx, ep, &in.Body, in.Replace)
 	if err != nil {

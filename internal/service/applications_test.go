@@ -19,6 +19,7 @@ func applicationUseCases(f fixture) []useCase {
 		{"ListAppEndpoints", ListAppEndpointsRequest{"acme", IDRange{Limit: 1}}, read},
 		{"GetAppEndpoint", EndpointRef{"acme", f.hook}, read},
 		{"GetAppHeaders", EndpointRef{"acme", f.hook}, read},
+		{"CheckImport", ImportCheck{Application: &ApplicationInput{Name: Optional[string]{Set: true, Value: "n"}}}, admin},
 		{"CreateAppEndpoint", SaveAppEndpointRequest{EndpointRef: byUID, Body: AppEndpointInput{URL: Optional[string]{Set: true, Value: f.url}, UID: Optional[string]{Set: true, Value: "main"}}}, write},
 		{"UpdateAppEndpoint", SaveAppEndpointRequest{EndpointRef: byUID}, write},
 		{"SetAppHeaders", SetAppHeadersRequest{EndpointRef: byUID, Body: HeadersInput{Delete: []string{"a"}}}, write},

@@ -103,21 +103,8 @@ func (s *Service) ChangeEventType(ctx context.Context, c *Principal, in EventTyp
 		return nil, err
 	}
 	defer leave()
-	all, err := s.store.EventTypes(ctx)
+	t, created, err := s.changedType(ctx, &in)
 	if err != nil {
-		return nil, err
-	}
-	t := findType(all, in.Name)
-	created := t == nil
-	switch {
-	case created && !in.Replace:
-		return nil, surehook.Errorf(surehook.NotFound, "no such event type")
-	case created:
-		t, err = &surehook.EventType{Name: in.Name}, svixid.CheckName("name", in.Name)
-	case in.Create && !attributesOf(t).Archived:
-		return nil, surehook.Errorf(surehook.Conflict, "an event type with this name already exists")
-	}
-	if err := cmp.Or(err, in.apply(ctx, t)); err != nil {
 		return nil, err
 	}
 	if err := s.store.PutEventType(ctx, t, s.audit(c, "event_type.put", in.Name, "")); err != nil {
@@ -125,6 +112,28 @@ func (s *Service) ChangeEventType(ctx context.Context, c *Principal, in EventTyp
 	}
 	s.types.forget()
 	return &ChangedEventType{viewVersioned(t), created}, nil
+}
+
+// changedType returns an event type as a change would leave it, and whether it is new.
+func (s *Service) changedType(ctx context.Context, in *EventTypeChange) (*surehook.EventType, bool, error) {
+	all, err := s.store.EventTypes(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+	t := findType(all, in.Name)
+	created := t == nil
+	switch {
+	case created && !in.Replace:
+		return nil, false, surehook.Errorf(surehook.NotFound, "no such event type")
+	case created:
+		t, err = &surehook.EventType{Name: in.Name}, svixid.CheckName("name", in.Name)
+	case in.Create && !attributesOf(t).Archived:
+		return nil, false, surehook.Errorf(surehook.Conflict, "an event type with this name already exists")
+	}
+	if err := cmp.Or(err, in.apply(ctx, t)); err != nil {
+		return nil, false, err
+	}
+	return t, created, nil
 }
 
 func (in *EventTypeChange) apply(ctx context.Context, t *surehook.EventType) error {

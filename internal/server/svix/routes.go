@@ -14,6 +14,7 @@ func (s *server) routes() {
 	s.messageRoutes()
 	s.attemptRoutes()
 	s.taskRoutes()
+	s.importRoutes()
 
 	s.mux.HandleFunc(basePath+"/", func(w http.ResponseWriter, r *http.Request) {
 		if _, err := s.svc.AuthenticateSvix(r.Context(), bearer(r), requestID(w)); err != nil {
