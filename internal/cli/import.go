@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -22,8 +23,9 @@ func (c *cmd) importCmd() *cobra.Command {
 		Long: `Copy a Svix organization's event types, applications, endpoints, secrets and headers,
 keeping their IDs. SUREHOOK_KEY must be a platform admin key.
 
-The import only reads from Svix and only creates what Surehook lacks, so run it again to
-resume. An endpoint whose secret or headers cannot be copied is imported paused.
+The import only reads from Svix. Run it again to resume: without --update or --prune, it
+only creates what Surehook lacks. An endpoint whose secret or headers cannot be copied is
+imported paused.
 
 Exits with 1 if anything was not copied, is paused, or differs between the servers.`,
 		Example: "  surehook import svix --url https://svix.example.com --token-file svix.token --dry-run",
@@ -53,6 +55,8 @@ Exits with 1 if anything was not copied, is paused, or differs between the serve
 	f.StringVar(&source, "url", "", "URL of the Svix server")
 	f.String("token-file", "", "file with the Svix organization's token, or - for standard input")
 	f.BoolVar(&opt.DryRun, "dry-run", false, "report what would be copied, and change nothing")
+	f.BoolVar(&opt.Update, "update", false, "give existing items the source's values, replacing changes made in Surehook")
+	f.BoolVar(&opt.Prune, "prune", false, "delete applications and endpoints that the source does not have, even if they were created in Surehook")
 	f.BoolVar(&opt.Undelivered, "undelivered", false, "also deliver messages that failed or await a retry; stop Svix's workers first")
 	f.Var(&since, "since", "with --undelivered, ignore messages before this time, such as 72h or an RFC 3339 time")
 	parent := &cobra.Command{Use: "import", Short: "Import from another webhook service", RunE: group}
@@ -100,20 +104,32 @@ func (c *cmd) printImport(r sviximport.Report) error {
 		c.out.line("Dry run: nothing was changed. An import would give this result.")
 	}
 	row := func(kind string, n sviximport.Counts) []cell {
-		return []cell{text(kind), count(n.Copied), count(n.Existing), count(n.NotCopied)}
+		return []cell{text(kind), count(n.Copied), count(n.Existing), count(n.Updated), count(n.NotCopied)}
 	}
-	err := c.out.table([]string{"KIND", "COPIED", "EXISTING", "NOT COPIED"},
+	err := c.out.table([]string{"KIND", "COPIED", "EXISTING", "UPDATED", "NOT COPIED"},
 		[][]cell{row("event types", r.EventTypes), row("applications", r.Applications), row("endpoints", r.Endpoints), row("messages", r.Messages)})
 	c.out.line("\nNot part of the import:")
 	for _, what := range r.NeverCopied {
 		c.out.line("  %s", what)
 	}
-	if len(r.Problems) > 0 {
-		c.out.line("\nNeeds attention:")
-	}
-	words := strings.NewReplacer("_", " ").Replace
-	for _, p := range r.Problems {
-		c.out.line("  %s: %s %s: %s", c.out.paint(yellow, words(p.Result)), words(p.Kind), strings.TrimPrefix(p.Application+"/"+p.ID, "/"), p.Reason)
+	c.printImportItems("Changes:", r.Changes)
+	c.printImportItems("Needs attention:", r.Problems)
+	for _, note := range r.Notes {
+		c.out.line("\n%s", note)
 	}
 	return err
+}
+
+func (c *cmd) printImportItems(title string, items []sviximport.Problem) {
+	if len(items) > 0 {
+		c.out.line("\n%s", title)
+	}
+	words := strings.NewReplacer("_", " ").Replace
+	for _, p := range items {
+		name := strings.TrimPrefix(p.Application+"/"+p.ID, "/")
+		if p.ApplicationName != "" {
+			name += " (" + strings.TrimSuffix(strconv.Quote(p.ApplicationName)+", "+p.Host, ", ") + ")"
+		}
+		c.out.line("  %s: %s %s: %s", c.out.paint(yellow, words(p.Result)), words(p.Kind), name, p.Reason)
+	}
 }

@@ -49,7 +49,7 @@ func TestImportPausesIncompleteEndpointsAndKeepsRepairs(t *testing.T) {
 	to.call("DELETE", path+transformed, "")
 	delete(want, hidden)
 	want[plain], want[transformed] = "differs: the destination keeps its own description, secret\n", "deleted there"
-	problems(t, to.importFrom(from.server, 1), want)
+	problems(t, to.importAsPredicted(from.server, 1), want)
 	equal(t, to.get(path+plain, "description"), "edited")
 }
 
@@ -60,7 +60,7 @@ func TestRejectedFieldsDoNotLoseTheEndpoint(t *testing.T) {
 	short := from.endpoint(r.URL, "whsec_plantedA", nil)
 	verbose := from.endpoint(r.URL, secret, nil)
 	from.lists[from.app+"/endpoint"][2]["description"] = strings.Repeat("long", 5000)
-	problems(t, to.importFrom(from.server, 1), map[string]string{verbose: "differs: the destination rejects its description",
+	problems(t, to.importAsPredicted(from.server, 1), map[string]string{verbose: "differs: the destination rejects its description",
 		reserved: "paused: its header webhook-id", short: "paused: the destination rejects its secret"})
 	equal(t, to.get(from.app+"/endpoint/"+reserved+"/headers", "headers.@values"), `["a"]`)
 	for id, paused := range map[string]string{reserved: "true", short: "true", verbose: "false"} {
@@ -123,10 +123,11 @@ func TestImportFromSurehook(t *testing.T) {
 
 	sealed := from.call("POST", app+"/endpoint", `{"url":"`+withPassword(r.URL)+`"}`).Get("id").Str
 	from.call("DELETE", app+"/endpoint/off", "")
-	to.call("POST", "/api/v1/app", `{"name":"Here","uid":"taken"}`)
+	here := to.call("POST", "/api/v1/app", `{"name":"Here","uid":"taken"}`).Get("id").Str
 	taken := from.call("POST", "/api/v1/app", `{"name":"There","uid":"taken"}`).Get("id").Str
 	from.call("PUT", "/v1/tenants/native", `{}`)
-	problems(t, to.importFrom(from, 1), map[string]string{"native": "not created through the Svix API", sealed: "paused: its receiver credentials", taken: "already identifies", to.get(app+"/endpoint/off", "id"): "only at the destination"})
+	problems(t, to.importFrom(from, 1), map[string]string{"native": "not created through the Svix API", sealed: "paused: its receiver credentials",
+		taken: "delete that empty application", here: "only at the destination", to.get(app+"/endpoint/off", "id"): "only at the destination"})
 }
 
 func TestBadInputChangesNothing(t *testing.T) {

@@ -32,7 +32,7 @@ func (im *importer) importMessages(ctx context.Context, app application, endpoin
 	for _, ep := range endpoints {
 		ids, err := im.undelivered(ctx, app, ep.ID)
 		if affectsOneItem(err) { // a message can be created only once, so all of its endpoints must be known
-			im.problem(Item{Kind: "application", ID: app.ID}, notCopied, "its messages cannot be listed: "+err.Error())
+			im.problem(app.item(), notCopied, "its messages cannot be listed: "+err.Error())
 			return nil
 		} else if err != nil {
 			return err
@@ -43,7 +43,7 @@ func (im *importer) importMessages(ctx context.Context, app application, endpoin
 	}
 	im.found(len(recipients))
 	for _, id := range slices.Sorted(maps.Keys(recipients)) {
-		item := Item{"message", app.ID, id}
+		item := app.child("message", id)
 		targets, err := im.withoutSuccess(ctx, item, recipients[id])
 		var exists bool
 		if len(targets) == 0 {
@@ -52,7 +52,11 @@ func (im *importer) importMessages(ctx context.Context, app application, endpoin
 		} else if err == nil {
 			exists, err = im.copyMessage(ctx, item, targets, enabled)
 		}
-		if err := im.record(&im.report.Messages, item, exists, err); err != nil {
+		result := copied
+		if exists {
+			result = existing
+		}
+		if err := im.record(&im.report.Messages, item, result, err); err != nil {
 			return err
 		}
 	}
@@ -120,7 +124,7 @@ func (im *importer) copyMessage(ctx context.Context, item Item, endpoints []stri
 	if m.unreadable() {
 		return false, skipError("its payload has expired, was expunged or is not JSON, so the source does not return it")
 	}
-	if err := im.checkIdentity(ctx, collection, m.ID, m.EventID); err != nil {
+	if err := im.checkMessageIdentity(ctx, collection, m); err != nil {
 		return false, err
 	}
 	body := fields{"eventType": m.EventType, "eventId": m.EventID, "channels": m.Channels, "tags": m.Tags, "payload": m.Payload,
@@ -132,6 +136,22 @@ func (im *importer) copyMessage(ctx context.Context, item Item, endpoints []stri
 		im.problem(item, notCopied, omitted)
 	}
 	return false, err
+}
+
+// checkMessageIdentity fails if a message's ID is not in Svix's format, or its eventId is taken.
+func (im *importer) checkMessageIdentity(ctx context.Context, collection string, m message) error {
+	if !hasSvixID(m.ID) {
+		return errNative
+	}
+	if m.EventID == "" {
+		return nil
+	}
+	var holder resource
+	taken, err := im.Destination.find(ctx, child(collection, m.EventID), &holder)
+	if taken && holder.ID != m.ID {
+		return uidTaken(m.EventID, holder.ID)
+	}
+	return err
 }
 
 // compareMessage reports the endpoints that an earlier import left out.
