@@ -35,10 +35,12 @@ type BasicAuth struct {
 }
 
 // ClientTLS is a client certificate with its key, trusted CAs, or both, in PEM format.
+// It can also limit the TLS version.
 type ClientTLS struct {
 	Certificate string
 	PrivateKey  string
 	CA          string
+	MaxVersion  string `json:",omitempty"` // for the receiver: "1.2" or "1.3" (default)
 }
 
 // TLSSummary describes a ClientTLS for display.

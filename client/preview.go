@@ -26,7 +26,7 @@ type ExampleEvent struct {
 // Preview is a filter's verdict and the request body for one event.
 type Preview struct {
 	Matched        bool   `json:"matched"`
-	MissingField   string `json:"missing_field"` // the field whose absence prevented a match
+	MissingField   string `json:"missing_field"` // the missing or null field that prevented a match
 	FilterError    string `json:"filter_error"`
 	Body           string `json:"body"`
 	TransformError string `json:"transform_error"`

@@ -26,13 +26,15 @@ type TLS struct {
 	Certificate string `json:"certificate,omitempty"`
 	PrivateKey  string `json:"private_key,omitempty"`
 	CA          string `json:"ca,omitempty"`
+	MaxVersion  string `json:"max_version,omitempty"` // 1.2 or 1.3 (default)
 }
 
 // TLSInfo describes a saved TLS.
 type TLSInfo struct {
-	Subject   string  `json:"subject,omitempty"`
-	ExpiresAt *string `json:"expires_at"` // nil without a client certificate
-	HasCA     bool    `json:"has_ca"`
+	Subject    string  `json:"subject,omitempty"`
+	ExpiresAt  *string `json:"expires_at"` // nil without a client certificate
+	HasCA      bool    `json:"has_ca"`
+	MaxVersion string  `json:"max_version,omitempty"`
 }
 
 // SecondarySignature is an HMAC that is sent in addition to the standard signature.

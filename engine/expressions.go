@@ -17,7 +17,7 @@ const MaxExpressionBytes = expr.MaxBytes
 // Preview shows what an endpoint's filter and transform do with an event.
 type Preview struct {
 	Matched        bool   // the filter is true, or there is none
-	MissingField   string // the absent field that made the filter false, if any
+	MissingField   string // the absent or null field that made the filter false, if any
 	FilterError    string // why the filter would make a dead letter
 	Body           []byte // the request body, whether or not the filter matched
 	TransformError string // why the transform would make a dead letter

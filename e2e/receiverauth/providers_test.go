@@ -1,6 +1,7 @@
 package receiverauth
 
 import (
+	"crypto/tls"
 	"encoding/base64"
 	"net/http"
 	"net/url"
@@ -31,7 +32,7 @@ func TestA403DiscardsTheToken(t *testing.T) {
 	check(t, h.update(id, engine.Patch{Limits: &surehook.Limits{Attempts: 1}}))
 	h.deliver(1, surehook.Finish)
 	receiver.Use(refusing(403, "token-1"))
-	h.deliver(1, surehook.Dead)
+	h.deliver(1, surehook.Bury)
 	equal(t, "requests", len(receiver.Requests()), 2)
 	h.deliver(1, surehook.Finish)
 	equal(t, "fetches", len(tokens.Requests()), 2)
@@ -97,6 +98,22 @@ func TestLifetimesThatAreNotIntegers(t *testing.T) {
 		h.test(id, surehook.OK)
 		equal(t, "fetches with "+lifetime, len(tokens.Requests()), 1)
 	}
+}
+
+func TestTheTLSVersionCanBeLimited(t *testing.T) {
+	address, ca := serveTLS(t, false, func(w http.ResponseWriter, r *http.Request) {
+		if r.TLS.Version != tls.VersionTLS12 {
+			w.WriteHeader(http.StatusForbidden)
+		}
+	})
+	h := start(t, engine.Options{})
+	id := h.create(address, surehook.Credentials{TLS: &surehook.ClientTLS{CA: ca}})
+	h.test(id, surehook.Status4xx)
+	check(t, h.update(id, engine.Patch{TLS: &surehook.ClientTLS{CA: ca, MaxVersion: "1.2"}}))
+	h.test(id, surehook.OK)
+	check(t, h.update(id, engine.Patch{TLS: &surehook.ClientTLS{CA: ca, MaxVersion: "1.3"}}))
+	h.test(id, surehook.Status4xx)
+	refused(t, h.update(id, engine.Patch{TLS: &surehook.ClientTLS{MaxVersion: "1.1"}}), "tls.max_version")
 }
 
 func TestIndentedPEMIsAccepted(t *testing.T) {

@@ -17,6 +17,7 @@ type authFlags struct {
 	oauth2    client.OAuth2
 	basic     client.BasicAuth
 	secondary client.SecondarySignature
+	maxTLS    string
 }
 
 func (a *authFlags) add(cc *cobra.Command) {
@@ -33,12 +34,14 @@ func (a *authFlags) add(cc *cobra.Command) {
 	file("tls-cert-file", "the client certificate in PEM format")
 	file("tls-key-file", "the client certificate's key in PEM format")
 	file("tls-ca-file", "the CA certificates that verify the receiver, in PEM format")
+	f.StringVar(&a.maxTLS, "tls-max-version", "", "highest TLS version to use with the receiver: 1.2 or 1.3 (default)")
 	f.StringVar(&a.secondary.Format, "secondary-signature", "", "format of an additional signature: github, stripe, shopify or hmac")
 	file("secondary-secret-file", "the additional signature's secret")
 	f.StringVar(&a.secondary.Header, "secondary-header", "", "header name of the additional signature; required for hmac")
 	f.StringVar(&a.secondary.Algorithm, "secondary-algorithm", "", "for hmac: sha256 (default), sha1 or sha512")
 	f.StringVar(&a.secondary.Encoding, "secondary-encoding", "", "for hmac: hex (default) or base64")
 	f.StringVar(&a.secondary.Prefix, "secondary-prefix", "", "for hmac: text before the digest, such as sha256=")
+	offer(cc, "tls-max-version", "1.2", "1.3")
 	offer(cc, "secondary-signature", "github", "stripe", "shopify", "hmac")
 	offer(cc, "secondary-algorithm", "sha256", "sha1", "sha512")
 	offer(cc, "secondary-encoding", "hex", "base64")
@@ -71,7 +74,7 @@ func (a *authFlags) read(files *flagFiles, in *client.WebhookInput) error {
 		in.BasicAuth = &a.basic
 	}
 	if given(f, settingFlags["tls"]) {
-		in.TLS = &client.TLS{Certificate: files.pem("tls-cert-file"), PrivateKey: files.pem("tls-key-file"), CA: files.pem("tls-ca-file")}
+		in.TLS = &client.TLS{Certificate: files.pem("tls-cert-file"), PrivateKey: files.pem("tls-key-file"), CA: files.pem("tls-ca-file"), MaxVersion: a.maxTLS}
 	}
 	if given(f, settingFlags["secondary_signature"]) {
 		a.secondary.Secret = files.secret("secondary-secret-file")
@@ -81,6 +84,7 @@ func (a *authFlags) read(files *flagFiles, in *client.WebhookInput) error {
 }
 
 // checkTLSReplacement keeps a certificate renewal from removing the CA, and the reverse.
+// It keeps the version limit unless next has one.
 func checkTLSReplacement(ctx context.Context, api *client.Client, id string, next *client.TLS) error {
 	w, err := api.Webhook(ctx, id)
 	switch {
@@ -91,6 +95,7 @@ func checkTLSReplacement(ctx context.Context, api *client.Client, id string, nex
 	case w.TLS.ExpiresAt != nil && next.Certificate == "":
 		return usage("this would remove the client certificate: pass --tls-cert-file and --tls-key-file again, or add --clear tls")
 	}
+	next.MaxVersion = cmp.Or(next.MaxVersion, w.TLS.MaxVersion)
 	return nil
 }
 
@@ -104,7 +109,7 @@ func authFields(w client.Webhook) (fields []string) {
 		fields = append(fields, "basic auth", cmp.Or(b.Username, "set"))
 	}
 	if t := w.TLS; t != nil {
-		fields = append(fields, "client certificate", t.Subject, "certificate expires", moment(deref(t.ExpiresAt)))
+		fields = append(fields, "client certificate", t.Subject, "certificate expires", moment(deref(t.ExpiresAt)), "max TLS version", t.MaxVersion)
 		if t.HasCA {
 			fields = append(fields, "custom CA", "set")
 		}

@@ -24,7 +24,7 @@ var settingFlags = map[string][]string{
 	"identity_ids":        {"identity"},
 	"oauth2":              {"oauth2-token-url", "oauth2-client-id", "oauth2-secret-file", "oauth2-scope", "oauth2-audience", "oauth2-resource"},
 	"basic_auth":          {"basic-auth-user", "basic-auth-password-file"},
-	"tls":                 {"tls-cert-file", "tls-key-file", "tls-ca-file"},
+	"tls":                 {"tls-cert-file", "tls-key-file", "tls-ca-file", "tls-max-version"},
 	"secondary_signature": {"secondary-signature", "secondary-secret-file", "secondary-header", "secondary-algorithm", "secondary-encoding", "secondary-prefix"},
 }
 

@@ -31,7 +31,7 @@ type ExampleEvent struct {
 // PreviewResult is the filter's verdict and the body for one event.
 type PreviewResult struct {
 	Matched        bool   `json:"matched" doc:"Whether the filter accepts the event. True if there is no filter."`
-	MissingField   string `json:"missing_field" doc:"The field whose absence prevented a match, or empty."`
+	MissingField   string `json:"missing_field" doc:"The missing or null field that prevented a match, or empty."`
 	FilterError    string `json:"filter_error" doc:"Why the filter failed, or empty. Such an event becomes a dead letter."`
 	Body           string `json:"body" doc:"The exact request body. The output of a saved transform is hidden from keys without webhooks:manage."`
 	TransformError string `json:"transform_error" doc:"Why the transform failed, or empty. Such an event becomes a dead letter."`

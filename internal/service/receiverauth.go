@@ -26,6 +26,7 @@ type TLSInput struct {
 	Certificate string `json:"certificate,omitempty" doc:"The client certificate and its intermediates, in PEM format."`
 	PrivateKey  string `json:"private_key,omitempty" doc:"The certificate's unencrypted key, in PEM format. It is never returned. An update may omit it if the stored key matches the certificate."`
 	CA          string `json:"ca,omitempty" doc:"The CA certificates that verify the receiver, in PEM format."`
+	MaxVersion  string `json:"max_version,omitempty" enum:"1.2,1.3" doc:"The highest TLS version to use with the receiver. Default: 1.3."`
 }
 
 // SecondarySignatureInput configures an additional HMAC header.
@@ -62,9 +63,10 @@ type BasicAuthView struct {
 
 // TLSView summarizes a TLSInput.
 type TLSView struct {
-	Subject   string    `json:"subject,omitempty" doc:"The client certificate's subject."`
-	ExpiresAt Timestamp `json:"expires_at" doc:"When the client certificate expires. Null if there is none."`
-	HasCA     bool      `json:"has_ca" doc:"Whether the endpoint has its own CA certificates."`
+	Subject    string    `json:"subject,omitempty" doc:"The client certificate's subject."`
+	ExpiresAt  Timestamp `json:"expires_at" doc:"When the client certificate expires. Null if there is none."`
+	HasCA      bool      `json:"has_ca" doc:"Whether the endpoint has its own CA certificates."`
+	MaxVersion string    `json:"max_version,omitempty" doc:"The highest TLS version, if one was set."`
 }
 
 // SecondarySignatureView is a SecondarySignatureInput without its secret.
@@ -92,7 +94,7 @@ func refuseEmptyCredentials(oauth2 *OAuth2Input, basic *BasicAuthInput, tls *TLS
 	case basic != nil && basic.Username == credential.Hidden:
 		return surehook.Invalid("basic_auth.username", "is the placeholder from a response; omit basic_auth to keep the stored value")
 	case tls != nil && *tls == TLSInput{}:
-		return surehook.Invalid("tls", "must have a certificate with its private key, a CA, or both")
+		return surehook.Invalid("tls", "must have a certificate with its private key, a CA, or both, or a max_version")
 	}
 	return nil
 }
@@ -117,7 +119,7 @@ func viewCredentials(c *Principal, saved surehook.Credentials) (v CredentialsVie
 	}
 	if saved.TLS != nil {
 		summary := saved.TLS.Summary()
-		v.TLS = &TLSView{Subject: summary.Subject, ExpiresAt: Timestamp(summary.NotAfter), HasCA: summary.HasCA}
+		v.TLS = &TLSView{Subject: summary.Subject, ExpiresAt: Timestamp(summary.NotAfter), HasCA: summary.HasCA, MaxVersion: saved.TLS.MaxVersion}
 	}
 	if s := saved.SecondarySignature; s != nil {
 		v.SecondarySignature = &SecondarySignatureView{Format: s.Format, Header: s.Header, Algorithm: s.Algorithm, Encoding: s.Encoding, Prefix: s.Prefix}

@@ -13,8 +13,9 @@ import (
 const (
 	formatSealedCredentials = 1
 	formatReceiverSettings  = formatSealedCredentials // introduced by the same release
+	formatProviderOptions   = 2                       // oauth2.resource and tls.max_version
 
-	nodeFormat = formatSealedCredentials // the newest that this release reads
+	nodeFormat = formatProviderOptions // the newest that this release reads
 )
 
 // usesFormat reports whether a format is in use. The result holds until tx ends.
@@ -47,14 +48,29 @@ func (s *Store) adoptFormatIn(ctx context.Context, tx pgx.Tx, format int) (inUse
 
 // requireFormat refuses an endpoint with a setting that a registered node would ignore.
 func (s *Store) requireFormat(ctx context.Context, tx pgx.Tx, e *surehook.Endpoint) error {
-	setting := receiverSetting(e)
+	setting, format := providerOption(e.Credentials), formatProviderOptions
+	if setting == "" {
+		setting = receiverSetting(e)
+		format = formatReceiverSettings
+	}
 	if setting == "" {
 		return nil
 	}
-	if inUse, err := s.adoptFormatIn(ctx, tx, formatReceiverSettings); err != nil || inUse {
+	if inUse, err := s.adoptFormatIn(ctx, tx, format); err != nil || inUse {
 		return err
 	}
 	return surehook.Errorf(surehook.Conflict, "%s cannot be used while a node of an older release is registered; upgrade or stop that node first", setting)
+}
+
+// providerOption names the first setting of c that needs formatProviderOptions, if any.
+func providerOption(c surehook.Credentials) string {
+	switch {
+	case c.OAuth2 != nil && c.OAuth2.Resource != "":
+		return "oauth2.resource"
+	case c.TLS != nil && c.TLS.MaxVersion == "1.2":
+		return "tls.max_version"
+	}
+	return ""
 }
 
 // receiverSetting names the first setting of e that needs formatReceiverSettings, if any.

@@ -7,6 +7,7 @@ import (
 	"encoding/pem"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -78,6 +79,9 @@ func UnindentPEM(c *surehook.ClientTLS) {
 
 // CheckCertificates validates the public parts of TLS settings.
 func CheckCertificates(c surehook.ClientTLS) error {
+	if !slices.Contains([]string{"", "1.2", "1.3"}, c.MaxVersion) {
+		return surehook.Invalid("tls.max_version", "must be 1.2 or 1.3")
+	}
 	leaf, err := firstCertificate("tls.certificate", c.Certificate)
 	switch {
 	case err != nil:

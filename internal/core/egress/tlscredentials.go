@@ -17,12 +17,17 @@ type TLSCredentials struct {
 	certificate *tls.Certificate
 	roots       *x509.CertPool // replaces the client's CAs
 	caPEM       string         // added to the client's CAs if roots is nil
+	maxVersion  uint16         // 0 for no limit
 }
 
 // NewTLSCredentials parses settings whose private key is in clear text.
 func NewTLSCredentials(settings surehook.ClientTLS) (*TLSCredentials, error) {
 	c := &TLSCredentials{caPEM: settings.CA,
 		key: fmt.Sprintf(" %x %x", sha256.Sum256([]byte(settings.Certificate)), sha256.Sum256([]byte(settings.CA)))}
+	if settings.MaxVersion == "1.2" {
+		c.maxVersion = tls.VersionTLS12
+		c.key += " 1.2"
+	}
 	if settings.Certificate != "" {
 		pair, err := tls.X509KeyPair([]byte(settings.Certificate), []byte(settings.PrivateKey))
 		if err != nil {
@@ -38,15 +43,20 @@ func NewTLSCredentials(settings surehook.ClientTLS) (*TLSCredentials, error) {
 	return c, nil
 }
 
-// WithDefaultRoots returns credentials that also trust the client's CAs. c may be nil.
+// WithDefaultRoots returns credentials for a server other than the receiver. They also
+// trust the client's CAs, and do not limit the version. c may be nil.
 func (c *TLSCredentials) WithDefaultRoots() *TLSCredentials {
-	if c == nil || c.roots == nil {
+	if c == nil {
+		return nil
+	}
+	if c.roots == nil && c.maxVersion == 0 {
 		return c
 	}
 	return &TLSCredentials{key: c.key + " default roots", certificate: c.certificate, caPEM: c.caPEM}
 }
 
 func (c *TLSCredentials) apply(cfg *tls.Config) {
+	cfg.MaxVersion = c.maxVersion
 	if c.certificate != nil {
 		// Config.Certificates would withhold it from a server that does not list its issuer.
 		cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return c.certificate, nil }

@@ -42,5 +42,8 @@ func curlTLSOptions(e endpoint) (options string) {
 	if valueOrZero(e.TLS).HasCA {
 		options += " \\\n" + `  --cacert "${CA_CERT:?set it to a PEM file}"`
 	}
+	if valueOrZero(e.TLS).MaxVersion == "1.2" {
+		options += " --tls-max 1.2"
+	}
 	return options
 }

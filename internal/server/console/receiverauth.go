@@ -75,6 +75,7 @@ func credentialForms(c service.CredentialsView) []credentialForm {
 				{Name: "certificate", Label: "Client certificate", Hint: "PEM", PEM: true},
 				{Name: "private_key", Label: "Private key", Hint: "PEM, unencrypted", PEM: true},
 				{Name: "ca", Label: "CA certificates", Hint: "PEM", PEM: true},
+				{Name: "max_version", Label: "Highest version", Options: []string{"1.3", "1.2"}, Value: valueOrZero(c.TLS).MaxVersion},
 			}},
 		{Name: "secondary_signature", Title: "Secondary signature", Saved: c.SecondarySignature != nil,
 			About: "Add a signature in the format that your receiver already verifies.", Fields: []credentialField{
@@ -98,6 +99,7 @@ func (f *credentialForm) input(form url.Values) map[string]any {
 		case field.Name == "username", field.Name == "prefix": // shown on the page, and spaces are significant
 			in[field.Name] = raw
 		case text == "":
+		case field.Name == "max_version" && text == "1.3": // the default
 		case field.Name == "scopes" && text == field.Value: // a saved scope may contain a comma
 			in[field.Name] = strings.Fields(text)
 		case field.Name == "scopes":
