@@ -90,7 +90,8 @@ func TestCredentialFormsNeverShowSecrets(t *testing.T) {
 	}
 	submit(400, `value="shop"`, "oauth2", "token_url", "nonsense", "client_id", "shop", "client_secret", "hunter2")
 	submit(200, "client shop", "oauth2", "token_url", server.URL, "client_id", "shop", "client_secret", "hunter2")
-	submit(200, "client shop", "oauth2", "token_url", server.URL, "client_id", "shop", "scopes", "a b")
+	submit(200, "client shop", "oauth2", "token_url", server.URL, "client_id", "shop")
+	submit(200, "client shop", "oauth2", "token_url", server.URL, "client_id", "shop", "scopes", "a b", "client_secret", "hunter2")
 	submit(400, "was not saved", "basic_auth", "username", "ann", "password", "hunter2")
 	submit(400, "to confirm", "oauth2", "remove", "yes")
 	submit(200, "Changes saved", "oauth2", "remove", "yes", "sure", "yes")
