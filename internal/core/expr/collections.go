@@ -44,7 +44,7 @@ func (e *evaluation) chargeCollectionFunction(name string, args []ref.Val) {
 	case "distinct":
 		e.chargeElements(args[0], 1+count(args[0])/2)
 	case "sort", sortByKeys:
-		e.chargeElements(last, 2*bits.Len(uint(count(last)))) //nolint:gosec // a count is not negative
+		e.chargeElements(last, 2*bits.Len(uint(count(last))))
 	case "sets.contains", "sets.intersects", "sets.equivalent", "hasAny", "hasAll", "hasOnly", "hasExactly":
 		e.chargeElements(args[0], 1+count(args[1]))
 		e.chargeElements(args[1], 1+count(args[0]))
@@ -113,7 +113,7 @@ func orderComputedMap(e *evaluation, v ref.Val) ref.Val {
 		return v
 	}
 	size, _ := m.Size().(types.Int)
-	e.chargeKeys(m, 1+bits.Len(uint(size))) //nolint:gosec // a size is not negative
+	e.chargeKeys(m, 1+bits.Len(uint(size)))
 	return sortKeys(m)
 }
 
