@@ -14,6 +14,7 @@ const (
 	TypeEndpointCreated   = OperationalPrefix + "endpoint.created"
 	TypeEndpointUpdated   = OperationalPrefix + "endpoint.updated"
 	TypeEndpointDeleted   = OperationalPrefix + "endpoint.deleted"
+	TypeEndpointDisabled  = OperationalPrefix + "endpoint.disabled"
 	TypeSecretRotated     = OperationalPrefix + "endpoint.secret_rotated"
 	TypeEndpointFailing   = OperationalPrefix + "endpoint.failing"
 	TypeEndpointRecovered = OperationalPrefix + "endpoint.recovered"
@@ -31,7 +32,7 @@ type OperationalData struct {
 	PartnerID string `json:"partner_id,omitempty"`
 
 	Changed                 []string  `json:"changed,omitempty"`         // names of the updated settings
-	DisabledReason          string    `json:"disabled_reason,omitempty"` // set if a created or updated endpoint is disabled
+	DisabledReason          string    `json:"disabled_reason,omitempty"` // set if the endpoint is disabled
 	PreviousSecretExpiresAt time.Time `json:"previous_secret_expires_at,omitzero"`
 
 	ConsecutiveFailures int                 `json:"consecutive_failures,omitempty"`
@@ -70,8 +71,9 @@ func OperationalEventTypes() []EventType {
 		entry(TypeEndpointUpdated, "An endpoint's settings changed, or it was enabled or disabled.", `,"changed":["event_types"]`),
 		entry(TypeEndpointDeleted, "An endpoint was deleted.", ""),
 		entry(TypeSecretRotated, "An endpoint's signing secret was replaced.", `,"previous_secret_expires_at":"2026-01-16T09:30:00Z"`),
-		entry(TypeEndpointFailing, "Ten consecutive attempts to an endpoint failed.", `,"consecutive_failures":10,"failing_since":"2026-01-15T09:00:00Z"`+failure),
+		entry(TypeEndpointFailing, "Since an endpoint's last success, ten attempts failed, or four of one delivery.", `,"consecutive_failures":10,"failing_since":"2026-01-15T09:00:00Z"`+failure),
 		entry(TypeEndpointRecovered, "A delivery to a failing endpoint succeeded.", attempt+`"http_status":200}`),
 		entry(TypeDeliveryExhausted, "A delivery's last attempt failed, and it became a dead letter.", failure),
+		entry(TypeEndpointDisabled, "An endpoint was disabled, by failures or by a change.", `,"disabled_reason":"gone"`),
 	}
 }

@@ -49,6 +49,7 @@ type Profile struct {
 	SubscriptionHeader string
 	TimeHeader         string // when the event occurred
 	SequenceHeader     string // the event's place with its owner; absent where it has none
+	TenantHeader       string // the event's tenant, at platform and partner endpoints
 	SvixHeaders        bool   // the ID, timestamp and signature are also sent as svix-*
 	BareIDs            bool   // ids are ULIDs alone: our own go without their prefix
 	UserAgent          string // "{version}" stands for the version

@@ -34,6 +34,7 @@ func standard() Profile {
 		AttemptHeader:   "Surehook-Attempt",
 		TimeHeader:      "Surehook-Event-Time",
 		SequenceHeader:  "Surehook-Sequence",
+		TenantHeader:    "Surehook-Tenant",
 		UserAgent:       surehookAgent,
 		Retry: surehook.RetryPolicy{
 			Waits: []time.Duration{5 * time.Second, 5 * time.Minute, 30 * time.Minute, 2 * time.Hour,
@@ -62,6 +63,7 @@ func standard() Profile {
 func pylota() Profile {
 	p := standard()
 	p.Name = "pylota"
+	p.TenantHeader = ""
 	p.Envelope = surehook.EnvelopePylota
 	p.UserAgentSettable = true
 	p.WindowFromOccurrence = true
@@ -86,6 +88,7 @@ func pylota() Profile {
 func sentinel() Profile {
 	p := standard()
 	p.Name = "sentinel"
+	p.TenantHeader = ""
 	p.Envelope = surehook.EnvelopeSentinel
 	p.SubscriptionHeader = "X-MCP-Subscription-Id"
 	p.MaxBody = 256 << 10
@@ -143,6 +146,7 @@ func purpleWolf() Profile {
 func svix() Profile {
 	p := standard()
 	p.Name = "svix"
+	p.TenantHeader = ""
 	p.Envelope = surehook.EnvelopePayload
 	p.SvixHeaders = true
 	p.Gone, p.RetryGone = false, true

@@ -23,11 +23,11 @@ type standing struct {
 }
 
 // after returns the standing after a batch, and whether it has to be stored.
-func (st standing) after(t *admin.Tally, rule surehook.HealthRule) (next standing, changed bool) {
+func (st standing) after(tx admin.Tx, t *admin.Tally, rule surehook.HealthRule) (next standing, changed bool, err error) {
 	next = st
 	next.health, changed, _, _ = t.Settle(st.health, st.version, rule)
-	next.failing = t.Failing(st.failing, next.health)
-	return next, changed || next.failing != st.failing
+	next.failing, err = t.Failing(tx, st.failing, next.health)
+	return next, changed || next.failing != st.failing, err
 }
 
 // settleHealth updates each endpoint once, in key order, and only on change: a
@@ -43,7 +43,11 @@ func (s *Store) settleHealth(ctx context.Context, tx pgx.Tx, health map[int64]*a
 	}
 	keys = keys[:0]
 	for _, st := range seen {
-		if _, changed := st.after(health[st.key], rules[st.key]); changed {
+		_, changed, err := st.after(s.adminTx(ctx, tx), health[st.key], rules[st.key])
+		if err != nil {
+			return err
+		}
+		if changed {
 			keys = append(keys, st.key)
 		}
 	}
@@ -86,7 +90,11 @@ func (s *Store) standings(ctx context.Context, tx pgx.Tx, sql string, keys []int
 func (s *Store) updateHealth(ctx context.Context, tx pgx.Tx, locked []standing, health map[int64]*admin.Tally, rules map[int64]surehook.HealthRule) error {
 	batch := &pgx.Batch{}
 	for _, st := range locked {
-		if next, changed := st.after(health[st.key], rules[st.key]); changed {
+		next, changed, err := st.after(s.adminTx(ctx, tx), health[st.key], rules[st.key])
+		if err != nil {
+			return err
+		}
+		if changed {
 			h := next.health
 			batch.Queue(s.q(`UPDATE surehook.endpoints SET consecutive_failures = $2, first_failure_at = $3, last_failure_at = $4, last_success_at = $5,
 				reported_failing = $6 WHERE key = $1`), st.key, h.ConsecutiveFailures, millis(h.FirstFailureAt), millis(h.LastFailureAt), millis(h.LastSuccessAt), next.failing)

@@ -313,7 +313,11 @@ func (s *Store) settleOne(c *conn, key int64, t *admin.Tally, rule surehook.Heal
 		return err
 	}
 	next, changed, reason, trigger := t.Settle(h, version, rule)
-	if failing := t.Failing(wasFailing, next); changed || failing != wasFailing {
+	failing, err := t.Failing(s.adminTx(c), wasFailing, next)
+	if err != nil {
+		return err
+	}
+	if changed || failing != wasFailing {
 		if _, err := c.exec(`UPDATE endpoints SET consecutive_failures = ?, first_failure_at = ?, last_failure_at = ?, last_success_at = ?, reported_failing = ? WHERE key = ?`,
 			next.ConsecutiveFailures, next.FirstFailureAt, next.LastFailureAt, next.LastSuccessAt, failing, key); err != nil {
 			return err

@@ -30,6 +30,7 @@ const (
 	flagTenantScope = 1 << iota
 	flagTraceparent
 	flagTransformed
+	flagTenantHeader
 )
 
 var testHeader = egress.Field{Name: "webhook-test", Value: "true"}
@@ -42,6 +43,9 @@ func (d *Dispatcher) snapshot(r *route) string {
 	}
 	if r.Transform != "" {
 		flags |= flagTransformed
+	}
+	if r.namesTenant() {
+		flags |= flagTenantHeader
 	}
 	if d.opt.CarryTrace {
 		flags |= flagTraceparent
@@ -94,6 +98,9 @@ func SentRequest(a *surehook.Attempt, stored *surehook.Event) *surehook.SentRequ
 		e.Headers[name] = credential.Hidden
 	}
 	r := &route{Endpoint: e, profile: profileOf(e), envelope: Envelope(e)}
+	if flags&flagTenantHeader == 0 {
+		r.profile.TenantHeader = "" // earlier releases did not send it
+	}
 	r.header = r.staticHeader(fields[fieldUserAgent])
 	if a.Test {
 		r.header = append(r.header, testHeader)

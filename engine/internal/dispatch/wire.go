@@ -51,12 +51,20 @@ func (r *route) fields(ev *surehook.Event, a *surehook.Attempt, signature string
 	if p.SequenceHeader != "" && ev.Sequence > 0 {
 		add(p.SequenceHeader, strconv.FormatInt(ev.Sequence, 10))
 	}
+	if r.namesTenant() && ev.Tenant != "" {
+		add(p.TenantHeader, ev.Tenant)
+	}
 	h = append(h, r.header...)
 	r.setContentType(h, ev)
 	if trace && ev.Trace != "" {
 		add("traceparent", ev.Trace)
 	}
 	return h
+}
+
+// namesTenant reports whether requests say whose event they carry.
+func (r *route) namesTenant() bool {
+	return r.profile.TenantHeader != "" && r.Scope() != surehook.ScopeTenant
 }
 
 // sign returns the value of an attempt's signature header.

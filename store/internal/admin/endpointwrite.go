@@ -248,6 +248,9 @@ func DisableEndpoint(tx Tx, key int64, reason string, trigger *surehook.Attempt,
 		if err := emitNative(tx, key, surehook.TypeEndpointUpdated, surehook.OperationalData{Changed: []string{"enabled"}, DisabledReason: reason}); err != nil {
 			return err
 		}
+		if err := emitDisabled(tx, e); err != nil {
+			return err
+		}
 	}
 	if err := recordEndpointChange(tx, key, row.Disabling(e, reason, trigger)); err != nil || rule.Disabled == nil {
 		return err

@@ -85,6 +85,11 @@ func emitUpdate(tx Tx, old, e *surehook.Endpoint, a *surehook.AuditEntry) error 
 			return err
 		}
 	}
+	if !e.Enabled && (old.Enabled || old.DisabledReason != e.DisabledReason) {
+		if err := emitDisabled(tx, e); err != nil {
+			return err
+		}
+	}
 	if old.Secrets.Current != e.Secrets.Current {
 		data := surehook.OperationalData{PreviousSecretExpiresAt: e.Secrets.PreviousUntil.UTC()}
 		if err := emit(tx, e.Key, surehook.TypeSecretRotated, data); err != nil {
@@ -97,6 +102,10 @@ func emitUpdate(tx Tx, old, e *surehook.Endpoint, a *surehook.AuditEntry) error 
 		return nil
 	}
 	return emit(tx, e.Key, surehook.TypeEndpointUpdated, surehook.OperationalData{Changed: changed, DisabledReason: e.DisabledReason})
+}
+
+func emitDisabled(tx Tx, e *surehook.Endpoint) error {
+	return emitNative(tx, e.Key, surehook.TypeEndpointDisabled, surehook.OperationalData{DisabledReason: e.DisabledReason})
 }
 
 // reportable reports whether a failed attempt may cause operational events.

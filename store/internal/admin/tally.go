@@ -11,7 +11,8 @@ import (
 // and its operational events. A repeated batch stores none, so it emits nothing.
 type Tally struct {
 	surehook.Tally
-	success, failure *surehook.Attempt // the last of each
+	success, failure *surehook.Attempt   // the last of each
+	retried          []*surehook.Attempt // failures that are at least their delivery's fourth attempt
 	exhausted        []notice
 	health           []notice
 	messages         []notice // in Svix's format
@@ -31,6 +32,9 @@ func (t *Tally) Add(o *surehook.Outcome) {
 	}
 	if !a.Code.Ours() {
 		t.failure = a
+		if a.Number >= failingAttempt {
+			t.retried = append(t.retried, a)
+		}
 	}
 	if o.Decision == surehook.Bury && !a.Late && a.Code != surehook.EndpointDisabled && a.Code != surehook.EventUnavailable {
 		t.exhausted = append(t.exhausted, attemptNotice(surehook.TypeDeliveryExhausted, a))
@@ -43,19 +47,53 @@ func (t *Tally) Add(o *surehook.Outcome) {
 //
 // EmitOutcomes reports the transition that the last call found. If there is one,
 // the caller must hold the endpoint's lock and store the result.
-func (t *Tally) Failing(was bool, h surehook.Health) bool {
+func (t *Tally) Failing(tx Tx, was bool, h surehook.Health) (bool, error) {
 	t.health = nil
-	switch failing := h.ConsecutiveFailures >= surehook.FailingFrom; {
-	case !was && failing && t.failure != nil:
-		n := attemptNotice(surehook.TypeEndpointFailing, t.failure)
-		n.Data.ConsecutiveFailures, n.Data.FailingSince = h.ConsecutiveFailures, h.FirstFailureAt.UTC().Truncate(time.Millisecond)
-		t.health = []notice{n}
-		return true
-	case was && !failing && t.success != nil:
+	if was {
+		if t.success == nil || h.ConsecutiveFailures >= surehook.FailingFrom {
+			return true, nil
+		}
 		t.health = []notice{attemptNotice(surehook.TypeEndpointRecovered, t.success)}
-		return false
+		return false, nil
 	}
-	return was
+	cause, err := t.failingCause(tx, h)
+	if err != nil {
+		return false, err
+	}
+	if cause == nil {
+		return false, nil
+	}
+	n := attemptNotice(surehook.TypeEndpointFailing, cause)
+	n.Data.ConsecutiveFailures = h.ConsecutiveFailures
+	n.Data.FailingSince = h.FirstFailureAt.UTC().Truncate(time.Millisecond)
+	t.health = []notice{n}
+	return true, nil
+}
+
+// failingCause returns the attempt that makes an endpoint failing, or nil: since the last
+// success, ten attempts have failed, or four of one delivery.
+func (t *Tally) failingCause(tx Tx, h surehook.Health) (*surehook.Attempt, error) {
+	if h.ConsecutiveFailures >= surehook.FailingFrom {
+		return t.failure, nil
+	}
+	if h.ConsecutiveFailures < failingAttempt {
+		return nil, nil
+	}
+	for _, a := range t.retried {
+		if a.CreatedAt.Before(h.FirstFailureAt) {
+			continue
+		}
+		earlier, err := scalar[int](tx, "attempts", `SELECT count(*) FROM surehook.attempts
+			WHERE event_key = $1 AND `+unindexed+`endpoint_key = $2 AND number < $3 AND status <> 1 AND created_at >= $4`,
+			a.EventKey, a.EndpointKey, a.Number, h.FirstFailureAt)
+		if err != nil {
+			return nil, err
+		}
+		if earlier+1 >= failingAttempt {
+			return a, nil
+		}
+	}
+	return nil, nil
 }
 
 func attemptNotice(eventType string, a *surehook.Attempt) notice {

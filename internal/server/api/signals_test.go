@@ -1,0 +1,105 @@
+package api_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
+)
+
+// healthEvents returns the failing and recovered events so far, oldest first.
+func (s *site) healthEvents() (types []string) {
+	s.t.Helper()
+	var list struct{ Items []struct{ Type string } }
+	s.until("the outbox is empty", func() bool {
+		rows, err := s.store.Outbox(s.t.Context(), 1)
+		return err == nil && len(rows) == 0
+	})
+	s.admin("GET", "/v1/events?type=surehook:endpoint.*", "").into(&list)
+	for _, ev := range slices.Backward(list.Items) {
+		types = append(types, strings.TrimPrefix(ev.Type, "surehook:endpoint."))
+	}
+	return types
+}
+
+func TestFourFailuresOfOneDeliveryMakeAnEndpointFailing(t *testing.T) {
+	onBoth(t, func(t *testing.T, s *site) {
+		alerts := receivertest.New(t, nil)
+		s.hook(`{"url":"` + alerts.URL + `","event_types":["surehook:endpoint.failing","surehook:endpoint.recovered"]}`)
+		r := receivertest.New(t, nil)
+		hook := s.hook(`{"url":"` + r.URL + `","event_types":["a"],"limits":{"attempts":1}}`)
+		retry := func(event string, times int) {
+			for range times {
+				s.admin("POST", "/v1/webhooks/"+hook+"/deliveries/"+event+"/replay", "")
+				s.status(event, "dead")
+			}
+		}
+		expect := func(want ...string) {
+			t.Helper()
+			if got := s.healthEvents(); !slices.Equal(got, want) {
+				t.Fatalf("got %q, want %q", got, want)
+			}
+		}
+		r.Use(respond(500))
+		first := s.ends("dead", "")
+		retry(first, 1)
+		r.Use(nil)
+		s.ends("succeeded", "")
+		r.Use(respond(500))
+		s.ends("dead", "")
+		s.ends("dead", "")
+		retry(first, 3) // its fourth and fifth attempts, but with a success in between
+		expect()
+		retry(first, 1)
+		expect("failing")
+		retry(first, 1)
+		r.Use(nil)
+		s.ends("succeeded", "")
+		expect("failing", "recovered")
+
+		s.admin("PATCH", "/v1/webhooks/"+hook, `{"limits":{"attempts":4,"waits_ms":[1]}}`)
+		r.Use(respond(500))
+		s.ends("dead", "")
+		expect("failing", "recovered", "failing")
+	})
+}
+
+func TestATenantIsToldWhyItsEndpointWasDisabled(t *testing.T) {
+	onBoth(t, func(t *testing.T, s *site) {
+		alerts := receivertest.New(t, nil)
+		s.hook(`{"url":"` + alerts.URL + `","tenant_id":"acme","event_types":["` + surehook.TypeEndpointDisabled + `"]}`)
+		hook := s.hook(`{"url":"` + receivertest.New(t, respond(410)).URL + `","tenant_id":"acme"}`)
+		s.publish(`{"type":"a","tenant_id":"acme","data":1}`)
+		alerts.Wait(t, 1)
+		s.admin("PATCH", "/v1/webhooks/"+hook, `{"enabled":true}`)
+		s.admin("PATCH", "/v1/webhooks/"+hook, `{"enabled":false}`)
+		got := alerts.Wait(t, 2)
+		for i, reason := range []string{"gone", "manual"} {
+			if body := string(got[i].Body); !strings.Contains(body, `"disabled_reason":"`+reason+`"`) || !strings.Contains(body, hook) {
+				t.Errorf("%s", body)
+			}
+		}
+	})
+}
+
+func TestPlatformAndPartnerEndpointsAreToldTheTenant(t *testing.T) {
+	s := open(t)
+	s.admin("PUT", "/v1/partners/p1", `{}`)
+	s.admin("PUT", "/v1/tenants/acme", `{"partner_id":"p1"}`)
+	for settings, want := range map[string]string{
+		`"profile":"standard"`: "acme", `"partner_id":"p1"`: "acme", `"tenant_id":"acme"`: "", `"profile":"pylota"`: "", `"profile":"sentinel"`: "",
+	} {
+		r := receivertest.New(t, nil)
+		hook := s.hook(`{"url":"` + r.URL + `",` + settings + `}`)
+		s.publish(`{"type":"a","tenant_id":"acme","data":1}`)
+		if got := r.Wait(t, 1)[0].Get("Surehook-Tenant"); got != want {
+			t.Errorf("%s: %q", settings, got)
+		}
+		s.until("recorded", func() bool { return s.admin("GET", "/v1/webhooks/"+hook, "").field("last_success_at") != nil })
+		if shown := s.admin("GET", s.latestAttempt(hook), "").Raw; strings.Contains(string(shown), "Surehook-Tenant") != (want != "") {
+			t.Errorf("%s: %s", settings, shown)
+		}
+	}
+}
