@@ -39,13 +39,24 @@ func (t *Tally) Settle(h Health, version int64, rule HealthRule) (next Health, c
 		if h.ConsecutiveFailures > 0 || h.LastSuccessAt.IsZero() {
 			next.ConsecutiveFailures, next.FirstFailureAt, changed = 0, time.Time{}, true
 		}
+		if h.ExpressionFailures > 0 {
+			next.ExpressionFailures = 0
+			changed = true
+		}
 		if t.lastSuccess.After(h.LastSuccessAt) {
 			next.LastSuccessAt = t.lastSuccess
 		}
 	}
 	for _, o := range t.failures {
 		a := o.Attempt
-		if o.Version != version || a.Code.Ours() || finished(a).Before(next.LastSuccessAt) {
+		if o.Version != version || finished(a).Before(next.LastSuccessAt) {
+			continue
+		}
+		if a.Code == FilterFailed || a.Code == TransformFailed {
+			next.ExpressionFailures++
+			changed = true
+		}
+		if a.Code.Ours() {
 			continue
 		}
 		next.ConsecutiveFailures++

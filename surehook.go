@@ -144,10 +144,11 @@ type Endpoint struct {
 	UpdatedAt      time.Time
 	Deleted        bool // a tombstone, kept while rows point at it
 
-	Filter          string    // CEL expression that selects events; empty: no filter
-	FilterChangedAt time.Time // zero if the filter is the one that the endpoint was created with
-	Transform       string    // CEL expression whose value replaces the envelope; empty: none
-	SuccessStatuses []int     // statuses that count as success in addition to the profile's
+	Filter          string          // CEL expression that selects events; empty: no filter
+	FilterChangedAt time.Time       // zero if the filter is the one that the endpoint was created with
+	EarlierFilters  []EarlierFilter // oldest first; set by the stores
+	Transform       string          // CEL expression whose value replaces the envelope; empty: none
+	SuccessStatuses []int           // statuses that count as success in addition to the profile's
 	Credentials     Credentials
 	Metadata        map[string]string
 	UID             string          // the caller's own name in the Svix API; unique within the tenant
@@ -203,6 +204,10 @@ type Health struct {
 	FirstFailureAt      time.Time // of the current run of failures
 	LastFailureAt       time.Time
 	LastSuccessAt       time.Time
+
+	// ExpressionFailures counts the deliveries that the filter or the transform has failed
+	// since the last success. They make the endpoint Failing, but never disable it.
+	ExpressionFailures int
 }
 
 // Secrets are an endpoint's sealed signing secrets. Previous signs beside

@@ -147,6 +147,8 @@ type Webhook struct {
 	TLS                *TLSInfo            `json:"tls,omitempty"`
 	SecondarySignature *SecondarySignature `json:"secondary_signature,omitempty"`
 
+	ExpressionFailures int `json:"expression_failures,omitempty"` // deliveries that the filter or transform has failed since the last success
+
 	Skipped *Skipped `json:"skipped,omitempty"` // set if an update enabled an endpoint that skipped events
 
 	UID string `json:"uid,omitempty"` // set through the Svix API

@@ -116,8 +116,11 @@ func (c *cmd) hook(w client.Webhook, more ...string) error {
 		return c.out.value(w)
 	}
 	failures := ""
-	if w.ConsecutiveFailures > 0 {
-		failures = fmt.Sprintf("%d in a row", w.ConsecutiveFailures)
+	if n := w.ConsecutiveFailures + w.ExpressionFailures; n > 0 {
+		failures = fmt.Sprintf("%d in a row", n)
+	}
+	if w.ExpressionFailures > 0 {
+		failures += fmt.Sprintf(", %d caused by the filter or transform", w.ExpressionFailures)
 	}
 	if err := c.out.fields(slices.Concat([]string{"id", w.ID, "target", pulled(w), "url", w.URL, "state", hookState(w), "scope", w.Scope, "tenant", deref(w.TenantID), "partner", deref(w.PartnerID),
 		"description", printable(w.Description), "types", strings.Join(w.EventTypes, ", "), "subjects", strings.Join(w.Subjects, ", "),
@@ -213,7 +216,7 @@ func (c *cmd) hookListCmd() *cobra.Command {
 					if id := deref(w.TenantID) + deref(w.PartnerID); id != "" {
 						owner += " " + id
 					}
-					return []cell{text(w.ID), state(hookState(w)), text(owner), text(strings.Join(w.EventTypes, ",")), count(w.ConsecutiveFailures), text(cmp.Or(w.URL, "(pull)"))}
+					return []cell{text(w.ID), state(hookState(w)), text(owner), text(strings.Join(w.EventTypes, ",")), count(w.ConsecutiveFailures + w.ExpressionFailures), text(cmp.Or(w.URL, "(pull)"))}
 				}})
 		}),
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/core/eventtype"
+	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/core/validator"
 )
 

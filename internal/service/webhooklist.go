@@ -62,7 +62,7 @@ func (s *Service) fullViews(ctx context.Context, c *Principal, rows []*surehook.
 		if e.Pulled() && e.Inbox == e.Key {
 			keys = append(keys, e.Key)
 		}
-		if e.Health.ConsecutiveFailures > 0 {
+		if e.Health.ConsecutiveFailures+e.Health.ExpressionFailures > 0 {
 			failing = append(failing, e.Key)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
-const healthOf = `SELECT key, version, enabled, consecutive_failures, first_failure_at, last_failure_at, last_success_at, reported_failing
+const healthOf = `SELECT key, version, enabled, consecutive_failures, first_failure_at, last_failure_at, last_success_at, reported_failing, expression_failures
 	FROM surehook.endpoints WHERE key = ANY($1) AND NOT deleted`
 
 // standing is what decides about an endpoint's health.
@@ -80,7 +80,7 @@ func (s *Store) standings(ctx context.Context, tx pgx.Tx, sql string, keys []int
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (standing, error) {
 		var st standing
 		var first, last, success int64
-		err := row.Scan(&st.key, &st.version, &st.enabled, &st.health.ConsecutiveFailures, &first, &last, &success, &st.failing)
+		err := row.Scan(&st.key, &st.version, &st.enabled, &st.health.ConsecutiveFailures, &first, &last, &success, &st.failing, &st.health.ExpressionFailures)
 		st.health.FirstFailureAt, st.health.LastFailureAt, st.health.LastSuccessAt = at(first), at(last), at(success)
 		return st, err
 	})
@@ -97,7 +97,8 @@ func (s *Store) updateHealth(ctx context.Context, tx pgx.Tx, locked []standing, 
 		if changed {
 			h := next.health
 			batch.Queue(s.q(`UPDATE surehook.endpoints SET consecutive_failures = $2, first_failure_at = $3, last_failure_at = $4, last_success_at = $5,
-				reported_failing = $6 WHERE key = $1`), st.key, h.ConsecutiveFailures, millis(h.FirstFailureAt), millis(h.LastFailureAt), millis(h.LastSuccessAt), next.failing)
+				reported_failing = $6, expression_failures = $7 WHERE key = $1`),
+				st.key, h.ConsecutiveFailures, millis(h.FirstFailureAt), millis(h.LastFailureAt), millis(h.LastSuccessAt), next.failing, h.ExpressionFailures)
 		}
 	}
 	return tx.SendBatch(ctx, batch).Close()

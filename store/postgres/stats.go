@@ -19,7 +19,7 @@ import (
 // ended while it waited. What selects endpoints follows.
 const statsSQL = `SELECT ((created_at - $5) * 1000000 - $6) / $7 AS step, count(*), count(*) FILTER (WHERE status = 1), count(*) FILTER (WHERE status = 2),
 	count(*) FILTER (WHERE status = 3), coalesce(percentile_disc(ARRAY[0.5, 0.95, 0.99]) WITHIN GROUP (ORDER BY duration_us) FILTER (WHERE duration_us > 0), '{0,0,0}')
-	FROM surehook.attempts WHERE key >= $1 AND key < $2 AND created_at >= $3 AND created_at < $4 AND flags & 2 = 0 AND (status <> 3 OR duration_us > 0)`
+	FROM surehook.attempts WHERE key >= $1 AND key < $2 AND created_at >= $3 AND created_at < $4 AND ` + row.CountedSQL
 
 // Stats implements surehook.Endpoints. Every step of the window has its bucket. A long
 // window is read in parts, so that no transaction locks many partitions.

@@ -302,11 +302,11 @@ func (s *Store) settleOne(c *conn, key int64, t *admin.Tally, rule surehook.Heal
 	var h surehook.Health
 	var version int64
 	var enabled, wasFailing bool
-	found, err := c.one(`SELECT version, enabled, consecutive_failures, first_failure_at, last_failure_at, last_success_at, reported_failing
+	found, err := c.one(`SELECT version, enabled, consecutive_failures, first_failure_at, last_failure_at, last_success_at, reported_failing, expression_failures
 		FROM endpoints WHERE key = ? AND deleted = 0`, []any{key}, func(st *sqlite3.Stmt) error {
 		version, enabled, wasFailing = st.ColumnInt64(0), st.ColumnBool(1), st.ColumnBool(6)
 		h = surehook.Health{ConsecutiveFailures: st.ColumnInt(2), FirstFailureAt: at(st.ColumnInt64(3)),
-			LastFailureAt: at(st.ColumnInt64(4)), LastSuccessAt: at(st.ColumnInt64(5))}
+			LastFailureAt: at(st.ColumnInt64(4)), LastSuccessAt: at(st.ColumnInt64(5)), ExpressionFailures: st.ColumnInt(7)}
 		return nil
 	})
 	if err != nil || !found {
@@ -318,8 +318,9 @@ func (s *Store) settleOne(c *conn, key int64, t *admin.Tally, rule surehook.Heal
 		return err
 	}
 	if changed || failing != wasFailing {
-		if _, err := c.exec(`UPDATE endpoints SET consecutive_failures = ?, first_failure_at = ?, last_failure_at = ?, last_success_at = ?, reported_failing = ? WHERE key = ?`,
-			next.ConsecutiveFailures, next.FirstFailureAt, next.LastFailureAt, next.LastSuccessAt, failing, key); err != nil {
+		if _, err := c.exec(`UPDATE endpoints SET consecutive_failures = ?, first_failure_at = ?, last_failure_at = ?, last_success_at = ?, reported_failing = ?,
+			expression_failures = ? WHERE key = ?`,
+			next.ConsecutiveFailures, next.FirstFailureAt, next.LastFailureAt, next.LastSuccessAt, failing, next.ExpressionFailures, key); err != nil {
 			return err
 		}
 	}

@@ -32,7 +32,7 @@ func (s *Store) Stats(ctx context.Context, f surehook.StatsFilter, since, until 
 		}
 		at, args := statsOf(f)
 		return c.each(`SELECT status, created_at, duration_us FROM attempts a
-			WHERE `+at+` AND key >= ? AND key < ? AND created_at >= ? AND created_at < ? AND flags & 2 = 0 AND (status <> 3 OR duration_us > 0)`,
+			WHERE `+at+` AND key >= ? AND key < ? AND created_at >= ? AND created_at < ? AND `+row.CountedSQL,
 			append(args, low, high, row.CeilMillis(since), row.CeilMillis(until)), func(st *sqlite3.Stmt) error {
 				i := int(time.UnixMilli(st.ColumnInt64(1)).Sub(since) / step)
 				i = min(max(i, 0), n-1)

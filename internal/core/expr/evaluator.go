@@ -14,7 +14,7 @@ import (
 
 // Evaluator runs the expressions of one engine. It is safe for concurrent use.
 type Evaluator struct {
-	programs [2]sync.Map // by Kind: endpoint key → *cachedProgram
+	programs [2]sync.Map // by Kind: programKey → *cachedProgram
 	data     dataCache
 	throttle *throttle
 }
@@ -54,8 +54,17 @@ func sourceOf(kind Kind, ep *surehook.Endpoint) string {
 
 // program returns an endpoint's expression, and starts to compile it on first use.
 func (v *Evaluator) program(kind Kind, ep *surehook.Endpoint) *cachedProgram {
-	source := sourceOf(kind, ep)
-	entry, _ := v.programs[kind].Load(ep.Key)
+	return v.cached(kind, ep, programKey{endpoint: ep.Key}, sourceOf(kind, ep))
+}
+
+// programKey names an endpoint's current expression, or its nth earlier filter.
+type programKey struct {
+	endpoint int64
+	earlier  int
+}
+
+func (v *Evaluator) cached(kind Kind, ep *surehook.Endpoint, key programKey, source string) *cachedProgram {
+	entry, _ := v.programs[kind].Load(key)
 	if cached, ok := entry.(*cachedProgram); ok && cached.source == source {
 		return cached
 	}
@@ -66,10 +75,10 @@ func (v *Evaluator) program(kind Kind, ep *surehook.Endpoint) *cachedProgram {
 	}
 	if len(source) <= inlineBytes {
 		build()
-		v.programs[kind].Store(ep.Key, c)
+		v.programs[kind].Store(key, c)
 		return c
 	}
-	v.programs[kind].Store(ep.Key, c)
+	v.programs[kind].Store(key, c)
 	go func() { _ = v.throttle.do(context.Background(), owner{ep.Tenant, ep.Partner}, build) }() // cannot be canceled
 	select {
 	case <-c.ready:
@@ -80,8 +89,10 @@ func (v *Evaluator) program(kind Kind, ep *surehook.Endpoint) *cachedProgram {
 
 // Forget drops the programs of a deleted endpoint.
 func (v *Evaluator) Forget(endpoint int64) {
-	v.programs[Filter].Delete(endpoint)
-	v.programs[Transform].Delete(endpoint)
+	for earlier := range surehook.MaxEarlierFilters + 1 {
+		v.programs[Filter].Delete(programKey{endpoint, earlier})
+	}
+	v.programs[Transform].Delete(programKey{endpoint: endpoint})
 }
 
 // Select removes, in place, the endpoints whose filter rejects ev. It does not wait for
@@ -127,7 +138,10 @@ func (r Result) Rejected() bool { return !r.Matched && r.Failure == nil }
 // Evaluate runs an endpoint's expression, which must be set. It returns an error only
 // if ctx ends while it waits for the throttle.
 func (v *Evaluator) Evaluate(ctx context.Context, kind Kind, ep *surehook.Endpoint, ev *surehook.Event) (Result, error) {
-	c := v.program(kind, ep)
+	return v.evaluate(ctx, v.program(kind, ep), kind, ep, ev)
+}
+
+func (v *Evaluator) evaluate(ctx context.Context, c *cachedProgram, kind Kind, ep *surehook.Endpoint, ev *surehook.Event) (Result, error) {
 	if !c.compiled() {
 		select {
 		case <-c.ready:
@@ -182,13 +196,12 @@ type Plan struct {
 // pass false for filter. The error is that of Evaluate.
 func (v *Evaluator) Prepare(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event, filter bool) (Plan, error) {
 	if filter && ep.Filter != "" {
-		switch result, err := v.Evaluate(ctx, Filter, ep, ev); {
+		switch result, err := v.filterQueued(ctx, ep, ev); {
 		case err != nil:
 			return Plan{}, err
 		case result.Failure != nil:
 			return Plan{Code: surehook.FilterFailed, Reason: result.Failure.Error()}, err
-		case result.Rejected() && ev.CreatedAt.Truncate(time.Millisecond).After(ep.FilterChangedAt):
-			// An older event was queued under an earlier filter, and is sent.
+		case result.Rejected():
 			return Plan{Skip: true}, nil
 		}
 	}

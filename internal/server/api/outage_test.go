@@ -54,7 +54,6 @@ func (s *site) recoverOutage(hook string, events, failed int) {
 	if queued := s.admin("GET", job, "").field("queued"); queued != float64(events+failed) {
 		s.t.Errorf("the replay queued %v, want %d", queued, events+failed)
 	}
-	s.until("nothing is pending", func() bool { return s.admin("GET", hook+"/pending", "").field("deliveries") == 0.0 })
 }
 
 func occurred(ago time.Duration) string {

@@ -52,6 +52,7 @@ type endpoint struct {
 	Paused              bool              `json:"paused"`
 	DisabledReason      string            `json:"disabled_reason"`
 	ConsecutiveFailures int               `json:"consecutive_failures"`
+	ExpressionFailures  int               `json:"expression_failures"`
 	FirstFailureAt      stamp             `json:"first_failure_at"`
 	LastFailureAt       stamp             `json:"last_failure_at"`
 	LastSuccessAt       stamp             `json:"last_success_at"`
@@ -76,11 +77,14 @@ func (e endpoint) State() string {
 		return "disabled"
 	case e.Paused:
 		return "paused"
-	case e.ConsecutiveFailures > 0:
+	case e.Failures() > 0:
 		return "failing"
 	}
 	return "healthy"
 }
+
+// Failures counts the failed requests and expressions since the last success.
+func (e endpoint) Failures() int64 { return int64(e.ConsecutiveFailures + e.ExpressionFailures) }
 
 // Pulled tells an endpoint whose events wait in an inbox: it has no URL.
 func (e endpoint) Pulled() bool { return e.Target == "pull" }
@@ -317,7 +321,7 @@ func (p *endpointPage) pulled(v *visit) error {
 
 // latest finds why the endpoint fails: once it has answered, what was before is no reason.
 func (p *endpointPage) latest(v *visit) {
-	if p.Endpoint.ConsecutiveFailures == 0 && p.Endpoint.Enabled || p.Tested != nil || len(p.Filter) > 0 || v.r.URL.Query().Get("cursor") != "" {
+	if p.Endpoint.Failures() == 0 && p.Endpoint.Enabled || p.Tested != nil || len(p.Filter) > 0 || v.r.URL.Query().Get("cursor") != "" {
 		return
 	}
 	for i, a := range p.Attempts.Items {

@@ -189,17 +189,18 @@ const indentedDepth = 64
 
 // eventPage is an event's way.
 type eventPage struct {
-	Event      event
-	Data       string // as it is stored
-	Pretty     string // with line breaks; numbers as they are written
-	Size       int
-	Cut        bool
-	Deliveries []delivery
-	More       bool // there are more deliveries than are shown
-	Query      string
-	NotSent    string // the reason, if there are no deliveries
-	Exclusions []exclusion
-	Attempts   []attempt // of an event without deliveries, such as a test
+	Event          event
+	Data           string // as it is stored
+	Pretty         string // with line breaks; numbers as they are written
+	Size           int
+	Cut            bool
+	Deliveries     []delivery
+	More           bool // there are more deliveries than are shown
+	Query          string
+	NotSent        string // the reason, if there are no deliveries
+	Exclusions     []exclusion
+	MoreExclusions bool
+	Attempts       []attempt // of an event without deliveries, such as a test
 }
 
 func (v *visit) eventOf() (event, string, error) {
@@ -244,9 +245,10 @@ func (v *visit) event() error {
 	}
 	p.Deliveries, p.More = ds.Items, ds.Next != ""
 	if len(ds.Items) == 0 {
-		if p.Attempts = as.Items; len(p.Attempts) == 0 {
-			p.explainNotSent(v)
-		}
+		p.Attempts = as.Items
+	}
+	if len(p.Attempts) == 0 {
+		p.explainNotSent(v)
 	}
 	ids := make([]word, len(ds.Items))
 	for i, d := range ds.Items {

@@ -1,8 +1,10 @@
 package console
 
 import (
+	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/filter"
@@ -15,14 +17,16 @@ type exclusion struct {
 	Reason   string
 }
 
-// explainNotSent compares an event with the current settings of up to 20 endpoints
-// in its own scope. Routing decisions are not recorded.
+const maxExclusions = 50
+
+// explainNotSent compares an event with the current settings of the endpoints in its own
+// scope that have no delivery of it. Routing decisions are not recorded.
 func (p *eventPage) explainNotSent(v *visit) {
 	if p.Event.Type == surehook.TypeTest {
 		p.NotSent = "no attempt is recorded for this test event."
 		return
 	}
-	q := url.Values{"limit": {"20"}, "scope": {"platform"}}
+	q := url.Values{"limit": {"200"}, "scope": {"platform"}}
 	if p.Event.TenantID != "" {
 		q.Del("scope")
 		q.Set("tenant_id", string(p.Event.TenantID))
@@ -32,9 +36,30 @@ func (p *eventPage) explainNotSent(v *visit) {
 	if err == nil && len(l.Items) == 0 && v.key.Tenant != "" {
 		p.NotSent = "you have no endpoints."
 	}
+	p.MoreExclusions = l.Next != ""
 	for _, e := range l.Items {
+		if p.hasDelivery(v, e) {
+			continue
+		}
+		if len(p.Exclusions) == maxExclusions {
+			p.MoreExclusions = true
+			return
+		}
 		p.Exclusions = append(p.Exclusions, exclusion{e, v.exclusionReason(e, p.Event)})
 	}
+}
+
+// hasDelivery asks the API only if the page does not list all deliveries.
+func (p *eventPage) hasDelivery(v *visit, e endpoint) bool {
+	if slices.ContainsFunc(p.Deliveries, func(d delivery) bool { return d.WebhookID == e.ID }) {
+		return true
+	}
+	if !p.More {
+		return false
+	}
+	_, err := get[delivery](v, "/v1/webhooks/"+seg(e.ID)+"/deliveries/"+seg(p.Event.ID), nil)
+	refused, ok := errors.AsType[*problem](err)
+	return !ok || refused.Status != http.StatusNotFound
 }
 
 // exclusionReason applies the engine's matcher to one filter at a time.

@@ -116,6 +116,7 @@ func (s Store) UpdateEndpoint(ctx context.Context, id string, change func(*sureh
 		}
 		if e.Filter != old.Filter {
 			e.FilterChangedAt = e.UpdatedAt // the same clock as that of events
+			e.EarlierFilters = retireFilter(&old, e.UpdatedAt)
 		}
 		if e.Sentinel == nil || old.Sentinel == nil {
 			e.Sentinel = old.Sentinel
@@ -143,6 +144,12 @@ func (s Store) UpdateEndpoint(ctx context.Context, id string, change func(*sureh
 		return nil, err
 	}
 	return e, nil
+}
+
+// retireFilter returns an endpoint's earlier filters after its current one is replaced.
+func retireFilter(e *surehook.Endpoint, at time.Time) []surehook.EarlierFilter {
+	kept := e.EarlierFilters[max(len(e.EarlierFilters)-surehook.MaxEarlierFilters+1, 0):]
+	return append(slices.Clone(kept), surehook.EarlierFilter{Filter: e.Filter, From: e.FilterChangedAt.UTC(), Until: at.UTC()})
 }
 
 // lockForUpdate locks an endpoint's claims (its ordering may change), its row and
