@@ -1,0 +1,122 @@
+package modeltest
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/surehook/surehook/internal/testkit/enginetest"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
+)
+
+var (
+	firstSeed = flag.Uint64("first-seed", 1, "the seed of the first sequence")
+	sequences = flag.Uint64("sequences", 3, "the number of sequences on each store")
+)
+
+const (
+	operationsPerSequence = 60
+
+	openType       = "order.paid"
+	restrictedType = "mail.received"
+	mailPermission = "mail:read"
+)
+
+func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
+
+func TestRandomOperations(t *testing.T) {
+	for seed := *firstSeed; seed < *firstSeed+*sequences; seed++ {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				w := newWorld(t, dsn, seed)
+				for range operationsPerSequence {
+					w.step()
+				}
+				w.checkReads()
+				w.checkTables()
+				w.recoverAll()
+				w.checkArrivals()
+			})
+		})
+	}
+}
+
+// tenant is an application. It keeps its ID when it is deleted and created again.
+type tenant struct {
+	id, uid, partner string
+	deleted          bool
+}
+
+type endpoint struct {
+	id      string
+	number  int
+	tenant  *tenant
+	svix    bool
+	deleted bool
+	secret  string          // its signing secret
+	due     map[*event]bool // the events that must arrive
+}
+
+// event has the marker DATA-n- in its data. Every response to it has the marker RESPONSE-n-.
+type event struct {
+	id, eventType, partner string
+	number                 int
+	tenant                 *tenant
+	test, erased           bool
+}
+
+// principal is an API key, an app token or a browser session.
+type principal struct {
+	name        string
+	caller      *caller
+	prefixes    []string // of the routes that it uses
+	tenant      *tenant
+	partner     string
+	permissions []string
+	endUser     bool   // an app token or a portal session
+	fromToken   bool   // it ends with its application's tokens
+	keyID       string // of the API key that it ends with
+	revoked     bool
+}
+
+func (p *principal) may(permission string) bool {
+	return slices.Contains(p.permissions, permission) || slices.Contains(p.permissions, "admin")
+}
+
+func (p *principal) uses(route string) bool {
+	return slices.ContainsFunc(p.prefixes, func(prefix string) bool { return strings.HasPrefix(route, prefix) })
+}
+
+// The next methods are the rules of the manual.
+
+func (p *principal) seesTenant(t *tenant, partner string) bool {
+	switch {
+	case p.revoked:
+		return false
+	case p.tenant != nil:
+		return p.tenant == t
+	}
+	return p.partner == "" || p.partner == partner
+}
+
+func (p *principal) seesEvent(ev *event) bool {
+	return !ev.erased && p.seesTenant(ev.tenant, ev.partner)
+}
+
+func (p *principal) seesResponses(ev *event) bool {
+	return p.seesEvent(ev) && (ev.eventType != restrictedType || p.may(mailPermission))
+}
+
+func (p *principal) seesData(ev *event) bool {
+	if p.endUser {
+		return p.seesResponses(ev)
+	}
+	return p.seesEvent(ev)
+}
+
+func (p *principal) seesSecret(ep *endpoint) bool {
+	return ep.svix && p.may("webhooks:manage") && p.seesTenant(ep.tenant, ep.tenant.partner)
+}

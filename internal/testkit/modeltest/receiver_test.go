@@ -1,0 +1,83 @@
+package modeltest
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+)
+
+var markers = regexp.MustCompile(`(DATA|RESPONSE|PASSWORD)-(\d+)-`)
+
+// receiver serves every endpoint at /NUMBER/…, with the status that the test has chosen for it.
+type receiver struct {
+	url       string
+	published atomic.Int32
+
+	mu       sync.Mutex
+	statuses map[int]int // by endpoint; 200 if absent
+	requests []arrival
+}
+
+type arrival struct {
+	endpoint, event, status int
+	published               int // the number of events at that time
+}
+
+func newReceiver(t *testing.T) *receiver {
+	r := &receiver{statuses: make(map[int]int)}
+	server := httptest.NewServer(r)
+	t.Cleanup(server.Close)
+	r.url = server.URL
+	return r
+}
+
+func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
+	body, _ := io.ReadAll(req.Body) // without a marker, the request counts as not arrived
+	marker := markers.FindSubmatch(body)
+	if marker == nil {
+		return
+	}
+	a := arrival{endpoint: number(strings.Split(req.URL.Path, "/")[1]), event: number(string(marker[2]))}
+	a.status = r.status(a.endpoint)
+	a.published = int(r.published.Load())
+	r.mu.Lock()
+	r.requests = append(r.requests, a)
+	r.mu.Unlock()
+	response := fmt.Sprintf("RESPONSE-%d-", a.event)
+	w.Header().Set("Location", "/"+response)
+	w.WriteHeader(a.status)
+	_, _ = io.WriteString(w, response)
+}
+
+func number(digits string) int {
+	n, _ := strconv.Atoi(digits) // the test wrote them
+	return n
+}
+
+func (r *receiver) status(endpoint int) int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if status, ok := r.statuses[endpoint]; ok {
+		return status
+	}
+	return http.StatusOK
+}
+
+func (r *receiver) respondWith(endpoint, status int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.statuses[endpoint] = status
+}
+
+func (r *receiver) arrivals() []arrival {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return append([]arrival(nil), r.requests...)
+}
