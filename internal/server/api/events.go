@@ -69,7 +69,7 @@ func (s *server) getEvent(ctx context.Context, c *service.Principal, in service.
 	data := ev.Data
 	ev.Data = nil
 	body, err := json.Marshal(ev)
-	if err == nil && !ev.Erased {
+	if err == nil && len(data) > 0 {
 		body = slices.Concat(body[:len(body)-1], []byte(`,"data":`), data, []byte{'}'})
 	}
 	return &rawOut{ContentType: "application/json", Body: body}, err

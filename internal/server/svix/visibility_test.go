@@ -57,6 +57,9 @@ func (s site) shows(want bool, paths []string, headers ...string) {
 	s.Helper()
 	for _, path := range paths {
 		status, _, body := s.send("GET", path, "", headers...)
+		if status >= http.StatusInternalServerError {
+			s.Errorf("GET %s: status %d", path, status)
+		}
 		if strings.Contains(body.Raw, marker) != want {
 			s.Errorf("GET %s: status %d, shows the marker: %t", path, status, !want)
 		}
