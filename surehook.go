@@ -459,6 +459,8 @@ type Replay struct {
 	CreatedAt   time.Time
 	UpdatedAt   time.Time
 
+	Partner string // if set, only events that were accepted under this partner are replayed
+
 	Task *MessageFilter // set for a background task of the Svix API, whose kind is Status
 }
 

@@ -32,6 +32,13 @@ type ReplayRequest struct {
 	// Permit is asked about the type of each event that would be queued; its error
 	// ends the request, and nothing is queued. nil: all are permitted.
 	Permit func(eventType string) error
+	// Partner, if set, leaves out events that were not accepted under that partner.
+	Partner string
+}
+
+// ofPartner reports whether a replay that is restricted to a partner, or to none, includes an event.
+func ofPartner(partner string, ev *surehook.Event) bool {
+	return partner == "" || ev.Partner == partner
 }
 
 func (r *ReplayRequest) permit(eventType string) error {
@@ -120,6 +127,9 @@ func (e *Engine) selectWindow(ctx context.Context, ep *surehook.Endpoint, req Re
 		}
 		for _, ev := range page {
 			after = ev.Key
+			if !ofPartner(req.Partner, ev) {
+				continue
+			}
 			switch wanted, err := e.wants(bound, ep, ev); {
 			case err != nil && bound.Err() != nil && ctx.Err() == nil:
 				return nil, errReplayWide
@@ -189,10 +199,12 @@ func (e *Engine) selectIDs(ctx context.Context, ep *surehook.Endpoint, req Repla
 		path := fmt.Sprintf("ids[%d]", i)
 		ev, err := e.store.Event(ctx, tenant, id)
 		switch {
-		case surehook.CodeOf(err) == surehook.NotFound, err == nil && ep.Partner != "" && ev.Partner != ep.Partner:
-			return nil, surehook.Invalid(path, "is unknown") // another's doesn't exist for a partner
+		case surehook.CodeOf(err) == surehook.NotFound:
+			return nil, surehook.Invalid(path, "is unknown")
 		case err != nil:
 			return nil, err
+		case !ofPartner(ep.Partner, ev), !ofPartner(req.Partner, ev):
+			return nil, surehook.Invalid(path, "is unknown") // another's doesn't exist for a partner
 		}
 		if err := e.replayable(ctx, ep, ev, path); err != nil {
 			return nil, err
@@ -231,7 +243,7 @@ func (e *Engine) StartReplay(ctx context.Context, id string, req ReplayRequest, 
 		req.Until = now // never events that come later
 	}
 	r := &surehook.Replay{ID: e.NewID("rpl"), EndpointKey: ep.Key, EndpointID: ep.ID, Since: req.Since, Until: req.Until, Status: req.Status,
-		State: surehook.ReplayRunning, CreatedAt: now, UpdatedAt: now}
+		Partner: req.Partner, State: surehook.ReplayRunning, CreatedAt: now, UpdatedAt: now}
 	if r.Cursor, err = e.keyBefore(ctx, ep, req.AcceptedSince); err != nil {
 		return nil, err
 	}
@@ -329,6 +341,9 @@ func (e *Engine) stepReplay(r *surehook.Replay) (more bool, err error) {
 	for _, ev := range page {
 		next.Cursor = ev.Key
 		next.Scanned++
+		if !ofPartner(r.Partner, ev) {
+			continue
+		}
 		if wanted, err := e.wants(e.ctx, ep, ev); err != nil {
 			return false, err
 		} else if wanted {

@@ -99,7 +99,7 @@ var Tables = []Table{
 		of(Text, "code"), of(Said, "error"), of(MayBytes, "response", "request_record", "response_record")),
 	table("dead_letters", of(Key, "key", "event_key"), of(Int, "endpoint_key", "pending_id"), of(Text, "code"), of(Int32, "http_status", "attempts"),
 		of(Moment, "created_at")),
-	table("replays", of(Key, "key"), of(Text, "id"), of(Int, "endpoint_key", "since", "until"), of(Text, "status", "state", "task"), of(Key, "cursor"),
+	table("replays", of(Key, "key"), of(Text, "id"), of(Int, "endpoint_key", "since", "until"), of(Text, "status", "state", "task", "partner"), of(Key, "cursor"),
 		of(Int, "scanned", "queued", "total"), of(Said, "error"), of(Moment, "created_at"), of(Int, "updated_at")),
 	table("audit_log", of(Key, "key"), of(Moment, "at"), of(Text, "actor", "action", "target", "tenant"), of(Said, "request_id", "details")),
 	table("polls", of(Text, "provider", "subject"), of(List, "sentinels"), of(Bytes, "state"), of(Int, "due"), of(Int32, "failures"), of(Said, "error")),

@@ -2,8 +2,8 @@ package service
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -45,12 +45,15 @@ type BulkReplayResult struct {
 // SkippedLetters counts an endpoint's dead letters that were not replayed for one reason.
 type SkippedLetters struct {
 	WebhookID string `json:"webhook_id" doc:"The endpoint's ID. Empty for not_found."`
-	Reason    string `json:"reason" doc:"One of event_erased, event_expired, test_event, not_subscribed, filtered, forbidden, endpoint_disabled, endpoint_deleted or not_found. More values may be added."`
+	Reason    string `json:"reason" doc:"One of event_erased, event_expired, test_event, not_subscribed, filtered, forbidden, other_partner, endpoint_disabled, endpoint_deleted or not_found. More values may be added."`
 	Message   string `json:"message" doc:"A description of the reason."`
 	Count     int    `json:"count" doc:"The number of dead letters."`
 }
 
-const skipNotFound engine.SkipReason = "not_found"
+const (
+	skipNotFound     engine.SkipReason = "not_found"
+	skipOtherPartner engine.SkipReason = "other_partner"
+)
 
 var skipMessages = map[engine.SkipReason]string{
 	engine.SkipErased:           "the event's data was erased",
@@ -61,6 +64,7 @@ var skipMessages = map[engine.SkipReason]string{
 	engine.SkipForbidden:        "the event's type requires a permission that you do not have",
 	engine.SkipEndpointDisabled: "the endpoint is disabled",
 	engine.SkipEndpointDeleted:  "the endpoint was deleted",
+	skipOtherPartner:            "the event is from before the tenant moved to your partner",
 	skipNotFound:                "the dead letter does not exist, or was already replayed or discarded",
 }
 
@@ -80,15 +84,17 @@ func (s *Service) BulkReplayDeadLetters(ctx context.Context, c *Principal, in Bu
 			return nil, err
 		}
 		permitted := func(eventType string) (bool, error) {
-			err := s.types.permit(ctx, c, []string{eventType})
-			if _, refused := errors.AsType[*PermissionError](err); refused {
-				return false, nil
-			}
-			return err == nil, err
+			forbidden, err := s.typeForbidden(ctx, c, eventType)
+			return !forbidden, err
 		}
-		receipt, err := s.e.ReplayDeadLetters(ctx, selected.letters, permitted, c.actor())
+		found := len(selected.letters)
+		letters := slices.DeleteFunc(selected.letters, func(d surehook.DeadLetter) bool { return !c.seesPartner(d.EventPartner) })
+		receipt, err := s.e.ReplayDeadLetters(ctx, letters, permitted, c.actor())
 		if err != nil {
 			return nil, err
+		}
+		if hidden := found - len(letters); hidden > 0 {
+			receipt.Skipped = append(receipt.Skipped, engine.SkippedLetters{Reason: skipOtherPartner, Count: hidden})
 		}
 		if selected.missing > 0 {
 			receipt.Skipped = append(receipt.Skipped, engine.SkippedLetters{Reason: skipNotFound, Count: selected.missing})

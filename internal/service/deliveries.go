@@ -373,7 +373,10 @@ func (s *Service) ReplayDeadLetters(ctx context.Context, c *Principal, in DeadLe
 		if err != nil {
 			return nil, err
 		}
-		for _, d := range letters {
+		for i, d := range letters {
+			if !c.seesPartner(d.EventPartner) {
+				return nil, surehook.Invalid(fmt.Sprintf("ids[%d]", i), "cannot be replayed: "+skipMessages[skipOtherPartner])
+			}
 			if err := s.types.permit(ctx, c, []string{d.EventType}); err != nil {
 				return nil, err
 			}

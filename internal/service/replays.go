@@ -71,7 +71,8 @@ func (s *Service) Replay(ctx context.Context, c *Principal, in ReplayRequest) (*
 }
 
 func (s *Service) startReplay(ctx context.Context, c *Principal, ep *surehook.Endpoint, in *ReplayInput) (*Queued, error) {
-	req := engine.ReplayRequest{IDs: in.IDs, Status: in.Status, Permit: func(typ string) error { return s.types.permit(ctx, c, []string{typ}) }}
+	req := engine.ReplayRequest{IDs: in.IDs, Status: in.Status, Partner: c.partner(),
+		Permit: func(typ string) error { return s.types.permit(ctx, c, []string{typ}) }}
 	if in.Since != nil {
 		req.Since = *in.Since
 	}

@@ -103,6 +103,25 @@ func TestNewPartnerDoesNotSeeEarlierEvents(t *testing.T) {
 	})
 }
 
+func TestNewPartnerCannotReplayEarlierEvents(t *testing.T) {
+	eachStore(t, func(s site) {
+		e := newEchoing(s, "")
+		s.call(200, "PATCH", "/v1/tenants/shop", `{"partner_id":"b"}`)
+		b := s.asKey(`"partner_id":"b","permissions":["read","webhooks:manage"]`)
+		replay := "/v1/webhooks/" + e.endpoint + "/replay"
+		since := `"since":"` + time.Now().Add(-time.Hour).UTC().Format(time.RFC3339) + `"`
+		b.call(400, "POST", replay, `{"ids":["e1"]}`)
+		b.call(400, "POST", "/v1/dead-letters/replay", `{"ids":[`+s.call(200, "GET", "/v1/dead-letters", "").Get("items.0.id").Raw+`]}`)
+		_, _, bulk := b.send("POST", "/v1/dead-letters/bulk-replay", `{"webhook_id":"`+e.endpoint+`"}`)
+		b.has(bulk, "queued", "0", "skipped.0.reason", `"other_partner"`)
+		b.has(b.call(202, "POST", replay, `{`+since+`}`), "queued", "0")
+		job := "/v1/replays/" + b.call(202, "POST", replay, `{`+since+`,"background":true}`).Get("replay.id").Str
+		testkit.WaitFor(s.T, time.Minute, "the replay", func() bool { return b.call(200, "GET", job, "").Get("state").Str != "running" })
+		b.has(b.call(200, "GET", job, ""), "scanned", "1", "queued", "0")
+		s.has(s.call(202, "POST", replay, `{`+since+`}`), "queued", "1")
+	})
+}
+
 func TestRequiredPermissionCoversEveryRoute(t *testing.T) {
 	eachStore(t, func(s site) {
 		e := newEchoing(s, "")

@@ -193,7 +193,9 @@ func (w *world) changeURL(ep *endpoint) {
 
 // replay has an API key replay the tenant's events in some way. It must not send any that it cannot see.
 func (w *world) replay(ep *endpoint) {
-	p := pick(w, w.principals, func(p *principal) bool { return p.uses("/v1") && p.seesTenant(ep.tenant, ep.tenant.partner) })
+	p := pick(w, w.principals, func(p *principal) bool {
+		return p.uses("/v1") && p.may("webhooks:manage") && p.seesTenant(ep.tenant, ep.tenant.partner)
+	})
 	ev := pick(w, w.events, func(ev *event) bool { return ev.tenant == ep.tenant })
 	if ev == nil {
 		return
@@ -205,6 +207,7 @@ func (w *world) replay(ep *endpoint) {
 		[2]string{ep.path() + "/replay", `{` + since + `}`},
 		[2]string{ep.path() + "/replay", `{` + since + `,"background":true}`},
 		[2]string{"/v1/dead-letters/replay", `{"ids":["` + letter + `"]}`},
+		[2]string{"/v1/dead-letters/bulk-replay", `{"webhook_id":"` + ep.id + `"}`},
 		[2]string{"/api/v1/app/" + ep.tenant.id + "/msg/" + ev.id + "/endpoint/" + ep.id + "/resend", ""},
 		[2]string{"/api/v1/app/" + ep.tenant.id + "/endpoint/" + ep.id + "/replay-missing", `{` + since + `}`})
 	w.note("%s replays to endpoint %d: %v", p.name, ep.number, request)

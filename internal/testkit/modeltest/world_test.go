@@ -64,6 +64,9 @@ func newWorld(t *testing.T, dsn string, seed uint64) *world {
 		w.move(t)
 		w.addEndpoint(t)
 	}
+	for _, partner := range partners {
+		w.addKey(principal{partner: partner, permissions: []string{"read", "webhooks:manage", mailPermission}}, "partner_id", partner)
+	}
 	return w
 }
 

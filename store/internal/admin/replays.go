@@ -23,7 +23,7 @@ func replayColumns(r *surehook.Replay) columns {
 		{"key", &r.Key}, {"id", &r.ID}, {"endpoint_key", &r.EndpointKey}, {"since", &r.Since}, {"until", &r.Until},
 		{"status", &r.Status}, {"state", (*string)(&r.State)}, {"cursor", &r.Cursor}, {"scanned", &r.Scanned},
 		{"queued", &r.Queued}, {"total", &r.Total}, {"error", &r.Error}, {"created_at", &r.CreatedAt}, {"updated_at", &r.UpdatedAt},
-		{"task", asJSON(&r.Task)},
+		{"task", asJSON(&r.Task)}, {"partner", &r.Partner},
 	}
 }
 
