@@ -165,10 +165,15 @@ func (w *world) enable(ep *endpoint) {
 	w.acceptOffer(w.admin.call("PATCH", ep.path(), `{"enabled":true}`))
 }
 
-// acceptOffer makes the replay request that a response suggests, if any.
+// acceptOffer makes the replay request that a response suggests, if any. A pending delivery
+// may have disabled the endpoint again by then, and the next offer must make up for that.
 func (w *world) acceptOffer(response gjson.Result) {
-	if offer := strings.SplitN(response.Get("skipped.replay").Str, " ", 3); len(offer) == 3 {
-		w.admin.call(offer[0], offer[1], offer[2])
+	offer := strings.SplitN(response.Get("skipped.replay").Str, " ", 3)
+	if len(offer) != 3 {
+		return
+	}
+	if status, text := w.admin.send(offer[0], offer[1], offer[2]); status != http.StatusAccepted && status != http.StatusConflict {
+		w.t.Fatalf("%v: status %d: %s", offer, status, text)
 	}
 }
 
