@@ -90,7 +90,7 @@ func (v *visit) filterVerdict(e endpoint, ev event) string {
 	case err != nil || result.FilterError != "":
 		return "The current filter cannot be evaluated for this event."
 	case result.MissingField != "":
-		return "The filter does not match: the event has no field " + inert(result.MissingField) + "."
+		return "The filter does not match: the event has no field " + inert(result.MissingField) + ", or it is null."
 	case !result.Matched:
 		return "The filter does not match."
 	}
