@@ -55,7 +55,7 @@ func (s site) announce(route, cookies string) int {
 	if err != nil {
 		s.Fatalf("%s: %v", route, err)
 	}
-	return res.StatusCode //nolint:bodyclose // the connection is closed
+	return res.StatusCode
 }
 
 // signIn returns a new key, and the cookies of a console session and of a portal session.

@@ -48,7 +48,7 @@ func TestMessagesThatSvixAcceptsAreNotLost(t *testing.T) {
 
 func TestSpellingsThatSvixAccepts(t *testing.T) {
 	m := newMailer(newSite(t, nil))
-	for given, want := range map[string]string{"/a b?c=d e ": "/a%20b?c=d%20e", `?q=\u00a0x\r\n`: "/?q=%C2%A0x"} {
+	for given, want := range map[string]string{`/a b?c=d e\u0020`: "/a%20b?c=d%20e", `?q=\u00a0x\r\n`: "/?q=%C2%A0x"} {
 		base := strings.Join(strings.SplitN(m.receiver.URL, "/", 4)[:3], "/")
 		m.has(m.call(201, "POST", "app/a/endpoint", `{"url":"\n `+base+given+`"}`), "url", `"`+base+want+`"`)
 	}
