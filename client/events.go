@@ -132,7 +132,7 @@ func (c *Client) Events(ctx context.Context, f EventFilter) iter.Seq2[Event, err
 
 // Event reads an event.
 func (c *Client) Event(ctx context.Context, id string) (Event, error) {
-	return get[Event](ctx, c, "/v1/events/"+seg(id), nil)
+	return c.TenantEvent(ctx, "", id)
 }
 
 // Delivery is an event at an endpoint.
@@ -151,7 +151,7 @@ type Delivery struct {
 
 // EventDeliveries lists what became of an event at each endpoint.
 func (c *Client) EventDeliveries(ctx context.Context, id string) iter.Seq2[Delivery, error] {
-	return pages[Delivery](ctx, c, "/v1/events/"+seg(id)+"/deliveries", nil, Page{})
+	return c.TenantEventDeliveries(ctx, "", id)
 }
 
 // Deliveries lists an endpoint's deliveries by status: pending, succeeded, dead.
@@ -204,7 +204,7 @@ func (c *Client) ReplayDelivery(ctx context.Context, webhook, event string) (Que
 
 // EventAttempts lists every request that an event caused.
 func (c *Client) EventAttempts(ctx context.Context, id string) iter.Seq2[Attempt, error] {
-	return pages[Attempt](ctx, c, "/v1/events/"+seg(id)+"/attempts", nil, Page{})
+	return c.TenantEventAttempts(ctx, "", id)
 }
 
 // StatsBucket sums an endpoint's attempts in one step of time.

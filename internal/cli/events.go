@@ -139,16 +139,17 @@ func (c *cmd) eventListCmd() *cobra.Command {
 
 func (c *cmd) eventGetCmd() *cobra.Command {
 	var showDeliveries, showAttempts bool
+	var tenant string
 	cc := &cobra.Command{
 		Use: "get ID", Short: "Show an event, its deliveries or its attempts", Args: exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			switch {
 			case showDeliveries:
-				return list(c, api.EventDeliveries(ctx, args[0]), deliveries(0, noDeliveries))
+				return list(c, api.TenantEventDeliveries(ctx, tenant, args[0]), deliveries(0, noDeliveries))
 			case showAttempts:
-				return list(c, api.EventAttempts(ctx, args[0]), attempts(0, "no attempts for this event yet; see --deliveries"))
+				return list(c, api.TenantEventAttempts(ctx, tenant, args[0]), attempts(0, "no attempts for this event yet; see --deliveries"))
 			}
-			ev, err := api.Event(ctx, args[0])
+			ev, err := api.TenantEvent(ctx, tenant, args[0])
 			if err != nil {
 				return err
 			}
@@ -160,6 +161,7 @@ func (c *cmd) eventGetCmd() *cobra.Command {
 				"subjects", printable(strings.Join(ev.Subjects, ", ")), "occurred", moment(ev.OccurredAt), "accepted", moment(ev.CreatedAt), "data", printableJSON(ev.Data), "erased", erasedWord(ev.Erased))
 		}),
 	}
+	cc.Flags().StringVar(&tenant, "tenant", "", "the event's tenant, if several tenants use its ID")
 	cc.Flags().BoolVar(&showDeliveries, "deliveries", false, "list the event's deliveries")
 	cc.Flags().BoolVar(&showAttempts, "attempts", false, "list the event's attempts")
 	cc.MarkFlagsMutuallyExclusive("deliveries", "attempts")

@@ -74,7 +74,7 @@ func (s *Service) expireJWTs(ctx context.Context, tenant string, added jwtCutoff
 		return !step.IssuedUntil.After(added.IssuedUntil) && !added.At.After(s.now())
 	})
 	if len(steps) < maxJWTCutoffs {
-		stored.Steps = append(steps, added)
+		stored.Steps = slices.Concat(steps, []jwtCutoff{added})
 	}
 	raw, err := json.Marshal(stored)
 	if err != nil {

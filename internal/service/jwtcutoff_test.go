@@ -9,9 +9,9 @@ import (
 
 func TestEachJWTCutoffKeepsItsGracePeriod(t *testing.T) {
 	start := time.Now().Truncate(time.Second)
-	minute := func(n time.Duration) time.Time { return start.Add(n * time.Minute) }
+	minute := func(n int) time.Time { return start.Add(time.Duration(n) * time.Minute) }
 	cutoffs := []jwtCutoff{{IssuedUntil: minute(1), At: minute(0)}, {IssuedUntil: minute(6), At: minute(15)}}
-	for issued, want := range map[time.Duration]time.Duration{-5: 0, 1: 0, 3: 15, 7: 60} {
+	for issued, want := range map[int]int{-5: 0, 1: 0, 3: 15, 7: 60} {
 		claims := new(svixClaims)
 		claims.IssuedAt = jwt.NewNumericDate(minute(issued))
 		claims.ExpiresAt = jwt.NewNumericDate(minute(60))

@@ -1,0 +1,21 @@
+package client
+
+import (
+	"context"
+	"iter"
+)
+
+// TenantEvent is Event for an ID that several tenants may use. An empty tenant is the same as Event.
+func (c *Client) TenantEvent(ctx context.Context, tenant, id string) (Event, error) {
+	return get[Event](ctx, c, "/v1/events/"+seg(id), values("tenant_id", tenant))
+}
+
+// TenantEventDeliveries is EventDeliveries for the event of TenantEvent.
+func (c *Client) TenantEventDeliveries(ctx context.Context, tenant, id string) iter.Seq2[Delivery, error] {
+	return pages[Delivery](ctx, c, "/v1/events/"+seg(id)+"/deliveries", values("tenant_id", tenant), Page{})
+}
+
+// TenantEventAttempts is EventAttempts for the event of TenantEvent.
+func (c *Client) TenantEventAttempts(ctx context.Context, tenant, id string) iter.Seq2[Attempt, error] {
+	return pages[Attempt](ctx, c, "/v1/events/"+seg(id)+"/attempts", values("tenant_id", tenant), Page{})
+}
