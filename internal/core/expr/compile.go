@@ -155,8 +155,29 @@ func wrapOperands(tree *ast.AST) {
 			wrap("dyn", call.Args()...)
 		case operators.LogicalAnd, operators.LogicalOr:
 			wrap(logicalOperand, call.Args()...)
+		case operators.Add, operators.Subtract, operators.Multiply, operators.Divide:
+			if slices.ContainsFunc(call.Args(), isIntLiteral) && slices.ContainsFunc(call.Args(), mayBeJSON) {
+				wrap("dyn", e) // the checker would call it an integer, but the field may be a double
+			}
 		case "ceil", "floor", "round", "trunc": // so that the double can be combined with an integer
 			wrap("dyn", e)
 		}
 	}))
+}
+
+func isIntLiteral(e ast.Expr) bool {
+	return e.Kind() == ast.LiteralKind && e.AsLiteral().Type() == cel.IntType
+}
+
+// mayBeJSON reports whether an operand can be a value from the event's data, or was computed from one.
+func mayBeJSON(e ast.Expr) bool {
+	switch e.Kind() {
+	case ast.SelectKind:
+		return true
+	case ast.IdentKind:
+		return !strings.HasPrefix(e.AsIdent(), "@") // a macro's accumulator
+	case ast.CallKind:
+		return e.AsCall().FunctionName() != "size" && e.AsCall().FunctionName() != "int"
+	}
+	return false
 }

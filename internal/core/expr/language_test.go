@@ -60,12 +60,13 @@ func TestReshaping(t *testing.T) {
 		`[event.data.l, lists.range(2)].flatten()`:                        `[3,1.5,2,3,0,1]`,
 		`[event.data.l.first(), event.data.l.slice(0, 0).last()]`:         `[3,null]`,
 		`[sets.contains(event.data.l, [2, 3]), event.data.l.hasAny([9])]`: `[true,false]`,
-		`[math.round(event.data.amt), math.floor(event.data.int)]`:        `[10,7]`,
-		`[math.round(event.data.id), math.round(event.data.int) / 2]`:     `[9007199254740993,3.5]`,
-		`[math.least(event.data.l), math.greatest(event.data.amt, 3, 1)]`: `[1.5,9.5]`,
-		`[math.abs(-event.data.int), math.isNaN(event.data.int)]`:         `[7,false]`,
-		`[0, 2, 5, 80].map(n, event.data.s.truncate(n))`:                  `["","hé","héllo","héllo"]`,
-		`event.data.s.reverse()`:                                          `"olléh"`,
+		`[math.round(event.data.int * 100) / 1000, event.data.int * 2 + 0.5, math.ceil(event.data.amt * 0 + 1), (event.data.int + 1) / 2]`: `[0.7,14.5,1,4]`,
+		`[math.round(event.data.amt), math.floor(event.data.int)]`:                                                                         `[10,7]`,
+		`[math.round(event.data.id), math.round(event.data.int) / 2]`:                                                                      `[9007199254740993,3.5]`,
+		`[math.least(event.data.l), math.greatest(event.data.amt, 3, 1)]`:                                                                  `[1.5,9.5]`,
+		`[math.abs(-event.data.int), math.isNaN(event.data.int)]`:                                                                          `[7,false]`,
+		`[0, 2, 5, 80].map(n, event.data.s.truncate(n))`:                                                                                   `["","hé","héllo","héllo"]`,
+		`event.data.s.reverse()`: `"olléh"`,
 	} {
 		for range 10 {
 			if got := try(t, Transform, source, mixed); string(got.Body) != want {
