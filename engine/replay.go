@@ -18,6 +18,9 @@ const (
 	// A window with few events that match may be wide.
 	maxReplayScan = 20_000 // events looked at
 	maxReplayTime = 3 * time.Second
+
+	// maxClockLead is how far in the future a missed event may occur and still be replayed in the background.
+	maxClockLead = 24 * time.Hour
 )
 
 // ReplayRequest says which events to deliver again: by their ids, or by when they
@@ -239,8 +242,12 @@ func (e *Engine) StartReplay(ctx context.Context, id string, req ReplayRequest, 
 		return nil, err
 	}
 	now := e.now()
-	if req.Until.IsZero() || req.Until.After(now) {
-		req.Until = now // never events that come later
+	latest := now // never events that come later
+	if req.Status == "missed" {
+		latest = now.Add(maxClockLead) // later events are not missed, so they do no harm
+	}
+	if req.Until.IsZero() || req.Until.After(latest) {
+		req.Until = latest
 	}
 	r := &surehook.Replay{ID: e.NewID("rpl"), EndpointKey: ep.Key, EndpointID: ep.ID, Since: req.Since, Until: req.Until, Status: req.Status,
 		Partner: req.Partner, State: surehook.ReplayRunning, CreatedAt: now, UpdatedAt: now}

@@ -1,0 +1,17 @@
+package svix_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestOfferedReplayIncludesAnEventFromAClockThatIsAhead(t *testing.T) {
+	eachShop(t, func(s shop) {
+		s.call(200, "PATCH", mainEndpoint, `{"disabled":true}`)
+		s.call(202, "POST", "/v1/events", `{"type":"a.b","tenant_id":"shop","data":{},"occurred_at":"`+time.Now().Add(time.Hour).UTC().Format(time.RFC3339)+`"}`)
+		offer := strings.SplitN(s.call(200, "PATCH", "/v1/webhooks/"+s.endpointID, `{"enabled":true}`).Get("skipped.replay").Str, " ", 3)
+		s.call(202, offer[0], offer[1], offer[2])
+		s.receiver.Wait(s.T, 1)
+	})
+}
