@@ -43,7 +43,7 @@ type AttemptResponse struct {
 
 // Attempt returns one of an event's attempts with its request and response.
 func (c *Client) Attempt(ctx context.Context, eventID, attemptID string) (AttemptDetail, error) {
-	return get[AttemptDetail](ctx, c, "/v1/events/"+seg(eventID)+"/attempts/"+seg(attemptID), nil)
+	return c.TenantAttempt(ctx, "", eventID, attemptID)
 }
 
 // AttemptFilter selects attempts. Zero fields match everything.

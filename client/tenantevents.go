@@ -19,3 +19,8 @@ func (c *Client) TenantEventDeliveries(ctx context.Context, tenant, id string) i
 func (c *Client) TenantEventAttempts(ctx context.Context, tenant, id string) iter.Seq2[Attempt, error] {
 	return pages[Attempt](ctx, c, "/v1/events/"+seg(id)+"/attempts", values("tenant_id", tenant), Page{})
 }
+
+// TenantAttempt is Attempt for the event of TenantEvent.
+func (c *Client) TenantAttempt(ctx context.Context, tenant, eventID, attemptID string) (AttemptDetail, error) {
+	return get[AttemptDetail](ctx, c, "/v1/events/"+seg(eventID)+"/attempts/"+seg(attemptID), values("tenant_id", tenant))
+}

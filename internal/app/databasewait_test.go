@@ -91,5 +91,7 @@ func TestServerIsAliveWhileItsStoreOpensSlowly(t *testing.T) {
 		t.Errorf("/readyz while the store opens: %d", status)
 	}
 	cancel()
-	<-done
+	if err := <-done; err != nil && !errors.Is(err, context.Canceled) {
+		t.Logf("the interrupted start: %v", err)
+	}
 }

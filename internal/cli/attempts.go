@@ -44,14 +44,15 @@ pass its EVENT and ID columns to surehook events attempt.`,
 }
 
 func (c *cmd) eventAttemptCmd() *cobra.Command {
-	return &cobra.Command{
+	var tenant string
+	cc := &cobra.Command{
 		Use: "attempt EVENT_ID ATTEMPT_ID", Short: "Show an attempt's request and response", Args: exactly("EVENT_ID", "ATTEMPT_ID"),
 		Long: `Show the request that was sent and the receiver's response. Signatures and credentials
 are hidden, and long responses are truncated.
 
 Find attempt IDs with surehook webhooks attempts or surehook events get --attempts.`,
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
-			a, err := api.Attempt(ctx, args[0], args[1])
+			a, err := api.TenantAttempt(ctx, tenant, args[0], args[1])
 			if err != nil {
 				return err
 			}
@@ -63,6 +64,8 @@ Find attempt IDs with surehook webhooks attempts or surehook events get --attemp
 				"duration", fmt.Sprintf("%.1f ms", a.DurationMS), "request", formatRequest(a.HTTPRequest), "response", formatResponse(a.HTTPResponse))
 		}),
 	}
+	cc.Flags().StringVar(&tenant, "tenant", "", "the event's tenant, if several tenants use its ID")
+	return cc
 }
 
 func formatRequest(r *client.AttemptRequest) string {

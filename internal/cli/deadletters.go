@@ -245,7 +245,11 @@ func (c *cmd) replayMatching(ctx context.Context, api *client.Client, f client.D
 	} else {
 		c.out.line("%s queued", plural(result.Queued, "delivery", "deliveries"))
 		for _, s := range result.Skipped {
-			c.out.line("%s not replayed: %s (%s)", plural(s.Count, "dead letter", "dead letters"), s.Message, s.WebhookID)
+			reason := s.Message
+			if s.WebhookID != "" {
+				reason += " (" + s.WebhookID + ")"
+			}
+			c.out.line("%s not replayed: %s", plural(s.Count, "dead letter", "dead letters"), reason)
 		}
 	}
 	if result.Queued == 0 && disabled != "" {

@@ -206,5 +206,8 @@ func (s *Service) DeleteApplication(ctx context.Context, c *Principal, in ByID) 
 	if err := s.expireJWTs(ctx, app.ID, jwtCutoff{IssuedUntil: s.now(), At: s.now()}); err != nil {
 		return err
 	}
+	if err := s.rememberUID(ctx, app); err != nil {
+		return err
+	}
 	return s.e.DeleteApplication(ctx, app.ID, c.actor())
 }

@@ -53,6 +53,8 @@ func (s *Service) eraseNamed(ctx context.Context, c *Principal, named engine.Era
 	}
 	got, err := s.e.Erase(ctx, req, c.actor())
 	switch {
+	case req.Tenant == named.Tenant && err == nil && got == (engine.EraseReceipt{}):
+		return got, s.refuseDeletedUID(ctx, named.Tenant)
 	case req.Tenant == named.Tenant:
 		return got, err
 	case len(req.IDs) > 0 && surehook.CodeOf(err) == surehook.InvalidRequest:

@@ -189,7 +189,11 @@ func (s *Service) GetEvent(ctx context.Context, c *Principal, in ByEvent) (*Even
 	if err != nil {
 		return nil, err
 	}
-	forbidden, err := s.dataForbidden(ctx, c, ev.Type, ev.Partner)
+	eventType, err := s.contentType(ctx, ev)
+	if err != nil {
+		return nil, err
+	}
+	forbidden, err := s.dataForbidden(ctx, c, eventType, ev.Partner)
 	if err != nil {
 		return nil, err
 	}

@@ -35,8 +35,18 @@ func (c *Principal) scope(name string) (string, error) {
 	return c.scopeBy(name, tenantDirectory.TenantID)
 }
 
-// publishScope is scope without a read of the store for each event.
+// publishScope is scope without a read of the store for each event. It refuses a key whose
+// tenant has become a uid: its events would reach no endpoint.
 func (c *Principal) publishScope(name string) (string, error) {
+	if own := c.tenant(); own != "" {
+		id, err := c.tenants.CachedTenantID(context.Background(), own)
+		if err != nil {
+			return "", err
+		}
+		if id != own {
+			return "", surehook.Errorf(surehook.Conflict, "this API key's tenant %q is now the uid of an application; create a new key for it", own)
+		}
+	}
 	return c.scopeBy(name, tenantDirectory.CachedTenantID)
 }
 
@@ -52,4 +62,27 @@ func (c *Principal) scopeBy(name string, lookup tenantLookup) (string, error) {
 		return "", &PermissionError{Required: surehook.PermAdmin, Scope: "platform"}
 	}
 	return id, nil
+}
+
+const deletedUIDSetting = "deleted_uid:"
+
+// rememberUID keeps the ID of an application that is being deleted, because its events remain.
+func (s *Service) rememberUID(ctx context.Context, app *surehook.Tenant) error {
+	if app.UID == "" || app.UID == app.ID {
+		return nil
+	}
+	_, err := s.store.PutSetting(ctx, deletedUIDSetting+app.UID, []byte(app.ID), true)
+	return err
+}
+
+// refuseDeletedUID fails if a name was the uid of a deleted application.
+func (s *Service) refuseDeletedUID(ctx context.Context, name string) error {
+	id, err := s.store.Setting(ctx, deletedUIDSetting+name)
+	if surehook.CodeOf(err) == surehook.NotFound {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return surehook.Invalid("tenant_id", "was the uid of a deleted application; use its ID, "+string(id))
 }

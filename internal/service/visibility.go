@@ -76,6 +76,18 @@ func sentType(a *surehook.Attempt) string {
 	return a.EventType
 }
 
+// contentType returns the type whose permission guards an event's data. For a test, that is the type that it sent.
+func (s *Service) contentType(ctx context.Context, ev *surehook.Event) (string, error) {
+	if ev.Type != surehook.TypeTest {
+		return ev.Type, nil
+	}
+	attempts, err := s.store.EventAttempts(ctx, ev.Key, 0, surehook.Page{Limit: 1})
+	if err != nil || len(attempts) == 0 {
+		return ev.Type, err
+	}
+	return sentType(&attempts[0]), nil
+}
+
 // transformHidden reports whether an attempt may quote a transform that the caller cannot see.
 func (c *Principal) transformHidden(a *surehook.Attempt) bool {
 	return (engine.Transformed(a) || a.Code == surehook.TransformFailed) && !c.may(surehook.PermWebhooksManage)

@@ -98,3 +98,19 @@ func TestSharedEventIDNeedsItsTenantToBeErased(t *testing.T) {
 		s.has(s.call(200, "GET", "/v1/events/order-1?tenant_id=first", ""), "erased", "")
 	})
 }
+
+func TestNamesThatNoLongerMeanATenantAreRefused(t *testing.T) {
+	eachStore(t, func(s site) {
+		const event = `{"type":"a.b","tenant_id":"shop","data":{}}`
+		older := s.asKey(`"tenant_id":"shop","permissions":["events:write"]`)
+		app := s.call(201, "POST", "app", `{"name":"Shop","uid":"shop"}`).Get("id").Str
+		older.call(409, "POST", "/v1/events", event)
+
+		s.call(202, "POST", "/v1/events", event)
+		s.call(204, "DELETE", "app/shop", "")
+		if refusal := s.call(400, "POST", "/v1/erasures", `{"tenant_id":"shop"}`).Raw; !strings.Contains(refusal, app) {
+			s.Errorf("the refusal does not name the application: %s", refusal)
+		}
+		s.has(s.call(200, "POST", "/v1/erasures", `{"tenant_id":"`+app+`"}`), "events", "1")
+	})
+}

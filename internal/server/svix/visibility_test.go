@@ -137,6 +137,9 @@ func TestRequiredPermissionCoversEveryRoute(t *testing.T) {
 		key.shows(true, e.dataPaths())
 		s.asKey(`"tenant_id":"shop","permissions":["read","mail:read"]`).shows(true, e.responsePaths())
 
+		test := s.call(200, "POST", "/v1/webhooks/"+e.endpoint+"/test", `{"type":"mail.received","data":"`+marker+`"}`).Get("event_id").Str
+		s.as("").shows(false, []string{"/portal/events/" + test, "/portal/events/" + test + "/data"}, "Cookie", cookie)
+
 		if refusal := token.call(403, "POST", shopEndpoints, `{"url":"http://127.0.0.1:1/"}`).Raw; !strings.Contains(refusal, "mail.received") {
 			s.Errorf("the refusal does not name the type: %s", refusal)
 		}

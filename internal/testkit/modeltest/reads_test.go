@@ -160,7 +160,7 @@ func (w *world) checkTables() {
 	}
 	db, err := sql.Open(driver, address)
 	w.check(err)
-	defer db.Close()
+	defer func() { w.check(db.Close()) }()
 	database := &principal{name: "the database", permissions: []string{mailPermission}}
 	for _, table := range w.cells(db, listTables) {
 		w.checkText(database, table, strings.Join(w.cells(db, `SELECT * FROM `+table), "\n"))
@@ -171,7 +171,7 @@ func (w *world) checkTables() {
 func (w *world) cells(db *sql.DB, query string) (all []string) {
 	rows, err := db.QueryContext(w.t.Context(), query)
 	w.check(err)
-	defer rows.Close()
+	defer func() { w.check(rows.Close()) }()
 	columns, err := rows.Columns()
 	w.check(err)
 	values := make([]any, len(columns))
