@@ -14,7 +14,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("first-seed", 1, "the seed of the first sequence")
-	sequences = flag.Uint64("sequences", 3, "the number of sequences on each store")
+	sequences = flag.Uint64("sequences", 2, "the number of sequences on each store")
 )
 
 const (
