@@ -1,7 +1,6 @@
 package console
 
 import (
-	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -26,6 +25,9 @@ func (p *eventPage) explainNotSent(v *visit) {
 		p.NotSent = "no attempt is recorded for this test event."
 		return
 	}
+	if p.More {
+		return // the page has only some of the deliveries, and reading all would make it slow
+	}
 	q := url.Values{"limit": {"200"}, "scope": {"platform"}}
 	if p.Event.TenantID != "" {
 		q.Del("scope")
@@ -38,7 +40,7 @@ func (p *eventPage) explainNotSent(v *visit) {
 	}
 	p.MoreExclusions = l.Next != ""
 	for _, e := range l.Items {
-		if p.hasDelivery(v, e) {
+		if slices.ContainsFunc(p.Deliveries, func(d delivery) bool { return d.WebhookID == e.ID }) {
 			continue
 		}
 		if len(p.Exclusions) == maxExclusions {
@@ -47,19 +49,6 @@ func (p *eventPage) explainNotSent(v *visit) {
 		}
 		p.Exclusions = append(p.Exclusions, exclusion{e, v.exclusionReason(e, p.Event)})
 	}
-}
-
-// hasDelivery asks the API only if the page does not list all deliveries.
-func (p *eventPage) hasDelivery(v *visit, e endpoint) bool {
-	if slices.ContainsFunc(p.Deliveries, func(d delivery) bool { return d.WebhookID == e.ID }) {
-		return true
-	}
-	if !p.More {
-		return false
-	}
-	_, err := get[delivery](v, "/v1/webhooks/"+seg(e.ID)+"/deliveries/"+seg(p.Event.ID), nil)
-	refused, ok := errors.AsType[*problem](err)
-	return !ok || refused.Status != http.StatusNotFound
 }
 
 // exclusionReason applies the engine's matcher to one filter at a time.
