@@ -43,26 +43,41 @@ func (s *Service) Erase(ctx context.Context, c *Principal, in EraseInput) (*Eras
 	return out, nil
 }
 
-// eraseNamed resolves the request's tenant. Events that were stored under an application's uid,
-// for example through the outbox, belong to the same customer, so they are erased too.
-func (s *Service) eraseNamed(ctx context.Context, c *Principal, named engine.EraseRequest) (engine.EraseReceipt, error) {
-	req := named
-	var err error
-	if req.Tenant, err = c.tenantID(named.Tenant); err != nil {
+// eraseNamed resolves the request's tenant, and erases its events.
+func (s *Service) eraseNamed(ctx context.Context, c *Principal, req engine.EraseRequest) (engine.EraseReceipt, error) {
+	id, err := c.tenantID(req.Tenant)
+	if err != nil {
 		return engine.EraseReceipt{}, err
 	}
+	if id != req.Tenant {
+		return s.eraseByUID(ctx, c, req, id)
+	}
 	got, err := s.e.Erase(ctx, req, c.actor())
-	switch {
-	case req.Tenant == named.Tenant && err == nil && got == (engine.EraseReceipt{}):
-		return got, s.refuseDeletedUID(ctx, named.Tenant)
-	case req.Tenant == named.Tenant:
-		return got, err
-	case len(req.IDs) > 0 && surehook.CodeOf(err) == surehook.InvalidRequest:
-		return s.e.Erase(ctx, named, c.actor())
-	case err != nil || len(req.IDs) > 0:
+	if err != nil {
 		return got, err
 	}
-	more, err := s.e.Erase(ctx, named, c.actor())
+	if got == (engine.EraseReceipt{}) {
+		return got, s.refuseDeletedUID(ctx, req.Tenant)
+	}
+	return got, nil
+}
+
+// eraseByUID erases an application's events. Events that were stored under its uid,
+// for example through the outbox, belong to the same customer, so they are erased too.
+func (s *Service) eraseByUID(ctx context.Context, c *Principal, underUID engine.EraseRequest, appID string) (engine.EraseReceipt, error) {
+	underID := underUID
+	underID.Tenant = appID
+	got, err := s.e.Erase(ctx, underID, c.actor())
+	if len(underUID.IDs) > 0 {
+		if surehook.CodeOf(err) == surehook.InvalidRequest { // the application does not have these IDs
+			return s.e.Erase(ctx, underUID, c.actor())
+		}
+		return got, err
+	}
+	if err != nil {
+		return got, err
+	}
+	more, err := s.e.Erase(ctx, underUID, c.actor())
 	got.Events += more.Events
 	got.Deliveries += more.Deliveries
 	if more.Next != 0 {
