@@ -157,7 +157,8 @@ func TestOperationalEventsAreDeliveredAndCannotBePublished(t *testing.T) {
 		_, secret := b.hook(watcher, func(w *engine.Webhook) { w.EventTypes = allOperational() })
 		event := b.publish("webhook.created", "1")
 		var bodies string
-		for _, r := range watcher.Wait(t, 2) {
+		// The 410 causes three events: delivery.exhausted, endpoint.disabled and endpoint.updated.
+		for _, r := range watcher.Wait(t, 3) {
 			verify(t, secret, r)
 			bodies += string(r.Body)
 		}
