@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 var allButAdmin = []string{"events:write", "events:pull", "webhooks:manage", "read"}
@@ -273,10 +274,10 @@ func TestEveryUseCaseEnforcesItsOwnRule(t *testing.T) {
 			t.Errorf("%s without a permission: %v", u.method, err)
 		}
 		_, _ = invoke(t, s, root, u.method, u.in) // only the rule matters here
-		used = append(used, root.admitted)
+		used = append(used, root.admitted.ID)
 	}
-	for _, rule := range accessRules {
-		stated = append(stated, rule.operations...)
+	for _, op := range operation.All() {
+		stated = append(stated, op.ID)
 	}
 	slices.Sort(used)
 	slices.Sort(stated)

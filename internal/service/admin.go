@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/core/eventtype"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/core/validator"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // EventTypeInput describes an event type.
@@ -50,7 +51,7 @@ type PutEventTypeRequest struct {
 
 // PutEventType creates or replaces an event type.
 func (s *Service) PutEventType(ctx context.Context, c *Principal, in PutEventTypeRequest) (*EventTypeView, error) {
-	if err := s.begin(c, "putEventType", &in); err != nil {
+	if err := s.begin(c, operation.PutEventType, &in); err != nil {
 		return nil, err
 	}
 	b := &in.Body
@@ -88,7 +89,7 @@ type EventTypeList struct {
 
 // ListEventTypes lists event types.
 func (s *Service) ListEventTypes(ctx context.Context, c *Principal, in NoInput) (*EventTypeList, error) {
-	if err := s.begin(c, "listEventTypes", &in); err != nil {
+	if err := s.begin(c, operation.ListEventTypes, &in); err != nil {
 		return nil, err
 	}
 	rows, err := s.visibleTypes(ctx, c)
@@ -106,7 +107,7 @@ func (s *Service) ListEventTypes(ctx context.Context, c *Principal, in NoInput) 
 
 // GetEventType returns an event type.
 func (s *Service) GetEventType(ctx context.Context, c *Principal, in ByName) (*EventTypeView, error) {
-	if err := s.begin(c, "getEventType", &in); err != nil {
+	if err := s.begin(c, operation.GetEventType, &in); err != nil {
 		return nil, err
 	}
 	return s.eventType(ctx, c, in.Name)
@@ -126,7 +127,7 @@ func (s *Service) eventType(ctx context.Context, c *Principal, name string) (*Ev
 
 // DeleteEventType deletes an event type.
 func (s *Service) DeleteEventType(ctx context.Context, c *Principal, in ByName) error {
-	if err := s.begin(c, "deleteEventType", &in); err != nil {
+	if err := s.begin(c, operation.DeleteEventType, &in); err != nil {
 		return err
 	}
 	if err := s.store.DeleteEventType(ctx, in.Name, s.audit(c, "event_type.delete", in.Name, "")); err != nil {
@@ -175,7 +176,7 @@ var tenantName = regexp.MustCompile(`^[\x21-\x7e]{1,200}$`)
 
 // PutTenant creates or replaces a tenant.
 func (s *Service) PutTenant(ctx context.Context, c *Principal, in PutTenantRequest) (*TenantView, error) {
-	if err := s.begin(c, "putTenant", &in); err != nil {
+	if err := s.begin(c, operation.PutTenant, &in); err != nil {
 		return nil, err
 	}
 	if !accept.Segment(in.ID) {
@@ -212,7 +213,7 @@ type UpdateTenantRequest struct {
 
 // UpdateTenant updates a tenant.
 func (s *Service) UpdateTenant(ctx context.Context, c *Principal, in UpdateTenantRequest) (*TenantView, error) {
-	if err := s.begin(c, "updateTenant", &in); err != nil {
+	if err := s.begin(c, operation.UpdateTenant, &in); err != nil {
 		return nil, err
 	}
 	if !accept.Segment(in.ID) {
@@ -233,7 +234,7 @@ func (s *Service) UpdateTenant(ctx context.Context, c *Principal, in UpdateTenan
 
 // ListTenants lists tenants.
 func (s *Service) ListTenants(ctx context.Context, c *Principal, in Listing) (*List[TenantView], error) {
-	p, err := s.beginList(c, "listTenants", &in, "tenants")
+	p, err := s.beginList(c, operation.ListTenants, &in, "tenants")
 	if err != nil {
 		return nil, err
 	}
@@ -247,7 +248,7 @@ func (s *Service) ListTenants(ctx context.Context, c *Principal, in Listing) (*L
 
 // GetTenant returns a tenant.
 func (s *Service) GetTenant(ctx context.Context, c *Principal, in ByID) (*TenantView, error) {
-	if err := s.begin(c, "getTenant", &in); err != nil {
+	if err := s.begin(c, operation.GetTenant, &in); err != nil {
 		return nil, err
 	}
 	id, err := c.tenantID(in.ID)
@@ -271,7 +272,7 @@ func (s *Service) tenant(ctx context.Context, c *Principal, id string) (*TenantV
 // DeleteTenant deletes a tenant's entry. An application of the Svix API needs its entry,
 // so only its partner and retention are cleared.
 func (s *Service) DeleteTenant(ctx context.Context, c *Principal, in ByID) error {
-	if err := s.begin(c, "deleteTenant", &in); err != nil {
+	if err := s.begin(c, operation.DeleteTenant, &in); err != nil {
 		return err
 	}
 	t, err := s.store.Tenant(ctx, in.ID)
@@ -336,7 +337,7 @@ type CreateKeyRequest struct {
 
 // CreateKey creates an API key.
 func (s *Service) CreateKey(ctx context.Context, c *Principal, in CreateKeyRequest) (*KeyCreated, error) {
-	if err := s.begin(c, "createKey", &in); err != nil {
+	if err := s.begin(c, operation.CreateKey, &in); err != nil {
 		return nil, err
 	}
 	b := &in.Body
@@ -396,7 +397,7 @@ func (s *Service) makeKey(ctx context.Context, c *Principal, b *KeyInput) (*KeyC
 
 // ListKeys lists API keys.
 func (s *Service) ListKeys(ctx context.Context, c *Principal, in Listing) (*List[KeyView], error) {
-	p, err := s.beginList(c, "listKeys", &in, "keys")
+	p, err := s.beginList(c, operation.ListKeys, &in, "keys")
 	if err != nil {
 		return nil, err
 	}
@@ -410,7 +411,7 @@ func (s *Service) ListKeys(ctx context.Context, c *Principal, in Listing) (*List
 
 // RevokeKey revokes an API key.
 func (s *Service) RevokeKey(ctx context.Context, c *Principal, in ByID) error {
-	if err := s.begin(c, "revokeKey", &in); err != nil {
+	if err := s.begin(c, operation.RevokeKey, &in); err != nil {
 		return err
 	}
 	err := s.store.RevokeKey(ctx, in.ID, s.audit(c, "key.revoke", in.ID, ""))
@@ -438,7 +439,7 @@ type ListAuditRequest struct {
 
 // ListAudit lists audit log entries.
 func (s *Service) ListAudit(ctx context.Context, c *Principal, in ListAuditRequest) (*List[AuditView], error) {
-	p, err := s.beginList(c, "listAudit", &in, "audit")
+	p, err := s.beginList(c, operation.ListAudit, &in, "audit")
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/core/tenantstore"
+	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -62,8 +63,8 @@ func throttleRate(ep *surehook.Endpoint) int {
 }
 
 // beginOwner is begin for the endpoints of an application, or of the platform if app is empty.
-func (s *Service) beginOwner(ctx context.Context, c *Principal, operation string, in any, app string) (*surehook.Tenant, error) {
-	switch err := s.begin(c, operation, in); {
+func (s *Service) beginOwner(ctx context.Context, c *Principal, op *operation.Spec, in any, app string) (*surehook.Tenant, error) {
+	switch err := s.begin(c, op, in); {
 	case err != nil:
 		return nil, err
 	case app != "":
@@ -74,8 +75,8 @@ func (s *Service) beginOwner(ctx context.Context, c *Principal, operation string
 	return &surehook.Tenant{}, nil
 }
 
-func (s *Service) beginEndpointRef(ctx context.Context, c *Principal, operation string, in any, ref EndpointRef) (*surehook.Endpoint, error) {
-	app, err := s.beginOwner(ctx, c, operation, in, ref.App)
+func (s *Service) beginEndpointRef(ctx context.Context, c *Principal, op *operation.Spec, in any, ref EndpointRef) (*surehook.Endpoint, error) {
+	app, err := s.beginOwner(ctx, c, op, in, ref.App)
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +91,7 @@ type ListAppEndpointsRequest struct {
 
 // ListAppEndpoints lists an application's endpoints.
 func (s *Service) ListAppEndpoints(ctx context.Context, c *Principal, in ListAppEndpointsRequest) (views []*AppEndpointView, _ error) {
-	app, denied := s.beginOwner(ctx, c, "listAppEndpoints", &in, in.App)
+	app, denied := s.beginOwner(ctx, c, operation.ListAppEndpoints, &in, in.App)
 	apps, err := tenantstore.ApplicationsOf(ctx, s.store)
 	if err := cmp.Or(denied, err); err != nil {
 		return nil, err
@@ -104,7 +105,7 @@ func (s *Service) ListAppEndpoints(ctx context.Context, c *Principal, in ListApp
 
 // GetAppEndpoint returns an application's endpoint.
 func (s *Service) GetAppEndpoint(ctx context.Context, c *Principal, in EndpointRef) (*AppEndpointView, error) {
-	ep, err := s.beginEndpointRef(ctx, c, "getAppEndpoint", &in, in)
+	ep, err := s.beginEndpointRef(ctx, c, operation.GetAppEndpoint, &in, in)
 	if err != nil {
 		return nil, err
 	}
@@ -113,7 +114,7 @@ func (s *Service) GetAppEndpoint(ctx context.Context, c *Principal, in EndpointR
 
 // DeleteAppEndpoint deletes an application's endpoint.
 func (s *Service) DeleteAppEndpoint(ctx context.Context, c *Principal, in EndpointRef) error {
-	ep, err := s.beginEndpointRef(ctx, c, "deleteAppEndpoint", &in, in)
+	ep, err := s.beginEndpointRef(ctx, c, operation.DeleteAppEndpoint, &in, in)
 	if err != nil {
 		return err
 	}
@@ -135,7 +136,7 @@ func (in *SaveAppEndpointRequest) resumes() bool {
 
 // CreateAppEndpoint creates an endpoint with the svix profile.
 func (s *Service) CreateAppEndpoint(ctx context.Context, c *Principal, in SaveAppEndpointRequest) (*AppEndpointView, error) {
-	app, err := s.beginOwner(ctx, c, "createAppEndpoint", &in, in.App)
+	app, err := s.beginOwner(ctx, c, operation.CreateAppEndpoint, &in, in.App)
 	if err != nil {
 		return nil, err
 	}
@@ -178,7 +179,7 @@ func (s *Service) createAppEndpoint(ctx context.Context, c *Principal, app *sure
 
 // UpdateAppEndpoint changes the settings that the Svix API shows, and keeps all others.
 func (s *Service) UpdateAppEndpoint(ctx context.Context, c *Principal, in SaveAppEndpointRequest) (_ *AppEndpointView, created bool, _ error) {
-	app, err := s.beginOwner(ctx, c, "updateAppEndpoint", &in, in.App)
+	app, err := s.beginOwner(ctx, c, operation.UpdateAppEndpoint, &in, in.App)
 	if err != nil {
 		return nil, false, err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 const maxSvixHeaderValue = 4096
@@ -44,7 +45,7 @@ type HeadersView struct {
 
 // GetAppHeaders returns an endpoint's headers. All are sensitive for a caller who may only read.
 func (s *Service) GetAppHeaders(ctx context.Context, c *Principal, in EndpointRef) (*HeadersView, error) {
-	ep, err := s.beginEndpointRef(ctx, c, "getAppHeaders", &in, in)
+	ep, err := s.beginEndpointRef(ctx, c, operation.GetAppHeaders, &in, in)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +76,7 @@ type SetAppHeadersRequest struct {
 
 // SetAppHeaders replaces or merges an endpoint's headers atomically.
 func (s *Service) SetAppHeaders(ctx context.Context, c *Principal, in SetAppHeadersRequest) error {
-	ep, err := s.beginEndpointRef(ctx, c, "setAppHeaders", &in.EndpointRef, in.EndpointRef) // empty values are valid in the body
+	ep, err := s.beginEndpointRef(ctx, c, operation.SetAppHeaders, &in.EndpointRef, in.EndpointRef) // empty values are valid in the body
 	if err != nil {
 		return err
 	}

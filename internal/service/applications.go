@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/core/tenantstore"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 var errNoApplication = surehook.Errorf(surehook.NotFound, "no such application")
@@ -148,7 +149,7 @@ type IDRange = tenantstore.Range
 // ListApplications lists the registered tenants that the caller may see.
 func (s *Service) ListApplications(ctx context.Context, c *Principal, in IDRange) ([]*surehook.Tenant, error) {
 	apps, err := tenantstore.ApplicationsOf(ctx, s.store)
-	if err := cmp.Or(s.begin(c, "listApplications", &in), err); err != nil {
+	if err := cmp.Or(s.begin(c, operation.ListApplications, &in), err); err != nil {
 		return nil, err
 	}
 	return apps.List(ctx, c.partner(), in)
@@ -156,7 +157,7 @@ func (s *Service) ListApplications(ctx context.Context, c *Principal, in IDRange
 
 // GetApplication finds a tenant by ID or uid.
 func (s *Service) GetApplication(ctx context.Context, c *Principal, in ByID) (*surehook.Tenant, error) {
-	if err := s.begin(c, "getApplication", &NoInput{}); err != nil {
+	if err := s.begin(c, operation.GetApplication, &NoInput{}); err != nil {
 		return nil, err
 	}
 	return s.currentApplication(ctx, c, in.ID)
@@ -172,7 +173,7 @@ type SaveApplicationRequest struct {
 
 // CreateApplication registers a tenant under a new ID.
 func (s *Service) CreateApplication(ctx context.Context, c *Principal, in SaveApplicationRequest) (_ *surehook.Tenant, created bool, _ error) {
-	if err := s.begin(c, "createApplication", &in); err != nil {
+	if err := s.begin(c, operation.CreateApplication, &in); err != nil {
 		return nil, false, err
 	}
 	return s.createApplication(ctx, c, &in.Body, in.GetIfExists)
@@ -181,7 +182,7 @@ func (s *Service) CreateApplication(ctx context.Context, c *Principal, in SaveAp
 // UpdateApplication changes a tenant, and keeps its partner and retention.
 func (s *Service) UpdateApplication(ctx context.Context, c *Principal, in SaveApplicationRequest) (_ *surehook.Tenant, created bool, _ error) {
 	p, invalid := in.Body.patch(in.Replace)
-	if err := cmp.Or(s.begin(c, "updateApplication", &in), invalid); err != nil {
+	if err := cmp.Or(s.begin(c, operation.UpdateApplication, &in), invalid); err != nil {
 		return nil, false, err
 	}
 	app, err := s.currentApplication(ctx, c, in.App)
@@ -196,7 +197,7 @@ func (s *Service) UpdateApplication(ctx context.Context, c *Principal, in SaveAp
 
 // DeleteApplication deletes a tenant and its endpoints, and ends its tokens and portal sessions.
 func (s *Service) DeleteApplication(ctx context.Context, c *Principal, in ByID) error {
-	if err := s.begin(c, "deleteApplication", &NoInput{}); err != nil {
+	if err := s.begin(c, operation.DeleteApplication, &NoInput{}); err != nil {
 		return err
 	}
 	app, err := s.currentApplication(ctx, c, in.ID)

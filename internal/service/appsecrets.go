@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -16,7 +17,7 @@ type AppSecret struct {
 
 // GetAppSecret reads back a secret of the svix profile, and records that in the audit log.
 func (s *Service) GetAppSecret(ctx context.Context, c *Principal, in EndpointRef) (out AppSecret, err error) {
-	ep, err := s.beginEndpointRef(ctx, c, "getAppSecret", &in, in)
+	ep, err := s.beginEndpointRef(ctx, c, operation.GetAppSecret, &in, in)
 	if err == nil {
 		out.Key, err = s.e.ReadSecret(ctx, ep.ID, c.actor())
 	}
@@ -35,7 +36,7 @@ type RotateAppSecretRequest struct {
 
 // RotateAppSecret replaces a secret by the rules of the endpoint's profile.
 func (s *Service) RotateAppSecret(ctx context.Context, c *Principal, in RotateAppSecretRequest) (out AppSecret, err error) {
-	ep, err := s.beginEndpointRef(ctx, c, "rotateAppSecret", &in, in.EndpointRef)
+	ep, err := s.beginEndpointRef(ctx, c, operation.RotateAppSecret, &in, in.EndpointRef)
 	if err != nil {
 		return out, err
 	}

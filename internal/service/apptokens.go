@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/tenantstore"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // An app token is a session that reaches one tenant through the Svix API and opens its portal.
@@ -40,7 +41,7 @@ type AppToken struct {
 
 // CreateAppToken creates a token for one application.
 func (s *Service) CreateAppToken(ctx context.Context, c *Principal, in AppTokenInput) (*AppToken, error) {
-	if err := s.begin(c, "createAppToken", &in); err != nil {
+	if err := s.begin(c, operation.CreateAppToken, &in); err != nil {
 		return nil, err
 	}
 	tenant, err := s.ensureApplication(ctx, c, in.App, in.Application)
@@ -74,7 +75,7 @@ type sessionExpirer interface {
 
 // ExpireAppTokens ends an application's current tokens and their portal sessions.
 func (s *Service) ExpireAppTokens(ctx context.Context, c *Principal, in ExpireAppTokensInput) error {
-	if err := s.begin(c, "expireAppTokens", &in); err != nil {
+	if err := s.begin(c, operation.ExpireAppTokens, &in); err != nil {
 		return err
 	}
 	tenant, err := s.application(ctx, c, in.App)
@@ -99,7 +100,7 @@ func (s *Service) ExpireAppTokens(ctx context.Context, c *Principal, in ExpireAp
 
 // Logout revokes the caller's app token. Deleting its session would let a JWT be adopted again.
 func (s *Service) Logout(ctx context.Context, c *Principal, in NoInput) error {
-	if err := s.begin(c, "logout", &in); err != nil {
+	if err := s.begin(c, operation.Logout, &in); err != nil {
 		return err
 	}
 	if c.appToken == nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/attemptlog"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // AttemptDetail is an attempt with its request and response.
@@ -50,7 +51,7 @@ type GetAttemptRequest struct {
 
 // GetAttempt returns an attempt.
 func (s *Service) GetAttempt(ctx context.Context, c *Principal, in GetAttemptRequest) (*AttemptDetail, error) {
-	if err := s.begin(c, "getAttempt", &in); err != nil {
+	if err := s.begin(c, operation.GetAttempt, &in); err != nil {
 		return nil, err
 	}
 	var endpoint int64

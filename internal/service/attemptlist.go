@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/attemptlog"
 	"github.com/surehook/surehook/internal/core/eventtype"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // ListWebhookAttemptsRequest is the input of ListWebhookAttempts.
@@ -27,7 +28,7 @@ type ListWebhookAttemptsRequest struct {
 
 // ListWebhookAttempts lists an endpoint's attempts.
 func (s *Service) ListWebhookAttempts(ctx context.Context, c *Principal, in ListWebhookAttemptsRequest) (*List[AttemptView], error) {
-	p, err := s.beginList(c, "listAttempts", &in, "attempts")
+	p, err := s.beginList(c, operation.ListAttempts, &in, "attempts")
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/deadletter"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // One request replays at most bulkReplayStep dead letters, and stops looking for matches
@@ -71,7 +72,7 @@ var skipMessages = map[engine.SkipReason]string{
 // BulkReplayDeadLetters replays the selected dead letters that can be replayed, each
 // endpoint's oldest events first, and reports the others.
 func (s *Service) BulkReplayDeadLetters(ctx context.Context, c *Principal, in BulkReplayRequest) (*BulkReplayResult, error) {
-	if err := s.begin(c, "bulkReplayDeadLetters", &in); err != nil {
+	if err := s.begin(c, operation.BulkReplayDeadLetters, &in); err != nil {
 		return nil, err
 	}
 	return once(ctx, s, c, "bulkReplayDead", in.IdempotencyKey, in.Body, func() (*BulkReplayResult, error) {

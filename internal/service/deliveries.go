@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // AttemptView is one request and its outcome.
@@ -123,7 +124,7 @@ type ListDeliveriesRequest struct {
 
 // ListDeliveries lists an endpoint's deliveries.
 func (s *Service) ListDeliveries(ctx context.Context, c *Principal, in ListDeliveriesRequest) (*List[DeliveryView], error) {
-	p, err := s.beginList(c, "listDeliveries", &in, "deliveries")
+	p, err := s.beginList(c, operation.ListDeliveries, &in, "deliveries")
 	if err != nil {
 		return nil, err
 	}
@@ -158,7 +159,7 @@ func (s *Service) delivery(ctx context.Context, c *Principal, in ByDelivery) (*s
 
 // GetDelivery returns a delivery.
 func (s *Service) GetDelivery(ctx context.Context, c *Principal, in ByDelivery) (*DeliveryView, error) {
-	if err := s.begin(c, "getDelivery", &in); err != nil {
+	if err := s.begin(c, operation.GetDelivery, &in); err != nil {
 		return nil, err
 	}
 	ep, ev, err := s.delivery(ctx, c, in)
@@ -183,7 +184,7 @@ type ReplayDeliveryRequest struct {
 
 // ReplayDelivery retries or replays a delivery.
 func (s *Service) ReplayDelivery(ctx context.Context, c *Principal, in ReplayDeliveryRequest) (*Queued, error) {
-	if err := s.begin(c, "replayDelivery", &in); err != nil {
+	if err := s.begin(c, operation.ReplayDelivery, &in); err != nil {
 		return nil, err
 	}
 	ep, ev, err := s.delivery(ctx, c, in.ByDelivery)
@@ -250,7 +251,7 @@ const deadWithData = 50
 
 // ListDeadLetters lists dead letters.
 func (s *Service) ListDeadLetters(ctx context.Context, c *Principal, in ListDeadLettersRequest) (*List[DeadLetterView], error) {
-	p, err := s.beginList(c, "listDeadLetters", &in, "dead-letters")
+	p, err := s.beginList(c, operation.ListDeadLetters, &in, "dead-letters")
 	if err != nil {
 		return nil, err
 	}
@@ -304,7 +305,7 @@ func (s *Service) deadLetter(ctx context.Context, c *Principal, id string) (*sur
 
 // GetDeadLetter returns a dead letter.
 func (s *Service) GetDeadLetter(ctx context.Context, c *Principal, in ByID) (*DeadLetterView, error) {
-	if err := s.begin(c, "getDeadLetter", &in); err != nil {
+	if err := s.begin(c, operation.GetDeadLetter, &in); err != nil {
 		return nil, err
 	}
 	d, err := s.deadLetter(ctx, c, in.ID)
@@ -365,7 +366,7 @@ func byHook(letters []*surehook.DeadLetter) []*batchOf {
 
 // ReplayDeadLetters replays dead letters.
 func (s *Service) ReplayDeadLetters(ctx context.Context, c *Principal, in DeadLettersRequest) (*Queued, error) {
-	if err := s.begin(c, "replayDeadLetters", &in); err != nil {
+	if err := s.begin(c, operation.ReplayDeadLetters, &in); err != nil {
 		return nil, err
 	}
 	return once(ctx, s, c, "replayDead", in.IdempotencyKey, in.Body, func() (*Queued, error) {
@@ -408,7 +409,7 @@ type DiscardResult struct {
 
 // DiscardDeadLetters discards dead letters.
 func (s *Service) DiscardDeadLetters(ctx context.Context, c *Principal, in DeadLettersRequest) (*DiscardResult, error) {
-	if err := s.begin(c, "discardDeadLetters", &in); err != nil {
+	if err := s.begin(c, operation.DiscardDeadLetters, &in); err != nil {
 		return nil, err
 	}
 	return once(ctx, s, c, "discardDead", in.IdempotencyKey, in.Body, func() (*DiscardResult, error) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 func TestDirectCallsAreValidated(t *testing.T) {
@@ -58,7 +59,7 @@ func TestDirectCallsAreRateLimited(t *testing.T) {
 	}
 	limited("lookups", "CreateWebhook", create)
 	must(s.CreateWebhook(ctx, c, CreateWebhookRequest{Body: WebhookInput{Target: "pull"}}))
-	if err := s.ReserveOutbound(c, "testWebhook", nil); err != nil {
+	if err := s.ReserveOutbound(c, operation.TestWebhook, nil); err != nil {
 		t.Fatal(err)
 	}
 	must(s.TestWebhook(ctx, c, test))

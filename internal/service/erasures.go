@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // EraseInput says whose data to erase.
@@ -25,7 +26,7 @@ type EraseOutput struct {
 
 // Erase erases event data.
 func (s *Service) Erase(ctx context.Context, c *Principal, in EraseInput) (*EraseOutput, error) {
-	if err := s.begin(c, "erase", &in); err != nil {
+	if err := s.begin(c, operation.Erase, &in); err != nil {
 		return nil, err
 	}
 	p, err := Listing{Cursor: in.Next}.page("erasure")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/tenantstore"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // EventView is an event as it is shown.
@@ -78,7 +79,7 @@ type ListEventsRequest struct {
 
 // ListEvents lists events.
 func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsRequest) (*List[EventView], error) {
-	p, err := s.beginList(c, "listEvents", &in, "events")
+	p, err := s.beginList(c, operation.ListEvents, &in, "events")
 	if err != nil {
 		return nil, err
 	}
@@ -182,7 +183,7 @@ func (s *Service) findEvent(ctx context.Context, c *Principal, in ByEvent) (*sur
 
 // GetEvent returns an event with its data exactly as published.
 func (s *Service) GetEvent(ctx context.Context, c *Principal, in ByEvent) (*EventView, error) {
-	if err := s.begin(c, "getEvent", &in); err != nil {
+	if err := s.begin(c, operation.GetEvent, &in); err != nil {
 		return nil, err
 	}
 	ev, err := s.findEvent(ctx, c, in)
@@ -225,7 +226,7 @@ type EventPage struct {
 
 // ListEventDeliveries lists an event's deliveries.
 func (s *Service) ListEventDeliveries(ctx context.Context, c *Principal, in EventPage) (*List[DeliveryView], error) {
-	p, err := s.beginList(c, "listEventDeliveries", &in, "event-deliveries")
+	p, err := s.beginList(c, operation.ListEventDeliveries, &in, "event-deliveries")
 	if err != nil {
 		return nil, err
 	}
@@ -245,7 +246,7 @@ type ListEventAttemptsRequest struct {
 
 // ListEventAttempts lists an event's attempts.
 func (s *Service) ListEventAttempts(ctx context.Context, c *Principal, in ListEventAttemptsRequest) (*List[AttemptView], error) {
-	p, err := s.beginList(c, "listEventAttempts", &in, "event-attempts")
+	p, err := s.beginList(c, operation.ListEventAttempts, &in, "event-attempts")
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // HistoryView is one thing that was done to an endpoint.
@@ -19,7 +20,7 @@ type HistoryView struct {
 
 // ListWebhookHistory lists an endpoint's audit log. Only platform keys see other keys' IDs.
 func (s *Service) ListWebhookHistory(ctx context.Context, c *Principal, in ListWebhookHistoryRequest) (*List[HistoryView], error) {
-	p, err := s.beginList(c, "webhookHistory", &in, "history")
+	p, err := s.beginList(c, operation.WebhookHistory, &in, "history")
 	if err != nil {
 		return nil, err
 	}

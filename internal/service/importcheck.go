@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/core/tenantstore"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // ImportCheck is the input of CheckImport. It has one of the three items.
@@ -26,7 +27,7 @@ type ImportVerdict struct {
 // CheckImport returns the error that saving an item's fields would return, and changes nothing.
 // Conflicts between applications or endpoints are left to the caller, which may be about to resolve them.
 func (s *Service) CheckImport(ctx context.Context, c *Principal, in ImportCheck) (*ImportVerdict, error) {
-	if err := s.begin(c, "checkImport", &in); err != nil {
+	if err := s.begin(c, operation.CheckImport, &in); err != nil {
 		return nil, err
 	}
 	switch {

@@ -3,12 +3,14 @@ package service
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
 	"golang.org/x/time/rate"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // RequestLimits bounds each caller on one node. A zero field means unlimited.
@@ -127,36 +129,41 @@ func (s *Service) limitRate(c *Principal) error {
 // ReserveOutbound counts the caller's next call of an operation against the outbound
 // limits before its input is decoded. given reports whether the input has a field.
 // It is optional: without it, the use case counts the call.
-func (s *Service) ReserveOutbound(c *Principal, operation string, given func(path string) bool) error {
-	err := s.limitOutbound(c, operation, given)
+func (s *Service) ReserveOutbound(c *Principal, op *operation.Spec, given func(path string) bool) error {
+	err := s.limitOutbound(c, op, given)
 	if err == nil {
-		c.prepaid = operation
+		c.prepaid = op
 	}
 	return err
 }
 
 // limitOutbound limits operations that send a request, resolve a name or run a
 // program on demand.
-func (s *Service) limitOutbound(c *Principal, operation string, given func(path string) bool) error {
-	lookup := false
-	switch operation {
-	case "testWebhook":
-		return s.limits.tests.take(c.Account(), s.now)
-	case "checkURL": // an import checks every endpoint
-		lookup = !c.IsPlatform() || !c.may(surehook.PermAdmin)
-	case "pollSentinel", "listSentinelProviders", "getSentinelProvider":
-		lookup = true
-	case "updateSentinel":
-		lookup = given("secret")
-	case "createSentinel":
-		lookup = given("target.url")
-	case "createWebhook", "updateWebhook", "createAppEndpoint", "updateAppEndpoint": // platforms and partners import endpoints in bulk
-		lookup = (given("url") || given("oauth2.token_url")) && c.tenant() != ""
-	}
-	if !lookup {
+func (s *Service) limitOutbound(c *Principal, op *operation.Spec, given func(path string) bool) error {
+	if !countsAsOutbound(c, op.Outbound, given) {
 		return nil
 	}
+	if op.Outbound.Limit == operation.Tests {
+		return s.limits.tests.take(c.Account(), s.now)
+	}
 	return s.limits.lookups.take(c.Account(), s.now)
+}
+
+func countsAsOutbound(c *Principal, rule operation.Outbound, given func(path string) bool) bool {
+	if rule.Limit == operation.Unlimited {
+		return false
+	}
+	if len(rule.Inputs) > 0 && !slices.ContainsFunc(rule.Inputs, given) {
+		return false
+	}
+	switch rule.Callers {
+	case operation.TenantsOnly:
+		return c.tenant() != ""
+	case operation.AllButAdmins:
+		return !c.IsPlatform() || !c.may(surehook.PermAdmin)
+	default:
+		return true
+	}
 }
 
 // addReader counts a waiting reader of an inbox until release is called.

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 var errNoAttempt = surehook.Errorf(surehook.NotFound, "no such attempt")
@@ -58,7 +59,7 @@ func (at messageScope) attemptKey(ctx context.Context, q messagelog.Search, id s
 
 // ListMessageAttempts lists the attempts of a message, of an endpoint, or of both.
 func (s *Service) ListMessageAttempts(ctx context.Context, c *Principal, in MessageQuery) (*MessagePage[MessageAttempt], error) {
-	at, err := s.beginMessages(ctx, c, "listMessageAttempts", &in, in.MessagePath)
+	at, err := s.beginMessages(ctx, c, operation.ListMessageAttempts, &in, in.MessagePath)
 	if err != nil {
 		return nil, err
 	}
@@ -82,8 +83,8 @@ func (s *Service) ListMessageAttempts(ctx context.Context, c *Principal, in Mess
 	}), nil
 }
 
-func (s *Service) beginAttempt(ctx context.Context, c *Principal, operation string, in MessagePath) (messageScope, *messagelog.Attempt, error) {
-	at, err := s.beginMessages(ctx, c, operation, &in, in)
+func (s *Service) beginAttempt(ctx context.Context, c *Principal, op *operation.Spec, in MessagePath) (messageScope, *messagelog.Attempt, error) {
+	at, err := s.beginMessages(ctx, c, op, &in, in)
 	if err != nil {
 		return at, nil, err
 	}
@@ -102,7 +103,7 @@ func (s *Service) beginAttempt(ctx context.Context, c *Principal, operation stri
 
 // GetMessageAttempt returns one attempt of a message.
 func (s *Service) GetMessageAttempt(ctx context.Context, c *Principal, in MessagePath) (MessageAttempt, error) {
-	_, a, err := s.beginAttempt(ctx, c, "getMessageAttempt", in)
+	_, a, err := s.beginAttempt(ctx, c, operation.GetMessageAttempt, in)
 	if err != nil {
 		return MessageAttempt{}, err
 	}
@@ -111,7 +112,7 @@ func (s *Service) GetMessageAttempt(ctx context.Context, c *Principal, in Messag
 
 // ExpungeResponse erases the response to one attempt.
 func (s *Service) ExpungeResponse(ctx context.Context, c *Principal, in MessagePath) error {
-	at, a, err := s.beginAttempt(ctx, c, "expungeResponse", in)
+	at, a, err := s.beginAttempt(ctx, c, operation.ExpungeResponse, in)
 	if err != nil {
 		return err
 	}
@@ -132,7 +133,7 @@ type AttemptCounts struct {
 // CountAttempts sums an endpoint's attempts between After and Before, for up to 28 days.
 func (s *Service) CountAttempts(ctx context.Context, c *Principal, in MessageQuery) (sum AttemptCounts, err error) {
 	const longest = 28 * 24 * time.Hour
-	at, err := s.beginMessages(ctx, c, "countAttempts", &in, in.MessagePath)
+	at, err := s.beginMessages(ctx, c, operation.CountAttempts, &in, in.MessagePath)
 	if err != nil {
 		return sum, err
 	}

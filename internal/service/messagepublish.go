@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 const (
@@ -57,7 +58,7 @@ type CreateMessageRequest struct {
 // CreateMessage publishes a message. A repeated idempotency key returns the first message,
 // whatever the body. The key is stored with the event, and looked up only after a failure.
 func (s *Service) CreateMessage(ctx context.Context, c *Principal, in CreateMessageRequest) (*surehook.Event, error) {
-	if err := cmp.Or(s.Admit(c, "createMessage"), CheckIdempotencyKey(in.IdempotencyKey)); err != nil {
+	if err := cmp.Or(s.Admit(c, operation.CreateMessage), CheckIdempotencyKey(in.IdempotencyKey)); err != nil {
 		return nil, err
 	}
 	key := ""
@@ -243,7 +244,7 @@ type ExampleRequest struct {
 
 // SendExample publishes an event type's example to one endpoint.
 func (s *Service) SendExample(ctx context.Context, c *Principal, in ExampleRequest) (*surehook.Event, error) {
-	at, err := s.beginMessages(ctx, c, "sendExample", &in, in.MessagePath)
+	at, err := s.beginMessages(ctx, c, operation.SendExample, &in, in.MessagePath)
 	if err != nil {
 		return nil, err
 	}
@@ -286,7 +287,7 @@ func (s *Service) publishExample(ctx context.Context, c *Principal, at messageSc
 // PrecheckMessage reports whether an endpoint of the application would get a message.
 func (s *Service) PrecheckMessage(ctx context.Context, c *Principal, in CreateMessageRequest) (bool, error) {
 	ev := s.blankMessage(svixid.StoredType(in.Body.EventType), nil)
-	at, err := s.beginMessages(ctx, c, "precheckMessage", nil, MessagePath{App: in.App})
+	at, err := s.beginMessages(ctx, c, operation.PrecheckMessage, nil, MessagePath{App: in.App})
 	if err := cmp.Or(err, in.Malformed, in.Body.setLabels(ev)); err != nil {
 		return false, err
 	}

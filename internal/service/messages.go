@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/core/tenantstore"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // maxPagePayloads is the size of payloads in bytes at which a page ends early.
@@ -38,8 +39,8 @@ type messageScope struct {
 }
 
 // beginMessages is begin for a use case about an application's messages.
-func (s *Service) beginMessages(ctx context.Context, c *Principal, operation string, in any, path MessagePath) (at messageScope, err error) {
-	if err = s.begin(c, operation, in); err != nil {
+func (s *Service) beginMessages(ctx context.Context, c *Principal, op *operation.Spec, in any, path MessagePath) (at messageScope, err error) {
+	if err = s.begin(c, op, in); err != nil {
 		return at, err
 	}
 	if at.log, err = messagelog.Of(s.store); err == nil {
@@ -157,7 +158,7 @@ func (s *Service) payloadVisible(ctx context.Context, c *Principal, ev *surehook
 
 // GetMessage returns a message. It has no data if the payload has expired or is hidden from the caller.
 func (s *Service) GetMessage(ctx context.Context, c *Principal, in MessagePath) (*surehook.Event, error) {
-	at, err := s.beginMessages(ctx, c, "getMessage", &in, in)
+	at, err := s.beginMessages(ctx, c, operation.GetMessage, &in, in)
 	if err != nil {
 		return nil, err
 	}
@@ -173,7 +174,7 @@ func (s *Service) GetMessage(ctx context.Context, c *Principal, in MessagePath) 
 
 // ListMessages lists an application's messages, or those with a delivery to an endpoint.
 func (s *Service) ListMessages(ctx context.Context, c *Principal, in MessageQuery) (*MessagePage[*messagelog.Message], error) {
-	at, err := s.beginMessages(ctx, c, "listMessages", &in, in.MessagePath)
+	at, err := s.beginMessages(ctx, c, operation.ListMessages, &in, in.MessagePath)
 	if err != nil {
 		return nil, err
 	}
@@ -213,7 +214,7 @@ type Destination struct {
 
 // ListDestinations lists the application's endpoints that a message was queued for, oldest first.
 func (s *Service) ListDestinations(ctx context.Context, c *Principal, in MessageQuery) (*MessagePage[Destination], error) {
-	at, err := s.beginMessages(ctx, c, "listDestinations", &in, in.MessagePath)
+	at, err := s.beginMessages(ctx, c, operation.ListDestinations, &in, in.MessagePath)
 	if err != nil {
 		return nil, err
 	}
@@ -273,7 +274,7 @@ func (s *Service) destinations(ctx context.Context, c *Principal, app *surehook.
 
 // ExpungeMessage erases a message's payload and the responses to it.
 func (s *Service) ExpungeMessage(ctx context.Context, c *Principal, in MessagePath) error {
-	at, err := s.beginMessages(ctx, c, "expungeMessage", &in, in)
+	at, err := s.beginMessages(ctx, c, operation.ExpungeMessage, &in, in)
 	if err == nil {
 		_, err = s.e.Erase(ctx, engine.EraseRequest{IDs: []string{at.event.ID}, Tenant: at.app.ID}, c.actor())
 	}
@@ -282,7 +283,7 @@ func (s *Service) ExpungeMessage(ctx context.Context, c *Principal, in MessagePa
 
 // ResendMessage makes one more attempt to deliver a message to an endpoint.
 func (s *Service) ResendMessage(ctx context.Context, c *Principal, in MessagePath) error {
-	at, err := s.beginMessages(ctx, c, "resendMessage", &in, in)
+	at, err := s.beginMessages(ctx, c, operation.ResendMessage, &in, in)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // EndpointCounts counts endpoints, each once.
@@ -31,7 +32,7 @@ type GetOverviewRequest struct {
 
 // GetOverview returns endpoint and delivery counts.
 func (s *Service) GetOverview(ctx context.Context, c *Principal, in GetOverviewRequest) (*Overview, error) {
-	if err := s.begin(c, "overview", &in); err != nil {
+	if err := s.begin(c, operation.Overview, &in); err != nil {
 		return nil, err
 	}
 	st, err := s.standings.get(ctx, c.viewer(), time.Duration(in.Age)*time.Millisecond)
@@ -80,7 +81,7 @@ type SystemStatus struct {
 
 // GetSystemStatus returns system status.
 func (s *Service) GetSystemStatus(ctx context.Context, c *Principal, in NoInput) (*SystemStatus, error) {
-	if err := s.begin(c, "system", &in); err != nil {
+	if err := s.begin(c, operation.System, &in); err != nil {
 		return nil, err
 	}
 	counts, err := s.store.Counts(ctx)
@@ -111,7 +112,7 @@ type NodeView struct {
 
 // ListNodes lists nodes.
 func (s *Service) ListNodes(ctx context.Context, c *Principal, in NoInput) (*List[NodeView], error) {
-	if err := s.begin(c, "nodes", &in); err != nil {
+	if err := s.begin(c, operation.Nodes, &in); err != nil {
 		return nil, err
 	}
 	nodes, err := s.store.Nodes(ctx)
@@ -131,7 +132,7 @@ const mostLanes = 20
 
 // ListQueues lists this node's busiest queues.
 func (s *Service) ListQueues(_ context.Context, c *Principal, in NoInput) (*List[LaneView], error) {
-	if err := s.begin(c, "lanes", &in); err != nil {
+	if err := s.begin(c, operation.Lanes, &in); err != nil {
 		return nil, err
 	}
 	out := &List[LaneView]{Items: []LaneView{}}
@@ -168,7 +169,7 @@ type WebhookQueue struct {
 
 // GetWebhookQueue returns an endpoint's queue.
 func (s *Service) GetWebhookQueue(ctx context.Context, c *Principal, in ByWebhook) (*WebhookQueue, error) {
-	ep, err := s.beginWebhook(ctx, c, "webhookLane", &in, in.ID)
+	ep, err := s.beginWebhook(ctx, c, operation.WebhookLane, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -190,7 +191,7 @@ type PendingCount struct {
 
 // CountPending counts an endpoint's pending deliveries.
 func (s *Service) CountPending(ctx context.Context, c *Principal, in ByWebhook) (*PendingCount, error) {
-	ep, err := s.beginWebhook(ctx, c, "webhookPending", &in, in.ID)
+	ep, err := s.beginWebhook(ctx, c, operation.WebhookPending, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // PartnerInput names a partner.
@@ -38,7 +39,7 @@ type PutPartnerRequest struct {
 
 // PutPartner creates, updates or suspends a partner.
 func (s *Service) PutPartner(ctx context.Context, c *Principal, in PutPartnerRequest) (*PartnerView, error) {
-	if err := s.begin(c, "putPartner", &in); err != nil {
+	if err := s.begin(c, operation.PutPartner, &in); err != nil {
 		return nil, err
 	}
 	if !accept.Segment(in.ID) {
@@ -64,7 +65,7 @@ func (s *Service) PutPartner(ctx context.Context, c *Principal, in PutPartnerReq
 
 // ListPartners lists partners.
 func (s *Service) ListPartners(ctx context.Context, c *Principal, in Listing) (*List[PartnerView], error) {
-	p, err := s.beginList(c, "listPartners", &in, "partners")
+	p, err := s.beginList(c, operation.ListPartners, &in, "partners")
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +79,7 @@ func (s *Service) ListPartners(ctx context.Context, c *Principal, in Listing) (*
 
 // GetPartner returns a partner.
 func (s *Service) GetPartner(ctx context.Context, c *Principal, in ByID) (*PartnerView, error) {
-	if err := s.begin(c, "getPartner", &in); err != nil {
+	if err := s.begin(c, operation.GetPartner, &in); err != nil {
 		return nil, err
 	}
 	p, err := s.store.Partner(ctx, in.ID)
@@ -90,7 +91,7 @@ func (s *Service) GetPartner(ctx context.Context, c *Principal, in ByID) (*Partn
 
 // DeletePartner deletes a partner's entry.
 func (s *Service) DeletePartner(ctx context.Context, c *Principal, in ByID) error {
-	if err := s.begin(c, "deletePartner", &in); err != nil {
+	if err := s.begin(c, operation.DeletePartner, &in); err != nil {
 		return err
 	}
 	return s.e.DeletePartner(ctx, in.ID, c.actor())

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -39,7 +40,7 @@ type PreviewResult struct {
 
 // Preview evaluates a filter and a transform without storing or sending anything.
 func (s *Service) Preview(ctx context.Context, c *Principal, in PreviewInput) (*PreviewResult, error) {
-	if err := s.begin(c, "preview", &in); err != nil {
+	if err := s.begin(c, operation.Preview, &in); err != nil {
 		return nil, err
 	}
 	tenant, err := c.scope(in.TenantID)

@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/validator"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // Principal is an authenticated caller during one request. Rate limits count it once,
@@ -22,9 +23,9 @@ type Principal struct {
 	appToken   *surehook.Session // nil for other credentials
 	endUser    bool              // a portal session or an app token, which the operator gives to a customer
 	tenants    tenantDirectory
-	admitted   string       // the operation that Admit last allowed
-	prepaid    string       // the operation that ReserveOutbound has counted
-	counted    *atomic.Bool // shared by the calls behind one console page, which count as one request
+	admitted   *operation.Spec // the operation that Admit last allowed
+	prepaid    *operation.Spec // the operation that ReserveOutbound has counted
+	counted    *atomic.Bool    // shared by the calls behind one console page, which count as one request
 	validation validator.Budget
 }
 

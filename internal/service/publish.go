@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // MaxBatch is the maximum number of events in a batch.
@@ -24,7 +25,7 @@ type PublishRequest struct {
 // Publish stores an event durably and queues its deliveries. The engine validates the
 // event's fields, so this path uses no reflection.
 func (s *Service) Publish(ctx context.Context, c *Principal, in PublishRequest) (engine.Receipt, error) {
-	if err := cmp.Or(s.Admit(c, "publishEvent"), CheckIdempotencyKey(in.IdempotencyKey)); err != nil {
+	if err := cmp.Or(s.Admit(c, operation.PublishEvent), CheckIdempotencyKey(in.IdempotencyKey)); err != nil {
 		return engine.Receipt{}, err
 	}
 	if err := s.prepare(ctx, c, &in.Event, in.IdempotencyKey, -1); err != nil {
@@ -52,7 +53,7 @@ type PublishBatchRequest struct {
 // PublishBatch accepts or rejects each event separately, and returns a receipt for each.
 func (s *Service) PublishBatch(ctx context.Context, c *Principal, in PublishBatchRequest) ([]engine.Receipt, error) {
 	n := len(in.Events)
-	if err := cmp.Or(s.Admit(c, "publishEvents"), CheckIdempotencyKey(in.IdempotencyKey), CheckBatchSize("events", n)); err != nil {
+	if err := cmp.Or(s.Admit(c, operation.PublishEvents), CheckIdempotencyKey(in.IdempotencyKey), CheckBatchSize("events", n)); err != nil {
 		return nil, err
 	}
 	receipts := make([]engine.Receipt, n)

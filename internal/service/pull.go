@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // PullOptions controls how an inbox is read.
@@ -39,7 +40,7 @@ type PullWebhookRequest struct {
 
 // PullWebhook pulls an endpoint's events.
 func (s *Service) PullWebhook(ctx context.Context, c *Principal, in PullWebhookRequest) (*PullResult, error) {
-	ep, err := s.beginWebhook(ctx, c, "pullEvents", &in, in.ID)
+	ep, err := s.beginWebhook(ctx, c, operation.PullEvents, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -122,7 +123,7 @@ func acked(n int, err error) (*AckResult, error) {
 
 // AckWebhook acknowledges an endpoint's events.
 func (s *Service) AckWebhook(ctx context.Context, c *Principal, in AckWebhookRequest) (*AckResult, error) {
-	if _, err := s.beginWebhook(ctx, c, "ackEvents", &in, in.ID); err != nil {
+	if _, err := s.beginWebhook(ctx, c, operation.AckEvents, &in, in.ID); err != nil {
 		return nil, err
 	}
 	return acked(s.e.Ack(ctx, in.ID, in.Body.Cursor))
@@ -155,7 +156,7 @@ func (s *Service) inboxes(ctx context.Context, keys []int64) (map[int64]InboxVie
 
 // GetInbox returns an endpoint's inbox size.
 func (s *Service) GetInbox(ctx context.Context, c *Principal, in ByWebhook) (*InboxView, error) {
-	if _, err := s.beginWebhook(ctx, c, "getInbox", &in, in.ID); err != nil {
+	if _, err := s.beginWebhook(ctx, c, operation.GetInbox, &in, in.ID); err != nil {
 		return nil, err
 	}
 	st, err := s.e.InboxState(ctx, in.ID)

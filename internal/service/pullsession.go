@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // PullSessionView is a session that pulls.
@@ -87,7 +88,7 @@ type SessionInput struct {
 
 // OpenSession opens a session or keeps it alive.
 func (s *Service) OpenSession(ctx context.Context, c *Principal, in OpenSessionRequest) (*PullSessionView, error) {
-	of, err := s.beginSession(c, "openSession", &in, in.BySession)
+	of, err := s.beginSession(c, operation.OpenSession, &in, in.BySession)
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +101,7 @@ func (s *Service) OpenSession(ctx context.Context, c *Principal, in OpenSessionR
 
 // GetSession returns a session.
 func (s *Service) GetSession(ctx context.Context, c *Principal, in BySession) (*PullSessionView, error) {
-	of, err := s.beginSession(c, "getSession", &in, in)
+	of, err := s.beginSession(c, operation.GetSession, &in, in)
 	if err != nil {
 		return nil, err
 	}
@@ -119,7 +120,7 @@ type ListSessionsRequest struct {
 
 // ListSessions lists sessions.
 func (s *Service) ListSessions(ctx context.Context, c *Principal, in ListSessionsRequest) (*List[PullSessionView], error) {
-	p, err := s.beginList(c, "listSessions", &in, "sessions")
+	p, err := s.beginList(c, operation.ListSessions, &in, "sessions")
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +146,7 @@ func (s *Service) ListSessions(ctx context.Context, c *Principal, in ListSession
 
 // CloseSession closes a session.
 func (s *Service) CloseSession(ctx context.Context, c *Principal, in BySession) error {
-	of, err := s.beginSession(c, "closeSession", &in, in)
+	of, err := s.beginSession(c, operation.CloseSession, &in, in)
 	if err != nil {
 		return err
 	}
@@ -160,7 +161,7 @@ type PullSessionRequest struct {
 
 // PullSession pulls a session's events.
 func (s *Service) PullSession(ctx context.Context, c *Principal, in PullSessionRequest) (*PullResult, error) {
-	of, err := s.beginSession(c, "pullSession", &in, in.BySession)
+	of, err := s.beginSession(c, operation.PullSession, &in, in.BySession)
 	if err != nil {
 		return nil, err
 	}
@@ -183,7 +184,7 @@ type AckSessionRequest struct {
 
 // AckSession acknowledges a session's events.
 func (s *Service) AckSession(ctx context.Context, c *Principal, in AckSessionRequest) (*AckResult, error) {
-	of, err := s.beginSession(c, "ackSession", &in, in.BySession)
+	of, err := s.beginSession(c, operation.AckSession, &in, in.BySession)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // ReplayInput says which events to deliver again.
@@ -61,7 +62,7 @@ type ReplayRequest struct {
 
 // Replay replays events.
 func (s *Service) Replay(ctx context.Context, c *Principal, in ReplayRequest) (*Queued, error) {
-	ep, err := s.beginWebhook(ctx, c, "replay", &in, in.ID)
+	ep, err := s.beginWebhook(ctx, c, operation.Replay, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +113,7 @@ type ListReplaysRequest struct {
 
 // ListReplays lists background replays.
 func (s *Service) ListReplays(ctx context.Context, c *Principal, in ListReplaysRequest) (*List[ReplayView], error) {
-	p, err := s.beginList(c, "listReplays", &in, "replays")
+	p, err := s.beginList(c, operation.ListReplays, &in, "replays")
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +146,7 @@ func (s *Service) findReplay(ctx context.Context, c *Principal, id string) (*Rep
 
 // GetReplay returns a background replay.
 func (s *Service) GetReplay(ctx context.Context, c *Principal, in ByID) (*ReplayView, error) {
-	if err := s.begin(c, "getReplay", &in); err != nil {
+	if err := s.begin(c, operation.GetReplay, &in); err != nil {
 		return nil, err
 	}
 	return s.findReplay(ctx, c, in.ID)
@@ -153,7 +154,7 @@ func (s *Service) GetReplay(ctx context.Context, c *Principal, in ByID) (*Replay
 
 // CancelReplay cancels a background replay.
 func (s *Service) CancelReplay(ctx context.Context, c *Principal, in ByID) (*ReplayView, error) {
-	if err := s.begin(c, "cancelReplay", &in); err != nil {
+	if err := s.begin(c, operation.CancelReplay, &in); err != nil {
 		return nil, err
 	}
 	if _, err := s.findReplay(ctx, c, in.ID); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/sentinel"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // SentinelInput asks for a sentinel: in full (match, until, target), or in short for a
@@ -129,7 +130,7 @@ type CreateSentinelRequest struct {
 
 // CreateSentinel creates a sentinel.
 func (s *Service) CreateSentinel(ctx context.Context, c *Principal, in CreateSentinelRequest) (*sentinel.View, error) {
-	if err := s.begin(c, "createSentinel", &in); err != nil {
+	if err := s.begin(c, operation.CreateSentinel, &in); err != nil {
 		return nil, err
 	}
 	return once(ctx, s, c, "createSentinel", in.IdempotencyKey, in.Body, func() (*sentinel.View, error) {
@@ -166,7 +167,7 @@ type ListSentinelsRequest struct {
 
 // ListSentinels lists sentinels.
 func (s *Service) ListSentinels(ctx context.Context, c *Principal, in ListSentinelsRequest) (*SentinelList, error) {
-	p, err := s.beginList(c, "listSentinels", &in, "sentinels")
+	p, err := s.beginList(c, operation.ListSentinels, &in, "sentinels")
 	if err != nil {
 		return nil, err
 	}
@@ -188,7 +189,7 @@ func (s *Service) ListSentinels(ctx context.Context, c *Principal, in ListSentin
 
 // GetSentinel returns a sentinel.
 func (s *Service) GetSentinel(ctx context.Context, c *Principal, in ByID) (*sentinel.View, error) {
-	if err := s.begin(c, "getSentinel", &in); err != nil {
+	if err := s.begin(c, operation.GetSentinel, &in); err != nil {
 		return nil, err
 	}
 	v, err := s.opt.Sentinels.Get(ctx, c.watcher(c.tenant()), in.ID)
@@ -206,7 +207,7 @@ type UpdateSentinelRequest struct {
 
 // UpdateSentinel updates a sentinel.
 func (s *Service) UpdateSentinel(ctx context.Context, c *Principal, in UpdateSentinelRequest) (*sentinel.View, error) {
-	if err := s.begin(c, "updateSentinel", &in); err != nil {
+	if err := s.begin(c, operation.UpdateSentinel, &in); err != nil {
 		return nil, err
 	}
 	b, who := &in.Body, c.watcher(c.tenant())
@@ -230,7 +231,7 @@ func (s *Service) UpdateSentinel(ctx context.Context, c *Principal, in UpdateSen
 
 // DeleteSentinel deletes a sentinel.
 func (s *Service) DeleteSentinel(ctx context.Context, c *Principal, in ByID) (*DeletedSentinel, error) {
-	if err := s.begin(c, "deleteSentinel", &in); err != nil {
+	if err := s.begin(c, operation.DeleteSentinel, &in); err != nil {
 		return nil, err
 	}
 	if err := s.opt.Sentinels.Remove(ctx, c.watcher(c.tenant()), in.ID); err != nil {
@@ -249,7 +250,7 @@ type PollResult struct {
 
 // PollSentinel polls a sentinel's provider now.
 func (s *Service) PollSentinel(ctx context.Context, c *Principal, in ByID) (*PollResult, error) {
-	if err := s.begin(c, "pollSentinel", &in); err != nil {
+	if err := s.begin(c, operation.PollSentinel, &in); err != nil {
 		return nil, err
 	}
 	n, err := s.opt.Sentinels.PollNow(ctx, c.watcher(c.tenant()), in.ID)
@@ -279,7 +280,7 @@ func viewProvider(ctx context.Context, p sentinel.Provider) SentinelProviderView
 
 // ListSentinelProviders lists sentinel providers.
 func (s *Service) ListSentinelProviders(ctx context.Context, c *Principal, in NoInput) (*SentinelProviderList, error) {
-	if err := s.begin(c, "listSentinelProviders", &in); err != nil {
+	if err := s.begin(c, operation.ListSentinelProviders, &in); err != nil {
 		return nil, err
 	}
 	out := &SentinelProviderList{}
@@ -297,7 +298,7 @@ type GetSentinelProviderRequest struct {
 
 // GetSentinelProvider returns a sentinel provider.
 func (s *Service) GetSentinelProvider(ctx context.Context, c *Principal, in GetSentinelProviderRequest) (*SentinelProviderView, error) {
-	if err := s.begin(c, "getSentinelProvider", &in); err != nil {
+	if err := s.begin(c, operation.GetSentinelProvider, &in); err != nil {
 		return nil, err
 	}
 	p, err := s.opt.Sentinels.Providers().ByName(in.Slug)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // AuthenticateSession returns the principal of a live session: its key, or one tenant's
@@ -74,7 +75,7 @@ var portalPermissions = []string{surehook.PermRead, surehook.PermWebhooksManage}
 
 // CreatePortalLink creates a portal link.
 func (s *Service) CreatePortalLink(ctx context.Context, c *Principal, in PortalLinkInput) (*PortalLink, error) {
-	if err := s.begin(c, "createPortalLink", &in); err != nil {
+	if err := s.begin(c, operation.CreatePortalLink, &in); err != nil {
 		return nil, err
 	}
 	if !tenantName.MatchString(in.TenantID) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // SkippedView reports the events that an endpoint's last outage left undelivered.
@@ -18,7 +20,7 @@ type SkippedView struct {
 
 // CountSkipped counts events skipped while disabled.
 func (s *Service) CountSkipped(ctx context.Context, c *Principal, in ByWebhook) (*SkippedView, error) {
-	if _, err := s.beginWebhook(ctx, c, "webhookSkipped", &in, in.ID); err != nil {
+	if _, err := s.beginWebhook(ctx, c, operation.WebhookSkipped, &in, in.ID); err != nil {
 		return nil, err
 	}
 	view, err := s.skipped(ctx, in.ID)

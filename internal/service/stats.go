@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // StatsWindow says what is summed.
@@ -43,7 +44,7 @@ const maxBuckets = 1000
 
 // GetWebhookStats returns an endpoint's statistics.
 func (s *Service) GetWebhookStats(ctx context.Context, c *Principal, in GetWebhookStatsRequest) (*Stats, error) {
-	ep, err := s.beginWebhook(ctx, c, "webhookStats", &in, in.ID)
+	ep, err := s.beginWebhook(ctx, c, operation.WebhookStats, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +53,7 @@ func (s *Service) GetWebhookStats(ctx context.Context, c *Principal, in GetWebho
 
 // GetStats sums over all endpoints that the caller sees.
 func (s *Service) GetStats(ctx context.Context, c *Principal, in StatsWindow) (*Stats, error) {
-	if err := s.begin(c, "stats", &in); err != nil {
+	if err := s.begin(c, operation.Stats, &in); err != nil {
 		return nil, err
 	}
 	return s.sum(ctx, surehook.StatsFilter{For: c.viewer()}, in)

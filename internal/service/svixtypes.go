@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/core/jsondepth"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/core/validator"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 const (
@@ -62,7 +63,7 @@ func findType(all []*surehook.EventType, name string) *surehook.EventType {
 
 // ListVersionedEventTypes lists event types by name, including archived ones.
 func (s *Service) ListVersionedEventTypes(ctx context.Context, c *Principal, in NoInput) ([]VersionedEventType, error) {
-	if err := s.begin(c, "listVersionedEventTypes", &in); err != nil {
+	if err := s.begin(c, operation.ListVersionedEventTypes, &in); err != nil {
 		return nil, err
 	}
 	all, err := s.visibleTypes(ctx, c)
@@ -95,7 +96,7 @@ type ChangedEventType struct {
 
 // ChangeEventType creates, updates or archives an event type. It keeps validate and requires.
 func (s *Service) ChangeEventType(ctx context.Context, c *Principal, in EventTypeChange) (*ChangedEventType, error) {
-	if err := s.begin(c, "changeEventType", &in); err != nil {
+	if err := s.begin(c, operation.ChangeEventType, &in); err != nil {
 		return nil, err
 	}
 	leave, err := s.flights.enter(ctx, "event type "+in.Name)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 const maxRecoverAge = 14 * 24 * time.Hour
@@ -20,7 +21,7 @@ type ReplayTaskRequest struct {
 
 // StartReplayTask resends messages to an endpoint in the background.
 func (s *Service) StartReplayTask(ctx context.Context, c *Principal, in ReplayTaskRequest) (*surehook.Replay, error) {
-	at, err := s.beginMessages(ctx, c, "startReplayTask", &in, in.MessagePath)
+	at, err := s.beginMessages(ctx, c, operation.StartReplayTask, &in, in.MessagePath)
 	switch {
 	case err != nil:
 		return nil, err
@@ -43,7 +44,7 @@ func (s *Service) StartReplayTask(ctx context.Context, c *Principal, in ReplayTa
 
 // ExpungeAllMessages erases an application's payloads in the background.
 func (s *Service) ExpungeAllMessages(ctx context.Context, c *Principal, in MessagePath) (*surehook.Replay, error) {
-	at, err := s.beginMessages(ctx, c, "expungeAllMessages", &in, in)
+	at, err := s.beginMessages(ctx, c, operation.ExpungeAllMessages, &in, in)
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +53,7 @@ func (s *Service) ExpungeAllMessages(ctx context.Context, c *Principal, in Messa
 
 // GetTask returns a background task.
 func (s *Service) GetTask(ctx context.Context, c *Principal, in ByID) (*surehook.Replay, error) {
-	if err := s.begin(c, "getTask", &in); err != nil {
+	if err := s.begin(c, operation.GetTask, &in); err != nil {
 		return nil, err
 	}
 	task, err := s.store.GetReplay(ctx, in.ID)
@@ -73,7 +74,7 @@ type TaskQuery struct {
 
 // ListTasks lists background tasks, newest first.
 func (s *Service) ListTasks(ctx context.Context, c *Principal, in TaskQuery) (*MessagePage[*surehook.Replay], error) {
-	if err := s.begin(c, "listTasks", &in); err != nil {
+	if err := s.begin(c, operation.ListTasks, &in); err != nil {
 		return nil, err
 	}
 	log, err := messagelog.Of(s.store)

@@ -11,12 +11,13 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // inputCheck validates a use case's input. It applies the defaults and limits in the
 // struct tags, and refuses empty selectors and U+0000, which no store can hold.
 type inputCheck struct {
-	operation string
+	operation *operation.Spec
 	given     []string // the paths of the fields that are set
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // ListWebhooksRequest is the input of ListWebhooks.
@@ -20,7 +21,7 @@ type ListWebhooksRequest struct {
 
 // ListWebhooks lists endpoints.
 func (s *Service) ListWebhooks(ctx context.Context, c *Principal, in ListWebhooksRequest) (*List[WebhookView], error) {
-	p, err := s.beginList(c, "listWebhooks", &in, "webhooks")
+	p, err := s.beginList(c, operation.ListWebhooks, &in, "webhooks")
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // Limits override the profile's, within bounds.
@@ -200,7 +201,7 @@ type CreateWebhookRequest struct {
 
 // CreateWebhook creates an endpoint.
 func (s *Service) CreateWebhook(ctx context.Context, c *Principal, in CreateWebhookRequest) (*WebhookCreated, error) {
-	if err := s.begin(c, "createWebhook", &in); err != nil {
+	if err := s.begin(c, operation.CreateWebhook, &in); err != nil {
 		return nil, err
 	}
 	return once(ctx, s, c, "createWebhook", in.IdempotencyKey, in.Body, func() (*WebhookCreated, error) {
@@ -252,7 +253,7 @@ func orAll(patterns []string) []string {
 
 // GetWebhook returns an endpoint.
 func (s *Service) GetWebhook(ctx context.Context, c *Principal, in ByWebhook) (*WebhookView, error) {
-	ep, err := s.beginWebhook(ctx, c, "getWebhook", &in, in.ID)
+	ep, err := s.beginWebhook(ctx, c, operation.GetWebhook, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -267,7 +268,7 @@ type UpdateWebhookRequest struct {
 
 // UpdateWebhook updates an endpoint.
 func (s *Service) UpdateWebhook(ctx context.Context, c *Principal, in UpdateWebhookRequest) (*WebhookView, error) {
-	ep, err := s.beginWebhook(ctx, c, "updateWebhook", &in, in.ID)
+	ep, err := s.beginWebhook(ctx, c, operation.UpdateWebhook, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -325,7 +326,7 @@ func (s *Service) mayUpdate(ctx context.Context, c *Principal, ep *surehook.Endp
 
 // DeleteWebhook deletes an endpoint.
 func (s *Service) DeleteWebhook(ctx context.Context, c *Principal, in ByWebhook) error {
-	if _, err := s.beginWebhook(ctx, c, "deleteWebhook", &in, in.ID); err != nil {
+	if _, err := s.beginWebhook(ctx, c, operation.DeleteWebhook, &in, in.ID); err != nil {
 		return err
 	}
 	return s.e.DeleteWebhook(ctx, in.ID, c.actor())
@@ -350,7 +351,7 @@ type RotatedSecret struct {
 
 // RotateSecret rotates the signing secret.
 func (s *Service) RotateSecret(ctx context.Context, c *Principal, in RotateSecretRequest) (*RotatedSecret, error) {
-	if _, err := s.beginWebhook(ctx, c, "rotateSecret", &in, in.ID); err != nil {
+	if _, err := s.beginWebhook(ctx, c, operation.RotateSecret, &in, in.ID); err != nil {
 		return nil, err
 	}
 	return once(ctx, s, c, "rotateSecret:"+in.ID, in.IdempotencyKey, in.Body, func() (*RotatedSecret, error) {
@@ -367,7 +368,7 @@ func (s *Service) RotateSecret(ctx context.Context, c *Principal, in RotateSecre
 
 // RevokePreviousSecret revokes the previous signing secret.
 func (s *Service) RevokePreviousSecret(ctx context.Context, c *Principal, in ByWebhook) error {
-	if _, err := s.beginWebhook(ctx, c, "revokePreviousSecret", &in, in.ID); err != nil {
+	if _, err := s.beginWebhook(ctx, c, operation.RevokePreviousSecret, &in, in.ID); err != nil {
 		return err
 	}
 	_, err := s.e.RevokePrevious(ctx, in.ID, c.actor())
@@ -388,7 +389,7 @@ type URLCheck struct {
 
 // CheckURL checks an endpoint URL.
 func (s *Service) CheckURL(ctx context.Context, c *Principal, in CheckURLInput) (*URLCheck, error) {
-	if err := s.begin(c, "checkURL", &in); err != nil {
+	if err := s.begin(c, operation.CheckURL, &in); err != nil {
 		return nil, err
 	}
 	out := &URLCheck{}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // TestInput chooses the content of a test delivery.
@@ -29,7 +30,7 @@ type TestWebhookRequest struct {
 
 // TestWebhook sends a test event.
 func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookRequest) (*TestResult, error) {
-	ep, err := s.beginWebhook(ctx, c, "testWebhook", &in, in.ID)
+	ep, err := s.beginWebhook(ctx, c, operation.TestWebhook, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}

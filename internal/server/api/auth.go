@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // EnsureAdminKey creates the first admin key if the store has no keys.
@@ -49,9 +50,9 @@ func (a sessionAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // Admit writes a problem to w unless the session may call operation now. The page's
 // later calls are not counted against the rate limits again.
-func (a sessionAPI) Admit(w http.ResponseWriter, operation string) {
+func (a sessionAPI) Admit(w http.ResponseWriter, op *operation.Spec) {
 	c := *a.caller
-	if err := a.server.svc.Admit(&c, operation); err != nil {
+	if err := a.server.svc.Admit(&c, op); err != nil {
 		a.server.fail(w, a.server.svc.NewRequestID(), err)
 	}
 }

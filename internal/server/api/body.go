@@ -19,14 +19,14 @@ const bodyTimeout = 30 * time.Second // except for publishing
 
 // admit applies the access rule and the request limits, and prepares the request for huma.
 func (s *server) admit(w http.ResponseWriter, r *http.Request, c *service.Principal, op *huma.Operation) error {
-	if err := s.svc.Admit(c, op.OperationID); err != nil {
+	if err := s.svc.Admit(c, routeOf(op).spec); err != nil {
 		return err
 	}
 	fields, err := s.readRequest(w, r, c, op)
 	if err != nil {
 		return err
 	}
-	return s.svc.ReserveOutbound(c, op.OperationID, func(path string) bool {
+	return s.svc.ReserveOutbound(c, routeOf(op).spec, func(path string) bool {
 		var value any = fields
 		for name := range strings.SplitSeq(path, ".") {
 			object, _ := value.(map[string]any)

@@ -28,34 +28,6 @@ var tags = []*huma.Tag{
 	{Name: "Pages", Description: "Health checks, metrics and documentation.", Extensions: map[string]any{"x-displayName": "Server"}},
 }
 
-// requestExamples has a JSON body for every operation that takes one.
-var requestExamples = map[string]string{
-	"publishEvent":          `{"type":"order.paid","tenant_id":"acme","data":{"order_id":"1042","total":4999}}`,
-	"publishEvents":         `{"events":[{"id":"order-1042-paid","type":"order.paid","tenant_id":"acme","data":{"order_id":"1042"}}]}`,
-	"erase":                 `{"tenant_id":"acme","identity_id":"user-17"}`,
-	"createWebhook":         `{"url":"https://hooks.example.com/orders","tenant_id":"acme","event_types":["order.*"]}`,
-	"updateWebhook":         `{"event_types":["order.*","invoice.paid"]}`,
-	"rotateSecret":          `{"overlap_hours":24}`,
-	"testWebhook":           `{"type":"order.paid","data":{"order_id":"1042"}}`,
-	"preview":               `{"filter":"event.data.total > 100","transform":"slack(event)","event":{"type":"order.paid","data":{"total":4999}}}`,
-	"checkURL":              `{"url":"https://hooks.example.com/orders"}`,
-	"replay":                `{"since":"2026-01-31T12:00:00Z","status":"missed"}`,
-	"bulkReplayDeadLetters": `{"tenant_id":"acme"}`,
-	"replayDeadLetters":     `{"ids":["ded_1042"]}`,
-	"discardDeadLetters":    `{"ids":["ded_1042"]}`,
-	"putEventType":          `{"description":"An order was paid.","example":{"order_id":"1042"},"schema":{"type":"object","required":["order_id"]},"validate":true}`,
-	"putTenant":             `{"name":"Acme","events_days":14}`,
-	"updateTenant":          `{"name":"Acme Ltd"}`,
-	"putPartner":            `{"name":"Northwind","status":"active"}`,
-	"createKey":             `{"name":"Acme backend","tenant_id":"acme","permissions":["events:write","read"]}`,
-	"createPortalLink":      `{"tenant_id":"acme","permissions":["read","webhooks:manage"]}`,
-	"ackEvents":             `{"cursor":"NEXT_CURSOR"}`,
-	"ackSession":            `{"cursor":"NEXT_CURSOR"}`,
-	"openSession":           `{"anew":true}`,
-	"createSentinel":        `{"prUrl":"https://github.com/acme/shop/pull/42","sessionId":"agent-1"}`,
-	"updateSentinel":        `{"status":"paused"}`,
-}
-
 const (
 	exampleAttempt = `{"id":"dlv_01KG9YQ5G0V43BEGDXPA5717X2","event_id":"order-1042-paid","event_type":"order.paid",
 		"webhook_id":"whk_01KG9YP8KP3WVBA45FJFZW1JH7","attempt":1,"status":"succeeded","http_status":200,"error":null,"message":null,
@@ -68,20 +40,6 @@ const (
 		"detail":"the API key is missing, unknown or revoked; send Authorization: Bearer KEY","request_id":"req_01KG9YQ5G08TEHZD8MNE6R5S39"}`
 )
 
-// responseExamples has successful responses. The viewer derives the others from their schemas.
-var responseExamples = map[string]string{
-	"publishEvent":  `{"id":"evt_01KG9YQ5G03AFF9CJ9CVQFSE2Q","duplicate":false,"deliveries":1}`,
-	"publishEvents": `{"results":[{"id":"order-1042-paid","deliveries":1}]}`,
-	"getEvent": `{"id":"order-1042-paid","type":"order.paid","tenant_id":"acme","identity_id":null,"owner":null,"sequence":null,
-		"occurred_at":"2026-01-31T12:00:00.000Z","created_at":"2026-01-31T12:00:00.000Z","data":{"order_id":"1042"}}`,
-	"getDelivery":         exampleDelivery,
-	"listDeliveries":      `{"items":[` + exampleDelivery + `]}`,
-	"listEventDeliveries": `{"items":[` + exampleDelivery + `]}`,
-	"listAttempts":        `{"items":[` + exampleAttempt + `]}`,
-	"listEventAttempts":   `{"items":[` + exampleAttempt + `]}`,
-	"replay":              `{"queued":12,"in_progress":1}`,
-}
-
 // describeOperation adds the examples to an operation.
 func describeOperation(_ *huma.OpenAPI, o *huma.Operation) {
 	setExample := func(media *huma.MediaType, example string) {
@@ -89,11 +47,12 @@ func describeOperation(_ *huma.OpenAPI, o *huma.Operation) {
 			media.Example = json.RawMessage(example)
 		}
 	}
+	route := routeOf(o)
 	if o.RequestBody != nil {
-		setExample(o.RequestBody.Content["application/json"], requestExamples[o.OperationID])
+		setExample(o.RequestBody.Content["application/json"], route.example)
 	}
 	for _, response := range o.Responses {
-		setExample(response.Content["application/json"], responseExamples[o.OperationID])
+		setExample(response.Content["application/json"], route.exampleResponse)
 		setExample(response.Content["application/problem+json"], exampleProblem)
 	}
 }

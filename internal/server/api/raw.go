@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // rawHandler answers a request whose body it reads itself: the body of the
@@ -18,7 +19,7 @@ type rawHandler func(w http.ResponseWriter, r *http.Request, c *service.Principa
 
 // rawRoute is a route that doesn't pass through huma.
 type rawRoute struct {
-	id     string
+	spec   *operation.Spec
 	status int
 	h      rawHandler
 }
@@ -28,11 +29,11 @@ type rawRoute struct {
 func raw(s *server, o op, in, out any, h rawHandler) {
 	schemas := s.api.OpenAPI().Components.Schemas
 	schema := func(v any) map[string]*huma.MediaType {
-		return map[string]*huma.MediaType{"application/json": {Schema: schemas.Schema(reflect.TypeOf(v), true, o.id)}}
+		return map[string]*huma.MediaType{"application/json": {Schema: schemas.Schema(reflect.TypeOf(v), true, o.spec.ID)}}
 	}
 	given := schema(in)
 	for media, v := range o.also {
-		given[media] = &huma.MediaType{Schema: schemas.Schema(reflect.TypeOf(v), true, o.id)}
+		given[media] = &huma.MediaType{Schema: schemas.Schema(reflect.TypeOf(v), true, o.spec.ID)}
 	}
 	header := func(name, about string) *huma.Param {
 		return &huma.Param{Name: name, In: "header", Description: about, Schema: &huma.Schema{Type: "string"}}
@@ -45,14 +46,14 @@ func raw(s *server, o op, in, out any, h rawHandler) {
 		"default": {Description: "Error", Content: map[string]*huma.MediaType{
 			"application/problem+json": {Schema: schemas.Schema(reflect.TypeFor[Problem](), true, "Problem")}}}}
 	s.api.OpenAPI().AddOperation(&operation)
-	s.raw[o.method+" "+o.path] = rawRoute{id: o.id, status: o.status, h: h}
+	s.raw[o.method+" "+o.path] = rawRoute{spec: o.spec, status: o.status, h: h}
 }
 
 // serveRaw runs such a route.
 func (s *server) serveRaw(w http.ResponseWriter, r *http.Request, route rawRoute, id string) {
 	c, err := s.authenticate(r, id)
 	if err == nil {
-		err = s.svc.Admit(c, route.id)
+		err = s.svc.Admit(c, route.spec)
 	}
 	var body []byte
 	if err == nil {

@@ -9,28 +9,52 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // op describes a route.
 type op struct {
-	method, path, id, tag string
-	summary, about        string
-	status                int
-	also                  map[string]any // of a raw route: other media types that it takes
-	out                   any            // the answer, where the handler writes its bytes itself
-	stream                bool           // with out: also as a stream
+	method, path, tag string
+	spec              *operation.Spec
+	example           string // a JSON body, for every route that takes one
+	exampleResponse   string // without it, the viewer derives one from the schema
+	summary, about    string
+	status            int
+	also              map[string]any // of a raw route: other media types that it takes
+	out               any            // the answer, where the handler writes its bytes itself
+	stream            bool           // with out: also as a stream
 }
 
-// operation documents a route. Its security comes from the use case with the same ID.
+const routeKey = "route" // in an operation's metadata
+
+// routeOf returns the route that registered an operation. It is zero for a page.
+func routeOf(documented *huma.Operation) op {
+	route, _ := documented.Metadata[routeKey].(op)
+	return route
+}
+
+var keysOfScope = map[operation.Scope]string{
+	operation.AnyScope:      "an API key",
+	operation.PartnerScope:  "a platform or partner key",
+	operation.PlatformScope: "a platform key",
+}
+
+// operation documents a route. Its security comes from the use case.
 func (o op) operation() huma.Operation {
-	operation := huma.Operation{Method: o.method, Path: o.path, OperationID: o.id, Tags: []string{o.tag}, Summary: o.summary}
-	access := service.AccessFor(o.id)
-	for _, permission := range access.AnyOf {
-		operation.Security = append(operation.Security, map[string][]string{"key": {permission}})
+	documented := huma.Operation{
+		Method:      o.method,
+		Path:        o.path,
+		OperationID: o.spec.ID,
+		Tags:        []string{o.tag},
+		Summary:     o.summary,
+		Metadata:    map[string]any{routeKey: o},
 	}
-	key := [...]string{service.AnyScope: "an API key", service.PartnerScope: "a platform or partner key", service.PlatformScope: "a platform key"}[access.Scope]
-	operation.Description = strings.TrimSpace(o.about + "\n\nRequires " + key + " with the `" + strings.Join(access.AnyOf, "` or `") + "` permission.")
-	return operation
+	for _, permission := range o.spec.AnyOf {
+		documented.Security = append(documented.Security, map[string][]string{"key": {permission}})
+	}
+	requirement := "Requires " + keysOfScope[o.spec.Scope] + " with the `" + strings.Join(o.spec.AnyOf, "` or `") + "` permission."
+	documented.Description = strings.TrimSpace(o.about + "\n\n" + requirement)
+	return documented
 }
 
 type handler[I, O any] = func(context.Context, *service.Principal, I) (*O, error)
@@ -58,17 +82,17 @@ func routeNoContent[I any](s *server, o op, h func(context.Context, *service.Pri
 
 // register adds a handler that returns a huma response. Its errors become problems here.
 func register[I, O any](s *server, o op, h handler[I, O]) {
-	operation := o.operation()
-	operation.DefaultStatus = o.status
-	operation.MaxBodyBytes, operation.BodyReadTimeout = -1, -1 // readRequest enforces both
+	documented := o.operation()
+	documented.DefaultStatus = o.status
+	documented.MaxBodyBytes, documented.BodyReadTimeout = -1, -1 // readRequest enforces both
 	if o.out != nil {
-		operation.Responses = map[string]*huma.Response{"200": {Description: "OK", Content: map[string]*huma.MediaType{
-			"application/json": {Schema: s.api.OpenAPI().Components.Schemas.Schema(reflect.TypeOf(o.out), true, o.id)}}}}
+		documented.Responses = map[string]*huma.Response{"200": {Description: "OK", Content: map[string]*huma.MediaType{
+			"application/json": {Schema: s.api.OpenAPI().Components.Schemas.Schema(reflect.TypeOf(o.out), true, o.spec.ID)}}}}
 	}
 	if o.stream {
-		operation.Responses["200"].Content[eventStream] = &huma.MediaType{Schema: &huma.Schema{Type: "string"}}
+		documented.Responses["200"].Content[eventStream] = &huma.MediaType{Schema: &huma.Schema{Type: "string"}}
 	}
-	huma.Register(s.api, operation, func(ctx context.Context, in *I) (*O, error) {
+	huma.Register(s.api, documented, func(ctx context.Context, in *I) (*O, error) {
 		x := ctx.Value(exchangeKey{}).(exchange)
 		out, err := h(ctx, x.caller, *in)
 		if x.caller.Replayed {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // requestDecoder inspects a request before huma decodes it into a struct, where
@@ -43,7 +44,7 @@ func (d *requestDecoder) query(raw string) string {
 		value, err := url.QueryUnescape(escaped)
 		if err != nil {
 			d.Refuse(name, "has invalid percent-encoding")
-		} else if why := service.EmptyValueError(d.op.OperationID, name, value); why != "" && changesState(d.op) {
+		} else if why := service.EmptyValueError(routeOf(d.op).spec, name, value); why != "" && changesState(d.op) {
 			d.Refuse(name, why)
 		} else if value != "" {
 			pairs[i] = name + "=" + url.QueryEscape(d.parameter(d.op.Parameters[at], value))
@@ -99,7 +100,7 @@ func (d *requestDecoder) value(schema *huma.Schema, path, name string, v any) an
 	if schema == nil || schema.Type == "" { // an unknown field, or arbitrary JSON
 		return v
 	}
-	if why := service.EmptyValueError(d.op.OperationID, name, v); why != "" {
+	if why := service.EmptyValueError(routeOf(d.op).spec, name, v); why != "" {
 		d.Refuse(path, why)
 		return v
 	}
@@ -157,5 +158,5 @@ func durationUnit(name string) time.Duration {
 
 // changesState includes pulling a session, which opens it and acknowledges events.
 func changesState(op *huma.Operation) bool {
-	return op.Method != http.MethodGet || op.OperationID == "pullSession"
+	return op.Method != http.MethodGet || routeOf(op).spec == operation.PullSession
 }

@@ -7,182 +7,217 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 func (s *server) events() {
-	raw(s, op{method: "POST", path: "/v1/events", id: "publishEvent", tag: "Events", status: http.StatusAccepted,
+	raw(s, op{method: "POST", path: "/v1/events", spec: operation.PublishEvent, tag: "Events", status: http.StatusAccepted,
 		summary: "Publish an event", about: "Stores the event durably, then delivers it to every matching endpoint. Also accepts a CloudEvent 1.0 in structured or binary mode.",
-		also: map[string]any{mediaCloudEvent: CloudEventInput{}}}, EventInput{}, Receipt{}, s.publishOne)
-	raw(s, op{method: "POST", path: "/v1/events/batch", id: "publishEvents", tag: "Events", status: http.StatusAccepted,
+		also:            map[string]any{mediaCloudEvent: CloudEventInput{}},
+		example:         `{"type":"order.paid","tenant_id":"acme","data":{"order_id":"1042","total":4999}}`,
+		exampleResponse: `{"id":"evt_01KG9YQ5G03AFF9CJ9CVQFSE2Q","duplicate":false,"deliveries":1}`}, EventInput{}, Receipt{}, s.publishOne)
+	raw(s, op{method: "POST", path: "/v1/events/batch", spec: operation.PublishEvents, tag: "Events", status: http.StatusAccepted,
 		summary: "Publish a batch of events", about: "Accepts up to 1,000 events. Each is accepted or rejected separately, so check every result. For openapi-python-client, see docs/api.md.",
-		also: map[string]any{mediaBatch: []CloudEventInput{}}}, BatchInput{}, BatchOutput{}, s.publishMany)
-	route(s, op{method: "GET", path: "/v1/events", id: "listEvents", tag: "Events", summary: "List events",
+		also:            map[string]any{mediaBatch: []CloudEventInput{}},
+		example:         `{"events":[{"id":"order-1042-paid","type":"order.paid","tenant_id":"acme","data":{"order_id":"1042"}}]}`,
+		exampleResponse: `{"results":[{"id":"order-1042-paid","deliveries":1}]}`}, BatchInput{}, BatchOutput{}, s.publishMany)
+	route(s, op{method: "GET", path: "/v1/events", spec: operation.ListEvents, tag: "Events", summary: "List events",
 		about: "Returns events without their data, newest first. Unless `status` is pending or dead, one page searches at most 50,000 events for `type` or `subject`, or 15,000 deliveries for `webhook_id`. Any filtered search also stops after about 5 seconds. A page can therefore be short or empty and still have `next`."}, s.svc.ListEvents)
-	register(s, op{method: "GET", path: "/v1/events/{id}", id: "getEvent", tag: "Events", summary: "Get an event",
-		about: "Returns the event with its data exactly as published.", out: service.EventView{}}, s.getEvent)
-	route(s, op{method: "GET", path: "/v1/events/{id}/deliveries", id: "listEventDeliveries", tag: "Events",
-		summary: "List an event's deliveries"}, s.svc.ListEventDeliveries)
-	route(s, op{method: "GET", path: "/v1/events/{id}/attempts", id: "listEventAttempts", tag: "Events",
-		summary: "List an event's attempts"}, s.svc.ListEventAttempts)
-	route(s, op{method: "GET", path: "/v1/events/{id}/attempts/{attempt_id}", id: "getAttempt", tag: "Events",
+	register(s, op{method: "GET", path: "/v1/events/{id}", spec: operation.GetEvent, tag: "Events", summary: "Get an event",
+		about: "Returns the event with its data exactly as published.", out: service.EventView{},
+		exampleResponse: `{"id":"order-1042-paid","type":"order.paid","tenant_id":"acme","identity_id":null,"owner":null,"sequence":null,
+		"occurred_at":"2026-01-31T12:00:00.000Z","created_at":"2026-01-31T12:00:00.000Z","data":{"order_id":"1042"}}`}, s.getEvent)
+	route(s, op{method: "GET", path: "/v1/events/{id}/deliveries", spec: operation.ListEventDeliveries, tag: "Events",
+		summary:         "List an event's deliveries",
+		exampleResponse: `{"items":[` + exampleDelivery + `]}`}, s.svc.ListEventDeliveries)
+	route(s, op{method: "GET", path: "/v1/events/{id}/attempts", spec: operation.ListEventAttempts, tag: "Events",
+		summary:         "List an event's attempts",
+		exampleResponse: `{"items":[` + exampleAttempt + `]}`}, s.svc.ListEventAttempts)
+	route(s, op{method: "GET", path: "/v1/events/{id}/attempts/{attempt_id}", spec: operation.GetAttempt, tag: "Events",
 		summary: "Get an attempt", about: "Returns the attempt with its request and response. Credentials and the signature are masked."}, s.svc.GetAttempt)
 }
 
 func (s *server) webhooks() {
 	const tag = "Webhooks"
-	route(s, op{method: "POST", path: "/v1/webhooks", id: "createWebhook", tag: tag, status: http.StatusCreated, summary: "Create an endpoint",
-		about: "Save the returned signing secret. It will not be shown again."}, s.svc.CreateWebhook)
-	route(s, op{method: "GET", path: "/v1/webhooks", id: "listWebhooks", tag: tag, summary: "List endpoints"}, s.svc.ListWebhooks)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}", id: "getWebhook", tag: tag, summary: "Get an endpoint"}, s.svc.GetWebhook)
-	route(s, op{method: "PATCH", path: "/v1/webhooks/{id}", id: "updateWebhook", tag: tag, summary: "Update an endpoint"}, s.svc.UpdateWebhook)
-	routeNoContent(s, op{method: "DELETE", path: "/v1/webhooks/{id}", id: "deleteWebhook", tag: tag,
+	route(s, op{method: "POST", path: "/v1/webhooks", spec: operation.CreateWebhook, tag: tag, status: http.StatusCreated, summary: "Create an endpoint",
+		about:   "Save the returned signing secret. It will not be shown again.",
+		example: `{"url":"https://hooks.example.com/orders","tenant_id":"acme","event_types":["order.*"]}`}, s.svc.CreateWebhook)
+	route(s, op{method: "GET", path: "/v1/webhooks", spec: operation.ListWebhooks, tag: tag, summary: "List endpoints"}, s.svc.ListWebhooks)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}", spec: operation.GetWebhook, tag: tag, summary: "Get an endpoint"}, s.svc.GetWebhook)
+	route(s, op{method: "PATCH", path: "/v1/webhooks/{id}", spec: operation.UpdateWebhook, tag: tag, summary: "Update an endpoint",
+		example: `{"event_types":["order.*","invoice.paid"]}`}, s.svc.UpdateWebhook)
+	routeNoContent(s, op{method: "DELETE", path: "/v1/webhooks/{id}", spec: operation.DeleteWebhook, tag: tag,
 		summary: "Delete an endpoint", about: "Deletes the endpoint and its pending deliveries."}, s.svc.DeleteWebhook)
-	route(s, op{method: "POST", path: "/v1/webhooks/{id}/rotate-secret", id: "rotateSecret", tag: tag, summary: "Rotate the signing secret",
-		about: "Requests are signed with both secrets for overlap_hours. Without overlap_hours, the old secret is revoked immediately and receivers that still use it reject deliveries."}, s.svc.RotateSecret)
-	routeNoContent(s, op{method: "DELETE", path: "/v1/webhooks/{id}/previous-secret", id: "revokePreviousSecret", tag: tag,
+	route(s, op{method: "POST", path: "/v1/webhooks/{id}/rotate-secret", spec: operation.RotateSecret, tag: tag, summary: "Rotate the signing secret",
+		about:   "Requests are signed with both secrets for overlap_hours. Without overlap_hours, the old secret is revoked immediately and receivers that still use it reject deliveries.",
+		example: `{"overlap_hours":24}`}, s.svc.RotateSecret)
+	routeNoContent(s, op{method: "DELETE", path: "/v1/webhooks/{id}/previous-secret", spec: operation.RevokePreviousSecret, tag: tag,
 		summary: "Revoke the previous signing secret"}, s.svc.RevokePreviousSecret)
-	route(s, op{method: "POST", path: "/v1/webhooks/{id}/test", id: "testWebhook", tag: tag, summary: "Send a test event",
-		about: "Sends webhook.test, or the given type and data, with the header webhook-test: true, and returns the attempt. Works on a disabled endpoint."}, s.svc.TestWebhook)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}/skipped", id: "webhookSkipped", tag: tag, summary: "Count events skipped while disabled"}, s.svc.CountSkipped)
-	routeBody(s, op{method: "POST", path: "/v1/check-url", id: "checkURL", tag: tag, summary: "Check an endpoint URL",
-		about: "Validates the URL and resolves its host name, as when creating an endpoint. Nothing is sent or stored."}, s.svc.CheckURL)
-	routeBody(s, op{method: "POST", path: "/v1/preview", id: "preview", tag: tag, summary: "Preview a filter and a transform",
-		about: "Returns the filter's verdict and the request body for a stored or example event. Nothing is sent or stored."}, s.svc.Preview)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}/attempts", id: "listAttempts", tag: tag, summary: "List an endpoint's attempts",
-		about: "Returns the newest attempts first. With filters, one page searches at most 50,000 attempts, so a page can be short or empty and still have `next`."}, s.svc.ListWebhookAttempts)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}/history", id: "webhookHistory", tag: tag, summary: "List an endpoint's changes",
+	route(s, op{method: "POST", path: "/v1/webhooks/{id}/test", spec: operation.TestWebhook, tag: tag, summary: "Send a test event",
+		about:   "Sends webhook.test, or the given type and data, with the header webhook-test: true, and returns the attempt. Works on a disabled endpoint.",
+		example: `{"type":"order.paid","data":{"order_id":"1042"}}`}, s.svc.TestWebhook)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/skipped", spec: operation.WebhookSkipped, tag: tag, summary: "Count events skipped while disabled"}, s.svc.CountSkipped)
+	routeBody(s, op{method: "POST", path: "/v1/check-url", spec: operation.CheckURL, tag: tag, summary: "Check an endpoint URL",
+		about:   "Validates the URL and resolves its host name, as when creating an endpoint. Nothing is sent or stored.",
+		example: `{"url":"https://hooks.example.com/orders"}`}, s.svc.CheckURL)
+	routeBody(s, op{method: "POST", path: "/v1/preview", spec: operation.Preview, tag: tag, summary: "Preview a filter and a transform",
+		about:   "Returns the filter's verdict and the request body for a stored or example event. Nothing is sent or stored.",
+		example: `{"filter":"event.data.total > 100","transform":"slack(event)","event":{"type":"order.paid","data":{"total":4999}}}`}, s.svc.Preview)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/attempts", spec: operation.ListAttempts, tag: tag, summary: "List an endpoint's attempts",
+		about:           "Returns the newest attempts first. With filters, one page searches at most 50,000 attempts, so a page can be short or empty and still have `next`.",
+		exampleResponse: `{"items":[` + exampleAttempt + `]}`}, s.svc.ListWebhookAttempts)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/history", spec: operation.WebhookHistory, tag: tag, summary: "List an endpoint's changes",
 		about: "Returns the endpoint's audit log entries, newest first, including automatic changes."}, s.svc.ListWebhookHistory)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}/stats", id: "webhookStats", tag: tag, summary: "Get an endpoint's statistics"}, s.svc.GetWebhookStats)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/stats", spec: operation.WebhookStats, tag: tag, summary: "Get an endpoint's statistics"}, s.svc.GetWebhookStats)
 }
 
 func (s *server) replays() {
 	const tag = "Replays"
-	route(s, op{method: "POST", path: "/v1/webhooks/{id}/replay", id: "replay", tag: tag, status: http.StatusAccepted, summary: "Replay events",
-		about: "Sends past events to the endpoint again, selected by ID or time range. Each keeps its `webhook-id` and starts a new retry schedule."}, s.svc.Replay)
-	route(s, op{method: "GET", path: "/v1/replays", id: "listReplays", tag: tag, summary: "List background replays",
+	route(s, op{method: "POST", path: "/v1/webhooks/{id}/replay", spec: operation.Replay, tag: tag, status: http.StatusAccepted, summary: "Replay events",
+		about:           "Sends past events to the endpoint again, selected by ID or time range. Each keeps its `webhook-id` and starts a new retry schedule.",
+		example:         `{"since":"2026-01-31T12:00:00Z","status":"missed"}`,
+		exampleResponse: `{"queued":12,"in_progress":1}`}, s.svc.Replay)
+	route(s, op{method: "GET", path: "/v1/replays", spec: operation.ListReplays, tag: tag, summary: "List background replays",
 		about: "Returns the newest first."}, s.svc.ListReplays)
-	route(s, op{method: "GET", path: "/v1/replays/{id}", id: "getReplay", tag: tag, summary: "Get a background replay"}, s.svc.GetReplay)
-	route(s, op{method: "POST", path: "/v1/replays/{id}/cancel", id: "cancelReplay", tag: tag, summary: "Cancel a background replay",
+	route(s, op{method: "GET", path: "/v1/replays/{id}", spec: operation.GetReplay, tag: tag, summary: "Get a background replay"}, s.svc.GetReplay)
+	route(s, op{method: "POST", path: "/v1/replays/{id}/cancel", spec: operation.CancelReplay, tag: tag, summary: "Cancel a background replay",
 		about: "Deliveries that are already queued are still sent."}, s.svc.CancelReplay)
 }
 
 func (s *server) deliveries() {
 	const tag, dead = "Deliveries", "Dead letters"
-	route(s, op{method: "GET", path: "/v1/deliveries", id: "listDeliveries", tag: tag, summary: "List an endpoint's deliveries",
-		about: "Returns the newest first."}, s.svc.ListDeliveries)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}/deliveries/{event_id}", id: "getDelivery", tag: tag, summary: "Get a delivery"}, s.svc.GetDelivery)
-	route(s, op{method: "POST", path: "/v1/webhooks/{id}/deliveries/{event_id}/replay", id: "replayDelivery", tag: tag, status: http.StatusAccepted,
+	route(s, op{method: "GET", path: "/v1/deliveries", spec: operation.ListDeliveries, tag: tag, summary: "List an endpoint's deliveries",
+		about:           "Returns the newest first.",
+		exampleResponse: `{"items":[` + exampleDelivery + `]}`}, s.svc.ListDeliveries)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/deliveries/{event_id}", spec: operation.GetDelivery, tag: tag, summary: "Get a delivery",
+		exampleResponse: exampleDelivery}, s.svc.GetDelivery)
+	route(s, op{method: "POST", path: "/v1/webhooks/{id}/deliveries/{event_id}/replay", spec: operation.ReplayDelivery, tag: tag, status: http.StatusAccepted,
 		summary: "Retry or replay a delivery"}, s.svc.ReplayDelivery)
-	route(s, op{method: "GET", path: "/v1/dead-letters", id: "listDeadLetters", tag: dead, summary: "List dead letters",
+	route(s, op{method: "GET", path: "/v1/dead-letters", spec: operation.ListDeadLetters, tag: dead, summary: "List dead letters",
 		about: "Returns the newest first."}, s.svc.ListDeadLetters)
-	route(s, op{method: "GET", path: "/v1/dead-letters/{id}", id: "getDeadLetter", tag: dead, summary: "Get a dead letter"}, s.svc.GetDeadLetter)
-	route(s, op{method: "POST", path: "/v1/dead-letters/replay", id: "replayDeadLetters", tag: dead, status: http.StatusAccepted, summary: "Replay dead letters"}, s.svc.ReplayDeadLetters)
-	route(s, op{method: "POST", path: "/v1/dead-letters/bulk-replay", id: "bulkReplayDeadLetters", tag: dead, status: http.StatusAccepted, summary: "Replay dead letters by filter",
-		about: "Queues up to 500 dead letters, each endpoint's oldest events first, and reports those that cannot be replayed. Repeat the request with next_cursor until that is null."}, s.svc.BulkReplayDeadLetters)
-	route(s, op{method: "POST", path: "/v1/dead-letters/discard", id: "discardDeadLetters", tag: dead, summary: "Discard dead letters",
-		about: "Removes the dead letters without sending them. Their attempts are kept."}, s.svc.DiscardDeadLetters)
+	route(s, op{method: "GET", path: "/v1/dead-letters/{id}", spec: operation.GetDeadLetter, tag: dead, summary: "Get a dead letter"}, s.svc.GetDeadLetter)
+	route(s, op{method: "POST", path: "/v1/dead-letters/replay", spec: operation.ReplayDeadLetters, tag: dead, status: http.StatusAccepted, summary: "Replay dead letters",
+		example: `{"ids":["ded_1042"]}`}, s.svc.ReplayDeadLetters)
+	route(s, op{method: "POST", path: "/v1/dead-letters/bulk-replay", spec: operation.BulkReplayDeadLetters, tag: dead, status: http.StatusAccepted, summary: "Replay dead letters by filter",
+		about:   "Queues up to 500 dead letters, each endpoint's oldest events first, and reports those that cannot be replayed. Repeat the request with next_cursor until that is null.",
+		example: `{"tenant_id":"acme"}`}, s.svc.BulkReplayDeadLetters)
+	route(s, op{method: "POST", path: "/v1/dead-letters/discard", spec: operation.DiscardDeadLetters, tag: dead, summary: "Discard dead letters",
+		about:   "Removes the dead letters without sending them. Their attempts are kept.",
+		example: `{"ids":["ded_1042"]}`}, s.svc.DiscardDeadLetters)
 }
 
 func (s *server) admin() {
 	const types, tenants, keys = "Event types", "Tenants", "API keys"
-	route(s, op{method: "PUT", path: "/v1/event-types/{name}", id: "putEventType", tag: types, summary: "Create or replace an event type",
-		about: "Replaces the whole catalog entry and clears omitted fields. If `validate` is true, events that do not match the schema are rejected."}, s.svc.PutEventType)
-	route(s, op{method: "GET", path: "/v1/event-types", id: "listEventTypes", tag: types, summary: "List event types"}, s.svc.ListEventTypes)
-	route(s, op{method: "GET", path: "/v1/event-types/{name}", id: "getEventType", tag: types, summary: "Get an event type"}, s.svc.GetEventType)
-	routeNoContent(s, op{method: "DELETE", path: "/v1/event-types/{name}", id: "deleteEventType", tag: types,
+	route(s, op{method: "PUT", path: "/v1/event-types/{name}", spec: operation.PutEventType, tag: types, summary: "Create or replace an event type",
+		about:   "Replaces the whole catalog entry and clears omitted fields. If `validate` is true, events that do not match the schema are rejected.",
+		example: `{"description":"An order was paid.","example":{"order_id":"1042"},"schema":{"type":"object","required":["order_id"]},"validate":true}`}, s.svc.PutEventType)
+	route(s, op{method: "GET", path: "/v1/event-types", spec: operation.ListEventTypes, tag: types, summary: "List event types"}, s.svc.ListEventTypes)
+	route(s, op{method: "GET", path: "/v1/event-types/{name}", spec: operation.GetEventType, tag: types, summary: "Get an event type"}, s.svc.GetEventType)
+	routeNoContent(s, op{method: "DELETE", path: "/v1/event-types/{name}", spec: operation.DeleteEventType, tag: types,
 		summary: "Delete an event type"}, s.svc.DeleteEventType)
-	route(s, op{method: "PUT", path: "/v1/tenants/{id}", id: "putTenant", tag: tenants, summary: "Create or replace a tenant",
-		about: "Replaces the whole tenant: an omitted name, partner or retention is cleared. Use PATCH to change single fields."}, s.svc.PutTenant)
-	route(s, op{method: "PATCH", path: "/v1/tenants/{id}", id: "updateTenant", tag: tenants, summary: "Update a tenant",
-		about: "Changes only the given fields. Tenants can be used before they have an entry, so a missing entry is created."}, s.svc.UpdateTenant)
-	route(s, op{method: "GET", path: "/v1/tenants", id: "listTenants", tag: tenants, summary: "List tenants", about: "Returns the tenants that have an entry. A partner key sees only its own tenants."}, s.svc.ListTenants)
-	route(s, op{method: "GET", path: "/v1/tenants/{id}", id: "getTenant", tag: tenants, summary: "Get a tenant"}, s.svc.GetTenant)
-	routeNoContent(s, op{method: "DELETE", path: "/v1/tenants/{id}", id: "deleteTenant", tag: tenants,
+	route(s, op{method: "PUT", path: "/v1/tenants/{id}", spec: operation.PutTenant, tag: tenants, summary: "Create or replace a tenant",
+		about:   "Replaces the whole tenant: an omitted name, partner or retention is cleared. Use PATCH to change single fields.",
+		example: `{"name":"Acme","events_days":14}`}, s.svc.PutTenant)
+	route(s, op{method: "PATCH", path: "/v1/tenants/{id}", spec: operation.UpdateTenant, tag: tenants, summary: "Update a tenant",
+		about:   "Changes only the given fields. Tenants can be used before they have an entry, so a missing entry is created.",
+		example: `{"name":"Acme Ltd"}`}, s.svc.UpdateTenant)
+	route(s, op{method: "GET", path: "/v1/tenants", spec: operation.ListTenants, tag: tenants, summary: "List tenants", about: "Returns the tenants that have an entry. A partner key sees only its own tenants."}, s.svc.ListTenants)
+	route(s, op{method: "GET", path: "/v1/tenants/{id}", spec: operation.GetTenant, tag: tenants, summary: "Get a tenant"}, s.svc.GetTenant)
+	routeNoContent(s, op{method: "DELETE", path: "/v1/tenants/{id}", spec: operation.DeleteTenant, tag: tenants,
 		summary: "Delete a tenant's entry", about: "Removes the tenant's name, partner and retention setting. Its endpoints and events are kept."}, s.svc.DeleteTenant)
-	route(s, op{method: "POST", path: "/v1/keys", id: "createKey", tag: keys, status: http.StatusCreated, summary: "Create an API key",
-		about: "Save the returned key. It will not be shown again."}, s.svc.CreateKey)
-	route(s, op{method: "GET", path: "/v1/keys", id: "listKeys", tag: keys, summary: "List API keys"}, s.svc.ListKeys)
-	routeNoContent(s, op{method: "DELETE", path: "/v1/keys/{id}", id: "revokeKey", tag: keys, summary: "Revoke an API key"}, s.svc.RevokeKey)
-	route(s, op{method: "GET", path: "/v1/audit-log", id: "listAudit", tag: "Audit log", summary: "List audit log entries",
+	route(s, op{method: "POST", path: "/v1/keys", spec: operation.CreateKey, tag: keys, status: http.StatusCreated, summary: "Create an API key",
+		about:   "Save the returned key. It will not be shown again.",
+		example: `{"name":"Acme backend","tenant_id":"acme","permissions":["events:write","read"]}`}, s.svc.CreateKey)
+	route(s, op{method: "GET", path: "/v1/keys", spec: operation.ListKeys, tag: keys, summary: "List API keys"}, s.svc.ListKeys)
+	routeNoContent(s, op{method: "DELETE", path: "/v1/keys/{id}", spec: operation.RevokeKey, tag: keys, summary: "Revoke an API key"}, s.svc.RevokeKey)
+	route(s, op{method: "GET", path: "/v1/audit-log", spec: operation.ListAudit, tag: "Audit log", summary: "List audit log entries",
 		about: "Returns the newest first."}, s.svc.ListAudit)
 }
 
 func (s *server) partners() {
 	const tag = "Partners"
-	route(s, op{method: "PUT", path: "/v1/partners/{id}", id: "putPartner", tag: tag, summary: "Create, update or suspend a partner",
+	route(s, op{method: "PUT", path: "/v1/partners/{id}", spec: operation.PutPartner, tag: tag, summary: "Create, update or suspend a partner",
 		about: "While a partner is suspended, its endpoints and its tenants' endpoints receive only tests. Deliveries stay pending and resume within a minute of " +
-			"reactivation. Deliveries that have left the replay window by then fail with `event_unavailable`. You can use a partner ID without creating it first."}, s.svc.PutPartner)
-	route(s, op{method: "GET", path: "/v1/partners", id: "listPartners", tag: tag, summary: "List partners",
+			"reactivation. Deliveries that have left the replay window by then fail with `event_unavailable`. You can use a partner ID without creating it first.",
+		example: `{"name":"Northwind","status":"active"}`}, s.svc.PutPartner)
+	route(s, op{method: "GET", path: "/v1/partners", spec: operation.ListPartners, tag: tag, summary: "List partners",
 		about: "Returns the newest first."}, s.svc.ListPartners)
-	route(s, op{method: "GET", path: "/v1/partners/{id}", id: "getPartner", tag: tag, summary: "Get a partner"}, s.svc.GetPartner)
-	routeNoContent(s, op{method: "DELETE", path: "/v1/partners/{id}", id: "deletePartner", tag: tag,
+	route(s, op{method: "GET", path: "/v1/partners/{id}", spec: operation.GetPartner, tag: tag, summary: "Get a partner"}, s.svc.GetPartner)
+	routeNoContent(s, op{method: "DELETE", path: "/v1/partners/{id}", spec: operation.DeletePartner, tag: tag,
 		summary: "Delete a partner's entry", about: "Removes the partner's name and ends any suspension. Its endpoints and tenants are kept."}, s.svc.DeletePartner)
 }
 
 func (s *server) erasures() {
-	routeBody(s, op{method: "POST", path: "/v1/erasures", id: "erase", tag: "Events", summary: "Erase event data",
+	routeBody(s, op{method: "POST", path: "/v1/erasures", spec: operation.Erase, tag: "Events", summary: "Erase event data",
 		about: "Permanently erases event data and recorded responses, by event ID, identity or tenant. Pending deliveries become dead letters with " +
 			"`event_unavailable` and cannot be replayed. Event metadata and delivery results are kept. Other nodes stop sending within seconds, but requests " +
-			"in flight are not canceled. This operation is safe to repeat. An empty or null selector is rejected."}, s.svc.Erase)
+			"in flight are not canceled. This operation is safe to repeat. An empty or null selector is rejected.",
+		example: `{"tenant_id":"acme","identity_id":"user-17"}`}, s.svc.Erase)
 }
 
 func (s *server) sentinels() {
 	const tag = "Sentinels"
-	route(s, op{method: "POST", path: "/sentinels", id: "createSentinel", tag: tag, status: http.StatusCreated, summary: "Create a sentinel",
-		about: "A callback URL first receives a challenge and must echo it within 10 seconds. No events are sent until it does."}, s.svc.CreateSentinel)
-	route(s, op{method: "GET", path: "/sentinels", id: "listSentinels", tag: tag, summary: "List sentinels",
+	route(s, op{method: "POST", path: "/sentinels", spec: operation.CreateSentinel, tag: tag, status: http.StatusCreated, summary: "Create a sentinel",
+		about:   "A callback URL first receives a challenge and must echo it within 10 seconds. No events are sent until it does.",
+		example: `{"prUrl":"https://github.com/acme/shop/pull/42","sessionId":"agent-1"}`}, s.svc.CreateSentinel)
+	route(s, op{method: "GET", path: "/sentinels", spec: operation.ListSentinels, tag: tag, summary: "List sentinels",
 		about: "Returns the newest first."}, s.svc.ListSentinels)
-	route(s, op{method: "GET", path: "/sentinels/{id}", id: "getSentinel", tag: tag, summary: "Get a sentinel"}, s.svc.GetSentinel)
-	route(s, op{method: "PATCH", path: "/sentinels/{id}", id: "updateSentinel", tag: tag, summary: "Update a sentinel"}, s.svc.UpdateSentinel)
-	route(s, op{method: "DELETE", path: "/sentinels/{id}", id: "deleteSentinel", tag: tag, summary: "Delete a sentinel",
+	route(s, op{method: "GET", path: "/sentinels/{id}", spec: operation.GetSentinel, tag: tag, summary: "Get a sentinel"}, s.svc.GetSentinel)
+	route(s, op{method: "PATCH", path: "/sentinels/{id}", spec: operation.UpdateSentinel, tag: tag, summary: "Update a sentinel",
+		example: `{"status":"paused"}`}, s.svc.UpdateSentinel)
+	route(s, op{method: "DELETE", path: "/sentinels/{id}", spec: operation.DeleteSentinel, tag: tag, summary: "Delete a sentinel",
 		about: "Deletes the signing secret and stops watching. Pending deliveries become dead letters with `sentinel_removed`."}, s.svc.DeleteSentinel)
-	route(s, op{method: "POST", path: "/sentinels/{id}/poll", id: "pollSentinel", tag: tag, summary: "Poll a sentinel's provider now"}, s.svc.PollSentinel)
-	route(s, op{method: "GET", path: "/v1/sentinel-providers", id: "listSentinelProviders", tag: tag, summary: "List sentinel providers"}, s.svc.ListSentinelProviders)
-	route(s, op{method: "GET", path: "/v1/sentinel-providers/{slug}", id: "getSentinelProvider", tag: tag, summary: "Get a sentinel provider"}, s.svc.GetSentinelProvider)
+	route(s, op{method: "POST", path: "/sentinels/{id}/poll", spec: operation.PollSentinel, tag: tag, summary: "Poll a sentinel's provider now"}, s.svc.PollSentinel)
+	route(s, op{method: "GET", path: "/v1/sentinel-providers", spec: operation.ListSentinelProviders, tag: tag, summary: "List sentinel providers"}, s.svc.ListSentinelProviders)
+	route(s, op{method: "GET", path: "/v1/sentinel-providers/{slug}", spec: operation.GetSentinelProvider, tag: tag, summary: "Get a sentinel provider"}, s.svc.GetSentinelProvider)
 }
 
 func (s *server) pulls() {
 	const tag = "Pull"
 	about := "Returns events in order of arrival. Set `wait` for long polling, or send `Accept: text/event-stream` for server-sent events."
-	register(s, op{method: "GET", path: "/v1/webhooks/{id}/events", id: "pullEvents", tag: tag, out: PullView{}, stream: true,
+	register(s, op{method: "GET", path: "/v1/webhooks/{id}/events", spec: operation.PullEvents, tag: tag, out: PullView{}, stream: true,
 		summary: "Pull an endpoint's events", about: about}, s.pullWebhook)
-	route(s, op{method: "POST", path: "/v1/webhooks/{id}/ack", id: "ackEvents", tag: tag, summary: "Acknowledge an endpoint's events",
-		about: "Marks the deliveries up to the cursor as succeeded. This operation is safe to repeat."}, s.svc.AckWebhook)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}/inbox", id: "getInbox", tag: tag, summary: "Get an endpoint's inbox size"}, s.svc.GetInbox)
-	route(s, op{method: "GET", path: "/v1/sessions", id: "listSessions", tag: tag, summary: "List sessions",
+	route(s, op{method: "POST", path: "/v1/webhooks/{id}/ack", spec: operation.AckEvents, tag: tag, summary: "Acknowledge an endpoint's events",
+		about:   "Marks the deliveries up to the cursor as succeeded. This operation is safe to repeat.",
+		example: `{"cursor":"NEXT_CURSOR"}`}, s.svc.AckWebhook)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/inbox", spec: operation.GetInbox, tag: tag, summary: "Get an endpoint's inbox size"}, s.svc.GetInbox)
+	route(s, op{method: "GET", path: "/v1/sessions", spec: operation.ListSessions, tag: tag, summary: "List sessions",
 		about: "Returns the newest first."}, s.svc.ListSessions)
-	route(s, op{method: "PUT", path: "/v1/sessions/{id}", id: "openSession", tag: tag, summary: "Open a session or keep it alive",
-		about: "If the session has ended, this fails with `session_not_alive`. Set `anew` to start a new session with the same ID."}, s.svc.OpenSession)
-	route(s, op{method: "GET", path: "/v1/sessions/{id}", id: "getSession", tag: tag, summary: "Get a session"}, s.svc.GetSession)
-	routeNoContent(s, op{method: "DELETE", path: "/v1/sessions/{id}", id: "closeSession", tag: tag, summary: "Close a session",
+	route(s, op{method: "PUT", path: "/v1/sessions/{id}", spec: operation.OpenSession, tag: tag, summary: "Open a session or keep it alive",
+		about:   "If the session has ended, this fails with `session_not_alive`. Set `anew` to start a new session with the same ID.",
+		example: `{"anew":true}`}, s.svc.OpenSession)
+	route(s, op{method: "GET", path: "/v1/sessions/{id}", spec: operation.GetSession, tag: tag, summary: "Get a session"}, s.svc.GetSession)
+	routeNoContent(s, op{method: "DELETE", path: "/v1/sessions/{id}", spec: operation.CloseSession, tag: tag, summary: "Close a session",
 		about: "Disables the session's endpoints. Events left in its inbox become dead letters."}, s.svc.CloseSession)
-	register(s, op{method: "GET", path: "/v1/sessions/{id}/events", id: "pullSession", tag: tag, out: PullView{}, stream: true,
+	register(s, op{method: "GET", path: "/v1/sessions/{id}/events", spec: operation.PullSession, tag: tag, out: PullView{}, stream: true,
 		summary: "Pull a session's events", about: "The first pull opens the session. " + about}, s.pullSession)
-	route(s, op{method: "POST", path: "/v1/sessions/{id}/ack", id: "ackSession", tag: tag, summary: "Acknowledge a session's events"}, s.svc.AckSession)
+	route(s, op{method: "POST", path: "/v1/sessions/{id}/ack", spec: operation.AckSession, tag: tag, summary: "Acknowledge a session's events",
+		example: `{"cursor":"NEXT_CURSOR"}`}, s.svc.AckSession)
 }
 
 func (s *server) overviews() {
 	const tag = "Overview"
-	route(s, op{method: "GET", path: "/v1/overview", id: "overview", tag: tag, summary: "Get endpoint and delivery counts",
+	route(s, op{method: "GET", path: "/v1/overview", spec: operation.Overview, tag: tag, summary: "Get endpoint and delivery counts",
 		about: "Covers the endpoints visible to the API key."}, s.svc.GetOverview)
-	route(s, op{method: "GET", path: "/v1/stats", id: "stats", tag: tag, summary: "Get statistics for all endpoints",
+	route(s, op{method: "GET", path: "/v1/stats", spec: operation.Stats, tag: tag, summary: "Get statistics for all endpoints",
 		about: "Returns attempt counts and latency over time for the endpoints visible to the API key, excluding tests. If `since` is a multiple of the step, the latest bucket can lag by 10 seconds."}, s.svc.GetStats)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}/lane", id: "webhookLane", tag: tag, summary: "Get an endpoint's queue",
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/lane", spec: operation.WebhookLane, tag: tag, summary: "Get an endpoint's queue",
 		about: "Returns the queue and circuit breaker state on this node. Each delivering node has its own."}, s.svc.GetWebhookQueue)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}/pending", id: "webhookPending", tag: tag, summary: "Count an endpoint's pending deliveries",
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/pending", spec: operation.WebhookPending, tag: tag, summary: "Count an endpoint's pending deliveries",
 		about: "To list them, call `GET /v1/events` with `webhook_id` and `status=pending`."}, s.svc.CountPending)
-	route(s, op{method: "GET", path: "/v1/system", id: "system", tag: tag, summary: "Get system status",
+	route(s, op{method: "GET", path: "/v1/system", spec: operation.System, tag: tag, summary: "Get system status",
 		about: "`lanes` describes this node's queues. The other counts cover the whole database."}, s.svc.GetSystemStatus)
-	route(s, op{method: "GET", path: "/v1/nodes", id: "nodes", tag: tag, summary: "List nodes",
+	route(s, op{method: "GET", path: "/v1/nodes", spec: operation.Nodes, tag: tag, summary: "List nodes",
 		about: "Returns the servers that share the database, oldest first."}, s.svc.ListNodes)
-	route(s, op{method: "GET", path: "/v1/lanes", id: "lanes", tag: tag, summary: "List this node's busiest queues",
+	route(s, op{method: "GET", path: "/v1/lanes", spec: operation.Lanes, tag: tag, summary: "List this node's busiest queues",
 		about: "Returns up to 20 queues: first those with the most deliveries in memory, then those with an open or half-open circuit breaker."}, s.svc.ListQueues)
 }
 
 func (s *server) sessions() {
-	routeBody(s, op{method: "POST", path: "/v1/portal-links", id: "createPortalLink", tag: "Portal", status: http.StatusCreated,
+	routeBody(s, op{method: "POST", path: "/v1/portal-links", spec: operation.CreatePortalLink, tag: "Portal", status: http.StatusCreated,
 		summary: "Create a portal link", about: "Returns a single-use link to a tenant's portal, which shows the tenant's endpoints, events and attempts. " +
-			"The session ends after eight hours, after one idle hour, or when the API key that created the link is revoked."}, s.createPortalLink)
+			"The session ends after eight hours, after one idle hour, or when the API key that created the link is revoked.",
+		example: `{"tenant_id":"acme","permissions":["read","webhooks:manage"]}`}, s.createPortalLink)
 }
 
 // createPortalLink makes a relative link absolute. Only the caller learns the link, so

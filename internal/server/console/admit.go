@@ -3,6 +3,8 @@ package console
 import (
 	"net/http"
 	"strings"
+
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // maxLoginForm limits the forms that anyone may send, which hold only a token and a path.
@@ -10,7 +12,7 @@ const maxLoginForm = 16 << 10
 
 // admitter is the part of a session's API that checks access without a request.
 type admitter interface {
-	Admit(w http.ResponseWriter, operation string)
+	Admit(w http.ResponseWriter, op *operation.Spec)
 }
 
 // formLimit returns the size limit of a request's body.
@@ -24,30 +26,30 @@ func (c *Console) formLimit(r *http.Request) int64 {
 
 // admitForm applies the permission and the rate limits before a form is read.
 func (v *visit) admitForm() error {
-	operation := formOperation(strings.TrimPrefix(v.r.Pattern, v.r.Method+" "+v.base))
+	op := formOperation(strings.TrimPrefix(v.r.Pattern, v.r.Method+" "+v.base))
 	api, ok := v.api.(admitter)
-	if !ok || operation == "" {
+	if !ok || op == nil {
 		return nil
 	}
 	rec := &recorder{head: make(http.Header), status: http.StatusOK}
-	api.Admit(rec, operation)
+	api.Admit(rec, op)
 	return v.refusal(rec)
 }
 
 // formOperation returns an operation with the access rule that a form's route needs,
-// or "" if every session may send the form at any rate.
-func formOperation(route string) string {
+// or nil if every session may send the form at any rate.
+func formOperation(route string) *operation.Spec {
 	if route == "/endpoints/{id}/expressions" {
-		return "preview" // saving is checked when it calls the API
+		return operation.Preview // saving is checked when it calls the API
 	}
 	section, _, _ := strings.Cut(strings.TrimPrefix(route, "/"), "/")
 	switch section {
 	case "logout":
-		return ""
+		return nil
 	case "event-types", "tenants", "partners", "keys":
-		return "putTenant"
+		return operation.PutTenant
 	case "sessions":
-		return "closeSession"
+		return operation.CloseSession
 	}
-	return "updateWebhook"
+	return operation.UpdateWebhook
 }

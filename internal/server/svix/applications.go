@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 type applicationOut struct {
@@ -31,18 +32,18 @@ func viewApplication(t *surehook.Tenant) applicationOut {
 }
 
 func (s *server) applicationRoutes() {
-	s.route("GET", "/app", "listApplications", http.StatusOK, s.listApplications)
-	s.route("POST", "/app", "createApplication", http.StatusOK, s.saveApplication)
-	s.route("PUT", "/app/{app}", "updateApplication", http.StatusOK, s.saveApplication)
-	s.route("PATCH", "/app/{app}", "updateApplication", http.StatusOK, s.saveApplication)
-	s.route("GET", "/app/{app}", "getApplication", http.StatusOK, func(r *request) (any, error) {
+	s.route("GET", "/app", operation.ListApplications, http.StatusOK, s.listApplications)
+	s.route("POST", "/app", operation.CreateApplication, http.StatusOK, s.saveApplication)
+	s.route("PUT", "/app/{app}", operation.UpdateApplication, http.StatusOK, s.saveApplication)
+	s.route("PATCH", "/app/{app}", operation.UpdateApplication, http.StatusOK, s.saveApplication)
+	s.route("GET", "/app/{app}", operation.GetApplication, http.StatusOK, func(r *request) (any, error) {
 		app, err := s.svc.GetApplication(r.Context(), r.caller, service.ByID{ID: r.PathValue("app")})
 		if err != nil {
 			return nil, err
 		}
 		return viewApplication(app), nil
 	})
-	s.route("DELETE", "/app/{app}", "deleteApplication", http.StatusNoContent, func(r *request) (any, error) {
+	s.route("DELETE", "/app/{app}", operation.DeleteApplication, http.StatusNoContent, func(r *request) (any, error) {
 		return nil, s.svc.DeleteApplication(r.Context(), r.caller, service.ByID{ID: r.PathValue("app")})
 	})
 }

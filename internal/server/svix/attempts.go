@@ -7,15 +7,16 @@ import (
 
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 func (s *server) attemptRoutes() {
 	for _, path := range []string{"attempt/endpoint/{ep}", "attempt/msg/{msg}", "msg/{msg}/attempt", "msg/{msg}/endpoint/{ep}/attempt"} {
-		s.route("GET", "/app/{app}/"+path, "listMessageAttempts", http.StatusOK, s.listAttempts)
+		s.route("GET", "/app/{app}/"+path, operation.ListMessageAttempts, http.StatusOK, s.listAttempts)
 	}
-	s.route("GET", "/app/{app}/endpoint/{ep}/stats", "countAttempts", http.StatusOK, s.countAttempts)
-	s.route("GET", "/app/{app}/msg/{msg}/attempt/{attempt}", "getMessageAttempt", http.StatusOK, s.getAttempt)
-	s.route("DELETE", "/app/{app}/msg/{msg}/attempt/{attempt}/content", "expungeResponse", http.StatusNoContent, func(r *request) (any, error) {
+	s.route("GET", "/app/{app}/endpoint/{ep}/stats", operation.CountAttempts, http.StatusOK, s.countAttempts)
+	s.route("GET", "/app/{app}/msg/{msg}/attempt/{attempt}", operation.GetMessageAttempt, http.StatusOK, s.getAttempt)
+	s.route("DELETE", "/app/{app}/msg/{msg}/attempt/{attempt}/content", operation.ExpungeResponse, http.StatusNoContent, func(r *request) (any, error) {
 		return nil, s.svc.ExpungeResponse(r.Context(), r.caller, r.messagePath())
 	})
 }

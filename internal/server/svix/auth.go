@@ -8,19 +8,20 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 func (s *server) authRoutes() {
-	s.route("POST", "/auth/app-portal-access/{app}", "createAppToken", http.StatusOK, s.createAppToken)
-	s.route("POST", "/auth/dashboard-access/{app}", "createAppToken", http.StatusOK, s.createAppToken)
-	s.route("POST", "/auth/app/{app}/expire-all", "expireAppTokens", http.StatusNoContent, func(r *request) (any, error) {
+	s.route("POST", "/auth/app-portal-access/{app}", operation.CreateAppToken, http.StatusOK, s.createAppToken)
+	s.route("POST", "/auth/dashboard-access/{app}", operation.CreateAppToken, http.StatusOK, s.createAppToken)
+	s.route("POST", "/auth/app/{app}/expire-all", operation.ExpireAppTokens, http.StatusNoContent, func(r *request) (any, error) {
 		in := service.ExpireAppTokensInput{App: r.PathValue("app")}
 		if err := r.decode(&in); err != nil {
 			return nil, err
 		}
 		return nil, s.svc.ExpireAppTokens(r.Context(), r.caller, in)
 	})
-	s.routeDirect("POST", "/auth/logout", "logout", http.StatusNoContent, func(r *request) (any, error) {
+	s.routeDirect("POST", "/auth/logout", operation.Logout, http.StatusNoContent, func(r *request) (any, error) {
 		return nil, s.svc.Logout(r.Context(), r.caller, service.NoInput{})
 	})
 }

@@ -5,29 +5,30 @@ import (
 	"regexp"
 
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // endpointRoutes serves a collection of endpoints. Without {app} in base, they are
 // the operational webhook endpoints.
 func (s *server) endpointRoutes(base string) {
 	item := base + "/{ep}"
-	s.route("GET", base, "listAppEndpoints", http.StatusOK, s.listEndpoints)
-	s.route("POST", base, "createAppEndpoint", http.StatusCreated, s.saveEndpoint)
-	s.route("POST", item+"/secret/rotate", "rotateAppSecret", http.StatusOK, s.rotateSecret)
+	s.route("GET", base, operation.ListAppEndpoints, http.StatusOK, s.listEndpoints)
+	s.route("POST", base, operation.CreateAppEndpoint, http.StatusCreated, s.saveEndpoint)
+	s.route("POST", item+"/secret/rotate", operation.RotateAppSecret, http.StatusOK, s.rotateSecret)
 	for _, method := range []string{"PUT", "PATCH"} {
-		s.route(method, item, "updateAppEndpoint", http.StatusOK, s.saveEndpoint)
-		s.route(method, item+"/headers", "setAppHeaders", http.StatusNoContent, s.setHeaders)
+		s.route(method, item, operation.UpdateAppEndpoint, http.StatusOK, s.saveEndpoint)
+		s.route(method, item+"/headers", operation.SetAppHeaders, http.StatusNoContent, s.setHeaders)
 	}
-	s.route("GET", item, "getAppEndpoint", http.StatusOK, func(r *request) (any, error) {
+	s.route("GET", item, operation.GetAppEndpoint, http.StatusOK, func(r *request) (any, error) {
 		return s.svc.GetAppEndpoint(r.Context(), r.caller, r.endpointRef())
 	})
-	s.route("GET", item+"/secret", "getAppSecret", http.StatusOK, func(r *request) (any, error) {
+	s.route("GET", item+"/secret", operation.GetAppSecret, http.StatusOK, func(r *request) (any, error) {
 		return s.svc.GetAppSecret(r.Context(), r.caller, r.endpointRef())
 	})
-	s.route("GET", item+"/headers", "getAppHeaders", http.StatusOK, func(r *request) (any, error) {
+	s.route("GET", item+"/headers", operation.GetAppHeaders, http.StatusOK, func(r *request) (any, error) {
 		return s.svc.GetAppHeaders(r.Context(), r.caller, r.endpointRef())
 	})
-	s.route("DELETE", item, "deleteAppEndpoint", http.StatusNoContent, func(r *request) (any, error) {
+	s.route("DELETE", item, operation.DeleteAppEndpoint, http.StatusNoContent, func(r *request) (any, error) {
 		return nil, s.svc.DeleteAppEndpoint(r.Context(), r.caller, r.endpointRef())
 	})
 }

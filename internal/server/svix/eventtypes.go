@@ -9,15 +9,16 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 func (s *server) eventTypeRoutes() {
-	s.route("GET", "/event-type", "listVersionedEventTypes", http.StatusOK, s.listEventTypes)
-	s.route("POST", "/event-type", "changeEventType", http.StatusCreated, s.saveEventType)
-	s.route("GET", "/event-type/{name}", "listVersionedEventTypes", http.StatusOK, s.getEventType)
-	s.route("PUT", "/event-type/{name}", "changeEventType", http.StatusOK, s.saveEventType)
-	s.route("PATCH", "/event-type/{name}", "changeEventType", http.StatusOK, s.saveEventType)
-	s.route("DELETE", "/event-type/{name}", "deleteEventType", http.StatusNoContent, s.deleteEventType)
+	s.route("GET", "/event-type", operation.ListVersionedEventTypes, http.StatusOK, s.listEventTypes)
+	s.route("POST", "/event-type", operation.ChangeEventType, http.StatusCreated, s.saveEventType)
+	s.route("GET", "/event-type/{name}", operation.ListVersionedEventTypes, http.StatusOK, s.getEventType)
+	s.route("PUT", "/event-type/{name}", operation.ChangeEventType, http.StatusOK, s.saveEventType)
+	s.route("PATCH", "/event-type/{name}", operation.ChangeEventType, http.StatusOK, s.saveEventType)
+	s.route("DELETE", "/event-type/{name}", operation.DeleteEventType, http.StatusNoContent, s.deleteEventType)
 }
 
 type eventTypeOut struct {

@@ -4,13 +4,14 @@ import (
 	"net/http"
 
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // importRoutes serves Surehook's own routes that validate an item without saving it.
 // They are not a parameter of the usual routes, which an older server would ignore.
 func (s *server) importRoutes() {
 	check := func(collection string, item func(*service.ImportCheck) any) {
-		s.routeDirect("POST", "/surehook-check"+collection, "checkImport", http.StatusOK, func(r *request) (any, error) {
+		s.routeDirect("POST", "/surehook-check"+collection, operation.CheckImport, http.StatusOK, func(r *request) (any, error) {
 			in := service.ImportCheck{App: r.PathValue("app")}
 			if err := r.decode(item(&in)); err != nil {
 				return nil, err

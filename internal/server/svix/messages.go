@@ -17,19 +17,20 @@ import (
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 func (s *server) messageRoutes() {
 	const message = "/app/{app}/msg/{msg}"
-	s.routeDirect("POST", "/app/{app}/msg", "createMessage", http.StatusAccepted, s.createMessage)
-	s.routeDirect("POST", "/app/{app}/msg/precheck/active", "precheckMessage", http.StatusOK, s.precheckMessage)
-	s.route("GET", "/app/{app}/msg", "listMessages", http.StatusOK, s.listMessages)
-	s.route("GET", "/app/{app}/endpoint/{ep}/msg", "listMessages", http.StatusOK, s.listMessages)
-	s.routeDirect("POST", "/app/{app}/endpoint/{ep}/send-example", "sendExample", http.StatusOK, s.sendExample)
-	s.route("GET", message, "getMessage", http.StatusOK, s.getMessage)
-	s.route("GET", message+"/endpoint", "listDestinations", http.StatusOK, s.listDestinations)
-	s.route("POST", message+"/endpoint/{ep}/resend", "resendMessage", http.StatusAccepted, s.resendMessage)
-	s.route("DELETE", message+"/content", "expungeMessage", http.StatusNoContent, func(r *request) (any, error) {
+	s.routeDirect("POST", "/app/{app}/msg", operation.CreateMessage, http.StatusAccepted, s.createMessage)
+	s.routeDirect("POST", "/app/{app}/msg/precheck/active", operation.PrecheckMessage, http.StatusOK, s.precheckMessage)
+	s.route("GET", "/app/{app}/msg", operation.ListMessages, http.StatusOK, s.listMessages)
+	s.route("GET", "/app/{app}/endpoint/{ep}/msg", operation.ListMessages, http.StatusOK, s.listMessages)
+	s.routeDirect("POST", "/app/{app}/endpoint/{ep}/send-example", operation.SendExample, http.StatusOK, s.sendExample)
+	s.route("GET", message, operation.GetMessage, http.StatusOK, s.getMessage)
+	s.route("GET", message+"/endpoint", operation.ListDestinations, http.StatusOK, s.listDestinations)
+	s.route("POST", message+"/endpoint/{ep}/resend", operation.ResendMessage, http.StatusAccepted, s.resendMessage)
+	s.route("DELETE", message+"/content", operation.ExpungeMessage, http.StatusNoContent, func(r *request) (any, error) {
 		return nil, s.svc.ExpungeMessage(r.Context(), r.caller, r.messagePath())
 	})
 }

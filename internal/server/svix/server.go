@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/routetable"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 const (
@@ -113,8 +114,8 @@ type response struct {
 // route registers a handler for a method and a path below basePath. The caller must be
 // admitted to operation before the body is read. A POST that repeats an idempotency key
 // gets the first response.
-func (s *server) route(method, pattern, operation string, status int, h handler) {
-	s.routeDirect(method, pattern, operation, status, func(r *request) (any, error) {
+func (s *server) route(method, pattern string, op *operation.Spec, status int, h handler) {
+	s.routeDirect(method, pattern, op, status, func(r *request) (any, error) {
 		if method != http.MethodPost {
 			return h(r)
 		}
@@ -128,9 +129,9 @@ func (s *server) route(method, pattern, operation string, status int, h handler)
 }
 
 // routeDirect is route for a handler that deals with idempotency keys itself.
-func (s *server) routeDirect(method, pattern, operation string, status int, h handler) {
+func (s *server) routeDirect(method, pattern string, op *operation.Spec, status int, h handler) {
 	s.mux.HandleFunc(method+" "+basePath+pattern, func(w http.ResponseWriter, r *http.Request) {
-		out, err := s.serve(w, &request{Request: r, status: status}, operation, h)
+		out, err := s.serve(w, &request{Request: r, status: status}, op, h)
 		if err != nil {
 			s.fail(w, err)
 			return
@@ -139,11 +140,11 @@ func (s *server) routeDirect(method, pattern, operation string, status int, h ha
 	})
 }
 
-func (s *server) serve(w http.ResponseWriter, r *request, operation string, h handler) (_ *response, err error) {
+func (s *server) serve(w http.ResponseWriter, r *request, op *operation.Spec, h handler) (_ *response, err error) {
 	if r.caller, err = s.svc.AuthenticateSvix(r.Context(), bearer(r.Request), requestID(w)); err != nil {
 		return nil, err
 	}
-	if err := s.admit(r, operation); err != nil {
+	if err := s.admit(r, op); err != nil {
 		return nil, err
 	}
 	if err := r.parseQuery(); err != nil {
@@ -159,8 +160,8 @@ func (s *server) serve(w http.ResponseWriter, r *request, operation string, h ha
 }
 
 // admit applies the permission, scope and rate limits, none of which depend on the body.
-func (s *server) admit(r *request, operation string) error {
-	if err := s.svc.Admit(r.caller, operation); err != nil {
+func (s *server) admit(r *request, op *operation.Spec) error {
+	if err := s.svc.Admit(r.caller, op); err != nil {
 		return err
 	}
 	if strings.HasPrefix(r.URL.Path, basePath+operationalPath) && !r.caller.IsPlatform() {

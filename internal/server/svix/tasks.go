@@ -8,22 +8,23 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 func (s *server) taskRoutes() {
 	for path, kind := range map[string]string{"recover": surehook.TaskRecover, "replay-missing": surehook.TaskReplayMissing, "bulk-replay": surehook.TaskBulkReplay} {
-		s.route("POST", "/app/{app}/endpoint/{ep}/"+path, "startReplayTask", http.StatusAccepted, func(r *request) (any, error) { return s.startReplay(r, kind) })
+		s.route("POST", "/app/{app}/endpoint/{ep}/"+path, operation.StartReplayTask, http.StatusAccepted, func(r *request) (any, error) { return s.startReplay(r, kind) })
 	}
-	s.route("POST", "/app/{app}/msg/expunge-all-contents", "expungeAllMessages", http.StatusAccepted, func(r *request) (any, error) {
+	s.route("POST", "/app/{app}/msg/expunge-all-contents", operation.ExpungeAllMessages, http.StatusAccepted, func(r *request) (any, error) {
 		return taskResult(s.svc.ExpungeAllMessages(r.Context(), r.caller, r.messagePath()))
 	})
-	s.route("GET", "/background-task", "listTasks", http.StatusOK, s.listTasks)
-	s.route("GET", "/background-task/{id}", "getTask", http.StatusOK, func(r *request) (any, error) {
+	s.route("GET", "/background-task", operation.ListTasks, http.StatusOK, s.listTasks)
+	s.route("GET", "/background-task/{id}", operation.GetTask, http.StatusOK, func(r *request) (any, error) {
 		return taskResult(s.svc.GetTask(r.Context(), r.caller, service.ByID{ID: r.PathValue("id")}))
 	})
 	// Svix's DLQ holds queue items that its workers could not process, not failed
 	// deliveries. Surehook has no such queue, so there is never anything to redrive.
-	s.routeDirect("POST", "/admin/redrive-dlq", "listTasks", http.StatusNoContent, func(*request) (any, error) { return nil, nil })
+	s.routeDirect("POST", "/admin/redrive-dlq", operation.ListTasks, http.StatusNoContent, func(*request) (any, error) { return nil, nil })
 }
 
 var taskStatuses = map[surehook.ReplayState]string{

@@ -1,0 +1,91 @@
+// Package operation declares every use case's ID, permission and limits. The use case
+// and each route that calls it refer to the same value.
+package operation
+
+import (
+	"slices"
+
+	"github.com/surehook/surehook"
+)
+
+// Spec describes one use case.
+type Spec struct {
+	ID string // the operationId in the OpenAPI document
+	Access
+	Outbound Outbound
+	// MayBeEmpty names the inputs that this operation, unlike others, accepts empty.
+	MayBeEmpty []string
+	// RefusesEmptyText refuses an empty string even in inputs that other operations accept empty.
+	RefusesEmptyText bool
+	// RefusesNull is set where reading null as "none" would widen a deletion.
+	RefusesNull bool
+}
+
+// Access is who may call a use case.
+type Access struct {
+	AnyOf []string // permissions, of which one is enough
+	Scope Scope
+}
+
+// Scope is the narrowest kind of key that may call a use case.
+type Scope int
+
+// The scopes, from the least to the most restrictive.
+const (
+	AnyScope Scope = iota
+	PartnerScope
+	PlatformScope
+)
+
+// Outbound says which calls count against a limit because they send a request, resolve
+// a name or run a program. The zero value counts none.
+type Outbound struct {
+	Limit   Limit
+	Callers Callers
+	Inputs  []string // if set, only calls with one of these inputs count
+}
+
+// Limit selects a rate limit for outbound calls.
+type Limit int
+
+// The outbound limits.
+const (
+	Unlimited Limit = iota
+	Tests
+	Lookups
+)
+
+// Callers selects whose calls an outbound limit counts.
+type Callers int
+
+// The groups of callers. Imports check and create endpoints in bulk, so some limits
+// exempt the keys that run them.
+const (
+	AllCallers Callers = iota
+	AllButAdmins
+	TenantsOnly
+)
+
+var (
+	read         = Access{AnyOf: []string{surehook.PermRead}}
+	readPartner  = Access{AnyOf: []string{surehook.PermRead}, Scope: PartnerScope}
+	readPlatform = Access{AnyOf: []string{surehook.PermRead}, Scope: PlatformScope}
+	publish      = Access{AnyOf: []string{surehook.PermEventsWrite}}
+	manage       = Access{AnyOf: []string{surehook.PermWebhooksManage}}
+	pull         = Access{AnyOf: []string{surehook.PermEventsPull}}
+	pullOrRead   = Access{AnyOf: []string{surehook.PermEventsPull, surehook.PermRead}}
+	admin        = Access{AnyOf: []string{surehook.PermAdmin}, Scope: PlatformScope}
+
+	lookup         = Outbound{Limit: Lookups}
+	endpointLookup = Outbound{Limit: Lookups, Callers: TenantsOnly, Inputs: []string{"url", "oauth2.token_url"}}
+)
+
+var declared []*Spec
+
+func declare(spec Spec) *Spec {
+	declared = append(declared, &spec)
+	return &spec
+}
+
+// All returns every operation.
+func All() []*Spec { return slices.Clone(declared) }
