@@ -23,8 +23,8 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/surehook/surehook/internal/core/jsondepth"
 	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/rawjson"
 )
 
 // Client speaks to one server with one key. It is safe for concurrent use.
@@ -204,7 +204,7 @@ func (c *Client) once(ctx context.Context, r request, out any) error {
 	case out == nil || len(raw) == 0:
 		return nil
 	}
-	if err := jsondepth.Unmarshal(raw, out); err != nil {
+	if err := rawjson.Unmarshal(raw, out); err != nil {
 		return &AnswerError{Host: c.base.Host, Cause: err}
 	}
 	return nil

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/surehook/surehook/internal/core/jsondepth"
-	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/core/rawjson"
+	"github.com/surehook/surehook/internal/core/usertext"
 )
 
 // Bounds of a batch that PublishLines makes.
@@ -48,7 +48,7 @@ type queued struct {
 // Events without an id get one here, so that a batch sent again is no other
 // batch.
 func (c *Client) PublishLines(ctx context.Context, r io.Reader, done func([]Line) error) error {
-	in := bufio.NewReaderSize(textfile.NewReader(r), 64<<10)
+	in := bufio.NewReaderSize(usertext.NewReader(r), 64<<10)
 	var batch []queued
 	size := 0
 	flush := func() error {
@@ -237,8 +237,8 @@ func CheckJSON(text []byte) error {
 			return nil
 		}
 		reason = err.Error()
-		if jsondepth.Exceeds(text, jsondepth.Limit) {
-			reason = "it " + jsondepth.Rule
+		if rawjson.ExceedsDepth(text, rawjson.MaxDepth) {
+			reason = "it " + rawjson.DepthRule
 		}
 		if s, ok := errors.AsType[*json.SyntaxError](err); ok && int(s.Offset) <= len(text) && !unfinished(text, s) {
 			at = max(int(s.Offset)-1, 0) // it counts the byte that is wrong

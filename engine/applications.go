@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/svixid"
-	"github.com/surehook/surehook/internal/core/tenantstore"
 )
 
 // applicationTTL bounds the cache's size, and the age of fields that do not affect routing.
@@ -43,7 +43,7 @@ func (e *Engine) Application(ctx context.Context, idOrUID string) (*surehook.Ten
 	if t, ok := cache.byName.Load(idOrUID); ok {
 		return t.(*surehook.Tenant), nil
 	}
-	apps, err := tenantstore.ApplicationsOf(ctx, e.store)
+	apps, err := storage.ApplicationsOf(ctx, e.store)
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +73,7 @@ func (e *Engine) SaveApplication(ctx context.Context, id string, p ApplicationPa
 	if err := p.Check(); err != nil {
 		return nil, err
 	}
-	apps, err := tenantstore.ApplicationsOf(ctx, e.store)
+	apps, err := storage.ApplicationsOf(ctx, e.store)
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +104,7 @@ func (p ApplicationPatch) Check() error {
 
 // DeleteApplication removes a tenant together with its endpoints and their pending deliveries.
 func (e *Engine) DeleteApplication(ctx context.Context, id string, by Actor) error {
-	apps, err := tenantstore.ApplicationsOf(ctx, e.store)
+	apps, err := storage.ApplicationsOf(ctx, e.store)
 	if err != nil {
 		return err
 	}

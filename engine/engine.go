@@ -34,13 +34,13 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/expr"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/core/configfeed"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
-	"github.com/surehook/surehook/internal/core/expr"
 	"github.com/surehook/surehook/internal/core/seal"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // Options of an engine. Store and MasterKeys are required; the zero value of
@@ -139,7 +139,7 @@ type Engine struct {
 
 	opt    Options
 	store  surehook.Store
-	feed   configfeed.Feed
+	feed   storage.ConfigFeed
 	log    *slog.Logger
 	now    func() time.Time
 	keys   *seal.Keyring
@@ -215,7 +215,7 @@ func New(opt Options) (*Engine, error) {
 	e := &Engine{opt: opt, store: opt.Store, log: opt.Logger, now: opt.Now, keys: keys, client: client, texts: texts, index: fanout.New(),
 		entropy: newEntropy(opt.Entropy), outbox: make(chan struct{}, 1), stale: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 		ended: make(chan struct{}, 1), erased: make(chan struct{}, 1), kept: make(chan struct{}, 1)}
-	e.feed = configfeed.For(opt.Store)
+	e.feed = storage.ConfigFeedOf(opt.Store)
 	e.refresh = newReloader()
 	e.ctx, e.cancel = context.WithCancel(context.Background())
 	if store, builtIn := credential.Find(e.ctx, e.store); builtIn {

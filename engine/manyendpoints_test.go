@@ -11,7 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/core/configfeed"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -114,7 +114,7 @@ func TestChangesAreReadInPages(t *testing.T) {
 					t.Errorf("%d endpoints were loaded, want %d", n, clones/2)
 				}
 				seen := make(map[int64]bool)
-				_, err := configfeed.For(b.opt.Store).Changes(t.Context(), 0, func(page []*surehook.Endpoint) {
+				_, err := storage.ConfigFeedOf(b.opt.Store).Changes(t.Context(), 0, func(page []*surehook.Endpoint) {
 					if len(page) > clones/4 {
 						t.Errorf("a page has %d endpoints", len(page))
 					}
@@ -143,7 +143,7 @@ func TestEveryTenantsPartnerAndRetentionIsRead(t *testing.T) {
 			}
 		}
 		days := 0
-		b.require(configfeed.For(b.opt.Store).Retentions(t.Context(), func(_ string, n int) error {
+		b.require(storage.ConfigFeedOf(b.opt.Store).Retentions(t.Context(), func(_ string, n int) error {
 			days += n
 			return nil
 		}))

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/auth"
 	"github.com/surehook/surehook/engine/internal/dispatch"
-	"github.com/surehook/surehook/internal/core/auth"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/seal"

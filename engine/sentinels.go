@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/eventtype"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/seal"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"
@@ -153,7 +153,7 @@ func printable(s string) bool {
 
 func typeGlob(s string) bool {
 	return !strings.ContainsFunc(s, func(r rune) bool {
-		return r != '*' && r != '.' && !eventtype.NameChar(r)
+		return r != '*' && r != '.' && !accept.TypeNameChar(r)
 	})
 }
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/svixid"
-	"github.com/surehook/surehook/internal/core/tenantstore"
 )
 
 // TenantID returns the tenant that a name means. An application's uid means that application,
@@ -48,7 +48,7 @@ func (e *Engine) isTenantID(name string) bool {
 }
 
 func (e *Engine) readTenantID(ctx context.Context, name string) (id string, anyUID bool, err error) {
-	apps, unsupported := tenantstore.ApplicationsOf(ctx, e.store)
+	apps, unsupported := storage.ApplicationsOf(ctx, e.store)
 	if unsupported != nil {
 		return name, false, nil //nolint:nilerr // a custom store has no uids
 	}

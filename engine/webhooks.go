@@ -11,7 +11,6 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/core/eventtype"
 	"github.com/surehook/surehook/internal/core/seal"
 	"github.com/surehook/surehook/profile"
 )
@@ -349,7 +348,7 @@ func (e *Engine) DeleteWebhook(ctx context.Context, id string, by Actor) error {
 	return nil
 }
 
-func typePattern(p string) bool { return p == "*" || eventtype.ValidPattern(p) }
+func typePattern(p string) bool { return p == "*" || accept.ValidTypePattern(p) }
 
 // checkEndpoint refuses settings out of bounds, all but the URL.
 func (e *Engine) checkEndpoint(ep *surehook.Endpoint) error {

@@ -10,7 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/console"
 )
@@ -70,7 +70,7 @@ func (a *App) oidcLogin(cfg config.Config) (*console.OIDC, []*surehook.APIKey, e
 	}
 	o := &console.OIDC{Issuer: cfg.OIDCIssuer, ClientID: cfg.OIDCClientID, ClientSecret: cfg.OIDCClientSecret, Scopes: cfg.OIDCScopes, Rules: cfg.OIDCRules, Lasts: cfg.OIDCSession}
 	if cfg.OIDCClientSecretFile != "" {
-		secret, err := textfile.ReadSecret(cfg.OIDCClientSecretFile)
+		secret, err := usertext.ReadSecret(cfg.OIDCClientSecretFile)
 		if err != nil {
 			return nil, nil, fmt.Errorf("oidc-client-secret-file: %w", err)
 		}

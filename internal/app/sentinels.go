@@ -12,7 +12,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/sentinel/github"
 	"github.com/surehook/surehook/internal/sentinel/localgh"
@@ -57,7 +57,7 @@ const minGitHubSecret = 16
 func githubSecrets(cfg config.Config) ([]string, error) {
 	from, text := "SUREHOOK_GITHUB_WEBHOOK_SECRET", cfg.GitHubWebhookSecret
 	if cfg.GitHubWebhookSecretFile != "" {
-		secrets, err := textfile.ReadSecret(cfg.GitHubWebhookSecretFile)
+		secrets, err := usertext.ReadSecret(cfg.GitHubWebhookSecretFile)
 		if err != nil {
 			return nil, fmt.Errorf("github-webhook-secret-file: %w", err)
 		}

@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/svix"
 	"github.com/surehook/surehook/internal/service"
@@ -19,7 +19,7 @@ func svixJWT(cfg config.Config) (service.SvixJWT, error) {
 	secret := cfg.SvixJWTSecret
 	if cfg.SvixJWTSecretFile != "" {
 		var err error
-		if secret, err = textfile.ReadSecret(cfg.SvixJWTSecretFile); err == nil && secret == "" {
+		if secret, err = usertext.ReadSecret(cfg.SvixJWTSecretFile); err == nil && secret == "" {
 			err = errors.New("the file is empty")
 		}
 		if err != nil {

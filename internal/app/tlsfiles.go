@@ -16,7 +16,7 @@ import (
 
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/core/usertext"
 )
 
 const tlsPollInterval = 2 * time.Second
@@ -67,7 +67,7 @@ func fingerprint(files []string) [sha256.Size]byte {
 	var all []byte
 	for _, file := range files {
 		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() {
-			content, _ := textfile.Read(file, maxPEMFile) // loading reports the error
+			content, _ := usertext.ReadFile(file, maxPEMFile) // loading reports the error
 			all = append(append(all, content...), 0)
 		}
 	}
@@ -169,11 +169,11 @@ const maxPEMFile = 16 << 20
 // loadKeyPair refuses an expired certificate as a replacement. At startup it only
 // warns, so that deliveries which do not need the certificate continue.
 func (a *App) loadKeyPair(certFile, keyFile string, replacement bool) (tls.Certificate, error) {
-	cert, err := textfile.Read(certFile, maxPEMFile)
+	cert, err := usertext.ReadFile(certFile, maxPEMFile)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := textfile.Read(keyFile, maxPEMFile)
+	key, err := usertext.ReadFile(keyFile, maxPEMFile)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
@@ -193,7 +193,7 @@ func rootCAs(cfg config.Config) (*x509.CertPool, error) {
 	if cfg.CAFile == "" {
 		return nil, nil
 	}
-	pem, err := textfile.Read(cfg.CAFile, maxPEMFile)
+	pem, err := usertext.ReadFile(cfg.CAFile, maxPEMFile)
 	if err != nil {
 		return nil, fmt.Errorf("ca-file: %w", err)
 	}

@@ -16,7 +16,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/core/usertext"
 )
 
 const defaultURL = "http://127.0.0.1:8080"
@@ -204,14 +204,14 @@ func (c *cmd) did(id, what string) error {
 // input. It is judged here: the server sees it inside of a request, and could
 // only say that the request is no JSON.
 func (c *cmd) input(flag, s string) ([]byte, error) {
-	raw, from, err := []byte(strings.TrimPrefix(s, textfile.BOM)), "--"+flag, error(nil)
+	raw, from, err := []byte(strings.TrimPrefix(s, usertext.BOM)), "--"+flag, error(nil)
 	switch {
 	case s == "-":
 		from = "standard input (--" + flag + " -)"
-		raw, err = textfile.ReadAll(c.env.Stdin, maxBody)
+		raw, err = usertext.ReadAll(c.env.Stdin, maxBody)
 	case strings.HasPrefix(s, "@"):
 		from = "--" + flag + " " + s
-		raw, err = textfile.Read(s[1:], maxBody)
+		raw, err = usertext.ReadFile(s[1:], maxBody)
 	}
 	if err != nil {
 		return nil, fail(exitUsage, "", "cannot read %s: %w", from, err)

@@ -16,7 +16,7 @@ import (
 
 	"github.com/surehook/surehook/internal/cli/conformance"
 	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/core/usertext"
 )
 
 func (c *cmd) conformanceCmd() *cobra.Command {
@@ -49,7 +49,7 @@ Exits with 1 if any case fails.`,
 			}
 			o.URL, o.Secrets = parse.Trim(args[0]), list
 			if retired != "" {
-				if o.Retired, err = textfile.ReadSecret(retired); err != nil {
+				if o.Retired, err = usertext.ReadSecret(retired); err != nil {
 					return fail(exitUsage, "", "--retired-secret-file: %w", err)
 				}
 				if o.Retired == "" {

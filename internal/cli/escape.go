@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode/utf16"
 
-	"github.com/surehook/surehook/internal/core/display"
+	"github.com/surehook/surehook/internal/core/usertext"
 )
 
 // verbatim is text that output.line writes unchanged, because it is already escaped.
@@ -13,7 +13,7 @@ type verbatim string
 
 // printable replaces the characters that could control a terminal. It keeps lines and tabs.
 func printable(s string) string {
-	return display.Escape(strings.ReplaceAll(s, "\r\n", "\n"), func(rune) string { return "�" })
+	return usertext.Escape(strings.ReplaceAll(s, "\r\n", "\n"), func(rune) string { return "�" })
 }
 
 var lineEscapes = strings.NewReplacer("\n", `\n`, "\t", `\t`)
@@ -28,7 +28,7 @@ func indentLines(s string, width int) verbatim {
 
 // printableJSON is printable for JSON text. It uses \u escapes, so the value is the same.
 func printableJSON(text []byte) string {
-	return display.Escape(string(text), func(r rune) string {
+	return usertext.Escape(string(text), func(r rune) string {
 		switch {
 		case r == '\r': // valid only as white space between tokens
 			return ""

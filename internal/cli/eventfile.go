@@ -13,7 +13,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/core/usertext"
 )
 
 // maxEventDocument bounds an array or an indented file, which is checked as a whole
@@ -32,7 +32,7 @@ type eventFile struct {
 // openEventFile detects the layout of r: JSON lines, which pass through unchanged, or
 // arrays, batch requests and indented values, which it converts.
 func openEventFile(r io.Reader) (eventFile, error) {
-	text := textfile.NewReader(r)
+	text := usertext.NewReader(r)
 	var seen bytes.Buffer
 	in := bufio.NewReader(io.TeeReader(io.LimitReader(text, maxEventDocument+1), &seen))
 	unchanged := eventFile{io.MultiReader(&seen, text), "line"}

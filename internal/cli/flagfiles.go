@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/core/usertext"
 )
 
 // flagFiles reads the files that a command's flags name, and keeps the first error.
@@ -43,9 +43,9 @@ func (r *flagFiles) read(flag, path string, limit int64) string {
 	var text []byte
 	var err error
 	if path == "-" {
-		text, err = textfile.ReadAll(r.c.env.Stdin, limit)
+		text, err = usertext.ReadAll(r.c.env.Stdin, limit)
 	} else {
-		text, err = textfile.Read(path, limit)
+		text, err = usertext.ReadFile(path, limit)
 	}
 	if e, ok := errors.AsType[*fs.PathError](err); ok {
 		err = e.Err // the path may be a secret that was passed in place of its file
@@ -69,7 +69,7 @@ func (r *flagFiles) pem(flag string) string {
 
 // line reads a file with at most one line, and removes surrounding white space.
 func (r *flagFiles) line(flag string) string {
-	text := parse.Trim(r.read(flag, r.value(flag), textfile.MaxSecret))
+	text := parse.Trim(r.read(flag, r.value(flag), usertext.MaxSecret))
 	if r.err == nil && strings.Contains(text, "\n") {
 		r.err = usage("--%s must contain only one line", flag)
 	}

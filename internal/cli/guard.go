@@ -12,7 +12,7 @@ import (
 
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/egress"
-	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/core/usertext"
 )
 
 const maxGuardLine = 1 << 20
@@ -97,7 +97,7 @@ func (c *cmd) check(ctx context.Context, args []string, judge func(context.Conte
 	if c.env.StdinTerminal {
 		return usage("nothing to check: pass a URL, or one per line on standard input")
 	}
-	in := bufio.NewReaderSize(textfile.NewReader(c.env.Stdin), 64<<10)
+	in := bufio.NewReaderSize(usertext.NewReader(c.env.Stdin), 64<<10)
 	for {
 		line, err := in.ReadString('\n')
 		if len(line) > maxGuardLine {

@@ -17,7 +17,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/signing"
 )
 
@@ -119,7 +119,7 @@ func (l *listener) replay(ctx context.Context, fl *listenFlags) error {
 		return fail(exitUsage, "", "--replay: %w", err)
 	}
 	defer func() { _ = f.Close() }() // it was only read
-	in := bufio.NewScanner(textfile.NewReader(f))
+	in := bufio.NewScanner(usertext.NewReader(f))
 	in.Buffer(nil, 4*maxListened)
 	failed := 0
 	for n := 1; in.Scan(); n++ {

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
-	"github.com/surehook/surehook/internal/core/jsondepth"
+	"github.com/surehook/surehook/internal/core/rawjson"
 )
 
 const (
@@ -131,7 +131,7 @@ func (c *cmd) pullAgain(ctx context.Context, err error, follow bool) (again bool
 func (c *cmd) printPulled(it client.Pulled) error {
 	if c.json {
 		var line bytes.Buffer
-		if err := jsondepth.Encode(&line, &it, &it.Body); err != nil {
+		if err := rawjson.Encode(&line, &it, &it.Body); err != nil {
 			return err
 		}
 		_, err := io.WriteString(c.out.w, c.out.jsonText(line.Bytes()))

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/signing"
 )
 
@@ -38,13 +38,13 @@ func (s *secretFlags) read(c *cmd) ([]string, error) {
 	case text != "" && s.file != "":
 		return nil, usage("use --secret or --secret-file, not both")
 	case s.file == "-":
-		raw, err := textfile.ReadAll(c.env.Stdin, textfile.MaxSecret)
+		raw, err := usertext.ReadAll(c.env.Stdin, usertext.MaxSecret)
 		if err != nil {
 			return nil, fmt.Errorf("reading the secret: %w", err)
 		}
 		text = string(raw)
 	case s.file != "":
-		raw, err := textfile.Read(s.file, textfile.MaxSecret)
+		raw, err := usertext.ReadFile(s.file, usertext.MaxSecret)
 		if err != nil {
 			return nil, fmt.Errorf("reading the secret: %w", err)
 		}
@@ -184,7 +184,7 @@ func (c *cmd) sign(list []string, id, at string) error {
 // bodyEncodingNote names an encoding that an editor may have given a body. A body is
 // never decoded, because its signature covers the exact bytes.
 func bodyEncodingNote(body []byte) string {
-	if enc := textfile.Detect(body); enc != textfile.UTF8 {
+	if enc := usertext.DetectEncoding(body); enc != usertext.UTF8 {
 		return fmt.Sprintf("the body is in %s and is used byte for byte; if it is sent as plain UTF-8, save it that way", enc)
 	}
 	return ""

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/internal/cli/diagnose"
-	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/signing"
 )
 
@@ -31,8 +31,8 @@ type captured struct {
 // is shorter, what an editor added at its end is left out.
 func parseCaptured(raw []byte) (*captured, error) {
 	// The file starts with headers, so its encoding is the editor's and not the sender's.
-	enc := textfile.Detect(raw)
-	raw, err := textfile.Decode(raw)
+	enc := usertext.DetectEncoding(raw)
+	raw, err := usertext.Decode(raw)
 	if err != nil {
 		return nil, err
 	}

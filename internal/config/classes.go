@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/surehook/surehook/internal/core/eventtype"
+	"github.com/surehook/surehook/internal/core/accept"
 )
 
 const (
@@ -69,7 +69,7 @@ func eventClasses(v string) (EventClasses, error) {
 		case len(out) == 0:
 			return nil, errors.New("must start with a class name and =, such as inbound=message.received,message.quarantined")
 		}
-		if !eventtype.ValidPattern(typ) {
+		if !accept.ValidTypePattern(typ) {
 			return nil, errors.New("a class must list event types or prefixes, such as message.received or message.*")
 		}
 		c := &out[len(out)-1]

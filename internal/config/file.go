@@ -11,14 +11,14 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/core/usertext"
 )
 
 const maxFile = 1 << 20
 
 // readDocument returns the file's only document that has content, or nil.
 func readDocument(path string) (root *yaml.Node, err error) {
-	text, err := textfile.Read(path, maxFile)
+	text, err := usertext.ReadFile(path, maxFile)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the configuration file: %w", err)
 	}

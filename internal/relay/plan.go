@@ -9,7 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/core/payload"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/relay/audit"
 	"github.com/surehook/surehook/internal/relay/config"
 	"github.com/surehook/surehook/profile"
@@ -133,7 +133,7 @@ func (p *plan) event(ev *audit.Event, matched func(id string)) (surehook.Event, 
 		return surehook.Event{}, false
 	}
 	return surehook.Event{ID: ev.ID, Type: surehook.TypeAudit, Tenant: Tenant, Subjects: subjects, OccurredAt: ev.Received,
-		Data: payload.Audit(labels(ev.Labels), ev.Middleware, ev.Router, ev.EntryPoint, p.instance, ev.JSON)}, true
+		Data: accept.AuditData(labels(ev.Labels), ev.Middleware, ev.Router, ev.EntryPoint, p.instance, ev.JSON)}, true
 }
 
 // labels are an event's as JSON, sorted by name; nil for none.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/core/payload"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/relay/audit"
 	"github.com/surehook/surehook/internal/relay/config"
 	"github.com/surehook/surehook/internal/relay/source"
@@ -54,7 +54,7 @@ func TestEvent(t *testing.T) {
 		t.Errorf("%v, %v", ev.Subjects, matched)
 	}
 	want := `{"labels":{"a":"ü","z":"<&>"},"source":{"middleware":null,"router":"r","entry_point":null,"relay_instance":"r1"},"event":{"a": 1.0}}`
-	if string(ev.Data) != want || !payload.IsAudit(ev.Data) {
+	if string(ev.Data) != want || !accept.IsAuditData(ev.Data) {
 		t.Errorf("%s", ev.Data)
 	}
 	p.subs = p.subs[2:]

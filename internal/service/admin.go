@@ -10,10 +10,9 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/core/eventtype"
 	"github.com/surehook/surehook/internal/core/svixid"
-	"github.com/surehook/surehook/internal/core/validator"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/validator"
 )
 
 // EventTypeInput describes an event type.
@@ -55,8 +54,8 @@ func (s *Service) PutEventType(ctx context.Context, c *Principal, in PutEventTyp
 		return nil, err
 	}
 	b := &in.Body
-	if !eventtype.Valid(in.Name) {
-		return nil, surehook.Invalid("name", eventtype.Rule)
+	if !accept.ValidType(in.Name) {
+		return nil, surehook.Invalid("name", accept.TypeRule)
 	}
 	if surehook.IsOperational(in.Name) {
 		return nil, surehook.Invalid("name", "is reserved for operational events")

@@ -9,8 +9,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/svixid"
-	"github.com/surehook/surehook/internal/core/tenantstore"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -104,7 +104,7 @@ func (s *Service) ensureApplication(ctx context.Context, c *Principal, idOrUID s
 
 // appEndpoint finds an endpoint of an application that the caller may see.
 func (s *Service) appEndpoint(ctx context.Context, c *Principal, app *surehook.Tenant, idOrUID string) (*surehook.Endpoint, error) {
-	apps, err := tenantstore.ApplicationsOf(ctx, s.store)
+	apps, err := storage.ApplicationsOf(ctx, s.store)
 	if err != nil || !c.sees(app.ID) {
 		return nil, cmp.Or(err, error(errNoApplication))
 	}
@@ -119,7 +119,7 @@ func (s *Service) createApplication(ctx context.Context, c *Principal, in *Appli
 	}
 	p.Create, p.CreatedAt = true, identity.CreatedAt
 	app, err := s.e.SaveApplication(ctx, identity.ID, p, c.actor())
-	if errors.Is(err, tenantstore.ErrUnregisteredHolder) && in.Import == nil {
+	if errors.Is(err, storage.ErrUnregisteredHolder) && in.Import == nil {
 		app, err = s.e.SaveApplication(ctx, *p.UID, p, c.actor()) // the tenant becomes the application
 	}
 	if getIfExists && surehook.CodeOf(err) == surehook.Conflict {
@@ -132,7 +132,7 @@ func (s *Service) createApplication(ctx context.Context, c *Principal, in *Appli
 
 // currentApplication is application without the cache.
 func (s *Service) currentApplication(ctx context.Context, c *Principal, idOrUID string) (*surehook.Tenant, error) {
-	apps, err := tenantstore.ApplicationsOf(ctx, s.store)
+	apps, err := storage.ApplicationsOf(ctx, s.store)
 	if err != nil {
 		return nil, err
 	}
@@ -144,11 +144,11 @@ func (s *Service) currentApplication(ctx context.Context, c *Principal, idOrUID 
 }
 
 // IDRange selects a page of applications or endpoints.
-type IDRange = tenantstore.Range
+type IDRange = storage.IDRange
 
 // ListApplications lists the registered tenants that the caller may see.
 func (s *Service) ListApplications(ctx context.Context, c *Principal, in IDRange) ([]*surehook.Tenant, error) {
-	apps, err := tenantstore.ApplicationsOf(ctx, s.store)
+	apps, err := storage.ApplicationsOf(ctx, s.store)
 	if err := cmp.Or(s.begin(c, operation.ListApplications, &in), err); err != nil {
 		return nil, err
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/tenantstore"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -82,7 +82,7 @@ func (s *Service) ExpireAppTokens(ctx context.Context, c *Principal, in ExpireAp
 	if err != nil {
 		return err
 	}
-	apps, err := tenantstore.ApplicationsOf(ctx, s.store)
+	apps, err := storage.ApplicationsOf(ctx, s.store)
 	store, ok := apps.(sessionExpirer)
 	if !ok {
 		return cmp.Or(err, errors.ErrUnsupported)

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/attemptlog"
-	"github.com/surehook/surehook/internal/core/eventtype"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -51,7 +51,7 @@ func (s *Service) ListWebhookAttempts(ctx context.Context, c *Principal, in List
 func (s *Service) searchAttempts(ctx context.Context, c *Principal, ep *surehook.Endpoint, in *ListWebhookAttemptsRequest, p surehook.Page) (rows []surehook.Attempt, resume int64, err error) {
 	f := attemptlog.Filter{Endpoint: ep.Key, EventType: in.EventType, Status: surehook.AttemptStatus(in.Status),
 		Outcome: surehook.AttemptStatus(in.Outcome), Code: surehook.Code(in.Error), HTTPStatus: in.HTTPStatus, Since: in.Since, Until: in.Until}
-	if in.EventType != "" && in.EventType != "*" && !eventtype.ValidPattern(in.EventType) {
+	if in.EventType != "" && in.EventType != "*" && !accept.ValidTypePattern(in.EventType) {
 		return nil, 0, surehook.Invalid("event_type", "must be an event type, or a prefix such as order.*")
 	}
 	if !in.Until.IsZero() && in.Until.Before(in.Since) {

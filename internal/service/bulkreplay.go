@@ -8,7 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/core/deadletter"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -112,7 +112,7 @@ func (s *Service) BulkReplayDeadLetters(ctx context.Context, c *Principal, in Bu
 type selectedLetters struct {
 	letters []surehook.DeadLetter
 	missing int // IDs that name no dead letter
-	next    deadletter.Position
+	next    storage.DeadLetterPosition
 }
 
 func (s *Service) lettersByID(ctx context.Context, c *Principal, in *BulkReplayInput) (out selectedLetters, err error) {
@@ -136,7 +136,7 @@ func (s *Service) lettersByID(ctx context.Context, c *Principal, in *BulkReplayI
 }
 
 func (s *Service) lettersByFilter(ctx context.Context, c *Principal, in *BulkReplayInput) (out selectedLetters, err error) {
-	scanner, ok := s.store.(deadletter.Scanner)
+	scanner, ok := s.store.(storage.DeadLetterScanner)
 	if !ok {
 		return out, surehook.Errorf(surehook.InvalidRequest, "this store does not support replaying dead letters by filter")
 	}
@@ -158,7 +158,7 @@ func (s *Service) lettersByFilter(ctx context.Context, c *Principal, in *BulkRep
 		if out.letters, out.next, err = scanner.ScanDeadLetters(ctx, f, out.next, bulkReplayStep); err != nil {
 			return out, err
 		}
-		if len(out.letters) > 0 || out.next == (deadletter.Position{}) {
+		if len(out.letters) > 0 || out.next == (storage.DeadLetterPosition{}) {
 			break
 		}
 	}
@@ -183,14 +183,14 @@ func (s *Service) deadLetterFilter(ctx context.Context, c *Principal, in *ListDe
 
 const positionFormat = "replay-%x-%x"
 
-func formatPosition(p deadletter.Position) string {
-	if p == (deadletter.Position{}) {
+func formatPosition(p storage.DeadLetterPosition) string {
+	if p == (storage.DeadLetterPosition{}) {
 		return ""
 	}
 	return fmt.Sprintf(positionFormat, p.Endpoint, p.Event)
 }
 
-func parsePosition(text string) (p deadletter.Position, err error) {
+func parsePosition(text string) (p storage.DeadLetterPosition, err error) {
 	_, _ = fmt.Sscanf(text, positionFormat, &p.Endpoint, &p.Event) // the round trip detects any error
 	if formatPosition(p) != text {
 		return p, surehook.Invalid("cursor", "must be the next_cursor of an earlier response")

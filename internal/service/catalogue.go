@@ -12,9 +12,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/core/filter"
-	"github.com/surehook/surehook/internal/core/jsondepth"
-	"github.com/surehook/surehook/internal/core/validator"
+	"github.com/surehook/surehook/internal/core/rawjson"
+	"github.com/surehook/surehook/internal/service/validator"
 )
 
 // catalogue keeps the compiled schemas of the types whose data is validated, and
@@ -113,7 +112,7 @@ func (k *catalogue) permit(ctx context.Context, c *Principal, patterns []string)
 		return err
 	}
 	for _, n := range s.needs {
-		if !c.may(n.perm) && filter.MatchesType(patterns, n.typ) {
+		if !c.may(n.perm) && accept.MatchesType(patterns, n.typ) {
 			return s.refusal(c, n.perm, patterns)
 		}
 	}
@@ -127,7 +126,7 @@ func (s *schemas) refusal(c *Principal, permission string, patterns []string) er
 		return refused
 	}
 	for _, n := range s.needs {
-		if !c.may(n.perm) && filter.MatchesType(patterns, n.typ) {
+		if !c.may(n.perm) && accept.MatchesType(patterns, n.typ) {
 			refused.Types = append(refused.Types, n.typ)
 		}
 	}
@@ -152,8 +151,8 @@ func (k *catalogue) check(ctx context.Context, typ string, data []byte, budget *
 	}
 	violations, err := schema.Validate(ctx, data, budget)
 	switch {
-	case err != nil && jsondepth.Exceeds(data, jsondepth.Limit):
-		return surehook.Invalid("data", jsondepth.Rule)
+	case err != nil && rawjson.ExceedsDepth(data, rawjson.MaxDepth):
+		return surehook.Invalid("data", rawjson.DepthRule)
 	case errors.Is(err, validator.ErrNotJSON):
 		return surehook.Invalid("data", "must be one JSON value")
 	case errors.Is(err, validator.ErrTooCostly):

@@ -7,7 +7,7 @@ import (
 	"encoding/binary"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/pagescan"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // A cursor is a version, a key, and a check over both and the listing, so that
@@ -107,7 +107,7 @@ func paged[R, V any](kind string, p surehook.Page, rows []R, key func(R) int64, 
 // returns the matches, and the cursor for the next step unless the list has ended. If the
 // search stops early, resume is the cursor from which to continue.
 func searchInSteps[R any](p surehook.Page, scanLimit int, step func(p surehook.Page, n int) ([]R, int64, error)) (rows []R, resume int64, err error) {
-	err = pagescan.Run(p.Limit, scanLimit, func(n int) (bool, error) {
+	err = storage.ScanPage(p.Limit, scanLimit, func(n int) (bool, error) {
 		found, next, err := step(p, n)
 		if err != nil {
 			return false, err

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/tenantstore"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -210,7 +210,7 @@ func (s *Service) GetEvent(ctx context.Context, c *Principal, in ByEvent) (*Even
 	if c.tenant() != "" {
 		return &v, nil
 	}
-	others, err := tenantstore.OtherTenants(ctx, s.store, ev)
+	others, err := storage.OtherTenants(ctx, s.store, ev)
 	if err != nil {
 		return nil, err
 	}

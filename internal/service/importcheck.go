@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/svixid"
-	"github.com/surehook/surehook/internal/core/tenantstore"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -62,7 +62,7 @@ func (s *Service) checkUnregisteredHolder(ctx context.Context, uid string) error
 	if uid == "" {
 		return nil
 	}
-	apps, err := tenantstore.ApplicationsOf(ctx, s.store)
+	apps, err := storage.ApplicationsOf(ctx, s.store)
 	if err != nil {
 		return err
 	}

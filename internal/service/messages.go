@@ -11,8 +11,8 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/svixid"
-	"github.com/surehook/surehook/internal/core/tenantstore"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -247,7 +247,7 @@ func (s *Service) ListDestinations(ctx context.Context, c *Principal, in Message
 
 // destinations pairs deliveries with their endpoints, and leaves out those that are not the application's.
 func (s *Service) destinations(ctx context.Context, c *Principal, app *surehook.Tenant, deliveries []surehook.DeliveryView) ([]*Destination, error) {
-	apps, err := tenantstore.ApplicationsOf(ctx, s.store)
+	apps, err := storage.ApplicationsOf(ctx, s.store)
 	if err != nil {
 		return nil, err
 	}

@@ -12,10 +12,10 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/jsondepth"
+	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/core/svixid"
-	"github.com/surehook/surehook/internal/core/validator"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/validator"
 )
 
 const (
@@ -165,7 +165,7 @@ func setSchemas(ctx context.Context, t *surehook.EventType, versions map[string]
 		if size += len(version) + len(schema); size > maxSchemaBytes {
 			return surehook.Invalid("schemas", fmt.Sprintf("must total at most %d bytes", maxSchemaBytes))
 		}
-		if parsed := gjson.ParseBytes(schema); !parsed.IsObject() && !parsed.IsBool() || jsondepth.Exceeds(schema, 100) {
+		if parsed := gjson.ParseBytes(schema); !parsed.IsObject() && !parsed.IsBool() || rawjson.ExceedsDepth(schema, 100) {
 			return surehook.Invalid("schemas", "must map each version to a JSON Schema of at most 100 levels")
 		}
 	}

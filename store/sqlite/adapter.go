@@ -12,7 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
-	"github.com/surehook/surehook/internal/core/tenantstore"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
@@ -30,7 +30,7 @@ type sharedMethods = admin.Store
 
 // Tombstone implements surehook.Endpoints.
 func (s *Store) Tombstone(ctx context.Context, key int64) (*surehook.Endpoint, error) {
-	if credential.Provide(ctx, credential.Store{Vault: &s.vault, SealExisting: s.sealExisting}) || tenantstore.Provide(ctx, admin.Applications{DB: adminDB{s}}) {
+	if credential.Provide(ctx, credential.Store{Vault: &s.vault, SealExisting: s.sealExisting}) || storage.Provide(ctx, admin.Applications{DB: adminDB{s}}) {
 		return nil, notFound("endpoint")
 	}
 	return admin.Tombstone(ctx, adminDB{s}, key)

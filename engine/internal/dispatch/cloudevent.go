@@ -7,7 +7,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/payload"
+	"github.com/surehook/surehook/internal/core/rawjson"
 )
 
 // originalCloudEvent renders the CloudEvent that e was published as. attributes
@@ -26,8 +26,8 @@ func originalCloudEvent(b []byte, e *surehook.Event, id string, attributes, cont
 		}
 		return true
 	})
-	b = payload.Member(append(b, `{"specversion":"1.0",`...), "id", id)
-	b = append(payload.Member(append(b, ','), "type", typ), others...)
+	b = rawjson.AppendMember(append(b, `{"specversion":"1.0",`...), "id", id)
+	b = append(rawjson.AppendMember(append(b, ','), "type", typ), others...)
 	switch {
 	case content == nil:
 		return append(b, '}')

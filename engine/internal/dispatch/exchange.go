@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/auth"
+	"github.com/surehook/surehook/engine/internal/auth"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
 )

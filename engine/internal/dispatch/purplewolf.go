@@ -4,7 +4,8 @@ import (
 	"strconv"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/payload"
+	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/rawjson"
 )
 
 // audit makes the body of one attempt in the purple-wolf envelope. What it says
@@ -12,10 +13,10 @@ import (
 func (r *route) audit(p *parcel, a *surehook.Attempt) []byte {
 	tail := p.auditTail()
 	b := make([]byte, 0, len(tail)+192)
-	b = payload.Member(append(b, '{'), "schema", string(r.envelope))
-	b = payload.Member(append(b, ','), "event_id", r.id(p.event.WebhookID(r.Scope())))
-	b = payload.Member(append(b, ','), "delivery_id", r.id(a.ID))
-	b = payload.Member(append(b, ','), "delivered_at", Timestamp(a.CreatedAt))
+	b = rawjson.AppendMember(append(b, '{'), "schema", string(r.envelope))
+	b = rawjson.AppendMember(append(b, ','), "event_id", r.id(p.event.WebhookID(r.Scope())))
+	b = rawjson.AppendMember(append(b, ','), "delivery_id", r.id(a.ID))
+	b = rawjson.AppendMember(append(b, ','), "delivered_at", Timestamp(a.CreatedAt))
 	b = append(b, `,"attempt":`...)
 	b = strconv.AppendInt(b, int64(a.Number), 10)
 	return append(append(b, ','), tail...)
@@ -32,7 +33,7 @@ func (p *parcel) auditTail() []byte {
 }
 
 func auditTail(e *surehook.Event) []byte {
-	if e.Type == surehook.TypeAudit && payload.IsAudit(e.Data) {
+	if e.Type == surehook.TypeAudit && accept.IsAuditData(e.Data) {
 		return e.Data[1:]
 	}
 	data := e.Content()
@@ -41,7 +42,7 @@ func auditTail(e *surehook.Event) []byte {
 	}
 	b := make([]byte, 0, len(data)+128)
 	b = append(b, `"source":{"middleware":null,"router":null,"entry_point":null,`...)
-	b = payload.Member(b, "relay_instance", source(e))
+	b = rawjson.AppendMember(b, "relay_instance", source(e))
 	b = append(b, `},"event":`...)
 	return append(append(b, data...), '}')
 }

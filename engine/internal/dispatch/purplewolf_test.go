@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/egress"
-	"github.com/surehook/surehook/internal/core/payload"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"
 )
@@ -68,11 +68,11 @@ func wolfCases() []struct {
 	id, labels := "01HXYZ7F8GZG23P4M2RKN9Y4QF", []byte(`{"environment":"prod","service":"checkout-api","tenant":"acme"}`)
 	audit := func(data []byte) surehook.Event { return surehook.Event{ID: id, Type: surehook.TypeAudit, Data: data} }
 	return []c{
-		{"the document's own", v1, audit(payload.Audit(labels, "strict-waf", "checkout", "web", "relay-abc-1", []byte(wolfObject))), 1},
-		{"a second attempt", v1, audit(payload.Audit(labels, "strict-waf", "checkout", "web", "relay-abc-1", []byte(wolfObject))), 2},
-		{"the next major", surehook.PurpleWolfEnvelope(2), audit(payload.Audit(labels, "strict-waf", "checkout", "web", "relay-abc-1", []byte(wolfObject))), 1},
-		{"no labels, nothing of the line known", v1, audit(payload.Audit(nil, "", "", "", "relay-abc-1", []byte(`{"action":"allow","would_block_rules":[]}`))), 1},
-		{"bytes that serialisers change", v1, audit(payload.Audit(nil, `a"<b>&\`, "", "wëb\u2028", "r", []byte("{ \"z\" : 1.50, \"a\":\"<&>\\u003c\u2028\",\n\"z\":1e+2 }"))), 1},
+		{"the document's own", v1, audit(accept.AuditData(labels, "strict-waf", "checkout", "web", "relay-abc-1", []byte(wolfObject))), 1},
+		{"a second attempt", v1, audit(accept.AuditData(labels, "strict-waf", "checkout", "web", "relay-abc-1", []byte(wolfObject))), 2},
+		{"the next major", surehook.PurpleWolfEnvelope(2), audit(accept.AuditData(labels, "strict-waf", "checkout", "web", "relay-abc-1", []byte(wolfObject))), 1},
+		{"no labels, nothing of the line known", v1, audit(accept.AuditData(nil, "", "", "", "relay-abc-1", []byte(`{"action":"allow","would_block_rules":[]}`))), 1},
+		{"bytes that serialisers change", v1, audit(accept.AuditData(nil, `a"<b>&\`, "", "wëb\u2028", "r", []byte("{ \"z\" : 1.50, \"a\":\"<&>\\u003c\u2028\",\n\"z\":1e+2 }"))), 1},
 		{"an event of the API's", v1, surehook.Event{ID: "evt_" + id, Type: "waf.block", Tenant: "acme", Data: []byte(`{"action":"block"}`)}, 1},
 		{"an event with an id of its own", v1, surehook.Event{ID: "order_" + id, Type: surehook.TypeAudit, Data: []byte(wolfObject)}, 1},
 	}
@@ -143,11 +143,11 @@ func TestPurpleWolfAsAReceiverReadsIt(t *testing.T) {
 // Only what Audit makes is taken for the rest of an envelope; all else is an event.
 func TestIsAudit(t *testing.T) {
 	for data, want := range map[string]bool{
-		string(payload.Audit(nil, "", "", "", "r", []byte(`{}`))):                    true,
-		string(payload.Audit([]byte(`{"a":"b"}`), "m", "r", "e", "r", []byte(`{}`))): true,
-		string(payload.Audit([]byte(`{}`), "m", "r", "e", "r", []byte(`{}`))):        false,
-		string(payload.Audit([]byte(`{"a":1}`), "m", "r", "e", "r", []byte(`{}`))):   false,
-		string(payload.Audit(nil, "", "", "", "r", []byte(`1`))):                     false,
+		string(accept.AuditData(nil, "", "", "", "r", []byte(`{}`))):                    true,
+		string(accept.AuditData([]byte(`{"a":"b"}`), "m", "r", "e", "r", []byte(`{}`))): true,
+		string(accept.AuditData([]byte(`{}`), "m", "r", "e", "r", []byte(`{}`))):        false,
+		string(accept.AuditData([]byte(`{"a":1}`), "m", "r", "e", "r", []byte(`{}`))):   false,
+		string(accept.AuditData(nil, "", "", "", "r", []byte(`1`))):                     false,
 		wolfObject: false,
 		`{"labels":{"a":"b"},"action":"block","would_block_rules":[]}`:                                             false,
 		`{"source":{},"event":{}}`:                                                                                 false,
@@ -157,7 +157,7 @@ func TestIsAudit(t *testing.T) {
 		`{"event":{},"source":{"middleware":null,"router":null,"entry_point":null,"relay_instance":"r"}}`:          false,
 		`{}`: false, `[]`: false, `1`: false, ``: false,
 	} {
-		if got := payload.IsAudit([]byte(data)); got != want {
+		if got := accept.IsAuditData([]byte(data)); got != want {
 			t.Errorf("%s: %v", data, got)
 		}
 	}
@@ -165,7 +165,7 @@ func TestIsAudit(t *testing.T) {
 
 func FuzzAuditTail(f *testing.F) {
 	f.Add([]byte(wolfObject))
-	f.Add(payload.Audit([]byte(`{"a":"b"}`), "m", "", "e", "r", []byte(wolfObject)))
+	f.Add(accept.AuditData([]byte(`{"a":"b"}`), "m", "", "e", "r", []byte(wolfObject)))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if !json.Valid(data) {
 			return

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/payload"
+	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/core/svixid"
 )
 
@@ -79,8 +79,8 @@ func Render(e *surehook.Event, env surehook.Envelope, id string) []byte {
 	b := make([]byte, 0, len(data)+len(id)+len(e.Type)+128)
 	switch env {
 	case surehook.EnvelopeThin:
-		b = payload.Member(append(b, '{'), "id", id)
-		b = payload.Member(append(b, ','), "type", e.Type)
+		b = rawjson.AppendMember(append(b, '{'), "id", id)
+		b = rawjson.AppendMember(append(b, ','), "type", e.Type)
 		b = timeMember(append(b, ','), "timestamp", e.OccurredAt)
 		return append(b, '}')
 	case surehook.EnvelopeCloudEvents:
@@ -88,25 +88,25 @@ func Render(e *surehook.Event, env surehook.Envelope, id string) []byte {
 			return originalCloudEvent(b, e, id, attributes, content, base64)
 		}
 		b = append(b, `{"specversion":"1.0",`...)
-		b = payload.Member(b, "id", id)
-		b = payload.Member(append(b, ','), "source", source(e))
-		b = payload.Member(append(b, ','), "type", e.Type)
+		b = rawjson.AppendMember(b, "id", id)
+		b = rawjson.AppendMember(append(b, ','), "source", source(e))
+		b = rawjson.AppendMember(append(b, ','), "type", e.Type)
 		if len(e.Subjects) > 0 {
-			b = payload.Member(append(b, ','), "subject", e.Subjects[0])
+			b = rawjson.AppendMember(append(b, ','), "subject", e.Subjects[0])
 		}
 		b = timeMember(append(b, ','), "time", e.OccurredAt)
 		b = append(b, `,"datacontenttype":"application/json","data":`...)
 		return append(append(b, data...), '}')
 	case surehook.EnvelopeSvixOperational:
-		b = payload.Member(append(b, '{'), "type", svixid.OperationalName(e.Type))
+		b = rawjson.AppendMember(append(b, '{'), "type", svixid.OperationalName(e.Type))
 		return append(append(append(b, `,"data":`...), data...), '}')
 	case surehook.EnvelopeSentinel:
 		return sentinelBody(e, id, data)
 	case surehook.EnvelopePylota:
 		return append(append(pylotaHead(b, e, id), data...), '}')
 	}
-	b = payload.Member(append(b, '{'), "id", id)
-	b = payload.Member(append(b, ','), "type", e.Type)
+	b = rawjson.AppendMember(append(b, '{'), "id", id)
+	b = rawjson.AppendMember(append(b, ','), "type", e.Type)
 	b = timeMember(append(b, ','), "timestamp", e.OccurredAt)
 	b = append(b, `,"data":`...)
 	return append(append(b, data...), '}')
@@ -118,12 +118,12 @@ const PylotaVersion = "2026-10-01"
 
 // pylotaHead is all of the envelope before the data. What an event hasn't is null.
 func pylotaHead(b []byte, e *surehook.Event, id string) []byte {
-	b = payload.Member(append(b, '{'), "id", id)
-	b = payload.Member(append(b, ','), "type", e.Type)
-	b = payload.Member(append(b, ','), "api_version", cmp.Or(e.APIVersion, PylotaVersion))
+	b = rawjson.AppendMember(append(b, '{'), "id", id)
+	b = rawjson.AppendMember(append(b, ','), "type", e.Type)
+	b = rawjson.AppendMember(append(b, ','), "api_version", cmp.Or(e.APIVersion, PylotaVersion))
 	b = timeMember(append(b, ','), "occurred_at", e.OccurredAt)
-	b = payload.OrNull(append(b, ','), "tenant_id", e.Tenant)
-	b = payload.OrNull(append(b, ','), "identity_id", e.Identity)
+	b = rawjson.AppendMemberOrNull(append(b, ','), "tenant_id", e.Tenant)
+	b = rawjson.AppendMemberOrNull(append(b, ','), "identity_id", e.Identity)
 	if e.Sequence == 0 {
 		return append(b, `,"sequence":null,"data":`...)
 	}

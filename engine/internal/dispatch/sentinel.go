@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/payload"
+	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -21,13 +21,13 @@ func sentinelBody(e *surehook.Event, id string, data []byte) []byte {
 	if c, ok := e.CloudEvent(); ok {
 		summary, _ = c.Extensions["summary"].(string)
 	}
-	tail := payload.Member(nil, "subject", subject)
-	tail = payload.Member(append(tail, ','), "summary", summary)
+	tail := rawjson.AppendMember(nil, "subject", subject)
+	tail = rawjson.AppendMember(append(tail, ','), "summary", summary)
 	tail = append(tail, `},"cursor":null`...)
 	b := make([]byte, 0, len(data)+len(tail)+len(id)+len(e.Type)+128)
-	b = payload.Member(append(b, '{'), "eventId", id)
-	b = payload.Member(append(b, ','), "name", e.Type)
-	b = payload.Member(append(b, ','), "timestamp", Timestamp(e.OccurredAt))
+	b = rawjson.AppendMember(append(b, '{'), "eventId", id)
+	b = rawjson.AppendMember(append(b, ','), "name", e.Type)
+	b = rawjson.AppendMember(append(b, ','), "timestamp", Timestamp(e.OccurredAt))
 	b = append(b, `,"data":{`...)
 	head := len(b)
 	b = append(append(spread(b, data), tail...), '}')
@@ -54,7 +54,7 @@ func spread(b, data []byte) []byte {
 			break
 		}
 		if key, _ := name.(string); key != "subject" && key != "summary" {
-			b = append(append(append(payload.Quoted(b, key), ':'), value...), ',')
+			b = append(append(append(rawjson.AppendString(b, key), ':'), value...), ',')
 		}
 	}
 	return b

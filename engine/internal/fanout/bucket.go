@@ -4,8 +4,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/eventtype"
-	"github.com/surehook/surehook/internal/core/filter"
+	"github.com/surehook/surehook/internal/core/accept"
 )
 
 // maxListed is the number of event type patterns up to which a scope is searched
@@ -65,7 +64,7 @@ func (b *bucket) empty() bool {
 
 func (b *bucket) match(ev *surehook.Event, out []*surehook.Endpoint) []*surehook.Endpoint {
 	for _, e := range b.listed {
-		if filter.MatchesType(e.EventTypes, ev.Type) && e.ID != ev.About && filters(e, ev) {
+		if accept.MatchesType(e.EventTypes, ev.Type) && e.ID != ev.About && filters(e, ev) {
 			out = append(out, e)
 		}
 	}
@@ -100,7 +99,7 @@ func (t *typeIndex) add(e *surehook.Endpoint) {
 	for _, p := range e.EventTypes {
 		if p == "*" {
 			t.all[e.Key] = e
-		} else if stem, ok := eventtype.Prefix(p); ok {
+		} else if stem, ok := accept.TypePrefix(p); ok {
 			put(t.prefix, stem, e)
 		} else {
 			put(t.exact, p, e)
@@ -111,7 +110,7 @@ func (t *typeIndex) add(e *surehook.Endpoint) {
 func (t *typeIndex) remove(e *surehook.Endpoint) {
 	delete(t.all, e.Key)
 	for _, p := range e.EventTypes {
-		if stem, ok := eventtype.Prefix(p); ok {
+		if stem, ok := accept.TypePrefix(p); ok {
 			take(t.prefix, stem, e)
 		} else {
 			take(t.exact, p, e)
@@ -127,7 +126,7 @@ func (t *typeIndex) match(ev *surehook.Event, out []*surehook.Endpoint) []*sureh
 	out = keep(t.all, ev, out)
 	if len(t.prefix) > 0 {
 		for i, r := range ev.Type {
-			if eventtype.Separator(r) {
+			if accept.TypeSeparator(r) {
 				out = keep(t.prefix[ev.Type[:i+1]], ev, out)
 			}
 		}

@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/filter"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -253,10 +253,10 @@ func Wants(e *surehook.Endpoint, ev *surehook.Event) bool {
 		what, _ := e.Sentinel.Sighting(ev, ev.Terminal)
 		return slices.Contains(visible(ev), scopeOf(e)) && !what.Silent && !surehook.IsOperational(ev.Type)
 	}
-	return slices.Contains(visible(ev), scopeOf(e)) && filter.MatchesType(e.EventTypes, ev.Type) && filters(e, ev)
+	return slices.Contains(visible(ev), scopeOf(e)) && accept.MatchesType(e.EventTypes, ev.Type) && filters(e, ev)
 }
 
 // filters checks what the buckets don't: subjects and identities.
 func filters(e *surehook.Endpoint, ev *surehook.Event) bool {
-	return filter.MatchesIdentity(e.Identities, ev.Identity) && filter.MatchesSubjects(e.Subjects, ev.Subjects)
+	return accept.MatchesIdentity(e.Identities, ev.Identity) && accept.MatchesSubjects(e.Subjects, ev.Subjects)
 }

@@ -17,8 +17,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/eventtype"
-	"github.com/surehook/surehook/internal/core/jsondepth"
+	"github.com/surehook/surehook/internal/core/rawjson"
 )
 
 // Bounds of an event.
@@ -148,8 +147,8 @@ func check(ev *surehook.Event, most Bounds) error {
 	switch {
 	case ev.Type == "":
 		return surehook.Invalid("type", "is required")
-	case !eventtype.Valid(ev.Type):
-		return surehook.Invalid("type", eventtype.Rule)
+	case !ValidType(ev.Type):
+		return surehook.Invalid("type", TypeRule)
 	case ev.Type == surehook.TypeTest || ev.Type == surehook.TypeDisabled || surehook.IsOperational(ev.Type):
 		return surehook.Invalid("type", "is reserved for Surehook's own events")
 	case ev.ID != "" && !EventID(ev.ID):
@@ -162,10 +161,10 @@ func check(ev *surehook.Event, most Bounds) error {
 		return surehook.Invalid("data", fmt.Sprintf("must be at most %d bytes", most.Bytes))
 	case !utf8.Valid(ev.Data):
 		return surehook.Invalid("data", "must be valid UTF-8")
-	case validJSON(ev.Data, jsondepth.Limit):
-	case jsondepth.Exceeds(ev.Content(), jsondepth.Limit):
-		return surehook.Invalid("data", jsondepth.Rule)
-	case !validJSON(ev.Data, jsondepth.Limit+1): // the stored form of a CloudEvent adds a level
+	case validJSON(ev.Data, rawjson.MaxDepth):
+	case rawjson.ExceedsDepth(ev.Content(), rawjson.MaxDepth):
+		return surehook.Invalid("data", rawjson.DepthRule)
+	case !validJSON(ev.Data, rawjson.MaxDepth+1): // the stored form of a CloudEvent adds a level
 		return surehook.Invalid("data", "must be one JSON value")
 	}
 	for _, f := range [...]struct{ name, value string }{{"tenant_id", ev.Tenant}, {"identity_id", ev.Identity}, {"owner", ev.Owner}} {

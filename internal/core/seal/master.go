@@ -14,10 +14,10 @@ import (
 	"strings"
 
 	textparse "github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/core/usertext"
 )
 
-const maxKeyFile = textfile.MaxSecret
+const maxKeyFile = usertext.MaxSecret
 
 // ParseKey reads a master key: 32 bytes in standard base64, padded or not, or
 // in hex. The two can't be confused: they differ in length. The error doesn't
@@ -106,7 +106,7 @@ func ReadKeys(path string) ([][]byte, error) {
 	if mode := info.Mode().Perm(); sharedBits(mode)&0o002 != 0 {
 		return nil, fmt.Errorf("master key file %s is writable by all users (mode %04o); run chmod 600 %s, mount it with mode 0440, or use SUREHOOK_MASTER_KEY", path, mode, path)
 	}
-	text, err := textfile.ReadAll(f, maxKeyFile)
+	text, err := usertext.ReadAll(f, maxKeyFile)
 	if err != nil {
 		return nil, fmt.Errorf("master key file %s: %w", path, err)
 	}

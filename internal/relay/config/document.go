@@ -14,7 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/core/usertext"
 )
 
 // Problem is one fault of a file.
@@ -57,7 +57,7 @@ const (
 // parseDocument reads a document into nodes that know their lines. JSON has its own
 // reader: YAML's trips over tabs.
 func parseDocument(path string, text []byte) (*yaml.Node, *Problem) {
-	text, err := textfile.Decode(text)
+	text, err := usertext.Decode(text)
 	if err != nil {
 		return nil, &Problem{Message: err.Error()}
 	}

@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/core/usertext"
 )
 
 // signingSecret reads a subscriber's key. The key is raw bytes, and a subscriber that
@@ -17,7 +17,7 @@ func (r *reader) signingSecret(parent value, get func(string) value) Secret {
 		key = bytes.TrimRight(key, trailingSpace)
 	}
 	const effect = "these bytes are part of the signing key, so signatures do not match the visible text"
-	if enc := textfile.Detect(key); enc != textfile.UTF8 {
+	if enc := usertext.DetectEncoding(key); enc != usertext.UTF8 {
 		r.warn(from, "contains a secret in %s: %s; save it as plain UTF-8 unless the subscriber uses the same bytes", enc, effect)
 	} else if utf8.Valid(key) && parse.Trim(string(key)) != string(key) {
 		r.warn(from, "contains a secret with whitespace or invisible characters around it: %s", effect)
@@ -31,7 +31,7 @@ func (r *reader) adminToken(parent value, get func(string) value) Secret {
 	if len(raw) == 0 {
 		return nil
 	}
-	text, err := textfile.Decode(raw)
+	text, err := usertext.Decode(raw)
 	token := parse.Trim(string(text))
 	if err != nil {
 		parent.fault("the admin token cannot be read: %s", err)

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"time"
 
-	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/internal/relay/audit"
 )
 
@@ -43,7 +43,7 @@ func (c *collector) line(line []byte, offset int64) {
 		return
 	}
 	if c.batch.Lines++; c.batch.Lines == 1 {
-		c.wide = textfile.Detect(line).Wide()
+		c.wide = usertext.DetectEncoding(line).Wide()
 	}
 	switch c.parser.Parse(line, &c.event) {
 	case audit.Audit:

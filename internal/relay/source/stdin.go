@@ -8,7 +8,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/internal/relay/audit"
 	"github.com/surehook/surehook/internal/relay/config"
 )
@@ -42,7 +42,7 @@ func (s *stdin) ID() string { return s.id }
 // read runs beside Next, because nothing else ends a wait for input. It reads only
 // when it is asked to, so that what nobody will take stays where it is.
 func (s *stdin) read() {
-	in := textfile.NewReader(s.o.Stdin)
+	in := usertext.NewReader(s.o.Stdin)
 	for b := range s.ask {
 		n, err := in.Read(b)
 		s.got <- readDone{n, err}

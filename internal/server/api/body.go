@@ -11,7 +11,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/textfile"
+	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -76,10 +76,10 @@ func jsonText(body []byte) ([]byte, error) {
 	if len(body) > 1 && body[0] == '{' && body[1] != 0 {
 		return body, nil
 	}
-	if encoding := textfile.Detect(body); encoding.Wide() {
+	if encoding := usertext.DetectEncoding(body); encoding.Wide() {
 		return nil, surehook.Invalid("body", fmt.Sprintf("is encoded as %s; send UTF-8", encoding))
 	}
-	return bytes.TrimPrefix(body, []byte(textfile.BOM)), nil
+	return bytes.TrimPrefix(body, []byte(usertext.BOM)), nil
 }
 
 // checkNoBody accepts only nothing or {} for an operation without a body, because

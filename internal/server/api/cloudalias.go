@@ -8,7 +8,6 @@ import (
 	"unicode"
 
 	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/core/eventtype"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -30,7 +29,7 @@ func (c *cloud) applyAliases() {
 		c.extend("id", c.ev.ID)
 		c.ev.ID = service.CloudEventAlias(c.out.Source, c.ev.ID)
 	}
-	if !eventtype.Valid(c.ev.Type) {
+	if !accept.ValidType(c.ev.Type) {
 		c.extend("type", c.ev.Type)
 		c.ev.Type = typeAlias(c.ev.Type)
 	}
@@ -40,13 +39,13 @@ func (c *cloud) applyAliases() {
 func typeAlias(typ string) string {
 	previous := '.'
 	readable := strings.Map(func(c rune) rune {
-		if !eventtype.NameChar(c) && (c != '.' || previous == '.') {
+		if !accept.TypeNameChar(c) && (c != '.' || previous == '.') {
 			c = '_'
 		}
 		previous = c
 		return c
 	}, typ)
-	return withDigest(readable, typ, eventtype.MaxLength)
+	return withDigest(readable, typ, accept.MaxTypeLength)
 }
 
 func subjectAlias(subject string) string {

@@ -17,7 +17,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/jsondepth"
+	"github.com/surehook/surehook/internal/core/rawjson"
 )
 
 // CloudEvents 1.0 by its HTTP binding and JSON format, into events of ours. What
@@ -385,8 +385,8 @@ func (c *cloud) body(body []byte) {
 	case err != nil && ct != "" || len(body) == 0: // the first is refused already
 	case (ct == "" || jsonMedia(ct)) && utf && json.Valid(trimmed) && utf8.Valid(trimmed):
 		c.out.Content = trimmed
-	case jsonMedia(ct) && jsondepth.Exceeds(trimmed, jsondepth.Limit):
-		c.Refuse("data", jsondepth.Rule)
+	case jsonMedia(ct) && rawjson.ExceedsDepth(trimmed, rawjson.MaxDepth):
+		c.Refuse("data", rawjson.DepthRule)
 	case jsonMedia(ct):
 		c.Refuse("data", "must be one JSON value in UTF-8 because Content-Type is JSON")
 	case utf && utf8.Valid(body) && (strings.HasPrefix(media, "text/") || strings.HasSuffix(media, "+xml") || media == "application/xml"):

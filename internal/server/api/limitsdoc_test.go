@@ -12,9 +12,8 @@ import (
 
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/core/eventtype"
-	"github.com/surehook/surehook/internal/core/expr"
-	"github.com/surehook/surehook/internal/core/jsondepth"
+	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/testkit"
 )
@@ -58,8 +57,8 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"Body of other operations", f("%d KiB", api.MaxBody>>10), "", "413"},
 		{"Events in a batch", count(api.MaxBatch), "", "400"},
 		{"Items in a page", fromSpec(`paths./v1/events.get.parameters.#(name=="limit").schema.maximum`), "", "400"},
-		{"Nesting of event data", f("%d levels", jsondepth.Limit), "", "400"},
-		{"Event type", f("%d characters", eventtype.MaxLength), "", "400"},
+		{"Nesting of event data", f("%d levels", rawjson.MaxDepth), "", "400"},
+		{"Event type", f("%d characters", accept.MaxTypeLength), "", "400"},
 		{"Event ID", f("%d characters", idLength), "", "400"},
 		{"[CloudEvents](cloudevents.md) `id`, `type` and `subject`", f("%d bytes each", api.MaxAttributeBytes), "", "400"},
 		{"Event IDs in an erasure", count(engine.MaxEraseIDs), "", "400"},
@@ -68,8 +67,8 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"Custom headers of an endpoint", f("%d, with values of up to %d KiB", headers, headerBytes>>10), "", "400"},
 		{"Metadata of an endpoint or a tenant", f("%d entries, %d KiB in total", engine.MaxMetadataEntries, engine.MaxMetadataBytes>>10), "", "400"},
 		{"[Filter or transform](expressions.md)", f("%d bytes", engine.MaxExpressionBytes), "", "400"},
-		{"Cost of evaluating an expression", count(expr.MaxCost), "", "dead letter"},
-		{"Transformed body", f("%d KiB + 2 × event data", expr.BaseBodyBytes>>10), "", "dead letter"},
+		{"Cost of evaluating an expression", count(accept.MaxExpressionCost), "", "dead letter"},
+		{"Transformed body", f("%d KiB + 2 × event data", accept.BaseTransformBytes>>10), "", "dead letter"},
 		{"Receiver credentials and success statuses", "see [Receiver authentication](authentication.md)", "", "400"},
 		{"Endpoints of a tenant, a partner or the platform", count(c.MaxWebhooks), "`max-webhooks`", "422"},
 		{"Event schemas", "see [Schema validation](#schema-validation)", "", "400"},

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/tenantstore"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 func TestUpdatesKeepOmittedFields(t *testing.T) {
@@ -33,7 +33,7 @@ func TestUpdatesKeepOmittedFields(t *testing.T) {
 func TestConcurrentTenantUpdatesAreNotLost(t *testing.T) {
 	onBoth(t, func(t *testing.T, s *site) {
 		increment := func(store surehook.Tenants) {
-			if _, err := tenantstore.Update(t.Context(), store, "t", func(x *surehook.Tenant) { x.EventsDays++ }, nil); err != nil {
+			if _, err := storage.UpdateTenant(t.Context(), store, "t", func(x *surehook.Tenant) { x.EventsDays++ }, nil); err != nil {
 				t.Error(err)
 			}
 		}

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/jsondepth"
+	"github.com/surehook/surehook/internal/core/rawjson"
 )
 
 // problem is the API's refusal.
@@ -109,7 +109,7 @@ func (v *visit) ask(method, path string, body, out any, header ...string) error 
 	if out == nil {
 		return nil
 	}
-	return jsondepth.Unmarshal(rec.body.Bytes(), out)
+	return rawjson.Unmarshal(rec.body.Bytes(), out)
 }
 
 // refusal returns the error in an API response, or nil if it succeeded.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/jsondepth"
+	"github.com/surehook/surehook/internal/core/rawjson"
 )
 
 // event is an event as the API shows it.
@@ -228,7 +228,7 @@ func (v *visit) event() error {
 	}
 	p.Data = inert(strings.ToValidUTF8(string(data), "\uFFFD"))
 	var pretty bytes.Buffer
-	if !p.Cut && !jsondepth.Exceeds(e.Data, indentedDepth) && json.Indent(&pretty, e.Data, "", "  ") == nil {
+	if !p.Cut && !rawjson.ExceedsDepth(e.Data, indentedDepth) && json.Indent(&pretty, e.Data, "", "  ") == nil {
 		p.Pretty = inert(pretty.String())
 	}
 	q := only(v.r.URL.Query(), "tenant_id")

@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/surehook/surehook/internal/core/display"
+	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -34,7 +34,7 @@ func (e event) Reference() string {
 
 // editableExpression writes invisible characters as CEL string escapes.
 func editableExpression(text string) editedField {
-	return savedField(display.Escape(unixNewlines.Replace(text), func(r rune) string { return fmt.Sprintf(`\U%08x`, r) }))
+	return savedField(usertext.Escape(unixNewlines.Replace(text), func(r rune) string { return fmt.Sprintf(`\U%08x`, r) }))
 }
 
 func presetTransform(name string) string { return name + "(event)" }

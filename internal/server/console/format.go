@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/surehook/surehook/internal/core/display"
+	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -30,9 +30,9 @@ func (w *word) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// inert makes control and invisible characters visible; see display.Escape.
+// inert makes control and invisible characters visible; see usertext.Escape.
 func inert(s string) string {
-	return display.Escape(s, func(r rune) string {
+	return usertext.Escape(s, func(r rune) string {
 		switch {
 		case r < 0x20:
 			return string('␀' + r) // its picture

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/filter"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -56,11 +56,11 @@ func (v *visit) exclusionReason(e endpoint, ev event) string {
 	switch {
 	case e.CreatedAt.After(ev.CreatedAt.Time):
 		return "Created after this event."
-	case !filter.MatchesType(plainStrings(e.EventTypes), string(ev.Type)):
+	case !accept.MatchesType(plainStrings(e.EventTypes), string(ev.Type)):
 		return "Not subscribed to " + string(ev.Type) + "."
-	case !filter.MatchesSubjects(plainStrings(e.Subjects), plainStrings(ev.Subjects)):
+	case !accept.MatchesSubjects(plainStrings(e.Subjects), plainStrings(ev.Subjects)):
 		return "The subject filter does not match."
-	case !filter.MatchesIdentity(plainStrings(e.IdentityIDs), string(ev.IdentityID)):
+	case !accept.MatchesIdentity(plainStrings(e.IdentityIDs), string(ev.IdentityID)):
 		return "The identity filter does not match."
 	case !e.Enabled:
 		return "The endpoint is disabled."

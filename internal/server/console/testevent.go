@@ -9,8 +9,8 @@ import (
 	"strings"
 	"unicode/utf16"
 
-	"github.com/surehook/surehook/internal/core/display"
-	"github.com/surehook/surehook/internal/core/jsondepth"
+	"github.com/surehook/surehook/internal/core/rawjson"
+	"github.com/surehook/surehook/internal/core/usertext"
 )
 
 // testPage is the form that sends a test event.
@@ -54,10 +54,10 @@ func editableJSON(raw json.RawMessage) string {
 		return "{}"
 	}
 	var indented bytes.Buffer
-	if !jsondepth.Exceeds(raw, indentedDepth) && json.Indent(&indented, raw, "", "  ") == nil {
+	if !rawjson.ExceedsDepth(raw, indentedDepth) && json.Indent(&indented, raw, "", "  ") == nil {
 		raw = indented.Bytes()
 	}
-	return display.Escape(string(raw), func(r rune) string {
+	return usertext.Escape(string(raw), func(r rune) string {
 		var escaped strings.Builder
 		for _, unit := range utf16.AppendRune(nil, r) {
 			fmt.Fprintf(&escaped, `\u%04x`, unit)

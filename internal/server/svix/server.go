@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/routetable"
+	"github.com/surehook/surehook/internal/server/routetable"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
 )

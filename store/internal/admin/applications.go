@@ -4,11 +4,11 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/svixid"
-	"github.com/surehook/surehook/internal/core/tenantstore"
 )
 
-// Applications implements tenantstore.Applications.
+// Applications implements storage.Applications.
 type Applications struct{ DB DB }
 
 var applications = source[surehook.Tenant]{what: "application", from: tenants.from, columns: tenants.columns}
@@ -34,13 +34,13 @@ func (s Applications) TenantID(ctx context.Context, name string) (id string, any
 }
 
 // List lists a partner's tenants, or all tenants.
-func (s Applications) List(ctx context.Context, partner string, r tenantstore.Range) ([]*surehook.Tenant, error) {
+func (s Applications) List(ctx context.Context, partner string, r storage.IDRange) ([]*surehook.Tenant, error) {
 	var q Query
 	q.filter(`partner = ? AND partner <> ''`, partner)
 	return readRange(ctx, s.DB, applications, q, `id`, r)
 }
 
-func readRange[T any](ctx context.Context, db DB, from source[T], q Query, column string, r tenantstore.Range) (rows []*T, err error) {
+func readRange[T any](ctx context.Context, db DB, from source[T], q Query, column string, r storage.IDRange) (rows []*T, err error) {
 	column += ` COLLATE "C"`
 	after, order := column+` > ?`, column
 	if r.Descending {
@@ -103,7 +103,7 @@ func claimApplicationUID(tx Tx, t *surehook.Tenant) error {
 		return err
 	}
 	if taken {
-		return surehook.Errorf(surehook.Conflict, "this uid is the ID of a tenant that has endpoints").WithCause(tenantstore.ErrUnregisteredHolder)
+		return surehook.Errorf(surehook.Conflict, "this uid is the ID of a tenant that has endpoints").WithCause(storage.ErrUnregisteredHolder)
 	}
 	return nil
 }
@@ -194,7 +194,7 @@ func (s Applications) Endpoint(ctx context.Context, tenant, idOrUID string) (*su
 }
 
 // Endpoints lists a tenant's endpoints.
-func (s Applications) Endpoints(ctx context.Context, tenant string, r tenantstore.Range) ([]*surehook.Endpoint, error) {
+func (s Applications) Endpoints(ctx context.Context, tenant string, r storage.IDRange) ([]*surehook.Endpoint, error) {
 	return readRange(ctx, s.DB, endpoints, endpointsOf(tenant), `e.id`, r)
 }
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/deadletter"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -39,9 +39,9 @@ func (s Store) ListDeadLetters(ctx context.Context, f surehook.DeadLetterFilter,
 	}))
 }
 
-// ScanDeadLetters implements deadletter.Scanner.
-func (s Store) ScanDeadLetters(ctx context.Context, f surehook.DeadLetterFilter, after deadletter.Position, limit int) ([]surehook.DeadLetter, deadletter.Position, error) {
-	var next deadletter.Position
+// ScanDeadLetters implements storage.DeadLetterScanner.
+func (s Store) ScanDeadLetters(ctx context.Context, f surehook.DeadLetterFilter, after storage.DeadLetterPosition, limit int) ([]surehook.DeadLetter, storage.DeadLetterPosition, error) {
+	var next storage.DeadLetterPosition
 	letters, err := values(readHistory(ctx, s.db, func(tx HistoryTx) ([]*surehook.DeadLetter, error) {
 		set, err := receivers(tx, f.For, f.Endpoint, f.Tenant)
 		if err != nil {
@@ -65,7 +65,7 @@ func (s Store) ScanDeadLetters(ctx context.Context, f surehook.DeadLetterFilter,
 			}
 		}
 		if len(keys) < limit {
-			next = deadletter.Position{}
+			next = storage.DeadLetterPosition{}
 		}
 		return readDeadLetters(tx, keys, f)
 	}))

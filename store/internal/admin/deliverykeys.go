@@ -2,7 +2,7 @@ package admin
 
 import (
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/pagescan"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -86,7 +86,7 @@ func (s *attemptedEvents) readUntilFull() (unread int64, err error) {
 	}}
 	t := timeline{table: from.from, key: `x.key`, scope: s.match.Clone(), keys: KeyRange{s.tx.EarliestAttempt(s.events.Low), s.events.High}}
 	t.scope.InRange(`+x.event_key`, s.events)
-	for batch := s.n; len(s.top) < s.n; batch = pagescan.Grow(batch) {
+	for batch := s.n; len(s.top) < s.n; batch = storage.NextScanStep(batch) {
 		rows, err := from.along(s.tx, t, batch)
 		if err != nil {
 			return 0, err

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/eventtype"
-	"github.com/surehook/surehook/internal/core/pagescan"
+	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -49,7 +49,7 @@ func eventTimeline(tx HistoryTx, f surehook.EventFilter, cursor int64) (timeline
 
 // ofType selects events e by their type, or by a prefix with a wildcard. An empty pattern selects all.
 func (q *Query) ofType(pattern string) {
-	if prefix, ok := eventtype.Prefix(pattern); ok {
+	if prefix, ok := accept.TypePrefix(pattern); ok {
 		q.Add(`substr(e.type, 1, ?) = ?`, len(prefix), prefix)
 		return
 	}
@@ -87,7 +87,7 @@ func (s Store) ListEvents(ctx context.Context, f surehook.EventFilter, p surehoo
 // below a key, and returns the matches, and the last candidate if there may be more.
 func fill[T any](size int, below int64, next func(below int64, n int) (matches []T, last int64, err error)) ([]T, error) {
 	var page []T
-	for n := size; below != 0 && len(page) < size; n = pagescan.Grow(n) {
+	for n := size; below != 0 && len(page) < size; n = storage.NextScanStep(n) {
 		matches, last, err := next(below, n)
 		if err != nil {
 			return nil, err

@@ -4,13 +4,13 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/configfeed"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // ConfigFeed returns the reader with which the engine loads the configuration in pages.
-func (s Store) ConfigFeed() configfeed.Feed { return feed(s) }
+func (s Store) ConfigFeed() storage.ConfigFeed { return feed(s) }
 
-// feed implements configfeed.Feed.
+// feed implements storage.ConfigFeed.
 type feed struct{ db DB }
 
 func (f feed) Version(ctx context.Context) (version int64, err error) {

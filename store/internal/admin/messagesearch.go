@@ -10,7 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
-	"github.com/surehook/surehook/internal/core/pagescan"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -30,7 +30,7 @@ type searcher[T any] interface {
 
 // search examines a list in steps, each in a snapshot of its own, until it has a page.
 func search[T any](ctx context.Context, db DB, list searcher[T], s messagelog.Search) (page messagelog.Page[T], err error) {
-	err = pagescan.Run(s.Limit, s.ScanLimit, func(n int) (bool, error) {
+	err = storage.ScanPage(s.Limit, s.ScanLimit, func(n int) (bool, error) {
 		var rows []*T
 		var resume *T
 		var last int64

@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/tenantstore"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 var tenants = source[surehook.Tenant]{what: "tenant", from: `tenants`, columns: func(t *surehook.Tenant) columns {
@@ -20,7 +20,7 @@ func tenantColumns(t *surehook.Tenant) columns {
 	}
 }
 
-var _ tenantstore.Updater = Store{}
+var _ storage.TenantUpdater = Store{}
 
 // PutTenant creates or replaces a tenant.
 func (s Store) PutTenant(ctx context.Context, t *surehook.Tenant, a *surehook.AuditEntry) error {

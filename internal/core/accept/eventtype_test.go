@@ -1,4 +1,4 @@
-package eventtype
+package accept
 
 import (
 	"regexp"
@@ -8,7 +8,7 @@ import (
 func TestPatterns(t *testing.T) {
 	for pattern, want := range map[string]bool{"a.b": true, "a.*": true, "orders/*": true, "repo:*": true, "a/b.*": true,
 		"": false, "*": false, "a*": false, ".*": false, "/*": false, "a..*": false, "a/*/b": false} {
-		if ValidPattern(pattern) != want {
+		if ValidTypePattern(pattern) != want {
 			t.Errorf("%q: want %v", pattern, want)
 		}
 	}
@@ -21,7 +21,7 @@ func FuzzValidMatchesTheSQLRule(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
-		if want := rule.MatchString(s) && len(s) <= MaxLength && s != "/"; Valid(s) != want {
+		if want := rule.MatchString(s) && len(s) <= MaxTypeLength && s != "/"; ValidType(s) != want {
 			t.Errorf("%q: want %v", s, want)
 		}
 	})

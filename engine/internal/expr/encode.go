@@ -12,11 +12,9 @@ import (
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/common/types/traits"
-)
 
-// BaseBodyBytes plus twice the size of the event's data is the size limit of a body.
-// It depends on the event because requests in flight are budgeted by event size.
-const BaseBodyBytes = 64 << 10
+	"github.com/surehook/surehook/internal/core/accept"
+)
 
 // encode appends v as JSON. Objects and arrays from the event keep their original bytes.
 func (e *evaluation) encode(b []byte, v ref.Val) []byte {
@@ -27,7 +25,7 @@ func (e *evaluation) encode(b []byte, v ref.Val) []byte {
 	} else {
 		b = e.encodeComputed(b, v)
 	}
-	if limit := BaseBodyBytes + 2*len(e.data.raw); len(b) > limit {
+	if limit := accept.BaseTransformBytes + 2*len(e.data.raw); len(b) > limit {
 		e.abort(fmt.Errorf("the output is larger than %d bytes", limit))
 	}
 	return b

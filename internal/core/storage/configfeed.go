@@ -1,7 +1,4 @@
-// Package configfeed is the contract by which the engine reads a store's configuration
-// in pages, so that no single read grows with the number of endpoints or tenants. It
-// extends surehook.Store, which cannot gain methods.
-package configfeed
+package storage
 
 import (
 	"context"
@@ -9,9 +6,9 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// Feed reads a store's configuration. Each page is a snapshot of its own, so a reader
+// ConfigFeed reads a store's configuration. Each page is a snapshot of its own, so a reader
 // takes the Version first, and follows a full read with the Changes since then.
-type Feed interface {
+type ConfigFeed interface {
 	// Version returns the version that a full read may start from.
 	Version(ctx context.Context) (int64, error)
 	// Endpoints visits the endpoints as of Version or later, without the deleted ones.
@@ -25,15 +22,15 @@ type Feed interface {
 	Retentions(ctx context.Context, visit func(tenant string, days int) error) error
 }
 
-// Source is a store with a Feed of its own.
-type Source interface {
-	ConfigFeed() Feed
+// ConfigSource is a store with a ConfigFeed of its own.
+type ConfigSource interface {
+	ConfigFeed() ConfigFeed
 }
 
-// For returns the store's Feed. For a store that implements only the public contract,
+// ConfigFeedOf returns the store's ConfigFeed. For a store that implements only the public contract,
 // all endpoints are changes after version 0.
-func For(s surehook.Store) Feed {
-	if source, ok := s.(Source); ok {
+func ConfigFeedOf(s surehook.Store) ConfigFeed {
+	if source, ok := s.(ConfigSource); ok {
 		return source.ConfigFeed()
 	}
 	return publicFeed{s}

@@ -1,4 +1,4 @@
-package tenantstore
+package storage
 
 import (
 	"context"
@@ -7,8 +7,8 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// Range selects rows in the byte order of their IDs.
-type Range struct {
+// IDRange selects rows in the byte order of their IDs.
+type IDRange struct {
 	After      string // exclusive; it need not exist
 	Descending bool
 	Limit      int
@@ -21,7 +21,7 @@ type Applications interface {
 	// TenantID returns the ID of the application with a uid. It returns name itself if there
 	// is none, or if endpoints exist under that name. anyUID is false if no tenant has a uid.
 	TenantID(ctx context.Context, name string) (id string, anyUID bool, err error)
-	List(ctx context.Context, partner string, r Range) ([]*surehook.Tenant, error)
+	List(ctx context.Context, partner string, r IDRange) ([]*surehook.Tenant, error)
 	// Save creates a tenant, or changes an existing one. A taken ID or uid is a Conflict.
 	// So is a uid that is the ID of an unregistered tenant with endpoints.
 	Save(ctx context.Context, id string, create bool, change func(*surehook.Tenant), a *surehook.AuditEntry) (*surehook.Tenant, error)
@@ -30,7 +30,7 @@ type Applications interface {
 	// The next three skip pull endpoints and sentinels. Without a tenant, they
 	// read operational webhook endpoints.
 	Endpoint(ctx context.Context, tenant, idOrUID string) (*surehook.Endpoint, error)
-	Endpoints(ctx context.Context, tenant string, r Range) ([]*surehook.Endpoint, error)
+	Endpoints(ctx context.Context, tenant string, r IDRange) ([]*surehook.Endpoint, error)
 	EndpointsByKey(ctx context.Context, tenant string, keys []int64) ([]*surehook.Endpoint, error)
 	// Audit records an action that changes nothing.
 	Audit(ctx context.Context, a *surehook.AuditEntry) error

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
 )
 
 // Evaluator runs the expressions of one engine. It is safe for concurrent use.
@@ -160,7 +161,7 @@ func (v *Evaluator) evaluate(ctx context.Context, c *cachedProgram, kind Kind, e
 	if !errors.Is(result.Failure, errCost) {
 		return result, nil
 	}
-	err := v.throttle.do(ctx, owner{ep.Tenant, ep.Partner}, func() { result = c.program.run(kind, ev, data, MaxCost) })
+	err := v.throttle.do(ctx, owner{ep.Tenant, ep.Partner}, func() { result = c.program.run(kind, ev, data, accept.MaxExpressionCost) })
 	return result, err
 }
 
@@ -175,7 +176,7 @@ func (v *Evaluator) Try(ctx context.Context, kind Kind, ep *surehook.Endpoint, e
 	err = v.throttle.do(ctx, owner{ep.Tenant, ep.Partner}, func() {
 		var p *program
 		if p, invalid = compile(kind, source); invalid == nil && ev != nil {
-			result = p.run(kind, ev, v.data.get(ev), MaxCost)
+			result = p.run(kind, ev, v.data.get(ev), accept.MaxExpressionCost)
 		}
 	})
 	if invalid != nil {

@@ -1,12 +1,10 @@
-// Package filter matches events against an endpoint's filters.
-package filter
+package accept
 
 import (
 	"slices"
 	"strings"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/eventtype"
 )
 
 // MatchesType tells whether a type is among the patterns of an endpoint.
@@ -18,7 +16,7 @@ func MatchesType(patterns []string, typ string) bool {
 		if p == "*" || p == typ {
 			return true
 		}
-		if stem, ok := eventtype.Prefix(p); ok && strings.HasPrefix(typ, stem) {
+		if stem, ok := TypePrefix(p); ok && strings.HasPrefix(typ, stem) {
 			return true
 		}
 	}

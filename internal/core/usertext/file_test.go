@@ -1,4 +1,4 @@
-package textfile
+package usertext
 
 import (
 	"bytes"
@@ -32,7 +32,7 @@ func save(t *testing.T, raw string) string {
 func TestEveryEncodingGivesTheSameText(t *testing.T) {
 	for _, raw := range encoded {
 		path := save(t, raw)
-		if got, err := Read(path, int64(len(raw))); err != nil || string(got) != encoded[0] {
+		if got, err := ReadFile(path, int64(len(raw))); err != nil || string(got) != encoded[0] {
 			t.Errorf("Read(%q) = %q, %v", raw, got, err)
 		}
 		if got, err := ReadSecret(path); err != nil || got != "aé😀" {
@@ -44,7 +44,7 @@ func TestEveryEncodingGivesTheSameText(t *testing.T) {
 func TestErrorsNameTheFileAndTheCause(t *testing.T) {
 	for raw, want := range map[string]string{strings.Repeat("x", 1025): "limit of 1KiB", "\xff\xfea\x00\n": "UTF-16"} {
 		path := save(t, raw)
-		if _, err := Read(path, 1024); err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), path) {
+		if _, err := ReadFile(path, 1024); err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), path) {
 			t.Errorf("got %v, want the path and %q", err, want)
 		}
 	}

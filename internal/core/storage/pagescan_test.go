@@ -1,4 +1,4 @@
-package pagescan
+package storage
 
 import (
 	"math"
@@ -13,7 +13,7 @@ import (
 func TestStepsAddUpToTheScanLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var got []int
-		err := Run(100, 20_000, func(n int) (bool, error) {
+		err := ScanPage(100, 20_000, func(n int) (bool, error) {
 			got = append(got, n)
 			return false, nil
 		})
@@ -29,14 +29,14 @@ func TestSearchEndsAtTheTimeLimit(t *testing.T) {
 		failingStep, steps int
 		wantError          bool
 	}{
-		"slow steps":                 {stepTime: TimeLimit / 4, steps: 4},
-		"a later step times out":     {stepTime: TimeLimit / 2, failingStep: 2, steps: 2},
-		"the first step times out":   {stepTime: TimeLimit, failingStep: 1, steps: 1, wantError: true},
+		"slow steps":                 {stepTime: ScanTimeLimit / 4, steps: 4},
+		"a later step times out":     {stepTime: ScanTimeLimit / 2, failingStep: 2, steps: 2},
+		"the first step times out":   {stepTime: ScanTimeLimit, failingStep: 1, steps: 1, wantError: true},
 		"a later step fails at once": {failingStep: 2, steps: 2, wantError: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			steps := 0
-			err := Run(100, math.MaxInt, func(int) (bool, error) {
+			err := ScanPage(100, math.MaxInt, func(int) (bool, error) {
 				steps++
 				<-time.After(c.stepTime)
 				if steps == c.failingStep {

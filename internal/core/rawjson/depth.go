@@ -1,7 +1,4 @@
-// Package jsondepth defines the nesting limit of event data, and reads and writes
-// documents that contain deeper events. Earlier versions accepted 10,000 levels,
-// which is too deep for encoding/json once a response surrounds the data.
-package jsondepth
+package rawjson
 
 import (
 	"bytes"
@@ -15,11 +12,11 @@ import (
 )
 
 const (
-	// Limit is the maximum nesting of arrays and objects in an event's data. It leaves
+	// MaxDepth is the maximum nesting of arrays and objects in an event's data. It leaves
 	// room for an envelope and a page within the 10,000 levels of encoding/json.
-	Limit = 9990
-	// Rule describes Limit in error messages.
-	Rule = "is nested too deeply: the depth limit is 9990 levels"
+	MaxDepth = 9990
+	// DepthRule describes MaxDepth in error messages.
+	DepthRule = "is nested too deeply: the depth limit is 9990 levels"
 
 	// foldDepth splits a document into parts that encoding/json can handle.
 	foldDepth = 6000
@@ -47,8 +44,8 @@ func brackets(data []byte) iter.Seq2[int, int] {
 	}
 }
 
-// Exceeds reports whether data is nested more than limit levels deep.
-func Exceeds(data []byte, limit int) bool {
+// ExceedsDepth reports whether data is nested more than limit levels deep.
+func ExceedsDepth(data []byte, limit int) bool {
 	for _, depth := range brackets(data) {
 		if depth > limit {
 			return true
@@ -78,7 +75,7 @@ func fold(data []byte) (folded []byte, pairs []string) {
 // Unmarshal is json.Unmarshal for a struct whose json.RawMessage fields may receive
 // deeply nested values.
 func Unmarshal(data []byte, v any) error {
-	if err := json.Unmarshal(data, v); err == nil || !Exceeds(data, foldDepth) {
+	if err := json.Unmarshal(data, v); err == nil || !ExceedsDepth(data, foldDepth) {
 		return err
 	}
 	folded, pairs := fold(data)

@@ -1,6 +1,4 @@
-// Package display finds the characters in user text that terminals and pages must not
-// show as they are, because they move the cursor, reorder text or are invisible.
-package display
+package usertext
 
 import (
 	"regexp"

@@ -1,4 +1,4 @@
-package tenantstore
+package storage
 
 import (
 	"context"

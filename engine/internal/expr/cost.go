@@ -8,12 +8,12 @@ import (
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/common/types/traits"
+
+	"github.com/surehook/surehook/internal/core/accept"
 )
 
 // Costs are in steps. One step is about one comparison or field access.
 const (
-	// MaxCost bounds one evaluation.
-	MaxCost = 500_000
 	// InlineCost bounds the evaluations that run without throttling. It takes about as
 	// much CPU time as one delivery.
 	InlineCost = 1000
@@ -27,7 +27,7 @@ const (
 	parsedPerStep  = 2  // bytes of JSON
 )
 
-var errCost = fmt.Errorf("the expression exceeds the cost limit of %d steps", MaxCost)
+var errCost = fmt.Errorf("the expression exceeds the cost limit of %d steps", accept.MaxExpressionCost)
 
 func (e *evaluation) charge(steps int) {
 	if e.budget -= steps; e.budget < 0 {

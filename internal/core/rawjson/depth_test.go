@@ -1,4 +1,4 @@
-package jsondepth
+package rawjson
 
 import (
 	"bytes"
@@ -20,7 +20,7 @@ func FuzzDeepValuesSurviveDecodingAndEncoding(f *testing.F) {
 		}
 		err := Unmarshal([]byte(`{"Items":[{"Body":`+nest(inner)+`},{"Body":2}]}`), &page)
 		var compact, line bytes.Buffer
-		if json.Compact(&compact, []byte(inner)) != nil || Exceeds([]byte(inner), 100) {
+		if json.Compact(&compact, []byte(inner)) != nil || ExceedsDepth([]byte(inner), 100) {
 			if err == nil && inner == "tru" {
 				t.Error("invalid JSON was accepted")
 			}

@@ -1,7 +1,4 @@
-// Package textfile reads text as editors and shells save it: UTF-8 or UTF-16, with or
-// without a byte order mark. The result is UTF-8 without the mark. All other bytes,
-// line endings included, are unchanged, and errors never quote the content.
-package textfile
+package usertext
 
 import (
 	"bufio"
@@ -27,7 +24,7 @@ const MaxSecret = 64 << 10
 // Encoding names a text encoding in a form that is suitable for messages.
 type Encoding string
 
-// The encodings that Detect distinguishes.
+// The encodings that DetectEncoding distinguishes.
 const (
 	UTF8    Encoding = "UTF-8"
 	UTF8BOM Encoding = "UTF-8 with a byte order mark"
@@ -47,9 +44,9 @@ var wideEncodings = map[Encoding]encoding.Encoding{
 // Wide reports whether e is UTF-16 or UTF-32.
 func (e Encoding) Wide() bool { return wideEncodings[e] != nil }
 
-// Detect identifies the encoding from the first four bytes. Without a byte order mark,
+// DetectEncoding identifies the encoding from the first four bytes. Without a byte order mark,
 // UTF-16 is recognized if the first character is ASCII, as it is in JSON, YAML and PEM.
-func Detect(head []byte) Encoding {
+func DetectEncoding(head []byte) Encoding {
 	starts := func(mark string) bool { return bytes.HasPrefix(head, []byte(mark)) }
 	ascii := func(b byte) bool { return b >= '\t' && b <= '~' }
 	switch {
@@ -71,7 +68,7 @@ func Detect(head []byte) Encoding {
 
 // Decode converts raw to UTF-8 without a byte order mark. The result may alias raw.
 func Decode(raw []byte) ([]byte, error) {
-	enc := Detect(raw)
+	enc := DetectEncoding(raw)
 	if !enc.Wide() {
 		return bytes.TrimPrefix(raw, []byte(BOM)), nil
 	}
@@ -99,7 +96,7 @@ func (r *reader) Read(p []byte) (int, error) {
 			return 0, err
 		}
 		r.decoded = raw
-		if enc := Detect(head); enc.Wide() {
+		if enc := DetectEncoding(head); enc.Wide() {
 			r.decoded = wideEncodings[enc].NewDecoder().Reader(raw)
 		} else if enc == UTF8BOM {
 			_, _ = raw.Discard(len(BOM)) // Peek has buffered these bytes
@@ -120,8 +117,8 @@ func ReadAll(r io.Reader, limit int64) ([]byte, error) {
 	return Decode(raw)
 }
 
-// Read is ReadAll for a file. Its errors are of type *os.PathError.
-func Read(path string, limit int64) ([]byte, error) {
+// ReadFile is ReadAll for a file. Its errors are of type *os.PathError.
+func ReadFile(path string, limit int64) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -136,6 +133,6 @@ func Read(path string, limit int64) ([]byte, error) {
 
 // ReadSecret reads a file of at most MaxSecret bytes and trims it with parse.Trim.
 func ReadSecret(path string) (string, error) {
-	text, err := Read(path, MaxSecret)
+	text, err := ReadFile(path, MaxSecret)
 	return parse.Trim(string(text)), err
 }

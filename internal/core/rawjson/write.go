@@ -1,0 +1,40 @@
+package rawjson
+
+import "encoding/json"
+
+// AppendMemberOrNull appends a member whose value is null if it is empty.
+func AppendMemberOrNull(b []byte, name, value string) []byte {
+	if value != "" {
+		return AppendMember(b, name, value)
+	}
+	return append(append(append(b, '"'), name...), `":null`...)
+}
+
+// AppendMember appends a name and a string value.
+func AppendMember(b []byte, name, value string) []byte {
+	b = append(b, '"')
+	b = append(b, name...)
+	return AppendString(append(b, `":`...), value)
+}
+
+// AppendString writes a JSON string.
+func AppendString(b []byte, s string) []byte {
+	if plain(s) {
+		return append(append(append(b, '"'), s...), '"')
+	}
+	quoted, err := json.Marshal(s)
+	if err != nil {
+		quoted = []byte(`""`) // a string always marshals
+	}
+	return append(b, quoted...)
+}
+
+// plain tells strings that need no escaping in JSON.
+func plain(s string) bool {
+	for i := range len(s) {
+		if c := s[i]; c < 0x20 || c >= 0x7f || c == '"' || c == '\\' || c == '<' || c == '>' || c == '&' {
+			return false
+		}
+	}
+	return true
+}
