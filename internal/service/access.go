@@ -29,7 +29,7 @@ func (s *Service) Admit(c *Principal, op *operation.Spec) error {
 }
 
 func (c *Principal) authorize(access operation.Access) error {
-	if !slices.ContainsFunc(access.AnyOf, c.may) {
+	if !slices.ContainsFunc(access.AnyOf, c.May) {
 		return &PermissionError{Required: access.AnyOf[0]}
 	}
 	if c.narrowestScope() < access.Scope {
@@ -41,9 +41,9 @@ func (c *Principal) authorize(access operation.Access) error {
 // narrowestScope returns the most restrictive scope that admits the caller.
 func (c *Principal) narrowestScope() operation.Scope {
 	switch {
-	case c.tenant() != "":
+	case c.Tenant() != "":
 		return operation.AnyScope
-	case c.partner() != "":
+	case c.Partner() != "":
 		return operation.PartnerScope
 	}
 	return operation.PlatformScope
@@ -54,7 +54,7 @@ func (s *Service) AuthorizeMetrics(c *Principal) error {
 	switch {
 	case !c.IsPlatform():
 		return &PermissionError{Scope: "platform"}
-	case !c.may(surehook.PermRead):
+	case !c.May(surehook.PermRead):
 		return &PermissionError{Required: surehook.PermRead}
 	}
 	return nil

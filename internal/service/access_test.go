@@ -1,4 +1,4 @@
-package service
+package service_test
 
 import (
 	"encoding/json"
@@ -10,24 +10,14 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/svix"
 )
 
-var allButAdmin = []string{"events:write", "events:pull", "webhooks:manage", "read"}
-
-// The fixture's data belongs to the tenant acme, whose partner is north.
-var principals = [...]KeyInput{
-	{Name: "platform", Permissions: permissions},
-	{Name: "partner", PartnerID: "north", Permissions: allButAdmin},
-	{Name: "tenant", TenantID: "acme", Permissions: allButAdmin},
-	{Name: "foreign tenant", TenantID: "other", Permissions: allButAdmin},
-	{Name: "read-only", Permissions: []string{"read"}},
-}
-
 // outcomes has the expected result for each of principals.
-type outcomes [len(principals)]surehook.ErrorCode
+type outcomes [len(service.Principals)]surehook.ErrorCode
 
 const (
 	ok      = "ok"
@@ -61,9 +51,9 @@ func useCases(f fixture) []useCase {
 }
 
 func messageUseCases(f fixture) []useCase {
-	path := MessagePath{App: "acme", Endpoint: f.hook, Message: f.dead[0].EventID, Attempt: svixid.FromNative(svixid.Attempt, f.attempt)}
-	query, message := MessageQuery{MessagePath: path}, CreateMessageRequest{App: "acme", Body: MessageInput{EventType: "order.paid", Payload: []byte("{}")}}
-	spare := MessagePath{App: "acme", Endpoint: f.idle, Message: f.dead[1].EventID}
+	path := svix.MessagePath{App: "acme", Endpoint: f.hook, Message: f.dead[0].EventID, Attempt: svixid.FromNative(svixid.Attempt, f.attempt)}
+	query, message := svix.MessageQuery{MessagePath: path}, svix.CreateMessageRequest{App: "acme", Body: svix.MessageInput{EventType: "order.paid", Payload: []byte("{}")}}
+	spare := svix.MessagePath{App: "acme", Endpoint: f.idle, Message: f.dead[1].EventID}
 	return []useCase{
 		{"GetMessage", path, read},
 		{"ListMessages", query, read},
@@ -71,80 +61,80 @@ func messageUseCases(f fixture) []useCase {
 		{"ListMessageAttempts", query, read},
 		{"GetMessageAttempt", path, read},
 		{"CountAttempts", query, read},
-		{"GetTask", ByID{f.task}, read},
-		{"ListTasks", TaskQuery{}, readPlatform},
+		{"GetTask", service.ByID{ID: f.task}, read},
+		{"ListTasks", svix.TaskQuery{}, readPlatform},
 		{"CreateMessage", message, write},
 		{"PrecheckMessage", message, write},
-		{"SendExample", ExampleRequest{MessagePath: path, EventType: "svix.ping"}, write},
+		{"SendExample", svix.ExampleRequest{MessagePath: path, EventType: "svix.ping"}, write},
 		{"ResendMessage", spare, write},
-		{"StartReplayTask", ReplayTaskRequest{MessagePath: spare, Since: time.Now()}, write},
+		{"StartReplayTask", svix.ReplayTaskRequest{MessagePath: spare, Since: time.Now()}, write},
 		{"ExpungeResponse", path, admin},
 	}
 }
 
 func tenantUseCases(f fixture) []useCase {
-	hook, inbox, event, session := ByWebhook{f.hook}, ByWebhook{f.inbox}, ByEvent{ID: f.dead[0].EventID}, acmeSession
-	delivery := ByDelivery{ByWebhook: hook, EventID: event.ID}
-	ackWebhook, ackSession := AckWebhookRequest{ByWebhook: inbox}, AckSessionRequest{BySession: session}
+	hook, inbox, event, session := service.ByWebhook{ID: f.hook}, service.ByWebhook{ID: f.inbox}, service.ByEvent{ID: f.dead[0].EventID}, acmeSession
+	delivery := service.ByDelivery{ByWebhook: hook, EventID: event.ID}
+	ackWebhook, ackSession := service.AckWebhookRequest{ByWebhook: inbox}, service.AckSessionRequest{BySession: session}
 	ackWebhook.Body.Cursor, ackSession.Body.Cursor = f.inboxCursor, f.sessionCursor
-	var discard, replay DeadLettersRequest
+	var discard, replay service.DeadLettersRequest
 	discard.Body.IDs, replay.Body.IDs = []string{f.dead[0].ID}, []string{f.dead[1].ID}
 	return append(messageUseCases(f), []useCase{
 		{"GetWebhook", hook, read},
-		{"ListWebhooks", ListWebhooksRequest{}, list},
+		{"ListWebhooks", service.ListWebhooksRequest{}, list},
 		{"CountSkipped", hook, read},
 		{"CountPending", hook, read},
 		{"GetWebhookQueue", hook, read},
-		{"GetWebhookStats", GetWebhookStatsRequest{ByWebhook: hook}, read},
-		{"ListWebhookAttempts", ListWebhookAttemptsRequest{ByWebhook: hook}, read},
-		{"ListWebhookHistory", ListWebhookHistoryRequest{ByWebhook: hook}, read},
-		{"ListEvents", ListEventsRequest{}, list},
+		{"GetWebhookStats", service.GetWebhookStatsRequest{ByWebhook: hook}, read},
+		{"ListWebhookAttempts", service.ListWebhookAttemptsRequest{ByWebhook: hook}, read},
+		{"ListWebhookHistory", service.ListWebhookHistoryRequest{ByWebhook: hook}, read},
+		{"ListEvents", service.ListEventsRequest{}, list},
 		{"GetEvent", event, read},
-		{"Preview", PreviewInput{EventID: event.ID}, read},
-		{"ListEventDeliveries", EventPage{ByEvent: event}, read},
-		{"ListEventAttempts", ListEventAttemptsRequest{EventPage: EventPage{ByEvent: event}}, read},
-		{"GetAttempt", GetAttemptRequest{ByEvent: event, AttemptID: f.attempt}, read},
-		{"ListDeliveries", ListDeliveriesRequest{WebhookID: hook.ID, Status: "dead"}, read},
+		{"Preview", service.PreviewInput{EventID: event.ID}, read},
+		{"ListEventDeliveries", service.EventPage{ByEvent: event}, read},
+		{"ListEventAttempts", service.ListEventAttemptsRequest{EventPage: service.EventPage{ByEvent: event}}, read},
+		{"GetAttempt", service.GetAttemptRequest{ByEvent: event, AttemptID: f.attempt}, read},
+		{"ListDeliveries", service.ListDeliveriesRequest{WebhookID: hook.ID, Status: "dead"}, read},
 		{"GetDelivery", delivery, read},
-		{"ListDeadLetters", ListDeadLettersRequest{}, list},
-		{"GetDeadLetter", ByID{f.dead[0].ID}, read},
-		{"ListReplays", ListReplaysRequest{}, list},
-		{"GetReplay", ByID{f.replay}, read},
-		{"GetOverview", GetOverviewRequest{}, list},
-		{"GetStats", StatsWindow{}, list},
-		{"GetSystemStatus", NoInput{}, readPlatform},
-		{"ListNodes", NoInput{}, readPlatform},
-		{"ListQueues", NoInput{}, readPlatform},
+		{"ListDeadLetters", service.ListDeadLettersRequest{}, list},
+		{"GetDeadLetter", service.ByID{ID: f.dead[0].ID}, read},
+		{"ListReplays", service.ListReplaysRequest{}, list},
+		{"GetReplay", service.ByID{ID: f.replay}, read},
+		{"GetOverview", service.GetOverviewRequest{}, list},
+		{"GetStats", service.StatsWindow{}, list},
+		{"GetSystemStatus", service.NoInput{}, readPlatform},
+		{"ListNodes", service.NoInput{}, readPlatform},
+		{"ListQueues", service.NoInput{}, readPlatform},
 		{"GetInbox", inbox, read},
-		{"PullWebhook", PullWebhookRequest{ByWebhook: inbox}, write},
+		{"PullWebhook", service.PullWebhookRequest{ByWebhook: inbox}, write},
 		{"AckWebhook", ackWebhook, write},
-		{"ListSessions", ListSessionsRequest{}, list},
+		{"ListSessions", service.ListSessionsRequest{}, list},
 		{"GetSession", session, outcomes{ok, ok, ok, denied, ok}},
-		{"OpenSession", OpenSessionRequest{BySession: session}, writeNamed},
-		{"PullSession", PullSessionRequest{BySession: session}, writeNamed},
+		{"OpenSession", service.OpenSessionRequest{BySession: session}, writeNamed},
+		{"PullSession", service.PullSessionRequest{BySession: session}, writeNamed},
 		{"AckSession", ackSession, writeNamed},
-		{"ListSentinels", ListSentinelsRequest{}, list},
-		{"GetSentinel", ByID{f.sentinel}, read},
-		{"ListSentinelProviders", NoInput{}, everyone},
-		{"GetSentinelProvider", GetSentinelProviderRequest{"webhook"}, everyone},
-		{"CreateSentinel", CreateSentinelRequest{Body: SentinelInput{TenantID: "acme", Subject: "order:2", SessionID: "agent"}}, writeNamed},
-		{"PollSentinel", ByID{f.sentinel}, write},
-		{"UpdateSentinel", UpdateSentinelRequest{ByID{f.sentinel}, SentinelPatch{Status: new("paused")}}, write},
-		{"DeleteSentinel", ByID{f.sentinel}, write},
+		{"ListSentinels", service.ListSentinelsRequest{}, list},
+		{"GetSentinel", service.ByID{ID: f.sentinel}, read},
+		{"ListSentinelProviders", service.NoInput{}, everyone},
+		{"GetSentinelProvider", service.GetSentinelProviderRequest{Slug: "webhook"}, everyone},
+		{"CreateSentinel", service.CreateSentinelRequest{Body: service.SentinelInput{TenantID: "acme", Subject: "order:2", SessionID: "agent"}}, writeNamed},
+		{"PollSentinel", service.ByID{ID: f.sentinel}, write},
+		{"UpdateSentinel", service.UpdateSentinelRequest{service.ByID{ID: f.sentinel}, service.SentinelPatch{Status: new("paused")}}, write},
+		{"DeleteSentinel", service.ByID{ID: f.sentinel}, write},
 		{"CloseSession", session, writeNamed},
 		{"DiscardDeadLetters", discard, writeByIDs},
 		{"ReplayDeadLetters", replay, writeByIDs},
-		{"BulkReplayDeadLetters", BulkReplayRequest{Body: BulkReplayInput{WebhookID: &f.idle}}, write},
-		{"ReplayDelivery", ReplayDeliveryRequest{ByDelivery: delivery}, write},
-		{"Replay", ReplayRequest{ByWebhook: hook, Body: ReplayInput{IDs: []string{event.ID}}}, write},
-		{"CancelReplay", ByID{f.replay}, write},
-		{"Publish", PublishRequest{Event: acmeEvent}, writeNamed},
-		{"PublishBatch", PublishBatchRequest{Events: []surehook.Event{acmeEvent}}, writeNamed},
-		{"CheckURL", CheckURLInput{f.url}, outcomes{ok, ok, ok, ok, denied}},
-		{"CreateWebhook", CreateWebhookRequest{Body: WebhookInput{TenantID: "acme", URL: f.url}}, writeNamed},
-		{"UpdateWebhook", UpdateWebhookRequest{hook, WebhookPatch{Paused: new(true)}}, write},
-		{"TestWebhook", TestWebhookRequest{ByWebhook: hook}, write},
-		{"RotateSecret", RotateSecretRequest{ByWebhook: hook}, write},
+		{"BulkReplayDeadLetters", service.BulkReplayRequest{Body: service.BulkReplayInput{WebhookID: &f.idle}}, write},
+		{"ReplayDelivery", service.ReplayDeliveryRequest{ByDelivery: delivery}, write},
+		{"Replay", service.ReplayRequest{ByWebhook: hook, Body: service.ReplayInput{IDs: []string{event.ID}}}, write},
+		{"CancelReplay", service.ByID{ID: f.replay}, write},
+		{"Publish", service.PublishRequest{Event: service.AcmeEvent}, writeNamed},
+		{"PublishBatch", service.PublishBatchRequest{Events: []surehook.Event{service.AcmeEvent}}, writeNamed},
+		{"CheckURL", service.CheckURLInput{f.url}, outcomes{ok, ok, ok, ok, denied}},
+		{"CreateWebhook", service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url}}, writeNamed},
+		{"UpdateWebhook", service.UpdateWebhookRequest{hook, service.WebhookPatch{Paused: new(true)}}, write},
+		{"TestWebhook", service.TestWebhookRequest{ByWebhook: hook}, write},
+		{"RotateSecret", service.RotateSecretRequest{ByWebhook: hook}, write},
 		{"RevokePreviousSecret", hook, write},
 		{"DeleteWebhook", hook, write},
 	}...)
@@ -152,92 +142,94 @@ func tenantUseCases(f fixture) []useCase {
 
 func adminUseCases(f fixture) []useCase {
 	return []useCase{
-		{"PutEventType", PutEventTypeRequest{ByName: ByName{"order.sent"}}, admin},
-		{"ListEventTypes", NoInput{}, everyone},
-		{"ListVersionedEventTypes", NoInput{}, everyone},
-		{"ChangeEventType", EventTypeChange{Name: "order.paid"}, admin},
-		{"GetEventType", ByName{"order.paid"}, everyone},
-		{"DeleteEventType", ByName{"order.paid"}, admin},
-		{"CreateKey", CreateKeyRequest{Body: KeyInput{Permissions: []string{"read"}}}, admin},
-		{"ListKeys", Listing{}, admin},
-		{"RevokeKey", ByID{f.key}, admin},
-		{"ListAudit", ListAuditRequest{}, admin},
-		{"CreateAppToken", AppTokenInput{App: "acme"}, admin},
-		{"ExpireAppTokens", ExpireAppTokensInput{App: "acme"}, admin},
-		{"Logout", NoInput{}, outcomes{denied, denied, denied, denied, denied}}, // needs an app token
-		{"CreatePortalLink", PortalLinkInput{TenantID: "acme"}, admin},
-		{"ExpungeMessage", MessagePath{App: "acme", Message: f.dead[0].EventID}, admin},
-		{"ExpungeAllMessages", MessagePath{App: "acme"}, admin},
-		{"Erase", EraseInput{TenantID: "acme"}, admin},
-		{"ListTenants", Listing{}, readPartner},
-		{"GetTenant", ByID{"acme"}, readPartner},
-		{"PutTenant", PutTenantRequest{ByID: ByID{"acme"}}, admin},
-		{"UpdateTenant", UpdateTenantRequest{ByID: ByID{"acme"}}, admin},
-		{"DeleteTenant", ByID{"acme"}, admin},
-		{"PutPartner", PutPartnerRequest{ByID: ByID{"north"}}, admin},
-		{"ListPartners", Listing{}, readPlatform},
-		{"GetPartner", ByID{"north"}, readPlatform},
-		{"DeletePartner", ByID{"north"}, admin},
+		{"PutEventType", service.PutEventTypeRequest{ByName: service.ByName{Name: "order.sent"}}, admin},
+		{"ListEventTypes", service.NoInput{}, everyone},
+		{"ListVersionedEventTypes", service.NoInput{}, everyone},
+		{"ChangeEventType", svix.EventTypeChange{Name: "order.paid"}, admin},
+		{"GetEventType", service.ByName{Name: "order.paid"}, everyone},
+		{"DeleteEventType", service.ByName{Name: "order.paid"}, admin},
+		{"CreateKey", service.CreateKeyRequest{Body: service.KeyInput{Permissions: []string{"read"}}}, admin},
+		{"ListKeys", service.Listing{}, admin},
+		{"RevokeKey", service.ByID{ID: f.key}, admin},
+		{"ListAudit", service.ListAuditRequest{}, admin},
+		{"CreateAppToken", svix.AppTokenInput{App: "acme"}, admin},
+		{"ExpireAppTokens", svix.ExpireAppTokensInput{App: "acme"}, admin},
+		{"Logout", service.NoInput{}, outcomes{denied, denied, denied, denied, denied}}, // needs an app token
+		{"CreatePortalLink", service.PortalLinkInput{TenantID: "acme"}, admin},
+		{"ExpungeMessage", svix.MessagePath{App: "acme", Message: f.dead[0].EventID}, admin},
+		{"ExpungeAllMessages", svix.MessagePath{App: "acme"}, admin},
+		{"Erase", service.EraseInput{TenantID: "acme"}, admin},
+		{"ListTenants", service.Listing{}, readPartner},
+		{"GetTenant", service.ByID{ID: "acme"}, readPartner},
+		{"PutTenant", service.PutTenantRequest{ByID: service.ByID{ID: "acme"}}, admin},
+		{"UpdateTenant", service.UpdateTenantRequest{ByID: service.ByID{ID: "acme"}}, admin},
+		{"DeleteTenant", service.ByID{ID: "acme"}, admin},
+		{"PutPartner", service.PutPartnerRequest{ByID: service.ByID{ID: "north"}}, admin},
+		{"ListPartners", service.Listing{}, readPlatform},
+		{"GetPartner", service.ByID{ID: "north"}, readPlatform},
+		{"DeletePartner", service.ByID{ID: "north"}, admin},
 	}
 }
 
-var (
-	acmeEvent   = surehook.Event{Type: "order.paid", Tenant: "acme", Data: []byte("1")}
-	acmeSession = BySession{ID: "agent", TenantID: "acme"}
-)
+var acmeSession = service.BySession{ID: "agent", TenantID: "acme"}
 
 type fixture struct {
 	url, hook, inbox, attempt, replay, task, idle, sentinel, key, inboxCursor, sessionCursor string
-	dead                                                                                     [2]DeadLetterView
+	dead                                                                                     [2]service.DeadLetterView
 }
 
-func newFixture(t *testing.T, s *Service) fixture {
-	ctx, c := t.Context(), newPrincipal(t, s, principals[0])
-	f := fixture{url: failingReceiver(t), key: c.Key.ID}
-	must(s.PutPartner(ctx, c, PutPartnerRequest{ByID: ByID{"north"}}))
-	must(s.PutTenant(ctx, c, PutTenantRequest{ByID{"acme"}, TenantInput{PartnerID: "north"}}))
-	must(s.PutEventType(ctx, c, PutEventTypeRequest{ByName: ByName{"order.paid"}}))
-	f.hook = must(s.CreateWebhook(ctx, c, CreateWebhookRequest{Body: WebhookInput{TenantID: "acme", URL: f.url, Limits: &Limits{Attempts: 1}}})).ID
-	f.inbox = must(s.CreateWebhook(ctx, c, CreateWebhookRequest{Body: WebhookInput{TenantID: "acme", Target: "pull"}})).ID
-	f.replay = must(s.Replay(ctx, c, ReplayRequest{ByWebhook: ByWebhook{f.inbox}, Body: ReplayInput{Since: new(time.Now().Add(-time.Hour)), Status: "dead", Background: true}})).Replay.ID
-	f.idle = must(s.CreateWebhook(ctx, c, CreateWebhookRequest{Body: WebhookInput{TenantID: "acme", URL: f.url, EventTypes: Optional[[]string]{Set: true, Value: []string{"unused"}}}})).ID
-	f.task = must(s.StartReplayTask(ctx, c, ReplayTaskRequest{MessagePath: MessagePath{App: "acme", Endpoint: f.idle}, Since: time.Now()})).ID
-	f.sessionCursor = must(s.PullSession(ctx, c, PullSessionRequest{BySession: acmeSession})).Page.Next
-	f.sentinel = must(s.CreateSentinel(ctx, c, CreateSentinelRequest{Body: SentinelInput{TenantID: "acme", Subject: "order:1", SessionID: "agent"}})).ID
-	must(s.PublishBatch(ctx, c, PublishBatchRequest{Events: []surehook.Event{acmeEvent, acmeEvent}}))
-	for end := time.Now().Add(20 * time.Second); copy(f.dead[:], must(s.ListDeadLetters(ctx, c, ListDeadLettersRequest{})).Items) < 2; {
+func newFixture(t *testing.T, s *service.Service) fixture {
+	ctx, c := t.Context(), service.NewPrincipal(t, s, service.Principals[0])
+	f := fixture{url: service.FailingReceiver(t), key: c.Key.ID}
+	must(s.PutPartner(ctx, c, service.PutPartnerRequest{ByID: service.ByID{ID: "north"}}))
+	must(s.PutTenant(ctx, c, service.PutTenantRequest{service.ByID{ID: "acme"}, service.TenantInput{PartnerID: "north"}}))
+	must(s.PutEventType(ctx, c, service.PutEventTypeRequest{ByName: service.ByName{Name: "order.paid"}}))
+	f.hook = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Limits: &service.Limits{Attempts: 1}}})).ID
+	f.inbox = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", Target: "pull"}})).ID
+	f.replay = must(s.Replay(ctx, c, service.ReplayRequest{ByWebhook: service.ByWebhook{ID: f.inbox}, Body: service.ReplayInput{Since: new(time.Now().Add(-time.Hour)), Status: "dead", Background: true}})).Replay.ID
+	f.idle = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, EventTypes: service.Optional[[]string]{Set: true, Value: []string{"unused"}}}})).ID
+	f.task = must(svix.New(s).StartReplayTask(ctx, c, svix.ReplayTaskRequest{MessagePath: svix.MessagePath{App: "acme", Endpoint: f.idle}, Since: time.Now()})).ID
+	f.sessionCursor = must(s.PullSession(ctx, c, service.PullSessionRequest{BySession: acmeSession})).Page.Next
+	f.sentinel = must(s.CreateSentinel(ctx, c, service.CreateSentinelRequest{Body: service.SentinelInput{TenantID: "acme", Subject: "order:1", SessionID: "agent"}})).ID
+	must(s.PublishBatch(ctx, c, service.PublishBatchRequest{Events: []surehook.Event{service.AcmeEvent, service.AcmeEvent}}))
+	for end := time.Now().Add(20 * time.Second); copy(f.dead[:], must(s.ListDeadLetters(ctx, c, service.ListDeadLettersRequest{})).Items) < 2; {
 		if time.Now().After(end) {
 			t.Fatal("the deliveries did not fail")
 		}
 	}
-	f.attempt = must(s.ListWebhookAttempts(ctx, c, ListWebhookAttemptsRequest{ByWebhook: ByWebhook{f.hook}, EventID: f.dead[0].EventID})).Items[0].ID
-	f.inboxCursor = must(s.PullWebhook(ctx, c, PullWebhookRequest{ByWebhook: ByWebhook{f.inbox}})).Page.Next
+	f.attempt = must(s.ListWebhookAttempts(ctx, c, service.ListWebhookAttemptsRequest{ByWebhook: service.ByWebhook{ID: f.hook}, EventID: f.dead[0].EventID})).Items[0].ID
+	f.inboxCursor = must(s.PullWebhook(ctx, c, service.PullWebhookRequest{ByWebhook: service.ByWebhook{ID: f.inbox}})).Page.Next
 	return f
 }
 
-// invoke calls a use case by name.
-func invoke(t *testing.T, s *Service, c *Principal, method string, in any) (result any, err error) {
-	out := reflect.ValueOf(s).MethodByName(method).Call([]reflect.Value{reflect.ValueOf(t.Context()), reflect.ValueOf(c), reflect.ValueOf(in)})
-	err, _ = out[len(out)-1].Interface().(error)
-	if receipts, _ := out[0].Interface().([]engine.Receipt); len(receipts) > 0 {
-		err = receipts[0].Err
+// invoke calls a use case of either package by name.
+func invoke(t *testing.T, s *service.Service, c *service.Principal, method string, in any) (any, error) {
+	if reflect.ValueOf(s).MethodByName(method).IsValid() {
+		return service.Invoke(t, s, c, method, in)
 	}
-	return out[0].Interface(), err
+	return service.Invoke(t, svix.New(s), c, method, in)
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
 }
 
 // hasData matches JSON that holds an object's ID or a count above zero.
 var hasData = regexp.MustCompile(`"id":|":[1-9]`)
 
 func TestAccessToEveryUseCase(t *testing.T) {
-	for i, key := range principals {
+	for i, key := range service.Principals {
 		t.Run(key.Name, func(t *testing.T) {
-			s := newService(t, RequestLimits{})
-			c := newPrincipal(t, s, key)
+			s := service.NewForTest(t, service.RequestLimits{})
+			c := service.NewPrincipal(t, s, key)
 			for _, u := range useCases(newFixture(t, s)) {
 				result, err := invoke(t, s, c, u.method, u.in)
 				got := surehook.CodeOf(err)
 				switch {
-				case errors.As(err, new(*PermissionError)):
+				case errors.As(err, new(*service.PermissionError)):
 					got = denied
 				case err != nil:
 				case u.want == list && !hasData.Match(must(json.Marshal(result))):
@@ -258,23 +250,25 @@ func TestEveryUseCaseIsInTheAccessTable(t *testing.T) {
 	for _, u := range useCases(fixture{}) {
 		known = append(known, u.method)
 	}
-	for m := range reflect.TypeFor[*Service]().Methods() {
-		if !slices.Contains(known, m.Name) {
-			t.Errorf("add %s to useCases", m.Name)
+	for _, owner := range []reflect.Type{reflect.TypeFor[*service.Service](), reflect.TypeFor[*svix.Service]()} {
+		for m := range owner.Methods() {
+			if !slices.Contains(known, m.Name) {
+				t.Errorf("add %s to useCases", m.Name)
+			}
 		}
 	}
 }
 
 func TestEveryUseCaseEnforcesItsOwnRule(t *testing.T) {
-	s := newService(t, RequestLimits{})
-	nobody, root := newPrincipal(t, s, KeyInput{Permissions: []string{"mail:read"}}), newPrincipal(t, s, principals[0])
+	s := service.NewForTest(t, service.RequestLimits{})
+	nobody, root := service.NewPrincipal(t, s, service.KeyInput{Permissions: []string{"mail:read"}}), service.NewPrincipal(t, s, service.Principals[0])
 	var used, stated []string
 	for _, u := range useCases(newFixture(t, s)) {
-		if _, err := invoke(t, s, nobody, u.method, u.in); !errors.As(err, new(*PermissionError)) {
+		if _, err := invoke(t, s, nobody, u.method, u.in); !errors.As(err, new(*service.PermissionError)) {
 			t.Errorf("%s without a permission: %v", u.method, err)
 		}
 		_, _ = invoke(t, s, root, u.method, u.in) // only the rule matters here
-		used = append(used, root.admitted.ID)
+		used = append(used, service.AdmittedOperation(root))
 	}
 	for _, op := range operation.All() {
 		stated = append(stated, op.ID)

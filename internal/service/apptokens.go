@@ -10,7 +10,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // An app token is a session that reaches one tenant through the Svix API and opens its portal.
@@ -23,86 +22,61 @@ const (
 	featureFlagPrefix = "flag " // among permissions, none of which contains a space
 )
 
-// AppTokenInput is the input of CreateAppToken.
-type AppTokenInput struct {
-	App          string            `json:"-"`
-	Application  *ApplicationInput `json:"application"` // creates App if it is missing
-	ReadOnly     bool              `json:"readOnly"`
-	FeatureFlags []string          `json:"featureFlags" maxItems:"100" maxLength:"256"`
-	Expiry       *int              `json:"expiry" minimum:"1" maximum:"2419200"` // seconds
-	SessionID    string            `json:"sessionId" maxLength:"256"`
-}
-
 // AppToken is a new token. Its portal URL is relative if Options.Portal is.
 type AppToken struct {
 	URL   string `json:"url"`
 	Token string `json:"token"`
 }
 
-// CreateAppToken creates a token for one application.
-func (s *Service) CreateAppToken(ctx context.Context, c *Principal, in AppTokenInput) (*AppToken, error) {
-	if err := s.begin(c, operation.CreateAppToken, &in); err != nil {
-		return nil, err
-	}
-	tenant, err := s.ensureApplication(ctx, c, in.App, in.Application)
-	if err != nil {
-		return nil, err
-	}
-	token, now, lifetime := appTokenPrefix+NewToken(), s.now(), appTokenLifetime
-	if in.Expiry != nil {
-		lifetime = time.Duration(*in.Expiry) * time.Second
-	}
+// AppTokenGrant describes a new app token.
+type AppTokenGrant struct {
+	Tenant, SessionID string
+	ReadOnly          bool
+	FeatureFlags      []string
+	Lifetime          time.Duration // 0: the longest
+}
+
+// IssueAppToken stores a new app token.
+func (x Shared) IssueAppToken(ctx context.Context, c *Principal, in AppTokenGrant) (*AppToken, error) {
+	s := x.s
+	token := appTokenPrefix + NewToken()
+	now := s.now()
+	lifetime := cmp.Or(in.Lifetime, appTokenLifetime)
 	app := &surehook.Session{ID: s.e.NewID("ses"), Kind: sessionApp, Hash: hashToken(token), KeyHash: c.Key.Hash, Subject: in.SessionID,
-		Tenant: tenant.ID, Permissions: appPermissions(in.ReadOnly, in.FeatureFlags), CreatedAt: now, UsedAt: now, ExpiresAt: now.Add(lifetime)}
+		Tenant: in.Tenant, Permissions: appPermissions(in.ReadOnly, in.FeatureFlags), CreatedAt: now, UsedAt: now, ExpiresAt: now.Add(lifetime)}
 	a := s.audit(c, "app_token.create", app.ID, "")
-	a.Tenant = tenant.ID
+	a.Tenant = in.Tenant
 	if err := s.store.OpenSession(ctx, app, nil, a); err != nil {
 		return nil, err
 	}
 	return &AppToken{s.opt.Portal + "?token=" + token, token}, nil
 }
 
-// ExpireAppTokensInput is the input of ExpireAppTokens.
-type ExpireAppTokensInput struct {
-	App        string   `json:"-"`
-	Expiry     int      `json:"expiry" minimum:"0" maximum:"2419200"`      // seconds from now
-	SessionIDs []string `json:"sessionIds" maxItems:"100" maxLength:"256"` // none: all tokens
-}
-
 type sessionExpirer interface {
 	ExpireSessions(ctx context.Context, kind surehook.SessionKind, tenant string, subjects []string, at time.Time, a *surehook.AuditEntry) error
 }
 
-// ExpireAppTokens ends an application's current tokens and their portal sessions.
-func (s *Service) ExpireAppTokens(ctx context.Context, c *Principal, in ExpireAppTokensInput) error {
-	if err := s.begin(c, operation.ExpireAppTokens, &in); err != nil {
-		return err
-	}
-	tenant, err := s.application(ctx, c, in.App)
-	if err != nil {
-		return err
-	}
+// ExpireAppTokens ends a tenant's app tokens at a time: those with one of sessionIDs, or all.
+func (x Shared) ExpireAppTokens(ctx context.Context, c *Principal, tenant string, sessionIDs []string, at time.Time) error {
+	s := x.s
 	apps, err := storage.ApplicationsOf(ctx, s.store)
 	store, ok := apps.(sessionExpirer)
 	if !ok {
 		return cmp.Or(err, errors.ErrUnsupported)
 	}
-	at := s.now().Add(time.Duration(in.Expiry) * time.Second)
-	if len(in.SessionIDs) == 0 {
-		if err := s.expireJWTs(ctx, tenant.ID, jwtCutoff{IssuedUntil: s.now().Add(jwtLeeway), At: at}); err != nil {
+	if len(sessionIDs) == 0 {
+		if err := s.expireJWTs(ctx, tenant, jwtCutoff{IssuedUntil: s.now().Add(jwtLeeway), At: at}); err != nil {
 			return err
 		}
 	}
-	a := s.audit(c, "app_token.expire", tenant.ID, "")
-	a.Tenant = tenant.ID
-	return store.ExpireSessions(ctx, sessionApp, tenant.ID, in.SessionIDs, at, a)
+	a := s.audit(c, "app_token.expire", tenant, "")
+	a.Tenant = tenant
+	return store.ExpireSessions(ctx, sessionApp, tenant, sessionIDs, at, a)
 }
 
-// Logout revokes the caller's app token. Deleting its session would let a JWT be adopted again.
-func (s *Service) Logout(ctx context.Context, c *Principal, in NoInput) error {
-	if err := s.begin(c, operation.Logout, &in); err != nil {
-		return err
-	}
+// RevokeAppToken revokes the caller's app token. Deleting its session would let a JWT be adopted again.
+func (x Shared) RevokeAppToken(ctx context.Context, c *Principal) error {
+	s := x.s
 	if c.appToken == nil {
 		return surehook.Errorf(surehook.Forbidden, "only an app token can log out")
 	}

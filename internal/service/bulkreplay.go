@@ -90,7 +90,7 @@ func (s *Service) BulkReplayDeadLetters(ctx context.Context, c *Principal, in Bu
 		}
 		found := len(selected.letters)
 		letters := slices.DeleteFunc(selected.letters, func(d surehook.DeadLetter) bool { return !c.seesPartner(d.EventPartner) })
-		receipt, err := s.e.ReplayDeadLetters(ctx, letters, permitted, c.actor())
+		receipt, err := s.e.ReplayDeadLetters(ctx, letters, permitted, c.Actor())
 		if err != nil {
 			return nil, err
 		}

@@ -104,7 +104,7 @@ func (k *catalogue) current(ctx context.Context) (*schemas, error) {
 // permit refuses types, by their patterns, that require a permission which the key
 // lacks. A platform key with admin could make one that has it.
 func (k *catalogue) permit(ctx context.Context, c *Principal, patterns []string) error {
-	if c.may(surehook.PermAdmin) {
+	if c.May(surehook.PermAdmin) {
 		return nil
 	}
 	s, err := k.current(ctx)
@@ -112,7 +112,7 @@ func (k *catalogue) permit(ctx context.Context, c *Principal, patterns []string)
 		return err
 	}
 	for _, n := range s.needs {
-		if !c.may(n.perm) && accept.MatchesType(patterns, n.typ) {
+		if !c.May(n.perm) && accept.MatchesType(patterns, n.typ) {
 			return s.refusal(c, n.perm, patterns)
 		}
 	}
@@ -126,7 +126,7 @@ func (s *schemas) refusal(c *Principal, permission string, patterns []string) er
 		return refused
 	}
 	for _, n := range s.needs {
-		if !c.may(n.perm) && accept.MatchesType(patterns, n.typ) {
+		if !c.May(n.perm) && accept.MatchesType(patterns, n.typ) {
 			refused.Types = append(refused.Types, n.typ)
 		}
 	}

@@ -195,7 +195,7 @@ func (s *Service) ReplayDelivery(ctx context.Context, c *Principal, in ReplayDel
 		return nil, err
 	}
 	return once(ctx, s, c, fmt.Sprintf("replayDelivery:%s:%d", ep.ID, ev.Key), in.IdempotencyKey, nil, func() (*Queued, error) {
-		r, err := s.e.ReplayEvents(ctx, ep.ID, []int64{ev.Key}, func(int) string { return "event_id" }, c.actor())
+		r, err := s.e.ReplayEvents(ctx, ep.ID, []int64{ev.Key}, func(int) string { return "event_id" }, c.Actor())
 		if err != nil {
 			return nil, err
 		}
@@ -390,7 +390,7 @@ func (s *Service) ReplayDeadLetters(ctx context.Context, c *Principal, in DeadLe
 		}
 		var sum engine.ReplayReceipt
 		for _, b := range batches {
-			r, err := s.e.ReplayEvents(ctx, b.hook, b.keys, b.path, c.actor())
+			r, err := s.e.ReplayEvents(ctx, b.hook, b.keys, b.path, c.Actor())
 			if err != nil {
 				return nil, err
 			}

@@ -53,7 +53,7 @@ func (s *Service) eraseNamed(ctx context.Context, c *Principal, req engine.Erase
 	if id != req.Tenant {
 		return s.eraseByUID(ctx, c, req, id)
 	}
-	got, err := s.e.Erase(ctx, req, c.actor())
+	got, err := s.e.Erase(ctx, req, c.Actor())
 	if err != nil {
 		return got, err
 	}
@@ -68,17 +68,17 @@ func (s *Service) eraseNamed(ctx context.Context, c *Principal, req engine.Erase
 func (s *Service) eraseByUID(ctx context.Context, c *Principal, underUID engine.EraseRequest, appID string) (engine.EraseReceipt, error) {
 	underID := underUID
 	underID.Tenant = appID
-	got, err := s.e.Erase(ctx, underID, c.actor())
+	got, err := s.e.Erase(ctx, underID, c.Actor())
 	if len(underUID.IDs) > 0 {
 		if surehook.CodeOf(err) == surehook.InvalidRequest { // the application does not have these IDs
-			return s.e.Erase(ctx, underUID, c.actor())
+			return s.e.Erase(ctx, underUID, c.Actor())
 		}
 		return got, err
 	}
 	if err != nil {
 		return got, err
 	}
-	more, err := s.e.Erase(ctx, underUID, c.actor())
+	more, err := s.e.Erase(ctx, underUID, c.Actor())
 	got.Events += more.Events
 	got.Deliveries += more.Deliveries
 	if more.Next != 0 {

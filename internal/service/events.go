@@ -58,7 +58,7 @@ func viewEvent(c *Principal, e *surehook.Event) EventView {
 	if e.Message != nil {
 		v.UID, v.Tags = e.Message.UID, e.Message.Tags
 	}
-	if c.tenant() == "" { // no tenant need know that another one has its id
+	if c.Tenant() == "" { // no tenant need know that another one has its id
 		v.Alias = e.Alias
 	}
 	v.CloudEvent, _, _, _ = surehook.SplitCloudEvent(e.Data)
@@ -87,7 +87,7 @@ func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsReq
 	if err != nil {
 		return nil, err
 	}
-	f := surehook.EventFilter{Tenant: tenant, Partner: c.partner(), Type: in.Type, Subject: in.Subject, Since: in.Since, Until: in.Until,
+	f := surehook.EventFilter{Tenant: tenant, Partner: c.Partner(), Type: in.Type, Subject: in.Subject, Since: in.Since, Until: in.Until,
 		Status: surehook.DeliveryStatus(in.Status), For: c.viewer()}
 	if in.WebhookID != "" {
 		ep, err := s.endpoint(ctx, c, in.WebhookID)
@@ -111,7 +111,7 @@ func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsReq
 	out := paged("events", p, rows, func(e *surehook.Event) int64 { return e.Key }, func(e *surehook.Event) (EventView, bool) {
 		v := viewEvent(c, e)
 		v.Deliveries = viewFate(fates[e.Key])
-		return v, c.seesEvent(e)
+		return v, c.SeesEvent(e)
 	})
 	if out.Next == "" && resume > 0 {
 		out.Next = cursor("events", resume)
@@ -175,7 +175,7 @@ func (s *Service) findEvent(ctx context.Context, c *Principal, in ByEvent) (*sur
 	if surehook.CodeOf(err) == surehook.NotFound && in.TenantID != "" && in.TenantID != tenant {
 		ev, err = s.store.Event(ctx, &in.TenantID, in.ID) // it may be stored under the uid
 	}
-	if err == nil && !c.seesEvent(ev) {
+	if err == nil && !c.SeesEvent(ev) {
 		err = surehook.Errorf(surehook.NotFound, "no such event")
 	}
 	return ev, err
@@ -207,14 +207,14 @@ func (s *Service) GetEvent(ctx context.Context, c *Principal, in ByEvent) (*Even
 	} else if !ev.Erased {
 		v.Data = ev.Content()
 	}
-	if c.tenant() != "" {
+	if c.Tenant() != "" {
 		return &v, nil
 	}
 	others, err := storage.OtherTenants(ctx, s.store, ev)
 	if err != nil {
 		return nil, err
 	}
-	v.OtherTenants = slices.DeleteFunc(others, func(tenant string) bool { return tenant == "" || !c.sees(tenant) })
+	v.OtherTenants = slices.DeleteFunc(others, func(tenant string) bool { return tenant == "" || !c.Sees(tenant) })
 	return &v, nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"path/filepath"
+	"reflect"
 	"testing"
 	"time"
 
@@ -54,4 +55,27 @@ func failingReceiver(t *testing.T) string {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) }))
 	t.Cleanup(server.Close)
 	return server.URL
+}
+
+var allButAdmin = []string{"events:write", "events:pull", "webhooks:manage", "read"}
+
+// The fixture's data belongs to the tenant acme, whose partner is north.
+var principals = [...]KeyInput{
+	{Name: "platform", Permissions: permissions},
+	{Name: "partner", PartnerID: "north", Permissions: allButAdmin},
+	{Name: "tenant", TenantID: "acme", Permissions: allButAdmin},
+	{Name: "foreign tenant", TenantID: "other", Permissions: allButAdmin},
+	{Name: "read-only", Permissions: []string{"read"}},
+}
+
+var acmeEvent = surehook.Event{Type: "order.paid", Tenant: "acme", Data: []byte("1")}
+
+// invoke calls a use case by name.
+func invoke(t *testing.T, s any, c *Principal, method string, in any) (result any, err error) {
+	out := reflect.ValueOf(s).MethodByName(method).Call([]reflect.Value{reflect.ValueOf(t.Context()), reflect.ValueOf(c), reflect.ValueOf(in)})
+	err, _ = out[len(out)-1].Interface().(error)
+	if receipts, _ := out[0].Interface().([]engine.Receipt); len(receipts) > 0 {
+		err = receipts[0].Err
+	}
+	return out[0].Interface(), err
 }

@@ -47,7 +47,7 @@ func (c *Principal) Account() Account {
 	if c.IsPlatform() {
 		return Account{Key: c.Key.ID}
 	}
-	return Account{Tenant: c.tenant(), Partner: c.partner()}
+	return Account{Tenant: c.Tenant(), Partner: c.Partner()}
 }
 
 // limiters holds the state of RequestLimits.
@@ -158,9 +158,9 @@ func countsAsOutbound(c *Principal, rule operation.Outbound, given func(path str
 	}
 	switch rule.Callers {
 	case operation.TenantsOnly:
-		return c.tenant() != ""
+		return c.Tenant() != ""
 	case operation.AllButAdmins:
-		return !c.IsPlatform() || !c.may(surehook.PermAdmin)
+		return !c.IsPlatform() || !c.May(surehook.PermAdmin)
 	default:
 		return true
 	}

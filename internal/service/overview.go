@@ -179,8 +179,8 @@ func (s *Service) GetWebhookQueue(ctx context.Context, c *Principal, in ByWebhoo
 	return out, nil
 }
 
-// mostPending is how far what waits for one endpoint is counted.
-const mostPending = 10_000
+// MaxPendingCount limits a count of one endpoint's pending deliveries.
+const MaxPendingCount = 10_000
 
 // PendingCount counts an endpoint's pending deliveries.
 type PendingCount struct {
@@ -195,10 +195,10 @@ func (s *Service) CountPending(ctx context.Context, c *Principal, in ByWebhook) 
 	if err != nil {
 		return nil, err
 	}
-	w, err := s.store.Waiting(ctx, ep.Key, mostPending+1)
+	w, err := s.store.Waiting(ctx, ep.Key, MaxPendingCount+1)
 	l, _ := s.e.LaneStats(ep.Key)
 	n := w.Deliveries + l.Queued + l.InFlight
 	out := &PendingCount{}
-	out.Deliveries, out.More, out.NextAt = min(n, mostPending), n > mostPending, Timestamp(w.Next)
+	out.Deliveries, out.More, out.NextAt = min(n, MaxPendingCount), n > MaxPendingCount, Timestamp(w.Next)
 	return out, err
 }

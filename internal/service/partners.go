@@ -57,7 +57,7 @@ func (s *Service) PutPartner(ctx context.Context, c *Principal, in PutPartnerReq
 	if in.Body.Status == "" {
 		put = s.e.NamePartner
 	}
-	if err := put(ctx, p, c.actor()); err != nil {
+	if err := put(ctx, p, c.Actor()); err != nil {
 		return nil, err
 	}
 	return new(viewPartner(p)), nil
@@ -94,5 +94,5 @@ func (s *Service) DeletePartner(ctx context.Context, c *Principal, in ByID) erro
 	if err := s.begin(c, operation.DeletePartner, &in); err != nil {
 		return err
 	}
-	return s.e.DeletePartner(ctx, in.ID, c.actor())
+	return s.e.DeletePartner(ctx, in.ID, c.Actor())
 }

@@ -49,7 +49,7 @@ func (s *Service) Preview(ctx context.Context, c *Principal, in PreviewInput) (*
 	}
 	ep := surehook.Endpoint{Tenant: tenant, Profile: profile.Standard.Name, Envelope: surehook.EnvelopeStandard}
 	if tenant == "" {
-		ep.Partner = c.partner()
+		ep.Partner = c.Partner()
 	}
 	if in.WebhookID != "" {
 		saved, err := s.endpoint(ctx, c, in.WebhookID)

@@ -29,15 +29,14 @@ type Principal struct {
 	validation validator.Budget
 }
 
-func (c *Principal) may(perm string) bool { return slices.Contains(c.Key.Permissions, perm) }
+// May reports whether the caller has a permission.
+func (c *Principal) May(perm string) bool { return slices.Contains(c.Key.Permissions, perm) }
 
-// tenant is the one that the key is bound to; empty for a partner's and a platform
-// key.
-func (c *Principal) tenant() string { return c.Key.Tenant }
+// Tenant returns the key's tenant. It is empty for a partner or platform key.
+func (c *Principal) Tenant() string { return c.Key.Tenant }
 
-// partner is the one that the key is bound to; empty for a tenant's and a platform
-// key.
-func (c *Principal) partner() string {
+// Partner returns the key's partner. It is empty for a tenant or platform key.
+func (c *Principal) Partner() string {
 	if c.Key.Tenant != "" {
 		return ""
 	}
@@ -45,39 +44,43 @@ func (c *Principal) partner() string {
 }
 
 // IsPlatform reports whether the key is bound to neither a tenant nor a partner.
-func (c *Principal) IsPlatform() bool { return c.tenant() == "" && c.partner() == "" }
+func (c *Principal) IsPlatform() bool { return c.Tenant() == "" && c.Partner() == "" }
 
-func (c *Principal) actor() engine.Actor {
+// IsEndUser reports whether the caller is a portal session or an app token.
+func (c *Principal) IsEndUser() bool { return c.endUser }
+
+// Actor identifies the caller in the audit log.
+func (c *Principal) Actor() engine.Actor {
 	return engine.Actor{ID: c.Key.ID, RequestID: c.RequestID}
 }
 
-// sees reports whether a tenant exists for this caller.
-func (c *Principal) sees(tenant string) bool {
-	if p := c.partner(); p != "" {
+// Sees reports whether a tenant exists for this caller.
+func (c *Principal) Sees(tenant string) bool {
+	if p := c.Partner(); p != "" {
 		return tenant != "" && c.tenants.Partner(tenant) == p
 	}
-	return c.tenant() == "" || c.tenant() == tenant
+	return c.Tenant() == "" || c.Tenant() == tenant
 }
 
 // seesEndpoint reports whether an endpoint does: a partner's keys see its own, and
 // those of its tenants.
 func (c *Principal) seesEndpoint(ep *surehook.Endpoint) bool {
-	if p := c.partner(); p != "" && ep.Tenant == "" {
+	if p := c.Partner(); p != "" && ep.Tenant == "" {
 		return ep.Partner == p
 	}
-	return c.sees(ep.Tenant)
+	return c.Sees(ep.Tenant)
 }
 
 // viewer is the caller as the store's listings know it.
 func (c *Principal) viewer() surehook.Viewer {
-	return surehook.Viewer{Tenant: c.tenant(), Partner: c.partner()}
+	return surehook.Viewer{Tenant: c.Tenant(), Partner: c.Partner()}
 }
 
-// seesEvent reports whether an event does. Its partner was settled when it was
-// accepted.
-func (c *Principal) seesEvent(ev *surehook.Event) bool {
-	if p := c.partner(); p != "" {
+// SeesEvent reports whether an event exists for this caller. An event keeps the partner
+// that it was accepted under.
+func (c *Principal) SeesEvent(ev *surehook.Event) bool {
+	if p := c.Partner(); p != "" {
 		return ev.Partner == p
 	}
-	return c.sees(ev.Tenant)
+	return c.Sees(ev.Tenant)
 }

@@ -107,7 +107,7 @@ func (s *Service) prepare(ctx context.Context, c *Principal, ev *surehook.Event,
 	if ev.Tenant, err = c.publishScope(ev.Tenant); err != nil {
 		return err
 	}
-	if c.partner() != "" && ev.Tenant == "" {
+	if c.Partner() != "" && ev.Tenant == "" {
 		path := "tenant_id"
 		if index >= 0 {
 			path = fmt.Sprintf("events[%d].tenant_id", index)

@@ -45,13 +45,13 @@ func sessionScope(c *Principal, in BySession) (engine.SessionScope, error) {
 		return engine.SessionScope{}, surehook.Invalid("partner_id", "cannot be combined with tenant_id")
 	case c.IsPlatform():
 		return engine.SessionScope{Partner: in.PartnerID}, nil
-	case c.partner() != in.PartnerID:
+	case c.Partner() != in.PartnerID:
 		return engine.SessionScope{}, &PermissionError{Required: surehook.PermAdmin, Scope: "platform"}
 	}
 	if tenant != "" {
 		return engine.SessionScope{Tenant: tenant}, nil
 	}
-	return engine.SessionScope{Partner: c.partner()}, nil
+	return engine.SessionScope{Partner: c.Partner()}, nil
 }
 
 func (s *Service) pullSessionView(ctx context.Context, p *surehook.PullSession) (*PullSessionView, error) {
@@ -92,7 +92,7 @@ func (s *Service) OpenSession(ctx context.Context, c *Principal, in OpenSessionR
 	if err != nil {
 		return nil, err
 	}
-	p, err := s.e.OpenSession(ctx, of, in.ID, in.Body != nil && in.Body.Anew, c.actor())
+	p, err := s.e.OpenSession(ctx, of, in.ID, in.Body != nil && in.Body.Anew, c.Actor())
 	if err != nil {
 		return nil, err
 	}
@@ -150,7 +150,7 @@ func (s *Service) CloseSession(ctx context.Context, c *Principal, in BySession) 
 	if err != nil {
 		return err
 	}
-	return s.e.CloseSession(ctx, of, in.ID, c.actor())
+	return s.e.CloseSession(ctx, of, in.ID, c.Actor())
 }
 
 // PullSessionRequest is the input of PullSession.
@@ -165,12 +165,12 @@ func (s *Service) PullSession(ctx context.Context, c *Principal, in PullSessionR
 	if err != nil {
 		return nil, err
 	}
-	session, err := s.e.OpenSession(ctx, of, in.ID, false, c.actor())
+	session, err := s.e.OpenSession(ctx, of, in.ID, false, c.Actor())
 	if err != nil {
 		return nil, err // before a stream begins
 	}
 	return s.serveInbox(ctx, c, session.Key, &in.PullOptions, func(ctx context.Context, req engine.PullRequest) (engine.PullPage, error) {
-		return s.e.PullSession(ctx, of, in.ID, req, c.actor())
+		return s.e.PullSession(ctx, of, in.ID, req, c.Actor())
 	})
 }
 
@@ -188,5 +188,5 @@ func (s *Service) AckSession(ctx context.Context, c *Principal, in AckSessionReq
 	if err != nil {
 		return nil, err
 	}
-	return acked(s.e.AckSession(ctx, of, in.ID, in.Body.Cursor, c.actor()))
+	return acked(s.e.AckSession(ctx, of, in.ID, in.Body.Cursor, c.Actor()))
 }

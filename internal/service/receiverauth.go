@@ -101,7 +101,7 @@ func refuseEmptyCredentials(oauth2 *OAuth2Input, basic *BasicAuthInput, tls *TLS
 
 // forManagers hides text that may contain a receiver's token from keys without webhooks:manage.
 func (c *Principal) forManagers(text string) string {
-	if text == "" || c.may(surehook.PermWebhooksManage) {
+	if text == "" || c.May(surehook.PermWebhooksManage) {
 		return text
 	}
 	return credential.Hidden

@@ -72,7 +72,7 @@ func (s *Service) Replay(ctx context.Context, c *Principal, in ReplayRequest) (*
 }
 
 func (s *Service) startReplay(ctx context.Context, c *Principal, ep *surehook.Endpoint, in *ReplayInput) (*Queued, error) {
-	req := engine.ReplayRequest{IDs: in.IDs, Status: in.Status, Partner: c.partner(),
+	req := engine.ReplayRequest{IDs: in.IDs, Status: in.Status, Partner: c.Partner(),
 		Permit: func(typ string) error { return s.types.permit(ctx, c, []string{typ}) }}
 	if in.Since != nil {
 		req.Since = *in.Since
@@ -91,14 +91,14 @@ func (s *Service) startReplay(ctx context.Context, c *Principal, ep *surehook.En
 		if err := s.types.permit(ctx, c, ep.EventTypes); err != nil {
 			return nil, err
 		}
-		job, err := s.e.StartReplay(ctx, ep.ID, req, c.actor())
+		job, err := s.e.StartReplay(ctx, ep.ID, req, c.Actor())
 		if err != nil {
 			return nil, err
 		}
 		v := viewReplay(job)
 		return &Queued{Replay: &v}, nil
 	}
-	r, err := s.e.Replay(ctx, ep.ID, req, c.actor())
+	r, err := s.e.Replay(ctx, ep.ID, req, c.Actor())
 	if err != nil {
 		return nil, err
 	}
@@ -160,7 +160,7 @@ func (s *Service) CancelReplay(ctx context.Context, c *Principal, in ByID) (*Rep
 	if _, err := s.findReplay(ctx, c, in.ID); err != nil {
 		return nil, err
 	}
-	if err := s.e.CancelReplay(ctx, in.ID, c.actor()); err != nil {
+	if err := s.e.CancelReplay(ctx, in.ID, c.Actor()); err != nil {
 		return nil, err
 	}
 	return s.findReplay(ctx, c, in.ID)

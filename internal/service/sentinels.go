@@ -115,9 +115,9 @@ type DeletedSentinel struct {
 
 // watcher is the caller as the sentinels' service knows it.
 func (c *Principal) watcher(tenant string) sentinel.Caller {
-	w := sentinel.Caller{Principal: c.Key.ID, Tenant: tenant, Manages: c.may(surehook.PermWebhooksManage), Sees: c.seesEndpoint, Actor: c.actor()}
+	w := sentinel.Caller{Principal: c.Key.ID, Tenant: tenant, Manages: c.May(surehook.PermWebhooksManage), Sees: c.seesEndpoint, Actor: c.Actor()}
 	if tenant == "" {
-		w.Partner = c.partner()
+		w.Partner = c.Partner()
 	}
 	return w
 }
@@ -192,7 +192,7 @@ func (s *Service) GetSentinel(ctx context.Context, c *Principal, in ByID) (*sent
 	if err := s.begin(c, operation.GetSentinel, &in); err != nil {
 		return nil, err
 	}
-	v, err := s.opt.Sentinels.Get(ctx, c.watcher(c.tenant()), in.ID)
+	v, err := s.opt.Sentinels.Get(ctx, c.watcher(c.Tenant()), in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -210,7 +210,7 @@ func (s *Service) UpdateSentinel(ctx context.Context, c *Principal, in UpdateSen
 	if err := s.begin(c, operation.UpdateSentinel, &in); err != nil {
 		return nil, err
 	}
-	b, who := &in.Body, c.watcher(c.tenant())
+	b, who := &in.Body, c.watcher(c.Tenant())
 	var v sentinel.View
 	var err error
 	switch {
@@ -234,7 +234,7 @@ func (s *Service) DeleteSentinel(ctx context.Context, c *Principal, in ByID) (*D
 	if err := s.begin(c, operation.DeleteSentinel, &in); err != nil {
 		return nil, err
 	}
-	if err := s.opt.Sentinels.Remove(ctx, c.watcher(c.tenant()), in.ID); err != nil {
+	if err := s.opt.Sentinels.Remove(ctx, c.watcher(c.Tenant()), in.ID); err != nil {
 		return nil, err
 	}
 	out := &DeletedSentinel{}
@@ -253,7 +253,7 @@ func (s *Service) PollSentinel(ctx context.Context, c *Principal, in ByID) (*Pol
 	if err := s.begin(c, operation.PollSentinel, &in); err != nil {
 		return nil, err
 	}
-	n, err := s.opt.Sentinels.PollNow(ctx, c.watcher(c.tenant()), in.ID)
+	n, err := s.opt.Sentinels.PollNow(ctx, c.watcher(c.Tenant()), in.ID)
 	if err != nil {
 		return nil, err
 	}

@@ -115,5 +115,5 @@ func (s *Service) Ready(ctx context.Context) error {
 
 // audit makes an entry for a change that doesn't pass through the engine.
 func (s *Service) audit(c *Principal, action, target, details string) *surehook.AuditEntry {
-	return &surehook.AuditEntry{At: s.now(), Actor: c.Key.ID, Action: action, Target: target, Tenant: c.tenant(), RequestID: c.RequestID, Details: details}
+	return &surehook.AuditEntry{At: s.now(), Actor: c.Key.ID, Action: action, Target: target, Tenant: c.Tenant(), RequestID: c.RequestID, Details: details}
 }

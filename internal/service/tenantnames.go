@@ -22,7 +22,7 @@ func (c *Principal) tenantID(name string) (string, error) {
 type tenantLookup func(tenantDirectory, context.Context, string) (string, error)
 
 func (c *Principal) resolve(name string, lookup tenantLookup) (string, error) {
-	if name == c.tenant() || c.tenants == nil {
+	if name == c.Tenant() || c.tenants == nil {
 		return name, nil
 	}
 	return lookup(c.tenants, context.Background(), name) // the store limits the time of a read
@@ -38,7 +38,7 @@ func (c *Principal) scope(name string) (string, error) {
 // publishScope is scope without a read of the store for each event. It refuses a key whose
 // tenant has become a uid: its events would reach no endpoint.
 func (c *Principal) publishScope(name string) (string, error) {
-	if own := c.tenant(); own != "" {
+	if own := c.Tenant(); own != "" {
 		id, err := c.tenants.CachedTenantID(context.Background(), own)
 		if err != nil {
 			return "", err
@@ -52,13 +52,13 @@ func (c *Principal) publishScope(name string) (string, error) {
 
 func (c *Principal) scopeBy(name string, lookup tenantLookup) (string, error) {
 	if name == "" {
-		return c.tenant(), nil
+		return c.Tenant(), nil
 	}
 	id, err := c.resolve(name, lookup)
 	if err != nil {
 		return "", err
 	}
-	if !c.sees(id) {
+	if !c.Sees(id) {
 		return "", &PermissionError{Required: surehook.PermAdmin, Scope: "platform"}
 	}
 	return id, nil

@@ -146,3 +146,27 @@ func millis(d time.Duration) float64 {
 
 // NoInput is the input of a use case that needs none.
 type NoInput struct{}
+
+// Assigned returns the value to store, or nil to keep the stored one. With replace,
+// an absent value counts as null.
+func (o Optional[T]) Assigned(replace bool) *T {
+	if !o.Set && !replace {
+		return nil
+	}
+	return &o.Value
+}
+
+// Or merges a field with its older name.
+func (o Optional[T]) Or(older Optional[T]) Optional[T] {
+	if !o.Set || o.Null && older.Set {
+		return older
+	}
+	return o
+}
+
+// AssignTo sets field if the value was given, or if evenIfAbsent is set.
+func (o Optional[T]) AssignTo(field *T, evenIfAbsent bool) {
+	if o.Set || evenIfAbsent {
+		*field = o.Value
+	}
+}

@@ -22,7 +22,7 @@ const (
 // seesPartner reports whether the caller may see the content of an event that was
 // accepted under a partner. A tenant's new partner does not inherit its earlier events.
 func (c *Principal) seesPartner(eventPartner string) bool {
-	return c.partner() == "" || c.partner() == eventPartner
+	return c.Partner() == "" || c.Partner() == eventPartner
 }
 
 // typeForbidden reports whether an event type requires a permission that the caller lacks.
@@ -90,7 +90,7 @@ func (s *Service) contentType(ctx context.Context, ev *surehook.Event) (string, 
 
 // transformHidden reports whether an attempt may quote a transform that the caller cannot see.
 func (c *Principal) transformHidden(a *surehook.Attempt) bool {
-	return (engine.Transformed(a) || a.Code == surehook.TransformFailed) && !c.may(surehook.PermWebhooksManage)
+	return (engine.Transformed(a) || a.Code == surehook.TransformFailed) && !c.May(surehook.PermWebhooksManage)
 }
 
 // describeEvent fills an attempt's fields about its event.

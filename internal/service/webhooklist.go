@@ -25,7 +25,7 @@ func (s *Service) ListWebhooks(ctx context.Context, c *Principal, in ListWebhook
 	if err != nil {
 		return nil, err
 	}
-	f := surehook.EndpointFilter{Partner: in.PartnerID, Of: c.partner(), Kind: surehook.Webhooks, Platform: in.Scope == "platform",
+	f := surehook.EndpointFilter{Partner: in.PartnerID, Of: c.Partner(), Kind: surehook.Webhooks, Platform: in.Scope == "platform",
 		State: surehook.EndpointState(in.State), Search: in.Search}
 	if f.Tenant, err = c.scope(in.TenantID); err != nil {
 		return nil, err

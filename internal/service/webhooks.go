@@ -173,7 +173,7 @@ func (s *Service) viewWebhook(c *Principal, e *surehook.Endpoint) WebhookView {
 	if v.Legacy {
 		v.Limits.Concurrency = 0 // a client that sends these limits back must not turn the cap into a chosen one
 	}
-	v.URL, v.Headers = credential.Display(e.URL, e.Headers, c.may(surehook.PermWebhooksManage))
+	v.URL, v.Headers = credential.Display(e.URL, e.Headers, c.May(surehook.PermWebhooksManage))
 	v.Filter, v.Transform, v.SuccessStatuses, v.Metadata = e.Filter, c.forManagers(e.Transform), e.SuccessStatuses, e.Metadata
 	v.UID, v.CredentialsView = e.UID, viewCredentials(c, e.Credentials)
 	return v
@@ -212,10 +212,10 @@ func (s *Service) CreateWebhook(ctx context.Context, c *Principal, in CreateWebh
 		}
 		partner := b.PartnerID
 		switch {
-		case partner != "" && !c.IsPlatform() && partner != c.partner():
+		case partner != "" && !c.IsPlatform() && partner != c.Partner():
 			return nil, &PermissionError{Scope: "platform"}
 		case partner == "" && tenant == "":
-			partner = c.partner()
+			partner = c.Partner()
 		}
 		w := engine.Webhook{Tenant: tenant, Partner: partner, URL: b.URL, Description: b.Description, Subjects: b.Subjects, Identities: b.IdentityIDs,
 			Profile: b.Profile, Envelope: surehook.Envelope(b.Envelope), Signature: b.Signature, Headers: b.Headers, Limits: b.Limits.domain(),
@@ -231,7 +231,7 @@ func (s *Service) CreateWebhook(ctx context.Context, c *Principal, in CreateWebh
 		if err := s.types.permit(ctx, c, orAll(w.EventTypes)); err != nil {
 			return nil, err
 		}
-		ep, secret, err := s.e.CreateWebhook(ctx, w, c.actor())
+		ep, secret, err := s.e.CreateWebhook(ctx, w, c.Actor())
 		if err != nil {
 			return nil, err
 		}
@@ -300,7 +300,7 @@ func (s *Service) UpdateWebhook(ctx context.Context, c *Principal, in UpdateWebh
 		p.Ordered = &ordered
 	}
 	p.RequireSecrets = c.endUser
-	updated, err := s.e.UpdateWebhook(ctx, in.ID, p, c.actor())
+	updated, err := s.e.UpdateWebhook(ctx, in.ID, p, c.Actor())
 	if err != nil {
 		return nil, err
 	}
@@ -329,7 +329,7 @@ func (s *Service) DeleteWebhook(ctx context.Context, c *Principal, in ByWebhook)
 	if _, err := s.beginWebhook(ctx, c, operation.DeleteWebhook, &in, in.ID); err != nil {
 		return err
 	}
-	return s.e.DeleteWebhook(ctx, in.ID, c.actor())
+	return s.e.DeleteWebhook(ctx, in.ID, c.Actor())
 }
 
 // RotateSecretRequest is the input of RotateSecret.
@@ -355,7 +355,7 @@ func (s *Service) RotateSecret(ctx context.Context, c *Principal, in RotateSecre
 		return nil, err
 	}
 	return once(ctx, s, c, "rotateSecret:"+in.ID, in.IdempotencyKey, in.Body, func() (*RotatedSecret, error) {
-		ep, secret, err := s.e.RotateSecretTo(ctx, in.ID, in.Body.Secret, time.Duration(in.Body.OverlapHours*float64(time.Hour)), c.actor())
+		ep, secret, err := s.e.RotateSecretTo(ctx, in.ID, in.Body.Secret, time.Duration(in.Body.OverlapHours*float64(time.Hour)), c.Actor())
 		if err != nil {
 			return nil, err
 		}
@@ -371,7 +371,7 @@ func (s *Service) RevokePreviousSecret(ctx context.Context, c *Principal, in ByW
 	if _, err := s.beginWebhook(ctx, c, operation.RevokePreviousSecret, &in, in.ID); err != nil {
 		return err
 	}
-	_, err := s.e.RevokePrevious(ctx, in.ID, c.actor())
+	_, err := s.e.RevokePrevious(ctx, in.ID, c.Actor())
 	return err
 }
 

@@ -48,11 +48,11 @@ func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookR
 	}
 	var first *TestResult
 	saved, err := once(ctx, s, c, "testWebhook:"+in.ID, in.IdempotencyKey, request, func() (*TestResult, error) {
-		a, err := s.e.SendTest(ctx, in.ID, event, c.actor())
+		a, err := s.e.SendTest(ctx, in.ID, event, c.Actor())
 		if err != nil {
 			return nil, err
 		}
-		a.EventPartner = c.partner() // the caller has just created the event
+		a.EventPartner = c.Partner() // the caller has just created the event
 		result := TestResult{AttemptView: s.viewAttempt(ctx, c, a)}
 		if ep.Untested() && a.Status == surehook.AttemptSucceeded {
 			result.Skipped = s.reportSkipped(ctx, ep.ID)

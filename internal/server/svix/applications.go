@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
+	usecase "github.com/surehook/surehook/internal/service/svix"
 )
 
 type applicationOut struct {
@@ -37,26 +38,26 @@ func (s *server) applicationRoutes() {
 	s.route("PUT", "/app/{app}", operation.UpdateApplication, http.StatusOK, s.saveApplication)
 	s.route("PATCH", "/app/{app}", operation.UpdateApplication, http.StatusOK, s.saveApplication)
 	s.route("GET", "/app/{app}", operation.GetApplication, http.StatusOK, func(r *request) (any, error) {
-		app, err := s.svc.GetApplication(r.Context(), r.caller, service.ByID{ID: r.PathValue("app")})
+		app, err := s.uses.GetApplication(r.Context(), r.caller, service.ByID{ID: r.PathValue("app")})
 		if err != nil {
 			return nil, err
 		}
 		return viewApplication(app), nil
 	})
 	s.route("DELETE", "/app/{app}", operation.DeleteApplication, http.StatusNoContent, func(r *request) (any, error) {
-		return nil, s.svc.DeleteApplication(r.Context(), r.caller, service.ByID{ID: r.PathValue("app")})
+		return nil, s.uses.DeleteApplication(r.Context(), r.caller, service.ByID{ID: r.PathValue("app")})
 	})
 }
 
 func (s *server) saveApplication(r *request) (any, error) {
 	getIfExists, err := r.flag("get_if_exists", false)
-	in := service.SaveApplicationRequest{App: r.PathValue("app"), Replace: r.Method == http.MethodPut, GetIfExists: getIfExists}
+	in := usecase.SaveApplicationRequest{App: r.PathValue("app"), Replace: r.Method == http.MethodPut, GetIfExists: getIfExists}
 	if err := cmp.Or(err, r.decode(&in.Body)); err != nil {
 		return nil, err
 	}
-	save := s.svc.UpdateApplication
+	save := s.uses.UpdateApplication
 	if r.Method == http.MethodPost {
-		save = s.svc.CreateApplication
+		save = s.uses.CreateApplication
 	}
 	app, created, err := save(r.Context(), r.caller, in)
 	if err != nil {
@@ -70,13 +71,13 @@ func (s *server) saveApplication(r *request) (any, error) {
 
 func (s *server) listApplications(r *request) (any, error) {
 	if err := r.checkIterator(func(id string) bool {
-		_, err := s.svc.GetApplication(r.Context(), r.caller, service.ByID{ID: id})
+		_, err := s.uses.GetApplication(r.Context(), r.caller, service.ByID{ID: id})
 		return surehook.CodeOf(err) != surehook.NotFound
 	}); err != nil {
 		return nil, err
 	}
-	return listByID(r, "ascending", func(a applicationOut) string { return a.ID }, func(ids service.IDRange) (out []applicationOut, _ error) {
-		apps, err := s.svc.ListApplications(r.Context(), r.caller, ids)
+	return listByID(r, "ascending", func(a applicationOut) string { return a.ID }, func(ids usecase.IDRange) (out []applicationOut, _ error) {
+		apps, err := s.uses.ListApplications(r.Context(), r.caller, ids)
 		for _, app := range apps {
 			out = append(out, viewApplication(app))
 		}
@@ -85,7 +86,7 @@ func (s *server) listApplications(r *request) (any, error) {
 }
 
 // listByID serves a page of a list that is sorted by ID in either order.
-func listByID[T any](r *request, defaultOrder string, id func(T) string, read func(service.IDRange) ([]T, error)) (any, error) {
+func listByID[T any](r *request, defaultOrder string, id func(T) string, read func(usecase.IDRange) ([]T, error)) (any, error) {
 	p, err := r.paging()
 	if err != nil {
 		return nil, err
@@ -94,7 +95,7 @@ func listByID[T any](r *request, defaultOrder string, id func(T) string, read fu
 	if order != "ascending" && order != "descending" {
 		return nil, surehook.Invalid("query.order", "must be ascending or descending")
 	}
-	items, err := read(service.IDRange{After: p.iterator, Descending: (order == "descending") != p.backward, Limit: p.limit + 1})
+	items, err := read(usecase.IDRange{After: p.iterator, Descending: (order == "descending") != p.backward, Limit: p.limit + 1})
 	page := items[:min(len(items), p.limit)]
 	if p.backward {
 		slices.Reverse(page)

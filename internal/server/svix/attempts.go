@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/core/messagelog"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
+	usecase "github.com/surehook/surehook/internal/service/svix"
 )
 
 func (s *server) attemptRoutes() {
@@ -17,7 +17,7 @@ func (s *server) attemptRoutes() {
 	s.route("GET", "/app/{app}/endpoint/{ep}/stats", operation.CountAttempts, http.StatusOK, s.countAttempts)
 	s.route("GET", "/app/{app}/msg/{msg}/attempt/{attempt}", operation.GetMessageAttempt, http.StatusOK, s.getAttempt)
 	s.route("DELETE", "/app/{app}/msg/{msg}/attempt/{attempt}/content", operation.ExpungeResponse, http.StatusNoContent, func(r *request) (any, error) {
-		return nil, s.svc.ExpungeResponse(r.Context(), r.caller, r.messagePath())
+		return nil, s.uses.ExpungeResponse(r.Context(), r.caller, r.messagePath())
 	})
 }
 
@@ -35,7 +35,7 @@ type attemptOut struct {
 	statusOut
 }
 
-func viewAttempt(a service.MessageAttempt) attemptOut {
+func viewAttempt(a usecase.MessageAttempt) attemptOut {
 	out := attemptOut{ID: a.ID, MessageID: a.Event.ID, EndpointID: a.EndpointID, URL: a.URL, Response: a.Response,
 		HTTPStatus: a.HTTPStatus, DurationMS: a.Duration.Milliseconds(), Timestamp: a.CreatedAt.UTC(), statusOut: viewStatus(messagelog.Fail)}
 	if a.Succeeded {
@@ -48,7 +48,7 @@ func viewAttempt(a service.MessageAttempt) attemptOut {
 }
 
 func (s *server) getAttempt(r *request) (any, error) {
-	a, err := s.svc.GetMessageAttempt(r.Context(), r.caller, r.messagePath())
+	a, err := s.uses.GetMessageAttempt(r.Context(), r.caller, r.messagePath())
 	if err != nil {
 		return nil, err
 	}
@@ -63,11 +63,11 @@ func (s *server) listAttempts(r *request) (any, error) {
 	}
 	content := q.Payloads
 	q.Endpoint, q.Payloads = cmp.Or(q.Endpoint, r.query.Get("endpoint_id")), content && withMessage
-	page, err := s.svc.ListMessageAttempts(r.Context(), r.caller, q)
+	page, err := s.uses.ListMessageAttempts(r.Context(), r.caller, q)
 	if err != nil {
 		return nil, err
 	}
-	return messageList(page, func(a attemptOut) string { return a.ID }, func(a service.MessageAttempt) attemptOut {
+	return messageList(page, func(a attemptOut) string { return a.ID }, func(a usecase.MessageAttempt) attemptOut {
 		out := viewAttempt(a)
 		if !content {
 			out.Response = "{}"
@@ -80,11 +80,11 @@ func (s *server) listAttempts(r *request) (any, error) {
 }
 
 func (s *server) countAttempts(r *request) (any, error) {
-	q := service.MessageQuery{MessagePath: r.messagePath()}
+	q := usecase.MessageQuery{MessagePath: r.messagePath()}
 	if err := cmp.Or(r.queryTime("since", &q.After), r.queryTime("until", &q.Before)); err != nil {
 		return nil, err
 	}
-	sum, err := s.svc.CountAttempts(r.Context(), r.caller, q)
+	sum, err := s.uses.CountAttempts(r.Context(), r.caller, q)
 	// An attempt is recorded when it ends, so it is never sending or canceled.
 	return map[string]int64{"success": sum.Succeeded, "fail": sum.Attempts - sum.Succeeded, "pending": sum.Unattempted, "sending": 0, "canceled": 0}, err
 }

@@ -9,26 +9,27 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
+	usecase "github.com/surehook/surehook/internal/service/svix"
 )
 
 func (s *server) authRoutes() {
 	s.route("POST", "/auth/app-portal-access/{app}", operation.CreateAppToken, http.StatusOK, s.createAppToken)
 	s.route("POST", "/auth/dashboard-access/{app}", operation.CreateAppToken, http.StatusOK, s.createAppToken)
 	s.route("POST", "/auth/app/{app}/expire-all", operation.ExpireAppTokens, http.StatusNoContent, func(r *request) (any, error) {
-		in := service.ExpireAppTokensInput{App: r.PathValue("app")}
+		in := usecase.ExpireAppTokensInput{App: r.PathValue("app")}
 		if err := r.decode(&in); err != nil {
 			return nil, err
 		}
-		return nil, s.svc.ExpireAppTokens(r.Context(), r.caller, in)
+		return nil, s.uses.ExpireAppTokens(r.Context(), r.caller, in)
 	})
 	s.routeDirect("POST", "/auth/logout", operation.Logout, http.StatusNoContent, func(r *request) (any, error) {
-		return nil, s.svc.Logout(r.Context(), r.caller, service.NoInput{})
+		return nil, s.uses.Logout(r.Context(), r.caller, service.NoInput{})
 	})
 }
 
 func (s *server) createAppToken(r *request) (any, error) {
 	var in struct {
-		service.AppTokenInput
+		usecase.AppTokenInput
 		Capabilities []string `json:"capabilities"`
 	}
 	if err := r.decode(&in); err != nil {
@@ -41,7 +42,7 @@ func (s *server) createAppToken(r *request) (any, error) {
 		return nil, surehook.Invalid("capabilities", "must be ViewBase alone, or include both ManageEndpoint and CreateAttempts")
 	}
 	in.App = r.PathValue("app")
-	token, err := s.svc.CreateAppToken(r.Context(), r.caller, in.AppTokenInput)
+	token, err := s.uses.CreateAppToken(r.Context(), r.caller, in.AppTokenInput)
 	if err == nil && strings.HasPrefix(token.URL, "/") {
 		origin := url.URL{Scheme: "http", Host: r.Host}
 		if r.TLS != nil {

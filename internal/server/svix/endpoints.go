@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"regexp"
 
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
+	usecase "github.com/surehook/surehook/internal/service/svix"
 )
 
 // endpointRoutes serves a collection of endpoints. Without {app} in base, they are
@@ -20,21 +20,21 @@ func (s *server) endpointRoutes(base string) {
 		s.route(method, item+"/headers", operation.SetAppHeaders, http.StatusNoContent, s.setHeaders)
 	}
 	s.route("GET", item, operation.GetAppEndpoint, http.StatusOK, func(r *request) (any, error) {
-		return s.svc.GetAppEndpoint(r.Context(), r.caller, r.endpointRef())
+		return s.uses.GetAppEndpoint(r.Context(), r.caller, r.endpointRef())
 	})
 	s.route("GET", item+"/secret", operation.GetAppSecret, http.StatusOK, func(r *request) (any, error) {
-		return s.svc.GetAppSecret(r.Context(), r.caller, r.endpointRef())
+		return s.uses.GetAppSecret(r.Context(), r.caller, r.endpointRef())
 	})
 	s.route("GET", item+"/headers", operation.GetAppHeaders, http.StatusOK, func(r *request) (any, error) {
-		return s.svc.GetAppHeaders(r.Context(), r.caller, r.endpointRef())
+		return s.uses.GetAppHeaders(r.Context(), r.caller, r.endpointRef())
 	})
 	s.route("DELETE", item, operation.DeleteAppEndpoint, http.StatusNoContent, func(r *request) (any, error) {
-		return nil, s.svc.DeleteAppEndpoint(r.Context(), r.caller, r.endpointRef())
+		return nil, s.uses.DeleteAppEndpoint(r.Context(), r.caller, r.endpointRef())
 	})
 }
 
-func (r *request) endpointRef() service.EndpointRef {
-	return service.EndpointRef{App: r.PathValue("app"), Endpoint: r.PathValue("ep")}
+func (r *request) endpointRef() usecase.EndpointRef {
+	return usecase.EndpointRef{App: r.PathValue("app"), Endpoint: r.PathValue("ep")}
 }
 
 // endpointIterator matches the IDs of endpoints from both APIs.
@@ -44,20 +44,20 @@ func (s *server) listEndpoints(r *request) (any, error) {
 	if !endpointIterator.MatchString(r.query.Get("iterator")) {
 		return nil, errIterator
 	}
-	return listByID(r, "descending", func(e *service.AppEndpointView) string { return e.ID }, func(ids service.IDRange) ([]*service.AppEndpointView, error) {
-		return s.svc.ListAppEndpoints(r.Context(), r.caller, service.ListAppEndpointsRequest{App: r.PathValue("app"), Range: ids})
+	return listByID(r, "descending", func(e *usecase.AppEndpointView) string { return e.ID }, func(ids usecase.IDRange) ([]*usecase.AppEndpointView, error) {
+		return s.uses.ListAppEndpoints(r.Context(), r.caller, usecase.ListAppEndpointsRequest{App: r.PathValue("app"), Range: ids})
 	})
 }
 
 func (s *server) saveEndpoint(r *request) (any, error) {
-	in := service.SaveAppEndpointRequest{EndpointRef: r.endpointRef(), Replace: r.Method == http.MethodPut}
+	in := usecase.SaveAppEndpointRequest{EndpointRef: r.endpointRef(), Replace: r.Method == http.MethodPut}
 	if err := r.decode(&in.Body); err != nil {
 		return nil, err
 	}
 	if r.Method == http.MethodPost {
-		return s.svc.CreateAppEndpoint(r.Context(), r.caller, in)
+		return s.uses.CreateAppEndpoint(r.Context(), r.caller, in)
 	}
-	view, created, err := s.svc.UpdateAppEndpoint(r.Context(), r.caller, in)
+	view, created, err := s.uses.UpdateAppEndpoint(r.Context(), r.caller, in)
 	if created {
 		r.status = http.StatusCreated
 	}
@@ -68,11 +68,11 @@ func (s *server) saveEndpoint(r *request) (any, error) {
 var expectsRotatedKey = regexp.MustCompile(`^svix-libs/([2-9]|[1-9]\d+)\.`)
 
 func (s *server) rotateSecret(r *request) (any, error) {
-	in := service.RotateAppSecretRequest{EndpointRef: r.endpointRef(), DiscardsResult: !expectsRotatedKey.MatchString(r.UserAgent())}
+	in := usecase.RotateAppSecretRequest{EndpointRef: r.endpointRef(), DiscardsResult: !expectsRotatedKey.MatchString(r.UserAgent())}
 	if err := r.decode(&in.Body); err != nil {
 		return nil, err
 	}
-	secret, err := s.svc.RotateAppSecret(r.Context(), r.caller, in)
+	secret, err := s.uses.RotateAppSecret(r.Context(), r.caller, in)
 	if in.DiscardsResult {
 		r.status = http.StatusNoContent
 		return nil, err
@@ -81,9 +81,9 @@ func (s *server) rotateSecret(r *request) (any, error) {
 }
 
 func (s *server) setHeaders(r *request) (any, error) {
-	in := service.SetAppHeadersRequest{EndpointRef: r.endpointRef(), Replace: r.Method == http.MethodPut}
+	in := usecase.SetAppHeadersRequest{EndpointRef: r.endpointRef(), Replace: r.Method == http.MethodPut}
 	if err := r.decode(&in.Body); err != nil {
 		return nil, err
 	}
-	return nil, s.svc.SetAppHeaders(r.Context(), r.caller, in)
+	return nil, s.uses.SetAppHeaders(r.Context(), r.caller, in)
 }

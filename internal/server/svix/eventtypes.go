@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
+	usecase "github.com/surehook/surehook/internal/service/svix"
 )
 
 func (s *server) eventTypeRoutes() {
@@ -34,13 +35,13 @@ type eventTypeOut struct {
 	UpdatedAt    service.Timestamp          `json:"updatedAt"`
 }
 
-func viewEventType(t service.VersionedEventType) eventTypeOut {
+func viewEventType(t usecase.VersionedEventType) eventTypeOut {
 	return eventTypeOut{t.Name, t.Description, t.Archived, t.Deprecated, t.Schemas, service.NullString(t.Group),
 		service.NullString(cmp.Or(t.FeatureFlags...)), t.FeatureFlags, t.CreatedAt, t.UpdatedAt}
 }
 
 func (s *server) listEventTypes(r *request) (any, error) {
-	all, err := s.svc.ListVersionedEventTypes(r.Context(), r.caller, service.NoInput{})
+	all, err := s.uses.ListVersionedEventTypes(r.Context(), r.caller, service.NoInput{})
 	page, pageErr := r.paging()
 	archived, archivedErr := r.flag("include_archived", false)
 	content, contentErr := r.flag("with_content", false)
@@ -48,7 +49,7 @@ func (s *server) listEventTypes(r *request) (any, error) {
 		return nil, err
 	}
 	if err := r.checkIterator(func(name string) bool {
-		return slices.ContainsFunc(all, func(t service.VersionedEventType) bool { return t.Name == name })
+		return slices.ContainsFunc(all, func(t usecase.VersionedEventType) bool { return t.Name == name })
 	}); err != nil {
 		return nil, err
 	}
@@ -57,7 +58,7 @@ func (s *server) listEventTypes(r *request) (any, error) {
 		slices.Reverse(all)
 		direction = -1
 	}
-	all = slices.DeleteFunc(all, func(t service.VersionedEventType) bool {
+	all = slices.DeleteFunc(all, func(t usecase.VersionedEventType) bool {
 		return t.Archived && !archived || page.iterator != "" && strings.Compare(t.Name, page.iterator) != direction
 	})
 	items := make([]eventTypeOut, min(len(all), page.limit))
@@ -73,7 +74,7 @@ func (s *server) listEventTypes(r *request) (any, error) {
 }
 
 func (s *server) getEventType(r *request) (any, error) {
-	all, err := s.svc.ListVersionedEventTypes(r.Context(), r.caller, service.NoInput{})
+	all, err := s.uses.ListVersionedEventTypes(r.Context(), r.caller, service.NoInput{})
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +88,7 @@ func (s *server) getEventType(r *request) (any, error) {
 
 func (s *server) saveEventType(r *request) (any, error) {
 	var in struct {
-		service.EventTypeChange
+		usecase.EventTypeChange
 		FeatureFlag service.Optional[string] `json:"featureFlag"` // older clients
 	}
 	if err := r.decode(&in); err != nil {
@@ -100,7 +101,7 @@ func (s *server) saveEventType(r *request) (any, error) {
 		}
 	}
 	in.Name, in.Replace, in.Create = cmp.Or(r.PathValue("name"), in.Name), r.Method != http.MethodPatch, r.Method == http.MethodPost
-	t, err := s.svc.ChangeEventType(r.Context(), r.caller, in.EventTypeChange)
+	t, err := s.uses.ChangeEventType(r.Context(), r.caller, in.EventTypeChange)
 	switch {
 	case surehook.CodeOf(err) == surehook.Conflict:
 		return nil, &apiError{http.StatusConflict, "event_type_exists", describe(err).Detail}
@@ -118,7 +119,7 @@ func (s *server) deleteEventType(r *request) (any, error) {
 	if expunge {
 		err = s.svc.DeleteEventType(r.Context(), r.caller, service.ByName{Name: name})
 	} else if err == nil {
-		_, err = s.svc.ChangeEventType(r.Context(), r.caller, service.EventTypeChange{Name: name, Archived: service.Optional[bool]{Set: true, Value: true}})
+		_, err = s.uses.ChangeEventType(r.Context(), r.caller, usecase.EventTypeChange{Name: name, Archived: service.Optional[bool]{Set: true, Value: true}})
 	}
 	return nil, err
 }

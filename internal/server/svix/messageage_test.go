@@ -11,12 +11,13 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/service"
+	usecase "github.com/surehook/surehook/internal/service/svix"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // agingApp is an application behind a service with its own clock, which scans 3 rows a page.
 type agingApp struct {
-	*service.Service
+	*usecase.Service
 	t      *testing.T
 	store  surehook.Store
 	caller *service.Principal
@@ -29,16 +30,17 @@ func eachAgingApp(t *testing.T, test func(t *testing.T, a *agingApp)) {
 		if err := a.store.PutTenant(t.Context(), &surehook.Tenant{ID: "a"}, nil); err != nil {
 			t.Fatal(err)
 		}
-		a.Service = service.New(service.Options{Engine: enginetest.Start(t, engine.Options{Store: a.store}), LookThrough: 3,
+		core := service.New(service.Options{Engine: enginetest.Start(t, engine.Options{Store: a.store}), LookThrough: 3,
 			Now: func() time.Time { return time.Now().Add(time.Duration(a.hours.Load()) * time.Hour) }})
-		defer a.Close(context.Background())
+		defer core.Close(context.Background())
+		a.Service = usecase.New(core)
 		test(t, a)
 	})
 }
 
-func (a *agingApp) publish(key string, in service.MessageInput) *surehook.Event {
+func (a *agingApp) publish(key string, in usecase.MessageInput) *surehook.Event {
 	in.EventType, in.Payload = "t", []byte("{}")
-	ev, err := a.CreateMessage(a.t.Context(), a.caller, service.CreateMessageRequest{App: "a", IdempotencyKey: key, Body: in})
+	ev, err := a.CreateMessage(a.t.Context(), a.caller, usecase.CreateMessageRequest{App: "a", IdempotencyKey: key, Body: in})
 	if err != nil {
 		a.t.Fatal(err)
 	}
@@ -47,11 +49,11 @@ func (a *agingApp) publish(key string, in service.MessageInput) *surehook.Event 
 
 func TestMessageKeysAndPayloadsExpire(t *testing.T) {
 	eachAgingApp(t, func(t *testing.T, a *agingApp) {
-		first := a.publish("k", service.MessageInput{EventID: new("u"), RetentionHours: new(12)})
+		first := a.publish("k", usecase.MessageInput{EventID: new("u"), RetentionHours: new(12)})
 		for _, hours := range []int64{11, 13} {
 			a.hours.Store(hours)
-			got, err := a.GetMessage(t.Context(), a.caller, service.MessagePath{App: "a", Message: "u"})
-			if repeat := a.publish("k", service.MessageInput{}).ID == first.ID; err != nil || repeat != (hours < 12) || (got.Data != nil) != repeat {
+			got, err := a.GetMessage(t.Context(), a.caller, usecase.MessagePath{App: "a", Message: "u"})
+			if repeat := a.publish("k", usecase.MessageInput{}).ID == first.ID; err != nil || repeat != (hours < 12) || (got.Data != nil) != repeat {
 				t.Errorf("after %d hours: repeat %v, %+v, %v", hours, repeat, got, err)
 			}
 		}
@@ -70,10 +72,10 @@ func TestMessageKeysAndPayloadsExpire(t *testing.T) {
 func TestMessageSearchResumesAfterItsScanLimit(t *testing.T) {
 	eachAgingApp(t, func(t *testing.T, a *agingApp) {
 		for _, tag := range "x-x----x" {
-			a.publish("", service.MessageInput{Tags: []string{string(tag)}})
+			a.publish("", usecase.MessageInput{Tags: []string{string(tag)}})
 		}
 		for backward, want := range map[bool][]int{false: {1, 1, 1}, true: {2, 0, 1}} {
-			q := service.MessageQuery{MessagePath: service.MessagePath{App: "a"}, Filter: surehook.MessageFilter{Tag: "x"}, Backward: backward}
+			q := usecase.MessageQuery{MessagePath: usecase.MessagePath{App: "a"}, Filter: surehook.MessageFilter{Tag: "x"}, Backward: backward}
 			var sizes []int
 			for done := false; !done && len(sizes) < 10; {
 				page, err := a.ListMessages(t.Context(), a.caller, q)

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/surehook/surehook/internal/service"
+	usecase "github.com/surehook/surehook/internal/service/svix"
 )
 
 func FuzzDecodeMessage(f *testing.F) {
@@ -14,7 +14,7 @@ func FuzzDecodeMessage(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		var fast, general service.MessageInput
+		var fast, general usecase.MessageInput
 		r := &request{body: body}
 		accepted := r.decodeMessage(&fast) == nil && json.Valid(fast.Payload) && utf8.Valid(fast.Payload)
 		if want := r.decode(&general) == nil && general.Payload != nil; accepted != want || accepted && !reflect.DeepEqual(fast, general) {

@@ -11,20 +11,20 @@ import (
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/core/svixid"
-	"github.com/surehook/surehook/internal/service"
+	usecase "github.com/surehook/surehook/internal/service/svix"
 )
 
 const maxQueryTypes = 250
 
-func (r *request) messagePath() service.MessagePath {
-	return service.MessagePath{App: r.PathValue("app"), Endpoint: r.PathValue("ep"), Message: r.PathValue("msg"), Attempt: r.PathValue("attempt")}
+func (r *request) messagePath() usecase.MessagePath {
+	return usecase.MessagePath{App: r.PathValue("app"), Endpoint: r.PathValue("ep"), Message: r.PathValue("msg"), Attempt: r.PathValue("attempt")}
 }
 
 // messageQuery reads the parameters that the lists of messages and attempts share.
-func (r *request) messageQuery() (service.MessageQuery, error) {
+func (r *request) messageQuery() (usecase.MessageQuery, error) {
 	p, badPage := r.paging()
 	content, badFlag := r.flag("with_content", true)
-	q := service.MessageQuery{MessagePath: r.messagePath(), Limit: p.limit, Iterator: p.iterator, Backward: p.backward, Payloads: content}
+	q := usecase.MessageQuery{MessagePath: r.messagePath(), Limit: p.limit, Iterator: p.iterator, Backward: p.backward, Payloads: content}
 	f := &q.Filter
 	f.Channel, f.Tag = r.query.Get("channel"), r.query.Get("tag")
 	for name, values := range r.query {
@@ -46,8 +46,8 @@ func checkFilter(f *surehook.MessageFilter, prefix, types, class string) (err er
 		return surehook.Invalid(prefix+class, "must be 0, 100, 200, 300, 400 or 500")
 	case len(f.Types) > maxQueryTypes:
 		return surehook.Invalid(prefix+types, fmt.Sprintf("must have at most %d entries", maxQueryTypes))
-	case len(f.Tag) > service.MaxTagBytes:
-		return surehook.Invalid(prefix+"tag", fmt.Sprintf("must be at most %d bytes", service.MaxTagBytes))
+	case len(f.Tag) > usecase.MaxTagBytes:
+		return surehook.Invalid(prefix+"tag", fmt.Sprintf("must be at most %d bytes", usecase.MaxTagBytes))
 	case f.Channel != "":
 		err = svixid.CheckName(prefix+"channel", f.Channel)
 	}
@@ -80,7 +80,7 @@ func (r *request) queryTime(name string, to *time.Time) (err error) {
 }
 
 // messageList is newList for a page whose search may have gone past its last item.
-func messageList[T, V any](page *service.MessagePage[T], id func(V) string, view func(T) V) list[V] {
+func messageList[T, V any](page *usecase.MessagePage[T], id func(V) string, view func(T) V) list[V] {
 	items := make([]V, len(page.Items))
 	for i, item := range page.Items {
 		items[i] = view(item)

@@ -16,8 +16,8 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/svixid"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
+	usecase "github.com/surehook/surehook/internal/service/svix"
 )
 
 func (s *server) messageRoutes() {
@@ -31,7 +31,7 @@ func (s *server) messageRoutes() {
 	s.route("GET", message+"/endpoint", operation.ListDestinations, http.StatusOK, s.listDestinations)
 	s.route("POST", message+"/endpoint/{ep}/resend", operation.ResendMessage, http.StatusAccepted, s.resendMessage)
 	s.route("DELETE", message+"/content", operation.ExpungeMessage, http.StatusNoContent, func(r *request) (any, error) {
-		return nil, s.svc.ExpungeMessage(r.Context(), r.caller, r.messagePath())
+		return nil, s.uses.ExpungeMessage(r.Context(), r.caller, r.messagePath())
 	})
 }
 
@@ -99,7 +99,7 @@ func (m messageOut) encode() (any, error) {
 var payloadMarker = `"` + rand.Text() + `"`
 
 // decodeMessage keeps the payload away from the slow general decoder. The engine validates it.
-func (r *request) decodeMessage(in *service.MessageInput) error {
+func (r *request) decodeMessage(in *usecase.MessageInput) error {
 	payload := gjson.GetBytes(r.body, "payload")
 	if payload.IsObject() && payload.Index > 0 {
 		rest := request{body: slices.Concat(r.body[:payload.Index], []byte(payloadMarker), r.body[payload.Index+len(payload.Raw):])}
@@ -116,9 +116,9 @@ func (s *server) createMessage(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	in := service.CreateMessageRequest{App: r.PathValue("app"), IdempotencyKey: r.idempotencyKey()}
+	in := usecase.CreateMessageRequest{App: r.PathValue("app"), IdempotencyKey: r.idempotencyKey()}
 	in.Malformed = r.decodeMessage(&in.Body)
-	ev, err := s.svc.CreateMessage(r.Context(), r.caller, in)
+	ev, err := s.uses.CreateMessage(r.Context(), r.caller, in)
 	if err != nil {
 		return nil, err
 	}
@@ -126,18 +126,18 @@ func (s *server) createMessage(r *request) (any, error) {
 }
 
 func (s *server) precheckMessage(r *request) (any, error) {
-	in := service.CreateMessageRequest{App: r.PathValue("app")}
+	in := usecase.CreateMessageRequest{App: r.PathValue("app")}
 	in.Malformed = r.decode(&in.Body)
-	active, err := s.svc.PrecheckMessage(r.Context(), r.caller, in)
+	active, err := s.uses.PrecheckMessage(r.Context(), r.caller, in)
 	return map[string]bool{"active": active}, err
 }
 
 func (s *server) sendExample(r *request) (any, error) {
-	in := service.ExampleRequest{MessagePath: r.messagePath(), IdempotencyKey: r.idempotencyKey()}
+	in := usecase.ExampleRequest{MessagePath: r.messagePath(), IdempotencyKey: r.idempotencyKey()}
 	if err := r.decode(&in); err != nil {
 		return nil, err
 	}
-	ev, err := s.svc.SendExample(r.Context(), r.caller, in)
+	ev, err := s.uses.SendExample(r.Context(), r.caller, in)
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +149,7 @@ func (s *server) sendExample(r *request) (any, error) {
 
 func (s *server) getMessage(r *request) (any, error) {
 	content, invalid := r.flag("with_content", true)
-	ev, err := s.svc.GetMessage(r.Context(), r.caller, r.messagePath())
+	ev, err := s.uses.GetMessage(r.Context(), r.caller, r.messagePath())
 	if err := cmp.Or(err, invalid); err != nil {
 		return nil, err
 	}
@@ -161,7 +161,7 @@ func (s *server) listMessages(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	page, err := s.svc.ListMessages(r.Context(), r.caller, q)
+	page, err := s.uses.ListMessages(r.Context(), r.caller, q)
 	if err != nil {
 		return nil, err
 	}
@@ -175,7 +175,7 @@ func (s *server) listMessages(r *request) (any, error) {
 }
 
 type destinationOut struct {
-	*service.AppEndpointView
+	*usecase.AppEndpointView
 	*deliveryOut
 }
 
@@ -184,11 +184,11 @@ func (s *server) listDestinations(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	page, err := s.svc.ListDestinations(r.Context(), r.caller, q)
+	page, err := s.uses.ListDestinations(r.Context(), r.caller, q)
 	if err != nil {
 		return nil, err
 	}
-	return messageList(page, func(d destinationOut) string { return d.ID }, func(d service.Destination) destinationOut {
+	return messageList(page, func(d destinationOut) string { return d.ID }, func(d usecase.Destination) destinationOut {
 		status := messagelog.Sending
 		switch {
 		case d.Delivery.Status == surehook.Succeeded:
@@ -203,8 +203,8 @@ func (s *server) listDestinations(r *request) (any, error) {
 }
 
 func (s *server) resendMessage(r *request) (any, error) {
-	err := s.svc.ResendMessage(r.Context(), r.caller, r.messagePath())
-	if errors.Is(err, service.ErrMissingPayload) {
+	err := s.uses.ResendMessage(r.Context(), r.caller, r.messagePath())
+	if errors.Is(err, usecase.ErrMissingPayload) {
 		err = &apiError{http.StatusBadRequest, "missing_payload", err.Error()}
 	}
 	return struct{}{}, err

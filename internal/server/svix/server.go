@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/server/routetable"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
+	usecase "github.com/surehook/surehook/internal/service/svix"
 )
 
 const (
@@ -36,14 +37,15 @@ type Options struct {
 }
 
 type server struct {
-	svc *service.Service
-	opt Options
-	mux routetable.Mux
+	svc  *service.Service
+	uses *usecase.Service
+	opt  Options
+	mux  routetable.Mux
 }
 
 // New returns the API's handler.
 func New(opt Options) http.Handler {
-	s := &server{svc: opt.Service, opt: opt}
+	s := &server{svc: opt.Service, uses: usecase.New(opt.Service), opt: opt}
 	s.routes()
 	return s
 }

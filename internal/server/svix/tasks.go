@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
+	usecase "github.com/surehook/surehook/internal/service/svix"
 )
 
 func (s *server) taskRoutes() {
@@ -16,11 +17,11 @@ func (s *server) taskRoutes() {
 		s.route("POST", "/app/{app}/endpoint/{ep}/"+path, operation.StartReplayTask, http.StatusAccepted, func(r *request) (any, error) { return s.startReplay(r, kind) })
 	}
 	s.route("POST", "/app/{app}/msg/expunge-all-contents", operation.ExpungeAllMessages, http.StatusAccepted, func(r *request) (any, error) {
-		return taskResult(s.svc.ExpungeAllMessages(r.Context(), r.caller, r.messagePath()))
+		return taskResult(s.uses.ExpungeAllMessages(r.Context(), r.caller, r.messagePath()))
 	})
 	s.route("GET", "/background-task", operation.ListTasks, http.StatusOK, s.listTasks)
 	s.route("GET", "/background-task/{id}", operation.GetTask, http.StatusOK, func(r *request) (any, error) {
-		return taskResult(s.svc.GetTask(r.Context(), r.caller, service.ByID{ID: r.PathValue("id")}))
+		return taskResult(s.uses.GetTask(r.Context(), r.caller, service.ByID{ID: r.PathValue("id")}))
 	})
 	// Svix's DLQ holds queue items that its workers could not process, not failed
 	// deliveries. Surehook has no such queue, so there is never anything to redrive.
@@ -63,7 +64,7 @@ func (s *server) startReplay(r *request, kind string) (any, error) {
 	if err := r.decode(&body); err != nil {
 		return nil, err
 	}
-	in := service.ReplayTaskRequest{MessagePath: r.messagePath(), Kind: kind}
+	in := usecase.ReplayTaskRequest{MessagePath: r.messagePath(), Kind: kind}
 	if err := cmp.Or(bodyTime("since", body.Since, &in.Since), bodyTime("until", body.Until, &in.Until)); err != nil {
 		return nil, err
 	}
@@ -76,13 +77,13 @@ func (s *server) startReplay(r *request, kind string) (any, error) {
 	if err := checkFilter(&in.Filter, "", "eventTypes", "statusCodeClass"); err != nil {
 		return nil, err
 	}
-	return taskResult(s.svc.StartReplayTask(r.Context(), r.caller, in))
+	return taskResult(s.uses.StartReplayTask(r.Context(), r.caller, in))
 }
 
 func (s *server) listTasks(r *request) (any, error) {
 	p, err := r.paging()
 	ascending := r.query.Get("order") == "ascending"
-	q := service.TaskQuery{Kind: r.query.Get("task"), Limit: p.limit, Iterator: p.iterator, Ascending: p.backward != ascending}
+	q := usecase.TaskQuery{Kind: r.query.Get("task"), Limit: p.limit, Iterator: p.iterator, Ascending: p.backward != ascending}
 	for state, status := range taskStatuses {
 		if status == r.query.Get("status") {
 			q.States = append(q.States, string(state))
@@ -96,7 +97,7 @@ func (s *server) listTasks(r *request) (any, error) {
 	case r.query.Has("order") && !ascending && r.query.Get("order") != "descending":
 		return nil, surehook.Invalid("query.order", "must be ascending or descending")
 	}
-	page, err := s.svc.ListTasks(r.Context(), r.caller, q)
+	page, err := s.uses.ListTasks(r.Context(), r.caller, q)
 	if err != nil {
 		return nil, err
 	}

@@ -49,7 +49,7 @@ func bypassesService(method *types.Func) bool {
 	}
 	pkg, receiver := method.Pkg().Path(), method.Signature().Recv().Type()
 	return pkg == module && types.IsInterface(receiver) || strings.HasPrefix(pkg, module+"/store/") ||
-		slices.Contains([]string{"*" + module + "/engine.Engine", "*" + module + "/internal/sentinel.Service"}, receiver.String())
+		slices.Contains([]string{"*" + module + "/engine.Engine", "*" + module + "/internal/sentinel.Service", module + "/internal/service.Shared"}, receiver.String())
 }
 
 // exportData finds the compiled type information of packages and their dependencies.

@@ -1,4 +1,4 @@
-package service
+package svix
 
 import (
 	"cmp"
@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -39,8 +40,8 @@ type messageScope struct {
 }
 
 // beginMessages is begin for a use case about an application's messages.
-func (s *Service) beginMessages(ctx context.Context, c *Principal, op *operation.Spec, in any, path MessagePath) (at messageScope, err error) {
-	if err = s.begin(c, op, in); err != nil {
+func (s *Service) beginMessages(ctx context.Context, c *service.Principal, op *operation.Spec, in any, path MessagePath) (at messageScope, err error) {
+	if err = s.shared.Begin(c, op, in); err != nil {
 		return at, err
 	}
 	if at.log, err = messagelog.Of(s.store); err == nil {
@@ -50,7 +51,7 @@ func (s *Service) beginMessages(ctx context.Context, c *Principal, op *operation
 		at.endpoint, err = s.appEndpoint(ctx, c, at.app, path.Endpoint)
 	}
 	if err == nil && path.Message != "" {
-		if at.event, err = s.findMessage(ctx, at.app.ID, path.Message); err == nil && !c.seesEvent(at.event) {
+		if at.event, err = s.findMessage(ctx, at.app.ID, path.Message); err == nil && !c.SeesEvent(at.event) {
 			err = errNoMessage
 		}
 	}
@@ -89,9 +90,9 @@ type MessagePage[T any] struct {
 	Resume   string // the ID to continue from, if it is not that of an item
 }
 
-func (s *Service) messageSearch(c *Principal, at messageScope, in *MessageQuery) messagelog.Search {
+func (s *Service) messageSearch(c *service.Principal, at messageScope, in *MessageQuery) messagelog.Search {
 	q := messagelog.Search{MessageFilter: at.filter(c, in.Filter), After: in.After, Before: in.Before, Limit: in.Limit + 1,
-		Ascending: in.Backward || in.Iterator == "" && !in.After.IsZero() && in.Before.IsZero(), ScanLimit: s.opt.LookThrough}
+		Ascending: in.Backward || in.Iterator == "" && !in.After.IsZero() && in.Before.IsZero(), ScanLimit: s.shared.ScanLimit()}
 	if at.endpoint != nil {
 		q.Endpoint, q.ScanLimit = at.endpoint.Key, (q.ScanLimit+4)/5 // each row costs more
 	}
@@ -102,8 +103,8 @@ func (s *Service) messageSearch(c *Principal, at messageScope, in *MessageQuery)
 }
 
 // filter restricts f to the application and the caller.
-func (at messageScope) filter(c *Principal, f surehook.MessageFilter) surehook.MessageFilter {
-	f.Tenant, f.Partner, f.Types = at.app.ID, c.partner(), slices.Clone(f.Types)
+func (at messageScope) filter(c *service.Principal, f surehook.MessageFilter) surehook.MessageFilter {
+	f.Tenant, f.Partner, f.Types = at.app.ID, c.Partner(), slices.Clone(f.Types)
 	for i, name := range f.Types {
 		f.Types[i] = svixid.StoredType(name)
 	}
@@ -128,7 +129,7 @@ func messagePage[R, T any](q messagelog.Search, found messagelog.Page[R], id fun
 }
 
 // loadPayloads reads the data of a page's events that the caller may read, up to maxPagePayloads.
-func loadPayloads[R any](ctx context.Context, s *Service, c *Principal, rows []*R, event func(*R) *surehook.Event) error {
+func loadPayloads[R any](ctx context.Context, s *Service, c *service.Principal, rows []*R, event func(*R) *surehook.Event) error {
 	var keys []int64
 	for _, r := range rows {
 		visible, err := s.payloadVisible(ctx, c, event(r))
@@ -139,7 +140,7 @@ func loadPayloads[R any](ctx context.Context, s *Service, c *Principal, rows []*
 			keys = append(keys, event(r).Key)
 		}
 	}
-	data, err := s.payloads(ctx, keys, maxPagePayloads)
+	data, err := s.shared.Payloads(ctx, keys, maxPagePayloads)
 	for _, r := range rows {
 		ev := event(r)
 		ev.Data = data[ev.Key]
@@ -148,16 +149,16 @@ func loadPayloads[R any](ctx context.Context, s *Service, c *Principal, rows []*
 }
 
 // payloadVisible reports whether a message's payload has not expired, and the caller may read it.
-func (s *Service) payloadVisible(ctx context.Context, c *Principal, ev *surehook.Event) (bool, error) {
+func (s *Service) payloadVisible(ctx context.Context, c *service.Principal, ev *surehook.Event) (bool, error) {
 	if messagelog.Expired(ev, s.now()) {
 		return false, nil
 	}
-	forbidden, err := s.dataForbidden(ctx, c, ev.Type, ev.Partner)
+	forbidden, err := s.shared.DataForbidden(ctx, c, ev.Type, ev.Partner)
 	return !forbidden, err
 }
 
 // GetMessage returns a message. It has no data if the payload has expired or is hidden from the caller.
-func (s *Service) GetMessage(ctx context.Context, c *Principal, in MessagePath) (*surehook.Event, error) {
+func (s *Service) GetMessage(ctx context.Context, c *service.Principal, in MessagePath) (*surehook.Event, error) {
 	at, err := s.beginMessages(ctx, c, operation.GetMessage, &in, in)
 	if err != nil {
 		return nil, err
@@ -173,7 +174,7 @@ func (s *Service) GetMessage(ctx context.Context, c *Principal, in MessagePath) 
 }
 
 // ListMessages lists an application's messages, or those with a delivery to an endpoint.
-func (s *Service) ListMessages(ctx context.Context, c *Principal, in MessageQuery) (*MessagePage[*messagelog.Message], error) {
+func (s *Service) ListMessages(ctx context.Context, c *service.Principal, in MessageQuery) (*MessagePage[*messagelog.Message], error) {
 	at, err := s.beginMessages(ctx, c, operation.ListMessages, &in, in.MessagePath)
 	if err != nil {
 		return nil, err
@@ -213,7 +214,7 @@ type Destination struct {
 }
 
 // ListDestinations lists the application's endpoints that a message was queued for, oldest first.
-func (s *Service) ListDestinations(ctx context.Context, c *Principal, in MessageQuery) (*MessagePage[Destination], error) {
+func (s *Service) ListDestinations(ctx context.Context, c *service.Principal, in MessageQuery) (*MessagePage[Destination], error) {
 	at, err := s.beginMessages(ctx, c, operation.ListDestinations, &in, in.MessagePath)
 	if err != nil {
 		return nil, err
@@ -246,7 +247,7 @@ func (s *Service) ListDestinations(ctx context.Context, c *Principal, in Message
 }
 
 // destinations pairs deliveries with their endpoints, and leaves out those that are not the application's.
-func (s *Service) destinations(ctx context.Context, c *Principal, app *surehook.Tenant, deliveries []surehook.DeliveryView) ([]*Destination, error) {
+func (s *Service) destinations(ctx context.Context, c *service.Principal, app *surehook.Tenant, deliveries []surehook.DeliveryView) ([]*Destination, error) {
 	apps, err := storage.ApplicationsOf(ctx, s.store)
 	if err != nil {
 		return nil, err
@@ -273,22 +274,22 @@ func (s *Service) destinations(ctx context.Context, c *Principal, app *surehook.
 }
 
 // ExpungeMessage erases a message's payload and the responses to it.
-func (s *Service) ExpungeMessage(ctx context.Context, c *Principal, in MessagePath) error {
+func (s *Service) ExpungeMessage(ctx context.Context, c *service.Principal, in MessagePath) error {
 	at, err := s.beginMessages(ctx, c, operation.ExpungeMessage, &in, in)
 	if err == nil {
-		_, err = s.e.Erase(ctx, engine.EraseRequest{IDs: []string{at.event.ID}, Tenant: at.app.ID}, c.actor())
+		_, err = s.e.Erase(ctx, engine.EraseRequest{IDs: []string{at.event.ID}, Tenant: at.app.ID}, c.Actor())
 	}
 	return err
 }
 
 // ResendMessage makes one more attempt to deliver a message to an endpoint.
-func (s *Service) ResendMessage(ctx context.Context, c *Principal, in MessagePath) error {
+func (s *Service) ResendMessage(ctx context.Context, c *service.Principal, in MessagePath) error {
 	at, err := s.beginMessages(ctx, c, operation.ResendMessage, &in, in)
 	if err != nil {
 		return err
 	}
-	if err := s.types.permit(ctx, c, []string{at.event.Type}); err != nil || messagelog.Expired(at.event, s.now()) {
+	if err := s.shared.PermitTypes(ctx, c, []string{at.event.Type}); err != nil || messagelog.Expired(at.event, s.now()) {
 		return cmp.Or(err, ErrMissingPayload)
 	}
-	return s.e.Resend(ctx, at.endpoint, at.event, c.actor())
+	return s.e.Resend(ctx, at.endpoint, at.event, c.Actor())
 }

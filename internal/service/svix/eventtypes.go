@@ -1,4 +1,4 @@
-package service
+package svix
 
 import (
 	"cmp"
@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"slices"
 	"strconv"
 
 	"github.com/tidwall/gjson"
@@ -14,8 +13,8 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
-	"github.com/surehook/surehook/internal/service/validator"
 )
 
 const (
@@ -28,45 +27,25 @@ const (
 // VersionedEventType is a catalog entry with its attributes and all versions of its schema.
 type VersionedEventType struct {
 	Name, Description    string
-	CreatedAt, UpdatedAt Timestamp
+	CreatedAt, UpdatedAt service.Timestamp
 	surehook.EventTypeAttributes
 }
 
-func attributesOf(t *surehook.EventType) surehook.EventTypeAttributes {
-	return *cmp.Or(t.Attributes, new(surehook.EventTypeAttributes))
-}
-
 func viewVersioned(t *surehook.EventType) VersionedEventType {
-	v := VersionedEventType{t.Name, t.Description, Timestamp(t.CreatedAt), Timestamp(t.UpdatedAt), attributesOf(t)}
+	v := VersionedEventType{t.Name, t.Description, service.Timestamp(t.CreatedAt), service.Timestamp(t.UpdatedAt), service.AttributesOf(t)}
 	if len(t.Schema) > 0 {
 		v.Schemas = map[string]json.RawMessage{primaryVersion: t.Schema}
-		maps.Copy(v.Schemas, attributesOf(t).Schemas)
+		maps.Copy(v.Schemas, service.AttributesOf(t).Schemas)
 	}
 	return v
 }
 
-// visibleTypes returns the catalog. Tenants see a flagged type only with one of its flags.
-func (s *Service) visibleTypes(ctx context.Context, c *Principal) ([]*surehook.EventType, error) {
-	all, err := s.store.EventTypes(ctx)
-	return slices.DeleteFunc(all, func(t *surehook.EventType) bool {
-		flags := attributesOf(t).FeatureFlags
-		return c.tenant() != "" && len(flags) > 0 && !slices.ContainsFunc(flags, func(flag string) bool { return c.may(featureFlagPrefix + flag) })
-	}), err
-}
-
-func findType(all []*surehook.EventType, name string) *surehook.EventType {
-	if i := slices.IndexFunc(all, func(t *surehook.EventType) bool { return t.Name == name }); i >= 0 {
-		return all[i]
-	}
-	return nil
-}
-
 // ListVersionedEventTypes lists event types by name, including archived ones.
-func (s *Service) ListVersionedEventTypes(ctx context.Context, c *Principal, in NoInput) ([]VersionedEventType, error) {
-	if err := s.begin(c, operation.ListVersionedEventTypes, &in); err != nil {
+func (s *Service) ListVersionedEventTypes(ctx context.Context, c *service.Principal, in service.NoInput) ([]VersionedEventType, error) {
+	if err := s.shared.Begin(c, operation.ListVersionedEventTypes, &in); err != nil {
 		return nil, err
 	}
-	all, err := s.visibleTypes(ctx, c)
+	all, err := s.shared.VisibleTypes(ctx, c)
 	views := make([]VersionedEventType, len(all))
 	for i, t := range all {
 		views[i] = viewVersioned(t)
@@ -76,13 +55,13 @@ func (s *Service) ListVersionedEventTypes(ctx context.Context, c *Principal, in 
 
 // EventTypeChange is the input of ChangeEventType. Absent fields are kept, and null clears.
 type EventTypeChange struct {
-	Name         string                               `json:"name"`
-	Description  Optional[string]                     `json:"description" maxLength:"65536"`
-	Archived     Optional[bool]                       `json:"archived"`
-	Deprecated   Optional[bool]                       `json:"deprecated"`
-	Group        Optional[string]                     `json:"groupName" maxLength:"256"`
-	FeatureFlags Optional[[]string]                   `json:"featureFlags" maxItems:"100" maxLength:"256"`
-	Schemas      Optional[map[string]json.RawMessage] `json:"schemas"`
+	Name         string                                       `json:"name"`
+	Description  service.Optional[string]                     `json:"description" maxLength:"65536"`
+	Archived     service.Optional[bool]                       `json:"archived"`
+	Deprecated   service.Optional[bool]                       `json:"deprecated"`
+	Group        service.Optional[string]                     `json:"groupName" maxLength:"256"`
+	FeatureFlags service.Optional[[]string]                   `json:"featureFlags" maxItems:"100" maxLength:"256"`
+	Schemas      service.Optional[map[string]json.RawMessage] `json:"schemas"`
 
 	Replace bool `json:"-"` // create the type if needed, and clear absent fields
 	Create  bool `json:"-"` // with Replace, fail if the type exists and is not archived
@@ -95,11 +74,11 @@ type ChangedEventType struct {
 }
 
 // ChangeEventType creates, updates or archives an event type. It keeps validate and requires.
-func (s *Service) ChangeEventType(ctx context.Context, c *Principal, in EventTypeChange) (*ChangedEventType, error) {
-	if err := s.begin(c, operation.ChangeEventType, &in); err != nil {
+func (s *Service) ChangeEventType(ctx context.Context, c *service.Principal, in EventTypeChange) (*ChangedEventType, error) {
+	if err := s.shared.Begin(c, operation.ChangeEventType, &in); err != nil {
 		return nil, err
 	}
-	leave, err := s.flights.enter(ctx, "event type "+in.Name)
+	leave, err := s.shared.Lock(ctx, "event type "+in.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -108,10 +87,9 @@ func (s *Service) ChangeEventType(ctx context.Context, c *Principal, in EventTyp
 	if err != nil {
 		return nil, err
 	}
-	if err := s.store.PutEventType(ctx, t, s.audit(c, "event_type.put", in.Name, "")); err != nil {
+	if err := s.shared.SaveEventType(ctx, c, t); err != nil {
 		return nil, err
 	}
-	s.types.forget()
 	return &ChangedEventType{viewVersioned(t), created}, nil
 }
 
@@ -121,14 +99,14 @@ func (s *Service) changedType(ctx context.Context, in *EventTypeChange) (*sureho
 	if err != nil {
 		return nil, false, err
 	}
-	t := findType(all, in.Name)
+	t := service.FindType(all, in.Name)
 	created := t == nil
 	switch {
 	case created && !in.Replace:
 		return nil, false, surehook.Errorf(surehook.NotFound, "no such event type")
 	case created:
 		t, err = &surehook.EventType{Name: in.Name}, svixid.CheckName("name", in.Name)
-	case in.Create && !attributesOf(t).Archived:
+	case in.Create && !service.AttributesOf(t).Archived:
 		return nil, false, surehook.Errorf(surehook.Conflict, "an event type with this name already exists")
 	}
 	if err := cmp.Or(err, in.apply(ctx, t)); err != nil {
@@ -141,22 +119,16 @@ func (in *EventTypeChange) apply(ctx context.Context, t *surehook.EventType) err
 	if in.Description.Null || in.Replace && !in.Description.Set {
 		return surehook.Invalid("description", "is required")
 	}
-	t.Attributes = new(attributesOf(t))
-	in.Description.assignTo(&t.Description, in.Replace)
-	in.Archived.assignTo(&t.Attributes.Archived, in.Replace)
-	in.Deprecated.assignTo(&t.Attributes.Deprecated, in.Replace)
-	in.Group.assignTo(&t.Attributes.Group, in.Replace)
-	in.FeatureFlags.assignTo(&t.Attributes.FeatureFlags, in.Replace)
+	t.Attributes = new(service.AttributesOf(t))
+	in.Description.AssignTo(&t.Description, in.Replace)
+	in.Archived.AssignTo(&t.Attributes.Archived, in.Replace)
+	in.Deprecated.AssignTo(&t.Attributes.Deprecated, in.Replace)
+	in.Group.AssignTo(&t.Attributes.Group, in.Replace)
+	in.FeatureFlags.AssignTo(&t.Attributes.FeatureFlags, in.Replace)
 	if !in.Replace && !in.Schemas.Set {
 		return nil
 	}
 	return setSchemas(ctx, t, in.Schemas.Value)
-}
-
-func (o Optional[T]) assignTo(field *T, evenIfAbsent bool) {
-	if o.Set || evenIfAbsent {
-		*field = o.Value
-	}
 }
 
 func setSchemas(ctx context.Context, t *surehook.EventType, versions map[string]json.RawMessage) error {
@@ -180,7 +152,7 @@ func setSchemas(ctx context.Context, t *surehook.EventType, versions map[string]
 	if !t.Validate {
 		return nil
 	}
-	if _, err := compileSchema(t.Schema, func(doc any) (*validator.Schema, error) { return validator.CompileNew(ctx, doc) }); err != nil {
+	if err := service.CheckSchema(ctx, t.Schema); err != nil {
 		return surehook.Invalid("schemas", "must have a valid version 1, because this type validates its events: "+err.Error())
 	}
 	return nil
@@ -201,11 +173,11 @@ func (s *Service) checkRegistered(ctx context.Context, field string, names []str
 	}
 	registered := make(map[string]bool, len(all))
 	for _, t := range all {
-		registered[t.Name] = !attributesOf(t).Archived
+		registered[t.Name] = !service.AttributesOf(t).Archived
 	}
 	for _, name := range names {
 		if !registered[name] {
-			return surehook.Invalid(field, "has an event type that is not registered or is archived: "+ClipPath(name))
+			return surehook.Invalid(field, "has an event type that is not registered or is archived: "+service.ClipPath(name))
 		}
 	}
 	return nil
@@ -217,7 +189,7 @@ func (s *Service) exampleOf(ctx context.Context, name string, index int) ([]byte
 		return []byte(`{"success":true}`), nil
 	}
 	all, err := s.store.EventTypes(ctx)
-	t := findType(all, name)
+	t := service.FindType(all, name)
 	switch {
 	case err != nil:
 		return nil, err

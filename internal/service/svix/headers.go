@@ -1,4 +1,4 @@
-package service
+package svix
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -24,7 +25,7 @@ var (
 
 // checkSvixHeaders applies Svix's rules to the headers that differ from the stored ones.
 func checkSvixHeaders(headers, stored map[string]string) error {
-	var errs FieldErrors
+	var errs service.FieldErrors
 	for _, name := range slices.Sorted(maps.Keys(headers)) {
 		switch old, ok := stored[name]; {
 		case ok && old == headers[name]:
@@ -44,13 +45,13 @@ type HeadersView struct {
 }
 
 // GetAppHeaders returns an endpoint's headers. All are sensitive for a caller who may only read.
-func (s *Service) GetAppHeaders(ctx context.Context, c *Principal, in EndpointRef) (*HeadersView, error) {
+func (s *Service) GetAppHeaders(ctx context.Context, c *service.Principal, in EndpointRef) (*HeadersView, error) {
 	ep, err := s.beginEndpointRef(ctx, c, operation.GetAppHeaders, &in, in)
 	if err != nil {
 		return nil, err
 	}
 	v := &HeadersView{map[string]string{}, []string{}}
-	_, shown := credential.Display(ep.URL, ep.Headers, c.may(surehook.PermWebhooksManage))
+	_, shown := credential.Display(ep.URL, ep.Headers, c.May(surehook.PermWebhooksManage))
 	for _, name := range slices.Sorted(maps.Keys(shown)) {
 		if shown[name] == credential.Hidden || svixSensitiveHeader.MatchString(name) {
 			v.Sensitive = append(v.Sensitive, name)
@@ -75,7 +76,7 @@ type SetAppHeadersRequest struct {
 }
 
 // SetAppHeaders replaces or merges an endpoint's headers atomically.
-func (s *Service) SetAppHeaders(ctx context.Context, c *Principal, in SetAppHeadersRequest) error {
+func (s *Service) SetAppHeaders(ctx context.Context, c *service.Principal, in SetAppHeadersRequest) error {
 	ep, err := s.beginEndpointRef(ctx, c, operation.SetAppHeaders, &in.EndpointRef, in.EndpointRef) // empty values are valid in the body
 	if err != nil {
 		return err
@@ -99,6 +100,6 @@ func (s *Service) SetAppHeaders(ctx context.Context, c *Principal, in SetAppHead
 	if in.Replace {
 		p = engine.Patch{Headers: &values}
 	}
-	_, err = s.e.UpdateWebhook(ctx, ep.ID, p, c.actor())
+	_, err = s.e.UpdateWebhook(ctx, ep.ID, p, c.Actor())
 	return renameField(err, "basic_auth", "headers")
 }

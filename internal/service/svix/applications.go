@@ -1,16 +1,16 @@
-package service
+package svix
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"reflect"
 	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -18,12 +18,12 @@ var errNoApplication = surehook.Errorf(surehook.NotFound, "no such application")
 
 // ApplicationInput is a tenant as the Svix API writes it.
 type ApplicationInput struct {
-	Name         Optional[string]            `json:"name" minLength:"1" maxLength:"1000"`
-	UID          Optional[string]            `json:"uid" minLength:"1"`
-	ThrottleRate Optional[int]               `json:"throttleRate" minimum:"1" maximum:"65535"`
-	RateLimit    Optional[int]               `json:"rateLimit" minimum:"1" maximum:"65535"` // the older name
-	Metadata     Optional[map[string]string] `json:"metadata"`
-	Import       *ImportedResource           `json:"surehookImport"`
+	Name         service.Optional[string]            `json:"name" minLength:"1" maxLength:"1000"`
+	UID          service.Optional[string]            `json:"uid" minLength:"1"`
+	ThrottleRate service.Optional[int]               `json:"throttleRate" minimum:"1" maximum:"65535"`
+	RateLimit    service.Optional[int]               `json:"rateLimit" minimum:"1" maximum:"65535"` // the older name
+	Metadata     service.Optional[map[string]string] `json:"metadata"`
+	Import       *ImportedResource                   `json:"surehookImport"`
 }
 
 // ImportedResource keeps the identity that an application or endpoint had in Svix.
@@ -34,14 +34,14 @@ type ImportedResource struct {
 }
 
 // identity returns the identity of a new resource. in is nil unless it is imported.
-func (in *ImportedResource) identity(c *Principal, prefix string) (ImportedResource, error) {
+func (in *ImportedResource) identity(c *service.Principal, prefix string) (ImportedResource, error) {
 	switch {
 	case in == nil:
 		return ImportedResource{ID: svixid.NewOrdered(prefix)}, nil
 	case !c.IsPlatform():
-		return *in, &PermissionError{Scope: "platform"}
-	case !c.may(surehook.PermAdmin):
-		return *in, &PermissionError{Required: surehook.PermAdmin}
+		return *in, &service.PermissionError{Scope: "platform"}
+	case !c.May(surehook.PermAdmin):
+		return *in, &service.PermissionError{Required: surehook.PermAdmin}
 	case !svixid.Valid(prefix, in.ID):
 		return *in, surehook.Invalid("surehookImport.id", "must be "+prefix+" followed by 27 letters and digits")
 	case in.CreatedAt != nil && (in.CreatedAt.Unix() <= 0 || time.Until(*in.CreatedAt) > 24*time.Hour):
@@ -50,26 +50,9 @@ func (in *ImportedResource) identity(c *Principal, prefix string) (ImportedResou
 	return *in, nil
 }
 
-// assigned returns the value to store, or nil to keep the stored one. With replace,
-// an absent value counts as null.
-func (o Optional[T]) assigned(replace bool) *T {
-	if !o.Set && !replace {
-		return nil
-	}
-	return &o.Value
-}
-
-// or merges a field with its older name.
-func (o Optional[T]) or(older Optional[T]) Optional[T] {
-	if !o.Set || o.Null && older.Set {
-		return older
-	}
-	return o
-}
-
 func (in *ApplicationInput) patch(replace bool) (engine.ApplicationPatch, error) {
-	p := engine.ApplicationPatch{Name: in.Name.assigned(replace), UID: in.UID.assigned(replace),
-		ThrottleRate: in.ThrottleRate.or(in.RateLimit).assigned(replace), Metadata: in.Metadata.assigned(replace)}
+	p := engine.ApplicationPatch{Name: in.Name.Assigned(replace), UID: in.UID.Assigned(replace),
+		ThrottleRate: in.ThrottleRate.Or(in.RateLimit).Assigned(replace), Metadata: in.Metadata.Assigned(replace)}
 	if p.Name != nil && *p.Name == "" {
 		return p, surehook.Invalid("name", "is required")
 	}
@@ -77,9 +60,9 @@ func (in *ApplicationInput) patch(replace bool) (engine.ApplicationPatch, error)
 }
 
 // application finds a tenant that the caller may see. The result is cached and shared.
-func (s *Service) application(ctx context.Context, c *Principal, idOrUID string) (*surehook.Tenant, error) {
+func (s *Service) application(ctx context.Context, c *service.Principal, idOrUID string) (*surehook.Tenant, error) {
 	app, err := s.e.Application(ctx, idOrUID)
-	if err == nil && !c.sees(app.ID) {
+	if err == nil && !c.Sees(app.ID) {
 		return nil, errNoApplication
 	}
 	return app, err
@@ -87,7 +70,7 @@ func (s *Service) application(ctx context.Context, c *Principal, idOrUID string)
 
 // ensureApplication is application, but creates a missing one from in unless that is
 // nil. Any platform key may do so, as it may publish for an unregistered tenant.
-func (s *Service) ensureApplication(ctx context.Context, c *Principal, idOrUID string, in *ApplicationInput) (*surehook.Tenant, error) {
+func (s *Service) ensureApplication(ctx context.Context, c *service.Principal, idOrUID string, in *ApplicationInput) (*surehook.Tenant, error) {
 	app, err := s.application(ctx, c, idOrUID)
 	if in == nil || surehook.CodeOf(err) != surehook.NotFound || !c.IsPlatform() {
 		return app, err
@@ -95,7 +78,7 @@ func (s *Service) ensureApplication(ctx context.Context, c *Principal, idOrUID s
 	if in.UID.Value != idOrUID {
 		return nil, surehook.Invalid("application.uid", "must equal the application in the path")
 	}
-	if err := new(inputCheck).value(reflect.ValueOf(in), reflect.StructField{}, "application", false); err != nil {
+	if err := s.shared.Validate(operation.CreateApplication, in, "application"); err != nil {
 		return nil, err
 	}
 	app, _, err = s.createApplication(ctx, c, in, true)
@@ -103,24 +86,24 @@ func (s *Service) ensureApplication(ctx context.Context, c *Principal, idOrUID s
 }
 
 // appEndpoint finds an endpoint of an application that the caller may see.
-func (s *Service) appEndpoint(ctx context.Context, c *Principal, app *surehook.Tenant, idOrUID string) (*surehook.Endpoint, error) {
+func (s *Service) appEndpoint(ctx context.Context, c *service.Principal, app *surehook.Tenant, idOrUID string) (*surehook.Endpoint, error) {
 	apps, err := storage.ApplicationsOf(ctx, s.store)
-	if err != nil || !c.sees(app.ID) {
+	if err != nil || !c.Sees(app.ID) {
 		return nil, cmp.Or(err, error(errNoApplication))
 	}
 	return apps.Endpoint(ctx, app.ID, idOrUID)
 }
 
-func (s *Service) createApplication(ctx context.Context, c *Principal, in *ApplicationInput, getIfExists bool) (_ *surehook.Tenant, created bool, _ error) {
+func (s *Service) createApplication(ctx context.Context, c *service.Principal, in *ApplicationInput, getIfExists bool) (_ *surehook.Tenant, created bool, _ error) {
 	identity, denied := in.Import.identity(c, svixid.App)
 	p, invalid := in.patch(true)
 	if err := cmp.Or(denied, invalid); err != nil {
 		return nil, false, err
 	}
 	p.Create, p.CreatedAt = true, identity.CreatedAt
-	app, err := s.e.SaveApplication(ctx, identity.ID, p, c.actor())
+	app, err := s.e.SaveApplication(ctx, identity.ID, p, c.Actor())
 	if errors.Is(err, storage.ErrUnregisteredHolder) && in.Import == nil {
-		app, err = s.e.SaveApplication(ctx, *p.UID, p, c.actor()) // the tenant becomes the application
+		app, err = s.e.SaveApplication(ctx, *p.UID, p, c.Actor()) // the tenant becomes the application
 	}
 	if getIfExists && surehook.CodeOf(err) == surehook.Conflict {
 		if holder, err := s.currentApplication(ctx, c, *p.UID); err == nil {
@@ -131,13 +114,13 @@ func (s *Service) createApplication(ctx context.Context, c *Principal, in *Appli
 }
 
 // currentApplication is application without the cache.
-func (s *Service) currentApplication(ctx context.Context, c *Principal, idOrUID string) (*surehook.Tenant, error) {
+func (s *Service) currentApplication(ctx context.Context, c *service.Principal, idOrUID string) (*surehook.Tenant, error) {
 	apps, err := storage.ApplicationsOf(ctx, s.store)
 	if err != nil {
 		return nil, err
 	}
 	app, err := apps.Find(ctx, idOrUID)
-	if err == nil && !c.sees(app.ID) {
+	if err == nil && !c.Sees(app.ID) {
 		return nil, errNoApplication
 	}
 	return app, err
@@ -147,17 +130,17 @@ func (s *Service) currentApplication(ctx context.Context, c *Principal, idOrUID 
 type IDRange = storage.IDRange
 
 // ListApplications lists the registered tenants that the caller may see.
-func (s *Service) ListApplications(ctx context.Context, c *Principal, in IDRange) ([]*surehook.Tenant, error) {
+func (s *Service) ListApplications(ctx context.Context, c *service.Principal, in IDRange) ([]*surehook.Tenant, error) {
 	apps, err := storage.ApplicationsOf(ctx, s.store)
-	if err := cmp.Or(s.begin(c, operation.ListApplications, &in), err); err != nil {
+	if err := cmp.Or(s.shared.Begin(c, operation.ListApplications, &in), err); err != nil {
 		return nil, err
 	}
-	return apps.List(ctx, c.partner(), in)
+	return apps.List(ctx, c.Partner(), in)
 }
 
 // GetApplication finds a tenant by ID or uid.
-func (s *Service) GetApplication(ctx context.Context, c *Principal, in ByID) (*surehook.Tenant, error) {
-	if err := s.begin(c, operation.GetApplication, &NoInput{}); err != nil {
+func (s *Service) GetApplication(ctx context.Context, c *service.Principal, in service.ByID) (*surehook.Tenant, error) {
+	if err := s.shared.Begin(c, operation.GetApplication, &service.NoInput{}); err != nil {
 		return nil, err
 	}
 	return s.currentApplication(ctx, c, in.ID)
@@ -172,17 +155,17 @@ type SaveApplicationRequest struct {
 }
 
 // CreateApplication registers a tenant under a new ID.
-func (s *Service) CreateApplication(ctx context.Context, c *Principal, in SaveApplicationRequest) (_ *surehook.Tenant, created bool, _ error) {
-	if err := s.begin(c, operation.CreateApplication, &in); err != nil {
+func (s *Service) CreateApplication(ctx context.Context, c *service.Principal, in SaveApplicationRequest) (_ *surehook.Tenant, created bool, _ error) {
+	if err := s.shared.Begin(c, operation.CreateApplication, &in); err != nil {
 		return nil, false, err
 	}
 	return s.createApplication(ctx, c, &in.Body, in.GetIfExists)
 }
 
 // UpdateApplication changes a tenant, and keeps its partner and retention.
-func (s *Service) UpdateApplication(ctx context.Context, c *Principal, in SaveApplicationRequest) (_ *surehook.Tenant, created bool, _ error) {
+func (s *Service) UpdateApplication(ctx context.Context, c *service.Principal, in SaveApplicationRequest) (_ *surehook.Tenant, created bool, _ error) {
 	p, invalid := in.Body.patch(in.Replace)
-	if err := cmp.Or(s.begin(c, operation.UpdateApplication, &in), invalid); err != nil {
+	if err := cmp.Or(s.shared.Begin(c, operation.UpdateApplication, &in), invalid); err != nil {
 		return nil, false, err
 	}
 	app, err := s.currentApplication(ctx, c, in.App)
@@ -190,25 +173,22 @@ func (s *Service) UpdateApplication(ctx context.Context, c *Principal, in SaveAp
 		app, created, err = s.createApplication(ctx, c, &in.Body, *p.UID == in.App)
 	}
 	if err == nil && !created {
-		app, err = s.e.SaveApplication(ctx, app.ID, p, c.actor())
+		app, err = s.e.SaveApplication(ctx, app.ID, p, c.Actor())
 	}
 	return app, created, err
 }
 
 // DeleteApplication deletes a tenant and its endpoints, and ends its tokens and portal sessions.
-func (s *Service) DeleteApplication(ctx context.Context, c *Principal, in ByID) error {
-	if err := s.begin(c, operation.DeleteApplication, &NoInput{}); err != nil {
+func (s *Service) DeleteApplication(ctx context.Context, c *service.Principal, in service.ByID) error {
+	if err := s.shared.Begin(c, operation.DeleteApplication, &service.NoInput{}); err != nil {
 		return err
 	}
 	app, err := s.currentApplication(ctx, c, in.ID)
 	if err != nil {
 		return err
 	}
-	if err := s.expireJWTs(ctx, app.ID, jwtCutoff{IssuedUntil: s.now(), At: s.now()}); err != nil {
+	if err := s.shared.RetireApplication(ctx, app); err != nil {
 		return err
 	}
-	if err := s.rememberUID(ctx, app); err != nil {
-		return err
-	}
-	return s.e.DeleteApplication(ctx, app.ID, c.actor())
+	return s.e.DeleteApplication(ctx, app.ID, c.Actor())
 }

@@ -1,4 +1,4 @@
-package service
+package svix
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -20,7 +21,7 @@ type ReplayTaskRequest struct {
 }
 
 // StartReplayTask resends messages to an endpoint in the background.
-func (s *Service) StartReplayTask(ctx context.Context, c *Principal, in ReplayTaskRequest) (*surehook.Replay, error) {
+func (s *Service) StartReplayTask(ctx context.Context, c *service.Principal, in ReplayTaskRequest) (*surehook.Replay, error) {
 	at, err := s.beginMessages(ctx, c, operation.StartReplayTask, &in, in.MessagePath)
 	switch {
 	case err != nil:
@@ -32,32 +33,32 @@ func (s *Service) StartReplayTask(ctx context.Context, c *Principal, in ReplayTa
 	case in.Kind == surehook.TaskRecover && s.now().Sub(in.Since) > maxRecoverAge+time.Minute:
 		return nil, surehook.Invalid("since", "must be at most 14 days ago")
 	}
-	if err := s.types.permit(ctx, c, at.endpoint.EventTypes); err != nil {
+	if err := s.shared.PermitTypes(ctx, c, at.endpoint.EventTypes); err != nil {
 		return nil, err
 	}
 	filter := at.filter(c, in.Filter)
 	// An earlier subscription may have included types that this caller may not replay.
-	filter.SubscribedOnly = s.types.permit(ctx, c, []string{"*"}) != nil
+	filter.SubscribedOnly = s.shared.PermitTypes(ctx, c, []string{"*"}) != nil
 	return s.e.StartTask(ctx, surehook.Replay{EndpointKey: at.endpoint.Key, EndpointID: at.endpoint.ID,
-		Since: in.Since, Until: in.Until, Status: in.Kind, Task: &filter}, c.actor())
+		Since: in.Since, Until: in.Until, Status: in.Kind, Task: &filter}, c.Actor())
 }
 
 // ExpungeAllMessages erases an application's payloads in the background.
-func (s *Service) ExpungeAllMessages(ctx context.Context, c *Principal, in MessagePath) (*surehook.Replay, error) {
+func (s *Service) ExpungeAllMessages(ctx context.Context, c *service.Principal, in MessagePath) (*surehook.Replay, error) {
 	at, err := s.beginMessages(ctx, c, operation.ExpungeAllMessages, &in, in)
 	if err != nil {
 		return nil, err
 	}
-	return s.e.StartTask(ctx, surehook.Replay{Status: surehook.TaskPurge, Task: &surehook.MessageFilter{Tenant: at.app.ID}}, c.actor())
+	return s.e.StartTask(ctx, surehook.Replay{Status: surehook.TaskPurge, Task: &surehook.MessageFilter{Tenant: at.app.ID}}, c.Actor())
 }
 
 // GetTask returns a background task.
-func (s *Service) GetTask(ctx context.Context, c *Principal, in ByID) (*surehook.Replay, error) {
-	if err := s.begin(c, operation.GetTask, &in); err != nil {
+func (s *Service) GetTask(ctx context.Context, c *service.Principal, in service.ByID) (*surehook.Replay, error) {
+	if err := s.shared.Begin(c, operation.GetTask, &in); err != nil {
 		return nil, err
 	}
 	task, err := s.store.GetReplay(ctx, in.ID)
-	if surehook.CodeOf(err) == surehook.NotFound || err == nil && (task.Task == nil || !c.sees(task.Task.Tenant)) {
+	if surehook.CodeOf(err) == surehook.NotFound || err == nil && (task.Task == nil || !c.Sees(task.Task.Tenant)) {
 		return nil, surehook.Errorf(surehook.NotFound, "no such background task")
 	}
 	return task, err
@@ -73,8 +74,8 @@ type TaskQuery struct {
 }
 
 // ListTasks lists background tasks, newest first.
-func (s *Service) ListTasks(ctx context.Context, c *Principal, in TaskQuery) (*MessagePage[*surehook.Replay], error) {
-	if err := s.begin(c, operation.ListTasks, &in); err != nil {
+func (s *Service) ListTasks(ctx context.Context, c *service.Principal, in TaskQuery) (*MessagePage[*surehook.Replay], error) {
+	if err := s.shared.Begin(c, operation.ListTasks, &in); err != nil {
 		return nil, err
 	}
 	log, err := messagelog.Of(s.store)

@@ -1,4 +1,4 @@
-package service
+package svix
 
 import (
 	"cmp"
@@ -14,36 +14,37 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/service"
 )
 
 const maxEndpointChannels = 10
 
 // AppEndpointInput is an endpoint as the Svix API writes it.
 type AppEndpointInput struct {
-	URL          Optional[string]            `json:"url" maxLength:"8192"`
-	UID          Optional[string]            `json:"uid"`
-	Description  Optional[string]            `json:"description"`
-	Disabled     Optional[bool]              `json:"disabled"`
-	EventTypes   Optional[[]string]          `json:"eventTypes" maxItems:"2000"`
-	FilterTypes  Optional[[]string]          `json:"filterTypes" maxItems:"2000"` // the older name
-	Channels     Optional[[]string]          `json:"channels" maxItems:"200"`
-	ThrottleRate Optional[int]               `json:"throttleRate" minimum:"1" maximum:"65535"`
-	RateLimit    Optional[int]               `json:"rateLimit" minimum:"1" maximum:"65535"` // the older name
-	Metadata     Optional[map[string]string] `json:"metadata"`
+	URL          service.Optional[string]            `json:"url" maxLength:"8192"`
+	UID          service.Optional[string]            `json:"uid"`
+	Description  service.Optional[string]            `json:"description"`
+	Disabled     service.Optional[bool]              `json:"disabled"`
+	EventTypes   service.Optional[[]string]          `json:"eventTypes" maxItems:"2000"`
+	FilterTypes  service.Optional[[]string]          `json:"filterTypes" maxItems:"2000"` // the older name
+	Channels     service.Optional[[]string]          `json:"channels" maxItems:"200"`
+	ThrottleRate service.Optional[int]               `json:"throttleRate" minimum:"1" maximum:"65535"`
+	RateLimit    service.Optional[int]               `json:"rateLimit" minimum:"1" maximum:"65535"` // the older name
+	Metadata     service.Optional[map[string]string] `json:"metadata"`
 
 	// These apply only to a new endpoint.
-	Secret  Optional[string]  `json:"secret" minLength:"1" maxLength:"200"`
-	Headers map[string]string `json:"headers"`
-	Import  *ImportedResource `json:"surehookImport"`
+	Secret  service.Optional[string] `json:"secret" minLength:"1" maxLength:"200"`
+	Headers map[string]string        `json:"headers"`
+	Import  *ImportedResource        `json:"surehookImport"`
 }
 
 // endpointPatch validates in as a change of ep. Values that ep already has are accepted
 // even if Svix would refuse them, so that a client can send back what it has read.
 // Such a client may send both names of a field, and then the changed one counts.
 func (s *Service) endpointPatch(ctx context.Context, ep *surehook.Endpoint, in *AppEndpointInput, replace bool) (p engine.Patch, err error) {
-	p = engine.Patch{UID: in.UID.assigned(replace), Description: in.Description.assigned(replace),
-		Subjects: in.Channels.assigned(replace), Metadata: in.Metadata.assigned(replace)}
-	rate, types := in.ThrottleRate.or(in.RateLimit), in.EventTypes.or(in.FilterTypes)
+	p = engine.Patch{UID: in.UID.Assigned(replace), Description: in.Description.Assigned(replace),
+		Subjects: in.Channels.Assigned(replace), Metadata: in.Metadata.Assigned(replace)}
+	rate, types := in.ThrottleRate.Or(in.RateLimit), in.EventTypes.Or(in.FilterTypes)
 	if in.RateLimit.Value != 0 && rate.Value == throttleRate(ep) {
 		rate = in.RateLimit
 	}

@@ -1,4 +1,4 @@
-package service
+package svix
 
 import (
 	"cmp"
@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -57,8 +58,8 @@ type CreateMessageRequest struct {
 
 // CreateMessage publishes a message. A repeated idempotency key returns the first message,
 // whatever the body. The key is stored with the event, and looked up only after a failure.
-func (s *Service) CreateMessage(ctx context.Context, c *Principal, in CreateMessageRequest) (*surehook.Event, error) {
-	if err := cmp.Or(s.Admit(c, operation.CreateMessage), CheckIdempotencyKey(in.IdempotencyKey)); err != nil {
+func (s *Service) CreateMessage(ctx context.Context, c *service.Principal, in CreateMessageRequest) (*surehook.Event, error) {
+	if err := cmp.Or(s.core.Admit(c, operation.CreateMessage), service.CheckIdempotencyKey(in.IdempotencyKey)); err != nil {
 		return nil, err
 	}
 	key := ""
@@ -76,7 +77,7 @@ func (s *Service) CreateMessage(ctx context.Context, c *Principal, in CreateMess
 		if surehook.CodeOf(err) == surehook.Unavailable {
 			return nil, err
 		}
-		if first, err := s.keyHolder(ctx, key, s.now().Add(-requestKeyLifetime)); err != nil || first != nil && c.seesEvent(first) {
+		if first, err := s.keyHolder(ctx, key, s.now().Add(-requestKeyLifetime)); err != nil || first != nil && c.SeesEvent(first) {
 			return first, err
 		}
 		if !errors.Is(err, messagelog.ErrKeyTaken) {
@@ -114,7 +115,7 @@ func (s *Service) blankMessage(eventType string, payload []byte) *surehook.Event
 		OccurredAt: s.now().UTC().Truncate(time.Millisecond), Message: &surehook.Message{}}
 }
 
-func (s *Service) newMessage(ctx context.Context, c *Principal, req *CreateMessageRequest, key string) (*surehook.Event, error) {
+func (s *Service) newMessage(ctx context.Context, c *service.Principal, req *CreateMessageRequest, key string) (*surehook.Event, error) {
 	in := &req.Body
 	if in.Payload == nil {
 		in.Payload = in.Data
@@ -129,7 +130,7 @@ func (s *Service) newMessage(ctx context.Context, c *Principal, req *CreateMessa
 			content = raw
 		}
 	}
-	if err := s.types.check(ctx, ev.Type, content, &c.validation); err != nil {
+	if err := s.shared.CheckData(ctx, c, ev.Type, content); err != nil {
 		return nil, err
 	}
 	app, err := s.ensureApplication(ctx, c, req.App, in.Application)
@@ -209,7 +210,7 @@ func (in *MessageInput) setRetention(m *surehook.Message) error {
 }
 
 // importMessage keeps the original time only for display: retention and retries count from now.
-func (s *Service) importMessage(ctx context.Context, c *Principal, app *surehook.Tenant, in *MessageInput, ev *surehook.Event) error {
+func (s *Service) importMessage(ctx context.Context, c *service.Principal, app *surehook.Tenant, in *MessageInput, ev *surehook.Event) error {
 	identity, err := in.Import.identity(c, svixid.Message)
 	if err != nil {
 		return err
@@ -243,14 +244,14 @@ type ExampleRequest struct {
 }
 
 // SendExample publishes an event type's example to one endpoint.
-func (s *Service) SendExample(ctx context.Context, c *Principal, in ExampleRequest) (*surehook.Event, error) {
+func (s *Service) SendExample(ctx context.Context, c *service.Principal, in ExampleRequest) (*surehook.Event, error) {
 	at, err := s.beginMessages(ctx, c, operation.SendExample, &in, in.MessagePath)
 	if err != nil {
 		return nil, err
 	}
 	// Only the ID is saved, so a repeat cannot show a payload that was erased since.
 	var sent *surehook.Event
-	id, err := Idempotent(ctx, s, c, "example:"+at.endpoint.ID, in.IdempotencyKey, func() (_ *string, err error) {
+	id, err := service.Idempotent(ctx, s.core, c, "example:"+at.endpoint.ID, in.IdempotencyKey, func() (_ *string, err error) {
 		if sent, err = s.publishExample(ctx, c, at, &in); err != nil {
 			return nil, err
 		}
@@ -265,7 +266,7 @@ func (s *Service) SendExample(ctx context.Context, c *Principal, in ExampleReque
 	return s.findMessage(ctx, at.app.ID, *id)
 }
 
-func (s *Service) publishExample(ctx context.Context, c *Principal, at messageScope, in *ExampleRequest) (_ *surehook.Event, err error) {
+func (s *Service) publishExample(ctx context.Context, c *service.Principal, at messageScope, in *ExampleRequest) (_ *surehook.Event, err error) {
 	if err := svixid.CheckName("eventType", in.EventType); err != nil {
 		return nil, err
 	}
@@ -274,7 +275,7 @@ func (s *Service) publishExample(ctx context.Context, c *Principal, at messageSc
 		ev.Data, err = s.exampleOf(ctx, in.EventType, in.Index)
 	} else {
 		ev.Data = *in.Payload
-		err = cmp.Or(checkObject(ev.Data), s.types.check(ctx, ev.Type, ev.Data, &c.validation))
+		err = cmp.Or(checkObject(ev.Data), s.shared.CheckData(ctx, c, ev.Type, ev.Data))
 	}
 	if err != nil {
 		return nil, err
@@ -285,7 +286,7 @@ func (s *Service) publishExample(ctx context.Context, c *Principal, at messageSc
 }
 
 // PrecheckMessage reports whether an endpoint of the application would get a message.
-func (s *Service) PrecheckMessage(ctx context.Context, c *Principal, in CreateMessageRequest) (bool, error) {
+func (s *Service) PrecheckMessage(ctx context.Context, c *service.Principal, in CreateMessageRequest) (bool, error) {
 	ev := s.blankMessage(svixid.StoredType(in.Body.EventType), nil)
 	at, err := s.beginMessages(ctx, c, operation.PrecheckMessage, nil, MessagePath{App: in.App})
 	if err := cmp.Or(err, in.Malformed, in.Body.setLabels(ev)); err != nil {

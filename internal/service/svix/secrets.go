@@ -1,4 +1,4 @@
-package service
+package svix
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/profile"
 )
@@ -16,10 +17,10 @@ type AppSecret struct {
 }
 
 // GetAppSecret reads back a secret of the svix profile, and records that in the audit log.
-func (s *Service) GetAppSecret(ctx context.Context, c *Principal, in EndpointRef) (out AppSecret, err error) {
+func (s *Service) GetAppSecret(ctx context.Context, c *service.Principal, in EndpointRef) (out AppSecret, err error) {
 	ep, err := s.beginEndpointRef(ctx, c, operation.GetAppSecret, &in, in)
 	if err == nil {
-		out.Key, err = s.e.ReadSecret(ctx, ep.ID, c.actor())
+		out.Key, err = s.e.ReadSecret(ctx, ep.ID, c.Actor())
 	}
 	return out, err
 }
@@ -29,13 +30,13 @@ type RotateAppSecretRequest struct {
 	EndpointRef
 	DiscardsResult bool // the client will not see the new secret
 	Body           struct {
-		Key   Optional[string] `json:"key" maxLength:"200"`
-		Grace *int             `json:"gracePeriodSeconds" minimum:"0" maximum:"604800"`
+		Key   service.Optional[string] `json:"key" maxLength:"200"`
+		Grace *int                     `json:"gracePeriodSeconds" minimum:"0" maximum:"604800"`
 	}
 }
 
 // RotateAppSecret replaces a secret by the rules of the endpoint's profile.
-func (s *Service) RotateAppSecret(ctx context.Context, c *Principal, in RotateAppSecretRequest) (out AppSecret, err error) {
+func (s *Service) RotateAppSecret(ctx context.Context, c *service.Principal, in RotateAppSecretRequest) (out AppSecret, err error) {
 	ep, err := s.beginEndpointRef(ctx, c, operation.RotateAppSecret, &in, in.EndpointRef)
 	if err != nil {
 		return out, err
@@ -48,6 +49,6 @@ func (s *Service) RotateAppSecret(ctx context.Context, c *Principal, in RotateAp
 	}
 	p, _ := profile.ByName(ep.Profile)
 	seconds := *cmp.Or(in.Body.Grace, new(int(p.OverlapDefault.Seconds())))
-	_, out.Key, err = rotate(ctx, ep.ID, in.Body.Key.Value, time.Duration(seconds)*time.Second, c.actor())
+	_, out.Key, err = rotate(ctx, ep.ID, in.Body.Key.Value, time.Duration(seconds)*time.Second, c.Actor())
 	return out, renameField(err, "secret", "key")
 }

@@ -1,4 +1,4 @@
-package service
+package svix
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/profile"
 )
@@ -21,30 +22,30 @@ type EndpointRef struct{ App, Endpoint string }
 
 // AppEndpointView is an endpoint in the Svix API, with the field names of all client versions.
 type AppEndpointView struct {
-	ID           string            `json:"id"`
-	UID          NullString        `json:"uid"`
-	URL          string            `json:"url"`
-	Description  string            `json:"description"`
-	Disabled     bool              `json:"disabled"`
-	EventTypes   []string          `json:"eventTypes"`
-	FilterTypes  []string          `json:"filterTypes"`
-	Channels     []string          `json:"channels"`
-	ThrottleRate NullInt           `json:"throttleRate"`
-	RateLimit    NullInt           `json:"rateLimit"`
-	Metadata     map[string]string `json:"metadata"`
-	Version      int               `json:"version"`
-	CreatedAt    Timestamp         `json:"createdAt"`
-	UpdatedAt    Timestamp         `json:"updatedAt"`
-	Credentials  bool              `json:"surehookCredentials,omitempty"` // it has credentials that are not shown
-	Paused       bool              `json:"surehookPaused,omitempty"`      // its messages are queued and not sent
+	ID           string             `json:"id"`
+	UID          service.NullString `json:"uid"`
+	URL          string             `json:"url"`
+	Description  string             `json:"description"`
+	Disabled     bool               `json:"disabled"`
+	EventTypes   []string           `json:"eventTypes"`
+	FilterTypes  []string           `json:"filterTypes"`
+	Channels     []string           `json:"channels"`
+	ThrottleRate service.NullInt    `json:"throttleRate"`
+	RateLimit    service.NullInt    `json:"rateLimit"`
+	Metadata     map[string]string  `json:"metadata"`
+	Version      int                `json:"version"`
+	CreatedAt    service.Timestamp  `json:"createdAt"`
+	UpdatedAt    service.Timestamp  `json:"updatedAt"`
+	Credentials  bool               `json:"surehookCredentials,omitempty"` // it has credentials that are not shown
+	Paused       bool               `json:"surehookPaused,omitempty"`      // its messages are queued and not sent
 }
 
-func viewAppEndpoint(c *Principal, ep *surehook.Endpoint) *AppEndpointView {
-	v := &AppEndpointView{ID: ep.ID, UID: NullString(ep.UID), Description: ep.Description, Disabled: !ep.Enabled,
-		Channels: append([]string(nil), ep.Subjects...), ThrottleRate: NullInt(throttleRate(ep)), Metadata: ep.Metadata, Version: 1,
-		CreatedAt: Timestamp(ep.CreatedAt), UpdatedAt: Timestamp(ep.UpdatedAt), Credentials: ep.Credentials != surehook.Credentials{}}
+func viewAppEndpoint(c *service.Principal, ep *surehook.Endpoint) *AppEndpointView {
+	v := &AppEndpointView{ID: ep.ID, UID: service.NullString(ep.UID), Description: ep.Description, Disabled: !ep.Enabled,
+		Channels: append([]string(nil), ep.Subjects...), ThrottleRate: service.NullInt(throttleRate(ep)), Metadata: ep.Metadata, Version: 1,
+		CreatedAt: service.Timestamp(ep.CreatedAt), UpdatedAt: service.Timestamp(ep.UpdatedAt), Credentials: ep.Credentials != surehook.Credentials{}}
 	v.Paused = ep.Limits.Paused
-	v.URL, _ = credential.Display(ep.URL, nil, c.may(surehook.PermWebhooksManage))
+	v.URL, _ = credential.Display(ep.URL, nil, c.May(surehook.PermWebhooksManage))
 	if !slices.Equal(ep.EventTypes, allTypes(ep)) {
 		for _, name := range ep.EventTypes {
 			v.EventTypes = append(v.EventTypes, svixid.TypeName(svixid.OperationalName(name)))
@@ -63,19 +64,19 @@ func throttleRate(ep *surehook.Endpoint) int {
 }
 
 // beginOwner is begin for the endpoints of an application, or of the platform if app is empty.
-func (s *Service) beginOwner(ctx context.Context, c *Principal, op *operation.Spec, in any, app string) (*surehook.Tenant, error) {
-	switch err := s.begin(c, op, in); {
+func (s *Service) beginOwner(ctx context.Context, c *service.Principal, op *operation.Spec, in any, app string) (*surehook.Tenant, error) {
+	switch err := s.shared.Begin(c, op, in); {
 	case err != nil:
 		return nil, err
 	case app != "":
 		return s.currentApplication(ctx, c, app)
 	case !c.IsPlatform():
-		return nil, &PermissionError{Scope: "platform"}
+		return nil, &service.PermissionError{Scope: "platform"}
 	}
 	return &surehook.Tenant{}, nil
 }
 
-func (s *Service) beginEndpointRef(ctx context.Context, c *Principal, op *operation.Spec, in any, ref EndpointRef) (*surehook.Endpoint, error) {
+func (s *Service) beginEndpointRef(ctx context.Context, c *service.Principal, op *operation.Spec, in any, ref EndpointRef) (*surehook.Endpoint, error) {
 	app, err := s.beginOwner(ctx, c, op, in, ref.App)
 	if err != nil {
 		return nil, err
@@ -90,7 +91,7 @@ type ListAppEndpointsRequest struct {
 }
 
 // ListAppEndpoints lists an application's endpoints.
-func (s *Service) ListAppEndpoints(ctx context.Context, c *Principal, in ListAppEndpointsRequest) (views []*AppEndpointView, _ error) {
+func (s *Service) ListAppEndpoints(ctx context.Context, c *service.Principal, in ListAppEndpointsRequest) (views []*AppEndpointView, _ error) {
 	app, denied := s.beginOwner(ctx, c, operation.ListAppEndpoints, &in, in.App)
 	apps, err := storage.ApplicationsOf(ctx, s.store)
 	if err := cmp.Or(denied, err); err != nil {
@@ -104,7 +105,7 @@ func (s *Service) ListAppEndpoints(ctx context.Context, c *Principal, in ListApp
 }
 
 // GetAppEndpoint returns an application's endpoint.
-func (s *Service) GetAppEndpoint(ctx context.Context, c *Principal, in EndpointRef) (*AppEndpointView, error) {
+func (s *Service) GetAppEndpoint(ctx context.Context, c *service.Principal, in EndpointRef) (*AppEndpointView, error) {
 	ep, err := s.beginEndpointRef(ctx, c, operation.GetAppEndpoint, &in, in)
 	if err != nil {
 		return nil, err
@@ -113,12 +114,12 @@ func (s *Service) GetAppEndpoint(ctx context.Context, c *Principal, in EndpointR
 }
 
 // DeleteAppEndpoint deletes an application's endpoint.
-func (s *Service) DeleteAppEndpoint(ctx context.Context, c *Principal, in EndpointRef) error {
+func (s *Service) DeleteAppEndpoint(ctx context.Context, c *service.Principal, in EndpointRef) error {
 	ep, err := s.beginEndpointRef(ctx, c, operation.DeleteAppEndpoint, &in, in)
 	if err != nil {
 		return err
 	}
-	return s.e.DeleteWebhook(ctx, ep.ID, c.actor())
+	return s.e.DeleteWebhook(ctx, ep.ID, c.Actor())
 }
 
 // SaveAppEndpointRequest is the input of CreateAppEndpoint and UpdateAppEndpoint.
@@ -131,11 +132,11 @@ type SaveAppEndpointRequest struct {
 // resumes reports whether the request patches disabled to false. A replacement does not
 // count, because clients send that field with every edit.
 func (in *SaveAppEndpointRequest) resumes() bool {
-	return !in.Replace && in.Body.Disabled == Optional[bool]{Set: true}
+	return !in.Replace && in.Body.Disabled == service.Optional[bool]{Set: true}
 }
 
 // CreateAppEndpoint creates an endpoint with the svix profile.
-func (s *Service) CreateAppEndpoint(ctx context.Context, c *Principal, in SaveAppEndpointRequest) (*AppEndpointView, error) {
+func (s *Service) CreateAppEndpoint(ctx context.Context, c *service.Principal, in SaveAppEndpointRequest) (*AppEndpointView, error) {
 	app, err := s.beginOwner(ctx, c, operation.CreateAppEndpoint, &in, in.App)
 	if err != nil {
 		return nil, err
@@ -144,7 +145,7 @@ func (s *Service) CreateAppEndpoint(ctx context.Context, c *Principal, in SaveAp
 }
 
 // newSvixWebhook validates and translates a new endpoint.
-func (s *Service) newSvixWebhook(ctx context.Context, c *Principal, app *surehook.Tenant, in *AppEndpointInput) (*engine.SvixWebhook, error) {
+func (s *Service) newSvixWebhook(ctx context.Context, c *service.Principal, app *surehook.Tenant, in *AppEndpointInput) (*engine.SvixWebhook, error) {
 	identity, err := in.Import.identity(c, svixid.Endpoint)
 	if err := cmp.Or(err, checkSvixHeaders(in.Headers, nil)); err != nil {
 		return nil, err
@@ -153,7 +154,7 @@ func (s *Service) newSvixWebhook(ctx context.Context, c *Principal, app *surehoo
 	if err != nil {
 		return nil, err
 	}
-	if err := s.types.permit(ctx, c, *p.EventTypes); err != nil {
+	if err := s.shared.PermitTypes(ctx, c, *p.EventTypes); err != nil {
 		return nil, err
 	}
 	w := engine.Webhook{Tenant: app.ID, URL: *p.URL, Description: *p.Description, EventTypes: *p.EventTypes, Subjects: *p.Subjects,
@@ -165,12 +166,12 @@ func (s *Service) newSvixWebhook(ctx context.Context, c *Principal, app *surehoo
 	return &engine.SvixWebhook{Webhook: w, ID: identity.ID, UID: *p.UID, CreatedAt: identity.CreatedAt}, nil
 }
 
-func (s *Service) createAppEndpoint(ctx context.Context, c *Principal, app *surehook.Tenant, in *AppEndpointInput) (*AppEndpointView, error) {
+func (s *Service) createAppEndpoint(ctx context.Context, c *service.Principal, app *surehook.Tenant, in *AppEndpointInput) (*AppEndpointView, error) {
 	w, err := s.newSvixWebhook(ctx, c, app, in)
 	if err != nil {
 		return nil, err
 	}
-	ep, err := s.e.CreateSvixWebhook(ctx, *w, c.actor())
+	ep, err := s.e.CreateSvixWebhook(ctx, *w, c.Actor())
 	if err != nil {
 		return nil, renameField(err, "basic_auth", "url")
 	}
@@ -178,7 +179,7 @@ func (s *Service) createAppEndpoint(ctx context.Context, c *Principal, app *sure
 }
 
 // UpdateAppEndpoint changes the settings that the Svix API shows, and keeps all others.
-func (s *Service) UpdateAppEndpoint(ctx context.Context, c *Principal, in SaveAppEndpointRequest) (_ *AppEndpointView, created bool, _ error) {
+func (s *Service) UpdateAppEndpoint(ctx context.Context, c *service.Principal, in SaveAppEndpointRequest) (_ *AppEndpointView, created bool, _ error) {
 	app, err := s.beginOwner(ctx, c, operation.UpdateAppEndpoint, &in, in.App)
 	if err != nil {
 		return nil, false, err
@@ -208,7 +209,7 @@ func (s *Service) UpdateAppEndpoint(ctx context.Context, c *Principal, in SaveAp
 	if err != nil {
 		return nil, false, err
 	}
-	enabled := !*cmp.Or(in.Body.Disabled.assigned(in.Replace), new(!ep.Enabled))
+	enabled := !*cmp.Or(in.Body.Disabled.Assigned(in.Replace), new(!ep.Enabled))
 	// Enabling resets the failure count, so it is requested only for a change, or to
 	// lift the hold that other profiles put on a new URL.
 	if enabled != ep.Enabled || p.URL != nil && ep.Profile != profile.Svix.Name {
@@ -218,12 +219,12 @@ func (s *Service) UpdateAppEndpoint(ctx context.Context, c *Principal, in SaveAp
 		p.Paused = new(false)
 	}
 	if p.URL != nil || p.EventTypes != nil || p.Subjects != nil || enabled && !ep.Enabled {
-		if err := s.types.permit(ctx, c, *cmp.Or(p.EventTypes, &ep.EventTypes)); err != nil {
+		if err := s.shared.PermitTypes(ctx, c, *cmp.Or(p.EventTypes, &ep.EventTypes)); err != nil {
 			return nil, false, err
 		}
 	}
-	p.RequireSecrets = c.endUser
-	if ep, err = s.e.UpdateWebhook(ctx, ep.ID, p, c.actor()); err != nil {
+	p.RequireSecrets = c.IsEndUser()
+	if ep, err = s.e.UpdateWebhook(ctx, ep.ID, p, c.Actor()); err != nil {
 		return nil, false, renameField(err, "basic_auth", "url")
 	}
 	return viewAppEndpoint(c, ep), false, nil

@@ -1,4 +1,4 @@
-package service
+package svix
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -28,17 +29,16 @@ type MessageAttempt struct {
 
 func messageAttemptID(a *messagelog.Attempt) string { return svixid.FromNative(svixid.Attempt, a.ID) }
 
-func (s *Service) viewMessageAttempt(ctx context.Context, c *Principal, a *messagelog.Attempt) MessageAttempt {
+func (s *Service) viewMessageAttempt(ctx context.Context, c *service.Principal, a *messagelog.Attempt) MessageAttempt {
 	v := MessageAttempt{ID: messageAttemptID(a), EndpointID: a.EndpointID, URL: engine.SentURL(&a.Attempt), HTTPStatus: a.HTTPStatus,
 		Succeeded: a.Status == surehook.AttemptSucceeded, Manual: engine.Manual(&a.Attempt), CreatedAt: a.CreatedAt, Duration: a.Duration, Event: a.Event}
 	if ep := s.e.Endpoint(a.EndpointKey); ep != nil {
 		masked := credential.MaskURL(ep.URL)
 		if v.URL = cmp.Or(v.URL, masked); v.URL == masked {
-			v.URL, _ = credential.Display(ep.URL, nil, c.may(surehook.PermWebhooksManage))
+			v.URL, _ = credential.Display(ep.URL, nil, c.May(surehook.PermWebhooksManage))
 		}
 	}
-	describeEvent(&a.Attempt, a.Event)
-	switch native := s.viewAttempt(ctx, c, &a.Attempt); {
+	switch native := s.shared.ViewAttempt(ctx, c, &a.Attempt, a.Event); {
 	case string(a.Response) == messagelog.Expunged, a.Event.Erased && a.HTTPStatus != 0:
 		v.Response = messagelog.Expunged
 	case a.HTTPStatus == 0:
@@ -58,7 +58,7 @@ func (at messageScope) attemptKey(ctx context.Context, q messagelog.Search, id s
 }
 
 // ListMessageAttempts lists the attempts of a message, of an endpoint, or of both.
-func (s *Service) ListMessageAttempts(ctx context.Context, c *Principal, in MessageQuery) (*MessagePage[MessageAttempt], error) {
+func (s *Service) ListMessageAttempts(ctx context.Context, c *service.Principal, in MessageQuery) (*MessagePage[MessageAttempt], error) {
 	at, err := s.beginMessages(ctx, c, operation.ListMessageAttempts, &in, in.MessagePath)
 	if err != nil {
 		return nil, err
@@ -83,7 +83,7 @@ func (s *Service) ListMessageAttempts(ctx context.Context, c *Principal, in Mess
 	}), nil
 }
 
-func (s *Service) beginAttempt(ctx context.Context, c *Principal, op *operation.Spec, in MessagePath) (messageScope, *messagelog.Attempt, error) {
+func (s *Service) beginAttempt(ctx context.Context, c *service.Principal, op *operation.Spec, in MessagePath) (messageScope, *messagelog.Attempt, error) {
 	at, err := s.beginMessages(ctx, c, op, &in, in)
 	if err != nil {
 		return at, nil, err
@@ -102,7 +102,7 @@ func (s *Service) beginAttempt(ctx context.Context, c *Principal, op *operation.
 }
 
 // GetMessageAttempt returns one attempt of a message.
-func (s *Service) GetMessageAttempt(ctx context.Context, c *Principal, in MessagePath) (MessageAttempt, error) {
+func (s *Service) GetMessageAttempt(ctx context.Context, c *service.Principal, in MessagePath) (MessageAttempt, error) {
 	_, a, err := s.beginAttempt(ctx, c, operation.GetMessageAttempt, in)
 	if err != nil {
 		return MessageAttempt{}, err
@@ -111,12 +111,12 @@ func (s *Service) GetMessageAttempt(ctx context.Context, c *Principal, in Messag
 }
 
 // ExpungeResponse erases the response to one attempt.
-func (s *Service) ExpungeResponse(ctx context.Context, c *Principal, in MessagePath) error {
+func (s *Service) ExpungeResponse(ctx context.Context, c *service.Principal, in MessagePath) error {
 	at, a, err := s.beginAttempt(ctx, c, operation.ExpungeResponse, in)
 	if err != nil {
 		return err
 	}
-	entry := s.audit(c, "event.erase", at.event.ID, `{"response":"`+a.ID+`"}`)
+	entry := s.shared.Audit(c, "event.erase", at.event.ID, `{"response":"`+a.ID+`"}`)
 	entry.Tenant = at.app.ID
 	if err := at.log.ExpungeResponse(ctx, &a.Attempt, entry); err != nil {
 		return err
@@ -127,11 +127,11 @@ func (s *Service) ExpungeResponse(ctx context.Context, c *Principal, in MessageP
 // AttemptCounts is the result of CountAttempts.
 type AttemptCounts struct {
 	surehook.StatsBucket
-	Unattempted int64 // deliveries that wait for their first attempt, up to mostPending
+	Unattempted int64 // deliveries that wait for their first attempt, up to MaxPendingCount
 }
 
 // CountAttempts sums an endpoint's attempts between After and Before, for up to 28 days.
-func (s *Service) CountAttempts(ctx context.Context, c *Principal, in MessageQuery) (sum AttemptCounts, err error) {
+func (s *Service) CountAttempts(ctx context.Context, c *service.Principal, in MessageQuery) (sum AttemptCounts, err error) {
 	const longest = 28 * 24 * time.Hour
 	at, err := s.beginMessages(ctx, c, operation.CountAttempts, &in, in.MessagePath)
 	if err != nil {
@@ -150,6 +150,6 @@ func (s *Service) CountAttempts(ctx context.Context, c *Principal, in MessageQue
 		return sum, err
 	}
 	sum.StatsBucket = buckets[0]
-	sum.Unattempted, err = at.log.Unattempted(ctx, messagelog.Search{Endpoint: at.endpoint.Key, After: since, Before: until, ScanLimit: mostPending})
+	sum.Unattempted, err = at.log.Unattempted(ctx, messagelog.Search{Endpoint: at.endpoint.Key, After: since, Before: until, ScanLimit: service.MaxPendingCount})
 	return sum, err
 }

@@ -1,0 +1,50 @@
+package service
+
+import (
+	"context"
+	"encoding/json"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/operation"
+)
+
+// AuditView is one change.
+type AuditView struct {
+	At        Timestamp       `json:"at" doc:"When the change was made."`
+	Actor     string          `json:"actor" doc:"The ID of the API key that made the change, or system."`
+	ActorName NullString      `json:"actor_name" doc:"The API key's current name."`
+	Action    string          `json:"action" doc:"The kind of change, such as webhook.create."`
+	Target    string          `json:"target" doc:"The ID of the changed object."`
+	TenantID  NullString      `json:"tenant_id" doc:"The tenant's ID."`
+	RequestID NullString      `json:"request_id" doc:"The ID of the request that made the change."`
+	Details   json.RawMessage `json:"details,omitempty" doc:"Additional information."`
+}
+
+// ListAuditRequest is the input of ListAudit.
+type ListAuditRequest struct {
+	Listing
+	TenantID string `query:"tenant_id" doc:"Only results for this tenant."`
+}
+
+// ListAudit lists audit log entries.
+func (s *Service) ListAudit(ctx context.Context, c *Principal, in ListAuditRequest) (*List[AuditView], error) {
+	p, err := s.beginList(c, operation.ListAudit, &in, "audit")
+	if err != nil {
+		return nil, err
+	}
+	tenant, err := c.tenantID(in.TenantID)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := s.store.ListAudit(ctx, tenant, p)
+	if err != nil {
+		return nil, err
+	}
+	return paged("audit", p, rows, func(a surehook.AuditEntry) int64 { return a.Key }, func(a surehook.AuditEntry) (AuditView, bool) {
+		v := AuditView{At: Timestamp(a.At), Actor: a.Actor, ActorName: NullString(a.ActorName), Action: a.Action, Target: a.Target, TenantID: NullString(a.Tenant), RequestID: NullString(a.RequestID)}
+		if a.Details != "" {
+			v.Details = json.RawMessage(a.Details)
+		}
+		return v, true
+	}), nil
+}

@@ -1,0 +1,168 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"slices"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/validator"
+)
+
+// EventTypeInput describes an event type.
+type EventTypeInput struct {
+	Description string          `json:"description,omitempty" maxLength:"4000" doc:"A description for people to read."`
+	Example     json.RawMessage `json:"example,omitempty" doc:"Example event data, as any JSON value."`
+	Schema      json.RawMessage `json:"schema,omitempty" doc:"JSON Schema for the event data. Remote references are not supported."`
+	Validate    bool            `json:"validate,omitempty" doc:"Whether to reject events whose data does not match the schema."`
+	Requires    string          `json:"requires,omitempty" maxLength:"64" doc:"A custom permission, such as mail:read. An API key needs it to subscribe to, replay or pull this type, and to enable, redirect or widen a subscribed endpoint. Existing subscriptions are not affected."`
+}
+
+// EventTypeView is an entry of the catalogue.
+type EventTypeView struct {
+	Name string `json:"name" doc:"The event type's name."`
+	EventTypeInput
+	CreatedAt Timestamp `json:"created_at" doc:"When the object was created."`
+	UpdatedAt Timestamp `json:"updated_at" doc:"When the object was last changed."`
+}
+
+func viewType(t *surehook.EventType) EventTypeView {
+	return EventTypeView{Name: t.Name, EventTypeInput: EventTypeInput{Description: t.Description, Example: t.Example, Schema: t.Schema, Validate: t.Validate, Requires: t.Requires},
+		CreatedAt: Timestamp(t.CreatedAt), UpdatedAt: Timestamp(t.UpdatedAt)}
+}
+
+// ByName names a thing by its name.
+type ByName struct {
+	Name string `path:"name" maxLength:"256" doc:"The event type's name. Encode a slash as %2F."`
+}
+
+// PutEventTypeRequest is the input of PutEventType.
+type PutEventTypeRequest struct {
+	ByName
+	Body EventTypeInput
+}
+
+// PutEventType creates or replaces an event type.
+func (s *Service) PutEventType(ctx context.Context, c *Principal, in PutEventTypeRequest) (*EventTypeView, error) {
+	if err := s.begin(c, operation.PutEventType, &in); err != nil {
+		return nil, err
+	}
+	b := &in.Body
+	if !accept.ValidType(in.Name) {
+		return nil, surehook.Invalid("name", accept.TypeRule)
+	}
+	if surehook.IsOperational(in.Name) {
+		return nil, surehook.Invalid("name", "is reserved for operational events")
+	}
+	if b.Validate && len(b.Schema) == 0 {
+		return nil, surehook.Invalid("validate", "requires a schema")
+	}
+	if b.Requires != "" && !permission(b.Requires) {
+		return nil, surehook.Invalid("requires", badPermission)
+	}
+	if len(b.Schema) > 0 {
+		if err := CheckSchema(ctx, b.Schema); err != nil {
+			return nil, surehook.Invalid("schema", "is not a valid JSON Schema: "+err.Error())
+		}
+	}
+	now := s.now()
+	t := &surehook.EventType{Name: in.Name, Description: b.Description, Example: b.Example, Schema: b.Schema, Validate: b.Validate, Requires: b.Requires, CreatedAt: now, UpdatedAt: now}
+	if err := s.saveEventType(ctx, c, t); err != nil {
+		return nil, err
+	}
+	return s.eventType(ctx, c, in.Name)
+}
+
+// CheckSchema returns an error unless schema is a JSON Schema that can validate events.
+func CheckSchema(ctx context.Context, schema []byte) error {
+	_, err := compileSchema(schema, func(doc any) (*validator.Schema, error) { return validator.CompileNew(ctx, doc) })
+	return err
+}
+
+func (s *Service) saveEventType(ctx context.Context, c *Principal, t *surehook.EventType) error {
+	if err := s.store.PutEventType(ctx, t, s.audit(c, "event_type.put", t.Name, "")); err != nil {
+		return err
+	}
+	s.types.forget()
+	return nil
+}
+
+// EventTypeList is the event catalog.
+type EventTypeList struct {
+	Items []EventTypeView `json:"items" doc:"The results."`
+}
+
+// ListEventTypes lists event types.
+func (s *Service) ListEventTypes(ctx context.Context, c *Principal, in NoInput) (*EventTypeList, error) {
+	if err := s.begin(c, operation.ListEventTypes, &in); err != nil {
+		return nil, err
+	}
+	rows, err := s.visibleTypes(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	rows = slices.DeleteFunc(rows, func(t *surehook.EventType) bool { return c.Tenant() != "" && AttributesOf(t).Archived })
+	out := &EventTypeList{}
+	out.Items = make([]EventTypeView, len(rows))
+	for i, t := range rows {
+		out.Items[i] = viewType(t)
+	}
+	return out, nil
+}
+
+// GetEventType returns an event type.
+func (s *Service) GetEventType(ctx context.Context, c *Principal, in ByName) (*EventTypeView, error) {
+	if err := s.begin(c, operation.GetEventType, &in); err != nil {
+		return nil, err
+	}
+	return s.eventType(ctx, c, in.Name)
+}
+
+func (s *Service) eventType(ctx context.Context, c *Principal, name string) (*EventTypeView, error) {
+	rows, err := s.visibleTypes(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	t := FindType(rows, name)
+	if t == nil {
+		return nil, surehook.Errorf(surehook.NotFound, "no such event type")
+	}
+	return new(viewType(t)), nil
+}
+
+// DeleteEventType deletes an event type.
+func (s *Service) DeleteEventType(ctx context.Context, c *Principal, in ByName) error {
+	if err := s.begin(c, operation.DeleteEventType, &in); err != nil {
+		return err
+	}
+	if err := s.store.DeleteEventType(ctx, in.Name, s.audit(c, "event_type.delete", in.Name, "")); err != nil {
+		return err
+	}
+	s.types.forget()
+	return nil
+}
+
+// AttributesOf returns an event type's attributes, which are zero if it has none.
+func AttributesOf(t *surehook.EventType) surehook.EventTypeAttributes {
+	return *cmp.Or(t.Attributes, new(surehook.EventTypeAttributes))
+}
+
+// visibleTypes returns the catalog. Tenants see a flagged type only with one of its flags.
+func (s *Service) visibleTypes(ctx context.Context, c *Principal) ([]*surehook.EventType, error) {
+	all, err := s.store.EventTypes(ctx)
+	return slices.DeleteFunc(all, func(t *surehook.EventType) bool {
+		flags := AttributesOf(t).FeatureFlags
+		return c.Tenant() != "" && len(flags) > 0 && !slices.ContainsFunc(flags, func(flag string) bool { return c.May(featureFlagPrefix + flag) })
+	}), err
+}
+
+// FindType returns the event type with a name, or nil.
+func FindType(all []*surehook.EventType, name string) *surehook.EventType {
+	if i := slices.IndexFunc(all, func(t *surehook.EventType) bool { return t.Name == name }); i >= 0 {
+		return all[i]
+	}
+	return nil
+}

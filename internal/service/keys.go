@@ -1,0 +1,133 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/operation"
+)
+
+// KeyInput is a key to make.
+type KeyInput struct {
+	Name        string   `json:"name,omitempty" maxLength:"200" doc:"The display name."`
+	TenantID    string   `json:"tenant_id,omitempty" maxLength:"200" doc:"Restricts the key to this tenant."`
+	PartnerID   string   `json:"partner_id,omitempty" maxLength:"200" doc:"Restricts the key to this partner and its tenants. Omit both tenant_id and partner_id to create a platform key."`
+	Permissions []string `json:"permissions" minItems:"1" maxItems:"50" doc:"Any of events:write, events:pull, webhooks:manage, read, admin (platform keys only) and the custom permissions that event types require."`
+}
+
+// KeyView is a key as it is shown: never itself.
+type KeyView struct {
+	ID          string     `json:"id" doc:"The object's ID."`
+	Name        string     `json:"name" doc:"The display name."`
+	Hint        string     `json:"hint" doc:"The key's last four characters."`
+	TenantID    NullString `json:"tenant_id" doc:"The tenant's ID."`
+	PartnerID   NullString `json:"partner_id" doc:"The partner's ID."`
+	Permissions []string   `json:"permissions" doc:"The key's permissions."`
+	CreatedAt   Timestamp  `json:"created_at" doc:"When the object was created."`
+	RevokedAt   Timestamp  `json:"revoked_at" doc:"When the key was revoked, or null."`
+	LastUsedAt  Timestamp  `json:"last_used_at" doc:"When the key was last used, or null if never. Can lag by a minute."`
+}
+
+// KeyCreated is a new key.
+type KeyCreated struct {
+	KeyView
+	Key string `json:"key" doc:"The API key. It will not be shown again."`
+}
+
+func viewKey(k *surehook.APIKey) KeyView {
+	return KeyView{ID: k.ID, Name: k.Name, Hint: k.Hint, TenantID: NullString(k.Tenant), PartnerID: NullString(k.Partner), Permissions: k.Permissions, CreatedAt: Timestamp(k.CreatedAt),
+		RevokedAt: Timestamp(k.RevokedAt), LastUsedAt: Timestamp(k.LastUsedAt)}
+}
+
+// CreateKeyRequest is the input of CreateKey.
+type CreateKeyRequest struct {
+	Idempotency
+	Body KeyInput
+}
+
+// CreateKey creates an API key.
+func (s *Service) CreateKey(ctx context.Context, c *Principal, in CreateKeyRequest) (*KeyCreated, error) {
+	if err := s.begin(c, operation.CreateKey, &in); err != nil {
+		return nil, err
+	}
+	b := &in.Body
+	if err := checkKey(b); err != nil {
+		return nil, err
+	}
+	return once(ctx, s, c, "createKey", in.IdempotencyKey, in.Body, func() (*KeyCreated, error) { return s.makeKey(ctx, c, b) })
+}
+
+const badPermission = "must be events:write, events:pull, webhooks:manage, read, admin or a custom permission with a colon, such as mail:read"
+
+var (
+	otherPermission = regexp.MustCompile(`^[a-z][a-z0-9_-]*(:[a-z0-9_.-]+)+$`)
+	ourPermission   = regexp.MustCompile(`^(events|webhooks):`) // where a name that isn't known is a slip
+)
+
+// permission tells names that a permission can have.
+func permission(name string) bool {
+	return slices.Contains(permissions, name) || len(name) <= 64 && otherPermission.MatchString(name) && !ourPermission.MatchString(name)
+}
+
+func checkKey(b *KeyInput) error {
+	bound := b.TenantID != "" || b.PartnerID != ""
+	const name = "must be at most 200 printable ASCII characters without spaces"
+	switch {
+	case b.TenantID != "" && b.PartnerID != "":
+		return surehook.Invalid("partner_id", "cannot be combined with tenant_id")
+	case bound && slices.Contains(b.Permissions, surehook.PermAdmin):
+		return surehook.Invalid("permissions", "cannot include admin for a tenant or partner key")
+	case b.TenantID != "" && !tenantName.MatchString(b.TenantID):
+		return surehook.Invalid("tenant_id", name)
+	case b.PartnerID != "" && !tenantName.MatchString(b.PartnerID):
+		return surehook.Invalid("partner_id", name)
+	}
+	if i := slices.IndexFunc(b.Permissions, func(p string) bool { return !permission(p) }); i >= 0 {
+		return surehook.Invalid(fmt.Sprintf("permissions[%d]", i), badPermission)
+	}
+	return nil
+}
+
+func (s *Service) makeKey(ctx context.Context, c *Principal, b *KeyInput) (*KeyCreated, error) {
+	tenant, err := c.tenantID(b.TenantID)
+	if err != nil {
+		return nil, err
+	}
+	token := newKeyText()
+	k := newKey(s.e.NewID("key"), b.Name, token, slices.Compact(slices.Sorted(slices.Values(b.Permissions))), s.now())
+	k.Tenant = tenant
+	k.Partner = b.PartnerID
+	a := s.audit(c, "key.create", k.ID, "")
+	a.Tenant = k.Tenant
+	if err := s.store.CreateKey(ctx, k, a); err != nil {
+		return nil, err
+	}
+	return &KeyCreated{KeyView: viewKey(k), Key: token}, nil
+}
+
+// ListKeys lists API keys.
+func (s *Service) ListKeys(ctx context.Context, c *Principal, in Listing) (*List[KeyView], error) {
+	p, err := s.beginList(c, operation.ListKeys, &in, "keys")
+	if err != nil {
+		return nil, err
+	}
+	rows, err := s.store.ListKeys(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	return paged("keys", p, rows, func(k *surehook.APIKey) int64 { return k.Key },
+		func(k *surehook.APIKey) (KeyView, bool) { return viewKey(k), true }), nil
+}
+
+// RevokeKey revokes an API key.
+func (s *Service) RevokeKey(ctx context.Context, c *Principal, in ByID) error {
+	if err := s.begin(c, operation.RevokeKey, &in); err != nil {
+		return err
+	}
+	err := s.store.RevokeKey(ctx, in.ID, s.audit(c, "key.revoke", in.ID, ""))
+	s.keys.forget()
+	return err
+}

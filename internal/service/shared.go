@@ -1,0 +1,91 @@
+package service
+
+import (
+	"context"
+	"reflect"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/operation"
+)
+
+// Shared gives the use cases in service/svix the rules and caches that they share with
+// this package's. Its methods do not authorize the caller, so transports must not use it.
+type Shared struct{ s *Service }
+
+// SharedOf returns the shared parts of a Service.
+func SharedOf(s *Service) Shared { return Shared{s} }
+
+// Engine returns the engine.
+func (x Shared) Engine() *engine.Engine { return x.s.e }
+
+// Now returns the service's time.
+func (x Shared) Now() time.Time { return x.s.now() }
+
+// ScanLimit returns the number of rows that one page of a search may examine.
+func (x Shared) ScanLimit() int { return x.s.opt.LookThrough }
+
+// Begin admits the caller, validates the input that in points to and applies the outbound limits.
+func (x Shared) Begin(c *Principal, op *operation.Spec, in any) error { return x.s.begin(c, op, in) }
+
+// Validate checks the part of an input at path by its struct tags.
+func (Shared) Validate(op *operation.Spec, in any, path string) error {
+	check := inputCheck{operation: op}
+	return check.value(reflect.ValueOf(in), reflect.StructField{}, path, false)
+}
+
+// Audit returns an audit entry for a change that does not pass through the engine.
+func (x Shared) Audit(c *Principal, action, target, details string) *surehook.AuditEntry {
+	return x.s.audit(c, action, target, details)
+}
+
+// Lock admits one request with a name at a time on this node.
+func (x Shared) Lock(ctx context.Context, name string) (unlock func(), err error) {
+	return x.s.flights.enter(ctx, name)
+}
+
+// VisibleTypes returns the event types that the caller may see.
+func (x Shared) VisibleTypes(ctx context.Context, c *Principal) ([]*surehook.EventType, error) {
+	return x.s.visibleTypes(ctx, c)
+}
+
+// SaveEventType stores an event type with an audit entry.
+func (x Shared) SaveEventType(ctx context.Context, c *Principal, t *surehook.EventType) error {
+	return x.s.saveEventType(ctx, c, t)
+}
+
+// PermitTypes fails if a pattern matches an event type whose permission the caller lacks.
+func (x Shared) PermitTypes(ctx context.Context, c *Principal, patterns []string) error {
+	return x.s.types.permit(ctx, c, patterns)
+}
+
+// CheckData validates an event's data if its type asks for that.
+func (x Shared) CheckData(ctx context.Context, c *Principal, eventType string, data []byte) error {
+	return x.s.types.check(ctx, eventType, data, &c.validation)
+}
+
+// Payloads reads the data of events in the given order, until it has at least maxBytes.
+func (x Shared) Payloads(ctx context.Context, events []int64, maxBytes int) (map[int64][]byte, error) {
+	return x.s.payloads(ctx, events, maxBytes)
+}
+
+// DataForbidden reports whether the caller may not read an event's data.
+func (x Shared) DataForbidden(ctx context.Context, c *Principal, eventType, eventPartner string) (bool, error) {
+	return x.s.dataForbidden(ctx, c, eventType, eventPartner)
+}
+
+// ViewAttempt returns the parts of an event's attempt that the caller may see.
+func (x Shared) ViewAttempt(ctx context.Context, c *Principal, a *surehook.Attempt, ev *surehook.Event) AttemptView {
+	describeEvent(a, ev)
+	return x.s.viewAttempt(ctx, c, a)
+}
+
+// RetireApplication ends an application's JWTs and remembers its uid, before it is deleted.
+func (x Shared) RetireApplication(ctx context.Context, app *surehook.Tenant) error {
+	now := x.s.now()
+	if err := x.s.expireJWTs(ctx, app.ID, jwtCutoff{IssuedUntil: now, At: now}); err != nil {
+		return err
+	}
+	return x.s.rememberUID(ctx, app)
+}

@@ -1,0 +1,28 @@
+// Package svix holds the use cases of the Svix API: applications, their endpoints and
+// messages, versioned event types and background tasks. They follow the rules of package
+// service, which also authenticates Svix's tokens, because the portal accepts them too.
+package svix
+
+import (
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service"
+)
+
+// Service implements the Svix use cases. It has no state of its own.
+type Service struct {
+	core   *service.Service
+	shared service.Shared
+	e      *engine.Engine
+	store  surehook.Store
+	now    func() time.Time
+}
+
+// New returns the use cases over a node's service.
+func New(core *service.Service) *Service {
+	shared := service.SharedOf(core)
+	e := shared.Engine()
+	return &Service{core: core, shared: shared, e: e, store: e.Store(), now: shared.Now}
+}

@@ -1,0 +1,172 @@
+package service
+
+import (
+	"context"
+	"regexp"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/service/operation"
+)
+
+// TenantInput names a tenant.
+type TenantInput struct {
+	Name       string `json:"name,omitempty" maxLength:"200" doc:"The display name."`
+	PartnerID  string `json:"partner_id,omitempty" maxLength:"200" doc:"The partner's ID."`
+	EventsDays int    `json:"events_days,omitempty" minimum:"0" maximum:"3650" doc:"Days to keep the tenant's events, attempts and dead letters. 0 uses the server's retention, which is 30 days by default."`
+
+	Metadata Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Your own keys and values, up to 4 KiB in total. If omitted, the stored metadata is kept. Null removes it."`
+}
+
+// TenantView is a tenant.
+type TenantView struct {
+	ID         string     `json:"id" doc:"The object's ID."`
+	Name       string     `json:"name" doc:"The display name."`
+	PartnerID  NullString `json:"partner_id" doc:"The partner's ID."`
+	EventsDays int        `json:"events_days" doc:"Retention in days. 0 means the server's default."`
+	CreatedAt  Timestamp  `json:"created_at" doc:"When the object was created."`
+
+	Metadata map[string]string `json:"metadata,omitempty" doc:"Your own keys and values."`
+	UID      string            `json:"uid,omitempty" doc:"The alias that was set through the Svix API."`
+}
+
+func viewTenant(t *surehook.Tenant) TenantView {
+	v := TenantView{ID: t.ID, UID: t.UID, Name: t.Name, PartnerID: NullString(t.Partner), EventsDays: t.EventsDays, CreatedAt: Timestamp(t.CreatedAt)}
+	if t.Metadata != nil {
+		v.Metadata = *t.Metadata
+	}
+	return v
+}
+
+// PutTenantRequest is the input of PutTenant.
+type PutTenantRequest struct {
+	ByID
+	Body TenantInput
+}
+
+var tenantName = regexp.MustCompile(`^[\x21-\x7e]{1,200}$`)
+
+// PutTenant creates or replaces a tenant.
+func (s *Service) PutTenant(ctx context.Context, c *Principal, in PutTenantRequest) (*TenantView, error) {
+	if err := s.begin(c, operation.PutTenant, &in); err != nil {
+		return nil, err
+	}
+	if !accept.Segment(in.ID) {
+		return nil, errPathID
+	}
+	id, err := c.tenantID(in.ID)
+	if err != nil {
+		return nil, err
+	}
+	t := &surehook.Tenant{ID: id, Name: in.Body.Name, Partner: in.Body.PartnerID, EventsDays: in.Body.EventsDays, CreatedAt: s.now(),
+		Metadata: in.Body.Metadata.patch(map[string]string{})}
+	if err := s.e.PutTenant(ctx, t, "tenant.put", c.Actor()); err != nil {
+		return nil, err
+	}
+	return s.tenant(ctx, c, id)
+}
+
+var errPathID = surehook.Invalid("id", "must be at most 200 printable ASCII characters without spaces, and cannot be . or ..")
+
+// TenantPatch holds the fields of a tenant to change.
+type TenantPatch struct {
+	Name       Optional[string] `json:"name,omitempty" required:"false" maxLength:"200" doc:"The display name. Null or an empty string clears it."`
+	PartnerID  Optional[string] `json:"partner_id,omitempty" required:"false" maxLength:"200" doc:"The tenant's partner. Null clears it. An empty string is rejected."`
+	EventsDays Optional[int]    `json:"events_days,omitempty" required:"false" minimum:"0" maximum:"3650" doc:"Retention in days. Null or 0 restores the server's default."`
+
+	Metadata Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Replaces all metadata. Null removes it."`
+}
+
+// UpdateTenantRequest is the input of UpdateTenant.
+type UpdateTenantRequest struct {
+	ByID
+	Body TenantPatch
+}
+
+// UpdateTenant updates a tenant.
+func (s *Service) UpdateTenant(ctx context.Context, c *Principal, in UpdateTenantRequest) (*TenantView, error) {
+	if err := s.begin(c, operation.UpdateTenant, &in); err != nil {
+		return nil, err
+	}
+	if !accept.Segment(in.ID) {
+		return nil, errPathID
+	}
+	id, err := c.tenantID(in.ID)
+	if err != nil {
+		return nil, err
+	}
+	b := &in.Body
+	t, err := s.e.UpdateTenant(ctx, id, engine.TenantPatch{Name: b.Name.patch(""), Partner: b.PartnerID.patch(""), EventsDays: b.EventsDays.patch(0),
+		Metadata: b.Metadata.patch(map[string]string{})}, c.Actor())
+	if err != nil {
+		return nil, err
+	}
+	return new(viewTenant(t)), nil
+}
+
+// ListTenants lists tenants.
+func (s *Service) ListTenants(ctx context.Context, c *Principal, in Listing) (*List[TenantView], error) {
+	p, err := s.beginList(c, operation.ListTenants, &in, "tenants")
+	if err != nil {
+		return nil, err
+	}
+	rows, err := s.store.ListTenants(ctx, c.Partner(), p)
+	if err != nil {
+		return nil, err
+	}
+	return paged("tenants", p, rows, func(t *surehook.Tenant) int64 { return t.Key },
+		func(t *surehook.Tenant) (TenantView, bool) { return viewTenant(t), true }), nil
+}
+
+// GetTenant returns a tenant.
+func (s *Service) GetTenant(ctx context.Context, c *Principal, in ByID) (*TenantView, error) {
+	if err := s.begin(c, operation.GetTenant, &in); err != nil {
+		return nil, err
+	}
+	id, err := c.tenantID(in.ID)
+	if err != nil {
+		return nil, err
+	}
+	return s.tenant(ctx, c, id)
+}
+
+func (s *Service) tenant(ctx context.Context, c *Principal, id string) (*TenantView, error) {
+	t, err := s.store.Tenant(ctx, id)
+	if err == nil && c.Partner() != "" && t.Partner != c.Partner() {
+		err = surehook.Errorf(surehook.NotFound, "no such tenant")
+	}
+	if err != nil {
+		return nil, err
+	}
+	return new(viewTenant(t)), nil
+}
+
+// DeleteTenant deletes a tenant's entry. An application of the Svix API needs its entry,
+// so only its partner and retention are cleared.
+func (s *Service) DeleteTenant(ctx context.Context, c *Principal, in ByID) error {
+	if err := s.begin(c, operation.DeleteTenant, &in); err != nil {
+		return err
+	}
+	t, err := s.store.Tenant(ctx, in.ID)
+	if surehook.CodeOf(err) == surehook.NotFound {
+		t, err = s.tenantByUID(ctx, c, in.ID)
+	}
+	if err != nil {
+		return err
+	}
+	if t.UID == "" && !svixid.Valid(svixid.App, t.ID) {
+		return s.e.DeleteTenant(ctx, t.ID, c.Actor())
+	}
+	_, err = s.e.UpdateTenant(ctx, t.ID, engine.TenantPatch{Partner: new(""), EventsDays: new(0)}, c.Actor())
+	return err
+}
+
+func (s *Service) tenantByUID(ctx context.Context, c *Principal, uid string) (*surehook.Tenant, error) {
+	id, err := c.tenantID(uid)
+	if err != nil {
+		return nil, err
+	}
+	return s.store.Tenant(ctx, id)
+}
