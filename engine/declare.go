@@ -4,11 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"maps"
-	"reflect"
-	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/endpointsettings"
 	"github.com/surehook/surehook/internal/core/seal"
 )
 
@@ -28,7 +26,7 @@ func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*
 		return nil, err
 	}
 	was, err := e.store.Endpoint(ctx, id)
-	if surehook.CodeOf(err) == surehook.NotFound && err != nil {
+	if surehook.CodeOf(err) == surehook.NotFound {
 		if err := e.setCredentials(want, w.Credentials); err != nil {
 			return nil, err
 		}
@@ -48,7 +46,7 @@ func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*
 	}
 	want.Limits = keepLegacyCap(was.Limits, w.Limits)
 	sameSecret := w.Secret == "" || e.holds(was, raw)
-	if sameSecret && declared(was, want) {
+	if sameSecret && endpointsettings.MatchesDeclaration(was, want) {
 		return was, nil
 	}
 	return e.change(ctx, id, func(ep *surehook.Endpoint) error {
@@ -57,16 +55,14 @@ func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*
 			if err != nil {
 				return err
 			}
-			ep.Secrets, ep.RetiredSecrets = surehook.Secrets{Current: sealed, Readable: isSvix(want)}, nil
+			ep.Secrets = surehook.Secrets{Current: sealed, Readable: isSvix(want)}
+			ep.RetiredSecrets = nil
 		}
 		if !ep.Enabled && want.Enabled {
 			ep.Health = surehook.Health{LastSuccessAt: ep.Health.LastSuccessAt}
 		}
-		ep.URL, ep.Description, ep.EventTypes, ep.Subjects, ep.Identities = want.URL, want.Description, want.EventTypes, want.Subjects, want.Identities
-		ep.Profile, ep.Envelope, ep.Signature, ep.Headers, ep.Limits, ep.Ordered = want.Profile, want.Envelope, want.Signature, want.Headers, want.Limits, want.Ordered
-		ep.Filter, ep.Transform, ep.SuccessStatuses, ep.Metadata = want.Filter, want.Transform, want.SuccessStatuses, want.Metadata
-		ep.Credentials = want.Credentials
-		ep.Enabled, ep.DisabledReason, ep.UpdatedAt = want.Enabled, want.DisabledReason, e.now()
+		endpointsettings.ApplyDeclaration(ep, want)
+		ep.UpdatedAt = e.now()
 		return nil
 	}, e.audit(by, "webhook.update", id, was.Tenant, ""))
 }
@@ -75,15 +71,4 @@ func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*
 func (e *Engine) holds(ep *surehook.Endpoint, raw []byte) bool {
 	has, err := e.keys.Open(seal.SecretTable, seal.CurrentColumn, ep.ID, ep.Secrets.Current)
 	return err == nil && ep.Secrets.Previous == "" && len(ep.RetiredSecrets) == 0 && bytes.Equal(has, raw)
-}
-
-// declared tells whether an endpoint is what is wanted, all but its secret.
-func declared(a, b *surehook.Endpoint) bool {
-	return a.URL == b.URL && a.Description == b.Description && slices.Equal(a.EventTypes, b.EventTypes) && slices.Equal(a.Subjects, b.Subjects) &&
-		slices.Equal(a.Identities, b.Identities) && a.Profile == b.Profile && a.Envelope == b.Envelope && a.Signature == b.Signature &&
-		maps.Equal(a.Headers, b.Headers) && slices.Equal(a.Limits.Waits, b.Limits.Waits) && a.Limits.Attempts == b.Limits.Attempts &&
-		a.Limits.Timeout == b.Limits.Timeout && a.Limits.Rate == b.Limits.Rate && a.Limits.Concurrency == b.Limits.Concurrency &&
-		a.Filter == b.Filter && a.Transform == b.Transform && slices.Equal(a.SuccessStatuses, b.SuccessStatuses) && maps.Equal(a.Metadata, b.Metadata) &&
-		a.Limits.LegacyConcurrency == b.Limits.LegacyConcurrency && reflect.DeepEqual(a.Credentials, b.Credentials) &&
-		a.Limits.MaxWait == b.Limits.MaxWait && a.Limits.Paused == b.Limits.Paused && a.Ordered == b.Ordered && a.Enabled == b.Enabled && a.DisabledReason == b.DisabledReason
 }

@@ -2,20 +2,17 @@ package postgres
 
 import (
 	"context"
-	"slices"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/endpointsettings"
 )
 
 // Data formats. A format is written only after every node can read it.
 const (
-	formatSealedCredentials = 1
-	formatReceiverSettings  = formatSealedCredentials // introduced by the same release
-	formatProviderOptions   = 2                       // oauth2.resource and tls.max_version
-
-	nodeFormat = formatProviderOptions // the newest that this release reads
+	formatSealedCredentials = endpointsettings.FormatReceiverSettings // introduced by the same release
+	nodeFormat              = endpointsettings.NewestFormat
 )
 
 // usesFormat reports whether a format is in use. The result holds until tx ends.
@@ -48,52 +45,16 @@ func (s *Store) adoptFormatIn(ctx context.Context, tx pgx.Tx, format int) (inUse
 
 // requireFormat refuses an endpoint with a setting that a registered node would ignore.
 func (s *Store) requireFormat(ctx context.Context, tx pgx.Tx, e *surehook.Endpoint) error {
-	setting, format := providerOption(e.Credentials), formatProviderOptions
-	if setting == "" {
-		setting = receiverSetting(e)
-		format = formatReceiverSettings
-	}
-	if setting == "" {
+	format, setting := endpointsettings.RequiredFormat(e)
+	if format == 0 {
 		return nil
 	}
-	if inUse, err := s.adoptFormatIn(ctx, tx, format); err != nil || inUse {
+	inUse, err := s.adoptFormatIn(ctx, tx, format)
+	if err != nil {
 		return err
 	}
-	return surehook.Errorf(surehook.Conflict, "%s cannot be used while a node of an older release is registered; upgrade or stop that node first", setting)
-}
-
-// providerOption names the first setting of c that needs formatProviderOptions, if any.
-func providerOption(c surehook.Credentials) string {
-	switch {
-	case c.OAuth2 != nil && c.OAuth2.Resource != "":
-		return "oauth2.resource"
-	case c.TLS != nil && c.TLS.MaxVersion == "1.2":
-		return "tls.max_version"
+	if !inUse {
+		return surehook.Errorf(surehook.Conflict, "%s cannot be used while a node of an older release is registered; upgrade or stop that node first", setting)
 	}
-	return ""
-}
-
-// receiverSetting names the first setting of e that needs formatReceiverSettings, if any.
-func receiverSetting(e *surehook.Endpoint) string {
-	switch {
-	case e.Profile == "svix":
-		return "the svix profile"
-	case e.Filter != "":
-		return "filter"
-	case e.Transform != "":
-		return "transform"
-	case len(e.SuccessStatuses) > 0:
-		return "success_statuses"
-	case e.Credentials.OAuth2 != nil:
-		return "oauth2"
-	case e.Credentials.BasicAuth != nil:
-		return "basic_auth"
-	case e.Credentials.TLS != nil:
-		return "tls"
-	case e.Credentials.SecondarySignature != nil:
-		return "secondary_signature"
-	case slices.ContainsFunc(e.EventTypes, surehook.IsOperational):
-		return "operational events"
-	}
-	return ""
+	return nil
 }

@@ -1,0 +1,99 @@
+// Package endpointsettings lists an endpoint's settings once, for the audit log, declared
+// endpoints and the guard against nodes that would ignore a setting.
+package endpointsettings
+
+import (
+	"slices"
+
+	"github.com/surehook/surehook"
+)
+
+// Data formats. A cluster stores a setting only after every node can read its format.
+const (
+	FormatReceiverSettings = 1
+	FormatProviderOptions  = 2
+
+	// NewestFormat is the newest format that this release reads.
+	NewestFormat = FormatProviderOptions
+)
+
+type endpoint = surehook.Endpoint
+
+type setting struct {
+	name  string // in the API and the audit log; empty if a change is not reported
+	label string // for people, if it differs from name
+	// field returns a pointer to the setting's value.
+	field func(*endpoint) any
+	// undeclared is set if a declaration neither compares nor copies the setting.
+	undeclared bool
+	// format is the data format that a non-zero value needs, if any.
+	format int
+	// values lists particular values that need a format.
+	values []guardedValue
+}
+
+type guardedValue struct {
+	name   string // completes "… cannot be used"
+	format int
+	used   func(*endpoint) bool
+}
+
+// table is in the order in which the audit log reports changes.
+var table = []setting{
+	{name: "url", label: "URL", field: func(e *endpoint) any { return &e.URL }},
+	{name: "description", field: func(e *endpoint) any { return &e.Description }},
+	{
+		name: "event_types", label: "event types", field: func(e *endpoint) any { return &e.EventTypes },
+		values: []guardedValue{{"operational events", FormatReceiverSettings, hasOperationalTypes}},
+	},
+	{name: "subjects", field: func(e *endpoint) any { return &e.Subjects }},
+	{name: "identity_ids", label: "identities", field: func(e *endpoint) any { return &e.Identities }},
+	{
+		name: "profile", field: func(e *endpoint) any { return &e.Profile },
+		values: []guardedValue{{"the svix profile", FormatReceiverSettings, hasSvixProfile}},
+	},
+	{name: "envelope", field: func(e *endpoint) any { return &e.Envelope }},
+	{name: "signature", field: func(e *endpoint) any { return &e.Signature }},
+	{name: "headers", field: func(e *endpoint) any { return &e.Headers }},
+	{name: "limits", field: func(e *endpoint) any { return &e.Limits.Waits }},
+	{name: "limits", field: func(e *endpoint) any { return &e.Limits.Attempts }},
+	{name: "limits", field: func(e *endpoint) any { return &e.Limits.Timeout }},
+	{name: "limits", field: func(e *endpoint) any { return &e.Limits.Rate }},
+	{name: "limits", field: func(e *endpoint) any { return &e.Limits.Concurrency }},
+	{name: "limits", field: func(e *endpoint) any { return &e.Limits.LegacyConcurrency }},
+	{name: "limits", field: func(e *endpoint) any { return &e.Limits.MaxWait }},
+	{name: "ordering", field: func(e *endpoint) any { return &e.Ordered }},
+	{name: "secret", field: func(e *endpoint) any { return &e.Secrets.Current }, undeclared: true},
+	{name: "enabled", field: func(e *endpoint) any { return &e.Enabled }},
+	{field: func(e *endpoint) any { return &e.DisabledReason }},
+	{name: "paused", field: func(e *endpoint) any { return &e.Limits.Paused }},
+	{name: "uid", field: func(e *endpoint) any { return &e.UID }, undeclared: true},
+	{name: "filter", field: func(e *endpoint) any { return &e.Filter }, format: FormatReceiverSettings},
+	{name: "transform", field: func(e *endpoint) any { return &e.Transform }, format: FormatReceiverSettings},
+	{name: "success_statuses", label: "success statuses", field: func(e *endpoint) any { return &e.SuccessStatuses }, format: FormatReceiverSettings},
+	{name: "metadata", field: func(e *endpoint) any { return &e.Metadata }},
+	{
+		name: "oauth2", label: "OAuth 2.0", field: func(e *endpoint) any { return &e.Credentials.OAuth2 }, format: FormatReceiverSettings,
+		values: []guardedValue{{"oauth2.resource", FormatProviderOptions, hasOAuthResource}},
+	},
+	{name: "basic_auth", label: "basic authentication", field: func(e *endpoint) any { return &e.Credentials.BasicAuth }, format: FormatReceiverSettings},
+	{
+		name: "tls", label: "TLS", field: func(e *endpoint) any { return &e.Credentials.TLS }, format: FormatReceiverSettings,
+		values: []guardedValue{{"tls.max_version", FormatProviderOptions, limitsTLSVersion}},
+	},
+	{name: "secondary_signature", label: "secondary signature", field: func(e *endpoint) any { return &e.Credentials.SecondarySignature }, format: FormatReceiverSettings},
+}
+
+func hasOperationalTypes(e *endpoint) bool {
+	return slices.ContainsFunc(e.EventTypes, surehook.IsOperational)
+}
+
+func hasSvixProfile(e *endpoint) bool { return e.Profile == "svix" }
+
+func hasOAuthResource(e *endpoint) bool {
+	return e.Credentials.OAuth2 != nil && e.Credentials.OAuth2.Resource != ""
+}
+
+func limitsTLSVersion(e *endpoint) bool {
+	return e.Credentials.TLS != nil && e.Credentials.TLS.MaxVersion == "1.2"
+}
