@@ -31,13 +31,27 @@ type snippet struct {
 // fence: the comment with what to do, the language, the code.
 var fence = regexp.MustCompile("(?m)^(?:<!-- test: ([a-z ]+) -->\n)?```([a-z]*)\n((?s:.*?))^```$")
 
-func snippets(t *testing.T) []snippet {
+// guide returns the receiving guide, followed by the README's section on the official packages.
+func guide(t *testing.T) string {
 	t.Helper()
-	raw, err := os.ReadFile("../../docs/receiving.md")
+	manual, err := os.ReadFile("../../docs/receiving.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	page := string(raw)
+	readme, err := os.ReadFile("README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, packages, found := strings.Cut(string(readme), "## The official packages")
+	if !found {
+		t.Fatal("README.md has no section on the official packages")
+	}
+	return string(manual) + packages
+}
+
+func snippets(t *testing.T) []snippet {
+	t.Helper()
+	page := guide(t)
 	var all []snippet
 	for _, m := range fence.FindAllStringSubmatchIndex(page, -1) {
 		s := snippet{line: strings.Count(page[:m[0]], "\n") + 1, lang: page[m[4]:m[5]], code: page[m[6]:m[7]]}

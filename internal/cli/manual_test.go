@@ -117,5 +117,5 @@ func (u *tutorial) follow(pages ...string) {
 func TestQuickStart(t *testing.T) { newTutorial(t).follow("README.md") }
 
 func TestManualExamples(t *testing.T) {
-	newTutorial(t).follow("docs/getting-started.md", "docs/publishing.md", "docs/cloudevents.md", "docs/retries.md", "docs/retention.md", "docs/concepts.md")
+	newTutorial(t).follow("docs/getting-started.md", "docs/publishing.md", "docs/retries.md", "docs/retention.md", "docs/concepts.md")
 }

@@ -35,6 +35,15 @@ func TestLimitsAreDocumented(t *testing.T) {
 		}
 		return `{"headers":{` + strings.Join(fields, ",") + `}}`
 	})
+	entries := func(field string) int {
+		return s.largestAccepted("PATCH", hook, func(n int) string {
+			names := make([]string, n)
+			for i := range names {
+				names[i] = fmt.Sprintf(`"n%d"`, i)
+			}
+			return `{"` + field + `":[` + strings.Join(names, ",") + `]}`
+		})
+	}
 	count := func(n int) string {
 		if n == 0 {
 			return "unlimited"
@@ -60,16 +69,17 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"Nesting of event data", f("%d levels", rawjson.MaxDepth), "", "400"},
 		{"Event type", f("%d characters", accept.MaxTypeLength), "", "400"},
 		{"Event ID", f("%d characters", idLength), "", "400"},
-		{"[CloudEvents](cloudevents.md) `id`, `type` and `subject`", f("%d bytes each", api.MaxAttributeBytes), "", "400"},
+		{"[CloudEvents](publishing.md#cloudevents) `id`, `type` and `subject`", f("%d bytes each", api.MaxAttributeBytes), "", "400"},
 		{"Event IDs in an erasure", count(engine.MaxEraseIDs), "", "400"},
 		{"Event IDs in a replay", count(engine.MaxReplayIDs), "", "400"},
 		{"Dead letters in a replay or discard", fromSpec(`components.schemas.IdsInBody.properties.ids.maxItems`), "", "400"},
 		{"Custom headers of an endpoint", f("%d, with values of up to %d KiB", headers, headerBytes>>10), "", "400"},
+		{"Event types, subjects and identities of an endpoint", f("%d, %d and %d", entries("event_types"), entries("subjects"), entries("identity_ids")), "", "400"},
 		{"Metadata of an endpoint or a tenant", f("%d entries, %d KiB in total", engine.MaxMetadataEntries, engine.MaxMetadataBytes>>10), "", "400"},
 		{"[Filter or transform](expressions.md)", f("%d bytes", engine.MaxExpressionBytes), "", "400"},
 		{"Cost of evaluating an expression", count(accept.MaxExpressionCost), "", "dead letter"},
 		{"Transformed body", f("%d KiB + 2 × event data", accept.BaseTransformBytes>>10), "", "dead letter"},
-		{"Receiver credentials and success statuses", "see [Receiver authentication](authentication.md)", "", "400"},
+		{"Receiver credentials", "see [Receiver authentication](authentication.md#limits)", "", "400"},
 		{"Endpoints of a tenant, a partner or the platform", count(c.MaxWebhooks), "`max-webhooks`", "422"},
 		{"Event schemas", "see [Schema validation](#schema-validation)", "", "400"},
 	} {
