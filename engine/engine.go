@@ -1,10 +1,14 @@
 // Package engine is Surehook as a library: the runtime that takes events in and
 // delivers them, inside your own program.
 //
-// Guarantee: an event whose Enqueue returned without an error is delivered at
-// least once to every endpoint that matched when it was accepted, or becomes a
-// dead letter that can be replayed. That holds across crashes of the process
-// and, with a store that syncs, of the machine.
+// Guarantee: an accepted event is delivered at least once to every endpoint that
+// matched when it was accepted, or becomes a dead letter that can be replayed,
+// unless the endpoint is deleted or the event is erased or expires first. That
+// holds across crashes of the process and, with a store that syncs, of the machine.
+//
+// An event is accepted when [Engine.Publish] returns no error. [Engine.Enqueue]
+// accepts or rejects each event separately, so its nil error is not enough: an
+// event is accepted only if the Err of its [Receipt] is nil too.
 //
 //	store, _ := sqlite.Open(ctx, "surehook.db", sqlite.Options{})
 //	e, _ := engine.New(engine.Options{Store: store, MasterKeys: keys})
@@ -116,10 +120,24 @@ type Options struct {
 	Entropy io.Reader                // ids and secrets; crypto/rand
 }
 
-// Try is one attempt as observers see it.
+// Try is one attempt, as passed to Options.Observe. Its fields are:
+//
+//	Endpoint *surehook.Endpoint // the endpoint that the attempt was for
+//	Event    *surehook.Event    // the event that was sent
+//	Attempt  *surehook.Attempt  // the result, which may not be recorded yet
+//	Decision surehook.Decision  // Finish (succeeded), Again (retry), Bury (dead letter) or Note (test)
+//	Wait     time.Duration      // the delay before the next attempt, if Decision is Again
+//	Host     string             // the host of the endpoint's URL
+//	First    bool               // whether this is the delivery's first attempt
 type Try = dispatch.Try
 
-// Arrival is a delivery's first success, after it was recorded.
+// Arrival is a delivery's first success, as passed to Options.Arrived after it was
+// recorded. Its fields are:
+//
+//	Attempt    *surehook.Attempt // the successful attempt
+//	OccurredAt time.Time         // when the event occurred
+//
+// Its method Latency returns the time from OccurredAt to the receiver's response.
 type Arrival = dispatch.Arrival
 
 // Notice tells the operator, out of band, that an endpoint was disabled.

@@ -5,13 +5,34 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch"
 )
 
-// Stats is where an engine's lanes stand at one moment.
+// Stats is a snapshot of an engine's lanes. A lane is one endpoint's delivery queue
+// in this process. The fields are:
+//
+//	Lanes    int   // lanes, counting an idle endpoint as an empty one
+//	Queued   int   // deliveries queued in memory
+//	Bytes    int64 // event data queued in memory
+//	InFlight int   // requests in flight
+//	Backlog  int   // results that are not recorded yet
+//
+//	Closed, Open, HalfOpen int // lanes by the state of their circuit breaker
 type Stats = dispatch.Stats
 
 // Stats looks at every lane. It is cheap enough for every scrape.
 func (e *Engine) Stats() Stats { return e.disp.Stats() }
 
-// LaneStats is where one endpoint's lane stands.
+// LaneStats is a snapshot of one endpoint's delivery queue in this process. Its fields are:
+//
+//	Endpoint *surehook.Endpoint
+//	Queued   int        // deliveries queued in memory
+//	InFlight int        // requests in flight
+//	Breaker  string     // the circuit breaker's state: closed, open or half_open
+//	Since    time.Time  // when the breaker opened
+//	Until    time.Time  // when an open breaker allows the next request
+//	Limit    int        // the current concurrency limit
+//	Adaptive bool       // whether Limit follows the receiver's capacity instead of a cap
+//	Waiting  WaitReason // why due deliveries are not being sent; empty if nothing delays them
+//
+// WaitReason is a string type. docs/scheduling.md#why-a-delivery-is-waiting lists its values.
 type LaneStats = dispatch.LaneStats
 
 // LaneStats looks at an endpoint's lane in this process; false: it has none.
