@@ -81,7 +81,7 @@ type WebhookPatch struct {
 	Profile     *string                     `json:"profile,omitempty" doc:"The retry policy and wire format."`
 	Envelope    *string                     `json:"envelope,omitempty" enum:"standard,payload,thin,cloudevents,pylota,purple-wolf.audit/v1,purple-wolf.audit/v2" doc:"The format of the request body."`
 	Headers     Optional[map[string]string] `json:"headers,omitempty" required:"false" doc:"Replaces all custom headers. Null removes them."`
-	Limits      Optional[Limits]            `json:"limits,omitempty" required:"false" doc:"The endpoint's limits. Null restores the profile's defaults."`
+	Limits      Optional[Limits]            `json:"limits,omitempty" required:"false" doc:"Replaces all of the endpoint's limits: an omitted rate limit, concurrency cap or retry schedule is removed. To change one limit, send the current limits with it. Null restores the profile's defaults."`
 	Ordering    *string                     `json:"ordering,omitempty" enum:"none,sequence" doc:"The delivery order. Changing it to sequence affects only events accepted afterward."`
 	Enabled     *bool                       `json:"enabled,omitempty" doc:"Enables or disables the endpoint. Enabling it resets the failure count."`
 	Paused      *bool                       `json:"paused,omitempty" doc:"Pauses or resumes the endpoint. While it is paused, deliveries stay pending and only tests are sent."`

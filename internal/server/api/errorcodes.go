@@ -108,7 +108,7 @@ var requestCodes = []reference.Code{
 // deliveryCodes explains why an attempt or a delivery failed.
 var deliveryCodes = []reference.Code{
 	deliveryCode(surehook.Timeout, "The receiver did not respond within the endpoint's timeout.",
-		"Respond before doing slow work, or raise `limits.timeout_ms`."),
+		"Respond before doing slow work, or raise `limits.timeout_ms`. PATCH replaces all of `limits`, so send its other fields too."),
 	deliveryCode(surehook.DNS, "The host name did not resolve.",
 		"Check the URL and its public DNS records."),
 	deliveryCode(surehook.TLS, "The TLS handshake failed, or the certificate is not trusted.",

@@ -45,6 +45,7 @@ func (s *server) webhooks() {
 	route(s, op{method: "GET", path: "/v1/webhooks", spec: operation.ListWebhooks, tag: tag, summary: "List endpoints"}, s.svc.ListWebhooks)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}", spec: operation.GetWebhook, tag: tag, summary: "Get an endpoint"}, s.svc.GetWebhook)
 	route(s, op{method: "PATCH", path: "/v1/webhooks/{id}", spec: operation.UpdateWebhook, tag: tag, summary: "Update an endpoint",
+		about:   "Omitted fields keep their values, but each given field is replaced as a whole. Sending limits with only timeout_ms removes the rate limit, the concurrency cap and the retry schedule.",
 		example: `{"event_types":["order.*","invoice.paid"]}`}, s.svc.UpdateWebhook)
 	routeNoContent(s, op{method: "DELETE", path: "/v1/webhooks/{id}", spec: operation.DeleteWebhook, tag: tag,
 		summary: "Delete an endpoint", about: "Deletes the endpoint and its pending deliveries."}, s.svc.DeleteWebhook)
