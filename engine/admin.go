@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // MaxEventBytes bounds one event's data.
@@ -85,7 +84,7 @@ func (e *Engine) UpdateTenant(ctx context.Context, id string, p TenantPatch, by 
 	defer e.tenancy.Unlock()
 	var t *surehook.Tenant
 	if err := e.moveTenant(id, func() (_ string, err error) {
-		if t, err = storage.UpdateTenant(ctx, e.store, id, p.apply, e.audit(by, "tenant.put", id, id, "")); err != nil {
+		if t, err = e.caps.Tenants.UpdateTenant(ctx, id, p.apply, e.audit(by, "tenant.put", id, id, "")); err != nil {
 			return "", err
 		}
 		return t.Partner, nil

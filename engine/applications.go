@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/svixid"
 )
 
@@ -43,7 +42,7 @@ func (e *Engine) Application(ctx context.Context, idOrUID string) (*surehook.Ten
 	if t, ok := cache.byName.Load(idOrUID); ok {
 		return t.(*surehook.Tenant), nil
 	}
-	apps, err := storage.ApplicationsOf(ctx, e.store)
+	apps, err := e.caps.RequireApplications()
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +72,7 @@ func (e *Engine) SaveApplication(ctx context.Context, id string, p ApplicationPa
 	if err := p.Check(); err != nil {
 		return nil, err
 	}
-	apps, err := storage.ApplicationsOf(ctx, e.store)
+	apps, err := e.caps.RequireApplications()
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +103,7 @@ func (p ApplicationPatch) Check() error {
 
 // DeleteApplication removes a tenant together with its endpoints and their pending deliveries.
 func (e *Engine) DeleteApplication(ctx context.Context, id string, by Actor) error {
-	apps, err := storage.ApplicationsOf(ctx, e.store)
+	apps, err := e.caps.RequireApplications()
 	if err != nil {
 		return err
 	}

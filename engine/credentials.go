@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"time"
-
-	"github.com/surehook/surehook/internal/core/credential"
 )
 
 // sealRetryInterval is the time between attempts to seal existing credentials.
@@ -15,8 +13,8 @@ const sealRetryInterval = 2 * time.Second
 // that an older release stored in clear text. If that is not possible yet, as during
 // a rolling upgrade, it continues in the background.
 func (e *Engine) sealCredentials(ctx context.Context) {
-	store, builtIn := credential.Find(ctx, e.store)
-	if !builtIn {
+	store := e.caps.Credentials
+	if store == nil {
 		return
 	}
 	store.SetKeys(e.keys)

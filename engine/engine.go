@@ -41,7 +41,6 @@ import (
 	"github.com/surehook/surehook/engine/internal/expr"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/seal"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -149,15 +148,20 @@ type Notice struct {
 	At        time.Time `json:"at"`
 }
 
+// capabilityHolder lets Engine embed storage.Holder without exporting a field.
+type capabilityHolder = storage.Holder
+
 // Engine takes events in and delivers them. Make one with New.
 type Engine struct {
+	capabilityHolder
+
 	apps applicationCache
 
 	expressions *expr.Evaluator
 
 	opt    Options
 	store  surehook.Store
-	feed   storage.ConfigFeed
+	caps   *storage.Capabilities
 	log    *slog.Logger
 	now    func() time.Time
 	keys   *seal.Keyring
@@ -233,15 +237,17 @@ func New(opt Options) (*Engine, error) {
 	e := &Engine{opt: opt, store: opt.Store, log: opt.Logger, now: opt.Now, keys: keys, client: client, texts: texts, index: fanout.New(),
 		entropy: newEntropy(opt.Entropy), outbox: make(chan struct{}, 1), stale: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 		ended: make(chan struct{}, 1), erased: make(chan struct{}, 1), kept: make(chan struct{}, 1)}
-	e.feed = storage.ConfigFeedOf(opt.Store)
+	e.caps = storage.Resolve(opt.Store)
+	e.capabilityHolder = storage.Hold(e.caps)
 	e.refresh = newReloader()
 	e.ctx, e.cancel = context.WithCancel(context.Background())
-	if store, builtIn := credential.Find(e.ctx, e.store); builtIn {
-		store.SetDefaultKeys(keys) // endpoints can be managed before Start
+	if e.caps.Credentials != nil {
+		e.caps.Credentials.SetDefaultKeys(keys) // endpoints can be managed before Start
 	}
 	e.expressions = expr.NewEvaluator()
 	e.handoff = newHandoff(opt.Handoff, opt.Logger)
-	e.disp = dispatch.New(dispatch.Options{Store: opt.Store, Client: client, Keyring: keys, Expressions: e.expressions, Logger: opt.Logger, Now: opt.Now,
+	e.disp = dispatch.New(dispatch.Options{Store: opt.Store, Claimer: e.caps.Claimer, Announcer: e.caps.Cluster, ExtraAttempts: e.caps.ExtraAttempts,
+		Client: client, Keyring: keys, Expressions: e.expressions, Logger: opt.Logger, Now: opt.Now,
 		Random: opt.Random, NewID: e.newULID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace,
 		Off: opt.APIOnly, MaxInFlight: requests, MaxMemory: opt.MaxMemory, DisabledEvent: e.disabledEvent, OnDisabled: e.onDisabled,
 		Gone: e.gone, Held: e.suspended, Window: opt.window(), Refresh: e.reload, DefaultConcurrency: opt.DefaultConcurrency})

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // Bounds of one erasure.
@@ -192,7 +191,7 @@ func (e *Engine) refuseSharedID(ctx context.Context, ev *surehook.Event, id stri
 	if ev.ID != id || ev.Tenant == "" {
 		return nil
 	}
-	others, err := storage.OtherTenants(ctx, e.store, ev)
+	others, err := e.caps.OtherTenants(ctx, ev)
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
-// unwrapped runs a test on both stores, without a wrapper that hides their optional methods.
+// unwrapped runs a test on both stores, without a wrapper, which would turn off their shortcuts.
 func unwrapped(t *testing.T, test func(t *testing.T, b *bed)) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		b := prepare(t)
@@ -114,7 +114,7 @@ func TestChangesAreReadInPages(t *testing.T) {
 					t.Errorf("%d endpoints were loaded, want %d", n, clones/2)
 				}
 				seen := make(map[int64]bool)
-				_, err := storage.ConfigFeedOf(b.opt.Store).Changes(t.Context(), 0, func(page []*surehook.Endpoint) {
+				_, err := storage.Of(b.Engine).Config.Changes(t.Context(), 0, func(page []*surehook.Endpoint) {
 					if len(page) > clones/4 {
 						t.Errorf("a page has %d endpoints", len(page))
 					}
@@ -143,7 +143,7 @@ func TestEveryTenantsPartnerAndRetentionIsRead(t *testing.T) {
 			}
 		}
 		days := 0
-		b.require(storage.ConfigFeedOf(b.opt.Store).Retentions(t.Context(), func(_ string, n int) error {
+		b.require(storage.Of(b.Engine).Config.Retentions(t.Context(), func(_ string, n int) error {
 			days += n
 			return nil
 		}))

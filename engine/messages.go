@@ -45,7 +45,7 @@ func (e *Engine) Resend(ctx context.Context, ep *surehook.Endpoint, ev *surehook
 	if ep.Tenant != ev.Tenant || ep.Scope() != surehook.ScopeTenant {
 		return surehook.Errorf(surehook.NotFound, "no such message")
 	}
-	log, err := messagelog.Of(e.store)
+	log, err := e.caps.RequireMessageLog()
 	if err != nil || !fanout.Queues(ep) {
 		return err
 	}
@@ -145,7 +145,7 @@ const taskStep = 500 // messages in one transaction
 
 // advanceTask passes a task's next messages to process, and resends the events that it returns.
 func (e *Engine) advanceTask(r *surehook.Replay, process func([]*messagelog.Message) ([]int64, error)) (more bool, err error) {
-	log, err := messagelog.Of(e.store)
+	log, err := e.caps.RequireMessageLog()
 	if err != nil {
 		return false, err
 	}

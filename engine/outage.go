@@ -104,15 +104,14 @@ func (e *Engine) lastSuccess(ctx context.Context, ep *surehook.Endpoint, before 
 	if ep.Health.LastSuccessAt.Before(before) { // it is not updated while the endpoint is healthy
 		earliestPossible = latest(earliestPossible, ep.Health.LastSuccessAt)
 	}
-	searcher, ok := e.store.(attemptlog.Searcher)
-	if !ok {
+	if e.caps.Attempts == nil {
 		return earliestPossible, nil
 	}
 	bounded, cancel := context.WithTimeout(ctx, maxSkippedTime)
 	defer cancel()
 	filter := attemptlog.Filter{Endpoint: ep.Key, Status: surehook.AttemptSucceeded, Until: before}
 	for page := (surehook.Page{Limit: 20}); ; {
-		attempts, resume, err := searcher.SearchAttempts(bounded, filter, page, scanLimit)
+		attempts, resume, err := e.caps.Attempts.SearchAttempts(bounded, filter, page, scanLimit)
 		if timedOut(ctx, bounded, err) {
 			return earliestPossible, nil
 		}

@@ -49,7 +49,7 @@ func (e *Engine) prune() {
 // are kept.
 func (e *Engine) pruneTenants() {
 	failed := ""
-	err := e.feed.Retentions(e.ctx, func(tenant string, days int) error {
+	err := e.caps.Config.Retentions(e.ctx, func(tenant string, days int) error {
 		before := e.now().Add(-time.Duration(days) * 24 * time.Hour)
 		total, err := e.pruneSteps(func() (int64, bool, error) { return e.store.PruneTenant(e.ctx, tenant, before, pruneStep) })
 		e.pruned(total, nil, tenant)

@@ -62,16 +62,16 @@ func (e *Engine) reload(ctx context.Context) error {
 func (e *Engine) loadAll(ctx context.Context) error {
 	r := e.refresh
 	if r.base == nil {
-		version, err := e.feed.Version(ctx)
+		version, err := e.caps.Config.Version(ctx)
 		if err != nil {
 			return err
 		}
 		r.base = &version
 	}
-	if err := e.feed.Partners(ctx, e.index.SetPartner); err != nil {
+	if err := e.caps.Config.Partners(ctx, e.index.SetPartner); err != nil {
 		return err
 	}
-	if err := e.feed.Endpoints(ctx, e.applyEndpoints); err != nil {
+	if err := e.caps.Config.Endpoints(ctx, e.applyEndpoints); err != nil {
 		return err
 	}
 	return e.advance(ctx, *r.base)
@@ -80,7 +80,7 @@ func (e *Engine) loadAll(ctx context.Context) error {
 // loadChanges reads the changes after the index's version.
 func (e *Engine) loadChanges(ctx context.Context) error {
 	since := e.index.Version()
-	version, err := e.feed.Changes(ctx, since, e.applyEndpoints)
+	version, err := e.caps.Config.Changes(ctx, since, e.applyEndpoints)
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/seal"
-	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/signing"
 )
 
@@ -68,7 +67,7 @@ func (e *Engine) ReadSecret(ctx context.Context, id string, by Actor) (string, e
 	if err != nil {
 		return "", surehook.Errorf(surehook.Conflict, "the secret cannot be decrypted; restore the master key or rotate the secret").WithCause(err)
 	}
-	apps, err := storage.ApplicationsOf(ctx, e.store)
+	apps, err := e.caps.RequireApplications()
 	if err == nil {
 		err = apps.Audit(ctx, e.audit(by, "webhook.read_secret", ep.ID, ep.Tenant, ""))
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/svixid"
 )
 
@@ -48,11 +47,10 @@ func (e *Engine) isTenantID(name string) bool {
 }
 
 func (e *Engine) readTenantID(ctx context.Context, name string) (id string, anyUID bool, err error) {
-	apps, unsupported := storage.ApplicationsOf(ctx, e.store)
-	if unsupported != nil {
-		return name, false, nil //nolint:nilerr // a custom store has no uids
+	if e.caps.Applications == nil {
+		return name, false, nil // a custom store has no uids
 	}
-	id, anyUID, err = apps.TenantID(ctx, name)
+	id, anyUID, err = e.caps.Applications.TenantID(ctx, name)
 	if err != nil {
 		return "", false, fmt.Errorf("finding the tenant: %w", err)
 	}

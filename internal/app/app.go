@@ -21,6 +21,7 @@ import (
 
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/service"
 )
@@ -197,7 +198,6 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 		return nil, err
 	}
 	a.stack.push("the store", func(context.Context) error { return store.Close() })
-	a.stopOnStoreFailure(store)
 	used, err := inUse(ctx, store)
 	if err != nil {
 		return nil, err
@@ -222,6 +222,7 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 	if err != nil {
 		return nil, err
 	}
+	a.stopOnStoreFailure(storage.Of(e).Monitor)
 	a.stack.push("the engine", e.Stop)
 	m.watch(e)
 	if err := e.Start(ctx); err != nil {

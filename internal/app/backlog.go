@@ -9,12 +9,13 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // watch adds what is asked of the engine and its store at each scrape.
 func (m *metrics) watch(e *engine.Engine) {
 	m.registry.MustRegister(&backlog{store: e.Store(), stats: e.Stats, pulls: e.PullStats, sentinels: e.SentinelCounts, now: time.Now})
-	m.registry.MustRegister(clockOffsetGauge(e.Store()))
+	m.registry.MustRegister(clockOffsetGauge(storage.Of(e).Cluster))
 	m.registry.MustRegister(storeUpGauge(e.Store()))
 }
 

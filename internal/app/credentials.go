@@ -11,15 +11,16 @@ import (
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/seal"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/sqlite"
 )
 
 // sealCredentials encrypts the credentials that an older release stored in clear
 // text. It leaves the work to the servers if the keys are not the store's, or if
 // older nodes are running.
-func sealCredentials(ctx context.Context, store surehook.Store, keys *seal.Keyring) error {
+func sealCredentials(ctx context.Context, store surehook.Store, credentials *credential.Store, keys *seal.Keyring) error {
 	err := keys.Check(ctx, store, false)
-	if credentials, builtIn := credential.Find(ctx, store); builtIn && err == nil {
+	if err == nil {
 		credentials.SetKeys(keys)
 		_, err = credentials.SealExisting(ctx)
 	}
@@ -43,6 +44,6 @@ func sealBeforeMove(ctx context.Context, cfg config.Config, path string) {
 		return
 	}
 	if store, err := sqlite.Open(ctx, path, sqlite.Options{}); err == nil { // refuses a move that has begun
-		_ = errors.Join(sealCredentials(ctx, store, ring), store.Close())
+		_ = errors.Join(sealCredentials(ctx, store, storage.Resolve(store).Credentials, ring), store.Close())
 	}
 }

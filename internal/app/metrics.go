@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // metrics are what Prometheus sees; docs/metrics.md lists them. Every label has a
@@ -142,11 +143,11 @@ func (m *metrics) batch(jobs int, took time.Duration, err error) {
 }
 
 // clockOffsetGauge is always 0 on SQLite, which uses this process's clock.
-func clockOffsetGauge(store surehook.Store) prometheus.Collector {
+func clockOffsetGauge(cluster storage.Cluster) prometheus.Collector {
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "surehook_clock_offset_seconds",
 		Help: "How far this node's clock is ahead of the database's; negative if it is behind."}, func() float64 {
-		if s, ok := store.(interface{ ClockOffset() time.Duration }); ok {
-			return s.ClockOffset().Seconds()
+		if cluster != nil {
+			return cluster.ClockOffset().Seconds()
 		}
 		return 0
 	})

@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/seal"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -59,10 +60,9 @@ func RotateMaster(ctx context.Context, cfg config.Config, online bool, entropy i
 		return out, err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	if s, shared := store.(interface {
-		Alone(ctx context.Context) error
-	}); shared && !online {
-		if err := s.Alone(ctx); err != nil {
+	caps := storage.Resolve(store)
+	if caps.Cluster != nil && !online {
+		if err := caps.Cluster.Alone(ctx); err != nil {
 			return out, err
 		}
 	}
@@ -104,7 +104,7 @@ func RotateMaster(ctx context.Context, cfg config.Config, online bool, entropy i
 	if err := r.prune(ctx, path, keys, &out); err != nil {
 		return out, err
 	}
-	return out, sealCredentials(ctx, store, r.ring) // last: from here on, the store returns decrypted credentials
+	return out, sealCredentials(ctx, store, caps.Credentials, r.ring) // last: from here on, the store returns decrypted credentials
 }
 
 func currentKeys(cfg config.Config, path string) ([][]byte, error) {

@@ -3,16 +3,12 @@ package app
 import (
 	"context"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // stopOnStoreFailure reports a store's permanent failure through Failed.
-func (a *App) stopOnStoreFailure(store surehook.Store) {
-	s, ok := store.(interface {
-		Failed() <-chan struct{}
-		Err() error
-	})
-	if !ok {
+func (a *App) stopOnStoreFailure(monitor storage.Monitor) {
+	if monitor == nil {
 		return
 	}
 	stopped := make(chan struct{})
@@ -23,9 +19,9 @@ func (a *App) stopOnStoreFailure(store surehook.Store) {
 	go func() {
 		select {
 		case <-stopped:
-		case <-s.Failed():
+		case <-monitor.Failed():
 			select {
-			case a.failed <- s.Err():
+			case a.failed <- monitor.Err():
 			default: // already failing
 			}
 		}

@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
-	"errors"
 	"strings"
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // An app token is a session that reaches one tenant through the Svix API and opens its portal.
@@ -52,17 +50,12 @@ func (x Shared) IssueAppToken(ctx context.Context, c *Principal, in AppTokenGran
 	return &AppToken{s.opt.Portal + "?token=" + token, token}, nil
 }
 
-type sessionExpirer interface {
-	ExpireSessions(ctx context.Context, kind surehook.SessionKind, tenant string, subjects []string, at time.Time, a *surehook.AuditEntry) error
-}
-
 // ExpireAppTokens ends a tenant's app tokens at a time: those with one of sessionIDs, or all.
 func (x Shared) ExpireAppTokens(ctx context.Context, c *Principal, tenant string, sessionIDs []string, at time.Time) error {
 	s := x.s
-	apps, err := storage.ApplicationsOf(ctx, s.store)
-	store, ok := apps.(sessionExpirer)
-	if !ok {
-		return cmp.Or(err, errors.ErrUnsupported)
+	apps, err := s.caps.RequireApplications()
+	if err != nil {
+		return err
 	}
 	if len(sessionIDs) == 0 {
 		if err := s.expireJWTs(ctx, tenant, jwtCutoff{IssuedUntil: s.now().Add(jwtLeeway), At: at}); err != nil {
@@ -71,7 +64,7 @@ func (x Shared) ExpireAppTokens(ctx context.Context, c *Principal, tenant string
 	}
 	a := s.audit(c, "app_token.expire", tenant, "")
 	a.Tenant = tenant
-	return store.ExpireSessions(ctx, sessionApp, tenant, sessionIDs, at, a)
+	return apps.ExpireSessions(ctx, sessionApp, tenant, sessionIDs, at, a)
 }
 
 // RevokeAppToken revokes the caller's app token. Deleting its session would let a JWT be adopted again.

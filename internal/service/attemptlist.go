@@ -71,11 +71,10 @@ func (s *Service) searchAttempts(ctx context.Context, c *Principal, ep *surehook
 		rows, err = s.store.EndpointAttempts(ctx, ep.Key, p)
 		return rows, 0, err
 	}
-	searcher, ok := s.store.(attemptlog.Searcher)
-	if !ok {
+	if s.caps.Attempts == nil {
 		return nil, 0, surehook.Errorf(surehook.InvalidRequest, "this store does not support attempt filters")
 	}
 	return searchInSteps(p, s.opt.LookThrough, func(p surehook.Page, n int) ([]surehook.Attempt, int64, error) {
-		return searcher.SearchAttempts(ctx, f, p, n)
+		return s.caps.Attempts.SearchAttempts(ctx, f, p, n)
 	})
 }

@@ -136,8 +136,7 @@ func (s *Service) lettersByID(ctx context.Context, c *Principal, in *BulkReplayI
 }
 
 func (s *Service) lettersByFilter(ctx context.Context, c *Principal, in *BulkReplayInput) (out selectedLetters, err error) {
-	scanner, ok := s.store.(storage.DeadLetterScanner)
-	if !ok {
+	if s.caps.DeadLetters == nil {
 		return out, surehook.Errorf(surehook.InvalidRequest, "this store does not support replaying dead letters by filter")
 	}
 	list := ListDeadLettersRequest{Since: in.Since, Until: in.Until}
@@ -155,7 +154,7 @@ func (s *Service) lettersByFilter(ctx context.Context, c *Principal, in *BulkRep
 		return out, err
 	}
 	for range bulkReplayScans {
-		if out.letters, out.next, err = scanner.ScanDeadLetters(ctx, f, out.next, bulkReplayStep); err != nil {
+		if out.letters, out.next, err = s.caps.DeadLetters.ScanDeadLetters(ctx, f, out.next, bulkReplayStep); err != nil {
 			return out, err
 		}
 		if len(out.letters) > 0 || out.next == (storage.DeadLetterPosition{}) {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -210,7 +209,7 @@ func (s *Service) GetEvent(ctx context.Context, c *Principal, in ByEvent) (*Even
 	if c.Tenant() != "" {
 		return &v, nil
 	}
-	others, err := storage.OtherTenants(ctx, s.store, ev)
+	others, err := s.caps.OtherTenants(ctx, ev)
 	if err != nil {
 		return nil, err
 	}

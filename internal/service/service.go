@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/sentinel"
 )
 
@@ -41,6 +42,7 @@ type Options struct {
 type Service struct {
 	e         *engine.Engine
 	store     surehook.Store
+	caps      *storage.Capabilities
 	log       *slog.Logger
 	now       func() time.Time
 	keys      *keyCache
@@ -69,7 +71,7 @@ func New(opt Options) *Service {
 	if opt.Sentinels == nil {
 		opt.Sentinels = sentinel.New(sentinel.Options{Engine: opt.Engine, Logger: opt.Logger})
 	}
-	s := &Service{e: opt.Engine, store: opt.Engine.Store(), log: opt.Logger, now: opt.Now, opt: opt}
+	s := &Service{e: opt.Engine, store: opt.Engine.Store(), caps: storage.Of(opt.Engine), log: opt.Logger, now: opt.Now, opt: opt}
 	s.closing, s.close = context.WithCancel(context.Background())
 	s.keys = newKeyCache(s.store, s.now, s.log)
 	s.types = newCatalogue(s.store, s.now, s.log)

@@ -9,22 +9,12 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/credential"
-	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
 // sharedMethods lets Store embed admin.Store without exporting a field.
 type sharedMethods = admin.Store
-
-// Tombstone implements surehook.Endpoints.
-func (s *Store) Tombstone(ctx context.Context, key int64) (*surehook.Endpoint, error) {
-	if credential.Provide(ctx, credential.Store{Vault: &s.vault, SealExisting: s.sealExisting}) || storage.Provide(ctx, admin.Applications{DB: adminDB{s}}) {
-		return nil, notFound("endpoint")
-	}
-	return admin.Tombstone(ctx, adminDB{s}, key)
-}
 
 // CreateReplay implements surehook.Replays. It fills in Key and times, and
 // Total unless it is set.

@@ -34,8 +34,8 @@ func (s *Store) Event(ctx context.Context, tenant *string, id string) (*surehook
 	return e, err
 }
 
-// EventTenants returns some of the tenants that have an event with an ID. It is for the engine's use.
-func (s *Store) EventTenants(ctx context.Context, id string, limit int) ([]string, error) {
+// eventTenants implements storage.Capabilities.EventTenants.
+func (s *Store) eventTenants(ctx context.Context, id string, limit int) ([]string, error) {
 	return list(ctx, s, pgx.RowTo[string], `SELECT tenant FROM surehook.event_keys WHERE id = $1
 		UNION ALL (SELECT tenant FROM surehook.event_keys WHERE id >= $2 AND id < $3 ORDER BY id LIMIT $4)`, id, id+" ", id+"!", limit)
 }

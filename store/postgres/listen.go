@@ -180,9 +180,6 @@ func (c *calls) add(endpoint int64) {
 	}
 }
 
-// Announce tells the other nodes that an endpoint has due deliveries. It does not block.
-func (s *Store) Announce(endpoint int64) { s.calls.add(endpoint) }
-
 func (c *calls) take() map[int64]bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

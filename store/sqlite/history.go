@@ -21,8 +21,8 @@ func (s *Store) Event(ctx context.Context, tenant *string, id string) (*surehook
 	return s.event(ctx, `e.key IN (`+eventKeyByID+`)`, id, *tenant)
 }
 
-// EventTenants returns some of the tenants that have an event with an ID. It is for the engine's use.
-func (s *Store) EventTenants(ctx context.Context, id string, limit int) ([]string, error) {
+// eventTenants implements storage.Capabilities.EventTenants.
+func (s *Store) eventTenants(ctx context.Context, id string, limit int) ([]string, error) {
 	var tenants []string
 	err := s.read(ctx, func(c *conn) error {
 		var tenant string

@@ -5,9 +5,10 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// These tests apply only to stores that implement the optional claim.Claimer.
+// These tests apply only to the built-in stores, which claim by class.
 var classTests = map[string]func(*env){
 	"ClaimByClass/separates first attempts from retries and replays": withClaimer(claimSeparatesClasses),
 	"ClaimByClass/newest first keeps the order of a sequence":        withClaimer(claimNewestKeepsOrder),
@@ -19,14 +20,15 @@ type claimFunc func(*surehook.Endpoint, claim.CrashPolicy, ...claim.Selection) [
 
 func withClaimer(test func(*env, claimFunc)) func(*env) {
 	return func(e *env) {
-		if _, ok := e.s.(claim.Claimer); !ok {
+		claimer := storage.Resolve(e.s).Claimer
+		if any(claimer) != any(e.s) { // a wrapper or a custom store
 			return
 		}
 		test(e, func(ep *surehook.Endpoint, p claim.CrashPolicy, selections ...claim.Selection) []surehook.Claim {
 			for i := range selections {
 				selections[i].MaxBytes = 1 << 20
 			}
-			out, err := claim.For(e.s).ClaimByClass(e.ctx, claim.Request{Endpoint: ep.Key, Crashes: p, Selections: selections})
+			out, err := claimer.ClaimByClass(e.ctx, claim.Request{Endpoint: ep.Key, Crashes: p, Selections: selections})
 			e.ok(err)
 			return out
 		})

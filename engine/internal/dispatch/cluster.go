@@ -82,7 +82,7 @@ func (l *lane) setBounds(lease *surehook.Lease) bool {
 	}
 	sharing := senders(lease, l.key)
 	nodes := max(len(sharing), 1)
-	secondary := nodes > 1 && l.d.announcer != nil && home(sharing, l.key) != lease.Epoch
+	secondary := nodes > 1 && l.d.opt.Announcer != nil && home(sharing, l.key) != lease.Epoch
 	l.limiter.Configure(l.route.limiterConfig(maximum, nodes, secondary))
 	if l.standingBy() {
 		l.wake(l.limiter.StandbyUntil())
@@ -120,7 +120,7 @@ func (l *lane) standingBy() bool {
 // node will not send them. Callers hold mu.
 func (l *lane) handOver() {
 	if l.standingBy() {
-		l.d.announcer.Announce(l.key)
+		l.d.opt.Announcer.Announce(l.key)
 	}
 }
 

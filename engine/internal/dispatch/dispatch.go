@@ -30,6 +30,8 @@ import (
 // Options of a dispatcher. Every field is required unless it says otherwise.
 type Options struct {
 	Store       store
+	Claimer     claim.Claimer
+	Announcer   claim.Announcer // nil if no other node shares the store
 	Client      client
 	Keyring     sealed
 	Expressions *expr.Evaluator
@@ -48,6 +50,8 @@ type Options struct {
 	MaxInFlight int                      // requests over all endpoints
 	MaxMemory   int                      // bytes of queued event data; see also inFlightFactor
 	Gather      time.Duration            // how long busy outcomes wait for company; 0: 5 ms, negative: not at all
+	// ExtraAttempts reports whether the store honors surehook.Outcome.Extra.
+	ExtraAttempts bool
 	// DefaultConcurrency caps endpoints that have no cap of their own. Zero makes them adaptive.
 	DefaultConcurrency int
 	// DisabledEvent makes the event that tells of a disabled endpoint.
@@ -81,13 +85,11 @@ const recordGrace = 3 * time.Second
 
 // Dispatcher runs the lanes of one node.
 type Dispatcher struct {
-	opt       Options
-	store     store
-	claimer   claim.Claimer
-	announcer claim.Announcer // nil if the store has none
-	client    client
-	log       *slog.Logger
-	now       func() time.Time
+	opt    Options
+	store  store
+	client client
+	log    *slog.Logger
+	now    func() time.Time
 
 	open     context.Context // ends when the drain begins
 	halt     context.CancelFunc
@@ -124,10 +126,9 @@ type Dispatcher struct {
 func New(opt Options) *Dispatcher {
 	d := &Dispatcher{opt: opt, store: opt.Store, client: opt.Client, log: opt.Logger, now: opt.Now, cut: make(chan struct{}),
 		lanes: make(map[int64]*lane), rows: make(chan struct{}, 1),
-		claimer: claim.For(opt.Store), scheduler: fairshare.New[*lane](opt.MaxInFlight, inFlightFactor*opt.MaxMemory),
+		scheduler: fairshare.New[*lane](opt.MaxInFlight, inFlightFactor*opt.MaxMemory),
 		createdAt: opt.Now(), rampBudget: newRampBudget()}
 	d.dormant = make(map[int64]*surehook.Endpoint)
-	d.announcer, _ = opt.Store.(claim.Announcer)
 	d.memory.limit = int64(opt.MaxMemory)
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	d.open, d.halt = context.WithCancel(d.ctx)

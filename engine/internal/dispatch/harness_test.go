@@ -368,6 +368,9 @@ func begin(t testing.TB, change ...func(*Options)) *desk {
 	for _, f := range change {
 		f(&opt)
 	}
+	opt.Claimer = opt.Store.(claim.Claimer)
+	opt.Announcer, _ = opt.Store.(claim.Announcer)
+	opt.ExtraAttempts = true
 	k.Dispatcher = New(opt)
 	if err := k.Start(); err != nil {
 		t.Fatal(err)

@@ -6,7 +6,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/limiter"
-	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/retry"
 )
 
@@ -27,7 +26,7 @@ var overloadPolicy = surehook.RetryPolicy{
 // allowsOverloadRetries reports whether a route may have attempts outside its retry
 // schedule. A custom store would count them, and so shorten the schedule.
 func (d *Dispatcher) allowsOverloadRetries(r *route) bool {
-	if _, builtIn := d.store.(claim.Claimer); !builtIn {
+	if !d.opt.ExtraAttempts {
 		return false
 	}
 	ownSchedule := len(r.Limits.Waits) > 0 || r.Limits.Attempts > 0

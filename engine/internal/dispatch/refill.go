@@ -110,7 +110,7 @@ func (l *lane) claim(kind claimKind) {
 	}
 	recalls := l.d.recalls.Load()
 	// An error must mean that nothing was claimed, so the claim can't be cancelled.
-	claims, err := l.d.claimer.ClaimByClass(context.WithoutCancel(l.d.ctx), request)
+	claims, err := l.d.opt.Claimer.ClaimByClass(context.WithoutCancel(l.d.ctx), request)
 	if err != nil {
 		l.claimFailed(err)
 		return

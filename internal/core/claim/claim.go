@@ -86,20 +86,13 @@ func Oldest(ctx context.Context, c Claimer, endpoint int64, limit, maxBytes int)
 	return claims[0], nil
 }
 
-// For returns the queue's Claimer. A store that implements only the public
-// contract gets one that ignores classes and returns the oldest deliveries.
-func For(q surehook.Queue) Claimer {
-	if c, ok := q.(Claimer); ok {
-		return c
-	}
-	return singleQueue{q}
-}
+// SingleQueue is a Claimer that ignores classes and returns the oldest deliveries.
+type SingleQueue struct{ Queue surehook.Queue }
 
-type singleQueue struct{ queue surehook.Queue }
-
-func (q singleQueue) ClaimByClass(ctx context.Context, r Request) ([]surehook.Claim, error) {
+// ClaimByClass implements Claimer.
+func (q SingleQueue) ClaimByClass(ctx context.Context, r Request) ([]surehook.Claim, error) {
 	claims := make([]surehook.Claim, len(r.Selections))
 	var err error
-	claims[0], err = q.queue.Claim(ctx, r.Endpoint, r.Selections[0].Limit, r.Selections[0].MaxBytes)
+	claims[0], err = q.Queue.Claim(ctx, r.Endpoint, r.Selections[0].Limit, r.Selections[0].MaxBytes)
 	return claims, err
 }

@@ -64,27 +64,3 @@ type Store struct {
 	// It keeps their versions and modification times, and may return ErrOldNodes.
 	SealExisting func(ctx context.Context) (int, error)
 }
-
-type findKey struct{}
-
-// Find returns the built-in store behind s, if there is one.
-//
-// Programs may wrap a store by embedding the public interface, which cannot gain
-// methods and hides all others from a type assertion. Find therefore asks through
-// the context of a Tombstone call. That context is already canceled, so other
-// implementations have no work to do.
-func Find(ctx context.Context, s surehook.Endpoints) (found Store, ok bool) {
-	ctx, cancel := context.WithCancel(context.WithValue(ctx, findKey{}, &found))
-	cancel()
-	_, _ = s.Tombstone(ctx, 0)
-	return found, found.Vault != nil
-}
-
-// Provide responds to Find, and reports whether ctx came from there.
-func Provide(ctx context.Context, s Store) bool {
-	found, ok := ctx.Value(findKey{}).(*Store)
-	if ok {
-		*found = s
-	}
-	return ok
-}

@@ -82,14 +82,6 @@ type Store interface {
 	Tasks(ctx context.Context, q Search, kind string, states []string) ([]*surehook.Replay, error)
 }
 
-// Of returns the queries of a built-in store.
-func Of(s surehook.Store) (Store, error) {
-	if p, ok := s.(interface{ MessageLog() Store }); ok {
-		return p.MessageLog(), nil
-	}
-	return nil, surehook.Errorf(surehook.InvalidRequest, "this store does not support the Svix API")
-}
-
 // ErrKeyTaken refuses an event because another one holds one of its Keys.
 var ErrKeyTaken error = surehook.Errorf(surehook.Conflict, "a message with this eventId already exists")
 

@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/surehook/surehook"
 )
@@ -32,31 +33,12 @@ type Applications interface {
 	Endpoint(ctx context.Context, tenant, idOrUID string) (*surehook.Endpoint, error)
 	Endpoints(ctx context.Context, tenant string, r IDRange) ([]*surehook.Endpoint, error)
 	EndpointsByKey(ctx context.Context, tenant string, keys []int64) ([]*surehook.Endpoint, error)
+	// ExpireSessions makes a tenant's sessions of one kind expire no later than at. With
+	// subjects, it changes only their sessions.
+	ExpireSessions(ctx context.Context, kind surehook.SessionKind, tenant string, subjects []string, at time.Time, a *surehook.AuditEntry) error
 	// Audit records an action that changes nothing.
 	Audit(ctx context.Context, a *surehook.AuditEntry) error
 }
 
 // ErrUnregisteredHolder is the cause of a Conflict with a tenant that has endpoints but no entry.
 var ErrUnregisteredHolder = errors.New("the uid is the ID of an unregistered tenant")
-
-type findKey struct{}
-
-// ApplicationsOf finds the built-in store behind s, even through a wrapper, in the
-// same way as credential.Find.
-func ApplicationsOf(ctx context.Context, s surehook.Endpoints) (found Applications, err error) {
-	ctx, cancel := context.WithCancel(context.WithValue(ctx, findKey{}, &found))
-	cancel()
-	if _, _ = s.Tombstone(ctx, 0); found == nil {
-		return nil, surehook.Errorf(surehook.Internal, "applications require the SQLite or PostgreSQL store")
-	}
-	return found, nil
-}
-
-// Provide responds to ApplicationsOf, and reports whether ctx came from there.
-func Provide(ctx context.Context, apps Applications) bool {
-	found, ok := ctx.Value(findKey{}).(*Applications)
-	if ok {
-		*found = apps
-	}
-	return ok
-}

@@ -6,7 +6,8 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// ConfigFeed reads a store's configuration. Each page is a snapshot of its own, so a reader
+// ConfigFeed reads a store's configuration in pages, so that no single read grows with
+// the number of endpoints or tenants. Each page is a snapshot of its own, so a reader
 // takes the Version first, and follows a full read with the Changes since then.
 type ConfigFeed interface {
 	// Version returns the version that a full read may start from.
@@ -22,20 +23,7 @@ type ConfigFeed interface {
 	Retentions(ctx context.Context, visit func(tenant string, days int) error) error
 }
 
-// ConfigSource is a store with a ConfigFeed of its own.
-type ConfigSource interface {
-	ConfigFeed() ConfigFeed
-}
-
-// ConfigFeedOf returns the store's ConfigFeed. For a store that implements only the public contract,
-// all endpoints are changes after version 0.
-func ConfigFeedOf(s surehook.Store) ConfigFeed {
-	if source, ok := s.(ConfigSource); ok {
-		return source.ConfigFeed()
-	}
-	return publicFeed{s}
-}
-
+// publicFeed uses only surehook.Store. All endpoints are changes after version 0.
 type publicFeed struct{ store surehook.Store }
 
 func (publicFeed) Version(context.Context) (int64, error) { return 0, nil }

@@ -10,7 +10,7 @@ import (
 // The zero value is both the start and the end.
 type DeadLetterPosition struct{ Endpoint, Event int64 }
 
-// DeadLetterScanner is implemented by both built-in stores.
+// DeadLetterScanner reads dead letters in replay order.
 type DeadLetterScanner interface {
 	// ScanDeadLetters examines up to limit dead letters after a position. It returns those
 	// that match f, and the position from which to continue.

@@ -6,7 +6,7 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// TenantUpdater is implemented by both built-in stores.
+// TenantUpdater changes some fields of a tenant.
 type TenantUpdater interface {
 	// UpdateTenant applies change to the stored tenant, or to a new one, in one
 	// transaction. change may set Name, Partner and EventsDays, and may run again
@@ -14,13 +14,11 @@ type TenantUpdater interface {
 	UpdateTenant(ctx context.Context, id string, change func(*surehook.Tenant), a *surehook.AuditEntry) (*surehook.Tenant, error)
 }
 
-// UpdateTenant uses the store's TenantUpdater. For other stores it reads and then writes, which
-// is atomic only if the caller excludes other writers.
-func UpdateTenant(ctx context.Context, s surehook.Tenants, id string, change func(*surehook.Tenant), a *surehook.AuditEntry) (*surehook.Tenant, error) {
-	if u, ok := s.(TenantUpdater); ok {
-		return u.UpdateTenant(ctx, id, change, a)
-	}
-	t, err := s.Tenant(ctx, id)
+// publicTenants reads and then writes, which is atomic only if the caller excludes other writers.
+type publicTenants struct{ store surehook.Tenants }
+
+func (p publicTenants) UpdateTenant(ctx context.Context, id string, change func(*surehook.Tenant), a *surehook.AuditEntry) (*surehook.Tenant, error) {
+	t, err := p.store.Tenant(ctx, id)
 	if surehook.CodeOf(err) == surehook.NotFound {
 		t, err = &surehook.Tenant{ID: id}, nil
 	}
@@ -28,5 +26,5 @@ func UpdateTenant(ctx context.Context, s surehook.Tenants, id string, change fun
 		return nil, err
 	}
 	change(t)
-	return t, s.PutTenant(ctx, t, a)
+	return t, p.store.PutTenant(ctx, t, a)
 }

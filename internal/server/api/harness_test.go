@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
@@ -47,9 +48,13 @@ func open(t testing.TB, with ...func(*engine.Options)) *site {
 	return s
 }
 
-// onBoth runs a test over each of the stores.
+// onBoth runs a test over each of the stores. It wraps the SQLite store, so that the suite
+// also covers wrappers; the tests that call open cover it without one.
 func onBoth(t *testing.T, f func(t *testing.T, s *site), with ...func(*engine.Options)) {
-	t.Run("SQLite", func(t *testing.T) { f(t, open(t, with...)) })
+	t.Run("SQLite", func(t *testing.T) {
+		wrap := func(o *engine.Options) { o.Store = enginetest.Wrap(o.Store) }
+		f(t, open(t, append(slices.Clone(with), wrap)...))
+	})
 	t.Run("PostgreSQL", func(t *testing.T) {
 		dsn := pgserver.Copy(t, "migrated", func(dsn string) error {
 			store, err := postgres.Open(t.Context(), dsn, postgres.Options{})

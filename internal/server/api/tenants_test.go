@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 func TestUpdatesKeepOmittedFields(t *testing.T) {
@@ -32,8 +33,8 @@ func TestUpdatesKeepOmittedFields(t *testing.T) {
 
 func TestConcurrentTenantUpdatesAreNotLost(t *testing.T) {
 	onBoth(t, func(t *testing.T, s *site) {
-		increment := func(store surehook.Tenants) {
-			if _, err := storage.UpdateTenant(t.Context(), store, "t", func(x *surehook.Tenant) { x.EventsDays++ }, nil); err != nil {
+		increment := func(store surehook.Store) {
+			if _, err := storage.Resolve(store).Tenants.UpdateTenant(t.Context(), "t", func(x *surehook.Tenant) { x.EventsDays++ }, nil); err != nil {
 				t.Error(err)
 			}
 		}
@@ -42,7 +43,7 @@ func TestConcurrentTenantUpdatesAreNotLost(t *testing.T) {
 			wg.Go(func() { increment(s.store) })
 		}
 		wg.Wait()
-		increment(struct{ surehook.Tenants }{s.store}) // a store without UpdateTenant
+		increment(enginetest.Wrap(s.store)) // a store without UpdateTenant
 		if days := s.admin("GET", "/v1/tenants/t", "").field("events_days"); days != 11.0 {
 			t.Errorf("%v of 11 updates were kept", days)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit/apptest"
@@ -36,7 +37,11 @@ func newSite(t *testing.T, change func(*config.Config)) site {
 	if change != nil {
 		change(&cfg)
 	}
-	return site{t, "http://" + apptest.Start(t, cfg, app.Options{Log: io.Discard}).Addr.String(), adminKey}
+	options := app.Options{Log: io.Discard}
+	if cfg.Database == "" { // SQLite is wrapped, so that the suite also covers wrappers
+		options.Engine = func(o *engine.Options) { o.Store = enginetest.Wrap(o.Store) }
+	}
+	return site{t, "http://" + apptest.Start(t, cfg, options).Addr.String(), adminKey}
 }
 
 func eachStore(t *testing.T, test func(s site)) {

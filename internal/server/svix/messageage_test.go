@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service"
 	usecase "github.com/surehook/surehook/internal/service/svix"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
@@ -60,7 +61,7 @@ func TestMessageKeysAndPayloadsExpire(t *testing.T) {
 		if _, _, err := a.store.PruneTenant(t.Context(), "a", time.Now().Add(time.Hour), 10); err != nil {
 			t.Fatal(err)
 		}
-		log, _ := messagelog.Of(a.store)
+		log := storage.Resolve(a.store).MessageLog
 		for _, key := range messagelog.Keys(first) {
 			if _, err := log.KeyHolder(t.Context(), key); surehook.CodeOf(err) != surehook.NotFound {
 				t.Errorf("%s outlived its event: %v", key, err)

@@ -87,7 +87,7 @@ func (s *Service) ensureApplication(ctx context.Context, c *service.Principal, i
 
 // appEndpoint finds an endpoint of an application that the caller may see.
 func (s *Service) appEndpoint(ctx context.Context, c *service.Principal, app *surehook.Tenant, idOrUID string) (*surehook.Endpoint, error) {
-	apps, err := storage.ApplicationsOf(ctx, s.store)
+	apps, err := s.caps.RequireApplications()
 	if err != nil || !c.Sees(app.ID) {
 		return nil, cmp.Or(err, error(errNoApplication))
 	}
@@ -115,7 +115,7 @@ func (s *Service) createApplication(ctx context.Context, c *service.Principal, i
 
 // currentApplication is application without the cache.
 func (s *Service) currentApplication(ctx context.Context, c *service.Principal, idOrUID string) (*surehook.Tenant, error) {
-	apps, err := storage.ApplicationsOf(ctx, s.store)
+	apps, err := s.caps.RequireApplications()
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +131,7 @@ type IDRange = storage.IDRange
 
 // ListApplications lists the registered tenants that the caller may see.
 func (s *Service) ListApplications(ctx context.Context, c *service.Principal, in IDRange) ([]*surehook.Tenant, error) {
-	apps, err := storage.ApplicationsOf(ctx, s.store)
+	apps, err := s.caps.RequireApplications()
 	if err := cmp.Or(s.shared.Begin(c, operation.ListApplications, &in), err); err != nil {
 		return nil, err
 	}

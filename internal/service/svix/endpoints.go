@@ -9,7 +9,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/credential"
-	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -93,7 +92,7 @@ type ListAppEndpointsRequest struct {
 // ListAppEndpoints lists an application's endpoints.
 func (s *Service) ListAppEndpoints(ctx context.Context, c *service.Principal, in ListAppEndpointsRequest) (views []*AppEndpointView, _ error) {
 	app, denied := s.beginOwner(ctx, c, operation.ListAppEndpoints, &in, in.App)
-	apps, err := storage.ApplicationsOf(ctx, s.store)
+	apps, err := s.caps.RequireApplications()
 	if err := cmp.Or(denied, err); err != nil {
 		return nil, err
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -63,7 +62,7 @@ func (s *Service) checkUnregisteredHolder(ctx context.Context, uid string) error
 	if uid == "" {
 		return nil
 	}
-	apps, err := storage.ApplicationsOf(ctx, s.store)
+	apps, err := s.caps.RequireApplications()
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/messagelog"
-	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -44,7 +43,7 @@ func (s *Service) beginMessages(ctx context.Context, c *service.Principal, op *o
 	if err = s.shared.Begin(c, op, in); err != nil {
 		return at, err
 	}
-	if at.log, err = messagelog.Of(s.store); err == nil {
+	if at.log, err = s.caps.RequireMessageLog(); err == nil {
 		at.app, err = s.application(ctx, c, path.App)
 	}
 	if err == nil && path.Endpoint != "" {
@@ -248,7 +247,7 @@ func (s *Service) ListDestinations(ctx context.Context, c *service.Principal, in
 
 // destinations pairs deliveries with their endpoints, and leaves out those that are not the application's.
 func (s *Service) destinations(ctx context.Context, c *service.Principal, app *surehook.Tenant, deliveries []surehook.DeliveryView) ([]*Destination, error) {
-	apps, err := storage.ApplicationsOf(ctx, s.store)
+	apps, err := s.caps.RequireApplications()
 	if err != nil {
 		return nil, err
 	}

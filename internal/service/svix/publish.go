@@ -93,7 +93,7 @@ func (s *Service) CreateMessage(ctx context.Context, c *service.Principal, in Cr
 // keyHolder returns the message that holds a key, if any. It releases the key if that
 // message is gone or was created before since.
 func (s *Service) keyHolder(ctx context.Context, key string, since time.Time) (*surehook.Event, error) {
-	log, err := messagelog.Of(s.store)
+	log, err := s.caps.RequireMessageLog()
 	if err != nil || key == "" {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -17,6 +18,7 @@ type Service struct {
 	shared service.Shared
 	e      *engine.Engine
 	store  surehook.Store
+	caps   *storage.Capabilities
 	now    func() time.Time
 }
 
@@ -24,5 +26,5 @@ type Service struct {
 func New(core *service.Service) *Service {
 	shared := service.SharedOf(core)
 	e := shared.Engine()
-	return &Service{core: core, shared: shared, e: e, store: e.Store(), now: shared.Now}
+	return &Service{core: core, shared: shared, e: e, store: e.Store(), caps: storage.Of(e), now: shared.Now}
 }

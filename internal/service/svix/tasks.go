@@ -78,7 +78,7 @@ func (s *Service) ListTasks(ctx context.Context, c *service.Principal, in TaskQu
 	if err := s.shared.Begin(c, operation.ListTasks, &in); err != nil {
 		return nil, err
 	}
-	log, err := messagelog.Of(s.store)
+	log, err := s.caps.RequireMessageLog()
 	if err != nil {
 		return nil, err
 	}

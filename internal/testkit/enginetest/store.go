@@ -70,3 +70,6 @@ func closeOnCleanup(t testing.TB, store io.Closer) {
 		}
 	})
 }
+
+// Wrap hides a store's type, as a program does that adds tracing or metrics to it.
+func Wrap(store surehook.Store) surehook.Store { return struct{ surehook.Store }{store} }

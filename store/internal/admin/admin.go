@@ -15,7 +15,8 @@ import (
 )
 
 // Store implements the administrative methods of surehook.Store. Both stores embed it,
-// so each exported method becomes part of their public API.
+// so each exported method becomes part of their public API. Put other queries on an
+// unexported type, and add it to Capabilities.
 type Store struct{ db DB }
 
 // New returns a Store that runs its statements on db.

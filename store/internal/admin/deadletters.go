@@ -39,8 +39,10 @@ func (s Store) ListDeadLetters(ctx context.Context, f surehook.DeadLetterFilter,
 	}))
 }
 
-// ScanDeadLetters implements storage.DeadLetterScanner.
-func (s Store) ScanDeadLetters(ctx context.Context, f surehook.DeadLetterFilter, after storage.DeadLetterPosition, limit int) ([]surehook.DeadLetter, storage.DeadLetterPosition, error) {
+// deadLetterScanner implements storage.DeadLetterScanner.
+type deadLetterScanner struct{ db DB }
+
+func (s deadLetterScanner) ScanDeadLetters(ctx context.Context, f surehook.DeadLetterFilter, after storage.DeadLetterPosition, limit int) ([]surehook.DeadLetter, storage.DeadLetterPosition, error) {
 	var next storage.DeadLetterPosition
 	letters, err := values(readHistory(ctx, s.db, func(tx HistoryTx) ([]*surehook.DeadLetter, error) {
 		set, err := receivers(tx, f.For, f.Endpoint, f.Tenant)

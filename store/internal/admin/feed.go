@@ -4,11 +4,7 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/storage"
 )
-
-// ConfigFeed returns the reader with which the engine loads the configuration in pages.
-func (s Store) ConfigFeed() storage.ConfigFeed { return feed(s) }
 
 // feed implements storage.ConfigFeed.
 type feed struct{ db DB }

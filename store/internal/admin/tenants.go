@@ -5,7 +5,6 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/storage"
 )
 
 var tenants = source[surehook.Tenant]{what: "tenant", from: `tenants`, columns: func(t *surehook.Tenant) columns {
@@ -19,8 +18,6 @@ func tenantColumns(t *surehook.Tenant) columns {
 		{"uid", &t.UID}, {"throttle_rate", &t.ThrottleRate}, {"updated_at", &t.UpdatedAt},
 	}
 }
-
-var _ storage.TenantUpdater = Store{}
 
 // PutTenant creates or replaces a tenant.
 func (s Store) PutTenant(ctx context.Context, t *surehook.Tenant, a *surehook.AuditEntry) error {

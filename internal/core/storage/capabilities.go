@@ -1,0 +1,75 @@
+package storage
+
+import (
+	"context"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/attemptlog"
+	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/messagelog"
+)
+
+// Capabilities is what a store offers beyond surehook.Store. A built-in store has the
+// same fields set whether it is wrapped or not. For a custom store, only Shortcuts is set.
+//
+// To add a capability, add a field here and set it in admin.Capabilities, or in each
+// store's capabilities method if its SQL differs.
+type Capabilities struct {
+	Shortcuts
+
+	Applications Applications
+	MessageLog   messagelog.Store
+	Attempts     attemptlog.Searcher
+	DeadLetters  DeadLetterScanner
+	Credentials  *credential.Store
+	// EventTenants returns some of the tenants that have an event with an ID.
+	EventTenants func(ctx context.Context, id string, limit int) ([]string, error)
+	// ExtraAttempts reports whether Record honors surehook.Outcome.Extra.
+	ExtraAttempts bool
+
+	Cluster Cluster // PostgreSQL only
+	Monitor Monitor // SQLite only
+}
+
+// Shortcuts are better versions of methods of surehook.Store, and are never nil. A wrapper
+// may override those methods, so for any store but a bare built-in one they call the methods.
+type Shortcuts struct {
+	Claimer  claim.Claimer // Claim
+	Config   ConfigFeed    // Changes and ListTenants
+	Tenants  TenantUpdater // Tenant and PutTenant
+	Payloads PayloadReader // EventByKey
+}
+
+// Cluster is a store that several nodes share.
+type Cluster interface {
+	claim.Announcer
+	// Alone returns an error if another node may be running.
+	Alone(ctx context.Context) error
+	// ClockOffset reports how far this node's clock is ahead of the database's.
+	ClockOffset() time.Duration
+}
+
+// Monitor is a store that can fail permanently.
+type Monitor interface {
+	// Failed is closed after such a failure, and Err then returns its cause.
+	Failed() <-chan struct{}
+	Err() error
+}
+
+// RequireApplications returns Applications, or an error for a custom store.
+func (c *Capabilities) RequireApplications() (Applications, error) {
+	if c.Applications == nil {
+		return nil, surehook.Errorf(surehook.Internal, "applications require the SQLite or PostgreSQL store")
+	}
+	return c.Applications, nil
+}
+
+// RequireMessageLog returns MessageLog, or an error for a custom store.
+func (c *Capabilities) RequireMessageLog() (messagelog.Store, error) {
+	if c.MessageLog == nil {
+		return nil, surehook.Errorf(surehook.InvalidRequest, "this store does not support the Svix API")
+	}
+	return c.MessageLog, nil
+}

@@ -1,0 +1,75 @@
+package storage
+
+import (
+	"context"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/claim"
+)
+
+// probeTimeout bounds the probe in a custom store, which treats it as a real query.
+const probeTimeout = time.Second
+
+// BuiltIn is the SQLite or PostgreSQL store itself, with its capabilities.
+type BuiltIn struct {
+	Store        surehook.Store
+	Capabilities Capabilities
+}
+
+// probeKey is the context key of the channel that receives a probe's result.
+type probeKey struct{}
+
+// Resolve returns the capabilities of a store. Call it once, after opening the store.
+//
+// Programs wrap a store by embedding surehook.Store, which cannot gain methods and hides
+// all others from a type assertion. Only a call of a public method reaches the store behind
+// such a wrapper. Resolve therefore reads the tombstone with key 0, which never exists, and
+// a built-in store responds through the call's context. See docs/adr/0019-store-capabilities.md.
+func Resolve(store surehook.Store) *Capabilities {
+	found := make(chan BuiltIn, 1)
+	ctx, cancel := context.WithTimeout(context.WithValue(context.Background(), probeKey{}, found), probeTimeout)
+	defer cancel()
+	_, _ = store.Tombstone(ctx, 0) // always an error
+
+	var builtIn BuiltIn
+	select {
+	case builtIn = <-found:
+	default:
+	}
+	capabilities := builtIn.Capabilities
+	if builtIn.Store != store {
+		capabilities.Shortcuts = Shortcuts{
+			Claimer:  claim.SingleQueue{Queue: store},
+			Config:   publicFeed{store},
+			Tenants:  publicTenants{store},
+			Payloads: publicPayloads{store},
+		}
+	}
+	return &capabilities
+}
+
+// AnswerProbe reports whether a call of Tombstone came from Resolve, and responds if so.
+func AnswerProbe(ctx context.Context, describe func() BuiltIn) bool {
+	found, isProbe := ctx.Value(probeKey{}).(chan BuiltIn)
+	if !isProbe {
+		return false
+	}
+	select {
+	case found <- describe():
+	default: // a wrapper repeated the call
+	}
+	return true
+}
+
+// Holder lets a public type, the engine, pass its store's capabilities to other packages
+// of this module without an exported method. The type embeds a Holder, and they call Of.
+type Holder struct{ capabilities *Capabilities }
+
+// Hold returns a Holder of c.
+func Hold(c *Capabilities) Holder { return Holder{c} }
+
+func (h *Holder) held() *Capabilities { return h.capabilities }
+
+// Of returns the capabilities that an engine resolved at startup.
+func Of(engine interface{ held() *Capabilities }) *Capabilities { return engine.held() }

@@ -1,0 +1,19 @@
+package admin
+
+import "github.com/surehook/surehook/internal/core/storage"
+
+// Capabilities returns the capabilities that both stores implement with shared SQL.
+func Capabilities(db DB) storage.Capabilities {
+	return storage.Capabilities{
+		Shortcuts: storage.Shortcuts{
+			Config:   feed{db},
+			Tenants:  Store{db},
+			Payloads: messageLog{db},
+		},
+		Applications:  Applications{DB: db},
+		MessageLog:    messageLog{db},
+		Attempts:      Store{db},
+		DeadLetters:   deadLetterScanner{db},
+		ExtraAttempts: true,
+	}
+}

@@ -1,0 +1,32 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/store/internal/admin"
+)
+
+// Tombstone implements surehook.Endpoints.
+func (s *Store) Tombstone(ctx context.Context, key int64) (*surehook.Endpoint, error) {
+	if storage.AnswerProbe(ctx, s.capabilities) {
+		return nil, notFound("endpoint")
+	}
+	return admin.Tombstone(ctx, adminDB{s}, key)
+}
+
+func (s *Store) capabilities() storage.BuiltIn {
+	c := admin.Capabilities(adminDB{s})
+	c.Claimer = s
+	c.Credentials = &credential.Store{Vault: &s.vault, SealExisting: s.sealExisting}
+	c.EventTenants = s.eventTenants
+	c.Cluster = clusterMember{s}
+	return storage.BuiltIn{Store: s, Capabilities: c}
+}
+
+// clusterMember implements storage.Cluster.
+type clusterMember struct{ *Store }
+
+func (m clusterMember) Announce(endpoint int64) { m.calls.add(endpoint) }
