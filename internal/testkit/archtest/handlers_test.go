@@ -53,8 +53,9 @@ func bypassesService(method *types.Func) bool {
 }
 
 // exportData finds the compiled type information of packages and their dependencies.
-func exportData(t *testing.T, pattern string) importer.Lookup {
-	out, err := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}", pattern).Output()
+func exportData(t *testing.T, patterns ...string) importer.Lookup {
+	args := []string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}"}
+	out, err := exec.Command("go", append(args, patterns...)...).Output()
 	if err != nil {
 		t.Fatal(err)
 	}
