@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,13 +16,22 @@ import (
 // keyStore counts what is written of keys.
 type keyStore struct {
 	surehook.Keys
+	mu     sync.Mutex // the timer that writes is not ordered with the test
 	writes []map[int64]time.Time
 	err    error
 }
 
 func (s *keyStore) KeysUsed(_ context.Context, used map[int64]time.Time) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.writes = append(s.writes, maps.Clone(used))
 	return s.err
+}
+
+func (s *keyStore) fail(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.err = err
 }
 
 func TestKeyUsesAreWrittenTogether(t *testing.T) {
@@ -34,6 +44,8 @@ func TestKeyUsesAreWrittenTogether(t *testing.T) {
 		wrote := func(what string, want ...map[int64]time.Time) {
 			t.Helper()
 			synctest.Wait()
+			s.mu.Lock()
+			defer s.mu.Unlock()
 			if len(s.writes) != len(want) {
 				t.Fatalf("%s: %d writes, want %d: %v", what, len(s.writes), len(want), s.writes)
 			}
@@ -56,11 +68,14 @@ func TestKeyUsesAreWrittenTogether(t *testing.T) {
 		time.Sleep(time.Hour) //nolint:forbidigo // in a bubble
 		wrote("nothing is used")
 
-		s.err = errors.New("the disk is full")
+		u.saw(1, at(99))
+		wrote("the first use after a pause, at once", map[int64]time.Time{1: at(99)})
+		s.fail(errors.New("the disk is full"))
 		u.saw(1, at(100))
 		u.saw(2, at(100))
+		time.Sleep(time.Minute) //nolint:forbidigo // in a bubble
 		wrote("a failure", map[int64]time.Time{1: at(100), 2: at(100)})
-		s.err = nil
+		s.fail(nil)
 		u.saw(2, at(200))
 		time.Sleep(time.Minute) //nolint:forbidigo // in a bubble
 		wrote("again, with what came since", map[int64]time.Time{1: at(100), 2: at(200)})
