@@ -43,15 +43,20 @@ unit race proof-short proof: test-deps
 # With its profile, cmd/surehook would need a second compilation of every package.
 vet unit race proof-short proof test-install lint lint-new fuzz: export GOFLAGS := $(shell $(GO) env GOFLAGS) -pgo=off
 
+unit race: export TMPDIR := $(shell scripts/test-tmpdir.sh)
+
 .PHONY: vet proof-short
 vet:
 	$(GO) vet ./...
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not formatted:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 
-unit: ## unit, store, API, CLI and end-to-end tests
-	$(GO) test -vet=off -p 3 -timeout 30m -skip '^TestProof' ./...
+# The slowest packages start first, so that no core is idle at the end.
+SLOWEST = ./engine ./internal/server/console ./store/postgres ./internal/testkit/modeltest ./internal/testkit/growthtest
 
-RACED = ./engine/internal/fanout ./internal/core/egress ./store/...
+unit: ## unit, store, API, CLI and end-to-end tests
+	$(GO) test -vet=off -p 3 -timeout 30m -skip '^TestProof' $(SLOWEST) ./...
+
+RACED = ./store/... ./internal/core/egress ./internal/service ./internal/service/svix $(addprefix ./engine/internal/,auth expr fanout)
 # -short reduces the workloads. SUREHOOK_TEST_EXTENDED keeps the slow and the PostgreSQL tests.
 RACE = SUREHOOK_TEST_EXTENDED=1 CGO_ENABLED=1 $(GO) test -vet=off -race -short -timeout 15m
 # The engine's tests in which much happens at once.

@@ -9,7 +9,6 @@ import (
 	"flag"
 	"log/slog"
 	"net/netip"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -20,6 +19,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/sqlite"
@@ -62,7 +62,7 @@ func start(t testing.TB, change ...func(*engine.Options)) *bed {
 // prepare is start without the start.
 func prepare(t testing.TB, change ...func(*engine.Options)) *bed {
 	t.Helper()
-	b := &bed{t: t, path: filepath.Join(t.TempDir(), "surehook.db"), logs: &testkit.Buffer{}, rung: make(chan struct{}, 1)}
+	b := &bed{t: t, path: enginetest.MigratedFile(t, t.TempDir()), logs: &testkit.Buffer{}, rung: make(chan struct{}, 1)}
 	b.opt = engine.Options{MasterKeys: [][]byte{masterKey}, AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
 		Observe: b.observe, Logger: slog.New(slog.NewTextHandler(b.logs, &slog.HandlerOptions{Level: slog.LevelDebug})), Now: b.now}
 	for _, f := range change {

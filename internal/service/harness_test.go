@@ -7,13 +7,13 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"path/filepath"
 	"reflect"
 	"testing"
 	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/store/sqlite"
 )
 
@@ -26,7 +26,7 @@ func must[T any](v T, err error) T {
 
 // newService returns a Service over a running engine and a SQLite file.
 func newService(t *testing.T, limits RequestLimits) *Service {
-	store := must(sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "surehook.db"), sqlite.Options{}))
+	store := must(sqlite.Open(t.Context(), enginetest.MigratedFile(t, t.TempDir()), sqlite.Options{}))
 	e := must(engine.New(engine.Options{Store: store, MasterKeys: [][]byte{bytes.Repeat([]byte{7}, 32)},
 		AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}}))
 	if err := e.Start(t.Context()); err != nil {

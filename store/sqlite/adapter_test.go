@@ -13,7 +13,7 @@ import (
 
 // SQLite ignores a partial index unless the translated statement repeats its condition.
 func TestSharedStatementsUseTheirIndexes(t *testing.T) {
-	s, ctx := openFile(t, tempFile(t), Options{FreeFloor: -1}), t.Context()
+	s, ctx := openFile(t, migratedFile(t), Options{FreeFloor: -1}), t.Context()
 	_, err := s.ForgetPullSessions(ctx, time.Hour, 10)
 	plans := make(map[string]string)
 	if err := errors.Join(err,

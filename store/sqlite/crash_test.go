@@ -88,7 +88,7 @@ func checkAnswered(t *testing.T, path string, answered []string, atLeast int) {
 
 // An I/O error leaves it unknown what is in the file: it is opened anew.
 func TestOpenedAnewAfterAnIOError(t *testing.T) {
-	s := openFile(t, tempFile(t), Options{FreeFloor: -1})
+	s := openFile(t, migratedFile(t), Options{FreeFloor: -1})
 	held, err := add(t, s, "e1", 10, true)
 	if err != nil {
 		t.Fatal(err)
@@ -153,7 +153,7 @@ func TestKeysAreNeverGivenOutAgain(t *testing.T) {
 // A change that was rolled back leaves appends as they were: they are checked
 // against what is in the file.
 func TestRolledBackChangeLeavesAppendsAlone(t *testing.T) {
-	s := openFile(t, tempFile(t), Options{FreeFloor: -1})
+	s := openFile(t, migratedFile(t), Options{FreeFloor: -1})
 	version := s.config.Load()
 	if err := s.write(1, func(c *conn) error {
 		if err := s.bumpConfig(c, 1); err != nil {
@@ -174,7 +174,7 @@ func TestRolledBackChangeLeavesAppendsAlone(t *testing.T) {
 // A job that fails must not take down those that share its transaction, and an
 // event that the file won't take is refused alone.
 func TestOneBadEventIsRefusedAlone(t *testing.T) {
-	s := openFile(t, tempFile(t), Options{FreeFloor: -1})
+	s := openFile(t, migratedFile(t), Options{FreeFloor: -1})
 	if err := s.write(1, func(c *conn) error {
 		return c.Exec(`CREATE TRIGGER poison BEFORE INSERT ON events WHEN NEW.type = 'bad' BEGIN SELECT RAISE(ABORT, 'no'); END`)
 	}); err != nil {
@@ -210,7 +210,7 @@ func TestOneBadEventIsRefusedAlone(t *testing.T) {
 
 // M-06, M-07: nothing is refused beside a backup, and nothing lost.
 func TestBackupUnderLoad(t *testing.T) {
-	s := openFile(t, tempFile(t), Options{FreeFloor: -1})
+	s := openFile(t, migratedFile(t), Options{FreeFloor: -1})
 	ep, err := s.Endpoint(t.Context(), "whk_1")
 	if err != nil {
 		t.Fatal(err)

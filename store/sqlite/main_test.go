@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // childFile names the file that this process, started again by a test, writes
@@ -180,3 +181,14 @@ func whole(t *testing.T, s *Store) {
 		t.Fatalf("integrity: %s, %v", verdict, err)
 	}
 }
+
+var migrated = testkit.FileTemplate{Create: func(path string) error {
+	s, err := Open(context.Background(), path, Options{FreeFloor: -1})
+	if err != nil {
+		return err
+	}
+	return s.Close()
+}}
+
+// migratedFile is tempFile with the current schema, for tests that are not about creating it.
+func migratedFile(t *testing.T) string { return migrated.CopyTo(t, tempFile(t)) }

@@ -13,7 +13,7 @@ import (
 // may walk a table that grows, nor an endpoint's whole log to find one event,
 // nor sort more than one event's or one page's rows.
 func TestQueryPlans(t *testing.T) {
-	s := openFile(t, tempFile(t), Options{FreeFloor: -1})
+	s := openFile(t, migratedFile(t), Options{FreeFloor: -1})
 	useEverything(t, s)
 	plans := make(map[string]string)
 	explain := func(c *conn) error { return explainAll(c, plans) }

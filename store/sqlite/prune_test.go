@@ -40,7 +40,7 @@ func grown(t *testing.T, n int) *Store {
 	t.Helper()
 	now := time.Now()
 	at := now.Add(-100 * 24 * time.Hour)
-	s := openFile(t, tempFile(t), Options{FreeFloor: -1, Now: func() time.Time { return at }})
+	s := openFile(t, migratedFile(t), Options{FreeFloor: -1, Now: func() time.Time { return at }})
 	ep, err := s.Endpoint(t.Context(), "whk_1")
 	if err != nil {
 		t.Fatal(err)

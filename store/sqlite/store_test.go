@@ -1,7 +1,6 @@
 package sqlite
 
 import (
-	"path/filepath"
 	"testing"
 
 	"github.com/surehook/surehook"
@@ -10,7 +9,7 @@ import (
 
 func TestStore(t *testing.T) {
 	storetest.Run(t, func(t *testing.T, clock *storetest.Clock) (surehook.Store, func() surehook.Store) {
-		path := filepath.Join(t.TempDir(), "surehook.db")
+		path := migratedFile(t)
 		s := reopenable(t, path, Options{Now: clock.Now, FreeFloor: -1})
 		return s(), func() surehook.Store { return s() }
 	})

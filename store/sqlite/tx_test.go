@@ -19,7 +19,7 @@ import (
 func txStore(t *testing.T, opt Options) *Store {
 	t.Helper()
 	opt.FreeFloor = -1
-	s := openFile(t, tempFile(t), opt)
+	s := openFile(t, migratedFile(t), opt)
 	tx(t, s, func(tx *Tx) error {
 		_, err := tx.Exec(`CREATE TABLE IF NOT EXISTS app_orders (id TEXT PRIMARY KEY, n INTEGER, at TEXT); CREATE INDEX app_orders_n ON app_orders (n)`)
 		return err

@@ -38,7 +38,7 @@ func TestEveryQueueGetsAShareOfATransaction(t *testing.T) {
 // One delivery and one attempt fail in the middle of a multi-row statement.
 func TestBulkInsertIsolatesBadRows(t *testing.T) {
 	const count, bad = 63, 20 // uses every statement size
-	s := openFile(t, tempFile(t), Options{FreeFloor: -1})
+	s := openFile(t, migratedFile(t), Options{FreeFloor: -1})
 	if err := s.write(1, func(c *conn) error {
 		return c.Exec(`CREATE TRIGGER refuse BEFORE INSERT ON pending WHEN new.endpoint_key = 20 BEGIN SELECT raise(FAIL, 'refused'); END`)
 	}); err != nil {

@@ -39,7 +39,7 @@ type site struct {
 func open(t testing.TB, with ...func(*engine.Options)) *site {
 	t.Helper()
 	dir := t.TempDir()
-	store, err := sqlite.Open(t.Context(), filepath.Join(dir, "surehook.db"), sqlite.Options{})
+	store, err := sqlite.Open(t.Context(), enginetest.MigratedFile(t, dir), sqlite.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

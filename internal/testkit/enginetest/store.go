@@ -1,11 +1,13 @@
 package enginetest
 
 import (
+	"context"
 	"io"
 	"path/filepath"
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
@@ -41,10 +43,25 @@ func Open(t testing.TB, dsn string) surehook.Store {
 	return Postgres(t, dsn)
 }
 
+var migrated = testkit.FileTemplate{Create: func(path string) error {
+	s, err := sqlite.Open(context.Background(), path, sqlite.Options{FreeFloor: -1})
+	if err != nil {
+		return err
+	}
+	return s.Close()
+}}
+
+// MigratedFile creates an empty SQLite store in dir and returns its path. Copying a
+// template takes a fraction of the time that the migrations take.
+func MigratedFile(t testing.TB, dir string) string {
+	t.Helper()
+	return migrated.CopyTo(t, filepath.Join(dir, "surehook.db"))
+}
+
 // SQLite opens a new store in a temporary directory.
 func SQLite(t testing.TB) *sqlite.Store {
 	t.Helper()
-	s, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "surehook.db"), sqlite.Options{})
+	s, err := sqlite.Open(t.Context(), MigratedFile(t, t.TempDir()), sqlite.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
