@@ -76,7 +76,7 @@ func visit(t *testing.T, store surehook.Store, n int) {
 		t.Fatal(err)
 	}
 	h := api.New(api.Options{Engine: e})
-	c, err := console.New(console.Options{API: h.As, Sessions: store, NewID: e.NewID})
+	c, err := console.New(console.Options{Service: h.Service(), Sessions: store, NewID: e.NewID})
 	if err != nil {
 		t.Fatal(err)
 	}

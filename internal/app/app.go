@@ -160,7 +160,7 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 		a.serve(listener, api.PagesAlone(h), nil)
 		return nil
 	}
-	all, closing, err := a.withConsole(ctx, cfg, opt, e, h, login)
+	all, closing, err := a.withConsole(ctx, cfg, opt, e, h, limits, login)
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 
 // withConsole gives the handler of the API's address: the API, and the console
 // unless it is off or has an address of its own.
-func (a *App) withConsole(ctx context.Context, cfg config.Config, opt Options, e *engine.Engine, h *api.Handler, login *console.OIDC) (http.Handler, func(), error) {
+func (a *App) withConsole(ctx context.Context, cfg config.Config, opt Options, e *engine.Engine, h *api.Handler, limits api.RequestLimits, login *console.OIDC) (http.Handler, func(), error) {
 	if !cfg.Console {
 		return h, nil, nil
 	}
@@ -25,7 +25,7 @@ func (a *App) withConsole(ctx context.Context, cfg config.Config, opt Options, e
 	if !cfg.SvixAPI {
 		appToken = nil
 	}
-	c, err := console.New(console.Options{API: h.As, AppToken: appToken, OIDC: login, Sessions: e.Store(), NewID: e.NewID, Logger: a.log, Version: opt.Version, Public: cfg.PublicURL, Prefix: a.prefix, TLS: a.tls != nil, Retain: cfg.Retain, Proxies: cfg.TrustedProxies,
+	c, err := console.New(console.Options{Service: h.Service(), Refused: limits.Refused, AppToken: appToken, OIDC: login, Sessions: e.Store(), NewID: e.NewID, Logger: a.log, Version: opt.Version, Public: cfg.PublicURL, Prefix: a.prefix, TLS: a.tls != nil, Retain: cfg.Retain, Proxies: cfg.TrustedProxies,
 		Theme: console.Theme{Name: cfg.PortalName, Logo: cfg.PortalLogo, Accent: cfg.PortalAccent, Frames: cfg.PortalFrames}})
 	if err != nil {
 		return nil, nil, err

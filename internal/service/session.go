@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -67,6 +68,19 @@ type PortalLinkInput struct {
 type PortalLink struct {
 	URL       string    `json:"url" doc:"The link. It will not be shown again. It uses the server's public-url setting, or else the request's host."`
 	ExpiresAt Timestamp `json:"expires_at" doc:"When the unused link expires."`
+}
+
+// MakeAbsolute resolves a relative URL against the host that the request named. Only
+// the caller learns the link, so its Host header can be trusted.
+func (l *PortalLink) MakeAbsolute(host string, tls bool) {
+	if !strings.HasPrefix(l.URL, "/") {
+		return
+	}
+	origin := url.URL{Scheme: "http", Host: host}
+	if tls {
+		origin.Scheme = "https"
+	}
+	l.URL = origin.String() + l.URL
 }
 
 // portalPermissions are those that a portal can have beside those that event types

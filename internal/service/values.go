@@ -21,20 +21,28 @@ var (
 	lastStamp  = time.Date(9999, 12, 31, 23, 59, 59, 999e6, time.UTC)
 )
 
-// MarshalJSON implements json.Marshaler. A time that was given in another zone may be
-// past the years of RFC 3339 in UTC: nobody could read the answer that held it, and all
-// that is beside it.
-func (t Timestamp) MarshalJSON() ([]byte, error) {
+// IsZero reports whether there is no time.
+func (t Timestamp) IsZero() bool { return time.Time(t).IsZero() }
+
+// Time returns the time as callers see it: in UTC, to the millisecond, and within the
+// years of RFC 3339, which a time that was given in another zone may exceed.
+func (t Timestamp) Time() time.Time {
 	at := time.Time(t).UTC()
 	switch {
-	case at.IsZero():
-		return []byte("null"), nil
 	case at.Before(firstStamp):
-		at = firstStamp
+		return firstStamp
 	case at.After(lastStamp):
-		at = lastStamp
+		return lastStamp
 	}
-	return []byte(at.Format(`"` + layout + `"`)), nil
+	return at.Truncate(time.Millisecond)
+}
+
+// MarshalJSON implements json.Marshaler.
+func (t Timestamp) MarshalJSON() ([]byte, error) {
+	if t.IsZero() {
+		return []byte("null"), nil
+	}
+	return []byte(t.Time().Format(`"` + layout + `"`)), nil
 }
 
 // UnmarshalJSON reads what MarshalJSON wrote.

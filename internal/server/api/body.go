@@ -46,7 +46,7 @@ func (s *server) readRequest(w http.ResponseWriter, r *http.Request, c *service.
 	if r.Method == http.MethodGet || r.Method == http.MethodHead || r.Body == nil || r.ContentLength == 0 || d.Err() != nil {
 		return nil, d.Err()
 	}
-	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout)) // console requests have no connection
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout)) // not every ResponseWriter has deadlines
 	body, done, err := s.otherBodies.read(w, r, c, true)
 	if err != nil {
 		return nil, err

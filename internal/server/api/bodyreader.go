@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -89,7 +90,7 @@ func readError(err error, limit int) error {
 	if _, ok := errors.AsType[*surehook.Error](err); ok {
 		return err
 	}
-	return surehook.Errorf(codeTimeout, "the request body was incomplete or arrived too slowly; send the request again")
+	return surehook.Errorf(httperror.CodeTimeout, "the request body was incomplete or arrived too slowly; send the request again")
 }
 
 func tooLarge(limit int) error {

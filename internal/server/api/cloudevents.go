@@ -18,6 +18,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/rawjson"
+	"github.com/surehook/surehook/internal/server/httperror"
 )
 
 // CloudEvents 1.0 by its HTTP binding and JSON format, into events of ours. What
@@ -59,17 +60,17 @@ func cloudForm(ct string, many bool) (form, error) {
 	media, params, err := mime.ParseMediaType(ct)
 	switch charset := params["charset"]; {
 	case err != nil || charset != "" && !strings.EqualFold(charset, "utf-8"):
-		return 0, newProblem(codeMedia, "send CloudEvents in UTF-8", nil)
+		return 0, httperror.New(httperror.CodeMedia, "send CloudEvents in UTF-8", nil)
 	case media == mediaCloudEvent && !many:
 		return formStructured, nil
 	case media == mediaBatch && many:
 		return formBatch, nil
 	case media == mediaCloudEvent:
-		return 0, newProblem(codeMedia, "send one CloudEvent to /v1/events, or a batch as "+mediaBatch, nil)
+		return 0, httperror.New(httperror.CodeMedia, "send one CloudEvent to /v1/events, or a batch as "+mediaBatch, nil)
 	case media == mediaBatch:
-		return 0, newProblem(codeMedia, "send a batch of CloudEvents to /v1/events/batch", nil)
+		return 0, httperror.New(httperror.CodeMedia, "send a batch of CloudEvents to /v1/events/batch", nil)
 	}
-	return 0, newProblem(codeMedia, "send CloudEvents as "+mediaCloudEvent+" or "+mediaBatch+", or in binary mode", nil)
+	return 0, httperror.New(httperror.CodeMedia, "send CloudEvents as "+mediaCloudEvent+" or "+mediaBatch+", or in binary mode", nil)
 }
 
 // cloudBatch cuts a batch of CloudEvents.

@@ -28,7 +28,7 @@ func TestErrorCodesAreDocumented(t *testing.T) {
 
 func TestEveryDeclaredCodeHasAnAnchorInTheReference(t *testing.T) {
 	page := string(open(t).do("", "GET", "/docs", "").Raw)
-	for file, prefix := range map[string]string{"../../../errors.go": "", "problem.go": "", "../../sentinel/errors.go": "", "../../../outcome.go": "delivery-"} {
+	for file, prefix := range map[string]string{"../../../errors.go": "", "../httperror/problem.go": "", "../../sentinel/errors.go": "", "../../../outcome.go": "delivery-"} {
 		source, err := os.ReadFile(file)
 		codes := regexp.MustCompile(`Code = "(\w+)"`).FindAllStringSubmatch(string(source), -1)
 		if len(codes) == 0 {

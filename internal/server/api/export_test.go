@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"net/http"
 
 	"github.com/surehook/surehook"
@@ -44,3 +45,46 @@ const (
 	MaxBody           = maxBody
 	MaxAttributeBytes = maxAttributeBytes
 )
+
+// AsSession serves a few routes by calling their use cases with the principal of a
+// session, as one page of the console does.
+func AsSession(ctx context.Context, api http.Handler, session *surehook.Session) (http.Handler, error) {
+	h := api.(*Handler)
+	page, err := h.svc.AuthenticateSession(ctx, session)
+	if err != nil {
+		return nil, err
+	}
+	mux := http.NewServeMux()
+	for pattern, useCase := range map[string]sessionCall{
+		"GET /v1/webhooks":  withoutInput(h.svc.ListWebhooks),
+		"POST /v1/webhooks": withoutInput(h.svc.CreateWebhook),
+		"GET /v1/events":    withoutInput(h.svc.ListEvents),
+		"GET /v1/keys":      withoutInput(h.svc.ListKeys),
+		"GET /v1/audit-log": withoutInput(h.svc.ListAudit),
+		"GET /v1/system":    withoutInput(h.svc.GetSystemStatus),
+		"GET /v1/nodes":     withoutInput(h.svc.ListNodes),
+		"GET /v1/lanes":     withoutInput(h.svc.ListQueues),
+		"GET /v1/tenants":   withoutInput(h.svc.ListTenants),
+		"POST /v1/webhooks/{id}/test": func(r *http.Request, c *service.Principal) (any, error) {
+			return h.svc.TestWebhook(r.Context(), c, service.TestWebhookRequest{ByWebhook: service.ByWebhook{ID: r.PathValue("id")}})
+		},
+	} {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+			caller := *page
+			caller.RequestID = h.begin(w, r)
+			out, err := useCase(r, &caller)
+			if err != nil {
+				h.fail(w, caller.RequestID, err)
+				return
+			}
+			h.json(w, out)
+		})
+	}
+	return mux, nil
+}
+
+type sessionCall func(*http.Request, *service.Principal) (any, error)
+
+func withoutInput[I, O any](useCase handler[I, O]) sessionCall {
+	return func(r *http.Request, c *service.Principal) (any, error) { return useCase(r.Context(), c, *new(I)) }
+}

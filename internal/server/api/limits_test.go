@@ -19,11 +19,11 @@ func limitedSite(t *testing.T, limits api.RequestLimits) (*site, func(time.Durat
 	return s, func(d time.Duration) { now = now.Add(d) }
 }
 
-// portalPage returns the API as one page of a tenant's portal calls it.
+// portalPage makes the calls of one page of a tenant's portal.
 func (s *site) portalPage(tenant string) *site {
 	hash, page := sha256.Sum256([]byte(adminKey)), *s
 	var err error
-	page.h, _, err = s.h.(*api.Handler).As(s.t.Context(), &surehook.Session{ID: "ses_1", Kind: surehook.SessionPortal, KeyHash: hash[:],
+	page.h, err = api.AsSession(s.t.Context(), s.h, &surehook.Session{ID: "ses_1", Kind: surehook.SessionPortal, KeyHash: hash[:],
 		Tenant: tenant, Permissions: []string{"read", "webhooks:manage"}})
 	if err != nil {
 		s.t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -194,7 +195,7 @@ func checkMedia(r *http.Request) error {
 	if charset := params["charset"]; err == nil && media == "application/json" && (charset == "" || strings.EqualFold(charset, "utf-8")) {
 		return nil
 	}
-	return newProblem(codeMedia, "unsupported content type; send Content-Type: application/json with a UTF-8 body", nil)
+	return httperror.New(httperror.CodeMedia, "unsupported content type; send Content-Type: application/json with a UTF-8 body", nil)
 }
 
 // traceparent gives the publisher's trace context when it is a valid one of

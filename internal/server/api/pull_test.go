@@ -16,6 +16,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/server/httperror"
 )
 
 type pulledPage struct {
@@ -73,7 +74,7 @@ func testPullRoutes(t *testing.T, s *site) {
 	s.admin("POST", "/v1/erasures", `{"ids":["`+s.publish(`{"type":"order.late","data":1}`)+`"]}`)
 	a = s.admin("GET", hook+"/events?cursor="+p.Next, "")
 	a.refused(410, surehook.CursorExpired, "")
-	var gap struct{ Details api.ProblemDetails }
+	var gap struct{ Details httperror.ProblemDetails }
 	if a.into(&gap); gap.Details.Dropped != 1 {
 		t.Errorf("%s", a.Raw)
 	}

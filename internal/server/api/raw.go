@@ -9,6 +9,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -81,6 +82,6 @@ func (s *server) rescue(w http.ResponseWriter, id string) {
 		panic(v)
 	default:
 		s.log.Error("request handler panicked", "request_id", id, "panic", v, "stack", string(debug.Stack()))
-		s.fail(w, id, newProblem(surehook.Internal, "internal server error; search the server log for the request ID", nil))
+		s.fail(w, id, httperror.New(surehook.Internal, "internal server error; search the server log for the request ID", nil))
 	}
 }

@@ -3,8 +3,6 @@ package api
 import (
 	"context"
 	"net/http"
-	"net/url"
-	"strings"
 
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -221,17 +219,13 @@ func (s *server) sessions() {
 		example: `{"tenant_id":"acme","permissions":["read","webhooks:manage"]}`}, s.createPortalLink)
 }
 
-// createPortalLink makes a relative link absolute. Only the caller learns the link, so
-// the Host header can be trusted.
+// createPortalLink makes a relative link absolute.
 func (s *server) createPortalLink(ctx context.Context, c *service.Principal, in service.PortalLinkInput) (*service.PortalLink, error) {
 	link, err := s.svc.CreatePortalLink(ctx, c, in)
-	if err == nil && strings.HasPrefix(link.URL, "/") {
-		r := ctx.Value(exchangeKey{}).(exchange).r
-		origin := url.URL{Scheme: "http", Host: r.Host}
-		if r.TLS != nil {
-			origin.Scheme = "https"
-		}
-		link.URL = origin.String() + link.URL
+	if err != nil {
+		return nil, err
 	}
-	return link, err
+	r := ctx.Value(exchangeKey{}).(exchange).r
+	link.MakeAbsolute(r.Host, r.TLS != nil)
+	return link, nil
 }

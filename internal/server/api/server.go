@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/server/api/reference"
+	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -131,7 +132,7 @@ func (s *server) config() huma.Config {
 		c.Servers = []*huma.Server{{URL: s.opt.Prefix}}
 		c.Transformers = append(c.Transformers, func(_ huma.Context, _ string, body any) (any, error) {
 			if p, ok := body.(*Problem); ok { // huma's own errors do not pass through s.problem
-				p.Type = problemType(s.opt.Prefix, p.Code)
+				p.Type = httperror.TypeLink(s.opt.Prefix, p.Code)
 			}
 			return body, nil
 		})
@@ -195,7 +196,7 @@ func (s *server) unrouted(w http.ResponseWriter, r *http.Request, id string) {
 	}
 	if len(allowed) > 0 {
 		w.Header().Set("Allow", strings.Join(allowed, ", "))
-		s.fail(w, id, surehook.Errorf(codeMethod, "method not allowed; this path supports %s", strings.Join(allowed, ", ")))
+		s.fail(w, id, surehook.Errorf(httperror.CodeMethod, "method not allowed; this path supports %s", strings.Join(allowed, ", ")))
 		return
 	}
 	s.fail(w, id, surehook.Errorf(surehook.NotFound, "unknown path; see /docs for the API reference"))

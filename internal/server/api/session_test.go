@@ -24,7 +24,7 @@ func sum(text string) []byte {
 // as asks in a session's name.
 func (s *site) as(n *surehook.Session, method, path, body string) (int, map[string]any) {
 	s.t.Helper()
-	h, _, err := s.h.(*api.Handler).As(s.t.Context(), n)
+	h, err := api.AsSession(s.t.Context(), s.h, n)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -69,7 +69,7 @@ func TestSessionsAskInTheNameOfTheirKey(t *testing.T) {
 		t.Fatalf("%s", a.Raw)
 	}
 	for _, n := range []*surehook.Session{console, portal, {Kind: surehook.SessionConsole}, {Kind: "other", KeyHash: sum(adminKey)}, {Kind: surehook.SessionPortal, KeyHash: sum(adminKey)}} {
-		if _, _, err := s.h.(*api.Handler).As(t.Context(), n); surehook.CodeOf(err) != surehook.Unauthorized {
+		if _, err := api.AsSession(t.Context(), s.h, n); surehook.CodeOf(err) != surehook.Unauthorized {
 			t.Errorf("%+v: %v", n, err)
 		}
 	}

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"maps"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -19,14 +21,14 @@ func (s *site) adminRoutes() {
 	s.page("POST", "/event-types/{name}/delete", (*visit).deleteType)
 	s.page("GET", "/tenants", (*visit).tenants)
 	s.page("POST", "/tenants", (*visit).saveTenant)
-	s.page("POST", "/tenants/{id}/delete", forgets[tenant]("/tenants", "deleted"))
+	s.page("POST", "/tenants/{id}/delete", func(v *visit) error { return v.remove(v.svc.DeleteTenant, v.showTenants, "/tenants?done=deleted") })
 	s.page("POST", "/tenants/{id}/portal", (*visit).portalLink)
 	s.page("GET", "/partners", (*visit).partners)
 	s.page("POST", "/partners", (*visit).savePartner)
-	s.page("POST", "/partners/{id}/delete", forgets[partner]("/partners", "deleted"))
+	s.page("POST", "/partners/{id}/delete", func(v *visit) error { return v.remove(v.svc.DeletePartner, v.showPartners, "/partners?done=deleted") })
 	s.page("GET", "/keys", (*visit).keys)
 	s.page("POST", "/keys", (*visit).makeKey)
-	s.page("POST", "/keys/{id}/revoke", forgets[apiKey]("/keys", "key"))
+	s.page("POST", "/keys/{id}/revoke", func(v *visit) error { return v.remove(v.svc.RevokeKey, v.showKeys, "/keys?done=key") })
 	s.page("GET", "/audit", (*visit).audit)
 	s.page("GET", "/system", (*visit).system)
 }
@@ -34,28 +36,30 @@ func (s *site) adminRoutes() {
 // sure tells whether the box was ticked that stands beside what can't be undone.
 func (v *visit) sure() bool { return v.r.PostForm.Get("sure") == "yes" }
 
-// forgets ends something of a listing for good.
-func forgets[T any](page, note string) func(*visit) error {
-	return func(v *visit) error {
-		if !v.sure() {
-			return listing(v, http.StatusBadRequest, strings.TrimPrefix(page, "/")+".html", "/v1"+page, adminPage[T]{Unsure: true})
-		}
-		return v.forget("/v1"+page+"/", page, note)
-	}
-}
+// showAdmin responds with a listing and the state of its form.
+type showAdmin func(status int, form adminForm) error
 
-func (v *visit) forget(path, page, note string) error {
-	if err := v.ask(http.MethodDelete, path+seg(v.r.PathValue("id")), nil, nil); err != nil {
+// remove deletes the object in the path if the form confirms it.
+func (v *visit) remove(useCase func(context.Context, *service.Principal, service.ByID) error, show showAdmin, then string) error {
+	if !v.sure() {
+		return show(http.StatusBadRequest, adminForm{Unsure: true})
+	}
+	if err := callNoResult(v, useCase, v.byID()); err != nil {
 		return err
 	}
-	return v.redirect(page + "?done=" + note)
+	return v.redirect(then)
 }
 
 // adminPage is a listing with a form to add to it.
 type adminPage[T any] struct {
-	list[T]
-	More     string
-	Query    url.Values
+	service.List[T]
+	adminForm
+	More  string
+	Query url.Values
+}
+
+// adminForm is the state of that form.
+type adminForm struct {
 	Form     url.Values // as it was typed
 	Problems map[string]string
 	Problem  string
@@ -67,10 +71,10 @@ type adminPage[T any] struct {
 }
 
 // In gives what was typed into a field.
-func (p adminPage[T]) In(name string) string { return p.Form.Get(name) }
+func (p adminForm) In(name string) string { return p.Form.Get(name) }
 
 // Chosen tells whether a box was ticked.
-func (p adminPage[T]) Chosen(name, value string) bool {
+func (p adminForm) Chosen(name, value string) bool {
 	for _, x := range p.Form[name] {
 		if x == value {
 			return true
@@ -79,51 +83,59 @@ func (p adminPage[T]) Chosen(name, value string) bool {
 	return false
 }
 
-func listing[T any](v *visit, status int, page, path string, p adminPage[T], names ...string) error {
-	if p.Form == nil {
-		p.Form = url.Values{"once": {service.NewToken()}}
+func showListing[T any](v *visit, status int, page string, list func(context.Context, *service.Principal, service.Listing) (*service.List[T], error), form adminForm) error {
+	if form.Form == nil {
+		form.Form = url.Values{"once": {service.NewToken()}}
 	}
-	p.Query = only(v.r.URL.Query(), names...)
-	q := only(v.r.URL.Query(), append(names, "cursor")...)
-	q.Set("limit", rows)
-	var err error
-	if p.list, err = get[list[T]](v, path, q); err != nil {
+	l, err := call(v, list, v.listing(rows))
+	if err != nil {
 		return err
 	}
-	p.More = more(p.Query, p.Next)
-	return v.showAs(status, page, p)
+	return v.showAs(status, page, adminPage[T]{List: l, adminForm: form, More: more(nil, l.Next)})
 }
 
-// again shows a listing with its form as it was typed, and what is wrong with it.
-func again[T any](v *visit, page, path string, err error) error {
+func (v *visit) showTenants(status int, form adminForm) error {
+	return showListing(v, status, "tenants.html", v.svc.ListTenants, form)
+}
+
+func (v *visit) showPartners(status int, form adminForm) error {
+	return showListing(v, status, "partners.html", v.svc.ListPartners, form)
+}
+
+func (v *visit) showKeys(status int, form adminForm) error {
+	return showListing(v, status, "keys.html", v.svc.ListKeys, form)
+}
+
+// formID reads the ID of a tenant or partner that a form saves.
+func formID(form url.Values) (service.ByID, error) {
+	id := strings.TrimSpace(form.Get("id"))
+	switch id {
+	case "":
+		return service.ByID{}, refusedForm(map[string]string{"id": "is required"})
+	case ".", "..": // no link could lead to it
+		return service.ByID{}, refusedForm(map[string]string{"id": "is invalid"})
+	}
+	return service.ByID{ID: id}, nil
+}
+
+// showRefused shows a listing with its form as it was typed, and what is wrong with it.
+func (v *visit) showRefused(show showAdmin, err error) error {
 	refused, ok := errors.AsType[*problem](err)
 	if !ok || refused.Status >= 500 {
 		return err
 	}
-	return listing(v, refused.Status, page, path, adminPage[T]{Form: v.r.PostForm, Problems: fields(refused), Problem: refused.words()})
-}
-
-// tenant is a tenant that has a name.
-type tenant struct {
-	UID        word  `json:"uid"`
-	ID         word  `json:"id"`
-	Name       word  `json:"name"`
-	PartnerID  word  `json:"partner_id"`
-	EventsDays int   `json:"events_days"`
-	CreatedAt  stamp `json:"created_at"`
-
-	Metadata map[string]string `json:"metadata"`
+	return show(refused.Status, adminForm{Form: v.r.PostForm, Problems: fields(refused), Problem: refused.words()})
 }
 
 // tenants lists them. What a tenant has is in the form when it is to be changed.
 func (v *visit) tenants() error {
-	var p adminPage[tenant]
+	var p adminForm
 	if id := v.r.URL.Query().Get("change"); id != "" {
-		t, err := get[tenant](v, "/v1/tenants/"+seg(id), nil)
+		t, err := call(v, v.svc.GetTenant, service.ByID{ID: id})
 		if err != nil {
 			return err
 		}
-		p.Form = url.Values{"id": {string(t.ID)}, "name": {string(t.Name)}, "partner_id": {string(t.PartnerID)}}
+		p.Form = url.Values{"id": {t.ID}, "name": {inert(t.Name)}, "partner_id": {string(t.PartnerID)}}
 		if t.EventsDays > 0 {
 			p.Form.Set("events_days", strconv.Itoa(t.EventsDays))
 		}
@@ -134,110 +146,95 @@ func (v *visit) tenants() error {
 			p.Form.Set("old_"+name, p.Form.Get(name))
 		}
 	}
-	return listing(v, http.StatusOK, "tenants.html", "/v1/tenants", p)
+	return v.showTenants(http.StatusOK, p)
 }
 
 var tenantFields = []string{"name", "partner_id", "events_days"}
 
-// saveTenant sends only the fields that differ from the values the form was opened with.
-func (v *visit) saveTenant() error {
-	f := v.r.PostForm
-	in := map[string]any{}
-	for _, name := range tenantFields {
-		switch value := strings.TrimSpace(f.Get(name)); {
-		case !f.Has(name) || value == f.Get("old_"+name):
-		case value == "":
-			in[name] = nil
-		default:
-			in[name] = value
-		}
+// tenantChange returns a field of the tenant form, which is unset if the field still has
+// the value that the form was opened with.
+func tenantChange(form url.Values, name string) service.Optional[string] {
+	if !form.Has(name) {
+		return service.Optional[string]{}
 	}
-	err := readField(f, "metadata").apply(in, "metadata", parseMetadata)
-	if days, ok := in["events_days"].(string); ok {
-		n, e := strconv.Atoi(days)
-		if e != nil {
-			err = refusedForm(map[string]string{"events_days": "must be a whole number of days"})
-		}
-		in["events_days"] = n
+	switch value := strings.TrimSpace(form.Get(name)); value {
+	case form.Get("old_" + name):
+		return service.Optional[string]{}
+	case "":
+		return null[string]()
+	default:
+		return set(value)
 	}
-	id := strings.TrimSpace(f.Get("id"))
-	if id == "" {
-		err = refusedForm(map[string]string{"id": "is required"})
-	}
-	if err == nil {
-		err = v.ask(http.MethodPatch, "/v1/tenants/"+seg(id), in, nil)
-	}
+}
+
+func parseDays(text string) (service.Optional[int], error) {
+	days, err := strconv.Atoi(text)
 	if err != nil {
-		return again[tenant](v, "tenants.html", "/v1/tenants", err)
+		return service.Optional[int]{}, refusedForm(map[string]string{"events_days": "must be a whole number of days"})
+	}
+	return set(days), nil
+}
+
+func readTenantForm(form url.Values) (in service.UpdateTenantRequest, err error) {
+	if in.ByID, err = formID(form); err != nil {
+		return in, err
+	}
+	in.Body.Name = tenantChange(form, "name")
+	in.Body.PartnerID = tenantChange(form, "partner_id")
+	if in.Body.EventsDays, err = parseChange(tenantChange(form, "events_days"), parseDays); err != nil {
+		return in, err
+	}
+	in.Body.Metadata, err = parseChange(readField(form, "metadata").change(), parseMetadata)
+	return in, err
+}
+
+func (v *visit) saveTenant() error {
+	in, err := readTenantForm(v.r.PostForm)
+	if err != nil {
+		return v.showRefused(v.showTenants, err)
+	}
+	if _, err := call(v, v.svc.UpdateTenant, in); err != nil {
+		return v.showRefused(v.showTenants, err)
 	}
 	return v.redirect("/tenants?done=saved")
 }
 
 // portalLink makes a link into a tenant's portal, and shows it this once.
 func (v *visit) portalLink() error {
-	in := map[string]any{"tenant_id": v.r.PathValue("id")}
+	in := service.PortalLinkInput{TenantID: v.r.PathValue("id")}
 	if v.r.PostForm.Get("manage") == "yes" {
-		in["permissions"] = []string{"read", "webhooks:manage"}
+		in.Permissions = []string{surehook.PermRead, surehook.PermWebhooksManage}
 	}
-	var out struct {
-		URL       string `json:"url"`
-		ExpiresAt stamp  `json:"expires_at"`
+	link, err := call(v, v.svc.CreatePortalLink, in)
+	if err != nil {
+		return v.showRefused(v.showTenants, err)
 	}
-	if err := v.ask(http.MethodPost, "/v1/portal-links", in, &out); err != nil {
-		return again[tenant](v, "tenants.html", "/v1/tenants", err)
-	}
-	return listing(v, http.StatusOK, "tenants.html", "/v1/tenants", adminPage[tenant]{Secret: out.URL, For: v.r.PathValue("id"), Within: spell(out.ExpiresAt.Sub(v.now()).Round(time.Minute))})
-}
-
-// partner is a partner that has a name.
-type partner struct {
-	ID        word  `json:"id"`
-	Name      word  `json:"name"`
-	Status    word  `json:"status"`
-	CreatedAt stamp `json:"created_at"`
+	link.MakeAbsolute(v.r.Host, v.r.TLS != nil)
+	return v.showTenants(http.StatusOK, adminForm{Secret: link.URL, For: in.TenantID, Within: spell(link.ExpiresAt.Time().Sub(v.now()).Round(time.Minute))})
 }
 
 func (v *visit) partners() error {
-	return listing(v, http.StatusOK, "partners.html", "/v1/partners", adminPage[partner]{})
+	return v.showPartners(http.StatusOK, adminForm{})
 }
 
 func (v *visit) savePartner() error {
 	f := v.r.PostForm
-	id := strings.TrimSpace(f.Get("id"))
-	var err error
-	if id == "" {
-		err = refusedForm(map[string]string{"id": "is required"})
-	} else {
-		in := map[string]string{}
-		for _, name := range []string{"name", "status"} {
-			if value := strings.TrimSpace(f.Get(name)); value != "" {
-				in[name] = value
-			}
-		}
-		err = v.ask(http.MethodPut, "/v1/partners/"+seg(id), in, nil)
-	}
+	id, err := formID(f)
 	if err != nil {
-		return again[partner](v, "partners.html", "/v1/partners", err)
+		return v.showRefused(v.showPartners, err)
+	}
+	in := service.PartnerInput{Status: strings.TrimSpace(f.Get("status"))}
+	if name := strings.TrimSpace(f.Get("name")); name != "" {
+		in.Name = set(name)
+	}
+	if _, err := call(v, v.svc.PutPartner, service.PutPartnerRequest{ByID: id, Body: in}); err != nil {
+		return v.showRefused(v.showPartners, err)
 	}
 	return v.redirect("/partners?done=saved")
 }
 
-// apiKey is an API key, never itself.
-type apiKey struct {
-	ID          word   `json:"id"`
-	Name        word   `json:"name"`
-	Hint        word   `json:"hint"`
-	TenantID    word   `json:"tenant_id"`
-	PartnerID   word   `json:"partner_id"`
-	Permissions []word `json:"permissions"`
-	CreatedAt   stamp  `json:"created_at"`
-	RevokedAt   stamp  `json:"revoked_at"`
-	LastUsedAt  stamp  `json:"last_used_at"`
-	Key         string `json:"key"`
-}
-
 func (v *visit) keys() error {
-	return listing(v, http.StatusOK, "keys.html", "/v1/keys", adminPage[apiKey]{})
+	return v.showKeys(http.StatusOK, adminForm{})
 }
 
 // makeKey makes a key, and shows it this once.
@@ -245,38 +242,30 @@ func (v *visit) makeKey() error {
 	f := v.r.PostForm
 	perms := append(append([]string{}, f["permissions"]...), split(f.Get("others"))...)
 	if len(perms) == 0 {
-		return again[apiKey](v, "keys.html", "/v1/keys", refusedForm(map[string]string{"none": "Select at least one permission."}))
+		return v.showRefused(v.showKeys, refusedForm(map[string]string{"none": "Select at least one permission."}))
 	}
-	in := map[string]any{"permissions": perms}
-	for _, name := range []string{"name", "tenant_id", "partner_id"} {
-		if x := f.Get(name); x != "" {
-			in[name] = strings.TrimSpace(x) // the API refuses a scope of only spaces
+	for _, scope := range []string{"tenant_id", "partner_id"} {
+		if f.Get(scope) != "" && strings.TrimSpace(f.Get(scope)) == "" { // it must not become a platform key
+			return v.showRefused(v.showKeys, invalidField(scope, "must not be empty"))
 		}
 	}
-	var made apiKey
-	if err := v.ask(http.MethodPost, "/v1/keys", in, &made, v.once()...); err != nil {
-		return again[apiKey](v, "keys.html", "/v1/keys", err)
+	in := service.KeyInput{Permissions: perms, Name: strings.TrimSpace(f.Get("name")),
+		TenantID: strings.TrimSpace(f.Get("tenant_id")), PartnerID: strings.TrimSpace(f.Get("partner_id"))}
+	made, err := call(v, v.svc.CreateKey, service.CreateKeyRequest{Idempotency: v.once(), Body: in})
+	if err != nil {
+		return v.showRefused(v.showKeys, err)
 	}
-	return listing(v, http.StatusCreated, "keys.html", "/v1/keys", adminPage[apiKey]{Secret: v.first(made.Key), Again: v.again, For: string(made.Name)})
+	return v.showKeys(http.StatusCreated, adminForm{Secret: v.first(made.Key), Again: v.again, For: made.Name})
 }
 
 // auditEntry is one change.
-type auditEntry struct {
-	At        stamp           `json:"at"`
-	Actor     word            `json:"actor"`
-	ActorName word            `json:"actor_name"`
-	Action    word            `json:"action"`
-	Target    word            `json:"target"`
-	TenantID  word            `json:"tenant_id"`
-	RequestID word            `json:"request_id"`
-	Details   json.RawMessage `json:"details"`
-}
+type auditEntry service.AuditView
 
 // Said is what an entry adds, in words: "changed: url, paused · paused: true".
 func (a auditEntry) Said() string {
 	var x map[string]json.RawMessage
 	if json.Unmarshal(a.Details, &x) != nil {
-		return inert(string(a.Details))
+		return string(a.Details)
 	}
 	out := make([]string, 0, len(x))
 	for _, name := range slices.Sorted(maps.Keys(x)) {
@@ -288,14 +277,14 @@ func (a auditEntry) Said() string {
 		}
 		out = append(out, strings.ReplaceAll(name, "_", " ")+": "+value)
 	}
-	return inert(strings.Join(out, " · "))
+	return strings.Join(out, " · ")
 }
 
 // Link is the page of what was changed; empty: it has none.
 func (a auditEntry) Link() string {
-	prefix, _, _ := strings.Cut(string(a.Target), "_")
+	prefix, _, _ := strings.Cut(a.Target, "_")
 	if prefix == "evt" {
-		return eventLink(a.Target, a.TenantID)
+		return eventLink(a.Target, string(a.TenantID))
 	}
 	if page, ok := map[string]string{"whk": "/endpoints/", "sen": "/sentinels/", "rpl": "/replays/"}[prefix]; ok {
 		return page + seg(a.Target)
@@ -304,68 +293,49 @@ func (a auditEntry) Link() string {
 }
 
 func (v *visit) audit() error {
-	return listing(v, http.StatusOK, "audit.html", "/v1/audit-log", adminPage[auditEntry]{}, "tenant_id")
+	shown := only(v.r.URL.Query(), "tenant_id")
+	l, err := call(v, v.svc.ListAudit, service.ListAuditRequest{Listing: v.listing(rows), TenantID: shown.Get("tenant_id")})
+	if err != nil {
+		return err
+	}
+	entries := mapItems(l, func(a service.AuditView) auditEntry { return auditEntry(a) })
+	return v.show("audit.html", adminPage[auditEntry]{List: entries, Query: shown, More: more(shown, l.Next)})
 }
 
 // systemPage is what runs here.
 type systemPage struct {
-	Version      string `json:"version"`
-	Go           string `json:"go"`
-	Platform     string `json:"platform"`
-	Store        string `json:"store"`
-	StartedAt    stamp  `json:"started_at"`
-	Undispatched stamp  `json:"oldest_undispatched_at"`
-	Pending      struct {
-		Owned     int64 `json:"owned"`
-		Due       int64 `json:"due"`
-		Waiting   int64 `json:"waiting"`
-		Held      int64 `json:"held"`
-		OldestDue stamp `json:"oldest_due_at"`
-	} `json:"pending"`
-	Lanes struct {
-		Lanes    int64 `json:"lanes"`
-		Queued   int64 `json:"queued"`
-		Bytes    int64 `json:"bytes"`
-		InFlight int64 `json:"in_flight"`
-		Backlog  int64 `json:"backlog"`
-		Open     int64 `json:"breakers_open"`
-		HalfOpen int64 `json:"breakers_half_open"`
-	} `json:"lanes"`
-
-	Nodes []node `json:"-"`
-	Busy  []lane `json:"-"`
+	Status service.SystemStatus
+	Nodes  []service.NodeView
+	Busy   []busyQueue
 }
 
-// node is a server that shares the store.
-type node struct {
-	Name      word  `json:"name"`
-	Here      bool  `json:"here"`
-	Delivers  bool  `json:"delivers"`
-	Lost      bool  `json:"lost"`
-	StartedAt stamp `json:"started_at"`
+// busyQueue is one of this node's busiest endpoint queues.
+type busyQueue struct {
+	service.LaneView
+	Endpoint *endpoint // nil if it was deleted
 }
 
 func (v *visit) system() error {
-	p, err := get[systemPage](v, "/v1/system", nil)
+	status, err := call(v, v.svc.GetSystemStatus, service.NoInput{})
 	if err != nil {
 		return err
 	}
-	nodes, err := get[list[node]](v, "/v1/nodes", nil)
+	nodes, err := call(v, v.svc.ListNodes, service.NoInput{})
 	if err != nil {
 		return err
 	}
-	lanes, err := get[list[lane]](v, "/v1/lanes", nil)
+	lanes, err := call(v, v.svc.ListQueues, service.NoInput{})
 	if err != nil {
 		return err
 	}
-	ids := make([]word, len(lanes.Items))
+	ids := make([]string, len(lanes.Items))
 	for i, l := range lanes.Items {
-		ids[i] = l.WebhookID
+		ids[i] = string(l.WebhookID)
 	}
 	names := v.names(ids...)
-	for i, l := range lanes.Items {
-		lanes.Items[i].Endpoint = names[l.WebhookID]
+	p := systemPage{Status: status, Nodes: nodes.Items}
+	for _, l := range lanes.Items {
+		p.Busy = append(p.Busy, busyQueue{l, names[string(l.WebhookID)]})
 	}
-	p.Nodes, p.Busy = nodes.Items, lanes.Items
 	return v.show("system.html", p)
 }

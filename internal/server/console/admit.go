@@ -4,16 +4,12 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // maxLoginForm limits the forms that anyone may send, which hold only a token and a path.
 const maxLoginForm = 16 << 10
-
-// admitter is the part of a session's API that checks access without a request.
-type admitter interface {
-	Admit(w http.ResponseWriter, op *operation.Spec)
-}
 
 // formLimit returns the size limit of a request's body.
 func (c *Console) formLimit(r *http.Request) int64 {
@@ -27,20 +23,17 @@ func (c *Console) formLimit(r *http.Request) int64 {
 // admitForm applies the permission and the rate limits before a form is read.
 func (v *visit) admitForm() error {
 	op := formOperation(strings.TrimPrefix(v.r.Pattern, v.r.Method+" "+v.base))
-	api, ok := v.api.(admitter)
-	if !ok || op == nil {
+	if op == nil {
 		return nil
 	}
-	rec := &recorder{head: make(http.Header), status: http.StatusOK}
-	api.Admit(rec, op)
-	return v.refusal(rec)
+	return v.run(func(caller *service.Principal) error { return v.svc.Admit(caller, op) })
 }
 
 // formOperation returns an operation with the access rule that a form's route needs,
 // or nil if every session may send the form at any rate.
 func formOperation(route string) *operation.Spec {
 	if route == "/endpoints/{id}/expressions" {
-		return operation.Preview // saving is checked when it calls the API
+		return operation.Preview // saving is checked when it calls the service
 	}
 	section, _, _ := strings.Cut(strings.TrimPrefix(route, "/"), "/")
 	switch section {

@@ -4,27 +4,25 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/service"
 )
 
-type httpHeader struct{ Name, Value string }
-
-// httpMessage is the request or response of an attempt, with credentials masked by the
-// API. Its text is verbatim, so templates must pass it through inert.
+// httpMessage is the request or response of an attempt, so that one template shows both.
+// The service has masked its credentials.
 type httpMessage struct {
-	Method           string       `json:"method"`
-	URL              string       `json:"url"`
-	Status           int          `json:"status"`
-	Headers          []httpHeader `json:"headers"`
-	HeadersTruncated bool         `json:"headers_truncated"`
-	Body             string       `json:"body"`
-	BodyBase64       string       `json:"body_base64"`
-	BodyTruncated    bool         `json:"body_truncated"`
-	BodyUnavailable  string       `json:"body_unavailable"`
+	service.AttemptResponse
+	Method, URL string // of a request
+}
+
+func requestMessage(r *service.AttemptRequest) *httpMessage {
+	content := service.AttemptResponse{Headers: r.Headers, Body: r.Body, BodyUnavailable: r.BodyUnavailable}
+	return &httpMessage{AttemptResponse: content, Method: r.Method, URL: r.URL}
 }
 
 func (m *httpMessage) header(name string) string {
@@ -44,16 +42,16 @@ func (m *httpMessage) Large() bool { return len(m.Body) > shownData }
 
 // Excerpt returns the part of the body that a page shows.
 func (m *httpMessage) Excerpt() string {
-	return inert(strings.ToValidUTF8(m.Body[:min(len(m.Body), shownData)], "\uFFFD"))
+	return strings.ToValidUTF8(m.Body[:min(len(m.Body), shownData)], "\uFFFD")
 }
 
 // attemptPage shows one attempt in full.
 type attemptPage struct {
 	attempt
-	Request  *httpMessage `json:"http_request"`
-	Response *httpMessage `json:"http_response"`
-	Endpoint endpoint     `json:"-"`
-	Curl     string       `json:"-"` // empty if the request cannot be reproduced
+	Request  *httpMessage
+	Response *httpMessage
+	Endpoint endpoint
+	Curl     string // empty if the request cannot be reproduced
 }
 
 // Masked reports that the curl command has placeholders to fill in.
@@ -68,14 +66,14 @@ func (a attempt) CurlLink() string { return a.path() + "/curl" + tenantQuery(a.T
 // EventLink returns the path of the event's page.
 func (a attempt) EventLink() string { return eventLink(a.EventID, a.TenantID) }
 
-func eventLink(id, tenant word) string { return "/events/" + seg(id) + tenantQuery(tenant) }
+func eventLink(id, tenant string) string { return "/events/" + seg(id) + tenantQuery(tenant) }
 
 // tenantQuery is needed because event IDs are unique only within a tenant.
-func tenantQuery(tenant word) string {
+func tenantQuery(tenant string) string {
 	if tenant == "" {
 		return ""
 	}
-	return "?tenant_id=" + url.QueryEscape(string(tenant))
+	return "?tenant_id=" + url.QueryEscape(tenant)
 }
 
 func (a attempt) path() string {
@@ -87,14 +85,22 @@ func (v *visit) loadAttempt() (attemptPage, error) {
 	if err != nil {
 		return attemptPage{}, err
 	}
-	q := only(v.r.URL.Query(), "tenant_id")
-	q.Set("webhook_id", string(e.ID))
-	p, err := get[attemptPage](v, "/v1/events/"+seg(v.r.PathValue("event"))+"/attempts/"+seg(v.r.PathValue("attempt")), q)
-	p.Endpoint = e
+	event := service.ByEvent{ID: v.r.PathValue("event"), TenantID: v.query("tenant_id")}
+	found, err := call(v, v.svc.GetAttempt, service.GetAttemptRequest{ByEvent: event, AttemptID: v.r.PathValue("attempt"), WebhookID: e.ID})
+	if err != nil {
+		return attemptPage{}, err
+	}
+	p := attemptPage{attempt: attempt(found.AttemptView), Endpoint: e}
+	if found.HTTPRequest != nil {
+		p.Request = requestMessage(found.HTTPRequest)
+	}
+	if found.HTTPResponse != nil {
+		p.Response = &httpMessage{AttemptResponse: *found.HTTPResponse}
+	}
 	if p.Request != nil && p.Request.BodyUnavailable == "" {
 		p.Curl = curlCommand(p.Request, e)
 	}
-	return p, err
+	return p, nil
 }
 
 func (v *visit) showAttempt() error {
@@ -119,19 +125,24 @@ func (v *visit) downloadCurl() error {
 
 // filterAttempts loads the requested page of an endpoint's attempts. An invalid
 // filter is reported in FilterProblem.
-func (p *endpointPage) filterAttempts(v *visit) (err error) {
+func (p *endpointPage) filterAttempts(v *visit) error {
 	given := v.r.URL.Query()
 	for name := range given {
 		given.Set(name, parse.Trim(given.Get(name)))
 	}
 	p.Filter = only(given, "outcome", "http_status", "event_type", "event_id", "since", "until")
-	q := only(given, "outcome", "http_status", "event_type", "event_id", "cursor")
-	q.Set("limit", "25")
-	if invalid, ok := errors.AsType[*surehook.Error](span(q, p.Filter)); ok {
+	times, err := readRange(p.Filter)
+	if invalid, ok := errors.AsType[*surehook.Error](err); ok {
 		p.FilterProblem = invalid.Message
 		return nil
 	}
-	p.Attempts, err = get[list[attempt]](v, "/v1/webhooks/"+seg(p.Endpoint.ID)+"/attempts", q)
+	status, err := readHTTPStatus(given.Get("http_status"))
+	if err != nil {
+		p.FilterProblem = err.Error()
+		return nil //nolint:nilerr // the page shows it
+	}
+	p.Attempts, err = v.listAttempts(service.ListWebhookAttemptsRequest{ByWebhook: p.Endpoint.ref(), Listing: service.Listing{Cursor: given.Get("cursor"), Limit: attemptRows},
+		Outcome: choice(given.Get("outcome")), HTTPStatus: status, EventType: given.Get("event_type"), EventID: given.Get("event_id"), Since: times.since, Until: times.until})
 	if refused, ok := errors.AsType[*problem](err); ok && refused.Status == http.StatusBadRequest {
 		p.FilterProblem = refused.Detail
 		return nil
@@ -141,3 +152,28 @@ func (p *endpointPage) filterAttempts(v *visit) (err error) {
 	}
 	return err
 }
+
+// readHTTPStatus returns 0 for an empty filter. The service checks the range of other values.
+func readHTTPStatus(text string) (int, error) {
+	if text == "" {
+		return 0, nil
+	}
+	status, err := strconv.Atoi(text)
+	if err != nil {
+		return 0, invalidField("http_status", "invalid integer")
+	}
+	if status == 0 {
+		return 0, invalidField("http_status", "must be at least 100")
+	}
+	return status, nil
+}
+
+// attemptRows is how many attempts a page lists.
+const attemptRows = 25
+
+func (v *visit) listAttempts(in service.ListWebhookAttemptsRequest) (service.List[attempt], error) {
+	l, err := call(v, v.svc.ListWebhookAttempts, in)
+	return mapItems(l, asAttempt), err
+}
+
+func asAttempt(a service.AttemptView) attempt { return attempt(a) }

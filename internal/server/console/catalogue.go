@@ -8,18 +8,19 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // eventType is an entry of the catalogue.
-type eventType struct {
-	Name        word            `json:"name"`
-	Description word            `json:"description"`
-	Example     json.RawMessage `json:"example"`
-	Schema      json.RawMessage `json:"schema"`
-	Validate    bool            `json:"validate"`
-	Requires    word            `json:"requires"`
-	CreatedAt   stamp           `json:"created_at"`
-	UpdatedAt   stamp           `json:"updated_at"`
+type eventType service.EventTypeView
+
+func (v *visit) eventTypes() ([]eventType, error) {
+	l, err := call(v, v.svc.ListEventTypes, service.NoInput{})
+	types := make([]eventType, len(l.Items))
+	for i, t := range l.Items {
+		types[i] = eventType(t)
+	}
+	return types, err
 }
 
 // Pretty writes JSON with line breaks.
@@ -48,11 +49,11 @@ type typesPage struct {
 func (v *visit) types() error { return v.showTypes(http.StatusOK, typesPage{}) }
 
 func (v *visit) showTypes(status int, p typesPage) error {
-	l, err := get[list[eventType]](v, "/v1/event-types", nil)
+	types, err := v.eventTypes()
 	if err != nil {
 		return err
 	}
-	p.Types = l.Items
+	p.Types = types
 	return v.showAs(status, "types.html", p)
 }
 
@@ -67,12 +68,13 @@ type typePage struct {
 func (v *visit) eventType() error { return v.showType(http.StatusOK, nil) }
 
 func (v *visit) showType(status int, problems map[string]string) error {
-	t, err := get[eventType](v, "/v1/event-types/"+seg(v.r.PathValue("name")), nil)
+	found, err := call(v, v.svc.GetEventType, service.ByName{Name: v.r.PathValue("name")})
 	if err != nil {
 		return err
 	}
-	return v.showAs(status, "type.html", typePage{Type: t, Problems: problems, Form: typeForm{Name: string(t.Name), Description: string(t.Description), Example: t.Pretty(t.Example), Schema: t.Pretty(t.Schema),
-		Requires: string(t.Requires), Validate: t.Validate}})
+	t := eventType(found)
+	return v.showAs(status, "type.html", typePage{Type: t, Problems: problems, Form: typeForm{Name: t.Name, Description: inert(t.Description), Example: t.Pretty(t.Example), Schema: t.Pretty(t.Schema),
+		Requires: t.Requires, Validate: t.Validate}})
 }
 
 // saveType makes or changes an event type.
@@ -80,24 +82,22 @@ func (v *visit) saveType() error {
 	q := v.r.PostForm
 	f := typeForm{Name: strings.TrimSpace(q.Get("name")), Description: strings.TrimSpace(q.Get("description")), Example: strings.TrimSpace(q.Get("example")),
 		Schema: strings.TrimSpace(q.Get("schema")), Requires: strings.TrimSpace(q.Get("requires")), Validate: q.Get("validate") == "yes"}
-	in, problems := map[string]any{"description": f.Description, "validate": f.Validate, "requires": f.Requires}, map[string]string{}
-	for name, text := range map[string]string{"example": f.Example, "schema": f.Schema} {
-		switch {
-		case text == "":
-		case !json.Valid([]byte(text)):
-			problems[name] = "must be valid JSON"
-		default:
-			in[name] = json.RawMessage(text)
-		}
+	in := service.EventTypeInput{Description: f.Description, Validate: f.Validate, Requires: f.Requires}
+	problems := map[string]string{}
+	var err error
+	if in.Example, err = compactJSON(f.Example); err != nil {
+		problems["example"] = "must be valid JSON"
+	}
+	if in.Schema, err = compactJSON(f.Schema); err != nil {
+		problems["schema"] = "must be valid JSON"
 	}
 	if f.Name == "" {
 		problems["name"] = "is required"
 	}
-	var err error
 	if len(problems) > 0 {
 		err = refusedForm(problems)
 	} else {
-		err = v.ask(http.MethodPut, "/v1/event-types/"+seg(f.Name), in, nil)
+		_, err = call(v, v.svc.PutEventType, service.PutEventTypeRequest{ByName: service.ByName{Name: f.Name}, Body: in})
 	}
 	if refused, ok := errors.AsType[*problem](err); ok && refused.Status < 500 {
 		return v.showTypes(refused.Status, typesPage{Form: f, Problems: fields(refused), Problem: refused.words()})
@@ -112,7 +112,7 @@ func (v *visit) deleteType() error {
 	if !v.sure() {
 		return v.showType(http.StatusBadRequest, map[string]string{"sure": "Select the checkbox to confirm."})
 	}
-	if err := v.ask(http.MethodDelete, "/v1/event-types/"+seg(v.r.PathValue("name")), nil, nil); err != nil {
+	if err := callNoResult(v, v.svc.DeleteEventType, service.ByName{Name: v.r.PathValue("name")}); err != nil {
 		return err
 	}
 	return v.redirect("/event-types?done=deleted")

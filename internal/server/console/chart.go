@@ -6,19 +6,12 @@ import (
 	"math"
 	"strings"
 	"time"
+
+	"github.com/surehook/surehook/internal/service"
 )
 
 // bucket sums the attempts of one step of time.
-type bucket struct {
-	Start     stamp   `json:"start"`
-	Attempts  int64   `json:"attempts"`
-	Succeeded int64   `json:"succeeded"`
-	Failed    int64   `json:"failed"`
-	Dead      int64   `json:"dead"`
-	P50       float64 `json:"p50_ms"`
-	P95       float64 `json:"p95_ms"`
-	P99       float64 `json:"p99_ms"`
-}
+type bucket = service.StatsBucket
 
 // totals sums buckets.
 func totals(bs []bucket) (out bucket) {
@@ -49,7 +42,7 @@ func countTop(bs []bucket) float64 {
 	return axisTop(bs, func(b bucket) float64 { return float64(b.Attempts) })
 }
 
-func latencyTop(bs []bucket) float64 { return axisTop(bs, func(b bucket) float64 { return b.P99 }) }
+func latencyTop(bs []bucket) float64 { return axisTop(bs, func(b bucket) float64 { return b.P99MS }) }
 
 // CountLabels labels the grid lines of the bar chart, from the top.
 func (c chartPart) CountLabels() []string {
@@ -126,9 +119,9 @@ func tips(s *strings.Builder, bs []bucket, w float64) {
 		if b.Attempts == 0 {
 			continue
 		}
-		at := b.Start.UTC()
+		at := b.Start.Time()
 		fmt.Fprintf(s, `<rect class="step" x="%.2f" y="0" width="%.2f" height="%d"><title data-at="%s">%s UTC%c%s: %s succeeded, %s failed with retry, %s failed without retry%cp50 %s, p95 %s, p99 %s</title></rect>`, float64(i)*w, w, chartH,
-			at.Format(time.RFC3339), at.Format("2 Jan 15:04"), '\n', plural(b.Attempts, "attempt", "attempts"), count(b.Succeeded), count(b.Failed), count(b.Dead), '\n', millis(b.P50), millis(b.P95), millis(b.P99))
+			at.Format(time.RFC3339), at.Format("2 Jan 15:04"), '\n', plural(b.Attempts, "attempt", "attempts"), count(b.Succeeded), count(b.Failed), count(b.Dead), '\n', millis(b.P50MS), millis(b.P95MS), millis(b.P99MS))
 	}
 }
 
@@ -142,7 +135,7 @@ func lines(bs []bucket) template.HTML {
 	for _, of := range []struct {
 		class string
 		value func(bucket) float64
-	}{{"p99", func(b bucket) float64 { return b.P99 }}, {"p95", func(b bucket) float64 { return b.P95 }}, {"p50", func(b bucket) float64 { return b.P50 }}} {
+	}{{"p99", func(b bucket) float64 { return b.P99MS }}, {"p95", func(b bucket) float64 { return b.P95MS }}, {"p50", func(b bucket) float64 { return b.P50MS }}} {
 		var path strings.Builder
 		pen := "M"
 		for i, b := range bs {
@@ -165,14 +158,8 @@ func lines(bs []bucket) template.HTML {
 
 // phases are the parts of an attempt's time, in milliseconds.
 type phases struct {
-	Resolve float64 `json:"resolve_ms"`
-	Connect float64 `json:"connect_ms"`
-	TLS     float64 `json:"tls_ms"`
-	Write   float64 `json:"write_ms"`
-	Wait    float64 `json:"wait_ms"`
-	Read    float64 `json:"read_ms"`
-
-	Mute bool `json:"-"` // no answer came
+	service.Phases
+	Mute bool // no answer came
 }
 
 // phase is one of them.
@@ -200,7 +187,7 @@ func (p phases) Each() []phase {
 	if p.Mute {
 		first = ""
 	}
-	for _, x := range []phase{{"DNS", "ph1", p.Resolve}, {"connect", "ph2", p.Connect}, {"TLS", "ph3", p.TLS}, {"send", "ph4", p.Write}, {first, "ph5", p.Wait}, {"body", "ph6", p.Read}} {
+	for _, x := range []phase{{"DNS", "ph1", p.ResolveMS}, {"connect", "ph2", p.ConnectMS}, {"TLS", "ph3", p.TLSMS}, {"send", "ph4", p.WriteMS}, {first, "ph5", p.WaitMS}, {"body", "ph6", p.ReadMS}} {
 		if x.MS >= shortest {
 			out = append(out, x)
 		}

@@ -12,18 +12,19 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/server/routetable"
 	"github.com/surehook/surehook/internal/service"
 )
 
-// Options of the pages. API, Sessions and NewID are required.
+// Options of the pages. Service, Sessions and NewID are required.
 type Options struct {
 	// AppToken lets Svix app tokens open the portal; nil: they do not.
 	AppToken func(ctx context.Context, token string) (*surehook.Session, error)
 
-	// API gives the REST API as a session sees it, and the key that stands for it;
-	// Unauthorized: the session's key is no more.
-	API      func(context.Context, *surehook.Session) (http.Handler, *surehook.APIKey, error)
+	Service *service.Service
+	// Refused is called with the name of each rate limit that refuses a request; it may be nil.
+	Refused  func(limit string)
 	Sessions surehook.Sessions
 	NewID    func(prefix string) string
 	Logger   *slog.Logger
@@ -59,19 +60,21 @@ const unnamed = "Webhooks"
 
 // Console answers everything under /console and /portal.
 type Console struct {
-	opt     Options
-	log     *slog.Logger
-	now     func() time.Time
-	mux     routetable.Mux
-	logins  *service.Logins
-	limiter limiter
-	live    context.Context // ends the streams
-	stop    context.CancelFunc
-	streams sync.WaitGroup
-	places  places // of the streams
-	logo    []byte
-	origin  *http.CrossOriginProtection
-	oidc    *provider
+	opt      Options
+	svc      *service.Service
+	reporter httperror.Reporter
+	log      *slog.Logger
+	now      func() time.Time
+	mux      routetable.Mux
+	logins   *service.Logins
+	limiter  limiter
+	live     context.Context // ends the streams
+	stop     context.CancelFunc
+	streams  sync.WaitGroup
+	places   places // of the streams
+	logo     []byte
+	origin   *http.CrossOriginProtection
+	oidc     *provider
 }
 
 // site is one of the two: the console or the portal.
@@ -98,12 +101,16 @@ func New(opt Options) (*Console, error) {
 	if opt.Theme.Name == "" {
 		opt.Theme.Name = unnamed
 	}
-	c := &Console{opt: opt, log: opt.Logger, now: opt.Now, origin: http.NewCrossOriginProtection()}
+	c := &Console{opt: opt, svc: opt.Service, log: opt.Logger, now: opt.Now, origin: http.NewCrossOriginProtection()}
+	c.reporter = httperror.Reporter{Log: opt.Logger, Refused: opt.Refused}
 	c.live, c.stop = context.WithCancel(context.Background())
 	c.logins = &service.Logins{Store: opt.Sessions, NewID: opt.NewID, Now: opt.Now, AppToken: opt.AppToken,
 		Key: func(ctx context.Context, s *surehook.Session) (*surehook.APIKey, error) {
-			_, key, err := opt.API(ctx, s)
-			return key, err
+			caller, err := c.svc.AuthenticateSession(ctx, s)
+			if err != nil {
+				return nil, err
+			}
+			return caller.Key, nil
 		}}
 	c.limiter = limiter{now: opt.Now}
 	var err error
@@ -172,7 +179,7 @@ type visit struct {
 	session *surehook.Session
 	token   string // the cookie's
 	key     *surehook.APIKey
-	api     http.Handler
+	caller  *service.Principal
 	again   bool // what was asked for was done before: the page was reloaded
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/signing"
@@ -28,12 +29,12 @@ func TestCurlCommandSendsAnyRequestVerbatim(t *testing.T) {
 	for c := range 256 {
 		everyByte = append(everyByte, byte(c), '7')
 	}
-	headers := []httpHeader{{"webhook-id", hostile}, {"X-'`$&|*", "@file"}, {"X-Text", "é\t" + hostile}}
+	headers := []service.Header{{Name: "webhook-id", Value: hostile}, {Name: "X-'`$&|*", Value: "@file"}, {Name: "X-Text", Value: "é\t" + hostile}}
 	for _, shell := range []string{"sh", "bash"} {
 		for _, body := range []string{"", "@file", "-n", hostile, "a\r\n)\n}\n\n", "é\u202e😀", string(everyByte), strings.Repeat(hostile, 8000)} {
 			r := receivertest.New(t, nil)
-			command := curlCommand(&httpMessage{URL: r.URL + path, Body: body,
-				Headers: slices.Concat(headers, []httpHeader{{"X-Empty", ""}, {"Webhook-Timestamp", "1"}, {"Webhook-Signature", "[hidden]"}})}, endpoint{Signature: "v1"})
+			command := curlCommand(requestMessage(&service.AttemptRequest{URL: r.URL + path, Body: body,
+				Headers: slices.Concat(headers, []service.Header{{Name: "X-Empty", Value: ""}, {Name: "Webhook-Timestamp", Value: "1"}, {Name: "Webhook-Signature", Value: "[hidden]"}})}), endpoint{Signature: "v1"})
 			for line := range strings.SplitSeq(command, "\n") {
 				if len(line) >= 1024 || strings.ContainsFunc(line, unprintable) {
 					t.Fatalf("unsafe to paste: %q", line)

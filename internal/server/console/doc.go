@@ -2,7 +2,7 @@
 // /console, and the same pages, one tenant's alone, as its portal under /portal.
 //
 // Guarantee: a page shows and changes nothing but what the REST API would show and
-// change for the session's key, since each page asks it, in process, by that key.
+// change for the session's key, since both call the use cases of internal/service.
 // What receivers, publishers and tenants wrote is shown as text and never runs.
 // No page and no URL holds a secret after its first display. All pages but the live
 // numbers work without JavaScript.

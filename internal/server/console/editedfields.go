@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+
+	"github.com/surehook/surehook/internal/service"
 )
 
 // editedField is a form field with the value that it had when the form was opened.
@@ -20,16 +22,24 @@ func readField(form url.Values, name string) editedField {
 	return editedField{unixNewlines.Replace(form.Get(name)), unixNewlines.Replace(form.Get("old_" + name))}
 }
 
-// apply adds a changed field to an API request. A blank field removes the setting.
-func (f editedField) apply(in map[string]any, name string, parse func(string) (any, error)) (err error) {
+// change returns the field as an input, which is unset if the field is unchanged.
+// A blank field removes the setting.
+func (f editedField) change() service.Optional[string] {
 	switch strings.TrimSpace(f.Value) {
 	case strings.TrimSpace(f.Old):
+		return service.Optional[string]{}
 	case "":
-		in[name] = nil
-	default:
-		in[name], err = parse(f.Value)
+		return null[string]()
 	}
-	return err
+	return set(f.Value)
+}
+
+// parseChange parses the text of an optional input, if it has one.
+func parseChange[T any](text service.Optional[string], parse func(string) (service.Optional[T], error)) (service.Optional[T], error) {
+	if text.Value == "" {
+		return service.Optional[T]{Set: text.Set, Null: text.Null}, nil
+	}
+	return parse(text.Value)
 }
 
 func metadataText(metadata map[string]string) string {
@@ -42,12 +52,25 @@ func metadataText(metadata map[string]string) string {
 	return editableJSON([]byte(strings.TrimSpace(b.String())))
 }
 
-// parseMetadata returns the text as it is, so that the API can reject duplicate keys.
-func parseMetadata(text string) (any, error) {
-	if json.Unmarshal([]byte(text), new(map[string]string)) != nil {
-		return nil, refusedForm(map[string]string{"metadata": `must be a JSON object of strings, such as {"team": "billing"}`})
+// parseMetadata reads a JSON object of strings, or null.
+func parseMetadata(text string) (service.Optional[map[string]string], error) {
+	var none service.Optional[map[string]string]
+	invalid := refusedForm(map[string]string{"metadata": `must be a JSON object of strings, such as {"team": "billing"}`})
+	var values map[string]*string
+	if err := json.Unmarshal([]byte(text), &values); err != nil {
+		return none, invalid
 	}
-	return json.RawMessage(text), nil
+	if values == nil {
+		return null[map[string]string](), nil
+	}
+	metadata := map[string]string{}
+	for key, value := range values {
+		if value == nil {
+			return none, invalid
+		}
+		metadata[key] = *value
+	}
+	return set(metadata), nil
 }
 
 // ExtraStatuses lists the statuses that count as success in addition to 2xx.
@@ -59,14 +82,14 @@ func (e endpoint) ExtraStatuses() string {
 	return strings.Join(texts, ", ")
 }
 
-func parseStatuses(text string) (any, error) {
+func parseStatuses(text string) (service.Optional[[]int], error) {
 	statuses := []int{}
 	for _, item := range split(text) {
 		status, err := strconv.Atoi(item)
 		if err != nil {
-			return nil, refusedForm(map[string]string{"success_statuses": "must be status codes such as 302, 409"})
+			return service.Optional[[]int]{}, refusedForm(map[string]string{"success_statuses": "must be status codes such as 302, 409"})
 		}
 		statuses = append(statuses, status)
 	}
-	return statuses, nil
+	return set(statuses), nil
 }

@@ -52,7 +52,7 @@ type formPage struct {
 }
 
 // Ticked tells whether a type is chosen.
-func (p formPage) Ticked(name word) bool { return slices.Contains(p.Form.Types, string(name)) }
+func (p formPage) Ticked(name string) bool { return slices.Contains(p.Form.Types, name) }
 
 // Operational lists the event types that the server itself publishes.
 func (formPage) Operational() []eventType { return operationalTypes() }
@@ -64,7 +64,7 @@ func (p formPage) OperationalTicked() bool {
 
 func operationalTypes() (types []eventType) {
 	for _, t := range surehook.OperationalEventTypes() {
-		types = append(types, eventType{Name: word(t.Name), Description: word(t.Description), Example: t.Example})
+		types = append(types, eventType{Name: t.Name, EventTypeInput: service.EventTypeInput{Description: t.Description, Example: t.Example}})
 	}
 	return types
 }
@@ -87,82 +87,105 @@ func readEndpointForm(q url.Values) endpointForm {
 		Statuses: readField(q, "success_statuses"), Metadata: readField(q, "metadata"), Preset: t("preset"), AllTenants: t("scope") == "platform"}
 }
 
-// input is what the API is asked for.
-func (f endpointForm) input() (map[string]any, map[string]string) {
-	in, problems := map[string]any{"url": f.URL, "description": f.Description}, map[string]string{}
+// input returns the settings that creating and editing share, and the form's problems.
+func (f endpointForm) input() (service.WebhookPatch, map[string]string) {
+	in := service.WebhookPatch{Description: set(f.Description), EventTypes: set([]string{"*"}), Subjects: null[[]string](), Envelope: nonEmpty(f.Envelope)}
+	problems := map[string]string{}
 	for field, list := range map[string]string{"event_types": f.Others, "subjects": f.Subjects} {
 		if list != "" && len(split(list)) == 0 {
 			problems[field] = "contains only separators: enter a value, or leave it empty for no filter"
 		}
 	}
 	if types := append(slices.Clone(f.Types), split(f.Others)...); len(types) > 0 {
-		in["event_types"] = slices.Compact(slices.Sorted(slices.Values(types)))
-	} else {
-		in["event_types"] = []string{"*"}
+		in.EventTypes = set(slices.Compact(slices.Sorted(slices.Values(types))))
 	}
 	if subjects := split(f.Subjects); len(subjects) > 0 {
-		in["subjects"] = subjects
-	} else {
-		in["subjects"] = nil
-	}
-	for name, x := range map[string]string{"envelope": f.Envelope, "ordering": f.Ordering} {
-		if x != "" {
-			in[name] = x
-		}
+		in.Subjects = set(subjects)
 	}
 	if f.Pull { // the rest is about requests
-		delete(in, "url")
-		delete(in, "ordering")
 		return in, problems
 	}
-	limits := map[string]any{}
-	limit := func(field, name, text string, scale float64) {
-		if text == "" {
-			return
-		}
-		n, ok := number(text)
-		if n *= scale; !ok || math.IsInf(n, 0) {
+	in.URL = &f.URL
+	in.Ordering = nonEmpty(f.Ordering)
+	in.Limits = set(f.limits(problems))
+	return in, problems
+}
+
+// limits reads the numeric fields, and adds their problems. The service checks the ranges.
+func (f endpointForm) limits(problems map[string]string) service.Limits {
+	read := func(field, text string) float64 {
+		n, ok := number(cmp.Or(text, "0"))
+		if !ok {
 			problems[field] = "must be a number"
-			return
+			return 0
 		}
-		limits[name] = n
-		if scale > 1 { // the API has whole ones
-			limits[name] = math.Round(n)
+		return n
+	}
+	integer := func(field string, n float64) int {
+		if n != math.Trunc(n) {
+			problems[field] = "must be a whole number"
 		}
+		return int(max(math.MinInt32, min(n, math.MaxInt32))) // still out of range, without overflow
 	}
 	if d, err := parse.Duration(f.Timeout); err == nil { // a bare number means seconds
 		f.Timeout = strconv.FormatFloat(d.Seconds(), 'f', -1, 64)
 	}
-	limit("timeout", "timeout_ms", f.Timeout, 1000)
-	limit("rate", "rate_per_second", f.Rate, 1)
-	limit("concurrency", "concurrency", f.Requests, 1)
-	limit("attempts", "attempts", f.Attempts, 1)
-	in["limits"] = limits
-	return in, problems
+	return service.Limits{
+		TimeoutMS:     int64(integer("timeout", math.Round(read("timeout", f.Timeout)*1000))),
+		RatePerSecond: read("rate", f.Rate),
+		Concurrency:   integer("concurrency", read("concurrency", f.Requests)),
+		Attempts:      integer("attempts", read("attempts", f.Attempts)),
+	}
 }
 
 // applySettings adds the settings that are sent only if the form changes them.
-func (f endpointForm) applySettings(headers map[string]string, in map[string]any) error {
-	if err := f.Metadata.apply(in, "metadata", parseMetadata); err != nil || f.Pull {
+func (f endpointForm) applySettings(headers map[string]string, in *service.WebhookPatch) (err error) {
+	if in.Metadata, err = parseChange(f.Metadata.change(), parseMetadata); err != nil {
 		return err
 	}
-	if f.Preset != "" {
-		in["transform"] = presetTransform(f.Preset)
+	if f.Pull {
+		return nil
 	}
-	return cmp.Or(f.Statuses.apply(in, "success_statuses", parseStatuses), f.applyHeaders(headers, in))
+	if f.Preset != "" {
+		in.Transform = set(presetTransform(f.Preset))
+	}
+	if in.SuccessStatuses, err = parseChange(f.Statuses.change(), parseStatuses); err != nil {
+		return err
+	}
+	return f.applyHeaders(headers, in)
+}
+
+// creation combines the shared settings with those that only a new endpoint has.
+func (f endpointForm) creation(shared service.WebhookPatch) service.WebhookInput {
+	in := service.WebhookInput{Description: f.Description, EventTypes: shared.EventTypes, Subjects: shared.Subjects.Value, Envelope: f.Envelope,
+		Metadata: shared.Metadata.Value, Profile: f.Profile, TenantID: f.Tenant, PartnerID: f.Partner}
+	if f.Pull {
+		in.Target = "pull"
+		in.SessionID = f.Session
+		in.Urgency = f.Urgency
+		return in
+	}
+	in.URL = f.URL
+	in.Signature = f.Signature
+	in.Ordering = f.Ordering
+	in.Limits = &shared.Limits.Value
+	in.Transform = shared.Transform.Value
+	in.SuccessStatuses = shared.SuccessStatuses.Value
+	in.Headers = shared.Headers.Value
+	return in
 }
 
 // fields turns the API's names of what it refused into the form's.
 func fields(p *problem) map[string]string {
 	out := map[string]string{}
 	names := map[string]string{"limits.timeout_ms": "timeout", "limits.rate_per_second": "rate", "limits.concurrency": "concurrency", "limits.attempts": "attempts"}
-	for _, f := range p.Fields {
+	for _, f := range p.Errors {
 		name, _, _ := strings.Cut(f.Path, "[")
 		if other, ok := names[name]; ok {
 			name = other
 		}
 		if header, ok := strings.CutPrefix(f.Path, "headers."); ok {
-			name, f.Message = "headers", inert(header)+" "+f.Message
+			name, f.Message = "headers", header+" "+f.Message
 		}
 		if key, ok := strings.CutPrefix(f.Path, "metadata."); ok {
 			name, f.Message = "metadata", key+" "+f.Message
@@ -197,15 +220,15 @@ func (v *visit) form(id string, f endpointForm, err error) error {
 			}
 		}
 	}
-	types, err := get[list[eventType]](v, "/v1/event-types", nil)
+	types, err := v.eventTypes()
 	if err != nil {
 		return err
 	}
-	p.Types = types.Items
+	p.Types = types
 	if err == nil && status == http.StatusOK && id != "" {
 		// Types that aren't in the catalogue go to the text field.
 		known := func(name string) bool {
-			return slices.ContainsFunc(slices.Concat(p.Types, p.Operational()), func(t eventType) bool { return string(t.Name) == name })
+			return slices.ContainsFunc(slices.Concat(p.Types, p.Operational()), func(t eventType) bool { return t.Name == name })
 		}
 		var others []string
 		for _, t := range f.Types {
@@ -223,7 +246,7 @@ func (v *visit) form(id string, f endpointForm, err error) error {
 func refusedForm(problems map[string]string) error {
 	p := &problem{Status: http.StatusBadRequest, Detail: "Correct the errors below and try again."}
 	for name, why := range problems {
-		p.Fields = append(p.Fields, fieldError(name, why))
+		p.Errors = append(p.Errors, fieldError(name, why))
 	}
 	return p
 }
@@ -244,26 +267,14 @@ func (v *visit) createEndpoint() error {
 		return v.form("", f, refusedForm(problems))
 	}
 	f.Profile = cmp.Or(f.Profile, v.defaultProfile(f))
-	more := map[string]string{"profile": f.Profile, "signature": f.Signature, "tenant_id": f.Tenant, "partner_id": f.Partner}
-	if f.Pull {
-		more = map[string]string{"profile": f.Profile, "tenant_id": f.Tenant, "partner_id": f.Partner, "target": "pull", "session_id": f.Session, "urgency": f.Urgency}
-	}
-	for name, x := range more {
-		if x != "" {
-			in[name] = x
-		}
-	}
-	if in["subjects"] == nil {
-		delete(in, "subjects")
-	}
-	if err := f.applySettings(nil, in); err != nil {
+	if err := f.applySettings(nil, &in); err != nil {
 		return v.form("", f, err)
 	}
-	var made endpoint
-	if err := v.ask(http.MethodPost, "/v1/webhooks", in, &made, v.once()...); err != nil {
+	made, err := call(v, v.svc.CreateWebhook, service.CreateWebhookRequest{Idempotency: v.once(), Body: f.creation(in)})
+	if err != nil {
 		return v.form("", f, err)
 	}
-	v.r.SetPathValue("id", string(made.ID))
+	v.r.SetPathValue("id", made.ID)
 	return v.showEndpoint(http.StatusCreated, endpointPage{Secret: v.first(made.Secret), Again: v.again})
 }
 
@@ -272,17 +283,15 @@ func (v *visit) editEndpoint() error {
 	if err != nil {
 		return err
 	}
-	f := endpointForm{Pull: e.Pulled(), Profile: string(e.Profile), URL: string(e.URL), Description: string(e.Description), Subjects: joined(e.Subjects), Envelope: string(e.Envelope), Ordering: string(e.Ordering)}
-	for _, t := range e.EventTypes {
-		f.Types = append(f.Types, string(t))
-	}
+	f := endpointForm{Pull: e.Pulled(), Profile: e.Profile, URL: inert(e.URL), Description: inert(e.Description), Subjects: inert(joined(e.Subjects)),
+		Envelope: e.Envelope, Ordering: e.Ordering, Types: e.EventTypes}
 	text := func(n float64) string {
 		if n == 0 {
 			return ""
 		}
 		return strconv.FormatFloat(n, 'f', -1, 64)
 	}
-	f.Timeout, f.Rate, f.Requests, f.Attempts = text(float64(e.Limits.TimeoutMS)/1000), text(e.Limits.Rate), text(float64(e.Limits.Concurrency)), text(float64(e.Limits.Attempts))
+	f.Timeout, f.Rate, f.Requests, f.Attempts = text(float64(e.Limits.TimeoutMS)/1000), text(e.Limits.RatePerSecond), text(float64(e.Limits.Concurrency)), text(float64(e.Limits.Attempts))
 	if e.Legacy {
 		f.Requests = strconv.Itoa(e.Effective.Concurrency)
 	}
@@ -291,7 +300,7 @@ func (v *visit) editEndpoint() error {
 	}
 	f.Statuses, f.Metadata = savedField(e.ExtraStatuses()), savedField(metadataText(e.Metadata))
 	f.Headers = savedHeaderRows(e.Headers)
-	return v.form(string(e.ID), f, nil)
+	return v.form(e.ID, f, nil)
 }
 
 func (v *visit) saveEndpoint() error {
@@ -305,8 +314,8 @@ func (v *visit) saveEndpoint() error {
 	if err != nil {
 		return err
 	}
-	f.Profile = string(e.Profile) // for the hints, if the form is shown again
-	if err := f.applySettings(e.Headers, in); err != nil {
+	f.Profile = e.Profile // for the hints, if the form is shown again
+	if err := f.applySettings(e.Headers, &in); err != nil {
 		return v.form(id, f, err)
 	}
 	if len(f.Types) == 0 && f.Others == "" && joined(e.EventTypes) != "*" {
@@ -314,29 +323,29 @@ func (v *visit) saveEndpoint() error {
 	}
 	ordinary := func(name string) bool { return !surehook.IsOperational(name) }
 	if joined(e.EventTypes) == "*" && f.Others == "" && !slices.ContainsFunc(f.Types, ordinary) {
-		in["event_types"] = append([]string{"*"}, f.Types...) // adding operational events must not unsubscribe from all others
+		in.EventTypes = set(append([]string{"*"}, f.Types...)) // adding operational events must not unsubscribe from all others
 	}
-	if f.URL == string(e.URL) {
-		delete(in, "url") // it may be hidden in part, and the same one needs no test
+	if f.URL == inert(e.URL) {
+		in.URL = nil // it may be hidden in part, and the same one needs no test
 	}
-	if f.Subjects == parse.Trim(joined(e.Subjects)) {
-		delete(in, "subjects") // a subject may contain the separators
+	if f.Subjects == parse.Trim(inert(joined(e.Subjects))) {
+		in.Subjects = service.Optional[[]string]{} // a subject may contain the separators
 	}
-	if f.Envelope == string(e.Envelope) {
-		delete(in, "envelope") // a profile may have one of its own for the standard one
+	if f.Envelope == e.Envelope {
+		in.Envelope = nil // a profile may have one of its own for the standard one
 	}
-	if l, ok := in["limits"].(map[string]any); ok && len(e.Limits.WaitsMS) > 0 {
-		l["waits_ms"] = e.Limits.WaitsMS // the form doesn't show them
+	if in.Limits.Set && len(e.Limits.WaitsMS) > 0 {
+		in.Limits.Value.WaitsMS = e.Limits.WaitsMS // the form doesn't show them
 	}
-	if l, ok := in["limits"].(map[string]any); ok && e.Legacy {
+	if in.Limits.Set && e.Legacy {
 		switch f.Requests {
 		case strconv.Itoa(e.Effective.Concurrency):
-			delete(l, "concurrency") // unchanged, so it does not become a chosen cap
+			in.Limits.Value.Concurrency = 0 // unchanged, so it does not become a chosen cap
 		case "", "0":
-			in["concurrency"] = 0
+			in.Concurrency = new(0)
 		}
 	}
-	if err := v.ask(http.MethodPatch, "/v1/webhooks/"+seg(id), in, nil); err != nil {
+	if _, err := call(v, v.svc.UpdateWebhook, service.UpdateWebhookRequest{ByWebhook: v.byWebhook(), Body: in}); err != nil {
 		return v.form(id, f, err)
 	}
 	return v.redirect("/endpoints/" + seg(id) + "?done=saved")

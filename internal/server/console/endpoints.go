@@ -14,60 +14,20 @@ import (
 	"github.com/surehook/surehook/internal/service"
 )
 
-// limits are an endpoint's, as the API shows them.
-type limits struct {
-	WaitsMS     []int64 `json:"waits_ms,omitempty"`
-	Attempts    int     `json:"attempts,omitempty"`
-	TimeoutMS   int64   `json:"timeout_ms,omitempty"`
-	Rate        float64 `json:"rate_per_second,omitempty"`
-	Concurrency int     `json:"concurrency,omitempty"`
+// endpoint is an endpoint, with the methods that pages need. Pages never show the values
+// of its Headers.
+type endpoint service.WebhookView
+
+func (e endpoint) ref() service.ByWebhook { return service.ByWebhook{ID: e.ID} }
+
+func (v *visit) getEndpoint(id string) (endpoint, error) {
+	e, err := call(v, v.svc.GetWebhook, service.ByWebhook{ID: id})
+	return endpoint(e), err
 }
 
-// endpoint is an endpoint as the API shows it.
-type endpoint struct {
-	UID                 word              `json:"uid"`
-	ID                  word              `json:"id"`
-	Scope               word              `json:"scope"`
-	TenantID            word              `json:"tenant_id"`
-	PartnerID           word              `json:"partner_id"`
-	Target              string            `json:"target"`
-	SessionID           word              `json:"session_id"`
-	Urgency             word              `json:"urgency"`
-	Inbox               *inbox            `json:"inbox"` // in lists
-	URL                 word              `json:"url"`
-	Description         word              `json:"description"`
-	EventTypes          []word            `json:"event_types"`
-	Subjects            []word            `json:"subjects"`
-	IdentityIDs         []word            `json:"identity_ids"`
-	Profile             word              `json:"profile"`
-	Envelope            word              `json:"envelope"`
-	Signature           word              `json:"signature"`
-	Headers             map[string]string `json:"headers"` // verbatim, for updates; values are never shown
-	Limits              limits            `json:"limits"`
-	Effective           limits            `json:"effective_limits"`
-	Adaptive            bool              `json:"adaptive_concurrency"`
-	Legacy              bool              `json:"legacy_concurrency"`
-	Ordering            word              `json:"ordering"`
-	Enabled             bool              `json:"enabled"`
-	Paused              bool              `json:"paused"`
-	DisabledReason      string            `json:"disabled_reason"`
-	ConsecutiveFailures int               `json:"consecutive_failures"`
-	ExpressionFailures  int               `json:"expression_failures"`
-	FirstFailureAt      stamp             `json:"first_failure_at"`
-	LastFailureAt       stamp             `json:"last_failure_at"`
-	LastSuccessAt       stamp             `json:"last_success_at"`
-	LastError           word              `json:"last_error"` // in lists, while it fails
-	LastStatus          int               `json:"last_http_status"`
-	PreviousSecretUntil stamp             `json:"previous_secret_until"`
-	CreatedAt           stamp             `json:"created_at"`
-	UpdatedAt           stamp             `json:"updated_at"`
-	Secret              string            `json:"secret"`
-
-	Filter          string            `json:"filter"`
-	Transform       string            `json:"transform"`
-	SuccessStatuses []int             `json:"success_statuses"`
-	Metadata        map[string]string `json:"metadata"`
-	service.CredentialsView
+func (v *visit) listEndpoints(in service.ListWebhooksRequest) (service.List[endpoint], error) {
+	l, err := call(v, v.svc.ListWebhooks, in)
+	return mapItems(l, func(e service.WebhookView) endpoint { return endpoint(e) }), err
 }
 
 // State is how the endpoint does, in one word.
@@ -95,18 +55,18 @@ func (e endpoint) Host() string {
 	case e.SessionID != "":
 		return "Inbox of session " + string(e.SessionID)
 	case e.Pulled():
-		return "Inbox " + string(e.ID)
+		return "Inbox " + e.ID
 	}
-	u, err := url.Parse(string(e.URL))
+	u, err := url.Parse(e.URL)
 	if err != nil {
-		return string(e.URL)
+		return e.URL
 	}
 	return u.Host
 }
 
 // Path is the URL's path without tokens.
 func (e endpoint) Path() string {
-	u, err := url.Parse(credential.MaskURL(string(e.URL)))
+	u, err := url.Parse(credential.MaskURL(e.URL))
 	if err != nil {
 		return ""
 	}
@@ -115,7 +75,7 @@ func (e endpoint) Path() string {
 
 // Address is the URL without the receiver's credentials.
 func (e endpoint) Address() string {
-	return strings.ReplaceAll(credential.MaskURL(string(e.URL)), credential.Hidden, "…")
+	return strings.ReplaceAll(credential.MaskURL(e.URL), credential.Hidden, "…")
 }
 
 // Subscription lists the event types that the endpoint receives.
@@ -127,11 +87,13 @@ func (e endpoint) Subscription() string {
 }
 
 // Session is the page of the session whose inbox it feeds.
-func (e endpoint) Session() string { return sessionLink(e.SessionID, e.TenantID, e.PartnerID) }
+func (e endpoint) Session() string {
+	return sessionLink(string(e.SessionID), string(e.TenantID), string(e.PartnerID))
+}
 
 // Because says why it is disabled, and what ends that.
 func (e endpoint) Because() said {
-	why := disabledBecause[e.DisabledReason]
+	why := disabledBecause[string(e.DisabledReason)]
 	if e.NeedsTest() {
 		why.then = "Send a test to enable it. Pending deliveries are held, but new events are skipped: you can replay them after the test."
 	}
@@ -165,31 +127,25 @@ func (s *site) endpointRoutes() {
 	s.page("GET", "/endpoints/{id}/test", (*visit).testForm)
 	s.page("POST", "/endpoints/{id}/test", (*visit).testEndpoint)
 	s.page("POST", "/endpoints/{id}/rotate", (*visit).rotate)
-	s.page("POST", "/endpoints/{id}/revoke-previous", func(v *visit) error {
-		if !v.sure() {
-			return v.refused(refusedForm(map[string]string{"old": "Select the checkbox to confirm."}))
-		}
-		return v.change(http.MethodDelete, "/previous-secret", nil, "revoked")
-	})
-	s.page("POST", "/endpoints/{id}/pause", func(v *visit) error { return v.patch("paused", true, "paused") })
-	s.page("POST", "/endpoints/{id}/resume", func(v *visit) error { return v.patch("paused", false, "resumed") })
-	s.page("POST", "/endpoints/{id}/enable", func(v *visit) error { return v.patch("enabled", true, "enabled") })
-	s.page("POST", "/endpoints/{id}/disable", func(v *visit) error { return v.patch("enabled", false, "disabled") })
+	s.page("POST", "/endpoints/{id}/revoke-previous", (*visit).revokePrevious)
+	s.page("POST", "/endpoints/{id}/pause", func(v *visit) error { return v.patch(service.WebhookPatch{Paused: new(true)}, "paused") })
+	s.page("POST", "/endpoints/{id}/resume", func(v *visit) error { return v.patch(service.WebhookPatch{Paused: new(false)}, "resumed") })
+	s.page("POST", "/endpoints/{id}/enable", func(v *visit) error { return v.patch(service.WebhookPatch{Enabled: new(true)}, "enabled") })
+	s.page("POST", "/endpoints/{id}/disable", func(v *visit) error { return v.patch(service.WebhookPatch{Enabled: new(false)}, "disabled") })
 	s.page("POST", "/endpoints/{id}/delete", (*visit).deleteEndpoint)
 }
 
 // endpointsPage lists endpoints.
 type endpointsPage struct {
-	list[endpoint]
+	service.List[endpoint]
 	Query url.Values
 	More  string
 }
 
 func (v *visit) endpoints() error {
 	shown := only(v.r.URL.Query(), "search", "state", "tenant_id", "partner_id", "scope")
-	q := only(v.r.URL.Query(), "search", "state", "tenant_id", "partner_id", "scope", "cursor")
-	q.Set("limit", rows)
-	l, err := get[list[endpoint]](v, "/v1/webhooks", q)
+	l, err := v.listEndpoints(service.ListWebhooksRequest{Listing: v.listing(rows), Search: shown.Get("search"), State: choice(shown.Get("state")),
+		TenantID: shown.Get("tenant_id"), PartnerID: shown.Get("partner_id"), Scope: choice(shown.Get("scope"))})
 	if err != nil {
 		return err
 	}
@@ -211,7 +167,7 @@ func more(q url.Values, next string) string {
 // endpointPage is one endpoint with what happens there.
 type endpointPage struct {
 	Endpoint endpoint
-	Attempts list[attempt]
+	Attempts service.List[attempt]
 	More     string
 	Chart    *chartPart
 	History  *historyPart
@@ -221,13 +177,13 @@ type endpointPage struct {
 	Rotated  bool
 	Warnings []string // about the settings that were just saved
 	Latest   *attempt // while it failed
-	Lane     lane
-	Pending  pending
+	Lane     service.WebhookQueue
+	Pending  service.PendingCount
 	Skipped  skipped
-	Inbox    *inbox // of an endpoint that has one of its own
-	Since    string // from when on events may be missing there
-	Pulled   stamp  // when events were acknowledged last
-	Command  string // to pull with
+	Inbox    *service.InboxView // of an endpoint that has one of its own
+	Since    string             // from when on events may be missing there
+	Pulled   stamp              // when events were acknowledged last
+	Command  string             // to pull with
 
 	Filter        url.Values // of the attempts
 	FilterProblem string
@@ -256,43 +212,20 @@ func (v *visit) refused(err error) error {
 	return v.showEndpoint(p.Status, endpointPage{Problem: p.words(), Problems: fields(p), Typed: v.r.PostForm})
 }
 
-// lane is where the endpoint's lane stands on the node that serves the page.
-type lane struct {
-	WebhookID word       `json:"webhook_id"`
-	Here      bool       `json:"here"`
-	Held      bool       `json:"held"` // its partner is suspended
-	Queued    int        `json:"queued"`
-	InFlight  int        `json:"in_flight"`
-	Breaker   string     `json:"breaker"`
-	Since     stamp      `json:"open_since"`
-	Until     stamp      `json:"open_until"`
-	Limit     int        `json:"concurrency_limit"`
-	Waiting   waitReason `json:"waiting_reason"`
-
-	Endpoint *endpoint `json:"-"` // nil: it isn't there any more
-}
-
-// pending is how much waits for an endpoint.
-type pending struct {
-	Deliveries int   `json:"deliveries"`
-	More       bool  `json:"more"`
-	NextAt     stamp `json:"next_attempt_at"`
-}
-
 // Next is when the next request goes out; zero: at once, or nobody knows.
 func (p endpointPage) Next() stamp {
 	next := p.Pending.NextAt
-	if p.Lane.Until.After(next.Time) { // nothing goes past its breaker
+	if p.Lane.Until.Time().After(next.Time()) { // nothing goes past its breaker
 		next = p.Lane.Until
 	}
-	if !p.Endpoint.Enabled || p.Endpoint.Paused || p.Lane.Held || !next.After(p.now) {
+	if !p.Endpoint.Enabled || p.Endpoint.Paused || p.Lane.Held || !next.Time().After(p.now) {
 		return stamp{}
 	}
 	return next
 }
 
 func (v *visit) endpointOf() (endpoint, error) {
-	return get[endpoint](v, "/v1/webhooks/"+seg(v.r.PathValue("id")), nil)
+	return v.getEndpoint(v.r.PathValue("id"))
 }
 
 func (v *visit) endpoint() error {
@@ -307,9 +240,9 @@ func (p *endpointPage) pulled(v *visit) error {
 	if !p.Endpoint.Pulled() || p.Endpoint.SessionID != "" || len(p.Filter) > 0 || v.r.URL.Query().Get("cursor") != "" {
 		return nil
 	}
-	path := "/v1/webhooks/" + seg(p.Endpoint.ID)
-	in, err := get[inbox](v, path+"/inbox", nil)
-	p.Inbox, p.Command = &in, v.pullCommand(path+"/events", url.Values{})
+	inbox, err := call(v, v.svc.GetInbox, p.Endpoint.ref())
+	p.Inbox = &inbox
+	p.Command = v.pullCommand("webhooks", p.Endpoint.ID, url.Values{})
 	for _, a := range p.Attempts.Items {
 		if !a.Test && a.Status == "succeeded" {
 			p.Pulled = a.CreatedAt
@@ -343,10 +276,10 @@ func (v *visit) showEndpoint(status int, p endpointPage) error {
 	if status == http.StatusCreated || v.r.URL.Query().Get("done") == "saved" {
 		p.Warnings = v.spellingWarnings(p.Endpoint)
 	}
-	if p.Lane, err = get[lane](v, "/v1/webhooks/"+seg(p.Endpoint.ID)+"/lane", nil); err != nil {
+	if p.Lane, err = call(v, v.svc.GetWebhookQueue, p.Endpoint.ref()); err != nil {
 		return err
 	}
-	if p.Pending, err = get[pending](v, "/v1/webhooks/"+seg(p.Endpoint.ID)+"/pending", nil); err != nil {
+	if p.Pending, err = call(v, v.svc.CountPending, p.Endpoint.ref()); err != nil {
 		return err
 	}
 	p.now = v.now()
@@ -367,11 +300,11 @@ func (v *visit) showEndpoint(status int, p endpointPage) error {
 		return err
 	}
 	if v.r.URL.Query().Get("chart") != "" {
-		c, err := v.sums(string(p.Endpoint.ID), windowOf(v.r.URL.Query().Get("window")))
+		c, err := v.sums(p.Endpoint.ID, windowOf(v.r.URL.Query().Get("window")))
 		if err != nil {
 			return err
 		}
-		h, err := v.historyOf(string(p.Endpoint.ID))
+		h, err := v.historyOf(p.Endpoint.ID)
 		if err != nil {
 			return err
 		}
@@ -386,17 +319,14 @@ func (v *visit) rotate() error {
 	if !ok {
 		return v.refused(refusedForm(map[string]string{"overlap_hours": "must be between 0 and 168 hours"}))
 	}
-	in, supplied := map[string]any{"overlap_hours": hours}, strings.TrimSpace(v.r.PostForm.Get("new_secret"))
-	if supplied != "" {
-		in["secret"] = supplied
-	}
-	var out struct {
-		Secret string `json:"secret"`
-	}
-	if err := v.ask(http.MethodPost, "/v1/webhooks/"+seg(v.r.PathValue("id"))+"/rotate-secret", in, &out, v.once()...); err != nil {
+	in := service.RotateSecretRequest{ByWebhook: v.byWebhook(), Idempotency: v.once()}
+	in.Body.OverlapHours = hours
+	in.Body.Secret = strings.TrimSpace(v.r.PostForm.Get("new_secret"))
+	out, err := call(v, v.svc.RotateSecret, in)
+	if err != nil {
 		return v.refused(err)
 	}
-	if supplied != "" {
+	if in.Body.Secret != "" {
 		return v.redirect("/endpoints/" + seg(v.r.PathValue("id")) + "?done=rotated")
 	}
 	return v.showEndpoint(http.StatusOK, endpointPage{Secret: v.first(out.Secret), Again: v.again, Rotated: true})
@@ -404,18 +334,18 @@ func (v *visit) rotate() error {
 
 // once makes a form that is sent twice, by a reload, count once. Whoever goes back,
 // changes something and sends it again means another request.
-func (v *visit) once() []string {
+func (v *visit) once() service.Idempotency {
 	if v.r.PostForm.Get("once") == "" {
-		return nil
+		return service.Idempotency{}
 	}
 	typed := maps.Clone(v.r.PostForm)
 	typed.Del("form") // after signing in anew it is still the same request
 	sum := sha256.Sum256([]byte(typed.Encode()))
-	return []string{"Idempotency-Key", base64.RawURLEncoding.EncodeToString(sum[:])}
+	return service.Idempotency{IdempotencyKey: base64.RawURLEncoding.EncodeToString(sum[:])}
 }
 
 // first gives a secret when it is first shown. A page that is reloaded sends its form
-// again, and gets the same answer from the API: by then somebody else may be looking.
+// again, and gets the same answer from the service: by then somebody else may be looking.
 func (v *visit) first(secret string) string {
 	if v.again {
 		return ""
@@ -423,33 +353,31 @@ func (v *visit) first(secret string) string {
 	return secret
 }
 
-func (v *visit) change(method, action string, body any, note string) error {
-	id := v.r.PathValue("id")
-	if err := v.ask(method, "/v1/webhooks/"+seg(id)+action, body, nil); err != nil {
+func (v *visit) patch(patch service.WebhookPatch, note string) error {
+	if _, err := call(v, v.svc.UpdateWebhook, service.UpdateWebhookRequest{ByWebhook: v.byWebhook(), Body: patch}); err != nil {
 		return err
 	}
-	return v.redirect("/endpoints/" + seg(id) + "?done=" + note)
+	return v.redirect("/endpoints/" + seg(v.r.PathValue("id")) + "?done=" + note)
 }
 
-func (v *visit) patch(field string, value any, note string) error {
-	return v.change(http.MethodPatch, "", map[string]any{field: value}, note)
+func (v *visit) revokePrevious() error {
+	if !v.sure() {
+		return v.refused(refusedForm(map[string]string{"old": "Select the checkbox to confirm."}))
+	}
+	if err := callNoResult(v, v.svc.RevokePreviousSecret, v.byWebhook()); err != nil {
+		return err
+	}
+	return v.redirect("/endpoints/" + seg(v.r.PathValue("id")) + "?done=revoked")
 }
 
 func (v *visit) deleteEndpoint() error {
 	if !v.sure() {
 		return v.refused(refusedForm(map[string]string{"sure": "Select the checkbox to confirm."}))
 	}
-	if err := v.ask(http.MethodDelete, "/v1/webhooks/"+seg(v.r.PathValue("id")), nil, nil); err != nil {
+	if err := callNoResult(v, v.svc.DeleteWebhook, v.byWebhook()); err != nil {
 		return err
 	}
 	return v.redirect("/endpoints?done=deleted")
-}
-
-// checkedURL is what the guard says of a URL.
-type checkedURL struct {
-	URL     word   `json:"url"`
-	Allowed bool   `json:"allowed"`
-	Reason  string `json:"reason"`
 }
 
 // checkURL judges a URL as it is typed.
@@ -458,10 +386,9 @@ func (v *visit) checkURL() error {
 	if given == "" {
 		return v.part("endpoint-form.html", "url-verdict", nil)
 	}
-	var out checkedURL
-	err := v.ask(http.MethodPost, "/v1/check-url", map[string]string{"url": given}, &out)
+	out, err := call(v, v.svc.CheckURL, service.CheckURLInput{URL: given})
 	if p, ok := errors.AsType[*problem](err); ok && p.Status < 500 {
-		out, err = checkedURL{Reason: p.Detail}, nil
+		out, err = service.URLCheck{Reason: p.Detail}, nil
 	}
 	if err != nil {
 		return err

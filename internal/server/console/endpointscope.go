@@ -2,12 +2,11 @@ package console
 
 import (
 	"maps"
-	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // CreateLink opens the endpoint form for the tenant or partner whose endpoints are listed.
@@ -59,24 +58,24 @@ func (v *visit) spellingWarnings(e endpoint) []string {
 	return warnings
 }
 
-func (v *visit) unknownTypes(subscribed []word) []string {
-	catalog, err := get[list[eventType]](v, "/v1/event-types", nil)
+func (v *visit) unknownTypes(subscribed []string) []string {
+	catalog, err := v.eventTypes()
 	if err != nil {
 		return nil
 	}
-	if len(catalog.Items) == 0 {
+	if len(catalog) == 0 {
 		return nil
 	}
-	var unknown []word
+	var unknown []string
 	for _, pattern := range subscribed {
-		if surehook.IsOperational(string(pattern)) {
+		if surehook.IsOperational(pattern) {
 			continue
 		}
-		prefix, wildcard := strings.CutSuffix(string(pattern), "*")
+		prefix, wildcard := strings.CutSuffix(pattern, "*")
 		matches := func(t eventType) bool {
-			return t.Name == pattern || wildcard && strings.HasPrefix(string(t.Name), prefix)
+			return t.Name == pattern || wildcard && strings.HasPrefix(t.Name, prefix)
 		}
-		if !slices.ContainsFunc(catalog.Items, matches) {
+		if !slices.ContainsFunc(catalog, matches) {
 			unknown = append(unknown, pattern)
 		}
 	}
@@ -90,10 +89,10 @@ func (v *visit) unknownTenant(id string) string {
 	if id == "" || !v.platform() {
 		return ""
 	}
-	if v.ask(http.MethodGet, "/v1/tenants/"+seg(id), nil, nil) == nil {
+	if _, err := call(v, v.svc.GetTenant, service.ByID{ID: id}); err == nil {
 		return ""
 	}
-	registered, err := get[list[tenant]](v, "/v1/tenants", url.Values{"limit": {"1"}})
+	registered, err := call(v, v.svc.ListTenants, service.Listing{Limit: 1})
 	if err != nil {
 		return ""
 	}
@@ -101,8 +100,8 @@ func (v *visit) unknownTenant(id string) string {
 		return ""
 	}
 	warning := "The tenant " + id + " is not registered. Check the spelling: IDs are case-sensitive."
-	if similar, err := get[tenant](v, "/v1/tenants/"+seg(strings.ToLower(id)), nil); err == nil {
-		warning += " Did you mean " + string(similar.ID) + "?"
+	if similar, err := call(v, v.svc.GetTenant, service.ByID{ID: strings.ToLower(id)}); err == nil {
+		warning += " Did you mean " + similar.ID + "?"
 	}
 	return warning
 }

@@ -10,59 +10,26 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/rawjson"
+	"github.com/surehook/surehook/internal/service"
 )
 
-// event is an event as the API shows it.
-type event struct {
-	ID         word            `json:"id"`
-	Alias      word            `json:"alias"`
-	UID        word            `json:"uid"`
-	Tags       []word          `json:"tags"`
-	Type       word            `json:"type"`
-	TenantID   word            `json:"tenant_id"`
-	IdentityID word            `json:"identity_id"`
-	Owner      word            `json:"owner"`
-	Sequence   *int64          `json:"sequence"`
-	Subjects   []word          `json:"subjects"`
-	OccurredAt stamp           `json:"occurred_at"`
-	CreatedAt  stamp           `json:"created_at"`
-	Erased     bool            `json:"erased"`
-	Withheld   word            `json:"data_unavailable"`
-	Others     []word          `json:"other_tenants"`
-	Deliveries fate            `json:"deliveries"` // in listings
-	CloudEvent json.RawMessage `json:"cloudevent"`
-	Data       json.RawMessage `json:"data"`
+// event is an event, with the methods that pages need.
+type event service.EventView
+
+// Fate counts the deliveries of a listed event by status.
+func (e event) Fate() service.Fate { return valueOrZero(e.Deliveries) }
+
+func (v *visit) listEvents(in service.ListEventsRequest) (service.List[event], error) {
+	l, err := call(v, v.svc.ListEvents, in)
+	return mapItems(l, func(e service.EventView) event { return event(e) }), err
 }
 
-// fate is what became of an event: its deliveries by status.
-type fate struct {
-	Pending   int  `json:"pending"`
-	Succeeded int  `json:"succeeded"`
-	Dead      int  `json:"dead"`
-	More      bool `json:"more"`
+func (v *visit) byEvent() service.ByEvent {
+	return service.ByEvent{ID: v.r.PathValue("id"), TenantID: v.query("tenant_id")}
 }
 
 // attempt is one request and its outcome.
-type attempt struct {
-	ID             word    `json:"id"`
-	EventID        word    `json:"event_id"`
-	EventType      word    `json:"event_type"`
-	WebhookID      word    `json:"webhook_id"`
-	TenantID       word    `json:"tenant_id"`
-	Attempt        int     `json:"attempt"`
-	Status         string  `json:"status"`
-	HTTPStatus     int     `json:"http_status"`
-	Error          word    `json:"error"`
-	Message        word    `json:"message"`
-	Response       word    `json:"response"`
-	ResponseBase64 word    `json:"response_base64"`
-	DurationMS     float64 `json:"duration_ms"`
-	Phases         phases  `json:"phases"`
-	NextAttemptAt  stamp   `json:"next_attempt_at"`
-	CreatedAt      stamp   `json:"created_at"`
-	Late           bool    `json:"late"`
-	Test           bool    `json:"test"`
-}
+type attempt service.AttemptView
 
 // Unsent tells that the delivery ended while it waited.
 func (a attempt) Unsent() bool { return a.Status == "dead" && a.DurationMS == 0 }
@@ -80,27 +47,17 @@ func (a attempt) Where() string {
 
 // Spent is where its time went.
 func (a attempt) Spent() phases {
-	a.Phases.Mute = a.HTTPStatus == 0
-	return a.Phases
+	return phases{Phases: a.Phases, Mute: a.HTTPStatus == 0}
 }
 
 // delivery is an event at an endpoint.
 type delivery struct {
-	EventID       word       `json:"event_id"`
-	EventType     word       `json:"event_type"`
-	WebhookID     word       `json:"webhook_id"`
-	Status        string     `json:"status"`
-	Attempts      int        `json:"attempts"`
-	NextAttemptAt stamp      `json:"next_attempt_at"`
-	LastError     word       `json:"last_error"`
-	LastStatus    int        `json:"last_http_status"`
-	LastAttemptAt stamp      `json:"last_attempt_at"`
-	Waiting       waitReason `json:"waiting_reason"`
+	service.DeliveryView
 
-	Tries    []attempt `json:"-"` // oldest first
-	Endpoint *endpoint `json:"-"` // nil: it isn't there any more
-	Lane     lane      `json:"-"` // of one that is pending
-	Overdue  bool      `json:"-"`
+	Tries    []attempt            // oldest first
+	Endpoint *endpoint            // nil: it isn't there any more
+	Lane     service.WebhookQueue // of one that is pending
+	Overdue  bool
 }
 
 func (s *site) eventRoutes() {
@@ -112,7 +69,7 @@ func (s *site) eventRoutes() {
 
 // eventsPage lists events.
 type eventsPage struct {
-	list[event]
+	service.List[event]
 	Query   url.Values
 	More    string
 	Types   []eventType
@@ -127,21 +84,19 @@ func (v *visit) events() error {
 		return v.findEvent(id, given.Get("tenant_id"))
 	}
 	shown := only(given, "tenant_id", "type", "subject", "webhook_id", "status", "since", "until")
-	q := only(given, "tenant_id", "type", "subject", "webhook_id", "status", "cursor")
-	q.Set("limit", rows)
 	p := eventsPage{Query: shown}
-	if err := span(q, shown); err != nil {
+	times, err := readRange(shown)
+	if err != nil {
 		p.Problem = err.Error()
 	}
-	types, err := get[list[eventType]](v, "/v1/event-types", nil)
-	if err != nil {
+	if p.Types, err = v.eventTypes(); err != nil {
 		return err
 	}
-	p.Types = types.Items
 	status := http.StatusBadRequest
 	if p.Problem == "" {
 		status = http.StatusOK
-		p.list, err = get[list[event]](v, "/v1/events", q)
+		p.List, err = v.listEvents(service.ListEventsRequest{Listing: v.listing(rows), TenantID: shown.Get("tenant_id"), Type: shown.Get("type"), Subject: shown.Get("subject"),
+			WebhookID: shown.Get("webhook_id"), Status: choice(shown.Get("status")), Since: times.since, Until: times.until})
 		if refused, ok := errors.AsType[*problem](err); ok && (refused.Status == http.StatusBadRequest || refused.Status == http.StatusNotFound) {
 			p.Problem, status = refused.Detail, refused.Status // the latter of an endpoint
 		} else if err != nil {
@@ -168,14 +123,13 @@ func (v *visit) missed() error {
 	if v.platform() { // others aren't told how long theirs are kept
 		p.Days = int(v.opt.Retain.Hours() / 24)
 		if of != "" {
-			if t, err := get[tenant](v, "/v1/tenants/"+seg(of), nil); err == nil && t.EventsDays > 0 {
+			if t, err := call(v, v.svc.GetTenant, service.ByID{ID: of}); err == nil && t.EventsDays > 0 {
 				p.Days = t.EventsDays
 			}
 		}
 	}
-	types, err := get[list[eventType]](v, "/v1/event-types", nil)
-	p.Types = types.Items
-	if err != nil {
+	var err error
+	if p.Types, err = v.eventTypes(); err != nil {
 		return err
 	}
 	return v.showAs(http.StatusNotFound, "events.html", p)
@@ -205,12 +159,12 @@ type eventPage struct {
 
 func (v *visit) eventOf() (event, string, error) {
 	q := only(v.r.URL.Query(), "tenant_id")
-	e, err := get[event](v, "/v1/events/"+seg(v.r.PathValue("id")), q)
+	e, err := call(v, v.svc.GetEvent, v.byEvent())
 	query := ""
 	if len(q) > 0 {
 		query = "?" + q.Encode()
 	}
-	return e, query, err
+	return event(e), query, err
 }
 
 func (v *visit) event() error {
@@ -226,31 +180,29 @@ func (v *visit) event() error {
 	if p.Cut = len(data) > shownData; p.Cut {
 		data = data[:shownData]
 	}
-	p.Data = inert(strings.ToValidUTF8(string(data), "\uFFFD"))
+	p.Data = strings.ToValidUTF8(string(data), "\uFFFD")
 	var pretty bytes.Buffer
 	if !p.Cut && !rawjson.ExceedsDepth(e.Data, indentedDepth) && json.Indent(&pretty, e.Data, "", "  ") == nil {
-		p.Pretty = inert(pretty.String())
+		p.Pretty = pretty.String()
 	}
-	q := only(v.r.URL.Query(), "tenant_id")
-	q.Set("limit", rows)
-	path := "/v1/events/" + seg(v.r.PathValue("id"))
-	ds, err := get[list[delivery]](v, path+"/deliveries", q)
+	ds, err := call(v, v.svc.ListEventDeliveries, service.EventPage{ByEvent: v.byEvent(), Listing: service.Listing{Limit: rows}})
 	if err != nil {
 		return err
 	}
-	q.Set("limit", "200")
-	as, err := get[list[attempt]](v, path+"/attempts", q)
+	tries, err := call(v, v.svc.ListEventAttempts, service.ListEventAttemptsRequest{EventPage: service.EventPage{ByEvent: v.byEvent(), Listing: service.Listing{Limit: 200}}})
 	if err != nil {
 		return err
 	}
-	p.Deliveries, p.More = ds.Items, ds.Next != ""
+	as := mapItems(tries, asAttempt)
+	p.Deliveries = mapItems(ds, func(d service.DeliveryView) delivery { return delivery{DeliveryView: d} }).Items
+	p.More = ds.Next != ""
 	if len(ds.Items) == 0 {
 		p.Attempts = as.Items
 	}
 	if len(p.Attempts) == 0 {
 		p.explainNotSent(v)
 	}
-	ids := make([]word, len(ds.Items))
+	ids := make([]string, len(ds.Items))
 	for i, d := range ds.Items {
 		ids[i] = d.WebhookID
 	}
@@ -263,8 +215,8 @@ func (v *visit) event() error {
 			}
 		}
 		if d.Endpoint = names[d.WebhookID]; d.Endpoint != nil && d.Status == "pending" {
-			d.Lane, _ = get[lane](v, "/v1/webhooks/"+seg(d.WebhookID)+"/lane", nil) // it may have gone meanwhile
-			d.Overdue = d.NextAttemptAt.Before(v.now())
+			d.Lane, _ = call(v, v.svc.GetWebhookQueue, service.ByWebhook{ID: d.WebhookID}) // it may have gone meanwhile
+			d.Overdue = d.NextAttemptAt.Time().Before(v.now())
 		}
 	}
 	return v.show("event.html", p)
@@ -279,7 +231,7 @@ func (v *visit) eventData() error {
 	if e.Erased {
 		return surehook.Errorf(surehook.NotFound, "This event’s data was erased.")
 	}
-	if e.Withheld != "" {
+	if e.DataUnavailable != "" {
 		return surehook.Errorf(surehook.Forbidden, "You do not have access to the data of this event type.")
 	}
 	v.download("event.json", e.Data)
@@ -297,21 +249,16 @@ func (v *visit) download(name string, content []byte) {
 
 // Retryable reports that a pending delivery is waiting for its retry delay.
 func (d delivery) Retryable() bool {
-	return d.Waiting == "scheduled" || d.Attempts > 0 && (d.Waiting == "breaker" || d.Waiting == "retry_after" || d.Waiting == "other_node")
+	return d.WaitingReason == "scheduled" || d.Attempts > 0 && (d.WaitingReason == "breaker" || d.WaitingReason == "retry_after" || d.WaitingReason == "other_node")
 }
 
 // replayEvent delivers an event again at one endpoint.
 func (v *visit) replayEvent() error {
-	id, hook := v.r.PathValue("id"), v.r.PostForm.Get("webhook_id")
+	id := v.r.PathValue("id")
 	q := only(v.r.URL.Query(), "tenant_id")
-	path := "/v1/webhooks/" + seg(hook) + "/deliveries/" + seg(id) + "/replay"
-	if len(q) > 0 {
-		path += "?" + q.Encode()
-	}
-	var out struct {
-		Queued int `json:"queued"`
-	}
-	if err := v.ask(http.MethodPost, path, nil, &out); err != nil {
+	by := service.ByDelivery{ByWebhook: service.ByWebhook{ID: v.r.PostForm.Get("webhook_id")}, EventID: id, TenantID: q.Get("tenant_id")}
+	out, err := call(v, v.svc.ReplayDelivery, service.ReplayDeliveryRequest{ByDelivery: by})
+	if err != nil {
 		return err
 	}
 	q.Set("done", "replayed")

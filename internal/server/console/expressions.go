@@ -1,8 +1,6 @@
 package console
 
 import (
-	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -29,7 +27,7 @@ type expressionsPage struct {
 
 // Reference identifies an event among those of all tenants.
 func (e event) Reference() string {
-	return url.Values{"event_id": {string(e.ID)}, "tenant_id": {string(e.TenantID)}}.Encode()
+	return url.Values{"event_id": {e.ID}, "tenant_id": {string(e.TenantID)}}.Encode()
 }
 
 // editableExpression writes invisible characters as CEL string escapes.
@@ -54,19 +52,13 @@ func (v *visit) editExpressions() error {
 }
 
 func (v *visit) showExpressions(status int, p expressionsPage) error {
-	q := url.Values{"limit": {"20"}}
-	if tenant := p.Endpoint.TenantID; tenant != "" {
-		q.Set("tenant_id", string(tenant))
-	}
-	events, err := get[list[event]](v, "/v1/events", q)
+	events, err := v.listEvents(service.ListEventsRequest{Listing: service.Listing{Limit: 20}, TenantID: string(p.Endpoint.TenantID)})
 	if err != nil {
 		return err
 	}
-	types, err := get[list[eventType]](v, "/v1/event-types", nil)
-	if err != nil {
+	if p.Types, err = v.eventTypes(); err != nil {
 		return err
 	}
-	p.Types = types.Items
 	listed := p.Event == ""
 	for _, e := range events.Items {
 		if !e.Erased {
@@ -74,7 +66,7 @@ func (v *visit) showExpressions(status int, p expressionsPage) error {
 		}
 	}
 	if chosen, err := url.ParseQuery(p.Event); err == nil && !listed { // newer events have displaced it
-		p.Events = append(p.Events, event{ID: word(inert(chosen.Get("event_id"))), TenantID: word(inert(chosen.Get("tenant_id")))})
+		p.Events = append(p.Events, event{ID: chosen.Get("event_id"), TenantID: service.NullString(chosen.Get("tenant_id"))})
 	}
 	if v.r.Method != http.MethodPost {
 		p.chooseDefaultEvent()
@@ -90,7 +82,7 @@ func (p *expressionsPage) chooseDefaultEvent() {
 	p.Type, p.Data = "order.paid", `{"order": "1042", "total": 250}`
 	for _, t := range p.Types {
 		if len(t.Example) > 0 {
-			p.Type, p.Data = string(t.Name), ""
+			p.Type, p.Data = t.Name, ""
 			break
 		}
 	}
@@ -108,14 +100,9 @@ func (v *visit) submitExpressions() error {
 	if preset := form.Get("preset"); preset != "" {
 		p.Transform.Value = presetTransform(preset)
 	}
-	in := map[string]any{}
-	verbatim := func(text string) (any, error) { return text, nil } // trimming would shift the positions in errors
-	if err := cmp.Or(p.Filter.apply(in, "filter", verbatim), p.Transform.apply(in, "transform", verbatim)); err != nil {
-		return err
-	}
 	if form.Has("save") {
-		err = v.change(http.MethodPatch, "", in, "saved")
-	} else if err = p.preview(v, in); err == nil {
+		err = v.patch(service.WebhookPatch{Filter: p.Filter.change(), Transform: p.Transform.change()}, "saved")
+	} else if err = p.preview(v); err == nil {
 		return v.showExpressions(http.StatusOK, p)
 	}
 	if refused, ok := invalidInput(err); ok {
@@ -128,19 +115,26 @@ func (v *visit) submitExpressions() error {
 	return err
 }
 
-func (p *expressionsPage) preview(v *visit, in map[string]any) error {
-	in["webhook_id"] = p.Endpoint.ID
+func (p *expressionsPage) preview(v *visit) error {
+	in := service.PreviewInput{WebhookID: p.Endpoint.ID, Filter: p.Filter.change(), Transform: p.Transform.change()}
 	if p.Event != "" {
-		chosen, _ := url.ParseQuery(p.Event) // the API rejects a missing ID
-		for name, values := range only(chosen, "event_id", "tenant_id") {
-			in[name] = values[0]
-		}
+		chosen, _ := url.ParseQuery(p.Event) // the service rejects a missing ID
+		in.EventID = chosen.Get("event_id")
+		in.TenantID = chosen.Get("tenant_id")
 	} else {
-		example := service.ExampleEvent{Type: p.Type, Subjects: split(p.Subjects)}
-		if err := json.Unmarshal([]byte(p.Data), &example.Data); p.Data != "" && err != nil {
+		data, err := compactJSON(p.Data)
+		if err != nil {
 			return refusedForm(map[string]string{"event.data": "must be valid JSON: " + err.Error()})
 		}
-		in["event"] = example
+		if p.Type == "" {
+			return invalidField("event.type", "must not be empty")
+		}
+		in.Event = &service.ExampleEvent{Type: p.Type, Data: data, Subjects: split(p.Subjects)}
 	}
-	return v.ask(http.MethodPost, "/v1/preview", in, &p.Preview)
+	result, err := call(v, v.svc.Preview, in)
+	if err != nil {
+		return err
+	}
+	p.Preview = &result
+	return nil
 }

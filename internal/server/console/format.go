@@ -1,7 +1,7 @@
 package console
 
 import (
-	"encoding/json"
+	"encoding/base64"
 	"fmt"
 	"html/template"
 	"net/url"
@@ -9,75 +9,40 @@ import (
 	"strings"
 	"time"
 
-	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/internal/service"
 )
 
-// word is a text that somebody else wrote, as a page shows it: whatever could move
-// the cursor, change the direction of what follows, or hide, is made visible.
-type word string
-
-// Session tells the id of a session in a tenant's portal.
-func (w word) Session() bool { return strings.HasPrefix(string(w), "ses_") }
-
-// UnmarshalJSON makes a text from outside inert. null is none.
-func (w *word) UnmarshalJSON(b []byte) error {
-	var s string
-	if err := json.Unmarshal(b, &s); err != nil {
-		return err
-	}
-	*w = word(inert(s))
-	return nil
-}
-
-// inert makes control and invisible characters visible; see usertext.Escape.
-func inert(s string) string {
-	return usertext.Escape(s, func(r rune) string {
-		switch {
-		case r < 0x20:
-			return string('␀' + r) // its picture
-		case r == 0x7f:
-			return "␡"
-		}
-		return fmt.Sprintf("‹U+%04X›", r)
-	})
-}
-
-// stamp is a time of the API's.
-type stamp struct{ time.Time }
-
-// UnmarshalJSON reads a time; null is none.
-func (s *stamp) UnmarshalJSON(b []byte) error {
-	if string(b) == "null" {
-		return nil
-	}
-	return s.Time.UnmarshalJSON(b)
-}
+// stamp is a time in one of the service's views.
+type stamp = service.Timestamp
 
 var funcs = template.FuncMap{
-	"when":    when,
-	"ms":      millis,
-	"count":   countAny,
-	"bytes":   sizeAny,
-	"query":   func(s any) string { return url.QueryEscape(fmt.Sprint(s)) },
-	"seg":     func(s any) string { return url.PathEscape(fmt.Sprint(s)) },
-	"join":    joined,
-	"plural":  plural,
-	"percent": percent,
-	"dict":    dict,
-	"inert":   func(s any) string { return inert(fmt.Sprint(s)) },
-	"bars":    bars,
-	"delay":   delay,
-	"lines":   lines,
-	"axis":    axis,
-	"tick":    tick,
-	"once":    service.NewToken,
-	"typed":   typed,
-	"typedAt": whenTyped,
-	"after":   after,
-	"options": func(names ...string) []string { return names },
-	"int64":   func(n int) int64 { return int64(n) },
-	"float":   func(n int64) float64 { return float64(n) },
+	"when":         when,
+	"ms":           millis,
+	"count":        countAny,
+	"bytes":        sizeAny,
+	"query":        func(s any) string { return url.QueryEscape(fmt.Sprint(s)) },
+	"seg":          func(s any) string { return url.PathEscape(fmt.Sprint(s)) },
+	"join":         joined,
+	"plural":       func(n any, one, many string) string { return plural(whole(n), one, many) },
+	"percent":      percent,
+	"dict":         dict,
+	"inert":        inertValue,
+	"exact":        func(s string) exactText { return exactText(s) },
+	"base64":       base64.StdEncoding.EncodeToString,
+	"waiting":      describeWait,
+	"unixMilli":    unixMilli,
+	"isPortalUser": func(actor any) bool { return strings.HasPrefix(fmt.Sprint(actor), "ses_") },
+	"bars":         bars,
+	"delay":        delay,
+	"lines":        lines,
+	"axis":         axis,
+	"tick":         tick,
+	"once":         service.NewToken,
+	"typed":        typed,
+	"typedAt":      whenTyped,
+	"after":        after,
+	"options":      func(names ...string) []string { return names },
+	"float":        func(n int64) float64 { return float64(n) },
 	"cond": func(yes bool, a, b string) string {
 		if yes {
 			return a
@@ -92,7 +57,7 @@ func when(s stamp) template.HTML {
 	if s.IsZero() {
 		return `<span class="none">never</span>`
 	}
-	t := s.UTC()
+	t := s.Time()
 	return template.HTML(fmt.Sprintf(`<time datetime="%s" title="%s UTC">%s UTC</time>`, //nolint:gosec // digits alone
 		t.Format(time.RFC3339Nano), t.Format("2006-01-02 15:04:05.000"), t.Format("2 Jan 15:04:05")))
 }
@@ -103,7 +68,7 @@ func tick(s stamp, day bool) template.HTML {
 	if day {
 		as, layout = "day", "2 Jan"
 	}
-	return template.HTML(fmt.Sprintf(`<time datetime="%s" data-as="%s">%s</time>`, s.UTC().Format(time.RFC3339), as, s.UTC().Format(layout))) //nolint:gosec // digits alone
+	return template.HTML(fmt.Sprintf(`<time datetime="%s" data-as="%s">%s</time>`, s.Time().Format(time.RFC3339), as, s.Time().Format(layout))) //nolint:gosec // digits alone
 }
 
 // millis shows milliseconds as people say them.
@@ -198,19 +163,7 @@ func percent(part, whole int64) string {
 	return strconv.FormatFloat(share, 'f', 2, 64) + "%"
 }
 
-func joined(words any) string {
-	switch list := words.(type) {
-	case []word:
-		out := make([]string, len(list))
-		for i, w := range list {
-			out[i] = string(w)
-		}
-		return strings.Join(out, ", ")
-	case []string:
-		return inert(strings.Join(list, ", "))
-	}
-	return ""
-}
+func joined(list []string) string { return strings.Join(list, ", ") }
 
 func dict(pairs ...any) (map[string]any, error) {
 	out := make(map[string]any)

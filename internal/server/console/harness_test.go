@@ -94,7 +94,7 @@ func (s *site) serveAPI(o api.Options, change ...func(*console.Options)) {
 	}
 	o.Engine, o.Version, o.Store, o.Rules = s.e, "test", "a store", rules
 	h := api.New(o)
-	opt.API = h.As
+	opt.Service = h.Service()
 	pages, err := console.New(opt)
 	if err != nil {
 		s.t.Fatal(err)

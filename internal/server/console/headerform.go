@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/surehook/surehook/internal/service"
 )
 
 // headerRow is a custom header in the endpoint form. Its value is unexported so that
@@ -41,9 +43,9 @@ func readHeaderRows(form url.Values) (out []headerRow) {
 	return out
 }
 
-// applyHeaders adds the resulting headers to an API request if the form changes any.
+// applyHeaders adds the resulting headers to a patch if the form changes any.
 // Headers that the form does not mention are kept.
-func (f endpointForm) applyHeaders(current map[string]string, in map[string]any) error {
+func (f endpointForm) applyHeaders(current map[string]string, in *service.WebhookPatch) error {
 	headers := map[string]string{}
 	maps.Copy(headers, current)
 	for _, row := range f.Headers {
@@ -63,11 +65,11 @@ func (f endpointForm) applyHeaders(current map[string]string, in map[string]any)
 			headers[row.Name] = row.value
 		}
 		if problem != "" {
-			return refusedForm(map[string]string{"headers": inert(problem)})
+			return refusedForm(map[string]string{"headers": problem})
 		}
 	}
 	if !maps.Equal(headers, current) {
-		in["headers"] = headers
+		in.Headers = set(headers)
 	}
 	return nil
 }

@@ -1,14 +1,15 @@
 package console
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // moment is one thing in an endpoint's history.
@@ -21,14 +22,14 @@ type moment struct {
 	Times  int   // that the same was done
 	Events int64 // that were queued again
 
-	Actor, ActorName word
+	Actor, ActorName service.NullString
 }
 
 func (m moment) latest() time.Time {
 	if m.Until.IsZero() {
-		return m.At.Time
+		return m.At.Time()
 	}
-	return m.Until.Time
+	return m.Until.Time()
 }
 
 // Said is it in words.
@@ -47,10 +48,10 @@ const shortly = 10 * time.Minute
 
 // joins takes the moment before into this one, where the same person did the same.
 func (m *moment) joins(before moment) bool {
-	if m.What != before.What || m.Actor != before.Actor || m.At.Sub(before.At.Time) > shortly {
+	if m.What != before.What || m.Actor != before.Actor || m.At.Time().Sub(before.At.Time()) > shortly {
 		return false
 	}
-	m.Until, m.At = stamp{m.latest()}, before.At
+	m.Until, m.At = stamp(m.latest()), before.At
 	m.Times += before.Times
 	m.Events += before.Events
 	return true
@@ -58,7 +59,7 @@ func (m *moment) joins(before moment) bool {
 
 // historyPart is what happened to an endpoint, newest first.
 type historyPart struct {
-	Endpoint word
+	Endpoint string
 	Moments  []moment
 	More     bool   // times of failure are still to be looked for
 	Query    string // of this part
@@ -67,11 +68,8 @@ type historyPart struct {
 
 // deed is an entry of the audit log about an endpoint.
 type deed struct {
-	At        stamp  `json:"at"`
-	Action    string `json:"action"`
-	Actor     word   `json:"actor"`
-	ActorName word   `json:"actor_name"`
-	Details   struct {
+	service.HistoryView
+	Facts struct { // decoded from Details
 		Changed []string `json:"changed"`
 		Enabled *bool    `json:"enabled"`
 		Paused  *bool    `json:"paused"`
@@ -81,12 +79,22 @@ type deed struct {
 		Job     string   `json:"job"`
 
 		URLApplied bool `json:"url_applied"`
-	} `json:"details"`
+	}
+}
+
+// listDeeds reads a page of an endpoint's audit log.
+func (v *visit) listDeeds(id string, page service.Listing) (service.List[deed], error) {
+	l, err := call(v, v.svc.ListWebhookHistory, service.ListWebhookHistoryRequest{ByWebhook: service.ByWebhook{ID: id}, Listing: page})
+	return mapItems(l, func(entry service.HistoryView) deed {
+		d := deed{HistoryView: entry}
+		_ = json.Unmarshal(entry.Details, &d.Facts) // an entry without details is described by its action
+		return d
+	}), err
 }
 
 // ends tells what has had the endpoint get nothing more.
 func (d deed) ends() bool {
-	return d.Action == "webhook.disable" || d.Details.Enabled != nil && !*d.Details.Enabled || slices.Contains(d.Details.Changed, "url") && !d.Details.URLApplied
+	return d.Action == "webhook.disable" || d.Facts.Enabled != nil && !*d.Facts.Enabled || slices.Contains(d.Facts.Changed, "url") && !d.Facts.URLApplied
 }
 
 // missingSince is when an endpoint's trouble began, for the form that delivers past events
@@ -94,7 +102,7 @@ func (d deed) ends() bool {
 func (v *visit) missingSince(e endpoint) (string, error) {
 	since := e.FirstFailureAt
 	if since.IsZero() && v.may(surehook.PermWebhooksManage) {
-		l, err := get[list[deed]](v, "/v1/webhooks/"+seg(e.ID)+"/history", nil)
+		l, err := v.listDeeds(e.ID, service.Listing{})
 		if err != nil {
 			return "", err
 		}
@@ -106,7 +114,7 @@ func (v *visit) missingSince(e endpoint) (string, error) {
 		return "", nil
 	}
 	// The event occurred before it was tried, and fields have whole minutes.
-	return since.Add(-time.Minute).Truncate(time.Minute).Format(time.RFC3339), nil
+	return since.Time().Add(-time.Minute).Truncate(time.Minute).Format(time.RFC3339), nil
 }
 
 // settings are what the fields of an endpoint are called on its page.
@@ -115,7 +123,7 @@ var settings = strings.NewReplacer("url", "URL", "event_types", "event types", "
 
 // moment says in words what was done.
 func (d deed) moment() moment {
-	m, x := moment{At: d.At, Actor: d.Actor, ActorName: d.ActorName, Times: 1, Events: d.Details.Events}, d.Details
+	m, x := moment{At: d.At, Actor: d.Actor, ActorName: d.ActorName, Times: 1, Events: d.Facts.Events}, d.Facts
 	switch {
 	case d.Action == "webhook.create":
 		m.What = "Created."
@@ -179,7 +187,7 @@ func spells(bs []bucket, step time.Duration) (out []moment) {
 			out = append(out, moment{At: b.Start, Class: "bad"})
 		}
 		sum = totals([]bucket{sum, b})
-		out[len(out)-1].Until = stamp{b.Start.Add(step)}
+		out[len(out)-1].Until = stamp(b.Start.Time().Add(step))
 	}
 	end()
 	return out
@@ -203,13 +211,9 @@ const (
 
 // deeds reads what was done to an endpoint, the same things as one, and where the next
 // part begins.
-func (v *visit) deeds(path, cursor string) (out []moment, next string, err error) {
+func (v *visit) deeds(id, cursor string) (out []moment, next string, err error) {
 	for range deedsPages {
-		q := url.Values{"limit": {strconv.Itoa(deedsAtOnce)}}
-		if cursor != "" {
-			q.Set("cursor", cursor)
-		}
-		l, err := get[list[deed]](v, path+"/history", q)
+		l, err := v.listDeeds(id, service.Listing{Cursor: cursor, Limit: deedsAtOnce})
 		if err != nil {
 			return nil, "", err
 		}
@@ -228,7 +232,7 @@ func (v *visit) deeds(path, cursor string) (out []moment, next string, err error
 // historyOf gives a part of an endpoint's history: the newest, or what the query of the
 // part before leads to.
 func (v *visit) historyOf(id string) (historyPart, error) {
-	p := historyPart{Endpoint: word(id)}
+	p := historyPart{Endpoint: id}
 	q := only(v.r.URL.Query(), "past", "before")
 	if len(q) > 0 {
 		p.Query = "?" + q.Encode()
@@ -238,33 +242,32 @@ func (v *visit) historyOf(id string) (historyPart, error) {
 	if err != nil {
 		before = now // the newest part
 	}
-	path := "/v1/webhooks/" + seg(id)
-	e, err := get[endpoint](v, path, nil)
+	e, err := v.getEndpoint(id)
 	if err != nil {
 		return p, err
 	}
-	done, next, err := v.deeds(path, q.Get("past"))
+	done, next, err := v.deeds(id, q.Get("past"))
 	if err != nil {
 		return p, err
 	}
 	var from time.Time // which this part goes back to
 	if next != "" && len(done) > 0 {
-		from = done[len(done)-1].At.Time
+		from = done[len(done)-1].At.Time()
 		p.Older = "?" + url.Values{"past": {next}, "before": {from.Format(time.RFC3339Nano)}}.Encode()
 	}
 	until := now.Truncate(time.Hour).Add(time.Hour)
 	since := until.Add(-7 * 24 * time.Hour)
-	c, err := v.count(path+"/stats", since, until, time.Hour)
+	c, err := v.stats(id, since, until, time.Hour)
 	if err != nil {
 		return p, err
 	}
-	p.More = c.From.After(since)
+	p.More = c.From.Time().After(since)
 	p.Moments = done
 	for _, m := range spells(c.Items, time.Hour) {
-		if m.Until.After(now) { // the hour isn't over
-			m.Until = stamp{now}
+		if m.Until.Time().After(now) { // the hour isn't over
+			m.Until = stamp(now)
 		}
-		if m.At.Before(e.CreatedAt.Time) { // nor was the first one whole
+		if m.At.Time().Before(e.CreatedAt.Time()) { // nor was the first one whole
 			m.At = e.CreatedAt
 		}
 		if m.latest().After(from) && !m.latest().After(before) {

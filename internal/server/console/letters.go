@@ -15,17 +15,8 @@ import (
 
 // letter is a delivery that ended dead.
 type letter struct {
-	ID         word  `json:"id"`
-	EventID    word  `json:"event_id"`
-	EventType  word  `json:"event_type"`
-	TenantID   word  `json:"tenant_id"`
-	WebhookID  word  `json:"webhook_id"`
-	Error      word  `json:"error"`
-	HTTPStatus int   `json:"http_status"`
-	Attempts   int   `json:"attempts"`
-	CreatedAt  stamp `json:"created_at"`
-
-	Endpoint *endpoint `json:"-"` // nil: it isn't there any more
+	service.DeadLetterView
+	Endpoint *endpoint // nil: it isn't there any more
 }
 
 // EventLink returns the path of the event's page.
@@ -38,7 +29,7 @@ func (s *site) letterRoutes() {
 
 // lettersPage lists dead letters.
 type lettersPage struct {
-	list[letter]
+	service.List[letter]
 	Query   url.Values
 	More    string
 	Outcome *lettersOutcome
@@ -56,7 +47,7 @@ func (p lettersPage) Filter() string {
 }
 
 // Ticked tells whether a dead letter was ticked before.
-func (p lettersPage) Ticked(id word) bool { return slices.Contains(p.Chosen, string(id)) }
+func (p lettersPage) Ticked(id string) bool { return slices.Contains(p.Chosen, id) }
 
 // lettersOutcome is what became of those that were selected.
 type lettersOutcome struct {
@@ -71,7 +62,7 @@ type lettersOutcome struct {
 type refusal struct {
 	Why   string `json:"why"`
 	Count int    `json:"count"`
-	Off   word   `json:"off,omitempty"` // the endpoint that is disabled
+	Off   string `json:"off,omitempty"` // the endpoint that is disabled
 
 	Endpoint *endpoint `json:"-"`
 }
@@ -106,16 +97,17 @@ var letterFilter = []string{"webhook_id", "tenant_id", "since", "until"}
 
 func (v *visit) letters() error { return v.showLetters(http.StatusOK, lettersPage{}) }
 
-func (v *visit) lettersQuery(from url.Values) (shown, q url.Values, err error) {
-	shown = only(from, letterFilter...)
-	q = only(from, "webhook_id", "tenant_id", "cursor")
-	return shown, q, span(q, shown)
+// lettersRequest selects all dead letters of a filter.
+func lettersRequest(filter url.Values) (service.ListDeadLettersRequest, error) {
+	times, err := readRange(filter)
+	return service.ListDeadLettersRequest{WebhookID: filter.Get("webhook_id"), TenantID: filter.Get("tenant_id"), Since: times.since, Until: times.until}, err
 }
 
 // deadLetters reads dead letters, with their endpoints.
-func (v *visit) deadLetters(q url.Values) (list[letter], error) {
-	l, err := get[list[letter]](v, "/v1/dead-letters", q)
-	ids := make([]word, len(l.Items))
+func (v *visit) deadLetters(in service.ListDeadLettersRequest) (service.List[letter], error) {
+	found, err := call(v, v.svc.ListDeadLetters, in)
+	l := mapItems(found, func(d service.DeadLetterView) letter { return letter{DeadLetterView: d} })
+	ids := make([]string, len(l.Items))
 	for i, x := range l.Items {
 		ids[i] = x.WebhookID
 	}
@@ -127,17 +119,17 @@ func (v *visit) deadLetters(q url.Values) (list[letter], error) {
 }
 
 func (v *visit) showLetters(status int, p lettersPage) error {
-	shown, q, err := v.lettersQuery(v.r.URL.Query())
-	p.Query = shown
+	p.Query = only(v.r.URL.Query(), letterFilter...)
+	in, err := lettersRequest(p.Query)
 	if err != nil {
 		p.Problem = err.Error()
 		return v.showAs(http.StatusBadRequest, "letters.html", p)
 	}
-	q.Set("limit", rows)
-	if p.list, err = v.deadLetters(q); err != nil {
+	in.Listing = v.listing(rows)
+	if p.List, err = v.deadLetters(in); err != nil {
 		return err
 	}
-	p.More = more(shown, p.Next)
+	p.More = more(p.Query, p.Next)
 	return v.showAs(status, "letters.html", p)
 }
 
@@ -178,7 +170,7 @@ func (v *visit) changeLetters() error {
 	} else if err := v.step(o); err != nil {
 		return err
 	}
-	off := make([]word, 0, len(o.Refused))
+	off := make([]string, 0, len(o.Refused))
 	for _, r := range o.Refused {
 		if r.Off != "" {
 			off = append(off, r.Off)
@@ -199,14 +191,11 @@ func (v *visit) step(o *lettersOutcome) error {
 			return surehook.Invalid(name, "must not be empty")
 		}
 	}
-	_, q, err := v.lettersQuery(v.r.URL.Query())
+	in, err := lettersRequest(v.r.URL.Query())
 	if err != nil {
 		return err
 	}
-	q.Del("cursor")
-	if from := v.r.PostForm.Get("from"); from != "" {
-		q.Set("cursor", from)
-	}
+	in.Cursor = v.r.PostForm.Get("from")
 	for name, to := range map[string]*int{"done": &o.Done, "busy": &o.Busy} {
 		*to, _ = strconv.Atoi(v.r.PostForm.Get(name)) // what a step before it has done; 0 for the first
 	}
@@ -218,26 +207,22 @@ func (v *visit) step(o *lettersOutcome) error {
 		o.Refused = append(o.Refused, r)
 	}
 	if o.Action == "discard" {
-		return v.discardMatching(o, q)
+		return v.discardMatching(o, in)
 	}
-	filter := map[string]string{}
-	for name := range q {
-		filter[name] = q.Get(name)
-	}
-	return v.replayLetters(o, filter)
+	return v.replayLetters(o, service.BulkReplayInput{WebhookID: nonEmpty(in.WebhookID), TenantID: nonEmpty(in.TenantID), Since: in.Since, Until: in.Until, Cursor: in.Cursor})
 }
 
 func (v *visit) applyTicked(o *lettersOutcome, ids []string) error {
 	if o.Action == "discard" {
 		return v.discard(o, ids)
 	}
-	return v.replayLetters(o, map[string][]string{"ids": ids})
+	return v.replayLetters(o, service.BulkReplayInput{IDs: ids})
 }
 
 // replayLetters makes one step of a bulk replay.
-func (v *visit) replayLetters(o *lettersOutcome, selection any) error {
-	var result service.BulkReplayResult
-	if err := v.ask(http.MethodPost, "/v1/dead-letters/bulk-replay", selection, &result); err != nil {
+func (v *visit) replayLetters(o *lettersOutcome, selection service.BulkReplayInput) error {
+	result, err := call(v, v.svc.BulkReplayDeadLetters, service.BulkReplayRequest{Body: selection})
+	if err != nil {
 		return err
 	}
 	o.Done += result.Queued
@@ -246,23 +231,23 @@ func (v *visit) replayLetters(o *lettersOutcome, selection any) error {
 	for _, s := range result.Skipped {
 		r := refusal{Why: s.Message, Count: s.Count}
 		if s.Reason == "endpoint_disabled" {
-			r.Off = word(s.WebhookID)
+			r.Off = s.WebhookID
 		}
 		o.refuse(r)
 	}
 	return nil
 }
 
-func (v *visit) discardMatching(o *lettersOutcome, q url.Values) error {
-	q.Set("limit", strconv.Itoa(lettersAtOnce))
+func (v *visit) discardMatching(o *lettersOutcome, in service.ListDeadLettersRequest) error {
+	in.Limit = lettersAtOnce
 	for end, n := time.Now().Add(lettersTime), 0; ; {
-		l, err := get[list[letter]](v, "/v1/dead-letters", q)
+		l, err := call(v, v.svc.ListDeadLetters, in)
 		if err != nil {
 			return err
 		}
 		var ids []string
 		for _, x := range l.Items {
-			ids = append(ids, string(x.ID))
+			ids = append(ids, x.ID)
 		}
 		if len(ids) > 0 {
 			if err := v.discard(o, ids); err != nil {
@@ -276,15 +261,16 @@ func (v *visit) discardMatching(o *lettersOutcome, q url.Values) error {
 			o.Next = l.Next
 			return nil //nolint:nilerr // whoever looks again goes on there
 		}
-		q.Set("cursor", l.Next)
+		in.Cursor = l.Next
 	}
 }
 
 // discard removes some dead letters. The API takes all or none, so after a refusal they
 // are sent one by one.
 func (v *visit) discard(o *lettersOutcome, ids []string) error {
-	var result service.DiscardResult
-	err := v.ask(http.MethodPost, "/v1/dead-letters/discard", map[string][]string{"ids": ids}, &result)
+	var in service.DeadLettersRequest
+	in.Body.IDs = ids
+	result, err := call(v, v.svc.DiscardDeadLetters, in)
 	o.Done += result.Discarded
 	refused, ok := errors.AsType[*problem](err)
 	if !ok || refused.Status != http.StatusBadRequest {

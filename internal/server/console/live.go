@@ -4,12 +4,11 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
-	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service"
 )
 
 const (
@@ -39,8 +38,7 @@ func (v *visit) stream() error {
 	beat := v.now()
 	tick := time.NewTicker(liveEvery)
 	defer tick.Stop()
-	for {
-		text, err := v.liveNumbers()
+	for text, err := v.liveNumbers(); ; text, err = v.nextNumbers() {
 		if err != nil {
 			text = "event: over\ndata: \n\n" // the page looks for itself why
 		}
@@ -71,23 +69,27 @@ func (v *visit) stream() error {
 		case <-v.Console.live.Done():
 			return errGone
 		}
-		if _, err := v.logins.Find(v.r.Context(), v.kind, v.token); err != nil {
-			last = ""
-			v.key = &surehook.APIKey{} // what comes next is refused
-			v.api = http.NotFoundHandler()
-		} else if v.api, v.key, err = v.opt.API(v.r.Context(), v.session); err != nil {
-			v.key, v.api = &surehook.APIKey{}, http.NotFoundHandler()
-		}
 	}
+}
+
+// nextNumbers is liveNumbers after checking that the session is still valid.
+func (v *visit) nextNumbers() (string, error) {
+	if _, err := v.logins.Find(v.r.Context(), v.kind, v.token); err != nil {
+		return "", err
+	}
+	if err := v.authenticate(); err != nil {
+		return "", err
+	}
+	return v.liveNumbers()
 }
 
 // liveNumbers is the overview's part as an event.
 func (v *visit) liveNumbers() (string, error) {
-	st, err := get[standing](v, "/v1/overview", url.Values{"max_age_ms": {strconv.FormatInt(liveEvery.Milliseconds()/2, 10)}})
+	st, err := call(v, v.svc.GetOverview, service.GetOverviewRequest{Age: int(liveEvery.Milliseconds() / 2)})
 	if err != nil {
 		return "", err
 	}
-	x := v.view(v.r, st)
+	x := v.view(v.r, standing(st))
 	x.Form, x.Key, x.Live = formToken(v.token), v.key, true
 	var b bytes.Buffer
 	if err := v.pages.execute(&b, "overview.html", "numbers", x); err != nil {

@@ -1,26 +1,32 @@
 package console
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/surehook/surehook/internal/service"
+)
 
 // mostNames bounds how many endpoints a page names; the others are shown by their ids.
 const mostNames = 20
 
 // names finds the endpoints of some ids. One that is gone, or isn't for the caller to
 // see, has none.
-func (v *visit) names(ids ...word) map[word]*endpoint {
-	out := map[word]*endpoint{}
+func (v *visit) names(ids ...string) map[string]*endpoint {
+	out := map[string]*endpoint{}
 	for _, id := range ids {
 		if _, ok := out[id]; ok || len(out) == mostNames {
 			continue
 		}
 		out[id] = nil
-		e, err := get[endpoint](v, "/v1/webhooks/"+seg(id), nil)
+		e, err := v.getEndpoint(id)
 		if err != nil {
 			continue
 		}
-		if strings.HasPrefix(string(id), "sen_") {
-			if w, err := get[watch](v, "/sentinels/"+seg(id), nil); err == nil {
-				e.SessionID, e.Urgency, e.Description = w.Target.SessionID, w.Target.Urgency, word("sentinel "+w.Name())
+		if strings.HasPrefix(id, "sen_") {
+			if w, err := v.getWatch(id); err == nil {
+				e.SessionID = service.NullString(w.Target.SessionID)
+				e.Urgency = w.Target.Urgency
+				e.Description = "sentinel " + w.Name()
 			}
 		}
 		out[id] = &e
@@ -31,7 +37,7 @@ func (v *visit) names(ids ...word) map[word]*endpoint {
 // Apart tells an endpoint from others at the same place.
 func (e endpoint) Apart() string {
 	if e.Description != "" || !e.Pulled() {
-		return string(e.Description)
+		return e.Description
 	}
 	about := []string{joined(e.EventTypes)}
 	if about[0] == "*" {
@@ -41,7 +47,7 @@ func (e endpoint) Apart() string {
 		about = append(about, "subjects "+joined(e.Subjects))
 	}
 	if e.Urgency != "" {
-		about = append(about, "urgency "+string(e.Urgency))
+		about = append(about, "urgency "+e.Urgency)
 	}
 	return strings.Join(about, ", ")
 }

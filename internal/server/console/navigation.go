@@ -1,28 +1,21 @@
 package console
 
-import "net/url"
+import "github.com/surehook/surehook/internal/service"
 
-// optionalSections maps the sections that the portal hides while they are empty to
-// their API listings.
-var optionalSections = map[string]string{
-	"replays":     "/v1/replays",
-	"event-types": "/v1/event-types",
-	"sentinels":   "/sentinels",
-	"sessions":    "/v1/sessions",
-}
-
-// usedSections reports which optional sections have content. A section that cannot
-// be listed counts as used, so that its own page can report the error.
+// usedSections reports which of the sections that the portal hides while empty have
+// content. A section that cannot be listed counts as used, so that its own page can
+// report the error.
 func (v *visit) usedSections() map[string]bool {
 	used := map[string]bool{}
-	for section, path := range optionalSections {
-		q := url.Values{"limit": {"1"}}
-		if section == "event-types" { // the catalog is not paginated
-			q = nil
-		}
-		l, err := get[struct{ Items, Sentinels []struct{} }](v, path, q)
-		used[section] = err != nil || len(l.Items)+len(l.Sentinels) > 0
-	}
+	first := service.Listing{Limit: 1}
+	replays, err := call(v, v.svc.ListReplays, service.ListReplaysRequest{Listing: first})
+	used["replays"] = err != nil || len(replays.Items) > 0
+	types, err := v.eventTypes()
+	used["event-types"] = err != nil || len(types) > 0
+	sentinels, err := call(v, v.svc.ListSentinels, service.ListSentinelsRequest{Listing: first})
+	used["sentinels"] = err != nil || len(sentinels.Sentinels) > 0
+	sessions, err := call(v, v.svc.ListSessions, service.ListSessionsRequest{Listing: first})
+	used["sessions"] = err != nil || len(sessions.Items) > 0
 	return used
 }
 

@@ -1,8 +1,6 @@
 package console
 
 import (
-	"net/http"
-	"net/url"
 	"slices"
 
 	"github.com/surehook/surehook"
@@ -28,12 +26,11 @@ func (p *eventPage) explainNotSent(v *visit) {
 	if p.More {
 		return // the page has only some of the deliveries, and reading all would make it slow
 	}
-	q := url.Values{"limit": {"200"}, "scope": {"platform"}}
-	if p.Event.TenantID != "" {
-		q.Del("scope")
-		q.Set("tenant_id", string(p.Event.TenantID))
+	in := service.ListWebhooksRequest{Listing: service.Listing{Limit: 200}, TenantID: string(p.Event.TenantID)}
+	if in.TenantID == "" {
+		in.Scope = "platform"
 	}
-	l, err := get[list[endpoint]](v, "/v1/webhooks", q) // on an error, the page omits the details
+	l, err := v.listEndpoints(in) // on an error, the page omits the details
 	p.NotSent = "no enabled endpoint matched this event."
 	if err == nil && len(l.Items) == 0 && v.key.Tenant != "" {
 		p.NotSent = "you have no endpoints."
@@ -54,13 +51,13 @@ func (p *eventPage) explainNotSent(v *visit) {
 // exclusionReason applies the engine's matcher to one filter at a time.
 func (v *visit) exclusionReason(e endpoint, ev event) string {
 	switch {
-	case e.CreatedAt.After(ev.CreatedAt.Time):
+	case e.CreatedAt.Time().After(ev.CreatedAt.Time()):
 		return "Created after this event."
-	case !accept.MatchesType(plainStrings(e.EventTypes), string(ev.Type)):
-		return "Not subscribed to " + string(ev.Type) + "."
-	case !accept.MatchesSubjects(plainStrings(e.Subjects), plainStrings(ev.Subjects)):
+	case !accept.MatchesType(e.EventTypes, ev.Type):
+		return "Not subscribed to " + ev.Type + "."
+	case !accept.MatchesSubjects(e.Subjects, ev.Subjects):
 		return "The subject filter does not match."
-	case !accept.MatchesIdentity(plainStrings(e.IdentityIDs), string(ev.IdentityID)):
+	case !accept.MatchesIdentity(e.IdentityIDs, string(ev.IdentityID)):
 		return "The identity filter does not match."
 	case !e.Enabled:
 		return "The endpoint is disabled."
@@ -73,22 +70,14 @@ func (v *visit) exclusionReason(e endpoint, ev event) string {
 const matchesNow = "Matches now. The endpoint may have been disabled or had different filters at the time, or the event is still being routed."
 
 func (v *visit) filterVerdict(e endpoint, ev event) string {
-	in := map[string]any{"webhook_id": e.ID, "event_id": ev.ID, "transform": nil}
-	var result service.PreviewResult
-	switch err := v.ask(http.MethodPost, "/v1/preview", in, &result); {
+	result, err := call(v, v.svc.Preview, service.PreviewInput{WebhookID: e.ID, EventID: ev.ID, Transform: null[string]()})
+	switch {
 	case err != nil || result.FilterError != "":
 		return "The current filter cannot be evaluated for this event."
 	case result.MissingField != "":
-		return "The filter does not match: the event has no field " + inert(result.MissingField) + ", or it is null."
+		return "The filter does not match: the event has no field " + result.MissingField + ", or it is null."
 	case !result.Matched:
 		return "The filter does not match."
 	}
 	return matchesNow
-}
-
-func plainStrings(words []word) (out []string) {
-	for _, w := range words {
-		out = append(out, string(w))
-	}
-	return out
 }

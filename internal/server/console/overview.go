@@ -6,19 +6,11 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // standing is how endpoints do, and what waits.
-type standing struct {
-	Webhooks struct {
-		Healthy  int64 `json:"healthy"`
-		Failing  int64 `json:"failing"`
-		Paused   int64 `json:"paused"`
-		Disabled int64 `json:"disabled"`
-	} `json:"webhooks"`
-	Pending     int64 `json:"pending"`
-	DeadLetters int64 `json:"dead_letters"`
-}
+type standing service.Overview
 
 // Endpoints is how many there are.
 func (s standing) Endpoints() int64 {
@@ -39,10 +31,11 @@ const shownFailing = 5
 
 func (v *visit) overview() error {
 	p := overviewPage{Window: windowOf(v.r.URL.Query().Get("window"))}
-	var err error
-	if p.Standing, err = get[standing](v, "/v1/overview", nil); err != nil {
+	counts, err := call(v, v.svc.GetOverview, service.GetOverviewRequest{})
+	if err != nil {
 		return err
 	}
+	p.Standing = standing(counts)
 	if v.r.URL.Query().Get("chart") != "" { // without JavaScript
 		c, err := v.sums("", p.Window)
 		if err != nil {
@@ -51,7 +44,7 @@ func (v *visit) overview() error {
 		p.Chart = &c
 	}
 	if p.Standing.DeadLetters > 0 {
-		l, err := v.deadLetters(url.Values{"limit": {"5"}})
+		l, err := v.deadLetters(service.ListDeadLettersRequest{Listing: service.Listing{Limit: 5}})
 		if err != nil {
 			return err
 		}
@@ -62,7 +55,7 @@ func (v *visit) overview() error {
 		if left == 0 || p.Standing.Webhooks.Failing+p.Standing.Webhooks.Disabled == 0 {
 			break
 		}
-		l, err := get[list[endpoint]](v, "/v1/webhooks", url.Values{"state": {state}, "limit": {strconv.Itoa(left)}})
+		l, err := v.listEndpoints(service.ListWebhooksRequest{Listing: service.Listing{Limit: left}, State: state})
 		if err != nil {
 			return err
 		}
@@ -123,37 +116,36 @@ func (c chartPart) Shown() []bucket {
 }
 
 // patience is how long a page counts: what it hasn't by then, it fetches afterwards.
-const patience = "40"
+const patience = 40 // milliseconds
 
-// counted are steps of time, as far as they are counted.
-type counted struct {
-	list[bucket]
-	From stamp `json:"from"`
-}
-
-func (v *visit) count(path string, since, until time.Time, step time.Duration) (counted, error) {
-	return get[counted](v, path, url.Values{"since": {since.UTC().Format(time.RFC3339)}, "until": {until.UTC().Format(time.RFC3339)}, "step_s": {strconv.Itoa(int(step.Seconds()))}, "wait_ms": {patience}})
+// stats sums the attempts of an endpoint, or of all if the ID is empty.
+func (v *visit) stats(endpoint string, since, until time.Time, step time.Duration) (service.Stats, error) {
+	window := service.StatsWindow{Since: since.UTC(), Until: until.UTC(), Step: int(step.Seconds()), Wait: patience}
+	if endpoint == "" {
+		return call(v, v.svc.GetStats, window)
+	}
+	return call(v, v.svc.GetWebhookStats, service.GetWebhookStatsRequest{ByWebhook: service.ByWebhook{ID: endpoint}, StatsWindow: window})
 }
 
 // sums reads a chart: of one endpoint, or of all.
 func (v *visit) sums(endpoint string, w window) (chartPart, error) {
 	until := v.now().Truncate(w.Step).Add(w.Step)
-	path, page := "/v1/stats", "/"
+	page := "/"
 	if endpoint != "" {
-		path, page = "/v1/webhooks/"+seg(endpoint)+"/stats", "/endpoints/"+seg(endpoint)
+		page = "/endpoints/" + seg(endpoint)
 	}
 	since := until.Add(-w.Span)
-	l, err := v.count(path, since, until, w.Step)
-	c := chartPart{Buckets: l.Items, From: l.From, More: l.From.After(since), Sum: totals(l.Items), Window: w, Windows: windows, Path: "/chart?endpoint=" + url.QueryEscape(endpoint), Page: page,
+	l, err := v.stats(endpoint, since, until, w.Step)
+	c := chartPart{Buckets: l.Items, From: l.From, More: l.From.Time().After(since), Sum: totals(l.Items), Window: w, Windows: windows, Path: "/chart?endpoint=" + url.QueryEscape(endpoint), Page: page,
 		Every: strconv.FormatInt(v.opt.Refresh.Milliseconds(), 10) + "ms"}
 	for _, b := range l.Items {
 		if b.Attempts > 0 {
 			c.Latest = b
 		}
 	}
-	for at := l.From.Time; err == nil && at.After(since); { // the picture is of the whole window
+	for at := l.From.Time(); err == nil && at.After(since); { // the picture is of the whole window
 		at = at.Add(-w.Step)
-		c.Buckets = append([]bucket{{Start: stamp{at}}}, c.Buckets...)
+		c.Buckets = append([]bucket{{Start: stamp(at)}}, c.Buckets...)
 	}
 	return c, err
 }

@@ -3,11 +3,13 @@ package console
 import (
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
-	"time"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -17,6 +19,7 @@ type credentialField struct {
 	Secret, PEM       bool // neither kind is written to a page
 	Options           []string
 	HMACOnly          bool
+	Required          bool
 	Value, Problem    string
 }
 
@@ -42,7 +45,7 @@ func valueOrZero[T any](p *T) (value T) {
 
 // CertificateExpiry is zero if the endpoint has no client certificate.
 func (e endpoint) CertificateExpiry() stamp {
-	return stamp{Time: time.Time(valueOrZero(e.TLS).ExpiresAt)}
+	return valueOrZero(e.TLS).ExpiresAt
 }
 
 var defaultSignatureHeaders = map[string]string{"github": "X-Hub-Signature-256", "stripe": "Stripe-Signature", "shopify": "X-Shopify-Hmac-Sha256"}
@@ -58,8 +61,8 @@ func credentialForms(c service.CredentialsView) []credentialForm {
 	return []credentialForm{
 		{Name: "oauth2", Title: "OAuth 2.0", Saved: c.OAuth2 != nil,
 			About: "Requests carry a bearer token from the client credentials grant.", Fields: []credentialField{
-				{Name: "token_url", Label: "Token URL", Value: oauth2.TokenURL},
-				{Name: "client_id", Label: "Client ID", Value: oauth2.ClientID},
+				{Name: "token_url", Label: "Token URL", Required: true, Value: oauth2.TokenURL},
+				{Name: "client_id", Label: "Client ID", Required: true, Value: oauth2.ClientID},
 				{Name: "client_secret", Label: "Client secret", Secret: true},
 				{Name: "scopes", Label: "Scopes", Hint: "optional, separated by spaces or commas", Value: strings.Join(oauth2.Scopes, " ")},
 				{Name: "audience", Label: "Audience", Hint: "optional", Value: oauth2.Audience},
@@ -79,7 +82,7 @@ func credentialForms(c service.CredentialsView) []credentialForm {
 			}},
 		{Name: "secondary_signature", Title: "Secondary signature", Saved: c.SecondarySignature != nil,
 			About: "Add a signature in the format that your receiver already verifies.", Fields: []credentialField{
-				{Name: "format", Label: "Format", Options: []string{"github", "stripe", "shopify", "hmac"}, Value: signature.Format},
+				{Name: "format", Label: "Format", Required: true, Options: []string{"github", "stripe", "shopify", "hmac"}, Value: signature.Format},
 				{Name: "header", Label: "Header name", Hint: "required for hmac", Value: signature.Header},
 				{Name: "secret", Label: "Secret", Secret: true},
 				{Name: "algorithm", Label: "Algorithm", HMACOnly: true, Options: []string{"sha256", "sha1", "sha512"}, Value: signature.Algorithm},
@@ -89,26 +92,54 @@ func credentialForms(c service.CredentialsView) []credentialForm {
 	}
 }
 
-// input returns the API's object for a submitted form.
-func (f *credentialForm) input(form url.Values) map[string]any {
-	in := map[string]any{}
+// values returns the fields of a submitted form that have a value.
+func (f *credentialForm) values(form url.Values) (map[string]string, error) {
+	values := map[string]string{}
+	var missing []surehook.FieldError
 	for _, field := range f.Fields {
 		raw := unixNewlines.Replace(form.Get(field.Name))
 		switch text := parse.Trim(raw); {
 		case field.HMACOnly && form.Get("format") != "hmac":
 		case field.Name == "username", field.Name == "prefix": // shown on the page, and spaces are significant
-			in[field.Name] = raw
-		case text == "":
+			values[field.Name] = raw
+		case text == "" && field.Required:
+			missing = append(missing, fieldError(f.Name+"."+field.Name, "is required"))
 		case field.Name == "max_version" && text == "1.3": // the default
-		case field.Name == "scopes" && text == field.Value: // a saved scope may contain a comma
-			in[field.Name] = strings.Fields(text)
-		case field.Name == "scopes":
-			in[field.Name] = split(text)
+		case field.Name == "scopes" && text != field.Value: // only a saved scope may contain a comma
+			values[field.Name] = strings.Join(split(text), " ")
 		default:
-			in[field.Name] = text
+			values[field.Name] = text
 		}
 	}
-	return in
+	if len(missing) > 0 {
+		return nil, (*problem)(httperror.Invalid(missing))
+	}
+	return values, nil
+}
+
+// patch sets the form's credential to the given values, or removes it if they are nil.
+func (f *credentialForm) patch(values map[string]string) (p service.WebhookPatch) {
+	remove := values == nil
+	switch f.Name {
+	case "oauth2":
+		p.OAuth2 = setOrRemove(remove, service.OAuth2Input{TokenURL: values["token_url"], ClientID: values["client_id"], ClientSecret: values["client_secret"],
+			Scopes: slices.Collect(strings.FieldsSeq(values["scopes"])), Audience: values["audience"], Resource: values["resource"]})
+	case "basic_auth":
+		p.BasicAuth = setOrRemove(remove, service.BasicAuthInput{Username: values["username"], Password: values["password"]})
+	case "tls":
+		p.TLS = setOrRemove(remove, service.TLSInput{Certificate: values["certificate"], PrivateKey: values["private_key"], CA: values["ca"], MaxVersion: values["max_version"]})
+	case "secondary_signature":
+		p.SecondarySignature = setOrRemove(remove, service.SecondarySignatureInput{Format: values["format"], Header: values["header"], Secret: values["secret"],
+			Algorithm: values["algorithm"], Encoding: values["encoding"], Prefix: values["prefix"]})
+	}
+	return p
+}
+
+func setOrRemove[T any](remove bool, value T) service.Optional[T] {
+	if remove {
+		return null[T]()
+	}
+	return set(value)
 }
 
 // checkReentered refuses a form that would drop a saved value because the page cannot show it.
@@ -132,7 +163,7 @@ func (f *credentialForm) reject(form url.Values, refused *problem) {
 	f.Problem = refused.Detail
 	for i := range f.Fields {
 		field := &f.Fields[i]
-		if field.Problem = inert(problems[f.Name+"."+field.Name]); field.Problem != "" {
+		if field.Problem = problems[f.Name+"."+field.Name]; field.Problem != "" {
 			f.Problem = "Correct the errors below, and enter any secrets again."
 		}
 		apiKey := field.Name == "username" && form.Get("password") == ""
@@ -181,10 +212,14 @@ func (v *visit) saveCredential(e endpoint, f *credentialForm) error {
 		if !v.sure() {
 			return &problem{Status: http.StatusBadRequest, Detail: "Select the checkbox to confirm."}
 		}
-		return v.patch(f.Name, nil, "saved")
+		return v.patch(f.patch(nil), "saved")
 	}
 	if err := f.checkReentered(e, v.r.PostForm); err != nil {
 		return err
 	}
-	return v.patch(f.Name, f.input(v.r.PostForm), "saved")
+	values, err := f.values(v.r.PostForm)
+	if err != nil {
+		return err
+	}
+	return v.patch(f.patch(values), "saved")
 }

@@ -15,6 +15,7 @@ import (
 	"sync"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/server/httperror"
 )
 
 //go:embed templates static
@@ -44,7 +45,11 @@ func parseTemplates(words glossary, portal bool) (pages, error) {
 			if err != nil {
 				return nil, err
 			}
-			return t.ParseFS(files, name)
+			if _, err := t.ParseFS(files, name); err != nil {
+				return nil, err
+			}
+			makeInert(t)
+			return t, nil
 		})
 	}
 	return out, nil
@@ -129,7 +134,7 @@ func (v view) Supplier() string {
 	if v.Theme.Name == unnamed {
 		return "the platform"
 	}
-	return inert(v.Theme.Name)
+	return v.Theme.Name
 }
 
 // With is the view of a part of a page.
@@ -225,21 +230,7 @@ func (s *site) describe(err error) errorPage {
 	}
 	status := http.StatusInternalServerError
 	if e, ok := errors.AsType[*surehook.Error](err); ok {
-		switch e.Code {
-		case surehook.Unauthorized:
-			status = http.StatusUnauthorized
-		case surehook.Forbidden:
-			status = http.StatusForbidden
-		case surehook.NotFound:
-			status = http.StatusNotFound
-		case surehook.InvalidRequest:
-			status = http.StatusBadRequest
-		case surehook.TooLarge:
-			status = http.StatusRequestEntityTooLarge
-		case surehook.Unavailable, surehook.Stopping:
-			status = http.StatusServiceUnavailable
-		default:
-		}
+		status = httperror.StatusOf(e.Code)
 		if status != http.StatusInternalServerError {
 			return errorPage{Status: status, Title: http.StatusText(status), Detail: e.Message}
 		}

@@ -1,32 +1,21 @@
 package console
 
 import (
-	"net/http"
 	"net/url"
 	"time"
+
+	"github.com/surehook/surehook/internal/service"
 )
 
 // replay is a background job that delivers past events again.
 type replay struct {
-	ID        word  `json:"id"`
-	WebhookID word  `json:"webhook_id"`
-	Since     stamp `json:"since"`
-	Until     stamp `json:"until"`
-	Status    word  `json:"status"`
-	State     word  `json:"state"`
-	Scanned   int64 `json:"scanned"`
-	Queued    int64 `json:"queued"`
-	Total     int64 `json:"total"`
-	Error     word  `json:"error"`
-	CreatedAt stamp `json:"created_at"`
-	UpdatedAt stamp `json:"updated_at"`
-
-	Endpoint *endpoint `json:"-"` // nil: it isn't there any more
+	service.ReplayView
+	Endpoint *endpoint // nil: it isn't there any more
 }
 
 // Selection names the replay's status filter.
 func (r replay) Selection() string {
-	return map[word]string{"": "All events", "missed": "Missed events", "dead": "Deliveries with no retries left",
+	return map[service.NullString]string{"": "All events", "missed": "Missed events", "dead": "Deliveries with no retries left",
 		"failed": "Deliveries whose last attempt failed", "succeeded": "Succeeded deliveries"}[r.Status]
 }
 
@@ -43,20 +32,19 @@ func (s *site) replayRoutes() {
 
 // replaysPage lists replays.
 type replaysPage struct {
-	list[replay]
+	service.List[replay]
 	Query url.Values
 	More  string
 }
 
 func (v *visit) replays() error {
 	shown := only(v.r.URL.Query(), "webhook_id")
-	q := only(v.r.URL.Query(), "webhook_id", "cursor")
-	q.Set("limit", rows)
-	l, err := get[list[replay]](v, "/v1/replays", q)
+	found, err := call(v, v.svc.ListReplays, service.ListReplaysRequest{Listing: v.listing(rows), WebhookID: shown.Get("webhook_id")})
 	if err != nil {
 		return err
 	}
-	ids := make([]word, len(l.Items))
+	l := mapItems(found, func(r service.ReplayView) replay { return replay{ReplayView: r} })
+	ids := make([]string, len(l.Items))
 	for i, r := range l.Items {
 		ids[i] = r.WebhookID
 	}
@@ -68,11 +56,11 @@ func (v *visit) replays() error {
 }
 
 func (v *visit) replayPart(page, part string) error {
-	r, err := get[replay](v, "/v1/replays/"+seg(v.r.PathValue("id")), nil)
+	found, err := call(v, v.svc.GetReplay, v.byID())
 	if err != nil {
 		return err
 	}
-	r.Endpoint = v.names(r.WebhookID)[r.WebhookID]
+	r := replay{found, v.names(found.WebhookID)[found.WebhookID]}
 	if part == "layout" {
 		return v.show(page, r)
 	}
@@ -81,7 +69,7 @@ func (v *visit) replayPart(page, part string) error {
 
 func (v *visit) cancelReplay() error {
 	id := v.r.PathValue("id")
-	if err := v.ask(http.MethodPost, "/v1/replays/"+seg(id)+"/cancel", nil, nil); err != nil {
+	if _, err := call(v, v.svc.CancelReplay, v.byID()); err != nil {
 		return err
 	}
 	return v.redirect("/replays/" + seg(id) + "?done=cancelled")
@@ -89,26 +77,24 @@ func (v *visit) cancelReplay() error {
 
 // startReplay delivers an endpoint's past events again, as a background job.
 func (v *visit) startReplay() error {
-	in := map[string]any{"background": true}
-	for _, name := range []string{"since", "until", "accepted_since"} {
-		text := v.r.PostForm.Get(name)
+	in := service.ReplayInput{Background: true, Status: v.r.PostForm.Get("status")}
+	for _, bound := range []struct {
+		name string
+		to   **time.Time
+	}{{"since", &in.Since}, {"until", &in.Until}, {"accepted_since", &in.AcceptedSince}} {
+		text := v.r.PostForm.Get(bound.name)
 		if text == "" {
 			continue
 		}
 		t, err := readTime(text)
 		if err != nil {
-			return v.refused(refusedForm(map[string]string{name: notTime}))
+			return v.refused(refusedForm(map[string]string{bound.name: notTime}))
 		}
-		in[name] = t.Format(time.RFC3339Nano)
+		*bound.to = &t
 	}
-	if s := v.r.PostForm.Get("status"); s != "" {
-		in["status"] = s
-	}
-	var out struct {
-		Replay replay `json:"replay"`
-	}
-	if err := v.ask(http.MethodPost, "/v1/webhooks/"+seg(v.r.PathValue("id"))+"/replay", in, &out, v.once()...); err != nil {
+	out, err := call(v, v.svc.Replay, service.ReplayRequest{ByWebhook: v.byWebhook(), Idempotency: v.once(), Body: in})
+	if err != nil {
 		return v.refused(err)
 	}
-	return v.redirect("/replays/" + seg(out.Replay.ID) + "?done=started")
+	return v.redirect("/replays/" + seg(valueOrZero(out.Replay).ID) + "?done=started")
 }

@@ -3,6 +3,8 @@ package console
 import (
 	"fmt"
 	"time"
+
+	"github.com/surehook/surehook/internal/service"
 )
 
 // retryStep is a row of a retry schedule: one attempt, or the final attempts that
@@ -11,6 +13,12 @@ type retryStep struct {
 	First, Last        int
 	DelayMS, ElapsedMS int64
 }
+
+// limits are an endpoint's retry and rate settings.
+type limits service.Limits
+
+// Schedule lists the retries that the endpoint's effective limits allow.
+func (e endpoint) Schedule() []retryStep { return limits(e.Effective).Schedule() }
 
 // Schedule lists the retries that follow the first attempt.
 func (l limits) Schedule() (steps []retryStep) {

@@ -5,7 +5,9 @@ import (
 	"crypto/subtle"
 	"encoding/base64"
 	"net/http"
+	"net/url"
 	"time"
+	"unicode/utf8"
 
 	"github.com/surehook/surehook"
 )
@@ -48,7 +50,7 @@ func (s *site) visit(w http.ResponseWriter, r *http.Request) (*visit, error) {
 		return nil, err
 	}
 	v := &visit{site: s, w: w, r: r, session: n, token: token}
-	if v.api, v.key, err = s.opt.API(r.Context(), n); err != nil {
+	if err := v.authenticate(); err != nil {
 		return nil, err
 	}
 	if r.Header.Get("X-Surehook-Live") == "" && r.Pattern != "GET "+s.base+"/live" {
@@ -57,6 +59,18 @@ func (s *site) visit(w http.ResponseWriter, r *http.Request) (*visit, error) {
 		}
 	}
 	return v, nil
+}
+
+// authenticate finds the session's current permissions, and starts a new count against
+// the rate limits.
+func (v *visit) authenticate() error {
+	caller, err := v.svc.AuthenticateSession(v.r.Context(), v.session)
+	if err != nil {
+		return err
+	}
+	v.caller = caller
+	v.key = caller.Key
+	return nil
 }
 
 // formToken goes with each form: who doesn't hold the session's cookie can't know it.
@@ -84,5 +98,17 @@ func (v *visit) checkForm() error {
 	if subtle.ConstantTimeCompare([]byte(v.r.PostForm.Get("form")), []byte(formToken(v.token))) != 1 {
 		return errForm
 	}
+	replaceInvalidUTF8(v.r.PostForm)
 	return nil
+}
+
+// replaceInvalidUTF8 replaces each invalid byte with U+FFFD, because stores hold only UTF-8.
+func replaceInvalidUTF8(form url.Values) {
+	for _, values := range form {
+		for i, value := range values {
+			if !utf8.ValidString(value) {
+				values[i] = string([]rune(value))
+			}
+		}
+	}
 }

@@ -4,28 +4,12 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+
+	"github.com/surehook/surehook/internal/service"
 )
 
-// inbox is how full an inbox is.
-type inbox struct {
-	Events   int64 `json:"events"`
-	Bytes    int64 `json:"bytes"`
-	OldestAt stamp `json:"oldest_at"`
-	Dropped  int64 `json:"dropped"`
-}
-
 // reader is a session that pulls.
-type reader struct {
-	ID        word  `json:"id"`
-	TenantID  word  `json:"tenant_id"`
-	PartnerID word  `json:"partner_id"`
-	Alive     bool  `json:"alive"`
-	CreatedAt stamp `json:"created_at"`
-	SeenAt    stamp `json:"seen_at"`
-	EndedAt   stamp `json:"ended_at"`
-	EndReason word  `json:"end_reason"`
-	Inbox     inbox `json:"inbox"`
-}
+type reader service.PullSessionView
 
 // State is how the session does, in one word.
 func (r reader) State() string {
@@ -36,14 +20,14 @@ func (r reader) State() string {
 }
 
 // Link is the session's page.
-func (r reader) Link() string { return sessionLink(r.ID, r.TenantID, r.PartnerID) }
+func (r reader) Link() string { return sessionLink(r.ID, string(r.TenantID), string(r.PartnerID)) }
 
-func sessionLink(id, tenant, partner word) string {
+func sessionLink(id, tenant, partner string) string {
 	q := url.Values{}
 	if tenant != "" {
-		q.Set("tenant_id", string(tenant))
+		q.Set("tenant_id", tenant)
 	} else if partner != "" {
-		q.Set("partner_id", string(partner))
+		q.Set("partner_id", partner)
 	}
 	if len(q) == 0 {
 		return "/sessions/" + seg(id)
@@ -59,19 +43,23 @@ func (s *site) sessionRoutes() {
 
 // sessionsPage lists sessions.
 type sessionsPage struct {
-	list[reader]
+	service.List[reader]
 	Query url.Values
 	More  string
 }
 
 func (v *visit) sessions() error {
-	shown, q := only(v.r.URL.Query(), "tenant_id"), only(v.r.URL.Query(), "tenant_id", "cursor")
-	q.Set("limit", rows)
-	l, err := get[list[reader]](v, "/v1/sessions", q)
+	shown := only(v.r.URL.Query(), "tenant_id")
+	l, err := call(v, v.svc.ListSessions, service.ListSessionsRequest{Listing: v.listing(rows), TenantID: shown.Get("tenant_id")})
 	if err != nil {
 		return err
 	}
-	return v.show("sessions.html", sessionsPage{l, shown, more(shown, l.Next)})
+	readers := mapItems(l, func(s service.PullSessionView) reader { return reader(s) })
+	return v.show("sessions.html", sessionsPage{readers, shown, more(shown, l.Next)})
+}
+
+func (v *visit) bySession() service.BySession {
+	return service.BySession{ID: v.r.PathValue("id"), TenantID: v.query("tenant_id"), PartnerID: v.query("partner_id")}
 }
 
 // sessionPage is one session with what feeds it.
@@ -85,33 +73,29 @@ type sessionPage struct {
 }
 
 func (v *visit) showSession(status int, problem string) error {
-	id, q := v.r.PathValue("id"), only(v.r.URL.Query(), "tenant_id", "partner_id")
-	p := sessionPage{Problem: problem}
-	var err error
-	if p.Reader, err = get[reader](v, "/v1/sessions/"+seg(id), q); err != nil {
+	by := v.bySession()
+	session, err := call(v, v.svc.GetSession, by)
+	if err != nil {
 		return err
 	}
-	path := "/v1/sessions/" + seg(id) + "/events"
+	p := sessionPage{Reader: reader(session), Problem: problem}
+	q := only(v.r.URL.Query(), "tenant_id", "partner_id")
 	if len(q) > 0 {
 		p.Query = "?" + q.Encode()
 	}
-	p.Command = v.pullCommand(path, q)
-	q.Set("limit", rows)
-	q.Set("session_id", id)
-	hooks, err := get[list[endpoint]](v, "/v1/webhooks", q)
+	p.Command = v.pullCommand("sessions", by.ID, q)
+	page := service.Listing{Limit: rows}
+	hooks, err := v.listEndpoints(service.ListWebhooksRequest{Listing: page, SessionID: by.ID, TenantID: by.TenantID, PartnerID: by.PartnerID})
 	if err != nil {
 		return err
 	}
 	p.Hooks = hooks.Items
-	q.Del("session_id")
-	q.Del("partner_id")
-	q.Set("session", id)
-	watches, err := get[sentinelsPage](v, "/sentinels", q)
+	watches, err := v.listWatches(service.ListSentinelsRequest{Listing: page, Session: by.ID, TenantID: by.TenantID})
 	if err != nil {
 		return err
 	}
 	for _, w := range watches.Items { // sessions of other scopes may have the same name
-		if w.TenantID == p.Reader.TenantID && w.PartnerID == p.Reader.PartnerID {
+		if w.TenantID == string(session.TenantID) && w.PartnerID == string(session.PartnerID) {
 			p.Watches = append(p.Watches, w)
 		}
 	}
@@ -123,11 +107,7 @@ func (v *visit) closeSession() error {
 	if !v.sure() {
 		return v.showSession(http.StatusBadRequest, "Select the checkbox to confirm.")
 	}
-	path := "/v1/sessions/" + seg(v.r.PathValue("id"))
-	if len(q) > 0 {
-		path += "?" + q.Encode()
-	}
-	if err := v.ask(http.MethodDelete, path, nil, nil); err != nil {
+	if err := callNoResult(v, v.svc.CloseSession, v.bySession()); err != nil {
 		return err
 	}
 	q.Set("done", "closed")
@@ -136,7 +116,8 @@ func (v *visit) closeSession() error {
 
 // pullCommand is how to pull, for a shell: nothing in a name means anything there. A
 // tenant is told the request alone: it has neither the key nor the address from here.
-func (v *visit) pullCommand(path string, q url.Values) string {
+func (v *visit) pullCommand(collection, id string, q url.Values) string {
+	path := "/v1/" + collection + "/" + seg(id) + "/events"
 	q = only(q, "tenant_id", "partner_id")
 	q.Set("wait", "60")
 	if v.portal() {

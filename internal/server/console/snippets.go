@@ -13,9 +13,9 @@ type snippet struct{ ID, Language, Code string }
 // Scheme returns the signature scheme: v1, v1a or purple-wolf.
 func (e endpoint) Scheme() string {
 	if e.Profile == "purple-wolf" {
-		return string(e.Profile)
+		return e.Profile
 	}
-	return string(e.Signature)
+	return e.Signature
 }
 
 // Snippets returns verification code for the endpoint's scheme.

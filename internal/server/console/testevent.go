@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // testPage is the form that sends a test event.
@@ -30,18 +31,18 @@ func (v *visit) showTestForm(status int, p testPage) (err error) {
 	if p.Endpoint, err = v.endpointOf(); err != nil {
 		return err
 	}
-	types, err := get[list[eventType]](v, "/v1/event-types", nil)
+	types, err := v.eventTypes()
 	if err != nil {
 		return err
 	}
-	types.Items = append(types.Items, operationalTypes()...)
+	types = append(types, operationalTypes()...)
 	example := `{"message": "hello"}`
-	for _, t := range types.Items {
-		if string(t.Name) == p.Type {
+	for _, t := range types {
+		if t.Name == p.Type {
 			example = editableJSON(t.Example)
 		}
 	}
-	if p.Types = types.Items; p.Data == "" {
+	if p.Types = types; p.Data == "" {
 		p.Data = example
 	}
 	return v.showAs(status, "endpoint-test.html", p)
@@ -83,17 +84,10 @@ func (v *visit) testEndpoint() error {
 }
 
 func (v *visit) sendTest(p testPage) (*attempt, error) {
-	in := map[string]any{}
-	if p.Type != "" {
-		in["type"] = p.Type
+	data, err := compactJSON(p.Data)
+	if err != nil {
+		return nil, refusedForm(map[string]string{"data": "must be valid JSON: " + err.Error()})
 	}
-	if p.Data != "" {
-		var data json.RawMessage
-		if err := json.Unmarshal([]byte(p.Data), &data); err != nil {
-			return nil, refusedForm(map[string]string{"data": "must be valid JSON: " + err.Error()})
-		}
-		in["data"] = data
-	}
-	a := &attempt{}
-	return a, v.ask(http.MethodPost, "/v1/webhooks/"+seg(v.r.PathValue("id"))+"/test", in, a)
+	result, err := call(v, v.svc.TestWebhook, service.TestWebhookRequest{ByWebhook: v.byWebhook(), Body: &service.TestInput{Type: p.Type, Data: data}})
+	return new(attempt(result.AttemptView)), err
 }

@@ -16,20 +16,36 @@ func readTime(text string) (time.Time, error) { return parse.TimeUTC(text) }
 // notTime says what is wrong with a time that somebody typed.
 const notTime = "must be a date and time, such as 2026-01-31T12:00 (UTC)"
 
-// span gives the times of a filter to the API. An address keeps them as they are: in
-// UTC, they mean the same to everybody who gets it.
-func span(q, shown url.Values) error {
-	for _, name := range []string{"since", "until"} {
-		if shown.Get(name) == "" {
-			continue
-		}
-		t, err := readTime(shown.Get(name))
-		if err != nil {
-			return surehook.Invalid(name, notTime)
-		}
-		q.Set(name, t.Format(time.RFC3339))
+// timeRange is the since and until of a filter. A zero time leaves that side open.
+type timeRange struct{ since, until time.Time }
+
+// readRange reads a filter's times, to the second.
+func readRange(filter url.Values) (timeRange, error) {
+	since, err := readBound(filter, "since")
+	if err != nil {
+		return timeRange{}, err
 	}
-	return nil
+	until, err := readBound(filter, "until")
+	return timeRange{since, until}, err
+}
+
+func readBound(filter url.Values, name string) (time.Time, error) {
+	if filter.Get(name) == "" {
+		return time.Time{}, nil
+	}
+	t, err := readTime(filter.Get(name))
+	if err != nil {
+		return time.Time{}, surehook.Invalid(name, notTime)
+	}
+	return t.Truncate(time.Second), nil
+}
+
+// unixMilli converts a sentinel's time. 0 means none.
+func unixMilli(ms int64) stamp {
+	if ms == 0 {
+		return stamp{}
+	}
+	return stamp(time.UnixMilli(ms))
 }
 
 // typed is a time as a field for date and time has it, in UTC; the page's script turns
@@ -38,7 +54,7 @@ func typed(text string) string {
 	t, err := readTime(text)
 	switch {
 	case err != nil:
-		return inert(text)
+		return text
 	case t.Second() != 0:
 		return t.UTC().Format("2006-01-02T15:04:05")
 	}
@@ -51,12 +67,12 @@ func whenTyped(text string) template.HTML {
 	if err != nil {
 		return template.HTML(template.HTMLEscapeString(inert(text))) //nolint:gosec // escaped
 	}
-	return when(stamp{t})
+	return when(stamp(t))
 }
 
 // after says how long after one time another was.
 func after(from, to stamp) string {
-	if d := to.Sub(from.Time); d >= time.Minute {
+	if d := to.Time().Sub(from.Time()); d >= time.Minute {
 		return "+" + spell(d)
 	} else if d >= 0 {
 		return "+" + millis(float64(d)/float64(time.Millisecond))

@@ -1,9 +1,8 @@
 package console
 
-// waitReason is the API's waiting_reason.
-type waitReason string
+import "github.com/surehook/surehook/internal/service"
 
-var waitDescriptions = map[waitReason]string{
+var waitDescriptions = map[service.NullString]string{
 	"in_flight":       "the request is in flight",
 	"ready":           "the next attempt is about to start",
 	"scheduled":       "the next attempt is scheduled",
@@ -23,8 +22,8 @@ var waitDescriptions = map[waitReason]string{
 	"no_node":         "no node is delivering",
 }
 
-// Description returns the reason as a lower-case clause.
-func (r waitReason) Description() string {
+// describeWait returns a waiting reason as a lower-case clause.
+func describeWait(r service.NullString) string {
 	if text, ok := waitDescriptions[r]; ok {
 		return text
 	}

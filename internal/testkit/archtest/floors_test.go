@@ -41,14 +41,15 @@ var floors = map[string]int{
 	"internal/sentinel":          7,
 	"internal/service":           8,
 	"internal/server/routetable": 8,
-	"internal/server/api":        9,
-	"internal/server/console":    9,
-	"internal/server/svix":       9,
-	"internal/server/mcp":        9,
-	"internal/config":            10,
-	"internal/app":               11,
-	"internal/cli":               12,
-	"cmd/surehook":               13,
+	"internal/server/httperror":  9,
+	"internal/server/api":        10,
+	"internal/server/console":    10,
+	"internal/server/svix":       10,
+	"internal/server/mcp":        10,
+	"internal/config":            11,
+	"internal/app":               12,
+	"internal/cli":               13,
+	"cmd/surehook":               14,
 }
 
 // exempt packages may import anything of the module, and nothing on a floor
