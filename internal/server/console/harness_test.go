@@ -241,6 +241,17 @@ func (b *browser) get(path string) answer {
 	return b.do("GET", path, nil)
 }
 
+// getLoaded gets a page again until its chart and history are complete. One request
+// counts attempts for a limited time, and the page's script fetches the rest.
+func (b *browser) getLoaded(path string) (p answer) {
+	b.s.t.Helper()
+	b.s.until(path+" is loaded", func() bool {
+		p = b.get(path)
+		return !strings.Contains(p.Body, `class="soft waiting"`)
+	})
+	return p
+}
+
 var formField = regexp.MustCompile(`name="form" value="([^"]+)"`)
 
 // token is that of the session's forms.

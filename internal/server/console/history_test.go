@@ -85,7 +85,7 @@ func TestHistoryOfAReplay(t *testing.T) {
 			if older == nil {
 				t.Fatal(newest)
 			}
-			page := b.get(html.UnescapeString(older[1])).Body
+			page := b.getLoaded(html.UnescapeString(older[1])).Body
 			if _, page, _ = strings.Cut(page, `<div class="history">`); !strings.Contains(page, "Created.") || strings.Contains(page, " replayed.") || strings.Contains(page, "past=") {
 				t.Errorf("%s: %s", which, page)
 			}

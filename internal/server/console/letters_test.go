@@ -65,7 +65,7 @@ func TestNeverSent(t *testing.T) {
 		b := s.signIn(adminKey)
 		b.sees(b.get("/console/events/"+event), 200, "<b>Not sent</b>: The endpoint was disabled while the delivery was pending.")
 		b.sees(b.get("/console/endpoints/"+hook), 200, "Not sent")
-		if p := b.get("/console/chart?endpoint=" + hook); !strings.Contains(p.Body, "No attempts in this period") {
+		if p := b.getLoaded("/console/chart?endpoint=" + hook); !strings.Contains(p.Body, "No attempts in this period") {
 			t.Errorf("%s", p.Body)
 		}
 	})
