@@ -69,8 +69,11 @@ func (s *Service) begin(c *Principal, op *operation.Spec, in any) error {
 	if err := s.Admit(c, op); err != nil {
 		return err
 	}
-	check := inputCheck{operation: op}
+	check := inputCheck{operation: op, collect: c.AllFieldErrors}
 	if err := check.value(reflect.ValueOf(in), reflect.StructField{}, "", false); err != nil {
+		return err
+	}
+	if err := check.invalid.Err(); err != nil {
 		return err
 	}
 	if prepaid {

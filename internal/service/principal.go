@@ -18,6 +18,8 @@ type Principal struct {
 	// Replayed reports that the latest use case returned the saved result of an
 	// earlier request with the same idempotency key.
 	Replayed bool
+	// AllFieldErrors makes validation report every invalid field, not only the first.
+	AllFieldErrors bool
 
 	token      string            // empty for a session
 	appToken   *surehook.Session // nil for other credentials

@@ -19,6 +19,8 @@ import (
 type inputCheck struct {
 	operation *operation.Spec
 	given     []string // the paths of the fields that are set
+	collect   bool     // record invalid fields and go on
+	invalid   FieldErrors
 }
 
 // optional is implemented by every Optional.
@@ -68,8 +70,16 @@ func (k *inputCheck) fields(v reflect.Value, parent reflect.StructField, path st
 		if !f.IsExported() {
 			continue
 		}
-		if err := k.value(field, f, JoinPath(path, fieldName(f)), false); err != nil {
+		err := k.value(field, f, JoinPath(path, fieldName(f)), false)
+		if err == nil {
+			continue
+		}
+		refused, ok := errors.AsType[*surehook.Error](err)
+		if !ok || !k.collect {
 			return err
+		}
+		for _, invalid := range refused.Fields {
+			k.invalid.Refuse(invalid.Path, invalid.Message)
 		}
 	}
 	return nil

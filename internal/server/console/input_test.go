@@ -31,6 +31,7 @@ func TestFormsAndFiltersAreCheckedLikeRequests(t *testing.T) {
 		b.sees(b.post(form[0], form[1:]...), http.StatusBadRequest, want)
 	}
 	b.get(page)
+	b.sees(b.post(page, "url", "http://127.0.0.1:9/x", "timeout", "61", "concurrency", "1000"), http.StatusBadRequest, "must be at most 60<", "must be at most 256<")
 	b.post("/console/partners", "id", "north", "name", "a\xffb")
 	if name := s.rest("GET", "/v1/partners/north", "")["name"]; name != "a\ufffdb" {
 		t.Errorf("stored the name %q", name)

@@ -68,6 +68,7 @@ func (v *visit) authenticate() error {
 	if err != nil {
 		return err
 	}
+	caller.AllFieldErrors = true // a form marks them all
 	v.caller = caller
 	v.key = caller.Key
 	return nil
