@@ -48,8 +48,8 @@ func (f *figure) add(store string, m Metric) {
 	}
 }
 
-// WriteMarkdown prints the metrics that have a target, in the columns of the
-// table in bench/README.md. Figures that miss their target are bold.
+// WriteMarkdown prints the metrics that have a target, with one column
+// for each store. Figures that miss their target are bold.
 func (r Report) WriteMarkdown(out io.Writer) error {
 	var table strings.Builder
 	table.WriteString("\n| Scenario | Figure | Target | SQLite | PostgreSQL | Two nodes |\n|---|---|---|---|---|---|\n")
