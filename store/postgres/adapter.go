@@ -83,6 +83,8 @@ func forDriver(values []any) []any {
 			out[i] = intoTime{v}
 		case []string:
 			out[i] = row.List(v)
+		case admin.TextArray:
+			out[i] = []string(v)
 		case *[]string:
 			out[i] = intoList{v}
 		case admin.Encoded:

@@ -6,7 +6,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/store/internal/row"
 )
 
 // Counts implements surehook.Store. The index endpoints_failing has no others.
@@ -22,15 +21,6 @@ func (s *Store) Counts(ctx context.Context) (surehook.Counts, error) {
 	})
 	out.Undispatched = at(oldest)
 	return out, err
-}
-
-// Waiting implements surehook.Endpoints. In the order of dues the server counts in their index:
-// left to itself, it may look through all that waits for others.
-func (s *Store) Waiting(ctx context.Context, endpoint int64, most int) (surehook.Waiting, error) {
-	return find(ctx, s, "endpoint", func(r pgx.CollectableRow) (w surehook.Waiting, err error) {
-		return w, r.Scan(&w.Deliveries, intoTime{&w.Next})
-	}, `SELECT (SELECT count(*) FROM (SELECT 1 FROM surehook.pending WHERE endpoint_key = $1 AND owner IS NULL ORDER BY due LIMIT $2) x),
-		coalesce((SELECT due FROM surehook.pending WHERE endpoint_key = $1 AND owner IS NULL AND due < $3 ORDER BY due LIMIT 1), 0)`, endpoint, most, row.Parked)
 }
 
 // Nodes implements surehook.Store.

@@ -22,7 +22,7 @@ func (s *Store) Erase(ctx context.Context, sel surehook.Erasure, limit int, a *s
 		if err != nil {
 			return err
 		}
-		keys, next, err := s.erasing(ctx, tx, sel, limit)
+		keys, next, err := admin.ErasureStep(s.adminTx(ctx, tx), sel, limit)
 		if err != nil {
 			return err
 		}
@@ -62,35 +62,6 @@ func (s *Store) eraseKeys(ctx context.Context, tx pgx.Tx, keys []int64, now int6
 	return err
 }
 
-// erasing lists the events of one step, those that are erased already included,
-// and tells where the next one goes on.
-func (s *Store) erasing(ctx context.Context, tx pgx.Tx, sel surehook.Erasure, limit int) (keys []int64, next int64, err error) {
-	if len(sel.Keys) > 0 {
-		return slices.Compact(slices.Sorted(slices.Values(sel.Keys))), 0, nil
-	}
-	sql := `SELECT key, identity FROM surehook.events WHERE tenant = $1 AND tenant <> '' AND key > $2 ORDER BY key LIMIT $3`
-	if sel.Tenant == "" {
-		sql = `SELECT key, CASE WHEN tenant = $1 THEN identity ELSE '' END FROM surehook.events WHERE key > $2 ORDER BY key LIMIT $3`
-	}
-	rows, err := tx.Query(ctx, s.q(sql), sel.Tenant, sel.After, limit)
-	if err != nil {
-		return nil, 0, err
-	}
-	seen := 0
-	var identity string
-	_, err = pgx.ForEachRow(rows, []any{&next, &identity}, func() error {
-		seen++
-		if sel.Identity == "" || identity == sel.Identity {
-			keys = append(keys, next)
-		}
-		return nil
-	})
-	if seen < limit {
-		next = 0
-	}
-	return keys, next, err
-}
-
 // endRows ends locked rows of any endpoints.
 func (s *Store) endRows(ctx context.Context, tx pgx.Tx, rows []surehook.Delivery, code surehook.Code, now int64) error {
 	byEndpoint := make(map[int64][]surehook.Delivery)
@@ -104,49 +75,6 @@ func (s *Store) endRows(ctx context.Context, tx pgx.Tx, rows []surehook.Delivery
 		}
 	}
 	return nil
-}
-
-// inOutbox selects events of the outbox for an erasure.
-func inOutbox(sel surehook.Erasure, ids []string) query {
-	var q query
-	if len(ids) > 0 {
-		q.Add(`event_id = ANY(?)`, ids)
-	}
-	if len(ids) == 0 || sel.Tenant != "" {
-		q.Add(`tenant = ?`, sel.Tenant)
-	}
-	if sel.Identity != "" {
-		q.Add(`identity = ?`, sel.Identity)
-	}
-	return q
-}
-
-// EraseRefused implements surehook.Erasing.
-func (s *Store) EraseRefused(ctx context.Context, sel surehook.Erasure, ids []string, limit int, a *surehook.AuditEntry) ([]string, error) {
-	q := inOutbox(sel, ids)
-	q.Add(`refused > ?`, 0)
-	var gone []string
-	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) (err error) {
-		gone, err = collect(ctx, tx, pgx.RowTo[string], s.q(`DELETE FROM surehook.outbox WHERE id IN (
-			SELECT id FROM surehook.outbox`+q.Where()+` ORDER BY id`+q.Limit(surehook.Page{Limit: limit})+` FOR UPDATE SKIP LOCKED) RETURNING event_id`), q.Args...)
-		if err != nil || len(gone) == 0 {
-			return err
-		}
-		return admin.Audit(s.adminTx(ctx, tx), a)
-	})
-	return gone, err
-}
-
-// ErasureWaits implements surehook.Erasing.
-func (s *Store) ErasureWaits(ctx context.Context, sel surehook.Erasure, ids []string, before int64) (n int, last int64, err error) {
-	q := inOutbox(sel, ids)
-	if before > 0 {
-		q.Add(`id <= ?`, before)
-	}
-	err = s.read(ctx, func(tx pgx.Tx) error {
-		return tx.QueryRow(ctx, s.q(`SELECT count(*), coalesce(max(id), 0) FROM surehook.outbox`+q.Where()), q.Args...).Scan(&n, &last)
-	})
-	return n, last, err
 }
 
 // ErasedAmong implements surehook.Erasing.

@@ -7,7 +7,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/store/internal/admin"
 )
 
 // EndPullSession implements surehook.PullSessions. The endpoints' rows are locked by key, and
@@ -46,18 +45,4 @@ func (s *Store) EndPullSession(ctx context.Context, session int64, reason string
 		return s.putAudit(ctx, tx, now, a)
 	})
 	return ended, err
-}
-
-// ForgetPullSessions implements surehook.PullSessions.
-func (s *Store) ForgetPullSessions(ctx context.Context, ended time.Duration, limit int) (int, error) {
-	n := 0
-	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		tag, err := tx.Exec(ctx, s.q(`WITH g AS (
-				DELETE FROM surehook.pull_sessions WHERE key = ANY (ARRAY(SELECT s.key FROM surehook.pull_sessions s WHERE s.ended_at > 0 AND s.ended_at <= surehook.clock() - $1::bigint
-					AND `+admin.SessionUnused+` ORDER BY s.ended_at LIMIT $2 FOR UPDATE SKIP LOCKED)) RETURNING key
-			) DELETE FROM surehook.inboxes i USING g WHERE i.key = g.key`), ended.Milliseconds(), limit)
-		n = int(tag.RowsAffected())
-		return err
-	})
-	return n, err
 }

@@ -19,8 +19,8 @@ import (
 var dialect = strings.NewReplacer(
 	"surehook.", "", "$", "?",
 	"= true", "= 1", "= false", "= 0", ` COLLATE "C"`, "",
-	"= ANY(", "IN (SELECT value FROM json_each(", "::bigint[])", "))", "/*unindexed*/", "+",
-	" FOR NO KEY UPDATE OF r", "", " FOR NO KEY UPDATE", "", " FOR UPDATE", "", " FOR SHARE", "",
+	"= ANY(", "IN (SELECT value FROM json_each(", "::bigint[])", "))", "::text[])", "))", "/*unindexed*/", "+",
+	" FOR NO KEY UPDATE OF r", "", " FOR NO KEY UPDATE", "", " FOR UPDATE SKIP LOCKED", "", " FOR UPDATE", "", " FOR SHARE", "",
 )
 
 // sharedMethods lets Store embed admin.Store without exporting a field.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ncruces/go-sqlite3"
 
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -221,6 +222,8 @@ func bind(s *sqlite3.Stmt, args []any) error {
 		case time.Duration:
 			err = s.BindInt64(i+1, v.Milliseconds())
 		case []string:
+			err = s.BindText(i+1, row.List(v))
+		case admin.TextArray:
 			err = s.BindText(i+1, row.List(v))
 		case []int64:
 			err = s.BindText(i+1, jsonKeys(v))

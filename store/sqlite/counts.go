@@ -7,7 +7,6 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/store/internal/row"
 )
 
 // Counts implements surehook.Store. The index endpoints_failing has no others.
@@ -20,24 +19,6 @@ func (s *Store) Counts(ctx context.Context) (surehook.Counts, error) {
 		}
 		_, err = c.one(`SELECT occurred_at FROM outbox ORDER BY id LIMIT 1`, nil, func(st *sqlite3.Stmt) error {
 			out.Undispatched = at(st.ColumnInt64(0))
-			return nil
-		})
-		return err
-	})
-	return out, err
-}
-
-// Waiting implements surehook.Endpoints.
-func (s *Store) Waiting(ctx context.Context, endpoint int64, most int) (surehook.Waiting, error) {
-	var out surehook.Waiting
-	err := s.read(ctx, func(c *conn) error {
-		n, err := c.int64(`SELECT count(*) FROM (SELECT 1 FROM pending WHERE endpoint_key = ? AND owner IS NULL LIMIT ?)`, endpoint, most)
-		if err != nil {
-			return err
-		}
-		out.Deliveries = int(n)
-		_, err = c.one(`SELECT due FROM pending WHERE endpoint_key = ? AND owner IS NULL AND due < ? ORDER BY due LIMIT 1`, []any{endpoint, row.Parked}, func(st *sqlite3.Stmt) error {
-			out.Next = at(st.ColumnInt64(0))
 			return nil
 		})
 		return err

@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/ncruces/go-sqlite3"
@@ -21,7 +20,7 @@ const (
 func (s *Store) Erase(_ context.Context, sel surehook.Erasure, limit int, a *surehook.AuditEntry) (surehook.Erased, error) {
 	var out surehook.Erased
 	err := s.write(limit, func(c *conn) error {
-		keys, next, err := erasing(c, sel, limit)
+		keys, next, err := admin.ErasureStep(s.adminTx(c), sel, limit)
 		if err != nil {
 			return err
 		}
@@ -50,30 +49,6 @@ func (s *Store) Erase(_ context.Context, sel surehook.Erasure, limit int, a *sur
 	return out, err
 }
 
-// erasing lists the events of one step, those that are erased already included,
-// and tells where the next one goes on.
-func erasing(c *conn, sel surehook.Erasure, limit int) (keys []int64, next int64, err error) {
-	if len(sel.Keys) > 0 {
-		return slices.Compact(slices.Sorted(slices.Values(sel.Keys))), 0, nil
-	}
-	seen := 0
-	sql := `SELECT key, identity FROM events WHERE tenant = ?1 AND tenant <> '' AND key > ?2 ORDER BY key LIMIT ?3`
-	if sel.Tenant == "" {
-		sql = `SELECT key, iif(tenant = ?1, identity, NULL) FROM events WHERE key > ?2 ORDER BY key LIMIT ?3`
-	}
-	err = c.each(sql, []any{sel.Tenant, sel.After, limit}, func(st *sqlite3.Stmt) error {
-		seen, next = seen+1, st.ColumnInt64(0)
-		if sel.Identity == "" || st.ColumnText(1) == sel.Identity {
-			keys = append(keys, next)
-		}
-		return nil
-	})
-	if seen < limit {
-		next = 0
-	}
-	return keys, next, err
-}
-
 // pendingOf gives the free rows of an event, and tells whether others are held.
 func pendingOf(c *conn, event int64) (free []surehook.Delivery, held bool, err error) {
 	err = c.each(`SELECT endpoint_key, id, attempt, first_attempt, owner IS NOT NULL FROM pending WHERE event_key = ?`, []any{event}, func(st *sqlite3.Stmt) error {
@@ -85,55 +60,6 @@ func pendingOf(c *conn, event int64) (free []surehook.Delivery, held bool, err e
 		return nil
 	})
 	return free, held, err
-}
-
-// inOutbox selects events of the outbox for an erasure.
-func inOutbox(sel surehook.Erasure, ids []string) query {
-	var q query
-	if len(ids) > 0 {
-		q.add(`event_id IN (SELECT value FROM json_each(?))`, ids)
-	}
-	if len(ids) == 0 || sel.Tenant != "" {
-		q.add(`tenant = ?`, sel.Tenant)
-	}
-	if sel.Identity != "" {
-		q.add(`identity = ?`, sel.Identity)
-	}
-	return q
-}
-
-// EraseRefused implements surehook.Erasing.
-func (s *Store) EraseRefused(_ context.Context, sel surehook.Erasure, ids []string, limit int, a *surehook.AuditEntry) ([]string, error) {
-	q := inOutbox(sel, ids)
-	q.add(`refused > ?`, 0)
-	var gone []string
-	err := s.write(limit, func(c *conn) error {
-		gone = nil
-		if err := c.each(`DELETE FROM outbox WHERE id IN (SELECT id FROM outbox`+q.where()+` ORDER BY id LIMIT ?) RETURNING event_id`, q.with(limit), func(st *sqlite3.Stmt) error {
-			gone = append(gone, st.ColumnText(0))
-			return nil
-		}); err != nil || len(gone) == 0 {
-			return err
-		}
-		return admin.Audit(s.adminTx(c), a)
-	})
-	return gone, err
-}
-
-// ErasureWaits implements surehook.Erasing.
-func (s *Store) ErasureWaits(ctx context.Context, sel surehook.Erasure, ids []string, before int64) (n int, last int64, err error) {
-	q := inOutbox(sel, ids)
-	if before > 0 {
-		q.add(`id <= ?`, before)
-	}
-	err = s.read(ctx, func(c *conn) error {
-		_, err := c.one(`SELECT count(*), ifnull(max(id), 0) FROM outbox`+q.where(), q.args, func(st *sqlite3.Stmt) error {
-			n, last = st.ColumnInt(0), st.ColumnInt64(1)
-			return nil
-		})
-		return err
-	})
-	return n, last, err
 }
 
 // ErasedAmong implements surehook.Erasing.

@@ -37,22 +37,3 @@ func (s *Store) EndPullSession(_ context.Context, session int64, reason string, 
 	})
 	return ended, err
 }
-
-// ForgetPullSessions implements surehook.PullSessions.
-func (s *Store) ForgetPullSessions(_ context.Context, ended time.Duration, limit int) (int, error) {
-	n := 0
-	err := s.write(limit, func(c *conn) error {
-		keys, err := c.int64s(`SELECT s.key FROM pull_sessions s WHERE s.ended_at > 0 AND s.ended_at <= ? AND `+dialect.Replace(admin.SessionUnused)+` ORDER BY s.ended_at LIMIT ?`,
-			s.now().Add(-ended), limit)
-		n = len(keys)
-		for _, key := range keys {
-			for _, sql := range []string{`DELETE FROM pull_sessions WHERE key = ?`, `DELETE FROM inboxes WHERE key = ?`} {
-				if err == nil {
-					_, err = c.exec(sql, key)
-				}
-			}
-		}
-		return err
-	})
-	return n, err
-}

@@ -3,8 +3,9 @@
 //
 // Statements are written for PostgreSQL, in a subset that the SQLite adapter can
 // translate by replacing text: the surehook. prefix, surehook.clock(), $n parameters,
-// = ANY($n::bigint[]) and row locks. Compare booleans with "= true" or "= false", so that
-// SQLite can use its partial indexes. Anything else that differs is a method of DB or Tx.
+// = ANY($n::bigint[]), = ANY($n::text[]) and row locks. Compare booleans with "= true" or
+// "= false", so that SQLite can use its partial indexes. Anything else that differs is a
+// method of DB or Tx.
 package admin
 
 import (
@@ -41,8 +42,8 @@ type DB interface {
 
 // Tx is a transaction.
 //
-// Arguments are of type string, int, int64, bool, []byte, []string, []int64 or time.Time.
-// Scan destinations are pointers to those types except []int64, or an Encoded.
+// Arguments are of type string, int, int64, bool, []byte, []string, []int64, TextArray or time.Time.
+// Scan destinations are pointers to those types except []int64 and TextArray, or an Encoded.
 type Tx interface {
 	// Exec runs a statement and returns the number of rows that it changed.
 	Exec(sql string, args ...any) (int64, error)
@@ -82,6 +83,9 @@ type Tx interface {
 	// With manual, each gets one extra attempt instead of a new retry schedule.
 	Requeue(endpoint int64, events []int64, manual bool) (int64, error)
 }
+
+// TextArray is the argument of = ANY($n::text[]). A []string is stored as JSON text instead.
+type TextArray []string
 
 // ErrRetry makes Write run a transaction again after it lost a race. It cannot
 // occur on SQLite, which has a single writer.

@@ -108,3 +108,19 @@ func readDeadLetters(tx HistoryTx, keys []int64, f surehook.DeadLetterFilter) ([
 	}
 	return letters, err
 }
+
+// DiscardDeadLetters implements surehook.DeadLetters.
+func (s Store) DiscardDeadLetters(ctx context.Context, keys []int64, a *surehook.AuditEntry) (int, error) {
+	var discarded int64
+	err := s.db.Write(ctx, func(tx Tx) (err error) {
+		discarded, err = tx.Exec(`DELETE FROM surehook.dead_letters WHERE key = ANY($1::bigint[])`, keys)
+		if err != nil {
+			return err
+		}
+		if discarded == 0 {
+			return nil
+		}
+		return Audit(tx, a)
+	})
+	return int(discarded), err
+}

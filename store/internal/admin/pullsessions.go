@@ -27,8 +27,8 @@ const (
 		OR EXISTS (SELECT 1 FROM surehook.endpoints e CROSS JOIN surehook.pending p
 			WHERE p.endpoint_key = e.key AND p.owner IS NULL AND e.inbox = s.key AND e.inbox <> 0 AND e.deleted = false))`
 
-	// SessionUnused matches a pull session s that has neither deliveries nor endpoints.
-	SessionUnused = `NOT ` + sessionHasRows + `
+	// sessionUnused matches a pull session s that has neither deliveries nor endpoints.
+	sessionUnused = `NOT ` + sessionHasRows + `
 		AND NOT EXISTS (SELECT 1 FROM surehook.endpoints e WHERE e.inbox = s.key AND e.inbox <> 0 AND e.deleted = false)`
 )
 
@@ -102,4 +102,29 @@ func (s Store) IdlePullSessions(ctx context.Context, idle time.Duration, limit i
 // EndedPullSessions lists ended sessions that still have deliveries, oldest first.
 func (s Store) EndedPullSessions(ctx context.Context, limit int) ([]*surehook.PullSession, error) {
 	return pullSessions.list(ctx, s.db, `WHERE ended_at > 0 AND `+sessionHasRows+` ORDER BY ended_at LIMIT $1`, limit)
+}
+
+// ForgetPullSessions implements surehook.PullSessions.
+func (s Store) ForgetPullSessions(ctx context.Context, ended time.Duration, limit int) (int, error) {
+	var keys []int64
+	err := s.db.Write(ctx, func(tx Tx) error {
+		now, err := tx.Now()
+		if err != nil {
+			return err
+		}
+		keys, err = queryKeys(tx, `SELECT s.key FROM surehook.pull_sessions s WHERE s.ended_at > 0 AND s.ended_at <= $1 AND `+sessionUnused+`
+			ORDER BY s.ended_at LIMIT $2 FOR UPDATE SKIP LOCKED`, now.Add(-ended), limit)
+		if err != nil {
+			return err
+		}
+		if len(keys) == 0 {
+			return nil
+		}
+		if _, err := tx.Exec(`DELETE FROM surehook.pull_sessions WHERE key = ANY($1::bigint[])`, keys); err != nil {
+			return err
+		}
+		_, err = tx.Exec(`DELETE FROM surehook.inboxes WHERE key = ANY($1::bigint[])`, keys)
+		return err
+	})
+	return len(keys), err
 }

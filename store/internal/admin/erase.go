@@ -1,0 +1,78 @@
+package admin
+
+import (
+	"context"
+	"slices"
+
+	"github.com/surehook/surehook"
+)
+
+// ErasureStep lists the events of one step of an erasure, including those that are already
+// erased. next is the key after which the following step starts, or 0 after the last step.
+func ErasureStep(tx Tx, sel surehook.Erasure, limit int) (keys []int64, next int64, err error) {
+	if len(sel.Keys) > 0 {
+		return slices.Compact(slices.Sorted(slices.Values(sel.Keys))), 0, nil
+	}
+	sql := `SELECT key, identity FROM surehook.events WHERE tenant = $1 AND tenant <> '' AND key > $2 ORDER BY key LIMIT $3`
+	if sel.Tenant == "" {
+		sql = `SELECT key, CASE WHEN tenant = $1 THEN identity ELSE '' END FROM surehook.events WHERE key > $2 ORDER BY key LIMIT $3`
+	}
+	seen := 0
+	var identity string
+	err = tx.Query(sql, []any{sel.Tenant, sel.After, limit}, []any{&next, &identity}, func() {
+		seen++
+		if sel.Identity == "" || identity == sel.Identity {
+			keys = append(keys, next)
+		}
+	})
+	if seen < limit {
+		next = 0
+	}
+	return keys, next, err
+}
+
+// inOutbox selects the outbox events that an erasure covers.
+func inOutbox(sel surehook.Erasure, ids []string) Query {
+	var q Query
+	if len(ids) > 0 {
+		q.Add(`event_id = ANY(?::text[])`, TextArray(ids))
+	}
+	if len(ids) == 0 || sel.Tenant != "" {
+		q.Add(`tenant = ?`, sel.Tenant)
+	}
+	q.filter(`identity = ?`, sel.Identity)
+	return q
+}
+
+// EraseRefused implements surehook.Erasing.
+func (s Store) EraseRefused(ctx context.Context, sel surehook.Erasure, ids []string, limit int, a *surehook.AuditEntry) ([]string, error) {
+	q := inOutbox(sel, ids)
+	q.Add(`refused > ?`, 0)
+	sql := `DELETE FROM surehook.outbox WHERE id IN (SELECT id FROM surehook.outbox` + q.Where() +
+		` ORDER BY id LIMIT ` + q.Arg(limit) + ` FOR UPDATE SKIP LOCKED) RETURNING event_id`
+	var erased []string
+	err := s.db.Write(ctx, func(tx Tx) error {
+		erased = nil
+		var id string
+		if err := tx.Query(sql, q.Args, []any{&id}, func() { erased = append(erased, id) }); err != nil {
+			return err
+		}
+		if len(erased) == 0 {
+			return nil
+		}
+		return Audit(tx, a)
+	})
+	return erased, err
+}
+
+// ErasureWaits implements surehook.Erasing.
+func (s Store) ErasureWaits(ctx context.Context, sel surehook.Erasure, ids []string, before int64) (n int, last int64, err error) {
+	q := inOutbox(sel, ids)
+	if before > 0 {
+		q.Add(`id <= ?`, before)
+	}
+	err = s.db.Read(ctx, func(tx Tx) error {
+		return tx.Query(`SELECT count(*), coalesce(max(id), 0) FROM surehook.outbox`+q.Where(), q.Args, []any{&n, &last}, func() {})
+	})
+	return n, last, err
+}
