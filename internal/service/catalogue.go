@@ -205,12 +205,7 @@ func hugeNumber(data []byte) bool {
 	for i := 0; i < len(data); {
 		switch c := data[i]; {
 		case c == '"':
-			for i = accept.SkipText(data, i+1); i < len(data) && data[i] != '"'; i = accept.SkipText(data, i+1) {
-				if data[i] == '\\' {
-					i++
-				}
-			}
-			i++
+			i, _ = rawjson.StringEnd(data, i)
 		case c >= '0' && c <= '9':
 			end := i
 			for end < len(data) && bytes.IndexByte([]byte("0123456789.eE+-"), data[end]) >= 0 {

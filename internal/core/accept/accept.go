@@ -161,10 +161,10 @@ func check(ev *surehook.Event, most Bounds) error {
 		return surehook.Invalid("data", fmt.Sprintf("must be at most %d bytes", most.Bytes))
 	case !utf8.Valid(ev.Data):
 		return surehook.Invalid("data", "must be valid UTF-8")
-	case validJSON(ev.Data, rawjson.MaxDepth):
+	case rawjson.Valid(ev.Data, rawjson.MaxDepth):
 	case rawjson.ExceedsDepth(ev.Content(), rawjson.MaxDepth):
 		return surehook.Invalid("data", rawjson.DepthRule)
-	case !validJSON(ev.Data, rawjson.MaxDepth+1): // the stored form of a CloudEvent adds a level
+	case !rawjson.Valid(ev.Data, rawjson.MaxDepth+1): // the stored form of a CloudEvent adds a level
 		return surehook.Invalid("data", "must be one JSON value")
 	}
 	for _, f := range [...]struct{ name, value string }{{"tenant_id", ev.Tenant}, {"identity_id", ev.Identity}, {"owner", ev.Owner}} {

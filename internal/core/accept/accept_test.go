@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/rawjson"
 )
 
 // The two checks must agree, or a body would be accepted by its length.
@@ -20,7 +21,7 @@ func FuzzValidJSON(f *testing.F) {
 		if len(data) > 8<<10 {
 			return
 		}
-		if got, want := validJSON(data, maxDepth), json.Valid(data); got != want {
+		if got, want := rawjson.Valid(data, 10000), json.Valid(data); got != want {
 			t.Errorf("%q: %t, the standard library says %t", data, got, want)
 		}
 	})

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/surehook/surehook/internal/core/rawjson"
 )
 
 // Bounds of the texts that are cut.
@@ -158,38 +160,7 @@ func unquoted(raw []byte) string {
 // skip passes a value.
 func (c *cutter) skip() {
 	c.peek()
-	for depth := 0; c.i < len(c.data); {
-		switch c.data[c.i] {
-		case '"':
-			for c.i++; c.i < len(c.data) && c.data[c.i] != '"'; c.i++ {
-				if c.data[c.i] == '\\' {
-					c.i++
-				}
-			}
-			c.i = min(c.i+1, len(c.data))
-		case '{', '[':
-			depth++
-			c.i++
-		case '}', ']':
-			if depth == 0 {
-				return // of what it stands in
-			}
-			depth--
-			c.i++
-		case ',', ':', ' ', '\t', '\n', '\r':
-			if depth == 0 {
-				return
-			}
-			c.i++
-			continue
-		default:
-			c.i++
-			continue
-		}
-		if depth == 0 {
-			return
-		}
-	}
+	c.i = rawjson.ValueEnd(c.data, c.i)
 }
 
 // text passes a string, and cuts what is over the bound.

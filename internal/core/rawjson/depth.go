@@ -26,19 +26,19 @@ const (
 // container that it opens or closes.
 func brackets(data []byte) iter.Seq2[int, int] {
 	return func(yield func(offset, depth int) bool) {
-		for i, depth, inString, more := 0, 0, false, true; more && i < len(data); i++ {
-			switch c := data[i]; {
-			case c == '"':
-				inString = !inString
-			case c == '\\':
-				i++
-			case inString:
-			case c == '[' || c == '{':
+		depth := 0
+		for i, c := range punctuation(data) {
+			more := true
+			switch c {
+			case '[', '{':
 				depth++
 				more = yield(i, depth)
-			case c == ']' || c == '}':
+			case ']', '}':
 				more = yield(i, depth)
 				depth--
+			}
+			if !more {
+				return
 			}
 		}
 	}

@@ -1,13 +1,13 @@
-package accept
+package rawjson
 
 import (
 	"encoding/binary"
 	"math/bits"
 )
 
-// validJSON is a faster json.Valid with a nesting limit of maxDepth. Its
+// Valid is a faster json.Valid with a nesting limit of maxDepth. Its
 // helpers return the index after the token at i, or -1 if the token is invalid.
-func validJSON(b []byte, maxDepth int) bool {
+func Valid(b []byte, maxDepth int) bool {
 	closers := make([]byte, 0, 32) // the brackets that end the open containers
 	for i := 0; ; {
 		if n := len(closers); n > 0 && closers[n-1] == '}' {
@@ -122,7 +122,7 @@ func skipDigits(b []byte, i int) int {
 
 func skipString(b []byte, i int) int {
 	for i++; i >= 0; i = skipEscape(b, i) {
-		if i = SkipText(b, i); byteAt(b, i) == '"' {
+		if i = skipText(b, i); byteAt(b, i) == '"' {
 			return i + 1
 		}
 	}
@@ -147,9 +147,9 @@ func skipEscape(b []byte, i int) int {
 	return -1
 }
 
-// SkipText advances from i to the next quote, backslash or control character in
+// skipText advances from i to the next quote, backslash or control character in
 // b, or to its end. It tests eight bytes at a time.
-func SkipText(b []byte, i int) int {
+func skipText(b []byte, i int) int {
 	const ones, highBits = 0x0101010101010101, 0x8080808080808080
 	for ; i+8 <= len(b); i += 8 {
 		// A subtraction sets the high bit of each ASCII byte that matches. Its

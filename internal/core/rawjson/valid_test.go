@@ -1,4 +1,4 @@
-package accept
+package rawjson
 
 import (
 	"encoding/json"
@@ -16,8 +16,8 @@ const everyToken = ` {"a" : [1, -0.5e+10, 20E3, true, false, null, {}, [ ]], "lo
 
 func compareValidators(t *testing.T, b []byte) {
 	t.Helper()
-	if got := validJSON(b, maxDepth); got != json.Valid(b) || len(b) <= 8<<10 && got != gjson.ValidBytes(b) {
-		t.Fatalf("validJSON(%.200q) = %v", b, got)
+	if got := Valid(b, maxDepth); got != json.Valid(b) || len(b) <= 8<<10 && got != gjson.ValidBytes(b) {
+		t.Fatalf("Valid(%.200q) = %v", b, got)
 	}
 }
 
@@ -44,8 +44,8 @@ func TestSkipTextMatchesABytewiseSearch(t *testing.T) {
 			b := []byte("abcdefghij.\"")
 			b[at], b[at+1] = byte(pair), byte(pair>>8)
 			want := slices.IndexFunc(b, func(c byte) bool { return c < ' ' || c == '"' || c == '\\' })
-			if got := SkipText(b, 0); got != want {
-				t.Fatalf("SkipText(%q) = %d, want %d", b, got, want)
+			if got := skipText(b, 0); got != want {
+				t.Fatalf("skipText(%q) = %d, want %d", b, got, want)
 			}
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/tidwall/gjson"
+
+	"github.com/surehook/surehook/internal/core/rawjson"
 )
 
 // Verdict is what a line turned out to be.
@@ -101,27 +103,14 @@ func balanced(b []byte) int {
 				return i + 1
 			}
 		case '"':
-			n := stringEnd(b[i+1:])
-			if n < 0 {
+			end, closed := rawjson.StringEnd(b, i)
+			if !closed {
 				return 0
 			}
-			i += n + 1
+			i = end - 1
 		}
 	}
 	return 0
-}
-
-// stringEnd finds the quote that ends a string; -1: there is none.
-func stringEnd(b []byte) int {
-	for i := 0; i < len(b); i++ {
-		switch b[i] {
-		case '"':
-			return i
-		case '\\':
-			i++
-		}
-	}
-	return -1
 }
 
 // validJSON is as the engine's own check: gjson is several times faster but
@@ -240,9 +229,9 @@ func pair(b []byte) (key, value string, rest []byte) {
 	}
 	if len(v) > 0 && v[0] == '"' {
 		quoted := b[len(k)+1:]
-		if n := stringEnd(quoted[1:]); n >= 0 {
-			if s, err := strconv.Unquote(string(quoted[:n+2])); err == nil {
-				return string(k), s, quoted[n+2:]
+		if n, closed := rawjson.StringEnd(quoted, 0); closed {
+			if s, err := strconv.Unquote(string(quoted[:n])); err == nil {
+				return string(k), s, quoted[n:]
 			}
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -51,9 +51,9 @@ func (s *scanner) value() ([]byte, error) {
 	var err error
 	switch c {
 	case '"':
-		err = s.str()
+		err = s.skipTo(rawjson.StringEnd(s.b, s.i))
 	case '{', '[':
-		err = s.nested()
+		err = s.skipTo(rawjson.ContainerEnd(s.b, s.i))
 	case 0, ',', ':', '}', ']':
 		err = s.fail()
 	default:
@@ -64,40 +64,13 @@ func (s *scanner) value() ([]byte, error) {
 	return s.b[start:s.i:s.i], err
 }
 
-// str skips a string, from its quote to its quote.
-func (s *scanner) str() error {
-	for s.i = accept.SkipText(s.b, s.i+1); s.i < len(s.b); s.i = accept.SkipText(s.b, s.i+1) {
-		switch s.b[s.i] {
-		case '\\':
-			s.i++
-		case '"':
-			s.i++
-			return nil
-		}
+// skipTo moves to the end of a string, object or array, which must be closed.
+func (s *scanner) skipTo(end int, closed bool) error {
+	s.i = end
+	if !closed {
+		return s.fail()
 	}
-	s.i = len(s.b)
-	return s.fail()
-}
-
-// nested skips an object or array by its brackets.
-func (s *scanner) nested() error {
-	for depth := 0; s.i < len(s.b); s.i++ {
-		switch s.b[s.i] {
-		case '{', '[':
-			depth++
-		case '}', ']':
-			if depth--; depth == 0 {
-				s.i++
-				return nil
-			}
-		case '"':
-			if err := s.str(); err != nil {
-				return err
-			}
-			s.i--
-		}
-	}
-	return s.fail()
+	return nil
 }
 
 // members walks an object; f gets each name, unquoted, and its value as it

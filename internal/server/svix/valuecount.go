@@ -7,6 +7,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -43,26 +44,7 @@ func decodedValues(name string, value gjson.Result) int {
 			count++
 		}
 	default:
-		count += countCommas(value.Raw)
-	}
-	return count
-}
-
-// countCommas counts the commas of a JSON text that are outside its strings.
-func countCommas(text string) int {
-	count := 0
-	quoted := false
-	for i := 0; i < len(text); i++ {
-		switch text[i] {
-		case '\\':
-			i++
-		case '"':
-			quoted = !quoted
-		case ',':
-			if !quoted {
-				count++
-			}
-		}
+		count += rawjson.CountCommas([]byte(value.Raw))
 	}
 	return count
 }
