@@ -1,5 +1,6 @@
 // Package accept says which events are taken in, and gives them what they lack:
-// in one place for the engine and for what writes into a store's outbox.
+// in one place for the engine and for what writes into a store's outbox. It also
+// defines event types and the filters with which endpoints select events.
 //
 // Guarantee: what it lets through can be delivered faithfully, and what it
 // refuses is refused with the name of the field and never its value.

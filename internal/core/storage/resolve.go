@@ -25,7 +25,7 @@ type probeKey struct{}
 // Programs wrap a store by embedding surehook.Store, which cannot gain methods and hides
 // all others from a type assertion. Only a call of a public method reaches the store behind
 // such a wrapper. Resolve therefore reads the tombstone with key 0, which never exists, and
-// a built-in store responds through the call's context. See docs/adr/0019-store-capabilities.md.
+// a built-in store responds through the call's context. See docs/adr/0025-store-capabilities.md.
 func Resolve(store surehook.Store) *Capabilities {
 	found := make(chan BuiltIn, 1)
 	ctx, cancel := context.WithTimeout(context.WithValue(context.Background(), probeKey{}, found), probeTimeout)
