@@ -20,14 +20,14 @@ type claimFunc func(*surehook.Endpoint, claim.CrashPolicy, ...claim.Selection) [
 
 func withClaimer(test func(*env, claimFunc)) func(*env) {
 	return func(e *env) {
-		claimer := storage.Resolve(e.s).Claimer
-		if any(claimer) != any(e.s) { // a wrapper or a custom store
+		if any(storage.Resolve(e.s).Claimer) != any(e.s) { // a wrapper or a custom store
 			return
 		}
 		test(e, func(ep *surehook.Endpoint, p claim.CrashPolicy, selections ...claim.Selection) []surehook.Claim {
 			for i := range selections {
 				selections[i].MaxBytes = 1 << 20
 			}
+			claimer := storage.Resolve(e.s).Claimer // the test may have reopened the store
 			out, err := claimer.ClaimByClass(e.ctx, claim.Request{Endpoint: ep.Key, Crashes: p, Selections: selections})
 			e.ok(err)
 			return out
