@@ -39,6 +39,9 @@ func (t *Tally) Settle(h Health, version int64, rule HealthRule) (next Health, c
 		if h.ConsecutiveFailures > 0 || h.LastSuccessAt.IsZero() {
 			next.ConsecutiveFailures, next.FirstFailureAt, changed = 0, time.Time{}, true
 		}
+		if h.LastFailureAt.After(h.LastSuccessAt) { // enabling resets only the count
+			changed = true
+		}
 		if h.ExpressionFailures > 0 {
 			next.ExpressionFailures = 0
 			changed = true

@@ -339,6 +339,9 @@ type Tenant struct {
 	// Metadata is a pointer so that Tenant stays comparable. Saving nil keeps the
 	// stored metadata, and an empty map removes it.
 	Metadata *map[string]string
+	// ContactEmails holds up to five addresses that a server tells about failing endpoints.
+	// Saving nil keeps the stored ones, and an empty list removes them.
+	ContactEmails *[]string
 
 	// Only the Svix API sets these fields. PutTenant keeps their stored values.
 	UID          string // a unique, changeable alias of ID

@@ -105,6 +105,8 @@ type Tenant struct {
 	Metadata *map[string]string `json:"metadata,omitempty"` // a pointer, so that Tenant is comparable
 
 	UID string `json:"uid,omitempty"` // set through the Svix API
+
+	ContactEmails *[]string `json:"contact_emails,omitempty"`
 }
 
 // TenantInput is what is said of a tenant. Empty fields take away what was.
@@ -114,6 +116,8 @@ type TenantInput struct {
 	EventsDays int    `json:"events_days,omitempty"`
 
 	Metadata *map[string]string `json:"metadata,omitempty"` // nil keeps the stored metadata; an empty map removes it
+
+	ContactEmails *[]string `json:"contact_emails,omitempty"` // nil keeps the stored addresses; an empty list removes them
 }
 
 // Tenants lists tenants.
@@ -137,6 +141,7 @@ type TenantPatch struct {
 	Name, PartnerID *string
 	EventsDays      *int
 	Metadata        *map[string]string
+	ContactEmails   *[]string
 }
 
 // UpdateTenant atomically changes the given fields of a tenant, and creates its entry
@@ -154,6 +159,9 @@ func (c *Client) UpdateTenant(ctx context.Context, id string, p TenantPatch) (Te
 	}
 	if p.Metadata != nil {
 		body["metadata"] = *p.Metadata
+	}
+	if p.ContactEmails != nil {
+		body["contact_emails"] = *p.ContactEmails
 	}
 	if p.EventsDays != nil {
 		body["events_days"] = *p.EventsDays

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
 )
 
 // MaxEventBytes bounds one event's data.
@@ -19,7 +20,7 @@ func (e *Engine) Endpoint(key int64) *surehook.Endpoint { return e.index.Endpoin
 // PutTenant creates or replaces a tenant. Its events belong to its partner from now
 // on; those that were accepted before stay where they were.
 func (e *Engine) PutTenant(ctx context.Context, t *surehook.Tenant, action string, by Actor) error {
-	if err := cmp.Or(checkEventsDays(t.EventsDays), checkTenantMetadata(t.Metadata)); err != nil {
+	if err := cmp.Or(checkEventsDays(t.EventsDays), checkTenantMetadata(t.Metadata), checkContacts(t.ContactEmails)); err != nil {
 		return err
 	}
 	if t.CreatedAt.IsZero() {
@@ -35,6 +36,13 @@ func (e *Engine) PutTenant(ctx context.Context, t *surehook.Tenant, action strin
 	e.retentionSet(t)
 	e.refreshed() // matching by another partner is another configuration
 	return nil
+}
+
+func checkContacts(addresses *[]string) error {
+	if addresses == nil {
+		return nil
+	}
+	return accept.ContactEmails(*addresses)
 }
 
 func checkEventsDays(days int) error {
@@ -57,6 +65,7 @@ type TenantPatch struct {
 	Name, Partner *string
 	EventsDays    *int
 	Metadata      *map[string]string
+	ContactEmails *[]string
 }
 
 func (p TenantPatch) apply(t *surehook.Tenant) {
@@ -64,6 +73,7 @@ func (p TenantPatch) apply(t *surehook.Tenant) {
 	set(&t.Partner, p.Partner)
 	set(&t.EventsDays, p.EventsDays)
 	t.Metadata = cmp.Or(p.Metadata, t.Metadata)
+	t.ContactEmails = cmp.Or(p.ContactEmails, t.ContactEmails)
 }
 
 // UpdateTenant atomically changes the given fields of a tenant. A tenant can be used
@@ -72,7 +82,7 @@ func (e *Engine) UpdateTenant(ctx context.Context, id string, p TenantPatch, by 
 	if id == "" {
 		return nil, surehook.Invalid("id", "must not be empty")
 	}
-	if err := checkTenantMetadata(p.Metadata); err != nil {
+	if err := cmp.Or(checkTenantMetadata(p.Metadata), checkContacts(p.ContactEmails)); err != nil {
 		return nil, err
 	}
 	if p.EventsDays != nil {

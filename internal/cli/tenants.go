@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -52,19 +53,23 @@ func (c *cmd) tenant(t client.Tenant) error {
 	if t.Metadata != nil {
 		metadata = describeMetadata(*t.Metadata)
 	}
+	contacts := ""
+	if t.ContactEmails != nil {
+		contacts = strings.Join(*t.ContactEmails, ", ")
+	}
 	return c.out.fields("id", t.ID, "name", printable(t.Name), "partner", deref(t.PartnerID), "retention days", days(t.EventsDays),
-		"metadata", metadata, "created", moment(t.CreatedAt))
+		"metadata", metadata, "contact emails", contacts, "created", moment(t.CreatedAt))
 }
 
 func (c *cmd) tenantPutCmd() *cobra.Command {
 	var in client.TenantInput
-	var entries []string
+	var entries, contacts []string
 	var cleared string
 	put := &cobra.Command{
 		Use:   "put ID",
 		Short: "Create or update a tenant",
-		Long: `Set a tenant's name, partner, retention and metadata. Omitted flags keep their current values.
-To clear a value, use --name '', --partner '', --events-days 0 or --clear metadata.`,
+		Long: `Set a tenant's name, partner, retention, metadata and contacts. Omitted flags keep their current values.
+To clear a value, use --name '', --partner '', --contact-email '', --events-days 0 or --clear metadata.`,
 		Example: "  surehook tenants put acme --name 'Acme Ltd' --partner hub",
 		Args:    exactly("ID"),
 	}
@@ -73,6 +78,7 @@ To clear a value, use --name '', --partner '', --events-days 0 or --clear metada
 	f.StringVar(&in.PartnerID, "partner", "", "ID of the tenant's partner")
 	f.IntVar(&in.EventsDays, "events-days", 0, "days to keep the tenant's events, attempts and dead letters; 0 for the server's retention")
 	f.StringArrayVar(&entries, "metadata", nil, metadataHelp)
+	f.StringSliceVar(&contacts, "contact-email", nil, "address that gets email about failing endpoints; repeat it for up to five")
 	f.StringVar(&cleared, "clear", "", "setting to remove: metadata")
 	put.MarkFlagsMutuallyExclusive("metadata", "clear")
 	put.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
@@ -85,6 +91,9 @@ To clear a value, use --name '', --partner '', --events-days 0 or --clear metada
 		}
 		if f.Changed("events-days") {
 			p.EventsDays = &in.EventsDays
+		}
+		if f.Changed("contact-email") {
+			p.ContactEmails = &contacts
 		}
 		if cleared != "" && cleared != "metadata" {
 			return usage("--clear must be metadata")

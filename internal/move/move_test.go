@@ -176,6 +176,10 @@ func fill(t *testing.T, events int) *filled {
 		INSERT INTO sentinel_events SELECT endpoint_key, 'pruned', '', 1 FROM pending LIMIT 1;
 		INSERT INTO watch_cancels VALUES (1, 'local-gh', 'w0', 3, 5);
 		INSERT INTO operational_windows SELECT min(key), 'health', (unixepoch() + 86400) * 1000, 4, '' FROM endpoints;
+		INSERT INTO mail_notices SELECT 1, min(key), '{"state":"failing"}' FROM endpoints;
+		INSERT INTO mail_endpoints SELECT min(key), 't1', 'failing', '', '{"state":"failing"}', '', 1, 5 FROM endpoints;
+		INSERT INTO mail_budgets VALUES ('t1', 5);
+		INSERT INTO mail_messages VALUES ('m1', 't1', 'ops@example.com', '{"items":[]}', 5, 6, 1, 1, '550 no such user');
 		INSERT INTO message_keys SELECT 'a request key', max(key) FROM events;
 		UPDATE events SET data = NULL WHERE id = 'bulk-1';
 		DELETE FROM events WHERE id = 'bulk-2'`)

@@ -18,6 +18,8 @@ type TenantInput struct {
 	EventsDays int    `json:"events_days,omitempty" minimum:"0" maximum:"3650" doc:"Days to keep the tenant's events, attempts and dead letters. 0 uses the server's retention, which is 30 days by default."`
 
 	Metadata Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Your own keys and values, up to 4 KiB in total. If omitted, the stored metadata is kept. Null removes it."`
+
+	ContactEmails Optional[[]string] `json:"contact_emails,omitempty" required:"false" maxItems:"5" doc:"Up to five addresses that get email about failing endpoints. If omitted, the stored ones are kept. Null or an empty list removes them."`
 }
 
 // TenantView is a tenant.
@@ -30,12 +32,17 @@ type TenantView struct {
 
 	Metadata map[string]string `json:"metadata,omitempty" doc:"Your own keys and values."`
 	UID      string            `json:"uid,omitempty" doc:"The alias that was set through the Svix API."`
+
+	ContactEmails []string `json:"contact_emails,omitempty" doc:"The addresses that get email about failing endpoints."`
 }
 
 func viewTenant(t *surehook.Tenant) TenantView {
 	v := TenantView{ID: t.ID, UID: t.UID, Name: t.Name, PartnerID: NullString(t.Partner), EventsDays: t.EventsDays, CreatedAt: Timestamp(t.CreatedAt)}
 	if t.Metadata != nil {
 		v.Metadata = *t.Metadata
+	}
+	if t.ContactEmails != nil {
+		v.ContactEmails = *t.ContactEmails
 	}
 	return v
 }
@@ -61,7 +68,7 @@ func (s *Service) PutTenant(ctx context.Context, c *Principal, in PutTenantReque
 		return nil, err
 	}
 	t := &surehook.Tenant{ID: id, Name: in.Body.Name, Partner: in.Body.PartnerID, EventsDays: in.Body.EventsDays, CreatedAt: s.now(),
-		Metadata: in.Body.Metadata.patch(map[string]string{})}
+		Metadata: in.Body.Metadata.patch(map[string]string{}), ContactEmails: in.Body.ContactEmails.patch([]string{})}
 	if err := s.e.PutTenant(ctx, t, "tenant.put", c.Actor()); err != nil {
 		return nil, err
 	}
@@ -77,6 +84,8 @@ type TenantPatch struct {
 	EventsDays Optional[int]    `json:"events_days,omitempty" required:"false" minimum:"0" maximum:"3650" doc:"Retention in days. Null or 0 restores the server's default."`
 
 	Metadata Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Replaces all metadata. Null removes it."`
+
+	ContactEmails Optional[[]string] `json:"contact_emails,omitempty" required:"false" maxItems:"5" doc:"Replaces the addresses that get email about failing endpoints. Null or an empty list removes them."`
 }
 
 // UpdateTenantRequest is the input of UpdateTenant.
@@ -99,7 +108,7 @@ func (s *Service) UpdateTenant(ctx context.Context, c *Principal, in UpdateTenan
 	}
 	b := &in.Body
 	t, err := s.e.UpdateTenant(ctx, id, engine.TenantPatch{Name: b.Name.patch(""), Partner: b.PartnerID.patch(""), EventsDays: b.EventsDays.patch(0),
-		Metadata: b.Metadata.patch(map[string]string{})}, c.Actor())
+		Metadata: b.Metadata.patch(map[string]string{}), ContactEmails: b.ContactEmails.patch([]string{})}, c.Actor())
 	if err != nil {
 		return nil, err
 	}

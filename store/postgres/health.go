@@ -26,7 +26,7 @@ type standing struct {
 func (st standing) after(tx admin.Tx, t *admin.Tally, rule surehook.HealthRule) (next standing, changed bool, err error) {
 	next = st
 	next.health, changed, _, _ = t.Settle(st.health, st.version, rule)
-	next.failing, err = t.Failing(tx, st.failing, next.health)
+	next.failing, err = t.Failing(tx, st.failing, st.health, next.health)
 	return next, changed || next.failing != st.failing, err
 }
 

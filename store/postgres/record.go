@@ -347,7 +347,7 @@ func (s *Store) move(ctx context.Context, tx pgx.Tx, r *round) error {
 		}
 	}
 	batch.Queue(s.q(`SELECT surehook.clock(), EXISTS (SELECT 1 FROM surehook.endpoints WHERE key = ANY($1) AND NOT deleted
-		AND (consecutive_failures > 0 OR expression_failures > 0 OR last_success_at = 0 OR reported_failing))`), endpointsOf(r.list)).QueryRow(func(row pgx.Row) error {
+		AND (consecutive_failures > 0 OR expression_failures > 0 OR last_success_at = 0 OR last_failure_at > last_success_at OR reported_failing))`), endpointsOf(r.list)).QueryRow(func(row pgx.Row) error {
 		return row.Scan(&r.now, &r.unwell)
 	})
 	for _, d := range []surehook.Decision{surehook.Release, surehook.Finish, surehook.Again, surehook.Bury, surehook.Skip} {

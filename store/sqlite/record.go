@@ -313,7 +313,7 @@ func (s *Store) settleOne(c *conn, key int64, t *admin.Tally, rule surehook.Heal
 		return err
 	}
 	next, changed, reason, trigger := t.Settle(h, version, rule)
-	failing, err := t.Failing(s.adminTx(c), wasFailing, next)
+	failing, err := t.Failing(s.adminTx(c), wasFailing, h, next)
 	if err != nil {
 		return err
 	}

@@ -23,6 +23,7 @@ type Capabilities struct {
 	MessageLog   messagelog.Store
 	Attempts     attemptlog.Searcher
 	DeadLetters  DeadLetterScanner
+	Mail         MailQueue
 	Credentials  *credential.Store
 	// EventTenants returns some of the tenants that have an event with an ID.
 	EventTenants func(ctx context.Context, id string, limit int) ([]string, error)

@@ -52,19 +52,20 @@ var (
 
 // Operations on event types, tenants, keys and the audit log.
 var (
-	PutEventType    = declare(Spec{ID: "putEventType", Access: admin, MayBeEmpty: []string{"requires"}})
-	ListEventTypes  = declare(Spec{ID: "listEventTypes", Access: read})
-	GetEventType    = declare(Spec{ID: "getEventType", Access: read})
-	DeleteEventType = declare(Spec{ID: "deleteEventType", Access: admin})
-	PutTenant       = declare(Spec{ID: "putTenant", Access: admin, MayBeEmpty: []string{"partner_id"}})
-	UpdateTenant    = declare(Spec{ID: "updateTenant", Access: admin})
-	ListTenants     = declare(Spec{ID: "listTenants", Access: readPartner})
-	GetTenant       = declare(Spec{ID: "getTenant", Access: readPartner})
-	DeleteTenant    = declare(Spec{ID: "deleteTenant", Access: admin})
-	CreateKey       = declare(Spec{ID: "createKey", Access: admin})
-	ListKeys        = declare(Spec{ID: "listKeys", Access: admin})
-	RevokeKey       = declare(Spec{ID: "revokeKey", Access: admin})
-	ListAudit       = declare(Spec{ID: "listAudit", Access: admin})
+	PutEventType      = declare(Spec{ID: "putEventType", Access: admin, MayBeEmpty: []string{"requires"}})
+	ListEventTypes    = declare(Spec{ID: "listEventTypes", Access: read})
+	GetEventType      = declare(Spec{ID: "getEventType", Access: read})
+	DeleteEventType   = declare(Spec{ID: "deleteEventType", Access: admin})
+	PutTenant         = declare(Spec{ID: "putTenant", Access: admin, MayBeEmpty: []string{"partner_id", "contact_emails"}})
+	UpdateTenant      = declare(Spec{ID: "updateTenant", Access: admin, MayBeEmpty: []string{"contact_emails"}})
+	ListEmailFailures = declare(Spec{ID: "listEmailFailures", Access: readPlatform})
+	ListTenants       = declare(Spec{ID: "listTenants", Access: readPartner})
+	GetTenant         = declare(Spec{ID: "getTenant", Access: readPartner})
+	DeleteTenant      = declare(Spec{ID: "deleteTenant", Access: admin})
+	CreateKey         = declare(Spec{ID: "createKey", Access: admin})
+	ListKeys          = declare(Spec{ID: "listKeys", Access: admin})
+	RevokeKey         = declare(Spec{ID: "revokeKey", Access: admin})
+	ListAudit         = declare(Spec{ID: "listAudit", Access: admin})
 )
 
 // Operations on partners.

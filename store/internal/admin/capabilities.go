@@ -14,6 +14,7 @@ func Capabilities(db DB) storage.Capabilities {
 		MessageLog:    messageLog{db},
 		Attempts:      Store{db},
 		DeadLetters:   deadLetterScanner{db},
+		Mail:          mailQueue{db},
 		ExtraAttempts: true,
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -247,6 +248,11 @@ func DisableEndpoint(tx Tx, key int64, reason string, trigger *surehook.Attempt,
 		return err
 	}
 	out.Disabled = append(out.Disabled, e)
+	disabling := failureNotice(storage.Disabled, trigger, cmp.Or(e.Health.FirstFailureAt, trigger.CreatedAt))
+	disabling.Reason = reason
+	if err := addMailNotice(tx, []int64{key}, disabling, `e.enabled = false`); err != nil {
+		return err
+	}
 	if reportable(trigger) {
 		failing := surehook.OperationalData{FailingSince: cmp.Or(e.Health.FirstFailureAt, e.UpdatedAt)}
 		if err := emitSvix(tx, key, notice{Type: svixid.EndpointDisabled, Data: failing}); err != nil {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // Tally collects one endpoint's newly stored attempts in a batch, for its health
@@ -16,6 +17,10 @@ type Tally struct {
 	exhausted        []notice
 	health           []notice
 	messages         []notice // in Svix's format
+
+	// For email:
+	startedFailing *storage.HealthNotice
+	resumed        bool // a success ended a run of failures, which may have been reported
 }
 
 // Add counts an outcome whose attempt was stored for the first time.
@@ -42,18 +47,25 @@ func (t *Tally) Add(o *surehook.Outcome) {
 }
 
 // Failing returns the new value of the endpoint's reported_failing column, given
-// its health after the batch. Enabling an endpoint resets its failure count but not
+// its health before and after the batch. Enabling an endpoint resets its failure count but not
 // this column, so only a success counts as a recovery.
 //
 // EmitOutcomes reports the transition that the last call found. If there is one,
 // the caller must hold the endpoint's lock and store the result.
-func (t *Tally) Failing(tx Tx, was bool, h surehook.Health) (bool, error) {
+func (t *Tally) Failing(tx Tx, was bool, before, h surehook.Health) (bool, error) {
 	t.health = nil
+	t.startedFailing = nil
+	t.resumed = false
+	if t.success != nil && h.LastSuccessAt.After(before.LastSuccessAt) {
+		t.resumed = before.LastFailureAt.After(before.LastSuccessAt)
+	}
 	if was {
 		if t.success == nil || h.ConsecutiveFailures >= surehook.FailingFrom {
+			t.resumed = false
 			return true, nil
 		}
 		t.health = []notice{attemptNotice(surehook.TypeEndpointRecovered, t.success)}
+		t.resumed = true
 		return false, nil
 	}
 	cause, err := t.failingCause(tx, h)
@@ -67,6 +79,8 @@ func (t *Tally) Failing(tx Tx, was bool, h surehook.Health) (bool, error) {
 	n.Data.ConsecutiveFailures = h.ConsecutiveFailures
 	n.Data.FailingSince = h.FirstFailureAt.UTC().Truncate(time.Millisecond)
 	t.health = []notice{n}
+	t.startedFailing = new(failureNotice(storage.Failing, cause, h.FirstFailureAt))
+	t.resumed = false
 	return true, nil
 }
 
@@ -103,10 +117,13 @@ func attemptNotice(eventType string, a *surehook.Attempt) notice {
 	}}}
 }
 
-// EmitOutcomes writes the operational events of a batch. It runs no statement if
-// there are none, and one if the installation has no subscribers. It locks rate
+// EmitOutcomes writes the notices for email and the operational events of a batch. For the
+// events, it runs no statement if there are none, and one if nothing subscribes. It locks rate
 // limit windows, which come after endpoints and before the configuration version.
 func EmitOutcomes(tx Tx, tallies map[int64]*Tally) error {
+	if err := addHealthNotices(tx, tallies); err != nil {
+		return err
+	}
 	var keys []int64
 	for key, t := range tallies {
 		if len(t.exhausted)+len(t.health)+len(t.messages) > 0 {

@@ -15,7 +15,7 @@ var tenants = source[surehook.Tenant]{what: "tenant", from: `tenants`, columns: 
 func tenantColumns(t *surehook.Tenant) columns {
 	return columns{
 		{"name", &t.Name}, {"partner", &t.Partner}, {"events_days", &t.EventsDays}, {"metadata", asJSON(&t.Metadata)},
-		{"uid", &t.UID}, {"throttle_rate", &t.ThrottleRate}, {"updated_at", &t.UpdatedAt},
+		{"uid", &t.UID}, {"throttle_rate", &t.ThrottleRate}, {"updated_at", &t.UpdatedAt}, {"contact_emails", asJSON(&t.ContactEmails)},
 	}
 }
 
@@ -49,6 +49,7 @@ func (s Store) putTenant(ctx context.Context, t *surehook.Tenant, change func(*s
 			change(t)
 		}
 		t.Metadata = cmp.Or(t.Metadata, old.Metadata)
+		t.ContactEmails = cmp.Or(t.ContactEmails, old.ContactEmails)
 		t.UID, t.ThrottleRate, t.UpdatedAt = old.UID, old.ThrottleRate, old.UpdatedAt
 		if err := tenantColumns(t).update(tx, `tenants`, t.Key); err != nil {
 			return err

@@ -1,0 +1,96 @@
+package storage
+
+import (
+	"context"
+	"time"
+
+	"github.com/surehook/surehook"
+)
+
+// MailQueue turns changes of endpoints' health into messages, and holds those until
+// they are sent. Several nodes may use it at once.
+type MailQueue interface {
+	// Activate makes every node store notices for the given time from now, and deletes
+	// rejected messages that are older than keepRejected.
+	Activate(ctx context.Context, duration, keepRejected time.Duration) error
+	// Compose creates messages from the stored notices. It does a bounded amount of
+	// work, and reports whether there may be more.
+	Compose(ctx context.Context, policy MailPolicy) (more bool, err error)
+	// Claim returns the message that has been due longest, or nil, and hides it from
+	// other callers for lease.
+	Claim(ctx context.Context, lease time.Duration) (*MailMessage, error)
+	// Sent deletes a message.
+	Sent(ctx context.Context, id string) error
+	// Retry makes a message due again after a delay.
+	Retry(ctx context.Context, id string, delay time.Duration, cause string) error
+	// Reject keeps a message as a failure, and never sends it.
+	Reject(ctx context.Context, id, cause string) error
+	// Failures returns the newest messages whose last attempt failed, without their digests.
+	// An empty tenant selects all of them.
+	Failures(ctx context.Context, tenant string, limit int) ([]*MailMessage, error)
+}
+
+// MailPolicy decides when a tenant gets a message, and at which addresses. The operator,
+// who owns platform and partner endpoints, counts as one tenant with an empty ID.
+type MailPolicy struct {
+	Gather time.Duration // the wait for further changes after the first
+	// A tenant gets Burst messages at once, and then one per Interval. A disabling may
+	// exceed that by one message.
+	Burst    int
+	Interval time.Duration
+	// MaxItems limits the endpoints that a message lists. It counts the rest.
+	MaxItems int
+	// Recipients returns a tenant's addresses. An unregistered tenant has only its ID.
+	Recipients func(*surehook.Tenant) []string
+}
+
+// HealthState is an endpoint's health as its owner is told.
+type HealthState string
+
+// The states. An endpoint that was never reported counts as recovered.
+const (
+	Failing   HealthState = "failing"
+	Disabled  HealthState = "disabled"
+	Recovered HealthState = "recovered"
+)
+
+// HealthNotice is one change of an endpoint's health.
+type HealthNotice struct {
+	State      HealthState   `json:"state"`
+	At         time.Time     `json:"at"`
+	Since      time.Time     `json:"since,omitzero"` // the first failure
+	Code       surehook.Code `json:"code,omitempty"`
+	HTTPStatus int           `json:"http_status,omitempty"`
+	Reason     string        `json:"reason,omitempty"` // for disabling
+}
+
+// Digest is the content of a message. It holds no payload, URL path or credential.
+type Digest struct {
+	TenantName string              `json:"tenant_name,omitempty"`
+	TenantUID  string              `json:"tenant_uid,omitempty"`
+	Items      []DigestItem        `json:"items"`  // disablings first
+	Counts     map[HealthState]int `json:"counts"` // of all endpoints, listed or not
+}
+
+// DigestItem is the news about one endpoint.
+type DigestItem struct {
+	EndpointID string        `json:"endpoint_id"`
+	Host       string        `json:"host"`
+	Profile    string        `json:"profile"`
+	Enabled    bool          `json:"enabled"`
+	Latest     HealthNotice  `json:"latest"`
+	Disabling  *HealthNotice `json:"disabling,omitempty"` // since the last message
+}
+
+// MailMessage is a digest for one recipient.
+type MailMessage struct {
+	ID        string
+	Tenant    string
+	Recipient string
+	Digest    Digest
+	CreatedAt time.Time
+	Due       time.Time
+	Attempts  int
+	Rejected  bool
+	Error     string // of the last attempt
+}
