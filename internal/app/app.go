@@ -42,6 +42,8 @@ type Options struct {
 	Environ func() []string       // of commands that it runs; nil: os.Environ
 	Engine  func(*engine.Options) // last changes, for tests; nil: none
 	Relay   *Relay                // run a relay in place of the API; nil: don't
+
+	EmailPoll time.Duration // for tests; 0: the default
 }
 
 // App is a running server.
@@ -151,7 +153,7 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 	}
 	limits := requestLimits(cfg, m)
 	h := api.New(api.Options{Engine: e, SvixJWT: jwt, Rules: rules, Sentinels: watches, Logger: a.log, Version: opt.Version, MaxEventBytes: int(cfg.MaxEventBytes),
-		Metrics: m.handler(), OpenMetrics: cfg.MetricsAuth == "open", Store: storeName(cfg), Portal: portalOpen(cfg), Prefix: a.prefix, Limits: limits})
+		Metrics: m.handler(), OpenMetrics: cfg.MetricsAuth == "open", Store: storeName(cfg), Portal: portalOpen(cfg), Prefix: a.prefix, Limits: limits, Email: cfg.SMTP != nil})
 	a.stack.push("the API's caches", func(ctx context.Context) error {
 		h.Close(ctx)
 		return nil
@@ -224,6 +226,9 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 	}
 	a.stopOnStoreFailure(storage.Of(e).Monitor)
 	a.stack.push("the engine", e.Stop)
+	if err := a.startEmail(ctx, cfg, storage.Of(e).Mail, m, opt.EmailPoll); err != nil {
+		return nil, err
+	}
 	m.watch(e)
 	if err := e.Start(ctx); err != nil {
 		return nil, err

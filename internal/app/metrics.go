@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/mail"
 )
 
 // metrics are what Prometheus sees; docs/metrics.md lists them. Every label has a
@@ -25,6 +26,7 @@ type metrics struct {
 	dead      *prometheus.CounterVec
 	ended     *prometheus.CounterVec
 	disabled  *prometheus.CounterVec
+	emails    *prometheus.CounterVec
 	latency   *prometheus.HistogramVec
 	blocked   prometheus.Counter
 	sealed    prometheus.Counter
@@ -47,6 +49,7 @@ func newMetrics(l *lines, classes config.EventClasses) *metrics {
 			[]string{"event_class"}),
 		ended:    prometheus.NewCounterVec(counter("surehook_ended_total", "Deliveries that became dead letters without an attempt, by error code."), []string{"code"}),
 		disabled: prometheus.NewCounterVec(counter("webhook_disabled_total", "Endpoints disabled automatically, by reason: failing or gone."), []string{"reason"}),
+		emails:   prometheus.NewCounterVec(counter("surehook_emails_total", "Attempts to send email, by result: sent, deferred (a temporary error) or rejected (a permanent error)."), []string{"result"}),
 		latency: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "webhook_delivery_latency_seconds", Buckets: latencies,
 			Help: "Time from an event's occurred_at to the endpoint's first 2xx response, by the outcome of the first attempt."},
 			[]string{"event_class", "first_attempt"}),
@@ -61,7 +64,7 @@ func newMetrics(l *lines, classes config.EventClasses) *metrics {
 	dropped := prometheus.NewCounterFunc(counter("surehook_log_lines_dropped_total", "Log lines dropped because the log reader was too slow."),
 		func() float64 { return float64(l.drops()) })
 	m.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), dropped,
-		m.attempts, m.dead, m.ended, m.disabled, m.latency, m.blocked, m.sealed, m.batchJobs, m.batchTime, m.batchErrs)
+		m.attempts, m.dead, m.ended, m.disabled, m.emails, m.latency, m.blocked, m.sealed, m.batchJobs, m.batchTime, m.batchErrs)
 	m.begin()
 	return m
 }
@@ -76,6 +79,9 @@ func (m *metrics) begin() {
 	}
 	for _, reason := range []string{surehook.ReasonFailing, surehook.ReasonGone} {
 		m.disabled.WithLabelValues(reason)
+	}
+	for _, result := range []string{mail.Sent, mail.Deferred, mail.Rejected} {
+		m.emails.WithLabelValues(result)
 	}
 	for _, class := range m.classes.Names() {
 		m.dead.WithLabelValues(class)

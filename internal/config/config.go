@@ -9,6 +9,7 @@ package config
 
 import (
 	"cmp"
+	netmail "net/mail"
 	"net/netip"
 	"net/url"
 	"strings"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/surehook/surehook/internal/mail"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -95,6 +97,12 @@ type Config struct {
 
 	NotifyCommand string
 	NotifyURL     string
+
+	SMTP             *mail.Server // nil: no email
+	SMTPPasswordFile string
+	SMTPFrom         *netmail.Address
+	NotifyEmail      []string
+	EmailLink        string
 
 	GitHubWebhookPath       string
 	GitHubWebhookSecret     string // one a line

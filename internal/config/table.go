@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"net/url"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -21,7 +22,9 @@ import (
 // Prefix begins the name of every setting in the environment.
 const Prefix = "SUREHOOK_"
 
-var table = []Option{
+var table = slices.Concat(options, emailOptions)
+
+var options = []Option{
 	{Name: "listen", Default: "127.0.0.1:8080", Value: "host:port", Help: "listen address for the API and metrics",
 		set: func(c *Config, v string) error { c.Listen = v; return hostPort(v) }},
 	{Name: "tls-cert", Value: "file", Help: "PEM certificate chain for serving the API and console over HTTPS; reloaded when it changes",

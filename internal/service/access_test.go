@@ -165,6 +165,7 @@ func adminUseCases(f fixture) []useCase {
 		{"UpdateTenant", service.UpdateTenantRequest{ByID: service.ByID{ID: "acme"}}, admin},
 		{"DeleteTenant", service.ByID{ID: "acme"}, admin},
 		{"PutPartner", service.PutPartnerRequest{ByID: service.ByID{ID: "north"}}, admin},
+		{"ListEmailFailures", service.EmailFailuresRequest{}, readPlatform},
 		{"ListPartners", service.Listing{}, readPlatform},
 		{"GetPartner", service.ByID{ID: "north"}, readPlatform},
 		{"DeletePartner", service.ByID{ID: "north"}, admin},

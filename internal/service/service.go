@@ -34,6 +34,7 @@ type Options struct {
 	Portal  string
 	Limits  RequestLimits
 	SvixJWT SvixJWT
+	Email   bool             // whether this node sends email
 	Now     func() time.Time // time.Now
 }
 

@@ -37,6 +37,7 @@ var floors = map[string]int{
 	"engine/internal/fanout":     5,
 	"engine/internal/dispatch":   5,
 	"engine":                     6,
+	"internal/mail":              7,
 	"internal/relay":             7,
 	"internal/sentinel":          7,
 	"internal/service":           8,

@@ -1,0 +1,59 @@
+package app
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/mail"
+)
+
+// EmailSender returns the sender that a configuration with smtp-url describes.
+func EmailSender(cfg config.Config) (*mail.Sender, error) {
+	roots, err := rootCAs(cfg)
+	if err != nil {
+		return nil, err
+	}
+	s := &mail.Sender{Server: *cfg.SMTP, RootCAs: roots, From: *cfg.SMTPFrom, Name: cfg.PortalName, TenantLink: cfg.EmailLink}
+	if cfg.PublicURL != nil && cfg.Console {
+		s.OperatorLink = cfg.PublicURL.JoinPath("console", "endpoints").String()
+	}
+	if cfg.SMTPPasswordFile == "" {
+		return s, nil
+	}
+	s.Server.Password, err = usertext.ReadSecret(cfg.SMTPPasswordFile)
+	if err != nil {
+		return nil, fmt.Errorf("smtp-password-file: %w", err)
+	}
+	if s.Server.Password == "" {
+		return nil, fmt.Errorf("smtp-password-file: %s is empty", cfg.SMTPPasswordFile)
+	}
+	return s, nil
+}
+
+// startEmail must run before the engine starts, so that the first failure is noticed.
+func (a *App) startEmail(ctx context.Context, cfg config.Config, queue storage.MailQueue, m *metrics, poll time.Duration) error {
+	if cfg.SMTP == nil {
+		return nil
+	}
+	sender, err := EmailSender(cfg)
+	if err != nil {
+		return err
+	}
+	worker, err := mail.Start(ctx, mail.Options{
+		Sender:   sender,
+		Queue:    queue,
+		Operator: cfg.NotifyEmail,
+		Logger:   a.log,
+		Observe:  func(result string) { m.emails.WithLabelValues(result).Inc() },
+		Poll:     poll,
+	})
+	if err != nil {
+		return err
+	}
+	a.stack.push("email", worker.Stop)
+	return nil
+}

@@ -1,0 +1,215 @@
+package mail
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"embed"
+	"fmt"
+	htmltemplate "html/template"
+	"net/url"
+	"strings"
+	texttemplate "text/template"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/profile"
+)
+
+//go:embed templates
+var templates embed.FS
+
+var (
+	textTemplate = texttemplate.Must(texttemplate.ParseFS(templates, "templates/message.txt"))
+	htmlTemplate = htmltemplate.Must(htmltemplate.ParseFS(templates, "templates/message.html"))
+)
+
+type content struct{ subject, text, html string }
+
+// letter is the data of both templates.
+type letter struct {
+	Name, Title string
+	Sections    []section
+	Closing     string
+	Link        string
+	Footer      string
+}
+
+// section describes the endpoints that are in one state.
+type section struct {
+	Heading      string
+	Endpoints    []endpointNews
+	Unlisted     int
+	Next, Advice string
+}
+
+type endpointNews struct{ Host, ID, Text string }
+
+var sections = []struct {
+	state        storage.HealthState
+	heading      string
+	one, several string // of the subject
+	next, advice string
+}{
+	{
+		storage.Disabled, "Disabled", "was disabled", "disabled",
+		"A disabled endpoint gets no requests, and new events are not queued for it.",
+		"Fix the receiver, enable the endpoint, and replay the events that it missed. Events can be replayed only while they are retained.",
+	},
+	{
+		storage.Failing, "Failing", "is failing", "failing",
+		"Deliveries are retried automatically until their attempts run out.",
+		"Check that the receiver is reachable and responds with a 2xx status. Then replay any deliveries that ran out of attempts.",
+	},
+	{
+		storage.Recovered, "Recovered", "has recovered", "recovered",
+		"New events and pending retries are delivered as usual.",
+		"Replay any events that were missed or ran out of attempts meanwhile.",
+	},
+}
+
+// render words a queued message.
+func (s *Sender) render(m *storage.MailMessage) (content, error) {
+	l := letter{Link: s.link(m), Footer: "You get this message because your address is the operator's contact."}
+	if m.Tenant != "" {
+		owner := oneLine(cmp.Or(m.Digest.TenantName, m.Digest.TenantUID, m.Tenant))
+		l.Footer = "You get this message because your address is a contact for " + owner + "."
+	}
+	var counts []string
+	total := 0
+	for _, kind := range sections {
+		count := m.Digest.Counts[kind.state]
+		if count == 0 {
+			continue
+		}
+		part := section{Heading: kind.heading, Next: kind.next, Advice: kind.advice}
+		for _, item := range m.Digest.Items {
+			if stateOf(item) == kind.state {
+				part.Endpoints = append(part.Endpoints, endpointNews{Host: item.Host, ID: item.EndpointID, Text: describe(item)})
+				l.Title = "Your webhook endpoint at " + item.Host + " " + kind.one
+			}
+		}
+		part.Unlisted = count - len(part.Endpoints)
+		l.Sections = append(l.Sections, part)
+		counts = append(counts, fmt.Sprintf("%d %s", count, kind.several))
+		total += count
+	}
+	if total > 1 {
+		l.Title = "Your webhook endpoints: " + strings.Join(counts, ", ")
+	}
+	return s.execute(l)
+}
+
+func (s *Sender) execute(l letter) (content, error) {
+	l.Name = oneLine(s.Name)
+	var text, html strings.Builder
+	if err := textTemplate.Execute(&text, l); err != nil {
+		return content{}, fmt.Errorf("rendering a message: %w", err)
+	}
+	if err := htmlTemplate.Execute(&html, l); err != nil {
+		return content{}, fmt.Errorf("rendering a message: %w", err)
+	}
+	return content{subject: "[" + l.Name + "] " + l.Title, text: text.String(), html: html.String()}, nil
+}
+
+func (s *Sender) link(m *storage.MailMessage) string {
+	if m.Tenant == "" {
+		return s.OperatorLink
+	}
+	escape := func(id string) string { return strings.ReplaceAll(url.QueryEscape(id), "+", "%20") }
+	return strings.NewReplacer("{tenant_id}", escape(m.Tenant), "{tenant_uid}", escape(cmp.Or(m.Digest.TenantUID, m.Tenant))).Replace(s.TenantLink)
+}
+
+// stateOf returns the section of an item. A disabling is reported even if it has ended.
+func stateOf(item storage.DigestItem) storage.HealthState {
+	if item.Disabling != nil {
+		return storage.Disabled
+	}
+	return item.Latest.State
+}
+
+func describe(item storage.DigestItem) string {
+	if item.Disabling != nil {
+		return describeDisabling(item)
+	}
+	n := item.Latest
+	if n.State == storage.Recovered {
+		return fmt.Sprintf("A delivery succeeded on %s, after failures since %s.", moment(n.At), moment(n.Since))
+	}
+	return describeFailures(n) + disablingRule(item.Profile)
+}
+
+func describeDisabling(item storage.DigestItem) string {
+	n := *item.Disabling
+	why := "because its deliveries kept failing"
+	if n.Reason == surehook.ReasonGone {
+		why = "because the receiver responded with 410 Gone"
+	}
+	text := fmt.Sprintf("Disabled on %s %s. %s", moment(n.At), why, describeFailures(n))
+	switch {
+	case !item.Enabled:
+		return text
+	case item.Latest.State == storage.Recovered:
+		return text + " It has been enabled since, and has recovered."
+	}
+	return text + " It has been enabled since."
+}
+
+func describeFailures(n storage.HealthNotice) string {
+	return fmt.Sprintf("Deliveries have failed since %s. Last error: %s.", moment(n.Since), cause(n))
+}
+
+var causes = map[surehook.Code]string{
+	surehook.Timeout:     "the receiver did not respond in time",
+	surehook.DNS:         "the host name could not be resolved",
+	surehook.TLS:         "the TLS handshake failed, or the certificate is not valid",
+	surehook.Connect:     "the connection was refused or interrupted",
+	surehook.SSRFBlocked: "the host does not have a public address",
+}
+
+// cause words an error from its code alone, because its text may quote the URL or the response.
+func cause(n storage.HealthNotice) string {
+	if n.HTTPStatus != 0 {
+		return fmt.Sprintf("HTTP status %d", n.HTTPStatus)
+	}
+	return cmp.Or(causes[n.Code], "the request failed") + " (" + string(n.Code) + ")"
+}
+
+// disablingRule says when an endpoint with a profile is disabled, if ever.
+func disablingRule(name string) string {
+	p, _ := profile.ByName(name)
+	var limits []string
+	if p.Disable.After > 1 {
+		limits = append(limits, fmt.Sprintf("%d times in a row", p.Disable.After))
+	}
+	if hours := int(p.Disable.Over.Hours()); hours >= 48 {
+		limits = append(limits, fmt.Sprintf("for %d days", hours/24))
+	} else if hours > 0 {
+		limits = append(limits, fmt.Sprintf("for %d hours", hours))
+	}
+	if len(limits) == 0 {
+		return ""
+	}
+	return " It will be disabled once it has failed " + strings.Join(limits, " and ") + "."
+}
+
+func moment(t time.Time) string { return t.UTC().Format("2 Jan 2006 at 15:04 UTC") }
+
+// SendTest sends a message that only confirms the settings.
+func (s *Sender) SendTest(ctx context.Context, to string) error {
+	c, err := s.execute(letter{
+		Title:   "Test message",
+		Closing: "Email is set up correctly. Messages about failing webhook endpoints will come from this address.",
+		Footer:  "You get this message because the operator ran a test.",
+	})
+	if err != nil {
+		return err
+	}
+	conn := session{Sender: s}
+	defer conn.close()
+	if failure := conn.send(ctx, rand.Text(), to, c); failure != nil {
+		return failure
+	}
+	return nil
+}

@@ -1,0 +1,231 @@
+package mail
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+const (
+	defaultPoll = 5 * time.Second
+	// The other waits are multiples of the poll interval.
+	gatherPolls     = 2
+	maxBackoffPolls = 6
+	maxRetryPolls   = 180
+
+	burst    = 4
+	interval = 8 * time.Hour
+	maxItems = 200
+
+	connections   = 4
+	lease         = 2 * time.Minute // longer than connecting and sending can take
+	giveUpAfter   = 5 * 24 * time.Hour
+	keepRejected  = 30 * 24 * time.Hour
+	activeFor     = 7 * 24 * time.Hour
+	activateEvery = time.Hour
+)
+
+// The results of an attempt to send a message.
+const (
+	Sent     = "sent"
+	Deferred = "deferred" // a temporary error
+	Rejected = "rejected" // a permanent error
+)
+
+// Options configures a Worker.
+type Options struct {
+	Sender   *Sender
+	Queue    storage.MailQueue
+	Operator []string // the addresses for platform and partner endpoints
+	Logger   *slog.Logger
+	Observe  func(result string) // called after each attempt, concurrently
+	Poll     time.Duration       // 5 s
+}
+
+// Worker composes and sends messages in the background. Every node may run one.
+type Worker struct {
+	opt       Options
+	activated time.Time
+	cancel    context.CancelFunc
+	done      chan struct{}
+}
+
+// Start makes the store keep notices, and starts sending them.
+func Start(ctx context.Context, opt Options) (*Worker, error) {
+	opt.Poll = cmp.Or(opt.Poll, defaultPoll)
+	w := &Worker{opt: opt, done: make(chan struct{})}
+	if err := w.activate(ctx); err != nil {
+		return nil, err
+	}
+	ctx, w.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	go w.run(ctx)
+	return w, nil
+}
+
+// Stop ends the worker. A message that it interrupts is sent again later.
+func (w *Worker) Stop(ctx context.Context) error {
+	w.cancel()
+	select {
+	case <-w.done:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (w *Worker) activate(ctx context.Context) error {
+	if time.Since(w.activated) < activateEvery {
+		return nil
+	}
+	if err := w.opt.Queue.Activate(ctx, activeFor, keepRejected); err != nil {
+		return fmt.Errorf("turning on email: %w", err)
+	}
+	w.activated = time.Now()
+	return nil
+}
+
+func (w *Worker) run(ctx context.Context) {
+	defer close(w.done)
+	polls := 1
+	for {
+		if err := w.compose(ctx); err != nil {
+			w.warn(ctx, "cannot compose email; retrying", err)
+		}
+		if w.sendDue(ctx) {
+			polls = 1
+		} else {
+			polls = min(2*polls, maxBackoffPolls)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(time.Duration(polls) * w.opt.Poll):
+		}
+	}
+}
+
+func (w *Worker) warn(ctx context.Context, message string, err error) {
+	if ctx.Err() == nil {
+		w.opt.Logger.Warn(message, "error", err)
+	}
+}
+
+func (w *Worker) compose(ctx context.Context) error {
+	if err := w.activate(ctx); err != nil {
+		return err
+	}
+	policy := storage.MailPolicy{Gather: gatherPolls * w.opt.Poll, Burst: burst, Interval: interval, MaxItems: maxItems, Recipients: w.recipients}
+	for {
+		more, err := w.opt.Queue.Compose(ctx, policy)
+		if err != nil {
+			return err
+		}
+		if !more {
+			return nil
+		}
+	}
+}
+
+func (w *Worker) recipients(t *surehook.Tenant) []string {
+	if t.ID == "" {
+		return w.opt.Operator
+	}
+	return accept.Contacts(t)
+}
+
+// outcome says whether to go on after a message.
+type outcome int
+
+const (
+	proceed outcome = iota
+	idle
+	blocked // no message can be sent for now
+)
+
+// sendDue sends the messages that are due, and reports whether the server was usable.
+// It opens more connections only after the first has worked.
+func (w *Worker) sendDue(ctx context.Context) bool {
+	first := &session{Sender: w.opt.Sender}
+	defer first.close()
+	if result := w.sendNext(ctx, first); result != proceed {
+		return result == idle
+	}
+	var others sync.WaitGroup
+	defer others.Wait()
+	for range connections - 1 {
+		others.Go(func() {
+			s := &session{Sender: w.opt.Sender}
+			defer s.close()
+			w.drain(ctx, s)
+		})
+	}
+	return w.drain(ctx, first) == idle
+}
+
+func (w *Worker) drain(ctx context.Context, s *session) outcome {
+	for {
+		if result := w.sendNext(ctx, s); result != proceed {
+			return result
+		}
+	}
+}
+
+func (w *Worker) sendNext(ctx context.Context, s *session) outcome {
+	m, err := w.opt.Queue.Claim(ctx, lease)
+	if err != nil {
+		w.warn(ctx, "cannot read queued email; retrying", err)
+		return blocked
+	}
+	if m == nil {
+		return idle
+	}
+	var failure *Error
+	if c, err := s.render(m); err != nil {
+		failure = &Error{Text: err.Error(), Permanent: true, OfMessage: true}
+	} else {
+		failure = s.send(ctx, m.ID, m.Recipient, c)
+	}
+	if err := w.record(ctx, m, failure); err != nil {
+		w.warn(ctx, "cannot record the result of sending email; the message may be sent twice", err)
+		return blocked
+	}
+	if failure != nil && !failure.OfMessage {
+		return blocked
+	}
+	return proceed
+}
+
+// record stores an attempt's result. A failure that affects all messages, such as a wrong
+// password, never drops one.
+func (w *Worker) record(ctx context.Context, m *storage.MailMessage, failure *Error) error {
+	stopping := ctx.Err() != nil
+	ctx = context.WithoutCancel(ctx)
+	if failure == nil {
+		w.opt.Observe(Sent)
+		return w.opt.Queue.Sent(ctx, m.ID)
+	}
+	if stopping {
+		return w.opt.Queue.Retry(ctx, m.ID, 0, m.Error)
+	}
+	result := Deferred
+	if failure.Permanent {
+		result = Rejected
+	}
+	w.opt.Observe(result)
+	w.opt.Logger.Warn("cannot send email", "tenant", m.Tenant, "result", result, "error", failure)
+	switch {
+	case !failure.OfMessage:
+		return w.opt.Queue.Retry(ctx, m.ID, 0, failure.Text)
+	case failure.Permanent, time.Since(m.CreatedAt) > giveUpAfter:
+		return w.opt.Queue.Reject(ctx, m.ID, failure.Text)
+	}
+	polls := min(1<<min(m.Attempts, 10), maxRetryPolls)
+	return w.opt.Queue.Retry(ctx, m.ID, time.Duration(polls)*w.opt.Poll, failure.Text)
+}
