@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"iter"
 	"net/http"
+	"net/url"
 	"time"
 )
 
@@ -123,6 +124,16 @@ type TenantInput struct {
 // Tenants lists tenants.
 func (c *Client) Tenants(ctx context.Context) iter.Seq2[Tenant, error] {
 	return pages[Tenant](ctx, c, "/v1/tenants", nil, Page{})
+}
+
+// SearchTenants lists the tenants whose ID, uid or name contains a text, in any letter case.
+// An empty text matches all tenants.
+func (c *Client) SearchTenants(ctx context.Context, text string) iter.Seq2[Tenant, error] {
+	q := url.Values{}
+	if text != "" {
+		q.Set("search", text)
+	}
+	return pages[Tenant](ctx, c, "/v1/tenants", q, Page{})
 }
 
 // Tenant reads a named tenant.

@@ -22,15 +22,6 @@ func (c *cmd) tenantsCmd() *cobra.Command {
 			return c.tenant(t)
 		}),
 	}
-	all := &cobra.Command{
-		Use: "list", Short: "List registered tenants", Args: exactly(),
-		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
-			return list(c, api.Tenants(ctx), listing[client.Tenant]{none: "no registered tenants; add one with surehook tenants put (optional for publishing)",
-				head: []string{"ID", "NAME", "PARTNER", "RETENTION DAYS", "CREATED"}, row: func(t client.Tenant) []cell {
-					return []cell{text(t.ID), optional(printable(t.Name)), optional(deref(t.PartnerID)), optional(days(t.EventsDays)), stamp(&t.CreatedAt)}
-				}})
-		}),
-	}
 	remove := &cobra.Command{
 		Use: "delete ID", Short: "Delete a tenant's record, keeping its endpoints and events", Args: exactly("ID"),
 		Long: "Delete a tenant's record, keeping its endpoints and events. An application of the Svix API keeps its record, without its partner and retention.",
@@ -41,8 +32,28 @@ func (c *cmd) tenantsCmd() *cobra.Command {
 			return c.did(args[0], "deleted")
 		}),
 	}
-	tenants.AddCommand(c.tenantPutCmd(), get, all, remove)
+	tenants.AddCommand(c.tenantPutCmd(), get, c.tenantListCmd(), remove)
 	return tenants
+}
+
+func (c *cmd) tenantListCmd() *cobra.Command {
+	var search string
+	all := &cobra.Command{Use: "list", Short: "List registered tenants", Args: exactly()}
+	all.Flags().StringVar(&search, "search", "", "text to find in the ID, uid or name, in any letter case")
+	all.RunE = c.through(func(ctx context.Context, api *client.Client, _ []string) error {
+		none := "no registered tenants; add one with surehook tenants put (optional for publishing)"
+		if search != "" {
+			none = "no registered tenant matches the search"
+		}
+		return list(c, api.SearchTenants(ctx, search), listing[client.Tenant]{
+			none: none,
+			head: []string{"ID", "NAME", "PARTNER", "RETENTION DAYS", "CREATED", "UID"},
+			row: func(t client.Tenant) []cell {
+				return []cell{text(t.ID), optional(printable(t.Name)), optional(deref(t.PartnerID)), optional(days(t.EventsDays)), stamp(&t.CreatedAt), optional(printable(t.UID))}
+			},
+		})
+	})
+	return all
 }
 
 func (c *cmd) tenant(t client.Tenant) error {
@@ -57,7 +68,7 @@ func (c *cmd) tenant(t client.Tenant) error {
 	if t.ContactEmails != nil {
 		contacts = strings.Join(*t.ContactEmails, ", ")
 	}
-	return c.out.fields("id", t.ID, "name", printable(t.Name), "partner", deref(t.PartnerID), "retention days", days(t.EventsDays),
+	return c.out.fields("id", t.ID, "uid", printable(t.UID), "name", printable(t.Name), "partner", deref(t.PartnerID), "retention days", days(t.EventsDays),
 		"metadata", metadata, "contact emails", contacts, "created", moment(t.CreatedAt))
 }
 

@@ -115,20 +115,6 @@ func (s *Service) UpdateTenant(ctx context.Context, c *Principal, in UpdateTenan
 	return new(viewTenant(t)), nil
 }
 
-// ListTenants lists tenants.
-func (s *Service) ListTenants(ctx context.Context, c *Principal, in Listing) (*List[TenantView], error) {
-	p, err := s.beginList(c, operation.ListTenants, &in, "tenants")
-	if err != nil {
-		return nil, err
-	}
-	rows, err := s.store.ListTenants(ctx, c.Partner(), p)
-	if err != nil {
-		return nil, err
-	}
-	return paged("tenants", p, rows, func(t *surehook.Tenant) int64 { return t.Key },
-		func(t *surehook.Tenant) (TenantView, bool) { return viewTenant(t), true }), nil
-}
-
 // GetTenant returns a tenant.
 func (s *Service) GetTenant(ctx context.Context, c *Principal, in ByID) (*TenantView, error) {
 	if err := s.begin(c, operation.GetTenant, &in); err != nil {

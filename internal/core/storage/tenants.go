@@ -14,6 +14,15 @@ type TenantUpdater interface {
 	UpdateTenant(ctx context.Context, id string, change func(*surehook.Tenant), a *surehook.AuditEntry) (*surehook.Tenant, error)
 }
 
+// TenantIndex finds tenants in ways that surehook.Store cannot.
+type TenantIndex interface {
+	// ByIDs returns the registered tenants among some IDs, in any order.
+	ByIDs(ctx context.Context, ids []string) ([]*surehook.Tenant, error)
+	// Unregistered examines the n tenants with endpoints whose IDs follow after, and returns
+	// the IDs that have no record. next is the last ID examined, or empty if none follows.
+	Unregistered(ctx context.Context, after string, n int) (ids []string, next string, err error)
+}
+
 // publicTenants reads and then writes, which is atomic only if the caller excludes other writers.
 type publicTenants struct{ store surehook.Tenants }
 

@@ -95,7 +95,10 @@ func showListing[T any](v *visit, status int, page string, list func(context.Con
 }
 
 func (v *visit) showTenants(status int, form adminForm) error {
-	return showListing(v, status, "tenants.html", v.svc.ListTenants, form)
+	list := func(ctx context.Context, c *service.Principal, in service.Listing) (*service.List[service.TenantView], error) {
+		return v.svc.ListTenants(ctx, c, service.ListTenantsRequest{Listing: in})
+	}
+	return showListing(v, status, "tenants.html", list, form)
 }
 
 func (v *visit) showPartners(status int, form adminForm) error {

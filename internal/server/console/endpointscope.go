@@ -92,7 +92,7 @@ func (v *visit) unknownTenant(id string) string {
 	if _, err := call(v, v.svc.GetTenant, service.ByID{ID: id}); err == nil {
 		return ""
 	}
-	registered, err := call(v, v.svc.ListTenants, service.Listing{Limit: 1})
+	registered, err := call(v, v.svc.ListTenants, service.ListTenantsRequest{Listing: service.Listing{Limit: 1}})
 	if err != nil {
 		return ""
 	}

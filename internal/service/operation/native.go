@@ -68,6 +68,12 @@ var (
 	ListAudit         = declare(Spec{ID: "listAudit", Access: admin})
 )
 
+// Operations on tenants that only the console uses.
+var (
+	ListUnregisteredTenants = declare(Spec{ID: "listUnregisteredTenants", Access: readPlatform})
+	GetTenantLabels         = declare(Spec{ID: "getTenantLabels", Access: read})
+)
+
 // Operations on partners.
 var (
 	PutPartner    = declare(Spec{ID: "putPartner", Access: admin})
