@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/surehook/surehook"
@@ -40,7 +41,10 @@ type typeForm struct {
 
 // typesPage is the catalogue.
 type typesPage struct {
-	Types    []eventType
+	Total    int // in the catalog
+	Search   string
+	Groups   []typeGroup // of the types that match
+	Folded   bool
 	Form     typeForm
 	Problems map[string]string
 	Problem  string
@@ -53,7 +57,17 @@ func (v *visit) showTypes(status int, p typesPage) error {
 	if err != nil {
 		return err
 	}
-	p.Types = types
+	p.Total = len(types)
+	p.Search = strings.TrimSpace(v.r.URL.Query().Get("search"))
+	text := strings.ToLower(p.Search)
+	types = slices.DeleteFunc(types, func(t eventType) bool {
+		return !strings.Contains(strings.ToLower(t.Name+"\n"+t.Description), text)
+	})
+	p.Groups = []typeGroup{{Types: types}}
+	p.Folded = len(types) > fewTypes
+	if p.Folded {
+		p.Groups = groupTypes(types)
+	}
 	return v.showAs(status, "types.html", p)
 }
 

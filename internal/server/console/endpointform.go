@@ -48,6 +48,7 @@ type formPage struct {
 	Problems map[string]string // by field
 	Problem  string            // of the whole
 	Types    []eventType
+	Groups   []typeGroup
 	Defaults limits // shown as placeholders
 }
 
@@ -96,7 +97,7 @@ func (f endpointForm) input() (service.WebhookPatch, map[string]string) {
 			problems[field] = "contains only separators: enter a value, or leave it empty for no filter"
 		}
 	}
-	if types := append(slices.Clone(f.Types), split(f.Others)...); len(types) > 0 {
+	if types := append(withoutCovered(f.Types), split(f.Others)...); len(types) > 0 {
 		in.EventTypes = set(slices.Compact(slices.Sorted(slices.Values(types))))
 	}
 	if subjects := split(f.Subjects); len(subjects) > 0 {
@@ -225,14 +226,13 @@ func (v *visit) form(id string, f endpointForm, err error) error {
 		return err
 	}
 	p.Types = types
-	if err == nil && status == http.StatusOK && id != "" {
+	p.Groups = groupTypes(types)
+	p.proposeGroups()
+	if status == http.StatusOK && id != "" {
 		// Types that aren't in the catalogue go to the text field.
-		known := func(name string) bool {
-			return slices.ContainsFunc(slices.Concat(p.Types, p.Operational()), func(t eventType) bool { return t.Name == name })
-		}
 		var others []string
 		for _, t := range f.Types {
-			if !known(t) && (t != "*" || len(f.Types) > 1) {
+			if !p.offers(t) && (t != "*" || len(f.Types) > 1) {
 				others = append(others, t)
 			}
 		}

@@ -1,0 +1,132 @@
+package console
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/surehook/surehook/internal/core/accept"
+)
+
+// fewTypes is the largest number of event types that a page shows without folding them.
+const fewTypes = 20
+
+// typeGroup is the event types that share a prefix.
+type typeGroup struct {
+	Pattern string // such as order.*; empty for the types that share none
+	Types   []eventType
+}
+
+// groupTypes groups types by their first segment. A prefix that most of a long list shares,
+// such as a company's name, says nothing, so those types are grouped by their next segment.
+func groupTypes(types []eventType) []typeGroup {
+	byPattern := map[string][]eventType{}
+	addTypeGroups(byPattern, types, "", max(fewTypes, len(types)/2))
+	var groups []typeGroup
+	for _, pattern := range slices.Sorted(maps.Keys(byPattern)) {
+		groups = append(groups, typeGroup{Pattern: pattern, Types: byPattern[pattern]})
+	}
+	if _, hasOthers := byPattern[""]; hasOthers {
+		slices.SortFunc(groups[0].Types, func(a, b eventType) int { return cmp.Compare(a.Name, b.Name) })
+		groups = append(groups[1:], groups[0])
+	}
+	return groups
+}
+
+// addTypeGroups groups types that all start with prefix, and reports whether any share a segment after it.
+func addTypeGroups(byPattern map[string][]eventType, types []eventType, prefix string, largest int) bool {
+	byPrefix := map[string][]eventType{}
+	var others []eventType
+	for _, t := range types {
+		end := strings.IndexFunc(t.Name[len(prefix):], accept.TypeSeparator)
+		if end < 0 {
+			others = append(others, t)
+			continue
+		}
+		longer := t.Name[:len(prefix)+end+1]
+		byPrefix[longer] = append(byPrefix[longer], t)
+	}
+	grouped := false
+	for longer, members := range byPrefix {
+		if len(members) == 1 || !accept.ValidTypePattern(longer+"*") {
+			others = append(others, members...)
+			continue
+		}
+		grouped = true
+		if len(members) <= largest || !addTypeGroups(byPattern, members, longer, largest) {
+			byPattern[longer+"*"] = members
+		}
+	}
+	if !grouped && prefix != "" {
+		return false
+	}
+	if len(others) > 0 {
+		byPattern[""] = append(byPattern[""], others...)
+	}
+	return grouped
+}
+
+// withoutCovered removes the selected types that a selected pattern includes.
+func withoutCovered(selected []string) []string {
+	patterns := slices.DeleteFunc(slices.Clone(selected), func(name string) bool { return !isTypePattern(name) })
+	return slices.DeleteFunc(slices.Clone(selected), func(name string) bool {
+		return !isTypePattern(name) && accept.MatchesType(patterns, name)
+	})
+}
+
+func isTypePattern(name string) bool {
+	_, ok := accept.TypePrefix(name)
+	return ok
+}
+
+// withWholeGroups replaces each group whose types are all selected by its pattern.
+func withWholeGroups(selected []string, groups []typeGroup) []string {
+	selected = slices.Clone(selected)
+	for _, g := range groups {
+		partial := slices.ContainsFunc(g.Types, func(t eventType) bool { return !slices.Contains(selected, t.Name) })
+		if g.Pattern != "" && !partial {
+			selected = append(selected, g.Pattern)
+		}
+	}
+	return withoutCovered(selected)
+}
+
+// Selected counts a group's types that the form selects.
+func (p formPage) Selected(g typeGroup) (count int) {
+	for _, t := range g.Types {
+		if p.Ticked(g.Pattern) || p.Ticked(t.Name) {
+			count++
+		}
+	}
+	return count
+}
+
+// ManyTypes reports whether the picker starts folded.
+func (p formPage) ManyTypes() bool { return len(p.Types) > fewTypes }
+
+// offers reports whether the picker has a checkbox for a type or pattern.
+func (p formPage) offers(name string) bool {
+	named := func(t eventType) bool { return t.Name == name }
+	if slices.ContainsFunc(p.Types, named) || slices.ContainsFunc(p.Operational(), named) {
+		return true
+	}
+	return slices.ContainsFunc(p.Groups, func(g typeGroup) bool { return g.Pattern == name })
+}
+
+// maxTypes is the number of entries that an endpoint's type filter may have.
+const maxTypes = 200
+
+// proposeGroups shortens a refused selection that is too long. Patterns also match future
+// types, so the user has to submit the form again.
+func (p *formPage) proposeGroups() {
+	if p.Problems["event_types"] == "" || len(withoutCovered(p.Form.Types)) <= maxTypes {
+		return
+	}
+	p.Problems["event_types"] = "can have at most 200 entries. Select whole groups, which count as one each"
+	if shorter := withWholeGroups(p.Form.Types, p.Groups); len(shorter) <= maxTypes {
+		p.Form.Types = shorter
+		p.Problems["event_types"] = "can have at most 200 entries, so complete groups are now selected as a whole. " +
+			"They will include types that are added later. Submit the form again to accept this"
+	}
+}
