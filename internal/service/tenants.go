@@ -36,6 +36,11 @@ type TenantView struct {
 	ContactEmails []string `json:"contact_emails,omitempty" doc:"The addresses that get email about failing endpoints."`
 }
 
+// Contacts returns every address that gets email about the tenant, including those in its metadata.
+func (t TenantView) Contacts() []string {
+	return accept.Contacts(&surehook.Tenant{ContactEmails: &t.ContactEmails, Metadata: &t.Metadata})
+}
+
 func viewTenant(t *surehook.Tenant) TenantView {
 	v := TenantView{ID: t.ID, UID: t.UID, Name: t.Name, PartnerID: NullString(t.Partner), EventsDays: t.EventsDays, CreatedAt: Timestamp(t.CreatedAt)}
 	if t.Metadata != nil {

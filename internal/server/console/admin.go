@@ -8,21 +8,15 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
 )
 
 func (s *site) adminRoutes() {
 	s.page("POST", "/event-types", (*visit).saveType)
 	s.page("POST", "/event-types/{name}/delete", (*visit).deleteType)
-	s.page("GET", "/tenants", (*visit).tenants)
-	s.page("POST", "/tenants", (*visit).saveTenant)
-	s.page("POST", "/tenants/{id}/delete", func(v *visit) error { return v.remove(v.svc.DeleteTenant, v.showTenants, "/tenants?done=deleted") })
-	s.page("POST", "/tenants/{id}/portal", (*visit).portalLink)
+	s.tenantRoutes()
 	s.page("GET", "/partners", (*visit).partners)
 	s.page("POST", "/partners", (*visit).savePartner)
 	s.page("POST", "/partners/{id}/delete", func(v *visit) error { return v.remove(v.svc.DeletePartner, v.showPartners, "/partners?done=deleted") })
@@ -94,13 +88,6 @@ func showListing[T any](v *visit, status int, page string, list func(context.Con
 	return v.showAs(status, page, adminPage[T]{List: l, adminForm: form, More: more(nil, l.Next)})
 }
 
-func (v *visit) showTenants(status int, form adminForm) error {
-	list := func(ctx context.Context, c *service.Principal, in service.Listing) (*service.List[service.TenantView], error) {
-		return v.svc.ListTenants(ctx, c, service.ListTenantsRequest{Listing: in})
-	}
-	return showListing(v, status, "tenants.html", list, form)
-}
-
 func (v *visit) showPartners(status int, form adminForm) error {
 	return showListing(v, status, "partners.html", v.svc.ListPartners, form)
 }
@@ -128,92 +115,6 @@ func (v *visit) showRefused(show showAdmin, err error) error {
 		return err
 	}
 	return show(refused.Status, adminForm{Form: v.r.PostForm, Problems: fields(refused), Problem: refused.words()})
-}
-
-// tenants lists them. What a tenant has is in the form when it is to be changed.
-func (v *visit) tenants() error {
-	var p adminForm
-	if id := v.r.URL.Query().Get("change"); id != "" {
-		t, err := call(v, v.svc.GetTenant, service.ByID{ID: id})
-		if err != nil {
-			return err
-		}
-		p.Form = url.Values{"id": {t.ID}, "name": {inert(t.Name)}, "partner_id": {string(t.PartnerID)}}
-		if t.EventsDays > 0 {
-			p.Form.Set("events_days", strconv.Itoa(t.EventsDays))
-		}
-		p.Form.Set("old_id", id)
-		p.Form.Set("metadata", metadataText(t.Metadata))
-		p.Form.Set("old_metadata", p.Form.Get("metadata"))
-		for _, name := range tenantFields {
-			p.Form.Set("old_"+name, p.Form.Get(name))
-		}
-	}
-	return v.showTenants(http.StatusOK, p)
-}
-
-var tenantFields = []string{"name", "partner_id", "events_days"}
-
-// tenantChange returns a field of the tenant form, which is unset if the field still has
-// the value that the form was opened with.
-func tenantChange(form url.Values, name string) service.Optional[string] {
-	if !form.Has(name) {
-		return service.Optional[string]{}
-	}
-	switch value := strings.TrimSpace(form.Get(name)); value {
-	case form.Get("old_" + name):
-		return service.Optional[string]{}
-	case "":
-		return null[string]()
-	default:
-		return set(value)
-	}
-}
-
-func parseDays(text string) (service.Optional[int], error) {
-	days, err := strconv.Atoi(text)
-	if err != nil {
-		return service.Optional[int]{}, refusedForm(map[string]string{"events_days": "must be a whole number of days"})
-	}
-	return set(days), nil
-}
-
-func readTenantForm(form url.Values) (in service.UpdateTenantRequest, err error) {
-	if in.ByID, err = formID(form); err != nil {
-		return in, err
-	}
-	in.Body.Name = tenantChange(form, "name")
-	in.Body.PartnerID = tenantChange(form, "partner_id")
-	if in.Body.EventsDays, err = parseChange(tenantChange(form, "events_days"), parseDays); err != nil {
-		return in, err
-	}
-	in.Body.Metadata, err = parseChange(readField(form, "metadata").change(), parseMetadata)
-	return in, err
-}
-
-func (v *visit) saveTenant() error {
-	in, err := readTenantForm(v.r.PostForm)
-	if err != nil {
-		return v.showRefused(v.showTenants, err)
-	}
-	if _, err := call(v, v.svc.UpdateTenant, in); err != nil {
-		return v.showRefused(v.showTenants, err)
-	}
-	return v.redirect("/tenants?done=saved")
-}
-
-// portalLink makes a link into a tenant's portal, and shows it this once.
-func (v *visit) portalLink() error {
-	in := service.PortalLinkInput{TenantID: v.r.PathValue("id")}
-	if v.r.PostForm.Get("manage") == "yes" {
-		in.Permissions = []string{surehook.PermRead, surehook.PermWebhooksManage}
-	}
-	link, err := call(v, v.svc.CreatePortalLink, in)
-	if err != nil {
-		return v.showRefused(v.showTenants, err)
-	}
-	link.MakeAbsolute(v.r.Host, v.r.TLS != nil)
-	return v.showTenants(http.StatusOK, adminForm{Secret: link.URL, For: in.TenantID, Within: spell(link.ExpiresAt.Time().Sub(v.now()).Round(time.Minute))})
 }
 
 func (v *visit) partners() error {
@@ -310,6 +211,7 @@ type systemPage struct {
 	Status service.SystemStatus
 	Nodes  []service.NodeView
 	Busy   []busyQueue
+	Email  service.EmailFailures
 }
 
 // busyQueue is one of this node's busiest endpoint queues.
@@ -336,7 +238,11 @@ func (v *visit) system() error {
 		ids[i] = string(l.WebhookID)
 	}
 	names := v.names(ids...)
-	p := systemPage{Status: status, Nodes: nodes.Items}
+	email, err := call(v, v.svc.ListEmailFailures, service.EmailFailuresRequest{})
+	if err != nil {
+		return err
+	}
+	p := systemPage{Status: status, Nodes: nodes.Items, Email: email}
 	for _, l := range lanes.Items {
 		p.Busy = append(p.Busy, busyQueue{l, names[string(l.WebhookID)]})
 	}

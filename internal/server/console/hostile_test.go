@@ -47,7 +47,7 @@ func TestHostileTextIsInert(t *testing.T) {
 		s.until("both are dead", func() bool { return s.rest("GET", "/v1/overview", "")["dead_letters"] == 2.0 })
 		b := s.signIn(adminKey)
 		for _, path := range []string{"/console/", "/console/endpoints", "/console/endpoints/" + hook, "/console/endpoints/" + hook + "/edit", "/console/endpoints/" + bin, "/console/endpoints/new",
-			"/console/events", "/console/events/" + event, "/console/dead-letters", "/console/event-types", "/console/event-types/evil.one", "/console/tenants", "/console/partners",
+			"/console/events", "/console/events/" + event, "/console/dead-letters", "/console/event-types", "/console/event-types/evil.one", "/console/tenants", "/console/tenants/%3Cb%3E", "/console/partners",
 			"/console/sentinels", "/console/sentinels/" + watch, "/console/sentinels?group=" + url.QueryEscape(nasty), "/console/sessions", "/console/sessions/" + url.PathEscape("<b>'$(x)`y`"),
 			"/console/keys", "/console/audit", "/console/events?type=" + url.QueryEscape(nasty), "/console/endpoints?tenant_id=" + url.QueryEscape("<script>alert(1)</script>"),
 			"/console/" + url.PathEscape("<script>alert(1)</script>"), "/console/?done=" + url.QueryEscape(nasty), "/console/chart?endpoint=" + url.QueryEscape("<script>")} {

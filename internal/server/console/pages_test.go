@@ -47,7 +47,11 @@ func TestLinksKeepNames(t *testing.T) {
 	s := lite(t)
 	s.rest("PUT", "/v1/tenants/a%2Fb%3Fc=d&e+f%25", `{}`)
 	b := s.signIn(adminKey)
-	link := regexp.MustCompile(`href="([^"]*tenant_id=[^"]*)"`).FindStringSubmatch(b.get("/console/tenants").Body)
+	page := regexp.MustCompile(`href="(/console/tenants/[^"]*)"`).FindStringSubmatch(b.get("/console/tenants").Body)
+	if page == nil {
+		t.Fatal(b.last)
+	}
+	link := regexp.MustCompile(`href="([^"]*/endpoints\?tenant_id=[^"]*)"`).FindStringSubmatch(b.get(html.UnescapeString(page[1])).Body)
 	if link == nil {
 		t.Fatal(b.last)
 	}

@@ -45,7 +45,7 @@ func TestFinalActionsAsk(t *testing.T) {
 	s.rest("POST", "/v1/webhooks/"+w.well+"/rotate-secret", `{"overlap_hours":2}`)
 	key := s.rest("POST", "/v1/keys", `{"permissions":["read"],"name":"the night shift"}`)["id"].(string)
 	b := s.signIn(adminKey)
-	for page, actions := range map[string][]string{"/keys": {"/" + key + "/revoke"}, "/tenants": {"/acme/delete"}, "/partners": {"/north/delete"}, "/event-types/order.paid": {"/delete"},
+	for page, actions := range map[string][]string{"/keys": {"/" + key + "/revoke"}, "/tenants/acme": {"/delete"}, "/partners": {"/north/delete"}, "/event-types/order.paid": {"/delete"},
 		"/endpoints/" + w.well: {"/revoke-previous", "/delete"}, "/sentinels/" + w.watch: {"/delete"}, "/sessions/agent": {"/close"}} {
 		page = "/console" + page
 		for _, action := range actions {

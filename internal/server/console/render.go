@@ -104,6 +104,8 @@ type view struct {
 
 	root string          // Prefix, then "/console" or "/portal"
 	used map[string]bool // the portal's optional sections that have content
+
+	tenants map[string]string // labels by ID
 }
 
 // Section tells the menu where a page belongs.
@@ -156,6 +158,9 @@ func (v *visit) showAs(status int, name string, data any) error {
 	x.Form, x.Key, x.Live = formToken(v.token), v.key, true
 	if v.portal() && status < http.StatusInternalServerError {
 		x.used = v.usedSections()
+	}
+	if status < http.StatusInternalServerError {
+		x.tenants = v.tenantLabels(data)
 	}
 	return v.write(v.w, status, name, "layout", x)
 }

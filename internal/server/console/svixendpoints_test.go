@@ -20,7 +20,9 @@ func TestSvixApplicationsInTheConsoleAndPortal(t *testing.T) {
 	}
 	b, page := s.signIn(adminKey), "/console/endpoints/"+hook
 	b.sees(b.get("/console/tenants"), 200, "shop-uid")
-	b.sees(b.get("/console/endpoints"), 200, "hook-uid")
+	b.sees(b.get("/console/tenants?search=SHOP-UID"), 200, "/tenants/"+app)
+	b.sees(b.get("/console/tenants/shop-uid"), 200, "<h1>shop-uid</h1>", "hook-uid")
+	b.sees(b.get("/console/endpoints"), 200, "hook-uid", ">shop-uid</a>")
 	b.sees(b.get(page+"/edit"), 200, "applies at once")
 	b.post(page, "url", url+"/new", "envelope", "payload", "other_types", "odd..name")
 	b.sees(b.get(page), 200, "hook-uid", "odd..name")

@@ -85,6 +85,7 @@
   document.addEventListener("submit", function (e) {
     if (e.target.dataset.sent) { e.preventDefault(); return; }
     if (e.target.method !== "post") return;
+    if ((e.submitter?.formTarget || e.target.target) === "_blank") return; // this page stays in use
     e.target.dataset.sent = "1";
     e.target.setAttribute("aria-busy", "true");
   });
