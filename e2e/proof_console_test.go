@@ -94,7 +94,7 @@ func visit(t *testing.T, store surehook.Store, n int) {
 	}
 	cookie := p.open("/console/login", url.Values{"key": {"console-proof-key"}})
 	p.measure(cookie, "/console", append(common("whk_3"), newest(""), newest("acme")+"?tenant_id=acme", "/sessions/agent?tenant_id=acme", "/endpoints/whk_inbox", "/sentinels/sen_watch", "/replays/rpl_1",
-		"/dead-letters?webhook_id=whk_0", "/events?webhook_id=whk_idle", "/events?webhook_id=whk_idle&status=succeeded", "/events?webhook_id=whk_idle&status=pending", "/events?webhook_id=whk_inbox", "/events?webhook_id=whk_inbox&status=pending", "/events?tenant_id=acme&type=nothing", "/tenants", "/partners", "/keys", "/audit", "/system"))
+		"/dead-letters?webhook_id=whk_0", "/events?webhook_id=whk_idle", "/events?webhook_id=whk_idle&status=succeeded", "/events?webhook_id=whk_idle&status=pending", "/events?webhook_id=whk_inbox", "/events?webhook_id=whk_inbox&status=pending", "/events?tenant_id=acme&type=nothing", "/tenants", "/tenants?search=nobody", "/tenants/acme", "/partners", "/keys", "/audit", "/system"))
 	for tenant, own := range map[string][]string{"acme": append(common("whk_1"), "/sessions/agent", "/endpoints/whk_inbox", "/sentinels/sen_watch", "/replays/rpl_1"), "quiet": common("whk_quiet")} {
 		t.Logf("the portal of %s", tenant)
 		p.measure(p.open("/portal/open", url.Values{"token": {link(t, h, tenant)}}), "/portal", append(own, newest(tenant)))

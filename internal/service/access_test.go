@@ -161,7 +161,7 @@ func adminUseCases(f fixture) []useCase {
 		{"Erase", service.EraseInput{TenantID: "acme"}, admin},
 		{"ListTenants", service.ListTenantsRequest{}, readPartner},
 		{"ListUnregisteredTenants", service.UnregisteredTenantsRequest{}, readPlatform},
-		{"GetTenantLabels", service.TenantLabelsRequest{IDs: []string{"acme"}}, read},
+		{"GetTenantLabels", service.TenantLabelsRequest{IDs: []string{"acme"}}, list},
 		{"GetTenant", service.ByID{ID: "acme"}, readPartner},
 		{"PutTenant", service.PutTenantRequest{ByID: service.ByID{ID: "acme"}}, admin},
 		{"UpdateTenant", service.UpdateTenantRequest{ByID: service.ByID{ID: "acme"}}, admin},
@@ -185,7 +185,7 @@ func newFixture(t *testing.T, s *service.Service) fixture {
 	ctx, c := t.Context(), service.NewPrincipal(t, s, service.Principals[0])
 	f := fixture{url: service.FailingReceiver(t), key: c.Key.ID}
 	must(s.PutPartner(ctx, c, service.PutPartnerRequest{ByID: service.ByID{ID: "north"}}))
-	must(s.PutTenant(ctx, c, service.PutTenantRequest{service.ByID{ID: "acme"}, service.TenantInput{PartnerID: "north"}}))
+	must(s.PutTenant(ctx, c, service.PutTenantRequest{service.ByID{ID: "acme"}, service.TenantInput{Name: "Acme", PartnerID: "north"}}))
 	must(s.PutEventType(ctx, c, service.PutEventTypeRequest{ByName: service.ByName{Name: "order.paid"}}))
 	f.hook = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Limits: &service.Limits{Attempts: 1}}})).ID
 	f.inbox = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", Target: "pull"}})).ID

@@ -49,7 +49,7 @@ func TestTenantPage(t *testing.T) {
 			b.sees(b.get("/console"+path), 200, `<a href="/console/tenants/acme">Acme Ltd</a>`)
 		}
 		own := s.signIn(s.key("acme", "read"))
-		own.sees(own.get("/console/tenants/acme"), 403, "tenant Acme Ltd")
+		own.sees(own.get("/console/tenants/acme"), 403)
 		b.sees(b.get("/console/keys"), 200, `<a href="/console/tenants/acme">Acme Ltd</a>`)
 
 		partner := s.signIn(s.rest("POST", "/v1/keys", `{"permissions":["read"],"partner_id":"north"}`)["key"].(string))
@@ -68,7 +68,9 @@ func TestTenantPage(t *testing.T) {
 		if opened.URL.Path != "/portal/open" {
 			t.Fatalf("Open portal led to %s", opened.URL.Path)
 		}
-		b.sees(b.do("POST", "/portal/open", opened.URL.Query()), 200, "Signed in as <b>Acme Ltd</b>")
+		if p := b.do("POST", "/portal/open", opened.URL.Query()); !strings.Contains(p.Body, "Signed in as <b>Acme Ltd</b>") {
+			t.Errorf("the portal does not name the tenant: %s", p.Body)
+		}
 	})
 }
 

@@ -42,6 +42,7 @@ var filters = map[string][]string{
 		"webhook_id={endpoint}&status=pending", "webhook_id={endpoint}&status=succeeded", "tenant_id={tenant}", "tenant_id={tenant}&status=pending"},
 	`^/v1/deliveries$`:             {"webhook_id={endpoint}", "webhook_id={endpoint}&status=succeeded", "webhook_id={endpoint}&status=dead"},
 	`^/v1/dead-letters$`:           {"tenant_id={tenant}", "webhook_id={endpoint}", "data=true"},
+	`^/(v1|console)/tenants$`:      {"search={tenant}"},
 	`^/console/sessions/.`:         {"tenant_id={tenant}"},
 	`^/v1/webhooks$`:               {"tenant_id={tenant}", "state=failing"},
 	`^/v1/webhooks/{id}/attempts$`: {"outcome=failed", "event_type=a.b", "event_id={event}"},
