@@ -243,7 +243,7 @@ type EndpointFilter struct {
 	Platform bool   // endpoints of the platform scope alone
 	Enabled  *bool
 	State    EndpointState
-	Search   string // in its id, its description and its URL up to the query, which may hold a secret; ASCII letters in any case
+	Search   string // in its id, its uid, its description and its URL up to the query, which may hold a secret; ASCII letters in any case
 	Kind     EndpointKind
 	Inbox    int64 // where their events wait
 

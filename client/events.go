@@ -123,11 +123,14 @@ type EventFilter struct {
 	WebhookID                       string // with a delivery at this endpoint
 	Since, Until                    time.Time
 	Page
+
+	Search string // text in the data, owner or identity, in any letter case; at most 200 characters
 }
 
 // Events lists events, newest first, without their data.
 func (c *Client) Events(ctx context.Context, f EventFilter) iter.Seq2[Event, error] {
-	return pages[Event](ctx, c, "/v1/events", values("tenant_id", f.TenantID, "type", f.Type, "status", f.Status, "subject", f.Subject, "webhook_id", f.WebhookID, "since", at(f.Since), "until", at(f.Until)), f.Page)
+	return pages[Event](ctx, c, "/v1/events", values("tenant_id", f.TenantID, "type", f.Type, "status", f.Status, "subject", f.Subject, "webhook_id", f.WebhookID,
+		"search", f.Search, "since", at(f.Since), "until", at(f.Until)), f.Page)
 }
 
 // Event reads an event.

@@ -119,14 +119,16 @@ func (c *cmd) eventListCmd() *cobra.Command {
 				none = "no events match the filters"
 			}
 			return list(c, api.Events(ctx, f), listing[client.Event]{limit: limit, none: none,
-				head: []string{"ID", "TYPE", "TENANT", "ACCEPTED", "DELIVERIES"}, row: func(e client.Event) []cell {
-					return []cell{text(e.ID), text(e.Type), optional(e.TenantID), stamp(&e.CreatedAt), optional(fate(e.Deliveries))}
+				head: []string{"ID", "TYPE", "TENANT", "ACCEPTED", "DELIVERIES", "OWNER", "IDENTITY"}, row: func(e client.Event) []cell {
+					return []cell{text(e.ID), text(e.Type), optional(e.TenantID), stamp(&e.CreatedAt), optional(fate(e.Deliveries)),
+						optional(e.Owner), optional(e.IdentityID)}
 				}})
 		}),
 	}
 	fl := cc.Flags()
 	fl.StringVar(&f.TenantID, "tenant", "", "filter by tenant")
 	fl.StringVar(&f.Type, "type", "", "filter by event type or prefix, such as order.*")
+	fl.StringVar(&f.Search, "search", "", "only events with this text in their data, owner or identity")
 	fl.StringVar(&f.Subject, "subject", "", "filter by subject")
 	fl.StringVar(&f.WebhookID, "webhook", "", "only events with a delivery to this endpoint")
 	fl.StringVar(&f.Status, "status", "", "filter by delivery status: pending, succeeded or dead")

@@ -89,6 +89,7 @@ func tenantUseCases(f fixture) []useCase {
 		{"ListWebhookAttempts", service.ListWebhookAttemptsRequest{ByWebhook: hook}, read},
 		{"ListWebhookHistory", service.ListWebhookHistoryRequest{ByWebhook: hook}, read},
 		{"ListEvents", service.ListEventsRequest{}, list},
+		{"FindEvents", service.FindEventsRequest{ID: event.ID}, list},
 		{"GetEvent", event, read},
 		{"Preview", service.PreviewInput{EventID: event.ID}, read},
 		{"ListEventDeliveries", service.EventPage{ByEvent: event}, read},

@@ -74,6 +74,7 @@ type ListEventsRequest struct {
 	Until     time.Time `query:"until" doc:"Only events accepted before this time."`
 	WebhookID string    `query:"webhook_id" doc:"Only events with a delivery to this endpoint."`
 	Status    string    `query:"status" enum:"pending,succeeded,dead" doc:"Only events with a delivery in this status, to webhook_id or to any endpoint visible to the API key."`
+	Search    string    `query:"search" maxLength:"200" doc:"Only events with this text in their data, owner or identity, in any letter case. Erased data and expired Svix payloads do not match."`
 }
 
 // ListEvents lists events.
@@ -95,7 +96,7 @@ func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsReq
 		}
 		f.Endpoint, f.Tenant = ep.Key, cmp.Or(f.Tenant, ep.Tenant) // it gets no other tenant's
 	}
-	rows, resume, err := s.searchEvents(ctx, f, p)
+	rows, resume, err := s.searchEvents(ctx, c, f, in.Search, p)
 	if err != nil {
 		return nil, err
 	}
@@ -119,7 +120,10 @@ func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsReq
 }
 
 // searchEvents reads a page of events. If it stopped early, resume is the cursor from which to continue.
-func (s *Service) searchEvents(ctx context.Context, f surehook.EventFilter, p surehook.Page) (rows []*surehook.Event, resume int64, err error) {
+func (s *Service) searchEvents(ctx context.Context, c *Principal, f surehook.EventFilter, text string, p surehook.Page) (rows []*surehook.Event, resume int64, err error) {
+	if text != "" {
+		return s.searchText(ctx, c, f, text, p)
+	}
 	scanLimit := s.eventScanLimit(f)
 	if scanLimit == 0 {
 		rows, err = s.store.ListEvents(ctx, f, p)

@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/attemptlog"
 	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/messagelog"
 )
 
 // This file decides who may see an event's data, and the bodies of its attempts.
@@ -44,6 +45,20 @@ func (s *Service) dataForbidden(ctx context.Context, c *Principal, eventType, ev
 		return false, nil
 	}
 	return s.typeForbidden(ctx, c, eventType)
+}
+
+// dataSearchable reports whether a search may match an event's data. A match reveals the
+// data to a caller who tries enough texts, so it needs the same rights as a read.
+func (s *Service) dataSearchable(ctx context.Context, c *Principal, ev *surehook.Event) (bool, error) {
+	if !c.SeesEvent(ev) || messagelog.Expired(ev, s.now()) {
+		return false, nil
+	}
+	eventType, err := s.contentType(ctx, ev)
+	if err != nil {
+		return false, err
+	}
+	forbidden, err := s.dataForbidden(ctx, c, eventType, ev.Partner)
+	return !forbidden, err
 }
 
 // bodiesWithheld returns why the caller may not see an attempt's request body and response,

@@ -15,7 +15,7 @@ type ListWebhooksRequest struct {
 	Scope     string `query:"scope" enum:"platform" doc:"Set to platform to list only endpoints without a tenant or partner."`
 	Enabled   string `query:"enabled" enum:"true,false" doc:"Only enabled or only disabled endpoints."`
 	State     string `query:"state" enum:"healthy,failing,paused,disabled" doc:"Only endpoints in this state. A failing endpoint is enabled and its latest attempt failed."`
-	Search    string `query:"search" maxLength:"200" doc:"Text to find in the ID, description or URL, excluding the query string. Ignores ASCII case."`
+	Search    string `query:"search" maxLength:"200" doc:"Text to find in the ID, uid, description or URL, excluding the query string. Ignores ASCII case."`
 	SessionID string `query:"session_id" maxLength:"200" doc:"Only endpoints that deliver to this session. The session is looked up in tenant_id, partner_id or the API key's scope."`
 }
 

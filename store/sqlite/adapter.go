@@ -48,7 +48,7 @@ func (d adminDB) Write(_ context.Context, f func(admin.Tx) error) error {
 func (d adminDB) RetentionChanged() { d.s.pruneAnew() }
 
 func (adminDB) EndpointSearch() string {
-	return `instr(lower(e.id || ' ' || e.description || ' ' || substr(e.url, 1, instr(replace(e.url, '#', char(63)) || char(63), char(63)) - 1)), lower(?)) > 0`
+	return `instr(lower(e.id || ' ' || e.uid || ' ' || e.description || ' ' || substr(e.url, 1, instr(replace(e.url, '#', char(63)) || char(63), char(63)) - 1)), lower(?)) > 0`
 }
 
 // adminTx implements admin.Tx.

@@ -76,6 +76,9 @@ type Store interface {
 	// KeyHolder returns the event that holds one of Keys, and ReleaseKey takes it away.
 	KeyHolder(ctx context.Context, key string) (event int64, err error)
 	ReleaseKey(ctx context.Context, key string, event int64) error
+	// UIDHolders returns the newest events that have a UID, among the registered tenants
+	// of a partner, or among all of them if partner is empty.
+	UIDHolders(ctx context.Context, partner, uid string, limit int) ([]int64, error)
 	// Resend queues one manual attempt, unless a node holds the delivery.
 	Resend(ctx context.Context, endpoint, event int64, a *surehook.AuditEntry) (queued bool, err error)
 	// Tasks uses only the paging fields of q. An empty kind or state matches all.

@@ -20,7 +20,7 @@ func (s *server) events() {
 		example:         `{"events":[{"id":"order-1042-paid","type":"order.paid","tenant_id":"acme","data":{"order_id":"1042"}}]}`,
 		exampleResponse: `{"results":[{"id":"order-1042-paid","deliveries":1}]}`}, BatchInput{}, BatchOutput{}, s.publishMany)
 	route(s, op{method: "GET", path: "/v1/events", spec: operation.ListEvents, tag: "Events", summary: "List events",
-		about: "Returns events without their data, newest first. Unless `status` is pending or dead, one page searches at most 50,000 events for `type` or `subject`, or 15,000 deliveries for `webhook_id`. Any filtered search also stops after about 5 seconds. A page can therefore be short or empty and still have `next`."}, s.svc.ListEvents)
+		about: "Returns events without their data, newest first. Unless `status` is pending or dead, one page searches at most 50,000 events for `type` or `subject`, or 15,000 deliveries for `webhook_id`. With `search`, those limits apply to every status, and a page reads at most 64 MiB of data. Any filtered search also stops after about 5 seconds. A page can therefore be short or empty and still have `next`."}, s.svc.ListEvents)
 	register(s, op{method: "GET", path: "/v1/events/{id}", spec: operation.GetEvent, tag: "Events", summary: "Get an event",
 		about: "Returns the event with its data exactly as published.", out: service.EventView{},
 		exampleResponse: `{"id":"order-1042-paid","type":"order.paid","tenant_id":"acme","identity_id":null,"owner":null,"sequence":null,

@@ -76,14 +76,17 @@ type eventsPage struct {
 	Problem string
 	Missed  bool // somebody asked for an event that isn't there
 	Days    int  // events are kept; 0: for ever, or nobody knows
+
+	MoreTenants bool // more tenants share the ID than are listed
 }
 
 func (v *visit) events() error {
 	given := v.r.URL.Query()
+	given.Set("search", strings.TrimSpace(given.Get("search")))
 	if id := strings.TrimSpace(given.Get("id")); id != "" {
 		return v.findEvent(id, given.Get("tenant_id"))
 	}
-	shown := only(given, "tenant_id", "type", "subject", "webhook_id", "status", "since", "until")
+	shown := only(given, "search", "tenant_id", "type", "subject", "webhook_id", "status", "since", "until")
 	p := eventsPage{Query: shown}
 	times, err := readRange(shown)
 	if err != nil {
@@ -96,7 +99,7 @@ func (v *visit) events() error {
 	if p.Problem == "" {
 		status = http.StatusOK
 		p.List, err = v.listEvents(service.ListEventsRequest{Listing: v.listing(rows), TenantID: shown.Get("tenant_id"), Type: shown.Get("type"), Subject: shown.Get("subject"),
-			WebhookID: shown.Get("webhook_id"), Status: choice(shown.Get("status")), Since: times.since, Until: times.until})
+			WebhookID: shown.Get("webhook_id"), Status: choice(shown.Get("status")), Since: times.since, Until: times.until, Search: shown.Get("search")})
 		if refused, ok := errors.AsType[*problem](err); ok && (refused.Status == http.StatusBadRequest || refused.Status == http.StatusNotFound) {
 			p.Problem, status = refused.Detail, refused.Status // the latter of an endpoint
 		} else if err != nil {
@@ -107,13 +110,47 @@ func (v *visit) events() error {
 	return v.showAs(status, "events.html", p)
 }
 
-// findEvent leads to an event whose id somebody has.
+// findEvent opens the event with an ID of any kind, or lists the events that share the ID.
 func (v *visit) findEvent(id, tenant string) error {
-	to := "/events/" + seg(id)
-	if tenant != "" {
-		to += "?tenant_id=" + url.QueryEscape(tenant)
+	found, more, err := v.findEvents(id, tenant)
+	if err != nil {
+		return err
 	}
-	return v.redirect(to)
+	switch len(found) {
+	case 0:
+		return v.redirect(eventPath(id, tenant)) // that page explains that it is missing
+	case 1:
+		return v.redirect(v.pathOf(found[0]))
+	}
+	p := eventsPage{Query: url.Values{"id": {id}}, MoreTenants: more}
+	p.Items = found
+	if p.Types, err = v.eventTypes(); err != nil {
+		return err
+	}
+	return v.show("events.html", p)
+}
+
+func (v *visit) findEvents(id, tenant string) (events []event, more bool, err error) {
+	found, err := call(v, v.svc.FindEvents, service.FindEventsRequest{ID: id, TenantID: tenant})
+	for _, e := range found.Items {
+		events = append(events, event(e))
+	}
+	return events, found.More, err
+}
+
+// pathOf returns the path of an event's page. The portal's links do not name the tenant.
+func (v *visit) pathOf(e event) string {
+	if v.portal() {
+		return eventPath(e.ID, "")
+	}
+	return eventPath(e.ID, string(e.TenantID))
+}
+
+func eventPath(id, tenant string) string {
+	if tenant == "" {
+		return "/events/" + seg(id)
+	}
+	return "/events/" + seg(id) + "?tenant_id=" + url.QueryEscape(tenant)
 }
 
 // missed keeps what somebody looked for in the form: an id is easily mistyped.

@@ -379,7 +379,7 @@ func (w world) paths(base string) []string {
 		"/endpoints/" + w.inbox + "/edit", "/replays", "/replays/" + w.replay, "/event-types", "/event-types/order.paid", "/nothing",
 		"/endpoints/" + w.well + "/test", "/endpoints/" + w.well + "/expressions", "/endpoints/" + w.well + "/authentication", w.attempt}
 	if base == "/console" {
-		all = append(all, "/tenants", "/tenants/acme", "/partners", "/keys", "/audit", "/system")
+		all = append(all, "/search", "/search?q=a", "/tenants", "/tenants/acme", "/partners", "/keys", "/audit", "/system")
 	}
 	for i := range all {
 		all[i] = base + all[i]

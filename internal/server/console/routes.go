@@ -24,6 +24,7 @@ func (s *site) routes() {
 	s.page("GET", "/event-types/{name}", (*visit).eventType)
 	s.replayRoutes()
 	if !s.portal() {
+		s.page("GET", "/search", (*visit).search)
 		s.adminRoutes()
 	}
 	s.mux.HandleFunc(s.base+"/", func(w http.ResponseWriter, r *http.Request) {

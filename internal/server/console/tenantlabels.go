@@ -67,6 +67,8 @@ func tenantsOn(page any) []string {
 		return tenantIDs(p.Items, func(e event) service.NullString { return e.TenantID })
 	case eventPage:
 		return append([]string{string(p.Event.TenantID)}, p.Event.OtherTenants...)
+	case searchPage:
+		return append(tenantIDs(p.Endpoints.Items, ofEndpoint), tenantIDs(p.events(), func(e event) service.NullString { return e.TenantID })...)
 	case lettersPage:
 		return tenantIDs(p.Items, ofLetter)
 	case sentinelsPage:

@@ -39,7 +39,9 @@ var parameters = []struct{ pattern, value string }{
 // filters lists further queries for the routes that match a pattern. A word in braces is a tenant's value.
 var filters = map[string][]string{
 	`^/(v1|console|portal)/events$`: {"status=pending", "status=dead", "status=succeeded", "type=a.*", "since={since}", "webhook_id={endpoint}",
-		"webhook_id={endpoint}&status=pending", "webhook_id={endpoint}&status=succeeded", "tenant_id={tenant}", "tenant_id={tenant}&status=pending"},
+		"webhook_id={endpoint}&status=pending", "webhook_id={endpoint}&status=succeeded", "tenant_id={tenant}", "tenant_id={tenant}&status=pending",
+		"search=absent&since={since}", "search=absent&tenant_id={tenant}&status=pending", "id={event}&tenant_id={tenant}"},
+	`^/console/search$`:            {"q={event}"},
 	`^/v1/deliveries$`:             {"webhook_id={endpoint}", "webhook_id={endpoint}&status=succeeded", "webhook_id={endpoint}&status=dead"},
 	`^/v1/dead-letters$`:           {"tenant_id={tenant}", "webhook_id={endpoint}", "data=true"},
 	`^/(v1|console)/tenants$`:      {"search={tenant}"},

@@ -35,7 +35,7 @@ type DB interface {
 	Write(ctx context.Context, f func(Tx) error) error
 	// RetentionChanged drops what the store has cached about tenants' retention.
 	RetentionChanged()
-	// EndpointSearch returns a condition that finds the text ? in the ID, description or
+	// EndpointSearch returns a condition that finds the text ? in the ID, uid, description or
 	// URL of the endpoint e. It ignores ASCII case, and the URL's query and fragment.
 	EndpointSearch() string
 }

@@ -21,6 +21,21 @@ func (m messageLog) KeyHolder(ctx context.Context, key string) (event int64, err
 	return event, err
 }
 
+// UIDHolders does one index lookup per tenant, so that publishing needs no second index.
+func (m messageLog) UIDHolders(ctx context.Context, partner, uid string, limit int) (events []int64, err error) {
+	var q Query
+	q.filter(`t.partner = ? AND t.partner <> ''`, partner)
+	suffix := q.Arg(messagelog.UIDKey("", uid))
+	holder := `SELECT k.key FROM surehook.message_keys k WHERE k.id = (t.id || ` + suffix + `) COLLATE "C"`
+	sql := `SELECT key FROM (SELECT (` + holder + `) AS key FROM surehook.tenants t` + q.Where() + `) holders
+		WHERE key IS NOT NULL ORDER BY key DESC LIMIT ` + q.Arg(limit)
+	err = m.db.Read(ctx, func(tx Tx) error {
+		events, err = queryKeys(tx, sql, q.Args...)
+		return err
+	})
+	return events, err
+}
+
 func (m messageLog) ReleaseKey(ctx context.Context, key string, event int64) error {
 	return exec(ctx, m.db, `DELETE FROM surehook.message_keys WHERE id = $1 AND key = $2`, key, event)
 }

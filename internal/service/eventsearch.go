@@ -1,0 +1,126 @@
+package service
+
+import (
+	"context"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+const (
+	// searchBytes is how much event data one page of a text search reads.
+	searchBytes = 64 << 20
+
+	// A text search holds this much in memory at a time.
+	searchBatchEvents = 500
+	searchBatchBytes  = 4 << 20
+)
+
+// textSearch fills one page with the events that have a text in their data, owner or identity.
+//
+// It matches here and not in SQL, because stored data may be compressed or escaped. It never
+// reads data that the caller may not search, so such data affects neither matches nor cursors.
+type textSearch struct {
+	s       *Service
+	caller  *Principal
+	filter  surehook.EventFilter
+	matcher textMatcher
+	limit   int
+
+	deadline  time.Time
+	bytesLeft int
+	cursor    int64 // every event from this key upward has been examined
+	matches   []*surehook.Event
+}
+
+// searchText is searchEvents with a text to find.
+func (s *Service) searchText(ctx context.Context, c *Principal, f surehook.EventFilter, text string, p surehook.Page) (rows []*surehook.Event, resume int64, err error) {
+	t := &textSearch{s: s, caller: c, filter: f, matcher: newTextMatcher(text), limit: p.Limit,
+		deadline: time.Now().Add(storage.ScanTimeLimit), bytesLeft: searchBytes, cursor: p.Cursor}
+	scanLimit := s.opt.LookThrough
+	if filterLimit := s.eventScanLimit(f); filterLimit > 0 {
+		scanLimit = min(scanLimit, filterLimit)
+	}
+	err = storage.ScanPage(p.Limit, scanLimit, func(n int) (bool, error) { return t.step(ctx, n) })
+	return t.matches, t.cursor, err
+}
+
+// step examines the next n rows. At the end of the list, it sets the cursor to 0.
+func (t *textSearch) step(ctx context.Context, n int) (done bool, err error) {
+	f := t.filter
+	if f.Above, err = t.s.store.EventBelow(ctx, f, t.cursor, n); err != nil {
+		return false, err
+	}
+	for {
+		events, err := t.s.store.ListEvents(ctx, f, surehook.Page{Cursor: t.cursor, Limit: searchBatchEvents})
+		if err != nil {
+			return false, err
+		}
+		examined, err := t.examine(ctx, events)
+		if err != nil {
+			return false, err
+		}
+		if examined == len(events) && len(events) < searchBatchEvents {
+			t.cursor = f.Above
+			return t.cursor == 0 || t.finished(), nil
+		}
+		if t.finished() {
+			return true, nil
+		}
+	}
+}
+
+// finished reports whether the page is full, or has used up its bytes or its time.
+func (t *textSearch) finished() bool {
+	return len(t.matches) == t.limit || t.bytesLeft <= 0 || time.Now().After(t.deadline)
+}
+
+// examine matches events in order until the page is full or it has read a batch of data.
+// It returns how many it examined, which is at least one.
+func (t *textSearch) examine(ctx context.Context, events []*surehook.Event) (int, error) {
+	batchBytes := min(t.bytesLeft, searchBatchBytes)
+	data, err := t.searchableData(ctx, events, batchBytes)
+	if err != nil {
+		return 0, err
+	}
+	for i, ev := range events {
+		if t.match(*ev, data[ev.Key]) {
+			t.matches = append(t.matches, ev)
+		}
+		t.cursor = ev.Key
+		t.bytesLeft -= len(data[ev.Key])
+		batchBytes -= len(data[ev.Key])
+		if batchBytes <= 0 || len(t.matches) == t.limit {
+			return i + 1, nil
+		}
+	}
+	return len(events), nil
+}
+
+// searchableData reads the data that the caller may search, until it has at least maxBytes.
+func (t *textSearch) searchableData(ctx context.Context, events []*surehook.Event, maxBytes int) (map[int64][]byte, error) {
+	var keys []int64
+	for _, ev := range events {
+		searchable, err := t.s.dataSearchable(ctx, t.caller, ev)
+		if err != nil {
+			return nil, err
+		}
+		if searchable {
+			keys = append(keys, ev.Key)
+		}
+	}
+	return t.s.payloads(ctx, keys, maxBytes)
+}
+
+func (t *textSearch) match(ev surehook.Event, data []byte) bool {
+	if !t.caller.SeesEvent(&ev) {
+		return false
+	}
+	if t.matcher.inText([]byte(ev.Owner)) || t.matcher.inText([]byte(ev.Identity)) {
+		return true
+	}
+	ev.Data = data
+	return t.matcher.inJSON(messagelog.Payload(&ev))
+}
