@@ -141,18 +141,21 @@ type TenantLabelsRequest struct {
 	IDs []string `json:"ids" maxItems:"1000"`
 }
 
-// TenantLabels maps a tenant's ID to its name, or to its uid if it has no name.
-type TenantLabels map[string]string
+// TenantLabel is a tenant's name, or its uid if it has no name.
+type TenantLabel struct {
+	ID    string `json:"id"`
+	Label string `json:"label"`
+}
 
 // GetTenantLabels reads the labels of some tenants at once. It leaves out tenants that
 // have none, and tenants that the caller may not see.
-func (s *Service) GetTenantLabels(ctx context.Context, c *Principal, in TenantLabelsRequest) (*TenantLabels, error) {
+func (s *Service) GetTenantLabels(ctx context.Context, c *Principal, in TenantLabelsRequest) (*List[TenantLabel], error) {
 	if err := s.begin(c, operation.GetTenantLabels, &in); err != nil {
 		return nil, err
 	}
-	labels := TenantLabels{}
+	out := &List[TenantLabel]{}
 	if s.caps.TenantIndex == nil {
-		return &labels, nil
+		return out, nil
 	}
 	tenants, err := s.caps.TenantIndex.ByIDs(ctx, in.IDs)
 	if err != nil {
@@ -161,8 +164,8 @@ func (s *Service) GetTenantLabels(ctx context.Context, c *Principal, in TenantLa
 	for _, t := range tenants {
 		label := cmp.Or(strings.TrimSpace(t.Name), t.UID)
 		if label != "" && c.Sees(t.ID) {
-			labels[t.ID] = label
+			out.Items = append(out.Items, TenantLabel{ID: t.ID, Label: label})
 		}
 	}
-	return &labels, nil
+	return out, nil
 }

@@ -35,7 +35,7 @@ func (v view) Tenant(id any) tenantRef {
 func tenantPath(id string) string { return "/tenants/" + seg(id) }
 
 // tenantLabels reads the labels for a page in one lookup. If that fails, the page shows IDs.
-func (v *visit) tenantLabels(page any) service.TenantLabels {
+func (v *visit) tenantLabels(page any) map[string]string {
 	ids := []string{v.key.Tenant}
 	if v.key.Tenant == "" {
 		ids = tenantsOn(page)
@@ -45,9 +45,13 @@ func (v *visit) tenantLabels(page any) service.TenantLabels {
 	if len(ids) == 0 {
 		return nil
 	}
-	labels, err := call(v, v.svc.GetTenantLabels, service.TenantLabelsRequest{IDs: ids})
+	found, err := call(v, v.svc.GetTenantLabels, service.TenantLabelsRequest{IDs: ids})
 	if err != nil {
 		return nil
+	}
+	labels := map[string]string{}
+	for _, t := range found.Items {
+		labels[t.ID] = t.Label
 	}
 	return labels
 }

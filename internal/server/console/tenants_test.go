@@ -6,6 +6,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func TestTenantsPageFindsRegisteredAndUnregisteredTenants(t *testing.T) {
@@ -84,4 +89,38 @@ func TestTenantContactsForm(t *testing.T) {
 	b.sees(save("", "a@example.com\r\nb@example.com\r\n"), 200, "a@example.com, b@example.com, c@example.com", "<h1>Acme Ltd")
 	b.sees(save("", "nobody"), 400, `id="contact_emails-error"`, "nobody</textarea>", `value="Acme Ltd"`)
 	b.sees(save("a@example.com\r\nb@example.com", ""), 200, ">c@example.com<")
+}
+
+func TestEmailFailuresAreShown(t *testing.T) {
+	s := lite(t)
+	ctx := t.Context()
+	queue := storage.Of(s.e).Mail
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	check(queue.Activate(ctx, time.Hour, time.Hour))
+	s.rest("PUT", "/v1/tenants/acme", `{"name":"Acme Ltd"}`)
+	gone := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 410} })
+	s.hook(`{"url":"` + gone.URL + `","tenant_id":"acme"}`)
+	s.publish(`{"type":"order.paid","tenant_id":"acme","data":1}`)
+	policy := storage.MailPolicy{Burst: 1, Interval: time.Hour, MaxItems: 1, Recipients: func(*surehook.Tenant) []string { return []string{"ops@example.com"} }}
+	var message *storage.MailMessage
+	s.until("a message is due", func() bool {
+		_, err := queue.Compose(ctx, policy)
+		check(err)
+		message, err = queue.Claim(ctx, time.Hour)
+		check(err)
+		return message != nil
+	})
+	check(queue.Reject(ctx, message.ID, "550 <unknown> user"))
+
+	b := s.signIn(adminKey)
+	b.sees(b.get("/console/system"), 200, "550 &lt;unknown&gt; user", "not sent", ">Acme Ltd</a>")
+	b.sees(b.get("/console/tenants/acme"), 200, "550 &lt;unknown&gt; user", "<td class=\"types\">ops@example.com")
+	if strings.Contains(b.get("/console/tenants/other").Body, "Email failures") {
+		t.Error("another tenant's page shows the failure")
+	}
 }
