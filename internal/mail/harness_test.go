@@ -31,7 +31,7 @@ func check(t *testing.T, err error) {
 
 func run(t *testing.T, program string, args ...string) {
 	t.Helper()
-	if out, err := exec.CommandContext(t.Context(), program, args...).CombinedOutput(); err != nil { //nolint:gosec // the test's own programs
+	if out, err := exec.CommandContext(t.Context(), program, args...).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", program, err, out)
 	}
 }
@@ -58,7 +58,7 @@ func startSMTP(t *testing.T, mode string) *smtpServer {
 	key := filepath.Join(dir, "key.pem")
 	run(t, testkit.Program(t, "openssl"), "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2",
 		"-subj", "/CN=smtp", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", s.certificate)
-	cmd := exec.CommandContext(t.Context(), filepath.Join(venv, "bin/python"), "testdata/smtpd.py", mode, s.certificate, key) //nolint:gosec // the test's own program
+	cmd := exec.CommandContext(t.Context(), filepath.Join(venv, "bin/python"), "testdata/smtpd.py", mode, s.certificate, key)
 	out, err := cmd.StdoutPipe()
 	check(t, err)
 	check(t, cmd.Start())

@@ -74,7 +74,7 @@ func (q *queue) take() (messages []*storage.MailMessage) {
 func TestEveryDisablingIsReportedOnceWithinTheAllowance(t *testing.T) {
 	eachQueue(t, func(t *testing.T, q *queue) {
 		check(t, q.Activate(t.Context(), time.Hour, time.Hour))
-		random := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // a repeatable sequence
+		random := rand.New(rand.NewPCG(1, 2))
 		unreported := map[string]int{}
 		messages := map[string]int{}
 		count := func() {

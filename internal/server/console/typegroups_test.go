@@ -10,7 +10,7 @@ import (
 )
 
 func TestAGroupsPatternSelectsExactlyItsTypes(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // a repeatable sequence
+	random := rand.New(rand.NewPCG(1, 2))
 	for range 300 {
 		prefix := []string{"", "com.acme.", "a/"}[random.IntN(3)]
 		names := map[string]bool{}
