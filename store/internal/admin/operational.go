@@ -19,7 +19,8 @@ const subscribers = `SELECT 1 FROM surehook.endpoints s WHERE s.event_types LIKE
 // a sentinel's endpoint, and if no other endpoint that may see the event subscribes
 // to any of the types.
 func subjectOf(tx Tx, key int64, eventTypes ...string) (*surehook.OperationalData, error) {
-	const named = subscribers + ` AND s.key <> $1 AND s.event_types LIKE $2`
+	// With a bare parameter as the pattern, SQLite would prepare the statement again for each call.
+	const named = subscribers + ` AND s.key <> $1 AND s.event_types LIKE '%' || $2 || '%'`
 	var subject surehook.OperationalData
 	for _, eventType := range eventTypes {
 		err := tx.Query(`SELECT x.id, x.tenant, x.partner FROM (
@@ -27,7 +28,7 @@ func subjectOf(tx Tx, key int64, eventTypes ...string) (*surehook.OperationalDat
 				FROM surehook.endpoints e LEFT JOIN surehook.tenants t ON t.id = e.tenant WHERE e.key = $1) x
 			WHERE substr(x.id, 1, 4) <> 'sen_' AND (EXISTS (`+named+` AND s.tenant = '' AND s.partner IN ('', x.partner))
 				OR x.tenant <> '' AND EXISTS (`+named+` AND s.tenant = x.tenant))`,
-			[]any{key, `%"` + eventType + `"%`}, []any{&subject.WebhookID, &subject.TenantID, &subject.PartnerID}, func() {})
+			[]any{key, `"` + eventType + `"`}, []any{&subject.WebhookID, &subject.TenantID, &subject.PartnerID}, func() {})
 		if err != nil || subject.WebhookID != "" {
 			return &subject, err
 		}
