@@ -50,11 +50,12 @@ vet:
 	$(GO) vet ./...
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not formatted:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 
-# The slowest packages start first, so that no core is idle at the end.
+# The tests wait about half of the time, so four packages keep two cores busy.
+# The slowest start first, so that no core is idle at the end.
 SLOWEST = ./engine ./internal/server/console ./store/postgres ./internal/testkit/modeltest ./internal/testkit/growthtest
 
 unit: ## unit, store, API, CLI and end-to-end tests
-	$(GO) test -vet=off -p 3 -timeout 30m -skip '^TestProof' $(SLOWEST) ./...
+	$(GO) test -vet=off -p 4 -timeout 30m -skip '^TestProof' $(SLOWEST) ./...
 
 RACED = ./store/... ./internal/core/egress ./internal/service ./internal/service/svix $(addprefix ./engine/internal/,auth expr fanout)
 # -short reduces the workloads. SUREHOOK_TEST_EXTENDED keeps the slow and the PostgreSQL tests.
