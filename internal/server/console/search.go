@@ -54,9 +54,12 @@ func (m dataMatches) query() url.Values {
 }
 
 // Empty reports that the search is complete and found nothing.
-func (p searchPage) Empty() bool {
-	found := len(p.Tenants.Items) + len(p.NoRecord.Items) + len(p.Endpoints.Items) + len(p.ByID) + len(p.InData)
-	return found == 0 && !p.MoreTenants()
+func (p searchPage) Empty() bool { return !p.Named() && len(p.InData) == 0 && !p.MoreTenants() }
+
+// Named reports that the text names a tenant, an endpoint or an event. The page then
+// only links to the search in event data, which is much slower.
+func (p searchPage) Named() bool {
+	return len(p.Tenants.Items)+len(p.NoRecord.Items)+len(p.Endpoints.Items)+len(p.ByID) > 0
 }
 
 // MoreTenants reports that other tenants may match too.
@@ -113,8 +116,8 @@ func (p *searchPage) fill(v *visit) (err error) {
 			return err
 		}
 	}
-	if len(p.ByID) > 0 {
-		return nil // the page links to the slower search in data
+	if p.Named() {
+		return nil
 	}
 	return p.searchData(v)
 }
@@ -130,7 +133,7 @@ func (v *visit) searchTenants(text string, limit int) (service.List[service.Tena
 // searchData searches events for the text. It also reads "Globex order A-17" as a search
 // for the last word in the events of the tenants that match the first.
 func (p *searchPage) searchData(v *visit) error {
-	if words := strings.Fields(p.Text); len(words) > 1 && len(p.Tenants.Items) == 0 {
+	if words := strings.Fields(p.Text); len(words) > 1 {
 		tenants, err := v.searchTenants(words[0], maxSearchTenants+1)
 		if err != nil {
 			return err

@@ -83,14 +83,18 @@ func TestPortalSearchSkipsRestrictedData(t *testing.T) {
 
 func TestSearchPageLimits(t *testing.T) {
 	s := lite(t)
-	s.hook(`{"url":"` + receivertest.New(t, nil).URL + `","tenant_id":"drop-in"}`)
+	receiver := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 500} })
+	s.hook(`{"url":"` + receiver.URL + `","tenant_id":"drop-in","limits":{"attempts":1}}`)
+	failed := s.publish(`{"type":"a.b","tenant_id":"drop-in","data":1}`)
+	s.until("the delivery has failed", func() bool { return s.rest("GET", "/v1/overview", "")["dead_letters"] == 1.0 })
 	oldest := s.publish(`{"type":"a.b","data":"needle"}`)
 	for range 4 {
 		s.publish(`{"type":"a.b","data":1}`)
 	}
 	s.serveAPI(api.Options{LookThrough: 3})
 	b := s.signIn(adminKey)
-	b.sees(b.search("drop-"), http.StatusOK, "/tenants/drop-in", "not registered")
+	b.sees(b.search("drop-"), http.StatusOK, "/tenants/drop-in", "not registered", "/console/events?search=drop-")
+	b.sees(b.search(s.rest("GET", "/v1/dead-letters", "")["items"].([]any)[0].(map[string]any)["id"].(string)), http.StatusOK, failed)
 	b.sees(b.search(strings.Repeat("x", 201)), http.StatusBadRequest, "at most 200 characters")
 	b.sees(b.search("a\x00b"), http.StatusBadRequest, "cannot be searched")
 	b.lacks(b.search("<i>x</i>"), "<i>")

@@ -25,6 +25,7 @@ var parameter = regexp.MustCompile(`([\w-]+)/\{[\w.]+}`)
 // queries make a route show more.
 var queries = map[string][]string{
 	"/v1/dead-letters": {"data=true"},
+	"/console/search":  {"q=ENDPOINT"},
 	"/v1/deliveries":   {"webhook_id=ENDPOINT&status=dead"},
 	"/attempt/":        {"with_msg=true"},
 }
