@@ -284,7 +284,7 @@ func TestNothingIsForgotten(t *testing.T) {
 		t.Fatal(err)
 	}
 	// An event that was put off is tried at once where it comes to.
-	known := moved("endpoints.made_in", "outbox.id", "outbox.xid", "outbox.refused", "outbox.refused_at", "outbox.retry_at", "pending.owner")
+	known := moved("endpoints.made_in", "mail_notices.id", "outbox.id", "outbox.xid", "outbox.refused", "outbox.refused_at", "outbox.retry_at", "pending.owner")
 	for _, c := range there {
 		if !known[c] {
 			t.Errorf("PostgreSQL's %s isn't moved", c)
@@ -295,7 +295,7 @@ func TestNothingIsForgotten(t *testing.T) {
 		t.Errorf("PostgreSQL has no %v", known)
 	}
 	// Attempts whose events are gone go with their day's partition.
-	known = moved("outbox.id", "outbox.refused", "outbox.refused_at", "outbox.retry_at", "pending.owner", "events.hash", "orphans.event_key", "orphans.at",
+	known = moved("mail_notices.id", "outbox.id", "outbox.refused", "outbox.refused_at", "outbox.retry_at", "pending.owner", "events.hash", "orphans.event_key", "orphans.at",
 		"events.original_size",                      // the data is moved uncompressed
 		"request_key_log.key", "request_key_log.id") // moved as message_keys
 	for _, c := range sqliteColumns(t, small(t)) {
