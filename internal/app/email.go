@@ -43,7 +43,7 @@ func (a *App) startEmail(ctx context.Context, cfg config.Config, queue storage.M
 	if err != nil {
 		return err
 	}
-	worker, err := mail.Start(ctx, mail.Options{
+	worker := mail.Start(ctx, mail.Options{
 		Sender:   sender,
 		Queue:    queue,
 		Operator: cfg.NotifyEmail,
@@ -51,9 +51,6 @@ func (a *App) startEmail(ctx context.Context, cfg config.Config, queue storage.M
 		Observe:  func(result string) { m.emails.WithLabelValues(result).Inc() },
 		Poll:     poll,
 	})
-	if err != nil {
-		return err
-	}
 	a.stack.push("email", worker.Stop)
 	return nil
 }

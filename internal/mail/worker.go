@@ -58,15 +58,15 @@ type Worker struct {
 }
 
 // Start makes the store keep notices, and starts sending them.
-func Start(ctx context.Context, opt Options) (*Worker, error) {
+func Start(ctx context.Context, opt Options) *Worker {
 	opt.Poll = cmp.Or(opt.Poll, defaultPoll)
 	w := &Worker{opt: opt, done: make(chan struct{})}
 	if err := w.activate(ctx); err != nil {
-		return nil, err
+		w.warn(ctx, "cannot compose email; retrying", err) // a full disk must not prevent the start
 	}
 	ctx, w.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	go w.run(ctx)
-	return w, nil
+	return w
 }
 
 // Stop ends the worker. A message that it interrupts is sent again later.
