@@ -122,6 +122,9 @@ type PortalLinkInput struct {
 	TenantID    string   `json:"tenant_id"`
 	ExpiresIn   int      `json:"expires_in,omitempty"` // seconds; 0: 300
 	Permissions []string `json:"permissions,omitzero"`
+	Theme       string   `json:"theme,omitempty"`      // light, dark or system (default)
+	Layout      string   `json:"layout,omitempty"`     // standalone (default) or embedded
+	ReturnURL   string   `json:"return_url,omitempty"` // a page of your application to link back to
 }
 
 // PortalLink works once, and is shown this once.

@@ -105,7 +105,7 @@ func visit(t *testing.T, store surehook.Store, n int) {
 // common are the pages that the console and a portal have, and an endpoint's.
 func common(hook string) []string {
 	hour := time.Now().UTC().Add(-time.Hour).Format("2006-01-02T15:04")
-	return []string{"/", "/chart", "/chart?window=hour", "/chart?window=week", "/endpoints", "/endpoints/" + hook, "/endpoints/" + hook + "/history", "/chart?endpoint=" + hook, "/chart?window=week&endpoint=" + hook,
+	return []string{"/", "/chart", "/chart?window=hour", "/chart?window=week", "/endpoints", "/endpoints/" + hook, "/endpoints/" + hook + "/history", "/endpoints/" + hook + "?tab=history", "/endpoints/" + hook + "?tab=replay", "/chart?endpoint=" + hook, "/chart?window=week&endpoint=" + hook,
 		"/events", "/events?type=order.*", "/events?type=nothing.*", "/events?subject=nothing", "/events?type=nothing&status=succeeded", "/events?type=nothing.*&since=" + hour,
 		"/events?status=dead", "/events?status=pending", "/events?status=succeeded", "/events?webhook_id=" + hook,
 		"/events?webhook_id=" + hook + "&status=pending", "/events?webhook_id=" + hook + "&status=succeeded", "/dead-letters", "/replays", "/event-types", "/event-types/order.paid", "/sentinels", "/sessions"}

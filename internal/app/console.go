@@ -26,7 +26,7 @@ func (a *App) withConsole(ctx context.Context, cfg config.Config, opt Options, e
 		appToken = nil
 	}
 	c, err := console.New(console.Options{Service: h.Service(), Refused: limits.Refused, AppToken: appToken, OIDC: login, Sessions: e.Store(), NewID: e.NewID, Logger: a.log, Version: opt.Version, Public: cfg.PublicURL, Prefix: a.prefix, TLS: a.tls != nil, Retain: cfg.Retain, Proxies: cfg.TrustedProxies,
-		Theme: console.Theme{Name: cfg.PortalName, Logo: cfg.PortalLogo, Accent: cfg.PortalAccent, Frames: cfg.PortalFrames}})
+		Theme: console.Theme{Name: cfg.PortalName, Logo: cfg.PortalLogo, DarkLogo: cfg.PortalLogoDark, Accent: cfg.PortalAccent, Frames: cfg.PortalFrames}})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -41,6 +41,7 @@ type Config struct {
 	TrustedProxies []netip.Prefix
 	PortalName     string
 	PortalLogo     string
+	PortalLogoDark string
 	PortalAccent   string
 	PortalFrames   []string
 

@@ -97,6 +97,8 @@ var options = []Option{
 		set: func(c *Config, v string) error { c.PortalName = v; return nil }},
 	{Name: "portal-logo", Value: "file", Help: "portal logo: PNG, JPEG, WebP or SVG, up to 256 KiB",
 		set: func(c *Config, v string) error { c.PortalLogo = v; return nil }},
+	{Name: "portal-logo-dark", Value: "file", Help: "portal logo for dark mode; requires portal-logo",
+		set: func(c *Config, v string) error { c.PortalLogoDark = v; return nil }},
 	{Name: "portal-accent", Value: "color", Help: "color of the portal's buttons and menu, such as #1d4ed8; black or white text is chosen for contrast",
 		set: func(c *Config, v string) error { c.PortalAccent = v; return colour(v) }},
 	{Name: "portal-frames", Value: "origin,...", Help: "origins allowed to embed the portal in a frame, such as https://app.example.com; requires HTTPS",

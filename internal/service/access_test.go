@@ -136,6 +136,7 @@ func tenantUseCases(f fixture) []useCase {
 		{"UpdateWebhook", service.UpdateWebhookRequest{hook, service.WebhookPatch{Paused: new(true)}}, write},
 		{"TestWebhook", service.TestWebhookRequest{ByWebhook: hook}, write},
 		{"RotateSecret", service.RotateSecretRequest{ByWebhook: hook}, write},
+		{"RevealSecret", service.ByWebhook{ID: f.idle}, write},
 		{"RevokePreviousSecret", hook, write},
 		{"DeleteWebhook", hook, write},
 	}...)
@@ -191,7 +192,7 @@ func newFixture(t *testing.T, s *service.Service) fixture {
 	f.hook = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Limits: &service.Limits{Attempts: 1}}})).ID
 	f.inbox = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", Target: "pull"}})).ID
 	f.replay = must(s.Replay(ctx, c, service.ReplayRequest{ByWebhook: service.ByWebhook{ID: f.inbox}, Body: service.ReplayInput{Since: new(time.Now().Add(-time.Hour)), Status: "dead", Background: true}})).Replay.ID
-	f.idle = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, EventTypes: service.Optional[[]string]{Set: true, Value: []string{"unused"}}}})).ID
+	f.idle = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Profile: "svix", EventTypes: service.Optional[[]string]{Set: true, Value: []string{"unused"}}}})).ID
 	f.task = must(svix.New(s).StartReplayTask(ctx, c, svix.ReplayTaskRequest{MessagePath: svix.MessagePath{App: "acme", Endpoint: f.idle}, Since: time.Now()})).ID
 	f.sessionCursor = must(s.PullSession(ctx, c, service.PullSessionRequest{BySession: acmeSession})).Page.Next
 	f.sentinel = must(s.CreateSentinel(ctx, c, service.CreateSentinelRequest{Body: service.SentinelInput{TenantID: "acme", Subject: "order:1", SessionID: "agent"}})).ID

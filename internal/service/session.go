@@ -61,7 +61,10 @@ func (s *Service) stands(ctx context.Context, session *surehook.Session) (*sureh
 type PortalLinkInput struct {
 	TenantID    string   `json:"tenant_id" minLength:"1" maxLength:"200" doc:"The tenant's ID."`
 	ExpiresIn   int      `json:"expires_in,omitempty" minimum:"10" maximum:"86400" default:"300" doc:"Seconds until the unused link expires."`
-	Permissions []string `json:"permissions,omitempty" maxItems:"50" doc:"The session's permissions: read (default), webhooks:manage and the custom permissions that event types require."`
+	Permissions []string `json:"permissions,omitempty" maxItems:"50" doc:"The session's permissions: read (default), webhooks:manage, events:pull and the custom permissions that event types require."`
+	Theme       string   `json:"theme,omitempty" enum:"light,dark,system" doc:"The color scheme. Default: system, which follows the browser."`
+	Layout      string   `json:"layout,omitempty" enum:"standalone,embedded" doc:"Use embedded in a frame: it has one row of navigation, and no logo or Sign out button. Default: standalone."`
+	ReturnURL   string   `json:"return_url,omitempty" maxLength:"1000" doc:"An http or https URL of your application. The standalone layout links to it, as does the page of an expired session or a used link."`
 }
 
 // PortalLink is a single-use link. Its URL is relative if Options.Portal is.
@@ -85,7 +88,7 @@ func (l *PortalLink) MakeAbsolute(host string, tls bool) {
 
 // portalPermissions are those that a portal can have beside those that event types
 // require.
-var portalPermissions = []string{surehook.PermRead, surehook.PermWebhooksManage}
+var portalPermissions = []string{surehook.PermRead, surehook.PermWebhooksManage, surehook.PermEventsPull}
 
 // CreatePortalLink creates a portal link.
 func (s *Service) CreatePortalLink(ctx context.Context, c *Principal, in PortalLinkInput) (*PortalLink, error) {
@@ -101,11 +104,14 @@ func (s *Service) CreatePortalLink(ctx context.Context, c *Principal, in PortalL
 	}
 	for i, p := range in.Permissions {
 		if !slices.Contains(portalPermissions, p) && (!permission(p) || slices.Contains(permissions, p)) {
-			return nil, surehook.Invalid(fmt.Sprintf("permissions[%d]", i), "must be read, webhooks:manage or a custom permission such as mail:read")
+			return nil, surehook.Invalid(fmt.Sprintf("permissions[%d]", i), "must be read, webhooks:manage, events:pull or a custom permission such as mail:read")
 		}
 	}
 	if !slices.Contains(perms, surehook.PermRead) {
 		return nil, surehook.Invalid("permissions", "must include read")
+	}
+	if err := checkReturnURL(in.ReturnURL); err != nil {
+		return nil, err
 	}
 	tenant, err := c.tenantID(in.TenantID)
 	if err != nil {
@@ -113,6 +119,10 @@ func (s *Service) CreatePortalLink(ctx context.Context, c *Principal, in PortalL
 	}
 	now := s.now()
 	token := NewToken()
+	linkURL, err := s.portalLinkURL(token, in)
+	if err != nil {
+		return nil, err
+	}
 	link := &surehook.Session{ID: s.e.NewID("ses"), Kind: surehook.SessionLink, Hash: hashToken(token), KeyHash: c.Key.Hash, Tenant: tenant, Permissions: perms,
 		CreatedAt: now, UsedAt: now, ExpiresAt: now.Add(time.Duration(in.ExpiresIn) * time.Second)}
 	a := s.audit(c, "portal_link.create", link.ID, "")
@@ -120,7 +130,5 @@ func (s *Service) CreatePortalLink(ctx context.Context, c *Principal, in PortalL
 	if err := s.store.OpenSession(ctx, link, nil, a); err != nil {
 		return nil, err
 	}
-	out := &PortalLink{}
-	out.URL, out.ExpiresAt = s.opt.Portal+"?token="+token, Timestamp(link.ExpiresAt)
-	return out, nil
+	return &PortalLink{URL: linkURL, ExpiresAt: Timestamp(link.ExpiresAt)}, nil
 }

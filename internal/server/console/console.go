@@ -49,10 +49,11 @@ type Options struct {
 
 // Theme is how tenants see their portal.
 type Theme struct {
-	Name   string   // "Webhooks"
-	Logo   string   // a file, PNG, JPEG, WebP or SVG; empty: none
-	Accent string   // a colour, #rrggbb; empty: ours
-	Frames []string // origins that may show the portal in a frame; empty: none
+	Name     string   // "Webhooks"
+	Logo     string   // a file, PNG, JPEG, WebP or SVG; empty: none
+	DarkLogo string   // replaces Logo in dark mode; empty: none
+	Accent   string   // a colour, #rrggbb; empty: ours
+	Frames   []string // origins that may show the portal in a frame; empty: none
 }
 
 // unnamed is what a portal is called whose platform gives it no name.
@@ -73,6 +74,7 @@ type Console struct {
 	streams  sync.WaitGroup
 	places   places // of the streams
 	logo     []byte
+	darkLogo []byte
 	origin   *http.CrossOriginProtection
 	oidc     *provider
 }
@@ -114,7 +116,7 @@ func New(opt Options) (*Console, error) {
 		}}
 	c.limiter = limiter{now: opt.Now}
 	var err error
-	if c.logo, err = readLogo(opt.Theme.Logo); err != nil {
+	if err = c.readLogos(); err != nil {
 		return nil, err
 	}
 	if opt.Public != nil {
@@ -234,7 +236,7 @@ func (s *site) outside(w http.ResponseWriter, r *http.Request, err error) {
 	if s.later(w, r) {
 		return
 	}
-	to := s.base + "/login"
+	to := s.linkBase(r) + "/login"
 	if r.Method == http.MethodGet && r.URL.Path != s.base && r.URL.Path != s.base+"/" {
 		to += "?next=" + url.QueryEscape(r.URL.RequestURI())
 	}

@@ -126,6 +126,7 @@ func (s *site) endpointRoutes() {
 	s.page("POST", "/endpoints/{id}/authentication", (*visit).saveAuthentication)
 	s.page("GET", "/endpoints/{id}/test", (*visit).testForm)
 	s.page("POST", "/endpoints/{id}/test", (*visit).testEndpoint)
+	s.page("POST", "/endpoints/{id}/secret", (*visit).revealSecret)
 	s.page("POST", "/endpoints/{id}/rotate", (*visit).rotate)
 	s.page("POST", "/endpoints/{id}/revoke-previous", (*visit).revokePrevious)
 	s.page("POST", "/endpoints/{id}/pause", func(v *visit) error { return v.patch(service.WebhookPatch{Paused: new(true)}, "paused") })
@@ -170,7 +171,9 @@ type endpointPage struct {
 	Attempts service.List[attempt]
 	More     string
 	Chart    *chartPart
-	History  *historyPart
+	History  historyPart
+	Tab      string
+	Tabs     []endpointTab
 	Tested   *attempt // just now
 	Secret   string   // just made: shown this once
 	Again    bool     // it was made before, and shown then
@@ -279,36 +282,13 @@ func (v *visit) showEndpoint(status int, p endpointPage) error {
 	if p.Lane, err = call(v, v.svc.GetWebhookQueue, p.Endpoint.ref()); err != nil {
 		return err
 	}
-	if p.Pending, err = call(v, v.svc.CountPending, p.Endpoint.ref()); err != nil {
-		return err
-	}
 	p.now = v.now()
-	if err := p.filterAttempts(v); err != nil {
+	p.chooseTab(v)
+	if err := p.loadTab(v); err != nil {
 		return err
 	}
 	if p.FilterProblem != "" {
 		status = http.StatusBadRequest
-	}
-	if err := p.pulled(v); err != nil {
-		return err
-	}
-	if err := p.loadSkipped(v); err != nil {
-		return err
-	}
-	p.latest(v)
-	if p.Since, err = v.missingSince(p.Endpoint); err != nil {
-		return err
-	}
-	if v.r.URL.Query().Get("chart") != "" {
-		c, err := v.sums(p.Endpoint.ID, windowOf(v.r.URL.Query().Get("window")))
-		if err != nil {
-			return err
-		}
-		h, err := v.historyOf(p.Endpoint.ID)
-		if err != nil {
-			return err
-		}
-		p.Chart, p.History = &c, &h
 	}
 	return v.showAs(status, "endpoint.html", p)
 }

@@ -20,6 +20,7 @@ type expressionsPage struct {
 	Event             string // the Reference of a stored event; empty selects the example
 	Type, Data        string
 	Subjects          string
+	Selected          *selectedEvent // nil for the example
 	Preview           *service.PreviewResult
 	Problem           string
 	Problems          map[string]string
@@ -71,8 +72,42 @@ func (v *visit) showExpressions(status int, p expressionsPage) error {
 	if v.r.Method != http.MethodPost {
 		p.chooseDefaultEvent()
 	}
+	if v.r.URL.Query().Has("event") { // the list of events asks for another one's data
+		p.Event = v.query("event")
+	}
+	if err := p.loadSelected(v); err != nil {
+		return err
+	}
 	p.Types = append(p.Types, operationalTypes()...)
 	return v.showAs(status, "endpoint-expressions.html", p)
+}
+
+// selectedEvent is the stored event that the preview uses.
+type selectedEvent struct {
+	Data        string
+	Cut         bool
+	Unavailable string // why there is no data to show
+}
+
+func (p *expressionsPage) loadSelected(v *visit) error {
+	if p.Event == "" {
+		return nil
+	}
+	chosen, _ := url.ParseQuery(p.Event) // the service rejects a missing ID
+	e, err := call(v, v.svc.GetEvent, service.ByEvent{ID: chosen.Get("event_id"), TenantID: chosen.Get("tenant_id")})
+	_, refused := invalidInput(err)
+	switch {
+	case refused, e.Erased:
+		p.Selected = &selectedEvent{Unavailable: "This event’s data is not available."}
+	case err != nil:
+		return err
+	case e.DataUnavailable != "":
+		p.Selected = &selectedEvent{Unavailable: "You do not have access to the data of this event type."}
+	default:
+		text := editableJSON(e.Data)
+		p.Selected = &selectedEvent{Data: strings.ToValidUTF8(text[:min(len(text), shownData)], "\uFFFD"), Cut: len(text) > shownData}
+	}
+	return nil
 }
 
 func (p *expressionsPage) chooseDefaultEvent() {

@@ -378,6 +378,9 @@ func (w world) paths(base string) []string {
 		"/events", "/events/" + w.event, "/events/nothing", "/dead-letters", "/sentinels", "/sentinels/" + w.watch, "/sentinels?status=paused", "/sessions", "/sessions/agent", "/endpoints/" + w.inbox,
 		"/endpoints/" + w.inbox + "/edit", "/replays", "/replays/" + w.replay, "/event-types", "/event-types/order.paid", "/nothing",
 		"/endpoints/" + w.well + "/test", "/endpoints/" + w.well + "/expressions", "/endpoints/" + w.well + "/authentication", w.attempt}
+	for _, tab := range []string{"history", "settings", "signing", "replay"} {
+		all = append(all, "/endpoints/"+w.well+"?tab="+tab)
+	}
 	if base == "/console" {
 		all = append(all, "/search", "/search?q=a", "/tenants", "/tenants/acme", "/partners", "/keys", "/audit", "/system")
 	}

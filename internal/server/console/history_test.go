@@ -47,7 +47,7 @@ func TestHistory(t *testing.T) {
 				t.Errorf("it lacks %q: %s", want, page)
 			}
 		}
-		if whole := words(b.get("/console/endpoints/" + id + "?chart=1").Body); !strings.Contains(whole, "Previous secret revoked.") {
+		if whole := words(b.get("/console/endpoints/" + id + "?tab=history").Body); !strings.Contains(whole, "Previous secret revoked.") {
 			t.Error("without JavaScript there is no history")
 		}
 		p := s.portal("acme", "read")

@@ -116,7 +116,8 @@ func (s *site) login(w http.ResponseWriter, r *http.Request) {
 // showLink asks to go on: whoever only looks at a link, as mail programs do, must not
 // use it up.
 func (s *site) showLink(w http.ResponseWriter, r *http.Request) {
-	s.render(w, r, http.StatusOK, "portal-open.html", r.URL.Query().Get("token"))
+	q := r.URL.Query()
+	s.render(w, withLook(r, linkLook(q)), http.StatusOK, "portal-open.html", linkPage{Token: q.Get("token"), SealedReturn: q.Get("return")})
 }
 
 // over tells that there is no session: in a frame, the page around it brings the next.
@@ -130,11 +131,12 @@ func (s *site) takeLink(w http.ResponseWriter, r *http.Request) {
 		s.refuse(w, r, errForm)
 		return
 	}
-	login, err := s.logins.WithLink(r.Context(), r.PostFormValue("token"))
+	token := r.PostFormValue("token")
+	r = withLook(r, linkLook(r.PostForm))
+	login, err := s.logins.WithLink(r.Context(), token)
 	switch code := surehook.CodeOf(err); {
 	case err == nil:
-		s.setCookie(w, login.Token, login.Lifetime)
-		http.Redirect(w, r, s.linkBase(withTag(r, tenantTag(login.Tenant)))+"/", http.StatusSeeOther) //nolint:gosec // a path of this site
+		s.enterPortal(w, r, login)
 	case code == surehook.NotFound, code == surehook.Unauthorized:
 		s.over(w, r)
 	default:

@@ -112,7 +112,7 @@ func TestWhyItFailed(t *testing.T) {
 		b := s.signIn(adminKey)
 		since := func(why string) {
 			t.Helper()
-			m := regexp.MustCompile(`id="r-since" name="since" type="datetime-local" value="([^"]*)"`).FindStringSubmatch(b.get("/console/endpoints/" + hook).Body)
+			m := regexp.MustCompile(`id="r-since" name="since" type="datetime-local" value="([^"]*)"`).FindStringSubmatch(b.get("/console/endpoints/" + hook + "?tab=replay").Body)
 			if m == nil {
 				t.Fatal(b.last)
 			}

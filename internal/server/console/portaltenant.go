@@ -21,7 +21,7 @@ var errSessionReplaced = errors.New("the portal session belongs to another tenan
 
 type tenantTagKey struct{}
 
-var taggedPath = regexp.MustCompile(`^/t/([0-9a-f]{16})/`)
+var taggedPath = regexp.MustCompile(`^/t/([0-9a-f]{16})(?:-(light|dark))?(-embedded)?/`)
 
 func tenantTag(tenant string) string {
 	sum := sha256.Sum256([]byte(tenant))
@@ -37,7 +37,7 @@ func withTag(r *http.Request, tag string) *http.Request {
 	return r.WithContext(context.WithValue(r.Context(), tenantTagKey{}, tag))
 }
 
-// extractTenantTag moves the tag from a portal request's path to its context.
+// extractTenantTag moves the tag and the look from a portal request's path to its context.
 func (c *Console) extractTenantTag(r *http.Request) *http.Request {
 	base := c.opt.Prefix + "/portal"
 	rest, inPortal := strings.CutPrefix(r.URL.Path, base)
@@ -52,6 +52,7 @@ func (c *Console) extractTenantTag(r *http.Request) *http.Request {
 	untagged.Path = strings.Replace(untagged.Path, base+match[0], base+"/", 1)
 	untagged.RawPath = strings.Replace(untagged.RawPath, base+match[0], base+"/", 1)
 	r = withTag(r, match[1])
+	r = withLook(r, look{Scheme: match[2], Embedded: match[3] != ""})
 	r.URL = &untagged
 	return r
 }
@@ -73,7 +74,7 @@ func (s *site) bindTenant(r *http.Request, session *surehook.Session) (*http.Req
 // linkBase is the start of the links, forms and redirects in the response to r.
 func (s *site) linkBase(r *http.Request) string {
 	if tag := requestTag(r); tag != "" {
-		return s.base + "/t/" + tag
+		return s.base + "/t/" + tag + requestLook(r).suffix()
 	}
 	return s.base
 }

@@ -94,6 +94,8 @@ type view struct {
 	Portal  bool
 	Theme   Theme
 	HasLogo bool
+	Look    look
+	Return  string // the portal link's return URL
 	Version string
 	Path    string
 	Form    string // the token that goes with each form
@@ -147,6 +149,7 @@ func (v view) With(data any) view {
 
 func (s *site) view(r *http.Request, data any) view {
 	return view{Prefix: s.opt.Prefix, Base: s.linkBase(r), root: s.base, Portal: s.portal(), Theme: s.opt.Theme, HasLogo: len(s.logo) > 0, Version: s.opt.Version, Path: r.URL.Path,
+		Look: requestLook(r), Return: s.returnURL(r),
 		Done: done[r.URL.Query().Get("done")], Data: data}
 }
 

@@ -7,7 +7,8 @@ import "net/http"
 func (s *site) routes() {
 	s.mux.HandleFunc("GET "+s.base+"/static/{file}", s.static)
 	s.mux.HandleFunc("GET "+s.base+"/theme.css", s.themeCSS)
-	s.mux.HandleFunc("GET "+s.base+"/logo", s.logoFile)
+	s.mux.HandleFunc("GET "+s.base+"/logo", s.logoFile(s.logo))
+	s.mux.HandleFunc("GET "+s.base+"/logo-dark", s.logoFile(s.darkLogo))
 	s.mux.HandleFunc("GET "+s.base, func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, s.base+"/", http.StatusMovedPermanently)
 	})

@@ -24,7 +24,11 @@ func (s *site) cookie() string {
 // another site is the one case in which a cookie goes along with requests from
 // there; the forms' own token stands behind it.
 func (s *site) setCookie(w http.ResponseWriter, token string, lasts time.Duration) {
-	c := &http.Cookie{Name: s.cookie(), Value: token, Path: s.base, HttpOnly: true, SameSite: http.SameSiteStrictMode, MaxAge: int(lasts.Seconds()),
+	s.writeCookie(w, s.cookie(), token, lasts)
+}
+
+func (s *site) writeCookie(w http.ResponseWriter, name, token string, lasts time.Duration) {
+	c := &http.Cookie{Name: name, Value: token, Path: s.base, HttpOnly: true, SameSite: http.SameSiteStrictMode, MaxAge: int(lasts.Seconds()),
 		Secure: s.opt.TLS || s.opt.Public != nil && s.opt.Public.Scheme == "https"}
 	if token == "" {
 		c.MaxAge = -1

@@ -25,8 +25,8 @@ func TestSvixApplicationsInTheConsoleAndPortal(t *testing.T) {
 	b.sees(b.get("/console/endpoints"), 200, "hook-uid", ">shop-uid</a>")
 	b.sees(b.get(page+"/edit"), 200, "applies at once")
 	b.post(page, "url", url+"/new", "envelope", "payload", "other_types", "odd..name")
-	b.sees(b.get(page), 200, "hook-uid", "odd..name")
-	b.sees(b.get(page+"?chart=1"), 200, "Changed: URL")
+	b.sees(b.get(page+"?tab=settings"), 200, "hook-uid", "odd..name")
+	b.sees(b.get(page+"?tab=history"), 200, "Changed: URL")
 
 	s.portal(app, "read", "webhooks:manage").post("/portal/endpoints", "url", url)
 	items := s.rest("GET", "/v1/webhooks", "")["items"].([]any)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf16"
 
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/internal/service"
@@ -36,6 +37,9 @@ func (v *visit) showTestForm(status int, p testPage) (err error) {
 		return err
 	}
 	types = append(types, operationalTypes()...)
+	if v.r.Method == http.MethodGet && !v.r.URL.Query().Has("type") {
+		p.Type = v.exampleType(p.Endpoint, types)
+	}
 	example := `{"message": "hello"}`
 	for _, t := range types {
 		if t.Name == p.Type {
@@ -46,6 +50,20 @@ func (v *visit) showTestForm(status int, p testPage) (err error) {
 		p.Data = example
 	}
 	return v.showAs(status, "endpoint-test.html", p)
+}
+
+// exampleType returns the first type that has an example, that the endpoint subscribes to
+// and that the session may send. It is empty if there is none.
+func (v *visit) exampleType(e endpoint, types []eventType) string {
+	for _, t := range types {
+		if t.Requires != "" && !v.may(t.Requires) {
+			continue
+		}
+		if len(t.Example) > 0 && accept.MatchesType(e.EventTypes, t.Name) {
+			return t.Name
+		}
+	}
+	return ""
 }
 
 // editableJSON indents a value and writes invisible characters as JSON escapes, so

@@ -14,6 +14,20 @@ var colour = regexp.MustCompile(`^#[0-9a-fA-F]{6}$`)
 
 const maxLogo = 256 << 10
 
+func (c *Console) readLogos() (err error) {
+	theme := c.opt.Theme
+	if theme.DarkLogo != "" && theme.Logo == "" {
+		return errors.New("portal-logo-dark requires portal-logo")
+	}
+	if c.logo, err = readLogo(theme.Logo); err != nil {
+		return err
+	}
+	if c.darkLogo, err = readLogo(theme.DarkLogo); err != nil {
+		return fmt.Errorf("portal-logo-dark: %w", err)
+	}
+	return nil
+}
+
 func readLogo(path string) ([]byte, error) {
 	if path == "" {
 		return nil, nil
@@ -74,12 +88,14 @@ func luminance(c string) float64 {
 	return 0.2126*part(1) + 0.7152*part(3) + 0.0722*part(5)
 }
 
-func (s *site) logoFile(w http.ResponseWriter, r *http.Request) {
-	if !s.portal() || len(s.logo) == 0 {
-		http.NotFound(w, r)
-		return
+func (s *site) logoFile(logo []byte) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if !s.portal() || len(logo) == 0 {
+			http.NotFound(w, r)
+			return
+		}
+		w.Header().Set("Content-Type", logoType(logo))
+		w.Header().Set("Cache-Control", "max-age=3600")
+		_, _ = w.Write(logo) // the reader may have gone
 	}
-	w.Header().Set("Content-Type", logoType(s.logo))
-	w.Header().Set("Cache-Control", "max-age=3600")
-	_, _ = w.Write(s.logo) // the reader may have gone
 }

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 	"html/template"
 	"maps"
@@ -65,7 +66,7 @@ func (g glossary) funcs(portal bool) template.FuncMap {
 		}
 		return name
 	}
-	return template.FuncMap{"reason": g.reason, "advice": g.advice, "why": g.why, "status": status}
+	return template.FuncMap{"reason": g.reason, "advice": g.advice, "testAdvice": g.testAdvice, "why": g.why, "status": status}
 }
 
 // reason says what an outcome's code means.
@@ -87,6 +88,20 @@ func (g glossary) reason(code any, status int) string {
 
 // advice says what to do about it.
 func (g glossary) advice(code any) string { return g[fmt.Sprint(code)].then }
+
+// adviceForTests replaces advice that assumes a delivery, because a test has none to replay.
+var adviceForTests = map[string]string{
+	"filter_failed":     "Send a test whose data has the fields that the filter reads, or correct the filter.",
+	"transform_failed":  "Send a test whose data has the fields that the transform reads, or correct the transform.",
+	"status_410":        "Check that the URL is current and that the receiver accepts requests, then send another test.",
+	"payload_too_large": "Send a test with less data.",
+	"crashed":           "Send another test.",
+}
+
+// testAdvice says what to do after a failed test.
+func (g glossary) testAdvice(code any) string {
+	return cmp.Or(adviceForTests[fmt.Sprint(code)], g.advice(code))
+}
 
 // disabledBecause says why an endpoint is disabled, and what ends that.
 var disabledBecause = map[string]said{

@@ -90,7 +90,7 @@ func TestEveryRouteChecksTheRateBeforeTheBody(t *testing.T) {
 	s := newSite(t, func(c *config.Config) { c.KeyRate = 3 })
 	user, cookies := s.signIn(`{"permissions":["read","admin","events:write","events:pull","webhooks:manage"]}`, "")
 	for _, route := range s.writeRoutes() {
-		if strings.Contains(route, "/portal/sessions/") { // a portal never has events:pull
+		if strings.Contains(route, "/portal/sessions/") { // this portal lacks events:pull
 			continue
 		}
 		status := http.StatusContinue

@@ -20,6 +20,7 @@ var (
 	UpdateWebhook        = declare(Spec{ID: "updateWebhook", Access: manage, Outbound: endpointLookup})
 	DeleteWebhook        = declare(Spec{ID: "deleteWebhook", Access: manage})
 	RotateSecret         = declare(Spec{ID: "rotateSecret", Access: manage, RefusesEmptyText: true}) // a generated secret would lock out the receiver
+	RevealSecret         = declare(Spec{ID: "revealSecret", Access: manage})
 	RevokePreviousSecret = declare(Spec{ID: "revokePreviousSecret", Access: manage})
 	TestWebhook          = declare(Spec{ID: "testWebhook", Access: manage, Outbound: Outbound{Limit: Tests}})
 	WebhookSkipped       = declare(Spec{ID: "webhookSkipped", Access: read})

@@ -16,7 +16,7 @@ import (
 // unmeasured lists the routes that are not requested, with the reasons.
 var unmeasured = map[string]string{
 	`/live$`: "a stream that repeats /v1/overview",
-	`/static/|/logo$|/login$|^/(console|portal|docs|healthz|readyz|metrics)$`: "files, redirects and forms that do not read the store, and probes",
+	`/static/|/logo(-dark)?$|/login$|^/(console|portal|docs|healthz|readyz|metrics)$`: "files, redirects and forms that do not read the store, and probes",
 	`/sentinels/\{|/sentinel-providers/.`:                                     "not covered: the test's data has no sentinel",
 }
 

@@ -48,6 +48,30 @@
   }
   small.addEventListener("change", menu);
 
+  // A list's filters get a button that collapses them. The style sheet applies it on phones.
+  function filters() {
+    for (const form of document.querySelectorAll('form.filter[method="get"]')) {
+      const inputs = Array.from(form.querySelectorAll("input:not([type=hidden]), select"));
+      if (inputs.length < 2) continue;
+      const active = inputs.filter(function (input) { return input.value; }).length;
+      const toggle = document.createElement("button");
+      toggle.type = "button";
+      toggle.className = "filter-toggle";
+      toggle.textContent = active ? "Filters (" + active + ")" : "Filters";
+      toggle.ariaExpanded = "false";
+      toggle.addEventListener("click", function () { toggle.ariaExpanded = String(toggle.ariaExpanded === "false"); });
+      form.before(toggle);
+    }
+  }
+
+  // The server does not see a URL's fragment, so the link of each other tab holds its anchors.
+  function followAnchor() {
+    const anchor = document.getElementById(location.hash.slice(1));
+    const tab = anchor && anchor.closest(".page-tabs a");
+    if (tab) location.replace(tab.href + location.hash);
+  }
+  addEventListener("hashchange", followAnchor);
+
   document.addEventListener("click", function (e) {
     const b = e.target.closest("[data-copy]");
     if (!b) return;
@@ -95,7 +119,9 @@
 
   document.documentElement.classList.add("js");
   function start() {
+    followAnchor();
     menu();
+    filters();
     times(document);
     fields();
     const go = document.querySelector("form[data-submit]");
