@@ -114,5 +114,10 @@ lint-new: lint-install ## lint the code added since LINT_BASE, tests included
 docs: ## regenerate the reference tables in docs/
 	SUREHOOK_UPDATE_DOCS=1 $(GO) test -count=1 -p 1 -run 'AreDocumented$$' ./internal/... ./deploy
 
+.PHONY: screenshots
+screenshots: ## regenerate the manual's screenshots
+	$(GO) test -pgo=off -count=1 -run '^TestBrowserManualScreenshots$$' ./internal/server/console
+	cp artifacts/console/manual/*.png docs/
+
 clean: ## remove build output
 	rm -rf bin dist artifacts

@@ -28,6 +28,9 @@ func (p *endpointPage) chooseTab(v *visit) {
 	if v.r.Method == http.MethodPost {
 		result = path.Base(v.r.URL.Path)
 	}
+	if result == "endpoints" && !p.Endpoint.Pulled() { // just created; an inbox's overview shows how to pull
+		result = "saved"
+	}
 	p.Tab = endpointTabs[0].Name
 	for _, tab := range endpointTabs {
 		if tab.Name == "signing" && p.Endpoint.Pulled() {

@@ -2,6 +2,7 @@ package console_test
 
 import (
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -9,6 +10,8 @@ import (
 
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
+
+var settingsTab = regexp.MustCompile(`/console/endpoints/\w+\?tab=settings`)
 
 func TestFormsLeadToTheirEndpointTab(t *testing.T) {
 	s := lite(t)
@@ -41,7 +44,7 @@ func TestPortalRevealsOnlySvixSecrets(t *testing.T) {
 	b.sees(p, http.StatusOK, "Reveal secret")
 	b.lacks(p, "only once", secret)
 	b.sees(b.post(page+"/secret"), http.StatusOK, strings.ReplaceAll(secret, "+", "&#43;"))
-	if audit := s.ask("GET", "/v1/audit", "").Body.String(); !strings.Contains(audit, "webhook.read_secret") {
+	if audit := s.ask("GET", "/v1/audit-log", "").Body.String(); !strings.Contains(audit, "webhook.read_secret") {
 		t.Errorf("the audit log has no entry: %s", audit)
 	}
 

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -20,7 +21,7 @@ type expressionsPage struct {
 	Event             string // the Reference of a stored event; empty selects the example
 	Type, Data        string
 	Subjects          string
-	Selected          *selectedEvent // nil for the example
+	Selected          *selectedEvent // nil if the form itself holds the data
 	Preview           *service.PreviewResult
 	Problem           string
 	Problems          map[string]string
@@ -82,7 +83,7 @@ func (v *visit) showExpressions(status int, p expressionsPage) error {
 	return v.showAs(status, "endpoint-expressions.html", p)
 }
 
-// selectedEvent is the stored event that the preview uses.
+// selectedEvent is the event that the preview uses.
 type selectedEvent struct {
 	Data        string
 	Cut         bool
@@ -91,6 +92,7 @@ type selectedEvent struct {
 
 func (p *expressionsPage) loadSelected(v *visit) error {
 	if p.Event == "" {
+		p.selectCatalogExample()
 		return nil
 	}
 	chosen, _ := url.ParseQuery(p.Event) // the service rejects a missing ID
@@ -104,10 +106,26 @@ func (p *expressionsPage) loadSelected(v *visit) error {
 	case e.DataUnavailable != "":
 		p.Selected = &selectedEvent{Unavailable: "You do not have access to the data of this event type."}
 	default:
-		text := editableJSON(e.Data)
-		p.Selected = &selectedEvent{Data: strings.ToValidUTF8(text[:min(len(text), shownData)], "\uFFFD"), Cut: len(text) > shownData}
+		p.Selected = selectData(e.Data)
 	}
 	return nil
+}
+
+// selectCatalogExample shows the data that an empty Data field stands for.
+func (p *expressionsPage) selectCatalogExample() {
+	if p.Data != "" {
+		return
+	}
+	for _, t := range p.Types {
+		if t.Name == p.Type {
+			p.Selected = selectData(t.Example)
+		}
+	}
+}
+
+func selectData(data json.RawMessage) *selectedEvent {
+	text := editableJSON(data)
+	return &selectedEvent{Data: strings.ToValidUTF8(text[:min(len(text), shownData)], "\uFFFD"), Cut: len(text) > shownData}
 }
 
 func (p *expressionsPage) chooseDefaultEvent() {

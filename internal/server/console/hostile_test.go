@@ -115,7 +115,7 @@ func TestSecretsAreShownOnce(t *testing.T) {
 		if n := len(s.rest("GET", "/v1/webhooks", "")["items"].([]any)); n != 1 {
 			t.Errorf("a reload made %d endpoints", n)
 		}
-		for _, path := range []string{"/console/endpoints/" + id, "/console/endpoints/" + id + "/edit", "/console/endpoints", "/console/keys", "/console/audit", "/console/"} {
+		for _, path := range []string{"/console/endpoints/" + id, "/console/endpoints/" + id + "?tab=signing", "/console/endpoints/" + id + "/edit", "/console/endpoints", "/console/keys", "/console/audit", "/console/"} {
 			p := b.get(path)
 			for _, s := range []string{secret, second, key, adminKey, "whsec_"} {
 				if strings.Contains(withoutBarePrefix.Replace(p.Body), s) {
@@ -124,7 +124,7 @@ func TestSecretsAreShownOnce(t *testing.T) {
 			}
 		}
 		s.rest("PATCH", "/v1/webhooks/"+id, `{"headers":{"Authorization":"Bearer receivers-header"}}`)
-		if p := b.get("/console/endpoints/" + id); strings.Contains(p.Body, "receivers-") || !strings.Contains(p.Body, "Authorization: ") || !strings.Contains(p.Body, "/in?…") {
+		if p := b.get("/console/endpoints/" + id + "?tab=settings"); strings.Contains(p.Body, "receivers-") || !strings.Contains(p.Body, "Authorization: ") || !strings.Contains(p.Body, "/in?…") {
 			t.Error("the endpoint's page holds what its receiver keeps secret, or doesn't say that it is there")
 		}
 		reader := s.signIn(s.key("", "read"))

@@ -230,6 +230,6 @@ func TestEndpointsByState(t *testing.T) {
 		b.sees(b.get("/console/endpoints?search=HOOKS/IN&state=failing"), http.StatusOK, "/endpoints/"+w.failing, `value="HOOKS/IN"`, why)
 		b.sees(b.get("/console/endpoints?search=shop&state=failing"), http.StatusOK, "No matching endpoints")
 		b.sees(b.get("/console/system"), http.StatusOK, ">this node<", "Busiest endpoints", "/endpoints/"+w.failing, "open</b> since <time")
-		b.sees(b.get("/console/endpoints/"+w.failing), http.StatusOK, "the circuit breaker is", "since <time", "probe")
+		b.sees(b.get("/console/endpoints/"+w.failing+"?tab=settings"), http.StatusOK, "the circuit breaker is", "since <time", "probe")
 	})
 }

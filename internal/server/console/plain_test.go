@@ -46,10 +46,11 @@ func TestFinalActionsAsk(t *testing.T) {
 	key := s.rest("POST", "/v1/keys", `{"permissions":["read"],"name":"the night shift"}`)["id"].(string)
 	b := s.signIn(adminKey)
 	for page, actions := range map[string][]string{"/keys": {"/" + key + "/revoke"}, "/tenants/acme": {"/delete"}, "/partners": {"/north/delete"}, "/event-types/order.paid": {"/delete"},
-		"/endpoints/" + w.well: {"/revoke-previous", "/delete"}, "/sentinels/" + w.watch: {"/delete"}, "/sessions/agent": {"/close"}} {
-		page = "/console" + page
+		"/endpoints/" + w.well + "?tab=signing": {"/revoke-previous"}, "/endpoints/" + w.failing + "?tab=settings": {"/delete"}, "/sentinels/" + w.watch: {"/delete"}, "/sessions/agent": {"/close"}} {
+		tab := "/console" + page
+		page, _, _ = strings.Cut(tab, "?")
 		for _, action := range actions {
-			_, form, _ := strings.Cut(b.get(page).Body, page+action+`"`)
+			_, form, _ := strings.Cut(b.get(tab).Body, page+action+`"`)
 			if form, _, _ = strings.Cut(form, "</form>"); !strings.Contains(form, `name="sure" value="yes" required`) {
 				t.Errorf("%s%s has no box to tick: %s", page, action, form)
 			}
@@ -113,7 +114,8 @@ func TestAPartnersEndpoint(t *testing.T) {
 	b := s.signIn(adminKey)
 	for _, more := range [][]string{{"url", "http://127.0.0.1:9/x"}, {"target", "pull"}} {
 		b.sees(b.get("/console/endpoints/new"), http.StatusOK, `name="partner_id"`)
-		b.sees(b.post("/console/endpoints", append(more, "partner_id", "north")...), http.StatusCreated, "<dt>Scope</dt><dd>partner north</dd>")
+		b.sees(b.post("/console/endpoints", append(more, "partner_id", "north")...), http.StatusCreated)
+		b.sees(b.get(settingsTab.FindString(b.last)), http.StatusOK, "<dt>Scope</dt><dd>partner north</dd>")
 	}
 	b.get("/console/endpoints/new")
 	b.sees(b.post("/console/endpoints", "url", "http://127.0.0.1:9/x", "partner_id", "north", "tenant_id", "acme"), http.StatusBadRequest, "not to both", `name="partner_id" maxlength="200" spellcheck="false" value="north"`)

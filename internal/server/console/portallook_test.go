@@ -35,6 +35,13 @@ func (b *browser) follow(link string) answer {
 	return b.do("POST", "/portal/open", form)
 }
 
+// holds is sees for the whole document, including its head and sidebar.
+func (b *browser) holds(p answer, status int, texts ...string) {
+	b.s.t.Helper()
+	p.Body = "<main" + p.Body
+	b.sees(p, status, texts...)
+}
+
 // brand gives the portal a name and two logos of 200 × 40 px.
 func brand(t *testing.T) func(*console.Options) {
 	t.Helper()
@@ -59,18 +66,18 @@ func TestPortalLookLastsBeyondTheSession(t *testing.T) {
 	const dark = `name="color-scheme" content="dark"`
 	b.get(home + "endpoints/" + hook)
 	p := b.post(home + "endpoints/" + hook + "/pause")
-	b.sees(p, http.StatusOK, dark, `class="embedded"`, "Endpoint paused", `href="`+home+`events"`)
+	b.holds(p, http.StatusOK, dark, `class="embedded"`, "Endpoint paused", `href="`+home+`events"`)
 	b.lacks(p, "Sign out", `class="brand"`)
 
 	p = b.follow(s.portalLink(`"theme":"light"`))
-	b.sees(p, http.StatusOK, `name="color-scheme" content="light"`, "Sign out")
+	b.holds(p, http.StatusOK, `name="color-scheme" content="light"`, "Sign out")
 	b.lacks(p, "dark.css")
-	b.sees(b.get(home), http.StatusOK, dark)
+	b.holds(b.get(home), http.StatusOK, dark)
 	s.leap(time.Hour)
-	b.sees(b.get(home), http.StatusUnauthorized, dark, "Your session has expired")
+	b.holds(b.get(home), http.StatusUnauthorized, dark, "Your session has expired")
 
 	svix := s.portalLink(`"expires_in":7200`) + "&darkMode=true&hideNavigation=true"
-	b.sees(b.follow(svix), http.StatusOK, dark, `class="embedded"`)
+	b.holds(b.follow(svix), http.StatusOK, dark, `class="embedded"`)
 }
 
 func TestPortalReturnURL(t *testing.T) {
@@ -80,20 +87,20 @@ func TestPortalReturnURL(t *testing.T) {
 	link := s.portalLink(options)
 	b := s.browser()
 	p := b.follow(link)
-	b.sees(p, http.StatusOK, back, "Back to the application")
-	b.sees(b.post(p.URL.Path+"logout"), http.StatusUnauthorized, back)
-	b.sees(s.browser().follow(link), http.StatusUnauthorized, back)
+	b.holds(p, http.StatusOK, back, "Back to the application")
+	b.holds(b.post(p.URL.Path+"logout"), http.StatusUnauthorized, back)
+	b.holds(s.browser().follow(link), http.StatusUnauthorized, back)
 
 	_, sealed, _ := strings.Cut(link, "&return=")
 	for _, forged := range []string{"", "&return=" + sealed, "&return=https://app.example.com/", "&return_url=https://app.example.com/"} {
 		p = b.follow(s.portalLink(`"theme":"system"`) + forged)
-		b.sees(p, http.StatusOK, "Sign out")
+		b.holds(p, http.StatusOK, "Sign out")
 		b.lacks(p, "app.example.com")
 	}
 
 	home := b.follow(s.portalLink(options)).URL.Path
 	s.leap(9 * time.Hour)
-	b.sees(b.get(home+"events"), http.StatusUnauthorized, back)
+	b.holds(b.get(home+"events"), http.StatusUnauthorized, back)
 }
 
 func TestPortalLinkOptionsAreValidated(t *testing.T) {
@@ -118,8 +125,8 @@ func TestPortalOffersInboxesOnlyWithPull(t *testing.T) {
 	b := s.portal("acme", "read", "webhooks:manage")
 	b.lacks(b.get("/portal/endpoints/new"), "to-inbox")
 	b = s.portal("acme", "read", "webhooks:manage", "events:pull")
-	b.sees(b.get("/portal/endpoints/new"), http.StatusOK, "to-inbox")
-	b.sees(b.post("/portal/endpoints", "target", "pull"), http.StatusCreated, "Inbox")
+	b.holds(b.get("/portal/endpoints/new"), http.StatusOK, "to-inbox")
+	b.holds(b.post("/portal/endpoints", "target", "pull"), http.StatusCreated, "Inbox")
 }
 
 func TestBrowserPortalLogosFit(t *testing.T) {

@@ -93,7 +93,7 @@ func TestSnippetsVerifyDeliveriesAndCopiedCommands(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b.get("/portal/endpoints/" + id)
+		b.get("/portal/endpoints/" + id + "?tab=signing")
 		program := "package main\nimport (\"encoding/json\"; \"os\")\n" + b.codeBlock("verify-go") + goDriver
 		if err := os.WriteFile(filepath.Join(dir, "main.go"), []byte(program), 0o600); err != nil {
 			t.Fatal(err)

@@ -20,14 +20,15 @@ func TestBrowserShowsLimitAndWaitingReason(t *testing.T) {
 		return s.rest("GET", "/v1/webhooks/"+hook+"/lane", "")["waiting_reason"] == "concurrency"
 	})
 	portal := s.portal("acme")
-	portal.sees(portal.get("/portal/endpoints/"+hook), 200, reason, "Up to 1 request")
+	portal.sees(portal.get("/portal/endpoints/"+hook), 200, reason)
+	portal.sees(portal.get("/portal/endpoints/"+hook+"?tab=settings"), 200, "Up to 1 request")
 	for name, path := range map[string]string{"endpoint": "/endpoints/" + hook, "event": "/events/" + event, "system": "/system"} {
 		b.open("/console" + path)
 		b.see(reason)
 		b.picture("waiting-" + name)
 	}
 	s.rest("PATCH", "/v1/webhooks/"+hook, `{"concurrency":0}`)
-	portal.sees(portal.get("/portal/endpoints/"+hook), 200, "Automatic; the current limit is")
+	portal.sees(portal.get("/portal/endpoints/"+hook+"?tab=settings"), 200, "Automatic; the current limit is")
 }
 
 func TestFormKeepsALegacyCapUntilItIsCleared(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 var unmeasured = map[string]string{
 	`/live$`: "a stream that repeats /v1/overview",
 	`/static/|/logo(-dark)?$|/login$|^/(console|portal|docs|healthz|readyz|metrics)$`: "files, redirects and forms that do not read the store, and probes",
-	`/sentinels/\{|/sentinel-providers/.`:                                     "not covered: the test's data has no sentinel",
+	`/sentinels/\{|/sentinel-providers/.`:                                             "not covered: the test's data has no sentinel",
 }
 
 // parameters says which of a tenant's values fills a path parameter. The first match counts.
@@ -42,6 +42,7 @@ var filters = map[string][]string{
 		"webhook_id={endpoint}&status=pending", "webhook_id={endpoint}&status=succeeded", "tenant_id={tenant}", "tenant_id={tenant}&status=pending",
 		"search=absent&since={since}", "search=absent&tenant_id={tenant}&status=pending", "id={event}&tenant_id={tenant}"},
 	`^/console/search$`:            {"q={event}"},
+	`/endpoints/{id}$`:             {"tab=history", "tab=replay"},
 	`^/v1/deliveries$`:             {"webhook_id={endpoint}", "webhook_id={endpoint}&status=succeeded", "webhook_id={endpoint}&status=dead"},
 	`^/v1/dead-letters$`:           {"tenant_id={tenant}", "webhook_id={endpoint}", "data=true"},
 	`^/(v1|console)/tenants$`:      {"search={tenant}"},

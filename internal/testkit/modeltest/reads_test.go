@@ -27,6 +27,7 @@ var queries = map[string][]string{
 	"/v1/dead-letters": {"data=true"},
 	"/console/search":  {"q=ENDPOINT"},
 	"/v1/deliveries":   {"webhook_id=ENDPOINT&status=dead"},
+	"/endpoints/{id}":  {"tab=history", "tab=settings"},
 	"/attempt/":        {"with_msg=true"},
 }
 
