@@ -132,6 +132,7 @@ func TestBrowserInboxesSentinelsSessions(t *testing.T) {
 		b.see("Inbox of session agent")
 		s.publish(`{"type":"order.paid","subjects":["order:1"],"data":{}}`)
 		s.until("three wait", func() bool { return s.rest("GET", "/v1/sessions/agent", "")["inbox"].(map[string]any)["events"] == 3.0 })
+		b.press("Settings")
 		b.press("agent")
 		b.see("3 events")
 		b.picture("session-waiting")
