@@ -251,7 +251,7 @@ func TestAccessToEveryUseCase(t *testing.T) {
 }
 
 func TestEveryUseCaseIsInTheAccessTable(t *testing.T) {
-	known := []string{"Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeMetrics", "Close", "EndWaits", "NewRequestID", "Ready", "ReserveOutbound"}
+	known := []string{"Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeMetrics", "Close", "EndWaits", "NewRequestID", "OpenReturnURL", "Ready", "ReserveOutbound", "SealReturnURL"}
 	for _, u := range useCases(fixture{}) {
 		known = append(known, u.method)
 	}

@@ -45,7 +45,7 @@ func (s *Service) portalLinkURL(token string, in PortalLinkInput) (string, error
 		options.Set("layout", in.Layout)
 	}
 	if in.ReturnURL != "" {
-		sealed, err := SharedOf(s).SealReturnURL(in.ReturnURL, token)
+		sealed, err := s.SealReturnURL(in.ReturnURL, token)
 		if err != nil {
 			return "", err
 		}
@@ -60,8 +60,8 @@ func (s *Service) portalLinkURL(token string, in PortalLinkInput) (string, error
 
 // SealReturnURL encrypts a portal's return URL, so that a browser can hold it but not
 // change it. It opens only for the same holder: a link's token, or a tenant's tag.
-func (x Shared) SealReturnURL(returnURL, holder string) (string, error) {
-	sealed, err := x.s.e.SealAnswer(returnURLName(holder), []byte(returnURL))
+func (s *Service) SealReturnURL(returnURL, holder string) (string, error) {
+	sealed, err := s.e.SealAnswer(returnURLName(holder), []byte(returnURL))
 	if err != nil {
 		return "", fmt.Errorf("sealing the return URL: %w", err)
 	}
@@ -69,12 +69,12 @@ func (x Shared) SealReturnURL(returnURL, holder string) (string, error) {
 }
 
 // OpenReturnURL reverses SealReturnURL. It returns "" for any other text.
-func (x Shared) OpenReturnURL(sealed, holder string) string {
+func (s *Service) OpenReturnURL(sealed, holder string) string {
 	raw, err := base64.RawURLEncoding.DecodeString(sealed)
 	if err != nil {
 		return ""
 	}
-	plain, err := x.s.e.OpenAnswer(returnURLName(holder), raw)
+	plain, err := s.e.OpenAnswer(returnURLName(holder), raw)
 	if err != nil {
 		return ""
 	}

@@ -63,7 +63,7 @@ const (
 
 // linkReturnURL returns the return URL of the link that r opens, even if it is used up.
 func (s *site) linkReturnURL(r *http.Request) string {
-	return service.SharedOf(s.svc).OpenReturnURL(r.PostForm.Get("return"), r.PostForm.Get("token"))
+	return s.svc.OpenReturnURL(r.PostForm.Get("return"), r.PostForm.Get("token"))
 }
 
 // returnURL is where the page for r links back to, or empty.
@@ -78,7 +78,7 @@ func (s *site) returnURL(r *http.Request) string {
 	if err != nil {
 		return ""
 	}
-	return service.SharedOf(s.svc).OpenReturnURL(cookie.Value, requestTag(r))
+	return s.svc.OpenReturnURL(cookie.Value, requestTag(r))
 }
 
 // saveReturnURL replaces the browser's return URL with that of the link that r opens.
@@ -90,7 +90,7 @@ func (s *site) saveReturnURL(w http.ResponseWriter, r *http.Request) error {
 		}
 		return nil
 	}
-	sealed, err := service.SharedOf(s.svc).SealReturnURL(returnURL, requestTag(r))
+	sealed, err := s.svc.SealReturnURL(returnURL, requestTag(r))
 	if err != nil {
 		return err
 	}
