@@ -32,7 +32,7 @@ type FoundEvents struct {
 
 // FindEvents returns the events that have an ID of any kind. Several tenants may use the same one.
 func (s *Service) FindEvents(ctx context.Context, c *Principal, in FindEventsRequest) (*FoundEvents, error) {
-	if err := s.begin(c, operation.ListEvents, &in); err != nil {
+	if err := s.begin(c, operation.FindEvents, &in); err != nil {
 		return nil, err
 	}
 	tenant, err := c.scope(in.TenantID)

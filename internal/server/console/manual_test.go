@@ -65,7 +65,7 @@ func spreadAttempts(t *testing.T, path string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer db.Close()
+	defer func() { _ = db.Close() }()
 	_, err = db.ExecContext(t.Context(), `UPDATE attempts SET duration_us = 40000 + abs(random() % 30000),
 		created_at = created_at - abs(random() % 1800000) - abs(random() % 1800000) WHERE http_status = 200`)
 	if err != nil {

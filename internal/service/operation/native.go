@@ -5,6 +5,7 @@ var (
 	PublishEvent        = declare(Spec{ID: "publishEvent", Access: publish})
 	PublishEvents       = declare(Spec{ID: "publishEvents", Access: publish})
 	ListEvents          = declare(Spec{ID: "listEvents", Access: read})
+	FindEvents          = declare(Spec{ID: "findEvents", Access: read})
 	GetEvent            = declare(Spec{ID: "getEvent", Access: read})
 	ListEventDeliveries = declare(Spec{ID: "listEventDeliveries", Access: read})
 	ListEventAttempts   = declare(Spec{ID: "listEventAttempts", Access: read})
