@@ -294,6 +294,12 @@ func (v *visit) replayEvent() error {
 	id := v.r.PathValue("id")
 	q := only(v.r.URL.Query(), "tenant_id")
 	by := service.ByDelivery{ByWebhook: service.ByWebhook{ID: v.r.PostForm.Get("webhook_id")}, EventID: id, TenantID: q.Get("tenant_id")}
+	if v.r.PostForm.Has("enable") {
+		enable := service.UpdateWebhookRequest{ByWebhook: by.ByWebhook, Body: service.WebhookPatch{Enabled: new(true)}}
+		if _, err := call(v, v.svc.UpdateWebhook, enable); err != nil {
+			return err
+		}
+	}
 	out, err := call(v, v.svc.ReplayDelivery, service.ReplayDeliveryRequest{ByDelivery: by})
 	if err != nil {
 		return err

@@ -14,6 +14,19 @@ type exclusion struct {
 	Reason   string
 }
 
+// Sendable reports whether only the time or a disabling kept the event from the endpoint.
+func (x exclusion) Sendable() bool {
+	if x.Reason == isDisabled {
+		return x.Endpoint.CanEnable()
+	}
+	return x.Reason == matchesNow
+}
+
+// CanEnable reports whether an endpoint is disabled, and needs no test to be enabled.
+func (e endpoint) CanEnable() bool {
+	return slices.Contains([]string{surehook.ReasonGone, surehook.ReasonFailing, surehook.ReasonManual}, string(e.DisabledReason))
+}
+
 const maxExclusions = 50
 
 // explainNotSent compares an event with the current settings of the endpoints in its own
@@ -60,12 +73,14 @@ func (v *visit) exclusionReason(e endpoint, ev event) string {
 	case !accept.MatchesIdentity(e.IdentityIDs, string(ev.IdentityID)):
 		return "The identity filter does not match."
 	case !e.Enabled:
-		return "The endpoint is disabled."
+		return isDisabled
 	case e.Filter != "":
 		return v.filterVerdict(e, ev)
 	}
 	return matchesNow
 }
+
+const isDisabled = "The endpoint is disabled."
 
 const matchesNow = "Matches now. The endpoint may have been disabled or had different filters at the time, or the event is still being routed."
 

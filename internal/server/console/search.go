@@ -141,6 +141,9 @@ func (p *searchPage) searchData(v *visit) error {
 		if len(tenants.Items) > maxSearchTenants {
 			tenants.Items = nil // the word is too common to name a tenant
 		}
+		if len(tenants.Items) == 0 && v.platform() {
+			tenants.Items = []service.TenantView{{ID: words[0]}} // perhaps one that is not registered
+		}
 		for _, tenant := range tenants.Items {
 			if err := p.addMatches(v, dataMatches{Text: words[len(words)-1], Tenant: &tenant}); err != nil {
 				return err

@@ -141,3 +141,20 @@ func TestBrowserSupportResendsAnOrderInThreeClicks(t *testing.T) {
 	})
 	b.quiet()
 }
+
+func TestAnEventThatADisabledEndpointSkippedIsFoundAndSent(t *testing.T) {
+	s := lite(t)
+	receiver := receivertest.New(t, nil)
+	hook := s.hook(`{"url":"` + receiver.URL + `","tenant_id":"unregistered"}`)
+	s.rest("PATCH", "/v1/webhooks/"+hook, `{"enabled":false}`)
+	first := s.publish(`{"type":"a.b","tenant_id":"unregistered","data":"B-9"}`)
+	second := s.publish(`{"type":"a.b","tenant_id":"unregistered","data":"B-10"}`)
+	b := s.signIn(adminKey)
+	b.sees(b.search("unregistered order B-9"), http.StatusOK, first)
+	b.sees(b.get("/console/events/"+first), http.StatusOK, "Enable the endpoint and send")
+	b.sees(b.post("/console/events/"+first+"/replay", "webhook_id", hook, "enable", "yes"), http.StatusOK)
+	if got := receiver.Wait(t, 1)[0].ID(); got != first {
+		t.Errorf("received %s", got)
+	}
+	b.sees(b.get("/console/events/"+second), http.StatusOK, "Send to this endpoint")
+}
