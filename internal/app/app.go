@@ -226,7 +226,7 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 	}
 	a.stopOnStoreFailure(storage.Of(e).Monitor)
 	a.stack.push("the engine", e.Stop)
-	if err := a.startEmail(ctx, cfg, storage.Of(e).Mail, m, opt.EmailPoll); err != nil {
+	if err := a.startEmail(ctx, cfg, e, m, opt.EmailPoll); err != nil {
 		return nil, err
 	}
 	m.watch(e)

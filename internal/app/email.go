@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/usertext"
@@ -35,7 +36,7 @@ func EmailSender(cfg config.Config) (*mail.Sender, error) {
 }
 
 // startEmail must run before the engine starts, so that the first failure is noticed.
-func (a *App) startEmail(ctx context.Context, cfg config.Config, queue storage.MailQueue, m *metrics, poll time.Duration) error {
+func (a *App) startEmail(ctx context.Context, cfg config.Config, e *engine.Engine, m *metrics, poll time.Duration) error {
 	if cfg.SMTP == nil {
 		return nil
 	}
@@ -45,7 +46,8 @@ func (a *App) startEmail(ctx context.Context, cfg config.Config, queue storage.M
 	}
 	worker := mail.Start(ctx, mail.Options{
 		Sender:   sender,
-		Queue:    queue,
+		Queue:    storage.Of(e).Mail,
+		Tenants:  e.Store(),
 		Operator: cfg.NotifyEmail,
 		Logger:   a.log,
 		Observe:  func(result string) { m.emails.WithLabelValues(result).Inc() },

@@ -55,11 +55,11 @@ func (c *Config) emailProblems() []Problem {
 	if c.SMTP == nil {
 		switch {
 		case c.SMTPFrom != nil:
-			return problem("smtp-from", "also requires smtp-url")
+			return problem("smtp-url", "is required by smtp-from")
 		case len(c.NotifyEmail) > 0:
-			return problem("notify-email", "also requires smtp-url and smtp-from")
+			return problem("smtp-url", "is required by notify-email")
 		case c.SMTPPasswordFile != "":
-			return problem("smtp-password-file", "also requires smtp-url")
+			return problem("smtp-url", "is required by smtp-password-file")
 		}
 		return nil
 	}
@@ -67,7 +67,7 @@ func (c *Config) emailProblems() []Problem {
 	hasPassword := c.SMTP.Password != ""
 	switch {
 	case c.SMTPFrom == nil:
-		return problem("smtp-url", "also requires smtp-from")
+		return problem("smtp-from", "is required by smtp-url")
 	case hasFile && hasPassword:
 		return problem("smtp-password-file", "cannot be used with a password in smtp-url")
 	case (c.SMTP.Username != "") != (hasFile || hasPassword):

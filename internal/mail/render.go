@@ -8,6 +8,7 @@ import (
 	"fmt"
 	htmltemplate "html/template"
 	"net/url"
+	"slices"
 	"strings"
 	texttemplate "text/template"
 	"time"
@@ -25,7 +26,10 @@ var (
 	htmlTemplate = htmltemplate.Must(htmltemplate.ParseFS(templates, "templates/message.html"))
 )
 
-type content struct{ subject, text, html string }
+type content struct {
+	subject, text, html string
+	date                time.Time // zero: now
+}
 
 // letter is the data of both templates.
 type letter struct {
@@ -91,6 +95,10 @@ func (s *Sender) render(m *storage.MailMessage) (content, error) {
 			}
 		}
 		part.Unlisted = count - len(part.Endpoints)
+		if kind.state == storage.Disabled && part.Unlisted == 0 && !slices.ContainsFunc(m.Digest.Items, stillDisabled) {
+			part.Next = "New events are delivered again."
+			part.Advice = "Check that the receiver works, and replay the events that the endpoint missed while it was disabled."
+		}
 		l.Sections = append(l.Sections, part)
 		counts = append(counts, fmt.Sprintf("%d %s", count, kind.several))
 		total += count
@@ -98,7 +106,9 @@ func (s *Sender) render(m *storage.MailMessage) (content, error) {
 	if total > 1 {
 		l.Title = "Your webhook endpoints: " + strings.Join(counts, ", ")
 	}
-	return s.execute(l)
+	c, err := s.execute(l)
+	c.date = m.CreatedAt // keeps delayed messages in order in a mailbox
+	return c, err
 }
 
 func (s *Sender) execute(l letter) (content, error) {
@@ -120,6 +130,8 @@ func (s *Sender) link(m *storage.MailMessage) string {
 	escape := func(id string) string { return strings.ReplaceAll(url.QueryEscape(id), "+", "%20") }
 	return strings.NewReplacer("{tenant_id}", escape(m.Tenant), "{tenant_uid}", escape(cmp.Or(m.Digest.TenantUID, m.Tenant))).Replace(s.TenantLink)
 }
+
+func stillDisabled(item storage.DigestItem) bool { return item.Disabling != nil && !item.Enabled }
 
 // stateOf returns the section of an item. A disabling is reported even if it has ended.
 func stateOf(item storage.DigestItem) storage.HealthState {

@@ -35,8 +35,8 @@ func TestServerURLs(t *testing.T) {
 func TestIncompleteSettingsAreRefused(t *testing.T) {
 	const from = " SUREHOOK_SMTP_FROM=a@example.com"
 	for environ, want := range map[string]string{
-		"SUREHOOK_SMTP_URL=smtp://host":                                          "requires smtp-from",
-		"SUREHOOK_NOTIFY_EMAIL=a@example.com":                                    "requires smtp-url",
+		"SUREHOOK_SMTP_URL=smtp://host":                                          "smtp-from: is required",
+		"SUREHOOK_NOTIFY_EMAIL=a@example.com":                                    "smtp-url: is required",
 		"SUREHOOK_SMTP_URL=smtp://u@host" + from:                                 "both a user and a password",
 		"SUREHOOK_SMTP_URL=smtp://u:p@host SUREHOOK_SMTP_PASSWORD_FILE=f" + from: "cannot be used with a password",
 		"SUREHOOK_SMTP_URL=smtp://host SUREHOOK_NOTIFY_EMAIL=ops" + from:         "five different addresses",

@@ -52,6 +52,9 @@ func (s *Sender) classify(err error) *Error {
 		text = strings.ReplaceAll(text, s.Server.Password, "[hidden]")
 	}
 	text, _, _ = strings.Cut(text, ", affected ")
+	if _, notTLS := errors.AsType[tls.RecordHeaderError](err); notTLS {
+		text += "; if this port uses STARTTLS, use smtp://"
+	}
 	text = oneLine(text)
 	failure := &Error{Text: strings.ToValidUTF8(text[:min(len(text), maxErrorBytes)], "")}
 	if response, ok := errors.AsType[*textproto.Error](err); ok {
@@ -142,6 +145,9 @@ func (s *session) send(ctx context.Context, id, to string, c content) *Error {
 	}
 	msg.SetMessageIDWithValue(id + s.From.Address[strings.LastIndexByte(s.From.Address, '@'):])
 	msg.Subject(c.subject)
+	if !c.date.IsZero() {
+		msg.SetDateWithValue(c.date)
+	}
 	msg.SetGenHeader("Auto-Submitted", "auto-generated")
 	msg.SetBodyString(gomail.TypeTextPlain, c.text)
 	msg.AddAlternativeString(gomail.TypeTextHTML, c.html)

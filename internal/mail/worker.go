@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -43,6 +45,7 @@ const (
 type Options struct {
 	Sender   *Sender
 	Queue    storage.MailQueue
+	Tenants  surehook.Tenants
 	Operator []string // the addresses for platform and partner endpoints
 	Logger   *slog.Logger
 	Observe  func(result string) // called after each attempt, concurrently
@@ -186,6 +189,13 @@ func (w *Worker) sendNext(ctx context.Context, s *session) outcome {
 	if m == nil {
 		return idle
 	}
+	if !w.stillContact(ctx, m) {
+		if err := w.opt.Queue.Sent(ctx, m.ID); err != nil {
+			w.warn(ctx, "cannot delete email to a removed contact; retrying", err)
+			return blocked
+		}
+		return proceed
+	}
 	var failure *Error
 	if c, err := s.render(m); err != nil {
 		failure = &Error{Text: err.Error(), Permanent: true, OfMessage: true}
@@ -200,6 +210,18 @@ func (w *Worker) sendNext(ctx context.Context, s *session) outcome {
 		return blocked
 	}
 	return proceed
+}
+
+// stillContact reports whether a message's recipient has not been removed since it was queued.
+func (w *Worker) stillContact(ctx context.Context, m *storage.MailMessage) bool {
+	if m.Tenant == "" {
+		return true
+	}
+	tenant, err := w.opt.Tenants.Tenant(ctx, m.Tenant)
+	if err != nil {
+		return surehook.CodeOf(err) != surehook.NotFound
+	}
+	return slices.ContainsFunc(accept.Contacts(tenant), func(address string) bool { return strings.EqualFold(address, m.Recipient) })
 }
 
 // record stores an attempt's result. A failure that affects all messages, such as a wrong

@@ -104,7 +104,7 @@ func TestOwnersAreToldOfFailureDisablingAndRecovery(t *testing.T) {
 		}
 		_, err := n.PutTenant(t.Context(), "acme", client.TenantInput{Name: "<b>Acme</b>\r\nBcc: x@example.com",
 			ContactEmails: &[]string{"a@example.com", "unknown@example.com", "busy@example.com"},
-			Metadata:      &map[string]string{"svix.email": "A@example.com, svix@example.com, nonsense"}})
+			Metadata:      &map[string]string{"svix.email": "A@example.com; Svix <svix@example.com>, nonsense"}})
 		check(t, err)
 		id, status := n.endpoint("acme", 503)
 		n.publish("acme")
@@ -141,14 +141,18 @@ func TestMessagesSurviveAnOutageAWrongPasswordAndRestarts(t *testing.T) {
 		server := startSMTP(t, "starttls")
 		data := t.TempDir()
 		start := func(url string) *node {
-			return startNode(t, data, dsn, "SUREHOOK_SMTP_URL="+url, "SUREHOOK_CA_FILE="+server.certificate, "SUREHOOK_NOTIFY_EMAIL=ops@example.com")
+			return startNode(t, data, dsn, "SUREHOOK_SMTP_URL="+url, "SUREHOOK_CA_FILE="+server.certificate)
 		}
 		down := receivertest.New(t, nil) // accepts connections only until it is closed
 		down.Close()
 		n := start("smtp" + strings.TrimPrefix(down.URL, "http"))
-		id, _ := n.endpoint("", 410)
-		n.publish("")
+		_, err := n.PutTenant(t.Context(), "acme", client.TenantInput{ContactEmails: &[]string{"removed@example.com", "ops@example.com"}})
+		check(t, err)
+		id, _ := n.endpoint("acme", 410)
+		n.publish("acme")
 		testkit.WaitFor(t, patience, "a deferred message", func() bool { return n.counted("deferred") })
+		_, err = n.UpdateTenant(t.Context(), "acme", client.TenantPatch{ContactEmails: &[]string{"ops@example.com"}})
+		check(t, err)
 		n.stop()
 
 		n = start("smtp://mailer:wrong-password@" + server.addr)
@@ -160,5 +164,8 @@ func TestMessagesSurviveAnOutageAWrongPasswordAndRestarts(t *testing.T) {
 
 		start("smtp://" + login + "@" + server.addr)
 		says(t, server.await(t, "ops@example.com", 1), "was disabled", id)
+		if got := server.received("removed@example.com"); len(got) > 0 {
+			t.Errorf("a removed contact got %+v", got)
+		}
 	})
 }

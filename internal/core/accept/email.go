@@ -44,7 +44,7 @@ func ContactEmails(addresses []string) error {
 }
 
 // Contacts returns the addresses that get a tenant's email: its own, and up to five valid
-// ones from the metadata key svix.email, separated by commas.
+// ones from the metadata key svix.email, separated by commas or semicolons.
 func Contacts(t *surehook.Tenant) []string {
 	var addresses []string
 	if t.ContactEmails != nil {
@@ -54,8 +54,10 @@ func Contacts(t *surehook.Tenant) []string {
 		return addresses
 	}
 	limit := len(addresses) + MaxContactEmails
-	for address := range strings.SplitSeq((*t.Metadata)["svix.email"], ",") {
-		address = strings.TrimSpace(address)
+	for address := range strings.FieldsFuncSeq((*t.Metadata)["svix.email"], func(r rune) bool { return r == ',' || r == ';' }) {
+		if named, err := mail.ParseAddress(address); err == nil {
+			address = named.Address
+		}
 		if !Email(address) || len(addresses) == limit {
 			continue
 		}

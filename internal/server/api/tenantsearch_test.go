@@ -10,13 +10,14 @@ import (
 )
 
 func TestTenantSearch(t *testing.T) {
+	padded := " snake "
 	onBoth(t, func(t *testing.T, s *site) {
 		s.admin("PUT", "/v1/tenants/school", `{"name":"Grande école","partner_id":"p"}`).succeeded()
 		s.admin("PUT", "/v1/tenants/street", `{"name":"Straße 100%"}`).succeeded()
 		s.admin("PUT", "/v1/tenants/Snake_Case", `{}`).succeeded()
 		for search, want := range map[string][]string{
 			"ÉCOLE": {"school"}, "e\u0301cole": {"school"}, "STRASSE": {"street"}, "%": {"street"}, "_": {"Snake_Case"},
-			" snake ": {"Snake_Case"}, "s": {"Snake_Case", "school", "street"}, "schoolgrande": nil,
+			padded: {"Snake_Case"}, "s": {"Snake_Case", "school", "street"}, "schoolgrande": nil,
 		} {
 			got := s.admin("GET", "/v1/tenants?search="+url.QueryEscape(search), "").ids()
 			slices.Sort(got)
