@@ -23,7 +23,7 @@ var mayBeEmpty = map[string][]string{
 	"webhooks update":   {"description", "profile", "envelope", "ordering", "waits"},
 	"events publish":    {"id", "owner", "occurred-at", "data"}, // empty data has its own error
 	"event-types put":   {"description", "example", "schema", "requires"},
-	"tenants put":       {"name", "partner", "contact-email"},
+	"tenants put":       {"name", "partner"},
 	"partners put":      {"name", "status"},
 	"keys create":       {"name"},
 	"sentinel watch":    {"urgency", "until", "provider", "group", "label"},

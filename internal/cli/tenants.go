@@ -80,7 +80,7 @@ func (c *cmd) tenantPutCmd() *cobra.Command {
 		Use:   "put ID",
 		Short: "Create or update a tenant",
 		Long: `Set a tenant's name, partner, retention, metadata and contacts. Omitted flags keep their current values.
-To clear a value, use --name '', --partner '', --contact-email '', --events-days 0 or --clear metadata.`,
+To clear a value, use --name '', --partner '', --events-days 0 or --clear.`,
 		Example: "  surehook tenants put acme --name 'Acme Ltd' --partner hub",
 		Args:    exactly("ID"),
 	}
@@ -90,8 +90,9 @@ To clear a value, use --name '', --partner '', --contact-email '', --events-days
 	f.IntVar(&in.EventsDays, "events-days", 0, "days to keep the tenant's events, attempts and dead letters; 0 for the server's retention")
 	f.StringArrayVar(&entries, "metadata", nil, metadataHelp)
 	f.StringSliceVar(&contacts, "contact-email", nil, "address that gets email about failing endpoints; repeat it for up to five")
-	f.StringVar(&cleared, "clear", "", "setting to remove: metadata")
+	f.StringVar(&cleared, "clear", "", "setting to remove: metadata or contact-email")
 	put.MarkFlagsMutuallyExclusive("metadata", "clear")
+	put.MarkFlagsMutuallyExclusive("contact-email", "clear")
 	put.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
 		var p client.TenantPatch
 		if f.Changed("name") {
@@ -106,10 +107,14 @@ To clear a value, use --name '', --partner '', --contact-email '', --events-days
 		if f.Changed("contact-email") {
 			p.ContactEmails = &contacts
 		}
-		if cleared != "" && cleared != "metadata" {
-			return usage("--clear must be metadata")
+		switch cleared {
+		case "", "metadata":
+		case "contact-email":
+			p.ContactEmails = &[]string{}
+		default:
+			return usage("--clear must be metadata or contact-email")
 		}
-		if len(entries) > 0 || cleared != "" {
+		if len(entries) > 0 || cleared == "metadata" {
 			metadata, err := metadataOf(entries)
 			if err != nil {
 				return err
