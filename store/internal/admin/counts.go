@@ -101,7 +101,7 @@ func (s Store) Waiting(ctx context.Context, endpoint int64, most int) (surehook.
 	const free = ` FROM surehook.pending WHERE endpoint_key = $1 AND owner IS NULL`
 	var waiting surehook.Waiting
 	err := s.db.Read(ctx, func(tx Tx) error {
-		return tx.Query(`SELECT (SELECT count(*) FROM (SELECT 1`+free+` ORDER BY due LIMIT $2) x), (SELECT due`+free+` AND due < $3 ORDER BY due LIMIT 1)`,
+		return tx.Query(`SELECT (SELECT count(*) FROM (SELECT 1`+free+` ORDER BY due LIMIT $2) counted), (SELECT due`+free+` AND due < $3 ORDER BY due LIMIT 1)`,
 			[]any{endpoint, most, row.Parked}, []any{&waiting.Deliveries, &waiting.Next}, func() {})
 	})
 	return waiting, err
