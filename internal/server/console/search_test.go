@@ -151,7 +151,7 @@ func TestAnEventThatADisabledEndpointSkippedIsFoundAndSent(t *testing.T) {
 	second := s.publish(`{"type":"a.b","tenant_id":"unregistered","data":"B-10"}`)
 	b := s.signIn(adminKey)
 	b.sees(b.search("unregistered order B-9"), http.StatusOK, first)
-	b.sees(b.get("/console/events/"+first), http.StatusOK, "Enable the endpoint and send")
+	b.sees(b.get("/console/events/"+first), http.StatusOK, "Enable and send")
 	b.sees(b.post("/console/events/"+first+"/replay", "webhook_id", hook, "enable", "yes"), http.StatusOK)
 	if got := receiver.Wait(t, 1)[0].ID(); got != first {
 		t.Errorf("received %s", got)
