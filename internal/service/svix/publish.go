@@ -77,14 +77,22 @@ func (s *Service) CreateMessage(ctx context.Context, c *service.Principal, in Cr
 		if surehook.CodeOf(err) == surehook.Unavailable {
 			return nil, err
 		}
-		if first, err := s.keyHolder(ctx, key, s.now().Add(-requestKeyLifetime)); err != nil || first != nil && c.SeesEvent(first) {
-			return first, err
+		first, lookupErr := s.keyHolder(ctx, key, s.now().Add(-requestKeyLifetime))
+		if lookupErr != nil {
+			return nil, lookupErr
+		}
+		if first != nil && c.SeesEvent(first) {
+			return first, nil
 		}
 		if !errors.Is(err, messagelog.ErrKeyTaken) {
 			return nil, err
 		}
-		if other, failed := s.keyHolder(ctx, messagelog.UIDKey(ev.Tenant, ev.Message.UID), time.Time{}); failed != nil || other != nil {
-			return nil, cmp.Or(failed, err)
+		other, lookupErr := s.keyHolder(ctx, messagelog.UIDKey(ev.Tenant, ev.Message.UID), time.Time{})
+		if lookupErr != nil {
+			return nil, lookupErr
+		}
+		if other != nil {
+			return nil, err
 		}
 	}
 	return nil, surehook.Errorf(surehook.Unavailable, "concurrent requests use the same idempotency key or eventId; try again")
