@@ -66,7 +66,7 @@ func (q *queue) take() (messages []*storage.MailMessage) {
 		if m == nil {
 			return messages
 		}
-		check(q.t, q.Sent(ctx, m.ID))
+		check(q.t, q.Delete(ctx, m.ID))
 		messages = append(messages, m)
 	}
 }

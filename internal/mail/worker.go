@@ -190,7 +190,7 @@ func (w *Worker) sendNext(ctx context.Context, s *session) outcome {
 		return idle
 	}
 	if !w.stillContact(ctx, m) {
-		if err := w.opt.Queue.Sent(ctx, m.ID); err != nil {
+		if err := w.opt.Queue.Delete(ctx, m.ID); err != nil {
 			w.warn(ctx, "cannot delete email to a removed contact; retrying", err)
 			return blocked
 		}
@@ -213,6 +213,7 @@ func (w *Worker) sendNext(ctx context.Context, s *session) outcome {
 }
 
 // stillContact reports whether a message's recipient has not been removed since it was queued.
+// If the tenant cannot be read, it returns true, so that no message is lost.
 func (w *Worker) stillContact(ctx context.Context, m *storage.MailMessage) bool {
 	if m.Tenant == "" {
 		return true
@@ -231,7 +232,7 @@ func (w *Worker) record(ctx context.Context, m *storage.MailMessage, failure *Er
 	ctx = context.WithoutCancel(ctx)
 	if failure == nil {
 		w.opt.Observe(Sent)
-		return w.opt.Queue.Sent(ctx, m.ID)
+		return w.opt.Queue.Delete(ctx, m.ID)
 	}
 	if stopping {
 		return w.opt.Queue.Retry(ctx, m.ID, 0, m.Error)

@@ -19,8 +19,8 @@ type MailQueue interface {
 	// Claim returns the message that has been due longest, or nil, and hides it from
 	// other callers for lease.
 	Claim(ctx context.Context, lease time.Duration) (*MailMessage, error)
-	// Sent deletes a message.
-	Sent(ctx context.Context, id string) error
+	// Delete removes a message that was sent, or is no longer wanted.
+	Delete(ctx context.Context, id string) error
 	// Retry makes a message due again after a delay.
 	Retry(ctx context.Context, id string, delay time.Duration, cause string) error
 	// Reject keeps a message as a failure, and never sends it.

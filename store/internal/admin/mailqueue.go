@@ -76,7 +76,7 @@ func (q mailQueue) Claim(ctx context.Context, lease time.Duration) (claimed *sto
 	return claimed, err
 }
 
-func (q mailQueue) Sent(ctx context.Context, id string) error {
+func (q mailQueue) Delete(ctx context.Context, id string) error {
 	return exec(ctx, q.db, `DELETE FROM surehook.mail_messages WHERE id = $1`, id)
 }
 
