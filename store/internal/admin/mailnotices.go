@@ -3,8 +3,6 @@ package admin
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -39,8 +37,7 @@ func failureNotice(state storage.HealthState, cause *surehook.Attempt, since tim
 func addHealthNotices(tx Tx, tallies map[int64]*Tally) error {
 	var resumed []int64
 	var latest time.Time
-	for _, key := range slices.Sorted(maps.Keys(tallies)) {
-		t := tallies[key]
+	for key, t := range tallies {
 		if t.startedFailing != nil {
 			if err := addMailNotice(tx, []int64{key}, *t.startedFailing, `e.enabled = true`); err != nil {
 				return err
