@@ -149,6 +149,8 @@ type Endpoint struct {
 	EarlierFilters  []EarlierFilter // oldest first; set by the stores
 	Transform       string          // CEL expression whose value replaces the envelope; empty: none
 	SuccessStatuses []int           // statuses that count as success in addition to the profile's
+	Method          string          // "PUT" or "PATCH"; empty: POST
+	Batch           Batch
 	Credentials     Credentials
 	Metadata        map[string]string
 	UID             string          // the caller's own name in the Svix API; unique within the tenant

@@ -12,9 +12,10 @@ import (
 const (
 	FormatReceiverSettings = 1
 	FormatProviderOptions  = 2
+	FormatDeliveryOptions  = 3 // batches, methods, body formats and scheduled events
 
 	// NewestFormat is the newest format that this release reads.
-	NewestFormat = FormatProviderOptions
+	NewestFormat = FormatDeliveryOptions
 )
 
 type endpoint = surehook.Endpoint
@@ -71,6 +72,8 @@ var table = []setting{
 	{name: "filter", field: func(e *endpoint) any { return &e.Filter }, format: FormatReceiverSettings},
 	{name: "transform", field: func(e *endpoint) any { return &e.Transform }, format: FormatReceiverSettings},
 	{name: "success_statuses", label: "success statuses", field: func(e *endpoint) any { return &e.SuccessStatuses }, format: FormatReceiverSettings},
+	{name: "method", field: func(e *endpoint) any { return &e.Method }, format: FormatDeliveryOptions},
+	{name: "batch", field: func(e *endpoint) any { return &e.Batch }, format: FormatDeliveryOptions},
 	{name: "metadata", field: func(e *endpoint) any { return &e.Metadata }},
 	{
 		name: "oauth2", label: "OAuth 2.0", field: func(e *endpoint) any { return &e.Credentials.OAuth2 }, format: FormatReceiverSettings,
