@@ -49,6 +49,8 @@ type Webhook struct {
 	Filter          string // CEL expression that selects events
 	Transform       string // CEL expression whose value is the request body
 	SuccessStatuses []int  // additional statuses that count as success
+	Method          string // "POST" (default), "PUT" or "PATCH"
+	Batch           surehook.Batch
 	Credentials     surehook.Credentials
 	Metadata        map[string]string
 
@@ -125,7 +127,8 @@ func (e *Engine) endpoint(id string, w Webhook) *surehook.Endpoint {
 	ep := &surehook.Endpoint{ID: id, Version: 1, Tenant: w.Tenant, Partner: w.Partner, URL: w.URL, Description: w.Description,
 		EventTypes: w.EventTypes, Subjects: w.Subjects, Identities: w.Identities, Profile: w.Profile, Envelope: w.Envelope,
 		Signature: w.Signature, Headers: w.Headers, Limits: w.Limits, Ordered: w.Ordered, Enabled: !w.Disabled, CreatedAt: now, UpdatedAt: now,
-		Filter: w.Filter, Transform: w.Transform, SuccessStatuses: w.SuccessStatuses, Metadata: w.Metadata}
+		Filter: w.Filter, Transform: w.Transform, SuccessStatuses: w.SuccessStatuses, Metadata: w.Metadata,
+		Method: storedMethod(w.Method), Batch: w.Batch}
 	if w.Disabled {
 		ep.DisabledReason = surehook.ReasonManual
 	}
@@ -189,6 +192,8 @@ type Patch struct {
 	Filter             *string
 	Transform          *string
 	SuccessStatuses    *[]int
+	Method             *string
+	Batch              *surehook.Batch
 	Metadata           *map[string]string
 	OAuth2             *surehook.OAuth2
 	BasicAuth          *surehook.BasicAuth
@@ -279,6 +284,10 @@ func (p *Patch) apply(ep *surehook.Endpoint) {
 	set(&ep.Transform, p.Transform)
 	set(&ep.SuccessStatuses, p.SuccessStatuses)
 	set(&ep.Metadata, p.Metadata)
+	set(&ep.Batch, p.Batch)
+	if p.Method != nil {
+		ep.Method = storedMethod(*p.Method)
+	}
 }
 
 func set[T any](to *T, from *T) {
@@ -385,5 +394,6 @@ func (e *Engine) checkEndpoint(ep *surehook.Endpoint) error {
 			return surehook.Invalid(fmt.Sprintf("%s[%d]", name, i), "must be 1 to 256 bytes")
 		}
 	}
-	return cmp.Or(checkLimits(ep.Limits), checkSuccessStatuses(ep), checkSubscriptions(ep), checkSvixSettings(ep), checkMetadata(ep.Metadata), checkTransformable(ep))
+	return cmp.Or(checkLimits(ep.Limits), checkSuccessStatuses(ep), checkSubscriptions(ep), checkSvixSettings(ep), checkMetadata(ep.Metadata), checkTransformable(ep),
+		checkMethod(ep.Method), checkBatch(ep.Batch))
 }

@@ -67,6 +67,8 @@ func withSetting(t *testing.T, s setting) *surehook.Endpoint {
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
 	case reflect.Map:
 		v.Set(reflect.ValueOf(map[string]string{"x": "y"}))
+	case reflect.Struct:
+		v.Field(0).SetInt(1)
 	case reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
 	default:
