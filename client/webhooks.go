@@ -17,6 +17,12 @@ type Limits struct {
 	Concurrency   int     `json:"concurrency,omitempty"`
 }
 
+// Batch makes an endpoint receive a JSON array of events in each request. Responses have both fields.
+type Batch struct {
+	MaxEvents int  `json:"max_events,omitempty"`  // 1 to 1000; 0 selects the default of 100
+	MaxWaitMS *int `json:"max_wait_ms,omitempty"` // 0 to 60000; nil selects the default of 500
+}
+
 // WebhookInput is an endpoint to create. URL is required, unless Target is "pull".
 type WebhookInput struct {
 	Target      string            `json:"target,omitempty"` // "webhook" by default, or "pull"
@@ -41,6 +47,8 @@ type WebhookInput struct {
 	Filter             string              `json:"filter,omitempty"`    // CEL expression that selects events
 	Transform          string              `json:"transform,omitempty"` // CEL expression for the request body
 	SuccessStatuses    []int               `json:"success_statuses,omitempty"`
+	Method             string              `json:"method,omitempty"` // POST (default), PUT or PATCH
+	Batch              *Batch              `json:"batch,omitempty"`
 	Metadata           map[string]string   `json:"metadata,omitempty"`
 	OAuth2             *OAuth2             `json:"oauth2,omitempty"`
 	BasicAuth          *BasicAuth          `json:"basic_auth,omitempty"`
@@ -70,6 +78,8 @@ type WebhookPatch struct {
 	Filter             *string             `json:"filter,omitempty"`    // CEL expression that selects events
 	Transform          *string             `json:"transform,omitempty"` // CEL expression for the request body
 	SuccessStatuses    *[]int              `json:"success_statuses,omitempty"`
+	Method             *string             `json:"method,omitempty"`
+	Batch              *Batch              `json:"batch,omitempty"`
 	Metadata           *map[string]string  `json:"metadata,omitempty"`
 	OAuth2             *OAuth2             `json:"oauth2,omitempty"`
 	BasicAuth          *BasicAuth          `json:"basic_auth,omitempty"`
@@ -78,8 +88,8 @@ type WebhookPatch struct {
 
 	// Clear names fields to set to null: event_types (every type), subjects and
 	// identity_ids (no filter), headers (none), limits (the profile's), description,
-	// filter, transform, success_statuses, metadata, oauth2, basic_auth, tls and
-	// secondary_signature.
+	// filter, transform, success_statuses, method (POST), batch, metadata, oauth2,
+	// basic_auth, tls and secondary_signature.
 	Clear []string `json:"-"`
 }
 
@@ -141,6 +151,8 @@ type Webhook struct {
 	Filter             string              `json:"filter,omitempty"`    // CEL expression that selects events
 	Transform          string              `json:"transform,omitempty"` // CEL expression for the request body
 	SuccessStatuses    []int               `json:"success_statuses,omitempty"`
+	Method             string              `json:"method,omitempty"` // POST (default), PUT or PATCH
+	Batch              *Batch              `json:"batch,omitempty"`
 	Metadata           map[string]string   `json:"metadata,omitempty"`
 	OAuth2             *OAuth2             `json:"oauth2,omitempty"`
 	BasicAuth          *BasicAuthInfo      `json:"basic_auth,omitempty"`
