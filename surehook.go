@@ -51,6 +51,11 @@ type Event struct {
 	Given [16]byte
 
 	Message *Message // nil unless it was published through the Svix API
+
+	// DeliverAt delays the first attempt, by at most MaxScheduleAhead. A zero or past time
+	// means now. An event with a future time gets no Sequence, and is not ordered.
+	DeliverAt  time.Time
+	CanceledAt time.Time // set by the store; a canceled event is never delivered
 }
 
 // WebhookID is the webhook-id of an event at an endpoint. Ids are a tenant's own,
@@ -370,14 +375,14 @@ type Window struct {
 	Most time.Duration // whatever is kept for longer; 0: no bound
 	Kept time.Duration // how long events are kept, those of tenants with EventsDays apart; 0: for ever
 
-	// FromAcceptance starts the window when an event was accepted, if it occurred earlier.
+	// FromAcceptance starts the window at Event.Start, if the event occurred earlier.
 	FromAcceptance bool
 }
 
 // Start returns the time from which an event's window runs.
 func (w Window) Start(ev *Event) time.Time {
-	if w.FromAcceptance && ev.CreatedAt.After(ev.OccurredAt) {
-		return ev.CreatedAt
+	if w.FromAcceptance && ev.Start().After(ev.OccurredAt) {
+		return ev.Start()
 	}
 	return ev.OccurredAt
 }

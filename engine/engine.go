@@ -135,6 +135,7 @@ type Try = dispatch.Try
 //
 //	Attempt    *surehook.Attempt // the successful attempt
 //	OccurredAt time.Time         // when the event occurred
+//	DeliverAt  time.Time         // zero unless the event was scheduled
 //
 // Its method Latency returns the time from OccurredAt to the receiver's response.
 type Arrival = dispatch.Arrival

@@ -124,6 +124,9 @@ func (m *metrics) attempt(t engine.Try) {
 
 // arrived measures one delivery.
 func (m *metrics) arrived(a engine.Arrival) {
+	if !a.DeliverAt.IsZero() {
+		return // its delay was intended
+	}
 	m.latency.WithLabelValues(m.classes.Of(a.Attempt.EventType), firstAttempt(a.Attempt.Number == 1)).Observe(a.Latency().Seconds())
 }
 

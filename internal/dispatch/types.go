@@ -23,6 +23,7 @@ type Try struct {
 type Arrival struct {
 	Attempt    *surehook.Attempt
 	OccurredAt time.Time // of the event
+	DeliverAt  time.Time // zero unless the event was scheduled
 }
 
 // Latency is the time from the event to the receiver's answer.

@@ -99,7 +99,7 @@ func (l *lane) attempt(t *turn) {
 	l.finished(t, r.feedback(a, later))
 	d.observe(Try{Endpoint: r.Endpoint, Event: t.parcel.event, Attempt: a, Decision: o.Decision, Wait: o.Wait,
 		Host: r.host(), First: t.FirstAttempt == 1 && t.Attempt == 0})
-	d.recorder.put(result{Outcome: o, lane: l, rule: r.rule(d), occurred: t.parcel.event.OccurredAt})
+	d.recorder.put(result{Outcome: o, lane: l, rule: r.rule(d), occurred: t.parcel.event.OccurredAt, deliverAt: t.parcel.event.DeliverAt})
 }
 
 // Arrival is a delivery's first success, after it was recorded.

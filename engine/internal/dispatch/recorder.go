@@ -39,6 +39,8 @@ type result struct {
 	rule     surehook.HealthRule
 	occurred time.Time // when the event did
 	at       time.Time // when the outcome was handed over
+
+	deliverAt time.Time // of a scheduled event
 }
 
 func newRecorder(d *Dispatcher) *recorder {
@@ -182,7 +184,7 @@ func (r *recorder) settle(batch []result, outcomes []surehook.Outcome, got sureh
 			dead[a.EventType]++
 		}
 		if outcomes[i].Arrived {
-			r.d.arrived(Arrival{Attempt: outcomes[i].Attempt, OccurredAt: o.occurred})
+			r.d.arrived(Arrival{Attempt: outcomes[i].Attempt, OccurredAt: o.occurred, DeliverAt: o.deliverAt})
 		}
 		switch o.Decision {
 		case surehook.Again:
