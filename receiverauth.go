@@ -69,4 +69,8 @@ type SecondarySignature struct {
 	Algorithm string // hmac only: sha256 (default), sha1 or sha512
 	Encoding  string // hmac only: hex (default) or base64
 	Prefix    string // hmac only: text before the digest, such as "sha256="
+
+	// These two are for hmac only.
+	TimestampHeader string `json:",omitempty"` // carries the attempt's Unix time
+	Content         string `json:",omitempty"` // the signed text, such as "{timestamp}:{body}"; empty: the body
 }

@@ -3,11 +3,12 @@ package surehook
 // Header is one HTTP header field.
 type Header struct{ Name, Value string }
 
-// SentRequest is the POST request of an attempt. The signature, the values of custom
-// headers and credentials in the URL are replaced with "[hidden]".
+// SentRequest is the request of an attempt. The signature, the values of custom headers
+// except Content-Type, and credentials in the URL are replaced with "[hidden]".
 type SentRequest struct {
 	URL       string
 	Headers   []Header // in the order sent, without Host and Content-Length
 	Body      []byte   // nil if the event was erased or the exact bytes cannot be reproduced
 	EventType string   // differs from the stored event's type only for a test
+	Method    string
 }

@@ -28,6 +28,7 @@ type AttemptRequest struct {
 	Headers         []Header `json:"headers"`
 	Body            string   `json:"body"`
 	BodyUnavailable string   `json:"body_unavailable,omitempty"` // erased, forbidden or changed
+	BodyBase64      []byte   `json:"body_base64,omitempty"`      // replaces Body if it is not valid UTF-8
 }
 
 // AttemptResponse is the recorded part of a receiver's response.

@@ -14,6 +14,8 @@ type PreviewInput struct {
 	TenantID  string        `json:"tenant_id,omitempty"`
 	EventID   string        `json:"event_id,omitempty"`
 	Event     *ExampleEvent `json:"event,omitempty"`
+
+	ContentType string `json:"content_type,omitempty"` // overrides the endpoint's Content-Type header
 }
 
 // ExampleEvent is an event that exists only for a preview.
@@ -30,6 +32,15 @@ type Preview struct {
 	FilterError    string `json:"filter_error"`
 	Body           string `json:"body"`
 	TransformError string `json:"transform_error"`
+
+	BodyBase64 string          `json:"body_base64,omitempty"` // replaces Body if it is not valid UTF-8
+	Request    *PreviewRequest `json:"request,omitempty"`     // nil for a pull endpoint
+}
+
+// PreviewRequest is the method and headers of a previewed request, masked as in an attempt's details.
+type PreviewRequest struct {
+	Method  string   `json:"method"`
+	Headers []Header `json:"headers"`
 }
 
 // Preview evaluates a filter and a transform without storing or sending anything.

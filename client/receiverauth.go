@@ -45,4 +45,7 @@ type SecondarySignature struct {
 	Algorithm string `json:"algorithm,omitempty"` // hmac only: sha256 (default), sha1 or sha512
 	Encoding  string `json:"encoding,omitempty"`  // hmac only: hex (default) or base64
 	Prefix    string `json:"prefix,omitempty"`    // hmac only: text before the digest
+
+	TimestampHeader string `json:"timestamp_header,omitempty"` // hmac only: carries the attempt's Unix time
+	Content         string `json:"content,omitempty"`          // hmac only: the signed text, such as "{timestamp}:{body}"
 }

@@ -21,6 +21,9 @@ type Preview struct {
 	FilterError    string // why the filter would make a dead letter
 	Body           []byte // the request body, whether or not the filter matched
 	TransformError string // why the transform would make a dead letter
+
+	// Request has the method and the masked headers, but no body. It is nil for a pull endpoint.
+	Request *surehook.SentRequest
 }
 
 // Preview evaluates the expressions of ep, which need not be saved, for a stored or an
@@ -42,11 +45,16 @@ func (e *Engine) Preview(ctx context.Context, ep *surehook.Endpoint, ev *surehoo
 	if err := cmp.Or(filterErr, transformErr, checkTransformable(ep)); err != nil {
 		return Preview{}, err
 	}
+	attempt := e.pullAttempt(surehook.Delivery{})
 	if ep.Transform == "" {
-		transform.Body = dispatch.Body(ep, ev, e.pullAttempt(surehook.Delivery{}))
+		transform.Body = dispatch.Body(ep, ev, attempt)
 	}
-	return Preview{Matched: filter.Matched, MissingField: filter.MissingField, FilterError: errorText(filter.Failure),
-		Body: transform.Body, TransformError: errorText(transform.Failure)}, nil
+	preview := Preview{Matched: filter.Matched, MissingField: filter.MissingField, FilterError: errorText(filter.Failure),
+		Body: transform.Body, TransformError: errorText(transform.Failure)}
+	if !ep.Pulled() {
+		preview.Request = e.disp.PreviewRequest(ep, ev, *attempt)
+	}
+	return preview, nil
 }
 
 // acceptExample applies the rules for published events, but allows reserved types.

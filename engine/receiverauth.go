@@ -172,8 +172,17 @@ func checkCredentialConflicts(ep *surehook.Endpoint) error {
 	case c.OAuth2 != nil || c.BasicAuth != nil:
 		used["authorization"] = true
 	}
-	if s := c.SecondarySignature; s != nil && (used[strings.ToLower(s.Header)] || dispatch.ReservedHeader(s.Header)) {
-		return surehook.Invalid("secondary_signature.header", s.Header+" is reserved or already set on this endpoint; choose another header")
+	if c.SecondarySignature == nil {
+		return nil
+	}
+	const taken = " is reserved or already set on this endpoint; choose another header"
+	if name := c.SecondarySignature.Header; used[strings.ToLower(name)] || dispatch.ReservedHeader(name) {
+		return surehook.Invalid("secondary_signature.header", name+taken)
+	}
+	name := c.SecondarySignature.TimestampHeader
+	sentBySvix := isSvix(ep) && strings.HasPrefix(strings.ToLower(name), "svix-")
+	if used[strings.ToLower(name)] || dispatch.ReservedHeader(name) || sentBySvix {
+		return surehook.Invalid("secondary_signature.timestamp_header", name+taken)
 	}
 	return nil
 }

@@ -50,6 +50,7 @@ type Profile struct {
 	TimeHeader         string // when the event occurred
 	SequenceHeader     string // the event's place with its owner; absent where it has none
 	TenantHeader       string // the event's tenant, at platform and partner endpoints
+	TypeHeader         string // the event's type
 	SvixHeaders        bool   // the ID, timestamp and signature are also sent as svix-*
 	BareIDs            bool   // ids are ULIDs alone: our own go without their prefix
 	UserAgent          string // "{version}" stands for the version
@@ -58,6 +59,10 @@ type Profile struct {
 	// Envelope is the body's form at endpoints that have the standard one; empty:
 	// the standard one.
 	Envelope surehook.Envelope
+
+	// SingleJSONPost means that the contract with the receiver is one JSON POST per
+	// event, which excludes batches, other methods and other body formats.
+	SingleJSONPost bool
 
 	// PerAttempt: the body is rendered for each attempt rather than stored once.
 	PerAttempt bool

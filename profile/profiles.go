@@ -35,6 +35,7 @@ func standard() Profile {
 		TimeHeader:      "Surehook-Event-Time",
 		SequenceHeader:  "Surehook-Sequence",
 		TenantHeader:    "Surehook-Tenant",
+		TypeHeader:      "Surehook-Event-Type",
 		UserAgent:       surehookAgent,
 		Retry: surehook.RetryPolicy{
 			Waits: []time.Duration{5 * time.Second, 5 * time.Minute, 30 * time.Minute, 2 * time.Hour,
@@ -64,6 +65,8 @@ func pylota() Profile {
 	p := standard()
 	p.Name = "pylota"
 	p.TenantHeader = ""
+	p.TypeHeader = ""
+	p.SingleJSONPost = true
 	p.Envelope = surehook.EnvelopePylota
 	p.UserAgentSettable = true
 	p.WindowFromOccurrence = true
@@ -89,6 +92,8 @@ func sentinel() Profile {
 	p := standard()
 	p.Name = "sentinel"
 	p.TenantHeader = ""
+	p.TypeHeader = ""
+	p.SingleJSONPost = true
 	p.Envelope = surehook.EnvelopeSentinel
 	p.SubscriptionHeader = "X-MCP-Subscription-Id"
 	p.MaxBody = 256 << 10
@@ -123,6 +128,7 @@ func purpleWolf() Profile {
 		AttemptHeader:   "X-PurpleWolf-Attempt",
 		DeliveryHeader:  "X-PurpleWolf-Delivery-Id",
 		SchemaHeader:    "X-PurpleWolf-Schema",
+		SingleJSONPost:  true,
 		BareIDs:         true,
 		UserAgent:       "purple-wolf-relay/{version}",
 		Envelope:        surehook.EnvelopePurpleWolf,
@@ -147,6 +153,7 @@ func svix() Profile {
 	p := standard()
 	p.Name = "svix"
 	p.TenantHeader = ""
+	p.TypeHeader = ""
 	p.Envelope = surehook.EnvelopePayload
 	p.SvixHeaders = true
 	p.Gone, p.RetryGone = false, true

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -96,7 +97,7 @@ func (t *tracer) attempt(try engine.Try) {
 		trace.WithAttributes(attribute.String("surehook.webhook_id", try.Endpoint.ID), attribute.String("surehook.event_id", ev.ID),
 			attribute.String("surehook.attempt_id", a.ID), attribute.String("surehook.event_type", ev.Type),
 			attribute.Int("surehook.attempt", a.Number), attribute.String("surehook.decision", decisionName(try.Decision)),
-			attribute.String("server.address", try.Host), attribute.String("http.request.method", "POST"),
+			attribute.String("server.address", try.Host), attribute.String("http.request.method", cmp.Or(try.Endpoint.Method, "POST")),
 			attribute.Int("http.response.status_code", a.HTTPStatus)))
 	if a.Code != surehook.OK {
 		span.SetAttributes(attribute.String("error.type", string(a.Code)))

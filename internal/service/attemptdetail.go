@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"unicode/utf8"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/attemptlog"
@@ -26,8 +27,9 @@ type Header struct {
 type AttemptRequest struct {
 	Method          string   `json:"method" doc:"The HTTP method."`
 	URL             string   `json:"url" doc:"The URL. Its query and token-like path segments are replaced with [hidden]."`
-	Headers         []Header `json:"headers" doc:"The headers, except Host and Content-Length. The signature and the values of custom headers are replaced with [hidden]."`
+	Headers         []Header `json:"headers" doc:"The headers, except Host and Content-Length. The signature and the values of custom headers other than Content-Type are replaced with [hidden]."`
 	Body            string   `json:"body" doc:"The exact body. Empty if body_unavailable is set."`
+	BodyBase64      []byte   `json:"body_base64,omitempty" doc:"Replaces body if it is not valid UTF-8."`
 	BodyUnavailable string   `json:"body_unavailable,omitempty" doc:"Why the body is missing: erased, forbidden (the event type requires a permission that the API key lacks, or the body was transformed and the key lacks webhooks:manage) or changed (the exact bytes cannot be reproduced)."`
 }
 
@@ -101,16 +103,24 @@ func viewRequest(sent *surehook.SentRequest, withheld string) *AttemptRequest {
 	if sent == nil {
 		return nil
 	}
-	v := &AttemptRequest{Method: "POST", URL: sent.URL, BodyUnavailable: withheld}
+	v := &AttemptRequest{Method: sent.Method, URL: sent.URL, BodyUnavailable: withheld}
 	for _, h := range sent.Headers {
 		v.Headers = append(v.Headers, Header(h))
 	}
 	if sent.Body == nil {
 		v.BodyUnavailable = cmp.Or(withheld, "changed")
 	} else if withheld == "" {
-		v.Body = string(sent.Body)
+		v.Body, v.BodyBase64 = textOrBytes(sent.Body)
 	}
 	return v
+}
+
+// textOrBytes returns a body as text if JSON can carry it, and otherwise as bytes.
+func textOrBytes(body []byte) (string, []byte) {
+	if utf8.Valid(body) {
+		return string(body), nil
+	}
+	return "", body
 }
 
 func viewResponse(a *surehook.Attempt, view *AttemptView, withheld string) *AttemptResponse {

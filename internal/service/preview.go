@@ -3,11 +3,13 @@ package service
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/profile"
 )
@@ -20,6 +22,8 @@ type PreviewInput struct {
 	TenantID  string           `json:"tenant_id,omitempty" maxLength:"200" doc:"The event's tenant. Default: the endpoint's or the API key's."`
 	EventID   string           `json:"event_id,omitempty" doc:"A stored event. Pass either event_id or event."`
 	Event     *ExampleEvent    `json:"event,omitempty" doc:"An example event, which is not stored."`
+
+	ContentType string `json:"content_type,omitempty" maxLength:"200" doc:"A Content-Type header to use instead of the endpoint's. It selects the format of a transform's output."`
 }
 
 // ExampleEvent is an event that exists only for a preview.
@@ -36,6 +40,15 @@ type PreviewResult struct {
 	FilterError    string `json:"filter_error" doc:"Why the filter failed, or empty. Such an event becomes a dead letter."`
 	Body           string `json:"body" doc:"The exact request body. The output of a saved transform is hidden from keys without webhooks:manage."`
 	TransformError string `json:"transform_error" doc:"Why the transform failed, or empty. Such an event becomes a dead letter."`
+
+	BodyBase64 string          `json:"body_base64,omitempty" doc:"Replaces body if it is not valid UTF-8."`
+	Request    *PreviewRequest `json:"request,omitempty" doc:"The request's method and headers. Absent for a pull endpoint."`
+}
+
+// PreviewRequest is the method and headers of a previewed request.
+type PreviewRequest struct {
+	Method  string   `json:"method" doc:"The HTTP method."`
+	Headers []Header `json:"headers" doc:"The headers of a first attempt, masked as in an attempt's details."`
 }
 
 // Preview evaluates a filter and a transform without storing or sending anything.
@@ -59,6 +72,9 @@ func (s *Service) Preview(ctx context.Context, c *Principal, in PreviewInput) (*
 		ep = *saved
 	}
 	ep.Filter, ep.Transform = *cmp.Or(in.Filter.patch(""), &ep.Filter), *cmp.Or(in.Transform.patch(""), &ep.Transform)
+	if err := overrideContentType(&ep, in.ContentType); err != nil {
+		return nil, err
+	}
 	ev, err := s.previewEvent(ctx, c, &in, cmp.Or(tenant, ep.Tenant))
 	if err != nil {
 		return nil, err
@@ -67,11 +83,39 @@ func (s *Service) Preview(ctx context.Context, c *Principal, in PreviewInput) (*
 	if err != nil {
 		return nil, qualifyExampleError(err)
 	}
-	out := &PreviewResult{Matched: p.Matched, MissingField: p.MissingField, FilterError: p.FilterError, Body: string(p.Body), TransformError: p.TransformError}
+	out := &PreviewResult{Matched: p.Matched, MissingField: p.MissingField, FilterError: p.FilterError, TransformError: p.TransformError}
+	body := p.Body
 	if ep.Transform != "" && !in.Transform.Set {
-		out.Body, out.TransformError = c.forManagers(out.Body), c.forManagers(out.TransformError)
+		body = []byte(c.forManagers(string(body)))
+		out.TransformError = c.forManagers(out.TransformError)
+	}
+	text, binary := textOrBytes(body)
+	out.Body = text
+	out.BodyBase64 = base64.StdEncoding.EncodeToString(binary)
+	if request := viewRequest(p.Request, ""); request != nil {
+		out.Request = &PreviewRequest{Method: request.Method, Headers: request.Headers}
 	}
 	return out, nil
+}
+
+func overrideContentType(ep *surehook.Endpoint, contentType string) error {
+	const name = "Content-Type"
+	switch {
+	case contentType == "":
+		return nil
+	case ep.Pulled():
+		return surehook.Invalid("content_type", "must be omitted: a pull endpoint receives no requests")
+	case !egress.ValidHeader(name, contentType):
+		return surehook.Invalid("content_type", "contains a line break or another control character")
+	}
+	headers := map[string]string{name: contentType}
+	for other, value := range ep.Headers {
+		if !strings.EqualFold(other, name) {
+			headers[other] = value
+		}
+	}
+	ep.Headers = headers
+	return nil
 }
 
 // qualifyExampleError turns the engine's path for an event's field into the request's.

@@ -37,6 +37,9 @@ type SecondarySignatureInput struct {
 	Algorithm string `json:"algorithm,omitempty" enum:"sha256,sha1,sha512" doc:"For hmac, the hash function. Default: sha256."`
 	Encoding  string `json:"encoding,omitempty" enum:"hex,base64" doc:"For hmac, the digest's encoding. Default: hex."`
 	Prefix    string `json:"prefix,omitempty" doc:"For hmac, text before the digest, such as sha256=."`
+
+	TimestampHeader string `json:"timestamp_header,omitempty" doc:"For hmac, a header that carries the attempt's Unix time in seconds."`
+	Content         string `json:"content,omitempty" doc:"For hmac, the signed text, of up to 200 bytes. It contains {body} once, and may contain {timestamp}. Default: {timestamp}:{body} with timestamp_header, and otherwise {body}."`
 }
 
 // CredentialsView describes an endpoint's credentials without their secrets.
@@ -76,6 +79,9 @@ type SecondarySignatureView struct {
 	Algorithm string `json:"algorithm,omitempty" doc:"For hmac, the hash function."`
 	Encoding  string `json:"encoding,omitempty" doc:"For hmac, the digest's encoding."`
 	Prefix    string `json:"prefix,omitempty" doc:"For hmac, text before the digest."`
+
+	TimestampHeader string `json:"timestamp_header,omitempty" doc:"For hmac, the header that carries the attempt's Unix time."`
+	Content         string `json:"content,omitempty" doc:"For hmac, the signed text. If absent, the body is signed."`
 }
 
 func (b *WebhookInput) credentials() surehook.Credentials {
@@ -122,7 +128,8 @@ func viewCredentials(c *Principal, saved surehook.Credentials) (v CredentialsVie
 		v.TLS = &TLSView{Subject: summary.Subject, ExpiresAt: Timestamp(summary.NotAfter), HasCA: summary.HasCA, MaxVersion: saved.TLS.MaxVersion}
 	}
 	if s := saved.SecondarySignature; s != nil {
-		v.SecondarySignature = &SecondarySignatureView{Format: s.Format, Header: s.Header, Algorithm: s.Algorithm, Encoding: s.Encoding, Prefix: s.Prefix}
+		v.SecondarySignature = &SecondarySignatureView{Format: s.Format, Header: s.Header, Algorithm: s.Algorithm, Encoding: s.Encoding, Prefix: s.Prefix,
+			TimestampHeader: s.TimestampHeader, Content: s.Content}
 	}
 	return v
 }

@@ -61,8 +61,11 @@ func Placeholders(c surehook.Credentials) map[string]string {
 	if c.OAuth2 != nil || c.BasicAuth != nil {
 		headers[authorization] = credential.Hidden
 	}
-	if c.SecondarySignature != nil {
-		headers[c.SecondarySignature.Header] = credential.Hidden
+	if s := c.SecondarySignature; s != nil {
+		headers[s.Header] = credential.Hidden
+		if s.TimestampHeader != "" {
+			headers[s.TimestampHeader] = credential.Hidden
+		}
 	}
 	return headers
 }
@@ -73,6 +76,9 @@ func (s *Sender) Do(ctx context.Context, req *egress.Request, signedAt time.Time
 	if signature := s.credentials.SecondarySignature; signature != nil {
 		prefix, digest := sign(signature, signedAt, req.Body)
 		fill(req, signature.Header, prefix+digest)
+		if signature.TimestampHeader != "" {
+			fill(req, signature.TimestampHeader, unixTime(signedAt))
+		}
 		defer redact(&res, credential.NewRedactor("", nil, digest))
 	}
 	if s.basic != "" {

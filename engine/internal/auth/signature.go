@@ -17,10 +17,18 @@ import (
 	"github.com/surehook/surehook/internal/core/egress"
 )
 
+// Placeholders of SecondarySignature.Content.
+const (
+	timestampPlaceholder = "{timestamp}"
+	bodyPlaceholder      = "{body}"
+)
+
 var (
+	withoutPlaceholders = strings.NewReplacer(timestampPlaceholder, "", bodyPlaceholder, "")
+
 	presets = map[string]surehook.SecondarySignature{
 		"github":  {Header: "X-Hub-Signature-256", Algorithm: "sha256", Encoding: "hex", Prefix: "sha256="},
-		"stripe":  {Header: "Stripe-Signature", Algorithm: "sha256", Encoding: "hex"},
+		"stripe":  {Header: "Stripe-Signature", Algorithm: "sha256", Encoding: "hex", Content: "{timestamp}.{body}"},
 		"shopify": {Header: "X-Shopify-Hmac-Sha256", Algorithm: "sha256", Encoding: "base64"},
 	}
 	algorithms = map[string]func() hash.Hash{"sha1": sha1.New, "sha256": sha256.New, "sha512": sha512.New}
@@ -43,6 +51,10 @@ func NormalizeSignature(s *surehook.SecondarySignature) error {
 		return surehook.Invalid(path+"encoding", hmacOnly)
 	case isPreset && s.Prefix != "":
 		return surehook.Invalid(path+"prefix", hmacOnly)
+	case isPreset && s.TimestampHeader != "":
+		return surehook.Invalid(path+"timestamp_header", hmacOnly)
+	case isPreset && s.Content != "":
+		return surehook.Invalid(path+"content", hmacOnly)
 	case isPreset:
 		return nil
 	}
@@ -55,8 +67,39 @@ func NormalizeSignature(s *surehook.SecondarySignature) error {
 	case strings.HasPrefix(s.Prefix, " "):
 		return surehook.Invalid(path+"prefix", "must not start with a space")
 	}
-	return checkText(path+"prefix", s.Prefix, 64)
+	if s.TimestampHeader != "" {
+		s.Content = cmp.Or(s.Content, timestampPlaceholder+":"+bodyPlaceholder)
+	}
+	return cmp.Or(checkText(path+"prefix", s.Prefix, 64), checkTimestampHeader(s), checkContent(s.Content))
 }
+
+func checkTimestampHeader(s *surehook.SecondarySignature) error {
+	const path = "secondary_signature.timestamp_header"
+	switch name := s.TimestampHeader; {
+	case name == "":
+		return nil
+	case len(name) > 100 || !egress.ValidHeader(name, ""):
+		return surehook.Invalid(path, "must be a header name of 1 to 100 letters, digits and hyphens")
+	case strings.EqualFold(name, s.Header):
+		return surehook.Invalid(path, "must differ from the signature's header")
+	}
+	return nil
+}
+
+func checkContent(content string) error {
+	const path = "secondary_signature.content"
+	switch {
+	case content == "":
+		return nil
+	case strings.Count(content, bodyPlaceholder) != 1:
+		return surehook.Invalid(path, "must contain {body} exactly once")
+	case strings.ContainsAny(withoutPlaceholders.Replace(content), "{}"):
+		return surehook.Invalid(path, "can have braces only in {timestamp} and {body}")
+	}
+	return checkText(path, content, 200)
+}
+
+func unixTime(at time.Time) string { return strconv.FormatInt(at.Unix(), 10) }
 
 // sign returns the two parts of a secondary signature's header value.
 func sign(s *surehook.SecondarySignature, at time.Time, body []byte) (prefix, digest string) {
@@ -65,11 +108,13 @@ func sign(s *surehook.SecondarySignature, at time.Time, body []byte) (prefix, di
 		format = *s
 	}
 	mac := hmac.New(algorithms[format.Algorithm], []byte(s.Secret))
+	timestamp := unixTime(at)
 	if s.Format == "stripe" {
-		timestamp := strconv.FormatInt(at.Unix(), 10)
-		mac.Write([]byte(timestamp + "."))
 		format.Prefix = "t=" + timestamp + ",v1="
 	}
+	before, after, _ := strings.Cut(strings.ReplaceAll(format.Content, timestampPlaceholder, timestamp), bodyPlaceholder)
+	mac.Write([]byte(before))
 	mac.Write(body)
+	mac.Write([]byte(after))
 	return format.Prefix, encodings[format.Encoding](mac.Sum(nil))
 }

@@ -244,7 +244,7 @@ func (d *Dispatcher) Update(e *surehook.Endpoint) {
 	if old.Version > e.Version {
 		return
 	}
-	if old.URL != e.URL || old.Profile != e.Profile || (!old.live && r.live) ||
+	if old.URL != e.URL || old.Method != e.Method || old.Profile != e.Profile || (!old.live && r.live) ||
 		!reflect.DeepEqual(old.Credentials, e.Credentials) || !slices.Equal(old.SuccessStatuses, e.SuccessStatuses) {
 		l.control = &control{} // another receiver, or another chance
 	}

@@ -43,6 +43,7 @@ func (r *route) customHeaders() map[string]string {
 // exchange sends a request with the endpoint's credentials and applies its extra
 // success statuses to the result.
 func (d *Dispatcher) exchange(ctx context.Context, r *route, a *surehook.Attempt, req *egress.Request) (res egress.Result) {
+	req.Method = r.Method
 	req.ResendOnIdleClose = r.profile.ResendOnIdleClose
 	if r.auth == nil {
 		res = d.client.Do(ctx, req)

@@ -5,10 +5,13 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"maps"
+	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/bodyformat"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
 )
@@ -23,14 +26,25 @@ const (
 	fieldUserAgent
 	fieldHeaderNames // of the custom headers, separated by spaces
 	fieldTestType    // the event type that a test was sent as
+
+	// The remaining fields are omitted if all of them are empty.
+	fieldMethod          // empty for POST
+	fieldContentType     // the custom header, which is not a credential
+	fieldTimestampHeader // the name of the secondary signature's timestamp header
 	recordFields
+
+	requiredFields = fieldTestType + 1
 )
+
+// maxRecordedContentType keeps records small. Attempt details hide a longer header.
+const maxRecordedContentType = 200
 
 const (
 	flagTenantScope = 1 << iota
 	flagTraceparent
 	flagTransformed
 	flagTenantHeader
+	flagTypeHeader
 )
 
 var testHeader = egress.Field{Name: "webhook-test", Value: "true"}
@@ -47,13 +61,31 @@ func (d *Dispatcher) snapshot(r *route) string {
 	if r.namesTenant() {
 		flags |= flagTenantHeader
 	}
+	if r.profile.TypeHeader != "" {
+		flags |= flagTypeHeader
+	}
 	if d.opt.CarryTrace {
 		flags |= flagTraceparent
 	}
 	fields := [recordFields]string{fieldURL: credential.MaskURL(r.URL), fieldProfile: omitStandard(r.Profile),
 		fieldEnvelope: omitStandard(string(r.Envelope)), fieldUserAgent: d.userAgent(r),
-		fieldHeaderNames: strings.Join(slices.Sorted(maps.Keys(r.customHeaders())), " ")}
-	return string([]byte{flags}) + strings.Join(fields[:], "\n")
+		fieldHeaderNames: strings.Join(slices.Sorted(maps.Keys(r.customHeaders())), " "), fieldMethod: r.Method}
+	if contentType := bodyformat.ContentType(r.Endpoint); recordable(contentType) {
+		fields[fieldContentType] = contentType
+	}
+	if s := r.Credentials.SecondarySignature; s != nil {
+		fields[fieldTimestampHeader] = s.TimestampHeader
+	}
+	used := fields[:]
+	if strings.Join(fields[requiredFields:], "") == "" {
+		used = fields[:requiredFields]
+	}
+	return string([]byte{flags}) + strings.Join(used, "\n")
+}
+
+// recordable also excludes a value that could not be decrypted.
+func recordable(contentType string) bool {
+	return len(contentType) <= maxRecordedContentType && egress.ValidHeader("Content-Type", contentType)
 }
 
 func omitStandard(name string) string {
@@ -66,7 +98,11 @@ func omitStandard(name string) string {
 // markTest makes the route send and record a test of the given event type.
 func (r *route) markTest(eventType string) {
 	r.header = append(r.header, testHeader)
-	r.snapshot += eventType // the last field
+	if r.snapshot != "" { // a route that cannot send has none
+		fields := strings.Split(r.snapshot[1:], "\n")
+		fields[fieldTestType] = eventType
+		r.snapshot = r.snapshot[:1] + strings.Join(fields, "\n")
+	}
 	if r.auth != nil {
 		r.auth.Test = true
 	}
@@ -83,8 +119,9 @@ func SentRequest(a *surehook.Attempt, stored *surehook.Event) *surehook.SentRequ
 	if len(a.RequestRecord) <= crc32.Size {
 		return nil
 	}
-	flags, fields := a.RequestRecord[crc32.Size], strings.Split(string(a.RequestRecord[crc32.Size+1:]), "\n")
-	if len(fields) < recordFields {
+	flags := a.RequestRecord[crc32.Size]
+	var fields [recordFields]string
+	if copy(fields[:], strings.Split(string(a.RequestRecord[crc32.Size+1:]), "\n")) < requiredFields {
 		return nil
 	}
 	event := *stored
@@ -95,17 +132,27 @@ func SentRequest(a *surehook.Attempt, stored *surehook.Event) *surehook.SentRequ
 		e.Tenant = event.Tenant
 	}
 	for name := range strings.FieldsSeq(fields[fieldHeaderNames]) {
-		e.Headers[name] = credential.Hidden
+		switch {
+		case strings.EqualFold(name, "Content-Type"):
+			e.Headers[name] = cmp.Or(fields[fieldContentType], credential.Hidden)
+		case name == fields[fieldTimestampHeader]:
+			e.Headers[name] = strconv.FormatInt(a.CreatedAt.Unix(), 10)
+		default:
+			e.Headers[name] = credential.Hidden
+		}
 	}
 	r := &route{Endpoint: e, profile: profileOf(e), envelope: Envelope(e)}
 	if flags&flagTenantHeader == 0 {
 		r.profile.TenantHeader = "" // earlier releases did not send it
 	}
+	if flags&flagTypeHeader == 0 {
+		r.profile.TypeHeader = ""
+	}
 	r.header = r.staticHeader(fields[fieldUserAgent])
 	if a.Test {
 		r.header = append(r.header, testHeader)
 	}
-	sent := &surehook.SentRequest{URL: fields[fieldURL], EventType: event.Type}
+	sent := &surehook.SentRequest{Method: cmp.Or(fields[fieldMethod], http.MethodPost), URL: fields[fieldURL], EventType: event.Type}
 	for _, f := range r.fields(&event, a, credential.Hidden, flags&flagTraceparent != 0) {
 		sent.Headers = append(sent.Headers, surehook.Header(f))
 	}
@@ -113,6 +160,16 @@ func SentRequest(a *surehook.Attempt, stored *surehook.Event) *surehook.SentRequ
 		sent.Body = body
 	}
 	return sent
+}
+
+// PreviewRequest returns the request of an attempt that is not made, as SentRequest
+// would show it afterwards, without the body.
+func (d *Dispatcher) PreviewRequest(e *surehook.Endpoint, ev *surehook.Event, a surehook.Attempt) *surehook.SentRequest {
+	r := d.describe(e)
+	r.snapshot = d.snapshot(r)
+	a.EndpointID = e.ID
+	a.RequestRecord = r.requestRecord(nil)
+	return SentRequest(&a, ev)
 }
 
 // SentBody reports whether body is the one that an attempt with a record sent.

@@ -15,7 +15,7 @@ import (
 // has for them, with those that never change last.
 func (r *route) fields(ev *surehook.Event, a *surehook.Attempt, signature string, trace bool) []egress.Field {
 	p := &r.profile
-	size := len(r.header) + 8
+	size := len(r.header) + 9
 	if p.SvixHeaders {
 		size += 3
 	}
@@ -44,6 +44,9 @@ func (r *route) fields(ev *surehook.Event, a *surehook.Attempt, signature string
 		add("svix-id", id)
 		add("svix-timestamp", timestamp)
 		add("svix-signature", signature)
+	}
+	if p.TypeHeader != "" {
+		add(p.TypeHeader, ev.Type)
 	}
 	if p.TimeHeader != "" {
 		add(p.TimeHeader, Timestamp(ev.OccurredAt))

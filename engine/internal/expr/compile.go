@@ -64,6 +64,7 @@ type program struct {
 	source    string
 	positions *ast.SourceInfo
 	plan      cel.Program
+	result    cel.Kind // of the value, as far as the type checker knows it
 }
 
 // compile returns a program, or the first error with its line and column.
@@ -94,6 +95,7 @@ func compile(kind Kind, source string) (*program, error) {
 	if result := tree.OutputType(); kind == Filter && !result.IsAssignableType(cel.BoolType) {
 		return nil, p.errorAt(tree.NativeRep().Expr().ID(), "a filter must be true or false, not "+result.String())
 	}
+	p.result = tree.OutputType().Kind()
 	p.plan, err = env.Program(tree, cel.CustomDecoratorV2(newInstrumenter(p, kind, tree.NativeRep()).decorate))
 	if err != nil {
 		return nil, err

@@ -25,10 +25,14 @@ func (e *evaluation) encode(b []byte, v ref.Val) []byte {
 	} else {
 		b = e.encodeComputed(b, v)
 	}
-	if limit := accept.BaseTransformBytes + 2*len(e.data.raw); len(b) > limit {
+	e.checkSize(b)
+	return b
+}
+
+func (e *evaluation) checkSize(output []byte) {
+	if limit := accept.BaseTransformBytes + 2*len(e.data.raw); len(output) > limit {
 		e.abort(fmt.Errorf("the output is larger than %d bytes", limit))
 	}
-	return b
 }
 
 func (e *evaluation) encodeComputed(b []byte, v ref.Val) []byte {

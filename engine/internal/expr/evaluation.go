@@ -12,6 +12,7 @@ import (
 	"cel.dev/cel-go/interpreter"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/bodyformat"
 )
 
 var eventFields = []string{"id", "type", "tenant_id", "subjects", "timestamp", "data"}
@@ -79,7 +80,7 @@ func (e *evaluation) ResolveName(name string) (any, bool) {
 }
 
 // run evaluates the program. If the budget is too small, the failure is errCost.
-func (p *program) run(kind Kind, ev *surehook.Event, data *document, budget int) (result Result) {
+func (p *program) run(kind Kind, format bodyformat.Format, ev *surehook.Event, data *document, budget int) (result Result) {
 	e := &evaluation{event: ev, data: data, budget: budget}
 	defer func() { result.cost = budget - e.budget }()
 	value, _, err := p.plan.Eval(e)
@@ -87,7 +88,7 @@ func (p *program) run(kind Kind, ev *surehook.Event, data *document, budget int)
 		return p.failed(kind, e, err)
 	}
 	if kind == Transform {
-		return e.body(value)
+		return e.body(format, value)
 	}
 	if matched, ok := value.(types.Bool); ok {
 		return Result{Matched: bool(matched)}
@@ -95,14 +96,14 @@ func (p *program) run(kind Kind, ev *surehook.Event, data *document, budget int)
 	return Result{Failure: fmt.Errorf("a filter must be true or false, not %s", typeName(value))}
 }
 
-func (e *evaluation) body(value ref.Val) (result Result) {
+func (e *evaluation) body(format bodyformat.Format, value ref.Val) (result Result) {
 	defer func() {
 		if recover() != nil {
 			result.Failure = cmp.Or(e.failure, errInternal)
 		}
 	}()
 	e.failure = nil
-	return Result{Body: e.encode(make([]byte, 0, 256), value)}
+	return Result{Body: e.encodeBody(format, value)}
 }
 
 var errInternal = errors.New("the expression uses a value in an unsupported way")

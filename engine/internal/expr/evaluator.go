@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/bodyformat"
 )
 
 // Evaluator runs the expressions of one engine. It is safe for concurrent use.
@@ -51,6 +52,13 @@ func sourceOf(kind Kind, ep *surehook.Endpoint) string {
 		return ep.Filter
 	}
 	return ep.Transform
+}
+
+func formatOf(kind Kind, ep *surehook.Endpoint) bodyformat.Format {
+	if kind == Filter {
+		return bodyformat.Format{}
+	}
+	return bodyformat.Of(ep)
 }
 
 // program returns an endpoint's expression, and starts to compile it on first use.
@@ -122,7 +130,7 @@ func (c *cachedProgram) rejectsInline(ev *surehook.Event, data *document) bool {
 	if !c.compiled() || c.err != nil || c.allowance.Tokens() < InlineCost {
 		return false
 	}
-	result := c.program.run(Filter, ev, data, InlineCost)
+	result := c.program.run(Filter, bodyformat.Format{}, ev, data, InlineCost)
 	if result.Matched {
 		data.lastMatch.Store(&match{c.program, ev})
 	}
@@ -157,11 +165,12 @@ func (v *Evaluator) evaluate(ctx context.Context, c *cachedProgram, kind Kind, e
 	if last := data.lastMatch.Load(); last != nil && *last == (match{c.program, ev}) {
 		return Result{Matched: true}, nil
 	}
-	result := c.program.run(kind, ev, data, InlineCost)
+	format := formatOf(kind, ep)
+	result := c.program.run(kind, format, ev, data, InlineCost)
 	if !errors.Is(result.Failure, errCost) {
 		return result, nil
 	}
-	err := v.throttle.do(ctx, owner{ep.Tenant, ep.Partner}, func() { result = c.program.run(kind, ev, data, accept.MaxExpressionCost) })
+	err := v.throttle.do(ctx, owner{ep.Tenant, ep.Partner}, func() { result = c.program.run(kind, format, ev, data, accept.MaxExpressionCost) })
 	return result, err
 }
 
@@ -175,8 +184,15 @@ func (v *Evaluator) Try(ctx context.Context, kind Kind, ep *surehook.Endpoint, e
 	var invalid error
 	err = v.throttle.do(ctx, owner{ep.Tenant, ep.Partner}, func() {
 		var p *program
-		if p, invalid = compile(kind, source); invalid == nil && ev != nil {
-			result = p.run(kind, ev, v.data.get(ev), accept.MaxExpressionCost)
+		if p, invalid = compile(kind, source); invalid != nil {
+			return
+		}
+		format := formatOf(kind, ep)
+		if invalid = checkResultType(format, p.result); invalid != nil {
+			return
+		}
+		if ev != nil {
+			result = p.run(kind, format, ev, v.data.get(ev), accept.MaxExpressionCost)
 		}
 	})
 	if invalid != nil {

@@ -77,6 +77,7 @@ type Field struct{ Name, Value string }
 // Request is one POST, or one GET.
 type Request struct {
 	Target         *Target
+	Method         string  // of a request with a body: PUT or PATCH; empty: POST
 	Get            bool    // ask for something; there is no body then
 	Answer         bool    // what a 2xx answer says is asked for: its body may take all of the time
 	Header         []Field // reserved names are left out; see ReservedHeader

@@ -3,6 +3,7 @@ package egress
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -131,9 +132,16 @@ func (c *Client) write(cn *conn, r *Request) (writeResult, <-chan writeResult) {
 	return writeResult{}, upload
 }
 
-func appendHead(b []byte, r *Request) []byte {
+func (r *Request) method() string {
 	if r.Get {
-		b = append(b, http.MethodGet...)
+		return http.MethodGet
+	}
+	return cmp.Or(r.Method, http.MethodPost)
+}
+
+func appendHead(b []byte, r *Request) []byte {
+	if method := r.method(); method != http.MethodPost {
+		b = append(b, method...)
 		b = append(b, r.Target.head[len(http.MethodPost):]...)
 	} else {
 		b = append(b, r.Target.head...)

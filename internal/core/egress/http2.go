@@ -175,12 +175,9 @@ func (c *Client) roundTrip(ctx context.Context, a *attempt, cn *conn) (reusable 
 func newHTTP2Request(ctx context.Context, r *Request, body io.Reader) *http.Request {
 	t := r.Target
 	req := &http.Request{
-		Method: http.MethodPost,
+		Method: r.method(),
 		URL:    &url.URL{Scheme: t.scheme, Host: t.auth, Opaque: "//" + t.auth + t.path}, // Opaque is sent byte for byte
 		Header: http.Header{"User-Agent": nil},                                           // suppresses the default
-	}
-	if r.Get {
-		req.Method = http.MethodGet
 	}
 	if size := len(r.payload()); size > 0 {
 		req.ContentLength = int64(size)

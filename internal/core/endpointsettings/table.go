@@ -84,7 +84,10 @@ var table = []setting{
 		name: "tls", label: "TLS", field: func(e *endpoint) any { return &e.Credentials.TLS }, format: FormatReceiverSettings,
 		values: []guardedValue{{"tls.max_version", FormatProviderOptions, limitsTLSVersion}},
 	},
-	{name: "secondary_signature", label: "secondary signature", field: func(e *endpoint) any { return &e.Credentials.SecondarySignature }, format: FormatReceiverSettings},
+	{
+		name: "secondary_signature", label: "secondary signature", field: func(e *endpoint) any { return &e.Credentials.SecondarySignature }, format: FormatReceiverSettings,
+		values: []guardedValue{{"secondary_signature.content or timestamp_header", FormatDeliveryOptions, hasSignatureContent}},
+	},
 }
 
 func hasOperationalTypes(e *endpoint) bool {
@@ -99,4 +102,9 @@ func hasOAuthResource(e *endpoint) bool {
 
 func limitsTLSVersion(e *endpoint) bool {
 	return e.Credentials.TLS != nil && e.Credentials.TLS.MaxVersion == "1.2"
+}
+
+func hasSignatureContent(e *endpoint) bool {
+	s := e.Credentials.SecondarySignature
+	return s != nil && (s.Content != "" || s.TimestampHeader != "")
 }

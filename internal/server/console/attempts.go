@@ -21,7 +21,7 @@ type httpMessage struct {
 }
 
 func requestMessage(r *service.AttemptRequest) *httpMessage {
-	content := service.AttemptResponse{Headers: r.Headers, Body: r.Body, BodyUnavailable: r.BodyUnavailable}
+	content := service.AttemptResponse{Headers: r.Headers, Body: r.Body + string(r.BodyBase64), BodyUnavailable: r.BodyUnavailable}
 	return &httpMessage{AttemptResponse: content, Method: r.Method, URL: r.URL}
 }
 

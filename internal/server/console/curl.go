@@ -2,6 +2,7 @@ package console
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -34,6 +35,9 @@ signature=v1,$({ printf %s "$id.$timestamp."; body; } |
 func curlCommand(r *httpMessage, e endpoint) string {
 	var b strings.Builder
 	b.WriteString("(\nbody() {\n  printf %b")
+	if r.Body == "" {
+		b.WriteString(" ''")
+	}
 	for chunk := range slices.Chunk([]byte(r.Body), bodyChunk) {
 		b.WriteString(" \\\n    " + printfArgument(string(chunk)))
 	}
@@ -51,6 +55,9 @@ func curlCommand(r *httpMessage, e endpoint) string {
 	secondary, signSecondary := secondarySigner(r, e.SecondarySignature)
 	b.WriteString(signSecondary)
 	b.WriteString("body | curl -sS --include --globoff --path-as-is --url " + shellWord(r.URL) + curlTLSOptions(e))
+	if r.Method != http.MethodPost {
+		b.WriteString(" \\\n  --request " + shellWord(r.Method))
+	}
 	for _, h := range r.Headers {
 		argument := shellWord(h.Name + ": " + h.Value)
 		switch {
@@ -60,6 +67,8 @@ func curlCommand(r *httpMessage, e endpoint) string {
 			argument = `"` + signature + `: $signature"`
 		case strings.EqualFold(h.Name, secondary):
 			argument = shellWord(h.Name+": ") + `"$secondary"`
+		case secondary != "" && strings.EqualFold(h.Name, e.SecondarySignature.TimestampHeader):
+			argument = shellWord(h.Name+": ") + `"$now"`
 		case h.Value == "":
 			argument = shellWord(h.Name + ";") // curl omits "Name:"
 		}

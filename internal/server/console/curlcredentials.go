@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/surehook/surehook/internal/service"
 )
@@ -22,6 +23,11 @@ func secondarySigner(r *httpMessage, s *service.SecondarySignatureView) (header,
 	case "shopify":
 		encoding = "base64"
 	}
+	if s.Content != "" {
+		before, after, _ := strings.Cut(s.Content, "{body}")
+		message = "{ printf %s " + withTimestamp(before) + "; body; printf %s " + withTimestamp(after) + "; }"
+		script = "now=$(date +%s)\n"
+	}
 	if header = cmp.Or(s.Header, defaultSignatureHeaders[s.Format]); r.header(header) == "" {
 		return "", ""
 	}
@@ -32,6 +38,15 @@ func secondarySigner(r *httpMessage, s *service.SecondarySignatureView) (header,
 	return header, `: "${SECONDARY_SECRET:?set it to the secret of the secondary signature}"` + "\n" + script +
 		"secondary=" + prefix + "$(" + message + " |\n  openssl dgst " + shellWord("-"+cmp.Or(s.Algorithm, "sha256")) +
 		` -hmac "$SECONDARY_SECRET" -binary | ` + encode + ")\n"
+}
+
+// withTimestamp quotes a part of a signature's content, with $now for {timestamp}.
+func withTimestamp(content string) string {
+	parts := strings.Split(content, "{timestamp}")
+	for i, part := range parts {
+		parts[i] = shellWord(part)
+	}
+	return strings.Join(parts, `"$now"`)
 }
 
 // curlTLSOptions names the endpoint's PEM files through environment variables.
