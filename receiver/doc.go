@@ -18,7 +18,10 @@
 //   - an event that has been done is answered 200 without calling your code;
 //   - neither a body nor a secret is ever logged or part of an error.
 //
+// A batch is verified once and deduplicated by each event's ID. Handle and
+// Middleware pass on its events one at a time, and HandleBatch all at once.
+//
 // The scheme is chosen by the function that is called, never guessed from a
 // header or from what a secret looks like. The package depends on the standard
-// library and on package signing alone.
+// library and on packages surehook and signing alone.
 package receiver

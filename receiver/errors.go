@@ -10,7 +10,7 @@ import (
 // Why a request wasn't taken, beside the errors of package signing. They come
 // wrapped in an *Error.
 var (
-	ErrMethod         = errors.New("receiver: only POST is allowed")
+	ErrMethod         = errors.New("receiver: the HTTP method is not allowed")
 	ErrTooLarge       = errors.New("receiver: the body is too large")
 	ErrBody           = errors.New("receiver: the body is incomplete")
 	ErrSlow           = errors.New("receiver: timed out reading the body")
@@ -18,6 +18,7 @@ var (
 	ErrEnvelope       = errors.New("receiver: the body is not in the sender's JSON format")
 	ErrSchema         = errors.New("receiver: unsupported major schema version")
 	ErrEventID        = errors.New("receiver: the event ID in the header differs from the signed ID")
+	ErrBatch          = errors.New("receiver: malformed batch")
 	ErrStore          = errors.New("receiver: the deduplication store failed")
 	ErrHandler        = errors.New("receiver: the handler failed")
 )
@@ -60,6 +61,7 @@ var statuses = []struct {
 	{ErrEnvelope, http.StatusUnprocessableEntity},
 	{ErrSchema, http.StatusUnprocessableEntity},
 	{ErrEventID, http.StatusBadRequest},
+	{ErrBatch, http.StatusBadRequest},
 	{ErrStore, http.StatusServiceUnavailable},
 	{ErrHandler, http.StatusInternalServerError},
 	{signing.ErrMissingHeader, http.StatusBadRequest},

@@ -26,6 +26,10 @@ func (noDedupe) Do(ctx context.Context, _ string, effect func(context.Context) e
 	return false, effect(ctx)
 }
 
+func (noDedupe) DoBatch(ctx context.Context, ids []string, effect func(context.Context, []string) error) error {
+	return effect(ctx, ids)
+}
+
 // Memory keeps ids in this process. It forgets them when the process ends, so
 // an effect can happen twice across a restart: for more, use SQL.
 type Memory struct {
@@ -98,6 +102,27 @@ func (m *Memory) Do(ctx context.Context, id string, effect func(ctx context.Cont
 	err = effect(ctx)
 	succeeded = err == nil
 	return false, err
+}
+
+// DoBatch implements BatchDedupe.
+func (m *Memory) DoBatch(ctx context.Context, ids []string, effect func(ctx context.Context, fresh []string) error) error {
+	return m.doNested(ctx, lockOrder(ids), nil, effect)
+}
+
+// doNested nests a call of Do for each new ID, so that all are held while effect runs.
+func (m *Memory) doNested(ctx context.Context, ids, fresh []string, effect func(context.Context, []string) error) error {
+	for i, id := range ids {
+		duplicate, err := m.Do(ctx, id, func(ctx context.Context) error {
+			return m.doNested(ctx, ids[i+1:], append(fresh, id), effect)
+		})
+		if !duplicate {
+			return err
+		}
+	}
+	if len(fresh) == 0 {
+		return nil
+	}
+	return effect(ctx, fresh)
 }
 
 // expire lets go of what is too old or too much.

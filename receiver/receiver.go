@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,6 +32,8 @@ type Receiver struct {
 	maxRead   time.Duration
 	now       func() time.Time
 	log       *slog.Logger
+
+	customBodies bool
 }
 
 // Option changes a default.
@@ -56,6 +59,12 @@ func WithClock(now func() time.Time) Option { return func(rc *Receiver) { rc.now
 // WithLogger gets one line for each request that wasn't taken: its id, the
 // status and the reason.
 func WithLogger(l *slog.Logger) Option { return func(rc *Receiver) { rc.log = l } }
+
+// WithCustomBodies declares that the endpoint has a transform, or an envelope other
+// than standard, thin and cloudevents. The Body of an event in a batch is then its
+// element's data, which is the body that such an endpoint gets without batches.
+// A batch does not name its envelope, so the receiver cannot detect this.
+func WithCustomBodies() Option { return func(rc *Receiver) { rc.customBodies = true } }
 
 // New makes a receiver. The secrets are checked here, so that a process with
 // an empty or cut one doesn't start. NoDedupe is for handlers whose effect may
@@ -89,9 +98,10 @@ func New(scheme Scheme, dedupe Dedupe, options ...Option) (*Receiver, error) {
 
 // Verify reads and judges a request, and changes nothing: it looks for no
 // duplicate. The error is an *Error. Handle and Middleware do it themselves.
+// The events of a batch are in Message.Batch.
 func (rc *Receiver) Verify(w http.ResponseWriter, r *http.Request) (Message, error) {
 	whole := rc.hurry(w)
-	if r.Method != http.MethodPost {
+	if !slices.Contains(rc.scheme.methods(), r.Method) {
 		return Message{}, refuse(ErrMethod, nil)
 	}
 	for _, name := range rc.scheme.headers {
@@ -109,6 +119,12 @@ func (rc *Receiver) Verify(w http.ResponseWriter, r *http.Request) (Message, err
 		return Message{ID: m.ID}, refuse(err, nil)
 	}
 	m.Body = body
+	if rc.scheme.standard {
+		m.Batch, err = parseBatch(r.Header, body, rc.customBodies)
+		if err != nil {
+			return Message{ID: m.ID}, refuse(err, nil)
+		}
+	}
 	return m, nil
 }
 
@@ -149,11 +165,21 @@ func (rc *Receiver) body(w http.ResponseWriter, r *http.Request) ([]byte, error)
 // by a transaction or a durable queue, and leave slow work for later: the
 // sender waits for the answer, and tries again when it doesn't come in time.
 // An error is answered 500, or as Answer says, and the event comes again.
+//
+// For a batch, f is called for each new event in order, until one fails. The
+// response is then 422, so that the sender splits the batch and the failing event
+// gets its status in a request of its own. The statuses 410, 429, 502, 503 and 504
+// apply to the whole batch. See also WithCustomBodies.
 func (rc *Receiver) Handle(f func(ctx context.Context, m Message) error) http.Handler {
+	return rc.serve(func(ctx context.Context, m Message) error { return rc.each(ctx, m, f) })
+}
+
+// serve verifies each request, passes it to handle, and responds.
+func (rc *Receiver) serve(handle func(ctx context.Context, request Message) error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m, err := rc.Verify(w, r)
 		if err == nil {
-			err = rc.once(r.Context(), m, func(ctx context.Context) error { return f(ctx, m) })
+			err = handle(r.Context(), m)
 		}
 		if err != nil {
 			rc.fail(w, r, m, err)
@@ -167,6 +193,9 @@ func (rc *Receiver) Handle(f func(ctx context.Context, m Message) error) http.Ha
 // the raw body as if nothing had, and finds the Message by FromContext. Its
 // answer is held back until the event's id is kept: any status but a 2xx means
 // that the event isn't done, and will come again.
+//
+// Each event of a batch reaches next as a request of its own, with the event's body
+// and headers, but without a signature or an attempt number.
 func (rc *Receiver) Middleware(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m, err := rc.Verify(w, r)
@@ -175,9 +204,14 @@ func (rc *Receiver) Middleware(next http.Handler) http.Handler {
 			return
 		}
 		held := &answer{header: http.Header{}}
-		err = rc.once(context.WithValue(r.Context(), messageKey{}, m), m, func(ctx context.Context) error {
-			inner := r.WithContext(ctx)
-			inner.Body, inner.ContentLength = io.NopCloser(bytes.NewReader(m.Body)), int64(len(m.Body))
+		err = rc.each(r.Context(), m, func(ctx context.Context, event Message) error {
+			inner := r.WithContext(context.WithValue(ctx, messageKey{}, event))
+			inner.Body = io.NopCloser(bytes.NewReader(event.Body))
+			inner.ContentLength = int64(len(event.Body))
+			if m.Batch != nil {
+				inner.Header = eventHeader(r.Header, event)
+			}
+			held = &answer{header: http.Header{}}
 			next.ServeHTTP(held, inner)
 			if held.code() > 299 {
 				return errHeld
@@ -185,7 +219,10 @@ func (rc *Receiver) Middleware(next http.Handler) http.Handler {
 			return nil
 		})
 		switch {
-		case err == nil || errors.Is(err, errHeld):
+		case err == nil:
+			held.send(w)
+		case errors.Is(err, errHeld):
+			held.status = failureStatus(m, held.code())
 			held.send(w)
 		default:
 			rc.fail(w, r, m, err)
@@ -244,16 +281,17 @@ func (rc *Receiver) fail(w http.ResponseWriter, r *http.Request, m Message, err 
 	if !ok {
 		e = refuse(ErrHandler, err)
 	}
+	status := failureStatus(m, e.Status)
 	if rc.log != nil {
-		rc.log.LogAttrs(r.Context(), slog.LevelWarn, "webhook rejected", slog.String("scheme", rc.scheme.name), slog.String("id", bounded(m.ID)),
-			slog.Int("status", e.Status), slog.String("reason", e.Error()))
+		rc.log.LogAttrs(r.Context(), slog.LevelWarn, "webhook rejected", slog.String("scheme", rc.scheme.name), slog.String("id", bounded(failedID(m, err))),
+			slog.Int("status", status), slog.String("reason", e.Error()))
 	}
-	if e.Status == http.StatusMethodNotAllowed {
-		w.Header().Set("Allow", http.MethodPost)
+	if status == http.StatusMethodNotAllowed {
+		w.Header().Set("Allow", strings.Join(rc.scheme.methods(), ", "))
 	}
 	reason := e.Reason.Error()
 	_, reason, _ = strings.Cut(reason, ": ")
-	http.Error(w, reason, e.Status)
+	http.Error(w, reason, status)
 }
 
 // bounded keeps a stranger's id from filling the log.

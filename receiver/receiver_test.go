@@ -245,7 +245,7 @@ func TestAnswersAndLogs(t *testing.T) {
 	}
 	get := httptest.NewRecorder()
 	h.ServeHTTP(get, httptest.NewRequest(http.MethodGet, "/", nil))
-	if get.Code != 405 || get.Header().Get("Allow") != "POST" {
+	if get.Code != 405 || get.Header().Get("Allow") != "POST, PUT, PATCH" {
 		t.Errorf("%d %v", get.Code, get.Header())
 	}
 	for _, planted := range []string{"MfKQ", "Łódź", "planted", "xxxx"} {

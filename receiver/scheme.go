@@ -20,8 +20,21 @@ type Message struct {
 	Time time.Time
 	// Attempt counts from 1. 0: the sender doesn't tell.
 	Attempt int
-	// Body is what was signed, byte for byte.
+	// Body is what was signed, byte for byte. For an event of a batch, it is the
+	// body that the event would have had in a request of its own.
 	Body []byte
+
+	// Type, Tenant, Sequence and OccurredAt describe a Surehook event, and are zero
+	// if the sender omits them. In a batch they are signed. Otherwise they come from
+	// the unsigned Surehook-* headers.
+	Type       string
+	Tenant     string
+	Sequence   int64
+	OccurredAt time.Time
+
+	// Batch holds the events if Verify read a batch. Deduplicate by their IDs, because
+	// a retry can group events differently. Handlers get events, so there it is nil.
+	Batch []Message
 }
 
 // Scheme is how a sender signs, with the secrets that it may sign with.
@@ -30,6 +43,16 @@ type Scheme struct {
 	headers []string // that must not be there twice: which one was checked?
 	err     error    // of the constructor; New tells it
 	verify  func(r request) (Message, error)
+
+	standard bool // Standard Webhooks, which Surehook can send in batches and with other methods
+}
+
+// methods returns the HTTP methods that the scheme's senders use.
+func (s Scheme) methods() []string {
+	if s.standard {
+		return []string{http.MethodPost, http.MethodPut, http.MethodPatch}
+	}
+	return []string{http.MethodPost}
 }
 
 // request is what a scheme judges.
@@ -51,9 +74,9 @@ const (
 
 // Standard is Standard Webhooks, as Surehook's profiles standard, pylota and
 // sentinel sign: v1 with whsec_ secrets, v1a with whpk_ public keys. During a
-// rotation give the new and the previous one.
+// rotation give the new and the previous one. It accepts POST, PUT and PATCH.
 func Standard(secrets ...string) Scheme {
-	s := Scheme{name: "standard", headers: []string{signing.HeaderID, signing.HeaderTimestamp, signing.HeaderSignature}}
+	s := Scheme{name: "standard", standard: true, headers: []string{signing.HeaderID, signing.HeaderTimestamp, signing.HeaderSignature}}
 	keys := make([]signing.Key, len(secrets))
 	for i, text := range secrets {
 		var err error
@@ -74,7 +97,15 @@ func Standard(secrets ...string) Scheme {
 	s.verify = func(r request) (Message, error) {
 		id, ts := r.header.Get(signing.HeaderID), r.header.Get(signing.HeaderTimestamp)
 		err := signing.Verify(keys, r.header.Get(signing.HeaderSignature), id, ts, r.body, r.now, r.tolerance)
-		return Message{ID: id, Time: unix(ts), Attempt: number(r.header.Get(attemptHeader))}, err
+		return Message{
+			ID:         id,
+			Time:       unix(ts),
+			Attempt:    number(r.header.Get(attemptHeader)),
+			Type:       r.header.Get(typeHeader),
+			Tenant:     r.header.Get(tenantHeader),
+			Sequence:   sequenceNumber(r.header.Get(sequenceHeader)),
+			OccurredAt: eventTime(r.header.Get(timeHeader)),
+		}, err
 	}
 	return s
 }

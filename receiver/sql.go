@@ -73,28 +73,47 @@ func Tx(ctx context.Context) (*sql.Tx, bool) {
 // Do implements Dedupe. A second call with the same id waits at the insert for
 // the first one's commit.
 func (s *SQL) Do(ctx context.Context, id string, effect func(ctx context.Context) error) (duplicate bool, err error) {
+	called := false
+	err = s.DoBatch(ctx, []string{id}, func(ctx context.Context, _ []string) error {
+		called = true
+		return effect(ctx)
+	})
+	if err != nil {
+		return false, err
+	}
+	return !called, nil
+}
+
+// DoBatch implements BatchDedupe, with one transaction for all IDs.
+func (s *SQL) DoBatch(ctx context.Context, ids []string, effect func(ctx context.Context, fresh []string) error) error {
 	if s.err != nil {
-		return false, s.err
+		return s.err
 	}
 	tx, err := s.db.BeginTx(ctx, nil)
 	if err != nil {
-		return false, err
+		return err
 	}
 	defer func() { _ = tx.Rollback() }() // after the commit it does nothing
-	//nolint:gosec // the name was checked to be an identifier
-	r, err := tx.ExecContext(ctx, fmt.Sprintf(`INSERT INTO %s (id, done_at) VALUES ($1, $2) ON CONFLICT (id) DO NOTHING`, s.table), id, s.now().Unix())
-	if err != nil {
-		return false, err
+	var fresh []string
+	for _, id := range lockOrder(ids) {
+		//nolint:gosec // the name was checked to be an identifier
+		r, err := tx.ExecContext(ctx, fmt.Sprintf(`INSERT INTO %s (id, done_at) VALUES ($1, $2) ON CONFLICT (id) DO NOTHING`, s.table), id, s.now().Unix())
+		if err != nil {
+			return err
+		}
+		n, err := r.RowsAffected()
+		if err != nil {
+			return err
+		}
+		if n > 0 {
+			fresh = append(fresh, id)
+		}
 	}
-	n, err := r.RowsAffected()
-	if err != nil {
-		return false, err
+	if len(fresh) == 0 {
+		return nil
 	}
-	if n == 0 {
-		return true, nil
+	if err := effect(context.WithValue(ctx, txKey{}, tx), fresh); err != nil {
+		return err
 	}
-	if err := effect(context.WithValue(ctx, txKey{}, tx)); err != nil {
-		return false, err
-	}
-	return false, tx.Commit()
+	return tx.Commit()
 }
