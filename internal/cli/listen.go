@@ -91,7 +91,8 @@ func (c *cmd) listenCmd() *cobra.Command {
 		Use:   "listen",
 		Short: "Run a local receiver that prints and verifies webhooks",
 		Long: `Receive webhooks on any path and print them. If a signing secret is set, a request with
-an invalid signature gets a 401 response, and the likely cause is printed.
+an invalid signature gets a 401 response, and the likely cause is printed. A batch is
+printed event by event.
 
 Use --fail, --delay and --status to simulate a failing receiver.
 

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -33,6 +35,7 @@ type received struct {
 	Bytes     int              `json:"bytes"`
 	Body      string           `json:"body"`                  // as it came: the signature is over its bytes
 	Raw       []byte           `json:"body_base64,omitempty"` // in place of it, where it isn't UTF-8
+	Events    []batchEvent     `json:"events,omitempty"`      // of a batch
 
 	sent http.Header // Header, with the names as the sender wrote them
 }
@@ -65,10 +68,10 @@ func (l *listener) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		r.Raw = body
 	}
 	right := l.judge(&r)
-	r.Seen = l.count(r.ID, right)
+	seen := l.countEvents(&r, right)
 	switch {
 	case !right:
-	case l.fail.times > r.Seen:
+	case l.fail.times > seen:
 		r.Status = l.fail.status
 	case l.forward != nil:
 		l.sendOn(w, req, &r)
@@ -98,6 +101,26 @@ func (l *listener) wait(req *http.Request) bool {
 
 // judge sets the verdict and, where it is a refusal, its status and causes.
 func (l *listener) judge(r *received) (right bool) {
+	recorded := r.Events
+	r.Events = nil
+	if !l.verify(r) {
+		return false
+	}
+	events, err := batchEvents(l.scheme, r.Header, r.body())
+	if err != nil {
+		r.Signature = whyNot(err)
+		r.Status = http.StatusBadRequest
+		return false
+	}
+	for i := range min(len(events), len(recorded)) {
+		events[i].Seen = recorded[i].Seen
+	}
+	r.Events = events
+	return true
+}
+
+// verify is the part of judge that needs a secret.
+func (l *listener) verify(r *received) (right bool) {
 	r.Signature, r.ID = "unchecked", r.Header.Get(signing.HeaderID)
 	if l.rc == nil {
 		return true
@@ -119,11 +142,29 @@ func (l *listener) judge(r *received) (right bool) {
 	if e, ok := errors.AsType[*receiver.Error](err); ok {
 		r.Signature, r.Status = whyNot(e.Reason), e.Status
 	}
+	if errors.Is(err, receiver.ErrBatch) {
+		return false // the signature is valid, so there is nothing to diagnose
+	}
 	v, err := diagnose.Judge(diagnose.Input{Scheme: l.scheme, Secrets: l.secrets, Header: r.Header, Body: body, Now: l.now(), Tolerance: signing.Tolerance, Search: 10 * time.Minute})
 	if err == nil {
 		r.Causes = v.Causes
 	}
 	return false
+}
+
+// countEvents records the arrival of a request's events. It returns the number of
+// earlier arrivals of the event that has had the fewest.
+func (l *listener) countEvents(r *received, right bool) int {
+	if r.Events == nil {
+		r.Seen = l.count(r.ID, right)
+		return r.Seen
+	}
+	fewest := math.MaxInt
+	for i := range r.Events {
+		r.Events[i].Seen = l.count(r.Events[i].ID, right)
+		fewest = min(fewest, r.Events[i].Seen)
+	}
+	return fewest
 }
 
 // count tells how often a right request of this event had come before.
@@ -179,9 +220,52 @@ func (l *listener) text(r *received) {
 	o.line("%s  %s %s  %s%s  %s  %s, responded %d", clock(r.Time), printable(r.Method), printable(r.Path), printable(r.ID), again, mark, plural(r.Bytes, "byte", "bytes"), r.Status)
 	l.c.causes(r.Causes)
 	l.headers(r.Header)
-	if shown := l.shown(r); shown != "" {
+	l.printBody(r)
+}
+
+// printBody shows a batch event by event, and a form field by field, unless --raw is set.
+func (l *listener) printBody(r *received) {
+	o := l.c.out
+	body := r.body()
+	if note := missingBatchHeaderNote(r.Header, body); note != "" {
+		o.line("  %s", note)
+	}
+	for i, e := range r.Events {
+		l.c.printBatchEvent(r.Events, i)
+		if !l.raw {
+			o.line("    %s", indentLines(l.shown(e.body), 4))
+		}
+	}
+	if r.Events != nil && !l.raw {
+		return
+	}
+	if !l.raw && strings.HasPrefix(r.Header.Get("Content-Type"), "application/x-www-form-urlencoded") {
+		body = formLines(body)
+	}
+	if shown := l.shown(body); shown != "" {
 		o.line("  %s", indentLines(shown, 2))
 	}
+}
+
+// formLines decodes a form into one line per field. It returns any other body unchanged,
+// because curl labels JSON as a form by default.
+func formLines(body []byte) []byte {
+	if json.Valid(body) {
+		return body
+	}
+	var lines []byte
+	for field := range strings.SplitSeq(string(body), "&") {
+		name, value, ok := strings.Cut(field, "=")
+		if !ok {
+			return body
+		}
+		line, err := url.QueryUnescape(name + " = " + value)
+		if err != nil {
+			return body
+		}
+		lines = append(lines, oneLine(line)+"\n"...)
+	}
+	return lines
 }
 
 // headers shows those that are about the event, or all.
@@ -204,8 +288,7 @@ func (l *listener) headers(h http.Header) {
 
 // shown is the body as the screen gets it: JSON is indented, token by token as
 // it came.
-func (l *listener) shown(r *received) string {
-	body := r.body()
+func (l *listener) shown(body []byte) string {
 	var indented bytes.Buffer
 	if !l.raw && json.Indent(&indented, body, "", "  ") == nil {
 		body = bytes.TrimSpace(indented.Bytes())

@@ -2,17 +2,20 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/textproto"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/cli/diagnose"
 	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/signing"
@@ -24,6 +27,9 @@ type captured struct {
 	body   []byte
 	note   string // what was mended
 }
+
+// requestLine matches a request line that may lack the HTTP version.
+var requestLine = regexp.MustCompile(`^(POST|PUT|PATCH) `)
 
 // parseCaptured reads "headers, blank line, body", with or without a request
 // line in front. A line that begins with a blank goes on with the field before
@@ -50,7 +56,7 @@ func parseCaptured(raw []byte) (*captured, error) {
 	last := ""
 	for i, line := range strings.Split(string(head), "\n") {
 		line = strings.TrimSuffix(line, "\r")
-		if i == 0 && (strings.Contains(line, " HTTP/") || strings.HasPrefix(line, "POST ")) {
+		if i == 0 && (strings.Contains(line, " HTTP/") || requestLine.MatchString(line)) {
 			continue
 		}
 		if all := r.header[last]; len(all) > 0 && strings.Trim(line[:min(1, len(line))], " \t") == "" && line != "" {
@@ -100,7 +106,8 @@ func (c *cmd) verifyCmd() *cobra.Command {
 exact body. Alternatively, pass the header values as flags and the body on standard input.
 
 If the signature does not match, the command checks for common mistakes in the secret,
-body, timestamp, ID and headers, and suggests a fix.
+body, timestamp, ID and headers, and suggests a fix. For a batch, it also checks and
+lists the events.
 
 Exits with 4 if the request fails verification.`,
 		Example: "  SUREHOOK_SECRET=whsec_… surehook verify request.txt\n  surehook verify --secret-file s.txt --id evt_1 --timestamp 1674087231 --signature 'v1,…' < body.json",
@@ -143,7 +150,15 @@ func (c *cmd) verify(f *verifyFlags, args []string) error {
 	if _, bad := errors.AsType[*signing.KeyError](v.Reason); bad && len(v.Causes) == 1 && v.Causes[0].Code == "secret_invalid" {
 		return badSecret(v.Reason) // nothing could be told of the request
 	}
-	return c.verified(r, v)
+	var events []batchEvent
+	if v.Matches {
+		r.note = cmp.Or(missingBatchHeaderNote(r.header, r.body), r.note)
+		if events, err = batchEvents(f.scheme, r.header, r.body); err != nil {
+			v.Valid = false
+			v.Reason = err
+		}
+	}
+	return c.verified(r, v, events)
 }
 
 // captured reads the request: a file, or flags and a body.
@@ -161,6 +176,9 @@ func (c *cmd) captured(f *verifyFlags, args []string) (*captured, error) {
 			r.header.Set(name, f.ts)
 		}
 		r.header.Set(signing.HeaderID, f.id)
+		if size := diagnose.MissingBatchSize(r.header, body); size != "" {
+			r.header.Set(surehook.BatchSizeHeader, size) // it has no flag
+		}
 		return r, nil
 	}
 	var raw []byte
@@ -193,7 +211,7 @@ func readBodyFile(path string) ([]byte, error) {
 }
 
 // verified says the verdict.
-func (c *cmd) verified(r *captured, v diagnose.Verdict) error {
+func (c *cmd) verified(r *captured, v diagnose.Verdict, events []batchEvent) error {
 	reason := ""
 	if !v.Valid {
 		reason = whyNot(v.Reason)
@@ -206,7 +224,8 @@ func (c *cmd) verified(r *captured, v diagnose.Verdict) error {
 			Causes    []diagnose.Cause `json:"causes,omitempty"`
 			Bytes     int              `json:"body_bytes"`
 			Note      string           `json:"note,omitempty"`
-		}{v.Valid, v.Matches, reason, v.Causes, len(r.body), r.note})
+			Events    []batchEvent     `json:"events,omitempty"`
+		}{v.Valid, v.Matches, reason, v.Causes, len(r.body), r.note, events})
 		if err != nil {
 			return err
 		}
@@ -217,11 +236,14 @@ func (c *cmd) verified(r *captured, v diagnose.Verdict) error {
 			c.out.line("%s  %s", c.out.paint(red, "rejected"), reason)
 		}
 		c.causes(v.Causes)
-		if v.Matches && !v.Valid {
+		if v.Matches && len(v.Causes) > 0 {
 			c.out.line("  use --tolerance 0 to skip the timestamp check")
 		}
 		if r.note != "" {
 			c.out.line("  %s", r.note)
+		}
+		for i := range events {
+			c.printBatchEvent(events, i)
 		}
 	}
 	if !v.Valid {

@@ -8,6 +8,7 @@
 package conformance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,8 @@ type Options struct {
 	Profile string   // standard, pylota, sentinel or purple-wolf
 	Secrets []string // the current one; a second is the one before, in a rotation
 	Retired string   // a secret that is no longer valid; empty: none is known
+	Method  string   // POST (the default), PUT or PATCH
+	Batch   bool     // the endpoint receives batches
 	Timeout time.Duration
 	Client  *http.Client // nil: one that follows no redirect
 	Now     func() time.Time
@@ -129,9 +132,10 @@ func newKit(o Options) (*kit, error) {
 	if len(o.Secrets) == 0 || len(o.Secrets) > 2 {
 		return nil, errors.New("provide the receiver's secret and, optionally, the previous secret")
 	}
-	k := &kit{o: o, u: u, client: o.Client, now: o.Now, scheme: standard()}
-	if o.Profile == "purple-wolf" {
-		k.scheme = purpleWolf()
+	o.Method = cmp.Or(strings.ToUpper(o.Method), http.MethodPost)
+	k := &kit{o: o, u: u, client: o.Client, now: o.Now}
+	if k.scheme, err = schemeFor(o); err != nil {
+		return nil, err
 	}
 	if k.client == nil {
 		k.client = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
@@ -160,9 +164,27 @@ func newKit(o Options) (*kit, error) {
 	return k, nil
 }
 
+// Methods are the values that Options.Method takes.
+func Methods() []string { return []string{http.MethodPost, http.MethodPut, http.MethodPatch} }
+
+// schemeFor returns the wire format that the options describe.
+func schemeFor(o Options) (scheme, error) {
+	switch {
+	case !slices.Contains(Methods(), o.Method):
+		return scheme{}, errors.New("the method must be POST, PUT or PATCH")
+	case o.Profile != "standard" && (o.Batch || o.Method != http.MethodPost):
+		return scheme{}, fmt.Errorf("the %s profile sends one POST request per event", o.Profile)
+	case o.Batch:
+		return batched(), nil
+	case o.Profile == "purple-wolf":
+		return purpleWolf(), nil
+	}
+	return standard(), nil
+}
+
 // reach asks once whether anybody is there, so that fifty failures don't say it.
 func (k *kit) reach(ctx context.Context) error {
-	m := message{method: http.MethodPost, body: []byte("{}"), header: [][2]string{{"Content-Type", "application/json"}}}
+	m := message{method: k.o.Method, body: []byte("{}"), header: [][2]string{{"Content-Type", "application/json"}}}
 	if a := k.send(ctx, m); a.status == 0 {
 		return errors.New("the receiver cannot be reached: " + reason(a.err))
 	}

@@ -172,7 +172,7 @@ func (k *kit) event(data string) message {
 func (k *kit) stamp(off time.Duration) string { return strconv.FormatInt(k.now().Add(off).Unix(), 10) }
 
 func (k *kit) signed(s signer, id, ts string, body []byte) message {
-	m := message{method: http.MethodPost, body: body}
+	m := message{method: k.o.Method, body: body}
 	m.header = append(m.header, k.scheme.extra...)
 	m.header = append(m.header, [2]string{k.scheme.id, id}, [2]string{k.scheme.ts, ts}, [2]string{k.scheme.sig, s(id, ts, body)})
 	return m

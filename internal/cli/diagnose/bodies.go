@@ -27,6 +27,7 @@ func bodyAxis(in Input) []attempt {
 	lineEnds(in.Body, add)
 	rewritten(in.Body, add)
 	decodedBodies(in.Body, add)
+	reencodedForm(in.Body, add)
 	return axis
 }
 
@@ -73,6 +74,21 @@ func decodedBodies(body []byte, add func(code, text, advice string, other []byte
 	add("body_decoded", "the body's UTF-8 was written as Latin-1", rawBytes, widened(body))
 	if un, err := url.QueryUnescape(string(body)); err == nil {
 		add("body_form", "the body is percent-encoded, as in a form", rawBytes, []byte(un))
+	}
+}
+
+// reencodedForm undoes a framework's parsing and encoding of a form, which can change
+// the escapes and the order of the fields.
+func reencodedForm(body []byte, add func(code, text, advice string, other []byte)) {
+	if !bytes.ContainsRune(body, '=') {
+		return
+	}
+	fields, err := url.ParseQuery(string(body))
+	if err != nil {
+		return
+	}
+	for _, other := range [][]byte{[]byte(fields.Encode()), bytes.ReplaceAll(body, []byte("%20"), []byte("+")), bytes.ReplaceAll(body, []byte("+"), []byte("%20"))} {
+		add("body_form_reencoded", "the form was parsed and encoded again", "verify the raw bytes before parsing them", other)
 	}
 }
 

@@ -121,6 +121,7 @@ func explain(in Input, s scheme, reason error) []Cause {
 	if found := search(in, s); len(found) > 0 {
 		return merge(plain, found)
 	}
+	plain = append(plain, batchCauses(in)...)
 	if len(plain) > 0 {
 		return plain
 	}
