@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -28,6 +29,7 @@ type rig struct {
 	schema    string       // in PostgreSQL
 	back      atomic.Int64 // how far the clock of SQLite is behind
 	data      []byte       // if set, each event has this JSON object, with a unique first field
+	owner     string       // of each published event
 	delivered atomic.Int64
 	done      chan struct{} // a token a delivery that counted
 }
@@ -48,7 +50,7 @@ func newNode(ctx context.Context, s scenario, schema string, key []byte, first b
 	if err != nil {
 		return nil, err
 	}
-	r := &rig{dir: dir, schema: schema, done: make(chan struct{}, window)}
+	r := &rig{dir: dir, schema: schema, done: make(chan struct{}, cmp.Or(s.Window, window))}
 	if s.Database == "" {
 		r.store, err = sqlite.Open(ctx, filepath.Join(dir, "bench.db"), sqlite.Options{Now: func() time.Time { return time.Now().Add(-time.Duration(r.back.Load())) }})
 	} else {
@@ -104,7 +106,7 @@ func (r *rig) publish(ctx context.Context, i, size int) error {
 	} else {
 		data = fmt.Appendf(nil, `{"n":%d,%s`, time.Now().UnixNano(), r.data[1:])
 	}
-	_, err := r.e.Publish(ctx, surehook.Event{Type: fmt.Sprintf("bench.%d", i), Data: data})
+	_, err := r.e.Publish(ctx, surehook.Event{Type: fmt.Sprintf("bench.%d", i), Owner: r.owner, Data: data})
 	return err
 }
 
@@ -114,7 +116,7 @@ func (r *rig) flood(ctx context.Context, endpoints, publishers, size int, warm, 
 	ctx, cancel := context.WithTimeout(ctx, warm+run)
 	defer cancel()
 	tokens := r.done
-	for range window {
+	for range cap(tokens) {
 		tokens <- struct{}{}
 	}
 	var wg sync.WaitGroup

@@ -21,6 +21,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/bench/traffic"
 )
 
@@ -28,6 +29,7 @@ type options struct {
 	quick, json bool
 	postgres    bool
 	svixOnly    bool
+	batchOnly   bool
 	rounds      int
 	history     int
 	size        int
@@ -40,6 +42,7 @@ func main() {
 	flag.BoolVar(&o.json, "json", false, "print one JSON object")
 	flag.BoolVar(&o.postgres, "postgres", false, "measure PostgreSQL as well, on a server of our own")
 	flag.BoolVar(&o.svixOnly, "svix", false, "only compare publishing through /api/v1 with /v1/events")
+	flag.BoolVar(&o.batchOnly, "batch", false, "only compare batches with single requests")
 	flag.IntVar(&o.history, "history", 0, "finished events to fill in, and retention to remove them (10000000 takes some minutes and 10 GB; on SQLite a million at most); with --quick little else")
 	flag.IntVar(&o.rounds, "rounds", 5, "alternating rounds of each comparison")
 	flag.IntVar(&o.size, "size", 1024, "bytes of a body")
@@ -137,6 +140,10 @@ type scenario struct {
 	Nodes     int     `json:"nodes,omitempty"`
 	InFlight  int     `json:"in_flight,omitempty"` // requests at once; 0: the engine's default
 	Database  string  `json:"database,omitempty"`  // of PostgreSQL; empty: SQLite
+
+	Window  int            `json:"window,omitempty"` // events published but not yet delivered; 0: the default
+	Ordered bool           `json:"ordered,omitempty"`
+	Batch   surehook.Batch `json:"batch"`
 }
 
 func (s scenario) warm() time.Duration { return time.Duration(s.WarmMs) * time.Millisecond }
@@ -155,7 +162,7 @@ func child(ctx context.Context, role, arg string) error {
 			return rawLoop(s.Remote.URL, workers, s.Size, s.warm(), s.run())
 		},
 		"rate": engineRate, "latency": engineLatency, "noisy": engineNoisy, "backlog": engineBacklog, "rest": restPublish, "svix": svixPublish,
-		"nodes": engineNodes, "sql": sqlPublish, "history": engineHistory,
+		"nodes": engineNodes, "sql": sqlPublish, "history": engineHistory, "batch": engineBatches,
 	}
 	f, ok := roles[role]
 	if !ok {

@@ -48,6 +48,8 @@ func serveReceiver(out io.Writer) error {
 		}
 		rc.hook(w, r)
 	})
+	mux.HandleFunc("POST /whole/instant", rc.readWhole(0))
+	mux.HandleFunc("POST /whole/slow", rc.readWhole(orderedDelay))
 	mux.HandleFunc("POST /reset", rc.reset)
 	mux.HandleFunc("GET /arrivals", rc.report)
 	l, err := net.Listen("tcp", "127.0.0.1:0")

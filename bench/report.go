@@ -19,6 +19,7 @@ type report struct {
 	SQL      float64      `json:"sql_publish_per_s,omitempty"`
 	Many     []manyRow    `json:"endpoints_10000,omitempty"`
 	History  []historyRow `json:"history,omitempty"`
+	Batches  []batchRow   `json:"batches,omitempty"`
 }
 
 // nodesRow is several nodes on one database.
@@ -124,6 +125,7 @@ func (b *bench) table() {
 	for _, h := range r.History {
 		row(fmt.Sprintf("%s, %d finished events in the tables", h.Store, h.Events), "p95 %.1f ms; %.1f ms while retention removes %.0f events a second", h.P95, h.Pruning, h.Pruned)
 	}
+	b.batchRows()
 	row("accepted and lost", "%d", r.Lost)
 }
 

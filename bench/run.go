@@ -42,13 +42,16 @@ func run(ctx context.Context, o options) error {
 	}
 	steps := []func(context.Context) error{b.rates, b.half, b.noisy}
 	if !o.quick {
-		steps = append(steps, b.hundred, b.rest, b.svix, b.loads, b.many, b.cluster, b.backlog, b.old)
+		steps = append(steps, b.hundred, b.rest, b.svix, b.batches, b.loads, b.many, b.cluster, b.backlog, b.old)
 	}
 	if o.quick && o.history > 0 {
 		steps = []func(context.Context) error{b.rates, b.old}
 	}
 	if o.svixOnly {
 		steps = []func(context.Context) error{b.svix}
+	}
+	if o.batchOnly {
+		steps = []func(context.Context) error{b.batches}
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
@@ -57,6 +60,10 @@ func run(ctx context.Context, o options) error {
 	}
 	if o.json {
 		return json.NewEncoder(os.Stdout).Encode(b.rep)
+	}
+	if o.batchOnly {
+		b.batchRows()
+		return nil
 	}
 	if o.svixOnly {
 		for _, st := range b.stores {
