@@ -21,7 +21,9 @@ func (t *Tally) Add(o *Outcome) {
 		}
 		return
 	}
-	t.failures = append(t.failures, o)
+	if !o.SameRequest {
+		t.failures = append(t.failures, o)
+	}
 }
 
 func finished(a *Attempt) time.Time { return a.CreatedAt.Add(a.Duration) }

@@ -11,4 +11,9 @@ type SentRequest struct {
 	Body      []byte   // nil if the event was erased or the exact bytes cannot be reproduced
 	EventType string   // differs from the stored event's type only for a test
 	Method    string
+
+	// BatchSize is the number of events in a batch, and 0 for another request. The Body of
+	// a batch has only the attempt's event. SingleID is the webhook-id of that Body.
+	BatchSize int
+	SingleID  string
 }

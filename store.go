@@ -158,6 +158,10 @@ type Outcome struct {
 	// Extra, with Again, means that the attempt does not count in the retry schedule:
 	// the delivery's FirstAttempt increases by one. Only the built-in stores receive it.
 	Extra bool
+
+	// SameRequest marks every outcome of a batch but the first, so that the endpoint's
+	// health counts a failed request once.
+	SameRequest bool
 }
 
 // HealthRule says when an endpoint's failures disable it.
@@ -180,6 +184,10 @@ type Recorded struct {
 type Claimed struct {
 	Delivery Delivery
 	Event    *Event
+
+	// Follows marks a row that is next in the sequence of the row before it, and must
+	// not be sent ahead of that row. Only claims for batches return such rows.
+	Follows bool
 }
 
 // Claim is the answer to a claim.

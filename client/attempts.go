@@ -29,6 +29,14 @@ type AttemptRequest struct {
 	Body            string   `json:"body"`
 	BodyUnavailable string   `json:"body_unavailable,omitempty"` // erased, forbidden or changed
 	BodyBase64      []byte   `json:"body_base64,omitempty"`      // replaces Body if it is not valid UTF-8
+
+	Batch *AttemptBatch `json:"batch,omitempty"` // if set, Body has only this attempt's event
+}
+
+// AttemptBatch describes the batch that an event was sent in.
+type AttemptBatch struct {
+	Size     int    `json:"size"`
+	SingleID string `json:"single_id"` // the webhook-id of a batch that has only this event
 }
 
 // AttemptResponse is the recorded part of a receiver's response.
@@ -39,7 +47,7 @@ type AttemptResponse struct {
 	Body             string   `json:"body"`
 	BodyBase64       []byte   `json:"body_base64,omitempty"` // replaces Body if it is not valid UTF-8
 	BodyTruncated    bool     `json:"body_truncated"`
-	BodyUnavailable  string   `json:"body_unavailable,omitempty"` // erased or forbidden
+	BodyUnavailable  string   `json:"body_unavailable,omitempty"` // erased, forbidden or batch
 }
 
 // Attempt returns one of an event's attempts with its request and response.

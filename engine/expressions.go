@@ -50,7 +50,7 @@ func (e *Engine) Preview(ctx context.Context, ep *surehook.Endpoint, ev *surehoo
 		transform.Body = dispatch.Body(ep, ev, attempt)
 	}
 	preview := Preview{Matched: filter.Matched, MissingField: filter.MissingField, FilterError: errorText(filter.Failure),
-		Body: transform.Body, TransformError: errorText(transform.Failure)}
+		Body: dispatch.Alone(ep, ev, transform.Body), TransformError: errorText(transform.Failure)}
 	if !ep.Pulled() {
 		preview.Request = e.disp.PreviewRequest(ep, ev, *attempt)
 	}

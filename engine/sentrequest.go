@@ -11,7 +11,7 @@ import (
 // endpoint do not affect the result. It returns nil if the attempt built no request or
 // was recorded by a release that did not keep requests.
 func SentRequest(a *surehook.Attempt, ev *surehook.Event) *surehook.SentRequest {
-	return dispatch.SentRequest(a, ev)
+	return dispatch.SentRequest(a, ev, nil)
 }
 
 // Transformed reports whether the body of attempt a came from a transform.
@@ -26,8 +26,9 @@ func (e *Engine) SentRequest(ctx context.Context, a *surehook.Attempt, ev *sureh
 	}
 	asSent := *ev
 	asSent.Type = sent.EventType
-	if plan, err := e.expressions.Prepare(ctx, ep, &asSent, false); err == nil && dispatch.SentBody(a, plan.Body) {
-		sent.Body = plan.Body
+	plan, err := e.expressions.Prepare(ctx, ep, &asSent, false)
+	if err != nil {
+		return sent
 	}
-	return sent
+	return dispatch.SentRequest(a, ev, plan.Body)
 }

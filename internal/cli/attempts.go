@@ -72,7 +72,11 @@ func formatRequest(r *client.AttemptRequest) string {
 	if r == nil {
 		return "not recorded"
 	}
-	return formatHeaders(r.Method+" "+r.URL, r.Headers) + "\n" + formatBody(r.Body, r.BodyUnavailable)
+	out := formatHeaders(r.Method+" "+r.URL, r.Headers) + "\n" + formatBody(r.Body, r.BodyUnavailable)
+	if r.Batch != nil && r.Batch.Size > 1 {
+		out += "\n(the batch's other events are not shown)"
+	}
+	return out
 }
 
 func formatResponse(r *client.AttemptResponse) string {
@@ -107,6 +111,8 @@ func formatBody(body, unavailable string) string {
 		return body
 	case "erased":
 		return "(body erased)"
+	case "batch":
+		return "(the response to a batch is not stored)"
 	case "forbidden":
 		return "(body hidden: the API key lacks the permission that this event type requires)"
 	}

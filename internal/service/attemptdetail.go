@@ -31,6 +31,14 @@ type AttemptRequest struct {
 	Body            string   `json:"body" doc:"The exact body. Empty if body_unavailable is set."`
 	BodyBase64      []byte   `json:"body_base64,omitempty" doc:"Replaces body if it is not valid UTF-8."`
 	BodyUnavailable string   `json:"body_unavailable,omitempty" doc:"Why the body is missing: erased, forbidden (the event type requires a permission that the API key lacks, or the body was transformed and the key lacks webhooks:manage) or changed (the exact bytes cannot be reproduced)."`
+
+	Batch *AttemptBatch `json:"batch,omitempty" doc:"Set if the request was a batch. Its body then has only this attempt's event."`
+}
+
+// AttemptBatch describes the batch that an event was sent in.
+type AttemptBatch struct {
+	Size     int    `json:"size" doc:"The number of events in the batch."`
+	SingleID string `json:"single_id" doc:"The webhook-id of a batch that has only this event."`
 }
 
 // AttemptResponse is the recorded part of a receiver's response.
@@ -41,7 +49,7 @@ type AttemptResponse struct {
 	Body             string   `json:"body" doc:"The first 1 KiB of the body, or 256 bytes for a success. The endpoint's credentials are replaced with [hidden]."`
 	BodyBase64       []byte   `json:"body_base64,omitempty" doc:"Replaces body if it is not valid UTF-8."`
 	BodyTruncated    bool     `json:"body_truncated" doc:"Whether the body is incomplete."`
-	BodyUnavailable  string   `json:"body_unavailable,omitempty" doc:"Why the body and headers are missing: erased or forbidden."`
+	BodyUnavailable  string   `json:"body_unavailable,omitempty" doc:"Why the body and headers are missing: erased, forbidden, or batch (the response could quote other events)."`
 }
 
 // GetAttemptRequest is the input of GetAttempt.
@@ -78,7 +86,12 @@ func (s *Service) GetAttempt(ctx context.Context, c *Principal, in GetAttemptReq
 		return nil, err
 	}
 	view := s.viewAttempt(ctx, c, a)
-	return &AttemptDetail{view, viewRequest(s.e.SentRequest(ctx, a, ev), withheld), viewResponse(new(s.visibleAttempt(ctx, c, a)), &view, withheld)}, nil
+	sent := s.e.SentRequest(ctx, a, ev)
+	request := viewRequest(sent, withheld)
+	if sent != nil && sent.BatchSize > 1 {
+		withheld = cmp.Or(withheld, "batch")
+	}
+	return &AttemptDetail{view, request, viewResponse(new(s.visibleAttempt(ctx, c, a)), &view, withheld)}, nil
 }
 
 func (s *Service) findAttempt(ctx context.Context, c *Principal, event, endpoint int64, id string) (*surehook.Attempt, error) {
@@ -106,6 +119,9 @@ func viewRequest(sent *surehook.SentRequest, withheld string) *AttemptRequest {
 	v := &AttemptRequest{Method: sent.Method, URL: sent.URL, BodyUnavailable: withheld}
 	for _, h := range sent.Headers {
 		v.Headers = append(v.Headers, Header(h))
+	}
+	if sent.BatchSize > 0 {
+		v.Batch = &AttemptBatch{Size: sent.BatchSize, SingleID: sent.SingleID}
 	}
 	if sent.Body == nil {
 		v.BodyUnavailable = cmp.Or(withheld, "changed")

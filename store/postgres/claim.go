@@ -24,7 +24,7 @@ const (
 	claimGate  = `SELECT surehook.clock(), coalesce((SELECT version FROM surehook.endpoints WHERE key = $1 AND enabled AND NOT deleted), 0),
 		coalesce((SELECT ordered FROM surehook.endpoints WHERE key = $1), false), ` + holdsSuspect
 	holdsSuspect = `EXISTS (SELECT 1 FROM surehook.pending WHERE lost >= 3 AND owner = $2 AND lost >= $3)`
-	claimTake    = `UPDATE surehook.pending p SET owner = $1 FROM unnest($3::bigint[]) x(event_key)
+	claimTake    = `UPDATE surehook.pending p SET owner = $1, due = least(p.due, $4) FROM unnest($3::bigint[]) x(event_key)
 		WHERE p.event_key = x.event_key AND p.endpoint_key = $2`
 	claimEvents = `SELECT ` + eventColumns + `, e.data FROM surehook.events e WHERE e.key = ANY($1)`
 )
@@ -53,10 +53,12 @@ type candidate struct {
 	surehook.Delivery
 	size            int
 	order, sequence int64
+	follows         bool // see surehook.Claimed
 }
 
 // claimTx is one claim. It takes two round trips: the first locks due rows, and the
-// second takes them and commits. An ordered endpoint needs a third between them.
+// second takes them and commits. An ordered endpoint needs a third between them,
+// and a fourth for a batch.
 type claimTx struct {
 	s       *Store
 	tx      *terseTx
@@ -204,6 +206,12 @@ func (c *claimTx) selectRows(ctx context.Context, p *claimPart, last *pgx.Batch)
 	}
 	take, crashed, suspect := choose(rows, p.MaxBytes, c.request.Crashes.IsolateFrom)
 	c.held = c.held || suspect
+	if c.ordered && p.Followers > 0 {
+		var err error
+		if take, err = c.addFollowers(ctx, p.Selection, take); err != nil {
+			return err
+		}
+	}
 	p.result.Rows = c.queueTake(last, take)
 	return c.s.end(ctx, c.tx, c.request.Endpoint, crashed, surehook.Crashed, c.now, true, 1)
 }
@@ -281,9 +289,10 @@ func (c *claimTx) queueTake(b *pgx.Batch, rows []candidate) []surehook.Claimed {
 	for i, d := range rows {
 		keys[i] = d.EventKey
 		out[i].Delivery = d.Delivery
+		out[i].Follows = d.follows
 		place[d.EventKey] = i
 	}
-	b.Queue(c.s.q(claimTake), c.epoch, c.request.Endpoint, keys)
+	b.Queue(c.s.q(claimTake), c.epoch, c.request.Endpoint, keys, c.now) // a follower may have been parked
 	b.Queue(c.s.q(claimEvents), keys).Query(func(rows pgx.Rows) error {
 		events, err := pgx.CollectRows(rows, scanEventData)
 		for _, e := range events {

@@ -71,14 +71,11 @@ func (s *Store) ClaimByClass(_ context.Context, r claim.Request) ([]surehook.Cla
 		q := &claimScope{endpoint: r.Endpoint, now: s.now(), crashes: r.Crashes, held: held == 1}
 		for i, sel := range r.Selections {
 			out[i].Version = version
+			take := s.claim
 			if ordered {
-				n, err := park(c, q, sel)
-				if err != nil {
-					return err
-				}
-				sel.Limit -= n
+				take = s.claimOrdered
 			}
-			if err := s.claim(c, q, sel, &out[i]); err != nil {
+			if err := take(c, q, sel, &out[i]); err != nil {
 				return err
 			}
 		}
@@ -126,16 +123,32 @@ func claimNext(c *conn, q *claimScope, class claim.Class, out *surehook.Claim) e
 	return nil
 }
 
+// claimedColumns are the columns of a claimed row p and its event e.
+const claimedColumns = `p.event_key, p.id, p.attempt, p.first_attempt, p.due, p.lost, ` + eventColumns + `, ` + eventData +
+	`, p.manual_attempt > p.attempt, p.last_attempt > p.attempt`
+
+func scanClaimedDelivery(st *sqlite3.Stmt, endpoint, epoch int64) surehook.Delivery {
+	return surehook.Delivery{EventKey: st.ColumnInt64(0), EndpointKey: endpoint, ID: st.ColumnInt64(1), Epoch: epoch,
+		Attempt: st.ColumnInt(2), FirstAttempt: st.ColumnInt(3), Due: at(st.ColumnInt64(4)), Lost: st.ColumnInt(5),
+		Manual: st.ColumnBool(eventColumnCount + 7), Last: st.ColumnBool(eventColumnCount + 8)}
+}
+
+func scanClaimedEvent(st *sqlite3.Stmt) (*surehook.Event, error) {
+	e, err := scanEvent(st, 6)
+	if err != nil {
+		return nil, err
+	}
+	e.Data = st.ColumnBlob(6+eventColumnCount, nil)
+	return e, nil
+}
+
 func (s *Store) claim(c *conn, q *claimScope, sel claim.Selection, out *surehook.Claim) error {
 	endpoint, now := q.endpoint, q.now
 	var crashed []surehook.Delivery
 	epoch, size, full := s.epoch.Load(), 0, false
-	sql := `SELECT p.event_key, p.id, p.attempt, p.first_attempt, p.due, p.lost, ` + eventColumns + `, ` + eventData + `, p.manual_attempt > p.attempt, p.last_attempt > p.attempt` +
-		eligibleRows(sel.Class, ` JOIN events e ON e.key = p.event_key`) + ` AND due <= ?3` + row.ClaimOrder(sel) + ` LIMIT ?4`
+	sql := `SELECT ` + claimedColumns + eligibleRows(sel.Class, ` JOIN events e ON e.key = p.event_key`) + ` AND due <= ?3` + row.ClaimOrder(sel) + ` LIMIT ?4`
 	err := c.each(sql, []any{endpoint, q.skipFrom(), now, sel.Limit}, func(st *sqlite3.Stmt) error {
-		d := surehook.Delivery{EventKey: st.ColumnInt64(0), EndpointKey: endpoint, ID: st.ColumnInt64(1), Epoch: epoch,
-			Attempt: st.ColumnInt(2), FirstAttempt: st.ColumnInt(3), Due: at(st.ColumnInt64(4)), Lost: st.ColumnInt(5),
-			Manual: st.ColumnBool(eventColumnCount + 7), Last: st.ColumnBool(eventColumnCount + 8)}
+		d := scanClaimedDelivery(st, endpoint, epoch)
 		switch {
 		case full:
 			return errEnough
@@ -145,11 +158,10 @@ func (s *Store) claim(c *conn, q *claimScope, sel claim.Selection, out *surehook
 		case d.Lost >= q.crashes.IsolateFrom && len(out.Rows) > 0:
 			return errEnough
 		}
-		e, err := scanEvent(st, 6)
+		e, err := scanClaimedEvent(st)
 		if err != nil {
 			return err
 		}
-		e.Data = st.ColumnBlob(6+eventColumnCount, nil)
 		out.Rows = append(out.Rows, surehook.Claimed{Delivery: d, Event: e})
 		size += len(e.Data)
 		isolated := d.Lost >= q.crashes.IsolateFrom

@@ -13,6 +13,7 @@ var classTests = map[string]func(*env){
 	"ClaimByClass/separates first attempts from retries and replays": withClaimer(claimSeparatesClasses),
 	"ClaimByClass/newest first keeps the order of a sequence":        withClaimer(claimNewestKeepsOrder),
 	"ClaimByClass/follows the crash policy":                          withClaimer(claimFollowsCrashPolicy),
+	"ClaimByClass/followers come with the first row of a sequence":   withClaimer(claimTakesFollowers),
 	"Record/an extra attempt does not advance the schedule":          withClaimer(recordExtraAttempt),
 }
 
@@ -66,6 +67,37 @@ func claimNewestKeepsOrder(e *env, take claimFunc) {
 		got = append(got, claimed(take(ep, claim.DefaultCrashPolicy, claim.Selection{Class: claim.First, Limit: 1, Newest: true})[0])...)
 	}
 	e.same("claimed", got, ids[:1])
+}
+
+func claimTakesFollowers(e *env, take claimFunc) {
+	ep := e.orderedEndpoint()
+	rows := e.ordered("order-1", 6, ep)
+	next := func(limit, followers int) (out []surehook.Delivery) {
+		for range 10 {
+			c := take(ep, claim.DefaultCrashPolicy, claim.Selection{Class: claim.Any, Limit: limit, Followers: followers})[0]
+			for i, r := range c.Rows {
+				e.same("follows", r.Follows, i > 0)
+				out = append(out, r.Delivery)
+			}
+		}
+		return out
+	}
+	expect := func(what string, got, want []surehook.Delivery) {
+		e.same(what, len(got), len(want))
+		for i := range min(len(got), len(want)) {
+			e.same(what, got[i].ID, want[i].ID)
+		}
+	}
+	got := next(9, 2)
+	expect("rows within Followers", got, rows[:3])
+	retry := e.outcome(got[2], surehook.Again)
+	e.record(e.outcome(got[0], surehook.Finish), e.outcome(got[1], surehook.Release), retry)
+	got = next(9, 9)
+	expect("rows before one that is not due", got, rows[1:2])
+	e.record(e.outcome(got[0], surehook.Finish))
+	expect("rows behind a retry", next(9, 9), nil)
+	e.clock.Advance(retry.Wait)
+	expect("parked rows within Limit", next(3, 9), rows[2:5])
 }
 
 func claimFollowsCrashPolicy(e *env, take claimFunc) {

@@ -29,10 +29,13 @@ func ReservedHeader(name string) bool {
 // Try is one attempt as observers see it.
 type Try = released.Try
 
+const eventErased = "the event was erased"
+
 // sending describes one attempt at an event.
 type sending struct {
 	number  int
-	mayHang bool // see egress.Request
+	mayHang bool       // see egress.Request
+	batch   *batchBody // with this event first; nil if the event is sent alone
 }
 
 // send makes one attempt, whatever for: first try, retry, replay and test come
@@ -40,7 +43,7 @@ type sending struct {
 // the profile says so.
 func (d *Dispatcher) send(ctx context.Context, r *route, p *parcel, s sending) (*surehook.Attempt, egress.Result) {
 	a := d.begun(r, p, s.number)
-	res := d.request(ctx, r, p, a, s.mayHang)
+	res := d.request(ctx, r, p, a, s)
 	a.Code, a.HTTPStatus, a.Error, a.Duration = res.Code, res.Status, res.Err, res.Phases.Total
 	a.Phases = surehook.Phases{Resolve: res.Phases.Resolve, Connect: res.Phases.Connect, TLS: res.Phases.TLS,
 		Write: res.Phases.Write, Wait: res.Phases.Wait, Read: res.Phases.Read}
@@ -50,26 +53,40 @@ func (d *Dispatcher) send(ctx context.Context, r *route, p *parcel, s sending) (
 	return a, res
 }
 
-func (d *Dispatcher) request(ctx context.Context, r *route, p *parcel, a *surehook.Attempt, mayHang bool) egress.Result {
+func (d *Dispatcher) request(ctx context.Context, r *route, p *parcel, a *surehook.Attempt, s sending) egress.Result {
 	switch {
 	case r.broken != surehook.OK:
 		return egress.Result{Code: r.broken, Err: r.reason}
-	case p.event.Erased || p.erased.Load():
-		return egress.Result{Code: surehook.EventUnavailable, Err: "the event was erased"}
+	case p.gone():
+		return egress.Result{Code: surehook.EventUnavailable, Err: eventErased}
 	}
 	body := r.body(p, a)
+	if r.Batch.Enabled() {
+		if s.batch == nil {
+			s.batch = r.batchOfOne(p.event, body)
+		}
+		return d.requestBatch(ctx, r, a, s)
+	}
 	if r.profile.MaxBody > 0 && len(body) > r.profile.MaxBody {
 		return egress.Result{Code: surehook.PayloadTooLarge, Err: "the body is larger than " + strconv.Itoa(r.profile.MaxBody) + " bytes"}
 	}
 	signature := r.sign(p.event, a, body)
 	h := r.fields(p.event, a, signature, d.opt.CarryTrace)
 	a.RequestRecord = r.requestRecord(body)
-	res := d.exchange(ctx, r, a, &egress.Request{Target: r.target, Header: h, Body: body, Timeout: r.timeout,
-		ConnectTimeout: r.profile.ConnectTimeout, MayHang: mayHang})
+	req := r.newRequest(h, body, s)
+	res := d.exchange(ctx, r, a, req)
 	a.Code = res.Code
+	r.recordResponse(a, &res, signature)
+	return res
+}
+
+func (r *route) newRequest(h []egress.Field, body []byte, s sending) *egress.Request {
+	return &egress.Request{Target: r.target, Header: h, Body: body, Timeout: r.timeout, ConnectTimeout: r.profile.ConnectTimeout, MayHang: s.mayHang}
+}
+
+func (r *route) recordResponse(a *surehook.Attempt, res *egress.Result, signature string) {
 	attemptlog.Record(a, attemptlog.Response{Headers: res.Header, HeadersTruncated: res.HeaderTruncated, Body: res.Body, BodyTruncated: res.Truncated},
 		func(text string) string { return credential.RedactSignature(r.redactor.Redact(text), signature) })
-	return res
 }
 
 // attempt makes a row's next attempt and hands its outcome to the recorder.
@@ -77,7 +94,7 @@ func (l *lane) attempt(t *turn) {
 	d, r := l.d, t.route
 	var a *surehook.Attempt
 	var res egress.Result
-	if code, why := r.outlived(t, d.now()); code != surehook.OK {
+	if code, why := r.outlived(&t.item, d.now()); code != surehook.OK {
 		a = d.begun(r, t.parcel, t.Attempt+1)
 		a.Code, a.Error = code, why
 	} else {
@@ -88,18 +105,37 @@ func (l *lane) attempt(t *turn) {
 		d.recorder.put(result{Outcome: surehook.Outcome{Delivery: t.Delivery, Decision: surehook.Release}, lane: l})
 		return
 	}
-	o := surehook.Outcome{Delivery: t.Delivery, Attempt: a, Version: r.Version}
-	later := retry.After(res.RetryAfter, d.now())
-	o.Decision, o.Wait = d.decide(r, a, t.FirstAttempt, later)
+	v := verdict{retryAfter: retry.After(res.RetryAfter, d.now()), random: d.opt.Random}
+	v.overloaded = r.overloadRetries && l.serving(t, a, v.retryAfter)
+	o := d.outcome(r, &t.item, a, v)
+	l.finished(t, r.feedback(a, v.retryAfter))
+	d.recorder.put(l.report(r, &t.item, o))
+}
+
+// verdict is the part of a request's result that only the retry decision needs.
+type verdict struct {
+	retryAfter time.Duration
+	overloaded bool           // see retrySoon
+	random     func() float64 // for the jitter
+}
+
+// outcome decides what an attempt means for its row, and sets the attempt's status.
+func (d *Dispatcher) outcome(r *route, it *item, a *surehook.Attempt, v verdict) surehook.Outcome {
+	o := surehook.Outcome{Delivery: it.Delivery, Attempt: a, Version: r.Version}
+	o.Decision, o.Wait = r.decide(a, it.FirstAttempt, v)
 	settleManual(&o)
-	if r.overloadRetries && l.serving(t, a, later) {
-		d.retrySoon(&o, later)
+	if v.overloaded {
+		retrySoon(&o, v)
 	}
 	a.Status = statusOf(o.Decision)
-	l.finished(t, r.feedback(a, later))
-	d.observe(Try{Endpoint: r.Endpoint, Event: t.parcel.event, Attempt: a, Decision: o.Decision, Wait: o.Wait,
-		Host: r.host(), First: t.FirstAttempt == 1 && t.Attempt == 0})
-	d.recorder.put(result{Outcome: o, lane: l, rule: r.rule(d), occurred: t.parcel.event.OccurredAt, deliverAt: t.parcel.event.DeliverAt})
+	return o
+}
+
+// report tells the observer about an outcome, and returns it for the recorder.
+func (l *lane) report(r *route, it *item, o surehook.Outcome) result {
+	l.d.observe(Try{Endpoint: r.Endpoint, Event: it.parcel.event, Attempt: o.Attempt, Decision: o.Decision, Wait: o.Wait,
+		Host: r.host(), First: it.FirstAttempt == 1 && it.Attempt == 0})
+	return result{Outcome: o, lane: l, rule: r.rule(l.d), occurred: it.parcel.event.OccurredAt, deliverAt: it.parcel.event.DeliverAt}
 }
 
 // Arrival is a delivery's first success, after it was recorded.
@@ -160,7 +196,7 @@ func (d *Dispatcher) begun(r *route, p *parcel, number int) *surehook.Attempt {
 }
 
 // decide is the one place where an outcome becomes a decision.
-func (d *Dispatcher) decide(r *route, a *surehook.Attempt, first int, after time.Duration) (surehook.Decision, time.Duration) {
+func (r *route) decide(a *surehook.Attempt, first int, v verdict) (surehook.Decision, time.Duration) {
 	if a.Code == surehook.OK && r.extraSuccess(a.HTTPStatus) {
 		return surehook.Finish, 0
 	}
@@ -168,7 +204,7 @@ func (d *Dispatcher) decide(r *route, a *surehook.Attempt, first int, after time
 	case profile.Succeeded:
 		return surehook.Finish, 0
 	case profile.Retry:
-		if wait, again := retry.Next(r.retry, a.Number-first+1, after, d.opt.Random()); again {
+		if wait, again := retry.Next(r.retry, a.Number-first+1, v.retryAfter, v.random()); again {
 			return surehook.Again, wait
 		}
 	}

@@ -26,6 +26,10 @@ type backlog struct {
 	running   int // attempts in flight
 	lastStart time.Time
 
+	followers int       // of the items
+	bytes     int       // of the event data of the items and their followers
+	readyAt   time.Time // no item has an earlier one
+
 	due      bool      // the store may have due rows
 	dueSince time.Time // when overdue first saw them
 	deep     bool      // the last claim left due rows behind
@@ -34,8 +38,10 @@ type backlog struct {
 
 func (b *backlog) retry() bool { return b.class == claim.Retry }
 
+func (b *backlog) rows() int { return len(b.items) + b.followers }
+
 // occupied returns the number of places that are filled or promised.
-func (b *backlog) occupied() int { return len(b.items) + b.reserved }
+func (b *backlog) occupied() int { return b.rows() + b.reserved }
 
 // overdue reports whether due rows have been in the store for longer than d.
 func (b *backlog) overdue(now time.Time, d time.Duration) bool {
@@ -48,10 +54,21 @@ func (b *backlog) overdue(now time.Time, d time.Duration) bool {
 // add appends a row. An isolated row goes first, because all others wait for it.
 func (b *backlog) add(it item) {
 	if it.isolated {
-		b.items = slices.Insert(b.items, 0, it)
+		b.insert(0, it)
 	} else {
-		b.items = append(b.items, it)
+		b.insert(len(b.items), it)
 	}
+}
+
+func (b *backlog) insert(i int, items ...item) {
+	for k := range items {
+		if b.rows()+k == 0 || items[k].readyAt.Before(b.readyAt) {
+			b.readyAt = items[k].readyAt
+		}
+		b.followers += len(items[k].followers)
+		b.bytes += items[k].dataSize()
+	}
+	b.items = slices.Insert(b.items, i, items...)
 }
 
 // next returns the index of the row to attempt next. There must be one.
@@ -69,6 +86,8 @@ func (b *backlog) next(newest bool) int {
 
 func (b *backlog) remove(i int) item {
 	it := b.items[i]
+	b.followers -= len(it.followers)
+	b.bytes -= it.dataSize()
 	if i > 0 || len(b.items) == 1 { // an emptied queue keeps its capacity
 		b.items = slices.Delete(b.items, i, i+1)
 	} else {

@@ -251,6 +251,9 @@ func (d *Dispatcher) Update(e *surehook.Endpoint) {
 	if old.Limits.Rate != e.Limits.Rate {
 		l.rate, l.pausedUntil = rateLimiter(e.Limits.Rate), time.Time{} // the pause was the old rate's
 	}
+	if old.Batch != e.Batch && !d.draining.Load() {
+		l.release() // the queued rows were gathered for the old settings
+	}
 	l.route = r
 	l.gate(d.held(e))
 	if d.started.Load() && (!r.live || !old.live || (old.Ordered && !r.Ordered) || old.Limits.Paused) {
@@ -346,7 +349,7 @@ func (d *Dispatcher) Test(ctx context.Context, e *surehook.Endpoint, ev *surehoo
 		return nil, context.Cause(ctx)
 	}
 	a.Test = true
-	decision, _ := d.decide(r, a, 1, 0)
+	decision, _ := r.decide(a, 1, verdict{random: d.opt.Random})
 	a.Status = surehook.AttemptDead // never retried
 	if decision == surehook.Finish {
 		a.Status = surehook.AttemptSucceeded

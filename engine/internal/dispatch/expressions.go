@@ -22,16 +22,9 @@ var noWait = func() context.Context {
 // applyExpressions runs the endpoint's filter and transform, and reports whether an
 // attempt follows. Otherwise the delivery was skipped or returned to the store.
 func (l *lane) applyExpressions(t *turn) bool {
-	r, p := t.route, t.parcel
-	if r.Filter == "" && r.Transform == "" || p.event.Erased || p.erased.Load() {
-		return true
-	}
-	plan, err := l.prepare(t, t.Attempt < t.FirstAttempt)
-	if plan.Skip && t.Manual { // a resend overrides the filter's verdict
-		plan, err = l.prepare(t, false)
-	}
-	if err == nil && !plan.Skip {
-		t.route = r.with(plan)
+	planned, skip, err := l.plan(t.route, &t.item, true)
+	if err == nil && !skip {
+		t.route = planned
 		return true
 	}
 	decision := surehook.Skip
@@ -43,13 +36,33 @@ func (l *lane) applyExpressions(t *turn) bool {
 	return false
 }
 
-func (l *lane) prepare(t *turn, filter bool) (expr.Plan, error) {
-	if plan, err := l.d.opt.Expressions.Prepare(noWait, t.route.Endpoint, t.parcel.event, filter); err == nil {
-		return plan, nil
+// plan returns the route of a row's attempt, or that the filter skips the row. It fails
+// if the expressions are over their time budget; with wait, only after throttleWait.
+func (l *lane) plan(r *route, it *item, wait bool) (planned *route, skip bool, err error) {
+	if r.Filter == "" && r.Transform == "" || it.parcel.gone() {
+		return r, false, nil
+	}
+	plan, err := l.prepare(r, it.parcel.event, it.Attempt < it.FirstAttempt, wait)
+	if plan.Skip && it.Manual { // a resend overrides the filter's verdict
+		plan, err = l.prepare(r, it.parcel.event, false, wait)
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	if plan.Skip {
+		return nil, true, nil
+	}
+	return r.with(plan), false, nil
+}
+
+func (l *lane) prepare(r *route, ev *surehook.Event, filter, wait bool) (expr.Plan, error) {
+	plan, err := l.d.opt.Expressions.Prepare(noWait, r.Endpoint, ev, filter)
+	if err == nil || !wait {
+		return plan, err
 	}
 	ctx, cancel := context.WithTimeout(l.d.open, throttleWait)
 	defer cancel()
-	return l.d.opt.Expressions.Prepare(ctx, t.route.Endpoint, t.parcel.event, filter)
+	return l.d.opt.Expressions.Prepare(ctx, r.Endpoint, ev, filter)
 }
 
 // with returns the route of one attempt, which sends the plan's body or reports its failure.

@@ -16,6 +16,7 @@ type item struct {
 	parcel   *parcel
 	isolated bool // may be the cause of crashes; see crashPolicy
 	arrival
+	batching
 }
 
 // lane is an endpoint's queue on this node. It applies the limiter, the breaker
@@ -28,6 +29,7 @@ type item struct {
 //	no grant                             granted
 //	held                                 Regate, and the end of reopen
 //	pause, breaker, ramp, store error    the timer
+//	a batch that is not full             the timer, or the next row
 //	places reserved                      push or unreserve
 //	claim queued, or endRows running     their completion
 //	rows that this node is unaware of    the scan each minute
@@ -43,6 +45,7 @@ type lane struct {
 	first, retries backlog
 	sinceRetry     int // first attempts started since the last retry
 	prefetch       prefetch
+	unclaimed      int // new rows that no claim has returned; see regather
 	*control
 	account account
 	rate    *rate.Limiter // nil without a rate limit
@@ -68,7 +71,7 @@ func (l *lane) backlogs() [2]*backlog {
 	return [2]*backlog{claim.First: &l.first, claim.Retry: &l.retries}
 }
 
-func (l *lane) queued() int  { return len(l.first.items) + len(l.retries.items) }
+func (l *lane) queued() int  { return l.first.rows() + l.retries.rows() }
 func (l *lane) running() int { return l.first.running + l.retries.running }
 func (l *lane) due() bool    { return l.first.due || l.retries.due }
 
@@ -115,7 +118,9 @@ func (l *lane) push(it item, recalls int64) {
 	l.d.memory.hold(it.parcel)
 	l.lockRecalled(recalls, []*parcel{it.parcel})
 	l.first.reserved--
-	it.arrival = l.arrive(l.d.now())
+	now := l.d.now()
+	it.arrival = l.arrive(now)
+	it.readyAt = l.route.readyAt(now, &it)
 	l.first.add(it)
 	l.kick()
 	l.mu.Unlock()
@@ -124,8 +129,17 @@ func (l *lane) push(it item, recalls int64) {
 // take removes a row from a backlog. Callers hold mu.
 func (l *lane) take(b *backlog, i int) item {
 	it := b.remove(i)
-	l.d.memory.dequeue(it.parcel)
+	for row := range it.rows() {
+		l.d.memory.dequeue(row.parcel)
+	}
 	return it
+}
+
+// drop forgets a row that was taken, with its followers.
+func (l *lane) drop(it item) {
+	for row := range it.rows() {
+		l.d.memory.drop(row.parcel)
+	}
 }
 
 // overflow notes that new rows of a class are due in the store.
@@ -133,6 +147,7 @@ func (l *lane) overflow(class claim.Class) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.arrive(l.d.now())
+	l.unclaimed++
 	l.markDue(class)
 	l.kick()
 }
@@ -239,6 +254,7 @@ func (l *lane) kick() {
 	default:
 		now := l.d.now()
 		paused := l.paused(now) // checked first, because a rate limit pauses the lane after every start
+		l.regather(now)
 		l.startAttempts(now, &lease)
 		l.evict(now)
 		if !paused {

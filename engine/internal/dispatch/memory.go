@@ -33,6 +33,11 @@ func (m *memory) hold(p *parcel) {
 	if p.refs.held.Add(1) == 1 {
 		m.used.Add(int64(p.size()))
 	}
+	m.requeue(p)
+}
+
+// requeue accounts for a row that returns to its queue after dequeue.
+func (m *memory) requeue(p *parcel) {
 	if p.refs.queued.Add(1) == 1 {
 		m.queued.Add(int64(p.size()))
 	}

@@ -57,11 +57,11 @@ func (l *lane) serving(t *turn, a *surehook.Attempt, retryAfter time.Duration) b
 
 // retrySoon replaces the next step of the retry schedule with an extra attempt, if
 // the delivery has one left.
-func (d *Dispatcher) retrySoon(o *surehook.Outcome, retryAfter time.Duration) {
+func retrySoon(o *surehook.Outcome, v verdict) {
 	if o.Decision == surehook.Finish || o.Delivery.Last {
 		return
 	}
-	wait, again := retry.Next(overloadPolicy, o.Attempt.Number, retryAfter, d.opt.Random())
+	wait, again := retry.Next(overloadPolicy, o.Attempt.Number, v.retryAfter, v.random())
 	if again {
 		o.Decision = surehook.Again
 		o.Wait = wait

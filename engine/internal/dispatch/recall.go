@@ -31,7 +31,9 @@ func (d *Dispatcher) Recall() {
 		l.mu.Lock()
 		for _, b := range l.backlogs() {
 			for _, it := range b.items {
-				held = append(held, it.parcel)
+				for row := range it.rows() {
+					held = append(held, row.parcel)
+				}
 			}
 		}
 		l.mu.Unlock()

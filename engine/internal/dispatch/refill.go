@@ -30,10 +30,11 @@ func (d *Dispatcher) crashPolicy() claim.CrashPolicy {
 
 // depth returns how many rows of one class the lane may hold. Callers hold mu.
 func (l *lane) depth() int {
+	rows := max(l.prefetch.rows, queuedBatches*l.route.Batch.MaxEvents)
 	if l.route.adaptive {
-		return max(l.prefetch.rows, 2*l.limiter.Limit())
+		return max(rows, 2*l.limiter.Limit())
 	}
-	return l.prefetch.rows
+	return rows
 }
 
 // refill queues a claim if the lane needs rows from the store. Callers hold mu.
@@ -64,8 +65,11 @@ func (l *lane) selections(now time.Time) []claim.Selection {
 // selection returns what to claim for one class. Its Limit is not positive if a
 // claim is not worth its write.
 func (l *lane) selection(now time.Time, b *backlog) claim.Selection {
-	s := claim.Selection{Class: b.class, Newest: l.newestFirst(b)}
-	if !b.due || !l.breakerAllows(now, b) || (b.retry() && len(l.first.items) > 0 && !l.retriesTurn()) {
+	s := claim.Selection{Class: b.class, Newest: l.newestFirst(b), Followers: max(l.route.Batch.MaxEvents-1, 0)}
+	if !b.due || !l.breakerAllows(now, b) {
+		return s
+	}
+	if b.retry() && l.ready(now, &l.first) && !l.retriesTurn() {
 		return s
 	}
 	m, n, depth, size := &l.d.memory, b.occupied(), l.depth(), l.prefetch.eventSize
@@ -127,12 +131,8 @@ func (l *lane) claim(kind claimKind) {
 	l.claiming = false
 	for i, c := range claims {
 		b := l.backlogs()[request.Selections[i].Class]
-		for _, r := range c.Rows {
-			l.d.memory.hold(parcels[0])
-			b.add(item{Delivery: r.Delivery, parcel: parcels[0], isolated: r.Delivery.Lost >= request.Crashes.IsolateFrom,
-				arrival: l.claimedArrival(&r.Delivery, c.More)})
-			parcels = parcels[1:]
-		}
+		l.enqueue(b, &c, parcels, request.Crashes)
+		parcels = parcels[len(c.Rows):]
 		if b.retry() && len(b.items) == 0 {
 			l.sinceRetry = 0 // there was no retry to use the turn
 		}
@@ -149,6 +149,27 @@ func (l *lane) claim(kind claimKind) {
 		l.release() // the drain has been here
 	}
 	l.again()
+}
+
+// enqueue adds the rows of a claim to a backlog. Callers hold mu.
+func (l *lane) enqueue(b *backlog, c *surehook.Claim, parcels []*parcel, crashes claim.CrashPolicy) {
+	now := l.d.now()
+	var first item // of a sequence
+	for i, r := range c.Rows {
+		l.d.memory.hold(parcels[i])
+		it := item{Delivery: r.Delivery, parcel: parcels[i], isolated: r.Delivery.Lost >= crashes.IsolateFrom}
+		if r.Follows {
+			first.followers = append(first.followers, it)
+		} else {
+			first = it
+			first.arrival = l.claimedArrival(&r.Delivery, c.More)
+			first.readyAt = l.route.readyAt(now, &it)
+		}
+		if i+1 == len(c.Rows) || !c.Rows[i+1].Follows {
+			b.add(first)
+		}
+	}
+	l.unclaimed = max(l.unclaimed-len(c.Rows), 0)
 }
 
 // claimedArrival treats a row that another node or the outbox has just stored like one

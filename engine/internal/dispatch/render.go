@@ -26,6 +26,9 @@ const forms = 7 // of bodies
 
 func newParcel(e *surehook.Event) *parcel { return &parcel{event: e, refs: &references{}} }
 
+// gone reports whether the event is erased.
+func (p *parcel) gone() bool { return p.event.Erased || p.erased.Load() }
+
 // size is what a parcel costs in memory: its data, and about as much again as
 // small events have in strings and bookkeeping.
 func (p *parcel) size() int { return len(p.event.Data) + 512 }

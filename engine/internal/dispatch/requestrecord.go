@@ -114,14 +114,16 @@ func (r *route) requestRecord(body []byte) []byte {
 }
 
 // SentRequest rebuilds an attempt's request from its record and its event. It returns
-// nil if the attempt has no record.
-func SentRequest(a *surehook.Attempt, stored *surehook.Event) *surehook.SentRequest {
-	if len(a.RequestRecord) <= crc32.Size {
+// nil if the attempt has no record. transformed is the result of the endpoint's
+// current transform, or nil.
+func SentRequest(a *surehook.Attempt, stored *surehook.Event, transformed []byte) *surehook.SentRequest {
+	record, batch := cutBatchName(a.RequestRecord)
+	if len(record) <= crc32.Size {
 		return nil
 	}
-	flags := a.RequestRecord[crc32.Size]
+	flags := record[crc32.Size]
 	var fields [recordFields]string
-	if copy(fields[:], strings.Split(string(a.RequestRecord[crc32.Size+1:]), "\n")) < requiredFields {
+	if copy(fields[:], strings.Split(string(record[crc32.Size+1:]), "\n")) < requiredFields {
 		return nil
 	}
 	event := *stored
@@ -141,7 +143,10 @@ func SentRequest(a *surehook.Attempt, stored *surehook.Event) *surehook.SentRequ
 			e.Headers[name] = credential.Hidden
 		}
 	}
-	r := &route{Endpoint: e, profile: profileOf(e), envelope: Envelope(e)}
+	if flags&flagTransformed != 0 {
+		e.Transform = credential.Hidden
+	}
+	r := &route{Endpoint: e, profile: profileOf(e), envelope: Envelope(e), transformed: transformed}
 	if flags&flagTenantHeader == 0 {
 		r.profile.TenantHeader = "" // earlier releases did not send it
 	}
@@ -156,8 +161,11 @@ func SentRequest(a *surehook.Attempt, stored *surehook.Event) *surehook.SentRequ
 	for _, f := range r.fields(&event, a, credential.Hidden, flags&flagTraceparent != 0) {
 		sent.Headers = append(sent.Headers, surehook.Header(f))
 	}
-	if body := r.body(newParcel(&event), a); !event.Erased && SentBody(a, body) {
+	if body := r.body(newParcel(&event), a); !event.Erased && sentBody(a, body) {
 		sent.Body = body
+	}
+	if batch != nil {
+		r.describeBatch(sent, batch, &event, a)
 	}
 	return sent
 }
@@ -169,11 +177,14 @@ func (d *Dispatcher) PreviewRequest(e *surehook.Endpoint, ev *surehook.Event, a 
 	r.snapshot = d.snapshot(r)
 	a.EndpointID = e.ID
 	a.RequestRecord = r.requestRecord(nil)
-	return SentRequest(&a, ev)
+	if e.Batch.Enabled() {
+		a.RequestRecord = r.batchOfOne(ev, nil).record(0)
+	}
+	return SentRequest(&a, ev, nil)
 }
 
-// SentBody reports whether body is the one that an attempt with a record sent.
-func SentBody(a *surehook.Attempt, body []byte) bool {
+// sentBody reports whether body is the one that an attempt with a record sent.
+func sentBody(a *surehook.Attempt, body []byte) bool {
 	return crc32.ChecksumIEEE(body) == binary.BigEndian.Uint32(a.RequestRecord)
 }
 

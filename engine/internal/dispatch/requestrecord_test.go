@@ -15,7 +15,7 @@ func FuzzSentRequestReturnsNoOtherBody(f *testing.F) {
 		event := &surehook.Event{ID: "e", Type: "t", Data: []byte("1")}
 		body := Render(event, surehook.EnvelopeStandard, event.ID)
 		a := &surehook.Attempt{RequestRecord: (&route{snapshot: snapshot}).requestRecord(body)}
-		if sent := SentRequest(a, event); sent != nil && sent.Body != nil && !bytes.Equal(sent.Body, body) {
+		if sent := SentRequest(a, event, nil); sent != nil && sent.Body != nil && !bytes.Equal(sent.Body, body) {
 			t.Errorf("got %s, sent %s", sent.Body, body)
 		}
 	})

@@ -82,19 +82,30 @@ func (l *lane) release() {
 
 // releaseIf returns matching rows to the store, the last first. Callers hold mu.
 func (l *lane) releaseIf(b *backlog, match func(*item) bool) {
-	var rows []surehook.Delivery
+	var taken []item
 	for i := len(b.items) - 1; i >= 0; i-- {
 		if match(&b.items[i]) {
-			it := l.take(b, i)
-			l.d.memory.drop(it.parcel)
-			rows = append(rows, it.Delivery)
+			taken = append(taken, l.take(b, i))
 		}
 	}
-	if len(rows) == 0 {
+	slices.Reverse(taken)
+	l.free(taken)
+}
+
+// free returns rows that were taken to the store, with their followers.
+func (l *lane) free(taken []item) {
+	if len(taken) == 0 {
 		return
 	}
+	rows := make([]surehook.Delivery, 0, len(taken))
+	for _, it := range taken {
+		for row := range it.rows() {
+			rows = append(rows, row.Delivery)
+		}
+		l.drop(it)
+	}
 	l.d.work.Go(func() {
-		for _, row := range slices.Backward(rows) {
+		for _, row := range rows {
 			l.d.recorder.put(result{Outcome: surehook.Outcome{Delivery: row, Decision: surehook.Release}, lane: l})
 		}
 	})

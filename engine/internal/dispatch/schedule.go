@@ -38,7 +38,7 @@ func (l *lane) startAttempts(now time.Time, lease *surehook.Lease) {
 		i := l.next(now, b)
 		switch it := &b.items[i]; {
 		case it.Epoch != lease.Epoch: // the row was freed when its epoch ended
-			l.d.memory.drop(l.take(b, i).parcel)
+			l.drop(l.take(b, i))
 			b.due = true
 		case !lease.Lasts(now, l.route.timeout+leaseMargin):
 			// The row stays: if the lease is renewed after all, nobody else will free
@@ -46,7 +46,7 @@ func (l *lane) startAttempts(now time.Time, lease *surehook.Lease) {
 			l.pause(now.Add(leaseRetry), WaitStore)
 		case l.d.recorder.late(now):
 			l.pause(now.Add(recorderRetry), WaitStore)
-		case l.acquire(now, it.parcel.size()) && l.paced(now):
+		case l.acquire(now, l.requestSize(b, it)) && l.paced(now):
 			l.start(now, b, l.take(b, i))
 		default:
 			return
@@ -72,7 +72,7 @@ func (l *lane) retriesTurn() bool {
 func (l *lane) newestFirst(b *backlog) bool { return !b.retry() && l.breaker.PrefersNewest() }
 
 func (l *lane) mayStart(now time.Time, b *backlog) bool {
-	if len(b.items) == 0 {
+	if !l.ready(now, b) {
 		return false
 	}
 	if !l.belowLimit(now, b) && !l.admitsNewest(now, b) {
@@ -88,6 +88,9 @@ func (l *lane) mayStart(now time.Time, b *backlog) bool {
 
 // admitsNewest reports whether the last row of a backlog may start beyond the limit.
 func (l *lane) admitsNewest(now time.Time, b *backlog) bool {
+	if l.route.Batch.Enabled() {
+		return false // the rate of new events says nothing about the rate of requests
+	}
 	return l.route.adaptive && b.items[len(b.items)-1].onTime(now) && l.limiter.AdmitsSteady()
 }
 
@@ -165,8 +168,9 @@ func (l *lane) paced(now time.Time) bool {
 
 // start begins an attempt with the lane's spare grant. Callers hold mu.
 func (l *lane) start(now time.Time, b *backlog, it item) {
+	batched := l.route.Batch.Enabled()
 	t := &turn{item: it, route: l.fresh(now), backlog: b, started: now, grant: l.account.spare, control: l.control,
-		ticket: l.begin(now, &it.Delivery, b.class, it.onTime(now))}
+		ticket: l.begin(now, &it.Delivery, b.class, it.onTime(now) && !batched)}
 	t.mayHang = l.running() > 0 && !l.account.responsive(now)
 	l.account.spare, l.prefetch.eventSize = nil, it.parcel.size()
 	b.running++
@@ -174,9 +178,15 @@ func (l *lane) start(now time.Time, b *backlog, it item) {
 	if l.sinceRetry++; b.retry() {
 		l.sinceRetry = 0
 	}
+	if batched {
+		batch := l.takeBatch(t)
+		l.d.run(func() { l.deliverBatch(batch) })
+		return
+	}
 	if len(b.items) == 0 {
 		l.prefetch.drained()
 	}
+	l.free(t.followers) // batches were turned off after the claim
 	l.d.run(func() { l.deliver(t) })
 }
 
@@ -187,7 +197,11 @@ func (l *lane) deliver(t *turn) {
 		l.attempt(t)
 	}
 	l.d.memory.drop(t.parcel)
-	t.parcel = nil // an idle worker may still refer to t
+	l.endTurn(t)
+}
+
+func (l *lane) endTurn(t *turn) {
+	t.item = item{} // an idle worker may still refer to t
 	for _, g := range l.d.scheduler.Release(t.grant, l.d.now().Sub(t.started)) {
 		g.Owner().granted(g)
 	}

@@ -63,7 +63,7 @@ func spread(b, data []byte) []byte {
 // outlived tells why a row isn't to be sent any more, though its endpoint takes
 // others: its sentinel's time is over, or it has waited for longer than its profile
 // lets it. A replay is somebody's wish, however old its event.
-func (r *route) outlived(t *turn, now time.Time) (surehook.Code, string) {
+func (r *route) outlived(t *item, now time.Time) (surehook.Code, string) {
 	if n := r.Sentinel; n != nil && n.Until.Kind == surehook.UntilAt && !now.Before(n.Until.At) {
 		return surehook.ExpiredSentinel, "the sentinel expired"
 	}

@@ -269,9 +269,10 @@ func (s *simulator) unpaused(n *simNode) bool {
 
 // finish does the part of lane.attempt that follows a request.
 func (s *simulator) finish(n *simNode, t ticket, o *surehook.Outcome, retryAfter time.Duration) {
-	o.Decision, o.Wait = s.dispatcher.decide(s.route, o.Attempt, o.Delivery.FirstAttempt, retryAfter)
+	v := verdict{retryAfter: retryAfter, random: s.dispatcher.opt.Random}
+	o.Decision, o.Wait = s.route.decide(o.Attempt, o.Delivery.FirstAttempt, v)
 	if n.servesOthers(s.clock(), o.Attempt, retryAfter) {
-		s.dispatcher.retrySoon(o, retryAfter)
+		retrySoon(o, v)
 	}
 	o.Attempt.Status = statusOf(o.Decision)
 	f := s.route.feedback(o.Attempt, retryAfter)

@@ -114,7 +114,8 @@ func (d *Dispatcher) Queued(endpoint, event int64) bool {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	matches := func(it item) bool { return it.EventKey == event }
+	isEvent := func(it item) bool { return it.EventKey == event }
+	matches := func(it item) bool { return isEvent(it) || slices.ContainsFunc(it.followers, isEvent) }
 	return slices.ContainsFunc(l.first.items, matches) || slices.ContainsFunc(l.retries.items, matches)
 }
 

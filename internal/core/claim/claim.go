@@ -25,6 +25,11 @@ type Selection struct {
 	Limit    int
 	MaxBytes int  // the claim stops after the delivery that reaches this much event data
 	Newest   bool // the most recently due first, instead of the oldest
+
+	// Followers is how many later deliveries of its sequence, of any class, may come with
+	// a delivery of an ordered endpoint. They count toward Limit and MaxBytes, and end
+	// before the first one that is not due or may be crashing the process.
+	Followers int
 }
 
 // MaxCrashes is the value of surehook.Delivery.Lost at which a claim turns a

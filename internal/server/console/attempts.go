@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/signing"
 )
 
 // httpMessage is the request or response of an attempt, so that one template shows both.
@@ -18,11 +20,31 @@ import (
 type httpMessage struct {
 	service.AttemptResponse
 	Method, URL string // of a request
+	Batch       *service.AttemptBatch
 }
 
 func requestMessage(r *service.AttemptRequest) *httpMessage {
 	content := service.AttemptResponse{Headers: r.Headers, Body: r.Body + string(r.BodyBase64), BodyUnavailable: r.BodyUnavailable}
-	return &httpMessage{AttemptResponse: content, Method: r.Method, URL: r.URL}
+	return &httpMessage{AttemptResponse: content, Method: r.Method, URL: r.URL, Batch: r.Batch}
+}
+
+// alone returns a request with the headers that belong to its body. They differ for a
+// batch, whose ID would make a receiver drop the other events as duplicates.
+func (m *httpMessage) alone() *httpMessage {
+	if m.Batch == nil {
+		return m
+	}
+	single := *m
+	single.Headers = slices.Clone(m.Headers)
+	for i, h := range single.Headers {
+		switch h.Name {
+		case signing.HeaderID, "svix-id":
+			single.Headers[i].Value = m.Batch.SingleID
+		case surehook.BatchSizeHeader:
+			single.Headers[i].Value = "1"
+		}
+	}
+	return &single
 }
 
 func (m *httpMessage) header(name string) string {
@@ -98,7 +120,7 @@ func (v *visit) loadAttempt() (attemptPage, error) {
 		p.Response = &httpMessage{AttemptResponse: *found.HTTPResponse}
 	}
 	if p.Request != nil && p.Request.BodyUnavailable == "" {
-		p.Curl = curlCommand(p.Request, e)
+		p.Curl = curlCommand(p.Request.alone(), e)
 	}
 	return p, nil
 }

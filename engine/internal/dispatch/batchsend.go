@@ -1,0 +1,230 @@
+package dispatch
+
+import (
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/retry"
+)
+
+// batchTurn is a turn whose request carries several rows.
+type batchTurn struct {
+	*turn
+	limit    int // of events in the request
+	runs     []run
+	examined int // rows that fill has evaluated
+	body     batchBody
+	first    *route // of the first event in the body, with its transform applied
+}
+
+// run is one row, or consecutive rows of a sequence.
+type run struct {
+	sent []item // in the body
+	rest []item // not in the body; these follow sent
+}
+
+func (b *batchTurn) addRun(it item) {
+	rows := append(make([]item, 0, 1+len(it.followers)), it)
+	rows[0].followers = nil
+	b.runs = append(b.runs, run{rest: append(rows, it.followers...)})
+}
+
+// sent returns the rows in the body, in order.
+func (b *batchTurn) sent() []*item {
+	rows := make([]*item, 0, b.body.len())
+	for _, r := range b.runs {
+		for i := range r.sent {
+			rows = append(rows, &r.sent[i])
+		}
+	}
+	return rows
+}
+
+// deliverBatch sends one request, and returns the rows that it did not settle to the queue.
+func (l *lane) deliverBatch(b *batchTurn) {
+	b.body = newBatchBody(b.limit)
+	for i := range b.runs {
+		l.fill(b, &b.runs[i])
+	}
+	if b.body.len() == 0 {
+		l.finished(b.turn, feedback{})
+	} else {
+		l.sendBatch(b)
+	}
+	var unsent [][]item
+	for _, r := range b.runs {
+		if len(r.rest) > 0 {
+			unsent = append(unsent, r.rest)
+		}
+	}
+	l.requeue(b.backlog, unsent)
+	l.endTurn(b.turn)
+	*b = batchTurn{} // an idle worker may still refer to b
+}
+
+// fill adds the rows of a run to the body, until one does not fit.
+func (l *lane) fill(b *batchTurn, r *run) {
+	for len(r.rest) > 0 {
+		it := &r.rest[0]
+		empty := b.body.len() == 0
+		if !b.accepts(it, l.d.now()) {
+			return
+		}
+		b.examined++
+		planned, skip, err := l.plan(b.route, it, empty)
+		switch {
+		case err != nil && !empty: // the expressions are over their time budget
+			return
+		case err != nil:
+			l.free(r.rest)
+			r.rest = nil
+			return
+		case skip:
+			l.settleRow(it, result{Outcome: surehook.Outcome{Delivery: it.Delivery, Decision: surehook.Skip}, lane: l})
+		case l.buryUnsendable(planned, it):
+		case !b.body.add(planned, it.parcel.event, planned.body(it.parcel, nil)):
+			return
+		default:
+			r.sent = append(r.sent, *it)
+			if empty {
+				b.first = planned
+				b.limit = min(b.limit, b.route.batchLimit(it))
+			}
+		}
+		r.rest = r.rest[1:]
+	}
+}
+
+// accepts reports whether a row may be the next one in the body.
+func (b *batchTurn) accepts(it *item, now time.Time) bool {
+	if b.examined > 0 && now.Sub(b.started) > throttleWait {
+		return false // the request must still end within the lease
+	}
+	n := b.body.len()
+	return n < b.limit && n < b.route.batchLimit(it)
+}
+
+// buryUnsendable ends a delivery that cannot be part of any request, and reports whether it did.
+func (l *lane) buryUnsendable(r *route, it *item) bool {
+	code, why := r.outlived(it, l.d.now())
+	switch {
+	case code != surehook.OK:
+	case it.parcel.gone():
+		code = surehook.EventUnavailable
+		why = eventErased
+	case r.broken.Final():
+		code = r.broken
+		why = r.reason
+	default:
+		return false
+	}
+	a := l.d.begun(r, it.parcel, it.Attempt+1)
+	a.Code = code
+	a.Error = why
+	l.settleRow(it, l.report(r, it, l.d.outcome(r, it, a, verdict{random: l.d.opt.Random})))
+	return true
+}
+
+func (l *lane) settleRow(it *item, o result) {
+	l.d.recorder.put(o)
+	l.d.memory.drop(it.parcel)
+}
+
+// sendBatch makes the request. Then it either records an attempt for each of its rows,
+// or splits it.
+func (l *lane) sendBatch(b *batchTurn) {
+	d := l.d
+	rows := b.sent()
+	b.body.finish()
+	request, res := d.safeSend(d.ctx, b.first, rows[0].parcel, sending{number: rows[0].Attempt + 1, mayHang: b.mayHang, batch: &b.body})
+	if res.Cancelled {
+		l.finished(b.turn, feedback{})
+		for i, r := range b.runs {
+			l.free(slices.Concat(r.sent, r.rest))
+			b.runs[i].rest = nil
+		}
+		return
+	}
+	// With the same jitter, rows that fail together are retried together.
+	v := verdict{retryAfter: retry.After(res.RetryAfter, d.now()), random: sync.OnceValue(d.opt.Random)}
+	v.overloaded = b.route.overloadRetries && l.serving(b.turn, request, v.retryAfter)
+	outcomes := make([]surehook.Outcome, len(rows))
+	for i, it := range rows {
+		outcomes[i] = d.outcome(b.route, it, b.attempt(d, request, it, i), v)
+		outcomes[i].SameRequest = i > 0
+	}
+	l.finished(b.turn, b.route.feedback(outcomes[0].Attempt, v.retryAfter))
+	if size := b.route.splitSize(outcomes); size > 0 {
+		b.split(size)
+		return
+	}
+	for i, it := range rows {
+		l.settleRow(it, l.report(b.route, it, outcomes[i]))
+	}
+	if !decided(outcomes, surehook.Again) {
+		return
+	}
+	for i, r := range b.runs {
+		if len(r.sent) > 0 {
+			l.free(r.rest) // they must wait for the retry
+			b.runs[i].rest = nil
+		}
+	}
+}
+
+// attempt returns the attempt of the row at an index of the body.
+func (b *batchTurn) attempt(d *Dispatcher, request *surehook.Attempt, it *item, index int) *surehook.Attempt {
+	if index == 0 {
+		return request
+	}
+	a := d.begun(b.route, it.parcel, it.Attempt+1)
+	a.CreatedAt = request.CreatedAt
+	a.Duration = request.Duration
+	a.Phases = request.Phases
+	a.Code = request.Code
+	a.HTTPStatus = request.HTTPStatus
+	a.Error = request.Error
+	if request.RequestRecord != nil {
+		a.RequestRecord = b.body.record(index)
+	}
+	return a
+}
+
+// splitSize returns the size of the batches that replace a failed one, or 0 if its
+// outcomes stand. A request with several events never makes a dead letter, unless
+// the failure is about the endpoint.
+func (r *route) splitSize(outcomes []surehook.Outcome) int {
+	a := outcomes[0].Attempt
+	if len(outcomes) == 1 || a.Code == surehook.OK {
+		return 0
+	}
+	switch a.HTTPStatus {
+	case http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity:
+		return (len(outcomes) + 1) / 2
+	}
+	if a.Code == surehook.Status410 || r.broken != surehook.OK {
+		return 0
+	}
+	if decided(outcomes, surehook.Bury) {
+		return 1
+	}
+	return 0
+}
+
+// decided reports whether any outcome has a decision.
+func decided(outcomes []surehook.Outcome, decision surehook.Decision) bool {
+	return slices.ContainsFunc(outcomes, func(o surehook.Outcome) bool { return o.Decision == decision })
+}
+
+// split makes the rows of the body unsent again, for batches of at most this size.
+func (b *batchTurn) split(size int) {
+	for i, r := range b.runs {
+		for k := range r.sent {
+			r.sent[k].splitTo = size
+		}
+		b.runs[i] = run{rest: slices.Concat(r.sent, r.rest)}
+	}
+}
