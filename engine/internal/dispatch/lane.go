@@ -45,7 +45,7 @@ type lane struct {
 	first, retries backlog
 	sinceRetry     int // first attempts started since the last retry
 	prefetch       prefetch
-	unclaimed      int // new rows that no claim has returned; see regather
+	unclaimed      int // rows stored since the oldest queued one was claimed, and not claimed themselves; see regather
 	*control
 	account account
 	rate    *rate.Limiter // nil without a rate limit

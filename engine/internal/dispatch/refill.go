@@ -154,6 +154,9 @@ func (l *lane) claim(kind claimKind) {
 // enqueue adds the rows of a claim to a backlog. Callers hold mu.
 func (l *lane) enqueue(b *backlog, c *surehook.Claim, parcels []*parcel, crashes claim.CrashPolicy) {
 	now := l.d.now()
+	if len(l.first.items) > 0 {
+		l.unclaimed = max(l.unclaimed-len(c.Rows), 0)
+	}
 	var first item // of a sequence
 	for i, r := range c.Rows {
 		l.d.memory.hold(parcels[i])
@@ -169,7 +172,6 @@ func (l *lane) enqueue(b *backlog, c *surehook.Claim, parcels []*parcel, crashes
 			b.add(first)
 		}
 	}
-	l.unclaimed = max(l.unclaimed-len(c.Rows), 0)
 }
 
 // claimedArrival treats a row that another node or the outbox has just stored like one
@@ -203,6 +205,9 @@ func (l *lane) beginClaim(kind claimKind) (claim.Request, time.Time) {
 		return claim.Request{}, time.Time{}
 	}
 	l.claiming = true
+	if len(l.first.items) == 0 {
+		l.unclaimed = 0
+	}
 	dueSince := l.first.dueSince
 	for _, s := range r.Selections {
 		b := l.backlogs()[s.Class]
