@@ -82,6 +82,9 @@ func (w *world) addEndpoint(t *tenant) {
 		ep.id = w.admin.call("POST", "/v1/webhooks", `{"url":%q,"secret":"whsec_%s","tenant_id":%q}`, target, ep.secret, w.name(t)).Get("id").Str
 	}
 	w.admin.call("PATCH", ep.path(), `{"limits":{"attempts":1},"basic_auth":{"username":"u","password":"PASSWORD-%d-"}}`, ep.number)
+	if ep.number%2 == 1 {
+		w.admin.call("PATCH", ep.path(), `{"batch":{"max_events":3,"max_wait_ms":20}}`)
+	}
 	w.note("add endpoint %d to %s, svix: %t", ep.number, t.uid, ep.svix)
 	w.endpoints = append(w.endpoints, ep)
 }

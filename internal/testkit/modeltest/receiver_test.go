@@ -40,19 +40,21 @@ func newReceiver(t *testing.T) *receiver {
 
 func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	body, _ := io.ReadAll(req.Body) // without a marker, the request counts as not arrived
-	marker := markers.FindSubmatch(body)
-	if marker == nil {
+	endpoint := number(strings.Split(req.URL.Path, "/")[1])
+	status := r.status(endpoint)
+	response := ""
+	for _, marker := range markers.FindAllSubmatch(body, -1) { // several in a batch
+		a := arrival{endpoint: endpoint, event: number(string(marker[2])), status: status, published: int(r.published.Load())}
+		r.mu.Lock()
+		r.requests = append(r.requests, a)
+		r.mu.Unlock()
+		response += fmt.Sprintf("RESPONSE-%d-", a.event)
+	}
+	if response == "" {
 		return
 	}
-	a := arrival{endpoint: number(strings.Split(req.URL.Path, "/")[1]), event: number(string(marker[2]))}
-	a.status = r.status(a.endpoint)
-	a.published = int(r.published.Load())
-	r.mu.Lock()
-	r.requests = append(r.requests, a)
-	r.mu.Unlock()
-	response := fmt.Sprintf("RESPONSE-%d-", a.event)
 	w.Header().Set("Location", "/"+response)
-	w.WriteHeader(a.status)
+	w.WriteHeader(status)
 	_, _ = io.WriteString(w, response)
 }
 
