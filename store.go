@@ -312,6 +312,7 @@ type EventFilter struct {
 	Status   DeliveryStatus // events with a delivery in this status
 	Endpoint int64          // events with a delivery at this endpoint, and in Status
 	For      Viewer         // with Status: at an endpoint that it sees
+	Schedule ScheduleStatus // events that have this status now
 }
 
 // DeliveryView is a delivery as the API shows it.
@@ -404,10 +405,11 @@ type ReplayFilter struct {
 // Replays puts past events into the queue again.
 type Replays interface {
 	// Replay makes pending rows, due at once, for events at one endpoint: a
-	// waiting row starts a new run, a dead letter goes, attempts stay.
+	// waiting row starts a new run, a dead letter goes, attempts stay. The row of a
+	// scheduled event is due at its DeliverAt, and a canceled event is refused.
 	Replay(ctx context.Context, endpoint int64, events []int64, a *AuditEntry) ([]ReplayResult, error)
 	// Replayable lists events for an endpoint by Key; never webhook.test, never
-	// erased ones; without Data.
+	// erased or canceled ones; without Data.
 	Replayable(ctx context.Context, endpoint int64, f ReplayFilter, after int64, limit int) ([]*Event, error)
 	CreateReplay(ctx context.Context, r *Replay, a *AuditEntry) error
 	// AdvanceReplay queues events and moves the job's cursor in one
@@ -473,6 +475,8 @@ type Retention interface {
 	// to be delivered of them ends as event_unavailable; an event that is being
 	// delivered right now stays until that is over. more: another step would find
 	// something to do.
+	//
+	// A scheduled event counts as accepted at its DeliverAt.
 	//
 	// Events of tenants with EventsDays are left alone, for as long as those say: a
 	// day that holds some is not removed as a whole, and its others go one by one.

@@ -275,6 +275,10 @@ func changes(t *testing.T, c *client.Client, hook, ev, letter string) {
 	if n := len(collect(t, c.Replays(ctx, hook))) + len(collect(t, c.Tenants(ctx))); n != 2 {
 		t.Errorf("%d rows", n)
 	}
+	later := must[client.Receipt](t)(c.Publish(ctx, client.Event{Type: "b", Data: json.RawMessage("1"), DeliverAt: time.Now().Add(time.Hour).Format(time.RFC3339)}))
+	if got := must[client.CanceledEvent](t)(c.CancelEvent(ctx, "", later.ID)); got.Status != "canceled" {
+		t.Errorf("canceled event: %+v", got)
+	}
 	must[[]client.BatchResult](t)(c.PublishBatch(ctx, []client.Event{{Type: "b", Data: json.RawMessage("1")}}))
 	for _, err := range []error{c.RevokePreviousSecret(ctx, hook), c.DeleteEventType(ctx, "a"), c.DeleteTenant(ctx, "acme"), c.DeletePartner(ctx, "p"), c.RevokeKey(ctx, k.ID), c.DeleteWebhook(ctx, hook)} {
 		if err != nil {

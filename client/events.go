@@ -34,6 +34,10 @@ type Event struct {
 
 	// OtherTenants also have an event with this ID. It is read only, and absent in listings.
 	OtherTenants []string `json:"other_tenants,omitempty"`
+
+	DeliverAt  string `json:"deliver_at,omitempty"`  // RFC 3339, at most 30 days ahead; a past time means now
+	Status     string `json:"status,omitempty"`      // scheduled, canceled or empty; read only
+	CanceledAt string `json:"canceled_at,omitempty"` // read only
 }
 
 // Fate is what became of an event: its deliveries by status, each counted up to 100.
@@ -72,6 +76,8 @@ func newID() string { return "evt_" + ulid.MustNew(ulid.Now(), rand.Reader).Stri
 func (e Event) encode() ([]byte, error) {
 	data := e.Data
 	e.Data, e.CreatedAt, e.Sequence, e.Erased, e.Deliveries = nil, "", 0, false, nil
+	e.Status = ""
+	e.CanceledAt = ""
 	if e.ID == "" {
 		e.ID = newID()
 	}
@@ -136,6 +142,23 @@ func (c *Client) Events(ctx context.Context, f EventFilter) iter.Seq2[Event, err
 // Event reads an event.
 func (c *Client) Event(ctx context.Context, id string) (Event, error) {
 	return c.TenantEvent(ctx, "", id)
+}
+
+// CanceledEvent is the result of CancelEvent.
+type CanceledEvent struct {
+	ID         string `json:"id"`
+	TenantID   string `json:"tenant_id,omitempty"`
+	Status     string `json:"status"`
+	DeliverAt  string `json:"deliver_at"`
+	CanceledAt string `json:"canceled_at"`
+}
+
+// CancelEvent cancels a scheduled event whose time has not come. tenant may be empty
+// unless several tenants use the ID.
+func (c *Client) CancelEvent(ctx context.Context, tenant, id string) (CanceledEvent, error) {
+	var out CanceledEvent
+	err := c.do(ctx, request{method: http.MethodPost, path: "/v1/events/" + seg(id) + "/cancel", query: values("tenant_id", tenant), repeat: true}, &out)
+	return out, err
 }
 
 // Delivery is an event at an endpoint.

@@ -192,7 +192,7 @@ func ParseEvent(raw []byte) (Event, error) {
 	return e, nil
 }
 
-var eventFields = []string{"id", "type", "tenant_id", "identity_id", "owner", "subjects", "occurred_at", "created_at", "data"}
+var eventFields = []string{"id", "type", "tenant_id", "identity_id", "owner", "subjects", "occurred_at", "deliver_at", "created_at", "data"}
 
 // misfit says why JSON isn't an event; the decoder speaks of Go's types.
 func misfit(raw []byte, err error) error {

@@ -29,6 +29,7 @@ var schemasOf = map[reflect.Type]string{
 	reflect.TypeFor[client.Delivery]():         "DeliveryView",
 	reflect.TypeFor[client.Erased]():           "EraseOutput",
 	reflect.TypeFor[client.Erasure]():          "EraseInput",
+	reflect.TypeFor[client.CanceledEvent]():    "CanceledEvent",
 	reflect.TypeFor[client.Event]():            "EventInput EventView",
 	reflect.TypeFor[client.EventType]():        "EventTypeView",
 	reflect.TypeFor[client.HistoryEntry]():     "HistoryView",

@@ -77,7 +77,7 @@ func (e *Engine) tryAppend(ctx context.Context, events []*surehook.Event, outbox
 			matched = matched[:most]
 		}
 		rows += len(matched)
-		item := surehook.Append{Event: ev, Targets: e.disp.Reserve(matched, len(ev.Data)), Check: versionCheck(try)}
+		item := surehook.Append{Event: ev, Targets: e.reserve(ev, matched), Check: versionCheck(try)}
 		e.sight(ev, matched, item.Targets)
 		if outbox != nil {
 			item.Outbox = outbox[i].ID
@@ -92,6 +92,19 @@ func (e *Engine) tryAppend(ctx context.Context, events []*surehook.Event, outbox
 	}
 	e.handOff(items, appended, jobs, recalls)
 	return appended, jobs, nil
+}
+
+// reserve returns an event's targets. A scheduled event takes no place in memory.
+func (e *Engine) reserve(ev *surehook.Event, endpoints []*surehook.Endpoint) []surehook.Target {
+	if ev.DeliverAt.IsZero() {
+		return e.disp.Reserve(endpoints, len(ev.Data))
+	}
+	targets := make([]surehook.Target, len(endpoints))
+	for i, ep := range endpoints {
+		// Every node is told, because this one may be gone when the time comes.
+		targets[i] = surehook.Target{EndpointKey: ep.Key, Inbox: ep.Inbox, Remote: true}
+	}
+	return targets
 }
 
 // settle gives an event what is fixed when it is accepted: who sees it, the form of

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/svixid"
 )
 
@@ -45,6 +46,9 @@ func (e *Engine) Resend(ctx context.Context, ep *surehook.Endpoint, ev *surehook
 	if ep.Tenant != ev.Tenant || ep.Scope() != surehook.ScopeTenant {
 		return surehook.Errorf(surehook.NotFound, "no such message")
 	}
+	if !ev.CanceledAt.IsZero() {
+		return storage.ErrCanceled
+	}
 	log, err := e.caps.RequireMessageLog()
 	if err != nil || !fanout.Queues(ep) {
 		return err
@@ -76,7 +80,7 @@ func (e *Engine) StartTask(ctx context.Context, r surehook.Replay, by Actor) (*s
 	audit := e.eraseAudit(EraseRequest{Tenant: r.Task.Tenant}, by)
 	if r.Status != surehook.TaskPurge {
 		audit = e.audit(by, "webhook.replay", r.EndpointID, r.Task.Tenant, `{"job":"`+r.ID+`"}`)
-		r.Since = latest(r.Since, e.replayHorizon())
+		r.Since = latest(r.Since, e.replayHorizon().Add(-surehook.MaxScheduleAhead)) // stepTask checks each message
 	}
 	leave, err := e.enter()
 	if err != nil {
@@ -97,7 +101,11 @@ func (e *Engine) StartTask(ctx context.Context, r surehook.Replay, by Actor) (*s
 // stepTask is stepReplay for a task that resends messages.
 func (e *Engine) stepTask(r *surehook.Replay, ep *surehook.Endpoint) (more bool, err error) {
 	return e.advanceTask(r, func(messages []*messagelog.Message) (keys []int64, err error) {
+		horizon := e.replayHorizon()
 		for _, m := range messages {
+			if m.Start().Before(horizon) {
+				continue
+			}
 			if m.Tenant == ep.Tenant && !messagelog.Expired(&m.Event, e.now()) && resends(r, ep, m) {
 				keys = append(keys, m.Key)
 			}
@@ -109,6 +117,8 @@ func (e *Engine) stepTask(r *surehook.Replay, ep *surehook.Endpoint) (more bool,
 // resends reports whether a task sends a message to ep.
 func resends(r *surehook.Replay, ep *surehook.Endpoint, m *messagelog.Message) bool {
 	switch {
+	case !m.CanceledAt.IsZero():
+		return false
 	case r.Task.SubscribedOnly && !fanout.Wants(ep, &m.Event):
 		return false
 	case r.Status == surehook.TaskRecover:

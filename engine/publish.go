@@ -16,7 +16,8 @@ type Receipt struct {
 }
 
 // Publish stores one event and delivers it. Type and Data are required; an empty
-// ID is made. When it returns without an error the event is on the disk.
+// ID is made. When it returns without an error the event is on the disk. With a
+// future DeliverAt it is delivered at that time, unless CancelEvent is called first.
 func (e *Engine) Publish(ctx context.Context, ev surehook.Event) (Receipt, error) {
 	rs, err := e.Enqueue(ctx, ev)
 	if err != nil {
@@ -54,9 +55,14 @@ func (e *Engine) Enqueue(ctx context.Context, events ...surehook.Event) ([]Recei
 	good := make([]*surehook.Event, 0, len(events))
 	where := make([]int, 0, len(events))
 	now := e.now()
+	var guard scheduleGuard
 	for i := range events {
 		ev := events[i]
 		if err := accept.Event(&ev, accept.Bounds{Bytes: e.opt.MaxEventBytes, Subjects: e.opt.MaxSubjects}, now, e.newULID); err != nil {
+			receipts[i].Err = err
+			continue
+		}
+		if err := guard.check(ctx, e, &ev); err != nil {
 			receipts[i].Err = err
 			continue
 		}

@@ -164,7 +164,15 @@ func (e *Engine) pull(ctx context.Context, in inbox, req PullRequest) (PullPage,
 		if err != nil || len(page.Items) > 0 || page.More || req.Wait == 0 {
 			return page, err
 		}
+		var arrival <-chan time.Time
+		if !in.held() {
+			if arrival, err = e.nextArrival(ctx, in.key); err != nil {
+				return page, err
+			}
+		}
 		select {
+		case <-arrival:
+			e.inboxes.came(in.key)
 		case <-rung:
 			if in.over != nil && in.over(ctx) {
 				req.Wait = 0

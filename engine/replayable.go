@@ -15,6 +15,7 @@ type SkipReason string
 // The reasons for which a replay leaves a dead letter in place.
 const (
 	SkipErased           SkipReason = "event_erased"
+	SkipCanceled         SkipReason = "event_canceled"
 	SkipExpired          SkipReason = "event_expired"
 	SkipTest             SkipReason = "test_event"
 	SkipUnsubscribed     SkipReason = "not_subscribed"
@@ -37,6 +38,8 @@ func (e *Engine) replayRefusal(ctx context.Context, ep *surehook.Endpoint, ev *s
 	switch {
 	case ev.Erased:
 		return refusal{SkipErased, "is event_unavailable: its data was erased"}, nil
+	case !ev.CanceledAt.IsZero():
+		return refusal{SkipCanceled, "is a canceled event, which cannot be replayed"}, nil
 	case ev.Type == surehook.TypeTest:
 		return refusal{SkipTest, "is a test event, which cannot be replayed"}, nil
 	case !fanout.Wants(ep, ev):

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -15,7 +16,7 @@ import (
 
 func (c *cmd) eventsCmd() *cobra.Command {
 	events := &cobra.Command{Use: "events", Short: "Publish and inspect events", RunE: group}
-	events.AddCommand(c.publishCmd(), c.eventListCmd(), c.eventGetCmd(), c.eventAttemptCmd(), c.eraseCmd())
+	events.AddCommand(c.publishCmd(), c.eventListCmd(), c.eventGetCmd(), c.eventAttemptCmd(), c.eventCancelCmd(), c.eraseCmd())
 	return events
 }
 
@@ -54,8 +55,9 @@ positions then count events, and an event that spans lines loses its indentation
 	f.StringVar(&ev.Owner, "owner", "", "ordering key; events with the same owner form a sequence")
 	f.StringArrayVar(&ev.Subjects, "subject", nil, "resource that the event is about; may be repeated")
 	f.StringVar(&ev.OccurredAt, "occurred-at", "", "time of the event in RFC 3339 format (default now)")
+	f.StringVar(&ev.DeliverAt, "deliver-at", "", "deliver at this time, or after this duration (2h, 7d); at most 30 days ahead")
 	f.StringVar(&lines, "lines", "", "publish a file of JSON lines, or a JSON array; - for standard input")
-	for _, one := range []string{"type", "data", "id", "tenant", "identity", "owner", "subject", "occurred-at"} {
+	for _, one := range []string{"type", "data", "id", "tenant", "identity", "owner", "subject", "occurred-at", "deliver-at"} {
 		publish.MarkFlagsMutuallyExclusive("lines", one) // a line says it all itself
 	}
 	return publish
@@ -76,6 +78,9 @@ func (c *cmd) publish(ctx context.Context, api *client.Client, ev client.Event, 
 		ev.OccurredAt = at.Format(time.RFC3339Nano)
 	}
 	var err error
+	if ev.DeliverAt, err = deliveryTime(ev.DeliverAt, time.Now()); err != nil {
+		return err
+	}
 	if ev.Data, err = c.input("data", data); err != nil {
 		return err
 	}
@@ -120,7 +125,7 @@ func (c *cmd) eventListCmd() *cobra.Command {
 			}
 			return list(c, api.Events(ctx, f), listing[client.Event]{limit: limit, none: none,
 				head: []string{"ID", "TYPE", "TENANT", "ACCEPTED", "DELIVERIES", "OWNER", "IDENTITY"}, row: func(e client.Event) []cell {
-					return []cell{text(e.ID), text(e.Type), optional(e.TenantID), stamp(&e.CreatedAt), optional(fate(e.Deliveries)),
+					return []cell{text(e.ID), text(e.Type), optional(e.TenantID), stamp(&e.CreatedAt), optional(cmp.Or(scheduleSummary(e), fate(e.Deliveries))),
 						optional(e.Owner), optional(e.IdentityID)}
 				}})
 		}),
@@ -131,10 +136,10 @@ func (c *cmd) eventListCmd() *cobra.Command {
 	fl.StringVar(&f.Search, "search", "", "only events with this text in their data, owner or identity")
 	fl.StringVar(&f.Subject, "subject", "", "filter by subject")
 	fl.StringVar(&f.WebhookID, "webhook", "", "only events with a delivery to this endpoint")
-	fl.StringVar(&f.Status, "status", "", "filter by delivery status: pending, succeeded or dead")
+	fl.StringVar(&f.Status, "status", "", "filter by delivery status (pending, succeeded or dead), or list scheduled or canceled events")
 	fl.Var(&since, "since", "accepted at or after this time, date or duration ago (24h)")
 	fl.Var(&until, "until", "accepted before this time, date or duration ago")
-	offer(cc, "status", "pending", "succeeded", "dead")
+	offer(cc, "status", "pending", "succeeded", "dead", "scheduled", "canceled")
 	limitFlag(cc, &limit, 50)
 	return cc
 }
@@ -160,7 +165,8 @@ func (c *cmd) eventGetCmd() *cobra.Command {
 			}
 			return c.out.fields("id", ev.ID, "type", ev.Type, "tenant", ev.TenantID, "same id at", strings.Join(ev.OtherTenants, ", "),
 				"identity", ev.IdentityID, "owner", ev.Owner, "sequence", ordinal(ev.Sequence),
-				"subjects", printable(strings.Join(ev.Subjects, ", ")), "occurred", moment(ev.OccurredAt), "accepted", moment(ev.CreatedAt), "data", printableJSON(ev.Data), "erased", erasedWord(ev.Erased))
+				"subjects", printable(strings.Join(ev.Subjects, ", ")), "occurred", moment(ev.OccurredAt), "accepted", moment(ev.CreatedAt),
+				"status", ev.Status, "deliver at", moment(ev.DeliverAt), "canceled", moment(ev.CanceledAt), "data", printableJSON(ev.Data), "erased", erasedWord(ev.Erased))
 		}),
 	}
 	cc.Flags().StringVar(&tenant, "tenant", "", "the event's tenant, if several tenants use its ID")

@@ -46,7 +46,7 @@ type BulkReplayResult struct {
 // SkippedLetters counts an endpoint's dead letters that were not replayed for one reason.
 type SkippedLetters struct {
 	WebhookID string `json:"webhook_id" doc:"The endpoint's ID. Empty for not_found."`
-	Reason    string `json:"reason" doc:"One of event_erased, event_expired, test_event, not_subscribed, filtered, forbidden, other_partner, endpoint_disabled, endpoint_deleted or not_found. More values may be added."`
+	Reason    string `json:"reason" doc:"One of event_erased, event_canceled, event_expired, test_event, not_subscribed, filtered, forbidden, other_partner, endpoint_disabled, endpoint_deleted or not_found. More values may be added."`
 	Message   string `json:"message" doc:"A description of the reason."`
 	Count     int    `json:"count" doc:"The number of dead letters."`
 }

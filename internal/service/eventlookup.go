@@ -53,7 +53,7 @@ func (s *Service) FindEvents(ctx context.Context, c *Principal, in FindEventsReq
 		return nil, err
 	}
 	for _, key := range keys {
-		v := viewEvent(c, l.found[key])
+		v := s.viewEvent(c, l.found[key])
 		v.Deliveries = viewFate(fates[key])
 		out.Items = append(out.Items, v)
 	}

@@ -20,7 +20,7 @@ type EventView struct {
 	TenantID   NullString      `json:"tenant_id" doc:"The tenant's ID."`
 	IdentityID NullString      `json:"identity_id" doc:"The user or account that the event is about, for filtering and erasure."`
 	Owner      NullString      `json:"owner" doc:"The ordered sequence that the event belongs to."`
-	Sequence   NullInt         `json:"sequence" doc:"The event's position among its owner's events, starting at 1 without gaps. Null if it has no owner."`
+	Sequence   NullInt         `json:"sequence" doc:"The event's position among its owner's events, starting at 1 without gaps. Null if it has no owner or was scheduled."`
 	Subjects   []string        `json:"subjects,omitempty" doc:"The resources that the event is about, for filtering."`
 	OccurredAt Timestamp       `json:"occurred_at" doc:"When the event occurred."`
 	CreatedAt  Timestamp       `json:"created_at" doc:"When the event was accepted."`
@@ -31,6 +31,10 @@ type EventView struct {
 
 	DataUnavailable string   `json:"data_unavailable,omitempty" doc:"In the portal, forbidden if the event type requires a permission that the session lacks."`
 	OtherTenants    []string `json:"other_tenants,omitempty" doc:"Up to 20 other tenants that have an event with this ID. Select one with tenant_id. Absent in lists, and for tenant keys."`
+
+	Status     string     `json:"status,omitempty" enum:"scheduled,canceled" doc:"Present while the event waits for deliver_at, or if it was canceled."`
+	DeliverAt  *Timestamp `json:"deliver_at,omitempty" doc:"When the event is or was due. Present if it was scheduled."`
+	CanceledAt *Timestamp `json:"canceled_at,omitempty" doc:"When the event was canceled, if it was."`
 
 	UID  string   `json:"uid,omitempty" doc:"The eventId of a message from the Svix API."`
 	Tags []string `json:"tags,omitempty" doc:"The tags of a message from the Svix API."`
@@ -51,9 +55,16 @@ func viewFate(f surehook.Fate) *Fate {
 	return &Fate{min(f.Pending, mostFates), min(f.Succeeded, mostFates), min(f.Dead, mostFates), max(f.Pending, f.Succeeded, f.Dead) > mostFates}
 }
 
-func viewEvent(c *Principal, e *surehook.Event) EventView {
+func (s *Service) viewEvent(c *Principal, e *surehook.Event) EventView {
 	v := EventView{ID: e.ID, Type: e.Type, TenantID: NullString(e.Tenant), IdentityID: NullString(e.Identity), Owner: NullString(e.Owner), Sequence: NullInt(e.Sequence), Subjects: e.Subjects,
 		OccurredAt: Timestamp(e.OccurredAt), CreatedAt: Timestamp(e.CreatedAt), Erased: e.Erased}
+	v.Status = string(e.ScheduleStatus(s.now()))
+	if !e.DeliverAt.IsZero() {
+		v.DeliverAt = new(Timestamp(e.DeliverAt))
+	}
+	if !e.CanceledAt.IsZero() {
+		v.CanceledAt = new(Timestamp(e.CanceledAt))
+	}
 	if e.Message != nil {
 		v.UID, v.Tags = e.Message.UID, e.Message.Tags
 	}
@@ -73,7 +84,7 @@ type ListEventsRequest struct {
 	Since     time.Time `query:"since" doc:"Only events accepted at or after this time."`
 	Until     time.Time `query:"until" doc:"Only events accepted before this time."`
 	WebhookID string    `query:"webhook_id" doc:"Only events with a delivery to this endpoint."`
-	Status    string    `query:"status" enum:"pending,succeeded,dead" doc:"Only events with a delivery in this status, to webhook_id or to any endpoint visible to the API key."`
+	Status    string    `query:"status" enum:"pending,succeeded,dead,scheduled,canceled" doc:"Only events with a delivery in this status, to webhook_id or to any endpoint visible to the API key. scheduled and canceled select by the event's own status."`
 	Search    string    `query:"search" maxLength:"200" doc:"Only events with this text in their data, owner or identity, in any letter case. Erased data and expired Svix payloads do not match."`
 }
 
@@ -88,7 +99,16 @@ func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsReq
 		return nil, err
 	}
 	f := surehook.EventFilter{Tenant: tenant, Partner: c.Partner(), Type: in.Type, Subject: in.Subject, Since: in.Since, Until: in.Until,
-		Status: surehook.DeliveryStatus(in.Status), For: c.viewer()}
+		For: c.viewer()}
+	switch status := surehook.ScheduleStatus(in.Status); status {
+	case surehook.Scheduled, surehook.Canceled:
+		if s.caps.Schedule == nil {
+			return nil, surehook.Invalid("status", "requires the SQLite or PostgreSQL store")
+		}
+		f.Schedule = status
+	default:
+		f.Status = surehook.DeliveryStatus(in.Status)
+	}
 	if in.WebhookID != "" {
 		ep, err := s.endpoint(ctx, c, in.WebhookID)
 		if err != nil {
@@ -109,7 +129,7 @@ func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsReq
 		return nil, err
 	}
 	out := paged("events", p, rows, func(e *surehook.Event) int64 { return e.Key }, func(e *surehook.Event) (EventView, bool) {
-		v := viewEvent(c, e)
+		v := s.viewEvent(c, e)
 		v.Deliveries = viewFate(fates[e.Key])
 		return v, c.SeesEvent(e)
 	})
@@ -141,7 +161,7 @@ func (s *Service) searchEvents(ctx context.Context, c *Principal, f surehook.Eve
 // eventScanLimit returns how many rows one page may examine, or 0 if an index serves the
 // whole filter. Clients may stop at a short page, so a limit must never be added or lowered.
 func (s *Service) eventScanLimit(f surehook.EventFilter) int {
-	byContent := f.Type != "" || f.Subject != ""
+	byContent := f.Type != "" || f.Subject != "" || f.Schedule != ""
 	switch {
 	case f.Status == surehook.Pending || f.Status == surehook.Dead:
 		if byContent {
@@ -204,7 +224,7 @@ func (s *Service) GetEvent(ctx context.Context, c *Principal, in ByEvent) (*Even
 	if forbidden {
 		ev.Data = nil
 	}
-	v := viewEvent(c, ev)
+	v := s.viewEvent(c, ev)
 	if forbidden {
 		v.DataUnavailable = withheldForbidden
 	} else if !ev.Erased {

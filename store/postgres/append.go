@@ -44,19 +44,20 @@ const batchSQL = `SELECT surehook.clock() AS ms, (SELECT value FROM surehook.cou
 // Lists that say nothing come as NULL (see sparse).
 const (
 	insertEvents = `INSERT INTO surehook.events (key, tenant, id, type, identity, owner, sequence, subjects, occurred_at, created_at, trace, about, partner, alias,
-		api_version, data, message, request_key)
+		api_version, data, message, request_key, deliver_at)
 	SELECT key, coalesce(tenant, ''), id, type, coalesce(identity, ''), coalesce(owner, ''), coalesce(sequence, 0), coalesce(subjects, '[]'), occurred_at,
 		$10::bigint, coalesce(trace, ''), coalesce(about, ''), coalesce(partner, ''), coalesce(alias, ''), coalesce(api_version, ''), data,
-		coalesce(message, ''), coalesce(request_key, '')
+		coalesce(message, ''), coalesce(request_key, ''), coalesce(deliver_at, 0)
 	FROM (SELECT unnest($1::bigint[]) AS key, unnest($2::text[]) AS tenant, unnest($3::text[]) AS id, unnest($4::text[]) AS type, unnest($5::text[]) AS identity,
 		unnest($6::text[]) AS owner, unnest($7::bigint[]) AS sequence, unnest($8::text[]) AS subjects, unnest($9::bigint[]) AS occurred_at,
 		unnest($11::text[]) AS trace, unnest($12::text[]) AS about, unnest($13::text[]) AS partner, unnest($14::text[]) AS alias,
-		unnest($15::text[]) AS api_version, unnest($16::bytea[]) AS data, unnest($17::text[]) AS message, unnest($18::text[]) AS request_key) x`
+		unnest($15::text[]) AS api_version, unnest($16::bytea[]) AS data, unnest($17::text[]) AS message, unnest($18::text[]) AS request_key,
+		unnest($19::bigint[]) AS deliver_at) x`
 
 	insertPending = `INSERT INTO surehook.pending (event_key, endpoint_key, id, owner, due, order_key, sequence, attempt, first_attempt, size)
-	SELECT event, endpoint, id, nullif(owner, 0), $5::bigint, nullif(order_key, 0), coalesce(sequence, 0), 0, 1, size
+	SELECT event, endpoint, id, nullif(owner, 0), greatest($5::bigint, deliver_at), nullif(order_key, 0), coalesce(sequence, 0), 0, 1, size
 	FROM (SELECT unnest($1::bigint[]) AS event, unnest($2::bigint[]) AS endpoint, unnest($3::bigint[]) AS id, unnest($4::bigint[]) AS owner,
-		unnest($6::bigint[]) AS order_key, unnest($7::bigint[]) AS sequence, unnest($8::int[]) AS size) x`
+		unnest($6::bigint[]) AS order_key, unnest($7::bigint[]) AS sequence, unnest($8::int[]) AS size, unnest($9::bigint[]) AS deliver_at) x`
 )
 
 // sparse gives nil for a column of which no row says anything: most rows lack the
@@ -68,6 +69,16 @@ func sparse[T comparable](column []T, nothing T) []T {
 		}
 	}
 	return nil
+}
+
+// appendRare sets row i of a column of times that few rows have. The column ends at its last
+// such row, so it is usually nil; unnest pads it with NULL.
+func appendRare(column []int64, i int, t time.Time) []int64 {
+	if t.IsZero() {
+		return column
+	}
+	column = append(column, make([]int64, i-len(column))...)
+	return append(column, millis(t))
 }
 
 // appendJob is one call of Append.
@@ -230,7 +241,7 @@ func (s *Store) answerStored(r *ref, ms int64) {
 		if target.Remote {
 			s.calls.add(target.EndpointKey)
 		}
-		d := surehook.Delivery{ID: r.ids[t], EventKey: r.key, EndpointKey: target.EndpointKey, FirstAttempt: 1, Due: at(ms)}
+		d := surehook.Delivery{ID: r.ids[t], EventKey: r.key, EndpointKey: target.EndpointKey, FirstAttempt: 1, Due: r.item.Event.DueAt(at(ms))}
 		if target.Owned {
 			d.Epoch = r.epoch
 		}

@@ -135,6 +135,7 @@ func (b *appendBatch) eventArgs() []any {
 	n := len(b.refs)
 	key, sequence, occurred := make([]int64, 0, n), make([]int64, 0, n), make([]int64, 0, n)
 	data := make([][]byte, 0, n)
+	var deliverAt []int64
 	text := make([][]string, 13)
 	for i := range text {
 		text[i] = make([]string, 0, n)
@@ -146,9 +147,10 @@ func (b *appendBatch) eventArgs() []any {
 		}
 		e := r.item.Event
 		message, requestKey := row.Message(e.Message)
-		for c, v := range [...]string{e.Tenant, e.ID, e.Type, e.Identity, row.SequenceOwner(e), row.List(e.Subjects), e.Trace, e.About, e.Partner, r.alias, e.APIVersion, message, requestKey} {
+		for c, v := range [...]string{e.Tenant, e.ID, e.Type, e.Identity, row.Owner(e), row.List(e.Subjects), e.Trace, e.About, e.Partner, r.alias, e.APIVersion, message, requestKey} {
 			text[c] = append(text[c], v)
 		}
+		deliverAt = appendRare(deliverAt, len(key), e.DeliverAt)
 		key, sequence, occurred, data = append(key, r.key), append(sequence, r.sequence), append(occurred, millis(e.OccurredAt)), append(data, orEmpty(e.Data))
 	}
 	if len(key) == 0 {
@@ -157,12 +159,12 @@ func (b *appendBatch) eventArgs() []any {
 	for c, nothing := range [...]string{5: "[]", 12: ""} {
 		text[c] = sparse(text[c], nothing)
 	}
-	return []any{key, text[0], text[1], text[2], text[3], text[4], sparse(sequence, 0), text[5], occurred, b.ms, text[6], text[7], text[8], text[9], text[10], data, text[11], text[12]}
+	return []any{key, text[0], text[1], text[2], text[3], text[4], sparse(sequence, 0), text[5], occurred, b.ms, text[6], text[7], text[8], text[9], text[10], data, text[11], text[12], deliverAt}
 }
 
 // pendingArgs are the parameters of insertPending; nil: there are none.
 func (b *appendBatch) pendingArgs() []any {
-	var event, endpoint, id, owner, order, sequence []int64
+	var event, endpoint, id, owner, order, sequence, deliverAt []int64
 	var size []int32
 	for i := range b.refs {
 		r := &b.refs[i]
@@ -181,6 +183,7 @@ func (b *appendBatch) pendingArgs() []any {
 			if target.Owned {
 				me = r.epoch
 			}
+			deliverAt = appendRare(deliverAt, len(event), e.DeliverAt)
 			event, endpoint, id, owner = append(event, r.key), append(endpoint, target.EndpointKey), append(id, r.ids[t]), append(owner, me)
 			order, sequence, size = append(order, key), append(sequence, r.sequence), append(size, int32(len(e.Data)))
 		}
@@ -188,7 +191,7 @@ func (b *appendBatch) pendingArgs() []any {
 	if event == nil {
 		return nil
 	}
-	return []any{event, endpoint, id, sparse(owner, 0), b.ms, sparse(order, 0), sparse(sequence, 0), size}
+	return []any{event, endpoint, id, sparse(owner, 0), b.ms, sparse(order, 0), sparse(sequence, 0), size, deliverAt}
 }
 
 func orEmpty(b []byte) []byte {

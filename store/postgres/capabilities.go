@@ -22,6 +22,7 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c.Claimer = s
 	c.Credentials = &credential.Store{Vault: &s.vault, SealExisting: s.sealExisting}
 	c.EventTenants = s.eventTenants
+	c.Schedule = &guardedSchedule{Schedule: c.Schedule, store: s}
 	c.Cluster = clusterMember{s}
 	return storage.BuiltIn{Store: s, Capabilities: c}
 }

@@ -27,7 +27,8 @@ type Schema string
 //
 // All events are added or none. An id that is there already, with the same
 // content, is the same event. After an error tx can only be rolled back, unless
-// the error is that an event is invalid.
+// the error is that an event is invalid. For events with a DeliverAt, the role must
+// be allowed to call the function enqueue_at.
 func EnqueueTx(ctx context.Context, tx pgx.Tx, events ...surehook.Event) ([]string, error) {
 	return Schema("").EnqueueTx(ctx, tx, events...)
 }
@@ -69,10 +70,15 @@ func (s Schema) EnqueueSQL(ctx context.Context, tx *sql.Tx, events ...surehook.E
 
 // enqueueSQL adds all events of a call. data travels as text inside the text, so
 // that it keeps its bytes.
-const enqueueSQL = `SELECT surehook.enqueue(x.type, x.data::json, x.tenant, x.id, x.owner, x.identity,
+const enqueueSQL = `SELECT surehook.enqueue(` + enqueueArguments
+
+// enqueueAtSQL is enqueueSQL for a call with a scheduled event.
+const enqueueAtSQL = `SELECT surehook.enqueue_at(x.deliver_at, ` + enqueueArguments
+
+const enqueueArguments = `x.type, x.data::json, x.tenant, x.id, x.owner, x.identity,
 	ARRAY(SELECT json_array_elements_text(x.subjects)), x.occurred_at::timestamptz, x.trace)
 	FROM json_to_recordset($1::text::json) AS x(type text, data text, tenant text, id text, owner text, identity text, subjects json,
-		occurred_at text, trace text)`
+		occurred_at text, trace text, deliver_at timestamptz)`
 
 // outboxEvent is an event as enqueueSQL reads it.
 type outboxEvent struct {
@@ -85,6 +91,8 @@ type outboxEvent struct {
 	Subjects   []string `json:"subjects"`
 	OccurredAt string   `json:"occurred_at"`
 	Trace      string   `json:"trace"`
+
+	DeliverAt time.Time `json:"deliver_at,omitzero"`
 }
 
 // enqueue checks the events, as those that come by the API are, and has query
@@ -101,9 +109,15 @@ func (s Schema) enqueue(events []surehook.Event, query func(query, arg string) (
 		return nil, err
 	}
 	list := make([]outboxEvent, len(accepted))
+	function := "enqueue"
+	statement := enqueueSQL
 	for i, e := range accepted {
+		if !e.DeliverAt.IsZero() {
+			function = "enqueue_at"
+			statement = enqueueAtSQL
+		}
 		list[i] = outboxEvent{Type: e.Type, Data: string(e.Data), Tenant: e.Tenant, ID: e.ID, Owner: e.Owner, Identity: e.Identity,
-			Subjects: append([]string{}, e.Subjects...), OccurredAt: e.OccurredAt.Format("2006-01-02T15:04:05.000Z07:00"), Trace: e.Trace}
+			Subjects: append([]string{}, e.Subjects...), OccurredAt: e.OccurredAt.Format("2006-01-02T15:04:05.000Z07:00"), Trace: e.Trace, DeliverAt: e.DeliverAt}
 	}
 	var arg strings.Builder
 	enc := json.NewEncoder(&arg)
@@ -111,16 +125,16 @@ func (s Schema) enqueue(events []surehook.Event, query func(query, arg string) (
 	if err := enc.Encode(list); err != nil {
 		return nil, fmt.Errorf("postgres: %w", err)
 	}
-	ids, err := query(inSchema(enqueueSQL, pgx.Identifier{string(s)}.Sanitize()), arg.String())
+	ids, err := query(inSchema(statement, pgx.Identifier{string(s)}.Sanitize()), arg.String())
 	if err != nil {
-		return nil, s.refused(err)
+		return nil, s.refused(function, err)
 	}
 	return ids, nil
 }
 
 // refused gives an error of the function, or of what keeps it from running, our
 // code. Drivers agree on how to tell the state.
-func (s Schema) refused(err error) error {
+func (s Schema) refused(function string, err error) error {
 	state, ok := errors.AsType[interface {
 		error
 		SQLState() string
@@ -133,10 +147,12 @@ func (s Schema) refused(err error) error {
 		return surehook.Errorf(surehook.Conflict, "an event with this ID already exists with different content").WithCause(err)
 	case "22023":
 		return surehook.Errorf(surehook.InvalidRequest, "the database rejected the event").WithCause(err)
+	case "55000":
+		return errOlderNode("deliver_at").WithCause(err)
 	case "42501":
-		return surehook.Errorf(surehook.Forbidden, "this role may not add events; it needs USAGE on the schema %s and EXECUTE on its function enqueue", s).WithCause(err)
+		return surehook.Errorf(surehook.Forbidden, "this role may not add events; it needs USAGE on the schema %s and EXECUTE on its function %s", s, function).WithCause(err)
 	case "3F000", "42883":
-		return surehook.Errorf(surehook.NotFound, "there is no function %s.enqueue in this database; start surehook on it once, or specify the schema", s).WithCause(err)
+		return surehook.Errorf(surehook.NotFound, "there is no function %s.%s in this database; start surehook on it once, or specify the schema", s, function).WithCause(err)
 	}
 	return wrap(err)
 }

@@ -54,7 +54,11 @@ func (s *Store) requireFormat(ctx context.Context, tx pgx.Tx, e *surehook.Endpoi
 		return err
 	}
 	if !inUse {
-		return surehook.Errorf(surehook.Conflict, "%s cannot be used while a node of an older release is registered; upgrade or stop that node first", setting)
+		return errOlderNode(setting)
 	}
 	return nil
+}
+
+func errOlderNode(setting string) *surehook.Error {
+	return surehook.Errorf(surehook.Conflict, "%s cannot be used while a node of an older release is registered; upgrade or stop that node first", setting)
 }

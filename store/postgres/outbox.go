@@ -13,7 +13,7 @@ import (
 
 // outboxSQL reads what waits, oldest first, each with the endpoints that are
 // younger than the commit that brought it.
-const outboxSQL = `SELECT b.id, b.tenant, b.event_id, b.type, b.identity, b.owner, b.subjects, b.occurred_at, b.trace, b.about, b.partner, b.data, b.refused, b.hash,
+const outboxSQL = `SELECT b.id, b.tenant, b.event_id, b.type, b.identity, b.owner, b.subjects, b.occurred_at, b.trace, b.about, b.partner, b.data, b.refused, b.hash, b.deliver_at,
 	ARRAY(SELECT e.key FROM surehook.endpoints e WHERE e.made_at >= b.created_at AND pg_visible_in_snapshot(b.xid, e.made_in))
 	FROM surehook.outbox b JOIN (SELECT id, sum(size) OVER (ORDER BY id) - size AS before
 		FROM (SELECT id, length(data) AS size FROM surehook.outbox WHERE retry_at <= (SELECT surehook.clock()) ORDER BY id LIMIT $1) x) y ON y.id = b.id
@@ -49,7 +49,7 @@ func (s *Store) readOutbox(ctx context.Context, limit int) ([]surehook.OutboxEve
 			var subjects string
 			var occurred int64
 			var hash []byte
-			err := r.Scan(&o.ID, &e.Tenant, &e.ID, &e.Type, &e.Identity, &e.Owner, &subjects, &occurred, &e.Trace, &e.About, &e.Partner, &e.Data, &o.Refused, &hash, &o.NotFor)
+			err := r.Scan(&o.ID, &e.Tenant, &e.ID, &e.Type, &e.Identity, &e.Owner, &subjects, &occurred, &e.Trace, &e.About, &e.Partner, &e.Data, &o.Refused, &hash, intoTime{&e.DeliverAt}, &o.NotFor)
 			if err == nil {
 				e.OccurredAt = at(occurred)
 				e.Subjects, err = row.ParseList(subjects)

@@ -6,11 +6,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/row"
 )
 
 // ownDays are the tenants that say themselves how long their events are kept.
@@ -23,9 +25,10 @@ const ownDays = `(SELECT t.id FROM surehook.tenants t WHERE t.events_days > 0)`
 //
 // A day that holds events of tenants with days of their own can't be dropped: its
 // other events go one by one, and PruneTenant is left with the rest. See
-// docs/adr/0010.
+// docs/adr/0010. Nor can a day with an event that was scheduled for a day that stays.
 func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, bool, error) {
 	day := before.UnixMilli() / dayMs // the first that stays
+	s.days.advance(day)
 	days, err := s.daysBefore(ctx, day)
 	if err != nil {
 		return 0, false, wrap(err)
@@ -34,7 +37,7 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 		if s.days.fresh(d) {
 			continue
 		}
-		n, more, err := s.pruneDay(ctx, d, limit)
+		n, more, err := s.pruneDay(ctx, d, day*dayMs, limit)
 		switch sqlState(err) {
 		case "42P01", "55000": // undefined_table, object_not_in_prerequisite_state: another node is at the same day
 			return n, false, nil
@@ -52,16 +55,17 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 }
 
 // pruneDay makes one step of a day. more: another one would find something to do.
-func (s *Store) pruneDay(ctx context.Context, day int64, limit int) (n int64, more bool, err error) {
+// Events with a DeliverAt from keepFrom on stay.
+func (s *Store) pruneDay(ctx context.Context, day, keepFrom int64, limit int) (n int64, more bool, err error) {
 	var keep map[string]bool
 	began := s.days.began()
 	if err := s.again(ctx, func() (err error) { // another node may be dropping the day
-		keep, err = s.kept(ctx, day)
+		keep, err = s.kept(ctx, day, keepFrom)
 		return err
 	}); err != nil {
 		return 0, false, err
 	}
-	n, more, over, err := s.pruneRows(ctx, day, limit, keep, began)
+	n, more, over, err := s.pruneRows(ctx, day, keepFrom, limit, keep, began)
 	if err != nil || !over {
 		return n, more, err
 	}
@@ -85,6 +89,16 @@ type days struct {
 	at     map[partition][3]int64
 	kept   map[int64]time.Time
 	forgot int64 // times all of that was
+
+	first atomic.Int64 // the first day that stayed in the last step
+}
+
+// advance starts over when the first day that stays changes, because scheduled events
+// that earlier steps passed over may have expired.
+func (d *days) advance(first int64) {
+	if d.first.Swap(first) != first {
+		d.forget()
+	}
 }
 
 const keptLook = time.Hour // a tenant's days may be others then
@@ -148,8 +162,9 @@ func (d *days) forget() {
 }
 
 // kept tells which of a day's partitions hold something that tenants keep for
-// longer: events, and attempts of such events, also of days before.
-func (s *Store) kept(ctx context.Context, day int64) (map[string]bool, error) {
+// longer: events, and attempts of such events, also of days before. Scheduled events
+// keep their partition too; their attempts are in later ones.
+func (s *Store) kept(ctx context.Context, day, keepFrom int64) (map[string]bool, error) {
 	out := make(map[string]bool)
 	for table, what := range map[string]string{
 		"events":   `SELECT 1 FROM surehook.%s e WHERE e.tenant = t.id AND e.tenant <> '' AND e.key < $1 LIMIT 1`,
@@ -169,7 +184,27 @@ func (s *Store) kept(ctx context.Context, day int64) (map[string]bool, error) {
 		}
 		out[table] = kept
 	}
-	return out, nil
+	if out["events"] {
+		return out, nil
+	}
+	var err error
+	out["events"], err = s.hasScheduled(ctx, day, keepFrom)
+	return out, err
+}
+
+// hasScheduled reports whether a day has an event with a DeliverAt from keepFrom on.
+func (s *Store) hasScheduled(ctx context.Context, day, keepFrom int64) (bool, error) {
+	there, err := s.hasDay(ctx, s.pool, "events", day)
+	if err != nil {
+		return false, err
+	}
+	if !there {
+		return false, nil
+	}
+	var scheduled bool
+	err = s.pool.QueryRow(ctx, s.q(fmt.Sprintf(`SELECT coalesce(max(deliver_at), 0) >= $1 FROM surehook.%s WHERE deliver_at > 0`,
+		partition{"events", day}.name())), keepFrom).Scan(&scheduled)
+	return scheduled, err
 }
 
 // daysBefore lists the days before one that have partitions, or what is left of
@@ -200,33 +235,36 @@ func (s *Store) daysBefore(ctx context.Context, day int64) ([]int64, error) {
 }
 
 // notKept is a row x of an event that no tenant keeps for longer: the keys of a
-// day are $1 and $2.
+// day are $1 and $2, and events with a DeliverAt from $3 on stay.
 const notKept = `x.event_key >= $1 AND x.event_key < $2 AND NOT EXISTS (SELECT 1 FROM surehook.events e
-	WHERE e.key = x.event_key AND e.tenant <> '' AND e.tenant IN ` + ownDays + ` OFFSET 0)`
+	WHERE e.key = x.event_key AND (e.deliver_at >= $3 OR e.tenant <> '' AND e.tenant IN ` + ownDays + `) OFFSET 0)`
+
+// pendingNotKept is notKept for pending rows. Its first condition saves reading the events that are still scheduled.
+var pendingNotKept = `NOT ` + row.ScheduledAfter(`(SELECT greatest(surehook.clock(), $3))`) + ` AND ` + notKept
 
 // pruneRows removes some of what points to a day's events from the tables that
 // have no days, and from those that do where the day is kept. more: another step
 // would find something; over: nothing is left. While a row is held, neither is true,
 // and its event keeps its id.
-func (s *Store) pruneRows(ctx context.Context, day int64, limit int, keep map[string]bool, began int64) (n int64, more, over bool, err error) {
+func (s *Store) pruneRows(ctx context.Context, day, keepFrom int64, limit int, keep map[string]bool, began int64) (n int64, more, over bool, err error) {
 	from, below := keyAt(day*dayMs), keyAt((day+1)*dayMs)
 	events, attempts := partition{"events", day}, partition{"attempts", day}
 	reached := map[partition][3]int64{events: s.days.reached(events), attempts: s.days.reached(attempts)}
 	looked := make(map[partition][3]int64)
 	err = s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		n, more, over = 0, false, false
-		ended, err := s.pruneDeliveries(ctx, tx, from, below, limit)
+		ended, err := s.pruneDeliveries(ctx, tx, from, below, keepFrom, limit)
 		if err != nil {
 			return err
 		}
 		letters, err := tx.Exec(ctx, s.q(`DELETE FROM surehook.dead_letters WHERE key IN (
-			SELECT x.key FROM surehook.dead_letters x WHERE `+notKept+` ORDER BY x.event_key LIMIT $3 FOR UPDATE SKIP LOCKED)`), from, below, limit)
+			SELECT x.key FROM surehook.dead_letters x WHERE `+notKept+` ORDER BY x.event_key LIMIT $4 FOR UPDATE SKIP LOCKED)`), from, below, keepFrom, limit)
 		if err != nil {
 			return err
 		}
 		more = ended == limit || letters.RowsAffected() == int64(limit)
 		var pending bool
-		if err := tx.QueryRow(ctx, s.q(`SELECT EXISTS (SELECT 1 FROM surehook.pending x WHERE `+notKept+`)`), from, below).Scan(&pending); err != nil || pending {
+		if err := tx.QueryRow(ctx, s.q(`SELECT EXISTS (SELECT 1 FROM surehook.pending x WHERE `+pendingNotKept+`)`), from, below, keepFrom).Scan(&pending); err != nil || pending {
 			return err
 		}
 		there, err := s.hasDay(ctx, tx, "events", day)
@@ -234,7 +272,7 @@ func (s *Store) pruneRows(ctx context.Context, day int64, limit int, keep map[st
 			return err
 		}
 		if there {
-			gone, last, rows, err := s.pruneEvents(ctx, tx, events, reached[events][0], limit, keep["events"])
+			gone, last, rows, err := s.pruneEvents(ctx, tx, events, reached[events][0], keepFrom, limit, keep["events"])
 			if err != nil {
 				return err
 			}
@@ -262,7 +300,7 @@ func (s *Store) pruneRows(ctx context.Context, day int64, limit int, keep map[st
 // ids, and where the day is kept the events as well: those that no tenant keeps
 // for longer. It tells how many went, and of the rows it looked at how many they
 // were and the last one's key.
-func (s *Store) pruneEvents(ctx context.Context, tx pgx.Tx, p partition, after int64, limit int, kept bool) (n, last int64, rows int, err error) {
+func (s *Store) pruneEvents(ctx context.Context, tx pgx.Tx, p partition, after, keepFrom int64, limit int, kept bool) (n, last int64, rows int, err error) {
 	// By way of the day's events: the ids have no index by key.
 	type seen struct {
 		Key  int64
@@ -270,7 +308,7 @@ func (s *Store) pruneEvents(ctx context.Context, tx pgx.Tx, p partition, after i
 		Goes bool
 	}
 	all, err := collect(ctx, tx, pgx.RowToStructByPos[seen], s.q(fmt.Sprintf(`SELECT x.key, CASE WHEN x.alias <> '' THEN x.id || ' ' || x.tenant ELSE x.id END,
-		x.tenant = '' OR x.tenant NOT IN %s FROM surehook.%s x WHERE x.key > $1 ORDER BY x.key LIMIT $2`, ownDays, p.name())), after, limit)
+		x.tenant = '' OR x.tenant NOT IN %s FROM surehook.%s x WHERE x.key > $1 AND x.deliver_at < $3 ORDER BY x.key LIMIT $2`, ownDays, p.name())), after, limit, keepFrom)
 	if err != nil || len(all) == 0 {
 		return 0, after, 0, err
 	}
@@ -360,9 +398,9 @@ func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time
 }
 
 func (s *Store) pruneOfTenant(ctx context.Context, tx pgx.Tx, tenant string, before time.Time, limit int) (n int64, more bool, err error) {
-	keys, err := collect(ctx, tx, pgx.RowTo[int64], s.q(`SELECT e.key FROM surehook.events e WHERE e.tenant = $1 AND e.tenant <> '' AND e.key < $2
+	keys, err := collect(ctx, tx, pgx.RowTo[int64], s.q(`SELECT e.key FROM surehook.events e WHERE e.tenant = $1 AND e.tenant <> '' AND e.key < $2 AND e.deliver_at < $4
 		AND NOT EXISTS (SELECT 1 FROM surehook.pending p WHERE p.event_key = e.key AND p.owner IS NOT NULL OFFSET 0) ORDER BY e.key LIMIT $3`),
-		tenant, timeKey(before), limit)
+		tenant, timeKey(before), limit, millis(before))
 	if err != nil || len(keys) == 0 {
 		return 0, false, err
 	}
@@ -390,9 +428,9 @@ func (s *Store) pruneOfTenant(ctx context.Context, tx pgx.Tx, tenant string, bef
 }
 
 // pruneDeliveries ends free rows of events that go, with an attempt that says so.
-func (s *Store) pruneDeliveries(ctx context.Context, tx pgx.Tx, from, below int64, limit int) (int, error) {
+func (s *Store) pruneDeliveries(ctx context.Context, tx pgx.Tx, from, below, keepFrom int64, limit int) (int, error) {
 	all, err := collect(ctx, tx, scanDelivery, s.q(`SELECT x.event_key, x.endpoint_key, x.id, x.attempt, x.first_attempt FROM surehook.pending x
-		WHERE x.owner IS NULL AND `+notKept+` ORDER BY x.event_key, x.endpoint_key LIMIT $3 FOR UPDATE SKIP LOCKED`), from, below, limit)
+		WHERE x.owner IS NULL AND `+pendingNotKept+` ORDER BY x.event_key, x.endpoint_key LIMIT $4 FOR UPDATE SKIP LOCKED`), from, below, keepFrom, limit)
 	if err != nil || len(all) == 0 {
 		return 0, err
 	}

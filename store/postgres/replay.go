@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -32,6 +33,8 @@ func (s *Store) Replay(ctx context.Context, endpoint int64, events []int64, a *s
 				return notFound("event")
 			case e.erased:
 				return conflict("the event's data was erased")
+			case e.canceled:
+				return storage.ErrCanceled
 			}
 		}
 		now, err := s.now(ctx, tx)
@@ -57,14 +60,18 @@ func (s *Store) Replay(ctx context.Context, endpoint int64, events []int64, a *s
 // replayEvent is an event that is to be replayed.
 type replayEvent struct {
 	erased          bool
+	canceled        bool
+	deliverAt       int64
 	size            int32
 	order, sequence int64 // in its owner's sequence; 0: none
 }
 
-// replayEvents finds those of the events that can be replayed, and erased ones.
+func (e replayEvent) deliverable() bool { return !e.erased && !e.canceled }
+
+// replayEvents finds those of the events that can be replayed, and erased and canceled ones.
 // A webhook.test is never sent again.
 func (s *Store) replayEvents(ctx context.Context, tx pgx.Tx, events []int64) (map[int64]replayEvent, error) {
-	rows, err := tx.Query(ctx, s.q(`SELECT key, data IS NULL, coalesce(octet_length(data), 0), tenant, owner, sequence FROM surehook.events
+	rows, err := tx.Query(ctx, s.q(`SELECT key, data IS NULL, coalesce(octet_length(data), 0), tenant, owner, sequence, deliver_at FROM surehook.events
 		WHERE key = ANY($1) AND type <> 'webhook.test'`), events)
 	if err != nil {
 		return nil, err
@@ -73,30 +80,68 @@ func (s *Store) replayEvents(ctx context.Context, tx pgx.Tx, events []int64) (ma
 	var key int64
 	var tenant, owner string
 	var e replayEvent
-	_, err = pgx.ForEachRow(rows, []any{&key, &e.erased, &e.size, &tenant, &owner, &e.sequence}, func() error {
+	var scheduled []int64
+	_, err = pgx.ForEachRow(rows, []any{&key, &e.erased, &e.size, &tenant, &owner, &e.sequence, &e.deliverAt}, func() error {
 		if e.order = 0; e.sequence != 0 { // else it is older than sequences, and was moved here
 			e.order = row.OrderKey(tenant, owner)
 		}
 		out[key] = e
+		if e.deliverAt != 0 {
+			scheduled = append(scheduled, key)
+		}
 		return nil
 	})
-	return out, err
+	if err != nil {
+		return nil, err
+	}
+	return out, s.lockScheduled(ctx, tx, scheduled, out)
+}
+
+// lockScheduled marks the canceled events in found. A cancellation of any other waits
+// until tx ends, and then removes the deliveries that tx has added.
+func (s *Store) lockScheduled(ctx context.Context, tx pgx.Tx, events []int64, found map[int64]replayEvent) error {
+	if len(events) == 0 {
+		return nil
+	}
+	rows, err := tx.Query(ctx, s.q(`SELECT key, canceled_at > 0 FROM surehook.events WHERE key = ANY($1) ORDER BY key FOR KEY SHARE`), events)
+	if err != nil {
+		return err
+	}
+	var key int64
+	var canceled bool
+	_, err = pgx.ForEachRow(rows, []any{&key, &canceled}, func() error {
+		e := found[key]
+		e.canceled = canceled
+		found[key] = e
+		return nil
+	})
+	return err
+}
+
+// deliveryTimes returns the column of the events' DeliverAt; see appendRare.
+func deliveryTimes(events []int64, found map[int64]replayEvent) (column []int64) {
+	for i, event := range events {
+		column = appendRare(column, i, at(found[event].deliverAt))
+	}
+	return column
 }
 
 // requeueNew makes rows for deliveries that have none, and takes their dead
 // letters away: endpoint, due, events, ids, sizes, the lowest key of their
-// attempts, order keys, sequences. The rows go on where the attempts ended.
+// attempts, order keys, sequences, delivery times. The rows go on where the attempts ended.
 const requeueNew = `WITH a AS (
 	SELECT event_key, max(number) AS number FROM surehook.attempts
 	WHERE endpoint_key = $1 AND event_key = ANY($3) AND key >= $6 GROUP BY event_key
 ), n AS (
 	INSERT INTO surehook.pending (event_key, endpoint_key, id, due, attempt, first_attempt, size, order_key, sequence, replayed)
-	SELECT x.event_key, $1, x.id, $2, coalesce(a.number, 0), coalesce(a.number, 0) + 1, x.size, nullif(x.order_key, 0), x.sequence, 1
-	FROM unnest($3::bigint[], $4::bigint[], $5::int[], $7::bigint[], $8::bigint[]) x(event_key, id, size, order_key, sequence) LEFT JOIN a ON a.event_key = x.event_key
+	SELECT x.event_key, $1, x.id, greatest($2::bigint, x.deliver_at), coalesce(a.number, 0), coalesce(a.number, 0) + 1, x.size, nullif(x.order_key, 0), x.sequence, 1
+	FROM unnest($3::bigint[], $4::bigint[], $5::int[], $7::bigint[], $8::bigint[], $9::bigint[]) x(event_key, id, size, order_key, sequence, deliver_at)
+	LEFT JOIN a ON a.event_key = x.event_key
 	ORDER BY x.event_key RETURNING event_key
 ) DELETE FROM surehook.dead_letters d USING n WHERE d.endpoint_key = $1 AND d.event_key = n.event_key`
 
-// requeue starts new runs of deliveries, due at once. It gives those of which an
+// requeue starts new runs of deliveries, due at once unless their events are
+// scheduled. It gives those of which an
 // attempt is being made right now; for them it changes nothing. At an ordered
 // endpoint a replayed event has its old place, before what waits behind it.
 //
@@ -130,9 +175,9 @@ func (s *Store) requeue(ctx context.Context, tx pgx.Tx, endpoint int64, found ma
 		return nil, err
 	}
 	if len(free) > 0 {
-		if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.pending SET due = $3, `+row.Requeued(manual)+`, inbox = NULL, number = NULL
-			WHERE endpoint_key = $1 AND event_key = ANY($2)`),
-			endpoint, free, now); err != nil {
+		if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.pending SET due = greatest($3::bigint, x.deliver_at), `+row.Requeued(manual)+`, inbox = NULL, number = NULL
+			FROM unnest($2::bigint[], $4::bigint[]) x(key, deliver_at) WHERE endpoint_key = $1 AND event_key = ANY($2) AND event_key = x.key`),
+			endpoint, free, now, deliveryTimes(free, found)); err != nil {
 			return nil, err
 		}
 	}
@@ -171,7 +216,7 @@ func (s *Store) requeueFresh(ctx context.Context, tx pgx.Tx, endpoint int64, eve
 			orders[i] = e.order
 		}
 	}
-	_, err = tx.Exec(ctx, s.q(requeueNew), endpoint, now, events, ids, size, events[0]-hourOfKeys, orders, sequences)
+	_, err = tx.Exec(ctx, s.q(requeueNew), endpoint, now, events, ids, size, events[0]-hourOfKeys, orders, sequences, deliveryTimes(events, found))
 	return err
 }
 
@@ -219,7 +264,7 @@ func eventOf(of string) string {
 func replayable(from, key, cond string) string {
 	return `SELECT ` + eventColumns + from + ` LEFT JOIN surehook.tenants t ON t.id = e.tenant WHERE ` + key + ` > $4 AND ` + key + ` <= $5 AND ` + cond + `
 		AND e.occurred_at >= $6 AND e.occurred_at < $7 AND ` + row.WindowStart + ` >= ` + cutoff + `
-		AND e.data IS NOT NULL AND e.type <> 'webhook.test' ORDER BY ` + key + ` LIMIT $8`
+		AND e.data IS NOT NULL AND e.canceled_at = 0 AND e.type <> 'webhook.test' ORDER BY ` + key + ` LIMIT $8`
 }
 
 // hasAttempt asks for an attempt of a status that counted.

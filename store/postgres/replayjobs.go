@@ -43,7 +43,7 @@ func (t *adminTx) Requeue(endpoint int64, events []int64, manual bool) (n int64,
 	if _, err := t.Now(); err != nil {
 		return 0, err
 	}
-	maps.DeleteFunc(found, func(_ int64, e replayEvent) bool { return e.erased })
+	maps.DeleteFunc(found, func(_ int64, e replayEvent) bool { return !e.deliverable() })
 	held, err := t.s.requeue(t.ctx, t.tx, endpoint, found, t.now, manual)
 	for event := range found {
 		if !held[event] {

@@ -200,8 +200,8 @@ func (s *Store) Sight(ctx context.Context, ev *surehook.Event, targets []surehoo
 	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		out = surehook.Appended{EventKey: ev.Key}
 		found, err := s.replayEvents(ctx, tx, []int64{ev.Key})
-		if e, there := found[ev.Key]; err != nil || !there || e.erased {
-			return err // it is gone, or erased: nothing is to be delivered of it
+		if e, there := found[ev.Key]; err != nil || !there || !e.deliverable() {
+			return err // it is gone, erased or canceled: nothing is to be delivered of it
 		}
 		now, err := s.now(ctx, tx)
 		if err != nil {
@@ -322,12 +322,13 @@ func (s *Store) TrimSentinel(ctx context.Context, endpoint int64, most, limit in
 	ended, more := 0, false
 	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		ended, more = 0, false
+		waiting := ` FROM surehook.pending WHERE endpoint_key = $1 AND owner IS NULL AND NOT ` + row.ScheduledAfter(`(SELECT surehook.clock())`)
 		var wait int
-		if err := tx.QueryRow(ctx, s.q(`SELECT count(*) FROM surehook.pending WHERE endpoint_key = $1 AND owner IS NULL`), endpoint).Scan(&wait); err != nil || wait <= most {
+		if err := tx.QueryRow(ctx, s.q(`SELECT count(*)`+waiting), endpoint).Scan(&wait); err != nil || wait <= most {
 			return err
 		}
-		rows, err := collect(ctx, tx, scanDelivery, s.q(`SELECT event_key, endpoint_key, id, attempt, first_attempt FROM surehook.pending
-			WHERE endpoint_key = $1 AND owner IS NULL ORDER BY event_key LIMIT $2 FOR UPDATE SKIP LOCKED`), endpoint, min(wait-most, limit))
+		rows, err := collect(ctx, tx, scanDelivery, s.q(`SELECT event_key, endpoint_key, id, attempt, first_attempt`+waiting+`
+			ORDER BY event_key LIMIT $2 FOR UPDATE SKIP LOCKED`), endpoint, min(wait-most, limit))
 		if err != nil {
 			return err
 		}

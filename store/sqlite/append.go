@@ -14,8 +14,8 @@ import (
 
 const (
 	insertEvent = `INSERT INTO events (key, tenant, id, type, identity, owner, sequence, subjects,
-		occurred_at, created_at, trace, about, partner, alias, api_version, hash, data, message, request_key, original_size)
-		VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?) ON CONFLICT DO NOTHING`
+		occurred_at, created_at, trace, about, partner, alias, api_version, hash, data, message, request_key, original_size, deliver_at)
+		VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?) ON CONFLICT DO NOTHING`
 
 	// A tenant's event with an id is in one of two indexes.
 	eventKeyByID = `SELECT key FROM events WHERE id = ?1 AND tenant = ?2 AND alias = ''
@@ -173,7 +173,7 @@ func (s *Store) stageTargets(c *conn, e *surehook.Event, targets []surehook.Targ
 				continue
 			}
 		}
-		d := surehook.Delivery{ID: first + int64(i), EventKey: e.Key, EndpointKey: t.EndpointKey, FirstAttempt: 1, Due: now}
+		d := surehook.Delivery{ID: first + int64(i), EventKey: e.Key, EndpointKey: t.EndpointKey, FirstAttempt: 1, Due: e.DueAt(now)}
 		if t.Owned {
 			d.Epoch = s.epoch.Load()
 		}
@@ -246,7 +246,7 @@ func insertEventRow(c *conn, e *surehook.Event, enc *encodedEvent) (bool, error)
 	h.text(3, e.ID)
 	h.text(4, e.Type)
 	h.text(5, e.Identity)
-	h.text(6, row.SequenceOwner(e))
+	h.text(6, row.Owner(e))
 	h.num(7, e.Sequence)
 	h.text(8, row.List(e.Subjects))
 	h.time(9, e.OccurredAt)
@@ -262,6 +262,7 @@ func insertEventRow(c *conn, e *surehook.Event, enc *encodedEvent) (bool, error)
 	h.text(18, message)
 	h.text(19, requestKey)
 	h.num(20, int64(enc.originalSize))
+	h.time(21, e.DeliverAt)
 	n, err := h.run()
 	return n == 1, err
 }

@@ -19,11 +19,14 @@ const pruneMost = 50
 // What tenants keep for longer is looked at once, and then passed over.
 func (s *Store) Prune(_ context.Context, before time.Time, limit int) (int64, bool, error) {
 	limit = min(limit, pruneMost)
+	if s.postponed.expired(before) {
+		s.pruneAnew()
+	}
 	var n, from, to int64
 	var more bool
 	err := s.write(1, func(c *conn) error {
 		n, more, from = 0, false, s.pruned.Load()
-		old, seen, err := oldEvents(c, from, before, limit)
+		old, seen, err := s.oldEvents(c, from, before, limit)
 		if err != nil {
 			return err
 		}
@@ -60,16 +63,20 @@ func (s *Store) pruneAnew() { s.pruned.Store(-s.unpruned.Add(1)) }
 // oldEvents lists keys above one, up to the first event that stays: those of tenants
 // without days of their own. It also gives the last one that it looked at, if there
 // may be more.
-func oldEvents(c *conn, from int64, before time.Time, limit int) (old []int64, seen int64, err error) {
+func (s *Store) oldEvents(c *conn, from int64, before time.Time, limit int) (old []int64, seen int64, err error) {
 	bound, looked, young := millis(before), 0, false
 	last := from
-	err = c.each(`SELECT key, created_at, tenant <> '' AND EXISTS (SELECT 1 FROM tenants t WHERE t.id = events.tenant AND t.events_days > 0)
+	err = c.each(`SELECT key, created_at, tenant <> '' AND EXISTS (SELECT 1 FROM tenants t WHERE t.id = events.tenant AND t.events_days > 0), deliver_at
 		FROM events WHERE key > ? ORDER BY key LIMIT ?`, []any{from, limit}, func(st *sqlite3.Stmt) error {
 		if young = young || st.ColumnInt64(1) >= bound; young {
 			return nil
 		}
 		looked, last = looked+1, st.ColumnInt64(0)
-		if !st.ColumnBool(2) {
+		switch deliverAt := st.ColumnInt64(3); {
+		case st.ColumnBool(2):
+		case deliverAt >= bound:
+			s.postponed.pass(at(deliverAt), before)
+		default:
 			old = append(old, last)
 		}
 		return nil
@@ -83,19 +90,18 @@ func oldEvents(c *conn, from int64, before time.Time, limit int) (old []int64, s
 // PruneTenant implements surehook.Retention.
 func (s *Store) PruneTenant(_ context.Context, tenant string, before time.Time, limit int) (int64, bool, error) {
 	limit = min(limit, pruneMost)
-	var n int64
+	from := s.postponed.resume(tenant)
+	var n, to int64
 	var more bool
 	err := s.write(1, func(c *conn) error {
 		n, more = 0, false
-		var keys []int64
-		bound, young := millis(before), false
-		if err := c.each(`SELECT key, created_at FROM events WHERE tenant = ? AND tenant <> '' ORDER BY key LIMIT ?`, []any{tenant, limit}, func(st *sqlite3.Stmt) error {
-			if young = young || st.ColumnInt64(1) >= bound; !young {
-				keys = append(keys, st.ColumnInt64(0))
-			}
-			return nil
-		}); err != nil {
+		keys, scheduled, err := oldEventsOf(c, tenant, from, before, limit)
+		if err != nil {
 			return err
+		}
+		to = from
+		if len(scheduled) > 0 {
+			to = scheduled[len(scheduled)-1]
 		}
 		for _, key := range keys {
 			gone, err := s.prune(c, key, before)
@@ -106,7 +112,7 @@ func (s *Store) PruneTenant(_ context.Context, tenant string, before time.Time, 
 				n++
 			}
 		}
-		more = len(keys) == limit && n > 0
+		more = len(keys)+len(scheduled) == limit && (n > 0 || to > from)
 		if !more {
 			given, err := s.giveUp(c, before, limit, `tenant = ? AND tenant <> ''`, tenant)
 			if err != nil {
@@ -116,7 +122,33 @@ func (s *Store) PruneTenant(_ context.Context, tenant string, before time.Time, 
 		}
 		return pruneOrphans(c, before, limit)
 	})
-	return n, more, err
+	if err != nil {
+		return 0, false, err
+	}
+	if more {
+		s.postponed.pause(tenant, to)
+	}
+	return n, more, nil
+}
+
+// oldEventsOf reads a tenant's events after a key that were accepted before a time. It
+// separates those that have expired from those that were scheduled for a later time.
+func oldEventsOf(c *conn, tenant string, from int64, before time.Time, limit int) (expired, scheduled []int64, err error) {
+	bound := millis(before)
+	young := false
+	err = c.each(`SELECT key, created_at, deliver_at FROM events WHERE tenant = ? AND tenant <> '' AND key > ? ORDER BY key LIMIT ?`,
+		[]any{tenant, from, limit}, func(st *sqlite3.Stmt) error {
+			young = young || st.ColumnInt64(1) >= bound
+			switch {
+			case young:
+			case st.ColumnInt64(2) >= bound:
+				scheduled = append(scheduled, st.ColumnInt64(0))
+			default:
+				expired = append(expired, st.ColumnInt64(0))
+			}
+			return nil
+		})
+	return expired, scheduled, err
 }
 
 // prune removes one event. What is still to be delivered of it ends, with an

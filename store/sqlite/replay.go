@@ -10,6 +10,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -24,7 +25,7 @@ func (s *Store) Replay(_ context.Context, endpoint int64, events []int64, a *sur
 		}
 		now := s.now()
 		for _, event := range events {
-			state, err := replayState(c, event)
+			state, due, err := replayState(c, event, now)
 			switch {
 			case err != nil:
 				return err
@@ -32,8 +33,10 @@ func (s *Store) Replay(_ context.Context, endpoint int64, events []int64, a *sur
 				return notFound("event")
 			case state == eventErased:
 				return surehook.Errorf(surehook.Conflict, "the event's data was erased")
+			case state == eventCanceled:
+				return storage.ErrCanceled
 			}
-			queued, err := s.requeue(c, event, endpoint, now, false)
+			queued, err := s.requeue(c, event, endpoint, due, false)
 			if err != nil {
 				return err
 			}
@@ -52,15 +55,23 @@ const (
 	eventMissing = iota // also webhook.test, which is never sent again
 	eventErased
 	eventThere
+	eventCanceled
 )
 
-func replayState(c *conn, event int64) (int64, error) {
-	return c.int64(`SELECT CASE WHEN type = 'webhook.test' THEN 0 WHEN data IS NULL THEN 1 ELSE 2 END FROM events WHERE key = ?`, event)
+// replayState also returns when a delivery of the event is due if it is queued now.
+func replayState(c *conn, event int64, now time.Time) (state int64, due time.Time, err error) {
+	_, err = c.one(`SELECT CASE WHEN type = 'webhook.test' THEN 0 WHEN data IS NULL THEN 1 WHEN canceled_at > 0 THEN 3 ELSE 2 END, max(deliver_at, ?)
+		FROM events WHERE key = ?`, []any{now, event}, func(st *sqlite3.Stmt) error {
+		state = st.ColumnInt64(0)
+		due = at(st.ColumnInt64(1))
+		return nil
+	})
+	return state, due, err
 }
 
-// requeue starts a new run of a delivery, due at once. It tells false, and
+// requeue starts a new run of a delivery. It tells false, and
 // changes nothing, when an attempt is being made right now.
-func (s *Store) requeue(c *conn, event, endpoint int64, now time.Time, manual bool) (bool, error) {
+func (s *Store) requeue(c *conn, event, endpoint int64, due time.Time, manual bool) (bool, error) {
 	owned := false
 	found, err := c.one(`SELECT owner IS NOT NULL FROM pending WHERE event_key = ? AND endpoint_key = ?`, []any{event, endpoint}, func(st *sqlite3.Stmt) error {
 		owned = st.ColumnBool(0)
@@ -70,7 +81,7 @@ func (s *Store) requeue(c *conn, event, endpoint int64, now time.Time, manual bo
 	case err != nil || owned:
 		return false, err
 	case found:
-		_, err = c.exec(`UPDATE pending SET due = ?, `+row.Requeued(manual)+`, inbox = NULL, number = NULL WHERE event_key = ? AND endpoint_key = ? AND owner IS NULL`, now, event, endpoint)
+		_, err = c.exec(`UPDATE pending SET due = ?, `+row.Requeued(manual)+`, inbox = NULL, number = NULL WHERE event_key = ? AND endpoint_key = ? AND owner IS NULL`, due, event, endpoint)
 		return err == nil, err
 	}
 	attempt, err := c.int64(`SELECT ifnull(max(number), 0) FROM attempts WHERE event_key = ? AND endpoint_key = ?`, event, endpoint)
@@ -85,7 +96,7 @@ func (s *Store) requeue(c *conn, event, endpoint int64, now time.Time, manual bo
 		return false, err
 	}
 	_, err = c.exec(`INSERT INTO pending (event_key, endpoint_key, id, attempt, first_attempt, due, order_key, sequence, replayed) VALUES (?,?,?,?,?,?,nullif(?,0),?,1)`,
-		event, endpoint, s.keys.take(1), attempt, attempt+1, now, order, sequence)
+		event, endpoint, s.keys.take(1), attempt, attempt+1, due, order, sequence)
 	if err == nil && manual {
 		_, err = c.exec(`UPDATE pending SET `+row.SingleAttempt+` WHERE event_key = ? AND endpoint_key = ?`, event, endpoint)
 	}
@@ -147,7 +158,7 @@ func replayable(from, key, cond string) string {
 func replayableIn(from, key, cond string) string {
 	return from + ` LEFT JOIN tenants t ON t.id = e.tenant WHERE ` + key + ` > ?5 AND ` + key + ` <= ?6 AND ` + cond + `
 		AND e.occurred_at >= ?7 AND e.occurred_at < ?8 AND ` + row.WindowStart + ` >= ` + cutoff + `
-		AND e.data IS NOT NULL AND e.type <> 'webhook.test'`
+		AND e.data IS NOT NULL AND e.canceled_at = 0 AND e.type <> 'webhook.test'`
 }
 
 // died finds deliveries that died and never succeeded, by way of the rows of a

@@ -35,14 +35,14 @@ func (s *Store) estimate(ctx context.Context, r *surehook.Replay) (int64, error)
 func (t *adminTx) Requeue(endpoint int64, events []int64, manual bool) (n int64, err error) {
 	now := t.s.now()
 	for _, event := range events {
-		state, err := replayState(t.c, event)
+		state, due, err := replayState(t.c, event, now)
 		if err != nil {
 			return 0, err
 		}
 		if state != eventThere {
 			continue
 		}
-		queued, err := t.s.requeue(t.c, event, endpoint, now, manual)
+		queued, err := t.s.requeue(t.c, event, endpoint, due, manual)
 		if err != nil {
 			return 0, err
 		}

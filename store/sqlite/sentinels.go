@@ -87,9 +87,9 @@ func (s *Store) Sight(_ context.Context, ev *surehook.Event, targets []surehook.
 	var out surehook.Appended
 	err := s.write(len(targets), func(c *conn) error {
 		out = surehook.Appended{EventKey: ev.Key}
-		state, err := replayState(c, ev.Key)
+		state, _, err := replayState(c, ev.Key, s.now())
 		if err != nil || state != eventThere {
-			return err // it is gone, or erased: nothing is to be delivered of it
+			return err // it is gone, erased or canceled: nothing is to be delivered of it
 		}
 		return s.putTargets(c, ev, targets, s.now(), &out)
 	})
@@ -171,20 +171,22 @@ func (s *Store) TrimSentinel(_ context.Context, endpoint int64, most, limit int)
 	ended, more := 0, false
 	err := s.write(limit, func(c *conn) error {
 		ended, more = 0, false
-		wait, err := c.int64(`SELECT count(*) FROM pending WHERE endpoint_key = ? AND owner IS NULL`, endpoint)
+		now := s.now()
+		waiting := ` FROM pending WHERE endpoint_key = ?1 AND owner IS NULL AND NOT ` + row.ScheduledAfter(`?2`)
+		wait, err := c.int64(`SELECT count(*)`+waiting, endpoint, now)
 		if err != nil || wait <= int64(most) {
 			return err
 		}
 		var rows []surehook.Delivery
-		if err := c.each(`SELECT event_key, id, attempt, first_attempt FROM pending WHERE endpoint_key = ? AND owner IS NULL ORDER BY event_key LIMIT ?`,
-			[]any{endpoint, min(int(wait)-most, limit)}, func(st *sqlite3.Stmt) error {
+		if err := c.each(`SELECT event_key, id, attempt, first_attempt`+waiting+` ORDER BY event_key LIMIT ?3`,
+			[]any{endpoint, now, min(int(wait)-most, limit)}, func(st *sqlite3.Stmt) error {
 				rows = append(rows, surehook.Delivery{EventKey: st.ColumnInt64(0), EndpointKey: endpoint, ID: st.ColumnInt64(1), Attempt: st.ColumnInt(2), FirstAttempt: st.ColumnInt(3)})
 				return nil
 			}); err != nil {
 			return err
 		}
 		ended, more = len(rows), int(wait)-most > limit
-		return s.end(c, rows, surehook.SentinelFull, s.now(), true, len(rows))
+		return s.end(c, rows, surehook.SentinelFull, now, true, len(rows))
 	})
 	return ended, more, err
 }

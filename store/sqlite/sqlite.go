@@ -93,6 +93,7 @@ type Store struct {
 	aliased   atomic.Bool    // there may be events with an alias
 	pruned    atomic.Int64   // up to this key, retention has left what tenants keep for longer alone
 	unpruned  atomic.Int64   // times that was forgotten
+	postponed postponed      // scheduled events that retention has passed over
 	sequences map[int64]bool // endpoints that may have rows in sequences; the writer's alone
 
 	files    fileGuard

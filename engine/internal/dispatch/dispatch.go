@@ -314,6 +314,8 @@ func (d *Dispatcher) HandOff(e *surehook.Event, targets []surehook.Target, rows 
 		case rows[i].ID == 0:
 		case t.Owned:
 			l.push(item{Delivery: rows[i], parcel: p}, recalls)
+		case !e.DeliverAt.IsZero():
+			l.dueAt(claim.First, rows[i].Due)
 		default:
 			l.overflow(claim.First)
 		}

@@ -67,7 +67,7 @@ func (r *route) outlived(t *item, now time.Time) (surehook.Code, string) {
 	if n := r.Sentinel; n != nil && n.Until.Kind == surehook.UntilAt && !now.Before(n.Until.At) {
 		return surehook.ExpiredSentinel, "the sentinel expired"
 	}
-	if most := r.profile.MaxAge; most > 0 && t.FirstAttempt == 1 && now.Sub(t.parcel.event.CreatedAt) > most {
+	if most := r.profile.MaxAge; most > 0 && t.FirstAttempt == 1 && now.Sub(t.parcel.event.Start()) > most {
 		return surehook.EventUnavailable, "the delivery was pending for longer than " + most.String()
 	}
 	return surehook.OK, ""

@@ -46,6 +46,10 @@ func Event(ev *surehook.Event, most Bounds, now time.Time, newULID func(time.Tim
 	if err != nil {
 		return err
 	}
+	if ev.DeliverAt, err = DeliverAt("deliver_at", ev.DeliverAt, now); err != nil {
+		return err
+	}
+	ev.CanceledAt = time.Time{}
 	ev.Key, ev.Sequence, ev.About, ev.Erased = 0, 0, "", false // ours to say
 	if !traceparent(ev.Trace) {
 		ev.Trace = "" // as the standard for it says
@@ -58,6 +62,18 @@ func Event(ev *surehook.Event, most Bounds, now time.Time, newULID func(time.Tim
 	}
 	ev.OccurredAt = ev.OccurredAt.UTC().Truncate(time.Millisecond)
 	return nil
+}
+
+// DeliverAt returns a delivery time as it is stored: zero unless it is in the future,
+// and rounded up to a millisecond. field names it in an error.
+func DeliverAt(field string, at, now time.Time) (time.Time, error) {
+	if !at.After(now) {
+		return time.Time{}, nil
+	}
+	if at.Sub(now) > surehook.MaxScheduleAhead {
+		return time.Time{}, surehook.Invalid(field, "must be at most 30 days ahead")
+	}
+	return at.UTC().Add(time.Millisecond - 1).Truncate(time.Millisecond), nil
 }
 
 // Events is Event for all that a caller adds in one transaction: all are taken,

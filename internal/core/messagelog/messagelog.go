@@ -121,5 +121,5 @@ func Payload(e *surehook.Event) []byte {
 // Expired reports whether a payload was erased or is past its own retention period.
 func Expired(e *surehook.Event, now time.Time) bool {
 	m := e.Message
-	return e.Erased || m != nil && m.RetentionHours > 0 && now.Sub(e.OccurredAt) >= time.Duration(m.RetentionHours)*time.Hour
+	return e.Erased || m != nil && m.RetentionHours > 0 && now.Sub(e.DueAt(e.OccurredAt)) >= time.Duration(m.RetentionHours)*time.Hour
 }

@@ -24,6 +24,7 @@ type Capabilities struct {
 	Attempts     attemptlog.Searcher
 	DeadLetters  DeadLetterScanner
 	Mail         MailQueue
+	Schedule     Schedule
 	TenantIndex  TenantIndex
 	Credentials  *credential.Store
 	// EventTenants returns some of the tenants that have an event with an ID.

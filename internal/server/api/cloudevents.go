@@ -278,6 +278,11 @@ func (c *cloud) extension(name string, v any) {
 		c.filled(name, v, &c.ev.Identity)
 	case "owner":
 		c.filled(name, v, &c.ev.Owner)
+	case "deliverat":
+		var text string
+		if c.filled(name, v, &text) {
+			c.at(name, strings.ToUpper(text), &c.ev.DeliverAt)
+		}
 	}
 	if !extensionName(name) {
 		c.Refuse(name, "is not a valid attribute name; use only lowercase letters and digits")
@@ -460,4 +465,5 @@ type CloudEventInput struct {
 	TenantID        string          `json:"tenantid,omitempty" doc:"The event's tenant_id."`
 	IdentityID      string          `json:"identityid,omitempty" doc:"The event's identity_id."`
 	Owner           string          `json:"owner,omitempty" doc:"The event's owner."`
+	DeliverAt       *time.Time      `json:"deliverat,omitempty" doc:"The event's deliver_at."`
 }

@@ -20,6 +20,7 @@ type EventInput struct {
 	Owner      string          `json:"owner,omitempty" doc:"The ordered sequence that the event belongs to. Defaults to identity_id."`
 	Subjects   []string        `json:"subjects,omitempty" maxItems:"16" doc:"The resources that the event is about, for filtering."`
 	OccurredAt *time.Time      `json:"occurred_at,omitempty" doc:"When the event occurred, in RFC 3339 format. Defaults to now."`
+	DeliverAt  *time.Time      `json:"deliver_at,omitempty" doc:"When to deliver the event, at most 30 days ahead. A past time means now. A scheduled event has no sequence, and is not ordered."`
 }
 
 // BatchInput is up to a thousand events.

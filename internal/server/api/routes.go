@@ -25,6 +25,8 @@ func (s *server) events() {
 		about: "Returns the event with its data exactly as published.", out: service.EventView{},
 		exampleResponse: `{"id":"order-1042-paid","type":"order.paid","tenant_id":"acme","identity_id":null,"owner":null,"sequence":null,
 		"occurred_at":"2026-01-31T12:00:00.000Z","created_at":"2026-01-31T12:00:00.000Z","data":{"order_id":"1042"}}`}, s.getEvent)
+	route(s, op{method: "POST", path: "/v1/events/{id}/cancel", spec: operation.CancelEvent, tag: "Events", summary: "Cancel a scheduled event",
+		about: "The event is never delivered afterwards. Returns 409 if it was not scheduled or its `deliver_at` has come. Canceling it again changes nothing."}, s.svc.CancelEvent)
 	route(s, op{method: "GET", path: "/v1/events/{id}/deliveries", spec: operation.ListEventDeliveries, tag: "Events",
 		summary:         "List an event's deliveries",
 		exampleResponse: `{"items":[` + exampleDelivery + `]}`}, s.svc.ListEventDeliveries)

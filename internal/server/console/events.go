@@ -65,6 +65,7 @@ func (s *site) eventRoutes() {
 	s.page("GET", "/events/{id}", (*visit).event)
 	s.page("GET", "/events/{id}/data", (*visit).eventData)
 	s.page("POST", "/events/{id}/replay", (*visit).replayEvent)
+	s.page("POST", "/events/{id}/cancel", (*visit).cancelEvent)
 }
 
 // eventsPage lists events.
@@ -236,7 +237,7 @@ func (v *visit) event() error {
 	if len(ds.Items) == 0 {
 		p.Attempts = as.Items
 	}
-	if len(p.Attempts) == 0 {
+	if len(p.Attempts) == 0 && e.CanceledAt == nil {
 		p.explainNotSent(v)
 	}
 	ids := make([]string, len(ds.Items))
@@ -309,4 +310,17 @@ func (v *visit) replayEvent() error {
 		q.Set("done", "in-progress")
 	}
 	return v.redirect("/events/" + seg(id) + "?" + q.Encode())
+}
+
+// cancelEvent cancels a scheduled event.
+func (v *visit) cancelEvent() error {
+	if v.r.PostForm.Get("sure") != "yes" {
+		return surehook.Errorf(surehook.InvalidRequest, "Canceling cannot be undone. Select the Confirm checkbox and try again.")
+	}
+	if _, err := call(v, v.svc.CancelEvent, v.byEvent()); err != nil {
+		return err
+	}
+	q := only(v.r.URL.Query(), "tenant_id")
+	q.Set("done", "unscheduled")
+	return v.redirect("/events/" + seg(v.r.PathValue("id")) + "?" + q.Encode())
 }

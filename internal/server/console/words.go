@@ -150,5 +150,6 @@ var done = map[string]string{
 	"started":     "Replay started. It continues if you leave this page.",
 	"cancelled":   "Replay canceled. Deliveries that were already queued will still be sent.",
 	"discarded":   "Discarded.",
+	"unscheduled": "Event canceled. It will not be delivered.",
 	"in-progress": "An attempt is already in progress.",
 }

@@ -42,6 +42,7 @@ type messageOut struct {
 	Channels  []string        `json:"channels"`
 	Tags      []string        `json:"tags,omitempty"`
 	Timestamp time.Time       `json:"timestamp"`
+	DeliverAt time.Time       `json:"deliverAt,omitzero"`
 	Payload   json.RawMessage `json:"payload,omitempty"`
 	*deliveryOut
 }
@@ -71,7 +72,7 @@ func viewDelivery(status int, next time.Time) *deliveryOut {
 func viewMessage(ev *surehook.Event, content bool) messageOut {
 	m := cmp.Or(ev.Message, &surehook.Message{})
 	out := messageOut{ID: ev.ID, EventType: svixid.TypeName(ev.Type), Channels: ev.Subjects, Tags: m.Tags,
-		Timestamp: cmp.Or(m.OriginalTime, ev.OccurredAt).UTC(), Payload: []byte("{}")}
+		Timestamp: cmp.Or(m.OriginalTime, ev.OccurredAt).UTC(), DeliverAt: ev.DeliverAt.UTC(), Payload: []byte("{}")}
 	if m.UID != "" {
 		out.EventID = &m.UID
 	}

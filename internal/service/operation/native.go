@@ -7,6 +7,7 @@ var (
 	ListEvents          = declare(Spec{ID: "listEvents", Access: read})
 	FindEvents          = declare(Spec{ID: "findEvents", Access: read})
 	GetEvent            = declare(Spec{ID: "getEvent", Access: read})
+	CancelEvent         = declare(Spec{ID: "cancelEvent", Access: publish})
 	ListEventDeliveries = declare(Spec{ID: "listEventDeliveries", Access: read})
 	ListEventAttempts   = declare(Spec{ID: "listEventAttempts", Access: read})
 	GetAttempt          = declare(Spec{ID: "getAttempt", Access: read})

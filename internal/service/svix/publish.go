@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/service"
@@ -129,7 +130,7 @@ func (s *Service) newMessage(ctx context.Context, c *service.Principal, req *Cre
 		in.Payload = in.Data
 	}
 	ev := s.blankMessage(in.EventType, in.Payload)
-	if err := cmp.Or(req.Malformed, in.setLabels(ev), in.setPayload(ev), in.setRetention(ev.Message)); err != nil {
+	if err := cmp.Or(req.Malformed, in.setLabels(ev), in.setPayload(ev), in.setRetention(ev.Message), in.setDeliverAt(ev)); err != nil {
 		return nil, err
 	}
 	content := ev.Data
@@ -153,10 +154,7 @@ func (s *Service) newMessage(ctx context.Context, c *service.Principal, req *Cre
 }
 
 func (in *MessageInput) setLabels(ev *surehook.Event) error {
-	switch {
-	case in.DeliverAt != nil:
-		return surehook.Invalid("deliverAt", "is not supported: messages are delivered at once")
-	case len(in.Channels) > maxMessageChannels || in.Channels != nil && len(in.Channels) == 0:
+	if len(in.Channels) > maxMessageChannels || in.Channels != nil && len(in.Channels) == 0 {
 		return surehook.Invalid("channels", "must have 1 to 5 entries, or be null")
 	}
 	for _, channel := range in.Channels {
@@ -172,6 +170,19 @@ func (in *MessageInput) setLabels(ev *surehook.Event) error {
 	}
 	ev.Subjects, ev.Message.Tags = in.Channels, in.Tags
 	return svixid.CheckName("eventType", in.EventType)
+}
+
+func (in *MessageInput) setDeliverAt(ev *surehook.Event) error {
+	if in.DeliverAt == nil {
+		return nil
+	}
+	var at time.Time
+	err := at.UnmarshalJSON(*in.DeliverAt)
+	if err != nil {
+		return surehook.Invalid("deliverAt", "must be an RFC 3339 time, such as 2026-01-31T12:00:00Z")
+	}
+	ev.DeliverAt, err = accept.DeliverAt("deliverAt", at, ev.OccurredAt)
+	return err
 }
 
 func shortText(s string) bool {
@@ -297,7 +308,7 @@ func (s *Service) publishExample(ctx context.Context, c *service.Principal, at m
 func (s *Service) PrecheckMessage(ctx context.Context, c *service.Principal, in CreateMessageRequest) (bool, error) {
 	ev := s.blankMessage(svixid.StoredType(in.Body.EventType), nil)
 	at, err := s.beginMessages(ctx, c, operation.PrecheckMessage, nil, MessagePath{App: in.App})
-	if err := cmp.Or(err, in.Malformed, in.Body.setLabels(ev)); err != nil {
+	if err := cmp.Or(err, in.Malformed, in.Body.setLabels(ev), in.Body.setDeliverAt(ev)); err != nil {
 		return false, err
 	}
 	ev.Tenant = at.app.ID

@@ -15,6 +15,7 @@ func Capabilities(db DB) storage.Capabilities {
 		Attempts:      Store{db},
 		DeadLetters:   deadLetterScanner{db},
 		Mail:          mailQueue{db},
+		Schedule:      schedule{db},
 		TenantIndex:   tenantIndex{db},
 		ExtraAttempts: true,
 	}

@@ -59,7 +59,7 @@ func (s Store) InboxStates(ctx context.Context, inboxes ...int64) ([]surehook.In
 		found, err := eventsByKey(tx, oldest, Query{})
 		for i, key := range oldest {
 			if e := found[key]; e != nil {
-				states[i].Oldest = e.CreatedAt
+				states[i].Oldest = e.Start()
 			}
 		}
 		return states, err

@@ -18,7 +18,7 @@ func eventColumns(e *surehook.Event) columns {
 		{"key", &e.Key}, {"tenant", &e.Tenant}, {"partner", &e.Partner}, {"id", &e.ID}, {"type", &e.Type}, {"identity", &e.Identity},
 		{"owner", &e.Owner}, {"sequence", &e.Sequence}, {"subjects", &e.Subjects}, {"occurred_at", &e.OccurredAt}, {"created_at", &e.CreatedAt},
 		{"trace", &e.Trace}, {"about", &e.About}, {"alias", &e.Alias}, {"api_version", &e.APIVersion}, {"data IS NULL", &e.Erased},
-		{"message", encoded(&e.Message, nil, row.ParseMessage)},
+		{"message", encoded(&e.Message, nil, row.ParseMessage)}, {"deliver_at", &e.DeliverAt}, {"canceled_at", &e.CanceledAt},
 	}.of("e")
 }
 
@@ -73,6 +73,7 @@ func (s Store) ListEvents(ctx context.Context, f surehook.EventFilter, p surehoo
 		t = t.through(f.Above)
 		t.scope.ofType(f.Type)
 		t.scope.aboutSubject(f.Subject)
+		t.scope.inSchedule(f.Schedule)
 		switch {
 		case f.Endpoint != 0 || f.Status == surehook.Pending || f.Status == surehook.Dead:
 			return eventsOfDeliveries(tx, t, f, row.PageSize(p))

@@ -21,11 +21,12 @@ const (
 	latestPullSession = `WHERE tenant = $1 AND partner = $2 AND id = $3 ORDER BY key DESC LIMIT 1`
 	insertInbox       = `INSERT INTO surehook.inboxes (key) VALUES ($1)`
 
-	// sessionHasRows matches a session s whose inbox has deliveries, numbered or not.
+	// sessionHasRows matches a session s whose inbox has deliveries, numbered or due.
 	// CROSS JOIN fixes the join order on SQLite.
 	sessionHasRows = `(EXISTS (SELECT 1 FROM surehook.pending p WHERE p.inbox = s.key)
 		OR EXISTS (SELECT 1 FROM surehook.endpoints e CROSS JOIN surehook.pending p
-			WHERE p.endpoint_key = e.key AND p.owner IS NULL AND e.inbox = s.key AND e.inbox <> 0 AND e.deleted = false))`
+			WHERE p.endpoint_key = e.key AND p.owner IS NULL AND p.due <= (SELECT surehook.clock())
+			AND e.inbox = s.key AND e.inbox <> 0 AND e.deleted = false))`
 
 	// sessionUnused matches a pull session s that has neither deliveries nor endpoints.
 	sessionUnused = `NOT ` + sessionHasRows + `

@@ -1,6 +1,10 @@
 package row
 
-import "github.com/surehook/surehook/internal/core/claim"
+import (
+	"strconv"
+
+	"github.com/surehook/surehook/internal/core/claim"
+)
 
 // ClassCondition returns the SQL condition for the unclaimed rows of a class. It
 // matches the predicate of the class's partial index in both databases.
@@ -24,3 +28,9 @@ func ClaimOrder(s claim.Selection) string {
 
 // DuePage is the number of endpoints that Due examines in one read.
 const DuePage = 5000
+
+// ScheduledAfter returns the SQL condition for a pending row whose first attempt is
+// scheduled for later than a time, which must not be in the past.
+func ScheduledAfter(ms string) string {
+	return `(attempt = 0 AND due > ` + ms + ` AND due < ` + strconv.FormatInt(Parked, 10) + `)`
+}

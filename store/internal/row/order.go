@@ -13,10 +13,19 @@ import (
 // Whatever removes or frees a row of a sequence makes the first one due.
 const Parked = int64(1) << 60
 
-// SequenceOwner returns the owner of an event's sequence: its Owner, or else its
-// Identity. Stored events carry the result. The outbox and the content hash keep
+// Owner returns an event's Owner, or else its Identity.
+// Stored events carry the result. The outbox and the content hash keep
 // Owner as it was published, so that repeats compare equal across versions.
-func SequenceOwner(e *surehook.Event) string { return cmp.Or(e.Owner, e.Identity) }
+func Owner(e *surehook.Event) string { return cmp.Or(e.Owner, e.Identity) }
+
+// SequenceOwner returns the owner of an event's sequence. A scheduled event is in none,
+// so that it neither delays its owner's later events nor leaves a gap when it is canceled.
+func SequenceOwner(e *surehook.Event) string {
+	if !e.DeliverAt.IsZero() {
+		return ""
+	}
+	return Owner(e)
+}
 
 // OrderKey names the sequence of an event's owner; 0: it has none. Two owners
 // with one key wait for each other, which is harmless.

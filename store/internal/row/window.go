@@ -11,20 +11,24 @@ import (
 // passed to InWindow.
 const WindowStart = `{window start}`
 
+// eventStart is surehook.Event.Start of the event e.
+const eventStart = `(CASE WHEN e.deliver_at > e.created_at THEN e.deliver_at ELSE e.created_at END)`
+
 // InWindow replaces WindowStart in a statement.
 func InWindow(sql string, w surehook.Window) string {
 	start := `e.occurred_at`
 	if w.FromAcceptance {
-		start = `(CASE WHEN e.created_at > e.occurred_at THEN e.created_at ELSE e.occurred_at END)`
+		start = `(CASE WHEN ` + eventStart + ` > e.occurred_at THEN ` + eventStart + ` ELSE e.occurred_at END)`
 	}
 	return strings.ReplaceAll(sql, WindowStart, start)
 }
 
 // SearchFrom returns the time at which a replay starts to read every event. An event that
 // was accepted long before it can match only by its occurred_at, which has its own index.
+// A scheduled event can be accepted well before its window starts.
 func SearchFrom(f surehook.ReplayFilter) time.Time {
-	if f.Horizon.After(f.Since) {
-		return f.Horizon
+	if earliest := f.Horizon.Add(-surehook.MaxScheduleAhead); earliest.After(f.Since) {
+		return earliest
 	}
 	return f.Since
 }

@@ -1,0 +1,54 @@
+package cli
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/core/parse"
+)
+
+func (c *cmd) eventCancelCmd() *cobra.Command {
+	var tenant string
+	cc := &cobra.Command{
+		Use: "cancel ID", Short: "Cancel a scheduled event before its delivery time", Args: exactly("ID"),
+		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+			ev, err := api.CancelEvent(ctx, tenant, args[0])
+			if err != nil {
+				return err
+			}
+			if c.json {
+				return c.out.value(ev)
+			}
+			c.out.line("%s canceled", ev.ID)
+			return nil
+		}),
+	}
+	cc.Flags().StringVar(&tenant, "tenant", "", "the event's tenant, if several tenants use its ID")
+	return cc
+}
+
+// deliveryTime converts the value of --deliver-at, a time or a duration from now, to RFC 3339.
+func deliveryTime(text string, now time.Time) (string, error) {
+	if text == "" {
+		return "", nil
+	}
+	if delay, err := parse.Duration(text); err == nil {
+		return now.Add(delay).UTC().Format(time.RFC3339Nano), nil
+	}
+	at, err := parse.Time(text)
+	if err != nil {
+		return "", usage("--deliver-at %s, or give a duration such as 2h", err)
+	}
+	return at.Format(time.RFC3339Nano), nil
+}
+
+// scheduleSummary describes a scheduled or canceled event in a list. It is empty for other events.
+func scheduleSummary(e client.Event) string {
+	if e.Status == "scheduled" {
+		return "scheduled for " + moment(e.DeliverAt)
+	}
+	return e.Status
+}

@@ -1,0 +1,80 @@
+package admin
+
+import (
+	"context"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/row"
+)
+
+// schedule implements storage.Schedule.
+type schedule struct{ db DB }
+
+// Allow has nothing to check. The PostgreSQL store overrides it.
+func (schedule) Allow(context.Context) error { return nil }
+
+func (s schedule) Cancel(ctx context.Context, event int64, a *surehook.AuditEntry) (canceledAt time.Time, err error) {
+	err = s.db.Write(ctx, func(tx Tx) error {
+		canceledAt, err = cancelEvent(tx, event, a)
+		return err
+	})
+	return canceledAt, err
+}
+
+// cancelEvent reads the clock after it has locked the deliveries. A claim takes only due
+// rows, so if the time has not come by then, no attempt has started or can start.
+func cancelEvent(tx Tx, event int64, a *surehook.AuditEntry) (time.Time, error) {
+	var e surehook.Event
+	found := false
+	err := tx.Query(`SELECT deliver_at, canceled_at FROM surehook.events WHERE key = $1 FOR UPDATE`,
+		[]any{event}, []any{&e.DeliverAt, &e.CanceledAt}, func() { found = true })
+	if err != nil {
+		return time.Time{}, err
+	}
+	switch {
+	case !found:
+		return time.Time{}, notFound("event")
+	case !e.CanceledAt.IsZero():
+		return e.CanceledAt, nil
+	case e.DeliverAt.IsZero():
+		return time.Time{}, surehook.Errorf(surehook.Conflict, "the event cannot be canceled, because it was not scheduled for a later time")
+	}
+	var endpoint int64
+	err = tx.Query(`SELECT endpoint_key FROM surehook.pending WHERE event_key = $1 ORDER BY endpoint_key FOR UPDATE`, []any{event}, []any{&endpoint}, func() {})
+	if err != nil {
+		return time.Time{}, err
+	}
+	now, err := tx.Now()
+	if err != nil {
+		return time.Time{}, err
+	}
+	if e.ScheduleStatus(now) != surehook.Scheduled {
+		return time.Time{}, surehook.Errorf(surehook.Conflict, "the event cannot be canceled, because its delivery time has come")
+	}
+	if _, err := tx.Exec(`DELETE FROM surehook.pending WHERE event_key = $1`, event); err != nil {
+		return time.Time{}, err
+	}
+	if _, err := tx.Exec(`UPDATE surehook.events SET canceled_at = $2 WHERE key = $1`, event, now); err != nil {
+		return time.Time{}, err
+	}
+	return now, Audit(tx, a)
+}
+
+func (s schedule) NextArrival(ctx context.Context, inbox int64) (next time.Time, err error) {
+	err = s.db.ReadOnce(ctx, func(tx Tx) error {
+		return tx.Query(`SELECT min((SELECT p.due FROM surehook.pending p WHERE p.endpoint_key = e.key AND p.owner IS NULL AND p.due < $2 ORDER BY p.due LIMIT 1))
+			FROM surehook.endpoints e WHERE e.inbox = $1 AND e.inbox <> 0 AND e.deleted = false`, []any{inbox, row.Parked}, []any{&next}, func() {})
+	})
+	return next, err
+}
+
+// inSchedule selects events e by their schedule status. An empty status selects all.
+func (q *Query) inSchedule(status surehook.ScheduleStatus) {
+	switch status {
+	case surehook.Scheduled:
+		q.Add(`e.canceled_at = 0 AND e.deliver_at > (SELECT surehook.clock())`)
+	case surehook.Canceled:
+		q.Add(`e.canceled_at > 0`)
+	}
+}
