@@ -129,6 +129,7 @@ func tenantUseCases(f fixture) []useCase {
 		{"ReplayDelivery", service.ReplayDeliveryRequest{ByDelivery: delivery}, write},
 		{"Replay", service.ReplayRequest{ByWebhook: hook, Body: service.ReplayInput{IDs: []string{event.ID}}}, write},
 		{"CancelReplay", service.ByID{ID: f.replay}, write},
+		{"CancelEvent", service.ByEvent{ID: f.scheduled}, write},
 		{"Publish", service.PublishRequest{Event: service.AcmeEvent}, writeNamed},
 		{"PublishBatch", service.PublishBatchRequest{Events: []surehook.Event{service.AcmeEvent}}, writeNamed},
 		{"CheckURL", service.CheckURLInput{f.url}, outcomes{ok, ok, ok, ok, denied}},
@@ -179,8 +180,8 @@ func adminUseCases(f fixture) []useCase {
 var acmeSession = service.BySession{ID: "agent", TenantID: "acme"}
 
 type fixture struct {
-	url, hook, inbox, attempt, replay, task, idle, sentinel, key, inboxCursor, sessionCursor string
-	dead                                                                                     [2]service.DeadLetterView
+	url, hook, inbox, attempt, replay, task, idle, sentinel, key, scheduled, inboxCursor, sessionCursor string
+	dead                                                                                                [2]service.DeadLetterView
 }
 
 func newFixture(t *testing.T, s *service.Service) fixture {
@@ -204,6 +205,9 @@ func newFixture(t *testing.T, s *service.Service) fixture {
 	}
 	f.attempt = must(s.ListWebhookAttempts(ctx, c, service.ListWebhookAttemptsRequest{ByWebhook: service.ByWebhook{ID: f.hook}, EventID: f.dead[0].EventID})).Items[0].ID
 	f.inboxCursor = must(s.PullWebhook(ctx, c, service.PullWebhookRequest{ByWebhook: service.ByWebhook{ID: f.inbox}})).Page.Next
+	later := service.AcmeEvent
+	later.DeliverAt = time.Now().Add(time.Hour)
+	f.scheduled = must(s.Publish(ctx, c, service.PublishRequest{Event: later})).ID
 	return f
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
@@ -66,6 +67,7 @@ func TestEveryRouteSucceeds(t *testing.T) {
 			t.Errorf("%s %s: %d %s", c[0], c[1], a.Status, a.Raw)
 		}
 	}
+	s.admin("POST", "/v1/events/"+s.publish(scheduledEvent("later", "acme", time.Hour))+"/cancel", "")
 	box := "/v1/webhooks/" + s.hook(`{"target":"pull"}`)
 	for _, at := range []string{box, "/v1/sessions/agent"} {
 		s.admin("POST", at+"/ack", `{"cursor":"`+s.pull(adminKey, at+"/events").Next+`"}`)
@@ -104,7 +106,7 @@ func testATenantCantTell(t *testing.T, s *site) {
 		{"DELETE", "/v1/webhooks/%s/previous-secret", hook}, {"POST", "/v1/webhooks/%s/test", hook}, {"POST", "/v1/webhooks/%s/replay", hook},
 		{"GET", "/v1/webhooks/%s/attempts", hook}, {"GET", "/v1/webhooks/%s/stats", hook}, {"GET", "/v1/webhooks/%s/lane", hook}, {"GET", "/v1/webhooks/%s/pending", hook}, {"GET", "/v1/webhooks/%s/skipped", hook}, {"GET", "/v1/events?webhook_id=%s", hook}, {"GET", "/v1/webhooks/%s/deliveries/" + event, hook},
 		{"POST", "/v1/webhooks/%s/deliveries/" + event + "/replay", hook}, {"GET", "/v1/events/%s", event}, {"GET", "/v1/events/%s/deliveries", event},
-		{"GET", "/v1/events/%s/attempts", event}, {"GET", "/v1/deliveries?webhook_id=%s", hook}, {"GET", "/v1/dead-letters?webhook_id=%s", hook},
+		{"POST", "/v1/events/%s/cancel", event}, {"GET", "/v1/events/%s/attempts", event}, {"GET", "/v1/deliveries?webhook_id=%s", hook}, {"GET", "/v1/dead-letters?webhook_id=%s", hook},
 		{"GET", "/v1/dead-letters/%s", letter}, {"GET", "/v1/replays/%s", job}, {"POST", "/v1/replays/%s/cancel", job}, {"GET", "/v1/replays?webhook_id=%s", hook},
 	} {
 		body := ""

@@ -260,3 +260,10 @@ func TestImportedMessagesGoOnlyToTheirEndpoints(t *testing.T) {
 		m.has(m.await("app/a/msg/"+id+"/endpoint", "data.#.status", "[0]"), "data.0.uid", `"f"`)
 	})
 }
+
+func TestDeliverAtSchedulesAMessage(t *testing.T) {
+	m := newMailer(newSite(t, nil))
+	at := `"` + time.Now().Add(time.Hour).UTC().Format(time.RFC3339) + `"`
+	m.has(m.call(202, "POST", "app/a/msg", messageWith(`"eventId":"later","deliverAt":`+at)), "deliverAt", at)
+	m.has(m.call(200, "GET", "app/a/msg/later", ""), "deliverAt", at)
+}

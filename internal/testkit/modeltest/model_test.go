@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
@@ -35,6 +36,7 @@ func TestRandomOperations(t *testing.T) {
 				for range operationsPerSequence {
 					w.step()
 				}
+				w.awaitSchedule()
 				w.checkReads()
 				w.checkTables()
 				w.recoverAll()
@@ -66,6 +68,9 @@ type event struct {
 	number                 int
 	tenant                 *tenant
 	test, erased           bool
+
+	deliverAt time.Time // zero unless it was scheduled
+	canceled  bool
 }
 
 // principal is an API key, an app token or a browser session.

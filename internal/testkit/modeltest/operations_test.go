@@ -24,8 +24,10 @@ func (w *world) step() {
 		w.register(t)
 	case ep == nil:
 		w.addEndpoint(t)
-	case n < 30:
+	case n < 20:
 		w.publish(t)
+	case n < 33:
+		oneOf(w, w.schedule, w.schedule, w.cancel)(t)
 	case n < 45:
 		w.addPrincipal(t)
 	case n < 47:
@@ -98,19 +100,27 @@ func (w *world) newEvent(t *tenant, eventType string) (ev *event, data string) {
 	return ev, fmt.Sprintf(`{"text":"DATA-%d-"}`, ev.number)
 }
 
-func (w *world) publish(t *tenant) {
+func (w *world) publish(t *tenant) { w.publishAt(t, time.Time{}) }
+
+func (w *world) publishAt(t *tenant, deliverAt time.Time) *event {
 	ev, data := w.newEvent(t, oneOf(w, openType, restrictedType))
-	w.note("publish event %d (%s) for %s", ev.number, ev.eventType, t.uid)
+	ev.deliverAt = deliverAt
+	at := "null"
+	if !deliverAt.IsZero() {
+		at = `"` + deliverAt.Format(time.RFC3339Nano) + `"`
+	}
+	w.note("publish event %d (%s) for %s, to deliver at %s", ev.number, ev.eventType, t.uid, at)
 	if oneOf(w, true, false) {
-		ev.id = w.admin.call("POST", "/api/v1/app/"+w.name(t)+"/msg", `{"eventType":%q,"payload":%s}`, ev.eventType, data).Get("id").Str
+		ev.id = w.admin.call("POST", "/api/v1/app/"+w.name(t)+"/msg", `{"eventType":%q,"payload":%s,"deliverAt":%s}`, ev.eventType, data, at).Get("id").Str
 	} else {
-		ev.id = w.admin.call("POST", "/v1/events", `{"type":%q,"data":%s,"tenant_id":%q}`, ev.eventType, data, w.name(t)).Get("id").Str
+		ev.id = w.admin.call("POST", "/v1/events", `{"type":%q,"data":%s,"tenant_id":%q,"deliver_at":%s}`, ev.eventType, data, w.name(t), at).Get("id").Str
 	}
 	for _, ep := range w.endpoints {
 		if ep.tenant == t {
 			ep.due[ev] = true
 		}
 	}
+	return ev
 }
 
 // idempotent makes a request with an idempotency key, which the checks repeat.
@@ -218,6 +228,7 @@ func (w *world) replay(ep *endpoint) {
 		[2]string{"/v1/dead-letters/bulk-replay", `{"webhook_id":"` + ep.id + `"}`},
 		[2]string{"/api/v1/app/" + ep.tenant.id + "/msg/" + ev.id + "/endpoint/" + ep.id + "/resend", ""},
 		[2]string{"/api/v1/app/" + ep.tenant.id + "/endpoint/" + ep.id + "/replay-missing", `{` + since + `}`})
+	w.awaitSchedule() // so that every later arrival is the replay's
 	w.note("%s replays to endpoint %d: %v", p.name, ep.number, request)
 	before := len(w.receiver.arrivals())
 	p.caller.send("POST", request[0], request[1])

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 )
 
 var markers = regexp.MustCompile(`(DATA|RESPONSE|PASSWORD)-(\d+)-`)
@@ -28,6 +29,7 @@ type receiver struct {
 type arrival struct {
 	endpoint, event, status int
 	published               int // the number of events at that time
+	at                      time.Time
 }
 
 func newReceiver(t *testing.T) *receiver {
@@ -44,7 +46,7 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	status := r.status(endpoint)
 	response := ""
 	for _, marker := range markers.FindAllSubmatch(body, -1) { // several in a batch
-		a := arrival{endpoint: endpoint, event: number(string(marker[2])), status: status, published: int(r.published.Load())}
+		a := arrival{endpoint: endpoint, event: number(string(marker[2])), status: status, published: int(r.published.Load()), at: time.Now()}
 		r.mu.Lock()
 		r.requests = append(r.requests, a)
 		r.mu.Unlock()

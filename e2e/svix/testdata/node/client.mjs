@@ -72,7 +72,7 @@ test("errors are ApiExceptions", async () => {
   await svix.health.get();
   await setUp("taken");
   await fails(409, setUp("taken"));
-  await fails(422, svix.message.create("taken", { ...invoice, deliverAt: new Date(Date.now() + 3_600_000) }));
+  await fails(422, svix.message.create("taken", { ...invoice, deliverAt: new Date(Date.now() + 31 * 86_400_000) }));
   await fails(501, svix.integration.list("taken"));
 });
 
