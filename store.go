@@ -474,9 +474,7 @@ type Retention interface {
 	// limit of them, or a whole day where a store keeps days apart. What is still
 	// to be delivered of them ends as event_unavailable; an event that is being
 	// delivered right now stays until that is over. more: another step would find
-	// something to do.
-	//
-	// A scheduled event counts as accepted at its DeliverAt.
+	// something to do. A scheduled event counts as accepted at its DeliverAt.
 	//
 	// Events of tenants with EventsDays are left alone, for as long as those say: a
 	// day that holds some is not removed as a whole, and its others go one by one.

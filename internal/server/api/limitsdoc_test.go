@@ -10,6 +10,7 @@ import (
 	"golang.org/x/text/language"
 	"golang.org/x/text/message"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/accept"
@@ -69,6 +70,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"Nesting of event data", f("%d levels", rawjson.MaxDepth), "", "400"},
 		{"Event type", f("%d characters", accept.MaxTypeLength), "", "400"},
 		{"Event ID", f("%d characters", idLength), "", "400"},
+		{"[`deliver_at`](publishing.md#schedule-an-event)", f("%.0f days ahead", surehook.MaxScheduleAhead.Hours()/24), "", "400"},
 		{"[CloudEvents](publishing.md#cloudevents) `id`, `type` and `subject`", f("%d bytes each", api.MaxAttributeBytes), "", "400"},
 		{"Event IDs in an erasure", count(engine.MaxEraseIDs), "", "400"},
 		{"Event IDs in a replay", count(engine.MaxReplayIDs), "", "400"},

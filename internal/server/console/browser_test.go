@@ -284,13 +284,18 @@ const tabs = 2
 func TestBrowserPagesAreAccessible(t *testing.T) {
 	t.Parallel()
 	s := lite(t)
-	s.lookAtAll(t, "/console", s.world(), func(b *tab, i int) {
+	w := s.world()
+	s.schedule("later")
+	s.lookAtAll(t, "/console", w, func(b *tab, i int) {
 		b.open("/console/login")
 		if i == 0 {
 			b.accessible("login", allRules)
 			b.picture("login")
 		}
 		b.signIn(adminKey)
+		if i == 1 {
+			b.look("/console/events/later", "console-events-scheduled", false)
+		}
 	})
 }
 
