@@ -19,22 +19,24 @@ import (
 // removes it.
 func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*surehook.Endpoint, error) {
 	want := e.endpoint(id, w)
-	if err := cmp.Or(e.checkEndpoint(want), checkHeaders(w.Headers), checkFilters(&w.Subjects, &w.Identities)); err != nil {
-		return nil, err
-	}
-	if err := cmp.Or(e.canonical(want), e.checkExpressions(ctx, want)); err != nil {
-		return nil, err
-	}
 	was, err := e.store.Endpoint(ctx, id)
 	if surehook.CodeOf(err) == surehook.NotFound {
+		was = nil
+	} else if err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(e.checkEndpoint(want, was), checkHeaders(w.Headers), checkFilters(&w.Subjects, &w.Identities)); err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(e.canonical(want), e.checkChangedExpressions(ctx, want, was)); err != nil {
+		return nil, err
+	}
+	if was == nil {
 		if err := e.setCredentials(want, w.Credentials); err != nil {
 			return nil, err
 		}
 		was, _, err = e.create(ctx, want, w.Secret, by)
 		return was, err
-	}
-	if err != nil {
-		return nil, err
 	}
 	raw, _, err := e.secret(want, w.Secret)
 	if err != nil {

@@ -1,10 +1,13 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/bodyformat"
+	"github.com/surehook/surehook/profile"
 )
 
 // storedMethod returns the form of a method that endpoints store, in which POST is empty.
@@ -13,6 +16,48 @@ func storedMethod(method string) string {
 		return ""
 	}
 	return method
+}
+
+// checkDeliveryOptions validates the method, batch and body format of an endpoint as it
+// would be stored, together with the settings that exclude them. was is nil for a new endpoint.
+func checkDeliveryOptions(ep, was *surehook.Endpoint) error {
+	if err := cmp.Or(checkMethod(ep.Method), checkBatch(ep.Batch)); err != nil {
+		return err
+	}
+	if reason := singleJSONPostReason(ep); reason != "" {
+		switch {
+		case ep.Method != "":
+			return surehook.Invalid("method", reason)
+		case ep.Batch.Enabled():
+			return surehook.Invalid("batch", reason)
+		case ignoresBodyFormat(ep) && !ignoresBodyFormat(was): // an earlier release may have stored it
+			return surehook.Invalid("transform", "cannot be combined with a Content-Type header that is not JSON: "+oneJSONPost(ep))
+		}
+	}
+	if ep.Batch.Enabled() && bodyformat.Parse(bodyformat.ContentType(ep)).Kind != bodyformat.JSON {
+		return surehook.Invalid("batch", "cannot be combined with a Content-Type header that is not JSON, because a batch is a JSON array")
+	}
+	return nil
+}
+
+// singleJSONPostReason returns why an endpoint can have no delivery options, or "" if it can.
+func singleJSONPostReason(ep *surehook.Endpoint) string {
+	if ep.Pulled() {
+		return notForPull
+	}
+	if p, _ := profile.ByName(ep.Profile); p.SingleJSONPost {
+		return "must be omitted: " + oneJSONPost(ep)
+	}
+	return ""
+}
+
+func oneJSONPost(ep *surehook.Endpoint) string {
+	return "the " + ep.Profile + " profile sends one JSON POST request per event"
+}
+
+// ignoresBodyFormat reports whether an endpoint asks for a format that its profile does not allow.
+func ignoresBodyFormat(ep *surehook.Endpoint) bool {
+	return ep != nil && bodyformat.Requested(ep) != bodyformat.Of(ep)
 }
 
 func checkMethod(method string) error {

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/expr"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/bodyformat"
 )
 
 // MaxExpressionBytes is the size limit of a filter or a transform.
@@ -93,16 +94,32 @@ func (e *Engine) checkExpressions(ctx context.Context, ep *surehook.Endpoint) er
 }
 
 func (e *Engine) checkPatchedExpressions(ctx context.Context, id string, p *Patch) error {
-	if p.Filter == nil && p.Transform == nil {
+	if p.Filter == nil && p.Transform == nil && p.Headers == nil && p.MergeHeaders == nil && p.Profile == nil {
 		return nil
 	}
 	ep, err := e.store.Endpoint(ctx, id)
 	if err != nil {
 		return err
 	}
-	set(&ep.Filter, p.Filter)
-	set(&ep.Transform, p.Transform)
-	return e.checkExpressions(ctx, ep)
+	patched := *ep
+	p.apply(&patched)
+	if err := p.mergeHeaders(&patched); err != nil {
+		return err
+	}
+	return e.checkChangedExpressions(ctx, &patched, ep)
+}
+
+// checkChangedExpressions leaves out the expressions that are stored already, unless the
+// transform's output gets another format. was is nil for a new endpoint.
+func (e *Engine) checkChangedExpressions(ctx context.Context, ep, was *surehook.Endpoint) error {
+	changed := *ep
+	if was != nil && was.Filter == ep.Filter {
+		changed.Filter = ""
+	}
+	if was != nil && was.Transform == ep.Transform && bodyformat.Of(was) == bodyformat.Of(ep) {
+		changed.Transform = ""
+	}
+	return e.checkExpressions(ctx, &changed)
 }
 
 // checkTransformable rejects a transform where the request's headers describe the body.

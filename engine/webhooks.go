@@ -75,7 +75,7 @@ func (e *Engine) register(ctx context.Context, ep *surehook.Endpoint, w Webhook,
 
 // prepare checks the endpoint that was built from w, and seals its credentials.
 func (e *Engine) prepare(ctx context.Context, ep *surehook.Endpoint, w Webhook) error {
-	if err := cmp.Or(e.checkEndpoint(ep), checkHeaders(w.Headers), checkFilters(&w.Subjects, &w.Identities)); err != nil {
+	if err := cmp.Or(e.checkEndpoint(ep, nil), checkHeaders(w.Headers), checkFilters(&w.Subjects, &w.Identities)); err != nil {
 		return err
 	}
 	if err := e.checkExpressions(ctx, ep); err != nil {
@@ -248,6 +248,7 @@ func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor
 		if err := p.guardCredentials(ep); err != nil {
 			return err
 		}
+		was := *ep
 		p.apply(ep)
 		if err := p.mergeHeaders(ep); err != nil {
 			return err
@@ -264,7 +265,7 @@ func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor
 		if err := cmp.Or(checkUnsent(ep), e.setCredentials(ep, p.credentials(ep.Credentials))); err != nil {
 			return err
 		}
-		return e.checkEndpoint(ep)
+		return e.checkEndpoint(ep, &was)
 	}, e.audit(by, "webhook.update", id, "", ""))
 }
 
@@ -359,8 +360,8 @@ func (e *Engine) DeleteWebhook(ctx context.Context, id string, by Actor) error {
 
 func typePattern(p string) bool { return p == "*" || accept.ValidTypePattern(p) }
 
-// checkEndpoint refuses settings out of bounds, all but the URL.
-func (e *Engine) checkEndpoint(ep *surehook.Endpoint) error {
+// checkEndpoint refuses settings out of bounds, all but the URL. was is nil for a new endpoint.
+func (e *Engine) checkEndpoint(ep, was *surehook.Endpoint) error {
 	switch {
 	case len(ep.EventTypes) == 0:
 		return surehook.Invalid("event_types", `must not be empty; omit it or use ["*"] for all event types`)
@@ -395,5 +396,5 @@ func (e *Engine) checkEndpoint(ep *surehook.Endpoint) error {
 		}
 	}
 	return cmp.Or(checkLimits(ep.Limits), checkSuccessStatuses(ep), checkSubscriptions(ep), checkSvixSettings(ep), checkMetadata(ep.Metadata), checkTransformable(ep),
-		checkMethod(ep.Method), checkBatch(ep.Batch))
+		checkDeliveryOptions(ep, was))
 }

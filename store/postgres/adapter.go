@@ -159,7 +159,7 @@ func (t *adminTx) Unseal(e *surehook.Endpoint)        { t.s.vault.Open(e) }
 // Seal leaves credentials in clear text while older nodes still have to read them,
 // and refuses settings that those nodes would ignore.
 func (t *adminTx) Seal(e *surehook.Endpoint) (*surehook.Endpoint, error) {
-	if err := t.s.requireFormat(t.ctx, t.tx, e); err != nil {
+	if err := t.requireFormat(e); err != nil {
 		return nil, err
 	}
 	if sealing, err := t.s.usesFormat(t.ctx, t.tx, formatSealedCredentials); err != nil || !sealing {

@@ -6,7 +6,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/bodyformat"
 	"github.com/surehook/surehook/internal/core/endpointsettings"
+	"github.com/surehook/surehook/store/internal/admin"
 )
 
 // Data formats. A format is written only after every node can read it.
@@ -44,12 +46,24 @@ func (s *Store) adoptFormatIn(ctx context.Context, tx pgx.Tx, format int) (inUse
 }
 
 // requireFormat refuses an endpoint with a setting that a registered node would ignore.
-func (s *Store) requireFormat(ctx context.Context, tx pgx.Tx, e *surehook.Endpoint) error {
+func (t *adminTx) requireFormat(e *surehook.Endpoint) error {
 	format, setting := endpointsettings.RequiredFormat(e)
+	if setting == endpointsettings.BodyFormat && e.Version > 1 {
+		stored, err := admin.EndpointByKey(t, e.Key)
+		if err != nil {
+			return err
+		}
+		if bodyformat.Of(stored) == bodyformat.Of(e) {
+			// An earlier release may have stored the format. The endpoint stays editable.
+			others := *e
+			others.Headers = nil
+			format, setting = endpointsettings.RequiredFormat(&others)
+		}
+	}
 	if format == 0 {
 		return nil
 	}
-	inUse, err := s.adoptFormatIn(ctx, tx, format)
+	inUse, err := t.s.adoptFormatIn(t.ctx, t.tx, format)
 	if err != nil {
 		return err
 	}

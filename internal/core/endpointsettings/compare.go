@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/bodyformat"
 )
 
 func (s setting) value(e *endpoint) reflect.Value { return reflect.ValueOf(s.field(e)).Elem() }
@@ -56,6 +57,10 @@ func ApplyDeclaration(e, declared *surehook.Endpoint) {
 	}
 }
 
+// BodyFormat is the name that RequiredFormat returns for a body that is not JSON, if no
+// other setting needs that format. Earlier releases stored such endpoints too.
+const BodyFormat = "a transform with a Content-Type that is not JSON"
+
 // RequiredFormat returns the newest data format that an endpoint needs, and a setting
 // that needs it. The format is 0 if every release can read the endpoint.
 func RequiredFormat(e *surehook.Endpoint) (format int, name string) {
@@ -70,6 +75,9 @@ func RequiredFormat(e *surehook.Endpoint) (format int, name string) {
 				name = v.name
 			}
 		}
+	}
+	if FormatDeliveryOptions > format && bodyformat.Of(e).Kind != bodyformat.JSON {
+		return FormatDeliveryOptions, BodyFormat
 	}
 	return format, name
 }
