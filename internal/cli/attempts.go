@@ -68,6 +68,8 @@ Find attempt IDs with surehook webhooks attempts or surehook events get --attemp
 	return cc
 }
 
+const binaryBodyNote = "(binary body; use --json to get it in base64)"
+
 func formatRequest(r *client.AttemptRequest) string {
 	if r == nil {
 		return "not recorded"
@@ -75,6 +77,9 @@ func formatRequest(r *client.AttemptRequest) string {
 	out := formatHeaders(r.Method+" "+r.URL, r.Headers) + "\n" + formatBody(r.Body, r.BodyUnavailable)
 	if r.Batch != nil && r.Batch.Size > 1 {
 		out += "\n(the batch's other events are not shown)"
+	}
+	if len(r.BodyBase64) > 0 {
+		out += binaryBodyNote
 	}
 	return out
 }
@@ -89,7 +94,7 @@ func formatResponse(r *client.AttemptResponse) string {
 	}
 	out += "\n" + formatBody(r.Body, r.BodyUnavailable)
 	if len(r.BodyBase64) > 0 {
-		out += "(binary body; use --json to get it in base64)"
+		out += binaryBodyNote
 	}
 	if r.BodyTruncated {
 		out += "\n(body truncated)"

@@ -41,6 +41,8 @@ func (a *authFlags) add(cc *cobra.Command) {
 	f.StringVar(&a.secondary.Algorithm, "secondary-algorithm", "", "for hmac: sha256 (default), sha1 or sha512")
 	f.StringVar(&a.secondary.Encoding, "secondary-encoding", "", "for hmac: hex (default) or base64")
 	f.StringVar(&a.secondary.Prefix, "secondary-prefix", "", "for hmac: text before the digest, such as sha256=")
+	f.StringVar(&a.secondary.TimestampHeader, "secondary-timestamp-header", "", "for hmac: header that carries the attempt's Unix time")
+	f.StringVar(&a.secondary.Content, "secondary-content", "", "for hmac: the signed text, such as {timestamp}:{body}")
 	offer(cc, "tls-max-version", "1.2", "1.3")
 	offer(cc, "secondary-signature", "github", "stripe", "shopify", "hmac")
 	offer(cc, "secondary-algorithm", "sha256", "sha1", "sha512")
@@ -115,7 +117,8 @@ func authFields(w client.Webhook) (fields []string) {
 		}
 	}
 	if s := w.SecondarySignature; s != nil {
-		fields = append(fields, "secondary signature", strings.Join(slices.DeleteFunc([]string{s.Format, s.Header, s.Algorithm, s.Encoding, s.Prefix}, isBlank), ", "))
+		fields = append(fields, "secondary signature", strings.Join(slices.DeleteFunc([]string{s.Format, s.Header, s.Algorithm, s.Encoding, s.Prefix}, isBlank), ", "),
+			"timestamp header", s.TimestampHeader, "signed content", s.Content)
 	}
 	return fields
 }

@@ -55,6 +55,7 @@ or sent. The exit code is 1 if an expression fails to evaluate, and 0 for "no ma
 	f := cc.Flags()
 	f.StringVar(&in.EventID, "event", "", "ID of a stored event")
 	f.StringVar(&in.TenantID, "tenant", "", "tenant of the event (default: the endpoint's)")
+	f.StringVar(&in.ContentType, "content-type", "", "Content-Type header, which selects a transform's format (default: the endpoint's)")
 	f.StringVar(&example.Type, "type", "", "type of an example event")
 	f.StringVar(&data, "data", "", "data of the example: JSON, @FILE, or - for standard input (default: the catalog's example)")
 	f.StringSliceVar(&example.Subjects, "subject", nil, "subjects of the example")
@@ -97,10 +98,25 @@ func (c *cmd) showPreview(p client.Preview) (err error) {
 	if c.json {
 		err = c.out.value(p)
 	} else {
-		err = c.out.fields("filter", verdict, "missing field", p.MissingField, "transform error", p.TransformError, "body", printableJSON([]byte(p.Body)))
+		err = c.out.fields(slices.Concat([]string{"filter", verdict, "missing field", p.MissingField, "transform error", p.TransformError},
+			previewRequestFields(p.Request), []string{"body", printableJSON([]byte(p.Body)), "body (base64)", p.BodyBase64})...)
 	}
 	if err == nil && p.FilterError+p.TransformError != "" {
 		return &exitError{code: exitFailed, err: errSilent}
 	}
 	return err
+}
+
+// previewRequestFields shows the method and the content type. --json has all headers.
+func previewRequestFields(r *client.PreviewRequest) []string {
+	if r == nil {
+		return nil
+	}
+	fields := []string{"method", r.Method}
+	for _, h := range r.Headers {
+		if strings.EqualFold(h.Name, "Content-Type") {
+			fields = append(fields, "content type", h.Value)
+		}
+	}
+	return fields
 }

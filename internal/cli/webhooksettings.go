@@ -15,30 +15,35 @@ import (
 
 // settingFlags maps each API field that --clear can remove to the flags that set it.
 var settingFlags = map[string][]string{
-	"filter":              {"filter"},
-	"transform":           {"transform", "preset"},
-	"success_statuses":    {"success-status"},
-	"metadata":            {"metadata"},
-	"headers":             {"header"},
-	"subjects":            {"subject"},
-	"identity_ids":        {"identity"},
-	"oauth2":              {"oauth2-token-url", "oauth2-client-id", "oauth2-secret-file", "oauth2-scope", "oauth2-audience", "oauth2-resource"},
-	"basic_auth":          {"basic-auth-user", "basic-auth-password-file"},
-	"tls":                 {"tls-cert-file", "tls-key-file", "tls-ca-file", "tls-max-version"},
-	"secondary_signature": {"secondary-signature", "secondary-secret-file", "secondary-header", "secondary-algorithm", "secondary-encoding", "secondary-prefix"},
+	"filter":           {"filter"},
+	"transform":        {"transform", "preset"},
+	"success_statuses": {"success-status"},
+	"method":           {"method"},
+	"batch":            {"batch", "batch-max-events", "batch-max-wait"},
+	"metadata":         {"metadata"},
+	"headers":          {"header"},
+	"subjects":         {"subject"},
+	"identity_ids":     {"identity"},
+	"oauth2":           {"oauth2-token-url", "oauth2-client-id", "oauth2-secret-file", "oauth2-scope", "oauth2-audience", "oauth2-resource"},
+	"basic_auth":       {"basic-auth-user", "basic-auth-password-file"},
+	"tls":              {"tls-cert-file", "tls-key-file", "tls-ca-file", "tls-max-version"},
+	"secondary_signature": {"secondary-signature", "secondary-secret-file", "secondary-header", "secondary-algorithm", "secondary-encoding", "secondary-prefix",
+		"secondary-timestamp-header", "secondary-content"},
 }
 
 func clearableSettings() string { return strings.Join(slices.Sorted(maps.Keys(settingFlags)), ", ") }
 
-// receiverFlags are an endpoint's expressions, credentials, success statuses and metadata.
+// receiverFlags are an endpoint's expressions, credentials, delivery options, success statuses and metadata.
 type receiverFlags struct {
 	auth                        authFlags
+	delivery                    deliveryFlags
 	statuses, metadata, cleared []string
 }
 
 func (r *receiverFlags) add(cc *cobra.Command) {
 	addExpressionFlags(cc)
 	r.auth.add(cc)
+	r.delivery.add(cc)
 	cc.Flags().StringSliceVar(&r.statuses, "success-status", nil, "additional HTTP statuses that count as success, such as 409")
 	cc.Flags().StringArrayVar(&r.metadata, "metadata", nil, metadataHelp)
 }
@@ -56,6 +61,9 @@ func (r *receiverFlags) read(files *flagFiles, in *client.WebhookInput) (err err
 		return err
 	}
 	if in.Filter, in.Transform, err = expressionsOf(files); err != nil {
+		return err
+	}
+	if err := r.delivery.read(files.flags, in); err != nil {
 		return err
 	}
 	return r.auth.read(files, in)
@@ -78,6 +86,13 @@ func (r *receiverFlags) patch(ctx context.Context, api *client.Client, id string
 	}
 	if len(in.Metadata) > 0 {
 		p.Metadata = &in.Metadata
+	}
+	if in.Method != "" {
+		p.Method = &in.Method
+	}
+	p.Batch = in.Batch
+	if err := keepBatchSettings(ctx, api, id, p.Batch); err != nil {
+		return err
 	}
 	p.OAuth2, p.BasicAuth, p.TLS, p.SecondarySignature = in.OAuth2, in.BasicAuth, in.TLS, in.SecondarySignature
 	if p.Clear, err = r.clearedFields(files.flags); err != nil || p.TLS == nil {
@@ -111,6 +126,6 @@ func receiverFields(w client.Webhook) []string {
 	for _, status := range w.SuccessStatuses {
 		statuses = append(statuses, strconv.Itoa(status))
 	}
-	return append([]string{"filter", w.Filter, "transform", w.Transform, "success statuses", strings.Join(statuses, ", "),
-		"metadata", describeMetadata(w.Metadata)}, authFields(w)...)
+	return slices.Concat(deliveryFields(w), []string{"filter", w.Filter, "transform", w.Transform, "success statuses", strings.Join(statuses, ", "),
+		"metadata", describeMetadata(w.Metadata)}, authFields(w))
 }

@@ -60,7 +60,10 @@ func (im *importer) losses(ctx context.Context, item Item, ep endpoint, c creden
 	if native = native.withoutEmpty(); native["paused"] != nil {
 		reasons = append(reasons, "it is paused at the source")
 	}
-	for _, name := range []string{"filter", "transform", "success_statuses"} {
+	if native["method"] == "POST" {
+		delete(native, "method")
+	}
+	for _, name := range []string{"filter", "transform", "success_statuses", "method", "batch"} {
 		if native[name] != nil {
 			reasons = append(reasons, "its "+name+" setting is not part of the Svix API; set it again")
 		}

@@ -1,0 +1,83 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/client"
+)
+
+// deliveryFlags are an endpoint's HTTP method and batch settings.
+type deliveryFlags struct {
+	method    string
+	batch     bool
+	maxEvents int
+	maxWait   time.Duration
+}
+
+func (d *deliveryFlags) add(cc *cobra.Command) {
+	f := cc.Flags()
+	f.StringVar(&d.method, "method", "", "HTTP method of requests: POST (default), PUT or PATCH")
+	f.BoolVar(&d.batch, "batch", false, "send a JSON array of events in each request; implied by the next two flags")
+	f.IntVar(&d.maxEvents, "batch-max-events", 0, "maximum number of events in a batch, up to 1000 (default 100)")
+	f.DurationVar(&d.maxWait, "batch-max-wait", 0, "how long an event may wait for a batch to fill, up to 1m (default 500ms)")
+	offer(cc, "method", http.MethodPost, http.MethodPut, http.MethodPatch)
+}
+
+// read sets the fields of in whose flags were given.
+func (d *deliveryFlags) read(f *pflag.FlagSet, in *client.WebhookInput) error {
+	in.Method = strings.ToUpper(d.method)
+	if !given(f, settingFlags["batch"]) {
+		return nil
+	}
+	switch {
+	case f.Changed("batch") && !d.batch:
+		return usage("to stop batching, use --clear batch instead of --batch=false")
+	case f.Changed("batch-max-events") && (d.maxEvents < 1 || d.maxEvents > surehook.MaxBatchEvents):
+		return usage("--batch-max-events must be 1 to %d", surehook.MaxBatchEvents)
+	case d.maxWait < 0 || d.maxWait > surehook.MaxBatchWait || d.maxWait%time.Millisecond != 0:
+		return usage("--batch-max-wait must be 0 to 1m, in whole milliseconds")
+	}
+	in.Batch = &client.Batch{MaxEvents: d.maxEvents}
+	if f.Changed("batch-max-wait") {
+		in.Batch.MaxWaitMS = new(int(d.maxWait.Milliseconds()))
+	}
+	return nil
+}
+
+// keepBatchSettings fills the omitted fields of next from the endpoint, because the API
+// replaces the whole setting.
+func keepBatchSettings(ctx context.Context, api *client.Client, id string, next *client.Batch) error {
+	if next == nil {
+		return nil
+	}
+	w, err := api.Webhook(ctx, id)
+	if err != nil {
+		return err
+	}
+	if w.Batch != nil {
+		next.MaxEvents = cmp.Or(next.MaxEvents, w.Batch.MaxEvents)
+		next.MaxWaitMS = cmp.Or(next.MaxWaitMS, w.Batch.MaxWaitMS)
+	}
+	return nil
+}
+
+// deliveryFields returns the labels and values of the settings that differ from their defaults.
+func deliveryFields(w client.Webhook) (fields []string) {
+	if w.Method != http.MethodPost {
+		fields = append(fields, "method", w.Method)
+	}
+	if b := w.Batch; b != nil && b.MaxWaitMS != nil {
+		wait := time.Duration(*b.MaxWaitMS) * time.Millisecond
+		fields = append(fields, "batch", fmt.Sprintf("up to %s, waiting up to %s", plural(b.MaxEvents, "event", "events"), wait))
+	}
+	return fields
+}
