@@ -37,6 +37,8 @@ type endpointForm struct {
 	Session, Urgency        string
 	Headers                 []headerRow
 	Statuses, Metadata      editedField
+	Method                  editedField
+	Batch                   batchFields
 	Preset                  string
 	defaultAttempts         int // set by custom retry delays
 }
@@ -85,7 +87,8 @@ func readEndpointForm(q url.Values) endpointForm {
 	return endpointForm{URL: t("url"), Description: t("description"), Types: q["types"], Others: t("other_types"), Subjects: t("subjects"), Tenant: t("tenant_id"), Partner: t("partner_id"),
 		Profile: t("profile"), Envelope: t("envelope"), Signature: t("signature"), Ordering: t("ordering"), Timeout: t("timeout"), Rate: t("rate"), Requests: t("concurrency"),
 		Attempts: t("attempts"), Once: t("once"), Pull: t("target") == "pull", Session: t("session_id"), Urgency: t("urgency"), Headers: readHeaderRows(q),
-		Statuses: readField(q, "success_statuses"), Metadata: readField(q, "metadata"), Preset: t("preset"), AllTenants: t("scope") == "platform"}
+		Statuses: readField(q, "success_statuses"), Metadata: readField(q, "metadata"), Preset: t("preset"), AllTenants: t("scope") == "platform",
+		Method: readField(q, "http_method"), Batch: readBatchFields(q)}
 }
 
 // input returns the settings that creating and editing share, and the form's problems.
@@ -153,6 +156,10 @@ func (f endpointForm) applySettings(headers map[string]string, in *service.Webho
 	if in.SuccessStatuses, err = parseChange(f.Statuses.change(), parseStatuses); err != nil {
 		return err
 	}
+	in.Method = f.Method.change()
+	if in.Batch, err = f.Batch.change(); err != nil {
+		return err
+	}
 	return f.applyHeaders(headers, in)
 }
 
@@ -173,6 +180,10 @@ func (f endpointForm) creation(shared service.WebhookPatch) service.WebhookInput
 	in.Transform = shared.Transform.Value
 	in.SuccessStatuses = shared.SuccessStatuses.Value
 	in.Headers = shared.Headers.Value
+	in.Method = shared.Method.Value
+	if shared.Batch.Value.MaxEvents != nil {
+		in.Batch = &shared.Batch.Value
+	}
 	return in
 }
 
@@ -299,6 +310,8 @@ func (v *visit) editEndpoint() error {
 		f.defaultAttempts = n + 1
 	}
 	f.Statuses, f.Metadata = savedField(e.ExtraStatuses()), savedField(metadataText(e.Metadata))
+	f.Method = savedField(e.Method)
+	f.Batch = savedBatchFields(e.Batch)
 	f.Headers = savedHeaderRows(e.Headers)
 	return v.form(e.ID, f, nil)
 }

@@ -88,6 +88,8 @@ func credentialForms(c service.CredentialsView) []credentialForm {
 				{Name: "algorithm", Label: "Algorithm", HMACOnly: true, Options: []string{"sha256", "sha1", "sha512"}, Value: signature.Algorithm},
 				{Name: "encoding", Label: "Encoding", HMACOnly: true, Options: []string{"hex", "base64"}, Value: signature.Encoding},
 				{Name: "prefix", Label: "Prefix", Hint: "optional, such as sha256=", HMACOnly: true, Value: signature.Prefix},
+				{Name: "timestamp_header", Label: "Timestamp header", Hint: "optional; carries the Unix time", HMACOnly: true, Value: signature.TimestampHeader},
+				{Name: "content", Label: "Signed content", Hint: "optional, such as {timestamp}:{body}", HMACOnly: true, Value: signature.Content},
 			}},
 	}
 }
@@ -100,7 +102,7 @@ func (f *credentialForm) values(form url.Values) (map[string]string, error) {
 		raw := unixNewlines.Replace(form.Get(field.Name))
 		switch text := parse.Trim(raw); {
 		case field.HMACOnly && form.Get("format") != "hmac":
-		case field.Name == "username", field.Name == "prefix": // shown on the page, and spaces are significant
+		case field.Name == "username", field.Name == "prefix", field.Name == "content": // shown on the page, and spaces are significant
 			values[field.Name] = raw
 		case text == "" && field.Required:
 			missing = append(missing, fieldError(f.Name+"."+field.Name, "is required"))
@@ -130,7 +132,8 @@ func (f *credentialForm) patch(values map[string]string) (p service.WebhookPatch
 		p.TLS = setOrRemove(remove, service.TLSInput{Certificate: values["certificate"], PrivateKey: values["private_key"], CA: values["ca"], MaxVersion: values["max_version"]})
 	case "secondary_signature":
 		p.SecondarySignature = setOrRemove(remove, service.SecondarySignatureInput{Format: values["format"], Header: values["header"], Secret: values["secret"],
-			Algorithm: values["algorithm"], Encoding: values["encoding"], Prefix: values["prefix"]})
+			Algorithm: values["algorithm"], Encoding: values["encoding"], Prefix: values["prefix"],
+			TimestampHeader: values["timestamp_header"], Content: values["content"]})
 	}
 	return p
 }

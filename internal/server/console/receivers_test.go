@@ -131,9 +131,10 @@ func TestCurlScriptReproducesSecondarySignatures(t *testing.T) {
 	s := lite(t)
 	b := s.signIn(adminKey)
 	for header, format := range map[string]string{"X-Hub-Signature-256": `"github"`, "Stripe-Signature": `"stripe"`, "X-Shopify-Hmac-Sha256": `"shopify"`,
-		"X-Digest": `"hmac","header":"X-Digest","algorithm":"sha512","encoding":"base64","prefix":"'$x="`} {
+		"X-Digest": `"hmac","header":"X-Digest","algorithm":"sha512","encoding":"base64","prefix":"'$x="`,
+		"X-Timed":  `"hmac","header":"X-Timed","timestamp_header":"X-Time","content":"'$x%s\\{timestamp}:{body} é{timestamp}"`} {
 		r := receivertest.New(t, nil)
-		hook := s.hook(`{"url":"` + r.URL + `","transform":"[event.type]","secondary_signature":{"secret":"hunter2","format":` + format + `}}`)
+		hook := s.hook(`{"url":"` + r.URL + `","method":"PATCH","headers":{"Content-Type":"text/plain"},"transform":"b'a\\x00\\xff'","secondary_signature":{"secret":"hunter2","format":` + format + `}}`)
 		s.rest("POST", "/v1/webhooks/"+hook+"/test", "")
 		sent := r.Wait(t, 1)[0]
 		script := "date() { echo " + sent.Get("webhook-timestamp") + "; }\n" + b.get("/console"+s.latestAttempt(hook)+"/curl").Body
@@ -142,8 +143,14 @@ func TestCurlScriptReproducesSecondarySignatures(t *testing.T) {
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
-		if got := r.Wait(t, 2)[1].Get(header); got == "" || got != sent.Get(header) {
-			t.Errorf("%s is %q, want %q", header, got, sent.Get(header))
+		repeated := r.Wait(t, 2)[1]
+		if sent.Get(header) == "" || repeated.Line != sent.Line || string(repeated.Body) != "a\x00\xff" {
+			t.Errorf("%s: %s %q", header, repeated.Line, repeated.Body)
+		}
+		for _, name := range []string{header, "X-Time", "Content-Type", "Surehook-Event-Type"} {
+			if got := repeated.Get(name); got != sent.Get(name) {
+				t.Errorf("%s is %q, want %q", name, got, sent.Get(name))
+			}
 		}
 	}
 }

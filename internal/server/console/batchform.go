@@ -1,0 +1,60 @@
+package console
+
+import (
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/profile"
+)
+
+// batchFields are the endpoint form's batch settings. A blank MaxEvents turns batching off.
+type batchFields struct{ MaxEvents, MaxWait editedField }
+
+func readBatchFields(form url.Values) batchFields {
+	return batchFields{MaxEvents: readField(form, "batch_max_events"), MaxWait: readField(form, "batch_max_wait_ms")}
+}
+
+func savedBatchFields(b *service.Batch) batchFields {
+	if b == nil {
+		return batchFields{}
+	}
+	return batchFields{MaxEvents: savedField(strconv.Itoa(*b.MaxEvents)), MaxWait: savedField(strconv.Itoa(*b.MaxWaitMS))}
+}
+
+// change returns the batch setting, which is unset if neither field was changed.
+// The service checks the ranges.
+func (f batchFields) change() (service.Optional[service.Batch], error) {
+	var unchanged service.Optional[service.Batch]
+	if !f.MaxEvents.change().Set && !f.MaxWait.change().Set {
+		return unchanged, nil
+	}
+	problems := map[string]string{}
+	integer := func(path string, field editedField) *int {
+		text := strings.TrimSpace(field.Value)
+		if text == "" {
+			return nil
+		}
+		n, err := strconv.Atoi(text)
+		if err != nil {
+			problems[path] = "must be a whole number"
+		}
+		return &n
+	}
+	batch := service.Batch{MaxEvents: integer("batch.max_events", f.MaxEvents), MaxWaitMS: integer("batch.max_wait_ms", f.MaxWait)}
+	if batch.MaxEvents == nil && f.MaxWait.change().Value != "" {
+		problems["batch.max_events"] = "is required with a wait time"
+	}
+	if len(problems) > 0 {
+		return unchanged, refusedForm(problems)
+	}
+	return setOrRemove(batch.MaxEvents == nil, batch), nil
+}
+
+// OffersDeliveryOptions is false when the form edits an endpoint whose profile allows
+// neither batches nor other methods.
+func (p formPage) OffersDeliveryOptions() bool {
+	chosen, _ := profile.ByName(p.Form.Profile)
+	return p.ID == "" || !chosen.SingleJSONPost
+}
