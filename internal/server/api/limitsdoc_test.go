@@ -81,6 +81,8 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"[Filter or transform](expressions.md)", f("%d bytes", engine.MaxExpressionBytes), "", "400"},
 		{"Cost of evaluating an expression", count(accept.MaxExpressionCost), "", "dead letter"},
 		{"Transformed body", f("%d KiB + 2 × event data", accept.BaseTransformBytes>>10), "", "dead letter"},
+		{"An endpoint's [`batch`](endpoints.md#change-the-method-or-send-batches)", f("%s events, and a wait of %s ms",
+			fromSpec(`components.schemas.Batch.properties.max_events.maximum`), fromSpec(`components.schemas.Batch.properties.max_wait_ms.maximum`)), "", "400"},
 		{"Receiver credentials", "see [Receiver authentication](authentication.md#limits)", "", "400"},
 		{"Endpoints of a tenant, a partner or the platform", count(c.MaxWebhooks), "`max-webhooks`", "422"},
 		{"Event schemas", "see [Schema validation](#schema-validation)", "", "400"},
