@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -126,14 +125,15 @@ func TestEveryWayToSaveAnEndpointChecksItsDeliveryOptions(t *testing.T) {
 			_, updateErr := x.engine.UpdateWebhook(x.Context(), x.endpoint.ID, p, engine.Actor{})
 			_, declareErr := x.engine.Declare(x.Context(), "whk_declared", next, engine.Actor{})
 			created, _, createErr := x.engine.CreateWebhook(x.Context(), next, engine.Actor{})
-			want := surehook.InvalidRequest
-			if allowedOptions(next) {
-				want = surehook.OK
+			allowed := allowedOptions(next)
+			for _, err := range []error{updateErr, declareErr, createErr} {
+				if allowed {
+					x.check(err)
+				} else if surehook.CodeOf(err) != surehook.InvalidRequest {
+					x.Fatalf("%+v: %v", next, err)
+				}
 			}
-			if errs := []error{updateErr, declareErr, createErr}; slices.ContainsFunc(errs, func(err error) bool { return surehook.CodeOf(err) != want }) {
-				x.Fatalf("%+v: %v", next, errs)
-			}
-			if want == surehook.OK {
+			if allowed {
 				saved = next
 				x.check(x.engine.DeleteWebhook(x.Context(), created.ID, engine.Actor{}))
 			}

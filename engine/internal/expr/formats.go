@@ -4,11 +4,9 @@ import (
 	"bytes"
 	"encoding/xml"
 	"errors"
-	"fmt"
 	"net/url"
 	"slices"
 	"strconv"
-	"unicode"
 
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
@@ -17,16 +15,13 @@ import (
 	"github.com/surehook/surehook/internal/core/bodyformat"
 )
 
-// highestRune lists the charsets besides UTF-8. Each writes a code point as one byte.
-var highestRune = map[string]rune{"us-ascii": unicode.MaxASCII, "iso-8859-1": unicode.MaxLatin1}
-
 // checkResultType returns why a format cannot represent a type of value. It runs when
 // a transform is saved, if the type is known by then, and on every result.
 func checkResultType(format bodyformat.Format, kind types.Kind) error {
 	switch {
 	case format.Kind == bodyformat.JSON, kind == types.BytesKind:
 		return nil
-	case format.Charset != "" && highestRune[format.Charset] == 0:
+	case !format.KnownCharset():
 		return errors.New("the charset in Content-Type must be utf-8, iso-8859-1 or us-ascii, unless the transform returns bytes(…)")
 	case slices.Contains([]types.Kind{types.StringKind, types.DynKind, types.OpaqueKind}, kind): // the last two are checked on evaluation
 		return nil
@@ -53,18 +48,21 @@ func (e *evaluation) encodeBody(format bodyformat.Format, v ref.Val) []byte {
 	case types.Bytes:
 		body = append(body, v...)
 	case types.String:
-		body = append(body, e.inCharset(format.Charset, string(v))...)
+		body = append(body, e.inCharset(format, string(v))...)
 	default:
 		if format.Kind == bodyformat.Form {
-			return e.encodeForm(body, format.Charset, v)
+			return e.encodeForm(body, format, v)
 		}
-		body = append(body, e.inCharset(format.Charset, string(e.encode(nil, v)))...)
+		body = append(body, e.inCharset(format, string(e.encode(nil, v)))...)
 	}
 	e.checkSize(body)
 	return body
 }
 
 func kindOf(v ref.Val) types.Kind {
+	if _, ok := v.(bigInt); ok {
+		return types.IntKind
+	}
 	if t, ok := v.Type().(*types.Type); ok {
 		return t.Kind()
 	}
@@ -83,20 +81,15 @@ func unwrapOptional(v ref.Val) ref.Val {
 	return types.NullValue
 }
 
-func (e *evaluation) inCharset(charset, s string) string {
-	if charset == "" {
-		return s
+func (e *evaluation) inCharset(format bodyformat.Format, s string) string {
+	if format.Charset != "" {
+		e.charge(len(s) / decodedPerStep)
 	}
-	e.charge(len(s) / decodedPerStep)
-	highest := highestRune[charset]
-	out := make([]byte, 0, len(s))
-	for _, r := range s {
-		if r > highest {
-			e.abort(fmt.Errorf("the output has a character that %s cannot represent; use charset=utf-8", charset))
-		}
-		out = append(out, byte(r&0xff))
+	encoded, err := format.EncodeText(s)
+	if err != nil {
+		e.abort(err)
 	}
-	return string(out)
+	return encoded
 }
 
 // plainText returns a value as it appears in a form field or in XML: a string as it is,
@@ -115,12 +108,12 @@ func (e *evaluation) plainText(v ref.Val) string {
 // formEncoder writes application/x-www-form-urlencoded fields.
 type formEncoder struct {
 	*evaluation
-	charset string
-	out     []byte
+	format bodyformat.Format
+	out    []byte
 }
 
-func (e *evaluation) encodeForm(b []byte, charset string, v ref.Val) []byte {
-	form := formEncoder{evaluation: e, charset: charset, out: b}
+func (e *evaluation) encodeForm(b []byte, format bodyformat.Format, v ref.Val) []byte {
+	form := formEncoder{evaluation: e, format: format, out: b}
 	fields, _ := v.(traits.Mapper) // checkResultType allows nothing else
 	for key := range elements(fields) {
 		form.add(form.name(key), fields.Get(key))
@@ -159,9 +152,9 @@ func (f *formEncoder) add(name string, v ref.Val) {
 		if len(f.out) > 0 {
 			f.out = append(f.out, '&')
 		}
-		f.out = append(f.out, url.QueryEscape(f.inCharset(f.charset, name))...)
+		f.out = append(f.out, url.QueryEscape(f.inCharset(f.format, name))...)
 		f.out = append(f.out, '=')
-		f.out = append(f.out, url.QueryEscape(f.inCharset(f.charset, value))...)
+		f.out = append(f.out, url.QueryEscape(f.inCharset(f.format, value))...)
 		f.checkSize(f.out)
 	}
 }

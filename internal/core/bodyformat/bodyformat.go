@@ -3,8 +3,10 @@
 package bodyformat
 
 import (
+	"fmt"
 	"mime"
 	"strings"
+	"unicode"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/profile"
@@ -25,6 +27,28 @@ const (
 type Format struct {
 	Kind    Kind
 	Charset string // in lower case; empty for UTF-8
+}
+
+// highestRune lists the charsets besides UTF-8. Each writes a code point as one byte.
+var highestRune = map[string]rune{"us-ascii": unicode.MaxASCII, "iso-8859-1": unicode.MaxLatin1}
+
+// KnownCharset reports whether EncodeText supports the format's charset.
+func (f Format) KnownCharset() bool { return f.Charset == "" || highestRune[f.Charset] > 0 }
+
+// EncodeText converts UTF-8 text to the format's charset. Its error contains none of the text.
+func (f Format) EncodeText(text string) (string, error) {
+	if f.Charset == "" {
+		return text, nil
+	}
+	highest := highestRune[f.Charset]
+	out := make([]byte, 0, len(text))
+	for _, r := range text {
+		if r > highest {
+			return "", fmt.Errorf("the output has a character that %s cannot represent; use charset=utf-8", f.Charset)
+		}
+		out = append(out, byte(r&0xff))
+	}
+	return string(out), nil
 }
 
 // ContentType returns an endpoint's custom Content-Type header, or "".
