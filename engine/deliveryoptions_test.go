@@ -158,8 +158,9 @@ func TestAStoredPylotaEndpointKeepsSendingJSON(t *testing.T) {
 
 func TestDeliveryOptionsWaitForOldNodes(t *testing.T) {
 	testkit.Needs(t, "PostgreSQL")
+	dsn := enginetest.Database(t) // first, so that it outlives the engine
 	s := scriptedBed{prepare(t)}
-	s.dsn = enginetest.Database(t)
+	s.dsn = dsn
 	s.sql(`INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place, format)
 		SELECT nextval('surehook.epochs'), 'old', false, ms, ms + 300000, '', 2 FROM surehook.clock() ms`)
 	s.open()
