@@ -52,7 +52,11 @@ func (b *bench) batches(ctx context.Context) error {
 }
 
 func (b *bench) compareBatches(ctx context.Context, st store, r *batchRow) error {
-	s := scenario{Remote: b.rc, Database: st.dsn, Size: b.size, WarmMs: 1500, RunMs: 3000, InFlight: workers, Window: batchWindow, Ordered: r.Ordered}
+	s := scenario{Remote: b.rc, Database: st.dsn, Size: b.size, WarmMs: 1500, RunMs: 3000, InFlight: workers, Ordered: r.Ordered}
+	if !r.Ordered {
+		// An ordered owner needs only the default window, which is published within the warm-up.
+		s.Window = batchWindow
+	}
 	var singles, batches, sizes, ratios []float64
 	for range max(b.rounds, 1) {
 		s.Batch = surehook.Batch{}
