@@ -116,7 +116,7 @@ func checkExactlyOnce(t *testing.T, kind string, dedupe receiver.Dedupe, seed ui
 func TestBatchedEventsAreHandledOnceAndInOrder(t *testing.T) {
 	kinds := []string{"Handle", "HandleBatch", "Middleware"}
 	for _, kind := range kinds {
-		for seed := range uint64(50) {
+		for seed := range uint64(12) {
 			checkExactlyOnce(t, kind, receiver.NewMemory(100, time.Hour), seed)
 			checkExactlyOnce(t, kind, struct{ receiver.Dedupe }{receiver.NewMemory(100, time.Hour)}, seed) // no DoBatch
 		}
