@@ -8,7 +8,7 @@ import (
 )
 
 func (s *site) schedule(id string) {
-	s.publish(`{"id":"` + id + `","tenant_id":"acme","type":"order.paid","data":1,"deliver_at":"` + time.Now().Add(time.Hour).Format(time.RFC3339) + `"}`)
+	s.publish(`{"id":"` + id + `","tenant_id":"acme","type":"order.paid","data":{},"deliver_at":"` + time.Now().Add(time.Hour).Format(time.RFC3339) + `"}`)
 }
 
 func TestCancelingAScheduledEvent(t *testing.T) {
