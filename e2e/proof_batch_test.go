@@ -53,7 +53,7 @@ type batchReceiver struct {
 
 func newBatchReceiver(t *testing.T, s *server, ordering string) *batchReceiver {
 	t.Helper()
-	verifier, err := receiver.New(receiver.Standard(batchSecret), receiver.NoDedupe, receiver.WithCustomBodies())
+	verifier, err := receiver.New(receiver.Standard(batchSecret), receiver.NoDedupe)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -48,9 +48,9 @@ func TestBatchElementsReplaceHeaders(t *testing.T) {
 		want     string
 	}{
 		"standard":  {engine.Webhook{}, head + `,"data":{"n": 1}}]`},
-		"payload":   {engine.Webhook{Envelope: surehook.EnvelopePayload}, head + `,"data":{"n": 1}}]`},
+		"payload":   {engine.Webhook{Envelope: surehook.EnvelopePayload}, head + `,"wrapped":true,"data":{"n": 1}}]`},
 		"thin":      {engine.Webhook{Envelope: surehook.EnvelopeThin}, head + `}]`},
-		"transform": {engine.Webhook{Transform: `{"id": event.data.n}`}, head + `,"data":{"id":1}}]`},
+		"transform": {engine.Webhook{Transform: `{"id": event.data.n}`}, head + `,"wrapped":true,"data":{"id":1}}]`},
 		"tenant":    {engine.Webhook{Tenant: "acme"}, strings.Replace(head, `,"tenant":"acme"`, "", 1) + `,"data":{"n": 1}}]`},
 		"cloudevents": {engine.Webhook{Envelope: surehook.EnvelopeCloudEvents}, `[{"specversion":"1.0","id":"e1","source":"surehook/acme","type":"order.paid",` +
 			`"time":"TIME","datacontenttype":"application/json","data":{"n": 1},"surehooktenant":"acme","surehooksequence":"1"}]`},

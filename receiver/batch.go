@@ -25,13 +25,8 @@ const (
 // a batch. An error wraps ErrBatch. ParseBatch does not check the signature, so
 // use it only on requests that you verify yourself.
 //
-// Each Body is the event in the standard or thin envelope, or a CloudEvent.
+// Each Body is the body that the event would have had in a request of its own.
 func ParseBatch(header http.Header, body []byte) ([]Message, error) {
-	return parseBatch(header, body, false)
-}
-
-// parseBatch is ParseBatch with the setting of WithCustomBodies.
-func parseBatch(header http.Header, body []byte, customBodies bool) ([]Message, error) {
 	sizes := header.Values(surehook.BatchSizeHeader)
 	if len(sizes) == 0 || !strings.HasPrefix(header.Get(signing.HeaderID), surehook.BatchIDPrefix) {
 		return nil, nil
@@ -54,7 +49,7 @@ func parseBatch(header http.Header, body []byte, customBodies bool) ([]Message, 
 	signedAt := unix(header.Get(signing.HeaderTimestamp))
 	events := make([]Message, size)
 	for i, raw := range elements {
-		event, err := parseElement(raw, customBodies)
+		event, err := parseElement(raw)
 		if err != nil {
 			return nil, fmt.Errorf("%w: element %d: %w", ErrBatch, i+1, err)
 		}
@@ -72,7 +67,7 @@ type element struct {
 
 // parseElement recognizes a CloudEvent by its signed content, because Content-Type
 // is unsigned and an endpoint can override it.
-func parseElement(raw json.RawMessage, customBodies bool) (Message, error) {
+func parseElement(raw json.RawMessage) (Message, error) {
 	var e element
 	if err := json.Unmarshal(raw, &e.members); err != nil {
 		return Message{}, errors.New("not a JSON object")
@@ -81,7 +76,7 @@ func parseElement(raw json.RawMessage, customBodies bool) (Message, error) {
 	if e.members["specversion"] != nil {
 		m = e.cloudEvent(raw)
 	} else {
-		m = e.wrapped(customBodies)
+		m = e.event()
 	}
 	switch {
 	case e.err != nil:
@@ -89,7 +84,7 @@ func parseElement(raw json.RawMessage, customBodies bool) (Message, error) {
 	case m.ID == "":
 		return Message{}, errors.New("id is missing")
 	case m.Body == nil:
-		return Message{}, errors.New("data is missing, but the receiver uses WithCustomBodies")
+		return Message{}, errors.New("data is missing")
 	}
 	return m, nil
 }
@@ -105,7 +100,7 @@ func (e *element) cloudEvent(raw json.RawMessage) Message {
 	}
 }
 
-func (e *element) wrapped(customBodies bool) Message {
+func (e *element) event() Message {
 	m := Message{
 		ID:         e.text("id"),
 		Type:       e.text("type"),
@@ -114,7 +109,7 @@ func (e *element) wrapped(customBodies bool) Message {
 		OccurredAt: eventTime(e.text("timestamp")),
 		Body:       e.members["data"],
 	}
-	if !customBodies {
+	if string(e.members["wrapped"]) != "true" {
 		m.Body = e.envelope()
 	}
 	return m

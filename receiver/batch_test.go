@@ -38,18 +38,17 @@ func TestBatchElementsBecomeSingleEvents(t *testing.T) {
 	full := head + `,"tenant":"acme","sequence":7,"data":` + data + `,"added":1}`
 	for name, c := range map[string]struct {
 		element, body string
-		options       []receiver.Option
 	}{
-		"standard":    {full, head + `,"data":` + data + `}`, nil},
-		"thin":        {head + `,"tenant":"acme","sequence":7}`, head + `}`, nil},
-		"custom":      {full, data, []receiver.Option{receiver.WithCustomBodies()}},
-		"cloudevents": {cloud, cloud, nil},
-		"surehookid":  {alias, alias, nil},
+		"standard":    {full, head + `,"data":` + data + `}`},
+		"thin":        {head + `,"tenant":"acme","sequence":7}`, head + `}`},
+		"custom":      {strings.Replace(full, `"data"`, `"wrapped":true,"data"`, 1), data},
+		"cloudevents": {cloud, cloud},
+		"surehookid":  {alias, alias},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got receiver.Message
 			var gotHeader http.Header
-			h := create(t, receiver.Standard(secret), memory(), c.options...).Middleware(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			h := create(t, receiver.Standard(secret), memory()).Middleware(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 				got, _ = receiver.FromContext(r.Context())
 				gotHeader = r.Header
 				if body, _ := io.ReadAll(r.Body); string(body) != c.body {
@@ -73,7 +72,7 @@ func TestBatchElementsBecomeSingleEvents(t *testing.T) {
 
 func TestMalformedBatchesReachNoHandler(t *testing.T) {
 	const good = `{"id":"e1","data":1}`
-	h := create(t, receiver.Standard(secret), memory(), receiver.WithCustomBodies()).Handle(func(_ context.Context, m receiver.Message) error {
+	h := create(t, receiver.Standard(secret), memory()).Handle(func(_ context.Context, m receiver.Message) error {
 		t.Errorf("handled %s", m.ID)
 		return nil
 	})
@@ -91,7 +90,7 @@ func TestMalformedBatchesReachNoHandler(t *testing.T) {
 		{"1", `[{"id":1,"data":1}]`, "id must be a string"},
 		{"1", `[{"id":"e1","sequence":1.5,"data":1}]`, "sequence must be a positive integer"},
 		{"1", `[{"specversion":"1.0","id":"e1","surehooksequence":"-1"}]`, "surehooksequence must be a positive integer"},
-		{"1", `[{"id":"e1"}]`, "data is missing"},
+		{"1", `[{"id":"e1","wrapped":true}]`, "data is missing"},
 	} {
 		header := standard(secret, "batch_1", at, c.body)
 		header["Surehook-Batch-Size"] = strings.Fields(c.sizes)

@@ -32,8 +32,6 @@ type Receiver struct {
 	maxRead   time.Duration
 	now       func() time.Time
 	log       *slog.Logger
-
-	customBodies bool
 }
 
 // Option changes a default.
@@ -59,12 +57,6 @@ func WithClock(now func() time.Time) Option { return func(rc *Receiver) { rc.now
 // WithLogger gets one line for each request that wasn't taken: its id, the
 // status and the reason.
 func WithLogger(l *slog.Logger) Option { return func(rc *Receiver) { rc.log = l } }
-
-// WithCustomBodies declares that the endpoint has a transform, or an envelope other
-// than standard, thin and cloudevents. The Body of an event in a batch is then its
-// element's data, which is the body that such an endpoint gets without batches.
-// A batch does not name its envelope, so the receiver cannot detect this.
-func WithCustomBodies() Option { return func(rc *Receiver) { rc.customBodies = true } }
 
 // New makes a receiver. The secrets are checked here, so that a process with
 // an empty or cut one doesn't start. NoDedupe is for handlers whose effect may
@@ -120,7 +112,7 @@ func (rc *Receiver) Verify(w http.ResponseWriter, r *http.Request) (Message, err
 	}
 	m.Body = body
 	if rc.scheme.standard {
-		m.Batch, err = parseBatch(r.Header, body, rc.customBodies)
+		m.Batch, err = ParseBatch(r.Header, body)
 		if err != nil {
 			return Message{ID: m.ID}, refuse(err, nil)
 		}
@@ -169,7 +161,7 @@ func (rc *Receiver) body(w http.ResponseWriter, r *http.Request) ([]byte, error)
 // For a batch, f is called for each new event in order, until one fails. The
 // response is then 422, so that the sender splits the batch and the failing event
 // gets its status in a request of its own. The statuses 410, 429, 502, 503 and 504
-// apply to the whole batch. See also WithCustomBodies.
+// apply to the whole batch.
 func (rc *Receiver) Handle(f func(ctx context.Context, m Message) error) http.Handler {
 	return rc.serve(func(ctx context.Context, m Message) error { return rc.each(ctx, m, f) })
 }

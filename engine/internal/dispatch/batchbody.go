@@ -81,23 +81,22 @@ func (r *route) appendElement(b []byte, ev *surehook.Event, body []byte) []byte 
 	if ev.Sequence > 0 {
 		b = strconv.AppendInt(append(b, `,"sequence":`...), ev.Sequence, 10)
 	}
-	if data := r.elementData(ev, body); data != nil {
-		b = append(append(b, `,"data":`...), data...)
-	}
-	return append(b, '}')
+	return append(r.appendData(b, ev, body), '}')
 }
 
-// elementData returns the data member of an element, or nil if it has none.
-func (r *route) elementData(ev *surehook.Event, body []byte) []byte {
+// appendData appends an element's data. If that is the endpoint's usual body, it is
+// marked as wrapped, so that a receiver can take it out without knowing the settings.
+func (r *route) appendData(b []byte, ev *surehook.Event, body []byte) []byte {
 	switch {
 	case r.Transform != "":
-		return body
 	case r.envelope == surehook.EnvelopeThin:
-		return nil
-	case r.envelope == surehook.EnvelopeStandard || r.envelope == "" || r.verbatim(ev):
-		return Render(ev, surehook.EnvelopePayload, "") // always JSON, unlike a message as published
+		return b
+	case r.envelope == surehook.EnvelopeStandard || r.envelope == "":
+		return append(append(b, `,"data":`...), Render(ev, surehook.EnvelopePayload, "")...)
+	case r.verbatim(ev):
+		body = Render(ev, surehook.EnvelopePayload, "") // always JSON, unlike a message as published
 	}
-	return body
+	return append(append(b, `,"wrapped":true,"data":`...), body...)
 }
 
 // appendCloudEvent copies a CloudEvent with the extension attributes. It drops a
