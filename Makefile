@@ -57,7 +57,7 @@ SLOWEST = ./engine ./internal/server/console ./store/postgres ./internal/testkit
 unit: ## unit, store, API, CLI and end-to-end tests
 	$(GO) test -vet=off -p 4 -timeout 30m -skip '^TestProof' $(SLOWEST) ./...
 
-RACED = ./store/... ./internal/core/egress ./internal/service ./internal/service/svix $(addprefix ./engine/internal/,auth expr fanout)
+RACED = ./store/... ./internal/core/egress ./internal/core/expr ./internal/service ./internal/service/svix $(addprefix ./engine/internal/,auth fanout)
 # -short reduces the workloads. SUREHOOK_TEST_EXTENDED keeps the slow and the PostgreSQL tests.
 RACE = SUREHOOK_TEST_EXTENDED=1 CGO_ENABLED=1 $(GO) test -vet=off -race -short -timeout 15m
 # The engine's tests in which much happens at once.

@@ -38,10 +38,10 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
-	"github.com/surehook/surehook/engine/internal/expr"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/expr"
 	"github.com/surehook/surehook/internal/core/seal"
 	"github.com/surehook/surehook/internal/core/storage"
 )

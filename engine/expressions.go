@@ -6,10 +6,10 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
-	"github.com/surehook/surehook/engine/internal/expr"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/bodyformat"
+	"github.com/surehook/surehook/internal/core/expr"
 )
 
 // MaxExpressionBytes is the size limit of a filter or a transform.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine/internal/expr"
+	"github.com/surehook/surehook/internal/core/expr"
 )
 
 // maxPageTime ends a page early when its expressions are slow.

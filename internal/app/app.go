@@ -158,6 +158,8 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 		h.Close(ctx)
 		return nil
 	})
+	statuses := sourceStatuses(cfg)
+	a.startBrokers(ctx, cfg, h.Service(), statuses)
 	if !cfg.API {
 		a.serve(listener, api.PagesAlone(h), nil)
 		return nil

@@ -19,6 +19,7 @@ import (
 
 	"github.com/surehook/surehook/internal/mail"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/source"
 )
 
 // Config is what a server needs to know. Make one with Load or Default.
@@ -98,6 +99,8 @@ type Config struct {
 
 	NotifyCommand string
 	NotifyURL     string
+
+	Sources []source.Config // from the sources file
 
 	SMTP             *mail.Server // nil: no email
 	SMTPPasswordFile string

@@ -47,18 +47,13 @@ type smtpServer struct {
 }
 
 func startSMTP(t *testing.T, mode string) *smtpServer {
-	const requirements = "testdata/requirements.txt"
-	python := testkit.Python(t)
-	venv := testkit.Cached(t, "aiosmtpd", []string{requirements}, func(dir string) {
-		run(t, python, "-m", "venv", dir)
-		run(t, filepath.Join(dir, "bin/python"), "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--requirement", requirements)
-	})
+	python := testkit.Venv(t, "aiosmtpd", "testdata/requirements.txt")
 	dir := t.TempDir()
 	s := &smtpServer{certificate: filepath.Join(dir, "cert.pem")}
 	key := filepath.Join(dir, "key.pem")
 	run(t, testkit.Program(t, "openssl"), "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2",
 		"-subj", "/CN=smtp", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", s.certificate)
-	cmd := exec.CommandContext(t.Context(), filepath.Join(venv, "bin/python"), "testdata/smtpd.py", mode, s.certificate, key)
+	cmd := exec.CommandContext(t.Context(), python, "testdata/smtpd.py", mode, s.certificate, key)
 	out, err := cmd.StdoutPipe()
 	check(t, err)
 	check(t, cmd.Start())

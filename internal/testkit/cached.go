@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -13,7 +14,7 @@ import (
 )
 
 // Cached returns a directory under bin/ that fill has populated. Later runs reuse it until
-// one of the files in from changes. The calling package must be two levels below the module's root.
+// one of the files in from changes.
 func Cached(t *testing.T, name string, from []string, fill func(dir string)) string {
 	t.Helper()
 	hash := sha256.New()
@@ -24,10 +25,7 @@ func Cached(t *testing.T, name string, from []string, fill func(dir string)) str
 		}
 		hash.Write(b)
 	}
-	root, err := filepath.Abs("../../bin/cache")
-	if err != nil {
-		t.Fatal(err)
-	}
+	root := filepath.Join(Root(t), "bin", "cache")
 	if err := os.MkdirAll(root, 0o750); err != nil {
 		t.Fatal(err)
 	}
@@ -49,4 +47,37 @@ func Cached(t *testing.T, name string, from []string, fill func(dir string)) str
 		t.Fatal(err)
 	}
 	return dir
+}
+
+// Root returns the directory of the module that the test runs in.
+func Root(t testing.TB) string {
+	t.Helper()
+	dir, err := os.Getwd()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+			return dir
+		}
+	}
+	t.Fatal("the test does not run inside a Go module")
+	return ""
+}
+
+// Venv returns the Python of a cached virtual environment that has the packages in a requirements file.
+func Venv(t *testing.T, name, requirements string) string {
+	t.Helper()
+	python := Python(t)
+	dir := Cached(t, name, []string{requirements}, func(dir string) {
+		for _, command := range [][]string{
+			{python, "-m", "venv", dir},
+			{filepath.Join(dir, "bin/python"), "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--requirement", requirements},
+		} {
+			if out, err := exec.CommandContext(t.Context(), command[0], command[1:]...).CombinedOutput(); err != nil { //nolint:gosec // the test chooses the packages
+				t.Fatalf("installing %s: %v\n%s", name, err, out)
+			}
+		}
+	})
+	return filepath.Join(dir, "bin/python")
 }

@@ -22,9 +22,9 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/auth"
 	"github.com/surehook/surehook/engine/internal/dispatch/fairshare"
-	"github.com/surehook/surehook/engine/internal/expr"
 	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/expr"
 )
 
 // Options of a dispatcher. Every field is required unless it says otherwise.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine/internal/expr"
+	"github.com/surehook/surehook/internal/core/expr"
 )
 
 // throttleWait bounds the wait for an expensive expression. It is below leaseMargin, so

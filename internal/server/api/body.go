@@ -2,7 +2,6 @@ package api
 
 import (
 	"bytes"
-	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -10,8 +9,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/server/eventjson"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -62,7 +60,7 @@ func (s *server) readRequest(w http.ResponseWriter, r *http.Request, c *service.
 	if err := checkMedia(r); err != nil {
 		return nil, err
 	}
-	if body, err = jsonText(body); err != nil {
+	if body, err = eventjson.Text(body); err != nil {
 		return nil, err
 	}
 	r.Header.Set("Content-Type", "application/json") // huma matches it case-sensitively
@@ -71,21 +69,10 @@ func (s *server) readRequest(w http.ResponseWriter, r *http.Request, c *service.
 	return fields, d.Err()
 }
 
-// jsonText skips a UTF-8 byte order mark and refuses UTF-16 and UTF-32 by name.
-func jsonText(body []byte) ([]byte, error) {
-	if len(body) > 1 && body[0] == '{' && body[1] != 0 {
-		return body, nil
-	}
-	if encoding := usertext.DetectEncoding(body); encoding.Wide() {
-		return nil, surehook.Invalid("body", fmt.Sprintf("is encoded as %s; send UTF-8", encoding))
-	}
-	return bytes.TrimPrefix(body, []byte(usertext.BOM)), nil
-}
-
 // checkNoBody accepts only nothing or {} for an operation without a body, because
 // fields that would be ignored are probably a mistake.
 func checkNoBody(r *http.Request, body []byte) error {
-	body, err := jsonText(body)
+	body, err := eventjson.Text(body)
 	if err != nil {
 		return err
 	}
@@ -95,19 +82,5 @@ func checkNoBody(r *http.Request, body []byte) error {
 	if err := checkMedia(r); err != nil {
 		return err
 	}
-	s, d := scanner{b: body}, decoder{}
-	if s.next() != '{' {
-		return surehook.Invalid("body", "must be omitted or {} for this operation")
-	}
-	err = s.members(func(name string, _ []byte) error {
-		d.Refuse(name, "is not a known field: this operation takes no body")
-		return nil
-	})
-	if err == nil {
-		err = s.end()
-	}
-	if err != nil {
-		return bodyError(err)
-	}
-	return d.Err()
+	return eventjson.CheckEmpty(body)
 }

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/server/eventjson"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -18,19 +19,13 @@ func Patterns(h http.Handler) []string {
 	return out
 }
 
-// The decoding of events, for fuzzing.
-var (
-	Batch = batch
-)
+// Batch cuts a batch, for fuzzing.
+var Batch = eventjson.Batch
 
 // DecodeEvent decodes one event.
-var DecodeEvent = func(body []byte) (*surehook.Event, error) {
+func DecodeEvent(body []byte) (*surehook.Event, error) {
 	var ev surehook.Event
-	d := decoder{}
-	if err := d.event(body, &ev); err != nil {
-		return nil, err
-	}
-	return &ev, d.Err()
+	return &ev, eventjson.Decode(body, "", &ev)
 }
 
 // The sources of the generated tables in docs.
@@ -43,7 +38,7 @@ const (
 	MaxBatch          = service.MaxBatch
 	MaxBatchBody      = maxBatchBody
 	MaxBody           = maxBody
-	MaxAttributeBytes = maxAttributeBytes
+	MaxAttributeBytes = eventjson.MaxAttributeBytes
 )
 
 // AsSession serves a few routes by calling their use cases with the principal of a

@@ -11,11 +11,10 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/server/eventjson"
 	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/service"
 )
-
-const eventOverhead = 64 << 10 // an event's fields beside its data
 
 // publishOne answers POST /v1/events.
 func (s *server) publishOne(w http.ResponseWriter, r *http.Request, c *service.Principal) ([]byte, error) {
@@ -37,7 +36,7 @@ func (s *server) publishOne(w http.ResponseWriter, r *http.Request, c *service.P
 	}
 	defer done()
 	if as != formBinary {
-		if body, err = jsonText(body); err != nil {
+		if body, err = eventjson.Text(body); err != nil {
 			return nil, err
 		}
 	}
@@ -57,37 +56,13 @@ func (s *server) publishOne(w http.ResponseWriter, r *http.Request, c *service.P
 
 // decodeEvent reads one event.
 func decodeEvent(r *http.Request, as form, body []byte, prefix string, ev *surehook.Event) error {
-	if as != formPlain {
-		var err error
-		*ev, err = decodeCloudEvent(r, as, body, prefix, *ev)
-		return err
+	switch as {
+	case formPlain:
+		return eventjson.Decode(body, prefix, ev)
+	case formBinary:
+		return eventjson.DecodeBinary(r.Header, body, ev)
 	}
-	d := decoder{service.FieldErrors{Prefix: prefix}}
-	return d.result(d.event(body, ev))
-}
-
-// decodeCloudEvent works on a copy of the event. Its decoder moves the event to
-// the heap, and plain events should not pay for that.
-func decodeCloudEvent(r *http.Request, as form, body []byte, prefix string, ev surehook.Event) (surehook.Event, error) {
-	d := decoder{service.FieldErrors{Prefix: prefix}}
-	var syntax error
-	if as == formBinary {
-		d.cloudHeaders(r.Header, body, &ev)
-	} else {
-		syntax = d.cloudEvent(body, &ev)
-	}
-	return ev, d.result(syntax)
-}
-
-// result returns the syntax error if there is one, and otherwise the field errors.
-func (d *decoder) result(syntax error) error {
-	switch {
-	case syntax == nil:
-		return d.Err()
-	case d.Prefix != "":
-		return surehook.Invalid(strings.TrimSuffix(d.Prefix, "."), syntax.Error())
-	}
-	return bodyError(syntax)
+	return eventjson.DecodeStructured(body, prefix, ev)
 }
 
 // publishMany answers POST /v1/events/batch.
@@ -105,12 +80,12 @@ func (s *server) publishMany(w http.ResponseWriter, r *http.Request, c *service.
 		return nil, err
 	}
 	defer done()
-	if body, err = jsonText(body); err != nil {
+	if body, err = eventjson.Text(body); err != nil {
 		return nil, err
 	}
-	read := batch
+	read := eventjson.Batch
 	if as == formBatch {
-		read = cloudBatch
+		read = eventjson.CloudBatch
 	}
 	raw, err := read(body)
 	if err != nil {
@@ -198,28 +173,10 @@ func checkMedia(r *http.Request) error {
 	return httperror.New(httperror.CodeMedia, "unsupported content type; send Content-Type: application/json with a UTF-8 body", nil)
 }
 
-// traceparent gives the publisher's trace context when it is a valid one of
-// version 00; anything else is as if it weren't there, as the standard has it.
+// traceparent gives the publisher's trace context, if the request has one valid header.
 func traceparent(h http.Header) string {
-	v := h["Traceparent"]
-	if len(v) != 1 || len(v[0]) != 55 {
-		return ""
+	if v := h["Traceparent"]; len(v) == 1 {
+		return eventjson.Traceparent(v[0])
 	}
-	t := v[0]
-	if t[:3] != "00-" || t[35] != '-' || t[52] != '-' || !hexDigits(t[3:35]) || !hexDigits(t[36:52]) || !hexDigits(t[53:]) {
-		return ""
-	}
-	if strings.Trim(t[3:35], "0") == "" || strings.Trim(t[36:52], "0") == "" {
-		return ""
-	}
-	return t
-}
-
-func hexDigits(s string) bool {
-	for i := range len(s) {
-		if c := s[i]; (c < '0' || c > '9') && (c < 'a' || c > 'f') {
-			return false
-		}
-	}
-	return true
+	return ""
 }

@@ -25,7 +25,7 @@ import (
 // durations and choices into the forms of the OpenAPI document. All other errors are
 // left to huma.
 type requestDecoder struct {
-	decoder
+	service.FieldErrors
 	op        *huma.Operation
 	schemas   huma.Registry
 	rewritten bool // the body must be encoded again

@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/server/api/reference"
+	"github.com/surehook/surehook/internal/server/eventjson"
 	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/service"
 )
@@ -84,7 +85,7 @@ func New(opt Options) *Handler {
 		Store: opt.Store, LookThrough: opt.LookThrough, Rules: opt.Rules, Portal: opt.Portal, Limits: opt.Limits, SvixJWT: opt.SvixJWT, Email: opt.Email, Now: opt.Now})
 	s := &server{svc: svc, log: opt.Logger, opt: opt,
 		raw:         make(map[string]rawRoute),
-		eventBodies: newBodyReader(opt.MaxEventBytes+eventOverhead, eventBodyBudget), batchBodies: newBodyReader(maxBatchBody, batchBodyBudget),
+		eventBodies: newBodyReader(opt.MaxEventBytes+eventjson.Overhead, eventBodyBudget), batchBodies: newBodyReader(maxBatchBody, batchBodyBudget),
 		otherBodies: newBodyReader(maxBody, otherBodyBudget)}
 	mux := &routes{ServeMux: http.NewServeMux()}
 	s.routes = mux

@@ -32,18 +32,28 @@ type Kind int
 const (
 	Filter Kind = iota
 	Transform
+	mapping // see Mapping
 )
 
+var eventEnvironment = environment(
+	cel.Variable("event", cel.MapType(cel.StringType, cel.DynType)),
+	cel.Variable("event.id", cel.StringType),
+	cel.Variable("event.type", cel.StringType),
+	cel.Variable("event.tenant_id", cel.StringType),
+	cel.Variable("event.subjects", cel.ListType(cel.StringType)),
+	cel.Variable("event.timestamp", cel.TimestampType),
+	cel.Variable("event.data", cel.DynType),
+)
+
+func environment(variables ...cel.EnvOption) func() (*cel.Env, error) {
+	return sync.OnceValues(func() (*cel.Env, error) {
+		return cel.NewEnv(slices.Concat(functionDeclarations(), variables, libraries())...)
+	})
+}
+
 // Library versions are pinned so that an upgrade cannot add functions without a cost.
-var environment = sync.OnceValues(func() (*cel.Env, error) {
-	return cel.NewEnv(append(functionDeclarations(),
-		cel.Variable("event", cel.MapType(cel.StringType, cel.DynType)),
-		cel.Variable("event.id", cel.StringType),
-		cel.Variable("event.type", cel.StringType),
-		cel.Variable("event.tenant_id", cel.StringType),
-		cel.Variable("event.subjects", cel.ListType(cel.StringType)),
-		cel.Variable("event.timestamp", cel.TimestampType),
-		cel.Variable("event.data", cel.DynType),
+func libraries() []cel.EnvOption {
+	return []cel.EnvOption{
 		cel.CrossTypeNumericComparisons(true),
 		cel.ParserRecursionLimit(maxNesting),
 		cel.ParserErrorRecoveryLimit(1),
@@ -56,8 +66,8 @@ var environment = sync.OnceValues(func() (*cel.Env, error) {
 		ext.Lists(ext.ListsVersion(5)),
 		ext.Sets(ext.SetsVersion(0)),
 		ext.Math(ext.MathVersion(2)),
-	)...)
-})
+	}
+}
 
 // program is a compiled expression. It is safe for concurrent use.
 type program struct {
@@ -75,7 +85,13 @@ func compile(kind Kind, source string) (*program, error) {
 	case !utf8.ValidString(source) || strings.ContainsRune(source, 0):
 		return nil, errors.New("must be valid UTF-8 without U+0000")
 	}
-	env, err := environment()
+	newEnv := eventEnvironment
+	variablesHint := "; the published data is in event.data"
+	if kind == mapping {
+		newEnv = messageEnvironment
+		variablesHint = "; the variables are body, key and headers"
+	}
+	env, err := newEnv()
 	if err != nil {
 		return nil, err
 	}
@@ -88,6 +104,7 @@ func compile(kind Kind, source string) (*program, error) {
 		return nil, err
 	}
 	uses := findNameUses(tree.NativeRep())
+	uses.variablesHint = variablesHint
 	wrapOperands(tree.NativeRep())
 	if tree, issues = env.Check(tree); len(issues.Errors()) > 0 {
 		return nil, uses.typeError(issues)

@@ -32,10 +32,12 @@ type Result struct {
 
 // evaluation is the state of one run of a program, and provides its variables.
 type evaluation struct {
-	event   *surehook.Event
-	data    *document
-	budget  int
-	failure error // of the last call that failed, or the reason for aborting
+	event       *surehook.Event
+	message     *Message // instead of event, for a Mapping
+	messageBody ref.Val  // parsed on first use
+	data        *document
+	budget      int
+	failure     error // of the last call that failed, or the reason for aborting
 }
 
 func evaluationOf(frame *interpreter.ExecutionFrame) *evaluation {
@@ -53,9 +55,13 @@ func (e *evaluation) abort(reason error) {
 func (*evaluation) Parent() interpreter.Activation { return nil }
 
 func (e *evaluation) ResolveName(name string) (any, bool) {
-	switch name {
-	case stateVariable:
+	if name == stateVariable {
 		return e, true
+	}
+	if e.message != nil {
+		return e.messageVariable(name)
+	}
+	switch name {
 	case "event.id":
 		return types.String(e.event.ID), true
 	case "event.type":
@@ -80,8 +86,12 @@ func (e *evaluation) ResolveName(name string) (any, bool) {
 }
 
 // run evaluates the program. If the budget is too small, the failure is errCost.
-func (p *program) run(kind Kind, format bodyformat.Format, ev *surehook.Event, data *document, budget int) (result Result) {
-	e := &evaluation{event: ev, data: data, budget: budget}
+func (p *program) run(kind Kind, format bodyformat.Format, ev *surehook.Event, data *document, budget int) Result {
+	return p.evaluate(kind, format, &evaluation{event: ev, data: data, budget: budget})
+}
+
+func (p *program) evaluate(kind Kind, format bodyformat.Format, e *evaluation) (result Result) {
+	budget := e.budget
 	defer func() { result.cost = budget - e.budget }()
 	value, _, err := p.plan.Eval(e)
 	if err != nil {

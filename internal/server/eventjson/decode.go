@@ -1,4 +1,4 @@
-package api
+package eventjson
 
 import (
 	"bytes"
@@ -319,8 +319,8 @@ func (d *decoder) subjects(v []byte, ev *surehook.Event) {
 	}
 }
 
-// batch cuts the events of POST /v1/events/batch.
-func batch(body []byte) ([][]byte, error) {
+// Batch cuts the events of POST /v1/events/batch.
+func Batch(body []byte) ([][]byte, error) {
 	s := scanner{b: body}
 	if s.next() != '{' {
 		return nil, surehook.Invalid("body", "must be an object with an events array")

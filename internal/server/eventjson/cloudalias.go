@@ -1,4 +1,4 @@
-package api
+package eventjson
 
 import (
 	"crypto/sha256"
@@ -15,12 +15,13 @@ import (
 // have gets an alias, and the original stays among the stored attributes. Aliases
 // identify repeats and appear in filters, so their derivation must never change.
 
-const maxAttributeBytes = 4096
+// MaxAttributeBytes is the size limit of a CloudEvent's id, type and subject.
+const MaxAttributeBytes = 4096
 
 func (c *cloud) applyAliases() {
 	for _, a := range [...]struct{ name, value string }{{"id", c.ev.ID}, {"type", c.ev.Type}, {"subject", c.out.Subject}} {
-		if len(a.value) > maxAttributeBytes {
-			c.Refuse(a.name, fmt.Sprintf("must be at most %d bytes", maxAttributeBytes))
+		if len(a.value) > MaxAttributeBytes {
+			c.Refuse(a.name, fmt.Sprintf("must be at most %d bytes", MaxAttributeBytes))
 		} else if a.name != "subject" && strings.ContainsFunc(a.value, unicode.IsControl) {
 			c.Refuse(a.name, "must not contain control characters")
 		}

@@ -37,7 +37,7 @@ func functionDeclarations() []cel.EnvOption {
 
 // overloads holds CEL's implementations, by overload ID and by function name.
 var overloads = sync.OnceValues(func() (map[string]*functions.Overload, error) {
-	env, err := environment()
+	env, err := eventEnvironment()
 	if err != nil {
 		return nil, err
 	}

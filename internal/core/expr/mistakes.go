@@ -84,7 +84,10 @@ func tokenAdvice(token string) string {
 var undeclared = regexp.MustCompile(`^undeclared reference to '([\w.]+)'`)
 
 // nameUses records how an expression uses its names, to explain an undeclared one.
-type nameUses struct{ functions, keys map[string]bool }
+type nameUses struct {
+	functions, keys map[string]bool
+	variablesHint   string // follows the error about an unknown variable
+}
 
 func findNameUses(tree *ast.AST) nameUses {
 	uses := nameUses{functions: map[string]bool{}, keys: map[string]bool{}}
@@ -124,7 +127,7 @@ func (u nameUses) hint(message string) string {
 	case u.functions[name]:
 		return "; no function has this name and these arguments"
 	}
-	return "; the published data is in event.data"
+	return u.variablesHint
 }
 
 // callHint says what to write instead of a call that failed at run time.

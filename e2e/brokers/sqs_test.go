@@ -1,0 +1,166 @@
+package brokers
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/motoserver"
+)
+
+func TestSQS(t *testing.T) {
+	t.Parallel()
+	moto := motoserver.Start(t)
+	s := &sqsServer{client: sqs.NewFromConfig(moto.Config()), proxy: newProxy(t, moto.Addr)}
+	// Moto's time per message grows with the queue, so the chunks are small.
+	testBroker(t, s, crashTest{messages: 2000, chunk: 40})
+
+	t.Run("a queue without a redrive policy", func(t *testing.T) {
+		q := s.create(t, "plain.fifo", map[string]string{"FifoQueue": "true"})
+		n := newNode(t, "", q, "")
+		r := n.subscribe()
+		q.send(t, message{key: "k", body: "bad"})
+		n.await("refused", "1")
+		q.send(t, message{key: "k", body: `{"type":"good","data":1}`})
+		r.await(t, 1)
+		testkit.WaitFor(t, patience, "a warning", func() bool { return strings.Contains(n.log.String(), "no redrive policy") })
+	})
+}
+
+// proxy forwards connections, and can cut them.
+type proxy struct {
+	addr  string
+	mu    sync.Mutex
+	conns []net.Conn
+}
+
+func newProxy(t *testing.T, target string) *proxy {
+	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	check(t, err)
+	p := &proxy{addr: l.Addr().String()}
+	t.Cleanup(func() {
+		_ = l.Close()
+		p.cut()
+	})
+	go func() {
+		for {
+			in, err := l.Accept()
+			if err != nil {
+				return
+			}
+			out, err := new(net.Dialer).DialContext(t.Context(), "tcp", target)
+			if err != nil {
+				_ = in.Close()
+				continue
+			}
+			p.mu.Lock()
+			p.conns = append(p.conns, in, out)
+			p.mu.Unlock()
+			go forward(in, out)
+			go forward(out, in)
+		}
+	}()
+	return p
+}
+
+func forward(to, from net.Conn) {
+	_, _ = io.Copy(to, from)
+	_ = to.Close()
+}
+
+func (p *proxy) cut() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, c := range p.conns {
+		_ = c.Close()
+	}
+	p.conns = nil
+}
+
+type sqsServer struct {
+	client *sqs.Client
+	proxy  *proxy
+}
+
+// restart only cuts the connections, because moto forgets its queues when it stops.
+func (s *sqsServer) restart(*testing.T) { s.proxy.cut() }
+
+type sqsQueue struct {
+	server   *sqsServer
+	url      string
+	dlq      *sqsQueue
+	dead     []string
+	sequence int
+}
+
+func (s *sqsServer) create(t *testing.T, name string, attributes map[string]string) *sqsQueue {
+	attributes["VisibilityTimeout"] = "2"
+	_, err := s.client.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes})
+	check(t, err)
+	return &sqsQueue{server: s, url: "http://" + s.proxy.addr + "/" + motoserver.Account + "/" + name}
+}
+
+func (s *sqsServer) newQueue(t *testing.T, name string) queue {
+	attributes := map[string]string{}
+	if name == "transform" { // only a FIFO queue's messages have a key
+		name += ".fifo"
+		attributes["FifoQueue"] = "true"
+	}
+	dlq := s.create(t, "dead-"+name, attributes)
+	receives := 3
+	if name != "formats" {
+		receives = 100 // a killed node's messages are received again
+	}
+	attributes["RedrivePolicy"] = fmt.Sprintf(`{"deadLetterTargetArn":"arn:aws:sqs:%s:%s:dead-%s","maxReceiveCount":%d}`, motoserver.Region, motoserver.Account, name, receives)
+	q := s.create(t, name, attributes)
+	q.dlq = dlq
+	return q
+}
+
+func (q *sqsQueue) source() string {
+	return fmt.Sprintf("type: sqs, queue_url: %q, region: %s", q.url, motoserver.Region)
+}
+
+func (q *sqsQueue) env() []string { return motoserver.Env(q.server.proxy.addr) }
+
+func (q *sqsQueue) send(t *testing.T, messages ...message) {
+	for chunk := range slices.Chunk(messages, 10) {
+		var entries []types.SendMessageBatchRequestEntry
+		for _, m := range chunk {
+			q.sequence++
+			entry := types.SendMessageBatchRequestEntry{Id: aws.String(strconv.Itoa(q.sequence)), MessageBody: &m.body, MessageAttributes: map[string]types.MessageAttributeValue{}}
+			for name, value := range m.headers {
+				entry.MessageAttributes[name] = types.MessageAttributeValue{DataType: aws.String("String"), StringValue: &value}
+			}
+			if strings.HasSuffix(q.url, ".fifo") {
+				entry.MessageGroupId = &m.key
+				entry.MessageDeduplicationId = entry.Id
+			}
+			entries = append(entries, entry)
+		}
+		out, err := q.server.client.SendMessageBatch(t.Context(), &sqs.SendMessageBatchInput{QueueUrl: &q.url, Entries: entries})
+		check(t, err)
+		if len(out.Failed) > 0 {
+			t.Fatal(aws.ToString(out.Failed[0].Message))
+		}
+	}
+}
+
+func (q *sqsQueue) deadLetters(t *testing.T) []string {
+	out, err := q.server.client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &q.dlq.url, MaxNumberOfMessages: 10, VisibilityTimeout: 3600})
+	check(t, err)
+	for _, m := range out.Messages {
+		q.dead = append(q.dead, aws.ToString(m.Body))
+	}
+	return q.dead
+}

@@ -1,0 +1,54 @@
+package app
+
+import (
+	"context"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/server/broker"
+	"github.com/surehook/surehook/internal/server/broker/rabbitmq"
+	"github.com/surehook/surehook/internal/server/broker/sqs"
+	"github.com/surehook/surehook/internal/server/eventjson"
+	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/source"
+)
+
+// startBrokers consumes the sources that are brokers. statuses has every source's status, by name.
+func (a *App) startBrokers(ctx context.Context, cfg config.Config, svc *service.Service, statuses map[string]*source.Status) {
+	var intakes []*broker.Intake
+	for i := range cfg.Sources {
+		c := &cfg.Sources[i]
+		if open := brokerOpener(c); open != nil {
+			intakes = append(intakes, broker.Start(ctx, broker.Options{Source: c, Open: open, Service: svc, Status: statuses[c.Name],
+				Logger: a.log, MaxBytes: int(cfg.MaxEventBytes) + eventjson.Overhead}))
+		}
+	}
+	a.stack.push("the broker sources", func(ctx context.Context) error {
+		var stops errgroup.Group
+		for _, in := range intakes {
+			stops.Go(func() error { return in.Stop(ctx) })
+		}
+		return stops.Wait()
+	})
+}
+
+// brokerOpener returns nil for a source that is not a broker.
+func brokerOpener(c *source.Config) broker.Open {
+	switch c.Type {
+	case source.TypeRabbitMQ:
+		return rabbitmq.Opener(c.RabbitMQ)
+	case source.TypeSQS:
+		return sqs.Opener(c.SQS)
+	}
+	return nil
+}
+
+// sourceStatuses returns a status for each source, by name.
+func sourceStatuses(cfg config.Config) map[string]*source.Status {
+	statuses := make(map[string]*source.Status, len(cfg.Sources))
+	for _, c := range cfg.Sources {
+		statuses[c.Name] = source.NewStatus()
+	}
+	return statuses
+}

@@ -1,0 +1,46 @@
+// Package broker turns the messages of a broker into events. Its subpackages implement
+// Consumer for each broker.
+//
+// A message is acknowledged only after its event is committed, and its event ID is
+// stable, so a redelivery creates no second event.
+package broker
+
+import "context"
+
+// Message is one message of a batch.
+type Message struct {
+	// Identity is the same for every delivery of the message. It is empty if the broker has none.
+	Identity string
+	// ProducerIdentity means that the producer chose Identity, and may have used it twice.
+	ProducerIdentity bool
+	Position         string // for people
+	Key              []byte
+	Headers          map[string]string
+	Body             []byte
+
+	Refusal error // set before Settle if the message can never become an event
+}
+
+// Consumer is a connection to a broker. After an error from Next or Settle it is closed
+// and opened again, and the broker must then deliver unsettled messages again. Errors
+// must not contain secrets.
+type Consumer interface {
+	// Next waits for a batch of bounded size. It may return an empty one.
+	Next(ctx context.Context) ([]Message, error)
+	// Settle sends the refused messages of the last batch to the broker's dead letters,
+	// and acknowledges the others.
+	Settle(ctx context.Context, batch []Message) error
+	// Inspect is called every few seconds, concurrently with Next and Settle. An error
+	// shows the source as disconnected, but does not close the consumer.
+	Inspect(ctx context.Context) (Report, error)
+	Close()
+}
+
+// Report is what a broker says about a subscription.
+type Report struct {
+	Lag     int64  // messages that are waiting; negative if unknown
+	Warning string // about the setup
+}
+
+// Open connects to a broker. The consumer must outlive ctx.
+type Open func(ctx context.Context) (Consumer, error)

@@ -1,0 +1,234 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/cenkalti/backoff/v5"
+
+	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/source"
+)
+
+const (
+	firstRetry     = 100 * time.Millisecond
+	maxRetry       = 10 * time.Second
+	requestTimeout = 30 * time.Second // to connect, settle or inspect
+	inspectEvery   = 5 * time.Second
+	// stopGrace is how long a stopping intake may take to store and settle its batch.
+	stopGrace = 3 * time.Second
+)
+
+// Options configure an intake. All are required.
+type Options struct {
+	Source   *source.Config
+	Open     Open
+	Service  *service.Service
+	Status   *source.Status
+	Logger   *slog.Logger
+	MaxBytes int // of a message
+}
+
+// Intake consumes one source until it is stopped.
+type Intake struct {
+	opt    Options
+	log    *slog.Logger
+	health health
+	stop   context.CancelFunc
+	done   chan struct{}
+}
+
+// Start begins to consume in the background. It does not wait for the broker.
+func Start(ctx context.Context, opt Options) *Intake {
+	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
+	log := opt.Logger.With("source", opt.Source.Name)
+	in := &Intake{opt: opt, log: log, health: health{status: opt.Status, log: log}, stop: stop, done: make(chan struct{})}
+	go in.run(ctx)
+	return in
+}
+
+// Stop finishes the current batch if it can, and disconnects.
+func (in *Intake) Stop(ctx context.Context) error {
+	in.stop()
+	select {
+	case <-in.done:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("disconnecting from the broker: %w", context.Cause(ctx))
+	}
+}
+
+func newBackoff() *backoff.ExponentialBackOff {
+	b := backoff.NewExponentialBackOff()
+	b.InitialInterval = firstRetry
+	b.MaxInterval = maxRetry
+	return b
+}
+
+func wait(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
+
+func (in *Intake) run(ctx context.Context) {
+	defer close(in.done)
+	delay := newBackoff()
+	for {
+		err := in.consume(ctx, delay.Reset)
+		if ctx.Err() != nil {
+			return
+		}
+		in.health.broker(err)
+		in.opt.Status.SetLag(-1)
+		if !wait(ctx, delay.NextBackOff()) {
+			return
+		}
+	}
+}
+
+// consume uses one connection until it fails. It calls progress after each batch.
+func (in *Intake) consume(ctx context.Context, progress func()) error {
+	opening, cancel := context.WithTimeout(ctx, requestTimeout)
+	consumer, err := in.opt.Open(opening)
+	cancel()
+	if err != nil {
+		return err
+	}
+	defer consumer.Close()
+
+	inspecting, stopInspecting := context.WithCancel(ctx)
+	var inspector sync.WaitGroup
+	defer inspector.Wait()
+	defer stopInspecting()
+	inspector.Go(func() { in.inspect(inspecting, consumer) })
+
+	// A batch that is stored should also be settled, or it would be delivered again.
+	finishing, abandon := context.WithCancel(context.WithoutCancel(ctx))
+	defer abandon()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(stopGrace, abandon) })()
+
+	for ctx.Err() == nil {
+		batch, err := consumer.Next(ctx)
+		if err != nil {
+			return err
+		}
+		if err := in.process(finishing, consumer, batch); err != nil {
+			return err
+		}
+		progress()
+	}
+	return ctx.Err()
+}
+
+func (in *Intake) inspect(ctx context.Context, consumer Consumer) {
+	for {
+		request, cancel := context.WithTimeout(ctx, requestTimeout)
+		report, err := consumer.Inspect(request)
+		cancel()
+		if ctx.Err() != nil {
+			return
+		}
+		in.health.broker(err)
+		if err != nil {
+			in.opt.Status.SetLag(-1)
+		} else {
+			in.opt.Status.SetLag(report.Lag)
+			in.health.warn(report.Warning)
+		}
+		if !wait(ctx, inspectEvery) {
+			return
+		}
+	}
+}
+
+func (in *Intake) process(ctx context.Context, consumer Consumer, batch []Message) error {
+	if len(batch) == 0 {
+		return nil
+	}
+	if err := in.publish(ctx, batch); err != nil {
+		return err
+	}
+	if err := in.listRefused(ctx, batch); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	if err := consumer.Settle(ctx, batch); err != nil {
+		return err
+	}
+	in.health.broker(nil)
+	return nil
+}
+
+// publish stores the events of a batch, and marks the messages that are refused.
+func (in *Intake) publish(ctx context.Context, batch []Message) error {
+	var counts source.Counts
+	defer func() { in.opt.Status.Count(counts) }()
+	events := make([]service.SourceEvent, 0, len(batch))
+	messages := make([]*Message, 0, len(batch))
+	for i := range batch {
+		switch ev, err := decode(in.opt.Source, &batch[i], in.opt.MaxBytes); {
+		case err != nil:
+			batch[i].Refusal = err
+		case ev == nil:
+			counts.Skipped++
+		default:
+			events = append(events, *ev)
+			messages = append(messages, &batch[i])
+		}
+	}
+	return in.untilStored(ctx, func() error {
+		results, err := in.opt.Service.PublishFromSource(ctx, in.opt.Source.Tenant, events)
+		for i, r := range results {
+			switch {
+			case r.Refusal != nil:
+				messages[i].Refusal = r.Refusal
+			case r.Duplicate:
+				counts.Duplicate++
+			default:
+				counts.Accepted++
+			}
+		}
+		events = events[len(results):]
+		messages = messages[len(results):]
+		return err
+	})
+}
+
+func (in *Intake) listRefused(ctx context.Context, batch []Message) error {
+	var refusals []source.Refusal
+	for _, m := range batch {
+		if m.Refusal != nil {
+			refusals = append(refusals, source.Refusal{Position: m.Position, Reason: m.Refusal.Error(), Body: m.Body})
+		}
+	}
+	if len(refusals) == 0 {
+		return nil
+	}
+	return in.untilStored(ctx, func() error { return in.opt.Status.Refuse(ctx, refusals) })
+}
+
+// untilStored repeats a write until it succeeds. The intake reads nothing meanwhile.
+func (in *Intake) untilStored(ctx context.Context, write func() error) error {
+	for delay := newBackoff(); ; {
+		err := write()
+		if ctx.Err() != nil {
+			return errors.Join(err, ctx.Err())
+		}
+		in.health.store(err)
+		if err == nil {
+			return nil
+		}
+		if !wait(ctx, delay.NextBackOff()) {
+			return ctx.Err()
+		}
+	}
+}
