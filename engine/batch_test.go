@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -215,5 +216,19 @@ func TestTurningBatchesOffSendsWaitingEvents(t *testing.T) {
 		x.publish("b", `{}`)
 		x.update(engine.Patch{Batch: &surehook.Batch{}})
 		x.expect("a", "b")
+	})
+}
+
+func TestScheduledEventDoesNotWaitForItsBatch(t *testing.T) {
+	withBatches(t, engine.Webhook{Batch: batchOf(10, time.Minute)}, func(x *expressionTest) {
+		x.enqueue(surehook.Event{Type: "trial.ending", Data: []byte(`{}`), DeliverAt: time.Now().Add(2 * time.Second)})
+		x.receiver.Wait(x, 1)
+	})
+}
+
+func TestDeliveryWaitingForItsBatchSaysSo(t *testing.T) {
+	withBatches(t, engine.Webhook{Batch: batchOf(10, time.Minute)}, func(x *expressionTest) {
+		x.publish("first", `{}`)
+		testkit.WaitFor(x, 30*time.Second, "the reason batch", func() bool { return x.engine.EndpointWaitingReason(x.endpoint) == "batch" })
 	})
 }

@@ -62,6 +62,8 @@ func (s waitState) deliveryReason(d *surehook.DeliveryView, now time.Time) dispa
 	switch settings := s.settingsReason(); {
 	case claimedHere && !s.queued && s.lane.InFlight > 0:
 		return waitInFlight
+	case settings == waitPull && d.Attempts == 0 && d.NextAttemptAt.After(now): // not in the inbox yet
+		return waitScheduled
 	case settings != "":
 		return settings
 	case d.ClaimedBy != 0 && !claimedHere:

@@ -77,7 +77,7 @@ type DeliveryView struct {
 	LastError     NullString `json:"last_error" doc:"The error code of the latest attempt."`
 	LastStatus    int        `json:"last_http_status" doc:"The latest attempt's response status, or 0."`
 	LastAttemptAt Timestamp  `json:"last_attempt_at" doc:"When the latest attempt started."`
-	WaitingReason NullString `json:"waiting_reason" doc:"Why the delivery is pending, according to this node. Null for other statuses. One of in_flight, ready, scheduled, sequence, pull, paused, held, disabled, breaker, retry_after, rate_limit, concurrency, server_capacity, memory, store, other_node or no_node. More values may be added."`
+	WaitingReason NullString `json:"waiting_reason" doc:"Why the delivery is pending, according to this node. Null for other statuses. One of in_flight, ready, scheduled, sequence, pull, paused, held, disabled, breaker, retry_after, rate_limit, concurrency, server_capacity, memory, batch, store, other_node or no_node. More values may be added."`
 }
 
 func (s *Service) viewDelivery(d *surehook.DeliveryView) DeliveryView {

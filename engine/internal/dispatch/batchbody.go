@@ -29,8 +29,8 @@ type batchBody struct {
 	name    batchName // set by finish
 }
 
-func newBatchBody(limit int) batchBody {
-	return batchBody{events: make([]string, 0, limit), records: make([][]byte, 0, limit)}
+func newBatchBody(events, bytes int) batchBody {
+	return batchBody{array: make([]byte, 0, bytes), events: make([]string, 0, events), records: make([][]byte, 0, events)}
 }
 
 func (b *batchBody) len() int { return len(b.events) }

@@ -66,6 +66,9 @@ func (r *route) readyAt(now time.Time, it *item) time.Time {
 	if r.Batch.MaxWait == 0 || r.batchLimit(it) == 1 {
 		return time.Time{}
 	}
+	if it.Attempt == 0 && !it.parcel.event.DeliverAt.IsZero() {
+		return time.Time{} // a scheduled event is sent on time
+	}
 	since := it.Due
 	if r.Ordered && it.Attempt == 0 {
 		since = it.parcel.event.CreatedAt // Due is when the previous row of its sequence left

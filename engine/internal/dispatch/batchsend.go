@@ -32,6 +32,18 @@ func (b *batchTurn) addRun(it item) {
 	b.runs = append(b.runs, run{rest: append(rows, it.followers...)})
 }
 
+// size estimates the events and the bytes of the body.
+func (b *batchTurn) size() (events, bytes int) {
+	const overhead = 160 // of an element
+	for _, r := range b.runs {
+		for i := range min(len(r.rest), b.limit-events) {
+			events++
+			bytes += len(r.rest[i].parcel.event.Data) + overhead
+		}
+	}
+	return events, min(bytes, surehook.MaxBatchBytes)
+}
+
 // sent returns the rows in the body, in order.
 func (b *batchTurn) sent() []*item {
 	rows := make([]*item, 0, b.body.len())
@@ -45,7 +57,7 @@ func (b *batchTurn) sent() []*item {
 
 // deliverBatch sends one request, and returns the rows that it did not settle to the queue.
 func (l *lane) deliverBatch(b *batchTurn) {
-	b.body = newBatchBody(b.limit)
+	b.body = newBatchBody(b.size())
 	for i := range b.runs {
 		l.fill(b, &b.runs[i])
 	}

@@ -50,6 +50,7 @@ const (
 	WaitConcurrency WaitReason = "concurrency"     // the endpoint's concurrency limit is reached
 	WaitCapacity    WaitReason = "server_capacity" // the endpoint has its share of the node's requests in flight
 	WaitMemory      WaitReason = "memory"          // the endpoint has its share of the node's bytes in flight
+	WaitBatch       WaitReason = "batch"           // the batch is not full yet
 	WaitStore       WaitReason = "store"           // the database is slow or unavailable
 )
 
@@ -85,6 +86,8 @@ func (l *lane) waitReason(now time.Time, limit int) WaitReason {
 		return l.pauseReason
 	case limit == 0 || (len(b.items) == 0 && !b.due):
 		return ""
+	case len(b.items) > 0 && !l.ready(now, b):
+		return WaitBatch
 	case !l.belowLimit(now, b):
 		return WaitConcurrency
 	}

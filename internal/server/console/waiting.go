@@ -17,6 +17,7 @@ var waitDescriptions = map[service.NullString]string{
 	"concurrency":     "the endpoint’s concurrency limit is reached",
 	"server_capacity": "the endpoint is using its full share of the sending capacity",
 	"memory":          "the endpoint is using its full share of the sender’s memory",
+	"batch":           "the batch is not full yet",
 	"store":           "the sender is waiting for its database",
 	"other_node":      "another node is responsible for sending",
 	"no_node":         "no node is delivering",
