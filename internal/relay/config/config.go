@@ -108,12 +108,6 @@ func (s *Subscriber) Hook(major int) string {
 	return fmt.Sprintf("%s@v%d", s.ID, major)
 }
 
-// The bounds of a secret. That of a file is larger for the white space at its end.
-const (
-	maxSecret     = 16 << 10 // bytes; the engine takes no more
-	maxSecretFile = 64 << 10
-)
-
 // Secret is a subscriber's signing secret, or the admin token. Printing it shows
 // nothing.
 type Secret []byte

@@ -15,15 +15,15 @@ import (
 var private = []string{"127.0.0.0/8", "::1/128", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"}
 
 func (r *reader) enrichment(v value) Enrichment {
-	switch kind(v, Lookup, HTTP) {
+	switch v.Kind(Lookup, HTTP) {
 	case Lookup:
-		get := v.fields("type", "on_label", "table")
+		get := v.Fields("type", "on_label", "table")
 		return Enrichment{Type: Lookup, OnLabel: label(v, get("on_label")), Table: table(v, get("table"))}
 	case HTTP:
-		get := v.fields("type", "on_label", "url", "timeout_ms", "cache_ttl_s", "cache_capacity", "allow_networks")
-		e := Enrichment{Type: HTTP, OnLabel: label(v, get("on_label")), URL: get("url").required(v),
-			Timeout: ms(get("timeout_ms").number(1, 60_000, 500)), CacheTTL: time.Duration(get("cache_ttl_s").number(0, 7*86_400, 300)) * time.Second,
-			CacheCapacity: get("cache_capacity").number(1, 1_000_000, 1024), AllowNetworks: networks(get("allow_networks"))}
+		get := v.Fields("type", "on_label", "url", "timeout_ms", "cache_ttl_s", "cache_capacity", "allow_networks")
+		e := Enrichment{Type: HTTP, OnLabel: label(v, get("on_label")), URL: get("url").Required(v),
+			Timeout: ms(get("timeout_ms").Number(1, 60_000, 500)), CacheTTL: time.Duration(get("cache_ttl_s").Number(0, 7*86_400, 300)) * time.Second,
+			CacheCapacity: get("cache_capacity").Number(1, 1_000_000, 1024), AllowNetworks: networks(get("allow_networks"))}
 		if e.URL != "" {
 			checkTemplate(get("url"), e)
 		}
@@ -33,30 +33,30 @@ func (r *reader) enrichment(v value) Enrichment {
 }
 
 func label(parent, v value) string {
-	s := v.required(parent)
+	s := v.Required(parent)
 	if s != "" {
 		if err := audit.CheckLabel(s, ""); err != nil {
-			v.fault("%s", err)
+			v.Fault("%s", err)
 		}
 	}
 	return s
 }
 
 func table(parent, v value) map[string]map[string]string {
-	if !v.given() {
-		parent.d.fault(parent.node, v.path, "is required")
+	if !v.Given() {
+		parent.FaultAt(v.Path, "is required")
 		return nil
 	}
-	if !v.mapping() {
+	if !v.Mapping() {
 		return nil
 	}
 	out := map[string]map[string]string{}
-	for key, val := range v.pairs() {
-		row := place(v.d, val, join(v.path, key.Value))
-		labels := row.texts()
+	for key, val := range v.Pairs() {
+		row := v.Field(key.Value, val)
+		labels := row.Texts()
 		for _, k := range sortedKeys(labels) {
 			if err := audit.CheckLabel(k, labels[k]); err != nil {
-				row.fault("%s: %s", k, err)
+				row.Fault("%s: %s", k, err)
 			}
 		}
 		out[key.Value] = labels
@@ -69,16 +69,16 @@ func table(parent, v value) map[string]map[string]string {
 func checkTemplate(v value, e Enrichment) {
 	filled := strings.ReplaceAll(e.URL, Placeholder, "x")
 	if filled == e.URL {
-		v.fault("must contain %s as a placeholder for the label value", Placeholder)
+		v.Fault("must contain %s as a placeholder for the label value", Placeholder)
 		return
 	}
 	_, rest, _ := strings.Cut(e.URL, "://")
 	if host := strings.IndexAny(rest, "/?#"); host < 0 || strings.Contains(rest[:host], Placeholder) {
-		v.fault("may contain %s only in its path or query", Placeholder)
+		v.Fault("may contain %s only in its path or query", Placeholder)
 		return
 	}
 	if _, err := egress.NewGuard(e.AllowNetworks, nil).ParseURL(filled); err != nil {
-		v.fault("%s", refusal(err))
+		v.Fault("%s", refusal(err))
 	}
 }
 
@@ -87,12 +87,12 @@ const Placeholder = "{value}"
 
 func networks(v value) []netip.Prefix {
 	given := private
-	if v.given() {
+	if v.Given() {
 		given = nil
-		for _, e := range v.list() {
-			s := e.text()
+		for _, e := range v.List() {
+			s := e.Text()
 			if _, err := netip.ParsePrefix(s); err != nil {
-				e.fault("must be a network like 10.0.0.0/8")
+				e.Fault("must be a network like 10.0.0.0/8")
 				continue
 			}
 			given = append(given, s)

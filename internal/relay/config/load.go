@@ -1,12 +1,11 @@
 package config
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"hash"
-	"io"
+	"maps"
 	"net/netip"
 	"os"
 	"slices"
@@ -17,7 +16,19 @@ import (
 
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/yamlfile"
 	"github.com/surehook/surehook/internal/relay/audit"
+)
+
+const maxFile = 4 << 20
+
+type (
+	// Problem is one mistake in a file.
+	Problem = yamlfile.Problem
+	// Problems is the error that lists all mistakes in a file.
+	Problems = yamlfile.Problems
+
+	value = yamlfile.Value
 )
 
 // Env finds an environment variable; os.LookupEnv does.
@@ -36,25 +47,20 @@ func Load(path string, env Env) (*Config, error) {
 // Parse is Load for a text that was read already. A path that ends in .json says
 // what the text must be; else it is for messages.
 func Parse(path string, text []byte, env Env) (*Config, error) {
-	root, bad := parseDocument(path, text)
-	if bad != nil {
-		return nil, &Problems{File: path, List: []Problem{*bad}}
+	root, err := yamlfile.Parse(path, text)
+	if err != nil {
+		return nil, err
 	}
-	r := reader{d: &decoder{}, env: env, sum: sha256.New(), files: []string{path}}
+	r := reader{env: env, sum: sha256.New(), files: []string{path}}
 	r.note(text)
-	c := r.config(place(r.d, root, ""))
-	if len(r.d.bad) > 0 {
-		byLine(r.d.bad)
-		return nil, &Problems{File: path, List: r.d.bad, files: r.files}
+	c := r.config(root)
+	if bad := root.Problems(); len(bad) > 0 {
+		return nil, &Problems{File: path, List: bad, Files: r.files}
 	}
-	r.warnings = append(r.warnings, commentedValues(root)...)
-	byLine(r.warnings)
+	r.warnings = append(r.warnings, yamlfile.CommentedValues(root.Node)...)
+	yamlfile.SortByLine(r.warnings)
 	c.Warnings, c.path, c.files, c.sum = r.warnings, path, r.files, [sha256.Size]byte(r.sum.Sum(nil))
 	return c, nil
-}
-
-func byLine(list []Problem) {
-	slices.SortStableFunc(list, func(a, b Problem) int { return cmp.Compare(a.Line, b.Line) })
 }
 
 // readFile reads a file that isn't larger than it should be. Its error doesn't
@@ -66,31 +72,11 @@ func readFile(path string, most int64) ([]byte, error) {
 	if fi, err := os.Stat(path); err == nil && !fi.Mode().IsRegular() && !fi.IsDir() {
 		return nil, errors.New("is not a regular file; pipes are not supported because the file is reloaded on change")
 	}
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, plain(err)
-	}
-	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, most+1))
-	switch {
-	case err != nil:
-		return nil, plain(err)
-	case int64(len(b)) > most:
-		return nil, fmt.Errorf("is over %d bytes", most)
-	}
-	return b, nil
-}
-
-func plain(err error) error {
-	if e, ok := errors.AsType[*os.PathError](err); ok {
-		err = e.Err
-	}
-	return fmt.Errorf("cannot be read: %w", err)
+	return yamlfile.ReadFile(path, most)
 }
 
 // reader turns values into a Config.
 type reader struct {
-	d   *decoder
 	env Env
 	// guard judges subscribers' URLs as the sending will.
 	guard    *egress.Guard
@@ -106,27 +92,27 @@ func (r *reader) note(b []byte) {
 }
 
 func (r *reader) warn(v value, format string, args ...any) {
-	w := Problem{Path: v.path, Message: fmt.Sprintf(format, args...)}
-	if v.given() {
-		w.Line = v.node.Line
+	w := Problem{Path: v.Path, Message: fmt.Sprintf(format, args...)}
+	if v.Given() {
+		w.Line = v.Node.Line
 	}
 	r.warnings = append(r.warnings, w)
 }
 
 func (r *reader) config(v value) *Config {
-	if !v.given() {
-		v.fault("is empty; it needs sources and subscribers")
+	if !v.Given() {
+		v.Fault("is empty; it needs sources and subscribers")
 		return nil
 	}
-	get := v.fields("sources", "enrichments", "subscribers", "relay")
+	get := v.Fields("sources", "enrichments", "subscribers", "relay")
 	c := &Config{Relay: r.relay(get("relay"))}
 	r.guard = egress.NewGuard(c.Relay.Networks(), nil)
 	c.Sources = r.sources(v, get("sources"))
-	for _, e := range get("enrichments").list() {
+	for _, e := range get("enrichments").List() {
 		c.Enrichments = append(c.Enrichments, r.enrichment(e))
 	}
-	if subs := get("subscribers"); !subs.given() {
-		v.d.fault(v.node, "subscribers", "is required; use [] for no subscribers")
+	if subs := get("subscribers"); !subs.Given() {
+		v.FaultAt("subscribers", "is required; use [] for no subscribers")
 	} else {
 		c.Subscribers = r.subscribers(subs)
 		if !slices.ContainsFunc(c.Subscribers, func(s Subscriber) bool { return s.Enabled }) {
@@ -137,15 +123,15 @@ func (r *reader) config(v value) *Config {
 }
 
 func (r *reader) sources(parent, v value) []Source {
-	if !v.given() || len(v.node.Content) == 0 {
-		parent.d.fault(parent.node, "sources", "is required and must list at least one source")
+	if !v.Given() || len(v.Node.Content) == 0 {
+		parent.FaultAt("sources", "is required and must list at least one source")
 	}
 	var out []Source
 	seen := map[string]bool{}
-	for _, e := range v.list() {
+	for _, e := range v.List() {
 		s := r.source(e)
 		if s.Type != "" && seen[s.where()] {
-			e.fault("is a duplicate; list each file and standard input only once")
+			e.Fault("is a duplicate; list each file and standard input only once")
 		}
 		seen[s.where()] = true
 		out = append(out, s)
@@ -154,56 +140,37 @@ func (r *reader) sources(parent, v value) []Source {
 }
 
 func (r *reader) source(v value) Source {
-	switch typ := kind(v, Stdin, LogTail); typ {
+	switch typ := v.Kind(Stdin, LogTail); typ {
 	case Stdin:
-		v.fields("type")
+		v.Fields("type")
 		return Source{Type: Stdin}
 	case LogTail:
-		get := v.fields("type", "path", "from_beginning")
-		s := Source{Type: LogTail, Path: get("path").required(v), FromBeginning: get("from_beginning").flag(false)}
+		get := v.Fields("type", "path", "from_beginning")
+		s := Source{Type: LogTail, Path: get("path").Required(v), FromBeginning: get("from_beginning").Flag(false)}
 		if strings.ContainsRune(s.Path, 0) || len(s.Path) > 4096 {
-			get("path").fault("must be a path of at most 4096 bytes")
+			get("path").Fault("must be a path of at most 4096 bytes")
 		}
 		return s
 	}
 	return Source{}
 }
 
-// kind reads the field that says what a mapping is; "" after a fault.
-func kind(v value, known ...string) string {
-	if !v.mapping() {
-		return ""
-	}
-	for key, val := range (value{&decoder{}, v.node, v.path}).pairs() { // faults of the keys are fields' to tell
-		if key.Value == "type" {
-			t := place(v.d, val, join(v.path, "type"))
-			if s, err := parse.Choice(t.text(), known...); err == nil {
-				return s
-			}
-			t.fault("must be %s", strings.Join(known, " or "))
-			return ""
-		}
-	}
-	v.d.fault(v.node, join(v.path, "type"), "is required: %s", strings.Join(known, " or "))
-	return ""
-}
-
 func (r *reader) subscribers(v value) []Subscriber {
-	all := v.list()
+	all := v.List()
 	if len(all) > MaxSubscribers {
-		v.fault("has more than %d entries; split them across several relays", MaxSubscribers)
+		v.Fault("has more than %d entries; split them across several relays", MaxSubscribers)
 	}
 	var out []Subscriber
 	ids, hooks := map[string]bool{}, map[string]string{} // hook: whose it is
 	for _, e := range all {
 		s := r.subscriber(e)
 		if s.ID != "" && ids[s.ID] {
-			e.d.fault(e.node, join(e.path, "id"), "is already used by another subscriber")
+			e.FaultAt(e.Path+".id", "is already used by another subscriber")
 		} else {
 			for _, major := range s.Schemas {
 				hook := s.Hook(major)
 				if other, ok := hooks[hook]; ok && other != s.ID {
-					e.d.fault(e.node, join(e.path, "id"), "schema version %d would use the endpoint ID %s, which conflicts with subscriber %s; choose another id", major, hook, other)
+					e.FaultAt(e.Path+".id", "schema version %d would use the endpoint ID %s, which conflicts with subscriber %s; choose another id", major, hook, other)
 				}
 				hooks[hook] = s.ID
 			}
@@ -215,26 +182,26 @@ func (r *reader) subscribers(v value) []Subscriber {
 }
 
 func (r *reader) subscriber(v value) Subscriber {
-	get := v.fields("id", "url", "secret_env", "secret_file", "filter", "retry", "timeout_ms", "enabled", "schemas", "concurrency")
-	s := Subscriber{ID: get("id").required(v), URL: parse.Trim(get("url").required(v)), Secret: r.signingSecret(v, get)}
+	get := v.Fields("id", "url", "secret_env", "secret_file", "filter", "retry", "timeout_ms", "enabled", "schemas", "concurrency")
+	s := Subscriber{ID: get("id").Required(v), URL: parse.Trim(get("url").Required(v)), Secret: r.signingSecret(v, get)}
 	if !name(s.ID) {
-		get("id").fault("must be at most 128 bytes of text without control characters")
+		get("id").Fault("must be at most 128 bytes of text without control characters")
 	}
 	if s.URL != "" {
 		if _, err := r.guard.ParseURL(s.URL); err != nil {
-			get("url").fault("%s", refusal(err))
+			get("url").Fault("%s", refusal(err))
 		}
 	}
 	s.Filter = r.filter(get("filter"))
 	retry := get("retry")
-	rf := retry.fields("max_attempts", "base_delay_ms", "max_delay_ms")
-	s.Retry = Retry{MaxAttempts: rf("max_attempts").number(1, 100, 8), BaseDelay: ms(rf("base_delay_ms").number(1, day, 500)),
-		MaxDelay: ms(rf("max_delay_ms").number(1, day, 600_000))}
+	rf := retry.Fields("max_attempts", "base_delay_ms", "max_delay_ms")
+	s.Retry = Retry{MaxAttempts: rf("max_attempts").Number(1, 100, 8), BaseDelay: ms(rf("base_delay_ms").Number(1, day, 500)),
+		MaxDelay: ms(rf("max_delay_ms").Number(1, day, 600_000))}
 	if s.Retry.BaseDelay > s.Retry.MaxDelay {
-		retry.fault("base_delay_ms must not exceed max_delay_ms")
+		retry.Fault("base_delay_ms must not exceed max_delay_ms")
 	}
-	s.Timeout = ms(get("timeout_ms").number(100, 60_000, 30_000))
-	s.Enabled = get("enabled").flag(true)
+	s.Timeout = ms(get("timeout_ms").Number(100, 60_000, 30_000))
+	s.Enabled = get("enabled").Flag(true)
 	s.Schemas = schemas(get("schemas"))
 	s.Concurrency = concurrency(get("concurrency"))
 	return s
@@ -242,15 +209,15 @@ func (r *reader) subscriber(v value) Subscriber {
 
 func concurrency(v value) *int {
 	switch {
-	case !v.given():
+	case !v.Given():
 		return nil
-	case strings.EqualFold(v.node.Value, "adaptive"):
+	case strings.EqualFold(v.Node.Value, "adaptive"):
 		return new(0)
-	case v.node.Tag != "!!int":
-		v.fault("must be a number from 1 to 256, or adaptive")
+	case v.Node.Tag != "!!int":
+		v.Fault("must be a number from 1 to 256, or adaptive")
 		return nil
 	}
-	return new(v.number(1, 256, 0))
+	return new(v.Number(1, 256, 0))
 }
 
 const day = 24 * 60 * 60 * 1000 // milliseconds
@@ -258,35 +225,35 @@ const day = 24 * 60 * 60 * 1000 // milliseconds
 func ms(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 
 func schemas(v value) []int {
-	if !v.given() {
+	if !v.Given() {
 		return []int{1}
 	}
 	var out []int
-	for _, e := range v.list() {
-		n := e.number(1, 99, 0)
+	for _, e := range v.List() {
+		n := e.Number(1, 99, 0)
 		if n != 0 && slices.Contains(out, n) {
-			e.fault("is a duplicate")
+			e.Fault("is a duplicate")
 		}
 		out = append(out, n)
 	}
 	if len(out) == 0 {
-		v.fault("must name at least one major version, e.g. [1, 2]")
+		v.Fault("must name at least one major version, e.g. [1, 2]")
 	}
 	return out
 }
 
 func (r *reader) filter(v value) audit.Filter {
-	get := v.fields("labels", "severity_min", "blocked_rule_pattern")
-	f := audit.Filter{Labels: get("labels").texts(), RulePattern: get("blocked_rule_pattern").text()}
+	get := v.Fields("labels", "severity_min", "blocked_rule_pattern")
+	f := audit.Filter{Labels: get("labels").Texts(), RulePattern: get("blocked_rule_pattern").Text()}
 	for _, k := range sortedKeys(f.Labels) {
 		if err := audit.CheckLabel(k, f.Labels[k]); err != nil {
-			get("labels").fault("%s can never match: %s", k, err)
+			get("labels").Fault("%s can never match: %s", k, err)
 		}
 	}
-	if s := get("severity_min"); s.given() {
+	if s := get("severity_min"); s.Given() {
 		var err error
-		if f.SeverityMin, err = audit.ParseSeverity(strings.ToLower(parse.Trim(s.text()))); err != nil {
-			s.fault("%s", err)
+		if f.SeverityMin, err = audit.ParseSeverity(strings.ToLower(parse.Trim(s.Text()))); err != nil {
+			s.Fault("%s", err)
 		}
 	}
 	return f
@@ -307,14 +274,14 @@ func refusal(err error) string {
 }
 
 func (r *reader) relay(v value) Relay {
-	get := v.fields("instance_id", "subscriber_queue", "admin_token_env", "admin_token_file", "public_addresses_only")
-	out := Relay{InstanceID: get("instance_id").text(), SubscriberQueue: get("subscriber_queue").number(1, 1<<31-1, 10_000),
-		AdminToken: r.adminToken(v, get), PublicOnly: get("public_addresses_only").flag(false)}
-	if q := get("subscriber_queue"); q.given() {
+	get := v.Fields("instance_id", "subscriber_queue", "admin_token_env", "admin_token_file", "public_addresses_only")
+	out := Relay{InstanceID: get("instance_id").Text(), SubscriberQueue: get("subscriber_queue").Number(1, 1<<31-1, 10_000),
+		AdminToken: r.adminToken(v, get), PublicOnly: get("public_addresses_only").Flag(false)}
+	if q := get("subscriber_queue"); q.Given() {
 		r.warn(q, "has no effect: pending deliveries are stored in the database and never dropped")
 	}
 	if !name(out.InstanceID) {
-		get("instance_id").fault("must be at most 128 bytes of text without control characters")
+		get("instance_id").Fault("must be at most 128 bytes of text without control characters")
 	}
 	if out.InstanceID == "" {
 		out.InstanceID = hostName()
@@ -338,3 +305,6 @@ func (r Relay) Networks() []netip.Prefix {
 	}
 	return []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 }
+
+// sortedKeys is for messages that come in one order.
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

@@ -6,15 +6,16 @@ import (
 
 	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/core/yamlfile"
 )
 
 // signingSecret reads a subscriber's key. The key is raw bytes, and a subscriber that
 // reads the same file already verifies with them, so invisible ones only get a warning.
 func (r *reader) signingSecret(parent value, get func(string) value) Secret {
 	key, from := r.secret(parent, get, "secret", true), get("secret_env")
-	if !from.given() {
+	if !from.Given() {
 		from = get("secret_file")
-		key = bytes.TrimRight(key, trailingSpace)
+		key = bytes.TrimRight(key, yamlfile.TrailingSpace)
 	}
 	const effect = "these bytes are part of the signing key, so signatures do not match the visible text"
 	if enc := usertext.DetectEncoding(key); enc != usertext.UTF8 {
@@ -34,74 +35,26 @@ func (r *reader) adminToken(parent value, get func(string) value) Secret {
 	text, err := usertext.Decode(raw)
 	token := parse.Trim(string(text))
 	if err != nil {
-		parent.fault("the admin token cannot be read: %s", err)
+		parent.Fault("the admin token cannot be read: %s", err)
 	} else if token == "" {
-		parent.fault("the admin token contains only whitespace, which would leave the admin routes unprotected")
+		parent.Fault("the admin token contains only whitespace, which would leave the admin routes unprotected")
 	}
 	return Secret(token)
 }
 
-// trailingSpace is what the original relay removes from the end of a secret file.
-const trailingSpace = " \t\r\n"
-
-// secret reads what <stem>_env or <stem>_file name.
+// secret reads what <stem>_env or <stem>_file name, and notes it for change detection.
 func (r *reader) secret(parent value, get func(string) value, stem string, must bool) Secret {
-	env, file := get(stem+"_env"), get(stem+"_file")
-	switch {
-	case env.given() && file.given():
-		file.fault("conflicts with %s_env; set only one of them", stem)
-	case env.given():
-		return r.fromEnv(env)
-	case file.given():
-		return r.fromFile(file)
-	case must:
-		parent.d.fault(parent.node, join(parent.path, stem), "%s_env or %s_file is required", stem, stem)
-	}
-	return nil
-}
-
-func (r *reader) fromEnv(v value) Secret {
-	name := v.text()
-	if name == "" {
-		if v.node.Tag == "!!str" {
-			v.fault("must name an environment variable")
-		}
-		return nil
-	}
-	s, ok := r.env(name)
-	switch {
-	case !ok:
-		v.fault("names an environment variable that is not set")
-	case s == "":
-		v.fault("names an environment variable that is empty")
-	case len(s) > maxSecret:
-		v.fault("names an environment variable that is over %d bytes", maxSecret)
-	}
-	r.note([]byte(s))
-	return Secret(s)
-}
-
-func (r *reader) fromFile(v value) Secret {
-	path := v.text()
-	if path == "" {
-		if v.node.Tag == "!!str" {
-			v.fault("must name a file")
-		}
-		return nil
-	}
-	r.files = append(r.files, path)
-	b, err := readFile(path, maxSecretFile)
-	if err != nil {
-		v.fault("names a file that %s", err)
-		return nil
-	}
-	r.note(b)
-	switch n := len(bytes.TrimRight(b, trailingSpace)); {
-	case n == 0:
-		v.fault("names a file that is empty")
-		return nil
-	case n > maxSecret:
-		v.fault("names a file that is over %d bytes", maxSecret)
-	}
-	return Secret(b)
+	return yamlfile.Secrets{
+		Env: func(name string) (string, bool) {
+			s, ok := r.env(name)
+			r.note([]byte(s))
+			return s, ok
+		},
+		ReadFile: func(path string) ([]byte, error) {
+			r.files = append(r.files, path)
+			b, err := readFile(path, usertext.MaxSecret)
+			r.note(b)
+			return b, err
+		},
+	}.Read(parent, get, stem, must)
 }

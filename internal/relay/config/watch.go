@@ -121,8 +121,8 @@ func (w *watcher) follow(c *Config, err error) {
 	files := w.files
 	if c != nil {
 		files = c.files
-	} else if p, ok := errors.AsType[*Problems](err); ok && len(p.files) > 0 {
-		files = p.files
+	} else if p, ok := errors.AsType[*Problems](err); ok && len(p.Files) > 0 {
+		files = p.Files
 	}
 	if !slices.Equal(files, w.files) {
 		w.files = files

@@ -1,7 +1,10 @@
-package config
+// Package yamlfile reads configuration files in YAML or JSON. It collects every problem
+// with its line, and its messages quote no values.
+package yamlfile
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -29,7 +32,7 @@ type Problems struct {
 	File string
 	List []Problem
 
-	files []string // that were read, as far as it came
+	Files []string // read before the problems were found
 }
 
 func (p *Problems) Error() string {
@@ -49,10 +52,24 @@ func (p *Problems) Error() string {
 }
 
 const (
-	maxFile  = 4 << 20
 	maxNodes = 500_000 // of the document, aliases counted each time
 	maxDepth = 64
 )
+
+// SortByLine orders problems as they appear in the file.
+func SortByLine(list []Problem) {
+	slices.SortStableFunc(list, func(a, b Problem) int { return cmp.Compare(a.Line, b.Line) })
+}
+
+// Parse returns the root of a document, which is not given if the document is empty.
+// A path that ends in .json requires JSON. The error is *Problems.
+func Parse(path string, text []byte) (Value, error) {
+	root, bad := parseDocument(path, text)
+	if bad != nil {
+		return Value{}, &Problems{File: path, List: []Problem{*bad}}
+	}
+	return place(&decoder{}, root, ""), nil
+}
 
 // parseDocument reads a document into nodes that know their lines. JSON has its own
 // reader: YAML's trips over tabs.
@@ -68,7 +85,7 @@ func parseDocument(path string, text []byte) (*yaml.Node, *Problem) {
 	d := yaml.NewDecoder(bytes.NewReader(text))
 	switch err := d.Decode(&doc); {
 	case errors.Is(err, io.EOF):
-		return nil, &Problem{Message: "is empty; it needs sources and subscribers"}
+		return nil, nil
 	case err != nil:
 		return nil, syntax(err)
 	}
@@ -76,7 +93,7 @@ func parseDocument(path string, text []byte) (*yaml.Node, *Problem) {
 		return nil, &Problem{Message: "contains more than one document, or invalid text after the first"}
 	}
 	if len(doc.Content) == 0 {
-		return nil, &Problem{Message: "is empty; it needs sources and subscribers"}
+		return nil, nil
 	}
 	root := doc.Content[0]
 	if n := maxNodes; !bounded(root, &n, maxDepth) {
@@ -95,10 +112,10 @@ func atEnd(d *yaml.Decoder) bool {
 	}
 }
 
-// commentedValues warns about fields whose value looks cut short by an unquoted #.
-func commentedValues(n *yaml.Node) (warnings []Problem) {
+// CommentedValues warns about fields whose value looks cut short by an unquoted #.
+func CommentedValues(n *yaml.Node) (warnings []Problem) {
 	for i, child := range n.Content {
-		warnings = append(warnings, commentedValues(child)...)
+		warnings = append(warnings, CommentedValues(child)...)
 		if n.Kind != yaml.MappingNode || i%2 == 0 || child.Kind != yaml.ScalarNode || child.Style != 0 {
 			continue
 		}
