@@ -34,7 +34,7 @@ signal cancels them, and they are retried after a restart. SIGHUP reloads TLS fi
 			if file == "" {
 				file = c.env.getenv("SUREHOOK_CONFIG")
 			}
-			cfg, err := config.Load(config.Source{File: file, Environ: c.env.Environ, Flags: cc.Flags(), Warn: c.warn})
+			cfg, err := config.Load(config.Source{File: file, Environ: c.env.Environ, Flags: cc.Flags(), Warn: c.warn, ReadSources: true})
 			if err == nil {
 				err = app.CheckNotifyCommand(cfg)
 			}

@@ -100,7 +100,8 @@ type Config struct {
 	NotifyCommand string
 	NotifyURL     string
 
-	Sources []source.Config // from the sources file
+	SourcesFile string
+	Sources     []source.Config // from SourcesFile, if Source.ReadSources is set
 
 	SMTP             *mail.Server // nil: no email
 	SMTPPasswordFile string

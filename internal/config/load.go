@@ -41,6 +41,8 @@ type Source struct {
 	Warn func(string)
 	// OtherVariables are environment variables that the caller reads itself.
 	OtherVariables []string
+	// ReadSources loads the sources file. Only a server needs it and the secrets that it names.
+	ReadSources bool
 }
 
 // rawValue is the text of a setting and where it was given.
@@ -51,6 +53,7 @@ type loader struct {
 	Source
 	values   map[string]rawValue
 	problems Problems
+	unknown  []string // variables that start with Prefix and are not settings
 }
 
 // Load gathers the settings. The error is Problems, unless the file can't be
@@ -69,6 +72,12 @@ func Load(src Source) (Config, error) {
 	c := Default()
 	for _, o := range table {
 		l.apply(o, &c)
+	}
+	if src.ReadSources && c.SourcesFile != "" {
+		l.readSources(&c)
+	}
+	for _, name := range l.unknown {
+		l.warn("%s is not a setting and is ignored%s", name, didYouMean(closestVariable(name)))
 	}
 	for _, p := range together(&c) {
 		if !slices.ContainsFunc(l.problems, func(earlier Problem) bool { return earlier.Option == p.Option }) {
@@ -104,7 +113,7 @@ func (l *loader) readEnv() {
 				l.values[table[i].Name] = rawValue{text, name}
 			}
 		case !slices.Contains(commandVariables, name) && !slices.Contains(l.OtherVariables, name) && !serviceLink.MatchString(pair):
-			l.warn("%s is not a setting and is ignored%s", name, didYouMean(closestVariable(name)))
+			l.unknown = append(l.unknown, name)
 		}
 	}
 }

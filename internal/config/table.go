@@ -194,6 +194,9 @@ var options = []Option{
 	{Name: "notify-url", Value: "url", Secret: true, Help: "URL to POST a JSON notification to when an endpoint is disabled; the SSRF guard does not apply",
 		set: func(c *Config, v string) error { c.NotifyURL = v; _, err := httpURL(v); return err }},
 
+	{Name: "sources", Value: "file", Help: "YAML file that lists the brokers and inbound webhooks to take events from",
+		set: func(c *Config, v string) error { c.SourcesFile = v; return nil }},
+
 	{Name: "github-webhook-path", Default: "/providers/webhook/github", Value: "path", Help: "path that receives GitHub webhooks when a GitHub webhook secret is set",
 		set: func(c *Config, v string) error { c.GitHubWebhookPath = v; return hookPath(v) }},
 	{Name: "github-webhook-secret", Secret: true, EnvOnly: true, Help: "secret that enables and verifies GitHub webhooks; during rotation, put the new and old secrets on separate lines",

@@ -1,0 +1,46 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/surehook/surehook/internal/core/yamlfile"
+	"github.com/surehook/surehook/internal/source"
+)
+
+// readSources loads c.SourcesFile, and reports its mistakes with those of the settings.
+func (l *loader) readSources(c *Config) {
+	var err error
+	c.Sources, err = source.Load(c.SourcesFile, l.secretVariable)
+	if err == nil {
+		return
+	}
+	problems, ok := errors.AsType[*yamlfile.Problems](err)
+	if !ok {
+		l.refuse("sources", c.SourcesFile, err.Error())
+		return
+	}
+	for _, p := range problems.List {
+		from := c.SourcesFile
+		if p.Line > 0 {
+			from += fmt.Sprintf(" line %d", p.Line)
+		}
+		if p.Path != "" {
+			from += ": " + p.Path
+		}
+		l.refuse("sources", from, p.Message)
+	}
+}
+
+// secretVariable looks up a variable that the sources file names, which is then not an unknown setting.
+func (l *loader) secretVariable(name string) (string, bool) {
+	l.unknown = slices.DeleteFunc(l.unknown, func(other string) bool { return other == name })
+	for _, pair := range slices.Backward(l.Environ) {
+		if key, value, _ := strings.Cut(pair, "="); key == name {
+			return value, true
+		}
+	}
+	return "", false
+}

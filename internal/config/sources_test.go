@@ -1,0 +1,28 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestOnlyAServerNeedsTheSecretsOfSources(t *testing.T) {
+	path := file(t, "sources:\n  - {name: pay, type: webhook, provider: stripe, secret_env: SUREHOOK_PAY}\n")
+	src := Source{Environ: []string{"SUREHOOK_SOURCES=" + path}, Warn: func(text string) { t.Error(text) }}
+	if _, err := Load(src); err != nil {
+		t.Errorf("another command: %v", err)
+	}
+	src.ReadSources = true
+	_, err := Load(src)
+	if want := path + " line 2: sources[0].secret_env: names an environment variable that is not set"; !strings.Contains(fmt.Sprint(err), want) {
+		t.Errorf("got %v, want %s", err, want)
+	}
+	src.Environ = append(src.Environ, "SUREHOOK_PAY=whsec_x")
+	c, err := Load(src)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(c.Sources) != 1 || c.Sources[0].Webhook.Secrets[0] != "whsec_x" {
+		t.Errorf("%+v", c.Sources)
+	}
+}
