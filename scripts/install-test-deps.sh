@@ -54,6 +54,7 @@ find_missing() {
 		# apache2-bin has the server and its modules, and no service.
 		have apache2 /usr/sbin/apache2 || apt="$apt apache2-bin"
 		have rabbitmq-server /usr/lib/rabbitmq/bin/rabbitmq-server || apt="$apt rabbitmq-server"
+		have redis-server || apt="$apt redis-server"
 		have java || apt="$apt default-jre-headless"
 		have mvn || apt="$apt maven"
 		have curl || apt="$apt curl"
@@ -125,7 +126,7 @@ install_packages() {
 	as_root env DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends \
 		-o DPkg::Lock::Timeout=600 $apt || fail "apt-get install failed"
 	for package in $apt; do
-		case $package in nginx | pgbouncer | rabbitmq-server)
+		case $package in nginx | pgbouncer | rabbitmq-server | redis-server)
 			as_root update-rc.d "$package" disable || echo "warning: $package may start at the next boot" >&2 ;;
 		esac
 	done

@@ -3,12 +3,12 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 base=$1
-ruff=0.17.8 eslint=9.9.1
-tools=bin/tools/_ruff-$ruff-eslint-$eslint # the underscore hides Go files in npm packages from ./...
+ruff=0.17.8 mypy=2.5.0 eslint=9.9.1
+tools=bin/tools/_ruff-$ruff-mypy-$mypy-eslint-$eslint # the underscore hides Go files in npm packages from ./...
 
 if [ ! -e "$tools/.complete" ]; then
   python3 -m venv "$tools"
-  "$tools/bin/pip" install --quiet --disable-pip-version-check "ruff==$ruff"
+  "$tools/bin/pip" install --quiet --disable-pip-version-check "ruff==$ruff" "mypy==$mypy" --requirement examples/bridge/requirements.txt
   npm install --prefix "$tools" --ignore-scripts --no-audit --no-fund --loglevel=error "eslint@$eslint" "@eslint/js@$eslint" globals@15.9.0
   echo 'const { node, browser } = require("globals");
 module.exports = [require("@eslint/js").configs.recommended, { languageOptions: { globals: { ...node, ...browser } } }];' >"$tools/eslint.config.cjs"
@@ -17,4 +17,5 @@ fi
 
 added() { git diff --name-only --find-renames -l0 --diff-filter=A "$base" -- "$@"; }
 added '*.py' | xargs -r "$tools/bin/ruff" check --no-cache
+"$tools/bin/mypy" --strict --cache-dir "$tools/mypy-cache" examples/bridge
 added '*.js' '*.mjs' | xargs -r "$tools/node_modules/.bin/eslint" --config "$tools/eslint.config.cjs"

@@ -92,15 +92,19 @@ type node struct {
 	log  testkit.Buffer
 }
 
-// newNode starts a node with one source, named "in". An empty dsn means SQLite.
+// newNode starts a node with one source, named "in", or none if q is nil. An empty dsn means SQLite.
 func newNode(t *testing.T, dsn string, q queue, extra string) *node {
 	t.Helper()
 	dir := t.TempDir()
-	sources := filepath.Join(dir, "sources.yaml")
-	check(t, os.WriteFile(sources, []byte("sources:\n  - {name: in, "+q.source()+extra+"}\n"), 0o600))
 	n := &node{t: t, addr: testkit.FreeAddr(t)}
-	n.args = []string{"serve", "--listen", n.addr, "--data", filepath.Join(dir, "data"), "--sources", sources, "--allow-networks", "127.0.0.0/8"}
-	n.env = append(q.env(), "SUREHOOK_ADMIN_KEY="+adminKey, "SUREHOOK_MASTER_KEY="+strings.Repeat("A", 43)+"=")
+	n.args = []string{"serve", "--listen", n.addr, "--data", filepath.Join(dir, "data"), "--allow-networks", "127.0.0.0/8"}
+	n.env = []string{"SUREHOOK_ADMIN_KEY=" + adminKey, "SUREHOOK_MASTER_KEY=" + strings.Repeat("Ab1", 14) + "A="}
+	if q != nil {
+		sources := filepath.Join(dir, "sources.yaml")
+		check(t, os.WriteFile(sources, []byte("sources:\n  - {name: in, "+q.source()+extra+"}\n"), 0o600))
+		n.args = append(n.args, "--sources", sources)
+		n.env = append(n.env, q.env()...)
+	}
 	if dsn != "" {
 		n.env = append(n.env, "SUREHOOK_DATABASE="+dsn)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"net/url"
 	"os"
 	"slices"
 	"strconv"
@@ -29,6 +30,7 @@ func testBroker(t *testing.T, s server, crashes crashTest) {
 	t.Run("formats", func(t *testing.T) { testFormats(t, s.newQueue(t, "formats")) })
 	t.Run("transform", func(t *testing.T) { testTransform(t, s.newQueue(t, "transform")) })
 	t.Run("two nodes", func(t *testing.T) { testTwoNodes(t, s.newQueue(t, "shared")) })
+	t.Run("store outage", func(t *testing.T) { testStoreOutage(t, s.newQueue(t, "outage")) })
 	t.Run("crashes", func(t *testing.T) { testCrashes(t, s, crashes) })
 }
 
@@ -123,6 +125,27 @@ func testTwoNodes(t *testing.T, q queue) {
 	q.send(t, numbered(60, 120)...)
 	r.await(t, 120)
 	expectOneEventEach(t, second, r, 120, false)
+}
+
+func testStoreOutage(t *testing.T, q queue) {
+	dsn, err := url.Parse(enginetest.Database(t))
+	check(t, err)
+	database := newProxy(t, dsn.Host)
+	dsn.Host = database.addr
+	n := newNode(t, dsn.String(), q, "")
+	r := n.subscribe()
+	n.await("state", "running")
+	database.down.Store(true)
+	database.cut()
+	q.send(t, numbered(0, 20)...)
+	testkit.WaitFor(t, patience, "the source to block", func() bool { return strings.Contains(n.log.String(), "cannot store a source's messages") })
+	database.down.Store(false)
+	r.await(t, 20)
+	n.await("state", "running")
+	expectOneEventEach(t, n, r, 20, false)
+	if listed := n.call(http.MethodGet, "/v1/sources/in/refusals", "").Get("items").Array(); len(listed) > 0 {
+		t.Errorf("refused: %v", listed)
+	}
 }
 
 // testCrashes kills the node repeatedly, and restarts the broker once, while messages are consumed.

@@ -1,0 +1,81 @@
+package service
+
+import (
+	"context"
+	"math/rand/v2"
+	"strconv"
+	"testing"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
+)
+
+// unreliableStore fails some appends, before or after the commit.
+type unreliableStore struct {
+	surehook.Store
+	random *rand.Rand
+}
+
+func (s *unreliableStore) Append(ctx context.Context, version int64, items []surehook.Append) ([]surehook.Appended, error) {
+	switch s.random.IntN(4) {
+	case 0:
+		return nil, surehook.Errorf(surehook.Internal, "refused")
+	case 1:
+		_, err := s.Store.Append(ctx, version, items)
+		return nil, surehook.Errorf(surehook.Unavailable, "outcome unknown").WithCause(err)
+	}
+	return s.Store.Append(ctx, version, items)
+}
+
+func TestSourceEventsSurviveStoreFailuresInOrder(t *testing.T) {
+	for seed := range uint64(10) {
+		random := rand.New(rand.NewPCG(seed, 34))
+		store := &unreliableStore{Store: enginetest.SQLite(t), random: random}
+		s := New(Options{Engine: enginetest.Start(t, engine.Options{Store: store})})
+		events := make([]SourceEvent, 40)
+		bad := make([]bool, len(events))
+		for i := range events {
+			ev := surehook.Event{ID: SourceEventID("in", strconv.Itoa(i)), Type: "count", Owner: "o", Data: []byte(`{}`)}
+			switch random.IntN(8) {
+			case 0:
+				ev.Type = "not a type"
+			case 1:
+				ev.Tenant = "globex"
+			}
+			bad[i] = ev.Type != "count" || ev.Tenant != ""
+			events[i] = SourceEvent{Event: ev, Redelivery: true}
+		}
+		var results []SourceResult
+		for len(results) < len(events) {
+			rest := events[len(results):]
+			more, _ := s.PublishFromSource(t.Context(), "acme", rest[:1+random.IntN(len(rest))]) // the loop repeats what failed
+			results = append(results, more...)
+		}
+		var sequence int64
+		for i, r := range results {
+			if (r.Refusal != nil) != bad[i] {
+				t.Fatalf("seed %d: event %d has the refusal %v", seed, i, r.Refusal)
+			}
+			if bad[i] {
+				continue
+			}
+			sequence++
+			if got := must(store.Event(t.Context(), new("acme"), events[i].Event.ID)).Sequence; got != sequence {
+				t.Fatalf("seed %d: event %d has the sequence number %d, want %d", seed, i, got, sequence)
+			}
+		}
+		s.Close(t.Context())
+	}
+}
+
+func TestOtherContentIsADuplicateOnlyForARedelivery(t *testing.T) {
+	s := newService(t, RequestLimits{})
+	event := func(data string, redelivery bool) SourceEvent {
+		return SourceEvent{Event: surehook.Event{ID: "same", Type: "count", Data: []byte(data)}, Redelivery: redelivery}
+	}
+	results := must(s.PublishFromSource(t.Context(), "", []SourceEvent{event("1", true), event("2", true), event("3", false)}))
+	if results[0] != (SourceResult{}) || results[1] != (SourceResult{Duplicate: true}) || results[2].Refusal == nil {
+		t.Errorf("results: %+v", results)
+	}
+}
