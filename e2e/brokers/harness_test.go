@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -30,6 +31,8 @@ const patience = 3 * time.Minute
 const adminKey = "whk_test_0123456789abcdef0123456789abcdef0123456789"
 
 var binary string
+
+var deliveryLines = regexp.MustCompile(`.*"msg":"delivered".*\n`)
 
 func TestMain(m *testing.M) {
 	flag.Parse()
@@ -111,7 +114,7 @@ func newNode(t *testing.T, dsn string, q queue, extra string) *node {
 	t.Cleanup(func() {
 		n.kill()
 		if t.Failed() {
-			log := n.log.String()
+			log := deliveryLines.ReplaceAllString(n.log.String(), "")
 			t.Log(log[max(len(log)-4000, 0):])
 		}
 	})

@@ -179,7 +179,7 @@ func expectOneEventEach(t *testing.T, n *node, r *receiver, messages int, ordere
 	for path := "/v1/events?limit=200"; ; {
 		page := n.call(http.MethodGet, path, "")
 		stored += len(page.Get("items").Array())
-		next := page.Get("next_cursor")
+		next := page.Get("next")
 		if next.Type != gjson.String {
 			break
 		}
