@@ -88,6 +88,8 @@ var Tables = []Table{
 	table("mail_endpoints", of(Int, "endpoint_key", "pending_since"), of(Text, "tenant", "state", "reported", "latest", "disabling"), of(Int32, "priority")),
 	table("mail_budgets", of(Text, "tenant"), of(Int, "full_at")),
 	table("mail_messages", of(Text, "id", "tenant", "recipient", "digest"), of(Int, "created_at", "due"), of(Int32, "attempts"), of(Bool, "rejected"), of(Said, "error")),
+	table("source_totals", of(Text, "name", "type", "tenant", "last_error"), of(Int, "accepted", "duplicate", "refused", "skipped", "last_message_at", "last_error_at", "seen_at")),
+	table("source_refusals", of(Text, "source", "tenant", "digest", "place", "reason"), of(Int, "key", "size", "created_at"), of(Bytes, "body")),
 	table("owners", of(Text, "tenant", "owner"), of(Int, "last")),
 	table("events", of(Key, "key"), of(Text, "tenant", "id", "type", "identity", "owner"), of(Int, "sequence"), of(List, "subjects"),
 		of(Int, "occurred_at", "deliver_at", "canceled_at"), of(Moment, "created_at"), of(Text, "trace", "about", "partner", "alias", "api_version", "message", "request_key"), of(MayBytes, "data")),

@@ -2,8 +2,14 @@ package source
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"strings"
 	"sync"
 	"time"
+
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // State is what a source is doing on one node.
@@ -15,15 +21,22 @@ const (
 	Running      State = "running"      // it is consuming, or listening for requests
 	Disconnected State = "disconnected" // the broker is unreachable or refuses it
 	Blocked      State = "blocked"      // it holds messages that cannot be stored yet
+	Stopped      State = "stopped"      // no node runs it
+)
+
+// ActiveStates lists the states on a running node. A source has the last of its nodes' states.
+var ActiveStates = []State{Connecting, Running, Disconnected, Blocked}
+
+// The limits of a source's list of refusals.
+const (
+	MaxRefusals     = 1000
+	MaxRefusalBody  = 4 << 10
+	MaxRefusalAge   = 7 * 24 * time.Hour
+	maxStatusString = 1 << 10 // bytes of a position, a reason, an error or a warning
 )
 
 // Counts are numbers of messages by result.
-type Counts struct {
-	Accepted  int64
-	Duplicate int64
-	Refused   int64
-	Skipped   int64 // the transform returned null
-}
+type Counts = storage.SourceCounts
 
 // Refusal is a message that can never become an event.
 type Refusal struct {
@@ -34,26 +47,26 @@ type Refusal struct {
 
 // Status tracks one source on this node. It is safe for concurrent use.
 type Status struct {
-	mu          sync.Mutex
-	state       State
-	lastError   string
-	lastErrorAt time.Time
-	warning     string
-	lag         int64 // negative if unknown
-	counts      Counts
+	store storage.Sources // nil: refusals are only counted
+
+	mu     sync.Mutex
+	report storage.SourceReport
+	listed int64 // refusals that the store has counted for this node
 }
 
-// NewStatus returns the status of a source that has not started.
-func NewStatus() *Status { return &Status{state: Connecting, lag: -1} }
+// NewStatus returns a status that is not stored. A server gets its statuses from a Tracker.
+func NewStatus() *Status {
+	return &Status{report: storage.SourceReport{Node: storage.SourceNode{State: string(Connecting), Lag: -1}}}
+}
 
 // Set changes the state. An error, which must not contain a secret, becomes the last error.
 func (s *Status) Set(state State, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.state = state
+	s.report.Node.State = string(state)
 	if err != nil {
-		s.lastError = err.Error()
-		s.lastErrorAt = time.Now()
+		s.report.LastError = storable(err.Error())
+		s.report.LastErrorAt = time.Now()
 	}
 }
 
@@ -61,28 +74,80 @@ func (s *Status) Set(state State, err error) {
 func (s *Status) Warn(text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.warning = text
+	s.report.Node.Warning = storable(text)
 }
 
 // SetLag reports how many messages wait in the broker. A negative number means unknown.
 func (s *Status) SetLag(messages int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lag = messages
+	s.report.Node.Lag = messages
 }
 
-// Count adds to the counts.
+// Count adds to the counts. Refusals that are only counted may come from anyone, so they
+// do not change the time of the last message.
 func (s *Status) Count(c Counts) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.counts.Accepted += c.Accepted
-	s.counts.Duplicate += c.Duplicate
-	s.counts.Refused += c.Refused
-	s.counts.Skipped += c.Skipped
+	s.report.Node.Counts = s.report.Node.Counts.Plus(c)
+	if c.Accepted+c.Duplicate+c.Skipped > 0 {
+		s.report.LastMessageAt = time.Now()
+	}
 }
 
 // Refuse durably lists bad messages, and counts those that were not listed before.
-func (s *Status) Refuse(_ context.Context, refusals []Refusal) error {
-	s.Count(Counts{Refused: int64(len(refusals))})
+func (s *Status) Refuse(ctx context.Context, refusals []Refusal) error {
+	if s.store == nil {
+		s.Count(Counts{Refused: int64(len(refusals))})
+		return nil
+	}
+	rows := make([]storage.SourceRefusal, len(refusals))
+	for i, r := range refusals {
+		digest := sha256.Sum256(fmt.Appendf(nil, "%x %s", sha256.Sum256(r.Body), r.Position))
+		rows[i] = storage.SourceRefusal{
+			Digest:   hex.EncodeToString(digest[:16]),
+			Position: storable(r.Position),
+			Reason:   storable(r.Reason),
+			Body:     r.Body[:min(len(r.Body), MaxRefusalBody)],
+			Size:     int64(len(r.Body)),
+		}
+	}
+	added, err := s.store.Refuse(ctx, s.snapshot().SourceID, rows, MaxRefusals)
+	if err != nil {
+		return fmt.Errorf("listing refused messages: %w", err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.listed += added
+	s.report.LastMessageAt = time.Now()
 	return nil
+}
+
+// Local returns the state, the lag (negative if unknown) and the counts since this process started.
+func (s *Status) Local() (State, int64, Counts) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	node := &s.report.Node
+	return State(node.State), node.Lag, node.Counts.Plus(Counts{Refused: s.listed})
+}
+
+func (s *Status) snapshot() storage.SourceReport {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.report
+}
+
+func (s *Status) markReported(c Counts) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.report.Reported = c
+}
+
+// storable shortens a text and replaces the bytes that PostgreSQL refuses. A text that
+// cannot be stored would block the source.
+func storable(text string) string {
+	if len(text) > maxStatusString {
+		text = text[:maxStatusString] + "…"
+	}
+	return strings.ToValidUTF8(strings.ReplaceAll(text, "\x00", "\uFFFD"), "\uFFFD")
 }

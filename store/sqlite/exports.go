@@ -59,6 +59,8 @@ var exports = map[string]export{
 	"mail_endpoints":      {from: `mail_endpoints x`, order: []string{`x.endpoint_key`}},
 	"mail_budgets":        {from: `mail_budgets x`, order: []string{`x.tenant`}},
 	"mail_messages":       {from: `mail_messages x`, order: []string{`x.id`}},
+	"source_totals":       {from: `source_totals x`, order: []string{`x.name`}},
+	"source_refusals":     {from: `source_refusals x`, order: []string{`x.source`, `x.key`}},
 	"partner_changes": {from: `tenants x`, where: `x.partner <> ''`, order: []string{`x.id`},
 		as: map[string]string{"tenant": `x.id`, "changed": `(SELECT value FROM counters WHERE name = 'config')`}},
 	"events": {from: `events x`, order: []string{`x.key`},

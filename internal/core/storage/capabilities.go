@@ -25,6 +25,7 @@ type Capabilities struct {
 	DeadLetters  DeadLetterScanner
 	Mail         MailQueue
 	Schedule     Schedule
+	Sources      Sources
 	TenantIndex  TenantIndex
 	Credentials  *credential.Store
 	// EventTenants returns some of the tenants that have an event with an ID.

@@ -16,6 +16,7 @@ func Capabilities(db DB) storage.Capabilities {
 		DeadLetters:   deadLetterScanner{db},
 		Mail:          mailQueue{db},
 		Schedule:      schedule{db},
+		Sources:       eventSources{db},
 		TenantIndex:   tenantIndex{db},
 		ExtraAttempts: true,
 	}

@@ -1,0 +1,91 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// Summary is a source's status on all nodes.
+type Summary struct {
+	storage.SourceTotals
+	State   State
+	Warning string
+	Lag     int64 // negative if unknown
+	Nodes   []NodeState
+}
+
+// NodeState is a source's state on one running node.
+type NodeState struct {
+	Name  string
+	State State
+	Here  bool // it is this node
+}
+
+// List returns the sources of all nodes, ordered by name. This node's figures are
+// current, and those of other nodes are about a second old.
+func (t *Tracker) List(ctx context.Context) ([]*Summary, error) {
+	own := make(map[string]storage.SourceReport, len(t.statuses))
+	for name, s := range t.statuses {
+		own[name] = s.snapshot()
+	}
+	totals, nodes, err := t.opt.Store.List(ctx, nodeTimeout)
+	if err != nil {
+		return nil, fmt.Errorf("reading the status of sources: %w", err)
+	}
+	summaries := map[string]*Summary{}
+	for _, r := range own {
+		summaries[r.Name] = &Summary{State: Stopped, Lag: -1}
+	}
+	for _, total := range totals {
+		summaries[total.Name] = &Summary{SourceTotals: total, State: Stopped, Lag: -1}
+	}
+	for _, n := range nodes {
+		r, ours := own[n.Source]
+		switch s := summaries[n.Source]; {
+		case ours && n.ID == t.node:
+			r.Reported = n.Counts // the part that these totals include
+			own[n.Source] = r
+		case s != nil && t.opt.Shared && !n.Silent:
+			s.addNode(&n, false)
+		}
+	}
+	for name, r := range own {
+		summaries[name].addOwn(&r)
+	}
+	return slices.SortedFunc(maps.Values(summaries), func(a, b *Summary) int { return cmp.Compare(a.Name, b.Name) }), nil
+}
+
+func (s *Summary) addNode(n *storage.SourceNode, here bool) {
+	state := State(n.State)
+	if state == Stopped {
+		return
+	}
+	s.Nodes = append(s.Nodes, NodeState{Name: n.Name, State: state, Here: here})
+	if slices.Index(ActiveStates, state) > slices.Index(ActiveStates, s.State) {
+		s.State = state
+	}
+	s.Warning = cmp.Or(n.Warning, s.Warning)
+	s.Lag = max(s.Lag, n.Lag)
+}
+
+// addOwn adds what this node has not stored yet.
+func (s *Summary) addOwn(r *storage.SourceReport) {
+	s.SourceID = r.SourceID
+	s.Counts = s.Counts.Plus(r.Node.Counts.Minus(r.Reported))
+	if r.LastMessageAt.After(s.LastMessageAt) {
+		s.LastMessageAt = r.LastMessageAt
+	}
+	if r.LastErrorAt.After(s.LastErrorAt) {
+		s.LastError = r.LastError
+		s.LastErrorAt = r.LastErrorAt
+	}
+	s.addNode(&r.Node, true)
+	if r.Node.Lag >= 0 { // every node measures the whole source's lag, and ours is the freshest
+		s.Lag = r.Node.Lag
+	}
+}

@@ -1,0 +1,162 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+	"os"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+const (
+	flushInterval     = time.Second
+	heartbeatInterval = 10 * time.Second // of a report without changes
+	nodeTimeout       = 3 * heartbeatInterval
+	expiryInterval    = 10 * time.Minute
+	keepNodes         = time.Hour
+	// keepSources is how long a source stays listed after its last node has stopped.
+	keepSources = MaxRefusalAge
+)
+
+// TrackerOptions configures a Tracker.
+type TrackerOptions struct {
+	Sources []Config
+	Store   storage.Sources
+	Shared  bool          // whether other nodes can use the store
+	Retain  time.Duration // of events, which refusals do not outlast; 0 is forever
+	Logger  *slog.Logger
+}
+
+// Tracker shares the status of this node's sources through the store, and reads that of all nodes.
+type Tracker struct {
+	opt        TrackerOptions
+	node       string
+	refusalAge time.Duration
+	statuses   map[string]*Status
+	stored     map[string]storage.SourceReport // the last successful reports
+
+	cancel context.CancelFunc
+	done   chan struct{}
+}
+
+// NewTracker returns a tracker that writes no status before Start.
+func NewTracker(opt TrackerOptions) *Tracker {
+	t := &Tracker{
+		opt:        opt,
+		node:       rand.Text(),
+		refusalAge: min(MaxRefusalAge, cmp.Or(opt.Retain, MaxRefusalAge)),
+		statuses:   make(map[string]*Status, len(opt.Sources)),
+		stored:     map[string]storage.SourceReport{},
+	}
+	host, _ := os.Hostname() // the name is only displayed
+	for _, c := range opt.Sources {
+		s := NewStatus()
+		s.store = opt.Store
+		s.report.SourceID = storage.SourceID{Name: c.Name, Type: c.Type, Tenant: c.Tenant}
+		s.report.Node.Source = c.Name
+		s.report.Node.ID = t.node
+		s.report.Node.Name = storable(host)
+		t.statuses[c.Name] = s
+	}
+	return t
+}
+
+// Statuses returns the status of each of this node's sources, by name. The map must not be changed.
+func (t *Tracker) Statuses() map[string]*Status { return t.statuses }
+
+// Start reports in the background until Stop. A node without sources runs it too, to
+// expire the rows of sources that were removed.
+func (t *Tracker) Start(ctx context.Context) {
+	ctx, t.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	t.done = make(chan struct{})
+	go t.run(ctx)
+}
+
+// Stop stores the last counts, and removes this node from its sources. Stop the sources first.
+func (t *Tracker) Stop(ctx context.Context) {
+	t.cancel()
+	select {
+	case <-t.done:
+	case <-ctx.Done():
+		return
+	}
+	for _, s := range t.statuses {
+		s.Set(Stopped, nil)
+	}
+	if err := t.flush(ctx, false); err != nil {
+		t.opt.Logger.Warn("cannot store the last counts of sources", "error", err)
+	}
+}
+
+func (t *Tracker) run(ctx context.Context) {
+	defer close(t.done)
+	interval := flushInterval
+	if len(t.statuses) == 0 {
+		interval = expiryInterval
+	}
+	tick := time.NewTicker(interval)
+	defer tick.Stop()
+	var heartbeat, expiry schedule
+	for failing := false; ; {
+		err := t.flush(ctx, heartbeat.due(heartbeatInterval))
+		if err == nil && expiry.due(expiryInterval) { // after the flush, which renews this node's sources
+			err = t.opt.Store.Expire(ctx, storage.SourceRetention{Sources: keepSources, Nodes: keepNodes, Refusals: t.refusalAge})
+		}
+		if err != nil && !failing && ctx.Err() == nil {
+			t.opt.Logger.Warn("cannot store the status of sources; retrying", "error", err)
+		}
+		failing = err != nil
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// schedule spaces the runs of a task. The first is due at once.
+type schedule struct{ last time.Time }
+
+func (s *schedule) due(interval time.Duration) bool {
+	if time.Since(s.last) < interval-flushInterval/2 { // ticks are not exact
+		return false
+	}
+	s.last = time.Now()
+	return true
+}
+
+// flush stores the statuses that have changed, or all of them, in one transaction.
+func (t *Tracker) flush(ctx context.Context, all bool) error {
+	var reports []storage.SourceReport
+	for name, s := range t.statuses {
+		if r := s.snapshot(); all || r != t.stored[name] {
+			reports = append(reports, r)
+		}
+	}
+	if len(reports) == 0 {
+		return nil
+	}
+	if err := t.opt.Store.Report(ctx, reports); err != nil {
+		return err
+	}
+	for _, r := range reports {
+		r.Reported = r.Node.Counts
+		t.stored[r.Name] = r
+		t.statuses[r.Name].markReported(r.Reported)
+	}
+	return nil
+}
+
+// Refusals returns a page of a source's refusals, newest first.
+func (t *Tracker) Refusals(ctx context.Context, name string, p surehook.Page) ([]storage.SourceRefusal, error) {
+	refusals, err := t.opt.Store.Refusals(ctx, name, t.refusalAge, p)
+	if err != nil {
+		return nil, fmt.Errorf("reading refused messages: %w", err)
+	}
+	return refusals, nil
+}

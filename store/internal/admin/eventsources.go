@@ -1,0 +1,177 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// eventSources implements storage.Sources.
+type eventSources struct{ db DB }
+
+func sourceCountColumns(c *storage.SourceCounts) columns {
+	return columns{{"accepted", &c.Accepted}, {"duplicate", &c.Duplicate}, {"refused", &c.Refused}, {"skipped", &c.Skipped}}
+}
+
+// seenSourceNode is a row of source_nodes.
+type seenSourceNode struct {
+	storage.SourceNode
+	seenAt time.Time
+}
+
+var (
+	sourceTotals = source[storage.SourceTotals]{from: `source_totals`, columns: func(t *storage.SourceTotals) columns {
+		return append(sourceCountColumns(&t.Counts), columns{
+			{"name", &t.Name}, {"type", &t.Type}, {"tenant", &t.Tenant},
+			{"last_message_at", &t.LastMessageAt}, {"last_error", &t.LastError}, {"last_error_at", &t.LastErrorAt},
+		}...)
+	}}
+	sourceNodes = source[seenSourceNode]{from: `source_nodes`, columns: func(n *seenSourceNode) columns {
+		return append(sourceCountColumns(&n.Counts), columns{
+			{"source", &n.Source}, {"node", &n.ID}, {"name", &n.Name}, {"state", &n.State},
+			{"warning", &n.Warning}, {"lag", &n.Lag}, {"seen_at", &n.seenAt},
+		}...)
+	}}
+	sourceRefusals = source[storage.SourceRefusal]{from: `source_refusals`, columns: func(r *storage.SourceRefusal) columns {
+		return columns{
+			{"key", &r.Key}, {"digest", &r.Digest}, {"place", &r.Position}, {"reason", &r.Reason},
+			{"body", &r.Body}, {"size", &r.Size}, {"created_at", &r.CreatedAt},
+		}
+	}}
+)
+
+// lockSource creates or updates a source's row, which locks it.
+func lockSource(tx Tx, id storage.SourceID) error {
+	_, err := tx.Exec(`INSERT INTO surehook.source_totals (name, type, tenant, seen_at) VALUES ($1, $2, $3, surehook.clock())
+		ON CONFLICT (name) DO UPDATE SET type = excluded.type, tenant = excluded.tenant, seen_at = excluded.seen_at`, id.Name, id.Type, id.Tenant)
+	return err
+}
+
+func (s eventSources) Report(ctx context.Context, reports []storage.SourceReport) error {
+	// All nodes lock sources in the same order.
+	sorted := slices.SortedFunc(slices.Values(reports), func(a, b storage.SourceReport) int { return cmp.Compare(a.Name, b.Name) })
+	return s.db.Write(ctx, func(tx Tx) error {
+		for i := range sorted {
+			if err := reportSource(tx, &sorted[i]); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func reportSource(tx Tx, r *storage.SourceReport) error {
+	if err := lockSource(tx, r.SourceID); err != nil {
+		return err
+	}
+	previous, err := sourceNodes.query(tx, `DELETE FROM surehook.source_nodes WHERE source = $1 AND node = $2 RETURNING `+sourceNodes.names(), r.Name, r.Node.ID)
+	if err != nil {
+		return err
+	}
+	added := r.Node.Counts.Minus(r.Reported)
+	if len(previous) > 0 {
+		added = r.Node.Counts.Minus(previous[0].Counts)
+	}
+	row := seenSourceNode{SourceNode: r.Node}
+	if row.seenAt, err = tx.Now(); err != nil {
+		return err
+	}
+	if _, err := sourceNodes.columns(&row).insert(tx, sourceNodes.from, `DO NOTHING`); err != nil {
+		return err
+	}
+	_, err = tx.Exec(`UPDATE surehook.source_totals SET
+		accepted = accepted + $2, duplicate = duplicate + $3, refused = refused + $4, skipped = skipped + $5,
+		last_message_at = CASE WHEN last_message_at < $6 THEN $6 ELSE last_message_at END,
+		last_error = CASE WHEN last_error_at <= $7 THEN $8 ELSE last_error END,
+		last_error_at = CASE WHEN last_error_at <= $7 THEN $7 ELSE last_error_at END
+		WHERE name = $1`, r.Name, added.Accepted, added.Duplicate, added.Refused, added.Skipped, r.LastMessageAt, r.LastErrorAt, r.LastError)
+	return err
+}
+
+func (s eventSources) List(ctx context.Context, nodeTimeout time.Duration) (totals []storage.SourceTotals, nodes []storage.SourceNode, err error) {
+	err = s.db.Read(ctx, func(tx Tx) error {
+		nodes = nil
+		if totals, err = values(sourceTotals.all(tx, `ORDER BY name`)); err != nil {
+			return err
+		}
+		if len(totals) == 0 {
+			return nil
+		}
+		now, err := tx.Now()
+		if err != nil {
+			return err
+		}
+		rows, err := sourceNodes.all(tx, `ORDER BY name, node`)
+		for _, row := range rows {
+			row.Silent = now.Sub(row.seenAt) > nodeTimeout
+			nodes = append(nodes, row.SourceNode)
+		}
+		return err
+	})
+	return totals, nodes, err
+}
+
+func (s eventSources) Refuse(ctx context.Context, id storage.SourceID, refusals []storage.SourceRefusal, keep int) (added int64, err error) {
+	err = s.db.Write(ctx, func(tx Tx) error {
+		added = 0
+		if err := lockSource(tx, id); err != nil {
+			return err
+		}
+		// Keys number a source's refusals. The count only grows, so it exceeds every earlier key.
+		last, err := scalar[int64](tx, "source", `SELECT refused FROM surehook.source_totals WHERE name = $1`, id.Name)
+		if err != nil {
+			return err
+		}
+		for _, r := range refusals {
+			n, err := tx.Exec(`INSERT INTO surehook.source_refusals (source, key, tenant, digest, place, reason, body, size, created_at)
+				VALUES ($1, $2, $3, $4, $5, $6, $7, $8, surehook.clock()) ON CONFLICT (source, digest) DO NOTHING`,
+				id.Name, last+added+1, id.Tenant, r.Digest, r.Position, r.Reason, orEmpty(r.Body), r.Size)
+			if err != nil {
+				return err
+			}
+			added += n
+		}
+		if _, err := tx.Exec(`UPDATE surehook.source_totals SET refused = refused + $2 WHERE name = $1`, id.Name, added); err != nil {
+			return err
+		}
+		_, err = tx.Exec(`DELETE FROM surehook.source_refusals WHERE source = $1
+			AND key <= (SELECT key FROM surehook.source_refusals WHERE source = $1 ORDER BY key DESC LIMIT 1 OFFSET $2)`, id.Name, keep)
+		return err
+	})
+	return added, err
+}
+
+func (s eventSources) Refusals(ctx context.Context, name string, maxAge time.Duration, p surehook.Page) ([]storage.SourceRefusal, error) {
+	var q Query
+	q.Add(`source = ? AND created_at > surehook.clock() - ?`, name, maxAge.Milliseconds())
+	return values(sourceRefusals.page(ctx, s.db, q, `key`, p))
+}
+
+func (s eventSources) EraseRefusals(ctx context.Context, tenant string) error {
+	return exec(ctx, s.db, `DELETE FROM surehook.source_refusals WHERE tenant = $1 AND tenant <> ''`, tenant)
+}
+
+func (s eventSources) Expire(ctx context.Context, keep storage.SourceRetention) error {
+	known, err := sourceTotals.list(ctx, s.db, `LIMIT 1`) // spares a store without sources a write
+	if err != nil {
+		return err
+	}
+	if len(known) == 0 {
+		return nil
+	}
+	return s.db.Write(ctx, func(tx Tx) error {
+		if _, err := tx.Exec(`DELETE FROM surehook.source_totals WHERE seen_at <= surehook.clock() - $1`, keep.Sources.Milliseconds()); err != nil {
+			return err
+		}
+		if _, err := tx.Exec(`DELETE FROM surehook.source_nodes WHERE seen_at <= surehook.clock() - $1`, keep.Nodes.Milliseconds()); err != nil {
+			return err
+		}
+		_, err := tx.Exec(`DELETE FROM surehook.source_refusals WHERE created_at <= surehook.clock() - $1
+			OR source NOT IN (SELECT name FROM surehook.source_totals)`, keep.Refusals.Milliseconds())
+		return err
+	})
+}
