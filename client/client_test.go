@@ -36,7 +36,7 @@ type server struct {
 func start(t *testing.T) (*server, *client.Client) {
 	t.Helper()
 	e := enginetest.Start(t, engine.Options{AllowNetworks: enginetest.Loopback()})
-	s := &server{api: api.New(api.Options{Engine: e, Version: "test"}), seen: map[string]bool{}, docs: http.NewServeMux()}
+	s := &server{api: api.New(api.Options{Engine: e, Version: "test", Sources: enginetest.Sources(t, e, "{")}), seen: map[string]bool{}, docs: http.NewServeMux()}
 	s.Server = httptest.NewServer(s)
 	t.Cleanup(s.Close)
 	if _, _, err := api.EnsureAdminKey(t.Context(), e, key); err != nil {
@@ -177,6 +177,12 @@ func reads(t *testing.T, c *client.Client, hook, ev string) {
 	}
 	if n := must[[]client.Node](t)(c.Nodes(ctx)); len(n) != 1 || !n[0].Here || !n[0].Delivers {
 		t.Errorf("%+v", n)
+	}
+	if s := must[[]client.Source](t)(c.Sources(ctx)); len(s) != 1 || s[0].Refused != 1 || s[0].Lag != nil {
+		t.Errorf("%+v", s)
+	}
+	if r := collect(t, c.SourceRefusals(ctx, "orders", client.Page{})); len(r) != 1 || *r[0].Body != "{" {
+		t.Errorf("%+v", r)
 	}
 	must[[]client.Lane](t)(c.Lanes(ctx)) // a node that has nothing to do has none
 	if u := must[client.CheckedURL](t)(c.CheckURL(ctx, "ftp://example.com")); u.Allowed || u.Reason == "" {

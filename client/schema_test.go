@@ -37,6 +37,8 @@ var schemasOf = map[reflect.Type]string{
 	reflect.TypeFor[client.Key]():              "KeyCreated",
 	reflect.TypeFor[client.KeyInput]():         "KeyInput",
 	reflect.TypeFor[client.Lane]():             "LaneView LaneOutBody",
+	reflect.TypeFor[client.Source]():           "SourceView",
+	reflect.TypeFor[client.SourceRefusal]():    "SourceRefusalView",
 	reflect.TypeFor[client.Node]():             "NodeView",
 	reflect.TypeFor[client.Overview]():         "OverviewOutBody",
 	reflect.TypeFor[client.Partner]():          "PartnerView",

@@ -16,6 +16,7 @@ import (
 
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/apptest"
 )
@@ -111,7 +112,9 @@ func TestDashboardExpressions(t *testing.T) {
 // exposition returns the /metrics response of a new server.
 func exposition(t *testing.T) string {
 	t.Helper()
-	a := apptest.Start(t, config.Default(), app.Options{})
+	cfg := config.Default()
+	cfg.Sources = []source.Config{{Name: "pay", Type: source.TypeWebhook, Webhook: &source.Webhook{Provider: "github", Secrets: []source.Secret{"secret"}}}}
+	a := apptest.Start(t, cfg, app.Options{})
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+a.Addr.String()+"/metrics", nil)
 	if err != nil {
 		t.Fatal(err)

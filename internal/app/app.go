@@ -152,13 +152,14 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 		return err
 	}
 	limits := requestLimits(cfg, m)
+	sources := a.trackSources(ctx, cfg, e, m)
 	h := api.New(api.Options{Engine: e, SvixJWT: jwt, Rules: rules, Sentinels: watches, Logger: a.log, Version: opt.Version, MaxEventBytes: int(cfg.MaxEventBytes),
-		Metrics: m.handler(), OpenMetrics: cfg.MetricsAuth == "open", Store: storeName(cfg), Portal: portalOpen(cfg), Prefix: a.prefix, Limits: limits, Email: cfg.SMTP != nil})
+		Metrics: m.handler(), OpenMetrics: cfg.MetricsAuth == "open", Store: storeName(cfg), Portal: portalOpen(cfg), Prefix: a.prefix, Limits: limits, Email: cfg.SMTP != nil, Sources: sources})
 	a.stack.push("the API's caches", func(ctx context.Context) error {
 		h.Close(ctx)
 		return nil
 	})
-	statuses := sourceStatuses(cfg)
+	statuses := sources.Statuses()
 	a.startBrokers(ctx, cfg, h.Service(), statuses)
 	if !cfg.API {
 		a.serve(listener, api.PagesAlone(h), nil)

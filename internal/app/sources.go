@@ -43,12 +43,3 @@ func brokerOpener(c *source.Config) broker.Open {
 	}
 	return nil
 }
-
-// sourceStatuses returns a status for each source, by name.
-func sourceStatuses(cfg config.Config) map[string]*source.Status {
-	statuses := make(map[string]*source.Status, len(cfg.Sources))
-	for _, c := range cfg.Sources {
-		statuses[c.Name] = source.NewStatus()
-	}
-	return statuses
-}

@@ -104,6 +104,8 @@ func tenantUseCases(f fixture) []useCase {
 		{"GetOverview", service.GetOverviewRequest{}, list},
 		{"GetStats", service.StatsWindow{}, list},
 		{"GetSystemStatus", service.NoInput{}, readPlatform},
+		{"ListSources", service.NoInput{}, readPlatform},
+		{"ListSourceRefusals", service.ListSourceRefusalsRequest{Name: "orders"}, readPlatform},
 		{"ListNodes", service.NoInput{}, readPlatform},
 		{"ListQueues", service.NoInput{}, readPlatform},
 		{"GetInbox", inbox, read},

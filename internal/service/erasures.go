@@ -37,6 +37,11 @@ func (s *Service) Erase(ctx context.Context, c *Principal, in EraseInput) (*Eras
 	if err != nil {
 		return nil, err
 	}
+	if wholeTenant := len(in.IDs) == 0 && in.IdentityID == ""; wholeTenant {
+		if err := s.eraseRefusals(ctx, c, in.TenantID); err != nil {
+			return nil, err
+		}
+	}
 	out := &EraseOutput{Events: got.Events, Deliveries: got.Deliveries}
 	if got.Next != 0 {
 		out.Next = cursor("erasure", got.Next)

@@ -32,7 +32,7 @@ func newService(t *testing.T, limits RequestLimits) *Service {
 	if err := e.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	s := New(Options{Engine: e, Limits: limits})
+	s := New(Options{Engine: e, Limits: limits, Sources: enginetest.Sources(t, e, "{")})
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 		defer cancel()

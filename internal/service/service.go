@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/sentinel"
+	"github.com/surehook/surehook/internal/source"
 )
 
 // Options configures a Service. Engine is required.
@@ -35,6 +36,7 @@ type Options struct {
 	Limits  RequestLimits
 	SvixJWT SvixJWT
 	Email   bool             // whether this node sends email
+	Sources *source.Tracker  // nil: there are none
 	Now     func() time.Time // time.Now
 }
 

@@ -26,6 +26,10 @@ func (c *Principal) seesPartner(eventPartner string) bool {
 	return c.Partner() == "" || c.Partner() == eventPartner
 }
 
+// seesRefusedBodies reports whether the caller may read a source's refused messages. They
+// are raw: no transform has removed fields, and erasing an identity does not find them.
+func (c *Principal) seesRefusedBodies() bool { return c.IsPlatform() && c.May(surehook.PermAdmin) }
+
 // typeForbidden reports whether an event type requires a permission that the caller lacks.
 func (s *Service) typeForbidden(ctx context.Context, c *Principal, eventType string) (bool, error) {
 	err := s.types.permit(ctx, c, []string{eventType})

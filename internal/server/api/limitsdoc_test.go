@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -85,6 +86,8 @@ func TestLimitsAreDocumented(t *testing.T) {
 			fromSpec(`components.schemas.Batch.properties.max_events.maximum`), fromSpec(`components.schemas.Batch.properties.max_wait_ms.maximum`)), "", "400"},
 		{"Receiver credentials", "see [Receiver authentication](authentication.md#limits)", "", "400"},
 		{"Endpoints of a tenant, a partner or the platform", count(c.MaxWebhooks), "`max-webhooks`", "422"},
+		{"[Sources](sources.md)", f("%d, with names of up to %d characters", source.MaxSources, source.MaxNameLength), "", "no start"},
+		{"Refused messages listed for a source", f("the first %d KiB of the latest %d, for %.0f days", source.MaxRefusalBody>>10, source.MaxRefusals, source.MaxRefusalAge.Hours()/24), "`retain`, if shorter", "the oldest are deleted"},
 		{"Event schemas", "see [Schema validation](#schema-validation)", "", "400"},
 	} {
 		lines = append(lines, "| "+strings.Join(row, " | ")+" |")

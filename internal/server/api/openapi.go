@@ -23,6 +23,7 @@ var tags = []*huma.Tag{
 	{Name: "API keys", Description: "Control access to this API."},
 	{Name: "Pull", Description: "Fetch events from an inbox instead of receiving HTTP requests."},
 	{Name: "Sentinels", Description: "A sentinel is a temporary subscription to a subject."},
+	{Name: "Sources", Description: "A source is a broker subscription or an inbound webhook that the server takes events from."},
 	{Name: "Overview", Description: "Monitor deliveries, queues and nodes.", Extensions: map[string]any{"x-displayName": "Monitoring"}},
 	{Name: "Audit log", Description: "See who changed what."},
 	{Name: "Pages", Description: "Health checks, metrics and documentation.", Extensions: map[string]any{"x-displayName": "Server"}},

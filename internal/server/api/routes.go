@@ -196,6 +196,14 @@ func (s *server) pulls() {
 		example: `{"cursor":"NEXT_CURSOR"}`}, s.svc.AckSession)
 }
 
+func (s *server) sources() {
+	const tag = "Sources"
+	route(s, op{method: "GET", path: "/v1/sources", spec: operation.ListSources, tag: tag, summary: "List sources",
+		about: "Returns the sources of all nodes, by name. Counts cover all nodes and survive restarts. Figures from other nodes are about a second old."}, s.svc.ListSources)
+	route(s, op{method: "GET", path: "/v1/sources/{name}/refusals", spec: operation.ListSourceRefusals, tag: tag, summary: "List a source's refused messages",
+		about: "Returns messages that could not become events, newest first. A source keeps its latest 1,000 for up to 7 days. Requests with a bad signature are only counted."}, s.svc.ListSourceRefusals)
+}
+
 func (s *server) overviews() {
 	const tag = "Overview"
 	route(s, op{method: "GET", path: "/v1/overview", spec: operation.Overview, tag: tag, summary: "Get endpoint and delivery counts",

@@ -19,6 +19,7 @@ import (
 	"github.com/surehook/surehook/internal/server/eventjson"
 	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/source"
 )
 
 // Options of the API. Engine is required.
@@ -42,6 +43,7 @@ type Options struct {
 	Limits        RequestLimits
 	SvixJWT       service.SvixJWT
 	Email         bool // whether this node sends email
+	Sources       *source.Tracker
 	Now           func() time.Time
 }
 
@@ -82,7 +84,7 @@ func New(opt Options) *Handler {
 	opt.Logger = cmp.Or(opt.Logger, slog.New(slog.DiscardHandler))
 	opt.MaxEventBytes = cmp.Or(opt.MaxEventBytes, 1<<20)
 	svc := service.New(service.Options{Engine: opt.Engine, Sentinels: opt.Sentinels, Logger: opt.Logger, Version: opt.Version, Operator: opt.Operator,
-		Store: opt.Store, LookThrough: opt.LookThrough, Rules: opt.Rules, Portal: opt.Portal, Limits: opt.Limits, SvixJWT: opt.SvixJWT, Email: opt.Email, Now: opt.Now})
+		Store: opt.Store, LookThrough: opt.LookThrough, Rules: opt.Rules, Portal: opt.Portal, Limits: opt.Limits, SvixJWT: opt.SvixJWT, Email: opt.Email, Sources: opt.Sources, Now: opt.Now})
 	s := &server{svc: svc, log: opt.Logger, opt: opt,
 		raw:         make(map[string]rawRoute),
 		eventBodies: newBodyReader(opt.MaxEventBytes+eventjson.Overhead, eventBodyBudget), batchBodies: newBodyReader(maxBatchBody, batchBodyBudget),
@@ -100,6 +102,7 @@ func New(opt Options) *Handler {
 	s.erasures()
 	s.sentinels()
 	s.pulls()
+	s.sources()
 	s.overviews()
 	s.sessions()
 	s.pages()

@@ -126,6 +126,12 @@ var (
 	Lanes          = declare(Spec{ID: "lanes", Access: readPlatform})
 )
 
+// Operations on brokers and inbound webhooks.
+var (
+	ListSources        = declare(Spec{ID: "listSources", Access: readPlatform})
+	ListSourceRefusals = declare(Spec{ID: "listSourceRefusals", Access: readPlatform})
+)
+
 // Operations on the portal.
 var (
 	CreatePortalLink = declare(Spec{ID: "createPortalLink", Access: admin})

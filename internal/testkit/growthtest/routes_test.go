@@ -30,6 +30,7 @@ var parameters = []struct{ pattern, value string }{
 	{`(/attempt/)\{\w+}()`, "svix attempt"},
 	{`(/(?:app|tenants)/)\{\w+}()`, "tenant"},
 	{`(/partners/)\{\w+}()`, "partner"},
+	{`(/sources/)\{\w+}()`, "source"},
 	{`(/sessions/)\{\w+}()`, "session"},
 	{`(/(?:replays|background-task)/)\{\w+}()`, "task"},
 	{`(/dead-letters/)\{\w+}()`, "dead letter"},
@@ -94,6 +95,7 @@ func reason(patterns map[string]string, text string) string {
 // requests returns every query of a route, about a tenant.
 func (s *site) requests(route, caller string, t tenant, header http.Header) []request {
 	t["type"] = "a.b"
+	t["source"] = "pay"
 	t["since"] = time.UnixMilli(s.now - dayMs).UTC().Format(time.RFC3339)
 	path := route
 	for _, p := range parameters {

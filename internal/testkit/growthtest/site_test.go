@@ -18,6 +18,7 @@ import (
 
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/store/sqlite"
@@ -46,6 +47,7 @@ func startSite(t *testing.T, postgres bool) *site {
 	cfg.AllowNetworks = enginetest.Loopback()
 	cfg.MasterKey = strings.Repeat("B", 42) + "A="
 	cfg.GHCommand = "off"
+	cfg.Sources = []source.Config{{Name: "pay", Type: source.TypeWebhook, Webhook: &source.Webhook{Provider: "github", Secrets: []source.Secret{"secret"}}}}
 	cfg.Retain = 400 * 24 * time.Hour
 	if postgres {
 		cfg.Database = s.startPostgres()
@@ -70,6 +72,7 @@ func (s *site) start() {
 func (s *site) stopDelivering() {
 	s.check(s.app.Stop(s.t.Context()))
 	s.cfg.Deliver = false
+	s.cfg.Sources = nil // so would their reports; they stay listed
 	s.start()
 }
 

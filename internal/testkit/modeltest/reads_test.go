@@ -63,7 +63,7 @@ func (w *world) deliveries() (all []map[string]string) {
 			all = append(all, map[string]string{
 				"app": ev.tenant.id, "tenants": ev.tenant.id, "event-type": ev.eventType, "event-types": ev.eventType,
 				"webhooks": ep.id, "endpoints": ep.id, "endpoint": ep.id, "events": ev.id, "msg": ev.id, "deliveries": ev.id,
-				"attempts": firstID(attempts), "attempt": firstID(svixAttempts), "dead-letters": firstID(letters),
+				"attempts": firstID(attempts), "attempt": firstID(svixAttempts), "dead-letters": firstID(letters), "sources": "pay",
 			})
 		}
 	}

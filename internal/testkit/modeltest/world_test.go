@@ -16,6 +16,7 @@ import (
 
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
@@ -45,6 +46,7 @@ func newWorld(t *testing.T, dsn string, seed uint64) *world {
 	w.cfg.AllowNetworks = enginetest.Loopback()
 	w.cfg.MasterKey = strings.Repeat("B", 42) + "A="
 	w.cfg.GHCommand = "off"
+	w.cfg.Sources = []source.Config{{Name: "pay", Type: source.TypeWebhook, Webhook: &source.Webhook{Provider: "github", Secrets: []source.Secret{"secret"}}}}
 	server, err := app.Start(t.Context(), w.cfg, app.Options{Log: io.Discard})
 	w.check(err)
 	t.Cleanup(func() {

@@ -1,0 +1,62 @@
+package app
+
+import (
+	"context"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/source"
+)
+
+// trackSources must run before the sources start, so that it stops after them.
+func (a *App) trackSources(ctx context.Context, cfg config.Config, e *engine.Engine, m *metrics) *source.Tracker {
+	caps := storage.Of(e)
+	tracker := source.NewTracker(source.TrackerOptions{Sources: cfg.Sources, Store: caps.Sources, Shared: caps.Cluster != nil, Retain: cfg.Retain, Logger: a.log})
+	tracker.Start(ctx)
+	a.stack.push("the status of sources", func(ctx context.Context) error {
+		tracker.Stop(ctx)
+		return nil
+	})
+	m.registry.MustRegister(sourceMetrics(tracker.Statuses()))
+	return tracker
+}
+
+var (
+	sourceMessagesMetric = prometheus.NewDesc("surehook_source_messages_total",
+		"Messages that this node took from a source, by result: accepted, duplicate, refused or skipped.", []string{"source", "result"}, nil)
+	sourceStateMetric = prometheus.NewDesc("surehook_source_state",
+		"1 for a source's state on this node, and 0 for the others: connecting, running, disconnected or blocked.", []string{"source", "state"}, nil)
+	sourceLagMetric = prometheus.NewDesc("surehook_source_lag_messages",
+		"Messages waiting in a source's broker, or -1 if unknown. Every node reports the whole lag, so use max.", []string{"source"}, nil)
+)
+
+// sourceMetrics collects the statuses of this node's sources, by name.
+type sourceMetrics map[string]*source.Status
+
+// Describe implements prometheus.Collector.
+func (sourceMetrics) Describe(out chan<- *prometheus.Desc) {
+	out <- sourceMessagesMetric
+	out <- sourceStateMetric
+	out <- sourceLagMetric
+}
+
+// Collect implements prometheus.Collector.
+func (m sourceMetrics) Collect(out chan<- prometheus.Metric) {
+	for name, status := range m {
+		current, lag, c := status.Local()
+		for result, n := range map[string]int64{"accepted": c.Accepted, "duplicate": c.Duplicate, "refused": c.Refused, "skipped": c.Skipped} {
+			out <- prometheus.MustNewConstMetric(sourceMessagesMetric, prometheus.CounterValue, float64(n), name, result)
+		}
+		for _, state := range source.ActiveStates {
+			value := 0.0
+			if state == current {
+				value = 1
+			}
+			out <- prometheus.MustNewConstMetric(sourceStateMetric, prometheus.GaugeValue, value, name, string(state))
+		}
+		out <- prometheus.MustNewConstMetric(sourceLagMetric, prometheus.GaugeValue, float64(max(lag, -1)), name)
+	}
+}

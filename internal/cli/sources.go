@@ -1,0 +1,85 @@
+package cli
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/surehook/surehook/client"
+)
+
+// bodyColumn is the width of a refused message in a table, in characters.
+const bodyColumn = 60
+
+func (c *cmd) sourcesCmd() *cobra.Command {
+	sources := &cobra.Command{Use: "sources", Short: "Monitor brokers and inbound webhooks", RunE: group}
+	all := &cobra.Command{
+		Use:   "list",
+		Short: "List sources with their state, counts and lag",
+		Long:  "List the sources of all nodes with their state, counts, lag and last error. Requires a\nplatform key.",
+		Args:  exactly(),
+		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
+			items, err := api.Sources(ctx)
+			if err != nil {
+				return err
+			}
+			return list(c, each(items), listing[client.Source]{none: "no sources; start the server with --sources FILE", row: sourceRow,
+				head: []string{"NAME", "TYPE", "STATE", "ACCEPTED", "DUPLICATE", "REFUSED", "SKIPPED", "LAG", "LAST MESSAGE", "NOTES"}})
+		}),
+	}
+	sources.AddCommand(all, c.sourceRefusalsCmd())
+	return sources
+}
+
+func sourceRow(s client.Source) []cell {
+	status := cell{text: s.State, colour: red}
+	switch s.State {
+	case "running":
+		status.colour = green
+	case "connecting", "stopped":
+		status.colour = yellow
+	}
+	lag := cell{text: "–", right: true}
+	if s.Lag != nil {
+		lag = count(*s.Lag)
+	}
+	notes := deref(s.Warning)
+	if s.LastError != nil {
+		if notes != "" {
+			notes += "; "
+		}
+		notes += "last error at " + moment(deref(s.LastErrorAt)) + ": " + *s.LastError
+	}
+	return []cell{text(s.Name), text(s.Type), status, count(s.Accepted), count(s.Duplicate), count(s.Refused), count(s.Skipped),
+		lag, stamp(s.LastMessageAt), optional(printable(notes))}
+}
+
+func (c *cmd) sourceRefusalsCmd() *cobra.Command {
+	var limit int
+	refusals := &cobra.Command{
+		Use:   "refusals NAME",
+		Short: "List a source's refused messages, newest first",
+		Long: `List the messages that could not become events, newest first. Requires a platform key,
+with the admin permission to see the bodies. The table shortens them; --json prints all
+that is kept.`,
+		Example: "  surehook sources refusals orders\n  surehook sources refusals orders --limit 1 --json",
+		Args:    exactly("NAME"),
+		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+			return list(c, api.SourceRefusals(ctx, args[0], client.Page{Limit: limit}), listing[client.SourceRefusal]{limit: limit,
+				none: "no refused messages are listed", head: []string{"TIME", "POSITION", "REASON", "BYTES", "BODY"}, row: refusalRow})
+		}),
+	}
+	limitFlag(refusals, &limit, 50)
+	return refusals
+}
+
+func refusalRow(r client.SourceRefusal) []cell {
+	body := deref(r.Body)
+	if r.Base64 {
+		body = "base64: " + body
+	}
+	if characters := []rune(body); len(characters) > bodyColumn {
+		body = string(characters[:bodyColumn-1]) + "…"
+	}
+	return []cell{stamp(&r.CreatedAt), optional(printable(r.Position)), text(printable(r.Reason)), count(r.Size), optional(printable(body))}
+}

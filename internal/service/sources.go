@@ -1,0 +1,156 @@
+package service
+
+import (
+	"context"
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/source"
+)
+
+// SourceView is the status of a broker subscription or an inbound webhook.
+type SourceView struct {
+	Name          string           `json:"name" doc:"The source's name in the sources file."`
+	Type          string           `json:"type" doc:"One of webhook, kafka, rabbitmq and sqs."`
+	TenantID      NullString       `json:"tenant_id" doc:"The tenant of all its events, if the sources file sets one."`
+	State         string           `json:"state" enum:"connecting,running,disconnected,blocked,stopped" doc:"The worst state on any node. disconnected: the broker is unreachable or refuses the node. blocked: messages cannot be stored. stopped: no node runs the source."`
+	LastError     NullString       `json:"last_error" doc:"The latest error on any node. It remains after the source recovers."`
+	LastErrorAt   Timestamp        `json:"last_error_at" doc:"When that error occurred."`
+	Warning       NullString       `json:"warning" doc:"A weakness of the setup, such as a queue without dead letters."`
+	Accepted      int64            `json:"accepted" doc:"Messages that became events."`
+	Duplicate     int64            `json:"duplicate" doc:"Messages whose events already existed."`
+	Refused       int64            `json:"refused" doc:"Bad messages, including requests with a bad signature."`
+	Skipped       int64            `json:"skipped" doc:"Messages for which the transform returned null."`
+	Lag           *int64           `json:"lag" doc:"Messages waiting in the broker, or null if unknown."`
+	LastMessageAt Timestamp        `json:"last_message_at" doc:"When the latest message arrived."`
+	Nodes         []SourceNodeView `json:"nodes" doc:"The nodes that run the source. A node that crashed is listed for 30 seconds."`
+}
+
+// SourceNodeView is a source's state on one node.
+type SourceNodeView struct {
+	Name  NullString `json:"name" doc:"The node's host name."`
+	Here  bool       `json:"here" doc:"Whether this node served the request."`
+	State string     `json:"state" enum:"connecting,running,disconnected,blocked" doc:"The source's state on this node."`
+}
+
+// ListSources lists the sources of all nodes, by name.
+func (s *Service) ListSources(ctx context.Context, c *Principal, in NoInput) (*List[SourceView], error) {
+	if err := s.begin(c, operation.ListSources, &in); err != nil {
+		return nil, err
+	}
+	summaries, err := s.sourceSummaries(ctx)
+	if err != nil {
+		return nil, err
+	}
+	out := &List[SourceView]{Items: make([]SourceView, len(summaries))}
+	for i, summary := range summaries {
+		out.Items[i] = sourceView(summary)
+	}
+	return out, nil
+}
+
+func (s *Service) sourceSummaries(ctx context.Context) ([]*source.Summary, error) {
+	if s.opt.Sources == nil {
+		return nil, nil
+	}
+	return s.opt.Sources.List(ctx)
+}
+
+func sourceView(s *source.Summary) SourceView {
+	v := SourceView{
+		Name: s.Name, Type: s.Type, TenantID: NullString(s.Tenant), State: string(s.State),
+		LastError: NullString(s.LastError), LastErrorAt: Timestamp(s.LastErrorAt), Warning: NullString(s.Warning),
+		Accepted: s.Counts.Accepted, Duplicate: s.Counts.Duplicate, Refused: s.Counts.Refused, Skipped: s.Counts.Skipped,
+		LastMessageAt: Timestamp(s.LastMessageAt), Nodes: make([]SourceNodeView, len(s.Nodes)),
+	}
+	if s.Lag >= 0 {
+		v.Lag = &s.Lag
+	}
+	for i, n := range s.Nodes {
+		v.Nodes[i] = SourceNodeView{Name: NullString(n.Name), Here: n.Here, State: string(n.State)}
+	}
+	return v
+}
+
+// ListSourceRefusalsRequest is the input of ListSourceRefusals.
+type ListSourceRefusalsRequest struct {
+	Listing
+	Name string `path:"name" doc:"The source's name."`
+}
+
+// SourceRefusalView is a message that could not become an event.
+type SourceRefusalView struct {
+	Position  string    `json:"position" doc:"Where the message was in its source, such as a Kafka topic, partition and offset."`
+	Reason    string    `json:"reason" doc:"Why it was refused."`
+	Body      *string   `json:"body" doc:"The first 4 KiB of the message. Null unless the API key has the admin permission."`
+	Base64    bool      `json:"base64" doc:"Whether body is in base64, because the message is not UTF-8 text."`
+	Truncated bool      `json:"truncated" doc:"Whether the message is longer than the part that is kept."`
+	Size      int64     `json:"size" doc:"The size of the whole message in bytes."`
+	CreatedAt Timestamp `json:"created_at" doc:"When it was first refused."`
+}
+
+// ListSourceRefusals lists a source's bad messages, newest first.
+func (s *Service) ListSourceRefusals(ctx context.Context, c *Principal, in ListSourceRefusalsRequest) (*List[SourceRefusalView], error) {
+	kind := "refusals " + in.Name
+	p, err := s.beginList(c, operation.ListSourceRefusals, &in, kind)
+	if err != nil {
+		return nil, err
+	}
+	summaries, err := s.sourceSummaries(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if !slices.ContainsFunc(summaries, func(known *source.Summary) bool { return known.Name == in.Name }) {
+		return nil, surehook.Errorf(surehook.NotFound, "no such source")
+	}
+	rows, err := s.opt.Sources.Refusals(ctx, in.Name, p)
+	if err != nil {
+		return nil, err
+	}
+	return paged(kind, p, rows, func(r storage.SourceRefusal) int64 { return r.Key }, func(r storage.SourceRefusal) (SourceRefusalView, bool) {
+		return refusalView(c, &r), true
+	}), nil
+}
+
+func refusalView(c *Principal, r *storage.SourceRefusal) SourceRefusalView {
+	v := SourceRefusalView{Position: r.Position, Reason: r.Reason, Truncated: r.Size > int64(len(r.Body)), Size: r.Size, CreatedAt: Timestamp(r.CreatedAt)}
+	if !c.seesRefusedBodies() {
+		return v
+	}
+	text := string(r.Body)
+	if v.Truncated { // the cut may have split the last character
+		tail := max(len(text)-utf8.UTFMax+1, 0)
+		for tail > 0 && !utf8.RuneStart(text[tail]) {
+			tail--
+		}
+		text = text[:tail] + strings.ToValidUTF8(text[tail:], "")
+	}
+	if v.Base64 = !utf8.ValidString(text); v.Base64 {
+		text = base64.StdEncoding.EncodeToString(r.Body)
+	}
+	v.Body = &text
+	return v
+}
+
+// eraseRefusals deletes the refused messages of the sources that belong to a tenant.
+func (s *Service) eraseRefusals(ctx context.Context, c *Principal, name string) error {
+	if s.caps.Sources == nil {
+		return nil
+	}
+	id, err := c.tenantID(name)
+	if err != nil {
+		return err
+	}
+	for _, tenant := range slices.Compact([]string{name, id}) {
+		if err := s.caps.Sources.EraseRefusals(ctx, tenant); err != nil {
+			return fmt.Errorf("erasing refused messages: %w", err)
+		}
+	}
+	return nil
+}

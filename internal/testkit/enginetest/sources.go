@@ -1,0 +1,25 @@
+package enginetest
+
+import (
+	"testing"
+
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/source"
+)
+
+// Sources returns a tracker of one Kafka source, "orders" of the tenant acme, which has refused some bodies.
+func Sources(t testing.TB, e *engine.Engine, refused ...string) *source.Tracker {
+	t.Helper()
+	tracker := source.NewTracker(source.TrackerOptions{
+		Sources: []source.Config{{Name: "orders", Type: source.TypeKafka, Tenant: "acme"}},
+		Store:   storage.Of(e).Sources,
+	})
+	for _, body := range refused {
+		refusal := source.Refusal{Position: "orders/0/7", Reason: "is not valid JSON", Body: []byte(body)}
+		if err := tracker.Statuses()["orders"].Refuse(t.Context(), []source.Refusal{refusal}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return tracker
+}
