@@ -116,6 +116,8 @@ func whole(n any) int64 {
 		return int64(n)
 	case int64:
 		return n
+	case *int64:
+		return valueOrZero(n)
 	}
 	return 0
 }

@@ -104,6 +104,8 @@ type view struct {
 	Done    string
 	Data    any
 
+	HasSources bool // the menu links to them
+
 	root string          // Prefix, then "/console" or "/portal"
 	used map[string]bool // the portal's optional sections that have content
 
@@ -163,6 +165,7 @@ func (v *visit) showAs(status int, name string, data any) error {
 		x.used = v.usedSections()
 	}
 	if status < http.StatusInternalServerError {
+		x.HasSources = !v.portal() && v.hasSources()
 		x.tenants = v.tenantLabels(data)
 	}
 	return v.write(v.w, status, name, "layout", x)

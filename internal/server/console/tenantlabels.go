@@ -87,6 +87,8 @@ func tenantsOn(page any) []string {
 		return tenantIDs(p.Items, func(k service.KeyView) service.NullString { return k.TenantID })
 	case adminPage[auditEntry]:
 		return tenantIDs(p.Items, func(a auditEntry) service.NullString { return a.TenantID })
+	case sourcePage:
+		return []string{string(p.TenantID)}
 	case systemPage:
 		return tenantIDs(p.Email.Items, func(f service.EmailFailure) string { return f.TenantID })
 	}
