@@ -41,8 +41,12 @@ func (c *container) applyDockerfile() {
 	}
 }
 
-func composeConfig(file string, env ...string) (string, error) {
-	args := []string{"compose", "--env-file", os.DevNull, "-f", "../compose/" + file, "config"}
+func composeConfig(files string, env ...string) (string, error) {
+	args := []string{"compose", "--env-file", os.DevNull}
+	for file := range strings.FieldsSeq(files) {
+		args = append(args, "-f", "../compose/"+file)
+	}
+	args = append(args, "config")
 	cmd := exec.Command("docker", args...)
 	if standalone, err := exec.LookPath("docker-compose"); err == nil {
 		cmd = exec.Command(standalone, args[1:]...)

@@ -92,3 +92,13 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} differs from the database's by {{ $value | humanizeDuration }}"
           description: "Receivers reject requests whose timestamp is a few minutes off. Check time synchronization on the node and on the database server."
+
+      - alert: SurehookSourceStalled
+        expr: |
+          max by (source) (surehook_source_state{state!="running"}) > 0
+          or (max by (source) (surehook_source_lag_messages) > 0 unless sum by (source) (increase(surehook_source_messages_total[5m])) > 0)
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "Source {{ $labels.source }} is stalled"
+          description: "A node cannot reach the broker or store its messages, or messages wait and none is consumed. Run surehook sources list for the last error."

@@ -205,3 +205,60 @@ tests:
             exp_annotations:
               summary: "b cannot write to its store"
               description: "The node cannot accept events. Its /readyz response gives the cause. Check the database, the network and the disk."
+
+  - name: sources that are idle, that reconnect, or that one node works through
+    interval: 1m
+    input_series:
+      - {series: 'surehook_source_state{instance="a",source="idle",state="running"}', values: '1x60'}
+      - {series: 'surehook_source_state{instance="a",source="idle",state="disconnected"}', values: '0x20 1x4 0x35'}
+      - {series: 'surehook_source_lag_messages{instance="a",source="idle"}', values: '0x40 3 0x19'}
+      - {series: 'surehook_source_messages_total{instance="a",source="idle",result="accepted"}', values: '7x41 10x18'}
+      - {series: 'surehook_source_lag_messages{instance="a",source="pay"}', values: '-1x60'}
+      - {series: 'surehook_source_messages_total{instance="a",source="pay",result="accepted"}', values: '0x60'}
+      - {series: 'surehook_source_lag_messages{instance="a",source="busy"}', values: '9000x60'}
+      - {series: 'surehook_source_lag_messages{instance="b",source="busy"}', values: '9000x60'}
+      - {series: 'surehook_source_messages_total{instance="a",source="busy",result="accepted"}', values: '0x60'}
+      - {series: 'surehook_source_messages_total{instance="b",source="busy",result="skipped"}', values: '0+100x60'}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: SurehookSourceStalled}
+      - {eval_time: 25m, alertname: SurehookSourceStalled}
+      - {eval_time: 41m, alertname: SurehookSourceStalled}
+      - {eval_time: 1h, alertname: SurehookSourceStalled}
+
+  - name: one node loses a broker, and another source cannot store its messages
+    interval: 1m
+    input_series:
+      - {series: 'surehook_source_state{instance="a",source="orders",state="disconnected"}', values: '0x30'}
+      - {series: 'surehook_source_state{instance="b",source="orders",state="disconnected"}', values: '0 1x19 0x9'}
+      - {series: 'surehook_source_state{instance="a",source="jobs",state="blocked"}', values: '0 1x19 0x9'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: SurehookSourceStalled}
+      - eval_time: 11m
+        alertname: SurehookSourceStalled
+        exp_alerts:
+          - exp_labels: {severity: critical, source: orders}
+            exp_annotations:
+              summary: "Source orders is stalled"
+              description: "A node cannot reach the broker or store its messages, or messages wait and none is consumed. Run surehook sources list for the last error."
+          - exp_labels: {severity: critical, source: jobs}
+            exp_annotations:
+              summary: "Source jobs is stalled"
+              description: "A node cannot reach the broker or store its messages, or messages wait and none is consumed. Run surehook sources list for the last error."
+      - {eval_time: 21m, alertname: SurehookSourceStalled}
+
+  - name: a running source stops consuming while messages wait
+    interval: 1m
+    input_series:
+      - {series: 'surehook_source_state{instance="a",source="orders",state="running"}', values: '1x40'}
+      - {series: 'surehook_source_lag_messages{instance="a",source="orders"}', values: '50+10x40'}
+      - {series: 'surehook_source_messages_total{instance="a",source="orders",result="accepted"}', values: '0+10x5 50x24 60+10x9'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: SurehookSourceStalled}
+      - eval_time: 21m
+        alertname: SurehookSourceStalled
+        exp_alerts:
+          - exp_labels: {severity: critical, source: orders}
+            exp_annotations:
+              summary: "Source orders is stalled"
+              description: "A node cannot reach the broker or store its messages, or messages wait and none is consumed. Run surehook sources list for the last error."
+      - {eval_time: 32m, alertname: SurehookSourceStalled}

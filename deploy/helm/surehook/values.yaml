@@ -33,6 +33,13 @@ extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
 
+# The entries of the sources file (docs/sources.md), which is stored in a ConfigMap.
+sources: []
+# A Secret with their secrets and certificates. Each field becomes the file
+# /etc/surehook/sources/FIELD. For variables, use extraEnv with valueFrom.
+sourceFiles:
+  existingSecret: ""
+
 # How long deliveries in flight may take to finish when a pod stops.
 shutdownGraceSeconds: 10
 # How long a pod may spend waiting for the database and migrating it.

@@ -5,3 +5,7 @@ metadata:
 data:
   surehook.yaml: |
     {{- include "surehook.config" . | nindent 4 }}
+  {{- with .Values.sources }}
+  sources.yaml: |
+    {{- dict "sources" . | toYaml | nindent 4 }}
+  {{- end }}

@@ -19,6 +19,9 @@ spec:
       labels: {{- merge (include "surehook.selector" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
       annotations:
         checksum/config: {{ include "surehook.config" . | sha256sum | quote }}
+        {{- with .Values.sources }}
+        checksum/sources: {{ toYaml . | sha256sum | quote }}
+        {{- end }}
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -59,6 +62,10 @@ spec:
                   name: {{ quote .Values.database.existingSecret }}
                   key: {{ quote .Values.database.urlField }}
             {{- end }}
+            {{- if .Values.sources }}
+            - name: SUREHOOK_SOURCES
+              value: /etc/surehook/config/sources.yaml
+            {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -96,6 +103,9 @@ spec:
             {{- end }}
             - {name: config, mountPath: /etc/surehook/config, readOnly: true}
             - {name: keys, mountPath: /etc/surehook/keys, readOnly: true}
+            {{- if (.Values.sourceFiles).existingSecret }}
+            - {name: source-files, mountPath: /etc/surehook/sources, readOnly: true}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -119,6 +129,12 @@ spec:
             items:
               - key: {{ quote .Values.keys.masterKeyField }}
                 path: master.key
+        {{- with (.Values.sourceFiles).existingSecret }}
+        - name: source-files
+          secret:
+            secretName: {{ quote . }}
+            defaultMode: 288
+        {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

@@ -14,6 +14,16 @@
 {{- if and .Values.serviceMonitor.enabled (eq (get $settings "metrics-auth") "key") (not .Values.serviceMonitor.existingSecret) }}
   {{- fail "serviceMonitor.existingSecret is required when metrics-auth is key" }}
 {{- end }}
+{{- if and .Values.sources (hasKey $settings "sources") }}
+  {{- fail "settings.sources names another file than the chart's sources: set only one of them" }}
+{{- end }}
+{{- range $source := .Values.sources }}
+  {{- range $field := list "secret" "previous_secret" "url" "password" }}
+    {{- if or (hasKey $source $field) (hasKey ($source.sasl | default dict) $field) }}
+      {{- fail (printf "source %s would put a secret in a ConfigMap: use %s_file with sourceFiles.existingSecret" $source.name $field) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
 
 {{- /* Overriding these would bypass the checks above, or break the probes and mounts. */}}
 {{- $managed := dict
