@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/server/broker"
+	"github.com/surehook/surehook/internal/server/broker/kafka"
 	"github.com/surehook/surehook/internal/server/broker/rabbitmq"
 	"github.com/surehook/surehook/internal/server/broker/sqs"
 	"github.com/surehook/surehook/internal/server/eventjson"
@@ -36,6 +37,8 @@ func (a *App) startBrokers(ctx context.Context, cfg config.Config, svc *service.
 // brokerOpener returns nil for a source that is not a broker.
 func brokerOpener(c *source.Config) broker.Open {
 	switch c.Type {
+	case source.TypeKafka:
+		return kafka.Opener(c.Kafka)
 	case source.TypeRabbitMQ:
 		return rabbitmq.Opener(c.RabbitMQ)
 	case source.TypeSQS:

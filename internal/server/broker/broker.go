@@ -18,7 +18,9 @@ type Message struct {
 	Headers          map[string]string
 	Body             []byte
 
-	Refusal error // set before Settle if the message can never become an event
+	// Refusal says why the message can never become an event. It is set before Settle,
+	// or by Next for messages that cannot be read.
+	Refusal error
 }
 
 // Consumer is a connection to a broker. After an error from Next or Settle it is closed

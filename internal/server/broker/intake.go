@@ -175,6 +175,9 @@ func (in *Intake) publish(ctx context.Context, batch []Message) error {
 	events := make([]service.SourceEvent, 0, len(batch))
 	messages := make([]*Message, 0, len(batch))
 	for i := range batch {
+		if batch[i].Refusal != nil {
+			continue
+		}
 		switch ev, err := decode(in.opt.Source, &batch[i], in.opt.MaxBytes); {
 		case err != nil:
 			batch[i].Refusal = err

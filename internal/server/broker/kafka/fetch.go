@@ -1,0 +1,150 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/surehook/surehook/internal/server/broker"
+)
+
+const (
+	maxRecords = 1000 // in a batch for the store
+	fetchWait  = 500 * time.Millisecond
+	// pollTimeout is how long a commit that a rebalance refused waits on an idle topic.
+	pollTimeout = time.Second
+)
+
+// Next blocks rebalances until its batch is settled. If that takes too long, the group
+// continues without this member, which joins again afterwards.
+func (c *consumer) Next(ctx context.Context) ([]broker.Message, error) {
+	polling, cancel := context.WithTimeout(ctx, pollTimeout)
+	fetches := c.member.PollRecords(polling, maxRecords)
+	cancel()
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	c.budget.reset(c.member.BufferedFetchBytes())
+
+	c.records = nil
+	batch := make([]broker.Message, 0, fetches.NumRecords())
+	for r := range fetches.RecordsAll() {
+		c.pending.set(r.Partition, kgo.EpochOffset{Epoch: r.LeaderEpoch, Offset: r.Offset + 1})
+		if !r.Attrs.IsControl() {
+			batch = append(batch, c.message(r))
+			c.records = append(c.records, r)
+		}
+	}
+
+	ctx, cancel = context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	for _, failure := range fetches.Errors() {
+		g, err := c.interpret(ctx, failure)
+		if err != nil {
+			return nil, err
+		}
+		if g != nil {
+			batch = append(batch, c.skip(failure.Partition, g))
+			c.records = append(c.records, nil)
+		}
+	}
+	if len(batch) == 0 {
+		return nil, c.commitPending(ctx)
+	}
+	return batch, nil
+}
+
+// Settle writes the dead letters before it commits, because a commit covers all earlier offsets.
+func (c *consumer) Settle(ctx context.Context, batch []broker.Message) error {
+	c.writeDeadLetters(ctx, batch)
+	c.records = nil
+	return c.commitPending(ctx)
+}
+
+func (c *consumer) position(partition int32, offset int64) string {
+	return fmt.Sprintf("%s/%d/%d", c.cfg.Topic, partition, offset)
+}
+
+func (c *consumer) message(r *kgo.Record) broker.Message {
+	m := broker.Message{Position: c.position(r.Partition, r.Offset), Key: r.Key, Body: r.Value}
+	// A recreated topic repeats positions, and a producer may repeat times. Event IDs
+	// derive from the identity, so its format must never change.
+	checksum := crc32.Update(crc32.ChecksumIEEE(r.Key), crc32.IEEETable, r.Value)
+	m.Identity = fmt.Sprintf("%s/%d/%08x", m.Position, r.Timestamp.UnixMilli(), checksum)
+	if len(r.Headers) > 0 {
+		m.Headers = make(map[string]string, len(r.Headers))
+	}
+	for _, h := range r.Headers {
+		m.Headers[h.Key] = string(h.Value)
+	}
+	return m
+}
+
+// gap is a part of a partition that cannot be read.
+type gap struct {
+	from   int64
+	resume int64
+	reason string
+}
+
+// interpret returns the gap that a fetch error describes, nothing if the client recovers
+// by itself, or an error if the consumer must reconnect.
+func (c *consumer) interpret(ctx context.Context, failure kgo.FetchError) (*gap, error) {
+	if large, ok := errors.AsType[*kgo.ErrDecompressTooLarge](failure.Err); ok {
+		return &gap{from: large.Offset, resume: large.NextOffset,
+			reason: fmt.Sprintf("offsets %d to %d were skipped, because their batch decompresses to more than %d MiB", large.Offset, large.NextOffset-1, maxBatchBytes>>20)}, nil
+	}
+	if loss, ok := errors.AsType[*kgo.ErrDataLoss](failure.Err); ok {
+		return truncated(loss.ConsumedTo, loss.ResetTo), nil
+	}
+	switch err := failure.Err; {
+	case errors.Is(err, kerr.OffsetOutOfRange):
+		return c.outOfRange(ctx, failure.Partition)
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, errBudgetSpent), isRebalance(err):
+		return nil, nil
+	}
+	return nil, fmt.Errorf("consuming Kafka topic %q in group %q: %w", c.cfg.Topic, c.cfg.Group, failure.Err)
+}
+
+// outOfRange resumes at the oldest record, whatever the start setting, so that no record
+// that still exists is skipped.
+func (c *consumer) outOfRange(ctx context.Context, partition int32) (*gap, error) {
+	starts, err := c.list(ctx, c.admin.ListStartOffsets)
+	if err != nil {
+		return nil, err
+	}
+	committed, err := c.committed(ctx)
+	if err != nil {
+		return nil, err
+	}
+	from := committed[partition].At
+	if pending, ok := c.pending.snapshot()[partition]; ok {
+		from = pending.Offset
+	}
+	start := starts[partition].At
+	if from >= start {
+		return truncated(from, start), nil
+	}
+	return &gap{from: from, resume: start, reason: fmt.Sprintf("Kafka deleted offsets %d to %d before they were read", from, start-1)}, nil
+}
+
+func truncated(from, resume int64) *gap {
+	return &gap{from: from, resume: resume, reason: fmt.Sprintf("Kafka's log no longer reaches offset %d; reading again from offset %d", from, resume)}
+}
+
+// skip moves past a gap. It returns a refused message, so that the gap is in the
+// operator's list before the new offset is committed.
+func (c *consumer) skip(partition int32, g *gap) broker.Message {
+	next := kgo.EpochOffset{Epoch: noEpoch, Offset: g.resume}
+	c.member.SetOffsets(map[string]map[int32]kgo.EpochOffset{c.cfg.Topic: {partition: next}})
+	c.pending.set(partition, next)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.lastGap = fmt.Sprintf("partition %d: %s", partition, g.reason)
+	return broker.Message{Position: c.position(partition, g.from), Refusal: errors.New(g.reason)}
+}
