@@ -1,6 +1,7 @@
 package testkit
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -17,52 +18,75 @@ import (
 // one of the files in from changes.
 func Cached(t *testing.T, name string, from []string, fill func(dir string)) string {
 	t.Helper()
-	hash := sha256.New()
-	for _, file := range from {
-		b, err := os.ReadFile(filepath.Clean(file))
-		if err != nil {
-			t.Fatal(err)
-		}
-		hash.Write(b)
-	}
-	root := filepath.Join(Root(t), "bin", "cache")
-	if err := os.MkdirAll(root, 0o750); err != nil {
-		t.Fatal(err)
-	}
-	lock := flock.New(filepath.Join(root, name+".lock"))
-	if _, err := lock.TryLockContext(t.Context(), 100*time.Millisecond); err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = lock.Close() }()
-	dir := filepath.Join(root, name+"-"+hex.EncodeToString(hash.Sum(nil))[:12])
-	complete := filepath.Join(dir, ".complete")
-	if _, err := os.Stat(complete); err == nil {
-		return dir
-	}
-	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o750)); err != nil {
-		t.Fatal(err)
-	}
-	fill(dir)
-	if err := os.WriteFile(complete, nil, 0o600); err != nil {
+	dir, err := CachedDir(t.Context(), name, from, func(dir string) error {
+		fill(dir)
+		return nil
+	})
+	if err != nil {
 		t.Fatal(err)
 	}
 	return dir
 }
 
+// CachedDir is Cached for programs that are not tests.
+func CachedDir(ctx context.Context, name string, from []string, fill func(dir string) error) (string, error) {
+	hash := sha256.New()
+	for _, file := range from {
+		b, err := os.ReadFile(filepath.Clean(file))
+		if err != nil {
+			return "", err
+		}
+		hash.Write(b)
+	}
+	module, err := ModuleRoot()
+	if err != nil {
+		return "", err
+	}
+	root := filepath.Join(module, "bin", "cache")
+	if err := os.MkdirAll(root, 0o750); err != nil {
+		return "", err
+	}
+	lock := flock.New(filepath.Join(root, name+".lock"))
+	if _, err := lock.TryLockContext(ctx, 100*time.Millisecond); err != nil {
+		return "", err
+	}
+	defer func() { _ = lock.Close() }()
+	dir := filepath.Join(root, name+"-"+hex.EncodeToString(hash.Sum(nil))[:12])
+	complete := filepath.Join(dir, ".complete")
+	if _, err := os.Stat(complete); err == nil {
+		return dir, nil
+	}
+	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o750)); err != nil {
+		return "", err
+	}
+	if err := fill(dir); err != nil {
+		return "", err
+	}
+	return dir, os.WriteFile(complete, nil, 0o600)
+}
+
 // Root returns the directory of the module that the test runs in.
 func Root(t testing.TB) string {
 	t.Helper()
-	dir, err := os.Getwd()
+	dir, err := ModuleRoot()
 	if err != nil {
 		t.Fatal(err)
 	}
+	return dir
+}
+
+// ModuleRoot is Root for programs that are not tests.
+func ModuleRoot() (string, error) {
+	dir, err := os.Getwd()
+	if err != nil {
+		return "", err
+	}
 	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
-			return dir
+			return dir, nil
 		}
 	}
-	t.Fatal("the test does not run inside a Go module")
-	return ""
+	return "", errors.New("the working directory is not inside a Go module")
 }
 
 // Venv returns the Python of a cached virtual environment that has the packages in a requirements file.
