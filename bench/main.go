@@ -5,6 +5,7 @@
 //	go run ./bench --quick --json
 //	go run ./bench --traffic  # the real binary against slow and failing receivers
 //	go run ./bench --aged     # the real binary on a large, old store
+//	go run ./bench --kafka    # Kafka intake against POST /v1/events/batch
 package main
 
 import (
@@ -57,7 +58,7 @@ func main() {
 	switch {
 	case role != "":
 		err = child(ctx, role, arg)
-	case *trafficMode || trafficOptions.Aged:
+	case *trafficMode || trafficOptions.Aged || trafficOptions.Kafka:
 		err = runTraffic(ctx, trafficOptions, o.json)
 	default:
 		err = run(ctx, o)

@@ -34,6 +34,7 @@ type Options struct {
 	Binary    string // empty builds the checkout
 	Baseline  string // a binary or a git revision; empty or "none" skips the comparison
 	Aged      bool   // run only the scenario of a large, old installation
+	Kafka     bool   // run only the comparison of Kafka intake with the REST API
 	HTTP2     bool   // receivers speak only HTTP/2
 	Logs      string // directory that keeps the servers' logs
 	Override  Params // non-zero fields replace each scenario's defaults
@@ -46,6 +47,7 @@ func (o *Options) RegisterFlags(fs *flag.FlagSet) {
 	fs.StringVar(&o.Binary, "binary", "", "traffic: surehook binary to measure (default: build the checkout)")
 	fs.StringVar(&o.Baseline, "baseline", "d35415f", "traffic: binary or git revision that burst compares CPU time with, or none")
 	fs.BoolVar(&o.Aged, "aged", false, "run the real binary on a large, old store; takes the traffic flags")
+	fs.BoolVar(&o.Kafka, "kafka", false, "compare Kafka intake with POST /v1/events/batch on the real binary; takes the traffic flags")
 	fs.BoolVar(&o.HTTP2, "http2", false, "traffic: receivers speak only HTTP/2")
 	fs.StringVar(&o.Logs, "logs", "", "traffic: keep the servers' logs in this directory")
 	p := &o.Override
@@ -76,6 +78,11 @@ func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err
 		available = []scenario{agedScenario}
 		names = []string{agedScenario.name}
 		o.Stores = cmp.Or(o.Stores, storeSQLite+","+storeCluster)
+	}
+	if o.Kafka {
+		available = []scenario{kafkaScenario}
+		names = []string{kafkaScenario.name}
+		o.Stores = cmp.Or(o.Stores, storeSQLite+","+storePostgres)
 	}
 	stores, storeErr := choose("store", o.Stores, allStores)
 	if err := errors.Join(nameErr, storeErr, o.Override.validate()); err != nil {
