@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -21,26 +22,23 @@ const kafkaPartitions = 4
 func TestKafka(t *testing.T) {
 	t.Parallel()
 	s := startKafka(t)
-	// These mostly wait, so they run together. The group ends before the broker's restart.
-	t.Run("cases", func(t *testing.T) {
-		for name, test := range map[string]func(*testing.T, *kafkaServer){
-			"logins":            testKafkaLogins,
-			"connection errors": testKafkaErrors,
-			"takeover":          testKafkaTakeover,
-			"transactions":      testKafkaTransactions,
-			"start latest":      testKafkaStartLatest,
-			"recreated topic":   testKafkaRecreatedTopic,
-			"deleted records":   testKafkaDeletedRecords,
-			"dead letters":      testKafkaDeadLetters,
-			"compression":       testKafkaCompression,
-			"held batch":        testKafkaHeldBatch,
-		} {
-			t.Run(name, func(t *testing.T) {
-				t.Parallel()
-				test(t, s)
-			})
-		}
-	})
+	// These mostly wait, so they run together, and end before the broker's restart.
+	var cases sync.WaitGroup
+	for name, test := range map[string]func(*testing.T, *kafkaServer){
+		"logins":            testKafkaLogins,
+		"connection errors": testKafkaErrors,
+		"takeover":          testKafkaTakeover,
+		"transactions":      testKafkaTransactions,
+		"start latest":      testKafkaStartLatest,
+		"recreated topic":   testKafkaRecreatedTopic,
+		"deleted records":   testKafkaDeletedRecords,
+		"dead letters":      testKafkaDeadLetters,
+		"compression":       testKafkaCompression,
+		"held batch":        testKafkaHeldBatch,
+	} {
+		cases.Go(func() { t.Run(name, func(t *testing.T) { test(t, s) }) })
+	}
+	cases.Wait()
 	testBroker(t, s, crashTest{messages: 5000, chunk: 1000, ordered: true})
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/surehook/surehook/internal/testkit"
@@ -109,17 +110,15 @@ func (s *Server) start(ctx context.Context) error {
 	return nil
 }
 
+// ready asks the group coordinator, which is the last part to start.
 func (s *Server) ready(ctx context.Context) bool {
 	client, err := s.Client(kgo.RequestRetries(0))
 	if err != nil {
 		return false
 	}
 	defer client.Close()
-	brokers, err := kadm.NewClient(client).ListBrokers(ctx)
-	if err != nil {
-		return false
-	}
-	return len(brokers) > 0
+	_, err = kadm.NewClient(client).FetchOffsets(ctx, "readiness")
+	return err == nil || errors.Is(err, kerr.GroupIDNotFound)
 }
 
 func (s *Server) addUser(ctx context.Context) error {
