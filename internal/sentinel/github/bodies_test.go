@@ -9,6 +9,8 @@ import (
 	"net/http/httptest"
 	"testing"
 	"time"
+
+	"github.com/surehook/surehook/internal/core/upload"
 )
 
 // Strangers that send slowly, or nothing, keep nobody out: of those that hold too much
@@ -17,7 +19,7 @@ func TestWebhookSlowStrangers(t *testing.T) {
 	h, _ := site(t)
 	srv := httptest.NewServer(h)
 	defer srv.Close()
-	const size = 1 << 20
+	const size, maxHeld = 1 << 20, upload.DefaultBytes
 	dial := func(sent int) net.Conn {
 		c, err := net.Dial("tcp", srv.Listener.Addr().String())
 		if err != nil {
@@ -36,9 +38,7 @@ func TestWebhookSlowStrangers(t *testing.T) {
 	held := func(n int) {
 		t.Helper()
 		for end := time.Now().Add(20 * time.Second); ; <-time.After(time.Millisecond) {
-			h.bodies.mu.Lock()
-			now := h.bodies.held
-			h.bodies.mu.Unlock()
+			now := h.bodies.Held()
 			if now == n {
 				return
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/upload"
 	"github.com/surehook/surehook/receiver"
 	"github.com/surehook/surehook/signing"
 )
@@ -33,7 +34,7 @@ type Options struct {
 type Webhook struct {
 	opt    Options
 	verify *receiver.Receiver
-	bodies bodies // of strangers
+	bodies upload.Budget
 	heads  headIndex
 }
 
@@ -72,10 +73,9 @@ type problem struct {
 // ServeHTTP takes one webhook. The signature is checked over the raw body, in
 // constant time, before anything is read out of it.
 func (h *Webhook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	b := h.bodies.begin(w, r)
-	r.Body = b
+	release := h.bodies.Track(w, r)
 	m, err := h.verify.Verify(w, r)
-	b.end()
+	release()
 	if err != nil {
 		h.refuse(w, r, err)
 		return
