@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/hmacsig"
 	"github.com/surehook/surehook/internal/core/seal"
 )
 
@@ -149,7 +150,7 @@ func (e *Engine) prepareTLS(id string, next *surehook.ClientTLS, old surehook.Cl
 
 func (e *Engine) prepareSignature(id string, next *surehook.SecondarySignature, old surehook.SecondarySignature) error {
 	_, err := e.sealSecret(id, credential.SignatureSecret, &next.Secret, old.Secret)
-	return cmp.Or(auth.NormalizeSignature(next), err)
+	return cmp.Or(hmacsig.Normalize(next, "secondary_signature."), err)
 }
 
 // checkCredentialConflicts refuses settings that would write the same header.

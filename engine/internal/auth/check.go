@@ -9,8 +9,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
@@ -39,8 +37,8 @@ func CheckOAuth2(o surehook.OAuth2) error {
 			return surehook.Invalid(fmt.Sprintf("oauth2.scopes[%d]", i), "must be one scope of 1 to 256 ASCII characters without spaces, quotes or backslashes")
 		}
 	}
-	return cmp.Or(checkText("oauth2.client_id", o.ClientID, maxName), checkText("oauth2.audience", o.Audience, maxName),
-		checkText("oauth2.resource", o.Resource, maxName), checkPrintable(credential.ClientSecret, o.ClientSecret))
+	return cmp.Or(credential.CheckText("oauth2.client_id", o.ClientID, maxName), credential.CheckText("oauth2.audience", o.Audience, maxName),
+		credential.CheckText("oauth2.resource", o.Resource, maxName), credential.CheckPrintable(credential.ClientSecret, o.ClientSecret))
 }
 
 // CheckBasicAuth validates a username and a clear-text password.
@@ -48,21 +46,7 @@ func CheckBasicAuth(username, password string) error {
 	if username == credential.Hidden || strings.Contains(username, ":") {
 		return surehook.Invalid(credential.Username, "must not contain a colon or be the placeholder "+credential.Hidden)
 	}
-	return cmp.Or(checkText(credential.Username, username, maxName), checkPrintable(credential.Password, password))
-}
-
-func checkText(path, value string, limit int) error {
-	if len(value) > limit {
-		return surehook.Invalid(path, fmt.Sprintf("must be at most %d bytes", limit))
-	}
-	return checkPrintable(path, value)
-}
-
-func checkPrintable(path, value string) error {
-	if !utf8.ValidString(value) || strings.ContainsFunc(value, unicode.IsControl) {
-		return surehook.Invalid(path, "must be UTF-8 text without line breaks or other control characters")
-	}
-	return nil
+	return cmp.Or(credential.CheckText(credential.Username, username, maxName), credential.CheckPrintable(credential.Password, password))
 }
 
 // indentation is the white space at the start of a line, with a byte order mark.

@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/hmacsig"
 )
 
 const authorization = "Authorization"
@@ -74,10 +75,10 @@ func Placeholders(c surehook.Credentials) map[string]string {
 func (s *Sender) Do(ctx context.Context, req *egress.Request, signedAt time.Time) (res egress.Result) {
 	req.TLS = s.tls
 	if signature := s.credentials.SecondarySignature; signature != nil {
-		prefix, digest := sign(signature, signedAt, req.Body)
+		prefix, digest := hmacsig.Sign(signature, signedAt, req.Body)
 		fill(req, signature.Header, prefix+digest)
 		if signature.TimestampHeader != "" {
-			fill(req, signature.TimestampHeader, unixTime(signedAt))
+			fill(req, signature.TimestampHeader, hmacsig.Timestamp(signedAt))
 		}
 		defer redact(&res, credential.NewRedactor("", nil, digest))
 	}

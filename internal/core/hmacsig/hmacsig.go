@@ -1,4 +1,6 @@
-package auth
+// Package hmacsig defines the configurable HMAC signatures that Surehook sends as an
+// endpoint's secondary signature and accepts from inbound webhooks.
+package hmacsig
 
 import (
 	"cmp"
@@ -14,6 +16,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
 )
 
@@ -35,16 +38,17 @@ var (
 	encodings  = map[string]func([]byte) string{"hex": hex.EncodeToString, "base64": base64.StdEncoding.EncodeToString}
 )
 
-// NormalizeSignature fills in the defaults and validates everything but the secret.
-func NormalizeSignature(s *surehook.SecondarySignature) error {
-	const path, hmacOnly = "secondary_signature.", "can only be set with the format hmac"
+// Normalize fills in the defaults and validates everything but the secret. Errors name
+// the fields with the prefix path.
+func Normalize(s *surehook.SecondarySignature, path string) error {
+	const hmacOnly = "can only be set with the format hmac"
 	preset, isPreset := presets[s.Format]
 	s.Header = cmp.Or(s.Header, preset.Header)
 	switch {
 	case !isPreset && s.Format != "hmac":
 		return surehook.Invalid(path+"format", "must be github, stripe, shopify or hmac")
-	case len(s.Header) > 100 || !egress.ValidHeader(s.Header, ""):
-		return surehook.Invalid(path+"header", "must be a header name of 1 to 100 letters, digits and hyphens")
+	case !ValidHeader(s.Header):
+		return surehook.Invalid(path+"header", HeaderRule)
 	case isPreset && s.Algorithm != "":
 		return surehook.Invalid(path+"algorithm", hmacOnly)
 	case isPreset && s.Encoding != "":
@@ -70,24 +74,22 @@ func NormalizeSignature(s *surehook.SecondarySignature) error {
 	if s.TimestampHeader != "" {
 		s.Content = cmp.Or(s.Content, timestampPlaceholder+":"+bodyPlaceholder)
 	}
-	return cmp.Or(checkText(path+"prefix", s.Prefix, 64), checkTimestampHeader(s), checkContent(s.Content))
+	return cmp.Or(credential.CheckText(path+"prefix", s.Prefix, 64), checkTimestampHeader(s, path+"timestamp_header"), checkContent(s.Content, path+"content"))
 }
 
-func checkTimestampHeader(s *surehook.SecondarySignature) error {
-	const path = "secondary_signature.timestamp_header"
+func checkTimestampHeader(s *surehook.SecondarySignature, path string) error {
 	switch name := s.TimestampHeader; {
 	case name == "":
 		return nil
-	case len(name) > 100 || !egress.ValidHeader(name, ""):
-		return surehook.Invalid(path, "must be a header name of 1 to 100 letters, digits and hyphens")
+	case !ValidHeader(name):
+		return surehook.Invalid(path, HeaderRule)
 	case strings.EqualFold(name, s.Header):
 		return surehook.Invalid(path, "must differ from the signature's header")
 	}
 	return nil
 }
 
-func checkContent(content string) error {
-	const path = "secondary_signature.content"
+func checkContent(content, path string) error {
 	switch {
 	case content == "":
 		return nil
@@ -96,19 +98,41 @@ func checkContent(content string) error {
 	case strings.ContainsAny(withoutPlaceholders.Replace(content), "{}"):
 		return surehook.Invalid(path, "can have braces only in {timestamp} and {body}")
 	}
-	return checkText(path, content, 200)
+	return credential.CheckText(path, content, 200)
 }
 
-func unixTime(at time.Time) string { return strconv.FormatInt(at.Unix(), 10) }
+// HeaderRule describes ValidHeader in error messages.
+const HeaderRule = "must be a header name of 1 to 100 letters, digits and hyphens"
 
-// sign returns the two parts of a secondary signature's header value.
-func sign(s *surehook.SecondarySignature, at time.Time, body []byte) (prefix, digest string) {
+// ValidHeader reports whether a setting can name this header.
+func ValidHeader(name string) bool { return len(name) <= 100 && egress.ValidHeader(name, "") }
+
+// SignsTimestamp reports whether the signed text of a normalized hmac format has the timestamp.
+func SignsTimestamp(s *surehook.SecondarySignature) bool {
+	return strings.Contains(s.Content, timestampPlaceholder)
+}
+
+// Matches reports whether a header's value is the signature of body. Hex digits may have either case.
+func Matches(s *surehook.SecondarySignature, at time.Time, body []byte, value string) bool {
+	prefix, digest := Sign(s, at, body)
+	given, ok := strings.CutPrefix(value, prefix)
+	if s.Encoding == "hex" {
+		given = strings.ToLower(given)
+	}
+	return ok && hmac.Equal([]byte(given), []byte(digest))
+}
+
+// Timestamp returns a time as it is signed.
+func Timestamp(at time.Time) string { return strconv.FormatInt(at.Unix(), 10) }
+
+// Sign returns the two parts of a secondary signature's header value.
+func Sign(s *surehook.SecondarySignature, at time.Time, body []byte) (prefix, digest string) {
 	format, isPreset := presets[s.Format]
 	if !isPreset {
 		format = *s
 	}
 	mac := hmac.New(algorithms[format.Algorithm], []byte(s.Secret))
-	timestamp := unixTime(at)
+	timestamp := Timestamp(at)
 	if s.Format == "stripe" {
 		format.Prefix = "t=" + timestamp + ",v1="
 	}
