@@ -111,6 +111,10 @@ func TestSchemes(t *testing.T) {
 		{"stripe", receiver.Stripe(rawKey), stamped("Stripe-Signature", "t="+ts+",v1=", ts+".", text), text, receiver.Message{ID: "evt_1", Time: at}, "Stripe-Signature"},
 		{"shopify", receiver.Shopify(rawKey), http.Header{"X-Shopify-Hmac-Sha256": {base64.StdEncoding.EncodeToString(mac(rawKey, "", text))}, "X-Shopify-Event-Id": {"s1"}, "X-Shopify-Topic": {"orders/paid"}},
 			text, receiver.Message{ID: "orders/paid s1"}, "X-Shopify-Hmac-Sha256"},
+		{"shopify without an event ID", receiver.Shopify(rawKey), http.Header{"X-Shopify-Hmac-Sha256": {base64.StdEncoding.EncodeToString(mac(rawKey, "", text))}, "X-Shopify-Webhook-Id": {"w1"}, "X-Shopify-Topic": {"orders/paid"}},
+			text, receiver.Message{ID: "orders/paid w1"}, "X-Shopify-Hmac-Sha256"},
+		{"shopify's newer headers", receiver.Shopify(rawKey), http.Header{"Shopify-Hmac-Sha256": {base64.StdEncoding.EncodeToString(mac(rawKey, "", text))}, "Shopify-Webhook-Id": {"w1"}, "Shopify-Topic": {"Product"}},
+			text, receiver.Message{ID: "Product w1"}, "Shopify-Hmac-Sha256"},
 		{"slack", receiver.Slack(rawKey), with(stamped(signing.SlackSignature, "v0=", "v0:"+ts+":", text), signing.SlackTimestamp, ts, "X-Slack-Retry-Num", "1"), text, receiver.Message{ID: "Ev1", Time: at, Attempt: 2}, signing.SlackSignature},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -1,6 +1,7 @@
 package receiver
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -45,6 +46,8 @@ type Scheme struct {
 	verify  func(r request) (Message, error)
 
 	standard bool // Standard Webhooks, which Surehook can send in batches and with other methods
+
+	challenge func(challenge string) string // answers endpoint verification; may be nil
 }
 
 // methods returns the HTTP methods that the scheme's senders use.
@@ -75,8 +78,9 @@ const (
 // Standard is Standard Webhooks, as Surehook's profiles standard, pylota and
 // sentinel sign: v1 with whsec_ secrets, v1a with whpk_ public keys. During a
 // rotation give the new and the previous one. It accepts POST, PUT and PATCH.
+// A request without webhook-signature may use Svix's names for the three headers.
 func Standard(secrets ...string) Scheme {
-	s := Scheme{name: "standard", standard: true, headers: []string{signing.HeaderID, signing.HeaderTimestamp, signing.HeaderSignature}}
+	s := Scheme{name: "standard", standard: true, headers: standardHeaders}
 	keys := make([]signing.Key, len(secrets))
 	for i, text := range secrets {
 		var err error
@@ -94,9 +98,10 @@ func Standard(secrets ...string) Scheme {
 		}
 	}
 	s.err = counted(len(keys))
+	s.challenge = secretChallenge(keys)
 	s.verify = func(r request) (Message, error) {
-		id, ts := r.header.Get(signing.HeaderID), r.header.Get(signing.HeaderTimestamp)
-		err := signing.Verify(keys, r.header.Get(signing.HeaderSignature), id, ts, r.body, r.now, r.tolerance)
+		id, ts, signature := standardValues(r.header)
+		err := signing.Verify(keys, signature, id, ts, r.body, r.now, r.tolerance)
 		return Message{
 			ID:         id,
 			Time:       unix(ts),
@@ -177,17 +182,25 @@ func Stripe(secrets ...string) Scheme {
 
 // Shopify is X-Shopify-Hmac-Sha256. Shopify signs no time. One action of a
 // merchant has one X-Shopify-Event-Id in webhooks of several topics, so the ID
-// is topic and event id together; neither is signed.
+// is topic and event id together; neither is signed. Without an event ID, and in
+// deliveries with Shopify-* headers, the webhook ID takes its place.
 func Shopify(secrets ...string) Scheme {
 	s, keys := raw("shopify", secrets, signing.ShopifySignature, ShopifyEvent, shopifyTopic)
+	s.headers = append(s.headers, "X-Shopify-Webhook-Id", "Shopify-Webhook-Id", "Shopify-Hmac-Sha256", "Shopify-Topic")
 	s.verify = func(r request) (Message, error) {
-		id := r.header.Get(ShopifyEvent)
+		id := cmp.Or(r.header.Get(ShopifyEvent), ShopifyHeader(r.header, "Webhook-Id"))
 		if id == "" {
 			return Message{}, signing.ErrMissingHeader
 		}
-		return Message{ID: r.header.Get(shopifyTopic) + " " + id}, signing.VerifyShopify(keys, r.header.Get(signing.ShopifySignature), r.body)
+		return Message{ID: ShopifyHeader(r.header, "Topic") + " " + id}, signing.VerifyShopify(keys, ShopifyHeader(r.header, "Hmac-Sha256"), r.body)
 	}
 	return s
+}
+
+// ShopifyHeader returns the header X-Shopify-NAME, or else Shopify-NAME, which
+// Shopify's newer deliveries use. These headers are not signed.
+func ShopifyHeader(header http.Header, name string) string {
+	return cmp.Or(header.Get("X-Shopify-"+name), header.Get("Shopify-"+name))
 }
 
 // Slack is X-Slack-Signature. The id is an event's event_id; other requests,

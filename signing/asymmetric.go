@@ -125,3 +125,6 @@ func (p PublicKey) String() string { return p.Encode() }
 
 // IsZero reports whether p holds no key.
 func (p PublicKey) IsZero() bool { return p.k == nil }
+
+// Bytes returns a copy of the key.
+func (p PublicKey) Bytes() []byte { return append([]byte(nil), p.k...) }

@@ -118,12 +118,15 @@ func (s *scratch) checker(key Key, body []byte) func(sig string) bool {
 		return s.checker(key.Public(), body)
 	case PublicKey:
 		msg := s.message(body)
-		return func(sig string) bool {
-			b, err := base64.StdEncoding.Strict().DecodeString(sig)
-			return err == nil && len(b) == ed25519.SignatureSize && ed25519.Verify(key.k, msg, b)
-		}
+		return func(sig string) bool { return key.signed(msg, sig) }
 	}
 	return func(string) bool { return false }
+}
+
+// signed reports whether sig is the key's signature of msg, in base64.
+func (k PublicKey) signed(msg []byte, sig string) bool {
+	b, err := base64.StdEncoding.Strict().DecodeString(sig)
+	return err == nil && len(b) == ed25519.SignatureSize && ed25519.Verify(k.k, msg, b)
 }
 
 // sameText compares in a time that depends on the lengths alone.
