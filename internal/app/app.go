@@ -161,8 +161,12 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 	})
 	statuses := sources.Statuses()
 	a.startBrokers(ctx, cfg, h.Service(), statuses)
+	webhooks, err := a.inboundWebhooks(cfg, h.Service(), statuses)
+	if err != nil {
+		return err
+	}
 	if !cfg.API {
-		a.serve(listener, api.PagesAlone(h), nil)
+		a.serve(listener, webhooks.Before(api.PagesAlone(h)), nil)
 		return nil
 	}
 	all, closing, err := a.withConsole(ctx, cfg, opt, e, h, limits, login)
@@ -172,6 +176,7 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 	if cfg.SvixAPI {
 		all = a.withSvix(h, limits, all)
 	}
+	all = webhooks.Before(all)
 	if hooks != nil {
 		all = at(cfg.GitHubWebhookPath, hooks, all)
 	}

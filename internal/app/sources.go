@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/server/broker/rabbitmq"
 	"github.com/surehook/surehook/internal/server/broker/sqs"
 	"github.com/surehook/surehook/internal/server/eventjson"
+	"github.com/surehook/surehook/internal/server/inbound"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/source"
 )
@@ -32,6 +33,12 @@ func (a *App) startBrokers(ctx context.Context, cfg config.Config, svc *service.
 		}
 		return stops.Wait()
 	})
+}
+
+// inboundWebhooks receives the sources that are webhooks.
+func (a *App) inboundWebhooks(cfg config.Config, svc *service.Service, statuses map[string]*source.Status) (*inbound.Handler, error) {
+	return inbound.New(inbound.Options{Sources: cfg.Sources, Statuses: statuses, Service: svc, Logger: a.log,
+		PublicURL: cfg.PublicURL, MaxBytes: int(cfg.MaxEventBytes)})
 }
 
 // brokerOpener returns nil for a source that is not a broker.

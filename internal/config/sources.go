@@ -15,6 +15,7 @@ func (l *loader) readSources(c *Config) {
 	var err error
 	c.Sources, err = source.Load(c.SourcesFile, l.secretVariable)
 	if err == nil {
+		l.checkWebhookURLs(c)
 		return
 	}
 	problems, ok := errors.AsType[*yamlfile.Problems](err)
@@ -31,6 +32,22 @@ func (l *loader) readSources(c *Config) {
 			from += ": " + p.Path
 		}
 		l.refuse("sources", from, p.Message)
+	}
+}
+
+// checkWebhookURLs reports webhook sources that cannot work with the public URL.
+func (l *loader) checkWebhookURLs(c *Config) {
+	for i, s := range c.Sources {
+		if s.Webhook == nil {
+			continue
+		}
+		from := fmt.Sprintf("%s line %d: sources[%d]", c.SourcesFile, s.Webhook.Line, i)
+		switch {
+		case s.Webhook.Provider == "twilio" && c.PublicURL == nil:
+			l.refuse("sources", from, "the provider twilio requires public-url, because Twilio signs the URL that it requests")
+		case strings.HasPrefix(c.PathPrefix()+"/", "/inbound/"):
+			l.refuse("sources", from, "a webhook source requires a public-url whose path does not start with /inbound, which is its own route")
+		}
 	}
 }
 

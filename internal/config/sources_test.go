@@ -26,3 +26,17 @@ func TestOnlyAServerNeedsTheSecretsOfSources(t *testing.T) {
 		t.Errorf("%+v", c.Sources)
 	}
 }
+
+func TestWebhookSourcesNeedASuitablePublicURL(t *testing.T) {
+	path := file(t, "sources:\n  - {name: sms, type: webhook, provider: twilio, secret_env: TOKEN}\n")
+	for public, want := range map[string]string{
+		"":                               path + " line 2: sources[0]: the provider twilio requires public-url",
+		"https://example.com/inbound":    path + " line 2: sources[0]: a webhook source requires a public-url whose path",
+		"https://example.com/inbound-eu": "<nil>",
+	} {
+		_, err := Load(Source{ReadSources: true, Environ: []string{"SUREHOOK_SOURCES=" + path, "TOKEN=x", "SUREHOOK_PUBLIC_URL=" + public}})
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%q: got %v, want %s", public, err, want)
+		}
+	}
+}

@@ -98,6 +98,7 @@ func TestLoadReadsEveryType(t *testing.T) {
 func TestLoadReportsEveryMistakeWithItsLine(t *testing.T) {
 	const (
 		hook   = "type: webhook, provider: github, "
+		hmac   = "type: webhook, provider: hmac, secret_env: SECRET, "
 		kafka  = "type: kafka, brokers: [a:1], topic: t, group: g, "
 		rabbit = "type: rabbitmq, queue: q, "
 		sqs    = "type: sqs, queue_url: 'https://sqs.us-east-1.amazonaws.com/1/q', "
@@ -113,6 +114,24 @@ func TestLoadReportsEveryMistakeWithItsLine(t *testing.T) {
 		{hook + "secret_env: SECRET, transform: body", "transform: is not a known field"},
 		{hook + "tenant: acme", "secret: secret_env or secret_file is required"},
 		{"type: webhook, secret_env: SECRET", "provider: is required: standard or"},
+		{"type: webhook, provider: standard, secret_env: SECRET", "secret_env: does not name a Standard Webhooks secret: it must begin with whsec_"},
+		{"type: webhook, provider: standard, secret_env: SECRET, endpoint_id: ep_1", "secret_env: does not name a Standard Webhooks public key"},
+		{"type: webhook, provider: standard, secret_env: SECRET, endpoint_id: a.b", "endpoint_id: must be at most 200"},
+		{hook + "secret_env: SECRET, endpoint_id: ep_1", "endpoint_id: can only be set with the provider standard"},
+		{hook + "secret_env: SECRET, prefix: v1=", "prefix: can only be set with the provider hmac"},
+		{hmac + "encoding: hex", "header: is required"},
+		{hmac + "header: a b", "header: must be a header name"},
+		{hmac + "header: S, algorithm: md5", "algorithm: must be sha256"},
+		{hmac + "header: S, encoding: base32", "encoding: must be hex or base64"},
+		{hmac + "header: S, content: '{id}.{body}'", "content: can have braces only"},
+		{hmac + "header: S, content: '{timestamp}.{body}'", "content: has {timestamp}, which requires timestamp_header"},
+		{hmac + "header: S, content: '{body}', timestamp_header: T", "content: must contain {timestamp}"},
+		{hmac + "header: S, timestamp_header: s", "timestamp_header: must differ"},
+		{hmac + "header: S, tolerance: 1m", "tolerance: requires timestamp_header"},
+		{hmac + "header: S, timestamp_header: T, tolerance: 2d", "tolerance: must be from 1s to 24h"},
+		{hmac + "header: S, id_header: I, id_field: id", "id_field: conflicts with id_header"},
+		{hmac + "header: S, type_header: a b", "type_header: must be a header name"},
+		{hmac + "header: S, type_field: a..b", "type_field: must be up to 8 names"},
 		{kafka + "tenant: ''", "tenant: is empty"},
 		{kafka + "tenant: a b", "tenant: must be at most 200"},
 		{kafka + "tls: ", "tls: has no value"},

@@ -166,7 +166,7 @@ func check(ev *surehook.Event, most Bounds) error {
 		return surehook.Invalid("type", "is required")
 	case !ValidType(ev.Type):
 		return surehook.Invalid("type", TypeRule)
-	case ev.Type == surehook.TypeTest || ev.Type == surehook.TypeDisabled || surehook.IsOperational(ev.Type):
+	case ReservedType(ev.Type):
 		return surehook.Invalid("type", "is reserved for Surehook's own events")
 	case ev.ID != "" && !EventID(ev.ID):
 		return surehook.Invalid("id", "must be at most 200 characters of A-Z a-z 0-9 _ : - (no dot)")

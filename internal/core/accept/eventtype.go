@@ -1,6 +1,10 @@
 package accept
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/surehook/surehook"
+)
 
 // MaxTypeLength is the length limit of a type.
 const MaxTypeLength = 128
@@ -19,6 +23,11 @@ func ValidType(s string) bool {
 		inName = c != '.'
 	}
 	return inName && len(s) <= MaxTypeLength && s != "/"
+}
+
+// ReservedType reports whether only Surehook itself may publish events of a type.
+func ReservedType(s string) bool {
+	return s == surehook.TypeTest || s == surehook.TypeDisabled || surehook.IsOperational(s)
 }
 
 // TypeNameChar reports whether c may appear between the dots of a type.

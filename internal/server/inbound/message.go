@@ -1,0 +1,124 @@
+package inbound
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/service"
+)
+
+// defaultType is the type of a message that names none.
+const defaultType = "event"
+
+// message is an authentic message, before it becomes an event.
+type message struct {
+	data     []byte // JSON
+	kind     string // the provider's type, in any form
+	subjects []string
+
+	// At most one of these identifies the message across retries. With neither, every
+	// request is a new event, because equal bodies can describe distinct events.
+	signedID string   // sufficient by itself, even if a retry's body differs
+	identity []string // values that identify the message only together with its type and data
+
+	idPerType bool // signedID is unique only within the type
+
+	members map[string]json.RawMessage // of data, parsed on first use
+}
+
+func (m *message) event(sourceName string) surehook.Event {
+	return surehook.Event{ID: service.SourceEventID(sourceName, m.key()), Type: eventType(sourceName, m.kind), Subjects: m.subjects, Data: m.data}
+}
+
+// key identifies retries, so its derivation must never change. An ID from an unsigned
+// header is bound to the data. Otherwise, anyone who captured one request could send it
+// under the ID of another message, which would then be dropped as a duplicate.
+func (m *message) key() string {
+	switch {
+	case m.signedID != "" && m.idPerType:
+		return fmt.Sprintf("typed %x %s", m.kind, m.signedID)
+	case m.signedID != "":
+		return "id " + m.signedID
+	case m.identity != nil:
+		return fmt.Sprintf("data %x %x %x", sha256.Sum256(m.data), m.kind, m.identity)
+	}
+	return "random " + rand.Text()
+}
+
+// position names a refused message. It depends only on signed content, so replaying a
+// request with other headers adds nothing to the list.
+func (m *message) position() string {
+	if m.signedID != "" && accept.Printable(m.signedID) {
+		return m.signedID
+	}
+	sum := sha256.Sum256(m.data)
+	return fmt.Sprintf("sha256:%x", sum[:12])
+}
+
+// field returns the string or number at a dotted path in the data, or "" if there is none.
+func (m *message) field(path string) string {
+	if m.members == nil {
+		m.members = members(m.data)
+	}
+	names := strings.Split(path, ".")
+	value := m.members[names[0]]
+	for _, name := range names[1:] {
+		value = members(value)[name]
+	}
+	var text string
+	if json.Unmarshal(value, &text) == nil {
+		return text
+	}
+	var number json.Number
+	if json.Unmarshal(value, &number) == nil {
+		return number.String()
+	}
+	return ""
+}
+
+// members returns an empty map for anything but a JSON object.
+func members(value []byte) map[string]json.RawMessage {
+	object := map[string]json.RawMessage{}
+	if json.Unmarshal(value, &object) != nil {
+		clear(object)
+	}
+	return object
+}
+
+// dotted appends an optional detail, such as an action, to a type.
+func dotted(kind, detail string) string {
+	if kind == "" || detail == "" {
+		return kind + detail
+	}
+	return kind + "." + detail
+}
+
+// eventType returns a valid type for any text that a provider sends. Spaces become
+// underscores. If that is not enough, a digest keeps different types apart.
+func eventType(sourceName, kind string) string {
+	if kind == "" {
+		kind = defaultType
+	}
+	full := sourceName + "." + strings.ReplaceAll(kind, " ", "_")
+	if accept.ValidType(full) && !accept.ReservedType(full) {
+		return full
+	}
+	names := strings.FieldsFunc(full, func(c rune) bool { return c == '.' })
+	readable := strings.Map(func(c rune) rune {
+		if c == '.' || accept.TypeNameChar(c) {
+			return c
+		}
+		return '_'
+	}, strings.Join(names, "."))
+	if len(names) == 1 {
+		readable += "."
+	}
+	sum := sha256.Sum256([]byte(kind))
+	suffix := fmt.Sprintf("_%x", sum[:4])
+	return readable[:min(len(readable), accept.MaxTypeLength-len(suffix))] + suffix
+}
