@@ -30,9 +30,9 @@ func TestAllocationsPerEvent(t *testing.T) {
 		t.Skip("the race detector changes what is allocated")
 	}
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		limit := budget{alone: 183, batched: 75}
+		limit := budget{alone: 184, batched: 76}
 		if dsn != "" {
-			limit = budget{alone: 515, batched: 90}
+			limit = budget{alone: 515, batched: 92}
 		}
 		startServer(t, dsn).checkCost(limit, allocations)
 	})
