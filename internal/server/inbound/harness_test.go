@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -25,6 +26,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit"
@@ -88,18 +90,18 @@ func (s *watchedStore) Append(ctx context.Context, version int64, items []sureho
 
 // site is a handler with a real engine and store behind a loopback server.
 type site struct {
-	t        *testing.T
-	handler  *Handler
-	server   *httptest.Server
-	store    *watchedStore
-	statuses map[string]*source.Status
-	log      *testkit.Buffer
-	seen     int // events that newEvents has returned
+	t       *testing.T
+	handler *Handler
+	server  *httptest.Server
+	store   *watchedStore
+	tracker *source.Tracker
+	log     *testkit.Buffer
+	seen    int // events that newEvents has returned
 }
 
 func open(t *testing.T) *site {
 	t.Helper()
-	s := &site{t: t, store: &watchedStore{Store: enginetest.SQLite(t)}, statuses: map[string]*source.Status{}, log: &testkit.Buffer{}}
+	s := &site{t: t, store: &watchedStore{Store: enginetest.SQLite(t)}, log: &testkit.Buffer{}}
 	path := filepath.Join(t.TempDir(), "sources.yaml")
 	text := strings.ReplaceAll(sourcesFile, "COMMON", "type: webhook, secret_env: CURRENT, previous_secret_env: PREVIOUS")
 	check(t, os.WriteFile(path, []byte(text), 0o600))
@@ -108,14 +110,13 @@ func open(t *testing.T) *site {
 		return map[string]string{"CURRENT": current, "PREVIOUS": previous, "PUBLIC_KEY": publicKey}[name], true
 	})
 	check(t, err)
-	for _, c := range sources {
-		s.statuses[c.Name] = source.NewStatus()
-	}
+	// The statuses get a store of their own, because a wrapped store has no capabilities.
+	s.tracker = source.NewTracker(source.TrackerOptions{Sources: sources, Store: storage.Of(enginetest.New(t, engine.Options{})).Sources})
 	public, err := url.Parse(publicURL)
 	check(t, err)
 	svc := service.New(service.Options{Engine: enginetest.Start(t, engine.Options{Store: s.store, MaxEventBytes: maxBytes})})
 	t.Cleanup(func() { svc.Close(context.Background()) })
-	s.handler, err = New(Options{Sources: sources, Statuses: s.statuses, Service: svc, PublicURL: public, MaxBytes: maxBytes,
+	s.handler, err = New(Options{Sources: sources, Statuses: s.tracker.Statuses(), Service: svc, PublicURL: public, MaxBytes: maxBytes,
 		Logger: slog.New(slog.NewTextHandler(s.log, &slog.HandlerOptions{Level: slog.LevelDebug}))})
 	check(t, err)
 	s.server = httptest.NewServer(s.handler.Before(http.NotFoundHandler()))
@@ -140,9 +141,7 @@ type delivery struct {
 // with returns a copy with other headers. An empty value removes one.
 func (d delivery) with(pairs ...string) delivery {
 	header := map[string]string{}
-	for name, value := range d.header {
-		header[name] = value
-	}
+	maps.Copy(header, d.header)
 	for pair := range slices.Chunk(pairs, 2) {
 		header[pair[0]] = pair[1]
 	}
@@ -202,6 +201,30 @@ func (s *site) newEvents(want int) []*surehook.Event {
 		s.t.Fatalf("%d new events, want %d", len(events), want)
 	}
 	return events
+}
+
+// status is what the operator sees of a source.
+type status struct {
+	state     source.State
+	counts    source.Counts
+	listed    int
+	lastError string // a part of it
+}
+
+func (s *site) wantStatus(name string, want status) {
+	s.t.Helper()
+	all, err := s.tracker.List(s.t.Context())
+	check(s.t, err)
+	refusals, err := s.tracker.Refusals(s.t.Context(), name, surehook.Page{Limit: 100})
+	check(s.t, err)
+	summary := all[slices.IndexFunc(all, func(summary *source.Summary) bool { return summary.Name == name })]
+	got := status{summary.State, summary.Counts, len(refusals), summary.LastError}
+	if want.lastError != "" && strings.Contains(got.lastError, want.lastError) {
+		got.lastError = want.lastError
+	}
+	if got != want {
+		s.t.Errorf("%s: got %+v, want %+v", name, got, want)
+	}
 }
 
 func mac(key, text string) []byte {

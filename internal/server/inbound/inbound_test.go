@@ -5,8 +5,10 @@ import (
 	"crypto/hmac"
 	"crypto/sha512"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -15,10 +17,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -38,6 +42,7 @@ func TestBothSecretsWorkAndRetriesAreDuplicates(t *testing.T) {
 				t.Errorf("%s: got %s, want %s", provider, retry.body, want)
 			}
 		}
+		s.wantStatus(provider, status{state: source.Running, counts: source.Counts{Accepted: 2, Duplicate: 2}})
 	}
 }
 
@@ -240,6 +245,7 @@ func TestUnauthenticatedRequestsAreOnlyCounted(t *testing.T) {
 		for _, d := range bad {
 			s.post(d, 401)
 		}
+		s.wantStatus(provider, status{state: source.Running, counts: source.Counts{Refused: int64(len(bad))}})
 	}
 	s.post(now("twilio", "1", "a=1").with("X-Twilio-Webhooks-Signature-Settings", "algorithm=MD5"), 401)
 	s.post(now("hmac", "", `{}`).with("X-Time", "soon"), 401)
@@ -260,6 +266,7 @@ func TestAnAuthenticBodyThatCannotBeStoredIsListed(t *testing.T) {
 		s.post(now("shopify", id, "a="+strings.Repeat("%01", maxBytes/4)), 413)
 	}
 	s.newEvents(0)
+	s.wantStatus("shopify", status{state: source.Running, counts: source.Counts{Refused: 5}, listed: 5})
 }
 
 func TestBodiesOverTheLimitGet413(t *testing.T) {
@@ -272,6 +279,7 @@ func TestBodiesOverTheLimitGet413(t *testing.T) {
 		t.Errorf("%+v, %v", res, err)
 	}
 	s.newEvents(1)
+	s.wantStatus("github", status{state: source.Running, counts: source.Counts{Accepted: 1, Refused: 2}, lastError: "exceeded max-event-bytes"})
 }
 
 func TestAFailingStoreGets503AndTheRetrySucceeds(t *testing.T) {
@@ -285,13 +293,38 @@ func TestAFailingStoreGets503AndTheRetrySucceeds(t *testing.T) {
 			}
 		}
 		s.post(now(provider, "1", strings.Repeat(" ", maxBytes+1)), 413)
+		s.wantStatus(provider, status{state: source.Blocked, counts: source.Counts{Refused: 1}, lastError: "the disk is full"})
 		s.store.failing.Store(false)
 		s.post(d, 200)
 		s.newEvents(1)
+		s.wantStatus(provider, status{state: source.Running, counts: source.Counts{Accepted: 1, Refused: 1}, lastError: "the disk is full"})
 	}
 	if lines := strings.Count(s.log.String(), "\n"); lines != len(providers) {
 		t.Errorf("want one line for each outage, got %s", s.log)
 	}
+}
+
+func TestASourceIsNotBlockedForeverIfTheProviderNeverRetries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHealth(source.NewStatus(), slog.New(slog.DiscardHandler))
+		stateAfter := func(d time.Duration) source.State {
+			<-time.After(d)
+			synctest.Wait()
+			state, _, _ := h.status.Local()
+			return state
+		}
+		for range 3 {
+			if err := h.record(t.Context(), &outcome{}, io.ErrClosedPipe); !errors.Is(err, io.ErrClosedPipe) {
+				t.Fatal(err)
+			}
+			if state := stateAfter(blockedFor - time.Second); state != source.Blocked {
+				t.Fatalf("%s while the store fails", state)
+			}
+		}
+		if state := stateAfter(time.Second); state != source.Running {
+			t.Errorf("%s long after the last failure", state)
+		}
+	})
 }
 
 func TestUnknownNamesAndOtherMethods(t *testing.T) {
