@@ -95,71 +95,73 @@ func TestLoadReadsEveryType(t *testing.T) {
 	}
 }
 
+const (
+	hook   = "type: webhook, provider: github, "
+	hmac   = "type: webhook, provider: hmac, secret_env: SECRET, "
+	kafka  = "type: kafka, brokers: [a:1], topic: t, group: g, "
+	rabbit = "type: rabbitmq, queue: q, "
+	sqs    = "type: sqs, queue_url: 'https://sqs.us-east-1.amazonaws.com/1/q', "
+)
+
+var mistakes = []struct{ entry, want string }{
+	{"type: nats", "type: must be webhook or kafka"},
+	{hook + "secret: " + planted, "secret: cannot be written in this file"},
+	{hook + "secret:" + planted, "secret: cannot be written in this file"},
+	{hook + "secret_env: " + planted, "secret_env: names an environment variable that is not set"},
+	{hook + "secret_file: " + planted, "secret_file: names a file that cannot be read"},
+	{hook + "secret_env: BLANK", "secret_env: names a value that contains only white space"},
+	{hook + "secret_env: SECRET, secret_file: secret", "secret_file: conflicts with secret_env"},
+	{hook + "secret_env: SECRET, transform: body", "transform: is not a known field"},
+	{hook + "tenant: acme", "secret: secret_env or secret_file is required"},
+	{"type: webhook, secret_env: SECRET", "provider: is required: standard or"},
+	{"type: webhook, provider: standard, secret_env: SECRET", "secret_env: does not name a Standard Webhooks secret: it must begin with whsec_"},
+	{"type: webhook, provider: standard, secret_env: SECRET, endpoint_id: ep_1", "secret_env: does not name a Standard Webhooks public key"},
+	{"type: webhook, provider: standard, secret_env: SECRET, endpoint_id: a.b", "endpoint_id: must be at most 200"},
+	{hook + "secret_env: SECRET, endpoint_id: ep_1", "endpoint_id: can only be set with the provider standard"},
+	{hook + "secret_env: SECRET, prefix: v1=", "prefix: can only be set with the provider hmac"},
+	{hmac + "encoding: hex", "header: is required"},
+	{hmac + "header: a b", "header: must be a header name"},
+	{hmac + "header: S, algorithm: md5", "algorithm: must be sha256"},
+	{hmac + "header: S, encoding: base32", "encoding: must be hex or base64"},
+	{hmac + "header: S, content: '{id}.{body}'", "content: can have braces only"},
+	{hmac + "header: S, content: '{timestamp}.{body}'", "content: has {timestamp}, which requires timestamp_header"},
+	{hmac + "header: S, content: '{body}', timestamp_header: T", "content: must contain {timestamp}"},
+	{hmac + "header: S, timestamp_header: s", "timestamp_header: must differ"},
+	{hmac + "header: S, tolerance: 1m", "tolerance: requires timestamp_header"},
+	{hmac + "header: S, timestamp_header: T, tolerance: 2d", "tolerance: must be from 1s to 24h"},
+	{hmac + "header: S, id_header: I, id_field: id", "id_field: conflicts with id_header"},
+	{hmac + "header: S, type_header: a b", "type_header: must be a header name"},
+	{hmac + "header: S, type_field: a..b", "type_field: must be up to 8 names"},
+	{kafka + "tenant: ''", "tenant: is empty"},
+	{kafka + "tenant: a b", "tenant: must be at most 200"},
+	{kafka + "tls: ", "tls: has no value"},
+	{kafka + "tls: maybe", "tls: must be true, false"},
+	{kafka + "tls: {ca_file: secret}", "ca_file: names a file that contains no PEM"},
+	{kafka + "tls: {cert_file: cert.pem}", "tls: needs both"},
+	{kafka + "tls: {cert_file: cert.pem, key_file: secret}", "cert_file: and key_file must name"},
+	{kafka + "strat: latest", "did you mean start?"},
+	{kafka + "start: now", "start: must be earliest or latest"},
+	{kafka + "dead_letter_topic: t", "dead_letter_topic: must differ"},
+	{kafka + "transform: 'body.'", "transform: "},
+	{kafka + "sasl: {mechanism: plain, username: u, password: " + planted + "}", "sasl.password: cannot be written"},
+	{"type: kafka, brokers: [], topic: t, group: g", "brokers: must list 1 to 100"},
+	{"type: kafka, brokers: ['SSL://a:1'], topic: t, group: g", "brokers[0]: must be host:port"},
+	{"type: kafka, brokers: [a:1], topic: 'a,b', group: g", "topic: must be one topic"},
+	{"type: kafka, brokers: [a:1], topic: t", "group: is required"},
+	{rabbit + "url: 'amqp://u:" + planted + "@mq'", "url: cannot be written"},
+	{rabbit + "url_env: HASH", "url_env: must name a URL"},
+	{rabbit + "url_env: SLASH", "url_env: must name a URL"},
+	{rabbit + "url_env: HTTP", "url_env: must name a URL"},
+	{rabbit + "url_env: AMQP, tls: true", "tls: needs a URL that starts with amqps"},
+	{rabbit + "url_env: AMQPS, tls: false", "tls: cannot be false"},
+	{sqs + "region: eu-west-1", "region: differs"},
+	{"type: sqs, queue_url: 'arn:aws:sqs:us-east-1:1:q'", "queue_url: must be a queue's URL"},
+	{"type: sqs, queue_url: 'http://127.0.0.1:4566/1/q'", "region: is required"},
+	{sqs + "name: a.b", "name: must be at most 40"},
+	{sqs + "name: s1", "name: is already used by the source at line 3"},
+}
+
 func TestLoadReportsEveryMistakeWithItsLine(t *testing.T) {
-	const (
-		hook   = "type: webhook, provider: github, "
-		hmac   = "type: webhook, provider: hmac, secret_env: SECRET, "
-		kafka  = "type: kafka, brokers: [a:1], topic: t, group: g, "
-		rabbit = "type: rabbitmq, queue: q, "
-		sqs    = "type: sqs, queue_url: 'https://sqs.us-east-1.amazonaws.com/1/q', "
-	)
-	mistakes := []struct{ entry, want string }{
-		{"type: nats", "type: must be webhook or kafka"},
-		{hook + "secret: " + planted, "secret: cannot be written in this file"},
-		{hook + "secret:" + planted, "secret: cannot be written in this file"},
-		{hook + "secret_env: " + planted, "secret_env: names an environment variable that is not set"},
-		{hook + "secret_file: " + planted, "secret_file: names a file that cannot be read"},
-		{hook + "secret_env: BLANK", "secret_env: names a value that contains only white space"},
-		{hook + "secret_env: SECRET, secret_file: secret", "secret_file: conflicts with secret_env"},
-		{hook + "secret_env: SECRET, transform: body", "transform: is not a known field"},
-		{hook + "tenant: acme", "secret: secret_env or secret_file is required"},
-		{"type: webhook, secret_env: SECRET", "provider: is required: standard or"},
-		{"type: webhook, provider: standard, secret_env: SECRET", "secret_env: does not name a Standard Webhooks secret: it must begin with whsec_"},
-		{"type: webhook, provider: standard, secret_env: SECRET, endpoint_id: ep_1", "secret_env: does not name a Standard Webhooks public key"},
-		{"type: webhook, provider: standard, secret_env: SECRET, endpoint_id: a.b", "endpoint_id: must be at most 200"},
-		{hook + "secret_env: SECRET, endpoint_id: ep_1", "endpoint_id: can only be set with the provider standard"},
-		{hook + "secret_env: SECRET, prefix: v1=", "prefix: can only be set with the provider hmac"},
-		{hmac + "encoding: hex", "header: is required"},
-		{hmac + "header: a b", "header: must be a header name"},
-		{hmac + "header: S, algorithm: md5", "algorithm: must be sha256"},
-		{hmac + "header: S, encoding: base32", "encoding: must be hex or base64"},
-		{hmac + "header: S, content: '{id}.{body}'", "content: can have braces only"},
-		{hmac + "header: S, content: '{timestamp}.{body}'", "content: has {timestamp}, which requires timestamp_header"},
-		{hmac + "header: S, content: '{body}', timestamp_header: T", "content: must contain {timestamp}"},
-		{hmac + "header: S, timestamp_header: s", "timestamp_header: must differ"},
-		{hmac + "header: S, tolerance: 1m", "tolerance: requires timestamp_header"},
-		{hmac + "header: S, timestamp_header: T, tolerance: 2d", "tolerance: must be from 1s to 24h"},
-		{hmac + "header: S, id_header: I, id_field: id", "id_field: conflicts with id_header"},
-		{hmac + "header: S, type_header: a b", "type_header: must be a header name"},
-		{hmac + "header: S, type_field: a..b", "type_field: must be up to 8 names"},
-		{kafka + "tenant: ''", "tenant: is empty"},
-		{kafka + "tenant: a b", "tenant: must be at most 200"},
-		{kafka + "tls: ", "tls: has no value"},
-		{kafka + "tls: maybe", "tls: must be true, false"},
-		{kafka + "tls: {ca_file: secret}", "ca_file: names a file that contains no PEM"},
-		{kafka + "tls: {cert_file: cert.pem}", "tls: needs both"},
-		{kafka + "tls: {cert_file: cert.pem, key_file: secret}", "cert_file: and key_file must name"},
-		{kafka + "strat: latest", "did you mean start?"},
-		{kafka + "start: now", "start: must be earliest or latest"},
-		{kafka + "dead_letter_topic: t", "dead_letter_topic: must differ"},
-		{kafka + "transform: 'body.'", "transform: "},
-		{kafka + "sasl: {mechanism: plain, username: u, password: " + planted + "}", "sasl.password: cannot be written"},
-		{"type: kafka, brokers: [], topic: t, group: g", "brokers: must list 1 to 100"},
-		{"type: kafka, brokers: ['SSL://a:1'], topic: t, group: g", "brokers[0]: must be host:port"},
-		{"type: kafka, brokers: [a:1], topic: 'a,b', group: g", "topic: must be one topic"},
-		{"type: kafka, brokers: [a:1], topic: t", "group: is required"},
-		{rabbit + "url: 'amqp://u:" + planted + "@mq'", "url: cannot be written"},
-		{rabbit + "url_env: HASH", "url_env: must name a URL"},
-		{rabbit + "url_env: SLASH", "url_env: must name a URL"},
-		{rabbit + "url_env: HTTP", "url_env: must name a URL"},
-		{rabbit + "url_env: AMQP, tls: true", "tls: needs a URL that starts with amqps"},
-		{rabbit + "url_env: AMQPS, tls: false", "tls: cannot be false"},
-		{sqs + "region: eu-west-1", "region: differs"},
-		{"type: sqs, queue_url: 'arn:aws:sqs:us-east-1:1:q'", "queue_url: must be a queue's URL"},
-		{"type: sqs, queue_url: 'http://127.0.0.1:4566/1/q'", "region: is required"},
-		{sqs + "name: a.b", "name: must be at most 40"},
-		{sqs + "name: s1", "name: is already used by the source at line 3"},
-	}
 	text := "sources:\n"
 	for i, m := range mistakes {
 		if !strings.Contains(m.entry, " name: ") {
