@@ -124,9 +124,9 @@ func (s *scratch) checker(key Key, body []byte) func(sig string) bool {
 }
 
 // signed reports whether sig is the key's signature of msg, in base64.
-func (k PublicKey) signed(msg []byte, sig string) bool {
+func (p PublicKey) signed(msg []byte, sig string) bool {
 	b, err := base64.StdEncoding.Strict().DecodeString(sig)
-	return err == nil && len(b) == ed25519.SignatureSize && ed25519.Verify(k.k, msg, b)
+	return err == nil && len(b) == ed25519.SignatureSize && ed25519.Verify(p.k, msg, b)
 }
 
 // sameText compares in a time that depends on the lengths alone.

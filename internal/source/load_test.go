@@ -139,7 +139,7 @@ var mistakes = []struct{ entry, want string }{
 	{kafka + "tls: {ca_file: secret}", "ca_file: names a file that contains no PEM"},
 	{kafka + "tls: {cert_file: cert.pem}", "tls: needs both"},
 	{kafka + "tls: {cert_file: cert.pem, key_file: secret}", "cert_file: and key_file must name"},
-	{kafka + "strat: latest", "did you mean start?"},
+	{kafka + "starts: latest", "did you mean start?"},
 	{kafka + "start: now", "start: must be earliest or latest"},
 	{kafka + "dead_letter_topic: t", "dead_letter_topic: must differ"},
 	{kafka + "transform: 'body.'", "transform: "},

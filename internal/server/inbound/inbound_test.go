@@ -364,7 +364,7 @@ func TestSlowUploadsAreBoundedAndBlockNobody(t *testing.T) {
 	res, err := http.ReadResponse(bufio.NewReader(oldest), nil)
 	check(t, err)
 	check(t, res.Body.Close())
-	if held := s.handler.uploads.Held(); res.StatusCode != 408 || held != (fit-1)*(maxBytes-1) {
+	if held := s.handler.uploads.Held(); res.StatusCode != http.StatusRequestTimeout || held != (fit-1)*(maxBytes-1) {
 		t.Errorf("the oldest upload got %d, and %d bytes are held", res.StatusCode, held)
 	}
 	s.server.CloseClientConnections()

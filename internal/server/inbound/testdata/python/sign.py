@@ -3,12 +3,16 @@
 import json
 import sys
 import time
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import Any
 from urllib.parse import parse_qs
 
 from slack_sdk.signature import SignatureVerifier
-from standardwebhooks.webhooks import Webhook, WebhookAsymmetric, WebhookAsymmetricSigner
+from standardwebhooks.webhooks import (
+    Webhook,
+    WebhookAsymmetric,
+    WebhookAsymmetricSigner,
+)
 from stripe import WebhookSignature
 from twilio.request_validator import RequestValidator
 
@@ -35,7 +39,7 @@ def twilio(job: dict[str, str]) -> dict[str, str]:
 
 
 def standard(job: dict[str, str], now: int) -> dict[str, str]:
-    at = datetime.fromtimestamp(now, timezone.utc)
+    at = datetime.fromtimestamp(now, UTC)
     verifier: Any
     if job["endpoint"]:
         signer = WebhookAsymmetricSigner(job["secret"])
