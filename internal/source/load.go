@@ -1,6 +1,7 @@
 package source
 
 import (
+	"errors"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -44,7 +45,7 @@ func Load(path string, env func(name string) (string, bool)) ([]Config, error) {
 	}
 	root, err := yamlfile.Parse(path, text)
 	if err != nil {
-		return nil, err
+		return nil, explainSyntax(err)
 	}
 	r := &reader{dir: filepath.Dir(path), env: env}
 	sources := r.sources(root)
@@ -86,8 +87,11 @@ func (r *reader) sources(root yamlfile.Value) []Config {
 }
 
 func (r *reader) source(v yamlfile.Value) Config {
-	c := Config{Type: v.Kind(TypeWebhook, TypeKafka, TypeRabbitMQ, TypeSQS)}
-	var get fields
+	if !v.Mapping() {
+		return Config{}
+	}
+	get := uncheckedFields(v) // until the type says which fields are known
+	c := Config{Type: requiredChoice(v, get("type"), TypeWebhook, TypeKafka, TypeRabbitMQ, TypeSQS)}
 	switch c.Type {
 	case TypeWebhook:
 		get = entryFields(v, webhookFields...)
@@ -101,8 +105,6 @@ func (r *reader) source(v yamlfile.Value) Config {
 	case TypeSQS:
 		get = entryFields(v, "transform", "queue_url", "region")
 		c.SQS = readSQS(v, get)
-	default:
-		return c
 	}
 	c.Name = required(v, get("name"))
 	if c.Name != "" && (len(c.Name) > MaxNameLength || !validName.MatchString(c.Name)) {
@@ -125,6 +127,38 @@ func transform(v yamlfile.Value) *expr.Mapping {
 		v.Fault("%s", err)
 	}
 	return mapping
+}
+
+// uncheckedFields finds a mapping's fields without reporting unknown ones.
+func uncheckedFields(v yamlfile.Value) fields {
+	return func(name string) yamlfile.Value {
+		for pair := range slices.Chunk(v.Node.Content, 2) {
+			if pair[0].Value == name {
+				return v.Field(name, pair[1])
+			}
+		}
+		return v.Field(name, nil)
+	}
+}
+
+// explainSyntax adds the usual causes to the YAML library's least helpful messages.
+func explainSyntax(err error) error {
+	problems, ok := errors.AsType[*yamlfile.Problems](err)
+	if !ok {
+		return err
+	}
+	for i, p := range problems.List {
+		switch {
+		case strings.Contains(p.Message, "cannot start any token"):
+			problems.List[i].Message += "; indent with spaces instead of tabs, and remove any ``` lines"
+		case strings.Contains(p.Message, "mapping values are not allowed"):
+			problems.List[i].Message += `; check the indentation, put a plain space after each field's colon, and quote a value that contains ": "`
+		default:
+			continue
+		}
+		problems.List[i].Line = max(p.Line, 1) // the library omits the number of the first line
+	}
+	return problems
 }
 
 // entryFields is strictFields for a source, which also has the common fields.

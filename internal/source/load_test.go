@@ -105,6 +105,7 @@ const (
 
 var mistakes = []struct{ entry, want string }{
 	{"type: nats", "type: must be webhook or kafka"},
+	{"type: ", "type: is required: webhook or"},
 	{hook + "secret: " + planted, "secret: cannot be written in this file"},
 	{hook + "secret:" + planted, "secret: cannot be written in this file"},
 	{hook + "secret_env: " + planted, "secret_env: names an environment variable that is not set"},
@@ -184,11 +185,14 @@ func TestLoadReportsEveryMistakeWithItsLine(t *testing.T) {
 func TestLoadNeedsAListOfSources(t *testing.T) {
 	dir := t.TempDir()
 	for text, want := range map[string]string{
-		"":                   `must start with "sources:"`,
-		"- {name: a}":        `line 1: must start with "sources:"`,
-		"sources:":           "sources: is required",
-		"sources: {name: a}": "sources: must be a list",
-		"sources:\n  - [\n":  "is not valid YAML",
+		"":                        `must start with "sources:"`,
+		"- {name: a}":             `line 1: must start with "sources:"`,
+		"sources:\n\t- a":         "line 2: is not valid YAML: found character that cannot start any token; indent with spaces",
+		"sources: a ? b : c":      "line 1: is not valid YAML: mapping values are not allowed in this context; check",
+		"sources: [{type: nats}]": "name: is required",
+		"sources:":                "sources: is required",
+		"sources: {name: a}":      "sources: must be a list",
+		"sources:\n  - [\n":       "is not valid YAML",
 		"sources: [" + strings.Repeat("a,", MaxSources+1) + "]": "has more than 200 entries",
 	} {
 		if _, err := Load(write(t, dir, "sources.yaml", text), lookup); !strings.Contains(fmt.Sprint(err), want) {
