@@ -18,6 +18,7 @@ const (
 	heartbeatInterval = 10 * time.Second // of a report without changes
 	nodeTimeout       = 3 * heartbeatInterval
 	expiryInterval    = 10 * time.Minute
+	stopTimeout       = 3 * time.Second // an unreachable store must not use up the shutdown grace
 	keepNodes         = time.Hour
 	// keepSources is how long a source stays listed after its last node has stopped.
 	keepSources = MaxRefusalAge
@@ -83,8 +84,13 @@ func (t *Tracker) Stop(ctx context.Context) {
 	select {
 	case <-t.done:
 	case <-ctx.Done():
-		return
+	case <-time.After(stopTimeout):
 	}
+}
+
+func (t *Tracker) flushLast(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+	defer cancel()
 	for _, s := range t.statuses {
 		s.Set(Stopped, nil)
 	}
@@ -95,6 +101,7 @@ func (t *Tracker) Stop(ctx context.Context) {
 
 func (t *Tracker) run(ctx context.Context) {
 	defer close(t.done)
+	defer t.flushLast(ctx)
 	interval := flushInterval
 	if len(t.statuses) == 0 {
 		interval = expiryInterval

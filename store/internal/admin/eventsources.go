@@ -121,8 +121,7 @@ func (s eventSources) Refuse(ctx context.Context, id storage.SourceID, refusals 
 		if err := lockSource(tx, id); err != nil {
 			return err
 		}
-		// Keys number a source's refusals. The count only grows, so it exceeds every earlier key.
-		last, err := scalar[int64](tx, "source", `SELECT refused FROM surehook.source_totals WHERE name = $1`, id.Name)
+		last, err := scalar[int64](tx, "source", `SELECT coalesce(max(key), 0) FROM surehook.source_refusals WHERE source = $1`, id.Name)
 		if err != nil {
 			return err
 		}
