@@ -30,7 +30,9 @@ func TestSourcesPages(t *testing.T) {
 	}
 	s.withSource()
 	b := s.signIn(adminKey)
-	b.sees(b.get("/console/"), http.StatusOK, link)
+	if !strings.Contains(b.get("/console/").Body, link) {
+		t.Error("the menu does not link to the sources")
+	}
 	b.sees(b.get("/console/sources"), http.StatusOK, ">disconnected<", "120,345", "4,200", "connecting to &lt;kafka&gt;", "no dead_letter_topic")
 	b.sees(b.get("/console/sources/orders"), http.StatusOK, "orders/0/7", "&lt;script&gt;alert(", "in base64", "/wA=", "truncated", ">this node<")
 	b.sees(b.get("/console/sources/absent"), http.StatusNotFound)

@@ -1,0 +1,56 @@
+package cli
+
+import (
+	"errors"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/source"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
+)
+
+func TestSourcesCommands(t *testing.T) {
+	e := enginetest.Start(t, engine.Options{})
+	if _, _, err := api.EnsureAdminKey(t.Context(), e, testAdmin); err != nil {
+		t.Fatal(err)
+	}
+	tracker := enginetest.Sources(t, e, "\x1b[2J\n"+strings.Repeat("x", 100))
+	status := tracker.Statuses()["orders"]
+	status.Set(source.Disconnected, errors.New("connection refused"))
+	status.SetLag(4200)
+	server := httptest.NewServer(api.New(api.Options{Engine: e, Sources: tracker}))
+	defer server.Close()
+	env := []string{"SUREHOOK_URL=" + server.URL, "SUREHOOK_KEY=" + testAdmin}
+	for command, wants := range map[string][]string{
+		"list":                   {"orders", "disconnected", "4200", "connection refused"},
+		"refusals orders":        {"orders/0/7", "is not valid JSON", "105", `[2J\nxx`, "x…"},
+		"refusals orders --json": {`\u001b[2J\n` + strings.Repeat("x", 100)},
+	} {
+		code, out, errs := run(t, env, "", strings.Fields("sources "+command)...)
+		for _, want := range wants {
+			if code != exitOK || !strings.Contains(out, want) || strings.Contains(out, "\x1b") {
+				t.Errorf("%s: exit %d, want %q in\n%s%s", command, code, want, out, errs)
+			}
+		}
+	}
+	if code, _, errs := run(t, env, "", "sources", "refusals", "absent"); code != exitNotFound {
+		t.Errorf("an unknown source: exit %d, %s", code, errs)
+	}
+}
+
+func TestServeRefusesABadSourcesFile(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "sources.yaml")
+	if err := os.WriteFile(path, []byte("sources:\n  - {name: pay, type: webhook, provider: stripe, secret: whsec_inline}\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	code, _, errs := run(t, nil, "", "serve", "--listen", "127.0.0.1:0", "--data", dir, "--sources", path)
+	if code != exitUsage || !strings.Contains(errs, "line 2: sources[0].secret: cannot be written") || strings.Contains(errs, "whsec_inline") {
+		t.Errorf("exit %d: %s", code, errs)
+	}
+}
