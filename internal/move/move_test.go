@@ -180,13 +180,15 @@ func fill(t *testing.T, events int) *filled {
 		INSERT INTO mail_endpoints SELECT min(key), 't1', 'failing', '', '{"state":"failing"}', '', 1, 5 FROM endpoints;
 		INSERT INTO mail_budgets VALUES ('t1', 5);
 		INSERT INTO mail_messages VALUES ('m1', 't1', 'ops@example.com', '{"items":[]}', 5, 6, 1, 1, '550 no such user');
-		INSERT INTO source_totals VALUES ('orders', 'kafka', 't1', 4, 3, 2, 1, 5, 'no route to host', 6, 7);
-		INSERT INTO source_refusals VALUES ('orders', 1, 't1', 'ab', 'orders/0/7', 'not JSON', 2, 5, x'00ff');
 		INSERT INTO message_keys SELECT 'a request key', max(key) FROM events;
 		UPDATE events SET data = NULL WHERE id = 'bulk-1';
-		DELETE FROM events WHERE id = 'bulk-2'`)
+		DELETE FROM events WHERE id = 'bulk-2';`+sourceRows)
 	return f
 }
+
+const sourceRows = `
+	INSERT INTO source_totals VALUES ('orders', 'kafka', 't1', 4, 3, 2, 1, 5, 'no route to host', 6, 7);
+	INSERT INTO source_refusals VALUES ('orders', 1, 't1', 'ab', 'orders/0/7', 'not JSON', 2, 5, x'00ff')`
 
 func (f *filled) must(t *testing.T, err error) {
 	t.Helper()
