@@ -172,6 +172,10 @@ func wrapOperands(tree *ast.AST) {
 			wrap("dyn", call.Args()[1])
 		case "type", "of", "ofNonZeroValue":
 			wrap("dyn", call.Args()...)
+		case operators.Conditional:
+			if branches := call.Args()[1:]; slices.ContainsFunc(branches, isNullLiteral) {
+				wrap("dyn", branches...) // the checker has no type for a map or null
+			}
 		case operators.LogicalAnd, operators.LogicalOr:
 			wrap(logicalOperand, call.Args()...)
 		case operators.Add, operators.Subtract, operators.Multiply, operators.Divide:
@@ -182,6 +186,10 @@ func wrapOperands(tree *ast.AST) {
 			wrap("dyn", e)
 		}
 	}))
+}
+
+func isNullLiteral(e ast.Expr) bool {
+	return e.Kind() == ast.LiteralKind && e.AsLiteral().Type() == cel.NullType
 }
 
 func isIntLiteral(e ast.Expr) bool {

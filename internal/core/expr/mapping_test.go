@@ -11,6 +11,7 @@ func TestMapping(t *testing.T) {
 		{`{"data": body}`, "\ufeff" + `{"n": 1.50} `, `{"data":{"n": 1.50}}`},
 		{`body.split(",")`, `a,b`, `["a","b"]`},
 		{`body`, "\xff\x00", `"/wA="`},
+		{`body.skip ? null : {"a": 1}`, `{"skip": true}`, `null`},
 		{`body == null`, ``, `true`},
 		{`[key, headers]`, `1`, `["k",{"a":"` + "\uFFFD" + `","b":"2"}]`},
 		{`headers.?missing.orValue("none")`, `1`, `"none"`},
