@@ -129,6 +129,9 @@ func (n *node) start() {
 	n.cmd.Stderr = &n.log
 	check(n.t, n.cmd.Start())
 	testkit.WaitFor(n.t, patience, "the node to start", func() bool {
+		if strings.Contains(n.log.String(), "invalid configuration") {
+			n.t.Fatal("the node refused its configuration")
+		}
 		_, err := n.request(http.MethodGet, "/v1/webhooks", "")
 		return err == nil
 	})

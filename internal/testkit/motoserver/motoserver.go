@@ -27,10 +27,11 @@ type Server struct{ Addr string }
 // Start runs moto until the test ends.
 func Start(t *testing.T) *Server {
 	t.Helper()
-	python := testkit.Venv(t, "moto", filepath.Join(testkit.Root(t), "internal/testkit/motoserver/requirements.txt"))
+	files := filepath.Join(testkit.Root(t), "internal/testkit/motoserver/testdata")
+	python := testkit.Venv(t, "moto", filepath.Join(files, "requirements.txt"))
 	s := &Server{Addr: testkit.FreeAddr(t)}
 	host, port, _ := net.SplitHostPort(s.Addr)
-	cmd := exec.CommandContext(t.Context(), python, "-m", "moto.server", "-H", host, "-p", port) //nolint:gosec // a free port
+	cmd := exec.CommandContext(t.Context(), python, filepath.Join(files, "serve.py"), "-H", host, "-p", port) //nolint:gosec // a free port
 	cmd.Env = Env(s.Addr)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
