@@ -5,7 +5,10 @@
 // stable, so a redelivery creates no second event.
 package broker
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // Message is one message of a batch.
 type Message struct {
@@ -13,10 +16,14 @@ type Message struct {
 	Identity string
 	// ProducerIdentity means that the producer chose Identity, and may have used it twice.
 	ProducerIdentity bool
-	Position         string // for people
-	Key              []byte
-	Headers          map[string]string
-	Body             []byte
+	// Time is optional, and the same for every delivery. It starts the event ID.
+	Time time.Time
+	// Partition groups the messages whose order matters. Different ones are stored concurrently.
+	Partition int32
+	Position  string // for people
+	Key       []byte
+	Headers   map[string]string
+	Body      []byte
 
 	// Refusal says why the message can never become an event. It is set before Settle,
 	// or by Next for messages that cannot be read.

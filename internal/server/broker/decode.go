@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"crypto/rand"
 	"fmt"
+	"strings"
+	"time"
 
 	"github.com/surehook/surehook/internal/core/expr"
 	"github.com/surehook/surehook/internal/server/eventjson"
@@ -44,6 +46,17 @@ func decode(c *source.Config, m *Message, maxBytes int) (*service.SourceEvent, e
 		identity = rand.Text()
 	}
 	out.Event.ID = service.SourceEventID(c.Name, identity)
+	if !m.Time.IsZero() {
+		out.Event.ID = timeOrdered(out.Event.ID, m.Time)
+	}
 	out.Redelivery = !m.ProducerIdentity
 	return out, nil
+}
+
+// timeOrdered replaces the start of a derived ID's digest with a time, so that the store
+// appends to its index of IDs instead of writing all over it. The format must never change.
+func timeOrdered(id string, at time.Time) string {
+	const digits = 12
+	prefix, digest, _ := strings.Cut(id, "_")
+	return fmt.Sprintf("%s_%0*X%s", prefix, digits, at.UnixMilli()&(1<<(4*digits)-1), digest[digits:])
 }

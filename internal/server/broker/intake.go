@@ -168,44 +168,6 @@ func (in *Intake) process(ctx context.Context, consumer Consumer, batch []Messag
 	return nil
 }
 
-// publish stores the events of a batch, and marks the messages that are refused.
-func (in *Intake) publish(ctx context.Context, batch []Message) error {
-	var counts source.Counts
-	defer func() { in.opt.Status.Count(counts) }()
-	events := make([]service.SourceEvent, 0, len(batch))
-	messages := make([]*Message, 0, len(batch))
-	for i := range batch {
-		if batch[i].Refusal != nil {
-			continue
-		}
-		switch ev, err := decode(in.opt.Source, &batch[i], in.opt.MaxBytes); {
-		case err != nil:
-			batch[i].Refusal = err
-		case ev == nil:
-			counts.Skipped++
-		default:
-			events = append(events, *ev)
-			messages = append(messages, &batch[i])
-		}
-	}
-	return in.untilStored(ctx, func() error {
-		results, err := in.opt.Service.PublishFromSource(ctx, in.opt.Source.Tenant, events)
-		for i, r := range results {
-			switch {
-			case r.Refusal != nil:
-				messages[i].Refusal = r.Refusal
-			case r.Duplicate:
-				counts.Duplicate++
-			default:
-				counts.Accepted++
-			}
-		}
-		events = events[len(results):]
-		messages = messages[len(results):]
-		return err
-	})
-}
-
 func (in *Intake) listRefused(ctx context.Context, batch []Message) error {
 	var refusals []source.Refusal
 	for _, m := range batch {

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	maxRecords = 1000 // in a batch for the store
+	maxRecords = 4000 // in a batch for the store
 	fetchWait  = 500 * time.Millisecond
 	// pollTimeout is how long a commit that a rebalance refused waits on an idle topic.
 	pollTimeout = time.Second
@@ -71,7 +71,7 @@ func (c *consumer) position(partition int32, offset int64) string {
 }
 
 func (c *consumer) message(r *kgo.Record) broker.Message {
-	m := broker.Message{Position: c.position(r.Partition, r.Offset), Key: r.Key, Body: r.Value}
+	m := broker.Message{Position: c.position(r.Partition, r.Offset), Partition: r.Partition, Time: r.Timestamp, Key: r.Key, Body: r.Value}
 	// A recreated topic repeats positions, and a producer may repeat times. Event IDs
 	// derive from the identity, so its format must never change.
 	checksum := crc32.Update(crc32.ChecksumIEEE(r.Key), crc32.IEEETable, r.Value)

@@ -11,7 +11,7 @@ import (
 // The client holds one response from each broker. A response has at most fetchBytes, or
 // one record batch. Together they decompress to at most budgetBytes and one more batch.
 const (
-	fetchBytes    = 2 << 20
+	fetchBytes    = 4 << 20
 	budgetBytes   = 16 << 20
 	maxBatchBytes = 64 << 20 // of a producer's record batch, decompressed
 )
