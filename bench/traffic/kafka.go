@@ -23,7 +23,7 @@ import (
 
 const (
 	intakeRounds     = 3
-	intakeBatch      = 1000 // events per request, as many as the Kafka consumer stores at once
+	intakeBatch      = 1000 // events per request, the route's limit
 	intakeTopic      = "bench"
 	intakePartitions = 8
 	intakeTimeout    = 30 * time.Minute
@@ -122,6 +122,7 @@ func (runs *intakeRuns) consume(ctx context.Context, t *trial, addr string, admi
 	t.settings = []string{"SUREHOOK_SOURCES=" + file}
 	return t.deploy(ctx, t.env.Binary, func(ctx context.Context, r *rig) {
 		runs.measure(ctx, r, func() (stored int) {
+			sleep(ctx, 15*time.Millisecond)              // each request takes CPU time from the node
 			offsets, _ := admin.FetchOffsets(ctx, group) // the group may not exist yet
 			offsets.Each(func(o kadm.OffsetResponse) { stored += int(o.At) })
 			return stored

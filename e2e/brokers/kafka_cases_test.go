@@ -28,6 +28,19 @@ func awaitKafka(t *testing.T, what string, condition func() bool) {
 	})
 }
 
+// awaitStored waits for a number of events, up to 200, and fails if there are more.
+func awaitStored(t *testing.T, n *node, want int) {
+	t.Helper()
+	var stored int
+	awaitKafka(t, "the events", func() bool {
+		stored = len(n.call(http.MethodGet, "/v1/events?limit=200", "").Get("items").Array())
+		return stored >= want
+	})
+	if stored != want {
+		t.Errorf("%d events are stored, want %d", stored, want)
+	}
+}
+
 // open returns a consumer in the test's process, for tests that control each step.
 func (q *kafkaTopic) open(t *testing.T) broker.Consumer {
 	c, err := kafka.Opener(&source.Kafka{Brokers: []string{q.addr}, Topic: q.name, Group: q.group,
@@ -153,9 +166,7 @@ func testKafkaDeletedRecords(t *testing.T, s *kafkaServer) {
 	check(t, err)
 	check(t, deleted.Error())
 	n.start()
-	awaitKafka(t, "the remaining records", func() bool {
-		return len(n.call(http.MethodGet, "/v1/events", "").Get("items").Array()) == 5
-	})
+	awaitStored(t, n, 5)
 	listed := n.call(http.MethodGet, "/v1/sources/in/refusals", "").Get("items.#.reason").Raw
 	if listed != `["Kafka deleted offsets 2 to 6 before they were read"]` {
 		t.Errorf("refusals: %s", listed)

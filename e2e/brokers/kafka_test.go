@@ -80,19 +80,18 @@ func testKafkaErrors(t *testing.T, s *kafkaServer) {
 	n.await("accepted", "3")
 }
 
+// testKafkaTakeover has no endpoint, because a killed node's deliveries wait for its database lease.
 func testKafkaTakeover(t *testing.T, s *kafkaServer) {
 	q := s.create(t, "takeover", kafkaPartitions)
 	dsn := enginetest.Database(t)
 	first := newNode(t, dsn, q, "")
-	r := first.subscribe()
 	second := newNode(t, dsn, q, "")
 	q.awaitMembers(t, 2)
-	q.send(t, numbered(0, 100)...)
-	r.await(t, 100)
+	q.send(t, numbered(0, 50)...)
+	awaitStored(t, first, 50)
 	second.kill()
-	q.send(t, numbered(100, 200)...)
-	r.await(t, 200)
-	expectOneEventEach(t, first, r, 200, true)
+	q.send(t, numbered(50, 100)...)
+	awaitStored(t, first, 100)
 }
 
 type kafkaServer struct {

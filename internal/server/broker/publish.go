@@ -2,7 +2,7 @@ package broker
 
 import (
 	"context"
-	"sync"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -10,13 +10,18 @@ import (
 	"github.com/surehook/surehook/internal/source"
 )
 
-// maxWriters bounds the concurrent writes of a source, and so its database connections.
-const maxWriters = 4
+const (
+	// maxWriters bounds the concurrent writes of a source, and so its database connections.
+	maxWriters = 4
+	// writeSize is small enough that some writers decode while others wait for the store.
+	writeSize = 250
+)
 
 // writer stores some of a batch's partitions, in order.
 type writer struct {
-	messages []*Message // not stored yet
-	events   []service.SourceEvent
+	undecoded []*Message
+	events    []service.SourceEvent // decoded, but not stored yet
+	messages  []*Message            // of events
 }
 
 // assign divides the partitions of a batch among writers.
@@ -36,7 +41,7 @@ func assign(batch []Message) []*writer {
 			w = writers[len(byPartition)%maxWriters]
 			byPartition[m.Partition] = w
 		}
-		w.messages = append(w.messages, m)
+		w.undecoded = append(w.undecoded, m)
 	}
 	return writers
 }
@@ -44,26 +49,31 @@ func assign(batch []Message) []*writer {
 // publish stores the events of a batch, and marks the messages that are refused.
 func (in *Intake) publish(ctx context.Context, batch []Message) error {
 	writers := assign(batch)
-	var decoding sync.WaitGroup
-	for _, w := range writers {
-		decoding.Go(func() { in.decodeAll(w) })
-	}
-	decoding.Wait()
 	return in.untilStored(ctx, func() error {
 		var writes errgroup.Group
 		for _, w := range writers {
-			writes.Go(func() error { return in.write(ctx, w) })
+			writes.Go(func() error { return in.drain(ctx, w) })
 		}
 		return writes.Wait()
 	})
 }
 
-// decodeAll keeps the messages that have an event.
-func (in *Intake) decodeAll(w *writer) {
+// drain stores a writer's messages. After an error, it can be called again for the rest.
+func (in *Intake) drain(ctx context.Context, w *writer) error {
+	for len(w.undecoded)+len(w.events) > 0 {
+		in.decodeMore(w)
+		if err := in.write(ctx, w); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (in *Intake) decodeMore(w *writer) {
 	var counts source.Counts
-	kept := w.messages[:0]
-	w.events = make([]service.SourceEvent, 0, len(w.messages))
-	for _, m := range w.messages {
+	n := min(len(w.undecoded), writeSize-len(w.events))
+	w.events = slices.Grow(w.events, n)
+	for _, m := range w.undecoded[:n] {
 		switch ev, err := decode(in.opt.Source, m, in.opt.MaxBytes); {
 		case err != nil:
 			m.Refusal = err
@@ -71,14 +81,13 @@ func (in *Intake) decodeAll(w *writer) {
 			counts.Skipped++
 		default:
 			w.events = append(w.events, *ev)
-			kept = append(kept, m)
+			w.messages = append(w.messages, m)
 		}
 	}
-	w.messages = kept
+	w.undecoded = w.undecoded[n:]
 	in.opt.Status.Count(counts)
 }
 
-// write stores a writer's events. After an error, the writer keeps those that remain.
 func (in *Intake) write(ctx context.Context, w *writer) error {
 	var counts source.Counts
 	results, err := in.opt.Service.PublishFromSource(ctx, in.opt.Source.Tenant, w.events)

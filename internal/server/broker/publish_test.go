@@ -25,7 +25,7 @@ func TestAPartitionHasOneWriter(t *testing.T) {
 		}
 		for _, w := range writers {
 			got := map[int32]string{}
-			for _, m := range w.messages {
+			for _, m := range w.undecoded {
 				got[m.Partition] += m.Position
 			}
 			for partition, positions := range got {
