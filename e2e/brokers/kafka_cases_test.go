@@ -225,7 +225,7 @@ func testKafkaCompression(t *testing.T, s *kafkaServer) {
 	read := map[string]error{}
 	for len(read) < records+2 {
 		batch := readMessages(t, c, 1)
-		if len(batch) > 20 {
+		if len(batch) > 40 {
 			t.Fatalf("%d MB were decompressed at once", len(batch))
 		}
 		for _, m := range batch {

@@ -29,7 +29,9 @@ func (c *consumer) Next(ctx context.Context) ([]broker.Message, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	c.budget.reset(c.member.BufferedFetchBytes())
+	if !errors.Is(fetches.Err0(), context.DeadlineExceeded) { // an empty poll frees nothing
+		c.budget.reset(c.member.BufferedFetchBytes())
+	}
 
 	c.records = nil
 	batch := make([]broker.Message, 0, fetches.NumRecords())

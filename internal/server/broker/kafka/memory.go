@@ -10,6 +10,7 @@ import (
 
 // The client holds one response from each broker. A response has at most fetchBytes, or
 // one record batch. Together they decompress to at most budgetBytes and one more batch.
+// A response that arrives while the budget is reset can take twice as much.
 const (
 	fetchBytes    = 4 << 20
 	budgetBytes   = 16 << 20
