@@ -126,7 +126,7 @@ func TestEveryRouteHasAMethod(t *testing.T) {
 		t.Errorf("%+v", d)
 	}
 	preview := must[client.Preview](t)(c.Preview(ctx, client.PreviewInput{WebhookID: hook.ID, EventID: ev.ID, Transform: "[event.type]"}))
-	if preview != (client.Preview{Matched: true, Body: `["order.paid"]`, Request: preview.Request}) || preview.Request.Method != "POST" {
+	if preview != (client.Preview{Matched: true, Body: `["order.paid"]`, Request: preview.Request}) || preview.Request.Method != http.MethodPost {
 		t.Errorf("%+v", preview)
 	}
 	reads(t, c, hook.ID, ev.ID)

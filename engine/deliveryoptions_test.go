@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -51,7 +52,7 @@ func TestAFormIsSignedSentAndShownWithItsMethod(t *testing.T) {
 		x.check(err)
 		x.update(engine.Patch{Method: new("POST")})
 		sent := x.engine.SentRequest(x.Context(), &attempts[0], event)
-		if sent.Method != "PUT" || preview.Request.Method != "PUT" || string(sent.Body) != want || string(preview.Body) != want {
+		if sent.Method != http.MethodPut || preview.Request.Method != "PUT" || string(sent.Body) != want || string(preview.Body) != want {
 			x.Errorf("recorded %s %s, previewed %s %s", sent.Method, sent.Body, preview.Request.Method, preview.Body)
 		}
 		for i, h := range sent.Headers {
@@ -78,7 +79,7 @@ func TestOnlyTheStandardProfileNamesTheEventType(t *testing.T) {
 func TestAnAttemptOfAnEarlierReleaseShowsNoTypeHeader(t *testing.T) {
 	const record = "\x00\x00\x00\x00\x01https://example.com/\n\n\nSurehook/1\nContent-Type\n"
 	sent := engine.SentRequest(&surehook.Attempt{RequestRecord: []byte(record)}, &surehook.Event{Type: "a", Data: []byte("1")})
-	if shown := fmt.Sprint(sent.Headers); sent.Method != "POST" || strings.Contains(shown, "Event-Type") || !strings.Contains(shown, "Content-Type [hidden]") {
+	if shown := fmt.Sprint(sent.Headers); sent.Method != http.MethodPost || strings.Contains(shown, "Event-Type") || !strings.Contains(shown, "Content-Type [hidden]") {
 		t.Errorf("%s %s", sent.Method, shown)
 	}
 }
@@ -91,7 +92,7 @@ func allowedOptions(w engine.Webhook) bool {
 	case w.Batch.Enabled() && !isJSON:
 		return false
 	case w.Profile == "pylota" || w.Profile == "sentinel":
-		return w.Method == "POST" && !w.Batch.Enabled() && (isJSON || w.Transform == "")
+		return w.Method == http.MethodPost && !w.Batch.Enabled() && (isJSON || w.Transform == "")
 	}
 	return contentType != "text/xml" || w.Transform != "{}"
 }

@@ -58,7 +58,7 @@ func (b *batchBody) finish() {
 		digest.Write([]byte(strconv.Itoa(len(event)) + ":" + event))
 	}
 	copy(b.name[:digestSize], digest.Sum(nil))
-	binary.BigEndian.PutUint16(b.name[digestSize:], uint16(b.len())) //nolint:gosec // at most MaxBatchEvents
+	binary.BigEndian.PutUint16(b.name[digestSize:], uint16(b.len()))
 	b.array = append(b.array, ']')
 }
 

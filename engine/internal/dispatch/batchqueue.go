@@ -128,7 +128,7 @@ func (l *lane) requestSize(b *backlog, it *item) int {
 		return size
 	}
 	rows := min(b.rows(), l.route.batchLimit(it))
-	expected := 1 << bits.Len(uint(b.bytes/b.rows()*rows)) //nolint:gosec // sizes are not negative
+	expected := 1 << bits.Len(uint(b.bytes/b.rows()*rows))
 	return max(size, min(expected, surehook.MaxBatchBytes))
 }
 

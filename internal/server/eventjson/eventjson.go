@@ -54,10 +54,15 @@ func DecodeMessage(headers map[string]string, body []byte, ev *surehook.Event) (
 	if body, err = Text(body); err != nil {
 		return false, err
 	}
-	if gjson.GetBytes(body, "specversion").Exists() {
+	if isCloudEvent(body) {
 		return true, DecodeStructured(body, "", ev)
 	}
 	return false, Decode(body, "", ev)
+}
+
+// isCloudEvent searches for the name first, which is faster than parsing.
+func isCloudEvent(body []byte) bool {
+	return bytes.Contains(body, []byte(`"specversion"`)) && gjson.GetBytes(body, "specversion").Exists()
 }
 
 // attributePrefixes are those of the CloudEvents bindings for Kafka, HTTP and AMQP.
@@ -76,11 +81,11 @@ func binaryHeaders(headers map[string]string) http.Header {
 		}
 		for _, prefix := range attributePrefixes {
 			if attribute, ok := strings.CutPrefix(name, prefix); ok {
-				h["Ce-"+attribute] = append(h["Ce-"+attribute], url.PathEscape(value))
+				h.Add("Ce-"+attribute, url.PathEscape(value))
 			}
 		}
 	}
-	if h["Ce-specversion"] == nil || strings.HasPrefix(h.Get("Content-Type"), "application/cloudevents") {
+	if h.Get("Ce-Specversion") == "" || strings.HasPrefix(h.Get("Content-Type"), "application/cloudevents") {
 		return nil
 	}
 	return h

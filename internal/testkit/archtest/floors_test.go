@@ -224,3 +224,18 @@ func TestJudge(t *testing.T) {
 		}
 	}
 }
+
+func TestPublicPackagesLinkNoBrokerClient(t *testing.T) {
+	clients := []string{"github.com/twmb/franz-go", "github.com/rabbitmq/", "github.com/aws/"}
+	for _, p := range packages(t) {
+		// Public packages import only from the floors below the event sources.
+		if _, level, _ := floor(p.name()); level >= floors["internal/source"] || isExempt(p.name()) {
+			continue
+		}
+		for _, path := range p.Imports {
+			if slices.ContainsFunc(clients, func(client string) bool { return strings.HasPrefix(path, client) }) {
+				t.Errorf("%s imports %s", p.ImportPath, path)
+			}
+		}
+	}
+}
