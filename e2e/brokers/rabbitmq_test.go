@@ -41,6 +41,12 @@ func TestRabbitMQ(t *testing.T) {
 			t.Errorf("status: %s", status)
 		}
 	})
+	t.Run("a stream's offset causes a warning", func(t *testing.T) {
+		q := s.newQueue(t, "offsets")
+		n := newNode(t, "", q, "")
+		q.send(t, message{body: `{"type":"a","data":1}`, headers: map[string]string{"x-stream-offset": "0"}})
+		testkit.WaitFor(t, patience, "a warning", func() bool { return strings.Contains(n.log.String(), "seems to be a stream") })
+	})
 	t.Run("a reused message_id with other content is refused", func(t *testing.T) {
 		q := s.newQueue(t, "reused")
 		n := newNode(t, "", q, "")

@@ -64,15 +64,14 @@ func (s *Service) publishSameKind(ctx context.Context, tenant string, events []S
 	for i := range events {
 		ev := events[i].Event
 		err := s.prepareFromSource(ctx, tenant, &ev)
-		if err != nil && !refusesContent(err) {
-			failure = err
-			break
-		}
-		results = append(results, SourceResult{Refusal: err})
+		var result SourceResult
 		if err == nil {
 			good = append(good, ev)
 			positions = append(positions, i)
+		} else if result, failure = s.unpreparedResult(ctx, ev, err, events[i].Redelivery); failure != nil {
+			break
 		}
+		results = append(results, result)
 	}
 	if len(good) == 0 {
 		return results, failure
@@ -117,6 +116,25 @@ func (s *Service) prepareFromSource(ctx context.Context, tenant string, ev *sure
 		return surehook.Invalid("tenant_id", "is not the source's tenant")
 	}
 	return nil
+}
+
+// unpreparedResult interprets an error from prepareFromSource. A redelivery of a stored
+// event is a duplicate, even if a newer schema would refuse it.
+func (s *Service) unpreparedResult(ctx context.Context, ev surehook.Event, cause error, redelivery bool) (SourceResult, error) {
+	if !refusesContent(cause) {
+		return SourceResult{}, cause
+	}
+	if !redelivery {
+		return SourceResult{Refusal: cause}, nil
+	}
+	holder, err := s.idHolder(ctx, ev)
+	if err != nil {
+		return SourceResult{}, err
+	}
+	if holder == nil {
+		return SourceResult{Refusal: cause}, nil
+	}
+	return SourceResult{Duplicate: true}, nil
 }
 
 func refusesContent(err error) bool {

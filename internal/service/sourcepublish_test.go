@@ -79,3 +79,21 @@ func TestOtherContentIsADuplicateOnlyForARedelivery(t *testing.T) {
 		t.Errorf("results: %+v", results)
 	}
 }
+
+func TestRedeliveryIsADuplicateAfterASchemaChange(t *testing.T) {
+	s := newService(t, RequestLimits{})
+	event := func(id string) SourceEvent {
+		return SourceEvent{Event: surehook.Event{ID: id, Type: "count", Data: []byte(`1`)}, Redelivery: true}
+	}
+	must(s.PublishFromSource(t.Context(), "acme", []SourceEvent{event("stored")}))
+	strict := &surehook.EventType{Name: "count", Schema: []byte(`{"type":"object"}`), Validate: true}
+	if err := s.store.PutEventType(t.Context(), strict, nil); err != nil {
+		t.Fatal(err)
+	}
+	restarted := New(Options{Engine: s.e})
+	defer restarted.Close(t.Context())
+	results := must(restarted.PublishFromSource(t.Context(), "acme", []SourceEvent{event("stored"), event("new")}))
+	if !results[0].Duplicate || results[1].Refusal == nil {
+		t.Errorf("results: %+v", results)
+	}
+}

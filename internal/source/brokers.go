@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/url"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -266,4 +267,26 @@ func (r *reader) pem(v yamlfile.Value) ([]byte, bool) {
 		return nil, false
 	}
 	return text, true
+}
+
+// checkKafkaPair refuses a source that would take another one's records, or could
+// exchange dead letters with it forever.
+func checkKafkaPair(entry yamlfile.Value, k *Kafka, earlier *Config) {
+	other := earlier.Kafka
+	if k == nil || other == nil || k.Topic == "" || other.Topic == "" {
+		return
+	}
+	if !slices.ContainsFunc(k.Brokers, func(addr string) bool { return slices.Contains(other.Brokers, addr) }) {
+		return
+	}
+	if k.Topic == other.Topic && k.Group == other.Group {
+		entry.FaultAt(entry.Path+".group", "is also used for this topic by source %q, so each would get only some records; use another group", earlier.Name)
+	}
+	if passesOnDeadLetters(k, other) || passesOnDeadLetters(other, k) {
+		entry.FaultAt(entry.Path+".dead_letter_topic", "forms a chain with source %q; a source that reads dead letters cannot have a dead_letter_topic", earlier.Name)
+	}
+}
+
+func passesOnDeadLetters(reader, writer *Kafka) bool {
+	return reader.Topic == writer.DeadLetterTopic && reader.DeadLetterTopic != ""
 }

@@ -81,6 +81,9 @@ func (r *reader) sources(root yamlfile.Value) []Config {
 			continue
 		}
 		lines[c.Name] = entry.Node.Line
+		for _, earlier := range sources {
+			checkKafkaPair(entry, c.Kafka, &earlier)
+		}
 		sources = append(sources, c)
 	}
 	return sources

@@ -16,7 +16,7 @@ import (
 // decode returns the event of a message, or nil if the source's transform skips it.
 func decode(c *source.Config, m *Message, maxBytes int) (*service.SourceEvent, error) {
 	if len(m.Body) > maxBytes {
-		return nil, fmt.Errorf("the message is larger than %d bytes", maxBytes)
+		return nil, fmt.Errorf("the message is larger than %d bytes, which is max-event-bytes and 64 KiB", maxBytes)
 	}
 	body := m.Body
 	headers := m.Headers
@@ -35,6 +35,9 @@ func decode(c *source.Config, m *Message, maxBytes int) (*service.SourceEvent, e
 	out.Event.Trace = eventjson.Traceparent(m.Headers["traceparent"])
 	var err error
 	if out.CloudEvent, err = eventjson.DecodeMessage(headers, body, &out.Event); err != nil {
+		if c.Transform != nil {
+			err = fmt.Errorf("the transform did not return an event: %w", err)
+		}
 		return nil, err
 	}
 	out.Event.Data = bytes.Clone(out.Event.Data) // a queued event must not hold the broker's buffer

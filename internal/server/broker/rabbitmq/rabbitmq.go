@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync/atomic"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -27,13 +28,15 @@ type consumer struct {
 	channel    *amqp.Channel
 	closed     chan *amqp.Error
 	deliveries <-chan amqp.Delivery
-	tags       []uint64 // of the last batch
+	tags       []uint64     // of the last batch
+	stream     *atomic.Bool // a message had a stream's offset; shared by a source's connections
 }
 
 // Opener returns the function that connects to a queue.
 func Opener(cfg *source.RabbitMQ) broker.Open {
+	stream := new(atomic.Bool)
 	return func(ctx context.Context) (broker.Consumer, error) {
-		c := &consumer{queue: cfg.Queue}
+		c := &consumer{queue: cfg.Queue, stream: stream}
 		if err := c.connect(ctx, cfg); err != nil {
 			c.Close()
 			return nil, err
@@ -144,6 +147,9 @@ func (c *consumer) message(d *amqp.Delivery) broker.Message {
 	if d.MessageId == "" {
 		m.Position = fmt.Sprintf("%s/delivery %d", c.queue, d.DeliveryTag)
 	}
+	if d.Headers["x-stream-offset"] != nil {
+		c.stream.Store(true)
+	}
 	for name, value := range d.Headers {
 		switch v := value.(type) {
 		case nil, amqp.Table, []any: // such as x-death
@@ -201,13 +207,23 @@ func (c *consumer) Inspect(ctx context.Context) (broker.Report, error) {
 		return broker.Report{}, fmt.Errorf("inspecting queue %q: %w", c.queue, ctx.Err())
 	case r := <-done:
 		if refused, ok := errors.AsType[*amqp.Error](r.err); ok && refused.Code == amqp.AccessRefused {
-			return broker.Report{Lag: -1}, nil
+			return c.report(-1), nil
 		}
 		if r.err != nil {
 			return broker.Report{}, fmt.Errorf("inspecting queue %q: %w", c.queue, r.err)
 		}
-		return broker.Report{Lag: int64(r.queue.Messages)}, nil
+		return c.report(r.queue.Messages), nil
 	}
+}
+
+// report can only warn about a stream: AMQP does not reveal a queue's type, and a
+// message that was copied from a stream may keep its offset.
+func (c *consumer) report(lag int) broker.Report {
+	r := broker.Report{Lag: int64(lag)}
+	if c.stream.Load() {
+		r.Warning = "the queue seems to be a stream, whose messages are missed while the source is disconnected; use a classic or quorum queue"
+	}
+	return r
 }
 
 func (c *consumer) describe() (amqp.Queue, error) {
