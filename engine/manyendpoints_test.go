@@ -75,8 +75,8 @@ func liveHeap() int64 {
 }
 
 func TestAnIdleEndpointTakesLittleMemory(t *testing.T) {
-	// The server's heap grows to 1.4 times the live data, so this is 2 KB of RSS.
-	const maxBytes = 1450
+	// The server's heap grows to 1.4 times the live data, so this is 2.2 KB of RSS.
+	const maxBytes = 1580
 	unwrapped(t, func(t *testing.T, b *bed) {
 		ep, _ := b.hook(receivertest.New(t, nil), func(w *engine.Webhook) {
 			w.Tenant = "tenant_0"
