@@ -161,10 +161,12 @@ func (v *visit) show(name string, data any) error { return v.showAs(http.StatusO
 func (v *visit) showAs(status int, name string, data any) error {
 	x := v.view(v.r, data)
 	x.Form, x.Key, x.Live = formToken(v.token), v.key, true
-	if v.portal() && status < http.StatusInternalServerError {
+	// The menu and the labels need more calls, which would fail too.
+	mayCall := status < http.StatusInternalServerError && status != http.StatusTooManyRequests
+	if v.portal() && mayCall {
 		x.used = v.usedSections()
 	}
-	if status < http.StatusInternalServerError {
+	if mayCall {
 		x.HasSources = !v.portal() && v.hasSources()
 		x.tenants = v.tenantLabels(data)
 	}
