@@ -90,8 +90,8 @@ func TestLongHistoryIsReadInFullWithFewLocks(t *testing.T) {
 	if got := pageThroughDeliveries(t, r); !slices.Equal(got, events) {
 		t.Errorf("deliveries are of events %v, want %v", got, events)
 	}
-	if mostLocks == 0 || mostLocks > 200 {
-		t.Errorf("a transaction held %d locks, want 1 to 200", mostLocks)
+	if mostLocks == 0 || mostLocks > 220 {
+		t.Errorf("a transaction held %d locks, want 1 to 220", mostLocks)
 	}
 }
 

@@ -33,7 +33,7 @@ func TestCurlCommandSendsAnyRequestVerbatim(t *testing.T) {
 	for _, shell := range []string{"sh", "bash"} {
 		for _, body := range []string{"", "@file", "-n", hostile, "a\r\n)\n}\n\n", "é\u202e😀", string(everyByte), strings.Repeat(hostile, 8000)} {
 			r := receivertest.New(t, nil)
-			command := curlCommand(requestMessage(&service.AttemptRequest{URL: r.URL + path, Body: body,
+			command := curlCommand(requestMessage(&service.AttemptRequest{Method: "POST", URL: r.URL + path, Body: body,
 				Headers: slices.Concat(headers, []service.Header{{Name: "X-Empty", Value: ""}, {Name: "Webhook-Timestamp", Value: "1"}, {Name: "Webhook-Signature", Value: "[hidden]"}})}), endpoint{Signature: "v1"})
 			for line := range strings.SplitSeq(command, "\n") {
 				if len(line) >= 1024 || strings.ContainsFunc(line, unprintable) {
