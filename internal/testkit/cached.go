@@ -46,6 +46,10 @@ func CachedDir(ctx context.Context, name string, from []string, fill func(dir st
 	if err := os.MkdirAll(root, 0o750); err != nil {
 		return "", err
 	}
+	// A go.mod keeps the downloads out of the Go module.
+	if err := os.WriteFile(filepath.Join(root, "go.mod"), nil, 0o600); err != nil {
+		return "", err
+	}
 	lock := flock.New(filepath.Join(root, name+".lock"))
 	if _, err := lock.TryLockContext(ctx, 100*time.Millisecond); err != nil {
 		return "", err

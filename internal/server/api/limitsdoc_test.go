@@ -87,7 +87,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"Receiver credentials", "see [Receiver authentication](authentication.md#limits)", "", "400"},
 		{"Endpoints of a tenant, a partner or the platform", count(c.MaxWebhooks), "`max-webhooks`", "422"},
 		{"[Sources](sources.md)", f("%d, with names of up to %d characters", source.MaxSources, source.MaxNameLength), "", "no start"},
-		{"Refused messages listed for a source", f("the first %d KiB of the latest %d, for %.0f days", source.MaxRefusalBody>>10, source.MaxRefusals, source.MaxRefusalAge.Hours()/24), "`retain`, if shorter", "the oldest are deleted"},
+		{"Refused messages listed for a source", f("the first %d KiB of the latest %s, for %.0f days", source.MaxRefusalBody>>10, count(source.MaxRefusals), source.MaxRefusalAge.Hours()/24), "`retain`, if shorter", "the oldest are deleted"},
 		{"Event schemas", "see [Schema validation](#schema-validation)", "", "400"},
 	} {
 		lines = append(lines, "| "+strings.Join(row, " | ")+" |")
