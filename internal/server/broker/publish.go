@@ -14,7 +14,7 @@ const (
 	// maxWriters bounds the concurrent writes of a source, and so its database connections.
 	maxWriters = 4
 	// writeSize is small enough that some writers decode while others wait for the store.
-	writeSize = 250
+	writeSize = 500
 )
 
 // writer stores some of a batch's partitions, in order.

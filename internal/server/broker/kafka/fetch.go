@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	maxRecords = 4000 // in a batch for the store
+	maxRecords = 12000 // in a batch; the store idles between batches
 	fetchWait  = 500 * time.Millisecond
 	// pollTimeout is how long a commit that a rebalance refused waits on an idle topic.
 	pollTimeout = time.Second

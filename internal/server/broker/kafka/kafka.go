@@ -156,6 +156,7 @@ func (c *consumer) memberOptions() []kgo.Opt {
 		kgo.KeepControlRecords(), // the lag reaches zero only if transaction markers are committed
 		kgo.FetchMaxWait(fetchWait),
 		kgo.FetchMaxBytes(fetchBytes),
+		kgo.FetchMaxPartitionBytes(fetchBytes / 4), // so that every writer gets a partition
 		kgo.WithDecompressor(c.budget),
 	}
 }

@@ -12,7 +12,7 @@ import (
 // one record batch. Together they decompress to at most budgetBytes and one more batch.
 // A response that arrives while the budget is reset can take twice as much.
 const (
-	fetchBytes    = 4 << 20
+	fetchBytes    = 12 << 20
 	budgetBytes   = 16 << 20
 	maxBatchBytes = 64 << 20 // of a producer's record batch, decompressed
 )
