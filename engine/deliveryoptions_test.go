@@ -52,7 +52,7 @@ func TestAFormIsSignedSentAndShownWithItsMethod(t *testing.T) {
 		x.check(err)
 		x.update(engine.Patch{Method: new("POST")})
 		sent := x.engine.SentRequest(x.Context(), &attempts[0], event)
-		if sent.Method != http.MethodPut || preview.Request.Method != "PUT" || string(sent.Body) != want || string(preview.Body) != want {
+		if sent.Method != http.MethodPut || preview.Request.Method != http.MethodPut || string(sent.Body) != want || string(preview.Body) != want {
 			x.Errorf("recorded %s %s, previewed %s %s", sent.Method, sent.Body, preview.Request.Method, preview.Body)
 		}
 		for i, h := range sent.Headers {

@@ -42,18 +42,23 @@ func SourceEventID(source, identity string) string {
 func (s *Service) PublishFromSource(ctx context.Context, tenant string, events []SourceEvent) ([]SourceResult, error) {
 	results := make([]SourceResult, 0, len(events))
 	for len(results) < len(events) {
-		rest := events[len(results):]
-		n := 1
-		for n < min(len(rest), MaxBatch) && rest[n].CloudEvent == rest[0].CloudEvent {
-			n++
-		}
-		more, err := s.publishSameKind(ctx, tenant, rest[:n])
+		more, err := s.publishSameKind(ctx, tenant, sameKind(events[len(results):]))
 		results = append(results, more...)
 		if err != nil {
 			return results, err
 		}
 	}
 	return results, nil
+}
+
+// sameKind returns the first events that can share a batch.
+func sameKind(events []SourceEvent) []SourceEvent {
+	for i := range events {
+		if i == MaxBatch || events[i].CloudEvent != events[0].CloudEvent {
+			return events[:i]
+		}
+	}
+	return events
 }
 
 func (s *Service) publishSameKind(ctx context.Context, tenant string, events []SourceEvent) ([]SourceResult, error) {
