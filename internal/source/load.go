@@ -82,6 +82,9 @@ func (r *reader) sources(root yamlfile.Value) []Config {
 		}
 		lines[c.Name] = entry.Node.Line
 		for _, earlier := range sources {
+			if len(entry.Problems()) > 0 {
+				break // an incomplete entry could cause false conflicts
+			}
 			checkKafkaPair(entry, c.Kafka, &earlier)
 		}
 		sources = append(sources, c)
