@@ -95,7 +95,7 @@ func (r HealthRule) broken(h Health) bool {
 func (c Code) Ours() bool {
 	switch c {
 	case SecretUnavailable, EventUnavailable, EndpointDisabled, PayloadTooLarge, InboxFull, SessionEnded, ExpiredSentinel, RemovedSentinel, SentinelFull, Crashed,
-		FilterFailed, TransformFailed:
+		FilterFailed, TransformFailed, MessageRejected:
 		return true
 	}
 	return false

@@ -31,6 +31,9 @@ const (
 	TokenFailed       Code = "token_failed"       // no OAuth 2.0 access token could be obtained
 	FilterFailed      Code = "filter_failed"      // the endpoint's filter could not be evaluated for this event
 	TransformFailed   Code = "transform_failed"   // the endpoint's transform could not produce a body for this event
+	CredentialsFailed Code = "credentials_failed" // no AWS credentials could be obtained for a destination
+	DestinationFailed Code = "destination_failed" // a destination responded with 2xx, but did not accept the message
+	MessageRejected   Code = "message_rejected"   // a destination can never accept this message
 )
 
 // Final reports whether another attempt can't change the outcome, whatever the
@@ -39,7 +42,7 @@ const (
 func (c Code) Final() bool {
 	switch c {
 	case EventUnavailable, EndpointDisabled, PayloadTooLarge, InboxFull, SessionEnded, ExpiredSentinel, RemovedSentinel, SentinelFull, Crashed,
-		FilterFailed, TransformFailed:
+		FilterFailed, TransformFailed, MessageRejected:
 		return true
 	}
 	return false

@@ -1,0 +1,167 @@
+package destination
+
+import (
+	"crypto/md5" //nolint:gosec // S3's integrity check, which buckets with Object Lock require
+	"encoding/base64"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/aws/smithy-go/encoding/httpbinding"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/bodyformat"
+	"github.com/surehook/surehook/internal/core/egress"
+)
+
+const (
+	// These keep a key below S3's 1,024 bytes, and each part of it below the 255 bytes
+	// of a file name, which some S3-compatible servers require.
+	maxBucketPath = 512
+	maxKeySegment = 200
+
+	// platformSegment replaces the tenant in the key of a platform event. No tenant is
+	// written this way, because an exclamation mark in keySegment precedes hexadecimal digits.
+	platformSegment = "!platform"
+)
+
+// bucketHost matches S3's host names. Its group is the bucket, which is empty in path style.
+var bucketHost = regexp.MustCompile(`^(?:(.+)\.)?s3(?:[.-][a-z0-9.-]+)?\.amazonaws\.com(?:\.cn)?$`)
+
+// pathStyle reports whether the host is known not to name the bucket.
+func pathStyle(u *url.URL) bool {
+	if _, err := netip.ParseAddr(u.Hostname()); err == nil {
+		return true
+	}
+	match := bucketHost.FindStringSubmatch(u.Hostname())
+	return match != nil && match[1] == ""
+}
+
+func checkBucketURL(u *url.URL) error {
+	path := segments(u)
+	if len(path) == 0 && pathStyle(u) {
+		return surehook.Invalid("url", "must name the bucket, as in https://BUCKET.s3.us-east-1.amazonaws.com/PREFIX or https://HOST/BUCKET/PREFIX")
+	}
+	for _, segment := range path {
+		if slices.Contains([]string{"", ".", ".."}, segment) {
+			return surehook.Invalid("url", "must not have an empty part or a part that is only dots in its path")
+		}
+	}
+	if len(escapePath(path)) > maxBucketPath {
+		return surehook.Invalid("url", fmt.Sprintf("must have a path of at most %d bytes, counted with percent-encoding", maxBucketPath))
+	}
+	return nil
+}
+
+// escapePath encodes a path as SigV4 does, so that it is signed and sent unchanged.
+func escapePath(segments []string) string {
+	return httpbinding.EscapePath("/"+strings.Join(segments, "/"), false)
+}
+
+func putObject(_ *surehook.Destination, u *url.URL, m *Message) (*Request, error) {
+	checksum := md5.Sum(m.Body) //nolint:gosec // see the import
+	header := append(objectHeaders(m), egress.Field{Name: "Content-MD5", Value: base64.StdEncoding.EncodeToString(checksum[:])})
+	path := append(segments(u), objectKey(m)...)
+	return &Request{Method: http.MethodPut, URL: origin(u) + escapePath(path), Header: header, Body: m.Body}, nil
+}
+
+func objectHeaders(m *Message) []egress.Field {
+	header := []egress.Field{{Name: "Content-Type", Value: m.header("Content-Type")}}
+	for _, f := range attributesOf(m.Header) {
+		header = append(header, egress.Field{Name: metadataPrefix + f.Name, Value: f.Value})
+	}
+	for _, f := range m.Header {
+		if isS3Header(f.Name) {
+			header = append(header, f)
+		}
+	}
+	return header
+}
+
+// ObjectPath returns the end of an event's URL in a bucket, starting with a slash.
+func ObjectPath(m *Message) string { return escapePath(objectKey(m)) }
+
+// objectKey returns the parts of an event's key. The date keeps an event from overwriting
+// an expired one that had the same ID.
+func objectKey(m *Message) []string {
+	ev := m.Event
+	tenant := platformSegment
+	if ev.Tenant != "" {
+		tenant = keySegment(ev.Tenant)
+	}
+	return []string{tenant, ev.OccurredAt.UTC().Format(time.DateOnly), keySegment(ev.ID) + extension(m.header("Content-Type"))}
+}
+
+// keySegment writes a name as one part of a key. Different names give different results.
+func keySegment(name string) string {
+	var segment []byte
+	for i, c := range []byte(name) {
+		if safeInKey(c, i) {
+			segment = append(segment, c)
+		} else {
+			segment = fmt.Appendf(segment, "!%02X", c)
+		}
+	}
+	if len(segment) <= maxKeySegment {
+		return string(segment)
+	}
+	suffix := "!!" + digest(name)
+	return string(segment[:maxKeySegment-len(suffix)]) + suffix
+}
+
+func safeInKey(c byte, position int) bool {
+	const safe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
+	if c == '.' {
+		return position > 0
+	}
+	return strings.IndexByte(safe, c) >= 0
+}
+
+func extension(contentType string) string {
+	switch bodyformat.Parse(contentType).Kind {
+	case bodyformat.JSON:
+		return ".json"
+	case bodyformat.XML:
+		return ".xml"
+	default:
+		return ".txt"
+	}
+}
+
+const metadataPrefix = "x-amz-meta-"
+
+// s3Headers are the custom headers that an S3 destination may have, besides metadata.
+var s3Headers = []string{
+	"x-amz-acl",
+	"x-amz-expected-bucket-owner",
+	"x-amz-server-side-encryption",
+	"x-amz-server-side-encryption-aws-kms-key-id",
+	"x-amz-storage-class",
+	"x-amz-tagging",
+}
+
+func isS3Header(name string) bool {
+	name = strings.ToLower(name)
+	if key, isMetadata := strings.CutPrefix(name, metadataPrefix); isMetadata {
+		return key != "" && !isAttribute(key)
+	}
+	return slices.Contains(s3Headers, name)
+}
+
+// objectsARN takes the bucket from the host if it is one of S3's, and otherwise from the path.
+func objectsARN(d *surehook.Destination, u *url.URL) string {
+	path := segments(u)
+	if match := bucketHost.FindStringSubmatch(u.Hostname()); match != nil && !pathStyle(u) {
+		path = slices.Insert(path, 0, match[1])
+	}
+	if len(path) == 0 {
+		path = []string{"BUCKET"}
+	}
+	literal := strings.NewReplacer("*", "${*}", "?", "${?}", "$", "${$}")
+	return "arn:" + partition(d.Region) + ":s3:::" + literal.Replace(strings.Join(path, "/")) + "/*"
+}
