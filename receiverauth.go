@@ -8,13 +8,14 @@ import (
 
 // Credentials authenticate Surehook to a receiver. Nil fields are unused.
 //
-// The engine takes ClientSecret, Password, PrivateKey and Secret in clear text. In
-// an Endpoint, these four fields always hold ciphertext.
+// The engine takes ClientSecret, Password, PrivateKey, Secret and a destination's keys
+// in clear text. In an Endpoint, these fields always hold ciphertext.
 type Credentials struct {
 	OAuth2             *OAuth2             `json:",omitempty"`
 	BasicAuth          *BasicAuth          `json:",omitempty"`
 	TLS                *ClientTLS          `json:",omitempty"`
 	SecondarySignature *SecondarySignature `json:",omitempty"`
+	Destination        *Destination        `json:",omitempty"`
 }
 
 // OAuth2 configures the OAuth 2.0 client credentials grant.

@@ -16,4 +16,8 @@ type SentRequest struct {
 	// a batch has only the attempt's event. SingleID is the webhook-id of that Body.
 	BatchSize int
 	SingleID  string
+
+	// Destination is set if the request carried a message to an AWS service. Body is then
+	// the message's body, and Headers has the values that traveled beside it.
+	Destination DestinationType
 }

@@ -24,6 +24,8 @@ func (p *Patch) guardCredentials(ep *surehook.Endpoint) error {
 	switch {
 	case !p.RequireSecrets:
 		return nil
+	case p.changesReceiver(ep) && p.keepsAccessKey(stored.Destination):
+		return surehook.Invalid(credential.SecretAccessKey, "must be given again when the URL or the event bus changes")
 	case moves && keepsPrivateKey(stored.TLS, p.TLS):
 		return surehook.Invalid(credential.PrivateKey, whenURLMoves)
 	case !keepsClientSecret(stored.OAuth2, p.OAuth2):
@@ -73,6 +75,14 @@ func keepsPrivateKey(stored, given *surehook.ClientTLS) bool {
 		return true
 	}
 	return given.Certificate != "" && reuses(stored.PrivateKey, given.PrivateKey)
+}
+
+func (p *Patch) keepsAccessKey(stored *surehook.Destination) bool {
+	next := cmp.Or(p.Destination, stored)
+	if stored == nil || next.Auth != surehook.AuthKeys {
+		return false
+	}
+	return stored.SecretAccessKey != "" && reuses(stored.SecretAccessKey, next.SecretAccessKey)
 }
 
 func keepsClientSecret(stored, given *surehook.OAuth2) bool {

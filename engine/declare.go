@@ -31,6 +31,13 @@ func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*
 	if err := cmp.Or(e.canonical(want), e.checkChangedExpressions(ctx, want, was)); err != nil {
 		return nil, err
 	}
+	if was != nil {
+		want.Credentials = was.Credentials
+	}
+	w.Credentials.Destination, err = e.resolveDestination(ctx, want, w.Credentials.Destination)
+	if err != nil {
+		return nil, err
+	}
 	if was == nil {
 		if err := e.setCredentials(want, w.Credentials); err != nil {
 			return nil, err
@@ -42,7 +49,6 @@ func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*
 	if err != nil {
 		return nil, err
 	}
-	want.Credentials = was.Credentials
 	if err := e.setCredentials(want, w.Credentials); err != nil {
 		return nil, err
 	}

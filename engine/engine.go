@@ -37,6 +37,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/auth"
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/accept"
@@ -67,6 +68,13 @@ type Options struct {
 	// kernel: for receivers in memory.
 	Dial     func(ctx context.Context, to netip.AddrPort) (net.Conn, error)
 	DNSCache time.Duration // 5 s; negative: none
+
+	// AWS lets destinations use IAM roles or the server's own identity; see package
+	// awsprovider. Without it, every destination needs keys.
+	AWS surehook.AWSProvider
+	// TenantDestinations lists the types of destinations that endpoints of tenants and
+	// partners may be given. Nil allows all types, and an empty list allows none.
+	TenantDestinations []surehook.DestinationType
 
 	// DefaultConcurrency, 1 to 256, caps the requests in flight to each endpoint that
 	// has no Limits.Concurrency. Zero adapts the limit to each receiver.
@@ -167,6 +175,7 @@ type Engine struct {
 	now    func() time.Time
 	keys   *seal.Keyring
 	client *egress.Client
+	aws    *auth.AWS
 	index  *fanout.Index
 	disp   *dispatch.Dispatcher
 	idKey  []byte // of the deterministic ids of platform events
@@ -246,9 +255,10 @@ func New(opt Options) (*Engine, error) {
 		e.caps.Credentials.SetDefaultKeys(keys) // endpoints can be managed before Start
 	}
 	e.expressions = expr.NewEvaluator()
+	e.aws = auth.NewAWS(opt.AWS, client, opt.Logger, opt.Now)
 	e.handoff = newHandoff(opt.Handoff, opt.Logger)
 	e.disp = dispatch.New(dispatch.Options{Store: opt.Store, Claimer: e.caps.Claimer, Announcer: e.caps.Cluster, ExtraAttempts: e.caps.ExtraAttempts,
-		Client: client, Keyring: keys, Expressions: e.expressions, Logger: opt.Logger, Now: opt.Now,
+		Client: client, Keyring: keys, AWS: e.aws, Expressions: e.expressions, Logger: opt.Logger, Now: opt.Now,
 		Random: opt.Random, NewID: e.newULID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace,
 		Off: opt.APIOnly, MaxInFlight: requests, MaxMemory: opt.MaxMemory, DisabledEvent: e.disabledEvent, OnDisabled: e.onDisabled,
 		Gone: e.gone, Held: e.suspended, Window: opt.window(), Refresh: e.reload, DefaultConcurrency: opt.DefaultConcurrency})

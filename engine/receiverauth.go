@@ -27,7 +27,8 @@ const (
 // credentials returns the stored credentials with the patch's replacements.
 func (p *Patch) credentials(stored surehook.Credentials) surehook.Credentials {
 	return surehook.Credentials{OAuth2: cmp.Or(p.OAuth2, stored.OAuth2), BasicAuth: cmp.Or(p.BasicAuth, stored.BasicAuth),
-		TLS: cmp.Or(p.TLS, stored.TLS), SecondarySignature: cmp.Or(p.SecondarySignature, stored.SecondarySignature)}
+		TLS: cmp.Or(p.TLS, stored.TLS), SecondarySignature: cmp.Or(p.SecondarySignature, stored.SecondarySignature),
+		Destination: cmp.Or(p.Destination, stored.Destination)}
 }
 
 // setCredentials validates and encrypts want, and replaces ep.Credentials with it.
@@ -38,8 +39,9 @@ func (e *Engine) setCredentials(ep *surehook.Endpoint, want surehook.Credentials
 		replaceCredential(ep, "oauth2", &c.OAuth2, want.OAuth2, e.prepareOAuth2),
 		replaceCredential(ep, "basic_auth", &c.BasicAuth, want.BasicAuth, e.prepareBasicAuth),
 		replaceCredential(ep, "tls", &c.TLS, want.TLS, e.prepareTLS),
-		replaceCredential(ep, "secondary_signature", &c.SecondarySignature, want.SecondarySignature, e.prepareSignature))
-	return cmp.Or(err, checkCredentialConflicts(ep))
+		replaceCredential(ep, "secondary_signature", &c.SecondarySignature, want.SecondarySignature, e.prepareSignature),
+		replaceCredential(ep, "destination", &c.Destination, want.Destination, e.prepareAccessKey))
+	return cmp.Or(err, checkDestination(ep), checkCredentialConflicts(ep))
 }
 
 // replaceCredential stores a prepared copy of want. It does not examine an untouched
@@ -151,6 +153,25 @@ func (e *Engine) prepareTLS(id string, next *surehook.ClientTLS, old surehook.Cl
 func (e *Engine) prepareSignature(id string, next *surehook.SecondarySignature, old surehook.SecondarySignature) error {
 	_, err := e.sealSecret(id, credential.SignatureSecret, &next.Secret, old.Secret)
 	return cmp.Or(hmacsig.Normalize(next, "secondary_signature."), err)
+}
+
+// prepareAccessKey takes a destination from resolveDestination. A new key ID needs its secret.
+func (e *Engine) prepareAccessKey(id string, next *surehook.Destination, old surehook.Destination) error {
+	if next.Auth != surehook.AuthKeys {
+		return nil
+	}
+	keyID, err := e.sealSecret(id, credential.AccessKeyID, &next.AccessKeyID, old.AccessKeyID)
+	if err != nil {
+		return err
+	}
+	if next.AccessKeyID != old.AccessKeyID {
+		old.SecretAccessKey = ""
+	}
+	secret, err := e.sealSecret(id, credential.SecretAccessKey, &next.SecretAccessKey, old.SecretAccessKey)
+	if err != nil {
+		return err
+	}
+	return auth.CheckAccessKey(keyID, secret)
 }
 
 // checkCredentialConflicts refuses settings that would write the same header.

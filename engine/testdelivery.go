@@ -61,7 +61,7 @@ func (e *Engine) SendTest(ctx context.Context, id string, test TestEvent, by Act
 		return a, err
 	}
 	_, err = e.change(ctx, id, func(now *surehook.Endpoint) error {
-		if now.URL == ep.URL && now.DisabledReason == surehook.ReasonURLChanged {
+		if sameReceiver(now, ep) && now.DisabledReason == surehook.ReasonURLChanged {
 			now.Enabled, now.DisabledReason, now.UpdatedAt = true, "", e.now()
 			now.Health.ConsecutiveFailures, now.Health.FirstFailureAt = 0, time.Time{}
 		}

@@ -88,13 +88,18 @@ func (e *Engine) prepare(ctx context.Context, ep *surehook.Endpoint, w Webhook) 
 	} else if err := e.checkURL(ctx, ep); err != nil {
 		return err
 	}
+	var err error
+	w.Credentials.Destination, err = e.resolveDestination(ctx, ep, w.Credentials.Destination)
+	if err != nil {
+		return err
+	}
 	if err := e.setCredentials(ep, w.Credentials); err != nil {
 		return err
 	}
 	if err := e.checkTokenAddress(ctx, w.Credentials.OAuth2); err != nil {
 		return err
 	}
-	return nil
+	return e.checkAWSAccess(ctx, ep, ep.Credentials.Destination)
 }
 
 // create stores an endpoint that was checked.
@@ -199,9 +204,11 @@ type Patch struct {
 	BasicAuth          *surehook.BasicAuth
 	TLS                *surehook.ClientTLS
 	SecondarySignature *surehook.SecondarySignature
+	Destination        *surehook.Destination // a new type or event bus counts as a new URL
 
 	// RequireSecrets is for an editor who may not know the stored credentials. They must then be
 	// given again if the URL's origin changes, or the OAuth scopes, audience or resource.
+	// A destination's keys must be given again if it delivers to another resource.
 	RequireSecrets bool
 }
 
@@ -238,6 +245,11 @@ func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor
 		}
 		p.URL = &ep.URL // in its canonical form
 	}
+	var err error
+	p.Destination, err = e.patchedDestination(ctx, id, &p)
+	if err != nil {
+		return nil, err
+	}
 	return e.change(ctx, id, func(ep *surehook.Endpoint) error {
 		if ep.Sentinel != nil {
 			return errOfSentinel
@@ -253,11 +265,11 @@ func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor
 		if err := p.mergeHeaders(ep); err != nil {
 			return err
 		}
-		if isSvix(ep) {
-			set(&ep.URL, p.URL)
-		} else if p.URL != nil && *p.URL != ep.URL {
-			ep.URL, ep.Enabled, ep.DisabledReason = *p.URL, false, surehook.ReasonURLChanged
+		if p.changesReceiver(ep) && !isSvix(ep) {
+			ep.Enabled = false
+			ep.DisabledReason = surehook.ReasonURLChanged
 		}
+		set(&ep.URL, p.URL)
 		if err := p.enable(ep); err != nil {
 			return err
 		}

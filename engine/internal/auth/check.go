@@ -49,6 +49,25 @@ func CheckBasicAuth(username, password string) error {
 	return cmp.Or(credential.CheckText(credential.Username, username, maxName), credential.CheckPrintable(credential.Password, password))
 }
 
+var (
+	// accessKeyID has no slash or comma, which separate the parts of an Authorization header.
+	accessKeyID     = regexp.MustCompile(`^[!-+\-.0-~]{1,256}$`)
+	secretAccessKey = regexp.MustCompile(`^[!-~]{1,256}$`)
+)
+
+// CheckAccessKey validates a destination's clear-text access key.
+func CheckAccessKey(id, secret string) error {
+	switch {
+	case !accessKeyID.MatchString(id):
+		return surehook.Invalid(credential.AccessKeyID, "must be up to 256 printable ASCII characters without spaces, slashes or commas")
+	case strings.HasPrefix(id, "ASIA"):
+		return surehook.Invalid(credential.AccessKeyID, "is a temporary key, which expires; use an IAM user's access key or role_arn")
+	case !secretAccessKey.MatchString(secret):
+		return surehook.Invalid(credential.SecretAccessKey, "must be up to 256 printable ASCII characters without spaces")
+	}
+	return nil
+}
+
 // indentation is the white space at the start of a line, with a byte order mark.
 var indentation = regexp.MustCompile(`(?m)^[\t\p{Zs}\x{feff}]+`)
 

@@ -1,6 +1,6 @@
 // Package auth authenticates requests to receivers with OAuth 2.0, basic
-// authentication, client certificates and secondary signatures. Secrets, tokens and
-// signatures are removed from the results that it returns.
+// authentication, client certificates, secondary signatures and AWS signatures. Secrets,
+// tokens and signatures are removed from the results that it returns.
 package auth
 
 import (
@@ -39,9 +39,13 @@ type Sender struct {
 	basic       string // header value
 	tls         *egress.TLSCredentials
 	redactor    credential.Redactor
+
+	// A destination has one of these.
+	awsKeys      *token
+	fetchAWSKeys fetchFunc
 }
 
-// NewSender takes decrypted credentials. tokens is nil unless they include OAuth 2.0.
+// NewSender takes decrypted credentials. tokens is their cache from Tokens.For.
 func NewSender(client Client, c surehook.Credentials, tokens *TokenCache, userAgent string) (s *Sender, err error) {
 	s = &Sender{client: client, credentials: c, tokens: tokens, userAgent: userAgent}
 	secrets := credential.Secrets(c)
@@ -85,11 +89,15 @@ func (s *Sender) Do(ctx context.Context, req *egress.Request, signedAt time.Time
 	if s.basic != "" {
 		fill(req, authorization, s.basic)
 	}
-	if s.tokens != nil {
-		start := time.Now()
+	start := time.Now()
+	switch {
+	case s.credentials.Destination != nil:
+		res = s.doSigned(ctx, req, signedAt)
+		res.Phases.Total = time.Since(start)
+	case s.tokens != nil:
 		res = s.doWithToken(ctx, req)
 		res.Phases.Total = time.Since(start)
-	} else {
+	default:
 		res = s.client.Do(ctx, req)
 	}
 	redact(&res, s.redactor)

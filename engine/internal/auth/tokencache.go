@@ -30,14 +30,29 @@ type Tokens struct {
 	caches map[int64]*TokenCache
 }
 
-// For returns an endpoint's cache, or nil if it does not use OAuth 2.0. The cache is
-// replaced when the OAuth 2.0 settings change, or the client certificate, to which
+// UsesTokens reports whether credentials need a TokenCache, for OAuth 2.0 tokens or
+// for temporary AWS credentials.
+func UsesTokens(c surehook.Credentials) bool {
+	if c.Destination != nil {
+		return c.Destination.Auth != surehook.AuthKeys
+	}
+	return c.OAuth2 != nil
+}
+
+// For returns an endpoint's cache, or nil if it needs none. The cache is replaced when the
+// OAuth 2.0 settings or the destination change, or the client certificate, to which
 // a token may be bound.
 func (t *Tokens) For(endpoint int64, c surehook.Credentials, now func() time.Time) *TokenCache {
-	if c.OAuth2 == nil {
+	if !UsesTokens(c) {
 		return nil
 	}
-	text := fmt.Appendf(nil, "%q", *c.OAuth2)
+	var text []byte
+	if c.OAuth2 != nil {
+		text = fmt.Appendf(text, "%q", *c.OAuth2)
+	}
+	if c.Destination != nil {
+		text = fmt.Appendf(text, "%q", *c.Destination)
+	}
 	if c.TLS != nil {
 		text = fmt.Appendf(text, "%q", *c.TLS)
 	}
@@ -61,7 +76,8 @@ func (t *Tokens) Forget(endpoint int64) {
 }
 
 type token struct {
-	header   string // value of the Authorization header
+	header   string   // value of the Authorization header
+	aws      *awsKeys // instead of header, for a destination
 	lifetime time.Duration
 	redactor credential.Redactor
 	accepted atomic.Bool // a request with this token has succeeded

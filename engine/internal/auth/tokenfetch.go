@@ -137,8 +137,8 @@ type tokenTransport struct {
 
 func (t *tokenTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	s := t.sender
-	body, err := io.ReadAll(r.Body)
-	if err = errors.Join(err, r.Body.Close()); err != nil {
+	body, err := readBody(r)
+	if err != nil {
 		return nil, err
 	}
 	target, err := s.client.ParseURL(s.credentials.OAuth2.TokenURL)

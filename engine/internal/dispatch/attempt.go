@@ -74,7 +74,12 @@ func (d *Dispatcher) request(ctx context.Context, r *route, p *parcel, a *sureho
 	h := r.fields(p.event, a, signature, d.opt.CarryTrace)
 	a.RequestRecord = r.requestRecord(body)
 	req := r.newRequest(h, body, s)
-	res := d.exchange(ctx, r, a, req)
+	var res egress.Result
+	if r.Credentials.Destination == nil {
+		res = d.exchange(ctx, r, a, req)
+	} else {
+		res = d.sendToDestination(ctx, r, p.event, a, req)
+	}
 	a.Code = res.Code
 	r.recordResponse(a, &res, signature)
 	return res

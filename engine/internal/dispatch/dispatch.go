@@ -34,6 +34,7 @@ type Options struct {
 	Announcer   claim.Announcer // nil if no other node shares the store
 	Client      client
 	Keyring     sealed
+	AWS         *auth.AWS
 	Expressions *expr.Evaluator
 	Logger      *slog.Logger
 	Now         func() time.Time
@@ -227,7 +228,7 @@ func (d *Dispatcher) shed() {
 // Update takes an endpoint's new configuration, tombstones included. One that is
 // older than what the lane has changes nothing.
 func (d *Dispatcher) Update(e *surehook.Endpoint) {
-	if e.Credentials.OAuth2 == nil {
+	if !auth.UsesTokens(e.Credentials) {
 		d.tokens.Forget(e.Key)
 	}
 	if d.opt.Off {

@@ -27,6 +27,9 @@ func (d *Dispatcher) compileAuth(r *route) {
 		return
 	}
 	r.auth.SuccessStatuses = r.SuccessStatuses
+	if plain.Destination != nil {
+		r.auth.UseDestination(d.opt.AWS, r.Endpoint)
+	}
 }
 
 // customHeaders returns the endpoint's headers, with placeholders for those that

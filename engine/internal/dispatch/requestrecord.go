@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/bodyformat"
 	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/destination"
 	"github.com/surehook/surehook/internal/core/egress"
 )
 
@@ -31,6 +32,7 @@ const (
 	fieldMethod          // empty for POST
 	fieldContentType     // the custom header, which is not a credential
 	fieldTimestampHeader // the name of the secondary signature's timestamp header
+	fieldDestination     // its type
 	recordFields
 
 	requiredFields = fieldTestType + 1
@@ -75,6 +77,9 @@ func (d *Dispatcher) snapshot(r *route) string {
 	}
 	if s := r.Credentials.SecondarySignature; s != nil {
 		fields[fieldTimestampHeader] = s.TimestampHeader
+	}
+	if to := r.Credentials.Destination; to != nil {
+		fields[fieldDestination] = string(to.Type)
 	}
 	used := fields[:]
 	if strings.Join(fields[requiredFields:], "") == "" {
@@ -158,8 +163,12 @@ func SentRequest(a *surehook.Attempt, stored *surehook.Event, transformed []byte
 		r.header = append(r.header, testHeader)
 	}
 	sent := &surehook.SentRequest{Method: cmp.Or(fields[fieldMethod], http.MethodPost), URL: fields[fieldURL], EventType: event.Type}
-	for _, f := range r.fields(&event, a, credential.Hidden, flags&flagTraceparent != 0) {
+	header := r.fields(&event, a, credential.Hidden, flags&flagTraceparent != 0)
+	for _, f := range header {
 		sent.Headers = append(sent.Headers, surehook.Header(f))
+	}
+	if to := surehook.DestinationType(fields[fieldDestination]); destination.Known(to) {
+		describeMessage(sent, to, &event, header)
 	}
 	if body := r.body(newParcel(&event), a); !event.Erased && sentBody(a, body) {
 		sent.Body = body

@@ -15,6 +15,8 @@ const (
 	Username        = "basic_auth.username" // a secret only without a password
 	PrivateKey      = "tls.private_key"
 	SignatureSecret = "secondary_signature.secret"
+	AccessKeyID     = "destination.access_key_id"
+	SecretAccessKey = "destination.secret_access_key"
 )
 
 // Opener is the part of a Keyring that decrypts.
@@ -47,6 +49,11 @@ func mapSecrets(c surehook.Credentials, f func(path, value string) (string, erro
 	if c.SecondarySignature != nil {
 		c.SecondarySignature = new(*c.SecondarySignature)
 		apply(SignatureSecret, &c.SecondarySignature.Secret)
+	}
+	if c.Destination != nil {
+		c.Destination = new(*c.Destination)
+		apply(AccessKeyID, &c.Destination.AccessKeyID)
+		apply(SecretAccessKey, &c.Destination.SecretAccessKey)
 	}
 	return c, err
 }

@@ -13,9 +13,10 @@ const (
 	FormatReceiverSettings = 1
 	FormatProviderOptions  = 2
 	FormatDeliveryOptions  = 3 // batches, methods, body formats and scheduled events
+	FormatDestinations     = 4
 
 	// NewestFormat is the newest format that this release reads.
-	NewestFormat = FormatDeliveryOptions
+	NewestFormat = FormatDestinations
 )
 
 type endpoint = surehook.Endpoint
@@ -88,6 +89,7 @@ var table = []setting{
 		name: "secondary_signature", label: "secondary signature", field: func(e *endpoint) any { return &e.Credentials.SecondarySignature }, format: FormatReceiverSettings,
 		values: []guardedValue{{"secondary_signature.content or timestamp_header", FormatDeliveryOptions, hasSignatureContent}},
 	},
+	{name: "destination", field: func(e *endpoint) any { return &e.Credentials.Destination }, format: FormatDestinations},
 }
 
 func hasOperationalTypes(e *endpoint) bool {

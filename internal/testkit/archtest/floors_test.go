@@ -28,6 +28,7 @@ var floors = map[string]int{
 	"internal/move":              1,
 	"internal/core":              2,
 	"engine/internal/auth":       3,
+	"engine/awsprovider":         3,
 	"store/internal":             3,
 	"client":                     3,
 	"store/sqlite":               4,
@@ -227,12 +228,21 @@ func TestJudge(t *testing.T) {
 
 func TestPublicPackagesLinkNoBrokerClient(t *testing.T) {
 	clients := []string{"github.com/twmb/franz-go", "github.com/rabbitmq/", "github.com/aws/"}
+	signer := []string{"github.com/aws/aws-sdk-go-v2/aws", "github.com/aws/aws-sdk-go-v2/aws/signer/v4", "github.com/aws/smithy-go/encoding/httpbinding"}
+	const provider = module + "/engine/awsprovider" // programs link it only by importing it themselves
+	clients = append(clients, provider)
 	for _, p := range packages(t) {
 		// Public packages import only from the floors below the event sources.
 		if _, level, _ := floor(p.name()); level >= floors["internal/source"] || isExempt(p.name()) {
 			continue
 		}
+		if p.ImportPath == provider {
+			continue
+		}
 		for _, path := range p.Imports {
+			if slices.Contains(signer, path) {
+				continue
+			}
 			if slices.ContainsFunc(clients, func(client string) bool { return strings.HasPrefix(path, client) }) {
 				t.Errorf("%s imports %s", p.ImportPath, path)
 			}

@@ -1,0 +1,141 @@
+// Package awsprovider gives an engine the server's AWS identity, so that destinations can
+// use IAM roles. It is separate from package engine because it links the AWS SDK's clients.
+//
+//	e, err := engine.New(engine.Options{Store: store, MasterKeys: keys, AWS: awsprovider.New()})
+package awsprovider
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"sync"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/arn"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
+	"github.com/aws/smithy-go"
+	"github.com/aws/smithy-go/logging"
+
+	"github.com/surehook/surehook"
+)
+
+const (
+	sessionDuration = time.Hour // the most that STS allows when one role assumes another
+	defaultRegion   = "us-east-1"
+)
+
+// Provider implements surehook.AWSProvider. It is safe for concurrent use.
+type Provider struct {
+	config func() (aws.Config, error)
+}
+
+// New returns a provider that uses the SDK's default credential chain: environment
+// variables, shared files, a web identity, or the role of the container or instance.
+// It reads none of them before a destination needs credentials.
+func New() *Provider {
+	return &Provider{config: sync.OnceValues(func() (aws.Config, error) {
+		return config.LoadDefaultConfig(context.Background(), config.WithDefaultRegion(defaultRegion), config.WithLogger(logging.Nop{}))
+	})}
+}
+
+// FromConfig returns a provider that uses the credentials and the endpoint of cfg.
+func FromConfig(cfg aws.Config) *Provider {
+	return &Provider{config: func() (aws.Config, error) { return cfg, nil }}
+}
+
+// identity returns the configuration together with its current credentials.
+func (p *Provider) identity(ctx context.Context) (aws.Config, aws.Credentials, error) {
+	cfg, err := p.config()
+	if err != nil {
+		return cfg, aws.Credentials{}, fmt.Errorf("%w: %w", surehook.ErrNoAWSIdentity, err)
+	}
+	if cfg.Credentials == nil {
+		return cfg, aws.Credentials{}, surehook.ErrNoAWSIdentity
+	}
+	own, err := cfg.Credentials.Retrieve(ctx)
+	if err != nil {
+		return cfg, own, fmt.Errorf("%w: %w", surehook.ErrNoAWSIdentity, err)
+	}
+	return cfg, own, nil
+}
+
+// Credentials returns the server's own credentials.
+func (p *Provider) Credentials(ctx context.Context) (surehook.AWSCredentials, error) {
+	_, own, err := p.identity(ctx)
+	return convert(own), err
+}
+
+// Principal returns the ARN of the server's AWS account.
+func (p *Provider) Principal(ctx context.Context) (string, error) {
+	cfg, _, err := p.identity(ctx)
+	if err != nil {
+		return "", err
+	}
+	caller, err := sts.NewFromConfig(cfg).GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
+	if err != nil {
+		return "", fmt.Errorf("%w: %w", surehook.ErrNoAWSIdentity, err)
+	}
+	own, err := arn.Parse(aws.ToString(caller.Arn))
+	if err != nil {
+		return "", fmt.Errorf("%w: %w", surehook.ErrNoAWSIdentity, err)
+	}
+	return arn.ARN{Partition: own.Partition, Service: "iam", AccountID: own.AccountID, Resource: "root"}.String(), nil
+}
+
+// AssumeRole makes one request to STS, through role.Transport.
+func (p *Provider) AssumeRole(ctx context.Context, role surehook.AWSRole) (surehook.AWSCredentials, error) {
+	cfg, own, err := p.identity(ctx)
+	if err != nil {
+		return surehook.AWSCredentials{}, err
+	}
+	client := sts.NewFromConfig(cfg, func(o *sts.Options) {
+		o.Region = role.Region
+		o.Credentials = credentials.StaticCredentialsProvider{Value: own}
+		o.HTTPClient = &http.Client{Transport: role.Transport}
+		o.Retryer = aws.NopRetryer{}
+	})
+	provider := stscreds.NewAssumeRoleProvider(client, role.ARN, func(o *stscreds.AssumeRoleOptions) {
+		o.RoleSessionName = role.SessionName
+		o.Duration = sessionDuration
+		if role.ExternalID != "" {
+			o.ExternalID = &role.ExternalID
+		}
+	})
+	assumed, err := provider.Retrieve(ctx)
+	if err != nil {
+		return surehook.AWSCredentials{}, describe(err)
+	}
+	return convert(assumed), nil
+}
+
+// describe removes STS's own message, which names the server's identity.
+func describe(err error) error {
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		return failed.Err
+	}
+	response, ok := errors.AsType[smithy.APIError](err)
+	if !ok {
+		return errors.New("STS sent no valid response")
+	}
+	switch response.ErrorCode() {
+	case "AccessDenied", "AccessDeniedException":
+		return surehook.ErrRoleDenied
+	case "InvalidClientTokenId", "SignatureDoesNotMatch", "ExpiredToken":
+		return fmt.Errorf("%w: STS responded with %s", surehook.ErrNoAWSIdentity, response.ErrorCode())
+	}
+	return fmt.Errorf("STS responded with %.80s", response.ErrorCode())
+}
+
+func convert(c aws.Credentials) surehook.AWSCredentials {
+	converted := surehook.AWSCredentials{AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey, SessionToken: c.SessionToken}
+	if c.CanExpire {
+		converted.Expires = c.Expires
+	}
+	return converted
+}

@@ -1,0 +1,217 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/auth"
+	"github.com/surehook/surehook/internal/core/destination"
+	"github.com/surehook/surehook/internal/core/seal"
+)
+
+// awsCheckTimeout bounds the calls to AWS that saving or describing a destination makes.
+const awsCheckTimeout = 10 * time.Second
+
+// DestinationTypes returns the types that endpoints of a scope may use.
+func (e *Engine) DestinationTypes(scope surehook.Scope) []surehook.DestinationType {
+	types := surehook.DestinationTypes()
+	if scope == surehook.ScopePlatform || e.opt.TenantDestinations == nil {
+		return types
+	}
+	return slices.DeleteFunc(types, func(t surehook.DestinationType) bool { return !slices.Contains(e.opt.TenantDestinations, t) })
+}
+
+// ExternalID returns the external ID that the IAM roles of a tenant or a partner must
+// require. With neither, it returns the platform's. It changes only if the master key is lost.
+func (e *Engine) ExternalID(ctx context.Context, tenant, partner string) (string, error) {
+	key, err := e.keys.Setting(ctx, e.store, seal.EventIDKey, e.opt.KeyLost)
+	if err != nil {
+		return "", fmt.Errorf("loading the key of external IDs: %w", err)
+	}
+	return auth.ExternalID(key, &surehook.Endpoint{Tenant: tenant, Partner: partner}), nil
+}
+
+// AWSPrincipal returns the ARN that the trust policy of a destination's role must name.
+// It is empty if the server has no usable AWS identity, and so cannot assume roles.
+func (e *Engine) AWSPrincipal(ctx context.Context) string {
+	// The result is cached, so it must not depend on the caller's patience.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), awsCheckTimeout)
+	defer cancel()
+	return e.aws.Principal(ctx)
+}
+
+// resolveDestination returns a copy of want with its defaults and its external ID. It is
+// separate from setCredentials, which runs inside a transaction. ep has the final URL and
+// the stored destination, if any.
+func (e *Engine) resolveDestination(ctx context.Context, ep *surehook.Endpoint, want *surehook.Destination) (*surehook.Destination, error) {
+	if want == nil || *want == (surehook.Destination{}) {
+		return want, nil
+	}
+	if ep.Pulled() {
+		return nil, surehook.Invalid("destination", notForPull)
+	}
+	d := *want
+	var stored surehook.Destination
+	set(&stored, ep.Credentials.Destination)
+	if err := destination.Normalize(&d, ep.URL); err != nil {
+		return nil, err
+	}
+	// An endpoint keeps a type that the operator has disallowed since.
+	if d.Type != stored.Type && !slices.Contains(e.DestinationTypes(ep.Scope()), d.Type) {
+		return nil, surehook.Invalid("destination.type", "is not enabled for tenants and partners on this server")
+	}
+	d.Auth = cmp.Or(d.Auth, impliedAuth(&d, stored.Auth))
+	if err := checkDestinationAuth(&d, ep.Scope()); err != nil {
+		return nil, err
+	}
+	if d.Auth != surehook.AuthRole {
+		return &d, nil
+	}
+	generated, err := e.ExternalID(ctx, ep.Tenant, ep.Partner)
+	if err != nil {
+		return nil, err
+	}
+	if !slices.Contains([]string{"", generated, stored.ExternalID}, d.ExternalID) {
+		return nil, surehook.Invalid("destination.external_id", "cannot be chosen; omit it, and put "+generated+" in the role's trust policy")
+	}
+	d.ExternalID = generated
+	return &d, nil
+}
+
+func impliedAuth(d *surehook.Destination, stored surehook.DestinationAuth) surehook.DestinationAuth {
+	switch {
+	case d.RoleARN != "":
+		return surehook.AuthRole
+	case hasKeys(d):
+		return surehook.AuthKeys
+	}
+	return cmp.Or(stored, surehook.AuthServer)
+}
+
+func hasKeys(d *surehook.Destination) bool { return d.AccessKeyID != "" || d.SecretAccessKey != "" }
+
+func checkDestinationAuth(d *surehook.Destination, scope surehook.Scope) error {
+	switch d.Auth {
+	case surehook.AuthKeys:
+	case surehook.AuthRole:
+		if d.RoleARN == "" {
+			return surehook.Invalid("destination.role_arn", "is required")
+		}
+	case surehook.AuthServer:
+		if scope != surehook.ScopePlatform {
+			return surehook.Invalid("destination", "needs access_key_id and secret_access_key, or role_arn; only platform endpoints may use the server's AWS identity")
+		}
+	default:
+		return surehook.Invalid("destination.auth", "must be keys, role or server")
+	}
+	if d.Auth != surehook.AuthKeys && hasKeys(d) {
+		return surehook.Invalid("destination.access_key_id", "cannot be combined with a role or the server's identity; give one kind of credentials")
+	}
+	if d.Auth == surehook.AuthRole {
+		return nil
+	}
+	if d.RoleARN != "" {
+		return surehook.Invalid("destination.role_arn", "requires auth to be role; give one kind of credentials")
+	}
+	if d.ExternalID != "" {
+		return surehook.Invalid("destination.external_id", "applies only to role_arn")
+	}
+	return nil
+}
+
+// checkAWSAccess refuses a resolved destination that the server must not or cannot get
+// credentials for. A role that cannot be assumed yet is accepted, and so is one that cannot
+// be checked now: each renewal of its credentials checks it again.
+func (e *Engine) checkAWSAccess(ctx context.Context, ep *surehook.Endpoint, d *surehook.Destination) error {
+	if d == nil {
+		return nil
+	}
+	if d.Auth != surehook.AuthRole && d.Auth != surehook.AuthServer {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, awsCheckTimeout)
+	defer cancel()
+	_, err := e.aws.ServerCredentials(ctx)
+	if err == nil && d.Auth == surehook.AuthRole {
+		err = e.aws.CheckRole(ctx, ep, d)
+	}
+	switch {
+	case errors.Is(err, surehook.ErrNoAWSIdentity):
+		return surehook.Invalid("destination", "needs access_key_id and secret_access_key, because "+err.Error())
+	case errors.Is(err, auth.ErrUnprotectedRole):
+		return surehook.Invalid("destination.role_arn", err.Error()+", with the value "+d.ExternalID)
+	}
+	return nil
+}
+
+// patchedDestination resolves and checks the destination of a patch with a canonical URL.
+func (e *Engine) patchedDestination(ctx context.Context, id string, p *Patch) (*surehook.Destination, error) {
+	if p.Destination == nil {
+		return nil, nil
+	}
+	ep, err := e.store.Endpoint(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	set(&ep.URL, p.URL)
+	d, err := e.resolveDestination(ctx, ep, p.Destination)
+	if err != nil {
+		return nil, err
+	}
+	return d, e.checkAWSAccess(ctx, ep, d)
+}
+
+// changesReceiver reports whether the patch makes an endpoint deliver to another place.
+func (p *Patch) changesReceiver(ep *surehook.Endpoint) bool {
+	patched := surehook.Endpoint{URL: ep.URL, Credentials: p.credentials(ep.Credentials)}
+	set(&patched.URL, p.URL)
+	if p.removesDestination() {
+		patched.Credentials.Destination = nil
+	}
+	return !sameReceiver(ep, &patched)
+}
+
+func (p *Patch) removesDestination() bool {
+	return p.Destination != nil && *p.Destination == surehook.Destination{}
+}
+
+// sameReceiver reports whether two versions of an endpoint deliver to the same place.
+func sameReceiver(a, b *surehook.Endpoint) bool {
+	return a.URL == b.URL && destination.SameResource(a.Credentials.Destination, b.Credentials.Destination)
+}
+
+// checkDestination validates an endpoint's other settings against its destination.
+func checkDestination(ep *surehook.Endpoint) error {
+	c := ep.Credentials
+	if c.Destination == nil {
+		return nil
+	}
+	if reason := singleJSONPostReason(ep); reason != "" {
+		return surehook.Invalid("destination", reason)
+	}
+	const conflict = "cannot be combined with destination, because "
+	switch {
+	case ep.Batch.Enabled():
+		return surehook.Invalid("batch", conflict+"each event becomes a message or an object of its own")
+	case ep.Method != "":
+		return surehook.Invalid("method", conflict+"the service determines the method")
+	case len(ep.SuccessStatuses) > 0:
+		return surehook.Invalid("success_statuses", conflict+"the service determines what is a success")
+	case c.OAuth2 != nil:
+		return surehook.Invalid("oauth2", conflict+"requests are signed with AWS credentials")
+	case c.BasicAuth != nil:
+		return surehook.Invalid("basic_auth", conflict+"requests are signed with AWS credentials")
+	case c.SecondarySignature != nil:
+		return surehook.Invalid("secondary_signature", conflict+"messages carry only the standard signature")
+	}
+	d := *c.Destination // the URL may have changed without it
+	if err := destination.Normalize(&d, ep.URL); err != nil {
+		return err
+	}
+	return destination.CheckHeaders(d.Type, ep.Headers)
+}

@@ -1,0 +1,87 @@
+package dispatch
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/destination"
+	"github.com/surehook/surehook/internal/core/egress"
+)
+
+// sendToDestination delivers the headers and body of an ordinary request as a message.
+func (d *Dispatcher) sendToDestination(ctx context.Context, r *route, ev *surehook.Event, a *surehook.Attempt, req *egress.Request) egress.Result {
+	to := r.Credentials.Destination
+	message := &destination.Message{EndpointID: r.ID, Event: ev, Header: req.Header, Body: req.Body}
+	wrapped, err := destination.NewRequest(to, r.URL, message)
+	if err != nil {
+		a.RequestRecord = nil
+		return unsent(err)
+	}
+	var warning string
+	if r.auth.Test && to.Type == surehook.DestinationEventBridge {
+		check := d.describeBus(ctx, r, a, req)
+		var missing bool
+		missing, warning = destination.BusCheck(&check)
+		if missing {
+			destination.ReadResponse(to, &check)
+			return check
+		}
+	}
+	res := d.callService(ctx, r, a, req, wrapped)
+	if res.Code == surehook.CredentialsFailed {
+		a.RequestRecord = nil
+	}
+	destination.ReadResponse(to, &res)
+	if res.Code == surehook.OK {
+		res.Err = warning
+	}
+	return res
+}
+
+func (d *Dispatcher) describeBus(ctx context.Context, r *route, a *surehook.Attempt, req *egress.Request) egress.Result {
+	call, err := destination.BusRequest(r.Credentials.Destination, r.URL)
+	if err != nil {
+		return unsent(err)
+	}
+	return d.callService(ctx, r, a, req, call)
+}
+
+// callService signs and sends call, with the timeouts of the ordinary request.
+func (d *Dispatcher) callService(ctx context.Context, r *route, a *surehook.Attempt, ordinary *egress.Request, call *destination.Request) egress.Result {
+	target, err := d.client.ParseURL(call.URL)
+	if err != nil {
+		return unsent(err)
+	}
+	req := *ordinary
+	req.Target = target
+	req.Method = call.Method
+	req.Header = append(call.Header, egress.Field{Name: "User-Agent", Value: d.userAgent(r)})
+	req.Body = call.Body
+	req.Answer = call.ReadsResponse
+	req.ResendOnIdleClose = r.profile.ResendOnIdleClose
+	return r.auth.Do(ctx, &req, a.CreatedAt)
+}
+
+func unsent(err error) egress.Result {
+	if rejection, ok := errors.AsType[*destination.Rejection](err); ok {
+		return egress.Result{Code: rejection.Code, Err: rejection.Reason}
+	}
+	return egress.Result{Code: surehook.InvalidURL, Err: err.Error()}
+}
+
+// describeMessage turns a rebuilt ordinary request into the message that carried it.
+func describeMessage(sent *surehook.SentRequest, to surehook.DestinationType, ev *surehook.Event, header []egress.Field) {
+	message := &destination.Message{Event: ev, Header: header}
+	sent.Destination = to
+	sent.Headers = nil
+	for _, f := range destination.Carried(to, message) {
+		sent.Headers = append(sent.Headers, surehook.Header(f))
+	}
+	if to == surehook.DestinationS3 {
+		sent.Method = http.MethodPut
+		sent.URL = strings.TrimSuffix(sent.URL, "/") + destination.ObjectPath(message)
+	}
+}
