@@ -17,6 +17,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/mail"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/source"
@@ -54,16 +55,17 @@ type Config struct {
 	OIDCRules            []service.LoginRule
 	OIDCSession          time.Duration
 
-	AllowNetworks []netip.Prefix
-	AllowHTTP     bool
-	OwnHosts      []string
-	EgressProxy   *url.URL
-	CAFile        string
-	ClientCert    string
-	ClientKey     string
-	TLSCert       string
-	TLSKey        string
-	UserAgent     string // empty: the profile's
+	AllowNetworks      []netip.Prefix
+	AllowHTTP          bool
+	TenantDestinations []surehook.DestinationType
+	OwnHosts           []string
+	EgressProxy        *url.URL
+	CAFile             string
+	ClientCert         string
+	ClientKey          string
+	TLSCert            string
+	TLSKey             string
+	UserAgent          string // empty: the profile's
 
 	DefaultConcurrency int // 0: adaptive
 

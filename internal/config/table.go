@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/core/pgdsn"
@@ -108,6 +109,8 @@ var options = []Option{
 		set: func(c *Config, v string) (err error) { c.AllowNetworks, err = prefixes(v); return err }},
 	{Name: "allow-http", Default: "false", Flag: true, Help: "permit endpoints with unencrypted http URLs at public addresses; private addresses stay blocked",
 		set: func(c *Config, v string) (err error) { c.AllowHTTP, err = parse.Bool(v); return err }},
+	{Name: "tenant-destinations", Value: "type,...", Default: "sqs,s3,eventbridge", Help: "the types of destinations that tenants and partners may set up, or none; existing endpoints keep delivering",
+		set: func(c *Config, v string) (err error) { c.TenantDestinations, err = destinationTypes(v); return err }},
 	{Name: "own-hosts", Value: "host,...", Help: "this service's public host names, which are rejected in endpoint URLs",
 		set: func(c *Config, v string) error { c.OwnHosts = items(v); return nil }},
 	{Name: "egress-proxy", Value: "url", Secret: true, Help: "proxy for all deliveries: http://, https:// or socks5://, with an optional user:password@; HTTP_PROXY and HTTPS_PROXY are ignored",
@@ -249,6 +252,22 @@ func init() {
 // items splits a list at commas and white space.
 func items(v string) []string {
 	return strings.FieldsFunc(v, func(r rune) bool { return r == ',' || parse.IsBlank(r) })
+}
+
+// destinationTypes returns an empty list, not nil, for "none".
+func destinationTypes(v string) ([]surehook.DestinationType, error) {
+	types := []surehook.DestinationType{}
+	if strings.EqualFold(parse.Trim(v), "none") {
+		return types, nil
+	}
+	for _, item := range items(v) {
+		t := surehook.DestinationType(strings.ToLower(item))
+		if !slices.Contains(surehook.DestinationTypes(), t) {
+			return nil, fmt.Errorf("%q is not a type of destination; list sqs, s3 and eventbridge, or give none alone", item)
+		}
+		types = append(types, t)
+	}
+	return types, nil
 }
 
 func hostPort(v string) error {

@@ -132,6 +132,7 @@ func tenantUseCases(f fixture) []useCase {
 		{"CancelEvent", service.ByEvent{ID: f.scheduled}, write},
 		{"Publish", service.PublishRequest{Event: service.AcmeEvent}, writeNamed},
 		{"PublishBatch", service.PublishBatchRequest{Events: []surehook.Event{service.AcmeEvent}}, writeNamed},
+		{"DestinationSetup", service.DestinationSetupRequest{}, outcomes{ok, ok, ok, ok, denied}},
 		{"CheckURL", service.CheckURLInput{f.url}, outcomes{ok, ok, ok, ok, denied}},
 		{"CreateWebhook", service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url}}, writeNamed},
 		{"UpdateWebhook", service.UpdateWebhookRequest{hook, service.WebhookPatch{Paused: new(true)}}, write},

@@ -33,6 +33,8 @@ type AttemptRequest struct {
 	BodyUnavailable string   `json:"body_unavailable,omitempty" doc:"Why the body is missing: erased, forbidden (the event type requires a permission that the API key lacks, or the body was transformed and the key lacks webhooks:manage) or changed (the exact bytes cannot be reproduced)."`
 
 	Batch *AttemptBatch `json:"batch,omitempty" doc:"Set if the request was a batch. Its body then has only this attempt's event."`
+
+	Destination string `json:"destination,omitempty" enum:"sqs,s3,eventbridge" doc:"Set if the request carried a message to an AWS service. The body is then the message's, and the headers are the values that traveled beside it."`
 }
 
 // AttemptBatch describes the batch that an event was sent in.
@@ -116,7 +118,7 @@ func viewRequest(sent *surehook.SentRequest, withheld string) *AttemptRequest {
 	if sent == nil {
 		return nil
 	}
-	v := &AttemptRequest{Method: sent.Method, URL: sent.URL, BodyUnavailable: withheld}
+	v := &AttemptRequest{Method: sent.Method, URL: sent.URL, BodyUnavailable: withheld, Destination: string(sent.Destination)}
 	for _, h := range sent.Headers {
 		v.Headers = append(v.Headers, Header(h))
 	}

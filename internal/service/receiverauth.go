@@ -48,6 +48,7 @@ type CredentialsView struct {
 	BasicAuth          *BasicAuthView          `json:"basic_auth,omitempty" doc:"Basic authentication, without the password."`
 	TLS                *TLSView                `json:"tls,omitempty" doc:"A summary of the client certificate and CA."`
 	SecondarySignature *SecondarySignatureView `json:"secondary_signature,omitempty" doc:"The additional signature, without its secret."`
+	Destination        *DestinationView        `json:"destination,omitempty" doc:"The AWS service that the endpoint delivers to, without its keys."`
 }
 
 // OAuth2View is an OAuth2Input without its secret.
@@ -86,7 +87,8 @@ type SecondarySignatureView struct {
 
 func (b *WebhookInput) credentials() surehook.Credentials {
 	return surehook.Credentials{OAuth2: (*surehook.OAuth2)(b.OAuth2), BasicAuth: (*surehook.BasicAuth)(b.BasicAuth),
-		TLS: (*surehook.ClientTLS)(b.TLS), SecondarySignature: (*surehook.SecondarySignature)(b.SecondarySignature)}
+		TLS: (*surehook.ClientTLS)(b.TLS), SecondarySignature: (*surehook.SecondarySignature)(b.SecondarySignature),
+		Destination: b.Destination.domain()}
 }
 
 // refuseEmptyCredentials rejects objects that the engine would treat as a removal.
@@ -131,5 +133,6 @@ func viewCredentials(c *Principal, saved surehook.Credentials) (v CredentialsVie
 		v.SecondarySignature = &SecondarySignatureView{Format: s.Format, Header: s.Header, Algorithm: s.Algorithm, Encoding: s.Encoding, Prefix: s.Prefix,
 			TimestampHeader: s.TimestampHeader, Content: s.Content}
 	}
+	v.Destination = viewDestination(saved.Destination)
 	return v
 }

@@ -71,6 +71,7 @@ type WebhookInput struct {
 	BasicAuth          *BasicAuthInput          `json:"basic_auth,omitempty" doc:"Sends a user name and password."`
 	TLS                *TLSInput                `json:"tls,omitempty" doc:"A client certificate, trusted CAs, or both."`
 	SecondarySignature *SecondarySignatureInput `json:"secondary_signature,omitempty" doc:"Sends an HMAC in addition to the standard signature."`
+	Destination        *DestinationInput        `json:"destination,omitempty" doc:"Delivers to an SQS queue, an S3 bucket or an EventBridge bus instead of a webhook receiver."`
 }
 
 // WebhookPatch changes an endpoint: what is absent stays.
@@ -99,6 +100,7 @@ type WebhookPatch struct {
 	BasicAuth          Optional[BasicAuthInput]          `json:"basic_auth,omitempty" required:"false" doc:"Sends a user name and password. Replaces the whole setting. Null removes it."`
 	TLS                Optional[TLSInput]                `json:"tls,omitempty" required:"false" doc:"A client certificate, trusted CAs, or both. Replaces the whole setting. Null removes it."`
 	SecondarySignature Optional[SecondarySignatureInput] `json:"secondary_signature,omitempty" required:"false" doc:"Sends an HMAC in addition to the standard signature. Replaces the whole setting. Null removes it."`
+	Destination        Optional[DestinationInput]        `json:"destination,omitempty" required:"false" doc:"Delivers to an SQS queue, an S3 bucket or an EventBridge bus. Replaces the whole setting, but keeps omitted keys. Null removes it. A new type or event bus counts as a new URL."`
 }
 
 // WebhookView is an endpoint as it is shown: never with a secret.
@@ -214,18 +216,11 @@ func (s *Service) CreateWebhook(ctx context.Context, c *Principal, in CreateWebh
 	}
 	return once(ctx, s, c, "createWebhook", in.IdempotencyKey, in.Body, func() (*WebhookCreated, error) {
 		b := &in.Body
-		tenant, err := c.scope(b.TenantID)
+		owner, err := c.endpointOwner(b.TenantID, b.PartnerID)
 		if err != nil {
 			return nil, err
 		}
-		partner := b.PartnerID
-		switch {
-		case partner != "" && !c.IsPlatform() && partner != c.Partner():
-			return nil, &PermissionError{Scope: "platform"}
-		case partner == "" && tenant == "":
-			partner = c.Partner()
-		}
-		w := engine.Webhook{Tenant: tenant, Partner: partner, URL: b.URL, Description: b.Description, Subjects: b.Subjects, Identities: b.IdentityIDs,
+		w := engine.Webhook{Tenant: owner.Tenant, Partner: owner.Partner, URL: b.URL, Description: b.Description, Subjects: b.Subjects, Identities: b.IdentityIDs,
 			Profile: b.Profile, Envelope: surehook.Envelope(b.Envelope), Signature: b.Signature, Headers: b.Headers, Limits: b.Limits.domain(),
 			Ordered: b.Ordering == inSequence, Secret: b.Secret, Disabled: b.Enabled != nil && !*b.Enabled,
 			Pull: b.Target == toPull, Session: b.SessionID, Urgency: b.Urgency, Method: b.Method, Batch: b.Batch.domain(),
@@ -287,7 +282,7 @@ func (s *Service) UpdateWebhook(ctx context.Context, c *Principal, in UpdateWebh
 	p := engine.Patch{URL: b.URL, Description: b.Description.patch(""), EventTypes: b.EventTypes.patch([]string{"*"}), Subjects: b.Subjects.patch(nil),
 		Identities: b.IdentityIDs.patch(nil), Profile: b.Profile, Headers: b.Headers.patch(nil), Enabled: b.Enabled, Paused: b.Paused, Concurrency: b.Concurrency,
 		Filter: b.Filter.patch(""), Transform: b.Transform.patch(""), SuccessStatuses: b.SuccessStatuses.patch(nil), Metadata: b.Metadata.patch(nil),
-		Method: b.Method.patch(""), Batch: patchBatch(b.Batch),
+		Method: b.Method.patch(""), Batch: patchBatch(b.Batch), Destination: b.Destination.patch(DestinationInput{}).domain(),
 		OAuth2: (*surehook.OAuth2)(b.OAuth2.patch(OAuth2Input{})), BasicAuth: (*surehook.BasicAuth)(b.BasicAuth.patch(BasicAuthInput{})),
 		TLS: (*surehook.ClientTLS)(b.TLS.patch(TLSInput{})), SecondarySignature: (*surehook.SecondarySignature)(b.SecondarySignature.patch(SecondarySignatureInput{}))}
 	if err := refuseEmptyCredentials(b.OAuth2.pointer(), b.BasicAuth.pointer(), b.TLS.pointer()); err != nil {
@@ -327,7 +322,7 @@ func (s *Service) mayUpdate(ctx context.Context, c *Principal, ep *surehook.Endp
 	if given := b.EventTypes.patch([]string{"*"}); given != nil {
 		types = *given
 	} else if on := b.Enabled != nil && *b.Enabled && !ep.Enabled; !on && b.URL == nil && b.Profile == nil && b.Envelope == nil && !b.Subjects.Set && !b.IdentityIDs.Set &&
-		!b.Filter.Set && !b.Transform.Set {
+		!b.Filter.Set && !b.Transform.Set && !b.Destination.Set {
 		return nil
 	}
 	return s.types.permit(ctx, c, types)

@@ -19,6 +19,7 @@ type TestInput struct {
 type TestResult struct {
 	AttemptView
 	Skipped *SkippedView `json:"skipped,omitempty" doc:"Present if the test enabled the endpoint and its outage left events undelivered."`
+	Warning string       `json:"warning,omitempty" doc:"Present if the test succeeded, but could not confirm that events will arrive."`
 }
 
 // TestWebhookRequest is the input of TestWebhook.
@@ -54,6 +55,9 @@ func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookR
 		}
 		a.EventPartner = c.Partner() // the caller has just created the event
 		result := TestResult{AttemptView: s.viewAttempt(ctx, c, a)}
+		if a.Status == surehook.AttemptSucceeded {
+			result.Warning = a.Error
+		}
 		if ep.Untested() && a.Status == surehook.AttemptSucceeded {
 			result.Skipped = s.reportSkipped(ctx, ep.ID)
 		}

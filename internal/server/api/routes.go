@@ -61,6 +61,8 @@ func (s *server) webhooks() {
 	routeBody(s, op{method: "POST", path: "/v1/check-url", spec: operation.CheckURL, tag: tag, summary: "Check an endpoint URL",
 		about:   "Validates the URL and resolves its host name, as when creating an endpoint. Nothing is sent or stored.",
 		example: `{"url":"https://hooks.example.com/orders"}`}, s.svc.CheckURL)
+	route(s, op{method: "GET", path: "/v1/destination-setup", spec: operation.DestinationSetup, tag: tag, summary: "Get the setup of AWS destinations",
+		about: "Returns the types of destinations that a tenant or partner may use, its external ID, and the IAM policies to create in its AWS account."}, s.svc.DestinationSetup)
 	routeBody(s, op{method: "POST", path: "/v1/preview", spec: operation.Preview, tag: tag, summary: "Preview a filter and a transform",
 		about:   "Returns the filter's verdict and the request body for a stored or example event. Nothing is sent or stored.",
 		example: `{"filter":"event.data.total > 100","transform":"slack(event)","event":{"type":"order.paid","data":{"total":4999}}}`}, s.svc.Preview)

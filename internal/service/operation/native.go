@@ -26,6 +26,7 @@ var (
 	RevokePreviousSecret = declare(Spec{ID: "revokePreviousSecret", Access: manage})
 	TestWebhook          = declare(Spec{ID: "testWebhook", Access: manage, Outbound: Outbound{Limit: Tests}})
 	WebhookSkipped       = declare(Spec{ID: "webhookSkipped", Access: read})
+	DestinationSetup     = declare(Spec{ID: "getDestinationSetup", Access: manage})
 	CheckURL             = declare(Spec{ID: "checkURL", Access: manage, Outbound: Outbound{Limit: Lookups, Callers: AllButAdmins}})
 	Preview              = declare(Spec{ID: "preview", Access: read, MayBeEmpty: []string{"subjects"}})
 	ListAttempts         = declare(Spec{ID: "listAttempts", Access: read})
