@@ -31,6 +31,8 @@ type AttemptRequest struct {
 	BodyBase64      []byte   `json:"body_base64,omitempty"`      // replaces Body if it is not valid UTF-8
 
 	Batch *AttemptBatch `json:"batch,omitempty"` // if set, Body has only this attempt's event
+
+	Destination string `json:"destination,omitempty"` // if set, Body and Headers are those of a message to this AWS service
 }
 
 // AttemptBatch describes the batch that an event was sent in.

@@ -185,6 +185,9 @@ func reads(t *testing.T, c *client.Client, hook, ev string) {
 		t.Errorf("%+v", r)
 	}
 	must[[]client.Lane](t)(c.Lanes(ctx)) // a node that has nothing to do has none
+	if setup := must[client.DestinationSetup](t)(c.DestinationSetup(ctx, client.DestinationQuery{Type: "s3"})); setup.PermissionPolicy == "" {
+		t.Errorf("%+v", setup)
+	}
 	if u := must[client.CheckedURL](t)(c.CheckURL(ctx, "ftp://example.com")); u.Allowed || u.Reason == "" {
 		t.Errorf("%+v", u)
 	}

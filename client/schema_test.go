@@ -27,6 +27,7 @@ var schemasOf = map[reflect.Type]string{
 	reflect.TypeFor[client.CheckedURL]():       "CheckURLOutBody",
 	reflect.TypeFor[client.DeadLetter]():       "DeadLetterView",
 	reflect.TypeFor[client.Delivery]():         "DeliveryView",
+	reflect.TypeFor[client.DestinationSetup](): "DestinationSetup",
 	reflect.TypeFor[client.Erased]():           "EraseOutput",
 	reflect.TypeFor[client.Erasure]():          "EraseInput",
 	reflect.TypeFor[client.CanceledEvent]():    "CanceledEvent",
@@ -90,6 +91,8 @@ var differences = map[string]string{
 	"Problem.type":            "follows from the code",
 	"Skipped.replay":          "describes a call of Replay",
 
+	"Destination.access_key_id":     onlySent,
+	"Destination.secret_access_key": onlySent,
 	"OAuth2.client_secret":          onlySent,
 	"SecondarySignature.secret":     onlySent,
 	"SentinelTarget.secret":         onlySent,

@@ -54,6 +54,7 @@ type WebhookInput struct {
 	BasicAuth          *BasicAuth          `json:"basic_auth,omitempty"`
 	TLS                *TLS                `json:"tls,omitempty"`
 	SecondarySignature *SecondarySignature `json:"secondary_signature,omitempty"`
+	Destination        *Destination        `json:"destination,omitempty"`
 }
 
 // WebhookPatch changes an endpoint: nil fields stay.
@@ -85,11 +86,12 @@ type WebhookPatch struct {
 	BasicAuth          *BasicAuth          `json:"basic_auth,omitempty"`
 	TLS                *TLS                `json:"tls,omitempty"`
 	SecondarySignature *SecondarySignature `json:"secondary_signature,omitempty"`
+	Destination        *Destination        `json:"destination,omitempty"`
 
 	// Clear names fields to set to null: event_types (every type), subjects and
 	// identity_ids (no filter), headers (none), limits (the profile's), description,
 	// filter, transform, success_statuses, method (POST), batch, metadata, oauth2,
-	// basic_auth, tls and secondary_signature.
+	// basic_auth, tls, secondary_signature and destination.
 	Clear []string `json:"-"`
 }
 
@@ -158,6 +160,7 @@ type Webhook struct {
 	BasicAuth          *BasicAuthInfo      `json:"basic_auth,omitempty"`
 	TLS                *TLSInfo            `json:"tls,omitempty"`
 	SecondarySignature *SecondarySignature `json:"secondary_signature,omitempty"`
+	Destination        *Destination        `json:"destination,omitempty"`
 
 	ExpressionFailures int `json:"expression_failures,omitempty"` // deliveries that the filter or transform has failed since the last success
 

@@ -16,6 +16,7 @@ type TestEvent struct {
 type TestResult struct {
 	Attempt
 	Skipped *Skipped `json:"skipped,omitempty"` // set if the test enabled an endpoint that skipped events
+	Warning string   `json:"warning,omitempty"` // set if the test could not confirm that events will arrive
 }
 
 // SendTest is TestWebhook with a type and data chosen by the caller.

@@ -18,7 +18,8 @@ import (
 func (c *cmd) webhooksCmd() *cobra.Command {
 	hooks := &cobra.Command{Use: "webhooks", Short: "Manage endpoints", RunE: group}
 	hooks.AddCommand(c.hookCreateCmd(), c.hookListCmd(), c.hookGetCmd(), c.hookUpdateCmd(), c.hookDeleteCmd(), c.hookRotateCmd(),
-		c.hookPauseCmd(), c.hookResumeCmd(), c.hookTestCmd(), c.hookPreviewCmd(), c.hookReplayCmd(), c.hookAttemptsCmd(), c.hookStatsCmd(), c.hookConcurrencyCmd())
+		c.hookPauseCmd(), c.hookResumeCmd(), c.hookTestCmd(), c.hookPreviewCmd(), c.hookReplayCmd(), c.hookAttemptsCmd(), c.hookStatsCmd(), c.hookConcurrencyCmd(),
+		c.hookDestinationSetupCmd())
 	return hooks
 }
 
@@ -36,6 +37,7 @@ key is printed instead.
 Use --tenant for a customer's endpoint. Without --tenant or --partner, the endpoint
 belongs to the platform and receives every tenant's events.
 
+With --destination, the URL is an SQS queue, an S3 bucket or EventBridge's service endpoint.
 With --pull, the endpoint has no URL or secret. Read its events with surehook pull.`,
 		Example: "  surehook webhooks create https://hooks.example.com/in --tenant acme --type 'order.*'",
 		Args:    urlUnless(&pull),
@@ -50,7 +52,7 @@ With --pull, the endpoint has no URL or secret. Read its events with surehook pu
 	f.StringVar(&existing, "secret-file", "", "file with an existing secret; - for standard input")
 	offer(cc, "signature", "v1", "v1a")
 	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
-		err := h.receiver.read(c.filesOf(f), &h.in)
+		err := h.receiver.create(c.filesOf(f), &h.in)
 		if err != nil {
 			return err
 		}

@@ -29,6 +29,7 @@ var settingFlags = map[string][]string{
 	"tls":              {"tls-cert-file", "tls-key-file", "tls-ca-file", "tls-max-version"},
 	"secondary_signature": {"secondary-signature", "secondary-secret-file", "secondary-header", "secondary-algorithm", "secondary-encoding", "secondary-prefix",
 		"secondary-timestamp-header", "secondary-content"},
+	"destination": {"destination", "aws-region", "aws-access-key-id", "aws-secret-file", "aws-role-arn", "aws-server-identity", "event-bus", "event-source"},
 }
 
 func clearableSettings() string { return strings.Join(slices.Sorted(maps.Keys(settingFlags)), ", ") }
@@ -37,6 +38,7 @@ func clearableSettings() string { return strings.Join(slices.Sorted(maps.Keys(se
 type receiverFlags struct {
 	auth                        authFlags
 	delivery                    deliveryFlags
+	destination                 destinationFlags
 	statuses, metadata, cleared []string
 }
 
@@ -44,6 +46,7 @@ func (r *receiverFlags) add(cc *cobra.Command) {
 	addExpressionFlags(cc)
 	r.auth.add(cc)
 	r.delivery.add(cc)
+	r.destination.add(cc)
 	cc.Flags().StringSliceVar(&r.statuses, "success-status", nil, "additional HTTP statuses that count as success, such as 409")
 	cc.Flags().StringArrayVar(&r.metadata, "metadata", nil, metadataHelp)
 }
@@ -69,6 +72,15 @@ func (r *receiverFlags) read(files *flagFiles, in *client.WebhookInput) (err err
 	return r.auth.read(files, in)
 }
 
+// create is read for a new endpoint.
+func (r *receiverFlags) create(files *flagFiles, in *client.WebhookInput) (err error) {
+	if err := r.read(files, in); err != nil {
+		return err
+	}
+	in.Destination, err = r.destination.read(files, nil)
+	return err
+}
+
 // patch is read for an update of the endpoint id. It also applies --clear.
 func (r *receiverFlags) patch(ctx context.Context, api *client.Client, id string, files *flagFiles, p *client.WebhookPatch) (err error) {
 	var in client.WebhookInput
@@ -92,6 +104,10 @@ func (r *receiverFlags) patch(ctx context.Context, api *client.Client, id string
 	}
 	p.Batch = in.Batch
 	if err := keepBatchSettings(ctx, api, id, p.Batch); err != nil {
+		return err
+	}
+	p.Destination, err = r.destination.patch(ctx, api, id, files)
+	if err != nil {
 		return err
 	}
 	p.OAuth2, p.BasicAuth, p.TLS, p.SecondarySignature = in.OAuth2, in.BasicAuth, in.TLS, in.SecondarySignature
@@ -126,6 +142,6 @@ func receiverFields(w client.Webhook) []string {
 	for _, status := range w.SuccessStatuses {
 		statuses = append(statuses, strconv.Itoa(status))
 	}
-	return slices.Concat(deliveryFields(w), []string{"filter", w.Filter, "transform", w.Transform, "success statuses", strings.Join(statuses, ", "),
+	return slices.Concat(destinationFields(w), deliveryFields(w), []string{"filter", w.Filter, "transform", w.Transform, "success statuses", strings.Join(statuses, ", "),
 		"metadata", describeMetadata(w.Metadata)}, authFields(w))
 }

@@ -27,7 +27,7 @@ func (c *cmd) hookTestCmd() *cobra.Command {
 			if c.json {
 				err = c.out.value(a)
 			} else {
-				err = c.out.fields("result", tested(a.Status), said(a.HTTPStatus), answer(a.HTTPStatus, a.Error).text, "message", printable(deref(a.Message)),
+				err = c.out.fields("result", tested(a.Status), said(a.HTTPStatus), answer(a.HTTPStatus, a.Error).text, messageLabel(a), printable(deref(a.Message)),
 					"response", printable(deref(a.Response)), "duration", ms(time.Duration(a.DurationMS*1e6)))
 			}
 			c.hintSkipped(args[0], a.Skipped)
@@ -40,6 +40,13 @@ func (c *cmd) hookTestCmd() *cobra.Command {
 	cc.Flags().StringVar(&event.Type, "type", "", "event type to send (default webhook.test)")
 	cc.Flags().StringVar(&data, "data", "", `event data: JSON, @FILE, or - for standard input (default: the type's example, or {"message":"hello"})`)
 	return cc
+}
+
+func messageLabel(test client.TestResult) string {
+	if test.Warning != "" {
+		return "warning"
+	}
+	return "message"
 }
 
 // tested names the result of a test. The API calls one that failed dead, as every
