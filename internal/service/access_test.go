@@ -47,7 +47,14 @@ type useCase struct {
 
 // useCases lists every use case. They run in order, so deletions follow other uses.
 func useCases(f fixture) []useCase {
-	return slices.Concat(applicationUseCases(f), tenantUseCases(f), adminUseCases(f))
+	return slices.Concat(applicationUseCases(f), setupUseCases(f), tenantUseCases(f), adminUseCases(f))
+}
+
+func setupUseCases(f fixture) []useCase {
+	return []useCase{
+		{"DestinationSetup", service.DestinationSetupRequest{}, outcomes{ok, ok, ok, ok, denied}},
+		{"CheckURL", service.CheckURLInput{f.url}, outcomes{ok, ok, ok, ok, denied}},
+	}
 }
 
 func messageUseCases(f fixture) []useCase {
@@ -132,8 +139,6 @@ func tenantUseCases(f fixture) []useCase {
 		{"CancelEvent", service.ByEvent{ID: f.scheduled}, write},
 		{"Publish", service.PublishRequest{Event: service.AcmeEvent}, writeNamed},
 		{"PublishBatch", service.PublishBatchRequest{Events: []surehook.Event{service.AcmeEvent}}, writeNamed},
-		{"DestinationSetup", service.DestinationSetupRequest{}, outcomes{ok, ok, ok, ok, denied}},
-		{"CheckURL", service.CheckURLInput{f.url}, outcomes{ok, ok, ok, ok, denied}},
 		{"CreateWebhook", service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url}}, writeNamed},
 		{"UpdateWebhook", service.UpdateWebhookRequest{hook, service.WebhookPatch{Paused: new(true)}}, write},
 		{"TestWebhook", service.TestWebhookRequest{ByWebhook: hook}, write},
@@ -258,7 +263,7 @@ func TestAccessToEveryUseCase(t *testing.T) {
 }
 
 func TestEveryUseCaseIsInTheAccessTable(t *testing.T) {
-	known := []string{"Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeMetrics", "Close", "EndWaits", "NewRequestID", "OpenReturnURL", "PublishFromSource", "Ready", "ReserveOutbound", "SealReturnURL"}
+	known := []string{"Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeMetrics", "Close", "DestinationTypes", "EndWaits", "NewRequestID", "OpenReturnURL", "PublishFromSource", "Ready", "ReserveOutbound", "SealReturnURL"}
 	for _, u := range useCases(fixture{}) {
 		known = append(known, u.method)
 	}

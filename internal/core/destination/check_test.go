@@ -1,0 +1,97 @@
+package destination_test
+
+import (
+	"encoding/json"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/destination"
+)
+
+func TestTheRegionAndTheResourceFollowFromTheURL(t *testing.T) {
+	const role = "arn:aws:iam::123456789012:role/a/b"
+	for _, c := range []struct {
+		to                    surehook.Destination
+		url, region, resource string
+	}{
+		{surehook.Destination{Type: "sqs"}, queueURL + ".fifo", "us-east-1", "arn:aws:sqs:us-east-1:123456789012:orders.fifo"},
+		{surehook.Destination{Type: "sqs"}, "https://eu-west-2.queue.amazonaws.com/1/q", "eu-west-2", "arn:aws:sqs:eu-west-2:1:q"},
+		{surehook.Destination{Type: "sqs"}, "https://sqs.cn-north-1.amazonaws.com.cn/1/q", "cn-north-1", "arn:aws-cn:sqs:cn-north-1:1:q"},
+		{surehook.Destination{Type: "sqs"}, "https://sqs.us-gov-west-1.api.aws/1/q", "us-gov-west-1", "arn:aws-us-gov:sqs:us-gov-west-1:1:q"},
+		{surehook.Destination{Type: "s3"}, "https://us-west-2.s3.eu-west-1.amazonaws.com/a/b*/", "eu-west-1", "arn:aws:s3:::us-west-2/a/b${*}/*"},
+		{surehook.Destination{Type: "s3"}, "https://s3-logs.s3.dualstack.eu-west-1.amazonaws.com", "eu-west-1", "arn:aws:s3:::s3-logs/*"},
+		{surehook.Destination{Type: "s3"}, "https://s3-us-west-2.amazonaws.com/logs", "us-west-2", "arn:aws:s3:::logs/*"},
+		{surehook.Destination{Type: "s3", Region: "eu-west-1"}, "https://us-west-2.s3.amazonaws.com", "eu-west-1", "arn:aws:s3:::us-west-2/*"},
+		{surehook.Destination{Type: "s3", Region: "auto"}, "https://storage.example.com/logs/in", "auto", "arn:aws:s3:::logs/in/*"},
+		{surehook.Destination{Type: "eventbridge", EventBus: "b", RoleARN: role}, busURL, "us-east-1", "arn:aws:events:us-east-1:123456789012:event-bus/b"},
+	} {
+		if err := destination.Normalize(&c.to, c.url); err != nil {
+			t.Fatalf("%s: %v", c.url, err)
+		}
+		var policy struct{ Statement []struct{ Resource string } }
+		if err := json.Unmarshal([]byte(destination.PermissionPolicy(c.to, c.url)), &policy); err != nil {
+			t.Fatal(err)
+		}
+		if got := policy.Statement[0].Resource; c.to.Region != c.region || got != c.resource {
+			t.Errorf("%s: %s, %s", c.url, c.to.Region, got)
+		}
+	}
+}
+
+func TestInvalidSettingsNameTheirField(t *testing.T) {
+	const role = "arn:aws:iam::123456789012:role/a"
+	for _, c := range []struct {
+		to        surehook.Destination
+		url, path string
+	}{
+		{surehook.Destination{Type: "kafka"}, queueURL, "destination.type"},
+		{*sqs, busURL, "url"},
+		{*sqs, queueURL + "?Action=PurgeQueue", "url"},
+		{*sqs, queueURL + "%20", "url"},
+		{*s3, "https://s3.us-east-1.amazonaws.com/", "url"},
+		{*s3, "http://127.0.0.1:9000", "url"},
+		{*s3, bucketURL + "/a//b", "url"},
+		{*s3, bucketURL + "/a/%2E%2E/b", "url"},
+		{*s3, bucketURL + "/100%", "url"},
+		{*s3, bucketURL + "/" + strings.Repeat(":", 171), "url"},
+		{*bus, busURL + "orders", "url"},
+		{surehook.Destination{Type: "s3"}, "https://storage.example.com/b", "destination.region"},
+		{surehook.Destination{Type: "sqs", Region: "eu-west-1"}, queueURL, "destination.region"},
+		{surehook.Destination{Type: "s3", Region: "a/b"}, "https://storage.example.com/b", "destination.region"},
+		{surehook.Destination{Type: "s3", Region: "s3-us-west-2", RoleARN: role}, "https://storage.example.com/b", "destination.region"},
+		{surehook.Destination{Type: "sqs", RoleARN: "arn:aws:iam::123456789012:user/a"}, queueURL, "destination.role_arn"},
+		{surehook.Destination{Type: "sqs", EventBus: "a"}, queueURL, "destination.event_bus"},
+		{surehook.Destination{Type: "eventbridge"}, busURL, "destination.event_bus"},
+		{surehook.Destination{Type: "eventbridge", EventBus: "a b"}, busURL, "destination.event_bus"},
+		{surehook.Destination{Type: "eventbridge", EventBus: "a", Source: "aws.s3"}, busURL, "destination.source"},
+	} {
+		err := destination.Normalize(&c.to, c.url)
+		if invalid, ok := errors.AsType[*surehook.Error](err); !ok || invalid.Fields[0].Path != c.path {
+			t.Errorf("%+v at %s: %v", c.to, c.url, err)
+		}
+	}
+}
+
+func TestOnlyHarmlessHeadersAreAllowed(t *testing.T) {
+	for name, want := range map[string]bool{
+		"content-type":                 true,
+		"X-Amz-Server-Side-Encryption": true,
+		"x-amz-meta-team":              true,
+		"x-amz-meta-webhook-id":        false,
+		"x-amz-copy-source":            false,
+		"Authorization":                false,
+	} {
+		headers := map[string]string{name: "text/plain"}
+		if err := destination.CheckHeaders(s3.Type, headers); (err == nil) != want {
+			t.Errorf("S3, %s: %v", name, err)
+		}
+		if err := destination.CheckHeaders(sqs.Type, headers); (err == nil) != (name == "content-type") {
+			t.Errorf("SQS, %s: %v", name, err)
+		}
+		if destination.CheckHeaders(bus.Type, headers) == nil {
+			t.Errorf("EventBridge accepts %s", name)
+		}
+	}
+}

@@ -1,0 +1,79 @@
+package destination_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/destination"
+	"github.com/surehook/surehook/internal/core/egress"
+)
+
+func result(status int, body string) egress.Result {
+	codes := map[int]surehook.Code{2: surehook.OK, 3: surehook.Redirect, 4: surehook.Status4xx, 5: surehook.Status5xx}
+	return egress.Result{Code: codes[status/100], Status: status, Body: []byte(body)}
+}
+
+func TestResponsesBecomeOutcomesWithAdvice(t *testing.T) {
+	failedEntry := func(code string) string {
+		return `{"FailedEntryCount":1,"Entries":[{"ErrorCode":"` + code + `","ErrorMessage":"private"}]}`
+	}
+	for _, c := range []struct {
+		to      *surehook.Destination
+		status  int
+		body    string
+		code    surehook.Code
+		message string
+	}{
+		{sqs, 200, `{"MessageId":"1"}`, surehook.OK, ""},
+		{sqs, 200, `<html>private</html>`, surehook.DestinationFailed, "check the URL"},
+		{sqs, 200, `{"MessageId":"1`, surehook.DestinationFailed, "check the URL"},
+		{sqs, 400, `{"__type":"com.amazonaws.sqs#RequestThrottled"}`, surehook.Status429, "SQS responded with 400 RequestThrottled"},
+		{sqs, 403, `<ErrorResponse><Error><Code>AccessDenied</Code><Message>private`, surehook.Status4xx, "AccessDenied: allow sqs:SendMessage"},
+		{sqs, 400, `{"__type":"com.amazonaws.sqs#QueueDoesNotExist","message":"private"}`, surehook.Status4xx, "the queue does not exist"},
+		{sqs, 400, `{"__type":"InvalidParameterValue","message":"Reason: Message must be shorter than 1024 bytes."}`, surehook.PayloadTooLarge, "too large"},
+		{sqs, 400, `{"__type":"InvalidParameterValue","message":"private"}`, surehook.Status4xx, "400 InvalidParameterValue"},
+		{sqs, 400, `{"__type":"InvalidMessageContents"}`, surehook.MessageRejected, "InvalidMessageContents"},
+		{sqs, 400, `{"__type":"KmsAccessDenied"}`, surehook.Status4xx, "kms:GenerateDataKey"},
+		{sqs, 400, `{"__type":"private text"}`, surehook.Status4xx, "check the URL"},
+		{s3, 200, ``, surehook.OK, ""},
+		{s3, 503, `<Error><Code>SlowDown</Code></Error>`, surehook.Status429, "503 SlowDown"},
+		{s3, 500, `<Error><Code>InternalError</Code></Error>`, surehook.Status5xx, "S3 responded with 500 InternalError"},
+		{s3, 301, `<Error><Code>PermanentRedirect</Code></Error>`, surehook.Redirect, "not in us-east-1"},
+		{s3, 403, `<Code>AccessDenied</Code><Message>private is not authorized to perform: kms:Decrypt`, surehook.Status4xx, "kms:GenerateDataKey"},
+		{s3, 413, `private`, surehook.PayloadTooLarge, "too large"},
+		{bus, 200, `{"FailedEntryCount":0,"Entries":[{"EventId":"1"}]}`, surehook.OK, ""},
+		{bus, 200, `{"FailedEntryCount":1,"Entries":[{}]}`, surehook.DestinationFailed, "200"},
+		{bus, 200, `{}`, surehook.DestinationFailed, "200"},
+		{bus, 200, failedEntry("InternalFailure"), surehook.DestinationFailed, "200 InternalFailure"},
+		{bus, 200, failedEntry("ThrottlingException"), surehook.Status429, "throttling"},
+		{bus, 200, failedEntry("MalformedDetail"), surehook.MessageRejected, "MalformedDetail"},
+		{bus, 200, failedEntry("NotAuthorizedForSourceException"), surehook.DestinationFailed, "allow events:PutEvents"},
+		{bus, 400, `{"__type":"InvalidSignatureException","Message":"Signature expired: private"}`, surehook.Status4xx, "clock"},
+	} {
+		res := result(c.status, c.body)
+		destination.ReadResponse(c.to, &res)
+		if res.Code != c.code || !strings.Contains(res.Err, c.message) || strings.Contains(res.Err, "private") {
+			t.Errorf("%d %s: got %q, %s", c.status, c.body, res.Code, res.Err)
+		}
+		if (res.Status == 429) != (c.code == surehook.Status429) {
+			t.Errorf("%d %s: status %d", c.status, c.body, res.Status)
+		}
+	}
+}
+
+func TestAnIncompleteResponseKeepsItsOutcome(t *testing.T) {
+	res := egress.Result{Code: surehook.Timeout, Status: 200, Err: "timed out reading the response"}
+	destination.ReadResponse(sqs, &res)
+	if res.Code != surehook.Timeout || res.Err != "timed out reading the response" {
+		t.Errorf("%+v", res)
+	}
+}
+
+func TestAQuotedRequestIsNotKept(t *testing.T) {
+	res := result(403, `<Error><Code>SignatureDoesNotMatch</Code><CanonicalRequestBytes>74 6f 6b</CanonicalRequestBytes></Error>`)
+	destination.ReadResponse(s3, &res)
+	if len(res.Body) > 0 || !strings.Contains(res.Err, "secret_access_key") {
+		t.Errorf("%+v", res)
+	}
+}
