@@ -21,14 +21,15 @@ type batching struct {
 	splitTo   int       // the largest batch that it may join, after a larger one was rejected
 }
 
-// rows yields the item and then its followers.
-func (it *item) rows() iter.Seq[*item] {
-	return func(yield func(*item) bool) {
-		if !yield(it) {
+// rows yields the item and then its followers. It yields copies, because a pointer
+// would move every caller's item to the heap.
+func (it *item) rows() iter.Seq[item] {
+	return func(yield func(item) bool) {
+		if !yield(*it) {
 			return
 		}
 		for i := range it.followers {
-			if !yield(&it.followers[i]) {
+			if !yield(it.followers[i]) {
 				return
 			}
 		}
