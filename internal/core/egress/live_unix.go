@@ -2,15 +2,11 @@
 
 package egress
 
-import "syscall"
+import "github.com/surehook/surehook/internal/core/socket"
 
 // watch prepares the look that decides whether an idle connection is alive.
 func (c *conn) watch() {
-	var b [1]byte
-	c.peek = func(fd uintptr) {
-		_, _, err := syscall.Recvfrom(int(fd), b[:], syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
-		c.dead = err != syscall.EAGAIN
-	}
+	c.peek = func(fd uintptr) { c.dead = socket.Readable(fd) }
 }
 
 // alive reports whether an idle connection can carry a request. Anything to

@@ -137,6 +137,14 @@ func (t *transfer) send(fd uintptr) (finished bool) {
 	return true
 }
 
+// Readable reports whether a read from a socket would return data, the end of the
+// stream or an error. It consumes no data and does not wait.
+func Readable(fd uintptr) bool {
+	var b [1]byte
+	_, errno := call(syscall.SYS_RECVFROM, fd, b[:], syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
+	return errno != syscall.EAGAIN
+}
+
 // call makes a recvfrom or sendto system call without an address.
 func call(trap, fd uintptr, p []byte, flags uintptr) (int, syscall.Errno) {
 	p = p[:min(len(p), maxCallBytes)]
