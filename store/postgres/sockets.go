@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	fastsocket "github.com/surehook/surehook/internal/core/socket"
 )
 
 // socketGroup is a set of connections that can be closed together, even while in use.
@@ -57,7 +59,7 @@ func (g *socketGroup) dialer(dial pgconn.DialFunc) pgconn.DialFunc {
 			return nil, err
 		}
 		detach := context.AfterFunc(g.closed, func() { _ = conn.Close() }) // its user gets the error
-		return &socket{Conn: conn, address: address, detach: detach}, nil
+		return &socket{Conn: fastsocket.Wrap(conn), address: address, detach: detach}, nil
 	}
 }
 
