@@ -30,9 +30,9 @@ func TestAllocationsPerEvent(t *testing.T) {
 		t.Skip("the race detector changes what is allocated")
 	}
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		limit := budget{alone: 184, batched: 76}
+		limit := budget{alone: 181, batched: 74}
 		if dsn != "" {
-			limit = budget{alone: 515, batched: 92}
+			limit = budget{alone: 510, batched: 90}
 		}
 		startServer(t, dsn).checkCost(limit, allocations)
 	})
