@@ -6,16 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/auth"
 	"github.com/surehook/surehook/internal/core/destination"
 	"github.com/surehook/surehook/internal/core/seal"
 )
-
-// awsCheckTimeout bounds the calls to AWS that saving or describing a destination makes.
-const awsCheckTimeout = 10 * time.Second
 
 // DestinationTypes returns the types that endpoints of a scope may use.
 func (e *Engine) DestinationTypes(scope surehook.Scope) []surehook.DestinationType {
@@ -29,21 +25,19 @@ func (e *Engine) DestinationTypes(scope surehook.Scope) []surehook.DestinationTy
 // ExternalID returns the external ID that the IAM roles of a tenant or a partner must
 // require. With neither, it returns the platform's. It changes only if the master key is lost.
 func (e *Engine) ExternalID(ctx context.Context, tenant, partner string) (string, error) {
-	key, err := e.keys.Setting(ctx, e.store, seal.EventIDKey, e.opt.KeyLost)
-	if err != nil {
-		return "", fmt.Errorf("loading the key of external IDs: %w", err)
+	if e.externalIDKey.Load() == nil { // endpoints can be managed before Start loads this key
+		key, err := e.keys.Setting(ctx, e.store, seal.EventIDKey, e.opt.KeyLost)
+		if err != nil {
+			return "", fmt.Errorf("loading the key of external IDs: %w", err)
+		}
+		e.externalIDKey.Store(&key)
 	}
-	return auth.ExternalID(key, &surehook.Endpoint{Tenant: tenant, Partner: partner}), nil
+	return auth.ExternalID(*e.externalIDKey.Load(), &surehook.Endpoint{Tenant: tenant, Partner: partner}), nil
 }
 
 // AWSPrincipal returns the ARN that the trust policy of a destination's role must name.
 // It is empty if the server has no usable AWS identity, and so cannot assume roles.
-func (e *Engine) AWSPrincipal(ctx context.Context) string {
-	// The result is cached, so it must not depend on the caller's patience.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), awsCheckTimeout)
-	defer cancel()
-	return e.aws.Principal(ctx)
-}
+func (e *Engine) AWSPrincipal(ctx context.Context) string { return e.aws.Principal(ctx) }
 
 // resolveDestination returns a copy of want with its defaults and its external ID. It is
 // separate from setCredentials, which runs inside a transaction. ep has the final URL and
@@ -134,7 +128,7 @@ func (e *Engine) checkAWSAccess(ctx context.Context, ep *surehook.Endpoint, d *s
 	if d.Auth != surehook.AuthRole && d.Auth != surehook.AuthServer {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, awsCheckTimeout)
+	ctx, cancel := context.WithTimeout(ctx, auth.CheckTimeout)
 	defer cancel()
 	_, err := e.aws.ServerCredentials(ctx)
 	if err == nil && d.Auth == surehook.AuthRole {

@@ -1,12 +1,14 @@
 package engine_test
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -306,4 +308,28 @@ func TestExpiredRoleCredentialsAreReplaced(t *testing.T) {
 	if len(attempts) != 2 || attempts[0].Status != surehook.AttemptSucceeded || strings.Contains(string(attempts[1].Response), "session-token") {
 		t.Errorf("%+v", attempts)
 	}
+}
+
+// lateIdentity has no identity until a test gives it one.
+type lateIdentity struct {
+	scriptedRoles
+	available atomic.Bool
+}
+
+func (l *lateIdentity) Principal(ctx context.Context) (string, error) {
+	if !l.available.Load() {
+		return "", surehook.ErrNoAWSIdentity
+	}
+	return l.scriptedRoles.Principal(ctx)
+}
+
+func TestAFailedPrincipalLookupIsRepeatedLater(t *testing.T) {
+	provider := &lateIdentity{}
+	b := start(t, func(o *engine.Options) { o.AWS = provider })
+	if got := b.AWSPrincipal(t.Context()); got != "" {
+		t.Fatal(got)
+	}
+	provider.available.Store(true)
+	b.leap(2 * time.Minute)
+	b.until("the principal", func() bool { return b.AWSPrincipal(t.Context()) != "" })
 }

@@ -32,6 +32,7 @@ import (
 	"net/netip"
 	"net/url"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -180,6 +181,8 @@ type Engine struct {
 	disp   *dispatch.Dispatcher
 	idKey  []byte // of the deterministic ids of platform events
 	texts  accept.Texts
+
+	externalIDKey atomic.Pointer[[]byte]
 
 	entropy  *lockedEntropy
 	refresh  *reloader

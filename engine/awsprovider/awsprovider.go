@@ -26,7 +26,8 @@ import (
 )
 
 const (
-	sessionDuration = time.Hour // the most that STS allows when one role assumes another
+	sessionDuration = time.Hour       // the most that STS allows when one role assumes another
+	expiryWindow    = 2 * time.Minute // so that credentials do not expire during an attempt
 	defaultRegion   = "us-east-1"
 )
 
@@ -40,7 +41,8 @@ type Provider struct {
 // It reads none of them before a destination needs credentials.
 func New() *Provider {
 	return &Provider{config: sync.OnceValues(func() (aws.Config, error) {
-		return config.LoadDefaultConfig(context.Background(), config.WithDefaultRegion(defaultRegion), config.WithLogger(logging.Nop{}))
+		return config.LoadDefaultConfig(context.Background(), config.WithDefaultRegion(defaultRegion), config.WithLogger(logging.Nop{}),
+			config.WithCredentialsCacheOptions(func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = expiryWindow }))
 	})}
 }
 

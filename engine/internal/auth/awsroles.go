@@ -19,8 +19,12 @@ import (
 	"github.com/surehook/surehook/internal/core/egress"
 )
 
-// principalRetry is the time between attempts to look up the server's principal.
-const principalRetry = time.Minute
+const (
+	// CheckTimeout bounds the calls to AWS that are not part of an attempt.
+	CheckTimeout = 10 * time.Second
+	// principalRetry is the time between attempts to look up the server's principal.
+	principalRetry = time.Minute
+)
 
 // ErrUnprotectedRole means that another tenant could use a role by naming it.
 var ErrUnprotectedRole = errors.New("the role can be assumed without the right external ID; add a StringEquals condition on sts:ExternalId to its trust policy")
@@ -34,6 +38,7 @@ type AWS struct {
 	now      func() time.Time
 	warnings rate.Sometimes
 
+	firstLookup  sync.Once
 	mu           sync.Mutex
 	principal    string
 	nextLookupAt time.Time
@@ -45,23 +50,34 @@ func NewAWS(provider surehook.AWSProvider, client Client, log *slog.Logger, now 
 }
 
 // Principal returns the ARN for trust policies, or "" if the server has no usable identity.
+// Only the first call waits for the lookup, which takes seconds on a machine outside AWS.
 func (a *AWS) Principal(ctx context.Context) string {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.provider == nil || a.principal != "" {
-		return a.principal
-	}
-	if a.now().Before(a.nextLookupAt) {
+	if a.provider == nil {
 		return ""
 	}
+	ctx = context.WithoutCancel(ctx) // other callers share the result
+	a.firstLookup.Do(func() { a.lookUpPrincipal(ctx) })
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.principal == "" && a.now().After(a.nextLookupAt) {
+		a.nextLookupAt = a.now().Add(principalRetry)
+		go a.lookUpPrincipal(ctx)
+	}
+	return a.principal
+}
+
+func (a *AWS) lookUpPrincipal(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, CheckTimeout)
+	defer cancel()
 	principal, err := a.provider.Principal(ctx)
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	if err != nil {
 		a.log.Info("destinations cannot use IAM roles", "error", err)
 		a.nextLookupAt = a.now().Add(principalRetry)
-		return ""
+		return
 	}
 	a.principal = principal
-	return principal
 }
 
 // ServerCredentials returns the server's own credentials.

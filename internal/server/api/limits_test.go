@@ -86,6 +86,7 @@ func TestOutboundCallsAreLimitedPerTenant(t *testing.T) {
 	}
 	for _, r := range [][3]string{{"POST", "/v1/check-url", target}, {"POST", "/v1/webhooks", target}, {"PATCH", hook, target},
 		{"PATCH", hook, `{"oauth2":{"token_url":"` + receiver.URL + `","client_id":"c","client_secret":"s"}}`},
+		{"PATCH", hook, `{"destination":{"type":"sqs","role_arn":"arn:aws:iam::123456789012:role/a"}}`},
 		{"POST", "/sentinels", `{"target":` + target + `}`}, {"PATCH", "/sentinels/x", `{"secret":"x"}`}, {"POST", "/sentinels/x/poll", ""}} {
 		s.do(key, r[0], r[1], r[2]).limited("lookups", "12")
 	}

@@ -85,6 +85,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"An endpoint's [`batch`](endpoints.md#change-the-method-or-send-batches)", f("%s events, and a wait of %s ms",
 			fromSpec(`components.schemas.Batch.properties.max_events.maximum`), fromSpec(`components.schemas.Batch.properties.max_wait_ms.maximum`)), "", "400"},
 		{"Receiver credentials", "see [Receiver authentication](authentication.md#limits)", "", "400"},
+		{"Messages to SQS and EventBridge", "see [Destinations](destinations.md#limits)", "", "dead letter"},
 		{"Endpoints of a tenant, a partner or the platform", count(c.MaxWebhooks), "`max-webhooks`", "422"},
 		{"[Sources](sources.md)", f("%d, with names of up to %d characters", source.MaxSources, source.MaxNameLength), "", "no start"},
 		{"Refused messages listed for a source", f("the first %d KiB of the latest %s, for %.0f days", source.MaxRefusalBody>>10, count(source.MaxRefusals), source.MaxRefusalAge.Hours()/24), "`retain`, if shorter", "the oldest are deleted"},

@@ -77,7 +77,7 @@ var (
 	admin        = Access{AnyOf: []string{surehook.PermAdmin}, Scope: PlatformScope}
 
 	lookup         = Outbound{Limit: Lookups}
-	endpointLookup = Outbound{Limit: Lookups, Callers: TenantsOnly, Inputs: []string{"url", "oauth2.token_url"}}
+	endpointLookup = Outbound{Limit: Lookups, Callers: TenantsOnly, Inputs: []string{"url", "oauth2.token_url", "destination.role_arn"}}
 )
 
 var declared []*Spec
