@@ -31,6 +31,8 @@ const (
 	defaultRegion   = "us-east-1"
 )
 
+var errInvalidResponse = errors.New("STS sent no valid response")
+
 // Provider implements surehook.AWSProvider. It is safe for concurrent use.
 type Provider struct {
 	config func() (aws.Config, error)
@@ -113,6 +115,9 @@ func (p *Provider) AssumeRole(ctx context.Context, role surehook.AWSRole) (sureh
 	if err != nil {
 		return surehook.AWSCredentials{}, describe(err)
 	}
+	if !assumed.HasKeys() {
+		return surehook.AWSCredentials{}, errInvalidResponse
+	}
 	return convert(assumed), nil
 }
 
@@ -123,7 +128,7 @@ func describe(err error) error {
 	}
 	response, ok := errors.AsType[smithy.APIError](err)
 	if !ok {
-		return errors.New("STS sent no valid response")
+		return errInvalidResponse
 	}
 	switch response.ErrorCode() {
 	case "AccessDenied", "AccessDeniedException":
