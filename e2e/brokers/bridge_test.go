@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/nodetest"
 )
 
 // The manual's recipe for brokers that are not built in.
@@ -37,8 +38,8 @@ func TestRedisBridge(t *testing.T) {
 	r := n.subscribe()
 	for _, killAfter := range []int{20, 120, messages} {
 		bridge := exec.CommandContext(t.Context(), python, "../../examples/bridge/redis_streams.py")
-		bridge.Env = []string{"REDIS_URL=redis://" + addr, "SUREHOOK_URL=http://" + n.addr, "SUREHOOK_KEY=" + adminKey}
-		bridge.Stderr = &n.log
+		bridge.Env = []string{"REDIS_URL=redis://" + addr, "SUREHOOK_URL=http://" + n.Addr, "SUREHOOK_KEY=" + nodetest.AdminKey}
+		bridge.Stderr = &n.Log
 		check(t, bridge.Start())
 		r.await(t, killAfter)
 		check(t, bridge.Process.Kill())

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -33,7 +32,7 @@ func awaitStored(t *testing.T, n *node, want int) {
 	t.Helper()
 	var stored int
 	awaitKafka(t, "the events", func() bool {
-		stored = len(n.call(http.MethodGet, "/v1/events?limit=200", "").Get("items").Array())
+		stored = len(n.Call(http.MethodGet, "/v1/events?limit=200", "").Get("items").Array())
 		return stored >= want
 	})
 	if stored != want {
@@ -158,16 +157,15 @@ func testKafkaDeletedRecords(t *testing.T, s *kafkaServer) {
 	n.await("state", "running")
 	q.send(t, numbered(0, 2)...)
 	n.await("accepted", "2")
-	check(t, n.cmd.Process.Signal(os.Interrupt))
-	check(t, n.cmd.Wait())
+	n.Stop()
 
 	q.send(t, numbered(2, 10)...)
 	deleted, err := s.admin.DeleteRecords(t.Context(), kadm.Offsets{q.name: {0: {Topic: q.name, At: 7}}})
 	check(t, err)
 	check(t, deleted.Error())
-	n.start()
+	n.Start()
 	awaitStored(t, n, 5)
-	listed := n.call(http.MethodGet, "/v1/sources/in/refusals", "").Get("items.#.reason").Raw
+	listed := n.Call(http.MethodGet, "/v1/sources/in/refusals", "").Get("items.#.reason").Raw
 	if listed != `["Kafka deleted offsets 2 to 6 before they were read"]` {
 		t.Errorf("refusals: %s", listed)
 	}

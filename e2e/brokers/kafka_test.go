@@ -61,16 +61,16 @@ func testKafkaErrors(t *testing.T, s *kafkaServer) {
 	expect := func(q *kafkaTopic, extra, cause string) *node {
 		n := newNode(t, "", q, extra)
 		n.await("state", "disconnected")
-		status := n.call(http.MethodGet, "/v1/sources", "").Raw
-		if !strings.Contains(status, cause) || strings.Contains(status+n.log.String(), "s3cret") {
+		status := n.Call(http.MethodGet, "/v1/sources", "").Raw
+		if !strings.Contains(status, cause) || strings.Contains(status+n.Log.String(), "s3cret") {
 			t.Errorf("want %q and no password: %s", cause, status)
 		}
 		return n
 	}
 	q := s.create(t, "denied", 1)
-	expect(q, fmt.Sprintf(", tls: {ca_file: %q}", s.CAFile)+q.login("plain", "wrong-s3cret"), "SASL_AUTHENTICATION_FAILED").kill()
+	expect(q, fmt.Sprintf(", tls: {ca_file: %q}", s.CAFile)+q.login("plain", "wrong-s3cret"), "SASL_AUTHENTICATION_FAILED").Kill()
 	q.addr = testkit.FreeAddr(t)
-	expect(q, "", "connection refused").kill()
+	expect(q, "", "connection refused").Kill()
 
 	// Everything in a topic that appears after the start is new, even with start: latest.
 	q = s.topic("missing")
@@ -89,7 +89,7 @@ func testKafkaTakeover(t *testing.T, s *kafkaServer) {
 	q.awaitMembers(t, 2)
 	q.send(t, numbered(0, 50)...)
 	awaitStored(t, first, 50)
-	second.kill()
+	second.Kill()
 	q.send(t, numbered(50, 100)...)
 	awaitStored(t, first, 100)
 }

@@ -36,8 +36,8 @@ func TestRabbitMQ(t *testing.T) {
 		q.url = rabbitURL("amqp", s.addr, "wrong-s3cret")
 		n := newNode(t, "", q, "")
 		n.await("state", "disconnected")
-		status := n.call("GET", "/v1/sources", "").Raw
-		if !strings.Contains(status, "username or password") || strings.Contains(status+n.log.String(), "s3cret") {
+		status := n.Call("GET", "/v1/sources", "").Raw
+		if !strings.Contains(status, "username or password") || strings.Contains(status+n.Log.String(), "s3cret") {
 			t.Errorf("status: %s", status)
 		}
 	})
@@ -45,7 +45,7 @@ func TestRabbitMQ(t *testing.T) {
 		q := s.newQueue(t, "offsets")
 		n := newNode(t, "", q, "")
 		q.send(t, message{body: `{"type":"a","data":1}`, headers: map[string]string{"x-stream-offset": "0"}})
-		testkit.WaitFor(t, patience, "a warning", func() bool { return strings.Contains(n.log.String(), "seems to be a stream") })
+		testkit.WaitFor(t, patience, "a warning", func() bool { return strings.Contains(n.Log.String(), "seems to be a stream") })
 	})
 	t.Run("a reused message_id with other content is refused", func(t *testing.T) {
 		q := s.newQueue(t, "reused")

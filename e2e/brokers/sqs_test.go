@@ -30,7 +30,7 @@ func TestSQS(t *testing.T) {
 		n.await("refused", "1")
 		q.send(t, message{key: "k", body: `{"type":"good","data":1}`})
 		r.await(t, 1)
-		testkit.WaitFor(t, patience, "a warning", func() bool { return strings.Contains(n.log.String(), "no redrive policy") })
+		testkit.WaitFor(t, patience, "a warning", func() bool { return strings.Contains(n.Log.String(), "no redrive policy") })
 	})
 }
 

@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -73,7 +72,7 @@ func testFormats(t *testing.T, q queue) {
 	n.await("accepted", "4")
 	n.await("refused", "4")
 	n.await("state", "running")
-	listed := n.call(http.MethodGet, "/v1/sources/in/refusals", "").Get("items").Array()
+	listed := n.Call(http.MethodGet, "/v1/sources/in/refusals", "").Get("items").Array()
 	for _, item := range listed {
 		if item.Get("position").Str == "" || item.Get("reason").Str == "" || !slices.Contains(bad, item.Get("body").Str) {
 			t.Errorf("listed: %s", item.Raw)
@@ -120,8 +119,7 @@ func testTwoNodes(t *testing.T, q queue) {
 	q.send(t, numbered(0, 60)...)
 	r.await(t, 60)
 	first.await("accepted", "60")
-	check(t, first.cmd.Process.Signal(os.Interrupt))
-	check(t, first.cmd.Wait())
+	first.Stop()
 	q.send(t, numbered(60, 120)...)
 	r.await(t, 120)
 	expectOneEventEach(t, second, r, 120, false)
@@ -138,12 +136,12 @@ func testStoreOutage(t *testing.T, q queue) {
 	database.down.Store(true)
 	database.cut()
 	q.send(t, numbered(0, 20)...)
-	testkit.WaitFor(t, patience, "the source to block", func() bool { return strings.Contains(n.log.String(), "cannot store a source's messages") })
+	testkit.WaitFor(t, patience, "the source to block", func() bool { return strings.Contains(n.Log.String(), "cannot store a source's messages") })
 	database.down.Store(false)
 	r.await(t, 20)
 	n.await("state", "running")
 	expectOneEventEach(t, n, r, 20, false)
-	if listed := n.call(http.MethodGet, "/v1/sources/in/refusals", "").Get("items").Array(); len(listed) > 0 {
+	if listed := n.Call(http.MethodGet, "/v1/sources/in/refusals", "").Get("items").Array(); len(listed) > 0 {
 		t.Errorf("refused: %v", listed)
 	}
 }
@@ -163,8 +161,8 @@ func testCrashes(t *testing.T, s server, size crashTest) {
 		case i == chunks/2:
 			s.restart(t)
 		case i%(chunks/kills) == 0:
-			n.kill()
-			n.start()
+			n.Kill()
+			n.Start()
 		}
 	}
 	r.await(t, size.messages)
@@ -177,7 +175,7 @@ func expectOneEventEach(t *testing.T, n *node, r *receiver, messages int, ordere
 	t.Helper()
 	stored := 0
 	for path := "/v1/events?limit=200"; ; {
-		page := n.call(http.MethodGet, path, "")
+		page := n.Call(http.MethodGet, path, "")
 		stored += len(page.Get("items").Array())
 		next := page.Get("next")
 		if next.Type != gjson.String {
