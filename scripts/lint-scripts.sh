@@ -18,4 +18,5 @@ fi
 added() { git diff --name-only --find-renames -l0 --diff-filter=A "$base" -- "$@"; }
 added '*.py' | xargs -r "$tools/bin/ruff" check --no-cache
 "$tools/bin/mypy" --strict --cache-dir "$tools/mypy-cache" examples/bridge
+"$tools/bin/mypy" --strict --cache-dir "$tools/mypy-cache" --ignore-missing-imports internal/testkit/motoserver/testdata
 added '*.js' '*.mjs' | xargs -r "$tools/node_modules/.bin/eslint" --config "$tools/eslint.config.cjs"
