@@ -21,11 +21,15 @@ type httpMessage struct {
 	service.AttemptResponse
 	Method, URL string // of a request
 	Batch       *service.AttemptBatch
+	destination surehook.DestinationType // of a request that carried a message
 }
+
+// HeadersTitle names the values that traveled beside the body.
+func (m *httpMessage) HeadersTitle() string { return kindOf(m.destination).Carried }
 
 func requestMessage(r *service.AttemptRequest) *httpMessage {
 	content := service.AttemptResponse{Headers: r.Headers, Body: r.Body + string(r.BodyBase64), BodyUnavailable: r.BodyUnavailable}
-	return &httpMessage{AttemptResponse: content, Method: r.Method, URL: r.URL, Batch: r.Batch}
+	return &httpMessage{AttemptResponse: content, Method: r.Method, URL: r.URL, Batch: r.Batch, destination: surehook.DestinationType(r.Destination)}
 }
 
 // alone returns a request with the headers that belong to its body. They differ for a
@@ -45,6 +49,11 @@ func (m *httpMessage) alone() *httpMessage {
 		}
 	}
 	return &single
+}
+
+// reproducible reports whether curl can repeat a request, which may be nil.
+func (m *httpMessage) reproducible() bool {
+	return m != nil && m.BodyUnavailable == "" && m.destination == ""
 }
 
 func (m *httpMessage) header(name string) string {
@@ -119,7 +128,7 @@ func (v *visit) loadAttempt() (attemptPage, error) {
 	if found.HTTPResponse != nil {
 		p.Response = &httpMessage{AttemptResponse: *found.HTTPResponse}
 	}
-	if p.Request != nil && p.Request.BodyUnavailable == "" {
+	if p.Request.reproducible() {
 		p.Curl = curlCommand(p.Request.alone(), e)
 	}
 	return p, nil

@@ -40,6 +40,7 @@ type endpointForm struct {
 	Method                  editedField
 	Batch                   batchFields
 	Preset                  string
+	Destination             destinationFields
 	defaultAttempts         int // set by custom retry delays
 }
 
@@ -52,6 +53,7 @@ type formPage struct {
 	Types    []eventType
 	Groups   []typeGroup
 	Defaults limits // shown as placeholders
+	destinationPart
 }
 
 // Ticked tells whether a type is chosen.
@@ -88,7 +90,7 @@ func readEndpointForm(q url.Values) endpointForm {
 		Profile: t("profile"), Envelope: t("envelope"), Signature: t("signature"), Ordering: t("ordering"), Timeout: t("timeout"), Rate: t("rate"), Requests: t("concurrency"),
 		Attempts: t("attempts"), Once: t("once"), Pull: t("target") == "pull", Session: t("session_id"), Urgency: t("urgency"), Headers: readHeaderRows(q),
 		Statuses: readField(q, "success_statuses"), Metadata: readField(q, "metadata"), Preset: t("preset"), AllTenants: t("scope") == "platform",
-		Method: readField(q, "http_method"), Batch: readBatchFields(q)}
+		Method: readField(q, "http_method"), Batch: readBatchFields(q), Destination: readDestinationFields(q)}
 }
 
 // input returns the settings that creating and editing share, and the form's problems.
@@ -150,6 +152,9 @@ func (f endpointForm) applySettings(headers map[string]string, in *service.Webho
 	if f.Pull {
 		return nil
 	}
+	if f.Destination.Type != "" { // the form hides the settings below
+		return f.applyHeaders(headers, in)
+	}
 	if f.Preset != "" {
 		in.Transform = set(presetTransform(f.Preset))
 	}
@@ -181,6 +186,7 @@ func (f endpointForm) creation(shared service.WebhookPatch) service.WebhookInput
 	in.SuccessStatuses = shared.SuccessStatuses.Value
 	in.Headers = shared.Headers.Value
 	in.Method = shared.Method.Value
+	in.Destination = f.Destination.input()
 	if shared.Batch.Value.MaxEvents != nil {
 		in.Batch = &shared.Batch.Value
 	}
@@ -231,6 +237,9 @@ func (v *visit) form(id string, f endpointForm, err error) error {
 				p.Problem = refused.Detail
 			}
 		}
+	}
+	if err := v.addDestination(&p); err != nil {
+		return err
 	}
 	types, err := v.eventTypes()
 	if err != nil {
@@ -286,7 +295,14 @@ func (v *visit) createEndpoint() error {
 		return v.form("", f, err)
 	}
 	v.r.SetPathValue("id", made.ID)
-	return v.showEndpoint(http.StatusCreated, endpointPage{Secret: v.first(made.Secret), Again: v.again})
+	p := endpointPage{Secret: v.first(made.Secret), Again: v.again}
+	if endpoint(made.WebhookView).Kind().Unsigned {
+		p = endpointPage{}
+	}
+	if v.r.PostForm.Has("test") {
+		v.testSaved(&p)
+	}
+	return v.showEndpoint(http.StatusCreated, p)
 }
 
 func (v *visit) editEndpoint() error {
@@ -313,6 +329,7 @@ func (v *visit) editEndpoint() error {
 	f.Method = savedField(e.Method)
 	f.Batch = savedBatchFields(e.Batch)
 	f.Headers = savedHeaderRows(e.Headers)
+	f.Destination = savedDestinationFields(e)
 	return v.form(e.ID, f, nil)
 }
 
@@ -328,6 +345,7 @@ func (v *visit) saveEndpoint() error {
 		return err
 	}
 	f.Profile = e.Profile // for the hints, if the form is shown again
+	f.applyDestination(e, &in)
 	if err := f.applySettings(e.Headers, &in); err != nil {
 		return v.form(id, f, err)
 	}
@@ -361,5 +379,10 @@ func (v *visit) saveEndpoint() error {
 	if _, err := call(v, v.svc.UpdateWebhook, service.UpdateWebhookRequest{ByWebhook: v.byWebhook(), Body: in}); err != nil {
 		return v.form(id, f, err)
 	}
-	return v.redirect("/endpoints/" + seg(id) + "?done=saved")
+	if !v.r.PostForm.Has("test") {
+		return v.redirect("/endpoints/" + seg(id) + "?done=saved")
+	}
+	p := endpointPage{Saved: true}
+	v.testSaved(&p)
+	return v.showEndpoint(http.StatusOK, p)
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/service"
 )
@@ -94,6 +95,9 @@ func (e endpoint) Session() string {
 // Because says why it is disabled, and what ends that.
 func (e endpoint) Because() said {
 	why := disabledBecause[string(e.DisabledReason)]
+	if e.DisabledReason == surehook.ReasonURLChanged && e.Destination != nil {
+		why.what = "The endpoint’s destination was changed."
+	}
 	if e.NeedsTest() {
 		why.then = "Send a test to enable it. Pending deliveries are held, but new events are skipped: you can replay them after the test."
 	}
@@ -113,6 +117,8 @@ func (s *site) endpointRoutes() {
 	s.page("GET", "/endpoints", (*visit).endpoints)
 	s.page("GET", "/endpoints/new", (*visit).newEndpoint)
 	s.page("POST", "/endpoints", (*visit).createEndpoint)
+	s.page("POST", "/endpoints/new", (*visit).switchTarget)
+	s.page("POST", "/destination-policies", (*visit).showPolicies)
 	s.page("POST", "/check-url", (*visit).checkURL)
 	s.page("GET", "/endpoints/{id}", (*visit).endpoint)
 	s.page("GET", "/endpoints/{id}/history", (*visit).history)
@@ -178,6 +184,8 @@ type endpointPage struct {
 	Secret   string   // just made: shown this once
 	Again    bool     // it was made before, and shown then
 	Rotated  bool
+	Saved    bool // by this request
+	Policies *policies
 	Warnings []string // about the settings that were just saved
 	Latest   *attempt // while it failed
 	Lane     service.WebhookQueue
@@ -276,7 +284,7 @@ func (v *visit) showEndpoint(status int, p endpointPage) error {
 	if p.Endpoint, err = v.endpointOf(); err != nil {
 		return err
 	}
-	if status == http.StatusCreated || v.r.URL.Query().Get("done") == "saved" {
+	if status == http.StatusCreated || p.Saved || v.r.URL.Query().Get("done") == "saved" {
 		p.Warnings = v.spellingWarnings(p.Endpoint)
 	}
 	if p.Lane, err = call(v, v.svc.GetWebhookQueue, p.Endpoint.ref()); err != nil {

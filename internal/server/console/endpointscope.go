@@ -20,7 +20,7 @@ func (p endpointsPage) CreateLink() string {
 
 func (v *visit) newEndpoint() error {
 	q := v.r.URL.Query()
-	return v.form("", endpointForm{Tenant: q.Get("tenant_id"), Partner: q.Get("partner_id")}, nil)
+	return v.form("", endpointForm{Tenant: q.Get("tenant_id"), Partner: q.Get("partner_id"), Destination: readDestinationFields(only(q, "target"))}, nil)
 }
 
 // checkScope adds the problems of a new endpoint's scope. An empty tenant never means

@@ -31,6 +31,9 @@ func (p *endpointPage) chooseTab(v *visit) {
 	if result == "endpoints" && !p.Endpoint.Pulled() { // just created; an inbox's overview shows how to pull
 		result = "saved"
 	}
+	if p.Saved {
+		result = "saved"
+	}
 	p.Tab = endpointTabs[0].Name
 	for _, tab := range endpointTabs {
 		if tab.Name == "signing" && p.Endpoint.Pulled() {
@@ -53,6 +56,8 @@ func (p *endpointPage) loadTab(v *visit) (err error) {
 		return p.loadOverview(v)
 	case "history":
 		p.History, err = v.historyOf(p.Endpoint.ID)
+	case "settings":
+		p.Policies = v.savedPolicies(p.Endpoint)
 	case "replay":
 		p.Since, err = v.missingSince(p.Endpoint)
 	}

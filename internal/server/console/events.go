@@ -37,7 +37,7 @@ func (a attempt) Unsent() bool { return a.Status == "dead" && a.DurationMS == 0 
 // Where is the URL that a redirect leads to, which the message has: "answered 301 to
 // https://new.example/hook; redirects aren't followed". Empty: it was none, or says no URL.
 func (a attempt) Where() string {
-	if a.Error != "redirect" {
+	if a.Error != "redirect" || a.hasDestinationMessage() {
 		return ""
 	}
 	says, _, _ := strings.Cut(string(a.Message), "; ")

@@ -146,6 +146,9 @@ func (d deed) moment() moment {
 		m.What = "Past events were replayed."
 	case slices.Contains(x.Changed, "url") && !x.URLApplied:
 		m.Class, m.What = "warn", "URL changed. Deliveries were put on hold for a test."
+	case x.Reason == surehook.ReasonURLChanged && slices.Contains(x.Changed, "destination"):
+		m.Class = "warn"
+		m.What = "Destination changed. Deliveries were put on hold for a test."
 	case x.Enabled != nil && *x.Enabled:
 		m.Class, m.What = "good", "Enabled."
 	case x.Enabled != nil:

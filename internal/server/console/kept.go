@@ -31,7 +31,7 @@ func (s *site) keep(r *http.Request) *kept {
 			continue
 		case "secret", "key", "token", "client_secret", "password", "private_key": // no page holds them
 			return nil
-		case "header_value", "new_secret":
+		case "header_value", "new_secret", "access_key_id", "secret_access_key":
 			if strings.Join(r.PostForm[name], "") != "" {
 				return nil
 			}

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/surehook/surehook/internal/service"
@@ -37,7 +38,7 @@ func (v *visit) names(ids ...string) map[string]*endpoint {
 // Apart tells an endpoint from others at the same place.
 func (e endpoint) Apart() string {
 	if e.Description != "" || !e.Pulled() {
-		return e.Description
+		return cmp.Or(e.Description, e.destination().EventBus)
 	}
 	about := []string{joined(e.EventTypes)}
 	if about[0] == "*" {

@@ -181,7 +181,11 @@ func (v *visit) loadAuthentication() (authenticationPage, error) {
 	if err == nil && e.Pulled() {
 		err = errNothing
 	}
-	return authenticationPage{e, credentialForms(e.CredentialsView)}, err
+	forms := credentialForms(e.CredentialsView)
+	if e.Destination != nil {
+		forms = slices.DeleteFunc(forms, func(f credentialForm) bool { return f.Name != "tls" })
+	}
+	return authenticationPage{e, forms}, err
 }
 
 func (v *visit) editAuthentication() error {

@@ -101,6 +101,17 @@ func (v *visit) testEndpoint() error {
 	return v.showEndpoint(http.StatusOK, endpointPage{Tested: a})
 }
 
+// testSaved sends a test to the endpoint that a form has just saved. An error becomes a note,
+// because the page may be the only one to show the signing secret.
+func (v *visit) testSaved(p *endpointPage) {
+	a, err := v.sendTest(testPage{})
+	if err != nil {
+		p.Problem = "The endpoint was saved, but the test was not sent. " + err.Error()
+		return
+	}
+	p.Tested = a
+}
+
 func (v *visit) sendTest(p testPage) (*attempt, error) {
 	data, err := compactJSON(p.Data)
 	if err != nil {

@@ -37,10 +37,13 @@ var codes = glossary{
 	"sentinel_expired":   {"The sentinel expired before the event was sent.", "If you still need these events, create a sentinel that expires later."},
 	"sentinel_removed":   {"The sentinel was removed before the event was sent.", "If you still need these events, create a new sentinel."},
 	"sentinel_full":      {"The sentinel’s queue was full, so its oldest event was dropped.", "Fix the receiver, or raise --sentinel-queue."},
-	"payload_too_large":  {"The request body exceeds the profile’s size limit.", "Publish less data, or use the thin envelope."},
+	"payload_too_large":  {"The request body exceeds the size limit of the profile or the destination.", "Publish less data, or use the thin envelope or a transform."},
 	"filter_failed":      {"The filter could not be evaluated for this event.", "Preview the event to see why. Correct the filter, then replay the delivery."},
 	"transform_failed":   {"The transform could not produce a body for this event.", "Preview the event to see why. Correct the transform, then replay the delivery."},
 	"token_failed":       {"No OAuth 2.0 access token could be obtained.", "Check the token URL, client ID, client secret and scopes."},
+	"credentials_failed": {"No AWS credentials could be obtained.", "Check the role’s ARN, and that its trust policy matches the one on the endpoint’s Settings tab."},
+	"destination_failed": {"The destination did not confirm the message.", "Check the URL, and the permissions of the credentials."},
+	"message_rejected":   {"The destination cannot accept this message.", "Change the envelope or the transform, then replay the delivery."},
 	"crashed":            {"The server crashed repeatedly during this delivery.", "Check the server log, then replay this delivery by itself."},
 }
 
@@ -51,7 +54,7 @@ var tenants = func() glossary {
 		"secret_unavailable": {"The signing secret is unavailable.", "Rotate the signing secret."},
 		"event_unavailable":  {"The event’s data was erased or has expired.", "The event can no longer be delivered."},
 		"sentinel_full":      {"The sentinel’s queue was full, so its oldest event was dropped.", "Fix the receiver."},
-		"payload_too_large":  {"The event exceeds this endpoint’s size limit.", "Choose the thin envelope for the endpoint."},
+		"payload_too_large":  {"The event exceeds this endpoint’s size limit.", "Choose the thin envelope for the endpoint, or shorten the body with a transform."},
 		"crashed":            {"An internal error prevented this delivery.", "Replay the delivery."},
 	})
 	return g
@@ -66,7 +69,7 @@ func (g glossary) funcs(portal bool) template.FuncMap {
 		}
 		return name
 	}
-	return template.FuncMap{"reason": g.reason, "advice": g.advice, "testAdvice": g.testAdvice, "why": g.why, "status": status}
+	return template.FuncMap{"reason": g.reason, "advice": g.advice, "testAdvice": g.testAdvice, "destinationAdvice": g.destinationAdvice, "why": g.why, "status": status}
 }
 
 // reason says what an outcome's code means.
@@ -101,6 +104,30 @@ var adviceForTests = map[string]string{
 // testAdvice says what to do after a failed test.
 func (g glossary) testAdvice(code any) string {
 	return cmp.Or(adviceForTests[fmt.Sprint(code)], g.advice(code))
+}
+
+const checkDestination = "Check the URL, the region and the permissions of the credentials."
+
+// adviceForDestinations replaces advice that assumes a receiver run by the endpoint’s owner.
+var adviceForDestinations = map[string]string{
+	"timeout":    "Check the URL. If it is correct, raise the endpoint’s timeout.",
+	"dns":        "Check the URL for typos, especially in the region.",
+	"connect":    "Check the URL’s hostname and port.",
+	"tls":        "Check the URL. An S3 bucket with dots in its name needs the form https://s3.REGION.amazonaws.com/BUCKET.",
+	"redirect":   checkDestination,
+	"status_4xx": checkDestination,
+	"status_410": checkDestination,
+	"status_429": "Set a rate limit on the endpoint, or raise the service’s quota.",
+	"status_5xx": "Try again when the service has recovered.",
+}
+
+// destinationAdvice says what to do if an attempt has no explanation from the destination.
+func (g glossary) destinationAdvice(code any, test bool) string {
+	general := g.advice(code)
+	if test {
+		general = g.testAdvice(code)
+	}
+	return cmp.Or(adviceForDestinations[fmt.Sprint(code)], general)
 }
 
 // disabledBecause says why an endpoint is disabled, and what ends that.

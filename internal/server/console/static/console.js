@@ -105,6 +105,18 @@
     for (const input of e.target.form.querySelectorAll("#timeout, #attempts")) input.placeholder = "Default";
   });
 
+  // An external ID belongs to one scope. A change of scope removes it, and discards late responses.
+  const scopeFields = ["tenant_id", "partner_id", "scope"];
+  document.addEventListener("input", function (e) {
+    if (scopeFields.includes(e.target.name)) document.getElementById("role-setup")?.replaceChildren();
+  });
+  document.addEventListener("htmx:beforeSwap", function (e) {
+    if (e.target.id !== "aws-policies") return;
+    const sent = e.detail.requestConfig.formData;
+    const current = new FormData(e.target.closest("form"));
+    if (scopeFields.some(function (name) { return sent.get(name) !== current.get(name); })) e.preventDefault();
+  });
+
   // A form that takes a while says so, and is sent once.
   document.addEventListener("submit", function (e) {
     if (e.target.dataset.sent) { e.preventDefault(); return; }
