@@ -65,10 +65,16 @@ func TestBrowserPortalDestination(t *testing.T) {
 	b.dark(false)
 	b.do(chromedp.Navigate(s.portalLink(`"theme":"light"`)), chromedp.WaitVisible(".side"))
 	b.open("/portal/endpoints/new")
+	b.tick("#to-sqs")
+	b.see("Queue URL")
+	b.tick("#to-url")
+	b.see("Endpoint URL")
+	b.visible(false, "#access_key_id", "#region")
 	b.tick("#to-s3")
 	b.fill("#access_key_id", keyID, "#secret_access_key", keySecret, "#url", "https://s3.example.com/denied", "#region", "eu-west-1")
 	b.see("arn:aws:s3:::denied/*")
 	b.looks("the form with keys", "portal-destination-new", true)
+	b.quiet()
 	b.press("Create and send a test")
 	b.see("allow s3:PutObject")
 	b.looks("the failed test", "portal-destination-created", true)
@@ -84,7 +90,6 @@ func TestBrowserPortalDestination(t *testing.T) {
 	b.fill("#access_key_id", keyID, "#secret_access_key", keySecret)
 	b.press("Save and send a test")
 	b.see("Test succeeded")
-	b.quiet()
 }
 
 func (b *tab) scripts(enabled bool) {
