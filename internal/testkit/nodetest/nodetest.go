@@ -22,7 +22,7 @@ import (
 )
 
 // AdminKey is the admin key of every node.
-const AdminKey = "whk_test_0123456789abcdef0123456789abcdef0123456789" //nolint:gosec // for test servers on loopback
+const AdminKey = "whk_test_0123456789abcdef0123456789abcdef0123456789"
 
 // MasterKey is the master key that every node starts with.
 var MasterKey = strings.Repeat("Ab1", 14) + "A="
