@@ -25,6 +25,7 @@ type DestinationQuery struct {
 	PartnerID string
 	Type      string // selects the permission policy
 	URL       string
+	Region    string
 	EventBus  string
 	RoleARN   string
 }
@@ -45,6 +46,7 @@ func (c *Client) DestinationSetup(ctx context.Context, d DestinationQuery) (Dest
 		"partner_id": d.PartnerID,
 		"type":       d.Type,
 		"url":        d.URL,
+		"region":     d.Region,
 		"event_bus":  d.EventBus,
 		"role_arn":   d.RoleARN,
 	}

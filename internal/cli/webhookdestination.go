@@ -130,6 +130,7 @@ The external ID belongs to the tenant or partner.`,
 	f.StringVar(&query.Type, "destination", "", "print the permission policy for sqs, s3 or eventbridge")
 	f.StringVar(&query.TenantID, "tenant", "", "tenant that will own the endpoint")
 	f.StringVar(&query.PartnerID, "partner", "", "partner that will own the endpoint")
+	f.StringVar(&query.Region, "aws-region", "", "the region, if the URL does not name it")
 	f.StringVar(&query.EventBus, "event-bus", "", "for eventbridge: the bus's name or ARN")
 	f.StringVar(&query.RoleARN, "aws-role-arn", "", "for eventbridge: a role in the bus's account")
 	offer(cc, "destination", "sqs", "s3", "eventbridge")

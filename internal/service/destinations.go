@@ -76,6 +76,7 @@ type DestinationSetupRequest struct {
 	PartnerID string `query:"partner_id" maxLength:"200" doc:"The partner that will own the endpoint. Without tenant_id or partner_id, the owner is the API key's scope."`
 	Type      string `query:"type" enum:"sqs,s3,eventbridge" doc:"The type to return a permission policy for."`
 	URL       string `query:"url" maxLength:"2048" doc:"The endpoint's URL, which determines the policy's resource."`
+	Region    string `query:"region" maxLength:"63" doc:"The region, if the URL does not name it."`
 	EventBus  string `query:"event_bus" maxLength:"400" doc:"For eventbridge, the bus's name or ARN."`
 	RoleARN   string `query:"role_arn" maxLength:"700" doc:"For eventbridge, a role in the bus's account."`
 }
@@ -113,7 +114,7 @@ func (s *Service) DestinationSetup(ctx context.Context, c *Principal, in Destina
 	if out.Principal != "" {
 		out.TrustPolicy = destination.TrustPolicy(out.Principal, out.ExternalID)
 	}
-	d := surehook.Destination{Type: surehook.DestinationType(in.Type), EventBus: in.EventBus, RoleARN: in.RoleARN}
+	d := surehook.Destination{Type: surehook.DestinationType(in.Type), Region: in.Region, EventBus: in.EventBus, RoleARN: in.RoleARN}
 	if destination.Known(d.Type) {
 		out.PermissionPolicy = destination.PermissionPolicy(d, in.URL)
 	}

@@ -138,7 +138,7 @@ func (a *AWS) assume(ctx context.Context, e *surehook.Endpoint, d *surehook.Dest
 		ExternalID:  externalID,
 		SessionName: fmt.Sprintf("%.64s", "surehook-"+notInSessionName.ReplaceAllString(e.ID, "-")),
 		Region:      d.Region,
-		Transport:   stsTransport{a.client},
+		Transport:   stsTransport{a},
 	})
 	return assumed, a.hideIdentity(err)
 }
@@ -153,7 +153,7 @@ func (a *AWS) hideIdentity(err error) error {
 }
 
 // stsTransport sends a request of the AWS SDK through the guarded client.
-type stsTransport struct{ client Client }
+type stsTransport struct{ *AWS }
 
 func (t stsTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	body, err := readBody(r)
@@ -162,15 +162,24 @@ func (t stsTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	target, err := t.client.ParseURL(r.URL.String())
 	if err != nil {
-		return nil, fmt.Errorf("the URL of STS is not allowed: %w", err)
+		return nil, t.failure(surehook.InvalidURL, err.Error())
 	}
 	req := &egress.Request{Target: target, Header: fieldsOf(r.Header), Body: body, Answer: true, LargeResponse: true}
 	res := t.client.Do(r.Context(), req)
 	if res.Code != surehook.OK && res.Status < http.StatusBadRequest {
-		return nil, fmt.Errorf("the request to STS failed: %s", res.Err)
+		return nil, t.failure(res.Code, res.Err)
 	}
 	header := http.Header{"Content-Type": {res.ContentType}}
 	return &http.Response{StatusCode: res.Status, Header: header, Body: io.NopCloser(bytes.NewReader(res.Body)), Request: r}, nil
+}
+
+// failure keeps the cause out of the error, because it can name the operator's addresses.
+func (t stsTransport) failure(code surehook.Code, cause string) error {
+	t.warnings.Do(func() { t.log.Warn("a request to STS failed", "code", code, "error", cause) })
+	if code == surehook.InvalidURL || code == surehook.SSRFBlocked {
+		return errors.New("the address of STS is not allowed; the server's operator must correct that")
+	}
+	return fmt.Errorf("the request to STS failed (%s)", code)
 }
 
 func readBody(r *http.Request) ([]byte, error) {

@@ -110,10 +110,13 @@ func rejected(format string, args ...any) error {
 	return &Rejection{Code: surehook.MessageRejected, Reason: fmt.Sprintf(format, args...)}
 }
 
-const shrinkAdvice = "use the thin envelope or a transform, or deliver to S3"
+const (
+	tooLargePrefix = "the message has "
+	shrinkAdvice   = "use the thin envelope or a transform, or deliver to S3"
+)
 
 func tooLarge(service string, size, limit int) error {
-	reason := fmt.Sprintf("the message has %d bytes with its attributes, and %s accepts at most %d; %s", size, service, limit, shrinkAdvice)
+	reason := fmt.Sprintf("%s%d bytes with its attributes, and %s accepts at most %d; %s", tooLargePrefix, size, service, limit, shrinkAdvice)
 	return &Rejection{Code: surehook.PayloadTooLarge, Reason: reason}
 }
 

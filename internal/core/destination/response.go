@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/surehook/surehook"
@@ -83,7 +84,7 @@ func ReadResponse(d *surehook.Destination, res *egress.Result) {
 		failure = responseError(res)
 	}
 	why := causeOf(failure, res.Status)
-	res.Err = strings.TrimSpace(fmt.Sprintf("%s responded with %d %s", s.name, res.Status, failure.code))
+	res.Err = strings.TrimSpace(fmt.Sprintf("%s%d %s", s.responsePrefix(), res.Status, failure.code))
 	if text := advice(why, s, d); text != "" {
 		res.Err += ": " + text
 	}
@@ -99,6 +100,22 @@ func ReadResponse(d *surehook.Destination, res *egress.Result) {
 		res.Body = nil // S3 quotes the signed request in hexadecimal, with the session token
 	default:
 	}
+}
+
+func (s *service) responsePrefix() string { return s.name + " responded with " }
+
+// Explains reports whether the code and message of a failed attempt are a destination's.
+// Such a message says what to do, and names none of the operator's addresses.
+func Explains(code surehook.Code, message string) bool {
+	if slices.Contains([]surehook.Code{surehook.CredentialsFailed, surehook.DestinationFailed, surehook.MessageRejected}, code) {
+		return true
+	}
+	for _, s := range services {
+		if strings.HasPrefix(message, s.responsePrefix()) {
+			return true
+		}
+	}
+	return strings.HasPrefix(message, tooLargePrefix)
 }
 
 // CredentialsRefused reports whether new temporary credentials could change a result.

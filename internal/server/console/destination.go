@@ -1,7 +1,6 @@
 package console
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/surehook/surehook"
@@ -91,17 +90,8 @@ func (a attempt) Explanation() string {
 
 // hasDestinationMessage does not ask the endpoint, which may have changed since the attempt.
 func (a attempt) hasDestinationMessage() bool {
-	switch surehook.Code(a.Error) {
-	case surehook.CredentialsFailed, surehook.DestinationFailed, surehook.MessageRejected:
-		return true
-	default:
-	}
 	if a.Status == "succeeded" {
 		return a.Test
 	}
-	prefixes := []string{"the message has "} // too many bytes, so it was not sent
-	for _, t := range surehook.DestinationTypes() {
-		prefixes = append(prefixes, destination.Name(t)+" responded with ")
-	}
-	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(string(a.Message), prefix) })
+	return destination.Explains(surehook.Code(a.Error), string(a.Message))
 }
