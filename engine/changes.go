@@ -17,7 +17,7 @@ func changes(was, is *surehook.Endpoint) string {
 		Paused  *bool    `json:"paused,omitempty"`
 
 		URLApplied bool `json:"url_applied,omitempty"` // the new URL needed no test
-	}{Changed: endpointsettings.Changed(was, is), URLApplied: was.URL != is.URL && isSvix(is)}
+	}{Changed: endpointsettings.Changed(was, is), URLApplied: was.URL != is.URL && movesWithoutTest(was, is)}
 	if was.Enabled != is.Enabled {
 		out.Enabled = &is.Enabled
 		out.Reason = is.DisabledReason

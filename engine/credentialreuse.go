@@ -24,7 +24,7 @@ func (p *Patch) guardCredentials(ep *surehook.Endpoint) error {
 	switch {
 	case !p.RequireSecrets:
 		return nil
-	case p.changesReceiver(ep) && p.keepsAccessKey(stored.Destination):
+	case !sameReceiver(ep, p.receiver(ep)) && p.keepsAccessKey(stored.Destination):
 		return surehook.Invalid(credential.SecretAccessKey, "must be given again when the URL or the event bus changes")
 	case moves && keepsPrivateKey(stored.TLS, p.TLS):
 		return surehook.Invalid(credential.PrivateKey, whenURLMoves)

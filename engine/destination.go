@@ -55,9 +55,10 @@ func (e *Engine) resolveDestination(ctx context.Context, ep *surehook.Endpoint, 
 	if err := destination.Normalize(&d, ep.URL); err != nil {
 		return nil, err
 	}
-	// An endpoint keeps a type that the operator has disallowed since.
-	if d.Type != stored.Type && !slices.Contains(e.DestinationTypes(ep.Scope()), d.Type) {
-		return nil, surehook.Invalid("destination.type", "is not enabled for tenants and partners on this server")
+	if d.Type != stored.Type { // an endpoint keeps a type that the operator has disallowed since
+		if err := e.checkDestinationType(ep, &d); err != nil {
+			return nil, err
+		}
 	}
 	d.Auth = cmp.Or(d.Auth, impliedAuth(&d, stored.Auth))
 	if err := checkDestinationAuth(&d, ep.Scope()); err != nil {
@@ -75,6 +76,14 @@ func (e *Engine) resolveDestination(ctx context.Context, ep *surehook.Endpoint, 
 	}
 	d.ExternalID = generated
 	return &d, nil
+}
+
+// checkDestinationType applies the operator's setting. d may be nil.
+func (e *Engine) checkDestinationType(ep *surehook.Endpoint, d *surehook.Destination) error {
+	if d == nil || slices.Contains(e.DestinationTypes(ep.Scope()), d.Type) {
+		return nil
+	}
+	return surehook.Invalid("destination.type", "is not enabled for tenants and partners on this server")
 }
 
 func impliedAuth(d *surehook.Destination, stored surehook.DestinationAuth) surehook.DestinationAuth {
@@ -136,7 +145,7 @@ func (e *Engine) checkAWSAccess(ctx context.Context, ep *surehook.Endpoint, d *s
 	}
 	switch {
 	case errors.Is(err, surehook.ErrNoAWSIdentity):
-		return surehook.Invalid("destination", "needs access_key_id and secret_access_key, because "+err.Error())
+		return surehook.Invalid("destination", "needs an access key, because "+err.Error())
 	case errors.Is(err, auth.ErrUnprotectedRole):
 		return surehook.Invalid("destination.role_arn", err.Error()+", with the value "+d.ExternalID)
 	}
@@ -160,18 +169,40 @@ func (e *Engine) patchedDestination(ctx context.Context, id string, p *Patch) (*
 	return d, e.checkAWSAccess(ctx, ep, d)
 }
 
-// changesReceiver reports whether the patch makes an endpoint deliver to another place.
-func (p *Patch) changesReceiver(ep *surehook.Endpoint) bool {
-	patched := surehook.Endpoint{URL: ep.URL, Credentials: p.credentials(ep.Credentials)}
-	set(&patched.URL, p.URL)
-	if p.removesDestination() {
-		patched.Credentials.Destination = nil
+// receiver returns an endpoint with only the URL and the destination that the patch gives ep.
+func (p *Patch) receiver(ep *surehook.Endpoint) *surehook.Endpoint {
+	next := &surehook.Endpoint{URL: ep.URL}
+	set(&next.URL, p.URL)
+	if d := cmp.Or(p.Destination, ep.Credentials.Destination); d != nil && *d != (surehook.Destination{}) {
+		next.Credentials.Destination = d
 	}
-	return !sameReceiver(ep, &patched)
+	return next
 }
 
-func (p *Patch) removesDestination() bool {
-	return p.Destination != nil && *p.Destination == surehook.Destination{}
+// moveReceiver applies a patch's URL. If the endpoint then delivers to another place, it
+// is disabled until a test passes.
+func (e *Engine) moveReceiver(ep *surehook.Endpoint, p *Patch) error {
+	next := p.receiver(ep)
+	if sameReceiver(ep, next) {
+		return nil
+	}
+	if err := e.checkDestinationType(ep, next.Credentials.Destination); err != nil {
+		return err
+	}
+	next.Profile = ep.Profile
+	if !movesWithoutTest(ep, next) {
+		ep.Enabled = false
+		ep.DisabledReason = surehook.ReasonURLChanged
+	}
+	ep.URL = next.URL
+	return nil
+}
+
+// movesWithoutTest reports whether a new receiver applies at once, as with Svix. A
+// destination always needs the test, because a missing bus discards events silently.
+func movesWithoutTest(was, is *surehook.Endpoint) bool {
+	hasDestination := was.Credentials.Destination != nil || is.Credentials.Destination != nil
+	return isSvix(is) && !hasDestination
 }
 
 // sameReceiver reports whether two versions of an endpoint deliver to the same place.

@@ -46,7 +46,7 @@ func newScriptedService(t testing.TB, respond func(n int, call awsCall) (int, st
 		s.mu.Unlock()
 		status, text := respond(n, call)
 		w.WriteHeader(status)
-		_, _ = io.WriteString(w, text) //nolint:gosec // not a page
+		_, _ = io.WriteString(w, text)
 	}))
 	t.Cleanup(s.Close)
 	return s

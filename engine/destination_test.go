@@ -174,7 +174,9 @@ func TestConflictingSettingsAreRefusedWithADestination(t *testing.T) {
 func TestUpdatesKeepKeysAndHoldEventsForANewBus(t *testing.T) {
 	b := start(t)
 	service := newScriptedService(t, func(int, awsCall) (int, string) { return http.StatusOK, `{"Entries":[{"EventId":"1"}]}` })
-	ep := b.createDestination(service.webhook(withKeys(surehook.DestinationEventBridge)))
+	w := service.webhook(withKeys(surehook.DestinationEventBridge))
+	w.Profile = "svix" // which applies a webhook's new URL at once
+	ep := b.createDestination(w)
 	for _, c := range []struct {
 		bus     string
 		enabled bool
@@ -224,6 +226,9 @@ func TestTheOperatorChoosesTenantsTypes(t *testing.T) {
 	}
 	if _, err := b.UpdateWebhook(t.Context(), existing.ID, engine.Patch{Destination: withKeys(surehook.DestinationSQS)}, engine.Actor{}); err != nil {
 		t.Errorf("an existing endpoint cannot renew its keys: %v", err)
+	}
+	if _, err := b.UpdateWebhook(t.Context(), existing.ID, engine.Patch{URL: new(queue.URL + "2")}, engine.Actor{}); invalidPath(err) != "destination.type" {
+		t.Errorf("an existing endpoint can be moved: %v", err)
 	}
 	b.createDestination(service.webhook(withKeys(surehook.DestinationS3)))
 	queue.Tenant = ""

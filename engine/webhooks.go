@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/destination"
 	"github.com/surehook/surehook/internal/core/seal"
 	"github.com/surehook/surehook/profile"
 )
@@ -86,7 +87,7 @@ func (e *Engine) prepare(ctx context.Context, ep *surehook.Endpoint, w Webhook) 
 			return err
 		}
 	} else if err := e.checkURL(ctx, ep); err != nil {
-		return err
+		return cmp.Or(destination.CheckScheme(w.Credentials.Destination, w.URL), err)
 	}
 	var err error
 	w.Credentials.Destination, err = e.resolveDestination(ctx, ep, w.Credentials.Destination)
@@ -215,7 +216,8 @@ type Patch struct {
 // UpdateWebhook changes an endpoint. A new URL disables it and holds its deliveries,
 // new ones included, until a test passes or it is enabled. The pylota profile
 // requires the test and skips new events meanwhile; see Skipped. Enabling an
-// endpoint resets its count of failures. With the svix profile, a new URL applies at once.
+// endpoint resets its count of failures. With the svix profile and no destination,
+// a new URL applies at once.
 func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor) (*surehook.Endpoint, error) {
 	if err := checkFilters(p.Subjects, p.Identities); err != nil {
 		return nil, err
@@ -265,11 +267,9 @@ func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor
 		if err := p.mergeHeaders(ep); err != nil {
 			return err
 		}
-		if p.changesReceiver(ep) && !isSvix(ep) {
-			ep.Enabled = false
-			ep.DisabledReason = surehook.ReasonURLChanged
+		if err := e.moveReceiver(ep, &p); err != nil {
+			return err
 		}
-		set(&ep.URL, p.URL)
 		if err := p.enable(ep); err != nil {
 			return err
 		}

@@ -127,7 +127,7 @@ func testNoServerIdentity(t *testing.T, moto *motoserver.Server) {
 	equal(t, "principal", setup.Get("principal").Exists(), false)
 	equal(t, "trust policy", setup.Get("trust_policy").Exists(), false)
 
-	const noIdentity = "needs access_key_id and secret_access_key, because this server has no usable AWS identity"
+	const noIdentity = "needs an access key, because this server has no usable AWS identity"
 	acme.refused(http.MethodPost, "/v1/webhooks", to.input(role(moto.MissingRole())), noIdentity)
 	platform.refused(http.MethodPost, "/v1/webhooks", to.input(role(moto.MissingRole())), noIdentity)
 	platform.refused(http.MethodPost, "/v1/webhooks", to.input(nil), noIdentity)

@@ -115,9 +115,15 @@ func (s *Service) DestinationSetup(ctx context.Context, c *Principal, in Destina
 		out.TrustPolicy = destination.TrustPolicy(out.Principal, out.ExternalID)
 	}
 	d := surehook.Destination{Type: surehook.DestinationType(in.Type), Region: in.Region, EventBus: in.EventBus, RoleARN: in.RoleARN}
-	if destination.Known(d.Type) {
-		out.PermissionPolicy = destination.PermissionPolicy(d, in.URL)
+	if !destination.Known(d.Type) {
+		return out, nil
 	}
+	if in.URL != "" {
+		if err := destination.CheckURL(d.Type, in.URL); err != nil {
+			return nil, err
+		}
+	}
+	out.PermissionPolicy = destination.PermissionPolicy(d, in.URL)
 	return out, nil
 }
 

@@ -58,9 +58,9 @@ func (d *Dispatcher) callService(ctx context.Context, r *route, a *surehook.Atte
 	req := *ordinary
 	req.Target = target
 	req.Method = call.Method
-	req.Header = append(call.Header, egress.Field{Name: "User-Agent", Value: d.userAgent(r)})
+	req.Header = append([]egress.Field{{Name: "User-Agent", Value: d.userAgent(r)}}, call.Header...)
 	req.Body = call.Body
-	req.Answer = call.ReadsResponse
+	req.Answer = true // the body of a 2xx response decides the outcome
 	req.ResendOnIdleClose = r.profile.ResendOnIdleClose
 	return r.auth.Do(ctx, &req, a.CreatedAt)
 }

@@ -36,14 +36,56 @@ func Normalize(d *surehook.Destination, endpointURL string) error {
 	if err != nil {
 		return err
 	}
-	if u.RawQuery != "" {
-		return surehook.Invalid("url", "must not have a query with a destination")
-	}
-	if err := services[d.Type].checkURL(u); err != nil {
+	if err := CheckURL(d.Type, endpointURL); err != nil {
 		return err
 	}
 	d.Region = cmp.Or(d.Region, regionOf(u))
 	return cmp.Or(checkRegion(d.Region, u), checkRole(d), checkBus(d))
+}
+
+func wrongURL(form string) error { return surehook.Invalid("url", "must be "+form) }
+
+// CheckScheme explains the URL of a destination to someone who gave an ARN or an s3:// address.
+// d may be nil.
+func CheckScheme(d *surehook.Destination, endpointURL string) error {
+	if d == nil || !Known(d.Type) {
+		return nil
+	}
+	if !strings.Contains(strings.ToLower(endpointURL), "http") {
+		return wrongURL(services[d.Type].urlForm)
+	}
+	return nil
+}
+
+// CheckURL refuses a URL that cannot name a resource of the type.
+func CheckURL(t surehook.DestinationType, endpointURL string) error {
+	s := services[t]
+	u, err := parseURL(endpointURL)
+	if err != nil {
+		return err
+	}
+	switch {
+	case u.Scheme != "https" && u.Scheme != "http", cmp.Or(typeOfHost(u.Hostname()), t) != t:
+		return wrongURL(s.urlForm)
+	case u.RawQuery != "":
+		return surehook.Invalid("url", "must have no query, and be "+s.urlForm)
+	}
+	return s.checkURL(u)
+}
+
+// typeOfHost returns "" unless the host is AWS's own for one of the services.
+func typeOfHost(host string) surehook.DestinationType {
+	switch {
+	case bucketHost.MatchString(host):
+		return surehook.DestinationS3
+	case !regionalHost.MatchString(host):
+		return ""
+	case strings.HasPrefix(host, "sqs."):
+		return surehook.DestinationSQS
+	case strings.HasPrefix(host, "events."):
+		return surehook.DestinationEventBridge
+	}
+	return ""
 }
 
 func regionOf(u *url.URL) string { return firstGroup(regionalHost, []byte(u.Hostname())) }
@@ -51,7 +93,7 @@ func regionOf(u *url.URL) string { return firstGroup(regionalHost, []byte(u.Host
 func checkRegion(region string, u *url.URL) error {
 	const path = "destination.region"
 	if region == "" {
-		return surehook.Invalid(path, "is required, because the URL names no AWS region; most S3-compatible servers accept us-east-1")
+		return surehook.Invalid(path, "is required, because the URL names no AWS region; most compatible servers accept us-east-1")
 	}
 	if !anyRegion.MatchString(region) {
 		return surehook.Invalid(path, "must be a name such as us-east-1, of up to 63 letters, digits and hyphens")
@@ -87,6 +129,9 @@ func checkBus(d *surehook.Destination) error {
 	if !eventBus.MatchString(d.EventBus) {
 		return surehook.Invalid(busPath, "must be a bus's ARN, or its name of up to 256 letters, digits, dots, hyphens and underscores")
 	}
+	if inARN := cmp.Or(firstGroup(eventBus, []byte(d.EventBus)), d.Region); inARN != d.Region {
+		return surehook.Invalid(busPath, "is in "+inARN+"; use the service endpoint of that region")
+	}
 	if !source.MatchString(cmp.Or(d.Source, defaultSource)) {
 		return surehook.Invalid(sourcePath, "must be up to 256 printable ASCII characters without spaces")
 	}
@@ -110,7 +155,7 @@ func CheckHeaders(t surehook.DestinationType, headers map[string]string) error {
 			return surehook.Invalid("headers."+name, problem)
 		}
 	}
-	return nil
+	return checkMetadataSize(headers)
 }
 
 func headerProblem(t surehook.DestinationType, name, value string) string {
@@ -129,10 +174,13 @@ func headerProblem(t surehook.DestinationType, name, value string) string {
 }
 
 // SameResource reports whether two destinations with the same URL deliver to the same
-// place. Either may be nil.
+// place. Either may be nil. A bus's name depends on the region and on the role's account.
 func SameResource(a, b *surehook.Destination) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	return a.Type == b.Type && a.EventBus == b.EventBus
+	if a.Type != b.Type {
+		return false
+	}
+	return a.Type != surehook.DestinationEventBridge || busARN(a, nil) == busARN(b, nil)
 }

@@ -57,6 +57,10 @@ func TestInvalidSettingsNameTheirField(t *testing.T) {
 		{*s3, bucketURL + "/100%", "url"},
 		{*s3, bucketURL + "/" + strings.Repeat(":", 171), "url"},
 		{*bus, busURL + "orders", "url"},
+		{*s3, "s3://bucket/prefix", "url"},
+		{*s3, queueURL, "url"},
+		{*bus, bucketURL, "url"},
+		{surehook.Destination{Type: "eventbridge", EventBus: "arn:aws:events:eu-west-1:123456789012:event-bus/a"}, busURL, "destination.event_bus"},
 		{surehook.Destination{Type: "s3"}, "https://storage.example.com/b", "destination.region"},
 		{surehook.Destination{Type: "sqs", Region: "eu-west-1"}, queueURL, "destination.region"},
 		{surehook.Destination{Type: "s3", Region: "a/b"}, "https://storage.example.com/b", "destination.region"},
@@ -92,6 +96,34 @@ func TestOnlyHarmlessHeadersAreAllowed(t *testing.T) {
 		}
 		if destination.CheckHeaders(bus.Type, headers) == nil {
 			t.Errorf("EventBridge accepts %s", name)
+		}
+	}
+}
+
+func TestCustomMetadataIsLimited(t *testing.T) {
+	for size, want := range map[int]bool{511: true, 512: false} {
+		value := strings.Repeat("x", size)
+		if err := destination.CheckHeaders(s3.Type, map[string]string{"x-amz-meta-a": value, "X-Amz-Meta-B": value}); (err == nil) != want {
+			t.Errorf("%d: %v", size, err)
+		}
+	}
+}
+
+func TestABusIsIdentifiedByItsRegionAndAccount(t *testing.T) {
+	stored := surehook.Destination{Type: "eventbridge", Region: "us-east-1", EventBus: "a", RoleARN: "arn:aws:iam::111111111111:role/a"}
+	for name, c := range map[string]struct {
+		change func(*surehook.Destination)
+		same   bool
+	}{
+		"role":    {func(d *surehook.Destination) { d.RoleARN = "arn:aws:iam::111111111111:role/b" }, true},
+		"ARN":     {func(d *surehook.Destination) { d.EventBus = "arn:aws:events:us-east-1:111111111111:event-bus/a" }, true},
+		"account": {func(d *surehook.Destination) { d.RoleARN = "arn:aws:iam::222222222222:role/a" }, false},
+		"region":  {func(d *surehook.Destination) { d.Region = "eu-west-1" }, false},
+	} {
+		next := stored
+		c.change(&next)
+		if destination.SameResource(&stored, &next) != c.same {
+			t.Errorf("%s: want %t", name, c.same)
 		}
 	}
 }

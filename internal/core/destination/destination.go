@@ -20,6 +20,7 @@ type service struct {
 	name        string // for people
 	signingName string
 	action      string // the IAM permission that a delivery needs
+	urlForm     string // completes "the URL must be …"
 	checkURL    func(*url.URL) error
 	request     func(*surehook.Destination, *url.URL, *Message) (*Request, error)
 	// failure returns the error in a 2xx response, or nil if the message was accepted.
@@ -33,6 +34,7 @@ var services = map[surehook.DestinationType]*service{
 		name:        "SQS",
 		signingName: "sqs",
 		action:      "sqs:SendMessage",
+		urlForm:     queueURLForm,
 		checkURL:    checkQueueURL,
 		request:     sendMessage,
 		failure:     sendMessageFailure,
@@ -43,9 +45,10 @@ var services = map[surehook.DestinationType]*service{
 		name:        "S3",
 		signingName: "s3",
 		action:      "s3:PutObject",
+		urlForm:     bucketURLForm,
 		checkURL:    checkBucketURL,
 		request:     putObject,
-		failure:     func([]byte) *serviceError { return nil },
+		failure:     putObjectFailure,
 		carried:     objectHeaders,
 		resource:    objectsARN,
 	},
@@ -53,6 +56,7 @@ var services = map[surehook.DestinationType]*service{
 		name:        "EventBridge",
 		signingName: "events",
 		action:      "events:PutEvents",
+		urlForm:     serviceURLForm,
 		checkURL:    checkServiceURL,
 		request:     putEvents,
 		failure:     putEventsFailure,
@@ -62,7 +66,7 @@ var services = map[surehook.DestinationType]*service{
 }
 
 // Known reports whether this release can deliver to a type. The other functions of this
-// package, except Normalize, require a known type.
+// package, except Normalize and CheckScheme, require a known type.
 func Known(t surehook.DestinationType) bool { return services[t] != nil }
 
 // Name returns the service's name for people.
@@ -94,8 +98,6 @@ type Request struct {
 	URL    string
 	Header []egress.Field
 	Body   []byte
-	// ReadsResponse is set if the body of a 2xx response decides the outcome.
-	ReadsResponse bool
 }
 
 // Rejection is the error for a message that the service can never accept.
@@ -171,7 +173,7 @@ func jsonRequest(u *url.URL, version, target string, input any) (*Request, error
 		{Name: "Content-Type", Value: "application/x-amz-json-" + version},
 		{Name: "X-Amz-Target", Value: target},
 	}
-	return &Request{Method: http.MethodPost, URL: origin(u) + "/", Header: header, Body: body.Bytes(), ReadsResponse: true}, nil
+	return &Request{Method: http.MethodPost, URL: origin(u) + "/", Header: header, Body: body.Bytes()}, nil
 }
 
 func origin(u *url.URL) string { return u.Scheme + "://" + u.Host }

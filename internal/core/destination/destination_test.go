@@ -1,7 +1,7 @@
 package destination_test
 
 import (
-	"crypto/md5" //nolint:gosec // S3's integrity check
+	"crypto/md5"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -159,7 +159,7 @@ func TestAnObjectHasItsMetadataAndChecksum(t *testing.T) {
 	m.Header[4].Value = "application/xml"
 	m.Header = append(m.Header, egress.Field{Name: "X-Amz-Storage-Class", Value: "GLACIER_IR"})
 	req := request(t, s3, bucketURL+"/in/", m)
-	sum := md5.Sum(m.Body) //nolint:gosec // see the import
+	sum := md5.Sum(m.Body)
 	want := []egress.Field{
 		{Name: "Content-Type", Value: "application/xml"},
 		{Name: "x-amz-meta-webhook-id", Value: "evt_1"},
@@ -226,11 +226,11 @@ func TestAnSQSMessageHasAtMostTenAttributes(t *testing.T) {
 
 func TestEventBridgeGetsOnlyObjectsWithinItsLimits(t *testing.T) {
 	for body, want := range map[string]surehook.Code{
-		` {"a":1}`: surehook.OK,
-		`[{}]`:     surehook.MessageRejected,
-		`"{}"`:     surehook.MessageRejected,
-		`{a}`:      surehook.MessageRejected,
-		``:         surehook.MessageRejected,
+		`{"a":1}`: surehook.OK,
+		`[{}]`:    surehook.MessageRejected,
+		`"{}"`:    surehook.MessageRejected,
+		`{a}`:     surehook.MessageRejected,
+		``:        surehook.MessageRejected,
 		`{"a":"` + strings.Repeat("x", 1<<20-20) + `"}`: surehook.PayloadTooLarge,
 	} {
 		if _, err := destination.NewRequest(bus, busURL, message(body)); codeOf(err) != want {

@@ -18,6 +18,8 @@ const (
 	maxEntry      = 1<<20 - 1 // bytes
 	maxDetailType = 128
 	entryTimeSize = 14 // what AWS counts for an entry's time
+
+	serviceURLForm = "the service endpoint without a path, such as https://events.us-east-1.amazonaws.com; the event bus is a separate setting"
 )
 
 // resourceAttributes travel in an entry's resources, because EventBridge has no
@@ -26,7 +28,7 @@ var resourceAttributes = []string{"webhook-id", "webhook-test", "surehook-tenant
 
 func checkServiceURL(u *url.URL) error {
 	if len(segments(u)) > 0 {
-		return surehook.Invalid("url", "must be the service endpoint without a path, such as https://events.us-east-1.amazonaws.com; the bus goes in destination.event_bus")
+		return wrongURL(serviceURLForm)
 	}
 	return nil
 }

@@ -37,6 +37,8 @@ func TestResponsesBecomeOutcomesWithAdvice(t *testing.T) {
 		{sqs, 400, `{"__type":"KmsAccessDenied"}`, surehook.Status4xx, "kms:GenerateDataKey"},
 		{sqs, 400, `{"__type":"private text"}`, surehook.Status4xx, "check the URL"},
 		{s3, 200, ``, surehook.OK, ""},
+		{s3, 200, "\n<!doctype html>private", surehook.DestinationFailed, "check the URL"},
+		{s3, 200, `<Error><Code>InternalError</Code></Error>`, surehook.DestinationFailed, "200 InternalError"},
 		{s3, 503, `<Error><Code>SlowDown</Code></Error>`, surehook.Status429, "503 SlowDown"},
 		{s3, 500, `<Error><Code>InternalError</Code></Error>`, surehook.Status5xx, "S3 responded with 500 InternalError"},
 		{s3, 301, `<Error><Code>PermanentRedirect</Code></Error>`, surehook.Redirect, "not in us-east-1"},

@@ -1,6 +1,7 @@
 package destination
 
 import (
+	"bytes"
 	"crypto/md5" //nolint:gosec // S3's integrity check, which buckets with Object Lock require
 	"encoding/base64"
 	"fmt"
@@ -28,6 +29,11 @@ const (
 	// platformSegment replaces the tenant in the key of a platform event. No tenant is
 	// written this way, because an exclamation mark in keySegment precedes hexadecimal digits.
 	platformSegment = "!platform"
+
+	// maxCustomMetadata leaves half of S3's limit to the attributes.
+	maxCustomMetadata = 1024
+
+	bucketURLForm = "the bucket's URL, such as https://BUCKET.s3.us-east-1.amazonaws.com/PREFIX or https://HOST/BUCKET/PREFIX"
 )
 
 // bucketHost matches S3's host names. Its group is the bucket, which is empty in path style.
@@ -45,7 +51,7 @@ func pathStyle(u *url.URL) bool {
 func checkBucketURL(u *url.URL) error {
 	path := segments(u)
 	if len(path) == 0 && pathStyle(u) {
-		return surehook.Invalid("url", "must name the bucket, as in https://BUCKET.s3.us-east-1.amazonaws.com/PREFIX or https://HOST/BUCKET/PREFIX")
+		return wrongURL(bucketURLForm)
 	}
 	for _, segment := range path {
 		if slices.Contains([]string{"", ".", ".."}, segment) {
@@ -68,6 +74,14 @@ func putObject(_ *surehook.Destination, u *url.URL, m *Message) (*Request, error
 	header := append(objectHeaders(m), egress.Field{Name: "Content-MD5", Value: base64.StdEncoding.EncodeToString(checksum[:])})
 	path := append(segments(u), objectKey(m)...)
 	return &Request{Method: http.MethodPut, URL: origin(u) + escapePath(path), Header: header, Body: m.Body}, nil
+}
+
+// putObjectFailure refuses a web page or an error document. S3's response has no body.
+func putObjectFailure(body []byte) *serviceError {
+	if bytes.HasPrefix(bytes.TrimLeft(body, " \t\r\n\ufeff"), []byte("<")) {
+		return responseError(&egress.Result{Body: body})
+	}
+	return nil
 }
 
 func objectHeaders(m *Message) []egress.Field {
@@ -151,6 +165,19 @@ func isS3Header(name string) bool {
 		return key != "" && !isAttribute(key)
 	}
 	return slices.Contains(s3Headers, name)
+}
+
+func checkMetadataSize(headers map[string]string) error {
+	size := 0
+	for name, value := range headers {
+		if key, isMetadata := strings.CutPrefix(strings.ToLower(name), metadataPrefix); isMetadata {
+			size += len(key) + len(value)
+		}
+	}
+	if size > maxCustomMetadata {
+		return surehook.Invalid("headers", fmt.Sprintf("the x-amz-meta-* headers must have at most %d bytes together", maxCustomMetadata))
+	}
+	return nil
 }
 
 // objectsARN takes the bucket from the host if it is one of S3's, and otherwise from the path.

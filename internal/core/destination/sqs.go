@@ -17,18 +17,19 @@ import (
 const (
 	maxSQSMessage    = 1 << 20 // bytes of the body and the attributes
 	maxSQSAttributes = 10
+
+	queueURLForm = "the queue's URL, such as https://sqs.us-east-1.amazonaws.com/123456789012/orders"
 )
 
 var queueName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,80}(\.fifo)?$`)
 
 func checkQueueURL(u *url.URL) error {
-	const form = "must be the queue's URL, such as https://sqs.us-east-1.amazonaws.com/123456789012/orders"
 	path := segments(u)
 	if len(path) < 2 {
-		return surehook.Invalid("url", form)
+		return wrongURL(queueURLForm)
 	}
 	if !queueName.MatchString(path[len(path)-1]) {
-		return surehook.Invalid("url", form)
+		return wrongURL(queueURLForm)
 	}
 	return nil
 }
