@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -157,8 +158,13 @@ func TestN06_RetentionOnTwoNodesAtOnce(t *testing.T) {
 	before := time.Now().Add(-2 * 24 * time.Hour)
 	codes := race(nodes, func(s *Store, _ int) error {
 		for range 1000 {
-			if _, more, err := s.Prune(t.Context(), before, 2000); err != nil || !more {
+			_, more, err := s.Prune(t.Context(), before, 2000)
+			if err != nil {
+				t.Logf("%v: %v", err, errors.Unwrap(err))
 				return err
+			}
+			if !more {
+				return nil
 			}
 		}
 		return fmt.Errorf("there is always more")

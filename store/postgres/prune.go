@@ -39,7 +39,7 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 		}
 		n, more, err := s.pruneDay(ctx, d, day*dayMs, limit)
 		switch sqlState(err) {
-		case "42P01", "55000": // undefined_table, object_not_in_prerequisite_state: another node is at the same day
+		case "42P01", "55000", "40P01": // undefined_table, object_not_in_prerequisite_state, deadlock_detected: another node is at the same day
 			return n, false, nil
 		}
 		if err != nil || n > 0 || more {
