@@ -164,7 +164,8 @@ func (p *pages) measure(cookie, base string, paths []string) {
 		slices.Sort(took)
 		median := took[len(took)/2]
 		p.t.Logf("%-68s first %8s then %8s %6d bytes", path, first.Round(time.Microsecond*100), median.Round(time.Microsecond*100), size)
-		if median > pageTime || size > pageBytes {
+		slow := full() && median > pageTime // make test must not depend on the speed of the machine
+		if slow || size > pageBytes {
 			p.t.Errorf("%s takes %s and has %d bytes, at %d events", path, median, size, p.events)
 		}
 		p.worst = max(p.worst, median)
