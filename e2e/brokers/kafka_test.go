@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/kafkaserver"
@@ -35,6 +36,8 @@ func TestKafka(t *testing.T) {
 		"dead letters":      testKafkaDeadLetters,
 		"compression":       testKafkaCompression,
 		"held batch":        testKafkaHeldBatch,
+		"lost offsets":      testKafkaLostOffsets,
+		"changes":           testKafkaChanges,
 	} {
 		cases.Go(func() { t.Run(name, func(t *testing.T) { test(t, s) }) })
 	}
@@ -98,6 +101,7 @@ type kafkaServer struct {
 	*kafkaserver.Server
 	client *kgo.Client
 	admin  *kadm.Client
+	store  surehook.Store // of the consumers in the test's process
 }
 
 func startKafka(t *testing.T) *kafkaServer {
@@ -106,7 +110,7 @@ func startKafka(t *testing.T) *kafkaServer {
 	server, err := kafkaserver.Start(t.Context())
 	check(t, err)
 	t.Cleanup(func() { check(t, server.Close()) })
-	s := &kafkaServer{Server: server}
+	s := &kafkaServer{Server: server, store: enginetest.SQLite(t)}
 	s.client = s.newClient(t)
 	s.admin = kadm.NewClient(s.client)
 	return s

@@ -19,13 +19,14 @@ type State string
 const (
 	Connecting   State = "connecting"   // it has not reached its broker yet
 	Running      State = "running"      // it is consuming, or listening for requests
+	Refusing     State = "refusing"     // it refuses most messages, which suggests a mistake in its settings
 	Disconnected State = "disconnected" // the broker is unreachable or refuses it
 	Blocked      State = "blocked"      // it holds messages that cannot be stored yet
 	Stopped      State = "stopped"      // no node runs it
 )
 
 // ActiveStates lists the states on a running node. A source has the last of its nodes' states.
-var ActiveStates = []State{Connecting, Running, Disconnected, Blocked}
+var ActiveStates = []State{Connecting, Running, Refusing, Disconnected, Blocked}
 
 // The limits of a source's list of refusals.
 const (
@@ -51,7 +52,8 @@ type Status struct {
 
 	mu     sync.Mutex
 	report storage.SourceReport
-	listed int64 // refusals that the store has counted for this node
+	reason Reason // of the current failure
+	listed int64  // refusals that the store has counted for this node
 }
 
 // NewStatus returns a status that is not stored. A server gets its statuses from a Tracker.
@@ -60,10 +62,12 @@ func NewStatus() *Status {
 }
 
 // Set changes the state. An error, which must not contain a secret, becomes the last error.
+// It also gives the reason of a failure; see WithReason.
 func (s *Status) Set(state State, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.report.Node.State = string(state)
+	s.reason = failureReason(state, err)
 	if err != nil {
 		s.report.LastError = storable(err.Error())
 		s.report.LastErrorAt = time.Now()
@@ -129,6 +133,13 @@ func (s *Status) Local() (State, int64, Counts) {
 	defer s.mu.Unlock()
 	node := &s.report.Node
 	return State(node.State), node.Lag, node.Counts.Plus(Counts{Refused: s.listed})
+}
+
+// Reason returns why the source is failing on this node, or "" if it is not.
+func (s *Status) Reason() Reason {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.reason
 }
 
 func (s *Status) snapshot() storage.SourceReport {

@@ -23,6 +23,9 @@ const (
 // Next blocks rebalances until its batch is settled. If that takes too long, the group
 // continues without this member, which joins again afterwards.
 func (c *consumer) Next(ctx context.Context) ([]broker.Message, error) {
+	if err := c.followTopic(); err != nil {
+		return nil, err
+	}
 	polling, cancel := context.WithTimeout(ctx, pollTimeout)
 	fetches := c.member.PollRecords(polling, maxRecords)
 	cancel()
@@ -35,6 +38,13 @@ func (c *consumer) Next(ctx context.Context) ([]broker.Message, error) {
 
 	c.records = nil
 	batch := make([]broker.Message, 0, fetches.NumRecords())
+	for partition, start := range c.pending.takeStarts() {
+		c.pending.set(partition, kgo.EpochOffset{Epoch: noEpoch, Offset: start.resume})
+		if start.from < start.resume {
+			batch = append(batch, c.refuseGap(partition, &start))
+			c.records = append(c.records, nil)
+		}
+	}
 	for r := range fetches.RecordsAll() {
 		c.pending.set(r.Partition, kgo.EpochOffset{Epoch: r.LeaderEpoch, Offset: r.Offset + 1})
 		if !r.Attrs.IsControl() {
@@ -59,6 +69,19 @@ func (c *consumer) Next(ctx context.Context) ([]broker.Message, error) {
 		return nil, c.commitPending(ctx)
 	}
 	return batch, nil
+}
+
+// followTopic acts on the changes that Inspect has seen. The library never follows a
+// recreated topic, and by itself finds added partitions only after metadataEvery.
+func (c *consumer) followTopic() error {
+	if c.recreated.Load() {
+		return c.topicError(errRecreated)
+	}
+	if partitions := int(c.partitions.Load()); partitions > c.topic.partitions {
+		c.topic.partitions = partitions
+		c.member.ForceMetadataRefresh()
+	}
+	return nil
 }
 
 // Settle writes the dead letters before it commits, because a commit covers all earlier offsets.
@@ -110,7 +133,7 @@ func (c *consumer) interpret(ctx context.Context, failure kgo.FetchError) (*gap,
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, errBudgetSpent), isRebalance(err):
 		return nil, nil
 	}
-	return nil, fmt.Errorf("consuming Kafka topic %q in group %q: %w", c.cfg.Topic, c.cfg.Group, failure.Err)
+	return nil, withReason(fmt.Errorf("consuming Kafka topic %q in group %q: %w", c.cfg.Topic, c.cfg.Group, failure.Err))
 }
 
 // outOfRange resumes at the oldest record, whatever the start setting, so that no record
@@ -124,11 +147,11 @@ func (c *consumer) outOfRange(ctx context.Context, partition int32) (*gap, error
 	if err != nil {
 		return nil, err
 	}
-	from := committed[partition].At
+	from := committed[partition]
 	if pending, ok := c.pending.snapshot()[partition]; ok {
 		from = pending.Offset
 	}
-	start := starts[partition].At
+	start := starts[partition]
 	if from >= start {
 		return truncated(from, start), nil
 	}
@@ -139,14 +162,17 @@ func truncated(from, resume int64) *gap {
 	return &gap{from: from, resume: resume, reason: fmt.Sprintf("Kafka's log no longer reaches offset %d; reading again from offset %d", from, resume)}
 }
 
-// skip moves past a gap. It returns a refused message, so that the gap is in the
-// operator's list before the new offset is committed.
+// skip moves past a gap, and returns its refusal.
 func (c *consumer) skip(partition int32, g *gap) broker.Message {
 	next := kgo.EpochOffset{Epoch: noEpoch, Offset: g.resume}
 	c.member.SetOffsets(map[string]map[int32]kgo.EpochOffset{c.cfg.Topic: {partition: next}})
 	c.pending.set(partition, next)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.lastGap = fmt.Sprintf("partition %d: %s", partition, g.reason)
+	return c.refuseGap(partition, g)
+}
+
+// refuseGap returns a refused message, so that a gap is in the operator's list before
+// the offset behind it is committed.
+func (c *consumer) refuseGap(partition int32, g *gap) broker.Message {
+	c.noteGap(fmt.Sprintf("partition %d: %s", partition, g.reason))
 	return broker.Message{Position: c.position(partition, g.from), Refusal: errors.New(g.reason)}
 }

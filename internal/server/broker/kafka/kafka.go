@@ -7,14 +7,17 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/broker"
 	"github.com/surehook/surehook/internal/source"
 )
@@ -25,18 +28,18 @@ const (
 	// rebalanceTimeout is how long a node that cannot store its batch delays a rebalance.
 	rebalanceTimeout = 10 * time.Second
 	heartbeatEvery   = time.Second
-	metadataEvery    = 30 * time.Second // finds new partitions
+	metadataEvery    = 30 * time.Second
 	retryTimeout     = 5 * time.Second
 	lookupTimeout    = 15 * time.Second
 	closeTimeout     = 2 * time.Second
 )
 
+var errRecreated = errors.New("it was deleted and created again")
+
 // subscription is the state of a source that outlives its connections.
 type subscription struct {
-	cfg *source.Kafka
-	// fromEarliest is where a group without offsets starts. It becomes true after the first
-	// look at the topic, because a topic that appears later holds only new records.
-	fromEarliest bool
+	cfg   *source.Kafka
+	store surehook.Settings // holds the bookmark
 
 	mu        sync.Mutex
 	lastGap   string // describes the latest records that could not be read
@@ -51,22 +54,25 @@ type consumer struct {
 	member  *kgo.Client
 	client  *kgo.Client
 	admin   *kadm.Client
-	ready   chan struct{}      // closed when member is set, which its callbacks may precede
 	abandon context.CancelFunc // ends the requests of both clients
 
 	budget  *decompressionBudget
-	initial map[int32]kadm.Offset // starting offsets that must be committed after joining
 	pending pendingOffsets
 	records []*kgo.Record // of the last batch; nil for a gap
+
+	topic      topicInfo    // as the member knows it
+	bookmark   bookmark     // guarded by mu
+	partitions atomic.Int64 // as last inspected
+	recreated  atomic.Bool
 
 	deadLettersResume time.Time
 }
 
 // Opener returns the function that joins a consumer group.
-func Opener(cfg *source.Kafka) broker.Open {
-	s := &subscription{cfg: cfg, fromEarliest: cfg.FromEarliest}
+func Opener(cfg *source.Kafka, store surehook.Settings) broker.Open {
+	s := &subscription{cfg: cfg, store: store}
 	return func(ctx context.Context) (broker.Consumer, error) {
-		c := &consumer{subscription: s, ready: make(chan struct{})}
+		c := &consumer{subscription: s}
 		if err := c.connect(ctx); err != nil {
 			c.Close()
 			return nil, err
@@ -90,7 +96,7 @@ func (c *consumer) connect(ctx context.Context) error {
 		return err
 	}
 	c.admin = kadm.NewClient(c.client)
-	if err := c.saveStart(ctx); err != nil {
+	if err := c.restoreBookmark(ctx); err != nil {
 		return err
 	}
 	// The library offers its size-limited decompressor only as a client's option value.
@@ -100,7 +106,6 @@ func (c *consumer) connect(ctx context.Context) error {
 	}
 	c.budget = &decompressionBudget{decompressor: limited}
 	c.member, err = c.newClient(lifetime, c.memberOptions()...)
-	close(c.ready)
 	return err
 }
 
@@ -148,9 +153,10 @@ func (c *consumer) memberOptions() []kgo.Opt {
 		kgo.BlockRebalanceOnPoll(),
 		kgo.OnPartitionsRevoked(forget),
 		kgo.OnPartitionsLost(forget),
-		kgo.AdjustFetchOffsetsFn(c.saveStartAsMember),
-		// A partition that was added after the first start is read from its beginning,
-		// and an offset out of range is reported to Next.
+		kgo.AdjustFetchOffsetsFn(c.resumeUncommitted),
+		// An offset out of range is reported to Next. Without a start offset, the library
+		// would also start at the reset offset, and NoResetOffset is the partition's end.
+		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.KeepControlRecords(), // the lag reaches zero only if transaction markers are committed
@@ -161,25 +167,62 @@ func (c *consumer) memberOptions() []kgo.Opt {
 	}
 }
 
-// Inspect reports the lag of the whole group, up to the first open transaction.
+// Inspect reports the lag of the whole group.
 func (c *consumer) Inspect(ctx context.Context) (broker.Report, error) {
-	starts, err := c.list(ctx, c.admin.ListStartOffsets)
-	if err != nil {
-		return broker.Report{}, err
-	}
-	ends, err := c.list(ctx, c.admin.ListCommittedOffsets)
-	if err != nil {
+	// The order matters. The bookmark must not get an older topic's offsets, and an
+	// offset beyond the end must mean that the log was truncated.
+	if err := c.checkTopic(ctx); err != nil {
 		return broker.Report{}, err
 	}
 	committed, err := c.committed(ctx)
 	if err != nil {
 		return broker.Report{}, err
 	}
+	starts, err := c.list(ctx, c.admin.ListStartOffsets)
+	if err != nil {
+		return broker.Report{}, err
+	}
+	ends, err := c.list(ctx, c.admin.ListEndOffsets)
+	if err != nil {
+		return broker.Report{}, err
+	}
+	c.advanceBookmark(ctx, committed)
 	var lag int64
 	for partition, end := range ends {
-		lag += max(end.At-max(committed[partition].At, starts[partition].At), 0)
+		next, ok := committed[partition]
+		if !ok {
+			next = c.resume(partition, starts[partition]).resume
+		}
+		if next > end { // the partition is read again from its start
+			next = 0
+		}
+		lag += end - max(next, starts[partition])
 	}
 	return broker.Report{Lag: lag, Warning: c.warning(ctx)}, nil
+}
+
+func (c *consumer) topicError(err error) error {
+	return withReason(fmt.Errorf("reading Kafka topic %q: %w", c.cfg.Topic, err))
+}
+
+// withReason classifies an error from Kafka.
+func withReason(err error) error {
+	switch {
+	case errors.Is(err, kerr.SaslAuthenticationFailed), errors.Is(err, kerr.UnsupportedSaslMechanism):
+		return source.WithReason(source.ReasonCredentials, err)
+	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed):
+		return source.WithReason(source.ReasonPermission, err)
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		return source.WithReason(source.ReasonNotFound, err)
+	}
+	return err
+}
+
+// noteGap shows records that could not be read as the source's warning.
+func (s *subscription) noteGap(description string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lastGap = description
 }
 
 func (c *consumer) warning(ctx context.Context) string {

@@ -20,6 +20,24 @@ const noEpoch = -1
 type pendingOffsets struct {
 	mu      sync.Mutex
 	offsets map[int32]kgo.EpochOffset
+	starts  map[int32]gap // of partitions that were assigned without an offset, until the next poll
+}
+
+func (p *pendingOffsets) addStart(partition int32, start gap) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.starts == nil {
+		p.starts = map[int32]gap{}
+	}
+	p.starts[partition] = start
+}
+
+func (p *pendingOffsets) takeStarts() map[int32]gap {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	starts := p.starts
+	p.starts = nil
+	return starts
 }
 
 func (p *pendingOffsets) set(partition int32, next kgo.EpochOffset) {
@@ -36,6 +54,7 @@ func (p *pendingOffsets) forget(partitions []int32) {
 	defer p.mu.Unlock()
 	for _, partition := range partitions {
 		delete(p.offsets, partition)
+		delete(p.starts, partition)
 	}
 }
 
@@ -86,7 +105,7 @@ func (c *consumer) commit(ctx context.Context, offsets map[int32]kgo.EpochOffset
 			}
 		})
 	if failure != nil {
-		return fmt.Errorf("committing the offsets of group %q: %w", c.cfg.Group, failure)
+		return withReason(fmt.Errorf("committing the offsets of group %q: %w", c.cfg.Group, failure))
 	}
 	return nil
 }
@@ -103,23 +122,23 @@ func commitError(response *kmsg.OffsetCommitResponse) error {
 }
 
 // list returns one offset for each partition of the topic.
-func (c *consumer) list(ctx context.Context, request func(context.Context, ...string) (kadm.ListedOffsets, error)) (map[int32]kadm.Offset, error) {
+func (c *consumer) list(ctx context.Context, request func(context.Context, ...string) (kadm.ListedOffsets, error)) (map[int32]int64, error) {
 	listed, err := request(ctx, c.cfg.Topic)
 	if err == nil {
 		err = listed.Error()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("reading Kafka topic %q: %w", c.cfg.Topic, err)
+		return nil, c.topicError(err)
 	}
-	offsets := map[int32]kadm.Offset{}
+	offsets := map[int32]int64{}
 	for partition, o := range listed[c.cfg.Topic] {
-		offsets[partition] = kadm.Offset{Topic: c.cfg.Topic, Partition: partition, At: o.Offset, LeaderEpoch: noEpoch}
+		offsets[partition] = o.Offset
 	}
 	return offsets, nil
 }
 
 // committed returns the group's offsets, for the partitions that have one.
-func (c *consumer) committed(ctx context.Context) (map[int32]kadm.Offset, error) {
+func (c *consumer) committed(ctx context.Context) (map[int32]int64, error) {
 	fetched, err := c.admin.FetchOffsets(ctx, c.cfg.Group)
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		return nil, nil
@@ -128,76 +147,13 @@ func (c *consumer) committed(ctx context.Context) (map[int32]kadm.Offset, error)
 		err = fetched.Error()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("reading the offsets of group %q: %w", c.cfg.Group, err)
+		return nil, withReason(fmt.Errorf("reading the offsets of group %q: %w", c.cfg.Group, err))
 	}
-	offsets := fetched.Offsets()[c.cfg.Topic]
-	maps.DeleteFunc(offsets, func(_ int32, o kadm.Offset) bool { return o.At < 0 })
+	offsets := map[int32]int64{}
+	for partition, o := range fetched[c.cfg.Topic] {
+		if o.At >= 0 {
+			offsets[partition] = o.At
+		}
+	}
 	return offsets, nil
-}
-
-// saveStart commits the starting offsets of a group that has none. Otherwise a restart
-// before the first commit would start at a later end, and lose the records in between.
-func (c *consumer) saveStart(ctx context.Context) error {
-	request := c.admin.ListCommittedOffsets
-	if c.fromEarliest {
-		request = c.admin.ListStartOffsets
-	}
-	starts, err := c.list(ctx, request)
-	if errors.Is(err, kerr.UnknownTopicOrPartition) {
-		c.fromEarliest = true
-	}
-	if err != nil {
-		return err
-	}
-	committed, err := c.committed(ctx)
-	if err != nil {
-		return err
-	}
-	if len(committed) > 0 {
-		c.fromEarliest = true
-		return nil
-	}
-	responses, err := c.admin.CommitOffsets(ctx, c.cfg.Group, kadm.Offsets{c.cfg.Topic: starts})
-	if err == nil {
-		err = responses.Error()
-	}
-	if isRebalance(err) { // a group that has members accepts commits only from them
-		c.initial = starts
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("committing the first offsets of group %q: %w", c.cfg.Group, err)
-	}
-	c.fromEarliest = true
-	return nil
-}
-
-// saveStartAsMember finishes saveStart in a group that was active already, such as one
-// that also reads another topic. It runs before assigned partitions are read.
-func (c *consumer) saveStartAsMember(ctx context.Context, assigned map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
-	if c.initial == nil {
-		return assigned, nil
-	}
-	starts, err := c.committed(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if len(starts) == 0 {
-		starts = c.initial
-		offsets := map[int32]kgo.EpochOffset{}
-		for partition, o := range starts {
-			offsets[partition] = kgo.EpochOffset{Epoch: noEpoch, Offset: o.At}
-		}
-		<-c.ready
-		if err := c.commit(ctx, offsets); err != nil {
-			return nil, err
-		}
-	}
-	for partition := range assigned[c.cfg.Topic] {
-		if o, ok := starts[partition]; ok {
-			assigned[c.cfg.Topic][partition] = kgo.NewOffset().At(o.At)
-		}
-	}
-	c.initial = nil
-	return assigned, nil
 }
