@@ -61,7 +61,7 @@ func (x *expressionTest) enqueue(events ...surehook.Event) {
 func numberedEvents(n int) []surehook.Event {
 	events := make([]surehook.Event, n)
 	for i := range events {
-		events[i] = surehook.Event{ID: "e" + strconv.Itoa(i), Type: "order.paid", Data: []byte(`{"n":` + strconv.Itoa(i) + `}`)}
+		events[i] = surehook.Event{ID: "e" + strconv.Itoa(i), Type: "order.paid", Owner: "o", Data: []byte(`{"n":` + strconv.Itoa(i) + `}`)}
 	}
 	return events
 }

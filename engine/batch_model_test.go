@@ -39,7 +39,7 @@ func newBatchWorld(random *rand.Rand) *batchWorld {
 			w.owners[id] = "o" + strconv.Itoa(random.IntN(owners))
 		}
 		if !w.skipped[id] && random.IntN(50) == 0 {
-			w.poison[id] = []int{400, 422, 404}[random.IntN(3)]
+			w.poison[id] = []int{400, 422, 404, 500}[random.IntN(4)]
 		}
 		w.events = append(w.events, surehook.Event{ID: id, Type: "order.paid", Owner: w.owners[id], Data: fmt.Appendf(nil, `{"skip":%t}`, w.skipped[id])})
 	}
@@ -79,7 +79,7 @@ func runBatchWorld(t *testing.T, dsn string, seed uint64) {
 	w := newBatchWorld(random)
 	x := &expressionTest{T: t, store: enginetest.Open(t, dsn), receiver: receivertest.New(t, w.respond)}
 	x.engine = enginetest.Start(t, engine.Options{Store: x.store, AllowNetworks: enginetest.Loopback()})
-	settings := engine.Webhook{URL: x.receiver.URL, Ordered: seed%3 > 0, Filter: "!event.data.skip", Limits: quickRetries(1 + random.IntN(3)),
+	settings := engine.Webhook{URL: x.receiver.URL, Ordered: seed%3 > 0, Filter: "!event.data.skip", Limits: quickRetries(1 + random.IntN(5)),
 		Batch: batchOf(2+random.IntN(40), time.Duration(random.IntN(30))*time.Millisecond)}
 	var err error
 	x.endpoint, x.secret, err = x.engine.CreateWebhook(t.Context(), settings, engine.Actor{})

@@ -137,7 +137,7 @@ func TestOneBadEventDoesNotFailItsBatch(t *testing.T) {
 				}
 				want := 1 // a rejected request that is split is not an attempt
 				if c.status == 500 || c.status == 404 {
-					want = c.attempts
+					want = min(c.attempts, 2) // its batch is halved when it fails again
 				}
 				if _, attempts := x.attemptsOf("e4"); len(attempts) != want {
 					x.Errorf("a good event has %d attempts, want %d", len(attempts), want)
@@ -231,4 +231,91 @@ func TestDeliveryWaitingForItsBatchSaysSo(t *testing.T) {
 		x.publish("first", `{}`)
 		testkit.WaitFor(x, 30*time.Second, "the reason batch", func() bool { return x.engine.EndpointWaitingReason(x.endpoint) == "batch" })
 	})
+}
+
+func TestSuccessStatusCountsOnlyForASingleEvent(t *testing.T) {
+	for _, status := range []int{http.StatusSeeOther, http.StatusConflict, http.StatusGone} {
+		t.Run(strconv.Itoa(status), func(t *testing.T) {
+			settings := engine.Webhook{Batch: batchOf(5, time.Minute), SuccessStatuses: []int{status}, Ordered: status == http.StatusGone}
+			withBatches(t, settings, func(x *expressionTest) {
+				x.receiver.Use(rejecting(status, "e3"))
+				x.enqueue(numberedEvents(5)...)
+				x.drained()
+				for _, ev := range numberedEvents(5) {
+					_, attempts := x.attemptsOf(ev.ID)
+					if len(attempts) != 1 || attempts[0].Status != surehook.AttemptSucceeded {
+						x.Fatalf("the attempts of %s: %+v", ev.ID, attempts)
+					}
+					if (attempts[0].HTTPStatus == status) != (ev.ID == "e3") {
+						x.Errorf("%s succeeded with the status %d", ev.ID, attempts[0].HTTPStatus)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestExpensiveTransformKeepsBatchesFull(t *testing.T) {
+	settings := engine.Webhook{Batch: batchOf(4, time.Minute), Transform: `event.data.transformMap(k, v, k != "secret", v)`}
+	withBatches(t, settings, func(x *expressionTest) {
+		fields := map[string]int{}
+		for i := range 100 {
+			fields["field"+strconv.Itoa(i)] = i
+		}
+		data, err := json.Marshal(fields)
+		x.check(err)
+		events := numberedEvents(4)
+		for i := range events {
+			events[i].Data = data
+		}
+		x.enqueue(events...)
+		x.expectSizes(4)
+	})
+}
+
+func TestBatchThatFailsAgainIsHalved(t *testing.T) {
+	const events = 10
+	for _, c := range []struct {
+		status   int
+		bad      string
+		attempts int // of a good event, at most
+	}{{500, "e0", 2}, {404, "e9", 2}, {500, "e6", 3}, {503, "e4", 5}} {
+		t.Run(fmt.Sprint(c.status, " for ", c.bad), func(t *testing.T) {
+			withBatches(t, engine.Webhook{Batch: batchOf(events, 100*time.Millisecond), Limits: quickRetries(7)}, func(x *expressionTest) {
+				x.receiver.Use(rejecting(c.status, c.bad))
+				x.enqueue(numberedEvents(events)...)
+				x.drained()
+				if dead := x.deadEvents(); !slices.Equal(dead, []string{c.bad}) {
+					x.Fatalf("dead letters: %v", dead)
+				}
+				for _, ev := range numberedEvents(events) {
+					if _, attempts := x.attemptsOf(ev.ID); ev.ID != c.bad && len(attempts) > c.attempts {
+						x.Errorf("%s has %d attempts", ev.ID, len(attempts))
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestBatchIsNotHalvedWhileItsReceiverIsDown(t *testing.T) {
+	for _, ordered := range []bool{false, true} {
+		t.Run(fmt.Sprint("ordered=", ordered), func(t *testing.T) {
+			withBatches(t, engine.Webhook{Batch: batchOf(8, time.Minute), Limits: quickRetries(8), Ordered: ordered}, func(x *expressionTest) {
+				x.receiver.Use(func(int, receivertest.Request) receivertest.Answer {
+					if len(x.receiver.Requests()) <= 8 {
+						return receivertest.Answer{Status: http.StatusBadGateway}
+					}
+					return receivertest.Answer{Status: http.StatusOK}
+				})
+				x.enqueue(numberedEvents(8)...)
+				x.expectSizes(8, 8, 8, 8, 8, 8, 1, 1, 1)
+				for _, ev := range numberedEvents(8) {
+					if _, attempts := x.attemptsOf(ev.ID); len(attempts) != 6 {
+						x.Errorf("%s has %d attempts", ev.ID, len(attempts))
+					}
+				}
+			})
+		})
+	}
 }

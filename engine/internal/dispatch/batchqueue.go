@@ -19,6 +19,7 @@ type batching struct {
 	followers []item
 	readyAt   time.Time // when it stops waiting for a full batch; zero if it does not wait
 	splitTo   int       // the largest batch that it may join, after a larger one was rejected
+	trial     *trial    // if set, followers has the other rows of a failed batch instead
 }
 
 // rows yields the item and then its followers. It yields copies, because a pointer
@@ -139,7 +140,11 @@ func (l *lane) requestSize(b *backlog, it *item) int {
 func (l *lane) takeBatch(t *turn) *batchTurn {
 	b := t.backlog
 	batch := &batchTurn{turn: t, limit: t.route.batchLimit(&t.item)}
-	batch.addRun(t.item)
+	if t.trial == nil {
+		batch.addRun(t.item)
+	} else {
+		batch.runs = t.trial.runs
+	}
 	rows := 1 + len(t.followers)
 	size := t.dataSize()
 	for i := 0; i < len(b.items) && rows < batch.limit; {

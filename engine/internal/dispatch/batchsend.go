@@ -1,7 +1,6 @@
 package dispatch
 
 import (
-	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -86,7 +85,7 @@ func (l *lane) fill(b *batchTurn, r *run) {
 			return
 		}
 		b.examined++
-		planned, skip, err := l.plan(b.route, it, empty)
+		planned, skip, err := l.plan(b.route, it)
 		switch {
 		case err != nil && !empty: // the expressions are over their time budget
 			return
@@ -162,6 +161,9 @@ func (l *lane) sendBatch(b *batchTurn) {
 	}
 	// With the same jitter, rows that fail together are retried together.
 	v := verdict{retryAfter: retry.After(res.RetryAfter, d.now()), random: sync.OnceValue(d.opt.Random)}
+	if b.trial != nil {
+		v.random = b.trial.random
+	}
 	v.overloaded = b.route.overloadRetries && l.serving(b.turn, request, v.retryAfter)
 	outcomes := make([]surehook.Outcome, len(rows))
 	for i, it := range rows {
@@ -169,12 +171,15 @@ func (l *lane) sendBatch(b *batchTurn) {
 		outcomes[i].SameRequest = i > 0
 	}
 	l.finished(b.turn, b.route.feedback(outcomes[0].Attempt, v.retryAfter))
-	if size := b.route.splitSize(outcomes); size > 0 {
-		b.split(size)
+	if l.shrink(b, outcomes, v) {
 		return
 	}
 	for i, it := range rows {
 		l.settleRow(it, l.report(b.route, it, outcomes[i]))
+	}
+	if b.trial != nil && request.Code != surehook.OK {
+		l.failTrial(b)
+		return
 	}
 	if !decided(outcomes, surehook.Again) {
 		return
@@ -205,38 +210,7 @@ func (b *batchTurn) attempt(d *Dispatcher, request *surehook.Attempt, it *item, 
 	return a
 }
 
-// splitSize returns the size of the batches that replace a failed one, or 0 if its
-// outcomes stand. A request with several events never makes a dead letter, unless
-// the failure is about the endpoint.
-func (r *route) splitSize(outcomes []surehook.Outcome) int {
-	a := outcomes[0].Attempt
-	if len(outcomes) == 1 || a.Code == surehook.OK {
-		return 0
-	}
-	switch a.HTTPStatus {
-	case http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity:
-		return (len(outcomes) + 1) / 2
-	}
-	if a.Code == surehook.Status410 || r.broken != surehook.OK {
-		return 0
-	}
-	if decided(outcomes, surehook.Bury) {
-		return 1
-	}
-	return 0
-}
-
 // decided reports whether any outcome has a decision.
 func decided(outcomes []surehook.Outcome, decision surehook.Decision) bool {
 	return slices.ContainsFunc(outcomes, func(o surehook.Outcome) bool { return o.Decision == decision })
-}
-
-// split makes the rows of the body unsent again, for batches of at most this size.
-func (b *batchTurn) split(size int) {
-	for i, r := range b.runs {
-		for k := range r.sent {
-			r.sent[k].splitTo = size
-		}
-		b.runs[i] = run{rest: slices.Concat(r.sent, r.rest)}
-	}
 }

@@ -22,7 +22,7 @@ var noWait = func() context.Context {
 // applyExpressions runs the endpoint's filter and transform, and reports whether an
 // attempt follows. Otherwise the delivery was skipped or returned to the store.
 func (l *lane) applyExpressions(t *turn) bool {
-	planned, skip, err := l.plan(t.route, &t.item, true)
+	planned, skip, err := l.plan(t.route, &t.item)
 	if err == nil && !skip {
 		t.route = planned
 		return true
@@ -37,14 +37,14 @@ func (l *lane) applyExpressions(t *turn) bool {
 }
 
 // plan returns the route of a row's attempt, or that the filter skips the row. It fails
-// if the expressions are over their time budget; with wait, only after throttleWait.
-func (l *lane) plan(r *route, it *item, wait bool) (planned *route, skip bool, err error) {
+// if the expressions are still over their time budget after throttleWait.
+func (l *lane) plan(r *route, it *item) (planned *route, skip bool, err error) {
 	if r.Filter == "" && r.Transform == "" || it.parcel.gone() {
 		return r, false, nil
 	}
-	plan, err := l.prepare(r, it.parcel.event, it.Attempt < it.FirstAttempt, wait)
+	plan, err := l.prepare(r, it.parcel.event, it.Attempt < it.FirstAttempt)
 	if plan.Skip && it.Manual { // a resend overrides the filter's verdict
-		plan, err = l.prepare(r, it.parcel.event, false, wait)
+		plan, err = l.prepare(r, it.parcel.event, false)
 	}
 	if err != nil {
 		return nil, false, err
@@ -55,9 +55,9 @@ func (l *lane) plan(r *route, it *item, wait bool) (planned *route, skip bool, e
 	return r.with(plan), false, nil
 }
 
-func (l *lane) prepare(r *route, ev *surehook.Event, filter, wait bool) (expr.Plan, error) {
+func (l *lane) prepare(r *route, ev *surehook.Event, filter bool) (expr.Plan, error) {
 	plan, err := l.d.opt.Expressions.Prepare(noWait, r.Endpoint, ev, filter)
-	if err == nil || !wait {
+	if err == nil {
 		return plan, err
 	}
 	ctx, cancel := context.WithTimeout(l.d.open, throttleWait)

@@ -50,6 +50,7 @@ type lane struct {
 	account account
 	rate    *rate.Limiter // nil without a rate limit
 	holdState
+	failedTrials failedTrials
 
 	claimQueued [claimKinds]bool
 
