@@ -85,7 +85,7 @@ type AWSRole struct {
 	ARN         string
 	ExternalID  string // may be empty
 	SessionName string
-	Region      string
+	Region      string // of the destination; the server's account may not have enabled it
 	// Transport applies the engine's SSRF guard and proxy. Requests to STS must use it.
 	Transport http.RoundTripper
 }

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 	"sync"
 	"time"
 
@@ -29,6 +30,7 @@ const (
 	sessionDuration = time.Hour       // the most that STS allows when one role assumes another
 	expiryWindow    = 2 * time.Minute // so that credentials do not expire during an attempt
 	defaultRegion   = "us-east-1"
+	globalRegion    = "aws-global" // its credentials may be invalid in opt-in regions
 )
 
 var errInvalidResponse = errors.New("STS sent no valid response")
@@ -92,17 +94,18 @@ func (p *Provider) Principal(ctx context.Context) (string, error) {
 	return arn.ARN{Partition: own.Partition, Service: "iam", AccountID: own.AccountID, Resource: "root"}.String(), nil
 }
 
-// AssumeRole makes one request to STS, through role.Transport.
+// AssumeRole makes one request to STS in the server's region, through role.Transport.
 func (p *Provider) AssumeRole(ctx context.Context, role surehook.AWSRole) (surehook.AWSCredentials, error) {
 	cfg, own, err := p.identity(ctx)
 	if err != nil {
 		return surehook.AWSCredentials{}, err
 	}
 	client := sts.NewFromConfig(cfg, func(o *sts.Options) {
-		o.Region = role.Region
+		o.Region = stsRegion(cfg.Region, role)
 		o.Credentials = credentials.StaticCredentialsProvider{Value: own}
 		o.HTTPClient = &http.Client{Transport: role.Transport}
 		o.Retryer = aws.NopRetryer{}
+		o.RetryMaxAttempts = 1 // AWS_MAX_ATTEMPTS would override the retryer's limit
 	})
 	provider := stscreds.NewAssumeRoleProvider(client, role.ARN, func(o *stscreds.AssumeRoleOptions) {
 		o.RoleSessionName = role.SessionName
@@ -119,6 +122,19 @@ func (p *Provider) AssumeRole(ctx context.Context, role surehook.AWSRole) (sureh
 		return surehook.AWSCredentials{}, errInvalidResponse
 	}
 	return convert(assumed), nil
+}
+
+// stsRegion returns the server's own region. STS in an opt-in region refuses an account that
+// has not enabled it, while credentials from any regional endpoint are valid in every region.
+func stsRegion(own string, role surehook.AWSRole) string {
+	switch own {
+	case "", globalRegion, defaultRegion:
+		if strings.HasPrefix(role.ARN, "arn:aws:") {
+			return defaultRegion
+		}
+		return role.Region // the default region is not in the role's partition
+	}
+	return own
 }
 
 // describe removes STS's own message, which names the server's identity.

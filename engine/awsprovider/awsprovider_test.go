@@ -39,10 +39,7 @@ func newRole(transport http.RoundTripper) surehook.AWSRole {
 
 func TestAssumeRoleIsNotCached(t *testing.T) {
 	want := surehook.AWSCredentials{AccessKeyID: "id", SecretAccessKey: "secret", SessionToken: "token", Expires: time.Now().Add(time.Hour).Truncate(time.Second).UTC()}
-	p := newProvider(t, func(w http.ResponseWriter, r *http.Request) {
-		if signature := r.Header.Get("Authorization"); !strings.Contains(signature, "/eu-west-1/sts/") {
-			t.Errorf("not signed for the role's region: %s", signature)
-		}
+	p := newProvider(t, func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `<AssumeRoleResponse><AssumeRoleResult><Credentials><AccessKeyId>id</AccessKeyId><SecretAccessKey>secret</SecretAccessKey>
 			<SessionToken>token</SessionToken><Expiration>%s</Expiration></Credentials></AssumeRoleResult></AssumeRoleResponse>`, want.Expires.Format(time.RFC3339))
 	})
@@ -122,6 +119,32 @@ func TestNoIdentity(t *testing.T) {
 	for _, p := range []*awsprovider.Provider{awsprovider.New(), awsprovider.FromConfig(aws.Config{})} {
 		if _, err := p.Credentials(t.Context()); !errors.Is(err, surehook.ErrNoAWSIdentity) {
 			t.Errorf("got %v", err)
+		}
+	}
+}
+
+func TestRolesAreAssumedInTheServersRegion(t *testing.T) {
+	for _, c := range []struct{ own, partition, destination, want string }{
+		{"eu-west-1", "aws", "eu-central-2", "eu-west-1"},
+		{"", "aws", "eu-central-2", "us-east-1"},
+		{"aws-global", "aws", "ap-east-1", "us-east-1"},
+		{"cn-north-1", "aws-cn", "cn-northwest-1", "cn-north-1"},
+		{"", "aws-us-gov", "us-gov-west-1", "us-gov-west-1"},
+	} {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if signature := r.Header.Get("Authorization"); !strings.Contains(signature, "/"+c.want+"/sts/") {
+				t.Errorf("%+v: %s", c, signature)
+			}
+			w.WriteHeader(http.StatusForbidden)
+			fmt.Fprint(w, "<ErrorResponse><Error><Code>AccessDenied</Code></Error></ErrorResponse>")
+		}))
+		t.Cleanup(s.Close)
+		p := awsprovider.FromConfig(aws.Config{Region: c.own, BaseEndpoint: &s.URL, Credentials: credentials.NewStaticCredentialsProvider("test", "test", "")})
+		role := newRole(http.DefaultTransport)
+		role.ARN = "arn:" + c.partition + ":iam::123456789012:role/orders"
+		role.Region = c.destination
+		if _, err := p.AssumeRole(t.Context(), role); !errors.Is(err, surehook.ErrRoleDenied) {
+			t.Errorf("%+v: %v", c, err)
 		}
 	}
 }
