@@ -45,6 +45,10 @@ func newScriptedService(t testing.TB, respond func(n int, call awsCall) (int, st
 		n := len(s.calls)
 		s.mu.Unlock()
 		status, text := respond(n, call)
+		if r.Method == http.MethodPut && text == sqsSuccess { // S3 accepts with an ETag instead
+			w.Header().Set("ETag", `"1"`)
+			text = ""
+		}
 		w.WriteHeader(status)
 		_, _ = io.WriteString(w, text)
 	}))

@@ -26,7 +26,7 @@ func (d *Dispatcher) sendToDestination(ctx context.Context, r *route, ev *sureho
 		var missing bool
 		missing, warning = destination.BusCheck(&check)
 		if missing {
-			destination.ReadResponse(to, &check)
+			destination.ReadResponse(to, message, &check)
 			return check
 		}
 	}
@@ -34,7 +34,7 @@ func (d *Dispatcher) sendToDestination(ctx context.Context, r *route, ev *sureho
 	if res.Code == surehook.CredentialsFailed {
 		a.RequestRecord = nil
 	}
-	destination.ReadResponse(to, &res)
+	destination.ReadResponse(to, message, &res)
 	if res.Code == surehook.OK {
 		res.Err = warning
 	}

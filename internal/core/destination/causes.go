@@ -1,6 +1,7 @@
 package destination
 
 import (
+	"cmp"
 	"net/http"
 	"regexp"
 
@@ -26,9 +27,13 @@ const (
 	noQueue
 	noBucket
 	noBus
+	otherMessage
 )
 
-const busNotFound = "ResourceNotFoundException"
+const (
+	busNotFound      = "ResourceNotFoundException"
+	checksumMismatch = "ChecksumMismatch" // not a code of AWS
+)
 
 var causes = map[string]cause{
 	"Throttling":               throttled,
@@ -82,6 +87,8 @@ var causes = map[string]cause{
 	"QueueDoesNotExist": noQueue,
 	"NoSuchBucket":      noBucket,
 	busNotFound:         noBus,
+
+	checksumMismatch: otherMessage,
 }
 
 // messageCauses finds the causes that have no error code of their own. A queue's size
@@ -96,13 +103,13 @@ var messageCauses = []struct {
 	{regexp.MustCompile(`^Signature (expired|not yet current)`), clockSkew},
 }
 
-func causeOf(e *serviceError, status int) cause {
+func (s *service) causeOf(e *serviceError, status int) cause {
 	for _, known := range messageCauses {
 		if known.message.MatchString(e.message) {
 			return known.cause
 		}
 	}
-	if known, found := causes[e.code]; found {
+	if known := cmp.Or(s.causes[e.code], causes[e.code]); known != otherCause {
 		return known
 	}
 	switch {
@@ -133,5 +140,6 @@ func advice(why cause, s *service, d *surehook.Destination) string {
 		noQueue:            "the queue does not exist, or these credentials may not use it; check the URL",
 		noBucket:           "the bucket does not exist; check that the URL's host or the first part of its path names it",
 		noBus:              "the event bus does not exist in " + d.Region + "; check event_bus",
+		otherMessage:       "the response confirms a different body; check the URL, and any proxy in between",
 	}[why]
 }

@@ -12,14 +12,17 @@ import (
 	"github.com/surehook/surehook/internal/core/bodyformat"
 )
 
-const awsRegionPattern = `[a-z]{2,4}(?:-[a-z]+){1,3}-[0-9]{1,2}`
+const (
+	awsRegionPattern = `[a-z]{2,4}(?:-[a-z]+){1,3}-[0-9]{1,2}`
+	awsDomainPattern = `(?:amazonaws\.(?:com|com\.cn|eu)|api\.aws|api\.amazonwebservices\.(?:com\.cn|eu))`
+)
 
 var (
 	awsRegion = regexp.MustCompile(`^` + awsRegionPattern + `$`)
 	// anyRegion also allows the names of S3-compatible services, such as auto or fr-par.
 	anyRegion = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,62}$`)
 	// regionalHost has the region as its group.
-	regionalHost = regexp.MustCompile(`(?:^|\.)(?:s3-)?(` + awsRegionPattern + `)\.(?:(?:vpce\.|queue\.)?amazonaws\.com(?:\.cn)?|api\.aws)$`)
+	regionalHost = regexp.MustCompile(`(?:^|\.)(?:s3-(?:fips-|website-)?)?(` + awsRegionPattern + `)\.(?:vpce\.|queue\.)?` + awsDomainPattern + `$`)
 
 	roleARN  = regexp.MustCompile(`^arn:aws[a-z-]{0,20}:iam::([0-9]{12}):role/[\w+=,.@/-]{1,576}$`)
 	eventBus = regexp.MustCompile(`^(?:arn:aws[a-z-]{0,20}:events:(` + awsRegionPattern + `):[0-9]{12}:event-bus/)?[\w.-]{1,256}$`)
@@ -45,14 +48,17 @@ func Normalize(d *surehook.Destination, endpointURL string) error {
 
 func wrongURL(form string) error { return surehook.Invalid("url", "must be "+form) }
 
-// CheckScheme explains the URL of a destination to someone who gave an ARN or an s3:// address.
-// d may be nil.
+// CheckScheme explains the URL of a destination to someone who gave an ARN, an s3:// address,
+// or a host of S3 that cannot be used. d may be nil.
 func CheckScheme(d *surehook.Destination, endpointURL string) error {
 	if d == nil || !Known(d.Type) {
 		return nil
 	}
 	if !strings.Contains(strings.ToLower(endpointURL), "http") {
 		return wrongURL(services[d.Type].urlForm)
+	}
+	if u, err := parseURL(endpointURL); err == nil {
+		return checkS3Host(u)
 	}
 	return nil
 }

@@ -25,6 +25,17 @@ func TestTheRegionAndTheResourceFollowFromTheURL(t *testing.T) {
 		{surehook.Destination{Type: "s3"}, "https://s3-us-west-2.amazonaws.com/logs", "us-west-2", "arn:aws:s3:::logs/*"},
 		{surehook.Destination{Type: "s3", Region: "eu-west-1"}, "https://us-west-2.s3.amazonaws.com", "eu-west-1", "arn:aws:s3:::us-west-2/*"},
 		{surehook.Destination{Type: "s3", Region: "auto"}, "https://storage.example.com/logs/in", "auto", "arn:aws:s3:::logs/in/*"},
+		{surehook.Destination{Type: "sqs"}, "https://sqs.eusc-de-east-1.amazonaws.eu/1/q", "eusc-de-east-1", "arn:aws-eusc:sqs:eusc-de-east-1:1:q"},
+		{surehook.Destination{Type: "sqs"}, "https://vpce-1a-2b.sqs.eu-west-1.vpce.amazonaws.com/1/q", "eu-west-1", "arn:aws:sqs:eu-west-1:1:q"},
+		{surehook.Destination{Type: "s3"}, "https://logs.s3.eusc-de-east-1.amazonaws.eu/in", "eusc-de-east-1", "arn:aws-eusc:s3:::logs/in/*"},
+		{surehook.Destination{Type: "s3"}, "https://s3.eu-west-1.amazonaws.com/logs.example.com", "eu-west-1", "arn:aws:s3:::logs.example.com/*"},
+		{surehook.Destination{Type: "s3"}, "https://logs.bucket.vpce-1a-2b.s3.eu-west-1.vpce.amazonaws.com/in", "eu-west-1", "arn:aws:s3:::logs/in/*"},
+		{surehook.Destination{Type: "s3"}, "https://bucket.vpce-1a-2b.s3.eu-west-1.vpce.amazonaws.com/logs/in", "eu-west-1", "arn:aws:s3:::logs/in/*"},
+		{surehook.Destination{Type: "s3"}, "https://a-b-123456789012.s3-accesspoint.eu-west-1.amazonaws.com/in", "eu-west-1", "arn:aws:s3:eu-west-1:123456789012:accesspoint/a-b/object/in/*"},
+		{surehook.Destination{Type: "s3"}, "https://a-123456789012.accesspoint.vpce-1a.s3.eu-west-1.vpce.amazonaws.com", "eu-west-1", "arn:aws:s3:eu-west-1:123456789012:accesspoint/a/object/*"},
+		{surehook.Destination{Type: "s3"}, "https://a-x1y2-s3alias.s3.eu-west-1.amazonaws.com/in", "eu-west-1", "arn:aws:s3:eu-west-1:ACCOUNT:accesspoint/ACCESS_POINT/object/in/*"},
+		{surehook.Destination{Type: "s3"}, "https://logs-123456789012.s3.eu-west-1.amazonaws.com", "eu-west-1", "arn:aws:s3:::logs-123456789012/*"},
+		{surehook.Destination{Type: "s3"}, "https://s3-website.s3.eu-west-1.amazonaws.com", "eu-west-1", "arn:aws:s3:::s3-website/*"},
 		{surehook.Destination{Type: "eventbridge", EventBus: "b", RoleARN: role}, busURL, "us-east-1", "arn:aws:events:us-east-1:123456789012:event-bus/b"},
 	} {
 		if err := destination.Normalize(&c.to, c.url); err != nil {
@@ -58,6 +69,10 @@ func TestInvalidSettingsNameTheirField(t *testing.T) {
 		{*s3, bucketURL + "/" + strings.Repeat(":", 171), "url"},
 		{*bus, busURL + "orders", "url"},
 		{*s3, "s3://bucket/prefix", "url"},
+		{*s3, "https://bucket.vpce-1a.s3.us-east-1.vpce.amazonaws.com", "url"},
+		{*s3, "https://a--use1-az4--x-s3.s3express-use1-az4.us-east-1.amazonaws.com", "url"},
+		{*s3, "https://a.mrap.accesspoint.s3-global.amazonaws.com", "url"},
+		{*s3, "http://a.s3-website-us-east-1.amazonaws.com", "url"},
 		{*s3, queueURL, "url"},
 		{*bus, bucketURL, "url"},
 		{surehook.Destination{Type: "eventbridge", EventBus: "arn:aws:events:eu-west-1:123456789012:event-bus/a"}, busURL, "destination.event_bus"},
@@ -124,6 +139,17 @@ func TestABusIsIdentifiedByItsRegionAndAccount(t *testing.T) {
 		c.change(&next)
 		if destination.SameResource(&stored, &next) != c.same {
 			t.Errorf("%s: want %t", name, c.same)
+		}
+	}
+}
+
+func TestABucketWithDotsMustBeInThePath(t *testing.T) {
+	const address = "https://logs.example.com.s3.us-east-1.amazonaws.com/in"
+	to := *s3
+	_, unsent := destination.NewRequest(&to, address, &destination.Message{Event: &surehook.Event{ID: "e"}})
+	for _, err := range []error{destination.Normalize(&to, address), destination.CheckScheme(&to, address), unsent} {
+		if err == nil || !strings.Contains(err.Error(), "https://s3.us-east-1.amazonaws.com/logs.example.com/") {
+			t.Errorf("got %v", err)
 		}
 	}
 }

@@ -23,8 +23,9 @@ type service struct {
 	urlForm     string // completes "the URL must be …"
 	checkURL    func(*url.URL) error
 	request     func(*surehook.Destination, *url.URL, *Message) (*Request, error)
-	// failure returns the error in a 2xx response, or nil if the message was accepted.
-	failure  func(body []byte) *serviceError
+	// failure returns the error in a 2xx response, or nil if it confirms that the message was stored.
+	failure  func(*Message, *egress.Result) *serviceError
+	causes   map[string]cause                             // of the error codes that mean something else at other services
 	carried  func(*Message) []egress.Field                // see Carried
 	resource func(*surehook.Destination, *url.URL) string // the ARN in an IAM policy
 }
@@ -60,6 +61,7 @@ var services = map[surehook.DestinationType]*service{
 		checkURL:    checkServiceURL,
 		request:     putEvents,
 		failure:     putEventsFailure,
+		causes:      map[string]cause{"InvalidArgument": invalidMessage},
 		carried:     entryResources,
 		resource:    busARN,
 	},

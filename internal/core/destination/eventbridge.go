@@ -9,6 +9,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/tidwall/gjson"
+
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
 )
@@ -81,7 +83,7 @@ func isJSONObject(body []byte) bool {
 	return utf8.Valid(body) && json.Valid(body)
 }
 
-func putEventsFailure(body []byte) *serviceError {
+func putEventsFailure(_ *Message, res *egress.Result) *serviceError {
 	var output struct {
 		FailedEntryCount int
 		Entries          []struct {
@@ -90,7 +92,7 @@ func putEventsFailure(body []byte) *serviceError {
 			ErrorMessage string
 		}
 	}
-	if err := json.Unmarshal(body, &output); err != nil {
+	if err := json.Unmarshal(res.Body, &output); err != nil {
 		return &serviceError{}
 	}
 	if len(output.Entries) != 1 {
@@ -119,14 +121,17 @@ func BusRequest(d *surehook.Destination, endpointURL string) (*Request, error) {
 // BusCheck interprets the result of a BusRequest. It reports that the bus is missing,
 // or returns a warning if that is unknown.
 func BusCheck(res *egress.Result) (missing bool, warning string) {
+	const unchecked = "could not check that the event bus exists, and EventBridge discards events for a missing bus: "
 	if res.Code == surehook.OK {
+		if gjson.GetBytes(res.Body, "Arn").Str == "" && gjson.GetBytes(res.Body, "Name").Str == "" {
+			return false, unchecked + "the response to DescribeEventBus names no bus"
+		}
 		return false, ""
 	}
 	code := responseError(res).code
 	if code == busNotFound {
 		return true, ""
 	}
-	const unchecked = "could not check that the event bus exists, and EventBridge discards events for a missing bus: "
 	if causes[code] == accessDenied {
 		return false, unchecked + "allow events:DescribeEventBus on the bus"
 	}

@@ -57,9 +57,12 @@ func firstGroup(pattern *regexp.Regexp, text []byte) string {
 	return string(match[1])
 }
 
-func errorTypeHeader(res *egress.Result) string {
+func errorTypeHeader(res *egress.Result) string { return responseHeader(res, "x-amzn-errortype") }
+
+// responseHeader takes a name in lower case.
+func responseHeader(res *egress.Result, name string) string {
 	for line := range strings.Lines(res.Header) {
-		if value, found := strings.CutPrefix(line, "x-amzn-errortype:"); found {
+		if value, found := strings.CutPrefix(line, name+":"); found {
 			return strings.TrimSpace(value)
 		}
 	}
@@ -68,12 +71,12 @@ func errorTypeHeader(res *egress.Result) string {
 
 // ReadResponse applies the service's verdict to the result of a request. A failure gets a
 // message with the service's error code and advice, and throttling gets the status 429.
-func ReadResponse(d *surehook.Destination, res *egress.Result) {
+func ReadResponse(d *surehook.Destination, m *Message, res *egress.Result) {
 	s := services[d.Type]
 	var failure *serviceError
 	switch {
 	case res.Code == surehook.OK:
-		failure = s.failure(res.Body)
+		failure = s.failure(m, res)
 		if failure == nil {
 			return
 		}
@@ -83,7 +86,7 @@ func ReadResponse(d *surehook.Destination, res *egress.Result) {
 	default:
 		failure = responseError(res)
 	}
-	why := causeOf(failure, res.Status)
+	why := s.causeOf(failure, res.Status)
 	res.Err = strings.TrimSpace(fmt.Sprintf("%s%d %s", s.responsePrefix(), res.Status, failure.code))
 	if text := advice(why, s, d); text != "" {
 		res.Err += ": " + text

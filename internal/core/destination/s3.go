@@ -6,9 +6,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
-	"net/netip"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -36,19 +34,10 @@ const (
 	bucketURLForm = "the bucket's URL, such as https://BUCKET.s3.us-east-1.amazonaws.com/PREFIX or https://HOST/BUCKET/PREFIX"
 )
 
-// bucketHost matches S3's host names. Its group is the bucket, which is empty in path style.
-var bucketHost = regexp.MustCompile(`^(?:(.+)\.)?s3(?:[.-][a-z0-9.-]+)?\.amazonaws\.com(?:\.cn)?$`)
-
-// pathStyle reports whether the host is known not to name the bucket.
-func pathStyle(u *url.URL) bool {
-	if _, err := netip.ParseAddr(u.Hostname()); err == nil {
-		return true
-	}
-	match := bucketHost.FindStringSubmatch(u.Hostname())
-	return match != nil && match[1] == ""
-}
-
 func checkBucketURL(u *url.URL) error {
+	if err := checkS3Host(u); err != nil {
+		return err
+	}
 	path := segments(u)
 	if len(path) == 0 && pathStyle(u) {
 		return wrongURL(bucketURLForm)
@@ -70,16 +59,24 @@ func escapePath(segments []string) string {
 }
 
 func putObject(_ *surehook.Destination, u *url.URL, m *Message) (*Request, error) {
+	if err := checkS3Host(u); err != nil { // an earlier release may have stored the URL
+		return nil, err
+	}
 	checksum := md5.Sum(m.Body) //nolint:gosec // see the import
 	header := append(objectHeaders(m), egress.Field{Name: "Content-MD5", Value: base64.StdEncoding.EncodeToString(checksum[:])})
 	path := append(segments(u), objectKey(m)...)
 	return &Request{Method: http.MethodPut, URL: origin(u) + escapePath(path), Header: header, Body: m.Body}, nil
 }
 
-// putObjectFailure refuses a web page or an error document. S3's response has no body.
-func putObjectFailure(body []byte) *serviceError {
-	if bytes.HasPrefix(bytes.TrimLeft(body, " \t\r\n\ufeff"), []byte("<")) {
-		return responseError(&egress.Result{Body: body})
+// putObjectFailure requires S3's receipt: a strong ETag and no body. The ETag alone is not
+// enough, because web frameworks add one to any response. It is not always a checksum.
+func putObjectFailure(_ *Message, res *egress.Result) *serviceError {
+	if len(bytes.TrimSpace(res.Body)) > 0 {
+		return responseError(res)
+	}
+	tag := responseHeader(res, "etag")
+	if strings.Trim(tag, `"`) == "" || strings.HasPrefix(tag, "W/") {
+		return &serviceError{}
 	}
 	return nil
 }
@@ -178,17 +175,4 @@ func checkMetadataSize(headers map[string]string) error {
 		return surehook.Invalid("headers", fmt.Sprintf("the x-amz-meta-* headers must have at most %d bytes together", maxCustomMetadata))
 	}
 	return nil
-}
-
-// objectsARN takes the bucket from the host if it is one of S3's, and otherwise from the path.
-func objectsARN(d *surehook.Destination, u *url.URL) string {
-	path := segments(u)
-	if match := bucketHost.FindStringSubmatch(u.Hostname()); match != nil && !pathStyle(u) {
-		path = slices.Insert(path, 0, match[1])
-	}
-	if len(path) == 0 {
-		path = []string{"BUCKET"}
-	}
-	literal := strings.NewReplacer("*", "${*}", "?", "${?}", "$", "${$}")
-	return "arn:" + partition(d.Region) + ":s3:::" + literal.Replace(strings.Join(path, "/")) + "/*"
 }

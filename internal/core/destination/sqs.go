@@ -1,14 +1,16 @@
 package destination
 
 import (
+	"crypto/md5" //nolint:gosec // SQS's integrity check
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"net/url"
 	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
@@ -117,15 +119,19 @@ func digest(parts ...string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-func sendMessageFailure(body []byte) *serviceError {
-	var output struct {
-		MessageID string `json:"MessageId"`
-	}
-	if err := json.Unmarshal(body, &output); err != nil {
+// sendMessageFailure requires a message ID, and the right checksum if the response has one.
+// Names must match exactly, because another API could respond with a messageId.
+func sendMessageFailure(m *Message, res *egress.Result) *serviceError {
+	if !gjson.ValidBytes(res.Body) {
 		return &serviceError{}
 	}
-	if output.MessageID == "" {
+	if gjson.GetBytes(res.Body, "MessageId").Str == "" {
 		return &serviceError{}
+	}
+	stored := gjson.GetBytes(res.Body, "MD5OfMessageBody").Str
+	sent := md5.Sum(m.Body) //nolint:gosec // see the import
+	if stored != "" && !strings.EqualFold(stored, hex.EncodeToString(sent[:])) {
+		return &serviceError{code: checksumMismatch}
 	}
 	return nil
 }

@@ -65,6 +65,10 @@ func (a *fakeAWS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, "<Error><Code>AccessDenied</Code></Error>")
 		return
 	}
+	if r.Method == http.MethodPut {
+		w.Header().Set("ETag", `"1"`)
+		return
+	}
 	fmt.Fprint(w, `{"MessageId":"1","Entries":[{"EventId":"1"}]}`)
 }
 
