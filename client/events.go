@@ -53,6 +53,10 @@ type Receipt struct {
 	ID         string `json:"id"`
 	Duplicate  bool   `json:"duplicate"`
 	Deliveries int    `json:"deliveries"`
+
+	// For a duplicate, these describe the stored event, as in Event.
+	DeliverAt string `json:"deliver_at,omitempty"`
+	Status    string `json:"status,omitempty"`
 }
 
 // BatchResult is a receipt, or why the event was refused.
@@ -71,13 +75,25 @@ type BatchError struct {
 // newID makes an id, so that a repeat after a lost answer is recognised.
 func newID() string { return "evt_" + ulid.MustNew(ulid.Now(), rand.Reader).String() }
 
+// checkPublishable refuses a canceled event that was read from a server. Publishing drops
+// the read-only fields, so the copy would be delivered.
+func (e Event) checkPublishable() error {
+	if e.Status == "canceled" || e.CanceledAt != "" {
+		return errors.New("the event was canceled; remove status and canceled_at to publish it anyway")
+	}
+	return nil
+}
+
 // encode writes an event with its data untouched: encoding/json would compact
 // and escape it.
 func (e Event) encode() ([]byte, error) {
+	if err := e.checkPublishable(); err != nil {
+		return nil, err
+	}
 	data := e.Data
 	e.Data, e.CreatedAt, e.Sequence, e.Erased, e.Deliveries = nil, "", 0, false, nil
 	e.Status = ""
-	e.CanceledAt = ""
+	e.OtherTenants = nil
 	if e.ID == "" {
 		e.ID = newID()
 	}

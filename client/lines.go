@@ -189,7 +189,7 @@ func ParseEvent(raw []byte) (Event, error) {
 		return e, errors.New("data is required")
 	}
 	e.Data = bytes.Clone(e.Data)
-	return e, nil
+	return e, e.checkPublishable()
 }
 
 var eventFields = []string{"id", "type", "tenant_id", "identity_id", "owner", "subjects", "occurred_at", "deliver_at", "created_at", "data"}

@@ -16,7 +16,7 @@ import (
 // a receiver, whoever wrote the file knows it: a new URL needs no test,
 // and its name isn't looked up before the first attempt. What waits for the endpoint goes on by the new settings. Declaring the same again
 // changes nothing. A legacy concurrency cap stays unless w sets a cap; Patch.Concurrency
-// removes it.
+// removes it. A destination that moves is held until a test passes, as with UpdateWebhook.
 func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*surehook.Endpoint, error) {
 	want := e.endpoint(id, w)
 	was, err := e.store.Endpoint(ctx, id)
@@ -38,18 +38,18 @@ func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*
 	if err != nil {
 		return nil, err
 	}
+	if err := e.setCredentials(want, w.Credentials); err != nil {
+		return nil, err
+	}
+	if err := e.checkDeclaredDestination(ctx, was, want); err != nil {
+		return nil, err
+	}
 	if was == nil {
-		if err := e.setCredentials(want, w.Credentials); err != nil {
-			return nil, err
-		}
 		was, _, err = e.create(ctx, want, w.Secret, by)
 		return was, err
 	}
 	raw, _, err := e.secret(want, w.Secret)
 	if err != nil {
-		return nil, err
-	}
-	if err := e.setCredentials(want, w.Credentials); err != nil {
 		return nil, err
 	}
 	want.Limits = keepLegacyCap(was.Limits, w.Limits)

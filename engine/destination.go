@@ -205,6 +205,40 @@ func movesWithoutTest(was, is *surehook.Endpoint) bool {
 	return isSvix(is) && !hasDestination
 }
 
+// staysHeld reports whether deliveries must wait for a test after an edit that does not
+// expressly enable the endpoint, and whose new URL would otherwise apply at once.
+func staysHeld(was, is *surehook.Endpoint) bool {
+	if sameReceiver(was, is) {
+		return was.Untested()
+	}
+	return is.Credentials.Destination != nil
+}
+
+// checkDeclaredDestination applies the checks of an update to a declaration, and keeps or
+// starts the destination's hold. was is nil for a new endpoint.
+func (e *Engine) checkDeclaredDestination(ctx context.Context, was, want *surehook.Endpoint) error {
+	d := want.Credentials.Destination
+	if d == nil {
+		return nil
+	}
+	if was == nil {
+		return e.checkAWSAccess(ctx, want, d)
+	}
+	if want.Enabled && staysHeld(was, want) {
+		want.Enabled = false
+		want.DisabledReason = surehook.ReasonURLChanged
+	}
+	if !sameReceiver(was, want) {
+		if err := e.checkDestinationType(want, d); err != nil {
+			return err
+		}
+	}
+	if stored := was.Credentials.Destination; stored != nil && *stored == *d {
+		return nil // a restart must not depend on STS
+	}
+	return e.checkAWSAccess(ctx, want, d)
+}
+
 // sameReceiver reports whether two versions of an endpoint deliver to the same place.
 func sameReceiver(a, b *surehook.Endpoint) bool {
 	return a.URL == b.URL && destination.SameResource(a.Credentials.Destination, b.Credentials.Destination)

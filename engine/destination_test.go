@@ -338,3 +338,35 @@ func TestAFailedPrincipalLookupIsRepeatedLater(t *testing.T) {
 	b.leap(2 * time.Minute)
 	b.until("the principal", func() bool { return b.AWSPrincipal(t.Context()) != "" })
 }
+
+func TestDeclareChecksAndHoldsADestination(t *testing.T) {
+	roles := &scriptedRoles{trust: func(string) error { return nil }}
+	b := start(t, func(o *engine.Options) { o.AWS = roles })
+	service := newScriptedService(t, acceptMessages)
+	declare := func(w engine.Webhook) (*surehook.Endpoint, error) {
+		return b.Declare(t.Context(), "declared", w, engine.Actor{})
+	}
+	if _, err := declare(service.webhook(withRole())); invalidPath(err) != "destination.role_arn" {
+		t.Errorf("an unprotected role: %v", err)
+	}
+	w := service.webhook(withKeys(surehook.DestinationSQS))
+	for i, step := range []struct {
+		suffix string
+		held   bool
+	}{{"", false}, {"", false}, {"2", true}, {"", true}} {
+		w.URL += step.suffix
+		if ep, err := declare(w); err != nil || ep.Untested() != step.held {
+			t.Fatalf("declaration %d: %+v, %v", i, ep, err)
+		}
+	}
+	b.testDestination(b.endpoint("declared"))
+	b.opt.TenantDestinations = []surehook.DestinationType{surehook.DestinationS3}
+	b.restart()
+	if ep, err := declare(w); err != nil || !ep.Enabled {
+		t.Errorf("after a test: %+v, %v", ep, err)
+	}
+	w.URL += "3"
+	if _, err := declare(w); invalidPath(err) != "destination.type" {
+		t.Errorf("a new queue of a type that is not allowed: %v", err)
+	}
+}

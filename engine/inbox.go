@@ -149,13 +149,18 @@ func (e *Engine) inboxLoop() {
 			return
 		case <-tick.C:
 		}
+		lease := e.store.Lease()
+		leads := len(lease.Nodes) == 0 || lease.Nodes[0] == lease.Epoch
+		if leads {
+			e.sweepDisabledInboxes()
+		}
 		for _, key := range e.inboxes.take() {
 			if err := e.trim(key, e.opt.inboxBound(), surehook.InboxFull); err != nil {
 				e.inboxes.came(key)
 				break // the store is away: all is looked at again
 			}
 		}
-		if lease := e.store.Lease(); e.now().Sub(all) >= trimAll && (len(lease.Nodes) == 0 || lease.Nodes[0] == lease.Epoch) {
+		if leads && e.now().Sub(all) >= trimAll {
 			all = e.now()
 			e.trimAll()
 		}

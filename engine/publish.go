@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
@@ -13,6 +14,10 @@ type Receipt struct {
 	Duplicate  bool // the id was there already, with the same content
 	Deliveries int  // endpoints that will get it; unknown (0) for a duplicate, and for one that waits in the outbox behind others of its owner
 	Err        error
+
+	// A duplicate keeps the schedule of the stored event, which these describe.
+	DeliverAt time.Time
+	Status    surehook.ScheduleStatus
 }
 
 // Publish stores one event and delivers it. Type and Data are required; an empty
@@ -90,6 +95,7 @@ func (e *Engine) Enqueue(ctx context.Context, events ...surehook.Event) ([]Recei
 				r.Deliveries += job.all
 			}
 		}
+		e.describeDuplicates(ctx, stored, receipts, where[done:])
 		done += len(stored)
 	}
 	return receipts, nil

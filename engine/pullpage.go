@@ -25,6 +25,10 @@ func (e *Engine) fillPage(ctx context.Context, page *PullPage, inbox int64, next
 		if ep == nil {
 			continue // deleted just now, with its deliveries
 		}
+		if missedArrival(ep, it.Event) {
+			removed = append(removed, e.removal(ep, it, disabledPlan))
+			continue
+		}
 		if ep.Filter == "" && ep.Transform == "" || it.Event.Type == surehook.TypeTest {
 			page.Items = append(page.Items, e.pulled(ep, it, next.text(inbox)))
 			continue

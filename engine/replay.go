@@ -30,7 +30,8 @@ type ReplayRequest struct {
 	IDs          []string
 	Since, Until time.Time
 	Status       string // "", missed, dead, failed, succeeded
-	// AcceptedSince leaves events that were accepted earlier out of a time range.
+	// AcceptedSince leaves events that were accepted earlier out of a time range. With the status
+	// "missed", a scheduled event whose delivery failed counts as accepted at its DeliverAt.
 	AcceptedSince time.Time
 	// Permit is asked about the type of each event that would be queued; its error
 	// ends the request, and nothing is queued. nil: all are permitted.
@@ -120,38 +121,36 @@ func (e *Engine) selectWindow(ctx context.Context, ep *surehook.Endpoint, req Re
 		return nil, err
 	}
 	var keys []int64
+	err = e.scheduledLetters(ctx, ep, req, first, func(found []int64) error {
+		keys = append(keys, found...)
+		if bound.Err() != nil {
+			return errReplayWide
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
 	for after, seen := first, 0; ; {
 		page, err := e.store.Replayable(bound, ep.Key, f, after, step)
-		if err != nil && bound.Err() != nil && ctx.Err() == nil {
+		var found []int64
+		if err == nil {
+			found, err = e.replayKeys(bound, ep, req, page)
+		}
+		if timedOut(ctx, bound, err) {
 			return nil, errReplayWide
 		}
 		if err != nil {
 			return nil, err
 		}
-		for _, ev := range page {
-			after = ev.Key
-			if !ofPartner(req.Partner, ev) {
-				continue
-			}
-			switch wanted, err := e.wants(bound, ep, ev); {
-			case err != nil && bound.Err() != nil && ctx.Err() == nil:
-				return nil, errReplayWide
-			case err != nil:
-				return nil, err
-			case !wanted:
-				continue
-			}
-			if err := req.permit(ev.Type); err != nil {
-				return nil, err
-			}
-			keys = append(keys, ev.Key)
-		}
+		keys = append(keys, found...)
 		if len(keys) > MaxReplayEvents {
 			return nil, surehook.Invalid("since", fmt.Sprintf("more than %d events match; narrow the time range, or start a background replay", MaxReplayEvents))
 		}
 		if len(page) < step {
 			return keys, nil
 		}
+		after = page[step-1].Key
 		if seen += len(page); seen >= maxReplayScan {
 			return nil, errReplayWide
 		}
@@ -259,6 +258,9 @@ func (e *Engine) StartReplay(ctx context.Context, id string, req ReplayRequest, 
 		return nil, err
 	}
 	defer leave()
+	if err := e.queueScheduledLetters(ctx, ep, req, r); err != nil {
+		return nil, err
+	}
 	if err := e.store.CreateReplay(ctx, r, e.audit(by, "webhook.replay", id, ep.Tenant, `{"job":"`+r.ID+`"}`)); err != nil {
 		return nil, err
 	}
@@ -344,19 +346,14 @@ func (e *Engine) stepReplay(r *surehook.Replay) (more bool, err error) {
 		return false, err
 	}
 	next := *r // a step that isn't written must be made again from where it began
-	var keys []int64
-	for _, ev := range page {
-		next.Cursor = ev.Key
-		next.Scanned++
-		if !ofPartner(r.Partner, ev) {
-			continue
-		}
-		if wanted, err := e.wants(e.ctx, ep, ev); err != nil {
-			return false, err
-		} else if wanted {
-			keys = append(keys, ev.Key)
-		}
+	keys, err := e.replayKeys(e.ctx, ep, ReplayRequest{Partner: r.Partner}, page)
+	if err != nil {
+		return false, err
 	}
+	if len(page) > 0 {
+		next.Cursor = page[len(page)-1].Key
+	}
+	next.Scanned += int64(len(page))
 	next.Queued += int64(len(keys))
 	next.UpdatedAt = e.now()
 	if err := e.store.AdvanceReplay(e.ctx, &next, keys); err != nil {

@@ -31,7 +31,7 @@ type Skipped struct {
 
 	// Failed counts the other events, whose deliveries became dead letters in the outage.
 	Failed int
-	// AcceptedSince is set if an event occurred long before it was accepted. It keeps
+	// AcceptedSince is set if an event was scheduled, or occurred long before it was accepted. It keeps
 	// events from before the outage out of the replay. It is also set with More, and
 	// then replaces Since, because uncounted events may have occurred at any time.
 	AcceptedSince time.Time
@@ -63,7 +63,7 @@ func (e *Engine) Skipped(ctx context.Context, id string) (Skipped, error) {
 		return Skipped{}, fmt.Errorf("counting undelivered events: %w", err)
 	}
 	c.result.Since = earliest(c.occurred, c.accepted)
-	if c.result.More || c.accepted.Sub(c.occurred) > time.Minute {
+	if c.result.More || c.scheduled || c.accepted.Sub(c.occurred) > time.Minute {
 		c.result.AcceptedSince = c.accepted
 	}
 	return c.result, nil
@@ -78,6 +78,7 @@ type outageCount struct {
 	result             Skipped
 	failed             map[int64]bool // keys of the events with a dead letter from the outage
 	failedCounted      bool
+	scheduled          bool      // a counted event was accepted ahead of its time
 	occurred, accepted time.Time // the earliest of the events so far
 }
 
@@ -166,7 +167,8 @@ func (c *outageCount) add(ctx context.Context, ev *surehook.Event) error {
 		c.result.Events++
 	}
 	c.occurred = earliest(c.occurred, ev.OccurredAt)
-	c.accepted = earliest(c.accepted, ev.CreatedAt)
+	c.accepted = earliest(c.accepted, ev.Start())
+	c.scheduled = c.scheduled || !ev.DeliverAt.IsZero()
 	return nil
 }
 

@@ -185,6 +185,10 @@ type Patch struct {
 	Ordered     *bool
 	Enabled     *bool
 
+	// KeepHold is for a caller that sends Enabled with every edit. Enabled then ends neither the
+	// hold of an unchanged receiver nor that of a destination.
+	KeepHold bool
+
 	// Concurrency sets the cap alone, after Limits is applied. Zero removes the cap,
 	// including a legacy one, which Limits without a Concurrency leaves in place.
 	Concurrency *int
@@ -270,7 +274,7 @@ func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor
 		if err := e.moveReceiver(ep, &p); err != nil {
 			return err
 		}
-		if err := p.enable(ep); err != nil {
+		if err := p.enable(&was, ep); err != nil {
 			return err
 		}
 		ep.UpdatedAt = e.now()
@@ -309,7 +313,7 @@ func set[T any](to *T, from *T) {
 	}
 }
 
-func (p *Patch) enable(ep *surehook.Endpoint) error {
+func (p *Patch) enable(was, ep *surehook.Endpoint) error {
 	switch {
 	case p.Enabled == nil:
 	case !*p.Enabled:
@@ -320,6 +324,7 @@ func (p *Patch) enable(ep *surehook.Endpoint) error {
 		return surehook.Invalid("enabled", "the endpoint's session has ended; create a new endpoint")
 	case ep.Untested() && !fanout.Queues(ep): // the pylota profile requires the test
 		return surehook.Invalid("enabled", "the URL has changed; a successful test (POST …/test) enables the endpoint")
+	case p.KeepHold && ep.Untested() && staysHeld(was, ep):
 	default:
 		ep.Enabled, ep.DisabledReason, ep.Health.ConsecutiveFailures, ep.Health.FirstFailureAt = true, "", 0, time.Time{}
 	}
@@ -327,10 +332,11 @@ func (p *Patch) enable(ep *surehook.Endpoint) error {
 }
 
 func (e *Engine) change(ctx context.Context, id string, f func(*surehook.Endpoint) error, a *surehook.AuditEntry) (*surehook.Endpoint, error) {
+	var was surehook.Endpoint
 	e.changes.RLock()
 	ep, err := e.store.UpdateEndpoint(ctx, id, func(ep *surehook.Endpoint) error {
 		a.Tenant = ep.Tenant
-		was := *ep
+		was = *ep
 		err := f(ep)
 		if ep.Filter != was.Filter {
 			ep.FilterChangedAt = e.now()
@@ -344,6 +350,7 @@ func (e *Engine) change(ctx context.Context, id string, f func(*surehook.Endpoin
 	if err != nil {
 		return nil, err
 	}
+	e.buryMissedArrivals(context.WithoutCancel(ctx), &was, ep.UpdatedAt)
 	e.refreshed()
 	if ep.FilterChangedAt.Equal(ep.UpdatedAt) {
 		<-time.After(time.Millisecond) // so that the caller's next event is stored as newer than the filter

@@ -92,7 +92,7 @@ func (c *cmd) publish(ctx context.Context, api *client.Client, ev client.Event, 
 		return c.out.value(r)
 	}
 	if r.Duplicate {
-		c.out.line("%s was already published", r.ID)
+		c.out.line("%s was already published%s", r.ID, storedSchedule(r))
 		return nil
 	}
 	c.out.line("%s accepted, %s", r.ID, plural(r.Deliveries, "delivery", "deliveries"))

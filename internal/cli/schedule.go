@@ -52,3 +52,11 @@ func scheduleSummary(e client.Event) string {
 	}
 	return e.Status
 }
+
+// storedSchedule completes the sentence about a duplicate.
+func storedSchedule(r client.Receipt) string {
+	if summary := scheduleSummary(client.Event{Status: r.Status, DeliverAt: r.DeliverAt}); summary != "" {
+		return ", and is " + summary
+	}
+	return ""
+}

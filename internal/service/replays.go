@@ -17,7 +17,7 @@ type ReplayInput struct {
 	Status     string     `json:"status,omitempty" enum:"missed,dead,failed,succeeded" doc:"Only events with this result at the endpoint: missed (neither succeeded nor pending, including events never sent), dead (failed permanently and never succeeded), failed (the latest attempt failed) or succeeded."`
 	Background bool       `json:"background,omitempty" doc:"Whether to run as a background job that survives restarts. Otherwise one request replays at most 1,000 events and searches at most 20,000."`
 
-	AcceptedSince *time.Time `json:"accepted_since,omitempty" doc:"Leave out events that were accepted before this time, whenever they occurred. It makes since optional."`
+	AcceptedSince *time.Time `json:"accepted_since,omitempty" doc:"Leave out events that were accepted before this time, whenever they occurred. With the status missed, a scheduled event whose delivery failed counts as accepted at its deliver_at. It makes since optional."`
 }
 
 // Queued tells what a replay did.

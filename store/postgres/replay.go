@@ -185,8 +185,9 @@ func (s *Store) requeue(ctx context.Context, tx pgx.Tx, endpoint int64, found ma
 	if err := s.requeueFresh(ctx, tx, endpoint, fresh, found, now); err != nil {
 		return nil, err
 	}
-	if manual && len(fresh) > 0 {
-		if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.pending SET `+row.SingleAttempt+` WHERE endpoint_key = $1 AND event_key = ANY($2)`), endpoint, fresh); err != nil {
+	due := slices.DeleteFunc(slices.Clone(fresh), func(e int64) bool { return found[e].deliverAt > now }) // see row.SingleAttempt
+	if manual && len(due) > 0 {
+		if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.pending SET `+row.SingleAttempt+` WHERE endpoint_key = $1 AND event_key = ANY($2)`), endpoint, due); err != nil {
 			return nil, err
 		}
 	}

@@ -97,7 +97,8 @@ func (s *Store) requeue(c *conn, event, endpoint int64, due time.Time, manual bo
 	}
 	_, err = c.exec(`INSERT INTO pending (event_key, endpoint_key, id, attempt, first_attempt, due, order_key, sequence, replayed) VALUES (?,?,?,?,?,?,nullif(?,0),?,1)`,
 		event, endpoint, s.keys.take(1), attempt, attempt+1, due, order, sequence)
-	if err == nil && manual {
+	single := manual && !due.After(s.now()) // see row.SingleAttempt
+	if err == nil && single {
 		_, err = c.exec(`UPDATE pending SET `+row.SingleAttempt+` WHERE event_key = ? AND endpoint_key = ?`, event, endpoint)
 	}
 	return err == nil, err

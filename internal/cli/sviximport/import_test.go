@@ -151,3 +151,13 @@ func TestBadInputChangesNothing(t *testing.T) {
 	}
 	equal(t, to.get("/api/v1/app", "data.#"), "0")
 }
+
+func TestAScheduledMessageKeepsItsTime(t *testing.T) {
+	t.Parallel()
+	from, to := startSvix(t), startSurehook(t)
+	id := from.message(`{}`, day, map[string]int{from.endpoint(receivertest.New(t, nil).URL, secret, nil): 1})
+	at := time.Now().Add(day).Truncate(time.Second)
+	from.items[from.app+"/msg/"+id]["deliverAt"] = at
+	to.importFrom(from.server, 0, "--undelivered")
+	equal(t, to.call("GET", from.app+"/msg/"+id, "").Get("deliverAt").Time().Unix(), at.Unix())
+}

@@ -15,7 +15,7 @@ const windowStep = 89 * 24 * time.Hour
 
 type message struct {
 	ID, EventID, EventType string
-	Timestamp              time.Time
+	Timestamp, DeliverAt   time.Time
 	Channels, Tags         []string
 	Payload                json.RawMessage
 }
@@ -128,7 +128,7 @@ func (im *importer) copyMessage(ctx context.Context, item Item, endpoints []stri
 		return false, err
 	}
 	body := fields{"eventType": m.EventType, "eventId": m.EventID, "channels": m.Channels, "tags": m.Tags, "payload": m.Payload,
-		"surehookImport": origin{ID: item.ID, CreatedAt: m.Timestamp, Endpoints: targets}}.withoutEmpty()
+		"deliverAt": m.DeliverAt, "surehookImport": origin{ID: item.ID, CreatedAt: m.Timestamp, Endpoints: targets}}.withoutEmpty()
 	if m.Payload[0] != '{' {
 		body["payload"], body["transformationsParams"] = fields{}, fields{"rawPayload": string(m.Payload)}
 	}

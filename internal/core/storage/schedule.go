@@ -16,6 +16,14 @@ type Schedule interface {
 	Cancel(ctx context.Context, event int64, a *surehook.AuditEntry) (time.Time, error)
 	// NextArrival returns when an inbox gets its next scheduled event, or zero if it has none.
 	NextArrival(ctx context.Context, inbox int64) (time.Time, error)
+	// Times returns those of the events that were scheduled, by key, with only DeliverAt and CanceledAt set.
+	Times(ctx context.Context, events []int64) (map[int64]surehook.Event, error)
+	// DueWhileDisabled returns the manually disabled pull endpoints with deliveries that have
+	// become due since the endpoint's last change, and have no number in its inbox yet.
+	DueWhileDisabled(ctx context.Context) ([]int64, error)
+	// Arrivals returns up to limit numbered deliveries of a pull endpoint whose events were
+	// scheduled for a time in (after, until].
+	Arrivals(ctx context.Context, endpoint int64, after, until time.Time, limit int) ([]surehook.Delivery, error)
 }
 
 // RequireSchedule returns Schedule, or an error for a custom store.

@@ -33,6 +33,9 @@ type Receipt struct {
 	ID         string `json:"id" doc:"The event's ID."`
 	Duplicate  bool   `json:"duplicate" doc:"Whether an event with the same ID and content already existed."`
 	Deliveries int    `json:"deliveries" doc:"The number of endpoints visible to the API key that will receive the event. It is 0 for a duplicate, or while earlier events of the same owner are in the outbox."`
+
+	DeliverAt *service.Timestamp `json:"deliver_at,omitempty" doc:"For a duplicate of a scheduled event, the stored delivery time, which a repeat does not change."`
+	Status    string             `json:"status,omitempty" enum:"scheduled,canceled" doc:"For a duplicate, present while the stored event waits for deliver_at, or if it was canceled."`
 }
 
 // BatchResult is a receipt, or why the event was refused.
@@ -41,6 +44,9 @@ type BatchResult struct {
 	Duplicate  bool        `json:"duplicate,omitempty" doc:"Whether the event already existed."`
 	Deliveries int         `json:"deliveries,omitempty" doc:"The number of endpoints that will receive the event."`
 	Error      *BatchError `json:"error,omitempty" doc:"Why the event was rejected. If present, it is the only field."`
+
+	DeliverAt *service.Timestamp `json:"deliver_at,omitempty" doc:"For a duplicate of a scheduled event, the stored delivery time, which a repeat does not change."`
+	Status    string             `json:"status,omitempty" enum:"scheduled,canceled" doc:"For a duplicate, present while the stored event waits for deliver_at, or if it was canceled."`
 }
 
 // BatchOutput is what became of a batch.

@@ -149,7 +149,7 @@ func (s *server) refusal(i int, err error, c *service.Principal) []byte {
 	return b
 }
 
-// receipt appends {id, duplicate, deliveries}.
+// receipt appends a Receipt.
 func receipt(b []byte, r *engine.Receipt) []byte {
 	b = append(b, `{"id":"`...)
 	b = append(b, r.ID...) // letters, digits and _:- need no escape
@@ -157,6 +157,12 @@ func receipt(b []byte, r *engine.Receipt) []byte {
 	b = strconv.AppendBool(b, r.Duplicate)
 	b = append(b, `,"deliveries":`...)
 	b = strconv.AppendInt(b, int64(r.Deliveries), 10)
+	if !r.DeliverAt.IsZero() {
+		b = r.DeliverAt.UTC().AppendFormat(append(b, `,"deliver_at":`...), `"2006-01-02T15:04:05.000Z"`)
+	}
+	if r.Status != "" {
+		b = strconv.AppendQuote(append(b, `,"status":`...), string(r.Status))
+	}
 	return append(b, '}')
 }
 

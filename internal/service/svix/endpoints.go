@@ -214,6 +214,7 @@ func (s *Service) UpdateAppEndpoint(ctx context.Context, c *service.Principal, i
 	if enabled != ep.Enabled || p.URL != nil && ep.Profile != profile.Svix.Name {
 		p.Enabled = &enabled
 	}
+	p.KeepHold = !in.resumes()
 	if in.resumes() {
 		p.Paused = new(false)
 	}

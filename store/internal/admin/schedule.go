@@ -69,6 +69,39 @@ func (s schedule) NextArrival(ctx context.Context, inbox int64) (next time.Time,
 	return next, err
 }
 
+func (s schedule) Times(ctx context.Context, events []int64) (map[int64]surehook.Event, error) {
+	found := map[int64]surehook.Event{}
+	err := s.db.ReadOnce(ctx, func(tx Tx) error {
+		var key int64
+		var e surehook.Event
+		return tx.Query(`SELECT key, deliver_at, canceled_at FROM surehook.events WHERE key = ANY($1::bigint[]) AND deliver_at <> 0`,
+			[]any{events}, []any{&key, &e.DeliverAt, &e.CanceledAt}, func() { found[key] = e })
+	})
+	return found, err
+}
+
+func (s schedule) DueWhileDisabled(ctx context.Context) (endpoints []int64, err error) {
+	err = s.db.ReadOnce(ctx, func(tx Tx) error {
+		endpoints = nil
+		var key int64
+		return tx.Query(`SELECT e.key FROM surehook.endpoints e WHERE e.inbox <> 0 AND e.deleted = false AND e.disabled_reason = $1
+			AND (SELECT p.due FROM surehook.pending p WHERE p.endpoint_key = e.key AND p.owner IS NULL AND p.due > e.updated_at ORDER BY p.due LIMIT 1)
+				<= (SELECT surehook.clock())`, []any{surehook.ReasonManual}, []any{&key}, func() { endpoints = append(endpoints, key) })
+	})
+	return endpoints, err
+}
+
+func (s schedule) Arrivals(ctx context.Context, endpoint int64, after, until time.Time, limit int) (rows []surehook.Delivery, err error) {
+	err = s.db.ReadOnce(ctx, func(tx Tx) error {
+		rows = nil
+		d := surehook.Delivery{EndpointKey: endpoint}
+		return tx.Query(`SELECT p.event_key, p.id, p.attempt, p.first_attempt FROM surehook.pending p WHERE p.endpoint_key = $1 AND p.inbox IS NOT NULL
+			AND (SELECT e.deliver_at > $2 AND e.deliver_at <= $3 FROM surehook.events e WHERE e.key = p.event_key) LIMIT $4`,
+			[]any{endpoint, after, until, limit}, []any{&d.EventKey, &d.ID, &d.Attempt, &d.FirstAttempt}, func() { rows = append(rows, d) })
+	})
+	return rows, err
+}
+
 // inSchedule selects events e by their schedule status. An empty status selects all.
 func (q *Query) inSchedule(status surehook.ScheduleStatus) {
 	switch status {

@@ -11,4 +11,5 @@ func Requeued(manual bool) string {
 }
 
 // SingleAttempt holds the assignments for a new delivery that makes one manual attempt.
+// It is not for an event whose time has not come, which keeps its whole retry schedule.
 const SingleAttempt = `manual_attempt = attempt + 1, last_attempt = attempt + 1`
