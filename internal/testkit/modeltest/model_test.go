@@ -37,6 +37,7 @@ func TestRandomOperations(t *testing.T) {
 					w.step()
 				}
 				w.awaitSchedule()
+				w.checkImport()
 				w.checkReads()
 				w.checkTables()
 				w.recoverAll()
@@ -50,6 +51,7 @@ func TestRandomOperations(t *testing.T) {
 type tenant struct {
 	id, uid, partner string
 	deleted          bool
+	inbox            *inbox
 }
 
 type endpoint struct {
@@ -68,6 +70,8 @@ type event struct {
 	number                 int
 	tenant                 *tenant
 	test, erased           bool
+	toAll                  bool // it was published for all of its tenant's endpoints
+	native                 bool // it was published through POST /v1/events
 
 	deliverAt time.Time // zero unless it was scheduled
 	canceled  bool

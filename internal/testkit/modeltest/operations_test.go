@@ -24,10 +24,10 @@ func (w *world) step() {
 		w.register(t)
 	case ep == nil:
 		w.addEndpoint(t)
-	case n < 20:
+	case n < 15:
 		w.publish(t)
-	case n < 33:
-		oneOf(w, w.schedule, w.schedule, w.cancel)(t)
+	case n < 36:
+		oneOf(w, w.schedule, w.schedule, w.schedule, w.cancel, w.copyEvent, w.copyEvent, w.repeatEvent, w.disableInbox)(t)
 	case n < 45:
 		w.addPrincipal(t)
 	case n < 47:
@@ -37,7 +37,8 @@ func (w *world) step() {
 	case n < 78:
 		w.changeReceiver(ep)
 	default:
-		oneOf(w, w.togglePause, w.disable, w.enable, w.enableTooEarly, w.changeURL, w.sendTest, w.sendExample, w.replay, w.replay, w.discard)(ep)
+		oneOf(w, w.togglePause, w.disable, w.enable, w.enableTooEarly, w.changeURL, w.editThroughSvix,
+			w.sendTest, w.sendExample, w.replay, w.replay, w.discard)(ep)
 	}
 	w.settle()
 }
@@ -54,6 +55,7 @@ func (w *world) register(t *tenant) {
 	t.id = w.admin.call("POST", "/api/v1/app", `{"name":"A","uid":%q%s}`, t.uid, imported).Get("id").Str
 	t.partner = ""
 	t.deleted = false
+	w.addInbox(t)
 }
 
 func (w *world) move(t *tenant) {
@@ -63,6 +65,8 @@ func (w *world) move(t *tenant) {
 }
 
 func (w *world) deleteTenant(t *tenant) {
+	w.awaitSchedule()
+	w.checkInbox(t)
 	w.note("delete %s", t.uid)
 	w.admin.call("DELETE", "/api/v1/app/"+w.name(t), "")
 	t.deleted = true
@@ -113,13 +117,10 @@ func (w *world) publishAt(t *tenant, deliverAt time.Time) *event {
 	if oneOf(w, true, false) {
 		ev.id = w.admin.call("POST", "/api/v1/app/"+w.name(t)+"/msg", `{"eventType":%q,"payload":%s,"deliverAt":%s}`, ev.eventType, data, at).Get("id").Str
 	} else {
+		ev.native = true
 		ev.id = w.admin.call("POST", "/v1/events", `{"type":%q,"data":%s,"tenant_id":%q,"deliver_at":%s}`, ev.eventType, data, w.name(t), at).Get("id").Str
 	}
-	for _, ep := range w.endpoints {
-		if ep.tenant == t {
-			ep.due[ev] = true
-		}
-	}
+	w.expectEverywhere(ev)
 	return ev
 }
 
@@ -207,6 +208,9 @@ func (w *world) changeURL(ep *endpoint) {
 	}
 	w.note("change the URL of endpoint %d", ep.number)
 	w.admin.call("PATCH", ep.path(), `{"url":"%s/%d/%d"}`, w.receiver.url, ep.number, len(w.history))
+	if oneOf(w, true, false) {
+		w.editThroughSvix(ep)
+	}
 }
 
 // replay has an API key replay the tenant's events in some way. It must not send any that it cannot see.
@@ -227,6 +231,8 @@ func (w *world) replay(ep *endpoint) {
 		[2]string{"/v1/dead-letters/replay", `{"ids":["` + letter + `"]}`},
 		[2]string{"/v1/dead-letters/bulk-replay", `{"webhook_id":"` + ep.id + `"}`},
 		[2]string{"/api/v1/app/" + ep.tenant.id + "/msg/" + ev.id + "/endpoint/" + ep.id + "/resend", ""},
+		[2]string{"/api/v1/app/" + ep.tenant.id + "/endpoint/" + ep.id + "/recover", `{` + since + `}`},
+		[2]string{"/api/v1/app/" + ep.tenant.id + "/endpoint/" + ep.id + "/bulk-replay", `{` + since + `}`},
 		[2]string{"/api/v1/app/" + ep.tenant.id + "/endpoint/" + ep.id + "/replay-missing", `{` + since + `}`})
 	w.awaitSchedule() // so that every later arrival is the replay's
 	w.note("%s replays to endpoint %d: %v", p.name, ep.number, request)

@@ -55,6 +55,11 @@ func (w *world) requireArrived(ep *endpoint, events []*event, after string) {
 }
 
 func (w *world) checkArrivals() {
+	for _, t := range w.tenants {
+		if !t.deleted {
+			w.checkInbox(t)
+		}
+	}
 	for _, a := range w.receiver.arrivals() {
 		w.checkSchedule(a)
 		if w.events[a.event].tenant != w.endpoints[a.endpoint].tenant {

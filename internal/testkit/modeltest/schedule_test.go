@@ -5,18 +5,28 @@ import (
 	"time"
 )
 
-// distant is a delay that outlasts the test.
-const distant = 24 * time.Hour
+const (
+	soon    = 200 * time.Millisecond // a delay of a few operations
+	distant = 24 * time.Hour         // a delay that outlasts the test
+)
+
+func (ev *event) isDistant() bool { return time.Until(ev.deliverAt) > distant/2 }
 
 // schedule publishes an event that is due within the next few operations, or not during the test.
 func (w *world) schedule(t *tenant) {
-	delay := oneOf(w, 30*time.Millisecond, 200*time.Millisecond, distant)
+	delay := oneOf(w, 30*time.Millisecond, soon, distant)
 	ev := w.publishAt(t, time.Now().Add(delay).Truncate(time.Millisecond))
-	if delay == distant {
-		w.expectNowhere(ev)
-	}
 	if oneOf(w, true, false, false) {
 		w.cancelEvent(ev)
+	}
+}
+
+func (w *world) expectEverywhere(ev *event) {
+	ev.toAll = true
+	for _, ep := range w.endpoints {
+		if ep.tenant == ev.tenant && !ev.isDistant() {
+			ep.due[ev] = true
+		}
 	}
 }
 
@@ -48,12 +58,17 @@ func (w *world) cancelEvent(ev *event) {
 
 // awaitSchedule waits for the events that are due during the test.
 func (w *world) awaitSchedule() {
+	w.awaitDeliveryTimes()
+	w.settle()
+}
+
+func (w *world) awaitDeliveryTimes() {
+	const rounding = 2 * time.Millisecond
 	for _, ev := range w.events {
-		if wait := time.Until(ev.deliverAt.Add(time.Millisecond)); wait < distant/2 {
-			<-time.After(wait)
+		if !ev.isDistant() {
+			<-time.After(time.Until(ev.deliverAt.Add(rounding)))
 		}
 	}
-	w.settle()
 }
 
 // checkSchedule allows a millisecond, because PostgreSQL's clock is rounded.

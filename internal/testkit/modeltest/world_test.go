@@ -89,6 +89,11 @@ func (w *world) settle() {
 		if w.admin.call("GET", "/v1/replays", "").Get(`items.#(state=="running")`).Exists() {
 			return false
 		}
+		for _, t := range w.tenants {
+			if !t.deleted {
+				w.readInbox(t)
+			}
+		}
 		pending := w.admin.call("GET", "/v1/system", "").Get("pending")
 		return pending.Get("owned").Int()+pending.Get("due").Int() == 0
 	})
@@ -98,18 +103,19 @@ func (w *world) settle() {
 type caller struct {
 	w      *world
 	client *http.Client
+	url    string // of the server
 	token  string
 }
 
 func (w *world) bearer(token string) *caller {
-	return &caller{w: w, client: http.DefaultClient, token: token}
+	return &caller{w: w, client: http.DefaultClient, url: w.url, token: token}
 }
 
 // signIn returns a browser that has submitted a form with one field.
 func (w *world) signIn(path, field, value string) *caller {
 	jar, err := cookiejar.New(nil)
 	w.check(err)
-	c := &caller{w: w, client: &http.Client{Jar: jar}}
+	c := &caller{w: w, client: &http.Client{Jar: jar}, url: w.url}
 	c.submit(path, url.Values{field: {value}})
 	return c
 }
@@ -117,7 +123,7 @@ func (w *world) signIn(path, field, value string) *caller {
 // send makes a request. headers alternate between names and values.
 func (c *caller) send(method, path, body string, headers ...string) (int, string) {
 	c.w.t.Helper()
-	req, err := http.NewRequestWithContext(c.w.t.Context(), method, c.w.url+path, strings.NewReader(body))
+	req, err := http.NewRequestWithContext(c.w.t.Context(), method, c.url+path, strings.NewReader(body))
 	c.w.check(err)
 	req.Header.Set("Content-Type", "application/json")
 	if c.token != "" {
