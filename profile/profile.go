@@ -77,7 +77,7 @@ type Profile struct {
 	Disable    DisableRule
 
 	// FixedSchedule means that the retry schedule is part of the contract with the
-	// receiver, so no circuit breaker postpones attempts.
+	// receiver, so neither a circuit breaker nor adaptive concurrency postpones a retry.
 	FixedSchedule bool
 	// OverloadRetries allows attempts outside the retry schedule after a 429 or 503,
 	// while other deliveries to the endpoint succeed.

@@ -70,6 +70,7 @@ func pylota() Profile {
 	p.Envelope = surehook.EnvelopePylota
 	p.UserAgentSettable = true
 	p.WindowFromOccurrence = true
+	p.FixedSchedule = true
 	p.ResendOnIdleClose = false
 	p.OverloadRetries = false
 	p.Retry = surehook.RetryPolicy{
@@ -145,6 +146,8 @@ func purpleWolf() Profile {
 		Final:    []Statuses{{300, 399}, {400, 407}, {409, 428}, {430, 499}},
 		Throttle: []int{429, 502, 504},
 		Timeout:  30 * time.Second,
+
+		FixedSchedule: true,
 	}
 }
 

@@ -130,7 +130,7 @@ func (d *Dispatcher) outcome(r *route, it *item, a *surehook.Attempt, v verdict)
 	o.Decision, o.Wait = r.decide(a, it.FirstAttempt, v)
 	settleManual(&o)
 	if v.overloaded {
-		retrySoon(&o, v)
+		r.retrySoon(&o, v)
 	}
 	a.Status = statusOf(o.Decision)
 	return o

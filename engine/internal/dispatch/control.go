@@ -23,6 +23,7 @@ type control struct {
 	limiter   limiter.Limiter
 	breaker   breaker.Breaker
 	badEvents badEvents
+	survivors survivors
 
 	hadNewEvent bool // an event was published while this node ran
 	wasUp       bool // the receiver has accepted or rejected an event
@@ -44,6 +45,7 @@ func (a arrival) onTime(now time.Time) bool { return now.Before(a.steadyUntil) }
 type ticket struct {
 	probe   breaker.Attempt
 	request limiter.Request
+	number  int // see survivors
 	retry   bool
 }
 
@@ -64,11 +66,12 @@ func (c *control) meter(now time.Time) arrival {
 
 // begin registers an attempt.
 func (c *control) begin(now time.Time, d *surehook.Delivery, class claim.Class, onTime bool) ticket {
-	return ticket{retry: d.Attempt > 0, probe: c.breaker.Start(class == claim.Retry), request: c.limiter.Start(now, onTime)}
+	return ticket{number: c.survivors.start(), retry: d.Attempt > 0, probe: c.breaker.Start(class == claim.Retry), request: c.limiter.Start(now, onTime)}
 }
 
 // end registers the result of an attempt.
 func (c *control) end(now time.Time, t ticket, f feedback) {
+	c.survivors.end(t.number)
 	switch f.load {
 	case limiter.Succeeded:
 		c.failures = 0
@@ -90,10 +93,13 @@ func (c *control) failed(now time.Time, t ticket, f feedback) limiter.Outcome {
 	if t.retry && c.badEvents.retryFailed(now, f.status, c.failures == 0) {
 		c.limiter.Unthrottle()
 	}
+	if c.failures == 0 {
+		c.survivors.beginRun()
+	}
 	c.failures++
 	c.lastStatus = f.status
 	switch {
-	case f.fixedSchedule && c.failures > breaker.Threshold:
+	case f.fixedSchedule && c.down(now):
 		// The receiver is down, not overloaded. A low limit would only break the schedule.
 		c.limiter.Unthrottle()
 		return limiter.Declined

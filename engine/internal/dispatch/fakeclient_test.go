@@ -24,6 +24,11 @@ func (w *wire) Do(ctx context.Context, r *egress.Request) egress.Result {
 	if r.Header[1].Name == "webhook-id" { // the sentinel profile sends another header first
 		id = r.Header[1].Value
 	}
+	for _, f := range r.Header {
+		if f.Name == "X-PurpleWolf-Event-Id" {
+			id = f.Value
+		}
+	}
 	w.mu.Lock()
 	w.sent[host]++
 	w.ids[id+"@"+host]++

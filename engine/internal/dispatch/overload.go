@@ -57,14 +57,20 @@ func (l *lane) serving(t *turn, a *surehook.Attempt, retryAfter time.Duration) b
 
 // retrySoon replaces the next step of the retry schedule with an extra attempt, if
 // the delivery has one left.
-func retrySoon(o *surehook.Outcome, v verdict) {
+func (r *route) retrySoon(o *surehook.Outcome, v verdict) {
 	if o.Decision == surehook.Finish || o.Delivery.Last {
 		return
 	}
 	wait, again := retry.Next(overloadPolicy, o.Attempt.Number, v.retryAfter, v.random())
-	if again {
-		o.Decision = surehook.Again
-		o.Wait = wait
-		o.Extra = true
+	if !again {
+		return
 	}
+	if o.Attempt.HTTPStatus == http.StatusTooManyRequests && v.retryAfter == 0 {
+		// The receiver has asked for fewer requests, so it must not get this one sooner.
+		firstDelay, _ := retry.Next(r.retry, 1, 0, v.random())
+		wait = max(wait, firstDelay)
+	}
+	o.Decision = surehook.Again
+	o.Wait = wait
+	o.Extra = true
 }

@@ -27,7 +27,7 @@ func (s *traffic) refusedAmongSuccesses(r reply) []time.Duration {
 }
 
 func TestExtraRetriesAreBoundedAndKeepTheSchedule(t *testing.T) {
-	for _, status := range []int{429, 503} {
+	for status, firstRetry := range map[int]time.Duration{429: 6 * time.Second, 503: 2 * time.Second} {
 		simulate(t, status, func(s *traffic) {
 			attempts := s.refusedAmongSuccesses(reply{status: status})
 			schedule := profile.Standard.Retry
@@ -35,7 +35,7 @@ func TestExtraRetriesAreBoundedAndKeepTheSchedule(t *testing.T) {
 			if len(attempts) != extra+schedule.Attempts {
 				s.t.Fatalf("attempts after %v, want %d extra ones", attempts, extra)
 			}
-			if attempts[1] > 2*time.Second || attempts[extra] > 5*time.Minute {
+			if attempts[1] > firstRetry || attempts[extra] > 5*time.Minute {
 				s.t.Errorf("the extra attempts are late: %v", attempts)
 			}
 			for i, wait := range schedule.Waits {
@@ -56,6 +56,25 @@ func TestExtraRetriesHonorRetryAfter(t *testing.T) {
 			if got := attempts[i+1] - attempts[i]; got < 20*time.Second || got > 25*time.Second {
 				s.t.Errorf("delay %d is %s, want just over 20 s", i+1, got)
 			}
+		}
+	})
+}
+
+func TestA429NeverShortensTheFirstDelay(t *testing.T) {
+	for _, retryAfter := range [][]string{nil, {"0"}, {"soon"}} {
+		simulate(t, retryAfter, func(s *traffic) {
+			attempts := s.refusedAmongSuccesses(reply{status: 429, retryAfter: retryAfter})
+			for i := 1; i < len(attempts); i++ {
+				if got := attempts[i] - attempts[i-1]; got < profile.Standard.Retry.Waits[0] {
+					s.t.Errorf("delay %d is only %s", i, got)
+				}
+			}
+		})
+	}
+	simulate(t, "unless Retry-After allows it", func(s *traffic) {
+		attempts := s.refusedAmongSuccesses(reply{status: 429, retryAfter: []string{"2"}})
+		if got := attempts[1]; got < 2*time.Second || got > 3*time.Second {
+			s.t.Errorf("the first delay is %s, want just over 2 s", got)
 		}
 	})
 }

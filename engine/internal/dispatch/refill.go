@@ -69,7 +69,8 @@ func (l *lane) selection(now time.Time, b *backlog) claim.Selection {
 	if !b.due || !l.breakerAllows(now, b) {
 		return s
 	}
-	if b.retry() && l.ready(now, &l.first) && !l.retriesTurn() {
+	mayPostpone := b.retry() && !l.route.profile.FixedSchedule
+	if mayPostpone && l.ready(now, &l.first) && !l.retriesTurn() {
 		return s
 	}
 	m, n, depth, size := &l.d.memory, b.occupied(), l.depth(), l.prefetch.eventSize

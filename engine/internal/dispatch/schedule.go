@@ -66,6 +66,9 @@ func (l *lane) choose(first, retries bool) *backlog {
 }
 
 func (l *lane) retriesTurn() bool {
+	if l.hasScheduledRetry() {
+		return true
+	}
 	return l.sinceRetry >= retryShare-1 && l.retries.running < max(l.limiter.Limit()/retryShare, 1)
 }
 
@@ -83,7 +86,7 @@ func (l *lane) mayStart(now time.Time, b *backlog) bool {
 			return false
 		}
 	}
-	return !l.paused(now) && l.breakerAllows(now, b)
+	return !l.paused(now) && !l.awaitsPacing(now, b) && l.breakerAllows(now, b)
 }
 
 // admitsNewest reports whether the last row of a backlog may start beyond the limit.
@@ -104,6 +107,9 @@ func (l *lane) next(now time.Time, b *backlog) int {
 
 // belowLimit reports whether the concurrency limit allows one more attempt of a class.
 func (l *lane) belowLimit(now time.Time, b *backlog) bool {
+	if l.hasScheduleAllowance(now, b) {
+		return true
+	}
 	limit, headroom := l.limiter.Limit(), 0
 	if b.retry() && now.Sub(l.first.lastStart) < l.headroomFor() {
 		headroom = min(max(limit/retryShare, 1), limit-1)
@@ -122,7 +128,7 @@ func (l *lane) headroomFor() time.Duration {
 
 // paused reports whether the lane is paused, and sets the timer for the pause's end.
 func (l *lane) paused(now time.Time) bool {
-	if next := l.limiter.NotBefore(); next.After(now) {
+	if next := l.limiter.NotBefore(); next.After(now) && !l.route.profile.FixedSchedule {
 		l.pause(next, WaitRetryAfter)
 	}
 	if !now.Before(l.pausedUntil) {

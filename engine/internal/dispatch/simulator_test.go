@@ -272,7 +272,7 @@ func (s *simulator) finish(n *simNode, t ticket, o *surehook.Outcome, retryAfter
 	v := verdict{retryAfter: retryAfter, random: s.dispatcher.opt.Random}
 	o.Decision, o.Wait = s.route.decide(o.Attempt, o.Delivery.FirstAttempt, v)
 	if n.servesOthers(s.clock(), o.Attempt, retryAfter) {
-		retrySoon(o, v)
+		s.route.retrySoon(o, v)
 	}
 	o.Attempt.Status = statusOf(o.Decision)
 	f := s.route.feedback(o.Attempt, retryAfter)

@@ -88,6 +88,8 @@ func (l *lane) waitReason(now time.Time, limit int) WaitReason {
 		return ""
 	case len(b.items) > 0 && !l.ready(now, b):
 		return WaitBatch
+	case l.awaitsPacing(now, b):
+		return WaitRetryAfter
 	case !l.belowLimit(now, b):
 		return WaitConcurrency
 	}

@@ -90,6 +90,9 @@ func (l *Limiter) Limit() int {
 	return min(max(total, l.silence.limit), l.config.Maximum)
 }
 
+// Maximum returns the highest value that Limit can reach.
+func (l *Limiter) Maximum() int { return l.config.Maximum }
+
 // allowance returns the limit before backoff, for requests that are not stalled.
 func (l *Limiter) allowance() float64 {
 	return min(l.window.size, l.capacity.concurrency().limit())

@@ -1,0 +1,161 @@
+package dispatch
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/retry"
+)
+
+var fixedScheduleProfiles = []string{"pylota", "purple-wolf", "sentinel"}
+
+// keptSchedule waits for the events' last attempts, and checks every retry delay.
+func (s *traffic) keptSchedule(events []*sentEvent, tolerance time.Duration) {
+	s.t.Helper()
+	for end := time.Now().Add(4 * 24 * time.Hour); s.left() > 0 && time.Now().Before(end); {
+		after(10 * time.Minute)
+	}
+	policy := profileOf(s.eps[1]).Retry.With(s.eps[1].Limits)
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	for i, e := range events {
+		if len(e.attempts) != retry.Attempts(policy) {
+			s.t.Fatalf("event %d was attempted after %v, want %d attempts", i, e.attempts, retry.Attempts(policy))
+		}
+		for k := 1; k < len(e.attempts); k++ {
+			scheduled, _ := retry.Next(policy, k, 0, s.opt.Random())
+			got := e.attempts[k] - e.attempts[k-1] - e.latency
+			if got < scheduled || got > scheduled+tolerance {
+				s.t.Fatalf("delay %d of event %d is %s, want %s", k, i, got, scheduled)
+			}
+		}
+	}
+}
+
+func TestFixedSchedulesHoldWhenDeliveriesFailTogether(t *testing.T) {
+	for _, name := range fixedScheduleProfiles {
+		for _, failure := range []reply{
+			{status: 500},
+			{status: 502, latency: time.Second},
+			{status: 503, latency: 20 * ms},
+			{status: 429, retryAfter: []string{"30"}},
+			hangs,
+		} {
+			simulate(t, fmt.Sprint(name, failure), func(s *traffic) {
+				s.change(1, func(e *surehook.Endpoint) { e.Profile = name })
+				s.send(1, 10, 1, 50*ms, reply{status: 200, latency: 200 * ms})
+				s.keptSchedule(s.send(1, 50, 1, 0, failure), 2*scheduleGrace)
+			})
+		}
+	}
+}
+
+// Failures among successes look like a concurrency limit or a quota to the limiter.
+func TestFixedSchedulesHoldWhileOtherDeliveriesSucceed(t *testing.T) {
+	for _, name := range fixedScheduleProfiles {
+		for _, status := range []int{429, 500, 503} {
+			simulate(t, fmt.Sprint(name, status), func(s *traffic) {
+				s.change(1, func(e *surehook.Endpoint) {
+					e.Profile = name
+					e.Limits.Waits = []time.Duration{time.Second, time.Second}
+				})
+				var failing []*sentEvent
+				for range 4 {
+					s.send(1, 30, 1, 100*ms, reply{status: 200, latency: 900 * ms})
+					failing = append(failing, s.send(1, 30, 1, 10*ms, reply{status: status, latency: 300 * ms})...)
+				}
+				s.keptSchedule(failing, 2*scheduleGrace)
+			})
+		}
+	}
+}
+
+func TestFixedSchedulesRespectAnEndpointsCap(t *testing.T) {
+	for _, name := range fixedScheduleProfiles {
+		simulate(t, name, func(s *traffic) {
+			s.change(1, func(e *surehook.Endpoint) {
+				e.Profile = name
+				e.Limits.Concurrency = 4
+			})
+			s.send(1, 40, 1, 0, hangs)
+			after(10 * time.Minute)
+			want(s.t, "highest concurrency", s.w.highest, 4)
+		})
+	}
+}
+
+func TestFixedSchedulesDoNotSendABacklogAtOnce(t *testing.T) {
+	for name, change := range map[string]func(*row){
+		"replays": func(r *row) { r.FirstAttempt = r.Attempt + 1 },
+		"overdue": func(r *row) { r.Due = r.Due.Add(-time.Hour) },
+	} {
+		simulate(t, name, func(s *traffic) {
+			s.change(1, func(e *surehook.Endpoint) {
+				e.Profile = "pylota"
+				e.Limits.Paused = true
+			})
+			s.send(1, 100, 1, 0, reply{status: 200, latency: 3 * time.Second})
+			s.m.set(func() {
+				for _, r := range s.m.rows {
+					r.Attempt = 1
+					change(r)
+				}
+			})
+			s.change(1, func(e *surehook.Endpoint) { e.Limits.Paused = false })
+			after(2 * time.Second)
+			want(s.t, "requests", s.w.count(host(1)), initialConcurrency)
+		})
+	}
+}
+
+// The purple-wolf schedule lasts about a minute, and this burst takes longer to deliver.
+func TestAFixedScheduleStillAdaptsFirstAttemptsToALimit(t *testing.T) {
+	for name, model := range map[string]receiverModel{
+		"workers": {kind: rejecting, workers: 2, status: 503, median: 200 * ms, rtt: 20 * ms},
+		"quota":   {kind: tokenBucket, quota: 10, burst: 1, status: 429, median: 20 * ms, rtt: 20 * ms},
+	} {
+		simulate(t, name, func(s *traffic) {
+			s.change(1, func(e *surehook.Endpoint) { e.Profile = "purple-wolf" })
+			receiver := model.start(1)
+			origin := time.Now()
+			s.w.use(func(context.Context, string, string) egress.Result {
+				s.lock.Lock()
+				res := receiver.handle(time.Since(origin))
+				s.lock.Unlock()
+				<-time.After(res.took)
+				return egress.Result{Status: res.status, Code: codeOf(res.status)}
+			})
+			const events = 1000
+			for range events {
+				s.publish(1, 1)
+			}
+			after(10 * time.Minute)
+			want(s.t, "rows", s.left(), 0)
+			_, dead := s.spent()
+			if dead > events/10 {
+				s.t.Errorf("%d of %d events are dead letters", dead, events)
+			}
+		})
+	}
+}
+
+func TestFailingFixedSchedulesDoNotDelayOtherTenants(t *testing.T) {
+	for _, name := range fixedScheduleProfiles {
+		for _, failure := range []reply{{status: 500}, hangs} {
+			simulate(t, fmt.Sprint(name, failure), func(s *traffic) {
+				for key := int64(2); key <= 20; key++ {
+					s.endpoint(key, profiled, func(e *surehook.Endpoint) {
+						e.Tenant = fmt.Sprint("tenant", key)
+						e.Profile = name
+					})
+					s.send(key, 20, 1, 0, failure)
+				}
+				s.attemptedWithin(s.send(1, 120, 1, 500*ms, reply{status: 200}), 1, 0)
+			}, func(o *Options) { o.MaxInFlight = 128 })
+		}
+	}
+}
