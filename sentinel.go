@@ -160,9 +160,13 @@ type Sighting struct {
 }
 
 // Sighting gives what an event is to a sentinel; ok: it is something to it. terminal
-// is the event's Terminal, which is asked for at most once.
+// is the event's Terminal, which is asked for at most once. A scheduled event never
+// matches: it would count toward the sentinel's end before it is due, even if it is canceled.
 func (s *Sentinel) Sighting(ev *Event, terminal func() bool) (_ Sighting, ok bool) {
 	out := Sighting{Sentinel: true, Silent: true}
+	if !ev.DeliverAt.IsZero() {
+		return out, false
+	}
 	for _, c := range s.Match {
 		for i, subject := range ev.Subjects {
 			if !c.MatchesSubject(subject) {
