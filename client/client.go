@@ -9,6 +9,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -134,7 +135,8 @@ type request struct {
 	method, path string
 	query        url.Values
 	body         []byte
-	repeat       bool // safe to send again after a 503
+	contentType  string // of the body, if it is not application/json
+	repeat       bool   // safe to send again after a 503
 	key          string
 }
 
@@ -183,7 +185,7 @@ func (c *Client) once(ctx context.Context, r request, out any) error {
 	req.Header.Set("Authorization", "Bearer "+c.key)
 	req.Header.Set("User-Agent", c.agent)
 	if r.body != nil {
-		req.Header.Set("Content-Type", "application/json")
+		req.Header.Set("Content-Type", cmp.Or(r.contentType, "application/json"))
 	}
 	if r.key != "" {
 		req.Header.Set("Idempotency-Key", r.key)

@@ -97,10 +97,15 @@ func (e Event) encode() ([]byte, error) {
 	if e.ID == "" {
 		e.ID = newID()
 	}
+	return withData(e, data)
+}
+
+// withData encodes a struct, and adds data to it byte for byte.
+func withData(fields any, data json.RawMessage) ([]byte, error) {
 	if len(bytes.TrimSpace(data)) == 0 {
 		return nil, errors.New("event data is required; it can be any JSON value")
 	}
-	head, err := encode(e)
+	head, err := encode(fields)
 	if err != nil {
 		return nil, err
 	}

@@ -20,6 +20,7 @@
 //
 // A batch is verified once and deduplicated by each event's ID. Handle and
 // Middleware pass on its events one at a time, and HandleBatch all at once.
+// All three answer the verification challenge of a sentinel without calling your code.
 //
 // The scheme is chosen by the function that is called, never guessed from a
 // header or from what a secret looks like. The package depends on the standard

@@ -170,10 +170,14 @@ func (rc *Receiver) Handle(f func(ctx context.Context, m Message) error) http.Ha
 func (rc *Receiver) serve(handle func(ctx context.Context, request Message) error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m, err := rc.Verify(w, r)
-		if err == nil {
-			err = handle(r.Context(), m)
-		}
 		if err != nil {
+			rc.fail(w, r, m, err)
+			return
+		}
+		if AnswerChallenge(w, m) {
+			return
+		}
+		if err := handle(r.Context(), m); err != nil {
 			rc.fail(w, r, m, err)
 			return
 		}
@@ -193,6 +197,9 @@ func (rc *Receiver) Middleware(next http.Handler) http.Handler {
 		m, err := rc.Verify(w, r)
 		if err != nil {
 			rc.fail(w, r, m, err)
+			return
+		}
+		if AnswerChallenge(w, m) {
 			return
 		}
 		held := &answer{header: http.Header{}}

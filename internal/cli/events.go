@@ -23,6 +23,7 @@ func (c *cmd) eventsCmd() *cobra.Command {
 func (c *cmd) publishCmd() *cobra.Command {
 	var ev client.Event
 	var data, lines string
+	var terminal bool
 	publish := &cobra.Command{
 		Use:   "publish",
 		Short: "Publish an event or a file of events",
@@ -43,7 +44,7 @@ positions then count events, and an event that spans lines loses its indentation
 			if lines != "" {
 				return c.publishLines(ctx, api, lines)
 			}
-			return c.publish(ctx, api, ev, data)
+			return c.publish(ctx, api, ev, data, terminal)
 		}),
 	}
 	f := publish.Flags()
@@ -56,16 +57,25 @@ positions then count events, and an event that spans lines loses its indentation
 	f.StringArrayVar(&ev.Subjects, "subject", nil, "resource that the event is about; may be repeated")
 	f.StringVar(&ev.OccurredAt, "occurred-at", "", "time of the event in RFC 3339 format (default now)")
 	f.StringVar(&ev.DeliverAt, "deliver-at", "", "deliver at this time, or after this duration (2h, 7d); at most 30 days ahead")
+	f.BoolVar(&terminal, "terminal", false, "mark the event as the last about its first subject, which ends the sentinels that watch it")
 	f.StringVar(&lines, "lines", "", "publish a file of JSON lines, or a JSON array; - for standard input")
-	for _, one := range []string{"type", "data", "id", "tenant", "identity", "owner", "subject", "occurred-at", "deliver-at"} {
+	for _, one := range []string{"type", "data", "id", "tenant", "identity", "owner", "subject", "occurred-at", "deliver-at", "terminal"} {
 		publish.MarkFlagsMutuallyExclusive("lines", one) // a line says it all itself
 	}
+	publish.MarkFlagsMutuallyExclusive("terminal", "deliver-at") // sentinels ignore scheduled events
 	return publish
 }
 
-func (c *cmd) publish(ctx context.Context, api *client.Client, ev client.Event, data string) error {
+func (c *cmd) publish(ctx context.Context, api *client.Client, ev client.Event, data string, terminal bool) error {
 	if ev.Type == "" {
 		return usage("--type is required")
+	}
+	send := api.Publish
+	if terminal {
+		if len(ev.Subjects) == 0 {
+			return usage("--terminal requires --subject")
+		}
+		send = api.PublishTerminal
 	}
 	if data == "-" && c.env.StdinTerminal {
 		return usage("missing event data: use --data or pipe it to standard input")
@@ -84,7 +94,7 @@ func (c *cmd) publish(ctx context.Context, api *client.Client, ev client.Event, 
 	if ev.Data, err = c.input("data", data); err != nil {
 		return err
 	}
-	r, err := api.Publish(ctx, ev)
+	r, err := send(ctx, ev)
 	if err != nil {
 		return err
 	}

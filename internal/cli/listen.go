@@ -92,7 +92,8 @@ func (c *cmd) listenCmd() *cobra.Command {
 		Short: "Run a local receiver that prints and verifies webhooks",
 		Long: `Receive webhooks on any path and print them. If a signing secret is set, a request with
 an invalid signature gets a 401 response, and the likely cause is printed. A batch is
-printed event by event.
+printed event by event. A sentinel's verification challenge is answered, and does not
+count for --count; with --forward, your application must answer it.
 
 Use --fail, --delay and --status to simulate a failing receiver.
 

@@ -36,6 +36,7 @@ type received struct {
 	Body      string           `json:"body"`                  // as it came: the signature is over its bytes
 	Raw       []byte           `json:"body_base64,omitempty"` // in place of it, where it isn't UTF-8
 	Events    []batchEvent     `json:"events,omitempty"`      // of a batch
+	Challenge bool             `json:"challenge,omitempty"`   // a sentinel's verification, which was answered
 
 	sent http.Header // Header, with the names as the sender wrote them
 }
@@ -68,6 +69,10 @@ func (l *listener) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		r.Raw = body
 	}
 	right := l.judge(&r)
+	if right && l.answerChallenge(w, &r) {
+		l.print(&r)
+		return
+	}
 	seen := l.countEvents(&r, right)
 	switch {
 	case !right:
@@ -82,6 +87,19 @@ func (l *listener) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		w.WriteHeader(r.Status)
 	}
 	l.print(&r)
+}
+
+// answerChallenge passes a sentinel's verification whatever failures are simulated, so that
+// they can be tried on its deliveries. With --forward, the application must answer.
+func (l *listener) answerChallenge(w http.ResponseWriter, r *received) bool {
+	if l.forward != nil {
+		return false
+	}
+	r.Challenge = receiver.AnswerChallenge(w, receiver.Message{ID: r.ID, Body: r.body()})
+	if r.Challenge {
+		r.Status = http.StatusOK
+	}
+	return r.Challenge
 }
 
 // wait is --delay; false: the sender has hung up meanwhile.
@@ -194,7 +212,7 @@ func (l *listener) print(r *received) {
 	} else {
 		l.text(r)
 	}
-	if l.left > 0 {
+	if l.left > 0 && !r.Challenge {
 		if l.left--; l.left == 0 {
 			close(l.done)
 		}
