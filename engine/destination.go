@@ -23,7 +23,7 @@ func (e *Engine) DestinationTypes(scope surehook.Scope) []surehook.DestinationTy
 }
 
 // ExternalID returns the external ID that the IAM roles of a tenant or a partner must
-// require. With neither, it returns the platform's. It changes only if the master key is lost.
+// require. With neither, it returns the platform's. It differs only while the master key is lost.
 func (e *Engine) ExternalID(ctx context.Context, tenant, partner string) (string, error) {
 	if e.externalIDKey.Load() == nil { // endpoints can be managed before Start loads this key
 		key, err := e.keys.Setting(ctx, e.store, seal.EventIDKey, e.opt.KeyLost)

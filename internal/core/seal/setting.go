@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strconv"
 
 	"github.com/surehook/surehook"
 )
@@ -12,10 +13,45 @@ import (
 // what caused the event.
 const EventIDKey = "event_id_key"
 
-// Setting gives 32 random bytes that are made at first use and kept sealed, and
-// brings them under the current key. Where no key of the ring opens them they are
-// made anew if lost, else the error is ErrOtherKey.
+// Setting returns 32 random bytes that are generated at first use and stored encrypted,
+// and re-encrypts them with the current key.
+//
+// If the ring cannot decrypt them, the error is ErrOtherKey, unless lost is set. A
+// substitute is then stored as name.1, name.2 and so on. The oldest readable value is
+// used, so the original applies again once its master key is found.
 func (r *Keyring) Setting(ctx context.Context, s surehook.Settings, name string, lost bool) ([]byte, error) {
+	for generation := 0; ; generation++ {
+		row := name
+		if generation > 0 {
+			row += "." + strconv.Itoa(generation)
+		}
+		stored, err := r.storedSetting(ctx, s, row, lost || generation == 0)
+		if surehook.CodeOf(err) == surehook.NotFound {
+			return nil, ErrOtherKey
+		}
+		if err != nil {
+			return nil, err
+		}
+		if len(stored) == keySize { // of a version that didn't seal them; a sealed value is longer
+			return r.keep(ctx, s, row, stored)
+		}
+		plain, err := r.Open("settings", "value", row, string(stored))
+		if err != nil {
+			continue
+		}
+		if id, err := KeyID(string(stored)); err == nil && id == r.current {
+			return plain, nil
+		}
+		return r.keep(ctx, s, row, plain)
+	}
+}
+
+// storedSetting returns a setting's ciphertext. With create, a missing one is generated,
+// and nodes that do so at the same time get the same.
+func (r *Keyring) storedSetting(ctx context.Context, s surehook.Settings, name string, create bool) ([]byte, error) {
+	if !create {
+		return s.Setting(ctx, name)
+	}
 	fresh := make([]byte, keySize)
 	r.mu.Lock()
 	_, err := io.ReadFull(r.rand, fresh)
@@ -27,24 +63,7 @@ func (r *Keyring) Setting(ctx context.Context, s surehook.Settings, name string,
 	if err != nil {
 		return nil, err
 	}
-	stored, err := s.PutSetting(ctx, name, []byte(sealed), false)
-	if err != nil {
-		return nil, err
-	}
-	if len(stored) == keySize { // of a version that didn't seal them; a sealed value is longer
-		return r.keep(ctx, s, name, stored)
-	}
-	plain, err := r.Open("settings", "value", name, string(stored))
-	switch {
-	case err != nil && lost:
-		return r.keep(ctx, s, name, fresh)
-	case err != nil:
-		return nil, ErrOtherKey
-	}
-	if id, err := KeyID(string(stored)); err == nil && id == r.current {
-		return plain, nil
-	}
-	return r.keep(ctx, s, name, plain)
+	return s.PutSetting(ctx, name, []byte(sealed), false)
 }
 
 func (r *Keyring) keep(ctx context.Context, s surehook.Settings, name string, plain []byte) ([]byte, error) {
