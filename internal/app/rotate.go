@@ -26,6 +26,9 @@ const (
 	rotateWriters = 32 // whose writes share the store's transactions
 )
 
+var errOneKey = errors.New("the key file has only one key, and --online generates none; " +
+	"give every node the old and the new key first, as described in surehook secrets rotate-master --help")
+
 // Rotation is what RotateMaster did.
 type Rotation struct {
 	NewKey   bool `json:"new_key"` // false: an earlier rotation was resumed
@@ -38,9 +41,9 @@ type Rotation struct {
 }
 
 // RotateMaster brings every stored secret under a new master key. A SQLite store
-// must be that of a stopped server; on PostgreSQL every node needs both keys
-// before, and only the new one after: with online the caller says that they have,
-// else none may run. When it is interrupted, the next call
+// must be that of a stopped server. On PostgreSQL no node may run, unless online is set:
+// every node must then have both keys, the new one first, and no key is generated.
+// When it is interrupted, the next call
 // goes on where it was: the key file holds both keys until nothing is left
 // under the old one.
 func RotateMaster(ctx context.Context, cfg config.Config, online bool, entropy io.Reader, progress func(done, total int)) (out Rotation, err error) {
@@ -71,11 +74,15 @@ func RotateMaster(ctx context.Context, cfg config.Config, online bool, entropy i
 	if err != nil {
 		return out, err
 	}
+	nodesRun := online && caps.Cluster != nil
+	if nodesRun && !out.FromEnv && len(keys) == 1 {
+		return out, errOneKey
+	}
 	r := &rotation{store: store, progress: progress}
 	if err := r.load(ctx, keys); err != nil {
 		return out, err
 	}
-	if !out.FromEnv && r.old == 0 { // nothing left to resume
+	if !out.FromEnv && !nodesRun && r.old == 0 { // nothing left to resume
 		fresh := make([]byte, 32)
 		if _, err := io.ReadFull(entropy, fresh); err != nil {
 			return out, err

@@ -150,8 +150,9 @@ is interrupted, run it again to resume.
 
 If you use SUREHOOK_MASTER_KEY, first add the new key on a line before the old one.
 
-To rotate on PostgreSQL without downtime, restart each node with both keys (new key
-first), run this command with --online, then remove the old key from each node.
+To rotate on PostgreSQL without downtime, restart every node with the keys "old, new".
+Only then restart every node with "new, old". Run this command with those keys and
+--online, which generates no key. Finally, remove the old key from each node.
 
 Existing backups need the old key. Keep it for as long as you keep them.`,
 		Args: exactly(),
