@@ -349,6 +349,9 @@ type Tenant struct {
 	// ContactEmails holds up to five addresses that a server tells about failing endpoints.
 	// Saving nil keeps the stored ones, and an empty list removes them.
 	ContactEmails *[]string
+	// TextBytes replaces the engine's MaxTextBytes for the tenant's events, up to 64 KiB.
+	// Saving nil keeps the stored limit, and 0 removes it.
+	TextBytes *int
 
 	// Only the Svix API sets these fields. PutTenant keeps their stored values.
 	UID          string // a unique, changeable alias of ID

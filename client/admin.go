@@ -108,6 +108,8 @@ type Tenant struct {
 	UID string `json:"uid,omitempty"` // set through the Svix API
 
 	ContactEmails *[]string `json:"contact_emails,omitempty"`
+
+	TextBytes int `json:"text_bytes,omitempty"` // to which text fields are truncated; 0 means the server's limit
 }
 
 // TenantInput is what is said of a tenant. Empty fields take away what was.
@@ -119,6 +121,8 @@ type TenantInput struct {
 	Metadata *map[string]string `json:"metadata,omitempty"` // nil keeps the stored metadata; an empty map removes it
 
 	ContactEmails *[]string `json:"contact_emails,omitempty"` // nil keeps the stored addresses; an empty list removes them
+
+	TextBytes *int `json:"text_bytes,omitempty"` // nil keeps the stored limit; 0 restores the server's
 }
 
 // Tenants lists tenants.
@@ -153,6 +157,7 @@ type TenantPatch struct {
 	EventsDays      *int
 	Metadata        *map[string]string
 	ContactEmails   *[]string
+	TextBytes       *int
 }
 
 // UpdateTenant atomically changes the given fields of a tenant, and creates its entry
@@ -173,6 +178,9 @@ func (c *Client) UpdateTenant(ctx context.Context, id string, p TenantPatch) (Te
 	}
 	if p.ContactEmails != nil {
 		body["contact_emails"] = *p.ContactEmails
+	}
+	if p.TextBytes != nil {
+		body["text_bytes"] = *p.TextBytes
 	}
 	if p.EventsDays != nil {
 		body["events_days"] = *p.EventsDays

@@ -20,7 +20,7 @@ func (e *Engine) Endpoint(key int64) *surehook.Endpoint { return e.index.Endpoin
 // PutTenant creates or replaces a tenant. Its events belong to its partner from now
 // on; those that were accepted before stay where they were.
 func (e *Engine) PutTenant(ctx context.Context, t *surehook.Tenant, action string, by Actor) error {
-	if err := cmp.Or(checkEventsDays(t.EventsDays), checkTenantMetadata(t.Metadata), checkContacts(t.ContactEmails)); err != nil {
+	if err := cmp.Or(checkEventsDays(t.EventsDays), checkTenantMetadata(t.Metadata), checkContacts(t.ContactEmails), checkTextBytes(t.TextBytes)); err != nil {
 		return err
 	}
 	if t.CreatedAt.IsZero() {
@@ -66,6 +66,7 @@ type TenantPatch struct {
 	EventsDays    *int
 	Metadata      *map[string]string
 	ContactEmails *[]string
+	TextBytes     *int
 }
 
 func (p TenantPatch) apply(t *surehook.Tenant) {
@@ -74,6 +75,7 @@ func (p TenantPatch) apply(t *surehook.Tenant) {
 	set(&t.EventsDays, p.EventsDays)
 	t.Metadata = cmp.Or(p.Metadata, t.Metadata)
 	t.ContactEmails = cmp.Or(p.ContactEmails, t.ContactEmails)
+	t.TextBytes = cmp.Or(p.TextBytes, t.TextBytes)
 }
 
 // UpdateTenant atomically changes the given fields of a tenant. A tenant can be used
@@ -82,7 +84,7 @@ func (e *Engine) UpdateTenant(ctx context.Context, id string, p TenantPatch, by 
 	if id == "" {
 		return nil, surehook.Invalid("id", "must not be empty")
 	}
-	if err := cmp.Or(checkTenantMetadata(p.Metadata), checkContacts(p.ContactEmails)); err != nil {
+	if err := cmp.Or(checkTenantMetadata(p.Metadata), checkContacts(p.ContactEmails), checkTextBytes(p.TextBytes)); err != nil {
 		return nil, err
 	}
 	if p.EventsDays != nil {

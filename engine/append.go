@@ -19,6 +19,9 @@ const (
 // from, or is nil. wide has, by the event's place, what follows of those that have more
 // endpoints than that; mostly it is nil.
 func (e *Engine) append(ctx context.Context, events []*surehook.Event, outbox []surehook.OutboxEvent) (out []surehook.Appended, wide map[int]*wideJob, err error) {
+	if err := e.truncateTexts(ctx, events...); err != nil {
+		return nil, nil, err
+	}
 	for try := 1; ; try++ {
 		if err := ctx.Err(); err != nil {
 			return nil, nil, err
@@ -107,34 +110,13 @@ func (e *Engine) reserve(ev *surehook.Event, endpoints []*surehook.Endpoint) []s
 	return targets
 }
 
-// settle gives an event what is fixed when it is accepted: who sees it, the form of
-// its bodies, and texts of a bounded length. A second time changes nothing.
+// settle gives an event what is fixed when it is accepted: who sees it, and the form of
+// its bodies. A second time changes nothing.
 func (e *Engine) settle(ev *surehook.Event) {
 	if ev.About == "" { // else the endpoint's partner was asked
 		ev.Partner = e.index.Partner(ev.Tenant)
 	}
 	ev.APIVersion = e.opt.APIVersion
-	if ev.Message != nil {
-		return // its payload is sent byte for byte
-	}
-	if cut := e.cut(ev); len(cut) < len(ev.Data) {
-		ev.Given, ev.Data = ev.ContentHash(), cut // a repeat is told by what its caller gives
-	}
-}
-
-// cut gives an event's data with long texts cut. A CloudEvent's are counted from
-// the top of its own data.
-func (e *Engine) cut(ev *surehook.Event) []byte {
-	_, content, _, ok := surehook.SplitCloudEvent(ev.Data)
-	if !ok {
-		return e.texts.Cut(ev.Data)
-	}
-	cut := e.texts.Cut(content)
-	if len(cut) == len(content) {
-		return ev.Data
-	}
-	head := len(ev.Data) - 1 - len(content)
-	return slices.Concat(ev.Data[:head], cut, ev.Data[len(ev.Data)-1:])
 }
 
 // write stores the items, and before them what is to follow of the wide ones.

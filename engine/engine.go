@@ -46,6 +46,7 @@ import (
 	"github.com/surehook/surehook/internal/core/expr"
 	"github.com/surehook/surehook/internal/core/seal"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/profile"
 )
 
 // Options of an engine. Store and MasterKeys are required; the zero value of
@@ -80,6 +81,9 @@ type Options struct {
 	// DefaultConcurrency, 1 to 256, caps the requests in flight to each endpoint that
 	// has no Limits.Concurrency. Zero adapts the limit to each receiver.
 	DefaultConcurrency int
+	// DefaultProfile is the profile of new endpoints that name none; empty means "standard".
+	// Destinations get "standard" if it does not allow them.
+	DefaultProfile string
 
 	APIOnly       bool // take events in alone: other nodes on the same store deliver them
 	MaxInFlight   int  // requests over all endpoints; 4096, or less if the open file limit requires it
@@ -99,7 +103,7 @@ type Options struct {
 	SessionIdle  time.Duration // without a pull, after which a session ends; 1 h
 	APIVersion   string        // of events' pylota envelopes from now on; "2026-10-01"
 	TextFields   []string      // fields of events' data whose texts are cut, e.g. "extracted_text" or "message.text"
-	MaxTextBytes int           // to which: 16 KiB; at most 64 KiB
+	MaxTextBytes int           // to which, unless the tenant has TextBytes: 16 KiB; at most 64 KiB
 	CarryTrace   bool
 	Retain       time.Duration // how long events are kept, with all that belongs to them; 0: for ever. A tenant may have EventsDays of its own
 	ReplayWindow time.Duration // how long after it occurred or was accepted an event may be replayed, if it is kept so long; 30 days, negative: as long as it is kept
@@ -223,6 +227,9 @@ func New(opt Options) (*Engine, error) {
 	}
 	if opt.DefaultConcurrency < 0 || opt.DefaultConcurrency > 256 {
 		return nil, errors.New("engine: DefaultConcurrency must be 1 to 256, or 0 for adaptive concurrency")
+	}
+	if _, known := profile.ByName(opt.DefaultProfile); !known {
+		return nil, fmt.Errorf("engine: DefaultProfile must be one of %v", profile.Names())
 	}
 	texts, err := accept.NewTexts(opt.TextFields, opt.MaxTextBytes)
 	if err != nil {

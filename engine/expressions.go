@@ -36,7 +36,7 @@ func (e *Engine) Preview(ctx context.Context, ep *surehook.Endpoint, ev *surehoo
 	}
 	if ev.Key == 0 {
 		example := *ev
-		if err := e.acceptExample(&example); err != nil {
+		if err := e.acceptExample(ctx, &example); err != nil {
 			return Preview{}, err
 		}
 		ev = &example
@@ -59,7 +59,7 @@ func (e *Engine) Preview(ctx context.Context, ep *surehook.Endpoint, ev *surehoo
 }
 
 // acceptExample applies the rules for published events, but allows reserved types.
-func (e *Engine) acceptExample(ev *surehook.Event) error {
+func (e *Engine) acceptExample(ctx context.Context, ev *surehook.Event) error {
 	eventType := ev.Type
 	if reservedType(eventType) {
 		ev.Type = "example"
@@ -69,7 +69,7 @@ func (e *Engine) acceptExample(ev *surehook.Event) error {
 	}
 	ev.Type = eventType
 	e.settle(ev)
-	return nil
+	return e.truncateTexts(ctx, ev)
 }
 
 func reservedType(name string) bool {

@@ -54,6 +54,9 @@ func checkUnsent(ep *surehook.Endpoint) error {
 // testInbox puts a test into an inbox. The attempt that it gives says that it is there.
 func (e *Engine) testInbox(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (*surehook.Attempt, error) {
 	e.settle(ev)
+	if err := e.truncateTexts(ctx, ev); err != nil {
+		return nil, err
+	}
 	item := []surehook.Append{{Event: ev, Targets: []surehook.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox, Remote: true}}}}
 	for try := 1; ; try++ {
 		item[0].Check = versionCheck(try)

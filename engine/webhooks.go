@@ -38,7 +38,7 @@ type Webhook struct {
 	EventTypes      []string // nil: every type
 	Subjects        []string
 	Identities      []string
-	Profile         string // "standard"
+	Profile         string // empty: Options.DefaultProfile
 	Envelope        surehook.Envelope
 	Signature       string // "v1", or "v1a" for ed25519
 	Headers         map[string]string
@@ -131,7 +131,7 @@ func (e *Engine) create(ctx context.Context, ep *surehook.Endpoint, given string
 func (e *Engine) endpoint(id string, w Webhook) *surehook.Endpoint {
 	now := e.now()
 	ep := &surehook.Endpoint{ID: id, Version: 1, Tenant: w.Tenant, Partner: w.Partner, URL: w.URL, Description: w.Description,
-		EventTypes: w.EventTypes, Subjects: w.Subjects, Identities: w.Identities, Profile: w.Profile, Envelope: w.Envelope,
+		EventTypes: w.EventTypes, Subjects: w.Subjects, Identities: w.Identities, Profile: e.profileOf(w), Envelope: w.Envelope,
 		Signature: w.Signature, Headers: w.Headers, Limits: w.Limits, Ordered: w.Ordered, Enabled: !w.Disabled, CreatedAt: now, UpdatedAt: now,
 		Filter: w.Filter, Transform: w.Transform, SuccessStatuses: w.SuccessStatuses, Metadata: w.Metadata,
 		Method: storedMethod(w.Method), Batch: w.Batch}
@@ -143,9 +143,6 @@ func (e *Engine) endpoint(id string, w Webhook) *surehook.Endpoint {
 	}
 	if ep.EventTypes == nil {
 		ep.EventTypes = []string{"*"}
-	}
-	if ep.Profile == "" {
-		ep.Profile = profile.Standard.Name
 	}
 	if ep.Envelope == "" {
 		ep.Envelope = surehook.EnvelopeStandard

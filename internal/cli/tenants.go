@@ -69,18 +69,19 @@ func (c *cmd) tenant(t client.Tenant) error {
 		contacts = strings.Join(*t.ContactEmails, ", ")
 	}
 	return c.out.fields("id", t.ID, "uid", printable(t.UID), "name", printable(t.Name), "partner", deref(t.PartnerID), "retention days", days(t.EventsDays),
-		"metadata", metadata, "contact emails", contacts, "created", moment(t.CreatedAt))
+		"text bytes", ordinal(int64(t.TextBytes)), "metadata", metadata, "contact emails", contacts, "created", moment(t.CreatedAt))
 }
 
 func (c *cmd) tenantPutCmd() *cobra.Command {
 	var in client.TenantInput
 	var entries, contacts []string
 	var cleared string
+	var textBytes int
 	put := &cobra.Command{
 		Use:   "put ID",
 		Short: "Create or update a tenant",
-		Long: `Set a tenant's name, partner, retention, metadata and contacts. Omitted flags keep their current values.
-To clear a value, use --name '', --partner '', --events-days 0 or --clear.`,
+		Long: `Set a tenant's name, partner, retention, text limit, metadata and contacts. Omitted flags keep their current values.
+To clear a value, use --name '', --partner '', --events-days 0, --text-bytes 0 or --clear.`,
 		Example: "  surehook tenants put acme --name 'Acme Ltd' --partner hub",
 		Args:    exactly("ID"),
 	}
@@ -88,6 +89,7 @@ To clear a value, use --name '', --partner '', --events-days 0 or --clear.`,
 	f.StringVar(&in.Name, "name", "", "display name")
 	f.StringVar(&in.PartnerID, "partner", "", "ID of the tenant's partner")
 	f.IntVar(&in.EventsDays, "events-days", 0, "days to keep the tenant's events, attempts and dead letters; 0 for the server's retention")
+	f.IntVar(&textBytes, "text-bytes", 0, "bytes to which the server's --text-fields are truncated in the tenant's events, up to 65536; 0 for the server's limit")
 	f.StringArrayVar(&entries, "metadata", nil, metadataHelp)
 	f.StringSliceVar(&contacts, "contact-email", nil, "address that gets email about failing endpoints; repeat it for up to five")
 	f.StringVar(&cleared, "clear", "", "setting to remove: metadata or contact-email")
@@ -103,6 +105,9 @@ To clear a value, use --name '', --partner '', --events-days 0 or --clear.`,
 		}
 		if f.Changed("events-days") {
 			p.EventsDays = &in.EventsDays
+		}
+		if f.Changed("text-bytes") {
+			p.TextBytes = &textBytes
 		}
 		if f.Changed("contact-email") {
 			p.ContactEmails = &contacts

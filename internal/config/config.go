@@ -69,19 +69,20 @@ type Config struct {
 
 	DefaultConcurrency int // 0: adaptive
 
-	MaxInFlight   int
-	Memory        int64
-	MaxEventBytes int64
-	InboxEvents   int
-	InboxBytes    int64
-	SessionIdle   time.Duration
-	MaxWebhooks   int           // negative: unlimited
-	MaxSentinels  int           // negative: unlimited
-	KeepSentinels time.Duration // negative: for ever
-	SentinelQueue int           // 0: unlimited
-	APIVersion    string
-	TextFields    []string
-	TextBytes     int64
+	MaxInFlight    int
+	Memory         int64
+	MaxEventBytes  int64
+	InboxEvents    int
+	InboxBytes     int64
+	SessionIdle    time.Duration
+	MaxWebhooks    int           // negative: unlimited
+	MaxSentinels   int           // negative: unlimited
+	KeepSentinels  time.Duration // negative: for ever
+	SentinelQueue  int           // 0: unlimited
+	APIVersion     string
+	DefaultProfile string
+	TextFields     []string
+	TextBytes      int64
 
 	// Limits per caller; 0 is unlimited.
 	KeyRate      int
@@ -106,6 +107,7 @@ type Config struct {
 	Sources     []source.Config // from SourcesFile, if Source.ReadSources is set
 
 	SMTP             *mail.Server // nil: no email
+	SMTPHelo         string
 	SMTPPasswordFile string
 	SMTPFrom         *netmail.Address
 	NotifyEmail      []string

@@ -126,6 +126,8 @@ var options = []Option{
 
 	{Name: "default-concurrency", Default: "adaptive", Value: "adaptive|n", Help: "requests in flight to an endpoint that has no cap of its own: adaptive, or a fixed cap from 1 to 256; use the same value on every node",
 		set: func(c *Config, v string) (err error) { c.DefaultConcurrency, err = ParseConcurrency(v); return err }},
+	{Name: "default-profile", Default: "standard", Value: "profile", Help: "profile of new endpoints that name none, including those created in the portal; use the same value on every node",
+		set: (*Config).setDefaultProfile},
 	{Name: "max-in-flight", Default: "4096", Value: "n", Help: "maximum concurrent requests across all endpoints; lowered if needed to fit the file descriptor limit",
 		set: func(c *Config, v string) (err error) { c.MaxInFlight, err = number(v, 1, 100_000); return err }},
 	{Name: "memory", Default: "16MiB", Value: "size", Help: "event data queued in memory, while the rest waits in the store; request bodies in flight have a separate budget of four times this size",
@@ -171,7 +173,7 @@ var options = []Option{
 		set: func(c *Config, v string) error { c.APIVersion = v; return accept.APIVersion(v) }},
 	{Name: "text-fields", Value: "field,...", Help: "paths of event data fields to truncate to text-bytes, such as extracted_text,message.text; use the same value on every node",
 		set: func(c *Config, v string) error { c.TextFields = items(v); return textFields(c.TextFields) }},
-	{Name: "text-bytes", Default: "16KiB", Value: "size", Help: "maximum UTF-8 size of each field in text-fields, up to 64KiB; truncation never splits a character",
+	{Name: "text-bytes", Default: "16KiB", Value: "size", Help: "maximum UTF-8 size of each field in text-fields, up to 64KiB, unless the tenant has its own text_bytes; truncation never splits a character",
 		set: func(c *Config, v string) (err error) { c.TextBytes, err = size(v, 1<<10, accept.MaxText); return err }},
 
 	{Name: "sync", Default: "full", Value: "mode", Help: "disk sync mode: full, or normal, which is faster but can lose the last fraction of a second in a power failure",

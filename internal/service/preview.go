@@ -11,7 +11,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/service/operation"
-	"github.com/surehook/surehook/profile"
 )
 
 // PreviewInput selects the expressions and the event of a preview.
@@ -60,7 +59,7 @@ func (s *Service) Preview(ctx context.Context, c *Principal, in PreviewInput) (*
 	if err != nil {
 		return nil, err
 	}
-	ep := surehook.Endpoint{Tenant: tenant, Profile: profile.Standard.Name, Envelope: surehook.EnvelopeStandard}
+	ep := surehook.Endpoint{Tenant: tenant, Profile: s.DefaultProfile(), Envelope: surehook.EnvelopeStandard}
 	if tenant == "" {
 		ep.Partner = c.Partner()
 	}

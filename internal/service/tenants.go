@@ -20,6 +20,8 @@ type TenantInput struct {
 	Metadata Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Your own keys and values, up to 4 KiB in total. If omitted, the stored metadata is kept. Null removes it."`
 
 	ContactEmails Optional[[]string] `json:"contact_emails,omitempty" required:"false" maxItems:"5" doc:"Up to five addresses that get email about failing endpoints. If omitted, the stored ones are kept. Null or an empty list removes them."`
+
+	TextBytes Optional[int] `json:"text_bytes,omitempty" required:"false" minimum:"0" maximum:"65536" doc:"The size in bytes to which the server's text-fields are truncated in the tenant's new events. If omitted, the stored limit is kept. Null or 0 restores the server's limit."`
 }
 
 // TenantView is a tenant.
@@ -34,6 +36,8 @@ type TenantView struct {
 	UID      string            `json:"uid,omitempty" doc:"The alias that was set through the Svix API."`
 
 	ContactEmails []string `json:"contact_emails,omitempty" doc:"The addresses that get email about failing endpoints."`
+
+	TextBytes int `json:"text_bytes,omitempty" doc:"The size in bytes to which the server's text-fields are truncated. It is absent if the server's limit applies."`
 }
 
 // Contacts returns every address that gets email about the tenant, including those in its metadata.
@@ -48,6 +52,9 @@ func viewTenant(t *surehook.Tenant) TenantView {
 	}
 	if t.ContactEmails != nil {
 		v.ContactEmails = *t.ContactEmails
+	}
+	if t.TextBytes != nil {
+		v.TextBytes = *t.TextBytes
 	}
 	return v
 }
@@ -73,7 +80,7 @@ func (s *Service) PutTenant(ctx context.Context, c *Principal, in PutTenantReque
 		return nil, err
 	}
 	t := &surehook.Tenant{ID: id, Name: in.Body.Name, Partner: in.Body.PartnerID, EventsDays: in.Body.EventsDays, CreatedAt: s.now(),
-		Metadata: in.Body.Metadata.patch(map[string]string{}), ContactEmails: in.Body.ContactEmails.patch([]string{})}
+		Metadata: in.Body.Metadata.patch(map[string]string{}), ContactEmails: in.Body.ContactEmails.patch([]string{}), TextBytes: in.Body.TextBytes.patch(0)}
 	if err := s.e.PutTenant(ctx, t, "tenant.put", c.Actor()); err != nil {
 		return nil, err
 	}
@@ -91,6 +98,8 @@ type TenantPatch struct {
 	Metadata Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Replaces all metadata. Null removes it."`
 
 	ContactEmails Optional[[]string] `json:"contact_emails,omitempty" required:"false" maxItems:"5" doc:"Replaces the addresses that get email about failing endpoints. Null or an empty list removes them."`
+
+	TextBytes Optional[int] `json:"text_bytes,omitempty" required:"false" minimum:"0" maximum:"65536" doc:"The size in bytes to which the server's text-fields are truncated in the tenant's new events. Null or 0 restores the server's limit."`
 }
 
 // UpdateTenantRequest is the input of UpdateTenant.
@@ -113,7 +122,7 @@ func (s *Service) UpdateTenant(ctx context.Context, c *Principal, in UpdateTenan
 	}
 	b := &in.Body
 	t, err := s.e.UpdateTenant(ctx, id, engine.TenantPatch{Name: b.Name.patch(""), Partner: b.PartnerID.patch(""), EventsDays: b.EventsDays.patch(0),
-		Metadata: b.Metadata.patch(map[string]string{}), ContactEmails: b.ContactEmails.patch([]string{})}, c.Actor())
+		Metadata: b.Metadata.patch(map[string]string{}), ContactEmails: b.ContactEmails.patch([]string{}), TextBytes: b.TextBytes.patch(0)}, c.Actor())
 	if err != nil {
 		return nil, err
 	}
@@ -144,7 +153,7 @@ func (s *Service) tenant(ctx context.Context, c *Principal, id string) (*TenantV
 }
 
 // DeleteTenant deletes a tenant's entry. An application of the Svix API needs its entry,
-// so only its partner and retention are cleared.
+// so only its partner, retention and text limit are cleared.
 func (s *Service) DeleteTenant(ctx context.Context, c *Principal, in ByID) error {
 	if err := s.begin(c, operation.DeleteTenant, &in); err != nil {
 		return err
@@ -159,7 +168,7 @@ func (s *Service) DeleteTenant(ctx context.Context, c *Principal, in ByID) error
 	if t.UID == "" && !svixid.Valid(svixid.App, t.ID) {
 		return s.e.DeleteTenant(ctx, t.ID, c.Actor())
 	}
-	_, err = s.e.UpdateTenant(ctx, t.ID, engine.TenantPatch{Partner: new(""), EventsDays: new(0)}, c.Actor())
+	_, err = s.e.UpdateTenant(ctx, t.ID, engine.TenantPatch{Partner: new(""), EventsDays: new(0), TextBytes: new(0)}, c.Actor())
 	return err
 }
 

@@ -52,7 +52,7 @@ type WebhookInput struct {
 	IdentityIDs []string           `json:"identity_ids,omitempty" nullable:"true" doc:"Receive only events with one of these identities. An empty list is rejected."`
 	TenantID    string             `json:"tenant_id,omitempty" doc:"The tenant whose events the endpoint receives."`
 	PartnerID   string             `json:"partner_id,omitempty" doc:"The partner whose tenants' events the endpoint receives. Without tenant_id or partner_id, the endpoint has the API key's scope."`
-	Profile     string             `json:"profile,omitempty" doc:"The retry policy and wire format: standard (default), pylota, sentinel, purple-wolf or svix."`
+	Profile     string             `json:"profile,omitempty" doc:"The retry policy and wire format: standard, pylota, sentinel, purple-wolf or svix. The default is the server's, which is standard unless it is configured."`
 	Envelope    string             `json:"envelope,omitempty" enum:"standard,payload,thin,cloudevents,pylota,purple-wolf.audit/v1,purple-wolf.audit/v2" doc:"The format of the request body."`
 	Signature   string             `json:"signature,omitempty" enum:"v1,v1a" doc:"The signature scheme: v1 (HMAC-SHA256) or v1a (Ed25519)."`
 	Headers     map[string]string  `json:"headers,omitempty" doc:"Up to 20 headers with values of up to 8 KiB, stored encrypted. They may replace Accept, Content-Type and User-Agent, but not signature, delivery or connection headers."`
@@ -202,6 +202,9 @@ func (s *Service) endpoint(ctx context.Context, c *Principal, id string) (*sureh
 	}
 	return ep, err
 }
+
+// DefaultProfile returns the profile of new endpoints that name none.
+func (s *Service) DefaultProfile() string { return s.e.DefaultProfile() }
 
 // CreateWebhookRequest is the input of CreateWebhook.
 type CreateWebhookRequest struct {

@@ -62,6 +62,12 @@ func NewTexts(fields []string, most int) (Texts, error) {
 	return t, nil
 }
 
+// WithLimit returns the same fields with another limit, from 1 to MaxText bytes.
+func (t Texts) WithLimit(bytes int) Texts {
+	t.max = bytes
+	return t
+}
+
 // Cut gives data with its texts cut. data is one JSON value, and isn't changed;
 // where there is nothing to cut, it is what is given back.
 func (t Texts) Cut(data []byte) []byte {

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"net/url"
 	"strconv"
 	"strings"
@@ -52,9 +53,9 @@ func (f batchFields) change() (service.Optional[service.Batch], error) {
 	return setOrRemove(batch.MaxEvents == nil, batch), nil
 }
 
-// OffersDeliveryOptions is false when the form edits an endpoint whose profile allows
-// neither batches nor other methods.
+// OffersDeliveryOptions is false when the endpoint's profile allows neither batches nor
+// other methods, and the form cannot choose another.
 func (p formPage) OffersDeliveryOptions() bool {
-	chosen, _ := profile.ByName(p.Form.Profile)
-	return p.ID == "" || !chosen.SingleJSONPost
+	chosen, _ := profile.ByName(cmp.Or(p.Form.Profile, p.DefaultProfile))
+	return p.ChoosesProfile || !chosen.SingleJSONPost
 }

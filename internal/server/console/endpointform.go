@@ -46,6 +46,9 @@ type endpointForm struct {
 
 // formPage shows the form.
 type formPage struct {
+	DefaultProfile string // of a new endpoint
+	ChoosesProfile bool   // the form has a field for the profile
+
 	ID       string // empty: a new endpoint
 	Form     endpointForm
 	Problems map[string]string // by field
@@ -222,7 +225,9 @@ func (v *visit) form(id string, f endpointForm, err error) error {
 		f.Once = service.NewToken()
 	}
 	p := formPage{ID: id, Form: f, Problems: map[string]string{}}
-	if defaults, ok := profile.ByName(cmp.Or(f.Profile, v.defaultProfile(f))); ok && (id == "" || f.Profile != "") {
+	p.ChoosesProfile = id == "" && !v.portal()
+	p.DefaultProfile = cmp.Or(v.applicationProfile(f), v.svc.DefaultProfile())
+	if defaults, ok := profile.ByName(cmp.Or(f.Profile, p.DefaultProfile)); ok && (id == "" || f.Profile != "") {
 		p.Defaults = limits{TimeoutMS: defaults.Timeout.Milliseconds(), Attempts: cmp.Or(f.defaultAttempts, retry.Attempts(defaults.Retry))}
 	}
 	status := http.StatusOK
@@ -271,12 +276,13 @@ func refusedForm(problems map[string]string) error {
 	return p
 }
 
-// defaultProfile gives the receivers of a Svix application the format that they expect.
-func (v *visit) defaultProfile(f endpointForm) string {
+// applicationProfile gives the receivers of a Svix application the format that they expect.
+// For other tenants it returns "", which leaves the choice to the engine.
+func (v *visit) applicationProfile(f endpointForm) string {
 	if !f.Pull && svixid.Valid(svixid.App, cmp.Or(v.key.Tenant, f.Tenant)) {
 		return profile.Svix.Name
 	}
-	return profile.Standard.Name
+	return ""
 }
 
 func (v *visit) createEndpoint() error {
@@ -286,7 +292,7 @@ func (v *visit) createEndpoint() error {
 	if len(problems) > 0 {
 		return v.form("", f, refusedForm(problems))
 	}
-	f.Profile = cmp.Or(f.Profile, v.defaultProfile(f))
+	f.Profile = cmp.Or(f.Profile, v.applicationProfile(f))
 	if err := f.applySettings(nil, &in); err != nil {
 		return v.form("", f, err)
 	}

@@ -70,16 +70,13 @@ func tenantFilter(search, show string) url.Values {
 
 // tenantForm returns the fields of a tenant's forms, each also as old_NAME.
 func tenantForm(t service.TenantView) url.Values {
-	days := ""
-	if t.EventsDays > 0 {
-		days = strconv.Itoa(t.EventsDays)
-	}
 	form := url.Values{}
 	for name, value := range map[string]string{
 		"id":             t.ID,
 		"name":           inert(t.Name),
 		"partner_id":     string(t.PartnerID),
-		"events_days":    days,
+		"events_days":    blankIfZero(t.EventsDays),
+		"text_bytes":     blankIfZero(t.TextBytes),
 		"metadata":       metadataText(t.Metadata),
 		"contact_emails": strings.Join(t.ContactEmails, "\n"),
 	} {
@@ -105,12 +102,22 @@ func tenantChange(form url.Values, name string) service.Optional[string] {
 	}
 }
 
-func parseDays(text string) (service.Optional[int], error) {
-	days, err := strconv.Atoi(text)
-	if err != nil {
-		return service.Optional[int]{}, refusedForm(map[string]string{"events_days": "must be a whole number of days"})
+func blankIfZero(n int) string {
+	if n == 0 {
+		return ""
 	}
-	return set(days), nil
+	return strconv.Itoa(n)
+}
+
+// tenantNumber is tenantChange for a whole number of some unit.
+func tenantNumber(form url.Values, name, unit string) (service.Optional[int], error) {
+	return parseChange(tenantChange(form, name), func(text string) (service.Optional[int], error) {
+		n, err := strconv.Atoi(text)
+		if err != nil {
+			return service.Optional[int]{}, refusedForm(map[string]string{name: "must be a whole number of " + unit})
+		}
+		return set(n), nil
+	})
 }
 
 func readTenantForm(form url.Values) (in service.UpdateTenantRequest, err error) {
@@ -119,7 +126,10 @@ func readTenantForm(form url.Values) (in service.UpdateTenantRequest, err error)
 	}
 	in.Body.Name = tenantChange(form, "name")
 	in.Body.PartnerID = tenantChange(form, "partner_id")
-	if in.Body.EventsDays, err = parseChange(tenantChange(form, "events_days"), parseDays); err != nil {
+	if in.Body.EventsDays, err = tenantNumber(form, "events_days", "days"); err != nil {
+		return in, err
+	}
+	if in.Body.TextBytes, err = tenantNumber(form, "text_bytes", "bytes"); err != nil {
 		return in, err
 	}
 	if in.Body.ContactEmails, err = parseChange(readField(form, "contact_emails").change(), parseContacts); err != nil {

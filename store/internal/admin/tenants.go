@@ -16,6 +16,7 @@ func tenantColumns(t *surehook.Tenant) columns {
 	return columns{
 		{"name", &t.Name}, {"partner", &t.Partner}, {"events_days", &t.EventsDays}, {"metadata", asJSON(&t.Metadata)},
 		{"uid", &t.UID}, {"throttle_rate", &t.ThrottleRate}, {"updated_at", &t.UpdatedAt}, {"contact_emails", asJSON(&t.ContactEmails)},
+		{"text_bytes", asJSON(&t.TextBytes)},
 	}
 }
 
@@ -50,6 +51,7 @@ func (s Store) putTenant(ctx context.Context, t *surehook.Tenant, change func(*s
 		}
 		t.Metadata = cmp.Or(t.Metadata, old.Metadata)
 		t.ContactEmails = cmp.Or(t.ContactEmails, old.ContactEmails)
+		t.TextBytes = updatedLimit(t.TextBytes, old.TextBytes)
 		t.UID, t.ThrottleRate, t.UpdatedAt = old.UID, old.ThrottleRate, old.UpdatedAt
 		if err := tenantColumns(t).update(tx, `tenants`, t.Key); err != nil {
 			return err
@@ -63,6 +65,17 @@ func (s Store) putTenant(ctx context.Context, t *surehook.Tenant, change func(*s
 		s.db.RetentionChanged()
 	}
 	return err
+}
+
+// updatedLimit keeps the stored limit if none is given, and removes it for 0.
+func updatedLimit(given, stored *int) *int {
+	switch {
+	case given == nil:
+		return stored
+	case *given == 0:
+		return nil
+	}
+	return given
 }
 
 // Tenant finds a tenant by ID.

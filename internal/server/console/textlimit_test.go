@@ -1,0 +1,28 @@
+package console_test
+
+import "testing"
+
+func TestATenantsTextLimitIsEditedAndKept(t *testing.T) {
+	both(t, func(t *testing.T, s *site) {
+		b := s.signIn(adminKey)
+		wantLimit := func(after string, want any) {
+			t.Helper()
+			if got := s.rest("GET", "/v1/tenants/acme", "")["text_bytes"]; got != want {
+				t.Errorf("after %s, the limit is %v, want %v", after, got, want)
+			}
+		}
+		s.rest("PUT", "/v1/tenants/acme", `{"text_bytes":2048}`)
+		s.rest("PUT", "/v1/tenants/acme", `{"name":"Acme"}`)
+		wantLimit("a PUT without it", 2048.0)
+		b.sees(b.get("/console/tenants/acme"), 200, `name="old_text_bytes" value="2048"`)
+		save := func(value string) answer {
+			return b.post("/console/tenants", "id", "acme", "old_id", "acme", "old_text_bytes", "2048", "text_bytes", value)
+		}
+		b.seesFieldError(save("many"), "text_bytes", "must be a whole number of bytes")
+		b.sees(save("65537"), 400, "65536")
+		save("100")
+		wantLimit("an edit", 100.0)
+		save("")
+		wantLimit("clearing it", nil)
+	})
+}
