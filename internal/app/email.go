@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -19,6 +20,7 @@ func EmailSender(cfg config.Config) (*mail.Sender, error) {
 		return nil, err
 	}
 	s := &mail.Sender{Server: *cfg.SMTP, RootCAs: roots, From: *cfg.SMTPFrom, Name: cfg.PortalName, TenantLink: cfg.EmailLink}
+	s.Greeting = cmp.Or(cfg.SMTPHelo, mail.DefaultGreeting(cfg.PublicURL))
 	if cfg.PublicURL != nil && cfg.Console {
 		s.OperatorLink = cfg.PublicURL.JoinPath("console", "endpoints").String()
 	}

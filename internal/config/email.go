@@ -24,6 +24,11 @@ var emailOptions = []Option{
 			c.SMTPFrom, err = mail.ParseSender(v)
 			return err
 		}},
+	{Name: "smtp-helo", Value: "host", Help: "name with which to greet the SMTP server; by default the host of public-url, or else the domain of smtp-from",
+		set: func(c *Config, v string) error {
+			c.SMTPHelo = v
+			return mail.CheckGreeting(v)
+		}},
 	{Name: "notify-email", Value: "addresses", Help: "up to five addresses that get email about platform and partner endpoints",
 		set: func(c *Config, v string) error {
 			c.NotifyEmail = items(v)
@@ -58,6 +63,8 @@ func (c *Config) emailProblems() []Problem {
 			return problem("smtp-url", "is required by smtp-from")
 		case len(c.NotifyEmail) > 0:
 			return problem("smtp-url", "is required by notify-email")
+		case c.SMTPHelo != "":
+			return problem("smtp-url", "is required by smtp-helo")
 		case c.SMTPPasswordFile != "":
 			return problem("smtp-url", "is required by smtp-password-file")
 		}

@@ -3,6 +3,7 @@ package mail_test
 import (
 	"bufio"
 	"encoding/json"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -36,7 +37,7 @@ func run(t *testing.T, program string, args ...string) {
 	}
 }
 
-type message struct{ To, Subject, Text, HTML string }
+type message struct{ To, Subject, Text, HTML, Greeting string }
 
 // smtpServer is aiosmtpd on loopback.
 type smtpServer struct {
@@ -46,14 +47,16 @@ type smtpServer struct {
 	messages []message
 }
 
-func startSMTP(t *testing.T, mode string) *smtpServer {
+func startSMTP(t *testing.T, mode string) *smtpServer { return startSMTPAt(t, mode, "127.0.0.1") }
+
+func startSMTPAt(t *testing.T, mode, host string) *smtpServer {
 	python := testkit.Venv(t, "aiosmtpd", "testdata/requirements.txt")
 	dir := t.TempDir()
 	s := &smtpServer{certificate: filepath.Join(dir, "cert.pem")}
 	key := filepath.Join(dir, "key.pem")
 	run(t, testkit.Program(t, "openssl"), "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2",
 		"-subj", "/CN=smtp", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", s.certificate)
-	cmd := exec.CommandContext(t.Context(), python, "testdata/smtpd.py", mode, s.certificate, key)
+	cmd := exec.CommandContext(t.Context(), python, "testdata/smtpd.py", mode, s.certificate, key, host)
 	out, err := cmd.StdoutPipe()
 	check(t, err)
 	check(t, cmd.Start())
@@ -61,7 +64,7 @@ func startSMTP(t *testing.T, mode string) *smtpServer {
 	lines := bufio.NewReader(out)
 	port, _, err := lines.ReadLine()
 	check(t, err)
-	s.addr = "127.0.0.1:" + string(port)
+	s.addr = net.JoinHostPort(host, string(port))
 	go s.collect(json.NewDecoder(lines))
 	return s
 }

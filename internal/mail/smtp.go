@@ -1,6 +1,7 @@
 package mail
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -9,6 +10,8 @@ import (
 	"net"
 	netmail "net/mail"
 	"net/textproto"
+	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -28,6 +31,8 @@ type Sender struct {
 	RootCAs *x509.CertPool // nil: the system's
 	From    netmail.Address
 	Name    string // the portal's name
+	// Greeting is the name in EHLO; see DefaultGreeting. If empty, it is the domain of From.
+	Greeting string
 	// TenantLink and OperatorLink are the pages that messages link to, if any. In
 	// TenantLink, {tenant_id} and {tenant_uid} are replaced.
 	TenantLink, OperatorLink string
@@ -66,11 +71,34 @@ func (s *Sender) classify(err error) *Error {
 	}
 	failure.Permanent = refusal.ErrorCode() >= 500
 	switch refusal.ErrorCode() {
-	case 0, 421, 530: // no response, a shutdown, or a missing login
+	case 0, 421, 504, 530: // no response, a shutdown, an unsupported greeting, or a missing login
 	default:
 		failure.OfMessage = refusal.Reason != gomail.ErrSMTPMailFrom && refusal.Reason != gomail.ErrConnCheck
 	}
+	if refusal.Reason == gomail.ErrSMTPRcptTo && delayedRefusal.MatchString(text) {
+		failure.OfMessage = false
+	}
+	if strings.Contains(text, "Helo command") {
+		failure.Text += "; set smtp-helo to a name that the server accepts"
+	}
 	return failure
+}
+
+// delayedRefusal matches a refusal of the client, its greeting or the sender. Postfix and
+// Exim report these only in response to the recipient.
+var delayedRefusal = regexp.MustCompile(`(?i)\b(helo|ehlo) (command|name)|client host rejected|sender (address rejected|verify failed)`)
+
+func (s *Sender) senderDomain() string {
+	return s.From.Address[strings.LastIndexByte(s.From.Address, '@')+1:]
+}
+
+// loginMechanisms lists the mechanisms in order of preference. Without TLS, the library
+// sends a password to only three spellings of loopback, unless it is told otherwise.
+func (s *Sender) loginMechanisms() []gomail.SMTPAuthType {
+	if isLoopback(s.Server.Host) {
+		return []gomail.SMTPAuthType{gomail.SMTPAuthPlainNoEnc, gomail.SMTPAuthLoginNoEnc, gomail.SMTPAuthSCRAMSHA256, gomail.SMTPAuthCramMD5}
+	}
+	return []gomail.SMTPAuthType{gomail.SMTPAuthPlain, gomail.SMTPAuthLogin, gomail.SMTPAuthSCRAMSHA256, gomail.SMTPAuthCramMD5}
 }
 
 func oneLine(text string) string {
@@ -87,7 +115,9 @@ type session struct {
 func (s *session) open(ctx context.Context) error {
 	config := &tls.Config{ServerName: s.Server.Host, RootCAs: s.RootCAs, MinVersion: tls.VersionTLS12}
 	// The library neither closes a connection after a failed handshake nor cancels a command.
-	dial := func(dialCtx context.Context, network, address string) (net.Conn, error) {
+	// Its address for an IPv6 host also lacks the brackets.
+	address := net.JoinHostPort(s.Server.Host, strconv.Itoa(s.Server.Port))
+	dial := func(dialCtx context.Context, network, _ string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(dialCtx, network, address)
 		if err != nil {
 			return nil, err
@@ -108,10 +138,11 @@ func (s *session) open(ctx context.Context) error {
 	options := []gomail.Option{
 		gomail.WithPort(s.Server.Port), gomail.WithTLSPolicy(policy), gomail.WithTLSConfig(config),
 		gomail.WithTimeout(smtpTimeout), gomail.WithDialContextFunc(dial), gomail.WithoutSMTPUTF8(),
+		gomail.WithHELO(cmp.Or(s.Greeting, s.senderDomain())),
 	}
 	if s.Server.Username != "" {
 		options = append(options, gomail.WithUsername(s.Server.Username), gomail.WithPassword(s.Server.Password),
-			gomail.WithOpportunisticSMTPAuth(gomail.SMTPAuthPlain, gomail.SMTPAuthLogin, gomail.SMTPAuthSCRAMSHA256, gomail.SMTPAuthCramMD5))
+			gomail.WithOpportunisticSMTPAuth(s.loginMechanisms()...))
 	}
 	client, err := gomail.NewClient(s.Server.Host, options...)
 	if err != nil {
@@ -143,7 +174,7 @@ func (s *session) send(ctx context.Context, id, to string, c content) *Error {
 	if err := msg.To(to); err != nil {
 		return &Error{Text: "the recipient is not an email address", Permanent: true, OfMessage: true}
 	}
-	msg.SetMessageIDWithValue(id + s.From.Address[strings.LastIndexByte(s.From.Address, '@'):])
+	msg.SetMessageIDWithValue(id + "@" + s.senderDomain())
 	msg.Subject(c.subject)
 	if !c.date.IsZero() {
 		msg.SetDateWithValue(c.date)
