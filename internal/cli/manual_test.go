@@ -18,6 +18,7 @@ import (
 var (
 	// A shell block, optionally followed by a comment such as <!-- the receiver gets: A-17 -->.
 	exampleBlock = regexp.MustCompile("(?s)```sh\n(.*?)\n```\n(?:<!-- the (\\w+) \\w+: (.*?) -->)?")
+	shellCommand = regexp.MustCompile(`.*<<'EOF'\n(?s:.*?)\nEOF|.+`) // a line, or one with a here-document
 	placeholder  = regexp.MustCompile(`[a-z]+_…`)
 )
 
@@ -25,6 +26,7 @@ var (
 type tutorial struct {
 	t                     *testing.T
 	dir, server, receiver string
+	mcp                   string
 	exports               string
 }
 
@@ -34,7 +36,10 @@ func newTutorial(t *testing.T) *tutorial {
 	defer server.Close()
 	defer receiver.Close()
 	u := &tutorial{t: t, dir: t.TempDir(), server: server.Listener.Addr().String(), receiver: receiver.Listener.Addr().String()}
-	u.exports = "export SUREHOOK_LISTEN=" + u.server + " SUREHOOK_URL=http://" + u.server + "\n"
+	mcp := httptest.NewUnstartedServer(nil)
+	defer mcp.Close()
+	u.mcp = mcp.Listener.Addr().String()
+	u.exports = "export SUREHOOK_LISTEN=" + u.server + " PURPLE_WOLF_RELAY_ADMIN_ADDR=" + u.server + " SUREHOOK_URL=http://" + u.server + "\n"
 	return u
 }
 
@@ -69,7 +74,7 @@ func (u *tutorial) start(line, stream, address string) {
 }
 
 func (u *tutorial) run(line string) {
-	line = strings.NewReplacer("127.0.0.1:8080", u.server, "127.0.0.1:9000", u.receiver, "curl ", "curl -fsS ").Replace(line)
+	line = strings.NewReplacer("127.0.0.1:8080", u.server, "127.0.0.1:9000", u.receiver, "127.0.0.1:8090", u.mcp, "curl ", "curl -fsS ").Replace(line)
 	line = placeholder.ReplaceAllStringFunc(line, func(name string) (value string) {
 		pattern := regexp.MustCompile(strings.TrimSuffix(name, "…") + `[\w+/=-]{20,}`)
 		u.await(name, func() bool {
@@ -82,8 +87,10 @@ func (u *tutorial) run(line string) {
 	case strings.HasPrefix(line, "go "), strings.HasPrefix(line, "make "):
 	case strings.HasPrefix(line, "export "):
 		u.exports += line + "\n"
-	case strings.HasPrefix(line, "surehook serve"):
+	case strings.HasPrefix(line, "surehook serve"), strings.HasPrefix(line, "surehook relay"):
 		u.start(line, "server", u.server)
+	case strings.HasPrefix(line, "surehook mcp"):
+		u.start(line, "server", u.mcp)
 	case strings.HasPrefix(line, "surehook listen"):
 		u.start(line+" --json", "receiver", u.receiver)
 	default:
@@ -93,15 +100,29 @@ func (u *tutorial) run(line string) {
 	}
 }
 
+// read returns a page, or with "page#Heading" the text up to the next heading.
+func (u *tutorial) read(page string) string {
+	path, heading, isSection := strings.Cut(page, "#")
+	text, err := os.ReadFile("../../" + path)
+	if err != nil {
+		u.t.Fatal(err)
+	}
+	if !isSection {
+		return string(text)
+	}
+	_, section, _ := strings.Cut(string(text), "# "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n##")
+	return section
+}
+
 func (u *tutorial) follow(pages ...string) {
 	for _, page := range pages {
-		text, err := os.ReadFile("../../" + page)
-		blocks := exampleBlock.FindAllStringSubmatch(string(text), -1)
+		blocks := exampleBlock.FindAllStringSubmatch(u.read(page), -1)
 		if len(blocks) == 0 {
-			u.t.Fatalf("%s has no examples: %v", page, err)
+			u.t.Fatalf("%s has no examples", page)
 		}
 		for _, block := range blocks {
-			for line := range strings.SplitSeq(strings.ReplaceAll(block[1], "\\\n", ""), "\n") {
+			for _, line := range shellCommand.FindAllString(strings.ReplaceAll(block[1], "\\\n", ""), -1) {
 				u.run(line)
 			}
 			if stream, want := block[2], block[3]; want != "" {
@@ -118,4 +139,14 @@ func TestQuickStart(t *testing.T) { newTutorial(t).follow("README.md") }
 
 func TestManualExamples(t *testing.T) {
 	newTutorial(t).follow("docs/getting-started.md", "docs/publishing.md", "docs/retries.md", "docs/retention.md", "docs/concepts.md")
+}
+
+func TestWalkthroughs(t *testing.T) {
+	for name, section := range map[string]string{
+		"sentinels": "docs/sentinels.md#Try it",
+		"relay":     "docs/relay.md#Try it",
+		"pylota":    "docs/profiles.md#Try the pylota profile",
+	} {
+		t.Run(name, func(t *testing.T) { newTutorial(t).follow(section) })
+	}
 }
