@@ -100,9 +100,9 @@ func (u *tutorial) run(line string) {
 	}
 }
 
-// read returns a page, or with "page#Heading" the text up to the next heading.
+// read returns a page, or with "page#anchor" the text up to the next heading.
 func (u *tutorial) read(page string) string {
-	path, heading, isSection := strings.Cut(page, "#")
+	path, anchor, isSection := strings.Cut(page, "#")
 	text, err := os.ReadFile("../../" + path)
 	if err != nil {
 		u.t.Fatal(err)
@@ -110,9 +110,13 @@ func (u *tutorial) read(page string) string {
 	if !isSection {
 		return string(text)
 	}
-	_, section, _ := strings.Cut(string(text), "# "+heading+"\n")
-	section, _, _ = strings.Cut(section, "\n##")
-	return section
+	for section := range strings.SplitSeq(string(text), "\n##") {
+		heading, body, _ := strings.Cut(strings.TrimLeft(section, "# "), "\n")
+		if strings.EqualFold(strings.ReplaceAll(heading, " ", "-"), anchor) {
+			return body
+		}
+	}
+	return ""
 }
 
 func (u *tutorial) follow(pages ...string) {
@@ -143,9 +147,9 @@ func TestManualExamples(t *testing.T) {
 
 func TestWalkthroughs(t *testing.T) {
 	for name, section := range map[string]string{
-		"sentinels": "docs/sentinels.md#Try it",
-		"relay":     "docs/relay.md#Try it",
-		"pylota":    "docs/profiles.md#Try the pylota profile",
+		"sentinels": "docs/sentinels.md#try-it",
+		"relay":     "docs/relay.md#try-it",
+		"pylota":    "docs/profiles.md#try-the-pylota-profile",
 	} {
 		t.Run(name, func(t *testing.T) { newTutorial(t).follow(section) })
 	}
