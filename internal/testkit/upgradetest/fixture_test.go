@@ -42,6 +42,7 @@ const (
 const (
 	firstRelease  = "f8126b0"
 	secondRelease = "d35415f"
+	thirdRelease  = "7a427bb"
 )
 
 func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
@@ -115,7 +116,7 @@ type server struct {
 
 // eachRelease runs a test on every upgrade from every release.
 func eachRelease(t *testing.T, opt engine.Options, test func(*testing.T, *server)) {
-	for _, release := range []string{firstRelease, secondRelease} {
+	for _, release := range []string{firstRelease, secondRelease, thirdRelease} {
 		t.Run(release, func(t *testing.T) { eachUpgrade(t, release, opt, test) })
 	}
 }

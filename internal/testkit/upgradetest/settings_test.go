@@ -56,7 +56,7 @@ func (s *server) received(t *testing.T, target string) receivertest.Request {
 	t.Helper()
 	for n := 1; ; n++ {
 		r := s.receiver.Wait(t, n)[n-1]
-		if strings.HasPrefix(r.Line, "POST "+target+" ") {
+		if strings.Fields(r.Line)[1] == target {
 			return r
 		}
 	}

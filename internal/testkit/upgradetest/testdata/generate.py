@@ -10,6 +10,7 @@ Run as root. Needs Go and the Debian packages postgresql, faketime and openssl.
 """
 import glob
 import gzip
+import hmac
 import http.server
 import json
 import os
@@ -20,8 +21,12 @@ import sys
 import tempfile
 import threading
 import time
+import urllib.error
 import urllib.request
+from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
 HERE = Path(__file__).resolve().parent
 AGE_DAYS = 3 * 365
@@ -29,6 +34,9 @@ ADMIN_KEY = "upgrade-test-admin-key"
 MASTER_KEY = "07" * 32
 SECRET = "whsec_" + "A" * 32
 FIRST_RELEASE = "f8126b0"  # it has no endpoint credentials, expressions or Svix API
+SECOND_RELEASE = "d35415f"  # it has no batches, destinations, scheduled events or sources
+SOURCE_SECRET = "source-secret"
+SOURCES = "sources: [{name: git, type: webhook, provider: github, secret_env: SOURCE_SECRET, tenant: umbrella}]\n"
 
 
 def run(*args, **options):
@@ -60,7 +68,7 @@ def build(commit, tmp):
     assert line in source.read_text()
     (tmp / "time.txt").write_text(source.read_text().replace(line, f"{line}sec -= {AGE_DAYS * 86400}\n"))
     (tmp / "overlay.json").write_text(json.dumps({"Replace": {str(source): str(tmp / "time.txt")}}))
-    run("go", "build", "-trimpath", "-overlay", "overlay.json", "./cmd/surehook", cwd=tmp, env={**os.environ, "CGO_ENABLED": "0"})
+    run("go", "build", "-trimpath", "-pgo=off", "-overlay", "overlay.json", "./cmd/surehook", cwd=tmp, env={**os.environ, "CGO_ENABLED": "0"})
     return tmp / "surehook"
 
 
@@ -175,6 +183,51 @@ def fill_svix(api, receiver, ids):
     return [*paths, app + "/msg?with_content=false"]
 
 
+def fill_delivery_options(api: Callable[..., Any], receiver: str, ids: dict[str, str]) -> list[str]:
+    """Create paused endpoints with batches, a method, a destination and scheduled events."""
+    api("PUT", "/v1/tenants/umbrella", {"name": "Umbrella", "contact_emails": ["hooks@example.com"]})
+    queue = {"type": "sqs", "region": "us-east-1", "access_key_id": "AKIAUPGRADETEST", "secret_access_key": "destination-secret"}
+    signature = {"format": "hmac", "header": "X-Digest", "timestamp_header": "X-Time", "content": "v0:{timestamp}:{body}", "secret": "hmac-secret"}
+    endpoints: dict[str, dict[str, Any]] = {
+        "batch": {"batch": {"max_events": 2, "max_wait_ms": 500}},
+        "method": {"method": "PUT", "secondary_signature": signature},
+        "form": {"headers": {"Content-Type": "application/x-www-form-urlencoded"}, "transform": '{"n": event.data.n}'},
+        "queue": {"url": receiver + "/123456789012/queue", "destination": queue},
+        "large": {},
+        "scheduled": {},
+    }
+    paths = ["/v1/tenants/umbrella"]
+    for name, settings in endpoints.items():
+        defaults = {"tenant_id": "umbrella", "event_types": [name + ".*"], "url": f"{receiver}/{name}", "secret": SECRET}
+        ids[name] = api("POST", "/v1/webhooks", {**defaults, **settings})["id"]
+        paths.append("/v1/webhooks/" + ids[name])
+        api("PATCH", paths[-1], {"paused": True})
+    tomorrow = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - (AGE_DAYS - 1) * 86400))
+    events: dict[str, dict[str, Any]] = {
+        "batch-1": {}, "batch-2": {}, "method-1": {}, "form-1": {}, "queue-1": {},
+        "large-1": {"data": {"text": "compressed " * 1000}},
+        "scheduled-1": {"deliver_at": tomorrow},
+        "scheduled-2": {"deliver_at": tomorrow},
+    }
+    for event, fields in events.items():
+        api("POST", "/v1/events", {"id": event, "type": event.split("-")[0] + ".created", "tenant_id": "umbrella", "data": {"n": 1}, **fields})
+        if event != "scheduled-2":  # its status changes when its time comes
+            paths += [f"/v1/events/{event}", f"/v1/events/{event}/deliveries"]
+    api("POST", "/v1/events/scheduled-1/cancel")
+    return paths
+
+
+def fill_source(api: Callable[..., Any]) -> list[str]:
+    """Send one accepted and one refused request to the inbound source."""
+    for body, content_type in (({"action": "opened"}, "application/json"), ("neither JSON nor a form", "text/plain")):
+        digest = hmac.new(SOURCE_SECRET.encode(), json.dumps(body).encode(), "sha256").hexdigest()
+        headers = {"X-Hub-Signature-256": "sha256=" + digest, "X-GitHub-Event": "issues", "X-GitHub-Delivery": "delivery-1", "Content-Type": content_type}
+        with suppress(urllib.error.HTTPError):
+            api("POST", "/inbound/git", body, headers)
+    events = "/v1/events?type=git.issues.opened"
+    return ["/v1/events/" + api("GET", events)["items"][0]["id"]]
+
+
 def snapshot(commit, api, receiver):
     """Fill the store with everything that the release supports and return the API's view of it."""
     ids, paths = fill(api, receiver)
@@ -183,6 +236,9 @@ def snapshot(commit, api, receiver):
         fixture["tls"] = {"port": free_port(), **certificate()}
         paths += fill_settings(api, receiver, fixture["tls"], ids)
         paths += fill_svix(api, receiver, ids)
+    if commit not in (FIRST_RELEASE, SECOND_RELEASE):
+        paths += fill_delivery_options(api, receiver, ids)
+        paths += fill_source(api)
     time.sleep(3)  # endpoint health is written in the background
     return {**fixture, "responses": {p: api("GET", p) for p in paths}}
 
@@ -198,8 +254,12 @@ def record(commit, binary, data, *flags):
 
     receiver = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Receiver)
     threading.Thread(target=receiver.serve_forever, daemon=True).start()
-    server = subprocess.Popen([binary, "serve", "--listen", address, "--data", data, "--allow-networks", "127.0.0.0/8", *flags],
-                              env={"SUREHOOK_ADMIN_KEY": ADMIN_KEY, "SUREHOOK_MASTER_KEY": MASTER_KEY})
+    env = {"SUREHOOK_ADMIN_KEY": ADMIN_KEY, "SUREHOOK_MASTER_KEY": MASTER_KEY}
+    if commit not in (FIRST_RELEASE, SECOND_RELEASE):
+        sources = binary.with_name("sources.yaml")
+        sources.write_text(SOURCES)
+        env.update(SUREHOOK_SOURCES=str(sources), SOURCE_SECRET=SOURCE_SECRET)
+    server = subprocess.Popen([binary, "serve", "--listen", address, "--data", data, "--allow-networks", "127.0.0.0/8", *flags], env=env)
     try:
         wait_for(lambda: api("GET", "/v1/webhooks"))
         return json.dumps(snapshot(commit, api, f"http://127.0.0.1:{receiver.server_port}"), indent=1).encode()
