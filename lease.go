@@ -14,6 +14,10 @@ type Lease struct {
 	// Silent has the nodes of Nodes that missed several renewals. For each epoch it lists,
 	// in ascending order, the keys of the endpoints whose deliveries that node still holds.
 	Silent map[int64][]int64
+	// Generation increases whenever the store may have lost committed data, as in a failover
+	// or a restore. Everything that was read from it earlier must then be read again.
+	// It is 0 if that cannot happen while the store is open.
+	Generation int64
 }
 
 // Lasts tells whether the lease holds for so long from now on. Of the wall clock

@@ -61,6 +61,9 @@ type Append struct {
 	Targets []Target
 	Outbox  int64 // the outbox row that this fan-out takes away; 0: none
 	Check   VersionCheck
+	// Generation is the Lease.Generation in which Targets and Outbox were read. In any
+	// other, Append returns ErrConfigChanged. Zero is not checked.
+	Generation int64
 }
 
 // VersionCheck selects the configuration changes that make Append return

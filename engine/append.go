@@ -18,7 +18,7 @@ const (
 // many as one transaction should take. outbox has the row that each event comes
 // from, or is nil. wide has, by the event's place, what follows of those that have more
 // endpoints than that; mostly it is nil.
-func (e *Engine) append(ctx context.Context, events []*surehook.Event, outbox []surehook.OutboxEvent) (out []surehook.Appended, wide map[int]*wideJob, err error) {
+func (e *Engine) append(ctx context.Context, events []*surehook.Event, outbox *outboxRows) (out []surehook.Appended, wide map[int]*wideJob, err error) {
 	if err := e.truncateTexts(ctx, events...); err != nil {
 		return nil, nil, err
 	}
@@ -30,6 +30,8 @@ func (e *Engine) append(ctx context.Context, events []*surehook.Event, outbox []
 		switch {
 		case !errors.Is(err, surehook.ErrConfigChanged):
 			return out, wide, err
+		case outbox != nil && outbox.generation != e.store.Lease().Generation:
+			return nil, nil, errOutboxLost
 		case try == giveUp:
 			return nil, nil, surehook.Errorf(surehook.Unavailable, "the events were not stored because endpoints kept changing; try again").WithCause(err)
 		}
@@ -51,7 +53,7 @@ func versionCheck(try int) surehook.VersionCheck {
 // tryAppend stores the events for the configuration as it is known. Late tries keep
 // this process's own changes of endpoints off meanwhile: in a store that checks every
 // try, a storm of them, one in each transaction, would turn every append away.
-func (e *Engine) tryAppend(ctx context.Context, events []*surehook.Event, outbox []surehook.OutboxEvent, try int) ([]surehook.Appended, map[int]*wideJob, error) {
+func (e *Engine) tryAppend(ctx context.Context, events []*surehook.Event, outbox *outboxRows, try int) ([]surehook.Appended, map[int]*wideJob, error) {
 	if try > calmAfter {
 		e.changes.Lock()
 		defer e.changes.Unlock()
@@ -59,14 +61,18 @@ func (e *Engine) tryAppend(ctx context.Context, events []*surehook.Event, outbox
 			return nil, nil, err
 		}
 	}
+	generation := e.refresh.generation.Load()
+	if outbox != nil {
+		generation = min(generation, outbox.generation)
+	}
 	version, rows := e.index.Version(), 0
 	items := make([]surehook.Append, 0, len(events))
 	var jobs map[int]*wideJob
 	for i, ev := range events {
 		e.settle(ev)
 		matched, v := e.targets(ev)
-		if outbox != nil && len(outbox[i].NotFor) > 0 {
-			matched = without(matched, outbox[i].NotFor)
+		if outbox != nil && len(outbox.rows[i].NotFor) > 0 {
+			matched = without(matched, outbox.rows[i].NotFor)
 		}
 		if rows > 0 && rows+len(matched) > appendRows {
 			break
@@ -80,10 +86,10 @@ func (e *Engine) tryAppend(ctx context.Context, events []*surehook.Event, outbox
 			matched = matched[:most]
 		}
 		rows += len(matched)
-		item := surehook.Append{Event: ev, Targets: e.reserve(ev, matched), Check: versionCheck(try)}
+		item := surehook.Append{Event: ev, Targets: e.reserve(ev, matched), Check: versionCheck(try), Generation: generation}
 		e.sight(ev, matched, item.Targets)
 		if outbox != nil {
-			item.Outbox = outbox[i].ID
+			item.Outbox = outbox.rows[i].ID
 		}
 		items = append(items, item)
 	}

@@ -211,7 +211,7 @@ type Engine struct {
 	kept    chan struct{} // rung when a tenant's days were changed
 	erased  chan struct{} // rung when events were erased elsewhere
 
-	erasures int64 // those that the lanes were asked about; follow's alone
+	erasures erasureCount // those that the lanes were asked about; follow's alone
 
 	gate    sync.RWMutex // held for reading by callers that append or start something
 	stopped bool
@@ -259,7 +259,8 @@ func New(opt Options) (*Engine, error) {
 		ended: make(chan struct{}, 1), erased: make(chan struct{}, 1), kept: make(chan struct{}, 1)}
 	e.caps = storage.Resolve(opt.Store)
 	e.capabilityHolder = storage.Hold(e.caps)
-	e.refresh = newReloader()
+	e.refresh = newReloader(opt.Store.Lease().Generation)
+	e.erasures.generation = e.refresh.generation.Load()
 	e.ctx, e.cancel = context.WithCancel(context.Background())
 	if e.caps.Credentials != nil {
 		e.caps.Credentials.SetDefaultKeys(keys) // endpoints can be managed before Start

@@ -16,6 +16,15 @@ const (
 // refusedRetry says when an event is fanned out again that the store has refused.
 var refusedRetry = surehook.RetryPolicy{Base: 30 * time.Second, Factor: 2, Max: 5 * time.Minute}
 
+// outboxRows are rows of the outbox, and the store's generation before they were read.
+// In a later generation, their IDs may belong to other events.
+type outboxRows struct {
+	rows       []surehook.OutboxEvent
+	generation int64
+}
+
+var errOutboxLost = surehook.Errorf(surehook.Unavailable, "the store was restarted or restored after the outbox was read")
+
 // fanOutLoop takes events out of the outbox: those that were written in
 // somebody's transaction, ours (webhook.disabled) included.
 func (e *Engine) fanOutLoop() {
@@ -42,6 +51,7 @@ func (e *Engine) fanOutLoop() {
 // that the store refuses stay there for a while, and don't hold the others up. A
 // store that is away refuses nothing: then all is tried again in a moment.
 func (e *Engine) fanOut(limit int) (int, error) {
+	generation := e.store.Lease().Generation
 	rows, err := e.store.Outbox(e.ctx, limit)
 	if err != nil {
 		return 0, err
@@ -52,7 +62,7 @@ func (e *Engine) fanOut(limit int) (int, error) {
 	}
 	done := 0
 	for done < len(events) {
-		out, _, err := e.append(e.ctx, events[done:], rows[done:])
+		out, _, err := e.append(e.ctx, events[done:], &outboxRows{rows: rows[done:], generation: generation})
 		if err == nil {
 			err = e.putOff(rows[done:], out)
 		}

@@ -72,6 +72,9 @@ func (e *Engine) refreshLoop() {
 	}
 }
 
+// erasureCount is the store's count of erasures, which can repeat in another generation.
+type erasureCount struct{ count, generation int64 }
+
 // follow reads what others may have changed: the configuration, and which events
 // are erased, so that no copy of one is sent from here.
 func (e *Engine) follow(ctx context.Context) error {
@@ -81,11 +84,12 @@ func (e *Engine) follow(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, refreshLimit)
 	defer cancel()
 	n, err := e.store.Erasures(ctx)
-	if err != nil || n == e.erasures {
+	seen := erasureCount{count: n, generation: e.refresh.generation.Load()}
+	if err != nil || seen == e.erasures {
 		return err
 	}
 	e.disp.Recall()
-	e.erasures = n
+	e.erasures = seen
 	return nil
 }
 

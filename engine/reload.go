@@ -11,13 +11,20 @@ import (
 type reloader struct {
 	turn    chan struct{} // a lock that guards the fields after started
 	started atomic.Int64  // the number of reloads that have begun
+	// generation is the store's surehook.Lease.Generation when the index was read. It changes
+	// after the index, so a caller that reads it first cannot take an older index for current.
+	generation atomic.Int64
 
 	succeeded int64  // the number of the last reload that succeeded
 	loaded    bool   // the whole configuration has been read
 	base      *int64 // the version before the first attempt to read it
 }
 
-func newReloader() *reloader { return &reloader{turn: make(chan struct{}, 1)} }
+func newReloader(generation int64) *reloader {
+	r := &reloader{turn: make(chan struct{}, 1)}
+	r.generation.Store(generation)
+	return r
+}
 
 func (r *reloader) lock()   { r.turn <- struct{}{} }
 func (r *reloader) unlock() { <-r.turn }
@@ -44,6 +51,11 @@ func (e *Engine) reload(ctx context.Context) error {
 		return nil // a reload that began after this call has done the work
 	}
 	number := r.started.Add(1)
+	if e.store.Lease().Generation != r.generation.Load() {
+		if err := e.resync(ctx); err != nil {
+			return err
+		}
+	}
 	if !r.loaded {
 		if err := e.loadAll(ctx); err != nil {
 			return err
@@ -86,6 +98,9 @@ func (e *Engine) loadChanges(ctx context.Context) error {
 	}
 	if version == since {
 		return nil
+	}
+	if version < since {
+		return e.resync(ctx)
 	}
 	partners, err := e.store.Partners(ctx, since)
 	if err != nil {

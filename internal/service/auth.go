@@ -31,7 +31,7 @@ const (
 
 // keyCache keeps looked-up keys for a few seconds.
 type keyCache struct {
-	store surehook.Keys
+	store surehook.Store
 	now   func() time.Time
 	age   time.Duration
 	once  singleflight.Group
@@ -43,11 +43,12 @@ type keyCache struct {
 }
 
 type cachedKey struct {
-	key *surehook.APIKey
-	at  time.Time
+	key        *surehook.APIKey
+	at         time.Time
+	generation int64 // see surehook.Lease
 }
 
-func newKeyCache(store surehook.Keys, now func() time.Time, log *slog.Logger) *keyCache {
+func newKeyCache(store surehook.Store, now func() time.Time, log *slog.Logger) *keyCache {
 	return &keyCache{store: store, now: now, age: maxKeyAge, entries: make(map[[32]byte]cachedKey),
 		uses: keyUses{store: store, log: log, every: keyUseEvery}}
 }
@@ -68,7 +69,7 @@ func (k *keyCache) findHash(ctx context.Context, sum [32]byte) (*surehook.APIKey
 	e, ok := k.entries[sum]
 	k.mu.RUnlock()
 	now := k.now()
-	if ok && now.Sub(e.at) < k.age {
+	if ok && now.Sub(e.at) < k.age && e.generation == k.store.Lease().Generation {
 		k.uses.saw(e.key.Key, now)
 		return e.key, nil
 	}
@@ -94,6 +95,7 @@ func (k *keyCache) load(ctx context.Context, sum [32]byte) (*surehook.APIKey, er
 	round := k.round
 	k.mu.RUnlock()
 	at := k.now()
+	generation := k.store.Lease().Generation
 	key, err := k.store.KeyByHash(ctx, sum[:])
 	switch {
 	case surehook.CodeOf(err) == surehook.NotFound && err != nil:
@@ -109,7 +111,7 @@ func (k *keyCache) load(ctx context.Context, sum [32]byte) (*surehook.APIKey, er
 		if len(k.entries) >= maxCached {
 			clear(k.entries)
 		}
-		k.entries[sum] = cachedKey{key: key, at: at}
+		k.entries[sum] = cachedKey{key: key, at: at, generation: generation}
 	}
 	return key, nil
 }

@@ -19,7 +19,7 @@ import (
 // catalogue keeps the compiled schemas of the types whose data is validated, and
 // which types require a permission.
 type catalogue struct {
-	store surehook.Catalogue
+	store surehook.Store
 	now   func() time.Time
 	log   *slog.Logger
 
@@ -34,6 +34,8 @@ type schemas struct {
 	at     time.Time
 	byType map[string]*validator.Schema
 	needs  []need
+
+	generation int64 // see surehook.Lease
 }
 
 // need is the permission that a type requires of who subscribes to it.
@@ -41,7 +43,7 @@ type need struct{ typ, perm string }
 
 const catalogueAge = 5 * time.Second
 
-func newCatalogue(store surehook.Catalogue, now func() time.Time, log *slog.Logger) *catalogue {
+func newCatalogue(store surehook.Store, now func() time.Time, log *slog.Logger) *catalogue {
 	return &catalogue{store: store, now: now, log: log}
 }
 
@@ -57,6 +59,11 @@ func (k *catalogue) forget() {
 // again while the others go on with the old one; when it can't be read, all do.
 func (k *catalogue) current(ctx context.Context) (*schemas, error) {
 	s := k.snap.Load()
+	generation := k.store.Lease().Generation
+	if s != nil && s.generation != generation {
+		k.snap.CompareAndSwap(s, nil) // the store may have lost these types
+		s = nil
+	}
 	if s != nil && k.now().Sub(s.at) < catalogueAge {
 		return s, nil
 	}
@@ -75,11 +82,11 @@ func (k *catalogue) current(ctx context.Context) (*schemas, error) {
 			return nil, err
 		}
 		k.log.Warn("cannot reload the event type catalog", "error", err)
-		s = &schemas{at: k.now(), byType: s.byType, needs: s.needs}
+		s = &schemas{at: k.now(), byType: s.byType, needs: s.needs, generation: generation}
 		k.snap.Store(s)
 		return s, nil
 	}
-	s = &schemas{at: k.now(), byType: make(map[string]*validator.Schema)}
+	s = &schemas{at: k.now(), byType: make(map[string]*validator.Schema), generation: generation}
 	previous := k.compiled
 	k.compiled = make(map[string]*validator.Schema)
 	for _, t := range rows {

@@ -172,26 +172,25 @@ func (s *Store) tryAppend(jobs []*appendJob) error {
 	if err != nil {
 		return wrap(err)
 	}
-	epoch := s.Lease().Epoch
 	err = s.again(ctx, func() error {
 		take := s.takeKeys
 		if s.append.plain() {
 			take = s.takePlainKeys
 		}
-		err := s.appendCurrent(ctx, epoch, b, take)
+		err := s.appendCurrent(ctx, b, take)
 		if s.append.notPlain(err) {
-			err = s.appendCurrent(ctx, epoch, b, s.takeKeys)
+			err = s.appendCurrent(ctx, b, s.takeKeys)
 		}
 		return err
 	})
 	if err != nil {
 		if gone(err) {
-			s.doubt(epoch)
+			s.doubt(b.epoch)
 		}
 		return wrap(err)
 	}
 	if err := s.answer(ctx, b); err != nil {
-		s.doubt(epoch) // what was stored is held, and its lanes will never hear of it
+		s.doubt(b.epoch) // what was stored is held, and its lanes will never hear of it
 		return wrap(err)
 	}
 	return nil

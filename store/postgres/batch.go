@@ -49,6 +49,7 @@ type appendBatch struct {
 	byID   []int       // the refs' places, sorted by id and tenant
 	ms     int64       // the time of its transaction
 	config int64       // the configuration's version, as the transaction saw it
+	epoch  int64       // of the node when the transaction began
 	plain  bool        // a key that is taken fails the transaction
 	owners [][2]string // tenant and owner of the events that get a sequence, sorted
 }
@@ -59,7 +60,7 @@ func (s *Store) newAppendBatch(ctx context.Context, jobs []*appendJob) (*appendB
 		rows += j.weight()
 		events += len(j.items)
 	}
-	b := &appendBatch{jobs: jobs, refs: make([]ref, 0, events), byID: make([]int, 0, events)}
+	b := &appendBatch{jobs: jobs, refs: make([]ref, 0, events), byID: make([]int, 0, events), epoch: s.Lease().Epoch}
 	var ids []int64
 	if err := s.again(ctx, func() (err error) {
 		ids, err = s.ids.take(ctx, s.pool, rows)

@@ -97,11 +97,10 @@ func (s *Store) ClaimByClass(ctx context.Context, r claim.Request) ([]surehook.C
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeLimit)
 	defer cancel()
-	epoch := s.Lease().Epoch
 	c := &claimTx{}
 	err := s.again(ctx, func() error {
 		return s.terse(ctx, func(tx *terseTx) error {
-			c = &claimTx{s: s, tx: tx, epoch: epoch, request: r}
+			c = &claimTx{s: s, tx: tx, epoch: s.Lease().Epoch, request: r}
 			return c.run(ctx)
 		})
 	})
@@ -109,7 +108,7 @@ func (s *Store) ClaimByClass(ctx context.Context, r claim.Request) ([]surehook.C
 		return c.results(), nil
 	}
 	if c.mayHaveCommitted(err) {
-		s.doubt(epoch) // an error must mean that nothing is held
+		s.doubt(c.epoch) // an error must mean that nothing is held
 	}
 	return nil, wrap(err)
 }

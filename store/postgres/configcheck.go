@@ -22,8 +22,12 @@ const recentChangesSQL = `(SELECT changed, key, tenant, partner FROM surehook.en
 var errOutdated = errors.New("a job was matched with an outdated configuration")
 
 // appendCurrent stores a batch, except for the jobs that checkConfig refuses.
-func (s *Store) appendCurrent(ctx context.Context, epoch int64, b *appendBatch, take takeKeys) error {
-	store := func(tx *terseTx) error { return s.appendIn(ctx, tx, epoch, b, take) }
+func (s *Store) appendCurrent(ctx context.Context, b *appendBatch, take takeKeys) error {
+	store := func(tx *terseTx) error {
+		b.epoch = s.Lease().Epoch
+		b.refuseOtherGenerations(tx.in.generation)
+		return s.appendIn(ctx, tx, b.epoch, b, take)
+	}
 	err := s.terse(ctx, store)
 	if !errors.Is(err, errOutdated) {
 		return err
@@ -33,6 +37,17 @@ func (s *Store) appendCurrent(ctx context.Context, epoch int64, b *appendBatch, 
 	}
 	b.reset()
 	return nil
+}
+
+// refuseOtherGenerations refuses the jobs that were prepared from data which the database may have lost.
+func (b *appendBatch) refuseOtherGenerations(current int64) {
+	for i := range b.refs {
+		r := &b.refs[i]
+		if r.item.Generation != 0 && r.item.Generation != current {
+			r.job.checked = true
+			r.job.changed = true
+		}
+	}
 }
 
 // checkConfig refuses the jobs that are affected by a change after their version. It

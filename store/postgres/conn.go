@@ -41,26 +41,34 @@ func (s *Store) readIn(ctx context.Context, begin string, f func(ctx context.Con
 // once, each time from the start. When the connection breaks during the commit
 // the answer is unknown all the same, and an error.
 func (s *Store) change(ctx context.Context, f func(ctx context.Context, tx pgx.Tx) error) error {
-	return s.within(ctx, writeLimit, f)
-}
-
-// within is change with a limit of its own.
-func (s *Store) within(ctx context.Context, limit time.Duration, f func(ctx context.Context, tx pgx.Tx) error) error {
 	if s.closed.Load() {
 		return errClosed
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeLimit)
 	defer cancel()
 	return wrap(s.again(ctx, func() error {
 		return s.transaction(ctx, func(tx pgx.Tx) error { return f(ctx, tx) })
 	}))
 }
 
-// again runs f until no other transaction gets in its way, and no connection
+// again is retry, and runs f once more if the database has a new incarnation.
+func (s *Store) again(ctx context.Context, f func() error) error {
+	in := s.incarnation.Load()
+	err := s.retry(ctx, f)
+	if !fenced(err) {
+		return err
+	}
+	if err := s.rejoin(ctx, in); err != nil {
+		return err
+	}
+	return s.retry(ctx, f)
+}
+
+// retry runs f until no other transaction gets in its way, and no connection
 // that broke while nobody looked: what it was to send last was never sent, so a
 // transaction on it is over. A row for which
 // there is no partition yet (the clock has jumped) waits for it to be made.
-func (s *Store) again(ctx context.Context, f func() error) error {
+func (s *Store) retry(ctx context.Context, f func() error) error {
 	made := false
 	for try := 1; ; try++ {
 		err := f()
@@ -182,6 +190,10 @@ func wrap(err error) error {
 	switch {
 	case state == "25006":
 		return unavailable("the database does not accept writes: it is a standby, or read-only (default_transaction_read_only)", err)
+	case fenced(err):
+		return unavailable("the database was restarted or restored; try again", err)
+	case state == "42P01" || state == "3F000" || state == "3D000": // undefined table, schema or database
+		return unavailable("the database or one of Surehook's tables is missing; a restore may be in progress", err)
 	case state == "22021":
 		return surehook.Errorf(surehook.InvalidRequest, "the request is invalid: a string contains U+0000 or is not UTF-8").WithCause(err)
 	case state == "53100":

@@ -98,6 +98,13 @@ func (b *dueBounds) scanned(found []surehook.EndpointDue, now time.Time) {
 	}
 }
 
+// forget resets all bounds.
+func (b *dueBounds) forget() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	clear(b.bounds)
+}
+
 func (b *dueBounds) reset(endpoint int64) {
 	for _, class := range []claim.Class{claim.First, claim.Retry, claim.Any} {
 		delete(b.bounds, boundKey{endpoint, class})

@@ -26,12 +26,17 @@ const newRows = `SELECT p.event_key, p.endpoint_key, p.due, p.sequence FROM sure
 // presorted has rows sorted as far as they are read, and not all that wait each time.
 const presorted = `, set_config('enable_sort', 'off', true)`
 
+// numberBase is the number after which an inbox continues. An inbox from before the
+// incarnation jumps to $4, which grows with time: a reader may hold a cursor with a number
+// that the database has lost, and that cursor must not acknowledge other events.
+const numberBase = `CASE WHEN key < $4 AND EXISTS (SELECT FROM n) THEN greatest(last, $4) ELSE last END`
+
 const (
 	lockInbox  = `SELECT last FROM surehook.inboxes WHERE key = $1 FOR NO KEY UPDATE`
 	numberRows = `WITH c AS MATERIALIZED (` + newRows + `), n AS (
 		SELECT event_key, endpoint_key, row_number() OVER (ORDER BY due, sequence, event_key, endpoint_key) AS place FROM c
 	), i AS (
-		UPDATE surehook.inboxes SET last = last + (SELECT count(*) FROM n) WHERE key = $1 RETURNING last
+		UPDATE surehook.inboxes SET last = ` + numberBase + ` + (SELECT count(*) FROM n) WHERE key = $1 RETURNING last
 	) UPDATE surehook.pending p SET inbox = $1, number = i.last - (SELECT count(*) FROM n) + n.place, due = $3
 		FROM n, i WHERE p.event_key = n.event_key AND p.endpoint_key = n.endpoint_key`
 
@@ -117,7 +122,7 @@ func (s *Store) numberIn(ctx context.Context, tx pgx.Tx, inbox int64, limit int)
 		rows.Close()
 		return rows.Err()
 	})
-	b.Queue(s.q(numberRows), inbox, limit, row.Parked).Exec(func(tag pgconn.CommandTag) error {
+	b.Queue(s.q(numberRows), inbox, limit, row.Parked, keyAt(s.incarnation.Load().joinedAt)).Exec(func(tag pgconn.CommandTag) error {
 		n = tag.RowsAffected()
 		return nil
 	})

@@ -99,6 +99,14 @@ func (a *allocator) reserve(block idRange, issued int64) {
 	slices.SortFunc(a.blocks, func(x, y idRange) int { return cmp.Compare(x.next, y.next) })
 }
 
+// forget drops the reserved blocks, which a database that went back may give out again.
+func (a *allocator) forget() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.blocks = nil
+	a.issued = 0
+}
+
 // key makes one key for a time.
 func (s *Store) key(ctx context.Context, q querier, ms int64) (int64, error) {
 	ids, err := s.ids.take(ctx, q, 1)

@@ -241,10 +241,7 @@ func (s *Store) heard(n *pgconn.Notification) {
 	case "outbox":
 		s.watch.tell(surehook.Change{Outbox: true})
 	case "nodes":
-		select {
-		case s.nodesChanged <- struct{}{}:
-		default:
-		}
+		s.renewSoon()
 	case "rows":
 		c := surehook.Change{Rows: rest == ""}
 		for f := range strings.FieldsSeq(rest) {

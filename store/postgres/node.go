@@ -23,36 +23,79 @@ func (s *Store) renewEvery() time.Duration { return s.opt.Lease / 9 }
 
 // leased is the lease as it stands after a word to the database at that time.
 func (s *Store) leased(epoch int64, sent time.Time, m members) {
-	s.lease.Store(&surehook.Lease{Epoch: epoch, Until: sent.Add(s.opt.Lease), Length: s.opt.Lease, Nodes: m.nodes, Silent: m.silent})
+	s.lease.Store(&surehook.Lease{Epoch: epoch, Until: sent.Add(s.opt.Lease), Length: s.opt.Lease, Nodes: m.nodes, Silent: m.silent,
+		Generation: s.incarnation.Load().generation})
 }
 
 // Lease implements surehook.Queue.
 func (s *Store) Lease() surehook.Lease { return *s.lease.Load() }
 
-// newEpoch gives up the epoch old, if any, and takes a lease on a new one. Rows
+// registration identifies a row of nodes.
+type registration struct{ epoch, startedAt int64 }
+
+// register adds a row to nodes for a new epoch.
+func (s *Store) register(ctx context.Context, tx pgx.Tx) (node registration, err error) {
+	if err := s.announceNodes(ctx, tx); err != nil {
+		return node, err
+	}
+	err = tx.QueryRow(ctx, s.q(`INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place, format)
+		SELECT nextval('surehook.epochs'), $1, $2, ms, ms + $3, $4, $5 FROM surehook.clock() ms RETURNING epoch, started_at`),
+		s.opt.Name, !s.opt.APIOnly, s.opt.Lease.Milliseconds(), s.place, nodeFormat).Scan(&node.epoch, &node.startedAt)
+	return node, err
+}
+
+func (s *Store) firstLease(ctx context.Context) error {
+	s.renewing.Lock()
+	defer s.renewing.Unlock()
+	if err := s.join(ctx); err != nil {
+		return err
+	}
+	return s.renew(ctx)
+}
+
+// changeLease is change for callers that hold renewing. It does not run f again in a
+// new incarnation, where f's epoch may be another node's.
+func (s *Store) changeLease(ctx context.Context, limit time.Duration, f func(ctx context.Context, tx pgx.Tx) error) error {
+	if s.closed.Load() {
+		return errClosed
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
+	defer cancel()
+	return wrap(s.retry(ctx, func() error {
+		return s.transaction(ctx, func(tx pgx.Tx) error { return f(ctx, tx) })
+	}))
+}
+
+// newEpoch gives up the epoch old and takes a lease on a new one. Rows
 // that old held are free then, also those of a transaction whose end nobody
 // knows: it locked old's row in nodes, so deleting that row waits for its end.
 func (s *Store) newEpoch(ctx context.Context, old int64) error {
 	sent := time.Now()
-	var epoch int64
-	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		if old != 0 {
-			if err := s.free(ctx, tx, []int64{old}, 0); err != nil {
-				return err
-			}
-		}
-		if err := s.announceNodes(ctx, tx); err != nil {
+	var node registration
+	err := s.changeLease(ctx, writeLimit, func(ctx context.Context, tx pgx.Tx) (err error) {
+		if err := s.free(ctx, tx, []int64{old}, 0); err != nil {
 			return err
 		}
-		return tx.QueryRow(ctx, s.q(`INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place, format)
-			SELECT nextval('surehook.epochs'), $1, $2, ms, ms + $3, $4, $5 FROM surehook.clock() ms RETURNING epoch`),
-			s.opt.Name, !s.opt.APIOnly, s.opt.Lease.Milliseconds(), s.place, nodeFormat).Scan(&epoch)
+		node, err = s.register(ctx, tx)
+		return err
 	})
+	if fenced(err) {
+		return s.join(ctx)
+	}
 	if err != nil {
 		return err
 	}
-	s.leased(epoch, sent, members{nodes: []int64{epoch}})
+	s.registered = node
+	s.leased(node.epoch, sent, members{nodes: []int64{node.epoch}})
 	return s.renew(ctx)
+}
+
+// renewSoon wakes renewLoop.
+func (s *Store) renewSoon() {
+	select {
+	case s.nodesChanged <- struct{}{}:
+	default:
+	}
 }
 
 // announceNodes has all nodes read the list of nodes again when the transaction commits.
@@ -168,7 +211,7 @@ func (s *Store) renew(ctx context.Context) error {
 	old, sent := s.Lease(), time.Now()
 	var alive bool
 	var found members
-	err := s.within(ctx, min(writeLimit, s.opt.Lease/3), func(ctx context.Context, tx pgx.Tx) error {
+	err := s.changeLease(ctx, min(writeLimit, s.opt.Lease/3), func(ctx context.Context, tx pgx.Tx) error {
 		tag, err := tx.Exec(ctx, s.q(`UPDATE surehook.nodes SET expires_at = ms + $2, silent_at = ms + $3 FROM surehook.clock() ms WHERE epoch = $1`),
 			old.Epoch, s.opt.Lease.Milliseconds(), s.silentAfter().Milliseconds())
 		if err != nil {
@@ -182,6 +225,8 @@ func (s *Store) renew(ctx context.Context) error {
 		return err
 	})
 	switch {
+	case fenced(err):
+		return s.join(ctx)
 	case err != nil:
 		return err
 	case !alive:

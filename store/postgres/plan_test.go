@@ -170,6 +170,7 @@ func traced(t *testing.T, s *Store) (*Store, *statements) {
 	}
 	t.Cleanup(pool.Close)
 	r := &Store{opt: s.opt, log: s.log, pool: pool, schema: s.schema}
+	r.incarnation.Store(s.incarnation.Load())
 	r.ids.s, r.sharedMethods = r, admin.New(adminDB{r})
 	return r, seen
 }

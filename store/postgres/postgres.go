@@ -100,6 +100,9 @@ type Store struct {
 
 	clockOffset atomic.Int64 // a time.Duration
 
+	incarnation atomic.Pointer[incarnation]
+	registered  registration // of the current epoch; guarded by renewing
+
 	renewing sync.Mutex
 	ctx      context.Context // ends with the store
 	cancel   context.CancelFunc
@@ -169,6 +172,7 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 		return nil, fmt.Errorf("postgres: %w", err)
 	}
 	s.ids.s = s
+	s.incarnation.Store(unfenced)
 	s.calls.ring = make(chan struct{}, 1)
 	s.nodesChanged = make(chan struct{}, 1)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -240,7 +244,7 @@ func (s *Store) start(ctx context.Context) error {
 	if err := s.succeed(ctx); err != nil {
 		return err
 	}
-	if err := s.newEpoch(ctx, 0); err != nil {
+	if err := s.firstLease(ctx); err != nil {
 		return err
 	}
 	if err := s.reap(ctx); err != nil {

@@ -138,7 +138,7 @@ func (s *Store) record(ctx context.Context, outcomes []surehook.Outcome, rules m
 func (s *Store) recordIn(ctx context.Context, tx *terseTx, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
 	var out surehook.Recorded
 	health := make(map[int64]*admin.Tally)
-	all := rounds(outcomes)
+	all := rounds(outcomes, tx.in)
 	for i, list := range all {
 		r := &round{list: list, first: i == 0, only: len(all) == 1}
 		if err := s.move(ctx, tx, r); err != nil {
@@ -168,12 +168,18 @@ func (s *Store) recordIn(ctx context.Context, tx *terseTx, outcomes []surehook.O
 }
 
 // rounds splits a batch so that no delivery is twice in one round, and sorts
-// each round by row.
-func rounds(outcomes []surehook.Outcome) [][]*outcome {
+// each round by row. It leaves out the outcomes that the incarnation does not accept.
+func rounds(outcomes []surehook.Outcome, in *incarnation) [][]*outcome {
 	var out [][]*outcome
 	seen := make(map[[2]int64]int, len(outcomes))
 	for i := range outcomes {
 		o := &outcomes[i]
+		if !in.accepts(o) {
+			if o.Attempt != nil {
+				o.Attempt.Late = true
+			}
+			continue
+		}
 		k := [2]int64{o.Delivery.EventKey, o.Delivery.EndpointKey}
 		n := seen[k]
 		if seen[k]++; n == len(out) {

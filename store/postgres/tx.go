@@ -10,12 +10,17 @@ import (
 
 // transaction runs f in a transaction, and commits.
 func (s *Store) transaction(ctx context.Context, f func(tx pgx.Tx) error) error {
+	return s.transactionIn(ctx, s.incarnation.Load(), f)
+}
+
+// transactionIn is transaction for work that is valid only in one incarnation.
+func (s *Store) transactionIn(ctx context.Context, in *incarnation, f func(tx pgx.Tx) error) error {
 	conn, err := s.pool.Acquire(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Release()
-	if err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: beginWrite}, f); err != nil {
+	if err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: in.beginWrite}, f); err != nil {
 		return err
 	}
 	return confirmed(conn)
@@ -50,6 +55,7 @@ func confirmed(conn *pgxpool.Conn) error {
 // and may end with its last.
 type terseTx struct {
 	c            *pgxpool.Conn
+	in           *incarnation // the transaction fails in any other
 	begun, ended bool
 }
 
@@ -59,7 +65,7 @@ func (s *Store) terse(ctx context.Context, f func(tx *terseTx) error) error {
 	if err != nil {
 		return err
 	}
-	tx := &terseTx{c: conn}
+	tx := &terseTx{c: conn, in: s.incarnation.Load()}
 	defer conn.Release() // in the middle of a transaction: the pool closes it
 	if err := f(tx); err != nil {
 		_ = tx.Rollback(ctx) // the error is f's
@@ -76,7 +82,7 @@ func (t *terseTx) begin(ctx context.Context) error {
 		return nil
 	}
 	t.begun = true
-	_, err := t.c.Exec(ctx, beginWrite)
+	_, err := t.c.Exec(ctx, t.in.beginWrite)
 	return err
 }
 
@@ -86,7 +92,7 @@ func (t *terseTx) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults 
 		t.begun = true
 		all := &pgx.Batch{}
 		all.Queue(beginReadCommitted)
-		all.Queue(limits)
+		all.Queue(t.in.limits)
 		all.QueuedQueries = append(all.QueuedQueries, b.QueuedQueries...)
 		b = all
 	}
@@ -119,9 +125,16 @@ func (t *terseTx) Query(ctx context.Context, sql string, args ...any) (pgx.Rows,
 
 // QueryRow implements pgx.Tx.
 func (t *terseTx) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
-	_ = t.begin(ctx) // the row's Scan meets the same error
+	if err := t.begin(ctx); err != nil {
+		return failedRow{err}
+	}
 	return t.c.QueryRow(ctx, sql, args...)
 }
+
+// failedRow is the row of a query that was not sent.
+type failedRow struct{ err error }
+
+func (r failedRow) Scan(...any) error { return r.err }
 
 // Commit implements pgx.Tx. What the server turned into a rollback is an error.
 func (t *terseTx) Commit(ctx context.Context) error {

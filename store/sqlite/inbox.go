@@ -71,6 +71,7 @@ func (s *Store) number(c *conn, inbox int64, limit int) (int, error) {
 	if err != nil || len(rows) == 0 {
 		return 0, err
 	}
+	last = s.inboxFloor.raise(inbox, last)
 	for i, r := range rows {
 		if _, err := c.exec(numberRow, inbox, last+1+int64(i), r.size, row.Parked, r.event, r.endpoint); err != nil {
 			return 0, err
@@ -78,6 +79,28 @@ func (s *Store) number(c *conn, inbox int64, limit int) (int, error) {
 	}
 	_, err = c.exec(`UPDATE inboxes SET last = ? WHERE key = ?`, last+int64(len(rows)), inbox)
 	return len(rows), err
+}
+
+// inboxFloor makes the inboxes from before the store was opened skip to a number that grows
+// with time. The file may be a restored backup: a reader then holds a cursor with a
+// number that was lost, and that cursor must not acknowledge other events.
+type inboxFloor struct{ lastInbox, number int64 }
+
+// numbersPerMilli exceeds the rate at which one inbox can receive events.
+const numbersPerMilli = 1000
+
+func (s *Store) loadInboxFloor(c *conn) (err error) {
+	s.inboxFloor.number = s.now().UnixMilli() * numbersPerMilli
+	s.inboxFloor.lastInbox, err = c.int64(`SELECT ifnull(max(key), 0) FROM inboxes`)
+	return err
+}
+
+// raise returns the number after which an inbox continues.
+func (f inboxFloor) raise(inbox, last int64) int64 {
+	if inbox > f.lastInbox {
+		return last
+	}
+	return max(last, f.number)
 }
 
 // fresh is a row without a number.

@@ -104,6 +104,8 @@ type Store struct {
 	closing chan struct{}
 	once    sync.Once
 	bg      sync.WaitGroup
+
+	inboxFloor inboxFloor
 }
 
 // Open opens or creates the file, migrates its schema, and frees the rows that
@@ -214,6 +216,9 @@ func (s *Store) takeOver(c *conn, crashed bool) error {
 		return err
 	}
 	if err := s.loadSequenced(c); err != nil {
+		return err
+	}
+	if err := s.loadInboxFloor(c); err != nil {
 		return err
 	}
 	config, err := c.int64(`SELECT value FROM counters WHERE name = 'config'`)

@@ -104,6 +104,8 @@ type Dispatcher struct {
 	createdAt time.Time
 	idle      idleWorkers
 
+	generation atomic.Int64 // of the store, when the endpoints were read; see Replace
+
 	recalls    atomic.Int64 // goes up with each Recall
 	lastRecall atomic.Pointer[time.Time]
 
@@ -130,6 +132,7 @@ func New(opt Options) *Dispatcher {
 		scheduler: fairshare.New[*lane](opt.MaxInFlight, inFlightFactor*opt.MaxMemory),
 		createdAt: opt.Now(), rampBudget: newRampBudget()}
 	d.dormant = make(map[int64]*surehook.Endpoint)
+	d.generation.Store(opt.Store.Lease().Generation)
 	d.memory.limit = int64(opt.MaxMemory)
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	d.open, d.halt = context.WithCancel(d.ctx)
@@ -241,10 +244,14 @@ func (d *Dispatcher) Update(e *surehook.Endpoint) {
 	r := d.describe(e)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	old := l.route
-	if old.Version > e.Version {
-		return
+	if l.route.Version <= e.Version {
+		l.setRoute(r)
 	}
+}
+
+// setRoute applies an endpoint's configuration. Callers hold mu.
+func (l *lane) setRoute(r *route) {
+	d, e, old := l.d, r.Endpoint, l.route
 	if old.URL != e.URL || old.Method != e.Method || old.Profile != e.Profile || (!old.live && r.live) ||
 		!reflect.DeepEqual(old.Credentials, e.Credentials) || !slices.Equal(old.SuccessStatuses, e.SuccessStatuses) {
 		l.control = &control{} // another receiver, or another chance

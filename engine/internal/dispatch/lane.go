@@ -30,6 +30,7 @@ type item struct {
 //	held                                 Regate, and the end of reopen
 //	pause, breaker, ramp, store error    the timer
 //	a batch that is not full             the timer, or the next row
+//	the store may have lost data         Replace
 //	places reserved                      push or unreserve
 //	claim queued, or endRows running     their completion
 //	rows that this node is unaware of    the scan each minute
@@ -248,6 +249,7 @@ func (l *lane) kick() {
 	case l.gone:
 		l.d.Look() // a drain doesn't know this lane, so nothing may start from it
 	case l.d.draining.Load():
+	case lease.Generation != l.d.generation.Load(): // the route may be lost
 	case !l.route.live:
 		l.endRows()
 	case !l.setBounds(&lease) || l.held:

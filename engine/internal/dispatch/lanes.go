@@ -92,6 +92,40 @@ func (d *Dispatcher) laneToUpdate(e *surehook.Endpoint) *lane {
 	return nil
 }
 
+// Replace sets all endpoints after the store may have lost data, whatever their versions,
+// and takes over the map. From a change of surehook.Lease.Generation until this call,
+// the lanes do nothing.
+func (d *Dispatcher) Replace(endpoints map[int64]*surehook.Endpoint, generation int64) {
+	if d.opt.Off {
+		return
+	}
+	d.mu.Lock()
+	for key, l := range d.lanes {
+		l.replace(endpoints[key])
+		delete(endpoints, key)
+	}
+	d.dormant = endpoints
+	d.scheduler.Expect(len(d.dormant))
+	d.generation.Store(generation)
+	d.mu.Unlock()
+	for _, l := range d.all() {
+		l.freed()
+	}
+	d.Look()
+}
+
+// replace sets the lane's endpoint, which is nil if the store does not have it.
+func (l *lane) replace(e *surehook.Endpoint) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if e == nil {
+		e = new(*l.route.Endpoint)
+		e.Deleted = true
+		e.Version = 0
+	}
+	l.setRoute(l.d.describe(e))
+}
+
 // resumes reports whether a change lets deliveries go that had to wait.
 func resumes(old, e *surehook.Endpoint) bool {
 	if !e.Enabled || e.Limits.Paused {

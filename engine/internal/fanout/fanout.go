@@ -74,6 +74,27 @@ func (x *Index) Apply(changed []*surehook.Endpoint, version int64) {
 	x.version = version
 }
 
+// Replace takes over the contents of next, which must not be used afterwards. Unlike
+// Apply, it accepts older versions.
+func (x *Index) Replace(next *Index) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.version = next.version
+	x.byKey = next.byKey
+	x.scopes = next.scopes
+	x.partner = next.partner
+	x.watches = next.watches
+	x.sentinels = next.sentinels
+	x.moves++
+}
+
+// Endpoints returns a copy of the endpoints by key.
+func (x *Index) Endpoints() map[int64]*surehook.Endpoint {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	return maps.Clone(x.byKey)
+}
+
 // SetPartner tells which partner a tenant belongs to; "" for none.
 func (x *Index) SetPartner(tenant, partner string) {
 	x.mu.Lock()
