@@ -27,8 +27,8 @@ func (s *Store) foreign(ctx context.Context, tx pgx.Tx, b *appendBatch) ([]int, 
 	}
 	// A statement of its own, which sees what the one before has waited for.
 	found, err := collect(ctx, tx, pgx.RowTo[int], s.q(`SELECT x.n FROM unnest($1::int[], $2::text[], $3::text[]) WITH ORDINALITY x(n, id, tenant, place)
-		WHERE EXISTS (SELECT FROM surehook.event_keys k WHERE k.id = x.id AND k.tenant <> x.tenant)
-		AND NOT EXISTS (SELECT FROM surehook.event_keys k WHERE k.id = x.id || ' ' || x.tenant) ORDER BY x.place`), at, ids, tenants)
+		WHERE EXISTS (SELECT FROM surehook.event_keys k WHERE k.id = x.id AND k.tenant <> x.tenant OFFSET 0)
+		AND NOT EXISTS (SELECT FROM surehook.event_keys k WHERE k.id = x.id || ' ' || x.tenant OFFSET 0) ORDER BY x.place`), at, ids, tenants)
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}

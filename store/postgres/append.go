@@ -260,9 +260,9 @@ func (s *Store) answerTwins(ctx context.Context, twins []*ref) error {
 	known := make(map[[2]string]found)
 	var id, tenant string
 	var f found
-	if err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
+	if err := s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		rows, err := tx.Query(ctx, s.q(`SELECT x.id, k.tenant, k.key, k.hash FROM unnest($1::text[], $2::text[]) x(id, tenant)
-			JOIN surehook.event_keys k ON k.id IN (x.id, x.id || ' ' || x.tenant) AND k.tenant = x.tenant`), ids, tenants)
+			JOIN surehook.event_keys k ON k.id = ANY(ARRAY[x.id, x.id || ' ' || x.tenant]) AND k.tenant = x.tenant`), ids, tenants)
 		if err != nil {
 			return err
 		}

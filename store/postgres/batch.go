@@ -247,7 +247,7 @@ func (s *Store) appendIn(ctx context.Context, tx *terseTx, epoch int64, b *appen
 	}
 	if args := b.count(last); args != nil {
 		rest.Queue(s.q(`UPDATE surehook.owners w SET last = x.last FROM unnest($1::text[], $2::text[], $3::bigint[]) x(tenant, owner, last)
-			WHERE w.tenant = x.tenant AND w.owner = x.owner`), args...)
+			WHERE w.tenant = ANY(ARRAY[x.tenant]) AND w.owner = x.owner`), args...)
 	}
 	if args := b.eventArgs(); args != nil {
 		rest.Queue(s.q(insertEvents), args...)
@@ -306,8 +306,8 @@ func (s *Store) lockOwners(ctx context.Context, tx *terseTx, b *appendBatch) (ma
 	waiting, lasts := make(map[[2]string]bool), make(map[[2]string]int64)
 	batch.Queue(s.q(`INSERT INTO surehook.owners (tenant, owner, last) SELECT tenant, owner, 0 FROM unnest($1::text[], $2::text[]) x(tenant, owner)
 			ORDER BY tenant, owner ON CONFLICT DO NOTHING`), tenants, owners)
-	batch.Queue(s.q(`SELECT w.tenant, w.owner, w.last FROM surehook.owners w JOIN unnest($1::text[], $2::text[]) x(tenant, owner)
-			ON w.tenant = x.tenant AND w.owner = x.owner ORDER BY w.tenant, w.owner FOR UPDATE OF w`), tenants, owners).Query(func(rows pgx.Rows) error {
+	batch.Queue(s.q(`SELECT w.tenant, w.owner, w.last FROM (SELECT * FROM unnest($1::text[], $2::text[]) x(tenant, owner) ORDER BY tenant, owner) x
+			CROSS JOIN LATERAL (SELECT * FROM surehook.owners WHERE tenant = x.tenant AND owner = x.owner FOR UPDATE) w`), tenants, owners).Query(func(rows pgx.Rows) error {
 		var o [2]string
 		var last int64
 		_, err := pgx.ForEachRow(rows, []any{&o[0], &o[1], &last}, func() error {
@@ -316,10 +316,10 @@ func (s *Store) lockOwners(ctx context.Context, tx *terseTx, b *appendBatch) (ma
 		})
 		return err
 	})
-	batch.Queue(s.q(`SELECT b.tenant, b.owner FROM surehook.outbox b JOIN unnest($1::text[], $2::text[]) x(tenant, owner)
-			ON b.tenant = x.tenant AND b.owner = x.owner WHERE b.owner <> ''
-		UNION SELECT b.tenant, b.identity FROM surehook.outbox b JOIN unnest($1::text[], $2::text[]) x(tenant, owner)
-			ON b.tenant = x.tenant AND b.identity = x.owner WHERE b.owner = '' AND b.identity <> ''`), tenants, owners).Query(func(rows pgx.Rows) error {
+	batch.Queue(s.q(`SELECT x.tenant, x.owner FROM unnest($1::text[], $2::text[]) x(tenant, owner)
+		WHERE EXISTS (SELECT FROM surehook.outbox b WHERE b.tenant = ANY(ARRAY[x.tenant]) AND b.owner = x.owner AND b.owner <> '' ORDER BY b.tenant OFFSET 0)
+		OR EXISTS (SELECT FROM surehook.outbox b WHERE b.tenant = ANY(ARRAY[x.tenant]) AND b.identity = x.owner AND b.owner = '' AND b.identity <> ''
+			ORDER BY b.tenant OFFSET 0)`), tenants, owners).Query(func(rows pgx.Rows) error {
 		var o [2]string
 		_, err := pgx.ForEachRow(rows, []any{&o[0], &o[1]}, func() error {
 			waiting[o] = true

@@ -10,7 +10,7 @@ const (
 	beginSnapshot      = `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY`
 
 	// overrides apply to every transaction. JIT is off because a plan type that is
-	// disabled (see inOrder) looks expensive enough to compile on every call. Every
+	// disabled (see byIndex) looks expensive enough to compile on every call. Every
 	// synchronous_commit level other than off flushes locally and is kept.
 	// transaction_timeout does not exist before PostgreSQL 17.
 	overrides = `SELECT set_config('jit', 'off', true), set_config('lock_timeout', '0', true), set_config('bytea_output', 'hex', true),

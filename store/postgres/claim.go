@@ -21,11 +21,11 @@ const suspectRetry = time.Second
 const (
 	// claimLease keeps the node's row alive until the commit. Without a lease, nothing is claimed.
 	claimLease = `SELECT 1 FROM surehook.nodes WHERE epoch = $1 FOR KEY SHARE`
-	claimGate  = `SELECT surehook.clock(), coalesce((SELECT version FROM surehook.endpoints WHERE key = $1 AND enabled AND NOT deleted), 0),
+	claimGate  = `SELECT surehook.clock(), coalesce((SELECT version FROM surehook.endpoints WHERE key = $1 AND enabled AND ` + notDeleted + `), 0),
 		coalesce((SELECT ordered FROM surehook.endpoints WHERE key = $1), false), ` + holdsSuspect
 	holdsSuspect = `EXISTS (SELECT 1 FROM surehook.pending WHERE lost >= 3 AND owner = $2 AND lost >= $3)`
-	claimTake    = `UPDATE surehook.pending p SET owner = $1, due = least(p.due, $4) FROM unnest($3::bigint[]) x(event_key)
-		WHERE p.event_key = x.event_key AND p.endpoint_key = $2`
+	claimTake    = `UPDATE surehook.pending p SET owner = $1, due = least(p.due, $4)
+		FROM (SELECT unnest($3::bigint[]) AS event_key, $2::bigint AS endpoint_key) x WHERE ` + pendingKey
 	claimEvents = `SELECT ` + eventColumns + `, e.data FROM surehook.events e WHERE e.key = ANY($1)`
 )
 
@@ -35,7 +35,7 @@ func claimRows(sel claim.Selection) string {
 	return `SELECT event_key, id, attempt, first_attempt, due, lost, size, coalesce(order_key, 0), sequence,
 		manual_attempt > attempt, last_attempt > attempt FROM surehook.pending WHERE endpoint_key = $1 AND ` + row.ClassCondition(sel.Class) + `
 		AND (lost < (SELECT CASE WHEN ` + holdsSuspect + ` THEN $3::int ELSE $4::int END) OR lost >= 8)
-		AND EXISTS (SELECT FROM surehook.endpoints WHERE key = $1 AND enabled AND NOT deleted)
+		AND ` + endpointLive + `
 		AND due >= $5 AND due <= (SELECT surehook.clock())` + row.ClaimOrder(sel) + ` LIMIT $6 FOR UPDATE SKIP LOCKED`
 }
 
@@ -45,7 +45,7 @@ func claimNext(class claim.Class) string {
 	return `SELECT coalesce((SELECT due FROM surehook.pending WHERE endpoint_key = $1 AND ` + row.ClassCondition(class) + `
 			AND (lost < $2 OR lost >= 8) AND due >= $3 AND due < $4 ORDER BY due LIMIT 1), 0),
 		CASE WHEN $2 < 8 THEN coalesce((SELECT min(due) FROM (SELECT due FROM surehook.pending
-			WHERE lost >= 3 AND lost >= $2 AND owner IS NULL AND endpoint_key = $1 OFFSET 0) suspects WHERE due < $4), 0) ELSE 0 END`
+			WHERE lost >= 3 AND lost >= $2 AND coalesce(owner, 0) = 0 AND endpoint_key + 0 = $1 OFFSET 0) suspects WHERE due < $4), 0) ELSE 0 END`
 }
 
 // candidate is a row that may be claimed.
@@ -153,7 +153,6 @@ func (c *claimTx) skipFrom() int { return c.request.Crashes.SkipFrom(c.held) }
 func (c *claimTx) lockCandidates(ctx context.Context) error {
 	s, r := c.s, c.request
 	b := &pgx.Batch{}
-	b.Queue(byIndex)
 	b.Queue(s.q(claimLease), c.epoch).Exec(func(tag pgconn.CommandTag) error {
 		c.leased = tag.RowsAffected() > 0
 		return nil

@@ -24,7 +24,7 @@ func (s *Store) Due(ctx context.Context) ([]surehook.EndpointDue, error) {
 	var out []surehook.EndpointDue
 	after := int64(-1)
 	for {
-		page, err := list(ctx, s, pgx.RowToStructByPos[first], dueSQL, after, row.DuePage)
+		page, err := listByIndex(ctx, s, pgx.RowToStructByPos[first], dueSQL, after, row.DuePage)
 		if err != nil {
 			return nil, err
 		}

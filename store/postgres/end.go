@@ -12,7 +12,7 @@ import (
 // End implements surehook.Queue.
 func (s *Store) End(ctx context.Context, endpoint int64, code surehook.Code, dueOnly, letters bool, limit int) (int, error) {
 	n := 0
-	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
+	err := s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		n = 0
 		if _, err := tx.Exec(ctx, s.q(excludeAll), []int64{endpoint}, s.opt.Schema+claimsOf); err != nil {
 			return err
@@ -20,7 +20,7 @@ func (s *Store) End(ctx context.Context, endpoint int64, code surehook.Code, due
 		// It may have been enabled again since the caller looked.
 		var live bool
 		var now int64
-		if err := tx.QueryRow(ctx, s.q(`SELECT surehook.clock(), EXISTS (SELECT 1 FROM surehook.endpoints WHERE key = $1 AND enabled AND NOT deleted)`),
+		if err := tx.QueryRow(ctx, s.q(`SELECT surehook.clock(), `+endpointLive),
 			endpoint).Scan(&now, &live); err != nil || live {
 			return err
 		}

@@ -79,7 +79,7 @@ func (s *Store) endRows(ctx context.Context, tx pgx.Tx, rows []surehook.Delivery
 
 // ErasedAmong implements surehook.Erasing.
 func (s *Store) ErasedAmong(ctx context.Context, events []int64) ([]int64, error) {
-	return list(ctx, s, pgx.RowTo[int64], `SELECT x.key FROM unnest($1::bigint[]) x(key)
+	return listByIndex(ctx, s, pgx.RowTo[int64], `SELECT x.key FROM unnest($1::bigint[]) x(key)
 		WHERE NOT EXISTS (SELECT 1 FROM surehook.events e WHERE e.key = x.key AND e.data IS NOT NULL OFFSET 0)`, events)
 }
 

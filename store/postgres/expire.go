@@ -31,7 +31,7 @@ func windowArgs(w surehook.Window) []any {
 const expired = `SELECT p.event_key, p.id, p.attempt, p.first_attempt, p.due, coalesce(` + row.WindowStart + ` < ` + cutoff + `, true)
 	FROM (SELECT * FROM surehook.pending WHERE endpoint_key = $3 AND owner IS NULL AND (due, event_key) > ($4, $5) ORDER BY due, event_key LIMIT $6) p
 	LEFT JOIN LATERAL (SELECT * FROM surehook.events WHERE key = p.event_key OFFSET 0) e ON true
-	LEFT JOIN surehook.tenants t ON t.id = e.tenant ORDER BY p.due, p.event_key`
+	LEFT JOIN LATERAL (SELECT events_days FROM surehook.tenants WHERE id = e.tenant OFFSET 0) t ON true ORDER BY p.due, p.event_key`
 
 // Expire implements surehook.Queue. It looks without a lock, and takes locks only
 // where there is something to end.
@@ -39,7 +39,7 @@ func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, a
 	var next surehook.Place
 	var events []int64
 	seen := 0
-	err := s.read(ctx, func(tx pgx.Tx) error {
+	err := s.readByIndex(ctx, func(tx pgx.Tx) error {
 		rows, err := tx.Query(ctx, s.q(row.InWindow(expired, w)), append(windowArgs(w), endpoint, millis(after.Due), after.Event, limit)...)
 		if err != nil {
 			return err
@@ -76,7 +76,7 @@ func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, a
 // endEvents buries the free rows of some events at an endpoint.
 func (s *Store) endEvents(ctx context.Context, endpoint int64, events []int64, code surehook.Code) (int, error) {
 	n := 0
-	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
+	err := s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		n = 0
 		if _, err := tx.Exec(ctx, s.q(excludeAll), []int64{endpoint}, s.opt.Schema+claimsOf); err != nil {
 			return err

@@ -21,7 +21,7 @@ const followingRows = `SELECT f.position, p.event_key, p.id, p.attempt, p.first_
 		LIMIT $5) f
 	CROSS JOIN LATERAL (SELECT event_key, id, attempt, first_attempt, due, lost, size, order_key,
 			manual_attempt > attempt AS manual, last_attempt > attempt AS last
-		FROM surehook.pending WHERE event_key = f.event_key AND endpoint_key = $1 AND owner IS NULL FOR UPDATE SKIP LOCKED) p
+		FROM surehook.pending WHERE event_key = f.event_key AND endpoint_key = $1 AND coalesce(owner, 0) = 0 FOR UPDATE SKIP LOCKED) p
 	ORDER BY f.position`
 
 // follower is a candidate with its distance from the first row of its sequence.

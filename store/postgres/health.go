@@ -12,7 +12,7 @@ import (
 )
 
 const healthOf = `SELECT key, version, enabled, consecutive_failures, first_failure_at, last_failure_at, last_success_at, reported_failing, expression_failures
-	FROM surehook.endpoints WHERE key = ANY($1) AND NOT deleted`
+	FROM surehook.endpoints WHERE key = ANY($1) AND ` + notDeleted
 
 // standing is what decides about an endpoint's health.
 type standing struct {

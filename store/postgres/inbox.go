@@ -23,8 +23,8 @@ const newRows = `SELECT p.event_key, p.endpoint_key, p.due, p.sequence FROM sure
 		AND due <= (SELECT surehook.clock()) ORDER BY due, sequence, event_key LIMIT $2 FOR UPDATE SKIP LOCKED) p
 	WHERE e.inbox = $1 AND e.inbox <> 0 AND NOT e.deleted ORDER BY p.due, p.sequence, p.event_key, p.endpoint_key LIMIT $2`
 
-// presorted has rows sorted as far as they are read, and not all that wait each time.
-const presorted = `, set_config('enable_sort', 'off', true)`
+// numbering has rows sorted as far as they are read, and not all that wait each time.
+const numbering = genericPlans + `, ` + indexSettings + `, set_config('enable_incremental_sort', 'on', true)`
 
 // numberBase is the number after which an inbox continues. An inbox from before the
 // incarnation jumps to $4, which grows with time: a reader may hold a cursor with a number
@@ -37,8 +37,8 @@ const (
 		SELECT event_key, endpoint_key, row_number() OVER (ORDER BY due, sequence, event_key, endpoint_key) AS place FROM c
 	), i AS (
 		UPDATE surehook.inboxes SET last = ` + numberBase + ` + (SELECT count(*) FROM n) WHERE key = $1 RETURNING last
-	) UPDATE surehook.pending p SET inbox = $1, number = i.last - (SELECT count(*) FROM n) + n.place, due = $3
-		FROM n, i WHERE p.event_key = n.event_key AND p.endpoint_key = n.endpoint_key`
+	) UPDATE surehook.pending p SET inbox = $1, number = i.last - (SELECT count(*) FROM n) + x.place, due = $3
+		FROM n x, i WHERE ` + pendingKey
 
 	// inboxPage gives rows after a number with their events: inbox, number, limit, bytes,
 	// and the lowest and highest event key, which rule out the other partitions.
@@ -115,7 +115,7 @@ func (s *Store) number(ctx context.Context, inbox int64, limit int) (n int64, er
 // was had.
 func (s *Store) numberIn(ctx context.Context, tx pgx.Tx, inbox int64, limit int) (n int64, err error) {
 	b := &pgx.Batch{}
-	b.Queue(inOrder + presorted)
+	b.Queue(numbering)
 	there := false
 	b.Queue(s.q(lockInbox), inbox).Query(func(rows pgx.Rows) error {
 		there = rows.Next()

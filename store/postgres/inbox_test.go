@@ -183,10 +183,10 @@ func TestInboxPlans(t *testing.T) {
 	}
 	exec(t, s.pool.Config().ConnString(), `ANALYZE surehook.pending`)
 	if err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, inOrder+presorted); err != nil {
+		if _, err := tx.Exec(ctx, numbering); err != nil {
 			return err
 		}
-		lines, err := collect(ctx, tx, pgx.RowTo[string], `EXPLAIN ANALYZE `+s.q(numberRows), ep.Key, 1000, row.Parked)
+		lines, err := collect(ctx, tx, pgx.RowTo[string], `EXPLAIN ANALYZE `+s.q(numberRows), ep.Key, 1000, row.Parked, 0)
 		if plan := strings.Join(lines, "\n"); err == nil && (seqScan.MatchString(plan) || strings.Contains(plan, "JIT:")) {
 			t.Error(plan) // to compile it each time made pulling thirteen times as slow
 		}

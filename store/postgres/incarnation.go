@@ -20,8 +20,10 @@ import (
 type incarnation struct {
 	id         int64 // see incarnationID
 	generation int64 // see surehook.Lease; 0 until the node has joined
-	limits     string
-	beginWrite string
+
+	// Both include the fence.
+	beginWrite    string
+	terseSettings string // limits and byIndex
 
 	joinedAt   int64 // by the database's clock
 	firstEpoch int64 // of this node; its earlier epochs have lower numbers
@@ -50,7 +52,7 @@ const (
 var errRestoring = unavailable("the database's schema is incomplete; a restore may be in progress", nil)
 
 // unfenced is the incarnation of a store that has not joined, and of the transaction that joins.
-var unfenced = &incarnation{limits: limits, beginWrite: beginWrite}
+var unfenced = &incarnation{beginWrite: beginWrite, terseSettings: limits + `, ` + indexSettings}
 
 // fenced reports whether a transaction failed because the incarnation has ended.
 func fenced(err error) bool {
@@ -95,8 +97,9 @@ func (s *Store) join(ctx context.Context) error {
 		return wrap(err)
 	}
 	next := j.next
-	next.limits = limits + fmt.Sprintf(s.q(fence), next.id)
-	next.beginWrite = beginReadCommitted + `; ` + next.limits
+	check := fmt.Sprintf(s.q(fence), next.id)
+	next.beginWrite = unfenced.beginWrite + check
+	next.terseSettings = unfenced.terseSettings + check
 	s.ids.forget()
 	s.bounds.forget()
 	s.days.forget()

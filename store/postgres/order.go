@@ -65,8 +65,10 @@ func (s *Store) heads(ctx context.Context, tx pgx.Tx, endpoint int64, rows []can
 		}
 	}
 	blocked, err := tx.Query(ctx, s.q(`UPDATE surehook.pending p SET due = $3 WHERE p.endpoint_key = $1 AND p.event_key = ANY($2)
-		AND (EXISTS (SELECT 1 FROM surehook.pending b WHERE b.endpoint_key = $1 AND b.order_key = p.order_key AND b.sequence < p.sequence)
-			OR EXISTS (SELECT 1 FROM surehook.pending b WHERE b.endpoint_key = $1 AND b.order_key = p.order_key AND b.owner IS NOT NULL))
+		AND (EXISTS (SELECT 1 FROM surehook.pending b WHERE b.endpoint_key = $1 AND b.order_key = p.order_key AND b.sequence < p.sequence
+				ORDER BY b.sequence OFFSET 0)
+			OR EXISTS (SELECT 1 FROM surehook.pending b WHERE b.endpoint_key = ANY(ARRAY[$1]) AND b.order_key = p.order_key AND b.owner IS NOT NULL
+				ORDER BY b.endpoint_key OFFSET 0))
 		RETURNING p.event_key`), endpoint, events, row.Parked)
 	if err != nil {
 		return nil, err
@@ -111,7 +113,7 @@ func (s *Store) unpark(ctx context.Context, tx pgx.Tx, q row.Sequences, now int6
 	}
 	// A statement of its own: it sees what whoever held the lock has written.
 	_, err = tx.Exec(ctx, s.q(`UPDATE surehook.pending p SET due = $3 FROM unnest($1::bigint[], $2::bigint[]) x(endpoint_key, event_key)
-		WHERE p.endpoint_key = x.endpoint_key AND p.event_key = x.event_key AND p.due = $4`), firstOf, first, now, row.Parked)
+		WHERE `+pendingKey+` AND p.due = $4`), firstOf, first, now, row.Parked)
 	return err
 }
 

@@ -15,9 +15,9 @@ import (
 // younger than the commit that brought it.
 const outboxSQL = `SELECT b.id, b.tenant, b.event_id, b.type, b.identity, b.owner, b.subjects, b.occurred_at, b.trace, b.about, b.partner, b.data, b.refused, b.hash, b.deliver_at,
 	ARRAY(SELECT e.key FROM surehook.endpoints e WHERE e.made_at >= b.created_at AND pg_visible_in_snapshot(b.xid, e.made_in))
-	FROM surehook.outbox b JOIN (SELECT id, sum(size) OVER (ORDER BY id) - size AS before
-		FROM (SELECT id, length(data) AS size FROM surehook.outbox WHERE retry_at <= (SELECT surehook.clock()) ORDER BY id LIMIT $1) x) y ON y.id = b.id
-	WHERE y.before < $2 ORDER BY b.id`
+	FROM (SELECT *, sum(length(data)) OVER (ORDER BY id) - length(data) AS before
+		FROM (SELECT * FROM surehook.outbox WHERE retry_at <= (SELECT surehook.clock()) ORDER BY id LIMIT $1) x) b
+	WHERE b.before < $2 ORDER BY b.id`
 
 // Outbox implements surehook.Appender. It also keeps the mark by which the
 // callers' transactions know whether anybody must be woken.
@@ -38,7 +38,7 @@ func (s *Store) Outbox(ctx context.Context, limit int) ([]surehook.OutboxEvent, 
 
 func (s *Store) readOutbox(ctx context.Context, limit int) ([]surehook.OutboxEvent, error) {
 	var out []surehook.OutboxEvent
-	err := s.read(ctx, func(tx pgx.Tx) error {
+	err := s.readByIndex(ctx, func(tx pgx.Tx) error {
 		rows, err := tx.Query(ctx, s.q(outboxSQL), limit, row.OutboxBytes)
 		if err != nil {
 			return err
@@ -82,7 +82,7 @@ func (s *Store) PutOff(ctx context.Context, events []surehook.PutOff) error {
 	return wrap(s.do(ctx, s.q(`UPDATE surehook.outbox b SET refused = b.refused + 1, refused_at = CASE WHEN b.refused = 0 THEN c.now ELSE b.refused_at END,
 		retry_at = c.now + x.wait
 		FROM unnest($1::bigint[], $2::int[], $3::bigint[]) x(id, refused, wait), (SELECT surehook.clock() AS now OFFSET 0) c
-		WHERE b.id = x.id AND b.refused = x.refused`), ids, refused, waits))
+		WHERE b.id = ANY(ARRAY[x.id]) AND b.refused = x.refused`), ids, refused, waits))
 }
 
 // giveUp removes events that the store has refused since before a time, at most
@@ -96,8 +96,8 @@ func (s *Store) giveUp(ctx context.Context, tx pgx.Tx, before time.Time, limit i
 		err = r.Scan(&x.tenant, &x.id, &x.times)
 		return x, err
 	},
-		s.q(`DELETE FROM surehook.outbox WHERE id IN (SELECT id FROM surehook.outbox WHERE refused > 0 AND refused_at < $1 AND `+where+`
-			ORDER BY refused_at LIMIT $2 FOR UPDATE SKIP LOCKED) RETURNING tenant, event_id, refused`), append([]any{millis(before), limit}, args...)...)
+		s.q(`DELETE FROM surehook.outbox WHERE id = ANY(ARRAY(SELECT id FROM surehook.outbox WHERE refused > 0 AND refused_at < $1 AND `+where+`
+			ORDER BY refused_at LIMIT $2 FOR UPDATE SKIP LOCKED)) RETURNING tenant, event_id, refused`), append([]any{millis(before), limit}, args...)...)
 	if err != nil || len(all) == 0 {
 		return 0, err
 	}
@@ -172,7 +172,7 @@ func (s *Store) refuse(ctx context.Context, tx pgx.Tx, b *appendBatch) error {
 	}
 	// A statement of its own, which sees what the one before has waited for.
 	rows, err := tx.Query(ctx, s.q(`SELECT x.n, surehook.clock() FROM unnest($1::int[], $2::text[], $3::text[], $4::bytea[]) x(n, id, tenant, hash)
-		JOIN surehook.event_keys k ON k.id IN (x.id, x.id || ' ' || x.tenant) AND k.tenant = x.tenant WHERE k.hash <> x.hash ORDER BY x.n`), n, ids, tenants, hashes)
+		JOIN surehook.event_keys k ON k.id = ANY(ARRAY[x.id, x.id || ' ' || x.tenant]) AND k.tenant = x.tenant WHERE k.hash <> x.hash ORDER BY x.n`), n, ids, tenants, hashes)
 	if err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 		}
 	}
 	var n int64
-	err = s.change(ctx, func(ctx context.Context, tx pgx.Tx) (err error) {
+	err = s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) (err error) {
 		n, err = s.giveUp(ctx, tx, before, limit, `(tenant = '' OR tenant NOT IN `+ownDays+`)`)
 		return err
 	})
@@ -251,14 +251,14 @@ func (s *Store) pruneRows(ctx context.Context, day, keepFrom int64, limit int, k
 	events, attempts := partition{"events", day}, partition{"attempts", day}
 	reached := map[partition][3]int64{events: s.days.reached(events), attempts: s.days.reached(attempts)}
 	looked := make(map[partition][3]int64)
-	err = s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
+	err = s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		n, more, over = 0, false, false
 		ended, err := s.pruneDeliveries(ctx, tx, from, below, keepFrom, limit)
 		if err != nil {
 			return err
 		}
-		letters, err := tx.Exec(ctx, s.q(`DELETE FROM surehook.dead_letters WHERE key IN (
-			SELECT x.key FROM surehook.dead_letters x WHERE `+notKept+` ORDER BY x.event_key LIMIT $4 FOR UPDATE SKIP LOCKED)`), from, below, keepFrom, limit)
+		letters, err := tx.Exec(ctx, s.q(`DELETE FROM surehook.dead_letters WHERE ctid = ANY(ARRAY(
+			SELECT x.ctid FROM surehook.dead_letters x WHERE `+notKept+` ORDER BY x.event_key LIMIT $4 FOR UPDATE SKIP LOCKED))`), from, below, keepFrom, limit)
 		if err != nil {
 			return err
 		}
@@ -357,7 +357,7 @@ func (s *Store) pruneAttempts(ctx context.Context, tx pgx.Tx, p partition, after
 		return last, rows, err
 	}
 	_, err = tx.Exec(ctx, s.q(fmt.Sprintf(`DELETE FROM surehook.%s a USING unnest($1::bigint[], $2::bigint[], $3::bigint[]) x(event_key, endpoint_key, key)
-		WHERE a.event_key = x.event_key AND a.endpoint_key = x.endpoint_key AND a.key = x.key`, p.name())), keys[0], keys[1], keys[2])
+		WHERE a.event_key = ANY(ARRAY[x.event_key]) AND a.endpoint_key + 0 = x.endpoint_key AND a.key + 0 = x.key`, p.name())), keys[0], keys[1], keys[2])
 	return last, rows, err
 }
 
@@ -366,11 +366,15 @@ func (s *Store) pruneKeys(ctx context.Context, tx pgx.Tx, keys []int64) (int64, 
 	if len(keys) == 0 {
 		return 0, nil
 	}
+	// A bound on the attempts' keys would skip earlier partitions, but admit the index by endpoint.
+	for _, sql := range []string{deleteLetters, `DELETE FROM surehook.attempts WHERE event_key = ANY($1)`} {
+		if _, err := tx.Exec(ctx, s.q(sql), keys); err != nil {
+			return 0, err
+		}
+	}
 	for _, sql := range []string{
-		`DELETE FROM surehook.dead_letters WHERE event_key = ANY($1) AND $2::bigint IS NOT NULL`,
-		`DELETE FROM surehook.attempts WHERE event_key = ANY($1) AND key >= $2`,
 		`DELETE FROM surehook.event_keys k USING surehook.events e WHERE e.key = ANY($1) AND e.key >= $2
-			AND k.id IN (e.id, e.id || ' ' || e.tenant) AND k.key = e.key`,
+			AND k.id = ANY(ARRAY[e.id, e.id || ' ' || e.tenant]) AND k.key = e.key`,
 		pruneMessageKeys,
 	} {
 		if _, err := tx.Exec(ctx, s.q(sql), keys, keys[0]-hourOfKeys); err != nil {
@@ -386,7 +390,7 @@ func (s *Store) pruneKeys(ctx context.Context, tx pgx.Tx, keys []int64) (int64, 
 func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time, limit int) (int64, bool, error) {
 	var n int64
 	var more bool
-	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) (err error) {
+	err := s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) (err error) {
 		if n, more, err = s.pruneOfTenant(ctx, tx, tenant, before, limit); err != nil || more {
 			return err
 		}
@@ -398,8 +402,8 @@ func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time
 }
 
 func (s *Store) pruneOfTenant(ctx context.Context, tx pgx.Tx, tenant string, before time.Time, limit int) (n int64, more bool, err error) {
-	keys, err := collect(ctx, tx, pgx.RowTo[int64], s.q(`SELECT e.key FROM surehook.events e WHERE e.tenant = $1 AND e.tenant <> '' AND e.key < $2 AND e.deliver_at < $4
-		AND NOT EXISTS (SELECT 1 FROM surehook.pending p WHERE p.event_key = e.key AND p.owner IS NOT NULL OFFSET 0) ORDER BY e.key LIMIT $3`),
+	keys, err := collect(ctx, tx, pgx.RowTo[int64], s.q(`SELECT e.key FROM surehook.events e WHERE e.tenant = ANY(ARRAY[$1]) AND e.tenant <> '' AND e.key < $2 AND e.deliver_at < $4
+		AND NOT EXISTS (SELECT 1 FROM surehook.pending p WHERE p.event_key = e.key AND p.owner IS NOT NULL OFFSET 0) ORDER BY e.tenant, e.key LIMIT $3`),
 		tenant, timeKey(before), limit, millis(before))
 	if err != nil || len(keys) == 0 {
 		return 0, false, err
@@ -423,7 +427,7 @@ func (s *Store) pruneOfTenant(ctx context.Context, tx pgx.Tx, tenant string, bef
 	if err := s.endRows(ctx, tx, rows, surehook.EventUnavailable, now); err != nil {
 		return 0, false, err
 	}
-	_, err = tx.Exec(ctx, s.q(`DELETE FROM surehook.dead_letters WHERE event_key = ANY($1)`), keys) // of those rows: they go with their events
+	_, err = tx.Exec(ctx, s.q(deleteLetters), keys) // of those rows: they go with their events
 	return n, len(keys) == limit, err
 }
 

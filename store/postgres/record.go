@@ -18,7 +18,7 @@ import (
 // found, with what became of them.
 const (
 	moved   = `unnest($1::int[], $2::bigint[], $3::bigint[], $4::bigint[], $5::bigint[], $6::int[], $7::bigint[], $8::bool[]) x(n, event_key, endpoint_key, id, owner, attempt, wait, extra)`
-	itsRow  = ` WHERE p.event_key = x.event_key AND p.endpoint_key = x.endpoint_key AND p.id = x.id`
+	itsRow  = ` WHERE ` + pendingKey + ` AND p.id = x.id`
 	guarded = itsRow + ` AND p.owner = x.owner AND p.attempt = x.attempt` // still ours, and at the attempt that we made
 	found   = ` RETURNING x.n, 0::bigint, coalesce(p.order_key, 0)`
 
@@ -38,19 +38,10 @@ var moves = map[surehook.Decision]string{
 	surehook.Skip:   `DELETE FROM surehook.pending p USING ` + moved + removable + found,
 }
 
-// inOrder makes the server find rows in the order in which they were asked for,
-// by index: all transactions lock in one order, and none reads the whole table.
-// Different decisions are statements of their own, so their rows are locked
-// together before, by lockRows.
-const inOrder = byIndex + `, set_config('plan_cache_mode', 'force_generic_plan', true)`
-
-// byIndex allows only index scans. A plan that was cached while pending was nearly
-// empty would otherwise read the whole table after it has grown.
-const byIndex = `SELECT set_config('enable_hashjoin', 'off', true), set_config('enable_mergejoin', 'off', true),
-	set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true)`
-
-const lockRows = `SELECT 1 FROM surehook.pending p JOIN unnest($1::bigint[], $2::bigint[]) x(event_key, endpoint_key)
-	ON p.event_key = x.event_key AND p.endpoint_key = x.endpoint_key ORDER BY p.event_key, p.endpoint_key FOR UPDATE OF p`
+// lockRows locks rows in the order of the list, which is the same for all transactions.
+// Different decisions are statements of their own, so their rows are locked together before.
+const lockRows = `SELECT FROM unnest($1::bigint[], $2::bigint[]) x(event_key, endpoint_key) CROSS JOIN LATERAL (
+	SELECT FROM surehook.pending p WHERE p.event_key = x.event_key AND p.endpoint_key = x.endpoint_key FOR UPDATE) locked`
 
 // outcome is one of a batch, with what its move found.
 type outcome struct {
@@ -261,8 +252,9 @@ func (s *Store) keep(ctx context.Context, tx pgx.Tx, r *round, health map[int64]
 		return err
 	}
 	if len(r.mended[0]) > 0 {
-		if _, err := tx.Exec(ctx, s.q(`DELETE FROM surehook.dead_letters d USING unnest($1::bigint[], $2::bigint[]) x(event_key, id)
-			WHERE d.event_key = x.event_key AND d.pending_id = x.id`), r.mended[0], r.mended[1]); err != nil {
+		if _, err := tx.Exec(ctx, s.q(`DELETE FROM surehook.dead_letters WHERE ctid = ANY(ARRAY(
+			SELECT d.ctid FROM unnest($1::bigint[], $2::bigint[]) x(event_key, id) CROSS JOIN LATERAL (SELECT ctid FROM surehook.dead_letters
+				WHERE event_key = ANY(ARRAY[x.event_key]) AND pending_id = x.id ORDER BY event_key OFFSET 0) d))`), r.mended[0], r.mended[1]); err != nil {
 			return err
 		}
 	}
@@ -284,8 +276,8 @@ func (s *Store) firstSuccesses(ctx context.Context, tx pgx.Tx, list []*outcome) 
 		return nil
 	}
 	rows, err := tx.Query(ctx, s.q(`SELECT x.n FROM unnest($1::int[], $2::bigint[], $3::bigint[]) x(n, event_key, endpoint_key)
-		WHERE EXISTS (SELECT 1 FROM surehook.attempts a WHERE a.event_key = x.event_key AND a.endpoint_key = x.endpoint_key
-			AND a.key >= x.event_key - `+keyHour+` AND a.status = 1 AND a.flags & 2 = 0 OFFSET 0)`), n, events, endpoints)
+		WHERE EXISTS (SELECT 1 FROM surehook.attempts a WHERE a.event_key = ANY(ARRAY[x.event_key]) AND a.endpoint_key = x.endpoint_key
+			AND a.key >= x.event_key - `+keyHour+` AND a.status = 1 AND a.flags & 2 = 0 ORDER BY a.event_key OFFSET 0)`), n, events, endpoints)
 	if err != nil {
 		return err
 	}
@@ -344,7 +336,7 @@ func (s *Store) giveKeys(ctx context.Context, tx pgx.Tx, round []*outcome, now i
 // move does what the decisions do to the rows, in one round trip.
 func (s *Store) move(ctx context.Context, tx pgx.Tx, r *round) error {
 	batch := &pgx.Batch{}
-	batch.Queue(inOrder)
+	batch.Queue(genericPlans)
 	if r.first { // it has all the rows of the later ones
 		events, endpoints, mixed := rowsOf(r.list)
 		batch.Queue(s.q(excludeAll), endpoints, s.opt.Schema+claimsOf)
@@ -352,7 +344,7 @@ func (s *Store) move(ctx context.Context, tx pgx.Tx, r *round) error {
 			batch.Queue(s.q(lockRows), events, endpoints)
 		}
 	}
-	batch.Queue(s.q(`SELECT surehook.clock(), EXISTS (SELECT 1 FROM surehook.endpoints WHERE key = ANY($1) AND NOT deleted
+	batch.Queue(s.q(`SELECT surehook.clock(), EXISTS (SELECT 1 FROM surehook.endpoints WHERE key = ANY($1) AND `+notDeleted+`
 		AND (consecutive_failures > 0 OR expression_failures > 0 OR last_success_at = 0 OR last_failure_at > last_success_at OR reported_failing))`), endpointsOf(r.list)).QueryRow(func(row pgx.Row) error {
 		return row.Scan(&r.now, &r.unwell)
 	})

@@ -144,7 +144,8 @@ func (s *Store) lockSeen(ctx context.Context, tx pgx.Tx, list []sighting) (seen,
 	}
 	b := &pgx.Batch{}
 	b.Queue(s.q(`SELECT n.endpoint_key, n.until_kind, n.until_at, n.until_count, n.status, n.events, n.last_event_at FROM surehook.sentinels n
-		JOIN surehook.endpoints e ON e.key = n.endpoint_key AND e.enabled AND NOT e.deleted WHERE n.endpoint_key = ANY($1) ORDER BY n.endpoint_key FOR UPDATE OF n`),
+		WHERE n.endpoint_key = ANY($1) AND (SELECT e.enabled AND NOT e.deleted FROM surehook.endpoints e WHERE e.key = n.endpoint_key)
+		ORDER BY n.endpoint_key FOR UPDATE OF n`),
 		slices.Compact(slices.Sorted(slices.Values(endpoint)))).Query(func(rows pgx.Rows) error {
 		var n surehook.Sentinel
 		_, err := pgx.ForEachRow(rows, []any{&n.EndpointKey, &n.Until.Kind, intoTime{&n.Until.At}, &n.Until.Count, &n.Status, &n.Events, intoTime{&n.LastEventAt}}, func() error {
@@ -179,7 +180,7 @@ func (s *Store) queueSeen(then *pgx.Batch, now int64, changed map[int64]*surehoo
 		then.Queue(s.q(`UPDATE surehook.sentinels n SET events = x.events, last_event_at = x.last, status = x.status, ended = x.ended,
 			settled = n.settled AND x.ended = '', ended_at = CASE WHEN x.ended = '' THEN n.ended_at ELSE $6 END
 			FROM unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::text[], $5::text[]) x(key, events, last, status, ended)
-			WHERE n.endpoint_key = x.key`), keys, events, last, status, ended, now)
+			WHERE n.endpoint_key = ANY(ARRAY[x.key])`), keys, events, last, status, ended, now)
 	}
 	if len(endpoint) > 0 {
 		then.Queue(s.q(`INSERT INTO surehook.sentinel_events (endpoint_key, event_key, event_id, tenant)
@@ -188,7 +189,7 @@ func (s *Store) queueSeen(then *pgx.Batch, now int64, changed map[int64]*surehoo
 	if len(full) > 0 {
 		then.Queue(s.q(`DELETE FROM surehook.sentinel_events x USING unnest($1::bigint[]) f(key) CROSS JOIN LATERAL (
 				SELECT y.event_key FROM surehook.sentinel_events y WHERE y.endpoint_key = f.key ORDER BY y.event_key DESC LIMIT 1 OFFSET $2) o
-			WHERE x.endpoint_key = f.key AND x.event_key <= o.event_key
+			WHERE x.endpoint_key = ANY(ARRAY[f.key]) AND x.event_key <= o.event_key
 				AND NOT EXISTS (SELECT FROM surehook.pending p WHERE p.event_key = x.event_key AND p.endpoint_key = x.endpoint_key OFFSET 0)`), full, row.KnownEvents)
 	}
 }

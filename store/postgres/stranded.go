@@ -46,7 +46,7 @@ func (s *Store) strandedLoop() {
 // releaseStranded makes the first row of every stranded sequence due.
 func (s *Store) releaseStranded(ctx context.Context, pageSize int) error {
 	for after := (row.Sequence{}); ; {
-		heads, err := list(ctx, s, pgx.RowToStructByPos[sequenceHead], sequenceHeads, after.Endpoint, after.Order, pageSize, row.Parked)
+		heads, err := listByIndex(ctx, s, pgx.RowToStructByPos[sequenceHead], sequenceHeads, after.Endpoint, after.Order, pageSize, row.Parked)
 		if err != nil {
 			return err
 		}

@@ -52,7 +52,7 @@ func confirmed(conn *pgxpool.Conn) error {
 }
 
 // terseTx is a transaction that travels little: it begins with its first batch
-// and may end with its last.
+// and may end with its last. It runs with byIndex.
 type terseTx struct {
 	c            *pgxpool.Conn
 	in           *incarnation // the transaction fails in any other
@@ -82,7 +82,7 @@ func (t *terseTx) begin(ctx context.Context) error {
 		return nil
 	}
 	t.begun = true
-	_, err := t.c.Exec(ctx, t.in.beginWrite)
+	_, err := t.c.Exec(ctx, beginReadCommitted+`; `+t.in.terseSettings)
 	return err
 }
 
@@ -92,7 +92,7 @@ func (t *terseTx) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults 
 		t.begun = true
 		all := &pgx.Batch{}
 		all.Queue(beginReadCommitted)
-		all.Queue(t.in.limits)
+		all.Queue(t.in.terseSettings)
 		all.QueuedQueries = append(all.QueuedQueries, b.QueuedQueries...)
 		b = all
 	}
