@@ -1,6 +1,7 @@
 package destinations
 
 import (
+	"net/http"
 	"testing"
 
 	"github.com/tidwall/gjson"
@@ -51,4 +52,28 @@ func testBusCheck(t *testing.T, moto *motoserver.Server) {
 	describeOnly := keys(moto.NewUser(t, motoserver.Allow("events:DescribeEventBus")))
 	missing := a.create(to.input(describeOnly.with(object{"event_bus": "missing"})))
 	missing.testFails("status_4xx", "ResourceNotFoundException", "check event_bus")
+}
+
+func testSvixEditsKeepTheHold(t *testing.T, moto *motoserver.Server) {
+	a := admin(t, startNode(t, ""))
+	credentials := fullAccess(t, moto)
+	app := a.call(http.MethodPost, "/api/v1/app", object{"name": "Acme"}).Get("id").Str
+	for _, profile := range []string{"standard", "svix"} {
+		first, second := queueTarget(moto.NewQueue(t)), queueTarget(moto.NewQueue(t))
+		ep := a.create(first.input(credentials).with(object{"tenant_id": app, "profile": profile}))
+		path := "/api/v1/app/" + app + "/endpoint/" + ep.id
+		expectHold := func(method string, body object) {
+			t.Helper()
+			a.call(method, path, body)
+			equal(t, profile+": the reason after "+method, a.get(ep.path).Get("disabled_reason").Str, "url_changed")
+		}
+		expectHold(http.MethodPatch, object{"url": second.url})
+		a.publish(object{"tenant_id": app, "data": object{}})
+		expectHold(http.MethodPut, object{"url": second.url, "description": "edited"})
+		expectHold(http.MethodPut, object{"url": second.url, "disabled": false})
+		exactly(t, 0, second.received(t))
+		a.call(http.MethodPatch, path, object{"disabled": false})
+		ep.awaitDelivered(1)
+		expectHold(http.MethodPut, object{"url": first.url})
+	}
 }

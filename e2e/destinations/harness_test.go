@@ -35,6 +35,7 @@ func TestDestinations(t *testing.T) {
 		"S3 prefixes":              testS3Prefixes,
 		"EventBridge":              testEventBridge,
 		"EventBridge bus check":    testBusCheck,
+		"Svix edits":               testSvixEditsKeepTheHold,
 		"errors":                   testErrors,
 		"setup policies":           testSetupPolicies,
 		"unprotected roles":        testUnprotectedRoles,
