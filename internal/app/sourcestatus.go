@@ -28,7 +28,10 @@ var (
 	sourceMessagesMetric = prometheus.NewDesc("surehook_source_messages_total",
 		"Messages that this node took from a source, by result: accepted, duplicate, refused or skipped.", []string{"source", "result"}, nil)
 	sourceStateMetric = prometheus.NewDesc("surehook_source_state",
-		"1 for a source's state on this node, and 0 for the others: connecting, running, disconnected or blocked.", []string{"source", "state"}, nil)
+		"1 for a source's state on this node, and 0 for the others: connecting, running, refusing, disconnected or blocked.", []string{"source", "state"}, nil)
+	sourceFailureMetric = prometheus.NewDesc("surehook_source_failure",
+		"1 for the reason why a source fails on this node, and 0 for the others: broker, credentials, permission, not_found, queue_type, store, transform, messages or signature.",
+		[]string{"source", "reason"}, nil)
 	sourceLagMetric = prometheus.NewDesc("surehook_source_lag_messages",
 		"Messages waiting in a source's broker, or -1 if unknown. Every node reports the whole lag, so use max.", []string{"source"}, nil)
 )
@@ -40,7 +43,15 @@ type sourceMetrics map[string]*source.Status
 func (sourceMetrics) Describe(out chan<- *prometheus.Desc) {
 	out <- sourceMessagesMetric
 	out <- sourceStateMetric
+	out <- sourceFailureMetric
 	out <- sourceLagMetric
+}
+
+func oneIfEqual[T comparable](a, b T) float64 {
+	if a == b {
+		return 1
+	}
+	return 0
 }
 
 // Collect implements prometheus.Collector.
@@ -51,11 +62,11 @@ func (m sourceMetrics) Collect(out chan<- prometheus.Metric) {
 			out <- prometheus.MustNewConstMetric(sourceMessagesMetric, prometheus.CounterValue, float64(n), name, result)
 		}
 		for _, state := range source.ActiveStates {
-			value := 0.0
-			if state == current {
-				value = 1
-			}
-			out <- prometheus.MustNewConstMetric(sourceStateMetric, prometheus.GaugeValue, value, name, string(state))
+			out <- prometheus.MustNewConstMetric(sourceStateMetric, prometheus.GaugeValue, oneIfEqual(state, current), name, string(state))
+		}
+		failure := status.Reason()
+		for _, reason := range source.Reasons {
+			out <- prometheus.MustNewConstMetric(sourceFailureMetric, prometheus.GaugeValue, oneIfEqual(reason, failure), name, string(reason))
 		}
 		out <- prometheus.MustNewConstMetric(sourceLagMetric, prometheus.GaugeValue, float64(max(lag, -1)), name)
 	}

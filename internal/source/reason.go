@@ -13,8 +13,8 @@ const (
 	ReasonNotFound    Reason = "not_found"   // the topic or the queue does not exist
 	ReasonQueueType   Reason = "queue_type"  // the queue is a RabbitMQ stream
 	ReasonStore       Reason = "store"       // Surehook's database fails
-	ReasonTransform   Reason = "transform"   // the transform fails for most messages
-	ReasonMessages    Reason = "messages"    // most messages are not valid events
+	ReasonTransform   Reason = "transform"   // the transform fails for many messages
+	ReasonMessages    Reason = "messages"    // many messages are not valid events
 	ReasonSignature   Reason = "signature"   // no webhook has a valid signature
 )
 

@@ -19,7 +19,7 @@ type State string
 const (
 	Connecting   State = "connecting"   // it has not reached its broker yet
 	Running      State = "running"      // it is consuming, or listening for requests
-	Refusing     State = "refusing"     // it refuses most messages, which suggests a mistake in its settings
+	Refusing     State = "refusing"     // it refuses many messages, which suggests a mistake in its settings
 	Disconnected State = "disconnected" // the broker is unreachable or refuses it
 	Blocked      State = "blocked"      // it holds messages that cannot be stored yet
 	Stopped      State = "stopped"      // no node runs it

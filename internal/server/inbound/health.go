@@ -13,30 +13,50 @@ import (
 // A webhook source holds no messages, and some providers never retry.
 const blockedFor = 2 * time.Minute
 
-// health reports a webhook source's results to its status. Only authentic requests
-// change the state, enter the list of refused messages or reach the log.
+// health reports a webhook source's results to its status, and logs each failure once.
+// Only authentic requests enter the list of refused messages.
 type health struct {
 	status *source.Status
 	log    *slog.Logger
 
-	mu       sync.Mutex
-	failedAt time.Time // of the latest store failure; zero unless the source is blocked
+	mu         sync.Mutex
+	state      source.State
+	storeErr   error // of the latest write
+	failedAt   time.Time
+	signatures signatureWatch
+	timer      *time.Timer // for a change of state that needs no request
 }
 
 func newHealth(status *source.Status, log *slog.Logger) *health {
 	status.Set(source.Running, nil)
-	return &health{status: status, log: log}
+	return &health{status: status, log: log, state: source.Running}
 }
 
 func (h *health) unauthenticated() { h.status.Count(source.Counts{Refused: 1}) }
 
-// tooLarge counts a request that could not be verified, and shows why. A current store
-// failure matters more, so it remains the last error.
+// rejected counts a request whose signature is not valid.
+func (h *health) rejected(cause error) {
+	h.unauthenticated()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.signatures.addRejected(cause, time.Now())
+	h.update()
+}
+
+func (h *health) verified() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.signatures.addValid(time.Now())
+	h.update()
+}
+
+// tooLarge counts a request that could not be verified, and shows why. A current failure
+// matters more, so it remains the last error.
 func (h *health) tooLarge(err error) {
 	h.unauthenticated()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.failedAt.IsZero() {
+	if h.state == source.Running {
 		h.status.Set(source.Running, err)
 	}
 }
@@ -49,32 +69,48 @@ func (h *health) record(ctx context.Context, out *outcome, storeErr error) error
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if storeErr == nil {
-		h.unblock()
-		return nil
+	h.storeErr = storeErr
+	if storeErr != nil {
+		h.failedAt = time.Now()
 	}
-	if h.failedAt.IsZero() {
-		h.log.Warn("cannot store a source's webhooks; responding with 503", "error", storeErr)
-		time.AfterFunc(blockedFor, h.expire)
-	}
-	h.failedAt = time.Now()
-	h.status.Set(source.Blocked, storeErr)
+	h.update()
 	return storeErr
 }
 
-func (h *health) expire() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if left := blockedFor - time.Since(h.failedAt); left > 0 {
-		time.AfterFunc(left, h.expire)
-		return
+// update needs the lock.
+func (h *health) update() {
+	now := time.Now()
+	state := source.Running
+	message := "a source refuses every webhook; responding with 401"
+	until, cause := h.signatures.failure(now)
+	if cause != nil {
+		state = source.Refusing
 	}
-	h.unblock()
+	if h.storeErr != nil && now.Sub(h.failedAt) < blockedFor {
+		state = source.Blocked
+		message = "cannot store a source's webhooks; responding with 503"
+		until = h.failedAt.Add(blockedFor)
+		cause = h.storeErr
+	}
+	h.status.Set(state, cause)
+	if cause != nil && state != h.state {
+		h.log.Warn(message, "reason", h.status.Reason(), "error", cause)
+	}
+	h.state = state
+	h.updateAt(until)
 }
 
-func (h *health) unblock() {
-	if !h.failedAt.IsZero() {
-		h.failedAt = time.Time{}
-		h.status.Set(source.Running, nil)
+func (h *health) updateAt(at time.Time) {
+	if h.timer != nil {
+		h.timer.Stop()
+		h.timer = nil
 	}
+	if at.IsZero() {
+		return
+	}
+	h.timer = time.AfterFunc(time.Until(at), func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.update()
+	})
 }

@@ -75,5 +75,5 @@ func (c *customHMAC) describe(req *request, m *message) {
 		return
 	}
 	m.signedID = m.field(c.IDField)
-	m.idPerType = true // some providers send an object's ID with each of its event types
+	m.objectID = true
 }

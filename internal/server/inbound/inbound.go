@@ -119,9 +119,10 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request, name string) *ht
 		return nil
 	}
 	if err := rt.provider.verify(req); err != nil {
-		rt.health.unauthenticated()
+		rt.health.rejected(err)
 		return httperror.New(surehook.Unauthorized, withoutPackage(err), nil)
 	}
+	rt.health.verified()
 	return h.receive(w, rt, req)
 }
 
@@ -189,12 +190,16 @@ func (h *Handler) publish(ctx context.Context, rt *route, messages []message) (o
 			out.refuse(m, surehook.Errorf(surehook.TooLarge, "the form exceeds max-event-bytes (%d bytes) as JSON", h.opt.MaxBytes))
 			return out, nil
 		}
-		events[i] = service.SourceEvent{Event: m.event(rt.name), Redelivery: true}
+		events[i] = service.SourceEvent{Event: m.event(rt.name), Redelivery: !m.sharesID()}
+	}
+	results, err := h.opt.Service.PublishFromSource(ctx, rt.tenant, events)
+	if isConflict(results) {
+		events[0] = service.SourceEvent{Event: messages[0].distinctEvent(rt.name), Redelivery: true}
+		results, err = h.opt.Service.PublishFromSource(ctx, rt.tenant, events)
 	}
 	if len(events) == 1 {
 		out.id = events[0].Event.ID
 	}
-	results, err := h.opt.Service.PublishFromSource(ctx, rt.tenant, events)
 	for i, result := range results {
 		switch {
 		case result.Refusal != nil:
@@ -206,6 +211,15 @@ func (h *Handler) publish(ctx context.Context, rt *route, messages []message) (o
 		}
 	}
 	return out, err
+}
+
+// isConflict reports whether a message's ID belongs to an event with other content. Only
+// a message that shares its ID has that result, and it is never in a batch.
+func isConflict(results []service.SourceResult) bool {
+	if len(results) != 1 || results[0].Refusal == nil {
+		return false
+	}
+	return surehook.CodeOf(results[0].Refusal) == surehook.Conflict
 }
 
 // withoutPackage returns the text of an error from the packages signing and receiver.

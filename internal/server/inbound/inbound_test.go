@@ -94,7 +94,7 @@ func TestWhichRequestsAreTheSameEvent(t *testing.T) {
 		"a key press without a token": {now("twilio", "", "Digits=1"), now("twilio", "", "Digits=1"), 2},
 		"an SMS without a token":      {now("twilio", "", "MessageSid=1"), now("twilio", "", "MessageSid=1"), 1},
 		"an SMS changes its status":   {now("twilio", "", "MessageSid=2&MessageStatus=sent"), now("twilio", "", "MessageSid=2&MessageStatus=read"), 2},
-		"hmac's body changes":         {now("hmac", "", `{"data":{"id":7},"try":1}`), now("hmac", "", `{"data":{"id":7},"try":2}`), 1},
+		"hmac's body changes":         {now("hmac", "", `{"data":{"id":7},"try":1}`), now("hmac", "", `{"data":{"id":7},"try":2}`), 2},
 		"hmac's large numbers":        {now("hmac", "", `{"data":{"id":9007199254740992}}`), now("hmac", "", `{"data":{"id":9007199254740993}}`), 2},
 		"hmac's ID in two types":      {now("hmac", "", `{"data":{"id":8},"type":"a"}`), now("hmac", "", `{"data":{"id":8},"type":"b"}`), 2},
 		"hmac without an ID":          {now("hmac", "", `{"data":{"id":null}}`), now("hmac", "", `{"data":{"id":null}}`), 2},
@@ -105,6 +105,31 @@ func TestWhichRequestsAreTheSameEvent(t *testing.T) {
 		s.post(c.first, 200)
 		s.post(c.second, 200)
 		s.newEvents(c.events)
+	}
+}
+
+func TestAnObjectsIDWithOtherDataIsAnotherEvent(t *testing.T) {
+	s := open(t)
+	states := []string{"paid", "refunded", "disputed"}
+	var ids []string
+	for _, state := range states {
+		body := fmt.Sprintf(`{"data":{"id":1},"status":%q}`, state)
+		res := s.post(now("hmac", "", body), 200)
+		ev := s.newEvents(1)[0]
+		if string(ev.Data) != body || res.body != fmt.Sprintf(`{"id":%q,"duplicate":false}`+"\n", ev.ID) {
+			t.Errorf("%s became %s, with the response %s", body, ev.Data, res.body)
+		}
+		ids = append(ids, ev.ID)
+	}
+	for i, state := range states {
+		retry := s.post(now("hmac", "", fmt.Sprintf(`{"data":{"id":1},"status":%q}`, state)), 200)
+		if retry.body != fmt.Sprintf(`{"id":%q,"duplicate":true}`+"\n", ids[i]) {
+			t.Errorf("the retry of %s got %s", state, retry.body)
+		}
+	}
+	s.newEvents(0)
+	if want := "evt_F9QPF5V1KVA3REL0QUQP873CRM697J4G"; ids[1] != want {
+		t.Errorf("the second ID is %s, want %s; a change would store a retry again after an upgrade", ids[1], want)
 	}
 }
 
@@ -231,7 +256,7 @@ func TestSlackAndTwilioGetTheirOwnResponses(t *testing.T) {
 	}
 }
 
-func TestUnauthenticatedRequestsAreOnlyCounted(t *testing.T) {
+func TestUnauthenticatedRequestsAmongGoodOnesAreOnlyCounted(t *testing.T) {
 	s := open(t)
 	for _, provider := range providers {
 		changed := now(provider, "1", sample("1"))
@@ -242,10 +267,13 @@ func TestUnauthenticatedRequestsAreOnlyCounted(t *testing.T) {
 				bad = append(bad, signed(provider, current, "1", sample("1"), time.Now().Add(offset)))
 			}
 		}
-		for _, d := range bad {
+		for i, d := range bad {
 			s.post(d, 401)
+			id := fmt.Sprint("good", i)
+			s.post(now(provider, id, sample(id)), 200)
+			s.newEvents(1)
 		}
-		s.wantStatus(provider, status{state: source.Running, counts: source.Counts{Refused: int64(len(bad))}})
+		s.wantStatus(provider, status{state: source.Running, counts: source.Counts{Accepted: int64(len(bad)), Refused: int64(len(bad))}})
 	}
 	s.post(now("twilio", "1", "a=1").with("X-Twilio-Webhooks-Signature-Settings", "algorithm=MD5"), 401)
 	s.post(now("hmac", "", `{}`).with("X-Time", "soon"), 401)
@@ -307,21 +335,15 @@ func TestAFailingStoreGets503AndTheRetrySucceeds(t *testing.T) {
 func TestASourceIsNotBlockedForeverIfTheProviderNeverRetries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHealth(source.NewStatus(), slog.New(slog.DiscardHandler))
-		stateAfter := func(d time.Duration) source.State {
-			<-time.After(d)
-			synctest.Wait()
-			state, _, _ := h.status.Local()
-			return state
-		}
 		for range 3 {
 			if err := h.record(t.Context(), &outcome{}, io.ErrClosedPipe); !errors.Is(err, io.ErrClosedPipe) {
 				t.Fatal(err)
 			}
-			if state := stateAfter(blockedFor - time.Second); state != source.Blocked {
+			if state := stateAfter(h, blockedFor-time.Second); state != source.Blocked {
 				t.Fatalf("%s while the store fails", state)
 			}
 		}
-		if state := stateAfter(time.Second); state != source.Running {
+		if state := stateAfter(h, time.Second); state != source.Running {
 			t.Errorf("%s long after the last failure", state)
 		}
 	})

@@ -26,7 +26,9 @@ type message struct {
 	signedID string   // sufficient by itself, even if a retry's body differs
 	identity []string // values that identify the message only together with its type and data
 
-	idPerType bool // signedID is unique only within the type
+	// objectID means that signedID may name an object instead of an event, so messages
+	// with other types or other data can have it too.
+	objectID bool
 
 	members map[string]json.RawMessage // of data, parsed on first use
 }
@@ -40,7 +42,7 @@ func (m *message) event(sourceName string) surehook.Event {
 // under the ID of another message, which would then be dropped as a duplicate.
 func (m *message) key() string {
 	switch {
-	case m.signedID != "" && m.idPerType:
+	case m.sharesID():
 		return fmt.Sprintf("typed %x %s", m.kind, m.signedID)
 	case m.signedID != "":
 		return "id " + m.signedID
@@ -48,6 +50,17 @@ func (m *message) key() string {
 		return fmt.Sprintf("data %x %x %x", sha256.Sum256(m.data), m.kind, m.identity)
 	}
 	return "random " + rand.Text()
+}
+
+// sharesID reports whether another message can have this message's key.
+func (m *message) sharesID() bool { return m.signedID != "" && m.objectID }
+
+// distinctEvent is the event of a message whose key belongs to a stored event with other
+// data. Its ID identifies retries too, so the derivation must never change.
+func (m *message) distinctEvent(sourceName string) surehook.Event {
+	ev := m.event(sourceName)
+	ev.ID = service.SourceEventID(sourceName, fmt.Sprintf("distinct %x %s", sha256.Sum256(m.data), m.key()))
+	return ev
 }
 
 // position names a refused message. It depends only on signed content, so replaying a
