@@ -18,8 +18,8 @@ import (
 	"github.com/surehook/surehook/internal/testkit"
 )
 
-// awaitKafka polls slowly enough for conditions that make requests.
-func awaitKafka(t *testing.T, what string, condition func() bool) {
+// awaitSlowly polls slowly enough for conditions that make requests.
+func awaitSlowly(t *testing.T, what string, condition func() bool) {
 	t.Helper()
 	testkit.WaitFor(t, patience, what, func() bool {
 		<-time.After(100 * time.Millisecond)
@@ -31,7 +31,7 @@ func awaitKafka(t *testing.T, what string, condition func() bool) {
 func awaitStored(t *testing.T, n *node, want int) {
 	t.Helper()
 	var stored int
-	awaitKafka(t, "the events", func() bool {
+	awaitSlowly(t, "the events", func() bool {
 		stored = len(n.Call(http.MethodGet, "/v1/events?limit=200", "").Get("items").Array())
 		return stored >= want
 	})
@@ -69,7 +69,7 @@ func readMessages(t *testing.T, c broker.Consumer, n int) []broker.Message {
 	var messages []broker.Message
 	for len(messages) < n {
 		batch := nextBatch(t, c)
-		check(t, c.Settle(t.Context(), batch))
+		check(t, c.Settle(t.Context(), batch, broker.KeepNone))
 		messages = append(messages, batch...)
 	}
 	return messages
@@ -102,7 +102,7 @@ func testKafkaTransactions(t *testing.T, s *kafkaServer) {
 		t.Errorf("the lag before reading is %d", lag)
 	}
 	expectBodies(t, readMessages(t, c, 10), numbered(10, 20))
-	awaitKafka(t, "no lag", func() bool {
+	awaitSlowly(t, "no lag", func() bool {
 		batch, err := c.Next(t.Context())
 		check(t, err)
 		if len(batch) > 0 {
@@ -182,7 +182,7 @@ func testKafkaDeadLetters(t *testing.T, s *kafkaServer) {
 			for i := range batch {
 				batch[i].Refusal = fmt.Errorf("%d bytes of nonsense", len(batch[i].Body))
 			}
-			check(t, c.Settle(t.Context(), batch))
+			check(t, c.Settle(t.Context(), batch, broker.KeepNone))
 			left -= len(batch)
 		}
 	}
@@ -193,7 +193,7 @@ func testKafkaDeadLetters(t *testing.T, s *kafkaServer) {
 
 	_, err := s.admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"max.message.bytes": new("1000")}, q.dead)
 	check(t, err)
-	awaitKafka(t, "the consumer to see the topic", func() bool { return !strings.Contains(inspect(t, c).Warning, "only listed") })
+	awaitSlowly(t, "the consumer to see the topic", func() bool { return !strings.Contains(inspect(t, c).Warning, "only listed") })
 	refuse(message{body: strings.Repeat("large", 100_000)}, message{key: "k", headers: map[string]string{"h": "v"}, body: "small"})
 	if report := inspect(t, c); report.Lag != 0 || !strings.Contains(report.Warning, ": 2 (MESSAGE_TOO_LARGE") {
 		t.Errorf("after a large record: %+v", report)
@@ -249,14 +249,14 @@ func testKafkaHeldBatch(t *testing.T, s *kafkaServer) {
 	expectBodies(t, readMessages(t, other, 10), numbered(0, 10))
 	other.Close()
 
-	check(t, slow.Settle(t.Context(), held))
+	check(t, slow.Settle(t.Context(), held, broker.KeepNone))
 	q.send(t, numbered(10, 15)...)
 	var last broker.Message
 	for last.Position != "held/0/14" { // records that it had fetched before may come first
 		batch := readMessages(t, slow, 1)
 		last = batch[len(batch)-1]
 	}
-	awaitKafka(t, "no lag", func() bool {
+	awaitSlowly(t, "no lag", func() bool {
 		_, err := slow.Next(t.Context())
 		check(t, err)
 		return inspect(t, slow).Lag == 0

@@ -34,7 +34,7 @@ func (q *kafkaTopic) grow(t *testing.T, partition int32) {
 	added, err := q.server.admin.UpdatePartitions(t.Context(), int(partition)+1, q.name)
 	check(t, err)
 	check(t, added.Error())
-	awaitKafka(t, "the new partition", func() bool {
+	awaitSlowly(t, "the new partition", func() bool {
 		ends, _ := q.server.admin.ListEndOffsets(t.Context(), q.name) // fails until it has a leader
 		end, ok := ends.Lookup(q.name, partition)
 		return ok && end.Err == nil
@@ -45,7 +45,7 @@ func (q *kafkaTopic) recreate(t *testing.T, partitions int32) {
 	t.Helper()
 	_, err := q.server.admin.DeleteTopic(t.Context(), q.name)
 	check(t, err)
-	awaitKafka(t, "the topic's deletion", func() bool {
+	awaitSlowly(t, "the topic's deletion", func() bool {
 		topics, _ := q.server.admin.ListTopics(t.Context(), q.name)
 		return errors.Is(topics[q.name].Err, kerr.UnknownTopicOrPartition)
 	})
@@ -55,7 +55,7 @@ func (q *kafkaTopic) recreate(t *testing.T, partitions int32) {
 // deleteGroup has the effect of expiry. It waits for the sessions of killed members to end.
 func (q *kafkaTopic) deleteGroup(t *testing.T) {
 	t.Helper()
-	awaitKafka(t, "the group's deletion", func() bool {
+	awaitSlowly(t, "the group's deletion", func() bool {
 		_, err := q.server.admin.DeleteGroup(t.Context(), q.group)
 		return err == nil || errors.Is(err, kerr.GroupIDNotFound)
 	})
@@ -63,7 +63,7 @@ func (q *kafkaTopic) deleteGroup(t *testing.T) {
 
 func (q *kafkaTopic) deleteOffset(t *testing.T, partition int32) {
 	t.Helper()
-	awaitKafka(t, "the offset's deletion", func() bool {
+	awaitSlowly(t, "the offset's deletion", func() bool {
 		deleted, err := q.server.admin.DeleteOffsets(t.Context(), q.group, kadm.TopicsSet{q.name: {partition: {}}})
 		if err == nil {
 			err = deleted.Error()

@@ -26,18 +26,20 @@ func TestKafka(t *testing.T) {
 	// These mostly wait, so they run together, and end before the broker's restart.
 	var cases sync.WaitGroup
 	for name, test := range map[string]func(*testing.T, *kafkaServer){
-		"logins":            testKafkaLogins,
-		"connection errors": testKafkaErrors,
-		"takeover":          testKafkaTakeover,
-		"transactions":      testKafkaTransactions,
-		"start latest":      testKafkaStartLatest,
-		"recreated topic":   testKafkaRecreatedTopic,
-		"deleted records":   testKafkaDeletedRecords,
-		"dead letters":      testKafkaDeadLetters,
-		"compression":       testKafkaCompression,
-		"held batch":        testKafkaHeldBatch,
-		"lost offsets":      testKafkaLostOffsets,
-		"changes":           testKafkaChanges,
+		"logins":                 testKafkaLogins,
+		"connection errors":      testKafkaErrors,
+		"takeover":               testKafkaTakeover,
+		"transactions":           testKafkaTransactions,
+		"start latest":           testKafkaStartLatest,
+		"recreated topic":        testKafkaRecreatedTopic,
+		"deleted records":        testKafkaDeletedRecords,
+		"dead letters":           testKafkaDeadLetters,
+		"compression":            testKafkaCompression,
+		"held batch":             testKafkaHeldBatch,
+		"lost offsets":           testKafkaLostOffsets,
+		"a transform's typo":     testKafkaTransformTypo,
+		"a flood of bad records": testKafkaFlood,
+		"changes":                testKafkaChanges,
 	} {
 		cases.Go(func() { t.Run(name, func(t *testing.T) { test(t, s) }) })
 	}
@@ -61,24 +63,24 @@ func testKafkaLogins(t *testing.T, s *kafkaServer) {
 }
 
 func testKafkaErrors(t *testing.T, s *kafkaServer) {
-	expect := func(q *kafkaTopic, extra, cause string) *node {
+	expect := func(q *kafkaTopic, extra, reason, cause string) *node {
 		n := newNode(t, "", q, extra)
-		n.await("state", "disconnected")
+		n.awaitFailure("disconnected", reason, cause)
 		status := n.Call(http.MethodGet, "/v1/sources", "").Raw
-		if !strings.Contains(status, cause) || strings.Contains(status+n.Log.String(), "s3cret") {
-			t.Errorf("want %q and no password: %s", cause, status)
+		if strings.Contains(status+n.Log.String(), "s3cret") {
+			t.Errorf("the password is shown: %s", status)
 		}
 		return n
 	}
 	q := s.create(t, "denied", 1)
-	expect(q, fmt.Sprintf(", tls: {ca_file: %q}", s.CAFile)+q.login("plain", "wrong-s3cret"), "SASL_AUTHENTICATION_FAILED").Kill()
+	expect(q, fmt.Sprintf(", tls: {ca_file: %q}", s.CAFile)+q.login("plain", "wrong-s3cret"), "credentials", "SASL_AUTHENTICATION_FAILED").Kill()
 	q.addr = testkit.FreeAddr(t)
-	expect(q, "", "connection refused").Kill()
+	expect(q, "", "broker", "connection refused").Kill()
 
 	// Everything in a topic that appears after the start is new, even with start: latest.
 	q = s.topic("missing")
 	q.start = "latest"
-	n := expect(q, "", "UNKNOWN_TOPIC")
+	n := expect(q, "", "not_found", "UNKNOWN_TOPIC")
 	s.create(t, "missing", 1).send(t, numbered(0, 3)...) // fails if the node has created the topic
 	n.await("accepted", "3")
 }
@@ -231,7 +233,7 @@ func (q *kafkaTopic) awaitMembers(t *testing.T, n int) {
 		assigned, ok := m.Assigned.AsConsumer()
 		return !ok || len(assigned.Topics) == 0
 	}
-	awaitKafka(t, "the group's members", func() bool {
+	awaitSlowly(t, "the group's members", func() bool {
 		groups, _ := q.server.admin.DescribeGroups(t.Context(), q.group) // the group may not exist yet
 		group := groups[q.group]
 		return group.State == "Stable" && len(group.Members) == n && !slices.ContainsFunc(group.Members, idle)

@@ -35,18 +35,16 @@ func TestRabbitMQ(t *testing.T) {
 		q := s.newQueue(t, "denied").(*rabbitQueue)
 		q.url = rabbitURL("amqp", s.addr, "wrong-s3cret")
 		n := newNode(t, "", q, "")
-		n.await("state", "disconnected")
+		n.awaitFailure("disconnected", "credentials", "username or password")
 		status := n.Call("GET", "/v1/sources", "").Raw
-		if !strings.Contains(status, "username or password") || strings.Contains(status+n.Log.String(), "s3cret") {
+		if strings.Contains(status+n.Log.String(), "s3cret") {
 			t.Errorf("status: %s", status)
 		}
 	})
-	t.Run("a stream's offset causes a warning", func(t *testing.T) {
-		q := s.newQueue(t, "offsets")
-		n := newNode(t, "", q, "")
-		q.send(t, message{body: `{"type":"a","data":1}`, headers: map[string]string{"x-stream-offset": "0"}})
-		testkit.WaitFor(t, patience, "a warning", func() bool { return strings.Contains(n.Log.String(), "seems to be a stream") })
-	})
+	t.Run("a stream is refused", func(t *testing.T) { testRabbitStream(t, s) })
+	t.Run("changes", func(t *testing.T) { testRabbitChanges(t, s) })
+	t.Run("a transform's typo", func(t *testing.T) { testTransformTypo(t, s.declare(t, "typo", "quorum"), 1500) })
+	t.Run("kept messages are rejected once the transform works", func(t *testing.T) { testRabbitRelease(t, s) })
 	t.Run("a reused message_id with other content is refused", func(t *testing.T) {
 		q := s.newQueue(t, "reused")
 		n := newNode(t, "", q, "")
@@ -146,11 +144,21 @@ type rabbitQueue struct {
 }
 
 func (s *rabbitServer) newQueue(t *testing.T, name string) queue {
+	return s.declare(t, name, "classic")
+}
+
+// declare creates a queue of a type: classic, quorum or stream.
+func (s *rabbitServer) declare(t *testing.T, name, kind string) *rabbitQueue {
+	arguments := amqp.Table{"x-queue-type": kind}
+	if kind != "stream" {
+		arguments["x-dead-letter-exchange"] = ""
+		arguments["x-dead-letter-routing-key"] = name + "-dead"
+	}
 	s.use(t, func(c *amqp.Channel) {
 		check(t, c.ExchangeDeclare(name, "fanout", true, false, false, false, nil))
 		_, err := c.QueueDeclare(name+"-dead", true, false, false, false, nil)
 		check(t, err)
-		_, err = c.QueueDeclare(name, true, false, false, false, amqp.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": name + "-dead"})
+		_, err = c.QueueDeclare(name, true, false, false, false, arguments)
 		check(t, err)
 		check(t, c.QueueBind(name, "", name, false, nil))
 	})
@@ -162,16 +170,23 @@ func (q *rabbitQueue) env() []string  { return []string{"AMQP_URL=" + q.url} }
 
 func (q *rabbitQueue) send(t *testing.T, messages ...message) {
 	q.server.use(t, func(c *amqp.Channel) {
-		check(t, c.Tx())
+		check(t, c.Confirm(false))
+		var confirmations []*amqp.DeferredConfirmation
 		for _, m := range messages {
 			headers := amqp.Table{}
 			for name, value := range m.headers {
 				headers[name] = value
 			}
-			check(t, c.PublishWithContext(t.Context(), q.name, m.key, false, false,
-				amqp.Publishing{MessageId: m.id, Headers: headers, Body: []byte(m.body), DeliveryMode: amqp.Persistent}))
+			confirmation, err := c.PublishWithDeferredConfirmWithContext(t.Context(), q.name, m.key, false, false,
+				amqp.Publishing{MessageId: m.id, Headers: headers, Body: []byte(m.body), DeliveryMode: amqp.Persistent})
+			check(t, err)
+			confirmations = append(confirmations, confirmation)
 		}
-		check(t, c.TxCommit())
+		for _, confirmation := range confirmations {
+			if !confirmation.Wait() {
+				t.Fatal("RabbitMQ refused a message")
+			}
+		}
 	})
 }
 

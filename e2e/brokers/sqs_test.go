@@ -22,6 +22,8 @@ func TestSQS(t *testing.T) {
 	// Moto's time per message grows with the queue, so the chunks are small.
 	testBroker(t, s, crashTest{messages: 2000, chunk: 40})
 
+	t.Run("a transform's typo", func(t *testing.T) { testTransformTypo(t, s.newQueue(t, "typo"), 20) })
+	t.Run("the host of queue_url", func(t *testing.T) { testSQSHost(t, s) })
 	t.Run("a queue without a redrive policy", func(t *testing.T) {
 		q := s.create(t, "plain.fifo", map[string]string{"FifoQueue": "true"})
 		n := newNode(t, "", q, "")
@@ -43,18 +45,19 @@ type sqsServer struct {
 func (s *sqsServer) restart(*testing.T) { s.proxy.cut() }
 
 type sqsQueue struct {
-	server   *sqsServer
-	url      string
-	dlq      *sqsQueue
-	dead     []string
-	sequence int
+	server      *sqsServer
+	url         string
+	dlq         *sqsQueue
+	dead        []string
+	sequence    int
+	environment []string
 }
 
 func (s *sqsServer) create(t *testing.T, name string, attributes map[string]string) *sqsQueue {
 	attributes["VisibilityTimeout"] = "2"
 	_, err := s.client.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes})
 	check(t, err)
-	return &sqsQueue{server: s, url: "http://" + s.proxy.addr + "/" + motoserver.Account + "/" + name}
+	return &sqsQueue{server: s, url: "http://" + s.proxy.addr + "/" + motoserver.Account + "/" + name, environment: motoserver.Env(s.proxy.addr)}
 }
 
 func (s *sqsServer) newQueue(t *testing.T, name string) queue {
@@ -78,7 +81,7 @@ func (q *sqsQueue) source() string {
 	return fmt.Sprintf("type: sqs, queue_url: %q, region: %s", q.url, motoserver.Region)
 }
 
-func (q *sqsQueue) env() []string { return motoserver.Env(q.server.proxy.addr) }
+func (q *sqsQueue) env() []string { return q.environment }
 
 func (q *sqsQueue) send(t *testing.T, messages ...message) {
 	for chunk := range slices.Chunk(messages, 10) {

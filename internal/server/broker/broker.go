@@ -28,17 +28,34 @@ type Message struct {
 	// Refusal says why the message can never become an event. It is set before Settle,
 	// or by Next for messages that cannot be read.
 	Refusal error
+
+	skipped bool // by the transform
 }
+
+// Keep says which refused messages a consumer leaves in the broker, so that a source with
+// corrected settings reads them again.
+type Keep int
+
+// The levels of Keep.
+const (
+	// KeepNone is for occasional bad messages.
+	KeepNone Keep = iota
+	// KeepWithoutBlocking is for more refusals than the list holds. Good messages must still be read.
+	KeepWithoutBlocking
+	// KeepAll is for a transform that has never worked. The source may come to a halt.
+	KeepAll
+)
 
 // Consumer is a connection to a broker. After an error from Next or Settle it is closed
 // and opened again, and the broker must then deliver unsettled messages again. Errors
 // must not contain secrets.
 type Consumer interface {
-	// Next waits for a batch of bounded size. It may return an empty one.
+	// Next waits for a batch of bounded size. It returns an empty one if the broker is
+	// idle, the first time within about a second.
 	Next(ctx context.Context) ([]Message, error)
 	// Settle sends the refused messages of the last batch to the broker's dead letters,
-	// and acknowledges the others.
-	Settle(ctx context.Context, batch []Message) error
+	// and acknowledges the others. Messages that were kept are released once keep allows it.
+	Settle(ctx context.Context, batch []Message, keep Keep) error
 	// Inspect is called every few seconds, concurrently with Next and Settle. An error
 	// shows the source as disconnected, but does not close the consumer.
 	Inspect(ctx context.Context) (Report, error)

@@ -24,7 +24,7 @@ func decode(c *source.Config, m *Message, maxBytes int) (*service.SourceEvent, e
 		var err error
 		body, err = c.Transform.Apply(expr.Message{Body: m.Body, Key: m.Key, Headers: m.Headers})
 		if err != nil {
-			return nil, fmt.Errorf("the transform failed: %w", err)
+			return nil, source.WithReason(source.ReasonTransform, fmt.Errorf("the transform failed: %w", err))
 		}
 		if string(body) == "null" {
 			return nil, nil
@@ -36,7 +36,7 @@ func decode(c *source.Config, m *Message, maxBytes int) (*service.SourceEvent, e
 	var err error
 	if out.CloudEvent, err = eventjson.DecodeMessage(headers, body, &out.Event); err != nil {
 		if c.Transform != nil {
-			err = fmt.Errorf("the transform did not return an event: %w", err)
+			err = source.WithReason(source.ReasonTransform, fmt.Errorf("the transform did not return an event: %w", err))
 		}
 		return nil, err
 	}

@@ -38,6 +38,7 @@ type Intake struct {
 	opt    Options
 	log    *slog.Logger
 	health health
+	watch  *refusalWatch
 	stop   context.CancelFunc
 	done   chan struct{}
 }
@@ -46,7 +47,7 @@ type Intake struct {
 func Start(ctx context.Context, opt Options) *Intake {
 	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	log := opt.Logger.With("source", opt.Source.Name)
-	in := &Intake{opt: opt, log: log, health: health{status: opt.Status, log: log}, stop: stop, done: make(chan struct{})}
+	in := &Intake{opt: opt, log: log, health: health{status: opt.Status, log: log}, watch: newRefusalWatch(opt.Source), stop: stop, done: make(chan struct{})}
 	go in.run(ctx)
 	return in
 }
@@ -86,7 +87,7 @@ func (in *Intake) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		in.health.broker(err)
+		in.health.report(consuming, err)
 		in.opt.Status.SetLag(-1)
 		if !wait(ctx, delay.NextBackOff()) {
 			return
@@ -104,11 +105,11 @@ func (in *Intake) consume(ctx context.Context, progress func()) error {
 	}
 	defer consumer.Close()
 
-	inspecting, stopInspecting := context.WithCancel(ctx)
+	inspection, stopInspecting := context.WithCancel(ctx)
 	var inspector sync.WaitGroup
 	defer inspector.Wait()
 	defer stopInspecting()
-	inspector.Go(func() { in.inspect(inspecting, consumer) })
+	inspector.Go(func() { in.inspect(inspection, consumer) })
 
 	// A batch that is stored should also be settled, or it would be delivered again.
 	finishing, abandon := context.WithCancel(context.WithoutCancel(ctx))
@@ -123,6 +124,7 @@ func (in *Intake) consume(ctx context.Context, progress func()) error {
 		if err := in.process(finishing, consumer, batch); err != nil {
 			return err
 		}
+		in.health.report(consuming, nil)
 		progress()
 	}
 	return ctx.Err()
@@ -136,7 +138,7 @@ func (in *Intake) inspect(ctx context.Context, consumer Consumer) {
 		if ctx.Err() != nil {
 			return
 		}
-		in.health.broker(err)
+		in.health.report(inspecting, err)
 		if err != nil {
 			in.opt.Status.SetLag(-1)
 		} else {
@@ -150,35 +152,32 @@ func (in *Intake) inspect(ctx context.Context, consumer Consumer) {
 }
 
 func (in *Intake) process(ctx context.Context, consumer Consumer, batch []Message) error {
-	if len(batch) == 0 {
-		return nil
-	}
 	if err := in.publish(ctx, batch); err != nil {
 		return err
 	}
-	if err := in.listRefused(ctx, batch); err != nil {
+	if err := in.recordRefusals(ctx, batch); err != nil {
 		return err
+	}
+	if len(batch) == 0 {
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	if err := consumer.Settle(ctx, batch); err != nil {
-		return err
-	}
-	in.health.broker(nil)
-	return nil
+	return consumer.Settle(ctx, batch, in.watch.keep())
 }
 
-func (in *Intake) listRefused(ctx context.Context, batch []Message) error {
-	var refusals []source.Refusal
-	for _, m := range batch {
-		if m.Refusal != nil {
-			refusals = append(refusals, source.Refusal{Position: m.Position, Reason: m.Refusal.Error(), Body: m.Body})
+// recordRefusals also needs the empty batches, which end an idle source's run of refusals.
+func (in *Intake) recordRefusals(ctx context.Context, batch []Message) error {
+	listed, unlisted := in.watch.observe(batch, time.Now())
+	if len(listed) > 0 {
+		if err := in.untilStored(ctx, func() error { return in.opt.Status.Refuse(ctx, listed) }); err != nil {
+			return err
 		}
 	}
-	if len(refusals) == 0 {
-		return nil
-	}
-	return in.untilStored(ctx, func() error { return in.opt.Status.Refuse(ctx, refusals) })
+	in.opt.Status.Count(source.Counts{Refused: unlisted})
+	in.health.logRefusals(batch)
+	in.health.report(decoding, in.watch.failure())
+	return nil
 }
 
 // untilStored repeats a write until it succeeds. The intake reads nothing meanwhile.
@@ -188,7 +187,7 @@ func (in *Intake) untilStored(ctx context.Context, write func() error) error {
 		if ctx.Err() != nil {
 			return errors.Join(err, ctx.Err())
 		}
-		in.health.store(err)
+		in.health.report(storing, err)
 		if err == nil {
 			return nil
 		}

@@ -78,6 +78,7 @@ func (in *Intake) decodeMore(w *writer) {
 		case err != nil:
 			m.Refusal = err
 		case ev == nil:
+			m.skipped = true
 			counts.Skipped++
 		default:
 			w.events = append(w.events, *ev)

@@ -23,31 +23,33 @@ const (
 
 var errDeadLettersPaused = errors.New("the topic did not respond in time")
 
-// writeDeadLetters copies the refused records to the dead-letter topic. A failure becomes
-// a warning: the records are listed as refusals already, and must not block good ones.
-func (c *consumer) writeDeadLetters(ctx context.Context, batch []broker.Message) {
-	if c.cfg.DeadLetterTopic == "" {
-		return
-	}
+// writeDeadLetters copies the refused records to the dead-letter topic, and reports whether
+// all were copied. A failure becomes a warning, because it must not block good records.
+func (c *consumer) writeDeadLetters(ctx context.Context, batch []broker.Message) bool {
 	var letters []*kgo.Record
 	for i, r := range c.records {
-		if r != nil && batch[i].Refusal != nil {
-			letters = append(letters, c.deadLetter(r, &batch[i]))
+		if r == nil || batch[i].Refusal == nil {
+			continue
 		}
+		if c.cfg.DeadLetterTopic == "" {
+			return false
+		}
+		letters = append(letters, c.deadLetter(r, &batch[i]))
 	}
 	if len(letters) == 0 {
-		return
+		return true
 	}
 	if time.Now().Before(c.deadLettersResume) {
 		c.countUnwritten(len(letters), errDeadLettersPaused)
-		return
+		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, deadLetterTimeout)
 	defer cancel()
-	c.produce(ctx, letters)
+	written := c.produce(ctx, letters)
 	if ctx.Err() != nil {
 		c.deadLettersResume = time.Now().Add(deadLetterPause)
 	}
+	return written
 }
 
 func (c *consumer) deadLetter(r *kgo.Record, m *broker.Message) *kgo.Record {
@@ -59,11 +61,13 @@ func (c *consumer) deadLetter(r *kgo.Record, m *broker.Message) *kgo.Record {
 	})}
 }
 
-func (c *consumer) produce(ctx context.Context, letters []*kgo.Record) {
+// produce reports whether all letters were written.
+func (c *consumer) produce(ctx context.Context, letters []*kgo.Record) bool {
 	if err := c.checkDeadLetterTopic(ctx); err != nil { // the producer would wait for the topic
 		c.countUnwritten(len(letters), err)
-		return
+		return false
 	}
+	written := true
 	for _, result := range c.client.ProduceSync(ctx, letters...) {
 		err := result.Err
 		if refusesBatch(err) { // perhaps because of another record
@@ -71,8 +75,10 @@ func (c *consumer) produce(ctx context.Context, letters []*kgo.Record) {
 		}
 		if err != nil {
 			c.countUnwritten(1, err)
+			written = false
 		}
 	}
+	return written
 }
 
 func refusesBatch(err error) bool {

@@ -84,9 +84,15 @@ func (c *consumer) followTopic() error {
 	return nil
 }
 
-// Settle writes the dead letters before it commits, because a commit covers all earlier offsets.
-func (c *consumer) Settle(ctx context.Context, batch []broker.Message) error {
-	c.writeDeadLetters(ctx, batch)
+// Settle writes the dead letters before it commits, because a commit covers all earlier
+// offsets. It keeps records by reading on without committing, which blocks nothing.
+func (c *consumer) Settle(ctx context.Context, batch []broker.Message, keep broker.Keep) error {
+	copied := c.writeDeadLetters(ctx, batch)
+	if keep == broker.KeepNone {
+		c.withheld = false
+	} else if !copied {
+		c.withheld = true
+	}
 	c.records = nil
 	return c.commitPending(ctx)
 }

@@ -56,9 +56,10 @@ type consumer struct {
 	admin   *kadm.Client
 	abandon context.CancelFunc // ends the requests of both clients
 
-	budget  *decompressionBudget
-	pending pendingOffsets
-	records []*kgo.Record // of the last batch; nil for a gap
+	budget   *decompressionBudget
+	pending  pendingOffsets
+	withheld bool          // pending is not committed, because refused records have no other copy
+	records  []*kgo.Record // of the last batch; nil for a gap
 
 	topic      topicInfo    // as the member knows it
 	bookmark   bookmark     // guarded by mu

@@ -81,7 +81,7 @@ func isRebalance(err error) bool {
 func (c *consumer) commitPending(ctx context.Context) error {
 	defer c.member.AllowRebalance()
 	offsets := c.pending.snapshot()
-	if len(offsets) == 0 {
+	if len(offsets) == 0 || c.withheld {
 		return nil
 	}
 	err := c.commit(ctx, offsets)

@@ -19,7 +19,11 @@ const (
 	// prefetch bounds the messages in memory, including the batch that is being stored.
 	prefetch     = 200
 	closeTimeout = 2 * time.Second
+	idleAfter    = time.Second // Next then returns an empty batch
 )
+
+var errStream = source.WithReason(source.ReasonQueueType,
+	errors.New("it is a stream, whose messages would be missed while the source is disconnected; use a classic or quorum queue"))
 
 type consumer struct {
 	queue      string
@@ -29,17 +33,17 @@ type consumer struct {
 	closed     chan *amqp.Error
 	deliveries <-chan amqp.Delivery
 	tags       []uint64     // of the last batch
-	stream     *atomic.Bool // a message had a stream's offset; shared by a source's connections
+	kept       []uint64     // the tags of refused messages that were not rejected
+	unsettled  atomic.Int64 // messages that were delivered, which the queue's length omits
 }
 
 // Opener returns the function that connects to a queue.
 func Opener(cfg *source.RabbitMQ) broker.Open {
-	stream := new(atomic.Bool)
 	return func(ctx context.Context) (broker.Consumer, error) {
-		c := &consumer{queue: cfg.Queue, stream: stream}
+		c := &consumer{queue: cfg.Queue}
 		if err := c.connect(ctx, cfg); err != nil {
 			c.Close()
-			return nil, err
+			return nil, withReason(err)
 		}
 		return c, nil
 	}
@@ -75,7 +79,58 @@ func (c *consumer) connect(ctx context.Context, cfg *source.RabbitMQ) error {
 	if err := c.subscribe(); err != nil {
 		return fmt.Errorf("consuming queue %q: %w", c.queue, err)
 	}
+	if err := c.refuseStream(); err != nil {
+		return fmt.Errorf("consuming queue %q: %w", c.queue, err)
+	}
 	return nil
+}
+
+// replyCode returns the code with which the broker refused a request, or 0.
+func replyCode(err error) int {
+	if refused, ok := errors.AsType[*amqp.Error](err); ok {
+		return refused.Code
+	}
+	return 0
+}
+
+// withReason classifies an error from connecting.
+func withReason(err error) error {
+	switch {
+	case errors.Is(err, amqp.ErrCredentials), errors.Is(err, amqp.ErrSASL):
+		return source.WithReason(source.ReasonCredentials, err)
+	case replyCode(err) == amqp.AccessRefused:
+		return source.WithReason(source.ReasonPermission, err)
+	case replyCode(err) == amqp.NotFound:
+		return source.WithReason(source.ReasonNotFound, err)
+	}
+	return err
+}
+
+// refuseStream learns the queue's type, which AMQP does not report: classic and quorum
+// queues refuse a stream's offset. It must follow subscribe, or closing its consumer could
+// delete an auto-delete queue.
+func (c *consumer) refuseStream() error {
+	probe, err := c.conn.Channel()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = probe.Close() }() // a refusal has closed it already
+	if err := probe.Qos(1, 0, false); err != nil {
+		return err
+	}
+	_, err = probe.Consume(c.queue, "", false, false, false, false, amqp.Table{"x-stream-offset": "next"})
+	if replyCode(err) == amqp.PreconditionFailed {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	// A broker that has no streams ignores the offset. Only a stream also refuses basic.get.
+	_, _, err = probe.Get(c.queue, false)
+	if replyCode(err) == amqp.NotImplemented {
+		return errStream
+	}
+	return err
 }
 
 // interrupt ends the calls in progress, because the client library takes no context.
@@ -101,6 +156,7 @@ func (c *consumer) subscribe() error {
 	go func() {
 		defer close(buffered)
 		for d := range deliveries {
+			c.unsettled.Add(1)
 			buffered <- d // never blocks: the broker sends at most prefetch
 		}
 	}()
@@ -114,6 +170,8 @@ func (c *consumer) Next(ctx context.Context) ([]broker.Message, error) {
 	select {
 	case <-ctx.Done():
 		return nil, ctx.Err()
+	case <-time.After(idleAfter):
+		return nil, nil
 	case first, open = <-c.deliveries:
 	}
 	if !open {
@@ -147,9 +205,6 @@ func (c *consumer) message(d *amqp.Delivery) broker.Message {
 	if d.MessageId == "" {
 		m.Position = fmt.Sprintf("%s/delivery %d", c.queue, d.DeliveryTag)
 	}
-	if d.Headers["x-stream-offset"] != nil {
-		c.stream.Store(true)
-	}
 	for name, value := range d.Headers {
 		switch v := value.(type) {
 		case nil, amqp.Table, []any: // such as x-death
@@ -169,25 +224,53 @@ func (c *consumer) message(d *amqp.Delivery) broker.Message {
 	return m
 }
 
-// Settle rejects without requeueing, which routes a message to the queue's dead-letter exchange.
-func (c *consumer) Settle(ctx context.Context, batch []broker.Message) error {
+// Settle rejects without requeueing, which routes a message to the queue's dead-letter
+// exchange, or drops it. A kept message stays unacknowledged, and counts against prefetch.
+func (c *consumer) Settle(ctx context.Context, batch []broker.Message, keep broker.Keep) error {
 	defer context.AfterFunc(ctx, c.interrupt)()
-	var lastGood uint64
+	var good []uint64
 	for i, m := range batch {
 		if m.Refusal == nil {
-			lastGood = c.tags[i]
-			continue
+			good = append(good, c.tags[i])
+		} else {
+			c.kept = append(c.kept, c.tags[i])
 		}
-		if err := c.channel.Reject(c.tags[i], false); err != nil {
+	}
+	if keep != broker.KeepAll {
+		if err := c.rejectKept(); err != nil {
+			return err
+		}
+	}
+	return c.acknowledge(good)
+}
+
+func (c *consumer) rejectKept() error {
+	for _, tag := range c.kept {
+		if err := c.channel.Reject(tag, false); err != nil {
 			return fmt.Errorf("rejecting a message: %w", err)
 		}
 	}
-	if lastGood == 0 {
+	c.unsettled.Add(-int64(len(c.kept)))
+	c.kept = nil
+	return nil
+}
+
+// acknowledge sends one frame for all tags, unless that would cover kept messages too.
+func (c *consumer) acknowledge(tags []uint64) error {
+	if len(tags) == 0 {
 		return nil
 	}
-	if err := c.channel.Ack(lastGood, true); err != nil {
-		return fmt.Errorf("acknowledging messages: %w", err)
+	frames := tags
+	multiple := len(c.kept) == 0
+	if multiple {
+		frames = tags[len(tags)-1:]
 	}
+	for _, tag := range frames {
+		if err := c.channel.Ack(tag, multiple); err != nil {
+			return fmt.Errorf("acknowledging messages: %w", err)
+		}
+	}
+	c.unsettled.Add(-int64(len(tags)))
 	return nil
 }
 
@@ -206,24 +289,14 @@ func (c *consumer) Inspect(ctx context.Context) (broker.Report, error) {
 	case <-ctx.Done():
 		return broker.Report{}, fmt.Errorf("inspecting queue %q: %w", c.queue, ctx.Err())
 	case r := <-done:
-		if refused, ok := errors.AsType[*amqp.Error](r.err); ok && refused.Code == amqp.AccessRefused {
-			return c.report(-1), nil
+		if replyCode(r.err) == amqp.AccessRefused {
+			return broker.Report{Lag: -1}, nil
 		}
 		if r.err != nil {
 			return broker.Report{}, fmt.Errorf("inspecting queue %q: %w", c.queue, r.err)
 		}
-		return c.report(r.queue.Messages), nil
+		return broker.Report{Lag: int64(r.queue.Messages) + c.unsettled.Load()}, nil
 	}
-}
-
-// report can only warn about a stream: AMQP does not reveal a queue's type, and a
-// message that was copied from a stream may keep its offset.
-func (c *consumer) report(lag int) broker.Report {
-	r := broker.Report{Lag: int64(lag)}
-	if c.stream.Load() {
-		r.Warning = "the queue seems to be a stream, whose messages are missed while the source is disconnected; use a classic or quorum queue"
-	}
-	return r
 }
 
 func (c *consumer) describe() (amqp.Queue, error) {

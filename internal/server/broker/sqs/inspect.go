@@ -2,13 +2,10 @@ package sqs
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"strconv"
 	"time"
 
-	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
@@ -31,31 +28,58 @@ type settings struct {
 // would receive its messages, until the redrive policy took them for bad ones.
 func (c *consumer) Inspect(ctx context.Context) (broker.Report, error) {
 	c.hide(ctx, c.overdue(), extendSeconds)
+	if err := c.deleteAgain(ctx); err != nil {
+		return broker.Report{}, fmt.Errorf("cannot delete stored messages, so they are received again: %w", err)
+	}
 	out, err := c.client.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: c.url, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll}})
-	if refused, ok := errors.AsType[*awshttp.ResponseError](err); ok && refused.HTTPStatusCode() == http.StatusForbidden {
+	if err == nil {
+		return c.report(out.Attributes), nil
+	}
+	err = explain("sqs:GetQueueAttributes", err)
+	if isDenied(err) {
 		return broker.Report{Lag: -1, Warning: "cannot read the queue's lag and redrive policy: allow sqs:GetQueueAttributes"}, nil
 	}
-	if err != nil {
-		return broker.Report{}, fmt.Errorf("reading the SQS queue's attributes: %w", err)
-	}
-	redrive := out.Attributes[string(types.QueueAttributeNameRedrivePolicy)] != ""
+	return broker.Report{}, err
+}
+
+// deleteAgain repeats the latest deletion that failed, and so shows whether deleting works again.
+func (c *consumer) deleteAgain(ctx context.Context) error {
 	c.mu.Lock()
-	c.settings = settings{known: true, redrive: redrive}
+	handles := c.undeleted
 	c.mu.Unlock()
+	if len(handles) == 0 {
+		return nil
+	}
+	if err := c.delete(ctx, handles); err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.undeleted = nil
+	return nil
+}
+
+func (c *consumer) report(attributes map[string]string) broker.Report {
+	redrive := attributes[string(types.QueueAttributeNameRedrivePolicy)] != ""
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.settings = settings{known: true, redrive: redrive}
 
 	report := broker.Report{Lag: -1}
-	if lag, err := strconv.ParseInt(out.Attributes[string(types.QueueAttributeNameApproximateNumberOfMessages)], 10, 64); err == nil {
-		report.Lag = lag
-		c.lag.Store(lag)
+	if visible, err := strconv.ParseInt(attributes[string(types.QueueAttributeNameApproximateNumberOfMessages)], 10, 64); err == nil {
+		report.Lag = visible + int64(len(c.held))
+		c.lag.Store(visible)
 	}
 	switch {
+	case isDenied(c.hideErr):
+		report.Warning = "cannot keep messages hidden while they are stored: " + c.hideErr.Error()
 	case redrive:
 	case c.fifo:
 		report.Warning = "the queue has no redrive policy, so a bad message is deleted after it is listed"
 	default:
 		report.Warning = "the queue has no redrive policy, so a bad message is delivered again until it expires"
 	}
-	return report, nil
+	return report
 }
 
 func (c *consumer) overdue() []*string {

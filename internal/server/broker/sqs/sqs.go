@@ -3,8 +3,8 @@ package sqs
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,30 +16,34 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	"github.com/aws/smithy-go"
 	"github.com/aws/smithy-go/logging"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/surehook/surehook/internal/server/broker"
 	"github.com/surehook/surehook/internal/source"
 )
 
 const (
-	perCall     = 10 // the most messages that SQS allows in one call
-	extraCalls  = 4  // made in parallel after a full response
-	pollSeconds = 20
-	callTimeout = 2 * pollSeconds * time.Second
+	perCall          = 10 // the most messages that SQS allows in one call
+	extraCalls       = 4  // made in parallel after a full response
+	pollSeconds      = 20
+	shortPollSeconds = 1 // the SDK omits a wait of 0, which would mean the queue's own
+	callTimeout      = 2 * pollSeconds * time.Second
 )
 
 type consumer struct {
 	client *sqs.Client
 	url    *string
 	fifo   bool
+	wait   int32        // seconds for the next poll; the first is short, to show that receiving works
 	lag    atomic.Int64 // as last inspected, less the messages received since
 
-	mu       sync.Mutex
-	settings settings
-	held     []*string // the receipt handles of the batch that is not settled
-	heldAt   time.Time // when its visibility timeout began
+	mu        sync.Mutex
+	settings  settings
+	held      []*string // the receipt handles of the batch that is not settled
+	heldAt    time.Time // when its visibility timeout began
+	undeleted []*string // the receipt handles of the latest deletion that failed
+	hideErr   error     // of the latest change of visibility
 }
 
 // Opener returns the function that connects to a queue.
@@ -49,7 +53,15 @@ func Opener(cfg *source.SQS) broker.Open {
 		if err != nil {
 			return nil, fmt.Errorf("loading the AWS configuration: %w", err)
 		}
-		c := &consumer{client: sqs.NewFromConfig(loaded), url: &cfg.QueueURL, fifo: strings.HasSuffix(cfg.QueueURL, ".fifo")}
+		if _, err := loaded.Credentials.Retrieve(ctx); err != nil {
+			return nil, source.WithReason(source.ReasonCredentials, fmt.Errorf("finding AWS credentials: %w", err))
+		}
+		queue, err := url.Parse(cfg.QueueURL)
+		if err != nil {
+			return nil, fmt.Errorf("reading queue_url: %w", err)
+		}
+		c := &consumer{client: sqs.NewFromConfig(loaded, useQueueHost(queue)), url: &cfg.QueueURL,
+			fifo: strings.HasSuffix(cfg.QueueURL, ".fifo"), wait: shortPollSeconds}
 		if _, err := c.Inspect(ctx); err != nil {
 			return nil, err
 		}
@@ -59,17 +71,17 @@ func Opener(cfg *source.SQS) broker.Open {
 
 // Next makes more calls while a standard queue has a backlog, so that one commit stores more messages.
 func (c *consumer) Next(ctx context.Context) ([]broker.Message, error) {
-	received, err := c.receive(ctx, pollSeconds)
+	received, err := c.receive(ctx, c.wait)
 	if err != nil {
 		return nil, err
 	}
+	c.wait = pollSeconds
 	heldAt := time.Now()
 	if len(received) == perCall && !c.fifo && c.lag.Load() >= extraCalls*perCall {
 		var more [extraCalls][]types.Message
 		var calls sync.WaitGroup
 		for i := range more {
-			// The SDK omits a wait of 0, which would mean the queue's own. The next batch reports a lasting error.
-			calls.Go(func() { more[i], _ = c.receive(ctx, 1) })
+			calls.Go(func() { more[i], _ = c.receive(ctx, shortPollSeconds) }) // the next batch reports a lasting error
 		}
 		calls.Wait()
 		received = append(received, slices.Concat(more[:]...)...)
@@ -99,7 +111,7 @@ func (c *consumer) receive(ctx context.Context, waitSeconds int32) ([]types.Mess
 		MessageSystemAttributeNames: []types.MessageSystemAttributeName{types.MessageSystemAttributeNameMessageGroupId},
 	})
 	if err != nil {
-		return nil, fmt.Errorf("receiving from SQS: %w", err)
+		return nil, explain("sqs:ReceiveMessage", err)
 	}
 	return out.Messages, nil
 }
@@ -116,7 +128,8 @@ func message(m *types.Message) broker.Message {
 
 // Settle deletes the stored messages. SQS has no way to reject a message: its redrive
 // policy moves one that was received too often, so a refused one is made visible again.
-func (c *consumer) Settle(ctx context.Context, batch []broker.Message) error {
+// A failed deletion does not stop the source: Inspect repeats and reports it.
+func (c *consumer) Settle(ctx context.Context, batch []broker.Message, keep broker.Keep) error {
 	c.mu.Lock()
 	held := c.held
 	queue := c.settings
@@ -127,34 +140,44 @@ func (c *consumer) Settle(ctx context.Context, batch []broker.Message) error {
 		switch {
 		case m.Refusal == nil:
 			deleted = append(deleted, held[i])
+		case keep == broker.KeepAll: // it returns after the visibility timeout
 		case queue.redrive:
 			returned = append(returned, held[i])
 		case c.fifo && queue.known: // it would block its message group until it expires
 			deleted = append(deleted, held[i])
 		}
 	}
-	var calls errgroup.Group
+	var calls sync.WaitGroup
 	for handles := range slices.Chunk(deleted, perCall) {
-		calls.Go(func() error { return c.delete(ctx, handles) })
+		calls.Go(func() {
+			if err := c.delete(ctx, handles); err != nil {
+				c.mu.Lock()
+				defer c.mu.Unlock()
+				c.undeleted = handles
+			}
+		})
 	}
-	if err := calls.Wait(); err != nil {
-		return err
-	}
+	calls.Wait()
 	c.hide(ctx, returned, 1)
 	return nil
 }
 
+// delete ignores a receipt handle that has expired. Its message returns as a duplicate.
 func (c *consumer) delete(ctx context.Context, handles []*string) error {
+	const action = "sqs:DeleteMessage"
 	entries := make([]types.DeleteMessageBatchRequestEntry, len(handles))
 	for i, handle := range handles {
 		entries[i] = types.DeleteMessageBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: handle}
 	}
 	out, err := c.client.DeleteMessageBatch(ctx, &sqs.DeleteMessageBatchInput{QueueUrl: c.url, Entries: entries})
 	if err != nil {
-		return fmt.Errorf("deleting from SQS: %w", err)
+		return explain(action, err)
 	}
-	if len(out.Failed) > 0 {
-		return errors.New("deleting from SQS: " + aws.ToString(out.Failed[0].Code))
+	for _, failed := range out.Failed {
+		code := aws.ToString(failed.Code)
+		if code != "ReceiptHandleIsInvalid" && code != "InvalidParameterValue" {
+			return explain(action, &smithy.GenericAPIError{Code: code, Message: "a message of the batch was not deleted"})
+		}
 	}
 	return nil
 }
@@ -167,7 +190,13 @@ func (c *consumer) hide(ctx context.Context, handles []*string, seconds int32) {
 		for i, handle := range chunk {
 			entries[i] = types.ChangeMessageVisibilityBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: handle, VisibilityTimeout: seconds}
 		}
-		_, _ = c.client.ChangeMessageVisibilityBatch(ctx, &sqs.ChangeMessageVisibilityBatchInput{QueueUrl: c.url, Entries: entries})
+		_, err := c.client.ChangeMessageVisibilityBatch(ctx, &sqs.ChangeMessageVisibilityBatchInput{QueueUrl: c.url, Entries: entries})
+		if err != nil {
+			err = explain("sqs:ChangeMessageVisibility", err)
+		}
+		c.mu.Lock()
+		c.hideErr = err
+		c.mu.Unlock()
 	}
 }
 

@@ -1,0 +1,105 @@
+package broker
+
+import (
+	"errors"
+	"log/slog"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/source"
+	"github.com/surehook/surehook/internal/testkit"
+)
+
+var errBad = errors.New("it is bad")
+
+// results returns messages with the positions from first on, and one refusal or none.
+func results(first, count int, refusal error) []Message {
+	batch := make([]Message, count)
+	for i := range batch {
+		batch[i] = Message{Position: strconv.Itoa(first + i), Refusal: refusal}
+	}
+	return batch
+}
+
+func TestARefusalThatIsNotListedIsKept(t *testing.T) {
+	for seed := range uint64(50) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		w := newRefusalWatch(&source.Config{})
+		var sent, listed int
+		for sent < 3*source.MaxRefusals {
+			batch := results(sent, 1+random.IntN(400), errBad)
+			sent += len(batch)
+			more, unlisted := w.observe(batch, time.Now())
+			listed += len(more)
+			if len(more)+int(unlisted) != len(batch) || (unlisted > 0) != (w.keep() == KeepWithoutBlocking) {
+				t.Fatalf("seed %d: after %d refusals, %d are not listed, and keep is %d", seed, sent, unlisted, w.keep())
+			}
+		}
+		if listed != source.MaxRefusals || w.failure() == nil {
+			t.Fatalf("seed %d: %d are listed, and the failure is %v", seed, listed, w.failure())
+		}
+		summary, _ := w.observe(results(sent, recoveredAfter, nil), time.Now())
+		if len(summary) != 1 || !strings.HasPrefix(summary[0].Reason, strconv.Itoa(sent)+" messages") || summary[0].Position != "0" {
+			t.Fatalf("seed %d: the summary is %v", seed, summary)
+		}
+		if w.keep() != KeepNone || w.failure() != nil {
+			t.Fatalf("seed %d: the source has not recovered", seed)
+		}
+	}
+}
+
+func TestOnlyATransformThatNeverWorkedMayHaltASource(t *testing.T) {
+	for stored, want := range []Keep{KeepAll, KeepNone} {
+		w := newRefusalWatch(&source.Config{Transform: &expr.Mapping{}})
+		w.observe(append(results(0, stored, nil), Message{skipped: true}), time.Now())
+		w.observe(results(1, refusingAfter, errBad), time.Now())
+		if w.keep() != want || w.failure() == nil {
+			t.Errorf("after %d stored messages, keep is %d and the failure is %v", stored, w.keep(), w.failure())
+		}
+		w.observe(nil, time.Now().Add(2*runExpiry))
+		if (w.failure() != nil) != (want == KeepAll) {
+			t.Errorf("after %d stored messages and a long pause, the failure is %v", stored, w.failure())
+		}
+	}
+}
+
+func TestOccasionalOrRepeatedBadMessagesAreNoFailure(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 0))
+	occasional := newRefusalWatch(&source.Config{})
+	repeated := newRefusalWatch(&source.Config{})
+	for i := range 20_000 {
+		var refusal error
+		if random.IntN(20) == 0 {
+			refusal = errBad
+		}
+		occasional.observe(results(i, 1, refusal), time.Now())
+		repeated.observe(results(i%3, 1, errBad), time.Now())
+		if err := errors.Join(occasional.failure(), repeated.failure()); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestOneActivitysSuccessDoesNotHideAnothersFailure(t *testing.T) {
+	var log testkit.Buffer
+	h := &health{status: source.NewStatus(), log: slog.New(slog.NewTextHandler(&log, nil))}
+	for range 5 {
+		h.report(consuming, source.WithReason(source.ReasonPermission, errBad))
+		h.report(inspecting, nil)
+		h.logRefusals(results(0, 2, errBad))
+		if state, _, _ := h.status.Local(); state != source.Disconnected || h.status.Reason() != source.ReasonPermission {
+			t.Fatalf("the source is %s because of %q", state, h.status.Reason())
+		}
+	}
+	if lines := strings.Count(log.String(), "\n"); lines != 2 {
+		t.Errorf("want a line for the failure and one for the refusals, got %s", log.String())
+	}
+	h.report(consuming, nil)
+	if state, _, _ := h.status.Local(); state != source.Running || h.status.Reason() != "" {
+		t.Errorf("after recovering, the source is %s because of %q", state, h.status.Reason())
+	}
+}
