@@ -69,6 +69,10 @@ func (h *health) report(a activity, err error) {
 			break
 		}
 	}
+	if source.ReasonOf(cause, source.ReasonBroker) == source.ReasonStore { // a consumer can need the store to connect
+		state = failures[storing].state
+		message = failures[storing].message
+	}
 	h.status.Set(state, cause)
 	reason := h.status.Reason()
 	if state == h.state && reason == h.reason {

@@ -17,14 +17,48 @@ const (
 	storedPerRefusal = 2
 	// runExpiry ends the run of an idle source, unless messages are kept in the broker.
 	runExpiry = time.Hour
+	// overflowPeriod is the time in which a transform must fail for more messages than the
+	// list holds to make the source refusing, and for which it then stays so.
+	overflowPeriod = time.Hour
 )
+
+// tally describes some refusals.
+type tally struct {
+	refused  int
+	first    string // the position of the first
+	firstAt  time.Time
+	latest   error
+	latestAt time.Time
+}
+
+func (t *tally) add(m *Message, now time.Time) {
+	if t.refused == 0 {
+		t.first = m.Position
+		t.firstAt = now
+	}
+	t.refused++
+	t.latest = m.Refusal
+	t.latestAt = now
+}
+
+// overflows reports whether the refusals are more than the list holds.
+func (t *tally) overflows() bool { return t.refused > source.MaxRefusals }
+
+func (t *tally) describe() error {
+	return fmt.Errorf("%d messages were refused, from %s on; the last because %w", t.refused, t.first, t.latest)
+}
+
+// summary returns the entry that stands for the refusals that were not listed, if there are any.
+func (t *tally) summary() []source.Refusal {
+	if !t.overflows() {
+		return nil
+	}
+	return []source.Refusal{{Position: t.first, Reason: "too many to list: " + t.describe().Error()}}
+}
 
 // refusalRun is a stretch of messages of which many are refused.
 type refusalRun struct {
-	first     string // the position of the first refusal
-	latest    error
-	latestAt  time.Time
-	refused   int
+	tally
 	stored    int
 	storedRow int             // since the latest refusal
 	seen      map[uint64]bool // the listed messages, because SQS delivers a refused one again
@@ -38,6 +72,9 @@ type refusalWatch struct {
 	proven     bool // a message was stored since the start
 	seed       maphash.Seed
 	run        refusalRun
+	// A transform can also fail for only one kind of message, which makes no long run.
+	transformFailures tally
+	overflowEnds      time.Time
 }
 
 func newRefusalWatch(c *source.Config) *refusalWatch {
@@ -55,7 +92,7 @@ func (w *refusalWatch) observe(batch []Message, now time.Time) (listed []source.
 		switch m := &batch[i]; {
 		case m.skipped:
 		case m.Refusal == nil:
-			listed = append(listed, w.addStored()...)
+			listed = append(listed, w.addStored(now)...)
 		case w.addRefused(m, now):
 			listed = append(listed, source.Refusal{Position: m.Position, Reason: m.Refusal.Error(), Body: m.Body})
 		default:
@@ -65,56 +102,68 @@ func (w *refusalWatch) observe(batch []Message, now time.Time) (listed []source.
 	return listed, unlisted
 }
 
-// addStored returns an entry for the list if the message ends a run that was not listed in full.
-func (w *refusalWatch) addStored() []source.Refusal {
+// addStored returns the summaries of the refusals that the message brings to an end.
+func (w *refusalWatch) addStored(now time.Time) []source.Refusal {
 	w.proven = true
+	var summaries []source.Refusal
+	if w.transformFailures.overflows() && now.After(w.overflowEnds) {
+		summaries = w.transformFailures.summary()
+		w.transformFailures = tally{}
+	}
 	run := &w.run
 	if run.refused == 0 {
-		return nil
+		return summaries
 	}
 	run.stored++
 	run.storedRow++
-	if run.storedRow < recoveredAfter && run.stored <= storedPerRefusal*run.refused {
-		return nil
+	if run.storedRow >= recoveredAfter || run.stored > storedPerRefusal*run.refused {
+		summaries = append(summaries, run.summary()...)
+		w.run = refusalRun{}
 	}
-	var summary []source.Refusal
-	if run.refused > source.MaxRefusals {
-		summary = append(summary, source.Refusal{Position: run.first,
-			Reason: fmt.Sprintf("%d messages were refused from this position on, too many to list; the last because %v", run.refused, run.latest)})
-	}
-	w.run = refusalRun{}
-	return summary
+	return summaries
 }
 
 // addRefused reports whether the message should be listed.
 func (w *refusalWatch) addRefused(m *Message, now time.Time) bool {
 	run := &w.run
 	if run.refused == 0 {
-		run.first = m.Position
 		run.seen = map[uint64]bool{}
 	}
 	digest := maphash.String(w.seed, m.Position) ^ maphash.Bytes(w.seed, m.Body)
 	if run.seen[digest] {
 		return true // the list ignores it
 	}
-	run.refused++
+	run.add(m, now)
 	run.storedRow = 0
-	run.latest = m.Refusal
-	run.latestAt = now
-	if run.refused > source.MaxRefusals {
+	if source.ReasonOf(m.Refusal, source.ReasonMessages) == source.ReasonTransform {
+		w.addTransformFailure(m, now)
+	}
+	if w.overflows() {
 		return false
 	}
 	run.seen[digest] = true
 	return true
 }
 
+func (w *refusalWatch) addTransformFailure(m *Message, now time.Time) {
+	failures := &w.transformFailures
+	if !failures.overflows() && now.Sub(failures.firstAt) > overflowPeriod {
+		*failures = tally{}
+	}
+	if failures.refused%source.MaxRefusals == 0 { // each further listful extends the failure
+		w.overflowEnds = now.Add(overflowPeriod)
+	}
+	failures.add(m, now)
+}
+
+func (w *refusalWatch) overflows() bool { return w.run.overflows() || w.transformFailures.overflows() }
+
 func (w *refusalWatch) keep() Keep {
+	neverWorked := w.transforms && !w.proven
 	switch {
-	case w.run.refused < refusingAfter:
-		return KeepNone
-	case w.transforms && !w.proven:
+	case neverWorked && w.run.refused >= refusingAfter:
 		return KeepAll
-	case w.run.refused > source.MaxRefusals:
+	case w.overflows():
 		return KeepWithoutBlocking
 	}
 	return KeepNone
@@ -122,9 +171,11 @@ func (w *refusalWatch) keep() Keep {
 
 // failure returns why the source is refusing, or nil if it is not.
 func (w *refusalWatch) failure() error {
-	run := &w.run
-	if run.refused < refusingAfter {
-		return nil
+	switch {
+	case w.transformFailures.overflows():
+		return w.transformFailures.describe()
+	case w.run.refused >= refusingAfter:
+		return w.run.describe()
 	}
-	return fmt.Errorf("%d of %d messages were refused, from %s on; the last because %w", run.refused, run.refused+run.stored, run.first, run.latest)
+	return nil
 }

@@ -43,7 +43,7 @@ func TestARefusalThatIsNotListedIsKept(t *testing.T) {
 			t.Fatalf("seed %d: %d are listed, and the failure is %v", seed, listed, w.failure())
 		}
 		summary, _ := w.observe(results(sent, recoveredAfter, nil), time.Now())
-		if len(summary) != 1 || !strings.HasPrefix(summary[0].Reason, strconv.Itoa(sent)+" messages") || summary[0].Position != "0" {
+		if len(summary) != 1 || !strings.Contains(summary[0].Reason, ": "+strconv.Itoa(sent)+" messages") || summary[0].Position != "0" {
 			t.Fatalf("seed %d: the summary is %v", seed, summary)
 		}
 		if w.keep() != KeepNone || w.failure() != nil {
@@ -63,6 +63,28 @@ func TestOnlyATransformThatNeverWorkedMayHaltASource(t *testing.T) {
 		w.observe(nil, time.Now().Add(2*runExpiry))
 		if (w.failure() != nil) != (want == KeepAll) {
 			t.Errorf("after %d stored messages and a long pause, the failure is %v", stored, w.failure())
+		}
+	}
+}
+
+func TestATransformThatFailsForOneKindOfMessageIsAFailure(t *testing.T) {
+	const oneIn = 20
+	failed := source.WithReason(source.ReasonTransform, errBad)
+	for pause, fails := range map[time.Duration]bool{time.Second: true, time.Minute: false} {
+		w := newRefusalWatch(&source.Config{Transform: &expr.Mapping{}})
+		now := time.Now()
+		var listed int
+		for i := range 3 * source.MaxRefusals {
+			now = now.Add(pause)
+			more, _ := w.observe(append(results(i, 1, failed), results(0, oneIn-1, nil)...), now)
+			listed += len(more)
+		}
+		if (w.failure() != nil) != fails || (w.keep() == KeepWithoutBlocking) != fails || (listed == source.MaxRefusals) != fails {
+			t.Errorf("one every %v: %d are listed, keep is %d, and the failure is %v", pause, listed, w.keep(), w.failure())
+		}
+		summary, _ := w.observe(results(0, 1, nil), now.Add(overflowPeriod))
+		if w.failure() != nil || (len(summary) == 1) != fails {
+			t.Errorf("one every %v: afterwards, the failure is %v and the summary %v", pause, w.failure(), summary)
 		}
 	}
 }
