@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/kafkaserver"
@@ -101,9 +102,9 @@ func testKafkaTakeover(t *testing.T, s *kafkaServer) {
 
 type kafkaServer struct {
 	*kafkaserver.Server
-	client *kgo.Client
-	admin  *kadm.Client
-	store  surehook.Store // of the consumers in the test's process
+	client  *kgo.Client
+	admin   *kadm.Client
+	service *service.Service // of the consumers in the test's process
 }
 
 func startKafka(t *testing.T) *kafkaServer {
@@ -112,7 +113,8 @@ func startKafka(t *testing.T) *kafkaServer {
 	server, err := kafkaserver.Start(t.Context())
 	check(t, err)
 	t.Cleanup(func() { check(t, server.Close()) })
-	s := &kafkaServer{Server: server, store: enginetest.SQLite(t)}
+	s := &kafkaServer{Server: server, service: service.New(service.Options{Engine: enginetest.New(t, engine.Options{})})}
+	t.Cleanup(func() { s.service.Close(context.Background()) })
 	s.client = s.newClient(t)
 	s.admin = kadm.NewClient(s.client)
 	return s

@@ -161,7 +161,7 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 		return nil
 	})
 	statuses := sources.Statuses()
-	a.startBrokers(ctx, cfg, e.Store(), h.Service(), statuses)
+	a.startBrokers(ctx, cfg, h.Service(), statuses)
 	webhooks, err := a.inboundWebhooks(cfg, h.Service(), statuses)
 	if err != nil {
 		return err

@@ -5,7 +5,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/server/broker"
 	"github.com/surehook/surehook/internal/server/broker/kafka"
@@ -18,11 +17,11 @@ import (
 )
 
 // startBrokers consumes the sources that are brokers. statuses has every source's status, by name.
-func (a *App) startBrokers(ctx context.Context, cfg config.Config, store surehook.Settings, svc *service.Service, statuses map[string]*source.Status) {
+func (a *App) startBrokers(ctx context.Context, cfg config.Config, svc *service.Service, statuses map[string]*source.Status) {
 	var intakes []*broker.Intake
 	for i := range cfg.Sources {
 		c := &cfg.Sources[i]
-		if open := brokerOpener(c, store); open != nil {
+		if open := brokerOpener(c, svc); open != nil {
 			intakes = append(intakes, broker.Start(ctx, broker.Options{Source: c, Open: open, Service: svc, Status: statuses[c.Name],
 				Logger: a.log, MaxBytes: int(cfg.MaxEventBytes) + eventjson.Overhead}))
 		}
@@ -43,10 +42,10 @@ func (a *App) inboundWebhooks(cfg config.Config, svc *service.Service, statuses 
 }
 
 // brokerOpener returns nil for a source that is not a broker.
-func brokerOpener(c *source.Config, store surehook.Settings) broker.Open {
+func brokerOpener(c *source.Config, svc *service.Service) broker.Open {
 	switch c.Type {
 	case source.TypeKafka:
-		return kafka.Opener(c.Kafka, store)
+		return kafka.Opener(c.Kafka, svc)
 	case source.TypeRabbitMQ:
 		return rabbitmq.Opener(c.RabbitMQ)
 	case source.TypeSQS:

@@ -263,7 +263,7 @@ func TestAccessToEveryUseCase(t *testing.T) {
 }
 
 func TestEveryUseCaseIsInTheAccessTable(t *testing.T) {
-	known := []string{"Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeMetrics", "Close", "DefaultProfile", "DestinationTypes", "EndWaits", "NewRequestID", "OpenReturnURL", "PublishFromSource", "Ready", "ReserveOutbound", "SealReturnURL"}
+	known := []string{"Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeMetrics", "Close", "DefaultProfile", "DestinationTypes", "EndWaits", "NewRequestID", "OpenReturnURL", "PublishFromSource", "Ready", "ReserveOutbound", "SaveSourceBookmark", "SealReturnURL", "SourceBookmark"}
 	for _, u := range useCases(fixture{}) {
 		known = append(known, u.method)
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -32,31 +31,29 @@ type bookmark struct {
 	Offsets map[int32]int64 `json:"offsets"`  // a partition that is absent was added later
 }
 
-// bookmarkName returns the name of a subscription's setting in the store. It must never change.
+// bookmarkName returns the name of a subscription's bookmark in the store. It must never change.
 func bookmarkName(cfg *source.Kafka) string {
 	digest := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", slices.Sorted(slices.Values(cfg.Brokers)), cfg.Topic, cfg.Group))
-	return "kafka_offsets_" + hex.EncodeToString(digest[:16])
+	return "kafka_" + hex.EncodeToString(digest[:16])
 }
 
 // loadBookmark returns nil for a subscription that has never connected.
 func (s *subscription) loadBookmark(ctx context.Context) (*bookmark, error) {
-	value, err := s.store.Setting(ctx, bookmarkName(s.cfg))
-	if err == nil {
-		b := &bookmark{}
-		if err = json.Unmarshal(value, b); err == nil {
-			return b, nil
-		}
+	var b *bookmark
+	value, err := s.service.SourceBookmark(ctx, bookmarkName(s.cfg))
+	if value != nil {
+		err = json.Unmarshal(value, &b)
 	}
-	if surehook.CodeOf(err) == surehook.NotFound {
-		return nil, nil
+	if err != nil {
+		return nil, source.WithReason(source.ReasonStore, fmt.Errorf("reading the stored offsets of group %q: %w", s.cfg.Group, err))
 	}
-	return nil, source.WithReason(source.ReasonStore, fmt.Errorf("reading the stored offsets of group %q: %w", s.cfg.Group, err))
+	return b, nil
 }
 
 func (s *subscription) saveBookmark(ctx context.Context, b bookmark, overwrite bool) error {
 	value, err := json.Marshal(b)
 	if err == nil {
-		_, err = s.store.PutSetting(ctx, bookmarkName(s.cfg), value, overwrite)
+		err = s.service.SaveSourceBookmark(ctx, bookmarkName(s.cfg), value, overwrite)
 	}
 	if err != nil {
 		return source.WithReason(source.ReasonStore, fmt.Errorf("storing the offsets of group %q: %w", s.cfg.Group, err))

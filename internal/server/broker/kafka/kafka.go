@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/broker"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -38,8 +38,8 @@ var errRecreated = errors.New("it was deleted and created again")
 
 // subscription is the state of a source that outlives its connections.
 type subscription struct {
-	cfg   *source.Kafka
-	store surehook.Settings // holds the bookmark
+	cfg     *source.Kafka
+	service *service.Service // stores the bookmark
 
 	mu        sync.Mutex
 	lastGap   string // describes the latest records that could not be read
@@ -70,8 +70,8 @@ type consumer struct {
 }
 
 // Opener returns the function that joins a consumer group.
-func Opener(cfg *source.Kafka, store surehook.Settings) broker.Open {
-	s := &subscription{cfg: cfg, store: store}
+func Opener(cfg *source.Kafka, svc *service.Service) broker.Open {
+	s := &subscription{cfg: cfg, service: svc}
 	return func(ctx context.Context) (broker.Consumer, error) {
 		c := &consumer{subscription: s}
 		if err := c.connect(ctx); err != nil {
