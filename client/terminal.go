@@ -25,6 +25,9 @@ type terminalEvent struct {
 // that watch that subject until it is terminal, unless it is scheduled. The event is
 // published as a CloudEvent with the source "surehook".
 func (c *Client) PublishTerminal(ctx context.Context, e Event) (Receipt, error) {
+	if err := e.checkPublishable(); err != nil {
+		return Receipt{}, err
+	}
 	attributes := terminalEvent{
 		SpecVersion: "1.0", Source: "surehook", Terminal: true,
 		ID: e.ID, Type: e.Type, Time: e.OccurredAt, DeliverAt: e.DeliverAt,
