@@ -288,6 +288,9 @@ func changes(t *testing.T, c *client.Client, hook, ev, letter string) {
 	if got := must[client.CanceledEvent](t)(c.CancelEvent(ctx, "", later.ID)); got.Status != "canceled" {
 		t.Errorf("canceled event: %+v", got)
 	}
+	if _, err := c.PublishTerminal(ctx, client.Event{Type: "b", Status: "canceled", Data: json.RawMessage("1")}); err == nil {
+		t.Error("a canceled event was published as terminal")
+	}
 	must[[]client.BatchResult](t)(c.PublishBatch(ctx, []client.Event{{Type: "b", Data: json.RawMessage("1")}}))
 	for _, err := range []error{c.RevokePreviousSecret(ctx, hook), c.DeleteEventType(ctx, "a"), c.DeleteTenant(ctx, "acme"), c.DeletePartner(ctx, "p"), c.RevokeKey(ctx, k.ID), c.DeleteWebhook(ctx, hook)} {
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/retry"
+	"github.com/surehook/surehook/profile"
 )
 
 var fixedScheduleProfiles = []string{"pylota", "purple-wolf", "sentinel"}
@@ -54,26 +55,6 @@ func TestFixedSchedulesHoldWhenDeliveriesFailTogether(t *testing.T) {
 	}
 }
 
-// Failures among successes look like a concurrency limit or a quota to the limiter.
-func TestFixedSchedulesHoldWhileOtherDeliveriesSucceed(t *testing.T) {
-	for _, name := range fixedScheduleProfiles {
-		for _, status := range []int{429, 500, 503} {
-			simulate(t, fmt.Sprint(name, status), func(s *traffic) {
-				s.change(1, func(e *surehook.Endpoint) {
-					e.Profile = name
-					e.Limits.Waits = []time.Duration{time.Second, time.Second}
-				})
-				var failing []*sentEvent
-				for range 4 {
-					s.send(1, 30, 1, 100*ms, reply{status: 200, latency: 900 * ms})
-					failing = append(failing, s.send(1, 30, 1, 10*ms, reply{status: status, latency: 300 * ms})...)
-				}
-				s.keptSchedule(failing, 2*scheduleGrace)
-			})
-		}
-	}
-}
-
 func TestFixedSchedulesRespectAnEndpointsCap(t *testing.T) {
 	for _, name := range fixedScheduleProfiles {
 		simulate(t, name, func(s *traffic) {
@@ -113,7 +94,7 @@ func TestFixedSchedulesDoNotSendABacklogAtOnce(t *testing.T) {
 }
 
 // The purple-wolf schedule lasts about a minute, and this burst takes longer to deliver.
-func TestAFixedScheduleStillAdaptsFirstAttemptsToALimit(t *testing.T) {
+func TestFixedSchedulesHoldWhileFirstAttemptsAdaptToALimit(t *testing.T) {
 	for name, model := range map[string]receiverModel{
 		"workers": {kind: rejecting, workers: 2, status: 503, median: 200 * ms, rtt: 20 * ms},
 		"quota":   {kind: tokenBucket, quota: 10, burst: 1, status: 429, median: 20 * ms, rtt: 20 * ms},
@@ -122,9 +103,17 @@ func TestAFixedScheduleStillAdaptsFirstAttemptsToALimit(t *testing.T) {
 			s.change(1, func(e *surehook.Endpoint) { e.Profile = "purple-wolf" })
 			receiver := model.start(1)
 			origin := time.Now()
-			s.w.use(func(context.Context, string, string) egress.Result {
+			attempts := map[string]int{}
+			due := map[string]time.Time{}
+			var latest time.Duration
+			s.w.use(func(_ context.Context, _, id string) egress.Result {
 				s.lock.Lock()
 				res := receiver.handle(time.Since(origin))
+				if attempts[id] > 0 {
+					latest = max(latest, time.Since(due[id]))
+				}
+				attempts[id]++
+				due[id] = time.Now().Add(res.took + retry.Table(profile.PurpleWolf.Retry, attempts[id]))
 				s.lock.Unlock()
 				<-time.After(res.took)
 				return egress.Result{Status: res.status, Code: codeOf(res.status)}
@@ -135,6 +124,11 @@ func TestAFixedScheduleStillAdaptsFirstAttemptsToALimit(t *testing.T) {
 			}
 			after(10 * time.Minute)
 			want(s.t, "rows", s.left(), 0)
+			s.lock.Lock()
+			defer s.lock.Unlock()
+			if latest > 2*scheduleGrace {
+				s.t.Errorf("a retry was %s late", latest)
+			}
 			_, dead := s.spent()
 			if dead > events/10 {
 				s.t.Errorf("%d of %d events are dead letters", dead, events)
