@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -72,6 +73,18 @@ func (q *kafkaTopic) deleteOffset(t *testing.T, partition int32) {
 	})
 }
 
+// expectTrueLag compares the store with the records as soon as the lag is 0. The node must
+// have started after the last record was sent, so that none of its measurements is older.
+func (s *scenario) expectTrueLag() {
+	s.t.Helper()
+	awaitSlowly(s.t, "no lag", func() bool {
+		return strings.Contains(s.nodes[0].metrics(), `surehook_source_lag_messages{source="in"} 0`+"\n")
+	})
+	if difference := s.difference(); difference != "" {
+		s.t.Fatalf("the lag is 0, with %s", difference)
+	}
+}
+
 // testKafkaChanges changes a topic, its group and the nodes in a seeded order. All records
 // have one time, so only their content tells those of a recreated topic apart.
 func testKafkaChanges(t *testing.T, server *kafkaServer) {
@@ -90,6 +103,12 @@ func testKafkaChanges(t *testing.T, server *kafkaServer) {
 		s.startNode()
 		s.nodes[0].await("state", "running")
 
+		whileStopped := func(apply func()) {
+			s.whileStopped(apply)
+			if s.random.IntN(2) == 0 {
+				s.expectTrueLag()
+			}
+		}
 		grow := func() {
 			q.grow(t, partitions)
 			partitions++
@@ -102,23 +121,23 @@ func testKafkaChanges(t *testing.T, server *kafkaServer) {
 		}
 		s.run(append(s.nodeChanges(send),
 			change{"a partition is added", grow},
-			change{"a partition is added while stopped", func() { s.whileStopped(grow) }},
+			change{"a partition is added while stopped", func() { whileStopped(grow) }},
 			change{"the topic is recreated", func() {
 				s.awaitConsumed()
 				recreate()
 			}},
 			change{"the topic is recreated while stopped", func() {
 				s.awaitConsumed()
-				s.whileStopped(recreate)
+				whileStopped(recreate)
 			}},
 			change{"the group expires", func() {
-				s.whileStopped(func() {
+				whileStopped(func() {
 					q.deleteGroup(t)
 					send()
 				})
 			}},
 			change{"a partition loses its offset", func() {
-				s.whileStopped(func() {
+				whileStopped(func() {
 					q.deleteOffset(t, s.random.Int32N(partitions))
 					send()
 				})
