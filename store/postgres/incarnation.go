@@ -26,7 +26,7 @@ type incarnation struct {
 	terseSettings string // limits and byIndex
 
 	joinedAt   int64 // by the database's clock
-	firstEpoch int64 // of this node; its earlier epochs have lower numbers
+	firstEpoch int64 // of this node; its earlier epochs have lower numbers; 0 if it had none
 	// inherited maps the deliveries that the database listed as this node's when it joined
 	// to the versions of their endpoints.
 	inherited map[deliveryKey]int64
@@ -138,10 +138,12 @@ func (j *joining) run(ctx context.Context, tx pgx.Tx) error {
 	if !complete {
 		return errRestoring
 	}
-	if s.registered.epoch != 0 {
-		if err := j.inherit(ctx, tx); err != nil {
-			return err
-		}
+	if s.registered.epoch == 0 {
+		j.node, err = s.register(ctx, tx)
+		return err
+	}
+	if err := j.inherit(ctx, tx); err != nil {
+		return err
 	}
 	j.node, err = s.register(ctx, tx)
 	j.next.firstEpoch = j.node.epoch
