@@ -175,6 +175,9 @@ func reads(t *testing.T, c *client.Client, hook, ev string) {
 	if s := must[client.System](t)(c.System(ctx)); s.Version != "test" || s.Nodes != 1 {
 		t.Errorf("%+v", s)
 	}
+	if problems := must[[]client.ServerProblem](t)(c.Problems(ctx)); len(problems) != 0 {
+		t.Error(problems)
+	}
 	if n := must[[]client.Node](t)(c.Nodes(ctx)); len(n) != 1 || !n[0].Here || !n[0].Delivers {
 		t.Errorf("%+v", n)
 	}

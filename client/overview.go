@@ -78,6 +78,20 @@ func (c *Client) Nodes(ctx context.Context) ([]Node, error) {
 	return out.Items, err
 }
 
+// ServerProblem is a current failure that needs the operator.
+type ServerProblem struct {
+	// Code is disk_full, store_failing, no_delivering_node, email_failing or source_failing.
+	Code    string  `json:"code"`
+	Message string  `json:"message"`
+	Source  *string `json:"source"` // the source's name, for source_failing
+}
+
+// Problems lists the problems that the responding node sees. A healthy server has none.
+func (c *Client) Problems(ctx context.Context) ([]ServerProblem, error) {
+	out, err := get[page[ServerProblem]](ctx, c, "/v1/problems", nil)
+	return out.Items, err
+}
+
 // Lanes gives the endpoints that the node that answers is busy with, at most 20.
 func (c *Client) Lanes(ctx context.Context) ([]Lane, error) {
 	out, err := get[page[Lane]](ctx, c, "/v1/lanes", nil)

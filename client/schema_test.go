@@ -40,6 +40,7 @@ var schemasOf = map[reflect.Type]string{
 	reflect.TypeFor[client.Lane]():             "LaneView LaneOutBody",
 	reflect.TypeFor[client.Source]():           "SourceView",
 	reflect.TypeFor[client.SourceRefusal]():    "SourceRefusalView",
+	reflect.TypeFor[client.ServerProblem]():    "ServerProblem",
 	reflect.TypeFor[client.Node]():             "NodeView",
 	reflect.TypeFor[client.Overview]():         "OverviewOutBody",
 	reflect.TypeFor[client.Partner]():          "PartnerView",

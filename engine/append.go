@@ -131,6 +131,7 @@ func (e *Engine) write(ctx context.Context, version int64, items []surehook.Appe
 		return nil, err
 	}
 	appended, err := e.store.Append(ctx, version, items)
+	e.noteAppend(err)
 	if err != nil {
 		e.settleWide(jobs, errors.Is(err, surehook.ErrConfigChanged))
 	}

@@ -141,6 +141,7 @@ type Options struct {
 //	Wait     time.Duration      // the delay before the next attempt, if Decision is Again
 //	Host     string             // the host of the endpoint's URL
 //	First    bool               // whether this is the delivery's first attempt
+//	Due      time.Time          // when the attempt became due; zero for a test
 type Try = dispatch.Try
 
 // Arrival is a delivery's first success, as passed to Options.Arrived after it was
@@ -187,6 +188,8 @@ type Engine struct {
 	texts  accept.Texts
 
 	externalIDKey atomic.Pointer[[]byte]
+
+	appendFailure atomic.Pointer[appendFailure]
 
 	entropy  *lockedEntropy
 	refresh  *reloader

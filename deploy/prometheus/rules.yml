@@ -15,12 +15,54 @@ groups:
           description: "No events are accepted or delivered. Check the processes and the scrape targets. A node that is waiting for its database at startup serves no metrics."
 
       - alert: SurehookStoreUnreachable
-        expr: surehook_store_up == 0
+        expr: surehook_store_up == 0 unless on (instance) surehook_problem{code="disk_full"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot write to its store"
           description: "The node cannot accept events. Its /readyz response gives the cause. Check the database, the network and the disk."
+
+      - alert: SurehookDiskFull
+        expr: max(max_over_time(surehook_problem{code="disk_full"}[5m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The store's disk is full: events get 503"
+          description: "Enlarge the volume or shorten retention. On PostgreSQL, /readyz stays 200, so that the console and erasure remain available."
+
+      - alert: SurehookPublishFailing
+        expr: surehook_problem{code="store_failing"} == 1 unless on (instance) surehook_store_up == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} reaches its store, but cannot store events"
+          description: "The log and the console's overview give the cause. Look for a lock on Surehook's tables, or a revoked privilege."
+
+      - alert: SurehookNoDeliveringNode
+        expr: max(surehook_problem{code="no_delivering_node"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "No delivering node is running: accepted events are waiting"
+          description: "Only nodes with --deliver=false are up. Start a delivering node, or read its log."
+
+      - alert: SurehookBacklogStalled
+        expr: |
+          max(surehook_oldest_due_seconds) > 300
+          unless sum(increase(webhook_attempts_total[5m])) > 0
+          unless sum(surehook_breakers{state!="closed"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A delivery is overdue by {{ $value | humanizeDuration }}, and no node makes attempts"
+          description: "Check that a delivering node runs. Otherwise the waiting_reason of the pending deliveries gives the cause."
+
+      - alert: SurehookEmailFailing
+        expr: max(surehook_problem{code="email_failing"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Email cannot be sent: the SMTP server is down or refuses Surehook"
+          description: "Owners are not told of failing endpoints. The log and the console's overview give the server's error. The messages stay queued."
 
       - alert: SurehookWebhookFailing
         expr: max(surehook_webhooks_failing) > 0
@@ -63,11 +105,11 @@ groups:
 
       - alert: SurehookSlowDelivery
         expr: |
-          histogram_quantile(0.95, sum by (le, event_class) (rate(webhook_delivery_latency_seconds_bucket{first_attempt="succeeded"}[15m]))) > 30
+          histogram_quantile(0.95, sum by (le, event_class) (rate(surehook_queue_delay_seconds_bucket[15m]))) > 30
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "p95 from event to delivery of class {{ $labels.event_class }} is {{ $value | printf \"%.0f\" }} s"
+          summary: "p95 of the wait for a first attempt in class {{ $labels.event_class }} is {{ $value | printf \"%.0f\" }} s"
           description: "Retried deliveries are excluded. Check surehook_oldest_due_seconds, surehook_in_flight and store_batch_seconds."
 
       - alert: SurehookSecretUnavailable
@@ -93,10 +135,20 @@ groups:
           summary: "The clock of {{ $labels.instance }} differs from the database's by {{ $value | humanizeDuration }}"
           description: "Receivers reject requests whose timestamp is a few minutes off. Check time synchronization on the node and on the database server."
 
+      - alert: SurehookSourceFailing
+        expr: max by (source, reason) (surehook_source_failure) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Source {{ $labels.source }} is failing: {{ $labels.reason }}"
+          description: "The log, the console's overview and surehook sources list give the error."
+
       - alert: SurehookSourceStalled
         expr: |
-          max by (source) (surehook_source_state{state!="running"}) > 0
-          or (max by (source) (surehook_source_lag_messages) > 0 unless sum by (source) (increase(surehook_source_messages_total[5m])) > 0)
+          (
+            max by (source) (surehook_source_state{state!="running"}) > 0
+            or (max by (source) (surehook_source_lag_messages) > 0 unless sum by (source) (increase(surehook_source_messages_total[5m])) > 0)
+          ) unless max by (source) (surehook_source_failure) > 0
         for: 10m
         labels: {severity: critical}
         annotations:

@@ -17,13 +17,13 @@ tests:
       - {series: 'surehook_secret_unavailable_total{instance="a"}', values: '3x180'}
       - {series: 'surehook_node_leases{instance="a",state="live"}', values: '2x180'}
       - {series: 'surehook_node_leases{instance="a",state="expired"}', values: '0x180'}
-      - {series: 'webhook_delivery_latency_seconds_bucket{instance="a",event_class="other",first_attempt="succeeded",le="10"}', values: '0+96x180'}
-      - {series: 'webhook_delivery_latency_seconds_bucket{instance="a",event_class="other",first_attempt="succeeded",le="30"}', values: '0+96x180'}
-      - {series: 'webhook_delivery_latency_seconds_bucket{instance="a",event_class="other",first_attempt="succeeded",le="60"}', values: '0+100x180'}
+      - {series: 'surehook_queue_delay_seconds_bucket{instance="a",event_class="other",le="10"}', values: '0+96x180'}
+      - {series: 'surehook_queue_delay_seconds_bucket{instance="a",event_class="other",le="30"}', values: '0+96x180'}
+      - {series: 'surehook_queue_delay_seconds_bucket{instance="a",event_class="other",le="60"}', values: '0+100x180'}
+      - {series: 'surehook_queue_delay_seconds_bucket{instance="a",event_class="other",le="+Inf"}', values: '0+100x180'}
+      # A publisher backdates occurred_at.
+      - {series: 'webhook_delivery_latency_seconds_bucket{instance="a",event_class="other",first_attempt="succeeded",le="30"}', values: '0x180'}
       - {series: 'webhook_delivery_latency_seconds_bucket{instance="a",event_class="other",first_attempt="succeeded",le="+Inf"}', values: '0+100x180'}
-      # A receiver that was away for hours is none of ours.
-      - {series: 'webhook_delivery_latency_seconds_bucket{instance="a",event_class="other",first_attempt="failed",le="30"}', values: '0x180'}
-      - {series: 'webhook_delivery_latency_seconds_bucket{instance="a",event_class="other",first_attempt="failed",le="+Inf"}', values: '0+100x180'}
     alert_rule_test:
       - {eval_time: 2h, alertname: SurehookDown}
       - {eval_time: 2h, alertname: SurehookStoreUnreachable}
@@ -35,6 +35,12 @@ tests:
       - {eval_time: 2h, alertname: SurehookSlowDelivery}
       - {eval_time: 2h, alertname: SurehookSecretUnavailable}
       - {eval_time: 2h, alertname: SurehookNodeGone}
+      - {eval_time: 2h, alertname: SurehookDiskFull}
+      - {eval_time: 2h, alertname: SurehookPublishFailing}
+      - {eval_time: 2h, alertname: SurehookNoDeliveringNode}
+      - {eval_time: 2h, alertname: SurehookBacklogStalled}
+      - {eval_time: 2h, alertname: SurehookEmailFailing}
+      - {eval_time: 2h, alertname: SurehookSourceFailing}
 
   - name: a webhook has failed ten times in a row, as both nodes see
     interval: 1m
@@ -114,10 +120,10 @@ tests:
   - name: one delivery of ten takes up to two minutes
     interval: 1m
     input_series:
-      - {series: 'webhook_delivery_latency_seconds_bucket{instance="a",event_class="inbound",first_attempt="succeeded",le="30"}', values: '0+90x60'}
-      - {series: 'webhook_delivery_latency_seconds_bucket{instance="a",event_class="inbound",first_attempt="succeeded",le="60"}', values: '0+90x60'}
-      - {series: 'webhook_delivery_latency_seconds_bucket{instance="a",event_class="inbound",first_attempt="succeeded",le="120"}', values: '0+100x60'}
-      - {series: 'webhook_delivery_latency_seconds_bucket{instance="a",event_class="inbound",first_attempt="succeeded",le="+Inf"}', values: '0+100x60'}
+      - {series: 'surehook_queue_delay_seconds_bucket{instance="a",event_class="inbound",le="30"}', values: '0+90x60'}
+      - {series: 'surehook_queue_delay_seconds_bucket{instance="a",event_class="inbound",le="60"}', values: '0+90x60'}
+      - {series: 'surehook_queue_delay_seconds_bucket{instance="a",event_class="inbound",le="120"}', values: '0+100x60'}
+      - {series: 'surehook_queue_delay_seconds_bucket{instance="a",event_class="inbound",le="+Inf"}', values: '0+100x60'}
     alert_rule_test:
       - {eval_time: 4m, alertname: SurehookSlowDelivery}
       - eval_time: 30m
@@ -125,7 +131,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, event_class: inbound}
             exp_annotations:
-              summary: "p95 from event to delivery of class inbound is 90 s"
+              summary: "p95 of the wait for a first attempt in class inbound is 90 s"
               description: "Retried deliveries are excluded. Check surehook_oldest_due_seconds, surehook_in_flight and store_batch_seconds."
 
   - name: a secret that cannot be decrypted
@@ -262,3 +268,94 @@ tests:
               summary: "Source orders is stalled"
               description: "A node cannot reach the broker or store its messages, or messages wait and none is consumed. Run surehook sources list for the last error."
       - {eval_time: 32m, alertname: SurehookSourceStalled}
+
+  - name: a full disk, on which small events still fit now and then
+    interval: 1m
+    input_series:
+      - {series: 'surehook_problem{instance="a",code="disk_full"}', values: '0 1 0 1x10'}
+      - {series: 'surehook_store_up{instance="a"}', values: '1 0 1 0x10'}
+    alert_rule_test:
+      - {eval_time: 0m, alertname: SurehookDiskFull}
+      - eval_time: 2m
+        alertname: SurehookDiskFull
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: "The store's disk is full: events get 503"
+              description: "Enlarge the volume or shorten retention. On PostgreSQL, /readyz stays 200, so that the console and erasure remain available."
+      - {eval_time: 10m, alertname: SurehookStoreUnreachable}
+
+  - name: events fail although the health check passes
+    interval: 1m
+    input_series:
+      - {series: 'surehook_problem{instance="a",code="store_failing"}', values: '0 1x10'}
+      - {series: 'surehook_store_up{instance="a"}', values: '1x11'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: SurehookPublishFailing}
+      - eval_time: 3m
+        alertname: SurehookPublishFailing
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, code: store_failing}
+            exp_annotations:
+              summary: "a reaches its store, but cannot store events"
+              description: "The log and the console's overview give the cause. Look for a lock on Surehook's tables, or a revoked privilege."
+
+  - name: only an API node is left
+    interval: 1m
+    input_series:
+      - {series: 'surehook_problem{instance="a",code="no_delivering_node"}', values: '0 1x10'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: SurehookNoDeliveringNode}
+      - eval_time: 3m
+        alertname: SurehookNoDeliveringNode
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: "No delivering node is running: accepted events are waiting"
+              description: "Only nodes with --deliver=false are up. Start a delivering node, or read its log."
+
+  - name: deliveries are overdue, and attempts stop
+    interval: 1m
+    input_series:
+      - {series: 'surehook_oldest_due_seconds{instance="a"}', values: '600x30'}
+      - {series: 'webhook_attempts_total{instance="a",result="succeeded"}', values: '0+5x10 50x20'}
+      - {series: 'surehook_breakers{instance="a",state="open"}', values: '0x30'}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: SurehookBacklogStalled}
+      - eval_time: 25m
+        alertname: SurehookBacklogStalled
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "A delivery is overdue by 10m 0s, and no node makes attempts"
+              description: "Check that a delivering node runs. Otherwise the waiting_reason of the pending deliveries gives the cause."
+
+  - name: the SMTP server is down
+    interval: 1m
+    input_series:
+      - {series: 'surehook_problem{instance="a",code="email_failing"}', values: '0 1x20'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: SurehookEmailFailing}
+      - eval_time: 11m
+        alertname: SurehookEmailFailing
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "Email cannot be sent: the SMTP server is down or refuses Surehook"
+              description: "Owners are not told of failing endpoints. The log and the console's overview give the server's error. The messages stay queued."
+
+  - name: a source has the wrong password
+    interval: 1m
+    input_series:
+      - {series: 'surehook_source_failure{instance="a",source="orders",reason="credentials"}', values: '0 1x20'}
+      - {series: 'surehook_source_state{instance="a",source="orders",state="disconnected"}', values: '0 1x20'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: SurehookSourceFailing}
+      - eval_time: 6m
+        alertname: SurehookSourceFailing
+        exp_alerts:
+          - exp_labels: {severity: critical, source: orders, reason: credentials}
+            exp_annotations:
+              summary: "Source orders is failing: credentials"
+              description: "The log, the console's overview and surehook sources list give the error."
+      - {eval_time: 15m, alertname: SurehookSourceStalled}

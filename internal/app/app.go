@@ -61,6 +61,8 @@ type App struct {
 	listener *net.TCPListener
 	tls      *tls.Config // nil: plain HTTP
 	outbound outboundTLS
+
+	emailFailure func() string // nil without email
 }
 
 // stack stops what was started, last in first out.
@@ -155,11 +157,13 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 	limits := requestLimits(cfg, m)
 	sources := a.trackSources(ctx, cfg, e, m)
 	h := api.New(api.Options{Engine: e, SvixJWT: jwt, Rules: rules, Sentinels: watches, Logger: a.log, Version: opt.Version, MaxEventBytes: int(cfg.MaxEventBytes),
-		Metrics: m.handler(), OpenMetrics: cfg.MetricsAuth == "open", Store: storeName(cfg), Portal: portalOpen(cfg), Prefix: a.prefix, Limits: limits, Email: cfg.SMTP != nil, Sources: sources})
+		Metrics: m.handler(), OpenMetrics: cfg.MetricsAuth == "open", Store: storeName(cfg), Portal: portalOpen(cfg), Prefix: a.prefix, Limits: limits, Email: cfg.SMTP != nil,
+		EmailFailure: a.emailFailure, Sources: sources})
 	a.stack.push("the API's caches", func(ctx context.Context) error {
 		h.Close(ctx)
 		return nil
 	})
+	a.reportProblems(m, h.Service().NodeProblems)
 	statuses := sources.Statuses()
 	a.startBrokers(ctx, cfg, h.Service(), statuses)
 	webhooks, err := a.inboundWebhooks(cfg, h.Service(), statuses)

@@ -16,7 +16,7 @@ import (
 func (m *metrics) watch(e *engine.Engine) {
 	m.registry.MustRegister(&backlog{store: e.Store(), stats: e.Stats, pulls: e.PullStats, sentinels: e.SentinelCounts, now: time.Now})
 	m.registry.MustRegister(clockOffsetGauge(storage.Of(e).Cluster))
-	m.registry.MustRegister(storeUpGauge(e.Store()))
+	m.registry.MustRegister(storeUpGauge(e))
 }
 
 const (

@@ -55,6 +55,7 @@ func (a *App) startEmail(ctx context.Context, cfg config.Config, e *engine.Engin
 		Observe:  func(result string) { m.emails.WithLabelValues(result).Inc() },
 		Poll:     poll,
 	})
+	a.emailFailure = worker.Failure
 	a.stack.push("email", worker.Stop)
 	return nil
 }

@@ -28,6 +28,7 @@ type metrics struct {
 	disabled  *prometheus.CounterVec
 	emails    *prometheus.CounterVec
 	latency   *prometheus.HistogramVec
+	queueTime *prometheus.HistogramVec
 	blocked   prometheus.Counter
 	sealed    prometheus.Counter
 	batchJobs prometheus.Histogram
@@ -53,6 +54,9 @@ func newMetrics(l *lines, classes config.EventClasses) *metrics {
 		latency: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "webhook_delivery_latency_seconds", Buckets: latencies,
 			Help: "Time from an event's occurred_at to the endpoint's first 2xx response, by the outcome of the first attempt."},
 			[]string{"event_class", "first_attempt"}),
+		queueTime: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "surehook_queue_delay_seconds", Buckets: latencies,
+			Help: "Time from when a delivery became due to the start of its first attempt, if that succeeded. It excludes pauses, and endpoints with a rate limit or batches."},
+			[]string{"event_class"}),
 		blocked: prometheus.NewCounter(counter("webhook_ssrf_blocked_total", "Attempts blocked by the SSRF guard.")),
 		sealed:  prometheus.NewCounter(counter("surehook_secret_unavailable_total", "Attempts not sent because the endpoint's secret cannot be decrypted.")),
 		batchJobs: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "store_batch_jobs",
@@ -64,7 +68,7 @@ func newMetrics(l *lines, classes config.EventClasses) *metrics {
 	dropped := prometheus.NewCounterFunc(counter("surehook_log_lines_dropped_total", "Log lines dropped because the log reader was too slow."),
 		func() float64 { return float64(l.drops()) })
 	m.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), dropped,
-		m.attempts, m.dead, m.ended, m.disabled, m.emails, m.latency, m.blocked, m.sealed, m.batchJobs, m.batchTime, m.batchErrs)
+		m.attempts, m.dead, m.ended, m.disabled, m.emails, m.latency, m.queueTime, m.blocked, m.sealed, m.batchJobs, m.batchTime, m.batchErrs)
 	m.begin()
 	return m
 }
@@ -85,6 +89,7 @@ func (m *metrics) begin() {
 	}
 	for _, class := range m.classes.Names() {
 		m.dead.WithLabelValues(class)
+		m.queueTime.WithLabelValues(class)
 		for _, first := range []bool{true, false} {
 			m.latency.WithLabelValues(class, firstAttempt(first))
 		}
@@ -120,6 +125,25 @@ func (m *metrics) attempt(t engine.Try) {
 		m.sealed.Inc()
 	default:
 	}
+	if delay, counts := queueDelay(t); counts {
+		m.queueTime.WithLabelValues(m.classes.Of(t.Attempt.EventType)).Observe(delay.Seconds())
+	}
+}
+
+// queueDelay returns how long Surehook itself delayed a successful first attempt. Unlike the
+// latency from occurred_at, a publisher or an endpoint's owner cannot choose it.
+func queueDelay(t engine.Try) (delay time.Duration, counts bool) {
+	if !t.First || t.Decision != surehook.Finish {
+		return 0, false
+	}
+	if t.Endpoint.Limits.Rate > 0 || t.Endpoint.Batch.Enabled() {
+		return 0, false
+	}
+	since := t.Due
+	if t.Endpoint.UpdatedAt.After(since) { // the update may have ended a pause or a hold
+		since = t.Endpoint.UpdatedAt
+	}
+	return max(t.Attempt.CreatedAt.Sub(since), 0), true
 }
 
 // arrived measures one delivery.

@@ -7,7 +7,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -15,8 +16,10 @@ const (
 	storeCheckTimeout = 3 * time.Second // well within Prometheus's default scrape timeout of 10 s
 )
 
-// storeUpGauge reports the store's health check, which /readyz also uses.
-func storeUpGauge(store surehook.Store) prometheus.Collector {
+// storeUpGauge reports the store's health check, which /readyz also uses, and a disk that
+// is too full for events. That must not fail /readyz: every node would leave the load
+// balancer, and with them the console and erasure.
+func storeUpGauge(e *engine.Engine) prometheus.Collector {
 	var mu sync.Mutex
 	var checked time.Time
 	var err error
@@ -27,10 +30,10 @@ func storeUpGauge(store surehook.Store) prometheus.Collector {
 		if time.Since(checked) >= storeCheckAge {
 			ctx, cancel := context.WithTimeout(context.Background(), storeCheckTimeout)
 			defer cancel()
-			err = store.Health(ctx)
+			err = e.Store().Health(ctx)
 			checked = time.Now()
 		}
-		if err != nil {
+		if err != nil || storage.IsDiskFull(e.AppendFailure()) {
 			return 0
 		}
 		return 1

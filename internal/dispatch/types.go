@@ -16,7 +16,8 @@ type Try struct {
 	Decision surehook.Decision
 	Wait     time.Duration // until the next attempt
 	Host     string
-	First    bool // the delivery's first attempt
+	First    bool      // the delivery's first attempt
+	Due      time.Time // when the attempt became due; zero for a test
 }
 
 // Arrival is a delivery's first success, after it was recorded.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -28,6 +29,7 @@ const (
 
 	connections   = 4
 	lease         = 2 * time.Minute // longer than connecting and sending can take
+	failureLife   = 2 * lease       // a failing attempt is repeated sooner
 	giveUpAfter   = 5 * 24 * time.Hour
 	keepRejected  = 30 * 24 * time.Hour
 	activeFor     = 7 * 24 * time.Hour
@@ -58,6 +60,23 @@ type Worker struct {
 	activated time.Time
 	cancel    context.CancelFunc
 	done      chan struct{}
+	failure   atomic.Pointer[serverFailure]
+}
+
+// serverFailure is an error that affects every message.
+type serverFailure struct {
+	text string
+	at   time.Time
+}
+
+// Failure returns why the SMTP server could not be used in the latest attempt, or "".
+// It forgets a failure that is not repeated, because another node has sent the message.
+func (w *Worker) Failure() string {
+	f := w.failure.Load()
+	if f == nil || time.Since(f.at) > failureLife {
+		return ""
+	}
+	return f.text
 }
 
 // Start makes the store keep notices, and starts sending them.
@@ -231,6 +250,7 @@ func (w *Worker) record(ctx context.Context, m *storage.MailMessage, failure *Er
 	stopping := ctx.Err() != nil
 	ctx = context.WithoutCancel(ctx)
 	if failure == nil {
+		w.failure.Store(nil)
 		w.opt.Observe(Sent)
 		return w.opt.Queue.Delete(ctx, m.ID)
 	}
@@ -245,6 +265,7 @@ func (w *Worker) record(ctx context.Context, m *storage.MailMessage, failure *Er
 	w.opt.Logger.Warn("cannot send email", "tenant", m.Tenant, "result", result, "error", failure)
 	switch {
 	case !failure.OfMessage:
+		w.failure.Store(&serverFailure{text: failure.Text, at: time.Now()})
 		return w.opt.Queue.Retry(ctx, m.ID, 0, failure.Text)
 	case failure.Permanent, time.Since(m.CreatedAt) > giveUpAfter:
 		return w.opt.Queue.Reject(ctx, m.ID, failure.Text)

@@ -111,6 +111,7 @@ func tenantUseCases(f fixture) []useCase {
 		{"GetOverview", service.GetOverviewRequest{}, list},
 		{"GetStats", service.StatsWindow{}, list},
 		{"GetSystemStatus", service.NoInput{}, readPlatform},
+		{"ListProblems", service.NoInput{}, readPlatform},
 		{"ListNodes", service.NoInput{}, readPlatform},
 		{"ListQueues", service.NoInput{}, readPlatform},
 		{"GetInbox", inbox, read},

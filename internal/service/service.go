@@ -32,7 +32,10 @@ type Options struct {
 	Rules []*surehook.APIKey
 	// Portal is where a tenant's portal is opened; "/portal/open", a path at whatever
 	// host the caller asked.
-	Portal  string
+	Portal string
+	// EmailFailure returns why the SMTP server is unusable, or "". It may be nil.
+	EmailFailure func() string
+
 	Limits  RequestLimits
 	SvixJWT SvixJWT
 	Email   bool             // whether this node sends email

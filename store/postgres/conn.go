@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
@@ -197,7 +198,7 @@ func wrap(err error) error {
 	case state == "22021":
 		return surehook.Errorf(surehook.InvalidRequest, "the request is invalid: a string contains U+0000 or is not UTF-8").WithCause(err)
 	case state == "53100":
-		return unavailable("the database's disk is full", err)
+		return storage.DiskFull(unavailable("the database's disk is full", err))
 	case state == "53200":
 		return unavailable("the database is out of memory, or its lock table is full (max_locks_per_transaction)", err)
 	case class == "40" || state == "55P03" || state == "57014" || class == "25":

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -127,7 +128,7 @@ func (p *space) refill(s *Store) {
 // check refuses new events while the disk is too full to be sure of them.
 func (p *space) check() error {
 	if p.nearlyFull() {
-		return surehook.Errorf(surehook.Unavailable, "the disk is nearly full; free some space to publish again (pending deliveries continue)")
+		return storage.DiskFull(surehook.Errorf(surehook.Unavailable, "the disk is nearly full; free some space to publish again (pending deliveries continue)"))
 	}
 	if p.wal.Load() > walHardLimit {
 		return surehook.Errorf(surehook.Unavailable, "the write-ahead log is too large; try again shortly")

@@ -25,6 +25,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
@@ -349,7 +350,7 @@ func wrap(err error) error {
 	}
 	switch {
 	case errors.Is(err, sqlite3.FULL):
-		return unavailable("the disk is full", err)
+		return storage.DiskFull(unavailable("the disk is full", err))
 	case errors.Is(err, sqlite3.READONLY):
 		return unavailable("the database file is read-only", err)
 	case errors.Is(err, sqlite3.IOERR), errors.Is(err, sqlite3.CANTOPEN),

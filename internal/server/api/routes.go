@@ -218,6 +218,8 @@ func (s *server) overviews() {
 		about: "To list them, call `GET /v1/events` with `webhook_id` and `status=pending`."}, s.svc.CountPending)
 	route(s, op{method: "GET", path: "/v1/system", spec: operation.System, tag: tag, summary: "Get system status",
 		about: "`lanes` describes this node's queues. The other counts cover the whole database."}, s.svc.GetSystemStatus)
+	route(s, op{method: "GET", path: "/v1/problems", spec: operation.ListProblems, tag: tag, summary: "List current problems",
+		about: "Returns the failures that need the operator, as this node sees them. The list is empty on a healthy server."}, s.svc.ListProblems)
 	route(s, op{method: "GET", path: "/v1/nodes", spec: operation.Nodes, tag: tag, summary: "List nodes",
 		about: "Returns the servers that share the database, oldest first."}, s.svc.ListNodes)
 	route(s, op{method: "GET", path: "/v1/lanes", spec: operation.Lanes, tag: tag, summary: "List this node's busiest queues",

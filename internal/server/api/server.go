@@ -43,6 +43,7 @@ type Options struct {
 	Limits        RequestLimits
 	SvixJWT       service.SvixJWT
 	Email         bool // whether this node sends email
+	EmailFailure  func() string
 	Sources       *source.Tracker
 	Now           func() time.Time
 }
@@ -84,7 +85,8 @@ func New(opt Options) *Handler {
 	opt.Logger = cmp.Or(opt.Logger, slog.New(slog.DiscardHandler))
 	opt.MaxEventBytes = cmp.Or(opt.MaxEventBytes, 1<<20)
 	svc := service.New(service.Options{Engine: opt.Engine, Sentinels: opt.Sentinels, Logger: opt.Logger, Version: opt.Version, Operator: opt.Operator,
-		Store: opt.Store, LookThrough: opt.LookThrough, Rules: opt.Rules, Portal: opt.Portal, Limits: opt.Limits, SvixJWT: opt.SvixJWT, Email: opt.Email, Sources: opt.Sources, Now: opt.Now})
+		Store: opt.Store, LookThrough: opt.LookThrough, Rules: opt.Rules, Portal: opt.Portal, Limits: opt.Limits, SvixJWT: opt.SvixJWT, Email: opt.Email,
+		EmailFailure: opt.EmailFailure, Sources: opt.Sources, Now: opt.Now})
 	s := &server{svc: svc, log: opt.Logger, opt: opt,
 		raw:         make(map[string]rawRoute),
 		eventBodies: newBodyReader(opt.MaxEventBytes+eventjson.Overhead, eventBodyBudget), batchBodies: newBodyReader(maxBatchBody, batchBodyBudget),

@@ -19,6 +19,7 @@ func (s standing) Endpoints() int64 {
 
 // overviewPage is what the first page shows.
 type overviewPage struct {
+	Problems []service.ServerProblem // only for the operator
 	Standing standing
 	Window   window
 	Chart    *chartPart // nil: fetched after the page
@@ -36,6 +37,13 @@ func (v *visit) overview() error {
 		return err
 	}
 	p.Standing = standing(counts)
+	if v.platform() {
+		problems, err := call(v, v.svc.ListProblems, service.NoInput{})
+		if err != nil {
+			return err
+		}
+		p.Problems = problems.Items
+	}
 	if v.r.URL.Query().Get("chart") != "" { // without JavaScript
 		c, err := v.sums("", p.Window)
 		if err != nil {

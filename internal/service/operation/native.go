@@ -124,6 +124,7 @@ var (
 	WebhookPending = declare(Spec{ID: "webhookPending", Access: read})
 	System         = declare(Spec{ID: "system", Access: readPlatform})
 	Nodes          = declare(Spec{ID: "nodes", Access: readPlatform})
+	ListProblems   = declare(Spec{ID: "listProblems", Access: readPlatform})
 	Lanes          = declare(Spec{ID: "lanes", Access: readPlatform})
 )
 

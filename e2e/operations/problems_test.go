@@ -1,0 +1,149 @@
+package operations
+
+import (
+	"fmt"
+	"html"
+	"io"
+	"net/http"
+	"net/http/cookiejar"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/alerttest"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
+	"github.com/surehook/surehook/internal/testkit/nodetest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
+)
+
+const anyEvent = `{"type":"a.created","tenant_id":"acme","data":{}}`
+
+// overview signs in to the console, and returns the text of its first page.
+func overview(t *testing.T, node *nodetest.Node) string {
+	t.Helper()
+	jar, err := cookiejar.New(nil)
+	check(t, err)
+	form := url.Values{"key": {nodetest.AdminKey}}.Encode()
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+node.Addr+"/console/login", strings.NewReader(form))
+	check(t, err)
+	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	res, err := (&http.Client{Jar: jar}).Do(req)
+	check(t, err)
+	defer func() { _ = res.Body.Close() }()
+	page, err := io.ReadAll(res.Body)
+	check(t, err)
+	if !strings.Contains(string(page), "<h1>Overview</h1>") {
+		t.Fatalf("the overview has status %d:\n%s", res.StatusCode, page)
+	}
+	return html.UnescapeString(string(page))
+}
+
+// expectProblem checks that the log and the overview name a cause, that exactly the
+// given alerts fire, and that the node stays ready.
+func expectProblem(t *testing.T, node *nodetest.Node, cause string, alerts ...string) {
+	t.Helper()
+	testkit.WaitFor(t, patience, "the problem to be listed", func() bool {
+		return strings.Contains(node.Call("GET", "/v1/problems", "").Get("items.0.message").String(), cause)
+	})
+	testkit.WaitFor(t, patience, "the log to name the cause", func() bool { return strings.Contains(node.Log.String(), cause) })
+	if !strings.Contains(overview(t, node), cause) {
+		t.Errorf("the overview does not say %q", cause)
+	}
+	alerttest.Expect(t, []string{node.Addr}, alerts...)
+	node.Call("GET", "/readyz", "")
+}
+
+func expectNoProblem(t *testing.T, node *nodetest.Node) {
+	t.Helper()
+	testkit.WaitFor(t, patience, "the problem to end", func() bool {
+		return node.Call("GET", "/v1/problems", "").Get("items.#").Int() == 0
+	})
+	if strings.Contains(overview(t, node), `class="note bad"`) {
+		t.Error("the overview shows a problem")
+	}
+}
+
+func TestStoreThatRefusesOnlyEventsIsReported(t *testing.T) {
+	for state, want := range map[string]struct{ cause, alert string }{
+		"disk_full":      {"the database's disk is full", "SurehookDiskFull"},
+		"query_canceled": {"the database is busy", "SurehookPublishFailing"},
+	} {
+		t.Run(state, func(t *testing.T) {
+			t.Parallel()
+			dsn := enginetest.Database(t)
+			node := nodetest.New(t, dsn)
+			node.Start()
+			// A small volume would need root. The server reports one with the same error.
+			column(t, dsn, `CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE `+state+`; END'`)
+			column(t, dsn, `CREATE TRIGGER refuse BEFORE INSERT ON surehook.event_keys EXECUTE FUNCTION refuse()`)
+			status, _, err := node.Request(nodetest.AdminKey, "POST", "/v1/events", anyEvent)
+			check(t, err)
+			if status != http.StatusServiceUnavailable {
+				t.Fatalf("publishing returned %d", status)
+			}
+			expectProblem(t, node, want.cause, want.alert)
+			if down := strings.Contains(alerttest.Metrics(t, node.Addr), "\nsurehook_store_up 0\n"); down != (state == "disk_full") {
+				t.Errorf("surehook_store_up is 0: %v", down)
+			}
+
+			column(t, dsn, `DROP TRIGGER refuse ON surehook.event_keys`)
+			publish(t, node, anyEvent)
+			expectNoProblem(t, node)
+		})
+	}
+}
+
+func TestMissingDeliveryNodeIsReported(t *testing.T) {
+	t.Parallel()
+	dsn := enginetest.Database(t)
+	sender := nodetest.New(t, dsn)
+	sender.Start()
+	api := nodetest.New(t, dsn)
+	api.Args = append(api.Args, "--deliver=false")
+	api.Start()
+	receiver := receivertest.New(t, nil)
+	api.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q}`, receiver.URL))
+	expectNoProblem(t, api)
+
+	sender.Stop()
+	publish(t, api, anyEvent)
+	expectProblem(t, api, "No delivering node is running", "SurehookNoDeliveringNode")
+
+	sender.Start()
+	receiver.Wait(t, 1)
+	expectNoProblem(t, api)
+}
+
+func TestSMTPOutageIsReported(t *testing.T) {
+	t.Parallel()
+	node := nodetest.New(t, "")
+	node.Args = append(node.Args, "--smtp-url", "smtp://"+testkit.FreeAddr(t), "--smtp-from", "hooks@example.com", "--notify-email", "operator@example.com")
+	node.Start()
+	gone := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
+		return receivertest.Answer{Status: http.StatusGone}
+	})
+	node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q}`, gone.URL))
+	publish(t, node, anyEvent)
+	expectProblem(t, node, "connection refused", "SurehookEmailFailing", "SurehookDeadLettersGrowing")
+}
+
+func TestHealthyServerFiresNoAlert(t *testing.T) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		const batches, batchSize = 10, 100
+		node := nodetest.New(t, dsn)
+		node.Start()
+		receiver := receivertest.New(t, nil)
+		node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q}`, receiver.URL))
+		// A backdated event is not a slow delivery.
+		event := fmt.Sprintf(`{"type":"a.created","occurred_at":%q,"data":{}}`, time.Now().Add(-time.Hour).Format(time.RFC3339))
+		for range batches {
+			node.Call("POST", "/v1/events/batch", `{"events":[`+strings.Repeat(event+",", batchSize-1)+event+`]}`)
+		}
+		receiver.Wait(t, batches*batchSize/2)
+		alerttest.Expect(t, []string{node.Addr})
+		expectNoProblem(t, node)
+	})
+}
