@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"net/http/cookiejar"
 	"net/url"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -127,6 +129,32 @@ func TestSMTPOutageIsReported(t *testing.T) {
 	node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q}`, gone.URL))
 	publish(t, node, anyEvent)
 	expectProblem(t, node, "connection refused", "SurehookEmailFailing", "SurehookDeadLettersGrowing")
+}
+
+func TestFailingSourceIsReported(t *testing.T) {
+	for name, c := range map[string]struct{ source, cause string }{
+		"unreachable broker": {`type: kafka, topic: orders, group: surehook, brokers: ["` + testkit.FreeAddr(t) + `"]`, "connection refused"},
+		"wrong secret":       {`type: webhook, provider: github, secret_env: SECRET`, "signature"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			sources := filepath.Join(t.TempDir(), "sources.yaml")
+			check(t, os.WriteFile(sources, []byte(`sources: [{name: orders, `+c.source+`}]`), 0o600))
+			node := nodetest.New(t, "")
+			node.Args = append(node.Args, "--sources", sources)
+			node.Env = append(node.Env, "SECRET=another-secret")
+			node.Start()
+			for range 20 {
+				req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+node.Addr+"/inbound/orders", strings.NewReader(`{}`))
+				check(t, err)
+				req.Header.Set("X-Hub-Signature-256", "sha256="+strings.Repeat("0", 64))
+				res, err := http.DefaultClient.Do(req)
+				check(t, err)
+				check(t, res.Body.Close())
+			}
+			expectProblem(t, node, c.cause, "SurehookSourceFailing")
+		})
+	}
 }
 
 func TestHealthyServerFiresNoAlert(t *testing.T) {

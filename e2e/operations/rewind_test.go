@@ -31,6 +31,7 @@ type rewinder struct {
 	finalDSN string // of the database after the rewind
 	mark     func() // fixes the state to return to
 	rewind   func()
+	settled  string // a node logs this after its last interruption
 }
 
 // laggingStandby fails over to a standby that stopped replicating at the mark.
@@ -44,7 +45,7 @@ func laggingStandby(t *testing.T) rewinder {
 	check(t, err)
 	both.Host += fmt.Sprintf(",127.0.0.1:%d", standby.Port())
 	both.RawQuery += "&target_session_attrs=read-write"
-	r := rewinder{nodeDSN: both.String(), finalDSN: standby.DSN("postgres")}
+	r := rewinder{nodeDSN: both.String(), finalDSN: standby.DSN("postgres"), settled: "reconnecting"}
 	r.mark = func() {
 		position := column(t, primary.DSN("postgres"), `SELECT pg_current_wal_flush_lsn()::text`)[0]
 		testkit.WaitFor(t, patience, "the standby to catch up", func() bool {
@@ -122,6 +123,10 @@ func runRewind(t *testing.T, db rewinder, seed uint64) {
 		w.publishOn(node)
 	}
 	w.probe(lostKey, http.StatusUnauthorized)
+	for _, node := range w.nodes {
+		testkit.WaitFor(t, patience, "a node to settle", func() bool { return strings.Contains(node.Log.String(), db.settled) })
+		publish(t, node, `{"type":"d.created","data":{}}`)
+	}
 	w.probe(nodetest.AdminKey, http.StatusAccepted)
 	w.run(40) // enough changes to pass the lost configuration version
 	w.verify(db.finalDSN)
@@ -220,7 +225,8 @@ func (w *workload) probe(key string, want int) {
 		// A node learns of another's schema within seconds, but must forget it at once.
 		testkit.WaitFor(w.t, patience, "the schema to apply", func() bool {
 			status, _, err = node.Request(key, "POST", "/v1/events", `{"type":"c.created","data":{}}`)
-			return status != http.StatusAccepted || want != http.StatusBadRequest
+			stale := status == http.StatusAccepted && want == http.StatusBadRequest
+			return !stale && status != http.StatusServiceUnavailable
 		})
 		check(w.t, err)
 		if status != want {

@@ -81,8 +81,11 @@ func inboxNumbers(e *env) {
 	e.finish(got.Items...)
 	e.reopen()
 	e.publish(false, ep)
-	e.same("goes on behind", numbersOf(e.pull(ep.Key, 3, 10)), []int64{4})
-	e.same("also for who asks from the top", numbersOf(e.pull(ep.Key, 0, 10)), []int64{4})
+	next := numbersOf(e.pull(ep.Key, 3, 10))
+	if len(next) != 1 || next[0] <= 3 { // a store may skip numbers when it is opened
+		e.Fatalf("the numbers after 3 are %v", next)
+	}
+	e.same("also for who asks from the top", numbersOf(e.pull(ep.Key, 0, 10)), next)
 	_, err := e.s.Pull(e.ctx, ep.Key+1_000_000, 0, 10, 1)
 	e.code(err, surehook.NotFound)
 }
