@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/tidwall/gjson"
 
@@ -65,6 +66,7 @@ func (w *world) repeatEvent(t *tenant) {
 // checkImport imports the server into a new one, where the endpoints are paused for want of
 // their passwords. Every message that waits must keep its time.
 func (w *world) checkImport() {
+	waiting := w.scheduleImportable()
 	cfg := config.Default()
 	cfg.AllowNetworks = enginetest.Loopback()
 	server := apptest.Start(w.t, cfg, app.Options{})
@@ -75,11 +77,25 @@ func (w *world) checkImport() {
 	}
 	for _, ev := range w.events {
 		status, text := to.send("GET", "/api/v1/app/"+ev.tenant.id+"/msg/"+ev.id, "")
-		if status != http.StatusOK {
+		if status != http.StatusOK && ev != waiting {
 			continue
 		}
 		if ev.canceled || ev.isDistant() && !gjson.Get(text, "deliverAt").Time().Equal(ev.deliverAt) {
 			w.t.Errorf("event %d was imported without its schedule: %s", ev.number, text)
+		}
+	}
+}
+
+// scheduleImportable makes sure that an import has a scheduled message to copy.
+func (w *world) scheduleImportable() *event {
+	t := w.tenants[0]
+	if t.deleted {
+		w.register(t)
+	}
+	w.createEndpoint(t, true)
+	for {
+		if ev := w.publishAt(t, time.Now().Add(distant).Truncate(time.Millisecond)); !ev.native {
+			return ev
 		}
 	}
 }

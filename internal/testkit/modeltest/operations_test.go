@@ -78,8 +78,10 @@ func (w *world) deleteTenant(t *tenant) {
 	}
 }
 
-func (w *world) addEndpoint(t *tenant) {
-	ep := &endpoint{number: len(w.endpoints), tenant: t, svix: oneOf(w, true, false, false), due: make(map[*event]bool)}
+func (w *world) addEndpoint(t *tenant) { w.createEndpoint(t, oneOf(w, true, false, false)) }
+
+func (w *world) createEndpoint(t *tenant, svix bool) {
+	ep := &endpoint{number: len(w.endpoints), tenant: t, svix: svix, due: make(map[*event]bool)}
 	ep.secret = base64.StdEncoding.EncodeToString(fmt.Appendf(nil, "the signing secret of endpoint %05d", ep.number))
 	target := fmt.Sprintf("%s/%d/first", w.receiver.url, ep.number)
 	if ep.svix {
