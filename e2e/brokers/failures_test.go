@@ -1,9 +1,13 @@
 package brokers
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
-	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,22 +18,20 @@ import (
 
 	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/alerttest"
 	"github.com/surehook/surehook/internal/testkit/motoserver"
 	"github.com/surehook/surehook/internal/testkit/nodetest"
 )
 
-func (n *node) metrics() string {
+func (n *node) metrics() string { return alerttest.Metrics(n.t, n.Addr) }
+
+// expectAlerts evaluates the shipped rules on the node's metrics.
+func (n *node) expectAlerts(alerts ...string) {
 	n.t.Helper()
-	req, err := http.NewRequestWithContext(n.t.Context(), http.MethodGet, "http://"+n.Addr+"/metrics", nil)
-	check(n.t, err)
-	req.Header.Set("Authorization", "Bearer "+nodetest.AdminKey)
-	res, err := http.DefaultClient.Do(req)
-	check(n.t, err)
-	defer func() { _ = res.Body.Close() }()
-	text, err := io.ReadAll(res.Body)
-	check(n.t, err)
-	return string(text)
+	alerttest.Expect(n.t, []string{n.Addr}, alerts...)
 }
+
+const failingAlert = "SurehookSourceFailing"
 
 // awaitFailure waits until the source's status, the metrics and the log all name a cause.
 func (n *node) awaitFailure(state, reason, cause string) {
@@ -72,6 +74,7 @@ func testTransformTypo(t *testing.T, q queue, count int) {
 	q.send(t, messages...)
 	wrong := newNode(t, "", q, wrongTransform)
 	wrong.awaitFailure("refusing", "transform", "tpye")
+	wrong.expectAlerts(failingAlert)
 	listed := wrong.all("/v1/sources/in/refusals", "body")
 	wrong.Stop()
 
@@ -120,6 +123,41 @@ func testSQSHost(t *testing.T, s *sqsServer) {
 	newNode(t, "", q, "").await("accepted", "1")
 }
 
+func TestAWebhookSourceWithTheWrongSecret(t *testing.T) {
+	t.Parallel()
+	n := &node{Node: nodetest.New(t, ""), t: t}
+	sources := filepath.Join(t.TempDir(), "sources.yaml")
+	check(t, os.WriteFile(sources, []byte("sources: [{name: in, type: webhook, provider: hmac, header: X-Sig, secret_env: SECRET}]"), 0o600))
+	n.Args = append(n.Args, "--sources", sources)
+	n.Env = append(n.Env, "SECRET=the-configured-secret")
+	n.Start()
+	post := func(secret string, want int) {
+		const body = `{"type":"a"}`
+		mac := hmac.New(sha256.New, []byte(secret))
+		mac.Write([]byte(body))
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+n.Addr+"/inbound/in", strings.NewReader(body))
+		check(t, err)
+		req.Header.Set("X-Sig", hex.EncodeToString(mac.Sum(nil)))
+		res, err := http.DefaultClient.Do(req)
+		check(t, err)
+		check(t, res.Body.Close())
+		if res.StatusCode != want {
+			t.Fatalf("the status is %d, want %d", res.StatusCode, want)
+		}
+	}
+	for range 5 {
+		post("another-secret", http.StatusUnauthorized)
+	}
+	n.awaitFailure("refusing", "signature", "check the source's secret")
+	n.expectAlerts(failingAlert)
+
+	for range 5 {
+		post("the-configured-secret", http.StatusOK)
+		post("a-strangers-secret", http.StatusUnauthorized)
+	}
+	n.expectAlerts()
+}
+
 func TestSQSAccess(t *testing.T) {
 	t.Parallel()
 	moto := motoserver.StartWithAuth(t)
@@ -142,7 +180,9 @@ func TestSQSAccess(t *testing.T) {
 	t.Run("a wrong secret", func(t *testing.T) {
 		keys := moto.NewUser(t, motoserver.Allow("sqs:*"))
 		keys.Secret = "s3cret"
-		start(t, keys).awaitFailure("disconnected", "credentials", "SignatureDoesNotMatch")
+		n := start(t, keys)
+		n.awaitFailure("disconnected", "credentials", "SignatureDoesNotMatch")
+		n.expectAlerts(failingAlert)
 	})
 	t.Run("may not receive", func(t *testing.T) {
 		start(t, moto.NewUser(t, allowExcept("sqs:ReceiveMessage"))).awaitFailure("disconnected", "permission", "allow sqs:ReceiveMessage")
@@ -150,6 +190,7 @@ func TestSQSAccess(t *testing.T) {
 	t.Run("may not delete", func(t *testing.T) {
 		n := start(t, moto.NewUser(t, allowExcept("sqs:DeleteMessage*")))
 		n.awaitFailure("disconnected", "permission", "allow sqs:DeleteMessage")
+		n.expectAlerts(failingAlert)
 		duplicates := func() int64 { return n.Call(http.MethodGet, "/v1/sources", "").Get("items.0.duplicate").Int() }
 		before := duplicates()
 		awaitSlowly(t, "the messages to return twice", func() bool { return duplicates() >= before+6 })

@@ -76,7 +76,9 @@ func testKafkaErrors(t *testing.T, s *kafkaServer) {
 	q := s.create(t, "denied", 1)
 	expect(q, fmt.Sprintf(", tls: {ca_file: %q}", s.CAFile)+q.login("plain", "wrong-s3cret"), "credentials", "SASL_AUTHENTICATION_FAILED").Kill()
 	q.addr = testkit.FreeAddr(t)
-	expect(q, "", "broker", "connection refused").Kill()
+	unreachable := expect(q, "", "broker", "connection refused")
+	unreachable.expectAlerts(failingAlert)
+	unreachable.Kill()
 
 	// Everything in a topic that appears after the start is new, even with start: latest.
 	q = s.topic("missing")
