@@ -22,7 +22,7 @@ const (
 // NodeProblemCodes lists the codes that NodeProblems can return.
 var NodeProblemCodes = []string{ProblemDiskFull, ProblemStoreFailing, ProblemNoDeliveringNode, ProblemEmailFailing}
 
-// Problem is a current failure that needs the operator.
+// ServerProblem is a current failure that needs the operator.
 type ServerProblem struct {
 	Code    string     `json:"code" enum:"disk_full,store_failing,no_delivering_node,email_failing,source_failing"`
 	Message string     `json:"message" doc:"What fails, and why. The wording may change."`
