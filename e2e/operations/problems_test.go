@@ -90,6 +90,12 @@ func TestStoreThatRefusesOnlyEventsIsReported(t *testing.T) {
 				t.Errorf("surehook_store_up is 0: %v", down)
 			}
 
+			if state == "disk_full" {
+				other := nodetest.New(t, dsn)
+				other.Start()
+				testkit.WaitFor(t, patience, "another node to show it", func() bool { return strings.Contains(overview(t, other), want.cause) })
+			}
+
 			column(t, dsn, `DROP TRIGGER refuse ON surehook.event_keys`)
 			publish(t, node, anyEvent)
 			expectNoProblem(t, node)

@@ -163,7 +163,7 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 		h.Close(ctx)
 		return nil
 	})
-	a.reportProblems(m, h.Service().NodeProblems)
+	a.reportProblems(ctx, m, h.Service())
 	statuses := sources.Statuses()
 	a.startBrokers(ctx, cfg, h.Service(), statuses)
 	webhooks, err := a.inboundWebhooks(cfg, h.Service(), statuses)

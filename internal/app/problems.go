@@ -3,7 +3,6 @@ package app
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -13,43 +12,47 @@ import (
 
 const (
 	problemCheck    = 2 * time.Second
+	problemShared   = 4 * problemCheck // how long other nodes show a problem after its last check
 	problemReminder = 10 * time.Minute // between log lines about one lasting problem
 )
 
 // reportProblems exports the node's problems as a metric, and logs when they begin and end.
-func (a *App) reportProblems(m *metrics, current func() []service.ServerProblem) {
+func (a *App) reportProblems(ctx context.Context, m *metrics, svc *service.Service) {
 	for _, code := range service.NodeProblemCodes {
 		opts := prometheus.GaugeOpts{Name: "surehook_problem", ConstLabels: prometheus.Labels{"code": code},
 			Help: "1 while this node sees a problem, by code: disk_full, store_failing, no_delivering_node or email_failing."}
 		m.registry.MustRegister(prometheus.NewGaugeFunc(opts, func() float64 {
-			if hasProblem(current(), code) {
+			if service.HasProblem(svc.NodeProblems(), code) {
 				return 1
 			}
 			return 0
 		}))
 	}
-	stopped := make(chan struct{})
+	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	a.stack.push("the problem log", func(context.Context) error {
-		close(stopped)
+		stop()
 		return nil
 	})
-	go func() {
-		log := problemLog{log: a.log, logged: make(map[string]time.Time)}
-		tick := time.NewTicker(problemCheck)
-		defer tick.Stop()
-		for {
-			select {
-			case <-stopped:
-				return
-			case now := <-tick.C:
-				log.update(now, current())
-			}
-		}
-	}()
+	go a.watchProblems(ctx, svc)
 }
 
-func hasProblem(problems []service.ServerProblem, code string) bool {
-	return slices.ContainsFunc(problems, func(p service.ServerProblem) bool { return p.Code == code })
+// watchProblems runs until ctx ends.
+func (a *App) watchProblems(ctx context.Context, svc *service.Service) {
+	log := problemLog{log: a.log, logged: make(map[string]time.Time)}
+	tick := time.NewTicker(problemCheck)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		problems := svc.NodeProblems()
+		log.update(time.Now(), problems)
+		if service.HasProblem(problems, service.ProblemDiskFull) {
+			_ = svc.ShareDiskFull(ctx, problemShared) // the disk may be too full even for this, and the log has the cause
+		}
+	}
 }
 
 // problemLog remembers when each current problem was last logged.
@@ -66,7 +69,7 @@ func (l problemLog) update(now time.Time, problems []service.ServerProblem) {
 		}
 	}
 	for code := range l.logged {
-		if !hasProblem(problems, code) {
+		if !service.HasProblem(problems, code) {
 			l.log.Info("a problem has ended", "problem", code)
 			delete(l.logged, code)
 		}

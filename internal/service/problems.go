@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -29,7 +31,7 @@ type ServerProblem struct {
 	Source  NullString `json:"source" doc:"The source's name, for source_failing."`
 }
 
-// ListProblems lists this node's problems, and the failing sources of all nodes.
+// ListProblems lists this node's problems, and a full disk or failing source that any node sees.
 func (s *Service) ListProblems(ctx context.Context, c *Principal, in NoInput) (*List[ServerProblem], error) {
 	if err := s.begin(c, operation.ListProblems, &in); err != nil {
 		return nil, err
@@ -39,6 +41,9 @@ func (s *Service) ListProblems(ctx context.Context, c *Principal, in NoInput) (*
 		return nil, err
 	}
 	problems := s.NodeProblems()
+	if !HasProblem(problems, ProblemDiskFull) && s.diskFullElsewhere(ctx) {
+		problems = append(problems, ServerProblem{Code: ProblemDiskFull, Message: "Events cannot be stored: the database's disk is full"})
+	}
 	for _, summary := range summaries {
 		source := sourceView(summary)
 		switch source.State {
@@ -73,6 +78,33 @@ func (s *Service) NodeProblems() []ServerProblem {
 		problems = append(problems, ServerProblem{Code: ProblemEmailFailing, Message: "Email cannot be sent: " + cause})
 	}
 	return problems
+}
+
+// HasProblem reports whether a list has a problem with a code.
+func HasProblem(problems []ServerProblem, code string) bool {
+	return slices.ContainsFunc(problems, func(p ServerProblem) bool { return p.Code == code })
+}
+
+// diskFullSetting holds the time until which all nodes list a full disk.
+const diskFullSetting = "disk_full_until"
+
+// ShareDiskFull makes the other nodes list a full disk for a while. A node that gets
+// no events cannot notice one. The row is small enough for a page that exists already.
+func (s *Service) ShareDiskFull(ctx context.Context, duration time.Duration) error {
+	if s.caps.Cluster == nil {
+		return nil
+	}
+	_, err := s.store.PutSetting(ctx, diskFullSetting, []byte(s.now().Add(duration).Format(time.RFC3339)), true)
+	return err
+}
+
+func (s *Service) diskFullElsewhere(ctx context.Context) bool {
+	text, err := s.store.Setting(ctx, diskFullSetting)
+	if err != nil {
+		return false
+	}
+	until, err := time.Parse(time.RFC3339, string(text))
+	return err == nil && s.now().Before(until)
 }
 
 // nobodyDelivers reports whether every delivering node has stopped or gone silent.
