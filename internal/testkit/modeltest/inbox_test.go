@@ -16,7 +16,11 @@ type inbox struct {
 
 // outage is a time during which an inbox was disabled. Each end is known only as the
 // interval of its request.
-type outage struct{ disabling, disabled, enabling, enabled time.Time }
+type outage struct {
+	disabling, disabled, enabling, enabled time.Time
+
+	events int // published before it; a later copy of one keeps a time that has passed
+}
 
 func (in *inbox) path() string { return "/v1/webhooks/" + in.id }
 
@@ -29,7 +33,7 @@ func (w *world) addInbox(t *tenant) {
 func (w *world) disableInbox(t *tenant) {
 	w.publishAt(t, time.Now().Add(soon).Truncate(time.Millisecond))
 	w.note("disable the inbox of %s for a while", t.uid)
-	o := outage{disabling: time.Now()}
+	o := outage{disabling: time.Now(), events: len(w.events)}
 	w.admin.call("PATCH", t.inbox.path(), `{"enabled":false}`)
 	o.disabled = time.Now()
 	if oneOf(w, true, false) {
@@ -71,7 +75,9 @@ func (w *world) checkInbox(t *tenant) {
 			continue
 		}
 		within := func(from, until time.Time) bool { return ev.deliverAt.After(from) && ev.deliverAt.Before(until) }
-		missed := slices.ContainsFunc(t.inbox.outages, func(o outage) bool { return within(o.disabled.Add(rounding), o.enabling.Add(-rounding)) })
+		missed := slices.ContainsFunc(t.inbox.outages, func(o outage) bool {
+			return ev.number < o.events && within(o.disabled.Add(rounding), o.enabling.Add(-rounding))
+		})
 		mayMiss := slices.ContainsFunc(t.inbox.outages, func(o outage) bool { return within(o.disabling.Add(-rounding), o.enabled.Add(rounding)) })
 		switch pulled := t.inbox.pulled[ev]; {
 		case pulled && missed:
