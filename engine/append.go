@@ -131,7 +131,7 @@ func (e *Engine) write(ctx context.Context, version int64, items []surehook.Appe
 		return nil, err
 	}
 	appended, err := e.store.Append(ctx, version, items)
-	e.noteAppend(err)
+	e.writes.append.note(err, e.now)
 	if err != nil {
 		e.settleWide(jobs, errors.Is(err, surehook.ErrConfigChanged))
 	}

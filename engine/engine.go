@@ -142,6 +142,7 @@ type Options struct {
 //	Host     string             // the host of the endpoint's URL
 //	First    bool               // whether this is the delivery's first attempt
 //	Due      time.Time          // when the attempt became due; zero for a test
+//	Blocked  bool               // whether a hold, a pause, the circuit breaker or the receiver delayed the endpoint since Due
 type Try = dispatch.Try
 
 // Arrival is a delivery's first success, as passed to Options.Arrived after it was
@@ -189,7 +190,7 @@ type Engine struct {
 
 	externalIDKey atomic.Pointer[[]byte]
 
-	appendFailure atomic.Pointer[appendFailure]
+	writes lastWrites
 
 	entropy  *lockedEntropy
 	refresh  *reloader
@@ -271,7 +272,8 @@ func New(opt Options) (*Engine, error) {
 	e.expressions = expr.NewEvaluator()
 	e.aws = auth.NewAWS(opt.AWS, client, opt.Logger, opt.Now)
 	e.handoff = newHandoff(opt.Handoff, opt.Logger)
-	e.disp = dispatch.New(dispatch.Options{Store: opt.Store, Claimer: e.caps.Claimer, Announcer: e.caps.Cluster, ExtraAttempts: e.caps.ExtraAttempts,
+	queue := watchedQueue{Store: opt.Store, e: e}
+	e.disp = dispatch.New(dispatch.Options{Store: queue, Claimer: queue, Announcer: e.caps.Cluster, ExtraAttempts: e.caps.ExtraAttempts,
 		Client: client, Keyring: keys, AWS: e.aws, Expressions: e.expressions, Logger: opt.Logger, Now: opt.Now,
 		Random: opt.Random, NewID: e.newULID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace,
 		Off: opt.APIOnly, MaxInFlight: requests, MaxMemory: opt.MaxMemory, DisabledEvent: e.disabledEvent, OnDisabled: e.onDisabled,

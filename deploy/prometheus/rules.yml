@@ -27,14 +27,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The store's disk is full: events get 503"
-          description: "Enlarge the volume or shorten retention. On PostgreSQL, /readyz stays 200, so that the console and erasure remain available."
+          description: "Deliveries may have stopped too. Enlarge the volume: retention and erasure also need some space. On PostgreSQL, /readyz stays 200, so that the console remains available."
 
       - alert: SurehookPublishFailing
         expr: surehook_problem{code="store_failing"} == 1 unless on (instance) surehook_store_up == 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} reaches its store, but cannot store events"
+          summary: "{{ $labels.instance }} reaches its store, but cannot store events or their deliveries"
           description: "The log and the console's overview give the cause. Look for a lock on Surehook's tables, or a revoked privilege."
 
       - alert: SurehookNoDeliveringNode

@@ -282,7 +282,7 @@ tests:
           - exp_labels: {severity: critical}
             exp_annotations:
               summary: "The store's disk is full: events get 503"
-              description: "Enlarge the volume or shorten retention. On PostgreSQL, /readyz stays 200, so that the console and erasure remain available."
+              description: "Deliveries may have stopped too. Enlarge the volume: retention and erasure also need some space. On PostgreSQL, /readyz stays 200, so that the console remains available."
       - {eval_time: 10m, alertname: SurehookStoreUnreachable}
 
   - name: events fail although the health check passes
@@ -297,7 +297,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: a, code: store_failing}
             exp_annotations:
-              summary: "a reaches its store, but cannot store events"
+              summary: "a reaches its store, but cannot store events or their deliveries"
               description: "The log and the console's overview give the cause. Look for a lock on Surehook's tables, or a revoked privilege."
 
   - name: only an API node is left

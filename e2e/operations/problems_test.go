@@ -67,6 +67,13 @@ func expectNoProblem(t *testing.T, node *nodetest.Node) {
 	}
 }
 
+// refuseInserts makes a table fail with an error. A volume that can really fill up would need root.
+func refuseInserts(t *testing.T, dsn, table, condition string) {
+	t.Helper()
+	column(t, dsn, `CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE `+condition+`; END'`)
+	column(t, dsn, `CREATE TRIGGER refuse BEFORE INSERT ON surehook.`+table+` EXECUTE FUNCTION refuse()`)
+}
+
 func TestStoreThatRefusesOnlyEventsIsReported(t *testing.T) {
 	for state, want := range map[string]struct{ cause, alert string }{
 		"disk_full":      {"the database's disk is full", "SurehookDiskFull"},
@@ -77,9 +84,7 @@ func TestStoreThatRefusesOnlyEventsIsReported(t *testing.T) {
 			dsn := enginetest.Database(t)
 			node := nodetest.New(t, dsn)
 			node.Start()
-			// A small volume would need root. The server reports one with the same error.
-			column(t, dsn, `CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE `+state+`; END'`)
-			column(t, dsn, `CREATE TRIGGER refuse BEFORE INSERT ON surehook.event_keys EXECUTE FUNCTION refuse()`)
+			refuseInserts(t, dsn, "event_keys", state)
 			status, _, err := node.Request(nodetest.AdminKey, "POST", "/v1/events", anyEvent)
 			check(t, err)
 			if status != http.StatusServiceUnavailable {
@@ -101,6 +106,20 @@ func TestStoreThatRefusesOnlyEventsIsReported(t *testing.T) {
 			expectNoProblem(t, node)
 		})
 	}
+}
+
+func TestFullDiskThatStopsOnlyDeliveriesIsReported(t *testing.T) {
+	t.Parallel()
+	dsn := enginetest.Database(t)
+	node := nodetest.New(t, dsn)
+	node.Start()
+	node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q}`, receivertest.New(t, nil).URL))
+	refuseInserts(t, dsn, "attempts", "disk_full")
+	publish(t, node, anyEvent)
+	expectProblem(t, node, "the database's disk is full", "SurehookDiskFull")
+
+	column(t, dsn, `DROP TRIGGER refuse ON surehook.attempts`)
+	expectNoProblem(t, node)
 }
 
 func TestMissingDeliveryNodeIsReported(t *testing.T) {
@@ -180,4 +199,24 @@ func TestHealthyServerFiresNoAlert(t *testing.T) {
 		alerttest.Expect(t, []string{node.Addr})
 		expectNoProblem(t, node)
 	})
+}
+
+func TestSuspensionIsNotASlowDelivery(t *testing.T) {
+	t.Parallel()
+	node := nodetest.New(t, "")
+	node.Start()
+	receiver := receivertest.New(t, nil)
+	node.Call("PUT", "/v1/partners/hub", `{"status":"suspended"}`)
+	node.Call("PUT", "/v1/tenants/acme", `{"partner_id":"hub"}`)
+	for _, tenant := range []string{"acme", "globex"} {
+		node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q,"tenant_id":%q}`, receiver.URL, tenant))
+		publish(t, node, fmt.Sprintf(`{"type":"a.created","tenant_id":%q,"data":{}}`, tenant))
+	}
+	node.Call("PUT", "/v1/partners/hub", `{"status":"active"}`)
+	testkit.WaitFor(t, patience, "both deliveries to be recorded", func() bool {
+		return strings.Contains(alerttest.Metrics(t, node.Addr), `webhook_delivery_latency_seconds_count{event_class="other",first_attempt="succeeded"} 2`+"\n")
+	})
+	if want := `surehook_queue_delay_seconds_count{event_class="other"} 1` + "\n"; !strings.Contains(alerttest.Metrics(t, node.Addr), want) {
+		t.Errorf("the metrics lack %s", want)
+	}
 }

@@ -55,7 +55,7 @@ func newMetrics(l *lines, classes config.EventClasses) *metrics {
 			Help: "Time from an event's occurred_at to the endpoint's first 2xx response, by the outcome of the first attempt."},
 			[]string{"event_class", "first_attempt"}),
 		queueTime: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "surehook_queue_delay_seconds", Buckets: latencies,
-			Help: "Time from when a delivery became due to the start of its first attempt, if that succeeded. It excludes pauses, and endpoints with a rate limit or batches."},
+			Help: "Time from when a delivery became due to the start of its first attempt, if that succeeded. It excludes delays by holds, failures and Retry-After, and endpoints with their own rate, cap or batches."},
 			[]string{"event_class"}),
 		blocked: prometheus.NewCounter(counter("webhook_ssrf_blocked_total", "Attempts blocked by the SSRF guard.")),
 		sealed:  prometheus.NewCounter(counter("surehook_secret_unavailable_total", "Attempts not sent because the endpoint's secret cannot be decrypted.")),
@@ -136,11 +136,12 @@ func queueDelay(t engine.Try) (delay time.Duration, counts bool) {
 	if !t.First || t.Decision != surehook.Finish {
 		return 0, false
 	}
-	if t.Endpoint.Limits.Rate > 0 || t.Endpoint.Batch.Enabled() {
+	ownLimits := t.Endpoint.Limits.Rate > 0 || t.Endpoint.Limits.Concurrency > 0 || t.Endpoint.Batch.Enabled()
+	if ownLimits || t.Blocked {
 		return 0, false
 	}
 	since := t.Due
-	if t.Endpoint.UpdatedAt.After(since) { // the update may have ended a pause or a hold
+	if t.Endpoint.UpdatedAt.After(since) { // the update may have ended a pause that this node never saw
 		since = t.Endpoint.UpdatedAt
 	}
 	return max(t.Attempt.CreatedAt.Sub(since), 0), true

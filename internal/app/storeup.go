@@ -33,7 +33,7 @@ func storeUpGauge(e *engine.Engine) prometheus.Collector {
 			err = e.Store().Health(ctx)
 			checked = time.Now()
 		}
-		if err != nil || storage.IsDiskFull(e.AppendFailure()) {
+		if err != nil || storage.IsDiskFull(e.StoreFailure()) {
 			return 0
 		}
 		return 1

@@ -18,6 +18,7 @@ type Try struct {
 	Host     string
 	First    bool      // the delivery's first attempt
 	Due      time.Time // when the attempt became due; zero for a test
+	Blocked  bool      // a hold, a pause, the circuit breaker or the receiver has delayed the endpoint since Due
 }
 
 // Arrival is a delivery's first success, after it was recorded.

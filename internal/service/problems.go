@@ -42,7 +42,7 @@ func (s *Service) ListProblems(ctx context.Context, c *Principal, in NoInput) (*
 	}
 	problems := s.NodeProblems()
 	if !HasProblem(problems, ProblemDiskFull) && s.diskFullElsewhere(ctx) {
-		problems = append(problems, ServerProblem{Code: ProblemDiskFull, Message: "Events cannot be stored: the database's disk is full"})
+		problems = append(problems, ServerProblem{Code: ProblemDiskFull, Message: "Events or their deliveries cannot be stored: the database's disk is full"})
 	}
 	for _, summary := range summaries {
 		source := sourceView(summary)
@@ -60,12 +60,12 @@ func (s *Service) ListProblems(ctx context.Context, c *Principal, in NoInput) (*
 // the metrics and the console all take them from here.
 func (s *Service) NodeProblems() []ServerProblem {
 	problems := []ServerProblem{}
-	if err := s.e.AppendFailure(); err != nil {
+	if err := s.e.StoreFailure(); err != nil {
 		code := ProblemStoreFailing
 		if storage.IsDiskFull(err) {
 			code = ProblemDiskFull
 		}
-		problems = append(problems, ServerProblem{Code: code, Message: "Events cannot be stored: " + publicMessage(err)})
+		problems = append(problems, ServerProblem{Code: code, Message: "Events or their deliveries cannot be stored: " + publicMessage(err)})
 	}
 	if s.nobodyDelivers() {
 		problems = append(problems, ServerProblem{Code: ProblemNoDeliveringNode,

@@ -72,6 +72,23 @@ func (in *incarnation) accepts(o *surehook.Outcome) bool {
 	return held && version == o.Version
 }
 
+// KeyByHash implements surehook.Keys. During a restore the table of keys can be empty,
+// and a publisher that is told that its key is unknown would not retry.
+func (s *Store) KeyByHash(ctx context.Context, hash []byte) (*surehook.APIKey, error) {
+	key, err := s.sharedMethods.KeyByHash(ctx, hash)
+	if surehook.CodeOf(err) != surehook.NotFound {
+		return key, err
+	}
+	complete, checkErr := find(ctx, s, "schema", pgx.RowTo[bool], `SELECT `+schemaComplete)
+	switch {
+	case checkErr != nil:
+		return nil, checkErr
+	case !complete:
+		return nil, errRestoring
+	}
+	return nil, err
+}
+
 // rejoin follows a transaction that was fenced in the incarnation ended.
 func (s *Store) rejoin(ctx context.Context, ended *incarnation) error {
 	s.renewing.Lock()

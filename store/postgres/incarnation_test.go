@@ -103,6 +103,9 @@ func TestNodeWaitsForARestoreToFinish(t *testing.T) {
 	if err := s.Health(t.Context()); !errors.Is(err, errRestoring) {
 		t.Fatalf("got %v, want %v", err, errRestoring)
 	}
+	if _, err := s.KeyByHash(t.Context(), []byte("not restored yet")); !errors.Is(err, errRestoring) {
+		t.Fatalf("a key lookup returned %v, want %v", err, errRestoring)
+	}
 	exec(t, dsn, `CREATE TRIGGER check_node_format BEFORE INSERT ON surehook.nodes FOR EACH ROW EXECUTE FUNCTION surehook.check_node_format()`)
 	if err := s.Health(t.Context()); err != nil {
 		t.Fatal(err)

@@ -139,7 +139,7 @@ func (d *Dispatcher) outcome(r *route, it *item, a *surehook.Attempt, v verdict)
 // report tells the observer about an outcome, and returns it for the recorder.
 func (l *lane) report(r *route, it *item, o surehook.Outcome) result {
 	l.d.observe(Try{Endpoint: r.Endpoint, Event: it.parcel.event, Attempt: o.Attempt, Decision: o.Decision, Wait: o.Wait,
-		Host: r.host(), First: it.FirstAttempt == 1 && it.Attempt == 0, Due: it.Due})
+		Host: r.host(), First: it.FirstAttempt == 1 && it.Attempt == 0, Due: it.Due, Blocked: l.blocked.since(it.Due)})
 	return result{Outcome: o, lane: l, rule: r.rule(l.d), occurred: it.parcel.event.OccurredAt, deliverAt: it.parcel.event.DeliverAt}
 }
 

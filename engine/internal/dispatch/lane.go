@@ -38,6 +38,8 @@ type lane struct {
 	d   *Dispatcher
 	key int64
 
+	blocked lastBlock
+
 	idleMinutes int // guarded by the dispatcher's lock
 
 	mu    sync.Mutex
@@ -253,10 +255,14 @@ func (l *lane) kick() {
 	case !l.route.live:
 		l.endRows()
 	case !l.setBounds(&lease) || l.held:
+		l.blocked.note(l.d.now())
 		l.release() // not to be sent now, or another node's, since the nodes have changed
 	default:
 		now := l.d.now()
 		paused := l.paused(now) // checked first, because a rate limit pauses the lane after every start
+		if l.blockedByReceiver(paused) {
+			l.blocked.note(now)
+		}
 		l.regather(now)
 		l.startAttempts(now, &lease)
 		l.evict(now)
