@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -296,6 +297,23 @@ func TestBatchThatFailsAgainIsHalved(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestBadEventLeavesItsFollowersTheirRetries(t *testing.T) {
+	withBatches(t, engine.Webhook{Batch: batchOf(5, 100*time.Millisecond), Limits: quickRetries(4), Ordered: true}, func(x *expressionTest) {
+		var failuresAfter atomic.Int32
+		x.receiver.Use(func(_ int, r receivertest.Request) receivertest.Answer {
+			if slices.Contains(elementIDs(r), "e0") || failuresAfter.Add(1) == 1 {
+				return receivertest.Answer{Status: http.StatusInternalServerError}
+			}
+			return receivertest.Answer{}
+		})
+		x.enqueue(numberedEvents(5)...)
+		x.drained()
+		if dead := x.deadEvents(); !slices.Equal(dead, []string{"e0"}) {
+			x.Errorf("dead letters: %v", dead)
+		}
+	})
 }
 
 func TestBatchIsNotHalvedWhileItsReceiverIsDown(t *testing.T) {

@@ -214,6 +214,12 @@ func staysHeld(was, is *surehook.Endpoint) bool {
 	return is.Credentials.Destination != nil
 }
 
+// sendsToBus reports whether an endpoint's destination can discard events without an error.
+func sendsToBus(ep *surehook.Endpoint) bool {
+	d := ep.Credentials.Destination
+	return d != nil && d.Type == surehook.DestinationEventBridge
+}
+
 // checkDeclaredDestination applies the checks of an update to a declaration, and keeps or
 // starts the destination's hold. was is nil for a new endpoint.
 func (e *Engine) checkDeclaredDestination(ctx context.Context, was, want *surehook.Endpoint) error {

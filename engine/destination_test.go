@@ -200,6 +200,20 @@ func TestUpdatesKeepKeysAndHoldEventsForANewBus(t *testing.T) {
 	}
 }
 
+func TestEnablingWithAnEditHoldsADisabledBus(t *testing.T) {
+	b := start(t)
+	ep := b.createDestination(newScriptedService(t, acceptMessages).webhook(withKeys(surehook.DestinationEventBridge)))
+	missing := &surehook.Destination{Type: surehook.DestinationEventBridge, Region: "us-east-1", EventBus: "missing", Source: "shop"}
+	for _, patch := range []engine.Patch{{Destination: missing, Enabled: new(false)}, {Enabled: new(true), KeepHold: true}} {
+		if _, err := b.UpdateWebhook(t.Context(), ep.ID, patch, engine.Actor{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !b.endpoint(ep.ID).Untested() {
+		t.Error("events go to a bus that was never tested")
+	}
+}
+
 func TestDeclaringADestinationAgainChangesNothing(t *testing.T) {
 	b := start(t)
 	w := newScriptedService(t, acceptMessages).webhook(withKeys(surehook.DestinationSQS))

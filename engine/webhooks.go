@@ -322,6 +322,9 @@ func (p *Patch) enable(was, ep *surehook.Endpoint) error {
 	case ep.Untested() && !fanout.Queues(ep): // the pylota profile requires the test
 		return surehook.Invalid("enabled", "the URL has changed; a successful test (POST …/test) enables the endpoint")
 	case p.KeepHold && ep.Untested() && staysHeld(was, ep):
+	case p.KeepHold && !was.Enabled && sendsToBus(ep): // disabling has erased whether the bus was tested
+		ep.Enabled = false
+		ep.DisabledReason = surehook.ReasonURLChanged
 	default:
 		ep.Enabled, ep.DisabledReason, ep.Health.ConsecutiveFailures, ep.Health.FirstFailureAt = true, "", 0, time.Time{}
 	}

@@ -188,7 +188,7 @@ func (c *cmd) rotateMaster(ctx context.Context, data, keyFile string, online boo
 	c.out.line("%s re-encrypted, %s already up to date", plural(r.Resealed, "secret", "secrets"), plural(r.Current, "was", "were"))
 	switch {
 	case r.FromEnv && r.Kept == 0:
-		c.out.line("the older keys are no longer used; remove them from SUREHOOK_MASTER_KEY")
+		c.out.line("the older keys are no longer used; remove them from SUREHOOK_MASTER_KEY, after a day if clients send Idempotency-Key")
 	case r.Removed > 0:
 		c.out.line("%s removed from the key file; back up the new key separately from the data", plural(r.Removed, "old key was", "old keys were"))
 	}

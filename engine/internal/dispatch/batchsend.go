@@ -170,6 +170,9 @@ func (l *lane) sendBatch(b *batchTurn) {
 		outcomes[i] = d.outcome(b.route, it, b.attempt(d, request, it, i), v)
 		outcomes[i].SameRequest = i > 0
 	}
+	if d.opt.ExtraAttempts {
+		b.excuseFollowers(outcomes)
+	}
 	l.finished(b.turn, b.route.feedback(outcomes[0].Attempt, v.retryAfter))
 	if l.shrink(b, outcomes, v) {
 		return
@@ -189,6 +192,19 @@ func (l *lane) sendBatch(b *batchTurn) {
 			l.free(r.rest) // they must wait for the retry
 			b.runs[i].rest = nil
 		}
+	}
+}
+
+// excuseFollowers keeps a failure from using up the retries of a sequence's later events.
+// Without batches, they would not have been sent yet.
+func (b *batchTurn) excuseFollowers(outcomes []surehook.Outcome) {
+	for _, r := range b.runs {
+		for i := 1; i < len(r.sent); i++ {
+			if outcomes[i].Decision == surehook.Again {
+				outcomes[i].Extra = true
+			}
+		}
+		outcomes = outcomes[len(r.sent):]
 	}
 }
 
