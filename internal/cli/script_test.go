@@ -50,6 +50,9 @@ func withServer(env *testscript.Env) error {
 		if strings.HasPrefix(r.URL.Path, "/broken") {
 			w.WriteHeader(http.StatusInternalServerError)
 		}
+		if strings.HasPrefix(r.URL.Path, "/bucket/") {
+			w.Header().Set("ETag", `"stored"`) // S3's receipt
+		}
 	}))
 	env.Defer(receiver.Close)
 	data, died := env.Getenv("WORK")+"/.data", make(chan struct{}, 16)
