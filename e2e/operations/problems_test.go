@@ -1,6 +1,9 @@
 package operations
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"html"
 	"io"
@@ -157,9 +160,10 @@ func TestSMTPOutageIsReported(t *testing.T) {
 }
 
 func TestFailingSourceIsReported(t *testing.T) {
-	for name, c := range map[string]struct{ source, cause string }{
-		"unreachable broker": {`type: kafka, topic: orders, group: surehook, brokers: ["` + testkit.FreeAddr(t) + `"]`, "connection refused"},
-		"wrong secret":       {`type: webhook, provider: github, secret_env: SECRET`, "signature"},
+	for name, c := range map[string]struct{ source, secret, cause string }{
+		"unreachable broker": {`type: kafka, topic: orders, group: surehook, brokers: ["` + testkit.FreeAddr(t) + `"]`, "", "connection refused"},
+		"wrong secret":       {`type: webhook, provider: github, secret_env: SECRET`, "wrong", "signature"},
+		"invalid bodies":     {`type: webhook, provider: github, secret_env: SECRET`, "another-secret", "authentic webhooks in a row were refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -169,10 +173,15 @@ func TestFailingSourceIsReported(t *testing.T) {
 			node.Args = append(node.Args, "--sources", sources)
 			node.Env = append(node.Env, "SECRET=another-secret")
 			node.Start()
+			const body = "not JSON"
+			mac := hmac.New(sha256.New, []byte(c.secret))
+			mac.Write([]byte(body))
 			for range 20 {
-				req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+node.Addr+"/inbound/orders", strings.NewReader(`{}`))
+				req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+node.Addr+"/inbound/orders", strings.NewReader(body))
 				check(t, err)
-				req.Header.Set("X-Hub-Signature-256", "sha256="+strings.Repeat("0", 64))
+				req.Header.Set("X-GitHub-Delivery", "1")
+				req.Header.Set("X-GitHub-Event", "push")
+				req.Header.Set("X-Hub-Signature-256", "sha256="+hex.EncodeToString(mac.Sum(nil)))
 				res, err := http.DefaultClient.Do(req)
 				check(t, err)
 				check(t, res.Body.Close())

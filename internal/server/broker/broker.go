@@ -42,7 +42,7 @@ const (
 	KeepNone Keep = iota
 	// KeepWithoutBlocking is for more refusals than the list holds. Good messages must still be read.
 	KeepWithoutBlocking
-	// KeepAll is for a transform that has never worked. The source may come to a halt.
+	// KeepAll is for a transform that does not work. The source may come to a halt.
 	KeepAll
 )
 

@@ -163,6 +163,8 @@ func (w *refusalWatch) keep() Keep {
 	switch {
 	case neverWorked && w.run.refused >= refusingAfter:
 		return KeepAll
+	case w.run.overflows() && w.transformFailures.overflows(): // it has stopped working
+		return KeepAll
 	case w.overflows():
 		return KeepWithoutBlocking
 	}

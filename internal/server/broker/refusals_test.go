@@ -52,7 +52,7 @@ func TestARefusalThatIsNotListedIsKept(t *testing.T) {
 	}
 }
 
-func TestOnlyATransformThatNeverWorkedMayHaltASource(t *testing.T) {
+func TestAShortRunHaltsOnlyATransformThatNeverWorked(t *testing.T) {
 	for stored, want := range []Keep{KeepAll, KeepNone} {
 		w := newRefusalWatch(&source.Config{Transform: &expr.Mapping{}})
 		w.observe(append(results(0, stored, nil), Message{skipped: true}), time.Now())
@@ -64,6 +64,15 @@ func TestOnlyATransformThatNeverWorkedMayHaltASource(t *testing.T) {
 		if (w.failure() != nil) != (want == KeepAll) {
 			t.Errorf("after %d stored messages and a long pause, the failure is %v", stored, w.failure())
 		}
+	}
+}
+
+func TestATransformThatStopsWorkingKeepsWhatIsNotListed(t *testing.T) {
+	w := newRefusalWatch(&source.Config{Transform: &expr.Mapping{}})
+	w.observe(results(0, 1, nil), time.Now())
+	_, unlisted := w.observe(results(1, source.MaxRefusals+1, source.WithReason(source.ReasonTransform, errBad)), time.Now())
+	if unlisted != 1 || w.keep() != KeepAll {
+		t.Errorf("%d are not listed, and keep is %d", unlisted, w.keep())
 	}
 }
 

@@ -2,6 +2,7 @@ package inbound
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"sync"
 	"time"
@@ -12,6 +13,39 @@ import (
 // blockedFor is how long a store failure marks a source as blocked if no request follows.
 // A webhook source holds no messages, and some providers never retry.
 const blockedFor = 2 * time.Minute
+
+const (
+	// refusingAfter is the number of authentic webhooks in a row whose refusal is a failure.
+	refusingAfter = 10
+	// refusingFor is how long that failure lasts if no request follows.
+	refusingFor = time.Hour
+)
+
+// refusalStreak is the authentic webhooks that were refused since the last stored one.
+type refusalStreak struct {
+	count  int
+	reason string // of the latest
+	until  time.Time
+}
+
+func (s *refusalStreak) add(out *outcome, now time.Time) {
+	if out.counts.Accepted+out.counts.Duplicate > 0 || now.After(s.until) {
+		*s = refusalStreak{}
+	}
+	if len(out.refusals) > 0 {
+		s.count++
+		s.reason = out.refusals[0].Reason
+		s.until = now.Add(refusingFor)
+	}
+}
+
+// failure returns nil if the streak is short or over.
+func (s *refusalStreak) failure(now time.Time) error {
+	if s.count < refusingAfter || !now.Before(s.until) {
+		return nil
+	}
+	return source.WithReason(source.ReasonMessages, fmt.Errorf("%d authentic webhooks in a row were refused; the last because %s", s.count, s.reason))
+}
 
 // health reports a webhook source's results to its status, and logs each failure once.
 // Only authentic requests enter the list of refused messages.
@@ -24,6 +58,7 @@ type health struct {
 	storeErr   error // of the latest write
 	failedAt   time.Time
 	signatures signatureWatch
+	refusals   refusalStreak
 	timer      *time.Timer // for a change of state that needs no request
 }
 
@@ -69,6 +104,7 @@ func (h *health) record(ctx context.Context, out *outcome, storeErr error) error
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.refusals.add(out, time.Now())
 	h.storeErr = storeErr
 	if storeErr != nil {
 		h.failedAt = time.Now()
@@ -83,6 +119,13 @@ func (h *health) update() {
 	state := source.Running
 	message := "a source refuses every webhook; responding with 401"
 	until, cause := h.signatures.failure(now)
+	if cause == nil {
+		message = "a source refuses every webhook; responding with 400"
+		cause = h.refusals.failure(now)
+		if cause != nil {
+			until = h.refusals.until
+		}
+	}
 	if cause != nil {
 		state = source.Refusing
 	}
