@@ -52,7 +52,7 @@ vet:
 
 # The tests wait about half of the time, so four packages keep two cores busy.
 # The slowest start first, so that no core is idle at the end.
-SLOWEST = ./engine ./internal/server/console ./e2e/brokers ./e2e/destinations ./store/postgres ./internal/testkit/modeltest ./internal/testkit/growthtest
+SLOWEST = ./engine ./internal/server/console ./e2e/brokers ./e2e/destinations ./e2e/operations ./store/postgres ./internal/testkit/modeltest ./internal/testkit/growthtest
 
 unit: ## unit, store, API, CLI and end-to-end tests
 	$(GO) test -vet=off -p 4 -timeout 30m -skip '^TestProof' $(SLOWEST) ./...

@@ -10,7 +10,7 @@ type Source struct {
 	Name          string       `json:"name"`
 	Type          string       `json:"type"` // webhook, kafka, rabbitmq or sqs
 	TenantID      *string      `json:"tenant_id"`
-	State         string       `json:"state"`      // connecting, running, refusing, disconnected, blocked or stopped
+	State         string       `json:"state"`      // connecting, running, disconnected, blocked or stopped
 	LastError     *string      `json:"last_error"` // it remains after the source recovers
 	LastErrorAt   *string      `json:"last_error_at"`
 	Warning       *string      `json:"warning"`

@@ -73,7 +73,7 @@ func testTransformTypo(t *testing.T, q queue, count int) {
 	}
 	q.send(t, messages...)
 	wrong := newNode(t, "", q, wrongTransform)
-	wrong.awaitFailure("refusing", "transform", "tpye")
+	wrong.awaitFailure("blocked", "transform", "tpye")
 	wrong.expectAlerts(failingAlert)
 	listed := wrong.all("/v1/sources/in/refusals", "body")
 	wrong.Stop()
@@ -100,7 +100,7 @@ func testKafkaFlood(t *testing.T, s *kafkaServer) {
 	q.send(t, slices.Repeat([]message{{body: "bad"}}, bad)...)
 	q.send(t, numbered(0, 1)...)
 	n := newNode(t, "", q, "")
-	n.awaitFailure("refusing", "messages", "flood/0/0")
+	n.awaitFailure("blocked", "messages", "flood/0/0")
 	n.await("accepted", "1")
 	n.await("refused", strconv.Itoa(bad))
 	offsets, err := s.admin.FetchOffsets(t.Context(), q.group)
@@ -148,7 +148,7 @@ func TestAWebhookSourceWithTheWrongSecret(t *testing.T) {
 	for range 5 {
 		post("another-secret", http.StatusUnauthorized)
 	}
-	n.awaitFailure("refusing", "signature", "check the source's secret")
+	n.awaitFailure("blocked", "signature", "check the source's secret")
 	n.expectAlerts(failingAlert)
 
 	for range 5 {

@@ -71,7 +71,7 @@ func testRabbitRelease(t *testing.T, s *rabbitServer) {
 	}
 	q.send(t, message{body: `{"kind":"noise"}`})
 	n := newNode(t, "", q, `, transform: 'body.kind == "noise" ? null : {"type": body.type, "data": 1}'`)
-	n.awaitFailure("refusing", "transform", "the transform failed")
+	n.awaitFailure("blocked", "transform", "the transform failed")
 	n.await("skipped", "1")
 	awaitSlowly(t, "the lag to count the kept messages", func() bool {
 		lag := n.Call("GET", "/v1/sources", "").Get("items.0.lag").Int()

@@ -28,7 +28,7 @@ var (
 	sourceMessagesMetric = prometheus.NewDesc("surehook_source_messages_total",
 		"Messages that this node took from a source, by result: accepted, duplicate, refused or skipped.", []string{"source", "result"}, nil)
 	sourceStateMetric = prometheus.NewDesc("surehook_source_state",
-		"1 for a source's state on this node, and 0 for the others: connecting, running, refusing, disconnected or blocked.", []string{"source", "state"}, nil)
+		"1 for a source's state on this node, and 0 for the others: connecting, running, disconnected or blocked.", []string{"source", "state"}, nil)
 	sourceFailureMetric = prometheus.NewDesc("surehook_source_failure",
 		"1 for the reason why a source fails on this node, and 0 for the others: broker, credentials, permission, not_found, queue_type, store, transform, messages or signature.",
 		[]string{"source", "reason"}, nil)

@@ -26,7 +26,7 @@ var NodeProblemCodes = []string{ProblemDiskFull, ProblemStoreFailing, ProblemNoD
 
 // ServerProblem is a current failure that needs the operator.
 type ServerProblem struct {
-	Code    string     `json:"code" enum:"disk_full,store_failing,no_delivering_node,email_failing,source_failing"`
+	Code    string     `json:"code" doc:"One of disk_full, store_failing, no_delivering_node, email_failing and source_failing. Later releases may add codes."`
 	Message string     `json:"message" doc:"What fails, and why. The wording may change."`
 	Source  NullString `json:"source" doc:"The source's name, for source_failing."`
 }

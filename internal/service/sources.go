@@ -19,7 +19,7 @@ type SourceView struct {
 	Name          string           `json:"name" doc:"The source's name in the sources file."`
 	Type          string           `json:"type" doc:"One of webhook, kafka, rabbitmq and sqs."`
 	TenantID      NullString       `json:"tenant_id" doc:"The tenant of all its events, if the sources file sets one."`
-	State         string           `json:"state" enum:"connecting,running,refusing,disconnected,blocked,stopped" doc:"The worst state on any node. refusing: many messages are bad, or no signature is valid. disconnected: the broker is unreachable or refuses the node. blocked: messages cannot be stored. stopped: no node runs the source."`
+	State         string           `json:"state" enum:"connecting,running,disconnected,blocked,stopped" doc:"The worst state on any node. disconnected: the broker is unreachable or refuses the node. blocked: messages cannot be stored, many of them are bad, or no signature is valid. stopped: no node runs the source."`
 	LastError     NullString       `json:"last_error" doc:"The latest error on any node. It remains after the source recovers."`
 	LastErrorAt   Timestamp        `json:"last_error_at" doc:"When that error occurred."`
 	Warning       NullString       `json:"warning" doc:"A weakness of the setup, such as a queue without dead letters."`
@@ -36,7 +36,7 @@ type SourceView struct {
 type SourceNodeView struct {
 	Name  NullString `json:"name" doc:"The node's host name."`
 	Here  bool       `json:"here" doc:"Whether this node served the request."`
-	State string     `json:"state" enum:"connecting,running,refusing,disconnected,blocked" doc:"The source's state on this node."`
+	State string     `json:"state" enum:"connecting,running,disconnected,blocked" doc:"The source's state on this node."`
 }
 
 // ListSources lists the sources of all nodes, by name.

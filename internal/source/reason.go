@@ -47,10 +47,8 @@ func failureReason(state State, err error) Reason {
 	switch state {
 	case Disconnected:
 		return ReasonOf(err, ReasonBroker)
-	case Refusing:
-		return ReasonOf(err, ReasonMessages)
 	case Blocked:
-		return ReasonStore
+		return ReasonOf(err, ReasonStore)
 	default:
 		return ""
 	}

@@ -19,14 +19,13 @@ type State string
 const (
 	Connecting   State = "connecting"   // it has not reached its broker yet
 	Running      State = "running"      // it is consuming, or listening for requests
-	Refusing     State = "refusing"     // it refuses many messages, which suggests a mistake in its settings
 	Disconnected State = "disconnected" // the broker is unreachable or refuses it
-	Blocked      State = "blocked"      // it holds messages that cannot be stored yet
+	Blocked      State = "blocked"      // its messages cannot be stored, or many of them are refused
 	Stopped      State = "stopped"      // no node runs it
 )
 
 // ActiveStates lists the states on a running node. A source has the last of its nodes' states.
-var ActiveStates = []State{Connecting, Running, Refusing, Disconnected, Blocked}
+var ActiveStates = []State{Connecting, Running, Disconnected, Blocked}
 
 // The limits of a source's list of refusals.
 const (

@@ -31,7 +31,7 @@ var failures = [activities]struct {
 	storing:    {source.Blocked, "cannot store a source's messages; retrying"},
 	consuming:  {source.Disconnected, "cannot consume from a source's broker; retrying"},
 	inspecting: {source.Disconnected, "cannot consume from a source's broker; retrying"},
-	decoding:   {source.Refusing, "a source refuses many of its messages; check its settings"},
+	decoding:   {source.Blocked, "a source refuses many of its messages; check its settings"},
 }
 
 // health derives a source's state from the latest result of each activity, and logs each

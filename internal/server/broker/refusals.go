@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// refusingAfter is the number of refusals in a run from which the source is refusing.
+	// refusingAfter is the number of refusals in a run from which the source is blocked.
 	refusingAfter = 10
 	// A run ends when recoveredAfter messages in a row are stored, or when more than
 	// storedPerRefusal are stored for each of its refusals.
@@ -18,7 +18,7 @@ const (
 	// runExpiry ends the run of an idle source, unless messages are kept in the broker.
 	runExpiry = time.Hour
 	// overflowPeriod is the time in which a transform must fail for more messages than the
-	// list holds to make the source refusing, and for which it then stays so.
+	// list holds to make the source blocked, and for which it then stays so.
 	overflowPeriod = time.Hour
 )
 
@@ -45,7 +45,8 @@ func (t *tally) add(m *Message, now time.Time) {
 func (t *tally) overflows() bool { return t.refused > source.MaxRefusals }
 
 func (t *tally) describe() error {
-	return fmt.Errorf("%d messages were refused, from %s on; the last because %w", t.refused, t.first, t.latest)
+	err := fmt.Errorf("%d messages were refused, from %s on; the last because %w", t.refused, t.first, t.latest)
+	return source.WithReason(source.ReasonOf(t.latest, source.ReasonMessages), err)
 }
 
 // summary returns the entry that stands for the refusals that were not listed, if there are any.
@@ -171,7 +172,7 @@ func (w *refusalWatch) keep() Keep {
 	return KeepNone
 }
 
-// failure returns why the source is refusing, or nil if it is not.
+// failure returns why the source is blocked, or nil if it is not.
 func (w *refusalWatch) failure() error {
 	switch {
 	case w.transformFailures.overflows():

@@ -55,6 +55,7 @@ type health struct {
 
 	mu         sync.Mutex
 	state      source.State
+	reason     source.Reason
 	storeErr   error // of the latest write
 	failedAt   time.Time
 	signatures signatureWatch
@@ -127,7 +128,7 @@ func (h *health) update() {
 		}
 	}
 	if cause != nil {
-		state = source.Refusing
+		state = source.Blocked
 	}
 	if h.storeErr != nil && now.Sub(h.failedAt) < blockedFor {
 		state = source.Blocked
@@ -136,10 +137,12 @@ func (h *health) update() {
 		cause = h.storeErr
 	}
 	h.status.Set(state, cause)
-	if cause != nil && state != h.state {
-		h.log.Warn(message, "reason", h.status.Reason(), "error", cause)
+	reason := h.status.Reason()
+	if cause != nil && reason != h.reason {
+		h.log.Warn(message, "reason", reason, "error", cause)
 	}
 	h.state = state
+	h.reason = reason
 	h.updateAt(until)
 }
 

@@ -50,7 +50,7 @@ func (w *signatureWatch) expired(now time.Time) bool {
 	return w.proven() && now.Sub(w.rejectedAt) >= rejectionExpiry
 }
 
-// failure returns why the source is refusing, or nil if it is not. The result changes at
+// failure returns why the source is blocked, or nil if it is not. The result changes at
 // until, if that is not zero, even without another request.
 func (w *signatureWatch) failure(now time.Time) (until time.Time, err error) {
 	switch {

@@ -19,7 +19,7 @@ func TestAWrongSecretIsAFailureUntilASignatureIsValid(t *testing.T) {
 		for range requests {
 			s.post(signed(provider, unknown, "1", sample("1"), time.Now()), 401)
 		}
-		s.wantStatus(provider, status{state: source.Refusing, counts: source.Counts{Refused: requests}, lastError: "secret"})
+		s.wantStatus(provider, status{state: source.Blocked, counts: source.Counts{Refused: requests}, lastError: "secret"})
 		if reason := s.tracker.Statuses()[provider].Reason(); reason != source.ReasonSignature {
 			t.Errorf("%s: the reason is %q", provider, reason)
 		}
@@ -49,7 +49,7 @@ func TestASecretThatTheProviderChangesIsAFailure(t *testing.T) {
 		for _, step := range []struct {
 			after time.Duration
 			want  source.State
-		}{{validFor - time.Second, source.Running}, {time.Second, source.Refusing}, {rejectionExpiry, source.Running}} {
+		}{{validFor - time.Second, source.Running}, {time.Second, source.Blocked}, {rejectionExpiry, source.Running}} {
 			if state := stateAfter(h, step.after); state != step.want {
 				t.Errorf("%s after another %v, want %s", state, step.after, step.want)
 			}
