@@ -173,10 +173,10 @@ func TestFailingSourceIsReported(t *testing.T) {
 			node.Args = append(node.Args, "--sources", sources)
 			node.Env = append(node.Env, "SECRET=another-secret")
 			node.Start()
-			const body = "not JSON"
-			mac := hmac.New(sha256.New, []byte(c.secret))
-			mac.Write([]byte(body))
-			for range 20 {
+			for i := range 20 {
+				body := fmt.Sprint("not JSON ", i)
+				mac := hmac.New(sha256.New, []byte(c.secret))
+				mac.Write([]byte(body))
 				req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+node.Addr+"/inbound/orders", strings.NewReader(body))
 				check(t, err)
 				req.Header.Set("X-GitHub-Delivery", "1")

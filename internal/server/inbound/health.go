@@ -3,7 +3,9 @@ package inbound
 import (
 	"context"
 	"fmt"
+	"hash/crc32"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,7 +17,7 @@ import (
 const blockedFor = 2 * time.Minute
 
 const (
-	// refusingAfter is the number of authentic webhooks in a row whose refusal is a failure.
+	// refusingAfter is the number of different authentic webhooks in a row whose refusal is a failure.
 	refusingAfter = 10
 	// refusingFor is how long that failure lasts if no request follows.
 	refusingFor = time.Hour
@@ -23,8 +25,8 @@ const (
 
 // refusalStreak is the authentic webhooks that were refused since the last stored one.
 type refusalStreak struct {
-	count  int
-	reason string // of the latest
+	bodies []uint32 // checksums of the first different ones, because a provider repeats a refused webhook
+	reason string   // of the latest
 	until  time.Time
 }
 
@@ -32,19 +34,24 @@ func (s *refusalStreak) add(out *outcome, now time.Time) {
 	if out.counts.Accepted+out.counts.Duplicate > 0 || now.After(s.until) {
 		*s = refusalStreak{}
 	}
-	if len(out.refusals) > 0 {
-		s.count++
-		s.reason = out.refusals[0].Reason
-		s.until = now.Add(refusingFor)
+	if len(out.refusals) == 0 {
+		return
+	}
+	s.reason = out.refusals[0].Reason
+	s.until = now.Add(refusingFor)
+	body := crc32.ChecksumIEEE(out.refusals[0].Body)
+	if len(s.bodies) < refusingAfter && !slices.Contains(s.bodies, body) {
+		s.bodies = append(s.bodies, body)
 	}
 }
 
 // failure returns nil if the streak is short or over.
 func (s *refusalStreak) failure(now time.Time) error {
-	if s.count < refusingAfter || !now.Before(s.until) {
+	if len(s.bodies) < refusingAfter || !now.Before(s.until) {
 		return nil
 	}
-	return source.WithReason(source.ReasonMessages, fmt.Errorf("%d authentic webhooks in a row were refused; the last because %s", s.count, s.reason))
+	return source.WithReason(source.ReasonMessages,
+		fmt.Errorf("at least %d authentic webhooks in a row were refused; the last because %s", refusingAfter, s.reason))
 }
 
 // health reports a webhook source's results to its status, and logs each failure once.
