@@ -43,6 +43,23 @@ func withConnection(ctx context.Context, cfg *pgx.ConnConfig, f func(conn *pgx.C
 	return f(conn)
 }
 
+// withLock runs f while a connection of its own holds an advisory lock, or returns busy.
+// The lock belongs to a transaction, so it works behind a pooler.
+func withLock(ctx context.Context, cfg *pgx.ConnConfig, key int64, busy error, f func() error) error {
+	return withConnection(ctx, cfg, func(lock *pgx.Conn) error {
+		// The simple protocol leaves no snapshot open. A concurrent build or detach would wait for one forever.
+		tag, err := lock.Exec(ctx, fmt.Sprintf(`%s; SELECT WHERE pg_try_advisory_xact_lock(%d)`, beginMaintenance, key))
+		if err != nil {
+			return err
+		}
+		if tag.RowsAffected() == 0 {
+			return busy
+		}
+		defer func() { _, _ = lock.Exec(ctx, `ROLLBACK`) }() // closing the connection also unlocks, but later
+		return f()
+	})
+}
+
 // watchBlockers calls found whenever sessions with the name in cfg wait for a lock,
 // until stop returns. It opens no connection for work that ends within blockerPoll.
 func watchBlockers(ctx context.Context, cfg *pgx.ConnConfig, found func([]blocker)) (stop func()) {

@@ -88,19 +88,10 @@ func (s *Store) tablesWithout(ctx context.Context, q rowsQuerier, index onlineIn
 }
 
 // buildExclusively uses two connections outside the pool, because a build can take
-// hours. One holds indexLock in a transaction, which also works behind a pooler.
+// hours. One holds indexLock.
 func (s *Store) buildExclusively(ctx context.Context, index onlineIndex) error {
 	cfg := namedSession(s.connConfig(), "surehook index build")
-	return withConnection(ctx, cfg, func(lock *pgx.Conn) error {
-		// The simple protocol leaves no snapshot open. The build would wait for one forever.
-		tag, err := lock.Exec(ctx, fmt.Sprintf(`%s; SELECT WHERE pg_try_advisory_xact_lock(%d)`, beginMaintenance, int64(indexLock)))
-		if err != nil {
-			return err
-		}
-		if tag.RowsAffected() == 0 {
-			return errIndexBusy
-		}
-		defer func() { _, _ = lock.Exec(ctx, `ROLLBACK`) }() // closing the connection also unlocks, but later
+	return withLock(ctx, cfg, indexLock, errIndexBusy, func() error {
 		log := s.log.With("index", index.name)
 		log.Info("building an index in the background; some reads are slower until it is ready")
 		defer watchBlockers(ctx, cfg, logBlockers(log, "the index build is waiting for another session's transaction"))()

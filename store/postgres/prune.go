@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -38,6 +39,9 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 			continue
 		}
 		n, more, err := s.pruneDay(ctx, d, day*dayMs, limit)
+		if errors.Is(err, errDropping) {
+			return n, false, nil
+		}
 		switch sqlState(err) {
 		case "42P01", "55000", "40P01": // undefined_table, object_not_in_prerequisite_state, deadlock_detected: another node is at the same day
 			return n, false, nil
@@ -450,9 +454,21 @@ func (s *Store) hasDay(ctx context.Context, tx querier, table string, day int64)
 	return there, err
 }
 
-// dropDay removes a day's partition. Each step may be the first one after a crash:
-// what is half detached is finished, what is detached is dropped.
+// dropLock is held by the node that drops a partition. Two that detach the same one can deadlock.
+const dropLock = indexLock + 1
+
+var errDropping = errors.New("another node is dropping a partition")
+
+// dropDay removes a day's partition, unless another node is at work.
 func (s *Store) dropDay(ctx context.Context, table string, day int64) error {
+	return withLock(ctx, namedSession(s.connConfig(), "surehook retention lock"), dropLock, errDropping, func() error {
+		return s.dropPartition(ctx, table, day)
+	})
+}
+
+// dropPartition needs dropLock. Each step may be the first one after a crash:
+// what is half detached is finished, what is detached is dropped.
+func (s *Store) dropPartition(ctx context.Context, table string, day int64) error {
 	p := partition{table, day}
 	var attached, halfway bool
 	err := s.pool.QueryRow(ctx, `SELECT true, i.inhdetachpending FROM pg_inherits i WHERE i.inhrelid = to_regclass($1)`,
