@@ -70,7 +70,11 @@ func (t *Tally) Settle(h Health, version int64, rule HealthRule) (next Health, c
 			next.FirstFailureAt = a.CreatedAt
 		}
 		if done := finished(a); done.After(next.LastFailureAt) {
-			next.LastFailureAt, trigger = done, a
+			next.LastFailureAt = done
+		}
+		// An earlier batch may hold a failure that finished after all of these.
+		if trigger == nil || finished(a).After(finished(trigger)) {
+			trigger = a
 		}
 		if a.Code == Status410 && rule.Gone {
 			reason, trigger = ReasonGone, a

@@ -47,8 +47,8 @@ func TestF03_AttemptsAreCountedAndASuccessResets(t *testing.T) {
 	// One delivery that fails again and again counts as often as it is attempted.
 	h = Health{}
 	for i := range 12 {
-		if _, reason := settle(h, HealthRule{After: 12}, fail(0)); reason != "" {
-			t.Errorf("disabled after %d attempts", i+1)
+		if _, reason := settle(h, HealthRule{After: 12}, fail(0)); (reason == ReasonFailing) != (i == 11) {
+			t.Errorf("after %d attempts: %q", i+1, reason)
 		}
 		h, _ = settle(h, HealthRule{After: 12}, fail(time.Duration(i)*time.Minute))
 	}
