@@ -75,8 +75,12 @@ func liveHeap() int64 {
 }
 
 func TestAnIdleEndpointTakesLittleMemory(t *testing.T) {
+	// An endpoint takes about 1,490 bytes on SQLite and 1,515 on PostgreSQL. Of those, 896 are the
+	// allocator's size class for surehook.Endpoint, which is too large for the class of 768 even
+	// without padding. The rest is its strings, its index entries, and about 75 bytes of the
+	// engine's fixed memory, a share that grows with fewer clones.
 	// The server's heap grows to 1.4 times the live data, so this is 2.2 KB of RSS.
-	const maxBytes = 1580
+	const maxBytes = 1550
 	unwrapped(t, func(t *testing.T, b *bed) {
 		ep, _ := b.hook(receivertest.New(t, nil), func(w *engine.Webhook) {
 			w.Tenant = "tenant_0"
