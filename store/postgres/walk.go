@@ -14,7 +14,7 @@ const (
 	firstPartDays = 2  // most first pages end within them
 	partDays      = 16 // in one statement
 
-	// maxLockedPartitions keeps a transaction at about 150 locks. With default settings,
+	// maxLockedPartitions keeps a transaction at about 200 locks. With default settings,
 	// the server has room for 6,400, which it shares with the application.
 	maxLockedPartitions = 32
 )

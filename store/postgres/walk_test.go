@@ -90,8 +90,11 @@ func TestLongHistoryIsReadInFullWithFewLocks(t *testing.T) {
 	if got := pageThroughDeliveries(t, r); !slices.Equal(got, events) {
 		t.Errorf("deliveries are of events %v, want %v", got, events)
 	}
-	if mostLocks == 0 || mostLocks > 220 {
-		t.Errorf("a transaction held %d locks, want 1 to 220", mostLocks)
+	// A transaction opens up to 32 partitions of events, and locks each with its five indexes: 192 locks.
+	// Nine more do not depend on the partitions. Another index on events would add 32.
+	const maxLocks = 205
+	if mostLocks == 0 || mostLocks > maxLocks {
+		t.Errorf("a transaction held %d locks, want 1 to %d", mostLocks, maxLocks)
 	}
 }
 
