@@ -20,7 +20,8 @@ import (
 	"github.com/surehook/surehook/store/sqlite"
 )
 
-// How fast a page must be, and how small.
+// How fast a page must be, and how small. Only make proof checks the time, which depends on the
+// machine and its other work. In make test, growthtest limits the SQL work of each page instead.
 const (
 	pageTime  = 100 * time.Millisecond
 	pageBytes = 100 << 10
@@ -164,7 +165,7 @@ func (p *pages) measure(cookie, base string, paths []string) {
 		slices.Sort(took)
 		median := took[len(took)/2]
 		p.t.Logf("%-68s first %8s then %8s %6d bytes", path, first.Round(time.Microsecond*100), median.Round(time.Microsecond*100), size)
-		slow := full() && median > pageTime // make test must not depend on the speed of the machine
+		slow := full() && median > pageTime
 		if slow || size > pageBytes {
 			p.t.Errorf("%s takes %s and has %d bytes, at %d events", path, median, size, p.events)
 		}
