@@ -191,6 +191,8 @@ func (c capacity) run(ctx context.Context, r *rig) {
 	defer pool.mu.Unlock()
 	if !c.queues {
 		r.record("delivered_per_s", float64(p.Count)/s.completionSeconds(), atLeast(0.7*float64(p.Workers)/p.Latency.Seconds()))
+		// The limiter learns a capacity only from rejections. With the default parameters, its first
+		// 32 requests to 10 workers cost 1.1%, and probes of the ceiling bring the total to 2% or more.
 		r.record("rejected_percent", 100*float64(pool.rejected)/float64(p.Count), atMost(3))
 		return
 	}
