@@ -91,6 +91,8 @@ func burst(ctx context.Context, t *trial) error {
 		b := baseline.summary()
 		t.record("baseline_delivered_per_s", b.delivered, noTarget)
 		t.record("baseline_cpu_us_per_event", b.cpu, noTarget)
+		// This is a goal against the default baseline, and the server misses it. Its CPU profile is flat:
+		// the largest cost that could be removed, net/http's handling of publish requests, is 10% to 15%.
 		t.record("cpu_ratio", m.cpu/b.cpu, atMost(0.8))
 	}
 	return nil
