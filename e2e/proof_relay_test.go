@@ -82,7 +82,7 @@ func newRelayRun(t *testing.T, args ...string) *relayRun {
 func (r *relayRun) start() {
 	r.t.Helper()
 	r.server.log.Reset()
-	r.cmd = exec.Command(exe, append([]string{"relay", "--config", r.config, "--data", r.dir, "--listen", r.addr, "--log-level", "warn"}, r.args...)...)
+	r.cmd = exec.Command(testkit.Binary(r.t), append([]string{"relay", "--config", r.config, "--data", r.dir, "--listen", r.addr, "--log-level", "warn"}, r.args...)...)
 	r.cmd.Env = append(os.Environ(), "RELAY_SECRET="+relaySecret)
 	r.cmd.Stdout, r.cmd.Stderr = &r.server.log, &r.server.log
 	if err := r.cmd.Start(); err != nil {

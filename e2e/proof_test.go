@@ -25,7 +25,7 @@ import (
 )
 
 // full runs the proofs at their whole length; CI runs them reduced.
-func full() bool { return os.Getenv("SUREHOOK_PROOF") == "full" }
+func full() bool { return testkit.Full() }
 
 func rounds(short, long int) int {
 	if full() {
@@ -53,29 +53,12 @@ func TestMain(m *testing.M) {
 			panic(err)
 		}
 	}
-	dir, err := os.MkdirTemp("", "surehook-proof-")
-	if err != nil {
-		panic(err)
-	}
-	exe = filepath.Join(dir, "surehook")
-	code := pgserver.Main(m)
-	if err := os.RemoveAll(dir); err != nil {
-		panic(err)
-	}
-	os.Exit(code)
+	os.Exit(pgserver.Main(m))
 }
-
-var (
-	exe   string
-	build = sync.OnceValue(func() error { return testkit.Build(context.Background(), exe) })
-)
 
 func newServer(t *testing.T) *server {
 	t.Helper()
 	testkit.Slow(t)
-	if err := build(); err != nil {
-		t.Fatal(err)
-	}
 	s := &server{t: t, dir: filepath.Join(t.TempDir(), "data"), addr: testkit.FreeAddr(t)}
 	t.Cleanup(func() {
 		if s.cmd != nil {
@@ -95,7 +78,7 @@ func (s *server) start() {
 func (s *server) launch() {
 	s.t.Helper()
 	s.log.Reset()
-	s.cmd = exec.Command(exe, append([]string{"serve", "--data", s.dir, "--listen", s.addr, "--allow-networks", "127.0.0.0/8", "--log-level", "warn"}, s.args...)...)
+	s.cmd = exec.Command(testkit.Binary(s.t), append([]string{"serve", "--data", s.dir, "--listen", s.addr, "--allow-networks", "127.0.0.0/8", "--log-level", "warn"}, s.args...)...)
 	s.cmd.Env = append(append(os.Environ(), "SUREHOOK_ADMIN_KEY="+proofKey), s.env...)
 	s.cmd.Stdout, s.cmd.Stderr = &s.log, &s.log
 	if err := s.cmd.Start(); err != nil {

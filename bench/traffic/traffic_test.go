@@ -14,7 +14,7 @@ import (
 func TestSmoke(t *testing.T) {
 	testkit.Slow(t)
 	report, err := Run(t.Context(), Options{
-		Scenarios: "fleet", Stores: storeSQLite,
+		Scenarios: "fleet", Stores: storeSQLite, Binary: testkit.Binary(t),
 		Override: Params{Tenants: 3, Rate: 100, Latency: time.Millisecond, Duration: 100 * time.Millisecond},
 	}, io.Discard)
 	if err != nil {

@@ -31,8 +31,7 @@ func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
 
 func TestOfficialClients(t *testing.T) {
 	testkit.Needs(t, "the network, to install Svix's clients")
-	binary := filepath.Join(t.TempDir(), "surehook")
-	check(t, testkit.Build(t.Context(), binary))
+	binary := testkit.Binary(t)
 	for name, install := range map[string]func(*testing.T, string) []string{
 		"go-1": goClient, "node-1": nodeClient, "node-2": nodeClient, "python-1": pythonClient, "python-2": pythonClient,
 	} {

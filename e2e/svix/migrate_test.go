@@ -29,8 +29,9 @@ func call(t *testing.T, method, url, body string) string {
 }
 
 func TestResourcesSurviveAMoveToPostgreSQL(t *testing.T) {
-	dsn, binary, data := pgserver.Database(t), filepath.Join(t.TempDir(), "surehook"), filepath.Join(t.TempDir(), "data")
-	check(t, testkit.Build(t.Context(), binary))
+	dsn := pgserver.Database(t)
+	binary := testkit.Binary(t)
+	data := filepath.Join(t.TempDir(), "data")
 	const app, message = "/api/v1/app/acme", `{"eventType":"paid","eventId":"one","tags":["t"],"payload":{"n":2}}`
 	var published string
 	before := map[string]string{}

@@ -69,6 +69,7 @@ var goFolder string // of goPrograms, once it was asked
 
 func goProgram(t *testing.T, name string) string {
 	t.Helper()
+	testkit.DependOnSources(t)
 	testkit.Needs(t, "the network, to download web frameworks")
 	dir, err := goPrograms()
 	if err != nil {

@@ -38,23 +38,11 @@ func CachedDir(ctx context.Context, name string, from []string, fill func(dir st
 		}
 		hash.Write(b)
 	}
-	module, err := ModuleRoot()
+	root, unlock, err := lockCache(ctx, name)
 	if err != nil {
 		return "", err
 	}
-	root := filepath.Join(module, "bin", "cache")
-	if err := os.MkdirAll(root, 0o750); err != nil {
-		return "", err
-	}
-	// A go.mod keeps the downloads out of the Go module.
-	if err := os.WriteFile(filepath.Join(root, "go.mod"), nil, 0o600); err != nil {
-		return "", err
-	}
-	lock := flock.New(filepath.Join(root, name+".lock"))
-	if _, err := lock.TryLockContext(ctx, 100*time.Millisecond); err != nil {
-		return "", err
-	}
-	defer func() { _ = lock.Close() }()
+	defer unlock()
 	dir := filepath.Join(root, name+"-"+hex.EncodeToString(hash.Sum(nil))[:12])
 	complete := filepath.Join(dir, ".complete")
 	if _, err := os.Stat(complete); err == nil {
@@ -67,6 +55,27 @@ func CachedDir(ctx context.Context, name string, from []string, fill func(dir st
 		return "", err
 	}
 	return dir, os.WriteFile(complete, nil, 0o600)
+}
+
+// lockCache returns the cache's directory, with a lock on name that other processes respect.
+func lockCache(ctx context.Context, name string) (root string, unlock func(), err error) {
+	module, err := ModuleRoot()
+	if err != nil {
+		return "", nil, err
+	}
+	root = filepath.Join(module, "bin", "cache")
+	if err := os.MkdirAll(root, 0o750); err != nil {
+		return "", nil, err
+	}
+	// A go.mod keeps the downloads out of the Go module.
+	if err := os.WriteFile(filepath.Join(root, "go.mod"), nil, 0o600); err != nil {
+		return "", nil, err
+	}
+	lock := flock.New(filepath.Join(root, name+".lock"))
+	if _, err := lock.TryLockContext(ctx, 100*time.Millisecond); err != nil {
+		return "", nil, err
+	}
+	return root, func() { _ = lock.Close() }, nil
 }
 
 // Root returns the directory of the module that the test runs in.

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 const module = "github.com/surehook/surehook"
@@ -103,6 +105,7 @@ var list = sync.OnceValues(func() ([]pkg, error) {
 
 func packages(t *testing.T) []pkg {
 	t.Helper()
+	testkit.DependOnSources(t)
 	pkgs, err := list()
 	if err != nil {
 		t.Fatal(err)

@@ -4,7 +4,6 @@ package nodetest
 import (
 	"context"
 	"flag"
-	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -29,28 +28,14 @@ var MasterKey = strings.Repeat("Ab1", 14) + "A="
 
 const startTimeout = 3 * time.Minute
 
-var (
-	binary        string
-	deliveryLines = regexp.MustCompile(`.*"msg":"delivered".*\n`)
-)
+var deliveryLines = regexp.MustCompile(`.*"msg":"delivered".*\n`)
 
-// Main builds the binary, runs a package's tests and returns their exit code.
+// Main runs a package's tests and returns their exit code.
 // A minimal run skips the whole package.
 func Main(m *testing.M) int {
 	flag.Parse()
 	if testkit.Minimal() {
 		return 0
-	}
-	dir, err := os.MkdirTemp("", "nodetest")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	defer func() { _ = os.RemoveAll(dir) }() // a temporary directory
-	binary = filepath.Join(dir, "surehook")
-	if err := testkit.Build(context.Background(), binary); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
 	}
 	return pgserver.Main(m)
 }
@@ -102,7 +87,7 @@ func (n *Node) check(err error) {
 }
 
 func (n *Node) command(args []string) *exec.Cmd {
-	cmd := exec.CommandContext(context.Background(), binary, args...) //nolint:gosec // the test chooses the arguments
+	cmd := exec.CommandContext(context.Background(), testkit.Binary(n.t), args...) //nolint:gosec // the test chooses the arguments
 	cmd.Env = n.Env
 	cmd.Stdout = &n.Log
 	cmd.Stderr = &n.Log
