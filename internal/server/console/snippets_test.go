@@ -67,8 +67,7 @@ func verifyCase(secret any, r receivertest.Request, suffix string) map[string]an
 func TestSnippetsVerifyDeliveriesAndCopiedCommands(t *testing.T) {
 	t.Parallel()
 	dir, node := t.TempDir(), testkit.Program(t, "node")
-	runIn(t, dir, "", testkit.Python(t), "-m", "venv", "venv")
-	runIn(t, dir, "", "venv/bin/pip", "install", "--quiet", "cryptography==51.0.1")
+	python := testkit.Venv(t, "snippets", "testdata/requirements.txt")
 	s := lite(t)
 	b := s.portal("acme", "read")
 	for _, c := range []struct{ setting, overlap, copied string }{
@@ -98,7 +97,7 @@ func TestSnippetsVerifyDeliveriesAndCopiedCommands(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, "main.go"), []byte(program), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		for _, command := range [][]string{{"go", "run", "main.go"}, {"venv/bin/python", "-c", b.codeBlock("verify-python") + pythonDriver},
+		for _, command := range [][]string{{"go", "run", "main.go"}, {python, "-c", b.codeBlock("verify-python") + pythonDriver},
 			{node, "--input-type=module", "-e", b.codeBlock("verify-node") + nodeDriver}} {
 			if out := runIn(t, dir, string(cases), command...); out != "true\n"+c.copied+"\nfalse\nfalse\nfalse\nfalse\n" {
 				t.Errorf("%s, %s: %q", c.setting, command[0], out)
