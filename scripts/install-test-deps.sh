@@ -46,7 +46,7 @@ have_postgres() {
 find_missing() {
 	apt='' unpack='' conda=''
 	have_postgres || apt="$apt postgresql"
-	have chromium chromium-browser google-chrome || apt="$apt chromium"
+	have chromium-headless-shell chromium chromium-browser google-chrome || apt="$apt chromium-headless-shell"
 	have git || apt="$apt git"
 	have nginx /usr/sbin/nginx || apt="$apt nginx"
 	if [ "$suite" = test ]; then

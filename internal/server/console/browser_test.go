@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -21,6 +23,12 @@ import (
 	"github.com/surehook/surehook/internal/testkit"
 )
 
+// These deadlines only end a test that hangs. On a busy machine, one page can take many seconds.
+const (
+	waitTimeout = time.Minute
+	tabTimeout  = 10 * time.Minute
+)
+
 // chromium is the browser's process, shared by all tests of this binary.
 var chromium struct {
 	once sync.Once
@@ -30,7 +38,8 @@ var chromium struct {
 
 func sharedBrowser(t testing.TB) context.Context {
 	t.Helper()
-	path := testkit.Program(t, "chromium", "chromium-browser", "google-chrome")
+	// The headless shell has no browser window to build for each tab, and needs far less CPU.
+	path := testkit.Program(t, "chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
 	chromium.once.Do(func() { chromium.ctx, chromium.err = startBrowser(path) })
 	if chromium.err != nil {
 		t.Fatal(chromium.err)
@@ -43,7 +52,12 @@ func startBrowser(path string) (context.Context, error) {
 		chromedp.Flag("disable-background-networking", true), chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-domain-reliability", true),
 		chromedp.Flag("ignore-certificate-errors-spki-list", certificate()),
 		chromedp.Flag("disable-features", "Translate,BlinkGenPropertyTrees,BackForwardCache,SpareRendererForSitePerProcess"),
-		chromedp.Flag("host-resolver-rules", "MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost"), chromedp.Flag("lang", "en-GB"))
+		chromedp.Flag("host-resolver-rules", "MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost"), chromedp.Flag("lang", "en-GB"),
+		// The headless shell would keep frames of other sites in the page's process, unlike a browser.
+		chromedp.Flag("site-per-process", true),
+		// Pages are gone before V8's optimizing compilers pay off.
+		chromedp.Flag("js-flags", "--max-opt=1"))
+	opts = append(opts, keepPriority()...)
 	alloc, stop := chromedp.NewExecAllocator(context.Background(), opts...)
 	ctx, cancel := chromedp.NewContext(alloc)
 	atEnd(func() {
@@ -51,6 +65,20 @@ func startBrowser(path string) (context.Context, error) {
 		stop()
 	})
 	return ctx, chromedp.Do(ctx)
+}
+
+// keepPriority stops Chromium from raising its priority, which it does as root and which
+// starves the other packages' tests.
+func keepPriority() []chromedp.ExecAllocatorOption {
+	dropCapability := []string{"--bounding-set=-sys_nice", "--inh-caps=-sys_nice", "--pdeathsig=KILL"}
+	probe := exec.CommandContext(context.Background(), "setpriv", append(dropCapability, "true")...)
+	if probe.Run() != nil {
+		return nil // not Linux, or not root
+	}
+	return []chromedp.ExecAllocatorOption{chromedp.ModifyCmdFunc(func(cmd *exec.Cmd) {
+		cmd.Path = probe.Path
+		cmd.Args = slices.Concat([]string{probe.Path}, dropCapability, cmd.Args)
+	})}
 }
 
 // tab is a window of the browser with cookies of its own.
@@ -66,7 +94,7 @@ type tab struct {
 func (s *site) tab(t testing.TB) *tab {
 	t.Helper()
 	ctx, cancel := chromedp.NewContext(sharedBrowser(t), chromedp.WithNewBrowserContext())
-	ctx, stop := context.WithTimeout(ctx, 3*time.Minute)
+	ctx, stop := context.WithTimeout(ctx, tabTimeout)
 	t.Cleanup(func() {
 		stop()
 		cancel()
@@ -81,6 +109,7 @@ func (s *site) tab(t testing.TB) *tab {
 		return chromedp.Void{}, err
 	})
 	b.listen()
+	t.Cleanup(b.screenshotFailure)
 	return b
 }
 
@@ -133,8 +162,8 @@ func (b *tab) open(path string) {
 // page that goes takes the question with it.
 func (b *tab) wait(expression string) {
 	b.t.Helper()
-	for end := time.Now().Add(15 * time.Second); ; {
-		_, err := chromedp.Run(b.ctx, chromedp.Poll[bool]("!!("+expression+")", chromedp.WithPollingInterval(50*time.Millisecond), chromedp.WithPollingTimeout(10*time.Second)))
+	for end := time.Now().Add(waitTimeout); ; {
+		_, err := chromedp.Run(b.ctx, chromedp.Poll[bool]("!!("+expression+")", chromedp.WithPollingInterval(50*time.Millisecond), chromedp.WithPollingTimeout(waitTimeout)))
 		if err == nil {
 			return
 		}
@@ -177,22 +206,6 @@ func (b *tab) signIn(key string) {
 	b.open("/console/")
 	b.fill("#key", key)
 	b.do(chromedp.SendKeys("#key", "\r"), chromedp.WaitVisible(".side"))
-}
-
-// picture keeps what the page looks like, where CI takes it from.
-func (b *tab) picture(name string) {
-	b.t.Helper()
-	png, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	dir := filepath.Join("..", "..", "..", "artifacts", "console", b.name)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		b.t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, name+".png"), png, 0o644); err != nil {
-		b.t.Fatal(err)
-	}
 }
 
 // dark chooses the colours.
@@ -336,7 +349,7 @@ func (b *tab) look(path, name string, everyPicture bool) {
 // looks does so with the page that is there.
 func (b *tab) looks(what, name string, everyPicture bool) {
 	b.t.Helper()
-	everyPicture = everyPicture || os.Getenv("SUREHOOK_TEST_SCREENSHOTS") == "all"
+	everyPicture = everyPicture || os.Getenv(screenshotsEnv) == "all"
 	b.wait(`!document.querySelector(".waiting") && !document.querySelector("time:not([data-local])")`)
 	b.accessible(what, allRules)
 	b.picture(name)

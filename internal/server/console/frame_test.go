@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	cdpbrowser "github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
@@ -111,6 +112,21 @@ func (b *tab) frame() *tab {
 	return f
 }
 
+// allowCopying grants the permission that a full browser has by default and the headless
+// shell lacks. A frame still needs its allow attribute.
+func (b *tab) allowCopying() {
+	b.t.Helper()
+	c := chromedp.FromContext(b.ctx)
+	_, err := cdp.Call(b.ctx, c.Browser, cdpbrowser.SetPermission, cdpbrowser.SetPermissionParams{
+		Permission:       &cdpbrowser.PermissionDescriptor{Name: "clipboard-write"},
+		Setting:          cdpbrowser.PermissionSettingGranted,
+		BrowserContextID: c.BrowserContextID,
+	})
+	if err != nil {
+		b.t.Fatal(err)
+	}
+}
+
 // A tenant uses the portal in a frame of the platform's page, which is another site, in a
 // browser that blocks the cookies of third parties. When the session ends, the frame says
 // so, and a new link, or the page that is loaded anew, brings the next.
@@ -119,6 +135,7 @@ func TestBrowserPortalInAFrame(t *testing.T) {
 		p := newPlatform(t, s)
 		r := receivertest.New(t, nil)
 		b := s.tab(t)
+		b.allowCopying()
 		b.do(func(ctx context.Context, at *chromedp.Target) (chromedp.Void, error) {
 			_, err := cdp.Call(ctx, at, network.SetCookieControls, network.SetCookieControlsParams{EnableThirdPartyCookieRestriction: true})
 			return chromedp.Void{}, err

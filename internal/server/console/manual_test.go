@@ -100,9 +100,9 @@ func TestBrowserManualScreenshots(t *testing.T) {
 	b.open("/console/?window=hour")
 	b.see("Attempts by outcome")
 	b.see("acme.example.com")
-	b.picture("console")
+	b.screenshot("console")
 	b.do(chromedp.Navigate(s.portalLink(`"theme":"light"`)), chromedp.WaitVisible(".side"))
 	b.open("/portal" + s.latestAttempt(hooks["acme"]))
 	b.see("unknown currency: EUR")
-	b.picture("portal")
+	b.screenshot("portal")
 }
