@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -19,40 +20,51 @@ import (
 
 const rabbitPassword = "s3cret@/#%"
 
+// erlangFlags replace RabbitMQ's defaults, which bind a scheduler to each core. Those
+// schedulers wait for each other, and can take minutes to start on a busy machine.
+const erlangFlags = "+S 1:1 +SDcpu 1:1 +SDio 1 +sbwt none +sbwtdcpu none +sbwtdio none"
+
 func TestRabbitMQ(t *testing.T) {
 	t.Parallel()
 	s := startRabbit(t)
+	runTogether(t, map[string]func(*testing.T){
+		"TLS": func(t *testing.T) { testRabbitTLS(t, s) },
+		"a wrong password is shown but not quoted": func(t *testing.T) { testRabbitWrongPassword(t, s) },
+		"a stream is refused":                      func(t *testing.T) { testRabbitStream(t, s) },
+		"changes":                                  func(t *testing.T) { testRabbitChanges(t, s) },
+		"a transform's typo":                       func(t *testing.T) { testTransformTypo(t, s.declare(t, "typo", "quorum"), 1500) },
+		"kept messages are rejected once the transform works": func(t *testing.T) { testRabbitRelease(t, s) },
+		"a reused message_id with other content is refused":   func(t *testing.T) { testRabbitReusedID(t, s) },
+	})
 	testBroker(t, s, crashTest{messages: 3000, chunk: 300, ordered: true})
+}
 
-	t.Run("TLS", func(t *testing.T) {
-		q := s.newQueue(t, "secure").(*rabbitQueue)
-		q.url = rabbitURL("amqps", s.tlsAddr, rabbitPassword)
-		r := newNode(t, "", q, fmt.Sprintf(", tls: {ca_file: %q}", s.certificate)).subscribe()
-		q.send(t, numbered(0, 1)...)
-		r.await(t, 1)
-	})
-	t.Run("a wrong password is shown but not quoted", func(t *testing.T) {
-		q := s.newQueue(t, "denied").(*rabbitQueue)
-		q.url = rabbitURL("amqp", s.addr, "wrong-s3cret")
-		n := newNode(t, "", q, "")
-		n.awaitFailure("disconnected", "credentials", "username or password")
-		status := n.Call("GET", "/v1/sources", "").Raw
-		if strings.Contains(status+n.Log.String(), "s3cret") {
-			t.Errorf("status: %s", status)
-		}
-	})
-	t.Run("a stream is refused", func(t *testing.T) { testRabbitStream(t, s) })
-	t.Run("changes", func(t *testing.T) { testRabbitChanges(t, s) })
-	t.Run("a transform's typo", func(t *testing.T) { testTransformTypo(t, s.declare(t, "typo", "quorum"), 1500) })
-	t.Run("kept messages are rejected once the transform works", func(t *testing.T) { testRabbitRelease(t, s) })
-	t.Run("a reused message_id with other content is refused", func(t *testing.T) {
-		q := s.newQueue(t, "reused")
-		n := newNode(t, "", q, "")
-		first := message{id: "same", body: `{"type":"a","data":1}`}
-		q.send(t, first, first, message{id: "same", body: `{"type":"a","data":2}`})
-		n.await("duplicate", "1")
-		n.await("refused", "1")
-	})
+func testRabbitTLS(t *testing.T, s *rabbitServer) {
+	q := s.newQueue(t, "secure").(*rabbitQueue)
+	q.url = rabbitURL("amqps", s.tlsAddr, rabbitPassword)
+	r := newNode(t, "", q, fmt.Sprintf(", tls: {ca_file: %q}", s.certificate)).subscribe()
+	q.send(t, numbered(0, 1)...)
+	r.await(t, 1)
+}
+
+func testRabbitWrongPassword(t *testing.T, s *rabbitServer) {
+	q := s.newQueue(t, "denied").(*rabbitQueue)
+	q.url = rabbitURL("amqp", s.addr, "wrong-s3cret")
+	n := newNode(t, "", q, "")
+	n.awaitFailure("disconnected", "credentials", "username or password")
+	status := n.Call("GET", "/v1/sources", "").Raw
+	if strings.Contains(status+n.Log.String(), "s3cret") {
+		t.Errorf("status: %s", status)
+	}
+}
+
+func testRabbitReusedID(t *testing.T, s *rabbitServer) {
+	q := s.newQueue(t, "reused")
+	n := newNode(t, "", q, "")
+	first := message{id: "same", body: `{"type":"a","data":1}`}
+	q.send(t, first, first, message{id: "same", body: `{"type":"a","data":2}`})
+	n.await("duplicate", "1")
+	n.await("refused", "1")
 }
 
 type rabbitServer struct {
@@ -69,13 +81,21 @@ func port(addr string) string {
 	return p
 }
 
+// stableAddr returns an unused address that stays free while the broker restarts.
+func stableAddr(t *testing.T) string {
+	l, err := testkit.ReservePort(t.Context())
+	check(t, err)
+	check(t, l.Close())
+	return l.Addr().String()
+}
+
 func rabbitURL(scheme, addr, password string) string {
 	return (&url.URL{Scheme: scheme, Host: addr, User: url.UserPassword("test", password), Path: "/shop"}).String()
 }
 
 func startRabbit(t *testing.T) *rabbitServer {
 	// Debian's command on the PATH is a wrapper that switches users.
-	s := &rabbitServer{program: testkit.Program(t, "/usr/lib/rabbitmq/bin/rabbitmq-server", "rabbitmq-server"), addr: testkit.FreeAddr(t), tlsAddr: testkit.FreeAddr(t)}
+	s := &rabbitServer{program: testkit.Program(t, "/usr/lib/rabbitmq/bin/rabbitmq-server", "rabbitmq-server"), addr: stableAddr(t), tlsAddr: stableAddr(t)}
 	dir := t.TempDir()
 	s.certificate = filepath.Join(dir, "cert.pem")
 	key := filepath.Join(dir, "key.pem")
@@ -86,15 +106,16 @@ func startRabbit(t *testing.T) *rabbitServer {
 	check(t, os.WriteFile(filepath.Join(dir, "rabbitmq.config"), []byte(config), 0o600))
 	check(t, os.WriteFile(filepath.Join(dir, "plugins"), []byte("[]."), 0o600))
 
-	epmdPort := port(testkit.FreeAddr(t))
+	epmdPort := port(stableAddr(t))
 	epmd := exec.CommandContext(t.Context(), testkit.Program(t, "epmd"), "-address", "127.0.0.1", "-port", epmdPort)
 	check(t, epmd.Start())
 	t.Cleanup(func() { _ = epmd.Wait() }) // the test's context kills it
 
-	distPort := port(testkit.FreeAddr(t))
+	distPort := port(stableAddr(t))
 	s.env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "LANG=C.UTF-8", "RABBITMQ_MNESIA_BASE=" + dir, "RABBITMQ_LOG_BASE=" + dir, "RABBITMQ_ALLOW_INPUT=1",
 		"RABBITMQ_ENABLED_PLUGINS_FILE=" + filepath.Join(dir, "plugins"), "RABBITMQ_CONFIG_FILE=" + filepath.Join(dir, "rabbitmq.config"),
 		"RABBITMQ_NODENAME=test@localhost", "ERL_EPMD_PORT=" + epmdPort, "ERL_EPMD_ADDRESS=127.0.0.1", "RABBITMQ_DIST_PORT=" + distPort,
+		"RABBITMQ_SERVER_ERL_ARGS=" + erlangFlags,
 		"ERL_AFLAGS=-start_epmd false -kernel inet_dist_use_interface {127,0,0,1} inet_dist_listen_min " + distPort + " inet_dist_listen_max " + distPort}
 	t.Cleanup(func() {
 		_ = s.cmd.Process.Kill() // it may have exited
@@ -111,6 +132,7 @@ func (s *rabbitServer) start(t *testing.T) {
 	s.cmd.Stderr = &s.log
 	check(t, s.cmd.Start())
 	if !testkit.Eventually(patience, func() bool {
+		<-time.After(100 * time.Millisecond)
 		conn, err := amqp.Dial(rabbitURL("amqp", s.addr, rabbitPassword))
 		if err != nil {
 			return false

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -24,12 +25,25 @@ type crashTest struct {
 	ordered  bool // the broker keeps the order of a key's messages
 }
 
-// testBroker runs the tests that every broker must pass.
+// runTogether runs subtests that mostly wait, and returns when all have ended. With
+// t.Parallel they would get only one slot per core, and would outlast the caller.
+func runTogether(t *testing.T, tests map[string]func(*testing.T)) {
+	var running sync.WaitGroup
+	for name, test := range tests {
+		running.Go(func() { t.Run(name, test) })
+	}
+	running.Wait()
+}
+
+// testBroker runs the tests that every broker must pass. The last one restarts the broker.
 func testBroker(t *testing.T, s server, crashes crashTest) {
+	// This runs alone, because SQS gives a slow node only three chances to store a message.
 	t.Run("formats", func(t *testing.T) { testFormats(t, s.newQueue(t, "formats")) })
-	t.Run("transform", func(t *testing.T) { testTransform(t, s.newQueue(t, "transform")) })
-	t.Run("two nodes", func(t *testing.T) { testTwoNodes(t, s.newQueue(t, "shared")) })
-	t.Run("store outage", func(t *testing.T) { testStoreOutage(t, s.newQueue(t, "outage")) })
+	runTogether(t, map[string]func(*testing.T){
+		"transform":    func(t *testing.T) { testTransform(t, s.newQueue(t, "transform")) },
+		"two nodes":    func(t *testing.T) { testTwoNodes(t, s.newQueue(t, "shared")) },
+		"store outage": func(t *testing.T) { testStoreOutage(t, s.newQueue(t, "outage")) },
+	})
 	t.Run("crashes", func(t *testing.T) { testCrashes(t, s, crashes) })
 }
 

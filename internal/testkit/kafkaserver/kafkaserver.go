@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -64,7 +63,7 @@ func Start(ctx context.Context) (*Server, error) {
 func (s *Server) configure(ctx context.Context) error {
 	values := map[string]string{"data": filepath.Join(s.dir, "data"), "keystore": filepath.Join(s.dir, "keystore.pem"), "user": User, "password": Password}
 	for _, name := range []string{"plain", "tls", "sasl", "controller"} {
-		l, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
+		l, err := testkit.ReservePort(ctx)
 		if err != nil {
 			return err
 		}
