@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // Start runs a server until the test ends. It overrides cfg with a free
@@ -15,6 +16,9 @@ import (
 func Start(t testing.TB, cfg config.Config, opt app.Options) *app.App {
 	t.Helper()
 	cfg.Listen, cfg.Data = "127.0.0.1:0", filepath.Join(t.TempDir(), "data")
+	if cfg.Database == "" {
+		enginetest.MigratedFile(t, cfg.Data)
+	}
 	a, err := app.Start(t.Context(), cfg, opt)
 	if err != nil {
 		t.Fatal(err)

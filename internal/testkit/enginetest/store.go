@@ -3,6 +3,7 @@ package enginetest
 import (
 	"context"
 	"io"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -55,7 +56,22 @@ var migrated = testkit.FileTemplate{Create: func(path string) error {
 // template takes a fraction of the time that the migrations take.
 func MigratedFile(t testing.TB, dir string) string {
 	t.Helper()
-	return migrated.CopyTo(t, filepath.Join(dir, "surehook.db"))
+	path := migrated.CopyTo(t, filepath.Join(dir, "surehook.db"))
+	if err := sparseFile(path+".reserve", reserveSize); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// reserveSize is the size of the file with which a store reserves disk space. Writing
+// it is most of the cost of opening a store, which keeps an existing file of this size.
+const reserveSize = 16 << 20
+
+func sparseFile(path string, size int64) error {
+	if err := os.WriteFile(path, nil, 0o600); err != nil {
+		return err
+	}
+	return os.Truncate(path, size)
 }
 
 // SQLite opens a new store in a temporary directory.

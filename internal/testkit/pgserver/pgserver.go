@@ -78,9 +78,7 @@ type Server struct {
 // bounds the start only. Close the server when it is done with.
 func Start(ctx context.Context, cfg Config) (*Server, error) {
 	return open(ctx, cfg, cfg.Settings, func(s *Server) error {
-		err := s.run(ctx, "initdb", "--no-sync", "--encoding=UTF8", "--locale=C", "--auth=trust",
-			"--username="+superuser, "--pgdata="+s.data())
-		if err != nil {
+		if err := s.createCluster(ctx); err != nil {
 			return err
 		}
 		return s.include()
