@@ -32,30 +32,52 @@ dist: ## write release archives, .deb and .rpm packages and checksums to dist/ (
 	  GOBIN="$$(dirname "$(NFPM)")" $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_V)
 	@GO="$(GO)" NFPM="$(NFPM)" DIST="$(DIST)" TARGETS="$(TARGETS)" VERSION="$(VERSION)" deploy/package/dist.sh
 
-test: test-deps vet lint-new unit race proof-short ## the whole suite, as CI runs it
+# .ci/run sets STATIC to vet and lint-new.
+test: ## all tests, on both stores, with the race run and the crash tests
+	@MAKE="$(MAKE)" scripts/stages.sh test-deps $(STATIC) unit race proof-short
+
+# The changes since the upstream branch, or since main if there is none.
+BASE ?= $(shell git merge-base HEAD '@{upstream}' 2>/dev/null || git merge-base HEAD main 2>/dev/null || echo HEAD)
+
+.PHONY: check
+check: ## vet, lint and short tests for the packages changed since BASE, and their importers
+	@packages=$$($(GO) run ./scripts/affected '$(BASE)') || exit; \
+	if [ -z "$$packages" ]; then echo "No changes since $(BASE). To check the last commit, run: make check BASE=HEAD~1"; exit; fi; \
+	MAKE="$(MAKE)" PACKAGES="$$(echo $$packages)" scripts/stages.sh vet lint-new short
+
+PACKAGES ?= ./...
+
+.PHONY: short
+short: ## the short tests of PACKAGES (all), which need only Go
+	$(GO) test -vet=off -p 4 -short $(PACKAGES)
 
 .PHONY: test-deps
 test-deps: ## install the programs that make test needs, as root or through sudo
 	@scripts/install-test-deps.sh
 
-unit race proof-short proof: test-deps
+unit race proof-short proof cost: test-deps
 
 # With its profile, cmd/surehook would need a second compilation of every package.
-vet unit race proof-short proof test-install lint lint-new fuzz: export GOFLAGS := $(shell $(GO) env GOFLAGS) -pgo=off
+vet short unit race proof-short proof cost docs test-install lint lint-new fuzz: export GOFLAGS := $(shell $(GO) env GOFLAGS) -pgo=off
 
-unit race: export TMPDIR := $(shell scripts/test-tmpdir.sh)
+short unit race cost: export TMPDIR := $(shell scripts/test-tmpdir.sh)
 
 .PHONY: vet proof-short
 vet:
-	$(GO) vet ./...
+	$(GO) vet $(PACKAGES)
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not formatted:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 
 # The tests wait about half of the time, so four packages keep two cores busy.
 # The slowest start first, so that no core is idle at the end.
 SLOWEST = ./engine ./internal/server/console ./e2e/brokers ./e2e/destinations ./e2e/operations ./store/postgres ./internal/testkit/modeltest ./internal/testkit/growthtest
+UNIT = -vet=off -count=1 -p 4 -timeout 30m -skip '^TestProof'
 
 unit: ## unit, store, API, CLI and end-to-end tests
-	$(GO) test -vet=off -p 4 -timeout 30m -skip '^TestProof' $(SLOWEST) ./...
+	$(GO) test $(UNIT) $(SLOWEST) ./...
+
+.PHONY: cost
+cost: ## run the tests of PACKAGES (all), and print the CPU time of each package (needs Linux)
+	$(GO) run ./scripts/testcost $(UNIT) $(PACKAGES)
 
 RACED = ./store/... ./internal/core/egress ./internal/core/expr ./internal/service ./internal/service/svix $(addprefix ./engine/internal/,auth fanout)
 # -short reduces the workloads. SUREHOOK_TEST_EXTENDED keeps the slow and the PostgreSQL tests.
@@ -105,7 +127,7 @@ lint: lint-install ## lint all code (installs the pinned golangci-lint)
 
 lint-new: lint-install ## lint the code added since LINT_BASE, tests included
 	@if git cat-file -e '$(LINT_BASE)^{commit}' 2>/dev/null; then \
-	  set -x; "$(LINT)" run --allow-serial-runners --new-from-rev $(LINT_BASE) ./... && scripts/lint-scripts.sh $(LINT_BASE); \
+	  set -x; "$(LINT)" run --allow-serial-runners --new-from-rev $(LINT_BASE) $(PACKAGES) && scripts/lint-scripts.sh $(LINT_BASE); \
 	else \
 	  echo "lint-new needs commit $(LINT_BASE): run 'git fetch --unshallow', or set LINT_BASE"; exit 1; \
 	fi
