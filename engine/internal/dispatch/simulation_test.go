@@ -54,8 +54,12 @@ func (w workload) score() score {
 	var fixed []simResult
 	best := 1
 	for _, limit := range w.fixedLimits() {
-		fixed = append(fixed, w.simulate(limit))
-		best = max(best, fixed[len(fixed)-1].delivered)
+		result := w.simulate(limit)
+		fixed = append(fixed, result)
+		best = max(best, result.delivered)
+		if result.peak < limit {
+			break // higher limits give the same result
+		}
 	}
 	return score{
 		workload:      w,

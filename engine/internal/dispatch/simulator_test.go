@@ -1,7 +1,6 @@
 package dispatch
 
 import (
-	"container/heap"
 	"math/rand/v2"
 	"time"
 
@@ -25,6 +24,7 @@ type simulator struct {
 	agenda     agenda
 	origin     time.Time
 	now        time.Duration
+	clock      time.Time // origin plus now
 	simResult
 }
 
@@ -36,6 +36,7 @@ type simResult struct {
 	requests, afterWarmUp loadFailures
 	late                  int // events whose first attempt waited for over 2 s
 	responseTime          time.Duration
+	peak                  int // requests in flight on one node
 }
 
 // loadFailures counts requests, and the failures among them that load caused.
@@ -69,16 +70,39 @@ type action struct {
 	run func()
 }
 
+// agenda is a binary heap of actions, earliest first. It avoids the allocations and
+// indirect calls of container/heap.
 type agenda []action
 
-func (a agenda) Len() int           { return len(a) }
-func (a agenda) Less(i, j int) bool { return a[i].at < a[j].at }
-func (a agenda) Swap(i, j int)      { a[i], a[j] = a[j], a[i] }
-func (a *agenda) Push(x any)        { *a = append(*a, x.(action)) }
-func (a *agenda) Pop() any {
-	last := (*a)[len(*a)-1]
-	*a = (*a)[:len(*a)-1]
-	return last
+func (a *agenda) push(next action) {
+	*a = append(*a, next)
+	heap := *a
+	i := len(heap) - 1
+	for i > 0 && next.at < heap[(i-1)/2].at {
+		heap[i] = heap[(i-1)/2]
+		i = (i - 1) / 2
+	}
+	heap[i] = next
+}
+
+func (a *agenda) pop() action {
+	heap := *a
+	n := len(heap) - 1
+	first := heap[0]
+	i := 0
+	for child := 1; child < n; child = 2*i + 1 {
+		if child+1 < n && heap[child+1].at < heap[child].at {
+			child++
+		}
+		if heap[child].at >= heap[n].at {
+			break
+		}
+		heap[i] = heap[child]
+		i = child
+	}
+	heap[i] = heap[n]
+	*a = heap[:n]
+	return first
 }
 
 // simulate runs a workload with the adaptive limiter, or on one node with a fixed limit.
@@ -87,6 +111,7 @@ func (w workload) simulate(fixedLimit int) simResult {
 		w.nodes = 1
 	}
 	s := &simulator{workload: w, fixedLimit: fixedLimit, receiver: w.start(w.seed), origin: time.Now()}
+	s.clock = s.origin
 	s.route = &route{Endpoint: &surehook.Endpoint{}, profile: profile.Standard, retry: profile.Standard.Retry, timeout: modelTimeout, adaptive: true}
 	s.dispatcher = &Dispatcher{opt: Options{Random: rand.New(rand.NewPCG(w.seed, 3)).Float64}}
 	for i := range w.nodes {
@@ -96,8 +121,9 @@ func (w workload) simulate(fixedLimit int) simResult {
 	}
 	s.publishFrom(rand.New(rand.NewPCG(w.seed, 4)))
 	for len(s.agenda) > 0 && s.agenda[0].at < w.duration {
-		next := heap.Pop(&s.agenda).(action)
+		next := s.agenda.pop()
 		s.now = next.at
+		s.clock = s.origin.Add(s.now)
 		next.run()
 	}
 	for _, d := range s.first {
@@ -106,10 +132,8 @@ func (w workload) simulate(fixedLimit int) simResult {
 	return s.simResult
 }
 
-func (s *simulator) clock() time.Time { return s.origin.Add(s.now) }
-
 func (s *simulator) after(delay time.Duration, run func()) {
-	heap.Push(&s.agenda, action{at: s.now + delay, run: run})
+	s.agenda.push(action{at: s.now + delay, run: run})
 }
 
 // publishFrom publishes the next event or burst, and schedules the one after it.
@@ -121,13 +145,13 @@ func (s *simulator) publishFrom(random *rand.Rand) {
 	}
 	for range count {
 		node := random.IntN(len(s.senders))
-		if s.senders[node].limiter.StandbyUntil().After(s.clock()) {
+		if s.senders[node].limiter.StandbyUntil().After(s.clock) {
 			node = 0 // the home node
 		}
 		d := &simDelivery{Delivery: surehook.Delivery{FirstAttempt: 1}, published: s.now}
 		s.published++
 		d.node = s.senders[node]
-		d.arrival = d.node.arrive(s.clock())
+		d.arrival = d.node.arrive(s.clock)
 		s.first = append(s.first, d)
 		s.fillFrom(node)
 	}
@@ -144,7 +168,7 @@ func (s *simulator) fillFrom(node int) {
 func (s *simulator) fill(n *simNode) {
 	for len(s.first)+len(s.retries) > 0 && s.unpaused(n) {
 		if n.running >= s.limit(n) && s.fixedLimit == 0 {
-			s.waitUntil(n, n.limiter.Blocked(s.clock()))
+			s.waitUntil(n, n.limiter.Blocked(s.clock))
 		}
 		free := n.running < s.limit(n)
 		first := len(s.first) > 0 && s.breakerAllows(n, false)
@@ -170,7 +194,7 @@ func (s *simulator) fill(n *simNode) {
 }
 
 func (s *simulator) breakerAllows(n *simNode, retry bool) bool {
-	ok, again := n.breaker.Allow(s.clock(), retry)
+	ok, again := n.breaker.Allow(s.clock, retry)
 	if !ok {
 		s.waitUntil(n, again)
 	}
@@ -179,7 +203,7 @@ func (s *simulator) breakerAllows(n *simNode, retry bool) bool {
 
 // waitUntil reports whether a time has come, and otherwise wakes the node then.
 func (s *simulator) waitUntil(n *simNode, t time.Time) bool {
-	if !t.After(s.clock()) {
+	if !t.After(s.clock) {
 		return true
 	}
 	if at := t.Sub(s.origin); n.wakeAt <= s.now || at < n.wakeAt {
@@ -201,9 +225,10 @@ func (s *simulator) send(n *simNode, d *simDelivery) {
 	if d.Attempt > 0 {
 		class = claim.Retry
 	}
-	ticket := n.begin(s.clock(), &d.Delivery, class, d.Attempt == 0 && d.onTime(s.clock()))
+	ticket := n.begin(s.clock, &d.Delivery, class, d.Attempt == 0 && d.onTime(s.clock))
 	res := s.receiver.handle(s.now)
 	n.running++
+	s.peak = max(s.peak, n.running)
 	s.requests.add(res.byLoad)
 	if s.delivered >= warmUp {
 		s.afterWarmUp.add(res.byLoad)
@@ -271,18 +296,23 @@ func (s *simulator) unpaused(n *simNode) bool {
 func (s *simulator) finish(n *simNode, t ticket, o *surehook.Outcome, retryAfter time.Duration) {
 	v := verdict{retryAfter: retryAfter, random: s.dispatcher.opt.Random}
 	o.Decision, o.Wait = s.route.decide(o.Attempt, o.Delivery.FirstAttempt, v)
-	if n.servesOthers(s.clock(), o.Attempt, retryAfter) {
+	if n.servesOthers(s.clock, o.Attempt, retryAfter) {
 		s.route.retrySoon(o, v)
 	}
 	o.Attempt.Status = statusOf(o.Decision)
 	f := s.route.feedback(o.Attempt, retryAfter)
-	n.end(s.clock(), t, f)
-	if until := s.clock().Add(f.pause); until.After(n.pausedUntil) {
+	if s.fixedLimit > 0 {
+		// This hides failures from the limiter, whose analysis of them is costly and unused here.
+		n.badEvents = badEvents{}
+		n.badEvents.suspect(s.clock, f.status)
+	}
+	n.end(s.clock, t, f)
+	if until := s.clock.Add(f.pause); until.After(n.pausedUntil) {
 		n.pausedUntil = until
 	}
 }
 
 // admitsBeyondLimit does the part of lane.admitsNewest.
 func (s *simulator) admitsBeyondLimit(n *simNode, d *simDelivery) bool {
-	return s.fixedLimit == 0 && d.node == n && d.onTime(s.clock()) && n.limiter.AdmitsSteady()
+	return s.fixedLimit == 0 && d.node == n && d.onTime(s.clock) && n.limiter.AdmitsSteady()
 }
