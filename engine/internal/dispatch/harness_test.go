@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net/netip"
 	"slices"
 	"sync"
@@ -186,7 +185,7 @@ func (m *model) claimSelection(endpoint int64, s claim.Selection, crashes claim.
 		return surehook.Claim{}
 	}
 	size := 0
-	held := slices.ContainsFunc(slices.Collect(maps.Values(m.rows)), func(r *row) bool { return r.owner != 0 && r.Lost >= lostAlone })
+	held := m.ownsIsolated(lostAlone)
 	rows := m.free(endpoint)
 	if s.Newest {
 		slices.Reverse(rows)
@@ -219,6 +218,16 @@ func (m *model) claimSelection(endpoint int64, s claim.Selection, crashes claim.
 	return out
 }
 
+// ownsIsolated reports whether a node holds a row that was lost in that many crashes. Callers hold mu.
+func (m *model) ownsIsolated(crashes int) bool {
+	for _, r := range m.rows {
+		if r.owner != 0 && r.Lost >= crashes {
+			return true
+		}
+	}
+	return false
+}
+
 // free lists an endpoint's free rows, the oldest due first. Callers hold mu.
 func (m *model) free(endpoint int64) []*row {
 	var out []*row
@@ -243,13 +252,18 @@ func (m *model) Due(context.Context) ([]surehook.EndpointDue, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var out []surehook.EndpointDue
-	seen := map[int64]bool{}
+	index := map[int64]int{} // in out, by endpoint
 	for _, r := range m.rows {
-		if !seen[r.EndpointKey] {
-			seen[r.EndpointKey] = true
-			if rs := m.free(r.EndpointKey); len(rs) > 0 {
-				out = append(out, surehook.EndpointDue{EndpointKey: r.EndpointKey, Due: rs[0].Due})
-			}
+		if r.owner != 0 {
+			continue
+		}
+		i, seen := index[r.EndpointKey]
+		switch {
+		case !seen:
+			index[r.EndpointKey] = len(out)
+			out = append(out, surehook.EndpointDue{EndpointKey: r.EndpointKey, Due: r.Due})
+		case r.Due.Before(out[i].Due):
+			out[i].Due = r.Due
 		}
 	}
 	return out, nil
