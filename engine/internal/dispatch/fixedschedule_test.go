@@ -17,9 +17,7 @@ var fixedScheduleProfiles = []string{"pylota", "purple-wolf", "sentinel"}
 // keptSchedule waits for the events' last attempts, and checks every retry delay.
 func (s *traffic) keptSchedule(events []*sentEvent, tolerance time.Duration) {
 	s.t.Helper()
-	for end := time.Now().Add(4 * 24 * time.Hour); s.left() > 0 && time.Now().Before(end); {
-		after(10 * time.Minute)
-	}
+	s.drain(4 * 24 * time.Hour)
 	policy := profileOf(s.eps[1]).Retry.With(s.eps[1].Limits)
 	s.lock.Lock()
 	defer s.lock.Unlock()

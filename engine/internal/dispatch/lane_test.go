@@ -19,6 +19,15 @@ func after(d time.Duration) {
 	synctest.Wait()
 }
 
+// drain lets virtual time pass until the store is empty, up to a limit. An idle
+// dispatcher still runs its timers, so a virtual day costs CPU time.
+func (k *desk) drain(limit time.Duration) {
+	const step = 10 * time.Minute
+	for ; limit > 0 && k.left() > 0; limit -= step {
+		after(min(step, limit))
+	}
+}
+
 // bubble runs a test on virtual time, with a dispatcher that must add up after.
 func bubble(t *testing.T, f func(k *desk), change ...func(*Options)) {
 	synctest.Test(t, func(t *testing.T) {
@@ -272,7 +281,7 @@ func TestOneProbeAtATime(t *testing.T) {
 		want(t, "at most", peak, 2) // the old one and the probe
 		k.w.use(nil)
 		close(probe)
-		after(24 * time.Hour)
+		k.drain(24 * time.Hour)
 		want(t, "rows", k.left(), 0)
 	})
 }

@@ -19,7 +19,7 @@ func (s *traffic) refusedAmongSuccesses(r reply) []time.Duration {
 	s.send(1, 1, 1, time.Second, good)
 	refused := s.send(1, 1, 1, 0, r)[0]
 	s.send(1, 60, 1, 10*time.Second, good)
-	after(7 * 24 * time.Hour)
+	s.drain(7 * 24 * time.Hour)
 	want(s.t, "rows", s.left(), 0)
 	s.lock.Lock()
 	defer s.lock.Unlock()

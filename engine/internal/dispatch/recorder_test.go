@@ -275,7 +275,7 @@ func TestE10_GatesWriteNothing(t *testing.T) {
 			t.Errorf("%d requests to an endpoint that fails", n)
 		}
 		k.w.use(nil)
-		after(48 * time.Hour)
+		k.drain(48 * time.Hour)
 		want(t, "rows", k.left(), 0)
 	})
 }
@@ -354,7 +354,7 @@ func TestO08_MemoryIsFlatWhileAReceiverIsDown(t *testing.T) {
 			t.Errorf("%d bytes in lanes, the limit is %d", most, limit)
 		}
 		k.w.use(nil)
-		after(24 * time.Hour)
+		k.drain(24 * time.Hour)
 		want(t, "rows", k.left(), 0)
 	}, func(o *Options) { o.MaxMemory = limit })
 }

@@ -139,7 +139,7 @@ func TestE11_AFailingEndpointIsProbed(t *testing.T) {
 			t.Error("it isn't asked any more")
 		}
 		k.w.use(nil)
-		after(48 * time.Hour)
+		k.drain(48 * time.Hour)
 		want(t, "rows", k.left(), 0)
 	})
 }

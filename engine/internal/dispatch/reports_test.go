@@ -77,7 +77,7 @@ func TestG11_AnOutageOfOursBuriesNothing(t *testing.T) {
 			t.Errorf("the breakers tell nothing of it: %+v", s)
 		}
 		k.w.use(nil)
-		after(12 * time.Hour)
+		k.drain(12 * time.Hour)
 		want(t, "rows once it is repaired", k.left(), 0)
 		_, dead = k.spent()
 		want(t, "dead", dead, 0)
@@ -104,7 +104,7 @@ func TestI10_AWeekWithoutAReceiver(t *testing.T) {
 			}
 		}
 		k.w.use(nil)
-		after(48 * time.Hour)
+		k.drain(48 * time.Hour)
 		want(t, "rows", k.left(), 0)
 		want(t, "rows in the lane", k.Stats().Queued, 0)
 	}, func(o *Options) { o.MaxMemory = limit })

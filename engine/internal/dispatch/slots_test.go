@@ -97,7 +97,7 @@ func TestSuspectsLeaveRoom(t *testing.T) {
 		want(t, "requests of the healthy one", k.w.count(host(100)), 100)
 		slow.Store(false)
 		close(hole)
-		after(24 * time.Hour)
+		k.drain(24 * time.Hour)
 		want(t, "rows", k.left(), 0)
 	}, func(o *Options) { o.MaxInFlight = 16 })
 }

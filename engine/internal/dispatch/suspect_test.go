@@ -97,7 +97,7 @@ func TestAnOpenBreakerKeepsNoSuspect(t *testing.T) {
 		after(2 * time.Second)
 		want(t, "suspect at the other one", k.sent("evt_t", 2), 1)
 		well.Store(true)
-		after(2 * time.Hour)
+		k.drain(2 * time.Hour)
 		want(t, "rows", k.left(), 0)
 	})
 }
