@@ -2,7 +2,10 @@ package dispatch
 
 import (
 	"context"
+	"strconv"
+	"strings"
 	"sync"
+	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
@@ -67,3 +70,11 @@ func status(code surehook.Code, n int) func(context.Context, string, string) egr
 }
 
 var fails500 = status(surehook.Status5xx, 500)
+
+// failsInOrder responds with 500 after as many microseconds as the event's number, so that
+// a count of requests does not depend on how goroutines are scheduled.
+func failsInOrder(ctx context.Context, host, id string) egress.Result {
+	number, _ := strconv.Atoi(strings.TrimPrefix(id, "evt_"))
+	<-time.After(time.Duration(number) * time.Microsecond)
+	return fails500(ctx, host, id)
+}

@@ -36,7 +36,7 @@ func TestF09_AnOpenBreakerOutlastsTheRetries(t *testing.T) {
 	const rows, run = 200, 4
 	bubble(t, func(k *desk) {
 		k.endpoint(1, func(e *surehook.Endpoint) { e.Limits.Waits = []time.Duration{time.Second, time.Second, time.Second} })
-		k.w.use(fails500)
+		k.w.use(failsInOrder)
 		for range rows {
 			k.publish(1, 1)
 		}
@@ -45,7 +45,8 @@ func TestF09_AnOpenBreakerOutlastsTheRetries(t *testing.T) {
 		sent := k.w.count(host(1))
 		attempts, dead := k.spent()
 		want(t, "attempts of rows that wait and of those that died", attempts+run*dead, sent)
-		if probes := 15 * 6; sent < probes/2 || sent > probes+2*breaker.Threshold+initialConcurrency+30 {
+		// One probe every 10 s, plus the first burst and the faster probes of the first minute.
+		if probes := 15 * 6; sent < probes/2 || sent > probes+2*breaker.Threshold+30 {
 			t.Errorf("%d requests in 15 minutes of an open breaker", sent)
 		}
 		k.w.use(nil)
