@@ -258,21 +258,28 @@ func TestE10_GatesWriteNothing(t *testing.T) {
 		k.endpoint(2, func(e *surehook.Endpoint) { e.Limits.Waits = []time.Duration{24 * time.Hour} })
 		k.w.use(func(ctx context.Context, h, id string) egress.Result {
 			if h == host(2) {
-				return fails500(ctx, h, id)
+				return failsInOrder(ctx, h, id)
 			}
 			return egress.Result{Status: 200}
 		})
 		for range 60 {
 			k.publish(1, 2)
 		}
-		synctest.Wait()
+		after(time.Millisecond)
 		opened := k.m.count("claim")
 		after(time.Minute)
-		if n := k.m.count("claim") - opened; n > 30 { // one a probe
+		// Each probe takes one claim. Probes start 200 ms apart, so that a short outage is over
+		// soon, and the first minute has 23. They follow a first burst of initialConcurrency requests.
+		if n := k.m.count("claim") - opened; n > 26 {
 			t.Errorf("%d claims of an endpoint that fails", n)
 		}
 		if n := k.w.count(host(2)); n > initialConcurrency+25 {
 			t.Errorf("%d requests to an endpoint that fails", n)
+		}
+		opened = k.m.count("claim")
+		after(time.Minute)
+		if n := k.m.count("claim") - opened; n > 10 {
+			t.Errorf("%d claims in the second minute of an endpoint that fails", n)
 		}
 		k.w.use(nil)
 		k.drain(48 * time.Hour)
