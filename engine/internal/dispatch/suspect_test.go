@@ -87,14 +87,15 @@ func TestAnOpenBreakerKeepsNoSuspect(t *testing.T) {
 		k.suspect("evt_t", 2)
 		l := k.lane(1)
 		l.mu.Lock()
+		// After an outage of a minute and a failed probe, the next probe is more than 2 s away.
 		for range 2 * breaker.Threshold {
-			l.breaker.Done(time.Now(), l.breaker.Start(false), breaker.Failed)
+			l.breaker.Done(time.Now().Add(-time.Minute), l.breaker.Start(false), breaker.Failed)
 		}
+		l.breaker.Done(time.Now(), l.breaker.Start(false), breaker.Failed)
 		l.mu.Unlock()
 		close(gate)
-		after(50 * time.Millisecond) // before the first probe
-		want(t, "suspect at the endpoint that fails", k.sent("evt_s", 1), 0)
 		after(2 * time.Second)
+		want(t, "suspect at the endpoint that fails", k.sent("evt_s", 1), 0)
 		want(t, "suspect at the other one", k.sent("evt_t", 2), 1)
 		well.Store(true)
 		k.drain(2 * time.Hour)
