@@ -154,7 +154,9 @@ func TestRejectedEventsDoNotDelayGoodOnes(t *testing.T) {
 				after(c.gap + ms)
 				limit := 2 * time.Second
 				if status == 503 {
-					limit = 10*time.Second + 500*c.latency // the receiver reports overload, so its limits drop
+					// A 503 reports overload, so the limiter slows down until badEventsRetries retries have
+					// failed right after a success. Until then, good events wait for up to 3.6 s.
+					limit = 4 * time.Second
 				}
 				s.attemptedWithin(s.send(1, 160, 1, c.pause, reply{status: 200, latency: c.latency}), 1, limit)
 				s.attemptedWithin(bad, 2, 2*time.Hour)
