@@ -104,7 +104,10 @@ func TestDeadEndpointsDoNotDelayClaims(t *testing.T) {
 		if n := f.highest.Load(); n > maxUnprovenClaims+maxProbeClaims {
 			t.Errorf("%d concurrent claims of dead endpoints", n)
 		}
-		if n, most := f.rows.Load(), int64(deadEndpoints*(breaker.Threshold+4)); n > most {
+		// Threshold attempts open a breaker, and probes follow at their budget. The last endpoints in the
+		// claim queue get a full claim instead, because a lone endpoint must keep its retry schedule.
+		const probes, fullClaims = 1800, 32 * 64
+		if n, most := f.rows.Load(), int64(deadEndpoints*breaker.Threshold+probes+fullClaims); n > most {
 			t.Errorf("%d attempts, want at most %d", n, most)
 		}
 	})
