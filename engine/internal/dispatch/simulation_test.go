@@ -67,10 +67,23 @@ func (w workload) score() score {
 		loadFailures:  got.requests.share(),
 		laterFailures: got.afterWarmUp.share(),
 		late:          float64(got.late) / float64(got.published),
-		latency:       got.responseTime.Seconds() / float64(got.delivered) / (w.meanService() + w.rtt).Seconds(),
+		latency:       w.relativeLatency(got),
 		attainable: slices.ContainsFunc(fixed, func(r simResult) bool {
 			return float64(r.delivered) >= goodputTarget*float64(best) && r.requests.share() <= failureTarget
 		}),
+	}
+}
+
+// relativeLatency returns the mean response time as a multiple of the idle receiver's.
+func (w workload) relativeLatency(r simResult) float64 {
+	return r.responseTime.Seconds() / float64(max(r.delivered, 1)) / (w.meanService() + w.rtt).Seconds()
+}
+
+// singleThreaded skips a simulation with -short, which the race run uses: it has no goroutines to check.
+func singleThreaded(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("a simulation without goroutines runs only without -short")
 	}
 }
 
@@ -98,9 +111,7 @@ func only(scores []score, keep func(score) bool) []score {
 // TestRandomReceivers compares the limiter with the best fixed limit for each of
 // many generated receivers. bench/README.md has the full run.
 func TestRandomReceivers(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a minute under the race detector")
-	}
+	singleThreaded(t)
 	var scores []score
 	for i := range uint64(*simReceivers) {
 		scores = append(scores, drawWorkload(*simFirstSeed+i).score())
@@ -138,6 +149,7 @@ func atMost(bound float64) func(float64) bool  { return func(v float64) bool { r
 
 // Errors and latency that do not depend on load must not make steady events late.
 func TestHealthyReceiversGetSteadyEventsOnTime(t *testing.T) {
+	singleThreaded(t)
 	for i := range uint64(2 * *simReceivers) {
 		d := dice{rand.New(rand.NewPCG(*simFirstSeed+i, 5))}
 		w := workload{seed: *simFirstSeed + i, nodes: oneOf(d, 1, 1, 2), rate: d.logBetween(2, 100), duration: 30 * time.Second}
