@@ -79,16 +79,16 @@ func TestHoldingEmptiesTheQueue(t *testing.T) {
 
 // What leaves its window while it is held ends, within a minute.
 func TestHeldRowsExpire(t *testing.T) {
-	testkit.Slow(t)
 	var on atomic.Bool
 	on.Store(true)
+	day := testkit.Size(time.Hour, 24*time.Hour) // each virtual minute costs a scan
 	bubble(t, func(k *desk) {
 		k.endpoint(1)
 		k.publish(1, 1)
-		after(29 * 24 * time.Hour)
+		after(29 * day)
 		k.publish(1, 1)
 		want(t, "rows", k.left(), 2)
-		after(24*time.Hour + time.Minute)
+		after(day + time.Minute)
 		want(t, "rows after the window", k.left(), 1)
 		k.m.failing(func(call string, _ []surehook.Outcome) error {
 			if call == "expire" {
@@ -96,7 +96,7 @@ func TestHeldRowsExpire(t *testing.T) {
 			}
 			return nil
 		})
-		after(40 * 24 * time.Hour)
+		after(40 * day)
 		on.Store(false)
 		k.Regate()
 		after(time.Minute)
@@ -105,7 +105,7 @@ func TestHeldRowsExpire(t *testing.T) {
 		after(2 * time.Second)
 		want(t, "rows", k.left(), 0)
 		want(t, "sent", k.w.count(host(1)), 0)
-	}, holding(&on))
+	}, holding(&on), func(o *Options) { o.Window.Most = 30 * day })
 }
 
 // Opened, held and opened again while the rows are looked at, a lane is opened by a

@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // While outcomes can't be written nothing more is sent for long, and it goes on
@@ -371,7 +372,7 @@ func TestLargeEventsGoOneByOne(t *testing.T) {
 	bubble(t, func(k *desk) {
 		for key := int64(1); key <= 10; key++ {
 			k.endpoint(key)
-			for range 50 {
+			for range testkit.Size(3, 50) {
 				k.publish(1<<20, key)
 			}
 		}
