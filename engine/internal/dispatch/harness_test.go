@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"testing"
@@ -18,7 +19,10 @@ import (
 	"github.com/surehook/surehook/internal/core/egress"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // the live heap is small, so the default would collect constantly
+	goleak.VerifyTestMain(m)
+}
 
 // row is a pending row of the model.
 type row struct {
