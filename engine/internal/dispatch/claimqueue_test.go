@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	deadEndpoints = 2000
-	claimTime     = 10 * time.Millisecond
-	healthyKey    = deadEndpoints + 1
+	maxDeadEndpoints = 2000
+	claimTime        = 10 * time.Millisecond
+	healthyKey       = maxDeadEndpoints + 1
 )
 
 // deadFleet is a store in which the first endpoints always have retries due.
@@ -30,11 +30,11 @@ type deadFleet struct {
 	firstClaims atomic.Int64 // of the first attempts of endpoint 1
 
 	recovered atomic.Bool
-	arrived   [deadEndpoints + 1]atomic.Bool
+	arrived   [maxDeadEndpoints + 1]atomic.Bool
 }
 
 func (f *deadFleet) ClaimByClass(ctx context.Context, r claim.Request) ([]surehook.Claim, error) {
-	if r.Endpoint > deadEndpoints {
+	if r.Endpoint > maxDeadEndpoints {
 		<-time.After(claimTime)
 		return f.model.ClaimByClass(ctx, r)
 	}
@@ -60,7 +60,7 @@ func (f *deadFleet) ClaimByClass(ctx context.Context, r claim.Request) ([]sureho
 }
 
 // withDeadFleet starts a test at the moment when every dead endpoint has retries due.
-func withDeadFleet(t *testing.T, test func(k *desk, f *deadFleet, healthyFails *atomic.Bool)) {
+func withDeadFleet(t *testing.T, deadEndpoints int, test func(k *desk, f *deadFleet, healthyFails *atomic.Bool)) {
 	f := &deadFleet{}
 	bubble(t, func(k *desk) {
 		var healthyFails atomic.Bool
@@ -93,7 +93,8 @@ func (f *deadFleet) noteArrival(key string, arrived bool) {
 }
 
 func TestDeadEndpointsDoNotDelayClaims(t *testing.T) {
-	withDeadFleet(t, func(k *desk, f *deadFleet, _ *atomic.Bool) {
+	deadEndpoints := ifShort(300, maxDeadEndpoints)
+	withDeadFleet(t, deadEndpoints, func(k *desk, f *deadFleet, _ *atomic.Bool) {
 		k.endpoint(healthyKey, func(e *surehook.Endpoint) { e.Ordered = true }) // its events need a claim
 		for range 60 {
 			after(500 * time.Millisecond)
@@ -114,7 +115,8 @@ func TestDeadEndpointsDoNotDelayClaims(t *testing.T) {
 }
 
 func TestProbesShareABudget(t *testing.T) {
-	withDeadFleet(t, func(k *desk, f *deadFleet, healthyFails *atomic.Bool) {
+	deadEndpoints := ifShort(1200, maxDeadEndpoints) // enough that their recovery at the budget would take over 20 s
+	withDeadFleet(t, deadEndpoints, func(k *desk, f *deadFleet, healthyFails *atomic.Bool) {
 		after(30 * time.Second)
 		before := f.rows.Load()
 		for key := range int64(deadEndpoints) {
@@ -140,7 +142,7 @@ func TestProbesShareABudget(t *testing.T) {
 
 		// Successful probes are free, so all recover sooner than the budget would allow.
 		f.recovered.Store(true)
-		after(deadEndpoints * probeInterval / 2)
+		after(time.Duration(deadEndpoints) * probeInterval / 2)
 		for key := 1; key <= deadEndpoints; key++ {
 			if !f.arrived[key].Load() {
 				t.Fatalf("endpoint %d has not recovered", key)
@@ -151,11 +153,12 @@ func TestProbesShareABudget(t *testing.T) {
 
 // A scan is the only sign of a delivery whose notification was lost.
 func TestScanFindsFirstAttemptsBehindFailingRetries(t *testing.T) {
-	withDeadFleet(t, func(k *desk, f *deadFleet, _ *atomic.Bool) {
+	deadEndpoints := ifShort(200, maxDeadEndpoints)
+	withDeadFleet(t, deadEndpoints, func(k *desk, f *deadFleet, _ *atomic.Bool) {
 		after(30 * time.Second)
 		before := f.firstClaims.Load()
 		k.lane(1).scanned(time.Now())
-		after(3 * deadEndpoints * probeInterval)
+		after(3 * time.Duration(deadEndpoints) * probeInterval)
 		if f.firstClaims.Load() == before {
 			t.Error("the endpoint never looked for first attempts")
 		}

@@ -29,7 +29,8 @@ func TestHeldRowsCostTheOthersNothing(t *testing.T) {
 	bubble(t, func(k *desk) {
 		k.endpoint(1)
 		k.endpoint(2)
-		for range 10_000 {
+		held := ifShort(1000, 10_000)
+		for range held {
 			k.publish(1, 1)
 		}
 		synctest.Wait()
@@ -47,7 +48,7 @@ func TestHeldRowsCostTheOthersNothing(t *testing.T) {
 		on.Store(false)
 		k.Regate()
 		after(time.Minute)
-		want(t, "sent after the release", k.w.count(host(1)), 10_000)
+		want(t, "sent after the release", k.w.count(host(1)), held)
 		want(t, "rows", k.left(), 0)
 	}, holding(&on))
 }

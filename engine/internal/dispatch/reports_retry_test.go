@@ -119,7 +119,7 @@ func TestE11_AFailingEndpointIsProbed(t *testing.T) {
 		}))
 		k.endpoint(1, profiled)
 		k.endpoint(2)
-		for range 5000 {
+		for range ifShort(500, 5000) {
 			k.publish(1, 1)
 		}
 		start := time.Now()

@@ -61,10 +61,11 @@ func TestF09_AnOpenBreakerOutlastsTheRetries(t *testing.T) {
 // bury anything: each row has its eight attempts over a day, and lanes ask by one
 // request at a time. That every breaker is open is there to be seen meanwhile.
 func TestG11_AnOutageOfOursBuriesNothing(t *testing.T) {
-	const endpoints, rows = 30, 20
+	const rows = 20
+	endpoints := ifShort(5, 30)
 	bubble(t, func(k *desk) {
 		k.w.use(status(surehook.DNS, 0))
-		for key := int64(1); key <= endpoints; key++ {
+		for key := int64(1); key <= int64(endpoints); key++ {
 			k.endpoint(key, func(e *surehook.Endpoint) { e.Limits = surehook.Limits{} }) // as the profile has it
 			for range rows {
 				k.publish(1, key)
