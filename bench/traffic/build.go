@@ -26,14 +26,24 @@ func resolveBaseline(ctx context.Context, baseline, dir string) (string, error) 
 	if err != nil {
 		return "", err
 	}
-	archive, source := filepath.Join(dir, "baseline.tar"), filepath.Join(dir, "baseline")
-	if _, err := command(ctx, root, "git", "archive", "--prefix=baseline/", "-o", archive, "--end-of-options", baseline); err != nil {
+	source, err := ExportRevision(ctx, root, baseline, dir)
+	if err != nil {
+		return "", err
+	}
+	return build(ctx, source, source)
+}
+
+// ExportRevision writes the files of a revision of the repository at root to a
+// subdirectory of dir, and returns that subdirectory.
+func ExportRevision(ctx context.Context, root, revision, dir string) (string, error) {
+	archive := filepath.Join(dir, "baseline.tar")
+	if _, err := command(ctx, root, "git", "archive", "--prefix=baseline/", "-o", archive, "--end-of-options", revision); err != nil {
 		return "", err
 	}
 	if _, err := command(ctx, dir, "tar", "-xf", archive); err != nil {
 		return "", err
 	}
-	return build(ctx, source, source)
+	return filepath.Join(dir, "baseline"), nil
 }
 
 func command(ctx context.Context, dir, name string, args ...string) (string, error) {
