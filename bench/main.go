@@ -6,6 +6,7 @@
 //	go run ./bench --traffic  # the real binary against slow and failing receivers
 //	go run ./bench --aged     # the real binary on a large, old store
 //	go run ./bench --kafka    # Kafka intake against POST /v1/events/batch
+//	go run ./bench --against COMMIT  # the working tree and a commit, side by side
 package main
 
 import (
@@ -23,6 +24,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/bench/paired"
 	"github.com/surehook/surehook/bench/traffic"
 )
 
@@ -37,6 +39,10 @@ type options struct {
 }
 
 func main() {
+	if paired.Selected(os.Args[1:]) {
+		os.Exit(runPaired(os.Args[1:]))
+	}
+	flag.String("against", "", "compare the working tree with this `commit`; has its own flags, which --against HEAD --help lists")
 	var o options
 	var role, arg string
 	flag.BoolVar(&o.quick, "quick", false, "the main figures, in under a minute")

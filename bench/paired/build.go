@@ -1,0 +1,162 @@
+package paired
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/surehook/surehook/bench/traffic"
+)
+
+const (
+	mainPackage = "./cmd/surehook"
+	profilePath = "cmd/surehook/default.pgo"
+	cachePath   = "bin/paired"
+)
+
+// buildEnv replaces the caller's settings for both builds. With these flags, a
+// binary does not depend on the directory or the git state of its source.
+var buildEnv = []string{"GOFLAGS=-trimpath -buildvcs=false", "CGO_ENABLED=0", "GOWORK=off", "GOTOOLCHAIN=local"}
+
+// codegenVariables are the inherited Go settings that change a binary.
+var codegenVariables = []string{"GOOS", "GOARCH", "GOAMD64", "GOARM64", "GOEXPERIMENT", "GOFIPS140"}
+
+// builder compiles the working tree and commits with the same toolchain and flags.
+type builder struct {
+	root      string // of the repository
+	scratch   string // the caller removes it
+	goCommand string
+	goVersion string
+	profile   string // the value of -pgo
+	settings  string // a digest of everything besides the source and the Go version that changes a binary
+	progress  io.Writer
+}
+
+// configure selects the working tree's toolchain and, if pgo is set, its profile.
+func (b *builder) configure(ctx context.Context, pgo bool) error {
+	out, err := output(ctx, b.root, nil, "go", slices.Concat([]string{"env", "GOROOT", "GOVERSION"}, codegenVariables)...)
+	if err != nil {
+		return err
+	}
+	goRoot, rest, _ := strings.Cut(out, "\n")
+	version, variables, _ := strings.Cut(rest, "\n")
+	b.goCommand = filepath.Join(goRoot, "bin", "go")
+	b.goVersion, _, _ = strings.Cut(version, " ") // a development version continues with its date
+	b.profile = "off"
+	var profile []byte
+	if pgo {
+		b.profile = filepath.Join(b.root, profilePath)
+		if profile, err = os.ReadFile(b.profile); err != nil {
+			return fmt.Errorf("--pgo: %w", err)
+		}
+	}
+	digest := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %x", version, variables, buildEnv, sha256.Sum256(profile)))
+	b.settings = fmt.Sprintf("%.4x", digest)
+	return nil
+}
+
+// workingTree builds the files as they are, committed or not. The output path
+// stays the same, so Go links nothing if the source has not changed.
+func (b *builder) workingTree(ctx context.Context) (string, error) {
+	binary := b.cached("working-tree")
+	fmt.Fprintln(b.progress, "building the working tree (the first build takes several minutes)")
+	if err := b.compile(ctx, b.root, binary); err != nil {
+		return "", fmt.Errorf("build the working tree: %w", err)
+	}
+	return binary, nil
+}
+
+// commit returns the cached build of a commit, and builds it if there is none.
+func (b *builder) commit(ctx context.Context, hash string) (string, error) {
+	binary := b.cached(hash)
+	_, err := os.Stat(binary)
+	if err == nil {
+		fmt.Fprintf(b.progress, "using the cached build of %.7s\n", hash)
+		return binary, nil
+	}
+	if !errors.Is(err, fs.ErrNotExist) {
+		return "", err
+	}
+	fmt.Fprintf(b.progress, "building %.7s\n", hash)
+	source, err := traffic.ExportRevision(ctx, b.root, hash, b.scratch)
+	if err != nil {
+		return "", err
+	}
+	// The rename keeps an interrupted build out of the cache.
+	partial := fmt.Sprintf("%s.%d.partial", binary, os.Getpid())
+	defer func() { _ = os.Remove(partial) }() // absent after the rename
+	if err := b.compile(ctx, source, partial); err != nil {
+		return "", fmt.Errorf("build %.7s: %w", hash, err)
+	}
+	return binary, os.Rename(partial, binary)
+}
+
+func (b *builder) cached(name string) string {
+	return filepath.Join(b.root, cachePath, name+"-"+b.goVersion+"-"+b.settings)
+}
+
+func (b *builder) compile(ctx context.Context, source, binary string) error {
+	if err := os.MkdirAll(filepath.Dir(binary), 0o750); err != nil {
+		return err
+	}
+	// An interrupted go command leaves its work directory behind.
+	env := slices.Concat(buildEnv, []string{"GOTMPDIR=" + b.scratch})
+	_, err := output(ctx, source, env, b.goCommand, "build", "-pgo="+b.profile, "-o", binary, mainPackage)
+	return err
+}
+
+// resolveCommit returns the full hash of a revision.
+func resolveCommit(ctx context.Context, root, revision string) (string, error) {
+	hash, err := output(ctx, root, nil, "git", "rev-parse", "--verify", "--quiet", "--end-of-options", revision+"^{commit}")
+	if err == nil {
+		return hash, nil
+	}
+	shallow, err := output(ctx, root, nil, "git", "rev-parse", "--is-shallow-repository")
+	if err != nil {
+		return "", err
+	}
+	if shallow == "true" {
+		return "", fmt.Errorf("%q is not a commit in this shallow clone: run 'git fetch --unshallow'", revision)
+	}
+	return "", fmt.Errorf("%q is not a commit in this repository", revision)
+}
+
+// install copies a binary and returns its SHA-256 digest. Running copies keeps
+// a later build from replacing a binary between pairs, and puts both binaries
+// in the same state in the page cache.
+func install(from, to string) (digest [sha256.Size]byte, err error) {
+	content, err := os.ReadFile(from)
+	if err != nil {
+		return digest, err
+	}
+	file, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o700)
+	if err != nil {
+		return digest, err
+	}
+	_, err = file.Write(content)
+	// Without the sync, the kernel would write the copy to disk during a measurement.
+	return sha256.Sum256(content), errors.Join(err, file.Sync(), file.Close())
+}
+
+// output runs a program with additional environment variables and returns its standard output.
+func output(ctx context.Context, dir string, env []string, name string, args ...string) (string, error) {
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, name, args...)
+	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), env...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s %s: %w: %s", filepath.Base(name), args[0], err, bytes.TrimSpace(stderr.Bytes()))
+	}
+	return strings.TrimSpace(string(out)), nil
+}

@@ -1,0 +1,84 @@
+package paired
+
+import (
+	"errors"
+	"flag"
+	"io"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+)
+
+func wantError(t *testing.T, err error, want string) {
+	t.Helper()
+	if err == nil {
+		t.Fatalf("no error, want %q", want)
+	}
+	if !strings.Contains(err.Error(), want) {
+		t.Fatalf("error %q, want %q", err, want)
+	}
+}
+
+func TestParseFlags(t *testing.T) {
+	for line, want := range map[string]Options{
+		"--against HEAD": {
+			Against: "HEAD", Stores: []string{storeSQLite, storePostgres}, Rates: []int{150, 1000, nearSaturation},
+			Pairs: defaultPairs, Duration: defaultDuration,
+		},
+		"--json -against=v1 --store postgres --rate saturation,20 --pairs 2 --duration 3s --pgo": {
+			Against: "v1", Stores: []string{storePostgres}, Rates: []int{nearSaturation, 20},
+			Pairs: 2, Duration: 3 * time.Second, PGO: true, JSON: true,
+		},
+	} {
+		args := strings.Fields(line)
+		if !Selected(args) {
+			t.Errorf("%s does not select the paired benchmark", line)
+		}
+		got, err := ParseFlags(args, io.Discard)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %+v, want %+v", line, got, want)
+		}
+	}
+	if Selected([]string{"--traffic", "--logs", "against"}) {
+		t.Error("a flag's value selects the paired benchmark")
+	}
+}
+
+func TestBadFlagsAreExplained(t *testing.T) {
+	for line, want := range map[string]string{
+		"--against":                        "needs an argument",
+		"--against=":                       "needs a commit",
+		"--against --pairs 2":              "needs a commit before --pairs",
+		"--against HEAD main":              `unexpected argument "main"`,
+		"--against HEAD --traffic":         "not defined: -traffic",
+		"--against HEAD --store cluster":   `unknown --store "cluster"`,
+		"--against HEAD --rate 150,":       "neither a whole number",
+		"--against HEAD --rate 0":          "at least 1",
+		"--against HEAD --rate 9000000000": "more than 10000000 events",
+		"--against HEAD --pairs 0":         "--pairs must be at least 1",
+		"--against HEAD --duration 5ms":    "--duration must be at least 1s",
+	} {
+		t.Run(line, func(t *testing.T) {
+			_, err := ParseFlags(strings.Fields(line), io.Discard)
+			wantError(t, err, want)
+		})
+	}
+}
+
+func TestHelpListsTheFlags(t *testing.T) {
+	var help strings.Builder
+	if _, err := ParseFlags([]string{"--against", "HEAD", "--help"}, &help); !errors.Is(err, flag.ErrHelp) {
+		t.Fatal(err)
+	}
+	if !strings.Contains(help.String(), "-pairs") {
+		t.Errorf("got %s", &help)
+	}
+}
+
+func TestOtherSystemsAreRefused(t *testing.T) {
+	wantError(t, checkPlatform("darwin"), "does not run on darwin")
+}

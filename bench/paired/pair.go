@@ -1,0 +1,124 @@
+package paired
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/surehook/surehook/bench/traffic"
+)
+
+// fullLoad is the rate at which events are published as fast as a server accepts them.
+const fullLoad = 0
+
+// timing holds the periods of a pair.
+type timing struct {
+	warmUp   time.Duration // load before the measurement
+	duration time.Duration // measured load
+	settle   time.Duration // wait after the last delivery
+	stall    time.Duration // wait for a delivery before the remaining events count as lost
+}
+
+// build is a binary and its name in messages.
+type build struct{ name, binary string }
+
+// pair is one simultaneous measurement of two builds. The first build receives
+// each event first.
+type pair struct {
+	builds [2]build
+	store  string
+	rate   int
+	timing timing
+
+	sides [2]side
+}
+
+// run starts both builds on empty stores, measures them and removes everything.
+// The samples are in the order of the builds. A lost event is an error.
+func (p *pair) run(ctx context.Context) (samples [2]Sample, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer func() { err = errors.Join(err, p.sides[0].close(), p.sides[1].close()) }()
+	err = p.both(func(i int, s *side) error {
+		return s.start(ctx, p.store, traffic.DeploymentConfig{Binary: p.builds[i].binary, StallTimeout: p.timing.stall})
+	})
+	if err != nil {
+		return samples, err
+	}
+	_, before, err := p.load(ctx, p.timing.warmUp)
+	if err != nil {
+		return samples, fmt.Errorf("warm-up: %w", err)
+	}
+	outcomes, after, err := p.load(ctx, p.timing.duration)
+	if err != nil {
+		return samples, err
+	}
+	for i := range samples {
+		samples[i] = newSample(outcomes[i], before[i], after[i])
+	}
+	return samples, nil
+}
+
+// load publishes to both sides, and reads their usage when both are idle again.
+// A build therefore gains nothing by postponing deliveries, and both are
+// charged for the same period.
+func (p *pair) load(ctx context.Context, duration time.Duration) (outcomes [2]traffic.Outcome, used [2]sideUsage, err error) {
+	err = p.both(func(i int, s *side) (err error) {
+		if err := sleep(ctx, time.Duration(i)*p.offset()); err != nil {
+			return err
+		}
+		if outcomes[i], err = s.deployment.Publish(ctx, p.rate, duration); err != nil {
+			return err
+		}
+		if outcomes[i].Missing > 0 {
+			return fmt.Errorf("%d of %d accepted events were not delivered", outcomes[i].Missing, outcomes[i].Published)
+		}
+		return nil
+	})
+	if err != nil {
+		return outcomes, used, err
+	}
+	if err := sleep(ctx, p.timing.settle); err != nil {
+		return outcomes, used, err
+	}
+	err = p.both(func(i int, s *side) (err error) {
+		used[i], err = s.usage()
+		return err
+	})
+	return outcomes, used, err
+}
+
+// offset delays the second side by half the interval between events, so that
+// each side's events follow the other's equally closely.
+func (p *pair) offset() time.Duration {
+	if p.rate == fullLoad {
+		return 0
+	}
+	return time.Second / time.Duration(2*p.rate)
+}
+
+// both runs step for the two sides concurrently, and names the build in each error.
+func (p *pair) both(step func(i int, s *side) error) error {
+	var errs [2]error
+	var wg sync.WaitGroup
+	for i := range p.sides {
+		wg.Go(func() {
+			if err := step(i, &p.sides[i]); err != nil {
+				errs[i] = fmt.Errorf("%s: %w", p.builds[i].name, err)
+			}
+		})
+	}
+	wg.Wait()
+	return errors.Join(errs[:]...)
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

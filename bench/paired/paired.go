@@ -1,0 +1,155 @@
+// Package paired compares the working tree with a commit. It runs both builds
+// at the same time and at the same fixed rate, so that changes in the machine's
+// speed affect both alike and cancel out of the ratios. It requires Linux.
+package paired
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"time"
+)
+
+const (
+	// warmUp opens the connections to the receiver and the database, and prepares the statements.
+	warmUp = time.Second
+	// settle lets a server record its last attempts, which it does within tens of milliseconds.
+	settle = 200 * time.Millisecond
+	// stallTimeout is longer than a request timeout (15 s) and the first retry delay together.
+	stallTimeout = 30 * time.Second
+
+	// saturationShare is the part of the slower build's full-load rate that
+	// counts as near saturation. The rest absorbs changes in the machine's speed.
+	saturationShare = 0.8
+
+	workingTreeName = "working tree"
+)
+
+// Run builds both sides and compares them on each store at each rate. After an
+// error, the report holds the comparisons that finished.
+func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err error) {
+	if err := checkPlatform(runtime.GOOS); err != nil {
+		return report, err
+	}
+	root, err := output(ctx, ".", nil, "git", "rev-parse", "--show-toplevel")
+	if err != nil {
+		return report, fmt.Errorf("--against needs a git checkout: %w", err)
+	}
+	hash, err := resolveCommit(ctx, root, o.Against)
+	if err != nil {
+		return report, err
+	}
+	scratch, err := os.MkdirTemp("", "surehook-paired-")
+	if err != nil {
+		return report, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
+	b := &builder{root: root, scratch: scratch, progress: progress}
+	if err := b.configure(ctx, o.PGO); err != nil {
+		return report, err
+	}
+	r := runner{
+		tree:     build{name: workingTreeName, binary: filepath.Join(scratch, "surehook-tree")},
+		commit:   build{name: fmt.Sprintf("%.7s", hash), binary: filepath.Join(scratch, "surehook-base")},
+		pairs:    o.Pairs,
+		timing:   timing{warmUp: warmUp, duration: o.Duration, settle: settle, stall: stallTimeout},
+		progress: progress,
+	}
+	report = Report{Commit: hash, GoVersion: b.goVersion, PGO: o.PGO, Cores: runtime.NumCPU(), Seconds: o.Duration.Seconds()}
+	if report.Identical, err = r.installBuilds(ctx, b, hash); err != nil {
+		return report, err
+	}
+	for _, store := range o.Stores {
+		for _, rate := range o.Rates {
+			c, err := r.compare(ctx, store, rate)
+			if err != nil {
+				return report, err
+			}
+			report.Comparisons = append(report.Comparisons, c)
+		}
+	}
+	return report, nil
+}
+
+func checkPlatform(goos string) error {
+	if goos != "linux" {
+		return fmt.Errorf("--against reads CPU time and disk writes from the Linux kernel, and does not run on %s", goos)
+	}
+	return nil
+}
+
+// runner runs the pairs of two builds.
+type runner struct {
+	tree, commit build
+	pairs        int
+	timing       timing
+	progress     io.Writer
+}
+
+// installBuilds puts both binaries in place and reports whether they are identical.
+func (r *runner) installBuilds(ctx context.Context, b *builder, hash string) (identical bool, err error) {
+	tree, err := b.workingTree(ctx)
+	if err != nil {
+		return false, err
+	}
+	treeDigest, err := install(tree, r.tree.binary)
+	if err != nil {
+		return false, err
+	}
+	commit, err := b.commit(ctx, hash)
+	if err != nil {
+		return false, err
+	}
+	commitDigest, err := install(commit, r.commit.binary)
+	return treeDigest == commitDigest, err
+}
+
+// compare runs all pairs for one store and rate, and alternates their order.
+func (r *runner) compare(ctx context.Context, store string, rate int) (c Comparison, err error) {
+	c = Comparison{Store: store, Rate: rate, NearSaturation: rate == nearSaturation}
+	if c.NearSaturation {
+		if c.Rate, err = r.saturationRate(ctx, store); err != nil {
+			return c, fmt.Errorf("%s at full load: %w", store, err)
+		}
+	}
+	for i := range r.pairs {
+		label := fmt.Sprintf("%s at %d/s, pair %d of %d", store, c.Rate, i+1, r.pairs)
+		result, err := r.measure(ctx, store, c.Rate, i%2 == 0)
+		if err != nil {
+			return c, fmt.Errorf("%s: %w", label, err)
+		}
+		fmt.Fprintf(r.progress, "%s: CPU ratio %.3f\n", label, result.Tree.CPU/result.Commit.CPU)
+		c.Pairs = append(c.Pairs, result)
+	}
+	c.summarize()
+	return c, nil
+}
+
+// saturationRate finds a rate that both builds can just keep while they share the machine.
+func (r *runner) saturationRate(ctx context.Context, store string) (int, error) {
+	result, err := r.measure(ctx, store, fullLoad, true)
+	if err != nil {
+		return 0, err
+	}
+	fmt.Fprintf(r.progress, "%s at full load: %s %.0f/s, %s %.0f/s\n",
+		store, r.tree.name, result.Tree.Delivered, r.commit.name, result.Commit.Delivered)
+	slower := float64(min(result.Tree.Delivered, result.Commit.Delivered))
+	return max(1, int(saturationShare*slower)), nil
+}
+
+func (r *runner) measure(ctx context.Context, store string, rate int, treeFirst bool) (PairResult, error) {
+	tree := 1
+	if treeFirst {
+		tree = 0
+	}
+	commit := 1 - tree
+	p := pair{store: store, rate: rate, timing: r.timing}
+	p.builds[tree] = r.tree
+	p.builds[commit] = r.commit
+	samples, err := p.run(ctx)
+	return PairResult{TreeFirst: treeFirst, Tree: samples[tree], Commit: samples[commit]}, err
+}
