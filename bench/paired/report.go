@@ -56,13 +56,14 @@ type PairResult struct {
 	Commit    Sample `json:"commit"`
 }
 
-// Sample holds the figures of one side of a pair. CPU and Written include the database server.
+// Sample holds the figures of one side of a pair. CPU, Written and Dirtied include the database server.
 type Sample struct {
 	Events      int           `json:"events"`
 	Delivered   traffic.Value `json:"delivered_per_s"`
 	CPU         traffic.Value `json:"cpu_us_per_event"`
 	DatabaseCPU traffic.Value `json:"database_cpu_us_per_event"`
 	Written     traffic.Value `json:"bytes_written_per_event"`
+	Dirtied     traffic.Value `json:"bytes_dirtied_per_event"`
 	P50         traffic.Value `json:"p50_ms"`
 	P99         traffic.Value `json:"p99_ms"`
 }
@@ -77,6 +78,7 @@ func newSample(o traffic.Outcome, before, after sideUsage) Sample {
 		CPU:         traffic.Value(micros(total.cpu) / events),
 		DatabaseCPU: traffic.Value(micros(database.cpu) / events),
 		Written:     traffic.Value(total.written / events),
+		Dirtied:     traffic.Value(total.dirtied / events),
 		P50:         traffic.Value(o.P50),
 		P99:         traffic.Value(o.P99),
 	}
@@ -93,6 +95,7 @@ func (c *Comparison) summarize() {
 		c.addMetric("database_cpu_us_per_event", func(s Sample) traffic.Value { return s.DatabaseCPU })
 	}
 	c.addMetric("bytes_written_per_event", func(s Sample) traffic.Value { return s.Written })
+	c.addMetric("bytes_dirtied_per_event", func(s Sample) traffic.Value { return s.Dirtied })
 	c.addMetric("p50_ms", func(s Sample) traffic.Value { return s.P50 })
 	c.addMetric("p99_ms", func(s Sample) traffic.Value { return s.P99 })
 	for _, p := range c.Pairs {

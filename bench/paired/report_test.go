@@ -23,10 +23,10 @@ func TestRatiosAreTakenWithinEachPair(t *testing.T) {
 }
 
 func TestSampleIncludesTheDatabaseAndExcludesTheWarmUp(t *testing.T) {
-	before := sideUsage{server: usage{cpu: time.Second, written: 100}, database: usage{cpu: 2 * time.Second, written: 200}}
-	after := sideUsage{server: usage{cpu: 4 * time.Second, written: 1100}, database: usage{cpu: 3 * time.Second, written: 5200}}
+	before := sideUsage{server: usage{cpu: time.Second, written: 100, dirtied: 1000}, database: usage{cpu: 2 * time.Second, written: 200}}
+	after := sideUsage{server: usage{cpu: 4 * time.Second, written: 1100, dirtied: 4000}, database: usage{cpu: 3 * time.Second, written: 5200, dirtied: 5000}}
 	got := newSample(traffic.Outcome{Published: 1000, Seconds: 2, P50: 3, P99: 9}, before, after)
-	want := Sample{Events: 1000, Delivered: 500, CPU: 4000, DatabaseCPU: 1000, Written: 6, P50: 3, P99: 9}
+	want := Sample{Events: 1000, Delivered: 500, CPU: 4000, DatabaseCPU: 1000, Written: 6, Dirtied: 8, P50: 3, P99: 9}
 	if got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

@@ -25,14 +25,25 @@ const (
 	statChildrenSystem = 14
 )
 
-// usage is the resources that a process and its children have used since they started.
+// usage is the resources that a process and its children have used since they
+// started. The byte counts are NaN if the kernel does not report them.
 type usage struct {
-	cpu     time.Duration
-	written float64 // bytes sent to storage; NaN if the kernel does not report them
+	cpu time.Duration
+	// written counts the bytes passed to write calls. It includes Surehook's
+	// sockets, but not PostgreSQL's, which use send.
+	written float64
+	// dirtied counts the page cache that writes marked for writing to disk. The
+	// kernel counts whole folios, which can be far larger than a write.
+	dirtied float64
 }
 
-func (u usage) plus(v usage) usage  { return usage{cpu: u.cpu + v.cpu, written: u.written + v.written} }
-func (u usage) minus(v usage) usage { return usage{cpu: u.cpu - v.cpu, written: u.written - v.written} }
+func (u usage) plus(v usage) usage {
+	return usage{cpu: u.cpu + v.cpu, written: u.written + v.written, dirtied: u.dirtied + v.dirtied}
+}
+
+func (u usage) minus(v usage) usage {
+	return usage{cpu: u.cpu - v.cpu, written: u.written - v.written, dirtied: u.dirtied - v.dirtied}
+}
 
 // readUsage returns the usage of a process and its direct children, including
 // threads and children that have exited.
@@ -71,7 +82,14 @@ func sumUsage(pids []int) (usage, error) {
 		if err != nil {
 			return usage{}, err
 		}
-		total = total.plus(usage{cpu: own + stat.reapedCPU, written: bytesWritten(pid)})
+		// Some kernels lack this file, and root in a container may not read it for
+		// the user that runs PostgreSQL. The other figures are still useful then.
+		counters, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
+		total = total.plus(usage{
+			cpu:     own + stat.reapedCPU,
+			written: ioCounter(counters, "wchar"),
+			dirtied: ioCounter(counters, "write_bytes"),
+		})
 	}
 	return total, nil
 }
@@ -125,18 +143,13 @@ func parseStat(text []byte) (processStat, error) {
 	return stat, errors.Join(parentErr, userErr, systemErr)
 }
 
-// bytesWritten returns NaN if the counter is unavailable: some kernels lack it,
-// and root in a container may not read it for the user that runs PostgreSQL.
-func bytesWritten(pid int) float64 {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
-	if err != nil {
-		return math.NaN()
-	}
-	_, rest, _ := strings.Cut(string(text), "\nwrite_bytes: ")
+// ioCounter returns a counter from the text of /proc/PID/io, or NaN if it is absent.
+func ioCounter(text []byte, name string) float64 {
+	_, rest, _ := strings.Cut("\n"+string(text), "\n"+name+": ")
 	digits, _, _ := strings.Cut(rest, "\n")
-	written, err := strconv.ParseFloat(digits, 64)
+	count, err := strconv.ParseFloat(digits, 64)
 	if err != nil {
 		return math.NaN()
 	}
-	return written
+	return count
 }

@@ -3,6 +3,7 @@ package paired
 import (
 	"bufio"
 	"fmt"
+	"math"
 	"os"
 	"os/exec"
 	"runtime"
@@ -92,4 +93,13 @@ func TestParseStatSkipsTheCommandName(t *testing.T) {
 	}
 	_, err = parseStat([]byte("42 (a) S 7"))
 	wantError(t, err, "unexpected process status")
+}
+
+func TestIOCounter(t *testing.T) {
+	if got := ioCounter([]byte("cancelled_write_bytes: 1\nwrite_bytes: 4096\n"), "write_bytes"); got != 4096 {
+		t.Errorf("got %v, want 4096", got)
+	}
+	if got := ioCounter(nil, "wchar"); !math.IsNaN(got) {
+		t.Errorf("got %v for an unreadable file, want NaN", got)
+	}
 }
