@@ -15,6 +15,7 @@ const fullLoad = 0
 
 // timing holds the periods of a pair.
 type timing struct {
+	connect  time.Duration // wait before the first event of a load
 	warmUp   time.Duration // load before the measurement
 	duration time.Duration // measured load
 	settle   time.Duration // wait after the last delivery
@@ -65,11 +66,9 @@ func (p *pair) run(ctx context.Context) (samples [2]Sample, err error) {
 // A build therefore gains nothing by postponing deliveries, and both are
 // charged for the same period.
 func (p *pair) load(ctx context.Context, duration time.Duration) (outcomes [2]traffic.Outcome, used [2]sideUsage, err error) {
+	begin := p.schedule(time.Now())
 	err = p.both(func(i int, s *side) (err error) {
-		if err := sleep(ctx, time.Duration(i)*p.offset()); err != nil {
-			return err
-		}
-		if outcomes[i], err = s.deployment.Publish(ctx, p.rate, duration); err != nil {
+		if outcomes[i], err = s.deployment.Publish(ctx, begin[i], p.rate, duration); err != nil {
 			return err
 		}
 		if outcomes[i].Missing > 0 {
@@ -90,13 +89,15 @@ func (p *pair) load(ctx context.Context, duration time.Duration) (outcomes [2]tr
 	return outcomes, used, err
 }
 
-// offset delays the second side by half the interval between events, so that
-// each side's events follow the other's equally closely.
-func (p *pair) offset() time.Duration {
+// schedule returns when each side's first event is due. The second side is half
+// an interval behind, so that each side's events follow the other's equally
+// closely. A side that always runs right after the other finds warmer caches.
+func (p *pair) schedule(now time.Time) [2]time.Time {
 	if p.rate == fullLoad {
-		return 0
+		return [2]time.Time{now, now}
 	}
-	return time.Second / time.Duration(2*p.rate)
+	first := now.Add(p.timing.connect)
+	return [2]time.Time{first, first.Add(time.Second / time.Duration(2*p.rate))}
 }
 
 // both runs step for the two sides concurrently, and names the build in each error.

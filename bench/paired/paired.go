@@ -15,6 +15,8 @@ import (
 )
 
 const (
+	// connect lets the publishers open their connections, which would delay the first events.
+	connect = 100 * time.Millisecond
 	// warmUp opens the connections to the receiver and the database, and prepares the statements.
 	warmUp = time.Second
 	// settle lets a server record its last attempts, which it does within tens of milliseconds.
@@ -56,7 +58,7 @@ func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err
 		tree:     build{name: workingTreeName, binary: filepath.Join(scratch, "surehook-tree")},
 		commit:   build{name: fmt.Sprintf("%.7s", hash), binary: filepath.Join(scratch, "surehook-base")},
 		pairs:    o.Pairs,
-		timing:   timing{warmUp: warmUp, duration: o.Duration, settle: settle, stall: stallTimeout},
+		timing:   timing{connect: connect, warmUp: warmUp, duration: o.Duration, settle: settle, stall: stallTimeout},
 		progress: progress,
 	}
 	report = Report{Commit: hash, GoVersion: b.goVersion, PGO: o.PGO, Cores: runtime.NumCPU(), Seconds: o.Duration.Seconds()}

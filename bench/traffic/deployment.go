@@ -74,12 +74,13 @@ func (d *Deployment) PID() int { return d.rig.nodes[0].process.Pid }
 // Close kills the server and stops the receiver.
 func (d *Deployment) Close() { d.rig.close() }
 
-// Publish sends rate events per second for the duration, and waits for their
-// deliveries. A rate of 0 sends events as fast as the server accepts them.
-func (d *Deployment) Publish(ctx context.Context, rate int, duration time.Duration) (Outcome, error) {
+// Publish sends rate events per second for the duration that starts at begin,
+// and waits for their deliveries. A rate of 0 sends events at once, as fast as
+// the server accepts them.
+func (d *Deployment) Publish(ctx context.Context, begin time.Time, rate int, duration time.Duration) (Outcome, error) {
 	var s *stream
 	err := d.run(ctx, func(ctx context.Context) {
-		s = d.rig.publish(ctx, load{tenant: only(deploymentTenant), rate: rate, duration: duration})
+		s = d.rig.publish(ctx, load{tenant: only(deploymentTenant), rate: rate, duration: duration, begin: begin})
 		d.drain(ctx, s)
 	})
 	if err != nil {

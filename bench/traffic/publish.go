@@ -29,6 +29,8 @@ type load struct {
 	size     int  // bytes of data; 0 is eventBytes
 	poisoned bool // receivers respond with 500
 	hangs    bool // receivers never respond
+
+	begin time.Time // when the first event is due; zero is now
 }
 
 func only(tenant string) func(int) string { return func(int) string { return tenant } }
@@ -38,7 +40,7 @@ func only(tenant string) func(int) string { return func(int) string { return ten
 func (r *rig) publish(ctx context.Context, l load) *stream {
 	const dataOverhead = len(`{` + idField + `12345,"pad":""}`)
 	padding := strings.Repeat("x", cmp.Or(l.size, eventBytes)-dataOverhead)
-	s := &stream{load: l, start: time.Now()}
+	s := &stream{load: l, start: cmp.Or(l.begin, time.Now())}
 	next := r.unpaced(s)
 	if l.rate > 0 {
 		next = r.paced(ctx, s)
