@@ -27,12 +27,17 @@ func Binary(t testing.TB) string {
 
 var sharedBinary = sync.OnceValues(func() (string, error) {
 	ctx := context.Background()
-	root, unlock, err := lockCache(ctx, "surehook")
+	root, err := ModuleRoot()
+	if err != nil {
+		return "", err
+	}
+	dir := filepath.Join(root, "bin", "test")
+	unlock, err := lock(ctx, dir, "surehook")
 	if err != nil {
 		return "", err
 	}
 	defer unlock()
-	path := filepath.Join(root, "surehook")
+	path := filepath.Join(dir, "surehook")
 	return path, Build(ctx, path)
 })
 

@@ -14,8 +14,8 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// Cached returns a directory under bin/ that fill has populated. Later runs reuse it until
-// one of the files in from changes.
+// Cached returns a directory that fill has populated. Later runs, in any checkout, reuse
+// it until one of the files in from changes.
 func Cached(t *testing.T, name string, from []string, fill func(dir string)) string {
 	t.Helper()
 	dir, err := CachedDir(t.Context(), name, from, func(dir string) error {
@@ -38,7 +38,12 @@ func CachedDir(ctx context.Context, name string, from []string, fill func(dir st
 		}
 		hash.Write(b)
 	}
-	root, unlock, err := lockCache(ctx, name)
+	userCache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	root := filepath.Join(userCache, "surehook-tests")
+	unlock, err := lock(ctx, root, name)
 	if err != nil {
 		return "", err
 	}
@@ -57,25 +62,16 @@ func CachedDir(ctx context.Context, name string, from []string, fill func(dir st
 	return dir, os.WriteFile(complete, nil, 0o600)
 }
 
-// lockCache returns the cache's directory, with a lock on name that other processes respect.
-func lockCache(ctx context.Context, name string) (root string, unlock func(), err error) {
-	module, err := ModuleRoot()
-	if err != nil {
-		return "", nil, err
+// lock creates dir, and takes a lock on name in it that other processes respect.
+func lock(ctx context.Context, dir, name string) (unlock func(), err error) {
+	if err := os.MkdirAll(dir, 0o750); err != nil {
+		return nil, err
 	}
-	root = filepath.Join(module, "bin", "cache")
-	if err := os.MkdirAll(root, 0o750); err != nil {
-		return "", nil, err
+	file := flock.New(filepath.Join(dir, name+".lock"))
+	if _, err := file.TryLockContext(ctx, 100*time.Millisecond); err != nil {
+		return nil, err
 	}
-	// A go.mod keeps the downloads out of the Go module.
-	if err := os.WriteFile(filepath.Join(root, "go.mod"), nil, 0o600); err != nil {
-		return "", nil, err
-	}
-	lock := flock.New(filepath.Join(root, name+".lock"))
-	if _, err := lock.TryLockContext(ctx, 100*time.Millisecond); err != nil {
-		return "", nil, err
-	}
-	return root, func() { _ = lock.Close() }, nil
+	return func() { _ = file.Close() }, nil
 }
 
 // Root returns the directory of the module that the test runs in.
