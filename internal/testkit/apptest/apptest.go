@@ -3,11 +3,13 @@ package apptest
 
 import (
 	"context"
+	"crypto/rand"
 	"path/filepath"
 	"testing"
 
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/seal"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -17,7 +19,7 @@ func Start(t testing.TB, cfg config.Config, opt app.Options) *app.App {
 	t.Helper()
 	cfg.Listen, cfg.Data = "127.0.0.1:0", filepath.Join(t.TempDir(), "data")
 	if cfg.Database == "" {
-		enginetest.MigratedFile(t, cfg.Data)
+		prepareData(t, cfg.Data)
 	}
 	a, err := app.Start(t.Context(), cfg, opt)
 	if err != nil {
@@ -29,4 +31,13 @@ func Start(t testing.TB, cfg config.Config, opt app.Options) *app.App {
 		}
 	})
 	return a
+}
+
+// prepareData saves the server the migrations. A server that finds a store expects its key too.
+func prepareData(t testing.TB, dir string) {
+	t.Helper()
+	enginetest.MigratedFile(t, dir)
+	if _, _, err := seal.LoadOrCreate(filepath.Join(dir, app.KeyFile), rand.Reader); err != nil {
+		t.Fatal(err)
+	}
 }
