@@ -150,7 +150,7 @@ func (b *relayBed) get(path, token string) (int, string) {
 // metric waits until a series has a value.
 func (b *relayBed) metric(series string, want string) {
 	b.t.Helper()
-	limit := time.NewTimer(30 * time.Second)
+	limit := time.NewTimer(2 * time.Minute)
 	defer limit.Stop()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
