@@ -48,7 +48,7 @@ func TestStoreBehindAPooler(t *testing.T) {
 	if os.Getenv("SUREHOOK_PROOF") == "full" {
 		run = storetest.Run
 	} else {
-		few(t, "rapid.checks", "15")
+		few(t, "rapid.checks", "5")
 	}
 	run(t, func(t *testing.T, clock *storetest.Clock) (surehook.Store, func() surehook.Store) {
 		dsn := timed(t, clock)

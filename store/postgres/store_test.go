@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 
 func TestStore(t *testing.T) {
 	if os.Getenv("SUREHOOK_PROOF") != "full" {
-		few(t, "rapid.checks", "30") // each takes the server a second
+		few(t, "rapid.checks", "10") // each takes the server a second
 	}
 	storetest.Run(t, func(t *testing.T, clock *storetest.Clock) (surehook.Store, func() surehook.Store) {
 		dsn := timed(t, clock)

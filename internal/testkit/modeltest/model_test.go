@@ -9,13 +9,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 var (
 	firstSeed = flag.Uint64("first-seed", 1, "the seed of the first sequence")
-	sequences = flag.Uint64("sequences", 2, "the number of sequences on each store")
+	sequences = flag.Uint64("sequences", testkit.Size[uint64](1, 10), "the number of sequences on each store")
 )
 
 const (
