@@ -60,6 +60,9 @@ unit race proof-short proof cost: test-deps
 # With its profile, cmd/surehook would need a second compilation of every package.
 vet short unit race proof-short proof cost docs test-install lint lint-new fuzz: export GOFLAGS := $(shell $(GO) env GOFLAGS) -pgo=off
 
+# The analyzers spend much of their time collecting garbage.
+vet lint lint-new: export GOGC = 300
+
 short unit race cost: export TMPDIR := $(shell scripts/test-tmpdir.sh)
 
 .PHONY: vet proof-short
@@ -69,7 +72,7 @@ vet:
 
 # The tests wait about half of the time, so four packages keep two cores busy.
 # The slowest start first, so that no core is idle at the end.
-SLOWEST = ./engine ./internal/server/console ./e2e/brokers ./e2e/destinations ./e2e/operations ./store/postgres ./internal/testkit/modeltest ./internal/testkit/growthtest
+SLOWEST = ./engine ./internal/server/console ./store/postgres ./e2e/brokers ./internal/cli ./e2e/operations ./internal/testkit/modeltest ./internal/server/api
 UNIT = -vet=off -count=1 -p 4 -timeout 30m -skip '^TestProof'
 
 unit: ## unit, store, API, CLI and end-to-end tests
@@ -80,17 +83,21 @@ cost: ## run the tests of PACKAGES (all), and print the CPU time of each package
 	$(GO) run ./scripts/testcost $(UNIT) $(PACKAGES)
 
 RACED = ./store/... ./internal/core/egress ./internal/core/expr ./internal/service ./internal/service/svix $(addprefix ./engine/internal/,auth fanout)
+# SQLite itself is generated code that is very slow with the detector's checks. Its driver keeps them.
+UNCHECKED = -gcflags='github.com/ncruces/go-sqlite3-wasm/...=-race=false'
 # -short reduces the workloads. SUREHOOK_TEST_EXTENDED keeps the slow and the PostgreSQL tests.
-RACE = SUREHOOK_TEST_EXTENDED=1 CGO_ENABLED=1 $(GO) test -vet=off -race -short -timeout 15m
+RACE = SUREHOOK_TEST_EXTENDED=1 CGO_ENABLED=1 $(GO) test -vet=off -count=1 -race -short -timeout 15m $(UNCHECKED)
+# Slow tests that make one call at a time, or measure a cost. The unit stage runs them.
+SEQUENTIAL = ^Test(Store|HotStatements|ExpensiveExpressions|OrdinaryExpressions|SearchStopsAt|RestoreFileRefuses)
 # The engine's tests in which much happens at once.
 CROWDED = Storm|Faults|Model|Large|Order|Thousands|Stop|Handoff|Suspend|InFlight|Nodes?$$
 
 race: ## the packages that share memory, under the race detector (needs a C compiler)
-	@# The tests wait more than they work: once built, two runs at a time.
-	$(RACE) -run '^$$' $(RACED) ./engine/internal/dispatch ./engine >/dev/null
+	@# Two runs at a time keep both cores busy. They must not both compile the shared packages.
+	CGO_ENABLED=1 $(GO) build -race $(UNCHECKED) ./engine ./store/... ./internal/testkit/enginetest
 	@# Go's race detector crashes when two threads run timers of one synctest bubble at
 	@# once: the dispatcher's tests, which are such bubbles, have one processor.
-	($(RACE) -skip '^TestStore' $(RACED) && $(RACE) -cpu 1 ./engine/internal/dispatch) & a=$$!; $(RACE) -run '$(CROWDED)' ./engine; b=$$?; wait $$a && exit $$b
+	($(RACE) -skip '$(SEQUENTIAL)' $(RACED) && $(RACE) -cpu 1 ./engine/internal/dispatch) & a=$$!; $(RACE) -run '$(CROWDED)' ./engine; b=$$?; wait $$a && exit $$b
 
 INSTALL_TEST = PATH="$$PATH:$(CURDIR)/bin/tools:/usr/sbin" $(GO) test -tags install -count=1
 
@@ -101,10 +108,11 @@ test-install: ## check the .deb, Helm chart, Compose files, Dockerfile and path 
 	$(INSTALL_TEST) -run Nginx ./internal/server/console
 
 proof-short: ## the end-to-end crash tests, with small workloads
-	$(GO) test -vet=off -timeout 10m -run 'TestProof' ./e2e
+	$(GO) test -vet=off -count=1 -timeout 10m -run 'TestProof' ./e2e
 
-proof: ## the end-to-end crash tests at full length (about half an hour)
-	SUREHOOK_PROOF=full $(GO) test -timeout 60m -v -run 'TestProof' ./e2e
+proof: ## the crash tests, and then all other tests, with full workloads and seed ranges
+	SUREHOOK_PROOF=full $(GO) test -count=1 -timeout 60m -v -run 'TestProof' ./e2e
+	SUREHOOK_PROOF=full $(GO) test -count=1 -timeout 60m -skip '^TestProof' $(SLOWEST) ./...
 
 bench: ## measure against a raw net/http loop, and print the table
 	$(GO) run ./bench --postgres
