@@ -64,7 +64,7 @@ var listSources = sync.OnceValue(func() error {
 	}
 	return filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil {
-			return nil //nolint:nilerr // another test removed its temporary files
+			return nil // another test removed its temporary files
 		}
 		if !entry.IsDir() {
 			return nil

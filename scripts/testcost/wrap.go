@@ -108,7 +108,7 @@ func start(command []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	return syscall.ForkExec(path, command, &syscall.ProcAttr{Env: os.Environ(), Files: []uintptr{0, 1, 2}})
+	return syscall.ForkExec(path, command, &syscall.ProcAttr{Env: os.Environ(), Files: []uintptr{0, 1, 2}}) //nolint:gosec // go test chooses the command
 }
 
 // reapUntil waits for child processes until pid exits, and returns its exit code.
