@@ -2,8 +2,9 @@ package testkit
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
-	"math/rand/v2"
+	"math/big"
 	"net"
 )
 
@@ -13,12 +14,13 @@ import (
 func ReservePort(ctx context.Context) (net.Listener, error) {
 	const (
 		firstPort = 10000
-		ports     = 10000
+		ports     = 5000 // pgserver uses the ports from 15000
 		attempts  = 100
 	)
 	var err error
 	for range attempts {
-		port := firstPort + rand.IntN(ports) //nolint:gosec // the port is not a secret
+		offset, _ := rand.Int(rand.Reader, big.NewInt(ports)) // rand.Reader never fails
+		port := firstPort + offset.Int64()
 		var l net.Listener
 		l, err = new(net.ListenConfig).Listen(ctx, "tcp", fmt.Sprint("127.0.0.1:", port))
 		if err == nil {

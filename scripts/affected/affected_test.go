@@ -36,12 +36,12 @@ func repository(t *testing.T) string {
 	for name, content := range map[string]string{
 		"go.mod":                "module m\ngo 1.26\n",
 		"root.go":               "package m",
-		"docs/guide.md":         "",
+		"manual/guide.md":         "",
 		"base/base.go":          "package base",
 		"middle/middle.go":      `package middle; import _ "m/base"`,
 		"top/top.go":            `package top; import _ "m/middle"`,
 		"tested/tested_test.go": `package tested_test; import _ "m/middle"`,
-		"other/other_test.go":   `package other; import _ "m"; const page = "docs/guide.md"`,
+		"other/other_test.go":   `package other; import _ "m"; const page = "manual/guide.md"`,
 	} {
 		write(t, root, name, content)
 	}
@@ -71,7 +71,7 @@ func TestAChangeSelectsItsPackageAndTheImporters(t *testing.T) {
 		{"base/testdata/case.json", "", "./base"},
 		{"top/top.go", "package top", "./top"},
 		{"root.go", "package m // changed", "./. ./other"},
-		{"docs/guide.md", "changed", "./other"},
+		{"manual/guide.md", "changed", "./other"},
 		{"Makefile", "", ""},
 		{"go.sum", "", "./. ./base ./middle ./other ./tested ./top"},
 	} {
