@@ -36,7 +36,7 @@ func repository(t *testing.T) string {
 	for name, content := range map[string]string{
 		"go.mod":                "module m\ngo 1.26\n",
 		"root.go":               "package m",
-		"manual/guide.md":         "",
+		"manual/guide.md":       "",
 		"base/base.go":          "package base",
 		"middle/middle.go":      `package middle; import _ "m/base"`,
 		"top/top.go":            `package top; import _ "m/middle"`,
