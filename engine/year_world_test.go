@@ -17,7 +17,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
 )
@@ -93,12 +92,12 @@ var newYear = time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // newYearsWorld begins the year, in the database at dsn or in a file.
 func newYearsWorld(t *testing.T, dsn string) *year {
-	y := &year{t: t, path: filepath.Join(t.TempDir(), "year.db"), daily: testkit.Size(1, 3), rand: rand.New(rand.NewPCG(2027, 1)), jit: rand.New(rand.NewPCG(2027, 2)), owners: map[string]int64{}}
+	y := &year{t: t, path: filepath.Join(t.TempDir(), "year.db"), daily: 3, rand: rand.New(rand.NewPCG(2027, 1)), jit: rand.New(rand.NewPCG(2027, 2)), owners: map[string]int64{}}
 	y.ahead = time.Until(newYear)
 	y.net = newInternet(y.now)
 	if dsn != "" {
 		y.connect(dsn)
-		y.daily = testkit.Size(1, 2)
+		y.daily = 2
 	}
 	y.open()
 	t.Cleanup(func() { y.close(); y.net.wg.Wait() })
