@@ -1,6 +1,8 @@
 """Runs moto's server, with corrections where it differs from AWS in ways that tests depend on."""
 
+import io
 import re
+import threading
 from collections.abc import Callable
 from fnmatch import fnmatchcase
 from typing import Any
@@ -8,16 +10,31 @@ from typing import Any
 from moto import server
 from moto.events.responses import EventsHandler
 from moto.iam.access_control import IAMPolicyStatement, IAMRequestBase
+from moto.moto_server.werkzeug_app import DomainDispatcherApplication
 from moto.sqs.models import Queue
+from werkzeug.wsgi import get_input_stream
 
-unlocked_delete = Queue.delete_message
+request_lock = threading.Lock()
+unlocked_dispatch = DomainDispatcherApplication.__call__
+locked_wait = Queue.wait_for_messages
 check_existing_role = IAMRequestBase._is_assuming_role_operation
 
 
-def delete_message(queue: Queue, receipt_handle: str) -> None:
-    """Moto replaces the queue's list without its lock, which drops messages that are being sent."""
-    with queue._messages_lock:
-        unlocked_delete(queue, receipt_handle)
+def dispatch(app: DomainDispatcherApplication, environ: dict[str, Any], start_response: Any) -> Any:
+    """Moto is not thread-safe: concurrent requests fail with 500 or drop messages. Run one at a time."""
+    # A client that stalls while it sends its body must not hold the lock.
+    environ["wsgi.input"] = io.BytesIO(get_input_stream(environ).read())
+    with request_lock:
+        return unlocked_dispatch(app, environ, start_response)
+
+
+def wait_for_messages(queue: Queue, timeout: int) -> None:
+    """Other requests run during a long poll."""
+    request_lock.release()
+    try:
+        locked_wait(queue, timeout)
+    finally:
+        request_lock.acquire()
 
 
 def check_principal(statement: IAMPolicyStatement, caller: str) -> bool:
@@ -66,7 +83,8 @@ def bus_arn(handler: EventsHandler) -> str:
     return f"arn:aws:events:{handler.region}:{handler.current_account}:event-bus/{bus}"
 
 
-Queue.delete_message = delete_message
+DomainDispatcherApplication.__call__ = dispatch
+Queue.wait_for_messages = wait_for_messages
 IAMPolicyStatement._check_principal = check_principal
 IAMPolicyStatement._check_conditions = check_conditions
 IAMPolicyStatement._match = staticmethod(match)
