@@ -175,7 +175,7 @@ func TestRelayMemoryUnderABacklog(t *testing.T) {
 	b := newRelayBed(t, "--shutdown-grace", "1s")
 	hung := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Hang: true} })
 	b.write(`sources: [{type: log_tail, path: ` + filepath.Join(b.dir, "access.log") + `, from_beginning: true}]
-subscribers: [{id: hung, url: "` + hung.URL + `/", secret_env: WOLF_SECRET}, {id: dead, url: "http://127.0.0.1:9/", secret_env: WOLF_SECRET}]
+subscribers: [{id: hung, url: "` + hung.URL + `/", secret_env: WOLF_SECRET, timeout_ms: 60000}, {id: dead, url: "http://127.0.0.1:9/", secret_env: WOLF_SECRET}]
 relay: {admin_token_env: WOLF_TOKEN}
 `)
 	total := 0
