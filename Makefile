@@ -72,7 +72,7 @@ vet:
 
 # The tests wait about half of the time, so four packages keep two cores busy.
 # The slowest start first, so that no core is idle at the end.
-SLOWEST = ./engine ./internal/server/console ./store/postgres ./e2e/brokers ./internal/cli ./e2e/operations ./internal/testkit/modeltest ./internal/server/api
+SLOWEST = ./engine ./internal/server/console ./store/postgres ./e2e/brokers ./e2e/svix ./internal/server/api ./internal/cli
 UNIT = -vet=off -count=1 -p 4 -timeout 30m -skip '^TestProof'
 
 unit: ## unit, store, API, CLI and end-to-end tests
