@@ -34,7 +34,7 @@ dist: ## write release archives, .deb and .rpm packages and checksums to dist/ (
 
 # .ci/run sets STATIC to vet and lint-new.
 test: ## all tests, on both stores, with the race run and the crash tests
-	@MAKE="$(MAKE)" scripts/stages.sh test-deps $(STATIC) unit race proof-short
+	@MAKE="$(MAKE)" scripts/stages.sh test-deps $(STATIC) unit race+proof-short
 
 # The changes since the upstream branch, or since main if there is none.
 BASE ?= $(shell git merge-base HEAD '@{upstream}' 2>/dev/null || git merge-base HEAD main 2>/dev/null || echo HEAD)
@@ -58,7 +58,8 @@ test-deps: ## install the programs that make test needs, as root or through sudo
 unit race proof-short proof cost: test-deps
 
 # With its profile, cmd/surehook would need a second compilation of every package.
-vet short unit race proof-short proof cost docs test-install lint lint-new fuzz: export GOFLAGS := $(shell $(GO) env GOFLAGS) -pgo=off
+# -trimpath lets all clones and worktrees share the build cache.
+vet short unit race proof-short proof cost docs test-install lint lint-new fuzz: export GOFLAGS := $(shell $(GO) env GOFLAGS) -pgo=off -trimpath
 
 # The analyzers spend much of their time collecting garbage.
 vet lint lint-new: export GOGC = 300
@@ -88,7 +89,9 @@ UNCHECKED = -gcflags='github.com/ncruces/go-sqlite3-wasm/...=-race=false'
 # -short reduces the workloads. SUREHOOK_TEST_EXTENDED keeps the slow and the PostgreSQL tests.
 RACE = SUREHOOK_TEST_EXTENDED=1 CGO_ENABLED=1 $(GO) test -vet=off -count=1 -race -short -timeout 15m $(UNCHECKED)
 # Slow tests that make one call at a time, or measure a cost. The unit stage runs them.
-SEQUENTIAL = ^Test(Store|HotStatements|ExpensiveExpressions|OrdinaryExpressions|SearchStopsAt|RestoreFileRefuses)
+SEQUENTIAL = ^Test(Store|HotStatements|ExpensiveExpressions|OrdinaryExpressions|SearchStopsAt|RestoreFileRefuses|$(POSTGRES_ONLY))
+# These check what the server does: its plans, locks and settings.
+POSTGRES_ONLY = QueryPlans|InboxPlans|NothingIsCompiled|N0[12]_|ClaimsSkipRows|LongHistory|FullLockTable|WritesOverride|FirstStartsAtOnce
 # The engine's tests in which much happens at once.
 CROWDED = Storm|Faults|Model|Large|Order|Thousands|Stop|Handoff|Suspend|InFlight|Nodes?$$
 

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Lints the Python and JavaScript files added since a commit. The linters are installed under bin/.
+# Lints the Python and JavaScript files added since a commit. The linters are installed in the user's cache directory.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 base=$1
 ruff=0.17.8 mypy=2.5.0 eslint=9.9.1
-tools=bin/tools/_ruff-$ruff-mypy-$mypy-eslint-$eslint # the underscore hides Go files in npm packages from ./...
+requirements=$(git hash-object examples/bridge/requirements.txt)
+tools=${XDG_CACHE_HOME:-$HOME/.cache}/surehook-tests/ruff-$ruff-mypy-$mypy-eslint-$eslint-${requirements:0:12}
 
 if [ ! -e "$tools/.complete" ]; then
   python3 -m venv "$tools"
