@@ -5,12 +5,21 @@ import (
 	"time"
 )
 
+// A condition is often a query, so a long wait polls less often: at a tenth of the time
+// that has passed, within these bounds.
+const (
+	minPollInterval = 5 * time.Millisecond
+	maxPollInterval = 50 * time.Millisecond
+)
+
 // Eventually polls condition and reports whether it held before the timeout.
 func Eventually(timeout time.Duration, condition func() bool) bool {
-	for deadline := time.Now().Add(timeout); !condition(); <-time.After(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
+	for start := time.Now(); !condition(); {
+		elapsed := time.Since(start)
+		if elapsed > timeout {
 			return false
 		}
+		<-time.After(min(max(elapsed/10, minPollInterval), maxPollInterval))
 	}
 	return true
 }

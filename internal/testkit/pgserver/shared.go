@@ -157,12 +157,12 @@ func (s *Server) template(name string, fill func(dsn string) error) (string, err
 // logged page by page: without fsync that is much faster.
 func (s *Server) create(template string) (name string, err error) {
 	name = "surehook_" + strings.ToLower(rand.Text())
-	return name, s.exec(context.Background(), "CREATE DATABASE "+pgx.Identifier{name}.Sanitize()+
-		" TEMPLATE "+pgx.Identifier{template}.Sanitize()+" STRATEGY file_copy")
+	return name, s.execReusing("CREATE DATABASE " + pgx.Identifier{name}.Sanitize() +
+		" TEMPLATE " + pgx.Identifier{template}.Sanitize() + " STRATEGY file_copy")
 }
 
 func (s *Server) drop(name string) error {
-	return s.exec(context.Background(), "DROP DATABASE IF EXISTS "+pgx.Identifier{name}.Sanitize()+" WITH (FORCE)")
+	return s.execReusing("DROP DATABASE IF EXISTS " + pgx.Identifier{name}.Sanitize() + " WITH (FORCE)")
 }
 
 // admin connects to the database that is always there.
