@@ -178,6 +178,8 @@ func TestRelayMemoryUnderABacklog(t *testing.T) {
 subscribers: [{id: hung, url: "` + hung.URL + `/", secret_env: WOLF_SECRET, timeout_ms: 60000}, {id: dead, url: "http://127.0.0.1:9/", secret_env: WOLF_SECRET}]
 relay: {admin_token_env: WOLF_TOKEN}
 `)
+	// By default up to 36 MB of garbage come and go between collections, which is most of the limit below.
+	b.environ = append(b.environ, "GOGC=20")
 	total := 0
 	backlog := func(n int) (rss int) {
 		t.Helper()
@@ -199,7 +201,8 @@ relay: {admin_token_env: WOLF_TOKEN}
 	}
 	b.start()
 	const lines, most = 12_000, 48 // of 8 KB: 96 MB wait twice
-	before := backlog(2000)
+	// The first lines fill the bounded queues and caches.
+	before := backlog(5000)
 	if after := backlog(lines); after-before > most {
 		t.Errorf("%d MB are in memory after %d MB more wait; %d MB before", after, lines*8>>10, before)
 	} else {

@@ -152,7 +152,7 @@ func (b *relayBed) metric(series string, want string) {
 	b.t.Helper()
 	limit := time.NewTimer(2 * time.Minute)
 	defer limit.Stop()
-	tick := time.NewTicker(20 * time.Millisecond)
+	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	line := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(series) + ` (\S+)$`)
 	for got := ""; ; {
