@@ -352,6 +352,9 @@ type Tenant struct {
 	// TextBytes replaces the engine's MaxTextBytes for the tenant's events, up to 64 KiB.
 	// Saving nil keeps the stored limit, and 0 removes it.
 	TextBytes *int
+	// Quota replaces the server's default quota. Saving nil keeps the stored quota, an
+	// empty Quota removes it, and any other replaces all of its limits.
+	Quota *Quota
 
 	// Only the Svix API sets these fields. PutTenant keeps their stored values.
 	UID          string // a unique, changeable alias of ID

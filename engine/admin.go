@@ -20,7 +20,7 @@ func (e *Engine) Endpoint(key int64) *surehook.Endpoint { return e.index.Endpoin
 // PutTenant creates or replaces a tenant. Its events belong to its partner from now
 // on; those that were accepted before stay where they were.
 func (e *Engine) PutTenant(ctx context.Context, t *surehook.Tenant, action string, by Actor) error {
-	if err := cmp.Or(checkEventsDays(t.EventsDays), checkTenantMetadata(t.Metadata), checkContacts(t.ContactEmails), checkTextBytes(t.TextBytes)); err != nil {
+	if err := cmp.Or(checkEventsDays(t.EventsDays), checkTenantMetadata(t.Metadata), checkContacts(t.ContactEmails), checkTextBytes(t.TextBytes), t.Quota.Validate()); err != nil {
 		return err
 	}
 	if t.CreatedAt.IsZero() {
@@ -67,6 +67,7 @@ type TenantPatch struct {
 	Metadata      *map[string]string
 	ContactEmails *[]string
 	TextBytes     *int
+	Quota         *surehook.Quota // replaces all limits
 }
 
 func (p TenantPatch) apply(t *surehook.Tenant) {
@@ -76,6 +77,7 @@ func (p TenantPatch) apply(t *surehook.Tenant) {
 	t.Metadata = cmp.Or(p.Metadata, t.Metadata)
 	t.ContactEmails = cmp.Or(p.ContactEmails, t.ContactEmails)
 	t.TextBytes = cmp.Or(p.TextBytes, t.TextBytes)
+	t.Quota = cmp.Or(p.Quota, t.Quota)
 }
 
 // UpdateTenant atomically changes the given fields of a tenant. A tenant can be used
@@ -84,7 +86,7 @@ func (e *Engine) UpdateTenant(ctx context.Context, id string, p TenantPatch, by 
 	if id == "" {
 		return nil, surehook.Invalid("id", "must not be empty")
 	}
-	if err := cmp.Or(checkTenantMetadata(p.Metadata), checkContacts(p.ContactEmails), checkTextBytes(p.TextBytes)); err != nil {
+	if err := cmp.Or(checkTenantMetadata(p.Metadata), checkContacts(p.ContactEmails), checkTextBytes(p.TextBytes), p.Quota.Validate()); err != nil {
 		return nil, err
 	}
 	if p.EventsDays != nil {

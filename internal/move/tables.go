@@ -66,7 +66,7 @@ var Tables = []Table{
 	table("outbox", of(Int, "created_at"), of(Text, "tenant", "event_id", "type", "identity", "owner"), of(List, "subjects"), of(Int, "occurred_at", "deliver_at"),
 		of(Text, "trace", "about", "partner"), of(Bytes, "hash", "data")),
 	table("tenants", of(Int, "key"), of(Text, "id"), of(Said, "name"), of(Text, "partner"), of(Int32, "events_days"), of(Int, "created_at"), of(Text, "metadata", "uid"),
-		of(Int, "throttle_rate", "updated_at"), of(Text, "contact_emails", "text_bytes")),
+		of(Int, "throttle_rate", "updated_at"), of(Text, "contact_emails", "text_bytes", "status", "quota")),
 	table("partners", of(Int, "key"), of(Text, "id"), of(Said, "name"), of(Bool, "suspended"), of(Int, "created_at", "updated_at")),
 	table("partner_changes", of(Text, "tenant"), of(Int, "changed")),
 	table("api_keys", of(Int, "key"), of(Text, "id"), of(Said, "name"), of(Bytes, "hash"), of(Text, "hint", "tenant", "partner"), of(List, "permissions"),

@@ -16,7 +16,7 @@ func tenantColumns(t *surehook.Tenant) columns {
 	return columns{
 		{"name", &t.Name}, {"partner", &t.Partner}, {"events_days", &t.EventsDays}, {"metadata", asJSON(&t.Metadata)},
 		{"uid", &t.UID}, {"throttle_rate", &t.ThrottleRate}, {"updated_at", &t.UpdatedAt}, {"contact_emails", asJSON(&t.ContactEmails)},
-		{"text_bytes", asJSON(&t.TextBytes)},
+		{"text_bytes", asJSON(&t.TextBytes)}, {"quota", asJSON(&t.Quota)},
 	}
 }
 
@@ -51,7 +51,8 @@ func (s Store) putTenant(ctx context.Context, t *surehook.Tenant, change func(*s
 		}
 		t.Metadata = cmp.Or(t.Metadata, old.Metadata)
 		t.ContactEmails = cmp.Or(t.ContactEmails, old.ContactEmails)
-		t.TextBytes = updatedLimit(t.TextBytes, old.TextBytes)
+		t.TextBytes = updatedOptional(t.TextBytes, old.TextBytes)
+		t.Quota = updatedOptional(t.Quota, old.Quota)
 		t.UID, t.ThrottleRate, t.UpdatedAt = old.UID, old.ThrottleRate, old.UpdatedAt
 		if err := tenantColumns(t).update(tx, `tenants`, t.Key); err != nil {
 			return err
@@ -67,12 +68,13 @@ func (s Store) putTenant(ctx context.Context, t *surehook.Tenant, change func(*s
 	return err
 }
 
-// updatedLimit keeps the stored limit if none is given, and removes it for 0.
-func updatedLimit(given, stored *int) *int {
+// updatedOptional keeps the stored value if none is given, and removes it for the zero value.
+func updatedOptional[T comparable](given, stored *T) *T {
+	var zero T
 	switch {
 	case given == nil:
 		return stored
-	case *given == 0:
+	case *given == zero:
 		return nil
 	}
 	return given
