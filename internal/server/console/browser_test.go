@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,6 +22,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // These deadlines only end a test that hangs. On a busy machine, one page can take many seconds.
@@ -369,11 +371,20 @@ func (b *tab) looks(what, name string, everyPicture bool) {
 	b.do(chromedp.EmulateViewport(1280, 900))
 }
 
-// stories tells a story over each of the stores, at once.
+// stories runs a browser test on one store, which the test's name chooses, or on both in a
+// full run. The browser is most of the cost, and the tests without one use both stores.
 func stories(t *testing.T, f func(*testing.T, *site)) {
 	t.Parallel()
-	both(t, func(t *testing.T, s *site) {
-		t.Parallel()
-		f(t, s)
-	})
+	if testkit.Full() {
+		both(t, func(t *testing.T, s *site) {
+			t.Parallel()
+			f(t, s)
+		})
+		return
+	}
+	if crc32.ChecksumIEEE([]byte(t.Name()))%2 == 0 {
+		t.Run("SQLite", func(t *testing.T) { f(t, lite(t)) })
+		return
+	}
+	t.Run("PostgreSQL", func(t *testing.T) { f(t, open(t, enginetest.Postgres(t, enginetest.Database(t)))) })
 }

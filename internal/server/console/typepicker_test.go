@@ -7,12 +7,13 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
-// catalog registers 30 groups of 10 event types, and returns their names.
-func (s *site) catalog() (names []string) {
-	for group := range 30 {
+// catalog registers groups of 10 event types, and returns their names.
+func (s *site) catalog(groups int) (names []string) {
+	for group := range groups {
 		for _, action := range []string{"approved", "canceled", "created", "deleted", "expired", "failed", "paid", "refunded", "shipped", "updated"} {
 			name := fmt.Sprintf("order%02d.%s", group, action)
 			s.rest("PUT", "/v1/event-types/"+name, `{"description":"An order was `+action+`."}`)
@@ -25,7 +26,7 @@ func (s *site) catalog() (names []string) {
 func TestALongSelectionIsProposedAsGroups(t *testing.T) {
 	s := lite(t)
 	form := []string{"url", receivertest.New(t, nil).URL}
-	for _, name := range s.catalog()[:295] {
+	for _, name := range s.catalog(30)[:295] {
 		form = append(form, "types", name)
 	}
 	b := s.portal("acme", "read", "webhooks:manage")
@@ -40,7 +41,7 @@ func TestALongSelectionIsProposedAsGroups(t *testing.T) {
 
 func TestBrowserTypePicker(t *testing.T) {
 	s := lite(t)
-	s.catalog()
+	s.catalog(testkit.Size(4, 30))
 	id := s.hook(`{"url":"` + receivertest.New(t, nil).URL + `","event_types":["order01.*","other.*"]}`)
 	b := s.tab(t)
 	b.signIn(adminKey)
