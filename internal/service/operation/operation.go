@@ -1,4 +1,4 @@
-// Package operation declares every use case's ID, permission and limits. The use case
+// Package operation declares every use case's ID, permission, cost and limits. The use case
 // and each route that calls it refer to the same value.
 package operation
 
@@ -12,6 +12,9 @@ import (
 type Spec struct {
 	ID string // the operationId in the OpenAPI document
 	Access
+	// Cost is required. CostWith raises it for calls that set one of the named inputs.
+	Cost     Cost
+	CostWith map[string]Cost
 	Outbound Outbound
 	// MayBeEmpty names the inputs that this operation, unlike others, accepts empty.
 	MayBeEmpty []string
@@ -83,6 +86,9 @@ var (
 var declared []*Spec
 
 func declare(spec Spec) *Spec {
+	if spec.Cost == undeclared {
+		panic("operation " + spec.ID + " must declare its Cost")
+	}
 	declared = append(declared, &spec)
 	return &spec
 }
