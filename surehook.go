@@ -334,34 +334,6 @@ type DeadLetter struct {
 	EventTenant  string // filled when read
 }
 
-// Tenant is a customer of the platform; it may belong to one partner.
-type Tenant struct {
-	Key        int64
-	ID         string
-	Name       string
-	Partner    string
-	EventsDays int // how long its events are kept; 0: as everybody's
-	CreatedAt  time.Time
-
-	// Metadata is a pointer so that Tenant stays comparable. Saving nil keeps the
-	// stored metadata, and an empty map removes it.
-	Metadata *map[string]string
-	// ContactEmails holds up to five addresses that a server tells about failing endpoints.
-	// Saving nil keeps the stored ones, and an empty list removes them.
-	ContactEmails *[]string
-	// TextBytes replaces the engine's MaxTextBytes for the tenant's events, up to 64 KiB.
-	// Saving nil keeps the stored limit, and 0 removes it.
-	TextBytes *int
-	// Quota replaces the server's default quota. Saving nil keeps the stored quota, an
-	// empty Quota removes it, and any other replaces all of its limits.
-	Quota *Quota
-
-	// Only the Svix API sets these fields. PutTenant keeps their stored values.
-	UID          string // a unique, changeable alias of ID
-	ThrottleRate int    // stored for clients, and not enforced
-	UpdatedAt    time.Time
-}
-
 // MaxEventsDays bounds how long a tenant's events may be kept.
 const MaxEventsDays = 3650
 

@@ -110,6 +110,9 @@ type Tenant struct {
 	ContactEmails *[]string `json:"contact_emails,omitempty"`
 
 	TextBytes int `json:"text_bytes,omitempty"` // to which text fields are truncated; 0 means the server's limit
+
+	Status string `json:"status"`          // active or suspended
+	Quota  *Quota `json:"quota,omitempty"` // nil if the server's defaults apply
 }
 
 // TenantInput is what is said of a tenant. Empty fields take away what was.
@@ -123,6 +126,9 @@ type TenantInput struct {
 	ContactEmails *[]string `json:"contact_emails,omitempty"` // nil keeps the stored addresses; an empty list removes them
 
 	TextBytes *int `json:"text_bytes,omitempty"` // nil keeps the stored limit; 0 restores the server's
+
+	Status string `json:"status,omitempty"` // active or suspended; empty keeps the stored status
+	Quota  *Quota `json:"quota,omitempty"`  // nil keeps the stored quota; an empty one restores the server's defaults
 }
 
 // Tenants lists tenants.
@@ -158,6 +164,8 @@ type TenantPatch struct {
 	Metadata        *map[string]string
 	ContactEmails   *[]string
 	TextBytes       *int
+	Status          *string // active or suspended
+	Quota           *Quota  // replaces all limits
 }
 
 // UpdateTenant atomically changes the given fields of a tenant, and creates its entry
@@ -182,13 +190,20 @@ func (c *Client) UpdateTenant(ctx context.Context, id string, p TenantPatch) (Te
 	if p.TextBytes != nil {
 		body["text_bytes"] = *p.TextBytes
 	}
+	if p.Status != nil {
+		body["status"] = *p.Status
+	}
+	if p.Quota != nil {
+		body["quota"] = p.Quota
+	}
 	if p.EventsDays != nil {
 		body["events_days"] = *p.EventsDays
 	}
 	return send[Tenant](ctx, c, http.MethodPatch, "/v1/tenants/"+seg(id), body)
 }
 
-// DeleteTenant forgets a tenant's name.
+// DeleteTenant removes a tenant's settings and ends its portal sessions. OffboardTenant also
+// ends its API keys and endpoints.
 func (c *Client) DeleteTenant(ctx context.Context, id string) error {
 	_, err := send[struct{}](ctx, c, http.MethodDelete, "/v1/tenants/"+seg(id), nil)
 	return err

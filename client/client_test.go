@@ -295,6 +295,7 @@ func changes(t *testing.T, c *client.Client, hook, ev, letter string) {
 		t.Error("a canceled event was published as terminal")
 	}
 	must[[]client.BatchResult](t)(c.PublishBatch(ctx, []client.Event{{Type: "b", Data: json.RawMessage("1")}}))
+	must[client.OffboardedTenant](t)(c.OffboardTenant(ctx, "leaving"))
 	for _, err := range []error{c.RevokePreviousSecret(ctx, hook), c.DeleteEventType(ctx, "a"), c.DeleteTenant(ctx, "acme"), c.DeletePartner(ctx, "p"), c.RevokeKey(ctx, k.ID), c.DeleteWebhook(ctx, hook)} {
 		if err != nil {
 			t.Error(err)

@@ -107,7 +107,7 @@ type Lane struct {
 	Breaker   string  `json:"breaker"` // closed, open or half_open
 	OpenSince *string `json:"open_since"`
 	OpenUntil *string `json:"open_until"`
-	Held      bool    `json:"held"` // the webhook's partner is suspended
+	Held      bool    `json:"held"` // the webhook's tenant or partner is suspended
 
 	ConcurrencyLimit    int     `json:"concurrency_limit"` // current limit on this node; 0: it is not sending to the endpoint
 	AdaptiveConcurrency bool    `json:"adaptive_concurrency"`

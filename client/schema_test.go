@@ -42,6 +42,7 @@ var schemasOf = map[reflect.Type]string{
 	reflect.TypeFor[client.SourceRefusal]():    "SourceRefusalView",
 	reflect.TypeFor[client.ServerProblem]():    "ServerProblem",
 	reflect.TypeFor[client.Node]():             "NodeView",
+	reflect.TypeFor[client.OffboardedTenant](): "OffboardedTenant",
 	reflect.TypeFor[client.Overview]():         "OverviewOutBody",
 	reflect.TypeFor[client.Partner]():          "PartnerView",
 	reflect.TypeFor[client.Pending]():          "PendingOutBody",

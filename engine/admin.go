@@ -20,7 +20,8 @@ func (e *Engine) Endpoint(key int64) *surehook.Endpoint { return e.index.Endpoin
 // PutTenant creates or replaces a tenant. Its events belong to its partner from now
 // on; those that were accepted before stay where they were.
 func (e *Engine) PutTenant(ctx context.Context, t *surehook.Tenant, action string, by Actor) error {
-	if err := cmp.Or(checkEventsDays(t.EventsDays), checkTenantMetadata(t.Metadata), checkContacts(t.ContactEmails), checkTextBytes(t.TextBytes), t.Quota.Validate()); err != nil {
+	if err := cmp.Or(checkEventsDays(t.EventsDays), checkTenantMetadata(t.Metadata), checkContacts(t.ContactEmails), checkTextBytes(t.TextBytes), t.Quota.Validate(),
+		e.checkSuspension(t.Suspended)); err != nil {
 		return err
 	}
 	if t.CreatedAt.IsZero() {
@@ -29,7 +30,7 @@ func (e *Engine) PutTenant(ctx context.Context, t *surehook.Tenant, action strin
 	e.tenancy.Lock()
 	defer e.tenancy.Unlock()
 	if err := e.moveTenant(t.ID, func() (string, error) {
-		return t.Partner, e.store.PutTenant(ctx, t, e.audit(by, action, t.ID, t.ID, ""))
+		return t.Partner, e.store.PutTenant(ctx, t, e.audit(by, action, t.ID, t.ID, tenantAuditDetails(t.Suspended, t.Quota)))
 	}); err != nil {
 		return err
 	}
@@ -68,6 +69,7 @@ type TenantPatch struct {
 	ContactEmails *[]string
 	TextBytes     *int
 	Quota         *surehook.Quota // replaces all limits
+	Suspended     *bool
 }
 
 func (p TenantPatch) apply(t *surehook.Tenant) {
@@ -78,6 +80,7 @@ func (p TenantPatch) apply(t *surehook.Tenant) {
 	t.ContactEmails = cmp.Or(p.ContactEmails, t.ContactEmails)
 	t.TextBytes = cmp.Or(p.TextBytes, t.TextBytes)
 	t.Quota = cmp.Or(p.Quota, t.Quota)
+	t.Suspended = cmp.Or(p.Suspended, t.Suspended)
 }
 
 // UpdateTenant atomically changes the given fields of a tenant. A tenant can be used
@@ -86,7 +89,7 @@ func (e *Engine) UpdateTenant(ctx context.Context, id string, p TenantPatch, by 
 	if id == "" {
 		return nil, surehook.Invalid("id", "must not be empty")
 	}
-	if err := cmp.Or(checkTenantMetadata(p.Metadata), checkContacts(p.ContactEmails), checkTextBytes(p.TextBytes), p.Quota.Validate()); err != nil {
+	if err := cmp.Or(checkTenantMetadata(p.Metadata), checkContacts(p.ContactEmails), checkTextBytes(p.TextBytes), p.Quota.Validate(), e.checkSuspension(p.Suspended)); err != nil {
 		return nil, err
 	}
 	if p.EventsDays != nil {
@@ -98,7 +101,7 @@ func (e *Engine) UpdateTenant(ctx context.Context, id string, p TenantPatch, by 
 	defer e.tenancy.Unlock()
 	var t *surehook.Tenant
 	if err := e.moveTenant(id, func() (_ string, err error) {
-		if t, err = e.caps.Tenants.UpdateTenant(ctx, id, p.apply, e.audit(by, "tenant.put", id, id, "")); err != nil {
+		if t, err = e.caps.Tenants.UpdateTenant(ctx, id, p.apply, e.audit(by, "tenant.put", id, id, tenantAuditDetails(p.Suspended, p.Quota))); err != nil {
 			return "", err
 		}
 		return t.Partner, nil
@@ -110,7 +113,8 @@ func (e *Engine) UpdateTenant(ctx context.Context, id string, p TenantPatch, by 
 	return t, nil
 }
 
-// DeleteTenant removes a tenant's entry; its events and endpoints stay.
+// DeleteTenant removes a tenant's entry and ends its portal sessions; its events and endpoints
+// stay. It fails with Conflict for a suspended tenant that still has API keys or endpoints.
 func (e *Engine) DeleteTenant(ctx context.Context, id string, by Actor) error {
 	e.tenancy.Lock()
 	defer e.tenancy.Unlock()

@@ -42,5 +42,5 @@ func (e *Engine) LaneStats(endpoint int64) (LaneStats, bool) { return e.disp.Lan
 // isn't closed: those that hold most first.
 func (e *Engine) Lanes(limit int) []LaneStats { return e.disp.Lanes(limit) }
 
-// Held tells whether an endpoint gets nothing because its partner is suspended.
+// Held tells whether an endpoint gets nothing because its tenant or partner is suspended.
 func (e *Engine) Held(ep *surehook.Endpoint) bool { return e.suspended(ep) }

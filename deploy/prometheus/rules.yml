@@ -93,7 +93,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | printf \"%.0f\" }} deliveries ended in the last hour without an attempt: {{ $labels.code }}"
-          description: "endpoint_disabled: enable the endpoint and replay them. event_unavailable: their partner was suspended for too long."
+          description: "endpoint_disabled: enable the endpoint and replay them. event_unavailable: their tenant or partner was suspended for too long."
 
       - alert: SurehookUndispatched
         expr: max(outbox_undispatched_age_seconds) > 60

@@ -101,7 +101,7 @@ tests:
           - exp_labels: {severity: warning, code: endpoint_disabled}
             exp_annotations:
               summary: "120 deliveries ended in the last hour without an attempt: endpoint_disabled"
-              description: "endpoint_disabled: enable the endpoint and replay them. event_unavailable: their partner was suspended for too long."
+              description: "endpoint_disabled: enable the endpoint and replay them. event_unavailable: their tenant or partner was suspended for too long."
 
   - name: an outbox that nobody empties
     interval: 1m

@@ -25,7 +25,7 @@ const (
 )
 
 var (
-	pendingDesc = prometheus.NewDesc("surehook_pending", "Pending deliveries by state: owned (queued on a node), due, held (endpoint paused, URL untested or partner suspended) or waiting (scheduled for later).", []string{"state"}, nil)
+	pendingDesc = prometheus.NewDesc("surehook_pending", "Pending deliveries by state: owned (queued on a node), due, held (endpoint paused, URL untested, or tenant or partner suspended) or waiting (scheduled for later).", []string{"state"}, nil)
 	ageDesc     = prometheus.NewDesc("outbox_undispatched_age_seconds", "Age of the oldest event in the outbox, including rejected events that await a retry; 0 if it is empty.", nil, nil)
 	dueDesc     = prometheus.NewDesc("surehook_oldest_due_seconds", "How long the oldest delivery in the state due has been overdue; 0 if there is none.", nil, nil)
 	lanesDesc   = prometheus.NewDesc("surehook_lanes", "Endpoints with a delivery queue on this node.", nil, nil)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/surehook/surehook/client"
 )
@@ -24,7 +25,8 @@ func (c *cmd) tenantsCmd() *cobra.Command {
 	}
 	remove := &cobra.Command{
 		Use: "delete ID", Short: "Delete a tenant's record, keeping its endpoints and events", Args: exactly("ID"),
-		Long: "Delete a tenant's record, keeping its endpoints and events. An application of the Svix API keeps its record, without its partner and retention.",
+		Long: `Delete a tenant's record and end its portal sessions, keeping its API keys, endpoints and events. To end those too, use tenants offboard.
+An application of the Svix API keeps its record, without its partner, retention and quota.`,
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			if err := api.DeleteTenant(ctx, args[0]); err != nil {
 				return err
@@ -32,7 +34,7 @@ func (c *cmd) tenantsCmd() *cobra.Command {
 			return c.did(args[0], "deleted")
 		}),
 	}
-	tenants.AddCommand(c.tenantPutCmd(), get, c.tenantListCmd(), remove)
+	tenants.AddCommand(c.tenantPutCmd(), get, c.tenantListCmd(), c.tenantOffboardCmd(), remove)
 	return tenants
 }
 
@@ -47,9 +49,9 @@ func (c *cmd) tenantListCmd() *cobra.Command {
 		}
 		return list(c, api.SearchTenants(ctx, search), listing[client.Tenant]{
 			none: none,
-			head: []string{"ID", "NAME", "PARTNER", "RETENTION DAYS", "CREATED", "UID"},
+			head: []string{"ID", "NAME", "PARTNER", "RETENTION DAYS", "CREATED", "UID", "STATUS"},
 			row: func(t client.Tenant) []cell {
-				return []cell{text(t.ID), optional(printable(t.Name)), optional(deref(t.PartnerID)), optional(days(t.EventsDays)), stamp(&t.CreatedAt), optional(printable(t.UID))}
+				return []cell{text(t.ID), optional(printable(t.Name)), optional(deref(t.PartnerID)), optional(days(t.EventsDays)), stamp(&t.CreatedAt), optional(printable(t.UID)), optional(t.Status)}
 			},
 		})
 	})
@@ -68,63 +70,78 @@ func (c *cmd) tenant(t client.Tenant) error {
 	if t.ContactEmails != nil {
 		contacts = strings.Join(*t.ContactEmails, ", ")
 	}
-	return c.out.fields("id", t.ID, "uid", printable(t.UID), "name", printable(t.Name), "partner", deref(t.PartnerID), "retention days", days(t.EventsDays),
-		"text bytes", ordinal(int64(t.TextBytes)), "metadata", metadata, "contact emails", contacts, "created", moment(t.CreatedAt))
+	return c.out.fields("id", t.ID, "uid", printable(t.UID), "name", printable(t.Name), "status", t.Status, "partner", deref(t.PartnerID), "retention days", days(t.EventsDays),
+		"daily quota", describeQuota(t.Quota), "text bytes", ordinal(int64(t.TextBytes)), "metadata", metadata, "contact emails", contacts, "created", moment(t.CreatedAt))
+}
+
+func (c *cmd) tenantOffboardCmd() *cobra.Command {
+	var yes bool
+	offboard := &cobra.Command{
+		Use: "offboard ID", Short: "Suspend a tenant and end all of its credentials and endpoints", Args: exactly("ID"),
+		Long: `Suspend a tenant, revoke its API keys, end its portal sessions and tokens, and delete its endpoints
+with their pending deliveries. Its record, events and usage are kept. If the command fails, repeat it.`,
+		Example: "  surehook tenants offboard acme --yes",
+	}
+	offboard.Flags().BoolVar(&yes, "yes", false, "confirm the offboarding, which cannot be undone")
+	offboard.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		if !yes {
+			return usage("offboarding cannot be undone; add --yes to confirm")
+		}
+		ended, err := api.OffboardTenant(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		if c.json {
+			return c.out.value(ended)
+		}
+		return c.out.fields("tenant", ended.TenantID, "status", "suspended", "keys revoked", strconv.Itoa(ended.KeysRevoked),
+			"sessions ended", strconv.Itoa(ended.SessionsEnded), "endpoints deleted", strconv.Itoa(ended.EndpointsDeleted))
+	})
+	return offboard
+}
+
+// tenantFlags holds the flags of tenants put, except for the quota's.
+type tenantFlags struct {
+	name, partner, status, cleared string
+	eventsDays, textBytes          int
+	metadata, contacts             []string
 }
 
 func (c *cmd) tenantPutCmd() *cobra.Command {
-	var in client.TenantInput
-	var entries, contacts []string
-	var cleared string
-	var textBytes int
+	var in tenantFlags
 	put := &cobra.Command{
 		Use:   "put ID",
-		Short: "Create or update a tenant",
-		Long: `Set a tenant's name, partner, retention, text limit, metadata and contacts. Omitted flags keep their current values.
-To clear a value, use --name '', --partner '', --events-days 0, --text-bytes 0 or --clear.`,
-		Example: "  surehook tenants put acme --name 'Acme Ltd' --partner hub",
-		Args:    exactly("ID"),
+		Short: "Create, update, suspend or reactivate a tenant",
+		Long: `Set a tenant's name, partner, status, quota, retention, text limit, metadata and contacts. Omitted flags keep their current values.
+To clear a value, use --name '', --partner '', --events-days 0, --text-bytes 0 or --clear.
+
+While a tenant is suspended, its keys, tokens and portal sessions are refused, and its deliveries are held.`,
+		Example: "  surehook tenants put acme --name 'Acme Ltd' --partner hub\n  surehook tenants put acme --events-per-day 100000 --bytes-per-day 1GiB\n" +
+			"  surehook tenants put acme --status suspended",
+		Args: exactly("ID"),
 	}
 	f := put.Flags()
-	f.StringVar(&in.Name, "name", "", "display name")
-	f.StringVar(&in.PartnerID, "partner", "", "ID of the tenant's partner")
-	f.IntVar(&in.EventsDays, "events-days", 0, "days to keep the tenant's events, attempts and dead letters; 0 for the server's retention")
-	f.IntVar(&textBytes, "text-bytes", 0, "bytes to which the server's --text-fields are truncated in the tenant's events, up to 65536; 0 for the server's limit")
-	f.StringArrayVar(&entries, "metadata", nil, metadataHelp)
-	f.StringSliceVar(&contacts, "contact-email", nil, "address that gets email about failing endpoints; repeat it for up to five")
-	f.StringVar(&cleared, "clear", "", "setting to remove: metadata or contact-email")
+	f.StringVar(&in.name, "name", "", "display name")
+	f.StringVar(&in.partner, "partner", "", "ID of the tenant's partner")
+	f.StringVar(&in.status, "status", "", "active or suspended")
+	f.IntVar(&in.eventsDays, "events-days", 0, "days to keep the tenant's events, attempts and dead letters; 0 for the server's retention")
+	f.IntVar(&in.textBytes, "text-bytes", 0, "bytes to which the server's --text-fields are truncated in the tenant's events, up to 65536; 0 for the server's limit")
+	f.StringArrayVar(&in.metadata, "metadata", nil, metadataHelp)
+	f.StringSliceVar(&in.contacts, "contact-email", nil, "address that gets email about failing endpoints; repeat it for up to five")
+	f.StringVar(&in.cleared, "clear", "", "setting to remove: metadata, contact-email or quota")
+	addQuotaFlags(put)
+	offer(put, "status", "active", "suspended")
 	put.MarkFlagsMutuallyExclusive("metadata", "clear")
 	put.MarkFlagsMutuallyExclusive("contact-email", "clear")
 	put.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
-		var p client.TenantPatch
-		if f.Changed("name") {
-			p.Name = &in.Name
+		p, err := in.patch(f)
+		if err != nil {
+			return err
 		}
-		if f.Changed("partner") {
-			p.PartnerID = &in.PartnerID
-		}
-		if f.Changed("events-days") {
-			p.EventsDays = &in.EventsDays
-		}
-		if f.Changed("text-bytes") {
-			p.TextBytes = &textBytes
-		}
-		if f.Changed("contact-email") {
-			p.ContactEmails = &contacts
-		}
-		switch cleared {
-		case "", "metadata":
-		case "contact-email":
-			p.ContactEmails = &[]string{}
-		default:
-			return usage("--clear must be metadata or contact-email")
-		}
-		if len(entries) > 0 || cleared == "metadata" {
-			metadata, err := metadataOf(entries)
-			if err != nil {
+		if p.Quota == nil {
+			if p.Quota, err = changedQuota(ctx, api, args[0], f); err != nil {
 				return err
 			}
-			p.Metadata = &metadata
 		}
 		t, err := api.UpdateTenant(ctx, args[0], p)
 		if err != nil {
@@ -133,6 +150,45 @@ To clear a value, use --name '', --partner '', --events-days 0, --text-bytes 0 o
 		return c.tenant(t)
 	})
 	return put
+}
+
+func (in *tenantFlags) patch(f *pflag.FlagSet) (client.TenantPatch, error) {
+	var p client.TenantPatch
+	if f.Changed("name") {
+		p.Name = &in.name
+	}
+	if f.Changed("partner") {
+		p.PartnerID = &in.partner
+	}
+	if f.Changed("status") {
+		p.Status = &in.status
+	}
+	if f.Changed("events-days") {
+		p.EventsDays = &in.eventsDays
+	}
+	if f.Changed("text-bytes") {
+		p.TextBytes = &in.textBytes
+	}
+	if f.Changed("contact-email") {
+		p.ContactEmails = &in.contacts
+	}
+	switch in.cleared {
+	case "", "metadata":
+	case "contact-email":
+		p.ContactEmails = &[]string{}
+	case "quota":
+		p.Quota = &client.Quota{}
+	default:
+		return p, usage("--clear must be metadata, contact-email or quota")
+	}
+	if len(in.metadata) > 0 || in.cleared == "metadata" {
+		metadata, err := metadataOf(in.metadata)
+		if err != nil {
+			return p, err
+		}
+		p.Metadata = &metadata
+	}
+	return p, nil
 }
 
 // days shows how long events are kept, where the tenant says so.

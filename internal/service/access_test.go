@@ -176,6 +176,7 @@ func adminUseCases(f fixture) []useCase {
 		{"PutTenant", service.PutTenantRequest{ByID: service.ByID{ID: "acme"}}, admin},
 		{"UpdateTenant", service.UpdateTenantRequest{ByID: service.ByID{ID: "acme"}}, admin},
 		{"DeleteTenant", service.ByID{ID: "acme"}, admin},
+		{"OffboardTenant", service.ByID{ID: "leaving"}, admin},
 		{"PutPartner", service.PutPartnerRequest{ByID: service.ByID{ID: "north"}}, admin},
 		{"ListSources", service.NoInput{}, readPlatform},
 		{"ListSourceRefusals", service.ListSourceRefusalsRequest{Name: "orders"}, readPlatform},

@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // An app token is a session that reaches one tenant through the Svix API and opens its portal.
 const (
-	sessionApp     surehook.SessionKind = "app"
+	sessionApp                          = storage.SessionAppToken
 	sessionRevoked surehook.SessionKind = "revoked" // marks an app token that was logged out
 
 	appTokenLifetime  = 28 * 24 * time.Hour
@@ -51,6 +52,7 @@ func (x Shared) IssueAppToken(ctx context.Context, c *Principal, in AppTokenGran
 }
 
 // ExpireAppTokens ends a tenant's app tokens at a time: those with one of sessionIDs, or all.
+// All includes the portal sessions that links opened, and unused links end at once.
 func (x Shared) ExpireAppTokens(ctx context.Context, c *Principal, tenant string, sessionIDs []string, at time.Time) error {
 	s := x.s
 	apps, err := s.caps.RequireApplications()
@@ -59,6 +61,9 @@ func (x Shared) ExpireAppTokens(ctx context.Context, c *Principal, tenant string
 	}
 	if len(sessionIDs) == 0 {
 		if err := s.expireJWTs(ctx, tenant, jwtCutoff{IssuedUntil: s.now().Add(jwtLeeway), At: at}); err != nil {
+			return err
+		}
+		if err := s.caps.TenantAccess.ExpirePortal(ctx, tenant, at); err != nil {
 			return err
 		}
 	}

@@ -136,7 +136,7 @@ func (s *Service) Authenticate(ctx context.Context, token, requestID string) (*P
 	if err != nil {
 		return nil, err
 	}
-	return &Principal{Key: key, RequestID: requestID, token: token, tenants: s.e}, nil
+	return s.unlessSuspended(ctx, &Principal{Key: key, RequestID: requestID, token: token, tenants: s.e})
 }
 
 var errOperator = surehook.Errorf(surehook.Unauthorized, "the token is missing or wrong; send Authorization: Bearer TOKEN")

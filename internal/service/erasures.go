@@ -41,6 +41,9 @@ func (s *Service) Erase(ctx context.Context, c *Principal, in EraseInput) (*Eras
 		if err := s.eraseRefusals(ctx, c, in.TenantID); err != nil {
 			return nil, err
 		}
+		if err := s.endPortalAccess(ctx, c, in.TenantID); err != nil {
+			return nil, err
+		}
 	}
 	out := &EraseOutput{Events: got.Events, Deliveries: got.Deliveries}
 	if got.Next != 0 {

@@ -50,7 +50,7 @@ type PendingView struct {
 	Owned     int64     `json:"owned" doc:"Deliveries that a node has queued or is sending."`
 	Due       int64     `json:"due" doc:"Deliveries that are due but not yet queued."`
 	Waiting   int64     `json:"waiting" doc:"Deliveries scheduled for later."`
-	Held      int64     `json:"held" doc:"Due deliveries held back by a paused endpoint, an untested new URL or a suspended partner."`
+	Held      int64     `json:"held" doc:"Due deliveries held back by a paused endpoint, an untested new URL or a suspended tenant or partner."`
 	OldestDue Timestamp `json:"oldest_due_at"`
 }
 
@@ -163,7 +163,9 @@ func (s *Service) viewLane(ep *surehook.Endpoint, l engine.LaneStats) LaneView {
 // WebhookQueue is an endpoint's queue on this node.
 type WebhookQueue struct {
 	Here bool `json:"here" doc:"Whether this node has a queue for the endpoint."`
-	Held bool `json:"held" doc:"Whether the endpoint's partner is suspended, in which case only tests are sent."`
+	Held bool `json:"held" doc:"Whether the endpoint's tenant or partner is suspended, in which case only tests are sent."`
+	// TenantSuspended tells the console which of the two holds the endpoint.
+	TenantSuspended bool `json:"-"`
 	LaneView
 }
 
@@ -176,6 +178,9 @@ func (s *Service) GetWebhookQueue(ctx context.Context, c *Principal, in ByWebhoo
 	l, here := s.e.LaneStats(ep.Key)
 	out := &WebhookQueue{}
 	out.Here, out.Held, out.LaneView = here, s.e.Held(ep), s.viewLane(ep, l)
+	if out.TenantSuspended, err = s.e.TenantSuspended(ctx, ep.Tenant); err != nil {
+		return nil, err
+	}
 	return out, nil
 }
 

@@ -70,7 +70,7 @@ func (s *Service) permitted(c *Principal, pull pullFunc) pullFunc {
 
 // serveInbox answers with a page, or with a stream.
 func (s *Service) serveInbox(ctx context.Context, c *Principal, inbox int64, in *PullOptions, pull pullFunc) (*PullResult, error) {
-	pull = s.permitted(c, pull)
+	pull = s.permitted(c, s.whileActive(c, pull))
 	if in.Stream || in.Wait > 0 {
 		release, err := s.addReader(c.Account(), inbox)
 		if err != nil {

@@ -17,7 +17,7 @@ import (
 
 // AuthenticateSession returns the principal of a live session: its key, or one tenant's
 // portal. It fails with Unauthorized once the API key that opened the session is
-// revoked, or its login rule is gone.
+// revoked, or its login rule is gone, and with Forbidden while its tenant is suspended.
 func (s *Service) AuthenticateSession(ctx context.Context, session *surehook.Session) (*Principal, error) {
 	if len(session.KeyHash) != sha256.Size {
 		return nil, errKey
@@ -39,7 +39,7 @@ func (s *Service) AuthenticateSession(ctx context.Context, session *surehook.Ses
 	default:
 		return nil, errKey
 	}
-	return &Principal{Key: key, tenants: s.e, counted: new(atomic.Bool), endUser: session.Kind != surehook.SessionConsole}, nil
+	return s.unlessSuspended(ctx, &Principal{Key: key, tenants: s.e, counted: new(atomic.Bool), endUser: session.Kind != surehook.SessionConsole})
 }
 
 // stands gives what a session stands on: an API key, or a rule of who may sign in.

@@ -82,9 +82,12 @@ func (x Shared) ViewAttempt(ctx context.Context, c *Principal, a *surehook.Attem
 }
 
 // RetireApplication ends an application's JWTs and remembers its uid, before it is deleted.
+// It changes nothing if the deletion would be refused.
 func (x Shared) RetireApplication(ctx context.Context, app *surehook.Tenant) error {
-	now := x.s.now()
-	if err := x.s.expireJWTs(ctx, app.ID, jwtCutoff{IssuedUntil: now, At: now}); err != nil {
+	if err := x.s.caps.TenantAccess.CheckApplicationDeletion(ctx, app); err != nil {
+		return err
+	}
+	if err := x.s.endJWTs(ctx, app.ID); err != nil {
 		return err
 	}
 	return x.s.rememberUID(ctx, app)

@@ -77,7 +77,7 @@ func (s *Service) AuthenticateSvix(ctx context.Context, token, requestID string)
 		return nil, err
 	}
 	key := &surehook.APIKey{ID: app.ID, Name: "app token", Tenant: app.Tenant, Permissions: app.Permissions}
-	return &Principal{Key: key, RequestID: requestID, tenants: s.e, appToken: app, endUser: true}, nil
+	return s.unlessSuspended(ctx, &Principal{Key: key, RequestID: requestID, tenants: s.e, appToken: app, endUser: true})
 }
 
 // verifyJWT returns the claims of a valid token, or nil.

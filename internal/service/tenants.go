@@ -22,6 +22,10 @@ type TenantInput struct {
 	ContactEmails Optional[[]string] `json:"contact_emails,omitempty" required:"false" maxItems:"5" doc:"Up to five addresses that get email about failing endpoints. If omitted, the stored ones are kept. Null or an empty list removes them."`
 
 	TextBytes Optional[int] `json:"text_bytes,omitempty" required:"false" minimum:"0" maximum:"65536" doc:"The size in bytes to which the server's text-fields are truncated in the tenant's new events. If omitted, the stored limit is kept. Null or 0 restores the server's limit."`
+
+	Status string `json:"status,omitempty" enum:"active,suspended" doc:"While a tenant is suspended, its keys, tokens and portal sessions get 403, and its deliveries are held. Unchanged if omitted. A new tenant is active."`
+
+	Quota Optional[TenantQuota] `json:"quota,omitempty" required:"false" doc:"Replaces the tenant's daily limits. If omitted, the stored quota is kept. Null restores the server's defaults."`
 }
 
 // TenantView is a tenant.
@@ -38,6 +42,9 @@ type TenantView struct {
 	ContactEmails []string `json:"contact_emails,omitempty" doc:"The addresses that get email about failing endpoints."`
 
 	TextBytes int `json:"text_bytes,omitempty" doc:"The size in bytes to which the server's text-fields are truncated. It is absent if the server's limit applies."`
+
+	Status string       `json:"status" doc:"Either active or suspended."`
+	Quota  *TenantQuota `json:"quota,omitempty" doc:"The tenant's own daily limits. It is absent if the server's defaults apply."`
 }
 
 // Contacts returns every address that gets email about the tenant, including those in its metadata.
@@ -46,7 +53,11 @@ func (t TenantView) Contacts() []string {
 }
 
 func viewTenant(t *surehook.Tenant) TenantView {
-	v := TenantView{ID: t.ID, UID: t.UID, Name: t.Name, PartnerID: NullString(t.Partner), EventsDays: t.EventsDays, CreatedAt: Timestamp(t.CreatedAt)}
+	v := TenantView{ID: t.ID, UID: t.UID, Name: t.Name, PartnerID: NullString(t.Partner), EventsDays: t.EventsDays, CreatedAt: Timestamp(t.CreatedAt),
+		Status: statusActive, Quota: (*TenantQuota)(t.Quota)}
+	if t.IsSuspended() {
+		v.Status = statusSuspended
+	}
 	if t.Metadata != nil {
 		v.Metadata = *t.Metadata
 	}
@@ -80,7 +91,8 @@ func (s *Service) PutTenant(ctx context.Context, c *Principal, in PutTenantReque
 		return nil, err
 	}
 	t := &surehook.Tenant{ID: id, Name: in.Body.Name, Partner: in.Body.PartnerID, EventsDays: in.Body.EventsDays, CreatedAt: s.now(),
-		Metadata: in.Body.Metadata.patch(map[string]string{}), ContactEmails: in.Body.ContactEmails.patch([]string{}), TextBytes: in.Body.TextBytes.patch(0)}
+		Metadata: in.Body.Metadata.patch(map[string]string{}), ContactEmails: in.Body.ContactEmails.patch([]string{}), TextBytes: in.Body.TextBytes.patch(0),
+		Quota: patchQuota(in.Body.Quota), Suspended: patchSuspended(in.Body.Status)}
 	if err := s.e.PutTenant(ctx, t, "tenant.put", c.Actor()); err != nil {
 		return nil, err
 	}
@@ -100,6 +112,10 @@ type TenantPatch struct {
 	ContactEmails Optional[[]string] `json:"contact_emails,omitempty" required:"false" maxItems:"5" doc:"Replaces the addresses that get email about failing endpoints. Null or an empty list removes them."`
 
 	TextBytes Optional[int] `json:"text_bytes,omitempty" required:"false" minimum:"0" maximum:"65536" doc:"The size in bytes to which the server's text-fields are truncated in the tenant's new events. Null or 0 restores the server's limit."`
+
+	Status string `json:"status,omitempty" enum:"active,suspended" doc:"While a tenant is suspended, its keys, tokens and portal sessions get 403, and its deliveries are held. Unchanged if omitted. A new tenant is active."`
+
+	Quota Optional[TenantQuota] `json:"quota,omitempty" required:"false" doc:"Replaces all of the tenant's daily limits. Null restores the server's defaults."`
 }
 
 // UpdateTenantRequest is the input of UpdateTenant.
@@ -122,7 +138,8 @@ func (s *Service) UpdateTenant(ctx context.Context, c *Principal, in UpdateTenan
 	}
 	b := &in.Body
 	t, err := s.e.UpdateTenant(ctx, id, engine.TenantPatch{Name: b.Name.patch(""), Partner: b.PartnerID.patch(""), EventsDays: b.EventsDays.patch(0),
-		Metadata: b.Metadata.patch(map[string]string{}), ContactEmails: b.ContactEmails.patch([]string{}), TextBytes: b.TextBytes.patch(0)}, c.Actor())
+		Metadata: b.Metadata.patch(map[string]string{}), ContactEmails: b.ContactEmails.patch([]string{}), TextBytes: b.TextBytes.patch(0),
+		Quota: patchQuota(b.Quota), Suspended: patchSuspended(b.Status)}, c.Actor())
 	if err != nil {
 		return nil, err
 	}
@@ -152,8 +169,8 @@ func (s *Service) tenant(ctx context.Context, c *Principal, id string) (*TenantV
 	return new(viewTenant(t)), nil
 }
 
-// DeleteTenant deletes a tenant's entry. An application of the Svix API needs its entry,
-// so only its partner, retention and text limit are cleared.
+// DeleteTenant deletes a tenant's entry, and ends its portal sessions and tokens. An application
+// of the Svix API needs its entry, so only its partner, retention, text limit and quota are cleared.
 func (s *Service) DeleteTenant(ctx context.Context, c *Principal, in ByID) error {
 	if err := s.begin(c, operation.DeleteTenant, &in); err != nil {
 		return err
@@ -168,7 +185,10 @@ func (s *Service) DeleteTenant(ctx context.Context, c *Principal, in ByID) error
 	if t.UID == "" && !svixid.Valid(svixid.App, t.ID) {
 		return s.e.DeleteTenant(ctx, t.ID, c.Actor())
 	}
-	_, err = s.e.UpdateTenant(ctx, t.ID, engine.TenantPatch{Partner: new(""), EventsDays: new(0), TextBytes: new(0)}, c.Actor())
+	if err := s.endPortalAccess(ctx, c, t.ID); err != nil {
+		return err
+	}
+	_, err = s.e.UpdateTenant(ctx, t.ID, engine.TenantPatch{Partner: new(""), EventsDays: new(0), TextBytes: new(0), Quota: &surehook.Quota{}}, c.Actor())
 	return err
 }
 

@@ -41,11 +41,12 @@ func (s *Store) Due(ctx context.Context) ([]surehook.EndpointDue, error) {
 	}
 }
 
-// heldSQL finds the endpoints that are paused, whose partners are suspended, or whose new
+// heldSQL finds the endpoints that are paused, whose tenants or partners are suspended, or whose new
 // URLs have passed no test yet.
 const heldSQL = `SELECT e.key FROM surehook.partners p JOIN surehook.endpoints e ON e.tenant = '' AND e.partner = p.id AND NOT e.deleted WHERE p.suspended AND e.enabled
 	UNION ALL SELECT e.key FROM surehook.partners p JOIN surehook.tenants t ON t.partner = p.id AND t.partner <> '' JOIN surehook.endpoints e ON e.tenant = t.id AND NOT e.deleted
 	WHERE p.suspended AND e.enabled
+	UNION ALL SELECT e.key FROM surehook.tenants t JOIN surehook.endpoints e ON e.tenant = t.id AND NOT e.deleted WHERE t.status = 'suspended' AND e.enabled
 	UNION ALL SELECT e.key FROM surehook.endpoints e WHERE e.limits LIKE '%"paused":true%' AND NOT e.deleted AND e.enabled
 	UNION ALL SELECT e.key FROM surehook.endpoints e WHERE NOT e.enabled AND e.disabled_reason = 'url_changed' AND NOT e.deleted`
 

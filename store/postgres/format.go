@@ -14,6 +14,7 @@ import (
 // Data formats. A format is written only after every node can read it.
 const (
 	formatSealedCredentials = endpointsettings.FormatReceiverSettings // introduced by the same release
+	formatTenantSuspension  = endpointsettings.FormatTenantSuspension
 	nodeFormat              = endpointsettings.NewestFormat
 )
 
@@ -71,6 +72,25 @@ func (t *adminTx) requireFormat(e *surehook.Endpoint) error {
 		return errOlderNode(setting)
 	}
 	return nil
+}
+
+// AllowTenantSuspension implements admin.Tx.
+func (t *adminTx) AllowTenantSuspension() error {
+	inUse, err := t.s.adoptFormatIn(t.ctx, t.tx, formatTenantSuspension)
+	if err != nil {
+		return err
+	}
+	if !inUse {
+		return errOlderNode("a tenant's suspension")
+	}
+	return nil
+}
+
+// adoptImportedSuspensions keeps older nodes away from suspended tenants that were imported.
+func (s *Store) adoptImportedSuspensions(ctx context.Context, tx pgx.Tx) error {
+	_, err := tx.Exec(ctx, s.q(`UPDATE surehook.counters SET value = $1 WHERE name = 'format' AND value < $1
+		AND EXISTS (SELECT FROM surehook.tenants WHERE status = 'suspended')`), formatTenantSuspension)
+	return err
 }
 
 func errOlderNode(setting string) *surehook.Error {

@@ -17,6 +17,7 @@ var onlineIndexes = []onlineIndex{
 	{name: "pending_endpoint", table: "pending", definition: "(endpoint_key, event_key) WHERE first_attempt >= 0"},
 	{name: "endpoints_deleted", table: "endpoints", definition: "(tenant) WHERE deleted = true"},
 	{name: "events_scheduled", table: "events", definition: "(deliver_at) WHERE deliver_at > 0"},
+	{name: "tenants_suspended", table: "tenants", definition: "(id) WHERE status = 'suspended'"},
 }
 
 // onlineIndex is a non-unique index on a plain or partitioned table.

@@ -133,6 +133,7 @@ func (t *adminTx) DeleteExpired(table, primaryKey, column string, cutoff time.Ti
 }
 
 func (t *adminTx) Lock(string) error               { return nil }
+func (t *adminTx) AllowTenantSuspension() error    { return nil }
 func (t *adminTx) ConfigChanged() error            { return t.s.configChanged(t.c) }
 func (t *adminTx) PartnerChanged(id string) error  { return t.s.partnerChanged(t.c, id) }
 func (t *adminTx) EndpointChanged(key int64) error { return t.s.bumpConfig(t.c, key) }

@@ -254,11 +254,12 @@ func ending(c *conn, endpoint, before int64, limit int) ([]surehook.Delivery, er
 	return rows, err
 }
 
-// heldSQL finds the endpoints that are paused, whose partners are suspended, or whose new
+// heldSQL finds the endpoints that are paused, whose tenants or partners are suspended, or whose new
 // URLs have passed no test yet.
 const heldSQL = `SELECT e.key FROM partners p CROSS JOIN endpoints e ON e.tenant = '' AND e.partner = p.id AND e.deleted = 0 WHERE p.suspended = 1 AND e.enabled = 1
 	UNION ALL SELECT e.key FROM partners p CROSS JOIN tenants t ON t.partner = p.id AND t.partner <> '' CROSS JOIN endpoints e ON e.tenant = t.id AND e.deleted = 0
 	WHERE p.suspended = 1 AND e.enabled = 1
+	UNION ALL SELECT e.key FROM tenants t CROSS JOIN endpoints e ON e.tenant = t.id AND e.deleted = 0 WHERE t.status = 'suspended' AND e.enabled = 1
 	UNION ALL SELECT e.key FROM endpoints e WHERE e.limits LIKE '%"paused":true%' AND e.deleted = 0 AND e.enabled = 1
 	UNION ALL SELECT e.key FROM endpoints e WHERE e.enabled = 0 AND e.disabled_reason = 'url_changed' AND e.deleted = 0`
 

@@ -43,7 +43,7 @@ type WaitReason = released.WaitReason
 // The reasons for a lane to wait.
 const (
 	WaitPaused      WaitReason = "paused"          // the endpoint is paused
-	WaitHeld        WaitReason = "held"            // its partner is suspended, or its new URL is untested
+	WaitHeld        WaitReason = "held"            // its tenant or partner is suspended, or its new URL is untested
 	WaitBreaker     WaitReason = "breaker"         // the circuit breaker allows only probes
 	WaitRetryAfter  WaitReason = "retry_after"     // the receiver asked for a pause
 	WaitRateLimit   WaitReason = "rate_limit"      // the endpoint's rate limit is reached

@@ -14,9 +14,10 @@ const (
 	FormatProviderOptions  = 2
 	FormatDeliveryOptions  = 3 // batches, methods, body formats and scheduled events
 	FormatDestinations     = 4
+	FormatTenantSuspension = 5
 
 	// NewestFormat is the newest format that this release reads.
-	NewestFormat = FormatDestinations
+	NewestFormat = FormatTenantSuspension
 )
 
 type endpoint = surehook.Endpoint

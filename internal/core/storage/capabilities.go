@@ -26,6 +26,7 @@ type Capabilities struct {
 	Mail         MailQueue
 	Schedule     Schedule
 	Sources      Sources
+	TenantAccess TenantAccess
 	TenantIndex  TenantIndex
 	Credentials  *credential.Store
 	// EventTenants returns some of the tenants that have an event with an ID.

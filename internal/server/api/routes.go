@@ -127,7 +127,11 @@ func (s *server) admin() {
 	route(s, op{method: "GET", path: "/v1/tenants", spec: operation.ListTenants, tag: tenants, summary: "List tenants", about: "Returns the tenants that have an entry. A partner key sees only its own tenants."}, s.svc.ListTenants)
 	route(s, op{method: "GET", path: "/v1/tenants/{id}", spec: operation.GetTenant, tag: tenants, summary: "Get a tenant"}, s.svc.GetTenant)
 	routeNoContent(s, op{method: "DELETE", path: "/v1/tenants/{id}", spec: operation.DeleteTenant, tag: tenants,
-		summary: "Delete a tenant's entry", about: "Removes the tenant's name, partner and retention setting. Its endpoints and events are kept."}, s.svc.DeleteTenant)
+		summary: "Delete a tenant's entry", about: "Removes the tenant's settings, and ends its portal links, portal sessions and app tokens. Its API keys, endpoints " +
+			"and events are kept. A suspended tenant that has keys or endpoints gets 409."}, s.svc.DeleteTenant)
+	route(s, op{method: "POST", path: "/v1/tenants/{id}/offboard", spec: operation.OffboardTenant, tag: tenants, summary: "Offboard a tenant",
+		about: "Suspends the tenant, revokes its API keys, ends its portal links, sessions and app tokens, and deletes its endpoints with their pending deliveries. " +
+			"Its entry, events and usage are kept. This operation is safe to repeat."}, s.svc.OffboardTenant)
 	route(s, op{method: "POST", path: "/v1/keys", spec: operation.CreateKey, tag: keys, status: http.StatusCreated, summary: "Create an API key",
 		about:   "Save the returned key. It will not be shown again.",
 		example: `{"name":"Acme backend","tenant_id":"acme","permissions":["events:write","read"]}`}, s.svc.CreateKey)
@@ -153,7 +157,8 @@ func (s *server) partners() {
 func (s *server) erasures() {
 	routeBody(s, op{method: "POST", path: "/v1/erasures", spec: operation.Erase, tag: "Events", summary: "Erase event data",
 		about: "Permanently erases event data and recorded responses, by event ID, identity or tenant. Pending deliveries become dead letters with " +
-			"`event_unavailable` and cannot be replayed. Event metadata and delivery results are kept. Other nodes stop sending within seconds, but requests " +
+			"`event_unavailable` and cannot be replayed. Event metadata and delivery results are kept. " +
+			"Erasing a whole tenant also ends its portal sessions and app tokens. Other nodes stop sending within seconds, but requests " +
 			"in flight are not canceled. This operation is safe to repeat. An empty or null selector is rejected.",
 		example: `{"tenant_id":"acme","identity_id":"user-17"}`}, s.svc.Erase)
 }

@@ -15,6 +15,7 @@ func (s *site) tenantRoutes() {
 	s.page("POST", "/tenants", (*visit).saveTenant)
 	s.page("GET", "/tenants/{id}", func(v *visit) error { return v.showPathTenant(http.StatusOK, adminForm{}) })
 	s.page("POST", "/tenants/{id}/delete", func(v *visit) error { return v.remove(v.svc.DeleteTenant, v.showPathTenant, "/tenants?done=deleted") })
+	s.page("POST", "/tenants/{id}/offboard", (*visit).offboardTenant)
 	s.page("POST", "/tenants/{id}/portal", (*visit).portalLink)
 }
 
@@ -83,6 +84,10 @@ func tenantForm(t service.TenantView) url.Values {
 		form.Set(name, value)
 		form.Set("old_"+name, value)
 	}
+	for _, f := range quotaFields {
+		form.Set(f.name, f.text(t.Quota))
+		form.Set("old_"+f.name, f.text(t.Quota))
+	}
 	return form
 }
 
@@ -126,6 +131,10 @@ func readTenantForm(form url.Values) (in service.UpdateTenantRequest, err error)
 	}
 	in.Body.Name = tenantChange(form, "name")
 	in.Body.PartnerID = tenantChange(form, "partner_id")
+	in.Body.Status = strings.TrimSpace(form.Get("status"))
+	if in.Body.Quota, err = readQuota(form); err != nil {
+		return in, err
+	}
 	if in.Body.EventsDays, err = tenantNumber(form, "events_days", "days"); err != nil {
 		return in, err
 	}
@@ -156,4 +165,16 @@ func (v *visit) saveTenant() error {
 		return v.showRefused(show, err)
 	}
 	return v.redirect(tenantPath(saved.ID) + "?done=saved")
+}
+
+// offboardTenant offboards the tenant in the path if the form confirms it.
+func (v *visit) offboardTenant() error {
+	if !v.sure() {
+		return v.showPathTenant(http.StatusBadRequest, adminForm{Unsure: true})
+	}
+	ended, err := call(v, v.svc.OffboardTenant, v.byID())
+	if err != nil {
+		return err
+	}
+	return v.redirect(tenantPath(ended.TenantID) + "?done=offboarded")
 }

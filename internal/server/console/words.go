@@ -168,6 +168,7 @@ var done = map[string]string{
 	"rotated":     "Signing secret rotated.",
 	"revoked":     "Previous secret revoked.",
 	"key":         "API key revoked.",
+	"offboarded":  "Tenant offboarded. Its keys, sessions and endpoints have ended.",
 	"unwatched":   "Sentinel paused.",
 	"watched":     "Sentinel resumed.",
 	"secret":      "Signing secret changed. The previous secret stays valid for 10 minutes.",

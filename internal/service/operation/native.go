@@ -66,6 +66,7 @@ var (
 	ListTenants       = declare(Spec{ID: "listTenants", Access: readPartner, Cost: Lookup})
 	GetTenant         = declare(Spec{ID: "getTenant", Access: readPartner, Cost: Lookup})
 	DeleteTenant      = declare(Spec{ID: "deleteTenant", Access: admin, Cost: Change})
+	OffboardTenant    = declare(Spec{ID: "offboardTenant", Access: admin, Cost: Change})
 	CreateKey         = declare(Spec{ID: "createKey", Access: admin, Cost: Change})
 	ListKeys          = declare(Spec{ID: "listKeys", Access: admin, Cost: Lookup})
 	RevokeKey         = declare(Spec{ID: "revokeKey", Access: admin, Cost: Change})

@@ -87,7 +87,6 @@ type principal struct {
 	partner     string
 	permissions []string
 	endUser     bool   // an app token or a portal session
-	fromToken   bool   // it ends with its application's tokens
 	keyID       string // of the API key that it ends with
 	revoked     bool
 }

@@ -285,6 +285,9 @@ func (w *world) eraseTenant(t *tenant) {
 	w.note("erase the events of %s", t.uid)
 	if oneOf(w, true, false) {
 		w.admin.call("POST", "/v1/erasures", `{"tenant_id":%q}`, w.name(t))
+		for _, p := range w.principals {
+			p.revoked = p.revoked || p.endUser && p.tenant == t
+		}
 	} else {
 		w.admin.call("POST", "/api/v1/app/"+w.name(t)+"/msg/expunge-all-contents", `{}`)
 		w.awaitTasks()

@@ -28,7 +28,6 @@ func (w *world) addPrincipal(t *tenant) {
 		w.add(p, "portal link", w.openPortal(t, permissions), "/portal")
 	default:
 		p.endUser = true
-		p.fromToken = true
 		p.permissions = slices.DeleteFunc(permissions, func(name string) bool { return name == mailPermission })
 		token := w.admin.call("POST", "/api/v1/auth/app-portal-access/"+w.name(t), `{"readOnly":%t}`, !p.may("webhooks:manage")).Get("token").Str
 		w.add(p, "app token", w.bearer(token), "/api/v1")
@@ -67,10 +66,10 @@ func (w *world) openPortal(t *tenant, permissions []string) *caller {
 	return w.signIn("/portal/open", "token", link.Query().Get("token"))
 }
 
-// revoke ends one API key, or all app tokens of a tenant.
+// revoke ends one API key, or all app tokens and portal sessions of a tenant.
 func (w *world) revoke(t *tenant) {
 	key := pick(w, w.principals, func(p *principal) bool { return p.keyID != "" && !p.revoked })
-	ends := func(p *principal) bool { return p.fromToken && p.tenant == t }
+	ends := func(p *principal) bool { return p.endUser && p.tenant == t }
 	if key != nil && oneOf(w, true, false) {
 		w.note("revoke %s", key.name)
 		w.admin.call("DELETE", "/v1/keys/"+key.keyID, "")

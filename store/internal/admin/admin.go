@@ -61,10 +61,14 @@ type Tx interface {
 	// ConfigChanged increments the configuration version and notifies other nodes.
 	// It locks the version counter, so all other locks must be taken first.
 	ConfigChanged() error
-	// PartnerChanged is ConfigChanged for a tenant whose partner has changed.
+	// PartnerChanged is ConfigChanged for a tenant whose partner or status has changed.
 	PartnerChanged(tenant string) error
 	// EndpointChanged is ConfigChanged for a locked endpoint.
 	EndpointChanged(key int64) error
+
+	// AllowTenantSuspension fails while a registered node would ignore a tenant's suspension.
+	// After it succeeds, no such node can register.
+	AllowTenantSuspension() error
 
 	// Seal returns an endpoint with its credentials in their stored form.
 	Seal(e *surehook.Endpoint) (*surehook.Endpoint, error)

@@ -141,38 +141,46 @@ func requireApplication(tx Tx, e *surehook.Endpoint) error {
 func (s Applications) Delete(ctx context.Context, id string, a *surehook.AuditEntry) error {
 	defer s.DB.RetentionChanged()
 	return s.DB.Write(ctx, func(tx Tx) error {
-		if _, err := applications.one(tx, `WHERE id = $1 FOR UPDATE`, id); err != nil {
+		app, err := applications.one(tx, `WHERE id = $1 FOR UPDATE`, id)
+		if err != nil {
 			return err
 		}
-		if _, err := tx.Exec(`DELETE FROM surehook.sessions WHERE tenant = $1`, id); err != nil {
+		dropped, err := dropEndpointsOf(tx, id)
+		if err != nil {
 			return err
 		}
-		if err := dropEndpointsOf(tx, id); err != nil {
+		if err := deleteTenant(tx, app, a); err != nil {
 			return err
 		}
-		if _, err := tx.Exec(`DELETE FROM surehook.tenants WHERE id = $1`, id); err != nil {
-			return err
-		}
-		if err := Audit(tx, a); err != nil {
+		if err := announceEndpoints(tx, dropped); err != nil {
 			return err
 		}
 		return tx.PartnerChanged(id)
 	})
 }
 
-func dropEndpointsOf(tx Tx, tenant string) error {
-	var key int64
-	var keys []int64
-	if err := tx.Query(`SELECT key FROM surehook.endpoints WHERE tenant = $1 AND deleted = false ORDER BY key FOR NO KEY UPDATE`,
-		[]any{tenant}, []any{&key}, func() { keys = append(keys, key) }); err != nil {
-		return err
+// dropEndpointsOf deletes a tenant's endpoints. Pass their keys to announceEndpoints.
+func dropEndpointsOf(tx Tx, tenant string) ([]int64, error) {
+	keys, err := queryKeys(tx, `SELECT key FROM surehook.endpoints WHERE tenant = $1 AND deleted = false ORDER BY key FOR NO KEY UPDATE`, tenant)
+	if err != nil {
+		return nil, err
 	}
 	report := func(key int64) error { return emit(tx, key, surehook.TypeEndpointDeleted, surehook.OperationalData{}) }
-	for _, step := range []func(int64) error{tx.DropEndpoint, report, tx.EndpointChanged} { // the version counter is locked last
+	for _, step := range []func(int64) error{tx.DropEndpoint, report} {
 		for _, key := range keys {
 			if err := step(key); err != nil {
-				return err
+				return nil, err
 			}
+		}
+	}
+	return keys, nil
+}
+
+// announceEndpoints locks the version counter, so it must follow all other locks.
+func announceEndpoints(tx Tx, keys []int64) error {
+	for _, key := range keys {
+		if err := tx.EndpointChanged(key); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -17,6 +17,7 @@ func Capabilities(db DB) storage.Capabilities {
 		Mail:          mailQueue{db},
 		Schedule:      schedule{db},
 		Sources:       eventSources{db},
+		TenantAccess:  tenantAccess{db},
 		TenantIndex:   tenantIndex{db},
 		ExtraAttempts: true,
 	}

@@ -96,8 +96,10 @@ func (s Store) ListPullSessions(ctx context.Context, v surehook.Viewer, p sureho
 }
 
 // IdlePullSessions lists open sessions that have not been used for idle, oldest first.
+// It skips the sessions of suspended tenants, which cannot pull.
 func (s Store) IdlePullSessions(ctx context.Context, idle time.Duration, limit int) ([]*surehook.PullSession, error) {
-	return pullSessions.list(ctx, s.db, `WHERE ended_at = 0 AND seen_at <= surehook.clock() - $1 ORDER BY seen_at LIMIT $2`, idle.Milliseconds(), limit)
+	return pullSessions.list(ctx, s.db, `WHERE ended_at = 0 AND seen_at <= surehook.clock() - $1
+		AND NOT EXISTS (SELECT 1 FROM surehook.tenants t WHERE t.id = s.tenant AND t.status = 'suspended') ORDER BY seen_at LIMIT $2`, idle.Milliseconds(), limit)
 }
 
 // EndedPullSessions lists ended sessions that still have deliveries, oldest first.

@@ -16,7 +16,7 @@ func tenantColumns(t *surehook.Tenant) columns {
 	return columns{
 		{"name", &t.Name}, {"partner", &t.Partner}, {"events_days", &t.EventsDays}, {"metadata", asJSON(&t.Metadata)},
 		{"uid", &t.UID}, {"throttle_rate", &t.ThrottleRate}, {"updated_at", &t.UpdatedAt}, {"contact_emails", asJSON(&t.ContactEmails)},
-		{"text_bytes", asJSON(&t.TextBytes)}, {"quota", asJSON(&t.Quota)},
+		{"text_bytes", asJSON(&t.TextBytes)}, {"quota", asJSON(&t.Quota)}, {"status", tenantStatus(t)},
 	}
 }
 
@@ -53,19 +53,34 @@ func (s Store) putTenant(ctx context.Context, t *surehook.Tenant, change func(*s
 		t.ContactEmails = cmp.Or(t.ContactEmails, old.ContactEmails)
 		t.TextBytes = updatedOptional(t.TextBytes, old.TextBytes)
 		t.Quota = updatedOptional(t.Quota, old.Quota)
+		t.Suspended = updatedOptional(t.Suspended, old.Suspended)
 		t.UID, t.ThrottleRate, t.UpdatedAt = old.UID, old.ThrottleRate, old.UpdatedAt
 		if err := tenantColumns(t).update(tx, `tenants`, t.Key); err != nil {
 			return err
 		}
-		if err := Audit(tx, a); err != nil || t.Partner == old.Partner {
+		if err := Audit(tx, a); err != nil {
 			return err
 		}
-		return tx.PartnerChanged(t.ID)
+		return announceTenant(tx, old, t)
 	})
 	if err == nil {
 		s.db.RetentionChanged()
 	}
 	return err
+}
+
+// announceTenant tells all nodes of a change that affects how a tenant's events are delivered.
+func announceTenant(tx Tx, old, t *surehook.Tenant) error {
+	if t.IsSuspended() != old.IsSuspended() {
+		if err := recordSuspension(tx, t); err != nil {
+			return err
+		}
+		return tx.PartnerChanged(t.ID)
+	}
+	if t.Partner != old.Partner {
+		return tx.PartnerChanged(t.ID)
+	}
+	return nil
 }
 
 // updatedOptional keeps the stored value if none is given, and removes it for the zero value.
@@ -92,15 +107,19 @@ func (s Store) ListTenants(ctx context.Context, partner string, p surehook.Page)
 	return tenants.page(ctx, s.db, q, `key`, p)
 }
 
-// DeleteTenant deletes a tenant's record.
+// DeleteTenant deletes a tenant's record, and ends its portal links, portal sessions and
+// app tokens. It refuses a suspended tenant that still has API keys or endpoints.
 func (s Store) DeleteTenant(ctx context.Context, id string, a *surehook.AuditEntry) error {
 	err := s.db.Write(ctx, func(tx Tx) error {
-		partner, err := scalar[string](tx, "tenant", `DELETE FROM surehook.tenants WHERE id = $1 RETURNING partner`, id)
+		old, err := tenants.one(tx, `WHERE id = $1 FOR UPDATE`, id)
 		if err != nil {
 			return err
 		}
-		if err := Audit(tx, a); err != nil || partner == "" {
+		if err := deleteTenant(tx, old, a); err != nil {
 			return err
+		}
+		if old.Partner == "" && !old.IsSuspended() {
+			return nil
 		}
 		return tx.PartnerChanged(id)
 	})
@@ -108,4 +127,18 @@ func (s Store) DeleteTenant(ctx context.Context, id string, a *surehook.AuditEnt
 		s.db.RetentionChanged()
 	}
 	return err
+}
+
+// deleteTenant deletes a locked tenant's record and sessions.
+func deleteTenant(tx Tx, t *surehook.Tenant, a *surehook.AuditEntry) error {
+	if err := endSuspensionByDeletion(tx, t); err != nil {
+		return err
+	}
+	if _, err := endSessionsOf(tx, t.ID); err != nil {
+		return err
+	}
+	if _, err := tx.Exec(`DELETE FROM surehook.tenants WHERE id = $1`, t.ID); err != nil {
+		return err
+	}
+	return Audit(tx, a)
 }

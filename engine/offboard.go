@@ -1,0 +1,82 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/surehook/surehook"
+)
+
+// OffboardReceipt counts what one call of OffboardTenant ended.
+type OffboardReceipt struct {
+	Keys      int // API keys
+	Sessions  int // portal links, portal sessions and app tokens
+	Endpoints int // including sentinels
+}
+
+// OffboardTenant suspends a tenant, revokes its API keys, ends its portal links, sessions and
+// app tokens, and deletes its endpoints with their pending deliveries. Its record, events
+// and usage remain. After an error, call it again.
+//
+// The suspension comes first and stays, because it also stops the credentials that the
+// store cannot revoke, such as a login rule, and any request that is already running.
+func (e *Engine) OffboardTenant(ctx context.Context, id string, by Actor) (OffboardReceipt, error) {
+	access, err := e.caps.RequireTenantAccess()
+	if err != nil {
+		return OffboardReceipt{}, err
+	}
+	tenant, err := e.UpdateTenant(ctx, id, TenantPatch{Suspended: new(true)}, by)
+	if err != nil {
+		return OffboardReceipt{}, err
+	}
+	uid, err := e.ownUID(ctx, tenant)
+	if err != nil {
+		return OffboardReceipt{}, err
+	}
+	e.changes.RLock()
+	ended, err := access.Offboard(ctx, id, uid, e.audit(by, "tenant.offboard", id, id, ""))
+	e.changes.RUnlock()
+	if err != nil {
+		return OffboardReceipt{}, err
+	}
+	e.refreshed()
+	if err := e.closePullSessions(ctx, id, by); err != nil {
+		return OffboardReceipt{}, fmt.Errorf("closing the tenant's pull sessions: %w", err)
+	}
+	return OffboardReceipt(ended), nil
+}
+
+// ownUID returns a tenant's uid if that name means the tenant, or "". A key that was
+// created before the application can have the uid as its tenant.
+func (e *Engine) ownUID(ctx context.Context, t *surehook.Tenant) (string, error) {
+	id, err := e.TenantID(ctx, t.UID)
+	if err != nil {
+		return "", err
+	}
+	if id != t.ID {
+		return "", nil
+	}
+	return t.UID, nil
+}
+
+func (e *Engine) closePullSessions(ctx context.Context, tenant string, by Actor) error {
+	page := surehook.Page{Limit: pullSessionStep}
+	for {
+		sessions, err := e.store.ListPullSessions(ctx, surehook.Viewer{Tenant: tenant}, page)
+		if err != nil {
+			return err
+		}
+		for _, s := range sessions {
+			page.Cursor = s.Key
+			if !s.EndedAt.IsZero() {
+				continue
+			}
+			if err := e.endSession(ctx, s, surehook.PullSessionClosed, 0, e.audit(by, "session.close", s.ID, tenant, "")); err != nil {
+				return err
+			}
+		}
+		if len(sessions) < page.Limit {
+			return nil
+		}
+	}
+}

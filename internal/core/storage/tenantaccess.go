@@ -1,0 +1,51 @@
+package storage
+
+import (
+	"context"
+	"time"
+
+	"github.com/surehook/surehook"
+)
+
+// SessionAppToken is the kind of session that stores an app token of the Svix API.
+const SessionAppToken surehook.SessionKind = "app"
+
+// TenantAccess suspends and ends a tenant's access. The tenant in its methods must not be empty.
+type TenantAccess interface {
+	// Suspended returns the suspended tenants. If they have not changed since known was
+	// read, it returns known after reading one row. Start with the zero value.
+	Suspended(ctx context.Context, known SuspendedTenants) (SuspendedTenants, error)
+	// CheckApplicationDeletion returns the Conflict with which Applications.Delete would refuse
+	// a suspended application that has API keys. It changes nothing.
+	CheckApplicationDeletion(ctx context.Context, app *surehook.Tenant) error
+	// EndSessions deletes a tenant's portal links, portal sessions and app tokens.
+	EndSessions(ctx context.Context, tenant string) error
+	// ExpirePortal makes a tenant's portal sessions expire no later than at. It deletes unused
+	// links at once, because a session from such a link would last beyond at.
+	ExpirePortal(ctx context.Context, tenant string, at time.Time) error
+	// Offboard atomically revokes a tenant's API keys, ends its sessions and deletes its endpoints.
+	// Unless uid is empty, it also ends the credentials that were issued under that name.
+	// It sets the audit entry's details to the counts.
+	Offboard(ctx context.Context, tenant, uid string, a *surehook.AuditEntry) (Offboarded, error)
+}
+
+// SuspendedTenants lists the suspended tenants in any order.
+type SuspendedTenants struct {
+	IDs   []string
+	Stamp string // differs after any change of the list
+}
+
+// Offboarded counts what an offboarding ended.
+type Offboarded struct {
+	Keys      int `json:"keys_revoked"`
+	Sessions  int `json:"sessions_ended"`
+	Endpoints int `json:"endpoints_deleted"`
+}
+
+// RequireTenantAccess returns TenantAccess, or an error for a custom store.
+func (c *Capabilities) RequireTenantAccess() (TenantAccess, error) {
+	if c.TenantAccess == nil {
+		return nil, surehook.Errorf(surehook.InvalidRequest, "suspending or offboarding a tenant requires the SQLite or PostgreSQL store")
+	}
+	return c.TenantAccess, nil
+}

@@ -1,0 +1,50 @@
+package console_test
+
+import (
+	"fmt"
+	"testing"
+)
+
+func TestATenantsQuotaIsEditedAndKept(t *testing.T) {
+	s := lite(t)
+	b := s.signIn(adminKey)
+	wantQuota := func(after, want string) {
+		t.Helper()
+		if got := fmt.Sprint(s.rest("GET", "/v1/tenants/acme", "")["quota"]); got != want {
+			t.Errorf("after %s, the quota is %s, want %s", after, got, want)
+		}
+	}
+	save := func(events, bytes string) answer {
+		return b.post("/console/tenants", "id", "acme", "old_id", "acme", "old_quota.events_per_day", "5",
+			"quota.events_per_day", events, "quota.bytes_per_day", bytes)
+	}
+	s.rest("PUT", "/v1/tenants/acme", `{"quota":{"events_per_day":5}}`)
+	b.sees(b.get("/console/tenants/acme"), 200, `name="old_quota.events_per_day" value="5"`)
+	s.rest("PUT", "/v1/tenants/acme", `{"quota":{"events_per_day":6}}`)
+	save("5", "")
+	wantQuota("saving an unedited form", "map[events_per_day:6]")
+	b.sees(save("many", ""), 400, "must be a whole number")
+	b.sees(save("-1", ""), 400, "must be at least 0")
+	save("0", "2KiB")
+	wantQuota("an edit", "map[bytes_per_day:2048 events_per_day:0]")
+	save("", "")
+	wantQuota("clearing it", "<nil>")
+}
+
+func TestATenantIsSuspendedAndOffboardedInTheConsole(t *testing.T) {
+	s := lite(t)
+	b := s.signIn(adminKey)
+	endpoint := "/console/endpoints/" + s.hook(`{"tenant_id":"acme","url":"http://127.0.0.1:9/in"}`)
+	portal := s.portal("acme", "read")
+	b.post("/console/tenants", "id", "acme", "old_id", "acme", "status", "suspended")
+	b.sees(b.get("/console/tenants/acme"), 200, "This tenant is suspended", `value="active">Resume`)
+	b.sees(b.get(endpoint), 200, "This endpoint’s tenant is suspended")
+	portal.sees(portal.get("/portal/endpoints"), 403, "this tenant is suspended")
+	b.post("/console/tenants", "id", "acme", "old_id", "acme", "status", "active")
+	portal.sees(portal.get("/portal/endpoints"), 200)
+
+	b.sees(b.post("/console/tenants/acme/offboard"), 400)
+	b.sees(b.get(endpoint), 200)
+	b.post("/console/tenants/acme/offboard", "sure", "yes")
+	b.sees(b.get("/console/tenants/acme"), 200, "This tenant is suspended", "This tenant has no endpoints")
+}

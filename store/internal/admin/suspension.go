@@ -1,0 +1,116 @@
+package admin
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// suspensionStamp names a setting that gets a new value whenever a tenant is suspended or
+// reactivated. Nodes read it with each configuration change, instead of the whole list.
+const suspensionStamp = "tenant_suspensions"
+
+// tenantStatus stores Tenant.Suspended. An active tenant is stored as "" and read as nil.
+func tenantStatus(t *surehook.Tenant) Encoded {
+	const suspended = "suspended"
+	return Encoded{
+		Encode: func() (string, error) {
+			if t.IsSuspended() {
+				return suspended, nil
+			}
+			return "", nil
+		},
+		Decode: func(text string) error {
+			t.Suspended = nil
+			if text == suspended {
+				t.Suspended = new(true)
+			}
+			return nil
+		},
+	}
+}
+
+// recordSuspension follows a change of a locked tenant's status. The caller must then
+// raise the configuration version.
+func recordSuspension(tx Tx, t *surehook.Tenant) error {
+	key, now, err := tx.NewKey()
+	if err != nil {
+		return err
+	}
+	if t.IsSuspended() {
+		err = tx.AllowTenantSuspension()
+	} else {
+		// The tenant could not keep its pull sessions alive, so their idle time starts now.
+		_, err = tx.Exec(`UPDATE surehook.pull_sessions SET seen_at = $2 WHERE tenant = $1 AND ended_at = 0 AND seen_at < $2`, t.ID, now)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = tx.Exec(`INSERT INTO surehook.settings (name, value) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET value = $2`,
+		suspensionStamp, strconv.AppendInt(nil, key, 10))
+	return err
+}
+
+var errWouldReactivate = surehook.Errorf(surehook.Conflict,
+	"the tenant is suspended, and deleting it would reactivate its API keys and endpoints; offboard it first, or set its status to active")
+
+// endSuspensionByDeletion is recordSuspension for a tenant whose record is being deleted.
+// It refuses if that would give access back to a key or an endpoint.
+func endSuspensionByDeletion(tx Tx, deleted *surehook.Tenant) error {
+	if !deleted.IsSuspended() {
+		return nil
+	}
+	if err := refuseLiveKeys(tx, deleted); err != nil {
+		return err
+	}
+	if err := refuseReactivation(tx, hasEndpoints, deleted.ID); err != nil {
+		return err
+	}
+	return recordSuspension(tx, &surehook.Tenant{ID: deleted.ID})
+}
+
+func refuseLiveKeys(tx Tx, t *surehook.Tenant) error {
+	return refuseReactivation(tx, `EXISTS (SELECT 1 FROM surehook.api_keys WHERE tenant IN ($1, $2) AND tenant <> '' AND revoked_at = 0)`, t.ID, t.UID)
+}
+
+// refuseReactivation fails with errWouldReactivate if an SQL condition is true.
+func refuseReactivation(tx Tx, condition string, args ...any) error {
+	inUse, err := scalar[bool](tx, "result", `SELECT `+condition, args...)
+	if err != nil {
+		return err
+	}
+	if inUse {
+		return errWouldReactivate
+	}
+	return nil
+}
+
+// tenantAccess implements storage.TenantAccess.
+type tenantAccess struct{ db DB }
+
+func (x tenantAccess) Suspended(ctx context.Context, known storage.SuspendedTenants) (current storage.SuspendedTenants, err error) {
+	var stamp []byte
+	err = x.db.ReadOnce(ctx, func(tx Tx) error {
+		return tx.Query(`SELECT value FROM surehook.settings WHERE name = $1`, []any{suspensionStamp}, []any{&stamp}, func() {})
+	})
+	if err != nil {
+		return current, err
+	}
+	if string(stamp) == known.Stamp {
+		return known, nil
+	}
+	// The list may be newer than the stamp, which only makes the next call read it again.
+	ids := source[string]{from: `tenants`, columns: func(id *string) columns { return columns{{"id", id}} }}
+	current.Stamp = string(stamp)
+	current.IDs, err = values(ids.list(ctx, x.db, `WHERE status = 'suspended'`))
+	return current, err
+}
+
+func (x tenantAccess) CheckApplicationDeletion(ctx context.Context, app *surehook.Tenant) error {
+	if !app.IsSuspended() {
+		return nil
+	}
+	return x.db.Read(ctx, func(tx Tx) error { return refuseLiveKeys(tx, app) })
+}
