@@ -400,6 +400,11 @@ const (
 	PermEventsPull     = "events:pull" // take events out of inboxes, and have sessions
 	PermRead           = "read"
 	PermAdmin          = "admin" // keys, tenants, event types, audit log
+
+	// These two grant parts of PermAdmin, and only in a platform key that the API created.
+	// In a key that is written to the store directly, they are custom permissions.
+	PermPortalCreate = "portal:create"
+	PermCatalogWrite = "catalog:write"
 )
 
 // AuditEntry records who changed what.

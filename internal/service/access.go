@@ -29,8 +29,8 @@ func (s *Service) Admit(c *Principal, op *operation.Spec) error {
 }
 
 func (c *Principal) authorize(access operation.Access) error {
-	if !slices.ContainsFunc(access.AnyOf, c.May) {
-		return &PermissionError{Required: access.AnyOf[0]}
+	if !slices.ContainsFunc(access.AnyOf, c.granted) {
+		return c.missingPermission(access)
 	}
 	if c.narrowestScope() < access.Scope {
 		return &PermissionError{Scope: "platform"}

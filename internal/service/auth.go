@@ -20,7 +20,7 @@ import (
 	"github.com/surehook/surehook/engine"
 )
 
-// permissions is every permission, in the order in which they are shown.
+// permissions is every permission except the narrow ones, which admin includes.
 var permissions = []string{surehook.PermEventsWrite, surehook.PermEventsPull, surehook.PermWebhooksManage, surehook.PermRead, surehook.PermAdmin}
 
 const (

@@ -13,6 +13,9 @@ import (
 type PermissionError struct {
 	Required, Scope string
 	Types           []string // for a caller without an API key, the restricted event types
+
+	alternative string // a narrow permission that would also do
+	hasCustom   bool   // the key has a custom permission of that name
 }
 
 const maxNamedTypes = 10
@@ -28,7 +31,14 @@ func (e *PermissionError) Error() string {
 		}
 		return "you do not have access to these event types: " + names + "; select other types by name instead of all events or a prefix"
 	}
-	return "the API key is missing the required permission " + e.Required
+	message := "the API key is missing the required permission " + e.Required
+	if e.hasCustom {
+		return message + "; its " + e.alternative + " is a custom permission, so create a new key to get the built-in one"
+	}
+	if e.alternative != "" {
+		return message + " or " + e.alternative
+	}
+	return message
 }
 
 // UnknownOutcomeError means that events may have been stored. Publishing them again

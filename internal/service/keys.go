@@ -15,7 +15,7 @@ type KeyInput struct {
 	Name        string   `json:"name,omitempty" maxLength:"200" doc:"The display name."`
 	TenantID    string   `json:"tenant_id,omitempty" maxLength:"200" doc:"Restricts the key to this tenant."`
 	PartnerID   string   `json:"partner_id,omitempty" maxLength:"200" doc:"Restricts the key to this partner and its tenants. Omit both tenant_id and partner_id to create a platform key."`
-	Permissions []string `json:"permissions" minItems:"1" maxItems:"50" doc:"Any of events:write, events:pull, webhooks:manage, read, admin (platform keys only) and the custom permissions that event types require."`
+	Permissions []string `json:"permissions" minItems:"1" maxItems:"50" doc:"Any of events:write, events:pull, webhooks:manage, read and the custom permissions that event types require. A platform key can also have admin, portal:create and catalog:write."`
 }
 
 // KeyView is a key as it is shown: never itself.
@@ -38,7 +38,7 @@ type KeyCreated struct {
 }
 
 func viewKey(k *surehook.APIKey) KeyView {
-	return KeyView{ID: k.ID, Name: k.Name, Hint: k.Hint, TenantID: NullString(k.Tenant), PartnerID: NullString(k.Partner), Permissions: k.Permissions, CreatedAt: Timestamp(k.CreatedAt),
+	return KeyView{ID: k.ID, Name: k.Name, Hint: k.Hint, TenantID: NullString(k.Tenant), PartnerID: NullString(k.Partner), Permissions: shownPermissions(k.Permissions), CreatedAt: Timestamp(k.CreatedAt),
 		RevokedAt: Timestamp(k.RevokedAt), LastUsedAt: Timestamp(k.LastUsedAt)}
 }
 
@@ -74,12 +74,13 @@ func permission(name string) bool {
 
 func checkKey(b *KeyInput) error {
 	bound := b.TenantID != "" || b.PartnerID != ""
+	restricted := slices.IndexFunc(b.Permissions, platformOnly)
 	const name = "must be at most 200 printable ASCII characters without spaces"
 	switch {
 	case b.TenantID != "" && b.PartnerID != "":
 		return surehook.Invalid("partner_id", "cannot be combined with tenant_id")
-	case bound && slices.Contains(b.Permissions, surehook.PermAdmin):
-		return surehook.Invalid("permissions", "cannot include admin for a tenant or partner key")
+	case bound && restricted >= 0:
+		return surehook.Invalid("permissions", "cannot include "+b.Permissions[restricted]+" for a tenant or partner key")
 	case b.TenantID != "" && !tenantName.MatchString(b.TenantID):
 		return surehook.Invalid("tenant_id", name)
 	case b.PartnerID != "" && !tenantName.MatchString(b.PartnerID):
@@ -97,7 +98,7 @@ func (s *Service) makeKey(ctx context.Context, c *Principal, b *KeyInput) (*KeyC
 		return nil, err
 	}
 	token := newKeyText()
-	k := newKey(s.e.NewID("key"), b.Name, token, slices.Compact(slices.Sorted(slices.Values(b.Permissions))), s.now())
+	k := newKey(s.e.NewID("key"), b.Name, token, storedPermissions(b.Permissions), s.now())
 	k.Tenant = tenant
 	k.Partner = b.PartnerID
 	a := s.audit(c, "key.create", k.ID, "")

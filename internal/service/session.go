@@ -61,7 +61,7 @@ func (s *Service) stands(ctx context.Context, session *surehook.Session) (*sureh
 type PortalLinkInput struct {
 	TenantID    string   `json:"tenant_id" minLength:"1" maxLength:"200" doc:"The tenant's ID."`
 	ExpiresIn   int      `json:"expires_in,omitempty" minimum:"10" maximum:"86400" default:"300" doc:"Seconds until the unused link expires."`
-	Permissions []string `json:"permissions,omitempty" maxItems:"50" doc:"The session's permissions: read (default), webhooks:manage, events:pull and the custom permissions that event types require."`
+	Permissions []string `json:"permissions,omitempty" maxItems:"50" doc:"The session's permissions: read (default), webhooks:manage, events:pull and the custom permissions that event types require. A key without admin must have those custom permissions itself."`
 	Theme       string   `json:"theme,omitempty" enum:"light,dark,system" doc:"The color scheme. Default: system, which follows the browser."`
 	Layout      string   `json:"layout,omitempty" enum:"standalone,embedded" doc:"Use embedded in a frame: it has one row of navigation, and no logo or Sign out button. Default: standalone."`
 	ReturnURL   string   `json:"return_url,omitempty" maxLength:"1000" doc:"An http or https URL of your application. The standalone layout links to it, as does the page of an expired session or a used link."`
@@ -90,6 +90,24 @@ func (l *PortalLink) MakeAbsolute(host string, tls bool) {
 // require.
 var portalPermissions = []string{surehook.PermRead, surehook.PermWebhooksManage, surehook.PermEventsPull}
 
+// checkPortalPermissions refuses permissions that a link cannot have. Without admin, the
+// caller can pass on only its own custom permissions, because it could open the link itself.
+func checkPortalPermissions(c *Principal, names []string) error {
+	for i, name := range names {
+		if slices.Contains(portalPermissions, name) {
+			continue
+		}
+		builtIn := slices.Contains(permissions, name) || platformOnly(name)
+		if builtIn || !permission(name) {
+			return surehook.Invalid(fmt.Sprintf("permissions[%d]", i), "must be read, webhooks:manage, events:pull or a custom permission such as mail:read")
+		}
+		if !c.May(surehook.PermAdmin) && !c.May(name) {
+			return &PermissionError{Required: name}
+		}
+	}
+	return nil
+}
+
 // CreatePortalLink creates a portal link.
 func (s *Service) CreatePortalLink(ctx context.Context, c *Principal, in PortalLinkInput) (*PortalLink, error) {
 	if err := s.begin(c, operation.CreatePortalLink, &in); err != nil {
@@ -102,10 +120,8 @@ func (s *Service) CreatePortalLink(ctx context.Context, c *Principal, in PortalL
 	if in.Permissions != nil {
 		perms = slices.Compact(slices.Sorted(slices.Values(in.Permissions)))
 	}
-	for i, p := range in.Permissions {
-		if !slices.Contains(portalPermissions, p) && (!permission(p) || slices.Contains(permissions, p)) {
-			return nil, surehook.Invalid(fmt.Sprintf("permissions[%d]", i), "must be read, webhooks:manage, events:pull or a custom permission such as mail:read")
-		}
+	if err := checkPortalPermissions(c, in.Permissions); err != nil {
+		return nil, err
 	}
 	if !slices.Contains(perms, surehook.PermRead) {
 		return nil, surehook.Invalid("permissions", "must include read")

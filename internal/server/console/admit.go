@@ -35,11 +35,16 @@ func formOperation(route string) *operation.Spec {
 	if route == "/endpoints/{id}/expressions" {
 		return operation.Preview // saving is checked when it calls the service
 	}
+	if route == "/tenants/{id}/portal" {
+		return operation.CreatePortalLink
+	}
 	section, _, _ := strings.Cut(strings.TrimPrefix(route, "/"), "/")
 	switch section {
 	case "logout":
 		return nil
-	case "event-types", "tenants", "partners", "keys":
+	case "event-types":
+		return operation.PutEventType
+	case "tenants", "partners", "keys":
 		return operation.PutTenant
 	case "sessions":
 		return operation.CloseSession

@@ -16,6 +16,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/httperror"
+	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 //go:embed templates static
@@ -131,6 +133,16 @@ func (v view) Platform() bool { return v.Key != nil && (&visit{key: v.Key}).plat
 
 // Admin tells a session that manages the platform.
 func (v view) Admin() bool { return v.Platform() && v.May(surehook.PermAdmin) }
+
+// EditsCatalog reports whether the session may change event types.
+func (v view) EditsCatalog() bool { return v.allowed(operation.PutEventType) }
+
+// OpensPortals reports whether the session may create portal links.
+func (v view) OpensPortals() bool { return v.allowed(operation.CreatePortalLink) }
+
+func (v view) allowed(op *operation.Spec) bool {
+	return v.Key != nil && (&service.Principal{Key: v.Key}).Allowed(op)
+}
 
 // Manage tells a session that changes endpoints.
 func (v view) Manage() bool { return v.May(surehook.PermWebhooksManage) }

@@ -56,10 +56,10 @@ var (
 
 // Operations on event types, tenants, keys and the audit log.
 var (
-	PutEventType      = declare(Spec{ID: "putEventType", Access: admin, Cost: Change, MayBeEmpty: []string{"requires"}})
-	ListEventTypes    = declare(Spec{ID: "listEventTypes", Access: read, Cost: Lookup})
-	GetEventType      = declare(Spec{ID: "getEventType", Access: read, Cost: Lookup})
-	DeleteEventType   = declare(Spec{ID: "deleteEventType", Access: admin, Cost: Change})
+	PutEventType      = declare(Spec{ID: "putEventType", Access: writeCatalog, Cost: Change, MayBeEmpty: []string{"requires"}})
+	ListEventTypes    = declare(Spec{ID: "listEventTypes", Access: readCatalog, Cost: Lookup})
+	GetEventType      = declare(Spec{ID: "getEventType", Access: readCatalog, Cost: Lookup})
+	DeleteEventType   = declare(Spec{ID: "deleteEventType", Access: writeCatalog, Cost: Change})
 	PutTenant         = declare(Spec{ID: "putTenant", Access: admin, Cost: Change, MayBeEmpty: []string{"partner_id", "contact_emails"}})
 	UpdateTenant      = declare(Spec{ID: "updateTenant", Access: admin, Cost: Change, MayBeEmpty: []string{"contact_emails"}})
 	ListEmailFailures = declare(Spec{ID: "listEmailFailures", Access: readPlatform, Cost: Lookup})
@@ -138,5 +138,5 @@ var (
 
 // Operations on the portal.
 var (
-	CreatePortalLink = declare(Spec{ID: "createPortalLink", Access: admin, Cost: Change})
+	CreatePortalLink = declare(Spec{ID: "createPortalLink", Access: createPortal, Cost: Change})
 )

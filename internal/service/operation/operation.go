@@ -78,6 +78,9 @@ var (
 	pull         = Access{AnyOf: []string{surehook.PermEventsPull}}
 	pullOrRead   = Access{AnyOf: []string{surehook.PermEventsPull, surehook.PermRead}}
 	admin        = Access{AnyOf: []string{surehook.PermAdmin}, Scope: PlatformScope}
+	createPortal = Access{AnyOf: []string{surehook.PermAdmin, surehook.PermPortalCreate}, Scope: PlatformScope}
+	writeCatalog = Access{AnyOf: []string{surehook.PermAdmin, surehook.PermCatalogWrite}, Scope: PlatformScope}
+	readCatalog  = Access{AnyOf: []string{surehook.PermRead, surehook.PermCatalogWrite}}
 
 	lookup         = Outbound{Limit: Lookups}
 	endpointLookup = Outbound{Limit: Lookups, Callers: TenantsOnly, Inputs: []string{"url", "oauth2.token_url", "destination.role_arn"}}

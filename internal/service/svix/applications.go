@@ -69,11 +69,14 @@ func (s *Service) application(ctx context.Context, c *service.Principal, idOrUID
 }
 
 // ensureApplication is application, but creates a missing one from in unless that is
-// nil. Any platform key may do so, as it may publish for an unregistered tenant.
+// nil. A platform key that publishes may do so, as it may publish for an unregistered tenant.
 func (s *Service) ensureApplication(ctx context.Context, c *service.Principal, idOrUID string, in *ApplicationInput) (*surehook.Tenant, error) {
 	app, err := s.application(ctx, c, idOrUID)
 	if in == nil || surehook.CodeOf(err) != surehook.NotFound || !c.IsPlatform() {
 		return app, err
+	}
+	if !c.May(surehook.PermAdmin) && !c.May(surehook.PermEventsWrite) {
+		return nil, &service.PermissionError{Required: surehook.PermAdmin}
 	}
 	if in.UID.Value != idOrUID {
 		return nil, surehook.Invalid("application.uid", "must equal the application in the path")
