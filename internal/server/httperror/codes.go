@@ -33,7 +33,7 @@ var Codes = []Code{
 		"The API key is missing, unknown or revoked.",
 		"Send a valid key as `Authorization: Bearer KEY`."},
 	{surehook.Forbidden, http.StatusForbidden,
-		"The API key lacks a permission, or its scope is too narrow.",
+		"The API key lacks a permission, its scope is too narrow, or its tenant is suspended.",
 		"Use a key with the permission in `details.required` or the scope in `details.scope`."},
 	{surehook.NotFound, http.StatusNotFound,
 		"The path or object does not exist, has expired, or is outside the key's scope.",
