@@ -123,8 +123,7 @@ func fill(t *testing.T, events int) *filled {
 		t.Fatal(err)
 	}
 	e, by := startEngine(t, store), engine.Actor{}
-	for _, tenant := range []surehook.Tenant{{ID: "t1", Name: "One\u00e9"}, {ID: "t2", Name: "Two", Partner: "p1", TextBytes: new(2048)},
-		{ID: "t3", Suspended: new(true), Quota: &surehook.Quota{EventsPerDay: new(int64(5))}}} {
+	for _, tenant := range []surehook.Tenant{{ID: "t1", Name: "One\u00e9"}, {ID: "t2", Name: "Two", Partner: "p1", TextBytes: new(2048)}, {ID: "t3", Suspended: new(true), Quota: &surehook.Quota{EventsPerDay: new(int64(5))}}} {
 		f.must(t, e.PutTenant(t.Context(), &tenant, "tenant.create", by))
 	}
 	f.must(t, e.PutPartner(t.Context(), &surehook.Partner{ID: "p-1", Name: "a partner"}, by))
