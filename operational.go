@@ -27,7 +27,7 @@ func IsOperational(eventType string) bool { return strings.HasPrefix(eventType, 
 // OperationalData is the data of an operational event. It omits URLs, header values
 // and response bodies, which can contain secrets.
 type OperationalData struct {
-	WebhookID string `json:"webhook_id"`
+	WebhookID string `json:"webhook_id,omitempty"` // empty in events about a quota
 	TenantID  string `json:"tenant_id,omitempty"`
 	PartnerID string `json:"partner_id,omitempty"`
 
@@ -41,6 +41,13 @@ type OperationalData struct {
 
 	// Suppressed counts the earlier events that the rate limit merged into this one.
 	Suppressed int `json:"suppressed,omitempty"`
+
+	// Only events about a quota have these fields.
+	Day     string `json:"day,omitempty"`     // in UTC, as YYYY-MM-DD
+	Quota   string `json:"quota,omitempty"`   // events_per_day, bytes_per_day or deliveries_per_day
+	Percent int    `json:"percent,omitempty"` // the threshold: 80 or 100
+	Limit   int64  `json:"limit,omitempty"`
+	Used    int64  `json:"used,omitempty"`
 }
 
 // OperationalAttempt is the delivery attempt that caused an operational event.
@@ -66,7 +73,7 @@ func OperationalEventTypes() []EventType {
 		return EventType{Name: name, Description: description,
 			Example: []byte(`{"webhook_id":"whk_01JG3K5M9C2V7R4T8W1N6B3QZA","tenant_id":"acme"` + fields + `}`)}
 	}
-	return []EventType{
+	return append([]EventType{
 		entry(TypeEndpointCreated, "An endpoint was created.", ""),
 		entry(TypeEndpointUpdated, "An endpoint's settings changed, or it was enabled or disabled.", `,"changed":["event_types"]`),
 		entry(TypeEndpointDeleted, "An endpoint was deleted.", ""),
@@ -75,5 +82,5 @@ func OperationalEventTypes() []EventType {
 		entry(TypeEndpointRecovered, "A delivery to a failing endpoint succeeded.", attempt+`"http_status":200}`),
 		entry(TypeDeliveryExhausted, "A delivery's last attempt failed, and it became a dead letter.", failure),
 		entry(TypeEndpointDisabled, "An endpoint was disabled, by failures or by a change.", `,"disabled_reason":"gone"`),
-	}
+	}, quotaEventTypes()...)
 }

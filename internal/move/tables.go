@@ -90,6 +90,8 @@ var Tables = []Table{
 	table("mail_messages", of(Text, "id", "tenant", "recipient", "digest"), of(Int, "created_at", "due"), of(Int32, "attempts"), of(Bool, "rejected"), of(Said, "error")),
 	table("source_totals", of(Text, "name", "type", "tenant", "last_error"), of(Int, "accepted", "duplicate", "refused", "skipped", "last_message_at", "last_error_at", "seen_at")),
 	table("source_refusals", of(Text, "source", "tenant", "digest", "place", "reason"), of(Int, "key", "size", "created_at"), of(Bytes, "body")),
+	table("usage_days", of(Int, "day", "events", "bytes", "deliveries", "attempts"), of(Text, "tenant", "partner")),
+	table("quota_notices", of(Int, "day", "quota_limit", "percent"), of(Text, "tenant", "quota")),
 	table("owners", of(Text, "tenant", "owner"), of(Int, "last")),
 	table("events", of(Key, "key"), of(Text, "tenant", "id", "type", "identity", "owner"), of(Int, "sequence"), of(List, "subjects"),
 		of(Int, "occurred_at", "deliver_at", "canceled_at"), of(Moment, "created_at"), of(Text, "trace", "about", "partner", "alias", "api_version", "message", "request_key"), of(MayBytes, "data")),

@@ -24,6 +24,7 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c.EventTenants = s.eventTenants
 	c.Schedule = &guardedSchedule{Schedule: c.Schedule, store: s}
 	c.Cluster = clusterMember{s}
+	c.Usage = admin.NewUsage(adminDB{s}, usageSQL)
 	return storage.BuiltIn{Store: s, Capabilities: c}
 }
 

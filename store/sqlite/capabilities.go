@@ -24,5 +24,6 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c.EventTenants = s.eventTenants
 	c.MessageLog = s.MessageLog()
 	c.Monitor = s
+	c.Usage = admin.NewUsage(adminDB{s}, usageSQL)
 	return storage.BuiltIn{Store: s, Capabilities: c}
 }

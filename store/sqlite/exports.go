@@ -61,6 +61,8 @@ var exports = map[string]export{
 	"mail_messages":       {from: `mail_messages x`, order: []string{`x.id`}},
 	"source_totals":       {from: `source_totals x`, order: []string{`x.name`}},
 	"source_refusals":     {from: `source_refusals x`, order: []string{`x.source`, `x.key`}},
+	"usage_days":          {from: `usage_days x`, order: []string{`x.day`, `x.tenant`, `x.partner`}},
+	"quota_notices":       {from: `quota_notices x`, order: []string{`x.day`, `x.tenant`, `x.quota`, `x.quota_limit`, `x.percent`}},
 	"partner_changes": {from: `tenants x`, where: `x.partner <> ''`, order: []string{`x.id`},
 		as: map[string]string{"tenant": `x.id`, "changed": `(SELECT value FROM counters WHERE name = 'config')`}},
 	"events": {from: `events x`, order: []string{`x.key`},

@@ -28,6 +28,7 @@ type Capabilities struct {
 	Sources      Sources
 	TenantAccess TenantAccess
 	TenantIndex  TenantIndex
+	Usage        Usage
 	Credentials  *credential.Store
 	// EventTenants returns some of the tenants that have an event with an ID.
 	EventTenants func(ctx context.Context, id string, limit int) ([]string, error)

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"reflect"
 
 	"github.com/surehook/surehook"
 )
@@ -69,7 +70,7 @@ func (s Store) putTenant(ctx context.Context, t *surehook.Tenant, change func(*s
 	return err
 }
 
-// announceTenant tells all nodes of a change that affects how a tenant's events are delivered.
+// announceTenant tells all nodes of a change that affects how a tenant's events are accepted or delivered.
 func announceTenant(tx Tx, old, t *surehook.Tenant) error {
 	if t.IsSuspended() != old.IsSuspended() {
 		if err := recordSuspension(tx, t); err != nil {
@@ -77,7 +78,7 @@ func announceTenant(tx Tx, old, t *surehook.Tenant) error {
 		}
 		return tx.PartnerChanged(t.ID)
 	}
-	if t.Partner != old.Partner {
+	if t.Partner != old.Partner || !reflect.DeepEqual(t.Quota, old.Quota) {
 		return tx.PartnerChanged(t.ID)
 	}
 	return nil
@@ -118,7 +119,7 @@ func (s Store) DeleteTenant(ctx context.Context, id string, a *surehook.AuditEnt
 		if err := deleteTenant(tx, old, a); err != nil {
 			return err
 		}
-		if old.Partner == "" && !old.IsSuspended() {
+		if old.Partner == "" && old.Quota == nil && !old.IsSuspended() {
 			return nil
 		}
 		return tx.PartnerChanged(id)

@@ -1,0 +1,114 @@
+package storage
+
+import (
+	"context"
+	"time"
+
+	"github.com/surehook/surehook"
+)
+
+// Usage keeps the tenants' daily counts, and reads what enforcing their quotas needs.
+type Usage interface {
+	// Add adds a batch to the stored counts and emits its notices, unless its writer has
+	// already stored it. It returns the totals of batch.Watched afterwards.
+	Add(ctx context.Context, batch *UsageBatch) (UsageTotals, error)
+	// Totals returns the stored counts of some tenants' days.
+	Totals(ctx context.Context, keys []TenantDay) (UsageTotals, error)
+	// List returns one page of a report.
+	List(ctx context.Context, q UsageQuery) ([]UsageRow, error)
+	// Prune deletes some of the days that ended more than retention before a time. A tenant's
+	// own retention applies if it is longer. It reports whether more such days may remain.
+	Prune(ctx context.Context, before time.Time, retention time.Duration) (more bool, err error)
+
+	// Quotas returns the quotas of those tenants that have one. Nil selects all tenants.
+	Quotas(ctx context.Context, tenants []string) (map[string]*surehook.Quota, error)
+	// Accepted returns the IDs that belong to a tenant's events, in the outbox or past it.
+	Accepted(ctx context.Context, tenant string, ids []string) ([]string, error)
+}
+
+// UsageCounts is an amount of usage.
+type UsageCounts struct{ Events, Bytes, Deliveries, Attempts int64 }
+
+// Plus returns the sum of c and other.
+func (c UsageCounts) Plus(other UsageCounts) UsageCounts {
+	return UsageCounts{
+		Events:     c.Events + other.Events,
+		Bytes:      c.Bytes + other.Bytes,
+		Deliveries: c.Deliveries + other.Deliveries,
+		Attempts:   c.Attempts + other.Attempts,
+	}
+}
+
+// Day is a day in UTC, as the number of days since 1970.
+type Day int64
+
+const secondsPerDay = 24 * 60 * 60
+
+// DayOf returns the day that contains t.
+func DayOf(t time.Time) Day { return Day(t.Truncate(24*time.Hour).Unix() / secondsPerDay) }
+
+// Start returns the midnight at which the day begins.
+func (d Day) Start() time.Time { return time.Unix(int64(d)*secondsPerDay, 0).UTC() }
+
+func (d Day) String() string { return d.Start().Format(time.DateOnly) }
+
+// TenantDay is the period of a quota. The platform's own events have an empty Tenant.
+type TenantDay struct {
+	Tenant string
+	Day    Day
+}
+
+// UsageTotals omits the days without usage.
+type UsageTotals map[TenantDay]UsageCounts
+
+// UsageRow is a tenant's usage on one day, or over the period of a ranking.
+type UsageRow struct {
+	TenantDay
+	Partner string // under which the events were accepted; set only in a UsageBatch
+	UsageCounts
+}
+
+// UsageBatch is one write of a process's counts. A process numbers its batches, so that it
+// can repeat a write whose result it never learned.
+type UsageBatch struct {
+	Writer   string
+	Sequence int64
+	Rows     []UsageRow // with different tenants, days or partners
+	Notices  []QuotaNotice
+	Watched  []TenantDay
+}
+
+// QuotaNotice reports that a tenant has reached a percentage of a limit. The store emits
+// one operational event for all notices that differ only in Used and Partner.
+type QuotaNotice struct {
+	TenantDay
+	Partner     string
+	Quota       string
+	Percent     int
+	Limit, Used int64
+}
+
+// UsageQuery selects a report. Without RankBy it has a row for each day and tenant, in that order.
+type UsageQuery struct {
+	Tenant, Partner string // empty selects all
+	Since, Until    *Day   // Until is excluded; nil is no bound
+	// RankBy is events, bytes, deliveries or attempts. The report then has one row for
+	// each tenant, in descending order of that count.
+	RankBy string
+	After  *UsagePosition
+	Limit  int
+}
+
+// UsagePosition is the last row of a page.
+type UsagePosition struct {
+	Value  int64 // its day, or in a ranking its count
+	Tenant string
+}
+
+// RequireUsage returns Usage, or an error for a custom store.
+func (c *Capabilities) RequireUsage() (Usage, error) {
+	if c.Usage == nil {
+		return nil, surehook.Errorf(surehook.InvalidRequest, "usage and quotas require the SQLite or PostgreSQL store")
+	}
+	return c.Usage, nil
+}

@@ -1,0 +1,91 @@
+package admin
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"slices"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+var tenantQuotas = source[surehook.Tenant]{from: `tenants`, columns: func(t *surehook.Tenant) columns {
+	return columns{{"id", &t.ID}, {"quota", asJSON(&t.Quota)}}
+}}
+
+func (u usage) Quotas(ctx context.Context, ids []string) (map[string]*surehook.Quota, error) {
+	quotas := map[string]*surehook.Quota{}
+	for chunk := range slices.Chunk(ids, FeedPage) {
+		page, err := tenantQuotas.list(ctx, u.db, `WHERE quota <> '' AND id = ANY($1::text[])`, TextArray(chunk))
+		if err != nil {
+			return nil, err
+		}
+		for _, t := range page {
+			quotas[t.ID] = t.Quota
+		}
+	}
+	for after, more := "", ids == nil; more; {
+		page, err := tenantQuotas.list(ctx, u.db, `WHERE quota <> '' AND id > $1 ORDER BY id LIMIT $2`, after, FeedPage)
+		if err != nil {
+			return nil, err
+		}
+		for _, t := range page {
+			quotas[t.ID] = t.Quota
+			after = t.ID
+		}
+		more = len(page) == FeedPage
+	}
+	return quotas, nil
+}
+
+func (u usage) Accepted(ctx context.Context, tenant string, ids []string) (accepted []string, err error) {
+	// One statement, so that an event that moves out of the outbox is found in one of the places.
+	sql := u.sql.StoredIDs + ` UNION ALL SELECT event_id FROM surehook.outbox WHERE tenant = $1 AND event_id = ANY($2::text[])`
+	err = u.db.ReadOnce(ctx, func(tx Tx) error {
+		accepted = nil
+		var id string
+		return tx.Query(sql, []any{tenant, TextArray(ids)}, []any{&id}, func() { accepted = append(accepted, id) })
+	})
+	return accepted, err
+}
+
+// emitQuotaNotice adds an operational event to the outbox, if the notice is new and has a subscriber.
+func emitQuotaNotice(tx Tx, n storage.QuotaNotice) error {
+	inserted, err := tx.Exec(`INSERT INTO surehook.quota_notices (day, tenant, quota, quota_limit, percent) VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO NOTHING`,
+		int64(n.Day), n.Tenant, n.Quota, n.Limit, n.Percent)
+	if err != nil {
+		return err
+	}
+	if inserted == 0 {
+		return nil
+	}
+	eventType := surehook.TypeQuotaWarning
+	if n.Percent == 100 {
+		eventType = surehook.TypeQuotaReached
+	}
+	subscribed, err := scalar[bool](tx, "result", `SELECT EXISTS (`+subscribers+` AND s.event_types LIKE '%' || $1 || '%'
+		AND (s.tenant = $2 OR s.tenant = '' AND s.partner IN ('', $3)))`, `"`+eventType+`"`, n.Tenant, n.Partner)
+	if err != nil {
+		return err
+	}
+	if !subscribed {
+		return nil
+	}
+	now, err := tx.Now()
+	if err != nil {
+		return err
+	}
+	id, err := ulid.New(ulid.Timestamp(now), rand.Reader)
+	if err != nil {
+		return err
+	}
+	data, err := json.Marshal(surehook.OperationalData{TenantID: n.Tenant, PartnerID: n.Partner, Day: n.Day.String(),
+		Quota: n.Quota, Percent: n.Percent, Limit: n.Limit, Used: n.Used})
+	if err != nil {
+		return err
+	}
+	return tx.Enqueue(&surehook.Event{ID: "evt_" + id.String(), Type: eventType, Tenant: n.Tenant, Partner: n.Partner, OccurredAt: now, Data: data})
+}
