@@ -134,6 +134,7 @@ func (e *Engine) moveTenant(id string, write func() (partner string, err error))
 	defer e.refresh.unlock()
 	partner, err := write()
 	e.apps.Store(nil)
+	e.refresh.changedTenants = append(e.refresh.changedTenants, id) // after an error, it may have changed too
 	if err == nil {
 		e.index.SetPartner(id, partner)
 	}

@@ -65,9 +65,59 @@ func (e *Engine) tryAppend(ctx context.Context, events []*surehook.Event, outbox
 	if outbox != nil {
 		generation = min(generation, outbox.generation)
 	}
-	version, rows := e.index.Version(), 0
-	items := make([]surehook.Append, 0, len(events))
+	var single [1]routed // a single event needs no allocation
+	routes, version := e.route(single[:0], events, outbox)
+	quota, err := e.reserveQuota(ctx, routes, outbox != nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	routes = routes[:quota.Decided]
+	items := make([]surehook.Append, 0, len(routes))
 	var jobs map[int]*wideJob
+	for i, r := range routes {
+		if quota.Refused[i] != nil {
+			continue
+		}
+		matched := r.endpoints
+		if most := e.store.MaxTargets(); len(matched) > most {
+			if jobs == nil {
+				jobs = make(map[int]*wideJob)
+			}
+			jobs[len(items)] = e.wide.job(r.event, matched[most:], e.now())
+			matched = matched[:most]
+		}
+		item := surehook.Append{Event: r.event, Targets: e.reserve(r.event, matched), Check: versionCheck(try), Generation: generation}
+		e.sight(r.event, matched, item.Targets)
+		if outbox != nil {
+			item.Outbox = outbox.rows[i].ID
+		}
+		items = append(items, item)
+	}
+	recalls := e.disp.Recalls()
+	appended, err := e.write(ctx, version, items, jobs)
+	if err != nil {
+		e.meter.Settle(quota, nil)
+		e.takeBack(items, err)
+		return nil, nil, err
+	}
+	e.countAccepted(quota, items, appended, jobs)
+	e.handOff(items, appended, jobs, recalls)
+	appended, jobs = withRefusals(quota, appended, jobs)
+	return appended, jobs, nil
+}
+
+// routed is an event with the endpoints that it matches.
+type routed struct {
+	event     *surehook.Event
+	endpoints []*surehook.Endpoint
+}
+
+// route matches as many of the events as one transaction should take, and appends them
+// to routes. It returns the oldest configuration version that it used.
+func (e *Engine) route(routes []routed, events []*surehook.Event, outbox *outboxRows) (_ []routed, version int64) {
+	version = e.index.Version()
+	routes = slices.Grow(routes, len(events))
+	rows := 0
 	for i, ev := range events {
 		e.settle(ev)
 		matched, v := e.targets(ev)
@@ -78,29 +128,10 @@ func (e *Engine) tryAppend(ctx context.Context, events []*surehook.Event, outbox
 			break
 		}
 		version = min(version, v)
-		if most := e.store.MaxTargets(); len(matched) > most {
-			if jobs == nil {
-				jobs = make(map[int]*wideJob)
-			}
-			jobs[i] = e.wide.job(ev, matched[most:], e.now())
-			matched = matched[:most]
-		}
-		rows += len(matched)
-		item := surehook.Append{Event: ev, Targets: e.reserve(ev, matched), Check: versionCheck(try), Generation: generation}
-		e.sight(ev, matched, item.Targets)
-		if outbox != nil {
-			item.Outbox = outbox.rows[i].ID
-		}
-		items = append(items, item)
+		rows += min(len(matched), e.store.MaxTargets())
+		routes = append(routes, routed{ev, matched})
 	}
-	recalls := e.disp.Recalls()
-	appended, err := e.write(ctx, version, items, jobs)
-	if err != nil {
-		e.takeBack(items, err)
-		return nil, nil, err
-	}
-	e.handOff(items, appended, jobs, recalls)
-	return appended, jobs, nil
+	return routes, version
 }
 
 // reserve returns an event's targets. A scheduled event takes no place in memory.
@@ -127,6 +158,9 @@ func (e *Engine) settle(ev *surehook.Event) {
 
 // write stores the items, and before them what is to follow of the wide ones.
 func (e *Engine) write(ctx context.Context, version int64, items []surehook.Append, jobs map[int]*wideJob) ([]surehook.Appended, error) {
+	if len(items) == 0 {
+		return nil, nil // all were over their quotas
+	}
 	if err := e.planWide(ctx, jobs); err != nil {
 		return nil, err
 	}

@@ -35,12 +35,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/oklog/ulid/v2"
-
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/auth"
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/fanout"
+	"github.com/surehook/surehook/engine/internal/meter"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/expr"
@@ -84,6 +83,8 @@ type Options struct {
 	// DefaultProfile is the profile of new endpoints that name none; empty means "standard".
 	// Destinations get "standard" if it does not allow them.
 	DefaultProfile string
+	// DefaultQuota sets the limits that a tenant's own Quota leaves nil.
+	DefaultQuota surehook.Quota
 
 	APIOnly       bool // take events in alone: other nodes on the same store deliver them
 	MaxInFlight   int  // requests over all endpoints; 4096, or less if the open file limit requires it
@@ -185,6 +186,7 @@ type Engine struct {
 	aws    *auth.AWS
 	index  *fanout.Index
 	disp   *dispatch.Dispatcher
+	meter  *meter.Meter
 	idKey  []byte // of the deterministic ids of platform events
 	texts  accept.Texts
 
@@ -262,7 +264,12 @@ func New(opt Options) (*Engine, error) {
 		entropy: newEntropy(opt.Entropy), outbox: make(chan struct{}, 1), stale: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 		ended: make(chan struct{}, 1), erased: make(chan struct{}, 1), kept: make(chan struct{}, 1)}
 	e.caps = storage.Resolve(opt.Store)
+	if err := checkDefaultQuota(&opt.DefaultQuota, e.caps); err != nil {
+		client.Close()
+		return nil, fmt.Errorf("engine: %w", err)
+	}
 	e.capabilityHolder = storage.Hold(e.caps)
+	e.meter = e.newMeter()
 	e.refresh = newReloader(opt.Store.Lease().Generation)
 	e.erasures.generation = e.refresh.generation.Load()
 	e.ctx, e.cancel = context.WithCancel(context.Background())
@@ -430,6 +437,7 @@ func (e *Engine) Stop(ctx context.Context) error {
 		}
 	}
 	err = errors.Join(err, e.disp.Stop(ctx))
+	e.saveUsage(ctx)
 	e.handoff.stop(ctx)
 	e.waitNotices(ctx)
 	e.client.Close()
@@ -454,43 +462,8 @@ func (e *Engine) Store() surehook.Store { return e.store }
 
 // observe passes attempts on.
 func (e *Engine) observe(t Try) {
+	e.meter.CountAttempt(t.Event, t.Attempt.CreatedAt)
 	if e.opt.Observe != nil {
 		e.opt.Observe(t)
 	}
-}
-
-func (e *Engine) newULID(t time.Time) string { return e.entropy.next(t).String() }
-
-// NewID makes an id with a prefix, e.g. "evt".
-func (e *Engine) NewID(prefix string) string {
-	var text [ulid.EncodedSize]byte
-	_ = e.entropy.next(e.now()).MarshalTextTo(text[:]) // fails only for a buffer of another size
-	return prefix + "_" + string(text[:])
-}
-
-// lockedEntropy makes ULIDs that ascend within a millisecond. It reads its
-// random bytes in bulk: one read of the system's an id would be felt.
-type lockedEntropy struct {
-	mu  sync.Mutex
-	src *ulid.MonotonicEntropy
-	id  ulid.ULID // filled in place, because ulid.New allocates
-}
-
-func newEntropy(r io.Reader) *lockedEntropy {
-	var seed [32]byte
-	if _, err := io.ReadFull(r, seed[:]); err != nil {
-		panic("engine: no entropy: " + err.Error()) // crypto/rand never fails; an injected reader must not
-	}
-	return &lockedEntropy{src: ulid.Monotonic(rand.NewChaCha8(seed), 0)}
-}
-
-func (l *lockedEntropy) next(t time.Time) ulid.ULID {
-	const timeBytes = 6
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	ms := ulid.Timestamp(t)
-	if err := cmp.Or(l.id.SetTime(ms), l.src.MonotonicRead(ms, l.id[timeBytes:])); err != nil { // 2^80 ids in one millisecond
-		return ulid.MustNew(ms+1, l.src)
-	}
-	return l.id
 }

@@ -28,6 +28,7 @@ func (e *Engine) pruneLoop() {
 			if time.Since(tenants) >= tenantsEvery {
 				tenants = time.Now()
 				e.pruneTenants()
+				e.pruneUsage()
 			}
 		}
 		select {

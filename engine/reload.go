@@ -18,6 +18,8 @@ type reloader struct {
 	succeeded int64  // the number of the last reload that succeeded
 	loaded    bool   // the whole configuration has been read
 	base      *int64 // the version before the first attempt to read it
+
+	changedTenants []string // tenants whose quotas have to be read again
 }
 
 func newReloader(generation int64) *reloader {
@@ -86,6 +88,9 @@ func (e *Engine) loadAll(ctx context.Context) error {
 	if err := e.caps.Config.Endpoints(ctx, e.applyEndpoints); err != nil {
 		return err
 	}
+	if err := e.meter.LoadQuotas(ctx, nil); err != nil {
+		return err
+	}
 	return e.advance(ctx, *r.base)
 }
 
@@ -97,7 +102,7 @@ func (e *Engine) loadChanges(ctx context.Context) error {
 		return err
 	}
 	if version == since {
-		return nil
+		return e.reloadQuotas(ctx)
 	}
 	if version < since {
 		return e.resync(ctx)
@@ -108,6 +113,10 @@ func (e *Engine) loadChanges(ctx context.Context) error {
 	}
 	for tenant, partner := range partners {
 		e.index.SetPartner(tenant, partner)
+		e.refresh.changedTenants = append(e.refresh.changedTenants, tenant)
+	}
+	if err := e.reloadQuotas(ctx); err != nil {
+		return err
 	}
 	return e.advance(ctx, version)
 }

@@ -19,6 +19,9 @@ func (e *Engine) resync(ctx context.Context) error {
 	if _, err := e.followSuspensions(ctx); err != nil {
 		return err
 	}
+	if err := e.meter.LoadQuotas(ctx, nil); err != nil {
+		return err
+	}
 	version := next.Version()
 	endpoints := next.Endpoints()
 	lost := 0

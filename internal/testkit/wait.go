@@ -31,3 +31,12 @@ func WaitFor(t testing.TB, timeout time.Duration, what string, condition func() 
 		t.Fatalf("timed out after %v: %s", timeout, what)
 	}
 }
+
+// AvoidMidnight waits for the next UTC day if the current one is about to end. It is for
+// a test of daily counts.
+func AvoidMidnight() {
+	const day, longestTest = 24 * time.Hour, 2 * time.Minute
+	if left := time.Until(time.Now().Truncate(day).Add(day)); left < longestTest {
+		time.Sleep(left) //nolint:forbidigo // only the clock can end this wait
+	}
+}

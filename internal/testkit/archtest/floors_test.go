@@ -38,6 +38,7 @@ var floors = map[string]int{
 	"store/storetest":            4,
 	"engine/internal/fanout":     5,
 	"engine/internal/dispatch":   5,
+	"engine/internal/meter":      5,
 	"engine":                     6,
 	"internal/mail":              7,
 	"internal/relay":             7,

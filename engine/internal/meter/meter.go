@@ -1,0 +1,127 @@
+// Package meter counts each tenant's daily usage in memory, adds the counts to the store
+// every few seconds, and enforces quotas. See docs/adr/0033-usage.md.
+package meter
+
+import (
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// Options configure a Meter. All fields but Default are required.
+type Options struct {
+	Store   storage.Usage
+	Writer  string         // identifies this Meter among all that ever use the store
+	Default surehook.Quota // for the limits that a tenant does not set
+	Partner func(tenant string) string
+	Noticed func() // called after operational events may have been added to the outbox
+	Now     func() time.Time
+	Logger  *slog.Logger
+}
+
+// Meter is safe for concurrent use.
+type Meter struct {
+	opt      Options
+	defaults limits
+
+	// saving is locked for a write to the store. It is read-locked while an account is
+	// loaded, so that the stored counts and the unsaved ones neither overlap nor leave a gap.
+	saving sync.RWMutex
+
+	mu       sync.Mutex
+	unsaved  map[storage.TenantDay][]storage.UsageRow // one row for each partner
+	notices  []storage.QuotaNotice                    // unsaved too
+	batch    *storage.UsageBatch                      // sent to the store, and not confirmed yet
+	sequence int64
+	timer    *time.Timer // nil unless a save is scheduled or running
+	closed   bool
+
+	quotas   map[string]limits
+	accounts map[storage.TenantDay]*account // of tenants with a limit
+	today    storage.Day                    // the latest day that has an account
+	settled  chan struct{}                  // closed when a reservation ends; nil if no publisher waits
+}
+
+// New returns a Meter. It has no goroutine while all counts are saved.
+func New(opt Options) *Meter {
+	return &Meter{
+		opt:      opt,
+		defaults: limits{}.with(&opt.Default),
+		unsaved:  map[storage.TenantDay][]storage.UsageRow{},
+		quotas:   map[string]limits{},
+		accounts: map[storage.TenantDay]*account{},
+	}
+}
+
+// Charge is the usage of one event.
+type Charge struct {
+	Event      *surehook.Event
+	Deliveries int
+	// Queued means that the event went to the outbox. It is counted when it leaves it.
+	Queued bool
+}
+
+func (c Charge) counts() storage.UsageCounts {
+	return storage.UsageCounts{Events: 1, Bytes: int64(len(c.Event.Data)), Deliveries: int64(c.Deliveries)}
+}
+
+// Metered reports whether an event and its attempts count as usage. Surehook's own do not.
+func Metered(ev *surehook.Event) bool {
+	return ev.About == "" && !surehook.IsOperational(ev.Type)
+}
+
+// Settle ends a reservation, and counts the events that were accepted on its day.
+func (m *Meter) Settle(r Reservation, accepted []Charge) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, c := range accepted {
+		if !Metered(c.Event) {
+			continue
+		}
+		key := storage.TenantDay{Tenant: c.Event.Tenant, Day: r.day}
+		a := m.accounts[key]
+		if !c.Queued {
+			m.add(key, c.Event.Partner, c.counts())
+		}
+		if a != nil {
+			a.accept(c, m.opt.Now)
+		}
+	}
+	m.release(r)
+}
+
+// CountAttempt counts one delivery attempt of an event.
+func (m *Meter) CountAttempt(ev *surehook.Event, at time.Time) {
+	if !Metered(ev) {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.add(storage.TenantDay{Tenant: ev.Tenant, Day: storage.DayOf(at)}, ev.Partner, storage.UsageCounts{Attempts: 1})
+}
+
+func (m *Meter) add(key storage.TenantDay, partner string, counts storage.UsageCounts) {
+	rows := m.unsaved[key]
+	for i := range rows {
+		if rows[i].Partner == partner {
+			rows[i].UsageCounts = rows[i].Plus(counts)
+			return
+		}
+	}
+	key = owned(key)
+	m.unsaved[key] = append(rows, storage.UsageRow{TenantDay: key, Partner: partner, UsageCounts: counts})
+	m.scheduleSave()
+}
+
+// sum adds up the rows of a tenant's day.
+func sum(rows []storage.UsageRow, key storage.TenantDay) (total storage.UsageCounts) {
+	for _, r := range rows {
+		if r.TenantDay == key {
+			total = total.Plus(r.UsageCounts)
+		}
+	}
+	return total
+}

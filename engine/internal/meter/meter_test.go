@@ -1,0 +1,68 @@
+package meter_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/meter"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
+)
+
+func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
+
+// unreliable fails every other write: before the commit, or after it.
+type unreliable struct {
+	storage.Usage
+	calls int
+}
+
+func (u *unreliable) Add(ctx context.Context, batch *storage.UsageBatch) (storage.UsageTotals, error) {
+	u.calls++
+	if u.calls%4 == 1 {
+		return nil, errors.New("no connection")
+	}
+	totals, err := u.Usage.Add(ctx, batch)
+	if u.calls%4 == 3 {
+		return nil, errors.New("the confirmation was lost")
+	}
+	return totals, err
+}
+
+func TestFailedSavesNeitherLoseNorRepeatCounts(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		const tenants, rounds = 600, 3 // more than one batch
+		usage := storage.Resolve(enginetest.Open(t, dsn)).Usage
+		now := time.Now()
+		m := meter.New(meter.Options{Store: &unreliable{Usage: usage}, Writer: "w", Now: func() time.Time { return now }, Logger: slog.New(slog.DiscardHandler)})
+		for range rounds {
+			for i := range tenants {
+				ev := &surehook.Event{Tenant: fmt.Sprint(i), Data: []byte(`12`)}
+				m.Settle(m.Exempt(1), []meter.Charge{{Event: ev, Deliveries: 3}})
+				m.CountAttempt(ev, now)
+			}
+			if m.Close() == nil {
+				t.Fatal("no save failed")
+			}
+		}
+		for m.Close() != nil {
+			continue
+		}
+		rows, err := usage.List(t.Context(), storage.UsageQuery{Limit: 2 * tenants})
+		if err != nil || len(rows) != tenants {
+			t.Fatal(len(rows), err)
+		}
+		for _, r := range rows {
+			if r.UsageCounts != (storage.UsageCounts{Events: rounds, Bytes: 2 * rounds, Deliveries: 3 * rounds, Attempts: rounds}) {
+				t.Fatalf("%+v", r)
+			}
+		}
+	})
+}

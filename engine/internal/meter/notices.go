@@ -1,0 +1,44 @@
+package meter
+
+import (
+	"slices"
+
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// reportUsage queues a notice for each threshold that an account has newly reached.
+func (m *Meter) reportUsage(key storage.TenantDay, a *account) {
+	l, _ := m.limitsOf(key.Tenant)
+	for index, limit := range l {
+		if limit == 0 {
+			continue
+		}
+		for _, percent := range []int{warningPercent, reachedPercent} {
+			if a.used[index]*100 >= limit*int64(percent) {
+				m.report(key, a, threshold{index: index, percent: percent, limit: limit})
+			}
+		}
+	}
+}
+
+// reportRefusals reports the limits that refused an event as reached. The counts alone
+// would miss them, because bytes and deliveries rarely add up to a limit exactly.
+func (m *Meter) reportRefusals(r Reservation, charges []Charge) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for i, refusal := range r.Refused {
+		key := storage.TenantDay{Tenant: charges[i].Event.Tenant, Day: r.day}
+		if a := m.accounts[key]; a != nil {
+			m.reportUsage(key, a)
+			m.report(key, a, threshold{index: slices.Index(quotaNames[:], refusal.Quota), percent: reachedPercent, limit: refusal.Limit})
+		}
+	}
+}
+
+func (m *Meter) report(key storage.TenantDay, a *account, t threshold) {
+	if !a.firstReport(t) {
+		return
+	}
+	m.notices = append(m.notices, storage.QuotaNotice{TenantDay: owned(key), Quota: quotaNames[t.index], Percent: t.percent, Limit: t.limit, Used: a.used[t.index]})
+	m.scheduleSave()
+}

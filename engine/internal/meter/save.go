@@ -1,0 +1,126 @@
+package meter
+
+import (
+	"context"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+const (
+	// saveInterval leaves a slow write 3 s of the 5 s that the stored counts may lag.
+	saveInterval = 2 * time.Second
+	// batchRows keeps a transaction short, because SQLite's publishers wait for it.
+	batchRows = 500
+)
+
+func (m *Meter) scheduleSave() {
+	if m.timer == nil && !m.closed {
+		m.timer = time.AfterFunc(saveInterval, m.saveOnTimer)
+	}
+}
+
+func (m *Meter) saveOnTimer() {
+	err := m.save()
+	if surehook.CodeOf(err) == surehook.Stopping {
+		return // the store is closed
+	}
+	if err != nil {
+		m.opt.Logger.Warn("cannot save usage; retrying", "error", err)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.timer = nil
+	if m.hasUnsaved() {
+		m.scheduleSave()
+	}
+}
+
+func (m *Meter) hasUnsaved() bool {
+	return m.batch != nil || len(m.unsaved) > 0 || len(m.notices) > 0
+}
+
+// Close saves the remaining counts. Later ones are saved only by another call of Close.
+func (m *Meter) Close() error {
+	m.mu.Lock()
+	m.closed = true
+	if m.timer != nil {
+		m.timer.Stop()
+	}
+	m.mu.Unlock()
+	return m.save()
+}
+
+// save stores the counts that exist when it starts, and the notices that they cause.
+func (m *Meter) save() error {
+	m.mu.Lock()
+	keys := make([]storage.TenantDay, 0, len(m.unsaved))
+	for key := range m.unsaved {
+		keys = append(keys, key)
+	}
+	m.mu.Unlock()
+	for {
+		rest, done, err := m.saveBatch(keys)
+		if err != nil {
+			return err
+		}
+		if done {
+			return nil
+		}
+		keys = rest
+	}
+}
+
+// saveBatch repeats the unconfirmed batch, or else stores a new one with some of the keys.
+func (m *Meter) saveBatch(keys []storage.TenantDay) (rest []storage.TenantDay, done bool, err error) {
+	m.saving.Lock()
+	defer m.saving.Unlock()
+	batch, rest := m.nextBatch(keys)
+	if batch == nil {
+		return nil, true, nil
+	}
+	for i := range batch.Notices {
+		batch.Notices[i].Partner = m.opt.Partner(batch.Notices[i].Tenant)
+	}
+	totals, err := m.opt.Store.Add(context.Background(), batch) // the store limits the time of a write
+	if err != nil {
+		return nil, false, err
+	}
+	if len(batch.Notices) > 0 {
+		m.opt.Noticed()
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.batch = nil
+	for _, key := range batch.Watched {
+		m.reportUsage(key, m.updateAccount(key, totals[key]))
+	}
+	return rest, false, nil
+}
+
+func (m *Meter) nextBatch(keys []storage.TenantDay) (_ *storage.UsageBatch, rest []storage.TenantDay) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.batch != nil {
+		return m.batch, keys
+	}
+	batch := &storage.UsageBatch{Writer: m.opt.Writer, Sequence: m.sequence + 1}
+	for ; len(keys) > 0 && len(batch.Rows) < batchRows; keys = keys[1:] {
+		key := keys[0]
+		batch.Rows = append(batch.Rows, m.unsaved[key]...)
+		delete(m.unsaved, key)
+		if _, hasLimit := m.limitsOf(key.Tenant); hasLimit {
+			batch.Watched = append(batch.Watched, key)
+		}
+	}
+	n := min(len(m.notices), batchRows)
+	batch.Notices = m.notices[:n:n]
+	m.notices = m.notices[n:]
+	if len(batch.Rows)+len(batch.Notices) == 0 {
+		return nil, nil
+	}
+	m.sequence++
+	m.batch = batch
+	return batch, keys
+}
