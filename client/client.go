@@ -5,6 +5,7 @@
 // server says 503; publishing is too, since ids are made here and a repeat of an
 // id is recognised. Other changes are sent once, except that every request is retried
 // after 429 rate_limited, which the server returns before it changes anything.
+// 429 tenant_quota lasts until midnight, so it is returned at once.
 package client
 
 import (
@@ -76,6 +77,9 @@ type Details struct {
 	Required string   `json:"required,omitempty"` // permission_denied: the permission that the key lacks
 	Scope    string   `json:"scope,omitempty"`    // permission_denied: platform, where a tenant's key isn't enough
 	IDs      []string `json:"ids,omitempty"`      // store_unavailable: the ids to publish the same events again with
+
+	Limit    string `json:"limit,omitempty"`     // rate_limited and tenant_quota: the limit that was reached
+	ResetsAt string `json:"resets_at,omitempty"` // tenant_quota: when the next day's quota starts
 
 	NextCursor string `json:"next_cursor,omitempty"` // cursor_expired: where to go on
 	Dropped    int64  `json:"dropped,omitempty"`     // cursor_expired: events that left the inbox unread since

@@ -131,6 +131,7 @@ func TestEveryRouteHasAMethod(t *testing.T) {
 	}
 	reads(t, c, hook.ID, ev.ID)
 	pulls(t, c)
+	meters(t, c)
 	changes(t, c, hook.ID, ev.ID, letters[0].ID)
 	for _, pattern := range s.all {
 		if !s.seen[pattern] {

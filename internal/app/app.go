@@ -253,7 +253,7 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 func engineOptions(cfg config.Config, addr string) engine.Options {
 	return engine.Options{AllowNetworks: cfg.AllowNetworks, AllowHTTP: cfg.AllowHTTP, OwnHosts: append(slices.Clone(cfg.OwnHosts), addr), EgressProxy: cfg.EgressProxy,
 		MaxInFlight: cfg.MaxInFlight, MaxMemory: int(cfg.Memory), MaxEventBytes: int(cfg.MaxEventBytes), MaxWebhooks: cfg.MaxWebhooks, MaxSentinels: cfg.MaxSentinels, KeepSentinels: cfg.KeepSentinels, SentinelQueue: cfg.SentinelQueue,
-		InboxEvents: cfg.InboxEvents, InboxBytes: cfg.InboxBytes, SessionIdle: cfg.SessionIdle, DefaultConcurrency: cfg.DefaultConcurrency,
+		DefaultQuota: cfg.Quota, InboxEvents: cfg.InboxEvents, InboxBytes: cfg.InboxBytes, SessionIdle: cfg.SessionIdle, DefaultConcurrency: cfg.DefaultConcurrency,
 		DefaultProfile: cfg.DefaultProfile, UserAgent: cfg.UserAgent, APIVersion: cfg.APIVersion, TextFields: cfg.TextFields, MaxTextBytes: int(cfg.TextBytes),
 		APIOnly: !cfg.Deliver, CarryTrace: cfg.CarryTraceparent, Retain: cfg.Retain, KeyLost: cfg.KeyLost,
 		AWS: awsprovider.New(), TenantDestinations: cfg.TenantDestinations}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/parse"
@@ -44,7 +45,10 @@ func (a *App) githubRoute(cfg config.Config, e *engine.Engine) (http.Handler, er
 	if err != nil || len(secrets) == 0 {
 		return nil, err
 	}
-	h, err := github.New(github.Options{Publish: e.Publish, Settings: e.Store(), Secrets: secrets, Tenant: cfg.GitHubWebhookTenant, Logger: a.log})
+	publish := func(ctx context.Context, ev surehook.Event) (engine.Receipt, error) {
+		return e.Publish(engine.WithoutQuota(ctx), ev) // GitHub does not retry a refused request
+	}
+	h, err := github.New(github.Options{Publish: publish, Settings: e.Store(), Secrets: secrets, Tenant: cfg.GitHubWebhookTenant, Logger: a.log})
 	if err != nil {
 		return nil, fmt.Errorf("github-webhook-secret: %w", err)
 	}

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/parse"
@@ -63,6 +64,8 @@ func (c *cmd) explain(err error) error {
 		code, hint = exitUsage, "the server appears to expect HTTPS; use https:// in SUREHOOK_URL or --server"
 	case p.Status == 400:
 		code, hint = exitUsage, "nothing was changed"
+	case p.Code == string(surehook.TenantQuota):
+		hint = "raise the tenant's quota with surehook tenants put, or wait until it resets"
 	case p.Status == 429 || p.Status == 503 || p.Status == 502 || p.Status == 504:
 		code, hint = exitUnavailable, "try again in a moment"
 	case p.Status >= 500 && p.RequestID != "":

@@ -85,6 +85,8 @@ type Config struct {
 	TextBytes      int64
 
 	// Limits per caller; 0 is unlimited.
+	Quota surehook.Quota // the default of all tenants
+
 	KeyRate      int
 	TenantRate   int
 	TestRate     int

@@ -53,6 +53,7 @@ func useCases(f fixture) []useCase {
 func setupUseCases(f fixture) []useCase {
 	return []useCase{
 		{"DestinationSetup", service.DestinationSetupRequest{}, outcomes{ok, ok, ok, ok, denied}},
+		{"ListUsage", service.ListUsageRequest{}, everyone},
 		{"CheckURL", service.CheckURLInput{f.url}, outcomes{ok, ok, ok, ok, denied}},
 	}
 }

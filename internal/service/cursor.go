@@ -41,6 +41,10 @@ func cursorCheck(kind string, b []byte) []byte {
 	return sum[:checkLen]
 }
 
+func errCursor() error {
+	return surehook.Invalid("cursor", "is not valid for this list; use the value of next from the previous page")
+}
+
 // page returns the rows to read: one more than the caller asked for, which shows
 // whether another page follows.
 func (l Listing) page(kind string) (surehook.Page, error) {
@@ -50,7 +54,7 @@ func (l Listing) page(kind string) (surehook.Page, error) {
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(l.Cursor)
 	if err != nil || len(b) != cursorLen || b[0] != cursorVersion || string(cursorCheck(kind, b[:9])) != string(b[9:]) {
-		return p, surehook.Invalid("cursor", "is not valid for this list; use the value of next from the previous page")
+		return p, errCursor()
 	}
 	p.Cursor = int64(binary.BigEndian.Uint64(b[1:9]))
 	return p, nil

@@ -30,13 +30,14 @@ const (
 	limitInboxReaders = "inbox_readers"
 	limitKeyReaders   = "key_readers"
 	LimitUploads      = "uploads"
+	LimitTenantQuota  = "tenant_quota"
 
 	// LookupsPerTest is the rate of other outbound calls as a multiple of TestRate.
 	LookupsPerTest = 5
 )
 
 // LimitNames lists the limits that respond with 429.
-var LimitNames = []string{limitKeyRate, limitTenantRate, limitTests, limitLookups, limitInboxReaders, limitKeyReaders, LimitUploads}
+var LimitNames = []string{limitKeyRate, limitTenantRate, limitTests, limitLookups, limitInboxReaders, limitKeyReaders, LimitUploads, LimitTenantQuota}
 
 // Account identifies callers that share a limit. Exactly one field is set.
 type Account struct{ Tenant, Partner, Key string }

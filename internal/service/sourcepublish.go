@@ -38,7 +38,7 @@ func SourceEventID(source, identity string) string {
 // the results of the events before the first one that failed for a reason other than
 // its content, and that error. The caller publishes the remaining events again.
 //
-// The operator declares sources, so they have the platform's scope and no rate limit.
+// The operator declares sources, so they have the platform's scope, and no rate limit or quota.
 func (s *Service) PublishFromSource(ctx context.Context, tenant string, events []SourceEvent) ([]SourceResult, error) {
 	results := make([]SourceResult, 0, len(events))
 	for len(results) < len(events) {
@@ -99,7 +99,7 @@ func (s *Service) enqueueFromSource(ctx context.Context, cloudEvents bool, event
 			return nil, err
 		}
 	}
-	return s.enqueue(ctx, cloudEvents, events...)
+	return s.enqueue(engine.WithoutQuota(ctx), cloudEvents, events...)
 }
 
 // prepareFromSource gives each event its own validation budget, because messages share

@@ -80,6 +80,14 @@ func TestOtherContentIsADuplicateOnlyForARedelivery(t *testing.T) {
 	}
 }
 
+func TestSourceEventsIgnoreTheQuota(t *testing.T) {
+	s := New(Options{Engine: enginetest.Start(t, engine.Options{DefaultQuota: surehook.Quota{BytesPerDay: new(int64(1))}})})
+	event := SourceEvent{Event: surehook.Event{ID: "large", Type: "count", Data: []byte(`1234`)}}
+	if results := must(s.PublishFromSource(t.Context(), "acme", []SourceEvent{event})); results[0] != (SourceResult{}) {
+		t.Errorf("results: %+v", results)
+	}
+}
+
 func TestRedeliveryIsADuplicateAfterASchemaChange(t *testing.T) {
 	s := newService(t, RequestLimits{})
 	event := func(id string) SourceEvent {

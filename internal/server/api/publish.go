@@ -3,6 +3,7 @@ package api
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"mime"
 	"net/http"
@@ -108,6 +109,12 @@ func (s *server) publishMany(w http.ResponseWriter, r *http.Request, c *service.
 	receipts, err := s.svc.PublishBatch(r.Context(), c, in)
 	if err != nil {
 		return nil, err
+	}
+	for i := range receipts {
+		if quota, ok := errors.AsType[*surehook.QuotaError](receipts[i].Err); ok {
+			w.Header().Set("Retry-After", strconv.Itoa(quota.RetryAfter))
+			break
+		}
 	}
 	return s.results(receipts, c), nil
 }

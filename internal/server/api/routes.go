@@ -217,6 +217,8 @@ func (s *server) overviews() {
 		about: "Covers the endpoints visible to the API key."}, s.svc.GetOverview)
 	route(s, op{method: "GET", path: "/v1/stats", spec: operation.Stats, tag: tag, summary: "Get statistics for all endpoints",
 		about: "Returns attempt counts and latency over time for the endpoints visible to the API key, excluding tests. If `since` is a multiple of the step, the latest bucket can lag by 10 seconds."}, s.svc.GetStats)
+	route(s, op{method: "GET", path: "/v1/usage", spec: operation.ListUsage, tag: tag, summary: "List usage",
+		about: "Returns one item for each day and tenant, oldest day first, or ranks the tenants over a period. A tenant's or partner's key sees only its own usage. The counts are at most 5 seconds old."}, s.svc.ListUsage)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/lane", spec: operation.WebhookLane, tag: tag, summary: "Get an endpoint's queue",
 		about: "Returns the queue and circuit breaker state on this node. Each delivering node has its own."}, s.svc.GetWebhookQueue)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/pending", spec: operation.WebhookPending, tag: tag, summary: "Count an endpoint's pending deliveries",

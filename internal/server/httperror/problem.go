@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"strconv"
+	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
@@ -37,14 +38,15 @@ type Problem struct {
 	Details   *ProblemDetails       `json:"details,omitempty" doc:"Additional information."`
 	RequestID string                `json:"request_id,omitempty" doc:"The value of X-Request-Id. Use it to search the server log."`
 
-	retryAfter int // seconds, with rate_limited
+	retryAfter int // seconds, with status 429
 }
 
 // ProblemDetails is what some codes add.
 type ProblemDetails struct {
 	Required string   `json:"required,omitempty" doc:"For permission_denied, the missing permission."`
 	Scope    string   `json:"scope,omitempty" doc:"For permission_denied, set to platform if the operation requires a platform key."`
-	Limit    string   `json:"limit,omitempty" doc:"For rate_limited, the limit that was reached."`
+	Limit    string   `json:"limit,omitempty" doc:"For rate_limited and tenant_quota, the limit that was reached."`
+	ResetsAt string   `json:"resets_at,omitempty" format:"date-time" doc:"For tenant_quota, when the next day's quota starts."`
 	Reason   string   `json:"reason,omitempty" doc:"For create_failed, why callback verification failed: challenge_failed, timeout, non_https, ssrf_blocked or non_2xx."`
 	IDs      []string `json:"ids,omitempty" doc:"For store_unavailable, the event IDs to use when you retry, to avoid duplicates."`
 
@@ -102,6 +104,9 @@ func (r Reporter) Report(requestID string, err error) *Problem {
 	if p.Code == CodeRateLimited && r.Refused != nil {
 		r.Refused(p.Details.Limit)
 	}
+	if p.Code == surehook.TenantQuota && r.Refused != nil {
+		r.Refused(service.LimitTenantQuota)
+	}
 	p.RequestID, p.Type = requestID, TypeLink(r.Prefix, p.Code)
 	return p
 }
@@ -113,6 +118,12 @@ func (r Reporter) describe(requestID string, err error) *Problem {
 	if l, ok := errors.AsType[*service.RateLimitError](err); ok {
 		p := New(CodeRateLimited, l.Error(), nil)
 		p.Details, p.retryAfter = &ProblemDetails{Limit: l.Limit}, l.RetryAfter
+		return p
+	}
+	if q, ok := errors.AsType[*surehook.QuotaError](err); ok {
+		p := New(surehook.TenantQuota, q.Error(), nil)
+		p.Details = &ProblemDetails{Limit: q.Quota, ResetsAt: q.ResetsAt.Format(time.RFC3339)}
+		p.retryAfter = q.RetryAfter
 		return p
 	}
 	if gap, ok := errors.AsType[*engine.CursorError](err); ok {

@@ -54,6 +54,11 @@ func (s *server) fail(w http.ResponseWriter, err error) {
 		w.Header().Set("Retry-After", strconv.Itoa(limited.RetryAfter))
 		e = &apiError{http.StatusTooManyRequests, "rate_limited", limited.Error()}
 	}
+	if quota, ok := errors.AsType[*surehook.QuotaError](err); ok {
+		s.opt.Refused(service.LimitTenantQuota)
+		w.Header().Set("Retry-After", strconv.Itoa(quota.RetryAfter))
+		e = &apiError{http.StatusTooManyRequests, string(surehook.TenantQuota), quota.Error()}
+	}
 	switch e.status {
 	case http.StatusServiceUnavailable:
 		w.Header().Set("Retry-After", "1")

@@ -122,6 +122,7 @@ var (
 var (
 	Overview       = declare(Spec{ID: "overview", Access: read, Cost: Expensive})
 	Stats          = declare(Spec{ID: "stats", Access: read, Cost: Expensive})
+	ListUsage      = declare(Spec{ID: "listUsage", Access: read, Cost: Expensive})
 	WebhookLane    = declare(Spec{ID: "webhookLane", Access: read, Cost: Lookup})
 	WebhookPending = declare(Spec{ID: "webhookPending", Access: read, Cost: Lookup})
 	System         = declare(Spec{ID: "system", Access: readPlatform, Cost: Expensive})

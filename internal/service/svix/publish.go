@@ -85,6 +85,9 @@ func (s *Service) CreateMessage(ctx context.Context, c *service.Principal, in Cr
 		if first != nil && c.SeesEvent(first) {
 			return first, nil
 		}
+		if surehook.CodeOf(err) == surehook.TenantQuota {
+			return nil, s.overQuota(ctx, ev, err)
+		}
 		if !errors.Is(err, messagelog.ErrKeyTaken) {
 			return nil, err
 		}
@@ -97,6 +100,19 @@ func (s *Service) CreateMessage(ctx context.Context, c *service.Principal, in Cr
 		}
 	}
 	return nil, surehook.Errorf(surehook.Unavailable, "concurrent requests use the same idempotency key or eventId; try again")
+}
+
+// overQuota returns the error for a message that its quota refused. A repeated eventId
+// is a conflict, as it is without a quota.
+func (s *Service) overQuota(ctx context.Context, ev *surehook.Event, refusal error) error {
+	first, err := s.keyHolder(ctx, messagelog.UIDKey(ev.Tenant, ev.Message.UID), time.Time{})
+	if err != nil {
+		return err
+	}
+	if first != nil {
+		return messagelog.ErrKeyTaken
+	}
+	return refusal
 }
 
 // keyHolder returns the message that holds a key, if any. It releases the key if that

@@ -1,0 +1,101 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/csv"
+	"io"
+	"iter"
+	"regexp"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/surehook/surehook/client"
+)
+
+// usagePage is the largest page that the server allows, because a report can have many rows.
+const usagePage = 1000
+
+func (c *cmd) usageCmd() *cobra.Command {
+	var filter client.UsageFilter
+	var since, until when
+	var top int
+	var asCSV bool
+	cc := &cobra.Command{
+		Use:   "usage",
+		Short: "Show the tenants' daily usage, or rank them",
+		Long: `Show each tenant's events, bytes of event data, deliveries and attempts for each day in
+UTC. With --top or --sort, add up the period and rank the tenants instead.`,
+		Example: "  surehook usage --tenant acme --since 7d\n  surehook usage --top 10 --sort bytes --since 30d\n" +
+			"  surehook usage --since 2026-01-01 --until 2026-02-01 --csv > january.csv",
+		Args: exactly(),
+		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
+			switch {
+			case asCSV && c.json:
+				return usage("--csv and --json cannot be combined")
+			case top < 0:
+				return usage("--top must be 1 or more")
+			case top > 0:
+				filter.RankBy = cmp.Or(filter.RankBy, "events")
+			}
+			filter.Since = since.Time
+			filter.Until = until.Time
+			filter.Limit = cmp.Or(top, usagePage)
+			if asCSV {
+				return writeUsageCSV(c.env.Stdout, api.Usage(ctx, filter), top)
+			}
+			return list(c, api.Usage(ctx, filter), usageListing(filter.RankBy != "", top))
+		}),
+	}
+	fl := cc.Flags()
+	fl.StringVar(&filter.TenantID, "tenant", "", "filter by tenant")
+	fl.StringVar(&filter.PartnerID, "partner", "", "filter by partner")
+	fl.Var(&since, "since", "the first day: a date, a time or a duration ago (30d)")
+	fl.Var(&until, "until", "only days that start before this date, time or duration ago")
+	fl.IntVar(&top, "top", 0, "rank the tenants, and show this many")
+	fl.StringVar(&filter.RankBy, "sort", "", "rank the tenants by events, bytes, deliveries or attempts")
+	fl.BoolVar(&asCSV, "csv", false, "write CSV that is safe to open in a spreadsheet")
+	offer(cc, "sort", "events", "bytes", "deliveries", "attempts")
+	return cc
+}
+
+func usageListing(ranked bool, limit int) listing[client.Usage] {
+	first := 0
+	if ranked {
+		first = 1 // a ranking has no days
+	}
+	return listing[client.Usage]{limit: limit, none: "no usage",
+		head: []string{"DAY", "TENANT", "EVENTS", "BYTES", "DELIVERIES", "ATTEMPTS"}[first:],
+		row: func(u client.Usage) []cell {
+			return []cell{text(u.Day), optional(deref(u.TenantID)), count(u.Events), count(u.Bytes), count(u.Deliveries), count(u.Attempts)}[first:]
+		}}
+}
+
+// writeUsageCSV writes up to limit rows, or all if it is 0. It writes nothing if a page
+// cannot be read, so that a partial report is never taken for a whole one.
+func writeUsageCSV(w io.Writer, rows iter.Seq2[client.Usage, error], limit int) error {
+	records := [][]string{{"tenant_id", "day", "events", "bytes", "deliveries", "attempts"}}
+	for u, err := range rows {
+		if err != nil {
+			return err
+		}
+		record := []string{spreadsheetText(deref(u.TenantID)), u.Day}
+		for _, n := range []int64{u.Events, u.Bytes, u.Deliveries, u.Attempts} {
+			record = append(record, strconv.FormatInt(n, 10))
+		}
+		records = append(records, record)
+		if len(records)-1 == limit {
+			break
+		}
+	}
+	return csv.NewWriter(w).WriteAll(records)
+}
+
+// formulaStart matches where a spreadsheet may find a formula: at the start of a field, and
+// after a semicolon, which separates the fields in many locales. It includes an apostrophe
+// in that place, so that two different IDs never get the same text.
+var formulaStart = regexp.MustCompile(`(^|;)("*[=+\-@'\t\r])`)
+
+// spreadsheetText puts an apostrophe before each possible formula.
+func spreadsheetText(s string) string { return formulaStart.ReplaceAllString(s, "$1'$2") }

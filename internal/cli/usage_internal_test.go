@@ -1,0 +1,37 @@
+package cli
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/surehook/surehook/client"
+)
+
+func TestUsageCSVHasNoFormulas(t *testing.T) {
+	for tenant, want := range map[string]string{
+		"acme-1": "acme-1", "a=b": "a=b", "=1+1": "'=1+1", "+1": "'+1", "-1": "'-1", "@SUM(A1)": "'@SUM(A1)", "'=1": "''=1",
+		"a;=1;-2": "a;'=1;'-2", `=HYPERLINK("a","b")`: `"'=HYPERLINK(""a"",""b"")"`, `a;"=1`: `"a;'""=1"`,
+	} {
+		var out strings.Builder
+		rows := []client.Usage{{TenantID: &tenant, Events: 1, Bytes: 2, Deliveries: 3, Attempts: 4}, {}}
+		if err := writeUsageCSV(&out, each(rows), 1); err != nil {
+			t.Fatal(err)
+		}
+		if out.String() != "tenant_id,day,events,bytes,deliveries,attempts\n"+want+",,1,2,3,4\n" {
+			t.Errorf("%s: %q", tenant, out.String())
+		}
+	}
+}
+
+func TestUsageCSVIsEmptyAfterAnError(t *testing.T) {
+	var out strings.Builder
+	err := writeUsageCSV(&out, func(yield func(client.Usage, error) bool) {
+		if yield(client.Usage{}, nil) {
+			yield(client.Usage{}, errors.New("the second page failed"))
+		}
+	}, 0)
+	if err == nil || out.Len() > 0 {
+		t.Errorf("%v, %q", err, out.String())
+	}
+}

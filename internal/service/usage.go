@@ -1,0 +1,120 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/binary"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/operation"
+)
+
+// ListUsageRequest is the input of ListUsage.
+type ListUsageRequest struct {
+	TenantID  string    `query:"tenant_id" maxLength:"200" doc:"Only this tenant's usage."`
+	PartnerID string    `query:"partner_id" maxLength:"200" doc:"Only events that were accepted while their tenant belonged to this partner."`
+	Since     time.Time `query:"since" doc:"The first day, as a date such as 2026-01-01. A time selects the whole UTC day that contains it."`
+	Until     time.Time `query:"until" doc:"Only days that start before this date or time."`
+	GroupBy   string    `query:"group_by" enum:"day,tenant" doc:"With tenant, the result is a ranking with one item for each tenant. The default is day, unless sort is set."`
+	Sort      string    `query:"sort" enum:"events,bytes,deliveries,attempts" doc:"The count by which tenants are ranked, largest first. The default is events."`
+	Cursor    string    `query:"cursor" maxLength:"512" doc:"The value of next from the previous page."`
+	Limit     int       `query:"limit" minimum:"1" maximum:"1000" default:"100" doc:"The maximum number of items to return."`
+}
+
+// UsageView is a tenant's usage on one day, or over the period of a ranking.
+type UsageView struct {
+	TenantID   NullString `json:"tenant_id" doc:"The tenant's ID. It is null for events without a tenant."`
+	Day        string     `json:"day,omitempty" format:"date" doc:"The day in UTC. It is absent in a ranking."`
+	Events     int64      `json:"events" doc:"Accepted events, without duplicates."`
+	Bytes      int64      `json:"bytes" doc:"The size of their data."`
+	Deliveries int64      `json:"deliveries" doc:"The deliveries that they caused: one for each matching endpoint."`
+	Attempts   int64      `json:"attempts" doc:"Delivery attempts, including retries and replays."`
+}
+
+// ListUsage returns daily usage by day and tenant, or ranks tenants over a period.
+func (s *Service) ListUsage(ctx context.Context, c *Principal, in ListUsageRequest) (*List[UsageView], error) {
+	if err := s.begin(c, operation.ListUsage, &in); err != nil {
+		return nil, err
+	}
+	usage, err := s.caps.RequireUsage()
+	if err != nil {
+		return nil, err
+	}
+	q, err := in.query()
+	if err != nil {
+		return nil, err
+	}
+	if q.Tenant, err = c.scope(in.TenantID); err != nil {
+		return nil, err
+	}
+	q.Partner = cmp.Or(in.PartnerID, c.Partner())
+	if c.Partner() != "" && q.Partner != c.Partner() {
+		return nil, &PermissionError{Required: surehook.PermAdmin, Scope: "platform"}
+	}
+	rows, err := usage.List(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	out := &List[UsageView]{}
+	if len(rows) > in.Limit {
+		rows = rows[:in.Limit]
+		out.Next = usageCursor(q.RankBy, rows[in.Limit-1])
+	}
+	out.Items = make([]UsageView, len(rows))
+	for i, r := range rows {
+		out.Items[i] = UsageView{TenantID: NullString(r.Tenant), Events: r.Events, Bytes: r.Bytes, Deliveries: r.Deliveries, Attempts: r.Attempts}
+		if q.RankBy == "" {
+			out.Items[i].Day = r.Day.String()
+		}
+	}
+	return out, nil
+}
+
+// query returns the report without its scope.
+func (in *ListUsageRequest) query() (q storage.UsageQuery, err error) {
+	q.Limit = in.Limit + 1 // one more shows whether another page follows
+	q.RankBy = in.Sort
+	switch {
+	case in.GroupBy == "tenant":
+		q.RankBy = cmp.Or(in.Sort, "events")
+	case in.GroupBy == "day" && in.Sort != "":
+		return q, surehook.Invalid("sort", "ranks tenants, so it cannot be combined with group_by=day")
+	}
+	if !in.Since.IsZero() {
+		q.Since = new(storage.DayOf(in.Since))
+	}
+	if !in.Until.IsZero() {
+		if !in.Until.After(in.Since) {
+			return q, surehook.Invalid("until", "must be after since; it is excluded, so for one day use the next day")
+		}
+		q.Until = new(storage.DayOf(in.Until.Add(-time.Nanosecond)) + 1)
+	}
+	if in.Cursor != "" {
+		q.After, err = parseUsageCursor(q.RankBy, in.Cursor)
+	}
+	return q, err
+}
+
+// A usage cursor is a check, the row's day or count, and its tenant.
+const usageCursorHead = checkLen + 8
+
+func usageCursor(rankBy string, last storage.UsageRow) string {
+	value := map[string]int64{"": int64(last.Day), "events": last.Events, "bytes": last.Bytes, "deliveries": last.Deliveries, "attempts": last.Attempts}[rankBy]
+	position := append(binary.BigEndian.AppendUint64(nil, uint64(value)), last.Tenant...) //nolint:gosec // parseUsageCursor converts it back
+	return base64.RawURLEncoding.EncodeToString(append(cursorCheck("usage"+rankBy, position), position...))
+}
+
+func parseUsageCursor(rankBy, cursor string) (*storage.UsagePosition, error) {
+	b, err := base64.RawURLEncoding.Strict().DecodeString(cursor)
+	if err != nil {
+		return nil, errCursor()
+	}
+	if len(b) < usageCursorHead || string(cursorCheck("usage"+rankBy, b[checkLen:])) != string(b[:checkLen]) {
+		return nil, errCursor()
+	}
+	value := int64(binary.BigEndian.Uint64(b[checkLen:])) //nolint:gosec // see usageCursor
+	return &storage.UsagePosition{Value: value, Tenant: string(b[usageCursorHead:])}, nil
+}
