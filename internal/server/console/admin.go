@@ -24,6 +24,7 @@ func (s *site) adminRoutes() {
 	s.page("POST", "/keys", (*visit).makeKey)
 	s.page("POST", "/keys/{id}/revoke", func(v *visit) error { return v.remove(v.svc.RevokeKey, v.showKeys, "/keys?done=key") })
 	s.page("GET", "/audit", (*visit).audit)
+	s.page("GET", "/usage", (*visit).usage)
 	s.page("GET", "/sources", (*visit).sources)
 	s.page("GET", "/sources/{name}", (*visit).source)
 	s.page("GET", "/system", (*visit).system)

@@ -26,7 +26,7 @@ func totals(bs []bucket) (out bucket) {
 
 // axisTop returns the upper end of a vertical axis: a round, even number that is at
 // least the largest value.
-func axisTop(bs []bucket, value func(bucket) float64) float64 {
+func axisTop[T any](bs []T, value func(T) float64) float64 {
 	most := 2.0
 	for _, b := range bs {
 		most = max(most, value(b))

@@ -23,6 +23,7 @@ type tenantPage struct {
 	Registered bool
 	Endpoints  service.List[endpoint]
 	Letters    service.List[letter]
+	Usage      usageChart
 	Email      service.EmailFailures // for platform sessions only
 }
 
@@ -48,6 +49,9 @@ func (v *visit) showTenant(name string, status int, form adminForm) error {
 		return err
 	}
 	if p.Letters, err = v.deadLetters(service.ListDeadLettersRequest{Listing: first, TenantID: id}); err != nil {
+		return err
+	}
+	if p.Usage, err = v.tenantUsage(id); err != nil {
 		return err
 	}
 	if v.platform() {
