@@ -81,7 +81,6 @@ var differences = map[string]string{
 	"Attempt.phases":          notRead,
 	"AttemptDetail.phases":    notRead,
 	"TestResult.phases":       notRead,
-	"Details.limit":           notRead,
 	"Details.reason":          notRead,
 	"Event.alias":             notRead,
 	"Event.cloudevent":        notRead,
