@@ -10,6 +10,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/surehook/surehook/internal/core/rawjson"
+	"github.com/surehook/surehook/internal/service"
 )
 
 // huma's settings for the whole process. Names are matched exactly, arrays
@@ -35,6 +38,9 @@ const pathMark = "\x00"
 // that never repeat the caller's.
 var format = huma.Format{
 	Marshal: func(w io.Writer, v any) error {
+		if page, ok := v.(*service.List[service.DeadLetterView]); ok {
+			return writeDeadLetters(w, page)
+		}
 		enc := json.NewEncoder(w)
 		enc.SetEscapeHTML(false)
 		return enc.Encode(v)
@@ -48,6 +54,18 @@ var format = huma.Format{
 		}
 		return jsonError(json.Unmarshal(data, v))
 	},
+}
+
+// writeDeadLetters encodes a page that may hold many megabytes of event data.
+func writeDeadLetters(w io.Writer, page *service.List[service.DeadLetterView]) error {
+	empty := *page
+	empty.Items = []service.DeadLetterView{}
+	body, err := rawjson.EncodePage(empty, page.Items, false)
+	if err != nil {
+		return err
+	}
+	_, err = w.Write(body)
+	return err
 }
 
 // loose decodes a body for huma to hold against the document. Numbers of any

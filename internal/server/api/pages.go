@@ -1,8 +1,10 @@
 package api
 
 import (
+	"bytes"
 	"net/http"
 	"strings"
+	"sync"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -38,11 +40,11 @@ func (s *server) pages() {
 	if s.opt.Metrics != nil {
 		s.page("/metrics", "Get Prometheus metrics (requires a platform key with read by default)", "text/plain", s.metrics)
 	}
-	s.page("/docs", "View the API reference", "text/html", reference.Page{Spec: s.api.OpenAPI(), RequestCodes: requestCodes, DeliveryCodes: deliveryCodes}.ServeHTTP)
+	s.page("/docs", "View the API reference", "text/html", reference.Page{Spec: s.api.OpenAPI(), RequestCodes: requestCodes, DeliveryCodes: deliveryCodes}.Handler())
 	for name, asset := range reference.Assets() {
 		s.routes.ServeMux.Handle("GET /docs/"+name, asset)
 	}
-	s.page("/openapi.json", "Get the OpenAPI document", js, s.openAPI)
+	s.page("/openapi.json", "Get the OpenAPI document", js, s.openAPI())
 	s.routes.ServeMux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, s.opt.Prefix+"/docs", http.StatusFound)
 	})
@@ -75,8 +77,22 @@ func DeadLettersAlone(h *Handler) http.Handler {
 	})
 }
 
-func (s *server) openAPI(w http.ResponseWriter, _ *http.Request) {
-	s.json(w, s.api.OpenAPI())
+// openAPI encodes the document only once, because that is slow and anyone may request it.
+func (s *server) openAPI() http.HandlerFunc {
+	document := sync.OnceValues(func() ([]byte, error) {
+		var encoded bytes.Buffer
+		err := format.Marshal(&encoded, s.api.OpenAPI())
+		return encoded.Bytes(), err
+	})
+	return func(w http.ResponseWriter, r *http.Request) {
+		body, err := document()
+		if err != nil {
+			s.fail(w, requestID(r.Context()), err)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = w.Write(body) // the caller may have gone
+	}
 }
 
 func (s *server) metrics(w http.ResponseWriter, r *http.Request) {

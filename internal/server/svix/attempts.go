@@ -76,7 +76,7 @@ func (s *server) listAttempts(r *request) (any, error) {
 			out.Message = new(viewMessage(a.Event, content))
 		}
 		return out
-	}), nil
+	}).encode()
 }
 
 func (s *server) countAttempts(r *request) (any, error) {

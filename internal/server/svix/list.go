@@ -1,11 +1,14 @@
 package svix
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/core/svixid"
 )
 
@@ -53,6 +56,14 @@ type list[T any] struct {
 	Iterator     *string `json:"iterator"`
 	PrevIterator *string `json:"prevIterator"`
 	Done         bool    `json:"done"`
+}
+
+// encode is json.Marshal for a page that may hold many megabytes of payloads.
+func (l list[T]) encode() (any, error) {
+	items := l.Data
+	l.Data = []T{}
+	body, err := rawjson.EncodePage(l, items, true)
+	return json.RawMessage(bytes.TrimSpace(body)), err
 }
 
 // newList wraps items, which are in the list's order even when paging backward.

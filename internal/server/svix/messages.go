@@ -172,7 +172,7 @@ func (s *server) listMessages(r *request) (any, error) {
 			out.deliveryOut = viewDelivery(m.Status, m.NextAttempt)
 		}
 		return out
-	}), nil
+	}).encode()
 }
 
 type destinationOut struct {

@@ -4,12 +4,14 @@
 package reference
 
 import (
+	"bytes"
 	"cmp"
 	_ "embed" // for the template
 	"html/template"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/danielgtaylor/huma/v2"
 )
@@ -24,7 +26,7 @@ type Code struct {
 	Meaning, Action string
 }
 
-// Page is the handler of /docs.
+// Page is the content of /docs.
 type Page struct {
 	Spec                        *huma.OpenAPI
 	RequestCodes, DeliveryCodes []Code
@@ -38,10 +40,23 @@ var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{
 	"odd":   func(i int) bool { return i%2 == 1 },
 }).Parse(pageHTML))
 
-func (p Page) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
-	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.Header().Set("Content-Security-Policy", policy)
-	_ = pageTemplate.Execute(w, p) // fails only if the client disconnects
+// Handler renders the page only once, because that is slow and anyone may request it.
+func (p Page) Handler() http.HandlerFunc {
+	page := sync.OnceValues(func() ([]byte, error) {
+		var rendered bytes.Buffer
+		err := pageTemplate.Execute(&rendered, p)
+		return rendered.Bytes(), err
+	})
+	return func(w http.ResponseWriter, _ *http.Request) {
+		body, err := page()
+		if err != nil {
+			http.Error(w, "cannot render the API reference", http.StatusInternalServerError)
+			return
+		}
+		w.Header().Set("Content-Type", "text/html; charset=utf-8")
+		w.Header().Set("Content-Security-Policy", policy)
+		_, _ = w.Write(body) // the caller may have gone
+	}
 }
 
 // RecordOrder returns a hook that numbers operations as they are registered. The page
