@@ -41,6 +41,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/engine/internal/meter"
 	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/budget"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/expr"
 	"github.com/surehook/surehook/internal/core/seal"
@@ -204,7 +205,9 @@ type Engine struct {
 	sessions seen
 	wide     wide
 	replays  sync.Map // ids of the background replays that run here
-	handoff  *handoff // nil: nobody listens
+
+	replayQueue *budget.Queue // for their steps
+	handoff     *handoff      // nil: nobody listens
 
 	ctx     context.Context // ends the background loops
 	cancel  context.CancelFunc
@@ -272,6 +275,7 @@ func New(opt Options) (*Engine, error) {
 	e.meter = e.newMeter()
 	e.refresh = newReloader(opt.Store.Lease().Generation)
 	e.erasures.generation = e.refresh.generation.Load()
+	e.replayQueue = newReplayQueue()
 	e.ctx, e.cancel = context.WithCancel(context.Background())
 	if e.caps.Credentials != nil {
 		e.caps.Credentials.SetDefaultKeys(keys) // endpoints can be managed before Start

@@ -99,8 +99,8 @@ func (e *Engine) StartTask(ctx context.Context, r surehook.Replay, by Actor) (*s
 }
 
 // stepTask is stepReplay for a task that resends messages.
-func (e *Engine) stepTask(r *surehook.Replay, ep *surehook.Endpoint) (more bool, err error) {
-	return e.advanceTask(r, func(messages []*messagelog.Message) (keys []int64, err error) {
+func (e *Engine) stepTask(ctx context.Context, r *surehook.Replay, ep *surehook.Endpoint) (more bool, err error) {
+	return e.advanceTask(ctx, r, func(messages []*messagelog.Message) (keys []int64, err error) {
 		horizon := e.replayHorizon()
 		for _, m := range messages {
 			if m.Start().Before(horizon) {
@@ -110,7 +110,7 @@ func (e *Engine) stepTask(r *surehook.Replay, ep *surehook.Endpoint) (more bool,
 				keys = append(keys, m.Key)
 			}
 		}
-		return e.wantedKeys(e.ctx, ep, keys)
+		return e.wantedKeys(ctx, ep, keys)
 	})
 }
 
@@ -132,20 +132,20 @@ func resends(r *surehook.Replay, ep *surehook.Endpoint, m *messagelog.Message) b
 }
 
 // stepPurge is stepReplay for a task that erases payloads.
-func (e *Engine) stepPurge(r *surehook.Replay) (more bool, err error) {
-	return e.advanceTask(r, func(messages []*messagelog.Message) ([]int64, error) {
+func (e *Engine) stepPurge(ctx context.Context, r *surehook.Replay) (more bool, err error) {
+	return e.advanceTask(ctx, r, func(messages []*messagelog.Message) ([]int64, error) {
 		var keys []int64
 		for _, m := range messages {
 			keys = append(keys, m.Key)
 		}
 		if len(keys) > 0 {
-			if _, err := e.store.Erase(e.ctx, surehook.Erasure{Keys: keys}, len(keys), nil); err != nil {
+			if _, err := e.store.Erase(ctx, surehook.Erasure{Keys: keys}, len(keys), nil); err != nil {
 				return nil, err
 			}
 			e.disp.Recall()
 		}
 		if len(keys) < taskStep {
-			return nil, e.store.Scrub(e.ctx)
+			return nil, e.store.Scrub(ctx)
 		}
 		return nil, nil
 	})
@@ -154,12 +154,12 @@ func (e *Engine) stepPurge(r *surehook.Replay) (more bool, err error) {
 const taskStep = 500 // messages in one transaction
 
 // advanceTask passes a task's next messages to process, and resends the events that it returns.
-func (e *Engine) advanceTask(r *surehook.Replay, process func([]*messagelog.Message) ([]int64, error)) (more bool, err error) {
+func (e *Engine) advanceTask(ctx context.Context, r *surehook.Replay, process func([]*messagelog.Message) ([]int64, error)) (more bool, err error) {
 	log, err := e.caps.RequireMessageLog()
 	if err != nil {
 		return false, err
 	}
-	page, err := log.Messages(e.ctx, messagelog.Search{MessageFilter: *r.Task, Endpoint: r.EndpointKey, Unqueued: true, OwnEvents: r.Status == surehook.TaskPurge,
+	page, err := log.Messages(ctx, messagelog.Search{MessageFilter: *r.Task, Endpoint: r.EndpointKey, Unqueued: true, OwnEvents: r.Status == surehook.TaskPurge,
 		After: r.Since.Add(-time.Millisecond), Before: r.Until, Cursor: r.Cursor, Ascending: true, Limit: taskStep, ScanLimit: 10 * taskStep})
 	if err != nil {
 		return false, err
@@ -175,14 +175,14 @@ func (e *Engine) advanceTask(r *surehook.Replay, process func([]*messagelog.Mess
 	} else if len(page.Rows) > 0 {
 		next.Cursor = page.Rows[len(page.Rows)-1].Key
 	}
-	if err := e.store.AdvanceReplay(e.ctx, &next, keys); err != nil {
+	if err := e.store.AdvanceReplay(ctx, &next, keys); err != nil {
 		return false, err
 	}
 	if *r = next; len(keys) > 0 {
 		e.wake(r.EndpointKey)
 	}
 	if page.Resume == nil && len(page.Rows) < taskStep {
-		return false, e.store.EndReplay(e.ctx, r.ID, surehook.ReplayDone, "", nil)
+		return false, e.store.EndReplay(ctx, r.ID, surehook.ReplayDone, "", nil)
 	}
 	return r.State == surehook.ReplayRunning, nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/internal/core/budget"
 )
 
 // Bounds of one pull.
@@ -151,6 +152,7 @@ func (e *Engine) pull(ctx context.Context, in inbox, req PullRequest) (PullPage,
 		}
 	}
 	if req.Cursor != "" {
+		budget.Pause(ctx) // acknowledgments wait for a commit, which they can share
 		if _, err := e.ack(ctx, in, from); err != nil {
 			return PullPage{}, e.lost(ctx, in, from, err)
 		}
@@ -160,6 +162,9 @@ func (e *Engine) pull(ctx context.Context, in inbox, req PullRequest) (PullPage,
 	wait := time.NewTimer(max(req.Wait, 1))
 	defer wait.Stop()
 	for {
+		if budget.Resume(ctx) != nil {
+			return PullPage{}, context.Cause(ctx)
+		}
 		page, err := e.page(ctx, in, from, req.Cursor+req.From == "", req.Limit)
 		if err != nil || len(page.Items) > 0 || page.More || req.Wait == 0 {
 			return page, err
@@ -170,6 +175,7 @@ func (e *Engine) pull(ctx context.Context, in inbox, req PullRequest) (PullPage,
 				return page, err
 			}
 		}
+		budget.Pause(ctx)
 		select {
 		case <-arrival:
 			e.inboxes.came(in.key)

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/budget"
 )
 
 // reloader serializes the reads of the configuration, and lets waiting callers share one.
@@ -41,6 +42,7 @@ func (r *reloader) loadAgain() {
 // reload applies every change that was committed before the call to the index and the
 // lanes. The store limits each of its reads, so ctx needs no deadline.
 func (e *Engine) reload(ctx context.Context) error {
+	ctx = budget.Exempt(ctx) // publishers wait for this reload
 	r := e.refresh
 	before := r.started.Load()
 	select {

@@ -305,7 +305,7 @@ func (e *Engine) runReplay(r *surehook.Replay) {
 	}
 	defer e.replays.Delete(r.ID)
 	for wait := time.Second; e.ctx.Err() == nil; {
-		more, err := e.stepReplay(r)
+		more, err := e.stepReplayInTurn(r)
 		switch {
 		case err == nil && !more:
 			return
@@ -329,24 +329,24 @@ func (e *Engine) runReplay(r *surehook.Replay) {
 	}
 }
 
-func (e *Engine) stepReplay(r *surehook.Replay) (more bool, err error) {
+func (e *Engine) stepReplay(ctx context.Context, r *surehook.Replay) (more bool, err error) {
 	const step = 500
 	if r.Status == surehook.TaskPurge {
-		return e.stepPurge(r)
+		return e.stepPurge(ctx, r)
 	}
 	ep := e.index.Endpoint(r.EndpointKey)
 	if ep == nil || !fanout.Queues(ep) {
-		return false, e.store.EndReplay(e.ctx, r.ID, surehook.ReplayFailed, "the endpoint was disabled or deleted", nil)
+		return false, e.store.EndReplay(ctx, r.ID, surehook.ReplayFailed, "the endpoint was disabled or deleted", nil)
 	}
 	if r.Task != nil {
-		return e.stepTask(r, ep)
+		return e.stepTask(ctx, r, ep)
 	}
-	page, err := e.store.Replayable(e.ctx, r.EndpointKey, e.replayFilter(ep, r.Since, r.Until, r.Status), r.Cursor, step)
+	page, err := e.store.Replayable(ctx, r.EndpointKey, e.replayFilter(ep, r.Since, r.Until, r.Status), r.Cursor, step)
 	if err != nil {
 		return false, err
 	}
 	next := *r // a step that isn't written must be made again from where it began
-	keys, err := e.replayKeys(e.ctx, ep, ReplayRequest{Partner: r.Partner}, page)
+	keys, err := e.replayKeys(ctx, ep, ReplayRequest{Partner: r.Partner}, page)
 	if err != nil {
 		return false, err
 	}
@@ -356,16 +356,16 @@ func (e *Engine) stepReplay(r *surehook.Replay) (more bool, err error) {
 	next.Scanned += int64(len(page))
 	next.Queued += int64(len(keys))
 	next.UpdatedAt = e.now()
-	if err := e.store.AdvanceReplay(e.ctx, &next, keys); err != nil {
+	if err := e.store.AdvanceReplay(ctx, &next, keys); err != nil {
 		return false, err
 	}
 	*r = next
 	e.wake(r.EndpointKey)
-	if now, err := e.store.GetReplay(e.ctx, r.ID); err != nil || now.State != surehook.ReplayRunning {
+	if now, err := e.store.GetReplay(ctx, r.ID); err != nil || now.State != surehook.ReplayRunning {
 		return false, err // cancelled meanwhile
 	}
 	if len(page) < step {
-		return false, e.store.EndReplay(e.ctx, r.ID, surehook.ReplayDone, "", nil)
+		return false, e.store.EndReplay(ctx, r.ID, surehook.ReplayDone, "", nil)
 	}
 	return true, nil
 }

@@ -164,6 +164,7 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 		return nil
 	})
 	a.reportProblems(ctx, m, h.Service())
+	m.watchBudgets(h.Service())
 	statuses := sources.Statuses()
 	a.startBrokers(ctx, cfg, h.Service(), statuses)
 	webhooks, err := a.inboundWebhooks(cfg, h.Service(), statuses)

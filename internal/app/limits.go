@@ -4,6 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/budget"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -16,6 +17,19 @@ func requestLimits(cfg config.Config, m *metrics) service.RequestLimits {
 	}
 	m.registry.MustRegister(refused)
 	return service.RequestLimits{KeyRate: cfg.KeyRate, TenantRate: cfg.TenantRate, TestRate: cfg.TestRate,
-		InboxReaders: cfg.InboxReaders, KeyReaders: cfg.KeyReaders,
+		InboxReaders: cfg.InboxReaders, KeyReaders: cfg.KeyReaders, ExpensiveRequests: cfg.ExpensiveRequests,
 		Refused: func(limit string) { refused.WithLabelValues(limit).Inc() }}
+}
+
+// watchBudgets registers the metrics of the request budgets.
+func (m *metrics) watchBudgets(svc *service.Service) {
+	gauge := func(name, help string, value func(budget.Stats) float64) {
+		for limit := range svc.BudgetStats() {
+			m.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: prometheus.Labels{"limit": limit}},
+				func() float64 { return value(svc.BudgetStats()[limit]) }))
+		}
+	}
+	gauge("surehook_budget_running", "Requests that are using a turn of a budget.", func(s budget.Stats) float64 { return float64(s.Running) })
+	gauge("surehook_budget_waiting", "Requests that are waiting for a turn of a budget.", func(s budget.Stats) float64 { return float64(s.Waiting) })
+	gauge("surehook_budget_bytes", "Memory reserved by a budget's running requests and unsent responses.", func(s budget.Stats) float64 { return float64(s.Bytes) })
 }

@@ -93,6 +93,8 @@ type Config struct {
 	InboxReaders int
 	KeyReaders   int
 
+	ExpensiveRequests int // at once, for all callers
+
 	Sync   string        // full or normal
 	Retain time.Duration // 0: for ever
 

@@ -174,6 +174,8 @@ var options = []Option{
 		set: func(c *Config, v string) (err error) { c.InboxReaders, err = number(v, 0, 1_000_000); return err }},
 	{Name: "key-readers", Default: "1024", Value: "n", Help: "concurrent inbox readers for each tenant, partner or platform key on this node; 0: unlimited",
 		set: func(c *Config, v string) (err error) { c.KeyReaders, err = number(v, 0, 1_000_000); return err }},
+	{Name: "expensive-requests", Default: "4", Value: "n", Help: "concurrent searches, statistics, replays, previews and exports on this node, from 2 to 256; one tenant, partner or platform key can run half of them",
+		set: func(c *Config, v string) (err error) { c.ExpensiveRequests, err = number(v, 2, 256); return err }},
 
 	{Name: "api-version", Default: "2026-10-01", Value: "date", Help: "api_version in the pylota envelope; a change applies only to new events",
 		set: func(c *Config, v string) error { c.APIVersion = v; return accept.APIVersion(v) }},

@@ -61,7 +61,7 @@ func (s *Service) AuthorizeMetrics(c *Principal) error {
 }
 
 // begin starts a use case: it admits the caller, validates the input that in points
-// to, fills in its defaults and applies the outbound limits.
+// to, fills in its defaults, applies the outbound limits and waits for its turn.
 func (s *Service) begin(c *Principal, op *operation.Spec, in any) error {
 	prepaid := c.prepaid == op
 	c.prepaid = nil
@@ -76,10 +76,12 @@ func (s *Service) begin(c *Principal, op *operation.Spec, in any) error {
 	if err := check.invalid.Err(); err != nil {
 		return err
 	}
-	if prepaid {
-		return nil
+	if !prepaid {
+		if err := s.limitOutbound(c, op, func(path string) bool { return slices.Contains(check.given, path) }); err != nil {
+			return err
+		}
 	}
-	return s.limitOutbound(c, op, func(path string) bool { return slices.Contains(check.given, path) })
+	return s.takeTurn(c, op.CostOf(check.given))
 }
 
 // pager is an input that embeds Listing.

@@ -266,7 +266,7 @@ func TestAccessToEveryUseCase(t *testing.T) {
 }
 
 func TestEveryUseCaseIsInTheAccessTable(t *testing.T) {
-	known := []string{"Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeMetrics", "Close", "DefaultProfile", "DestinationTypes", "EndWaits", "NewRequestID", "NodeProblems", "OpenReturnURL", "PublishFromSource", "Ready", "ReserveOutbound", "SaveSourceBookmark", "SealReturnURL", "ShareDiskFull", "SourceBookmark"}
+	known := []string{"Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeMetrics", "BudgetStats", "Close", "DefaultProfile", "DestinationTypes", "EndWaits", "NewRequestID", "NodeProblems", "OpenReturnURL", "PublishFromSource", "Ready", "ReserveOutbound", "SaveSourceBookmark", "SealReturnURL", "ShareDiskFull", "SourceBookmark"}
 	for _, u := range useCases(fixture{}) {
 		known = append(known, u.method)
 	}

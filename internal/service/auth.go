@@ -18,6 +18,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/budget"
 )
 
 // permissions is every permission except the narrow ones, which admin includes.
@@ -80,7 +81,7 @@ func (k *keyCache) findHash(ctx context.Context, sum [32]byte) (*surehook.APIKey
 func (k *keyCache) findUncached(ctx context.Context, sum [32]byte, now time.Time) (*surehook.APIKey, error) {
 	found, err, _ := k.once.Do(string(sum[:]), func() (any, error) {
 		// One caller's end must not fail the others that wait for the same key.
-		return k.load(context.WithoutCancel(ctx), sum)
+		return k.load(budget.Exempt(context.WithoutCancel(ctx)), sum)
 	})
 	if err != nil {
 		return nil, err

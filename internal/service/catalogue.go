@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/budget"
 	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/service/validator"
 )
@@ -76,7 +77,7 @@ func (k *catalogue) current(ctx context.Context) (*schemas, error) {
 	if again := k.snap.Load(); again != nil && again != s {
 		return again, nil
 	}
-	rows, err := k.store.EventTypes(context.WithoutCancel(ctx))
+	rows, err := k.store.EventTypes(budget.Exempt(context.WithoutCancel(ctx)))
 	if err != nil {
 		if s == nil {
 			return nil, err

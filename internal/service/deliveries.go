@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 	"unicode/utf8"
@@ -243,7 +242,7 @@ type ListDeadLettersRequest struct {
 	TenantID  string    `query:"tenant_id" doc:"Only results for this tenant."`
 	Since     time.Time `query:"since" doc:"Only dead letters created at or after this time."`
 	Until     time.Time `query:"until" doc:"Only dead letters created before this time."`
-	Data      bool      `query:"data" doc:"Whether to include event data. This limits a page to 50 items."`
+	Data      bool      `query:"data" doc:"Whether to include event data. This limits a page to 50 items, and ends it after 16 MiB of data."`
 }
 
 // deadWithData bounds a page that has the events' data.
@@ -278,16 +277,29 @@ func (s *Service) ListDeadLetters(ctx context.Context, c *Principal, in ListDead
 			}
 		}
 	}
-	data, err := s.payloads(ctx, keys, math.MaxInt)
+	data, err := s.payloads(ctx, keys, MaxPageData)
 	if err != nil {
 		return nil, err
 	}
+	p.Limit = min(p.Limit, lettersThatFit(rows, data)+1)
 	return paged("dead-letters", p, rows, func(d surehook.DeadLetter) int64 { return d.Key },
 		func(d surehook.DeadLetter) (DeadLetterView, bool) {
 			v := viewDead(&d)
 			v.Data = (&surehook.Event{Data: data[d.EventKey]}).Content()
 			return v, true
 		}), nil
+}
+
+// lettersThatFit counts the dead letters up to the one with which their data reaches MaxPageData.
+func lettersThatFit(rows []surehook.DeadLetter, data map[int64][]byte) int {
+	size := 0
+	for i, d := range rows {
+		size += len(data[d.EventKey])
+		if size >= MaxPageData {
+			return i + 1
+		}
+	}
+	return len(rows)
 }
 
 // ByID names a thing by its id.

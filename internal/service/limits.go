@@ -18,6 +18,7 @@ type RequestLimits struct {
 	KeyRate, TenantRate      int                // requests per second
 	TestRate                 int                // test deliveries per minute
 	InboxReaders, KeyReaders int                // concurrent long polls and streams
+	ExpensiveRequests        int                // at once, for all callers; zero means DefaultExpensiveRequests
 	Refused                  func(limit string) // called with one of LimitNames; may be nil
 }
 
@@ -29,6 +30,8 @@ const (
 	limitLookups      = "lookups"
 	limitInboxReaders = "inbox_readers"
 	limitKeyReaders   = "key_readers"
+	limitReads        = "reads"
+	limitExpensive    = "expensive_requests"
 	LimitUploads      = "uploads"
 	LimitTenantQuota  = "tenant_quota"
 
@@ -37,7 +40,8 @@ const (
 )
 
 // LimitNames lists the limits that respond with 429.
-var LimitNames = []string{limitKeyRate, limitTenantRate, limitTests, limitLookups, limitInboxReaders, limitKeyReaders, LimitUploads, LimitTenantQuota}
+var LimitNames = []string{limitKeyRate, limitTenantRate, limitTests, limitLookups, limitInboxReaders, limitKeyReaders,
+	LimitUploads, LimitTenantQuota, limitReads, limitExpensive}
 
 // Account identifies callers that share a limit. Exactly one field is set.
 type Account struct{ Tenant, Partner, Key string }

@@ -29,6 +29,7 @@ type Principal struct {
 	prepaid    *operation.Spec // the operation that ReserveOutbound has counted
 	counted    *atomic.Bool    // shared by the calls behind one console page, which count as one request
 	validation validator.Budget
+	spending   *spending // see Attach
 }
 
 // May reports whether the caller has a permission.

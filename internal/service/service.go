@@ -60,6 +60,7 @@ type Service struct {
 	started   time.Time
 	flights   flights
 	limits    *limiters
+	budgets   budgets
 	svixKey   *surehook.APIKey // nil without a JWT secret
 
 	closing context.Context // ends when requests that wait are to be answered
@@ -84,6 +85,7 @@ func New(opt Options) *Service {
 	s.sums = &sums{store: s.store, now: s.now}
 	s.standings = &standings{store: s.store, now: s.now}
 	s.limits = newLimiters(opt.Limits)
+	s.budgets = newBudgets(opt.Limits)
 	s.svixKey = opt.SvixJWT.key()
 	s.started = s.now()
 	return s

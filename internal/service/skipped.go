@@ -50,7 +50,10 @@ func (s *Service) skipped(ctx context.Context, id string) (SkippedView, error) {
 
 // reportSkipped returns the events that a newly enabled endpoint missed, or nil.
 // The endpoint is already enabled, so a failure to count does not fail the request.
-func (s *Service) reportSkipped(ctx context.Context, id string) *SkippedView {
+func (s *Service) reportSkipped(ctx context.Context, c *Principal, id string) *SkippedView {
+	if s.takeTurn(c, operation.WebhookSkipped.Cost) != nil {
+		return nil // the caller has gone
+	}
 	view, err := s.skipped(ctx, id)
 	if err != nil {
 		s.log.Warn("cannot count the events that an endpoint skipped", "webhook_id", id, "error", err)

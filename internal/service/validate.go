@@ -49,6 +49,10 @@ func (k *inputCheck) value(v reflect.Value, f reflect.StructField, path string, 
 			err = k.value(v.Index(i), f, fmt.Sprintf("%s[%d]", path, i), true)
 		}
 		return err
+	case reflect.Bool:
+		if v.Bool() {
+			k.given = append(k.given, path)
+		}
 	case reflect.String:
 		return cmp.Or(k.limits(v, v.String(), f, path, explicit), refuseNUL(path, v.String()))
 	default:

@@ -313,7 +313,7 @@ func (s *Service) UpdateWebhook(ctx context.Context, c *Principal, in UpdateWebh
 	}
 	out, err := s.oneWebhook(ctx, c, updated)
 	if err == nil && updated.Enabled && !ep.Enabled {
-		out.Skipped = s.reportSkipped(ctx, ep.ID)
+		out.Skipped = s.reportSkipped(ctx, c, ep.ID)
 	}
 	return out, err
 }

@@ -59,7 +59,7 @@ func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookR
 			result.Warning = a.Error
 		}
 		if ep.Untested() && a.Status == surehook.AttemptSucceeded {
-			result.Skipped = s.reportSkipped(ctx, ep.ID)
+			result.Skipped = s.reportSkipped(ctx, c, ep.ID)
 		}
 		first = &result
 		return result.withoutResponse(), nil

@@ -52,10 +52,16 @@ func (s *Store) change(ctx context.Context, f func(ctx context.Context, tx pgx.T
 	}))
 }
 
-// again is retry, and runs f once more if the database has a new incarnation.
+// again is retry, and runs f once more if the database has a new incarnation. Every query
+// of a request passes through it, and first waits for the request's share of the pool.
 func (s *Store) again(ctx context.Context, f func() error) error {
+	release, err := s.shares.Acquire(ctx)
+	if err != nil {
+		return unavailable("the database is busy", err)
+	}
+	defer release()
 	in := s.incarnation.Load()
-	err := s.retry(ctx, f)
+	err = s.retry(ctx, f)
 	if !fenced(err) {
 		return err
 	}

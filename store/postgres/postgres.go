@@ -29,6 +29,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/budget"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/pgdsn"
 	"github.com/surehook/surehook/store/internal/admin"
@@ -78,7 +79,8 @@ type Store struct {
 	opt    Options
 	log    *slog.Logger
 	pool   *pgxpool.Pool
-	schema string // quoted
+	shares *budget.Connections // of pool
+	schema string              // quoted
 	sql    sync.Map
 	ids    allocator
 	lease  atomic.Pointer[surehook.Lease]
@@ -171,6 +173,7 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 	if s.pool, err = pgxpool.NewWithConfig(ctx, cfg); err != nil {
 		return nil, fmt.Errorf("postgres: %w", err)
 	}
+	s.shares = budget.NewConnections(requestConns(int(cfg.MaxConns)))
 	s.ids.s = s
 	s.incarnation.Store(unfenced)
 	s.calls.ring = make(chan struct{}, 1)
@@ -228,6 +231,14 @@ func poolConfig(dsn string, opt Options) (*pgxpool.Config, error) {
 		cfg.ConnConfig.RuntimeParams["application_name"] = "surehook"
 	}
 	return cfg, nil
+}
+
+// requestConns returns how many of a pool's connections cheap and expensive requests may
+// hold. A third of the pool, and at least two connections, remain for publishing and delivery.
+func requestConns(pool int) (cheap, expensive int) {
+	reserved := max(pool/3, 2)
+	expensive = max(pool/4, 1)
+	return max(pool-reserved-expensive, 1), expensive
 }
 
 // start takes a lease and begins the background work.

@@ -17,7 +17,7 @@ func TestQueryPlans(t *testing.T) {
 	useEverything(t, s)
 	plans := make(map[string]string)
 	explain := func(c *conn) error { return explainAll(c, plans) }
-	for range readers {
+	for range len(s.reads) {
 		c := <-s.reads
 		if err := explain(c); err != nil {
 			t.Error(err)

@@ -24,6 +24,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/budget"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
@@ -45,7 +46,6 @@ const (
 	walKeep      = 32 << 20 // what a restarted log keeps of its file; well below the limit, or each batch would checkpoint
 	walHardLimit = 1 << 30  // past it appends are refused until it shrinks
 	readLimit    = 5 * time.Second
-	readers      = 2
 )
 
 // Options of a store. The zero value is good.
@@ -77,14 +77,18 @@ type Store struct {
 	now     func() time.Time
 	lock    *flock.Flock
 	w       *writer
-	reads   chan *conn
-	open    int // connections of readers
 	opened  time.Time
 	keys    allocator
 	space   space
 	vault   credential.Vault
 	windows admin.WindowSweeper
 	epoch   atomic.Int64
+
+	reads         chan *conn // idle readers
+	shares        *budget.Connections
+	opening       sync.Mutex // guards open and readersClosed
+	open          int        // readers, idle or not
+	readersClosed bool
 
 	compressor compressor
 
@@ -156,14 +160,14 @@ func (s *Store) start(ctx context.Context) error {
 	if err := s.prepare(ctx, c); err != nil {
 		return closing(c, err)
 	}
-	s.reads = make(chan *conn, readers)
-	for range readers {
-		r, err := open(s.path, true, 1<<10, s.opt.Sync)
+	s.reads = make(chan *conn, maxReaders)
+	s.shares = budget.NewConnections(cheapReaders, expensiveReaders)
+	for range reservedReaders {
+		r, err := s.openReader()
 		if err != nil {
 			return errors.Join(err, s.closeReaders(), c.close())
 		}
 		s.reads <- r
-		s.open++
 	}
 	s.restrictLog()
 	// A log that was recovered after a crash looks like a running checkpoint to the
@@ -283,16 +287,6 @@ func (s *Store) Close() error {
 	return err
 }
 
-// closeReaders waits for the reads that run; none lasts longer than readLimit.
-func (s *Store) closeReaders() error {
-	var err error
-	for ; s.open > 0; s.open-- {
-		c := <-s.reads
-		err = errors.Join(err, c.close())
-	}
-	return err
-}
-
 // read runs f on a reader's connection, in one snapshot, for at most readLimit.
 func (s *Store) read(ctx context.Context, f func(c *conn) error) error {
 	ctx, cancel := context.WithTimeout(ctx, readLimit)
@@ -302,7 +296,6 @@ func (s *Store) read(ctx context.Context, f func(c *conn) error) error {
 
 // snapshot is read for as long as it takes.
 func (s *Store) snapshot(ctx context.Context, f func(c *conn) error) error {
-	var c *conn
 	select {
 	case <-s.closing:
 		return errClosed
@@ -310,19 +303,21 @@ func (s *Store) snapshot(ctx context.Context, f func(c *conn) error) error {
 		return s.failure
 	default:
 	}
-	select {
-	case c = <-s.reads:
-	case <-s.closing:
-		return errClosed
-	case <-ctx.Done():
-		return unavailable("the store is busy reading", ctx.Err())
+	release, err := s.shares.Acquire(ctx)
+	if err != nil {
+		return unavailable("the store is busy reading", err)
+	}
+	defer release()
+	c, err := s.takeReader(ctx)
+	if err != nil {
+		return err
 	}
 	defer func() { s.reads <- c }()
 	defer c.SetInterrupt(c.SetInterrupt(ctx))
 	if err := c.Exec(`BEGIN`); err != nil {
 		return wrap(err)
 	}
-	err := f(c)
+	err = f(c)
 	if errors.Is(err, sqlite3.INTERRUPT) && ctx.Err() != nil {
 		err = unavailable("the store is busy reading", ctx.Err()) // the caller asks whether it was its own end
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
+	"github.com/surehook/surehook/internal/core/budget"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -48,5 +49,8 @@ func (s *server) authenticated(ctx huma.Context, next func(huma.Context)) {
 		s.fail(w, id, err)
 		return
 	}
-	next(huma.WithValue(ctx, exchangeKey{}, exchange{c, w, r}))
+	w, r, request := budget.Serve(w, r)
+	defer request.Release()
+	c.Attach(r.Context())
+	next(huma.WithValue(humago.NewContext(ctx.Operation(), r, w), exchangeKey{}, exchange{c, w, r}))
 }

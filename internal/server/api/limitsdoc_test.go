@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit"
 )
@@ -23,6 +24,14 @@ import (
 // largestAccepted finds a limit that has no constant by searching for it.
 func (s *site) largestAccepted(method, path string, body func(n int) string) int {
 	return sort.Search(1<<14, func(n int) bool { return s.admin(method, path, body(n+1)).Status >= 400 })
+}
+
+// limitText formats a limit, where 0 means none.
+func limitText(n int) string {
+	if n == 0 {
+		return "unlimited"
+	}
+	return message.NewPrinter(language.English).Sprintf("%d", n)
 }
 
 func TestLimitsAreDocumented(t *testing.T) {
@@ -46,12 +55,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 			return `{"` + field + `":[` + strings.Join(names, ",") + `]}`
 		})
 	}
-	count := func(n int) string {
-		if n == 0 {
-			return "unlimited"
-		}
-		return f("%d", n)
-	}
+	count := limitText
 	fromSpec := func(path string) string { return f("%d", gjson.GetBytes(spec, path).Int()) }
 	lines := []string{"| Limit | Default | [Setting](configuration.md) | Response |", "|---|---|---|---|"}
 	for _, row := range [][]string{
@@ -61,6 +65,9 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"Other outbound calls per minute, per account, except a platform admin key's URL checks", count(api.LookupsPerTest * c.TestRate), f("%d × `test-rate`", api.LookupsPerTest), "429 `lookups`"},
 		{"Long polls and streams, per inbox", count(c.InboxReaders), "`inbox-readers`", "429 `inbox_readers`"},
 		{"Long polls and streams, per account", count(c.KeyReaders), "`key-readers`", "429 `key_readers`"},
+		{"Concurrent [expensive requests](#expensive-requests)", f("%d, and half of them per account", c.ExpensiveRequests), "`expensive-requests`",
+			f("429 `expensive_requests` after %.0f s", service.ExpensiveWait.Seconds())},
+		{"Concurrent other reads", "see [Expensive requests](#expensive-requests)", "", f("429 `reads` after %.0f s", service.LookupWait.Seconds())},
 		{"Stalled uploads", "see [Uploads](#uploads)", "", "429 `uploads`"},
 		{"Time to send a body", f("%.0f s for events, otherwise %.0f s", api.UploadTimeout.Seconds(), api.BodyTimeout.Seconds()), "", "408"},
 		{"Event data", f("%d MiB", c.MaxEventBytes>>20), "`max-event-bytes`", "413"},
@@ -68,6 +75,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"Body of other operations", f("%d KiB", api.MaxBody>>10), "", "413"},
 		{"Events in a batch", count(api.MaxBatch), "", "400"},
 		{"Items in a page", fromSpec(`paths./v1/events.get.parameters.#(name=="limit").schema.maximum`), "", "400"},
+		{"Event data in a page of dead letters or Svix messages", f("%d MiB", service.MaxPageData>>20), "", "a shorter page"},
 		{"Nesting of event data", f("%d levels", rawjson.MaxDepth), "", "400"},
 		{"Event type", f("%d characters", accept.MaxTypeLength), "", "400"},
 		{"Event ID", f("%d characters", idLength), "", "400"},

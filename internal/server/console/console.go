@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/budget"
 	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/server/routetable"
 	"github.com/surehook/surehook/internal/service"
@@ -167,6 +168,8 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.secure(w, r)
 	r = c.extractTenantTag(r)
 	r.Body = http.MaxBytesReader(w, r.Body, c.formLimit(r))
+	w, r, request := budget.Serve(w, r)
+	defer request.Release()
 	c.mux.ServeHTTP(w, r)
 }
 

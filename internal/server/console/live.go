@@ -2,12 +2,14 @@ package console
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/budget"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -39,6 +41,10 @@ func (v *visit) stream() error {
 	tick := time.NewTicker(liveEvery)
 	defer tick.Stop()
 	for text, err := v.liveNumbers(); ; text, err = v.nextNumbers() {
+		budget.From(v.r.Context()).Release()
+		if limited, ok := errors.AsType[*problem](err); ok && limited.Status == http.StatusTooManyRequests {
+			text, err = last, nil // the next round may get its turn
+		}
 		if err != nil {
 			text = "event: over\ndata: \n\n" // the page looks for itself why
 		}

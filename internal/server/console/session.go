@@ -73,6 +73,7 @@ func (v *visit) authenticate() error {
 		return err
 	}
 	caller.AllFieldErrors = true // a form marks them all
+	caller.Attach(v.r.Context())
 	v.caller = caller
 	v.key = caller.Key
 	return nil

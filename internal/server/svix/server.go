@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/budget"
 	"github.com/surehook/surehook/internal/server/routetable"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -133,6 +134,11 @@ func (s *server) route(method, pattern string, op *operation.Spec, status int, h
 // routeDirect is route for a handler that deals with idempotency keys itself.
 func (s *server) routeDirect(method, pattern string, op *operation.Spec, status int, h handler) {
 	s.mux.HandleFunc(method+" "+basePath+pattern, func(w http.ResponseWriter, r *http.Request) {
+		if op.Cost != operation.Publishing {
+			var spent *budget.Request
+			w, r, spent = budget.Serve(w, r)
+			defer spent.Release()
+		}
 		out, err := s.serve(w, &request{Request: r, status: status}, op, h)
 		if err != nil {
 			s.fail(w, err)
@@ -146,6 +152,7 @@ func (s *server) serve(w http.ResponseWriter, r *request, op *operation.Spec, h 
 	if r.caller, err = s.svc.AuthenticateSvix(r.Context(), bearer(r.Request), requestID(w)); err != nil {
 		return nil, err
 	}
+	r.caller.Attach(r.Context())
 	if err := s.admit(r, op); err != nil {
 		return nil, err
 	}

@@ -10,7 +10,7 @@ var (
 	CancelEvent         = declare(Spec{ID: "cancelEvent", Access: publish, Cost: Change})
 	ListEventDeliveries = declare(Spec{ID: "listEventDeliveries", Access: read, Cost: Lookup})
 	ListEventAttempts   = declare(Spec{ID: "listEventAttempts", Access: read, Cost: Lookup})
-	GetAttempt          = declare(Spec{ID: "getAttempt", Access: read, Cost: Lookup})
+	GetAttempt          = declare(Spec{ID: "getAttempt", Access: read, Cost: Expensive}) // renders the request again
 	Erase               = declare(Spec{ID: "erase", Access: admin, Cost: Expensive, RefusesNull: true})
 )
 

@@ -17,7 +17,7 @@ import (
 )
 
 // maxPagePayloads is the size of payloads in bytes at which a page ends early.
-const maxPagePayloads = 16 << 20
+const maxPagePayloads = service.MaxPageData
 
 var (
 	errNoMessage       = surehook.Errorf(surehook.NotFound, "no such message")
@@ -78,7 +78,7 @@ type MessageQuery struct {
 	Limit         int    `default:"50" minimum:"1" maximum:"250"`
 	Iterator      string // the ID next to the page
 	Backward      bool   // the page precedes Iterator
-	Payloads      bool
+	Payloads      bool   `query:"with_content"`
 }
 
 // MessagePage is the result of a MessageQuery.

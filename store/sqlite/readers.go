@@ -1,0 +1,81 @@
+package sqlite
+
+import (
+	"context"
+	"errors"
+)
+
+// Requests may hold at most cheapReaders and expensiveReaders connections, which leaves
+// reservedReaders for publishing and delivery. Only those are opened at the start: each
+// further connection costs memory, and a quiet node never needs it.
+const (
+	reservedReaders  = 2
+	cheapReaders     = 3
+	expensiveReaders = 3
+	maxReaders       = reservedReaders + cheapReaders + expensiveReaders
+
+	readerCacheKiB = 1 << 10
+)
+
+// openReader opens one more connection. It returns nil if the store has all that it may
+// have, or is closing.
+func (s *Store) openReader() (*conn, error) {
+	s.opening.Lock()
+	defer s.opening.Unlock()
+	if s.open == maxReaders || s.readersClosed {
+		return nil, nil
+	}
+	c, err := open(s.path, true, readerCacheKiB, s.opt.Sync)
+	if err != nil {
+		return nil, err
+	}
+	s.open++
+	return c, nil
+}
+
+// takeReader returns a connection, which the caller must put back into s.reads.
+func (s *Store) takeReader(ctx context.Context) (*conn, error) {
+	select {
+	case c := <-s.reads:
+		return c, nil
+	default:
+	}
+	if c := s.spareReader(); c != nil {
+		return c, nil
+	}
+	select {
+	case c := <-s.reads:
+		return c, nil
+	case <-s.closing:
+		return nil, errClosed
+	case <-ctx.Done():
+		return nil, unavailable("the store is busy reading", ctx.Err())
+	}
+}
+
+// spareReader is openReader for a running store, whose reads can also wait for a connection.
+func (s *Store) spareReader() *conn {
+	if s.files.db.moved() != nil {
+		return nil // the path names another file, and the store is about to fail
+	}
+	c, err := s.openReader()
+	if err != nil {
+		s.log.Debug("cannot open another connection for reads", "error", err)
+	}
+	return c
+}
+
+// closeReaders waits for the reads that run; none lasts longer than readLimit.
+func (s *Store) closeReaders() error {
+	s.opening.Lock()
+	count := s.open
+	s.open = 0
+	s.readersClosed = true
+	s.opening.Unlock()
+	var err error
+	for range count {
+		c := <-s.reads
+		err = errors.Join(err, c.close())
+	}
+	return err
+}
