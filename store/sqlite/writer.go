@@ -132,14 +132,26 @@ func (w *writer) loop() {
 			w.close()
 			return
 		}
-		if len(batch) > 0 {
-			w.commit(batch)
-		}
+		w.commitLightFirst(batch)
 		if bare != nil {
 			bare.done <- w.alone(bare)
 		}
 		w.rescue()
 		w.checkpoint()
+	}
+}
+
+// commitLightFirst commits a batch from gather. Its light appends get a transaction of their
+// own if they would otherwise wait for a job that fills a share by itself.
+func (w *writer) commitLightFirst(batch []*job) {
+	light, rest := batch[:w.lastAppends], batch[w.lastAppends:]
+	if len(light) > 0 && slices.ContainsFunc(rest, func(j *job) bool { return j.weight >= batchWeight }) {
+		w.commit(light)
+		w.lastAppends = 0
+		batch = rest
+	}
+	if len(batch) > 0 {
+		w.commit(batch)
 	}
 }
 

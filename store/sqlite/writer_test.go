@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"errors"
 	"slices"
 	"strconv"
 	"testing"
@@ -68,5 +69,23 @@ func TestBulkInsertIsolatesBadRows(t *testing.T) {
 		if got := queryInt(t, s, `SELECT count(*) FROM `+table); got != want {
 			t.Errorf("%s has %d rows, want %d", table, got, want)
 		}
+	}
+}
+
+func TestSmallAppendIsCommittedBeforeAVeryLargeOneStarts(t *testing.T) {
+	s := openFile(t, migratedFile(t), Options{FreeFloor: -1})
+	small := &job{weight: 1, done: make(chan error, 1), run: func(*conn) error { return nil }}
+	large := &job{weight: batchWeight, done: make(chan error, 1), run: func(*conn) error {
+		if len(small.done) == 0 {
+			t.Error("the small append is waiting for the large one")
+		}
+		return nil
+	}}
+	if err := s.bare(func(*conn) error { // on the writer's goroutine
+		s.w.lastAppends = 1
+		s.w.commitLightFirst([]*job{small, large})
+		return errors.Join(<-small.done, <-large.done)
+	}); err != nil {
+		t.Fatal(err)
 	}
 }

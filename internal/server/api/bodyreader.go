@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/budget"
 	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/service"
 )
@@ -40,8 +41,25 @@ func (h *Handler) BodyReader(limit int) func(http.ResponseWriter, *http.Request,
 	}
 }
 
-// read returns the request's body. done returns its memory to the budget.
+// read returns the request's body when the caller may process it. done returns its memory to the budget.
 func (b bodyReader) read(w http.ResponseWriter, r *http.Request, c *service.Principal, mayBeEmpty bool) (body []byte, done func(), err error) {
+	body, release, err := b.receive(w, r, c, mayBeEmpty)
+	if err != nil || len(body) < bigBody || c.IsPlatform() {
+		return body, release, err
+	}
+	turn, err := b.budget.complete.Acquire(r.Context(), budget.Account(c.Account()), int64(len(body)), budget.NoTimeout)
+	if err != nil {
+		release()
+		return nil, nil, err
+	}
+	return body, func() {
+		turn.Release()
+		release()
+	}, nil
+}
+
+// receive reads the request's body, within the budget's shares for bodies that are still arriving.
+func (b bodyReader) receive(w http.ResponseWriter, r *http.Request, c *service.Principal, mayBeEmpty bool) (body []byte, done func(), err error) {
 	size, source := r.ContentLength, io.Reader(r.Body)
 	if size > int64(b.limit) {
 		return nil, nil, tooLarge(b.limit)

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"io"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -10,6 +11,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/surehook/surehook/internal/core/budget"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -28,6 +30,9 @@ const (
 type uploadBudget struct {
 	size   int64
 	memory *semaphore.Weighted
+	// complete limits the bodies that a tenant or partner has decoded and stored at once to a
+	// quarter of the budget. Each takes several times its size, and occupies the store's writer.
+	complete *budget.Queue
 
 	mu        sync.Mutex
 	shares    map[service.Account]*share
@@ -66,7 +71,8 @@ func (u *upload) stalled() bool { return int64(time.Since(u.started)) > u.due.Lo
 
 func newUploadBudget(size int64) *uploadBudget {
 	return &uploadBudget{size: size, memory: semaphore.NewWeighted(size),
-		shares: map[service.Account]*share{}, receiving: map[*upload]struct{}{}}
+		complete: budget.NewQueue(budget.Limits{Turns: math.MaxInt, AccountTurns: math.MaxInt, Bytes: size, AccountBytes: size / 4}),
+		shares:   map[service.Account]*share{}, receiving: map[*upload]struct{}{}}
 }
 
 // reserve waits for room. After a success, the caller must call received when it stops

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -105,4 +106,25 @@ func TestSlowUploadsDoNotBlockOtherKeys(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestTenantProcessesOneLargestBodyAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBodyReader(uploadSize, 4*uploadSize)
+		r := httptest.NewRequest(http.MethodPost, "/", bytes.NewReader(make([]byte, uploadSize)))
+		_, done, err := b.read(httptest.NewRecorder(), r, &service.Principal{Key: &surehook.APIKey{ID: "a1", Tenant: "a"}}, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		same := startUpload(b, "a", "a2", uploadSize, 0)
+		other := startUpload(b, "b", "b1", uploadSize, 0)
+		time.Sleep(time.Minute)
+		if len(same) != 0 || len(other) != 1 {
+			t.Errorf("%d uploads of the same tenant and %d of another went ahead, want 0 and 1", len(same), len(other))
+		}
+		done()
+		if status := <-same; status != http.StatusOK {
+			t.Errorf("the waiting upload got %d", status)
+		}
+	})
 }
