@@ -17,6 +17,7 @@ type event struct {
 	id        int
 	tenant    string
 	published time.Duration
+	accepted  time.Duration // written by its publisher; 0 until the response
 	arrived   time.Duration // forever until a receiver calls arrive
 }
 

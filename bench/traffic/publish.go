@@ -30,7 +30,9 @@ type load struct {
 	poisoned bool // receivers respond with 500
 	hangs    bool // receivers never respond
 
-	begin time.Time // when the first event is due; zero is now
+	begin time.Time       // when the first event is due; zero is now
+	stop  <-chan struct{} // ends a stream with a rate early; may be nil
+	key   string          // empty is the admin key
 }
 
 func only(tenant string) func(int) string { return func(int) string { return tenant } }
@@ -48,7 +50,7 @@ func (r *rig) publish(ctx context.Context, l load) *stream {
 	var wg sync.WaitGroup
 	for i := range publishers {
 		wg.Go(func() {
-			p := publisher{addr: r.nodes[i%len(r.nodes)].addr, key: r.adminKey, padding: padding}
+			p := publisher{addr: r.nodes[i%len(r.nodes)].addr, key: cmp.Or(l.key, r.adminKey), padding: padding}
 			if err := p.run(ctx, next); err != nil {
 				r.fail(fmt.Errorf("publish: %w", err))
 			}
@@ -81,7 +83,12 @@ func (r *rig) paced(ctx context.Context, s *stream) func() *event {
 			if !sleep(ctx, time.Duration(i)*time.Second/time.Duration(s.rate)-time.Since(s.start)) {
 				return
 			}
-			due <- r.ledger.add(s, s.tenant(i))
+			select {
+			case <-s.stop:
+				return
+			default:
+				due <- r.ledger.add(s, s.tenant(i))
+			}
 		}
 	}()
 	return func() *event { return <-due }
@@ -112,6 +119,7 @@ func (p *publisher) run(ctx context.Context, next func() *event) error {
 		if err := roundTrip(conn, in, p.request); err != nil {
 			return err
 		}
+		e.accepted = time.Since(e.stream.start)
 	}
 	return nil
 }

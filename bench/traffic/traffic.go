@@ -37,6 +37,7 @@ type Options struct {
 	Kafka     bool   // run only the comparison of Kafka intake with the REST API
 	HTTP2     bool   // receivers speak only HTTP/2
 	Logs      string // directory that keeps the servers' logs
+	Routes    string // a regular expression that selects the calls of abuse; empty selects all
 	Override  Params // non-zero fields replace each scenario's defaults
 }
 
@@ -50,19 +51,21 @@ func (o *Options) RegisterFlags(fs *flag.FlagSet) {
 	fs.BoolVar(&o.Kafka, "kafka", false, "compare Kafka intake with POST /v1/events/batch on the real binary; takes the traffic flags")
 	fs.BoolVar(&o.HTTP2, "http2", false, "traffic: receivers speak only HTTP/2")
 	fs.StringVar(&o.Logs, "logs", "", "traffic: keep the servers' logs in this directory")
+	fs.StringVar(&o.Routes, "routes", "", "traffic: regular expression that selects the calls of abuse (default all)")
 	p := &o.Override
 	fs.IntVar(&p.Rate, "rate", 0, "traffic: override the measured events per second (per tenant in mixed; the rate limit in quota and chat; fleet and burst default to full load)")
 	fs.DurationVar(&p.Latency, "latency", 0, "traffic: override the receivers' response time (the highest median in mixed; the later one in shift)")
-	fs.IntVar(&p.Count, "count", 0, "traffic: override the number of events published at once, per tenant")
+	fs.IntVar(&p.Count, "count", 0, "traffic: override the number of events published at once, per tenant (megabytes of stored events in abuse)")
 	fs.IntVar(&p.Tenants, "tenants", 0, "traffic: override the number of tenants")
-	fs.IntVar(&p.Workers, "workers", 0, "traffic: override the receiver's workers in fragile and queueing")
-	fs.DurationVar(&p.Duration, "duration", 0, "traffic: override how long events are published")
+	fs.IntVar(&p.Workers, "workers", 0, "traffic: override the receiver's workers in fragile and queueing, or the connections in abuse")
+	fs.DurationVar(&p.Duration, "duration", 0, "traffic: override how long events are published, or each call is repeated in abuse")
 	fs.Uint64Var(&p.Seed, "seed", 0, "traffic: override the random seed of mixed and flaky, which is 1")
 }
 
 // environment holds the resources that all scenarios of a run share.
 type environment struct {
 	Options
+	progress io.Writer
 	dir      string
 	cert     certificate
 	postgres *pgserver.Server
@@ -92,7 +95,7 @@ func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err
 		o.Baseline = ""
 	}
 	report = Report{Platform: runtime.GOOS + "/" + runtime.GOARCH, Cores: runtime.NumCPU(), HTTP2: o.HTTP2, Baseline: o.Baseline}
-	env := &environment{Options: o}
+	env := &environment{Options: o, progress: progress}
 	defer func() { err = errors.Join(err, env.close()) }()
 	if err := env.prepare(ctx, stores); err != nil {
 		return report, err

@@ -71,3 +71,26 @@ func TestMarkdownHasOneColumnPerStore(t *testing.T) {
 		t.Errorf("got %s, want it to end with %s", &table, want)
 	}
 }
+
+// A new route fails this test until abusecalls.go has valid arguments for it.
+func TestAbuseCallsEveryRouteWithValidArguments(t *testing.T) {
+	testkit.Slow(t)
+	var phases strings.Builder
+	report, err := Run(t.Context(), Options{
+		Scenarios: "abuse", Stores: storeSQLite, Binary: testkit.Binary(t),
+		Override: Params{Count: 2, Workers: 1, Duration: time.Nanosecond},
+	}, &phases)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"invalid_calls", "abuser_500", "list_errors"} {
+		if !slices.Contains(report.Results[0].Metrics, Metric{Name: name, Target: atMost(0), Pass: true}) {
+			t.Errorf("want no %s in:\n%s", name, &phases)
+		}
+	}
+	for _, route := range []string{"GET /v1/events limit=1000&search=absent", "GET /api/v1/app/{app}/msg", "POST /portal/dead-letters"} {
+		if !strings.Contains(phases.String(), route) {
+			t.Errorf("%s was not called", route)
+		}
+	}
+}
