@@ -16,6 +16,7 @@ var (
 		`platform (/v1/(overview|system|stats)|/console/(system|chart)?)\?`: "it counts the whole installation",
 		`platform (/v1/tenants\?search=|/console/tenants\?)`:                "it searches up to 20,000 tenants, or looks among them for unregistered ones",
 		`platform /(v1|console)/events\?search=absent&since=`:               "text has no index, because stored data may be compressed: a page reads up to 50,000 events, more than this store has",
+		`platform (/v1/usage\?sort=|/console/usage\?)`:                      "it ranks all tenants",
 		`platform /console/search\?q=`:                                      "it searches all tenants and endpoints",
 		`platform /v1/webhooks\?state=`:                                     "it searches all endpoints",
 	}

@@ -48,6 +48,7 @@ var filters = map[string][]string{
 	`^/v1/dead-letters$`:           {"tenant_id={tenant}", "webhook_id={endpoint}", "data=true"},
 	`^/(v1|console)/tenants$`:      {"search={tenant}"},
 	`^/console/sessions/.`:         {"tenant_id={tenant}"},
+	`^/v1/usage$`:                  {"tenant_id={tenant}", "partner_id={partner}", "sort=bytes&since={since}"},
 	`^/v1/webhooks$`:               {"tenant_id={tenant}", "state=failing"},
 	`^/v1/webhooks/{id}/attempts$`: {"outcome=failed", "event_type=a.b", "event_id={event}"},
 	`^/api/v1/.*/msg$`:             {"status=2", "after={since}", "before={since}", "iterator={event}"},
