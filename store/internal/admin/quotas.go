@@ -44,7 +44,7 @@ func (u usage) Quotas(ctx context.Context, ids []string) (map[string]*surehook.Q
 func (u usage) Accepted(ctx context.Context, tenant string, ids []string) (accepted []string, err error) {
 	// One statement, so that an event that moves out of the outbox is found in one of the places.
 	sql := u.sql.StoredIDs + ` UNION ALL SELECT event_id FROM surehook.outbox WHERE tenant = $1 AND event_id = ANY($2::text[])`
-	err = u.db.ReadOnce(ctx, func(tx Tx) error {
+	err = u.db.ReadHistory(ctx, func(tx HistoryTx) error { // it uses the indexes whatever the statistics say
 		accepted = nil
 		var id string
 		return tx.Query(sql, []any{tenant, TextArray(ids)}, []any{&id}, func() { accepted = append(accepted, id) })
