@@ -123,7 +123,7 @@ func TestASuspensionReachesOtherNodesAndTheirStreams(t *testing.T) {
 	b := newSite(t, func(c *config.Config) { c.Database = dsn })
 	key := b.asNewKey(`"tenant_id":"acme",` + allTenantPermissions)
 	inbox := "/v1/webhooks/" + key.call(201, "POST", "/v1/webhooks", `{"target":"pull"}`).Get("id").Str + "/events"
-	req, err := http.NewRequestWithContext(t.Context(), "GET", b.url+inbox, nil)
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, b.url+inbox, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
