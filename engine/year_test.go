@@ -112,15 +112,29 @@ func (y *year) mend(h *hook) {
 	y.follow()
 }
 
-// suspend holds what goes to the partner and its tenants.
-func (s *script) suspend(from, to float64) {
+// suspendPartner holds the deliveries to the partner and its tenants.
+func (s *script) suspendPartner(from, to float64) {
+	s.suspend(from, to, func(h *hook) bool { return h.name != "platform" }, func(on bool) error {
+		return s.PutPartner(s.t.Context(), &surehook.Partner{ID: "north", Suspended: on}, engine.Actor{})
+	})
+}
+
+// suspendTenant holds the deliveries to the tenant, but not those to its partner.
+func (s *script) suspendTenant(from, to float64) {
+	s.suspend(from, to, func(h *hook) bool { return h.ep.Tenant != "" }, func(on bool) error {
+		_, err := s.UpdateTenant(s.t.Context(), "acme", engine.TenantPatch{Suspended: &on}, engine.Actor{})
+		return err
+	})
+}
+
+func (s *script) suspend(from, to float64, holds func(*hook) bool, save func(on bool) error) {
 	put := func(on bool) func() {
 		return func() {
-			if err := s.PutPartner(s.t.Context(), &surehook.Partner{ID: "north", Suspended: on}, engine.Actor{}); err != nil {
+			if err := save(on); err != nil {
 				s.t.Fatal(err)
 			}
 			for _, h := range s.hooks {
-				if h.name == "platform" {
+				if !holds(h) {
 					continue
 				}
 				if h.held = on; on {
@@ -171,12 +185,13 @@ func (s *script) course() {
 	s.on(131.5, func() { s.mend(partner) })
 	s.outage(platform, 250, 3*time.Hour, hangs)
 	s.move(platform, 270)
-	s.suspend(150, 152)
-	s.suspend(290, 325) // longer than the window
+	s.suspendPartner(150, 152)
+	s.suspendTenant(340, 343)
+	s.suspendPartner(290, 325) // longer than the window
 }
 
-// A year of one tenant: outages of minutes to days, rotations, new URLs, a partner
-// that is suspended, restarts. What arrived, what died and why, the order, and
+// A year of one tenant: outages of minutes to days, rotations, new URLs, a suspended partner
+// and tenant, restarts. What arrived, what died and why, the order, and
 // every signature are as a simple model says.
 func TestAYear(t *testing.T) {
 	if testing.Short() {

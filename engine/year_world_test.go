@@ -57,7 +57,7 @@ type hook struct {
 	ep      *surehook.Endpoint
 	addr    netip.Addr
 	old     []netip.Addr
-	held    bool // by a suspended partner
+	held    bool // by a suspended tenant or partner
 	takes   func(typ string) bool
 	secrets []secretTime
 	off     []span // when it was disabled
