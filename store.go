@@ -403,6 +403,9 @@ type ReplayFilter struct {
 
 	// Horizon only narrows the search: no event whose Window starts earlier is still in it.
 	Horizon time.Time
+
+	// Tenant and Partner, if set, leave out the events of other tenants and partners.
+	Tenant, Partner string
 }
 
 // Replays puts past events into the queue again.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -115,7 +116,7 @@ func (e *Engine) selectWindow(ctx context.Context, ep *surehook.Endpoint, req Re
 	const step = 500
 	bound, cancel := context.WithTimeout(ctx, maxReplayTime)
 	defer cancel()
-	f := e.replayFilter(ep, req.Since, req.Until, req.Status)
+	f := e.replayFilter(ep, req)
 	first, err := e.keyBefore(ctx, ep, req.AcceptedSince)
 	if err != nil {
 		return nil, err
@@ -157,9 +158,11 @@ func (e *Engine) selectWindow(ctx context.Context, ep *surehook.Endpoint, req Re
 	}
 }
 
-// replayFilter selects only events that are in the endpoint's replay window.
-func (e *Engine) replayFilter(ep *surehook.Endpoint, since, until time.Time, status string) surehook.ReplayFilter {
-	return surehook.ReplayFilter{Since: since, Until: until, Status: status, Window: dispatch.Window(e.opt.window(), ep), Horizon: e.replayHorizon()}
+// replayFilter selects only events that are in the endpoint's scope and replay window, so
+// that other tenants' events count toward none of a replay's limits and totals.
+func (e *Engine) replayFilter(ep *surehook.Endpoint, req ReplayRequest) surehook.ReplayFilter {
+	return surehook.ReplayFilter{Since: req.Since, Until: req.Until, Status: req.Status, Tenant: ep.Tenant, Partner: cmp.Or(ep.Partner, req.Partner),
+		Window: dispatch.Window(e.opt.window(), ep), Horizon: e.replayHorizon()}
 }
 
 // replayHorizon returns the start of the replay window, or zero if it has no limit.
@@ -341,12 +344,13 @@ func (e *Engine) stepReplay(ctx context.Context, r *surehook.Replay) (more bool,
 	if r.Task != nil {
 		return e.stepTask(ctx, r, ep)
 	}
-	page, err := e.store.Replayable(ctx, r.EndpointKey, e.replayFilter(ep, r.Since, r.Until, r.Status), r.Cursor, step)
+	req := ReplayRequest{Since: r.Since, Until: r.Until, Status: r.Status, Partner: r.Partner}
+	page, err := e.store.Replayable(ctx, r.EndpointKey, e.replayFilter(ep, req), r.Cursor, step)
 	if err != nil {
 		return false, err
 	}
 	next := *r // a step that isn't written must be made again from where it began
-	keys, err := e.replayKeys(ctx, ep, ReplayRequest{Partner: r.Partner}, page)
+	keys, err := e.replayKeys(ctx, ep, req, page)
 	if err != nil {
 		return false, err
 	}

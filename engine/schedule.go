@@ -104,7 +104,8 @@ func (e *Engine) scheduledLetters(ctx context.Context, ep *surehook.Endpoint, re
 	if req.Status != "missed" {
 		return nil
 	}
-	filter := e.replayFilter(ep, req.Since, req.Until, "dead")
+	filter := e.replayFilter(ep, req)
+	filter.Status = "dead"
 	for after := int64(0); after < last; {
 		page, err := e.store.Replayable(ctx, ep.Key, filter, after, scanStep)
 		if err != nil {

@@ -129,7 +129,7 @@ func (c *outageCount) countFailed(ctx context.Context) error {
 
 // scan counts the selected events that have a replay status and follow a key.
 func (c *outageCount) scan(ctx context.Context, status string, after int64, selected func(*surehook.Event) bool) error {
-	for filter := c.e.replayFilter(c.ep, time.Time{}, time.Time{}, status); ; {
+	for filter := c.e.replayFilter(c.ep, ReplayRequest{Status: status}); ; {
 		page, err := c.e.store.Replayable(ctx, c.ep.Key, filter, after, scanStep)
 		if err != nil {
 			return err
@@ -178,7 +178,7 @@ func (c *outageCount) coverUncounted(ctx context.Context) error {
 	if c.failedCounted {
 		return nil
 	}
-	oldest, err := c.e.store.Replayable(ctx, c.ep.Key, c.e.replayFilter(c.ep, time.Time{}, time.Time{}, "dead"), 0, 1)
+	oldest, err := c.e.store.Replayable(ctx, c.ep.Key, c.e.replayFilter(c.ep, ReplayRequest{Status: "dead"}), 0, 1)
 	for _, ev := range oldest {
 		c.accepted = earliest(c.accepted, ev.CreatedAt)
 	}
@@ -199,7 +199,7 @@ func (e *Engine) keyBefore(ctx context.Context, ep *surehook.Endpoint, t time.Ti
 		key = earlier[0].Key
 	}
 	for {
-		page, err := e.store.Replayable(ctx, ep.Key, surehook.ReplayFilter{}, key, scanStep)
+		page, err := e.store.Replayable(ctx, ep.Key, surehook.ReplayFilter{Tenant: ep.Tenant, Partner: ep.Partner}, key, scanStep)
 		if err != nil {
 			return 0, err
 		}

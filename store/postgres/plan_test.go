@@ -231,7 +231,6 @@ func useEverything(t *testing.T, s *Store, event int64) {
 	use(s.Event(ctx, nil, "e7"))
 	use(s.Event(ctx, &tenant, "e10"))
 	use(s.EventByKey(ctx, event))
-	use(s.estimate(ctx, &surehook.Replay{Since: now.Add(-time.Hour)}))
 	use(s.Replay(ctx, 1, []int64{event}, nil))
 }
 

@@ -265,7 +265,7 @@ func eventOf(of string) string {
 func replayable(from, key, cond string) string {
 	return `SELECT ` + eventColumns + from + ` LEFT JOIN surehook.tenants t ON t.id = e.tenant WHERE ` + key + ` > $4 AND ` + key + ` <= $5 AND ` + cond + `
 		AND e.occurred_at >= $6 AND e.occurred_at < $7 AND ` + row.WindowStart + ` >= ` + cutoff + `
-		AND e.data IS NOT NULL AND e.canceled_at = 0 AND e.type <> 'webhook.test' ORDER BY ` + key + ` LIMIT $8`
+		AND e.data IS NOT NULL AND e.canceled_at = 0 AND e.type <> 'webhook.test'` + row.EventScope + ` ORDER BY ` + key + ` LIMIT $8`
 }
 
 // hasAttempt asks for an attempt of a status that counted.
@@ -291,6 +291,7 @@ func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.Repla
 		return nil, surehook.Invalid("status", "must be missed, dead, failed or succeeded")
 	}
 	q := replaySearch{s: s, window: f.Window, args: append(windowArgs(f.Window), endpoint), first: -1 << 62, last: maxKey, after: after, limit: limit}
+	q.scope = surehook.Viewer{Tenant: f.Tenant, Partner: f.Partner}
 	low, high := int64(0), maxKey
 	if !f.Since.IsZero() {
 		q.first = row.CeilMillis(f.Since)
@@ -322,6 +323,7 @@ func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.Repla
 type replaySearch struct {
 	s           *Store
 	window      surehook.Window
+	scope       surehook.Viewer
 	args        []any // but for the bounds
 	first, last int64 // of the time
 	after       int64
@@ -335,13 +337,15 @@ func (q *replaySearch) find(ctx context.Context, sql string, upTo int64, chunked
 		if err := q.s.read(ctx, func(tx pgx.Tx) error {
 			end := upTo
 			if chunked {
-				if err := tx.QueryRow(ctx, q.s.q(`SELECT coalesce((SELECT key FROM surehook.events WHERE key > $1 AND key <= $2
-					ORDER BY key OFFSET $3 LIMIT 1), $2)`), q.after, upTo, replayChunk-1).Scan(&end); err != nil {
+				chunkEnd, args := row.InScope(`SELECT coalesce((SELECT key FROM surehook.events e WHERE key > $1 AND key <= $2`+row.EventScope+`
+					ORDER BY key OFFSET $3 LIMIT 1), $2)`, []any{q.after, upTo, replayChunk - 1}, "$", q.scope)
+				if err := tx.QueryRow(ctx, q.s.q(chunkEnd), args...).Scan(&end); err != nil {
 					return err
 				}
 			}
 			args := slices.Concat(q.args, []any{q.after, end, q.first, q.last, q.limit - len(q.out)})
-			found, err := collect(ctx, tx, scanEvent, q.s.q(row.InWindow(sql, q.window)), args...)
+			scoped, args := row.InScope(row.InWindow(sql, q.window), args, "$", q.scope)
+			found, err := collect(ctx, tx, scanEvent, q.s.q(scoped), args...)
 			q.out, q.after = append(q.out, found...), end
 			return err
 		}); err != nil {

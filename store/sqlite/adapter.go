@@ -29,7 +29,7 @@ type sharedMethods = admin.Store
 // CreateReplay implements surehook.Replays. It fills in Key and times, and
 // Total unless it is set.
 func (s *Store) CreateReplay(ctx context.Context, r *surehook.Replay, a *surehook.AuditEntry) error {
-	return admin.CreateReplay(ctx, adminDB{s}, r, s.estimate, a)
+	return admin.CreateReplay(ctx, adminDB{s}, r, a)
 }
 
 // adminDB implements admin.DB.

@@ -159,7 +159,7 @@ func replayable(from, key, cond string) string {
 func replayableIn(from, key, cond string) string {
 	return from + ` LEFT JOIN tenants t ON t.id = e.tenant WHERE ` + key + ` > ?5 AND ` + key + ` <= ?6 AND ` + cond + `
 		AND e.occurred_at >= ?7 AND e.occurred_at < ?8 AND ` + row.WindowStart + ` >= ` + cutoff + `
-		AND e.data IS NOT NULL AND e.canceled_at = 0 AND e.type <> 'webhook.test'`
+		AND e.data IS NOT NULL AND e.canceled_at = 0 AND e.type <> 'webhook.test'` + row.EventScope
 }
 
 // died finds deliveries that died and never succeeded, by way of the rows of a
@@ -194,6 +194,7 @@ func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.Repla
 		return nil, err
 	}
 	q := replaySearch{s: s, window: f.Window, args: append(windowArgs(s.now(), f.Window), endpoint), first: -1 << 62, last: 1 << 62, after: after, limit: limit}
+	q.scope = surehook.Viewer{Tenant: f.Tenant, Partner: f.Partner}
 	if !f.Since.IsZero() {
 		q.first = row.CeilMillis(f.Since)
 	}
@@ -220,6 +221,7 @@ func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.Repla
 type replaySearch struct {
 	s           *Store
 	window      surehook.Window
+	scope       surehook.Viewer
 	args        []any // but for the bounds
 	first, last int64 // of the time
 	after       int64
@@ -231,8 +233,9 @@ type replaySearch struct {
 func (q *replaySearch) find(ctx context.Context, sql string, upTo, chunk int64) error {
 	for ; q.after < upTo && len(q.out) < q.limit; q.after += min(chunk, upTo-q.after) {
 		args := slices.Concat(q.args, []any{q.after, q.after + min(chunk, upTo-q.after), q.first, q.last, q.limit - len(q.out)})
+		scoped, args := row.InScope(row.InWindow(sql, q.window), args, "?", q.scope)
 		if err := q.s.read(ctx, func(c *conn) error {
-			return c.each(row.InWindow(sql, q.window), args, func(st *sqlite3.Stmt) error {
+			return c.each(scoped, args, func(st *sqlite3.Stmt) error {
 				e, err := scanEvent(st, 0)
 				q.out = append(q.out, e)
 				return err

@@ -117,7 +117,7 @@ func TestNewPartnerCannotReplayEarlierEvents(t *testing.T) {
 		b.has(b.call(202, "POST", replay, `{`+since+`}`), "queued", "0")
 		job := "/v1/replays/" + b.call(202, "POST", replay, `{`+since+`,"background":true}`).Get("replay.id").Str
 		testkit.WaitFor(s.T, time.Minute, "the replay", func() bool { return b.call(200, "GET", job, "").Get("state").Str != "running" })
-		b.has(b.call(200, "GET", job, ""), "scanned", "1", "queued", "0")
+		b.has(b.call(200, "GET", job, ""), "scanned", "0", "total", "0", "queued", "0")
 		s.has(s.call(202, "POST", replay, `{`+since+`}`), "queued", "1")
 	})
 }

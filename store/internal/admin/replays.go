@@ -27,11 +27,11 @@ func replayColumns(r *surehook.Replay) columns {
 	}
 }
 
-// CreateReplay stores a replay job. If r.Total is 0, estimate supplies it.
-func CreateReplay(ctx context.Context, db DB, r *surehook.Replay, estimate func(context.Context, *surehook.Replay) (int64, error), a *surehook.AuditEntry) (err error) {
+// CreateReplay stores a replay job. If r.Total is 0, it is estimated.
+func CreateReplay(ctx context.Context, db DB, r *surehook.Replay, a *surehook.AuditEntry) (err error) {
 	total := r.Total
 	if total == 0 {
-		if total, err = estimate(ctx, r); err != nil {
+		if total, err = readHistory(ctx, db, func(tx HistoryTx) (int64, error) { return estimateTotal(tx, r) }); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package row
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -31,4 +32,24 @@ func SearchFrom(f surehook.ReplayFilter) time.Time {
 		return earliest
 	}
 	return f.Since
+}
+
+// EventScope stands for the conditions that restrict the event e to a replay's tenant and
+// partner, in a statement that is passed to InScope. Each condition starts with AND.
+const EventScope = `{event scope}`
+
+// InScope replaces EventScope in a statement, and appends the arguments that it needs.
+// marker is the character that starts a numbered parameter.
+func InScope(sql string, args []any, marker string, scope surehook.Viewer) (string, []any) {
+	var conditions string
+	restrict := func(column, value string) {
+		if value != "" {
+			args = append(args, value)
+			// The second condition admits the partial index.
+			conditions += fmt.Sprintf(` AND e.%[1]s = %[2]s%[3]d AND e.%[1]s <> ''`, column, marker, len(args))
+		}
+	}
+	restrict("tenant", scope.Tenant)
+	restrict("partner", scope.Partner)
+	return strings.ReplaceAll(sql, EventScope, conditions), args
 }
