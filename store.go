@@ -267,6 +267,9 @@ type EndpointFilter struct {
 // nothing that happens there, exist for a viewer, a deleted one's neither.
 type Viewer struct {
 	Tenant, Partner string
+
+	// HideScheduled leaves scheduled and canceled events out of event lists and pending counts.
+	HideScheduled bool
 }
 
 // Page asks for one page of a listing: rows after the cursor, in the
@@ -332,6 +335,7 @@ type DeliveryView struct {
 	LastStatus    int
 	LastAttemptAt time.Time
 	ClaimedBy     int64 // lease epoch of the node that holds the pending delivery; 0: none, or unknown
+	EventSchedule ScheduleStatus
 }
 
 // DeliveryFilter selects deliveries of an endpoint by status; newest event

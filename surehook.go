@@ -303,9 +303,10 @@ type Attempt struct {
 	Late        bool      // recorded after the row had gone on without it
 	Test        bool
 
-	// EventPartner and EventErased describe the event. They are filled when read.
-	EventPartner string
-	EventErased  bool
+	// These fields describe the event. They are filled when read.
+	EventPartner  string
+	EventErased   bool
+	EventSchedule ScheduleStatus
 
 	// Stores keep these opaque values unchanged, and erase ResponseRecord with Response.
 	RequestRecord  []byte // the endpoint settings that the request used; see engine.SentRequest
@@ -330,8 +331,9 @@ type DeadLetter struct {
 	Attempts    int
 	CreatedAt   time.Time
 
-	EventPartner string // filled when read
-	EventTenant  string // filled when read
+	EventPartner  string         // filled when read
+	EventTenant   string         // filled when read
+	EventSchedule ScheduleStatus // filled when read
 }
 
 // MaxEventsDays bounds how long a tenant's events may be kept.

@@ -39,6 +39,9 @@ type ReplayRequest struct {
 	Permit func(eventType string) error
 	// Partner, if set, leaves out events that were not accepted under that partner.
 	Partner string
+	// HideScheduled makes the IDs of scheduled and canceled events unknown. A time range
+	// still queues scheduled events for their time, because the endpoint would miss them otherwise.
+	HideScheduled bool
 }
 
 // ofPartner reports whether a replay that is restricted to a partner, or to none, includes an event.
@@ -210,6 +213,8 @@ func (e *Engine) selectIDs(ctx context.Context, ep *surehook.Endpoint, req Repla
 			return nil, err
 		case !ofPartner(ep.Partner, ev), !ofPartner(req.Partner, ev):
 			return nil, surehook.Invalid(path, "is unknown") // another's doesn't exist for a partner
+		case req.HideScheduled && ev.ScheduleStatus(e.now()) != "":
+			return nil, surehook.Invalid(path, "is unknown")
 		}
 		if err := e.replayable(ctx, ep, ev, path); err != nil {
 			return nil, err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/fanout"
 )
 
 // minArrivalWait keeps a reader from spinning while the store's clock is behind this node's.
@@ -128,6 +129,15 @@ func (e *Engine) scheduledLetters(ctx context.Context, ep *surehook.Endpoint, re
 	return nil
 }
 
+// wantsInRange is wants for a replay of a time range. A scheduled event meets the filter
+// when it is due: a count of matches would reveal its data before then.
+func (e *Engine) wantsInRange(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (bool, error) {
+	if ev.ScheduleStatus(e.now()) == surehook.Scheduled {
+		return fanout.Wants(ep, ev), nil
+	}
+	return e.wants(ctx, ep, ev)
+}
+
 // replayKeys returns the keys of the events that a replay queues.
 func (e *Engine) replayKeys(ctx context.Context, ep *surehook.Endpoint, req ReplayRequest, events []*surehook.Event) ([]int64, error) {
 	var keys []int64
@@ -135,7 +145,7 @@ func (e *Engine) replayKeys(ctx context.Context, ep *surehook.Endpoint, req Repl
 		if !ofPartner(req.Partner, ev) {
 			continue
 		}
-		wanted, err := e.wants(ctx, ep, ev)
+		wanted, err := e.wantsInRange(ctx, ep, ev)
 		if err != nil {
 			return nil, err
 		}

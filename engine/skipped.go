@@ -153,7 +153,7 @@ func (c *outageCount) scan(ctx context.Context, status string, after int64, sele
 }
 
 func (c *outageCount) add(ctx context.Context, ev *surehook.Event) error {
-	wanted, err := c.e.wants(ctx, c.ep, ev)
+	wanted, err := c.e.wantsInRange(ctx, c.ep, ev)
 	switch {
 	case err != nil:
 		return err

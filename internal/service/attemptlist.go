@@ -41,7 +41,9 @@ func (s *Service) ListWebhookAttempts(ctx context.Context, c *Principal, in List
 		return nil, err
 	}
 	out := paged("attempts", p, rows, func(a surehook.Attempt) int64 { return a.Key },
-		func(a surehook.Attempt) (AttemptView, bool) { return s.viewAttempt(ctx, c, &a), true })
+		func(a surehook.Attempt) (AttemptView, bool) {
+			return s.viewAttempt(ctx, c, &a), c.SeesStatus(a.EventSchedule)
+		})
 	if out.Next == "" && resume > 0 {
 		out.Next = cursor("attempts", resume)
 	}

@@ -131,12 +131,13 @@ func (s *Service) ListDeliveries(ctx context.Context, c *Principal, in ListDeliv
 	if err != nil {
 		return nil, err
 	}
-	rows, err := s.store.ListDeliveries(ctx, surehook.DeliveryFilter{Endpoint: ep.Key, Status: surehook.DeliveryStatus(in.Status)}, p)
-	if err != nil {
-		return nil, err
+	read := func(p surehook.Page) ([]surehook.DeliveryView, error) {
+		return s.store.ListDeliveries(ctx, surehook.DeliveryFilter{Endpoint: ep.Key, Status: surehook.DeliveryStatus(in.Status)}, p)
 	}
-	return paged("deliveries", p, rows, func(d surehook.DeliveryView) int64 { return d.EventKey },
-		func(d surehook.DeliveryView) (DeliveryView, bool) { return s.viewDelivery(&d), true }), nil
+	return sifted("deliveries", p, read, func(d surehook.DeliveryView) int64 { return d.EventKey },
+		func(d surehook.DeliveryView) (DeliveryView, bool) {
+			return s.viewDelivery(&d), c.SeesStatus(d.EventSchedule)
+		})
 }
 
 // ByDelivery names an event at an endpoint.
@@ -286,7 +287,7 @@ func (s *Service) ListDeadLetters(ctx context.Context, c *Principal, in ListDead
 		func(d surehook.DeadLetter) (DeadLetterView, bool) {
 			v := viewDead(&d)
 			v.Data = (&surehook.Event{Data: data[d.EventKey]}).Content()
-			return v, true
+			return v, c.SeesStatus(d.EventSchedule)
 		}), nil
 }
 
@@ -309,10 +310,13 @@ type ByID struct {
 
 func (s *Service) deadLetter(ctx context.Context, c *Principal, id string) (*surehook.DeadLetter, error) {
 	d, err := s.store.DeadLetter(ctx, deadKey(id))
-	if err == nil && !s.visibleEndpoints(ctx, c)(d.EndpointKey, d.EndpointID) {
-		err = surehook.Errorf(surehook.NotFound, "no such dead letter")
+	if err != nil {
+		return nil, err
 	}
-	return d, err
+	if !c.SeesStatus(d.EventSchedule) || !s.visibleEndpoints(ctx, c)(d.EndpointKey, d.EndpointID) {
+		return nil, surehook.Errorf(surehook.NotFound, "no such dead letter")
+	}
+	return d, nil
 }
 
 // GetDeadLetter returns a dead letter.

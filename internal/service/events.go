@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -131,7 +130,7 @@ func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsReq
 	out := paged("events", p, rows, func(e *surehook.Event) int64 { return e.Key }, func(e *surehook.Event) (EventView, bool) {
 		v := s.viewEvent(c, e)
 		v.Deliveries = viewFate(fates[e.Key])
-		return v, c.SeesEvent(e)
+		return v, c.SeesEvent(e, s.now())
 	})
 	if out.Next == "" && resume > 0 {
 		out.Next = cursor("events", resume)
@@ -198,7 +197,7 @@ func (s *Service) findEvent(ctx context.Context, c *Principal, in ByEvent) (*sur
 	if surehook.CodeOf(err) == surehook.NotFound && in.TenantID != "" && in.TenantID != tenant {
 		ev, err = s.store.Event(ctx, &in.TenantID, in.ID) // it may be stored under the uid
 	}
-	if err == nil && !c.SeesEvent(ev) {
+	if err == nil && !c.SeesEvent(ev, s.now()) {
 		err = surehook.Errorf(surehook.NotFound, "no such event")
 	}
 	return ev, err
@@ -237,8 +236,33 @@ func (s *Service) GetEvent(ctx context.Context, c *Principal, in ByEvent) (*Even
 	if err != nil {
 		return nil, err
 	}
-	v.OtherTenants = slices.DeleteFunc(others, func(tenant string) bool { return tenant == "" || !c.Sees(tenant) })
-	return &v, nil
+	v.OtherTenants, err = s.tenantsWithEvent(ctx, c, others, ev.ID, len(others))
+	return &v, err
+}
+
+// tenantsWithEvent returns up to limit of the tenants that have an event with an ID: those
+// that the caller sees, and whose event it sees too.
+func (s *Service) tenantsWithEvent(ctx context.Context, c *Principal, tenants []string, id string, limit int) ([]string, error) {
+	var visible []string
+	for _, tenant := range tenants {
+		if len(visible) == limit {
+			break
+		}
+		if tenant == "" || !c.Sees(tenant) {
+			continue
+		}
+		if !c.IsPlatform() {
+			ev, err := s.store.Event(ctx, &tenant, id)
+			if ignoreNotFound(err) != nil {
+				return nil, err
+			}
+			if ev == nil || !c.SeesEvent(ev, s.now()) {
+				continue
+			}
+		}
+		visible = append(visible, tenant)
+	}
+	return visible, nil
 }
 
 // EventPage asks for a page of what belongs to an event.

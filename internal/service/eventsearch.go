@@ -115,7 +115,7 @@ func (t *textSearch) searchableData(ctx context.Context, events []*surehook.Even
 }
 
 func (t *textSearch) match(ev surehook.Event, data []byte) bool {
-	if !t.caller.SeesEvent(&ev) {
+	if !t.caller.SeesEvent(&ev, t.s.now()) {
 		return false
 	}
 	if t.matcher.inText([]byte(ev.Owner)) || t.matcher.inText([]byte(ev.Identity)) {

@@ -200,7 +200,11 @@ func (s *Service) CountPending(ctx context.Context, c *Principal, in ByWebhook) 
 	if err != nil {
 		return nil, err
 	}
-	w, err := s.store.Waiting(ctx, ep.Key, MaxPendingCount+1)
+	count := s.store.Waiting
+	if !c.SeesScheduled() && s.caps.Schedule != nil {
+		count = s.caps.Schedule.WaitingUnscheduled
+	}
+	w, err := count(ctx, ep.Key, MaxPendingCount+1)
 	l, _ := s.e.LaneStats(ep.Key)
 	n := w.Deliveries + l.Queued + l.InFlight
 	out := &PendingCount{}

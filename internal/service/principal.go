@@ -76,14 +76,5 @@ func (c *Principal) seesEndpoint(ep *surehook.Endpoint) bool {
 
 // viewer is the caller as the store's listings know it.
 func (c *Principal) viewer() surehook.Viewer {
-	return surehook.Viewer{Tenant: c.Tenant(), Partner: c.Partner()}
-}
-
-// SeesEvent reports whether an event exists for this caller. An event keeps the partner
-// that it was accepted under.
-func (c *Principal) SeesEvent(ev *surehook.Event) bool {
-	if p := c.Partner(); p != "" {
-		return ev.Partner == p
-	}
-	return c.Sees(ev.Tenant)
+	return surehook.Viewer{Tenant: c.Tenant(), Partner: c.Partner(), HideScheduled: !c.SeesScheduled()}
 }

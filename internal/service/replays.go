@@ -72,7 +72,7 @@ func (s *Service) Replay(ctx context.Context, c *Principal, in ReplayRequest) (*
 }
 
 func (s *Service) startReplay(ctx context.Context, c *Principal, ep *surehook.Endpoint, in *ReplayInput) (*Queued, error) {
-	req := engine.ReplayRequest{IDs: in.IDs, Status: in.Status, Partner: c.Partner(),
+	req := engine.ReplayRequest{IDs: in.IDs, Status: in.Status, Partner: c.Partner(), HideScheduled: !c.SeesScheduled(),
 		Permit: func(typ string) error { return s.types.permit(ctx, c, []string{typ}) }}
 	if in.Since != nil {
 		req.Since = *in.Since

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -40,7 +41,7 @@ func (s *standings) get(ctx context.Context, of surehook.Viewer, age time.Durati
 	if old := s.now().Sub(l.at); ok && old >= 0 && old < age {
 		return l.Standing, nil
 	}
-	fresh, err, _ := s.once.Do(of.Tenant+"\x00"+of.Partner, func() (any, error) {
+	fresh, err, _ := s.once.Do(fmt.Sprintf("%q %q %t", of.Tenant, of.Partner, of.HideScheduled), func() (any, error) {
 		at := s.now()
 		st, err := s.store.Standing(context.WithoutCancel(ctx), of) // its caller's end must not fail the others
 		if err == nil {

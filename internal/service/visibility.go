@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
@@ -11,14 +12,36 @@ import (
 	"github.com/surehook/surehook/internal/core/messagelog"
 )
 
-// This file decides who may see an event's data, and the bodies of its attempts.
-// Every use case that returns either must ask here.
+// This file decides who may see an event, its data, and the bodies of its attempts.
+// Every use case that returns one of them must ask here.
 
 // The reasons for withholding content.
 const (
 	withheldErased    = "erased"
 	withheldForbidden = "forbidden"
 )
+
+// SeesEvent reports whether an event exists for this caller at a time. An event keeps the
+// partner that it was accepted under.
+func (c *Principal) SeesEvent(ev *surehook.Event, now time.Time) bool {
+	if !c.SeesStatus(ev.ScheduleStatus(now)) {
+		return false
+	}
+	if p := c.Partner(); p != "" {
+		return ev.Partner == p
+	}
+	return c.Sees(ev.Tenant)
+}
+
+// SeesScheduled reports whether the caller may see scheduled and canceled events. They are
+// the publisher's plans, so a tenant or partner that only receives events may not.
+func (c *Principal) SeesScheduled() bool { return c.IsPlatform() || c.May(surehook.PermEventsWrite) }
+
+// SeesStatus reports whether the caller may see an event with a schedule status, and its
+// deliveries, attempts and dead letters.
+func (c *Principal) SeesStatus(status surehook.ScheduleStatus) bool {
+	return status == "" || c.SeesScheduled()
+}
 
 // seesPartner reports whether the caller may see the content of an event that was
 // accepted under a partner. A tenant's new partner does not inherit its earlier events.
@@ -54,7 +77,7 @@ func (s *Service) dataForbidden(ctx context.Context, c *Principal, eventType, ev
 // dataSearchable reports whether a search may match an event's data. A match reveals the
 // data to a caller who tries enough texts, so it needs the same rights as a read.
 func (s *Service) dataSearchable(ctx context.Context, c *Principal, ev *surehook.Event) (bool, error) {
-	if !c.SeesEvent(ev) || messagelog.Expired(ev, s.now()) {
+	if !c.SeesEvent(ev, s.now()) || messagelog.Expired(ev, s.now()) {
 		return false, nil
 	}
 	eventType, err := s.contentType(ctx, ev)

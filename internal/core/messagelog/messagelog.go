@@ -31,6 +31,7 @@ type Search struct {
 	Event         int64     // for attempts; required unless Endpoint is set
 	OwnEvents     bool      // include tests and other events that Surehook created
 	Unqueued      bool      // include messages without a delivery to Endpoint
+	HideScheduled bool      // leave out scheduled and canceled messages
 	After, Before time.Time // exclusive; zero: no bound
 	Cursor        int64     // continue beyond this key; 0: from the start
 	Ascending     bool
@@ -66,7 +67,7 @@ type Store interface {
 	// Attempts leaves out tests, and endpoints that are not the tenant's own.
 	Attempts(ctx context.Context, q Search) (Page[Attempt], error)
 	// Unattempted counts the deliveries to the search's endpoint that have no attempt yet,
-	// among its ScanLimit newest pending ones. It uses the search's times and no other filter.
+	// among its ScanLimit newest pending ones. It uses the search's times and HideScheduled.
 	Unattempted(ctx context.Context, q Search) (int64, error)
 	// AttemptKey finds an attempt of the search's event or endpoint.
 	AttemptKey(ctx context.Context, q Search, id ulid.ULID) (int64, error)

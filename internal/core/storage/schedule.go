@@ -18,6 +18,8 @@ type Schedule interface {
 	NextArrival(ctx context.Context, inbox int64) (time.Time, error)
 	// Times returns those of the events that were scheduled, by key, with only DeliverAt and CanceledAt set.
 	Times(ctx context.Context, events []int64) (map[int64]surehook.Event, error)
+	// WaitingUnscheduled is surehook.Endpoints.Waiting without the events whose time has not come.
+	WaitingUnscheduled(ctx context.Context, endpoint int64, most int) (surehook.Waiting, error)
 	// DueWhileDisabled returns the manually disabled pull endpoints with deliveries that have
 	// become due since the endpoint's last change, and have no number in its inbox yet.
 	DueWhileDisabled(ctx context.Context) ([]int64, error)

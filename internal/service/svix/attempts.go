@@ -150,6 +150,7 @@ func (s *Service) CountAttempts(ctx context.Context, c *service.Principal, in Me
 		return sum, err
 	}
 	sum.StatsBucket = buckets[0]
-	sum.Unattempted, err = at.log.Unattempted(ctx, messagelog.Search{Endpoint: at.endpoint.Key, After: since, Before: until, ScanLimit: service.MaxPendingCount})
+	sum.Unattempted, err = at.log.Unattempted(ctx, messagelog.Search{Endpoint: at.endpoint.Key, After: since, Before: until,
+		ScanLimit: service.MaxPendingCount, HideScheduled: !c.SeesScheduled()})
 	return sum, err
 }

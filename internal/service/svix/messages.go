@@ -50,7 +50,7 @@ func (s *Service) beginMessages(ctx context.Context, c *service.Principal, op *o
 		at.endpoint, err = s.appEndpoint(ctx, c, at.app, path.Endpoint)
 	}
 	if err == nil && path.Message != "" {
-		if at.event, err = s.findMessage(ctx, at.app.ID, path.Message); err == nil && !c.SeesEvent(at.event) {
+		if at.event, err = s.findMessage(ctx, at.app.ID, path.Message); err == nil && !c.SeesEvent(at.event, s.now()) {
 			err = errNoMessage
 		}
 	}
@@ -91,7 +91,8 @@ type MessagePage[T any] struct {
 
 func (s *Service) messageSearch(c *service.Principal, at messageScope, in *MessageQuery) messagelog.Search {
 	q := messagelog.Search{MessageFilter: at.filter(c, in.Filter), After: in.After, Before: in.Before, Limit: in.Limit + 1,
-		Ascending: in.Backward || in.Iterator == "" && !in.After.IsZero() && in.Before.IsZero(), ScanLimit: s.shared.ScanLimit()}
+		Ascending: in.Backward || in.Iterator == "" && !in.After.IsZero() && in.Before.IsZero(), ScanLimit: s.shared.ScanLimit(),
+		HideScheduled: !c.SeesScheduled()}
 	if at.endpoint != nil {
 		q.Endpoint, q.ScanLimit = at.endpoint.Key, (q.ScanLimit+4)/5 // each row costs more
 	}
@@ -183,6 +184,9 @@ func (s *Service) ListMessages(ctx context.Context, c *service.Principal, in Mes
 		ev, err := s.store.Event(ctx, &at.app.ID, in.Iterator)
 		if err != nil {
 			return nil, iteratorError(err)
+		}
+		if !c.SeesStatus(ev.ScheduleStatus(s.now())) {
+			return nil, errMessageIterator
 		}
 		q.Cursor = ev.Key
 	}

@@ -82,7 +82,7 @@ func (s *Service) CreateMessage(ctx context.Context, c *service.Principal, in Cr
 		if lookupErr != nil {
 			return nil, lookupErr
 		}
-		if first != nil && c.SeesEvent(first) {
+		if first != nil && c.SeesEvent(first, s.now()) {
 			return first, nil
 		}
 		if surehook.CodeOf(err) == surehook.TenantQuota {

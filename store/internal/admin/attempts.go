@@ -59,6 +59,10 @@ func eventAttemptTimeline(tx HistoryTx, event, endpoint int64) timeline {
 // nameEvents reads the attempts' events that match where, and copies their names to the attempts.
 func nameEvents(tx HistoryTx, attempts []*surehook.Attempt, where Query) (map[int64]*surehook.Event, error) {
 	found, err := eventsByKey(tx, keysOf(attempts, func(a *surehook.Attempt) int64 { return a.EventKey }), where)
+	if err != nil {
+		return nil, err
+	}
+	statuses, err := scheduleStatuses(tx, found)
 	for _, a := range attempts {
 		if e := found[a.EventKey]; e != nil {
 			a.EventID = e.ID
@@ -66,6 +70,7 @@ func nameEvents(tx HistoryTx, attempts []*surehook.Attempt, where Query) (map[in
 			a.EventTenant = e.Tenant
 			a.EventPartner = e.Partner
 			a.EventErased = e.Erased
+			a.EventSchedule = statuses[e.Key]
 		}
 	}
 	return found, err

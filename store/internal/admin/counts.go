@@ -30,6 +30,14 @@ func (s Store) Standing(ctx context.Context, v surehook.Viewer) (out surehook.St
 				AND NOT EXISTS (SELECT 1 FROM surehook.sentinels n WHERE n.endpoint_key = e.key)) states`,
 			args, []any{&out.Healthy, &out.Failing, &out.Paused, &out.Disabled, &out.Pending, &out.DeadLetters}, func() {})
 	})
+	if err != nil {
+		return out, err
+	}
+	if !v.HideScheduled || out.Pending == 0 {
+		return out, nil
+	}
+	scheduled, err := scheduledFor(ctx, s.db, v)
+	out.Pending = max(out.Pending-scheduled, 0) // the two counts are from different snapshots
 	return out, err
 }
 
@@ -98,11 +106,16 @@ func (s Store) SentinelDeliveries(ctx context.Context, endpoints []int64) (map[i
 // Waiting implements surehook.Endpoints. Counting in due order keeps PostgreSQL on the
 // endpoint's index; otherwise it may scan the pending deliveries of all endpoints.
 func (s Store) Waiting(ctx context.Context, endpoint int64, most int) (surehook.Waiting, error) {
-	const free = ` FROM surehook.pending WHERE endpoint_key = $1 AND owner IS NULL`
 	var waiting surehook.Waiting
 	err := s.db.Read(ctx, func(tx Tx) error {
-		return tx.Query(`SELECT (SELECT count(*) FROM (SELECT 1`+free+` ORDER BY due LIMIT $2) counted), (SELECT due`+free+` AND due < $3 ORDER BY due LIMIT 1)`,
-			[]any{endpoint, most, row.Parked}, []any{&waiting.Deliveries, &waiting.Next}, func() {})
+		return tx.Query(waitingSQL(``), []any{endpoint, most, row.Parked}, []any{&waiting.Deliveries, &waiting.Next}, func() {})
 	})
 	return waiting, err
+}
+
+// waitingSQL counts up to $2 free rows of the endpoint $1 that meet a further condition, and
+// finds their earliest due time before $3.
+func waitingSQL(condition string) string {
+	free := ` FROM surehook.pending WHERE endpoint_key = $1 AND owner IS NULL` + condition
+	return `SELECT (SELECT count(*) FROM (SELECT 1` + free + ` ORDER BY due LIMIT $2) counted), (SELECT due` + free + ` AND due < $3 ORDER BY due LIMIT 1)`
 }

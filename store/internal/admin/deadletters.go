@@ -95,12 +95,17 @@ func readDeadLetters(tx HistoryTx, keys []int64, f surehook.DeadLetterFilter) ([
 	}
 	ofTenant.filter(`e.tenant = ?`, f.Tenant)
 	found, err := eventsByKey(tx, keysOf(letters, func(d *surehook.DeadLetter) int64 { return d.EventKey }), ofTenant)
+	if err != nil {
+		return nil, err
+	}
+	statuses, err := scheduleStatuses(tx, found)
 	for _, d := range letters {
 		if e := found[d.EventKey]; e != nil {
 			d.EventPartner = e.Partner
 			d.EventID = e.ID
 			d.EventType = e.Type
 			d.EventTenant = e.Tenant
+			d.EventSchedule = statuses[e.Key]
 		}
 	}
 	if f.Tenant != "" {

@@ -68,6 +68,10 @@ func viewDeliveries(tx HistoryTx, eventKeys, endpointKeys []int64) ([]surehook.D
 	if err != nil {
 		return nil, err
 	}
+	statuses, err := scheduleStatuses(tx, found)
+	if err != nil {
+		return nil, err
+	}
 	var id string
 	ids := make(map[int64]string)
 	if err := tx.Query(`SELECT key, id FROM surehook.endpoints WHERE key = ANY($1::bigint[])`, []any{endpointKeys},
@@ -85,6 +89,7 @@ func viewDeliveries(tx HistoryTx, eventKeys, endpointKeys []int64) ([]surehook.D
 			if e := found[event]; e != nil {
 				v.EventID = e.ID
 				v.EventType = e.Type
+				v.EventSchedule = statuses[event]
 			}
 			out = append(out, v)
 		}

@@ -74,6 +74,7 @@ func (s Store) ListEvents(ctx context.Context, f surehook.EventFilter, p surehoo
 		t.scope.ofType(f.Type)
 		t.scope.aboutSubject(f.Subject)
 		t.scope.inSchedule(f.Schedule)
+		t.scope.hideScheduled(f.For.HideScheduled)
 		switch {
 		case f.Endpoint != 0 || f.Status == surehook.Pending || f.Status == surehook.Dead:
 			return eventsOfDeliveries(tx, t, f, row.PageSize(p))

@@ -18,6 +18,9 @@ func (m messageLog) Unattempted(ctx context.Context, s messagelog.Search) (int64
 		newest := `SELECT event_key, attempt FROM surehook.pending` + q.Where() + ` ORDER BY event_key DESC LIMIT ` + q.Arg(s.ScanLimit)
 		q.Conds = `p.attempt = 0`
 		q.Within(`(SELECT e.occurred_at FROM surehook.events e WHERE e.key = p.event_key)`, s.After, s.Before)
+		if s.HideScheduled {
+			q.Add(`(SELECT e.deliver_at FROM surehook.events e WHERE e.key = p.event_key) <= (SELECT surehook.clock())`)
+		}
 		return scalar[int64](tx, "result", `SELECT count(*) FROM (`+newest+`) p`+q.Where(), q.Args...)
 	})
 }

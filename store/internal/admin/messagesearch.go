@@ -93,6 +93,7 @@ var messages = source[messagelog.Message]{what: "message", from: `events e`,
 func (l messageList) timeline(tx HistoryTx) (timeline, error) {
 	t := timeline{table: `events e`, key: `e.key`, keys: AllKeys}
 	t.scope.Add(`e.tenant = ? AND e.tenant <> ''`, l.Tenant)
+	t.scope.hideScheduled(l.HideScheduled)
 	return t.between(tx, `e.occurred_at`, l.After, l.Before)
 }
 
@@ -202,6 +203,7 @@ func (l attemptList) matches(tx HistoryTx, part timeline, n int) ([]*messagelog.
 	}
 	var where Query
 	where.matchEvent(l.MessageFilter, l.OwnEvents)
+	where.hideScheduled(l.HideScheduled)
 	found, err := nameEvents(tx, rows, where)
 	var out []*messagelog.Attempt
 	for _, a := range rows {
