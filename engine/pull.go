@@ -32,6 +32,15 @@ type PullRequest struct {
 	From  string
 	Limit int           // 1 to MaxPullEvents; 0: 100
 	Wait  time.Duration // for the first event, where there is none; at most MaxPullWait
+	// Partner, if set, leaves events that were not accepted under that partner in the
+	// inbox: they are neither returned nor acknowledged.
+	Partner string
+}
+
+// AckRequest acknowledges events up to a cursor.
+type AckRequest struct {
+	Cursor  string
+	Partner string // as in PullRequest
 }
 
 // PulledEvent is an event out of an inbox.
@@ -66,9 +75,10 @@ func (e *CursorError) Unwrap() error { return e.Err }
 
 // inbox is one that somebody reads.
 type inbox struct {
-	key  int64
-	held func() bool                // nothing is given out now
-	over func(context.Context) bool // nil: never. Its session has ended, so nobody should wait
+	key     int64
+	held    func() bool                // nothing is given out now
+	over    func(context.Context) bool // nil: never. Its session has ended, so nobody should wait
+	partner string                     // see PullRequest.Partner
 }
 
 // Pull reads the inbox of an endpoint that is pulled. Each event is given to whoever
@@ -89,11 +99,16 @@ func (e *Engine) Pull(ctx context.Context, id string, req PullRequest) (PullPage
 // Ack acknowledges events up to a cursor: they are delivered. Doing it twice is fine.
 // It tells how many it was that weren't before.
 func (e *Engine) Ack(ctx context.Context, id, cursor string) (int, error) {
+	return e.Acknowledge(ctx, id, AckRequest{Cursor: cursor})
+}
+
+// Acknowledge is Ack with options.
+func (e *Engine) Acknowledge(ctx context.Context, id string, req AckRequest) (int, error) {
 	in, err := e.inboxOf(ctx, id)
 	if err != nil {
 		return 0, err
 	}
-	return e.ackCursor(ctx, in, cursor)
+	return e.ackCursor(ctx, in, req)
 }
 
 // InboxState tells how full the inbox of an endpoint is.
@@ -144,6 +159,7 @@ func (e *Engine) pull(ctx context.Context, in inbox, req PullRequest) (PullPage,
 	if err := req.check(); err != nil {
 		return PullPage{}, err
 	}
+	in.partner = req.Partner
 	from := place{}
 	if text := req.Cursor + req.From; text != "" {
 		var err error
@@ -199,7 +215,7 @@ func (e *Engine) page(ctx context.Context, in inbox, from place, fresh bool, lim
 	if in.held() {
 		limit = 0
 	}
-	got, err := e.store.Pull(ctx, in.key, from.number, max(limit, 1), maxPullBytes)
+	got, skipped, err := e.pullVisible(ctx, in, from.number, max(limit, 1))
 	if err != nil {
 		return PullPage{}, err
 	}
@@ -212,6 +228,8 @@ func (e *Engine) page(ctx context.Context, in inbox, from place, fresh bool, lim
 	page := PullPage{More: got.More}
 	if limit == 0 {
 		got.Items, page.More = nil, false
+	} else {
+		next.number = skipped
 	}
 	if err := e.fillPage(ctx, &page, in.key, next, got.Items); err != nil {
 		return PullPage{}, err
@@ -244,11 +262,12 @@ func (e *Engine) pullAttempt(d surehook.Delivery) *surehook.Attempt {
 		Status: surehook.AttemptSucceeded, CreatedAt: now}
 }
 
-func (e *Engine) ackCursor(ctx context.Context, in inbox, cursor string) (int, error) {
-	if cursor == "" {
+func (e *Engine) ackCursor(ctx context.Context, in inbox, req AckRequest) (int, error) {
+	in.partner = req.Partner
+	if req.Cursor == "" {
 		return 0, surehook.Invalid("cursor", "is required")
 	}
-	to, err := parsePlace(in.key, cursor)
+	to, err := parsePlace(in.key, req.Cursor)
 	if err != nil {
 		return 0, err
 	}
@@ -268,24 +287,38 @@ func (e *Engine) ack(ctx context.Context, in inbox, to place) (n int, err error)
 	}
 	defer leave()
 	defer e.inboxes.acking(in.key)()
+	if in.partner != "" {
+		return e.ackVisible(ctx, in, to.number)
+	}
 	for {
 		rows, err := e.store.Numbered(ctx, in.key, to.number, ackStep)
-		if err != nil || len(rows) == 0 {
+		if err != nil {
 			return n, err
 		}
-		out := make([]surehook.Outcome, len(rows))
-		for i, d := range rows {
-			out[i] = surehook.Outcome{Delivery: d, Decision: surehook.Finish, Attempt: e.pullAttempt(d)}
-		}
-		if _, err := e.store.Record(ctx, out, nil); err != nil {
+		if err := e.finishPulled(ctx, rows); err != nil {
 			return n, err
 		}
 		n += len(rows)
-		e.inboxes.acked.Add(int64(len(rows)))
 		if len(rows) < ackStep {
 			return n, nil
 		}
 	}
+}
+
+// finishPulled records acknowledged deliveries as successful.
+func (e *Engine) finishPulled(ctx context.Context, rows []surehook.Delivery) error {
+	if len(rows) == 0 {
+		return nil
+	}
+	out := make([]surehook.Outcome, len(rows))
+	for i, d := range rows {
+		out[i] = surehook.Outcome{Delivery: d, Decision: surehook.Finish, Attempt: e.pullAttempt(d)}
+	}
+	if _, err := e.store.Record(ctx, out, nil); err != nil {
+		return err
+	}
+	e.inboxes.acked.Add(int64(len(rows)))
+	return nil
 }
 
 // lost makes of an error that refuses a number one that says where to go on.

@@ -150,6 +150,11 @@ func (e *Engine) PullSession(ctx context.Context, of SessionScope, id string, re
 
 // AckSession acknowledges events of a session, as Ack an endpoint's.
 func (e *Engine) AckSession(ctx context.Context, of SessionScope, id, cursor string, by Actor) (int, error) {
+	return e.AcknowledgeSession(ctx, of, id, AckRequest{Cursor: cursor}, by)
+}
+
+// AcknowledgeSession is AckSession with options.
+func (e *Engine) AcknowledgeSession(ctx context.Context, of SessionScope, id string, req AckRequest, by Actor) (int, error) {
 	if _, err := e.store.PullSession(ctx, of.Tenant, of.Partner, id); err != nil {
 		return 0, err
 	}
@@ -157,7 +162,7 @@ func (e *Engine) AckSession(ctx context.Context, of SessionScope, id, cursor str
 	if err != nil {
 		return 0, err
 	}
-	return e.ackCursor(ctx, e.sessionInbox(s), cursor)
+	return e.ackCursor(ctx, e.sessionInbox(s), req)
 }
 
 func (e *Engine) sessionInbox(s *surehook.PullSession) inbox {

@@ -28,6 +28,10 @@ func (s *Service) CancelEvent(ctx context.Context, c *Principal, in ByEvent) (*C
 	if err != nil {
 		return nil, err
 	}
+	if ev.Tenant != "" && !c.Sees(ev.Tenant) {
+		// A former partner still reads the events of its time, but no longer acts for the tenant.
+		return nil, &PermissionError{Required: surehook.PermAdmin, Scope: "platform"}
+	}
 	if err := s.refuseAmbiguous(ctx, c, in, ev); err != nil {
 		return nil, err
 	}
@@ -51,7 +55,12 @@ func (s *Service) refuseAmbiguous(ctx context.Context, c *Principal, in ByEvent,
 	if err != nil {
 		return fmt.Errorf("finding events with the same ID: %w", err)
 	}
-	if slices.ContainsFunc(tenants, func(tenant string) bool { return tenant != ev.Tenant && c.Sees(tenant) }) {
+	others := slices.DeleteFunc(tenants, func(tenant string) bool { return tenant == ev.Tenant })
+	visible, err := s.tenantsWithEvent(ctx, c, others, ev.ID, 1)
+	if err != nil {
+		return fmt.Errorf("finding events with the same ID: %w", err)
+	}
+	if len(visible) > 0 {
 		return surehook.Invalid("tenant_id", "is required, because several tenants have an event with this ID")
 	}
 	return nil

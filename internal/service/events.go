@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -236,6 +237,7 @@ func (s *Service) GetEvent(ctx context.Context, c *Principal, in ByEvent) (*Even
 	if err != nil {
 		return nil, err
 	}
+	others = slices.DeleteFunc(others, func(tenant string) bool { return tenant == "" })
 	v.OtherTenants, err = s.tenantsWithEvent(ctx, c, others, ev.ID, len(others))
 	return &v, err
 }
@@ -248,7 +250,7 @@ func (s *Service) tenantsWithEvent(ctx context.Context, c *Principal, tenants []
 		if len(visible) == limit {
 			break
 		}
-		if tenant == "" || !c.Sees(tenant) {
+		if !c.Sees(tenant) {
 			continue
 		}
 		if !c.IsPlatform() {

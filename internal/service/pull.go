@@ -44,7 +44,7 @@ func (s *Service) PullWebhook(ctx context.Context, c *Principal, in PullWebhookR
 	if err != nil {
 		return nil, err
 	}
-	return s.serveInbox(ctx, c, ep.Inbox, &in.PullOptions, func(ctx context.Context, req engine.PullRequest) (engine.PullPage, error) {
+	return s.serveInbox(ctx, c, inboxRef{key: ep.Inbox, tenant: ep.Tenant}, &in.PullOptions, func(ctx context.Context, req engine.PullRequest) (engine.PullPage, error) {
 		return s.e.Pull(ctx, in.ID, req)
 	})
 }
@@ -68,11 +68,43 @@ func (s *Service) permitted(c *Principal, pull pullFunc) pullFunc {
 	}
 }
 
+// inboxRef names an inbox, and its tenant if it has one.
+type inboxRef struct {
+	key    int64
+	tenant string
+}
+
+// inboxPartner returns the partner to whose events the caller is restricted in a tenant's
+// inbox, or "". A partner's own inbox holds no other events.
+func (c *Principal) inboxPartner(tenant string) string {
+	if tenant == "" {
+		return ""
+	}
+	return c.Partner()
+}
+
+// withinPartner restricts a partner's key to the events that its partner may read. It also
+// ends a stream or a wait once the tenant has moved to another partner.
+func withinPartner(c *Principal, tenant string, pull pullFunc) pullFunc {
+	partner := c.inboxPartner(tenant)
+	if partner == "" {
+		return pull
+	}
+	return func(ctx context.Context, req engine.PullRequest) (engine.PullPage, error) {
+		req.Partner = partner
+		page, err := pull(ctx, req)
+		if !c.Sees(tenant) {
+			return engine.PullPage{}, surehook.Errorf(surehook.NotFound, "no such inbox")
+		}
+		return page, err
+	}
+}
+
 // serveInbox answers with a page, or with a stream.
-func (s *Service) serveInbox(ctx context.Context, c *Principal, inbox int64, in *PullOptions, pull pullFunc) (*PullResult, error) {
-	pull = s.permitted(c, s.whileActive(c, pull))
+func (s *Service) serveInbox(ctx context.Context, c *Principal, inbox inboxRef, in *PullOptions, pull pullFunc) (*PullResult, error) {
+	pull = s.permitted(c, s.whileActive(c, withinPartner(c, inbox.tenant, pull)))
 	if in.Stream || in.Wait > 0 {
-		release, err := s.addReader(c.Account(), inbox)
+		release, err := s.addReader(c.Account(), inbox.key)
 		if err != nil {
 			return nil, err
 		}
@@ -123,10 +155,11 @@ func acked(n int, err error) (*AckResult, error) {
 
 // AckWebhook acknowledges an endpoint's events.
 func (s *Service) AckWebhook(ctx context.Context, c *Principal, in AckWebhookRequest) (*AckResult, error) {
-	if _, err := s.beginWebhook(ctx, c, operation.AckEvents, &in, in.ID); err != nil {
+	ep, err := s.beginWebhook(ctx, c, operation.AckEvents, &in, in.ID)
+	if err != nil {
 		return nil, err
 	}
-	return acked(s.e.Ack(ctx, in.ID, in.Body.Cursor))
+	return acked(s.e.Acknowledge(ctx, in.ID, engine.AckRequest{Cursor: in.Body.Cursor, Partner: c.inboxPartner(ep.Tenant)}))
 }
 
 // InboxView is how full an inbox is.

@@ -169,7 +169,7 @@ func (s *Service) PullSession(ctx context.Context, c *Principal, in PullSessionR
 	if err != nil {
 		return nil, err // before a stream begins
 	}
-	return s.serveInbox(ctx, c, session.Key, &in.PullOptions, func(ctx context.Context, req engine.PullRequest) (engine.PullPage, error) {
+	return s.serveInbox(ctx, c, inboxRef{key: session.Key, tenant: of.Tenant}, &in.PullOptions, func(ctx context.Context, req engine.PullRequest) (engine.PullPage, error) {
 		return s.e.PullSession(ctx, of, in.ID, req, c.Actor())
 	})
 }
@@ -188,5 +188,5 @@ func (s *Service) AckSession(ctx context.Context, c *Principal, in AckSessionReq
 	if err != nil {
 		return nil, err
 	}
-	return acked(s.e.AckSession(ctx, of, in.ID, in.Body.Cursor, c.Actor()))
+	return acked(s.e.AcknowledgeSession(ctx, of, in.ID, engine.AckRequest{Cursor: in.Body.Cursor, Partner: c.inboxPartner(of.Tenant)}, c.Actor()))
 }
