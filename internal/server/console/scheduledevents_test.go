@@ -24,9 +24,14 @@ func TestCancelingAScheduledEvent(t *testing.T) {
 		}
 	}
 	shows(publisher, "/console/events/later", "Cancel event", true)
-	shows(portal, "/portal/events/later", "Cancel event", false)
-	shows(portal, "/portal/events/later", "First attempt scheduled", true)
-	shows(portal, "/portal/events?status=scheduled", `class="badge scheduled"`, true)
+	shows(publisher, "/console/events/later", "First attempt scheduled", true)
+	shows(publisher, "/console/events?status=scheduled", `class="badge scheduled"`, true)
+	shows(publisher, "/console/events", `<option value="scheduled"`, true)
+	shows(portal, "/portal/events", `<option value="scheduled"`, false)
+	shows(portal, "/portal/events?status=scheduled", `class="badge scheduled"`, false)
+	if page := portal.get("/portal/events/later"); page.Status != http.StatusNotFound {
+		t.Errorf("a scheduled event in the portal: status %d", page.Status)
+	}
 	if a := portal.post("/portal/events/later/cancel", "sure", "yes"); a.Status != http.StatusForbidden {
 		t.Errorf("canceling in the portal: status %d", a.Status)
 	}
@@ -36,5 +41,6 @@ func TestCancelingAScheduledEvent(t *testing.T) {
 	publisher.post("/console/events/later/cancel", "sure", "yes")
 	shows(publisher, "/console/events/later", "<b>Canceled</b>", true)
 	shows(publisher, "/console/events/later", "Cancel event", false)
-	shows(portal, "/portal/events", `class="badge canceled"`, true)
+	shows(publisher, "/console/events", `class="badge canceled"`, true)
+	shows(portal, "/portal/events", `class="badge canceled"`, false)
 }
