@@ -67,7 +67,21 @@ func (e *Engine) Erase(ctx context.Context, req EraseRequest, by Actor) (EraseRe
 	if err != nil {
 		return out, err
 	}
+	if len(req.IDs) == 0 && req.Identity == "" {
+		return out, e.finishTenantErasure(ctx, req.Tenant)
+	}
 	return out, e.store.Scrub(ctx)
+}
+
+// finishTenantErasure deletes the refused messages of a tenant's sources. Scrub comes last,
+// because it clears only what was deleted before it.
+func (e *Engine) finishTenantErasure(ctx context.Context, tenant string) error {
+	if e.caps.Sources != nil {
+		if err := e.caps.Sources.EraseRefusals(ctx, tenant); err != nil {
+			return fmt.Errorf("erasing refused messages: %w", err)
+		}
+	}
+	return e.store.Scrub(ctx)
 }
 
 func (e *Engine) eraseAudit(req EraseRequest, by Actor) *surehook.AuditEntry {

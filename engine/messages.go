@@ -145,7 +145,7 @@ func (e *Engine) stepPurge(ctx context.Context, r *surehook.Replay) (more bool, 
 			e.disp.Recall()
 		}
 		if len(keys) < taskStep {
-			return nil, e.store.Scrub(ctx)
+			return nil, e.finishTenantErasure(ctx, r.Task.Tenant)
 		}
 		return nil, nil
 	})

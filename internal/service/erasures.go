@@ -38,9 +38,6 @@ func (s *Service) Erase(ctx context.Context, c *Principal, in EraseInput) (*Eras
 		return nil, err
 	}
 	if wholeTenant := len(in.IDs) == 0 && in.IdentityID == ""; wholeTenant {
-		if err := s.eraseRefusals(ctx, c, in.TenantID); err != nil {
-			return nil, err
-		}
 		if err := s.endPortalAccess(ctx, c, in.TenantID); err != nil {
 			return nil, err
 		}

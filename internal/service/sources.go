@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"encoding/base64"
-	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -136,21 +135,4 @@ func refusalView(c *Principal, r *storage.SourceRefusal) SourceRefusalView {
 	}
 	v.Body = &text
 	return v
-}
-
-// eraseRefusals deletes the refused messages of the sources that belong to a tenant.
-func (s *Service) eraseRefusals(ctx context.Context, c *Principal, name string) error {
-	if s.caps.Sources == nil {
-		return nil
-	}
-	id, err := c.tenantID(name)
-	if err != nil {
-		return err
-	}
-	for _, tenant := range slices.Compact([]string{name, id}) {
-		if err := s.caps.Sources.EraseRefusals(ctx, tenant); err != nil {
-			return fmt.Errorf("erasing refused messages: %w", err)
-		}
-	}
-	return nil
 }
