@@ -47,8 +47,12 @@ func (w *world) disableInbox(t *tenant) {
 	t.inbox.outages = append(t.inbox.outages, o)
 }
 
-func (w *world) readInbox(t *tenant) {
-	page := w.admin.call("GET", t.inbox.path()+"/events", "")
+func (w *world) readInbox(t *tenant) { w.readInboxAs(w.principals[0], t, "") }
+
+// readInboxAs acknowledges one page, and reports whether it had events.
+func (w *world) readInboxAs(p *principal, t *tenant, query string) bool {
+	page := p.caller.call("GET", t.inbox.path()+"/events"+query, "")
+	w.checkText(p, "an inbox", page.Raw)
 	for _, marker := range markers.FindAllStringSubmatch(page.Get("items").Raw, -1) {
 		ev := w.events[number(marker[2])]
 		t.inbox.pulled[ev] = true
@@ -58,12 +62,13 @@ func (w *world) readInbox(t *tenant) {
 		}
 	}
 	if !page.Get("items.0").Exists() {
-		return
+		return false
 	}
-	status, text := w.admin.send("POST", t.inbox.path()+"/ack", `{"cursor":`+page.Get("next_cursor").Raw+`}`)
+	status, text := p.caller.send("POST", t.inbox.path()+"/ack", `{"cursor":`+page.Get("next_cursor").Raw+`}`)
 	if status != http.StatusOK {
 		w.t.Fatalf("acknowledging: status %d: %s", status, text)
 	}
+	return true
 }
 
 // checkInbox expects every event of the tenant, except those that were due during an outage.

@@ -22,9 +22,11 @@ var (
 const (
 	operationsPerSequence = 60
 
-	openType       = "order.paid"
-	restrictedType = "mail.received"
-	mailPermission = "mail:read"
+	openType          = "order.paid"
+	restrictedType    = "mail.received"
+	mailPermission    = "mail:read"
+	publishPermission = "events:write"
+	pullPermission    = "events:pull"
 )
 
 func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
@@ -37,12 +39,15 @@ func TestRandomOperations(t *testing.T) {
 				for range operationsPerSequence {
 					w.step()
 				}
+				w.changePartnerEverywhere()
 				w.awaitSchedule()
 				w.checkImport()
 				w.checkReads()
+				w.checkHiddenEvents()
 				w.checkTables()
 				w.recoverAll()
 				w.checkArrivals()
+				w.checkIndependence()
 			})
 		})
 	}
@@ -112,7 +117,13 @@ func (p *principal) seesTenant(t *tenant, partner string) bool {
 }
 
 func (p *principal) seesEvent(ev *event) bool {
-	return !ev.erased && p.seesTenant(ev.tenant, ev.partner)
+	return !ev.erased && p.seesTenant(ev.tenant, ev.partner) && !p.tooEarlyFor(ev)
+}
+
+// tooEarlyFor reports whether an event is hidden from p because it is scheduled or canceled.
+func (p *principal) tooEarlyFor(ev *event) bool {
+	platform := p.tenant == nil && p.partner == ""
+	return (ev.canceled || ev.isDistant()) && !platform && !p.may(publishPermission)
 }
 
 func (p *principal) seesResponses(ev *event) bool {

@@ -33,7 +33,7 @@ func (w *world) step() {
 	case n < 47:
 		w.deleteTenant(t)
 	case n < 65:
-		oneOf(w, w.move, w.move, w.addEndpoint, w.revoke, w.eraseEvent, w.eraseEvent, w.eraseTenant)(t)
+		oneOf(w, w.move, w.moveWithInbox, w.moveWithSchedule, w.addEndpoint, w.revoke, w.eraseEvent, w.eraseEvent, w.eraseTenant)(t)
 	case n < 78:
 		w.changeReceiver(ep)
 	default:

@@ -18,6 +18,7 @@ func (w *world) addPrincipal(t *tenant) {
 	p := principal{permissions: permissions, tenant: t}
 	switch w.random.IntN(5) {
 	case 0:
+		p.permissions = slices.Concat(permissions, oneOf(w, nil, []string{publishPermission}))
 		w.addKey(p, "tenant_id", w.name(t))
 	case 1, 2:
 		p.tenant = nil
@@ -35,14 +36,15 @@ func (w *world) addPrincipal(t *tenant) {
 	}
 }
 
-func (w *world) addKey(p principal, field, scope string) {
+func (w *world) addKey(p principal, field, scope string) *principal {
 	created := w.admin.call("POST", "/v1/keys", `{"name":"k",%q:%q,"permissions":%s}`, field, scope, w.encode(p.permissions))
 	p.keyID = created.Get("id").Str
-	w.add(p, "key", w.bearer(created.Get("key").Str), apiPrefixes...)
+	key := w.add(p, "key", w.bearer(created.Get("key").Str), apiPrefixes...)
 	w.add(p, "key's console", w.signIn("/console/login", "key", created.Get("key").Str), "/console")
+	return key
 }
 
-func (w *world) add(p principal, kind string, c *caller, prefixes ...string) {
+func (w *world) add(p principal, kind string, c *caller, prefixes ...string) *principal {
 	scope := p.partner
 	if p.tenant != nil {
 		scope = p.tenant.uid
@@ -52,6 +54,7 @@ func (w *world) add(p principal, kind string, c *caller, prefixes ...string) {
 	p.prefixes = prefixes
 	w.note("issue %s", p.name)
 	w.principals = append(w.principals, &p)
+	return &p
 }
 
 func (w *world) encode(v any) []byte {

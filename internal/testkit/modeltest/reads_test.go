@@ -26,7 +26,7 @@ var parameter = regexp.MustCompile(`([\w-]+)/\{[\w.]+}`)
 var queries = map[string][]string{
 	"/v1/dead-letters": {"data=true"},
 	"/console/search":  {"q=ENDPOINT"},
-	"/v1/deliveries":   {"webhook_id=ENDPOINT&status=dead"},
+	"/v1/deliveries":   {"webhook_id=ENDPOINT&status=dead", "webhook_id=ENDPOINT"},
 	"/endpoints/{id}":  {"tab=history", "tab=settings"},
 	"/attempt/":        {"with_msg=true"},
 }
@@ -51,8 +51,8 @@ func (w *world) readRoutes() []string {
 }
 
 // deliveries returns the values of path parameters, by the preceding segment, for each pair of an event and an endpoint of its tenant.
-func (w *world) deliveries() (all []map[string]string) {
-	for _, ev := range w.events {
+func (w *world) deliveries(events []*event) (all []map[string]string) {
+	for _, ev := range events {
 		for _, ep := range w.endpoints {
 			if ep.tenant != ev.tenant {
 				continue
@@ -79,10 +79,10 @@ func firstID(list string) string {
 	return "none"
 }
 
-// readPaths returns every route, filled in for every delivery.
-func (w *world) readPaths() []string {
+// readPaths returns every route, filled in for every delivery of some events.
+func (w *world) readPaths(events []*event) []string {
 	paths := make(map[string]bool)
-	deliveries := w.deliveries()
+	deliveries := w.deliveries(events)
 	for _, route := range w.readRoutes() {
 		for _, values := range deliveries {
 			path := parameter.ReplaceAllStringFunc(route, func(match string) string {
@@ -113,13 +113,14 @@ func (w *world) checkReads() {
 		w.checkText(admin, fmt.Sprint("repeat ", i), repeat())
 	}
 	var seenByAdmin strings.Builder
-	for _, path := range w.readPaths() {
+	for _, path := range w.readPaths(w.events) {
 		for _, p := range w.principals {
 			if !p.uses(path) {
 				continue
 			}
 			_, text := p.caller.send("GET", path, "")
 			w.checkText(p, path, text)
+			w.checkNames(p, path, text)
 			if p == admin {
 				seenByAdmin.WriteString(text)
 			}

@@ -31,11 +31,12 @@ type world struct {
 	receiver *receiver
 	history  []string // the operations so far, for a failure's report
 
-	tenants    []*tenant
-	endpoints  []*endpoint
-	events     []*event
-	principals []*principal
-	repeats    []func() string // each repeats a request with its idempotency key
+	tenants     []*tenant
+	endpoints   []*endpoint
+	events      []*event
+	principals  []*principal
+	partnerKeys []*principal    // one for each partner, with every permission
+	repeats     []func() string // each repeats a request with its idempotency key
 }
 
 func newWorld(t *testing.T, dsn string, seed uint64) *world {
@@ -43,6 +44,7 @@ func newWorld(t *testing.T, dsn string, seed uint64) *world {
 	w.cfg.Listen = "127.0.0.1:0"
 	w.cfg.Data = t.TempDir()
 	w.cfg.Database = dsn
+	w.cfg.DatabaseReserve = false
 	w.cfg.AllowNetworks = enginetest.Loopback()
 	w.cfg.MasterKey = strings.Repeat("B", 42) + "A="
 	w.cfg.GHCommand = "off"
@@ -67,7 +69,8 @@ func newWorld(t *testing.T, dsn string, seed uint64) *world {
 		w.addEndpoint(t)
 	}
 	for _, partner := range partners {
-		w.addKey(principal{partner: partner, permissions: []string{"read", "webhooks:manage", mailPermission}}, "partner_id", partner)
+		permissions := []string{"read", "webhooks:manage", mailPermission, pullPermission, publishPermission}
+		w.partnerKeys = append(w.partnerKeys, w.addKey(principal{partner: partner, permissions: permissions}, "partner_id", partner))
 	}
 	return w
 }
