@@ -27,7 +27,7 @@ func openStore(ctx context.Context, cfg config.Config, log *slog.Logger, batch f
 	}
 	if cfg.Database != "" {
 		return postgres.Open(ctx, cfg.Database, postgres.Options{Schema: cfg.DatabaseSchema, MaxConns: cfg.DatabaseConns, ListenDSN: cfg.DatabaseListen,
-			Lease: cfg.DatabaseLease, Dir: cfg.Data, APIOnly: !cfg.Deliver, Logger: log,
+			Lease: cfg.DatabaseLease, Dir: cfg.Data, APIOnly: !cfg.Deliver, Reserve: cfg.DatabaseReserve, Logger: log,
 			OnBatch: func(b postgres.BatchStats) { batch(b.Jobs, b.Duration, b.Err) }})
 	}
 	if err := checkRecoveryFiles(cfg.Data, log); err != nil {

@@ -28,14 +28,15 @@ type Config struct {
 	Listen string
 	Data   string // directory
 
-	Database       string // PostgreSQL; empty: the SQLite file
-	DatabaseSchema string
-	DatabaseConns  int
-	DatabaseListen string
-	DatabaseWait   time.Duration
-	DatabaseLease  time.Duration
-	API            bool
-	Deliver        bool
+	Database        string // PostgreSQL; empty: the SQLite file
+	DatabaseSchema  string
+	DatabaseConns   int
+	DatabaseListen  string
+	DatabaseWait    time.Duration
+	DatabaseLease   time.Duration
+	DatabaseReserve bool
+	API             bool
+	Deliver         bool
 
 	Console        bool
 	ConsoleListen  string   // empty: with the API

@@ -109,6 +109,9 @@ func (j *appendJob) dataBytes() int {
 
 // Append implements surehook.Appender.
 func (s *Store) Append(_ context.Context, version int64, items []surehook.Append) ([]surehook.Appended, error) {
+	if err := s.reserve.admit(); err != nil {
+		return nil, err
+	}
 	j := &appendJob{version: version, items: items, out: make([]surehook.Appended, len(items)), done: make(chan error, 1)}
 	if err := s.append.do(j); err != nil {
 		return nil, err

@@ -79,6 +79,9 @@ func (s *Store) retry(ctx context.Context, f func() error) error {
 	made := false
 	for try := 1; ; try++ {
 		err := f()
+		if sqlState(err) == diskFullState {
+			s.reserve.release(ctx, workReserve)
+		}
 		if sqlState(err) == "23514" && !made {
 			made = true
 			if err := s.ensurePartitions(ctx); err != nil {
@@ -203,7 +206,7 @@ func wrap(err error) error {
 		return unavailable("the database or one of Surehook's tables is missing; a restore may be in progress", err)
 	case state == "22021":
 		return surehook.Errorf(surehook.InvalidRequest, "the request is invalid: a string contains U+0000 or is not UTF-8").WithCause(err)
-	case state == "53100":
+	case state == diskFullState:
 		return storage.DiskFull(unavailable("the database's disk is full", err))
 	case state == "53200":
 		return unavailable("the database is out of memory, or its lock table is full (max_locks_per_transaction)", err)

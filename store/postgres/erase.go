@@ -15,7 +15,15 @@ import (
 // Erase implements surehook.Erasing. What is held is its node's to end: it hears of
 // the erasure, and reads from the counter that there was one. The table's dead row
 // versions go with the next vacuum.
-func (s *Store) Erase(ctx context.Context, sel surehook.Erasure, limit int, a *surehook.AuditEntry) (surehook.Erased, error) {
+func (s *Store) Erase(ctx context.Context, sel surehook.Erasure, limit int, a *surehook.AuditEntry) (out surehook.Erased, err error) {
+	err = s.reserve.spend(ctx, func() error {
+		out, err = s.eraseStep(ctx, sel, limit, a)
+		return err
+	})
+	return out, err
+}
+
+func (s *Store) eraseStep(ctx context.Context, sel surehook.Erasure, limit int, a *surehook.AuditEntry) (surehook.Erased, error) {
 	var out surehook.Erased
 	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		now, err := s.now(ctx, tx)
@@ -64,17 +72,22 @@ func (s *Store) eraseKeys(ctx context.Context, tx pgx.Tx, keys []int64, now int6
 
 // endRows ends locked rows of any endpoints.
 func (s *Store) endRows(ctx context.Context, tx pgx.Tx, rows []surehook.Delivery, code surehook.Code, now int64) error {
-	byEndpoint := make(map[int64][]surehook.Delivery)
-	for _, d := range rows {
-		byEndpoint[d.EndpointKey] = append(byEndpoint[d.EndpointKey], d)
-	}
-	for _, endpoint := range slices.Sorted(maps.Keys(byEndpoint)) {
-		rows := byEndpoint[endpoint]
+	endpoints := byEndpoint(rows)
+	for _, endpoint := range slices.Sorted(maps.Keys(endpoints)) {
+		rows := endpoints[endpoint]
 		if err := s.end(ctx, tx, endpoint, rows, code, now, true, len(rows)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func byEndpoint(rows []surehook.Delivery) map[int64][]surehook.Delivery {
+	groups := make(map[int64][]surehook.Delivery)
+	for _, d := range rows {
+		groups[d.EndpointKey] = append(groups[d.EndpointKey], d)
+	}
+	return groups
 }
 
 // ErasedAmong implements surehook.Erasing.

@@ -229,7 +229,7 @@ func rowsNotices(keys map[int64]bool) []string {
 	return notices
 }
 
-// heard takes a notice: "config", "erased", "outbox", "nodes", or "rows" with the endpoints whose
+// heard takes a notice: "config", "erased", "outbox", "nodes", "reserve", or "rows" with the endpoints whose
 // rows are due. An echo says nothing.
 func (s *Store) heard(n *pgconn.Notification) {
 	what, rest, _ := strings.Cut(n.Payload, " ")
@@ -240,6 +240,8 @@ func (s *Store) heard(n *pgconn.Notification) {
 		s.watch.tell(surehook.Change{Erased: true})
 	case "outbox":
 		s.watch.tell(surehook.Change{Outbox: true})
+	case reserveNotice:
+		s.reserve.releasedElsewhere()
 	case "nodes":
 		s.renewSoon()
 	case "rows":

@@ -60,6 +60,9 @@ type Options struct {
 	// Dir is a directory of this node's own. What a process held that had it before
 	// is free when this one starts, and not only with its lease; none: "".
 	Dir string
+	// Reserve sets 64 MiB of the database's disk aside. When the disk fills up, the store
+	// releases it for deliveries and erasure, and refuses new events until it fits again.
+	Reserve bool
 
 	dial        pgconn.DialFunc // of tests
 	listenCheck time.Duration   // tests have less time for it
@@ -99,6 +102,8 @@ type Store struct {
 	sockets     atomic.Pointer[socketGroup]
 
 	days days
+
+	reserve *reserve
 
 	clockOffset atomic.Int64 // a time.Duration
 
@@ -144,6 +149,7 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 	}
 	s := &Store{opt: opt, log: opt.Logger, schema: pgx.Identifier{opt.Schema}.Sanitize()}
 	s.sharedMethods = admin.New(adminDB{s})
+	s.reserve = newReserve(s)
 	cfg.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
 		*c = *s.hosts.configure(c, s.sockets.Load())
 		if s.pooled.Load() {
@@ -153,6 +159,7 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 	}
 	cfg.AfterConnect = func(ctx context.Context, c *pgx.Conn) error {
 		registerArrayCodecs(c.TypeMap())
+		s.reserve.checkSoon()
 		return prepareSession(ctx, c)
 	}
 	cfg.ConnConfig.OnNotice = noticed
@@ -261,6 +268,7 @@ func (s *Store) start(ctx context.Context) error {
 	if err := s.reap(ctx); err != nil {
 		return err
 	}
+	s.reserve.start()
 	s.append = startAppender(s)
 	beat := s.openHeartbeat(ctx) // before any work, so that no silence goes unnoticed
 	s.bg.Go(func() { s.heartbeatLoop(beat) })

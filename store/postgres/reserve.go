@@ -1,0 +1,284 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// PostgreSQL needs free space to free space, and does not tell a client how much is left.
+// The reserve is two unlogged tables that occupy some of the volume until it fills up.
+// ADR 0035 describes the design.
+const (
+	// workReserve is dropped when a write finds the disk full. Deliveries and erasure then have room.
+	workReserve = "reserve_work"
+	// crashReserve stays. If the write-ahead log fills the disk, the server panics, and cannot
+	// start again without a new log segment. Crash recovery first empties all unlogged tables.
+	crashReserve = "reserve_crash"
+
+	reserveBytes = 32 << 20 // of each table: two log segments
+	// reserveHeadroom must be free besides a table. Otherwise one that was just dropped would fit again at once.
+	reserveHeadroom = 16 << 20
+
+	reserveCheck = 10 * time.Second
+	reserveRetry = time.Hour // on a volume that has never had room for the reserve
+
+	reserveLock   = dropLock + 1 // held while space is being filled or measured
+	reserveNotice = "reserve"    // tells other nodes that workReserve was dropped
+
+	stepLogBytes   = 8 << 20 // of log that one step of an erasure may write
+	checkpointWait = 5 * time.Second
+	checkpointPoll = 20 * time.Millisecond
+
+	diskFullState = "53100"
+)
+
+var (
+	errReserveBusy  = errors.New("another session is filling the reserve or compacting")
+	errReserveSpent = storage.DiskFull(surehook.Errorf(surehook.Unavailable,
+		"the database's disk is full; free some space to publish again (pending deliveries continue)"))
+)
+
+// reserve keeps the tables filled, and refuses new events while they do not fit. A nil reserve does nothing.
+type reserve struct {
+	s    *Store
+	wake chan struct{}
+
+	// The reserve is spent while a shortage is newer than the last check that found it whole.
+	shortages atomic.Int64
+	resolved  atomic.Int64
+
+	releasing sync.Mutex
+	notBefore time.Time // of the next refill; used only by check
+}
+
+func newReserve(s *Store) *reserve {
+	if !s.opt.Reserve {
+		return nil
+	}
+	return &reserve{s: s, wake: make(chan struct{}, 1)}
+}
+
+func (r *reserve) spent() bool { return r.shortages.Load() > r.resolved.Load() }
+
+// admit refuses new events, which would use up the space that was released.
+func (r *reserve) admit() error {
+	if r != nil && r.spent() {
+		return errReserveSpent
+	}
+	return nil
+}
+
+// checkSoon follows each new connection, because the server may have crashed and emptied the tables.
+func (r *reserve) checkSoon() {
+	if r == nil {
+		return
+	}
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
+}
+
+// releasedElsewhere follows a reserveNotice.
+func (r *reserve) releasedElsewhere() {
+	if r != nil {
+		r.shortages.Add(1)
+	}
+}
+
+func (r *reserve) start() {
+	if r != nil {
+		r.check(r.s.ctx)
+		r.s.bg.Go(r.loop)
+	}
+}
+
+func (r *reserve) loop() {
+	tick := time.NewTicker(reserveCheck)
+	defer tick.Stop()
+	for {
+		select {
+		case <-r.s.ctx.Done():
+			return
+		case <-tick.C:
+		case <-r.wake:
+			if r.spent() {
+				continue // a refill that fails fills the disk for a moment, so it waits for the tick
+			}
+		}
+		r.check(r.s.ctx)
+	}
+}
+
+// check refills the tables that are missing or empty.
+func (r *reserve) check(ctx context.Context) {
+	if time.Now().Before(r.notBefore) && !r.spent() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, writeLimit)
+	defer cancel()
+	shortages := r.shortages.Load()
+	var crash, work *int64
+	err := r.s.read(ctx, func(tx pgx.Tx) error {
+		return tx.QueryRow(ctx, r.s.q(`SELECT pg_relation_size(to_regclass($1)), pg_relation_size(to_regclass($2)) WHERE `+schemaComplete),
+			r.table(crashReserve), r.table(workReserve)).Scan(&crash, &work)
+	})
+	if err != nil {
+		return // the database is unreachable or being restored, which the store's other work logs
+	}
+	var missing []string
+	if crash == nil || *crash == 0 {
+		missing = append(missing, crashReserve)
+	}
+	if work == nil || *work == 0 {
+		missing = append(missing, workReserve)
+	}
+	hadReserve := crash != nil || r.spent()
+	err = r.refill(ctx, missing, hadReserve)
+	full := sqlState(err) == diskFullState
+	switch {
+	case err == nil:
+		r.resolved.Store(shortages)
+	case full && hadReserve:
+		r.shortages.Add(1)
+	case full:
+		r.notBefore = time.Now().Add(reserveRetry)
+		r.s.log.Warn("the database's disk has no room for a reserve; if it fills up, you will have to enlarge it")
+	case errors.Is(err, errReserveBusy), r.s.ctx.Err() != nil:
+	default:
+		r.s.log.Warn("cannot reserve space on the database's disk; retrying", "error", wrap(err))
+	}
+}
+
+// refill fills tables in order. Unless keepPart is set, it fills all or none.
+func (r *reserve) refill(ctx context.Context, tables []string, keepPart bool) error {
+	if len(tables) == 0 {
+		return nil
+	}
+	cfg := namedSession(r.s.connConfig(), "surehook reserve")
+	return withLock(ctx, cfg, reserveLock, errReserveBusy, func() error {
+		return withConnection(ctx, cfg, func(conn *pgx.Conn) error {
+			if !keepPart {
+				return r.fill(ctx, conn, tables...)
+			}
+			for _, name := range tables {
+				if err := r.fill(ctx, conn, name); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	})
+}
+
+// fill creates tables anew in one transaction. A failure rolls back, which frees the space at once.
+func (r *reserve) fill(ctx context.Context, conn *pgx.Conn, tables ...string) error {
+	var sql strings.Builder
+	for _, name := range tables {
+		fmt.Fprintf(&sql, `DROP TABLE IF EXISTS %s; %s; `, r.table(name), fillSQL(r.table(name), reserveBytes))
+	}
+	return execBriefly(ctx, conn, sql.String()+probeSQL(r.s.schema, reserveHeadroom))
+}
+
+// release drops a table of the reserve. Unlike TRUNCATE, DROP adds no catalog row, so it needs no new page.
+func (r *reserve) release(ctx context.Context, name string) {
+	if r == nil {
+		return
+	}
+	r.releasing.Lock()
+	defer r.releasing.Unlock()
+	if name == workReserve && r.spent() {
+		return // another write was first
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readLimit)
+	defer cancel()
+	err := withConnection(ctx, namedSession(r.s.connConfig(), "surehook reserve"), func(conn *pgx.Conn) error {
+		var found bool
+		if err := conn.QueryRow(ctx, `SELECT to_regclass($1) IS NOT NULL`, r.table(name)).Scan(&found); err != nil {
+			return err
+		}
+		if !found {
+			return nil
+		}
+		r.shortages.Add(1)       // before a publisher can take the space
+		defer r.shortages.Add(1) // and after any check that still saw the table
+		return dropReserve(ctx, conn, r.s.opt.Schema, name)
+	})
+	if err != nil {
+		r.s.log.Warn("cannot release the reserved space on the database's disk", "error", wrap(err))
+	}
+}
+
+// spend runs a write that frees space. It repeats the write after the store has released
+// workReserve, and once more with the rest of the reserve.
+func (r *reserve) spend(ctx context.Context, write func() error) error {
+	if r == nil {
+		return write()
+	}
+	r.awaitCheckpoint(ctx)
+	if err := write(); !storage.IsDiskFull(err) {
+		return err
+	}
+	if err := write(); !storage.IsDiskFull(err) {
+		return err
+	}
+	r.release(ctx, crashReserve)
+	return write()
+}
+
+// awaitCheckpoint keeps the log within max_wal_size while the disk is full. PostgreSQL exceeds
+// that size when a writer is faster than the checkpoint.
+func (r *reserve) awaitCheckpoint(ctx context.Context) {
+	if !r.spent() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkpointWait)
+	defer cancel()
+	for open := true; open; open = sleep(ctx, checkpointPoll) {
+		behind, _ := find(ctx, r.s, "checkpoint", pgx.RowTo[bool], `SELECT pg_current_wal_insert_lsn() - redo_lsn + $1::bigint
+			> pg_size_bytes(current_setting('max_wal_size')) FROM pg_control_checkpoint()`, stepLogBytes)
+		if !behind { // or the role may not ask
+			return
+		}
+	}
+}
+
+func (r *reserve) table(name string) string { return r.s.schema + "." + name }
+
+// dropReserve drops a table of the reserve, and tells all nodes.
+func dropReserve(ctx context.Context, conn *pgx.Conn, schema, name string) error {
+	return execBriefly(ctx, conn, fmt.Sprintf(`DROP TABLE IF EXISTS %s; NOTIFY %s, '%s'`,
+		pgx.Identifier{schema, name}.Sanitize(), pgx.Identifier{schema}.Sanitize(), reserveNotice))
+}
+
+// fillSQL creates a table of a size without writing to the log. The low fill factor puts
+// each row on a page of its own, which keeps a dump of the table small.
+func fillSQL(table string, bytes int64) string {
+	return fmt.Sprintf(`CREATE UNLOGGED TABLE %s WITH (fillfactor = 10, autovacuum_enabled = false) AS
+		SELECT repeat('0', 450)::varchar(450) AS filler FROM generate_series(1, %d / current_setting('block_size')::bigint)`, table, bytes)
+}
+
+// probeSQL fails with diskFullState unless the disk has some bytes free. It needs reserveLock.
+func probeSQL(schema string, bytes int64) string {
+	table := schema + ".reserve_probe"
+	return fillSQL(table, bytes) + `; DROP TABLE ` + table
+}
+
+// execBriefly runs statements in a transaction that does not wait long for a lock, such as a backup's.
+func execBriefly(ctx context.Context, conn *pgx.Conn, sql string) error {
+	_, err := conn.Exec(ctx, beginMaintenance+`; SET LOCAL lock_timeout = '2s'; `+sql+`; COMMIT`)
+	if err != nil {
+		_, _ = conn.Exec(ctx, `ROLLBACK`) // the first error says more
+	}
+	return err
+}
