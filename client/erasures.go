@@ -13,6 +13,9 @@ type Erasure struct {
 	TenantID   string   `json:"tenant_id,omitempty"`
 	IdentityID string   `json:"identity_id,omitempty"`
 	Next       string   `json:"next,omitempty"` // of the answer before, to go on
+
+	// Delete also removes the events themselves and their delivery history. It needs TenantID by itself.
+	Delete bool `json:"delete,omitempty"`
 }
 
 // Erased tells what was erased. While Next is set there is more to do.

@@ -27,7 +27,12 @@ type EraseRequest struct {
 	IDs              []string // refused if empty but not nil
 	Tenant, Identity string
 	After            int64 // where an earlier request stopped
+	// Delete also removes the events themselves and their delivery history, to free space.
+	// It applies only to all events of a tenant. Their IDs can then be published again.
+	Delete bool
 }
+
+func (r EraseRequest) wholeTenant() bool { return len(r.IDs) == 0 && r.Identity == "" }
 
 // EraseReceipt tells what an erasure did.
 type EraseReceipt struct {
@@ -59,7 +64,7 @@ func (e *Engine) Erase(ctx context.Context, req EraseRequest, by Actor) (EraseRe
 	}
 	var out EraseReceipt
 	if len(req.IDs) == 0 || len(sel.Keys) > 0 { // without either it would be all of the tenant's
-		out, err = e.erase(ctx, sel, e.eraseAudit(req, by))
+		out, err = e.erase(ctx, sel, req.Delete, e.eraseAudit(req, by))
 	}
 	if out.Events += refused; out.Events > 0 || out.Deliveries > 0 {
 		e.disp.Recall()
@@ -67,7 +72,7 @@ func (e *Engine) Erase(ctx context.Context, req EraseRequest, by Actor) (EraseRe
 	if err != nil {
 		return out, err
 	}
-	if len(req.IDs) == 0 && req.Identity == "" {
+	if req.wholeTenant() {
 		return out, e.finishTenantErasure(ctx, req.Tenant)
 	}
 	return out, e.store.Scrub(ctx)
@@ -96,15 +101,24 @@ func (e *Engine) eraseAudit(req EraseRequest, by Actor) *surehook.AuditEntry {
 		return e.audit(by, "event.erase", "", req.Tenant, string(ids))
 	case req.Identity != "":
 		return e.audit(by, "event.erase", req.Identity, req.Tenant, `{"by":"identity"}`)
+	case req.Delete:
+		return e.audit(by, "event.erase", req.Tenant, req.Tenant, `{"by":"tenant","delete":true}`)
 	}
 	return e.audit(by, "event.erase", req.Tenant, req.Tenant, `{"by":"tenant"}`)
 }
 
-func (e *Engine) erase(ctx context.Context, sel surehook.Erasure, a *surehook.AuditEntry) (EraseReceipt, error) {
+func (e *Engine) eraseStep(ctx context.Context, sel surehook.Erasure, deleting bool, a *surehook.AuditEntry) (surehook.Erased, error) {
+	if deleting {
+		return e.caps.Deletion.DeleteEvents(ctx, sel, a)
+	}
+	return e.store.Erase(ctx, sel, eraseStep, a)
+}
+
+func (e *Engine) erase(ctx context.Context, sel surehook.Erasure, deleting bool, a *surehook.AuditEntry) (EraseReceipt, error) {
 	var out EraseReceipt
 	until := time.Now().Add(eraseTime)
 	for {
-		step, err := e.store.Erase(ctx, sel, eraseStep, a)
+		step, err := e.eraseStep(ctx, sel, deleting, a)
 		if err != nil {
 			return out, err
 		}
@@ -128,6 +142,10 @@ func (e *Engine) selectErasure(ctx context.Context, req EraseRequest, a *surehoo
 	switch {
 	case req.IDs != nil && len(req.IDs) == 0:
 		return sel, 0, surehook.Invalid("ids", "must not be empty")
+	case req.Delete && !req.wholeTenant():
+		return sel, 0, surehook.Invalid("delete", "cannot be combined with ids or identity_id")
+	case req.Delete && e.caps.Deletion == nil:
+		return sel, 0, surehook.Invalid("delete", "requires the SQLite or PostgreSQL store")
 	case len(req.IDs) > MaxEraseIDs:
 		return sel, 0, surehook.Invalid("ids", fmt.Sprintf("must have at most %d entries", MaxEraseIDs))
 	case len(req.IDs) > 0 && req.Identity != "":
@@ -136,6 +154,8 @@ func (e *Engine) selectErasure(ctx context.Context, req EraseRequest, a *surehoo
 		return e.eraseIDs(ctx, req, a)
 	case req.Identity == "" && req.Tenant == "":
 		return sel, 0, surehook.Invalid("tenant_id", "is required unless ids or identity_id is set")
+	case req.Delete:
+		return sel, 0, nil // the deletion covers the outbox
 	}
 	gone, err := e.fannedOut(ctx, sel, nil, a)
 	return sel, len(gone), err

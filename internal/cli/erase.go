@@ -16,13 +16,15 @@ func (c *cmd) eraseCmd() *cobra.Command {
 		Short: "Permanently erase event data by ID, identity or tenant",
 		Long: `Permanently erase event data and receivers' responses, by event ID, identity or tenant.
 Pending deliveries fail with event_unavailable and cannot be replayed. Event metadata
-and delivery results are kept. Existing backups still contain the data.`,
+and delivery results are kept, unless you add --delete. Existing backups still
+contain the data.`,
 		Example: "  surehook events erase evt_01JD… --yes\n  surehook events erase --tenant acme --identity mbx_7 --yes\n  surehook events erase --tenant acme --yes",
 		Args:    cobra.ArbitraryArgs,
 	}
 	f := cc.Flags()
 	f.StringVar(&e.TenantID, "tenant", "", "erase all of this tenant's events, or restrict IDs or --identity to this tenant")
 	f.StringVar(&e.IdentityID, "identity", "", "erase this identity's events; without --tenant, only events that have no tenant")
+	f.BoolVar(&e.Delete, "delete", false, "also delete the tenant's events themselves and their delivery history, to free space")
 	f.BoolVar(&yes, "yes", false, "confirm the erasure, which cannot be undone")
 	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
 		if len(args) > 0 { // the server refuses an empty list

@@ -14,6 +14,7 @@ type EraseInput struct {
 	IDs        []string `json:"ids,omitempty" maxItems:"100" doc:"The IDs of the events to erase. An ID that several tenants use needs tenant_id."`
 	TenantID   string   `json:"tenant_id,omitempty" maxLength:"200" doc:"By itself, erases all events of this tenant. With ids or identity_id, names the tenant that they belong to."`
 	IdentityID string   `json:"identity_id,omitempty" maxLength:"200" doc:"Erases all events of this identity. Without tenant_id, it matches only events that have no tenant."`
+	Delete     bool     `json:"delete,omitempty" doc:"Whether to also delete the events themselves and their delivery history, to free space. Requires tenant_id by itself."`
 	Next       string   `json:"next,omitempty" maxLength:"64" doc:"The value of next from the previous response, to continue an erasure."`
 }
 
@@ -33,7 +34,7 @@ func (s *Service) Erase(ctx context.Context, c *Principal, in EraseInput) (*Eras
 	if err != nil {
 		return nil, surehook.Invalid("next", "must be the value of next from the previous erasure response")
 	}
-	got, err := s.eraseNamed(ctx, c, engine.EraseRequest{IDs: in.IDs, Tenant: in.TenantID, Identity: in.IdentityID, After: p.Cursor})
+	got, err := s.eraseNamed(ctx, c, engine.EraseRequest{IDs: in.IDs, Tenant: in.TenantID, Identity: in.IdentityID, After: p.Cursor, Delete: in.Delete})
 	if err != nil {
 		return nil, err
 	}

@@ -21,6 +21,7 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c := admin.Capabilities(adminDB{s})
 	c.Claimer = s
 	c.Credentials = &credential.Store{Vault: &s.vault, SealExisting: s.sealExisting}
+	c.Deletion = admin.Deletion{Write: s.writeDeletion}
 	c.EventTenants = s.eventTenants
 	c.Schedule = &guardedSchedule{Schedule: c.Schedule, store: s}
 	c.Cluster = clusterMember{s}

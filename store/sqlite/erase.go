@@ -25,28 +25,35 @@ func (s *Store) Erase(_ context.Context, sel surehook.Erasure, limit int, a *sur
 			return err
 		}
 		out = surehook.Erased{Next: next}
-		now := s.now()
-		for _, key := range keys {
-			n, err := c.exec(`UPDATE events SET data = NULL, original_size = 0 WHERE key = ? AND data IS NOT NULL`, key)
-			if err != nil {
-				return err
-			}
-			if _, err := c.exec(`UPDATE attempts SET response = NULL, response_record = NULL, error = `+attemptlog.ErrorWithoutTargetSQL+`
-				WHERE event_key = ? AND (coalesce(response, response_record) IS NOT NULL OR code = 'redirect')`, key); err != nil {
-				return err
-			}
-			rows, _, err := pendingOf(c, key)
-			if err != nil {
-				return err
-			}
-			if err := s.end(c, rows, surehook.EventUnavailable, now, true, len(rows)); err != nil {
-				return err
-			}
-			out.Events, out.Deliveries = out.Events+int(n), out.Deliveries+len(rows)
+		if err := s.eraseKeys(c, keys, &out); err != nil {
+			return err
 		}
 		return admin.Audit(s.adminTx(c), a)
 	})
 	return out, err
+}
+
+func (s *Store) eraseKeys(c *conn, keys []int64, out *surehook.Erased) error {
+	now := s.now()
+	for _, key := range keys {
+		n, err := c.exec(`UPDATE events SET data = NULL, original_size = 0 WHERE key = ? AND data IS NOT NULL`, key)
+		if err != nil {
+			return err
+		}
+		if _, err := c.exec(`UPDATE attempts SET response = NULL, response_record = NULL, error = `+attemptlog.ErrorWithoutTargetSQL+`
+				WHERE event_key = ? AND (coalesce(response, response_record) IS NOT NULL OR code = 'redirect')`, key); err != nil {
+			return err
+		}
+		rows, _, err := pendingOf(c, key)
+		if err != nil {
+			return err
+		}
+		if err := s.end(c, rows, surehook.EventUnavailable, now, true, len(rows)); err != nil {
+			return err
+		}
+		out.Events, out.Deliveries = out.Events+int(n), out.Deliveries+len(rows)
+	}
+	return nil
 }
 
 // pendingOf gives the free rows of an event, and tells whether others are held.

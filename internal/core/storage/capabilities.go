@@ -23,6 +23,7 @@ type Capabilities struct {
 	MessageLog   messagelog.Store
 	Attempts     attemptlog.Searcher
 	DeadLetters  DeadLetterScanner
+	Deletion     Deletion
 	Mail         MailQueue
 	Schedule     Schedule
 	Sources      Sources

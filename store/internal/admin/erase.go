@@ -7,25 +7,35 @@ import (
 	"github.com/surehook/surehook"
 )
 
+// maxStepBytes ends a step of an erasure early. Both databases log about as much as they
+// erase, and a step must fit on a disk that is nearly full.
+const maxStepBytes = 4 << 20
+
 // ErasureStep lists the events of one step of an erasure, including those that are already
 // erased. next is the key after which the following step starts, or 0 after the last step.
 func ErasureStep(tx Tx, sel surehook.Erasure, limit int) (keys []int64, next int64, err error) {
 	if len(sel.Keys) > 0 {
 		return slices.Compact(slices.Sorted(slices.Values(sel.Keys))), 0, nil
 	}
-	sql := `SELECT key, identity FROM surehook.events WHERE tenant = $1 AND tenant <> '' AND key > $2 ORDER BY key LIMIT $3`
+	sql := `SELECT key, identity, coalesce(length(data), 0) FROM surehook.events WHERE tenant = $1 AND tenant <> '' AND key > $2 ORDER BY key LIMIT $3`
 	if sel.Tenant == "" {
-		sql = `SELECT key, CASE WHEN tenant = $1 THEN identity ELSE '' END FROM surehook.events WHERE key > $2 ORDER BY key LIMIT $3`
+		sql = `SELECT key, CASE WHEN tenant = $1 THEN identity ELSE '' END, coalesce(length(data), 0) FROM surehook.events WHERE key > $2 ORDER BY key LIMIT $3`
 	}
 	seen := 0
+	var key, size, total int64
 	var identity string
-	err = tx.Query(sql, []any{sel.Tenant, sel.After, limit}, []any{&next, &identity}, func() {
+	err = tx.Query(sql, []any{sel.Tenant, sel.After, limit}, []any{&key, &identity, &size}, func() {
+		if total >= maxStepBytes {
+			return
+		}
 		seen++
+		next = key
 		if sel.Identity == "" || identity == sel.Identity {
-			keys = append(keys, next)
+			keys = append(keys, key)
+			total += size
 		}
 	})
-	if seen < limit {
+	if seen < limit && total < maxStepBytes {
 		next = 0
 	}
 	return keys, next, err

@@ -1,0 +1,162 @@
+package admin
+
+import (
+	"context"
+	"slices"
+
+	"github.com/surehook/surehook"
+)
+
+// One transaction of a deletion removes at most this many events, or rows that refer to them.
+// Each row may cost a whole page of log, and a transaction must fit on a disk that is nearly full.
+const (
+	deletionEvents = 200
+	deletionRows   = 1000
+)
+
+// Deleter holds the statements of a deletion that differ between the stores.
+type Deleter interface {
+	// DropDeliveries removes locked, free pending rows without leaving dead letters.
+	DropDeliveries(rows []surehook.Delivery) error
+	// DeleteEvents removes events that have no pending rows, with their unique keys.
+	DeleteEvents(keys []int64) error
+	// EraseEvents is surehook.Erasing.Erase for some events.
+	EraseEvents(keys []int64) error
+}
+
+// Deletion implements storage.Deletion.
+type Deletion struct {
+	// Write is DB.Write.
+	Write func(ctx context.Context, f func(Tx, Deleter) error) error
+}
+
+// DeleteEvents implements storage.Deletion. Unlike an erasure, it inserts nothing but the audit entry.
+func (d Deletion) DeleteEvents(ctx context.Context, sel surehook.Erasure, a *surehook.AuditEntry) (surehook.Erased, error) {
+	var out surehook.Erased
+	for {
+		var step deletionStep
+		err := d.Write(ctx, func(tx Tx, store Deleter) error {
+			step = deletionStep{tx: tx, store: store}
+			if err := step.run(sel); err != nil {
+				return err
+			}
+			return Audit(tx, a)
+		})
+		if err != nil {
+			return out, err
+		}
+		a = nil
+		out.Events += step.events
+		out.Deliveries += step.deliveries
+		if step.done {
+			out.Next = step.next
+			return out, nil
+		}
+		if err := ctx.Err(); err != nil {
+			return out, err
+		}
+	}
+}
+
+// deletionStep is one transaction. It deletes the events last, once nothing refers to them.
+type deletionStep struct {
+	tx    Tx
+	store Deleter
+
+	events, deliveries int
+	next               int64
+	done               bool // the events are deleted too
+}
+
+func (s *deletionStep) run(sel surehook.Erasure) error {
+	waiting, err := s.deleteFromOutbox(sel.Tenant)
+	if err != nil {
+		return err
+	}
+	if waiting {
+		return nil
+	}
+	keys, next, err := ErasureStep(s.tx, sel, deletionEvents)
+	if err != nil {
+		return err
+	}
+	s.next = next
+	if len(keys) == 0 {
+		s.done = true
+		return nil
+	}
+	if err := s.dropDeliveries(keys); err != nil {
+		return err
+	}
+	left := int64(deletionRows - s.deliveries)
+	for _, sql := range []string{deleteSomeLetters, deleteSomeAttempts} {
+		n, err := s.tx.Exec(sql, keys, left)
+		if err != nil {
+			return err
+		}
+		left -= n
+	}
+	if left <= 0 {
+		return nil
+	}
+	return s.deleteEvents(keys)
+}
+
+// deleteFromOutbox reports whether it found events. They cannot leave the outbox while the disk is full.
+func (s *deletionStep) deleteFromOutbox(tenant string) (bool, error) {
+	var ids []int64
+	var id, size, total int64
+	err := s.tx.Query(`SELECT id, length(data) FROM surehook.outbox WHERE tenant = $1 ORDER BY id LIMIT $2 FOR UPDATE SKIP LOCKED`,
+		[]any{tenant, deletionEvents}, []any{&id, &size}, func() {
+			if total < maxStepBytes {
+				ids = append(ids, id)
+				total += size
+			}
+		})
+	if err != nil {
+		return false, err
+	}
+	if len(ids) == 0 {
+		return false, nil
+	}
+	s.events = len(ids)
+	_, err = s.tx.Exec(`DELETE FROM surehook.outbox WHERE id = ANY($1::bigint[])`, ids)
+	return true, err
+}
+
+const (
+	deleteSomeLetters = `DELETE FROM surehook.dead_letters WHERE key IN (
+		SELECT key FROM surehook.dead_letters WHERE event_key = ANY($1::bigint[]) LIMIT $2)`
+	deleteSomeAttempts = `DELETE FROM surehook.attempts WHERE event_key = ANY($1::bigint[]) AND (event_key, endpoint_key, key) IN (
+		SELECT event_key, endpoint_key, key FROM surehook.attempts WHERE event_key = ANY($1::bigint[]) LIMIT $2)`
+)
+
+func (s *deletionStep) dropDeliveries(keys []int64) error {
+	var rows []surehook.Delivery
+	var d surehook.Delivery
+	err := s.tx.Query(`SELECT event_key, endpoint_key, id, attempt, first_attempt FROM surehook.pending
+		WHERE event_key = ANY($1::bigint[]) AND owner IS NULL ORDER BY event_key, endpoint_key LIMIT $2 FOR UPDATE SKIP LOCKED`,
+		[]any{keys, deletionRows}, []any{&d.EventKey, &d.EndpointKey, &d.ID, &d.Attempt, &d.FirstAttempt}, func() { rows = append(rows, d) })
+	if err != nil {
+		return err
+	}
+	s.deliveries = len(rows)
+	return s.store.DropDeliveries(rows)
+}
+
+// deleteEvents only erases an event with a delivery that a node holds. That node must still
+// find the event, to end the delivery.
+func (s *deletionStep) deleteEvents(keys []int64) error {
+	held, err := queryKeys(s.tx, `SELECT DISTINCT event_key FROM surehook.pending WHERE event_key = ANY($1::bigint[]) ORDER BY 1`, keys)
+	if err != nil {
+		return err
+	}
+	if len(held) > 0 {
+		if err := s.store.EraseEvents(held); err != nil {
+			return err
+		}
+	}
+	s.events = len(keys)
+	s.done = true
+	return s.store.DeleteEvents(slices.DeleteFunc(keys, func(key int64) bool { return slices.Contains(held, key) }))
+}
