@@ -5,11 +5,14 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
 )
 
@@ -17,12 +20,15 @@ func (c *cmd) compactCmd() *cobra.Command {
 	var data string
 	compact := &cobra.Command{
 		Use:   "compact",
-		Short: "Return the free space in a stopped server's SQLite database",
-		Long: `Shrink the SQLite database to the data that is in use. Stop the server first.
+		Short: "Return the space of erased and deleted events to the file system",
+		Long: `Shrink the store to the data that is in use. Run this with the server's settings, after
+erasing events or after a shorter --retain has taken effect.
 
-The server reuses the space of removed events, but its file never shrinks. Run this
-after a shorter --retain has taken effect. The disk needs room for a copy of the
-remaining data. The file is replaced atomically.`,
+On SQLite, stop the server first. The disk needs room for a copy of the remaining
+data. The file is replaced atomically.
+
+On PostgreSQL, nodes may keep running, and the disk may be nearly full. Publishing and
+deliveries wait while a table that they need is rewritten.`,
 		Example: "  surehook compact --data /var/lib/surehook",
 		Args:    exactly(),
 		RunE: func(cc *cobra.Command, _ []string) error {
@@ -36,9 +42,12 @@ remaining data. The file is replaced atomically.`,
 }
 
 func (c *cmd) compact(ctx context.Context, data string) error {
-	cfg, err := c.fileConfig(data, "a shorter --retain, which drops whole partitions of the schema %s")
+	cfg, err := c.dataConfig(data, "")
 	if err != nil {
 		return err
+	}
+	if cfg.Database != "" {
+		return c.compactPostgres(ctx, cfg)
 	}
 	path := filepath.Join(cfg.Data, app.StoreFile)
 	if err := sqlite.CompactFile(ctx, path); err != nil {
@@ -52,5 +61,21 @@ func (c *cmd) compact(ctx context.Context, data string) error {
 		return c.out.value(map[string]any{"file": path, "bytes": info.Size()})
 	}
 	c.out.line("compacted %s to %d bytes", path, info.Size())
+	return nil
+}
+
+func (c *cmd) compactPostgres(ctx context.Context, cfg config.Config) error {
+	result, err := postgres.Compact(ctx, cfg.Database, postgres.Options{Schema: cfg.DatabaseSchema})
+	if err != nil {
+		return c.local(err)
+	}
+	if len(result.Skipped) > 0 {
+		c.warn("these tables keep their free space, because they were locked or the disk has no room for a copy: " + strings.Join(result.Skipped, ", "))
+	}
+	if c.json {
+		return c.out.value(map[string]any{"schema": cfg.DatabaseSchema, "bytes": result.After, "bytes_before": result.Before,
+			"skipped": append([]string{}, result.Skipped...)})
+	}
+	c.out.line("compacted the events and deliveries in the schema %s from %d to %d bytes", cfg.DatabaseSchema, result.Before, result.After)
 	return nil
 }
