@@ -73,7 +73,7 @@ func (w *world) checkIndependence() {
 	probes = append(probes, w.replayProbes(partner, nil)...)
 
 	w.admin.call("POST", "/v1/webhooks", `{"url":"%s/-1/neighbor","tenant_id":"neighbor"}`, w.receiver.url)
-	w.admin.call("POST", "/v1/webhooks", `{"target":"pull","tenant_id":"neighbor","paused":true}`)
+	w.admin.call("POST", "/v1/webhooks", `{"target":"pull","tenant_id":"neighbor"}`)
 	w.checkUnaffected("another tenant's events", probes, w.publishForNeighbor)
 }
 

@@ -39,7 +39,7 @@ func TestRandomOperations(t *testing.T) {
 				for range operationsPerSequence {
 					w.step()
 				}
-				w.changePartnerEverywhere()
+				w.applyRareOperations()
 				w.awaitSchedule()
 				w.checkImport()
 				w.checkReads()

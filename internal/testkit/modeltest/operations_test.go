@@ -33,7 +33,7 @@ func (w *world) step() {
 	case n < 47:
 		w.deleteTenant(t)
 	case n < 65:
-		oneOf(w, w.move, w.moveWithInbox, w.moveWithSchedule, w.addEndpoint, w.revoke, w.eraseEvent, w.eraseEvent, w.eraseTenant)(t)
+		oneOf(w, w.move, w.moveWithInbox, w.moveWithSchedule, w.suspend, w.addEndpoint, w.revoke, w.eraseEvent, w.eraseEvent, w.eraseTenant)(t)
 	case n < 78:
 		w.changeReceiver(ep)
 	default:
@@ -41,6 +41,19 @@ func (w *world) step() {
 			w.sendTest, w.sendExample, w.replay, w.replay, w.discard)(ep)
 	}
 	w.settle()
+}
+
+// applyRareOperations makes sure that every sequence moves and suspends a tenant with unfinished work.
+func (w *world) applyRareOperations() {
+	t := w.tenants[0]
+	if t.deleted {
+		w.register(t)
+	}
+	w.addEndpoint(t)
+	for _, operation := range []func(*tenant){w.moveWithInbox, w.moveWithSchedule, w.suspend} {
+		operation(t)
+		w.settle()
+	}
 }
 
 // name returns one of the names by which every route must find a tenant.

@@ -6,17 +6,6 @@ import (
 	"time"
 )
 
-// changePartnerEverywhere makes sure that every sequence moves tenants with unfinished work.
-func (w *world) changePartnerEverywhere() {
-	for _, t := range w.tenants {
-		if !t.deleted {
-			w.moveWithInbox(t)
-			w.moveWithSchedule(t)
-			w.settle()
-		}
-	}
-}
-
 func (w *world) moveToOtherPartner(t *tenant) {
 	for former := t.partner; t.partner == former; {
 		w.move(t)

@@ -15,10 +15,13 @@ import (
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/server/console"
 	"github.com/surehook/surehook/internal/server/svix"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // unread matches the routes that have no stored data or never end, and parameters that the model has no values for.
 var unread = regexp.MustCompile(`/live$|/static/|/logo(-dark)?$|/login$|/open$|/(sentinels|sentinel-providers|sessions|partners|replays|background-task|operational-webhook/endpoint)/\{`)
+
+var skipUnattempted = testkit.Size(true, false)
 
 var parameter = regexp.MustCompile(`([\w-]+)/\{[\w.]+}`)
 
@@ -53,11 +56,16 @@ func (w *world) readRoutes() []string {
 // deliveries returns the values of path parameters, by the preceding segment, for each pair of an event and an endpoint of its tenant.
 func (w *world) deliveries(events []*event) (all []map[string]string) {
 	for _, ev := range events {
+		paired := false
 		for _, ep := range w.endpoints {
 			if ep.tenant != ev.tenant {
 				continue
 			}
 			_, attempts := w.admin.send("GET", ep.path()+"/attempts?event_id="+ev.id, "")
+			if paired && firstID(attempts) == "none" && skipUnattempted {
+				continue // a small run reads only one pair without attempts
+			}
+			paired = true
 			_, svixAttempts := w.admin.send("GET", "/api/v1/app/"+ev.tenant.id+"/attempt/msg/"+ev.id, "")
 			_, letters := w.admin.send("GET", "/v1/dead-letters?webhook_id="+ep.id, "")
 			all = append(all, map[string]string{
@@ -133,8 +141,16 @@ func (w *world) checkReads() {
 	}
 }
 
+// findMarkers spares most pages the regular expression, which is slow.
+func findMarkers(text string) [][]string {
+	if !slices.ContainsFunc([]string{"DATA-", "RESPONSE-", "PASSWORD-"}, func(prefix string) bool { return strings.Contains(text, prefix) }) {
+		return nil
+	}
+	return markers.FindAllStringSubmatch(text, -1)
+}
+
 func (w *world) checkText(p *principal, source, text string) {
-	for _, marker := range markers.FindAllStringSubmatch(text, -1) {
+	for _, marker := range findMarkers(text) {
 		allowed := false
 		switch marker[1] {
 		case "DATA":
