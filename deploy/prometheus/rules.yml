@@ -27,7 +27,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The store's disk is full: events get 503"
-          description: "Deliveries may have stopped too. Enlarge the volume: retention and erasure also need some space. On PostgreSQL, /readyz stays 200, so that the console remains available."
+          description: "Enlarge the volume, or find the largest tenants with `surehook usage --top 10 --sort bytes --since 30d` or at /console/usage, and follow 'Recover from a full disk' in docs/operations.md. On PostgreSQL, /readyz stays 200, so that the console remains available."
 
       - alert: SurehookPublishFailing
         expr: surehook_problem{code="store_failing"} == 1 unless on (instance) surehook_store_up == 0

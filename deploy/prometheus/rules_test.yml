@@ -282,7 +282,7 @@ tests:
           - exp_labels: {severity: critical}
             exp_annotations:
               summary: "The store's disk is full: events get 503"
-              description: "Deliveries may have stopped too. Enlarge the volume: retention and erasure also need some space. On PostgreSQL, /readyz stays 200, so that the console remains available."
+              description: "Enlarge the volume, or find the largest tenants with `surehook usage --top 10 --sort bytes --since 30d` or at /console/usage, and follow 'Recover from a full disk' in docs/operations.md. On PostgreSQL, /readyz stays 200, so that the console remains available."
       - {eval_time: 10m, alertname: SurehookStoreUnreachable}
 
   - name: events fail although the health check passes

@@ -21,6 +21,12 @@ const (
 	ProblemSourceFailing    = "source_failing"
 )
 
+const (
+	storeFailing   = "Events or their deliveries cannot be stored: "
+	diskFullAdvice = `. Find the largest tenants with "surehook usage --top 10 --sort bytes --since 30d" or on the console's Usage page, ` +
+		`and follow "Recover from a full disk" in the operations manual`
+)
+
 // NodeProblemCodes lists the codes that NodeProblems can return.
 var NodeProblemCodes = []string{ProblemDiskFull, ProblemStoreFailing, ProblemNoDeliveringNode, ProblemEmailFailing}
 
@@ -42,7 +48,7 @@ func (s *Service) ListProblems(ctx context.Context, c *Principal, in NoInput) (*
 	}
 	problems := s.NodeProblems()
 	if !HasProblem(problems, ProblemDiskFull) && s.diskFullElsewhere(ctx) {
-		problems = append(problems, ServerProblem{Code: ProblemDiskFull, Message: "Events or their deliveries cannot be stored: the database's disk is full"})
+		problems = append(problems, ServerProblem{Code: ProblemDiskFull, Message: storeFailing + "the database's disk is full" + diskFullAdvice})
 	}
 	for _, summary := range summaries {
 		source := sourceView(summary)
@@ -61,11 +67,12 @@ func (s *Service) ListProblems(ctx context.Context, c *Principal, in NoInput) (*
 func (s *Service) NodeProblems() []ServerProblem {
 	problems := []ServerProblem{}
 	if err := s.e.StoreFailure(); err != nil {
-		code := ProblemStoreFailing
+		problem := ServerProblem{Code: ProblemStoreFailing, Message: storeFailing + publicMessage(err)}
 		if storage.IsDiskFull(err) {
-			code = ProblemDiskFull
+			problem.Code = ProblemDiskFull
+			problem.Message += diskFullAdvice
 		}
-		problems = append(problems, ServerProblem{Code: code, Message: "Events or their deliveries cannot be stored: " + publicMessage(err)})
+		problems = append(problems, problem)
 	}
 	if s.nobodyDelivers() {
 		problems = append(problems, ServerProblem{Code: ProblemNoDeliveringNode,
