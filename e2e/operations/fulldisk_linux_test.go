@@ -164,7 +164,7 @@ func runStep(t *testing.T, node *nodetest.Node, adminDSN, commands string) strin
 	check(t, err)
 	bin := t.TempDir()
 	check(t, os.Symlink(testkit.Binary(t), filepath.Join(bin, "surehook")))
-	cmd := exec.CommandContext(t.Context(), "sh", "-ec", commands) //nolint:gosec // the commands are the manual's
+	cmd := exec.CommandContext(t.Context(), "sh", "-ec", commands)
 	cmd.Env = append([]string{"PATH=" + bin + ":" + postgres, "SUREHOOK_URL=http://" + node.Addr, "SUREHOOK_KEY=" + nodetest.AdminKey,
 		"SUPERUSER_DATABASE=" + adminDSN}, node.Env...)
 	output, err := cmd.CombinedOutput()

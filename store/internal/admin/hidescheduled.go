@@ -75,9 +75,9 @@ func (s schedule) WaitingUnscheduled(ctx context.Context, endpoint int64, most i
 		if err != nil {
 			return waiting, err
 		}
-		hidden := append(events, 0) // no event has this key; a nil list would be NULL
+		events = append(events, 0) // no event has this key; a nil list would be NULL
 		err = tx.Query(waitingSQL(` AND NOT (event_key = ANY($4::bigint[]))`),
-			[]any{endpoint, most, row.Parked, hidden}, []any{&waiting.Deliveries, &waiting.Next}, func() {})
+			[]any{endpoint, most, row.Parked, events}, []any{&waiting.Deliveries, &waiting.Next}, func() {})
 		return waiting, err
 	})
 }
