@@ -14,6 +14,10 @@ const (
 	deletionRows   = 1000
 )
 
+// deletionCandidates is how many pending rows a transaction chooses from. It takes those of
+// the fewest endpoints, because each endpoint costs several statements.
+const deletionCandidates = 20 * deletionRows
+
 // Deleter holds the statements of a deletion that differ between the stores.
 type Deleter interface {
 	// DropDeliveries removes locked, free pending rows without leaving dead letters.
@@ -48,7 +52,7 @@ func (d Deletion) DeleteEvents(ctx context.Context, sel surehook.Erasure, a *sur
 		a = nil
 		out.Events += step.events
 		out.Deliveries += step.deliveries
-		if step.done {
+		if step.done || step.next != 0 {
 			out.Next = step.next
 			return out, nil
 		}
@@ -64,8 +68,8 @@ type deletionStep struct {
 	store Deleter
 
 	events, deliveries int
-	next               int64
-	done               bool // the events are deleted too
+	next               int64 // the key after which to continue; 0 is the start, unless done is set
+	done               bool  // the events are deleted too
 }
 
 func (s *deletionStep) run(sel surehook.Erasure) error {
@@ -80,11 +84,11 @@ func (s *deletionStep) run(sel surehook.Erasure) error {
 	if err != nil {
 		return err
 	}
-	s.next = next
 	if len(keys) == 0 {
 		s.done = true
 		return nil
 	}
+	s.next = keys[0] - 1 // the same events again, unless this transaction gets to them
 	if err := s.dropDeliveries(keys); err != nil {
 		return err
 	}
@@ -99,6 +103,7 @@ func (s *deletionStep) run(sel surehook.Erasure) error {
 	if left <= 0 {
 		return nil
 	}
+	s.next = next
 	return s.deleteEvents(keys)
 }
 
@@ -135,8 +140,10 @@ func (s *deletionStep) dropDeliveries(keys []int64) error {
 	var rows []surehook.Delivery
 	var d surehook.Delivery
 	err := s.tx.Query(`SELECT event_key, endpoint_key, id, attempt, first_attempt FROM surehook.pending
-		WHERE event_key = ANY($1::bigint[]) AND owner IS NULL ORDER BY event_key, endpoint_key LIMIT $2 FOR UPDATE SKIP LOCKED`,
-		[]any{keys, deletionRows}, []any{&d.EventKey, &d.EndpointKey, &d.ID, &d.Attempt, &d.FirstAttempt}, func() { rows = append(rows, d) })
+		WHERE owner IS NULL AND (event_key, endpoint_key) IN (SELECT event_key, endpoint_key FROM (
+			SELECT event_key, endpoint_key FROM surehook.pending WHERE event_key = ANY($1::bigint[]) AND owner IS NULL ORDER BY event_key LIMIT $3
+		) candidates ORDER BY endpoint_key LIMIT $2) FOR UPDATE SKIP LOCKED`,
+		[]any{keys, deletionRows, deletionCandidates}, []any{&d.EventKey, &d.EndpointKey, &d.ID, &d.Attempt, &d.FirstAttempt}, func() { rows = append(rows, d) })
 	if err != nil {
 		return err
 	}
