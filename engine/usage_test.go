@@ -228,7 +228,10 @@ func TestQuotaFollowsItsSettingsAndTheDay(t *testing.T) {
 
 		ahead.Store(int64(time.Duration(refusal.RetryAfter) * time.Second))
 		m.publish("acme", "g h i", "ok ok tenant_quota")
-		if got := m.restart().stored("acme").Events; got != 8 {
+		m = m.restart()
+		_, err = m.OffboardTenant(t.Context(), "acme", engine.Actor{})
+		m.check(err)
+		if got := m.stored("acme").Events; got != 8 {
 			t.Errorf("%d events were counted", got)
 		}
 	})
