@@ -30,6 +30,7 @@ func (e *Engine) SendTest(ctx context.Context, id string, test TestEvent, by Act
 	if err != nil {
 		return nil, err
 	}
+	ownData := test.Data != nil
 	if test.Data == nil {
 		if test.Data, err = e.exampleOf(ctx, test.Type); err != nil {
 			return nil, err
@@ -48,6 +49,11 @@ func (e *Engine) SendTest(ctx context.Context, id string, test TestEvent, by Act
 	defer context.AfterFunc(e.ctx, cancel)() // a stop doesn't wait for the receiver
 	ev := &surehook.Event{ID: e.NewID("evt"), Type: surehook.TypeTest, Tenant: ep.Tenant, Partner: e.index.PartnerOf(ep), OccurredAt: e.now(), About: ep.ID,
 		Data: test.Data}
+	if ownData {
+		if err := e.chargeTestData(ctx, ev); err != nil {
+			return nil, err
+		}
+	}
 	if ep.Pulled() {
 		return e.testInbox(ctx, ep, ev)
 	}

@@ -81,6 +81,22 @@ func (e *Engine) countAccepted(quota meter.Reservation, items []surehook.Append,
 	e.meter.Settle(quota, accepted)
 }
 
+// chargeTestData counts the data that a caller gave to a test, which is stored like an
+// event's. Otherwise tests could fill the disk unnoticed. A test that fails counts too.
+func (e *Engine) chargeTestData(ctx context.Context, ev *surehook.Event) error {
+	charges := []meter.Charge{{Event: ev, TestData: true}}
+	quota, err := e.meter.Reserve(ctx, charges)
+	if err != nil {
+		return err
+	}
+	if refusal := quota.Refused[0]; refusal != nil {
+		e.meter.Settle(quota, nil)
+		return refusal
+	}
+	e.meter.Settle(quota, charges)
+	return nil
+}
+
 // withRefusals inserts the quota's refusals among the store's results for the other events.
 func withRefusals(quota meter.Reservation, appended []surehook.Appended, jobs map[int]*wideJob) ([]surehook.Appended, map[int]*wideJob) {
 	if len(quota.Refused) == 0 {

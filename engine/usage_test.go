@@ -243,6 +243,9 @@ func TestQuotaEventsAreEmittedOnce(t *testing.T) {
 		watcher := receivertest.New(t, nil)
 		m.subscribe("", watcher.URL, surehook.TypeQuotaWarning, surehook.TypeQuotaReached)
 		m.setQuota("acme", surehook.Quota{BytesPerDay: new(int64(9))})
+		if _, err := m.Publish(t.Context(), surehook.Event{Tenant: "acme", Type: "a", Data: []byte(`"never fits"`)}); err == nil {
+			t.Error("an event larger than the quota was accepted")
+		}
 		m.publish("acme", "a b c", "ok ok ok")
 		m = m.restart()
 		m.publish("acme", "d", "ok")
@@ -280,7 +283,7 @@ func TestQuotaEventsAreEmittedOnce(t *testing.T) {
 	})
 }
 
-func TestUsageCountsRetriesButNoTests(t *testing.T) {
+func TestUsageCountsRetriesAndTheDataOfTests(t *testing.T) {
 	m := startMetered(t, engine.Options{Store: enginetest.SQLite(t)})
 	receiver := receivertest.New(t, func(n int, _ receivertest.Request) receivertest.Answer {
 		if n == 1 {
@@ -291,12 +294,18 @@ func TestUsageCountsRetriesButNoTests(t *testing.T) {
 	ep, _, err := m.CreateWebhook(t.Context(), engine.Webhook{Tenant: "acme", URL: receiver.URL,
 		Limits: surehook.Limits{Waits: []time.Duration{100 * time.Millisecond}}}, engine.Actor{})
 	m.check(err)
-	m.setQuota("acme", surehook.Quota{EventsPerDay: new(int64(1))})
+	m.setQuota("acme", surehook.Quota{EventsPerDay: new(int64(1)), BytesPerDay: new(int64(5))})
 	m.publish("acme", "a", "ok")
 	receiver.Wait(t, 2)
+	_, err = m.SendTest(t.Context(), ep.ID, engine.TestEvent{Data: []byte(`123`)}, engine.Actor{})
+	m.check(err)
+	_, err = m.SendTest(t.Context(), ep.ID, engine.TestEvent{Data: []byte(`1`)}, engine.Actor{})
+	if surehook.CodeOf(err) != surehook.TenantQuota {
+		t.Errorf("a test with data over the quota: %v", err)
+	}
 	_, err = m.TestWebhook(t.Context(), ep.ID, engine.Actor{})
 	m.check(err)
-	want := storage.UsageCounts{Events: 1, Bytes: 2, Deliveries: 1, Attempts: 2}
+	want := storage.UsageCounts{Events: 1, Bytes: 5, Deliveries: 1, Attempts: 2}
 	testkit.WaitFor(t, time.Minute, "the counts are saved without a stop", func() bool { return m.stored("acme") == want })
 }
 

@@ -62,14 +62,21 @@ type Charge struct {
 	Deliveries int
 	// Queued means that the event went to the outbox. It is counted when it leaves it.
 	Queued bool
+	// TestData means that the event is a test with data from its caller. Only its bytes count.
+	TestData bool
 }
 
+func (c Charge) free() bool { return !c.TestData && !metered(c.Event) }
+
 func (c Charge) counts() storage.UsageCounts {
+	if c.TestData {
+		return storage.UsageCounts{Bytes: int64(len(c.Event.Data))}
+	}
 	return storage.UsageCounts{Events: 1, Bytes: int64(len(c.Event.Data)), Deliveries: int64(c.Deliveries)}
 }
 
-// Metered reports whether an event and its attempts count as usage. Surehook's own do not.
-func Metered(ev *surehook.Event) bool {
+// metered reports whether an event and its attempts count as usage. Surehook's own do not.
+func metered(ev *surehook.Event) bool {
 	return ev.About == "" && !surehook.IsOperational(ev.Type)
 }
 
@@ -78,7 +85,7 @@ func (m *Meter) Settle(r Reservation, accepted []Charge) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, c := range accepted {
-		if !Metered(c.Event) {
+		if c.free() {
 			continue
 		}
 		key := storage.TenantDay{Tenant: c.Event.Tenant, Day: r.day}
@@ -95,7 +102,7 @@ func (m *Meter) Settle(r Reservation, accepted []Charge) {
 
 // CountAttempt counts one delivery attempt of an event.
 func (m *Meter) CountAttempt(ev *surehook.Event, at time.Time) {
-	if !Metered(ev) {
+	if !metered(ev) {
 		return
 	}
 	m.mu.Lock()

@@ -28,10 +28,16 @@ func (m *Meter) reportRefusals(r Reservation, charges []Charge) {
 	defer m.mu.Unlock()
 	for i, refusal := range r.Refused {
 		key := storage.TenantDay{Tenant: charges[i].Event.Tenant, Day: r.day}
-		if a := m.accounts[key]; a != nil {
-			m.reportUsage(key, a)
-			m.report(key, a, threshold{index: slices.Index(quotaNames[:], refusal.Quota), percent: reachedPercent, limit: refusal.Limit})
+		a := m.accounts[key]
+		if a == nil {
+			continue
 		}
+		m.reportUsage(key, a)
+		index := slices.Index(quotaNames[:], refusal.Quota)
+		if limited(charges[i].counts())[index] > refusal.Limit {
+			continue // the event would not fit in an unused quota either
+		}
+		m.report(key, a, threshold{index: index, percent: reachedPercent, limit: refusal.Limit})
 	}
 }
 

@@ -110,7 +110,7 @@ func (m *Meter) tryReserve(charges []Charge, repeats map[int]bool) (r Reservatio
 	defer m.mu.Unlock()
 	for i, c := range charges {
 		l, hasLimit := m.limitsOf(c.Event.Tenant)
-		if !hasLimit || repeats[i] || !Metered(c.Event) {
+		if !hasLimit || repeats[i] || c.free() {
 			continue
 		}
 		key := storage.TenantDay{Tenant: c.Event.Tenant, Day: r.day}
