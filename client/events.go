@@ -70,6 +70,7 @@ type BatchError struct {
 	Code    string       `json:"code"`
 	Message string       `json:"message"`
 	Errors  []FieldError `json:"errors,omitempty"`
+	Details Details      `json:"details,omitzero"`
 }
 
 // newID makes an id, so that a repeat after a lost answer is recognised.

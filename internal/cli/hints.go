@@ -65,7 +65,7 @@ func (c *cmd) explain(err error) error {
 	case p.Status == 400:
 		code, hint = exitUsage, "nothing was changed"
 	case p.Code == string(surehook.TenantQuota):
-		hint = "raise the tenant's quota with surehook tenants put, or wait until it resets"
+		code, hint = exitUnavailable, quotaHint
 	case p.Status == 429 || p.Status == 503 || p.Status == 502 || p.Status == 504:
 		code, hint = exitUnavailable, "try again in a moment"
 	case p.Status >= 500 && p.RequestID != "":
@@ -73,6 +73,8 @@ func (c *cmd) explain(err error) error {
 	}
 	return fail(code, hint, "%s", detail)
 }
+
+const quotaHint = "raise the tenant's quota with surehook tenants put, or wait until it resets"
 
 // connectionHint suggests a fix for a request that got no response.
 func connectionHint(err error) string {

@@ -50,7 +50,7 @@ func (c *cmd) publishLines(ctx context.Context, api *client.Client, file string)
 		c.say("Stopped after %s %d. Publish the rest again; events that have an ID are deduplicated.", sum.unit, sum.last)
 		return err
 	case sum.refused > 0:
-		return fail(exitFailed, "fix the rejected "+sum.unit+"s and publish them again", "%s rejected", plural(sum.refused, sum.unit+" was", sum.unit+"s were"))
+		return fail(exitFailed, "fix the causes above and publish the rejected "+sum.unit+"s again", "%s rejected", plural(sum.refused, sum.unit+" was", sum.unit+"s were"))
 	}
 	return nil
 }

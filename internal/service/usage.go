@@ -47,7 +47,11 @@ func (s *Service) ListUsage(ctx context.Context, c *Principal, in ListUsageReque
 	if err != nil {
 		return nil, err
 	}
-	if q.Tenant, err = c.scope(in.TenantID); err != nil {
+	resolve := c.scope
+	if c.Partner() != "" {
+		resolve = c.tenantID // a partner keeps the usage of its former tenants
+	}
+	if q.Tenant, err = resolve(in.TenantID); err != nil {
 		return nil, err
 	}
 	q.Partner = cmp.Or(in.PartnerID, c.Partner())

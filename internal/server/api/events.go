@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -56,9 +57,10 @@ type BatchOutput struct {
 
 // BatchError is one event's refusal.
 type BatchError struct {
-	Code    surehook.ErrorCode    `json:"code" doc:"The error code."`
-	Message string                `json:"message" doc:"A human-readable message."`
-	Errors  []surehook.FieldError `json:"errors,omitempty" doc:"The invalid fields."`
+	Code    surehook.ErrorCode        `json:"code" doc:"The error code."`
+	Message string                    `json:"message" doc:"A human-readable message."`
+	Errors  []surehook.FieldError     `json:"errors,omitempty" doc:"The invalid fields."`
+	Details *httperror.ProblemDetails `json:"details,omitempty" doc:"Additional information."`
 }
 
 // rawOut is an answer whose bytes are ready.

@@ -138,7 +138,7 @@ func (s *server) results(receipts []engine.Receipt, c *service.Principal) []byte
 func (s *server) refusal(i int, err error, c *service.Principal) []byte {
 	p := s.problem(c.RequestID, err)
 	prefix := fmt.Sprintf("events[%d]", i)
-	out := BatchResult{Error: &BatchError{Code: p.Code, Message: p.Detail, Errors: make([]surehook.FieldError, len(p.Errors))}}
+	out := BatchResult{Error: &BatchError{Code: p.Code, Message: p.Detail, Details: p.Details, Errors: make([]surehook.FieldError, len(p.Errors))}}
 	for j, f := range p.Errors {
 		switch {
 		case strings.HasPrefix(f.Path, prefix):

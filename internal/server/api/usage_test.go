@@ -39,6 +39,8 @@ func TestUsageReports(t *testing.T) {
 			{adminKey, "group_by=tenant", "<nil>:8 acme:7 bolt:7 cogs:3"},
 			{adminKey, "sort=bytes&since=" + second, "cogs:3 acme:6 bolt:7 <nil>:8"},
 			{south, "", "acme:4 cogs:3"},
+			{south, "tenant_id=acme", "acme:4"},
+			{south, "tenant_id=bolt", ""},
 			{acme, "", "acme:1 acme:6"},
 			{acme, "group_by=tenant", "acme:7"},
 		} {
@@ -85,7 +87,7 @@ func TestQuotaResponses(t *testing.T) {
 	event := func(id string) string { return `{"id":"` + id + `","tenant_id":"acme","type":"a","data":1}` }
 	s.publish(event("a"))
 	batch := s.admin("POST", "/v1/events/batch", `{"events":[`+event("b")+`,`+event("c")+`]}`)
-	if strings.Count(string(batch.Raw), `"tenant_quota"`) != 1 || batch.Header.Get("Retry-After") == "" {
+	if strings.Count(string(batch.Raw), `"limit":"events_per_day"`) != 1 || batch.Header.Get("Retry-After") == "" {
 		t.Errorf("%v %s", batch.Header, batch.Raw)
 	}
 

@@ -73,7 +73,7 @@ func (c usageChart) Today() service.UsageView { return c[len(c)-1] }
 // Used returns the days that have usage, newest first.
 func (c usageChart) Used() (days []service.UsageView) {
 	for _, u := range slices.Backward(c) {
-		if u.Events+u.Attempts > 0 {
+		if u.Events+u.Bytes+u.Attempts > 0 {
 			days = append(days, u)
 		}
 	}
