@@ -35,7 +35,6 @@ const (
 	reserveLock   = dropLock + 1 // held while space is being filled or measured
 	reserveNotice = "reserve"    // tells other nodes that workReserve was dropped
 
-	stepLogBytes   = 8 << 20 // of log that one step of an erasure may write
 	checkpointWait = 5 * time.Second
 	checkpointPoll = 20 * time.Millisecond
 
@@ -236,6 +235,13 @@ func (r *reserve) spend(ctx context.Context, write func() error) error {
 	return write()
 }
 
+// checkpointBehind is true once the log since the last checkpoint spans more segments than
+// max_wal_size holds. It counts whole segments, because only the end of one starts a checkpoint:
+// a writer that waited any earlier would wait for nothing.
+const checkpointBehind = `SELECT div(pg_current_wal_insert_lsn() - '0/0', segment) - div(redo_lsn - '0/0', segment)
+	>= pg_size_bytes(current_setting('max_wal_size')) / segment
+	FROM pg_control_checkpoint(), pg_size_bytes(current_setting('wal_segment_size')) segment`
+
 // awaitCheckpoint keeps the log within max_wal_size while the disk is full. PostgreSQL exceeds
 // that size when a writer is faster than the checkpoint.
 func (r *reserve) awaitCheckpoint(ctx context.Context) {
@@ -245,8 +251,7 @@ func (r *reserve) awaitCheckpoint(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, checkpointWait)
 	defer cancel()
 	for open := true; open; open = sleep(ctx, checkpointPoll) {
-		behind, _ := find(ctx, r.s, "checkpoint", pgx.RowTo[bool], `SELECT pg_current_wal_insert_lsn() - redo_lsn + $1::bigint
-			> pg_size_bytes(current_setting('max_wal_size')) FROM pg_control_checkpoint()`, stepLogBytes)
+		behind, _ := find(ctx, r.s, "checkpoint", pgx.RowTo[bool], checkpointBehind)
 		if !behind { // or the role may not ask
 			return
 		}
