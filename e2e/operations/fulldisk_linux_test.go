@@ -44,7 +44,9 @@ func smallVolume(t *testing.T, size int) string {
 }
 
 func TestRecoveringFromAFullDisk(t *testing.T) {
+	t.Parallel()
 	t.Run("SQLite", func(t *testing.T) {
+		t.Parallel()
 		volume := smallVolume(t, 136*mib)
 		node := nodetest.New(t, "")
 		node.Args = append(node.Args, "--data", filepath.Join(volume, "data"))
@@ -53,6 +55,7 @@ func TestRecoveringFromAFullDisk(t *testing.T) {
 	// With the default max_wal_size, the log is as likely to fill the volume as the tables.
 	for name, maxWAL := range map[string]string{"PostgreSQL": "1GB", "PostgreSQL with a small log": "32MB"} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel() // most of its time is spent waiting for the next refill
 			server, err := pgserver.Start(t.Context(), pgserver.Config{Dir: smallVolume(t, 232*mib), Settings: map[string]string{"max_wal_size": maxWAL}})
 			check(t, err)
 			t.Cleanup(func() { check(t, server.Close()) })
@@ -74,6 +77,10 @@ func rehearseRecovery(t *testing.T, node *nodetest.Node, adminDSN string) {
 	endpoint := node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q,"tenant_id":"globex"}`, receiver.URL)).Get("id").Str
 	node.Call("PATCH", "/v1/webhooks/"+endpoint, `{"paused":true}`)
 	accepted := fillDisk(t, node)
+	testkit.WaitFor(t, patience, "usage, which lags by a few seconds, to be stored on the full disk", func() bool {
+		top := node.Call("GET", "/v1/usage?group_by=tenant&sort=bytes", "").Get("items")
+		return top.Get("#").Int() == 2 && top.Get("0.tenant_id").Str == "acme"
+	})
 
 	for _, step := range recoverySteps(t) {
 		if adminDSN == "" && strings.HasPrefix(step.text, "On PostgreSQL") {
