@@ -25,7 +25,7 @@ const (
 	mib            = 1 << 20
 	largeEventSize = 256 << 10
 	// One event in keptEvery is the healthy tenant's. On PostgreSQL, a copy of them does not fit in the reserve.
-	keptEvery = 4
+	keptEvery = 3
 )
 
 // smallVolume mounts a file system that can fill up.
@@ -56,9 +56,14 @@ func TestRecoveringFromAFullDisk(t *testing.T) {
 	for name, maxWAL := range map[string]string{"PostgreSQL": "1GB", "PostgreSQL with a small log": "32MB"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // most of its time is spent waiting for the next refill
-			server, err := pgserver.Start(t.Context(), pgserver.Config{Dir: smallVolume(t, 232*mib), Settings: map[string]string{"max_wal_size": maxWAL}})
+			server, err := pgserver.Start(t.Context(), pgserver.Config{Dir: smallVolume(t, 264*mib), Settings: map[string]string{"max_wal_size": maxWAL}})
 			check(t, err)
-			t.Cleanup(func() { check(t, server.Close()) })
+			t.Cleanup(func() {
+				if log := server.Log(); t.Failed() {
+					t.Log(log[max(len(log)-4000, 0):])
+				}
+				check(t, server.Close())
+			})
 			admin := server.DSN("postgres")
 			column(t, admin, `CREATE ROLE surehook LOGIN; GRANT CREATE ON DATABASE postgres TO surehook`)
 			node := nodetest.New(t, strings.Replace(admin, "//postgres@", "//surehook@", 1))

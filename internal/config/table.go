@@ -42,7 +42,7 @@ var options = []Option{
 		set: func(c *Config, v string) (err error) { c.DatabaseConns, err = number(v, 4, 1000); return err }},
 	{Name: "database-listen", Value: "url", Secret: true, Help: "PostgreSQL: direct connection for LISTEN/NOTIFY, when database points to a pooler in transaction mode",
 		set: func(c *Config, v string) error { c.DatabaseListen = v; return database(v) }},
-	{Name: "database-reserve", Default: "true", Flag: true, Help: "PostgreSQL: set 64 MiB of the database's disk aside, so that erasure and crash recovery work when it fills up",
+	{Name: "database-reserve", Default: "true", Flag: true, Help: "PostgreSQL: set 96 MiB of the database's disk aside, so that erasure and crash recovery work when it fills up",
 		set: func(c *Config, v string) (err error) { c.DatabaseReserve, err = parse.Bool(v); return err }},
 	{Name: "database-wait", Default: "60s", Value: "duration", Help: "PostgreSQL: how long to retry at startup while the database is unreachable, missing or refuses the login, up to 24h; /readyz responds with 503 meanwhile. 0 fails immediately",
 		set: func(c *Config, v string) (err error) { c.DatabaseWait, err = duration(v, 0, 24*time.Hour); return err }},

@@ -167,7 +167,8 @@ func (c *compaction) estimate(ctx context.Context, t *compactable) error {
 func (c *compaction) shrink(ctx context.Context, t *compactable) error {
 	mover := newEventMover(c, t)
 	for t.worthRewriting() {
-		err := execBriefly(ctx, c.conn, probeSQL(pgx.Identifier{c.schema}.Sanitize(), t.live+min(t.live, maxRewriteLog)))
+		awaitCheckpoint(ctx, c.conn)
+		err := execBriefly(ctx, c.conn, probeSQL(pgx.Identifier{c.schema}.Sanitize(), t.live+min(t.live, maxRewriteLog)+reserveHeadroom))
 		if err == nil {
 			return c.rewrite(ctx, t)
 		}

@@ -62,6 +62,7 @@ func (m *eventMover) move(ctx context.Context) (bytes int64, err error) {
 	if bytes == 0 {
 		return 0, nil
 	}
+	awaitCheckpoint(ctx, m.c.conn)
 	// The lock keeps out an erasure or a cancellation, which would miss a row that has moved. Reads continue.
 	err = execBriefly(ctx, m.c.conn, fmt.Sprintf(`LOCK TABLE %[1]s IN EXCLUSIVE MODE;
 		WITH moved AS (DELETE FROM %[1]s WHERE key >= %[2]d AND key < %[3]d RETURNING *) INSERT INTO %[1]s SELECT * FROM moved`, table, from, m.below))

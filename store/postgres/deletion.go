@@ -17,6 +17,9 @@ type deleter struct{ t *adminTx }
 func (s *Store) writeDeletion(ctx context.Context, f func(admin.Tx, admin.Deleter) error) error {
 	return s.reserve.spend(ctx, func() error {
 		return s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) error {
+			if err := s.reserve.excludeRefills(ctx, tx); err != nil {
+				return err
+			}
 			t := s.adminTx(ctx, tx)
 			return f(t, deleter{t})
 		})

@@ -26,6 +26,9 @@ func (s *Store) Erase(ctx context.Context, sel surehook.Erasure, limit int, a *s
 func (s *Store) eraseStep(ctx context.Context, sel surehook.Erasure, limit int, a *surehook.AuditEntry) (surehook.Erased, error) {
 	var out surehook.Erased
 	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
+		if err := s.reserve.excludeRefills(ctx, tx); err != nil {
+			return err
+		}
 		now, err := s.now(ctx, tx)
 		if err != nil {
 			return err

@@ -60,7 +60,7 @@ type Options struct {
 	// Dir is a directory of this node's own. What a process held that had it before
 	// is free when this one starts, and not only with its lease; none: "".
 	Dir string
-	// Reserve sets 64 MiB of the database's disk aside. When the disk fills up, the store
+	// Reserve sets 96 MiB of the database's disk aside. When the disk fills up, the store
 	// releases it for deliveries and erasure, and refuses new events until it fits again.
 	Reserve bool
 

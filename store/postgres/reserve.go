@@ -25,7 +25,10 @@ const (
 	// start again without a new log segment. Crash recovery first empties all unlogged tables.
 	crashReserve = "reserve_crash"
 
-	reserveBytes = 32 << 20 // of each table: two log segments
+	// While an erasure runs with the smallest max_wal_size, the log can grow by three segments of 16 MiB.
+	workReserveBytes = 64 << 20
+	// Crash recovery needs one new segment.
+	crashReserveBytes = 32 << 20
 	// reserveHeadroom must be free besides a table. Otherwise one that was just dropped would fit again at once.
 	reserveHeadroom = 16 << 20
 
@@ -34,6 +37,11 @@ const (
 
 	reserveLock   = dropLock + 1 // held while space is being filled or measured
 	reserveNotice = "reserve"    // tells other nodes that workReserve was dropped
+
+	// A refill that fails fills the disk for a moment, and the server panics if it needs a new log
+	// segment just then. So a refill is postponed, a few times, while the current segment is nearly full.
+	minSegmentRoom   = 2 << 20
+	maxPostponements = 3
 
 	checkpointWait = 5 * time.Second
 	checkpointPoll = 20 * time.Millisecond
@@ -58,6 +66,7 @@ type reserve struct {
 
 	releasing sync.Mutex
 	notBefore time.Time // of the next refill; used only by check
+	postponed int       // refills in a row; used only by check
 }
 
 func newReserve(s *Store) *reserve {
@@ -128,9 +137,12 @@ func (r *reserve) check(ctx context.Context) {
 	defer cancel()
 	shortages := r.shortages.Load()
 	var crash, work *int64
+	var segmentRoom int64
 	err := r.s.read(ctx, func(tx pgx.Tx) error {
-		return tx.QueryRow(ctx, r.s.q(`SELECT pg_relation_size(to_regclass($1)), pg_relation_size(to_regclass($2)) WHERE `+schemaComplete),
-			r.table(crashReserve), r.table(workReserve)).Scan(&crash, &work)
+		return tx.QueryRow(ctx, r.s.q(`SELECT pg_relation_size(to_regclass($1)), pg_relation_size(to_regclass($2)),
+			(size - (pg_current_wal_insert_lsn() - '0/0') % size)::bigint
+			FROM pg_size_bytes(current_setting('wal_segment_size')) size WHERE `+schemaComplete),
+			r.table(crashReserve), r.table(workReserve)).Scan(&crash, &work, &segmentRoom)
 	})
 	if err != nil {
 		return // the database is unreachable or being restored, which the store's other work logs
@@ -141,6 +153,9 @@ func (r *reserve) check(ctx context.Context) {
 	}
 	if work == nil || *work == 0 {
 		missing = append(missing, workReserve)
+	}
+	if len(missing) > 0 && r.postpone(segmentRoom) {
+		return
 	}
 	hadReserve := crash != nil || r.spent()
 	err = r.refill(ctx, missing, hadReserve)
@@ -157,6 +172,24 @@ func (r *reserve) check(ctx context.Context) {
 	default:
 		r.s.log.Warn("cannot reserve space on the database's disk; retrying", "error", wrap(err))
 	}
+}
+
+func (r *reserve) postpone(segmentRoom int64) bool {
+	if !r.spent() || segmentRoom >= minSegmentRoom || r.postponed == maxPostponements {
+		r.postponed = 0
+		return false
+	}
+	r.postponed++
+	return true
+}
+
+// excludeRefills keeps any node from filling the disk while a transaction writes much log.
+func (r *reserve) excludeRefills(ctx context.Context, tx pgx.Tx) error {
+	if r == nil || !r.spent() {
+		return nil
+	}
+	_, err := tx.Exec(ctx, `SELECT pg_advisory_xact_lock_shared($1)`, int64(reserveLock))
+	return err
 }
 
 // refill fills tables in order. Unless keepPart is set, it fills all or none.
@@ -184,7 +217,11 @@ func (r *reserve) refill(ctx context.Context, tables []string, keepPart bool) er
 func (r *reserve) fill(ctx context.Context, conn *pgx.Conn, tables ...string) error {
 	var sql strings.Builder
 	for _, name := range tables {
-		fmt.Fprintf(&sql, `DROP TABLE IF EXISTS %s; %s; `, r.table(name), fillSQL(r.table(name), reserveBytes))
+		bytes := int64(workReserveBytes)
+		if name == crashReserve {
+			bytes = crashReserveBytes
+		}
+		fmt.Fprintf(&sql, `DROP TABLE IF EXISTS %s; %s; `, r.table(name), fillSQL(r.table(name), bytes))
 	}
 	return execBriefly(ctx, conn, sql.String()+probeSQL(r.s.schema, reserveHeadroom))
 }
@@ -224,7 +261,9 @@ func (r *reserve) spend(ctx context.Context, write func() error) error {
 	if r == nil {
 		return write()
 	}
-	r.awaitCheckpoint(ctx)
+	if r.spent() {
+		awaitCheckpoint(ctx, r.s.pool)
+	}
 	if err := write(); !storage.IsDiskFull(err) {
 		return err
 	}
@@ -242,16 +281,14 @@ const checkpointBehind = `SELECT div(pg_current_wal_insert_lsn() - '0/0', segmen
 	>= pg_size_bytes(current_setting('max_wal_size')) / segment
 	FROM pg_control_checkpoint(), pg_size_bytes(current_setting('wal_segment_size')) segment`
 
-// awaitCheckpoint keeps the log within max_wal_size while the disk is full. PostgreSQL exceeds
-// that size when a writer is faster than the checkpoint.
-func (r *reserve) awaitCheckpoint(ctx context.Context) {
-	if !r.spent() {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, checkpointWait)
+// awaitCheckpoint keeps the log near max_wal_size. PostgreSQL exceeds
+// that size without limit when a writer is faster than the checkpoint.
+func awaitCheckpoint(ctx context.Context, db querier) {
+	waiting, cancel := context.WithTimeout(ctx, checkpointWait) // not for the query: pgx would close the connection
 	defer cancel()
-	for open := true; open; open = sleep(ctx, checkpointPoll) {
-		behind, _ := find(ctx, r.s, "checkpoint", pgx.RowTo[bool], checkpointBehind)
+	for open := true; open; open = sleep(waiting, checkpointPoll) {
+		var behind bool
+		_ = db.QueryRow(ctx, checkpointBehind, pgx.QueryExecModeExec).Scan(&behind)
 		if !behind { // or the role may not ask
 			return
 		}

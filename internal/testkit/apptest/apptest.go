@@ -18,7 +18,7 @@ import (
 func Start(t testing.TB, cfg config.Config, opt app.Options) *app.App {
 	t.Helper()
 	cfg.Listen, cfg.Data = "127.0.0.1:0", filepath.Join(t.TempDir(), "data")
-	cfg.DatabaseReserve = false // it writes 64 MiB
+	cfg.DatabaseReserve = false // it writes 96 MiB
 	if cfg.Database == "" {
 		prepareData(t, cfg.Data)
 	}

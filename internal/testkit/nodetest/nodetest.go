@@ -62,7 +62,7 @@ func New(t *testing.T, dsn string) *Node {
 		"SUREHOOK_ADMIN_KEY=" + AdminKey,
 		"SUREHOOK_MASTER_KEY=" + MasterKey,
 		"SUREHOOK_ALLOW_NETWORKS=127.0.0.0/8",
-		"SUREHOOK_DATABASE_RESERVE=false", // it writes 64 MiB
+		"SUREHOOK_DATABASE_RESERVE=false", // it writes 96 MiB
 		"AWS_EC2_METADATA_DISABLED=true",
 		"AWS_CONFIG_FILE=" + os.DevNull,
 		"AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull,
