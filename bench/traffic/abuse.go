@@ -20,6 +20,10 @@ const (
 	abuseMegabytes  = 400
 
 	listEvery = 100 * time.Millisecond
+
+	// abuserPatience is how long a phase waits for its last responses. It exceeds the wait for
+	// an expensive turn, and keeps a queue of uploads from outweighing all other phases.
+	abuserPatience = 5 * time.Second
 )
 
 // abuse has one tenant call every route that it can reach, one after another and then all
@@ -87,6 +91,8 @@ func (a *abuser) flood(ctx context.Context, name string, calls ...call) phase {
 		requests[i] = a.prepare(c)
 	}
 	p := phase{name: name, from: time.Now(), statuses: map[int]int{}}
+	ctx, cancel := context.WithTimeout(ctx, a.Params.Duration+abuserPatience)
+	defer cancel()
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for worker := range a.Params.Workers {
