@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -208,12 +209,12 @@ func recordAbuse(r *rig, h *healthy, phases []phase) {
 }
 
 func (p phase) String() string {
-	line := p.name
+	parts := []string{p.name}
 	for _, status := range slices.Sorted(maps.Keys(p.statuses)) {
-		line += fmt.Sprintf("  %d×%d", p.statuses[status], status)
+		parts = append(parts, fmt.Sprintf("%d×%d", p.statuses[status], status))
 	}
 	if p.rejected {
-		line += "  INVALID"
+		parts = append(parts, "INVALID")
 	}
-	return line
+	return strings.Join(parts, "  ")
 }

@@ -15,10 +15,10 @@ const (
 	// DefaultExpensiveRequests lets one account run two, and leaves two for the others.
 	DefaultExpensiveRequests = 4
 
-	// ExpensiveWait is long enough for several searches to finish. LookupWait equals a
-	// store's time limit for one read, so a lookup is refused no sooner than it would fail.
+	// ExpensiveWait is long enough for several searches to finish.
 	ExpensiveWait = 3 * time.Second
-	LookupWait    = 5 * time.Second
+	// LookupWait equals a store's time limit for one read, so a lookup is refused no sooner than it would fail.
+	LookupWait = 5 * time.Second
 
 	// The working memory that a call reserves. A search holds a batch of data and its
 	// case-folded copy; an export holds its page's data, and the encoded response.

@@ -54,7 +54,7 @@ func (u *usage) call(q *Queue, random *rand.Rand) {
 	duration := func() time.Duration { return time.Duration(1+random.IntN(500)) * time.Millisecond }
 	account := tenant(strconv.Itoa(random.IntN(1 + random.IntN(6))))
 	bytes := 1 + random.Int64N(u.limits.AccountBytes)
-	time.Sleep(4 * duration())
+	<-time.After(4 * duration())
 	ctx, cancel := context.WithTimeout(u.t.Context(), 4*duration())
 	defer cancel()
 	turn, err := q.Acquire(ctx, account, bytes, 4*duration())
@@ -62,11 +62,11 @@ func (u *usage) call(q *Queue, random *rand.Rand) {
 		return
 	}
 	u.add(account, 1, bytes)
-	time.Sleep(duration())
+	<-time.After(duration())
 	response := random.Int64N(bytes)
 	u.add(account, -1, response-bytes)
 	turn.send(response, func() {})
-	time.Sleep(duration())
+	<-time.After(duration())
 	u.add(account, 0, -response)
 	turn.Release()
 }

@@ -196,7 +196,7 @@ func (out *response) write(w http.ResponseWriter) {
 		w.Header().Set("Content-Type", "application/json")
 	}
 	w.WriteHeader(out.Status)
-	_, _ = w.Write(out.Body) // the caller may have gone
+	_, _ = w.Write(out.Body) //nolint:gosec // it is JSON; the caller may have gone
 }
 
 func requestID(w http.ResponseWriter) string { return w.Header()["X-Request-Id"][0] }
