@@ -47,13 +47,15 @@ func (s *Store) Pull(ctx context.Context, inbox, after int64, limit, maxBytes in
 		return err
 	})
 	if err == nil && fresh == 1 {
-		err = s.write(limit, func(c *conn) error {
-			_, err := s.number(c, inbox, max(limit, row.NumberStep))
+		var cut bool
+		err = s.write(limit, func(c *conn) (err error) {
+			_, cut, err = s.number(c, inbox, max(limit, row.NumberStep))
 			return err
 		})
 		if err == nil {
 			err = s.read(ctx, page)
 		}
+		out.More = out.More || cut
 	}
 	if err != nil {
 		return surehook.Pulled{}, err
@@ -61,24 +63,34 @@ func (s *Store) Pull(ctx context.Context, inbox, after int64, limit, maxBytes in
 	return out, nil
 }
 
-// number gives numbers to what has arrived, and tells to how many.
-func (s *Store) number(c *conn, inbox int64, limit int) (int, error) {
+// numberBytes bounds the event data of the rows that one job numbers. An event's size is
+// stored after its data, so reading it takes the writer through all of the event's pages.
+const numberBytes = 16 << 20
+
+// number gives numbers to what has arrived, and tells to how many. cut reports that
+// numberBytes left some rows without one.
+func (s *Store) number(c *conn, inbox int64, limit int) (n int, cut bool, err error) {
 	last, err := lastNumber(c, inbox)
 	if err != nil {
-		return 0, err
+		return 0, false, err
 	}
 	rows, err := unnumbered(c, inbox, s.now(), limit)
 	if err != nil || len(rows) == 0 {
-		return 0, err
+		return 0, false, err
 	}
+	for size := int64(0); n < len(rows) && size < numberBytes; n++ {
+		size += rows[n].size
+	}
+	cut = n < len(rows)
+	rows = rows[:n]
 	last = s.inboxFloor.raise(inbox, last)
 	for i, r := range rows {
 		if _, err := c.exec(numberRow, inbox, last+1+int64(i), r.size, row.Parked, r.event, r.endpoint); err != nil {
-			return 0, err
+			return 0, false, err
 		}
 	}
 	_, err = c.exec(`UPDATE inboxes SET last = ? WHERE key = ?`, last+int64(len(rows)), inbox)
-	return len(rows), err
+	return n, cut, err
 }
 
 // inboxFloor makes the inboxes from before the store was opened skip to a number that grows
@@ -107,7 +119,7 @@ func (f inboxFloor) raise(inbox, last int64) int64 {
 type fresh struct{ event, endpoint, due, size int64 }
 
 // unnumbered gives the first rows that have no number yet, of all endpoints that feed
-// an inbox: of each as many, by its index.
+// an inbox: of each as many, by its index, and at most one beyond numberBytes.
 func unnumbered(c *conn, inbox int64, now time.Time, limit int) ([]fresh, error) {
 	endpoints, err := c.int64s(`SELECT key FROM endpoints WHERE inbox = ? AND inbox <> 0 AND deleted = 0`, inbox)
 	if err != nil {
@@ -115,10 +127,16 @@ func unnumbered(c *conn, inbox int64, now time.Time, limit int) ([]fresh, error)
 	}
 	var rows []fresh
 	for _, endpoint := range endpoints {
-		if err := c.each(newRows, []any{endpoint, now, limit}, func(st *sqlite3.Stmt) error {
+		var size int64
+		err := c.each(newRows, []any{endpoint, now, limit}, func(st *sqlite3.Stmt) error {
 			rows = append(rows, fresh{event: st.ColumnInt64(0), endpoint: endpoint, due: st.ColumnInt64(1), size: st.ColumnInt64(2)})
+			if size >= numberBytes {
+				return errEnough
+			}
+			size += st.ColumnInt64(2)
 			return nil
-		}); err != nil {
+		})
+		if err != nil && !errors.Is(err, errEnough) {
 			return nil, err
 		}
 	}
@@ -206,11 +224,12 @@ const overBound = `SELECT ifnull(max(number), 0) FROM (SELECT number, row_number
 func (s *Store) Trim(_ context.Context, inbox int64, b *surehook.InboxBound, code surehook.Code, limit int) (ended int, more bool, err error) {
 	err = s.write(2*limit, func(c *conn) error {
 		ended, more = 0, false
-		n, err := s.number(c, inbox, limit)
+		n, cut, err := s.number(c, inbox, limit)
 		if err != nil {
 			return err
 		}
-		if more = b != nil && n == limit; more {
+		unfinished := cut || n == limit
+		if more = b != nil && unfinished; more {
 			return nil // the bound is looked at once all have their numbers
 		}
 		upTo := int64(math.MaxInt64)
@@ -223,7 +242,7 @@ func (s *Store) Trim(_ context.Context, inbox int64, b *surehook.InboxBound, cod
 		if err != nil {
 			return err
 		}
-		ended, more = len(rows), n == limit || len(rows) == limit
+		ended, more = len(rows), unfinished || len(rows) == limit
 		return s.end(c, rows, code, s.now(), true, 1)
 	})
 	return ended, more, err
