@@ -67,7 +67,8 @@ var costliestArguments = []struct {
 	{`^POST /v1/events/batch$`, []string{"<large_batch>", "<long_batch>"}},
 	{`^POST /v1/preview$`, []string{`{"event_id":"<event>","filter":<filter>}`, `{"event_id":"<event>"}`}},
 	{`^POST /v1/webhooks/\{id}/replay$`, []string{`{"since":"<since>","status":"dead"}`, `{"since":"<since>","background":true}`}},
-	{`^POST /v1/dead-letters/(replay|discard)$`, []string{`{"ids":<letters>}`}},
+	{`^POST /v1/dead-letters/replay$`, []string{`{"ids":<letters>}`}},
+	{`^POST /v1/dead-letters/discard$`, []string{`{"ids":["<letter>"]}`}}, // the replays need the others
 	{`^POST /v1/webhooks/\{id}/ack$`, []string{`{"cursor":"<cursor>"}`}},
 	{`^POST /v1/sessions/\{id}/ack$`, []string{`{"cursor":"<session_cursor>"}`}},
 	{`^POST /v1/check-url$`, []string{`{"url":"<receiver>"}`}},
@@ -126,7 +127,6 @@ var stages = []*regexp.Regexp{
 	regexp.MustCompile(`^(POST|PUT|PATCH|DELETE) `),
 	regexp.MustCompile(`^POST /v1/dead-letters/replay$`),
 	regexp.MustCompile(`^POST .*(/bulk-replay|}/replay|/replay-missing|/recover|/dead-letters)$`),
-	regexp.MustCompile(`^POST .*/discard$`),
 	regexp.MustCompile(`^POST .*/(events|events/batch|msg)$`),
 }
 

@@ -78,7 +78,7 @@ func TestAbuseCallsEveryRouteWithValidArguments(t *testing.T) {
 	var phases strings.Builder
 	report, err := Run(t.Context(), Options{
 		Scenarios: "abuse", Stores: storeSQLite, Binary: testkit.Binary(t),
-		Override: Params{Count: 2, Workers: 1, Duration: time.Nanosecond},
+		Override: Params{Count: 4, Workers: 1, Duration: time.Nanosecond},
 	}, &phases)
 	if err != nil {
 		t.Fatal(err)
