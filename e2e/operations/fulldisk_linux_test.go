@@ -52,11 +52,16 @@ func TestRecoveringFromAFullDisk(t *testing.T) {
 		node.Args = append(node.Args, "--data", filepath.Join(volume, "data"))
 		rehearseRecovery(t, node, "")
 	})
-	// With the default max_wal_size, the log is as likely to fill the volume as the tables.
-	for name, maxWAL := range map[string]string{"PostgreSQL": "1GB", "PostgreSQL with a small log": "32MB"} {
+	for name, c := range map[string]struct {
+		volume int
+		maxWAL string
+	}{
+		"PostgreSQL":                  {250 * mib, "1GB"},  // at this size, a new log segment fills it, and the server panics
+		"PostgreSQL with a small log": {264 * mib, "32MB"}, // the tables fill it
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // most of its time is spent waiting for the next refill
-			server, err := pgserver.Start(t.Context(), pgserver.Config{Dir: smallVolume(t, 264*mib), Settings: map[string]string{"max_wal_size": maxWAL}})
+			server, err := pgserver.Start(t.Context(), pgserver.Config{Dir: smallVolume(t, c.volume), Settings: map[string]string{"max_wal_size": c.maxWAL}})
 			check(t, err)
 			t.Cleanup(func() {
 				if log := server.Log(); t.Failed() {
