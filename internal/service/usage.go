@@ -107,7 +107,7 @@ const usageCursorHead = checkLen + 8
 
 func usageCursor(rankBy string, last storage.UsageRow) string {
 	value := map[string]int64{"": int64(last.Day), "events": last.Events, "bytes": last.Bytes, "deliveries": last.Deliveries, "attempts": last.Attempts}[rankBy]
-	position := append(binary.BigEndian.AppendUint64(nil, uint64(value)), last.Tenant...) //nolint:gosec // parseUsageCursor converts it back
+	position := append(binary.BigEndian.AppendUint64(nil, uint64(value)), last.Tenant...)
 	return base64.RawURLEncoding.EncodeToString(append(cursorCheck("usage"+rankBy, position), position...))
 }
 
@@ -119,6 +119,6 @@ func parseUsageCursor(rankBy, cursor string) (*storage.UsagePosition, error) {
 	if len(b) < usageCursorHead || string(cursorCheck("usage"+rankBy, b[checkLen:])) != string(b[:checkLen]) {
 		return nil, errCursor()
 	}
-	value := int64(binary.BigEndian.Uint64(b[checkLen:])) //nolint:gosec // see usageCursor
+	value := int64(binary.BigEndian.Uint64(b[checkLen:]))
 	return &storage.UsagePosition{Value: value, Tenant: string(b[usageCursorHead:])}, nil
 }
