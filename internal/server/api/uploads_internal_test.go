@@ -118,7 +118,7 @@ func TestTenantProcessesOneLargestBodyAtATime(t *testing.T) {
 		}
 		same := startUpload(b, "a", "a2", uploadSize, 0)
 		other := startUpload(b, "b", "b1", uploadSize, 0)
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) //nolint:forbidigo // synctest advances its clock
 		if len(same) != 0 || len(other) != 1 {
 			t.Errorf("%d uploads of the same tenant and %d of another went ahead, want 0 and 1", len(same), len(other))
 		}
