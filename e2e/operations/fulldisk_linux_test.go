@@ -96,7 +96,16 @@ func rehearseRecovery(t *testing.T, node *nodetest.Node, adminDSN string) {
 		if adminDSN == "" && strings.HasPrefix(step.text, "On PostgreSQL") {
 			continue
 		}
-		output := runStep(t, node, adminDSN, step.commands)
+		output, err := runStep(t, node, adminDSN, step.commands)
+		if err != nil && adminDSN != "" {
+			// As the manual says: a refill can restart PostgreSQL, and an interrupted step is repeated.
+			testkit.WaitFor(t, patience, "PostgreSQL to be back", func() bool {
+				status, _, _ := node.Request(nodetest.AdminKey, http.MethodGet, "/v1/usage", "")
+				return status == http.StatusOK
+			})
+			output, err = runStep(t, node, adminDSN, step.commands)
+		}
+		check(t, err)
 		if strings.Contains(step.commands, "surehook usage") && !regexp.MustCompile(`(?s)acme.*globex`).MatchString(output) {
 			t.Errorf("acme is not the largest tenant:\n%s", output)
 		}
@@ -175,7 +184,7 @@ func recoverySteps(t *testing.T) (steps []recoveryStep) {
 	return steps
 }
 
-func runStep(t *testing.T, node *nodetest.Node, adminDSN, commands string) string {
+func runStep(t *testing.T, node *nodetest.Node, adminDSN, commands string) (string, error) {
 	t.Helper()
 	postgres, err := pgserver.Find()
 	check(t, err)
@@ -186,6 +195,5 @@ func runStep(t *testing.T, node *nodetest.Node, adminDSN, commands string) strin
 		"SUPERUSER_DATABASE=" + adminDSN}, node.Env...)
 	output, err := cmd.CombinedOutput()
 	t.Logf("%s\n%s", strings.TrimSpace(commands), output)
-	check(t, err)
-	return string(output)
+	return string(output), err
 }
