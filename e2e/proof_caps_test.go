@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // meet waits until that many nodes know of each other.
@@ -62,7 +63,11 @@ func TestProofRateOverNodes(t *testing.T) {
 	const perSecond = 40
 	p.hook(url, surehook.Limits{Rate: perSecond})
 	stop := p.publish("rate")
-	<-time.After(300 * time.Millisecond)
+	testkit.WaitFor(t, time.Minute, "a backlog that outlasts the measurement", func() bool {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return len(p.accepted)-len(p.got) >= 5*perSecond
+	})
 	stop()
 	p.mu.Lock()
 	before, start := len(p.got), time.Now()
