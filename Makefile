@@ -34,7 +34,7 @@ dist: ## write release archives, .deb and .rpm packages and checksums to dist/ (
 
 # .ci/run sets STATIC to vet and lint-new.
 test: ## all tests, on both stores, with the race run and the crash tests
-	@MAKE="$(MAKE)" scripts/stages.sh test-deps $(STATIC) unit race+proof-short
+	@MAKE="$(MAKE)" scripts/stages.sh test-deps $(STATIC) unit race proof-short
 
 # The changes since the upstream branch, or since main if there is none.
 BASE ?= $(shell git merge-base HEAD '@{upstream}' 2>/dev/null || git merge-base HEAD main 2>/dev/null || echo HEAD)

@@ -1,29 +1,16 @@
 #!/usr/bin/env bash
 # Runs make targets in order until one fails, and prints the time that each took.
-# Targets joined by + are one stage, and run at the same time.
 # The CPU time includes the child processes that were waited for.
 set -uo pipefail
 
 table=$(mktemp)
 trap 'rm -f "$table"' EXIT
 
-run() {
-  local target pid pids=() failed=0
-  for target in ${1//+/ }; do
-    "${MAKE:-make}" --no-print-directory "$target" &
-    pids+=($!)
-  done
-  for pid in "${pids[@]}"; do
-    wait "$pid" || failed=$?
-  done
-  return $failed
-}
-
 status=0
 for stage; do
   echo "== $stage"
   TIMEFORMAT="$stage %0R %0U %0S"
-  { time run "$stage" 2>&3; } 3>&2 2>>"$table"
+  { time "${MAKE:-make}" --no-print-directory "$stage" 2>&3; } 3>&2 2>>"$table"
   status=$?
   if [ $status != 0 ]; then break; fi
 done
