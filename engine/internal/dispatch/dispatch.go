@@ -370,22 +370,6 @@ func (d *Dispatcher) Test(ctx context.Context, e *surehook.Endpoint, ev *surehoo
 	return a, err
 }
 
-// gather waits for more outcomes, unless the drain has begun. Nobody waits for an
-// outcome, and a larger batch costs each of its rows less.
-func (d *Dispatcher) gather() {
-	wait := d.opt.Gather
-	if wait == 0 {
-		wait = recordPause
-	}
-	if wait < 0 {
-		return
-	}
-	select {
-	case <-time.After(wait):
-	case <-d.open.Done():
-	}
-}
-
 // Stop drains: no new attempts start, queued rows are freed, attempts in flight
 // end by themselves until ctx ends, and are cancelled then; what they came to is
 // recorded. A store that doesn't answer can't hold it up for ever: that is an

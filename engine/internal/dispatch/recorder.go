@@ -106,6 +106,22 @@ func (r *recorder) run() {
 	}
 }
 
+// gather waits for more outcomes, unless the drain has begun. Nobody waits for an
+// outcome, and a larger batch costs each of its rows less.
+func (d *Dispatcher) gather() {
+	wait := d.opt.Gather
+	if wait == 0 {
+		wait = recordPause
+	}
+	if wait < 0 {
+		return
+	}
+	select {
+	case <-time.After(wait):
+	case <-d.open.Done():
+	}
+}
+
 // record writes a batch, however long that takes: an outcome that isn't written
 // would be an attempt that is made again. It gives up only at the end of a
 // drain, when the rows come free with the process.
