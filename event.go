@@ -1,6 +1,44 @@
 package surehook
 
-import "time"
+import (
+	"encoding/json"
+	"time"
+)
+
+// MaxScheduleAhead is how far in the future Event.DeliverAt may be.
+const MaxScheduleAhead = 30 * 24 * time.Hour
+
+// ScheduleStatus says why an event is not being delivered. It is empty for all other events.
+type ScheduleStatus string
+
+// The schedule statuses.
+const (
+	Scheduled ScheduleStatus = "scheduled" // its time has not come
+	Canceled  ScheduleStatus = "canceled"
+)
+
+// ScheduleStatus returns the event's status at a time.
+func (e *Event) ScheduleStatus(now time.Time) ScheduleStatus {
+	switch {
+	case !e.CanceledAt.IsZero():
+		return Canceled
+	case e.DeliverAt.After(now):
+		return Scheduled
+	}
+	return ""
+}
+
+// DueAt returns when a delivery of the event is due if it is queued at the given time.
+func (e *Event) DueAt(queued time.Time) time.Time {
+	if e.DeliverAt.After(queued) {
+		return e.DeliverAt
+	}
+	return queued
+}
+
+// Start returns the time from which retention and age limits count: when the event
+// was accepted, or DeliverAt if that is later.
+func (e *Event) Start() time.Time { return e.DueAt(e.CreatedAt) }
 
 // Message holds what an event has in addition if it was published through the Svix API.
 // A stored event whose Message had only zero values is read back with nil.
@@ -39,4 +77,13 @@ type MessageFilter struct {
 	StatusClass *int     `json:"status_class,omitempty"` // of the latest response: 0, 100, ... 500
 
 	SubscribedOnly bool `json:"subscribed_only,omitempty"` // a task skips what its endpoint no longer subscribes to
+}
+
+// EventTypeAttributes organize an event type in the catalog. They do not affect delivery.
+type EventTypeAttributes struct {
+	Archived     bool                       `json:"archived"` // no longer offered to tenants
+	Deprecated   bool                       `json:"deprecated"`
+	Group        string                     `json:"group,omitempty"`
+	FeatureFlags []string                   `json:"feature_flags,omitempty"` // shown only to app tokens with one of these
+	Schemas      map[string]json.RawMessage `json:"schemas,omitzero"`        // by version; EventType.Schema is version 1
 }
