@@ -61,12 +61,7 @@ type WebhookInput struct {
 	Secret      string             `json:"secret,omitempty" maxLength:"200" doc:"An existing signing secret (whsec_…, or any text for purple-wolf). Generated if omitted."`
 	Enabled     *bool              `json:"enabled,omitempty" doc:"Whether the endpoint receives new events."`
 
-	Filter             string                   `json:"filter,omitempty" doc:"A CEL expression that selects events, such as event.data.total > 100."`
-	Transform          string                   `json:"transform,omitempty" doc:"A CEL expression whose value becomes the body, such as slack(event)."`
-	SuccessStatuses    []int                    `json:"success_statuses,omitempty" doc:"HTTP statuses that count as success in addition to 2xx. Redirects are not followed."`
-	Method             string                   `json:"method,omitempty" enum:"POST,PUT,PATCH" doc:"The HTTP method of requests. Default: POST."`
-	Batch              *Batch                   `json:"batch,omitempty" doc:"Sends a JSON array of events in each request."`
-	Metadata           map[string]string        `json:"metadata,omitempty" doc:"Your own keys and values, up to 4 KiB in total."`
+	DeliverySettings
 	OAuth2             *OAuth2Input             `json:"oauth2,omitempty" doc:"Sends a bearer token from the OAuth 2.0 client credentials grant."`
 	BasicAuth          *BasicAuthInput          `json:"basic_auth,omitempty" doc:"Sends a user name and password."`
 	TLS                *TLSInput                `json:"tls,omitempty" doc:"A client certificate, trusted CAs, or both."`
@@ -90,12 +85,7 @@ type WebhookPatch struct {
 	Paused      *bool                       `json:"paused,omitempty" doc:"Pauses or resumes the endpoint. While it is paused, deliveries stay pending and only tests are sent."`
 	Concurrency *int                        `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"Sets limits.concurrency and keeps the other limits. 0 removes the cap, including a legacy one."`
 
-	Filter             Optional[string]                  `json:"filter,omitempty" required:"false" doc:"A CEL expression that selects events, such as event.data.total > 100. Replaces the whole setting. Null removes it."`
-	Transform          Optional[string]                  `json:"transform,omitempty" required:"false" doc:"A CEL expression whose value becomes the body, such as slack(event). Replaces the whole setting. Null removes it."`
-	SuccessStatuses    Optional[[]int]                   `json:"success_statuses,omitempty" required:"false" doc:"HTTP statuses that count as success in addition to 2xx. Redirects are not followed. Replaces the whole setting. Null removes it."`
-	Method             Optional[string]                  `json:"method,omitempty" required:"false" doc:"The HTTP method of requests: POST, PUT or PATCH. Null restores POST."`
-	Batch              Optional[Batch]                   `json:"batch,omitempty" required:"false" doc:"Sends a JSON array of events in each request. Replaces the whole setting. Null removes it."`
-	Metadata           Optional[map[string]string]       `json:"metadata,omitempty" required:"false" doc:"Your own keys and values, up to 4 KiB in total. Replaces the whole setting. Null removes it."`
+	DeliveryPatch
 	OAuth2             Optional[OAuth2Input]             `json:"oauth2,omitempty" required:"false" doc:"Sends a bearer token from the OAuth 2.0 client credentials grant. Replaces the whole setting. Null removes it."`
 	BasicAuth          Optional[BasicAuthInput]          `json:"basic_auth,omitempty" required:"false" doc:"Sends a user name and password. Replaces the whole setting. Null removes it."`
 	TLS                Optional[TLSInput]                `json:"tls,omitempty" required:"false" doc:"A client certificate, trusted CAs, or both. Replaces the whole setting. Null removes it."`
@@ -142,13 +132,8 @@ type WebhookView struct {
 	Inbox               *InboxView        `json:"inbox,omitempty" doc:"The size of a pull endpoint's own inbox. Present only in lists."`
 	Skipped             *SkippedView      `json:"skipped,omitempty" doc:"Present if this request enabled the endpoint and its outage left events undelivered."`
 
-	Filter          string            `json:"filter,omitempty" doc:"A CEL expression that selects events, such as event.data.total > 100."`
-	Transform       string            `json:"transform,omitempty" doc:"A CEL expression whose value becomes the body, such as slack(event). Hidden from keys without webhooks:manage."`
-	SuccessStatuses []int             `json:"success_statuses,omitempty" doc:"HTTP statuses that count as success in addition to 2xx. Redirects are not followed."`
-	Method          string            `json:"method,omitempty" enum:"POST,PUT,PATCH" doc:"The HTTP method of requests. Absent for a pull endpoint."`
-	Batch           *Batch            `json:"batch,omitempty" doc:"Present if each request carries a JSON array of events."`
-	Metadata        map[string]string `json:"metadata,omitempty" doc:"Your own keys and values, up to 4 KiB in total."`
-	UID             string            `json:"uid,omitempty" doc:"The alias that was set through the Svix API."`
+	DeliverySettings
+	UID string `json:"uid,omitempty" doc:"The alias that was set through the Svix API."`
 	CredentialsView
 }
 
@@ -182,9 +167,7 @@ func (s *Service) viewWebhook(c *Principal, e *surehook.Endpoint) WebhookView {
 		v.Limits.Concurrency = 0 // a client that sends these limits back must not turn the cap into a chosen one
 	}
 	v.URL, v.Headers = credential.Display(e.URL, e.Headers, c.May(surehook.PermWebhooksManage))
-	v.Filter, v.Transform, v.SuccessStatuses, v.Metadata = e.Filter, c.forManagers(e.Transform), e.SuccessStatuses, e.Metadata
-	v.Method = viewMethod(e)
-	v.Batch = viewBatch(e.Batch)
+	v.DeliverySettings = viewDeliverySettings(c, e)
 	v.UID, v.CredentialsView = e.UID, viewCredentials(c, e.Credentials)
 	return v
 }
@@ -226,8 +209,8 @@ func (s *Service) CreateWebhook(ctx context.Context, c *Principal, in CreateWebh
 		w := engine.Webhook{Tenant: owner.Tenant, Partner: owner.Partner, URL: b.URL, Description: b.Description, Subjects: b.Subjects, Identities: b.IdentityIDs,
 			Profile: b.Profile, Envelope: surehook.Envelope(b.Envelope), Signature: b.Signature, Headers: b.Headers, Limits: b.Limits.domain(),
 			Ordered: b.Ordering == inSequence, Secret: b.Secret, Disabled: b.Enabled != nil && !*b.Enabled,
-			Pull: b.Target == toPull, Session: b.SessionID, Urgency: b.Urgency, Method: b.Method, Batch: b.Batch.domain(),
-			Filter: b.Filter, Transform: b.Transform, SuccessStatuses: b.SuccessStatuses, Metadata: b.Metadata, Credentials: b.credentials()}
+			Pull: b.Target == toPull, Session: b.SessionID, Urgency: b.Urgency, Credentials: b.credentials()}
+		b.copyTo(&w)
 		if err := cmp.Or(missing(b), refuseEmptyCredentials(b.OAuth2, b.BasicAuth, b.TLS)); err != nil {
 			return nil, err
 		}
@@ -284,10 +267,10 @@ func (s *Service) UpdateWebhook(ctx context.Context, c *Principal, in UpdateWebh
 	}
 	p := engine.Patch{URL: b.URL, Description: b.Description.patch(""), EventTypes: b.EventTypes.patch([]string{"*"}), Subjects: b.Subjects.patch(nil),
 		Identities: b.IdentityIDs.patch(nil), Profile: b.Profile, Headers: b.Headers.patch(nil), Enabled: b.Enabled, Paused: b.Paused, Concurrency: b.Concurrency,
-		Filter: b.Filter.patch(""), Transform: b.Transform.patch(""), SuccessStatuses: b.SuccessStatuses.patch(nil), Metadata: b.Metadata.patch(nil),
-		Method: b.Method.patch(""), Batch: patchBatch(b.Batch), Destination: b.Destination.patch(DestinationInput{}).domain(),
-		OAuth2: (*surehook.OAuth2)(b.OAuth2.patch(OAuth2Input{})), BasicAuth: (*surehook.BasicAuth)(b.BasicAuth.patch(BasicAuthInput{})),
+		Destination: b.Destination.patch(DestinationInput{}).domain(),
+		OAuth2:      (*surehook.OAuth2)(b.OAuth2.patch(OAuth2Input{})), BasicAuth: (*surehook.BasicAuth)(b.BasicAuth.patch(BasicAuthInput{})),
 		TLS: (*surehook.ClientTLS)(b.TLS.patch(TLSInput{})), SecondarySignature: (*surehook.SecondarySignature)(b.SecondarySignature.patch(SecondarySignatureInput{}))}
+	b.copyTo(&p)
 	if err := refuseEmptyCredentials(b.OAuth2.pointer(), b.BasicAuth.pointer(), b.TLS.pointer()); err != nil {
 		return nil, err
 	}

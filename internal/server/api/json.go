@@ -5,8 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"go/token"
 	"io"
 	"reflect"
+	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -107,7 +110,7 @@ func jsonError(err error) error {
 		return fmt.Errorf("is not valid JSON (at byte %d)", s.Offset)
 	}
 	if t, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return errors.New(t.Field + pathMark + "must be " + kindName(t.Type))
+		return errors.New(withoutEmbedded(t.Field) + pathMark + "must be " + kindName(t.Type))
 	}
 	if err != nil && errors.Is(err, io.ErrUnexpectedEOF) {
 		return errors.New("is not valid JSON: unexpected end of input")
@@ -116,6 +119,13 @@ func jsonError(err error) error {
 		return errors.New("does not match the request schema; see /docs")
 	}
 	return nil
+}
+
+// withoutEmbedded removes the Go names of embedded structs, which encoding/json includes in
+// a field's path. Only those names start with a capital letter.
+func withoutEmbedded(path string) string {
+	names := slices.DeleteFunc(strings.Split(path, "."), token.IsExported)
+	return strings.Join(names, ".")
 }
 
 func kindName(t reflect.Type) string {

@@ -55,6 +55,13 @@ func TestRotationAcceptsASuppliedSecret(t *testing.T) {
 	}
 }
 
+// 409.0 is an integer to the schema, so the error comes from encoding/json.
+func TestDecodingErrorsNameTheSettingAsTheAPIDoes(t *testing.T) {
+	s := open(t)
+	const body = `{"url":"https://example.com/in","success_statuses":[409.0]}`
+	s.admin("POST", "/v1/webhooks", body).refused(400, surehook.InvalidRequest, "success_statuses")
+}
+
 // Nodes of different releases compare hashes of this encoding.
 func TestUnusedFieldsDoNotChangeIdempotencyHashes(t *testing.T) {
 	got, err := json.Marshal([]any{service.WebhookInput{}, service.RotateSecretRequest{}.Body})

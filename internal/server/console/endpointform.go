@@ -174,7 +174,8 @@ func (f endpointForm) applySettings(headers map[string]string, in *service.Webho
 // creation combines the shared settings with those that only a new endpoint has.
 func (f endpointForm) creation(shared service.WebhookPatch) service.WebhookInput {
 	in := service.WebhookInput{Description: f.Description, EventTypes: shared.EventTypes, Subjects: shared.Subjects.Value, Envelope: f.Envelope,
-		Metadata: shared.Metadata.Value, Profile: f.Profile, TenantID: f.Tenant, PartnerID: f.Partner}
+		Profile: f.Profile, TenantID: f.Tenant, PartnerID: f.Partner}
+	in.Metadata = shared.Metadata.Value
 	if f.Pull {
 		in.Target = "pull"
 		in.SessionID = f.Session

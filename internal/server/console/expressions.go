@@ -154,7 +154,8 @@ func (v *visit) submitExpressions() error {
 		p.Transform.Value = presetTransform(preset)
 	}
 	if form.Has("save") {
-		err = v.patch(service.WebhookPatch{Filter: p.Filter.change(), Transform: p.Transform.change()}, "saved")
+		expressions := service.DeliveryPatch{Filter: p.Filter.change(), Transform: p.Transform.change()}
+		err = v.patch(service.WebhookPatch{DeliveryPatch: expressions}, "saved")
 	} else if err = p.preview(v); err == nil {
 		return v.showExpressions(http.StatusOK, p)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/endpointsettings"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -117,9 +118,14 @@ func (v *visit) missingSince(e endpoint) (string, error) {
 	return since.Time().Add(-time.Minute).Truncate(time.Minute).Format(time.RFC3339), nil
 }
 
-// settings are what the fields of an endpoint are called on its page.
-var settings = strings.NewReplacer("url", "URL", "event_types", "event types", "identity_ids", "identities",
-	"success_statuses", "success statuses", "oauth2", "OAuth 2.0", "basic_auth", "basic authentication", "tls", "TLS", "secondary_signature", "secondary signature")
+// settingLabels lists settings by the names that they have on an endpoint's page.
+func settingLabels(names []string) string {
+	labels := make([]string, len(names))
+	for i, name := range names {
+		labels[i] = endpointsettings.Label(name)
+	}
+	return strings.Join(labels, ", ")
+}
 
 // moment says in words what was done.
 func (d deed) moment() moment {
@@ -158,7 +164,7 @@ func (d deed) moment() moment {
 	case x.Paused != nil:
 		m.Class, m.What = "good", "Resumed."
 	case len(x.Changed) > 0:
-		m.What = "Changed: " + settings.Replace(strings.Join(x.Changed, ", ")) + "."
+		m.What = "Changed: " + settingLabels(x.Changed) + "."
 	default:
 		m.What = "Settings changed."
 	}

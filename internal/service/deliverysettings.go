@@ -1,0 +1,104 @@
+package service
+
+import (
+	"cmp"
+	"net/http"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+)
+
+// DeliverySettings are the endpoint settings that have the same form in a request that creates
+// an endpoint and in a response. New fields need omitempty, because nodes of different
+// releases compare hashes of the encoded request.
+type DeliverySettings struct {
+	Filter          string            `json:"filter,omitempty" doc:"A CEL expression that selects events, such as event.data.total > 100."`
+	Transform       string            `json:"transform,omitempty" doc:"A CEL expression whose value becomes the body, such as slack(event). Hidden from keys without webhooks:manage."`
+	SuccessStatuses []int             `json:"success_statuses,omitempty" doc:"HTTP statuses that count as success in addition to 2xx. Redirects are not followed."`
+	Method          string            `json:"method,omitempty" enum:"POST,PUT,PATCH" doc:"The HTTP method of requests. Default: POST. Absent for a pull endpoint."`
+	Batch           *Batch            `json:"batch,omitempty" doc:"If present, each request carries a JSON array of events."`
+	Metadata        map[string]string `json:"metadata,omitempty" doc:"Your own keys and values, up to 4 KiB in total."`
+}
+
+func (d *DeliverySettings) copyTo(w *engine.Webhook) {
+	w.Filter = d.Filter
+	w.Transform = d.Transform
+	w.SuccessStatuses = d.SuccessStatuses
+	w.Method = d.Method
+	w.Batch = d.Batch.domain()
+	w.Metadata = d.Metadata
+}
+
+func viewDeliverySettings(c *Principal, e *surehook.Endpoint) DeliverySettings {
+	return DeliverySettings{
+		Filter:          e.Filter,
+		Transform:       c.forManagers(e.Transform),
+		SuccessStatuses: e.SuccessStatuses,
+		Method:          viewMethod(e),
+		Batch:           viewBatch(e.Batch),
+		Metadata:        e.Metadata,
+	}
+}
+
+// DeliveryPatch changes DeliverySettings. It is a separate type because an update must
+// distinguish an absent field, which keeps the setting, from null, which removes it.
+type DeliveryPatch struct {
+	Filter          Optional[string]            `json:"filter,omitempty" required:"false" doc:"A CEL expression that selects events, such as event.data.total > 100. Replaces the whole setting. Null removes it."`
+	Transform       Optional[string]            `json:"transform,omitempty" required:"false" doc:"A CEL expression whose value becomes the body, such as slack(event). Replaces the whole setting. Null removes it."`
+	SuccessStatuses Optional[[]int]             `json:"success_statuses,omitempty" required:"false" doc:"HTTP statuses that count as success in addition to 2xx. Redirects are not followed. Replaces the whole setting. Null removes it."`
+	Method          Optional[string]            `json:"method,omitempty" required:"false" doc:"The HTTP method of requests: POST, PUT or PATCH. Null restores POST."`
+	Batch           Optional[Batch]             `json:"batch,omitempty" required:"false" doc:"Sends a JSON array of events in each request. Replaces the whole setting. Null removes it."`
+	Metadata        Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Your own keys and values, up to 4 KiB in total. Replaces the whole setting. Null removes it."`
+}
+
+func (d *DeliveryPatch) copyTo(p *engine.Patch) {
+	p.Filter = d.Filter.patch("")
+	p.Transform = d.Transform.patch("")
+	p.SuccessStatuses = d.SuccessStatuses.patch(nil)
+	p.Method = d.Method.patch("")
+	p.Batch = patchBatch(d.Batch)
+	p.Metadata = d.Metadata.patch(nil)
+}
+
+// Batch makes an endpoint receive several events in each request.
+type Batch struct {
+	MaxEvents *int `json:"max_events,omitempty" minimum:"1" maximum:"1000" doc:"The maximum number of events in a request. Default: 100."`
+	MaxWaitMS *int `json:"max_wait_ms,omitempty" minimum:"0" maximum:"60000" doc:"How long an event may wait for a batch to fill, in milliseconds. Default: 500."`
+}
+
+// domain fills in the defaults. A nil Batch turns batching off.
+func (b *Batch) domain() surehook.Batch {
+	if b == nil {
+		return surehook.Batch{}
+	}
+	batch := surehook.Batch{MaxEvents: 100, MaxWait: 500 * time.Millisecond}
+	if b.MaxEvents != nil {
+		batch.MaxEvents = *b.MaxEvents
+	}
+	if b.MaxWaitMS != nil {
+		batch.MaxWait = time.Duration(*b.MaxWaitMS) * time.Millisecond
+	}
+	return batch
+}
+
+func patchBatch(o Optional[Batch]) *surehook.Batch {
+	if !o.Set {
+		return nil
+	}
+	return new(o.pointer().domain())
+}
+
+func viewBatch(b surehook.Batch) *Batch {
+	if !b.Enabled() {
+		return nil
+	}
+	return &Batch{MaxEvents: new(b.MaxEvents), MaxWaitMS: new(int(b.MaxWait.Milliseconds()))}
+}
+
+func viewMethod(e *surehook.Endpoint) string {
+	if e.Pulled() {
+		return ""
+	}
+	return cmp.Or(e.Method, http.MethodPost)
+}
