@@ -110,6 +110,12 @@ type Options struct {
 	Retain       time.Duration // how long events are kept, with all that belongs to them; 0: for ever. A tenant may have EventsDays of its own
 	ReplayWindow time.Duration // how long after it occurred or was accepted an event may be replayed, if it is kept so long; 30 days, negative: as long as it is kept
 
+	// RecordDelay is how long successful first attempts may wait to share a commit when they
+	// are frequent. A crash repeats those deliveries. Zero means 100 ms, and a negative
+	// value records them at once. Keep it below 2 s, after which an unrecorded
+	// attempt pauses deliveries.
+	RecordDelay time.Duration
+
 	// Handoff sees the events that this process fans out: those that were accepted
 	// here, and those that it took out of the outbox, which one node alone does
 	// with each. It is called once an event's deliveries are queued, also when there
@@ -288,7 +294,7 @@ func New(opt Options) (*Engine, error) {
 		Client: client, Keyring: keys, AWS: e.aws, Expressions: e.expressions, Logger: opt.Logger, Now: opt.Now,
 		Random: opt.Random, NewID: e.newULID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace,
 		Off: opt.APIOnly, MaxInFlight: requests, MaxMemory: opt.MaxMemory, DisabledEvent: e.disabledEvent, OnDisabled: e.onDisabled,
-		Gone: e.gone, Held: e.suspended, Window: opt.window(), Refresh: e.reload, DefaultConcurrency: opt.DefaultConcurrency})
+		Gone: e.gone, Held: e.suspended, Window: opt.window(), Refresh: e.reload, DefaultConcurrency: opt.DefaultConcurrency, Gather: opt.RecordDelay})
 	return e, nil
 }
 

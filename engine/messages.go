@@ -54,6 +54,7 @@ func (e *Engine) Resend(ctx context.Context, ep *surehook.Endpoint, ev *surehook
 		return err
 	}
 	defer e.wake(ep.Key)
+	e.disp.Flush(ctx)
 	for wait := 15 * time.Millisecond; ; wait *= 2 {
 		queued, err := log.Resend(ctx, ep.Key, ev.Key, e.audit(by, "webhook.replay", ep.ID, ep.Tenant, `{"events":1}`))
 		if err != nil || queued || wait > time.Second {
@@ -87,6 +88,7 @@ func (e *Engine) StartTask(ctx context.Context, r surehook.Replay, by Actor) (*s
 		return nil, err
 	}
 	defer leave()
+	e.disp.Flush(ctx) // the task selects messages by their status
 	if err := e.reload(ctx); err != nil { // another node may just have enabled the endpoint
 		return nil, err
 	}

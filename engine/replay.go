@@ -94,7 +94,10 @@ func (e *Engine) replay(ctx context.Context, ep *surehook.Endpoint, events []int
 	return r, nil
 }
 
+// replayTarget returns the endpoint of a replay. It records delayed successes first, so that
+// the replay neither misses them nor leaves them alone as in progress.
 func (e *Engine) replayTarget(ctx context.Context, id string) (*surehook.Endpoint, error) {
+	e.disp.Flush(ctx)
 	ep, err := e.store.Endpoint(ctx, id)
 	if err != nil {
 		return nil, err

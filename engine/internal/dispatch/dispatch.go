@@ -50,7 +50,7 @@ type Options struct {
 	Off         bool                     // this node sends tests alone: others deliver
 	MaxInFlight int                      // requests over all endpoints
 	MaxMemory   int                      // bytes of queued event data; see also inFlightFactor
-	Gather      time.Duration            // how long busy outcomes wait for company; 0: 5 ms, negative: not at all
+	Gather      time.Duration            // how long routine outcomes may wait; 0: recordDelay, negative: not at all
 	// ExtraAttempts reports whether the store honors surehook.Outcome.Extra.
 	ExtraAttempts bool
 	// DefaultConcurrency caps endpoints that have no cap of their own. Zero makes them adaptive.

@@ -1,9 +1,12 @@
 package dispatch
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/claim"
@@ -11,11 +14,27 @@ import (
 
 const (
 	recordBatch   = 512
-	recordBusy    = 16 // outcomes in the last batch, from which on the next one waits a moment for company
-	recordPause   = 10 * time.Millisecond
 	recordBacklog = 1024            // outcomes; past it no attempt starts
 	recordLate    = 2 * time.Second // of the oldest outcome; past it no attempt starts
 	asideRetry    = 5 * time.Second // until what the store refused is tried again
+)
+
+// A commit costs far more than a row, so routine outcomes wait for each other. See ADR 0036.
+const (
+	// recordDelay is the longest that a routine outcome waits. A crash repeats the
+	// deliveries of this period.
+	recordDelay = 100 * time.Millisecond
+	// recordBurst is how many commits may follow each other without that delay, so that a
+	// node with little traffic records every outcome at once.
+	recordBurst = 10
+	// recordEnough outcomes end the delay. More would save little, and publishers would
+	// wait behind the longer transaction.
+	recordEnough = 128
+
+	// After a batch with recordBusy urgent outcomes, such as the failures of an outage,
+	// the next batch waits for recordPause.
+	recordBusy  = 16
+	recordPause = 10 * time.Millisecond
 )
 
 // recorder gathers outcomes into batches. While the store can't take them, they
@@ -27,6 +46,12 @@ type recorder struct {
 	stop  chan struct{}
 	done  chan struct{}
 	since atomic.Pointer[time.Time] // since when the oldest outcome waits that is not written; nil: there is none
+
+	delay   time.Duration // see recordDelay; negative: nothing waits
+	commits *rate.Limiter // one commit of routine outcomes per delay
+	urgent  atomic.Int64  // urgent results that are not in a batch yet
+	routine atomic.Int64  // routine outcomes that are not recorded yet
+	hurry   chan struct{} // signaled when the delay may have to end
 
 	aside []result     // what the store refuses, tried again now and then; run's alone
 	again *time.Ticker // for aside
@@ -41,16 +66,87 @@ type result struct {
 	at       time.Time // when the outcome was handed over
 
 	deliverAt time.Time // of a scheduled event
+
+	urgent  bool
+	flushed chan struct{} // set in the marker that Flush queues, which is not an outcome
+}
+
+// routine reports whether nothing waits for the outcome to be recorded. Every other outcome
+// makes a row due, affects the endpoint's health, or follows a failure or a replay.
+func (o *result) routine() bool {
+	if o.Decision != surehook.Finish {
+		return false
+	}
+	if o.Delivery.Attempt > 0 || o.Delivery.Manual {
+		return false
+	}
+	return !o.lane.ordered()
 }
 
 func newRecorder(d *Dispatcher) *recorder {
-	return &recorder{d: d, in: make(chan result, recordBacklog), stop: make(chan struct{}), done: make(chan struct{})}
+	delay := cmp.Or(d.opt.Gather, recordDelay)
+	return &recorder{
+		d:       d,
+		in:      make(chan result, recordBacklog),
+		stop:    make(chan struct{}),
+		done:    make(chan struct{}),
+		delay:   delay,
+		commits: rate.NewLimiter(rate.Every(delay), recordBurst),
+		hurry:   make(chan struct{}, 1),
+	}
 }
 
-// put hands an outcome over; it blocks while the recorder is full.
+// put hands an outcome over; it blocks while the recorder is full. The caller must not
+// hold the lock of the outcome's lane.
 func (r *recorder) put(o result) {
 	o.at = r.d.now()
+	o.urgent = !o.routine()
+	if o.urgent {
+		r.urgent.Add(1)
+	} else {
+		r.routine.Add(1)
+	}
 	r.in <- o
+	r.notify()
+}
+
+// notify wakes the recorder if its delay must end. A result that joins the queue during
+// the delay wakes no goroutine otherwise.
+func (r *recorder) notify() {
+	if r.mayWait() {
+		return
+	}
+	select {
+	case r.hurry <- struct{}{}:
+	default:
+	}
+}
+
+func (r *recorder) mayWait() bool { return r.urgent.Load() == 0 && len(r.in) < recordEnough }
+
+// Flush records the successes that this node is delaying. Call it before work that treats
+// a finished delivery differently from one in flight. It waits at most recordLate, and
+// returns no error because such work must tolerate deliveries in flight anyway.
+func (d *Dispatcher) Flush(ctx context.Context) {
+	r := d.recorder
+	if r.routine.Load() == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, recordLate)
+	defer cancel()
+	marker := result{at: d.now(), urgent: true, flushed: make(chan struct{})}
+	r.urgent.Add(1)
+	select {
+	case r.in <- marker:
+		r.notify()
+	case <-ctx.Done():
+		r.urgent.Add(-1)
+	}
+	select {
+	case <-marker.flushed:
+	case <-r.done:
+	case <-ctx.Done():
+	}
 }
 
 func (r *recorder) backlog() int { return len(r.in) }
@@ -66,59 +162,111 @@ func (r *recorder) run() {
 	defer close(r.done)
 	r.again = time.NewTicker(asideRetry)
 	defer r.again.Stop()
-	batch, busy := make([]result, 0, recordBatch), false
+	buffer := make([]result, 0, recordBatch)
+	busy := false
 	for {
-		batch = batch[:0]
-		select {
-		case o := <-r.in:
-			batch = append(batch, o)
-		case <-r.again.C:
-			r.retry()
-			continue
-		case <-r.stop:
-			select {
-			case o := <-r.in:
-				batch = append(batch, o)
-			default:
-				r.retry()
-				return
-			}
+		first, ok := r.next()
+		if !ok {
+			return
 		}
-		at := batch[0].at // those behind it in the channel are younger
-		r.since.Store(&at)
-		if busy && len(r.in) < recordBatch/2 {
-			r.d.gather()
+		r.wait()
+		r.since.Store(new(first.at)) // those behind it in the channel are younger
+		if busy {
+			r.pause()
 		}
-	gather:
-		for len(batch) < recordBatch {
-			select {
-			case o := <-r.in:
-				batch = append(batch, o)
-			default:
-				break gather
-			}
+		b := r.take(buffer, first)
+		busy = b.urgent >= recordBusy
+		if len(b.outcomes) > 0 {
+			r.record(b.outcomes)
 		}
-		busy = len(batch) >= recordBusy
-		r.record(batch)
+		r.routine.Add(int64(b.urgent - len(b.outcomes)))
+		for _, flushed := range b.flushes {
+			close(flushed)
+		}
 		if len(r.in) == 0 { // else the next round tells how old those are
 			r.since.Store(nil)
 		}
 	}
 }
 
-// gather waits for more outcomes, unless the drain has begun. Nobody waits for an
-// outcome, and a larger batch costs each of its rows less.
-func (d *Dispatcher) gather() {
-	wait := d.opt.Gather
-	if wait == 0 {
-		wait = recordPause
+// next waits for a result. It returns false when the recorder has stopped and none is left.
+func (r *recorder) next() (result, bool) {
+	for {
+		select {
+		case o := <-r.in:
+			return o, true
+		case <-r.again.C:
+			r.retry()
+		case <-r.stop:
+			if len(r.in) > 0 {
+				return <-r.in, true
+			}
+			r.retry()
+			return result{}, false
+		}
 	}
-	if wait < 0 {
+}
+
+// wait delays a batch of routine outcomes until the next commit is due. An urgent
+// result, enough outcomes or a drain end the delay.
+func (r *recorder) wait() {
+	if !r.mayWait() {
+		return
+	}
+	turn := r.commits.Reserve()
+	if turn.Delay() == 0 {
+		return
+	}
+	r.since.Store(nil) // the store is keeping up
+	due := time.NewTimer(turn.Delay())
+	defer due.Stop()
+	for r.mayWait() {
+		select {
+		case <-r.hurry:
+		case <-due.C:
+			return
+		case <-r.d.open.Done():
+			return
+		}
+	}
+	turn.Cancel()
+}
+
+// pause lets more urgent outcomes arrive, unless the drain has begun.
+func (r *recorder) pause() {
+	if r.delay < 0 || len(r.in) >= recordBatch/2 {
 		return
 	}
 	select {
-	case <-time.After(wait):
-	case <-d.open.Done():
+	case <-time.After(recordPause):
+	case <-r.d.open.Done():
+	}
+}
+
+// taken is the results that share a commit.
+type taken struct {
+	outcomes []result
+	urgent   int             // among outcomes
+	flushes  []chan struct{} // to close after the commit
+}
+
+// take returns first and the results that are queued behind it. It reuses buffer.
+func (r *recorder) take(buffer []result, first result) taken {
+	b := taken{outcomes: buffer[:0]}
+	for o := first; ; o = <-r.in {
+		switch {
+		case o.flushed != nil:
+			b.flushes = append(b.flushes, o.flushed)
+		case o.urgent:
+			b.urgent++
+			fallthrough
+		default:
+			b.outcomes = append(b.outcomes, o)
+		}
+		if len(r.in) == 0 || len(b.outcomes) == recordBatch {
+			r.urgent.Add(-int64(b.urgent + len(b.flushes)))
+			return b
+		}
 	}
 }
 

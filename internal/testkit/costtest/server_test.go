@@ -117,6 +117,7 @@ func (s *server) attempted(engine.Try) {
 
 // watchRecorder uses the Arrived hook, which runs on the recorder's goroutine.
 func (s *server) watchRecorder(opt *engine.Options) {
+	opt.RecordDelay = -1 // the rounds decide which attempts share a commit
 	measure := opt.Arrived
 	opt.Arrived = func(a engine.Arrival) {
 		measure(a)
