@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
 )
@@ -31,7 +31,7 @@ func checkHeaders(h map[string]string) error {
 			return surehook.Invalid("headers", "the value of "+name+" contains a line break or another control character")
 		case value == credential.Hidden:
 			return surehook.Invalid("headers."+name, maskedValue)
-		case dispatch.ReservedHeader(name) && !dispatch.SvixOnlyHeader(name): // checkSvixSettings knows the profile
+		case request.ReservedHeader(name) && !request.SvixOnlyHeader(name): // checkSvixSettings knows the profile
 			return surehook.Invalid("headers."+name, "is a reserved header; remove it")
 		case seen[lower] != "":
 			return surehook.Invalid("headers."+name, "duplicates "+seen[lower]+" (header names are case-insensitive); keep one")

@@ -38,6 +38,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/auth"
 	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/engine/internal/meter"
 	"github.com/surehook/surehook/internal/core/accept"
@@ -313,7 +314,7 @@ func setDefaults(o *Options) {
 	o.MaxSentinels = orDefault(o.MaxSentinels, 100_000)
 	o.KeepSentinels = cmp.Or(o.KeepSentinels, 7*24*time.Hour)
 	o.ReplayWindow = orDefault(o.ReplayWindow, 30*24*time.Hour)
-	o.APIVersion = cmp.Or(o.APIVersion, dispatch.PylotaVersion)
+	o.APIVersion = cmp.Or(o.APIVersion, request.PylotaVersion)
 	o.MaxTextBytes = orDefault(o.MaxTextBytes, accept.DefaultText)
 	o.DNSCache = orDefault(o.DNSCache, egress.DefaultDNSCache)
 	if o.Logger == nil {

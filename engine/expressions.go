@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/bodyformat"
@@ -48,10 +48,10 @@ func (e *Engine) Preview(ctx context.Context, ep *surehook.Endpoint, ev *surehoo
 	}
 	attempt := e.pullAttempt(surehook.Delivery{})
 	if ep.Transform == "" {
-		transform.Body = dispatch.Body(ep, ev, attempt)
+		transform.Body = request.Body(ep, ev, attempt)
 	}
 	preview := Preview{Matched: filter.Matched, MissingField: filter.MissingField, FilterError: errorText(filter.Failure),
-		Body: dispatch.Alone(ep, ev, transform.Body), TransformError: errorText(transform.Failure)}
+		Body: request.Alone(ep, ev, transform.Body), TransformError: errorText(transform.Failure)}
 	if !ep.Pulled() {
 		preview.Request = e.disp.PreviewRequest(ep, ev, *attempt)
 	}

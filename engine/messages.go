@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -14,10 +14,10 @@ import (
 )
 
 // Manual reports whether Resend or a task caused an attempt.
-func Manual(a *surehook.Attempt) bool { return dispatch.Manual(a) }
+func Manual(a *surehook.Attempt) bool { return request.Manual(a) }
 
 // SentURL returns the masked URL of an attempt, or "" if it was not recorded.
-func SentURL(a *surehook.Attempt) string { return dispatch.SentURL(a) }
+func SentURL(a *surehook.Attempt) string { return request.SentURL(a) }
 
 // Subscribed reports whether an endpoint of an event's tenant subscribes to its type and subjects.
 func (e *Engine) Subscribed(ev *surehook.Event) bool {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/internal/core/budget"
 )
 
@@ -252,8 +252,8 @@ func (e *Engine) known(ctx context.Context, key int64) (*surehook.Endpoint, erro
 
 func (e *Engine) pulled(ep *surehook.Endpoint, it surehook.Item, cursor string) PulledEvent {
 	a := e.pullAttempt(it.Delivery)
-	return PulledEvent{Cursor: cursor, ID: dispatch.WebhookID(ep, it.Event), Type: it.Event.Type, EndpointID: ep.ID, Urgency: ep.Urgency,
-		Attempt: a.Number, OccurredAt: it.Event.OccurredAt, Body: dispatch.Body(ep, it.Event, a)}
+	return PulledEvent{Cursor: cursor, ID: request.WebhookID(ep, it.Event), Type: it.Event.Type, EndpointID: ep.ID, Urgency: ep.Urgency,
+		Attempt: a.Number, OccurredAt: it.Event.OccurredAt, Body: request.Body(ep, it.Event, a)}
 }
 
 func (e *Engine) pullAttempt(d surehook.Delivery) *surehook.Attempt {

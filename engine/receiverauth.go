@@ -11,7 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/auth"
-	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/hmacsig"
@@ -198,12 +198,12 @@ func checkCredentialConflicts(ep *surehook.Endpoint) error {
 		return nil
 	}
 	const taken = " is reserved or already set on this endpoint; choose another header"
-	if name := c.SecondarySignature.Header; used[strings.ToLower(name)] || dispatch.ReservedHeader(name) {
+	if name := c.SecondarySignature.Header; used[strings.ToLower(name)] || request.ReservedHeader(name) {
 		return surehook.Invalid("secondary_signature.header", name+taken)
 	}
 	name := c.SecondarySignature.TimestampHeader
 	sentBySvix := isSvix(ep) && strings.HasPrefix(strings.ToLower(name), "svix-")
-	if used[strings.ToLower(name)] || dispatch.ReservedHeader(name) || sentBySvix {
+	if used[strings.ToLower(name)] || request.ReservedHeader(name) || sentBySvix {
 		return surehook.Invalid("secondary_signature.timestamp_header", name+taken)
 	}
 	return nil

@@ -4,18 +4,18 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/dispatch/request"
 )
 
 // SentRequest returns the request of attempt a for its event ev. Later changes to the
 // endpoint do not affect the result. It returns nil if the attempt built no request or
 // was recorded by a release that did not keep requests.
 func SentRequest(a *surehook.Attempt, ev *surehook.Event) *surehook.SentRequest {
-	return dispatch.SentRequest(a, ev, nil)
+	return request.SentRequest(a, ev, nil)
 }
 
 // Transformed reports whether the body of attempt a came from a transform.
-func Transformed(a *surehook.Attempt) bool { return dispatch.Transformed(a) }
+func Transformed(a *surehook.Attempt) bool { return request.Transformed(a) }
 
 // SentRequest is like the function of that name, and also rebuilds a transformed body
 // if the endpoint's current transform still produces it.
@@ -30,5 +30,5 @@ func (e *Engine) SentRequest(ctx context.Context, a *surehook.Attempt, ev *sureh
 	if err != nil {
 		return sent
 	}
-	return dispatch.SentRequest(a, ev, plan.Body)
+	return request.SentRequest(a, ev, plan.Body)
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/profile"
 )
@@ -87,7 +87,7 @@ func svixType(ep *surehook.Endpoint, name string) bool {
 
 func checkSvixSettings(ep *surehook.Endpoint) error {
 	names := slices.Sorted(maps.Keys(ep.Headers))
-	if i := slices.IndexFunc(names, dispatch.SvixOnlyHeader); i >= 0 && !isSvix(ep) {
+	if i := slices.IndexFunc(names, request.SvixOnlyHeader); i >= 0 && !isSvix(ep) {
 		return surehook.Invalid("headers."+names[i], "is a reserved header; remove it")
 	}
 	if s := ep.Credentials.SecondarySignature; s != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 )
 
 // Reasons for waiting that a lane cannot know. Package dispatch has the others.
@@ -82,13 +83,13 @@ func (s waitState) settingsReason() dispatch.WaitReason {
 	case ep == nil:
 		return ""
 	case ep.Untested():
-		return dispatch.WaitHeld
+		return schedule.WaitHeld
 	case ep.Deleted, !ep.Enabled && !ep.Pulled(): // a disabled endpoint's inbox can still be read
 		return waitDisabled
 	case s.suspended:
-		return dispatch.WaitHeld
+		return schedule.WaitHeld
 	case ep.Limits.Paused:
-		return dispatch.WaitPaused
+		return schedule.WaitPaused
 	case ep.Pulled():
 		return waitPull
 	}

@@ -6,23 +6,24 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 )
 
 func TestWaitingReasonInACluster(t *testing.T) {
 	const here, other = 1, 2
 	now := time.Now()
-	broken := LaneStats{Limit: 1, Waiting: dispatch.WaitBreaker}
+	broken := LaneStats{Limit: 1, Waiting: schedule.WaitBreaker}
 	for name, c := range map[string]struct {
 		state     waitState
 		claimedBy int64
 		want      dispatch.WaitReason
 	}{
-		"local breaker":        {waitState{lane: broken, hasLane: true}, 0, dispatch.WaitBreaker},
+		"local breaker":        {waitState{lane: broken, hasLane: true}, 0, schedule.WaitBreaker},
 		"claimed elsewhere":    {waitState{lane: broken, hasLane: true}, other, waitOtherNode},
 		"no share of the cap":  {waitState{hasLane: true}, 0, waitOtherNode},
 		"API-only node":        {waitState{apiOnly: true}, 0, waitOtherNode},
 		"nothing in the way":   {waitState{lane: LaneStats{Limit: 8}, hasLane: true}, here, waitReady},
-		"suspended partner":    {waitState{endpoint: &surehook.Endpoint{Enabled: true}, suspended: true, apiOnly: true}, 0, dispatch.WaitHeld},
+		"suspended partner":    {waitState{endpoint: &surehook.Endpoint{Enabled: true}, suspended: true, apiOnly: true}, 0, schedule.WaitHeld},
 		"endpoint is disabled": {waitState{endpoint: &surehook.Endpoint{}}, 0, waitDisabled},
 	} {
 		c.state.lease = surehook.Lease{Epoch: here, Nodes: []int64{here, other}}

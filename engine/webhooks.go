@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/destination"
@@ -162,7 +163,7 @@ func Effective(ep *surehook.Endpoint) surehook.Limits { return dispatch.Effectiv
 
 // Envelope gives the envelope that an endpoint's bodies have: its own, or the one
 // that its profile sends for the standard one.
-func Envelope(ep *surehook.Endpoint) surehook.Envelope { return dispatch.Envelope(ep) }
+func Envelope(ep *surehook.Endpoint) surehook.Envelope { return request.Envelope(ep) }
 
 // Patch changes an endpoint: nil fields stay. The next attempt of whatever is
 // pending goes by the new settings. Filters choose among new events alone: what

@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
+	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/egress"
 )
@@ -77,7 +78,7 @@ func withDeadFleet(t *testing.T, deadEndpoints int, test func(k *desk, f *deadFl
 		})
 		for key := range int64(deadEndpoints) {
 			k.endpoint(key + 1)
-			k.lane(key + 1).scanned(time.Now())
+			k.lane(key + 1).handle(schedule.Scanned{Due: time.Now()})
 		}
 		test(k, f, &healthyFails)
 	}, func(o *Options) {
@@ -120,7 +121,7 @@ func TestProbesShareABudget(t *testing.T) {
 		after(30 * time.Second)
 		before := f.rows.Load()
 		for key := range int64(deadEndpoints) {
-			k.lane(key + 1).scanned(time.Now()) // a scan must not add probes
+			k.lane(key + 1).handle(schedule.Scanned{Due: time.Now()}) // a scan must not add probes
 		}
 		after(20 * time.Second)
 		if n, budget := f.rows.Load()-before, int64(20*time.Second/probeInterval); n > budget+maxProbeClaims || n < budget*9/10 {
@@ -136,7 +137,7 @@ func TestProbesShareABudget(t *testing.T) {
 		}
 		healthyFails.Store(false)
 		after(3 * time.Second)
-		if state := k.lane(healthyKey).breaker.State(time.Now()); state != "closed" {
+		if state := k.lane(healthyKey).stats().Breaker; state != "closed" {
 			t.Errorf("the breaker of the endpoint that recovered is %s", state)
 		}
 
@@ -157,7 +158,7 @@ func TestScanFindsFirstAttemptsBehindFailingRetries(t *testing.T) {
 	withDeadFleet(t, deadEndpoints, func(k *desk, f *deadFleet, _ *atomic.Bool) {
 		after(30 * time.Second)
 		before := f.firstClaims.Load()
-		k.lane(1).scanned(time.Now())
+		k.lane(1).handle(schedule.Scanned{Due: time.Now()})
 		after(3 * time.Duration(deadEndpoints) * probeInterval)
 		if f.firstClaims.Load() == before {
 			t.Error("the endpoint never looked for first attempts")

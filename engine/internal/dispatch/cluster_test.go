@@ -2,37 +2,14 @@ package dispatch
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 	"github.com/surehook/surehook/internal/core/egress"
 )
-
-// With any cap, the running nodes use all of it unless the silent node may still be sending,
-// and the parts never add up to more than the cap.
-func TestSilentNodeKeepsOnlyEndpointsThatItHolds(t *testing.T) {
-	const silent = 2
-	nodes := []int64{1, silent, 3}
-	held := []int64{3, 10, 11, 12, 13, 40}
-	for endpoint := int64(1); endpoint <= 50; endpoint++ {
-		for _, limit := range []int{1, 2, 6} {
-			running := 0
-			for _, epoch := range []int64{1, 3} {
-				running += share(&surehook.Lease{Epoch: epoch, Nodes: nodes, Silent: map[int64][]int64{silent: held}}, endpoint, limit)
-			}
-			want := limit
-			if slices.Contains(held, endpoint) {
-				want -= share(&surehook.Lease{Epoch: silent, Nodes: nodes}, endpoint, limit)
-			}
-			if running != want {
-				t.Errorf("endpoint %d with cap %d: the running nodes may send %d, want %d", endpoint, limit, running, want)
-			}
-		}
-	}
-}
 
 // twoNodes is a store that is shared with another node, and that counts announcements.
 type twoNodes struct {
@@ -53,7 +30,7 @@ func TestScanDoesNotAnnounceRows(t *testing.T) {
 	s := &twoNodes{}
 	bubble(t, func(k *desk) {
 		key := int64(1)
-		for lease := s.Lease(); home(lease.Nodes, key) == lease.Epoch; {
+		for lease := s.Lease(); schedule.Home(&lease, key) == lease.Epoch; {
 			key++
 		}
 		k.endpoint(key, func(e *surehook.Endpoint) { e.Limits.Concurrency = 0 })
@@ -68,7 +45,7 @@ func TestScanDoesNotAnnounceRows(t *testing.T) {
 			k.publish(1, key)
 			after(10 * time.Millisecond)
 		}
-		if k.lane(key).mine() {
+		if stats, _ := k.LaneStats(key); stats.Limit > 0 {
 			t.Fatal("the node did not leave the endpoint to its home node")
 		}
 		after(2 * time.Minute)

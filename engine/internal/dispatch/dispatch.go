@@ -1,5 +1,6 @@
-// Package dispatch turns pending rows into requests and their outcomes into
-// records: lanes, claims, attempts, recording and recovery.
+// Package dispatch runs deliveries: it has the locks, timers and workers, makes the claims
+// and records the outcomes. Package schedule makes the decisions, and package request
+// builds and sends the requests.
 //
 // Guarantee: a row that a lane holds is attempted, freed, or comes free with
 // this process's lease; an outcome is written down before its row can be
@@ -11,8 +12,7 @@ package dispatch
 import (
 	"context"
 	"log/slog"
-	"reflect"
-	"slices"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,8 +22,9 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/auth"
 	"github.com/surehook/surehook/engine/internal/dispatch/fairshare"
+	"github.com/surehook/surehook/engine/internal/dispatch/request"
+	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 	"github.com/surehook/surehook/internal/core/claim"
-	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/expr"
 )
 
@@ -32,8 +33,8 @@ type Options struct {
 	Store       store
 	Claimer     claim.Claimer
 	Announcer   claim.Announcer // nil if no other node shares the store
-	Client      client
-	Keyring     sealed
+	Client      request.Client
+	Keyring     request.Keyring
 	AWS         *auth.AWS
 	Expressions *expr.Evaluator
 	Logger      *slog.Logger
@@ -75,12 +76,6 @@ type store interface {
 	ErasedAmong(ctx context.Context, events []int64) ([]int64, error)
 }
 
-// client makes one attempt at a time; an egress.Client is one.
-type client interface {
-	ParseURL(raw string) (*egress.Target, error)
-	Do(ctx context.Context, r *egress.Request) egress.Result
-}
-
 // recordGrace is the time for outcomes to be written when a drain is over.
 const recordGrace = 3 * time.Second
 
@@ -88,7 +83,7 @@ const recordGrace = 3 * time.Second
 type Dispatcher struct {
 	opt    Options
 	store  store
-	client client
+	sender *request.Sender
 	log    *slog.Logger
 	now    func() time.Time
 
@@ -100,7 +95,6 @@ type Dispatcher struct {
 	draining atomic.Bool
 	started  atomic.Bool
 
-	tokens    auth.Tokens
 	createdAt time.Time
 	idle      idleWorkers
 
@@ -109,31 +103,32 @@ type Dispatcher struct {
 	recalls    atomic.Int64 // goes up with each Recall
 	lastRecall atomic.Pointer[time.Time]
 
-	mu         sync.Mutex
-	lanes      map[int64]*lane
-	dormant    map[int64]*surehook.Endpoint // endpoints without a lane; see lanes.go
-	recorder   *recorder
-	scheduler  *fairshare.Scheduler[*lane]
-	rampBudget *rate.Limiter
-	memory     memory
-	claims     [claimKinds]claimQueue
-	probes     probeBudget
-	rows       chan struct{} // rung when rows may have come that no lane knows of
-	work       sync.WaitGroup
-	sweep      sync.WaitGroup
-	stop       sync.Once
-	stopErr    error
+	mu          sync.Mutex
+	lanes       map[int64]*lane
+	dormant     map[int64]*surehook.Endpoint // endpoints without a lane; see lanes.go
+	recorder    *recorder
+	scheduler   *fairshare.Scheduler[*lane]
+	connections *rate.Limiter
+	memory      memory
+	claims      claims
+	rows        chan struct{} // rung when rows may have come that no lane knows of
+	work        sync.WaitGroup
+	sweep       sync.WaitGroup
+	stop        sync.Once
+	stopErr     error
 }
 
 // New makes a dispatcher. Start runs it.
 func New(opt Options) *Dispatcher {
-	d := &Dispatcher{opt: opt, store: opt.Store, client: opt.Client, log: opt.Logger, now: opt.Now, cut: make(chan struct{}),
+	d := &Dispatcher{opt: opt, store: opt.Store, log: opt.Logger, now: opt.Now, cut: make(chan struct{}),
 		lanes: make(map[int64]*lane), rows: make(chan struct{}, 1),
 		scheduler: fairshare.New[*lane](opt.MaxInFlight, inFlightFactor*opt.MaxMemory),
-		createdAt: opt.Now(), rampBudget: newRampBudget()}
+		createdAt: opt.Now(), connections: schedule.ConnectionBudget(runtime.GOMAXPROCS(0))}
 	d.dormant = make(map[int64]*surehook.Endpoint)
 	d.generation.Store(opt.Store.Lease().Generation)
-	d.memory.limit = int64(opt.MaxMemory)
+	d.claims.d = d
+	d.sender = request.NewSender(request.Options{Client: opt.Client, Keyring: opt.Keyring, AWS: opt.AWS, Logger: opt.Logger, Now: opt.Now,
+		NewID: opt.NewID, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace})
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	d.open, d.halt = context.WithCancel(d.ctx)
 	d.recorder = newRecorder(d)
@@ -156,7 +151,7 @@ func (d *Dispatcher) Start() error {
 		d.Look()
 	}
 	d.sweep.Go(func() {
-		tick, shed := time.NewTicker(time.Minute), time.NewTicker(shedEvery)
+		tick, shed := time.NewTicker(time.Minute), time.NewTicker(routeSweep)
 		defer tick.Stop()
 		defer shed.Stop()
 		for {
@@ -168,7 +163,9 @@ func (d *Dispatcher) Start() error {
 				d.expireHeld()
 				d.dropIdleLanes()
 			case <-shed.C:
-				d.shed()
+				for _, l := range d.all() {
+					l.sweep()
+				}
 				d.stopIdleWorkers()
 			case <-d.rows:
 				d.look()
@@ -197,7 +194,7 @@ func (d *Dispatcher) look() {
 			return
 		}
 		if l := d.resolve(d.open, e.EndpointKey); l != nil {
-			l.scanned(e.Due)
+			l.handle(schedule.Scanned{Due: e.Due})
 		}
 	}
 }
@@ -212,7 +209,7 @@ func (d *Dispatcher) scan(ctx context.Context) (unknown []surehook.EndpointDue, 
 	}
 	for _, e := range due {
 		if l := d.lane(e.EndpointKey); l != nil {
-			l.scanned(e.Due)
+			l.handle(schedule.Scanned{Due: e.Due})
 		} else {
 			unknown = append(unknown, e)
 		}
@@ -220,20 +217,20 @@ func (d *Dispatcher) scan(ctx context.Context) (unknown []surehook.EndpointDue, 
 	return unknown, nil
 }
 
-// shed lets idle lanes forget their secrets.
-func (d *Dispatcher) shed() {
-	now := d.now()
-	for _, l := range d.all() {
-		l.shed(now)
+// sleep waits, and reports whether the time passed before a drain began.
+func (d *Dispatcher) sleep(wait time.Duration) bool {
+	select {
+	case <-time.After(wait):
+		return true
+	case <-d.open.Done():
+		return false
 	}
 }
 
 // Update takes an endpoint's new configuration, tombstones included. One that is
 // older than what the lane has changes nothing.
 func (d *Dispatcher) Update(e *surehook.Endpoint) {
-	if !auth.UsesTokens(e.Credentials) {
-		d.tokens.Forget(e.Key)
-	}
+	d.sender.EndpointChanged(e)
 	if d.opt.Off {
 		return // no lanes: nothing is promised, handed over or claimed
 	}
@@ -241,40 +238,11 @@ func (d *Dispatcher) Update(e *surehook.Endpoint) {
 	if l == nil {
 		return
 	}
-	r := d.describe(e)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.route.Version <= e.Version {
-		l.setRoute(r)
+	if l.state.Policy().Version <= e.Version {
+		l.configureLocked(e)
 	}
-}
-
-// setRoute applies an endpoint's configuration. Callers hold mu.
-func (l *lane) setRoute(r *route) {
-	d, e, old := l.d, r.Endpoint, l.route
-	if old.URL != e.URL || old.Method != e.Method || old.Profile != e.Profile || (!old.live && r.live) ||
-		!reflect.DeepEqual(old.Credentials, e.Credentials) || !slices.Equal(old.SuccessStatuses, e.SuccessStatuses) {
-		l.control = &control{} // another receiver, or another chance
-	}
-	if old.Limits.Rate != e.Limits.Rate {
-		l.rate, l.pausedUntil = rateLimiter(e.Limits.Rate), time.Time{} // the pause was the old rate's
-	}
-	if old.Batch != e.Batch && !d.draining.Load() {
-		l.release() // the queued rows were gathered for the old settings
-	}
-	l.route = r
-	l.gate(d.held(e))
-	if d.started.Load() && (!r.live || !old.live || (old.Ordered && !r.Ordered) || old.Limits.Paused) {
-		l.markDue(claim.Any) // rows may be there that are to be ended, or waited for the endpoint or for each other
-	}
-	l.kick()
-}
-
-func rateLimiter(perSecond float64) *rate.Limiter {
-	if perSecond <= 0 {
-		return nil
-	}
-	return rate.NewLimiter(rate.Limit(perSecond), burst(perSecond))
 }
 
 // Reserve promises lane places for an event that is about to be appended: one
@@ -282,10 +250,11 @@ func rateLimiter(perSecond float64) *rate.Limiter {
 func (d *Dispatcher) Reserve(endpoints []*surehook.Endpoint, size int) []surehook.Target {
 	targets := make([]surehook.Target, len(endpoints))
 	for i, e := range endpoints {
-		l := d.lane(e.Key)
-		mine := l != nil && l.mine()
-		targets[i] = surehook.Target{EndpointKey: e.Key, Inbox: e.Inbox, Ordered: e.Ordered, Remote: !mine,
-			Owned: mine && !e.Ordered && l.reserve(size)}
+		if l := d.lane(e.Key); l != nil {
+			targets[i] = l.reserve(e, size)
+		} else {
+			targets[i] = surehook.Target{EndpointKey: e.Key, Inbox: e.Inbox, Ordered: e.Ordered, Remote: true}
+		}
 	}
 	return targets
 }
@@ -294,7 +263,7 @@ func (d *Dispatcher) Reserve(endpoints []*surehook.Endpoint, size int) []surehoo
 func (d *Dispatcher) Cancel(targets []surehook.Target) {
 	for _, t := range targets {
 		if t.Owned {
-			d.lane(t.EndpointKey).unreserve() // a lane with promises isn't forgotten
+			d.lane(t.EndpointKey).handle(schedule.Unreserve{}) // a lane with promises isn't forgotten
 		}
 	}
 }
@@ -304,7 +273,7 @@ func (d *Dispatcher) Cancel(targets []surehook.Target) {
 func (d *Dispatcher) Doubt(targets []surehook.Target) {
 	for _, t := range targets {
 		if l := d.lane(t.EndpointKey); l != nil {
-			l.dueAt(claim.First, d.now().Add(claimRetry))
+			l.dueAt(claim.First, d.now().Add(schedule.StoreRetry))
 		}
 	}
 }
@@ -318,14 +287,15 @@ func (d *Dispatcher) HandOff(e *surehook.Event, targets []surehook.Target, rows 
 		switch {
 		case l == nil: // deleted, and not promised: the row goes with the endpoint
 		case rows[i].ID == 0 && t.Owned:
-			l.unreserve() // its sentinel didn't take the event
+			l.handle(schedule.Unreserve{}) // its sentinel didn't take the event
 		case rows[i].ID == 0:
 		case t.Owned:
-			l.push(item{Delivery: rows[i], parcel: p}, recalls)
+			d.memory.hold(p.charge)
+			d.handleRows(l, schedule.Push{Delivery: rows[i], Payload: p}, []schedule.Payload{p}, recalls)
 		case !e.DeliverAt.IsZero():
 			l.dueAt(claim.First, rows[i].Due)
 		default:
-			l.overflow(claim.First)
+			l.handle(schedule.Stored{Class: claim.First})
 		}
 	}
 }
@@ -337,7 +307,7 @@ func (d *Dispatcher) Wake(endpoint int64) {
 		d.Look() // another node's notification can arrive before its new endpoint is loaded
 		return
 	}
-	l.overflow(claim.Any)
+	l.handle(schedule.Stored{Class: claim.Any})
 }
 
 // Test makes one attempt at an endpoint, disabled or not, and records it.
@@ -349,9 +319,10 @@ func (d *Dispatcher) Test(ctx context.Context, e *surehook.Endpoint, ev *surehoo
 	if err != nil {
 		return nil, err
 	}
-	r := d.compile(e).with(plan)
-	r.markTest(ev.Type)
-	a, res := d.safeSend(ctx, r, newParcel(ev), sending{number: 1})
+	policy := d.policy(e)
+	r := d.sender.Compile(e, policy.Timeout).With(plan)
+	r.MarkTest(ev.Type)
+	a, res := d.sender.Send(ctx, r, &newParcel(ev).Parcel, request.Params{Number: 1})
 	if res.Cancelled {
 		if d.ctx.Err() != nil {
 			return nil, surehook.Errorf(surehook.Stopping, "the engine is stopping")
@@ -359,15 +330,19 @@ func (d *Dispatcher) Test(ctx context.Context, e *surehook.Endpoint, ev *surehoo
 		return nil, context.Cause(ctx)
 	}
 	a.Test = true
-	decision, _ := r.decide(a, 1, verdict{random: d.opt.Random})
 	a.Status = surehook.AttemptDead // never retried
-	if decision == surehook.Finish {
+	if policy.Succeeded(a) {
 		a.Status = surehook.AttemptSucceeded
 	}
-	d.observe(Try{Endpoint: e, Event: ev, Attempt: a, Decision: surehook.Note, Host: r.host()})
+	d.observe(Try{Endpoint: e, Event: ev, Attempt: a, Decision: surehook.Note, Host: r.Host()})
 	_, err = d.record(ctx, []surehook.Outcome{{Decision: surehook.Note, Attempt: a, Version: e.Version,
 		Delivery: surehook.Delivery{EventKey: ev.Key, EndpointKey: e.Key}}}, nil)
 	return a, err
+}
+
+// PreviewRequest returns the request that an attempt would make, without the body.
+func (d *Dispatcher) PreviewRequest(e *surehook.Endpoint, ev *surehook.Event, a surehook.Attempt) *surehook.SentRequest {
+	return d.sender.Preview(e, ev, a)
 }
 
 // Stop drains: no new attempts start, queued rows are freed, attempts in flight
@@ -391,10 +366,7 @@ func (d *Dispatcher) drain(ctx context.Context) error {
 	// when each lane was locked once, no more work can come.
 	for _, l := range d.all() {
 		l.mu.Lock()
-		if l.timer != nil {
-			l.timer.Stop()
-		}
-		l.release()
+		l.stopLocked(schedule.Drain{})
 		l.mu.Unlock()
 	}
 	go func() {

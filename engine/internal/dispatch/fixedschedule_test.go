@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/retry"
 	"github.com/surehook/surehook/profile"
@@ -18,7 +19,7 @@ var fixedScheduleProfiles = []string{"pylota", "purple-wolf", "sentinel"}
 func (s *traffic) keptSchedule(events []*sentEvent, tolerance time.Duration) {
 	s.t.Helper()
 	s.drain(4 * 24 * time.Hour)
-	policy := profileOf(s.eps[1]).Retry.With(s.eps[1].Limits)
+	policy := request.Profile(s.eps[1]).Retry.With(s.eps[1].Limits)
 	s.lock.Lock()
 	defer s.lock.Unlock()
 	for i, e := range events {
@@ -91,29 +92,59 @@ func TestFixedSchedulesDoNotSendABacklogAtOnce(t *testing.T) {
 	}
 }
 
+// limitedReceiver returns the reply to a request that arrives at a time.
+type limitedReceiver func(now time.Duration) reply
+
+const roundTrip = 20 * ms
+
+func twoWorkers() limitedReceiver {
+	const service = 200 * ms
+	var busyUntil [2]time.Duration
+	return func(now time.Duration) reply {
+		for i := range busyUntil {
+			if busyUntil[i] <= now {
+				busyUntil[i] = now + service
+				return reply{status: 200, latency: service + roundTrip}
+			}
+		}
+		return reply{status: 503, latency: roundTrip}
+	}
+}
+
+func tenPerSecond() limitedReceiver {
+	const quota = 10
+	tokens := float64(quota)
+	var refilled time.Duration
+	return func(now time.Duration) reply {
+		tokens = min(tokens+(now-refilled).Seconds()*quota, quota)
+		refilled = now
+		if tokens < 1 {
+			return reply{status: 429, latency: roundTrip}
+		}
+		tokens--
+		return reply{status: 200, latency: 20*ms + roundTrip}
+	}
+}
+
 // The purple-wolf schedule lasts about a minute, and this burst takes longer to deliver.
 func TestFixedSchedulesHoldWhileFirstAttemptsAdaptToALimit(t *testing.T) {
-	for name, model := range map[string]receiverModel{
-		"workers": {kind: rejecting, workers: 2, status: 503, median: 200 * ms, rtt: 20 * ms},
-		"quota":   {kind: tokenBucket, quota: 10, burst: 1, status: 429, median: 20 * ms, rtt: 20 * ms},
-	} {
+	for name, receiver := range map[string]limitedReceiver{"workers": twoWorkers(), "quota": tenPerSecond()} {
 		simulate(t, name, func(s *traffic) {
 			s.change(1, func(e *surehook.Endpoint) { e.Profile = "purple-wolf" })
-			receiver := model.start(1)
 			origin := time.Now()
 			attempts := map[string]int{}
 			due := map[string]time.Time{}
 			var latest time.Duration
 			s.w.use(func(_ context.Context, _, id string) egress.Result {
 				s.lock.Lock()
-				res := receiver.handle(time.Since(origin))
+				res := receiver(time.Since(origin))
 				if attempts[id] > 0 {
 					latest = max(latest, time.Since(due[id]))
 				}
 				attempts[id]++
-				due[id] = time.Now().Add(res.took + retry.Table(profile.PurpleWolf.Retry, attempts[id]))
+				due[id] = time.Now().Add(res.latency + retry.Table(profile.PurpleWolf.Retry, attempts[id]))
 				s.lock.Unlock()
-				<-time.After(res.took)
+				<-time.After(res.latency)
 				return egress.Result{Status: res.status, Code: codeOf(res.status)}
 			})
 			const events = 1000

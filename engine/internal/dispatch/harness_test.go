@@ -450,8 +450,8 @@ func (k *desk) wrong() error {
 		return fmt.Errorf("%d grants were not released", n)
 	}
 	for _, l := range k.lanes {
-		if l.first.reserved != 0 || l.running() != 0 || l.queued() != 0 || l.claiming || l.ending {
-			return fmt.Errorf("lane %d: reserved %d, running %d, queue %d, claiming %t, ending %t", l.key, l.first.reserved, l.running(), l.queued(), l.claiming, l.ending)
+		if l.state.Busy() {
+			return fmt.Errorf("lane %d is busy: %+v", l.key, l.stats())
 		}
 	}
 	return nil

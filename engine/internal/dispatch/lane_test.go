@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/egress"
 )
@@ -93,11 +94,15 @@ func TestWhatComesDuringAClaim(t *testing.T) {
 		e := k.endpoint(1, func(e *surehook.Endpoint) { e.Limits.Concurrency = 1 })
 		var held [][]surehook.Target
 		promised := func(n int) int {
-			before := k.lane(1).first.reserved
+			owned := 0
 			for range n {
-				held = append(held, k.Reserve([]*surehook.Endpoint{e}, 1))
+				targets := k.Reserve([]*surehook.Endpoint{e}, 1)
+				held = append(held, targets)
+				if targets[0].Owned {
+					owned++
+				}
 			}
-			return k.lane(1).first.reserved - before
+			return owned
 		}
 		want(t, "promises", promised(queueStart), queueStart)
 		k.publish(1, 1) // no place: it stays in the store
@@ -116,7 +121,7 @@ func TestWhatComesDuringAClaim(t *testing.T) {
 		held = held[:queueStart/2]
 		synctest.Wait() // the claim is under way
 		want(t, "promises during a claim", promised(5), 5)
-		k.lane(e.Key).overflow(claim.First) // something is in the store
+		k.lane(e.Key).handle(schedule.Stored{Class: claim.First}) // something is in the store
 		after(passFor/2 + time.Millisecond)
 		want(t, "claims", k.m.count("claim"), 1)
 		want(t, "promises while something has come", promised(1), 1)
@@ -311,7 +316,7 @@ func TestE04_PanicsAreIsolated(t *testing.T) {
 			}
 		}
 		want(t, "dead", dead, 5)
-		if k.lane(1).failures != 0 {
+		if k.lane(1).stats().Limit != initialConcurrency {
 			t.Error("a fault of ours counts against the receiver")
 		}
 	}, func(o *Options) {
@@ -422,17 +427,13 @@ func TestIdleLanesForgetTheirSecrets(t *testing.T) {
 		k.endpoint(1)
 		k.publish(1, 1)
 		after(59 * time.Second)
-		route := func() route {
-			l := k.lane(1)
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			return *l.route
-		}
-		first := route().expires
 		after(time.Second)
-		if route().signer != nil {
-			t.Errorf("an idle lane holds its secret for longer than a minute; it expired %s", first)
+		l := k.lane(1)
+		l.mu.Lock()
+		if l.route != nil {
+			t.Error("an idle lane holds its secret for longer than a minute")
 		}
+		l.mu.Unlock()
 		k.publish(1, 1)
 		synctest.Wait()
 		want(t, "requests", k.w.count(host(1)), 2)

@@ -4,9 +4,10 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch/request"
+	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 )
 
 // An endpoint is dormant until it has deliveries: it has no lane, and costs the
@@ -26,16 +27,15 @@ func (d *Dispatcher) lane(key int64) *lane {
 		return l
 	}
 	if e := d.dormant[key]; e != nil {
-		return d.activate(e)
+		return d.activateLocked(e)
 	}
 	return nil
 }
 
-// activate creates an endpoint's lane. Callers hold mu, so that Regate cannot miss it.
-func (d *Dispatcher) activate(e *surehook.Endpoint) *lane {
+// activateLocked creates an endpoint's lane. Because of the lock, Regate cannot miss it.
+func (d *Dispatcher) activateLocked(e *surehook.Endpoint) *lane {
 	l := d.newLane(e)
-	l.setBounds(new(d.store.Lease())) // the queue's depth follows the limit
-	l.account.flow = d.scheduler.Add(fairnessGroup(e), l)
+	l.flow = d.scheduler.Add(schedule.FairnessGroup(e), l)
 	d.lanes[e.Key] = l
 	delete(d.dormant, e.Key)
 	d.scheduler.Expect(len(d.dormant))
@@ -66,7 +66,7 @@ func (d *Dispatcher) resolve(ctx context.Context, key int64) *lane {
 	if l := d.lanes[key]; l != nil {
 		return l
 	}
-	return d.activate(tombstone)
+	return d.activateLocked(tombstone)
 }
 
 // laneToUpdate returns the lane that must apply a new configuration. If the endpoint can
@@ -81,8 +81,8 @@ func (d *Dispatcher) laneToUpdate(e *surehook.Endpoint) *lane {
 	switch old := d.dormant[e.Key]; {
 	case old != nil && old.Version > e.Version:
 		return nil
-	case old != nil && resumes(old, e):
-		return d.activate(old) // another node may have stored rows since the last scan
+	case old != nil && schedule.Resumes(old, e):
+		return d.activateLocked(old) // another node may have stored rows since the last scan
 	case e.Deleted:
 		delete(d.dormant, e.Key)
 	default:
@@ -101,7 +101,7 @@ func (d *Dispatcher) Replace(endpoints map[int64]*surehook.Endpoint, generation 
 	}
 	d.mu.Lock()
 	for key, l := range d.lanes {
-		l.replace(endpoints[key])
+		replaceEndpoint(l, endpoints[key])
 		delete(endpoints, key)
 	}
 	d.dormant = endpoints
@@ -114,24 +114,16 @@ func (d *Dispatcher) Replace(endpoints map[int64]*surehook.Endpoint, generation 
 	d.Look()
 }
 
-// replace sets the lane's endpoint, which is nil if the store does not have it.
-func (l *lane) replace(e *surehook.Endpoint) {
+// replaceEndpoint sets a lane's endpoint, which is nil if the store does not have it.
+func replaceEndpoint(l *lane, e *surehook.Endpoint) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if e == nil {
-		e = new(*l.route.Endpoint)
+		e = new(*l.state.Policy().Endpoint)
 		e.Deleted = true
 		e.Version = 0
 	}
-	l.setRoute(l.d.describe(e))
-}
-
-// resumes reports whether a change lets deliveries go that had to wait.
-func resumes(old, e *surehook.Endpoint) bool {
-	if !e.Enabled || e.Limits.Paused {
-		return false
-	}
-	return !old.Enabled || old.Limits.Paused || (old.Ordered && !e.Ordered)
+	l.configureLocked(e)
 }
 
 func (d *Dispatcher) all() []*lane {
@@ -151,7 +143,7 @@ func (d *Dispatcher) dropIdleLanes() {
 	now := d.now()
 	for _, l := range d.all() {
 		d.dropIf(l, func() bool {
-			if l.busy() || l.remembers(now) {
+			if l.state.Busy() || l.state.Remembers(now) {
 				l.idleMinutes = 0
 				return false
 			}
@@ -161,43 +153,47 @@ func (d *Dispatcher) dropIdleLanes() {
 	}
 }
 
-// forget drops the lane of a deleted endpoint, unless it still has work.
-func (d *Dispatcher) forget(l *lane) {
-	d.dropIf(l, func() bool { return l.route.Deleted && !l.busy() && !l.due() })
-}
-
 // dropIf drops a lane if unused returns true, which runs under both locks.
 func (d *Dispatcher) dropIf(l *lane, unused func() bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.gone || !unused() {
+	if d.lanes[l.key] != l || !unused() {
 		return
 	}
-	if l.timer != nil {
-		l.timer.Stop()
-	}
-	l.wakeAt = time.Time{}
-	l.gone = true
+	l.stopLocked(schedule.Retire{})
 	delete(d.lanes, l.key)
-	d.scheduler.Remove(l.account.flow)
-	if !l.route.Deleted {
-		d.dormant[l.key] = l.route.Endpoint
+	d.scheduler.Remove(l.flow)
+	if e := l.state.Policy().Endpoint; !e.Deleted {
+		d.dormant[l.key] = e
 		d.scheduler.Expect(len(d.dormant))
 	}
 }
 
-// busy reports whether the lane holds rows or is waiting for the store. Callers hold mu.
-func (l *lane) busy() bool {
-	return l.queued() > 0 || l.first.reserved > 0 || l.running() > 0 || l.awaitsClaim() || l.ending || l.looking
+func (d *Dispatcher) policy(e *surehook.Endpoint) *schedule.Policy {
+	return schedule.NewPolicy(e, request.Profile(e), schedule.Defaults{
+		Concurrency:   d.opt.DefaultConcurrency,
+		ExtraAttempts: d.opt.ExtraAttempts,
+		Announces:     d.opt.Announcer != nil,
+		LeaseLength:   d.store.Lease().Length,
+	})
 }
 
-// remembers reports whether a new lane would send sooner than this one. Callers hold mu.
-func (l *lane) remembers(now time.Time) bool {
-	if !l.route.live {
-		return false
+// Effective returns the limits that apply to an endpoint: its own, or else its profile's.
+func Effective(e *surehook.Endpoint) surehook.Limits {
+	return schedule.EffectiveLimits(e.Limits, request.Profile(e))
+}
+
+func (d *Dispatcher) held(e *surehook.Endpoint) bool {
+	return e.Untested() || (d.opt.Held != nil && d.opt.Held(e))
+}
+
+// Regate asks again which endpoints are held.
+func (d *Dispatcher) Regate() {
+	for _, l := range d.all() {
+		l.mu.Lock()
+		l.stepLocked(schedule.HoldChanged{Held: d.held(l.state.Policy().Endpoint)})
+		l.mu.Unlock()
 	}
-	rateUsed := l.rate != nil && l.rate.TokensAt(now) < float64(l.rate.Burst())
-	return rateUsed || l.breaker.Restricts(true) || l.standingBy()
 }

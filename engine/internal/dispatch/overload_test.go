@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/retry"
 	"github.com/surehook/surehook/profile"
@@ -31,7 +32,7 @@ func TestExtraRetriesAreBoundedAndKeepTheSchedule(t *testing.T) {
 		simulate(t, status, func(s *traffic) {
 			attempts := s.refusedAmongSuccesses(reply{status: status})
 			schedule := profile.Standard.Retry
-			extra := overloadPolicy.Attempts - 1
+			extra := extraAttempts
 			if len(attempts) != extra+schedule.Attempts {
 				s.t.Fatalf("attempts after %v, want %d extra ones", attempts, extra)
 			}
@@ -93,7 +94,7 @@ func TestSchedulesWithoutExtraRetries(t *testing.T) {
 		simulate(t, name, func(s *traffic) {
 			s.change(1, c.change)
 			attempts := s.refusedAmongSuccesses(reply{status: c.status})
-			want(s.t, "attempts", len(attempts), retry.Attempts(profileOf(s.eps[1]).Retry.With(s.eps[1].Limits)))
+			want(s.t, "attempts", len(attempts), retry.Attempts(request.Profile(s.eps[1]).Retry.With(s.eps[1].Limits)))
 		})
 	}
 	if profile.PurpleWolf.OverloadRetries {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 )
 
 // Lanes hold copies of events. When events are erased, Recall finds the copies and
@@ -17,7 +18,10 @@ import (
 // there were before the store was asked, and asks about the rows once more if there
 // were others since.
 
-const recallStep = 1000 // events asked about in one go
+const (
+	recallStep  = 1000                   // events asked about in one go
+	recallRetry = 100 * time.Millisecond // until a failed query is repeated
+)
 
 // Recalls is to be read before an append whose rows are handed over.
 func (d *Dispatcher) Recalls() int64 { return d.recalls.Load() }
@@ -26,16 +30,10 @@ func (d *Dispatcher) Recalls() int64 { return d.recalls.Load() }
 func (d *Dispatcher) Recall() {
 	d.recalls.Add(1)
 	d.lastRecall.Store(new(d.now()))
-	var held []*parcel
+	var held []schedule.Payload
 	for _, l := range d.all() {
 		l.mu.Lock()
-		for _, b := range l.backlogs() {
-			for _, it := range b.items {
-				for row := range it.rows() {
-					held = append(held, row.parcel)
-				}
-			}
-		}
+		held = slices.AppendSeq(held, l.state.Payloads())
 		l.mu.Unlock()
 	}
 	d.recall(held)
@@ -43,45 +41,45 @@ func (d *Dispatcher) Recall() {
 
 // recall marks those of the parcels whose events are erased. It ends when the store
 // has answered, or with the drain, which frees what lanes hold.
-func (d *Dispatcher) recall(held []*parcel) {
+func (d *Dispatcher) recall(held []schedule.Payload) {
 	by := make(map[int64][]*parcel)
 	var keys []int64
 	for _, p := range held {
-		if by[p.event.Key] == nil {
-			keys = append(keys, p.event.Key)
+		key := p.Event().Key
+		if by[key] == nil {
+			keys = append(keys, key)
 		}
-		by[p.event.Key] = append(by[p.event.Key], p)
+		by[key] = append(by[key], parcelOf(p))
 	}
 	for len(keys) > 0 && d.open.Err() == nil {
 		n := min(recallStep, len(keys))
 		erased, err := d.store.ErasedAmong(d.open, keys[:n])
 		if err != nil {
 			d.log.Warn("cannot check for erased events; retrying", "error", err)
-			select {
-			case <-d.open.Done():
-			case <-time.After(claimPause):
-			}
+			d.sleep(recallRetry)
 			continue
 		}
 		for _, key := range erased {
 			for _, p := range by[key] {
-				p.erased.Store(true)
+				p.Erase()
 			}
 		}
 		keys = keys[n:]
 	}
 }
 
-// lockRecalled takes mu for rows that are put into the lane, when it is known of
-// all recalls whether they concern them.
-func (l *lane) lockRecalled(recalls int64, rows []*parcel) {
+// handleRows applies an event that puts rows into a lane. recalls is the number of recalls
+// that the rows are known to be safe from; it checks them against any later ones first.
+func (d *Dispatcher) handleRows(l *lane, e schedule.Event, rows []schedule.Payload, recalls int64) {
 	l.mu.Lock()
-	for now := l.d.recalls.Load(); now != recalls; now = l.d.recalls.Load() {
+	defer l.mu.Unlock()
+	for latest := d.recalls.Load(); latest != recalls; latest = d.recalls.Load() {
 		l.mu.Unlock()
-		l.d.recall(rows)
-		recalls = now
+		d.recall(rows)
+		recalls = latest
 		l.mu.Lock()
 	}
+	l.stepLocked(e)
 }
 
 // record stores outcomes. A response may echo its event, so it is dropped if the event

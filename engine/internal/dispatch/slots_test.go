@@ -112,7 +112,7 @@ func TestStats(t *testing.T) {
 			k.publish(100, 1)
 		}
 		synctest.Wait()
-		if got, want := k.Stats(), (Stats{Lanes: 2, Queued: 3, Bytes: 5 * int64(newParcel(&surehook.Event{Data: make([]byte, 100)}).size()), InFlight: 2, Closed: 2}); got != want {
+		if got, want := k.Stats(), (Stats{Lanes: 2, Queued: 3, Bytes: 5 * int64(newParcel(&surehook.Event{Data: make([]byte, 100)}).Size()), InFlight: 2, Closed: 2}); got != want {
 			t.Errorf("%+v, want %+v", got, want)
 		}
 		close(gate)

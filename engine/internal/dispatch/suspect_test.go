@@ -1,15 +1,11 @@
 package dispatch
 
 import (
-	"context"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
-	"github.com/surehook/surehook/internal/core/egress"
 )
 
 // suspect stores a free row that three crashes took with them.
@@ -62,43 +58,6 @@ func TestASuspectThatCantGoIsHandedBack(t *testing.T) {
 		}
 		after(1000 * time.Second)
 		want(t, "suspect, in its time", k.sent("evt_s", 1), 1)
-		want(t, "rows", k.left(), 0)
-	})
-}
-
-// A breaker that opens while a suspect waits for a place doesn't keep it.
-func TestAnOpenBreakerKeepsNoSuspect(t *testing.T) {
-	bubble(t, func(k *desk) {
-		k.endpoint(1, func(e *surehook.Endpoint) { e.Limits.Concurrency = 1 })
-		k.endpoint(2)
-		gate := make(chan struct{})
-		var well atomic.Bool
-		k.w.use(func(_ context.Context, h, _ string) egress.Result {
-			if h == host(1) && !well.Load() {
-				<-gate
-				return egress.Result{Code: surehook.Status5xx, Status: 500}
-			}
-			return egress.Result{Status: 200}
-		})
-		k.publish(1, 1)
-		synctest.Wait()
-		k.suspect("evt_s", 1) // no place: a request is under way
-		synctest.Wait()
-		k.suspect("evt_t", 2)
-		l := k.lane(1)
-		l.mu.Lock()
-		// After an outage of a minute and a failed probe, the next probe is more than 2 s away.
-		for range 2 * breaker.Threshold {
-			l.breaker.Done(time.Now().Add(-time.Minute), l.breaker.Start(false), breaker.Failed)
-		}
-		l.breaker.Done(time.Now(), l.breaker.Start(false), breaker.Failed)
-		l.mu.Unlock()
-		close(gate)
-		after(2 * time.Second)
-		want(t, "suspect at the endpoint that fails", k.sent("evt_s", 1), 0)
-		want(t, "suspect at the other one", k.sent("evt_t", 2), 1)
-		well.Store(true)
-		k.drain(2 * time.Hour)
 		want(t, "rows", k.left(), 0)
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 	"github.com/surehook/surehook/internal/core/egress"
 )
 
@@ -114,7 +115,7 @@ func TestConcurrencyAdaptsUnlessItIsCapped(t *testing.T) {
 		simulate(t, limit, func(s *traffic) {
 			s.change(1, func(e *surehook.Endpoint) { e.Limits.Concurrency = own })
 			s.send(1, 450, 1, time.Second/150, distant)
-			s.waitsFor(1, WaitConcurrency)
+			s.waitsFor(1, schedule.WaitConcurrency)
 			after(time.Minute)
 			want(s.t, "highest concurrency", s.w.highest, limit)
 		}, func(o *Options) { o.DefaultConcurrency = 5 })
@@ -242,7 +243,7 @@ func TestSteadyEventsDoNotWaitWhileLatencyDrifts(t *testing.T) {
 		simulate(t, name, func(s *traffic) {
 			var events []*sentEvent
 			for i := range 700 {
-				events = append(events, s.send(1, 1, 1, 100*ms, reply{status: 200, latency: seconds(latency(float64(i) / 10))})...)
+				events = append(events, s.send(1, 1, 1, 100*ms, reply{status: 200, latency: time.Duration(latency(float64(i)/10) * float64(time.Second))})...)
 			}
 			s.attemptedWithin(events, 1, 100*ms)
 		})
@@ -280,7 +281,7 @@ func TestRetriesAndFirstAttemptsShareAnEndpoint(t *testing.T) {
 		s.change(1, func(e *surehook.Endpoint) { e.Limits.Concurrency = 8 })
 		s.send(1, 200, 1, 0, reply{status: 400, latency: time.Second})
 		after(35 * time.Second)
-		s.waitsFor(1, WaitConcurrency)
+		s.waitsFor(1, schedule.WaitConcurrency)
 		s.attemptedWithin(s.send(1, 20, 1, 70*ms, reply{status: 200}), 1, 0)
 	})
 }
@@ -295,7 +296,7 @@ func TestSentinelKeepsItsScheduleWithABacklog(t *testing.T) {
 }
 
 func TestRetryAfterPausesOnlyProfilesThatHonorIt(t *testing.T) {
-	for name, reason := range map[string]WaitReason{"standard": WaitRetryAfter, "pylota": "", "purple-wolf": ""} {
+	for name, reason := range map[string]WaitReason{"standard": schedule.WaitRetryAfter, "pylota": "", "purple-wolf": ""} {
 		simulate(t, name, func(s *traffic) {
 			s.change(1, func(e *surehook.Endpoint) { e.Profile = name })
 			s.w.use(func(context.Context, string, string) egress.Result {
@@ -316,7 +317,7 @@ func TestStalledTenantsDoNotDelayAHealthyOne(t *testing.T) {
 		size   int
 		reply  reply
 		reason WaitReason
-	}{"slow": {1, reply{status: 200, latency: 10 * time.Second}, WaitCapacity}, "hang": {1, hangs, WaitCapacity}, "large": {64 << 10, hangs, WaitMemory}} {
+	}{"slow": {1, reply{status: 200, latency: 10 * time.Second}, schedule.WaitCapacity}, "hang": {1, hangs, schedule.WaitCapacity}, "large": {64 << 10, hangs, schedule.WaitMemory}} {
 		const memory = 512 << 10
 		simulate(t, name, func(s *traffic) {
 			for key := int64(2); key <= 100; key++ {
@@ -352,17 +353,4 @@ func TestDeliveriesHeldDuringCrashesResumeAfterProbation(t *testing.T) {
 		want(s.t, "requests during probation", s.w.count(host(1)), 0)
 		s.attemptedWithin(events, 1, probation+5*time.Second)
 	})
-}
-
-func TestCompactKeepsOneCopyOfTheData(t *testing.T) {
-	r := &route{Endpoint: &surehook.Endpoint{}, envelope: surehook.EnvelopeStandard}
-	event := &surehook.Event{ID: "evt_1", Type: "a", Data: slices.Repeat([]byte("1"), 1<<16)}
-	p := r.compact(newParcel(event))
-	body := r.body(p, nil)
-	if !slices.Equal(body, Render(event, r.envelope, event.ID)) || !slices.Equal(p.event.Data, event.Data) {
-		t.Fatal("the bytes changed")
-	}
-	if &body[len(body)-2] != &p.event.Data[len(event.Data)-1] {
-		t.Error("the data does not point into the body")
-	}
 }

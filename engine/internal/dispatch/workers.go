@@ -22,12 +22,12 @@ func (d *Dispatcher) run(task func()) {
 		tasks <- task
 		return
 	}
-	d.work.Go(func() { d.worker(task) })
+	d.work.Go(func() { d.runTasks(task) })
 }
 
-// worker runs its first task at once. Workers are created when many attempts begin
+// runTasks runs its first task at once. Workers are created when many attempts begin
 // together, and a healthy endpoint's attempt must not queue behind their handshakes.
-func (d *Dispatcher) worker(first func()) {
+func (d *Dispatcher) runTasks(first func()) {
 	first()
 	tasks := make(chan func(), 1)
 	for d.keepWorker(tasks) {

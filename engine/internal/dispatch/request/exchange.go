@@ -1,0 +1,67 @@
+package request
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/auth"
+	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/egress"
+)
+
+// compileAuth decrypts the endpoint's credentials, if it has any.
+func (s *Sender) compileAuth(r *Route) {
+	if r.Credentials == (surehook.Credentials{}) || r.broken != surehook.OK {
+		return
+	}
+	plain, err := credential.OpenSecrets(s.opt.Keyring, r.Endpoint)
+	if err == nil {
+		plain = r.effectiveCredentials(plain)
+		r.auth, err = auth.NewSender(s.opt.Client, plain, s.tokens.For(r.Key, plain, s.opt.Now), s.userAgent(r))
+	}
+	if err != nil {
+		r.broken, r.reason = surehook.SecretUnavailable, err.Error()
+		s.opt.Logger.Error("cannot load an endpoint's credentials", "webhook_id", r.ID, "error", err)
+		return
+	}
+	r.auth.SuccessStatuses = r.SuccessStatuses
+	if plain.Destination != nil {
+		r.auth.UseDestination(s.opt.AWS, r.Endpoint)
+	}
+}
+
+// customHeaders returns the endpoint's headers, with placeholders for those that
+// auth.Sender fills in. Attempt details therefore show both kinds masked.
+func (r *Route) customHeaders() map[string]string {
+	if r.Credentials == (surehook.Credentials{}) {
+		return r.Headers
+	}
+	headers := auth.Placeholders(r.effectiveCredentials(r.Credentials))
+	maps.Copy(headers, r.Headers)
+	return headers
+}
+
+// exchange sends a request with the endpoint's credentials and applies its extra
+// success statuses to the result.
+func (s *Sender) exchange(ctx context.Context, r *Route, a *surehook.Attempt, req *egress.Request) (res egress.Result) {
+	req.Method = r.Method
+	req.ResendOnIdleClose = r.profile.ResendOnIdleClose
+	if r.auth == nil {
+		res = s.opt.Client.Do(ctx, req)
+	} else {
+		res = r.auth.Do(ctx, req, a.CreatedAt)
+	}
+	switch {
+	case res.Code == surehook.TokenFailed:
+		a.RequestRecord = nil // the outcome is not that of a request to the receiver
+	case r.extraSuccess(res.Status):
+		res.Code, res.Err = surehook.OK, ""
+	}
+	return res
+}
+
+func (r *Route) extraSuccess(status int) bool {
+	return status >= 300 && slices.Contains(r.SuccessStatuses, status)
+}

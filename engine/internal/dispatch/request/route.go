@@ -1,0 +1,197 @@
+package request
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/auth"
+	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/seal"
+	"github.com/surehook/surehook/profile"
+	"github.com/surehook/surehook/signing"
+)
+
+// secretTTL is how long a Route may be used. Its owner must discard it soon after,
+// so that decrypted secrets stay in memory for a minute at most.
+const secretTTL = 50 * time.Second
+
+// Route is an endpoint's configuration, compiled for sending: the checked URL and the
+// decrypted secrets. If something cannot be compiled, every attempt fails with that
+// reason. A Route is safe for concurrent use.
+type Route struct {
+	*surehook.Endpoint
+	profile     profile.Profile
+	envelope    surehook.Envelope // of the body: the endpoint's, or the profile's own
+	timeout     time.Duration
+	target      *egress.Target
+	signer      *signing.Signer
+	auth        *auth.Sender   // nil without credentials
+	header      []egress.Field // the same on every request
+	snapshot    string         // see requestRecord
+	transformed []byte         // the body, in the route of one attempt; see With
+	redactor    credential.Redactor
+	broken      surehook.Code // why no request can be made
+	reason      string
+	expires     time.Time
+}
+
+// describe returns a route that can render requests, but not sign or send them.
+func describe(e *surehook.Endpoint) *Route {
+	return &Route{Endpoint: e, profile: Profile(e), envelope: Envelope(e)}
+}
+
+// Expired reports whether the route must be compiled again before it is used.
+func (r *Route) Expired(now time.Time) bool { return now.After(r.expires) }
+
+// Failure returns why the route cannot make a request, or surehook.OK.
+func (r *Route) Failure() (code surehook.Code, reason string) { return r.broken, r.reason }
+
+// Host returns the receiver's host, or "" if the URL is invalid.
+func (r *Route) Host() string {
+	if r.target == nil {
+		return ""
+	}
+	return r.target.Host()
+}
+
+// With returns the route of one attempt, which sends the plan's body or reports its failure.
+func (r *Route) With(plan expr.Plan) *Route {
+	planned := *r
+	planned.transformed = plan.Body
+	if plan.Code != surehook.OK {
+		planned.broken = plan.Code
+		planned.reason = plan.Reason
+	}
+	return &planned
+}
+
+// Profile returns an endpoint's profile, which is the standard one if the name is unknown.
+func Profile(e *surehook.Endpoint) profile.Profile {
+	if p, ok := profile.ByName(e.Profile); ok {
+		return p
+	}
+	return profile.Standard
+}
+
+// Envelope gives the one that an endpoint's bodies have: its own, or the one that its
+// profile sends for the standard one.
+func Envelope(e *surehook.Endpoint) surehook.Envelope {
+	if own := Profile(e).Envelope; own != "" && (e.Envelope == "" || e.Envelope == surehook.EnvelopeStandard) {
+		return own
+	}
+	return e.Envelope
+}
+
+// Compile returns the route of an endpoint whose requests may take this long.
+func (s *Sender) Compile(e *surehook.Endpoint, timeout time.Duration) *Route {
+	r := describe(e)
+	r.timeout = timeout
+	r.expires = s.opt.Now().Add(secretTTL)
+	if e.Deleted || e.Pulled() {
+		return r // nothing is sent
+	}
+	if len(credential.Ciphertexts(e)) > 0 {
+		r.broken, r.reason = surehook.SecretUnavailable, "the endpoint's URL or headers cannot be decrypted: restore the master key, or set them again"
+		s.opt.Logger.Error(r.reason, "webhook_id", e.ID)
+		return r
+	}
+	var err error
+	if r.target, err = s.opt.Client.ParseURL(e.URL); err != nil {
+		r.broken, r.reason = surehook.InvalidURL, err.Error()
+		return r
+	}
+	if r.signer, err = s.signer(r); err != nil {
+		r.broken, r.reason = surehook.SecretUnavailable, err.Error()
+		s.opt.Logger.Error("cannot decrypt an endpoint's secret; its attempts fail until you rotate the secret or restore the master key",
+			"webhook_id", e.ID, "error", err)
+	}
+	r.header, r.snapshot, r.redactor = r.staticHeader(s.userAgent(r)), s.snapshot(r), credential.NewRedactor(e.URL, e.Headers)
+	s.compileAuth(r)
+	return r
+}
+
+// staticHeader lists the fields that don't change between attempts. The endpoint's
+// own come last and replace defaults. One that is no valid field stays: egress
+// refuses the request with that reason, where a request without it would be
+// missing something that nobody knows of.
+func (r *Route) staticHeader(userAgent string) []egress.Field {
+	content := "application/json"
+	if r.Envelope == surehook.EnvelopeCloudEvents {
+		content = "application/cloudevents+json"
+	}
+	h := []egress.Field{{Name: "Content-Type", Value: content}, {Name: "User-Agent", Value: userAgent}, {Name: "Accept", Value: "*/*"}}
+	custom := r.customHeaders()
+	for _, name := range slices.Sorted(maps.Keys(custom)) {
+		if r.sendsHeader(name) {
+			h = slices.DeleteFunc(h, func(f egress.Field) bool { return strings.EqualFold(f.Name, name) })
+			h = append(h, egress.Field{Name: name, Value: custom[name]})
+		}
+	}
+	return h
+}
+
+// userAgent is the operator's where one is set, else the profile's.
+func (s *Sender) userAgent(r *Route) string {
+	if s.opt.UserAgent != "" {
+		return s.opt.UserAgent
+	}
+	return r.profile.Agent(s.opt.Version)
+}
+
+// signer unseals the endpoint's secrets: the current one, then the previous
+// while the overlap lasts.
+func (s *Sender) signer(r *Route) (*signing.Signer, error) {
+	current, err := s.key(r, seal.CurrentColumn, r.Secrets.Current, r.Signature)
+	if err != nil {
+		return nil, err
+	}
+	if r.profile.Scheme == profile.PurpleWolfHMAC {
+		return signing.NewPurpleWolf(current.(signing.Secret))
+	}
+	keys := []signing.Key{current}
+	if left := r.Secrets.PreviousUntil.Sub(s.opt.Now()); r.Secrets.Previous != "" && left > 0 {
+		previous, err := s.key(r, seal.PreviousColumn, r.Secrets.Previous, r.Signature)
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, previous)
+		r.expires = s.opt.Now().Add(min(left, secretTTL))
+	}
+	for _, old := range r.RetiredSecrets {
+		if !old.Until.After(s.opt.Now()) {
+			continue
+		}
+		key, err := s.key(r, seal.PreviousColumn, old.Sealed, old.Signature)
+		if err != nil {
+			return nil, err
+		}
+		if keys = append(keys, key); old.Until.Before(r.expires) {
+			r.expires = old.Until
+		}
+	}
+	return signing.NewSvixSigner(keys...) // an endpoint keeps its keys when it leaves that profile
+}
+
+func (s *Sender) key(r *Route, column, sealed, signature string) (signing.Key, error) {
+	if sealed == "" {
+		return nil, errors.New("the endpoint has no secret")
+	}
+	raw, err := s.opt.Keyring.Open(seal.SecretTable, column, r.ID, sealed)
+	if err != nil {
+		return nil, fmt.Errorf("decrypting: %w", err)
+	}
+	switch {
+	case r.profile.Scheme == profile.PurpleWolfHMAC:
+		return signing.RawSecret(raw)
+	case signature == "v1a":
+		return signing.PrivateKeyFromBytes(raw)
+	}
+	return signing.RawSecret(raw) // the signer checks its length
+}

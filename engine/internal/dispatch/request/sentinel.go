@@ -1,0 +1,60 @@
+package request
+
+import (
+	"bytes"
+	"encoding/json"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/rawjson"
+	"github.com/surehook/surehook/profile"
+)
+
+// sentinelBody is {eventId, name, timestamp, data, cursor}. data is the event's own,
+// with its subject and summary in it; what isn't an object is its value. A body over
+// the profile's bound has those two alone, and says so.
+func sentinelBody(e *surehook.Event, id string, data []byte) []byte {
+	subject, summary := "", ""
+	if len(e.Subjects) > 0 {
+		subject = e.Subjects[0]
+	}
+	if c, ok := e.CloudEvent(); ok {
+		summary, _ = c.Extensions["summary"].(string)
+	}
+	tail := rawjson.AppendMember(nil, "subject", subject)
+	tail = rawjson.AppendMember(append(tail, ','), "summary", summary)
+	tail = append(tail, `},"cursor":null`...)
+	b := make([]byte, 0, len(data)+len(tail)+len(id)+len(e.Type)+128)
+	b = rawjson.AppendMember(append(b, '{'), "eventId", id)
+	b = rawjson.AppendMember(append(b, ','), "name", e.Type)
+	b = rawjson.AppendMember(append(b, ','), "timestamp", Timestamp(e.OccurredAt))
+	b = append(b, `,"data":{`...)
+	head := len(b)
+	b = append(append(spread(b, data), tail...), '}')
+	if most := profile.Sentinel.MaxBody; len(b) > most {
+		b = append(append(b[:head], tail...), `,"truncated":true}`...)
+	}
+	return b
+}
+
+// spread writes the members of an object as they stand, but for those that are
+// written behind them, each followed by a comma. Another value becomes one member.
+func spread(b, data []byte) []byte {
+	d := json.NewDecoder(bytes.NewReader(data))
+	if open, err := d.Token(); err != nil || open != json.Delim('{') {
+		return append(append(append(b, `"value":`...), data...), ',')
+	}
+	for d.More() {
+		name, err := d.Token()
+		if err != nil {
+			break // it was valid JSON when it was accepted
+		}
+		var value json.RawMessage
+		if err := d.Decode(&value); err != nil {
+			break
+		}
+		if key, _ := name.(string); key != "subject" && key != "summary" {
+			b = append(append(append(rawjson.AppendString(b, key), ':'), value...), ',')
+		}
+	}
+	return b
+}

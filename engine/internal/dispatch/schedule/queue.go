@@ -1,0 +1,148 @@
+package schedule
+
+import (
+	"slices"
+	"time"
+
+	"github.com/surehook/surehook/internal/core/claim"
+)
+
+// queue holds a lane's two backlogs, and moves rows in and out of them.
+type queue struct {
+	*env
+	first, retries backlog
+	prefetch       prefetch
+	batcher        *batcher // nil unless the endpoint has batches
+}
+
+// backlogs returns both backlogs, indexed by class.
+func (q *queue) backlogs() [2]*backlog {
+	return [2]*backlog{claim.First: &q.first, claim.Retry: &q.retries}
+}
+
+func (q *queue) rows() int    { return q.first.rows() + q.retries.rows() }
+func (q *queue) running() int { return q.first.running + q.retries.running }
+func (q *queue) due() bool    { return q.first.due() || q.retries.due() }
+
+// markDue notes that the store may have due rows of a class.
+func (q *queue) markDue(class claim.Class) {
+	for _, b := range q.backlogs() {
+		if b.in(class) {
+			b.markDue()
+		}
+	}
+}
+
+func (q *queue) clearDue() {
+	q.first.stored = storeEmpty
+	q.retries.stored = storeEmpty
+}
+
+// expect notes when a row in the store will be due.
+func (q *queue) expect(class claim.Class, t time.Time) {
+	for _, b := range q.backlogs() {
+		if !b.in(class) {
+			continue
+		}
+		if b.nextDue.IsZero() || t.Before(b.nextDue) {
+			b.nextDue = t
+		}
+	}
+	q.wake(t)
+}
+
+// expectedDue marks the expected rows whose time has come, and reports whether there were any.
+func (q *queue) expectedDue() (found bool) {
+	for _, b := range q.backlogs() {
+		switch {
+		case b.nextDue.IsZero():
+		case q.now.Before(b.nextDue):
+			q.wake(b.nextDue)
+		default:
+			b.markDue()
+			b.nextDue = time.Time{}
+			found = true
+		}
+	}
+	return found
+}
+
+// add queues a row, and then the rows that follow it in its sequence.
+func (q *queue) add(b *backlog, it Item, followers []Item) {
+	if q.batcher != nil {
+		q.batcher.add(b, it, followers)
+		return
+	}
+	b.add(it)
+	q.refuse(followers) // batches were turned off during the claim
+}
+
+// requeue puts the unsent runs of a batch back at the front of their backlog.
+func (q *queue) requeue(b *backlog, runs [][]Item) {
+	for _, run := range slices.Backward(runs) {
+		if q.batcher != nil {
+			q.batcher.addFirst(b, run[0], run[1:])
+			continue
+		}
+		run[0].batching = batching{} // batches were turned off during the request
+		b.items = slices.Insert(b.items, 0, run[0])
+		q.refuse(run[1:])
+	}
+}
+
+// refuse releases rows that the node has counted as queued.
+func (q *queue) refuse(rows []Item) {
+	for _, row := range rows {
+		q.node.Dequeued(row.Payload)
+	}
+	q.actions.Release = append(q.actions.Release, rows...)
+}
+
+// take removes a row from a backlog, with its followers.
+func (q *queue) take(b *backlog, i int) Item {
+	if q.batcher != nil {
+		return q.batcher.take(b, i)
+	}
+	it := b.remove(i)
+	q.node.Dequeued(it.Payload)
+	return it
+}
+
+// discard forgets a row whose epoch has ended. The store has freed it already.
+func (q *queue) discard(b *backlog, i int) {
+	q.actions.Discard = appendRows(q.actions.Discard, q.take(b, i))
+	b.markDue()
+}
+
+func (q *queue) releaseAll() {
+	for _, b := range q.backlogs() {
+		q.releaseIf(b, anyItem)
+	}
+}
+
+func anyItem(*Item) bool { return true }
+
+// releaseIf returns matching rows to the store. It tests the last row first.
+func (q *queue) releaseIf(b *backlog, match func(*Item) bool) {
+	var taken []Item
+	for i := len(b.items) - 1; i >= 0; i-- {
+		if match(&b.items[i]) {
+			taken = append(taken, q.take(b, i))
+		}
+	}
+	for _, it := range slices.Backward(taken) {
+		q.actions.Release = appendRows(q.actions.Release, it)
+	}
+}
+
+// releaseLarge returns large rows to the store until the node's memory is within its limit.
+func (q *queue) releaseLarge(b *backlog) {
+	q.releaseIf(b, func(it *Item) bool {
+		size := it.Payload.Size()
+		if !Large(size) || !q.node.Memory().exceeded() {
+			return false
+		}
+		q.prefetch.eventSize = max(q.prefetch.eventSize, size)
+		return true
+	})
+}
