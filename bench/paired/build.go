@@ -18,9 +18,10 @@ import (
 )
 
 const (
-	mainPackage = "./cmd/surehook"
-	profilePath = "cmd/surehook/default.pgo"
-	cachePath   = "bin/paired"
+	mainPackage  = "./cmd/surehook"
+	floorPackage = "./bench/floor"
+	profilePath  = "cmd/surehook/default.pgo"
+	cachePath    = "bin/paired"
 )
 
 // buildEnv replaces the caller's settings for both builds. With these flags, a
@@ -69,8 +70,20 @@ func (b *builder) configure(ctx context.Context, pgo bool) error {
 func (b *builder) workingTree(ctx context.Context) (string, error) {
 	binary := b.cached("working-tree")
 	fmt.Fprintln(b.progress, "building the working tree (the first build takes several minutes)")
-	if err := b.compile(ctx, b.root, binary); err != nil {
+	if err := b.compile(ctx, b.root, mainPackage, binary); err != nil {
 		return "", fmt.Errorf("build the working tree: %w", err)
+	}
+	return binary, nil
+}
+
+// reference returns the build that the working tree is compared with.
+func (b *builder) reference(ctx context.Context, hash string) (string, error) {
+	if hash != floorName {
+		return b.commit(ctx, hash)
+	}
+	binary := b.cached(floorName)
+	if err := b.compile(ctx, b.root, floorPackage, binary); err != nil {
+		return "", fmt.Errorf("build the floor: %w", err)
 	}
 	return binary, nil
 }
@@ -94,7 +107,7 @@ func (b *builder) commit(ctx context.Context, hash string) (string, error) {
 	// The rename keeps an interrupted build out of the cache.
 	partial := fmt.Sprintf("%s.%d.partial", binary, os.Getpid())
 	defer func() { _ = os.Remove(partial) }() // absent after the rename
-	if err := b.compile(ctx, source, partial); err != nil {
+	if err := b.compile(ctx, source, mainPackage, partial); err != nil {
 		return "", fmt.Errorf("build %.7s: %w", hash, err)
 	}
 	return binary, os.Rename(partial, binary)
@@ -104,18 +117,21 @@ func (b *builder) cached(name string) string {
 	return filepath.Join(b.root, cachePath, name+"-"+b.goVersion+"-"+b.settings)
 }
 
-func (b *builder) compile(ctx context.Context, source, binary string) error {
+func (b *builder) compile(ctx context.Context, source, pkg, binary string) error {
 	if err := os.MkdirAll(filepath.Dir(binary), 0o750); err != nil {
 		return err
 	}
 	// An interrupted go command leaves its work directory behind.
 	env := slices.Concat(buildEnv, []string{"GOTMPDIR=" + b.scratch})
-	_, err := output(ctx, source, env, b.goCommand, "build", "-pgo="+b.profile, "-o", binary, mainPackage)
+	_, err := output(ctx, source, env, b.goCommand, "build", "-pgo="+b.profile, "-o", binary, pkg)
 	return err
 }
 
-// resolveCommit returns the full hash of a revision.
+// resolveCommit returns the full hash of a revision. floorName stands for itself.
 func resolveCommit(ctx context.Context, root, revision string) (string, error) {
+	if revision == floorName {
+		return floorName, nil
+	}
 	hash, err := output(ctx, root, nil, "git", "rev-parse", "--verify", "--quiet", "--end-of-options", revision+"^{commit}")
 	if err == nil {
 		return hash, nil

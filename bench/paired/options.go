@@ -30,7 +30,7 @@ const (
 
 // Options selects the commit and the loads of a run.
 type Options struct {
-	Against  string // a git revision
+	Against  string // a git revision, or floorName
 	Stores   []string
 	Rates    []int // events per second for each build, or nearSaturation
 	Pairs    int
@@ -53,7 +53,7 @@ func ParseFlags(args []string, help io.Writer) (Options, error) {
 	var o Options
 	fs := flag.NewFlagSet("bench --against", flag.ContinueOnError)
 	fs.SetOutput(io.Discard) // the caller prints the error
-	fs.StringVar(&o.Against, "against", "", "the `commit` to compare the working tree with")
+	fs.StringVar(&o.Against, "against", "", "the `commit` to compare the working tree with, or "+floorName+" for a program that only signs and forwards")
 	stores := fs.String("store", storeSQLite+","+storePostgres, "stores, separated by commas")
 	rates := fs.String("rate", "150,1000,"+saturationName, "events per second for each build, separated by commas")
 	fs.IntVar(&o.Pairs, "pairs", defaultPairs, "pairs for each store and rate; an even number cancels the effect of their order")

@@ -43,7 +43,11 @@ func (p *pair) run(ctx context.Context) (samples [2]Sample, err error) {
 	defer cancel()
 	defer func() { err = errors.Join(err, p.sides[0].close(), p.sides[1].close()) }()
 	err = p.both(func(i int, s *side) error {
-		return s.start(ctx, p.store, traffic.DeploymentConfig{Binary: p.builds[i].binary, StallTimeout: p.timing.stall})
+		store := p.store
+		if p.builds[i].name == floorName {
+			store = "" // an idle database server would count toward its cost
+		}
+		return s.start(ctx, store, traffic.DeploymentConfig{Binary: p.builds[i].binary, StallTimeout: p.timing.stall})
 	})
 	if err != nil {
 		return samples, err

@@ -19,7 +19,7 @@ const (
 	connect = 100 * time.Millisecond
 	// warmUp opens the connections to the receiver and the database, and prepares the statements.
 	warmUp = time.Second
-	// settle lets a server record its last attempts, which it does within tens of milliseconds.
+	// settle lets a server record its last attempts, which it delays for up to 100 ms.
 	settle = 200 * time.Millisecond
 	// stallTimeout is longer than a request timeout (15 s) and the first retry delay together.
 	stallTimeout = 30 * time.Second
@@ -29,6 +29,8 @@ const (
 	saturationShare = 0.8
 
 	workingTreeName = "working tree"
+	// floorName takes the place of a commit to select bench/floor, which stores nothing.
+	floorName = "floor"
 )
 
 // Run builds both sides and compares them on each store at each rate. After an
@@ -102,7 +104,7 @@ func (r *runner) installBuilds(ctx context.Context, b *builder, hash string) (id
 	if err != nil {
 		return false, err
 	}
-	commit, err := b.commit(ctx, hash)
+	commit, err := b.reference(ctx, hash)
 	if err != nil {
 		return false, err
 	}
