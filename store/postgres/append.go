@@ -39,26 +39,44 @@ const batchSQL = `SELECT surehook.clock() AS ms, (SELECT value FROM surehook.cou
 		(SELECT value FROM surehook.counters WHERE name = 'aliases') AS aliases,
 		(SELECT epoch FROM surehook.nodes WHERE epoch = $1 FOR KEY SHARE) AS me`
 
-// insertEvents and insertPending store what keysSQL let pass. Lists of one length
-// in a SELECT's columns cost the server less than in its FROM: it keeps no copy.
-// Lists that say nothing come as NULL (see sparse).
+// insertEvents and insertPending store what keysSQL let pass. Their last parameter is the
+// time of the transaction.
+var (
+	insertEvents  = insertEventsSQL(`key`, `$19::bigint`, ``)
+	insertPending = insertPendingSQL(`event`, `nullif(owner, 0)`, `$9::bigint`, ``)
+)
+
+// The number of parameters that eventArgs and pendingArgs return.
 const (
-	insertEvents = `INSERT INTO surehook.events (key, tenant, id, type, identity, owner, sequence, subjects, occurred_at, created_at, trace, about, partner, alias,
+	eventParams   = 18
+	pendingParams = 8
+)
+
+// insertEventsSQL inserts the lists of eventArgs. key and now are expressions over those
+// lists and over the tables in join.
+//
+// Lists of one length in a SELECT's columns cost the server less than in its FROM: it keeps
+// no copy. Lists that say nothing come as NULL (see sparse).
+func insertEventsSQL(key, now, join string) string {
+	return `INSERT INTO surehook.events (key, tenant, id, type, identity, owner, sequence, subjects, occurred_at, created_at, trace, about, partner, alias,
 		api_version, data, message, request_key, deliver_at)
-	SELECT key, coalesce(tenant, ''), id, type, coalesce(identity, ''), coalesce(owner, ''), coalesce(sequence, 0), coalesce(subjects, '[]'), occurred_at,
-		$10::bigint, coalesce(trace, ''), coalesce(about, ''), coalesce(partner, ''), coalesce(alias, ''), coalesce(api_version, ''), data,
+	SELECT ` + key + `, coalesce(tenant, ''), id, type, coalesce(identity, ''), coalesce(owner, ''), coalesce(sequence, 0), coalesce(subjects, '[]'), occurred_at,
+		` + now + `, coalesce(trace, ''), coalesce(about, ''), coalesce(partner, ''), coalesce(alias, ''), coalesce(api_version, ''), data,
 		coalesce(message, ''), coalesce(request_key, ''), coalesce(deliver_at, 0)
 	FROM (SELECT unnest($1::bigint[]) AS key, unnest($2::text[]) AS tenant, unnest($3::text[]) AS id, unnest($4::text[]) AS type, unnest($5::text[]) AS identity,
 		unnest($6::text[]) AS owner, unnest($7::bigint[]) AS sequence, unnest($8::text[]) AS subjects, unnest($9::bigint[]) AS occurred_at,
-		unnest($11::text[]) AS trace, unnest($12::text[]) AS about, unnest($13::text[]) AS partner, unnest($14::text[]) AS alias,
-		unnest($15::text[]) AS api_version, unnest($16::bytea[]) AS data, unnest($17::text[]) AS message, unnest($18::text[]) AS request_key,
-		unnest($19::bigint[]) AS deliver_at) x`
+		unnest($10::text[]) AS trace, unnest($11::text[]) AS about, unnest($12::text[]) AS partner, unnest($13::text[]) AS alias,
+		unnest($14::text[]) AS api_version, unnest($15::bytea[]) AS data, unnest($16::text[]) AS message, unnest($17::text[]) AS request_key,
+		unnest($18::bigint[]) AS deliver_at) x` + join
+}
 
-	insertPending = `INSERT INTO surehook.pending (event_key, endpoint_key, id, owner, due, order_key, sequence, attempt, first_attempt, size)
-	SELECT event, endpoint, id, nullif(owner, 0), greatest($5::bigint, deliver_at), nullif(order_key, 0), coalesce(sequence, 0), 0, 1, size
+// insertPendingSQL is insertEventsSQL for the lists of pendingArgs.
+func insertPendingSQL(event, owner, now, join string) string {
+	return `INSERT INTO surehook.pending (event_key, endpoint_key, id, owner, due, order_key, sequence, attempt, first_attempt, size)
+	SELECT ` + event + `, endpoint, id, ` + owner + `, greatest(` + now + `, deliver_at), nullif(order_key, 0), coalesce(sequence, 0), 0, 1, size
 	FROM (SELECT unnest($1::bigint[]) AS event, unnest($2::bigint[]) AS endpoint, unnest($3::bigint[]) AS id, unnest($4::bigint[]) AS owner,
-		unnest($6::bigint[]) AS order_key, unnest($7::bigint[]) AS sequence, unnest($8::int[]) AS size, unnest($9::bigint[]) AS deliver_at) x`
-)
+		unnest($5::bigint[]) AS order_key, unnest($6::bigint[]) AS sequence, unnest($7::int[]) AS size, unnest($8::bigint[]) AS deliver_at) x` + join
+}
 
 // sparse gives nil for a column of which no row says anything: most rows lack the
 // same things, and an element costs both sides, whatever is in it.
@@ -176,11 +194,10 @@ func (s *Store) tryAppend(jobs []*appendJob) error {
 		return wrap(err)
 	}
 	err = s.again(ctx, func() error {
-		take := s.takeKeys
-		if s.append.plain() {
-			take = s.takePlainKeys
+		if !s.append.plain() {
+			return s.appendCurrent(ctx, b, s.takeKeys)
 		}
-		err := s.appendCurrent(ctx, b, take)
+		err := s.appendPlain(ctx, b)
 		if s.append.notPlain(err) {
 			err = s.appendCurrent(ctx, b, s.takeKeys)
 		}
@@ -309,6 +326,7 @@ type appender struct {
 	quit  chan struct{}
 	gone  chan struct{}
 
+	config  atomic.Int64 // the configuration version that a transaction last saw
 	aliases atomic.Bool  // some id is another tenant's too (alias.go)
 	careful atomic.Int64 // until when a batch may well have an id that was there, Unix ns
 }

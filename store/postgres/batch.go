@@ -131,7 +131,7 @@ func (b *appendBatch) take(places []int, ms, config int64, me *int64, fresh func
 	}
 }
 
-// eventArgs are the parameters of insertEvents; nil: there are none.
+// eventArgs are the lists of insertEvents; nil: there are none.
 func (b *appendBatch) eventArgs() []any {
 	n := len(b.refs)
 	key, sequence, occurred := make([]int64, 0, n), make([]int64, 0, n), make([]int64, 0, n)
@@ -160,10 +160,10 @@ func (b *appendBatch) eventArgs() []any {
 	for c, nothing := range [...]string{5: "[]", 12: ""} {
 		text[c] = sparse(text[c], nothing)
 	}
-	return []any{key, text[0], text[1], text[2], text[3], text[4], sparse(sequence, 0), text[5], occurred, b.ms, text[6], text[7], text[8], text[9], text[10], data, text[11], text[12], deliverAt}
+	return []any{key, text[0], text[1], text[2], text[3], text[4], sparse(sequence, 0), text[5], occurred, text[6], text[7], text[8], text[9], text[10], data, text[11], text[12], deliverAt}
 }
 
-// pendingArgs are the parameters of insertPending; nil: there are none.
+// pendingArgs are the lists of insertPending; nil: there are none.
 func (b *appendBatch) pendingArgs() []any {
 	var event, endpoint, id, owner, order, sequence, deliverAt []int64
 	var size []int32
@@ -192,7 +192,14 @@ func (b *appendBatch) pendingArgs() []any {
 	if event == nil {
 		return nil
 	}
-	return []any{event, endpoint, id, sparse(owner, 0), b.ms, sparse(order, 0), sparse(sequence, 0), size, deliverAt}
+	return []any{event, endpoint, id, sparse(owner, 0), sparse(order, 0), sparse(sequence, 0), size, deliverAt}
+}
+
+// queuePending adds the insert of the pending rows of b, if it has any.
+func (s *Store) queuePending(batch *pgx.Batch, b *appendBatch) {
+	if args := b.pendingArgs(); args != nil {
+		batch.Queue(s.q(insertPending), append(args, b.ms)...)
+	}
 }
 
 func orEmpty(b []byte) []byte {
@@ -221,6 +228,7 @@ func (s *Store) appendIn(ctx context.Context, tx *terseTx, epoch int64, b *appen
 	if err := take(ctx, tx, epoch, b, b.byID); err != nil {
 		return err
 	}
+	s.append.config.Store(b.config)
 	if err := s.checkConfig(ctx, tx, b); err != nil {
 		return err
 	}
@@ -250,11 +258,9 @@ func (s *Store) appendIn(ctx context.Context, tx *terseTx, epoch int64, b *appen
 			WHERE w.tenant = ANY(ARRAY[x.tenant]) AND w.owner = x.owner`), args...)
 	}
 	if args := b.eventArgs(); args != nil {
-		rest.Queue(s.q(insertEvents), args...)
+		rest.Queue(s.q(insertEvents), append(args, b.ms)...)
 	}
-	if args := b.pendingArgs(); args != nil {
-		rest.Queue(s.q(insertPending), args...)
-	}
+	s.queuePending(rest, b)
 	if taken := b.fannedOut(); len(taken) > 0 {
 		if err := s.takeOut(ctx, tx, rest, taken); err != nil {
 			return err

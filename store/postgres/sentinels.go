@@ -217,9 +217,7 @@ func (s *Store) Sight(ctx context.Context, ev *surehook.Event, targets []surehoo
 		if err := s.see(ctx, tx, b.refs[0].sightings(), now, rest); err != nil {
 			return err
 		}
-		if args := b.pendingArgs(); args != nil {
-			rest.Queue(s.q(insertPending), args...)
-		}
+		s.queuePending(rest, b)
 		s.answerStored(&b.refs[0], now)
 		return tx.SendBatch(ctx, rest).Close()
 	})

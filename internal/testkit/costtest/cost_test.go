@@ -32,7 +32,7 @@ func TestAllocationsPerEvent(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		limit := budget{alone: 181, batched: 74}
 		if dsn != "" {
-			limit = budget{alone: 510, batched: 90}
+			limit = budget{alone: 480, batched: 89}
 		}
 		startServer(t, dsn).checkCost(limit, allocations)
 	})
@@ -46,7 +46,7 @@ func TestStatementsPerEvent(t *testing.T) {
 			return
 		}
 		proxied, statements := countPostgresStatements(t, dsn)
-		startServer(t, proxied).checkCost(budget{alone: 14, batched: 0.45}, statements.Load)
+		startServer(t, proxied).checkCost(budget{alone: 12, batched: 0.39}, statements.Load)
 	})
 }
 
