@@ -8,7 +8,7 @@ const (
 	toleratedExcess    = 0.01 // failure rate above the background
 	backgroundMemory   = 512  // requests
 
-	deepestCut = 0.75 // of the ceiling before a series of cuts
+	deepestCut = 0.75 // share of a rate ceiling below which a recent rate is not believed
 	cutSample  = 32   // successes from which a failure rate is reliable
 )
 
@@ -18,7 +18,7 @@ type background struct {
 	observed tally   // requests up to the knee
 	untested float64 // the highest rate that is believed without a test
 	tested   float64 // a failure rate that cuts did not remove
-	firstCut cut     // of a series that has not lowered the failure rate; zero if there is none
+	firstCut cut     // that is being tested; zero if there is none
 }
 
 // cut is a ceiling and the failure rate under it.
@@ -58,22 +58,15 @@ func (b *background) kneeFound(below tally) {
 }
 
 // judge decides what follows when failures exceed the background under a ceiling.
-func (b *background) judge(now cut, load loadKind, successes int) verdict {
-	deepest := now.ceiling <= max(b.firstCut.ceiling*deepestCut, 1)
-	plausible := now.failureRate < 2*untestedBackground // after one cut
-	switch {
-	case b.firstCut == cut{}:
-	case !deepest && !plausible:
+func (b *background) judge(now cut, successes int) verdict {
+	if b.firstCut == (cut{}) {
+		b.firstCut = now
 		return cutAgain
-	case successes < cutSample:
-		return keepCeiling
-	case now.failureRate < b.firstCut.failureRate/2: // the cuts have helped
-	case load == rateLoad && now.failureRate > plausibleBackground: // still far above the quota
-	default:
-		return undoCuts
 	}
-	b.firstCut = now
-	return cutAgain
+	if successes < cutSample {
+		return keepCeiling
+	}
+	return undoCuts
 }
 
 // adopt accepts a failure rate as background, and returns the ceiling before the cuts.

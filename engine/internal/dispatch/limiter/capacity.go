@@ -95,7 +95,7 @@ func (c *capacity) failed(now time.Time, f failure, h *history) {
 	if f.onTime && !c.ceilings.limited() {
 		required = onTimeSignificance
 	}
-	if e, found := h.evidence(f.index, c.mayBeRate(f), c.load); found && e.strength >= required {
+	if e, found := h.evidence(f.index, c.mayBeRate(f)); found && e.strength >= required {
 		c.learn(f, e)
 		c.lowerToKnee(now, f, e.knee, h)
 		h.discard(e)
@@ -125,9 +125,6 @@ func (c *capacity) mayBeRate(f failure) bool {
 func (c *capacity) learn(f failure, e evidence) {
 	if f.status != c.status || !c.ceilings.limited() {
 		c.background = newBackground(f.status, e.below)
-		if f.onTime {
-			c.background.tested = min(e.overall, plausibleBackground) // it has made no event late so far
-		}
 	}
 	c.background.kneeFound(e.below)
 	c.load = e.load
@@ -143,15 +140,10 @@ func (c *capacity) lowerToKnee(now time.Time, f failure, concurrency float64, h 
 		return
 	}
 	rate := c.accepted.add(now, 0)
-	switch {
-	case ceiling.probing(): // a quota's burst allowance lets a probe overshoot
-		rate = max(ceiling.knee*0.98, min(rate, ceiling.limit())*0.8)
-	case ceiling.holding(): // a pause makes the recent rate too low
-		rate = min(max(rate, ceiling.knee*deepestCut), ceiling.knee) * cutFactor
-	default:
-		rate *= cutFactor
+	if ceiling.holding() { // a pause makes the recent rate too low
+		rate = min(max(rate, ceiling.knee*deepestCut), ceiling.knee)
 	}
-	c.lower(rate, h)
+	c.lower(rate*cutFactor, h)
 }
 
 // compareWithBackground lowers a ceiling under which failures continue, or undoes such
@@ -162,9 +154,6 @@ func (c *capacity) compareWithBackground(now time.Time, f failure, h *history) {
 	if ceiling.holding() {
 		c.background.observe(true)
 	}
-	if ceiling.holding() && c.load == concurrencyLoad {
-		tolerated += 0.1 / ceiling.knee // one request less is a large part of a low limit
-	}
 	recent, strength := h.excess(f.index, c.firstAfter, tolerated)
 	if strength < excessSignificance {
 		return
@@ -174,13 +163,8 @@ func (c *capacity) compareWithBackground(now time.Time, f failure, h *history) {
 		c.lowerToKnee(now, f, min(ceiling.knee, f.served()), h)
 		return
 	}
-	if c.load == concurrencyLoad && ceiling.knee == 1 && c.mayBeRate(f) {
-		c.load = rateLoad // one request at a time is still too many
-		c.lowerToKnee(now, f, 0, h)
-		return
-	}
 	failing := recent.failureRate()
-	switch c.background.judge(cut{ceiling: ceiling.knee, failureRate: failing}, c.load, c.successes) {
+	switch c.background.judge(cut{ceiling: ceiling.knee, failureRate: failing}, c.successes) {
 	case undoCuts:
 		ceiling.knee = c.background.adopt(failing)
 		c.firstAfter = h.next()
@@ -189,7 +173,7 @@ func (c *capacity) compareWithBackground(now time.Time, f failure, h *history) {
 			c.lower(ceiling.knee*(1-max(failing-c.background.rate(), 0))*cutFactor, h)
 			return
 		}
-		c.lower(max(min(f.served(), ceiling.knee*cutFactor), ceiling.knee*(1-failing)-1), h)
+		c.lower(ceiling.knee*cutFactor, h)
 	}
 }
 

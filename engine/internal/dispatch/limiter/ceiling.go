@@ -3,9 +3,9 @@ package limiter
 import "math"
 
 const (
-	minHold       = 48  // successes before the first probe
-	maxHold       = 512 // before a later one
-	releaseFactor = 4   // multiple of the knee at which a ceiling is removed
+	minHold         = 48          // successes before the first probe
+	maxHold         = 512         // before a later one
+	ceilingLifetime = 4 * maxHold // successes without a cut, after which a ceiling is removed
 )
 
 // ceiling is a load above which a receiver failed. After a number of successes it is
@@ -35,10 +35,7 @@ func (c *ceiling) limit() float64 {
 
 func (c *ceiling) lower(knee, minStep float64) {
 	hold := max(c.hold, minHold)
-	switch {
-	case c.successes > 4*maxHold:
-		hold = minHold
-	case c.successes > c.hold && c.hold > 0:
+	if c.successes > c.hold && c.hold > 0 {
 		hold = min(3*hold, maxHold)
 	}
 	*c = ceiling{knee: knee, step: max(knee*4/float64(hold), minStep), hold: hold, previous: c.knee}
@@ -57,7 +54,7 @@ func (c *ceiling) succeeded(load float64) {
 	if 2*load >= c.limit() {
 		c.excess += (c.excess + c.step) / max(c.limit(), float64(c.hold)/8)
 	}
-	if c.excess > (releaseFactor-1)*c.knee || c.successes > 4*maxHold {
+	if c.successes > ceilingLifetime {
 		c.knee = 0
 	}
 }

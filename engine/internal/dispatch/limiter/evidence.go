@@ -48,8 +48,7 @@ type evidence struct {
 	bin      uint8   // the highest bin up to the knee
 	knee     float64 // for concurrencyLoad
 	strength float64
-	overall  float64 // the failure rate of all requests
-	below    tally   // the requests up to the knee
+	below    tally // the requests up to the knee
 }
 
 type tally struct{ requests, failures float64 }
@@ -68,7 +67,7 @@ func (t tally) logLikelihood() float64 {
 // evidence tests whether load explains failures with the status of a request's. Requests in flight
 // count as successes, because failures are often faster. The test runs on several
 // spans, so that successes from before a loss of capacity do not hide it.
-func (h *history) evidence(index int, mayBeRate bool, suspected loadKind) (best evidence, found bool) {
+func (h *history) evidence(index int, mayBeRate bool) (best evidence, found bool) {
 	if index < h.first || h.samples[index-h.first].state&discarded != 0 {
 		return best, false
 	}
@@ -95,16 +94,11 @@ func (h *history) evidence(index int, mayBeRate bool, suspected loadKind) (best 
 			}
 		}
 	}
-	// The two loads often rise together, so a rate needs stronger evidence until it is suspected.
+	// The two loads often rise together, so a rate needs stronger evidence.
 	best = strongest[concurrencyLoad]
-	margin := ratePenalty
-	if suspected == rateLoad {
-		margin = 1
-	}
-	if mayBeRate && strongest[rateLoad].strength > best.strength*margin {
+	if mayBeRate && strongest[rateLoad].strength > best.strength*ratePenalty {
 		best = strongest[rateLoad]
 	}
-	best.overall = total.failureRate()
 	return best, best.strength >= significance
 }
 

@@ -29,7 +29,7 @@ func knees(seed uint64, fails func(concurrency int, chance float64) bool) (found
 			continue
 		}
 		h.finish(r, Failed, 503)
-		if e, ok := h.evidence(r.index, false, concurrencyLoad); ok {
+		if e, ok := h.evidence(r.index, false); ok {
 			found = append(found, e.knee)
 		}
 	}

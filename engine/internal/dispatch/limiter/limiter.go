@@ -21,8 +21,9 @@ const (
 	windowMemory  = time.Minute      // without requests, after which the window starts again
 	ceilingMemory = 10 * time.Minute // without requests, after which everything does
 
-	pacingCatchUp = 100 * time.Millisecond // by which a paced request may be late without delaying the next
-	maxBackoff    = 0.9                    // share of the limit
+	pacingCatchUp      = 100 * time.Millisecond // by which a paced request may be late without delaying the next
+	maxBackoff         = 0.9                    // share of the limit
+	backoffPerResponse = 0.5                    // requests by which a response other than a failure reduces the backoff
 )
 
 // Outcome is how a request ended.
@@ -56,7 +57,6 @@ type Limiter struct {
 	failures     int // so far
 	inFlight     int
 	lastSteady   time.Time // start of a steady event
-	lastRefusal  time.Time
 	standbyUntil time.Time
 	nextStart    time.Time
 	// backoff is the part of the limit that recent failures leave unused. It keeps fast
@@ -167,9 +167,6 @@ func (l *Limiter) Expire(now time.Time) {
 		l.history = history{}
 		l.capacity = capacity{}
 	}
-	if idle > ceilingMemory && now.Sub(l.standbyUntil) < ceilingMemory {
-		l.window.size = 1 // the other node is probably still using the receiver's capacity
-	}
 }
 
 // Start registers a request. steady is the result of Arrived for its event.
@@ -195,11 +192,7 @@ func (l *Limiter) pace(now time.Time) {
 	if !rate.set() {
 		return
 	}
-	catchUp := pacingCatchUp
-	if now.Sub(l.lastRefusal) < 2*rateMemory {
-		catchUp = rateMemory // the quota has refilled if the refusal caused a pause
-	}
-	l.delayStart(now.Add(-catchUp))
+	l.delayStart(now.Add(-pacingCatchUp))
 	l.nextStart = l.nextStart.Add(time.Duration(float64(time.Second) / rate.limit()))
 }
 
@@ -228,8 +221,8 @@ func (l *Limiter) Done(now time.Time, r Request, outcome Outcome, status int) {
 	l.considerStandby(now, r, outcome, status)
 }
 
-// reduceBackoff lets two responses make up for a failure, or fewer after many failures.
-func (l *Limiter) reduceBackoff() { l.backoff = max(l.backoff-max(0.5, l.backoff/32), 0) }
+// reduceBackoff lets two responses make up for a failure.
+func (l *Limiter) reduceBackoff() { l.backoff = max(l.backoff-backoffPerResponse, 0) }
 
 func (l *Limiter) succeeded(now time.Time, r Request) {
 	latency := now.Sub(r.started)
@@ -249,9 +242,6 @@ func (l *Limiter) failed(now time.Time, r Request, status int) {
 	f := failure{Request: r, status: status, onTime: now.Sub(l.lastSteady) < streamGap, others: l.failures - r.failures, active: l.active()}
 	l.capacity.failed(now, f, &l.history)
 	l.failures++
-	if Refusal(status) {
-		l.lastRefusal = now
-	}
 	if r.index < l.capacity.firstAfter && l.capacity.concurrency().set() {
 		l.backoff = 0 // the ceiling accounts for this failure
 	}

@@ -12,9 +12,9 @@ const (
 
 	minLatency = 1e-6
 
-	nearTimeout  = 0.85  // share of the timeout from which even steady events wait for a trial
-	deepestTrial = 0.125 // the smallest share of the concurrency that a trial assumes for the knee
-	slowRun      = 6     // consecutive slow responses that are no chance
+	nearTimeout = 0.85 // share of the timeout from which even steady events wait for a trial
+	shortQueue  = 8    // multiple of the base latency up to which a trial is trusted to correct the base
+	slowRun     = 6    // consecutive slow responses that are no chance
 
 	minRound, maxRound = 8, 32 // requests in a round
 )
@@ -78,7 +78,6 @@ func (w *window) done(now time.Time, r Request, outcome Outcome, active int) {
 	wait := float64(active) / w.goodput.add(now, w.config.Timeout/4)
 	if w.slow >= slowRun && wait > nearTimeout*w.config.Timeout.Seconds() && w.goodput.seconds > min(latency/2, 1) {
 		w.startTrial(measurement{concurrency: float64(active), latency: wait})
-		w.size = max(w.size, float64(active)/2) // the receiver may only be getting slower
 	}
 }
 
@@ -124,13 +123,13 @@ func (w *window) endRound() {
 		w.base = m.latency
 		w.baseConcurrency = m.concurrency
 	case w.testing():
-		w.endTrial(m, math.Sqrt(r.uncertainty()))
-	case inflated && (2*r.steady < r.done || w.knee > 0):
+		w.endTrial(m)
+	case inflated && 2*r.steady < r.done:
 		w.startTrial(m)
 	case inflated: // events are on time, and a trial would delay them
 	default:
 		w.updateBase(m)
-		if m.concurrency > 3*w.knee+3 || m.concurrency < w.size/3 {
+		if m.concurrency > 3*w.knee+3 {
 			w.knee = 0
 		}
 	}
@@ -150,20 +149,20 @@ func (w *window) updateBase(m measurement) {
 // latency as a queue.
 func (w *window) startTrial(m measurement) {
 	w.trial = m
-	w.size = max(0.8*m.concurrency*max(w.base/m.latency, deepestTrial), 1)
+	w.size = max(0.8*m.concurrency*(w.base/m.latency), 1)
 	w.round = round{}
 }
 
 // endTrial decides whether the latency followed the concurrency down.
-func (w *window) endTrial(m measurement, uncertainty float64) {
+func (w *window) endTrial(m measurement) {
 	before := w.trial
 	w.trial = measurement{}
 	w.slow = 0
 	w.baseConcurrency = m.concurrency
 	// A queue shortens in proportion to all nodes' load. Half of that effect is enough.
 	expected := (1 - m.concurrency/before.concurrency) / float64(w.config.Nodes)
-	if m.latency*uncertainty < before.latency*(1-expected/2) {
-		if before.latency < w.base/deepestTrial {
+	if m.latency < before.latency*(1-expected/2) {
+		if before.latency < w.base*shortQueue {
 			w.base = math.Sqrt(w.base * m.latency)
 		}
 		w.knee = max(before.concurrency*w.base/before.latency, 1)
@@ -171,5 +170,4 @@ func (w *window) endTrial(m measurement, uncertainty float64) {
 	}
 	w.base = m.latency
 	w.knee = 0
-	w.size = max(w.size, before.concurrency)
 }
