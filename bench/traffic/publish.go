@@ -41,7 +41,7 @@ func only(tenant string) func(int) string { return func(int) string { return ten
 // the nodes. It returns when the server has accepted every event.
 func (r *rig) publish(ctx context.Context, l load) *stream {
 	const dataOverhead = len(`{` + idField + `12345,"pad":""}`)
-	padding := strings.Repeat("x", cmp.Or(l.size, eventBytes)-dataOverhead)
+	ending := []byte(strings.Repeat("x", cmp.Or(l.size, eventBytes)-dataOverhead) + `"}}`)
 	s := &stream{load: l, start: cmp.Or(l.begin, time.Now())}
 	next := r.unpaced(s)
 	if l.rate > 0 {
@@ -50,7 +50,7 @@ func (r *rig) publish(ctx context.Context, l load) *stream {
 	var wg sync.WaitGroup
 	for i := range publishers {
 		wg.Go(func() {
-			p := publisher{addr: r.nodes[i%len(r.nodes)].addr, key: cmp.Or(l.key, r.adminKey), padding: padding}
+			p := publisher{addr: r.nodes[i%len(r.nodes)].addr, key: cmp.Or(l.key, r.adminKey), ending: ending}
 			if err := p.run(ctx, next); err != nil {
 				r.fail(fmt.Errorf("publish: %w", err))
 			}
@@ -97,8 +97,9 @@ func (r *rig) paced(ctx context.Context, s *stream) func() *event {
 // publisher writes requests directly to one connection, because http.Client
 // would take CPU time from the server that is being measured.
 type publisher struct {
-	addr, key, padding string
-	body, request      []byte
+	addr, key      string
+	ending         []byte // of every body: the padding, which is shared and never copied
+	start, request []byte
 }
 
 func (p *publisher) run(ctx context.Context, next func() *event) error {
@@ -113,10 +114,10 @@ func (p *publisher) run(ctx context.Context, next func() *event) error {
 		return err
 	}
 	for e := next(); e != nil && ctx.Err() == nil; e = next() {
-		p.body = fmt.Appendf(p.body[:0], `{"type":"bench.event","tenant_id":"%s","data":{`+idField+`%d,"pad":"%s"}}`, e.tenant, e.id, p.padding)
+		p.start = fmt.Appendf(p.start[:0], `{"type":"bench.event","tenant_id":"%s","data":{`+idField+`%d,"pad":"`, e.tenant, e.id)
 		p.request = fmt.Appendf(p.request[:0], "POST /v1/events HTTP/1.1\r\nHost: %s\r\nAuthorization: Bearer %s\r\n"+
-			"Content-Type: application/json\r\nContent-Length: %d\r\n\r\n%s", p.addr, p.key, len(p.body), p.body)
-		if err := roundTrip(conn, in, p.request); err != nil {
+			"Content-Type: application/json\r\nContent-Length: %d\r\n\r\n%s", p.addr, p.key, len(p.start)+len(p.ending), p.start)
+		if err := roundTrip(conn, in, p.request, p.ending); err != nil {
 			return err
 		}
 		e.accepted = time.Since(e.stream.start)
@@ -124,11 +125,12 @@ func (p *publisher) run(ctx context.Context, next func() *event) error {
 	return nil
 }
 
-func roundTrip(conn net.Conn, in *bufio.Reader, request []byte) error {
+func roundTrip(conn net.Conn, in *bufio.Reader, request ...[]byte) error {
 	if err := conn.SetDeadline(time.Now().Add(time.Minute)); err != nil {
 		return err
 	}
-	if _, err := conn.Write(request); err != nil {
+	parts := net.Buffers(request)
+	if _, err := parts.WriteTo(conn); err != nil {
 		return err
 	}
 	res, err := http.ReadResponse(in, nil)

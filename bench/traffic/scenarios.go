@@ -72,6 +72,7 @@ var scenarios = []scenario{
 	{"deploy", deployed(deployment), Params{Rate: 150, Latency: 200 * time.Millisecond, Duration: 15 * time.Second}},
 	{"quota", deployed(quota{slack: 4.0 / 3}.run), Params{Rate: 50, Count: 600, Latency: 50 * time.Millisecond}},
 	{"chat", deployed(quota{slack: 3}.run), Params{Rate: 1, Count: 20, Latency: 50 * time.Millisecond}},
+	{"flood", deployed(flood), Params{Rate: 50, Latency: 200 * time.Millisecond, Duration: 10 * time.Second}},
 	{"abuse", abuse, Params{Rate: 50, Count: 100, Workers: 64, Duration: time.Second}},
 }
 
