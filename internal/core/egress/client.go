@@ -344,6 +344,9 @@ func (c *Client) connection(ctx context.Context, a *attempt, r *connRequest) (*c
 
 // open dials, and shakes hands.
 func (c *Client) open(ctx context.Context, a *attempt, h *hostPool, ans *answer) (*conn, error) {
+	h.opening.Add(1)
+	defer h.opening.Add(-1)
+	h.awaitTurn()
 	t, at := a.req.Target, c.now()
 	a.phase = "connecting"
 	dialing, cancel := context.WithDeadline(ctx, a.until(at))
@@ -405,12 +408,7 @@ func (c *Client) secure(ctx context.Context, a *attempt, cn *conn, at *time.Time
 	if a.offerHTTP2 {
 		cfg.NextProtos = []string{alpnHTTP2, alpnHTTP1}
 	}
-	tc := tls.Client(cn.nc, cfg)
-	// The handshake needs a large stack, which this goroutine would otherwise
-	// keep for as long as the receiver takes to respond.
-	done := make(chan error, 1)
-	go func() { done <- tc.HandshakeContext(ctx) }()
-	err := <-done
+	tc, err := cn.host.handshake(ctx, cn.nc, cfg)
 	a.res.Phases.TLS = a.lap(at)
 	if err != nil {
 		return &handshakeError{err}

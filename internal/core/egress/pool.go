@@ -7,8 +7,11 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/surehook/surehook/internal/core/budget"
 )
 
 // conn is one guarded connection. It carries one request at a time.
@@ -46,6 +49,9 @@ type hostPool struct {
 	open  int        // connections, idle or not, and dials
 	wait  list[waiter]
 	first netip.Addr // the address that worked last
+
+	opening atomic.Int32 // connections that are being opened
+	gate    budget.Gate  // see awaitTurn
 }
 
 type limits struct {
@@ -169,7 +175,7 @@ func (p *pool) get(ctx context.Context, r *connRequest) (*conn, *hostPool, error
 	for waited := false; !p.closed; waited = true {
 		h, now := p.hosts[r.key], p.now()
 		if h == nil {
-			h = &hostPool{key: r.key}
+			h = &hostPool{key: r.key, gate: budget.NewGate(connectStepsPerCore)}
 		}
 		if c := p.take(h, r, now); c != nil {
 			wakeFirst(&h.wait) // there may be room for more
