@@ -44,8 +44,12 @@ func (h *Handler) BodyReader(limit int) func(http.ResponseWriter, *http.Request,
 // read returns the request's body when the caller may process it. done returns its memory to the budget.
 func (b bodyReader) read(w http.ResponseWriter, r *http.Request, c *service.Principal, mayBeEmpty bool) (body []byte, done func(), err error) {
 	body, release, err := b.receive(w, r, c, mayBeEmpty)
-	if err != nil || len(body) < bigBody || c.IsPlatform() {
+	if err != nil || len(body) < bigBody {
 		return body, release, err
+	}
+	defer b.budget.gate.Pass() // last, because the caller decodes the body next
+	if c.IsPlatform() {
+		return body, release, nil
 	}
 	turn, err := b.budget.complete.Acquire(r.Context(), budget.Account(c.Account()), int64(len(body)), budget.NoTimeout)
 	if err != nil {
@@ -83,6 +87,7 @@ func (b bodyReader) receive(w http.ResponseWriter, r *http.Request, c *service.P
 			return nil, nil, err
 		}
 		defer b.budget.received(u)
+		b.budget.gate.Pass()
 		source, done = u, func() { b.budget.release(u) }
 	}
 	if r.ContentLength >= 0 {

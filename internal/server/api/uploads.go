@@ -18,6 +18,9 @@ import (
 const (
 	stallAfter    = 2 * time.Second // how far an upload may fall behind its pace
 	uploadTimeout = time.Minute     // the HTTP server's read timeout
+
+	// bodiesPerCore is how many large bodies may wait in the run queue. One keeps each core busy.
+	bodiesPerCore = 1
 )
 
 // uploadBudget bounds the memory of large request bodies. Bodies that are still
@@ -33,6 +36,8 @@ type uploadBudget struct {
 	// complete limits the bodies that a tenant or partner has decoded and stored at once to a
 	// quarter of the budget. Each takes several times its size, and occupies the store's writer.
 	complete *budget.Queue
+	// gate precedes reading a body and decoding it, which take milliseconds for each megabyte.
+	gate budget.Gate
 
 	mu        sync.Mutex
 	shares    map[service.Account]*share
@@ -70,7 +75,7 @@ func (u *upload) Read(p []byte) (int, error) {
 func (u *upload) stalled() bool { return int64(time.Since(u.started)) > u.due.Load() }
 
 func newUploadBudget(size int64) *uploadBudget {
-	return &uploadBudget{size: size, memory: semaphore.NewWeighted(size),
+	return &uploadBudget{size: size, memory: semaphore.NewWeighted(size), gate: budget.NewGate(bodiesPerCore),
 		complete: budget.NewQueue(budget.Limits{Turns: math.MaxInt, AccountTurns: math.MaxInt, Bytes: size, AccountBytes: size / 4}),
 		shares:   map[service.Account]*share{}, receiving: map[*upload]struct{}{}}
 }

@@ -128,3 +128,40 @@ func TestTenantProcessesOneLargestBodyAtATime(t *testing.T) {
 		}
 	})
 }
+
+func TestLargeBodiesPassTheGateBeforeReadingAndDecoding(t *testing.T) {
+	for name, c := range map[string]struct {
+		tenant string
+		size   int
+		unread []int // bytes of the body at each pass
+	}{
+		"small":            {"acme", bigBody - 1, nil},
+		"large":            {"acme", bigBody, []int{bigBody, 0}},
+		"large, admin key": {"", bigBody, []int{bigBody, 0}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBodyReader(uploadSize, 4*uploadSize)
+			gate := make(chan struct{}) // unbuffered: the test takes part in each pass
+			b.budget.gate = gate
+			body := bytes.NewReader(make([]byte, c.size))
+			r := httptest.NewRequest(http.MethodPost, "/", body)
+			go func() {
+				defer close(gate)
+				_, done, err := b.read(httptest.NewRecorder(), r, &service.Principal{Key: &surehook.APIKey{ID: "key", Tenant: c.tenant}}, false)
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				done()
+			}()
+			var unread []int
+			for range gate {
+				unread = append(unread, body.Len())
+				gate <- struct{}{}
+			}
+			if !slices.Equal(unread, c.unread) {
+				t.Errorf("unread bytes at each pass: got %v, want %v", unread, c.unread)
+			}
+		})
+	}
+}
