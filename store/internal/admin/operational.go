@@ -50,6 +50,14 @@ func emitNative(tx Tx, key int64, eventType string, data surehook.OperationalDat
 	if err != nil || subject == nil {
 		return err
 	}
+	data.WebhookID = subject.WebhookID
+	data.TenantID = subject.TenantID
+	data.PartnerID = subject.PartnerID
+	return enqueueNative(tx, eventType, data)
+}
+
+// enqueueNative adds an operational event to the outbox. Its subject is the endpoint, if data names one.
+func enqueueNative(tx Tx, eventType string, data surehook.OperationalData) error {
 	now, err := tx.Now()
 	if err != nil {
 		return err
@@ -58,13 +66,16 @@ func emitNative(tx Tx, key int64, eventType string, data surehook.OperationalDat
 	if err != nil {
 		return err
 	}
-	data.WebhookID, data.TenantID, data.PartnerID = subject.WebhookID, subject.TenantID, subject.PartnerID
 	body, err := json.Marshal(data)
 	if err != nil {
 		return err
 	}
-	return tx.Enqueue(&surehook.Event{ID: "evt_" + id.String(), Type: eventType, Tenant: data.TenantID, Partner: data.PartnerID,
-		About: data.WebhookID, Subjects: []string{data.WebhookID}, OccurredAt: now, Data: body})
+	event := &surehook.Event{ID: "evt_" + id.String(), Type: eventType, Tenant: data.TenantID, Partner: data.PartnerID,
+		About: data.WebhookID, OccurredAt: now, Data: body}
+	if data.WebhookID != "" {
+		event.Subjects = []string{data.WebhookID}
+	}
+	return tx.Enqueue(event)
 }
 
 // emitUpdate reports the changes that an audit entry describes. An update without

@@ -2,11 +2,7 @@ package admin
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/json"
 	"slices"
-
-	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -74,18 +70,6 @@ func emitQuotaNotice(tx Tx, n storage.QuotaNotice) error {
 	if !subscribed {
 		return nil
 	}
-	now, err := tx.Now()
-	if err != nil {
-		return err
-	}
-	id, err := ulid.New(ulid.Timestamp(now), rand.Reader)
-	if err != nil {
-		return err
-	}
-	data, err := json.Marshal(surehook.OperationalData{TenantID: n.Tenant, PartnerID: n.Partner, Day: n.Day.String(),
+	return enqueueNative(tx, eventType, surehook.OperationalData{TenantID: n.Tenant, PartnerID: n.Partner, Day: n.Day.String(),
 		Quota: n.Quota, Percent: n.Percent, Limit: n.Limit, Used: n.Used})
-	if err != nil {
-		return err
-	}
-	return tx.Enqueue(&surehook.Event{ID: "evt_" + id.String(), Type: eventType, Tenant: n.Tenant, Partner: n.Partner, OccurredAt: now, Data: data})
 }
