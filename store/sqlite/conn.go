@@ -13,10 +13,10 @@ import (
 // busyTimeout is how long a lock of another process is waited for.
 const busyTimeout = 5 * time.Second
 
-// pageSize applies to new files. A commit writes one index page per tenant and
-// endpoint that it touches, so small pages are cheaper. Below 8 KiB, an attempt
-// with a response excerpt would need an overflow page.
-const pageSize = 8 << 10
+// pageSize applies to new files. A commit writes at least five whole pages, so small
+// pages write less. The price is an overflow page for each attempt that records more
+// than about 1,000 bytes, such as a failure with a long response. See ADR 0036.
+const pageSize = 4 << 10
 
 // checkpointBytes is the size of the write-ahead log that triggers an automatic
 // checkpoint.
