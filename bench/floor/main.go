@@ -124,7 +124,7 @@ func (f *forwarder) publish(w http.ResponseWriter, r *http.Request) {
 }
 
 func (f *forwarder) forward(url string, body []byte) error {
-	req, err := http.NewRequest(http.MethodPost, url, bytes.NewReader(body)) //nolint:noctx // the client has a timeout, and the publisher does not wait
+	req, err := http.NewRequest(http.MethodPost, url, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
