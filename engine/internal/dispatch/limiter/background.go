@@ -3,27 +3,35 @@ package limiter
 import "net/http"
 
 const (
-	// A higher background than this is believed only after cuts have failed to remove it.
+	// untestedBackground is the highest failure rate that is believed to be independent of
+	// load without a test. A higher one could be overload, so a cut must fail to remove it first.
 	untestedBackground = 0.05
-	toleratedExcess    = 0.01 // failure rate above the background
-	backgroundMemory   = 512  // requests
-
-	deepestCut = 0.75 // share of a rate ceiling below which a recent rate is not believed
-	cutSample  = 32   // successes from which a failure rate is reliable
+	// toleratedExcess is the failure rate above the background that causes no cut. Without
+	// it, one failure would be significant at a receiver that has never failed.
+	toleratedExcess = 0.01
+	// backgroundMemory is the number of requests over which the background is averaged,
+	// which is enough to measure a rate of toleratedExcess.
+	backgroundMemory = 512
+	// reliableSample is the number of requests from which a failure rate is precise enough to act on.
+	reliableSample = 32
+	// refutationMargin is the multiple of a newly measured failure rate above which a tested
+	// background is refuted. It allows for the error of a small sample.
+	refutationMargin = 2
 )
 
 // background estimates how often a receiver that has a limit also fails below it, with
 // the same status. Cuts of the ceiling test whether more failures depend on load.
 type background struct {
-	observed tally   // requests up to the knee
+	observed tally   // recent requests at loads up to the knee
 	untested float64 // the highest rate that is believed without a test
 	tested   float64 // a failure rate that cuts did not remove
-	firstCut cut     // that is being tested; zero if there is none
+	firstCut cut     // the state before the cut that is being tested; zero if there is none
 }
 
 // cut is a ceiling and the failure rate under it.
 type cut struct{ ceiling, failureRate float64 }
 
+// verdict is what to do about failures that continue under a ceiling.
 type verdict int
 
 const (
@@ -39,10 +47,12 @@ func newBackground(status int, below tally) background {
 	return background{observed: below, untested: untestedBackground}
 }
 
+// rate returns the share of requests that is expected to fail at any load.
 func (b *background) rate() float64 {
 	return max(min(b.observed.failures/(b.observed.requests+1), b.untested), b.tested)
 }
 
+// observe adds a request that was sent at a load up to the knee.
 func (b *background) observe(failed bool) {
 	b.observed.requests *= 1 - 1.0/backgroundMemory
 	b.observed.failures *= 1 - 1.0/backgroundMemory
@@ -51,8 +61,8 @@ func (b *background) observe(failed bool) {
 
 // kneeFound takes the requests up to a new knee, which may refute an earlier test.
 func (b *background) kneeFound(below tally) {
-	if below.requests >= cutSample {
-		b.tested = min(b.tested, 2*below.failureRate())
+	if below.requests >= reliableSample {
+		b.tested = min(b.tested, refutationMargin*below.failureRate())
 	}
 	b.firstCut = cut{}
 }
@@ -63,7 +73,7 @@ func (b *background) judge(now cut, successes int) verdict {
 		b.firstCut = now
 		return cutAgain
 	}
-	if successes < cutSample {
+	if successes < reliableSample {
 		return keepCeiling
 	}
 	return undoCuts

@@ -7,30 +7,41 @@ import (
 )
 
 const (
-	minRate   = 0.8  // requests per second
-	cutFactor = 0.92 // of a load at which requests failed
-
-	// Failures above this rate are tested with cuts, although no knee is visible.
+	// minRate is the lowest rate ceiling, in requests per second. It is just below a quota
+	// of one per second, and still yields the successes that raise a ceiling again.
+	minRate = 0.8
+	// cutFactor is the share of a failing load that a cut keeps. Cuts are small because
+	// they repeat while failures continue.
+	cutFactor = 0.92
+	// deepestRateCut is the lowest share of a rate ceiling that is believed as the recent
+	// rate. A lower measurement comes from a pause in sending, not from the receiver.
+	deepestRateCut = 0.75
+	// plausibleBackground is the highest failure rate that a working receiver is assumed
+	// to have. More failures are tested with a cut, even if no knee is visible.
 	plausibleBackground = 0.3
+	// minServedDivisor bounds the estimate of the served requests at concurrency/minServedDivisor.
+	// A slow failure overlaps many fast ones, which would otherwise reduce the estimate to nothing.
+	minServedDivisor = 8
 )
 
 // ceilings has one ceiling for each kind of load.
 type ceilings [loadKinds]ceiling
 
+// limited reports whether any ceiling is set.
 func (c *ceilings) limited() bool { return c[concurrencyLoad].set() || c[rateLoad].set() }
 
 // capacity holds what failures have shown about a receiver.
 type capacity struct {
 	ceilings  ceilings
-	confirmed ceilings  // the last ones under which a request succeeded
+	confirmed ceilings  // the last ceilings under which a request succeeded
 	accepted  rateMeter // requests that have not been refused
 
-	load       loadKind // that the last evidence concerned
-	status     int      // of the failures in that evidence
+	load       loadKind // the kind of load that explained the last failures
+	status     int      // the status of those failures
 	background background
 
 	firstAfter int // index of the first request under the present ceilings
-	successes  int // of those requests
+	successes  int // successful requests from firstAfter on
 }
 
 // failure is a failed request.
@@ -38,13 +49,13 @@ type failure struct {
 	Request
 	status int
 	onTime bool // steady events are being sent on arrival
-	others int  // failures while it was in flight
+	others int  // requests that failed while this one was in flight
 	active int  // requests that remain in flight
 }
 
 // served returns how many of the requests beside the failed one did not fail.
 func (f failure) served() float64 {
-	return float64(max(f.concurrency-1-f.others, f.concurrency/8, 1))
+	return float64(max(f.concurrency-1-f.others, f.concurrency/minServedDivisor, 1))
 }
 
 // Refusal reports whether a status declares overload or a rate limit.
@@ -54,6 +65,8 @@ func Refusal(status int) bool {
 
 func (c *capacity) concurrency() *ceiling { return &c.ceilings[concurrencyLoad] }
 
+// succeeded moves the ceilings toward their next probe. Only a request that started
+// under the present ceilings confirms them.
 func (c *capacity) succeeded(r Request) {
 	c.concurrency().succeeded(float64(r.concurrency))
 	c.ceilings[rateLoad].succeeded(c.accepted.rate)
@@ -78,6 +91,7 @@ func (c *capacity) undo(h *history) {
 // failed lowers a ceiling if load explains a failure.
 func (c *capacity) failed(now time.Time, f failure, h *history) {
 	if Refusal(f.status) {
+		// A quota counts accepted requests, so remove what remains of this one in the average.
 		c.accepted.add(now, -decay(now.Sub(f.started), rateMemory))
 	}
 	known := c.ceilings.limited() && f.status == c.status
@@ -122,6 +136,8 @@ func (c *capacity) mayBeRate(f failure) bool {
 	return !probing || float64(f.concurrency) <= c.concurrency().knee
 }
 
+// learn records which load and status the evidence concerns. A new status has its own
+// background, so the old estimate is dropped.
 func (c *capacity) learn(f failure, e evidence) {
 	if f.status != c.status || !c.ceilings.limited() {
 		c.background = newBackground(f.status, e.below)
@@ -140,8 +156,8 @@ func (c *capacity) lowerToKnee(now time.Time, f failure, concurrency float64, h 
 		return
 	}
 	rate := c.accepted.add(now, 0)
-	if ceiling.holding() { // a pause makes the recent rate too low
-		rate = min(max(rate, ceiling.knee*deepestCut), ceiling.knee)
+	if ceiling.holding() {
+		rate = min(max(rate, ceiling.knee*deepestRateCut), ceiling.knee)
 	}
 	c.lower(rate*cutFactor, h)
 }

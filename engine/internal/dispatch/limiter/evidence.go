@@ -6,19 +6,39 @@ import (
 )
 
 const (
-	// significance is the log-likelihood ratio from which failures depend on load.
+	// significance is the log-likelihood ratio from which failures depend on load. It is
+	// high because every failure tests many knees, and one of them fits by chance.
 	significance = 9
-	// excessSignificance is that from which they exceed a known rate. It is lower
-	// because no knee is chosen among many.
+	// excessSignificance is the log-likelihood ratio from which failures exceed a known
+	// rate. It is lower because no knee is chosen among many.
 	excessSignificance = 5
-	// onTimeSignificance replaces both where a first ceiling would make events late.
+	// onTimeSignificance replaces significance where a first ceiling would make events late.
 	onTimeSignificance = 16
-	ratePenalty        = 1.5 // by which the evidence for a rate must be stronger
-	minExcessSpan      = 8
-	minSpan            = 32 // the fewest recent requests that are tested for a knee
+	// ratePenalty is the factor by which the evidence for a rate must exceed that for a
+	// concurrency. The two often rise together, and only a concurrency adapts to latency.
+	ratePenalty = 1.5
 
-	rateScale = 4 // bins per request per second, at low rates
-	binCount  = 128
+	// minExcessSpan is the fewest requests that are compared with a known failure rate,
+	// so that a short run of failures causes no cut.
+	minExcessSpan = 8
+	// minSpan is the fewest requests that are tested for a knee. Fewer are rarely significant.
+	minSpan = 32
+	// spanGrowth is the factor between tested spans. It keeps the number of tests logarithmic.
+	spanGrowth = 2
+	// minKneeFailures is the fewest failures that are tested for a knee. One failure shows no pattern.
+	minKneeFailures = 2
+	// maxExpectedFailureRate keeps the logarithm of the expected success rate finite.
+	maxExpectedFailureRate = 0.99
+
+	// rateScale is the number of bins per request per second at low rates, where whole
+	// numbers would be too coarse.
+	rateScale = 4
+	// binsPerOctave is the number of bins for each doubling of the load. It makes a bin
+	// about as wide as a cut.
+	binsPerOctave = 1 << octaveBits
+	octaveBits    = 3
+	// binCount covers loads below 2^18, and the last bin takes all higher ones.
+	binCount = 128
 )
 
 // loadKind is a measure of load.
@@ -32,30 +52,31 @@ const (
 
 // binOf maps a load to a bin. Bins are exact up to 16, and at most an eighth wide above.
 func binOf(load int) uint8 {
-	shift := max(bits.Len(uint(load))-4, 0)
-	return uint8(min(shift*8+load>>shift, binCount-1))
+	shift := max(bits.Len(uint(load))-(octaveBits+1), 0)
+	return uint8(min(shift*binsPerOctave+load>>shift, binCount-1))
 }
 
 // binStart returns the lowest load of a bin.
 func binStart(bin uint8) int {
-	shift := max(int(bin)/8-1, 0)
-	return (int(bin) - shift*8) << shift
+	shift := max(int(bin)/binsPerOctave-1, 0)
+	return (int(bin) - shift*binsPerOctave) << shift
 }
 
 // evidence says that requests above a knee fail more often than those up to it.
 type evidence struct {
 	load     loadKind
 	bin      uint8   // the highest bin up to the knee
-	knee     float64 // for concurrencyLoad
-	strength float64
-	below    tally // the requests up to the knee
+	knee     float64 // the lowest load of that bin; used only for concurrencyLoad
+	strength float64 // the log-likelihood ratio against failures that do not depend on load
+	below    tally   // the requests up to the knee
 }
 
+// tally counts requests, and the failures among them.
 type tally struct{ requests, failures float64 }
 
 func (t tally) failureRate() float64 { return t.failures / t.requests }
 
-// logLikelihood is that of the tally under its own failure rate.
+// logLikelihood returns the log-likelihood of the tally under its own failure rate.
 func (t tally) logLikelihood() float64 {
 	if t.failures == 0 || t.failures == t.requests {
 		return 0
@@ -64,8 +85,8 @@ func (t tally) logLikelihood() float64 {
 	return t.failures*math.Log(p) + (t.requests-t.failures)*math.Log(1-p)
 }
 
-// evidence tests whether load explains failures with the status of a request's. Requests in flight
-// count as successes, because failures are often faster. The test runs on several
+// evidence tests whether load explains the failures that have the same status as the request at index.
+// Requests in flight count as successes, because failures are often faster. The test runs on several
 // spans, so that successes from before a loss of capacity do not hide it.
 func (h *history) evidence(index int, mayBeRate bool) (best evidence, found bool) {
 	if index < h.first || h.samples[index-h.first].state&discarded != 0 {
@@ -86,7 +107,7 @@ func (h *history) evidence(index int, mayBeRate bool) (best evidence, found bool
 		if total.requests < span && i > 0 {
 			continue
 		}
-		span *= 2
+		span *= spanGrowth
 		for load := range loadKinds {
 			if e := strongestSplit(bins[load][:], total); e.bin < failure.bins[load] && e.strength > strongest[load].strength {
 				e.load = load
@@ -94,7 +115,6 @@ func (h *history) evidence(index int, mayBeRate bool) (best evidence, found bool
 			}
 		}
 	}
-	// The two loads often rise together, so a rate needs stronger evidence.
 	best = strongest[concurrencyLoad]
 	if mayBeRate && strongest[rateLoad].strength > best.strength*ratePenalty {
 		best = strongest[rateLoad]
@@ -112,7 +132,7 @@ func (t *tally) add(failed bool) {
 // strongestSplit returns the knee that best separates a low
 // failure rate from a high one.
 func strongestSplit(bins []tally, total tally) (best evidence) {
-	if total.failures < 2 {
+	if total.failures < minKneeFailures {
 		return best
 	}
 	independent := total.logLikelihood()
@@ -141,7 +161,7 @@ func (h *history) excess(index, from int, expected float64) (t tally, strength f
 		return t, 0
 	}
 	failure := h.samples[index-h.first].failure
-	expected = min(expected, 0.99)
+	expected = min(expected, maxExpectedFailureRate)
 	for i := h.next() - 1; i >= from; i-- {
 		s := h.samples[i-h.first]
 		if s.state&discarded != 0 {

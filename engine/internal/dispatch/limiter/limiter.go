@@ -18,12 +18,33 @@ import (
 )
 
 const (
-	windowMemory  = time.Minute      // without requests, after which the window starts again
-	ceilingMemory = 10 * time.Minute // without requests, after which everything does
+	// windowMemory is the idle time after which the window starts again, because a
+	// receiver may have scaled down.
+	windowMemory = time.Minute
+	// ceilingMemory is the idle time after which everything is forgotten. It is longer,
+	// because finding a ceiling again costs failures.
+	ceilingMemory = 10 * time.Minute
 
-	pacingCatchUp      = 100 * time.Millisecond // by which a paced request may be late without delaying the next
-	maxBackoff         = 0.9                    // share of the limit
-	backoffPerResponse = 0.5                    // requests by which a response other than a failure reduces the backoff
+	// pacingCatchUp is how late a paced request may start without delaying the next, so
+	// that late timers do not lower the rate.
+	pacingCatchUp = 100 * time.Millisecond
+
+	// maxBackoff is the share of the limit that backoff can take. The rest detects a recovery.
+	maxBackoff = 0.9
+	// backoffPerResponse is the backoff, in requests, that a response other than a failure
+	// removes. A failure adds 1, so backoff builds up only if over a third of the requests fail.
+	backoffPerResponse = 0.5
+	// growthBackoffDivisor stops the window's growth at a backoff of size/growthBackoffDivisor,
+	// where growth would only cancel the backoff.
+	growthBackoffDivisor = 3
+
+	// Failures delay the next start once the backoff exceeds both pacedBackoffShare of the
+	// limit and minPacedBackoff requests. Less backoff occurs by chance.
+	pacedBackoffShare = 0.5
+	minPacedBackoff   = 2
+	// failureSpacing is that delay, as a multiple of the interval between successes at the
+	// full limit. Failures then consume a backlog more slowly than successes would.
+	failureSpacing = 2
 )
 
 // Outcome is how a request ended.
@@ -40,9 +61,9 @@ const (
 // Config is a node's part of an endpoint's limits.
 type Config struct {
 	Initial, Maximum int           // requests in flight; if they are equal, the window is fixed
-	Nodes            int           // that send to the receiver, including this one
+	Nodes            int           // nodes that send to the receiver, including this one
 	Secondary        bool          // another node can take over this node's requests
-	Timeout          time.Duration // of a request
+	Timeout          time.Duration // the time after which a request fails
 }
 
 // Limiter limits one node's requests to one endpoint. Call Configure before use.
@@ -54,9 +75,9 @@ type Limiter struct {
 	capacity capacity
 	silence  silence
 
-	failures     int // so far
+	failures     int // requests that have failed so far
 	inFlight     int
-	lastSteady   time.Time // start of a steady event
+	lastSteady   time.Time // when the last steady event started
 	standbyUntil time.Time
 	nextStart    time.Time
 	// backoff is the part of the limit that recent failures leave unused. It keeps fast
@@ -67,10 +88,10 @@ type Limiter struct {
 // Request identifies a request between Start and Done.
 type Request struct {
 	started     time.Time
-	index       int // in the order of starts
-	concurrency int // including this request
+	index       int // position in the order of starts
+	concurrency int // active requests at the start, including this one
 	steady      bool
-	failures    int // of the limiter, at the start
+	failures    int // Limiter.failures at the start
 }
 
 // Configure sets the limits. A change restarts the window.
@@ -85,6 +106,7 @@ func (l *Limiter) Configure(c Config) {
 // Limit returns how many requests may be in flight.
 func (l *Limiter) Limit() int {
 	limit := l.allowance()
+	// The first failure costs nothing, because healthy receivers also fail now and then.
 	limit -= min(max(math.Floor(l.backoff)-1, 0), limit*maxBackoff)
 	total := max(int(limit), 1) + l.history.stalled
 	return min(max(total, l.silence.limit), l.config.Maximum)
@@ -196,6 +218,7 @@ func (l *Limiter) pace(now time.Time) {
 	l.nextStart = l.nextStart.Add(time.Duration(float64(time.Second) / rate.limit()))
 }
 
+// delayStart postpones the next start. It never makes it earlier.
 func (l *Limiter) delayStart(until time.Time) {
 	if until.After(l.nextStart) {
 		l.nextStart = until
@@ -221,23 +244,23 @@ func (l *Limiter) Done(now time.Time, r Request, outcome Outcome, status int) {
 	l.considerStandby(now, r, outcome, status)
 }
 
-// reduceBackoff lets two responses make up for a failure.
+// reduceBackoff credits a response that shows no overload.
 func (l *Limiter) reduceBackoff() { l.backoff = max(l.backoff-backoffPerResponse, 0) }
 
 func (l *Limiter) succeeded(now time.Time, r Request) {
 	latency := now.Sub(r.started)
 	l.history.stallBefore(r.started.Add(-l.silence.stallAfter(latency)))
 	l.capacity.succeeded(r)
-	if l.backoff < l.window.size/3 {
+	if l.backoff < l.window.size/growthBackoffDivisor {
 		l.window.grow(r, latency)
 	}
 }
 
 func (l *Limiter) failed(now time.Time, r Request, status int) {
 	l.backoff = min(l.backoff+1, l.allowance())
-	if l.backoff > max(l.allowance()/2, 2) {
+	if l.backoff > max(l.allowance()*pacedBackoffShare, minPacedBackoff) {
 		// Even one request at a time could fail much faster than the receiver works.
-		l.delayStart(now.Add(time.Duration(2 * float64(l.silence.latency) / l.allowance())))
+		l.delayStart(now.Add(time.Duration(failureSpacing * float64(l.silence.latency) / l.allowance())))
 	}
 	f := failure{Request: r, status: status, onTime: now.Sub(l.lastSteady) < streamGap, others: l.failures - r.failures, active: l.active()}
 	l.capacity.failed(now, f, &l.history)

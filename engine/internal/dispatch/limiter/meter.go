@@ -6,14 +6,26 @@ import (
 )
 
 const (
-	rateMemory = time.Second // over which request rates are averaged
+	// rateMemory is the time over which request rates are averaged. Most quotas are per second.
+	rateMemory = time.Second
 
-	steadyInterval = 2 * time.Millisecond // events that arrive closer together on average are a burst
-	steadyJitter   = 64                   // events that a steady stream may deliver at once
-	steadyAfter    = 200 * time.Millisecond
-	streamGap      = 2 * time.Second // without events, after which a stream has ended
+	// steadyInterval is the shortest mean interval of a steady stream. Faster events are
+	// a burst, which could overwhelm a receiver before its first response.
+	steadyInterval = 2 * time.Millisecond
+	// steadyJitter is the number of events that a steady stream may deliver at once,
+	// because publishers and commits group events.
+	steadyJitter = 64
+	// steadyAfter is how long a stream must last to be steady, so that the first events of a burst are not.
+	steadyAfter = 200 * time.Millisecond
+	// streamGap is the time without events after which a stream has ended, so that a burst
+	// after a pause does not count as steady.
+	streamGap = 2 * time.Second
+
+	// minGoodputSeconds avoids a division by zero at the first success.
+	minGoodputSeconds = 1e-3
 )
 
+// decay returns the weight that an exponential average keeps for a value of the given age.
 func decay(elapsed, memory time.Duration) float64 {
 	return math.Exp(-max(elapsed, 0).Seconds() / memory.Seconds())
 }
@@ -41,7 +53,7 @@ func (m *rateMeter) settled() bool { return m.at.Sub(m.since) >= rateMemory }
 // arrivalMeter tells a steady stream of events from a burst. It is a leaky bucket that
 // every event fills. A stream is steady once it has not overflowed for a while.
 type arrivalMeter struct {
-	empty time.Time // when the bucket will be
+	empty time.Time // when the bucket will have drained
 	since time.Time // the stream's start, or its last overflow
 }
 
@@ -62,6 +74,7 @@ type goodputMeter struct {
 	at                 time.Time
 }
 
+// add counts a success, and returns the rate over about the given memory.
 func (m *goodputMeter) add(now time.Time, memory time.Duration) float64 {
 	if !m.at.IsZero() {
 		kept := decay(now.Sub(m.at), memory)
@@ -70,5 +83,5 @@ func (m *goodputMeter) add(now time.Time, memory time.Duration) float64 {
 	}
 	m.successes++
 	m.at = now
-	return m.successes / max(m.seconds, 1e-3)
+	return m.successes / max(m.seconds, minGoodputSeconds)
 }

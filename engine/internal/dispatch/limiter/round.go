@@ -2,6 +2,15 @@ package limiter
 
 import "math"
 
+const (
+	// standardErrors is the margin by which a round's mean latency must exceed a bound,
+	// so that a receiver with variable latency rarely starts a trial by chance.
+	standardErrors = 1.5
+	// roundQuorum is the share of a round's requests that completes it. Waiting for the
+	// slowest would delay the reaction to a queue, by a whole timeout if one hangs.
+	roundQuorum = 0.75
+)
+
 // measurement is the mean concurrency of a round, and its geometric mean latency.
 type measurement struct{ concurrency, latency float64 }
 
@@ -9,12 +18,13 @@ type measurement struct{ concurrency, latency float64 }
 // instead would favor the fast ones.
 type round struct {
 	first, size     int // size is 0 until the next request starts
-	done, steady    int
+	done, steady    int // requests that have ended, and the steady events among them
 	successes       float64
-	concurrency     float64 // sums over the successes
-	log, logSquared float64
+	concurrency     float64 // summed over the successes
+	log, logSquared float64 // the logarithm of the latency and its square, summed likewise
 }
 
+// mean requires at least one success.
 func (r *round) mean() measurement {
 	return measurement{concurrency: r.concurrency / r.successes, latency: math.Exp(r.log / r.successes)}
 }
@@ -23,11 +33,10 @@ func (r *round) mean() measurement {
 func (r *round) uncertainty() float64 {
 	mean := r.log / r.successes
 	variance := max(r.logSquared/r.successes-mean*mean, 0)
-	return math.Exp(1.5 * math.Sqrt(variance/r.successes))
+	return math.Exp(standardErrors * math.Sqrt(variance/r.successes))
 }
 
-// add records the end of a request, and reports whether the round is complete. A
-// round does not wait for its slowest quarter.
+// add records the end of a request, and reports whether the round is complete.
 func (r *round) add(req Request, latency float64, outcome Outcome) bool {
 	if req.index < r.first || req.index >= r.first+r.size {
 		return false
@@ -43,5 +52,5 @@ func (r *round) add(req Request, latency float64, outcome Outcome) bool {
 		r.log += log
 		r.logSquared += log * log
 	}
-	return 4*r.done >= 3*r.size
+	return float64(r.done) >= roundQuorum*float64(r.size)
 }

@@ -3,10 +3,19 @@ package limiter
 import "time"
 
 const (
-	stallFactor    = 4 // multiple of the usual latency from which a request may be hanging
-	minStall       = 50 * time.Millisecond
-	maxExtra       = 8           // requests during one silence
-	assumedLatency = time.Second // before the first success
+	// stallFactor is the multiple of the usual latency from which a request may be hanging.
+	// Ordinary variation rarely reaches it.
+	stallFactor = 4
+	// minStall keeps scheduling and network jitter from looking like a hang at a fast receiver.
+	minStall = 50 * time.Millisecond
+	// maxExtra is the most requests that one silence adds, because the receiver may be down.
+	maxExtra = 8
+	// assumedLatency stands for the usual latency before the first success. It is long, so
+	// that a slow receiver's first requests do not look like hangs.
+	assumedLatency = time.Second
+	// latencyMemory is the number of successes over which the usual latency is averaged,
+	// as in TCP's smoothed round-trip time.
+	latencyMemory = 8
 )
 
 // silence notices that no request is being answered. They may all hang because of
@@ -19,6 +28,7 @@ type silence struct {
 	extra   int           // how often the silence has doubled
 }
 
+// responded ends the silence. Only a success updates the latency, because failures are often faster.
 func (s *silence) responded(now time.Time, r Request, outcome Outcome) {
 	s.since = now
 	s.extra = 0
@@ -30,7 +40,7 @@ func (s *silence) responded(now time.Time, r Request, outcome Outcome) {
 	if s.latency == 0 {
 		s.latency = took
 	}
-	s.latency += (took - s.latency) / 8
+	s.latency += (took - s.latency) / latencyMemory
 }
 
 // stallAfter returns by how much a request must precede one that succeeded with
@@ -39,6 +49,8 @@ func (s *silence) stallAfter(latency time.Duration) time.Duration {
 	return max(stallFactor*max(s.latency, latency), minStall)
 }
 
+// blocked allows one more request if the silence has doubled. It returns when it will
+// double next, or the zero time after maxExtra doublings.
 func (s *silence) blocked(now time.Time, inFlight int) time.Time {
 	wait := s.stallAfter(0)
 	if s.latency == 0 {

@@ -3,12 +3,13 @@ package limiter
 import "time"
 
 const (
-	// standby is longer than ceilingMemory, so that the node returns without old evidence.
+	// standby is how long a node leaves a receiver to another. It is longer than
+	// ceilingMemory, so that the node returns without old evidence.
 	standby = 15 * time.Minute
 
-	// A single node can certainly send this load.
-	singleNodeRate        = 1000
-	singleNodeConcurrency = 512
+	// A receiver is left to one node only up to a load that a single node can certainly send.
+	singleNodeRate        = 1000 // requests per second
+	singleNodeConcurrency = 512  // requests in flight
 )
 
 // StandbyUntil returns until when this node leaves the receiver to another one.
@@ -27,6 +28,7 @@ func (l *Limiter) considerStandby(now time.Time, r Request, outcome Outcome, sta
 	}
 }
 
+// showsLimit reports whether the receiver has shown a ceiling, a queue or frequent refusals.
 func (l *Limiter) showsLimit(r Request, outcome Outcome, status int) bool {
 	switch {
 	case outcome == Succeeded:
