@@ -13,9 +13,10 @@ import (
 )
 
 var (
-	// The limits of TestRandomReceivers are for these seeds. The limiter was tuned on seeds 1 to 900.
+	// The limits of TestRandomReceivers are for these seeds. They must stay outside the seeds that
+	// shaped the limiter: 1 to 900 for its constants, and 200,001 to 202,000 for its choice of rules.
 	standardReceivers = testkit.Size(150, 2000)
-	standardFirstSeed = testkit.Size[uint64](1, 100_001)
+	standardFirstSeed = testkit.Size[uint64](300_001, 100_001)
 
 	simReceivers = flag.Int("receivers", standardReceivers, "how many receivers TestRandomReceivers draws")
 	simList      = flag.Int("list-misses", 0, "how many receivers that miss a target are listed")
@@ -128,8 +129,8 @@ func only(scores []score, keep func(score) bool) []score {
 // when the limiter improves.
 //
 // The simulation is deterministic, but another architecture may round differently. Changing
-// every service time by 1 to 7 µs moves a count of the 150 receivers by up to 2, and a mean
-// by up to 0.003. Each limit for them is just beyond the worst of those runs.
+// every service time by 1 to 7 µs moved a count of seeds 1 to 150 by up to 2, and a mean
+// by up to 0.003. The limits for 150 receivers have the margins that covered those runs.
 func TestRandomReceivers(t *testing.T) {
 	singleThreaded(t)
 	var scores []score
@@ -151,17 +152,17 @@ func TestRandomReceivers(t *testing.T) {
 		scores     []score
 		figure     func(score) float64
 		acceptable func(float64) bool
-		maxMisses  int // the comments have the current counts
+		maxMisses  int // the comments have the results from which the limits were derived
 	}{
-		{"goodput", scores, goodput, atLeast(goodputTarget), testkit.Size(6, 92)},                                // 4, 84
+		{"goodput", scores, goodput, atLeast(goodputTarget), testkit.Size(5, 92)},                                // 3, 84
 		{"half of the goodput", scores, goodput, atLeast(0.5), testkit.Size(0, 4)},                               // 0, 2
-		{"load failures", scores, failures, atMost(failureTarget), testkit.Size(35, 570)},                        // 34, 558
-		{"load failures up to 10%", scores, failures, atMost(0.1), testkit.Size(9, 150)},                         // 7, 141
-		{"load failures after the warm-up", scores, laterFailures, atMost(failureTarget), testkit.Size(21, 293)}, // 19, 281
+		{"load failures", scores, failures, atMost(failureTarget), testkit.Size(41, 570)},                        // 40, 558
+		{"load failures up to 10%", scores, failures, atMost(0.1), testkit.Size(10, 150)},                        // 8, 141
+		{"load failures after the warm-up", scores, laterFailures, atMost(failureTarget), testkit.Size(25, 293)}, // 23, 281
 		{"goodput where attainable", attainable, goodput, atLeast(goodputTarget), testkit.Size(3, 38)},           // 2, 32
-		{"load failures where attainable", attainable, failures, atMost(failureTarget), testkit.Size(19, 334)},   // 18, 322
+		{"load failures where attainable", attainable, failures, atMost(failureTarget), testkit.Size(21, 334)},   // 20, 322
 		{"late events at healthy receivers", healthy, func(s score) float64 { return s.late }, atMost(0.01), 0},
-		{"latency of queues", queues, func(s score) float64 { return s.latency }, atMost(5), testkit.Size(4, 64)}, // 3, 60
+		{"latency of queues", queues, func(s score) float64 { return s.latency }, atMost(5), testkit.Size(5, 64)}, // 4, 60
 	} {
 		if misses := distribution(t, c.name, c.scores, c.figure, c.acceptable); misses > c.maxMisses {
 			fail("%s: %d of %d receivers miss the target, want at most %d", c.name, misses, len(c.scores), c.maxMisses)
@@ -173,10 +174,10 @@ func TestRandomReceivers(t *testing.T) {
 		name       string
 		got, limit float64
 	}{
-		{"lost goodput", 1 - mean(scores, goodput), testkit.Size(0.025, 0.027)},                        // 0.0202, 0.0250
-		{"load failures", mean(scores, failures), testkit.Size(0.0235, 0.03)},                          // 0.0215, 0.0281
-		{"load failures after the warm-up", mean(scores, laterFailures), testkit.Size(0.0145, 0.0185)}, // 0.0124, 0.0169
-		{"latency of queues (geometric)", math.Exp(mean(queues, logLatency)), testkit.Size(2.5, 2.65)}, // 2.41, 2.58
+		{"lost goodput", 1 - mean(scores, goodput), testkit.Size(0.0217, 0.027)},                        // 0.0169, 0.0250
+		{"load failures", mean(scores, failures), testkit.Size(0.0272, 0.03)},                           // 0.0252, 0.0281
+		{"load failures after the warm-up", mean(scores, laterFailures), testkit.Size(0.0171, 0.0185)},  // 0.0150, 0.0169
+		{"latency of queues (geometric)", math.Exp(mean(queues, logLatency)), testkit.Size(2.56, 2.65)}, // 2.47, 2.58
 	} {
 		t.Logf("mean of %s: %.4f", c.name, c.got)
 		if c.got > c.limit {
