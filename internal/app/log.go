@@ -18,8 +18,9 @@ import (
 const lineBuffer = 4 << 20
 
 // logWriteInterval is the minimum time between writes, so that a busy server does
-// not make a system call for each line.
-const logWriteInterval = 10 * time.Millisecond
+// not make a system call for each line. At everyday rates, a shorter one would wake an idle
+// process about once for each event.
+const logWriteInterval = 100 * time.Millisecond
 
 // lines is a writer that never blocks.
 type lines struct {
