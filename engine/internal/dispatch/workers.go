@@ -1,9 +1,6 @@
 package dispatch
 
-import (
-	"runtime"
-	"sync"
-)
+import "sync"
 
 // maxIdleWorkers bounds the goroutines that are kept for reuse.
 const maxIdleWorkers = 256
@@ -35,9 +32,6 @@ func (d *Dispatcher) runTasks(first func()) {
 		if !ok {
 			return
 		}
-		// A woken goroutine runs next. Yielding lets a commit's other publishers
-		// respond first, and similar work is cheaper when it runs back to back.
-		runtime.Gosched()
 		task()
 	}
 }

@@ -7,9 +7,7 @@ import (
 	"io"
 	"net"
 	"os"
-	"runtime"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 	"unsafe"
@@ -25,7 +23,6 @@ type Conn struct {
 	tcp            *net.TCPConn
 	raw            syscall.RawConn
 	reader, writer transfer
-	wrote          atomic.Bool // since the last read
 }
 
 // transfer is one direction of a connection. It holds the call in progress, so that
@@ -51,15 +48,10 @@ func New(tcp *net.TCPConn) *Conn {
 	return c
 }
 
-// Read implements net.Conn. The reply to a write cannot have arrived yet, so other
-// goroutines run first. On a busy server it is there afterwards, which saves a
-// failed read and a wakeup.
+// Read implements net.Conn.
 func (c *Conn) Read(p []byte) (int, error) {
 	if len(p) == 0 {
 		return c.tcp.Read(p)
-	}
-	if c.wrote.Swap(false) {
-		runtime.Gosched()
 	}
 	n, err := c.run(&c.reader, p)
 	if err != nil {
@@ -73,7 +65,6 @@ func (c *Conn) Read(p []byte) (int, error) {
 
 // Write implements net.Conn.
 func (c *Conn) Write(p []byte) (int, error) {
-	c.wrote.Store(true)
 	return c.run(&c.writer, p)
 }
 
