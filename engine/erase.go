@@ -58,7 +58,8 @@ func (e *Engine) Erase(ctx context.Context, req EraseRequest, by Actor) (EraseRe
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(e.ctx, cancel)() // a stop doesn't wait for it
-	e.disp.Flush(ctx) // an event with an unrecorded delivery cannot be deleted
+	// An event with an unrecorded delivery cannot be deleted.
+	e.disp.Flush(ctx)
 	sel, refused, err := e.selectErasure(ctx, req, e.eraseAudit(req, by))
 	if err != nil {
 		return EraseReceipt{Events: refused}, err

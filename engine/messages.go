@@ -88,7 +88,8 @@ func (e *Engine) StartTask(ctx context.Context, r surehook.Replay, by Actor) (*s
 		return nil, err
 	}
 	defer leave()
-	e.disp.Flush(ctx) // the task selects messages by their status
+	// The task selects messages by their status.
+	e.disp.Flush(ctx)
 	if err := e.reload(ctx); err != nil { // another node may just have enabled the endpoint
 		return nil, err
 	}
