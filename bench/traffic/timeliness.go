@@ -113,12 +113,13 @@ func (f *function) acquire() time.Duration {
 
 // spike publishes a backlog to an idle, slow receiver.
 func spike(ctx context.Context, r *rig) {
-	const target = 5 * time.Second
+	const target = 4 * time.Second // until the last response
 	r.subscribe(ctx, singleTenant, r.listen(respondAfter(r.Params.Latency)))
 	s := r.publish(ctx, load{tenant: only(singleTenant), count: r.Params.Count})
 	r.record("published_s", time.Since(s.start).Seconds(), noTarget)
 	s.drain(ctx, target+lateTimeout)
-	r.record("all_started_s", s.completionSeconds(), atMost(target.Seconds()))
+	r.record("all_started_s", s.completionSeconds(), noTarget)
+	r.record("finished_s", s.completionSeconds()+r.Params.Latency.Seconds(), atMost(target.Seconds()))
 	r.record("missing", float64(s.missing()), atMost(0))
 }
 
