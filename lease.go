@@ -18,6 +18,8 @@ type Lease struct {
 	// or a restore. Everything that was read from it earlier must then be read again.
 	// It is 0 if that cannot happen while the store is open.
 	Generation int64
+	// Shared reports whether another node uses the store, even one that does not deliver.
+	Shared bool
 }
 
 // Lasts tells whether the lease holds for so long from now on. Of the wall clock

@@ -11,12 +11,14 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// members describes the delivering nodes, as the fields Nodes and Silent of surehook.Lease do.
+// members describes the nodes, as the fields Nodes, Silent and Shared of surehook.Lease do.
 type members struct {
 	nodes  []int64
 	silent map[int64][]int64
+	shared bool
 }
 
+// equal compares the delivering nodes.
 func (m members) equal(l surehook.Lease) bool {
 	return slices.Equal(m.nodes, l.Nodes) && maps.EqualFunc(m.silent, l.Silent, slices.Equal)
 }
@@ -25,18 +27,24 @@ func (m members) equal(l surehook.Lease) bool {
 // Other nodes notice at their next renewal, which is after three missed ones on average.
 func (s *Store) silentAfter() time.Duration { return s.renewEvery() * 5 / 2 }
 
-// readMembers lists the delivering nodes during the renewal of the lease old.
+// readMembers lists the nodes during the renewal of the lease old.
 func (s *Store) readMembers(ctx context.Context, tx pgx.Tx, old surehook.Lease) (members, error) {
-	rows, err := tx.Query(ctx, s.q(`SELECT epoch, coalesce(silent_at <= ms, false) FROM surehook.nodes, surehook.clock() ms
-		WHERE delivers AND expires_at > ms ORDER BY epoch`))
+	rows, err := tx.Query(ctx, s.q(`SELECT epoch, delivers, coalesce(silent_at <= ms, false) FROM surehook.nodes, surehook.clock() ms
+		WHERE expires_at > ms ORDER BY epoch`))
 	if err != nil {
 		return members{}, err
 	}
 	var m members
 	var silent []int64
 	var epoch int64
-	var overdue bool
-	_, err = pgx.ForEachRow(rows, []any{&epoch, &overdue}, func() error {
+	var delivers, overdue bool
+	_, err = pgx.ForEachRow(rows, []any{&epoch, &delivers, &overdue}, func() error {
+		if epoch != old.Epoch {
+			m.shared = true
+		}
+		if !delivers {
+			return nil
+		}
 		m.nodes = append(m.nodes, epoch)
 		if overdue {
 			silent = append(silent, epoch)

@@ -77,3 +77,33 @@ func TestSilentNodesAreListedWithTheirEndpoints(t *testing.T) {
 		})
 	}
 }
+
+func TestAnAPIOnlyNodeSharesTheStore(t *testing.T) {
+	dsn := migrated(t)
+	s, err := Open(t.Context(), dsn, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(s.die)
+	check := func(shared bool) {
+		t.Helper()
+		s.renewing.Lock()
+		defer s.renewing.Unlock()
+		if err := s.renew(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if lease := s.Lease(); lease.Shared != shared || len(lease.Nodes) != 1 {
+			t.Errorf("got %+v, want one delivering node and Shared %t", lease, shared)
+		}
+	}
+	check(false)
+	other, err := Open(t.Context(), dsn, Options{APIOnly: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	check(true)
+	if err := other.Close(); err != nil {
+		t.Fatal(err)
+	}
+	check(false)
+}

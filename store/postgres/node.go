@@ -24,7 +24,7 @@ func (s *Store) renewEvery() time.Duration { return s.opt.Lease / 9 }
 // leased is the lease as it stands after a word to the database at that time.
 func (s *Store) leased(epoch int64, sent time.Time, m members) {
 	s.lease.Store(&surehook.Lease{Epoch: epoch, Until: sent.Add(s.opt.Lease), Length: s.opt.Lease, Nodes: m.nodes, Silent: m.silent,
-		Generation: s.incarnation.Load().generation})
+		Shared: m.shared, Generation: s.incarnation.Load().generation})
 }
 
 // Lease implements surehook.Queue.

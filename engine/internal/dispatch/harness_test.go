@@ -45,6 +45,7 @@ type model struct {
 	all    []surehook.Delivery // that were ever stored
 	calls  map[string]int
 	lease  time.Duration
+	shared bool
 	fail   func(call string, o []surehook.Outcome) error // nil: never
 	after  func(call string) error
 	told   []surehook.HealthRule
@@ -330,7 +331,7 @@ func (m *model) ErasedAmong(_ context.Context, events []int64) ([]int64, error) 
 func (m *model) Lease() surehook.Lease {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return surehook.Lease{Epoch: m.epoch, Until: time.Now().Add(m.lease)}
+	return surehook.Lease{Epoch: m.epoch, Until: time.Now().Add(m.lease), Shared: m.shared}
 }
 
 func (m *model) PendingCount(context.Context) (surehook.PendingCount, error) {

@@ -100,7 +100,7 @@ func newRecorder(d *Dispatcher) *recorder {
 // hold the lock of the outcome's lane.
 func (r *recorder) put(o result) {
 	o.at = r.d.now()
-	o.urgent = !o.routine()
+	o.urgent = !o.routine() || r.sharesStore()
 	if o.urgent {
 		r.urgent.Add(1)
 	} else {
@@ -108,6 +108,13 @@ func (r *recorder) put(o result) {
 	}
 	r.in <- o
 	r.notify()
+}
+
+// sharesStore reports whether other nodes use the store. They cannot call Flush here, so
+// their replays and erasures would miss a delayed success.
+func (r *recorder) sharesStore() bool {
+	lease := r.d.store.Lease()
+	return lease.Shared || len(lease.Nodes) > 1
 }
 
 // notify wakes the recorder if its delay must end. A result that joins the queue during

@@ -72,6 +72,17 @@ func TestAnOrderedEndpointDoesNotWaitForTheDelay(t *testing.T) {
 	})
 }
 
+func TestNothingIsDelayedWhileOtherNodesUseTheStore(t *testing.T) {
+	delaying(t, func(k *desk) {
+		k.m.set(func() { k.m.shared = true })
+		for range 3 {
+			k.publish(1, 1)
+			synctest.Wait()
+			want(t, "rows", k.left(), 0)
+		}
+	})
+}
+
 func TestAFailureDoesNotWaitForTheDelay(t *testing.T) {
 	failures := map[string]egress.Result{
 		"retry":       {Code: surehook.Status5xx, Status: 500},
