@@ -22,14 +22,11 @@ const (
 // background estimates how often a receiver that has a limit also fails below it, with
 // the same status. Cuts of the ceiling test whether more failures depend on load.
 type background struct {
-	observed tally   // recent requests at loads up to the knee
-	untested float64 // the highest rate that is believed without a test
-	tested   float64 // a failure rate that cuts did not remove
-	firstCut cut     // the state before the cut that is being tested; zero if there is none
+	observed  tally   // recent requests at loads up to the knee
+	untested  float64 // the highest rate that is believed without a test
+	tested    float64 // a failure rate that cuts did not remove
+	beforeCut float64 // the ceiling before the cut that is being tested; 0 if there is none
 }
-
-// cut is a ceiling and the failure rate under it.
-type cut struct{ ceiling, failureRate float64 }
 
 // verdict is what to do about failures that continue under a ceiling.
 type verdict int
@@ -64,13 +61,13 @@ func (b *background) kneeFound(below tally) {
 	if below.requests >= reliableSample {
 		b.tested = min(b.tested, refutationMargin*below.failureRate())
 	}
-	b.firstCut = cut{}
+	b.beforeCut = 0
 }
 
 // judge decides what follows when failures exceed the background under a ceiling.
-func (b *background) judge(now cut, successes int) verdict {
-	if b.firstCut == (cut{}) {
-		b.firstCut = now
+func (b *background) judge(ceiling float64, successes int) verdict {
+	if b.beforeCut == 0 {
+		b.beforeCut = ceiling
 		return cutAgain
 	}
 	if successes < reliableSample {
@@ -81,8 +78,8 @@ func (b *background) judge(now cut, successes int) verdict {
 
 // adopt accepts a failure rate as background, and returns the ceiling before the cuts.
 func (b *background) adopt(failureRate float64) float64 {
-	ceiling := b.firstCut.ceiling
+	ceiling := b.beforeCut
 	b.tested = failureRate
-	b.firstCut = cut{}
+	b.beforeCut = 0
 	return ceiling
 }

@@ -84,7 +84,7 @@ func (c *capacity) succeeded(r Request) {
 func (c *capacity) undo(h *history) {
 	c.ceilings = c.confirmed
 	c.firstAfter = h.next()
-	c.background.firstCut = cut{}
+	c.background.beforeCut = 0
 	h.forget()
 }
 
@@ -175,20 +175,15 @@ func (c *capacity) compareWithBackground(now time.Time, f failure, h *history) {
 		return
 	}
 	if !ceiling.holding() {
-		c.background.firstCut = cut{}
+		c.background.beforeCut = 0
 		c.lowerToKnee(now, f, min(ceiling.knee, f.served()), h)
 		return
 	}
-	failing := recent.failureRate()
-	switch c.background.judge(cut{ceiling: ceiling.knee, failureRate: failing}, c.successes) {
+	switch c.background.judge(ceiling.knee, c.successes) {
 	case undoCuts:
-		ceiling.knee = c.background.adopt(failing)
+		ceiling.knee = c.background.adopt(recent.failureRate())
 		c.firstAfter = h.next()
 	case cutAgain:
-		if c.load == rateLoad {
-			c.lower(ceiling.knee*(1-max(failing-c.background.rate(), 0))*cutFactor, h)
-			return
-		}
 		c.lower(ceiling.knee*cutFactor, h)
 	}
 }
