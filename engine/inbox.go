@@ -208,5 +208,9 @@ func (e *Engine) trim(inbox int64, b *surehook.InboxBound, why surehook.Code) er
 	if total > 0 {
 		e.log.Warn("unread inbox events became dead letters", "inbox", inbox, "events", total, "reason", string(why))
 	}
+	// Trim has numbered the rows that were due, which hides them from sweepDisabledInboxes.
+	if ep := e.index.Endpoint(inbox); ep != nil {
+		e.buryMissedArrivals(e.ctx, ep, e.now().Add(clockSlack))
+	}
 	return nil
 }

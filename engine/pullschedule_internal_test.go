@@ -1,0 +1,49 @@
+package engine
+
+import (
+	"bytes"
+	"context"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/store/sqlite"
+)
+
+// The periodic trim can be the first to see a scheduled event that has just become due.
+func TestTrimBuriesAMissedArrival(t *testing.T) {
+	t.Parallel()
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	ctx := t.Context()
+	store, err := sqlite.Open(ctx, filepath.Join(t.TempDir(), "surehook.db"), sqlite.Options{})
+	check(err)
+	t.Cleanup(func() { check(store.Close()) })
+	e, err := New(Options{Store: store, MasterKeys: [][]byte{bytes.Repeat([]byte{1}, 32)}})
+	check(err)
+	check(e.Start(ctx))
+	t.Cleanup(func() { check(e.Stop(context.Background())) })
+	ep, _, err := e.CreateWebhook(ctx, Webhook{Tenant: "acme", Pull: true}, Actor{})
+	check(err)
+	at := time.Now().Add(1200 * time.Millisecond).Round(0)
+	_, err = e.Publish(ctx, surehook.Event{Tenant: "acme", Type: "a", Data: []byte("1"), DeliverAt: at})
+	check(err)
+	_, err = e.UpdateWebhook(ctx, ep.ID, Patch{Enabled: new(false)}, Actor{})
+	check(err)
+	if time.Until(at) < 10*time.Millisecond {
+		t.Skip("the event was due before the endpoint was disabled")
+	}
+	testkit.WaitFor(t, time.Minute, "the event's time", func() bool { return time.Since(at) > 10*time.Millisecond })
+	check(e.trim(ep.Inbox, e.opt.inboxBound(), surehook.InboxFull))
+	testkit.WaitFor(t, time.Minute, "a dead letter", func() bool {
+		letters, err := store.ListDeadLetters(ctx, surehook.DeadLetterFilter{Endpoint: ep.Key}, surehook.Page{Limit: 10})
+		check(err)
+		return len(letters) == 1 && letters[0].Code == surehook.EndpointDisabled
+	})
+}
