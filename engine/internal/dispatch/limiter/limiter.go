@@ -47,6 +47,10 @@ const (
 	failureSpacing = 2
 )
 
+// refillWithin is how long after a refusal paced requests may catch up by rateMemory. A
+// refusal with Retry-After pauses the lane, and the receiver's quota refills meanwhile.
+const refillWithin = 2 * rateMemory
+
 // Outcome is how a request ended.
 type Outcome int
 
@@ -78,6 +82,7 @@ type Limiter struct {
 	failures     int // requests that have failed so far
 	inFlight     int
 	lastSteady   time.Time // when the last steady event started
+	lastRefusal  time.Time
 	standbyUntil time.Time
 	nextStart    time.Time
 	// backoff is the part of the limit that recent failures leave unused. It keeps fast
@@ -214,7 +219,11 @@ func (l *Limiter) pace(now time.Time) {
 	if !rate.set() {
 		return
 	}
-	l.delayStart(now.Add(-pacingCatchUp))
+	catchUp := pacingCatchUp
+	if now.Sub(l.lastRefusal) < refillWithin {
+		catchUp = rateMemory
+	}
+	l.delayStart(now.Add(-catchUp))
 	l.nextStart = l.nextStart.Add(time.Duration(float64(time.Second) / rate.limit()))
 }
 
@@ -265,6 +274,9 @@ func (l *Limiter) failed(now time.Time, r Request, status int) {
 	f := failure{Request: r, status: status, onTime: now.Sub(l.lastSteady) < streamGap, others: l.failures - r.failures, active: l.active()}
 	l.capacity.failed(now, f, &l.history)
 	l.failures++
+	if Refusal(status) {
+		l.lastRefusal = now
+	}
 	if r.index < l.capacity.firstAfter && l.capacity.concurrency().set() {
 		l.backoff = 0 // the ceiling accounts for this failure
 	}
