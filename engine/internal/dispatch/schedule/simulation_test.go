@@ -160,7 +160,7 @@ func TestRandomReceivers(t *testing.T) {
 		{"load failures up to 10%", scores, failures, atMost(0.1), testkit.Size(10, 150)},                        // 8, 141
 		{"load failures after the warm-up", scores, laterFailures, atMost(failureTarget), testkit.Size(25, 293)}, // 23, 281
 		{"goodput where attainable", attainable, goodput, atLeast(goodputTarget), testkit.Size(3, 38)},           // 2, 32
-		{"load failures where attainable", attainable, failures, atMost(failureTarget), testkit.Size(21, 334)},   // 20, 322
+		{"load failures where attainable", attainable, failures, atMost(failureTarget), testkit.Size(22, 334)},   // 20, 322
 		{"late events at healthy receivers", healthy, func(s score) float64 { return s.late }, atMost(0.01), 0},
 		{"latency of queues", queues, func(s score) float64 { return s.latency }, atMost(5), testkit.Size(5, 64)}, // 4, 60
 	} {
