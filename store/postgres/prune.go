@@ -81,7 +81,8 @@ func (s *Store) pruneDay(ctx context.Context, day, keepFrom int64, limit int) (n
 		}
 	}
 	s.days.over(day, keep["events"] || keep["attempts"], began)
-	return n, true, nil // the next day
+	// The caller rests after each step. A day without events does not end the step.
+	return n, n > 0, nil
 }
 
 // days is what is remembered of the days that are over: how far their rows were

@@ -71,3 +71,33 @@ func TestAStepDoesntOutliveAChangeOfDays(t *testing.T) {
 		t.Errorf("%v, %v after the day's end", d.reached(p), d.kept)
 	}
 }
+
+// The engine rests between steps, so a step for each empty day would delay the days
+// that have events, and the tenants with their own retention.
+func TestOneStepDropsAllEmptyDays(t *testing.T) {
+	s, ctx := reopenable(t, pgserver.Database(t), Options{})(), t.Context()
+	before := time.Now().AddDate(0, 0, -30)
+	firstKept := before.UnixMilli() / dayMs
+	for day := firstKept - 3; day < firstKept; day++ {
+		for _, table := range partitioned {
+			p := partition{table, day}
+			if err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error { return p.make(ctx, tx, s.schema) }); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	_, more, err := s.Prune(ctx, before, 10)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if more {
+		t.Error("Prune asks for another step")
+	}
+	left, err := s.daysBefore(ctx, firstKept)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(left) > 0 {
+		t.Errorf("days %v still have partitions", left)
+	}
+}
