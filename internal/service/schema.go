@@ -133,9 +133,9 @@ func misfit(k jsonschema.ErrorKind) string {
 
 func badPattern(err error) string {
 	if e, ok := errors.AsType[*syntax.Error](err); ok {
-		return "is not a valid RE2 regular expression: " + e.Code.String()
+		return "is not a valid RE2 regular expression: " + e.Code.String() + "; nor is it valid in ECMA-262"
 	}
-	return "is not a valid RE2 regular expression"
+	return "is not a valid RE2 regular expression, nor is it valid in ECMA-262"
 }
 
 // findReference finds the place of a reference that couldn't be followed; url is

@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/surehook/surehook/internal/service/validator/format"
 )
 
 // Limits of a new schema. The compiler's cost grows faster than each of them.
@@ -55,8 +57,8 @@ func Compile(doc any) (*Schema, error) { return compile(doc, false) }
 func compile(doc any, limited bool) (*Schema, error) {
 	s := &Schema{doc: doc, patterns: patterns{limited: limited}}
 	e, err := s.newEvaluator()
-	if s.patterns.size > maxPatternSize {
-		return nil, errPatternSize
+	if s.patterns.exceeded != nil {
+		return nil, s.patterns.exceeded
 	}
 	if err != nil {
 		return nil, err
@@ -93,6 +95,7 @@ func (s *Schema) newEvaluator() (*evaluator, error) {
 	e := &evaluator{}
 	c := jsonschema.NewCompiler()
 	c.UseLoader(noRemote{})
+	registerFormats(c)
 	c.UseRegexpEngine(func(expr string) (jsonschema.Regexp, error) {
 		re, err := s.patterns.compile(expr)
 		return &pattern{re, &e.run}, err
@@ -116,6 +119,20 @@ func (s *Schema) newEvaluator() (*evaluator, error) {
 		e.wrap(node)
 	}
 	return e, nil
+}
+
+var errFormat = errors.New("does not have the format")
+
+// registerFormats replaces the library's checks. It applies them only in drafts 4, 6 and 7; later drafts make format an annotation.
+func registerFormats(c *jsonschema.Compiler) {
+	for name, check := range format.Checks {
+		c.RegisterFormat(&jsonschema.Format{Name: name, Validate: func(v any) error {
+			if s, ok := v.(string); ok && !check(s) {
+				return errFormat
+			}
+			return nil
+		}})
+	}
 }
 
 // reachable returns the subschemas at the locations and all those they can apply.

@@ -35,14 +35,15 @@ type evaluator struct {
 
 // run is the state of one validation.
 type run struct {
-	ctx        context.Context
-	steps      int           // remaining
-	deep       bool          // holds deepQueue
-	matching   time.Duration // spent on patterns and long strings
-	explaining bool
-	retained   int // violations that enclosing subschemas hold
-	results    map[resultKey]bool
-	frame      frame
+	ctx          context.Context
+	steps        int           // remaining
+	deep         bool          // holds deepQueue
+	matching     time.Duration // spent on patterns and long strings
+	backtracking time.Duration // remaining
+	explaining   bool
+	retained     int // violations that enclosing subschemas hold
+	results      map[resultKey]bool
+	frame        frame
 }
 
 // frame describes the subschema that is being applied.

@@ -31,7 +31,10 @@ var (
 )
 
 // Budget tracks the work of one request. The zero value is unspent.
-type Budget struct{ spent int }
+type Budget struct {
+	spent       int // steps
+	backtracked time.Duration
+}
 
 // Violation is one reason why a document is invalid. It holds none of the values.
 type Violation struct {
@@ -106,7 +109,11 @@ func (s *Schema) Validate(ctx context.Context, data []byte, budget *Budget) ([]V
 	proportional := min(e.cost*countValues(doc), largeSchemaSteps-budget.spent)
 	allowed := own + max(requestSteps-budget.spent, proportional, 0)
 	e.run = run{ctx: limited, steps: allowed}
+	if budget.backtracked < requestBacktracking {
+		e.backtracking = requestBacktracking - budget.backtracked + backtrackingPerByte*time.Duration(len(data))
+	}
 	violations, err := e.evaluate(doc)
+	budget.backtracked = max(budget.backtracked, requestBacktracking-e.backtracking)
 	budget.spent += max(allowed-e.steps-own, 0)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
