@@ -1,0 +1,331 @@
+package apidoc
+
+import (
+	"slices"
+	"strings"
+)
+
+// convert copies a schema in the bundle's draft. It checks the form of each keyword, since only
+// here is its place known, and repairs common mistakes whose meaning is clear.
+func (b *bundler) convert(source *node, d dialect) (*node, error) {
+	switch {
+	case source.kind == kindBool:
+		return source, nil
+	case source.kind != kindObject:
+		return nil, b.errorf(source, "a schema must be an object, not %s", source.kind)
+	case source.parent == nil && isAPIDescription(source):
+		return nil, b.errorf(source, "a schema refers to this whole document, which is not a schema")
+	}
+	d = b.checkDeclaration(source, d)
+	if d.draft != b.dialect.draft && b.dialect.draft != draft2020 {
+		return nil, errMixedDrafts
+	}
+	ignoresSiblings := d.draft <= draft7 && source.has("$ref")
+	out := object()
+	for keyword, value := range source.all() {
+		if err := b.spend(len(keyword) + 1); err != nil {
+			return nil, err
+		}
+		if ignoresSiblings && keyword != "$ref" && !isAnnotation(keyword) {
+			continue
+		}
+		if err := b.convertKeyword(out, keyword, value, d); err != nil {
+			return nil, err
+		}
+	}
+	renameDynamic(out)
+	b.upgrade(out)
+	if d.inAPI {
+		return convertOpenAPI(out), nil
+	}
+	return out, nil
+}
+
+// spend stops early at twice the limit. The exact size is checked on the result.
+func (b *bundler) spend(bytes int) error {
+	b.work += bytes
+	if b.work > 2*maxSchemaBytes {
+		return errSchemaTooLarge
+	}
+	return nil
+}
+
+func (b *bundler) checkDeclaration(source *node, d dialect) dialect {
+	uri := source.get("$schema")
+	if uri == nil {
+		return d
+	}
+	if draftOf(uri.text) == unknownDraft && !strings.HasPrefix(uri.text, "https://spec.openapis.org/") {
+		b.warnf(uri, "%s is not a known draft of JSON Schema, and is ignored", quote(uri.text))
+	}
+	return d.declared(uri.text)
+}
+
+func (b *bundler) convertKeyword(out *node, keyword string, value *node, d dialect) (err error) {
+	s := keywords[keyword]
+	var converted *node
+	switch {
+	case s == identifier, s == definitionMap, keyword == "id", keyword == extensionName:
+	case keyword == "discriminator": // names schemas by their old places, and does not affect validation
+	case value.kind == kindNull && s != anyValue && s != typeNames && s != reference: // YAML for a key without a value
+	case s == reference:
+		return b.convertReference(out, keyword, value, d)
+	case s == schemaList, keyword == "items" && value.kind == kindArray:
+		converted, err = b.convertChildren(keyword, value, kindArray, d)
+	case s == schemaMap:
+		converted, err = b.convertChildren(keyword, value, kindObject, d)
+	case s == oneSchema:
+		converted, err = b.convert(value, d)
+	default:
+		if err := b.spend(value.size()); err != nil {
+			return err
+		}
+		converted, err = b.convertValue(keyword, value)
+	}
+	out.add(keyword, converted)
+	return err
+}
+
+func (b *bundler) convertReference(out *node, keyword string, ref *node, d dialect) (err error) {
+	if ref.kind != kindString {
+		return b.errorf(ref, "must be a string, not %s; in YAML, put a reference that starts with # in quotes", ref.kind)
+	}
+	if !isMetaschema(ref.text) {
+		if ref, err = b.link(keyword, ref, d); err != nil {
+			return err
+		}
+	}
+	out.add(keyword, ref)
+	return nil
+}
+
+// renameDynamic turns the dynamic references, which now have fixed targets, into plain ones.
+func renameDynamic(schema *node) {
+	for _, keyword := range []string{"$dynamicRef", "$recursiveRef"} {
+		switch ref := schema.take(keyword); {
+		case ref == nil:
+		case schema.has("$ref"):
+			all := first(schema.get("allOf"), array())
+			all.add("", object(member{"$ref", ref}))
+			schema.set("allOf", all)
+		default:
+			schema.add("$ref", ref)
+		}
+	}
+}
+
+func (b *bundler) convertChildren(keyword string, value *node, want kind, d dialect) (*node, error) {
+	if value.kind != want {
+		return nil, b.errorf(value, "must be %s, not %s", want, value.kind)
+	}
+	if want == kindArray && value.len() == 0 {
+		return nil, nil //nolint:nilnil // an empty list is left out
+	}
+	out := &node{kind: want, members: make([]member, 0, value.len())}
+	for name, child := range value.all() {
+		err := b.spend(len(name) + 1)
+		switch {
+		case err != nil:
+		case keyword == "dependencies" && child.kind == kindArray:
+			err = b.spend(child.size())
+		case child.kind == kindNull:
+			b.warnf(child, "the schema is empty, so any value is allowed")
+			child = object()
+		default:
+			child, err = b.convert(child, d)
+		}
+		if err != nil {
+			return nil, err
+		}
+		out.add(name, child)
+	}
+	return out, nil
+}
+
+// convertValue checks a keyword that holds no schema. It returns nil to leave the keyword out.
+func (b *bundler) convertValue(keyword string, value *node) (*node, error) {
+	want := value.kind
+	switch keywords[keyword] {
+	case unknownKeyword:
+		if containsReference(value) { // it would lead nowhere
+			value = nil
+		}
+		return value, nil
+	case typeNames:
+		return b.convertType(value)
+	case nameList, valueList:
+		if value.kind == kindArray {
+			return distinct(keyword, value), nil
+		}
+		want = kindArray
+	case stringValue:
+		if !value.isContainer() {
+			return text(value.text), nil
+		}
+		want = kindString
+	case numberValue:
+		if value.kind != kindBool || !strings.HasPrefix(keyword, "exclusive") {
+			want = kindNumber
+		}
+	case booleanValue:
+		want = kindBool
+	default:
+	}
+	switch {
+	case value.kind == want:
+		return value, nil
+	case isAnnotation(keyword), keyword == "required" && value.kind == kindBool:
+		b.warnf(value, "must be %s, not %s, and is ignored", want, value.kind)
+		return nil, nil //nolint:nilnil // left out
+	}
+	return nil, b.errorf(value, "must be %s, not %s", want, value.kind)
+}
+
+func containsReference(n *node) bool {
+	return n.get("$ref").is(kindString) || slices.ContainsFunc(n.members, func(m member) bool { return containsReference(m.value) })
+}
+
+// distinct removes the duplicates and empty lists that some drafts forbid. It also turns
+// required names that YAML took for numbers into strings.
+func distinct(keyword string, list *node) *node {
+	if keyword == "examples" {
+		return list
+	}
+	if list.len() == 0 && keyword == "required" {
+		return nil
+	}
+	type scalar struct {
+		kind kind
+		text string
+	}
+	seen := make(map[scalar]bool, list.len())
+	out := array()
+	for _, item := range list.all() {
+		if keyword == "required" && item.kind == kindNumber {
+			item = text(item.text)
+		}
+		if item.isContainer() || !seen[scalar{item.kind, item.text}] {
+			out.add("", item)
+		}
+		seen[scalar{item.kind, item.text}] = true
+	}
+	return out
+}
+
+func (b *bundler) convertType(value *node) (*node, error) {
+	if value.kind == kindArray {
+		out := array()
+		for _, item := range value.all() {
+			name, err := b.typeName(item)
+			if err != nil {
+				return nil, err
+			}
+			out.add("", name)
+		}
+		return distinct("type", out), nil
+	}
+	return b.typeName(value)
+}
+
+func (b *bundler) typeName(value *node) (*node, error) {
+	if value.kind == kindNull { // YAML for null without quotes
+		return text("null"), nil
+	}
+	if !slices.Contains(jsonTypes, value.text) {
+		return nil, b.errorf(value, "%s is not a type; use %s", clip(string(value.json()), maxQuoted), strings.Join(jsonTypes, ", "))
+	}
+	return value, nil
+}
+
+// upgrade rewrites the keywords that later drafts replaced. The old forms cannot be mistaken
+// for new ones, so they are also rewritten in schemas that claim a later draft.
+func (b *bundler) upgrade(schema *node) {
+	if b.dialect.draft > draft4 {
+		upgradeBound(schema, "exclusiveMinimum", "minimum")
+		upgradeBound(schema, "exclusiveMaximum", "maximum")
+	}
+	if b.dialect.draft < draft2020 {
+		return
+	}
+	additional := schema.take("additionalItems")
+	if schema.get("items").is(kindArray) {
+		schema.set("prefixItems", schema.take("items"))
+		schema.add("items", additional)
+	}
+	upgradeDependencies(schema)
+}
+
+func upgradeDependencies(schema *node) {
+	if !schema.has("dependencies") || schema.has("dependentRequired") || schema.has("dependentSchemas") {
+		return
+	}
+	required := object()
+	schemas := object()
+	for name, dependency := range schema.take("dependencies").all() {
+		if dependency.kind == kindArray {
+			required.add(name, dependency)
+		} else {
+			schemas.add(name, dependency)
+		}
+	}
+	if required.len() > 0 {
+		schema.add("dependentRequired", required)
+	}
+	if schemas.len() > 0 {
+		schema.add("dependentSchemas", schemas)
+	}
+}
+
+func upgradeBound(schema *node, exclusive, inclusive string) {
+	if !schema.get(exclusive).is(kindBool) {
+		return
+	}
+	if schema.take(exclusive).isTrue() {
+		schema.add(exclusive, schema.take(inclusive))
+	}
+}
+
+// convertOpenAPI replaces example and nullable. It reads nullable as authors mean it: null is
+// allowed even if an enum or a referenced schema does not mention it.
+func convertOpenAPI(schema *node) *node {
+	if example := schema.take("example"); example != nil && !schema.has("examples") {
+		schema.add("examples", array(example))
+	}
+	if !schema.take("nullable").isTrue() {
+		return schema
+	}
+	if slices.ContainsFunc([]string{"$ref", "allOf", "anyOf", "oneOf", "not", "const", "if"}, schema.has) {
+		return orNull(schema)
+	}
+	if types := schema.get("type"); types != nil {
+		if types.kind != kindArray {
+			types = array(types)
+		}
+		schema.set("type", including(types, text("null")))
+	}
+	if values := schema.get("enum"); values != nil {
+		schema.set("enum", including(values, &node{kind: kindNull}))
+	}
+	return schema
+}
+
+func including(list, item *node) *node {
+	list = list.clone()
+	list.add("", item)
+	return distinct("", list)
+}
+
+// orNull moves the assertions into one of two alternatives, and leaves the annotations in place.
+func orNull(schema *node) *node {
+	out := object()
+	assertions := object()
+	for keyword, value := range schema.all() {
+		if isAnnotation(keyword) {
+			out.add(keyword, value)
+		} else {
+			assertions.add(keyword, value)
+		}
+	}
+	out.add("anyOf", array(assertions, object(member{"type", text("null")})))
+	return out
+}

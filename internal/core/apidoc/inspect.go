@@ -1,0 +1,138 @@
+package apidoc
+
+import (
+	"slices"
+	"strconv"
+)
+
+// maxInspected bounds the subschemas that one question about a schema looks at, since references
+// can form loops, and trees of exponential size.
+const maxInspected = 2000
+
+// inspector answers questions about parsed schemas. It skips broken references, which
+// bundling reports.
+type inspector struct {
+	*files
+	steps int
+}
+
+func (f *files) inspect() *inspector { return &inspector{files: f} }
+
+func (in *inspector) step() bool {
+	in.steps++
+	return in.steps <= maxInspected
+}
+
+// conjuncts returns the schema and those that it includes through $ref and allOf.
+func (in *inspector) conjuncts(schema *node) (all []*node) {
+	if !schema.is(kindObject) {
+		return nil
+	}
+	all = []*node{schema}
+	include := func(n *node) {
+		if !slices.Contains(all, n) {
+			all = append(all, n)
+		}
+	}
+	for i := 0; i < len(all) && in.step(); i++ {
+		if target := in.target(all[i]); target != nil {
+			include(target)
+		}
+		for _, part := range all[i].get("allOf").all() {
+			if !in.step() {
+				break
+			}
+			include(part)
+		}
+	}
+	return all
+}
+
+func (in *inspector) target(schema *node) *node {
+	ref := schema.get("$ref")
+	if !ref.is(kindString) {
+		return nil
+	}
+	target, _ := in.resolve(ref)
+	return target
+}
+
+// annotation returns a keyword of a schema or of the schema that it refers to.
+func (in *inspector) annotation(schema *node, keyword string) *node {
+	for ; schema != nil && in.step(); schema = in.target(schema) {
+		if value := schema.get(keyword); value != nil {
+			return value
+		}
+	}
+	return nil
+}
+
+// part returns a schema for the value at a path, or nil if the schema does not describe it.
+func (in *inspector) part(schema *node, path []string) *node {
+	for _, token := range path {
+		schema = in.child(schema, token)
+	}
+	return schema
+}
+
+func (in *inspector) child(schema *node, token string) *node {
+	var parts []*node
+	for _, s := range in.conjuncts(schema) {
+		parts = append(parts, s.get("properties", token), itemSchema(s, token))
+		parts = append(parts, in.childOfEach(s.get("oneOf"), token), in.childOfEach(s.get("anyOf"), token))
+	}
+	return combine("allOf", parts)
+}
+
+// childOfEach uses anyOf even for oneOf, because the alternatives may differ only outside the part.
+func (in *inspector) childOfEach(alternatives *node, token string) *node {
+	var parts []*node
+	for _, alternative := range alternatives.all() {
+		if !in.step() {
+			break
+		}
+		parts = append(parts, in.child(alternative, token))
+	}
+	return combine("anyOf", parts)
+}
+
+func itemSchema(schema *node, token string) *node {
+	if _, err := strconv.Atoi(token); err != nil {
+		return nil
+	}
+	items := schema.get("items")
+	if items.is(kindArray) {
+		return items.get(token)
+	}
+	return first(schema.get("prefixItems", token), items)
+}
+
+func combine(keyword string, parts []*node) *node {
+	parts = slices.DeleteFunc(parts, func(n *node) bool { return n == nil })
+	if len(parts) <= 1 {
+		return first(parts...)
+	}
+	return object(member{keyword, array(parts...)})
+}
+
+// constant returns the only string that a schema allows at a path, or "".
+func (in *inspector) constant(schema *node, path ...string) string {
+	for _, s := range in.conjuncts(in.part(schema, path)) {
+		value := s.get("const")
+		if s.get("enum").len() == 1 {
+			value = s.get("enum", "0")
+		}
+		if value.is(kindString) {
+			return value.text
+		}
+	}
+	return ""
+}
+
+// wantsContainer reports whether a schema describes an object or an array.
+func (in *inspector) wantsContainer(schema *node) bool {
+	return slices.ContainsFunc(in.conjuncts(schema), func(s *node) bool {
+		name := s.get("type").str()
+		return name == "object" || name == "array" || s.has("properties")
+	})
+}

@@ -1,0 +1,192 @@
+package apidoc
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+var (
+	webhookSections = []string{"webhooks", "x-webhooks"}
+	methods         = []string{"post", "put", "patch", "get", "delete"} // in the order of preference
+)
+
+// maxAlternatives bounds the media types and examples of one webhook that are looked at.
+const maxAlternatives = 100
+
+func (r *reader) readOpenAPI(root *node) error {
+	d := dialect{draft: draft2020, inAPI: true}.declared(root.get("jsonSchemaDialect").str())
+	switch version := first(root.get("openapi"), root.get("swagger")); {
+	case version == nil:
+	case version.text == "3", strings.HasPrefix(version.text, "3.0"):
+		d.draft = openAPI30
+	case !strings.HasPrefix(version.text, "3."):
+		return r.errorf(version, "version %s is not supported; convert the document to OpenAPI 3", quote(version.text))
+	}
+	for _, name := range webhookSections {
+		section, err := r.followObject(root.get(name))
+		if err != nil {
+			return err
+		}
+		for key, item := range section.all() {
+			if strings.HasPrefix(key, "x-") && !item.has("$ref") && !slices.ContainsFunc(methods, item.has) {
+				continue // an extension
+			}
+			if err := r.readWebhook(key, item, d); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// followObject is follow for a part of a document that must be an object if it is present.
+func (r *reader) followObject(n *node) (*node, error) {
+	n, err := r.follow(n)
+	switch {
+	case err != nil:
+		return nil, err
+	case n == nil, n.kind == kindObject:
+		return n, nil
+	case n.kind == kindNull:
+		return object(), nil
+	}
+	return nil, r.errorf(n, "must be an object, not %s", n.kind)
+}
+
+func (r *reader) readWebhook(key string, at *node, d dialect) error {
+	item, err := r.followObject(at)
+	if err != nil {
+		return err
+	}
+	present := slices.DeleteFunc(slices.Clone(methods), func(method string) bool { return !item.has(method) })
+	if len(present) == 0 {
+		r.warnf(at, "the webhook has no operation such as post, and is left out")
+		return nil
+	}
+	if len(present) > 1 {
+		r.warnf(at, "the webhook has several operations; only %s is read", present[0])
+	}
+	operation, err := r.followObject(item.get(present[0]))
+	if err != nil {
+		return err
+	}
+	e := &entry{at: at, key: key, keyFrom: "webhook key", operationID: operation.get("operationId").str(), dialect: d}
+	e.Description = cmp.Or(describe(operation.get("description"), operation.get("summary")), describe(item.get("description"), item.get("summary")))
+	e.Deprecated = operation.get("deprecated").isTrue()
+	e.tags = operation.get("tags")
+	e.group = first(operation.get(extensionGroup), item.get(extensionGroup))
+	if e.FeatureFlags, err = r.featureFlags(operation); err != nil {
+		return err
+	}
+	if err := r.readRequestBody(e, operation); err != nil {
+		return err
+	}
+	if extension := operation.get(extensionType); extension != nil {
+		readExtension(e, operation, extension)
+	}
+	return r.addType(e)
+}
+
+// featureFlags refuses what it cannot read, because a type without its flags would be visible to all.
+func (r *reader) featureFlags(operation *node) (flags []string, err error) {
+	for _, key := range []string{extensionFlags, "x-svix-feature-flag"} {
+		value := operation.get(key)
+		if value == nil || value.kind == kindNull {
+			continue
+		}
+		list := value
+		if value.kind != kindArray {
+			list = array(value)
+		}
+		if list.len() > maxAlternatives {
+			return nil, r.errorf(value, "has more than %d feature flags", maxAlternatives)
+		}
+		for _, flag := range list.all() {
+			if flag.kind != kindString {
+				return nil, r.errorf(flag, "a feature flag must be a string, not %s", flag.kind)
+			}
+			if !slices.Contains(flags, flag.text) {
+				flags = append(flags, flag.text)
+			}
+		}
+	}
+	return flags, nil
+}
+
+func (r *reader) readRequestBody(e *entry, operation *node) error {
+	body, err := r.followObject(operation.get("requestBody"))
+	if err != nil {
+		return err
+	}
+	content := body.get("content")
+	media := jsonMedia(content)
+	if operation.has(extensionType) {
+		media = first(media, content.get(firstKey(content)))
+	}
+	if media, err = r.followObject(media); err != nil {
+		return err
+	}
+	if schema := media.get("schema"); !schema.is(kindNull) {
+		e.body = schema
+	}
+	switch {
+	case content.len() > 0 && media == nil:
+		r.warnf(content, "the body is %s and not JSON, so the type gets no schema", quote(firstKey(content)))
+	case e.body == nil:
+		r.warnf(e.at, "the webhook describes no JSON body, so the type gets no schema")
+	}
+	if e.Description == "" && r.inspect().annotation(e.body, "description") == nil {
+		e.Description = body.get("description").str()
+	}
+	e.mainExample = media.get("example")
+	for name, example := range media.get("examples").all() {
+		if len(e.examples) == maxAlternatives {
+			break
+		}
+		e.examples = append(e.examples, member{name, r.exampleValue(example)})
+	}
+	return nil
+}
+
+func firstKey(n *node) string {
+	if n.len() == 0 {
+		return ""
+	}
+	return n.members[0].key
+}
+
+// exampleValue returns the value of an Example Object, or nil.
+func (r *reader) exampleValue(at *node) *node {
+	example, err := r.follow(at)
+	if err != nil {
+		r.warn(err.Error() + "; the example is left out")
+		return nil
+	}
+	value := first(example.get("value"), example.get("dataValue"))
+	if external := example.get("externalValue"); value == nil && external.is(kindString) {
+		if value, err = r.resolve(external); err != nil {
+			r.warn(err.Error() + "; the example is left out")
+		}
+	} else if value == nil {
+		r.warnf(at, `the example has no "value", so it is left out`)
+	}
+	return value
+}
+
+// jsonMedia prefers application/json to other JSON types, and those to a wildcard.
+func jsonMedia(content *node) *node {
+	var other *node
+	for i := range min(content.len(), maxAlternatives) {
+		if m := content.members[i]; isJSON(m.key) {
+			other = first(other, m.value)
+		}
+	}
+	return first(content.get("application/json"), other, content.get("*/*"))
+}
+
+func isJSON(mediaType string) bool {
+	name, _, _ := strings.Cut(strings.ToLower(clip(mediaType, maxQuoted)), ";")
+	name = strings.TrimSpace(name)
+	return strings.HasSuffix(name, "/json") || strings.HasSuffix(name, "+json")
+}

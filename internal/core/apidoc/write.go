@@ -1,0 +1,291 @@
+package apidoc
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/surehook/surehook/internal/core/rawjson"
+)
+
+// Extensions in OpenAPI documents.
+const (
+	extensionGroup = "x-svix-group-name"
+	extensionFlags = "x-svix-feature-flags"
+	extensionType  = "x-surehook-type" // of an operation: what OpenAPI has no field for
+	extensionName  = "x-surehook-name" // of a component: its name in the stored schemas
+)
+
+// maxPublishedDepth leaves room for the document and the envelope around a schema or an example.
+const maxPublishedDepth = maxDepth - 32
+
+// Write returns an OpenAPI 3.1 document, in compact JSON, with a webhook for each type.
+// Read returns the same types from it, with schemas and examples that are equal as JSON values.
+// The exception is a schema or an example that is nested more than 224 levels deep, which is left out.
+func Write(types []EventType, d Delivery) ([]byte, error) {
+	w := &writer{Delivery: d}
+	if err := w.readEnvelope(); err != nil {
+		return nil, err
+	}
+	schemas := make([]*node, len(types))
+	var set componentSet
+	for i, t := range types {
+		f, schema, err := parseStored(t.Schema)
+		if err != nil {
+			return nil, fmt.Errorf("the schema of %s: %w", t.Name, err)
+		}
+		if schema != nil {
+			schemas[i] = object()
+			set.add(t.Name, publish(f, schema), schemas[i])
+		}
+	}
+	components := set.finish()
+	var err error
+	if w.published, w.components, err = parseComponents(components); err != nil {
+		return nil, err
+	}
+	webhooks := object()
+	for i, t := range types {
+		operation, err := w.operation(t, schemas[i])
+		if err != nil {
+			return nil, fmt.Errorf("event type %s: %w", t.Name, err)
+		}
+		webhooks.add(t.Name, object(member{"post", operation}))
+	}
+	return w.document(types, webhooks).json(), nil
+}
+
+type writer struct {
+	Delivery
+	envelope        *node
+	envelopeExample *node
+	published       *files // the components, as a reader will see them
+	components      *node
+}
+
+// parseStored returns a nil value for empty input, and for input that is too deep to publish.
+func parseStored(data json.RawMessage) (*files, *node, error) {
+	if len(data) == 0 || rawjson.ExceedsDepth(data, maxPublishedDepth) {
+		return nil, nil, nil
+	}
+	f := newFiles()
+	doc, err := f.add(".json", "", data)
+	if err != nil {
+		return nil, nil, err
+	}
+	return f, doc.root, nil
+}
+
+func parseComponents(schemas []byte) (*files, *node, error) {
+	f := newFiles()
+	f.unlimited = true
+	doc, err := f.add(".json", "", slices.Concat([]byte(`{"components":{"schemas":`), schemas, []byte(`}}`)))
+	if err != nil {
+		return nil, nil, err
+	}
+	return f, doc.root.get("components", "schemas"), nil
+}
+
+func (w *writer) readEnvelope() (err error) {
+	if w.DataPath == "" {
+		w.TypePath = ""
+		return nil
+	}
+	if _, w.envelope, err = parseStored(w.Envelope); err != nil {
+		return fmt.Errorf("the envelope: %w", err)
+	}
+	if _, w.envelopeExample, err = parseStored(w.EnvelopeExample); err != nil {
+		return fmt.Errorf("the envelope's example: %w", err)
+	}
+	return nil
+}
+
+func (w *writer) document(types []EventType, webhooks *node) *node {
+	info := object(member{"title", text(cmp.Or(w.Title, "Webhooks"))}, member{"version", text(cmp.Or(w.Version, "1"))})
+	info.addText("description", w.Description)
+	doc := object(member{"openapi", text("3.1.0")}, member{"info", info})
+	doc.add("servers", array(object(member{"url", text(cmp.Or(w.ServerURL, "/"))})))
+	doc.add("security", array()) // requests are signed, which OpenAPI cannot describe as a scheme
+	tags := array()
+	seen := map[string]bool{}
+	for _, t := range types {
+		for _, tag := range t.Tags {
+			if !seen[tag] {
+				seen[tag] = true
+				tags.add("", object(member{"name", text(tag)}))
+			}
+		}
+	}
+	if tags.len() > 0 {
+		doc.add("tags", tags)
+	}
+	doc.add("webhooks", webhooks)
+	components := object(member{"schemas", w.components})
+	if len(w.Headers) > 0 && len(types) > 0 {
+		components.add("parameters", w.parameters())
+	}
+	doc.add("components", components)
+	return doc
+}
+
+func (w *writer) parameters() *node {
+	parameters := object()
+	for _, h := range w.Headers {
+		p := object(member{"name", text(h.Name)}, member{"in", text("header")}, member{"required", boolean(h.Required)})
+		p.addText("description", h.Description)
+		p.add("schema", object(member{"type", text("string")}))
+		p.addText("example", h.Example)
+		parameters.set(componentName(h.Name), p)
+	}
+	return parameters
+}
+
+// operation describes one type. data is a reference to its schema, or nil.
+func (w *writer) operation(t EventType, data *node) (*node, error) {
+	extension, err := w.extension(t, data)
+	if err != nil {
+		return nil, err
+	}
+	media := object(member{"schema", w.bodySchema(t.Name, first(data, object()))})
+	if err := w.addExamples(t, media, extension); err != nil {
+		return nil, err
+	}
+	operation := object(member{"operationId", text(t.Name)}, member{"summary", text(t.Name)})
+	operation.addText("description", t.Description)
+	if len(t.Tags) > 0 {
+		operation.add("tags", textArray(t.Tags))
+	}
+	if t.Deprecated {
+		operation.add("deprecated", boolean(true))
+	}
+	if len(w.Headers) > 0 {
+		parameters := array()
+		for _, h := range w.Headers {
+			parameters.add("", object(member{"$ref", text("#/components/parameters/" + componentName(h.Name))}))
+		}
+		operation.add("parameters", parameters)
+	}
+	content := object(member{cmp.Or(w.ContentType, "application/json"), media})
+	operation.add("requestBody", object(member{"required", boolean(true)}, member{"content", content}))
+	operation.add("responses", object(
+		member{"2XX", object(member{"description", text("The event was received.")})},
+		member{"4XX", object(member{"description", text("The attempt failed.")})},
+		member{"5XX", object(member{"description", text("The attempt failed.")})},
+	))
+	if t.Group != operation.get("tags", "0").str() {
+		operation.add(extensionGroup, text(t.Group))
+	}
+	if len(t.FeatureFlags) > 0 {
+		operation.add(extensionFlags, textArray(t.FeatureFlags))
+	}
+	operation.add(extensionType, extension)
+	return operation, nil
+}
+
+func (w *writer) extension(t EventType, data *node) (*node, error) {
+	extension := object(member{"data_path", text(w.DataPath)})
+	if t.Validate != nil {
+		extension.add("validate", boolean(*t.Validate))
+	}
+	if t.Requires != nil {
+		extension.add("requires", text(*t.Requires))
+	}
+	if data == nil {
+		extension.add("schema", boolean(false))
+		return extension, nil
+	}
+	_, stored, err := parseStored(t.Schema) // again, so that only one tree is in memory at a time
+	if err != nil {
+		return nil, err
+	}
+	component := w.components.get(data.get("$ref").text[len(componentPrefix):])
+	extension.add("schema", w.published.restoration(component, stored))
+	return extension, nil
+}
+
+func (w *writer) bodySchema(name string, data *node) *node {
+	body := w.envelope.with(schemaPath(w.envelope, w.DataPath), data)
+	if w.TypePath == "" {
+		return body
+	}
+	return body.with(append(schemaPath(w.envelope, w.TypePath), "const"), text(name))
+}
+
+// schemaPath returns the place in a schema that describes a place in a value.
+func schemaPath(schema *node, pointer string) (path []string) {
+	for _, token := range splitPointer(pointer) {
+		step := []string{"properties", token}
+		if schema.has("items") {
+			step = []string{"items"}
+		}
+		schema = schema.get(step...)
+		path = append(path, step...)
+	}
+	return path
+}
+
+func (w *writer) addExamples(t EventType, media, extension *node) error {
+	order := slices.Sorted(maps.Keys(t.Examples))
+	values := map[string]json.RawMessage{}
+	maps.Copy(values, t.Examples)
+	if len(t.Example) > 0 {
+		used := names{}
+		for _, name := range order {
+			used[name] = 1
+		}
+		main := used.unique("default")
+		order = slices.Insert(order, 0, main)
+		values[main] = t.Example
+		extension.add("example", text(main))
+	}
+	examples := object()
+	for _, name := range order {
+		_, data, err := parseStored(values[name])
+		if err != nil {
+			return fmt.Errorf("the example %s: %w", quote(name), err)
+		}
+		if data == nil {
+			continue
+		}
+		body := w.envelopeExample.with(splitPointer(w.DataPath), data)
+		if w.TypePath != "" {
+			body = body.with(splitPointer(w.TypePath), text(t.Name))
+		}
+		examples.add(name, object(member{"value", body}))
+	}
+	if examples.len() > 0 {
+		media.add("examples", examples)
+	}
+	return nil
+}
+
+// readExtension completes the entry of a webhook that Write wrote.
+func readExtension(e *entry, operation, extension *node) {
+	e.stored = true
+	e.Description = operation.get("description").str()
+	e.DataPath = extension.get("data_path").str()
+	if validate := extension.get("validate"); validate != nil {
+		e.Validate = new(validate.isTrue())
+	}
+	if requires := extension.get("requires"); requires != nil {
+		e.Requires = new(requires.text)
+	}
+	e.restore = extension.get("schema")
+	if e.restore.is(kindBool) && isUnconstrained(e) {
+		e.body = nil
+	}
+	if main := extension.get("example"); main != nil {
+		if i := slices.IndexFunc(e.examples, func(m member) bool { return m.key == main.text }); i >= 0 {
+			e.mainExample = e.examples[i].value
+			e.examples = slices.Delete(e.examples, i, i+1)
+		}
+	}
+}
+
+// isUnconstrained reports whether nobody has added a schema to a type that was published without one.
+func isUnconstrained(e *entry) bool {
+	data := e.body.get(schemaPath(e.body, e.DataPath)...)
+	return data.is(kindObject) && data.len() == 0
+}
