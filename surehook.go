@@ -158,7 +158,8 @@ type Endpoint struct {
 	Batch           Batch
 	Credentials     Credentials
 	Metadata        map[string]string
-	UID             string          // the caller's own name in the Svix API; unique within the tenant
+	UID             string          // the caller's own name for the endpoint; unique within its scope
+	Managed         bool            // created by surehook apply, which may prune it; never changes
 	RetiredSecrets  []RetiredSecret // newest first; the svix profile uses them instead of Secrets.Previous
 
 	// Sentinel chooses the endpoint's events, where it is there; EventTypes, Subjects

@@ -15,6 +15,7 @@ var exempt = map[string]string{
 	"Tenant":                "fixed at creation",
 	"Partner":               "fixed at creation",
 	"Inbox":                 "fixed at creation",
+	"Managed":               "fixed at creation",
 	"Urgency":               "fixed at creation",
 	"Sentinel":              "has its own API and audit entries",
 	"Version":               "maintained by the stores",

@@ -124,7 +124,8 @@ func claimEndpointUID(tx Tx, e *surehook.Endpoint) error {
 	if e.UID == "" {
 		return nil
 	}
-	return claimUID(tx, "endpoint", e.UID, `endpoints WHERE tenant = $2 AND (uid = $1 OR id = $1) AND deleted = false AND key <> $3`, e.Tenant, e.Key)
+	return claimUID(tx, "endpoint", e.UID, `endpoints WHERE tenant = $2 AND partner = $4
+		AND (uid = $1 OR id = $1) AND deleted = false AND key <> $3`, e.Tenant, e.Key, e.Partner)
 }
 
 // requireApplication keeps a new endpoint of the Svix API from outliving an application

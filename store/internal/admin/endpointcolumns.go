@@ -61,7 +61,7 @@ func secretColumns(e *surehook.Endpoint) columns {
 
 // fixedEndpointColumns lists the columns that an update leaves alone.
 func fixedEndpointColumns(e *surehook.Endpoint) columns {
-	return columns{{"key", &e.Key}, {"id", &e.ID}, {"inbox", &e.Inbox}, {"deleted", &e.Deleted}}
+	return columns{{"key", &e.Key}, {"id", &e.ID}, {"inbox", &e.Inbox}, {"deleted", &e.Deleted}, {"managed", &e.Managed}}
 }
 
 // encodedLimits must be scanned after the inbox column, which Pulled depends on.
