@@ -86,4 +86,8 @@ type EventTypeAttributes struct {
 	Group        string                     `json:"group,omitempty"`
 	FeatureFlags []string                   `json:"feature_flags,omitempty"` // shown only to app tokens with one of these
 	Schemas      map[string]json.RawMessage `json:"schemas,omitzero"`        // by version; EventType.Schema is version 1
+
+	Tags     []string                   `json:"tags,omitempty"`
+	Examples map[string]json.RawMessage `json:"examples,omitempty"` // in addition to EventType.Example, by name
+	Managed  bool                       `json:"managed,omitempty"`  // created by surehook apply, which may prune it
 }

@@ -81,7 +81,7 @@ func (e *Engine) exampleOf(ctx context.Context, name string) ([]byte, error) {
 	if name == "" {
 		return nil, nil
 	}
-	types, err := e.store.EventTypes(ctx)
+	types, err := e.caps.Types.All(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("loading the example of an event type: %w", err)
 	}

@@ -43,10 +43,11 @@ type Capabilities struct {
 // Shortcuts are better versions of methods of surehook.Store, and are never nil. A wrapper
 // may override those methods, so for any store but a bare built-in one they call the methods.
 type Shortcuts struct {
-	Claimer  claim.Claimer // Claim
-	Config   ConfigFeed    // Changes and ListTenants
-	Tenants  TenantUpdater // Tenant and PutTenant
-	Payloads PayloadReader // EventByKey
+	Claimer  claim.Claimer    // Claim
+	Config   ConfigFeed       // Changes and ListTenants
+	Tenants  TenantUpdater    // Tenant and PutTenant
+	Payloads PayloadReader    // EventByKey
+	Types    EventTypeCatalog // EventTypes, PutEventType and DeleteEventType
 }
 
 // Cluster is a store that several nodes share.

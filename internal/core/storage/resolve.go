@@ -44,6 +44,7 @@ func Resolve(store surehook.Store) *Capabilities {
 			Config:   publicFeed{store},
 			Tenants:  publicTenants{store},
 			Payloads: publicPayloads{store},
+			Types:    publicCatalog{store},
 		}
 	}
 	return &capabilities

@@ -9,6 +9,7 @@ func Capabilities(db DB) storage.Capabilities {
 			Config:   feed{db},
 			Tenants:  Store{db},
 			Payloads: messageLog{db},
+			Types:    &typeCatalog{db: db},
 		},
 		Applications:  Applications{DB: db},
 		MessageLog:    messageLog{db},

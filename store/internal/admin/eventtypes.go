@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"time"
 
 	"github.com/surehook/surehook"
 )
@@ -18,27 +17,33 @@ var eventTypes = source[surehook.EventType]{from: `event_types`, columns: func(t
 
 // PutEventType creates or updates an event type.
 func (s Store) PutEventType(ctx context.Context, t *surehook.EventType, a *surehook.AuditEntry) error {
-	return save(ctx, s.db, t, func(tx Tx, t *surehook.EventType) (err error) {
-		if t.UpdatedAt, err = tx.Now(); err != nil {
-			return err
-		}
-		if t.CreatedAt.IsZero() {
-			t.CreatedAt = t.UpdatedAt
-		}
-		attributes, err := asJSON(&t.Attributes).Encode()
-		if err != nil {
-			return err
-		}
-		t.CreatedAt, err = scalar[time.Time](tx, "event type", `INSERT INTO surehook.event_types
-			(name, description, example, schema, validate, requires, created_at, updated_at, attributes) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)
-			ON CONFLICT (name) DO UPDATE SET description = $2, example = $3, schema = $4, validate = $5, requires = $6, updated_at = $8,
-				attributes = coalesce(nullif($9, ''), event_types.attributes)
-			RETURNING created_at`, t.Name, t.Description, t.Example, t.Schema, t.Validate, t.Requires, t.CreatedAt, t.UpdatedAt, attributes)
-		if err != nil {
-			return err
-		}
-		return Audit(tx, a)
-	})
+	return save(ctx, s.db, t, func(tx Tx, t *surehook.EventType) error { return putEventType(tx, t, a) })
+}
+
+// putEventType always advances updated_at, which typeCatalog relies on.
+func putEventType(tx Tx, t *surehook.EventType, a *surehook.AuditEntry) (err error) {
+	if t.UpdatedAt, err = tx.Now(); err != nil {
+		return err
+	}
+	if t.CreatedAt.IsZero() {
+		t.CreatedAt = t.UpdatedAt
+	}
+	attributes, err := asJSON(&t.Attributes).Encode()
+	if err != nil {
+		return err
+	}
+	err = tx.Query(`INSERT INTO surehook.event_types
+		(name, description, example, schema, validate, requires, created_at, updated_at, attributes) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)
+		ON CONFLICT (name) DO UPDATE SET description = $2, example = $3, schema = $4, validate = $5, requires = $6,
+			updated_at = CASE WHEN event_types.updated_at < $8 THEN $8 ELSE event_types.updated_at + 1 END,
+			attributes = coalesce(nullif($9, ''), event_types.attributes)
+		RETURNING created_at, updated_at`,
+		[]any{t.Name, t.Description, t.Example, t.Schema, t.Validate, t.Requires, t.CreatedAt, t.UpdatedAt, attributes},
+		[]any{&t.CreatedAt, &t.UpdatedAt}, func() {})
+	if err != nil {
+		return err
+	}
+	return Audit(tx, a)
 }
 
 // EventTypes lists all event types by name.
@@ -48,11 +53,13 @@ func (s Store) EventTypes(ctx context.Context) ([]*surehook.EventType, error) {
 
 // DeleteEventType deletes an event type.
 func (s Store) DeleteEventType(ctx context.Context, name string, a *surehook.AuditEntry) error {
-	return s.db.Write(ctx, func(tx Tx) error {
-		n, err := tx.Exec(`DELETE FROM surehook.event_types WHERE name = $1`, name)
-		if err != nil || n == 0 {
-			return cmp.Or(err, notFound("event type"))
-		}
-		return Audit(tx, a)
-	})
+	return s.db.Write(ctx, func(tx Tx) error { return deleteEventType(tx, &surehook.EventType{Name: name}, a) })
+}
+
+func deleteEventType(tx Tx, t *surehook.EventType, a *surehook.AuditEntry) error {
+	n, err := tx.Exec(`DELETE FROM surehook.event_types WHERE name = $1`, t.Name)
+	if err != nil || n == 0 {
+		return cmp.Or(err, notFound("event type"))
+	}
+	return Audit(tx, a)
 }
