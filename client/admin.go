@@ -69,6 +69,19 @@ type EventType struct {
 	Requires    string          `json:"requires,omitempty"` // permission of a key that subscribes or replays
 	CreatedAt   string          `json:"created_at,omitempty"`
 	UpdatedAt   string          `json:"updated_at,omitempty"`
+
+	EventTypeLabels
+	Managed bool `json:"managed,omitempty"` // created by surehook apply; read-only
+}
+
+// EventTypeLabels organize an event type in the catalog. Saving a nil field keeps the stored value.
+type EventTypeLabels struct {
+	Group        *string                    `json:"group,omitempty"`
+	Tags         []string                   `json:"tags,omitzero"`
+	Deprecated   *bool                      `json:"deprecated,omitempty"`
+	Archived     *bool                      `json:"archived,omitempty"`
+	FeatureFlags []string                   `json:"feature_flags,omitzero"`
+	Examples     map[string]json.RawMessage `json:"examples,omitzero"` // in addition to Example, by name
 }
 
 // EventTypes lists the catalogue.
@@ -86,6 +99,7 @@ func (c *Client) EventType(ctx context.Context, name string) (EventType, error) 
 func (c *Client) PutEventType(ctx context.Context, t EventType) (EventType, error) {
 	name := t.Name
 	t.Name, t.CreatedAt, t.UpdatedAt = "", "", ""
+	t.Managed = false
 	return send[EventType](ctx, c, http.MethodPut, "/v1/event-types/"+seg(name), t)
 }
 

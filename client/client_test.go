@@ -268,6 +268,9 @@ func changes(t *testing.T, c *client.Client, hook, ev, letter string) {
 	must[client.Replay](t)(c.GetReplay(ctx, job.ID))
 	must[client.EventType](t)(c.PutEventType(ctx, client.EventType{Name: "a", Schema: json.RawMessage(`{"type":"string"}`), Validate: true}))
 	must[client.EventType](t)(c.EventType(ctx, "a"))
+	must[client.EventTypePlan](t)(c.ImportEventTypes(ctx, client.EventTypeImport{EventTypes: []client.ImportedEventType{{Name: "b"}}, DryRun: true}))
+	must[[]client.PlannedWebhook](t)(c.ApplyWebhooks(ctx, client.WebhookList{Endpoints: []client.WebhookInput{{UID: "inbox", Target: "pull"}}, DryRun: true}))
+	must[client.WebhookExport](t)(c.ExportWebhooks(ctx))
 	must[[]client.EventType](t)(c.EventTypes(ctx))
 	must[client.Tenant](t)(c.PutTenant(ctx, "acme", client.TenantInput{Name: "Acme", PartnerID: "p"}))
 	if got := must[client.Tenant](t)(c.UpdateTenant(ctx, "acme", client.TenantPatch{Name: new(""), EventsDays: new(7)})); got.Name != "" || got.PartnerID == nil || got.EventsDays != 7 {

@@ -55,6 +55,8 @@ type WebhookInput struct {
 	TLS                *TLS                `json:"tls,omitempty"`
 	SecondarySignature *SecondarySignature `json:"secondary_signature,omitempty"`
 	Destination        *Destination        `json:"destination,omitempty"`
+
+	UID string `json:"uid,omitempty"` // your own name for the endpoint; unique within its scope
 }
 
 // WebhookPatch changes an endpoint: nil fields stay.
@@ -88,10 +90,12 @@ type WebhookPatch struct {
 	SecondarySignature *SecondarySignature `json:"secondary_signature,omitempty"`
 	Destination        *Destination        `json:"destination,omitempty"`
 
+	UID *string `json:"uid,omitempty"`
+
 	// Clear names fields to set to null: event_types (every type), subjects and
 	// identity_ids (no filter), headers (none), limits (the profile's), description,
 	// filter, transform, success_statuses, method (POST), batch, metadata, oauth2,
-	// basic_auth, tls, secondary_signature and destination.
+	// basic_auth, tls, secondary_signature, destination and uid.
 	Clear []string `json:"-"`
 }
 
@@ -166,7 +170,8 @@ type Webhook struct {
 
 	Skipped *Skipped `json:"skipped,omitempty"` // set if an update enabled an endpoint that skipped events
 
-	UID string `json:"uid,omitempty"` // set through the Svix API
+	UID     string `json:"uid,omitempty"`     // your own name for the endpoint
+	Managed bool   `json:"managed,omitempty"` // created by surehook apply
 }
 
 // CreateWebhook registers an endpoint and gives its secret.

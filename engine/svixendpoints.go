@@ -61,13 +61,11 @@ func (e *Engine) CheckSvixWebhook(ctx context.Context, w SvixWebhook) (url strin
 	if err != nil {
 		return "", 0, err
 	}
-	if err := e.prepare(ctx, ep, w.Webhook); err != nil {
+	limit, err = e.checkNew(ctx, ep, w.Webhook)
+	if err != nil {
 		return "", 0, err
 	}
-	if _, _, err := e.secret(ep, w.Secret); err != nil {
-		return "", 0, err
-	}
-	return ep.URL, e.endpointLimit(ep), nil
+	return ep.URL, limit, nil
 }
 
 func (e *Engine) svixEndpoint(w SvixWebhook) (*surehook.Endpoint, error) {

@@ -55,6 +55,8 @@ type Webhook struct {
 	Batch           surehook.Batch
 	Credentials     surehook.Credentials
 	Metadata        map[string]string
+	UID             string // the caller's own name for the endpoint; unique within its scope
+	Managed         bool   // see surehook.Endpoint
 
 	Pull    bool   // its events wait in an inbox until they are pulled
 	Session string // with Pull: in that of its scope's session with this id, which lives
@@ -135,7 +137,7 @@ func (e *Engine) endpoint(id string, w Webhook) *surehook.Endpoint {
 		EventTypes: w.EventTypes, Subjects: w.Subjects, Identities: w.Identities, Profile: e.profileOf(w), Envelope: w.Envelope,
 		Signature: w.Signature, Headers: w.Headers, Limits: w.Limits, Ordered: w.Ordered, Enabled: !w.Disabled, CreatedAt: now, UpdatedAt: now,
 		Filter: w.Filter, Transform: w.Transform, SuccessStatuses: w.SuccessStatuses, Metadata: w.Metadata,
-		Method: storedMethod(w.Method), Batch: w.Batch}
+		Method: storedMethod(w.Method), Batch: w.Batch, UID: w.UID, Managed: w.Managed}
 	if w.Disabled {
 		ep.DisabledReason = surehook.ReasonManual
 	}
@@ -221,6 +223,15 @@ type Patch struct {
 // endpoint resets its count of failures. With the svix profile and no destination,
 // a new URL applies at once.
 func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor) (*surehook.Endpoint, error) {
+	update, err := e.updater(ctx, id, p)
+	if err != nil {
+		return nil, err
+	}
+	return e.change(ctx, id, update, e.audit(by, "webhook.update", id, "", ""))
+}
+
+// updater makes the checks that need the network, and returns a function that applies p.
+func (e *Engine) updater(ctx context.Context, id string, p Patch) (func(*surehook.Endpoint) error, error) {
 	if err := checkFilters(p.Subjects, p.Identities); err != nil {
 		return nil, err
 	}
@@ -254,7 +265,7 @@ func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor
 	if err != nil {
 		return nil, err
 	}
-	return e.change(ctx, id, func(ep *surehook.Endpoint) error {
+	return func(ep *surehook.Endpoint) error {
 		if ep.Sentinel != nil {
 			return errOfSentinel
 		}
@@ -280,7 +291,7 @@ func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor
 			return err
 		}
 		return e.checkEndpoint(ep, &was)
-	}, e.audit(by, "webhook.update", id, "", ""))
+	}, nil
 }
 
 func (p *Patch) apply(ep *surehook.Endpoint) {

@@ -154,6 +154,9 @@ func tenantUseCases(f fixture) []useCase {
 func adminUseCases(f fixture) []useCase {
 	return []useCase{
 		{"PutEventType", service.PutEventTypeRequest{ByName: service.ByName{Name: "order.sent"}}, admin},
+		{"ImportEventTypes", service.ImportEventTypesInput{EventTypes: []service.ImportedEventType{{Name: "order.lost"}}}, admin},
+		{"ApplyWebhooks", service.ApplyWebhooksInput{}, admin},
+		{"ExportWebhooks", service.NoInput{}, admin},
 		{"ListEventTypes", service.NoInput{}, everyone},
 		{"ListVersionedEventTypes", service.NoInput{}, everyone},
 		{"ChangeEventType", svix.EventTypeChange{Name: "order.paid"}, admin},
@@ -266,7 +269,7 @@ func TestAccessToEveryUseCase(t *testing.T) {
 }
 
 func TestEveryUseCaseIsInTheAccessTable(t *testing.T) {
-	known := []string{"Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeMetrics", "BudgetStats", "Close", "DefaultProfile", "DestinationTypes", "EndWaits", "NewRequestID", "NodeProblems", "OpenReturnURL", "PublishFromSource", "Ready", "ReserveOutbound", "SaveSourceBookmark", "SealReturnURL", "ShareDiskFull", "SourceBookmark"}
+	known := []string{"Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeMetrics", "BudgetStats", "CatalogTypes", "Close", "DefaultProfile", "DestinationTypes", "EndWaits", "NewRequestID", "NodeProblems", "OpenReturnURL", "PublishFromSource", "Ready", "ReserveOutbound", "SaveSourceBookmark", "SealReturnURL", "ShareDiskFull", "SourceBookmark"}
 	for _, u := range useCases(fixture{}) {
 		known = append(known, u.method)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"reflect"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/budget"
 	"github.com/surehook/surehook/internal/core/rawjson"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/validator"
 )
 
@@ -21,22 +23,30 @@ import (
 // which types require a permission.
 type catalogue struct {
 	store surehook.Store
+	types storage.EventTypeCatalog
 	now   func() time.Time
 	log   *slog.Logger
 
-	mu       sync.Mutex                   // held while the store is read
-	compiled map[string]*validator.Schema // by schema text, so that a refresh compiles only changes
-	snap     atomic.Pointer[schemas]
+	mu   sync.Mutex // held while the store is read
+	last schemas    // the latest reading, so that a refresh compiles only changes
+	snap atomic.Pointer[schemas]
 }
 
-// schemas is the catalogue as of one moment. A type whose schema doesn't compile
-// has a nil one.
+// schemas is the catalogue as of one moment.
 type schemas struct {
-	at     time.Time
-	byType map[string]*validator.Schema
-	needs  []need
+	at      time.Time
+	types   []*surehook.EventType
+	version uint64 // counts the changes of types
+	byType  map[string]lazySchema
+	needs   []need
 
 	generation int64 // see surehook.Lease
+}
+
+// lazySchema is compiled for the type's first event, because compiling a large catalog takes seconds.
+type lazySchema struct {
+	text     []byte
+	compiled func() *validator.Schema // nil if the text does not compile
 }
 
 // need is the permission that a type requires of who subscribes to it.
@@ -44,8 +54,8 @@ type need struct{ typ, perm string }
 
 const catalogueAge = 5 * time.Second
 
-func newCatalogue(store surehook.Store, now func() time.Time, log *slog.Logger) *catalogue {
-	return &catalogue{store: store, now: now, log: log}
+func newCatalogue(store surehook.Store, types storage.EventTypeCatalog, now func() time.Time, log *slog.Logger) *catalogue {
+	return &catalogue{store: store, types: types, now: now, log: log}
 }
 
 // forget makes the next event read the catalogue again. It waits for a reading
@@ -77,19 +87,27 @@ func (k *catalogue) current(ctx context.Context) (*schemas, error) {
 	if again := k.snap.Load(); again != nil && again != s {
 		return again, nil
 	}
-	rows, err := k.store.EventTypes(budget.Exempt(context.WithoutCancel(ctx)))
+	rows, err := k.types.All(budget.Exempt(context.WithoutCancel(ctx)))
 	if err != nil {
 		if s == nil {
 			return nil, err
 		}
 		k.log.Warn("cannot reload the event type catalog", "error", err)
-		s = &schemas{at: k.now(), byType: s.byType, needs: s.needs, generation: generation}
-		k.snap.Store(s)
-		return s, nil
+		rows = s.types
 	}
-	s = &schemas{at: k.now(), byType: make(map[string]*validator.Schema), generation: generation}
-	previous := k.compiled
-	k.compiled = make(map[string]*validator.Schema)
+	if !reflect.DeepEqual(rows, k.last.types) {
+		k.last = k.index(rows)
+	}
+	s = new(k.last)
+	s.at = k.now()
+	s.generation = generation
+	k.snap.Store(s)
+	return s, nil
+}
+
+// index builds the successor of k.last.
+func (k *catalogue) index(rows []*surehook.EventType) schemas {
+	s := schemas{types: rows, version: k.last.version + 1, byType: make(map[string]lazySchema)}
 	for _, t := range rows {
 		if t.Requires != "" {
 			s.needs = append(s.needs, need{t.Name, t.Requires})
@@ -97,16 +115,21 @@ func (k *catalogue) current(ctx context.Context) (*schemas, error) {
 		if !t.Validate {
 			continue
 		}
-		schema := previous[string(t.Schema)]
-		if schema == nil {
-			if schema, err = compileSchema(t.Schema, validator.Compile); err != nil {
-				k.log.Error("cannot compile a stored schema; events of this type are rejected until it is replaced", "event_type", t.Name, "error", err)
-			}
+		schema, ok := k.last.byType[t.Name]
+		if !ok || !bytes.Equal(schema.text, t.Schema) {
+			schema = lazySchema{text: t.Schema, compiled: sync.OnceValue(func() *validator.Schema { return k.compile(t) })}
 		}
-		s.byType[t.Name], k.compiled[string(t.Schema)] = schema, schema
+		s.byType[t.Name] = schema
 	}
-	k.snap.Store(s)
-	return s, nil
+	return s
+}
+
+func (k *catalogue) compile(t *surehook.EventType) *validator.Schema {
+	schema, err := compileSchema(t.Schema, validator.Compile)
+	if err != nil {
+		k.log.Error("cannot compile a stored schema; events of this type are rejected until it is replaced", "event_type", t.Name, "error", err)
+	}
+	return schema
 }
 
 // permit refuses types, by their patterns, that require a permission which the key
@@ -149,9 +172,15 @@ func (k *catalogue) check(ctx context.Context, typ string, data []byte, budget *
 		return err
 	}
 	schema, ok := s.byType[typ]
-	switch {
-	case !ok || len(data) == 0:
+	if !ok || len(data) == 0 {
 		return nil
+	}
+	return checkData(ctx, schema.compiled(), data, budget)
+}
+
+// checkData returns the error that a publisher gets for data that a schema refuses.
+func checkData(ctx context.Context, schema *validator.Schema, data []byte, budget *validator.Budget) error {
+	switch {
 	case schema == nil:
 		return surehook.Errorf(surehook.Internal, "cannot compile the schema of this event type")
 	case hugeNumber(data):

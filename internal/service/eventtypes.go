@@ -8,30 +8,40 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/validator"
 )
 
 // EventTypeInput describes an event type.
 type EventTypeInput struct {
-	Description string          `json:"description,omitempty" maxLength:"4000" doc:"A description for people to read."`
+	Description string          `json:"description,omitempty" maxLength:"65536" doc:"A description for people to read, in Markdown."`
 	Example     json.RawMessage `json:"example,omitempty" doc:"Example event data, as any JSON value."`
 	Schema      json.RawMessage `json:"schema,omitempty" doc:"JSON Schema for the event data. Remote references are not supported."`
 	Validate    bool            `json:"validate,omitempty" doc:"Whether to reject events whose data does not match the schema."`
 	Requires    string          `json:"requires,omitempty" maxLength:"64" doc:"A custom permission, such as mail:read. An API key needs it to subscribe to, replay or pull this type, and to enable, redirect or widen a subscribed endpoint. Existing subscriptions are not affected."`
+	EventTypeLabels
 }
 
 // EventTypeView is an entry of the catalogue.
 type EventTypeView struct {
 	Name string `json:"name" doc:"The event type's name."`
 	EventTypeInput
+	Managed   bool      `json:"managed,omitempty" doc:"Whether surehook apply created the type, and may prune it."`
 	CreatedAt Timestamp `json:"created_at" doc:"When the object was created."`
 	UpdatedAt Timestamp `json:"updated_at" doc:"When the object was last changed."`
 }
 
 func viewType(t *surehook.EventType) EventTypeView {
-	return EventTypeView{Name: t.Name, EventTypeInput: EventTypeInput{Description: t.Description, Example: t.Example, Schema: t.Schema, Validate: t.Validate, Requires: t.Requires},
-		CreatedAt: Timestamp(t.CreatedAt), UpdatedAt: Timestamp(t.UpdatedAt)}
+	attributes := AttributesOf(t)
+	return EventTypeView{
+		Name: t.Name,
+		EventTypeInput: EventTypeInput{Description: t.Description, Example: t.Example, Schema: t.Schema, Validate: t.Validate, Requires: t.Requires,
+			EventTypeLabels: viewLabels(attributes)},
+		Managed:   attributes.Managed,
+		CreatedAt: Timestamp(t.CreatedAt),
+		UpdatedAt: Timestamp(t.UpdatedAt),
+	}
 }
 
 // ByName names a thing by its name.
@@ -50,30 +60,66 @@ func (s *Service) PutEventType(ctx context.Context, c *Principal, in PutEventTyp
 	if err := s.begin(c, operation.PutEventType, &in); err != nil {
 		return nil, err
 	}
+	unlock, err := s.lockTypes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	all, err := s.caps.Types.All(ctx)
+	if err != nil {
+		return nil, err
+	}
 	b := &in.Body
-	if !accept.ValidType(in.Name) {
-		return nil, surehook.Invalid("name", accept.TypeRule)
+	stored := cmp.Or(FindType(all, in.Name), &surehook.EventType{})
+	t := &surehook.EventType{Name: in.Name, Description: b.Description, Example: b.Example, Schema: b.Schema, Validate: b.Validate, Requires: b.Requires,
+		CreatedAt: s.now(), Attributes: b.applyTo(AttributesOf(stored))}
+	if err := cmp.Or(checkTypeName(t.Name), checkType(t)); err != nil {
+		return nil, err
 	}
-	if surehook.IsOperational(in.Name) {
-		return nil, surehook.Invalid("name", "is reserved for operational events")
+	if err := checkTypeSchema(ctx, t.Schema); err != nil {
+		return nil, err
 	}
-	if b.Validate && len(b.Schema) == 0 {
-		return nil, surehook.Invalid("validate", "requires a schema")
-	}
-	if b.Requires != "" && !permission(b.Requires) {
-		return nil, surehook.Invalid("requires", badPermission)
-	}
-	if len(b.Schema) > 0 {
-		if err := CheckSchema(ctx, b.Schema); err != nil {
-			return nil, surehook.Invalid("schema", "is not a valid JSON Schema: "+err.Error())
-		}
-	}
-	now := s.now()
-	t := &surehook.EventType{Name: in.Name, Description: b.Description, Example: b.Example, Schema: b.Schema, Validate: b.Validate, Requires: b.Requires, CreatedAt: now, UpdatedAt: now}
 	if err := s.saveEventType(ctx, c, t); err != nil {
 		return nil, err
 	}
 	return s.eventType(ctx, c, in.Name)
+}
+
+// lockTypes admits one change of the catalog at a time on this node, because a change keeps
+// parts of what it has read.
+func (s *Service) lockTypes(ctx context.Context) (unlock func(), err error) {
+	return s.flights.enter(ctx, "event types")
+}
+
+func checkTypeName(name string) error {
+	if !accept.ValidType(name) {
+		return surehook.Invalid("name", accept.TypeRule)
+	}
+	if surehook.IsOperational(name) {
+		return surehook.Invalid("name", "is reserved for operational events")
+	}
+	return nil
+}
+
+// checkType validates everything but the name and the content of the schema.
+func checkType(t *surehook.EventType) error {
+	if t.Validate && len(t.Schema) == 0 {
+		return surehook.Invalid("validate", "requires a schema")
+	}
+	if t.Requires != "" && !permission(t.Requires) {
+		return surehook.Invalid("requires", badPermission)
+	}
+	return checkTypeSizes(t)
+}
+
+func checkTypeSchema(ctx context.Context, schema []byte) error {
+	if len(schema) == 0 {
+		return nil
+	}
+	if err := CheckSchema(ctx, schema); err != nil {
+		return surehook.Invalid("schema", "is not a valid JSON Schema: "+err.Error())
+	}
+	return nil
 }
 
 // CheckSchema returns an error unless schema is a JSON Schema that can validate events.
@@ -83,7 +129,19 @@ func CheckSchema(ctx context.Context, schema []byte) error {
 }
 
 func (s *Service) saveEventType(ctx context.Context, c *Principal, t *surehook.EventType) error {
-	if err := s.store.PutEventType(ctx, t, s.audit(c, "event_type.put", t.Name, "")); err != nil {
+	return s.writeTypes(ctx, s.typeSave(c, t))
+}
+
+func (s *Service) typeSave(c *Principal, t *surehook.EventType) storage.EventTypeWrite {
+	return storage.EventTypeWrite{Type: t, Audit: s.audit(c, "event_type.put", t.Name, "")}
+}
+
+func (s *Service) typeDeletion(c *Principal, name string) storage.EventTypeWrite {
+	return storage.EventTypeWrite{Type: &surehook.EventType{Name: name}, Delete: true, Audit: s.audit(c, "event_type.delete", name, "")}
+}
+
+func (s *Service) writeTypes(ctx context.Context, writes ...storage.EventTypeWrite) error {
+	if err := s.caps.Types.Write(ctx, writes); err != nil {
 		return err
 	}
 	s.types.forget()
@@ -138,11 +196,18 @@ func (s *Service) DeleteEventType(ctx context.Context, c *Principal, in ByName) 
 	if err := s.begin(c, operation.DeleteEventType, &in); err != nil {
 		return err
 	}
-	if err := s.store.DeleteEventType(ctx, in.Name, s.audit(c, "event_type.delete", in.Name, "")); err != nil {
-		return err
+	return s.writeTypes(ctx, s.typeDeletion(c, in.Name))
+}
+
+// CatalogTypes returns all event types, hidden ones included, for pages that need no login.
+// It reads the store at most once in 5 s. The result is shared and must not be changed.
+// Its version changes whenever the types do, and has no meaning on another node.
+func (s *Service) CatalogTypes(ctx context.Context) (types []*surehook.EventType, version uint64, err error) {
+	current, err := s.types.current(ctx)
+	if err != nil {
+		return nil, 0, err
 	}
-	s.types.forget()
-	return nil
+	return current.types, current.version, nil
 }
 
 // AttributesOf returns an event type's attributes, which are zero if it has none.
@@ -152,7 +217,7 @@ func AttributesOf(t *surehook.EventType) surehook.EventTypeAttributes {
 
 // visibleTypes returns the catalog. Tenants see a flagged type only with one of its flags.
 func (s *Service) visibleTypes(ctx context.Context, c *Principal) ([]*surehook.EventType, error) {
-	all, err := s.store.EventTypes(ctx)
+	all, err := s.caps.Types.All(ctx)
 	return slices.DeleteFunc(all, func(t *surehook.EventType) bool {
 		flags := AttributesOf(t).FeatureFlags
 		return c.Tenant() != "" && len(flags) > 0 && !slices.ContainsFunc(flags, func(flag string) bool { return c.May(featureFlagPrefix + flag) })

@@ -63,6 +63,8 @@ type Service struct {
 	budgets   budgets
 	svixKey   *surehook.APIKey // nil without a JWT secret
 
+	importedSchemas checkedSchemas // guarded by lockTypes
+
 	closing context.Context // ends when requests that wait are to be answered
 	close   context.CancelFunc
 }
@@ -81,7 +83,7 @@ func New(opt Options) *Service {
 	s := &Service{e: opt.Engine, store: opt.Engine.Store(), caps: storage.Of(opt.Engine), log: opt.Logger, now: opt.Now, opt: opt}
 	s.closing, s.close = context.WithCancel(context.Background())
 	s.keys = newKeyCache(s.store, s.now, s.log)
-	s.types = newCatalogue(s.store, s.now, s.log)
+	s.types = newCatalogue(s.store, s.caps.Types, s.now, s.log)
 	s.sums = &sums{store: s.store, now: s.now}
 	s.standings = &standings{store: s.store, now: s.now}
 	s.limits = newLimiters(opt.Limits)

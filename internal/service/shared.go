@@ -45,6 +45,14 @@ func (x Shared) Lock(ctx context.Context, name string) (unlock func(), err error
 	return x.s.flights.enter(ctx, name)
 }
 
+// LockTypes admits one change of the catalog at a time on this node.
+func (x Shared) LockTypes(ctx context.Context) (unlock func(), err error) { return x.s.lockTypes(ctx) }
+
+// Types returns all event types, which must not be changed.
+func (x Shared) Types(ctx context.Context) ([]*surehook.EventType, error) {
+	return x.s.caps.Types.All(ctx)
+}
+
 // VisibleTypes returns the event types that the caller may see.
 func (x Shared) VisibleTypes(ctx context.Context, c *Principal) ([]*surehook.EventType, error) {
 	return x.s.visibleTypes(ctx, c)

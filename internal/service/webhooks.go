@@ -67,6 +67,7 @@ type WebhookInput struct {
 	TLS                *TLSInput                `json:"tls,omitempty" doc:"A client certificate, trusted CAs, or both."`
 	SecondarySignature *SecondarySignatureInput `json:"secondary_signature,omitempty" doc:"Sends an HMAC in addition to the standard signature."`
 	Destination        *DestinationInput        `json:"destination,omitempty" doc:"Delivers to an SQS queue, an S3 bucket or an EventBridge bus instead of a webhook receiver."`
+	UID                string                   `json:"uid,omitempty" maxLength:"256" doc:"Your own name for the endpoint, unique within its tenant, its partner or the platform. It may contain letters, digits, hyphens, underscores and periods."`
 }
 
 // WebhookPatch changes an endpoint: what is absent stays.
@@ -91,6 +92,7 @@ type WebhookPatch struct {
 	TLS                Optional[TLSInput]                `json:"tls,omitempty" required:"false" doc:"A client certificate, trusted CAs, or both. Replaces the whole setting. Null removes it."`
 	SecondarySignature Optional[SecondarySignatureInput] `json:"secondary_signature,omitempty" required:"false" doc:"Sends an HMAC in addition to the standard signature. Replaces the whole setting. Null removes it."`
 	Destination        Optional[DestinationInput]        `json:"destination,omitempty" required:"false" doc:"Delivers to an SQS queue, an S3 bucket or an EventBridge bus. Replaces the whole setting, but keeps omitted keys. Null removes it. A new type or event bus counts as a new URL."`
+	UID                Optional[string]                  `json:"uid,omitempty" required:"false" maxLength:"256" doc:"Your own name for the endpoint, unique within its scope. Null removes it."`
 }
 
 // WebhookView is an endpoint as it is shown: never with a secret.
@@ -133,7 +135,8 @@ type WebhookView struct {
 	Skipped             *SkippedView      `json:"skipped,omitempty" doc:"Present if this request enabled the endpoint and its outage left events undelivered."`
 
 	DeliverySettings
-	UID string `json:"uid,omitempty" doc:"The alias that was set through the Svix API."`
+	UID     string `json:"uid,omitempty" doc:"Your own name for the endpoint."`
+	Managed bool   `json:"managed,omitempty" doc:"Whether surehook apply created the endpoint, and may prune it."`
 	CredentialsView
 }
 
@@ -168,6 +171,7 @@ func (s *Service) viewWebhook(c *Principal, e *surehook.Endpoint) WebhookView {
 	}
 	v.URL, v.Headers = credential.Display(e.URL, e.Headers, c.May(surehook.PermWebhooksManage))
 	v.DeliverySettings = viewDeliverySettings(c, e)
+	v.Managed = e.Managed
 	v.UID, v.CredentialsView = e.UID, viewCredentials(c, e.Credentials)
 	return v
 }
@@ -201,26 +205,11 @@ func (s *Service) CreateWebhook(ctx context.Context, c *Principal, in CreateWebh
 		return nil, err
 	}
 	return once(ctx, s, c, "createWebhook", in.IdempotencyKey, in.Body, func() (*WebhookCreated, error) {
-		b := &in.Body
-		owner, err := c.endpointOwner(b.TenantID, b.PartnerID)
+		w, err := s.newWebhook(ctx, c, &in.Body)
 		if err != nil {
 			return nil, err
 		}
-		w := engine.Webhook{Tenant: owner.Tenant, Partner: owner.Partner, URL: b.URL, Description: b.Description, Subjects: b.Subjects, Identities: b.IdentityIDs,
-			Profile: b.Profile, Envelope: surehook.Envelope(b.Envelope), Signature: b.Signature, Headers: b.Headers, Limits: b.Limits.domain(),
-			Ordered: b.Ordering == inSequence, Secret: b.Secret, Disabled: b.Enabled != nil && !*b.Enabled,
-			Pull: b.Target == toPull, Session: b.SessionID, Urgency: b.Urgency, Credentials: b.credentials()}
-		b.copyTo(&w)
-		if err := cmp.Or(missing(b), refuseEmptyCredentials(b.OAuth2, b.BasicAuth, b.TLS)); err != nil {
-			return nil, err
-		}
-		if b.EventTypes.Set && !b.EventTypes.Null {
-			w.EventTypes = append([]string{}, b.EventTypes.Value...)
-		}
-		if err := s.types.permit(ctx, c, orAll(w.EventTypes)); err != nil {
-			return nil, err
-		}
-		ep, secret, err := s.e.CreateWebhook(ctx, w, c.Actor())
+		ep, secret, err := s.e.CreateWebhook(ctx, *w, c.Actor())
 		if err != nil {
 			return nil, err
 		}
@@ -230,6 +219,29 @@ func (s *Service) CreateWebhook(ctx context.Context, c *Principal, in CreateWebh
 		}
 		return &WebhookCreated{WebhookView: v[0], Secret: secret}, nil
 	})
+}
+
+// newWebhook converts an input, and checks that the caller may create such an endpoint.
+func (s *Service) newWebhook(ctx context.Context, c *Principal, b *WebhookInput) (*engine.Webhook, error) {
+	owner, err := c.endpointOwner(b.TenantID, b.PartnerID)
+	if err != nil {
+		return nil, err
+	}
+	w := &engine.Webhook{Tenant: owner.Tenant, Partner: owner.Partner, URL: b.URL, Description: b.Description, Subjects: b.Subjects, Identities: b.IdentityIDs,
+		Profile: b.Profile, Envelope: surehook.Envelope(b.Envelope), Signature: b.Signature, Headers: b.Headers, Limits: b.Limits.domain(),
+		Ordered: b.Ordering == inSequence, Secret: b.Secret, Disabled: b.Enabled != nil && !*b.Enabled,
+		Pull: b.Target == toPull, Session: b.SessionID, Urgency: b.Urgency, Credentials: b.credentials(), UID: b.UID}
+	b.copyTo(w)
+	if err := cmp.Or(missing(b), refuseEmptyCredentials(b.OAuth2, b.BasicAuth, b.TLS)); err != nil {
+		return nil, err
+	}
+	if b.EventTypes.Set && !b.EventTypes.Null {
+		w.EventTypes = append([]string{}, b.EventTypes.Value...)
+	}
+	if err := s.types.permit(ctx, c, orAll(w.EventTypes)); err != nil {
+		return nil, err
+	}
+	return w, nil
 }
 
 // orAll gives an endpoint's patterns; none given are all types.
@@ -271,6 +283,7 @@ func (s *Service) UpdateWebhook(ctx context.Context, c *Principal, in UpdateWebh
 		OAuth2:      (*surehook.OAuth2)(b.OAuth2.patch(OAuth2Input{})), BasicAuth: (*surehook.BasicAuth)(b.BasicAuth.patch(BasicAuthInput{})),
 		TLS: (*surehook.ClientTLS)(b.TLS.patch(TLSInput{})), SecondarySignature: (*surehook.SecondarySignature)(b.SecondarySignature.patch(SecondarySignatureInput{}))}
 	b.copyTo(&p)
+	p.UID = b.UID.patch("")
 	if err := refuseEmptyCredentials(b.OAuth2.pointer(), b.BasicAuth.pointer(), b.TLS.pointer()); err != nil {
 		return nil, err
 	}

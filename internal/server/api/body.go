@@ -45,7 +45,11 @@ func (s *server) readRequest(w http.ResponseWriter, r *http.Request, c *service.
 		return nil, d.Err()
 	}
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout)) // not every ResponseWriter has deadlines
-	body, done, err := s.otherBodies.read(w, r, c, true)
+	bodies := s.otherBodies
+	if routeOf(op).largeBody {
+		bodies.limit = maxLargeBody
+	}
+	body, done, err := bodies.read(w, r, c, true)
 	if err != nil {
 		return nil, err
 	}

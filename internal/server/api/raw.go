@@ -40,8 +40,10 @@ func raw(s *server, o op, in, out any, h rawHandler) {
 		return &huma.Param{Name: name, In: "header", Description: about, Schema: &huma.Schema{Type: "string"}}
 	}
 	operation := o.operation()
-	operation.Parameters = []*huma.Param{header("Idempotency-Key", "Makes the request safe to retry. Events without an id get one derived from this key."),
-		header("traceparent", "A W3C Trace Context header to store with the events.")}
+	if o.publishes() {
+		operation.Parameters = []*huma.Param{header("Idempotency-Key", "Makes the request safe to retry. Events without an id get one derived from this key."),
+			header("traceparent", "A W3C Trace Context header to store with the events.")}
+	}
 	operation.RequestBody = &huma.RequestBody{Required: true, Content: given}
 	operation.Responses = map[string]*huma.Response{strconv.Itoa(o.status): {Description: http.StatusText(o.status), Content: schema(out)},
 		"default": {Description: "Error", Content: map[string]*huma.MediaType{

@@ -23,7 +23,10 @@ type op struct {
 	also              map[string]any // of a raw route: other media types that it takes
 	out               any            // the answer, where the handler writes its bytes itself
 	stream            bool           // with out: also as a stream
+	largeBody         bool           // up to maxLargeBody instead of maxBody
 }
+
+func (o op) publishes() bool { return o.spec.Cost == operation.Publishing }
 
 const routeKey = "route" // in an operation's metadata
 

@@ -43,16 +43,19 @@ func emptyBodies(named map[string]inputSchema, s inputSchema) map[string]string 
 
 func TestEveryChangingOperationRefusesEmptyInputs(t *testing.T) {
 	const receiver = " success_statuses oauth2.scopes oauth2.scopes[0] basic_auth.username basic_auth.password secondary_signature.secret secondary_signature.prefix"
-	const contacts = " contact_emails contact_emails[0]" // an empty address has its own error
+	const contacts = " contact_emails contact_emails[0]"                                       // an empty address has its own error
+	const eventType = "description requires group tags tags[0] feature_flags feature_flags[0]" // an empty item has its own error
 	allowed := map[string]string{
 		"erase": "next", "bulkReplayDeadLetters": "cursor", "createKey": "name", "putPartner": "name",
 		"putTenant": "name partner_id" + contacts, "updateTenant": "name" + contacts,
-		"putEventType": "description requires", "ackEvents": "cursor", "ackSession": "cursor", "checkURL": "url", "updateSentinel": "secret",
+		"putEventType": eventType, "ackEvents": "cursor", "ackSession": "cursor", "checkURL": "url", "updateSentinel": "secret",
 		"createWebhook": "url description urgency profile secret limits.waits_ms" + receiver, "updateWebhook": "url description profile limits.waits_ms" + receiver,
 		"createSentinel": "subject prUrl sessionId provider group label urgency match match[0].subject target.url target.secret target.sessionId target.urgency target.routineId",
 		"preview":        "event.subjects event.subjects[0]",
 		"publishEvent":   "type subjects subjects[0] occurred_at deliver_at",
 	}
+	allowed["importEventTypes"] = "event_types" + strings.ReplaceAll(" name "+eventType, " ", " event_types[0].")
+	allowed["applyWebhooks"] = "endpoints" + strings.ReplaceAll(" "+allowed["createWebhook"], " ", " endpoints[0].")
 	var doc struct {
 		Components struct{ Schemas map[string]inputSchema }
 		Paths      map[string]map[string]struct {

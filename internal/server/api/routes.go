@@ -112,8 +112,9 @@ func (s *server) deliveries() {
 func (s *server) admin() {
 	const types, tenants, keys = "Event types", "Tenants", "API keys"
 	route(s, op{method: "PUT", path: "/v1/event-types/{name}", spec: operation.PutEventType, tag: types, summary: "Create or replace an event type",
-		about:   "Replaces the whole catalog entry and clears omitted fields. If `validate` is true, events that do not match the schema are rejected.",
-		example: `{"description":"An order was paid.","example":{"order_id":"1042"},"schema":{"type":"object","required":["order_id"]},"validate":true}`}, s.svc.PutEventType)
+		about:     "Replaces the catalog entry and clears omitted fields, except those that say otherwise. If `validate` is true, events that do not match the schema are rejected.",
+		example:   `{"description":"An order was paid.","example":{"order_id":"1042"},"schema":{"type":"object","required":["order_id"]},"validate":true}`,
+		largeBody: true}, s.svc.PutEventType)
 	route(s, op{method: "GET", path: "/v1/event-types", spec: operation.ListEventTypes, tag: types, summary: "List event types"}, s.svc.ListEventTypes)
 	route(s, op{method: "GET", path: "/v1/event-types/{name}", spec: operation.GetEventType, tag: types, summary: "Get an event type"}, s.svc.GetEventType)
 	routeNoContent(s, op{method: "DELETE", path: "/v1/event-types/{name}", spec: operation.DeleteEventType, tag: types,

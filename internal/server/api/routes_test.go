@@ -54,6 +54,8 @@ func TestEveryRouteSucceeds(t *testing.T) {
 		{"POST", "/v1/dead-letters/bulk-replay", `{"webhook_id":"` + hook + `"}`},
 		{"POST", h + "/replay", `{"since":"2020-01-01T00:00:00Z"}`}, {"GET", "/v1/replays?webhook_id=" + hook, ""},
 		{"PUT", "/v1/event-types/order.paid", `{"description":"paid","example":{"n":1},"schema":{"type":"object"},"validate":true}`},
+		{"POST", "/v1/event-types/import", `{"event_types":[{"name":"order.lost","tags":["orders"]}]}`},
+		{"POST", "/v1/webhooks/apply", `{"endpoints":[{"uid":"inbox","target":"pull"}]}`}, {"GET", "/v1/webhooks/export", ""},
 		{"GET", "/v1/event-types", ""}, {"GET", "/v1/event-types/order.paid", ""}, {"DELETE", "/v1/event-types/order.paid", ""},
 		{"PUT", "/v1/tenants/acme", `{"name":"Acme","partner_id":"p1"}`}, {"PATCH", "/v1/tenants/acme", `{"name":"A"}`}, {"GET", "/v1/tenants", ""}, {"GET", "/v1/tenants/acme", ""}, {"DELETE", "/v1/tenants/acme", ""},
 		{"POST", "/v1/tenants/leaving/offboard", ""},

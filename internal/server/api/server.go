@@ -49,8 +49,10 @@ type Options struct {
 }
 
 const (
-	maxBatchBody = 16 << 20
-	maxBody      = 256 << 10
+	maxBatchBody  = 16 << 20
+	maxBody       = 256 << 10
+	maxLargeBody  = 4 << 20 // an event type, or a list of endpoints
+	maxImportBody = 64 << 20
 )
 
 // RequestLimits bounds each caller on one node.
@@ -65,7 +67,7 @@ type server struct {
 	routes *routes
 	raw    map[string]rawRoute // by method and path
 
-	eventBodies, batchBodies, otherBodies bodyReader
+	eventBodies, batchBodies, otherBodies, importBodies bodyReader
 }
 
 // Handler answers the whole API.
@@ -90,7 +92,7 @@ func New(opt Options) *Handler {
 	s := &server{svc: svc, log: opt.Logger, opt: opt,
 		raw:         make(map[string]rawRoute),
 		eventBodies: newBodyReader(opt.MaxEventBytes+eventjson.Overhead, eventBodyBudget), batchBodies: newBodyReader(maxBatchBody, batchBodyBudget),
-		otherBodies: newBodyReader(maxBody, otherBodyBudget)}
+		otherBodies: newBodyReader(maxBody, otherBodyBudget), importBodies: newBodyReader(maxImportBody, 0)}
 	mux := &routes{ServeMux: http.NewServeMux()}
 	s.routes = mux
 	s.api = humago.New(mux, s.config())
@@ -100,6 +102,7 @@ func New(opt Options) *Handler {
 	s.replays()
 	s.deliveries()
 	s.admin()
+	s.declarations()
 	s.partners()
 	s.erasures()
 	s.sentinels()

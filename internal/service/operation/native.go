@@ -19,6 +19,8 @@ var (
 	CreateWebhook        = declare(Spec{ID: "createWebhook", Access: manage, Cost: Change, Outbound: endpointLookup})
 	ListWebhooks         = declare(Spec{ID: "listWebhooks", Access: read, Cost: Lookup})
 	GetWebhook           = declare(Spec{ID: "getWebhook", Access: read, Cost: Lookup})
+	ApplyWebhooks        = declare(Spec{ID: "applyWebhooks", Access: managePlatform, Cost: Change, MayBeEmpty: []string{"endpoints"}})
+	ExportWebhooks       = declare(Spec{ID: "exportWebhooks", Access: managePlatform, Cost: Expensive})
 	UpdateWebhook        = declare(Spec{ID: "updateWebhook", Access: manage, Cost: Change, Outbound: endpointLookup})
 	DeleteWebhook        = declare(Spec{ID: "deleteWebhook", Access: manage, Cost: Change})
 	RotateSecret         = declare(Spec{ID: "rotateSecret", Access: manage, Cost: Change, RefusesEmptyText: true}) // a generated secret would lock out the receiver
@@ -56,7 +58,8 @@ var (
 
 // Operations on event types, tenants, keys and the audit log.
 var (
-	PutEventType      = declare(Spec{ID: "putEventType", Access: writeCatalog, Cost: Change, MayBeEmpty: []string{"requires"}})
+	PutEventType      = declare(Spec{ID: "putEventType", Access: writeCatalog, Cost: Change, MayBeEmpty: []string{"requires", "tags", "feature_flags"}})
+	ImportEventTypes  = declare(Spec{ID: "importEventTypes", Access: writeCatalog, Cost: Change, MayBeEmpty: []string{"event_types", "requires", "tags", "feature_flags"}})
 	ListEventTypes    = declare(Spec{ID: "listEventTypes", Access: readCatalog, Cost: Lookup})
 	GetEventType      = declare(Spec{ID: "getEventType", Access: readCatalog, Cost: Lookup})
 	DeleteEventType   = declare(Spec{ID: "deleteEventType", Access: writeCatalog, Cost: Change})

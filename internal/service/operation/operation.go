@@ -70,17 +70,18 @@ const (
 )
 
 var (
-	read         = Access{AnyOf: []string{surehook.PermRead}}
-	readPartner  = Access{AnyOf: []string{surehook.PermRead}, Scope: PartnerScope}
-	readPlatform = Access{AnyOf: []string{surehook.PermRead}, Scope: PlatformScope}
-	publish      = Access{AnyOf: []string{surehook.PermEventsWrite}}
-	manage       = Access{AnyOf: []string{surehook.PermWebhooksManage}}
-	pull         = Access{AnyOf: []string{surehook.PermEventsPull}}
-	pullOrRead   = Access{AnyOf: []string{surehook.PermEventsPull, surehook.PermRead}}
-	admin        = Access{AnyOf: []string{surehook.PermAdmin}, Scope: PlatformScope}
-	createPortal = Access{AnyOf: []string{surehook.PermAdmin, surehook.PermPortalCreate}, Scope: PlatformScope}
-	writeCatalog = Access{AnyOf: []string{surehook.PermAdmin, surehook.PermCatalogWrite}, Scope: PlatformScope}
-	readCatalog  = Access{AnyOf: []string{surehook.PermRead, surehook.PermCatalogWrite}}
+	read           = Access{AnyOf: []string{surehook.PermRead}}
+	readPartner    = Access{AnyOf: []string{surehook.PermRead}, Scope: PartnerScope}
+	readPlatform   = Access{AnyOf: []string{surehook.PermRead}, Scope: PlatformScope}
+	publish        = Access{AnyOf: []string{surehook.PermEventsWrite}}
+	manage         = Access{AnyOf: []string{surehook.PermWebhooksManage}}
+	managePlatform = Access{AnyOf: []string{surehook.PermWebhooksManage}, Scope: PlatformScope}
+	pull           = Access{AnyOf: []string{surehook.PermEventsPull}}
+	pullOrRead     = Access{AnyOf: []string{surehook.PermEventsPull, surehook.PermRead}}
+	admin          = Access{AnyOf: []string{surehook.PermAdmin}, Scope: PlatformScope}
+	createPortal   = Access{AnyOf: []string{surehook.PermAdmin, surehook.PermPortalCreate}, Scope: PlatformScope}
+	writeCatalog   = Access{AnyOf: []string{surehook.PermAdmin, surehook.PermCatalogWrite}, Scope: PlatformScope}
+	readCatalog    = Access{AnyOf: []string{surehook.PermRead, surehook.PermCatalogWrite}}
 
 	lookup         = Outbound{Limit: Lookups}
 	endpointLookup = Outbound{Limit: Lookups, Callers: TenantsOnly, Inputs: []string{"url", "oauth2.token_url", "destination.role_arn"}}

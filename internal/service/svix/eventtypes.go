@@ -78,7 +78,7 @@ func (s *Service) ChangeEventType(ctx context.Context, c *service.Principal, in 
 	if err := s.shared.Begin(c, operation.ChangeEventType, &in); err != nil {
 		return nil, err
 	}
-	leave, err := s.shared.Lock(ctx, "event type "+in.Name)
+	leave, err := s.shared.LockTypes(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +95,7 @@ func (s *Service) ChangeEventType(ctx context.Context, c *service.Principal, in 
 
 // changedType returns an event type as a change would leave it, and whether it is new.
 func (s *Service) changedType(ctx context.Context, in *EventTypeChange) (*surehook.EventType, bool, error) {
-	all, err := s.store.EventTypes(ctx)
+	all, err := s.shared.Types(ctx)
 	if err != nil {
 		return nil, false, err
 	}
@@ -108,6 +108,8 @@ func (s *Service) changedType(ctx context.Context, in *EventTypeChange) (*sureho
 		t, err = &surehook.EventType{Name: in.Name}, svixid.CheckName("name", in.Name)
 	case in.Create && !service.AttributesOf(t).Archived:
 		return nil, false, surehook.Errorf(surehook.Conflict, "an event type with this name already exists")
+	default:
+		t = new(*t) // the stored type is shared
 	}
 	if err := cmp.Or(err, in.apply(ctx, t)); err != nil {
 		return nil, false, err
@@ -167,7 +169,7 @@ func schemaExample(schema []byte, index int) []byte {
 
 // checkRegistered rejects event types that are not in the catalog, or are archived.
 func (s *Service) checkRegistered(ctx context.Context, field string, names []string) error {
-	all, err := s.store.EventTypes(ctx)
+	all, err := s.shared.Types(ctx)
 	if err != nil {
 		return err
 	}
@@ -188,7 +190,7 @@ func (s *Service) exampleOf(ctx context.Context, name string, index int) ([]byte
 	if name == pingType {
 		return []byte(`{"success":true}`), nil
 	}
-	all, err := s.store.EventTypes(ctx)
+	all, err := s.shared.Types(ctx)
 	t := service.FindType(all, name)
 	switch {
 	case err != nil:

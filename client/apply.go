@@ -1,0 +1,101 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+)
+
+// ImportedEventType is one entry of an import. A nil field keeps its stored value, and
+// JSON null removes an example or a schema.
+type ImportedEventType struct {
+	Name        string          `json:"name"`
+	Description *string         `json:"description,omitempty"`
+	Validate    *bool           `json:"validate,omitempty"`
+	Requires    *string         `json:"requires,omitempty"`
+	Schema      json.RawMessage `json:"schema,omitempty"`
+	Example     json.RawMessage `json:"example,omitempty"`
+	EventTypeLabels
+}
+
+// EventTypeImport is the input of ImportEventTypes.
+type EventTypeImport struct {
+	EventTypes    []ImportedEventType `json:"event_types"`
+	DryRun        bool                `json:"dry_run,omitempty"`
+	AllowBreaking bool                `json:"allow_breaking,omitempty"`
+	Managed       bool                `json:"managed,omitempty"` // marks the created types
+	Prune         bool                `json:"prune,omitempty"`   // removes the managed types that are not listed
+}
+
+// EventTypePlan describes what an import changes.
+type EventTypePlan struct {
+	Items             []PlannedEventType `json:"items"`
+	Breaking          bool               `json:"breaking"`
+	AffectedEndpoints int                `json:"affected_endpoints"` // by breaking changes
+}
+
+// PlannedEventType describes what an import does to one type.
+type PlannedEventType struct {
+	Name         string           `json:"name"`
+	Action       string           `json:"action"`            // create, update, remove or none
+	Changed      []string         `json:"changed,omitempty"` // the type's fields
+	Added        []string         `json:"added,omitempty"`   // the schema's new fields
+	Breaking     []BreakingChange `json:"breaking,omitempty"`
+	TooComplex   []string         `json:"too_complex,omitempty"` // paths that could not be compared
+	Subscribers  *int             `json:"subscribers,omitempty"`
+	RecentEvents *RecentEvents    `json:"recent_events,omitempty"` // if validation is turned on or tightened
+}
+
+// BreakingChange is a change that can break a receiver.
+type BreakingChange struct {
+	Path   string `json:"path,omitempty"` // empty if the type is removed
+	Kind   string `json:"kind"`
+	Detail string `json:"detail,omitempty"`
+}
+
+// RecentEvents reports how a schema treats events that were already accepted.
+type RecentEvents struct {
+	Checked int      `json:"checked"`
+	Refused int      `json:"refused"`
+	Reasons []string `json:"reasons,omitempty"`
+}
+
+// ImportEventTypes creates and updates many event types in one transaction.
+func (c *Client) ImportEventTypes(ctx context.Context, in EventTypeImport) (EventTypePlan, error) {
+	return send[EventTypePlan](ctx, c, http.MethodPost, "/v1/event-types/import", in)
+}
+
+// WebhookList is the input of ApplyWebhooks. Each endpoint needs a UID.
+type WebhookList struct {
+	Endpoints []WebhookInput `json:"endpoints"`
+	DryRun    bool           `json:"dry_run,omitempty"`
+	Prune     bool           `json:"prune,omitempty"` // deletes the managed endpoints that are not listed
+}
+
+// PlannedWebhook describes what ApplyWebhooks does to one endpoint.
+type PlannedWebhook struct {
+	UID       string   `json:"uid"`
+	ID        string   `json:"id,omitempty"`
+	TenantID  string   `json:"tenant_id,omitempty"`
+	PartnerID string   `json:"partner_id,omitempty"`
+	Action    string   `json:"action"` // create, update, remove or none
+	Changed   []string `json:"changed,omitempty"`
+	NeedsTest bool     `json:"needs_test,omitempty"` // the update disables the endpoint until a test passes
+}
+
+// ApplyWebhooks makes the endpoints match a list. It is safe to repeat.
+func (c *Client) ApplyWebhooks(ctx context.Context, in WebhookList) ([]PlannedWebhook, error) {
+	out, err := send[page[PlannedWebhook]](ctx, c, http.MethodPost, "/v1/webhooks/apply", in)
+	return out.Items, err
+}
+
+// WebhookExport holds the operator's endpoints in the form that ApplyWebhooks takes.
+type WebhookExport struct {
+	Endpoints []WebhookInput `json:"endpoints"` // with the placeholder [hidden] for each credential
+	Omitted   int            `json:"omitted"`   // the number of other endpoints, such as customers'
+}
+
+// ExportWebhooks returns the platform's endpoints and the managed ones, without their secrets.
+func (c *Client) ExportWebhooks(ctx context.Context) (WebhookExport, error) {
+	return get[WebhookExport](ctx, c, "/v1/webhooks/export", nil)
+}

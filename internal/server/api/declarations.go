@@ -1,0 +1,86 @@
+package api
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/server/eventjson"
+	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
+)
+
+// declarations registers the routes behind surehook apply, export and event-types import.
+func (s *server) declarations() {
+	raw(s, op{method: "POST", path: "/v1/event-types/import", spec: operation.ImportEventTypes, tag: "Event types", status: http.StatusOK, summary: "Import event types",
+		about:   "Creates and updates up to 5,000 event types in one transaction, and reports the effect on receivers and publishers. The body may have 64 MiB.",
+		example: `{"event_types":[{"name":"order.paid","schema":{"type":"object","required":["order_id"]}}],"dry_run":true}`},
+		service.ImportEventTypesInput{}, service.EventTypePlan{}, s.importEventTypes)
+	routeBody(s, op{method: "POST", path: "/v1/webhooks/apply", spec: operation.ApplyWebhooks, tag: "Webhooks", summary: "Make endpoints match a list",
+		about:   "Validates the whole list, and then creates and updates the endpoints by uid. It is safe to repeat. It never changes a tenant's or partner's endpoint that it did not create, and returns no secrets.",
+		example: `{"endpoints":[{"uid":"billing","url":"https://hooks.example.com/in","event_types":["order.*"]}],"dry_run":true}`, largeBody: true}, s.svc.ApplyWebhooks)
+	route(s, op{method: "GET", path: "/v1/webhooks/export", spec: operation.ExportWebhooks, tag: "Webhooks", summary: "Export the operator's endpoints",
+		about: "Returns the platform's endpoints and the managed ones, in the form that the apply route takes."}, s.svc.ExportWebhooks)
+}
+
+// importEventTypes bypasses huma, which would decode every schema into maps.
+func (s *server) importEventTypes(w http.ResponseWriter, r *http.Request, c *service.Principal) ([]byte, error) {
+	if r.URL.RawQuery != "" { // ignoring ?dry_run=true would make the changes
+		name, _, _ := strings.Cut(r.URL.RawQuery, "=")
+		return nil, surehook.Invalid(service.ClipPath(name), "is not a query parameter; this route takes its options in the body")
+	}
+	if err := checkMedia(r); err != nil {
+		return nil, err
+	}
+	body, done, err := s.importBodies.read(w, r, c, false)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	var in service.ImportEventTypesInput
+	if err := decodeStrictly(body, &in); err != nil {
+		return nil, err
+	}
+	if in.EventTypes == nil {
+		return nil, surehook.Invalid("event_types", "is required")
+	}
+	plan, err := s.svc.ImportEventTypes(r.Context(), c, in)
+	if err != nil {
+		return nil, err
+	}
+	var out bytes.Buffer
+	err = format.Marshal(&out, plan)
+	return out.Bytes(), err
+}
+
+// decodeStrictly refuses unknown fields, and anything after the first value.
+func decodeStrictly(body []byte, v any) error {
+	body, err := eventjson.Text(body)
+	if err != nil {
+		return err
+	}
+	if !utf8.Valid(body) {
+		return surehook.Invalid("body", "must be valid UTF-8")
+	}
+	decoder := json.NewDecoder(bytes.NewReader(body))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(v); err != nil {
+		if name, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {
+			return surehook.Invalid(service.ClipPath(strings.Trim(name, `"`)), "is not a known field")
+		}
+		if path, message, ok := strings.Cut(jsonError(err).Error(), pathMark); ok {
+			return surehook.Invalid(cmp.Or(path, "body"), message)
+		}
+		return surehook.Invalid("body", jsonError(err).Error())
+	}
+	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
+		return surehook.Invalid("body", "must be one JSON value")
+	}
+	return nil
+}

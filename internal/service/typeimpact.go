@@ -1,0 +1,242 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/schemadiff"
+	"github.com/surehook/surehook/internal/service/validator"
+)
+
+// Limits of the events that an import validates. Event types have no index, so one pass
+// over the newest events serves all types.
+const (
+	recentScanned  = 100_000
+	recentPerType  = 200
+	recentBytes    = 64 << 20
+	recentExamples = 3
+	scanPage       = 1000
+)
+
+const typeRemoved = "type_removed"
+
+// BreakingChange is a change that can break a receiver.
+type BreakingChange struct {
+	Path   string `json:"path,omitempty" doc:"The field, such as data.items[].price. Absent if the type is removed."`
+	Kind   string `json:"kind" doc:"The kind of change."`
+	Detail string `json:"detail,omitempty" doc:"The change, for people to read."`
+}
+
+// RecentEvents reports how a schema treats events that were already accepted.
+type RecentEvents struct {
+	Checked int      `json:"checked" doc:"The number of events that were validated: up to 200 of this type, among the newest 100,000."`
+	Refused int      `json:"refused" doc:"How many of them the schema refuses."`
+	Reasons []string `json:"reasons,omitempty" doc:"The errors of up to three refused events, each with the event's ID."`
+}
+
+// assessTypes finds the effect of the changes on receivers and publishers.
+func (s *Service) assessTypes(ctx context.Context, c *Principal, changes []*typeChange) (*EventTypePlan, error) {
+	for _, change := range changes {
+		change.compareSchemas()
+	}
+	affected, err := s.countSubscribers(ctx, changes)
+	if err != nil {
+		return nil, err
+	}
+	if c.May(surehook.PermRead) { // a schema can test any value in the data
+		if err := s.validateRecent(ctx, changes); err != nil {
+			return nil, err
+		}
+	}
+	plan := &EventTypePlan{Items: make([]PlannedEventType, len(changes)), Endpoints: affected}
+	for i, change := range changes {
+		plan.Items[i] = change.PlannedEventType
+		if len(change.Breaking) > 0 {
+			plan.Breaking = true
+		}
+	}
+	return plan, nil
+}
+
+func (t *typeChange) compareSchemas() {
+	if t.after == nil {
+		return
+	}
+	if t.before == nil {
+		t.tightened = t.after.Validate
+		return
+	}
+	var diff schemadiff.Result
+	if t.changes("schema") {
+		diff = schemadiff.Compare(t.before.Schema, t.after.Schema)
+		for _, reverse := range schemadiff.Compare(t.after.Schema, t.before.Schema).Breaking {
+			if reverse.Kind == schemadiff.Removed {
+				t.Added = append(t.Added, reverse.Path)
+			}
+		}
+	}
+	for _, b := range diff.Breaking {
+		t.Breaking = append(t.Breaking, BreakingChange{Path: b.Path, Kind: string(b.Kind), Detail: b.Detail})
+	}
+	t.TooComplex = diff.TooComplex
+	if t.after.Validate {
+		t.tightened = diff.Tightened || !t.before.Validate
+	}
+}
+
+// countSubscribers sets Subscribers where it matters, and marks the removal of a subscribed
+// type as breaking. It returns the number of endpoints that get a breaking change.
+func (s *Service) countSubscribers(ctx context.Context, changes []*typeChange) (int, error) {
+	var watched []*typeChange
+	for _, t := range changes {
+		if t.breaksSubscribers() || len(t.TooComplex) > 0 {
+			t.Subscribers = new(0)
+			watched = append(watched, t)
+		}
+	}
+	if len(watched) == 0 {
+		return 0, nil
+	}
+	subscriptions := map[string]int{} // endpoints by their patterns, which contain no spaces
+	err := s.eachEndpoint(ctx, func(ep *surehook.Endpoint) { subscriptions[strings.Join(ep.EventTypes, " ")]++ })
+	if err != nil {
+		return 0, err
+	}
+	affected := 0
+	for joined, endpoints := range subscriptions {
+		patterns := strings.Fields(joined)
+		broken := false
+		for _, t := range watched {
+			if accept.MatchesType(patterns, t.Name) {
+				*t.Subscribers += endpoints
+				broken = broken || t.breaksSubscribers()
+			}
+		}
+		if broken {
+			affected += endpoints
+		}
+	}
+	for _, t := range watched {
+		if t.Action == actionRemove && *t.Subscribers > 0 {
+			t.Breaking = []BreakingChange{{Kind: typeRemoved, Detail: "the type is removed"}}
+		}
+	}
+	return affected, nil
+}
+
+func (t *typeChange) breaksSubscribers() bool { return t.Action == actionRemove || len(t.Breaking) > 0 }
+
+// eachEndpoint visits all endpoints but those of sentinels, newest first.
+func (s *Service) eachEndpoint(ctx context.Context, visit func(*surehook.Endpoint)) error {
+	page := surehook.Page{Limit: scanPage}
+	for {
+		endpoints, err := s.store.ListEndpoints(ctx, surehook.EndpointFilter{Kind: surehook.Webhooks}, page)
+		if err != nil {
+			return err
+		}
+		for _, ep := range endpoints {
+			visit(ep)
+			page.Cursor = ep.Key
+		}
+		if len(endpoints) < page.Limit {
+			return nil
+		}
+	}
+}
+
+// validateRecent sets Recent for the types whose validation is tightened.
+func (s *Service) validateRecent(ctx context.Context, changes []*typeChange) error {
+	samples := map[string][]*surehook.Event{}
+	for _, t := range changes {
+		if t.tightened {
+			samples[t.Name] = nil
+		}
+	}
+	if len(samples) == 0 {
+		return nil
+	}
+	withEvents, err := s.sampleEvents(ctx, samples)
+	if err != nil {
+		return err
+	}
+	for _, t := range changes {
+		if !t.tightened {
+			continue
+		}
+		t.Recent, err = s.validateEvents(ctx, t.after.Schema, samples[t.Name], recentBytes/max(withEvents, 1))
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sampleEvents adds the newest events to each entry of samples, and returns how many entries have some.
+func (s *Service) sampleEvents(ctx context.Context, samples map[string][]*surehook.Event) (withEvents int, err error) {
+	page := surehook.Page{Limit: scanPage}
+	full := 0
+	for scanned := 0; scanned < recentScanned && full < len(samples); scanned += scanPage {
+		events, err := s.store.ListEvents(ctx, surehook.EventFilter{}, page)
+		if err != nil {
+			return 0, err
+		}
+		for _, ev := range events {
+			page.Cursor = ev.Key
+			sample, wanted := samples[ev.Type]
+			if !wanted || len(sample) == recentPerType {
+				continue
+			}
+			samples[ev.Type] = append(sample, ev)
+			switch len(sample) + 1 {
+			case 1:
+				withEvents++
+			case recentPerType:
+				full++
+			}
+		}
+		if len(events) < page.Limit {
+			break
+		}
+	}
+	return withEvents, nil
+}
+
+// validateEvents checks events as a publish would. It stops after about maxBytes of data.
+func (s *Service) validateEvents(ctx context.Context, schemaText []byte, events []*surehook.Event, maxBytes int) (*RecentEvents, error) {
+	recent := &RecentEvents{}
+	if len(events) == 0 {
+		return recent, nil
+	}
+	schema, err := compileSchema(schemaText, validator.Compile)
+	if err != nil {
+		return nil, err
+	}
+	keys := make([]int64, len(events))
+	for i, ev := range events {
+		keys[i] = ev.Key
+	}
+	data, err := s.payloads(ctx, keys, maxBytes)
+	if err != nil {
+		return nil, err
+	}
+	for _, ev := range slices.DeleteFunc(events, func(ev *surehook.Event) bool { return len(data[ev.Key]) == 0 }) {
+		recent.Checked++
+		err := checkData(ctx, schema, data[ev.Key], &validator.Budget{})
+		if err == nil {
+			continue
+		}
+		refused, ok := errors.AsType[*surehook.Error](err)
+		if !ok {
+			return nil, err
+		}
+		recent.Refused++
+		if len(recent.Reasons) < recentExamples && len(refused.Fields) > 0 {
+			recent.Reasons = append(recent.Reasons, ev.ID+": "+refused.Fields[0].Path+" "+refused.Fields[0].Message)
+		}
+	}
+	return recent, nil
+}

@@ -1,0 +1,276 @@
+package service
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/operation"
+)
+
+// The actions of a plan.
+const (
+	actionCreate = "create"
+	actionUpdate = "update"
+	actionRemove = "remove"
+	actionNone   = "none"
+)
+
+// ImportedEventType is one entry of an import. An omitted field keeps its stored value.
+type ImportedEventType struct {
+	Name        string          `json:"name" maxLength:"256" doc:"The event type's name."`
+	Description *string         `json:"description,omitempty" maxLength:"65536" doc:"A description in Markdown. Kept if omitted."`
+	Example     json.RawMessage `json:"example,omitempty" doc:"Example event data. Kept if omitted; null removes it."`
+	Schema      json.RawMessage `json:"schema,omitempty" doc:"A self-contained JSON Schema for the event data. Kept if omitted; null removes it."`
+	Validate    *bool           `json:"validate,omitempty" doc:"Whether to reject events whose data does not match the schema. Kept if omitted."`
+	Requires    *string         `json:"requires,omitempty" maxLength:"64" doc:"The permission that a subscriber needs. Kept if omitted."`
+	EventTypeLabels
+}
+
+// ImportEventTypesInput is the input of ImportEventTypes.
+type ImportEventTypesInput struct {
+	EventTypes    []ImportedEventType `json:"event_types" maxItems:"5000" doc:"The event types to create or update."`
+	DryRun        bool                `json:"dry_run,omitempty" doc:"Returns the plan, and changes nothing."`
+	AllowBreaking bool                `json:"allow_breaking,omitempty" doc:"Makes changes that can break a receiver. Without it, they fail with 409."`
+	Managed       bool                `json:"managed,omitempty" doc:"Marks the types that this request creates as managed."`
+	Prune         bool                `json:"prune,omitempty" doc:"Removes the managed types that the request does not list."`
+}
+
+// EventTypePlan describes what an import changes.
+type EventTypePlan struct {
+	Items     []PlannedEventType `json:"items" doc:"The listed types in order, followed by the removed ones."`
+	Breaking  bool               `json:"breaking" doc:"Whether a change can break a receiver."`
+	Endpoints int                `json:"affected_endpoints" doc:"The number of endpoints that subscribe to a type with a breaking change."`
+}
+
+// PlannedEventType describes what an import does to one type.
+type PlannedEventType struct {
+	Name        string           `json:"name" doc:"The event type's name."`
+	Action      string           `json:"action" enum:"create,update,remove,none" doc:"What happens to the type."`
+	Changed     []string         `json:"changed,omitempty" doc:"The fields that an update changes."`
+	Added       []string         `json:"added,omitempty" doc:"The paths of the fields that the schema gains."`
+	Breaking    []BreakingChange `json:"breaking,omitempty" doc:"The changes that can break a receiver."`
+	TooComplex  []string         `json:"too_complex,omitempty" doc:"The paths at which the schemas differ, but are too complex to compare."`
+	Subscribers *int             `json:"subscribers,omitempty" doc:"The number of endpoints that subscribe to the type. Present for a removal, a breaking change or an incomplete comparison."`
+	Recent      *RecentEvents    `json:"recent_events,omitempty" doc:"Present if validation is turned on or tightened, and the key has the read permission."`
+}
+
+// typeChange is the plan for one type. before is nil for a new type, and after for a removed one.
+type typeChange struct {
+	before, after *surehook.EventType
+	tightened     bool // validation may refuse events that it accepted before
+	PlannedEventType
+}
+
+// ImportEventTypes creates and updates many event types in one transaction.
+func (s *Service) ImportEventTypes(ctx context.Context, c *Principal, in ImportEventTypesInput) (*EventTypePlan, error) {
+	if err := s.begin(c, operation.ImportEventTypes, &in); err != nil {
+		return nil, err
+	}
+	unlock, err := s.lockTypes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	changes, err := s.planTypes(ctx, &in)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := s.assessTypes(ctx, c, changes)
+	if err != nil {
+		return nil, err
+	}
+	if in.DryRun {
+		return plan, nil
+	}
+	if plan.Breaking && !in.AllowBreaking {
+		return nil, breakingError(plan)
+	}
+	var writes []storage.EventTypeWrite
+	for _, change := range changes {
+		switch change.Action {
+		case actionCreate, actionUpdate:
+			writes = append(writes, s.typeSave(c, change.after))
+		case actionRemove:
+			writes = append(writes, s.typeDeletion(c, change.Name))
+		}
+	}
+	if len(writes) == 0 {
+		return plan, nil
+	}
+	return plan, s.writeTypes(ctx, writes...)
+}
+
+func breakingError(plan *EventTypePlan) error {
+	first := slices.IndexFunc(plan.Items, func(t PlannedEventType) bool { return len(t.Breaking) > 0 })
+	return surehook.Errorf(surehook.Conflict, "the change to %s can break receivers; list all such changes with dry_run, or set allow_breaking", plan.Items[first].Name)
+}
+
+// planTypes validates the whole input, and compares it with the stored types.
+func (s *Service) planTypes(ctx context.Context, in *ImportEventTypesInput) ([]*typeChange, error) {
+	all, err := s.caps.Types.All(ctx)
+	if err != nil {
+		return nil, err
+	}
+	stored := make(map[string]*surehook.EventType, len(all))
+	for _, t := range all {
+		stored[t.Name] = t
+	}
+	var changes []*typeChange
+	var invalid FieldErrors
+	listed := map[string]bool{}
+	valid := checkedSchemas{}
+	for i, entry := range in.EventTypes {
+		path := fmt.Sprintf("event_types[%d]", i)
+		if listed[entry.Name] {
+			invalid.Refuse(path+".name", "is listed twice")
+		}
+		listed[entry.Name] = true
+		change := entry.plan(stored[entry.Name], in.Managed)
+		if err := invalid.collect(path, change.check(ctx, s.importedSchemas, valid)); err != nil {
+			return nil, err
+		}
+		changes = append(changes, change)
+	}
+	s.importedSchemas = valid
+	for _, t := range all {
+		if in.Prune && AttributesOf(t).Managed && !listed[t.Name] {
+			changes = append(changes, &typeChange{before: t, PlannedEventType: PlannedEventType{Name: t.Name, Action: actionRemove}})
+		}
+	}
+	return changes, invalid.Err()
+}
+
+// collect records the invalid fields of err below path, and returns any other error.
+func (e *FieldErrors) collect(path string, err error) error {
+	refused, ok := errors.AsType[*surehook.Error](err)
+	if !ok {
+		return err
+	}
+	if refused.Code == surehook.Internal || refused.Code == surehook.Unavailable {
+		return err
+	}
+	if len(refused.Fields) == 0 {
+		e.Refuse(path, refused.Message)
+	}
+	for _, field := range refused.Fields {
+		e.Refuse(JoinPath(path, field.Path), field.Message)
+	}
+	return nil
+}
+
+// plan applies the entry to the stored type, which is nil if there is none.
+func (in *ImportedEventType) plan(stored *surehook.EventType, managed bool) *typeChange {
+	t := *cmp.Or(stored, &surehook.EventType{Name: in.Name, Attributes: &surehook.EventTypeAttributes{Managed: managed}})
+	assign(&t.Description, in.Description)
+	assign(&t.Validate, in.Validate)
+	assign(&t.Requires, in.Requires)
+	assignJSON(&t.Example, in.Example)
+	assignJSON(&t.Schema, in.Schema)
+	t.Attributes = in.applyTo(AttributesOf(&t))
+
+	change := &typeChange{before: stored, after: &t, PlannedEventType: PlannedEventType{Name: in.Name, Action: actionCreate}}
+	if stored == nil {
+		return change
+	}
+	change.Changed = changedTypeFields(stored, &t)
+	change.Action = actionUpdate
+	if len(change.Changed) == 0 {
+		change.Action = actionNone
+	}
+	return change
+}
+
+func assignJSON(to *[]byte, from json.RawMessage) {
+	if string(from) == "null" {
+		*to = nil
+	} else if len(from) > 0 {
+		*to = from
+	}
+}
+
+// checkedSchemas holds the hashes of valid schemas. An import usually follows its dry run,
+// and compiling the schemas takes most of their time.
+type checkedSchemas map[[sha256.Size]byte]bool
+
+// check validates the changed type. It adds a schema that it accepts to valid.
+func (t *typeChange) check(ctx context.Context, known, valid checkedSchemas) error {
+	if t.Action == actionNone {
+		return nil
+	}
+	if t.before == nil { // the Svix API accepts more names
+		if err := checkTypeName(t.Name); err != nil {
+			return err
+		}
+	}
+	if err := checkType(t.after); err != nil {
+		return err
+	}
+	if t.before != nil && !t.changes("schema") && !t.changes("validate") {
+		return nil
+	}
+	sum := sha256.Sum256(t.after.Schema)
+	if !known[sum] && !valid[sum] {
+		if err := checkTypeSchema(ctx, t.after.Schema); err != nil {
+			return cmp.Or(ctx.Err(), err)
+		}
+	}
+	valid[sum] = true
+	return nil
+}
+
+func (t *typeChange) changes(field string) bool { return slices.Contains(t.Changed, field) }
+
+func changedTypeFields(before, after *surehook.EventType) []string {
+	a, b := AttributesOf(before), AttributesOf(after)
+	var changed []string
+	for _, field := range []struct {
+		name string
+		same bool
+	}{
+		{"description", before.Description == after.Description},
+		{"example", sameJSON(before.Example, after.Example)},
+		{"examples", maps.EqualFunc(a.Examples, b.Examples, sameJSON)},
+		{"schema", sameJSON(before.Schema, after.Schema)},
+		{"validate", before.Validate == after.Validate},
+		{"requires", before.Requires == after.Requires},
+		{"group", a.Group == b.Group},
+		{"tags", slices.Equal(a.Tags, b.Tags)},
+		{"deprecated", a.Deprecated == b.Deprecated},
+		{"archived", a.Archived == b.Archived},
+		{"feature_flags", slices.Equal(a.FeatureFlags, b.FeatureFlags)},
+	} {
+		if !field.same {
+			changed = append(changed, field.name)
+		}
+	}
+	return changed
+}
+
+// sameJSON ignores white space, escapes and the order of members. Empty text equals null.
+func sameJSON(a, b json.RawMessage) bool {
+	if bytes.Equal(a, b) {
+		return true
+	}
+	var values [2]any
+	for i, text := range []json.RawMessage{a, b} {
+		if len(text) == 0 {
+			continue
+		}
+		decoder := json.NewDecoder(bytes.NewReader(text))
+		decoder.UseNumber()
+		if decoder.Decode(&values[i]) != nil {
+			return false
+		}
+	}
+	return reflect.DeepEqual(values[0], values[1])
+}

@@ -1,0 +1,277 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/profile"
+)
+
+// appliedSecretOverlap gives a receiver time to get a secret that was changed in a file.
+const appliedSecretOverlap = 24 * time.Hour
+
+// ApplyWebhooksInput is the input of ApplyWebhooks.
+type ApplyWebhooksInput struct {
+	Endpoints []WebhookInput `json:"endpoints" maxItems:"1000" doc:"The endpoints, each with a uid. An omitted setting gets its default, except secret and enabled, which are kept. The placeholder [hidden] keeps a stored credential."`
+	DryRun    bool           `json:"dry_run,omitempty" doc:"Returns the plan, and changes nothing."`
+	Prune     bool           `json:"prune,omitempty" doc:"Deletes the managed endpoints that the request does not list."`
+}
+
+// WebhookPlan describes what ApplyWebhooks changes. It holds no setting's value.
+type WebhookPlan struct {
+	Items []PlannedWebhook `json:"items" doc:"The listed endpoints in order, followed by the removed ones."`
+}
+
+// PlannedWebhook describes what ApplyWebhooks does to one endpoint.
+type PlannedWebhook struct {
+	UID       string   `json:"uid" doc:"The endpoint's uid."`
+	ID        string   `json:"id,omitempty" doc:"The endpoint's ID. Absent if a dry run would create it."`
+	TenantID  string   `json:"tenant_id,omitempty" doc:"The endpoint's tenant."`
+	PartnerID string   `json:"partner_id,omitempty" doc:"The endpoint's partner."`
+	Action    string   `json:"action" enum:"create,update,remove,none" doc:"What happens to the endpoint."`
+	Changed   []string `json:"changed,omitempty" doc:"The settings that an update changes."`
+	NeedsTest bool     `json:"needs_test,omitempty" doc:"Whether the update disables the endpoint until a test passes."`
+}
+
+// endpointScope is the owner within which a uid is unique.
+type endpointScope struct{ tenant, partner string }
+
+type endpointName struct {
+	endpointScope
+	uid string
+}
+
+// endpointChange is the plan for one endpoint.
+type endpointChange struct {
+	PlannedWebhook
+	create  *engine.Webhook
+	patch   *engine.Patch // nil if no setting changes
+	secret  string        // empty if it does not change
+	overlap time.Duration
+}
+
+// ApplyWebhooks makes the endpoints match a list. It validates the whole list, and then
+// changes one endpoint at a time. Repeating it completes an interrupted call.
+func (s *Service) ApplyWebhooks(ctx context.Context, c *Principal, in ApplyWebhooksInput) (*WebhookPlan, error) {
+	if err := s.begin(c, operation.ApplyWebhooks, &in); err != nil {
+		return nil, err
+	}
+	unlock, err := s.flights.enter(ctx, "apply endpoints")
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	changes, err := s.planEndpoints(ctx, c, &in)
+	if err != nil {
+		return nil, err
+	}
+	plan := &WebhookPlan{Items: make([]PlannedWebhook, len(changes))}
+	for i, change := range changes {
+		if !in.DryRun {
+			if err := s.applyEndpoint(ctx, c, change); err != nil {
+				return nil, err
+			}
+		}
+		plan.Items[i] = change.PlannedWebhook
+	}
+	return plan, nil
+}
+
+// endpointPlanner compares a list with the stored endpoints.
+type endpointPlanner struct {
+	*Service
+	caller  *Principal
+	stored  map[endpointName]*surehook.Endpoint
+	managed []*surehook.Endpoint
+	counts  map[endpointScope]int // including the planned endpoints
+	listed  map[endpointName]bool
+}
+
+func (s *Service) planEndpoints(ctx context.Context, c *Principal, in *ApplyWebhooksInput) ([]*endpointChange, error) {
+	p := endpointPlanner{Service: s, caller: c, stored: map[endpointName]*surehook.Endpoint{}, counts: map[endpointScope]int{}, listed: map[endpointName]bool{}}
+	if err := s.eachEndpoint(ctx, p.index); err != nil {
+		return nil, err
+	}
+	var changes []*endpointChange
+	var invalid FieldErrors
+	for i := range in.Endpoints {
+		change, err := p.plan(ctx, &in.Endpoints[i])
+		if err := invalid.collect(fmt.Sprintf("endpoints[%d]", i), err); err != nil {
+			return nil, err
+		}
+		changes = append(changes, change)
+	}
+	for _, ep := range slices.Backward(p.managed) {
+		if name := nameOf(ep); in.Prune && !p.listed[name] {
+			changes = append(changes, newEndpointChange(name, ep.ID, actionRemove))
+		}
+	}
+	return changes, invalid.Err()
+}
+
+func (p *endpointPlanner) index(ep *surehook.Endpoint) {
+	name := nameOf(ep)
+	p.counts[name.endpointScope]++
+	if ep.UID != "" || isOperators(ep) {
+		p.stored[name] = ep
+	}
+	if ep.Managed {
+		p.managed = append(p.managed, ep)
+	}
+}
+
+// isOperators reports whether a file may describe an endpoint. The others belong to customers.
+func isOperators(ep *surehook.Endpoint) bool {
+	return ep.Managed || ep.Scope() == surehook.ScopePlatform
+}
+
+// nameOf uses the ID of an endpoint without a uid, so that an export can name it.
+func nameOf(ep *surehook.Endpoint) endpointName {
+	name := endpointName{endpointScope{ep.Tenant, ep.Partner}, ep.UID}
+	if name.uid == "" {
+		name.uid = ep.ID
+	}
+	return name
+}
+
+func newEndpointChange(name endpointName, id, action string) *endpointChange {
+	return &endpointChange{PlannedWebhook: PlannedWebhook{UID: name.uid, ID: id, TenantID: name.tenant, PartnerID: name.partner, Action: action}}
+}
+
+func (p *endpointPlanner) plan(ctx context.Context, in *WebhookInput) (*endpointChange, error) {
+	if in.UID == "" {
+		return nil, surehook.Invalid("uid", "is required")
+	}
+	if in.SessionID != "" {
+		return nil, surehook.Invalid("session_id", "cannot be applied, because the endpoint would end with its session")
+	}
+	owner, err := p.caller.endpointOwner(in.TenantID, in.PartnerID)
+	if err != nil {
+		return nil, err
+	}
+	name := endpointName{endpointScope{owner.Tenant, owner.Partner}, in.UID}
+	if p.listed[name] {
+		return nil, surehook.Invalid("uid", "is listed twice in its scope")
+	}
+	p.listed[name] = true
+	ep := p.stored[name]
+	if ep == nil {
+		return p.planCreation(ctx, name, in)
+	}
+	if !isOperators(ep) {
+		return nil, surehook.Invalid("uid", "belongs to a customer's endpoint, which apply did not create; choose another uid")
+	}
+	return p.planUpdate(ctx, ep, in)
+}
+
+func (p *endpointPlanner) planCreation(ctx context.Context, name endpointName, in *WebhookInput) (*endpointChange, error) {
+	w, err := p.newWebhook(ctx, p.caller, in)
+	if err != nil {
+		return nil, err
+	}
+	w.Managed = true
+	limit, err := p.e.CheckWebhook(ctx, *w)
+	if err != nil {
+		return nil, err
+	}
+	p.counts[name.endpointScope]++
+	if limit > 0 && p.counts[name.endpointScope] > limit {
+		return nil, surehook.Errorf(surehook.Conflict, "would exceed the limit of %d endpoints in its scope", limit)
+	}
+	change := newEndpointChange(name, "", actionCreate)
+	change.create = w
+	return change, nil
+}
+
+func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint, in *WebhookInput) (*endpointChange, error) {
+	in.keepHidden(ep)
+	w, err := p.newWebhook(ctx, p.caller, in)
+	if err != nil {
+		return nil, err
+	}
+	patch, err := p.e.PatchTo(ep, *w)
+	if err != nil {
+		return nil, err
+	}
+	patch.Enabled = in.Enabled
+	patch.KeepHold = true
+	change := newEndpointChange(nameOf(ep), ep.ID, actionNone)
+	if change.Changed, err = p.checkUpdate(ctx, ep, &patch); err != nil {
+		return nil, err
+	}
+	if len(change.Changed) > 0 {
+		change.patch = &patch
+	}
+	if ep.Enabled && !w.Disabled {
+		change.NeedsTest = slices.Contains(change.Changed, "enabled")
+	}
+	if err := p.planSecret(ep, w.Secret, *patch.Profile, change); err != nil {
+		return nil, err
+	}
+	if len(change.Changed) > 0 {
+		change.Action = actionUpdate
+	}
+	return change, nil
+}
+
+// checkUpdate keeps an enabled endpoint enabled when its URL changes, because the author of a
+// file knows the receiver. The pylota profile and destinations still require their test.
+func (p *endpointPlanner) checkUpdate(ctx context.Context, ep *surehook.Endpoint, patch *engine.Patch) ([]string, error) {
+	changed, err := p.e.CheckUpdate(ctx, ep.ID, *patch)
+	if err != nil {
+		return nil, err
+	}
+	disabledByMove := patch.Enabled == nil && slices.Contains(changed, "enabled")
+	if !disabledByMove || *patch.Profile == profile.Pylota.Name {
+		return changed, nil
+	}
+	patch.Enabled = new(true)
+	return p.e.CheckUpdate(ctx, ep.ID, *patch)
+}
+
+func (p *endpointPlanner) planSecret(ep *surehook.Endpoint, secret, profileName string, change *endpointChange) error {
+	if secret == "" {
+		return nil
+	}
+	updated := *ep
+	updated.Profile = profileName
+	current, err := p.e.IsCurrentSecret(&updated, secret)
+	if err != nil {
+		return err
+	}
+	if !current {
+		rules, _ := profile.ByName(profileName) // CheckUpdate has accepted the name
+		change.secret = secret
+		change.overlap = min(appliedSecretOverlap, rules.OverlapMax)
+		change.Changed = append(change.Changed, "secret")
+	}
+	return nil
+}
+
+func (s *Service) applyEndpoint(ctx context.Context, c *Principal, change *endpointChange) error {
+	switch change.Action {
+	case actionCreate:
+		ep, _, err := s.e.CreateWebhook(ctx, *change.create, c.Actor())
+		if err != nil {
+			return err
+		}
+		change.ID = ep.ID
+	case actionRemove:
+		return s.e.DeleteWebhook(ctx, change.ID, c.Actor())
+	}
+	if change.patch != nil {
+		if _, err := s.e.UpdateWebhook(ctx, change.ID, *change.patch, c.Actor()); err != nil {
+			return err
+		}
+	}
+	if change.secret == "" {
+		return nil
+	}
+	_, _, err := s.e.RotateSecretTo(ctx, change.ID, change.secret, change.overlap, c.Actor())
+	return err
+}

@@ -1,0 +1,180 @@
+package service
+
+import (
+	"context"
+	"reflect"
+	"slices"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/service/operation"
+)
+
+// ExportedWebhook is an endpoint in the form that ApplyWebhooks takes.
+type ExportedWebhook struct {
+	WebhookInput
+	EventTypes []string `json:"event_types" doc:"The event types that the endpoint receives."`
+}
+
+// WebhookExport is the result of ExportWebhooks.
+type WebhookExport struct {
+	Endpoints []ExportedWebhook `json:"endpoints" doc:"The platform's endpoints and the managed ones, oldest first. The placeholder [hidden] replaces each credential."`
+	Omitted   int               `json:"omitted" doc:"The number of other endpoints: those of customers, of pull sessions and for Svix's operational webhooks."`
+}
+
+// ExportWebhooks returns the operator's endpoints without their secrets.
+func (s *Service) ExportWebhooks(ctx context.Context, c *Principal, in NoInput) (*WebhookExport, error) {
+	if err := s.begin(c, operation.ExportWebhooks, &in); err != nil {
+		return nil, err
+	}
+	out := &WebhookExport{Endpoints: []ExportedWebhook{}}
+	err := s.eachEndpoint(ctx, func(ep *surehook.Endpoint) {
+		if isExported(ep) {
+			out.Endpoints = append(out.Endpoints, exportWebhook(c, ep))
+		} else {
+			out.Omitted++
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	slices.Reverse(out.Endpoints)
+	return out, nil
+}
+
+func isExported(ep *surehook.Endpoint) bool {
+	if ep.Pulled() && ep.Inbox != surehook.OwnInbox {
+		return false
+	}
+	return isOperators(ep) && ep.Envelope != surehook.EnvelopeSvixOperational
+}
+
+// exportWebhook leaves out the defaults that no server setting changes.
+func exportWebhook(c *Principal, ep *surehook.Endpoint) ExportedWebhook {
+	w := WebhookInput{
+		UID:              nameOf(ep).uid,
+		TenantID:         ep.Tenant,
+		PartnerID:        ep.Partner,
+		Target:           unlessDefault(target(ep), "webhook"),
+		Urgency:          ep.Urgency,
+		Description:      ep.Description,
+		Subjects:         ep.Subjects,
+		IdentityIDs:      ep.Identities,
+		Profile:          ep.Profile,
+		Envelope:         unlessDefault(string(ep.Envelope), string(surehook.EnvelopeStandard)),
+		Signature:        unlessDefault(ep.Signature, "v1"),
+		Ordering:         unlessDefault(ordering(ep.Ordered), ordering(false)),
+		DeliverySettings: viewDeliverySettings(c, ep),
+	}
+	w.Method = ep.Method
+	w.URL, w.Headers = credential.Display(ep.URL, ep.Headers, false)
+	limits := viewLimits(ep.Limits)
+	if ep.Limits.LegacyConcurrency {
+		limits.Concurrency = 0 // a file that names the cap would make it a chosen one
+	}
+	if !reflect.ValueOf(limits).IsZero() {
+		w.Limits = &limits
+	}
+	if ep.DisabledReason == surehook.ReasonManual {
+		w.Enabled = new(false)
+	}
+	exportCredentials(&w, ep.Credentials)
+	return ExportedWebhook{WebhookInput: w, EventTypes: ep.EventTypes}
+}
+
+func unlessDefault(value, defaultValue string) string {
+	if value == defaultValue {
+		return ""
+	}
+	return value
+}
+
+func exportCredentials(w *WebhookInput, stored surehook.Credentials) {
+	if stored.OAuth2 != nil {
+		w.OAuth2 = new(OAuth2Input(*stored.OAuth2))
+		w.OAuth2.TokenURL = credential.MaskURL(w.OAuth2.TokenURL)
+	}
+	if stored.BasicAuth != nil {
+		w.BasicAuth = new(BasicAuthInput(*stored.BasicAuth))
+		if w.BasicAuth.Password == "" { // the user name is an API key
+			w.BasicAuth.Username = credential.Hidden
+		} else {
+			w.BasicAuth.Password = credential.Hidden
+		}
+	}
+	if stored.TLS != nil {
+		w.TLS = new(TLSInput(*stored.TLS))
+	}
+	if stored.SecondarySignature != nil {
+		w.SecondarySignature = new(SecondarySignatureInput(*stored.SecondarySignature))
+	}
+	if d := stored.Destination; d != nil {
+		w.Destination = &DestinationInput{Type: string(d.Type), Region: d.Region, Auth: string(d.Auth), AccessKeyID: d.AccessKeyID,
+			SecretAccessKey: d.SecretAccessKey, RoleARN: d.RoleARN, EventBus: d.EventBus, Source: d.Source}
+	}
+	for _, secret := range w.credentialSecrets() {
+		if *secret != "" {
+			*secret = credential.Hidden
+		}
+	}
+}
+
+// credentialSecrets returns the secrets that an update keeps if they are empty, and that are otherwise required.
+func (b *WebhookInput) credentialSecrets() []*string {
+	var secrets []*string
+	if b.OAuth2 != nil {
+		secrets = append(secrets, &b.OAuth2.ClientSecret)
+	}
+	if b.TLS != nil {
+		secrets = append(secrets, &b.TLS.PrivateKey)
+	}
+	if b.SecondarySignature != nil {
+		secrets = append(secrets, &b.SecondarySignature.Secret)
+	}
+	if b.Destination != nil {
+		secrets = append(secrets, &b.Destination.AccessKeyID, &b.Destination.SecretAccessKey)
+	}
+	return secrets
+}
+
+// keepHidden resolves the placeholders of an export against the stored endpoint. The engine
+// refuses one that has no stored value.
+func (b *WebhookInput) keepHidden(ep *surehook.Endpoint) {
+	b.URL = unmasked(b.URL, ep.URL)
+	for name, value := range ep.Headers {
+		if b.Headers[name] == credential.Hidden {
+			b.Headers[name] = value
+		}
+	}
+	if stored := ep.Credentials.OAuth2; stored != nil && b.OAuth2 != nil {
+		b.OAuth2.TokenURL = unmasked(b.OAuth2.TokenURL, stored.TokenURL)
+	}
+	if stored := ep.Credentials.BasicAuth; stored != nil && b.BasicAuth != nil {
+		b.BasicAuth.keepHidden(stored)
+	}
+	for _, secret := range b.credentialSecrets() {
+		if *secret == credential.Hidden {
+			*secret = ""
+		}
+	}
+}
+
+// keepHidden is separate because an empty password is valid: it makes the user name an API key.
+func (b *BasicAuthInput) keepHidden(stored *surehook.BasicAuth) {
+	if stored.Password == "" {
+		if b.Username == credential.Hidden {
+			b.Username = stored.Username
+		}
+		return
+	}
+	if b.Username == stored.Username && b.Password == credential.Hidden {
+		b.Password = ""
+	}
+}
+
+func unmasked(url, stored string) string {
+	if url == credential.MaskURL(stored) {
+		return stored
+	}
+	return url
+}
