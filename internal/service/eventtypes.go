@@ -124,7 +124,7 @@ func checkTypeSchema(ctx context.Context, schema []byte) error {
 
 // CheckSchema returns an error unless schema is a JSON Schema that can validate events.
 func CheckSchema(ctx context.Context, schema []byte) error {
-	_, err := compileSchema(schema, func(doc any) (*validator.Schema, error) { return validator.CompileNew(ctx, doc) })
+	_, err := compileSchema(schema, func(doc any) (*validator.Schema, error) { return nil, validator.Check(ctx, doc) })
 	return err
 }
 

@@ -17,9 +17,10 @@ import (
 
 // Limits of a new schema. The compiler's cost grows faster than each of them.
 const (
-	maxSchemaDepth  = 128
-	maxSchemaValues = 25_000  // without the strings and numbers of enums
-	maxSchemaPaths  = 4 << 20 // bytes that the compiler needs for the paths of all values
+	maxSchemaDepth   = 128
+	maxSchemaObjects = 25_000   // objects and booleans, any of which can be a subschema
+	maxSchemaValues  = 150_000  // without the strings and numbers of enums
+	maxSchemaPaths   = 16 << 20 // bytes that the compiler needs for the paths of all values
 )
 
 // ErrSchemaLimit is wrapped by the errors of a schema that exceeds a limit.
@@ -37,6 +38,18 @@ type noRemote struct{}
 
 // Load keeps schemas from reading files or fetching URLs.
 func (noRemote) Load(string) (any, error) { return nil, errors.New("remote references aren't fetched") }
+
+// Check returns the error that CompileNew would, and is much faster for ordinary schemas.
+func Check(ctx context.Context, doc any) error {
+	if err := new(schemaSize).add(doc, 0, 0, false); err != nil {
+		return err
+	}
+	if isPlain(doc) {
+		return ctx.Err()
+	}
+	_, err := CompileNew(ctx, doc)
+	return err
+}
 
 // CompileNew is Compile with the limits for a schema that is being registered.
 func CompileNew(ctx context.Context, doc any) (*Schema, error) {
@@ -214,14 +227,19 @@ func resolvesStatically(nodes map[*jsonschema.Schema]bool, root *jsonschema.Sche
 	return true
 }
 
-type schemaSize struct{ values, paths int }
+type schemaSize struct{ objects, values, paths int }
 
 func (n *schemaSize) add(v any, depth, path int, enum bool) error {
 	const levelBytes = 16
 	n.values++
+	if is[map[string]any](v) || is[bool](v) {
+		n.objects++
+	}
 	switch n.paths += path; {
 	case depth > maxSchemaDepth:
 		return fmt.Errorf("%w: nested more than %d levels deep", ErrSchemaLimit, maxSchemaDepth)
+	case n.objects > maxSchemaObjects:
+		return fmt.Errorf("%w: more than %d objects and booleans", ErrSchemaLimit, maxSchemaObjects)
 	case n.values > maxSchemaValues:
 		return fmt.Errorf("%w: more than %d JSON values", ErrSchemaLimit, maxSchemaValues)
 	case n.paths > maxSchemaPaths:
