@@ -12,12 +12,13 @@ const maxMessageUses = 100 * maxTypes
 
 // message is an AsyncAPI message, with the first channel and operation that use it.
 type message struct {
-	node     *node
-	key      string // its key in a map of messages
-	channel  string
-	context  []*node // the operation and the channel
-	sent     bool
-	received bool
+	node        *node
+	key         string // its key in a map of messages
+	channel     string
+	context     []*node // the operation and the channel
+	sent        bool
+	alternative bool // it is one of a oneOf, so its channel cannot name it
+	received    bool
 }
 
 // asyncDocument finds the messages of an AsyncAPI document.
@@ -26,8 +27,14 @@ type asyncDocument struct {
 	root     *node
 	version  string // the major version
 	messages []*message
-	byNode   map[*node]*message
+	known    map[messageID]*message
 	uses     int
+}
+
+// messageID identifies an event type. A message is one type on all its channels, unless they give the names.
+type messageID struct {
+	node    *node
+	channel string
 }
 
 // use says where a message was found.
@@ -38,7 +45,7 @@ type use struct {
 }
 
 func (r *reader) readAsyncAPI(root *node) (err error) {
-	a := &asyncDocument{reader: r, root: root, byNode: map[*node]*message{}}
+	a := &asyncDocument{reader: r, root: root, known: map[messageID]*message{}}
 	a.version, _, _ = strings.Cut(root.get("asyncapi").str(), ".")
 	switch a.version {
 	case "1":
@@ -170,12 +177,17 @@ func (a *asyncDocument) note(at *node, key string, u use, depth int) error {
 		}
 		return nil
 	}
-	m := a.byNode[n]
+	id := messageID{node: n}
+	if a.options.NameFrom == "channel" {
+		id.channel = u.channel
+	}
+	m := a.known[id]
 	if m == nil {
 		m = &message{node: n, key: cmp.Or(a.messageKey(n, at), key), channel: u.channel, context: u.context}
-		a.byNode[n] = m
+		a.known[id] = m
 		a.messages = append(a.messages, m)
 	}
+	m.alternative = m.alternative || depth > 0
 	m.sent = m.sent || u.direction == "send"
 	m.received = m.received || u.direction == "receive"
 	return nil
@@ -250,15 +262,14 @@ func (a *asyncDocument) readMessage(m *message) error {
 		return err
 	}
 	e := &entry{at: m.node, channel: m.channel, tags: field("tags")}
-	e.key, e.keyFrom = messageName(m, field)
-	e.Description = cmp.Or(describe(field("description"), field("summary")), field("title").str())
+	e.Description = cmp.Or(a.describe(field("description"), field("summary")), field("title").str())
 	e.Deprecated = field("deprecated").isTrue() || field("x-deprecated").isTrue()
 	for _, outer := range m.context {
 		outerField, err := a.withTraits(outer)
 		if err != nil {
 			return err
 		}
-		e.Description = cmp.Or(e.Description, describe(outerField("description"), outerField("summary")))
+		e.Description = cmp.Or(e.Description, a.describe(outerField("description"), outerField("summary")))
 		e.Deprecated = e.Deprecated || outerField("deprecated").isTrue()
 		e.tags = first(e.tags, outerField("tags"))
 	}
@@ -271,11 +282,12 @@ func (a *asyncDocument) readMessage(m *message) error {
 	if err := a.readPayload(e, field); err != nil {
 		return err
 	}
+	e.key, e.keyFrom = a.messageName(m, field, e.body)
 	a.readExamples(e, field("examples"))
 	return a.addType(e)
 }
 
-func messageName(m *message, field func(string) *node) (name, from string) {
+func (a *asyncDocument) messageName(m *message, field func(string) *node, payload *node) (name, from string) {
 	switch {
 	case field("name").str() != "":
 		return field("name").str(), "message name"
@@ -283,8 +295,18 @@ func messageName(m *message, field func(string) *node) (name, from string) {
 		return field("messageId").str(), "messageId"
 	case m.key != "":
 		return m.key, "message key"
+	case !m.alternative:
+		return m.channel, "channel"
 	}
-	return m.channel, "channel"
+	for _, property := range nameFields {
+		if name := a.inspect().constant(payload, property); name != "" {
+			return name, "constant at /" + property
+		}
+	}
+	if schema := a.inspect().target(payload); schema != nil {
+		return a.definitionName(schema), "payload's name"
+	}
+	return field("title").str(), "message name or title"
 }
 
 func (a *asyncDocument) readPayload(e *entry, field func(string) *node) error {

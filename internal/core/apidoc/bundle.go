@@ -166,10 +166,10 @@ func (b *bundler) dynamicTarget(keyword string, target *node) *node {
 }
 
 // definitionName uses only characters that need no escaping and that OpenAPI allows in components.
-func (b *bundler) definitionName(target *node) string {
+func (f *files) definitionName(target *node) string {
 	name := cmp.Or(target.get(extensionName).str(), target.key())
 	if target.parent == nil {
-		name = stem(path.Base(b.documentOf(target).path))
+		name = stem(path.Base(f.documentOf(target).path))
 	}
 	return componentName(name)
 }

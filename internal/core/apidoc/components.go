@@ -3,6 +3,8 @@ package apidoc
 import (
 	"cmp"
 	"encoding/binary"
+	"fmt"
+	"strconv"
 )
 
 const componentPrefix = "#/components/schemas/"
@@ -49,9 +51,10 @@ func (s *componentSet) add(name string, b *bundle, ref *node) {
 		for i, l := range d.links {
 			c.targets = append(c.targets, positions[l.to])
 			d.links[i].to = nil // frees the rest of the bundle
+			l.text.text = strconv.Itoa(i)
 		}
 		d.source = nil
-		key := d.name + " " + string(d.schema.json())
+		key := fmt.Sprintf("%s %d %s", d.name, len(d.links), d.schema.json())
 		if s.bodies[key] == nil {
 			s.bodies[key] = d
 			s.classes[d] = len(s.classes)

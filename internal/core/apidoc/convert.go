@@ -63,6 +63,9 @@ func (b *bundler) checkDeclaration(source *node, d dialect) dialect {
 
 func (b *bundler) convertKeyword(out *node, keyword string, value *node, d dialect) (err error) {
 	s := keywords[keyword]
+	if value, err = b.followMisplaced(s, value); err != nil {
+		return err
+	}
 	var converted *node
 	switch {
 	case s == identifier, s == definitionMap, keyword == "id", keyword == extensionName:
@@ -84,6 +87,19 @@ func (b *bundler) convertKeyword(out *node, keyword string, value *node, d diale
 	}
 	out.add(keyword, converted)
 	return err
+}
+
+// followMisplaced follows a reference that stands for a list of properties, an enum or a text.
+// JSON Schema does not allow that, but the tools for API descriptions do.
+func (b *bundler) followMisplaced(s shape, value *node) (*node, error) {
+	switch s {
+	case schemaMap, schemaList, nameList, valueList:
+		return b.follow(value)
+	case stringValue:
+		return b.followText(value), nil
+	default:
+		return value, nil
+	}
 }
 
 func (b *bundler) convertReference(out *node, keyword string, ref *node, d dialect) (err error) {

@@ -136,13 +136,12 @@ func isAnnotation(keyword string) bool {
 
 var jsonTypes = []string{"null", "boolean", "integer", "number", "string", "array", "object"}
 
-// eachSchema visits a converted schema and then its subschemas, without following references.
-// visit may modify the schema's members.
+// eachSchema visits the subschemas of a converted schema and then the schema itself, without
+// following references. visit may modify the members of the schema that it is given.
 func eachSchema(schema *node, visit func(*node)) {
 	if !schema.is(kindObject) {
 		return
 	}
-	visit(schema)
 	for keyword, value := range schema.all() {
 		switch keywords[keyword] {
 		case oneSchema:
@@ -154,4 +153,5 @@ func eachSchema(schema *node, visit func(*node)) {
 		default:
 		}
 	}
+	visit(schema)
 }

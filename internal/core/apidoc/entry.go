@@ -41,7 +41,7 @@ func (r *reader) addType(e *entry) (err error) {
 		return err
 	}
 	if other, taken := r.sources[e.Name]; taken {
-		return r.errorf(e.at, "the name %s is also given to %s; rename one, or take the names from another field", quote(e.Name), other)
+		return r.errorf(e.at, "the name %s is also given to %s; rename one, or take the names from another field, such as the channel or /type", quote(e.Name), other)
 	}
 	r.sources[e.Name] = e.Source
 	if r.options.DataPath != nil {
@@ -62,9 +62,13 @@ func (r *reader) addType(e *entry) (err error) {
 
 func (r *reader) setSchema(e *entry) error {
 	schema, err := r.dataSchema(e)
-	if err == nil && schema != nil {
-		schema, err = r.selfContained(e, schema)
+	if err != nil {
+		return err
 	}
+	if schema == nil {
+		return nil
+	}
+	schema, err = r.selfContained(e, schema)
 	if errors.Is(err, errSchemaTooLarge) {
 		return r.errorf(e.at, "%w", err)
 	}
@@ -127,7 +131,8 @@ func (r *reader) selfContained(e *entry, schema *node) (*node, error) {
 
 // describe chooses between a description and a summary. A summary is usually a heading for the
 // description, and is added only where it says more.
-func describe(description, summary *node) string {
+func (r *reader) describe(description, summary *node) string {
+	description = r.followText(description)
 	if description.str() != "" && len(summary.str()) > len(description.str()) {
 		return clip(description.text, maxDescription) + "\n\n" + clip(summary.text, maxDescription)
 	}

@@ -1,6 +1,7 @@
 package apidoc
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -32,6 +33,7 @@ type files struct {
 	rootLabel string
 	byPath    map[string]*document
 	byRoot    map[*node]*document
+	broken    map[string]error // by path, so that a file counts toward the limits only once
 	references
 
 	warnings []string
@@ -39,7 +41,10 @@ type files struct {
 }
 
 func newFiles() *files {
-	return &files{byPath: map[string]*document{}, byRoot: map[*node]*document{}, references: newReferences(), warned: map[string]bool{}}
+	return &files{
+		byPath: map[string]*document{}, byRoot: map[*node]*document{}, broken: map[string]error{},
+		references: newReferences(), warned: map[string]bool{},
+	}
 }
 
 func (f *files) close() {
@@ -152,11 +157,16 @@ func (f *files) load(name string) (*document, error) {
 	if doc := f.byPath[name]; doc != nil {
 		return doc, nil
 	}
+	if err := f.broken[name]; err != nil {
+		return nil, err
+	}
 	data, err := f.readFile(name)
 	if err != nil {
 		return nil, fileError(f.label(name), err)
 	}
-	return f.add(name, f.label(name), data)
+	doc, err := f.add(name, f.label(name), data)
+	f.broken[name] = err
+	return doc, err
 }
 
 func (f *files) readFile(name string) ([]byte, error) {
@@ -174,7 +184,9 @@ func (f *files) readFile(name string) ([]byte, error) {
 		return nil, err
 	}
 	defer file.Close()
-	return io.ReadAll(io.LimitReader(file, MaxBytes+1))
+	data := bytes.NewBuffer(make([]byte, 0, info.Size()+bytes.MinRead))
+	_, err = data.ReadFrom(io.LimitReader(file, MaxBytes+1))
+	return data.Bytes(), err
 }
 
 func (f *files) add(name, label string, data []byte) (*document, error) {

@@ -157,7 +157,7 @@ func isSchema(n *node) bool {
 	if name := n.get("type"); name.is(kindString) {
 		return slices.Contains(jsonTypes, name.text) || n.has("$schema") || n.has("required")
 	}
-	return n.get("type").is(kindArray) || n.get("properties").is(kindObject) ||
+	return n.get("type").is(kindArray) || n.get("properties").is(kindObject) || n.get("items").is(kindObject) || n.get("enum").is(kindArray) ||
 		slices.ContainsFunc([]string{"$ref", "$defs", "definitions", "allOf", "anyOf", "oneOf"}, n.has)
 }
 

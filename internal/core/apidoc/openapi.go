@@ -32,6 +32,9 @@ func (r *reader) readOpenAPI(root *node) error {
 			if strings.HasPrefix(key, "x-") && !item.has("$ref") && !slices.ContainsFunc(methods, item.has) {
 				continue // an extension
 			}
+			if name == "x-webhooks" && root.get("webhooks").has(key) {
+				continue // a copy for older tools
+			}
 			if err := r.readWebhook(key, item, d); err != nil {
 				return err
 			}
@@ -72,7 +75,7 @@ func (r *reader) readWebhook(key string, at *node, d dialect) error {
 		return err
 	}
 	e := &entry{at: at, key: key, keyFrom: "webhook key", operationID: operation.get("operationId").str(), dialect: d}
-	e.Description = cmp.Or(describe(operation.get("description"), operation.get("summary")), describe(item.get("description"), item.get("summary")))
+	e.Description = cmp.Or(r.describe(operation.get("description"), operation.get("summary")), r.describe(item.get("description"), item.get("summary")))
 	e.Deprecated = operation.get("deprecated").isTrue()
 	e.tags = operation.get("tags")
 	e.group = first(operation.get(extensionGroup), item.get(extensionGroup))
@@ -123,6 +126,10 @@ func (r *reader) readRequestBody(e *entry, operation *node) error {
 	media := jsonMedia(content)
 	if operation.has(extensionType) {
 		media = first(media, content.get(firstKey(content)))
+	}
+	if form := first(content.get("application/x-www-form-urlencoded"), content.get("multipart/form-data")); media == nil && form != nil {
+		r.warnf(form, "the body is a form, and its schema is read as that of JSON")
+		media = form
 	}
 	if media, err = r.followObject(media); err != nil {
 		return err

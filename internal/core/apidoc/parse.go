@@ -66,6 +66,8 @@ func (p *parser) parse(name string, data []byte) (*node, error) {
 	}
 	extension := strings.ToLower(path.Ext(name))
 	switch {
+	case extension == ".md":
+		return text(string(data)), nil
 	case extension == ".json", json.Valid(data):
 		return p.parseJSON(data)
 	case extension == ".yaml", extension == ".yml":

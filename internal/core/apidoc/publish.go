@@ -1,22 +1,20 @@
 package apidoc
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
-	"errors"
-	"hash"
 	"slices"
 	"strconv"
 	"strings"
 )
 
 // A stored schema is published in the form that OpenAPI's tools understand: draft 2020-12, with
-// its definitions in the document's components. Reading undoes that. Whatever still differs from
-// the stored schema, such as an $id or an unused definition, travels as a patch in an extension,
-// with a digest that shows whether someone has edited the schema since.
+// its definitions in the document's components, and without the forms that Redocly and
+// openapi-typescript misread. It allows the same values, except that a constant which contains a
+// $ref and a reference to a metaschema are left out.
 
-// hiddenPrefix turns a keyword into an extension, which tools ignore.
-const hiddenPrefix = "x-schema-"
+const (
+	hiddenPrefix    = "x-schema-"         // turns a keyword into an extension, which tools ignore
+	extensionAlways = "x-surehook-always" // marks the condition that shield adds
+)
 
 // publish converts a stored schema. One that cannot be converted is published as any value.
 func publish(f *files, schema *node) *bundle {
@@ -24,27 +22,42 @@ func publish(f *files, schema *node) *bundle {
 	if err != nil {
 		return &bundle{definitions: []*definition{{schema: object()}}}
 	}
-	tracksEvaluated := b.tracksEvaluated()
+	g := newGraph(b)
+	evaluated := g.evaluated()
+	circular := g.circularItems()
 	for _, d := range b.definitions {
 		if d.schema.kind == kindBool { // some tools expect a component to be an object
 			d.schema = objectSchema(d.schema)
 		}
 		eachSchema(d.schema, func(s *node) {
 			hideKeywords(s)
-			if !tracksEvaluated {
-				markOpen(s)
+			open := isObjectSchema(s) && !evaluated[s]
+			shield(s, misreadKeywords(s, circular[s], evaluated[s]))
+			if open && !s.has("additionalProperties") { // generators assume the opposite default
+				s.add("additionalProperties", boolean(true))
 			}
 		})
 	}
 	return b
 }
 
-// tracksEvaluated reports whether "additionalProperties": true would change the schema's meaning.
-func (b *bundle) tracksEvaluated() (found bool) {
-	for _, d := range b.definitions {
-		eachSchema(d.schema, func(s *node) { found = found || s.has("unevaluatedProperties") })
+// unpublish bundles a published schema, and undoes the changes of publish.
+func (f *files) unpublish(schema *node) (*bundle, int, error) {
+	b, work, err := f.bundleSchema(schema, defaultDialect)
+	if err != nil {
+		return nil, 0, err
 	}
-	return found
+	evaluated := newGraph(b).evaluated()
+	for _, d := range b.definitions {
+		eachSchema(d.schema, func(s *node) {
+			if s.get("additionalProperties").isTrue() && !evaluated[s] {
+				s.take("additionalProperties")
+			}
+			unshield(s)
+			unhideKeywords(s)
+		})
+	}
+	return b, work, nil
 }
 
 func (f *files) bundleLatest(schema *node) (*bundle, error) {
@@ -63,8 +76,18 @@ func objectSchema(allows *node) *node {
 	return object(member{"not", object()})
 }
 
-// hideKeywords deals with what tools misread. Linters refuse unknown keywords, and follow every
-// $ref, even in an example. Type generators take a property with a default for a required one.
+func isObjectSchema(schema *node) bool {
+	types := schema.get("type")
+	for _, name := range types.all() {
+		if name.text == "object" {
+			return true
+		}
+	}
+	return types.str() == "object" || schema.has("properties")
+}
+
+// hideKeywords deals with annotations. Linters refuse unknown keywords, and follow every $ref,
+// even in an example. Type generators take a property with a default for a required one.
 func hideKeywords(schema *node) {
 	schema.members = slices.DeleteFunc(schema.members, func(m member) bool {
 		switch keywords[m.key] {
@@ -84,183 +107,147 @@ func hideKeywords(schema *node) {
 	}
 }
 
-// markOpen states the default, because type generators assume the opposite.
-func markOpen(schema *node) {
-	types := schema.get("type")
-	isObject := types.str() == "object" || schema.has("properties")
-	for _, name := range types.all() {
-		isObject = isObject || name.text == "object"
-	}
-	if isObject && !schema.has("additionalProperties") {
-		schema.add("additionalProperties", boolean(true))
+func unhideKeywords(schema *node) {
+	for i, m := range schema.members {
+		keyword, hidden := strings.CutPrefix(m.key, hiddenPrefix)
+		switch {
+		case !hidden:
+		case keywords[keyword] == unknownKeyword, keyword == "default" && !schema.has(keyword):
+			schema.members[i].key = keyword
+		}
 	}
 }
 
-// unpublish bundles a published schema, and undoes hideKeywords and markOpen.
-func (f *files) unpublish(schema *node) (*bundle, int, error) {
-	b, work, err := f.bundleSchema(schema, defaultDialect)
-	if err != nil {
-		return nil, 0, err
+// misreadKeywords returns the assertions from which a generator would make a TypeScript type that
+// refuses valid values, or that does not compile.
+func misreadKeywords(s *node, circular, evaluated bool) []string {
+	switch {
+	case s.has("prefixItems") && !isFixedTuple(s): // would become a tuple of exactly that length
+		return []string{"prefixItems", "items"}
+	case circular: // TypeScript allows recursion only through an object
+		return []string{"items", "prefixItems"}
+	case s.get("properties").len() > 0 && s.get("additionalProperties").len() > 0: // would also apply to the named properties
+		return []string{"additionalProperties"}
+	case s.get("type").is(kindArray) && (s.has("oneOf") || s.has("anyOf")) && !s.has("properties") && !s.has("items"): // would lose null
+		return []string{"type"}
+	case evaluated && isObjectSchema(s) && !s.has("properties") && !s.has("additionalProperties"): // would allow no property
+		return []string{"type"}
 	}
-	tracksEvaluated := b.tracksEvaluated()
+	return nil
+}
+
+func isFixedTuple(s *node) bool {
+	length := strconv.Itoa(s.get("prefixItems").len())
+	return s.get("minItems").str() == length && (s.get("maxItems").str() == length || s.get("items").str() == "false")
+}
+
+// shield moves keywords under a condition that always holds. Validators apply them as before,
+// and generators ignore them.
+func shield(schema *node, moved []string) {
+	if len(moved) == 0 || slices.ContainsFunc([]string{"if", "then", "else"}, schema.has) {
+		return
+	}
+	then := object()
+	for _, keyword := range moved {
+		then.add(keyword, schema.take(keyword))
+	}
+	if then.has("additionalProperties") { // its meaning depends on its neighbors
+		for _, keyword := range []string{"properties", "patternProperties"} {
+			then.add(keyword, withAnyValues(schema.get(keyword)))
+		}
+	}
+	schema.add("if", object(member{extensionAlways, boolean(true)}))
+	schema.add("then", then)
+}
+
+func withAnyValues(properties *node) *node {
+	if properties == nil {
+		return nil
+	}
+	out := object()
+	for name := range properties.all() {
+		out.add(name, object())
+	}
+	return out
+}
+
+func unshield(schema *node) {
+	if !schema.get("if").has(extensionAlways) {
+		return
+	}
+	schema.take("if")
+	then := schema.take("then")
+	for _, keyword := range []string{"prefixItems", "items", "additionalProperties", "type"} {
+		if value := then.get(keyword); value != nil {
+			schema.set(keyword, value)
+		}
+	}
+}
+
+// graph follows the references of a bundle that is not yet assembled.
+type graph struct {
+	*bundle
+	targets map[*node]*node // by the reference's text
+}
+
+func newGraph(b *bundle) graph {
+	g := graph{b, map[*node]*node{}}
 	for _, d := range b.definitions {
+		for _, l := range d.links {
+			g.targets[l.text] = l.to.schema
+		}
+	}
+	return g
+}
+
+// reach adds to seen a schema and those that it reaches through references and some keywords.
+func (g graph) reach(seen map[*node]bool, schema *node, through []string) {
+	if schema == nil || seen[schema] {
+		return
+	}
+	seen[schema] = true
+	g.reach(seen, g.targets[schema.get("$ref")], through)
+	for _, keyword := range through {
+		value := schema.get(keyword)
+		if keywords[keyword] == oneSchema {
+			g.reach(seen, value, through)
+			continue
+		}
+		for _, child := range value.all() {
+			g.reach(seen, child, through)
+		}
+	}
+}
+
+// evaluated returns the schemas in which "additionalProperties": true would disable an
+// unevaluatedProperties.
+func (g graph) evaluated() map[*node]bool {
+	seen := map[*node]bool{}
+	for _, d := range g.definitions {
 		eachSchema(d.schema, func(s *node) {
-			if !tracksEvaluated && s.get("additionalProperties").isTrue() {
-				s.take("additionalProperties")
-			}
-			for i, m := range s.members {
-				if keyword, hidden := strings.CutPrefix(m.key, hiddenPrefix); hidden && mayUnhide(s, keyword) {
-					s.members[i].key = keyword
-				}
+			if s.has("unevaluatedProperties") {
+				g.reach(seen, s, []string{"allOf", "anyOf", "oneOf", "if", "then", "else", "dependentSchemas"})
 			}
 		})
 	}
-	return b, work, nil
+	return seen
 }
 
-func mayUnhide(schema *node, keyword string) bool {
-	if keyword == "default" {
-		return !schema.has(keyword)
+// circularItems returns the arrays that can contain themselves without an object in between.
+func (g graph) circularItems() map[*node]bool {
+	through := []string{"allOf", "anyOf", "oneOf", "items", "prefixItems"}
+	outsideObjects := map[*node]bool{}
+	for _, d := range g.definitions {
+		g.reach(outsideObjects, d.schema, through)
 	}
-	return keywords[keyword] == unknownKeyword
-}
-
-// restoration returns the extension that leads from a published schema to the stored one,
-// or nil if reading gives the stored one anyway.
-func (f *files) restoration(published, stored *node) *node {
-	uri := stored.get("$schema").str()
-	patch := array(patchOperation("replace", "", stored))
-	if b, _, err := f.unpublish(published); err == nil {
-		b.dialect = defaultDialect.declared(uri)
-		if small := diff(b.assemble(), stored); small.len() <= maxOperations {
-			patch = small
+	circular := map[*node]bool{}
+	for s := range outsideObjects {
+		seen := map[*node]bool{}
+		g.reach(seen, s.get("items"), through)
+		for _, item := range s.get("prefixItems").all() {
+			g.reach(seen, item, through)
 		}
+		circular[s] = seen[s]
 	}
-	if patch.len() == 0 && uri == "" {
-		return nil
-	}
-	extension := object(member{"digest", text(digest(stored))})
-	extension.addText("draft", uri)
-	if patch.len() > 0 {
-		extension.add("patch", text(string(patch.json()))) // a string, so that no tool follows its references
-	}
-	return extension
-}
-
-// restoreSchema returns the stored schema from which Write made a published one, or else the
-// published schema, if it was edited or another part of the body is wanted.
-func (r *reader) restoreSchema(e *entry, published *node) (*node, error) {
-	b, work, err := r.unpublish(published)
-	if err != nil {
-		return nil, err
-	}
-	r.spent += max(work-b.assemble().size(), 0)
-	if !e.restore.is(kindObject) || e.DataPath != e.restore.parent.get("data_path").str() {
-		return b.assemble(), nil
-	}
-	read := b.dialect
-	b.dialect = defaultDialect.declared(e.restore.get("draft").str())
-	r.spent += len(e.restore.get("patch").str())
-	stored, err := applyPatch(b.assemble(), e.restore.get("patch").str())
-	if err == nil && digest(stored) == e.restore.get("digest").str() {
-		return stored, nil
-	}
-	r.warnf(e.at, "the schema was edited after it was exported, so it is read as it stands, in draft 2020-12")
-	b.dialect = read
-	return b.assemble(), nil
-}
-
-// digest identifies a JSON value. It survives tools that sort keys or respell numbers.
-func digest(n *node) string {
-	const digestBytes = 8 // it detects edits, and is no signature
-	h := sha256.New()
-	writeCanonical(h, n)
-	return hex.EncodeToString(h.Sum(nil)[:digestBytes])
-}
-
-func writeCanonical(h hash.Hash, n *node) {
-	value := n.text
-	if n.kind == kindNumber {
-		number, _ := strconv.ParseFloat(value, 64) // infinite if out of range
-		value = strconv.FormatFloat(number, 'g', -1, 64)
-	}
-	_, _ = h.Write(appendString([]byte{byte(n.kind)}, value))
-	members := n.members
-	if n.kind == kindObject {
-		members = slices.SortedFunc(slices.Values(members), func(a, b member) int { return strings.Compare(a.key, b.key) })
-	}
-	for _, m := range members {
-		_, _ = h.Write(appendString(nil, m.key))
-		writeCanonical(h, m.value)
-	}
-	_, _ = h.Write([]byte{'.'})
-}
-
-// maxOperations bounds the cost of a patch, each of whose operations copies the objects on its path.
-const maxOperations = 500
-
-// diff returns a JSON Patch (RFC 6902) that makes two values equal.
-func diff(from, to *node) *node {
-	patch := array()
-	appendDiff(patch, "", from, to)
-	return patch
-}
-
-func patchOperation(op, pointer string, value *node) *node {
-	n := object(member{"op", text(op)}, member{"path", text(pointer)})
-	n.add("value", value)
-	return n
-}
-
-// appendDiff looks up keys only in to, which is parsed and therefore indexed.
-func appendDiff(patch *node, pointer string, from, to *node) {
-	switch {
-	case from.kind != to.kind, from.text != to.text, from.kind == kindArray && from.len() != to.len():
-		patch.add("", patchOperation("replace", pointer, to))
-	case from.kind == kindArray:
-		for i, m := range from.members {
-			appendDiff(patch, pointer+"/"+strconv.Itoa(i), m.value, to.members[i].value)
-		}
-	case from.kind == kindObject:
-		kept := make([]bool, to.len())
-		for key, value := range from.all() {
-			at := pointer + "/" + tokenEscaper.Replace(key)
-			if i := to.find(key); i < 0 {
-				patch.add("", patchOperation("remove", at, nil))
-			} else {
-				kept[i] = true
-				appendDiff(patch, at, value, to.members[i].value)
-			}
-		}
-		for i, m := range to.members {
-			if !kept[i] {
-				patch.add("", patchOperation("add", pointer+"/"+tokenEscaper.Replace(m.key), m.value))
-			}
-		}
-	}
-}
-
-// applyPatch applies a result of diff. The caller checks the outcome against a digest.
-func applyPatch(n *node, encoded string) (*node, error) {
-	if encoded == "" {
-		return n, nil
-	}
-	patch, err := new(parser).parse(".json", []byte(encoded))
-	if err != nil {
-		return nil, err
-	}
-	if patch.len() > maxOperations {
-		return nil, errors.New("the patch is too long")
-	}
-	for _, op := range patch.all() {
-		path := splitPointer(op.get("path").str())
-		if len(path) > maxDepth {
-			return nil, errTooDeep
-		}
-		n = n.with(path, op.get("value"))
-	}
-	if n == nil {
-		return nil, errors.New("the patch removes the schema")
-	}
-	return n, nil
+	return circular
 }

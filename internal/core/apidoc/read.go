@@ -39,10 +39,13 @@ func ReadPath(name string, o Options) (*Result, error) {
 // fileName is the name of the type in a schema file that is read alone.
 func fileName(name string) string {
 	base := filepath.Base(name)
-	if absolute, err := filepath.Abs(name); err == nil && standsForFolder(base) {
-		return filepath.Base(filepath.Dir(absolute))
+	if !standsForFolder(base) {
+		return stem(base)
 	}
-	return stem(base)
+	if absolute, err := filepath.Abs(name); err == nil {
+		name = absolute
+	}
+	return filepath.Base(filepath.Dir(name))
 }
 
 // Read is ReadPath for one document, whose references must stay inside it. A bare JSON Schema
@@ -172,7 +175,7 @@ func storedTypes(root *node) *node {
 		return array(root)
 	}
 	list := first(root.get("items"), root)
-	if list.is(kindArray) && isStoredType(list.get("0")) {
+	if list.is(kindArray) && list.get("0", "name").is(kindString) && !isSchema(root) {
 		return list
 	}
 	return nil

@@ -26,12 +26,17 @@ type anchor struct {
 type references struct {
 	uris     map[*node]*url.URL // of each resource; a relative $id counts from the root directory
 	byURI    map[string][]*node
-	resolved map[*node]*node // by the reference's string
-	scanned  bool            // all files below the root are indexed
+	resolved map[*node]resolution // by the reference's string
+	scanned  bool                 // all files below the root are indexed
+}
+
+type resolution struct {
+	target *node
+	err    error
 }
 
 func newReferences() references {
-	return references{uris: map[*node]*url.URL{}, byURI: map[string][]*node{}, resolved: map[*node]*node{}}
+	return references{uris: map[*node]*url.URL{}, byURI: map[string][]*node{}, resolved: map[*node]resolution{}}
 }
 
 func (f *files) indexDocument(doc *document) {
@@ -115,6 +120,17 @@ func (f *files) follow(n *node) (*node, error) {
 	return f.followWhile(n, func(n *node) bool { return n.get("$ref").is(kindString) })
 }
 
+// followText is follow for a description, which may be in a Markdown file. It returns n, with a
+// warning, if the reference is broken.
+func (f *files) followText(n *node) *node {
+	target, err := f.follow(n)
+	if err != nil {
+		f.warn(err.Error())
+		return n
+	}
+	return target
+}
+
 func (f *files) followWhile(start *node, isReference func(*node) bool) (n *node, err error) {
 	n = start
 	for range maxReferenceChain {
@@ -130,9 +146,15 @@ func (f *files) followWhile(start *node, isReference func(*node) bool) (n *node,
 
 // resolve returns the target of a reference, given as its string in a parsed document.
 func (f *files) resolve(ref *node) (*node, error) {
-	if target := f.resolved[ref]; target != nil {
-		return target, nil
+	r, ok := f.resolved[ref]
+	if !ok {
+		r.target, r.err = f.lookUp(ref)
+		f.resolved[ref] = r
 	}
+	return r.target, r.err
+}
+
+func (f *files) lookUp(ref *node) (*node, error) {
 	if len(ref.text) > maxURIBytes {
 		return nil, f.errorf(ref, "the reference is longer than %d bytes", maxURIBytes)
 	}
@@ -151,7 +173,6 @@ func (f *files) resolve(ref *node) (*node, error) {
 	if target == nil {
 		return nil, f.errorf(ref, "cannot follow the reference %s: there is no such place", quote(ref.text))
 	}
-	f.resolved[ref] = target
 	return target, nil
 }
 

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -31,7 +33,7 @@ func (p *parser) parseYAML(data []byte) (*node, error) {
 		case errors.Is(err, io.EOF) && root == nil:
 			return nil, errEmpty
 		case errors.Is(err, io.EOF):
-			return p.fromYAML(root, 1)
+			return p.convertYAML(root)
 		case err != nil:
 			return nil, yamlError(err)
 		case len(document.Content) == 0, document.Content[0].Tag == "!!null":
@@ -53,6 +55,7 @@ func estimateYAMLNodes(data []byte) (nodes int) {
 			nodes += 2
 			keyless = true
 		case c == ':' && keyless:
+			nodes++ // in a list, the pair is a mapping of its own
 			keyless = false
 		case c == ':' && endsToken, c == '?' && endsToken:
 			nodes += 2
@@ -77,55 +80,101 @@ func yamlFault(y *yaml.Node, err error) error {
 	return fmt.Errorf("line %d, column %d: %w", y.Line, y.Column, err)
 }
 
-// fromYAML expands aliases. One that contains itself ends at the depth limit.
-func (p *parser) fromYAML(y *yaml.Node, depth int) (*node, error) {
-	if y.Kind == yaml.AliasNode {
-		y = y.Alias
+func (p *parser) convertYAML(root *yaml.Node) (*node, error) {
+	if err := p.measureYAML(root, 1); err != nil {
+		return nil, err
 	}
+	c := yamlConverter{parser: p}
+	return c.convert(root, false)
+}
+
+// measureYAML applies the limits before aliases take any memory. An alias that contains itself
+// ends at the depth limit.
+func (p *parser) measureYAML(y *yaml.Node, depth int) error {
+	y = unalias(y)
 	if err := p.count(len(y.Value), depth); err != nil {
-		return nil, yamlFault(y, err)
+		return yamlFault(y, err)
 	}
-	n := &node{line: int32(y.Line)} //nolint:gosec // below MaxBytes
+	for i, child := range y.Content {
+		if y.Kind == yaml.MappingNode && i%2 == 0 {
+			p.textBytes += len(unalias(child).Value)
+		} else if err := p.measureYAML(child, depth+1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func unalias(y *yaml.Node) *yaml.Node {
+	if y.Kind == yaml.AliasNode {
+		return y.Alias
+	}
+	return y
+}
+
+// collectEvery is the number of converted values after which the library's nodes are collected.
+// Waiting for the collector's own schedule would let both trees of a large document be resident.
+const collectEvery = 200_000
+
+// yamlConverter expands aliases, and releases the library's nodes as it goes.
+type yamlConverter struct {
+	*parser
+	converted int
+}
+
+// convert keeps the children of y if it is anchored, or lies inside an anchored node.
+func (c *yamlConverter) convert(y *yaml.Node, anchored bool) (n *node, err error) {
+	y = unalias(y)
+	anchored = anchored || y.Anchor != ""
+	c.converted++
+	if c.converted%collectEvery == 0 {
+		runtime.GC()
+	}
+	n = &node{line: int32(y.Line)} //nolint:gosec // below MaxBytes
 	switch y.Kind {
 	case yaml.MappingNode:
 		n.kind = kindObject
-		return n, p.yamlMembers(n, y, depth)
+		err = c.members(n, y, anchored)
 	case yaml.SequenceNode:
 		n.kind = kindArray
-		n.members = make([]member, 0, len(y.Content))
-		for _, item := range y.Content {
-			child, err := p.fromYAML(item, depth+1)
-			if err != nil {
-				return nil, err
-			}
-			p.attach(n, "", child)
-		}
+		err = c.items(n, y, anchored)
 	default:
 		n.kind, n.text = yamlScalar(y)
 	}
-	return n, nil
+	return n, err
 }
 
-func (p *parser) yamlMembers(n *node, y *yaml.Node, depth int) error {
+func (c *yamlConverter) items(n *node, y *yaml.Node, anchored bool) error {
+	n.members = make([]member, 0, len(y.Content))
+	for i, item := range y.Content {
+		child, err := c.convert(item, anchored)
+		if err != nil {
+			return err
+		}
+		c.attach(n, "", child)
+		if !anchored {
+			y.Content[i] = nil
+		}
+	}
+	return nil
+}
+
+func (c *yamlConverter) members(n *node, y *yaml.Node, anchored bool) error {
 	n.members = make([]member, 0, len(y.Content)/2)
 	var merged []*node
-	for i := 0; i < len(y.Content); i += 2 {
-		key := y.Content[i]
-		if key.Kind == yaml.AliasNode {
-			key = key.Alias
-		}
+	for pair := range slices.Chunk(y.Content, 2) {
+		key := unalias(pair[0])
 		if key.Kind != yaml.ScalarNode {
 			return yamlFault(key, errors.New("a key must be a string; put text such as {{name}} in quotes"))
 		}
-		p.textBytes += len(key.Value)
-		child, err := p.fromYAML(y.Content[i+1], depth+1)
+		child, err := c.convert(pair[1], anchored)
 		if err != nil {
 			return err
 		}
 		child.line = int32(key.Line) //nolint:gosec // below MaxBytes
 		switch {
 		case key.Tag != "!!merge":
-			p.attach(n, key.Value, child)
+			c.attach(n, key.Value, child)
 		case child.kind == kindArray:
 			for _, item := range child.all() {
 				merged = append(merged, item)
@@ -133,8 +182,11 @@ func (p *parser) yamlMembers(n *node, y *yaml.Node, depth int) error {
 		default:
 			merged = append(merged, child)
 		}
+		if !anchored {
+			clear(pair)
+		}
 	}
-	return p.merge(n, y, merged)
+	return c.merge(n, y, merged)
 }
 
 // merge applies the << key: a mapping's own keys win, and then the earlier source.
@@ -144,6 +196,9 @@ func (p *parser) merge(n *node, y *yaml.Node, sources []*node) error {
 			return yamlFault(y, errors.New("<< must merge a mapping or a list of mappings"))
 		}
 		p.values += source.len() // each merge of a merge moves them again
+		if err := p.count(0, 0); err != nil {
+			return yamlFault(y, err)
+		}
 		for key, value := range source.all() {
 			if !n.has(key) {
 				p.attach(n, key, value)
