@@ -18,6 +18,7 @@ import (
 const (
 	maxPatternSize   = 300_000 // of all patterns of a schema
 	unicodeClassSize = 100
+	foldedSetSize    = 2000 // for the time that it takes to compile
 	smallPatternSize = 1000 // matches a short string in a few milliseconds at worst
 )
 
@@ -91,11 +92,14 @@ func (p *patterns) build(expr string) (*program, error) {
 		return nil, errPatternSize
 	}
 	translated, err := ecma.Translate(expr)
-	if errors.Is(err, ecma.ErrCaptures) {
-		return nil, fmt.Errorf("%w: %w", ErrSchemaLimit, err)
+	if _, invalid := errors.AsType[*syntax.Error](err); invalid {
+		return nil, err
 	}
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w: %w", ErrSchemaLimit, err)
+	}
+	if !p.grow(foldedSetSize * translated.FoldedSets) {
+		return nil, errPatternSize
 	}
 	if translated.Tree == nil {
 		return p.buildBacktracking(expr, translated.Source)

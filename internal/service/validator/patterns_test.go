@@ -112,6 +112,7 @@ func TestBacktrackingPatternsAreLimited(t *testing.T) {
 	for name, schema := range map[string]string{
 		"many":             `{"allOf":[` + strings.Join(many, ",") + `]}`,
 		"long":             patternSchema("(?!a)" + strings.Repeat("b", maxBacktrackingLength)),
+		"folded sets":      patternSchema("(?i)(?!a)" + strings.Repeat(`\S`, 100)),
 		"repeated capture": patternSchema(`^(?:(?=(a)*).)*\1`),
 	} {
 		if _, err := CompileNew(t.Context(), decode(schema)); !errors.Is(err, ErrSchemaLimit) {

@@ -54,6 +54,7 @@ func (t *translator) class() {
 	negated := t.skip("^")
 	t.write("[")
 	if negated {
+		t.countSet()
 		t.write("^")
 	}
 	if t.skip("]") {
@@ -82,6 +83,9 @@ func (t *translator) classRange() {
 	case first > last:
 		t.fail(syntax.ErrInvalidCharRange)
 	default:
+		if last > unicode.MaxASCII {
+			t.countSet()
+		}
 		t.write(t.span(first, last))
 	}
 }
@@ -123,14 +127,18 @@ func (t *translator) escapedCharacters() (r rune, set string) {
 		return 0, ""
 	}
 	if match := t.take(propertySyntax); match != nil {
+		t.countSet()
 		return noRune, t.property(match[2], match[1] == "P")
 	}
 	if r, ok := t.characterCode(); ok {
 		return r, ""
 	}
 	r = t.next()
+	if strings.ContainsRune("DWS", r) {
+		t.countSet()
+	}
 	switch {
-	case strings.ContainsRune("dDwW", r):
+	case strings.ContainsRune("dDwW", r), t.dialect != linear && strings.ContainsRune("sS", r):
 		return noRune, `\` + string(r)
 	case r == 's':
 		return noRune, t.spans(whiteSpace)

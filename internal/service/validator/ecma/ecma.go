@@ -12,7 +12,7 @@
 package ecma
 
 import (
-	"errors"
+	"fmt"
 	"regexp/syntax"
 )
 
@@ -21,15 +21,22 @@ type Pattern struct {
 	Source string
 	// Tree is the parsed form of a Source for Go's regexp. If it is nil, Source is for regexp2 with its ECMAScript and Unicode options.
 	Tree *syntax.Regexp
+	// FoldedSets counts the large sets of characters that ignore case. Each takes milliseconds to compile.
+	FoldedSets int
 }
 
-// ErrCaptures is returned for backreferences whose captures could fill memory. regexp2
-// keeps every capture of a lookaround, and its limit on the stack does not count them.
-var ErrCaptures = errors.New("a pattern has backreferences to more than 16 groups, or to a group that is repeated inside a lookaround")
+const (
+	maxReferencedGroups = 16
+	maxFoldedSets       = 50
+)
 
-const maxReferencedGroups = 16
+var (
+	// regexp2 keeps every capture of a lookaround, and its limit on the stack does not count them.
+	errCaptures = fmt.Errorf("a pattern has backreferences to more than %d groups, or to a group that is repeated inside a lookaround", maxReferencedGroups)
+	errFolding  = fmt.Errorf("a pattern ignores case in more than %d large sets of characters", maxFoldedSets)
+)
 
-// Translate reads a pattern. Errors other than ErrCaptures are of type *syntax.Error.
+// Translate reads a pattern. The error is a *syntax.Error, unless the pattern is valid and exceeds a limit.
 func Translate(expr string) (Pattern, error) {
 	outline, err := check(expr)
 	if err != nil || outline.loose || outline.foreign {
@@ -40,21 +47,28 @@ func Translate(expr string) (Pattern, error) {
 	if err != nil {
 		return Pattern{}, err
 	}
+	if outline.foldedSets > maxFoldedSets {
+		return Pattern{}, errFolding
+	}
 	if !outline.backtracks {
-		source := translate(expr, linear, nil).out.String()
+		t := translate(expr, linear, nil)
+		source := t.out.String()
+		if t.err != "" {
+			source = expr // too large to translate, but it may be valid as it is
+		}
 		if tree, err := syntax.Parse(source, syntax.Perl); err == nil { // otherwise its counts are too large
-			return Pattern{Source: source, Tree: tree}, nil
+			return Pattern{Source: source, Tree: tree, FoldedSets: outline.foldedSets}, nil
 		}
 	}
 	if len(outline.referenced) > maxReferencedGroups {
-		return Pattern{}, ErrCaptures
+		return Pattern{}, errCaptures
 	}
 	for group := range outline.referenced {
 		if outline.repeated[group] {
-			return Pattern{}, ErrCaptures
+			return Pattern{}, errCaptures
 		}
 	}
-	return Pattern{Source: translate(expr, backtracking, outline).out.String()}, nil
+	return Pattern{Source: translate(expr, backtracking, outline).out.String(), FoldedSets: outline.foldedSets}, nil
 }
 
 // Check returns an error unless expr is an ECMA-262 regular expression. It compiles nothing.

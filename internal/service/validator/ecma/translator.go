@@ -25,6 +25,9 @@ const (
 	maxCount   = 1 << 30
 )
 
+// maxExpansion limits the bytes of a translation to RE2, where one Unicode property can take 15 KB.
+const maxExpansion = 1 << 20
+
 // translator reads a pattern from left to right, and writes each token in its dialect.
 type translator struct {
 	rest    string
@@ -37,6 +40,8 @@ type translator struct {
 	foreign    bool // not ECMA-262 at all
 	backtracks bool
 	dotAll     bool // the s flag
+	ignoreCase bool // the i flag has been seen
+	foldedSets int
 
 	open       []group
 	captures   int
@@ -57,6 +62,9 @@ func translate(expr string, d dialect, outline *translator) *translator {
 	t := &translator{rest: expr, dialect: d, outline: outline, names: map[string][]int{}, repeated: map[int]bool{}}
 	for t.rest != "" && t.err == "" {
 		t.token()
+		if d == linear && t.out.Len() > maxExpansion {
+			t.fail(syntax.ErrLarge)
+		}
 	}
 	return t
 }
@@ -106,8 +114,9 @@ func (t *translator) token() {
 	case '{':
 		t.count()
 	case '.':
-		if t.dotAll {
-			t.write("[", t.span(0, utf8.MaxRune), "]")
+		t.countSet()
+		if t.dotAll || t.dialect != linear { // regexp2's dot is that of ECMA-262
+			t.write(".")
 		} else {
 			t.write("[^", t.spans(lineTerminators), "]")
 		}
@@ -211,8 +220,20 @@ func (t *translator) flags() bool {
 	t.dotAll = (t.dotAll || strings.Contains(on, "s")) && !strings.Contains(off, "s")
 	t.loose = t.loose || on+off != "" // ECMA-262 has had (?i: only since 2025, and RE2 for longer
 	t.foreign = t.foreign || !opens
-	t.write("(", match[0])
+	t.ignoreCase = t.ignoreCase || strings.Contains(on, "i")
+	if t.dialect != skeleton {
+		t.write("(", match[0])
+	} else if opens {
+		t.write("(?:")
+	}
 	return opens
+}
+
+// countSet counts a set or range of characters if the engine must add the other case of each.
+func (t *translator) countSet() {
+	if t.ignoreCase {
+		t.foldedSets++
+	}
 }
 
 // capture opens a numbered group. It captures only if a backreference needs it.
