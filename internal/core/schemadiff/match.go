@@ -1,12 +1,21 @@
 package schemadiff
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // similarity rates how likely now is a later version of was, from 0 to 1, or is unrelated.
 type similarity func(was, now *shape) float64
 
 // unrelated is the similarity of shapes that a receiver tells apart.
 const unrelated = -1
+
+// Additions to a similarity that decide ties.
+const (
+	missingBonus  = 0.001  // for a branch that would otherwise have disappeared
+	positionBonus = 0.0005 // for the branch at the same position
+)
 
 // match returns the new shapes that take the place of each old one. It reports the new shapes that have no predecessor.
 //
@@ -24,30 +33,35 @@ func (c *comparison) match(p *pair, before, after []*shape, similar similarity) 
 		unchanged[was.key()] = was
 	}
 	successors := map[*shape][]*shape{}
-	var changed []*shape
-	for _, now := range after {
+	var changed []int
+	for i, now := range after {
 		c.spend(len(now.nodes))
 		if was := unchanged[now.key()]; was != nil {
 			successors[was] = append(successors[was], now)
 		} else {
-			changed = append(changed, now)
+			changed = append(changed, i)
 		}
 	}
-	taken := map[*shape]bool{}
-	for was := range successors {
-		taken[was] = true
-	}
-	for _, now := range changed {
-		for _, was := range c.predecessors(p, before, now, similar, taken) {
-			successors[was] = append(successors[was], now)
+	taken := maps.Clone(successors)
+	for _, i := range changed {
+		preference := func(was *shape) (bonus float64) {
+			if taken[was] == nil {
+				bonus += missingBonus
+			}
+			if len(before) == len(after) && was == before[i] {
+				bonus += positionBonus
+			}
+			return bonus
+		}
+		for _, was := range c.predecessors(p, before, after[i], similar, preference) {
+			successors[was] = append(successors[was], after[i])
 		}
 	}
 	return successors
 }
 
-// predecessors returns the old shapes that a receiver would take now for. taken has those that still exist unchanged.
-func (c *comparison) predecessors(p *pair, before []*shape, now *shape, similar similarity, taken map[*shape]bool) []*shape {
-	const freeBonus = 0.001 // decides a tie for the branch that would otherwise have disappeared
+// predecessors returns the old shapes that a receiver would take now for.
+func (c *comparison) predecessors(p *pair, before []*shape, now *shape, similar similarity, preference func(*shape) float64) []*shape {
 	scores := map[*shape]float64{}
 	var related []*shape
 	var best *shape
@@ -59,9 +73,7 @@ func (c *comparison) predecessors(p *pair, before []*shape, now *shape, similar 
 		if score == unrelated {
 			continue
 		}
-		if !taken[was] {
-			score += freeBonus
-		}
+		score += preference(was)
 		scores[was] = score
 		related = append(related, was)
 		if best == nil || score > scores[best] {

@@ -128,6 +128,8 @@ func TestUnionsAndConditions(t *testing.T) {
 		{"untagged", `{'anyOf':[{'properties':{'a':INT,'b':INT}},{'properties':{'c':INT}}]}`, `{'anyOf':[{'properties':{'c':INT}},{'properties':{'a':INT}}]}`, "data.b is removed"},
 		{"arrays", `{'anyOf':[{'type':'array','items':STR},{'type':'array','items':INT}]}`, `{'anyOf':[{'type':'array','items':NUM},{'type':'array','items':STR}]}`,
 			"data[] was integer, is now number"},
+		{"alike but for their position", `{'anyOf':[{'properties':{'a':{'items':INT}}},{'properties':{'a':{'items':STR}}}]}`,
+			`{'anyOf':[{'properties':{'a':{'items':NUM}}},{'properties':{'a':{'items':STR,'minItems':1}}}]}`, "data.a[] was integer, is now number; tightened"},
 		{"ambiguous", `{'anyOf':[{'properties':{'a':INT}},{'properties':{'a':STR}}]}`, `{'properties':{'a':NULL}}`, "data ?; tightened"},
 		{"a wider branch of oneOf overlaps", `{'oneOf':[{'maximum':1},{'minimum':2}]}`, `{'oneOf':[{'maximum':3},{'minimum':2}]}`, "tightened"},
 		{"same condition", `{` + condition("INT") + `,'properties':{'c':INT}}`, `{` + condition("INT") + `,'properties':{'c':NUM}}`, "data.c was integer, is now number"},
