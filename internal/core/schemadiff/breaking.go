@@ -38,8 +38,9 @@ func breakingChanges(steps budget, was, now term) Result {
 	root := &pair{was: was, now: now}
 	c := comparison{expander: newExpander(steps), pairs: map[pairKey]*pair{{was.key(), now.key()}: root}, queue: []*pair{root}}
 	found := false
-	for i := 0; i < len(c.queue); i++ { // breadth first, so that the steps go to the shortest paths
-		p := c.queue[i]
+	for len(c.queue) > 0 { // breadth first, so that the steps go to the shortest paths
+		p := c.queue[0]
+		c.queue = c.queue[1:]
 		c.compare(p)
 		if !c.spend(1) { // its findings may rest on incomplete work
 			*p = pair{findings: []Change{{Kind: tooComplex}}}

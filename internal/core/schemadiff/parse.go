@@ -66,8 +66,10 @@ func parse(schema []byte) (*node, bool) {
 	document.draft = draftOf(members(document.value), draft2020)
 	p.resources = map[string]*resource{document.url.String(): document}
 	root := p.node(document.value, document)
-	for i := 0; i < len(p.references); i++ { // resolving one can add more
-		p.resolve(p.references[i])
+	for len(p.references) > 0 { // resolving one can add more
+		ref := p.references[0]
+		p.references = p.references[1:]
+		p.resolve(ref)
 	}
 	if p.failed {
 		return nil, false

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"regexp"
 	"regexp/syntax"
 	"strings"
 	"testing"
@@ -79,9 +81,40 @@ func TestRE2PatternsKeepTheirMeaning(t *testing.T) {
 		patternCase{`^\pL\p{Greek}\p{^Lu}$`, "aαa", "aαA"},
 		patternCase{`^\Q.*\E\x{41}\101\a$`, ".*AA\a", "aaAA\a"},
 		patternCase{`^[]a]+[^][]$`, "]ab", "]a["},
-		patternCase{`^[^][]$`, "a", "["},
+		patternCase{`^[^][()]$`, "a", "["},
 		patternCase{`^(?P<n>\s)(?U)a*$`, " ", "\u00a0"},
 	)
+}
+
+// Earlier releases used Go's regexp. The texts leave out the spaces and line ends on which ECMA-262 differs from it.
+func TestPatternsOfEarlierReleasesStillWork(t *testing.T) {
+	tokens := strings.Fields(`a b A 1 é - , : . ^ $ | * + ? [ [ [^a ] ] ( ) ) (?: (?i) (?s: (?m) (?U) (?P<n> { } {2} {1,} {,2} \d \W \s \S \b \A \z \- \_ \] \\
+		\x41 \x{41} \101 \0 \a \n \Q \E \pL \p{Lu} \P{Greek} [:alpha:]`)
+	characters := []rune("aabA1é-,:[]{}_\\ \n\a")
+	random := rand.New(rand.NewPCG(1, 0))
+	for range 10_000 {
+		var expr string
+		for range 1 + random.IntN(7) {
+			expr += tokens[random.IntN(len(tokens))]
+		}
+		earlier, err := regexp.Compile(expr)
+		if err != nil {
+			continue
+		}
+		now, err := new(patterns).compile(expr)
+		if err != nil {
+			t.Fatalf("%s: %v", expr, err)
+		}
+		for range 20 {
+			text := make([]rune, random.IntN(5))
+			for i := range text {
+				text[i] = characters[random.IntN(len(characters))]
+			}
+			if s := string(text); now.linear.MatchString(s) != earlier.MatchString(s) {
+				t.Fatalf("%s has changed for %q", expr, s)
+			}
+		}
+	}
 }
 
 func TestInvalidPatternsNameTheirFault(t *testing.T) {

@@ -58,8 +58,8 @@ func (t *translator) class() {
 		t.write("^")
 	}
 	if t.skip("]") {
-		// No one writes a class that never matches, but in RE2 "[][]" matches a bracket.
-		t.loose = t.loose || !negated
+		// In RE2 the bracket is a member of the class, as in [][] and [^][()], which is the likelier meaning of those.
+		t.loose = t.loose || !negated || strings.HasPrefix(t.rest, "[")
 		t.write(t.spans(nil), "]")
 		return
 	}
@@ -69,7 +69,10 @@ func (t *translator) class() {
 	t.write("]")
 }
 
+var posixSyntax = regexp.MustCompile(`^\[:\^?[a-z]+:\]`)
+
 func (t *translator) classRange() {
+	t.loose = t.loose || posixSyntax.MatchString(t.rest)
 	first, firstText := t.classAtom()
 	if strings.HasPrefix(t.rest, "-]") || !t.skip("-") {
 		t.write(firstText)

@@ -12,6 +12,7 @@
 package ecma
 
 import (
+	"errors"
 	"fmt"
 	"regexp/syntax"
 )
@@ -32,30 +33,31 @@ const (
 
 var (
 	// regexp2 keeps every capture of a lookaround, and its limit on the stack does not count them.
-	errCaptures = fmt.Errorf("a pattern has backreferences to more than %d groups, or to a group that is repeated inside a lookaround", maxReferencedGroups)
-	errFolding  = fmt.Errorf("a pattern ignores case in more than %d large sets of characters", maxFoldedSets)
+	errCaptures  = fmt.Errorf("a pattern has backreferences to more than %d groups, or to a group that is repeated inside a lookaround", maxReferencedGroups)
+	errExpansion = errors.New("a pattern is too large when its Unicode properties are expanded")
+	errFolding   = fmt.Errorf("a pattern ignores case in more than %d large sets of characters", maxFoldedSets)
 )
 
 // Translate reads a pattern. The error is a *syntax.Error, unless the pattern is valid and exceeds a limit.
 func Translate(expr string) (Pattern, error) {
 	outline, err := check(expr)
-	if err != nil || outline.loose || outline.foreign {
+	if err != nil {
+		return asRE2(expr, err)
+	}
+	if outline.loose || outline.foreign {
 		if tree, err := syntax.Parse(expr, syntax.Perl); err == nil {
 			return Pattern{Source: expr, Tree: tree}, nil
 		}
-	}
-	if err != nil {
-		return Pattern{}, err
 	}
 	if outline.foldedSets > maxFoldedSets {
 		return Pattern{}, errFolding
 	}
 	if !outline.backtracks {
 		t := translate(expr, linear, nil)
-		source := t.out.String()
 		if t.err != "" {
-			source = expr // too large to translate, but it may be valid as it is
+			return asRE2(expr, errExpansion)
 		}
+		source := t.out.String()
 		if tree, err := syntax.Parse(source, syntax.Perl); err == nil { // otherwise its counts are too large
 			return Pattern{Source: source, Tree: tree, FoldedSets: outline.foldedSets}, nil
 		}
@@ -69,6 +71,15 @@ func Translate(expr string) (Pattern, error) {
 		}
 	}
 	return Pattern{Source: translate(expr, backtracking, outline).out.String(), FoldedSets: outline.foldedSets}, nil
+}
+
+// asRE2 returns expr as it is if RE2 can read it, and otherwise the reason why it was not translated.
+func asRE2(expr string, reason error) (Pattern, error) {
+	tree, err := syntax.Parse(expr, syntax.Perl)
+	if err != nil {
+		return Pattern{}, reason
+	}
+	return Pattern{Source: expr, Tree: tree}, nil
 }
 
 // Check returns an error unless expr is an ECMA-262 regular expression. It compiles nothing.

@@ -176,6 +176,7 @@ const groupName = `([\pL\p{Nl}_$][\pL\pM\p{Nd}\p{Nl}\p{Pc}$]*)`
 var (
 	lookaroundSyntax = regexp.MustCompile(`^\?<?[=!]`)
 	namedGroupSyntax = regexp.MustCompile(`^\?(P?)<` + groupName + `>`)
+	repetitionSyntax = regexp.MustCompile(`^[*+{]`)
 	flagsSyntax      = regexp.MustCompile(`^\?([ims]*)(?:-([ims]+))?([:)])`)
 )
 
@@ -255,7 +256,7 @@ func (t *translator) closeGroup() {
 	t.open = t.open[:len(t.open)-1]
 	t.dotAll = g.dotAll
 	t.write(")")
-	if t.inLookaround() && t.rest != "" && strings.Contains("*+{", t.rest[:1]) {
+	if t.inLookaround() && repetitionSyntax.MatchString(t.rest) {
 		for capture := g.captures + 1; capture <= t.captures; capture++ {
 			t.repeated[capture] = true
 		}
