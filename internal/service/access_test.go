@@ -158,6 +158,7 @@ func adminUseCases(f fixture) []useCase {
 		{"ApplyWebhooks", service.ApplyWebhooksInput{}, admin},
 		{"ExportWebhooks", service.NoInput{}, admin},
 		{"ListEventTypes", service.NoInput{}, everyone},
+		{"DescribeCatalog", service.NoInput{}, everyone},
 		{"ListVersionedEventTypes", service.NoInput{}, everyone},
 		{"ChangeEventType", svix.EventTypeChange{Name: "order.paid"}, admin},
 		{"GetEventType", service.ByName{Name: "order.paid"}, everyone},
@@ -269,7 +270,7 @@ func TestAccessToEveryUseCase(t *testing.T) {
 }
 
 func TestEveryUseCaseIsInTheAccessTable(t *testing.T) {
-	known := []string{"Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeMetrics", "BudgetStats", "CatalogTypes", "Close", "DefaultProfile", "DestinationTypes", "EndWaits", "NewRequestID", "NodeProblems", "OpenReturnURL", "PublishFromSource", "Ready", "ReserveOutbound", "SaveSourceBookmark", "SealReturnURL", "ShareDiskFull", "SourceBookmark"}
+	known := []string{"Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeMetrics", "BudgetStats", "CatalogTypes", "Close", "DefaultProfile", "DestinationTypes", "EndWaits", "ExampleRequest", "NewRequestID", "NodeProblems", "OpenReturnURL", "PublishFromSource", "Ready", "ReserveOutbound", "SaveSourceBookmark", "SealReturnURL", "ShareDiskFull", "SourceBookmark"}
 	for _, u := range useCases(fixture{}) {
 		known = append(known, u.method)
 	}

@@ -158,6 +158,10 @@ func (s *Service) ListEventTypes(ctx context.Context, c *Principal, in NoInput) 
 	if err := s.begin(c, operation.ListEventTypes, &in); err != nil {
 		return nil, err
 	}
+	return s.listEventTypes(ctx, c)
+}
+
+func (s *Service) listEventTypes(ctx context.Context, c *Principal) (*EventTypeList, error) {
 	rows, err := s.visibleTypes(ctx, c)
 	if err != nil {
 		return nil, err

@@ -61,6 +61,7 @@ var (
 	PutEventType      = declare(Spec{ID: "putEventType", Access: writeCatalog, Cost: Change, MayBeEmpty: []string{"requires", "tags", "feature_flags"}})
 	ImportEventTypes  = declare(Spec{ID: "importEventTypes", Access: writeCatalog, Cost: Change, MayBeEmpty: []string{"event_types", "requires", "tags", "feature_flags"}})
 	ListEventTypes    = declare(Spec{ID: "listEventTypes", Access: readCatalog, Cost: Lookup})
+	DescribeCatalog   = declare(Spec{ID: "describeCatalog", Access: readCatalog, Cost: Export})
 	GetEventType      = declare(Spec{ID: "getEventType", Access: readCatalog, Cost: Lookup})
 	DeleteEventType   = declare(Spec{ID: "deleteEventType", Access: writeCatalog, Cost: Change})
 	PutTenant         = declare(Spec{ID: "putTenant", Access: admin, Cost: Change, MayBeEmpty: []string{"partner_id", "contact_emails"}})
