@@ -90,7 +90,14 @@ type Delivery struct {
 	EnvelopeExample json.RawMessage
 	DataPath        string // JSON pointer of the event's data in the body; "" if the body is the data
 	TypePath        string // JSON pointer of the type's name in the body; "" if there is none
+
+	// Merged lists the members that the envelope puts into the data, replacing any of the same name.
+	// Such an envelope moves data that is not an object to "value", and may omit data that is too large.
+	Merged []MergedMember
 }
+
+// MergedMember is a string that an envelope adds to the event's data.
+type MergedMember struct{ Name, Description string }
 
 // Header is a header of every request.
 type Header struct {

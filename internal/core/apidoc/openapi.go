@@ -125,7 +125,7 @@ func (r *reader) readRequestBody(e *entry, operation *node) error {
 	content := body.get("content")
 	media := jsonMedia(content)
 	if operation.has(extensionType) {
-		media = first(media, content.get(firstKey(content)))
+		media = first(operation.get(extensionType, unmergedKey), media, content.get(firstKey(content)))
 	}
 	if form := first(content.get("application/x-www-form-urlencoded"), content.get("multipart/form-data")); media == nil && form != nil {
 		r.warnf(form, "the body is a form, and its schema is read as that of JSON")

@@ -152,6 +152,10 @@ func (w *writer) operation(t EventType, data *node) (*node, error) {
 	if err := w.addExamples(t, media, extension); err != nil {
 		return nil, err
 	}
+	if len(w.Merged) > 0 {
+		extension.add(unmergedKey, media)
+		media = w.mergedMedia(media)
+	}
 	operation := object(member{"operationId", text(t.Name)}, member{"summary", text(t.Name)})
 	operation.addText("description", t.Description)
 	if len(t.Tags) > 0 {
