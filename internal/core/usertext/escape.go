@@ -1,9 +1,11 @@
 package usertext
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"unicode"
+	"unicode/utf16"
 	"unicode/utf8"
 )
 
@@ -30,6 +32,32 @@ func Escape(s string, escape func(rune) string) string {
 		previous, s = r, s[size:]
 	}
 	return b.String()
+}
+
+// Reveal is Escape for web pages. It writes a control character as its picture, and
+// other hidden characters as their code points.
+func Reveal(s string) string {
+	return Escape(s, func(r rune) string {
+		switch {
+		case r < 0x20:
+			return string('␀' + r)
+		case r == 0x7f:
+			return "␡"
+		}
+		return fmt.Sprintf("‹U+%04X›", r)
+	})
+}
+
+// EscapeJSON writes the hidden characters in JSON text as escapes, which keeps its value.
+// The text must have no carriage returns between its tokens.
+func EscapeJSON(text string) string {
+	return Escape(text, func(r rune) string {
+		var escaped strings.Builder
+		for _, unit := range utf16.AppendRune(nil, r) {
+			fmt.Fprintf(&escaped, `\u%04x`, unit)
+		}
+		return escaped.String()
+	})
 }
 
 func hidden(r rune) bool {

@@ -1,14 +1,13 @@
 package console
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
+	"html/template"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/server/typepage"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -24,27 +23,17 @@ func (v *visit) eventTypes() ([]eventType, error) {
 	return types, err
 }
 
-// Pretty writes JSON with line breaks.
-func (eventType) Pretty(raw json.RawMessage) string {
-	var b bytes.Buffer
-	if json.Indent(&b, raw, "", "  ") != nil {
-		return inert(string(raw))
-	}
-	return inert(b.String())
-}
-
 // typeForm is an event type as somebody typed it.
 type typeForm struct {
 	Name, Description, Example, Schema, Requires string
 	Validate                                     bool
+	Existing                                     bool // the form edits a stored type
 }
 
 // typesPage is the catalogue.
 type typesPage struct {
 	Total    int // in the catalog
-	Search   string
-	Groups   []typeGroup // of the types that match
-	Folded   bool
+	List     template.HTML
 	Form     typeForm
 	Problems map[string]string
 	Problem  string
@@ -57,26 +46,26 @@ func (v *visit) showTypes(status int, p typesPage) error {
 	if err != nil {
 		return err
 	}
-	p.Total = len(types)
-	p.Search = strings.TrimSpace(v.r.URL.Query().Get("search"))
-	text := strings.ToLower(p.Search)
-	types = slices.DeleteFunc(types, func(t eventType) bool {
-		return !strings.Contains(strings.ToLower(t.Name+"\n"+t.Description), text)
-	})
-	p.Groups = []typeGroup{{Types: types}}
-	p.Folded = len(types) > fewTypes
-	if p.Folded {
-		p.Groups = groupTypes(types)
+	documented := make([]typepage.Type, len(types))
+	for i, t := range types {
+		documented[i] = t.documented()
 	}
+	base := v.linkBase(v.r) + "/event-types"
+	list := typepage.NewList(documented, base, func(name string) string { return base + "/" + seg(name) })
+	if p.List, err = list.Render(typepage.ParseQuery(v.r.URL.Query())); err != nil {
+		return err
+	}
+	p.Total = len(types)
 	return v.showAs(status, "types.html", p)
 }
 
 // typePage is one event type.
 type typePage struct {
-	Type     eventType
-	Form     typeForm
-	Problems map[string]string
-	Problem  string
+	Type          eventType
+	Documentation template.HTML // empty if the form has the page to itself
+	Form          typeForm
+	Problems      map[string]string
+	Problem       string
 }
 
 func (v *visit) eventType() error { return v.showType(http.StatusOK, nil) }
@@ -87,14 +76,25 @@ func (v *visit) showType(status int, problems map[string]string) error {
 		return err
 	}
 	t := eventType(found)
-	return v.showAs(status, "type.html", typePage{Type: t, Problems: problems, Form: typeForm{Name: t.Name, Description: inert(t.Description), Example: t.Pretty(t.Example), Schema: t.Pretty(t.Schema),
-		Requires: t.Requires, Validate: t.Validate}})
+	query := v.r.URL.Query()
+	page := typepage.Page{Type: t.documented(), Sender: v.sender(v.key.Tenant), Query: typepage.ParseQuery(query),
+		Address: v.linkBase(v.r) + "/event-types/" + seg(t.Name)}
+	if page.Query.Download != "" {
+		return sendDownload(v.w, page)
+	}
+	p := typePage{Type: t, Problems: problems, Form: t.form()}
+	if !query.Has("edit") {
+		if p.Documentation, err = page.Render(); err != nil {
+			return err
+		}
+	}
+	return v.showAs(status, "type.html", p)
 }
 
 // saveType makes or changes an event type.
 func (v *visit) saveType() error {
 	q := v.r.PostForm
-	f := typeForm{Name: strings.TrimSpace(q.Get("name")), Description: strings.TrimSpace(q.Get("description")), Example: strings.TrimSpace(q.Get("example")),
+	f := typeForm{Name: strings.TrimSpace(q.Get("name")), Description: strings.TrimSpace(strings.ReplaceAll(q.Get("description"), "\r\n", "\n")), Example: strings.TrimSpace(q.Get("example")),
 		Schema: strings.TrimSpace(q.Get("schema")), Requires: strings.TrimSpace(q.Get("requires")), Validate: q.Get("validate") == "yes"}
 	in := service.EventTypeInput{Description: f.Description, Validate: f.Validate, Requires: f.Requires}
 	problems := map[string]string{}

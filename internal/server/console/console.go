@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/core/budget"
 	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/server/routetable"
+	"github.com/surehook/surehook/internal/server/theme"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -46,19 +47,15 @@ type Options struct {
 	Proxies []netip.Prefix
 	// Refresh is how often an open page draws its chart anew; 30 s.
 	Refresh time.Duration
+	// SourceAddresses are listed on the event type pages.
+	SourceAddresses []netip.Prefix
 }
 
 // Theme is how tenants see their portal.
-type Theme struct {
-	Name     string   // "Webhooks"
-	Logo     string   // a file, PNG, JPEG, WebP or SVG; empty: none
-	DarkLogo string   // replaces Logo in dark mode; empty: none
-	Accent   string   // a colour, #rrggbb; empty: ours
-	Frames   []string // origins that may show the portal in a frame; empty: none
-}
+type Theme = theme.Theme
 
 // unnamed is what a portal is called whose platform gives it no name.
-const unnamed = "Webhooks"
+const unnamed = theme.DefaultName
 
 // Console answers everything under /console and /portal.
 type Console struct {
@@ -117,7 +114,7 @@ func New(opt Options) (*Console, error) {
 		}}
 	c.limiter = limiter{now: opt.Now}
 	var err error
-	if err = c.readLogos(); err != nil {
+	if c.logo, c.darkLogo, err = opt.Theme.ReadLogos(); err != nil {
 		return nil, err
 	}
 	if opt.Public != nil {

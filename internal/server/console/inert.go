@@ -1,7 +1,6 @@
 package console
 
 import (
-	"fmt"
 	"html/template"
 	"reflect"
 	"text/template/parse"
@@ -9,18 +8,8 @@ import (
 	"github.com/surehook/surehook/internal/core/usertext"
 )
 
-// inert makes control and invisible characters visible; see usertext.Escape.
-func inert(s string) string {
-	return usertext.Escape(s, func(r rune) string {
-		switch {
-		case r < 0x20:
-			return string('␀' + r) // its picture
-		case r == 0x7f:
-			return "␡"
-		}
-		return fmt.Sprintf("‹U+%04X›", r)
-	})
-}
+// inert makes control and invisible characters visible.
+func inert(s string) string { return usertext.Reveal(s) }
 
 // exactText is a form value that must be submitted back unchanged. Templates mark it
 // with exact. It is still escaped as HTML.

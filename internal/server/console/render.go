@@ -16,6 +16,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/httperror"
+	"github.com/surehook/surehook/internal/server/typepage"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -70,6 +71,16 @@ func (p pages) execute(b *bytes.Buffer, page, name string, x view) error {
 	return t.ExecuteTemplate(b, name, x)
 }
 
+// typeStyles is the static file that package typepage provides.
+const typeStyles = "typepage.css"
+
+func staticFile(name string) ([]byte, error) {
+	if name == typeStyles {
+		return typepage.StyleSheet, nil
+	}
+	return files.ReadFile("static/" + name)
+}
+
 // versions of the static files: they are kept by browsers for ever under a name
 // that changes with their content.
 var versions = func() map[string]string {
@@ -78,13 +89,17 @@ var versions = func() map[string]string {
 	if err != nil {
 		panic(err) // embedded
 	}
+	names := []string{typeStyles}
 	for _, e := range entries {
-		b, err := files.ReadFile("static/" + e.Name())
+		names = append(names, e.Name())
+	}
+	for _, name := range names {
+		b, err := staticFile(name)
 		if err != nil {
 			panic(err)
 		}
 		sum := sha256.Sum256(b)
-		out[e.Name()] = hex.EncodeToString(sum[:6])
+		out[name] = hex.EncodeToString(sum[:6])
 	}
 	return out
 }()
@@ -271,7 +286,7 @@ func (s *site) describe(err error) errorPage {
 // static serves our own files.
 func (s *site) static(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("file")
-	b, err := files.ReadFile("static/" + name)
+	b, err := staticFile(name)
 	media := map[string]string{".js": "text/javascript; charset=utf-8", ".css": "text/css; charset=utf-8", ".svg": "image/svg+xml"}[path.Ext(name)]
 	if err != nil || media == "" {
 		http.NotFound(w, r)

@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"strings"
-	"unicode/utf16"
 
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/rawjson"
@@ -76,13 +74,7 @@ func editableJSON(raw json.RawMessage) string {
 	if !rawjson.ExceedsDepth(raw, indentedDepth) && json.Indent(&indented, raw, "", "  ") == nil {
 		raw = indented.Bytes()
 	}
-	return usertext.Escape(string(raw), func(r rune) string {
-		var escaped strings.Builder
-		for _, unit := range utf16.AppendRune(nil, r) {
-			fmt.Fprintf(&escaped, `\u%04x`, unit)
-		}
-		return escaped.String()
-	})
+	return usertext.EscapeJSON(string(raw))
 }
 
 func (v *visit) testEndpoint() error {

@@ -4,13 +4,10 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/server/typepage"
 )
-
-// fewTypes is the largest number of event types that a page shows without folding them.
-const fewTypes = 20
 
 // typeGroup is the event types that share a prefix.
 type typeGroup struct {
@@ -18,11 +15,17 @@ type typeGroup struct {
 	Types   []eventType
 }
 
-// groupTypes groups types by their first segment. A prefix that most of a long list shares,
-// such as a company's name, says nothing, so those types are grouped by their next segment.
+// groupTypes groups types by the prefixes of their names.
 func groupTypes(types []eventType) []typeGroup {
+	names := make([]string, len(types))
+	for i, t := range types {
+		names[i] = t.Name
+	}
+	patterns := typepage.PrefixPatterns(names)
 	byPattern := map[string][]eventType{}
-	addTypeGroups(byPattern, types, "", max(fewTypes, len(types)/2))
+	for _, t := range types {
+		byPattern[patterns[t.Name]] = append(byPattern[patterns[t.Name]], t)
+	}
 	var groups []typeGroup
 	for _, pattern := range slices.Sorted(maps.Keys(byPattern)) {
 		groups = append(groups, typeGroup{Pattern: pattern, Types: byPattern[pattern]})
@@ -32,39 +35,6 @@ func groupTypes(types []eventType) []typeGroup {
 		groups = append(groups[1:], groups[0])
 	}
 	return groups
-}
-
-// addTypeGroups groups types that all start with prefix, and reports whether any share a segment after it.
-func addTypeGroups(byPattern map[string][]eventType, types []eventType, prefix string, largest int) bool {
-	byPrefix := map[string][]eventType{}
-	var others []eventType
-	for _, t := range types {
-		end := strings.IndexFunc(t.Name[len(prefix):], accept.TypeSeparator)
-		if end < 0 {
-			others = append(others, t)
-			continue
-		}
-		longer := t.Name[:len(prefix)+end+1]
-		byPrefix[longer] = append(byPrefix[longer], t)
-	}
-	grouped := false
-	for longer, members := range byPrefix {
-		if len(members) == 1 || !accept.ValidTypePattern(longer+"*") {
-			others = append(others, members...)
-			continue
-		}
-		grouped = true
-		if len(members) <= largest || !addTypeGroups(byPattern, members, longer, largest) {
-			byPattern[longer+"*"] = members
-		}
-	}
-	if !grouped && prefix != "" {
-		return false
-	}
-	if len(others) > 0 {
-		byPattern[""] = append(byPattern[""], others...)
-	}
-	return grouped
 }
 
 // withoutCovered removes the selected types that a selected pattern includes.
@@ -103,7 +73,7 @@ func (p formPage) Selected(g typeGroup) (count int) {
 }
 
 // ManyTypes reports whether the picker starts folded.
-func (p formPage) ManyTypes() bool { return len(p.Types) > fewTypes }
+func (p formPage) ManyTypes() bool { return len(p.Types) > typepage.FewTypes }
 
 // offers reports whether the picker has a checkbox for a type or pattern.
 func (p formPage) offers(name string) bool {

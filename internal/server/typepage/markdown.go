@@ -1,0 +1,227 @@
+package typepage
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"html"
+	"html/template"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/yuin/goldmark"
+	"github.com/yuin/goldmark/ast"
+	"github.com/yuin/goldmark/extension"
+	"github.com/yuin/goldmark/parser"
+	"github.com/yuin/goldmark/renderer"
+	"github.com/yuin/goldmark/text"
+	"github.com/yuin/goldmark/util"
+
+	"github.com/surehook/surehook/internal/core/usertext"
+)
+
+const (
+	// Reference links and table rows can multiply a text's size. Markdown that outgrows
+	// these limits is shown as plain text.
+	maxGrowth     = 6       // bytes of HTML for each byte of Markdown
+	growthReserve = 2 << 10 // bytes, for short texts
+	maxTableCells = 50_000
+
+	summarySource = 1000 // characters that are parsed for a summary
+	summaryLength = 160  // characters
+)
+
+// converter has no parsers for HTML, which therefore stays text.
+var converter = goldmark.New(
+	goldmark.WithParser(parser.NewParser(
+		parser.WithBlockParsers(
+			util.Prioritized(parser.NewSetextHeadingParser(), 100),
+			util.Prioritized(parser.NewThematicBreakParser(), 200),
+			util.Prioritized(parser.NewListParser(), 300),
+			util.Prioritized(parser.NewListItemParser(), 400),
+			util.Prioritized(parser.NewCodeBlockParser(), 500),
+			util.Prioritized(parser.NewATXHeadingParser(), 600),
+			util.Prioritized(parser.NewFencedCodeBlockParser(), 700),
+			util.Prioritized(parser.NewBlockquoteParser(), 800),
+			util.Prioritized(parser.NewParagraphParser(), 1000)),
+		parser.WithInlineParsers(
+			util.Prioritized(parser.NewCodeSpanParser(), 100),
+			util.Prioritized(parser.NewLinkParser(), 200),
+			util.Prioritized(parser.NewAutoLinkParser(), 300),
+			util.Prioritized(parser.NewEmphasisParser(), 500)),
+		parser.WithParagraphTransformers(parser.DefaultParagraphTransformers()...))),
+	goldmark.WithExtensions(extension.Strikethrough, extension.Linkify,
+		extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute))), // the CSP forbids style attributes
+	goldmark.WithRendererOptions(renderer.WithNodeRenderers(util.Prioritized(linkRenderer{}, 100))))
+
+// markdown renders a description whose headings start at the given level.
+func markdown(description string, headingLevel int) template.HTML {
+	source := []byte(strings.TrimSpace(strings.ReplaceAll(description, "\r\n", "\n")))
+	if tableCells(source) > maxTableCells {
+		return plainText(source)
+	}
+	doc := converter.Parser().Parse(text.NewReader(source))
+	renumberHeadings(doc, headingLevel)
+	out := limitedWriter{limit: maxGrowth*len(source) + growthReserve}
+	if converter.Renderer().Render(bufio.NewWriter(&out), source, doc) != nil {
+		return plainText(source)
+	}
+	return trusted(strings.TrimSpace(out.text.String()))
+}
+
+func plainText(source []byte) template.HTML {
+	return trusted(`<p class="plain">` + html.EscapeString(string(source)) + `</p>`)
+}
+
+// trusted marks HTML whose text is escaped, and makes its hidden characters visible.
+func trusted(markup string) template.HTML {
+	return template.HTML(usertext.Reveal(markup)) //nolint:gosec // the callers escape all text
+}
+
+// tableCells is an upper bound, because the parser pads each row to the header's width.
+func tableCells(source []byte) int {
+	lines := 0
+	widest := 0
+	for line := range bytes.Lines(source) {
+		lines++
+		widest = max(widest, bytes.Count(line, []byte("|")))
+	}
+	return lines * widest
+}
+
+var errTooLong = errors.New("the rendered text is too long")
+
+type limitedWriter struct {
+	text  strings.Builder
+	limit int
+}
+
+func (w *limitedWriter) Write(p []byte) (int, error) {
+	if w.text.Len()+len(p) > w.limit {
+		return 0, errTooLong
+	}
+	return w.text.Write(p)
+}
+
+// renumberHeadings fits headings into the page's outline without skipping a level.
+func renumberHeadings(doc ast.Node, top int) {
+	const lowest = 6
+	var open []int // the levels of the enclosing headings, as written
+	walk(doc, func(n ast.Node) {
+		heading, ok := n.(*ast.Heading)
+		if !ok {
+			return
+		}
+		for len(open) > 0 && open[len(open)-1] >= heading.Level {
+			open = open[:len(open)-1]
+		}
+		open = append(open, heading.Level)
+		heading.Level = min(top+len(open)-1, lowest)
+	})
+}
+
+func walk(root ast.Node, visit func(ast.Node)) {
+	_ = ast.Walk(root, func(n ast.Node, entering bool) (ast.WalkStatus, error) { // the function never fails
+		if entering {
+			visit(n)
+		}
+		return ast.WalkContinue, nil
+	})
+}
+
+// linkable admits absolute links only. A relative link was written for another site.
+var linkable = regexp.MustCompile(`^(?i:https?://|mailto:)`)
+
+// linkRenderer writes only the text of other links, and writes an image as a link to it.
+type linkRenderer struct{}
+
+func (linkRenderer) RegisterFuncs(r renderer.NodeRendererFuncRegisterer) {
+	r.Register(ast.KindLink, renderLink)
+	r.Register(ast.KindImage, renderLink)
+	r.Register(ast.KindAutoLink, renderLink)
+}
+
+func renderLink(w util.BufWriter, source []byte, n ast.Node, entering bool) (ast.WalkStatus, error) {
+	var target, label []byte
+	switch link := n.(type) {
+	case *ast.Link:
+		target = link.Destination
+	case *ast.Image:
+		target = link.Destination
+	case *ast.AutoLink:
+		target = link.URL(source)
+		label = link.Label(source)
+		if link.AutoLinkType == ast.AutoLinkEmail {
+			target = append([]byte("mailto:"), label...)
+		}
+	}
+	if !n.HasChildren() && label == nil {
+		label = target
+	}
+	open := ""
+	end := ""
+	if linkable.Match(target) && !insideLink(n) {
+		open = `<a href="` + html.EscapeString(string(util.URLEscape(target, true))) + `" rel="noreferrer" target="_blank">`
+		end = "</a>"
+	}
+	if !entering {
+		_, err := w.WriteString(end)
+		return ast.WalkContinue, err
+	}
+	_, err := fmt.Fprint(w, open, html.EscapeString(string(label)))
+	return ast.WalkContinue, err
+}
+
+func insideLink(n ast.Node) bool {
+	for n = n.Parent(); n != nil; n = n.Parent() {
+		if n.Kind() == ast.KindLink || n.Kind() == ast.KindImage {
+			return true
+		}
+	}
+	return false
+}
+
+// summary returns the start of a description's first paragraph as plain text.
+func summary(description string) string {
+	source := []byte(shorten(description, summarySource))
+	block := converter.Parser().Parse(text.NewReader(source)).FirstChild()
+	if block == nil {
+		return ""
+	}
+	for block.Kind() == ast.KindHeading && block.NextSibling() != nil {
+		block = block.NextSibling()
+	}
+	var words []byte
+	walk(block, func(n ast.Node) {
+		switch n := n.(type) {
+		case *ast.Text:
+			words = append(words, util.UnescapePunctuations(n.Value(source))...)
+			if n.SoftLineBreak() || n.HardLineBreak() {
+				words = append(words, ' ')
+			}
+		case *ast.AutoLink:
+			words = append(words, n.Label(source)...)
+		case *ast.ListItem:
+			words = append(words, ' ')
+		}
+	})
+	return shorten(strings.TrimSpace(html.UnescapeString(string(words))), summaryLength)
+}
+
+// shorten cuts a text after a number of characters, and marks the cut.
+func shorten(s string, characters int) string {
+	end := 0
+	for range characters {
+		if end == len(s) {
+			break
+		}
+		_, size := utf8.DecodeRuneInString(s[end:])
+		end += size
+	}
+	if end == len(s) {
+		return s
+	}
+	return s[:end] + "…"
+}

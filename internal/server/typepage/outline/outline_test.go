@@ -1,0 +1,164 @@
+package outline
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
+)
+
+// describe writes the fields of a shape, down to a depth. A star marks a required field.
+func describe(d *Document, s *Shape, depth int) string {
+	text := d.Type(s)
+	if enum := d.Element(s).Enum; len(enum) > 0 {
+		text += "=" + strings.Join(enum, "|")
+	}
+	fields := d.Fields(s)
+	if depth == 0 || len(fields) == 0 {
+		return text
+	}
+	var rows []string
+	for _, f := range fields {
+		name := f.Name
+		if f.Required {
+			name += "*"
+		}
+		rows = append(rows, name+":"+describe(d, d.Shape(f), depth-1))
+	}
+	return text + "{" + strings.Join(rows, ", ") + "}"
+}
+
+func TestOutlines(t *testing.T) {
+	for schema, want := range map[string]string{
+		`{"properties":{"z":{"type":"string"},"gone":false,"a":true},"required":["z"]}`: `object{z*:string, a:any}`,
+		`{"type":["null","string"]}`:                                             `string or null`,
+		`{"type":"integer","nullable":true}`:                                     `integer or null`,
+		`{"enum":["a",null]}`:                                                    `string or null="a"|null`,
+		`{"oneOf":[{"const":1},{"const":2},{"type":"null"}]}`:                    `integer or null=1|2`,
+		`{"type":"array","items":{"type":["string","null"]}}`:                    `array of (string or null)`,
+		`{"additionalProperties":{"items":{"properties":{"a":{}}}}}`:             `map of array of object{a:any}`,
+		`{"prefixItems":[{"type":"number"},{"type":"string"}]}`:                  `array{0:number, 1:string}`,
+		`{"patternProperties":{"^x-":{"type":"string"}}}`:                        `object{^x-:string}`,
+		`{"type":"object","anyOf":[{"required":["a"]},{"not":{}}]}`:              `object`,
+		`{"anyOf":[{"type":"string"},{"properties":{"id":{}}}],"nullable":true}`: `string or object or null{1:string, 2:object{id:any}}`,
+
+		`{"oneOf":[{"$ref":"#/$defs/a~1b%20c"},{"type":"null"}],"$defs":{"a/b c":{"properties":{"id":{}}}}}`: `object or null{id:any}`,
+		`{"properties":{"next":{"$ref":"#"}}}`:                                             `object{next:object{next:object}}`,
+		`{"$ref":"#/$defs/a","$defs":{"a":{"$ref":"#/$defs/b"},"b":{"$ref":"#/$defs/a"}}}`: `any`,
+		`{"$ref":"#user","$defs":{"u":{"$anchor":"user","type":"string"}}}`:                `string`,
+
+		`{"$id":"https://a.test/root","$ref":"user","$defs":{"n":{"type":"null"},` +
+			`"u":{"$id":"user","items":{"$ref":"#/$defs/n"},"$defs":{"n":{"type":"number"}}}}}`: `array of number`,
+		`{"allOf":[{"properties":{"state":{"type":["string","null"],"enum":["a","b",null]},"id":{}}},` +
+			`{"properties":{"extra":{},"state":{"type":"string","const":"b"}},"required":["id"]}]}`: `object{state:string="b", id*:any, extra:any}`,
+	} {
+		d := Parse([]byte(schema))
+		if got := describe(d, d.Root(), 2); got != want {
+			t.Errorf("%s\n got %s\nwant %s", schema, got, want)
+		}
+	}
+}
+
+func TestAFieldIsFoundAgainByItsPointers(t *testing.T) {
+	d := Parse([]byte(`{"allOf":[{"properties":{"a/~b":{"properties":{"x":{}}}}},{"properties":{"a/~b":{"properties":{"y":{}}}}}]}`))
+	found, ok := d.At(d.Fields(d.Root())[0].Pointers())
+	if got := describe(d, d.Shape(found), 1); !ok || found.Name != "a/~b" || got != "object{x:any, y:any}" {
+		t.Errorf("%v %q %s", ok, found.Name, got)
+	}
+	for _, pointer := range []string{"/absent", "allOf", "/allOf/2/properties"} {
+		if _, ok := d.At([]string{pointer}); ok {
+			t.Errorf("found %s", pointer)
+		}
+	}
+}
+
+func TestAReferenceToAnotherDocumentIsIncomplete(t *testing.T) {
+	if !Parse([]byte(`{"$ref":"https://a.test/other.json"}`)).Root().Incomplete {
+		t.Error("the shape claims to be complete")
+	}
+}
+
+func TestSamplesAreValid(t *testing.T) {
+	for _, schema := range []string{
+		`{"properties":{"at":{"type":"string","format":"date-time"},"mail":{"type":"string","format":"email"},"id":{"type":"string","format":"uuid"}}}`,
+		`{"prefixItems":[{"type":"string","minLength":9},{"type":"string","maxLength":2},{"enum":[null,"a"]},{"type":"boolean"}]}`,
+		`{"prefixItems":[{"type":"integer","minimum":7,"multipleOf":5},{"type":"integer","exclusiveMaximum":0},{"type":"number","exclusiveMinimum":0,"exclusiveMaximum":1}]}`,
+		`{"type":"array","minItems":3,"items":{"type":"string","pattern":"^x$","examples":["x"]}}`,
+		`{"type":"object","required":["parent","children"],"properties":{"parent":{"oneOf":[{"$ref":"#"},{"type":"null"}]},"children":{"items":{"$ref":"#"}}}}`,
+		`{"required":["id"],"properties":{"id":{"type":"string"}},"oneOf":[{"required":["a"],"properties":{"a":{"const":1}}},{"required":["b"],"properties":{"b":{}}}]}`,
+	} {
+		compiler := jsonschema.NewCompiler()
+		compiler.AssertFormat()
+		if err := compiler.AddResource("urn:schema", decode(t, []byte(schema))); err != nil {
+			t.Fatal(err)
+		}
+		sample := Parse([]byte(schema)).Sample()
+		if err := compiler.MustCompile("urn:schema").Validate(decode(t, sample)); err != nil {
+			t.Errorf("%s\n%s: %v", schema, sample, err)
+		}
+	}
+}
+
+func decode(t *testing.T, text []byte) any {
+	t.Helper()
+	value, err := jsonschema.UnmarshalJSON(bytes.NewReader(text))
+	if err != nil {
+		t.Fatalf("%s: %v", text, err)
+	}
+	return value
+}
+
+// randomSchema uses keywords with values of any kind, and references in any direction.
+func randomSchema(r *rand.Rand, depth int) string {
+	leaves := []string{`true`, `null`, `-3`, `1e999`, `""`, `"object"`, `"array"`, `"string"`, `"number"`, `[]`, `{}`, `["a"]`,
+		`{"$ref":"#"}`, `{"$ref":"#/properties/a"}`, `{"$ref":"#/allOf/0"}`, `{"$ref":"#a"}`, `{"$ref":"%"}`}
+	keywords := strings.Fields("a $id $anchor type enum const nullable required properties properties items prefixItems " +
+		"additionalProperties allOf oneOf anyOf examples minimum exclusiveMaximum multipleOf minItems maxItems maxLength")
+	if depth == 0 || r.IntN(4) == 0 {
+		return leaves[r.IntN(len(leaves))]
+	}
+	if r.IntN(4) == 0 {
+		return "[" + randomSchema(r, depth-1) + "," + randomSchema(r, depth-1) + "]"
+	}
+	var members []string
+	for range 1 + r.IntN(4) {
+		members = append(members, fmt.Sprintf("%q: %s", keywords[r.IntN(len(keywords))], randomSchema(r, depth-1)))
+	}
+	return "{" + strings.Join(members, ",") + "}"
+}
+
+func TestAnyJSONHasAnOutlineAndASample(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for range 3000 {
+		schema := randomSchema(r, 4)
+		d := Parse([]byte(schema))
+		if sample := d.Sample(); !json.Valid(sample) || describe(d, d.Root(), 3) == "" {
+			t.Fatalf("%s: %s", schema, sample)
+		}
+	}
+}
+
+func TestReferencesThatDoubleAtEveryLevelStaySmall(t *testing.T) {
+	for _, level := range []string{
+		`{"allOf":[NEXT,NEXT],"additionalProperties":{"type":"string"}}`,
+		`{"oneOf":[NEXT,NEXT]}`,
+		`{"required":["a","b"],"properties":{"a":NEXT,"b":NEXT}}`,
+		`{"minItems":200,"items":NEXT}`,
+	} {
+		schema := `{"$ref":"#/$defs/0","$defs":{`
+		for i := range 20 {
+			schema += fmt.Sprintf(`"%d":%s,`, i, strings.ReplaceAll(level, "NEXT", fmt.Sprintf(`{"$ref":"#/$defs/%d"}`, i+1)))
+		}
+		d := Parse([]byte(schema + `"20":{"type":"string"}}}`))
+		if sample := d.Sample(); len(sample) > 2*maxSampleBytes || !json.Valid(sample) {
+			t.Errorf("%s: a sample of %d bytes", level, len(sample))
+		}
+		if fields := d.Fields(d.Root()); len(fields) > 2 {
+			t.Errorf("%s: %d fields", level, len(fields))
+		}
+	}
+}

@@ -1,0 +1,216 @@
+package outline
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/surehook/surehook/internal/core/rawjson"
+)
+
+const (
+	optionalDepth  = 2        // levels of objects whose optional fields a sample includes
+	optionalBytes  = 8 << 10  // size from which a sample omits optional fields
+	maxSampleBytes = 64 << 10 // size from which it omits all fields
+	maxSampleDepth = 16
+	maxRepeats     = 256 // of an array's item for minItems, and of a character for minLength
+)
+
+var formatSamples = map[string]string{
+	"date-time": "2026-01-15T09:30:00Z", "date": "2026-01-15", "time": "09:30:00Z", "duration": "PT1H",
+	"email": "user@example.com", "idn-email": "user@example.com", "hostname": "example.com", "idn-hostname": "example.com",
+	"uri": "https://example.com/", "url": "https://example.com/", "iri": "https://example.com/",
+	"uri-reference": "/example", "uri-template": "https://example.com/{id}", "json-pointer": "/example",
+	"ipv4": "192.0.2.1", "ipv6": "2001:db8::1", "uuid": "3f2b8c1e-5a47-4d09-9b6e-7c1d2e3f4a5b",
+	"byte": "ZXhhbXBsZQ==", "decimal": "12.50",
+}
+
+// Sample returns a plausible value as JSON. It prefers the schema's own examples. The value
+// may still be invalid: Sample does not solve patterns or conditions.
+func (d *Document) Sample() []byte {
+	w := sampler{doc: d}
+	w.value(d.Root(), 0)
+	return w.out
+}
+
+type sampler struct {
+	doc  *Document
+	out  []byte
+	open []Identity // of the objects that are being written
+}
+
+func (w *sampler) write(text string) { w.out = append(w.out, text...) }
+
+func (w *sampler) value(s *Shape, depth int) {
+	if given := s.givenValue(); given != "" {
+		w.write(given)
+		return
+	}
+	if depth > maxSampleDepth {
+		w.write("null")
+		return
+	}
+	if len(s.options) > 0 {
+		common := *s
+		common.options = nil
+		w.value(w.doc.merge(&common, w.option(s)), depth+1)
+		return
+	}
+	types := s.typeNames()
+	first := slices.IndexFunc(types, func(name string) bool { return name != "null" })
+	switch {
+	case len(types) == 0:
+		w.write("{}")
+	case first < 0:
+		w.write("null")
+	case w.isOpen(s) && slices.Contains(types, "null"):
+		w.write("null")
+	default:
+		w.typed(s, types[first], depth)
+	}
+}
+
+func (w *sampler) typed(s *Shape, typeName string, depth int) {
+	switch typeName {
+	case "object":
+		w.object(s, depth)
+	case "array":
+		w.array(s, depth)
+	case "string":
+		w.out = rawjson.AppendString(w.out, s.sampleString())
+	case "boolean":
+		w.write("true")
+	default:
+		w.write(s.sampleNumber())
+	}
+}
+
+// option returns the first alternative that does not recurse.
+func (w *sampler) option(s *Shape) *Shape {
+	for _, n := range s.options {
+		if option := w.doc.shape(n, 0); !w.isOpen(option) {
+			return option
+		}
+	}
+	return w.doc.shape(s.options[0], 0)
+}
+
+func (w *sampler) isOpen(s *Shape) bool {
+	return len(s.properties) > 0 && slices.Contains(w.open, Identify(s.properties))
+}
+
+func (w *sampler) object(s *Shape, depth int) {
+	if len(s.properties) == 0 || w.isOpen(s) {
+		w.write("{}")
+		return
+	}
+	w.open = append(w.open, Identify(s.properties))
+	w.write("{")
+	separator := ""
+	for _, f := range s.properties {
+		if len(w.out) > maxSampleBytes {
+			break
+		}
+		if !s.required[f.Name] && !w.wantsOptional(f) {
+			continue
+		}
+		w.write(separator)
+		w.out = append(rawjson.AppendString(w.out, f.Name), ':')
+		w.value(w.doc.Shape(f), depth+1)
+		separator = ","
+	}
+	w.write("}")
+	w.open = w.open[:len(w.open)-1]
+}
+
+func (w *sampler) wantsOptional(f Field) bool {
+	if len(w.open) > optionalDepth || len(w.out) > optionalBytes {
+		return false
+	}
+	s := w.doc.Shape(f)
+	return !s.Deprecated && !w.isOpen(s)
+}
+
+func (w *sampler) array(s *Shape, depth int) {
+	var elements []*Shape
+	for _, f := range s.extra {
+		if f.Kind == Position {
+			elements = append(elements, w.doc.Shape(f))
+		}
+	}
+	if len(elements) == 0 && len(s.items) > 0 {
+		if item := w.doc.shapeOfAll(s.items); !w.isOpen(item) {
+			count := min(max(s.number("minItems", 1), 1), s.number("maxItems", 1e9), maxRepeats)
+			elements = slices.Repeat([]*Shape{item}, max(int(count), 0))
+		}
+	}
+	w.write("[")
+	for i, element := range elements {
+		if len(w.out) > maxSampleBytes {
+			break
+		}
+		if i > 0 {
+			w.write(",")
+		}
+		w.value(element, depth+1)
+	}
+	w.write("]")
+}
+
+// givenValue returns a value that the schema itself offers, or "".
+func (s *Shape) givenValue() string {
+	if examples := s.keywords["examples"]; examples.isArray() && len(examples.list()) > 0 {
+		return string(examples.list()[0].raw)
+	}
+	for _, keyword := range []string{"example", "default"} {
+		if n := s.keywords[keyword]; n != nil && !n.startsWith('n') {
+			return string(n.raw)
+		}
+	}
+	if i := slices.IndexFunc(s.Enum, func(value string) bool { return value != "null" }); i >= 0 {
+		return s.Enum[i]
+	}
+	return ""
+}
+
+func (s *Shape) number(keyword string, absent float64) float64 {
+	n := s.keywords[keyword]
+	if n == nil {
+		return absent
+	}
+	value, err := strconv.ParseFloat(string(n.raw), 64)
+	if err != nil {
+		return absent
+	}
+	return value
+}
+
+func (s *Shape) sampleString() string {
+	if sample, ok := formatSamples[s.Format]; ok {
+		return sample
+	}
+	const word = "string"
+	length := min(max(s.number("minLength", 0), float64(len(word))), s.number("maxLength", maxRepeats), maxRepeats)
+	return (word + strings.Repeat("x", maxRepeats))[:max(int(length), 0)]
+}
+
+func (s *Shape) sampleNumber() string {
+	if s.Format == "unix-time" {
+		return "1768469400"
+	}
+	above := s.number("exclusiveMinimum", math.Inf(-1))
+	below := s.number("exclusiveMaximum", math.Inf(1))
+	value := max(1, s.number("minimum", math.Inf(-1)), math.Floor(above)+1)
+	value = min(value, s.number("maximum", math.Inf(1)), math.Ceil(below)-1)
+	if value <= above { // no whole number is between the limits
+		value = above/2 + min(below, s.number("maximum", below))/2
+	}
+	if step := s.number("multipleOf", 0); step >= 1 {
+		value = math.Ceil(value/step) * step
+	}
+	if math.IsInf(value, 0) {
+		return "0"
+	}
+	return strconv.FormatFloat(value, 'f', -1, 64)
+}
