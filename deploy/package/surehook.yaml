@@ -18,6 +18,10 @@ data: /var/lib/surehook
 #public-url: https://hooks.example.com
 #trusted-proxies: [127.0.0.1/32]
 
+# Publish the documentation of event types at /catalog/, without a login.
+#public-catalog: true
+#source-addresses: [192.0.2.0/28]
+
 # Require an API key for /metrics.
 #metrics-auth: key
 

@@ -15,18 +15,23 @@ import (
 	"github.com/surehook/surehook/internal/server/console"
 )
 
-// withConsole gives the handler of the API's address: the API, and the console
-// unless it is off or has an address of its own.
+// withConsole gives the handler of the API's address: the API, the catalog, and the
+// console unless it is off or has an address of its own. That address has the catalog too.
 func (a *App) withConsole(ctx context.Context, cfg config.Config, opt Options, e *engine.Engine, h *api.Handler, limits api.RequestLimits, login *console.OIDC) (http.Handler, func(), error) {
+	docs, err := a.newCatalog(cfg, h, limits)
+	if err != nil {
+		return nil, nil, err
+	}
+	all := docs.Before(h)
 	if !cfg.Console {
-		return h, nil, nil
+		return all, nil, nil
 	}
 	appToken := h.Service().AuthenticateAppToken
 	if !cfg.SvixAPI {
 		appToken = nil
 	}
 	c, err := console.New(console.Options{Service: h.Service(), Refused: limits.Refused, AppToken: appToken, OIDC: login, Sessions: e.Store(), NewID: e.NewID, Logger: a.log, Version: opt.Version, Public: cfg.PublicURL, Prefix: a.prefix, TLS: a.tls != nil, Retain: cfg.Retain, Proxies: cfg.TrustedProxies,
-		Theme: console.Theme{Name: cfg.PortalName, Logo: cfg.PortalLogo, DarkLogo: cfg.PortalLogoDark, Accent: cfg.PortalAccent, Frames: cfg.PortalFrames}})
+		Theme: portalTheme(cfg), SourceAddresses: cfg.SourceAddresses})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -42,11 +47,11 @@ func (a *App) withConsole(ctx context.Context, cfg config.Config, opt Options, e
 			}
 			return nil
 		})
-		a.serve(l, a.front(c, http.NotFoundHandler()), c.Close)
-		return h, nil, nil
+		a.serve(l, a.front(c, docs.Before(http.NotFoundHandler())), c.Close)
+		return all, nil, nil
 	}
 	a.ConsoleAddr = a.Addr
-	return a.front(c, h), c.Close, nil
+	return a.front(c, all), c.Close, nil
 }
 
 // front leads to the console what is its own, and whoever comes without a path.

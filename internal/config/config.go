@@ -48,6 +48,9 @@ type Config struct {
 	PortalAccent   string
 	PortalFrames   []string
 
+	PublicCatalog   bool
+	SourceAddresses []netip.Prefix
+
 	OIDCIssuer           string // empty: operators sign in by key alone
 	OIDCClientID         string
 	OIDCClientSecret     string

@@ -23,7 +23,7 @@ import (
 // Prefix begins the name of every setting in the environment.
 const Prefix = "SUREHOOK_"
 
-var table = slices.Concat(options, emailOptions)
+var table = slices.Concat(options, emailOptions, catalogOptions)
 
 var options = []Option{
 	{Name: "listen", Default: "127.0.0.1:8080", Value: "host:port", Help: "listen address for the API and metrics",

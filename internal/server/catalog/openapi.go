@@ -1,0 +1,139 @@
+package catalog
+
+import (
+	"encoding/json"
+	"maps"
+	"net/http"
+	"strings"
+
+	"github.com/surehook/surehook/internal/core/apidoc"
+	"github.com/surehook/surehook/internal/core/budget"
+	"github.com/surehook/surehook/internal/server/typepage"
+	"github.com/surehook/surehook/internal/service"
+)
+
+func (c *Catalog) publicDocument(r *http.Request, s *snapshot) (*response, error) {
+	return c.renderer.get(r.Context(), s.document.Load, func() (*response, error) {
+		body, err := c.document(s.types)
+		if err != nil {
+			return nil, err
+		}
+		res := newResponse(jsonMedia, body)
+		s.document.Store(res)
+		return res, nil
+	})
+}
+
+// privateDocument describes the types that an API key may see. It fails like the REST API.
+func (c *Catalog) privateDocument(w http.ResponseWriter, r *http.Request) {
+	w, r, request := budget.Serve(w, r)
+	defer request.Release()
+	id := c.opt.Service.NewRequestID()
+	w.Header().Set("X-Request-Id", id)
+	body, err := c.documentForKey(r, id)
+	if err != nil {
+		problem := c.reporter.Report(id, err)
+		maps.Copy(w.Header(), problem.GetHeaders())
+		w.Header().Set("Content-Type", problem.ContentType(""))
+		w.WriteHeader(problem.Status)
+		_ = json.NewEncoder(w).Encode(problem) // the caller may have gone
+		return
+	}
+	w.Header().Set("Content-Type", jsonMedia)
+	_, _ = w.Write(body) // the caller may have gone
+}
+
+func (c *Catalog) documentForKey(r *http.Request, requestID string) ([]byte, error) {
+	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	if !strings.EqualFold(scheme, "Bearer") {
+		token = ""
+	}
+	caller, err := c.opt.Service.Authenticate(r.Context(), strings.TrimSpace(token), requestID)
+	if err != nil {
+		return nil, err
+	}
+	caller.Attach(r.Context())
+	types, err := c.opt.Service.DescribeCatalog(r.Context(), caller, service.NoInput{})
+	if err != nil {
+		return nil, err
+	}
+	return c.document(types.Items)
+}
+
+func (c *Catalog) document(views []service.EventTypeView) ([]byte, error) {
+	types := make([]apidoc.EventType, len(views))
+	for i, view := range views {
+		t := typepage.TypeOf(view)
+		types[i] = apidoc.EventType{Name: t.Name, Description: t.Description, Group: t.Group, Tags: t.Tags, Deprecated: t.Deprecated,
+			Schema: t.Schema, Example: t.Example, Examples: t.Examples, Validate: &view.Validate, Requires: &view.Requires, FeatureFlags: view.FeatureFlags}
+	}
+	delivery, err := c.delivery()
+	if err != nil {
+		return nil, err
+	}
+	return apidoc.Write(types, delivery)
+}
+
+// delivery describes the requests of the default profile.
+func (c *Catalog) delivery() (apidoc.Delivery, error) {
+	p := c.sender.Profile
+	example, _, err := c.opt.Service.ExampleRequest(p.Name, "example", []byte("{}"))
+	if err != nil {
+		return apidoc.Delivery{}, err
+	}
+	values := map[string]string{}
+	for _, h := range example.Headers {
+		values[h.Name] = h.Value
+	}
+	d := apidoc.Delivery{Title: c.opt.Theme.Name, ContentType: values["Content-Type"], ServerURL: c.opt.Prefix,
+		Description: "The events that are sent to your endpoint. Verify the `" + p.SignatureHeader + "` header, respond with a 2xx status, and use `" + p.IDHeader + "` to detect duplicates."}
+	for _, h := range typepage.HeadersOf(p) {
+		header := apidoc.Header{Name: h.Name, Description: h.Description, Required: !h.Optional}
+		if h.Name != p.TypeHeader && h.Name != p.SignatureHeader { // their examples would fit no type
+			header.Example = values[h.Name]
+		}
+		d.Headers = append(d.Headers, header)
+	}
+	envelope := typepage.EnvelopeOf(p)
+	if envelope.Data == "" {
+		return d, nil
+	}
+	d.DataPath = "/" + envelope.Data
+	d.EnvelopeExample = example.Body
+	for _, m := range envelope.Members {
+		if m.HasTypeName {
+			d.TypePath = "/" + m.Name
+		}
+	}
+	for _, m := range envelope.Added {
+		d.Merged = append(d.Merged, apidoc.MergedMember{Name: m.Name, Description: m.Description})
+	}
+	d.Envelope, err = objectSchema(envelope.Members)
+	return d, err
+}
+
+// objectSchema returns a JSON Schema whose properties are in the order of the members.
+func objectSchema(members []typepage.Member) (json.RawMessage, error) {
+	var properties []string
+	var required []string
+	for _, m := range members {
+		schema := map[string]any{"description": m.Description}
+		if m.Nullable {
+			schema["type"] = []string{m.Type, "null"}
+		} else if m.Type != "" {
+			schema["type"] = m.Type
+		}
+		if m.Format != "" {
+			schema["format"] = m.Format
+		}
+		encoded, err := json.Marshal(schema)
+		if err != nil {
+			return nil, err
+		}
+		properties = append(properties, `"`+m.Name+`":`+string(encoded))
+		if !m.Optional {
+			required = append(required, m.Name)
+		}
+	}
+	return json.Marshal(map[string]any{"type": "object", "required": required, "properties": json.RawMessage("{" + strings.Join(properties, ",") + "}")})
+}

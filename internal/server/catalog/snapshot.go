@@ -1,0 +1,82 @@
+package catalog
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/server/typepage"
+	"github.com/surehook/surehook/internal/service"
+)
+
+// failurePause is how long a failed read of the types is not repeated. The service caches
+// only successful reads, so every request would otherwise reach a store that is down.
+const failurePause = 5 * time.Second
+
+// snapshot is the public types at one moment, and the responses rendered from them.
+type snapshot struct {
+	version  uint64
+	types    []service.EventTypeView
+	byName   map[string]typepage.Type
+	list     *typepage.List
+	pages    pageCache
+	document atomic.Pointer[response] // can be larger than the whole pageCache
+}
+
+func (c *Catalog) newSnapshot(all []*surehook.EventType) *snapshot {
+	s := &snapshot{types: service.PublicTypes(all), byName: map[string]typepage.Type{}}
+	types := make([]typepage.Type, len(s.types))
+	for i, view := range s.types {
+		types[i] = typepage.TypeOf(view)
+		s.byName[view.Name] = types[i]
+	}
+	s.list = typepage.NewList(types, c.base+"/", c.typeAddress)
+	return s
+}
+
+// snapshots keeps a snapshot up to date.
+type snapshots struct {
+	load  func(context.Context) ([]*surehook.EventType, uint64, error)
+	build func([]*surehook.EventType) *snapshot
+	now   func() time.Time
+	log   *slog.Logger
+
+	latest atomic.Pointer[snapshot]
+
+	mu       sync.Mutex // held while the types are loaded
+	failure  error
+	failedAt time.Time
+}
+
+// current returns the snapshot. While one request checks for changes, the others use the
+// previous snapshot.
+func (k *snapshots) current(ctx context.Context) (*snapshot, error) {
+	if !k.mu.TryLock() {
+		if s := k.latest.Load(); s != nil {
+			return s, nil
+		}
+		k.mu.Lock()
+	}
+	defer k.mu.Unlock()
+	if k.failure != nil && k.now().Sub(k.failedAt) < failurePause {
+		return nil, k.failure
+	}
+	all, version, err := k.load(ctx)
+	k.failure = err
+	if err != nil {
+		k.log.Warn("cannot read the event types for the public catalog", "error", err)
+		k.failedAt = k.now()
+		k.latest.Store(nil) // it may show a type that has just been hidden
+		return nil, err
+	}
+	s := k.latest.Load()
+	if s == nil || s.version != version {
+		s = k.build(all)
+		s.version = version
+		k.latest.Store(s)
+	}
+	return s, nil
+}
