@@ -92,8 +92,8 @@ func (f *files) bundleAs(schema *node, inherited, target dialect) (*bundle, int,
 	b := &bundler{files: f, bundle: bundle{dialect: target}, bySource: map[*node]*definition{}, names: names{}}
 	b.definitions = []*definition{{source: schema, dialect: dialectAt(schema, inherited)}}
 	b.bySource[schema] = b.definitions[0]
-	for i := 0; i < len(b.definitions); i++ { // converting appends to the list
-		b.current = b.definitions[i]
+	for done := 0; done != len(b.definitions); done++ { // converting appends to the list
+		b.current = b.definitions[done]
 		var err error
 		if b.current.schema, err = b.convert(b.current.source, b.current.dialect); err != nil {
 			return nil, 0, err
@@ -128,7 +128,7 @@ func (b *bundler) link(keyword string, ref *node, d dialect) (*node, error) {
 	if err != nil {
 		return nil, err
 	}
-	target = b.dynamicTarget(keyword, target)
+	target = b.dynamicTarget(keyword, ref, target)
 	to := b.bySource[target]
 	if to == nil {
 		if _, err := b.followWhile(target, isAlias); err != nil {
@@ -143,25 +143,26 @@ func (b *bundler) link(keyword string, ref *node, d dialect) (*node, error) {
 	return l.text, nil
 }
 
-// dynamicTarget makes a dynamic reference static. The outermost resource is the same for every
-// value, so its anchor wins; anchors of resources between it and the target are not considered.
-func (b *bundler) dynamicTarget(keyword string, target *node) *node {
-	root := b.definitions[0].source
-	doc := b.documentOf(root)
-	if doc == nil {
+// dynamicTarget makes a dynamic reference static. That is exact if the outermost resource has
+// the anchor, since it is in the scope of every value.
+func (b *bundler) dynamicTarget(keyword string, ref, target *node) *node {
+	name := target.get("$dynamicAnchor").str()
+	dynamic := keyword == "$dynamicRef" && name != "" && strings.HasSuffix(ref.text, "#"+name)
+	recursive := keyword == "$recursiveRef" && target.get("$recursiveAnchor").isTrue()
+	if !dynamic && !recursive {
 		return target
 	}
-	outermost := b.resourceOf(root)
-	switch keyword {
-	case "$dynamicRef":
-		if outer := doc.anchors[anchor{outermost, target.get("$dynamicAnchor").str()}]; outer.has("$dynamicAnchor") {
+	root := b.definitions[0].source
+	if doc := b.documentOf(root); doc != nil {
+		outermost := b.resourceOf(root)
+		if outer := doc.anchors[anchor{outermost, name}]; dynamic && outer.has("$dynamicAnchor") {
 			return outer
 		}
-	case "$recursiveRef":
-		if target.get("$recursiveAnchor").isTrue() && outermost.get("$recursiveAnchor").isTrue() {
+		if recursive && outermost.get("$recursiveAnchor").isTrue() {
 			return outermost
 		}
 	}
+	b.warnf(ref, "the dynamic reference is read as a plain $ref")
 	return target
 }
 

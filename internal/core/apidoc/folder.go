@@ -80,7 +80,7 @@ func (r *reader) selectDocuments(dir string, docs []*document) (selected []*docu
 	for _, doc := range docs {
 		name := relative(dir, doc.path)
 		switch {
-		case describesEvents(doc.root), storedTypes(doc.root) != nil:
+		case describesEvents(doc.root), !hasAPI && storedTypes(doc.root) != nil:
 			selected = append(selected, doc)
 		case hasAPI && referenced[doc] != 0:
 		case hasAPI, isAPIDescription(doc.root), !isSchema(doc.root):
@@ -92,7 +92,7 @@ func (r *reader) selectDocuments(dir string, docs []*document) (selected []*docu
 		}
 	}
 	if len(shared) > 0 {
-		r.warn("read as shared definitions, not as event types: " + sample(shared))
+		r.warn("read as shared definitions, not as event types, unless an include pattern selects them: " + sample(shared))
 	}
 	if len(other) > 0 {
 		r.warn("left out, because they describe no event types: " + sample(other))

@@ -18,6 +18,7 @@ var schemaFolder = map[string]string{
 	"common/issue.schema.json":  `{"$id":"common/issue.schema.json","properties":{"user":{"$ref":"user.schema.json"}}}`,
 	"common/user.schema.json":   `{"$id":"common/user.schema.json","items":{"$ref":"issue.schema.json"}}`,
 	"common/unused.schema.json": `{"type":"string"}`,
+	"repository.json":           `{"name":"a","owner":"b","created_at":"c"}`,
 	"example.json":              `{"type":"order.paid","properties":{}}`,
 	".git/broken.json":          "{",
 	"README.md":                 "# Events",
@@ -27,7 +28,7 @@ func TestFolderOfSchemas(t *testing.T) {
 	dir := folder(t, schemaFolder)
 	result := mustReadPath(t, dir, Options{})
 	wantNames(t, result, "issues.opened", "order.paid", "push")
-	wantWarnings(t, result, "common/unused.schema.json, common/user.schema.json, envelope.yml, types.json", "no event types: example.json")
+	wantWarnings(t, result, "common/unused.schema.json, common/user.schema.json, envelope.yml, types.json", "no event types: example.json, repository.json")
 	opened := `{` + draft7Member + `,"title":"Opened","properties":{"issue":{"$ref":"#/definitions/issue"}},"definitions":{` +
 		`"issue":{"properties":{"user":{"$ref":"#/definitions/user"}}},"user":{"items":{"$ref":"#/definitions/issue"}}}}`
 	wantText(t, result.Types[0].Schema, opened)
@@ -67,7 +68,7 @@ func TestReferences(t *testing.T) {
 			"my lib.json": `{"$defs":{"a/b c":{"type":"string"},"100%":{"type":"null"}}}`,
 		}, map[string]bool{`["a",null]`: true, `[1]`: false, `["a",1]`: false}},
 		"equal names": {map[string]string{
-			"a.json":    `{"prefixItems":[{"$ref":"x/id.json"},{"$ref":"y/id.json"}]}`,
+			"a.json":    `{"prefixItems":[{"$ref":"x/id.json"},{"$ref":"file://y/id.json"}]}`,
 			"x/id.json": `{"$id":"id.json","type":"string"}`,
 			"y/id.json": `{"$id":"id.json","type":"integer"}`,
 		}, map[string]bool{`["a",1]`: true, `["a","a"]`: false}},

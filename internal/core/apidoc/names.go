@@ -25,7 +25,7 @@ func checkNameFrom(source string) error {
 func (r *reader) name(e *entry) (name, from string, err error) {
 	name, from = r.chooseName(e)
 	if name == "" {
-		return "", "", r.errorf(e.at, "the event type needs a name, but has no %s", from)
+		return "", "", r.errorf(e.at, "the event type cannot be named, because it has no %s", from)
 	}
 	written := clip(name, maxQuoted)
 	name = r.options.Prefix + cleanName(written, e.stored)
@@ -61,10 +61,19 @@ func (f *files) respell(key string, body *node) (name, field string) {
 	if strings.Contains(key, ".") {
 		return "", ""
 	}
-	for _, field := range nameFields {
-		name := f.inspect().constant(body, field)
-		if name != key && accept.ValidType(name) && letters(name) == letters(key) {
-			return name, field
+	in := f.inspect()
+	for _, schema := range in.conjuncts(body) {
+		for field, property := range schema.get("properties").all() {
+			if !in.step() {
+				return "", ""
+			}
+			name := in.constant(property)
+			if !accept.ValidType(name) || name == key || letters(name) != letters(key) {
+				continue
+			}
+			if strings.Contains(name, ".") || slices.Contains(nameFields, field) {
+				return name, field
+			}
 		}
 	}
 	return "", ""

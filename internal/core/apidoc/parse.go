@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"path"
 	"regexp"
 	"strings"
@@ -115,12 +114,12 @@ const indexFrom = 16
 func (p *parser) attach(parent *node, key string, child *node) {
 	child.parent = parent
 	if i := parent.find(key); i >= 0 {
-		child.slot = int32(i) //nolint:gosec // below maxValues
+		child.slot = int32(i)
 		parent.members[i].value = child
 		p.duplicates = append(p.duplicates, child)
 		return
 	}
-	child.slot = int32(len(parent.members)) //nolint:gosec // below maxValues
+	child.slot = int32(len(parent.members))
 	parent.add(key, child)
 	switch {
 	case parent.index != nil:
@@ -163,28 +162,26 @@ func checkJSON(data []byte) error {
 	if json.Valid(data) {
 		return nil
 	}
-	if isObjectSequence(data) {
-		return nil
+	start := 0
+	for { // skip the objects before the last value, or before the mistake
+		rest := bytes.TrimLeft(data[start:], " \t\r\n")
+		if len(rest) == 0 {
+			return nil
+		}
+		end, _ := rawjson.ContainerEnd(rest, 0)
+		if rest[0] != '{' || !json.Valid(rest[:end]) {
+			break
+		}
+		start = len(data) - len(rest) + end
 	}
-	err := json.Unmarshal(data, new(json.RawMessage))
 	offset := len(data)
+	err := json.Unmarshal(data[start:], new(json.RawMessage))
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		offset = int(syntax.Offset) - 1
+		offset = start + int(syntax.Offset) - 1
+	} else {
+		err = errors.New("only an object can follow an object")
 	}
 	return fmt.Errorf("%s: invalid JSON: %w", position(data, offset), err)
-}
-
-func isObjectSequence(data []byte) bool {
-	decoder := json.NewDecoder(bytes.NewReader(data))
-	for {
-		var value json.RawMessage
-		if err := decoder.Decode(&value); err != nil {
-			return errors.Is(err, io.EOF)
-		}
-		if value[0] != '{' {
-			return false
-		}
-	}
 }
 
 // jsonScanner reads valid JSON. Unlike the tokens of encoding/json, its strings share the

@@ -38,6 +38,8 @@ func TestToJSONRefuses(t *testing.T) {
 	for name, c := range map[string]struct{ in, want string }{
 		"nothing":           {" \n# comment\n", "is empty"},
 		"missing value":     {"{\n \"é\": }", "line 2, column 7: invalid JSON"},
+		"later line":        {"{\"a\":1}\n{\"a\":1,}\n", "line 2, column 8: invalid JSON"},
+		"stray value":       {`{"a":1} 2`, "only an object can follow"},
 		"cut off":           {`{"a": [1`, "invalid JSON: unexpected end"},
 		"YAML syntax":       {"a: 1\n\tb: 2", "line 2: invalid YAML"},
 		"Latin-1":           {"a: 1\nb: M\xfcller", "line 2, column 5: the text is not UTF-8"},

@@ -8,8 +8,8 @@ import (
 
 // A stored schema is published in the form that OpenAPI's tools understand: draft 2020-12, with
 // its definitions in the document's components, and without the forms that Redocly and
-// openapi-typescript misread. It allows the same values, except that a constant which contains a
-// $ref and a reference to a metaschema are left out.
+// openapi-typescript misread. It allows the same values, with rare exceptions: a constant that
+// contains a $ref and a reference to a metaschema are left out, and dynamic references become static.
 
 const (
 	hiddenPrefix    = "x-schema-"         // turns a keyword into an extension, which tools ignore

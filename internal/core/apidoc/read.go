@@ -12,7 +12,7 @@ import (
 // ReadPath reads the event types of a file, or of the JSON and YAML files below a directory.
 //
 // A type is named after its webhook's key, its message's name or its schema file's path, with
-// dots between folders. If that has no dot, and the body fixes a field such as "type" to the
+// dots between folders. If that has no dot, and the body fixes a field, such as "type", to the
 // same words, the body's spelling is used.
 func ReadPath(name string, o Options) (*Result, error) {
 	r, err := newReader(o)
@@ -161,21 +161,27 @@ func (r *reader) result(label string) (*Result, error) {
 	return &Result{Types: r.types, Warnings: r.warnings}, nil
 }
 
-// isStoredType recognizes an event type as /v1 and the CLI print it.
+var storedFields = strings.Fields("name description group tags deprecated archived schema example examples requires created_at updated_at")
+
+// isStoredType recognizes an event type as the CLI prints it, or as /v1 does, which leaves out
+// "validate" if it is false.
 func isStoredType(n *node) bool {
-	if !n.get("name").is(kindString) || isSchema(n) {
+	switch {
+	case !n.get("name").is(kindString):
 		return false
+	case n.get("validate").is(kindBool):
+		return true
 	}
-	return n.has("validate") || n.has("created_at") || n.get("schema").is(kindObject)
+	return !slices.ContainsFunc(n.members, func(m member) bool { return !slices.Contains(storedFields, m.key) })
 }
 
 // storedTypes returns the list of types in the output of `event-types get` or `list`, or nil.
 func storedTypes(root *node) *node {
-	if isStoredType(root) {
+	if isStoredType(root) && slices.ContainsFunc([]string{"validate", "schema", "created_at"}, root.has) {
 		return array(root)
 	}
 	list := first(root.get("items"), root)
-	if list.is(kindArray) && list.get("0", "name").is(kindString) && !isSchema(root) {
+	if list.is(kindArray) && isStoredType(list.get("0")) {
 		return list
 	}
 	return nil

@@ -53,7 +53,7 @@ func (f *files) indexDocument(doc *document) {
 // indexValue records identifiers and references. It visits everything except keywords that
 // hold data, because schemas can stand anywhere in an API description.
 func (f *files) indexValue(doc *document, n, resource *node, idKeyword string) {
-	if id := first(n.get(idKeyword), n.get("$id")); id.is(kindString) {
+	if id := first(n.get(idKeyword), n.get("$id")); id.is(kindString) && !ignoresID(n) {
 		resource = f.indexID(doc, n, resource, id.text)
 	}
 	for _, keyword := range []string{"$anchor", "$dynamicAnchor"} {
@@ -75,6 +75,11 @@ func (f *files) indexValue(doc *document, n, resource *node, idKeyword string) {
 			f.indexValue(doc, child, resource, idKeyword)
 		}
 	}
+}
+
+// ignoresID reports whether the ID of a subschema stands beside a $ref, in a draft that ignores it there.
+func ignoresID(n *node) bool {
+	return n.parent != nil && n.has("$ref") && dialectAt(n, defaultDialect).draft <= draft7
 }
 
 // indexID returns the resource that n belongs to, which is n if the ID is more than an anchor.
@@ -221,6 +226,9 @@ func (f *files) findResource(ref *node, address string) (*node, error) {
 	}
 	doc := f.documentOf(from)
 	address = strings.ReplaceAll(address, `\`, "/")
+	if relative := strings.TrimPrefix(address, "file://"); !strings.HasPrefix(relative, "/") { // a habit of Python's validators
+		address = relative
+	}
 	uri := resolveURI(f.uris[from], address)
 	if uri == nil {
 		return nil, errors.New("it is not a valid URI")

@@ -130,7 +130,7 @@ func (c *yamlConverter) convert(y *yaml.Node, anchored bool) (n *node, err error
 	if c.converted%collectEvery == 0 {
 		runtime.GC()
 	}
-	n = &node{line: int32(y.Line)} //nolint:gosec // below MaxBytes
+	n = &node{line: int32(y.Line)}
 	switch y.Kind {
 	case yaml.MappingNode:
 		n.kind = kindObject
@@ -171,7 +171,7 @@ func (c *yamlConverter) members(n *node, y *yaml.Node, anchored bool) error {
 		if err != nil {
 			return err
 		}
-		child.line = int32(key.Line) //nolint:gosec // below MaxBytes
+		child.line = int32(key.Line)
 		switch {
 		case key.Tag != "!!merge":
 			c.attach(n, key.Value, child)
@@ -231,7 +231,7 @@ func yamlScalar(y *yaml.Node) (kind, string) {
 }
 
 func jsonNumber(s string) (string, bool) {
-	if !strings.Contains("+-.0123456789", s[:1]) {
+	if !strings.ContainsAny(s[:1], "+-.0123456789") {
 		return "", false
 	}
 	if strings.HasPrefix(s, "0x") || strings.HasPrefix(s, "0o") {
