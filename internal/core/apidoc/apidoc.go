@@ -6,7 +6,7 @@ package apidoc
 
 import "encoding/json"
 
-// Limits of the input. Together they keep the memory of one import below 500 MB.
+// Limits of the input. They bound memory: a parsed value takes about 100 bytes.
 const (
 	MaxBytes = 32 << 20 // of all files of one import
 
