@@ -8,7 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/core/schemadiff"
+	"github.com/surehook/surehook/internal/service/schemadiff"
 	"github.com/surehook/surehook/internal/service/validator"
 )
 
