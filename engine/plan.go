@@ -62,7 +62,7 @@ func (e *Engine) PatchTo(ep *surehook.Endpoint, w Webhook) (Patch, error) {
 	const fixed = "cannot be changed; create a new endpoint"
 	want := e.endpoint(ep.ID, w)
 	switch {
-	case want.Inbox != ep.Inbox:
+	case want.Pulled() != ep.Pulled():
 		return Patch{}, surehook.Invalid("target", fixed)
 	case want.Signature != ep.Signature:
 		return Patch{}, surehook.Invalid("signature", fixed)

@@ -181,7 +181,7 @@ func (p *endpointPlanner) planCreation(ctx context.Context, name endpointName, i
 	}
 	p.counts[name.endpointScope]++
 	if limit > 0 && p.counts[name.endpointScope] > limit {
-		return nil, surehook.Errorf(surehook.Conflict, "would exceed the limit of %d endpoints in its scope", limit)
+		return nil, surehook.Errorf(surehook.LimitReached, "would exceed the limit of %d endpoints in its scope", limit)
 	}
 	change := newEndpointChange(name, "", actionCreate)
 	change.create = w

@@ -43,7 +43,7 @@ func (s *Service) ExportWebhooks(ctx context.Context, c *Principal, in NoInput) 
 }
 
 func isExported(ep *surehook.Endpoint) bool {
-	if ep.Pulled() && ep.Inbox != surehook.OwnInbox {
+	if ep.Pulled() && ep.Inbox != ep.Key { // a session's inbox
 		return false
 	}
 	return isOperators(ep) && ep.Envelope != surehook.EnvelopeSvixOperational

@@ -37,7 +37,7 @@ func (s Store) CreateEndpoint(ctx context.Context, e *surehook.Endpoint, limit i
 			return err
 		}
 		// Reserve the ID with a blank row, which putEndpoint fills in.
-		blank := &surehook.Endpoint{Key: e.Key, ID: e.ID, Inbox: e.Inbox}
+		blank := &surehook.Endpoint{Key: e.Key, ID: e.ID, Inbox: e.Inbox, Managed: e.Managed}
 		all := slices.Concat(fixedEndpointColumns(blank), endpointColumns(blank), columns{{"changed", new(0)}})
 		if err := all.create(tx, `endpoints`, "an endpoint with this ID"); err != nil {
 			return err

@@ -1,0 +1,67 @@
+package engine_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+func TestAUIDIsUniqueInItsScope(t *testing.T) {
+	both(t, func(t *testing.T, b *bed) {
+		for _, scope := range []engine.Webhook{{}, {Tenant: "a"}, {Tenant: "b"}, {Partner: "a"}, {Partner: "b"}} {
+			w := engine.Webhook{Tenant: scope.Tenant, Partner: scope.Partner, Pull: true, UID: "inbox", Managed: true}
+			created, _, err := b.CreateWebhook(t.Context(), w, engine.Actor{})
+			b.require(err)
+			stored, err := b.store.Endpoint(t.Context(), created.ID)
+			b.require(err)
+			if stored.UID != "inbox" || !stored.Managed {
+				t.Errorf("stored uid %q, managed %t", stored.UID, stored.Managed)
+			}
+			if _, _, err := b.CreateWebhook(t.Context(), w, engine.Actor{}); surehook.CodeOf(err) != surehook.Conflict {
+				t.Errorf("a second endpoint in %+v: %v", scope, err)
+			}
+		}
+	})
+}
+
+func TestTheTypeCatalogIsAtomicAndCurrent(t *testing.T) {
+	both(t, func(t *testing.T, b *bed) {
+		ctx := t.Context()
+		store := b.store
+		if wrapped, ok := store.(ahead); ok {
+			store = wrapped.Store
+		}
+		catalog := storage.Resolve(store).Types
+		expect := func(want ...string) {
+			t.Helper()
+			all, err := catalog.All(ctx)
+			b.require(err)
+			var got []string
+			for _, eventType := range all {
+				got = append(got, eventType.Name+"="+eventType.Description)
+			}
+			if !slices.Equal(got, want) {
+				t.Fatalf("the catalog is %v, want %v", got, want)
+			}
+		}
+		save := func(name string) storage.EventTypeWrite {
+			return storage.EventTypeWrite{Type: &surehook.EventType{Name: name}}
+		}
+		b.require(catalog.Write(ctx, []storage.EventTypeWrite{save("b"), save("a")}))
+		expect("a=", "b=")
+		for _, description := range []string{"1", "2", "3"} { // as another node would, perhaps within one millisecond
+			b.require(b.store.PutEventType(ctx, &surehook.EventType{Name: "b", Description: description}, nil))
+			expect("a=", "b="+description)
+		}
+		b.require(b.store.DeleteEventType(ctx, "a", nil))
+		expect("b=3")
+		missing := storage.EventTypeWrite{Type: &surehook.EventType{Name: "a"}, Delete: true}
+		if err := catalog.Write(ctx, []storage.EventTypeWrite{save("b"), save("c"), missing}); surehook.CodeOf(err) != surehook.NotFound {
+			t.Errorf("deleting a missing type: %v", err)
+		}
+		expect("b=3")
+	})
+}
