@@ -57,7 +57,7 @@ func svixPublish(ctx context.Context, s scenario) (_ any, err error) {
 		return nil, err
 	}
 	h := api.New(api.Options{Engine: r.e, Version: "bench"})
-	srv := httptest.NewServer(svix.New(svix.Options{Service: h.Service(), Logger: slog.Default(), ReadBody: h.BodyReader(svix.MaxBody), Refused: func(string) {}, Next: h}))
+	srv := httptest.NewServer(svix.New(svix.Options{Service: h.Service(), Logger: slog.Default(), ReadBody: h.ReadBody, Refused: func(string) {}, Next: h}))
 	defer srv.Close()
 	var created bytes.Buffer
 	apps := srv.URL + "/api/v1/app"

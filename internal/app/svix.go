@@ -31,5 +31,5 @@ func svixJWT(cfg config.Config) (service.SvixJWT, error) {
 
 // withSvix serves the Svix API in front of next.
 func (a *App) withSvix(h *api.Handler, limits api.RequestLimits, next http.Handler) http.Handler {
-	return svix.New(svix.Options{Service: h.Service(), Logger: a.log, ReadBody: h.BodyReader(svix.MaxBody), Refused: limits.Refused, Next: next})
+	return svix.New(svix.Options{Service: h.Service(), Logger: a.log, ReadBody: h.ReadBody, Refused: limits.Refused, Next: next})
 }

@@ -161,6 +161,7 @@ func adminUseCases(f fixture) []useCase {
 		{"DescribeCatalog", service.NoInput{}, everyone},
 		{"ListVersionedEventTypes", service.NoInput{}, everyone},
 		{"ChangeEventType", svix.EventTypeChange{Name: "order.paid"}, admin},
+		{"ImportOpenAPI", svix.OpenAPIImport{SpecRaw: new(`{"openapi":"3.1.0","webhooks":{"a":{"post":{"requestBody":{"content":{"application/json":{"schema":{}}}}}}}}`)}, admin},
 		{"GetEventType", service.ByName{Name: "order.paid"}, everyone},
 		{"DeleteEventType", service.ByName{Name: "order.paid"}, admin},
 		{"CreateKey", service.CreateKeyRequest{Body: service.KeyInput{Permissions: []string{"read"}}}, admin},

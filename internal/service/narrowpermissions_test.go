@@ -12,7 +12,7 @@ func TestANarrowPermissionAllowsOnlyItsOperations(t *testing.T) {
 	s := service.NewForTest(t, service.RequestLimits{})
 	for name, want := range map[string][]string{
 		"portal:create": {"createAppToken", "createPortalLink"},
-		"catalog:write": {"changeEventType", "deleteEventType", "describeCatalog", "getEventType", "importEventTypes", "listEventTypes", "listVersionedEventTypes", "putEventType"},
+		"catalog:write": {"changeEventType", "deleteEventType", "describeCatalog", "getEventType", "importEventTypes", "importOpenAPI", "listEventTypes", "listVersionedEventTypes", "putEventType"},
 	} {
 		c := service.NewPrincipal(t, s, service.KeyInput{Permissions: []string{name}})
 		var allowed []string

@@ -63,6 +63,15 @@ func (x Shared) SaveEventType(ctx context.Context, c *Principal, t *surehook.Eve
 	return x.s.saveEventType(ctx, c, t)
 }
 
+// ImportTypes is ImportEventTypes for a caller who has been admitted.
+func (x Shared) ImportTypes(ctx context.Context, c *Principal, in *ImportEventTypesInput) error {
+	if err := x.Validate(operation.ImportEventTypes, in, ""); err != nil {
+		return err
+	}
+	_, err := x.s.importTypes(ctx, c, in)
+	return err
+}
+
 // PermitTypes fails if a pattern matches an event type whose permission the caller lacks.
 func (x Shared) PermitTypes(ctx context.Context, c *Principal, patterns []string) error {
 	return x.s.types.permit(ctx, c, patterns)

@@ -76,12 +76,16 @@ func (s *Service) ImportEventTypes(ctx context.Context, c *Principal, in ImportE
 	if err := s.begin(c, operation.ImportEventTypes, &in); err != nil {
 		return nil, err
 	}
+	return s.importTypes(ctx, c, &in)
+}
+
+func (s *Service) importTypes(ctx context.Context, c *Principal, in *ImportEventTypesInput) (*EventTypePlan, error) {
 	unlock, err := s.lockTypes(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer unlock()
-	changes, err := s.planTypes(ctx, &in)
+	changes, err := s.planTypes(ctx, in)
 	if err != nil {
 		return nil, err
 	}

@@ -33,12 +33,9 @@ func newBodyReader(limit, budget int) bodyReader {
 	return bodyReader{limit: limit, budget: newUploadBudget(int64(max(budget, 4*limit)))}
 }
 
-// BodyReader lets another API read bodies of up to limit bytes within the budget for events.
-func (h *Handler) BodyReader(limit int) func(http.ResponseWriter, *http.Request, *service.Principal) ([]byte, func(), error) {
-	b := bodyReader{limit: limit, budget: h.eventBodies.budget}
-	return func(w http.ResponseWriter, r *http.Request, c *service.Principal) ([]byte, func(), error) {
-		return b.read(w, r, c, true)
-	}
+// ReadBody lets another API read a body of up to limit bytes within the budget for events.
+func (h *Handler) ReadBody(w http.ResponseWriter, r *http.Request, c *service.Principal, limit int) (body []byte, done func(), err error) {
+	return bodyReader{limit: limit, budget: h.eventBodies.budget}.read(w, r, c, true)
 }
 
 // read returns the request's body when the caller may process it. done returns its memory to the budget.

@@ -16,6 +16,7 @@ import (
 func (s *server) eventTypeRoutes() {
 	s.route("GET", "/event-type", operation.ListVersionedEventTypes, http.StatusOK, s.listEventTypes)
 	s.route("POST", "/event-type", operation.ChangeEventType, http.StatusCreated, s.saveEventType)
+	s.route("POST", "/event-type/import/openapi", operation.ImportOpenAPI, http.StatusOK, s.importOpenAPI)
 	s.route("GET", "/event-type/{name}", operation.ListVersionedEventTypes, http.StatusOK, s.getEventType)
 	s.route("PUT", "/event-type/{name}", operation.ChangeEventType, http.StatusOK, s.saveEventType)
 	s.route("PATCH", "/event-type/{name}", operation.ChangeEventType, http.StatusOK, s.saveEventType)

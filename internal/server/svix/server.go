@@ -23,16 +23,16 @@ const (
 	basePath        = "/api/v1"
 	operationalPath = "/operational-webhook/endpoint"
 
-	// MaxBody is the size limit of a request body.
-	MaxBody = 2 << 20
+	maxBody        = 2 << 20
+	maxOpenAPIBody = 16 << 20
 )
 
 // Options configures the API. All fields are required.
 type Options struct {
 	Service *service.Service
 	Logger  *slog.Logger
-	// ReadBody reads up to MaxBody bytes within the server's memory budget, and done releases them.
-	ReadBody func(http.ResponseWriter, *http.Request, *service.Principal) (body []byte, done func(), err error)
+	// ReadBody reads up to limit bytes within the server's memory budget, and done releases them.
+	ReadBody func(w http.ResponseWriter, r *http.Request, c *service.Principal, limit int) (body []byte, done func(), err error)
 	Refused  func(limit string) // counts a 429
 	Next     http.Handler       // serves all other paths
 }
@@ -159,7 +159,11 @@ func (s *server) serve(w http.ResponseWriter, r *request, op *operation.Spec, h 
 	if err := r.parseQuery(); err != nil {
 		return nil, err
 	}
-	body, done, err := s.opt.ReadBody(w, r.Request, r.caller)
+	limit := maxBody
+	if op == operation.ImportOpenAPI {
+		limit = maxOpenAPIBody
+	}
+	body, done, err := s.opt.ReadBody(w, r.Request, r.caller, limit)
 	if err != nil {
 		return nil, err
 	}

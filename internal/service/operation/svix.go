@@ -25,6 +25,7 @@ var (
 	DeleteAppEndpoint       = declare(Spec{ID: "deleteAppEndpoint", Access: manage, Cost: Change})
 	ListVersionedEventTypes = declare(Spec{ID: "listVersionedEventTypes", Access: readCatalog, Cost: Lookup})
 	ChangeEventType         = declare(Spec{ID: "changeEventType", Access: writeCatalog, Cost: Change})
+	ImportOpenAPI           = declare(Spec{ID: "importOpenAPI", Access: writeCatalog, Cost: Change})
 	CheckImport             = declare(Spec{ID: "checkImport", Access: admin, Cost: Change})
 	CreateMessage           = declare(Spec{ID: "createMessage", Access: publish, Cost: Publishing})
 	PrecheckMessage         = declare(Spec{ID: "precheckMessage", Access: publish, Cost: Lookup})

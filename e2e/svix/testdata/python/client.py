@@ -129,6 +129,18 @@ class ClientTest(unittest.TestCase):
         self.assertTrue(types.get("user.new").archived)
         self.fails(422, self.endpoint, "second", **only)
 
+    def test_import_openapi(self):
+        content = {"application/json": {"schema": {"type": "object"}}}
+        hook = {"post": {"description": "New", "requestBody": {"content": content}}}
+        spec = {"openapi": "3.1.0", "webhooks": {"pet.new": hook}}
+        body = api.EventTypeImportOpenApiIn(spec=spec, dry_run=True)
+        planned = types.import_openapi(body).data
+        self.assertEqual([t.description for t in planned.to_modify], ["New"])
+        self.fails(404, types.get, "pet.new")
+        body = api.EventTypeImportOpenApiIn(spec_raw=json.dumps(spec))
+        self.assertEqual(types.import_openapi(body).data.modified, ["pet.new"])
+        self.assertEqual(types.get("pet.new").schemas, {"1": {"type": "object"}})
+
     def test_endpoints_and_headers(self):
         self.endpoint(description="First")
         body = renamed(api, "EndpointUpdate", "EndpointUpsertIn")(

@@ -1,0 +1,103 @@
+package svix
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/apidoc"
+	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
+)
+
+// OpenAPIImport is the input of ImportOpenAPI.
+type OpenAPIImport struct {
+	Spec       json.RawMessage `json:"spec"`
+	SpecRaw    *string         `json:"specRaw"` // JSON or YAML
+	DryRun     bool            `json:"dryRun"`
+	ReplaceAll bool            `json:"replaceAll"` // archive the types that the document lacks
+}
+
+// document returns the text of the document, and the field that holds it.
+func (in *OpenAPIImport) document() (text []byte, field string, err error) {
+	hasSpec := len(in.Spec) > 0 && string(in.Spec) != "null"
+	if hasSpec == (in.SpecRaw != nil) {
+		return nil, "", surehook.Invalid("spec", "give either spec or specRaw")
+	}
+	if hasSpec {
+		return in.Spec, "spec", nil
+	}
+	return []byte(*in.SpecRaw), "specRaw", nil
+}
+
+// ImportOpenAPI creates, updates and unarchives the event types of a document, and returns
+// them. Svix's clients cannot confirm a breaking change, so it needs no confirmation here.
+func (s *Service) ImportOpenAPI(ctx context.Context, c *service.Principal, in OpenAPIImport) ([]apidoc.EventType, error) {
+	if err := s.shared.Begin(c, operation.ImportOpenAPI, &service.NoInput{}); err != nil {
+		return nil, err
+	}
+	text, field, err := in.document()
+	if err != nil {
+		return nil, err
+	}
+	unlock, err := s.shared.Lock(ctx, "read OpenAPI") // a large document takes hundreds of megabytes
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	document, err := apidoc.Read(text, apidoc.Options{NameFrom: "key"})
+	if err != nil {
+		return nil, surehook.Invalid(field, err.Error())
+	}
+	request := service.ImportEventTypesInput{DryRun: in.DryRun, AllowBreaking: true}
+	for i := range document.Types {
+		request.EventTypes = append(request.EventTypes, importedType(&document.Types[i]))
+	}
+	if in.ReplaceAll {
+		if err := s.archiveOthers(ctx, &request); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.shared.ImportTypes(ctx, c, &request); err != nil {
+		return nil, locateInDocument(err, field, document.Types)
+	}
+	return document.Types, nil
+}
+
+// importedType replaces the fields that Svix's import replaces.
+func importedType(t *apidoc.EventType) service.ImportedEventType {
+	out := service.ImportedEventType{Name: t.Name, Description: &t.Description, Schema: t.Schema, Example: t.Example, Validate: t.Validate, Requires: t.Requires}
+	out.EventTypeLabels = service.EventTypeLabels{Group: &t.Group, Tags: t.Tags, Deprecated: &t.Deprecated, Archived: new(false), FeatureFlags: t.FeatureFlags, Examples: t.Examples}
+	return out
+}
+
+func (s *Service) archiveOthers(ctx context.Context, request *service.ImportEventTypesInput) error {
+	stored, err := s.shared.Types(ctx)
+	if err != nil {
+		return err
+	}
+	listed := slices.Clone(request.EventTypes)
+	for _, t := range stored {
+		if !slices.ContainsFunc(listed, func(entry service.ImportedEventType) bool { return entry.Name == t.Name }) {
+			request.EventTypes = append(request.EventTypes, service.ImportedEventType{Name: t.Name, EventTypeLabels: service.EventTypeLabels{Archived: new(true)}})
+		}
+	}
+	return nil
+}
+
+// locateInDocument replaces the position of the first invalid type with its place in the document.
+func locateInDocument(err error, field string, types []apidoc.EventType) error {
+	refused, ok := errors.AsType[*surehook.Error](err)
+	if !ok || len(refused.Fields) == 0 {
+		return err
+	}
+	var index int
+	var name string
+	if n, _ := fmt.Sscanf(refused.Fields[0].Path, "event_types[%d].%s", &index, &name); n == 0 || index >= len(types) {
+		return err
+	}
+	return surehook.Invalid(field, fmt.Sprintf("%s: %s %s", types[index].Source, name, refused.Fields[0].Message))
+}
