@@ -68,7 +68,8 @@ func (c *cmd) eventTypesCmd() *cobra.Command {
 		if t.Validate {
 			validated = "yes"
 		}
-		return c.out.fields("name", t.Name, "description", printable(t.Description), "example", printableJSON(t.Example), "schema", printableJSON(t.Schema), "validated", validated, "requires", t.Requires, "updated", moment(t.UpdatedAt))
+		return c.out.fields("name", t.Name, "description", printable(t.Description), "example", printableJSON(t.Example), "schema", printableJSON(t.Schema), "validated", validated, "requires", t.Requires,
+			"group", printable(deref(t.Group)), "tags", printable(strings.Join(t.Tags, ", ")), "status", typeStatus(&t), "updated", moment(t.UpdatedAt))
 	}
 	get := &cobra.Command{
 		Use: "get NAME", Short: "Show an event type", Args: exactly("NAME"),
@@ -106,7 +107,7 @@ func (c *cmd) eventTypesCmd() *cobra.Command {
 			return c.did(args[0], "deleted")
 		}),
 	}
-	types.AddCommand(c.typePutCmd(show), get, all, remove)
+	types.AddCommand(c.typePutCmd(show), c.typeImportCmd(), get, all, remove)
 	return types
 }
 
@@ -125,7 +126,7 @@ match the schema are rejected.`,
 	f := put.Flags()
 	f.StringVar(&t.Description, "description", "", "description shown in the catalog")
 	f.StringVar(&example, "example", "", "example data: JSON, @FILE, or - for standard input")
-	f.StringVar(&schema, "schema", "", "JSON Schema for the data: JSON, @FILE, or - for standard input")
+	f.StringVar(&schema, "schema", "", "JSON Schema for the data: JSON, @FILE in JSON or YAML, or - for standard input")
 	f.BoolVar(&t.Validate, "validate", false, "reject events that do not match the schema")
 	f.StringVar(&t.Requires, "requires", "", "permission required to subscribe to or replay this type")
 	put.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
@@ -141,12 +142,13 @@ match the schema are rejected.`,
 			flag, from string
 			to         *json.RawMessage
 			stored     json.RawMessage
-		}{{"example", example, &t.Example, stored.Example}, {"schema", schema, &t.Schema, stored.Schema}} {
+			read       func(flag, value string) ([]byte, error)
+		}{{"example", example, &t.Example, stored.Example, c.input}, {"schema", schema, &t.Schema, stored.Schema, c.schemaInput}} {
 			keep(f, x.flag, x.to, x.stored)
 			if x.from == "" {
 				continue
 			}
-			if *x.to, err = c.input(x.flag, x.from); err != nil {
+			if *x.to, err = x.read(x.flag, x.from); err != nil {
 				return err
 			}
 		}

@@ -4,7 +4,7 @@
 //
 // Guarantee: exit codes are 0 done, 1 failed, 2 wrong usage (also where the server
 // finds a request invalid), 3 not found, 4 refused (by a key, by guard check, by a
-// signature), 5 unavailable; with --json
+// signature), 5 unavailable, 6 drift, 7 breaking change; with --json
 // standard output holds JSON alone, one value a line; a secret is printed only
 // by the command that makes it.
 package cli
@@ -32,6 +32,8 @@ const (
 	exitNotFound    = 3
 	exitRefused     = 4
 	exitUnavailable = 5
+	exitDrift       = 6
+	exitBreaking    = 7
 )
 
 // Version is set by the linker in releases.
@@ -161,7 +163,8 @@ With --json, standard output contains one JSON value per line, and an empty list
 nothing. Errors and warnings are always plain text on standard error.
 
 Exit codes: 0 success; 1 failure; 2 usage error or invalid request; 3 not found;
-4 denied (API key, SSRF guard check or signature); 5 unavailable.`,
+4 denied (API key, SSRF guard check or signature); 5 unavailable; 6 drift (apply --dry-run);
+7 a breaking change needs --allow-breaking.`,
 		SilenceErrors: true, SilenceUsage: true,
 		PersistentPreRunE: func(cc *cobra.Command, args []string) error {
 			c.out = c.output()

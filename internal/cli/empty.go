@@ -19,16 +19,17 @@ var serverCommands = []string{"serve", "relay"}
 
 // mayBeEmpty lists the flags for which an empty value clears a field or means its default.
 var mayBeEmpty = map[string][]string{
-	"webhooks create":   {"description", "profile", "envelope", "ordering", "waits", "signature"},
-	"webhooks update":   {"description", "profile", "envelope", "ordering", "waits"},
-	"events publish":    {"id", "owner", "occurred-at", "data"}, // empty data has its own error
-	"event-types put":   {"description", "example", "schema", "requires"},
-	"tenants put":       {"name", "partner"},
-	"partners put":      {"name", "status"},
-	"keys create":       {"name"},
-	"sentinel watch":    {"urgency", "until", "provider", "group", "label"},
-	"sentinel watch pr": {"urgency", "until", "provider", "group", "label"},
-	"mcp":               {"http"},
+	"webhooks create":    {"description", "profile", "envelope", "ordering", "waits", "signature"},
+	"webhooks update":    {"description", "profile", "envelope", "ordering", "waits"},
+	"events publish":     {"id", "owner", "occurred-at", "data"}, // empty data has its own error
+	"event-types put":    {"description", "example", "schema", "requires"},
+	"event-types import": {"data-path"},
+	"tenants put":        {"name", "partner"},
+	"partners put":       {"name", "status"},
+	"keys create":        {"name"},
+	"sentinel watch":     {"urgency", "until", "provider", "group", "label"},
+	"sentinel watch pr":  {"urgency", "until", "provider", "group", "label"},
+	"mcp":                {"http"},
 }
 
 // refuseEmpty stops a command that changes something if an argument, a flag or a list

@@ -63,7 +63,7 @@ func (c *cmd) explain(err error) error {
 		// The API always sends a code. TLS listeners reject plain HTTP without one.
 		code, hint = exitUsage, "the server appears to expect HTTPS; use https:// in SUREHOOK_URL or --server"
 	case p.Status == 400:
-		code, hint = exitUsage, "nothing was changed"
+		code, hint = exitUsage, nothingChanged
 	case p.Code == string(surehook.TenantQuota):
 		code, hint = exitUnavailable, quotaHint
 	case p.Status == 429 || p.Status == 503 || p.Status == 502 || p.Status == 504:

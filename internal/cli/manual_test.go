@@ -142,7 +142,7 @@ func (u *tutorial) follow(pages ...string) {
 func TestQuickStart(t *testing.T) { newTutorial(t).follow("README.md") }
 
 func TestManualExamples(t *testing.T) {
-	newTutorial(t).follow("docs/getting-started.md", "docs/publishing.md", "docs/retries.md", "docs/retention.md", "docs/concepts.md")
+	newTutorial(t).follow("docs/getting-started.md", "docs/publishing.md", "docs/retries.md", "docs/retention.md", "docs/concepts.md", "docs/catalog.md")
 }
 
 func TestWalkthroughs(t *testing.T) {

@@ -29,6 +29,7 @@ func (h *hookFlags) add(cc *cobra.Command) {
 	h.receiver.add(cc)
 	f := cc.Flags()
 	f.StringVar(&h.in.Description, "description", "", "description of the endpoint")
+	f.StringVar(&h.in.UID, "uid", "", "your own name for the endpoint, unique within its scope")
 	f.StringSliceVar(&h.in.EventTypes, "type", nil, "event types to subscribe to, such as order.paid or order.* (default: all)")
 	f.StringSliceVar(&h.in.Subjects, "subject", nil, "receive only events about these subjects; a trailing * matches a prefix")
 	f.StringSliceVar(&h.in.IdentityIDs, "identity", nil, "receive only events for these identities")
@@ -114,7 +115,7 @@ func (h *hookFlags) patch(f *pflag.FlagSet) (p client.WebhookPatch, err error) {
 	texts := map[string]struct {
 		to   **string
 		from *string
-	}{"new-url": {&p.URL, &h.in.URL}, "description": {&p.Description, &h.in.Description}, "profile": {&p.Profile, &h.in.Profile}, "envelope": {&p.Envelope, &h.in.Envelope},
+	}{"new-url": {&p.URL, &h.in.URL}, "description": {&p.Description, &h.in.Description}, "uid": {&p.UID, &h.in.UID}, "profile": {&p.Profile, &h.in.Profile}, "envelope": {&p.Envelope, &h.in.Envelope},
 		"ordering": {&p.Ordering, &h.in.Ordering}}
 	for name, t := range texts {
 		if f.Changed(name) {

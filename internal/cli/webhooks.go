@@ -124,7 +124,7 @@ func (c *cmd) hook(w client.Webhook, more ...string) error {
 	if w.ExpressionFailures > 0 {
 		failures += fmt.Sprintf(", %d caused by the filter or transform", w.ExpressionFailures)
 	}
-	if err := c.out.fields(slices.Concat([]string{"id", w.ID, "target", pulled(w), "url", w.URL, "state", hookState(w), "scope", w.Scope, "tenant", deref(w.TenantID), "partner", deref(w.PartnerID),
+	if err := c.out.fields(slices.Concat([]string{"id", w.ID, "uid", w.UID, "target", pulled(w), "url", w.URL, "state", hookState(w), "scope", w.Scope, "tenant", deref(w.TenantID), "partner", deref(w.PartnerID),
 		"description", printable(w.Description), "types", strings.Join(w.EventTypes, ", "), "subjects", strings.Join(w.Subjects, ", "),
 		"identities", strings.Join(w.IdentityIDs, ", "), "profile", w.Profile, "envelope", w.Envelope, "signature", w.Signature,
 		"ordering", w.Ordering, "headers", strings.Join(slices.Sorted(maps.Keys(w.Headers)), ", "),

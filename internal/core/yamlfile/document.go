@@ -51,10 +51,13 @@ func (p *Problems) Error() string {
 	return b.String()
 }
 
-const (
-	maxNodes = 500_000 // of the document, aliases counted each time
-	maxDepth = 64
-)
+// Limits bound a document.
+type Limits struct {
+	Values int // aliases are counted each time
+	Depth  int
+}
+
+var defaultLimits = Limits{Values: 500_000, Depth: 64}
 
 // SortByLine orders problems as they appear in the file.
 func SortByLine(list []Problem) {
@@ -63,8 +66,11 @@ func SortByLine(list []Problem) {
 
 // Parse returns the root of a document, which is not given if the document is empty.
 // A path that ends in .json requires JSON. The error is *Problems.
-func Parse(path string, text []byte) (Value, error) {
-	root, bad := parseDocument(path, text)
+func Parse(path string, text []byte) (Value, error) { return ParseWithin(path, text, defaultLimits) }
+
+// ParseWithin is Parse with other limits.
+func ParseWithin(path string, text []byte, limits Limits) (Value, error) {
+	root, bad := parseDocument(path, text, limits)
 	if bad != nil {
 		return Value{}, &Problems{File: path, List: []Problem{*bad}}
 	}
@@ -73,13 +79,13 @@ func Parse(path string, text []byte) (Value, error) {
 
 // parseDocument reads a document into nodes that know their lines. JSON has its own
 // reader: YAML's trips over tabs.
-func parseDocument(path string, text []byte) (*yaml.Node, *Problem) {
+func parseDocument(path string, text []byte, limits Limits) (*yaml.Node, *Problem) {
 	text, err := usertext.Decode(text)
 	if err != nil {
 		return nil, &Problem{Message: err.Error()}
 	}
 	if strings.EqualFold(filepath.Ext(path), ".json") || json.Valid(text) {
-		return parseJSON(text)
+		return parseJSON(text, limits)
 	}
 	var doc yaml.Node
 	d := yaml.NewDecoder(bytes.NewReader(text))
@@ -96,8 +102,8 @@ func parseDocument(path string, text []byte) (*yaml.Node, *Problem) {
 		return nil, nil
 	}
 	root := doc.Content[0]
-	if n := maxNodes; !bounded(root, &n, maxDepth) {
-		return nil, &Problem{Message: fmt.Sprintf("is too large or nests too deeply (%d values, %d levels)", maxNodes, maxDepth)}
+	if n := limits.Values; !bounded(root, &n, limits.Depth) {
+		return nil, &Problem{Message: fmt.Sprintf("is too large or nests too deeply (%d values, %d levels)", limits.Values, limits.Depth)}
 	}
 	return root, nil
 }
@@ -152,8 +158,14 @@ func syntax(err error) *Problem {
 }
 
 // parseJSON makes the same nodes of a JSON document.
-func parseJSON(text []byte) (*yaml.Node, *Problem) {
-	line := func(offset int64) int { return 1 + bytes.Count(text[:min(int(offset), len(text))], []byte("\n")) }
+func parseJSON(text []byte, limits Limits) (*yaml.Node, *Problem) {
+	counted, lines := 0, 1
+	line := func(offset int64) int { // offsets only grow
+		end := max(counted, min(int(offset), len(text)))
+		lines += bytes.Count(text[counted:end], []byte("\n"))
+		counted = end
+		return lines
+	}
 	var whole json.RawMessage
 	if err := json.Unmarshal(text, &whole); err != nil {
 		at := int64(len(text))
@@ -168,8 +180,8 @@ func parseJSON(text []byte) (*yaml.Node, *Problem) {
 		t, err := d.Token()
 		return t, line(d.InputOffset()), err
 	}
-	left := maxNodes
-	n, err := jsonNode(token, d.More, &left, maxDepth)
+	left := limits.Values
+	n, err := jsonNode(token, d.More, &left, limits.Depth)
 	if err != nil {
 		return nil, &Problem{Line: line(d.InputOffset()), Message: "is not a valid document: " + err.Error()}
 	}

@@ -37,6 +37,8 @@ const (
 	BodyTimeout       = bodyTimeout
 	MaxBatch          = service.MaxBatch
 	MaxBatchBody      = maxBatchBody
+	MaxImportBody     = maxImportBody
+	MaxLargeBody      = maxLargeBody
 	MaxBody           = maxBody
 	MaxAttributeBytes = eventjson.MaxAttributeBytes
 )

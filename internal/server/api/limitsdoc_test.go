@@ -72,6 +72,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"Time to send a body", f("%.0f s for events, otherwise %.0f s", api.UploadTimeout.Seconds(), api.BodyTimeout.Seconds()), "", "408"},
 		{"Event data", f("%d MiB", c.MaxEventBytes>>20), "`max-event-bytes`", "413"},
 		{"Body of a batch", f("%d MiB", api.MaxBatchBody>>20), "", "413"},
+		{"Body of an [import](catalog.md#limits); of one event type or a list of endpoints", f("%d MiB; %d MiB", api.MaxImportBody>>20, api.MaxLargeBody>>20), "", "413"},
 		{"Body of other operations", f("%d KiB", api.MaxBody>>10), "", "413"},
 		{"Events in a batch", count(api.MaxBatch), "", "400"},
 		{"Items in a page", fromSpec(`paths./v1/events.get.parameters.#(name=="limit").schema.maximum`), "", "400"},

@@ -1,0 +1,111 @@
+package cli
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/applyfile"
+)
+
+func (c *cmd) applyCmd() *cobra.Command {
+	var path string
+	var dryRun, prune, yes, allowBreaking bool
+	cc := &cobra.Command{
+		Use:   "apply -f FILE",
+		Short: "Make event types and endpoints match a file",
+		Long: `Make the server match the event_types and endpoints in a YAML or JSON file, such as
+one from surehook export. The whole file is validated first. A second run changes
+nothing, and completes a run that was interrupted.
+
+With --dry-run, the exit code is 6 if the server differs from the file. It is 7 if a
+change can break receivers and --allow-breaking is not set.`,
+		Example: `  surehook apply -f surehook.yaml --dry-run
+  surehook apply -f surehook.yaml --prune --yes`,
+		Args: exactly(),
+	}
+	f := cc.Flags()
+	f.StringVarP(&path, "file", "f", "", "file to apply (required)")
+	f.BoolVar(&dryRun, "dry-run", false, "print the plan and change nothing")
+	f.BoolVar(&prune, "prune", false, "remove what an earlier apply created and the file's sections no longer list")
+	f.BoolVar(&yes, "yes", false, "confirm --prune, which drops the pending deliveries of removed endpoints")
+	f.BoolVar(&allowBreaking, "allow-breaking", false, "make changes that can break receivers")
+	_ = cc.MarkFlagRequired("file") // it is declared above
+	cc.RunE = c.through(func(ctx context.Context, api *client.Client, _ []string) error {
+		if prune && !yes && !dryRun {
+			return usage("--prune cannot be undone; review it with --dry-run, and add --yes to confirm")
+		}
+		file, err := applyfile.Read(path, c.env.lookup)
+		if err != nil {
+			return fail(exitUsage, nothingChanged, "%w", err)
+		}
+		for _, warning := range file.Warnings {
+			c.warn(warning)
+		}
+		set := &changeSet{typePlaces: file.TypePlaces, endpointPlaces: file.EndpointPlaces, dryRun: dryRun, reportsDrift: true}
+		if file.EventTypes != nil {
+			set.types = &client.EventTypeImport{EventTypes: file.EventTypes, Managed: true, Prune: prune, AllowBreaking: allowBreaking}
+		}
+		if file.Endpoints != nil {
+			set.endpoints = &client.WebhookList{Endpoints: file.Endpoints, Prune: prune}
+		}
+		return c.runPlan(ctx, api, set)
+	})
+	return cc
+}
+
+// lookup returns a variable unchanged, because it may be a secret.
+func (e Env) lookup(name string) (string, bool) {
+	for _, entry := range e.Environ {
+		if value, ok := strings.CutPrefix(entry, name+"="); ok {
+			return value, true
+		}
+	}
+	return "", false
+}
+
+func (c *cmd) exportCmd() *cobra.Command {
+	var only string
+	cc := &cobra.Command{
+		Use:   "export",
+		Short: "Write event types and endpoints as a file for apply",
+		Long: `Write the event types, the platform's endpoints and the endpoints that apply created
+to standard output, as YAML. Customers' endpoints and signing secrets are left out.
+Other credentials become the placeholder [hidden], which keeps the stored value.`,
+		Example: "  surehook export > surehook.yaml",
+		Args:    exactly(),
+	}
+	cc.Flags().StringVar(&only, "only", "", "write one section: event_types or endpoints")
+	offer(cc, "only", "event_types", "endpoints")
+	cc.RunE = c.through(func(ctx context.Context, api *client.Client, _ []string) (err error) {
+		if only != "" && only != "event_types" && only != "endpoints" {
+			return usage("--only must be event_types or endpoints")
+		}
+		var types []client.EventType
+		var endpoints client.WebhookExport
+		if only != "endpoints" {
+			if types, err = api.EventTypes(ctx); err != nil {
+				return err
+			}
+		}
+		if only != "event_types" {
+			if endpoints, err = api.ExportWebhooks(ctx); err != nil {
+				return err
+			}
+		}
+		if endpoints.Omitted > 0 {
+			c.hint("left out %s of customers, pull sessions or Svix's operational webhooks", plural(endpoints.Omitted, "endpoint", "endpoints"))
+		}
+		file, err := applyfile.Export(types, endpoints.Endpoints)
+		if err != nil {
+			return err
+		}
+		if c.json {
+			return c.out.value(file)
+		}
+		return file.WriteYAML(c.env.Stdout)
+	})
+	return cc
+}

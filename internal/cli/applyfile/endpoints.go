@@ -1,0 +1,166 @@
+package applyfile
+
+import (
+	"math"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/core/yamlfile"
+)
+
+var (
+	// secretFields may come only from <name>_env or <name>_file.
+	secretFields = []string{"secret", "password", "client_secret", "private_key", "access_key_id", "secret_access_key"}
+	// indirectFields may come from there too.
+	indirectFields = slices.Concat(secretFields, []string{"url", "token_url", "username", "certificate", "ca", "headers"})
+)
+
+func (r *reader) readEndpoints(section yamlfile.Value) {
+	r.file.Endpoints = []client.WebhookInput{}
+	for _, entry := range section.List() {
+		if !entry.Mapping() {
+			continue
+		}
+		var endpoint client.WebhookInput
+		r.decodeStruct(entry, reflect.ValueOf(&endpoint).Elem())
+		r.file.Endpoints = append(r.file.Endpoints, endpoint)
+		r.file.EndpointPlaces = append(r.file.EndpointPlaces, r.place(entry))
+	}
+}
+
+// decodeStruct fills one of the client's structs, so that a file has the API's field names.
+func (r *reader) decodeStruct(v yamlfile.Value, into reflect.Value) {
+	var known []string
+	for field := range into.Fields() {
+		name := jsonName(field)
+		known = append(known, name)
+		if slices.Contains(indirectFields, name) {
+			known = append(known, name+"_env", name+"_file")
+		}
+	}
+	get := v.Fields(known...)
+	refuseNulls(v, "give one, or remove the field")
+	for field, target := range into.Fields() {
+		name := jsonName(field)
+		r.decode(get(name), target, name)
+		if name == "headers" {
+			r.readSecretHeaders(get, target)
+		} else if slices.Contains(indirectFields, name) {
+			r.readIndirect(v, get, name, target)
+		}
+	}
+}
+
+func jsonName(field reflect.StructField) string {
+	name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+	return name
+}
+
+func (r *reader) decode(v yamlfile.Value, into reflect.Value, name string) {
+	if !v.Given() {
+		return
+	}
+	switch into.Kind() {
+	case reflect.Pointer:
+		into.Set(reflect.New(into.Type().Elem()))
+		r.decode(v, into.Elem(), name)
+	case reflect.Struct:
+		r.decodeStruct(v, into)
+	case reflect.Map:
+		into.Set(reflect.ValueOf(v.Texts()))
+	case reflect.Slice:
+		items := v.List()
+		into.Set(reflect.MakeSlice(into.Type(), len(items), len(items)))
+		for i, item := range items {
+			r.decode(item, into.Index(i), name)
+		}
+	case reflect.Bool:
+		into.SetBool(v.Flag(false))
+	case reflect.Int:
+		into.SetInt(int64(v.Number(0, math.MaxInt32, 0)))
+	case reflect.Float64:
+		into.SetFloat(readFloat(v))
+	default:
+		into.SetString(readText(v, name))
+	}
+}
+
+func readFloat(v yamlfile.Value) float64 {
+	n, err := strconv.ParseFloat(v.Node.Value, 64)
+	if err != nil || math.IsNaN(n) || math.IsInf(n, 0) {
+		v.Fault("must be a number")
+		return 0
+	}
+	return n
+}
+
+// readText refuses empty text, which the client would leave out of the request.
+func readText(v yamlfile.Value, name string) string {
+	text := v.Text()
+	if v.Node.Tag == "!!str" && text == "" && name != "description" {
+		v.Fault("is empty; give a value, or remove the field")
+	}
+	return text
+}
+
+// readIndirect sets a field from its _env or _file form. An export's placeholder may stay beside them.
+func (r *reader) readIndirect(parent yamlfile.Value, get func(string) yamlfile.Value, name string, target reflect.Value) {
+	inline := target.String() != "" && !strings.Contains(target.String(), credential.Hidden)
+	if inline && slices.Contains(secretFields, name) {
+		get(name).Fault("must not be in the file; use %[1]s_env or %[1]s_file", name)
+		return
+	}
+	value := r.secrets.Read(parent, get, name, false)
+	if value == nil {
+		return
+	}
+	if inline {
+		get(name).Fault("conflicts with %[1]s_env or %[1]s_file; set only one of them", name)
+	}
+	target.SetString(secretText(get(name+"_file"), value))
+}
+
+// secretText removes what an editor adds to a file. file is not given for a variable.
+func secretText(file yamlfile.Value, value []byte) string {
+	if !file.Given() {
+		return string(value)
+	}
+	text, err := usertext.Decode(value)
+	if err != nil {
+		file.Fault("names a file that is not text")
+	}
+	return strings.TrimRight(string(text), yamlfile.TrailingSpace)
+}
+
+// readSecretHeaders adds headers_env and headers_file, which map header names to variables and files.
+func (r *reader) readSecretHeaders(get func(string) yamlfile.Value, target reflect.Value) {
+	headers := target.Interface().(map[string]string)
+	if headers == nil {
+		headers = map[string]string{}
+	}
+	for _, form := range []string{"headers_env", "headers_file"} {
+		sources := get(form)
+		if !sources.Mapping() {
+			continue
+		}
+		for key, node := range sources.Pairs() {
+			source := sources.Field(key.Value, node)
+			if value, set := headers[key.Value]; set && value != credential.Hidden {
+				source.Fault("is set twice")
+			}
+			only := func(name string) yamlfile.Value {
+				if name == form {
+					return source
+				}
+				return yamlfile.Value{}
+			}
+			headers[key.Value] = secretText(only("headers_file"), r.secrets.Read(sources, only, "headers", true))
+		}
+	}
+	target.Set(reflect.ValueOf(headers))
+}

@@ -1,0 +1,120 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/surehook/surehook/client"
+)
+
+const nothingChanged = "nothing was changed"
+
+// changeSet is the work of apply or event-types import. A nil request is skipped.
+type changeSet struct {
+	types     *client.EventTypeImport
+	endpoints *client.WebhookList
+	// The places where the requests' entries are defined, for error messages.
+	typePlaces, endpointPlaces []string
+
+	dryRun       bool
+	reportsDrift bool // a dry run with changes exits with exitDrift
+}
+
+// runPlan validates everything with dry runs and prints the plan, before it changes anything.
+func (c *cmd) runPlan(ctx context.Context, api *client.Client, set *changeSet) error {
+	planned, err := set.send(ctx, api, true)
+	if err != nil {
+		return err
+	}
+	blocked := planned.Breaking && !set.types.AllowBreaking
+	if !c.json {
+		planned.print(c.out)
+	}
+	if !set.dryRun && !blocked && planned.hasChanges() {
+		if planned, err = set.send(ctx, api, false); err != nil {
+			c.say("some changes may have been made; repeat the command to complete them")
+			return err
+		}
+		planned.Applied = true
+	}
+	if c.json {
+		if err := c.out.value(planned); err != nil {
+			return err
+		}
+	} else {
+		c.out.line("%s", planned.summary())
+	}
+	switch {
+	case blocked:
+		return fail(exitBreaking, nothingChanged+"; add --allow-breaking to go on", "the changes can break receivers; %s", affected(planned.AffectedEndpoints))
+	case planned.Applied:
+		c.adviseOnSecrets(set, planned)
+	case set.reportsDrift && planned.hasChanges():
+		return &exitError{code: exitDrift, err: errSilent}
+	}
+	return nil
+}
+
+// send changes the event types first, so that an endpoint never subscribes to a type before
+// that type's required permission is stored.
+func (set *changeSet) send(ctx context.Context, api *client.Client, dryRun bool) (*plan, error) {
+	out := &plan{}
+	if set.types != nil {
+		set.types.DryRun = dryRun
+		types, err := api.ImportEventTypes(ctx, *set.types)
+		if err != nil {
+			return nil, locate(err, set.typePlaces, func(i int) string { return set.types.EventTypes[i].Name })
+		}
+		out.EventTypes = types.Items
+		out.Breaking = types.Breaking
+		out.AffectedEndpoints = types.AffectedEndpoints
+	}
+	if set.endpoints != nil {
+		set.endpoints.DryRun = dryRun
+		var err error
+		if out.Endpoints, err = api.ApplyWebhooks(ctx, *set.endpoints); err != nil {
+			return nil, locate(err, set.endpointPlaces, func(i int) string { return set.endpoints.Endpoints[i].UID })
+		}
+	}
+	return out, nil
+}
+
+var entryPath = regexp.MustCompile(`^(?:event_types|endpoints)\[(\d+)\]\.?`)
+
+// locate replaces the list positions in the server's errors with the places in the files.
+func locate(err error, places []string, name func(i int) string) error {
+	problem, ok := errors.AsType[*client.Problem](err)
+	if !ok || len(problem.Errors) == 0 {
+		return err
+	}
+	var lines []string
+	for _, field := range problem.Errors {
+		match := entryPath.FindStringSubmatch(field.Path)
+		if match == nil {
+			return err
+		}
+		i, parseErr := strconv.Atoi(match[1])
+		if parseErr != nil || i >= len(places) {
+			return err
+		}
+		subject := strings.TrimSpace(name(i) + " " + field.Path[len(match[0]):])
+		lines = append(lines, fmt.Sprintf("%s: %s: %s", places[i], subject, field.Message))
+	}
+	return fail(exitUsage, nothingChanged, "%s", strings.Join(lines, "\n  "))
+}
+
+// adviseOnSecrets names the new endpoints whose generated secret nobody has seen.
+func (c *cmd) adviseOnSecrets(set *changeSet, applied *plan) {
+	for i, endpoint := range applied.Endpoints {
+		if endpoint.Action != "create" {
+			continue
+		}
+		if in := set.endpoints.Endpoints[i]; in.Secret == "" && in.Target != "pull" && in.Destination == nil {
+			c.hint("%s has a generated signing secret; set secret_env, or get a new one with surehook webhooks rotate-secret %s", endpoint.UID, endpoint.ID)
+		}
+	}
+}

@@ -1,0 +1,118 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/surehook/surehook/client"
+)
+
+// maxListedPaths limits the lines of one kind for one type. --json has them all.
+const maxListedPaths = 10
+
+// plan is the result of apply or event-types import. It holds no setting's value.
+type plan struct {
+	EventTypes        []client.PlannedEventType `json:"event_types,omitzero"`
+	Endpoints         []client.PlannedWebhook   `json:"endpoints,omitzero"`
+	Breaking          bool                      `json:"breaking"`
+	AffectedEndpoints int                       `json:"affected_endpoints"`
+	Applied           bool                      `json:"applied"`
+}
+
+// actions counts the entries by their action.
+func (p *plan) actions() map[string]int {
+	counts := map[string]int{}
+	for _, t := range p.EventTypes {
+		counts[t.Action]++
+	}
+	for _, endpoint := range p.Endpoints {
+		counts[endpoint.Action]++
+	}
+	return counts
+}
+
+func (p *plan) hasChanges() bool { return p.actions()["none"] < len(p.EventTypes)+len(p.Endpoints) }
+
+func (p *plan) summary() string {
+	n := p.actions()
+	switch {
+	case !p.hasChanges():
+		return fmt.Sprintf("no changes; %d unchanged", n["none"])
+	case p.Applied:
+		return fmt.Sprintf("%d created, %d updated, %d removed, %d unchanged", n["create"], n["update"], n["remove"], n["none"])
+	}
+	return fmt.Sprintf("%d to create, %d to update, %d to remove, %d unchanged", n["create"], n["update"], n["remove"], n["none"])
+}
+
+func (p *plan) print(out *output) {
+	for i := range p.EventTypes {
+		if t := &p.EventTypes[i]; t.Action != "none" {
+			printAction(out, t.Action, "event type "+t.Name, t.Changed)
+			printImpact(out, t)
+		}
+	}
+	for _, endpoint := range p.Endpoints {
+		if endpoint.Action == "none" {
+			continue
+		}
+		name := "endpoint " + endpoint.UID
+		if endpoint.TenantID != "" {
+			name += " of tenant " + endpoint.TenantID
+		} else if endpoint.PartnerID != "" {
+			name += " of partner " + endpoint.PartnerID
+		}
+		printAction(out, endpoint.Action, name, endpoint.Changed)
+		if endpoint.NeedsTest {
+			out.line("    stays disabled until this passes: surehook webhooks test %s", endpoint.ID)
+		}
+	}
+}
+
+func printAction(out *output, action, subject string, changed []string) {
+	if len(changed) > 0 {
+		subject += ": " + strings.Join(changed, ", ")
+	}
+	colours := map[string]colour{"create": green, "update": yellow, "remove": red}
+	out.line("%s %s", out.paint(colours[action], action), subject)
+}
+
+func printImpact(out *output, t *client.PlannedEventType) {
+	printPaths(out, plain, "added", t.Added)
+	var breaking []string
+	for _, change := range t.Breaking {
+		breaking = append(breaking, strings.TrimSpace(change.Path+" "+change.Detail))
+	}
+	printPaths(out, red, "breaking", breaking)
+	printPaths(out, yellow, "too complex to compare", t.TooComplex)
+	if t.Subscribers != nil {
+		out.line("    %s", affected(*t.Subscribers))
+	}
+	recent := t.RecentEvents
+	switch {
+	case recent == nil:
+	case recent.Checked > 0:
+		out.line("    validation: %d of %s would have been refused", recent.Refused, plural(recent.Checked, "recent event", "recent events"))
+		for _, reason := range recent.Reasons {
+			out.line("      %s", reason)
+		}
+	case t.Action == "update":
+		out.line("    validation: no recent events to check")
+	}
+}
+
+func printPaths(out *output, tint colour, label string, paths []string) {
+	for i, path := range paths {
+		if i == maxListedPaths {
+			out.line("    %s: %d more; see them with --json", out.paint(tint, label), len(paths)-i)
+			return
+		}
+		out.line("    %s: %s", out.paint(tint, label), path)
+	}
+}
+
+func affected(endpoints int) string {
+	if endpoints == 1 {
+		return "1 endpoint is affected"
+	}
+	return fmt.Sprintf("%d endpoints are affected", endpoints)
+}
