@@ -1,6 +1,7 @@
 package typepage
 
 import (
+	"cmp"
 	"html/template"
 	"net/url"
 	"slices"
@@ -224,7 +225,7 @@ func plural(n int, noun string) string {
 
 func (b *tableBuilder) cells(f outline.Field, shape *outline.Shape, limits rowLimits, ownPage string) cells {
 	element := b.doc.Element(shape)
-	c := cells{Name: shorten(rowName(f, element), maxShownName), Prose: f.Kind != outline.Property,
+	c := cells{Name: shorten(b.rowName(f, element), maxShownName), Prose: f.Kind != outline.Property,
 		Type: shorten(b.doc.Type(shape), maxShownName), Format: shorten(element.Format, maxShownName),
 		Required: f.Required, Deprecated: shape.Deprecated, Constraints: shape.Constraints(),
 		Conditional: element.Conditional, Incomplete: shape.Incomplete || element.Incomplete}
@@ -255,7 +256,7 @@ func (b *tableBuilder) cells(f outline.Field, shape *outline.Shape, limits rowLi
 	return c
 }
 
-func rowName(f outline.Field, shape *outline.Shape) string {
+func (b *tableBuilder) rowName(f outline.Field, shape *outline.Shape) string {
 	switch f.Kind {
 	case outline.PatternKey:
 		return "Keys that match " + f.Name
@@ -264,7 +265,7 @@ func rowName(f outline.Field, shape *outline.Shape) string {
 	case outline.Position:
 		return "Item " + f.Name
 	case outline.Option:
-		if name := shape.Name(); name != "" {
+		if name := cmp.Or(shape.Name(), b.doc.Distinction(f)); name != "" {
 			return "Option " + f.Name + ": " + name
 		}
 		return "Option " + f.Name

@@ -43,3 +43,34 @@ func addPatterns(patterns map[string]string, names []string, prefix string, larg
 	}
 	return grouped
 }
+
+// sharedWords groups a long list of names such as pull-request-opened, which have no
+// segments, by their first word. It returns the words that each name's group starts with.
+func sharedWords(names []string) map[string]string {
+	if len(names) <= FewTypes {
+		return nil
+	}
+	const separators = "-_"
+	byWord := map[string][]string{}
+	for _, name := range names {
+		if end := strings.IndexAny(name, separators); end > 0 {
+			byWord[name[:end+1]] = append(byWord[name[:end+1]], name)
+		}
+	}
+	groups := map[string]string{}
+	for _, members := range byWord {
+		if len(members) == 1 {
+			continue
+		}
+		common := members[0]
+		for _, name := range members {
+			for !strings.HasPrefix(name, common) {
+				common = common[:len(common)-1]
+			}
+		}
+		for _, name := range members {
+			groups[name] = common[:strings.LastIndexAny(common, separators)]
+		}
+	}
+	return groups
+}

@@ -15,6 +15,8 @@ const (
 	menuBytes = 12 << 10
 	// linkMarkup is the size of the tags around a menu's link, in bytes.
 	linkMarkup = 40
+	// menuNeighbors keeps the current type on the screen in the menu of a large group.
+	menuNeighbors = 12
 )
 
 // List is a set of event types, grouped and ready to be searched. It is safe for concurrent use.
@@ -41,9 +43,10 @@ func NewList(types []Type, address string, link func(name string) string) *List 
 		}
 	}
 	patterns := PrefixPatterns(ungrouped)
+	leadingWords := sharedWords(slices.DeleteFunc(ungrouped, func(name string) bool { return patterns[name] != "" }))
 	for _, t := range types {
 		prefix := strings.TrimRight(patterns[t.Name], "*./:")
-		group := cmp.Or(declaredGroup(t), prefix, otherGroup)
+		group := cmp.Or(declaredGroup(t), prefix, leadingWords[t.Name], otherGroup)
 		words := append([]string{t.Name, t.Group, t.Description}, t.Tags...)
 		l.entries = append(l.entries, entry{Type: t, group: group, haystack: strings.ToLower(strings.Join(words, "\n"))})
 	}
@@ -158,7 +161,7 @@ func (l *List) GroupMenu(current string) (template.HTML, error) {
 	return renderMenu("Groups", links, l.address)
 }
 
-// TypeMenu returns links to the types in the same group as the named one.
+// TypeMenu returns links to the named type and its neighbors in its group.
 func (l *List) TypeMenu(name string) (template.HTML, error) {
 	i := slices.IndexFunc(l.entries, func(e entry) bool { return e.Name == name })
 	if i < 0 {
@@ -166,8 +169,13 @@ func (l *List) TypeMenu(name string) (template.HTML, error) {
 	}
 	q := Query{Group: l.entries[i].group}
 	var links []link
-	for _, e := range l.find(q) {
-		links = append(links, link{Text: e.Name, Address: l.link(e.Name), Current: e.Name == name})
+	for _, e := range l.entries[max(i-menuNeighbors, 0):min(i+menuNeighbors+1, len(l.entries))] {
+		if e.group == q.Group {
+			links = append(links, link{Text: e.Name, Address: l.link(e.Name), Current: e.Name == name})
+		}
+	}
+	if total := len(l.find(q)); total > len(links) {
+		links = append(links, link{Text: "All " + plural(total, "event type") + "…", Address: l.with(q)})
 	}
 	return renderMenu(q.Group, links, l.with(q))
 }
@@ -176,7 +184,7 @@ func renderMenu(title string, links []link, all string) (template.HTML, error) {
 	view := menuView{Title: title}
 	size := 0
 	for _, l := range links {
-		size += linkMarkup + len(l.Text) + len(l.Address)
+		size += linkMarkup + len(breakable(l.Text)) + len(l.Address)
 		if size > menuBytes {
 			view.More = all
 			break

@@ -40,3 +40,20 @@ func TestALongListIsSplitIntoPages(t *testing.T) {
 		t.Errorf("a menu of %d bytes: %v", len(menu), err)
 	}
 }
+
+func TestNamesWithoutSegmentsAreGroupedByWords(t *testing.T) {
+	types := []Type{{Name: "ping"}, {Name: "star-created"}, {Name: "team_added"}, {Name: "team_removed"}}
+	for i := range 2 * menuNeighbors {
+		types = append(types, Type{Name: fmt.Sprint("pull-request-step", i)})
+	}
+	list := NewList(types, "/types", func(name string) string { return "/types/" + name })
+	for group, want := range map[string]int{"pull-request": 2 * menuNeighbors, "team": 2, otherGroup: 2} {
+		if got := len(list.find(Query{Group: group})); got != want {
+			t.Errorf("%s has %d types, want %d", group, got, want)
+		}
+	}
+	menu, err := list.TypeMenu("pull-request-step9")
+	if err != nil || !strings.Contains(string(menu), `aria-current="page">pull-request-step9`) || !strings.Contains(string(menu), "All 24 event types") {
+		t.Errorf("%s: %v", menu, err)
+	}
+}

@@ -57,8 +57,15 @@ func TypeOf(v service.EventTypeView) Type {
 }
 
 var templates = sync.OnceValue(func() *template.Template {
-	return template.Must(template.New("").Funcs(template.FuncMap{"plural": plural}).ParseFS(files, "templates/*.html"))
+	return template.Must(template.New("").Funcs(template.FuncMap{"plural": plural, "breakable": breakable}).ParseFS(files, "templates/*.html"))
 })
+
+var afterSeparators = strings.NewReplacer(".", ".<wbr>", "_", "_<wbr>")
+
+// breakable escapes a name, and lets a narrow column wrap it between its words.
+func breakable(name string) template.HTML {
+	return trusted(afterSeparators.Replace(template.HTMLEscapeString(name)))
+}
 
 func render(name string, data any) (template.HTML, error) {
 	var out strings.Builder

@@ -2,6 +2,7 @@ package outline
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,7 +26,8 @@ type Field struct {
 	Name     string
 	Required bool
 
-	schemas []*node // all of them apply
+	schemas  []*node // all of them apply
+	neighbor *node   // another option, if the field is one
 }
 
 // Pointers returns the JSON pointers of the schemas that describe the field.
@@ -79,14 +81,52 @@ func (d *Document) contents(s *Shape) (container string, inner *Shape) {
 // Fields returns the fields and the alternatives of a value, or of its elements.
 func (d *Document) Fields(s *Shape) []Field {
 	s = d.Element(s)
-	fields := slices.Concat(s.properties, s.extra)
-	for i := range s.properties {
-		fields[i].Required = s.required[fields[i].Name]
-	}
+	fields := append(s.namedFields(), s.extra...)
 	for i, n := range s.options {
-		fields = append(fields, Field{Kind: Option, Name: strconv.Itoa(i + 1), schemas: []*node{n}})
+		fields = append(fields, Field{Kind: Option, Name: strconv.Itoa(i + 1), schemas: []*node{n}, neighbor: s.options[(i+1)%len(s.options)]})
 	}
 	return fields
+}
+
+// namedFields returns the properties, and then the required names that the schema does not describe.
+func (s *Shape) namedFields() []Field {
+	fields := slices.Clone(s.properties)
+	undescribed := maps.Clone(s.required)
+	for i, f := range fields {
+		fields[i].Required = s.required[f.Name] != nil
+		delete(undescribed, f.Name)
+	}
+	if len(s.options) > 0 { // they may describe the rest
+		return fields
+	}
+	for _, name := range slices.Sorted(maps.Keys(undescribed)) {
+		fields = append(fields, Field{Name: name, Required: true, schemas: []*node{undescribed[name]}})
+	}
+	return fields
+}
+
+// Distinction says how an option differs from its neighbor, such as `kind is "card"`, or returns "".
+func (d *Document) Distinction(option Field) string {
+	own := d.Shape(option)
+	if len(own.properties) == 0 {
+		return ""
+	}
+	others := map[string]Field{}
+	for _, f := range d.shape(option.neighbor, 0).properties {
+		others[f.Name] = f
+	}
+	extra := ""
+	for _, f := range own.properties {
+		other, shared := others[f.Name]
+		if !shared {
+			extra = cmp.Or(extra, "with "+f.Name)
+			continue
+		}
+		if values := d.Shape(f).Enum; len(values) == 1 && !slices.Equal(values, d.Shape(other).Enum) {
+			return f.Name + " is " + values[0]
+		}
+	}
+	return extra
 }
 
 // Identity is equal for lists of fields that come from the same place in a schema.

@@ -35,16 +35,17 @@ func describe(d *Document, s *Shape, depth int) string {
 func TestOutlines(t *testing.T) {
 	for schema, want := range map[string]string{
 		`{"properties":{"z":{"type":"string"},"gone":false,"a":true},"required":["z"]}`: `object{z*:string, a:any}`,
-		`{"type":["null","string"]}`:                                             `string or null`,
-		`{"type":"integer","nullable":true}`:                                     `integer or null`,
-		`{"enum":["a",null]}`:                                                    `string or null="a"|null`,
-		`{"oneOf":[{"const":1},{"const":2},{"type":"null"}]}`:                    `integer or null=1|2`,
-		`{"type":"array","items":{"type":["string","null"]}}`:                    `array of (string or null)`,
-		`{"additionalProperties":{"items":{"properties":{"a":{}}}}}`:             `map of array of object{a:any}`,
-		`{"prefixItems":[{"type":"number"},{"type":"string"}]}`:                  `array{0:number, 1:string}`,
-		`{"patternProperties":{"^x-":{"type":"string"}}}`:                        `object{^x-:string}`,
-		`{"type":"object","anyOf":[{"required":["a"]},{"not":{}}]}`:              `object`,
-		`{"anyOf":[{"type":"string"},{"properties":{"id":{}}}],"nullable":true}`: `string or object or null{1:string, 2:object{id:any}}`,
+		`{"type":"object","required":["b","a"]}`:                                        `object{a*:any, b*:any}`,
+		`{"type":["null","string"]}`:                                                    `string or null`,
+		`{"type":"integer","nullable":true}`:                                            `integer or null`,
+		`{"enum":["a",null]}`:                                                           `string or null="a"|null`,
+		`{"oneOf":[{"const":1},{"const":2},{"type":"null"}]}`:                           `integer or null=1|2`,
+		`{"type":"array","items":{"type":["string","null"]}}`:                           `array of (string or null)`,
+		`{"additionalProperties":{"items":{"properties":{"a":{}}}}}`:                    `map of array of object{a:any}`,
+		`{"prefixItems":[{"type":"number"},{"type":"string"}]}`:                         `array{0:number, 1:string}`,
+		`{"patternProperties":{"^x-":{"type":"string"}}}`:                               `object{^x-:string}`,
+		`{"type":"object","anyOf":[{"required":["a"]},{"not":{}}]}`:                     `object`,
+		`{"anyOf":[{"type":"string"},{"properties":{"id":{}}}],"nullable":true}`:        `string or object or null{1:string, 2:object{id:any}}`,
 
 		`{"oneOf":[{"$ref":"#/$defs/a~1b%20c"},{"type":"null"}],"$defs":{"a/b c":{"properties":{"id":{}}}}}`: `object or null{id:any}`,
 		`{"properties":{"next":{"$ref":"#"}}}`:                                             `object{next:object{next:object}}`,
@@ -76,6 +77,17 @@ func TestAFieldIsFoundAgainByItsPointers(t *testing.T) {
 	}
 }
 
+func TestOptionsAreToldApart(t *testing.T) {
+	d := Parse([]byte(`{"oneOf":[{"properties":{"v":{"const":1},"last4":{},"kind":{"const":"card"}}},
+		{"properties":{"v":{"const":1},"kind":{"enum":["bank","wire"]},"iban":{}}},{"properties":{"v":{"const":1},"kind":{}}}]}`))
+	options := d.Fields(d.Root())
+	for i, want := range []string{`kind is "card"`, "with iban", ""} {
+		if got := d.Distinction(options[i]); got != want {
+			t.Errorf("option %d: got %q, want %q", i+1, got, want)
+		}
+	}
+}
+
 func TestAReferenceToAnotherDocumentIsIncomplete(t *testing.T) {
 	if !Parse([]byte(`{"$ref":"https://a.test/other.json"}`)).Root().Incomplete {
 		t.Error("the shape claims to be complete")
@@ -87,6 +99,7 @@ func TestSamplesAreValid(t *testing.T) {
 		`{"properties":{"at":{"type":"string","format":"date-time"},"mail":{"type":"string","format":"email"},"id":{"type":"string","format":"uuid"}}}`,
 		`{"prefixItems":[{"type":"string","minLength":9},{"type":"string","maxLength":2},{"enum":[null,"a"]},{"type":"boolean"}]}`,
 		`{"prefixItems":[{"type":"integer","minimum":7,"multipleOf":5},{"type":"integer","exclusiveMaximum":0},{"type":"number","exclusiveMinimum":0,"exclusiveMaximum":1}]}`,
+		`{"required":["id","userEmail"],"properties":{"userEmail":{"type":"string","pattern":"@"}}}`,
 		`{"type":"array","minItems":3,"items":{"type":"string","pattern":"^x$","examples":["x"]}}`,
 		`{"type":"object","required":["parent","children"],"properties":{"parent":{"oneOf":[{"$ref":"#"},{"type":"null"}]},"children":{"items":{"$ref":"#"}}}}`,
 		`{"required":["id"],"properties":{"id":{"type":"string"}},"oneOf":[{"required":["a"],"properties":{"a":{"const":1}}},{"required":["b"],"properties":{"b":{}}}]}`,

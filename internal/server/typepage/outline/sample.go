@@ -1,7 +1,9 @@
 package outline
 
 import (
+	"cmp"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,6 +28,13 @@ var formatSamples = map[string]string{
 	"byte": "ZXhhbXBsZQ==", "decimal": "12.50",
 }
 
+// nameSamples are for strings without a format, by the last word of the field's name.
+var nameSamples = map[string]string{
+	"id": "a1b2c3d4", "ids": "a1b2c3d4", "name": "Example", "title": "Example", "description": "An example.",
+	"email": formatSamples["email"], "url": formatSamples["uri"], "uri": formatSamples["uri"], "at": formatSamples["date-time"],
+	"currency": "USD", "country": "US", "phone": "+12025550123",
+}
+
 // Sample returns a plausible value as JSON. It prefers the schema's own examples. The value
 // may still be invalid: Sample does not solve patterns or conditions.
 func (d *Document) Sample() []byte {
@@ -35,9 +44,10 @@ func (d *Document) Sample() []byte {
 }
 
 type sampler struct {
-	doc  *Document
-	out  []byte
-	open []Identity // of the objects that are being written
+	doc   *Document
+	out   []byte
+	open  []Identity // of the objects that are being written
+	field string     // the name of the latest property
 }
 
 func (w *sampler) write(text string) { w.out = append(w.out, text...) }
@@ -61,7 +71,7 @@ func (w *sampler) value(s *Shape, depth int) {
 	first := slices.IndexFunc(types, func(name string) bool { return name != "null" })
 	switch {
 	case len(types) == 0:
-		w.write("{}")
+		w.object(s, depth)
 	case first < 0:
 		w.write("null")
 	case w.isOpen(s) && slices.Contains(types, "null"):
@@ -78,7 +88,7 @@ func (w *sampler) typed(s *Shape, typeName string, depth int) {
 	case "array":
 		w.array(s, depth)
 	case "string":
-		w.out = rawjson.AppendString(w.out, s.sampleString())
+		w.out = rawjson.AppendString(w.out, s.sampleString(w.field))
 	case "boolean":
 		w.write("true")
 	default:
@@ -97,26 +107,28 @@ func (w *sampler) option(s *Shape) *Shape {
 }
 
 func (w *sampler) isOpen(s *Shape) bool {
-	return len(s.properties) > 0 && slices.Contains(w.open, Identify(s.properties))
+	return len(s.properties) > 0 && slices.Contains(w.open, Identify(s.namedFields()))
 }
 
 func (w *sampler) object(s *Shape, depth int) {
-	if len(s.properties) == 0 || w.isOpen(s) {
+	fields := s.namedFields()
+	if len(fields) == 0 || w.isOpen(s) {
 		w.write("{}")
 		return
 	}
-	w.open = append(w.open, Identify(s.properties))
+	w.open = append(w.open, Identify(fields))
 	w.write("{")
 	separator := ""
-	for _, f := range s.properties {
+	for _, f := range fields {
 		if len(w.out) > maxSampleBytes {
 			break
 		}
-		if !s.required[f.Name] && !w.wantsOptional(f) {
+		if !f.Required && !w.wantsOptional(f) {
 			continue
 		}
 		w.write(separator)
 		w.out = append(rawjson.AppendString(w.out, f.Name), ':')
+		w.field = f.Name
 		w.value(w.doc.Shape(f), depth+1)
 		separator = ","
 	}
@@ -186,11 +198,13 @@ func (s *Shape) number(keyword string, absent float64) float64 {
 	return value
 }
 
-func (s *Shape) sampleString() string {
+var lastWord = regexp.MustCompile(`[A-Z]?[a-z]+$|[A-Z]+$`)
+
+func (s *Shape) sampleString(field string) string {
 	if sample, ok := formatSamples[s.Format]; ok {
 		return sample
 	}
-	const word = "string"
+	word := cmp.Or(nameSamples[strings.ToLower(lastWord.FindString(field))], "string")
 	length := min(max(s.number("minLength", 0), float64(len(word))), s.number("maxLength", maxRepeats), maxRepeats)
 	return (word + strings.Repeat("x", maxRepeats))[:max(int(length), 0)]
 }

@@ -32,8 +32,8 @@ type Shape struct {
 	name       string           // of the definition that it refers to
 	keywords   map[string]*node // see plainKeywords
 	properties []Field
-	required   map[string]bool
-	extra      []Field // additionalProperties, patternProperties and the positions of a tuple
+	required   map[string]*node // the name's place in the schema
+	extra      []Field          // additionalProperties, patternProperties and the positions of a tuple
 	items      []*node
 	options    []*node // two or more alternatives
 	nullOption bool    // null is a further alternative
@@ -88,7 +88,7 @@ func (d *Document) referenced(n *node, ref string, depth int) *Shape {
 // ownShape reads the keywords of n that involve no other schema for the same value.
 func ownShape(n *node) *Shape {
 	s := &Shape{Title: n.get("title").text(), Description: n.get("description").text(), Format: n.get("format").text(),
-		Deprecated: n.get("deprecated").isTrue(), keywords: map[string]*node{}, required: map[string]bool{}}
+		Deprecated: n.get("deprecated").isTrue(), keywords: map[string]*node{}, required: map[string]*node{}}
 	for _, t := range append([]*node{n.get("type")}, n.get("type").list()...) {
 		if name := t.text(); name != "" {
 			s.types = appendNew(s.types, name)
@@ -107,7 +107,7 @@ func ownShape(n *node) *Shape {
 	}
 	s.Conditional = slices.ContainsFunc(conditionalKeywords, func(keyword string) bool { return n.get(keyword) != nil })
 	for _, name := range n.get("required").list() {
-		s.required[name.text()] = true
+		s.required[name.text()] = name
 	}
 	s.readChildren(n)
 	return s
@@ -188,8 +188,8 @@ func intersect(a, b []string) []string {
 	return common
 }
 
-func overlay[V any](under, over map[string]V) map[string]V {
-	both := make(map[string]V, len(under)+len(over))
+func overlay(under, over map[string]*node) map[string]*node {
+	both := make(map[string]*node, len(under)+len(over))
 	maps.Copy(both, under)
 	maps.Copy(both, over)
 	return both
