@@ -21,8 +21,8 @@ const (
 	// entryBytes is the memory of a cached response beyond its key and body.
 	entryBytes = 512
 
-	// Rendering may use a quarter of one core, after a burst that serves a few hundred pages.
-	renderShare = 0.25
+	// Rendering may use half of one core, after a burst that serves a few hundred pages.
+	renderShare = 0.5
 	renderBurst = 3 * time.Second
 	// renderWait is how long a request may wait for its turn to render.
 	renderWait = 5 * time.Second

@@ -47,11 +47,12 @@ type Options struct {
 
 // Catalog handles the requests below /catalog.
 type Catalog struct {
-	opt      Options
-	base     string // the prefix, then /catalog
-	sender   typepage.Sender
-	reporter httperror.Reporter
-	mux      routetable.Mux
+	opt       Options
+	base      string // the prefix, then /catalog
+	sender    typepage.Sender
+	reporter  httperror.Reporter
+	mux       routetable.Mux
+	documents documents
 
 	// These are set only if the catalog is public.
 	layout    *layout
@@ -79,7 +80,7 @@ func New(opt Options) (*Catalog, error) {
 		http.Redirect(w, r, c.base+"/", http.StatusMovedPermanently)
 	})
 	c.mux.HandleFunc("GET "+root+assetFolder+"{file}", c.asset)
-	c.mux.HandleFunc("GET "+root+"/"+documentName, c.public(c.publicDocument))
+	c.mux.HandleFunc("GET "+root+"/"+documentName, c.public(publicDocument))
 	c.mux.HandleFunc("GET "+root+"/{name...}", c.public(c.page))
 	return c, nil
 }

@@ -187,4 +187,8 @@ func TestAPrivateCatalogHasOnlyTheDocument(t *testing.T) {
 			t.Errorf("got %v, want %s: %v", got, want, w.Header())
 		}
 	}
+	s.put("order.paid", `{"description":"Changed"}`)
+	if w := s.get("/catalog/openapi.json", "Authorization", "Bearer "+adminKey); !strings.Contains(w.Body.String(), "Changed") {
+		t.Errorf("the document is out of date: %s", w.Body)
+	}
 }

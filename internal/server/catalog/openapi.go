@@ -2,9 +2,11 @@ package catalog
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"net/http"
 	"strings"
+	"sync"
 
 	"github.com/surehook/surehook/internal/core/apidoc"
 	"github.com/surehook/surehook/internal/core/budget"
@@ -12,17 +14,43 @@ import (
 	"github.com/surehook/surehook/internal/service"
 )
 
-func (c *Catalog) publicDocument(r *http.Request, s *snapshot) (*response, error) {
-	return c.renderer.get(r.Context(), s.document.Load, func() (*response, error) {
-		body, err := c.document(s.types)
-		if err != nil {
-			return nil, err
-		}
-		res := newResponse(jsonMedia, body)
-		s.document.Store(res)
-		return res, nil
-	})
+// documents writes one OpenAPI document at a time, apart from the pages, because a large
+// catalog takes seconds.
+type documents struct {
+	mu     sync.Mutex // held while a document is written
+	recent pageCache  // by revisions
 }
+
+// document returns the description of a set of types. Keys that see the same types share it.
+func (c *Catalog) document(types []service.EventTypeView) (*response, error) {
+	key := revisions(types)
+	if res := c.documents.recent.get(key); res != nil {
+		return res, nil
+	}
+	c.documents.mu.Lock()
+	defer c.documents.mu.Unlock()
+	if res := c.documents.recent.get(key); res != nil {
+		return res, nil
+	}
+	body, err := c.writeDocument(types)
+	if err != nil {
+		return nil, err
+	}
+	res := newResponse(jsonMedia, body)
+	c.documents.recent.put(key, res)
+	return res, nil
+}
+
+// revisions identifies a set of types. Every save of a type changes its UpdatedAt.
+func revisions(types []service.EventTypeView) string {
+	var list []byte
+	for _, t := range types {
+		list = fmt.Appendln(list, t.Name, t.UpdatedAt.Time().UnixNano())
+	}
+	return digest(list)
+}
+
+func publicDocument(_ *http.Request, s *snapshot) (*response, error) { return s.document() }
 
 // privateDocument describes the types that an API key may see. It fails like the REST API.
 func (c *Catalog) privateDocument(w http.ResponseWriter, r *http.Request) {
@@ -30,7 +58,7 @@ func (c *Catalog) privateDocument(w http.ResponseWriter, r *http.Request) {
 	defer request.Release()
 	id := c.opt.Service.NewRequestID()
 	w.Header().Set("X-Request-Id", id)
-	body, err := c.documentForKey(r, id)
+	res, err := c.documentForKey(r, id)
 	if err != nil {
 		problem := c.reporter.Report(id, err)
 		maps.Copy(w.Header(), problem.GetHeaders())
@@ -40,10 +68,10 @@ func (c *Catalog) privateDocument(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", jsonMedia)
-	_, _ = w.Write(body) // the caller may have gone
+	_, _ = w.Write(res.body) // the caller may have gone
 }
 
-func (c *Catalog) documentForKey(r *http.Request, requestID string) ([]byte, error) {
+func (c *Catalog) documentForKey(r *http.Request, requestID string) (*response, error) {
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if !strings.EqualFold(scheme, "Bearer") {
 		token = ""
@@ -60,7 +88,7 @@ func (c *Catalog) documentForKey(r *http.Request, requestID string) ([]byte, err
 	return c.document(types.Items)
 }
 
-func (c *Catalog) document(views []service.EventTypeView) ([]byte, error) {
+func (c *Catalog) writeDocument(views []service.EventTypeView) ([]byte, error) {
 	types := make([]apidoc.EventType, len(views))
 	for i, view := range views {
 		t := typepage.TypeOf(view)

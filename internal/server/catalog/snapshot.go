@@ -23,7 +23,7 @@ type snapshot struct {
 	byName   map[string]typepage.Type
 	list     *typepage.List
 	pages    pageCache
-	document atomic.Pointer[response] // can be larger than the whole pageCache
+	document func() (*response, error) // keeps its result, which may be too large for a pageCache
 }
 
 func (c *Catalog) newSnapshot(all []*surehook.EventType) *snapshot {
@@ -34,6 +34,7 @@ func (c *Catalog) newSnapshot(all []*surehook.EventType) *snapshot {
 		s.byName[view.Name] = types[i]
 	}
 	s.list = typepage.NewList(types, c.base+"/", c.typeAddress)
+	s.document = sync.OnceValues(func() (*response, error) { return c.document(s.types) })
 	return s
 }
 

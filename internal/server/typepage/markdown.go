@@ -207,7 +207,12 @@ func summary(description string) string {
 			words = append(words, ' ')
 		}
 	})
-	return shorten(strings.TrimSpace(html.UnescapeString(string(words))), summaryLength)
+	plain := strings.TrimSpace(html.UnescapeString(string(words)))
+	short := shorten(plain, summaryLength)
+	if space := strings.LastIndexByte(short, ' '); short != plain && space > len(short)/2 {
+		return short[:space] + "…"
+	}
+	return short
 }
 
 // shorten cuts a text after a number of characters, and marks the cut.
