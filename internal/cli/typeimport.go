@@ -117,15 +117,20 @@ func (c *cmd) schemaInput(flag, value string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	return c.bundle(path, text), nil
+}
+
+// bundle returns the text of a file unchanged if it needs no bundling, or cannot be bundled.
+func (c *cmd) bundle(path string, text []byte) []byte {
 	if !externalReference.Match(text) {
-		return text, nil
+		return text
 	}
 	bundled, err := apidoc.ReadSchema(path, "")
 	if err != nil {
 		c.warn("cannot bundle the schema: " + err.Error()) // the server may still know the reference
-		return text, nil
+		return text
 	}
-	return bundled, nil
+	return bundled
 }
 
 func typeStatus(t *client.EventType) string {
