@@ -33,8 +33,11 @@ func FromDocument(t *apidoc.EventType) client.ImportedEventType {
 	if len(t.Tags) > 0 {
 		out.Tags = t.Tags
 	}
-	if len(t.Example) > 0 {
+	if len(t.Example)+len(t.Examples) > 0 {
 		out.Examples = orEmptyMap(t.Examples)
+	}
+	if t.Archived {
+		out.Archived = &t.Archived
 	}
 	out.Deprecated = &t.Deprecated
 	out.FeatureFlags = t.FeatureFlags

@@ -41,6 +41,7 @@ type EventType struct {
 	Validate     *bool
 	Requires     *string
 	FeatureFlags []string
+	Archived     bool // false also means that the document does not say
 
 	Source   string // the file and the place
 	NameFrom string // the field that gave the name, such as "webhook key"

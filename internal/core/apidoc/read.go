@@ -192,6 +192,7 @@ func (r *reader) readStored(list *node) error {
 		e := &entry{at: t, key: t.get("name").str(), keyFrom: "name", stored: true, verbatim: true, dialect: defaultDialect}
 		e.Description = t.get("description").str()
 		e.Deprecated = t.get("deprecated").isTrue()
+		e.Archived = t.get("archived").isTrue()
 		e.Validate = new(t.get("validate").isTrue())
 		e.Requires = new(t.get("requires").str())
 		e.group = first(t.get("group"), text(""))

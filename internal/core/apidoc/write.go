@@ -193,6 +193,9 @@ func (w *writer) extension(t EventType, data *node) (*node, error) {
 	if t.Validate != nil {
 		extension.add("validate", boolean(*t.Validate))
 	}
+	if t.Archived {
+		extension.add("archived", boolean(true))
+	}
 	if t.Requires != nil {
 		extension.add("requires", text(*t.Requires))
 	}
@@ -276,6 +279,7 @@ func readExtension(e *entry, operation, extension *node) {
 	if requires := extension.get("requires"); requires != nil {
 		e.Requires = new(requires.text)
 	}
+	e.Archived = extension.get("archived").isTrue()
 	e.restore = extension.get("schema")
 	if e.restore.is(kindBool) && isUnconstrained(e) {
 		e.body = nil

@@ -15,6 +15,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/apidoc"
 	"github.com/surehook/surehook/internal/server/catalog"
 	"github.com/surehook/surehook/internal/server/theme"
 	"github.com/surehook/surehook/internal/service"
@@ -190,5 +191,16 @@ func TestAPrivateCatalogHasOnlyTheDocument(t *testing.T) {
 	s.put("order.paid", `{"description":"Changed"}`)
 	if w := s.get("/catalog/openapi.json", "Authorization", "Bearer "+adminKey); !strings.Contains(w.Body.String(), "Changed") {
 		t.Errorf("the document is out of date: %s", w.Body)
+	}
+}
+
+// Importing the document into another server must not publish a hidden type there.
+func TestThePrivateDocumentKeepsTypesHidden(t *testing.T) {
+	s := newSite(t, engine.Options{}, catalog.Options{})
+	s.put("a", `{"archived":true,"requires":"mail:read","feature_flags":["beta"]}`)
+	read, err := apidoc.Read(s.get("/catalog/openapi.json", "Authorization", "Bearer "+adminKey).Body.Bytes(), apidoc.Options{})
+	s.check(err)
+	if got := read.Types[0]; !got.Archived || *got.Requires != "mail:read" || !slices.Equal(got.FeatureFlags, []string{"beta"}) {
+		t.Errorf("%+v", got)
 	}
 }

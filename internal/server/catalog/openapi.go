@@ -94,6 +94,9 @@ func (c *Catalog) writeDocument(views []service.EventTypeView) ([]byte, error) {
 		t := typepage.TypeOf(view)
 		types[i] = apidoc.EventType{Name: t.Name, Description: t.Description, Group: t.Group, Tags: t.Tags, Deprecated: t.Deprecated,
 			Schema: t.Schema, Example: t.Example, Examples: t.Examples, Validate: &view.Validate, Requires: &view.Requires, FeatureFlags: view.FeatureFlags}
+		if view.Archived != nil {
+			types[i].Archived = *view.Archived
+		}
 	}
 	delivery, err := c.delivery()
 	if err != nil {

@@ -70,7 +70,7 @@ func (s *Service) ImportOpenAPI(ctx context.Context, c *service.Principal, in Op
 // importedType replaces the fields that Svix's import replaces.
 func importedType(t *apidoc.EventType) service.ImportedEventType {
 	out := service.ImportedEventType{Name: t.Name, Description: &t.Description, Schema: t.Schema, Example: t.Example, Validate: t.Validate, Requires: t.Requires}
-	out.EventTypeLabels = service.EventTypeLabels{Group: &t.Group, Tags: t.Tags, Deprecated: &t.Deprecated, Archived: new(false), FeatureFlags: t.FeatureFlags, Examples: t.Examples}
+	out.EventTypeLabels = service.EventTypeLabels{Group: &t.Group, Tags: t.Tags, Deprecated: &t.Deprecated, Archived: &t.Archived, FeatureFlags: t.FeatureFlags, Examples: t.Examples}
 	return out
 }
 
