@@ -63,7 +63,7 @@ type Service struct {
 	budgets   budgets
 	svixKey   *surehook.APIKey // nil without a JWT secret
 
-	importedSchemas checkedSchemas // guarded by lockTypes
+	importMemo importMemo
 
 	closing context.Context // ends when requests that wait are to be answered
 	close   context.CancelFunc

@@ -41,7 +41,10 @@ type RecentEvents struct {
 // assessTypes finds the effect of the changes on receivers and publishers.
 func (s *Service) assessTypes(ctx context.Context, c *Principal, changes []*typeChange) (*EventTypePlan, error) {
 	for _, change := range changes {
-		change.compareSchemas()
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		change.compareSchemas(&s.importMemo)
 	}
 	affected, err := s.countSubscribers(ctx, changes)
 	if err != nil {
@@ -62,7 +65,7 @@ func (s *Service) assessTypes(ctx context.Context, c *Principal, changes []*type
 	return plan, nil
 }
 
-func (t *typeChange) compareSchemas() {
+func (t *typeChange) compareSchemas(memo *importMemo) {
 	if t.after == nil {
 		return
 	}
@@ -72,8 +75,8 @@ func (t *typeChange) compareSchemas() {
 	}
 	var diff schemadiff.Result
 	if t.changes("schema") {
-		diff = schemadiff.Compare(t.before.Schema, t.after.Schema)
-		for _, reverse := range schemadiff.Compare(t.after.Schema, t.before.Schema).Breaking {
+		diff = memo.compare(t.before.Schema, t.after.Schema)
+		for _, reverse := range memo.compare(t.after.Schema, t.before.Schema).Breaking {
 			if reverse.Kind == schemadiff.Removed {
 				t.Added = append(t.Added, reverse.Path)
 			}

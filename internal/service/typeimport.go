@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -85,6 +84,7 @@ func (s *Service) importTypes(ctx context.Context, c *Principal, in *ImportEvent
 		return nil, err
 	}
 	defer unlock()
+	s.importMemo.begin()
 	changes, err := s.planTypes(ctx, in)
 	if err != nil {
 		return nil, err
@@ -132,7 +132,6 @@ func (s *Service) planTypes(ctx context.Context, in *ImportEventTypesInput) ([]*
 	var changes []*typeChange
 	var invalid FieldErrors
 	listed := map[string]bool{}
-	valid := checkedSchemas{}
 	for i, entry := range in.EventTypes {
 		path := fmt.Sprintf("event_types[%d]", i)
 		if listed[entry.Name] {
@@ -140,12 +139,11 @@ func (s *Service) planTypes(ctx context.Context, in *ImportEventTypesInput) ([]*
 		}
 		listed[entry.Name] = true
 		change := entry.plan(stored[entry.Name], in.Managed)
-		if err := invalid.collect(path, change.check(ctx, s.importedSchemas, valid)); err != nil {
+		if err := invalid.collect(path, change.check(ctx, &s.importMemo)); err != nil {
 			return nil, err
 		}
 		changes = append(changes, change)
 	}
-	s.importedSchemas = valid
 	for _, t := range all {
 		if in.Prune && AttributesOf(t).Managed && !listed[t.Name] {
 			changes = append(changes, &typeChange{before: t, PlannedEventType: PlannedEventType{Name: t.Name, Action: actionRemove}})
@@ -202,12 +200,8 @@ func assignJSON(to *[]byte, from json.RawMessage) {
 	}
 }
 
-// checkedSchemas holds the hashes of valid schemas. An import usually follows its dry run,
-// and compiling the schemas takes most of their time.
-type checkedSchemas map[[sha256.Size]byte]bool
-
-// check validates the changed type. It adds a schema that it accepts to valid.
-func (t *typeChange) check(ctx context.Context, known, valid checkedSchemas) error {
+// check validates the changed type.
+func (t *typeChange) check(ctx context.Context, memo *importMemo) error {
 	if t.Action == actionNone {
 		return nil
 	}
@@ -222,14 +216,7 @@ func (t *typeChange) check(ctx context.Context, known, valid checkedSchemas) err
 	if t.before != nil && !t.changes("schema") && !t.changes("validate") {
 		return nil
 	}
-	sum := sha256.Sum256(t.after.Schema)
-	if !known[sum] && !valid[sum] {
-		if err := checkTypeSchema(ctx, t.after.Schema); err != nil {
-			return cmp.Or(ctx.Err(), err)
-		}
-	}
-	valid[sum] = true
-	return nil
+	return memo.checkSchema(ctx, t.after.Schema)
 }
 
 func (t *typeChange) changes(field string) bool { return slices.Contains(t.Changed, field) }
