@@ -90,6 +90,9 @@ func (w *writer) withMerged(schema *node, branches *int) *node {
 		return w.withMerged(target, branches)
 	}
 	out := schema.clone()
+	if schema.len() == 0 { // type generators would allow only the added members
+		out.add("additionalProperties", boolean(true))
+	}
 	// These keywords see all members of the object, or choose a subschema that is not copied.
 	wholeObject := []string{"$ref", "const", "enum", "examples", "maxProperties", "propertyNames", "if", "then", "else", "dependentSchemas"}
 	out.members = slices.DeleteFunc(out.members, func(m member) bool { return slices.Contains(wholeObject, m.key) })

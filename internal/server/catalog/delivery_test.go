@@ -81,6 +81,15 @@ func TestTheCatalogDescribesRealDeliveries(t *testing.T) {
 	}
 }
 
+func TestDataWithoutASchemaStaysOpenUnderTheSentinelProfile(t *testing.T) {
+	s := newSite(t, engine.Options{DefaultProfile: "sentinel"}, catalog.Options{Public: true})
+	s.put("ping", `{}`)
+	data := gjson.Get(s.get("/catalog/openapi.json").Body.String(), "webhooks.ping.post.requestBody.content.application/json.schema.properties.data")
+	if !data.Get("anyOf.0.additionalProperties").Bool() {
+		t.Error(data)
+	}
+}
+
 // headerNames leaves out the headers that the HTTP client adds.
 func headerNames(lines []string) (names []string) {
 	for _, line := range lines {
