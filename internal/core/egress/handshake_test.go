@@ -28,10 +28,19 @@ func countPasses(t *testing.T, c *Client, gate budget.Gate) int {
 	return <-counted
 }
 
-func TestOnlyConcurrentConnectionsPassTheOriginsGate(t *testing.T) {
+func TestOnlyALargeBurstOfConnectionsPassesTheOriginsGate(t *testing.T) {
 	const steps = 3 // the dial, the start of the handshake, and at least one response
-	for name, othersOpening := range map[string]int32{"alone": 0, "in a burst": 1} {
+	for name, burst := range map[string]struct {
+		connections int32
+		gated       bool
+	}{
+		"alone":                   {1, false},
+		"a limiter's first burst": {32, false},
+		"twice that":              {64, false},
+		"a larger burst":          {65, true},
+	} {
 		t.Run(name, func(t *testing.T) {
+			othersOpening := burst.connections - 1
 			ca := newAuthority(t)
 			_, c := secured(t, ca.serverConfig(t, "hooks.example.com"), Config{RootCAs: ca.pool}, answering(noContent))
 			target, err := c.ParseURL(hooks)
@@ -43,10 +52,10 @@ func TestOnlyConcurrentConnectionsPassTheOriginsGate(t *testing.T) {
 			c.pool.hosts[h.key] = h
 
 			passes := countPasses(t, c, h.gate)
-			if othersOpening == 0 && passes != 0 {
-				t.Errorf("a single connection passed the gate %d times", passes)
+			if !burst.gated && passes != 0 {
+				t.Errorf("passed the gate %d times, want none", passes)
 			}
-			if othersOpening > 0 && passes < steps {
+			if burst.gated && passes < steps {
 				t.Errorf("passed the gate %d times, want at least %d", passes, steps)
 			}
 			if opening := h.opening.Load(); opening != othersOpening {

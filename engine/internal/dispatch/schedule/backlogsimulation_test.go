@@ -73,6 +73,31 @@ func TestLimiterFindsTheCapacityOfAReceiverThatRejects(t *testing.T) {
 	}
 }
 
+// This is the benchmark scenario fragile, with its bound. The limiter relies on prompt
+// connections to meet it: at 20 ms each, one or two nodes have about 8% rejected.
+func TestABurstToASmallReceiverIsRarelyRejected(t *testing.T) {
+	singleThreaded(t)
+	const (
+		events = 2000
+		seeds  = 20
+	)
+	for _, nodes := range []int{1, 2} {
+		for seed := range uint64(seeds) {
+			w := workload{seed: seed, nodes: nodes, handshake: 2 * ms, period: 20 * time.Second}
+			w.receiverModel = receiverModel{kind: rejecting, workers: 10, median: 50 * ms, sigma: 0.03, rtt: ms, status: 503}
+			w.duration = w.period
+			w.rate = events / w.period.Seconds()
+			got := w.simulate(0)
+			if got.delivered != events {
+				t.Errorf("delivered %d of %d events: %v", got.delivered, events, w)
+			}
+			if float64(got.requests.failed) > failureTarget*events {
+				t.Errorf("%d requests for %d events were rejected: %v", got.requests.failed, events, w)
+			}
+		}
+	}
+}
+
 func TestLimiterKeepsAReceiversQueueShort(t *testing.T) {
 	// The window settles where the latency has doubled, and overshoots while it grows. The
 	// limits are therefore on the mean latency, not on the highest.

@@ -67,6 +67,9 @@ type simNode struct {
 	running    int
 	sinceRetry int
 	wakeAt     time.Duration
+
+	connections int
+	connectedAt time.Duration // when the last of them is open
 }
 
 type action struct {
@@ -230,9 +233,20 @@ func (s *simulator) send(n *simNode, d *simDelivery) {
 		class = claim.Retry
 	}
 	ticket := n.begin(s.clock, &d.Delivery, class, d.Attempt == 0 && d.onTime(s.clock))
-	res := s.receiver.handle(s.now)
 	n.running++
 	s.peak = max(s.peak, n.running)
+	if s.handshake == 0 || n.running <= n.connections {
+		s.exchange(n, d, ticket)
+		return
+	}
+	n.connections++
+	n.connectedAt = max(n.connectedAt, s.now) + s.handshake
+	s.after(n.connectedAt-s.now, func() { s.exchange(n, d, ticket) })
+}
+
+// exchange sends a request that has a connection.
+func (s *simulator) exchange(n *simNode, d *simDelivery, ticket ticket) {
+	res := s.receiver.handle(s.now)
 	s.requests.add(res.byLoad)
 	if s.delivered >= warmUp {
 		s.afterWarmUp.add(res.byLoad)
