@@ -47,8 +47,8 @@ const (
 	failureSpacing = 2
 )
 
-// refillWithin is how long after a refusal paced requests may catch up by rateMemory. A
-// refusal with Retry-After pauses the lane, and the receiver's quota refills meanwhile.
+// refillWithin is how long after the start of a pause paced requests may catch up by
+// rateMemory, because the receiver's quota refills during the pause.
 const refillWithin = 2 * rateMemory
 
 // Outcome is how a request ended.
@@ -82,7 +82,7 @@ type Limiter struct {
 	failures     int // requests that have failed so far
 	inFlight     int
 	lastSteady   time.Time // when the last steady event started
-	lastRefusal  time.Time
+	lastPause    time.Time // when a response last paused the requests
 	standbyUntil time.Time
 	nextStart    time.Time
 	// backoff is the part of the limit that recent failures leave unused. It keeps fast
@@ -166,6 +166,9 @@ func (l *Limiter) ExpectsSteady(now time.Time) bool {
 	return l.AdmitsSteady() && arrivals.add(now)
 }
 
+// Paused notes that a response has paused the requests, as Retry-After does.
+func (l *Limiter) Paused(now time.Time) { l.lastPause = now }
+
 // Recovered undoes the effects of an outage, whose failures say nothing about capacity.
 func (l *Limiter) Recovered() {
 	l.capacity.undo(&l.history)
@@ -220,7 +223,7 @@ func (l *Limiter) pace(now time.Time) {
 		return
 	}
 	catchUp := pacingCatchUp
-	if now.Sub(l.lastRefusal) < refillWithin {
+	if now.Sub(l.lastPause) < refillWithin {
 		catchUp = rateMemory
 	}
 	l.delayStart(now.Add(-catchUp))
@@ -274,9 +277,6 @@ func (l *Limiter) failed(now time.Time, r Request, status int) {
 	f := failure{Request: r, status: status, onTime: now.Sub(l.lastSteady) < streamGap, others: l.failures - r.failures, active: l.active()}
 	l.capacity.failed(now, f, &l.history)
 	l.failures++
-	if Refusal(status) {
-		l.lastRefusal = now
-	}
 	if r.index < l.capacity.firstAfter && l.capacity.concurrency().set() {
 		l.backoff = 0 // the ceiling accounts for this failure
 	}

@@ -86,6 +86,9 @@ func (c *control) end(now time.Time, t ticket, f feedback) {
 	if f.health == breaker.Up && t.probe.Probe && c.breaker.Restricts(true) {
 		c.recovered(now)
 	}
+	if f.pause > 0 {
+		c.limiter.Paused(now)
+	}
 	c.limiter.Done(now, t.request, f.load, f.status)
 	c.breaker.Done(now, t.probe, f.health)
 }
