@@ -20,7 +20,7 @@ const (
 	maxTypes       = 5000
 	maxSchemaBytes = 2 << 20
 	maxResultBytes = 64 << 20 // of all schemas, examples and descriptions
-	maxDescription = 32_000   // characters
+	maxDescription = 65_536   // characters
 	maxTags        = 32
 	maxLabel       = 256 // characters of a tag, a group or an example's name
 	maxExamples    = 20  // besides the main example
