@@ -138,7 +138,7 @@ func TestOdditiesAreWarnings(t *testing.T) {
 		`{schema: {properties: {a: }}}`:                                     "any value is allowed",
 		`{schema: {type: string, type: object}}`:                            "the key appears twice",
 		`{schema: {$schema: 'http://json-schema.org/draft-03/schema#'}}`:    "not a known draft",
-		`{schema: {description: ` + strings.Repeat("é", 32_001) + `}}`:      "cut to 32000 characters",
+		`{schema: {description: ` + strings.Repeat("é", 65_537) + `}}`:      "cut to 65536 characters",
 		`{schema: {examples: [` + strings.Repeat("1,", 30) + `]}}`:          "only the first 21 examples",
 	} {
 		result := mustRead(t, withBody("3.1.0", media, "{}"), Options{})
