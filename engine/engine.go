@@ -295,7 +295,7 @@ func New(opt Options) (*Engine, error) {
 		Client: client, Keyring: keys, AWS: e.aws, Expressions: e.expressions, Logger: opt.Logger, Now: opt.Now,
 		Random: opt.Random, NewID: e.newULID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace,
 		Off: opt.APIOnly, MaxInFlight: requests, MaxMemory: opt.MaxMemory, DisabledEvent: e.disabledEvent, OnDisabled: e.onDisabled,
-		Gone: e.gone, Held: e.suspended, Window: opt.window(), Refresh: e.reload, DefaultConcurrency: opt.DefaultConcurrency, Gather: opt.RecordDelay})
+		Gone: e.gone, Held: e.suspended, Window: opt.window(), Refresh: e.reload, DefaultConcurrency: opt.DefaultConcurrency, RecordDelay: opt.RecordDelay})
 	return e, nil
 }
 

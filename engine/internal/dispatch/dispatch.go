@@ -51,7 +51,7 @@ type Options struct {
 	Off         bool                     // this node sends tests alone: others deliver
 	MaxInFlight int                      // requests over all endpoints
 	MaxMemory   int                      // bytes of queued event data; see also inFlightFactor
-	Gather      time.Duration            // how long routine outcomes may wait; 0: recordDelay, negative: not at all
+	RecordDelay time.Duration            // how long routine outcomes may wait; 0: recordDelay, negative: not at all
 	// ExtraAttempts reports whether the store honors surehook.Outcome.Extra.
 	ExtraAttempts bool
 	// DefaultConcurrency caps endpoints that have no cap of their own. Zero makes them adaptive.

@@ -84,7 +84,7 @@ func (o *result) routine() bool {
 }
 
 func newRecorder(d *Dispatcher) *recorder {
-	delay := cmp.Or(d.opt.Gather, recordDelay)
+	delay := cmp.Or(d.opt.RecordDelay, recordDelay)
 	return &recorder{
 		d:       d,
 		in:      make(chan result, recordBacklog),

@@ -10,7 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/core/egress"
 )
 
-func defaultDelay(o *Options) { o.Gather = 0 }
+func defaultDelay(o *Options) { o.RecordDelay = 0 }
 
 // delaying runs f while the recorder delays one success of endpoint 1. Virtual time stands
 // still unless f advances it, so anything that waits for the delay does not happen.
