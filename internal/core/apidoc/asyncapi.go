@@ -264,6 +264,7 @@ func (a *asyncDocument) readMessage(m *message) error {
 	e := &entry{at: m.node, channel: m.channel, tags: field("tags")}
 	e.Description = cmp.Or(a.describe(field("description"), field("summary")), field("title").str())
 	e.Deprecated = field("deprecated").isTrue() || field("x-deprecated").isTrue()
+	e.internal = field(extensionInternal).isTrue()
 	for _, outer := range m.context {
 		outerField, err := a.withTraits(outer)
 		if err != nil {
@@ -271,6 +272,7 @@ func (a *asyncDocument) readMessage(m *message) error {
 		}
 		e.Description = cmp.Or(e.Description, a.describe(outerField("description"), outerField("summary")))
 		e.Deprecated = e.Deprecated || outerField("deprecated").isTrue()
+		e.internal = e.internal || outerField(extensionInternal).isTrue()
 		e.tags = first(e.tags, outerField("tags"))
 	}
 	if len(m.context) > 0 && m.context[0] != nil {

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"strconv"
+
+	"github.com/surehook/surehook/internal/core/rawjson"
 )
 
 const componentPrefix = "#/components/schemas/"
@@ -126,7 +128,7 @@ func (s *componentSet) finish() []byte {
 		if n > 0 {
 			out = append(out, ',')
 		}
-		out = schema.appendJSON(append(appendString(out, named[class[i]]), ':'))
+		out = schema.appendJSON(append(rawjson.AppendReadableString(out, named[class[i]]), ':'))
 	}
 	return append(out, '}')
 }

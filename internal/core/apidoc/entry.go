@@ -30,7 +30,11 @@ type entry struct {
 	stored   bool  // Surehook wrote the entry, so nothing is guessed or cleaned up
 	verbatim bool  // body is a stored schema
 	restore  *node // leads from a schema that Write published to the stored one
+	internal bool
 }
+
+// extensionInternal is the usual mark of what a company leaves out of its public documentation.
+const extensionInternal = "x-internal"
 
 func (r *reader) addType(e *entry) (err error) {
 	if len(r.types) == maxTypes {
@@ -144,6 +148,11 @@ func (r *reader) setDescription(e *entry) {
 		in := r.inspect()
 		e.Description = strings.TrimSpace(cmp.Or(e.Description, in.annotation(e.body, "description").str(), in.annotation(e.body, "title").str()))
 		e.Deprecated = e.Deprecated || in.annotation(e.body, "deprecated").isTrue()
+		e.internal = e.internal || in.annotation(e.body, extensionInternal).isTrue()
+	}
+	if e.internal {
+		e.Archived = true
+		r.warnf(e.at, "is marked %s, so the type is archived: it can be published, but no catalog shows it to customers", extensionInternal)
 	}
 	e.Description = r.limit(e, "description", e.Description, maxDescription)
 }

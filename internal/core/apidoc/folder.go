@@ -92,7 +92,7 @@ func (r *reader) selectDocuments(dir string, docs []*document) (selected []*docu
 		}
 	}
 	if len(shared) > 0 {
-		r.warn("read as shared definitions, not as event types, unless an include pattern selects them: " + sample(shared))
+		r.warn("read as shared definitions, not as event types, unless --include selects them: " + sample(shared))
 	}
 	if len(other) > 0 {
 		r.warn("left out, because they describe no event types: " + sample(other))

@@ -232,7 +232,7 @@ func (n *node) appendJSON(b []byte) []byte {
 	case kindBool, kindNumber:
 		return append(b, n.text...)
 	case kindString:
-		return appendString(b, n.text)
+		return rawjson.AppendReadableString(b, n.text)
 	case kindArray:
 		return append(n.appendMembers(append(b, '[')), ']')
 	default:
@@ -246,19 +246,11 @@ func (n *node) appendMembers(b []byte) []byte {
 			b = append(b, ',')
 		}
 		if n.kind == kindObject {
-			b = append(appendString(b, m.key), ':')
+			b = append(rawjson.AppendReadableString(b, m.key), ':')
 		}
 		b = m.value.appendJSON(b)
 	}
 	return b
-}
-
-// appendString leaves HTML characters unescaped where it can, since people read the result.
-func appendString(b []byte, s string) []byte {
-	if strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r == '"' || r == '\\' }) {
-		return rawjson.AppendString(b, s)
-	}
-	return append(append(append(b, '"'), s...), '"')
 }
 
 var (

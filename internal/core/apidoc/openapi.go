@@ -77,6 +77,7 @@ func (r *reader) readWebhook(key string, at *node, d dialect) error {
 	e := &entry{at: at, key: key, keyFrom: "webhook key", operationID: operation.get("operationId").str(), dialect: d}
 	e.Description = cmp.Or(r.describe(operation.get("description"), operation.get("summary")), r.describe(item.get("description"), item.get("summary")))
 	e.Deprecated = operation.get("deprecated").isTrue()
+	e.internal = first(operation.get(extensionInternal), item.get(extensionInternal)).isTrue()
 	e.tags = operation.get("tags")
 	e.group = first(operation.get(extensionGroup), item.get(extensionGroup))
 	if e.FeatureFlags, err = r.featureFlags(operation); err != nil {

@@ -135,6 +135,7 @@ func TestOdditiesAreWarnings(t *testing.T) {
 		`{schema: {}, examples: {a: {externalValue: 'https://a.example'}}}`: "no file or URL is fetched",
 		`{schema: {}, examples: {a: {summary: s}}}`:                         `has no "value"`,
 		`{schema: {properties: {a: {required: true}}}}`:                     "/properties/a/required: must be an array",
+		`{schema: {x-internal: true}}`:                                      "the type is archived",
 		`{schema: {properties: {a: }}}`:                                     "any value is allowed",
 		`{schema: {type: string, type: object}}`:                            "the key appears twice",
 		`{schema: {$schema: 'http://json-schema.org/draft-03/schema#'}}`:    "not a known draft",

@@ -156,7 +156,7 @@ func (r *reader) result(label string) (*Result, error) {
 	case r.withData == 0 && r.withoutData > 0:
 		return nil, fmt.Errorf("%s: no body has a field at the data path %s", label, quote(r.types[0].DataPath))
 	case 2*r.enveloped > len(r.types):
-		r.warn(`the bodies look like envelopes with "type" and "data", and each whole body becomes an event's data; to use only "data", set the data path to /data`)
+		r.warn(`the bodies look like envelopes with "type" and "data", and each whole body becomes an event's data; to use only "data", set --data-path /data`)
 	}
 	return &Result{Types: r.types, Warnings: r.warnings}, nil
 }

@@ -255,7 +255,7 @@ func (f *files) findResource(ref *node, address string) (*node, error) {
 
 func (f *files) loadRoot(name string) (*node, error) {
 	if !filepath.IsLocal(filepath.FromSlash(name)) {
-		return nil, fmt.Errorf("the file is outside the root directory %s; choose a root that contains it", f.rootLabel)
+		return nil, fmt.Errorf("the file is outside the root directory %s; set --root to a directory that contains it", f.rootLabel)
 	}
 	doc, err := f.load(name)
 	if err != nil {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/surehook/surehook/internal/core/rawjson"
 )
 
 // Reading a published schema undoes what publish did. Whatever still differs from the stored
@@ -76,13 +78,13 @@ func writeCanonical(h hash.Hash, n *node) {
 		number, _ := strconv.ParseFloat(value, 64) // infinite if out of range
 		value = strconv.FormatFloat(number, 'g', -1, 64)
 	}
-	_, _ = h.Write(appendString([]byte{byte(n.kind)}, value))
+	_, _ = h.Write(rawjson.AppendReadableString([]byte{byte(n.kind)}, value))
 	members := n.members
 	if n.kind == kindObject {
 		members = slices.SortedFunc(slices.Values(members), func(a, b member) int { return strings.Compare(a.key, b.key) })
 	}
 	for _, m := range members {
-		_, _ = h.Write(appendString(nil, m.key))
+		_, _ = h.Write(rawjson.AppendReadableString(nil, m.key))
 		writeCanonical(h, m.value)
 	}
 	_, _ = h.Write([]byte{'.'})

@@ -1,6 +1,9 @@
 package rawjson
 
-import "encoding/json"
+import (
+	"bytes"
+	"encoding/json"
+)
 
 // AppendMemberOrNull appends a member whose value is null if it is empty.
 func AppendMemberOrNull(b []byte, name, value string) []byte {
@@ -27,6 +30,18 @@ func AppendString(b []byte, s string) []byte {
 		quoted = []byte(`""`) // a string always marshals
 	}
 	return append(b, quoted...)
+}
+
+// AppendReadableString is AppendString without the escapes for HTML, for JSON that people read.
+func AppendReadableString(b []byte, s string) []byte {
+	if plain(s) {
+		return AppendString(b, s)
+	}
+	out := bytes.NewBuffer(b)
+	encoder := json.NewEncoder(out)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(s) // a string always encodes
+	return bytes.TrimSuffix(out.Bytes(), []byte("\n"))
 }
 
 // plain tells strings that need no escaping in JSON.

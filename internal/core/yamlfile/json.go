@@ -24,7 +24,7 @@ func (v Value) appendJSON(b []byte) []byte {
 			if len(b) > start {
 				b = append(b, ',')
 			}
-			b = append(rawjson.AppendString(b, key.Value), ':')
+			b = append(rawjson.AppendReadableString(b, key.Value), ':')
 			b = v.Field(key.Value, val).appendJSON(b)
 		}
 		return append(b, '}')
@@ -51,5 +51,5 @@ func (v Value) appendScalar(b []byte) []byte {
 		}
 		return append(b, v.Node.Value...)
 	}
-	return rawjson.AppendString(b, v.Node.Value)
+	return rawjson.AppendReadableString(b, v.Node.Value)
 }

@@ -88,7 +88,7 @@ func (w *sampler) typed(s *Shape, typeName string, depth int) {
 	case "array":
 		w.array(s, depth)
 	case "string":
-		w.out = rawjson.AppendString(w.out, s.sampleString(w.field))
+		w.out = rawjson.AppendReadableString(w.out, s.sampleString(w.field))
 	case "boolean":
 		w.write("true")
 	default:
@@ -127,7 +127,7 @@ func (w *sampler) object(s *Shape, depth int) {
 			continue
 		}
 		w.write(separator)
-		w.out = append(rawjson.AppendString(w.out, f.Name), ':')
+		w.out = append(rawjson.AppendReadableString(w.out, f.Name), ':')
 		w.field = f.Name
 		w.value(w.doc.Shape(f), depth+1)
 		separator = ","
