@@ -39,7 +39,9 @@ type PlannedEventType struct {
 	Name         string           `json:"name"`
 	Action       string           `json:"action"`            // create, update, remove or none
 	Changed      []string         `json:"changed,omitempty"` // the type's fields
-	Added        []string         `json:"added,omitempty"`   // the schema's new fields
+	Exposed      bool             `json:"exposed,omitempty"` // a restricted or archived type becomes visible to everyone
+	Archived     bool             `json:"archived,omitempty"`
+	Added        []string         `json:"added,omitempty"` // the schema's new fields
 	Breaking     []BreakingChange `json:"breaking,omitempty"`
 	TooComplex   []string         `json:"too_complex,omitempty"` // paths that could not be compared
 	Subscribers  *int             `json:"subscribers,omitempty"`
@@ -58,6 +60,8 @@ type RecentEvents struct {
 	Checked int      `json:"checked"`
 	Refused int      `json:"refused"`
 	Reasons []string `json:"reasons,omitempty"`
+
+	Forbidden bool `json:"forbidden,omitempty"` // the key lacks the read permission
 }
 
 // ImportEventTypes creates and updates many event types in one transaction.
@@ -80,7 +84,8 @@ type PlannedWebhook struct {
 	PartnerID string   `json:"partner_id,omitempty"`
 	Action    string   `json:"action"` // create, update, remove or none
 	Changed   []string `json:"changed,omitempty"`
-	NeedsTest bool     `json:"needs_test,omitempty"` // the update disables the endpoint until a test passes
+
+	DisabledReason string `json:"disabled_reason,omitempty"` // set if the endpoint is disabled afterward
 }
 
 // ApplyWebhooks makes the endpoints match a list. It is safe to repeat.

@@ -5,7 +5,6 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/endpointsettings"
 )
 
 // CheckWebhook validates w as CreateWebhook does, and stores nothing. It returns the number
@@ -24,22 +23,21 @@ func (e *Engine) checkNew(ctx context.Context, ep *surehook.Endpoint, w Webhook)
 	return e.endpointLimit(ep), nil
 }
 
-// CheckUpdate validates p as UpdateWebhook does, and stores nothing. It returns the API's
-// names of the settings that p would change.
-func (e *Engine) CheckUpdate(ctx context.Context, id string, p Patch) (changed []string, err error) {
+// CheckUpdate validates p as UpdateWebhook does, and stores nothing. It returns the
+// endpoint as p would leave it.
+func (e *Engine) CheckUpdate(ctx context.Context, id string, p Patch) (*surehook.Endpoint, error) {
 	update, err := e.updater(ctx, id, p)
 	if err != nil {
 		return nil, err
 	}
-	stored, err := e.store.Endpoint(ctx, id)
+	ep, err := e.store.Endpoint(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	updated := *stored
-	if err := update(&updated); err != nil {
+	if err := update(ep); err != nil {
 		return nil, err
 	}
-	return endpointsettings.Changed(stored, &updated), nil
+	return ep, nil
 }
 
 // IsCurrentSecret reports whether an endpoint signs with a secret. It fails if the secret

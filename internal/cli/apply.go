@@ -96,7 +96,7 @@ Other credentials become the placeholder [hidden], which keeps the stored value.
 			}
 		}
 		if endpoints.Omitted > 0 {
-			c.hint("left out %s of customers, pull sessions or Svix's operational webhooks", plural(endpoints.Omitted, "endpoint", "endpoints"))
+			c.hint("left out %s that apply does not manage, such as customers' own", plural(endpoints.Omitted, "endpoint", "endpoints"))
 		}
 		file, err := applyfile.Export(types, endpoints.Endpoints)
 		if err != nil {

@@ -11,7 +11,10 @@ import (
 	"github.com/surehook/surehook/client"
 )
 
-const nothingChanged = "nothing was changed"
+const (
+	nothingChanged = "nothing was changed"
+	maxFieldErrors = 20 // in one response
+)
 
 // changeSet is the work of apply or event-types import. A nil request is skipped.
 type changeSet struct {
@@ -33,6 +36,9 @@ func (c *cmd) runPlan(ctx context.Context, api *client.Client, set *changeSet) e
 	blocked := planned.Breaking && !set.types.AllowBreaking
 	if !c.json {
 		planned.print(c.out)
+	}
+	for _, warning := range planned.warnings() {
+		c.warn(warning)
 	}
 	if !set.dryRun && !blocked && planned.hasChanges() {
 		if planned, err = set.send(ctx, api, false); err != nil {
@@ -103,6 +109,9 @@ func locate(err error, places []string, name func(i int) string) error {
 		}
 		subject := strings.TrimSpace(name(i) + " " + field.Path[len(match[0]):])
 		lines = append(lines, fmt.Sprintf("%s: %s: %s", places[i], subject, field.Message))
+	}
+	if len(lines) == maxFieldErrors {
+		lines = append(lines, "there may be more problems")
 	}
 	return fail(exitUsage, nothingChanged, "%s", strings.Join(lines, "\n  "))
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 )
 
@@ -62,10 +63,37 @@ func (p *plan) print(out *output) {
 			name += " of partner " + endpoint.PartnerID
 		}
 		printAction(out, endpoint.Action, name, endpoint.Changed)
-		if endpoint.NeedsTest {
-			out.line("    stays disabled until this passes: surehook webhooks test %s", endpoint.ID)
+	}
+}
+
+// warnings describes what a reader of the plan could otherwise overlook.
+func (p *plan) warnings() []string {
+	var warnings []string
+	var archived, unchecked int
+	for _, t := range p.EventTypes {
+		if t.Archived {
+			archived++
+		}
+		if t.RecentEvents != nil && t.RecentEvents.Forbidden {
+			unchecked++
 		}
 	}
+	if archived > 0 {
+		warnings = append(warnings, "customers cannot see "+plural(archived, "archived type", "archived types"))
+	}
+	if unchecked > 0 {
+		warnings = append(warnings, fmt.Sprintf("the recent events of %s were not validated, because the key lacks the read permission", plural(unchecked, "type", "types")))
+	}
+	for _, endpoint := range p.Endpoints {
+		switch endpoint.DisabledReason {
+		case "", surehook.ReasonManual:
+		case surehook.ReasonURLChanged:
+			warnings = append(warnings, fmt.Sprintf("endpoint %s is disabled until this passes: surehook webhooks test %s", endpoint.UID, endpoint.ID))
+		default:
+			warnings = append(warnings, fmt.Sprintf("endpoint %s is disabled (%s); set enabled: true to enable it", endpoint.UID, endpoint.DisabledReason))
+		}
+	}
+	return warnings
 }
 
 func printAction(out *output, action, subject string, changed []string) {
@@ -77,6 +105,9 @@ func printAction(out *output, action, subject string, changed []string) {
 }
 
 func printImpact(out *output, t *client.PlannedEventType) {
+	if t.Exposed {
+		out.line("    %s: the type is no longer restricted or archived, so every customer can see it", out.paint(yellow, "exposed"))
+	}
 	printPaths(out, plain, "added", t.Added)
 	var breaking []string
 	for _, change := range t.Breaking {
@@ -89,7 +120,7 @@ func printImpact(out *output, t *client.PlannedEventType) {
 	}
 	recent := t.RecentEvents
 	switch {
-	case recent == nil:
+	case recent == nil, recent.Forbidden:
 	case recent.Checked > 0:
 		out.line("    validation: %d of %s would have been refused", recent.Refused, plural(recent.Checked, "recent event", "recent events"))
 		for _, reason := range recent.Reasons {

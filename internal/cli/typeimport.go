@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -91,8 +92,11 @@ func (c *cmd) describeDocument(document *apidoc.Result) {
 	for _, r := range readings {
 		names := members[r]
 		part := cmp.Or(r.dataPath, "the whole body")
-		c.hint("%s, such as %s: named by the %s; the schema describes %s in the document, which you publish as the event's data",
-			plural(len(names), "event type", "event types"), names[0], r.nameFrom, part)
+		subject := names[0]
+		if len(names) > 1 {
+			subject += fmt.Sprintf(" and %d more", len(names)-1)
+		}
+		c.hint("%s: named by the %s; the schema describes %s in the document, which you publish as the event's data", subject, r.nameFrom, part)
 	}
 }
 

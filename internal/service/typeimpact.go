@@ -36,6 +36,8 @@ type RecentEvents struct {
 	Checked int      `json:"checked" doc:"The number of events that were validated: up to 200 of this type, among the newest 100,000."`
 	Refused int      `json:"refused" doc:"How many of them the schema refuses."`
 	Reasons []string `json:"reasons,omitempty" doc:"The errors of up to three refused events, each with the event's ID."`
+
+	Forbidden bool `json:"forbidden,omitempty" doc:"Set if no event was validated because the key lacks the read permission."`
 }
 
 // assessTypes finds the effect of the changes on receivers and publishers.
@@ -50,10 +52,8 @@ func (s *Service) assessTypes(ctx context.Context, c *Principal, changes []*type
 	if err != nil {
 		return nil, err
 	}
-	if c.May(surehook.PermRead) { // a schema can test any value in the data
-		if err := s.validateRecent(ctx, changes); err != nil {
-			return nil, err
-		}
+	if err := s.validateRecent(ctx, c, changes); err != nil {
+		return nil, err
 	}
 	plan := &EventTypePlan{Items: make([]PlannedEventType, len(changes)), Endpoints: affected}
 	for i, change := range changes {
@@ -77,7 +77,7 @@ func (t *typeChange) compareSchemas(memo *importMemo) {
 	if t.changes("schema") {
 		diff = memo.compare(t.before.Schema, t.after.Schema)
 		for _, reverse := range memo.compare(t.after.Schema, t.before.Schema).Breaking {
-			if reverse.Kind == schemadiff.Removed {
+			if reverse.Kind == schemadiff.Removed && len(t.before.Schema) > 0 {
 				t.Added = append(t.Added, reverse.Path)
 			}
 		}
@@ -152,11 +152,16 @@ func (s *Service) eachEndpoint(ctx context.Context, visit func(*surehook.Endpoin
 }
 
 // validateRecent sets Recent for the types whose validation is tightened.
-func (s *Service) validateRecent(ctx context.Context, changes []*typeChange) error {
+func (s *Service) validateRecent(ctx context.Context, c *Principal, changes []*typeChange) error {
 	samples := map[string][]*surehook.Event{}
 	for _, t := range changes {
-		if t.tightened {
+		if !t.tightened {
+			continue
+		}
+		if c.May(surehook.PermRead) {
 			samples[t.Name] = nil
+		} else { // a schema can test any value in the data
+			t.Recent = &RecentEvents{Forbidden: true}
 		}
 	}
 	if len(samples) == 0 {

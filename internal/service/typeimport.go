@@ -56,11 +56,13 @@ type PlannedEventType struct {
 	Name        string           `json:"name" doc:"The event type's name."`
 	Action      string           `json:"action" enum:"create,update,remove,none" doc:"What happens to the type."`
 	Changed     []string         `json:"changed,omitempty" doc:"The fields that an update changes."`
+	Exposed     bool             `json:"exposed,omitempty" doc:"Whether the update shows a restricted or archived type to everyone."`
+	Archived    bool             `json:"archived,omitempty" doc:"Whether the type is archived afterward."`
 	Added       []string         `json:"added,omitempty" doc:"The paths of the fields that the schema gains."`
 	Breaking    []BreakingChange `json:"breaking,omitempty" doc:"The changes that can break a receiver."`
 	TooComplex  []string         `json:"too_complex,omitempty" doc:"The paths at which the schemas differ, but are too complex to compare."`
 	Subscribers *int             `json:"subscribers,omitempty" doc:"The number of endpoints that subscribe to the type. Present for a removal, a breaking change or an incomplete comparison."`
-	Recent      *RecentEvents    `json:"recent_events,omitempty" doc:"Present if validation is turned on or tightened, and the key has the read permission."`
+	Recent      *RecentEvents    `json:"recent_events,omitempty" doc:"Present if validation is turned on or tightened."`
 }
 
 // typeChange is the plan for one type. before is nil for a new type, and after for a removed one.
@@ -181,9 +183,11 @@ func (in *ImportedEventType) plan(stored *surehook.EventType, managed bool) *typ
 	t.Attributes = in.applyTo(AttributesOf(&t))
 
 	change := &typeChange{before: stored, after: &t, PlannedEventType: PlannedEventType{Name: in.Name, Action: actionCreate}}
+	change.Archived = t.Attributes.Archived
 	if stored == nil {
 		return change
 	}
+	change.Exposed = isPublic(&t) && !isPublic(stored)
 	change.Changed = changedTypeFields(stored, &t)
 	change.Action = actionUpdate
 	if len(change.Changed) == 0 {

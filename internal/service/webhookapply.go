@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/endpointsettings"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/profile"
 )
@@ -35,7 +36,8 @@ type PlannedWebhook struct {
 	PartnerID string   `json:"partner_id,omitempty" doc:"The endpoint's partner."`
 	Action    string   `json:"action" enum:"create,update,remove,none" doc:"What happens to the endpoint."`
 	Changed   []string `json:"changed,omitempty" doc:"The settings that an update changes."`
-	NeedsTest bool     `json:"needs_test,omitempty" doc:"Whether the update disables the endpoint until a test passes."`
+
+	DisabledReason string `json:"disabled_reason,omitempty" doc:"Why an existing endpoint is disabled afterward. Absent if it is enabled."`
 }
 
 // endpointScope is the owner within which a uid is unique.
@@ -50,8 +52,8 @@ type endpointName struct {
 type endpointChange struct {
 	PlannedWebhook
 	create  *engine.Webhook
-	patch   *engine.Patch // nil if no setting changes
-	secret  string        // empty if it does not change
+	patches []engine.Patch
+	secret  string // empty if it does not change
 	overlap time.Duration
 }
 
@@ -170,6 +172,9 @@ func (p *endpointPlanner) plan(ctx context.Context, in *WebhookInput) (*endpoint
 }
 
 func (p *endpointPlanner) planCreation(ctx context.Context, name endpointName, in *WebhookInput) (*endpointChange, error) {
+	if err := in.refusePlaceholders(); err != nil {
+		return nil, err
+	}
 	w, err := p.newWebhook(ctx, p.caller, in)
 	if err != nil {
 		return nil, err
@@ -181,7 +186,7 @@ func (p *endpointPlanner) planCreation(ctx context.Context, name endpointName, i
 	}
 	p.counts[name.endpointScope]++
 	if limit > 0 && p.counts[name.endpointScope] > limit {
-		return nil, surehook.Errorf(surehook.LimitReached, "would exceed the limit of %d endpoints in its scope", limit)
+		return nil, surehook.Errorf(surehook.LimitReached, "would exceed the limit of %d endpoints in its scope; raise --max-webhooks", limit)
 	}
 	change := newEndpointChange(name, "", actionCreate)
 	change.create = w
@@ -200,17 +205,20 @@ func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint,
 	}
 	patch.Enabled = in.Enabled
 	patch.KeepHold = true
-	change := newEndpointChange(nameOf(ep), ep.ID, actionNone)
-	if change.Changed, err = p.checkUpdate(ctx, ep, &patch); err != nil {
+	updated, patches, err := p.checkUpdate(ctx, ep, patch)
+	if err != nil {
 		return nil, err
 	}
+	change := newEndpointChange(nameOf(ep), ep.ID, actionNone)
+	change.DisabledReason = updated.DisabledReason
+	change.Changed = endpointsettings.Changed(ep, updated)
+	if len(change.Changed) == 0 && ep.DisabledReason != updated.DisabledReason { // a hold ends
+		change.Changed = []string{"enabled"}
+	}
 	if len(change.Changed) > 0 {
-		change.patch = &patch
+		change.patches = patches
 	}
-	if ep.Enabled && !w.Disabled {
-		change.NeedsTest = slices.Contains(change.Changed, "enabled")
-	}
-	if err := p.planSecret(ep, w.Secret, *patch.Profile, change); err != nil {
+	if err := p.planSecret(updated, w.Secret, change); err != nil {
 		return nil, err
 	}
 	if len(change.Changed) > 0 {
@@ -219,33 +227,38 @@ func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint,
 	return change, nil
 }
 
-// checkUpdate keeps an enabled endpoint enabled when its URL changes, because the author of a
-// file knows the receiver. The pylota profile and destinations still require their test.
-func (p *endpointPlanner) checkUpdate(ctx context.Context, ep *surehook.Endpoint, patch *engine.Patch) ([]string, error) {
-	changed, err := p.e.CheckUpdate(ctx, ep.ID, *patch)
+// checkUpdate returns an update's result and its patches. A new URL normally holds an endpoint
+// until a test passes. The author of a file knows the receiver, so the endpoint keeps its state
+// instead, unless the pylota profile or a destination requires the test.
+func (p *endpointPlanner) checkUpdate(ctx context.Context, ep *surehook.Endpoint, patch engine.Patch) (*surehook.Endpoint, []engine.Patch, error) {
+	updated, err := p.e.CheckUpdate(ctx, ep.ID, patch)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	disabledByMove := patch.Enabled == nil && slices.Contains(changed, "enabled")
-	if !disabledByMove || *patch.Profile == profile.Pylota.Name {
-		return changed, nil
+	if !updated.Untested() || updated.Profile == profile.Pylota.Name {
+		return updated, []engine.Patch{patch}, nil
 	}
-	patch.Enabled = new(true)
-	return p.e.CheckUpdate(ctx, ep.ID, *patch)
+	enabled := ep.Enabled || ep.Untested()
+	assign(&enabled, patch.Enabled)
+	if !enabled { // only a patch without a URL ends a hold this way
+		updated.DisabledReason = surehook.ReasonManual
+		return updated, []engine.Patch{patch, {Enabled: &enabled}}, nil
+	}
+	patch.Enabled = &enabled
+	updated, err = p.e.CheckUpdate(ctx, ep.ID, patch)
+	return updated, []engine.Patch{patch}, err
 }
 
-func (p *endpointPlanner) planSecret(ep *surehook.Endpoint, secret, profileName string, change *endpointChange) error {
+func (p *endpointPlanner) planSecret(ep *surehook.Endpoint, secret string, change *endpointChange) error {
 	if secret == "" {
 		return nil
 	}
-	updated := *ep
-	updated.Profile = profileName
-	current, err := p.e.IsCurrentSecret(&updated, secret)
+	current, err := p.e.IsCurrentSecret(ep, secret)
 	if err != nil {
 		return err
 	}
 	if !current {
-		rules, _ := profile.ByName(profileName) // CheckUpdate has accepted the name
+		rules, _ := profile.ByName(ep.Profile) // CheckUpdate has accepted the name
 		change.secret = secret
 		change.overlap = min(appliedSecretOverlap, rules.OverlapMax)
 		change.Changed = append(change.Changed, "secret")
@@ -264,8 +277,8 @@ func (s *Service) applyEndpoint(ctx context.Context, c *Principal, change *endpo
 	case actionRemove:
 		return s.e.DeleteWebhook(ctx, change.ID, c.Actor())
 	}
-	if change.patch != nil {
-		if _, err := s.e.UpdateWebhook(ctx, change.ID, *change.patch, c.Actor()); err != nil {
+	for _, patch := range change.patches {
+		if _, err := s.e.UpdateWebhook(ctx, change.ID, patch, c.Actor()); err != nil {
 			return err
 		}
 	}

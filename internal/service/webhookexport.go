@@ -2,8 +2,10 @@ package service
 
 import (
 	"context"
+	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
@@ -95,10 +97,8 @@ func exportCredentials(w *WebhookInput, stored surehook.Credentials) {
 		w.OAuth2.TokenURL = credential.MaskURL(w.OAuth2.TokenURL)
 	}
 	if stored.BasicAuth != nil {
-		w.BasicAuth = new(BasicAuthInput(*stored.BasicAuth))
-		if w.BasicAuth.Password == "" { // the user name is an API key
-			w.BasicAuth.Username = credential.Hidden
-		} else {
+		w.BasicAuth = &BasicAuthInput{Username: credential.Hidden} // the user name is often an API key
+		if stored.BasicAuth.Password != "" {
 			w.BasicAuth.Password = credential.Hidden
 		}
 	}
@@ -119,22 +119,47 @@ func exportCredentials(w *WebhookInput, stored surehook.Credentials) {
 	}
 }
 
-// credentialSecrets returns the secrets that an update keeps if they are empty, and that are otherwise required.
-func (b *WebhookInput) credentialSecrets() []*string {
-	var secrets []*string
+// credentialSecrets returns, by path, the secrets that an update keeps if they are empty, and
+// that are otherwise required.
+func (b *WebhookInput) credentialSecrets() map[string]*string {
+	secrets := map[string]*string{}
 	if b.OAuth2 != nil {
-		secrets = append(secrets, &b.OAuth2.ClientSecret)
+		secrets[credential.ClientSecret] = &b.OAuth2.ClientSecret
 	}
 	if b.TLS != nil {
-		secrets = append(secrets, &b.TLS.PrivateKey)
+		secrets[credential.PrivateKey] = &b.TLS.PrivateKey
 	}
 	if b.SecondarySignature != nil {
-		secrets = append(secrets, &b.SecondarySignature.Secret)
+		secrets[credential.SignatureSecret] = &b.SecondarySignature.Secret
 	}
 	if b.Destination != nil {
-		secrets = append(secrets, &b.Destination.AccessKeyID, &b.Destination.SecretAccessKey)
+		secrets[credential.AccessKeyID] = &b.Destination.AccessKeyID
+		secrets[credential.SecretAccessKey] = &b.Destination.SecretAccessKey
 	}
 	return secrets
+}
+
+// refusePlaceholders lists the values that an export left out, for an endpoint that is new here.
+func (b *WebhookInput) refusePlaceholders() error {
+	values := b.credentialSecrets()
+	values["url"] = &b.URL
+	if b.OAuth2 != nil {
+		values["oauth2.token_url"] = &b.OAuth2.TokenURL
+	}
+	if b.BasicAuth != nil {
+		values[credential.Username] = &b.BasicAuth.Username
+		values[credential.Password] = &b.BasicAuth.Password
+	}
+	for name, value := range b.Headers {
+		values["headers."+name] = &value
+	}
+	var hidden FieldErrors
+	for _, path := range slices.Sorted(maps.Keys(values)) {
+		if strings.Contains(*values[path], credential.Hidden) {
+			hidden.Refuse(path, "contains the placeholder "+credential.Hidden+", but a new endpoint has no stored value; in a file, add the _env or _file field")
+		}
+	}
+	return hidden.Err()
 }
 
 // keepHidden resolves the placeholders of an export against the stored endpoint. The engine
@@ -161,13 +186,11 @@ func (b *WebhookInput) keepHidden(ep *surehook.Endpoint) {
 
 // keepHidden is separate because an empty password is valid: it makes the user name an API key.
 func (b *BasicAuthInput) keepHidden(stored *surehook.BasicAuth) {
-	if stored.Password == "" {
-		if b.Username == credential.Hidden {
-			b.Username = stored.Username
-		}
-		return
+	if b.Username == credential.Hidden {
+		b.Username = stored.Username
 	}
-	if b.Username == stored.Username && b.Password == credential.Hidden {
+	hasStoredPassword := stored.Password != "" && b.Username == stored.Username
+	if hasStoredPassword && b.Password == credential.Hidden {
 		b.Password = ""
 	}
 }

@@ -6,9 +6,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/internal/core/yamlfile"
 )
@@ -82,12 +84,24 @@ func (r *reader) decode(v yamlfile.Value, into reflect.Value, name string) {
 	case reflect.Bool:
 		into.SetBool(v.Flag(false))
 	case reflect.Int:
-		into.SetInt(int64(v.Number(0, math.MaxInt32, 0)))
+		into.SetInt(readInt(v, name))
 	case reflect.Float64:
 		into.SetFloat(readFloat(v))
 	default:
 		into.SetString(readText(v, name))
 	}
+}
+
+// readInt also accepts a duration such as 30s for milliseconds, as the API does.
+func readInt(v yamlfile.Value, name string) int64 {
+	if !strings.HasSuffix(name, "_ms") || v.Node.Tag != "!!str" {
+		return int64(v.Number(0, math.MaxInt32, 0))
+	}
+	duration, err := parse.Duration(v.Node.Value)
+	if err != nil || duration%time.Millisecond != 0 {
+		v.Fault("must be whole milliseconds, or a duration such as 30s")
+	}
+	return duration.Milliseconds()
 }
 
 func readFloat(v yamlfile.Value) float64 {

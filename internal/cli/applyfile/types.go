@@ -22,8 +22,9 @@ var (
 )
 
 // FromDocument converts a type that apidoc has read. Fields that the document lacks are nil.
+// A document can restrict or archive a type, but an outdated one must not undo that.
 func FromDocument(t *apidoc.EventType) client.ImportedEventType {
-	out := client.ImportedEventType{Name: t.Name, Schema: t.Schema, Example: t.Example, Validate: t.Validate, Requires: t.Requires}
+	out := client.ImportedEventType{Name: t.Name, Schema: t.Schema, Example: t.Example, Validate: t.Validate}
 	if t.Description != "" {
 		out.Description = &t.Description
 	}
@@ -40,7 +41,12 @@ func FromDocument(t *apidoc.EventType) client.ImportedEventType {
 		out.Archived = &t.Archived
 	}
 	out.Deprecated = &t.Deprecated
-	out.FeatureFlags = t.FeatureFlags
+	if t.Requires != nil && *t.Requires != "" {
+		out.Requires = t.Requires
+	}
+	if len(t.FeatureFlags) > 0 {
+		out.FeatureFlags = t.FeatureFlags
+	}
 	return out
 }
 
