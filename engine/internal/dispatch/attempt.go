@@ -90,7 +90,7 @@ func (w *worker) attempt(route *request.Route, p *request.Parcel) {
 	outcome := w.lane.stepLocked(responded).Outcome
 	blocked := w.lane.state.LastBlock()
 	w.lane.mu.Unlock()
-	w.report(p.Event(), outcome, blocked)
+	w.recorder.put(w.report(p.Event(), outcome, blocked))
 }
 
 // unsent returns an attempt that failed without a request.
@@ -101,8 +101,8 @@ func (w *worker) unsent(d *surehook.Delivery, p *request.Parcel, code surehook.C
 	return a
 }
 
-// report passes an outcome to the observer and the recorder. It blocks while the recorder is full.
-func (w *worker) report(ev *surehook.Event, o surehook.Outcome, blocked schedule.LastBlock) {
+// report passes an outcome to the observer, and returns it for the recorder.
+func (w *worker) report(ev *surehook.Event, o surehook.Outcome, blocked schedule.LastBlock) result {
 	d := &o.Delivery
 	if d.Manual {
 		request.MarkManual(o.Attempt)
@@ -111,7 +111,7 @@ func (w *worker) report(ev *surehook.Event, o surehook.Outcome, blocked schedule
 		Host: w.route.Host(), First: d.FirstAttempt == 1 && d.Attempt == 0, Due: d.Due, Blocked: blocked.Since(d.Due)})
 	rule := w.turn.Policy.HealthRule()
 	rule.Disabled = w.opt.DisabledEvent
-	w.recorder.put(result{Outcome: o, lane: w.lane, rule: rule, occurred: ev.OccurredAt, deliverAt: ev.DeliverAt})
+	return result{Outcome: o, lane: w.lane, rule: rule, occurred: ev.OccurredAt, deliverAt: ev.DeliverAt}
 }
 
 func (w *worker) releaseGrant() {

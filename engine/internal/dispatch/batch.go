@@ -112,8 +112,12 @@ func (w *batchWorker) settle(settled ...schedule.Settlement) {
 	w.lane.mu.Lock()
 	blocked := w.lane.state.LastBlock()
 	w.lane.mu.Unlock()
+	results := make([]result, len(settled))
+	for i, s := range settled {
+		results[i] = w.report(s.Payload.Event(), s.Outcome, blocked)
+	}
+	w.recorder.putTogether(results)
 	for _, s := range settled {
-		w.report(s.Payload.Event(), s.Outcome, blocked)
 		w.memory.drop(parcelOf(s.Payload).charge)
 	}
 }

@@ -47,11 +47,12 @@ type recorder struct {
 	done  chan struct{}
 	since atomic.Pointer[time.Time] // since when the oldest outcome waits that is not written; nil: there is none
 
-	delay   time.Duration // see recordDelay; negative: nothing waits
-	commits *rate.Limiter // one commit of routine outcomes per delay
-	urgent  atomic.Int64  // urgent results that are not in a batch yet
-	routine atomic.Int64  // routine outcomes that are not recorded yet
-	hurry   chan struct{} // signaled when the delay may have to end
+	delay    time.Duration // see recordDelay; negative: nothing waits
+	commits  *rate.Limiter // one commit of routine outcomes per delay
+	urgent   atomic.Int64  // urgent results that are not in a batch yet
+	routine  atomic.Int64  // routine outcomes that are not recorded yet
+	expected atomic.Int64  // results of putTogether that are not in a batch yet
+	hurry    chan struct{} // signaled when the delay may have to end
 
 	aside []result     // what the store refuses, tried again now and then; run's alone
 	again *time.Ticker // for aside
@@ -67,8 +68,9 @@ type result struct {
 
 	deliverAt time.Time // of a scheduled event
 
-	urgent  bool
-	flushed chan struct{} // set in the marker that Flush queues, which is not an outcome
+	urgent   bool
+	expected bool          // counted in recorder.expected
+	flushed  chan struct{} // set in the marker that Flush queues, which is not an outcome
 }
 
 // routine reports whether nothing waits for the outcome to be recorded. Every other outcome
@@ -108,6 +110,17 @@ func (r *recorder) put(o result) {
 	}
 	r.in <- o
 	r.notify()
+}
+
+// putTogether is put for outcomes that share a commit, as far as recordBatch allows. If the
+// first rows of a sequence became due before the others, they would be claimed alone, and
+// would then wait for a batch that the others cannot join.
+func (r *recorder) putTogether(results []result) {
+	r.expected.Add(int64(len(results)))
+	for _, o := range results {
+		o.expected = true
+		r.put(o)
+	}
 }
 
 // sharesStore reports whether other nodes use the store. They cannot call Flush here, so
@@ -257,7 +270,7 @@ type taken struct {
 	flushes  []chan struct{} // to close after the commit
 }
 
-// take returns first and the results that are queued behind it. It reuses buffer.
+// take returns first and the results that are queued or expected behind it. It reuses buffer.
 func (r *recorder) take(buffer []result, first result) taken {
 	b := taken{outcomes: buffer[:0]}
 	for o := first; ; o = <-r.in {
@@ -270,7 +283,11 @@ func (r *recorder) take(buffer []result, first result) taken {
 		default:
 			b.outcomes = append(b.outcomes, o)
 		}
-		if len(r.in) == 0 || len(b.outcomes) == recordBatch {
+		if o.expected {
+			r.expected.Add(-1)
+		}
+		drained := r.expected.Load() == 0 && len(r.in) == 0
+		if drained || len(b.outcomes) == recordBatch {
 			r.urgent.Add(-int64(b.urgent + len(b.flushes)))
 			return b
 		}

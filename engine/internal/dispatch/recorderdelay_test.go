@@ -179,3 +179,20 @@ func TestStopEndsTheDelay(t *testing.T) {
 		want(t, "rows", k.left(), 0)
 	})
 }
+
+func TestOutcomesThatArePutTogetherShareABatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const outcomes = 5
+		r := newRecorder(&Dispatcher{})
+		r.d.now = func() time.Time { // the sender is slower than the recorder
+			time.Sleep(time.Millisecond)
+			return time.Now()
+		}
+		results := make([]result, outcomes)
+		for i := range results {
+			results[i].Decision = surehook.Again
+		}
+		go r.putTogether(results)
+		want(t, "outcomes", len(r.take(nil, <-r.in).outcomes), outcomes)
+	})
+}

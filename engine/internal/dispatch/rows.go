@@ -20,16 +20,12 @@ func Window(w surehook.Window, e *surehook.Endpoint) surehook.Window {
 
 // release returns rows to the store. It does not wait for the recorder.
 func (d *Dispatcher) release(l *lane, items []schedule.Item) {
-	rows := make([]surehook.Delivery, len(items))
+	results := make([]result, len(items))
 	for i := range items {
-		rows[i] = items[i].Delivery
+		results[i] = result{Outcome: surehook.Outcome{Delivery: items[i].Delivery, Decision: surehook.Release}, lane: l}
 		d.memory.drop(parcelOf(items[i].Payload).charge)
 	}
-	d.work.Go(func() {
-		for _, row := range rows {
-			d.recordWithoutAttempt(l, row, surehook.Release)
-		}
-	})
+	d.work.Go(func() { d.recorder.putTogether(results) })
 }
 
 func (d *Dispatcher) recordWithoutAttempt(l *lane, row surehook.Delivery, decision surehook.Decision) {
