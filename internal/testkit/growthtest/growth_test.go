@@ -19,6 +19,7 @@ var (
 		`platform (/v1/usage\?sort=|/console/usage\?)`:                      "it ranks all tenants",
 		`platform /console/search\?q=`:                                      "it searches all tenants and endpoints",
 		`platform /v1/webhooks\?state=`:                                     "it searches all endpoints",
+		`platform /v1/webhooks/export\?`:                                    "it looks among all endpoints for managed ones, and counts the others",
 	}
 	growsWithHistory = map[string]string{
 		`PostgreSQL small .*(/events|/msg|/attempts|/deliveries|/attempt/endpoint/\{ep}|/endpoints/\{id}|/expressions)\?`: "a list that is shorter than a page has to ask each daily partition",
