@@ -70,6 +70,10 @@ type EventType struct {
 	CreatedAt   string          `json:"created_at,omitempty"`
 	UpdatedAt   string          `json:"updated_at,omitempty"`
 
+	// FullDescription is set if the description has more than 4,000 characters. Description is
+	// then its start. Saving it replaces Description.
+	FullDescription string `json:"full_description,omitempty"`
+
 	EventTypeLabels
 	Managed bool `json:"managed,omitempty"` // created by surehook apply; read-only
 }

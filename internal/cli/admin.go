@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"strings"
@@ -68,7 +69,7 @@ func (c *cmd) eventTypesCmd() *cobra.Command {
 		if t.Validate {
 			validated = "yes"
 		}
-		return c.out.fields("name", t.Name, "description", printable(t.Description), "example", printableJSON(t.Example), "schema", printableJSON(t.Schema), "validated", validated, "requires", t.Requires,
+		return c.out.fields("name", t.Name, "description", printable(cmp.Or(t.FullDescription, t.Description)), "example", printableJSON(t.Example), "schema", printableJSON(t.Schema), "validated", validated, "requires", t.Requires,
 			"group", printable(deref(t.Group)), "tags", printable(strings.Join(t.Tags, ", ")), "status", typeStatus(&t), "updated", moment(t.UpdatedAt))
 	}
 	get := &cobra.Command{

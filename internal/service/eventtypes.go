@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"unicode/utf8"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
@@ -15,12 +16,39 @@ import (
 
 // EventTypeInput describes an event type.
 type EventTypeInput struct {
-	Description string          `json:"description,omitempty" maxLength:"65536" doc:"A description for people to read, in Markdown."`
-	Example     json.RawMessage `json:"example,omitempty" doc:"Example event data, as any JSON value."`
-	Schema      json.RawMessage `json:"schema,omitempty" doc:"JSON Schema for the event data. Remote references are not supported."`
-	Validate    bool            `json:"validate,omitempty" doc:"Whether to reject events whose data does not match the schema."`
-	Requires    string          `json:"requires,omitempty" maxLength:"64" doc:"A custom permission, such as mail:read. An API key needs it to subscribe to, replay or pull this type, and to enable, redirect or widen a subscribed endpoint. Existing subscriptions are not affected."`
+	Description     string          `json:"description,omitempty" maxLength:"4000" doc:"A description for people to read, in Markdown. In a response, it is the start of full_description if that is present."`
+	FullDescription string          `json:"full_description,omitempty" maxLength:"65536" doc:"The whole description, if it has more than 4,000 characters. In a request, it replaces description."`
+	Example         json.RawMessage `json:"example,omitempty" doc:"Example event data, as any JSON value."`
+	Schema          json.RawMessage `json:"schema,omitempty" doc:"JSON Schema for the event data. Remote references are not supported."`
+	Validate        bool            `json:"validate,omitempty" doc:"Whether to reject events whose data does not match the schema."`
+	Requires        string          `json:"requires,omitempty" maxLength:"64" doc:"A custom permission, such as mail:read. An API key needs it to subscribe to, replay or pull this type, and to enable, redirect or widen a subscribed endpoint. Existing subscriptions are not affected."`
 	EventTypeLabels
+}
+
+// maxShortDescription is the length that the API has promised for description, in characters.
+const maxShortDescription = 4000
+
+// Text returns the whole description.
+func (in *EventTypeInput) Text() string { return cmp.Or(in.FullDescription, in.Description) }
+
+// SetText sets a description of any length.
+func (in *EventTypeInput) SetText(text string) {
+	in.Description = text
+	in.FullDescription = ""
+	if utf8.RuneCountInString(text) > maxShortDescription {
+		in.Description = string([]rune(text)[:maxShortDescription])
+		in.FullDescription = text
+	}
+}
+
+// textFor keeps a long description if a client that does not know full_description sends its start back.
+func (in *EventTypeInput) textFor(stored *surehook.EventType) string {
+	var shown EventTypeInput
+	shown.SetText(stored.Description)
+	if in.Text() == shown.Description {
+		return stored.Description
+	}
+	return in.Text()
 }
 
 // EventTypeView is an entry of the catalogue.
@@ -34,14 +62,16 @@ type EventTypeView struct {
 
 func viewType(t *surehook.EventType) EventTypeView {
 	attributes := AttributesOf(t)
-	return EventTypeView{
+	v := EventTypeView{
 		Name: t.Name,
-		EventTypeInput: EventTypeInput{Description: t.Description, Example: t.Example, Schema: t.Schema, Validate: t.Validate, Requires: t.Requires,
+		EventTypeInput: EventTypeInput{Example: t.Example, Schema: t.Schema, Validate: t.Validate, Requires: t.Requires,
 			EventTypeLabels: viewLabels(attributes)},
 		Managed:   attributes.Managed,
 		CreatedAt: Timestamp(t.CreatedAt),
 		UpdatedAt: Timestamp(t.UpdatedAt),
 	}
+	v.SetText(t.Description)
+	return v
 }
 
 // ByName names a thing by its name.
@@ -71,7 +101,7 @@ func (s *Service) PutEventType(ctx context.Context, c *Principal, in PutEventTyp
 	}
 	b := &in.Body
 	stored := cmp.Or(FindType(all, in.Name), &surehook.EventType{})
-	t := &surehook.EventType{Name: in.Name, Description: b.Description, Example: b.Example, Schema: b.Schema, Validate: b.Validate, Requires: b.Requires,
+	t := &surehook.EventType{Name: in.Name, Description: b.textFor(stored), Example: b.Example, Schema: b.Schema, Validate: b.Validate, Requires: b.Requires,
 		CreatedAt: s.now(), Attributes: b.applyTo(AttributesOf(stored))}
 	if err := cmp.Or(checkTypeName(t.Name), checkType(t)); err != nil {
 		return nil, err

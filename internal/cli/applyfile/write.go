@@ -56,7 +56,7 @@ func Export(types []client.EventType, endpoints []client.WebhookInput) (*Exporte
 func exportType(t *client.EventType) (client.ImportedEventType, error) {
 	out := client.ImportedEventType{Name: t.Name, Schema: t.Schema, EventTypeLabels: t.EventTypeLabels}
 	if t.Description != "" {
-		out.Description = &t.Description
+		out.Description = new(cmp.Or(t.FullDescription, t.Description))
 	}
 	if t.Validate {
 		out.Validate = &t.Validate

@@ -161,7 +161,7 @@ func (r *reader) result(label string) (*Result, error) {
 	return &Result{Types: r.types, Warnings: r.warnings}, nil
 }
 
-var storedFields = strings.Fields("name description group tags deprecated archived schema example examples requires created_at updated_at")
+var storedFields = strings.Fields("name description full_description group tags deprecated archived schema example examples requires created_at updated_at")
 
 // isStoredType recognizes an event type as the CLI prints it, or as /v1 does, which leaves out
 // "validate" if it is false.
@@ -190,7 +190,7 @@ func storedTypes(root *node) *node {
 func (r *reader) readStored(list *node) error {
 	for _, t := range list.all() {
 		e := &entry{at: t, key: t.get("name").str(), keyFrom: "name", stored: true, verbatim: true, dialect: defaultDialect}
-		e.Description = t.get("description").str()
+		e.Description = first(t.get("full_description"), t.get("description")).str()
 		e.Deprecated = t.get("deprecated").isTrue()
 		e.Archived = t.get("archived").isTrue()
 		e.Validate = new(t.get("validate").isTrue())

@@ -1,6 +1,7 @@
 package api_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/tidwall/gjson"
@@ -43,5 +44,18 @@ func TestPutKeepsTheLabelsThatItOmits(t *testing.T) {
 	a := s.admin("PUT", "/v1/event-types/a", `{"tags":[]}`)
 	if got := gjson.GetBytes(a.Raw, "[description,group,tags,deprecated]").Raw; got != `["G",true]` {
 		t.Errorf("%s", a.Raw)
+	}
+}
+
+func TestALongDescriptionSurvivesAClientThatSeesOnlyItsStart(t *testing.T) {
+	s := open(t)
+	start := strings.Repeat("é", 4000)
+	s.admin("POST", "/v1/event-types/import", `{"event_types":[{"name":"a","description":"`+start+`end"}]}`)
+	a := s.admin("PUT", "/v1/event-types/a", `{"description":"`+start+`"}`)
+	if a.field("description") != start || a.field("full_description") != start+"end" {
+		t.Errorf("%.100s", a.Raw)
+	}
+	if a = s.admin("PUT", "/v1/event-types/a", `{"description":"short"}`); a.field("full_description") != nil {
+		t.Errorf("%.100s", a.Raw)
 	}
 }

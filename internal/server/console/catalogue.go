@@ -96,7 +96,8 @@ func (v *visit) saveType() error {
 	q := v.r.PostForm
 	f := typeForm{Name: strings.TrimSpace(q.Get("name")), Description: strings.TrimSpace(strings.ReplaceAll(q.Get("description"), "\r\n", "\n")), Example: strings.TrimSpace(q.Get("example")),
 		Schema: strings.TrimSpace(q.Get("schema")), Requires: strings.TrimSpace(q.Get("requires")), Validate: q.Get("validate") == "yes"}
-	in := service.EventTypeInput{Description: f.Description, Validate: f.Validate, Requires: f.Requires}
+	in := service.EventTypeInput{Validate: f.Validate, Requires: f.Requires}
+	in.SetText(f.Description)
 	problems := map[string]string{}
 	var err error
 	if in.Example, err = compactJSON(f.Example); err != nil {

@@ -59,7 +59,7 @@ func sendDownload(w http.ResponseWriter, page typepage.Page) error {
 }
 
 func (t eventType) form() typeForm {
-	return typeForm{Name: t.Name, Description: inert(strings.ReplaceAll(t.Description, "\r\n", "\n")), Example: formJSON(t.Example), Schema: formJSON(t.Schema),
+	return typeForm{Name: t.Name, Description: inert(strings.ReplaceAll(t.Text(), "\r\n", "\n")), Example: formJSON(t.Example), Schema: formJSON(t.Schema),
 		Requires: t.Requires, Validate: t.Validate, Existing: true}
 }
 

@@ -46,7 +46,7 @@ type Type struct {
 
 // TypeOf converts an entry of the catalog.
 func TypeOf(v service.EventTypeView) Type {
-	t := Type{Name: v.Name, Description: v.Description, Tags: v.Tags, Schema: v.Schema, Example: v.Example, Examples: v.Examples}
+	t := Type{Name: v.Name, Description: v.Text(), Tags: v.Tags, Schema: v.Schema, Example: v.Example, Examples: v.Examples}
 	if v.Group != nil {
 		t.Group = *v.Group
 	}
