@@ -37,7 +37,9 @@ type Pulled struct {
 	Attempt    int             `json:"attempt"`
 	OccurredAt string          `json:"occurred_at"`
 	Urgency    string          `json:"urgency,omitempty"`
-	Body       json.RawMessage `json:"body"` // what a request would hold, byte for byte
+	Sequence   int64           `json:"sequence,omitempty"`  // the event's position, if it has an owner
+	TenantID   string          `json:"tenant_id,omitempty"` // set at platform and partner endpoints
+	Body       json.RawMessage `json:"body"`                // what a request would hold, byte for byte
 }
 
 // PullPage is a page of an inbox.

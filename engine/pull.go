@@ -53,6 +53,9 @@ type PulledEvent struct {
 	Attempt    int    // the delivery's number of this attempt: 1, or more after a replay
 	OccurredAt time.Time
 	Body       []byte // what a request would hold, byte for byte
+
+	Sequence int64  // the event's position among its owner's events; 0 without an owner
+	Tenant   string // the event's tenant, at platform and partner endpoints
 }
 
 // PullPage is a page of an inbox, in order of arrival.
@@ -252,8 +255,12 @@ func (e *Engine) known(ctx context.Context, key int64) (*surehook.Endpoint, erro
 
 func (e *Engine) pulled(ep *surehook.Endpoint, it surehook.Item, cursor string) PulledEvent {
 	a := e.pullAttempt(it.Delivery)
-	return PulledEvent{Cursor: cursor, ID: request.WebhookID(ep, it.Event), Type: it.Event.Type, EndpointID: ep.ID, Urgency: ep.Urgency,
-		Attempt: a.Number, OccurredAt: it.Event.OccurredAt, Body: request.Body(ep, it.Event, a)}
+	item := PulledEvent{Cursor: cursor, ID: request.WebhookID(ep, it.Event), Type: it.Event.Type, EndpointID: ep.ID, Urgency: ep.Urgency,
+		Attempt: a.Number, OccurredAt: it.Event.OccurredAt, Body: request.Body(ep, it.Event, a), Sequence: it.Event.Sequence}
+	if ep.Scope() != surehook.ScopeTenant {
+		item.Tenant = it.Event.Tenant
+	}
+	return item
 }
 
 func (e *Engine) pullAttempt(d surehook.Delivery) *surehook.Attempt {

@@ -23,6 +23,8 @@ type PulledView struct {
 	Attempt    int               `json:"attempt" doc:"The attempt number. Greater than 1 if the event was replayed."`
 	OccurredAt service.Timestamp `json:"occurred_at" doc:"When the event occurred."`
 	Urgency    string            `json:"urgency,omitempty" doc:"The endpoint's urgency."`
+	Sequence   int64             `json:"sequence,omitempty" doc:"The event's position among its owner's events, if it has an owner."`
+	TenantID   string            `json:"tenant_id,omitempty" doc:"The event's tenant, at platform and partner endpoints."`
 	Body       any               `json:"body" doc:"The exact body that an HTTP delivery would have, in the endpoint's envelope."`
 }
 
@@ -36,7 +38,7 @@ type PullView struct {
 // putItem writes an item. Its body stands in it as it is.
 func putItem(b []byte, it *engine.PulledEvent) []byte {
 	head, err := json.Marshal(PulledView{Cursor: it.Cursor, ID: it.ID, Type: it.Type, WebhookID: it.EndpointID, Attempt: it.Attempt,
-		OccurredAt: service.Timestamp(it.OccurredAt), Urgency: it.Urgency})
+		OccurredAt: service.Timestamp(it.OccurredAt), Urgency: it.Urgency, Sequence: it.Sequence, TenantID: it.Tenant})
 	if err != nil {
 		return append(b, "null"...) // its fields always marshal
 	}
