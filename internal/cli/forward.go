@@ -1,0 +1,233 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"os/signal"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/forward"
+	"github.com/surehook/surehook/signing"
+)
+
+// maxForwardTimeout is half of a session's default idle time, because nothing keeps the
+// session alive during a request.
+const maxForwardTimeout = 30 * time.Minute
+
+type forwardFlags struct {
+	types       []string
+	secret      secretFlags
+	printSecret bool
+	timeout     time.Duration
+}
+
+func (c *cmd) forwardCmd() *cobra.Command {
+	var f forwardFlags
+	cc := &cobra.Command{
+		Use:   "forward URL",
+		Short: "Post new events to a local URL, signed as in production",
+		Long: `Open a temporary inbox, post each new event to URL, and print the response. Requests have
+the body and headers of the server's default profile. Ctrl-C removes the inbox.
+
+The API key needs the events:pull and webhooks:manage permissions. The signing secret is
+derived from the key, so it stays the same between runs, unless you set your own.
+
+While URL accepts no connections, events wait. Otherwise each event is sent once, and
+redirects are not followed.`,
+		Example: "  surehook forward http://localhost:3000/hook --type 'order.*'\n  export WEBHOOK_SECRET=$(surehook forward --print-secret)",
+		Args: func(cc *cobra.Command, args []string) error {
+			if f.printSecret {
+				return upTo(1)(cc, args)
+			}
+			return exactly("URL")(cc, args)
+		},
+		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+			secret, derived, err := c.forwardSecret(f.secret)
+			if err != nil {
+				return err
+			}
+			if f.printSecret {
+				return c.printForwardSecret(secret)
+			}
+			target, err := f.check(args[0])
+			if err != nil {
+				return err
+			}
+			ctx, stop := untilHangup(ctx)
+			defer stop()
+			view := &forwardView{c: c, url: target.Redacted()}
+			if derived {
+				view.secret = secret
+			}
+			local := *forwarder
+			local.Timeout = 0 // Run sets one for each request
+			return explainForward(forward.Run(ctx, forward.Options{API: api, HTTP: &local, URL: target.String(), Types: f.types, Secret: secret, Timeout: f.timeout,
+				Ready: view.ready, Responded: view.responded, Notify: func(message string) { c.say("%s", oneLine(message)) }}))
+		}),
+	}
+	fl := cc.Flags()
+	fl.StringSliceVar(&f.types, "type", nil, "event types to forward, such as order.paid or order.* (default: all)")
+	fl.BoolVar(&f.printSecret, "print-secret", false, "print only the signing secret and exit")
+	fl.StringVar(&f.secret.text, "secret", "", "your own signing secret; visible in the process list, so prefer [SUREHOOK_SECRET]")
+	fl.StringVar(&f.secret.file, "secret-file", "", "file with your own signing secret; - for standard input")
+	fl.DurationVar(&f.timeout, "timeout", 0, "how long to wait for each response, up to 30m (default: the profile's timeout)")
+	return cc
+}
+
+// untilHangup ends ctx when the terminal closes, so that the inbox is removed then too.
+func untilHangup(ctx context.Context) (context.Context, context.CancelFunc) {
+	if signal.Ignored(syscall.SIGHUP) { // as under nohup
+		return context.WithCancel(ctx)
+	}
+	return signal.NotifyContext(ctx, syscall.SIGHUP)
+}
+
+// check validates the flags and parses the URL.
+func (f *forwardFlags) check(rawURL string) (*url.URL, error) {
+	if f.timeout < 0 || f.timeout > maxForwardTimeout {
+		return nil, usage("--timeout must be between 0 and 30m")
+	}
+	invalid := usage("URL must begin with http:// or https:// and name a host, such as http://localhost:3000/hook")
+	target, err := url.Parse(rawURL)
+	if err != nil {
+		return nil, invalid
+	}
+	if target.Hostname() == "" || target.Scheme != "http" && target.Scheme != "https" {
+		return nil, invalid
+	}
+	if port := target.Port(); port != "" {
+		if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+			return nil, usage("the URL's port must be at most 65535")
+		}
+	}
+	return target, nil
+}
+
+// forwardSecret returns the user's own secret, or else the one derived from the API key.
+func (c *cmd) forwardSecret(own secretFlags) (secret string, derived bool, err error) {
+	if own == (secretFlags{}) && c.env.getenv("SUREHOOK_SECRET") == "" {
+		return forward.Secret(c.env.getenv("SUREHOOK_KEY")), true, nil
+	}
+	list, err := own.read(c)
+	if err != nil {
+		return "", false, err
+	}
+	if len(list) > 1 {
+		return "", false, usage("forward takes one signing secret, but %d are set", len(list))
+	}
+	return list[0], false, nil
+}
+
+func (c *cmd) printForwardSecret(secret string) error {
+	if c.json {
+		return c.out.value(map[string]string{"secret": secret})
+	}
+	c.out.line("%s", secret)
+	return nil
+}
+
+// explainForward adds the hints that are specific to this command.
+func explainForward(err error) error {
+	if _, ok := errors.AsType[*signing.KeyError](err); ok {
+		return badSecret(err)
+	}
+	p, ok := errors.AsType[*client.Problem](err)
+	switch {
+	case !ok:
+		return err
+	case p.Details.Required == surehook.PermEventsPull, p.Details.Required == surehook.PermWebhooksManage:
+		return fail(exitRefused, "forward needs the events:pull and webhooks:manage permissions; an admin can create such a key with "+
+			"surehook keys create --tenant TENANT --permission events:pull --permission webhooks:manage --permission read", "%w", err)
+	case p.Details.Required != "":
+		return fail(exitRefused, "use --type to select only event types that this key may receive", "%w", err)
+	case p.Code == string(surehook.LimitReached):
+		return fail(exitFailed, "forward needs one endpoint while it runs; find an unused one with surehook webhooks list, and delete it", "%w", err)
+	}
+	return err
+}
+
+// forwardView prints the progress of forward.
+type forwardView struct {
+	c      *cmd
+	url    string
+	secret string // empty if it is the user's own, which is not printed
+	hinted bool   // the command that resends an event was shown for this inbox
+}
+
+// forwardReady and forwardResponse are the lines of --json.
+type forwardReady struct {
+	Kind      string `json:"kind"`
+	URL       string `json:"url"`
+	WebhookID string `json:"webhook_id"`
+	Profile   string `json:"profile"`
+	Secret    string `json:"secret,omitempty"`
+}
+
+type forwardResponse struct {
+	Kind       string `json:"kind"`
+	Time       string `json:"time"`
+	ID         string `json:"id"`
+	Type       string `json:"type"`
+	Status     int    `json:"status,omitempty"`
+	DurationMS int64  `json:"duration_ms"`
+	Location   string `json:"location,omitempty"`
+	Body       string `json:"body,omitempty"`
+	Error      string `json:"error,omitempty"`
+}
+
+func (v *forwardView) ready(in forward.Inbox) {
+	v.hinted = false
+	out := v.c.out
+	if v.c.json {
+		_ = out.value(forwardReady{Kind: "ready", URL: v.url, WebhookID: in.WebhookID, Profile: in.Profile, Secret: v.secret}) // as in output.line
+		return
+	}
+	out.line("Forwarding to %s with the %s profile. Press Ctrl-C to stop.", v.url, in.Profile)
+	if v.secret == "" {
+		out.line("Signing with your own secret.")
+		return
+	}
+	out.line("Signing secret: %s", out.paint(bold, v.secret))
+}
+
+func (v *forwardView) responded(r forward.Response) {
+	out := v.c.out
+	line := forwardResponse{Kind: "response", Time: clock(r.Time), ID: r.Event.ID, Type: r.Event.Type, Status: r.Status,
+		DurationMS: r.Duration.Milliseconds(), Location: r.Location, Body: strings.ToValidUTF8(string(r.Body), "�")}
+	status := strconv.Itoa(r.Status)
+	detail := strings.TrimSpace(line.Body)
+	switch {
+	case r.Err != nil:
+		line.Error = r.Err.Error()
+		status = "ERR"
+		detail = line.Error
+	case r.Location != "" && r.Status < http.StatusBadRequest:
+		detail = "the redirect to " + r.Location + " was not followed"
+	}
+	if v.c.json {
+		_ = out.value(line) // as in output.line
+		return
+	}
+	const row = "%s  %s  %7s  %s  %s"
+	if r.Status >= http.StatusOK && r.Status < http.StatusMultipleChoices {
+		out.line(row, line.Time, out.paint(green, status), ms(r.Duration), line.Type, line.ID)
+		return
+	}
+	out.line(row, line.Time, out.paint(red, status), ms(r.Duration), line.Type, line.ID)
+	if detail != "" {
+		out.line("  %s", detail)
+	}
+	if !v.hinted {
+		v.hinted = true
+		v.c.hint("Failed events are not retried. To send one again, run: surehook webhooks replay %s --event ID", oneLine(r.Event.WebhookID))
+	}
+}
