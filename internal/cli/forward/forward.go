@@ -50,7 +50,6 @@ type forwarder struct {
 
 	serverDown bool // the outage was reported
 	localDown  bool // likewise
-	backlog    bool // the inbox is known to hold an event that was not sent
 }
 
 // Run forwards events until ctx ends, and then removes the inbox. It returns an error if
@@ -63,7 +62,7 @@ func Run(ctx context.Context, opt Options) error {
 		err = f.handleError(ctx, f.step(ctx))
 	}
 	if ctx.Err() != nil {
-		return nil //nolint:nilerr // the end of ctx is the normal way to stop
+		return nil // the end of ctx is the normal way to stop
 	}
 	return err
 }
@@ -107,14 +106,14 @@ func (f *forwarder) step(ctx context.Context) error {
 		f.serverDown = false
 		f.Notify("Reconnected to the server.")
 	}
-	f.backlog = len(page.Items) > 0
-	if f.backlog {
+	f.inbox.backlog = len(page.Items) > 0
+	if f.inbox.backlog {
 		if sent, err := f.send(ctx, page.Items[0]); !sent {
 			return err // the next pull returns the same event, and keeps the session alive
 		}
 	}
 	f.inbox.cursor = page.Next
-	f.backlog = page.More
+	f.inbox.backlog = page.More
 	return nil
 }
 
@@ -149,7 +148,7 @@ func (f *forwarder) handleError(ctx context.Context, err error) error {
 	if gap := problemWithCode(err, surehook.CursorExpired); gap != nil {
 		f.inbox.cursor = gap.Details.NextCursor
 		f.Notify(describeGap(gap.Details.Dropped))
-		return nil
+		return nil //nolint:nilerr // the gap was reported, and the run continues after it
 	}
 	if errors.Is(err, errInboxLost) {
 		f.Notify("The inbox expired or was removed, so events may have been missed. Opening a new one.")
@@ -190,7 +189,7 @@ func (f *forwarder) stop(ctx context.Context) {
 	if f.inbox == nil {
 		return
 	}
-	if f.backlog {
+	if f.inbox.backlog {
 		f.Notify("Stopped before all events were forwarded.")
 	}
 	if err := f.inbox.close(ctx); err != nil {

@@ -91,6 +91,7 @@ func TestRunsAreIndependentAndCleanUp(t *testing.T) {
 		s.publish("e2", "order.paid")
 		all.expect("e1", "e2")
 		orders.expect("e2")
+		first.await("order.paid  e2", 1)
 		first.stop()
 		s.publish("e3", "order.paid")
 		orders.expect("e3")

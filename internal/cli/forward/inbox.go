@@ -32,6 +32,7 @@ type inbox struct {
 	api     *client.Client
 	session string
 	cursor  string // after the last event that was sent
+	backlog bool   // an event is known to wait
 }
 
 func openInbox(ctx context.Context, api *client.Client, types []string) (*inbox, error) {
@@ -113,8 +114,9 @@ func (in *inbox) isEndpointGone(ctx context.Context) bool {
 	return !endpoint.Enabled
 }
 
-// close deletes the endpoint and ends the session, even if ctx has ended. The endpoint
-// goes first, so that its remaining events do not become dead letters.
+// close deletes the endpoint and ends the session, even if ctx has ended. A session with
+// a backlog is left to expire: the server discards a deleted endpoint's events in the
+// background, and ending the session first would turn them into dead letters.
 func (in *inbox) close(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
@@ -123,7 +125,9 @@ func (in *inbox) close(ctx context.Context) error {
 		_, _ = in.api.Ack(ctx, in.path(), in.cursor) // only completes the delivery log
 		err = in.api.DeleteWebhook(ctx, in.WebhookID)
 	}
-	_ = in.api.CloseSession(ctx, in.session) // otherwise it expires
+	if !in.backlog {
+		_ = in.api.CloseSession(ctx, in.session) // otherwise it expires
+	}
 	if problemWithCode(err, surehook.NotFound) != nil {
 		return nil
 	}
