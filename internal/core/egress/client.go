@@ -77,7 +77,7 @@ type Field struct{ Name, Value string }
 // Request is one POST, or one GET.
 type Request struct {
 	Target         *Target
-	Method         string  // of a request with a body: PUT or PATCH; empty: POST
+	Method         string  // of a request with a body: PUT, PATCH or DELETE; empty: POST
 	Get            bool    // ask for something; there is no body then
 	Answer         bool    // what a 2xx answer says is asked for: its body may take all of the time
 	Header         []Field // reserved names are left out; see ReservedHeader
@@ -143,6 +143,8 @@ type Result struct {
 	// A success omits Date and the framing and connection headers.
 	Header          string
 	HeaderTruncated bool // some headers did not fit
+
+	ContentEncoding string // the header's value, even if it did not fit in Header
 }
 
 // Client sends attempts. It's safe for concurrent use.

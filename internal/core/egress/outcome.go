@@ -191,6 +191,7 @@ func (a *attempt) answered(head *responseHead) {
 	}
 	res.Header, res.HeaderTruncated = string(head.fields), head.fieldsTruncated
 	res.ContentType, res.RetryAfter = printable(head.contentType, 128), head.retryAfter
+	res.ContentEncoding = printable(head.codings, 64)
 }
 
 // leadsTo says where a redirect leads, for whoever has to register that URL: without a

@@ -27,6 +27,7 @@ type responseHead struct {
 	status      int
 	proto       string
 	contentType string
+	codings     string // of the content
 	location    string
 	retryAfter  []string
 
@@ -52,6 +53,8 @@ func (h *responseHead) set(name, value string) {
 	switch name {
 	case "content-type":
 		h.contentType = or(h.contentType, value)
+	case "content-encoding":
+		h.codings = or(h.codings, value)
 	case "location":
 		h.location = or(h.location, value)
 	case "retry-after":

@@ -53,7 +53,10 @@ type Sender struct {
 }
 
 // NewSender returns a Sender.
-func NewSender(opt Options) *Sender { return &Sender{opt: opt} }
+func NewSender(opt Options) *Sender {
+	opt.Client = decodingClient{opt.Client}
+	return &Sender{opt: opt}
+}
 
 // EndpointChanged drops an endpoint's cached access token if it no longer uses one.
 func (s *Sender) EndpointChanged(e *surehook.Endpoint) {
