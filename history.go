@@ -25,6 +25,10 @@ type SentRequest struct {
 	// Destination is set if the request carried a message to an AWS service. Body is then
 	// the message's body, and Headers has the values that traveled beside it.
 	Destination DestinationType
+
+	// Incomplete is set if a request transform added to the request, and URL and Headers
+	// lack those values. They are not stored, but computed again from the event.
+	Incomplete bool
 }
 
 // Retention removes what is old.

@@ -30,7 +30,7 @@ const (
 	Crashed           Code = "crashed"            // the row was lost with its process too often
 	TokenFailed       Code = "token_failed"       // no OAuth 2.0 access token could be obtained
 	FilterFailed      Code = "filter_failed"      // the endpoint's filter could not be evaluated for this event
-	TransformFailed   Code = "transform_failed"   // the endpoint's transform could not produce a body for this event
+	TransformFailed   Code = "transform_failed"   // the endpoint's transform or request transform failed for this event
 	CredentialsFailed Code = "credentials_failed" // no AWS credentials could be obtained for a destination
 	DestinationFailed Code = "destination_failed" // a destination responded with 2xx, but did not accept the message
 	MessageRejected   Code = "message_rejected"   // a destination can never accept this message

@@ -154,13 +154,17 @@ type Endpoint struct {
 	EarlierFilters  []EarlierFilter // oldest first; set by the stores
 	Transform       string          // CEL expression whose value replaces the envelope; empty: none
 	SuccessStatuses []int           // statuses that count as success in addition to the profile's
-	Method          string          // "PUT" or "PATCH"; empty: POST
+	Method          string          // "PUT", "PATCH" or "DELETE"; empty: POST
 	Batch           Batch
 	Credentials     Credentials
 	Metadata        map[string]string
 	UID             string          // the caller's own name for the endpoint; unique within its scope
 	Managed         bool            // created by surehook apply, which may prune it; never changes
 	RetiredSecrets  []RetiredSecret // newest first; the svix profile uses them instead of Secrets.Previous
+
+	// RequestTransform is a CEL expression that adds path segments, query parameters and
+	// headers to each request. It is empty if there is none.
+	RequestTransform string
 
 	// Sentinel chooses the endpoint's events, where it is there; EventTypes, Subjects
 	// and Identities are nothing to it then.

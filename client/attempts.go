@@ -28,7 +28,11 @@ type AttemptRequest struct {
 	Headers         []Header `json:"headers"`
 	Body            string   `json:"body"`
 	BodyUnavailable string   `json:"body_unavailable,omitempty"` // erased, forbidden or changed
-	BodyBase64      []byte   `json:"body_base64,omitempty"`      // replaces Body if it is not valid UTF-8
+
+	// ComputedUnavailable says why URL and Headers lack the values of a request transform:
+	// erased, forbidden or changed.
+	ComputedUnavailable string `json:"computed_unavailable,omitempty"`
+	BodyBase64          []byte `json:"body_base64,omitempty"` // replaces Body if it is not valid UTF-8
 
 	Batch *AttemptBatch `json:"batch,omitempty"` // if set, Body has only this attempt's event
 

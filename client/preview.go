@@ -15,7 +15,8 @@ type PreviewInput struct {
 	EventID   string        `json:"event_id,omitempty"`
 	Event     *ExampleEvent `json:"event,omitempty"`
 
-	ContentType string `json:"content_type,omitempty"` // overrides the endpoint's Content-Type header
+	RequestTransform string `json:"request_transform,omitempty"` // overrides the endpoint's
+	ContentType      string `json:"content_type,omitempty"`      // overrides the endpoint's Content-Type header
 }
 
 // ExampleEvent is an event that exists only for a preview.
@@ -33,13 +34,16 @@ type Preview struct {
 	Body           string `json:"body"`
 	TransformError string `json:"transform_error"`
 
+	RequestTransformError string `json:"request_transform_error,omitempty"`
+
 	BodyBase64 string          `json:"body_base64,omitempty"` // replaces Body if it is not valid UTF-8
 	Request    *PreviewRequest `json:"request,omitempty"`     // nil for a pull endpoint
 }
 
-// PreviewRequest is the method and headers of a previewed request, masked as in an attempt's details.
+// PreviewRequest is the method, URL and headers of a previewed request, masked as in an attempt's details.
 type PreviewRequest struct {
 	Method  string   `json:"method"`
+	URL     string   `json:"url,omitempty"`
 	Headers []Header `json:"headers"`
 }
 

@@ -44,10 +44,11 @@ type WebhookInput struct {
 	Secret      string            `json:"secret,omitempty"`
 	Enabled     *bool             `json:"enabled,omitempty"`
 
-	Filter             string              `json:"filter,omitempty"`    // CEL expression that selects events
-	Transform          string              `json:"transform,omitempty"` // CEL expression for the request body
+	Filter             string              `json:"filter,omitempty"`            // CEL expression that selects events
+	Transform          string              `json:"transform,omitempty"`         // CEL expression for the request body
+	RequestTransform   string              `json:"request_transform,omitempty"` // CEL expression that adds a path, a query and headers
 	SuccessStatuses    []int               `json:"success_statuses,omitempty"`
-	Method             string              `json:"method,omitempty"` // POST (default), PUT or PATCH
+	Method             string              `json:"method,omitempty"` // POST (default), PUT, PATCH or DELETE
 	Batch              *Batch              `json:"batch,omitempty"`
 	Metadata           map[string]string   `json:"metadata,omitempty"`
 	OAuth2             *OAuth2             `json:"oauth2,omitempty"`
@@ -78,8 +79,9 @@ type WebhookPatch struct {
 	// removes the cap, including a legacy one, so that the server's default applies.
 	Concurrency *int `json:"concurrency,omitempty"`
 
-	Filter             *string             `json:"filter,omitempty"`    // CEL expression that selects events
-	Transform          *string             `json:"transform,omitempty"` // CEL expression for the request body
+	Filter             *string             `json:"filter,omitempty"`            // CEL expression that selects events
+	Transform          *string             `json:"transform,omitempty"`         // CEL expression for the request body
+	RequestTransform   *string             `json:"request_transform,omitempty"` // CEL expression that adds a path, a query and headers
 	SuccessStatuses    *[]int              `json:"success_statuses,omitempty"`
 	Method             *string             `json:"method,omitempty"`
 	Batch              *Batch              `json:"batch,omitempty"`
@@ -94,8 +96,8 @@ type WebhookPatch struct {
 
 	// Clear names fields to set to null: event_types (every type), subjects and
 	// identity_ids (no filter), headers (none), limits (the profile's), description,
-	// filter, transform, success_statuses, method (POST), batch, metadata, oauth2,
-	// basic_auth, tls, secondary_signature, destination and uid.
+	// filter, transform, request_transform, success_statuses, method (POST), batch, metadata,
+	// oauth2, basic_auth, tls, secondary_signature, destination and uid.
 	Clear []string `json:"-"`
 }
 
@@ -154,10 +156,12 @@ type Webhook struct {
 	AdaptiveConcurrency bool `json:"adaptive_concurrency"` // Effective.Concurrency is then a nominal 8; Lane has the current one
 	LegacyConcurrency   bool `json:"legacy_concurrency"`   // the endpoint keeps the former default cap of 8
 
-	Filter             string              `json:"filter,omitempty"`    // CEL expression that selects events
-	Transform          string              `json:"transform,omitempty"` // CEL expression for the request body
+	Filter             string              `json:"filter,omitempty"`            // CEL expression that selects events
+	Transform          string              `json:"transform,omitempty"`         // CEL expression for the request body
+	RequestTransform   string              `json:"request_transform,omitempty"` // CEL expression that adds a path, a query and headers
 	SuccessStatuses    []int               `json:"success_statuses,omitempty"`
-	Method             string              `json:"method,omitempty"` // POST (default), PUT or PATCH
+	Method             string              `json:"method,omitempty"`      // POST, PUT or PATCH
+	HTTPMethod         string              `json:"http_method,omitempty"` // replaces Method for DELETE
 	Batch              *Batch              `json:"batch,omitempty"`
 	Metadata           map[string]string   `json:"metadata,omitempty"`
 	OAuth2             *OAuth2             `json:"oauth2,omitempty"`

@@ -40,6 +40,24 @@ func checkDeliveryOptions(ep, was *surehook.Endpoint) error {
 	return nil
 }
 
+// checkRequestTransform rejects a request transform unless each event is an HTTP request
+// of its own, whose form the endpoint may choose.
+func checkRequestTransform(ep *surehook.Endpoint) error {
+	const field = "request_transform"
+	if ep.RequestTransform == "" {
+		return nil
+	}
+	switch reason := singleJSONPostReason(ep); {
+	case reason != "":
+		return surehook.Invalid(field, reason)
+	case ep.Batch.Enabled():
+		return surehook.Invalid(field, "cannot be combined with batch, because the events of a batch share one request")
+	case ep.Credentials.Destination != nil:
+		return surehook.Invalid(field, "cannot be combined with destination, because the service determines the request")
+	}
+	return nil
+}
+
 // singleJSONPostReason returns why an endpoint can have no delivery options, or "" if it can.
 func singleJSONPostReason(ep *surehook.Endpoint) string {
 	if ep.Pulled() {
@@ -62,10 +80,10 @@ func ignoresBodyFormat(ep *surehook.Endpoint) bool {
 
 func checkMethod(method string) error {
 	switch method {
-	case "", http.MethodPut, http.MethodPatch:
+	case "", http.MethodPut, http.MethodPatch, http.MethodDelete:
 		return nil
 	}
-	return surehook.Invalid("method", "must be POST, PUT or PATCH")
+	return surehook.Invalid("method", "must be POST, PUT, PATCH or DELETE")
 }
 
 func checkBatch(b surehook.Batch) error {

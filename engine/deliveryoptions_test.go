@@ -187,3 +187,24 @@ func TestDeliveryOptionsWaitForOldNodes(t *testing.T) {
 		s.ok(update(s.create(engine.Webhook{Transform: `"a"`}).ID, p))
 	}
 }
+
+func TestRequestTransformsAndDeleteWaitForOldNodes(t *testing.T) {
+	testkit.Needs(t, "PostgreSQL")
+	dsn := enginetest.Database(t) // first, so that it outlives the engine
+	s := scriptedBed{prepare(t)}
+	s.dsn = dsn
+	s.sql(`INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place, format)
+		SELECT nextval('surehook.epochs'), 'old', false, ms, ms + 300000, '', 5 FROM surehook.clock() ms`)
+	s.open()
+	ep := s.create(engine.Webhook{Method: "PUT"})
+	patches := []engine.Patch{{Method: new("DELETE")}, {RequestTransform: new(`{"path": [event.id]}`)}}
+	for _, p := range patches {
+		_, err := s.UpdateWebhook(t.Context(), ep.ID, p, engine.Actor{})
+		s.equal(surehook.CodeOf(err), surehook.Conflict)
+	}
+	s.sql(`DELETE FROM surehook.nodes WHERE name = 'old'`)
+	for _, p := range patches {
+		_, err := s.UpdateWebhook(t.Context(), ep.ID, p, engine.Actor{})
+		s.ok(err)
+	}
+}

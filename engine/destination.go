@@ -274,6 +274,9 @@ func checkDestination(ep *surehook.Endpoint) error {
 	case c.SecondarySignature != nil:
 		return surehook.Invalid("secondary_signature", conflict+"messages carry only the standard signature")
 	}
+	if err := checkRequestTransform(ep); err != nil {
+		return err
+	}
 	d := *c.Destination // the URL may have changed without it
 	if err := destination.Normalize(&d, ep.URL); err != nil {
 		return err

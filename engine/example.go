@@ -35,7 +35,7 @@ func (e *Engine) ExampleRequest(profileName, eventType string, data []byte) (sen
 	ep := &surehook.Endpoint{ID: "whk_" + exampleULID, Tenant: exampleTenant, Profile: p.Name, Envelope: surehook.EnvelopeStandard}
 	ev := &surehook.Event{ID: "evt_" + exampleULID, Tenant: exampleTenant, Type: eventType, Data: data, OccurredAt: exampleTime, APIVersion: e.opt.APIVersion}
 	attempt := surehook.Attempt{ID: "dlv_" + exampleULID, Number: 1, CreatedAt: exampleTime}
-	sent = e.disp.PreviewRequest(ep, ev, attempt)
+	sent = e.disp.PreviewRequest(ep, ev, attempt, nil)
 	sent.Body = request.Body(ep, ev, &attempt)
 	signature := signer.Sign(ev.ID, exampleTime.Unix(), sent.Body)
 	for i, h := range sent.Headers {

@@ -23,7 +23,9 @@ type Preview struct {
 	Body           []byte // the request body, whether or not the filter matched
 	TransformError string // why the transform would make a dead letter
 
-	// Request has the method and the masked headers, but no body. It is nil for a pull endpoint.
+	RequestTransformError string // why the request transform would make a dead letter
+
+	// Request has the method, the masked URL and the masked headers, but no body. It is nil for a pull endpoint.
 	Request *surehook.SentRequest
 }
 
@@ -43,17 +45,23 @@ func (e *Engine) Preview(ctx context.Context, ep *surehook.Endpoint, ev *surehoo
 	}
 	filter, filterErr := e.expressions.Try(ctx, expr.Filter, ep, ev)
 	transform, transformErr := e.expressions.Try(ctx, expr.Transform, ep, ev)
-	if err := cmp.Or(filterErr, transformErr, checkTransformable(ep)); err != nil {
+	computed, computedErr := e.expressions.Try(ctx, expr.RequestTransform, ep, ev)
+	if err := cmp.Or(filterErr, transformErr, computedErr, checkTransformable(ep), checkRequestTransform(ep)); err != nil {
 		return Preview{}, err
+	}
+	if computed.Request != nil {
+		if err := request.CheckComputed(ep, computed.Request); err != nil {
+			computed = expr.Result{Failure: err}
+		}
 	}
 	attempt := e.pullAttempt(surehook.Delivery{})
 	if ep.Transform == "" {
 		transform.Body = request.Body(ep, ev, attempt)
 	}
 	preview := Preview{Matched: filter.Matched, MissingField: filter.MissingField, FilterError: errorText(filter.Failure),
-		Body: request.Alone(ep, ev, transform.Body), TransformError: errorText(transform.Failure)}
+		Body: request.Alone(ep, ev, transform.Body), TransformError: errorText(transform.Failure), RequestTransformError: errorText(computed.Failure)}
 	if !ep.Pulled() {
-		preview.Request = e.disp.PreviewRequest(ep, ev, *attempt)
+		preview.Request = e.disp.PreviewRequest(ep, ev, *attempt, computed.Request)
 	}
 	return preview, nil
 }
@@ -86,15 +94,16 @@ func errorText(err error) string {
 // checkExpressions compiles an endpoint's expressions. It may wait for the throttle, so
 // it must not run in a transaction.
 func (e *Engine) checkExpressions(ctx context.Context, ep *surehook.Endpoint) error {
-	_, err := e.expressions.Try(ctx, expr.Filter, ep, nil)
-	if err == nil {
-		_, err = e.expressions.Try(ctx, expr.Transform, ep, nil)
+	for _, kind := range []expr.Kind{expr.Filter, expr.Transform, expr.RequestTransform} {
+		if _, err := e.expressions.Try(ctx, kind, ep, nil); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 func (e *Engine) checkPatchedExpressions(ctx context.Context, id string, p *Patch) error {
-	if p.Filter == nil && p.Transform == nil && p.Headers == nil && p.MergeHeaders == nil && p.Profile == nil {
+	if p.Filter == nil && p.Transform == nil && p.RequestTransform == nil && p.Headers == nil && p.MergeHeaders == nil && p.Profile == nil {
 		return nil
 	}
 	ep, err := e.store.Endpoint(ctx, id)
@@ -118,6 +127,9 @@ func (e *Engine) checkChangedExpressions(ctx context.Context, ep, was *surehook.
 	}
 	if was != nil && was.Transform == ep.Transform && bodyformat.Of(was) == bodyformat.Of(ep) {
 		changed.Transform = ""
+	}
+	if was != nil && was.RequestTransform == ep.RequestTransform {
+		changed.RequestTransform = ""
 	}
 	return e.checkExpressions(ctx, &changed)
 }

@@ -79,6 +79,7 @@ func (e *Engine) PatchTo(ep *surehook.Endpoint, w Webhook) (Patch, error) {
 		Ordered:            &want.Ordered,
 		Filter:             &want.Filter,
 		Transform:          &want.Transform,
+		RequestTransform:   &want.RequestTransform,
 		SuccessStatuses:    &want.SuccessStatuses,
 		Method:             &want.Method,
 		Batch:              &want.Batch,

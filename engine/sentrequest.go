@@ -17,18 +17,29 @@ func SentRequest(a *surehook.Attempt, ev *surehook.Event) *surehook.SentRequest 
 // Transformed reports whether the body of attempt a came from a transform.
 func Transformed(a *surehook.Attempt) bool { return request.Transformed(a) }
 
+// RequestTransformed reports whether a request transform added to the request of attempt a.
+func RequestTransformed(a *surehook.Attempt) bool { return request.Computed(a) }
+
 // SentRequest is like the function of that name, and also rebuilds a transformed body
-// if the endpoint's current transform still produces it.
+// if the endpoint's current transform still produces it. It adds the values of a request
+// transform that has not changed since the attempt. These are event data, like the body.
 func (e *Engine) SentRequest(ctx context.Context, a *surehook.Attempt, ev *surehook.Event) *surehook.SentRequest {
-	sent, ep := SentRequest(a, ev), e.index.Endpoint(a.EndpointKey)
-	if sent == nil || ep == nil || ev.Erased || !Transformed(a) {
+	sent, current := SentRequest(a, ev), e.index.Endpoint(a.EndpointKey)
+	if sent == nil || current == nil || ev.Erased {
 		return sent
+	}
+	ep := *current
+	if !Transformed(a) {
+		ep.Transform = ""
+	}
+	if !request.ComputedBy(a, &ep) {
+		ep.RequestTransform = ""
 	}
 	asSent := *ev
 	asSent.Type = sent.EventType
-	plan, err := e.expressions.Prepare(ctx, ep, &asSent, false)
+	plan, err := e.expressions.Prepare(ctx, &ep, &asSent, false)
 	if err != nil {
 		return sent
 	}
-	return request.SentRequest(a, ev, plan.Body)
+	return request.Rebuild(a, ev, plan)
 }

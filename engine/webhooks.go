@@ -51,12 +51,14 @@ type Webhook struct {
 	Filter          string // CEL expression that selects events
 	Transform       string // CEL expression whose value is the request body
 	SuccessStatuses []int  // additional statuses that count as success
-	Method          string // "POST" (default), "PUT" or "PATCH"
+	Method          string // "POST" (default), "PUT", "PATCH" or "DELETE"
 	Batch           surehook.Batch
 	Credentials     surehook.Credentials
 	Metadata        map[string]string
 	UID             string // the caller's own name for the endpoint; unique within its scope
 	Managed         bool   // see surehook.Endpoint
+
+	RequestTransform string // CEL expression that adds path segments, query parameters and headers
 
 	Pull    bool   // its events wait in an inbox until they are pulled
 	Session string // with Pull: in that of its scope's session with this id, which lives
@@ -136,7 +138,7 @@ func (e *Engine) endpoint(id string, w Webhook) *surehook.Endpoint {
 	ep := &surehook.Endpoint{ID: id, Version: 1, Tenant: w.Tenant, Partner: w.Partner, URL: w.URL, Description: w.Description,
 		EventTypes: w.EventTypes, Subjects: w.Subjects, Identities: w.Identities, Profile: e.profileOf(w), Envelope: w.Envelope,
 		Signature: w.Signature, Headers: w.Headers, Limits: w.Limits, Ordered: w.Ordered, Enabled: !w.Disabled, CreatedAt: now, UpdatedAt: now,
-		Filter: w.Filter, Transform: w.Transform, SuccessStatuses: w.SuccessStatuses, Metadata: w.Metadata,
+		Filter: w.Filter, Transform: w.Transform, RequestTransform: w.RequestTransform, SuccessStatuses: w.SuccessStatuses, Metadata: w.Metadata,
 		Method: storedMethod(w.Method), Batch: w.Batch, UID: w.UID, Managed: w.Managed}
 	if w.Disabled {
 		ep.DisabledReason = surehook.ReasonManual
@@ -201,6 +203,7 @@ type Patch struct {
 	// keeps the stored one, unless the token URL or the username changes.
 	Filter             *string
 	Transform          *string
+	RequestTransform   *string
 	SuccessStatuses    *[]int
 	Method             *string
 	Batch              *surehook.Batch
@@ -308,6 +311,7 @@ func (p *Patch) apply(ep *surehook.Endpoint) {
 	set(&ep.Ordered, p.Ordered)
 	set(&ep.Filter, p.Filter)
 	set(&ep.Transform, p.Transform)
+	set(&ep.RequestTransform, p.RequestTransform)
 	set(&ep.SuccessStatuses, p.SuccessStatuses)
 	set(&ep.Metadata, p.Metadata)
 	set(&ep.Batch, p.Batch)
@@ -427,5 +431,5 @@ func (e *Engine) checkEndpoint(ep, was *surehook.Endpoint) error {
 		}
 	}
 	return cmp.Or(checkLimits(ep.Limits), checkSuccessStatuses(ep), checkSubscriptions(ep), checkSvixSettings(ep), checkMetadata(ep.Metadata), checkTransformable(ep),
-		checkDeliveryOptions(ep, was))
+		checkDeliveryOptions(ep, was), checkRequestTransform(ep))
 }

@@ -81,6 +81,9 @@ func formatRequest(r *client.AttemptRequest) string {
 	if len(r.BodyBase64) > 0 {
 		out += binaryBodyNote
 	}
+	if r.ComputedUnavailable != "" {
+		out += "\n(the path, query and headers from the request transform are not shown: " + r.ComputedUnavailable + ")"
+	}
 	if r.Destination != "" {
 		out += "\n(this is the message that was sent to " + r.Destination + ", not the signed request that carried it)"
 	}

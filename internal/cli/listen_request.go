@@ -145,6 +145,9 @@ func (l *listener) verify(r *received) (right bool) {
 	}
 	body := r.body()
 	req := (&http.Request{Method: r.Method, Header: r.Header, Body: io.NopCloser(bytes.NewReader(body))})
+	if req.Method == http.MethodDelete { // the receiver package refuses it, but it is signed like a POST
+		req.Method = http.MethodPost
+	}
 	m, err := l.rc.Verify(nil, req)
 	if m.ID != "" {
 		r.ID = m.ID

@@ -29,7 +29,7 @@ type captured struct {
 }
 
 // requestLine matches a request line that may lack the HTTP version.
-var requestLine = regexp.MustCompile(`^(POST|PUT|PATCH) `)
+var requestLine = regexp.MustCompile(`^(POST|PUT|PATCH|DELETE) `)
 
 // parseCaptured reads "headers, blank line, body", with or without a request
 // line in front. A line that begins with a blank goes on with the field before

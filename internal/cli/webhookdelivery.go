@@ -25,11 +25,11 @@ type deliveryFlags struct {
 
 func (d *deliveryFlags) add(cc *cobra.Command) {
 	f := cc.Flags()
-	f.StringVar(&d.method, "method", "", "HTTP method of requests: POST (default), PUT or PATCH")
+	f.StringVar(&d.method, "method", "", "HTTP method of requests: POST (default), PUT, PATCH or DELETE")
 	f.BoolVar(&d.batch, "batch", false, "send a JSON array of events in each request; implied by the next two flags")
 	f.IntVar(&d.maxEvents, "batch-max-events", 0, "maximum number of events in a batch, up to 1000 (default 100)")
 	f.DurationVar(&d.maxWait, "batch-max-wait", 0, "how long an event may wait for a batch to fill, up to 1m (default 500ms)")
-	offer(cc, "method", http.MethodPost, http.MethodPut, http.MethodPatch)
+	offer(cc, "method", http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete)
 }
 
 // read sets the fields of in whose flags were given.
@@ -72,8 +72,8 @@ func keepBatchSettings(ctx context.Context, api *client.Client, id string, next 
 
 // deliveryFields returns the labels and values of the settings that differ from their defaults.
 func deliveryFields(w client.Webhook) (fields []string) {
-	if w.Method != http.MethodPost {
-		fields = append(fields, "method", w.Method)
+	if method := cmp.Or(w.HTTPMethod, w.Method); method != http.MethodPost {
+		fields = append(fields, "method", method)
 	}
 	if b := w.Batch; b != nil && b.MaxWaitMS != nil {
 		wait := time.Duration(*b.MaxWaitMS) * time.Millisecond

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/core/credential"
 )
 
 var presets = []string{"slack", "discord", "teams"}
@@ -16,6 +17,7 @@ func addExpressionFlags(cc *cobra.Command) {
 	f := cc.Flags()
 	f.String("filter", "", "CEL expression that selects events: text, @FILE, or - for standard input")
 	f.String("transform", "", "CEL expression for the request body: text, @FILE, or - for standard input")
+	f.String("request-transform", "", "CEL expression that adds a path, a query and headers to the request: text, @FILE, or - for standard input")
 	f.String("preset", "", "transform events into chat messages: slack, discord or teams")
 	offer(cc, "preset", presets...)
 	cc.MarkFlagsMutuallyExclusive("transform", "preset")
@@ -71,7 +73,9 @@ or sent. The exit code is 1 if an expression fails to evaluate, and 0 for "no ma
 		} else if in.EventID == "" {
 			return usage("missing event: set --event or --type")
 		}
-		if in.Filter, in.Transform, err = expressionsOf(c.filesOf(f)); err != nil {
+		files := c.filesOf(f)
+		in.RequestTransform = files.expression("request-transform")
+		if in.Filter, in.Transform, err = expressionsOf(files); err != nil {
 			return err
 		}
 		if data != "" {
@@ -98,25 +102,37 @@ func (c *cmd) showPreview(p client.Preview) (err error) {
 	if c.json {
 		err = c.out.value(p)
 	} else {
-		err = c.out.fields(slices.Concat([]string{"filter", verdict, "missing field", p.MissingField, "transform error", p.TransformError},
+		err = c.out.fields(slices.Concat([]string{"filter", verdict, "missing field", p.MissingField, "transform error", p.TransformError,
+			"request transform error", p.RequestTransformError},
 			previewRequestFields(p.Request), []string{"body", printableJSON([]byte(p.Body)), "body (base64)", p.BodyBase64})...)
 	}
-	if err == nil && p.FilterError+p.TransformError != "" {
+	if err == nil && p.FilterError+p.TransformError+p.RequestTransformError != "" {
 		return &exitError{code: exitFailed, err: errSilent}
 	}
 	return err
 }
 
-// previewRequestFields shows the method and the content type. --json has all headers.
+// previewRequestFields shows the method, the URL, the content type and computed headers. --json has all headers.
 func previewRequestFields(r *client.PreviewRequest) []string {
 	if r == nil {
 		return nil
 	}
-	fields := []string{"method", r.Method}
+	fields := []string{"method", r.Method, "url", r.URL}
 	for _, h := range r.Headers {
 		if strings.EqualFold(h.Name, "Content-Type") {
 			fields = append(fields, "content type", h.Value)
+		} else if isComputedHeader(h) {
+			fields = append(fields, "header", h.Name+": "+h.Value)
 		}
 	}
 	return fields
+}
+
+// isComputedHeader tells a request transform's headers from those of Surehook, and from
+// custom headers, which are masked.
+func isComputedHeader(h client.Header) bool {
+	family, _, _ := strings.Cut(strings.ToLower(h.Name), "-")
+	standard := slices.Contains([]string{"webhook", "surehook", "svix"}, family) ||
+		slices.Contains([]string{"user-agent", "accept", "traceparent"}, strings.ToLower(h.Name))
+	return !standard && h.Value != credential.Hidden
 }

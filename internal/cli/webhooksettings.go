@@ -15,18 +15,19 @@ import (
 
 // settingFlags maps each API field that --clear can remove to the flags that set it.
 var settingFlags = map[string][]string{
-	"filter":           {"filter"},
-	"transform":        {"transform", "preset"},
-	"success_statuses": {"success-status"},
-	"method":           {"method"},
-	"batch":            {"batch", "batch-max-events", "batch-max-wait"},
-	"metadata":         {"metadata"},
-	"headers":          {"header"},
-	"subjects":         {"subject"},
-	"identity_ids":     {"identity"},
-	"oauth2":           {"oauth2-token-url", "oauth2-client-id", "oauth2-secret-file", "oauth2-scope", "oauth2-audience", "oauth2-resource"},
-	"basic_auth":       {"basic-auth-user", "basic-auth-password-file"},
-	"tls":              {"tls-cert-file", "tls-key-file", "tls-ca-file", "tls-max-version"},
+	"filter":            {"filter"},
+	"transform":         {"transform", "preset"},
+	"request_transform": {"request-transform"},
+	"success_statuses":  {"success-status"},
+	"method":            {"method"},
+	"batch":             {"batch", "batch-max-events", "batch-max-wait"},
+	"metadata":          {"metadata"},
+	"headers":           {"header"},
+	"subjects":          {"subject"},
+	"identity_ids":      {"identity"},
+	"oauth2":            {"oauth2-token-url", "oauth2-client-id", "oauth2-secret-file", "oauth2-scope", "oauth2-audience", "oauth2-resource"},
+	"basic_auth":        {"basic-auth-user", "basic-auth-password-file"},
+	"tls":               {"tls-cert-file", "tls-key-file", "tls-ca-file", "tls-max-version"},
 	"secondary_signature": {"secondary-signature", "secondary-secret-file", "secondary-header", "secondary-algorithm", "secondary-encoding", "secondary-prefix",
 		"secondary-timestamp-header", "secondary-content"},
 	"destination": {"destination", "aws-region", "aws-access-key-id", "aws-secret-file", "aws-role-arn", "aws-server-identity", "event-bus", "event-source"},
@@ -63,6 +64,7 @@ func (r *receiverFlags) read(files *flagFiles, in *client.WebhookInput) (err err
 	if in.Metadata, err = metadataOf(r.metadata); err != nil {
 		return err
 	}
+	in.RequestTransform = files.expression("request-transform")
 	if in.Filter, in.Transform, err = expressionsOf(files); err != nil {
 		return err
 	}
@@ -92,6 +94,9 @@ func (r *receiverFlags) patch(ctx context.Context, api *client.Client, id string
 	}
 	if in.Transform != "" {
 		p.Transform = &in.Transform
+	}
+	if in.RequestTransform != "" {
+		p.RequestTransform = &in.RequestTransform
 	}
 	if len(in.SuccessStatuses) > 0 {
 		p.SuccessStatuses = &in.SuccessStatuses
@@ -142,6 +147,6 @@ func receiverFields(w client.Webhook) []string {
 	for _, status := range w.SuccessStatuses {
 		statuses = append(statuses, strconv.Itoa(status))
 	}
-	return slices.Concat(destinationFields(w), deliveryFields(w), []string{"filter", w.Filter, "transform", w.Transform, "success statuses", strings.Join(statuses, ", "),
-		"metadata", describeMetadata(w.Metadata)}, authFields(w))
+	return slices.Concat(destinationFields(w), deliveryFields(w), []string{"filter", w.Filter, "transform", w.Transform, "request transform", w.RequestTransform,
+		"success statuses", strings.Join(statuses, ", "), "metadata", describeMetadata(w.Metadata)}, authFields(w))
 }

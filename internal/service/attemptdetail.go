@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/attemptlog"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -30,7 +31,9 @@ type AttemptRequest struct {
 	Headers         []Header `json:"headers" doc:"The headers, except Host and Content-Length. The signature and the values of custom headers other than Content-Type are replaced with [hidden]."`
 	Body            string   `json:"body" doc:"The exact body. Empty if body_unavailable is set."`
 	BodyBase64      []byte   `json:"body_base64,omitempty" doc:"Replaces body if it is not valid UTF-8."`
-	BodyUnavailable string   `json:"body_unavailable,omitempty" doc:"Why the body is missing: erased, forbidden (the event type requires a permission that the API key lacks, or the body was transformed and the key lacks webhooks:manage) or changed (the exact bytes cannot be reproduced)."`
+	BodyUnavailable string   `json:"body_unavailable,omitempty" doc:"Why the body is missing: erased, forbidden (the event type requires a permission that the API key lacks, or the body or request was transformed and the key lacks webhooks:manage) or changed (the exact bytes cannot be reproduced)."`
+
+	ComputedUnavailable string `json:"computed_unavailable,omitempty" doc:"Why url and headers lack the values that a request transform added: erased, forbidden, or changed (the endpoint no longer has that expression)."`
 
 	Batch *AttemptBatch `json:"batch,omitempty" doc:"Set if the request was a batch. Its body then has only this attempt's event."`
 
@@ -88,7 +91,12 @@ func (s *Service) GetAttempt(ctx context.Context, c *Principal, in GetAttemptReq
 		return nil, err
 	}
 	view := s.viewAttempt(ctx, c, a)
-	sent := s.e.SentRequest(ctx, a, ev)
+	var sent *surehook.SentRequest
+	if withheld == "" {
+		sent = s.e.SentRequest(ctx, a, ev)
+	} else {
+		sent = engine.SentRequest(a, ev) // without the values of a request transform
+	}
 	request := viewRequest(sent, withheld)
 	if sent != nil && sent.BatchSize > 1 {
 		withheld = cmp.Or(withheld, "batch")
@@ -124,6 +132,9 @@ func viewRequest(sent *surehook.SentRequest, withheld string) *AttemptRequest {
 	}
 	if sent.BatchSize > 0 {
 		v.Batch = &AttemptBatch{Size: sent.BatchSize, SingleID: sent.SingleID}
+	}
+	if sent.Incomplete {
+		v.ComputedUnavailable = cmp.Or(withheld, "changed")
 	}
 	if sent.Body == nil {
 		v.BodyUnavailable = cmp.Or(withheld, "changed")

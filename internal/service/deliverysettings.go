@@ -3,7 +3,10 @@ package service
 import (
 	"cmp"
 	"net/http"
+	"slices"
 	"time"
+
+	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
@@ -13,17 +16,39 @@ import (
 // an endpoint and in a response. New fields need omitempty, because nodes of different
 // releases compare hashes of the encoded request.
 type DeliverySettings struct {
-	Filter          string            `json:"filter,omitempty" doc:"A CEL expression that selects events, such as event.data.total > 100."`
-	Transform       string            `json:"transform,omitempty" doc:"A CEL expression whose value becomes the body, such as slack(event). Hidden from keys without webhooks:manage."`
-	SuccessStatuses []int             `json:"success_statuses,omitempty" doc:"HTTP statuses that count as success in addition to 2xx. Redirects are not followed."`
-	Method          string            `json:"method,omitempty" enum:"POST,PUT,PATCH" doc:"The HTTP method of requests. Default: POST. Absent for a pull endpoint."`
-	Batch           *Batch            `json:"batch,omitempty" doc:"If present, each request carries a JSON array of events."`
-	Metadata        map[string]string `json:"metadata,omitempty" doc:"Your own keys and values, up to 4 KiB in total."`
+	Filter           string            `json:"filter,omitempty" doc:"A CEL expression that selects events, such as event.data.total > 100."`
+	Transform        string            `json:"transform,omitempty" doc:"A CEL expression whose value becomes the body, such as slack(event). Hidden from keys without webhooks:manage."`
+	RequestTransform string            `json:"request_transform,omitempty" doc:"A CEL expression that returns any of path (a list of segments), query and headers (maps), which are added to each request. Hidden from keys without webhooks:manage."`
+	SuccessStatuses  []int             `json:"success_statuses,omitempty" doc:"HTTP statuses that count as success in addition to 2xx. Redirects are not followed."`
+	Method           string            `json:"method,omitempty" enum:"POST,PUT,PATCH,DELETE" doc:"The HTTP method of requests. Default: POST. Absent for a pull endpoint."`
+	Batch            *Batch            `json:"batch,omitempty" doc:"If present, each request carries a JSON array of events."`
+	Metadata         map[string]string `json:"metadata,omitempty" doc:"Your own keys and values, up to 4 KiB in total."`
+}
+
+// releasedMethods is the enum of method in responses. A generated client may reject any
+// other value, so a newer method is reported in http_method instead.
+var releasedMethods = []any{http.MethodPost, http.MethodPut, http.MethodPatch}
+
+// TransformSchema implements huma.SchemaTransformer.
+func (WebhookView) TransformSchema(_ huma.Registry, s *huma.Schema) *huma.Schema {
+	method := s.Properties["method"]
+	method.Enum = releasedMethods
+	method.Description = "The HTTP method of requests. Absent for a pull endpoint, and if http_method is present."
+	return s
+}
+
+func (v *WebhookView) setDeliverySettings(d DeliverySettings) {
+	v.DeliverySettings = d
+	if !slices.Contains(releasedMethods, any(d.Method)) {
+		v.HTTPMethod = d.Method
+		v.Method = ""
+	}
 }
 
 func (d *DeliverySettings) copyTo(w *engine.Webhook) {
 	w.Filter = d.Filter
 	w.Transform = d.Transform
+	w.RequestTransform = d.RequestTransform
 	w.SuccessStatuses = d.SuccessStatuses
 	w.Method = d.Method
 	w.Batch = d.Batch.domain()
@@ -32,29 +57,32 @@ func (d *DeliverySettings) copyTo(w *engine.Webhook) {
 
 func viewDeliverySettings(c *Principal, e *surehook.Endpoint) DeliverySettings {
 	return DeliverySettings{
-		Filter:          e.Filter,
-		Transform:       c.forManagers(e.Transform),
-		SuccessStatuses: e.SuccessStatuses,
-		Method:          viewMethod(e),
-		Batch:           viewBatch(e.Batch),
-		Metadata:        e.Metadata,
+		Filter:           e.Filter,
+		Transform:        c.forManagers(e.Transform),
+		RequestTransform: c.forManagers(e.RequestTransform),
+		SuccessStatuses:  e.SuccessStatuses,
+		Method:           viewMethod(e),
+		Batch:            viewBatch(e.Batch),
+		Metadata:         e.Metadata,
 	}
 }
 
 // DeliveryPatch changes DeliverySettings. It is a separate type because an update must
 // distinguish an absent field, which keeps the setting, from null, which removes it.
 type DeliveryPatch struct {
-	Filter          Optional[string]            `json:"filter,omitempty" required:"false" doc:"A CEL expression that selects events, such as event.data.total > 100. Replaces the whole setting. Null removes it."`
-	Transform       Optional[string]            `json:"transform,omitempty" required:"false" doc:"A CEL expression whose value becomes the body, such as slack(event). Replaces the whole setting. Null removes it."`
-	SuccessStatuses Optional[[]int]             `json:"success_statuses,omitempty" required:"false" doc:"HTTP statuses that count as success in addition to 2xx. Redirects are not followed. Replaces the whole setting. Null removes it."`
-	Method          Optional[string]            `json:"method,omitempty" required:"false" doc:"The HTTP method of requests: POST, PUT or PATCH. Null restores POST."`
-	Batch           Optional[Batch]             `json:"batch,omitempty" required:"false" doc:"Sends a JSON array of events in each request. Replaces the whole setting. Null removes it."`
-	Metadata        Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Your own keys and values, up to 4 KiB in total. Replaces the whole setting. Null removes it."`
+	Filter           Optional[string]            `json:"filter,omitempty" required:"false" doc:"A CEL expression that selects events, such as event.data.total > 100. Replaces the whole setting. Null removes it."`
+	Transform        Optional[string]            `json:"transform,omitempty" required:"false" doc:"A CEL expression whose value becomes the body, such as slack(event). Replaces the whole setting. Null removes it."`
+	RequestTransform Optional[string]            `json:"request_transform,omitempty" required:"false" doc:"A CEL expression that returns any of path (a list of segments), query and headers (maps), which are added to each request. Replaces the whole setting. Null removes it."`
+	SuccessStatuses  Optional[[]int]             `json:"success_statuses,omitempty" required:"false" doc:"HTTP statuses that count as success in addition to 2xx. Redirects are not followed. Replaces the whole setting. Null removes it."`
+	Method           Optional[string]            `json:"method,omitempty" required:"false" doc:"The HTTP method of requests: POST, PUT, PATCH or DELETE. Null restores POST."`
+	Batch            Optional[Batch]             `json:"batch,omitempty" required:"false" doc:"Sends a JSON array of events in each request. Replaces the whole setting. Null removes it."`
+	Metadata         Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Your own keys and values, up to 4 KiB in total. Replaces the whole setting. Null removes it."`
 }
 
 func (d *DeliveryPatch) copyTo(p *engine.Patch) {
 	p.Filter = d.Filter.patch("")
 	p.Transform = d.Transform.patch("")
+	p.RequestTransform = d.RequestTransform.patch("")
 	p.SuccessStatuses = d.SuccessStatuses.patch(nil)
 	p.Method = d.Method.patch("")
 	p.Batch = patchBatch(d.Batch)

@@ -8,7 +8,7 @@ import (
 
 // The settings pass through the engine's and the store's types, which list them separately.
 func TestDeliverySettingsSurviveCreateAndUpdate(t *testing.T) {
-	want := DeliverySettings{
+	batched := DeliverySettings{
 		Filter:          "true",
 		Transform:       "event.data",
 		SuccessStatuses: []int{409},
@@ -16,11 +16,18 @@ func TestDeliverySettingsSurviveCreateAndUpdate(t *testing.T) {
 		Batch:           &Batch{MaxEvents: new(2), MaxWaitMS: new(3)},
 		Metadata:        map[string]string{"team": "billing"},
 	}
-	for field, value := range reflect.ValueOf(want).Fields() {
-		if value.IsZero() {
+	single := DeliverySettings{Method: "PATCH", RequestTransform: `{"path": [event.id]}`} // it excludes batches
+	for field, value := range reflect.ValueOf(batched).Fields() {
+		if value.IsZero() && reflect.ValueOf(single).FieldByIndex(field.Index).IsZero() {
 			t.Fatalf("give %s a value in this test", field.Name)
 		}
 	}
+	expectSettingsSurvive(t, batched)
+	expectSettingsSurvive(t, single)
+}
+
+func expectSettingsSurvive(t *testing.T, want DeliverySettings) {
+	t.Helper()
 	var patch WebhookPatch
 	if err := json.Unmarshal(must(json.Marshal(want)), &patch); err != nil {
 		t.Fatal(err)

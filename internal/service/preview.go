@@ -22,6 +22,8 @@ type PreviewInput struct {
 	EventID   string           `json:"event_id,omitempty" doc:"A stored event. Pass either event_id or event."`
 	Event     *ExampleEvent    `json:"event,omitempty" doc:"An example event, which is not stored."`
 
+	RequestTransform Optional[string] `json:"request_transform,omitempty" required:"false" doc:"A request transform to use instead of the endpoint's. Null means none."`
+
 	ContentType string `json:"content_type,omitempty" maxLength:"200" doc:"A Content-Type header to use instead of the endpoint's. It selects the format of a transform's output."`
 }
 
@@ -40,13 +42,16 @@ type PreviewResult struct {
 	Body           string `json:"body" doc:"The exact request body. The output of a saved transform is hidden from keys without webhooks:manage."`
 	TransformError string `json:"transform_error" doc:"Why the transform failed, or empty. Such an event becomes a dead letter."`
 
+	RequestTransformError string `json:"request_transform_error,omitempty" doc:"Why the request transform failed. Such an event becomes a dead letter."`
+
 	BodyBase64 string          `json:"body_base64,omitempty" doc:"Replaces body if it is not valid UTF-8."`
-	Request    *PreviewRequest `json:"request,omitempty" doc:"The request's method and headers. Absent for a pull endpoint."`
+	Request    *PreviewRequest `json:"request,omitempty" doc:"The request's method, URL and headers. Absent for a pull endpoint."`
 }
 
-// PreviewRequest is the method and headers of a previewed request.
+// PreviewRequest is the method, URL and headers of a previewed request.
 type PreviewRequest struct {
 	Method  string   `json:"method" doc:"The HTTP method."`
+	URL     string   `json:"url,omitempty" doc:"The URL, masked as in an attempt's details. Without webhook_id, only the computed path and query. The values of a saved request transform are left out for keys without webhooks:manage."`
 	Headers []Header `json:"headers" doc:"The headers of a first attempt, masked as in an attempt's details."`
 }
 
@@ -71,6 +76,11 @@ func (s *Service) Preview(ctx context.Context, c *Principal, in PreviewInput) (*
 		ep = *saved
 	}
 	ep.Filter, ep.Transform = *cmp.Or(in.Filter.patch(""), &ep.Filter), *cmp.Or(in.Transform.patch(""), &ep.Transform)
+	if in.RequestTransform.Set {
+		ep.RequestTransform = *in.RequestTransform.patch("")
+	} else if !c.May(surehook.PermWebhooksManage) {
+		ep.RequestTransform = "" // its values and errors can quote it
+	}
 	if err := overrideContentType(&ep, in.ContentType); err != nil {
 		return nil, err
 	}
@@ -82,7 +92,8 @@ func (s *Service) Preview(ctx context.Context, c *Principal, in PreviewInput) (*
 	if err != nil {
 		return nil, qualifyExampleError(err)
 	}
-	out := &PreviewResult{Matched: p.Matched, MissingField: p.MissingField, FilterError: p.FilterError, TransformError: p.TransformError}
+	out := &PreviewResult{Matched: p.Matched, MissingField: p.MissingField, FilterError: p.FilterError, TransformError: p.TransformError,
+		RequestTransformError: p.RequestTransformError}
 	body := p.Body
 	if ep.Transform != "" && !in.Transform.Set {
 		body = []byte(c.forManagers(string(body)))
@@ -92,7 +103,7 @@ func (s *Service) Preview(ctx context.Context, c *Principal, in PreviewInput) (*
 	out.Body = text
 	out.BodyBase64 = base64.StdEncoding.EncodeToString(binary)
 	if request := viewRequest(p.Request, ""); request != nil {
-		out.Request = &PreviewRequest{Method: request.Method, Headers: request.Headers}
+		out.Request = &PreviewRequest{Method: request.Method, URL: request.URL, Headers: request.Headers}
 	}
 	return out, nil
 }

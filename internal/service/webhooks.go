@@ -134,6 +134,8 @@ type WebhookView struct {
 	Inbox               *InboxView        `json:"inbox,omitempty" doc:"The size of a pull endpoint's own inbox. Present only in lists."`
 	Skipped             *SkippedView      `json:"skipped,omitempty" doc:"Present if this request enabled the endpoint and its outage left events undelivered."`
 
+	HTTPMethod string `json:"http_method,omitempty" doc:"Replaces method if that is not POST, PUT or PATCH: currently DELETE."`
+
 	DeliverySettings
 	UID     string `json:"uid,omitempty" doc:"Your own name for the endpoint."`
 	Managed bool   `json:"managed,omitempty" doc:"Whether surehook apply created the endpoint, and may prune it."`
@@ -170,7 +172,7 @@ func (s *Service) viewWebhook(c *Principal, e *surehook.Endpoint) WebhookView {
 		v.Limits.Concurrency = 0 // a client that sends these limits back must not turn the cap into a chosen one
 	}
 	v.URL, v.Headers = credential.Display(e.URL, e.Headers, c.May(surehook.PermWebhooksManage))
-	v.DeliverySettings = viewDeliverySettings(c, e)
+	v.setDeliverySettings(viewDeliverySettings(c, e))
 	v.Managed = e.Managed
 	v.UID, v.CredentialsView = e.UID, viewCredentials(c, e.Credentials)
 	return v
@@ -321,7 +323,7 @@ func (s *Service) mayUpdate(ctx context.Context, c *Principal, ep *surehook.Endp
 	if given := b.EventTypes.patch([]string{"*"}); given != nil {
 		types = *given
 	} else if on := b.Enabled != nil && *b.Enabled && !ep.Enabled; !on && b.URL == nil && b.Profile == nil && b.Envelope == nil && !b.Subjects.Set && !b.IdentityIDs.Set &&
-		!b.Filter.Set && !b.Transform.Set && !b.Destination.Set {
+		!b.Filter.Set && !b.Transform.Set && !b.RequestTransform.Set && !b.Destination.Set {
 		return nil
 	}
 	return s.types.permit(ctx, c, types)

@@ -93,6 +93,14 @@ func (s *Store) adoptImportedSuspensions(ctx context.Context, tx pgx.Tx) error {
 	return err
 }
 
+// adoptImportedRequestSettings keeps older nodes away from imported endpoints whose
+// requests they would build wrongly.
+func (s *Store) adoptImportedRequestSettings(ctx context.Context, tx pgx.Tx) error {
+	_, err := tx.Exec(ctx, s.q(`UPDATE surehook.counters SET value = $1 WHERE name = 'format' AND value < $1
+		AND EXISTS (SELECT FROM surehook.endpoints WHERE request_transform_expr <> '' OR method = 'DELETE')`), endpointsettings.FormatRequestTransform)
+	return err
+}
+
 func errOlderNode(setting string) *surehook.Error {
 	return surehook.Errorf(surehook.Conflict, "%s cannot be used while a node of an older release is registered; upgrade or stop that node first", setting)
 }

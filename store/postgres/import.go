@@ -249,6 +249,9 @@ func (t *Target) Finish(ctx context.Context, id, config int64, old, next *move.S
 		if err := s.adoptImportedSuspensions(ctx, tx); err != nil {
 			return err
 		}
+		if err := s.adoptImportedRequestSettings(ctx, tx); err != nil {
+			return err
+		}
 		return t.note(ctx, tx, old, next)
 	})
 }

@@ -120,12 +120,12 @@ func (w *worker) releaseGrant() {
 	}
 }
 
-// plan runs the endpoint's filter and transform. It returns the route of the attempt, or
+// plan runs the endpoint's filter and transforms. It returns the route of the attempt, or
 // that the filter skips the delivery. It fails if the expressions are still over their
 // time budget after throttleWait.
 func (w *worker) plan(d *surehook.Delivery, p *request.Parcel) (planned *request.Route, skip bool, err error) {
 	r := w.route
-	if r.Filter == "" && r.Transform == "" || p.Erased() {
+	if r.Filter == "" && r.Transform == "" && r.RequestTransform == "" || p.Erased() {
 		return r, false, nil
 	}
 	plan, err := w.prepare(p.Event(), d.Attempt < d.FirstAttempt)

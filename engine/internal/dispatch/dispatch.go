@@ -341,8 +341,8 @@ func (d *Dispatcher) Test(ctx context.Context, e *surehook.Endpoint, ev *surehoo
 }
 
 // PreviewRequest returns the request that an attempt would make, without the body.
-func (d *Dispatcher) PreviewRequest(e *surehook.Endpoint, ev *surehook.Event, a surehook.Attempt) *surehook.SentRequest {
-	return d.sender.Preview(e, ev, a)
+func (d *Dispatcher) PreviewRequest(e *surehook.Endpoint, ev *surehook.Event, a surehook.Attempt, computed *expr.RequestParts) *surehook.SentRequest {
+	return d.sender.Preview(e, ev, a, computed)
 }
 
 // Stop drains: no new attempts start, queued rows are freed, attempts in flight

@@ -63,7 +63,7 @@ func (im *importer) losses(ctx context.Context, item Item, ep endpoint, c creden
 	if native["method"] == "POST" {
 		delete(native, "method")
 	}
-	for _, name := range []string{"filter", "transform", "success_statuses", "method", "batch"} {
+	for _, name := range []string{"filter", "transform", "request_transform", "success_statuses", "method", "http_method", "batch"} {
 		if native[name] != nil {
 			reasons = append(reasons, "its "+name+" setting is not part of the Svix API; set it again")
 		}

@@ -3,6 +3,7 @@
 package endpointsettings
 
 import (
+	"net/http"
 	"slices"
 
 	"github.com/surehook/surehook"
@@ -15,9 +16,10 @@ const (
 	FormatDeliveryOptions  = 3 // batches, methods, body formats and scheduled events
 	FormatDestinations     = 4
 	FormatTenantSuspension = 5
+	FormatRequestTransform = 6 // and the method DELETE
 
 	// NewestFormat is the newest format that this release reads.
-	NewestFormat = FormatTenantSuspension
+	NewestFormat = FormatRequestTransform
 )
 
 type endpoint = surehook.Endpoint
@@ -73,8 +75,12 @@ var table = []setting{
 	{name: "uid", field: func(e *endpoint) any { return &e.UID }, undeclared: true},
 	{name: "filter", field: func(e *endpoint) any { return &e.Filter }, format: FormatReceiverSettings},
 	{name: "transform", field: func(e *endpoint) any { return &e.Transform }, format: FormatReceiverSettings},
+	{name: "request_transform", label: "request transform", field: func(e *endpoint) any { return &e.RequestTransform }, format: FormatRequestTransform},
 	{name: "success_statuses", label: "success statuses", field: func(e *endpoint) any { return &e.SuccessStatuses }, format: FormatReceiverSettings},
-	{name: "method", field: func(e *endpoint) any { return &e.Method }, format: FormatDeliveryOptions},
+	{
+		name: "method", field: func(e *endpoint) any { return &e.Method }, format: FormatDeliveryOptions,
+		values: []guardedValue{{"the method DELETE", FormatRequestTransform, sendsDelete}},
+	},
 	{name: "batch", field: func(e *endpoint) any { return &e.Batch }, format: FormatDeliveryOptions},
 	{name: "metadata", field: func(e *endpoint) any { return &e.Metadata }},
 	{
@@ -98,6 +104,8 @@ func hasOperationalTypes(e *endpoint) bool {
 }
 
 func hasSvixProfile(e *endpoint) bool { return e.Profile == "svix" }
+
+func sendsDelete(e *endpoint) bool { return e.Method == http.MethodDelete }
 
 func hasOAuthResource(e *endpoint) bool {
 	return e.Credentials.OAuth2 != nil && e.Credentials.OAuth2.Resource != ""

@@ -32,6 +32,7 @@ type Kind int
 const (
 	Filter Kind = iota
 	Transform
+	RequestTransform
 	mapping // see Mapping
 )
 
@@ -113,6 +114,11 @@ func compile(kind Kind, source string) (*program, error) {
 		return nil, p.errorAt(tree.NativeRep().Expr().ID(), "a filter must be true or false, not "+result.String())
 	}
 	p.result = tree.OutputType().Kind()
+	if kind == RequestTransform {
+		if err := p.checkRequestShape(tree.NativeRep().Expr()); err != nil {
+			return nil, err
+		}
+	}
 	p.plan, err = env.Program(tree, cel.CustomDecoratorV2(newInstrumenter(p, kind, tree.NativeRep()).decorate))
 	if err != nil {
 		return nil, err

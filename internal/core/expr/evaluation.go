@@ -22,10 +22,11 @@ const stateVariable = "#state"
 
 // Result is the outcome of an expression for one event.
 type Result struct {
-	Matched      bool   // the filter is true
-	MissingField string // the absent or null field that made the filter false, if any
-	Body         []byte // the transform's value
-	Failure      error  // why the expression has no value
+	Matched      bool          // the filter is true
+	MissingField string        // the absent or null field that made the filter false, if any
+	Body         []byte        // the transform's value
+	Request      *RequestParts // the request transform's value
+	Failure      error         // why the expression has no value
 
 	cost int
 }
@@ -100,6 +101,9 @@ func (p *program) evaluate(kind Kind, format bodyformat.Format, e *evaluation) (
 	if kind == Transform {
 		return e.body(format, value)
 	}
+	if kind == RequestTransform {
+		return e.request(value)
+	}
 	if matched, ok := value.(types.Bool); ok {
 		return Result{Matched: bool(matched)}
 	}
@@ -107,13 +111,16 @@ func (p *program) evaluate(kind Kind, format bodyformat.Format, e *evaluation) (
 }
 
 func (e *evaluation) body(format bodyformat.Format, value ref.Val) (result Result) {
-	defer func() {
-		if recover() != nil {
-			result.Failure = cmp.Or(e.failure, errInternal)
-		}
-	}()
+	defer e.catchAbort(&result)
 	e.failure = nil
 	return Result{Body: e.encodeBody(format, value)}
+}
+
+// catchAbort, when deferred, turns an abort into the result's failure.
+func (e *evaluation) catchAbort(result *Result) {
+	if recover() != nil {
+		result.Failure = cmp.Or(e.failure, errInternal)
+	}
 }
 
 var errInternal = errors.New("the expression uses a value in an unsupported way")

@@ -16,7 +16,7 @@ import (
 
 // Evaluator runs the expressions of one engine. It is safe for concurrent use.
 type Evaluator struct {
-	programs [2]sync.Map // by Kind: programKey → *cachedProgram
+	programs [RequestTransform + 1]sync.Map // by Kind: programKey → *cachedProgram
 	data     dataCache
 	throttle *throttle
 }
@@ -48,14 +48,18 @@ func (c *cachedProgram) compiled() bool {
 func NewEvaluator() *Evaluator { return &Evaluator{throttle: newThrottle()} }
 
 func sourceOf(kind Kind, ep *surehook.Endpoint) string {
-	if kind == Filter {
+	switch kind {
+	case Filter:
 		return ep.Filter
+	case RequestTransform:
+		return ep.RequestTransform
+	default:
+		return ep.Transform
 	}
-	return ep.Transform
 }
 
 func formatOf(kind Kind, ep *surehook.Endpoint) bodyformat.Format {
-	if kind == Filter {
+	if kind != Transform {
 		return bodyformat.Format{}
 	}
 	return bodyformat.Of(ep)
@@ -102,6 +106,7 @@ func (v *Evaluator) Forget(endpoint int64) {
 		v.programs[Filter].Delete(programKey{endpoint, earlier})
 	}
 	v.programs[Transform].Delete(programKey{endpoint: endpoint})
+	v.programs[RequestTransform].Delete(programKey{endpoint: endpoint})
 }
 
 // Select removes, in place, the endpoints whose filter rejects ev. It does not wait for
@@ -196,7 +201,7 @@ func (v *Evaluator) Try(ctx context.Context, kind Kind, ep *surehook.Endpoint, e
 		}
 	})
 	if invalid != nil {
-		err = surehook.Invalid([...]string{Filter: "filter", Transform: "transform"}[kind], invalid.Error())
+		err = surehook.Invalid([...]string{Filter: "filter", Transform: "transform", RequestTransform: "request_transform"}[kind], invalid.Error())
 	}
 	return result, err
 }
@@ -207,6 +212,13 @@ type Plan struct {
 	Code   surehook.Code // if set, the delivery becomes a dead letter
 	Reason string
 	Body   []byte // replaces the envelope
+
+	Request *RequestParts // nil without a request transform
+}
+
+// RequestFailure returns the plan of a delivery whose request transform failed.
+func RequestFailure(cause error) Plan {
+	return Plan{Code: surehook.TransformFailed, Reason: "request_transform: " + cause.Error()}
 }
 
 // Prepare applies an endpoint's expressions to a queued delivery. Retries and tests
@@ -222,12 +234,24 @@ func (v *Evaluator) Prepare(ctx context.Context, ep *surehook.Endpoint, ev *sure
 			return Plan{Skip: true}, nil
 		}
 	}
+	var plan Plan
+	if ep.RequestTransform != "" {
+		result, err := v.Evaluate(ctx, RequestTransform, ep, ev)
+		if result.Failure != nil {
+			return RequestFailure(result.Failure), err
+		}
+		if err != nil {
+			return Plan{}, err
+		}
+		plan.Request = result.Request
+	}
 	if ep.Transform == "" {
-		return Plan{}, nil
+		return plan, nil
 	}
 	result, err := v.Evaluate(ctx, Transform, ep, ev)
 	if result.Failure != nil {
 		return Plan{Code: surehook.TransformFailed, Reason: result.Failure.Error()}, err
 	}
-	return Plan{Body: result.Body}, err
+	plan.Body = result.Body
+	return plan, err
 }

@@ -62,7 +62,7 @@ var deliveryCodes = []reference.Code{
 		"Fix the callback, or narrow the sentinel's match rules."),
 	deliveryCode(surehook.FilterFailed, "The endpoint's filter could not be evaluated for this event.",
 		"Read the attempt's message, correct the filter, then replay."),
-	deliveryCode(surehook.TransformFailed, "The endpoint's transform could not produce a body for this event.",
+	deliveryCode(surehook.TransformFailed, "The endpoint's transform or request transform failed for this event.",
 		"Read the attempt's message, correct the transform, then replay."),
 	deliveryCode(surehook.TokenFailed, "No OAuth 2.0 access token could be obtained.",
 		"Read the attempt's message. Check the token URL, client ID, client secret and scopes."),

@@ -46,15 +46,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 		}
 		return `{"headers":{` + strings.Join(fields, ",") + `}}`
 	})
-	entries := func(field string) int {
-		return s.largestAccepted("PATCH", hook, func(n int) string {
-			names := make([]string, n)
-			for i := range names {
-				names[i] = fmt.Sprintf(`"n%d"`, i)
-			}
-			return `{"` + field + `":[` + strings.Join(names, ",") + `]}`
-		})
-	}
+	entries := func(field string) int { return s.longestList(hook, field) }
 	count := limitText
 	fromSpec := func(path string) string { return f("%d", gjson.GetBytes(spec, path).Int()) }
 	lines := []string{"| Limit | Default | [Setting](configuration.md) | Response |", "|---|---|---|---|"}
@@ -91,6 +83,8 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"[Filter or transform](expressions.md)", f("%d bytes", engine.MaxExpressionBytes), "", "400"},
 		{"Cost of evaluating an expression", count(accept.MaxExpressionCost), "", "dead letter"},
 		{"Transformed body", f("%d KiB + 2 × event data", accept.BaseTransformBytes>>10), "", "dead letter"},
+		{"Path segments, query values and headers of a [request transform](endpoints.md#put-event-values-in-the-url-or-headers)",
+			f("%d, %d and %d; %d KiB of headers", accept.MaxComputedSegments, accept.MaxComputedParameters, accept.MaxComputedHeaders, accept.MaxComputedHeaderBytes>>10), "", "dead letter"},
 		{"An endpoint's [`batch`](endpoints.md#change-the-method-or-send-batches)", f("%s events, and a wait of %s ms",
 			fromSpec(`components.schemas.Batch.properties.max_events.maximum`), fromSpec(`components.schemas.Batch.properties.max_wait_ms.maximum`)), "", "400"},
 		{"Receiver credentials", "see [Receiver authentication](authentication.md#limits)", "", "400"},
@@ -103,4 +97,15 @@ func TestLimitsAreDocumented(t *testing.T) {
 		lines = append(lines, "| "+strings.Join(row, " | ")+" |")
 	}
 	testkit.DocSection(t, "../../../docs/limits.md", "limits", strings.Join(lines, "\n"))
+}
+
+// longestList returns the number of entries that an endpoint accepts in a field.
+func (s *site) longestList(hook, field string) int {
+	return s.largestAccepted("PATCH", hook, func(n int) string {
+		names := make([]string, n)
+		for i := range names {
+			names[i] = fmt.Sprintf(`"n%d"`, i)
+		}
+		return `{"` + field + `":[` + strings.Join(names, ",") + `]}`
+	})
 }

@@ -114,7 +114,7 @@ func TestPreviewEvaluatesExpressionsWithinTheKeysAccess(t *testing.T) {
 			t.Errorf("%s: want %s in %s", body, want, a.Raw)
 		}
 	}
-	for _, widening := range []string{`{"filter":null}`, `{"transform":"event.data"}`} {
+	for _, widening := range []string{`{"filter":null}`, `{"transform":"event.data"}`, `{"request_transform":"event.data"}`} {
 		s.do(key, "PATCH", "/v1/webhooks/"+hook, widening).refused(403, surehook.Forbidden, "")
 	}
 	s.admin("PUT", "/v1/event-types/surehook:endpoint.created", `{}`).refused(400, surehook.InvalidRequest, "name")

@@ -19,9 +19,10 @@ import (
 // The service has masked its credentials.
 type httpMessage struct {
 	service.AttemptResponse
-	Method, URL string // of a request
-	Batch       *service.AttemptBatch
-	destination surehook.DestinationType // of a request that carried a message
+	Method, URL         string // of a request
+	Batch               *service.AttemptBatch
+	ComputedUnavailable string                   // why a request lacks the values of its request transform
+	destination         surehook.DestinationType // of a request that carried a message
 }
 
 // HeadersTitle names the values that traveled beside the body.
@@ -29,7 +30,8 @@ func (m *httpMessage) HeadersTitle() string { return kindOf(m.destination).Carri
 
 func requestMessage(r *service.AttemptRequest) *httpMessage {
 	content := service.AttemptResponse{Headers: r.Headers, Body: r.Body + string(r.BodyBase64), BodyUnavailable: r.BodyUnavailable}
-	return &httpMessage{AttemptResponse: content, Method: r.Method, URL: r.URL, Batch: r.Batch, destination: surehook.DestinationType(r.Destination)}
+	return &httpMessage{AttemptResponse: content, Method: r.Method, URL: r.URL, Batch: r.Batch, destination: surehook.DestinationType(r.Destination),
+		ComputedUnavailable: r.ComputedUnavailable}
 }
 
 // alone returns a request with the headers that belong to its body. They differ for a
@@ -53,7 +55,7 @@ func (m *httpMessage) alone() *httpMessage {
 
 // reproducible reports whether curl can repeat a request, which may be nil.
 func (m *httpMessage) reproducible() bool {
-	return m != nil && m.BodyUnavailable == "" && m.destination == ""
+	return m != nil && m.BodyUnavailable == "" && m.ComputedUnavailable == "" && m.destination == ""
 }
 
 func (m *httpMessage) header(name string) string {

@@ -218,7 +218,7 @@ func fields(p *problem) map[string]string {
 }
 
 // settingsOnOtherPages can conflict with the endpoint form, which has no field for their errors.
-var settingsOnOtherPages = []string{"filter", "transform", "oauth2", "basic_auth", "tls", "secondary_signature"}
+var settingsOnOtherPages = []string{"filter", "transform", "request_transform", "oauth2", "basic_auth", "tls", "secondary_signature"}
 
 // form shows the form, new or again.
 func (v *visit) form(id string, f endpointForm, err error) error {
@@ -333,7 +333,7 @@ func (v *visit) editEndpoint() error {
 		f.defaultAttempts = n + 1
 	}
 	f.Statuses, f.Metadata = savedField(e.ExtraStatuses()), savedField(metadataText(e.Metadata))
-	f.Method = savedField(e.Method)
+	f.Method = savedField(cmp.Or(e.HTTPMethod, e.Method))
 	f.Batch = savedBatchFields(e.Batch)
 	f.Headers = savedHeaderRows(e.Headers)
 	f.Destination = savedDestinationFields(e)

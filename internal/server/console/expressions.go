@@ -16,6 +16,7 @@ import (
 type expressionsPage struct {
 	Endpoint          endpoint
 	Filter, Transform editedField
+	RequestTransform  editedField
 	Events            []event
 	Types             []eventType
 	Event             string // the Reference of a stored event; empty selects the example
@@ -50,7 +51,8 @@ func (v *visit) editExpressions() error {
 	if err != nil {
 		return err
 	}
-	return v.showExpressions(http.StatusOK, expressionsPage{Endpoint: e, Filter: editableExpression(e.Filter), Transform: editableExpression(e.Transform)})
+	return v.showExpressions(http.StatusOK, expressionsPage{Endpoint: e, Filter: editableExpression(e.Filter), Transform: editableExpression(e.Transform),
+		RequestTransform: editableExpression(e.RequestTransform)})
 }
 
 func (v *visit) showExpressions(status int, p expressionsPage) error {
@@ -149,19 +151,20 @@ func (v *visit) submitExpressions() error {
 	}
 	form := v.r.PostForm
 	p := expressionsPage{Endpoint: e, Filter: readField(form, "filter"), Transform: readField(form, "transform"), Event: form.Get("event"),
-		Type: strings.TrimSpace(form.Get("type")), Data: strings.TrimSpace(form.Get("data")), Subjects: form.Get("subjects")}
+		Type: strings.TrimSpace(form.Get("type")), Data: strings.TrimSpace(form.Get("data")), Subjects: form.Get("subjects"),
+		RequestTransform: readField(form, "request_transform")}
 	if preset := form.Get("preset"); preset != "" {
 		p.Transform.Value = presetTransform(preset)
 	}
 	if form.Has("save") {
-		expressions := service.DeliveryPatch{Filter: p.Filter.change(), Transform: p.Transform.change()}
+		expressions := service.DeliveryPatch{Filter: p.Filter.change(), RequestTransform: p.RequestTransform.change(), Transform: p.Transform.change()}
 		err = v.patch(service.WebhookPatch{DeliveryPatch: expressions}, "saved")
 	} else if err = p.preview(v); err == nil {
 		return v.showExpressions(http.StatusOK, p)
 	}
 	if refused, ok := invalidInput(err); ok {
 		p.Problem, p.Problems = refused.Detail, fields(refused)
-		if p.Problems["filter"]+p.Problems["transform"] != "" {
+		if p.Problems["filter"]+p.Problems["transform"]+p.Problems["request_transform"] != "" {
 			p.Problem = refused.words()
 		}
 		return v.showExpressions(refused.Status, p)
@@ -170,7 +173,7 @@ func (v *visit) submitExpressions() error {
 }
 
 func (p *expressionsPage) preview(v *visit) error {
-	in := service.PreviewInput{WebhookID: p.Endpoint.ID, Filter: p.Filter.change(), Transform: p.Transform.change()}
+	in := service.PreviewInput{WebhookID: p.Endpoint.ID, Filter: p.Filter.change(), Transform: p.Transform.change(), RequestTransform: p.RequestTransform.change()}
 	if p.Event != "" {
 		chosen, _ := url.ParseQuery(p.Event) // the service rejects a missing ID
 		in.EventID = chosen.Get("event_id")

@@ -85,7 +85,7 @@ const isDisabled = "The endpoint is disabled."
 const matchesNow = "Matches now. The endpoint may have been disabled or had different filters at the time, or the event is still being routed."
 
 func (v *visit) filterVerdict(e endpoint, ev event) string {
-	result, err := call(v, v.svc.Preview, service.PreviewInput{WebhookID: e.ID, EventID: ev.ID, Transform: null[string]()})
+	result, err := call(v, v.svc.Preview, service.PreviewInput{WebhookID: e.ID, EventID: ev.ID, Transform: null[string](), RequestTransform: null[string]()})
 	switch {
 	case err != nil || result.FilterError != "":
 		return "The current filter cannot be evaluated for this event."

@@ -162,3 +162,32 @@ func TestEndpointFormReportsConflictsAndKeepsItsSubscription(t *testing.T) {
 	b.sees(b.post("/console/endpoints/"+hook, "url", target, "types", "surehook:endpoint.deleted"), 200, "*, surehook:endpoint.deleted")
 	b.sees(b.post("/console/endpoints/"+hook+"/test", "type", "surehook:endpoint.deleted"), 200, "Test succeeded")
 }
+
+func TestARequestTransformIsEditedPreviewedAndReproduced(t *testing.T) {
+	testkit.Program(t, "curl")
+	testkit.Program(t, "openssl")
+	s, r := lite(t), receivertest.New(t, nil)
+	b, hook := s.signIn(adminKey), s.hook(`{"url":"`+r.URL+`","method":"DELETE"}`)
+	page := "/console/endpoints/" + hook
+	const source = `{"path": ["a b", event.type], "query": {"q": "'$x"}, "headers": {"X-Type": event.type}}`
+	b.sees(b.get(page+"/edit"), 200, `<option selected>DELETE`)
+	b.sees(b.post(page+"/expressions", "type", "t", "data", "1", "request_transform", source), 200, "/a%20b/t?q=%27%24x")
+	b.sees(b.post(page+"/expressions", "save", "yes", "request_transform", "1"), 400, "must be a map")
+	b.sees(b.post(page+"/expressions", "save", "yes", "request_transform", source), 200, "Changes saved")
+
+	s.rest("POST", "/v1/webhooks/"+hook+"/test", "")
+	attempt := "/console" + s.latestAttempt(hook)
+	cmd := exec.CommandContext(t.Context(), "sh")
+	cmd.Stdin = strings.NewReader(b.get(attempt + "/curl").Body)
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "WEBHOOK_SECRET=whsec_AAAA"}
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	if got := r.Wait(t, 2); got[1].Line != got[0].Line || got[1].Get("X-Type") != "webhook.test" {
+		t.Errorf("sent %s, and repeated %s with %q", got[0].Line, got[1].Line, got[1].Header)
+	}
+
+	s.rest("PATCH", "/v1/webhooks/"+hook, `{"request_transform":null}`)
+	b.sees(b.get(attempt), 200, "the expression has changed")
+	b.omits("Copy as curl")
+}

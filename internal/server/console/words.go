@@ -39,7 +39,7 @@ var codes = glossary{
 	"sentinel_full":      {"The sentinel’s queue was full, so its oldest event was dropped.", "Fix the receiver, or raise --sentinel-queue."},
 	"payload_too_large":  {"The request body exceeds the size limit of the profile or the destination.", "Publish less data, or use the thin envelope or a transform."},
 	"filter_failed":      {"The filter could not be evaluated for this event.", "Preview the event to see why. Correct the filter, then replay the delivery."},
-	"transform_failed":   {"The transform could not produce a body for this event.", "Preview the event to see why. Correct the transform, then replay the delivery."},
+	"transform_failed":   {"The transform could not produce a body or a request for this event.", "Preview the event to see why. Correct the transform, then replay the delivery."},
 	"token_failed":       {"No OAuth 2.0 access token could be obtained.", "Check the token URL, client ID, client secret and scopes."},
 	"credentials_failed": {"No AWS credentials could be obtained.", "Check the role’s ARN, and that its trust policy matches the one on the endpoint’s Settings tab."},
 	"destination_failed": {"The destination did not confirm the message.", "Check the URL, and the permissions of the credentials."},

@@ -105,6 +105,8 @@ func (w *world) createEndpoint(t *tenant, svix bool) {
 	w.admin.call("PATCH", ep.path(), `{"limits":{"attempts":1},"basic_auth":{"username":"u","password":"PASSWORD-%d-"}}`, ep.number)
 	if ep.number%2 == 1 {
 		w.admin.call("PATCH", ep.path(), `{"batch":{"max_events":3,"max_wait_ms":20}}`)
+	} else if ep.number%4 == 0 {
+		w.admin.call("PATCH", ep.path(), `{"request_transform":%q}`, markedRequest)
 	}
 	w.note("add endpoint %d to %s, svix: %t", ep.number, t.uid, ep.svix)
 	w.endpoints = append(w.endpoints, ep)

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"regexp"
 	"strconv"
 	"strings"
@@ -15,6 +16,10 @@ import (
 )
 
 var markers = regexp.MustCompile(`(DATA|RESPONSE|PASSWORD)-(\d+)-`)
+
+// markedRequest copies an event's marker to the path, the query and a header, so that the
+// checks of visibility and erasure also cover computed values.
+const markedRequest = `cel.bind(text, event.data.?text.orValue("none"), {"path": [text], "query": {"text": text}, "headers": {"X-Text": text}})`
 
 // receiver serves every endpoint at /NUMBER/…, with the status that the test has chosen for it.
 type receiver struct {
@@ -47,6 +52,9 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	response := ""
 	for _, marker := range markers.FindAllSubmatch(body, -1) { // several in a batch
 		a := arrival{endpoint: endpoint, event: number(string(marker[2])), status: status, published: int(r.published.Load()), at: time.Now()}
+		if !carriesMarker(req, string(marker[0])) {
+			continue
+		}
 		r.mu.Lock()
 		r.requests = append(r.requests, a)
 		r.mu.Unlock()
@@ -58,6 +66,14 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	w.Header().Set("Location", "/"+response)
 	w.WriteHeader(status)
 	_, _ = io.WriteString(w, response)
+}
+
+// carriesMarker reports whether a request has either none or all of markedRequest's values.
+func carriesMarker(req *http.Request, marker string) bool {
+	if req.URL.RawQuery == "" {
+		return req.Header.Get("X-Text") == ""
+	}
+	return path.Base(req.URL.Path) == marker && req.URL.Query().Get("text") == marker && req.Header.Get("X-Text") == marker
 }
 
 func number(digits string) int {

@@ -29,6 +29,7 @@ func endpointColumns(e *surehook.Endpoint) columns {
 		{"filter_changed_at", &e.FilterChangedAt},
 		{"earlier_filters", asJSON(&e.EarlierFilters)},
 		{"transform_expr", &e.Transform},
+		{"request_transform_expr", &e.RequestTransform},
 		{"success_statuses", asJSON(&e.SuccessStatuses)},
 		{"method", &e.Method},
 		{"batch_max_events", &e.Batch.MaxEvents},

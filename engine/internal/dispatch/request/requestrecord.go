@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/destination"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/expr"
 )
 
 // Attempt.RequestRecord holds the parts of a request that cannot be derived from the
@@ -29,10 +30,11 @@ const (
 	fieldTestType    // the event type that a test was sent as
 
 	// The remaining fields are omitted if all of them are empty.
-	fieldMethod          // empty for POST
-	fieldContentType     // the custom header, which is not a credential
-	fieldTimestampHeader // the name of the secondary signature's timestamp header
-	fieldDestination     // its type
+	fieldMethod           // empty for POST
+	fieldContentType      // the custom header, which is not a credential
+	fieldTimestampHeader  // the name of the secondary signature's timestamp header
+	fieldDestination      // its type
+	fieldRequestTransform // its fingerprint; omitted if there is none
 	recordFields
 
 	requiredFields = fieldTestType + 1
@@ -47,6 +49,7 @@ const (
 	flagTransformed
 	flagTenantHeader
 	flagTypeHeader
+	flagComputed
 )
 
 var testHeader = egress.Field{Name: "webhook-test", Value: "true"}
@@ -81,7 +84,12 @@ func (s *Sender) snapshot(r *Route) string {
 	if to := r.Credentials.Destination; to != nil {
 		fields[fieldDestination] = string(to.Type)
 	}
-	used := fields[:]
+	used := fields[:fieldRequestTransform]
+	if r.RequestTransform != "" {
+		flags |= flagComputed
+		fields[fieldRequestTransform] = fingerprint(r.RequestTransform)
+		used = fields[:]
+	}
 	if strings.Join(fields[requiredFields:], "") == "" {
 		used = fields[:requiredFields]
 	}
@@ -120,8 +128,14 @@ func (r *Route) requestRecord(body []byte) []byte {
 
 // SentRequest rebuilds an attempt's request from its record and its event. It returns
 // nil if the attempt has no record. transformed is the result of the endpoint's
-// current transform, or nil.
+// current transform, or nil. The values of a request transform are left out.
 func SentRequest(a *surehook.Attempt, stored *surehook.Event, transformed []byte) *surehook.SentRequest {
+	return Rebuild(a, stored, expr.Plan{Body: transformed})
+}
+
+// Rebuild is SentRequest with the results of both transforms. plan.Request must be nil
+// unless it comes from the expression that the attempt used; see ComputedBy.
+func Rebuild(a *surehook.Attempt, stored *surehook.Event, plan expr.Plan) *surehook.SentRequest {
 	record, batch := cutBatchName(a.RequestRecord)
 	if len(record) <= crc32.Size {
 		return nil
@@ -152,7 +166,7 @@ func SentRequest(a *surehook.Attempt, stored *surehook.Event, transformed []byte
 		e.Transform = credential.Hidden
 	}
 	r := describe(e)
-	r.transformed = transformed
+	r.transformed = plan.Body
 	if flags&flagTenantHeader == 0 {
 		r.profile.TenantHeader = "" // earlier releases did not send it
 	}
@@ -160,10 +174,16 @@ func SentRequest(a *surehook.Attempt, stored *surehook.Event, transformed []byte
 		r.profile.TypeHeader = ""
 	}
 	r.header = r.staticHeader(fields[fieldUserAgent])
+	sent := &surehook.SentRequest{Method: cmp.Or(fields[fieldMethod], http.MethodPost), URL: fields[fieldURL], EventType: event.Type}
+	if plan.Request != nil {
+		r.addComputed(plan.Request)
+		sent.URL = extendURL(sent.URL, plan.Request)
+	} else {
+		sent.Incomplete = flags&flagComputed != 0
+	}
 	if a.Test {
 		r.header = append(r.header, testHeader)
 	}
-	sent := &surehook.SentRequest{Method: cmp.Or(fields[fieldMethod], http.MethodPost), URL: fields[fieldURL], EventType: event.Type}
 	header := r.fields(&event, a, credential.Hidden, flags&flagTraceparent != 0)
 	for _, f := range header {
 		sent.Headers = append(sent.Headers, surehook.Header(f))
@@ -181,8 +201,8 @@ func SentRequest(a *surehook.Attempt, stored *surehook.Event, transformed []byte
 }
 
 // Preview returns the request of an attempt that is not made, as SentRequest
-// would show it afterwards, without the body.
-func (s *Sender) Preview(e *surehook.Endpoint, ev *surehook.Event, a surehook.Attempt) *surehook.SentRequest {
+// would show it afterwards, without the body. computed may be nil.
+func (s *Sender) Preview(e *surehook.Endpoint, ev *surehook.Event, a surehook.Attempt, computed *expr.RequestParts) *surehook.SentRequest {
 	r := describe(e)
 	r.snapshot = s.snapshot(r)
 	a.EndpointID = e.ID
@@ -190,7 +210,7 @@ func (s *Sender) Preview(e *surehook.Endpoint, ev *surehook.Event, a surehook.At
 	if e.Batch.Enabled() {
 		a.RequestRecord = r.batchOfOne(ev, nil).record(0)
 	}
-	return SentRequest(&a, ev, nil)
+	return Rebuild(&a, ev, expr.Plan{Request: computed})
 }
 
 // sentBody reports whether body is the one that an attempt with a record sent.

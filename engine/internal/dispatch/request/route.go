@@ -32,10 +32,11 @@ type Route struct {
 	timeout     time.Duration
 	target      *egress.Target
 	signer      *signing.Signer
-	auth        *auth.Sender   // nil without credentials
-	header      []egress.Field // the same on every request
-	snapshot    string         // see requestRecord
-	transformed []byte         // the body, in the route of one attempt; see With
+	auth        *auth.Sender       // nil without credentials
+	header      []egress.Field     // the same on every request
+	snapshot    string             // see requestRecord
+	transformed []byte             // the body, in the route of one attempt; see With
+	computed    *expr.RequestParts // the request transform's value, likewise
 	redactor    credential.Redactor
 	broken      surehook.Code // why no request can be made
 	reason      string
@@ -61,10 +62,17 @@ func (r *Route) Host() string {
 	return r.target.Host()
 }
 
-// With returns the route of one attempt, which sends the plan's body or reports its failure.
+// With returns the route of one attempt, which sends the plan's request or reports its failure.
 func (r *Route) With(plan expr.Plan) *Route {
 	planned := *r
 	planned.transformed = plan.Body
+	if plan.Request != nil && r.broken == surehook.OK {
+		if err := CheckComputed(r.Endpoint, plan.Request); err != nil {
+			plan = expr.RequestFailure(err)
+		} else {
+			planned.addComputed(plan.Request)
+		}
+	}
 	if plan.Code != surehook.OK {
 		planned.broken = plan.Code
 		planned.reason = plan.Reason

@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/core/attemptlog"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/expr"
 )
 
 // ErasedReason is the error of an attempt at an erased event.
@@ -122,10 +123,16 @@ func (s *Sender) request(ctx context.Context, r *Route, p *Parcel, a *surehook.A
 	if r.profile.MaxBody > 0 && len(body) > r.profile.MaxBody {
 		return egress.Result{Code: surehook.PayloadTooLarge, Err: "the body is larger than " + strconv.Itoa(r.profile.MaxBody) + " bytes"}
 	}
+	target, err := s.targetOf(r)
+	if err != nil {
+		failure := expr.RequestFailure(err)
+		return egress.Result{Code: failure.Code, Err: failure.Reason}
+	}
 	signature := r.sign(p.event, a, body)
 	h := r.fields(p.event, a, signature, s.opt.CarryTrace)
 	a.RequestRecord = r.requestRecord(body)
 	req := r.newRequest(h, body, params)
+	req.Target = target
 	var res egress.Result
 	if r.Credentials.Destination == nil {
 		res = s.exchange(ctx, r, a, req)
@@ -134,6 +141,9 @@ func (s *Sender) request(ctx context.Context, r *Route, p *Parcel, a *surehook.A
 	}
 	a.Code = res.Code
 	r.recordResponse(a, &res, signature)
+	if r.computed != nil { // a redirect's target usually repeats the computed path
+		res.Err = attemptlog.ErrorWithoutTarget(&surehook.Attempt{Code: res.Code, HTTPStatus: res.Status, Error: res.Err})
+	}
 	return res
 }
 

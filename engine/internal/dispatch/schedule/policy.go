@@ -93,7 +93,7 @@ func (p *Policy) sameReceiver(old *Policy) bool {
 	switch {
 	case p.live && !old.live: // an endpoint that is enabled again gets a new chance
 		return false
-	case old.URL != p.URL, old.Method != p.Method, old.Profile != p.Profile:
+	case old.URL != p.URL, old.Method != p.Method, old.RequestTransform != p.RequestTransform, old.Profile != p.Profile:
 		return false
 	}
 	return reflect.DeepEqual(old.Credentials, p.Credentials) && slices.Equal(old.SuccessStatuses, p.SuccessStatuses)
