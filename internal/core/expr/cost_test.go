@@ -55,6 +55,8 @@ var expensive = map[string]string{
 	"truncate":        inLoops(`event.data.s.truncate(499999) == ""`),
 	"default":         inLoops(`default(event.data[event.data.s], false)`),
 	"nulls":           inLoops(`dyn(null) > 1 && false`),
+	"json.decode":     `cel.bind(j, json.encode(event.data.l), event.data.l.map(a, size(json.decode(j))))`,
+	"base64.decode":   inLoops(`size(base64.decode(event.data.s)) == 0`),
 	"format":          `"%s".format(` + doubledMap + `)`,
 }
 

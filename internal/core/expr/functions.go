@@ -24,7 +24,8 @@ func functionDeclarations() []cel.EnvOption {
 		return cel.Function(name, cel.Overload(name+"_dyn", []*cel.Type{cel.DynType}, result))
 	}
 	anyMap := cel.MapType(cel.DynType, cel.DynType)
-	all := []cel.EnvOption{declare("json.encode", cel.StringType), declare("xml.escape", cel.StringType), declare("form.escape", cel.StringType),
+	all := []cel.EnvOption{declare("json.encode", cel.StringType), declare("json.decode", cel.DynType),
+		declare("xml.escape", cel.StringType), declare("form.escape", cel.StringType),
 		cel.Function(defaultFunction, cel.Overload("default_dyn_dyn", []*cel.Type{cel.DynType, cel.DynType}, cel.DynType)),
 		cel.Function("merge", cel.MemberOverload("map_merge_map", []*cel.Type{anyMap, anyMap}, anyMap)),
 		cel.Function("truncate", cel.MemberOverload("string_truncate_int", []*cel.Type{cel.StringType, cel.IntType}, cel.StringType)),
@@ -76,6 +77,10 @@ func (in *instrumenter) implementation(call interpreter.InterpretableCall) (func
 		return escapeXML, nil
 	case name == "form.escape":
 		return escapeForm, nil
+	case name == "json.decode":
+		return decodeJSON, nil
+	case name == "base64.decode":
+		return decodeBase64, nil
 	case name == "json.encode":
 		return func(e *evaluation, args []ref.Val) ref.Val { return types.String(e.encode(nil, args[0])) }, nil
 	}

@@ -1,8 +1,6 @@
 package expr
 
 import (
-	"bytes"
-	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
@@ -14,7 +12,6 @@ import (
 
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/bodyformat"
-	"github.com/surehook/surehook/internal/core/usertext"
 )
 
 var messageEnvironment = environment(
@@ -74,14 +71,14 @@ func (e *evaluation) messageVariable(name string) (any, bool) {
 // messageBody returns null for an empty body, the value of a JSON body, and otherwise
 // a string or bytes.
 func messageBody(body []byte) ref.Val {
-	text := bytes.TrimSpace(bytes.TrimPrefix(body, []byte(usertext.BOM)))
+	if value, ok := parseJSON(body); ok {
+		return value
+	}
 	switch {
 	case len(body) == 0:
 		return types.NullValue
 	case !utf8.Valid(body):
 		return types.Bytes(body)
-	case json.Valid(text):
-		return (&node{raw: string(text)}).get()
 	}
 	return types.String(body)
 }

@@ -135,6 +135,10 @@ func callHint(function string, argumentTypes []string) string {
 	switch {
 	case function == "+" && argumentTypes[0] == "map":
 		return mergeHint
+	case function == "json.decode":
+		return "; it needs a string or bytes with one JSON value in UTF-8"
+	case function == "base64.decode":
+		return "; it needs a string in base64"
 	case function == "substring" && argumentTypes[0] == "string":
 		return "; write text.truncate(n) to shorten text of any length"
 	}
