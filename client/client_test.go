@@ -182,12 +182,7 @@ func reads(t *testing.T, c *client.Client, hook, ev string) {
 	if n := must[[]client.Node](t)(c.Nodes(ctx)); len(n) != 1 || !n[0].Here || !n[0].Delivers {
 		t.Errorf("%+v", n)
 	}
-	if s := must[[]client.Source](t)(c.Sources(ctx)); len(s) != 1 || s[0].Refused != 1 || s[0].Lag != nil {
-		t.Errorf("%+v", s)
-	}
-	if r := collect(t, c.SourceRefusals(ctx, "orders", client.Page{})); len(r) != 1 || *r[0].Body != "{" {
-		t.Errorf("%+v", r)
-	}
+	sources(ctx, t, c)
 	must[[]client.Lane](t)(c.Lanes(ctx)) // a node that has nothing to do has none
 	if setup := must[client.DestinationSetup](t)(c.DestinationSetup(ctx, client.DestinationQuery{Type: "s3"})); setup.PermissionPolicy == "" {
 		t.Errorf("%+v", setup)
@@ -426,5 +421,21 @@ func TestEmptyListDoesNotEraseATenant(t *testing.T) {
 	_, err := c.Erase(t.Context(), client.Erasure{TenantID: "a", IDs: []string{}})
 	if p, ok := errors.AsType[*client.Problem](err); !ok || p.Status != http.StatusBadRequest {
 		t.Error(err)
+	}
+}
+
+func sources(ctx context.Context, t *testing.T, c *client.Client) {
+	if s := must[[]client.Source](t)(c.Sources(ctx)); len(s) != 1 || s[0].Refused != 1 || s[0].Lag != nil {
+		t.Errorf("%+v", s)
+	}
+	if r := collect(t, c.SourceRefusals(ctx, "orders", client.Page{})); len(r) != 1 || *r[0].Body != "{" {
+		t.Errorf("%+v", r)
+	}
+	sample := &client.SampleMessage{Body: `{"type":"a","data":1}`}
+	if p := must[client.SourcePreview](t)(c.PreviewSource(ctx, client.SourcePreviewInput{Source: "orders", Message: sample})); *p.Event.TenantID != "acme" {
+		t.Errorf("%+v", p)
+	}
+	if r := must[client.ReprocessResult](t)(c.ReprocessRefusals(ctx, "orders")); len(r.Remaining) != 1 {
+		t.Errorf("%+v", r)
 	}
 }

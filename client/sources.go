@@ -2,7 +2,9 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"iter"
+	"net/http"
 )
 
 // Source is the status of a broker subscription or an inbound webhook on all nodes.
@@ -39,6 +41,8 @@ type SourceRefusal struct {
 	Truncated bool    `json:"truncated"`
 	Size      int64   `json:"size"` // of the whole message
 	CreatedAt string  `json:"created_at"`
+	ID        string  `json:"id"`
+	Whole     bool    `json:"whole"` // it can be previewed and reprocessed
 }
 
 // Sources lists the sources of all nodes, by name. It requires a platform key.
@@ -50,4 +54,70 @@ func (c *Client) Sources(ctx context.Context) ([]Source, error) {
 // SourceRefusals lists a source's bad messages, newest first. It requires a platform key.
 func (c *Client) SourceRefusals(ctx context.Context, name string, p Page) iter.Seq2[SourceRefusal, error] {
 	return pages[SourceRefusal](ctx, c, "/v1/sources/"+seg(name)+"/refusals", nil, p)
+}
+
+// SourcePreviewInput selects the settings and the message of PreviewSource. Set either RefusalID or Message.
+type SourcePreviewInput struct {
+	Source    string         `json:"source,omitempty"`    // empty: a source that does not exist yet
+	Transform string         `json:"transform,omitempty"` // instead of the source's
+	TenantID  string         `json:"tenant_id,omitempty"` // instead of the source's
+	RefusalID string         `json:"refusal_id,omitempty"`
+	Message   *SampleMessage `json:"message,omitempty"`
+}
+
+// SampleMessage is a broker's message that exists only for a preview.
+type SampleMessage struct {
+	Body    string            `json:"body,omitempty"`
+	Base64  bool              `json:"base64,omitempty"` // Body is in base64
+	Key     string            `json:"key,omitempty"`
+	Headers map[string]string `json:"headers,omitempty"`
+}
+
+// SourcePreview is what a source would do with a message.
+type SourcePreview struct {
+	Result string          `json:"result"` // accepted, skipped or refused
+	Reason *string         `json:"reason"` // of a refusal
+	Event  *PreviewedEvent `json:"event,omitempty"`
+}
+
+// PreviewedEvent is an event that was not stored.
+type PreviewedEvent struct {
+	ID         *string         `json:"id"` // nil if it would come from the broker
+	Type       string          `json:"type"`
+	TenantID   *string         `json:"tenant_id"`
+	IdentityID *string         `json:"identity_id"`
+	Owner      *string         `json:"owner"`
+	Subjects   []string        `json:"subjects"`
+	OccurredAt *string         `json:"occurred_at"`
+	DeliverAt  *string         `json:"deliver_at"`
+	Data       json.RawMessage `json:"data"`
+}
+
+// PreviewSource decodes and validates a message as a broker source does, and stores nothing. It requires an admin key.
+func (c *Client) PreviewSource(ctx context.Context, in SourcePreviewInput) (SourcePreview, error) {
+	return send[SourcePreview](ctx, c, http.MethodPost, "/v1/sources/preview", in)
+}
+
+// ReprocessResult says what became of a source's refused messages.
+type ReprocessResult struct {
+	Accepted  int64              `json:"accepted"`
+	Duplicate int64              `json:"duplicate"`
+	Skipped   int64              `json:"skipped"`
+	Remaining []RemainingRefusal `json:"remaining"` // these stay in the list
+}
+
+// RemainingRefusal is a message that reprocessing did not turn into an event.
+type RemainingRefusal struct {
+	ID       string `json:"id"`
+	Position string `json:"position"`
+	Reason   string `json:"reason"`
+}
+
+// ReprocessRefusals runs the refusals with the given IDs, or all of them, through the source's
+// current settings. Repeating it creates no second event. It requires an admin key.
+func (c *Client) ReprocessRefusals(ctx context.Context, name string, ids ...string) (ReprocessResult, error) {
+	in := struct {
+		IDs []string `json:"ids,omitempty"`
+	}{ids}
+	return send[ReprocessResult](ctx, c, http.MethodPost, "/v1/sources/"+seg(name)+"/reprocess", in)
 }

@@ -63,11 +63,7 @@ func (e *Engine) Enqueue(ctx context.Context, events ...surehook.Event) ([]Recei
 	var guard scheduleGuard
 	for i := range events {
 		ev := events[i]
-		if err := accept.Event(&ev, accept.Bounds{Bytes: e.opt.MaxEventBytes, Subjects: e.opt.MaxSubjects}, now, e.newULID); err != nil {
-			receipts[i].Err = err
-			continue
-		}
-		if err := guard.check(ctx, e, &ev); err != nil {
+		if err := e.acceptEvent(ctx, &ev, now, &guard); err != nil {
 			receipts[i].Err = err
 			continue
 		}
@@ -99,4 +95,17 @@ func (e *Engine) Enqueue(ctx context.Context, events ...surehook.Event) ([]Recei
 		done += len(stored)
 	}
 	return receipts, nil
+}
+
+// CheckEvent returns the error with which Enqueue would refuse an event's content. It stores
+// nothing, and checks neither quotas nor whether the ID is in use.
+func (e *Engine) CheckEvent(ctx context.Context, ev surehook.Event) error {
+	return e.acceptEvent(ctx, &ev, e.now(), &scheduleGuard{})
+}
+
+func (e *Engine) acceptEvent(ctx context.Context, ev *surehook.Event, now time.Time, guard *scheduleGuard) error {
+	if err := accept.Event(ev, accept.Bounds{Bytes: e.opt.MaxEventBytes, Subjects: e.opt.MaxSubjects}, now, e.newULID); err != nil {
+		return err
+	}
+	return guard.check(ctx, e, ev)
 }

@@ -23,7 +23,7 @@ func (c *cmd) filesOf(flags *pflag.FlagSet) *flagFiles {
 	r := &flagFiles{c: c, flags: flags}
 	var readers []string
 	flags.Visit(func(f *pflag.Flag) {
-		readsFile := strings.HasSuffix(f.Name, "-file") || f.Name == "filter" || f.Name == "transform" || f.Name == "request-transform" || f.Name == "data"
+		readsFile := strings.HasSuffix(f.Name, "-file") || f.Name == "filter" || f.Name == "transform" || f.Name == "request-transform" || f.Name == "data" || f.Name == "body"
 		if value := f.Value.String(); readsFile && (value == "-" || value == "@-") {
 			readers = append(readers, "--"+f.Name)
 		}

@@ -12,7 +12,7 @@ import (
 const bodyColumn = 60
 
 func (c *cmd) sourcesCmd() *cobra.Command {
-	sources := &cobra.Command{Use: "sources", Short: "Monitor brokers and inbound webhooks", RunE: group}
+	sources := &cobra.Command{Use: "sources", Short: "Monitor and test brokers and inbound webhooks", RunE: group}
 	all := &cobra.Command{
 		Use:   "list",
 		Short: "List sources with their state, counts and lag",
@@ -27,7 +27,7 @@ func (c *cmd) sourcesCmd() *cobra.Command {
 				head: []string{"NAME", "TYPE", "STATE", "ACCEPTED", "DUPLICATE", "REFUSED", "SKIPPED", "LAG", "LAST MESSAGE", "NOTES"}})
 		}),
 	}
-	sources.AddCommand(all, c.sourceRefusalsCmd())
+	sources.AddCommand(all, c.sourceRefusalsCmd(), c.sourcePreviewCmd(), c.sourceReprocessCmd())
 	return sources
 }
 
@@ -66,7 +66,7 @@ that is kept.`,
 		Args:    exactly("NAME"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			return list(c, api.SourceRefusals(ctx, args[0], client.Page{Limit: limit}), listing[client.SourceRefusal]{limit: limit,
-				none: "no refused messages are listed", head: []string{"TIME", "POSITION", "REASON", "BYTES", "BODY"}, row: refusalRow})
+				none: "no refused messages are listed", head: []string{"ID", "TIME", "POSITION", "REASON", "BYTES", "BODY"}, row: refusalRow})
 		}),
 	}
 	limitFlag(refusals, &limit, 50)
@@ -81,5 +81,5 @@ func refusalRow(r client.SourceRefusal) []cell {
 	if characters := []rune(body); len(characters) > bodyColumn {
 		body = string(characters[:bodyColumn-1]) + "…"
 	}
-	return []cell{stamp(&r.CreatedAt), optional(printable(r.Position)), text(printable(r.Reason)), count(r.Size), optional(printable(body))}
+	return []cell{optional(r.ID), stamp(&r.CreatedAt), optional(printable(r.Position)), text(printable(r.Reason)), count(r.Size), optional(printable(body))}
 }

@@ -38,8 +38,36 @@ func TestSourcesCommands(t *testing.T) {
 			}
 		}
 	}
+	testPreviewAndReprocess(t, env)
 	if code, _, errs := run(t, env, "", "sources", "refusals", "absent"); code != exitNotFound {
 		t.Errorf("an unknown source: exit %d, %s", code, errs)
+	}
+}
+
+func testPreviewAndReprocess(t *testing.T, env []string) {
+	const transform = `{"type":headers["a:b"],"owner":key,"data":body}`
+	for _, c := range []struct {
+		args, stdin string
+		code        int
+		want        string
+	}{
+		{"preview --body - --message-key k7 --header a:b:_x --transform " + transform, "\x00\x00\x00\x00\x07[9007199254740993]", exitOK, "9007199254740993"},
+		{`preview orders --body {"type":"a","data":1}`, "", exitOK, "acme"},
+		{"preview --body - --transform body", "", exitOK, "skipped"},
+		{"preview orders --body -", "\x00\x00\x00\x00\x02\x0e\x08paid", exitFailed, "Avro"},
+		{"preview --body 1 --transform body.", "", exitUsage, "line 1, column"},
+		{"preview --body - --transform -", "", exitUsage, "only one of"},
+		{"preview orders", "", exitUsage, "--body or --refusal"},
+		{"preview orders --refusal absent", "", exitNotFound, "no refusal"},
+		{"reprocess orders", "", exitFailed, "not kept whole"},
+	} {
+		args := strings.Fields("sources " + c.args)
+		for i := range args {
+			args[i] = strings.ReplaceAll(args[i], "_", " ")
+		}
+		if code, out, errs := run(t, env, c.stdin, args...); code != c.code || !strings.Contains(out+errs, c.want) {
+			t.Errorf("%s: exit %d, want %q in\n%s%s", c.args, code, c.want, out, errs)
+		}
 	}
 }
 

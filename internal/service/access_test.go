@@ -186,6 +186,8 @@ func adminUseCases(f fixture) []useCase {
 		{"PutPartner", service.PutPartnerRequest{ByID: service.ByID{ID: "north"}}, admin},
 		{"ListSources", service.NoInput{}, readPlatform},
 		{"ListSourceRefusals", service.ListSourceRefusalsRequest{Name: "orders"}, readPlatform},
+		{"PreviewSource", service.SourcePreviewInput{Message: &service.SampleMessage{Body: "{}"}}, admin},
+		{"ReprocessRefusals", service.ReprocessRefusalsRequest{Name: "orders"}, admin},
 		{"ListEmailFailures", service.EmailFailuresRequest{}, readPlatform},
 		{"ListPartners", service.Listing{}, readPlatform},
 		{"GetPartner", service.ByID{ID: "north"}, readPlatform},

@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/store/sqlite"
 )
@@ -32,7 +33,8 @@ func newService(t *testing.T, limits RequestLimits) *Service {
 	if err := e.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	s := New(Options{Engine: e, Limits: limits, Sources: enginetest.Sources(t, e, "{")})
+	s := New(Options{Engine: e, Limits: limits, Sources: enginetest.Sources(t, e, "{"),
+		DecodeMessage: func(*source.Config, *source.Message) (*SourceEvent, error) { return nil, nil }})
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 		defer cancel()

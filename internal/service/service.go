@@ -41,6 +41,10 @@ type Options struct {
 	Email   bool             // whether this node sends email
 	Sources *source.Tracker  // nil: there are none
 	Now     func() time.Time // time.Now
+
+	// DecodeMessage returns the event of a broker's message, or nil if the source skips it.
+	// Previewing and reprocessing messages require it.
+	DecodeMessage func(*source.Config, *source.Message) (*SourceEvent, error)
 }
 
 // Service implements the use cases. It holds caches and rate limits, so all

@@ -19,6 +19,8 @@ type SourceEvent struct {
 	// Redelivery means that only the same message can have this ID. Other content
 	// under the ID is then a duplicate, as after a change of the transform.
 	Redelivery bool
+	// RandomID means that nothing identifies the message, so a repeat would be a second event.
+	RandomID bool
 }
 
 // SourceResult says what became of a SourceEvent.

@@ -38,11 +38,12 @@ const (
 // Counts are numbers of messages by result.
 type Counts = storage.SourceCounts
 
-// Refusal is a message that can never become an event.
+// Refusal is a message that cannot become an event with the current settings.
 type Refusal struct {
 	Position string // in the broker, such as orders/3/1041
 	Reason   string
 	Body     []byte
+	Envelope *Envelope // nil if the message cannot be reprocessed
 }
 
 // Status tracks one source on this node. It is safe for concurrent use.
@@ -113,6 +114,7 @@ func (s *Status) Refuse(ctx context.Context, refusals []Refusal) error {
 			Reason:   storable(r.Reason),
 			Body:     r.Body[:min(len(r.Body), MaxRefusalBody)],
 			Size:     int64(len(r.Body)),
+			Envelope: r.storedEnvelope(),
 		}
 	}
 	added, err := s.store.Refuse(ctx, s.snapshot().SourceID, rows, MaxRefusals)

@@ -167,3 +167,21 @@ func (t *Tracker) Refusals(ctx context.Context, name string, p surehook.Page) ([
 	}
 	return refusals, nil
 }
+
+// RemoveRefusals takes messages off a source's list, by their digests.
+func (t *Tracker) RemoveRefusals(ctx context.Context, name string, digests []string) error {
+	if err := t.opt.Store.RemoveRefusals(ctx, name, digests); err != nil {
+		return fmt.Errorf("removing reprocessed messages from the list: %w", err)
+	}
+	return nil
+}
+
+// Config returns the settings of one of this node's sources.
+func (t *Tracker) Config(name string) (Config, bool) {
+	for _, c := range t.opt.Sources {
+		if c.Name == name {
+			return c, true
+		}
+	}
+	return Config{}, false
+}

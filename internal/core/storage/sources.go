@@ -18,6 +18,8 @@ type Sources interface {
 	Refuse(ctx context.Context, source SourceID, refusals []SourceRefusal, keep int) (int64, error)
 	// Refusals returns a page of a source's refusals that are younger than maxAge, newest first.
 	Refusals(ctx context.Context, source string, maxAge time.Duration, p surehook.Page) ([]SourceRefusal, error)
+	// RemoveRefusals deletes the refusals of a source that have one of the digests.
+	RemoveRefusals(ctx context.Context, source string, digests []string) error
 	// EraseRefusals deletes the refusals of a tenant's sources.
 	EraseRefusals(ctx context.Context, tenant string) error
 	// Expire deletes old rows.
@@ -95,5 +97,6 @@ type SourceRefusal struct {
 	Reason    string
 	Body      []byte    // the start
 	Size      int64     // of the whole body
+	Envelope  []byte    // the identity, key and headers; empty unless the message was kept whole
 	CreatedAt time.Time // set by the store
 }

@@ -52,6 +52,7 @@ func TestEveryChangingOperationRefusesEmptyInputs(t *testing.T) {
 		"createWebhook": "url description urgency profile secret limits.waits_ms" + receiver, "updateWebhook": "url description profile limits.waits_ms" + receiver,
 		"createSentinel": "subject prUrl sessionId provider group label urgency match match[0].subject target.url target.secret target.sessionId target.urgency target.routineId",
 		"preview":        "event.subjects event.subjects[0]",
+		"previewSource":  "message.body message.key",
 		"publishEvent":   "type subjects subjects[0] occurred_at deliver_at",
 	}
 	allowed["importEventTypes"] = "event_types" + strings.ReplaceAll(" name "+eventType, " ", " event_types[0].")

@@ -63,6 +63,7 @@ func TestEveryRouteSucceeds(t *testing.T) {
 		{"POST", "/v1/erasures", `{"ids":["` + event + `"]}`}, {"POST", "/v1/erasures", `{"tenant_id":"acme","identity_id":"ann"}`},
 		{"GET", "/v1/keys", ""}, {"GET", "/v1/audit-log", ""}, {"GET", "/v1/webhooks/" + hook + "/history", ""}, {"GET", "/v1/overview", ""}, {"GET", "/v1/stats", ""}, {"GET", "/v1/usage", ""}, {"GET", "/v1/problems", ""}, {"GET", "/v1/system", ""}, {"GET", "/v1/nodes", ""}, {"GET", "/v1/lanes", ""},
 		{"GET", "/v1/sources", ""}, {"GET", "/v1/sources/orders/refusals", ""},
+		{"POST", "/v1/sources/preview", `{"message":{"body":"{\"type\":\"a\",\"data\":1}"}}`}, {"POST", "/v1/sources/orders/reprocess", `{}`},
 		{"GET", "/v1/destination-setup", ""},
 		{"POST", "/v1/check-url", `{"url":"https://example.com/in"}`}, {"POST", "/v1/portal-links", `{"tenant_id":"acme"}`},
 		{"GET", "/v1/sentinel-providers", ""}, {"GET", "/v1/sentinel-providers/webhook", ""},

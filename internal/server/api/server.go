@@ -88,7 +88,10 @@ func New(opt Options) *Handler {
 	opt.MaxEventBytes = cmp.Or(opt.MaxEventBytes, 1<<20)
 	svc := service.New(service.Options{Engine: opt.Engine, Sentinels: opt.Sentinels, Logger: opt.Logger, Version: opt.Version, Operator: opt.Operator,
 		Store: opt.Store, LookThrough: opt.LookThrough, Rules: opt.Rules, Portal: opt.Portal, Limits: opt.Limits, SvixJWT: opt.SvixJWT, Email: opt.Email,
-		EmailFailure: opt.EmailFailure, Sources: opt.Sources, Now: opt.Now})
+		EmailFailure: opt.EmailFailure, Sources: opt.Sources, Now: opt.Now,
+		DecodeMessage: func(c *source.Config, m *source.Message) (*service.SourceEvent, error) {
+			return eventjson.FromSource(c, m, opt.MaxEventBytes+eventjson.Overhead)
+		}})
 	s := &server{svc: svc, log: opt.Logger, opt: opt,
 		raw:         make(map[string]rawRoute),
 		eventBodies: newBodyReader(opt.MaxEventBytes+eventjson.Overhead, eventBodyBudget), batchBodies: newBodyReader(maxBatchBody, batchBodyBudget),

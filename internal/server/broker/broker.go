@@ -29,7 +29,8 @@ type Message struct {
 	// or by Next for messages that cannot be read.
 	Refusal error
 
-	skipped bool // by the transform
+	readable bool // Next did not refuse it, so it is a real message and not a gap
+	skipped  bool // by the transform
 }
 
 // Keep says which refused messages a consumer leaves in the broker, so that a source with

@@ -1,13 +1,6 @@
 package broker
 
 import (
-	"bytes"
-	"crypto/rand"
-	"fmt"
-	"strings"
-	"time"
-
-	"github.com/surehook/surehook/internal/core/expr"
 	"github.com/surehook/surehook/internal/server/eventjson"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/source"
@@ -15,51 +8,18 @@ import (
 
 // decode returns the event of a message, or nil if the source's transform skips it.
 func decode(c *source.Config, m *Message, maxBytes int) (*service.SourceEvent, error) {
-	if len(m.Body) > maxBytes {
-		return nil, fmt.Errorf("the message is larger than %d bytes, which is max-event-bytes and 64 KiB", maxBytes)
-	}
-	body := m.Body
-	headers := m.Headers
-	if c.Transform != nil {
-		var err error
-		body, err = c.Transform.Apply(expr.Message{Body: m.Body, Key: m.Key, Headers: m.Headers})
-		if err != nil {
-			return nil, source.WithReason(source.ReasonTransform, fmt.Errorf("the transform failed: %w", err))
-		}
-		if string(body) == "null" {
-			return nil, nil
-		}
-		headers = nil // they describe the original body
-	}
-	out := &service.SourceEvent{}
-	out.Event.Trace = eventjson.Traceparent(m.Headers["traceparent"])
-	var err error
-	if out.CloudEvent, err = eventjson.DecodeMessage(headers, body, &out.Event); err != nil {
-		if c.Transform != nil {
-			err = source.WithReason(source.ReasonTransform, fmt.Errorf("the transform did not return an event: %w", err))
-		}
-		return nil, err
-	}
-	out.Event.Data = bytes.Clone(out.Event.Data) // a queued event must not hold the broker's buffer
-	if out.Event.ID != "" {
-		return out, nil
-	}
-	identity := m.Identity
-	if identity == "" {
-		identity = rand.Text()
-	}
-	out.Event.ID = service.SourceEventID(c.Name, identity)
-	if !m.Time.IsZero() {
-		out.Event.ID = timeOrdered(out.Event.ID, m.Time)
-	}
-	out.Redelivery = !m.ProducerIdentity
-	return out, nil
+	return eventjson.FromSource(c, &source.Message{Body: m.Body, Envelope: m.envelope()}, maxBytes)
 }
 
-// timeOrdered replaces the start of a derived ID's digest with a time, so that the store
-// appends to its index of IDs instead of writing all over it. The format must never change.
-func timeOrdered(id string, at time.Time) string {
-	const digits = 12
-	prefix, digest, _ := strings.Cut(id, "_")
-	return fmt.Sprintf("%s_%0*X%s", prefix, digits, at.UnixMilli()&(1<<(4*digits)-1), digest[digits:])
+func (m *Message) envelope() source.Envelope {
+	return source.Envelope{Identity: m.Identity, ProducerIdentity: m.ProducerIdentity, Time: m.Time, Key: m.Key, Headers: m.Headers}
+}
+
+// refusal returns the entry that lists a refused message.
+func (m *Message) refusal() source.Refusal {
+	r := source.Refusal{Position: m.Position, Reason: m.Refusal.Error(), Body: m.Body}
+	if m.readable {
+		r.Envelope = new(m.envelope())
+	}
+	return r
 }

@@ -33,6 +33,7 @@ func assign(batch []Message) []*writer {
 		if m.Refusal != nil {
 			continue
 		}
+		m.readable = true
 		w := byPartition[m.Partition]
 		if w == nil {
 			if len(writers) < maxWriters {

@@ -95,7 +95,7 @@ func (w *refusalWatch) observe(batch []Message, now time.Time) (listed []source.
 		case m.Refusal == nil:
 			listed = append(listed, w.addStored(now)...)
 		case w.addRefused(m, now):
-			listed = append(listed, source.Refusal{Position: m.Position, Reason: m.Refusal.Error(), Body: m.Body})
+			listed = append(listed, m.refusal())
 		default:
 			unlisted++
 		}

@@ -61,7 +61,15 @@ func (d *decoder) cloudEvent(body []byte, ev *surehook.Event) error {
 		return nil
 	}
 	c := cloud{decoder: d, ev: ev, seen: make(map[string]bool, 12)}
+	var capitalized map[string][]byte // by the name in lowercase
 	err := s.members(func(name string, v []byte) error {
+		if lower, ok := lowercaseExtension(name); ok {
+			if capitalized == nil {
+				capitalized = map[string][]byte{}
+			}
+			capitalized[lower] = v
+			return nil
+		}
 		if c.seen[name] {
 			d.Refuse(name, "appears more than once")
 		} else if c.seen[name] = true; string(v) != "null" || name == "data" { // null: as if it weren't there
@@ -75,9 +83,33 @@ func (d *decoder) cloudEvent(body []byte, ev *surehook.Event) error {
 		err = s.end()
 	}
 	if err == nil {
+		c.addMissing(capitalized)
 		c.finish()
 	}
 	return err
+}
+
+// interpretedAttributes have a meaning for Surehook, so they must be spelled exactly.
+var interpretedAttributes = []string{"specversion", "id", "type", "source", "subject", "time", "datacontenttype", "dataschema",
+	"subjects", "terminal", "seq", "summary", "tenantid", "identityid", "owner", "deliverat", "traceparent"}
+
+// lowercaseExtension repairs the name of an extension that is invalid only for its capital letters.
+func lowercaseExtension(name string) (string, bool) {
+	lower := strings.ToLower(name)
+	return lower, lower != name && extensionName(lower) && !slices.Contains(interpretedAttributes, lower)
+}
+
+// addMissing takes the members that the event does not have yet. Debezium writes both
+// iodebeziumtxId and iodebeziumtxid, and the valid spelling wins unless it is null.
+func (c *cloud) addMissing(members map[string][]byte) {
+	if len(members) == 0 {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		if v := members[name]; !c.seen[name] && string(v) != "null" {
+			c.member(name, v)
+		}
+	}
 }
 
 // member takes a JSON member: its value becomes a string, a bool or a number.

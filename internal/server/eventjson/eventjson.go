@@ -88,6 +88,12 @@ func binaryHeaders(headers map[string]string) http.Header {
 	if h.Get("Ce-Specversion") == "" || strings.HasPrefix(h.Get("Content-Type"), "application/cloudevents") {
 		return nil
 	}
+	// Only the HTTP binding forbids this attribute. The JavaScript SDK sends it on Kafka.
+	if headerValue := h.Get("Ce-Datacontenttype"); headerValue != "" {
+		contentType, _ := headerText(headerValue)
+		h.Set("Content-Type", contentType)
+	}
+	h.Del("Ce-Datacontenttype")
 	return h
 }
 

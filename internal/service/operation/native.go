@@ -139,6 +139,10 @@ var (
 var (
 	ListSources        = declare(Spec{ID: "listSources", Access: readPlatform, Cost: Lookup})
 	ListSourceRefusals = declare(Spec{ID: "listSourceRefusals", Access: readPlatform, Cost: Lookup})
+
+	// These two read refused bodies, which only admins may see.
+	PreviewSource     = declare(Spec{ID: "previewSource", Access: admin, Cost: Expensive, MayBeEmpty: []string{"body", "key", "headers"}})
+	ReprocessRefusals = declare(Spec{ID: "reprocessRefusals", Access: admin, Cost: Expensive, RefusesNull: true})
 )
 
 // Operations on the portal.

@@ -4,6 +4,7 @@ import (
 	"encoding/xml"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -93,6 +94,7 @@ type Bus struct {
 	Name   string
 	ARN    string
 	Target *Queue
+	server *Server
 }
 
 // NewBus creates a bus with its rule and its target.
@@ -103,7 +105,53 @@ func (s *Server) NewBus(t *testing.T) *Bus {
 	s.callEventBridge(t, "CreateEventBus", map[string]any{"Name": name})
 	s.callEventBridge(t, "PutRule", map[string]any{"EventBusName": name, "Name": name, "EventPattern": `{"source":[{"prefix":""}]}`})
 	s.callEventBridge(t, "PutTargets", map[string]any{"EventBusName": name, "Rule": name, "Targets": []map[string]string{{"Id": "queue", "Arn": target.arn}}})
-	return &Bus{Name: name, ARN: "arn:aws:events:" + Region + ":" + Account + ":event-bus/" + name, Target: target}
+	return &Bus{Name: name, ARN: "arn:aws:events:" + Region + ":" + Account + ":event-bus/" + name, Target: target, server: s}
+}
+
+// Put sends an event to the bus.
+func (b *Bus) Put(t *testing.T, source, detailType, detail string) {
+	t.Helper()
+	entry := map[string]string{"EventBusName": b.Name, "Source": source, "DetailType": detailType, "Detail": detail}
+	b.server.callEventBridge(t, "PutEvents", map[string]any{"Entries": []map[string]string{entry}})
+}
+
+// Topic is an SNS topic that delivers to a queue, without raw message delivery.
+type Topic struct {
+	Name   string
+	Target *Queue
+	arn    string
+	server *Server
+}
+
+// NewTopic creates a topic with its subscription.
+func (s *Server) NewTopic(t *testing.T) *Topic {
+	t.Helper()
+	name := NewName()
+	topic := &Topic{Name: name, Target: s.NewQueue(t), arn: "arn:aws:sns:" + Region + ":" + Account + ":" + name, server: s}
+	topic.call(t, url.Values{"Action": {"CreateTopic"}, "Name": {name}})
+	topic.call(t, url.Values{"Action": {"Subscribe"}, "TopicArn": {topic.arn}, "Protocol": {"sqs"}, "Endpoint": {topic.Target.arn}})
+	return topic
+}
+
+// Publish sends a message with string attributes.
+func (p *Topic) Publish(t *testing.T, message string, attributes map[string]string) {
+	t.Helper()
+	form := url.Values{"Action": {"Publish"}, "TopicArn": {p.arn}, "Message": {message}}
+	entries := 0
+	for name, value := range attributes {
+		entries++
+		prefix := "MessageAttributes.entry." + strconv.Itoa(entries)
+		form.Set(prefix+".Name", name)
+		form.Set(prefix+".Value.DataType", "String")
+		form.Set(prefix+".Value.StringValue", value)
+	}
+	p.call(t, form)
+}
+
+func (p *Topic) call(t *testing.T, form url.Values) {
+	t.Helper()
+	form.Set("Version", "2010-03-31")
+	p.server.send(t, "sns", http.MethodPost, "/", http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}, form.Encode())
 }
 
 // Bucket is an S3 bucket.

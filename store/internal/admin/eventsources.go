@@ -39,7 +39,7 @@ var (
 	sourceRefusals = source[storage.SourceRefusal]{from: `source_refusals`, columns: func(r *storage.SourceRefusal) columns {
 		return columns{
 			{"key", &r.Key}, {"digest", &r.Digest}, {"place", &r.Position}, {"reason", &r.Reason},
-			{"body", &r.Body}, {"size", &r.Size}, {"created_at", &r.CreatedAt},
+			{"body", &r.Body}, {"size", &r.Size}, {"envelope", &r.Envelope}, {"created_at", &r.CreatedAt},
 		}
 	}}
 )
@@ -126,9 +126,9 @@ func (s eventSources) Refuse(ctx context.Context, id storage.SourceID, refusals 
 			return err
 		}
 		for _, r := range refusals {
-			n, err := tx.Exec(`INSERT INTO surehook.source_refusals (source, key, tenant, digest, place, reason, body, size, created_at)
-				VALUES ($1, $2, $3, $4, $5, $6, $7, $8, surehook.clock()) ON CONFLICT (source, digest) DO NOTHING`,
-				id.Name, last+added+1, id.Tenant, r.Digest, r.Position, r.Reason, orEmpty(r.Body), r.Size)
+			n, err := tx.Exec(`INSERT INTO surehook.source_refusals (source, key, tenant, digest, place, reason, body, size, envelope, created_at)
+				VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, surehook.clock()) ON CONFLICT (source, digest) DO NOTHING`,
+				id.Name, last+added+1, id.Tenant, r.Digest, r.Position, r.Reason, orEmpty(r.Body), r.Size, orEmpty(r.Envelope))
 			if err != nil {
 				return err
 			}
@@ -148,6 +148,21 @@ func (s eventSources) Refusals(ctx context.Context, name string, maxAge time.Dur
 	var q Query
 	q.Add(`source = ? AND created_at > surehook.clock() - ?`, name, maxAge.Milliseconds())
 	return values(sourceRefusals.page(ctx, s.db, q, `key`, p))
+}
+
+func (s eventSources) RemoveRefusals(ctx context.Context, name string, digests []string) error {
+	return s.db.Write(ctx, func(tx Tx) error {
+		// Refuse deletes rows too, under this lock. Without it, the two could deadlock.
+		if _, err := tx.Exec(`UPDATE surehook.source_totals SET refused = refused WHERE name = $1`, name); err != nil {
+			return err
+		}
+		for _, digest := range digests {
+			if _, err := tx.Exec(`DELETE FROM surehook.source_refusals WHERE source = $1 AND digest = $2`, name, digest); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 func (s eventSources) EraseRefusals(ctx context.Context, tenant string) error {

@@ -1,0 +1,172 @@
+package cli
+
+import (
+	"context"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/surehook/surehook/client"
+)
+
+func (c *cmd) sourcePreviewCmd() *cobra.Command {
+	var in client.SourcePreviewInput
+	var headers []string
+	cc := &cobra.Command{
+		Use:   "preview [NAME]",
+		Short: "Show the event that a broker's message would become",
+		Long: `Run a sample (--body) or a refused message (--refusal) through a source's transform and
+the checks of a real message. With a NAME, that source's settings apply unless flags override
+them. Nothing is stored. Requires an admin key. The exit code is 1 if the message is refused.`,
+		Example: `  surehook sources preview --transform @orders.cel --body @sample.json --header 'shop: acme'
+  surehook sources preview orders --transform @orders.cel --refusal ID`,
+		Args: func(cc *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return nil
+			}
+			return exactly("NAME")(cc, args)
+		},
+	}
+	f := cc.Flags()
+	f.String("transform", "", "CEL expression that returns the event: text, @FILE, or - for standard input")
+	f.StringVar(&in.TenantID, "tenant", "", "tenant of the source")
+	f.StringVar(&in.RefusalID, "refusal", "", "ID of a refused message, from 'sources refusals'")
+	f.String("body", "", "body of a sample, byte for byte: text, @FILE, or - for standard input")
+	f.String("message-key", "", "key of the sample")
+	f.StringArrayVar(&headers, "header", nil, "header of the sample, as 'name: value'; may be repeated")
+	for _, flag := range []string{"body", "message-key", "header"} {
+		cc.MarkFlagsMutuallyExclusive("refusal", flag)
+	}
+	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) (err error) {
+		if len(args) > 0 {
+			in.Source = args[0]
+		}
+		files := c.filesOf(f)
+		if in.Transform = files.expression("transform"); files.err != nil {
+			return files.err
+		}
+		if f.Changed("body") {
+			if in.Message, err = c.sampleMessage(files.value("body"), files.value("message-key"), headers); err != nil {
+				return err
+			}
+		} else if in.RefusalID == "" {
+			return usage("missing message: set --body or --refusal")
+		}
+		p, err := api.PreviewSource(ctx, in)
+		if err != nil {
+			return err
+		}
+		return c.showSourcePreview(p)
+	})
+	return cc
+}
+
+func (c *cmd) sampleMessage(body, key string, headers []string) (*client.SampleMessage, error) {
+	raw, err := c.sampleBody(body)
+	if err != nil {
+		return nil, fail(exitUsage, "", "cannot read --body %s: %w", body, err)
+	}
+	m := &client.SampleMessage{Body: base64.StdEncoding.EncodeToString(raw), Base64: true, Key: key, Headers: map[string]string{}}
+	for _, header := range headers {
+		// An AMQP header's name can contain a colon, as in cloudEvents:type.
+		name, value, ok := strings.Cut(header, ": ")
+		if !ok {
+			name, value, ok = strings.Cut(header, ":")
+		}
+		if !ok {
+			return nil, usage("--header must have the form 'name: value'")
+		}
+		m.Headers[name] = value
+	}
+	return m, nil
+}
+
+// sampleBody converts no encoding and trims nothing, because a broker would not either.
+func (c *cmd) sampleBody(flag string) ([]byte, error) {
+	from := c.env.Stdin
+	switch path, isFile := strings.CutPrefix(flag, "@"); {
+	case path == "-":
+	case isFile:
+		file, err := os.Open(path)
+		if err != nil {
+			return nil, err
+		}
+		defer func() { _ = file.Close() }()
+		from = file
+	default:
+		return []byte(flag), nil
+	}
+	raw, err := io.ReadAll(io.LimitReader(from, maxBody+1))
+	if len(raw) > maxBody {
+		return nil, fmt.Errorf("it is larger than %d bytes", maxBody)
+	}
+	return raw, err
+}
+
+func (c *cmd) showSourcePreview(p client.SourcePreview) (err error) {
+	fields := []string{"result", p.Result, "reason", printable(deref(p.Reason))}
+	if ev := p.Event; ev != nil {
+		fields = append(fields, "id", deref(ev.ID), "type", ev.Type, "tenant", printable(deref(ev.TenantID)),
+			"identity", printable(deref(ev.IdentityID)), "owner", printable(deref(ev.Owner)), "subjects", printable(strings.Join(ev.Subjects, ", ")),
+			"occurred at", deref(ev.OccurredAt), "deliver at", deref(ev.DeliverAt), "data", printableJSON(ev.Data))
+	}
+	if c.json {
+		err = c.out.value(p)
+	} else {
+		err = c.out.fields(fields...)
+	}
+	if err != nil {
+		return err
+	}
+	if p.Reason != nil {
+		return &exitError{code: exitFailed, err: errSilent}
+	}
+	return nil
+}
+
+func (c *cmd) sourceReprocessCmd() *cobra.Command {
+	var ids []string
+	cc := &cobra.Command{
+		Use:   "reprocess NAME",
+		Short: "Turn a source's refused messages into events",
+		Long: `Run the refused messages that were kept whole through the source's current settings, oldest
+first. Those that are accepted or skipped leave the list. Repeating the command creates no
+second event. Requires an admin key. The exit code is 1 if a message remains refused.`,
+		Example: "  surehook sources reprocess orders\n  surehook sources reprocess orders --refusal ID",
+		Args:    exactly("NAME"),
+		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+			result, err := api.ReprocessRefusals(ctx, args[0], ids...)
+			if err != nil {
+				return err
+			}
+			if err := c.showReprocessed(result); err != nil {
+				return err
+			}
+			if len(result.Remaining) > 0 {
+				return &exitError{code: exitFailed, err: errSilent}
+			}
+			return nil
+		}),
+	}
+	cc.Flags().StringArrayVar(&ids, "refusal", nil, "ID of a refused message; may be repeated (default: all)")
+	return cc
+}
+
+func (c *cmd) showReprocessed(r client.ReprocessResult) error {
+	if c.json {
+		return c.out.value(r)
+	}
+	c.out.line("%d accepted, %d duplicate, %d skipped, %d still refused", r.Accepted, r.Duplicate, r.Skipped, len(r.Remaining))
+	if len(r.Remaining) == 0 {
+		return nil
+	}
+	rows := make([][]cell, len(r.Remaining))
+	for i, m := range r.Remaining {
+		rows[i] = []cell{text(m.ID), optional(printable(m.Position)), text(printable(m.Reason))}
+	}
+	return c.out.table([]string{"ID", "POSITION", "REASON"}, rows)
+}

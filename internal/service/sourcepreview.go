@@ -1,0 +1,141 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/source"
+)
+
+// SourcePreviewInput selects the settings and the message of a source's preview.
+type SourcePreviewInput struct {
+	Source    string         `json:"source,omitempty" maxLength:"200" doc:"The broker source whose transform and tenant to use. Omit it to try a source that does not exist yet."`
+	Transform string         `json:"transform,omitempty" doc:"A transform to use instead of the source's."`
+	TenantID  string         `json:"tenant_id,omitempty" maxLength:"200" doc:"A tenant to use instead of the source's."`
+	RefusalID string         `json:"refusal_id,omitempty" maxLength:"200" doc:"A refused message of the source. Pass either refusal_id or message."`
+	Message   *SampleMessage `json:"message,omitempty" doc:"A sample message."`
+}
+
+// SampleMessage is a broker's message that exists only for a preview.
+type SampleMessage struct {
+	Body    string            `json:"body,omitempty" doc:"The message's body."`
+	Base64  bool              `json:"base64,omitempty" doc:"Whether body is in base64."`
+	Key     string            `json:"key,omitempty" doc:"Kafka's key, RabbitMQ's routing key or SQS's message group."`
+	Headers map[string]string `json:"headers,omitempty" doc:"The headers or message attributes."`
+}
+
+// SourcePreview is what a source would do with a message.
+type SourcePreview struct {
+	Result string          `json:"result" enum:"accepted,skipped,refused" doc:"skipped: the transform returned null."`
+	Reason NullString      `json:"reason" doc:"Why the message is refused."`
+	Event  *PreviewedEvent `json:"event,omitempty" doc:"The event of an accepted message."`
+}
+
+// PreviewedEvent is an event that was not stored.
+type PreviewedEvent struct {
+	ID         NullString      `json:"id" doc:"Null if it would come from an identity that the message does not have."`
+	Type       string          `json:"type" doc:"The event's type."`
+	TenantID   NullString      `json:"tenant_id" doc:"The event's tenant."`
+	IdentityID NullString      `json:"identity_id" doc:"The identity that the event is about."`
+	Owner      NullString      `json:"owner" doc:"The key of the event's sequence."`
+	Subjects   []string        `json:"subjects" doc:"The resources that the event is about."`
+	OccurredAt Timestamp       `json:"occurred_at" doc:"When it occurred, if the message says so."`
+	DeliverAt  Timestamp       `json:"deliver_at" doc:"When it would be delivered, if it is scheduled."`
+	Data       json.RawMessage `json:"data" doc:"The event's data."`
+}
+
+// PreviewSource decodes and validates a message as a source does, and stores nothing.
+func (s *Service) PreviewSource(ctx context.Context, c *Principal, in SourcePreviewInput) (*SourcePreview, error) {
+	if err := s.begin(c, operation.PreviewSource, &in); err != nil {
+		return nil, err
+	}
+	config, err := s.previewedSource(&in)
+	if err != nil {
+		return nil, err
+	}
+	message, err := s.previewedMessage(ctx, &in)
+	if err != nil {
+		return nil, err
+	}
+	decoded, err := s.opt.DecodeMessage(&config, message)
+	if err != nil {
+		return refusedPreview(err), nil
+	}
+	if decoded == nil {
+		return &SourcePreview{Result: "skipped"}, nil
+	}
+	ev := decoded.Event
+	err = s.prepareFromSource(ctx, config.Tenant, &ev)
+	if err == nil {
+		err = s.e.CheckEvent(ctx, ev)
+	}
+	if refusesContent(err) {
+		return refusedPreview(err), nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	view := &PreviewedEvent{Type: ev.Type, TenantID: NullString(ev.Tenant), IdentityID: NullString(ev.Identity), Owner: NullString(ev.Owner),
+		Subjects: append([]string{}, ev.Subjects...), OccurredAt: Timestamp(ev.OccurredAt), DeliverAt: Timestamp(ev.DeliverAt), Data: ev.Content()}
+	if !decoded.RandomID {
+		view.ID = NullString(ev.ID)
+	}
+	return &SourcePreview{Result: "accepted", Event: view}, nil
+}
+
+func refusedPreview(reason error) *SourcePreview {
+	return &SourcePreview{Result: "refused", Reason: NullString(reason.Error())}
+}
+
+func (s *Service) previewedSource(in *SourcePreviewInput) (config source.Config, err error) {
+	if in.Source != "" {
+		if config, err = s.brokerSource(in.Source); err != nil {
+			return config, err
+		}
+	}
+	config.Tenant = cmp.Or(in.TenantID, config.Tenant)
+	if in.Transform != "" {
+		if config.Transform, err = expr.CompileMapping(in.Transform); err != nil {
+			return config, surehook.Invalid("transform", err.Error())
+		}
+	}
+	return config, nil
+}
+
+func (s *Service) previewedMessage(ctx context.Context, in *SourcePreviewInput) (*source.Message, error) {
+	switch {
+	case in.RefusalID == "" && in.Message == nil:
+		return nil, surehook.Invalid("message", "is required unless refusal_id is given")
+	case in.RefusalID != "" && in.Message != nil:
+		return nil, surehook.Invalid("message", "cannot be combined with refusal_id")
+	case in.Message != nil:
+		return in.Message.message()
+	case in.Source == "":
+		return nil, surehook.Invalid("source", "is required with refusal_id")
+	}
+	rows, err := s.listedRefusals(ctx, in.Source, []string{in.RefusalID})
+	if err != nil {
+		return nil, err
+	}
+	message, err := source.RefusedMessage(&rows[0])
+	if err != nil {
+		return nil, surehook.Invalid("refusal_id", "cannot be previewed, because "+err.Error())
+	}
+	return message, nil
+}
+
+func (m *SampleMessage) message() (*source.Message, error) {
+	body := []byte(m.Body)
+	if m.Base64 {
+		var err error
+		if body, err = base64.StdEncoding.DecodeString(m.Body); err != nil {
+			return nil, surehook.Invalid("message.body", "must be base64")
+		}
+	}
+	return &source.Message{Body: body, Envelope: source.Envelope{Key: []byte(m.Key), Headers: m.Headers}}, nil
+}

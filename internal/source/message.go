@@ -1,0 +1,78 @@
+package source
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// Message is everything about a broker's message that determines its event.
+type Message struct {
+	Envelope
+	Body []byte
+}
+
+// Envelope is a Message without its body.
+type Envelope struct {
+	Identity         string    // the same for every delivery; empty if the broker has none
+	ProducerIdentity bool      // the producer chose Identity, and may have used it twice
+	Time             time.Time // optional; it starts the event ID
+	Key              []byte
+	Headers          map[string]string
+}
+
+// storedEnvelope is an Envelope in the store. It has bytes, because JSON strings would
+// change text that is not UTF-8, and with it the event's ID.
+type storedEnvelope struct {
+	Identity         []byte            `json:"identity,omitempty"`
+	ProducerIdentity bool              `json:"producer_identity,omitempty"`
+	UnixMilli        *int64            `json:"time,omitempty"`
+	Key              []byte            `json:"key,omitempty"`
+	Headers          map[string][]byte `json:"headers,omitempty"`
+}
+
+// storedEnvelope returns nil unless the whole message fits in the list.
+func (r *Refusal) storedEnvelope() []byte {
+	e := r.Envelope
+	if e == nil || len(r.Body) > MaxRefusalBody {
+		return nil
+	}
+	stored := storedEnvelope{Identity: []byte(e.Identity), ProducerIdentity: e.ProducerIdentity, Key: e.Key, Headers: map[string][]byte{}}
+	size := len(e.Key)
+	for name, value := range e.Headers {
+		stored.Headers[name] = []byte(value)
+		size += len(name) + len(value)
+	}
+	if size > MaxRefusalBody {
+		return nil
+	}
+	if !e.Time.IsZero() {
+		stored.UnixMilli = new(e.Time.UnixMilli())
+	}
+	encoded, _ := json.Marshal(stored) // these types always encode
+	return encoded
+}
+
+var errNotWhole = errors.New("the message was not kept whole: its body, or its key and headers, exceed 4 KiB, it could not be read, or an older version listed it")
+
+// RefusedMessage returns a listed message as the broker delivered it, if it was kept whole.
+func RefusedMessage(r *storage.SourceRefusal) (*Message, error) {
+	if len(r.Envelope) == 0 {
+		return nil, errNotWhole
+	}
+	var stored storedEnvelope
+	if err := json.Unmarshal(r.Envelope, &stored); err != nil {
+		return nil, fmt.Errorf("reading the message's key and headers: %w", err)
+	}
+	e := Envelope{Identity: string(stored.Identity), ProducerIdentity: stored.ProducerIdentity, Key: stored.Key, Headers: map[string]string{}}
+	for name, value := range stored.Headers {
+		e.Headers[name] = string(value)
+	}
+	if stored.UnixMilli != nil {
+		e.Time = time.UnixMilli(*stored.UnixMilli)
+	}
+	return &Message{Envelope: e, Body: r.Body}, nil
+}
