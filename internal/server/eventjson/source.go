@@ -3,11 +3,13 @@ package eventjson
 import (
 	"bytes"
 	"crypto/rand"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/source"
 )
@@ -39,7 +41,7 @@ func decodeContent(transform *expr.Mapping, m expr.Message) (*service.SourceEven
 		var err error
 		body, err = transform.Apply(m)
 		if err != nil {
-			return nil, source.WithReason(source.ReasonTransform, fmt.Errorf("the transform failed: %w", err))
+			return nil, source.WithReason(source.ReasonTransform, fmt.Errorf("the transform failed: %w%s", err, notJSONHint(m.Body)))
 		}
 		if string(body) == "null" {
 			return nil, nil
@@ -57,6 +59,14 @@ func decodeContent(transform *expr.Mapping, m expr.Message) (*service.SourceEven
 	}
 	out.Event.Data = bytes.Clone(out.Event.Data) // a queued event must not hold the broker's buffer
 	return out, nil
+}
+
+// notJSONHint explains why a transform finds no fields in a body.
+func notJSONHint(body []byte) string {
+	if json.Valid(bytes.TrimPrefix(body, []byte(usertext.BOM))) {
+		return ""
+	}
+	return "; the body is not valid JSON"
 }
 
 func deriveID(out *service.SourceEvent, sourceName string, m *source.Message) {

@@ -104,3 +104,12 @@ func TestCloudEventOfDebezium(t *testing.T) {
 		t.Error("a misspelled tenantid was accepted")
 	}
 }
+
+func TestATransformsFailureSaysIfTheBodyIsNotJSON(t *testing.T) {
+	for body, malformed := range map[string]bool{`{"a":1,}`: true, "": true, "\ufeff{}": false} {
+		_, err := fromSource(mapping(t, `body.event`), "", body, nil)
+		if err == nil || strings.Contains(err.Error(), "not valid JSON") != malformed {
+			t.Errorf("%q: %v", body, err)
+		}
+	}
+}
