@@ -185,7 +185,7 @@ func TestOutcomesThatArePutTogetherShareABatch(t *testing.T) {
 		const outcomes = 5
 		r := newRecorder(&Dispatcher{})
 		r.d.now = func() time.Time { // the sender is slower than the recorder
-			time.Sleep(time.Millisecond)
+			<-time.After(time.Millisecond) // virtual time
 			return time.Now()
 		}
 		results := make([]result, outcomes)
