@@ -68,7 +68,7 @@ func TestEverythingInALargeCatalogCanBeReached(t *testing.T) {
 		values = append(values, fmt.Sprint(1000+i))
 	}
 	s.put("deep", `{"schema":{"$ref":"#/$defs/0","$defs":{`+strings.Join(definitions, ",")+`}},"example":[`+strings.Repeat(`"item",`, 20_000)+`"last"]}`)
-	s.put("wide", `{"description":"`+strings.Repeat("word ", 6400)+`","schema":{"properties":{"code":{"enum":[`+strings.Join(values, ",")+`]},`+strings.Join(wide, ",")+`}}}`)
+	s.put("wide", `{"full_description":"`+strings.Repeat("word ", 6400)+`","schema":{"properties":{"code":{"enum":[`+strings.Join(values, ",")+`]},`+strings.Join(wide, ",")+`}}}`)
 	s.sees("/catalog/deep", "too large for one page", "This example is shortened")
 	s.sees("/catalog/wide", "Showing fields 1 to", "Shortened.")
 	bodies := s.crawl()

@@ -74,7 +74,7 @@ func TestEveryRouteChecksThePermissionBeforeTheBody(t *testing.T) {
 	forReaders := regexp.MustCompile(`/(preview|expressions|auth/logout|redrive-dlq)$`)
 	for _, route := range s.writeRoutes() {
 		want := http.StatusForbidden
-		if forReaders.MatchString(route) {
+		if forReaders.MatchString(route) && route != "POST /v1/sources/preview" { // that one shows refused messages
 			want = http.StatusContinue
 		}
 		if got := reader.announce(route, cookies); got != want {
