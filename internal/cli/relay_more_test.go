@@ -172,7 +172,8 @@ func TestRelayMemoryUnderABacklog(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("reads /proc")
 	}
-	b := newRelayBed(t, "--shutdown-grace", "1s")
+	// Without a cap, the requests to a hanging receiver grow with the elapsed time, not with the backlog.
+	b := newRelayBed(t, "--shutdown-grace", "1s", "--default-concurrency", "32")
 	hung := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Hang: true} })
 	b.write(`sources: [{type: log_tail, path: ` + filepath.Join(b.dir, "access.log") + `, from_beginning: true}]
 subscribers: [{id: hung, url: "` + hung.URL + `/", secret_env: WOLF_SECRET, timeout_ms: 60000}, {id: dead, url: "http://127.0.0.1:9/", secret_env: WOLF_SECRET}]
