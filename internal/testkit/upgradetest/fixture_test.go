@@ -43,6 +43,7 @@ const (
 	firstRelease  = "f8126b0"
 	secondRelease = "d35415f"
 	thirdRelease  = "7a427bb"
+	fourthRelease = "d9fcbe2"
 )
 
 func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
@@ -116,7 +117,7 @@ type server struct {
 
 // eachRelease runs a test on every upgrade from every release.
 func eachRelease(t *testing.T, opt engine.Options, test func(*testing.T, *server)) {
-	for _, release := range []string{firstRelease, secondRelease, thirdRelease} {
+	for _, release := range []string{firstRelease, secondRelease, thirdRelease, fourthRelease} {
 		t.Run(release, func(t *testing.T) { eachUpgrade(t, release, opt, test) })
 	}
 }

@@ -35,6 +35,7 @@ MASTER_KEY = "07" * 32
 SECRET = "whsec_" + "A" * 32
 FIRST_RELEASE = "f8126b0"  # it has no endpoint credentials, expressions or Svix API
 SECOND_RELEASE = "d35415f"  # it has no batches, destinations, scheduled events or sources
+THIRD_RELEASE = "7a427bb"  # it has no request transforms, quotas or replays of undelivered events
 SOURCE_SECRET = "source-secret"
 SOURCES = "sources: [{name: git, type: webhook, provider: github, secret_env: SOURCE_SECRET, tenant: umbrella}]\n"
 
@@ -228,6 +229,27 @@ def fill_source(api: Callable[..., Any]) -> list[str]:
     return ["/v1/events/" + api("GET", events)["items"][0]["id"]]
 
 
+def fill_recovery(api: Callable[..., Any], receiver: str, ids: dict[str, str]) -> list[str]:
+    """Create a quota, a catalog entry, a request transform, and an endpoint that skipped two events while it was disabled."""
+    api("PUT", "/v1/tenants/hooli", {"name": "Hooli", "quota": {"events_per_day": 1000}})
+    api("PUT", "/v1/event-types/request.created", {"description": "A request", "group": "Requests", "tags": ["core"], "deprecated": True})
+    endpoints: dict[str, dict[str, Any]] = {
+        "request": {"uid": "requests", "method": "DELETE", "request_transform": '{"path": [event.data.id], "headers": {"X-Id": event.data.id}}'},
+        "outage": {},
+    }
+    paths = ["/v1/tenants/hooli", "/v1/event-types/request.created"]
+    for name, settings in endpoints.items():
+        defaults = {"tenant_id": "hooli", "event_types": [name + ".*"], "url": f"{receiver}/{name}", "secret": SECRET}
+        ids[name] = api("POST", "/v1/webhooks", {**defaults, **settings})["id"]
+        paths.append("/v1/webhooks/" + ids[name])
+        api("PATCH", paths[-1], {"paused": True})
+    api("PATCH", paths[-1], {"enabled": False})
+    for event in ("request-1", "outage-1", "outage-2"):
+        api("POST", "/v1/events", {"id": event, "type": event.split("-")[0] + ".created", "tenant_id": "hooli", "data": {"id": "a7"}})
+    api("PATCH", paths[-1], {"enabled": True})
+    return [*paths, "/v1/events/request-1/deliveries", "/v1/events/outage-1/deliveries"]
+
+
 def snapshot(commit, api, receiver):
     """Fill the store with everything that the release supports and return the API's view of it."""
     ids, paths = fill(api, receiver)
@@ -239,6 +261,8 @@ def snapshot(commit, api, receiver):
     if commit not in (FIRST_RELEASE, SECOND_RELEASE):
         paths += fill_delivery_options(api, receiver, ids)
         paths += fill_source(api)
+    if commit not in (FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE):
+        paths += fill_recovery(api, receiver, ids)
     time.sleep(3)  # endpoint health is written in the background
     return {**fixture, "responses": {p: api("GET", p) for p in paths}}
 
