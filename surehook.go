@@ -224,6 +224,11 @@ type Health struct {
 	// ExpressionFailures counts the deliveries that the filter or the transform has failed
 	// since the last success. They make the endpoint Failing, but never disable it.
 	ExpressionFailures int
+
+	// ExpiredDeliveries counts all pending deliveries that have ended because their event
+	// passed its retention period or replay window. It never disables the endpoint.
+	ExpiredDeliveries int64
+	LastExpiredAt     time.Time
 }
 
 // Secrets are an endpoint's sealed signing secrets. Previous signs beside

@@ -83,7 +83,7 @@ func (e *Engine) tryAppend(ctx context.Context, events []*surehook.Event, outbox
 			if jobs == nil {
 				jobs = make(map[int]*wideJob)
 			}
-			jobs[len(items)] = e.wide.job(r.event, matched[most:], e.now())
+			jobs[len(items)] = e.wide.job(r.event, matched[most:])
 			matched = matched[:most]
 		}
 		item := surehook.Append{Event: r.event, Targets: e.reserve(r.event, matched), Check: versionCheck(try), Generation: generation}
@@ -186,7 +186,7 @@ func (e *Engine) takeBack(items []surehook.Append, err error) {
 func (e *Engine) handOff(items []surehook.Append, appended []surehook.Appended, jobs map[int]*wideJob, recalls int64) {
 	for i := range items {
 		if appended[i].Queued {
-			signal(e.outbox)
+			e.jobs.outbox.Wake()
 		}
 		if len(appended[i].Deliveries) == 0 {
 			e.disp.Cancel(items[i].Targets) // a duplicate, queued, or refused

@@ -41,8 +41,10 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/engine/internal/meter"
+	"github.com/surehook/surehook/engine/internal/retention"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/budget"
+	"github.com/surehook/surehook/internal/core/clock"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/expr"
 	"github.com/surehook/surehook/internal/core/seal"
@@ -139,6 +141,8 @@ type Options struct {
 	Now     func() time.Time         // time.Now
 	Random  func() float64           // jitter
 	Entropy io.Reader                // ids and secrets; crypto/rand
+
+	monotonic func() time.Time // time.Now; tests replace it to let time pass
 }
 
 // Try is one attempt, as passed to Options.Observe. Its fields are:
@@ -179,6 +183,7 @@ type capabilityHolder = storage.Holder
 // Engine takes events in and delivers them. Make one with New.
 type Engine struct {
 	capabilityHolder
+	statusHolder
 
 	apps applicationCache
 
@@ -220,12 +225,10 @@ type Engine struct {
 	cancel  context.CancelFunc
 	bg      sync.WaitGroup
 	notices sync.WaitGroup
-	outbox  chan struct{} // rung when the outbox may have something
-	ended   chan struct{} // rung when sentinels have ended
-	stale   chan struct{} // rung when the configuration couldn't be read again
-	changed chan struct{} // rung when it was changed elsewhere
-	kept    chan struct{} // rung when a tenant's days were changed
-	erased  chan struct{} // rung when events were erased elsewhere
+	jobs    jobs
+
+	clock     *clock.Guard
+	retention *retention.Pruner
 
 	erasures erasureCount // those that the lanes were asked about; follow's alone
 
@@ -271,14 +274,15 @@ func New(opt Options) (*Engine, error) {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
 	e := &Engine{opt: opt, store: opt.Store, log: opt.Logger, now: opt.Now, keys: keys, client: client, texts: texts, index: fanout.New(),
-		entropy: newEntropy(opt.Entropy), outbox: make(chan struct{}, 1), stale: make(chan struct{}, 1), changed: make(chan struct{}, 1),
-		ended: make(chan struct{}, 1), erased: make(chan struct{}, 1), kept: make(chan struct{}, 1)}
+		entropy: newEntropy(opt.Entropy)}
 	e.caps = storage.Resolve(opt.Store)
 	if err := checkDefaultQuota(&opt.DefaultQuota, e.caps); err != nil {
 		client.Close()
 		return nil, fmt.Errorf("engine: %w", err)
 	}
 	e.capabilityHolder = storage.Hold(e.caps)
+	e.clock = clock.NewGuard(clock.Options{Wall: opt.Now, Monotonic: opt.monotonic, Database: e.caps.Cluster})
+	e.addJobs()
 	e.meter = e.newMeter()
 	e.refresh = newReloader(opt.Store.Lease().Generation)
 	e.erasures.generation = e.refresh.generation.Load()
@@ -295,7 +299,8 @@ func New(opt Options) (*Engine, error) {
 		Client: client, Keyring: keys, AWS: e.aws, Expressions: e.expressions, Logger: opt.Logger, Now: opt.Now,
 		Random: opt.Random, NewID: e.newULID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace,
 		Off: opt.APIOnly, MaxInFlight: requests, MaxMemory: opt.MaxMemory, DisabledEvent: e.disabledEvent, OnDisabled: e.onDisabled,
-		Gone: e.gone, Held: e.suspended, Window: opt.window(), Refresh: e.reload, DefaultConcurrency: opt.DefaultConcurrency, RecordDelay: opt.RecordDelay})
+		Gone: e.gone, Held: e.suspended, Window: opt.window(), Refresh: e.reload,
+		Clock: e.clock, Expired: e.retention.Expired, DefaultConcurrency: opt.DefaultConcurrency, RecordDelay: opt.RecordDelay})
 	return e, nil
 }
 
@@ -322,6 +327,9 @@ func setDefaults(o *Options) {
 	}
 	if o.Now == nil {
 		o.Now = time.Now
+	}
+	if o.monotonic == nil {
+		o.monotonic = time.Now
 	}
 	if o.Random == nil {
 		o.Random = rand.Float64
@@ -375,6 +383,9 @@ func (e *Engine) start(ctx context.Context) error {
 	if err := e.reload(ctx); err != nil {
 		return fmt.Errorf("loading the configuration: %w", err)
 	}
+	if err := e.jobs.checkpoints.Start(ctx); err != nil {
+		return err
+	}
 	if err := e.disp.Start(); err != nil {
 		return err
 	}
@@ -385,15 +396,7 @@ func (e *Engine) start(ctx context.Context) error {
 		return err
 	}
 	e.store.Watch(e.heard)
-	e.bg.Go(e.refreshLoop)
-	e.bg.Go(e.pruneLoop)
-	e.bg.Go(e.inboxLoop)
-	e.bg.Go(e.pullSessionLoop)
-	e.bg.Go(e.sentinelLoop)
-	if !e.opt.APIOnly {
-		e.bg.Go(e.fanOutLoop)
-		e.bg.Go(e.replayLoop)
-	}
+	e.bg.Go(func() { e.jobs.runner.Run(e.ctx) })
 	return nil
 }
 
@@ -405,7 +408,7 @@ func (e *Engine) gone(ctx context.Context, key int64) *surehook.Endpoint {
 		return ep
 	}
 	if err := e.reload(ctx); err != nil {
-		signal(e.stale)
+		e.jobs.config.WakeIn(refreshRetry)
 	}
 	return nil
 }

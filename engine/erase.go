@@ -259,7 +259,7 @@ func (e *Engine) fannedOut(ctx context.Context, sel surehook.Erasure, ids []stri
 		if len(refused) == eraseStep {
 			continue
 		}
-		signal(e.outbox)
+		e.jobs.outbox.Wake()
 		select {
 		case <-ctx.Done():
 			return gone, ctx.Err()

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -25,26 +26,10 @@ type outboxRows struct {
 
 var errOutboxLost = surehook.Errorf(surehook.Unavailable, "the store was restarted or restored after the outbox was read")
 
-// fanOutLoop takes events out of the outbox: those that were written in
-// somebody's transaction, ours (webhook.disabled) included.
-func (e *Engine) fanOutLoop() {
-	tick := time.NewTicker(fanOutEvery)
-	defer tick.Stop()
-	for {
-		n, err := e.fanOut(fanOutRows)
-		if err != nil && e.ctx.Err() == nil {
-			e.log.Warn("cannot process the outbox; retrying", "error", err)
-		}
-		if err == nil && n >= fanOutRows {
-			continue
-		}
-		select {
-		case <-e.ctx.Done():
-			return
-		case <-e.outbox:
-		case <-tick.C:
-		}
-	}
+// drainOutbox fans out events that were written in a transaction, such as webhook.disabled.
+func (e *Engine) drainOutbox(context.Context) (more bool, err error) {
+	n, err := e.fanOut(fanOutRows)
+	return n >= fanOutRows, err
 }
 
 // fanOut takes up to limit events out of the outbox, and tells how many. Those

@@ -44,6 +44,10 @@ type bed struct {
 	wrap  func(surehook.Store) surehook.Store // what the engine gets in place of store
 	dsn   string                              // set: of the PostgreSQL database that takes the place of the file
 
+	// seesDowntime makes a leap before a start count as downtime. Otherwise the store looks
+	// as if a node had run all along.
+	seesDowntime bool
+
 	mu    sync.Mutex
 	tries []engine.Try
 	rung  chan struct{}
@@ -65,6 +69,7 @@ func prepare(t testing.TB, change ...func(*engine.Options)) *bed {
 	b := &bed{t: t, path: enginetest.MigratedFile(t, t.TempDir()), logs: &testkit.Buffer{}, rung: make(chan struct{}, 1)}
 	b.opt = engine.Options{MasterKeys: [][]byte{masterKey}, AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
 		Observe: b.observe, Logger: slog.New(slog.NewTextHandler(b.logs, &slog.HandlerOptions{Level: slog.LevelDebug})), Now: b.now}
+	b.opt.SetMonotonic(b.now)
 	for _, f := range change {
 		f(&b.opt)
 	}
@@ -78,7 +83,7 @@ func (b *bed) now() time.Time {
 	return time.Now().Add(b.clock)
 }
 
-// leap moves the clock that decides what is due.
+// leap moves the clock that decides what is due. For the engine, that time really passes.
 func (b *bed) leap(d time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -104,6 +109,11 @@ func (b *bed) tryOpen() error {
 	}
 	if err != nil {
 		return err
+	}
+	if b.clock != 0 && !b.seesDowntime {
+		if err := engine.SaveCheckpoint(b.t.Context(), b.store, b.now()); err != nil {
+			return err
+		}
 	}
 	b.opt.Store = b.store
 	if b.wrap != nil {

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"cmp"
+	"context"
 	"maps"
 	"slices"
 	"sync"
@@ -137,52 +139,31 @@ func (o *Options) inboxBound() *surehook.InboxBound {
 	return &surehook.InboxBound{Events: int64(max(o.InboxEvents, 0)), Bytes: max(o.InboxBytes, 0)}
 }
 
-// inboxLoop keeps inboxes within their bounds. What arrived is looked at soon, by the
-// node that it came to; and all inboxes each minute, by one node.
-func (e *Engine) inboxLoop() {
-	tick := time.NewTicker(trimEvery)
-	defer tick.Stop()
-	var all time.Time
-	for {
-		select {
-		case <-e.ctx.Done():
-			return
-		case <-tick.C:
-		}
-		lease := e.store.Lease()
-		leads := len(lease.Nodes) == 0 || lease.Nodes[0] == lease.Epoch
-		if leads {
-			e.sweepDisabledInboxes()
-		}
-		for _, key := range e.inboxes.take() {
-			if err := e.trim(key, e.opt.inboxBound(), surehook.InboxFull); err != nil {
-				e.inboxes.came(key)
-				break // the store is away: all is looked at again
+// trimFresh enforces the limits of the inboxes that got events through this node.
+func (e *Engine) trimFresh(context.Context) error {
+	keys := e.inboxes.take()
+	for i, key := range keys {
+		if err := e.trim(key, e.opt.inboxBound(), surehook.InboxFull); err != nil {
+			for _, left := range keys[i:] {
+				e.inboxes.came(left)
 			}
-		}
-		if leads && e.now().Sub(all) >= trimAll {
-			all = e.now()
-			e.trimAll()
+			return err
 		}
 	}
+	return nil
 }
 
 // trimAll looks at the inboxes that hold more than they may: those whose rows came by
 // a node that has died since.
-func (e *Engine) trimAll() {
-	states, err := e.store.InboxStates(e.ctx)
-	if err != nil {
-		if e.ctx.Err() == nil {
-			e.log.Warn("cannot check inboxes; retrying", "error", err)
-		}
-		return
-	}
+func (e *Engine) trimAll(ctx context.Context) error {
+	states, err := e.store.InboxStates(ctx)
 	b := e.opt.inboxBound()
 	for _, st := range states {
 		if (b.Events > 0 && st.Events > b.Events) || (b.Bytes > 0 && st.Bytes > b.Bytes) {
-			_ = e.trim(st.Inbox, b, surehook.InboxFull) // logged; it comes again
+			err = cmp.Or(e.trim(st.Inbox, b, surehook.InboxFull), err)
 		}
 	}
+	return err
 }
 
 // trim ends what is over an inbox's bound, in steps; bound nil: all of it.
@@ -194,9 +175,6 @@ func (e *Engine) trim(inbox int64, b *surehook.InboxBound, why surehook.Code) er
 		if n, more, err = e.store.Trim(e.ctx, inbox, b, why, trimStep); err != nil {
 			if surehook.CodeOf(err) == surehook.NotFound {
 				return nil // deleted
-			}
-			if e.ctx.Err() == nil {
-				e.log.Warn("cannot enforce an inbox limit; retrying", "error", err)
 			}
 			return err
 		}

@@ -33,7 +33,7 @@ func (e *Engine) disabledEvent(ep *surehook.Endpoint, reason string, trigger *su
 // onDisabled hears that attempts disabled endpoints: the lanes must know at
 // once, the outbox has the events, and the operator is told.
 func (e *Engine) onDisabled(eps []*surehook.Endpoint) {
-	signal(e.outbox)
+	e.jobs.outbox.Wake()
 	ctx, cancel := context.WithTimeout(context.Background(), refreshLimit)
 	defer cancel()
 	if err := e.reload(ctx); err != nil {
@@ -41,7 +41,7 @@ func (e *Engine) onDisabled(eps []*surehook.Endpoint) {
 		for _, ep := range eps {
 			e.disp.Update(ep)
 		}
-		signal(e.stale)
+		e.jobs.config.WakeIn(refreshRetry)
 	}
 	for _, ep := range eps {
 		e.log.Warn("an endpoint was disabled", "webhook_id", ep.ID, "tenant_id", ep.Tenant, "reason", ep.DisabledReason,

@@ -27,20 +27,17 @@ func missedArrival(ep *surehook.Endpoint, ev *surehook.Event) bool {
 }
 
 // sweepDisabledInboxes buries the missed arrivals of inboxes that nobody reads.
-func (e *Engine) sweepDisabledInboxes() {
+func (e *Engine) sweepDisabledInboxes(ctx context.Context) error {
 	if e.caps.Schedule == nil {
-		return
+		return nil
 	}
-	keys, err := e.caps.Schedule.DueWhileDisabled(e.ctx)
-	if err != nil {
-		e.log.Debug("cannot check disabled pull endpoints; retrying", "error", err)
-		return
-	}
+	keys, err := e.caps.Schedule.DueWhileDisabled(ctx)
 	for _, key := range keys {
 		if ep := e.index.Endpoint(key); ep != nil {
-			e.buryMissedArrivals(e.ctx, ep, e.now().Add(clockSlack))
+			e.buryMissedArrivals(ctx, ep, e.now().Add(clockSlack))
 		}
 	}
+	return err
 }
 
 // buryMissedArrivals applies missedArrival to the events that were due until a time. After

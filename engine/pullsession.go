@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"math"
 	"sync"
 	"time"
 
@@ -14,6 +15,8 @@ const (
 	pullSessionKept  = 7 * 24 * time.Hour // how long one that ended is remembered
 	pullSessionStep  = 100                // sessions in one go
 	pullSessionSeen  = 5 * time.Second    // after which one is written down as seen again
+
+	neverIdle = time.Duration(math.MaxInt64)
 )
 
 var errNotAlive = surehook.Errorf(surehook.NotAlive,
@@ -29,13 +32,11 @@ func (e *Engine) OpenSession(ctx context.Context, of SessionScope, id string, an
 	if !accept.Segment(id) {
 		return nil, surehook.Invalid("session_id", "must be 1 to 200 printable ASCII characters without spaces, and neither . nor ..")
 	}
-	if s := e.sessions.lately(of, id, e.now()); s != nil && !anew {
+	if s := e.sessions.lately(of, id, e.opt.monotonic()); s != nil && !anew {
 		return s, nil
 	}
 	s := &surehook.PullSession{ID: id, Tenant: of.Tenant, Partner: of.Partner}
-	open := func() error {
-		return e.store.OpenPullSession(ctx, s, e.opt.SessionIdle, anew, e.audit(by, "session.open", id, of.Tenant, ""))
-	}
+	open := func() error { return e.openSession(ctx, s, anew, e.audit(by, "session.open", id, of.Tenant, "")) }
 	err := open()
 	if surehook.CodeOf(err) == surehook.NotAlive && anew { // it is idle for too long, and not ended yet
 		if err = e.endIdle(ctx, of, id); err == nil {
@@ -48,8 +49,24 @@ func (e *Engine) OpenSession(ctx context.Context, of SessionScope, id string, an
 	if err != nil {
 		return nil, err
 	}
-	e.sessions.saw(of, *s, e.now(), min(pullSessionSeen, e.opt.SessionIdle/10))
+	e.sessions.saw(of, *s, e.opt.monotonic(), min(pullSessionSeen, e.opt.SessionIdle/10))
 	return s, nil
+}
+
+// openSession opens a session in the store. Downtime and a wrong clock do not make it idle.
+func (e *Engine) openSession(ctx context.Context, s *surehook.PullSession, anew bool, a *surehook.AuditEntry) error {
+	refusal := e.store.OpenPullSession(ctx, s, e.opt.SessionIdle, anew, a)
+	if surehook.CodeOf(refusal) != surehook.NotAlive {
+		return refusal
+	}
+	apply, err := e.timeoutsApply(ctx)
+	if err != nil {
+		return err
+	}
+	if apply {
+		return refusal
+	}
+	return e.store.OpenPullSession(ctx, s, neverIdle, anew, a)
 }
 
 // seen remembers sessions that were heard of a moment ago, so that not every pull
@@ -125,8 +142,8 @@ func (e *Engine) endSession(ctx context.Context, s *surehook.PullSession, why st
 	}
 	e.sessions.forget(SessionScope{s.Tenant, s.Partner}, s.ID)
 	e.refreshed()
-	signal(e.ended)       // of its sentinels
-	e.inboxes.came(s.Key) // who waits there is told
+	e.jobs.sentinels.WakeIn(sentinelSoon) // of its sentinels
+	e.inboxes.came(s.Key)                 // who waits there is told
 	_ = e.trim(s.Key, nil, surehook.SessionEnded)
 	return nil
 }
@@ -168,7 +185,7 @@ func (e *Engine) AcknowledgeSession(ctx context.Context, of SessionScope, id str
 func (e *Engine) sessionInbox(s *surehook.PullSession) inbox {
 	scope := &surehook.Endpoint{Tenant: s.Tenant, Partner: s.Partner}
 	return inbox{key: s.Key, held: func() bool { return e.suspended(scope) }, over: func(ctx context.Context) bool {
-		if e.sessions.lately(SessionScope{s.Tenant, s.Partner}, s.ID, e.now()) != nil {
+		if e.sessions.lately(SessionScope{s.Tenant, s.Partner}, s.ID, e.opt.monotonic()) != nil {
 			return false
 		}
 		now, err := e.store.PullSession(ctx, s.Tenant, s.Partner, s.ID)
@@ -176,36 +193,37 @@ func (e *Engine) sessionInbox(s *surehook.PullSession) inbox {
 	}}
 }
 
-// pullSessionLoop ends sessions that are idle, with what waits for them. Of several
-// nodes the one with the lowest epoch does it.
-func (e *Engine) pullSessionLoop() {
-	tick := time.NewTicker(min(pullSessionEvery, max(e.opt.SessionIdle/4, time.Second)))
-	defer tick.Stop()
-	for {
-		if lease := e.store.Lease(); len(lease.Nodes) == 0 || lease.Nodes[0] == lease.Epoch {
-			if err := e.endSessions(); err != nil && e.ctx.Err() == nil {
-				e.log.Warn("cannot end idle sessions; retrying", "error", err)
-			}
-		}
-		select {
-		case <-e.ctx.Done():
-			return
-		case <-tick.C:
-		}
+// timeoutsApply reports whether a session that looks idle really is: this node has been
+// reachable, with a trusted clock, for the whole idle period.
+func (e *Engine) timeoutsApply(ctx context.Context) (bool, error) {
+	r, err := e.clock.Verify(ctx)
+	if err != nil {
+		return false, err
 	}
+	return r.Trusted() && r.Uptime >= e.opt.SessionIdle, nil
 }
 
-func (e *Engine) endSessions() error {
-	idle, err := e.store.IdlePullSessions(e.ctx, e.opt.SessionIdle, pullSessionStep)
+// timeOutSessions ends idle sessions, and forgets those that ended long ago.
+func (e *Engine) timeOutSessions(ctx context.Context) error {
+	if apply, err := e.timeoutsApply(ctx); !apply {
+		return err
+	}
+	idle, err := e.store.IdlePullSessions(ctx, e.opt.SessionIdle, pullSessionStep)
 	if err != nil {
 		return err
 	}
 	for _, s := range idle {
-		if err := e.endSession(e.ctx, s, surehook.PullSessionIdle, e.opt.SessionIdle, e.audit(Actor{}, "session.idle", s.ID, s.Tenant, "")); err != nil {
+		if err := e.endSession(ctx, s, surehook.PullSessionIdle, e.opt.SessionIdle, e.audit(Actor{}, "session.idle", s.ID, s.Tenant, "")); err != nil {
 			return err
 		}
 	}
-	ended, err := e.store.EndedPullSessions(e.ctx, pullSessionStep)
+	_, err = e.store.ForgetPullSessions(ctx, pullSessionKept, pullSessionStep)
+	return err
+}
+
+// emptyEndedSessions turns the unread events of ended sessions into dead letters.
+func (e *Engine) emptyEndedSessions(ctx context.Context) error {
+	ended, err := e.store.EndedPullSessions(ctx, pullSessionStep)
 	if err != nil {
 		return err
 	}
@@ -214,6 +232,5 @@ func (e *Engine) endSessions() error {
 			return err
 		}
 	}
-	_, err = e.store.ForgetPullSessions(e.ctx, pullSessionKept, pullSessionStep)
-	return err
+	return nil
 }

@@ -2,8 +2,8 @@ package engine
 
 import (
 	"context"
-	"crypto/hmac"
 	"errors"
+	"crypto/hmac"
 	"fmt"
 	"strings"
 	"sync"
@@ -99,7 +99,7 @@ func (e *Engine) storeSentinel(ctx context.Context, ep *surehook.Endpoint, by Ac
 	}
 	e.refreshed()
 	if ep.Sentinel.Until.Kind == surehook.UntilAt {
-		signal(e.ended) // it may be the next to end
+		e.jobs.sentinels.WakeIn(sentinelSoon) // it may be the next to end
 	}
 	return ep, nil
 }
@@ -340,7 +340,7 @@ func (e *Engine) sightLate(endpoints []int64, event int64) error {
 func (e *Engine) retire(endpoints []int64) {
 	if len(endpoints) > 0 {
 		e.index.Retire(endpoints)
-		signal(e.ended)
+		e.jobs.sentinels.WakeIn(sentinelSoon)
 	}
 }
 
@@ -362,46 +362,26 @@ const (
 	reapStep      = 100 // each is audited
 )
 
-// sentinelLoop does what follows the end of sentinels: those whose time is over, and
-// those that an event has ended, of which other nodes don't know yet.
-func (e *Engine) sentinelLoop() {
-	wait := time.NewTimer(1)
-	defer wait.Stop()
-	for {
-		select {
-		case <-e.ctx.Done():
-			return
-		case <-e.ended:
-			wait.Reset(sentinelSoon)
-			continue
-		case <-wait.C:
-		}
-		n, more, err := e.store.EndSentinels(e.ctx, sentinelStep)
-		if n > 0 {
-			e.log.Info("sentinels ended", "sentinels", n, "status", "ended:expired")
-			e.refreshed()
-		}
-		if lease := e.store.Lease(); err == nil && (len(lease.Nodes) == 0 || lease.Nodes[0] == lease.Epoch) { // one node
-			var again bool
-			again, err = e.reapSentinels()
-			err = errors.Join(err, e.trimSentinels())
-			more = more || again
-		}
-		if err != nil && e.ctx.Err() == nil {
-			e.log.Warn("cannot clean up ended sentinels; retrying", "error", err)
-		}
-		if wait.Reset(sentinelEvery); more && err == nil {
-			wait.Reset(1) // never 0: see lane.wake of engine/internal/dispatch
-		}
+// endSentinels ends the sentinels whose time is over, and tells other nodes about those
+// that an event has ended.
+func (e *Engine) endSentinels(ctx context.Context) (more bool, err error) {
+	n, more, err := e.store.EndSentinels(ctx, sentinelStep)
+	if n > 0 {
+		e.log.Info("sentinels ended", "sentinels", n, "status", "ended:expired")
+		e.refreshed()
 	}
+	return more, err
 }
 
 // reapSentinels takes one step in the removal of those that ended long ago.
-func (e *Engine) reapSentinels() (more bool, err error) {
+func (e *Engine) reapSentinels(ctx context.Context) (more bool, err error) {
 	if e.opt.KeepSentinels < 0 {
 		return false, nil
 	}
-	n, more, err := e.store.ReapSentinels(e.ctx, e.opt.KeepSentinels, reapStep, e.audit(Actor{}, "sentinel.reap", "", "", ""))
+	if r, err := e.clock.Verify(ctx); err != nil || !r.Trusted() {
+		return false, err
+	}
+	n, more, err := e.store.ReapSentinels(ctx, e.opt.KeepSentinels, reapStep, e.audit(Actor{}, "sentinel.reap", "", "", ""))
 	if n > 0 {
 		e.log.Info("removed ended sentinels", "sentinels", n)
 		e.refreshed()
@@ -411,14 +391,14 @@ func (e *Engine) reapSentinels() (more bool, err error) {
 
 // trimSentinels keeps what waits for each sentinel's webhook within the bound, if there
 // is one.
-func (e *Engine) trimSentinels() error {
+func (e *Engine) trimSentinels(ctx context.Context) error {
 	if e.opt.SentinelQueue <= 0 {
 		return nil
 	}
 	if !e.index.HasSentinels() {
 		return nil // the scan's cost grows with other endpoints' backlog
 	}
-	due, err := e.store.Due(e.ctx)
+	due, err := e.store.Due(ctx)
 	for _, d := range due {
 		ep := e.index.Endpoint(d.EndpointKey)
 		if ep == nil || ep.Sentinel == nil || ep.Pulled() {
@@ -426,7 +406,7 @@ func (e *Engine) trimSentinels() error {
 		}
 		for more := true; more && err == nil; {
 			var n int
-			if n, more, err = e.store.TrimSentinel(e.ctx, ep.Key, e.opt.SentinelQueue, sentinelStep); n > 0 {
+			if n, more, err = e.store.TrimSentinel(ctx, ep.Key, e.opt.SentinelQueue, sentinelStep); n > 0 {
 				e.log.Warn("a sentinel's queue is full; its oldest deliveries became dead letters", "webhook_id", ep.ID, "events", n)
 				if e.opt.Ended != nil {
 					e.opt.Ended(surehook.SentinelFull, n)

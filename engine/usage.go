@@ -11,9 +11,6 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// usageMonths is how much longer than its events a day's usage is kept.
-const usageMonths = 13
-
 type withoutQuotaKey struct{}
 
 // WithoutQuota returns a context with which Publish and Enqueue accept events whatever their
@@ -35,7 +32,7 @@ func (e *Engine) newMeter() *meter.Meter {
 		store = unmetered{}
 	}
 	return meter.New(meter.Options{Store: store, Writer: rand.Text(), Default: e.opt.DefaultQuota, Partner: e.index.Partner,
-		Noticed: func() { signal(e.outbox) }, Now: e.now, Logger: e.log})
+		Noticed: e.jobs.outbox.Wake, Now: e.now, Logger: e.log})
 }
 
 // unmetered discards the usage of a custom store, and knows no quotas.
@@ -145,19 +142,5 @@ func (e *Engine) saveUsage(ctx context.Context) {
 	}
 	if err != nil {
 		e.log.Error("cannot save the latest usage counts", "error", err)
-	}
-}
-
-func (e *Engine) pruneUsage() {
-	if e.caps.Usage == nil {
-		return
-	}
-	_, err := e.pruneSteps(func() (int64, bool, error) {
-		// AddDate moves February 31 to March 3, so three more days keep the full period.
-		more, err := e.caps.Usage.Prune(e.ctx, e.now().AddDate(0, -usageMonths, -3), e.opt.Retain)
-		return 0, more, err
-	})
-	if err != nil && e.ctx.Err() == nil {
-		e.log.Warn("cannot remove expired usage; retrying", "error", err)
 	}
 }

@@ -27,9 +27,12 @@ type wide struct {
 
 // wideJob is the part of an event's fan-out that is still to be written.
 type wideJob struct {
-	Tenant string    `json:"tenant"`
-	ID     string    `json:"id"`
-	At     time.Time `json:"at"`
+	Tenant string `json:"tenant"`
+	ID     string `json:"id"`
+	// Twin is the key of an event that had the ID already, and so was not stored by this job's append.
+	Twin int64 `json:"twin,omitempty"`
+	// At is set only by releases up to 1.0.0, which recognized a twin by its earlier time.
+	At     time.Time `json:"at,omitzero"`
 	Packed []byte    `json:"keys"` // the differences of Keys, as varints
 	Keys   []int64   `json:"-"`    // of endpoints, ascending
 	all    int       // Keys that it began with
@@ -37,8 +40,8 @@ type wideJob struct {
 	event *surehook.Event // to be handed over at its end; nil: not
 }
 
-func (w *wide) job(ev *surehook.Event, endpoints []*surehook.Endpoint, now time.Time) *wideJob {
-	j := &wideJob{Tenant: ev.Tenant, ID: ev.ID, At: now, Keys: make([]int64, len(endpoints)), all: len(endpoints)}
+func (w *wide) job(ev *surehook.Event, endpoints []*surehook.Endpoint) *wideJob {
+	j := &wideJob{Tenant: ev.Tenant, ID: ev.ID, Keys: make([]int64, len(endpoints)), all: len(endpoints)}
 	for i, ep := range endpoints {
 		j.Keys[i] = ep.Key
 	}
@@ -92,6 +95,14 @@ func (e *Engine) note(ctx context.Context, change func([]*wideJob) []*wideJob) e
 func (e *Engine) planWide(ctx context.Context, jobs map[int]*wideJob) error {
 	if len(jobs) == 0 {
 		return nil
+	}
+	for _, j := range jobs {
+		twin, err := e.store.Event(ctx, &j.Tenant, j.ID)
+		if err == nil {
+			j.Twin = twin.Key
+		} else if surehook.CodeOf(err) != surehook.NotFound {
+			return err
+		}
 	}
 	return e.note(ctx, func(all []*wideJob) []*wideJob {
 		for _, j := range jobs {
@@ -181,7 +192,7 @@ func (e *Engine) stepsWide(j *wideJob, event int64) error {
 			return nil // it was never stored
 		case err != nil:
 			return err
-		case ev.CreatedAt.Before(j.At.Add(-time.Second)):
+		case ev.Key == j.Twin, ev.CreatedAt.Before(j.At.Add(-time.Second)):
 			return nil // an older event's twin, which was refused
 		}
 		event = ev.Key

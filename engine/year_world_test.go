@@ -214,9 +214,11 @@ func (y *year) open() {
 	if err != nil {
 		y.t.Fatal(err)
 	}
-	y.Engine, err = engine.New(engine.Options{Store: listened{y.store, y}, MasterKeys: [][]byte{masterKey}, Now: y.now, Dial: y.net.dial,
+	options := engine.Options{Store: listened{y.store, y}, MasterKeys: [][]byte{masterKey}, Now: y.now, Dial: y.net.dial,
 		AllowNetworks: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}, Random: y.jitter,
-		Logger: slog.New(slog.DiscardHandler)})
+		Logger: slog.New(slog.DiscardHandler)}
+	options.SetMonotonic(y.now)
+	y.Engine, err = engine.New(options)
 	if err != nil {
 		y.t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/background"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/source"
 )
@@ -14,7 +15,8 @@ import (
 // trackSources must run before the sources start, so that it stops after them.
 func (a *App) trackSources(ctx context.Context, cfg config.Config, e *engine.Engine, m *metrics) *source.Tracker {
 	caps := storage.Of(e)
-	tracker := source.NewTracker(source.TrackerOptions{Sources: cfg.Sources, Store: caps.Sources, Shared: caps.Cluster != nil, Retain: cfg.Retain, Logger: a.log})
+	tracker := source.NewTracker(source.TrackerOptions{Sources: cfg.Sources, Store: caps.Sources, Shared: caps.Cluster != nil, Retain: cfg.Retain,
+		Clock: background.Of(e).Clock, Logger: a.log})
 	tracker.Start(ctx)
 	a.stack.push("the status of sources", func(ctx context.Context) error {
 		tracker.Stop(ctx)

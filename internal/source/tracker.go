@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/clock"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -30,6 +31,7 @@ type TrackerOptions struct {
 	Store   storage.Sources
 	Shared  bool          // whether other nodes can use the store
 	Retain  time.Duration // of events, which refusals do not outlast; 0 is forever
+	Clock   *clock.Guard  // nothing expires while it is in doubt; nil trusts the clock
 	Logger  *slog.Logger
 }
 
@@ -99,6 +101,16 @@ func (t *Tracker) flushLast(ctx context.Context) {
 	}
 }
 
+// expire deletes old statuses and refused messages.
+func (t *Tracker) expire(ctx context.Context) error {
+	if t.opt.Clock != nil {
+		if r, err := t.opt.Clock.Verify(ctx); err != nil || !r.Trusted() {
+			return err
+		}
+	}
+	return t.opt.Store.Expire(ctx, storage.SourceRetention{Sources: keepSources, Nodes: keepNodes, Refusals: t.refusalAge})
+}
+
 func (t *Tracker) run(ctx context.Context) {
 	defer close(t.done)
 	defer t.flushLast(ctx)
@@ -112,7 +124,7 @@ func (t *Tracker) run(ctx context.Context) {
 	for failing := false; ; {
 		err := t.flush(ctx, heartbeat.due(heartbeatInterval))
 		if err == nil && expiry.due(expiryInterval) { // after the flush, which renews this node's sources
-			err = t.opt.Store.Expire(ctx, storage.SourceRetention{Sources: keepSources, Nodes: keepNodes, Refusals: t.refusalAge})
+			err = t.expire(ctx)
 		}
 		if err != nil && !failing && ctx.Err() == nil {
 			t.opt.Logger.Warn("cannot store the status of sources; retrying", "error", err)

@@ -33,3 +33,17 @@ func (s *Store) capabilities() storage.BuiltIn {
 type clusterMember struct{ *Store }
 
 func (m clusterMember) Announce(endpoint int64) { m.calls.add(endpoint) }
+
+func (m clusterMember) MeasureClock(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, readLimit)
+	defer cancel()
+	return wrap(m.again(ctx, func() error { return m.measureClockOffset(ctx, m.pool) }))
+}
+
+func (m clusterMember) Abstain(abstain bool) {
+	if m.abstains.Swap(abstain) != abstain {
+		m.renewSoon()
+	}
+}
+
+func (m clusterMember) Abstaining() []int64 { return *m.abstaining.Load() }

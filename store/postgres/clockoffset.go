@@ -3,8 +3,6 @@ package postgres
 import (
 	"context"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // clockTolerance is well below the five minutes that receivers usually allow.
@@ -16,7 +14,7 @@ func (s *Store) ClockOffset() time.Duration { return time.Duration(s.clockOffset
 
 // measureClockOffset stores the smallest offset that the round trip allows, so a
 // slow query is never mistaken for a wrong clock.
-func (s *Store) measureClockOffset(ctx context.Context, tx pgx.Tx) error {
+func (s *Store) measureClockOffset(ctx context.Context, tx querier) error {
 	before := time.Now().UnixMilli()
 	database, err := s.now(ctx, tx)
 	if err != nil {

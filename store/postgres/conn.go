@@ -257,7 +257,7 @@ func at(ms int64) time.Time {
 }
 
 // now is the database's time.
-func (s *Store) now(ctx context.Context, tx pgx.Tx) (ms int64, err error) {
+func (s *Store) now(ctx context.Context, tx querier) (ms int64, err error) {
 	err = tx.QueryRow(ctx, s.q(`SELECT surehook.clock()`)).Scan(&ms)
 	return ms, err
 }

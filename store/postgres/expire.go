@@ -2,12 +2,15 @@ package postgres
 
 import (
 	"context"
+	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -66,15 +69,16 @@ func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, a
 	if len(events) == 0 {
 		return 0, next, nil
 	}
-	ended, err := s.endEvents(ctx, endpoint, events, surehook.EventUnavailable)
+	ended, err := s.endEvents(ctx, endpoint, events, true)
 	if err != nil {
 		return 0, after, err
 	}
 	return ended, next, nil
 }
 
-// endEvents buries the free rows of some events at an endpoint.
-func (s *Store) endEvents(ctx context.Context, endpoint int64, events []int64, code surehook.Code) (int, error) {
+// endEvents buries the free rows of some events at an endpoint, as event_unavailable.
+// With expired, they count as expired deliveries.
+func (s *Store) endEvents(ctx context.Context, endpoint int64, events []int64, expired bool) (int, error) {
 	n := 0
 	err := s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		n = 0
@@ -91,7 +95,13 @@ func (s *Store) endEvents(ctx context.Context, endpoint int64, events []int64, c
 			return err
 		}
 		n = len(rows)
-		return s.end(ctx, tx, endpoint, rows, code, now, true, n)
+		if err := s.end(ctx, tx, endpoint, rows, surehook.EventUnavailable, now, true, n); err != nil {
+			return err
+		}
+		if n == 0 || !expired {
+			return nil
+		}
+		return s.countExpired(ctx, tx, row.Expired{endpoint: n})
 	})
 	return n, err
 }
@@ -100,4 +110,60 @@ func scanDelivery(r pgx.CollectableRow) (surehook.Delivery, error) {
 	var d surehook.Delivery
 	err := r.Scan(&d.EventKey, &d.EndpointKey, &d.ID, &d.Attempt, &d.FirstAttempt)
 	return d, err
+}
+
+// expiryStep applies a storage.Expiry to one transaction of retention.
+type expiryStep struct {
+	expiry  storage.Expiry
+	expired row.Expired
+}
+
+// expiring runs a transaction of retention, and counts the deliveries that it ends.
+func (s *Store) expiring(ctx context.Context, f func(context.Context, pgx.Tx, *expiryStep) error) error {
+	step := &expiryStep{expiry: storage.ExpiryOf(ctx)}
+	err := s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) error {
+		step.expired = row.Expired{}
+		if err := f(ctx, tx, step); err != nil {
+			return err
+		}
+		return s.countExpired(ctx, tx, step.expired)
+	})
+	if err == nil {
+		step.expiry.Report(step.expired)
+	}
+	return err
+}
+
+// collect reads deliveries and their due times. It returns the keys of the events that
+// are spared, and the deliveries of all other events.
+func (step *expiryStep) collect(ctx context.Context, tx pgx.Tx, sql string, args ...any) (rows []surehook.Delivery, spared map[int64]bool, err error) {
+	spared = make(map[int64]bool)
+	rows, err = collect(ctx, tx, func(r pgx.CollectableRow) (d surehook.Delivery, err error) {
+		var due int64
+		if err := r.Scan(&d.EventKey, &d.EndpointKey, &d.ID, &d.Attempt, &d.FirstAttempt, &due); err != nil {
+			return d, err
+		}
+		if row.Spared(step.expiry, d.EndpointKey, due) {
+			spared[d.EventKey] = true
+		}
+		return d, nil
+	}, sql, args...)
+	return slices.DeleteFunc(rows, func(d surehook.Delivery) bool { return spared[d.EventKey] }), spared, err
+}
+
+func (s *Store) endExpired(ctx context.Context, tx pgx.Tx, step *expiryStep, rows []surehook.Delivery, now int64) error {
+	step.expired.Add(rows)
+	return s.endRows(ctx, tx, rows, surehook.EventUnavailable, now)
+}
+
+// countExpired adds expired deliveries to their endpoints' totals. It locks the endpoints
+// in the order of their keys, as Record does.
+func (s *Store) countExpired(ctx context.Context, tx pgx.Tx, expired row.Expired) error {
+	for _, endpoint := range slices.Sorted(maps.Keys(expired)) {
+		if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.endpoints SET expired_deliveries = expired_deliveries + $2, last_expired_at = surehook.clock()
+			WHERE key = $1`), endpoint, expired[endpoint]); err != nil {
+			return err
+		}
+	}
+	return nil
 }

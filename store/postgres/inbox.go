@@ -92,7 +92,7 @@ func (s *Store) withoutErased(ctx context.Context, out surehook.Pulled) (surehoo
 			i++
 			continue
 		}
-		if _, err := s.endEvents(ctx, it.Delivery.EndpointKey, []int64{it.Event.Key}, surehook.EventUnavailable); err != nil {
+		if _, err := s.endEvents(ctx, it.Delivery.EndpointKey, []int64{it.Event.Key}, false); err != nil {
 			return surehook.Pulled{}, err
 		}
 		out.Items = slices.Delete(out.Items, i, i+1)

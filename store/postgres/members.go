@@ -16,6 +16,8 @@ type members struct {
 	nodes  []int64
 	silent map[int64][]int64
 	shared bool
+
+	abstaining []int64 // see storage.Cluster
 }
 
 // equal compares the delivering nodes.
@@ -29,7 +31,7 @@ func (s *Store) silentAfter() time.Duration { return s.renewEvery() * 5 / 2 }
 
 // readMembers lists the nodes during the renewal of the lease old.
 func (s *Store) readMembers(ctx context.Context, tx pgx.Tx, old surehook.Lease) (members, error) {
-	rows, err := tx.Query(ctx, s.q(`SELECT epoch, delivers, coalesce(silent_at <= ms, false) FROM surehook.nodes, surehook.clock() ms
+	rows, err := tx.Query(ctx, s.q(`SELECT epoch, delivers, abstains, coalesce(silent_at <= ms, false) FROM surehook.nodes, surehook.clock() ms
 		WHERE expires_at > ms ORDER BY epoch`))
 	if err != nil {
 		return members{}, err
@@ -37,8 +39,8 @@ func (s *Store) readMembers(ctx context.Context, tx pgx.Tx, old surehook.Lease) 
 	var m members
 	var silent []int64
 	var epoch int64
-	var delivers, overdue bool
-	_, err = pgx.ForEachRow(rows, []any{&epoch, &delivers, &overdue}, func() error {
+	var delivers, abstains, overdue bool
+	_, err = pgx.ForEachRow(rows, []any{&epoch, &delivers, &abstains, &overdue}, func() error {
 		if epoch != old.Epoch {
 			m.shared = true
 		}
@@ -46,6 +48,9 @@ func (s *Store) readMembers(ctx context.Context, tx pgx.Tx, old surehook.Lease) 
 			return nil
 		}
 		m.nodes = append(m.nodes, epoch)
+		if abstains {
+			m.abstaining = append(m.abstaining, epoch)
+		}
 		if overdue {
 			silent = append(silent, epoch)
 		}

@@ -23,6 +23,7 @@ func (s *Store) renewEvery() time.Duration { return s.opt.Lease / 9 }
 
 // leased is the lease as it stands after a word to the database at that time.
 func (s *Store) leased(epoch int64, sent time.Time, m members) {
+	s.abstaining.Store(&m.abstaining)
 	s.lease.Store(&surehook.Lease{Epoch: epoch, Until: sent.Add(s.opt.Lease), Length: s.opt.Lease, Nodes: m.nodes, Silent: m.silent,
 		Shared: m.shared, Generation: s.incarnation.Load().generation})
 }
@@ -212,8 +213,8 @@ func (s *Store) renew(ctx context.Context) error {
 	var alive bool
 	var found members
 	err := s.changeLease(ctx, min(writeLimit, s.opt.Lease/3), func(ctx context.Context, tx pgx.Tx) error {
-		tag, err := tx.Exec(ctx, s.q(`UPDATE surehook.nodes SET expires_at = ms + $2, silent_at = ms + $3 FROM surehook.clock() ms WHERE epoch = $1`),
-			old.Epoch, s.opt.Lease.Milliseconds(), s.silentAfter().Milliseconds())
+		tag, err := tx.Exec(ctx, s.q(`UPDATE surehook.nodes SET expires_at = ms + $2, silent_at = ms + $3, abstains = $4 FROM surehook.clock() ms WHERE epoch = $1`),
+			old.Epoch, s.opt.Lease.Milliseconds(), s.silentAfter().Milliseconds(), s.abstains.Load())
 		if err != nil {
 			return err
 		}

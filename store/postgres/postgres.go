@@ -106,6 +106,8 @@ type Store struct {
 	reserve *reserve
 
 	clockOffset atomic.Int64 // a time.Duration
+	abstains    atomic.Bool  // see storage.Cluster
+	abstaining  atomic.Pointer[[]int64]
 
 	incarnation atomic.Pointer[incarnation]
 	registered  registration // of the current epoch; guarded by renewing

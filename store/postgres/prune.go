@@ -12,7 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -256,9 +256,9 @@ func (s *Store) pruneRows(ctx context.Context, day, keepFrom int64, limit int, k
 	events, attempts := partition{"events", day}, partition{"attempts", day}
 	reached := map[partition][3]int64{events: s.days.reached(events), attempts: s.days.reached(attempts)}
 	looked := make(map[partition][3]int64)
-	err = s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) error {
+	err = s.expiring(ctx, func(ctx context.Context, tx pgx.Tx, step *expiryStep) error {
 		n, more, over = 0, false, false
-		ended, err := s.pruneDeliveries(ctx, tx, from, below, keepFrom, limit)
+		ended, err := s.pruneDeliveries(ctx, tx, step, admin.KeyRange{Low: from, High: below}, keepFrom, limit)
 		if err != nil {
 			return err
 		}
@@ -395,8 +395,8 @@ func (s *Store) pruneKeys(ctx context.Context, tx pgx.Tx, keys []int64) (int64, 
 func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time, limit int) (int64, bool, error) {
 	var n int64
 	var more bool
-	err := s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) (err error) {
-		if n, more, err = s.pruneOfTenant(ctx, tx, tenant, before, limit); err != nil || more {
+	err := s.expiring(ctx, func(ctx context.Context, tx pgx.Tx, step *expiryStep) (err error) {
+		if n, more, err = s.pruneOfTenant(ctx, tx, step, tenant, before, limit); err != nil || more {
 			return err
 		}
 		given, err := s.giveUp(ctx, tx, before, limit, `tenant = $3 AND tenant <> ''`, tenant)
@@ -406,17 +406,22 @@ func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time
 	return n, more, err
 }
 
-func (s *Store) pruneOfTenant(ctx context.Context, tx pgx.Tx, tenant string, before time.Time, limit int) (n int64, more bool, err error) {
+func (s *Store) pruneOfTenant(ctx context.Context, tx pgx.Tx, step *expiryStep, tenant string, before time.Time, limit int) (n int64, more bool, err error) {
 	keys, err := collect(ctx, tx, pgx.RowTo[int64], s.q(`SELECT e.key FROM surehook.events e WHERE e.tenant = ANY(ARRAY[$1]) AND e.tenant <> '' AND e.key < $2 AND e.deliver_at < $4
 		AND NOT EXISTS (SELECT 1 FROM surehook.pending p WHERE p.event_key = e.key AND p.owner IS NOT NULL OFFSET 0) ORDER BY e.tenant, e.key LIMIT $3`),
 		tenant, timeKey(before), limit, millis(before))
 	if err != nil || len(keys) == 0 {
 		return 0, false, err
 	}
-	rows, err := collect(ctx, tx, scanDelivery, s.q(`SELECT event_key, endpoint_key, id, attempt, first_attempt FROM surehook.pending
+	rows, spared, err := step.collect(ctx, tx, s.q(`SELECT event_key, endpoint_key, id, attempt, first_attempt, due FROM surehook.pending
 		WHERE event_key = ANY($1) ORDER BY event_key, endpoint_key FOR UPDATE`), keys)
 	if err != nil {
 		return 0, false, err
+	}
+	full := len(keys) == limit
+	keys = slices.DeleteFunc(keys, func(key int64) bool { return spared[key] })
+	if len(keys) == 0 {
+		return 0, false, nil
 	}
 	var held bool // since we looked
 	if err := tx.QueryRow(ctx, s.q(`SELECT EXISTS (SELECT 1 FROM surehook.pending WHERE event_key = ANY($1) AND owner IS NOT NULL)`), keys).Scan(&held); err != nil || held {
@@ -429,17 +434,17 @@ func (s *Store) pruneOfTenant(ctx context.Context, tx pgx.Tx, tenant string, bef
 	if n, err = s.pruneKeys(ctx, tx, keys); err != nil {
 		return 0, false, err
 	}
-	if err := s.endRows(ctx, tx, rows, surehook.EventUnavailable, now); err != nil {
+	if err := s.endExpired(ctx, tx, step, rows, now); err != nil {
 		return 0, false, err
 	}
 	_, err = tx.Exec(ctx, s.q(deleteLetters), keys) // of those rows: they go with their events
-	return n, len(keys) == limit, err
+	return n, full, err
 }
 
 // pruneDeliveries ends free rows of events that go, with an attempt that says so.
-func (s *Store) pruneDeliveries(ctx context.Context, tx pgx.Tx, from, below, keepFrom int64, limit int) (int, error) {
-	all, err := collect(ctx, tx, scanDelivery, s.q(`SELECT x.event_key, x.endpoint_key, x.id, x.attempt, x.first_attempt FROM surehook.pending x
-		WHERE x.owner IS NULL AND `+pendingNotKept+` ORDER BY x.event_key, x.endpoint_key LIMIT $4 FOR UPDATE SKIP LOCKED`), from, below, keepFrom, limit)
+func (s *Store) pruneDeliveries(ctx context.Context, tx pgx.Tx, step *expiryStep, keys admin.KeyRange, keepFrom int64, limit int) (int, error) {
+	all, _, err := step.collect(ctx, tx, s.q(`SELECT x.event_key, x.endpoint_key, x.id, x.attempt, x.first_attempt, x.due FROM surehook.pending x
+		WHERE x.owner IS NULL AND `+pendingNotKept+` ORDER BY x.event_key, x.endpoint_key LIMIT $4 FOR UPDATE SKIP LOCKED`), keys.Low, keys.High, keepFrom, limit)
 	if err != nil || len(all) == 0 {
 		return 0, err
 	}
@@ -447,53 +452,10 @@ func (s *Store) pruneDeliveries(ctx context.Context, tx pgx.Tx, from, below, kee
 	if err != nil {
 		return 0, err
 	}
-	return len(all), s.endRows(ctx, tx, all, surehook.EventUnavailable, now)
+	return len(all), s.endExpired(ctx, tx, step, all, now)
 }
 
 func (s *Store) hasDay(ctx context.Context, tx querier, table string, day int64) (there bool, err error) {
 	err = tx.QueryRow(ctx, `SELECT to_regclass($1) IS NOT NULL`, s.schema+"."+partition{table, day}.name()).Scan(&there)
 	return there, err
-}
-
-// dropLock is held by the node that drops a partition. Two that detach the same one can deadlock.
-const dropLock = indexLock + 1
-
-var errDropping = errors.New("another node is dropping a partition")
-
-// dropDay removes a day's partition, unless another node is at work.
-func (s *Store) dropDay(ctx context.Context, table string, day int64) error {
-	return withLock(ctx, namedSession(s.connConfig(), "surehook retention lock"), dropLock, errDropping, func() error {
-		return s.dropPartition(ctx, table, day)
-	})
-}
-
-// dropPartition needs dropLock. Each step may be the first one after a crash:
-// what is half detached is finished, what is detached is dropped.
-func (s *Store) dropPartition(ctx context.Context, table string, day int64) error {
-	p := partition{table, day}
-	var attached, halfway bool
-	err := s.pool.QueryRow(ctx, `SELECT true, i.inhdetachpending FROM pg_inherits i WHERE i.inhrelid = to_regclass($1)`,
-		s.schema+"."+p.name()).Scan(&attached, &halfway)
-	if err != nil && err != pgx.ErrNoRows { //nolint:errorlint // pgx gives it as it is
-		return err
-	}
-	// These statements wait for a running backup, so they do not use the pool.
-	cfg := namedSession(s.connConfig(), "surehook retention")
-	defer watchBlockers(ctx, cfg, logBlockers(s.log, "retention is waiting for another session's transaction"))()
-	return withConnection(ctx, cfg, func(conn *pgx.Conn) error {
-		name := s.schema + "." + p.name()
-		detach := fmt.Sprintf(`ALTER TABLE %s.%s DETACH PARTITION %s`, s.schema, table, name)
-		sql := detach + ` CONCURRENTLY`
-		if halfway {
-			// Waiting for the partition with the parent locked would block new partitions.
-			sql = fmt.Sprintf(`%s; LOCK TABLE %s; %s FINALIZE; COMMIT`, beginMaintenance, name, detach)
-		}
-		if attached {
-			if _, err := conn.Exec(ctx, sql); err != nil {
-				return err
-			}
-		}
-		_, err := conn.Exec(ctx, fmt.Sprintf(`%s; DROP TABLE IF EXISTS %s; COMMIT`, beginMaintenance, name))
-		return err
-	})
 }

@@ -25,6 +25,7 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c.EventTenants = s.eventTenants
 	c.MessageLog = s.MessageLog()
 	c.Monitor = s
+	c.Timestamps = timestamps{s}
 	c.Usage = admin.NewUsage(adminDB{s}, usageSQL)
 	return storage.BuiltIn{Store: s, Capabilities: c}
 }

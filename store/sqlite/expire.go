@@ -70,10 +70,26 @@ func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, a
 			}
 		}
 		ended = len(free)
+		if ended == 0 {
+			return nil
+		}
+		if err := s.countExpired(c, row.Expired{endpoint: ended}); err != nil {
+			return err
+		}
 		return s.end(c, free, surehook.EventUnavailable, now, true, len(free))
 	})
 	if err != nil {
 		return 0, after, err
 	}
 	return ended, next, nil
+}
+
+// countExpired adds expired deliveries to their endpoints' totals.
+func (s *Store) countExpired(c *conn, expired row.Expired) error {
+	for endpoint, n := range expired {
+		if _, err := c.exec(`UPDATE endpoints SET expired_deliveries = expired_deliveries + ?, last_expired_at = ? WHERE key = ?`, n, s.now(), endpoint); err != nil {
+			return err
+		}
+	}
+	return nil
 }

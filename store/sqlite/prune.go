@@ -7,6 +7,9 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/clock"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/store/internal/row"
 )
 
 // pruneMost bounds a step more than its caller does. Others wait for as long as it
@@ -17,8 +20,10 @@ const pruneMost = 50
 // Prune implements surehook.Retention: the oldest events first, those of one
 // transaction. One that is being delivered right now stays until that is over.
 // What tenants keep for longer is looked at once, and then passed over.
-func (s *Store) Prune(_ context.Context, before time.Time, limit int) (int64, bool, error) {
+func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, bool, error) {
 	limit = min(limit, pruneMost)
+	expiry := storage.ExpiryOf(ctx)
+	expired := row.Expired{}
 	if s.postponed.expired(before) {
 		s.pruneAnew()
 	}
@@ -26,21 +31,28 @@ func (s *Store) Prune(_ context.Context, before time.Time, limit int) (int64, bo
 	var more bool
 	err := s.write(1, func(c *conn) error {
 		n, more, from = 0, false, s.pruned.Load()
+		clear(expired)
 		old, seen, err := s.oldEvents(c, from, before, limit)
 		if err != nil {
 			return err
 		}
 		to = seen
 		for _, key := range old {
-			gone, err := s.prune(c, key, before)
+			result, err := s.prune(c, key, before, expiry, expired)
 			if err != nil {
 				return err
 			}
-			if gone {
+			switch result {
+			case eventRemoved:
 				n++
-			} else {
+			case eventInFlight:
 				to = min(to, key-1) // it is looked at again
+			case eventSpared:
+				s.postponed.pass(before, before)
 			}
+		}
+		if err := s.countExpired(c, expired); err != nil {
+			return err
 		}
 		given, err := s.giveUp(c, before, limit, `(tenant = '' OR tenant NOT IN (SELECT id FROM tenants WHERE events_days > 0))`)
 		if err != nil {
@@ -49,10 +61,14 @@ func (s *Store) Prune(_ context.Context, before time.Time, limit int) (int64, bo
 		n, more = n+given, seen > 0 && to > from || given == int64(limit)
 		return pruneOrphans(c, before, limit)
 	})
-	if err == nil && to > from {
+	if err != nil {
+		return 0, false, err
+	}
+	if to > from {
 		s.pruned.CompareAndSwap(from, to)
 	}
-	return n, more, err
+	expiry.Report(expired)
+	return n, more, nil
 }
 
 // pruneAnew has retention look at all events again. It marks that by another number
@@ -65,17 +81,18 @@ func (s *Store) pruneAnew() { s.pruned.Store(-s.unpruned.Add(1)) }
 // may be more.
 func (s *Store) oldEvents(c *conn, from int64, before time.Time, limit int) (old []int64, seen int64, err error) {
 	bound, looked, young := millis(before), 0, false
-	last := from
+	last, future := from, s.futureFrom()
 	err = c.each(`SELECT key, created_at, tenant <> '' AND EXISTS (SELECT 1 FROM tenants t WHERE t.id = events.tenant AND t.events_days > 0), deliver_at
 		FROM events WHERE key > ? ORDER BY key LIMIT ?`, []any{from, limit}, func(st *sqlite3.Stmt) error {
-		if young = young || st.ColumnInt64(1) >= bound; young {
+		accepted := st.ColumnInt64(1)
+		if young = young || accepted >= bound && accepted < future; young {
 			return nil
 		}
 		looked, last = looked+1, st.ColumnInt64(0)
-		switch deliverAt := st.ColumnInt64(3); {
+		switch start := max(accepted, st.ColumnInt64(3)); {
 		case st.ColumnBool(2):
-		case deliverAt >= bound:
-			s.postponed.pass(at(deliverAt), before)
+		case start >= bound:
+			s.postponed.pass(at(start), before)
 		default:
 			old = append(old, last)
 		}
@@ -87,15 +104,22 @@ func (s *Store) oldEvents(c *conn, from int64, before time.Time, limit int) (old
 	return old, last, err
 }
 
+// futureFrom returns the earliest acceptance time that only a wrong clock can have stored.
+// Such an event does not show that the events after it are young.
+func (s *Store) futureFrom() int64 { return millis(s.now().Add(clock.Tolerance)) }
+
 // PruneTenant implements surehook.Retention.
-func (s *Store) PruneTenant(_ context.Context, tenant string, before time.Time, limit int) (int64, bool, error) {
+func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time, limit int) (int64, bool, error) {
 	limit = min(limit, pruneMost)
+	expiry := storage.ExpiryOf(ctx)
+	expired := row.Expired{}
 	from := s.postponed.resume(tenant)
 	var n, to int64
 	var more bool
 	err := s.write(1, func(c *conn) error {
 		n, more = 0, false
-		keys, scheduled, err := oldEventsOf(c, tenant, from, before, limit)
+		clear(expired)
+		keys, scheduled, err := s.oldEventsOf(c, tenant, from, before, limit)
 		if err != nil {
 			return err
 		}
@@ -104,13 +128,19 @@ func (s *Store) PruneTenant(_ context.Context, tenant string, before time.Time, 
 			to = scheduled[len(scheduled)-1]
 		}
 		for _, key := range keys {
-			gone, err := s.prune(c, key, before)
+			result, err := s.prune(c, key, before, expiry, expired)
 			if err != nil {
 				return err
 			}
-			if gone {
+			switch result {
+			case eventRemoved:
 				n++
+			case eventInFlight, eventSpared:
+				to = max(to, key) // the next pass returns to it
 			}
+		}
+		if err := s.countExpired(c, expired); err != nil {
+			return err
 		}
 		more = len(keys)+len(scheduled) == limit && (n > 0 || to > from)
 		if !more {
@@ -128,20 +158,23 @@ func (s *Store) PruneTenant(_ context.Context, tenant string, before time.Time, 
 	if more {
 		s.postponed.pause(tenant, to)
 	}
+	expiry.Report(expired)
 	return n, more, nil
 }
 
 // oldEventsOf reads a tenant's events after a key that were accepted before a time. It
 // separates those that have expired from those that were scheduled for a later time.
-func oldEventsOf(c *conn, tenant string, from int64, before time.Time, limit int) (expired, scheduled []int64, err error) {
+func (s *Store) oldEventsOf(c *conn, tenant string, from int64, before time.Time, limit int) (expired, scheduled []int64, err error) {
 	bound := millis(before)
+	future := s.futureFrom()
 	young := false
 	err = c.each(`SELECT key, created_at, deliver_at FROM events WHERE tenant = ? AND tenant <> '' AND key > ? ORDER BY key LIMIT ?`,
 		[]any{tenant, from, limit}, func(st *sqlite3.Stmt) error {
-			young = young || st.ColumnInt64(1) >= bound
+			accepted := st.ColumnInt64(1)
+			young = young || accepted >= bound && accepted < future
 			switch {
 			case young:
-			case st.ColumnInt64(2) >= bound:
+			case max(accepted, st.ColumnInt64(2)) >= bound:
 				scheduled = append(scheduled, st.ColumnInt64(0))
 			default:
 				expired = append(expired, st.ColumnInt64(0))
@@ -151,25 +184,52 @@ func oldEventsOf(c *conn, tenant string, from int64, before time.Time, limit int
 	return expired, scheduled, err
 }
 
+// pruneResult is what became of an expired event.
+type pruneResult int
+
+const (
+	eventRemoved  pruneResult = iota
+	eventInFlight             // a node holds one of its deliveries
+	eventSpared               // by storage.Expiry
+)
+
 // prune removes one event. What is still to be delivered of it ends, with an
 // attempt that says so and stays for as long again.
-func (s *Store) prune(c *conn, key int64, before time.Time) (bool, error) {
+func (s *Store) prune(c *conn, key int64, before time.Time, expiry storage.Expiry, expired row.Expired) (pruneResult, error) {
 	rows, held, err := pendingOf(c, key)
 	if err != nil || held {
-		return false, err
+		return eventInFlight, err
 	}
+	if len(rows) > 0 {
+		if spared, err := sparedEvent(c, key, expiry); err != nil || spared {
+			return eventSpared, err
+		}
+	}
+	expired.Add(rows)
+	return eventRemoved, s.removeEvent(c, key, rows, before)
+}
+
+func sparedEvent(c *conn, key int64, expiry storage.Expiry) (spared bool, err error) {
+	err = c.each(`SELECT endpoint_key, due FROM pending WHERE event_key = ?`, []any{key}, func(st *sqlite3.Stmt) error {
+		spared = spared || row.Spared(expiry, st.ColumnInt64(0), st.ColumnInt64(1))
+		return nil
+	})
+	return spared, err
+}
+
+func (s *Store) removeEvent(c *conn, key int64, rows []surehook.Delivery, before time.Time) error {
 	now := s.now()
 	if err := s.end(c, rows, surehook.EventUnavailable, now, true, len(rows)); err != nil {
-		return false, err
+		return err
 	}
 	if err := deleteEvent(c, key); err != nil {
-		return false, err
+		return err
 	}
 	if _, err := c.exec(`DELETE FROM attempts WHERE event_key = ? AND created_at < ?`, key, before); err != nil {
-		return false, err
+		return err
 	}
-	_, err = c.exec(`INSERT INTO orphans (event_key, at) SELECT ?1, ?2 WHERE EXISTS (SELECT 1 FROM attempts WHERE event_key = ?1)`, key, now)
-	return err == nil, err
+	_, err := c.exec(`INSERT INTO orphans (event_key, at) SELECT ?1, ?2 WHERE EXISTS (SELECT 1 FROM attempts WHERE event_key = ?1)`, key, now)
+	return err
 }
 
 // pruneOrphans removes the attempts of events that went before those were old.

@@ -76,7 +76,7 @@ func (w *worker) attempt(route *request.Route, p *request.Parcel) {
 	t := w.turn
 	var a *surehook.Attempt
 	var res egress.Result
-	if code, reason := t.Policy.Outlived(&t.Delivery, p.Event(), w.now()); code != surehook.OK {
+	if code, reason := w.outlived(t.Policy, &t.Delivery, p.Event()); code != surehook.OK {
 		a = w.unsent(&t.Delivery, p, code, reason)
 	} else {
 		a, res = w.sender.Send(w.ctx, route, p, request.Params{Number: t.Attempt + 1, MayHang: t.MayHang})

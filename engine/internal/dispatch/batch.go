@@ -72,7 +72,7 @@ func (w *batchWorker) offer(it *schedule.Item) schedule.Placement {
 // unsendable returns why a delivery cannot be part of any request, or surehook.OK.
 func (w *batchWorker) unsendable(route *request.Route, it *schedule.Item) (surehook.Code, string) {
 	p := parcelOf(it.Payload)
-	if code, reason := w.turn.Policy.Outlived(&it.Delivery, p.Event(), w.now()); code != surehook.OK {
+	if code, reason := w.outlived(w.turn.Policy, &it.Delivery, p.Event()); code != surehook.OK {
 		return code, reason
 	}
 	if p.Erased() {

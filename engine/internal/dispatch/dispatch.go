@@ -25,6 +25,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/clock"
 	"github.com/surehook/surehook/internal/core/expr"
 )
 
@@ -66,6 +67,10 @@ type Options struct {
 	// enabled; nil: none. When it changes its mind, Regate is called.
 	Held   func(*surehook.Endpoint) bool
 	Window surehook.Window // what is held may be sent for so long
+	// Clock says whether deliveries may end for their age.
+	Clock *clock.Guard
+	// Expired receives the number of an endpoint's held deliveries that have left their window.
+	Expired func(endpoint int64, deliveries int)
 	// Refresh brings the lanes to the store's configuration.
 	Refresh func(ctx context.Context) error
 }
@@ -160,7 +165,6 @@ func (d *Dispatcher) Start() error {
 				return
 			case <-tick.C:
 				d.look()
-				d.expireHeld()
 				d.dropIdleLanes()
 			case <-shed.C:
 				for _, l := range d.all() {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/clock"
 	"github.com/surehook/surehook/internal/core/egress"
 )
 
@@ -375,6 +376,8 @@ func begin(t testing.TB, change ...func(*Options)) *desk {
 		},
 		DisabledEvent: func(*surehook.Endpoint, string, *surehook.Attempt) *surehook.Event { return nil },
 		OnDisabled:    func([]*surehook.Endpoint) {},
+		Clock:         clock.NewGuard(clock.Options{Wall: time.Now}),
+		Expired:       func(int64, int) {},
 		RecordDelay:   -1, // a test that waits for quiet waits for timers too
 		Gone: func(_ context.Context, key int64) *surehook.Endpoint {
 			k.m.mu.Lock()

@@ -23,7 +23,7 @@ type lane struct {
 	flow *fairshare.Flow[*lane]
 
 	idleMinutes int            // guarded by Dispatcher.mu
-	expiredTo   surehook.Place // where expireHeld continues; no other goroutine uses it
+	expiredTo   surehook.Place // where ExpireHeld continues; no other goroutine uses it
 
 	mu    sync.Mutex
 	state *schedule.Lane

@@ -51,25 +51,28 @@ func (d *Dispatcher) endRows(l *lane, e *schedule.Ending) {
 func (d *Dispatcher) expireBeforeResuming(l *lane, from surehook.Place) {
 	next, err := d.expire(l, from)
 	if err != nil {
+		if d.open.Err() == nil {
+			d.log.Warn("cannot check held deliveries; retrying", "webhook_id", l.policy().ID, "error", err)
+		}
 		d.sleep(schedule.StoreRetry)
 	}
 	l.handle(schedule.Expired{Next: next, Failed: err != nil})
 }
 
-// expireHeld runs once a minute. It continues each held lane's pass over its rows, so
-// that deliveries do not wait beyond their replay window.
-func (d *Dispatcher) expireHeld() {
-	lease := d.store.Lease()
+// ExpireHeld continues each held lane's pass over its rows, so that deliveries do not wait
+// beyond their replay window. One node calls it once a minute.
+func (d *Dispatcher) ExpireHeld() (failure error) {
 	for _, l := range d.all() {
 		l.mu.Lock()
 		held := l.state.Held()
 		l.mu.Unlock()
-		if !held || schedule.Home(&lease, l.key) != lease.Epoch {
+		if !held {
 			continue
 		}
 		for range expireSteps {
 			next, err := d.expire(l, l.expiredTo)
 			if err != nil {
+				failure = err
 				break
 			}
 			l.expiredTo = next
@@ -78,22 +81,38 @@ func (d *Dispatcher) expireHeld() {
 			}
 		}
 	}
+	return failure
 }
 
-// expire checks some rows after a place, and returns where to continue. The zero Place is the end.
+// expire checks some rows after a place, and returns where to continue. The zero Place is
+// the end. Nothing expires while the clock is in doubt.
 func (d *Dispatcher) expire(l *lane, from surehook.Place) (surehook.Place, error) {
+	reading, err := d.opt.Clock.Verify(d.open)
+	if err != nil {
+		return from, err
+	}
+	if !reading.Trusted() {
+		return surehook.Place{}, nil
+	}
 	policy := l.policy()
 	window := policy.HoldWindow(Window(d.opt.Window, policy.Endpoint))
 	n, next, err := d.store.Expire(d.open, l.key, window, from, expireStep)
 	if err != nil {
-		if d.open.Err() == nil {
-			d.log.Warn("cannot check held deliveries; retrying", "webhook_id", policy.ID, "error", err)
-		}
 		return from, err
 	}
-	d.ended(surehook.EventUnavailable, n)
 	if n > 0 {
-		d.log.Info("held deliveries failed because their events are past the replay window", "webhook_id", policy.ID, "deliveries", n)
+		d.ended(surehook.EventUnavailable, n)
+		d.opt.Expired(l.key, n)
 	}
 	return next, nil
+}
+
+// outlived is schedule.Policy.Outlived. While the clock is in doubt, a delivery is sent
+// whatever its age. A sentinel's end never waits.
+func (d *Dispatcher) outlived(p *schedule.Policy, row *surehook.Delivery, ev *surehook.Event) (surehook.Code, string) {
+	code, reason := p.Outlived(row, ev, d.now())
+	if code == surehook.EventUnavailable && !d.opt.Clock.Trusted() {
+		return surehook.OK, ""
+	}
+	return code, reason
 }

@@ -37,8 +37,9 @@ type Capabilities struct {
 	// ExtraAttempts reports whether Record honors surehook.Outcome.Extra.
 	ExtraAttempts bool
 
-	Cluster Cluster // PostgreSQL only
-	Monitor Monitor // SQLite only
+	Cluster    Cluster    // PostgreSQL only
+	Monitor    Monitor    // SQLite only
+	Timestamps Timestamps // SQLite only
 }
 
 // Shortcuts are better versions of methods of surehook.Store, and are never nil. A wrapper
@@ -58,6 +59,12 @@ type Cluster interface {
 	Alone(ctx context.Context) error
 	// ClockOffset reports how far this node's clock is ahead of the database's.
 	ClockOffset() time.Duration
+	// MeasureClock updates ClockOffset now, instead of at the next renewal of the lease.
+	MeasureClock(ctx context.Context) error
+	// Abstain tells the other nodes whether this one should not be the leader.
+	Abstain(abstain bool)
+	// Abstaining returns the epochs of such nodes, as of the last renewal of the lease.
+	Abstaining() []int64
 }
 
 // Monitor is a store that can fail permanently.

@@ -39,11 +39,15 @@ func (s Store) ListDeliveries(ctx context.Context, f surehook.DeliveryFilter, p 
 	}
 	set := EndpointSet{Keys: []int64{f.Endpoint}}
 	return readHistory(ctx, s.db, func(tx HistoryTx) ([]surehook.DeliveryView, error) {
-		keys, err := deliveredEvents(tx, set, f.Status, AllKeys.below(p.Cursor), row.PageSize(p))
-		if err != nil {
-			return nil, err
-		}
-		return viewDeliveries(tx, keys, set.Keys)
+		return fill(row.PageSize(p), AllKeys.below(p.Cursor).High, func(below int64, n int) ([]surehook.DeliveryView, int64, error) {
+			keys, err := deliveredEvents(tx, set, f.Status, AllKeys.below(below), n)
+			if err != nil {
+				return nil, 0, err
+			}
+			views, err := viewDeliveries(tx, keys, set.Keys)
+			// Attempts can outlast their event, but the delivery is deleted with it.
+			return slices.DeleteFunc(views, func(v surehook.DeliveryView) bool { return v.EventID == "" }), lastOf(keys, n), err
+		})
 	})
 }
 

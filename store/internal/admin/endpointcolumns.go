@@ -62,7 +62,8 @@ func secretColumns(e *surehook.Endpoint) columns {
 
 // fixedEndpointColumns lists the columns that an update leaves alone.
 func fixedEndpointColumns(e *surehook.Endpoint) columns {
-	return columns{{"key", &e.Key}, {"id", &e.ID}, {"inbox", &e.Inbox}, {"deleted", &e.Deleted}, {"managed", &e.Managed}}
+	return columns{{"key", &e.Key}, {"id", &e.ID}, {"inbox", &e.Inbox}, {"deleted", &e.Deleted}, {"managed", &e.Managed},
+		{"expired_deliveries", &e.Health.ExpiredDeliveries}, {"last_expired_at", &e.Health.LastExpiredAt}}
 }
 
 // encodedLimits must be scanned after the inbox column, which Pulled depends on.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/clock"
 )
 
 var errSessionEnded = surehook.Errorf(surehook.NotAlive, "the session has ended")
@@ -113,6 +114,10 @@ func (s Store) ForgetPullSessions(ctx context.Context, ended time.Duration, limi
 	err := s.db.Write(ctx, func(tx Tx) error {
 		now, err := tx.Now()
 		if err != nil {
+			return err
+		}
+		// A session that was last used while the clock was ahead would never become idle.
+		if _, err := tx.Exec(`UPDATE surehook.pull_sessions SET seen_at = $1 WHERE ended_at = 0 AND seen_at > $2`, now, now.Add(clock.Tolerance)); err != nil {
 			return err
 		}
 		keys, err = queryKeys(tx, `SELECT s.key FROM surehook.pull_sessions s WHERE s.ended_at > 0 AND s.ended_at <= $1 AND `+sessionUnused+`

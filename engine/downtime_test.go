@@ -1,0 +1,192 @@
+package engine_test
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/background"
+	"github.com/surehook/surehook/internal/core/clock"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
+)
+
+func keep30Days(o *engine.Options) { o.Retain = 30 * day }
+
+// downtime stops the engine for a while.
+func (b *bed) downtime(d time.Duration) {
+	b.t.Helper()
+	b.seesDowntime = true
+	b.close()
+	b.leap(d)
+	b.open()
+}
+
+// pruneUntil runs retention until a condition holds.
+func (b *bed) pruneUntil(what string, ok func() bool) {
+	b.t.Helper()
+	b.until(what, func() bool {
+		b.WakeRetention()
+		return ok()
+	})
+}
+
+func (b *bed) publishFor(tenant, eventType string) string {
+	b.t.Helper()
+	receipt, err := b.Publish(b.t.Context(), surehook.Event{Type: eventType, Tenant: tenant, Owner: "shop", Data: []byte(`1`)})
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return receipt.ID
+}
+
+func onlyType(eventType string) func(*engine.Webhook) {
+	return func(w *engine.Webhook) { w.EventTypes = []string{eventType} }
+}
+
+func TestBacklogIsDeliveredBeforeRetentionAndExpiryIsCounted(t *testing.T) {
+	for _, tenant := range []string{"usual", "own-period"} {
+		t.Run(tenant, func(t *testing.T) {
+			both(t, func(t *testing.T, b *bed) { testBacklogBeforeRetention(t, b, tenant) }, keep30Days, func(o *engine.Options) { o.APIOnly = true })
+		})
+	}
+}
+
+func testBacklogBeforeRetention(t *testing.T, b *bed, tenant string) {
+	if err := b.PutTenant(t.Context(), &surehook.Tenant{ID: "own-period", EventsDays: 7}, "tenant.put", engine.Actor{}); err != nil {
+		t.Fatal(err)
+	}
+	const backlog = 20
+	r := receivertest.New(t, nil)
+	slow, _ := b.hook(r, onlyType("slow"), func(w *engine.Webhook) { w.Ordered = true })
+	paused, _ := b.hook(r, onlyType("unsent"), func(w *engine.Webhook) { w.Limits.Paused = true })
+	inbox, _, err := b.CreateWebhook(t.Context(), engine.Webhook{Pull: true, EventTypes: []string{"unsent"}}, engine.Actor{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var last string
+	for range backlog {
+		last = b.publishFor(tenant, "slow")
+	}
+	unsent := b.publishFor(tenant, "unsent")
+
+	// Retention gets its turn while no node delivers.
+	b.downtime(40 * day)
+	b.leap(clock.Settle)
+	b.pruneUntil("the paused delivery to expire", func() bool { return b.endpoint(paused.ID).Health.ExpiredDeliveries == 1 })
+	b.until("the log line", func() bool { return strings.Contains(b.logs.String(), `expired" webhook_id=`+inbox.ID) })
+	b.until("the metric", func() bool { return background.Of(b.Engine).Expired() == 2 })
+	if got := b.endpoint(inbox.ID).Health; got.ExpiredDeliveries != 1 || got.LastExpiredAt.IsZero() {
+		t.Errorf("the inbox's health is %+v", got)
+	}
+
+	b.opt.APIOnly = false
+	b.restart()
+	r.Wait(t, backlog)
+	b.idle()
+	b.leap(clock.Settle)
+	b.pruneUntil("the events to be deleted", func() bool { return !b.there(last) && !b.there(unsent) })
+	if n := b.endpoint(slow.ID).Health.ExpiredDeliveries; n != 0 {
+		t.Errorf("%d deliveries of the backlog expired", n)
+	}
+	b.until("the deleted event to leave the endpoint's deliveries", func() bool {
+		listed, err := b.store.ListDeliveries(t.Context(), surehook.DeliveryFilter{Endpoint: paused.Key}, surehook.Page{Limit: 10})
+		return err == nil && len(listed) == 0
+	})
+}
+
+func TestDowntimeDoesNotEndASession(t *testing.T) {
+	both(t, func(t *testing.T, b *bed) {
+		open := func() error {
+			_, err := b.OpenSession(t.Context(), engine.SessionScope{}, "agent", false, engine.Actor{})
+			return err
+		}
+		if err := open(); err != nil {
+			t.Fatal(err)
+		}
+		b.downtime(3 * day)
+		b.leap(59 * time.Minute)
+		if err := open(); err != nil {
+			t.Fatalf("the agent lost its session: %v", err)
+		}
+		b.leap(61 * time.Minute)
+		if err := open(); surehook.CodeOf(err) != surehook.NotAlive {
+			t.Errorf("a session that was really idle gave %v", err)
+		}
+	})
+}
+
+// steppingBed is on SQLite, and step moves only its wall clock.
+func steppingBed(t *testing.T, change ...func(*engine.Options)) (b *bed, step func(time.Duration)) {
+	var stepped atomic.Int64
+	b = prepare(t, change...)
+	b.seesDowntime = true
+	b.opt.SetMonotonic(func() time.Time { return b.now().Add(-time.Duration(stepped.Load())) })
+	return b, func(d time.Duration) {
+		b.leap(d)
+		stepped.Add(int64(d))
+		background.Of(b.Engine).Clock.Read()
+	}
+}
+
+func TestEventsAcceptedByAWrongClockKeepTheirRealRetention(t *testing.T) {
+	for _, wrong := range []time.Duration{400 * day, 10 * day, -400 * day} {
+		t.Run(wrong.String(), func(t *testing.T) {
+			b, step := steppingBed(t, keep30Days)
+			b.open()
+			b.until("the first checkpoint", func() bool {
+				_, err := b.store.Setting(t.Context(), "clock_checkpoint")
+				return err == nil
+			})
+			step(wrong)
+			misdated := b.publish("a", `1`).ID
+			step(-wrong)
+			next := b.publish("a", `2`).ID
+
+			b.leap(clock.Settle)
+			b.pruneUntil("the time to be corrected", func() bool {
+				ev, err := b.store.Event(t.Context(), nil, misdated)
+				if err != nil {
+					t.Fatal(err)
+				}
+				return b.now().Sub(ev.CreatedAt).Abs() < time.Hour
+			})
+			b.leap(30 * day)
+			b.pruneUntil("both events to be deleted", func() bool { return !b.there(misdated) && !b.there(next) })
+		})
+	}
+}
+
+// fullDisk refuses events as a store with a full disk does.
+type fullDisk struct{ surehook.Store }
+
+func (fullDisk) Append(context.Context, int64, []surehook.Append) ([]surehook.Appended, error) {
+	return nil, storage.DiskFull(surehook.Errorf(surehook.Unavailable, "the disk is full"))
+}
+
+func TestShorterRetentionFreesAFullDiskWhileTheClockIsInDoubt(t *testing.T) {
+	b, step := steppingBed(t, keep30Days)
+	b.open()
+	old := b.publish("a", `1`).ID
+	b.leap(10 * day)
+	young := b.publish("a", `2`).ID
+	if err := engine.SaveCheckpoint(t.Context(), b.store, b.now()); err != nil {
+		t.Fatal(err)
+	}
+	b.close()
+	step(400 * day)
+	b.opt.Retain = 7 * day
+	b.wrap = func(s surehook.Store) surehook.Store { return fullDisk{s} }
+	b.open()
+	if _, err := b.Publish(t.Context(), surehook.Event{Type: "a", Data: []byte(`3`)}); !storage.IsDiskFull(err) {
+		t.Fatal(err)
+	}
+	b.pruneUntil("the old event to be deleted", func() bool { return !b.there(old) })
+	if !b.there(young) {
+		t.Error("the wrong clock deleted an event")
+	}
+}

@@ -1,0 +1,200 @@
+package retention
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/clock"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+const (
+	checkpointSetting = "clock_checkpoint"
+	checkpointEvery   = 5 * time.Minute
+
+	// allEvents is the Event of a checkpoint that says nothing about the times of earlier events.
+	allEvents = -1
+)
+
+// checkpoint is the last moment at which a node delivered and trusted its clock. A node
+// that doubts its clock writes none, so restarting it does not make the clock trusted.
+type checkpoint struct {
+	At time.Time `json:"at"`
+	// Event is the key of the newest event at that moment, or allEvents.
+	Event int64 `json:"event"`
+	// Stepped says that later events may have wrong times.
+	Stepped bool `json:"stepped,omitempty"`
+	// Resumed is the end of the last downtime.
+	Resumed time.Time `json:"resumed,omitzero"`
+}
+
+// checkpointStore is the part of a store that Checkpoints needs.
+type checkpointStore interface {
+	Setting(ctx context.Context, name string) ([]byte, error)
+	PutSetting(ctx context.Context, name string, value []byte, overwrite bool) ([]byte, error)
+	ListEvents(ctx context.Context, f surehook.EventFilter, p surehook.Page) ([]*surehook.Event, error)
+}
+
+// CheckpointOptions are the dependencies of Checkpoints.
+type CheckpointOptions struct {
+	Store      checkpointStore
+	Timestamps storage.Timestamps // nil if the store cannot correct its times
+	Clock      *clock.Guard
+	Delivers   bool
+}
+
+// Checkpoints keeps the store's record of trusted time, which reveals downtime and wrong timestamps.
+type Checkpoints struct {
+	opt CheckpointOptions
+
+	mu      sync.Mutex
+	last    checkpoint
+	checked int64 // the clock.Reading.Steps up to which stored times are correct; -1 at first
+}
+
+// NewCheckpoints returns Checkpoints that have not read the store yet.
+func NewCheckpoints(opt CheckpointOptions) *Checkpoints { return &Checkpoints{opt: opt, checked: -1} }
+
+// Start tells the clock guard the store's last trusted time.
+func (c *Checkpoints) Start(ctx context.Context) error {
+	last, err := c.load(ctx)
+	if err != nil {
+		return fmt.Errorf("reading the store's last trusted time: %w", err)
+	}
+	c.opt.Clock.Start(last.At)
+	if last.Event == allEvents {
+		// Later events must not replace a time that was taken from the newest event. A
+		// full disk must not prevent the start, and Advance repeats the write.
+		_ = c.save(ctx, last, false)
+	}
+	return nil
+}
+
+// load falls back on the time of the newest event, for a store that an earlier release wrote.
+func (c *Checkpoints) load(ctx context.Context) (checkpoint, error) {
+	var last checkpoint
+	text, err := c.opt.Store.Setting(ctx, checkpointSetting)
+	if err == nil {
+		err = json.Unmarshal(text, &last)
+		return last, err
+	}
+	if surehook.CodeOf(err) != surehook.NotFound {
+		return last, err
+	}
+	newest, err := c.newestEvent(ctx)
+	if err != nil || newest.Key == 0 {
+		return last, err
+	}
+	return checkpoint{At: newest.CreatedAt, Event: allEvents, Stepped: true}, nil
+}
+
+// newestEvent returns a zero event if the store has none.
+func (c *Checkpoints) newestEvent(ctx context.Context) (surehook.Event, error) {
+	events, err := c.opt.Store.ListEvents(ctx, surehook.EventFilter{}, surehook.Page{Limit: 1})
+	if err != nil || len(events) == 0 {
+		return surehook.Event{}, err
+	}
+	return *events[0], nil
+}
+
+func (c *Checkpoints) save(ctx context.Context, point checkpoint, overwrite bool) error {
+	text, err := json.Marshal(point)
+	if err != nil {
+		return err
+	}
+	_, err = c.opt.Store.PutSetting(ctx, checkpointSetting, text, overwrite)
+	return err
+}
+
+// Advance corrects the times that a wrong clock has left, and writes a new checkpoint if
+// one is due. While the clock is in doubt, it only notes that. Only the leader calls it.
+func (c *Checkpoints) Advance(ctx context.Context) error {
+	last, err := c.load(ctx)
+	if err != nil {
+		return err
+	}
+	newest, err := c.newestEvent(ctx)
+	if err != nil {
+		return err
+	}
+	r, err := c.opt.Clock.Verify(ctx)
+	if err != nil {
+		return err
+	}
+	if !r.Trusted() {
+		return c.noteStep(ctx, last)
+	}
+	stepped := last.Stepped || r.Steps > 0 && !c.Checked(r)
+	if stepped {
+		if err := c.correct(ctx, last, newest.Key, r.Now); err != nil {
+			return err
+		}
+	}
+	next := checkpoint{At: r.Now, Event: newest.Key, Resumed: last.Resumed}
+	if downtime(last, r.Now) || last.Resumed.After(r.Now) {
+		next.Resumed = r.Now
+	}
+	c.mu.Lock()
+	c.last = next
+	c.checked = r.Steps
+	c.mu.Unlock()
+	if !c.opt.Delivers {
+		return nil
+	}
+	if !stepped && r.Now.Sub(last.At).Abs() < checkpointEvery {
+		return nil
+	}
+	return c.save(ctx, next, true)
+}
+
+func downtime(last checkpoint, now time.Time) bool {
+	return !last.At.IsZero() && now.Sub(last.At) > clock.LongGap
+}
+
+// noteStep makes a later process correct the times, if this one stops before it can.
+func (c *Checkpoints) noteStep(ctx context.Context, last checkpoint) error {
+	if last.Stepped || c.opt.Timestamps == nil {
+		return nil
+	}
+	last.Stepped = true
+	return c.save(ctx, last, true)
+}
+
+// correct checks the events between a checkpoint and the event with the key newest.
+func (c *Checkpoints) correct(ctx context.Context, last checkpoint, newest int64, now time.Time) error {
+	if c.opt.Timestamps == nil {
+		return nil
+	}
+	todo := storage.TimeCorrection{Last: newest, NotAfter: now.Add(clock.Tolerance), Next: now}
+	// A checkpoint in the future was written by a clock that stayed wrong.
+	if last.Event != allEvents && last.At.Before(todo.NotAfter) {
+		todo.After = last.Event
+		todo.NotBefore = last.At.Add(-clock.Tolerance)
+	}
+	return repeat(ctx, func() (bool, error) {
+		err := c.opt.Timestamps.CorrectTimes(ctx, &todo)
+		return todo.Last > todo.After, err
+	})
+}
+
+// Checked reports whether Advance has run since the clock last stepped.
+func (c *Checkpoints) Checked(r clock.Reading) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.checked == r.Steps
+}
+
+// sinceDowntime returns how long delivery has run since the last downtime. It is zero if
+// Advance has not seen that downtime end.
+func (c *Checkpoints) sinceDowntime(now time.Time) time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now.Sub(c.last.At) > clock.LongGap {
+		return 0
+	}
+	return now.Sub(c.last.Resumed)
+}

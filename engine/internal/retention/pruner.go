@@ -1,0 +1,167 @@
+// Package retention deletes events and usage for their age, but only by a trusted clock
+// and after a backlog has had its attempts. See docs/adr/0039-clocks.md.
+package retention
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/clock"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+const (
+	// Every is the interval of Events.
+	Every = time.Minute
+
+	stepEvents = 500 // in one transaction, at most
+
+	// catchUp is how long after downtime a delivery that is due keeps its event. Without a
+	// limit, one endpoint's permanent backlog would keep every tenant's events.
+	catchUp = 3 * 24 * time.Hour
+
+	// usageMonths is how much longer than its events a day's usage is kept.
+	usageMonths = 13
+)
+
+// Options are the dependencies of a Pruner.
+type Options struct {
+	Store       surehook.Retention
+	Tenants     storage.ConfigFeed
+	Usage       storage.Usage // nil for a custom store
+	Retain      time.Duration // 0 keeps events forever
+	Clock       *clock.Guard
+	Checkpoints *Checkpoints
+	Logger      *slog.Logger
+	// Endpoint returns an endpoint, or nil if it is unknown, and whether its deliveries are
+	// sent or can be pulled. It must not call the store.
+	Endpoint func(key int64) (ep *surehook.Endpoint, sends bool)
+	DiskFull func() bool
+}
+
+// Pruner applies the retention periods. Its jobs may run concurrently.
+type Pruner struct {
+	opt     Options
+	expired atomic.Int64
+}
+
+// New returns a Pruner.
+func New(opt Options) *Pruner { return &Pruner{opt: opt} }
+
+// Ready reports whether the jobs may delete anything now.
+func (p *Pruner) Ready() bool {
+	_, ok := p.now()
+	return ok
+}
+
+// now returns the time from which ages are counted. A full disk cannot wait for the clock
+// to be trusted, so it gets a time that has certainly passed.
+func (p *Pruner) now() (now time.Time, ok bool) {
+	r := p.opt.Clock.Read()
+	if r.Trusted() && p.opt.Checkpoints.Checked(r) {
+		return r.Now, true
+	}
+	return r.Earliest, !r.Earliest.IsZero() && p.opt.DiskFull()
+}
+
+// Events deletes the events of all tenants that have no retention period of their own.
+func (p *Pruner) Events(ctx context.Context) error {
+	if p.opt.Retain == 0 {
+		return nil
+	}
+	return p.pass(ctx, "", func(ctx context.Context, now time.Time) (int64, bool, error) {
+		return p.opt.Store.Prune(ctx, now.Add(-p.opt.Retain), stepEvents)
+	})
+}
+
+// TenantEvents deletes the events of the other tenants.
+func (p *Pruner) TenantEvents(ctx context.Context) error {
+	return p.opt.Tenants.Retentions(ctx, func(tenant string, days int) error {
+		return p.pass(ctx, tenant, func(ctx context.Context, now time.Time) (int64, bool, error) {
+			return p.opt.Store.PruneTenant(ctx, tenant, now.Add(-time.Duration(days)*24*time.Hour), stepEvents)
+		})
+	})
+}
+
+// Usage deletes old usage counts.
+func (p *Pruner) Usage(ctx context.Context) error {
+	if p.opt.Usage == nil {
+		return nil
+	}
+	return p.pass(ctx, "", func(ctx context.Context, now time.Time) (int64, bool, error) {
+		// AddDate moves February 31 to March 3, so three more days keep the full period.
+		more, err := p.opt.Usage.Prune(ctx, now.AddDate(0, -usageMonths, -3), p.opt.Retain)
+		return 0, more, err
+	})
+}
+
+// pass repeats a step until nothing is left, or the clock is in doubt.
+func (p *Pruner) pass(ctx context.Context, tenant string, step func(context.Context, time.Time) (events int64, more bool, err error)) error {
+	var total int64
+	expired := map[int64]int{} // since the last log line, by endpoint
+	reported := time.Now()
+	report := func() {
+		for endpoint, deliveries := range expired {
+			p.Expired(endpoint, deliveries)
+		}
+		clear(expired)
+		reported = time.Now()
+	}
+	count := func(endpoint int64, deliveries int) { expired[endpoint] += deliveries }
+	err := repeat(ctx, func() (bool, error) {
+		now, ok := p.now()
+		if !ok {
+			return false, nil
+		}
+		events, more, err := step(storage.WithExpiry(ctx, storage.Expiry{Spare: p.sparing(), Expired: count}), now)
+		total += events
+		if time.Since(reported) > Every {
+			report()
+		}
+		return more, err
+	})
+	report()
+	if total > 0 {
+		p.opt.Logger.Info("removed expired events", "events", total, "tenant_id", tenant)
+	}
+	return err
+}
+
+// sparing returns the rule for deliveries whose events have passed their retention period.
+// It returns nil unless the node has just started, or delivery is catching up after downtime.
+func (p *Pruner) sparing() func(endpoint int64, due time.Time) bool {
+	r := p.opt.Clock.Read()
+	justStarted := r.Uptime < clock.Settle
+	if !justStarted && p.opt.Checkpoints.sinceDowntime(r.Now) >= catchUp {
+		return nil
+	}
+	// Nothing shows that a reader will return, so an inbox gets only the shorter period.
+	spareInboxes := justStarted && !p.opt.DiskFull()
+	nextPass := r.Now.Add(Every)
+	return func(endpoint int64, due time.Time) bool {
+		ep, sends := p.opt.Endpoint(endpoint)
+		if !sends {
+			return false
+		}
+		if ep.Pulled() {
+			return spareInboxes
+		}
+		return due.Before(nextPass)
+	}
+}
+
+// Expired logs and counts deliveries that the store has ended because of their age.
+func (p *Pruner) Expired(endpoint int64, deliveries int) {
+	p.expired.Add(int64(deliveries))
+	ep, _ := p.opt.Endpoint(endpoint)
+	if ep == nil {
+		ep = &surehook.Endpoint{} // deleted
+	}
+	p.opt.Logger.Warn("pending deliveries expired", "webhook_id", ep.ID, "tenant_id", ep.Tenant, "deliveries", deliveries)
+}
+
+// TotalExpired returns the sum of all calls of Expired.
+func (p *Pruner) TotalExpired() int64 { return p.expired.Load() }

@@ -1,0 +1,32 @@
+package retention
+
+import (
+	"context"
+	"time"
+)
+
+// After each step, cleanup rests for restFactor times as long as the step took, so it yields
+// to a busy store. Once it has run for fallingBehind, it rests only as long as it works.
+const (
+	restFactor    = 4
+	fallingBehind = time.Hour
+)
+
+// repeat calls step until it fails or has nothing more to do.
+func repeat(ctx context.Context, step func() (more bool, err error)) error {
+	for began := time.Now(); ; {
+		start := time.Now()
+		if more, err := step(); err != nil || !more {
+			return err
+		}
+		rest := time.Since(start)
+		if start.Sub(began) <= fallingBehind {
+			rest *= restFactor
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(rest):
+		}
+	}
+}

@@ -1,0 +1,135 @@
+package engine
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/retention"
+	"github.com/surehook/surehook/internal/core/background"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// statusHolder lets Engine embed background.Holder without exporting a field.
+type statusHolder = background.Holder
+
+// jobs is the engine's background work, with the handles of the jobs that can be woken.
+type jobs struct {
+	runner      *background.Runner
+	checkpoints *retention.Checkpoints
+
+	config, outbox, sentinels           *background.Handle
+	checkpoint, events, tenants, usages *background.Handle
+
+	doubted bool // the clock's state when it was last logged; only watchClock uses it
+}
+
+// addJobs declares all periodic work. Job names appear in logs and problems.
+func (e *Engine) addJobs() {
+	j := &e.jobs
+	j.runner = background.NewRunner(e.log, e.leads)
+	j.checkpoints = retention.NewCheckpoints(retention.CheckpointOptions{Store: e.store, Timestamps: e.caps.Timestamps, Clock: e.clock, Delivers: !e.opt.APIOnly})
+	e.retention = retention.New(retention.Options{Store: e.store, Tenants: e.caps.Config, Usage: e.caps.Usage, Retain: e.opt.Retain,
+		Clock: e.clock, Checkpoints: j.checkpoints, Logger: e.log, Endpoint: e.sendingEndpoint,
+		DiskFull: func() bool { return storage.IsDiskFull(e.StoreFailure()) }})
+	e.statusHolder = background.Hold(background.Status{Runner: j.runner, Clock: e.clock, Expired: e.retention.TotalExpired})
+
+	add, once := j.runner.Add, background.Once
+	add(background.Job{Name: "clock", Every: time.Second, Run: once(e.watchClock)})
+	j.config = add(background.Job{Name: "configuration", Every: refreshEvery, Retry: refreshRetry, Run: once(e.followStore)})
+	j.outbox = add(background.Job{Name: "outbox", Every: fanOutEvery, Ready: e.delivers, Run: e.drainOutbox})
+	add(background.Job{Name: "replays", Every: replayCheck, Ready: e.delivers, Run: once(e.adoptReplays)})
+
+	j.checkpoint = add(background.Job{Name: "clock checkpoint", Every: retention.Every, LeaderOnly: true, Run: once(e.advanceCheckpoint)})
+	ready := e.retention.Ready
+	j.events = add(background.Job{Name: "retention", Every: retention.Every, LeaderOnly: true, Ready: ready, Run: once(e.retention.Events)})
+	j.tenants = add(background.Job{Name: "tenant retention", Every: time.Hour, LeaderOnly: true, Ready: ready, Run: once(e.retention.TenantEvents)})
+	j.usages = add(background.Job{Name: "usage retention", Every: time.Hour, LeaderOnly: true, Ready: ready, Run: once(e.retention.Usage)})
+	add(background.Job{Name: "held deliveries", Every: time.Minute, LeaderOnly: true, Ready: ready, Run: once(e.expireHeld)})
+
+	add(background.Job{Name: "inbox limits", Every: trimEvery, Run: once(e.trimFresh)})
+	add(background.Job{Name: "all inbox limits", Every: trimAll, LeaderOnly: true, Run: once(e.trimAll)})
+	add(background.Job{Name: "disabled inboxes", Every: trimEvery, LeaderOnly: true, Run: once(e.sweepDisabledInboxes)})
+	sessionsEvery := min(pullSessionEvery, max(e.opt.SessionIdle/4, time.Second))
+	add(background.Job{Name: "idle sessions", Every: sessionsEvery, LeaderOnly: true, Run: once(e.timeOutSessions)})
+	add(background.Job{Name: "ended sessions", Every: sessionsEvery, LeaderOnly: true, Run: once(e.emptyEndedSessions)})
+
+	j.sentinels = add(background.Job{Name: "sentinels", Every: sentinelEvery, Run: e.endSentinels})
+	add(background.Job{Name: "ended sentinels", Every: sentinelEvery, LeaderOnly: true, Run: e.reapSentinels})
+	add(background.Job{Name: "sentinel queues", Every: sentinelEvery, LeaderOnly: true, Run: once(e.trimSentinels)})
+}
+
+// leads reports whether this node runs the jobs that only one node runs. The leader is the
+// oldest delivering node that trusts its clock, or else the oldest. If no node delivers, all lead.
+func (e *Engine) leads() bool {
+	lease := e.store.Lease()
+	if len(lease.Nodes) == 0 {
+		return true
+	}
+	var abstaining []int64
+	if e.caps.Cluster != nil {
+		abstaining = e.caps.Cluster.Abstaining()
+	}
+	first := slices.IndexFunc(lease.Nodes, func(epoch int64) bool { return !slices.Contains(abstaining, epoch) })
+	return lease.Nodes[max(first, 0)] == lease.Epoch
+}
+
+func (e *Engine) delivers() bool { return !e.opt.APIOnly }
+
+// watchClock logs changes of the clock's state, and lets another node lead while it is in doubt.
+func (e *Engine) watchClock(context.Context) error {
+	r := e.clock.Read()
+	if e.caps.Cluster != nil {
+		e.caps.Cluster.Abstain(!r.Trusted())
+	}
+	if r.Trusted() != e.jobs.doubted {
+		return nil
+	}
+	e.jobs.doubted = !r.Trusted()
+	e.jobs.checkpoint.Wake()
+	if r.Trusted() {
+		e.log.Info("the clock is trusted again; deleting and disabling for age resume")
+	} else {
+		e.log.Warn("the clock is not trusted; this node holds back deleting and disabling for age", "reason", r.Doubt)
+	}
+	return nil
+}
+
+// advanceCheckpoint starts retention as soon as the checkpoint allows it.
+func (e *Engine) advanceCheckpoint(ctx context.Context) error {
+	wasReady := e.retention.Ready()
+	err := e.jobs.checkpoints.Advance(ctx)
+	if !wasReady && e.retention.Ready() {
+		e.jobs.events.Wake()
+		e.jobs.tenants.Wake()
+		e.jobs.usages.Wake()
+	}
+	return err
+}
+
+// followStore is follow, which is also how each node notices that its store is unreachable.
+func (e *Engine) followStore(ctx context.Context) error {
+	err := e.follow(ctx)
+	if err != nil {
+		e.clock.Interrupted()
+	}
+	return err
+}
+
+func (e *Engine) adoptReplays(ctx context.Context) error { return e.resumeReplays(ctx, replayStale) }
+
+func (e *Engine) expireHeld(context.Context) error { return e.disp.ExpireHeld() }
+
+// sendingEndpoint implements retention.Options.Endpoint.
+func (e *Engine) sendingEndpoint(key int64) (ep *surehook.Endpoint, sends bool) {
+	ep = e.index.Endpoint(key)
+	return ep, ep != nil && ep.Enabled && !ep.Limits.Paused && !e.suspended(ep)
+}
+
+// retentionSet applies a tenant's own retention period soon after it was saved.
+func (e *Engine) retentionSet(t *surehook.Tenant) {
+	if t.EventsDays > 0 {
+		e.jobs.tenants.Wake()
+	}
+}

@@ -1,0 +1,62 @@
+package storage
+
+import (
+	"context"
+	"time"
+)
+
+// Expiry says what a call of Prune or PruneTenant does with pending deliveries. It travels
+// in the call's context, so that it passes through a wrapper around a built-in store.
+// The zero Expiry spares nothing and reports nothing.
+type Expiry struct {
+	// Spare reports whether a delivery keeps its event for now. due is zero for a delivery
+	// that waits for its turn in a sequence. Spare runs inside the store's transaction, so
+	// it must not call the store.
+	Spare func(endpoint int64, due time.Time) bool
+	// Expired receives the number of deliveries that a committed step ended at an endpoint.
+	Expired func(endpoint int64, deliveries int)
+}
+
+type expiryKey struct{}
+
+// WithExpiry returns a context for Prune and PruneTenant.
+func WithExpiry(ctx context.Context, e Expiry) context.Context {
+	return context.WithValue(ctx, expiryKey{}, e)
+}
+
+// ExpiryOf returns the Expiry of a context.
+func ExpiryOf(ctx context.Context) Expiry {
+	e, _ := ctx.Value(expiryKey{}).(Expiry)
+	return e
+}
+
+// Spares is Spare, or false if Spare is nil.
+func (e Expiry) Spares(endpoint int64, due time.Time) bool {
+	return e.Spare != nil && e.Spare(endpoint, due)
+}
+
+// Report passes the counts of a committed step, by endpoint, to Expired.
+func (e Expiry) Report(counts map[int64]int) {
+	if e.Expired == nil {
+		return
+	}
+	for endpoint, deliveries := range counts {
+		e.Expired(endpoint, deliveries)
+	}
+}
+
+// TimeCorrection describes events that were really accepted within a period, whatever
+// times they have. A store works through them from the newest, and updates Last and Next.
+type TimeCorrection struct {
+	After, Last         int64 // the keys above After, up to and including Last
+	NotBefore, NotAfter time.Time
+	// Next replaces a time outside the period. It is the time of the following event, so
+	// times stay in order and no event becomes older than it is.
+	Next time.Time
+}
+
+// Timestamps corrects times that were stored while the store's clock was wrong.
+type Timestamps interface {
+	// CorrectTimes takes one bounded step. The correction is complete when Last reaches After.
+	CorrectTimes(ctx context.Context, c *TimeCorrection) error
+}
