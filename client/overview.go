@@ -80,7 +80,7 @@ func (c *Client) Nodes(ctx context.Context) ([]Node, error) {
 
 // ServerProblem is a current failure that needs the operator.
 type ServerProblem struct {
-	// Code is disk_full, store_failing, no_delivering_node, email_failing or source_failing.
+	// Code is disk_full, store_failing, no_delivering_node, email_failing, source_failing, job_failing or clock_untrusted.
 	Code    string  `json:"code"`
 	Message string  `json:"message"`
 	Source  *string `json:"source"` // the source's name, for source_failing

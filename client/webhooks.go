@@ -173,6 +173,9 @@ type Webhook struct {
 
 	ExpressionFailures int `json:"expression_failures,omitempty"` // deliveries that the filter or transform has failed since the last success
 
+	ExpiredDeliveries int64   `json:"expired_deliveries,omitempty"` // deliveries that were still pending when their event expired
+	LastExpiredAt     *string `json:"last_expired_at,omitempty"`
+
 	Skipped *Skipped `json:"skipped,omitempty"` // set if an update enabled an endpoint that skipped events
 
 	UID     string `json:"uid,omitempty"`     // your own name for the endpoint

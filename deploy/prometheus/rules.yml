@@ -56,6 +56,29 @@ groups:
           summary: "A delivery is overdue by {{ $value | humanizeDuration }}, and no node makes attempts"
           description: "Check that a delivering node runs. Otherwise the waiting_reason of the pending deliveries gives the cause."
 
+      - alert: SurehookJobFailing
+        expr: surehook_problem{code="job_failing"} == 1 unless on (instance) surehook_store_up == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A background job keeps failing on {{ $labels.instance }}"
+          description: "GET /v1/problems names the job, and the log gives the cause. Look for a lock on Surehook's tables, or a revoked privilege."
+
+      - alert: SurehookClockUntrusted
+        expr: surehook_problem{code="clock_untrusted"} == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not trust its clock, and holds back retention"
+          description: "The clock stepped, differs from the database's, or follows long downtime. Check the time now: a steady clock is trusted after 30 minutes, even if it is wrong."
+
+      - alert: SurehookDeliveriesExpired
+        expr: sum(increase(surehook_expired_deliveries_total[1h])) > 0 or sum(surehook_expired_deliveries_total unless surehook_expired_deliveries_total offset 1h) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Deliveries were still pending when their events expired"
+          description: "Search the log for 'pending deliveries expired' to find the endpoints. Resume or delete them, or keep events for longer."
+
       - alert: SurehookEmailFailing
         expr: max(surehook_problem{code="email_failing"}) > 0
         for: 10m
@@ -101,7 +124,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "An event has waited {{ $value | humanizeDuration }} in the outbox"
-          description: "No delivery node is running, or the store rejects the event. Search the log for: cannot process the outbox."
+          description: "No delivery node is running, or the store rejects the event. Search the log for failures of the job outbox."
 
       - alert: SurehookSlowDelivery
         expr: |

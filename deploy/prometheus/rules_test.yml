@@ -115,7 +115,7 @@ tests:
           - exp_labels: {severity: critical}
             exp_annotations:
               summary: "An event has waited 5m 0s in the outbox"
-              description: "No delivery node is running, or the store rejects the event. Search the log for: cannot process the outbox."
+              description: "No delivery node is running, or the store rejects the event. Search the log for failures of the job outbox."
 
   - name: one delivery of ten takes up to two minutes
     interval: 1m
@@ -329,6 +329,51 @@ tests:
             exp_annotations:
               summary: "A delivery is overdue by 10m 0s, and no node makes attempts"
               description: "Check that a delivering node runs. Otherwise the waiting_reason of the pending deliveries gives the cause."
+
+  - name: a job fails on a node that reaches its store, and on one that does not
+    interval: 1m
+    input_series:
+      - {series: 'surehook_problem{instance="a",code="job_failing"}', values: '0 1x10'}
+      - {series: 'surehook_problem{instance="b",code="job_failing"}', values: '0 1x10'}
+      - {series: 'surehook_store_up{instance="b"}', values: '1 0x10'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: SurehookJobFailing}
+      - eval_time: 6m
+        alertname: SurehookJobFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, code: job_failing}
+            exp_annotations:
+              summary: "A background job keeps failing on a"
+              description: "GET /v1/problems names the job, and the log gives the cause. Look for a lock on Surehook's tables, or a revoked privilege."
+
+  - name: a clock steps
+    interval: 1m
+    input_series:
+      - {series: 'surehook_problem{instance="a",code="clock_untrusted"}', values: '0 1x10'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: SurehookClockUntrusted}
+      - eval_time: 3m
+        alertname: SurehookClockUntrusted
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, code: clock_untrusted}
+            exp_annotations:
+              summary: "a does not trust its clock, and holds back retention"
+              description: "The clock stepped, differs from the database's, or follows long downtime. Check the time now: a steady clock is trusted after 30 minutes, even if it is wrong."
+
+  - name: deliveries expire before a node's first scrape, and again later
+    interval: 1m
+    input_series:
+      - {series: 'surehook_expired_deliveries_total{instance="a"}', values: '5x100 8x100'}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: SurehookDeliveriesExpired
+        exp_alerts: &expired
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "Deliveries were still pending when their events expired"
+              description: "Search the log for 'pending deliveries expired' to find the endpoints. Resume or delete them, or keep events for longer."
+      - {eval_time: 90m, alertname: SurehookDeliveriesExpired}
+      - {eval_time: 102m, alertname: SurehookDeliveriesExpired, exp_alerts: *expired}
 
   - name: the SMTP server is down
     interval: 1m

@@ -5,9 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/background"
+	"github.com/surehook/surehook/internal/core/clock"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -19,6 +22,8 @@ const (
 	ProblemNoDeliveringNode = "no_delivering_node"
 	ProblemEmailFailing     = "email_failing"
 	ProblemSourceFailing    = "source_failing"
+	ProblemJobFailing       = "job_failing"
+	ProblemClockUntrusted   = "clock_untrusted"
 )
 
 const (
@@ -28,11 +33,11 @@ const (
 )
 
 // NodeProblemCodes lists the codes that NodeProblems can return.
-var NodeProblemCodes = []string{ProblemDiskFull, ProblemStoreFailing, ProblemNoDeliveringNode, ProblemEmailFailing}
+var NodeProblemCodes = []string{ProblemDiskFull, ProblemStoreFailing, ProblemNoDeliveringNode, ProblemEmailFailing, ProblemJobFailing, ProblemClockUntrusted}
 
 // ServerProblem is a current failure that needs the operator.
 type ServerProblem struct {
-	Code    string     `json:"code" doc:"One of disk_full, store_failing, no_delivering_node, email_failing and source_failing. Later releases may add codes."`
+	Code    string     `json:"code" doc:"One of disk_full, store_failing, no_delivering_node, email_failing, source_failing, job_failing and clock_untrusted. Later releases may add codes."`
 	Message string     `json:"message" doc:"What fails, and why. The wording may change."`
 	Source  NullString `json:"source" doc:"The source's name, for source_failing."`
 }
@@ -78,11 +83,30 @@ func (s *Service) NodeProblems() []ServerProblem {
 		problems = append(problems, ServerProblem{Code: ProblemNoDeliveringNode,
 			Message: "No delivering node is running: events are accepted, but wait until a node starts with --deliver"})
 	}
+	problems = append(problems, backgroundProblems(background.Of(s.e))...)
 	if s.opt.EmailFailure == nil {
 		return problems
 	}
 	if cause := s.opt.EmailFailure(); cause != "" {
 		problems = append(problems, ServerProblem{Code: ProblemEmailFailing, Message: "Email cannot be sent: " + cause})
+	}
+	return problems
+}
+
+// backgroundProblems returns at most one problem of each code.
+func backgroundProblems(status background.Status) []ServerProblem {
+	var problems []ServerProblem
+	if failures := status.Runner.Failures(); len(failures) > 0 {
+		jobs := make([]string, len(failures))
+		for i, f := range failures {
+			jobs[i] = fmt.Sprintf("%s (%s)", f.Job, publicMessage(f.Err))
+		}
+		problems = append(problems, ServerProblem{Code: ProblemJobFailing, Message: "Background jobs keep failing: " + strings.Join(jobs, "; ")})
+	}
+	if r := status.Clock.Read(); !r.Trusted() {
+		problems = append(problems, ServerProblem{Code: ProblemClockUntrusted, Message: fmt.Sprintf(
+			"This node holds back retention and disabling for age, because %s. Delivery continues. Check the time: it is trusted %.0f minutes after the last step",
+			r.Doubt, clock.Settle.Minutes())})
 	}
 	return problems
 }

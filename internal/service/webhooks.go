@@ -121,6 +121,8 @@ type WebhookView struct {
 	DisabledReason      NullString        `json:"disabled_reason" doc:"Why the endpoint was disabled, or null."`
 	ConsecutiveFailures int               `json:"consecutive_failures" doc:"The number of failures since the last success."`
 	ExpressionFailures  int               `json:"expression_failures,omitempty" doc:"The number of deliveries that the filter or the transform has failed since the last success. They make the endpoint failing, but never disable it."`
+	ExpiredDeliveries   int64             `json:"expired_deliveries,omitempty" doc:"The number of deliveries that were still pending when their event passed its retention period or replay window."`
+	LastExpiredAt       Timestamp         `json:"last_expired_at,omitzero" required:"false" doc:"When a delivery last expired. It is absent if none has."`
 	FirstFailureAt      Timestamp         `json:"first_failure_at" doc:"When the current run of failures began."`
 	LastFailureAt       Timestamp         `json:"last_failure_at" doc:"When the latest failure occurred."`
 	LastSuccessAt       Timestamp         `json:"last_success_at" doc:"The time of a successful attempt. For a healthy endpoint, this is when it last recovered; list its attempts to find the latest success."`
@@ -165,7 +167,8 @@ func (s *Service) viewWebhook(c *Principal, e *surehook.Endpoint) WebhookView {
 	v := WebhookView{ID: e.ID, Scope: string(e.Scope()), TenantID: NullString(e.Tenant), PartnerID: NullString(e.Partner), Target: target(e), Description: e.Description,
 		EventTypes: e.EventTypes, Subjects: e.Subjects, IdentityIDs: e.Identities, Profile: e.Profile, Envelope: string(engine.Envelope(e)),
 		Signature: e.Signature, Limits: viewLimits(e.Limits), Effective: viewLimits(s.e.EffectiveLimits(e)), Ordering: ordering(e.Ordered), Enabled: e.Enabled, Paused: e.Limits.Paused, DisabledReason: NullString(e.DisabledReason),
-		ExpressionFailures:  e.Health.ExpressionFailures,
+		ExpressionFailures: e.Health.ExpressionFailures,
+		ExpiredDeliveries:  e.Health.ExpiredDeliveries, LastExpiredAt: Timestamp(e.Health.LastExpiredAt),
 		ConsecutiveFailures: e.Health.ConsecutiveFailures, FirstFailureAt: Timestamp(e.Health.FirstFailureAt), LastFailureAt: Timestamp(e.Health.LastFailureAt), LastSuccessAt: Timestamp(e.Health.LastSuccessAt),
 		PreviousSecretUntil: Timestamp(e.Secrets.PreviousUntil), CreatedAt: Timestamp(e.CreatedAt), UpdatedAt: Timestamp(e.UpdatedAt), Urgency: e.Urgency}
 	v.Adaptive, v.Legacy = s.e.Adaptive(e), e.Limits.LegacyConcurrency
