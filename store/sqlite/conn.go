@@ -37,6 +37,10 @@ type conn struct {
 	altered bool // such a one has made or changed a table
 }
 
+// fullSyncPragmas make the driver sync with F_FULLFSYNC on macOS, where fsync leaves
+// the data in the drive's cache. They change nothing on other systems.
+const fullSyncPragmas = `PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON;`
+
 // open opens a connection to the file. The writer's is read-write; readers
 // can't change anything.
 func open(path string, readOnly bool, cacheKiB int, sync Sync) (*conn, error) {
@@ -51,7 +55,7 @@ func open(path string, readOnly bool, cacheKiB int, sync Sync) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	pragmas := fmt.Sprintf(`PRAGMA busy_timeout = %d; PRAGMA cache_size = -%d; PRAGMA temp_store = MEMORY;`, busyTimeout.Milliseconds(), cacheKiB)
+	pragmas := fullSyncPragmas + fmt.Sprintf(`PRAGMA busy_timeout = %d; PRAGMA cache_size = -%d; PRAGMA temp_store = MEMORY;`, busyTimeout.Milliseconds(), cacheKiB)
 	if !readOnly {
 		// The page size only takes hold in an empty file, before WAL.
 		pragmas += fmt.Sprintf(`PRAGMA page_size = %d; PRAGMA journal_mode = WAL; PRAGMA synchronous = %s;

@@ -2,13 +2,13 @@ package sqlite
 
 import (
 	"context"
-	"database/sql"
 	"embed"
 	"errors"
 	"fmt"
 	"io/fs"
 
-	_ "github.com/ncruces/go-sqlite3/driver" // goose works through database/sql
+	"github.com/ncruces/go-sqlite3"
+	"github.com/ncruces/go-sqlite3/driver" // goose works through database/sql
 	"github.com/pressly/goose/v3"
 )
 
@@ -31,7 +31,7 @@ func migrate(ctx context.Context, path string) error {
 
 // migrating gives use what moves the file's schema.
 func migrating(path string, use func(p *goose.Provider) error) (err error) {
-	db, err := sql.Open("sqlite3", path)
+	db, err := driver.Open(path, func(c *sqlite3.Conn) error { return c.Exec(fullSyncPragmas) })
 	if err != nil {
 		return err
 	}
