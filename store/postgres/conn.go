@@ -20,6 +20,11 @@ import (
 // way of.
 const txTries = 10
 
+const (
+	readOnlyState   = "25006" // read_only_sql_transaction
+	readOnlyMessage = "the database does not accept writes: it is a standby, or read-only (default_transaction_read_only)"
+)
+
 // read runs f in one snapshot; each of its statements takes at most readLimit.
 func (s *Store) read(ctx context.Context, f func(tx pgx.Tx) error) error {
 	return s.readIn(ctx, beginRead, func(_ context.Context, tx pgx.Tx) error { return f(tx) })
@@ -178,7 +183,10 @@ func broken(err error) bool {
 		errors.Is(err, pgconn.ErrConnClosed) || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || pgconn.Timeout(err)
 }
 
-var errClosed = surehook.Errorf(surehook.Stopping, "the store is closed")
+var (
+	errClosed   = surehook.Errorf(surehook.Stopping, "the store is closed")
+	errReadOnly = unavailable(readOnlyMessage, nil)
+)
 
 func unavailable(message string, cause error) error {
 	return surehook.Errorf(surehook.Unavailable, "%s", message).WithCause(cause)
@@ -198,8 +206,8 @@ func wrap(err error) error {
 		class = state[:2]
 	}
 	switch {
-	case state == "25006":
-		return unavailable("the database does not accept writes: it is a standby, or read-only (default_transaction_read_only)", err)
+	case state == readOnlyState:
+		return unavailable(readOnlyMessage, err)
 	case fenced(err):
 		return unavailable("the database was restarted or restored; try again", err)
 	case state == "42P01" || state == "3F000" || state == "3D000": // undefined table, schema or database

@@ -46,6 +46,18 @@ func (s *Store) openHeartbeat(ctx context.Context) *heartbeat {
 	return h
 }
 
+// ping also fails if the server has become read-only, which breaks no connection.
+func (h *heartbeat) ping(ctx context.Context) error {
+	results, err := h.conn.PgConn().Exec(ctx, `SHOW transaction_read_only`).ReadAll()
+	if err != nil {
+		return err
+	}
+	if firstValue(results, 0) != "off" {
+		return errReadOnly
+	}
+	return nil
+}
+
 func (h *heartbeat) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), heartbeatGrace)
 	defer cancel()
@@ -71,6 +83,8 @@ func (s *Store) heartbeatLoop(h *heartbeat) {
 		// A former primary may have closed only some of its connections.
 		if silent || next.address != h.address {
 			s.replaceConnections(next.conn, h.sockets.backends())
+		} else {
+			s.reconnect() // the same address may lead to another server now
 		}
 		h = next
 	}
@@ -89,14 +103,14 @@ func (s *Store) awaitHeartbeat() *heartbeat {
 	return nil
 }
 
-// monitor pings until h breaks, the store closes, or h is silent although the
+// monitor pings until h breaks or becomes read-only, the store closes, or h is silent although the
 // returned connection works.
 func (s *Store) monitor(h *heartbeat) (next *heartbeat, silent bool) {
 	for s.pause(heartbeatEvery) {
 		waiting, stopWaiting := context.WithCancel(s.ctx)
 		result := make(chan error, 1)
 		go func() {
-			result <- h.conn.Ping(waiting)
+			result <- h.ping(waiting)
 			stopWaiting()
 		}()
 		next = s.overtake(waiting)
@@ -126,6 +140,14 @@ func (s *Store) overtake(waiting context.Context) *heartbeat {
 		next.close()
 	}
 	return nil
+}
+
+// reconnect replaces the connections that may lead to a former primary. Running calls finish first.
+func (s *Store) reconnect() {
+	s.pool.Reset()
+	if stop := s.stopListener.Load(); stop != nil {
+		(*stop)()
+	}
 }
 
 // replaceConnections closes all of the store's connections, which fails the calls that

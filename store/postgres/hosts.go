@@ -48,6 +48,12 @@ func (h *hostList) configure(base *pgx.ConnConfig, group *socketGroup) *pgx.Conn
 		return moveToFront(ips, func(ip string) bool { return ip == ipOf(primary.address) }), err
 	}
 	cfg.DialFunc = group.dialer(cfg.DialFunc)
+	// A server that refuses writes may never accept them again, while its address already
+	// leads to the new primary. A pooler also drops its session when its client leaves mid-transaction.
+	keep := cfg.OnPgError
+	cfg.OnPgError = func(conn *pgconn.PgConn, err *pgconn.PgError) bool {
+		return err.Code != readOnlyState && keep(conn, err)
+	}
 	cfg.AfterConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
 		sock := socketOf(conn)
 		group.identify(ctx, conn)
@@ -101,7 +107,7 @@ func (h *hostList) connect(ctx context.Context, base *pgx.ConnConfig, group *soc
 			hosts = hosts[1:]
 			running++
 			go func() {
-				conn, err := pgx.ConnectConfig(racing, single)
+				conn, err := connectHost(racing, single)
 				results <- connectAttempt{conn, err}
 			}()
 			next = time.After(hostHeadStart)
@@ -122,6 +128,21 @@ func (h *hostList) connect(ctx context.Context, base *pgx.ConnConfig, group *soc
 		return nil, errors.Join(errs...)
 	}
 	return best, nil
+}
+
+// connectHost prefers a server that accepts writes among the addresses of one host name.
+func connectHost(ctx context.Context, cfg *pgx.ConnConfig) (*pgx.Conn, error) {
+	first, err := pgx.ConnectConfig(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	if acceptsWrites(first) {
+		return first, nil
+	}
+	cfg = cfg.Copy()
+	cfg.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
+	writable, _ := pgx.ConnectConfig(ctx, cfg) // nil if there is none
+	return keepBetter(ctx, first, writable), nil
 }
 
 // keepBetter returns one of two connections, either of which may be nil, and closes the other.

@@ -48,3 +48,30 @@ func TestConnectionsTryTheLastPrimaryFirst(t *testing.T) {
 		}
 	}
 }
+
+// A name can list a standby before the primary, and the address need not ask for a primary.
+func TestConnectionsFindThePrimaryAmongTheAddressesOfAName(t *testing.T) {
+	readOnly := own(t)
+	must(t, readOnly.SetSettings(t.Context(), map[string]string{"default_transaction_read_only": "on"}))
+	base, err := pgx.ParseConfig(own(t).DSN("postgres"))
+	must(t, err)
+	primary := net.JoinHostPort(base.Host, fmt.Sprint(base.Port))
+	base.Host = "db"
+	base.LookupFunc = func(context.Context, string) ([]string, error) {
+		return []string{"127.0.0.2", "127.0.0.3", "127.0.0.4"}, nil
+	}
+	base.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		if ipOf(address) == "127.0.0.4" {
+			return new(net.Dialer).DialContext(ctx, network, primary)
+		}
+		return new(net.Dialer).DialContext(ctx, network, fmt.Sprint("127.0.0.1:", readOnly.Port()))
+	}
+	var hosts hostList
+	first, err := hosts.connect(t.Context(), base, newSocketGroup())
+	must(t, err)
+	must(t, first.Close(t.Context()))
+	must(t, withConnection(t.Context(), hosts.configure(base, newSocketGroup()), func(conn *pgx.Conn) error {
+		_, err := conn.Exec(t.Context(), `CREATE TABLE written ()`)
+		return err
+	}))
+}

@@ -130,7 +130,7 @@ func (s *Store) join(ctx context.Context) error {
 	}
 	s.log.Warn("the database was restarted, restored or failed over, and may have lost recent changes; reloading from it",
 		"epoch", j.node.epoch, "deliveries_still_claimed", len(next.inherited))
-	s.pool.Reset() // some connections may still lead to a former primary
+	s.reconnect()
 	s.watch.tell(surehook.Change{Config: true, Outbox: true, Rows: true, Erased: true})
 	s.renewSoon()
 	time.AfterFunc(outcomesFirst, func() { s.retire(next, j.retired) })

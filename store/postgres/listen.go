@@ -54,9 +54,13 @@ func (s *Store) Watch(f func(surehook.Change)) {
 // the engine's own slow polls stand behind.
 func (s *Store) listenLoop() {
 	for s.ctx.Err() == nil {
-		err := s.listen(s.ctx)
-		if s.ctx.Err() != nil {
-			return
+		ctx, stop := context.WithCancel(s.ctx)
+		s.stopListener.Store(&stop)
+		err := s.listen(ctx)
+		stopped := ctx.Err() != nil
+		stop()
+		if stopped {
+			continue
 		}
 		s.log.Warn("cannot listen for database notifications; polling instead", "error", wrap(err))
 		select {

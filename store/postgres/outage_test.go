@@ -188,15 +188,8 @@ func TestNodeReplacesSilentConnections(t *testing.T) {
 }
 
 func TestNodeFollowsAPromotion(t *testing.T) {
-	testkit.Needs(t, "PostgreSQL")
 	t.Parallel() // it mostly waits
-	primary, err := pgserver.Start(t.Context(), pgserver.Config{Settings: map[string]string{"fsync": "off"}})
-	check(t, err)
-	t.Cleanup(func() { check(t, primary.Close()) })
-	standby, err := primary.Standby(t.Context(), pgserver.Config{})
-	check(t, err)
-	t.Cleanup(func() { check(t, standby.Close()) })
-	check(t, primary.SetSettings(t.Context(), map[string]string{"synchronous_standby_names": standby.Name()}))
+	primary, standby := replicatedPair(t)
 	dsn := primary.DSN("postgres")
 	first := newProxy(t, dsn)
 	n := startBusyNode(t, through(t, dsn, first, newProxy(t, standby.DSN("postgres"))))

@@ -101,6 +101,8 @@ type Store struct {
 	listenHosts hostList // of opt.ListenDSN
 	sockets     atomic.Pointer[socketGroup]
 
+	stopListener atomic.Pointer[context.CancelFunc] // makes listenLoop open a new connection
+
 	days days
 
 	reserve *reserve

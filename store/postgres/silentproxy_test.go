@@ -12,6 +12,7 @@ import (
 // both sides and forwards nothing, not even its end.
 type proxy struct {
 	address  string
+	target   atomic.Value // the host and port that new connections lead to
 	accepted atomic.Int64
 	silent   atomic.Int64 // connections up to this number are silent
 	stall    sync.RWMutex // while it is locked, all traffic is delayed
@@ -19,11 +20,10 @@ type proxy struct {
 
 func newProxy(t *testing.T, dsn string) *proxy {
 	t.Helper()
-	target, err := url.Parse(dsn)
-	check(t, err)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(t, err)
 	p := &proxy{address: l.Addr().String()}
+	p.leadTo(t, dsn)
 	var work sync.WaitGroup
 	work.Go(func() {
 		for {
@@ -33,7 +33,7 @@ func newProxy(t *testing.T, dsn string) *proxy {
 			}
 			defer func() { _ = client.Close() }()
 			number := p.accepted.Add(1)
-			server, err := net.Dial("tcp", target.Host)
+			server, err := net.Dial("tcp", p.target.Load().(string))
 			if err != nil {
 				continue
 			}
@@ -72,3 +72,11 @@ func (p *proxy) silence() { p.silent.Store(1 << 62) }
 
 // admitNew leaves the existing connections silent.
 func (p *proxy) admitNew() { p.silent.Store(p.accepted.Load()) }
+
+// leadTo changes the server of new connections. Existing connections stay open.
+func (p *proxy) leadTo(t *testing.T, dsn string) {
+	t.Helper()
+	target, err := url.Parse(dsn)
+	check(t, err)
+	p.target.Store(target.Host)
+}

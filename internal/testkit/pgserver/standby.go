@@ -148,6 +148,18 @@ func (s *Server) Promote(ctx context.Context) error {
 	return nil
 }
 
+// Demote restarts a primary as a standby that follows no server.
+func (s *Server) Demote(ctx context.Context) error {
+	if s.external != nil {
+		return ErrExternal
+	}
+	path := filepath.Join(s.data(), "standby.signal")
+	if err := errors.Join(os.WriteFile(path, nil, 0o600), s.own(path)); err != nil {
+		return err
+	}
+	return s.Restart(ctx)
+}
+
 // SetSettings changes settings of a running server, by PostgreSQL's names. When
 // it returns without an error, they hold for every new connection and in the
 // server's own processes, and for an open connection from its next command on;
