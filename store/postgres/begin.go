@@ -40,5 +40,5 @@ const (
 	beginSchemaChange = beginMaintenance + `; ` + lockTimeout
 
 	// migrationPreamble runs first in the transaction that goose begins.
-	migrationPreamble = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED;\n" + noLimits + ";\n" + lockTimeout + `;`
+	migrationPreamble = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED;\n" + noLimits + ";\n" + lockTimeout + ";\n" + actAsOwner + `;`
 )

@@ -32,7 +32,7 @@ func namedSession(cfg *pgx.ConnConfig, name string) *pgx.ConnConfig {
 
 // withConnection runs f on a connection outside the pool.
 func withConnection(ctx context.Context, cfg *pgx.ConnConfig, f func(conn *pgx.Conn) error) error {
-	conn, err := pgx.ConnectConfig(ctx, cfg)
+	conn, err := openConnection(ctx, cfg)
 	if err != nil {
 		return err
 	}

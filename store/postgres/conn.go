@@ -224,7 +224,9 @@ func wrap(err error) error {
 		return unavailable("the database has reached its connection limit", err)
 	case class == "57" || class == "58" || class == "08" || class == "XX":
 		return unavailable("the database is shutting down or restarting", err)
-	case class == "28" || state == "42501":
+	case state == "42501":
+		return unavailable("the database denied a permission; check the role's privileges, and who owns Surehook's tables", err)
+	case class == "28":
 		return unavailable("the database rejected the login; check the user and password", err)
 	case state != "":
 		return surehook.Errorf(surehook.Internal, "the store failed").WithCause(err)

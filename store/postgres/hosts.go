@@ -10,6 +10,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/surehook/surehook/internal/core/pgdsn"
 )
 
 // hostHeadStart is how long connect waits for one host before it also tries the next.
@@ -130,9 +132,16 @@ func (h *hostList) connect(ctx context.Context, base *pgx.ConnConfig, group *soc
 	return best, nil
 }
 
+// openConnection opens a connection outside the pool, with the current password.
+func openConnection(ctx context.Context, cfg *pgx.ConnConfig) (*pgx.Conn, error) {
+	cfg = cfg.Copy()
+	pgdsn.RefreshPassword(cfg)
+	return pgx.ConnectConfig(ctx, cfg)
+}
+
 // connectHost prefers a server that accepts writes among the addresses of one host name.
 func connectHost(ctx context.Context, cfg *pgx.ConnConfig) (*pgx.Conn, error) {
-	first, err := pgx.ConnectConfig(ctx, cfg)
+	first, err := openConnection(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -141,7 +150,7 @@ func connectHost(ctx context.Context, cfg *pgx.ConnConfig) (*pgx.Conn, error) {
 	}
 	cfg = cfg.Copy()
 	cfg.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
-	writable, _ := pgx.ConnectConfig(ctx, cfg) // nil if there is none
+	writable, _ := openConnection(ctx, cfg) // nil if there is none
 	return keepBetter(ctx, first, writable), nil
 }
 

@@ -104,12 +104,13 @@ func (s *Store) rejoin(ctx context.Context, ended *incarnation) error {
 func (s *Store) join(ctx context.Context) error {
 	previous := s.incarnation.Load()
 	j := &joining{s: s, next: &incarnation{generation: previous.generation + 1}}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeLimit)
-	defer cancel()
-	sent := time.Now()
-	err := s.retry(ctx, func() error {
-		return s.transactionIn(ctx, unfenced, func(tx pgx.Tx) error { return j.run(ctx, tx) })
-	})
+	err := j.commit(ctx)
+	if errors.Is(err, errCopied) {
+		if err := s.repairCopy(); err != nil {
+			return wrap(err)
+		}
+		err = j.commit(ctx)
+	}
 	if err != nil {
 		return wrap(err)
 	}
@@ -122,7 +123,7 @@ func (s *Store) join(ctx context.Context) error {
 	s.days.forget()
 	// The lease goes first: a transaction that passes the new fence must find the new epoch.
 	s.registered = j.node
-	s.lease.Store(&surehook.Lease{Epoch: j.node.epoch, Until: sent.Add(s.opt.Lease), Length: s.opt.Lease,
+	s.lease.Store(&surehook.Lease{Epoch: j.node.epoch, Until: j.sent.Add(s.opt.Lease), Length: s.opt.Lease,
 		Nodes: []int64{j.node.epoch}, Generation: next.generation})
 	s.incarnation.Store(next)
 	if previous == unfenced {
@@ -142,7 +143,17 @@ type joining struct {
 	s       *Store
 	next    *incarnation
 	node    registration
-	retired []int64 // this node's earlier epochs that the database still has
+	retired []int64   // this node's earlier epochs that the database still has
+	sent    time.Time // when the lease was requested
+}
+
+func (j *joining) commit(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeLimit)
+	defer cancel()
+	j.sent = time.Now()
+	return j.s.retry(ctx, func() error {
+		return j.s.transactionIn(ctx, unfenced, func(tx pgx.Tx) error { return j.run(ctx, tx) })
+	})
 }
 
 func (j *joining) run(ctx context.Context, tx pgx.Tx) error {
@@ -154,6 +165,9 @@ func (j *joining) run(ctx context.Context, tx pgx.Tx) error {
 	}
 	if !complete {
 		return errRestoring
+	}
+	if err := s.checkCopy(ctx, tx); err != nil {
+		return err
 	}
 	if s.registered.epoch == 0 {
 		j.node, err = s.register(ctx, tx)

@@ -15,6 +15,8 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/pressly/goose/v3"
 	"github.com/pressly/goose/v3/database"
+
+	"github.com/surehook/surehook/internal/core/pgdsn"
 )
 
 //go:embed migrations/*.sql
@@ -35,7 +37,7 @@ func migrate(ctx context.Context, connConfig func() *pgx.ConnConfig, schema stri
 		cfg := namedSession(connConfig(), "surehook migration")
 		var blockers []blocker
 		stop := watchBlockers(ctx, cfg, func(found []blocker) { blockers = found })
-		err := tryMigrate(ctx, cfg, schema)
+		err := tryMigrate(ctx, cfg, schema, log)
 		stop()
 		if !errors.Is(err, errTableInUse) {
 			return err
@@ -53,8 +55,8 @@ var errTableInUse = unavailable("another session has locked a table that the mig
 
 // tryMigrate applies the missing migrations. A transaction of its own holds migrateLock,
 // which works behind a pooler too.
-func tryMigrate(ctx context.Context, cfg *pgx.ConnConfig, schema string) error {
-	conn, err := pgx.ConnectConfig(ctx, cfg)
+func tryMigrate(ctx context.Context, cfg *pgx.ConnConfig, schema string, log *slog.Logger) error {
+	conn, err := openConnection(ctx, cfg)
 	if err != nil {
 		return wrap(err)
 	}
@@ -71,29 +73,46 @@ func tryMigrate(ctx context.Context, cfg *pgx.ConnConfig, schema string) error {
 		}
 		return migrating(ctx, cfg, schema, func(p *goose.Provider) error {
 			current, target, err := p.GetVersions(ctx)
+			if current > target {
+				return fmt.Errorf("the database has schema version %d, but this binary supports only %d; use a newer surehook", current, target)
+			}
+			// This also explains why another login's schema_versions cannot be read.
+			transferErr := transferObjects(ctx, cfg, schema, log)
 			switch {
 			case err != nil:
 				return fmt.Errorf("reading the schema's version: %w", err)
-			case current > target:
-				return fmt.Errorf("the database has schema version %d, but this binary supports only %d; use a newer surehook", current, target)
 			case current == target:
+				logTransferFailure(ctx, log, transferErr)
 				return nil
+			case transferErr != nil:
+				return migrationError(transferErr)
+			}
+			// Each migration adds a row, whose ID may be taken in a copy of the store.
+			if _, err := tx.Exec(ctx, inSchema(versionIDs.advance(), pgx.Identifier{schema}.Sanitize())); err != nil {
+				return migrationError(err)
 			}
 			_, err = p.Up(ctx)
-			switch {
-			case sqlState(err) == "55P03", contended(err): // lock_not_available
-				return errTableInUse
-			case err != nil:
-				return fmt.Errorf("migrating the schema: %w", err)
-			}
-			return nil
+			return migrationError(err)
 		})
 	}))
 }
 
+func migrationError(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case sqlState(err) == "55P03", contended(err): // lock_not_available
+		return errTableInUse
+	}
+	return fmt.Errorf("migrating the schema: %w", err)
+}
+
 // migrating gives use what moves the schema.
 func migrating(ctx context.Context, cfg *pgx.ConnConfig, schema string, use func(p *goose.Provider) error) (err error) {
-	db := stdlib.OpenDB(*cfg, stdlib.OptionAfterConnect(prepareSession))
+	db := stdlib.OpenDB(*cfg, stdlib.OptionAfterConnect(prepareSession), stdlib.OptionBeforeConnect(func(_ context.Context, c *pgx.ConnConfig) error {
+		pgdsn.RefreshPassword(c)
+		return nil
+	}))
 	defer func() { err = errors.Join(err, db.Close()) }()
 	quoted := pgx.Identifier{schema}.Sanitize()
 	// IF NOT EXISTS alone asks for the right to create, whether it is needed or not.
@@ -124,7 +143,7 @@ func filesFor(quoted string) (fs.FS, error) {
 	for _, name := range names {
 		b, e := migrations.ReadFile(name)
 		err = errors.Join(err, e)
-		sql := strings.Replace(inSchema(string(b), quoted), "-- +goose Up", "-- +goose Up\n"+migrationPreamble, 1)
+		sql := inSchema(strings.Replace(string(b), "-- +goose Up", "-- +goose Up\n"+migrationPreamble, 1), quoted)
 		out[name[len("migrations/"):]] = &fstest.MapFile{Data: []byte(sql)}
 	}
 	return out, err

@@ -17,7 +17,11 @@ const (
 // partitioned are the tables that have one partition a day.
 var partitioned = []string{"events", "attempts"}
 
-func (s *Store) partitionLoop() {
+// partitionNames is a pattern for the names of their partitions.
+const partitionNames = `(events|attempts)_[0-9]{8}`
+
+// partitionLoop creates the partitions of the coming days, and checks what depends on them.
+func (s *Store) partitionLoop(publications []string) {
 	tick := time.NewTicker(partitionEvery)
 	defer tick.Stop()
 	for {
@@ -28,6 +32,10 @@ func (s *Store) partitionLoop() {
 			if err := s.ensurePartitions(s.ctx); err != nil && s.ctx.Err() == nil {
 				s.log.Error("cannot create upcoming partitions; retrying", "error", err)
 			}
+			// A node of an earlier release creates partitions as its login.
+			err := transferObjects(s.ctx, namedSession(s.connConfig(), "surehook ownership"), s.opt.Schema, s.log)
+			logTransferFailure(s.ctx, s.log, err)
+			publications = s.warnOfPublications(s.ctx, publications)
 		}
 	}
 }
@@ -75,6 +83,7 @@ func (p partition) name() string {
 func (p partition) make(ctx context.Context, tx pgx.Tx, schema string) error {
 	from, to := keyAt(p.day*dayMs), keyAt((p.day+1)*dayMs)
 	for _, sql := range []string{
+		inSchema(actAsOwner, schema),
 		fmt.Sprintf(`CREATE TABLE %[1]s.%[2]s (LIKE %[1]s.%[3]s INCLUDING DEFAULTS INCLUDING CONSTRAINTS)`, schema, p.name(), p.table),
 		fmt.Sprintf(`ALTER TABLE %s.%s ADD CONSTRAINT day CHECK (key >= %d AND key < %d)`, schema, p.name(), from, to), // spares the scan
 		fmt.Sprintf(`ALTER TABLE %[1]s.%[3]s ATTACH PARTITION %[1]s.%[2]s FOR VALUES FROM (%[4]d) TO (%[5]d)`, schema, p.name(), p.table, from, to),

@@ -156,6 +156,7 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 	s.reserve = newReserve(s)
 	cfg.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
 		*c = *s.hosts.configure(c, s.sockets.Load())
+		pgdsn.RefreshPassword(c)
 		if s.pooled.Load() {
 			c.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
 		}
@@ -277,7 +278,8 @@ func (s *Store) start(ctx context.Context) error {
 	beat := s.openHeartbeat(ctx) // before any work, so that no silence goes unnoticed
 	s.bg.Go(func() { s.heartbeatLoop(beat) })
 	s.bg.Go(s.renewLoop)
-	s.bg.Go(s.partitionLoop)
+	publications := s.warnOfPublications(ctx, nil)
+	s.bg.Go(func() { s.partitionLoop(publications) })
 	s.bg.Go(s.listenLoop)
 	s.bg.Go(s.callLoop)
 	s.bg.Go(s.strandedLoop)

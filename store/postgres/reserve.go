@@ -221,7 +221,7 @@ func (r *reserve) fill(ctx context.Context, conn *pgx.Conn, tables ...string) er
 		if name == crashReserve {
 			bytes = crashReserveBytes
 		}
-		fmt.Fprintf(&sql, `DROP TABLE IF EXISTS %s; %s; `, r.table(name), fillSQL(r.table(name), bytes))
+		fmt.Fprintf(&sql, `DROP TABLE IF EXISTS %s; %s; `, r.table(name), fillSQL(r.s.schema, name, bytes))
 	}
 	return execBriefly(ctx, conn, sql.String()+probeSQL(r.s.schema, reserveHeadroom))
 }
@@ -305,15 +305,15 @@ func dropReserve(ctx context.Context, conn *pgx.Conn, schema, name string) error
 
 // fillSQL creates a table of a size without writing to the log. The low fill factor puts
 // each row on a page of its own, which keeps a dump of the table small.
-func fillSQL(table string, bytes int64) string {
-	return fmt.Sprintf(`CREATE UNLOGGED TABLE %s WITH (fillfactor = 10, autovacuum_enabled = false) AS
-		SELECT repeat('0', 450)::varchar(450) AS filler FROM generate_series(1, %d / current_setting('block_size')::bigint)`, table, bytes)
+func fillSQL(schema, name string, bytes int64) string {
+	return inSchema(actAsOwner, schema) + fmt.Sprintf(`; CREATE UNLOGGED TABLE %s.%s WITH (fillfactor = 10, autovacuum_enabled = false) AS
+		SELECT repeat('0', 450)::varchar(450) AS filler FROM generate_series(1, %d / current_setting('block_size')::bigint)`, schema, name, bytes)
 }
 
 // probeSQL fails with diskFullState unless the disk has some bytes free. It needs reserveLock.
 func probeSQL(schema string, bytes int64) string {
-	table := schema + ".reserve_probe"
-	return fillSQL(table, bytes) + `; DROP TABLE ` + table
+	const name = "reserve_probe"
+	return fillSQL(schema, name, bytes) + `; DROP TABLE ` + schema + "." + name
 }
 
 // execBriefly runs statements in a transaction that does not wait long for a lock, such as a backup's.

@@ -4,12 +4,14 @@
 package pgdsn
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"regexp"
 	"strings"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -88,4 +90,16 @@ func explain(err, errSyntax error) error {
 		}
 	}
 	return errSyntax
+}
+
+// RefreshPassword reads the password of a parsed address again, so that a new connection
+// follows a replaced password file. It keeps the previous password if it finds none.
+func RefreshPassword(cfg *pgx.ConnConfig) {
+	current, err := pgconn.ParseConfig(cfg.ConnString())
+	if err != nil {
+		return // a file may be in the middle of its replacement
+	}
+	if current.User == cfg.User {
+		cfg.Password = cmp.Or(current.Password, cfg.Password)
+	}
 }
