@@ -16,9 +16,11 @@ func adaptToServer(ctx context.Context, conn *pgx.Conn, cfg *pgx.ConnConfig, log
 	var encoding string
 	var charBytes int
 	var disabled []string
+	// Neon turns fsync off on its compute nodes, because a commit waits for its storage service instead.
 	err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: beginRead}, func(tx pgx.Tx) error {
 		return tx.QueryRow(ctx, `SELECT getdatabaseencoding()::text, pg_encoding_max_length(pg_char_to_encoding(getdatabaseencoding())),
-			ARRAY(SELECT name FROM unnest(ARRAY['fsync', 'full_page_writes', 'autovacuum']) name WHERE current_setting(name) = 'off')`,
+			ARRAY(SELECT name FROM unnest(ARRAY['fsync', 'full_page_writes', 'autovacuum']) name WHERE current_setting(name) = 'off'
+				AND (name = 'autovacuum' OR coalesce(current_setting('neon.timeline_id', true), '') = ''))`,
 			pgx.QueryExecModeExec).Scan(&encoding, &charBytes, &disabled)
 	})
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -136,51 +137,98 @@ func (r *reserve) check(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, writeLimit)
 	defer cancel()
 	shortages := r.shortages.Load()
-	var crash, work *int64
-	var segmentRoom int64
-	err := r.s.read(ctx, func(tx pgx.Tx) error {
-		return tx.QueryRow(ctx, r.s.q(`SELECT pg_relation_size(to_regclass($1)), pg_relation_size(to_regclass($2)),
-			(size - (pg_current_wal_insert_lsn() - '0/0') % size)::bigint
-			FROM pg_size_bytes(current_setting('wal_segment_size')) size WHERE `+schemaComplete),
-			r.table(crashReserve), r.table(workReserve)).Scan(&crash, &work, &segmentRoom)
-	})
+	found, err := r.inspect(ctx)
 	if err != nil {
-		return // the database is unreachable or being restored, which the store's other work logs
-	}
-	var missing []string
-	if crash == nil || *crash == 0 {
-		missing = append(missing, crashReserve)
-	}
-	if work == nil || *work == 0 {
-		missing = append(missing, workReserve)
-	}
-	if len(missing) > 0 && r.postpone(segmentRoom) {
+		r.warn(err)
 		return
 	}
-	hadReserve := crash != nil || r.spent()
+	missing := found.missing()
+	if len(missing) > 0 && r.postpone(ctx) {
+		return
+	}
+	hadReserve := found.recorded || found.crash != nil || r.spent()
 	err = r.refill(ctx, missing, hadReserve)
 	full := sqlState(err) == diskFullState
 	switch {
 	case err == nil:
 		r.resolved.Store(shortages)
+		if !found.recorded {
+			r.warn(r.record(ctx))
+		}
 	case full && hadReserve:
 		r.shortages.Add(1)
 	case full:
 		r.notBefore = time.Now().Add(reserveRetry)
 		r.s.log.Warn("the database's disk has no room for a reserve; if it fills up, you will have to enlarge it")
-	case errors.Is(err, errReserveBusy), r.s.ctx.Err() != nil:
+	case errors.Is(err, errReserveBusy):
+		if hadReserve && found.work == nil {
+			r.shortages.Add(1) // it was released, perhaps before this node started
+		}
+	default:
+		r.warn(err)
+	}
+}
+
+// warn leaves out an outage, a restore and a shutdown, which the store's other work logs.
+func (r *reserve) warn(err error) {
+	switch {
+	case err == nil, r.s.closed.Load(), errors.Is(err, pgx.ErrNoRows):
+	case broken(err), pgconn.SafeToRetry(err), gone(err), sqlState(err) == readOnlyState:
 	default:
 		r.s.log.Warn("cannot reserve space on the database's disk; retrying", "error", wrap(err))
 	}
 }
 
-func (r *reserve) postpone(segmentRoom int64) bool {
-	if !r.spent() || segmentRoom >= minSegmentRoom || r.postponed == maxPostponements {
+// reserveState is the reserve as the database has it.
+type reserveState struct {
+	crash, work *int64 // sizes; nil if the table does not exist
+	// recorded is set once the reserve has fitted, because a full disk could not record that
+	// it was released. It tells a spent reserve from a volume that has never had room for one.
+	recorded bool
+}
+
+func (r *reserve) inspect(ctx context.Context) (found reserveState, err error) {
+	err = r.s.read(ctx, func(tx pgx.Tx) error {
+		return tx.QueryRow(ctx, r.s.q(`SELECT pg_relation_size(to_regclass($1)), pg_relation_size(to_regclass($2)),
+			EXISTS (SELECT FROM surehook.counters WHERE name = 'reserve') WHERE `+schemaComplete),
+			r.table(crashReserve), r.table(workReserve)).Scan(&found.crash, &found.work, &found.recorded)
+	})
+	return found, err
+}
+
+// record stays out of the pool, where a refused write would cause a new connection, and so another check.
+func (r *reserve) record(ctx context.Context) error {
+	return withConnection(ctx, namedSession(r.s.connConfig(), "surehook reserve"), func(conn *pgx.Conn) error {
+		return execBriefly(ctx, conn, r.s.q(`INSERT INTO surehook.counters (name, value) VALUES ('reserve', 1) ON CONFLICT DO NOTHING`))
+	})
+}
+
+// missing lists the tables that are absent or empty.
+func (f reserveState) missing() (tables []string) {
+	if f.crash == nil || *f.crash == 0 {
+		tables = append(tables, crashReserve)
+	}
+	if f.work == nil || *f.work == 0 {
+		tables = append(tables, workReserve)
+	}
+	return tables
+}
+
+func (r *reserve) postpone(ctx context.Context) bool {
+	if !r.spent() || r.postponed == maxPostponements || !r.segmentNearlyFull(ctx) {
 		r.postponed = 0
 		return false
 	}
 	r.postponed++
 	return true
+}
+
+// segmentNearlyFull is false on a server that does not reveal its position in the log.
+func (r *reserve) segmentNearlyFull(ctx context.Context) bool {
+	var full bool
+	_ = r.s.pool.QueryRow(ctx, `SELECT size - (pg_current_wal_insert_lsn() - '0/0') % size < $1::bigint
+		FROM pg_size_bytes(current_setting('wal_segment_size')) size`, pgx.QueryExecModeExec, minSegmentRoom).Scan(&full)
+	return full
 }
 
 // excludeRefills keeps any node from filling the disk while a transaction writes much log.
