@@ -50,14 +50,15 @@ func TestRecoveringFromAFullDisk(t *testing.T) {
 		volume := smallVolume(t, 136*mib)
 		node := nodetest.New(t, "")
 		node.Args = append(node.Args, "--data", filepath.Join(volume, "data"))
-		rehearseRecovery(t, node, "")
+		rehearseRecovery(t, node, false, "")
 	})
 	for name, c := range map[string]struct {
-		volume int
-		maxWAL string
+		volume  int
+		maxWAL  string
+		managed bool // the provider has limited the log, and no role may change settings
 	}{
-		"PostgreSQL":                  {250 * mib, "1GB"},  // at this size, a new log segment fills it, and the server panics
-		"PostgreSQL with a small log": {264 * mib, "32MB"}, // the tables fill it
+		"PostgreSQL":                  {250 * mib, "1GB", false}, // at this size, a new log segment fills it, and the server panics
+		"PostgreSQL with a small log": {264 * mib, "32MB", true}, // the tables fill it
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // most of its time is spent waiting for the next refill
@@ -73,13 +74,18 @@ func TestRecoveringFromAFullDisk(t *testing.T) {
 			column(t, admin, `CREATE ROLE surehook LOGIN; GRANT CREATE ON DATABASE postgres TO surehook`)
 			node := nodetest.New(t, strings.Replace(admin, "//postgres@", "//surehook@", 1))
 			node.Env = append(node.Env, "SUREHOOK_DATABASE_RESERVE=true")
-			rehearseRecovery(t, node, admin)
+			operator := ""
+			if !c.managed {
+				column(t, admin, `CREATE ROLE operator LOGIN; `+recoveryGrants(t))
+				operator = strings.Replace(admin, "//postgres@", "//operator@", 1)
+			}
+			rehearseRecovery(t, node, true, operator)
 		})
 	}
 }
 
-// rehearseRecovery lets acme fill the disk, and follows the manual. adminDSN is empty for SQLite.
-func rehearseRecovery(t *testing.T, node *nodetest.Node, adminDSN string) {
+// rehearseRecovery lets acme fill the disk, and follows the manual. Without operatorDSN, it leaves out the psql commands.
+func rehearseRecovery(t *testing.T, node *nodetest.Node, onPostgres bool, operatorDSN string) {
 	t.Helper()
 	receiver := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: http.StatusOK} })
 	node.Start()
@@ -93,17 +99,20 @@ func rehearseRecovery(t *testing.T, node *nodetest.Node, adminDSN string) {
 	})
 
 	for _, step := range recoverySteps(t) {
-		if adminDSN == "" && strings.HasPrefix(step.text, "On PostgreSQL") {
+		if !onPostgres && strings.HasPrefix(step.text, "On PostgreSQL") {
 			continue
 		}
-		output, err := runStep(t, node, adminDSN, step.commands)
-		if err != nil && adminDSN != "" {
+		if operatorDSN == "" {
+			step.commands, _, _ = strings.Cut(step.commands, "psql")
+		}
+		output, err := runStep(t, node, operatorDSN, step.commands)
+		if err != nil && onPostgres {
 			// As the manual says: a refill can restart PostgreSQL, and an interrupted step is repeated.
 			testkit.WaitFor(t, patience, "PostgreSQL to be back", func() bool {
 				status, _, _ := node.Request(nodetest.AdminKey, http.MethodGet, "/v1/usage", "")
 				return status == http.StatusOK
 			})
-			output, err = runStep(t, node, adminDSN, step.commands)
+			output, err = runStep(t, node, operatorDSN, step.commands)
 		}
 		check(t, err)
 		if strings.Contains(step.commands, "surehook usage") && !regexp.MustCompile(`(?s)acme.*globex`).MatchString(output) {
@@ -184,7 +193,12 @@ func recoverySteps(t *testing.T) (steps []recoveryStep) {
 	return steps
 }
 
-func runStep(t *testing.T, node *nodetest.Node, adminDSN, commands string) (string, error) {
+func recoveryGrants(t *testing.T) string {
+	t.Helper()
+	return manualBlocks(t, "operations.md", "Grants for the recovery", "sql")[0]
+}
+
+func runStep(t *testing.T, node *nodetest.Node, operatorDSN, commands string) (string, error) {
 	t.Helper()
 	postgres, err := pgserver.Find()
 	check(t, err)
@@ -192,7 +206,7 @@ func runStep(t *testing.T, node *nodetest.Node, adminDSN, commands string) (stri
 	check(t, os.Symlink(testkit.Binary(t), filepath.Join(bin, "surehook")))
 	cmd := exec.CommandContext(t.Context(), "sh", "-ec", commands)
 	cmd.Env = append([]string{"PATH=" + bin + ":" + postgres, "SUREHOOK_URL=http://" + node.Addr, "SUREHOOK_KEY=" + nodetest.AdminKey,
-		"SUPERUSER_DATABASE=" + adminDSN}, node.Env...)
+		"OPERATOR_DATABASE=" + operatorDSN}, node.Env...)
 	output, err := cmd.CombinedOutput()
 	t.Logf("%s\n%s", strings.TrimSpace(commands), output)
 	return string(output), err
