@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -34,21 +33,11 @@ func (b *bed) openDatabase() (surehook.Store, error) {
 			CREATE OR REPLACE FUNCTION surehook.clock() RETURNS bigint LANGUAGE sql VOLATILE
 			AS 'SELECT (extract(epoch FROM clock_timestamp()) * 1000)::bigint + (SELECT ahead FROM surehook.test_clock)'`)
 	}
-	return ahead{s, b}, err
+	return wrapped{s}, err
 }
 
-// ahead is a store whose lease runs by the test's clock, as the engine does.
-type ahead struct {
-	surehook.Store
-	b *bed
-}
-
-// Lease implements surehook.Queue.
-func (a ahead) Lease() surehook.Lease {
-	l := a.Store.Lease()
-	l.Until = l.Until.Add(time.Until(a.b.now()))
-	return l
-}
+// wrapped hides a store's type from the engine, as a program's own wrapper does.
+type wrapped struct{ surehook.Store }
 
 // leapDatabase brings the database's clock to the test's. The node lives on: no
 // lease runs out by a leap.

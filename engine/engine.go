@@ -296,7 +296,7 @@ func New(opt Options) (*Engine, error) {
 	e.handoff = newHandoff(opt.Handoff, opt.Logger)
 	queue := watchedQueue{Store: opt.Store, e: e}
 	e.disp = dispatch.New(dispatch.Options{Store: queue, Claimer: queue, Announcer: e.caps.Cluster, ExtraAttempts: e.caps.ExtraAttempts,
-		Client: client, Keyring: keys, AWS: e.aws, Expressions: e.expressions, Logger: opt.Logger, Now: opt.Now,
+		Client: client, Keyring: keys, AWS: e.aws, Expressions: e.expressions, Logger: opt.Logger, Now: opt.Now, StoreNow: e.storeNow,
 		Random: opt.Random, NewID: e.newULID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace,
 		Off: opt.APIOnly, MaxInFlight: requests, MaxMemory: opt.MaxMemory, DisabledEvent: e.disabledEvent, OnDisabled: e.onDisabled,
 		Gone: e.gone, Held: e.suspended, Window: opt.window(), Refresh: e.reload,

@@ -188,7 +188,7 @@ func (e *Engine) trim(inbox int64, b *surehook.InboxBound, why surehook.Code) er
 	}
 	// Trim has numbered the rows that were due, which hides them from sweepDisabledInboxes.
 	if ep := e.index.Endpoint(inbox); ep != nil {
-		e.buryMissedArrivals(e.ctx, ep, e.now().Add(clockSlack))
+		e.buryMissedArrivals(e.ctx, ep, e.storeNow().Add(clockSlack))
 	}
 	return nil
 }

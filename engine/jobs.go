@@ -37,6 +37,7 @@ func (e *Engine) addJobs() {
 
 	add, once := j.runner.Add, background.Once
 	add(background.Job{Name: "clock", Every: time.Second, Run: once(e.watchClock)})
+	add(background.Job{Name: "due times", Every: dueCheckEvery, Run: once(e.newDueWatcher().check)})
 	j.config = add(background.Job{Name: "configuration", Every: refreshEvery, Retry: refreshRetry, Run: once(e.followStore)})
 	j.outbox = add(background.Job{Name: "outbox", Every: fanOutEvery, Ready: e.delivers, Run: e.drainOutbox})
 	add(background.Job{Name: "replays", Every: replayCheck, Ready: e.delivers, Run: once(e.adoptReplays)})

@@ -22,7 +22,7 @@ func unwrapped(t *testing.T, test func(t *testing.T, b *bed)) {
 		b := prepare(t)
 		b.dsn = dsn
 		b.wrap = func(s surehook.Store) surehook.Store {
-			if wrapper, ok := s.(ahead); ok {
+			if wrapper, ok := s.(wrapped); ok {
 				return wrapper.Store
 			}
 			return s

@@ -31,8 +31,8 @@ func TestTheTypeCatalogIsAtomicAndCurrent(t *testing.T) {
 	both(t, func(t *testing.T, b *bed) {
 		ctx := t.Context()
 		store := b.store
-		if wrapped, ok := store.(ahead); ok {
-			store = wrapped.Store
+		if wrapper, ok := store.(wrapped); ok {
+			store = wrapper.Store
 		}
 		catalog := storage.Resolve(store).Types
 		expect := func(want ...string) {

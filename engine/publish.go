@@ -104,6 +104,9 @@ func (e *Engine) CheckEvent(ctx context.Context, ev surehook.Event) error {
 }
 
 func (e *Engine) acceptEvent(ctx context.Context, ev *surehook.Event, now time.Time, guard *scheduleGuard) error {
+	if !ev.DeliverAt.IsZero() {
+		now = e.storeNow() // by a node's clock that is ahead, the event would be sent at once
+	}
 	if err := accept.Event(ev, accept.Bounds{Bytes: e.opt.MaxEventBytes, Subjects: e.opt.MaxSubjects}, now, e.newULID); err != nil {
 		return err
 	}

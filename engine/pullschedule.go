@@ -34,7 +34,7 @@ func (e *Engine) sweepDisabledInboxes(ctx context.Context) error {
 	keys, err := e.caps.Schedule.DueWhileDisabled(ctx)
 	for _, key := range keys {
 		if ep := e.index.Endpoint(key); ep != nil {
-			e.buryMissedArrivals(ctx, ep, e.now().Add(clockSlack))
+			e.buryMissedArrivals(ctx, ep, e.storeNow().Add(clockSlack))
 		}
 	}
 	return err

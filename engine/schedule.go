@@ -67,7 +67,7 @@ func (e *Engine) nextArrival(ctx context.Context, inbox int64) (<-chan time.Time
 		return nil, fmt.Errorf("finding the next scheduled event: %w", err)
 	}
 	if !next.IsZero() {
-		due = time.After(max(next.Sub(e.now()), minArrivalWait))
+		due = time.After(max(next.Sub(e.storeNow()), minArrivalWait))
 	}
 	return due, nil
 }
@@ -94,7 +94,7 @@ func (e *Engine) describeDuplicates(ctx context.Context, stored []surehook.Appen
 		default:
 			ev := scheduled[stored[i].EventKey]
 			r.DeliverAt = ev.DeliverAt
-			r.Status = ev.ScheduleStatus(e.now())
+			r.Status = ev.ScheduleStatus(e.storeNow())
 		}
 	}
 }
@@ -133,7 +133,7 @@ func (e *Engine) scheduledLetters(ctx context.Context, ep *surehook.Endpoint, re
 // wantsInRange is wants for a replay of a time range. A scheduled event meets the filter
 // when it is due: a count of matches would reveal its data before then.
 func (e *Engine) wantsInRange(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (bool, error) {
-	if ev.ScheduleStatus(e.now()) == surehook.Scheduled {
+	if ev.ScheduleStatus(e.storeNow()) == surehook.Scheduled {
 		return fanout.Wants(ep, ev), nil
 	}
 	return e.wants(ctx, ep, ev)

@@ -2,8 +2,8 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"crypto/hmac"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"

@@ -31,7 +31,7 @@ func (e *Engine) WaitingReason(d *surehook.DeliveryView) string {
 	}
 	s := e.waitState(d.EndpointKey, e.Endpoint(d.EndpointKey))
 	s.queued = d.ClaimedBy != 0 && e.disp.Queued(d.EndpointKey, d.EventKey)
-	return string(s.deliveryReason(d, e.now()))
+	return string(s.deliveryReason(d, e.storeNow()))
 }
 
 // EndpointWaitingReason returns why this node is not sending the endpoint's due

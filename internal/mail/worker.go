@@ -34,6 +34,10 @@ const (
 	keepRejected  = 30 * 24 * time.Hour
 	activeFor     = 7 * 24 * time.Hour
 	activateEvery = time.Hour
+
+	// giveUpAttempts is how many attempts fit into giveUpAfter. A message gets them all, even
+	// if downtime or a step of the clock has made it older.
+	giveUpAttempts = int(giveUpAfter / (maxRetryPolls * defaultPoll))
 )
 
 // The results of an attempt to send a message.
@@ -103,7 +107,8 @@ func (w *Worker) Stop(ctx context.Context) error {
 }
 
 func (w *Worker) activate(ctx context.Context) error {
-	if time.Since(w.activated) < activateEvery {
+	// The stored period ends by the wall clock, so a forward step needs a renewal too.
+	if max(time.Since(w.activated), time.Since(w.activated.Round(0))) < activateEvery {
 		return nil
 	}
 	if err := w.opt.Queue.Activate(ctx, activeFor, keepRejected); err != nil {
@@ -244,6 +249,11 @@ func (w *Worker) stillContact(ctx context.Context, m *storage.MailMessage) bool 
 	return slices.ContainsFunc(accept.Contacts(tenant), func(address string) bool { return strings.EqualFold(address, m.Recipient) })
 }
 
+// retriedEnough compares only times from the store's clock.
+func retriedEnough(m *storage.MailMessage) bool {
+	return m.Attempts >= giveUpAttempts && m.Due.Sub(m.CreatedAt) > giveUpAfter
+}
+
 // record stores an attempt's result. A failure that affects all messages, such as a wrong
 // password, never drops one.
 func (w *Worker) record(ctx context.Context, m *storage.MailMessage, failure *Error) error {
@@ -267,7 +277,7 @@ func (w *Worker) record(ctx context.Context, m *storage.MailMessage, failure *Er
 	case !failure.OfMessage:
 		w.failure.Store(&serverFailure{text: failure.Text, at: time.Now()})
 		return w.opt.Queue.Retry(ctx, m.ID, 0, failure.Text)
-	case failure.Permanent, time.Since(m.CreatedAt) > giveUpAfter:
+	case failure.Permanent, retriedEnough(m):
 		return w.opt.Queue.Reject(ctx, m.ID, failure.Text)
 	}
 	polls := min(1<<min(m.Attempts, 10), maxRetryPolls)

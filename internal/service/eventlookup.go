@@ -75,7 +75,7 @@ func (l eventLookup) add(ev *surehook.Event, err error) error {
 		return ignoreNotFound(err)
 	}
 	inTenant := l.tenant == "" || l.tenant == ev.Tenant
-	if inTenant && l.caller.SeesEvent(ev, l.s.now()) {
+	if inTenant && l.caller.SeesEvent(ev, l.s.storeNow()) {
 		ev.Data = nil
 		ev.Headers = nil
 		l.found[ev.Key] = ev

@@ -62,7 +62,7 @@ func viewFate(f surehook.Fate) *Fate {
 func (s *Service) viewEvent(c *Principal, e *surehook.Event) EventView {
 	v := EventView{ID: e.ID, Type: e.Type, TenantID: NullString(e.Tenant), IdentityID: NullString(e.Identity), Owner: NullString(e.Owner), Sequence: NullInt(e.Sequence), Subjects: e.Subjects,
 		OccurredAt: Timestamp(e.OccurredAt), CreatedAt: Timestamp(e.CreatedAt), Erased: e.Erased}
-	v.Status = string(e.ScheduleStatus(s.now()))
+	v.Status = string(e.ScheduleStatus(s.storeNow()))
 	if !e.DeliverAt.IsZero() {
 		v.DeliverAt = new(Timestamp(e.DeliverAt))
 	}
@@ -143,7 +143,7 @@ func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsReq
 		v := s.viewEvent(c, e)
 		v.Deliveries = viewFate(fates[e.Key])
 		v.Match = excerpts[e.Key]
-		return v, c.SeesEvent(e, s.now())
+		return v, c.SeesEvent(e, s.storeNow())
 	})
 	if out.Next == "" && resume > 0 {
 		out.Next = cursor("events", resume)
@@ -210,7 +210,7 @@ func (s *Service) findEvent(ctx context.Context, c *Principal, in ByEvent) (*sur
 	if surehook.CodeOf(err) == surehook.NotFound && in.TenantID != "" && in.TenantID != tenant {
 		ev, err = s.store.Event(ctx, &in.TenantID, in.ID) // it may be stored under the uid
 	}
-	if err == nil && !c.SeesEvent(ev, s.now()) {
+	if err == nil && !c.SeesEvent(ev, s.storeNow()) {
 		err = surehook.Errorf(surehook.NotFound, "no such event")
 	}
 	return ev, err
@@ -271,7 +271,7 @@ func (s *Service) tenantsWithEvent(ctx context.Context, c *Principal, tenants []
 			if ignoreNotFound(err) != nil {
 				return nil, err
 			}
-			if ev == nil || !c.SeesEvent(ev, s.now()) {
+			if ev == nil || !c.SeesEvent(ev, s.storeNow()) {
 				continue
 			}
 		}

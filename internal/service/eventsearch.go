@@ -133,7 +133,7 @@ func (t *textSearch) add(ev *surehook.Event, data []byte) {
 }
 
 func (t *textSearch) match(ev surehook.Event, data []byte) bool {
-	if !t.caller.SeesEvent(&ev, t.s.now()) {
+	if !t.caller.SeesEvent(&ev, t.s.storeNow()) {
 		return false
 	}
 	if t.matcher.inText([]byte(ev.Owner)) || t.matcher.inText([]byte(ev.Identity)) {

@@ -21,6 +21,9 @@ const (
 	withheldForbidden = "forbidden"
 )
 
+// storeNow returns the time by the clock that decides whether a scheduled event is due.
+func (s *Service) storeNow() time.Time { return s.caps.Now(s.now) }
+
 // SeesEvent reports whether an event exists for this caller at a time. An event keeps the
 // partner that it was accepted under.
 func (c *Principal) SeesEvent(ev *surehook.Event, now time.Time) bool {
@@ -77,7 +80,7 @@ func (s *Service) dataForbidden(ctx context.Context, c *Principal, eventType, ev
 // dataSearchable reports whether a search may match an event's data. A match reveals the
 // data to a caller who tries enough texts, so it needs the same rights as a read.
 func (s *Service) dataSearchable(ctx context.Context, c *Principal, ev *surehook.Event) (bool, error) {
-	if !c.SeesEvent(ev, s.now()) || messagelog.Expired(ev, s.now()) {
+	if !c.SeesEvent(ev, s.storeNow()) || messagelog.Expired(ev, s.now()) {
 		return false, nil
 	}
 	eventType, err := s.contentType(ctx, ev)

@@ -203,6 +203,7 @@ func (s *Store) tryAppend(jobs []*appendJob) error {
 	if err != nil {
 		return wrap(err)
 	}
+	sent := time.Now()
 	err = s.again(ctx, func() error {
 		if !s.append.plain() {
 			return s.appendCurrent(ctx, b, s.takeKeys)
@@ -218,6 +219,9 @@ func (s *Store) tryAppend(jobs []*appendJob) error {
 			s.doubt(b.epoch)
 		}
 		return wrap(err)
+	}
+	if b.ms != 0 {
+		s.clock.observe(b.ms, sent)
 	}
 	if err := s.answer(ctx, b); err != nil {
 		s.doubt(b.epoch) // what was stored is held, and its lanes will never hear of it

@@ -2,6 +2,8 @@ package postgres
 
 import (
 	"context"
+	"fmt"
+	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
@@ -22,6 +24,7 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c.Claimer = s
 	c.Credentials = &credential.Store{Vault: &s.vault, SealExisting: s.sealExisting}
 	c.Deletion = admin.Deletion{Write: s.writeDeletion}
+	c.DueTimes = admin.DueTimes{DB: adminDB{s}, RecordedAt: fmt.Sprintf(`(x.key >> %d) + %d`, keyBits, keyEpoch)}
 	c.EventTenants = s.eventTenants
 	c.Schedule = &guardedSchedule{Schedule: c.Schedule, store: s}
 	c.Cluster = clusterMember{s}
@@ -31,6 +34,8 @@ func (s *Store) capabilities() storage.BuiltIn {
 
 // clusterMember implements storage.Cluster.
 type clusterMember struct{ *Store }
+
+func (m clusterMember) Now() time.Time { return m.clock.now() }
 
 func (m clusterMember) Announce(endpoint int64) { m.calls.add(endpoint) }
 

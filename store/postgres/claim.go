@@ -152,6 +152,7 @@ func (c *claimTx) skipFrom() int { return c.request.Crashes.SkipFrom(c.held) }
 // that was turned on after the endpoint's lock was skipped.
 func (c *claimTx) lockCandidates(ctx context.Context) error {
 	s, r := c.s, c.request
+	sent := time.Now()
 	b := &pgx.Batch{}
 	b.Queue(s.q(claimLease), c.epoch).Exec(func(tag pgconn.CommandTag) error {
 		c.leased = tag.RowsAffected() > 0
@@ -166,7 +167,7 @@ func (c *claimTx) lockCandidates(ctx context.Context) error {
 		p := &c.parts[i]
 		p.Selection = sel
 		if r.MayPostpone {
-			p.bound = s.bounds.get(r.Endpoint, sel.Class, time.Now())
+			p.bound = s.bounds.get(r.Endpoint, sel.Class, sent)
 		}
 		args := []any{r.Endpoint, c.epoch, r.Crashes.IsolateFrom, r.Crashes.DeferFrom, p.bound.from, sel.Limit}
 		b.Queue(s.q(claimRows(sel)), args...).Query(func(rows pgx.Rows) (err error) {
@@ -177,7 +178,11 @@ func (c *claimTx) lockCandidates(ctx context.Context) error {
 	b.Queue(s.q(claimGate), r.Endpoint, c.epoch, r.Crashes.IsolateFrom).QueryRow(func(r pgx.Row) error {
 		return r.Scan(&c.now, &c.version, &c.ordered, &c.held)
 	})
-	return c.tx.SendBatch(ctx, b).Close()
+	if err := c.tx.SendBatch(ctx, b).Close(); err != nil {
+		return err
+	}
+	s.clock.observe(c.now, sent)
+	return nil
 }
 
 func (c *claimTx) scanCandidate(r pgx.CollectableRow) (candidate, error) {
@@ -225,7 +230,7 @@ func (c *claimTx) results() []surehook.Claim {
 		p.setNext(c.now)
 		c.s.bounds.advance(p.bound, c.now, p.next, p.suspect)
 		if p.bound.from != 0 {
-			p.askAgainBy(p.bound.expires)
+			p.askAgainBy(c.s.clock.now().Add(time.Until(p.bound.expires)))
 		}
 		out[i] = p.result
 	}

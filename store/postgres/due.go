@@ -21,6 +21,9 @@ const dueSQL = `WITH RECURSIVE d AS (
 // Due implements surehook.Queue by a skip scan: one index probe for each endpoint.
 func (s *Store) Due(ctx context.Context) ([]surehook.EndpointDue, error) {
 	type first struct{ Endpoint, Due int64 }
+	if err := s.syncClock(ctx); err != nil {
+		return nil, err
+	}
 	var out []surehook.EndpointDue
 	after := int64(-1)
 	for {
@@ -35,10 +38,25 @@ func (s *Store) Due(ctx context.Context) ([]surehook.EndpointDue, error) {
 			after = max(after, f.Endpoint)
 		}
 		if len(page) < row.DuePage {
-			s.bounds.scanned(out, time.Now())
+			s.bounds.scanned(out, s.clock.now(), time.Now())
 			return out, nil
 		}
 	}
+}
+
+// syncClock reads the database's clock, because a scan may follow a suspend. The lease has
+// then run out by the wall clock, while the timer of its renewal stood still.
+func (s *Store) syncClock(ctx context.Context) error {
+	sent := time.Now()
+	ms, err := find(ctx, s, "time", pgx.RowTo[int64], `SELECT surehook.clock()`)
+	if err != nil {
+		return err
+	}
+	s.clock.observe(ms, sent)
+	if lease := s.Lease(); !lease.Lasts(sent, lease.Length*3/4) {
+		s.renewSoon()
+	}
+	return nil
 }
 
 // heldSQL finds the endpoints that are paused, whose tenants or partners are suspended, or whose new

@@ -83,11 +83,11 @@ func (b *dueBounds) released(outcomes []surehook.Outcome) {
 
 // scanned resets the bounds of endpoints at which a scan found overdue rows, such as those
 // of a node that has left. It also forgets expired bounds.
-func (b *dueBounds) scanned(found []surehook.EndpointDue, now time.Time) {
+func (b *dueBounds) scanned(found []surehook.EndpointDue, databaseNow, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, e := range found {
-		if e.Due.Before(now) {
+		if e.Due.Before(databaseNow) {
 			b.reset(e.EndpointKey)
 		}
 	}

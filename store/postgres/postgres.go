@@ -110,6 +110,7 @@ type Store struct {
 	clockOffset atomic.Int64 // a time.Duration
 	abstains    atomic.Bool  // see storage.Cluster
 	abstaining  atomic.Pointer[[]int64]
+	clock       databaseClock
 
 	incarnation atomic.Pointer[incarnation]
 	registered  registration // of the current epoch; guarded by renewing

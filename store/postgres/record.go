@@ -132,9 +132,11 @@ func (s *Store) recordIn(ctx context.Context, tx *terseTx, outcomes []surehook.O
 	all := rounds(outcomes, tx.in)
 	for i, list := range all {
 		r := &round{list: list, first: i == 0, only: len(all) == 1}
+		sent := time.Now()
 		if err := s.move(ctx, tx, r); err != nil {
 			return out, err
 		}
+		s.clock.observe(r.now, sent)
 		if err := s.plan(ctx, tx, r); err != nil {
 			return out, err
 		}

@@ -22,6 +22,7 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c.Claimer = s
 	c.Credentials = &credential.Store{Vault: &s.vault, SealExisting: s.sealExisting}
 	c.Deletion = admin.Deletion{Write: s.writeDeletion}
+	c.DueTimes = admin.DueTimes{DB: adminDB{s}, RecordedAt: `x.created_at + x.duration_us / 1000`}
 	c.EventTenants = s.eventTenants
 	c.MessageLog = s.MessageLog()
 	c.Monitor = s

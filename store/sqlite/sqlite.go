@@ -252,7 +252,7 @@ func (s *Store) takeOver(c *conn, crashed bool) error {
 
 // Lease of a file is its process's for as long as it runs.
 func (s *Store) Lease() surehook.Lease {
-	return surehook.Lease{Epoch: s.epoch.Load(), Until: s.now().Add(time.Hour)}
+	return surehook.Lease{Epoch: s.epoch.Load(), Until: time.Now().Add(time.Hour)}
 }
 
 // Watch implements surehook.Store. Nobody else changes the file, but Tx adds

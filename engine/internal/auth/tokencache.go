@@ -109,7 +109,8 @@ func (c *TokenCache) get(ctx context.Context, fetch fetchFunc) (*token, error) {
 	for ctx.Err() == nil {
 		c.mu.Lock()
 		now := c.now()
-		if !now.Before(c.expiresAt) {
+		// A token also expires during a suspend, which only the wall clock shows.
+		if !now.Before(c.expiresAt) || !now.Round(0).Before(c.expiresAt) {
 			c.current = nil
 		}
 		current, failure, running := c.current, c.failure, c.fetching

@@ -85,7 +85,7 @@ func (w *worker) attempt(route *request.Route, p *request.Parcel) {
 		w.abandon(surehook.Release)
 		return
 	}
-	responded := schedule.Responded{Turn: t, Attempt: a, RetryAfter: retry.After(res.RetryAfter, w.now())}
+	responded := schedule.Responded{Turn: t, Attempt: a, RetryAfter: retry.After(res.RetryAfter, w.opt.StoreNow())}
 	w.lane.mu.Lock()
 	outcome := w.lane.stepLocked(responded).Outcome
 	blocked := w.lane.state.LastBlock()

@@ -101,7 +101,7 @@ func (w *batchWorker) send() {
 		w.body.CopyResult(a, first, i)
 		attempts = append(attempts, a)
 	}
-	responded := schedule.BatchResponded{Turn: t, Attempts: attempts, RetryAfter: retry.After(res.RetryAfter, w.now())}
+	responded := schedule.BatchResponded{Turn: t, Attempts: attempts, RetryAfter: retry.After(res.RetryAfter, w.opt.StoreNow())}
 	w.lane.mu.Lock()
 	settled := w.lane.stepLocked(responded).Settled
 	w.lane.mu.Unlock()

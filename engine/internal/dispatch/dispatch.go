@@ -39,7 +39,8 @@ type Options struct {
 	AWS         *auth.AWS
 	Expressions *expr.Evaluator
 	Logger      *slog.Logger
-	Now         func() time.Time
+	Now         func() time.Time         // the node's wall clock, for the timestamps of attempts
+	StoreNow    func() time.Time         // the store's clock, which decides what is due
 	Random      func() float64           // in [0,1)
 	NewID       func(time.Time) string   // a ULID
 	Observe     func(Try)                // called after each attempt, from many goroutines
@@ -90,7 +91,7 @@ type Dispatcher struct {
 	store  store
 	sender *request.Sender
 	log    *slog.Logger
-	now    func() time.Time
+	now    func() time.Time // for durations and timers; unlike Options.Now, it is always monotonic
 
 	open     context.Context // ends when the drain begins
 	halt     context.CancelFunc
@@ -125,10 +126,10 @@ type Dispatcher struct {
 
 // New makes a dispatcher. Start runs it.
 func New(opt Options) *Dispatcher {
-	d := &Dispatcher{opt: opt, store: opt.Store, log: opt.Logger, now: opt.Now, cut: make(chan struct{}),
+	d := &Dispatcher{opt: opt, store: opt.Store, log: opt.Logger, now: time.Now, cut: make(chan struct{}),
 		lanes: make(map[int64]*lane), rows: make(chan struct{}, 1),
 		scheduler: fairshare.New[*lane](opt.MaxInFlight, inFlightFactor*opt.MaxMemory),
-		createdAt: opt.Now(), connections: schedule.ConnectionBudget(runtime.GOMAXPROCS(0))}
+		createdAt: time.Now(), connections: schedule.ConnectionBudget(runtime.GOMAXPROCS(0))}
 	d.dormant = make(map[int64]*surehook.Endpoint)
 	d.generation.Store(opt.Store.Lease().Generation)
 	d.claims.d = d
@@ -277,7 +278,7 @@ func (d *Dispatcher) Cancel(targets []surehook.Target) {
 func (d *Dispatcher) Doubt(targets []surehook.Target) {
 	for _, t := range targets {
 		if l := d.lane(t.EndpointKey); l != nil {
-			l.dueAt(claim.First, d.now().Add(schedule.StoreRetry))
+			l.dueAt(claim.First, d.opt.StoreNow().Add(schedule.StoreRetry))
 		}
 	}
 }

@@ -366,7 +366,7 @@ func begin(t testing.TB, change ...func(*Options)) *desk {
 	k := &desk{t: t, m: newModel(), eps: map[int64]*surehook.Endpoint{},
 		w: &wire{Guard: egress.NewGuard([]netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, nil), sent: map[string]int{}, ids: map[string]int{}}}
 	n := 0
-	opt := Options{Store: k.m, Client: k.w, Keyring: openKeys{}, Logger: slog.New(slog.NewTextHandler(k, nil)), Now: time.Now,
+	opt := Options{Store: k.m, Client: k.w, Keyring: openKeys{}, Logger: slog.New(slog.NewTextHandler(k, nil)), Now: time.Now, StoreNow: time.Now,
 		Random: func() float64 { return 0.5 }, Observe: func(Try) {}, MaxInFlight: 1024, MaxMemory: 32 << 20,
 		NewID: func(time.Time) string {
 			k.mu.Lock()

@@ -51,7 +51,7 @@ func (l *lane) stepLocked(e schedule.Event) *schedule.Actions {
 	now := d.now()
 	a := l.state.Step(now, e)
 	for _, t := range a.Start {
-		d.startTurn(l, t, l.routeLocked(now))
+		d.startTurn(l, t, l.routeLocked())
 	}
 	for i := range a.Discard {
 		d.memory.drop(parcelOf(a.Discard[i].Payload).charge)
@@ -101,8 +101,8 @@ func (l *lane) stopLocked(e schedule.Event) {
 	l.stepLocked(e)
 }
 
-func (l *lane) routeLocked(now time.Time) *request.Route {
-	if l.route == nil || l.route.Expired(now) {
+func (l *lane) routeLocked() *request.Route {
+	if l.route == nil || l.route.Expired(l.d.opt.Now()) {
 		policy := l.state.Policy()
 		l.route = l.d.sender.Compile(policy.Endpoint, policy.Timeout)
 	}
@@ -119,7 +119,7 @@ func (l *lane) sweep() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.stepLocked(schedule.Sweep{})
-	if l.route != nil && l.route.Expired(l.d.now()) {
+	if l.route != nil && l.route.Expired(l.d.opt.Now()) {
 		l.route = nil
 	}
 }
@@ -144,7 +144,20 @@ func (l *lane) policy() *schedule.Policy {
 func (l *lane) stats() LaneStats {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.state.Stats(l.d.now())
+	now := l.d.now()
+	s := l.state.Stats(now)
+	s.Since = l.d.wallTime(s.Since, now)
+	s.Until = l.d.wallTime(s.Until, now)
+	return s
+}
+
+// wallTime converts a lane's time for display, in case the wall clock has stepped since then.
+func (d *Dispatcher) wallTime(t, now time.Time) time.Time {
+	if t.IsZero() {
+		return t
+	}
+	step := d.opt.Now().Round(0).Sub(t) - now.Sub(t)
+	return t.Add(step.Round(time.Second))
 }
 
 // dueAt, freed and ordered are what the recorder needs after it has stored an outcome.

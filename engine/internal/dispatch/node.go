@@ -25,6 +25,7 @@ func (n laneNode) Phase() schedule.Phase {
 
 func (n laneNode) Lease() surehook.Lease           { return n.d.store.Lease() }
 func (n laneNode) Generation() int64               { return n.d.generation.Load() }
+func (n laneNode) StoreNow() time.Time             { return n.d.opt.StoreNow() }
 func (n laneNode) RecorderLate(now time.Time) bool { return n.d.recorder.late(now) }
 func (n laneNode) ClaimsCrowded() bool             { return n.d.claims.crowded() }
 func (n laneNode) Dequeued(p schedule.Payload)     { n.d.memory.dequeue(parcelOf(p).charge) }

@@ -29,7 +29,7 @@ func (d *Dispatcher) Recalls() int64 { return d.recalls.Load() }
 // Recall keeps erased events from being sent out of this node's lanes.
 func (d *Dispatcher) Recall() {
 	d.recalls.Add(1)
-	d.lastRecall.Store(new(d.now()))
+	d.lastRecall.Store(new(d.opt.Now()))
 	var held []schedule.Payload
 	for _, l := range d.all() {
 		l.mu.Lock()

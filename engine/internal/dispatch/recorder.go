@@ -362,7 +362,7 @@ func (r *recorder) retry() {
 // settle tells lanes when their rows are due again, and the engine what was
 // disabled.
 func (r *recorder) settle(batch []result, outcomes []surehook.Outcome, got surehook.Recorded) {
-	now := r.d.now()
+	now := r.d.opt.StoreNow()
 	var dead map[string]int
 	for i, o := range batch {
 		if a := outcomes[i].Attempt; o.Decision == surehook.Bury && !a.Late {

@@ -110,7 +110,7 @@ func (d *Dispatcher) expire(l *lane, from surehook.Place) (surehook.Place, error
 // outlived is schedule.Policy.Outlived. While the clock is in doubt, a delivery is sent
 // whatever its age. A sentinel's end never waits.
 func (d *Dispatcher) outlived(p *schedule.Policy, row *surehook.Delivery, ev *surehook.Event) (surehook.Code, string) {
-	code, reason := p.Outlived(row, ev, d.now())
+	code, reason := p.Outlived(row, ev, d.opt.StoreNow())
 	if code == surehook.EventUnavailable && !d.opt.Clock.Trusted() {
 		return surehook.OK, ""
 	}

@@ -24,6 +24,7 @@ type Capabilities struct {
 	Attempts     attemptlog.Searcher
 	DeadLetters  DeadLetterScanner
 	Deletion     Deletion
+	DueTimes     DueTimes
 	Mail         MailQueue
 	Recovery     Recovery
 	Schedule     Schedule
@@ -65,6 +66,17 @@ type Cluster interface {
 	Abstain(abstain bool)
 	// Abstaining returns the epochs of such nodes, as of the last renewal of the lease.
 	Abstaining() []int64
+	// Now returns the time by the database's clock, without a query.
+	Now() time.Time
+}
+
+// Now returns the time by the store's clock, which decides what is due. local is the
+// node's clock, which a store without other nodes shares.
+func (c *Capabilities) Now(local func() time.Time) time.Time {
+	if c.Cluster != nil {
+		return c.Cluster.Now()
+	}
+	return local()
 }
 
 // Monitor is a store that can fail permanently.

@@ -28,6 +28,13 @@ type Schedule interface {
 	Arrivals(ctx context.Context, endpoint int64, after, until time.Time, limit int) ([]surehook.Delivery, error)
 }
 
+// DueTimes repairs the times that a store wrote while its clock was ahead.
+type DueTimes interface {
+	// Clamp moves back every due time that is further ahead than its rule allows, and returns
+	// how many it moved. It reads all pending deliveries, and writes only if a time is wrong.
+	Clamp(ctx context.Context) (int64, error)
+}
+
 // RequireSchedule returns Schedule, or an error for a custom store.
 func (c *Capabilities) RequireSchedule() (Schedule, error) {
 	if c.Schedule == nil {

@@ -50,7 +50,7 @@ func (s *Service) beginMessages(ctx context.Context, c *service.Principal, op *o
 		at.endpoint, err = s.appEndpoint(ctx, c, at.app, path.Endpoint)
 	}
 	if err == nil && path.Message != "" {
-		if at.event, err = s.findMessage(ctx, at.app.ID, path.Message); err == nil && !c.SeesEvent(at.event, s.now()) {
+		if at.event, err = s.findMessage(ctx, at.app.ID, path.Message); err == nil && !c.SeesEvent(at.event, s.storeNow()) {
 			err = errNoMessage
 		}
 	}
@@ -185,7 +185,7 @@ func (s *Service) ListMessages(ctx context.Context, c *service.Principal, in Mes
 		if err != nil {
 			return nil, iteratorError(err)
 		}
-		if !c.SeesStatus(ev.ScheduleStatus(s.now())) {
+		if !c.SeesStatus(ev.ScheduleStatus(s.storeNow())) {
 			return nil, errMessageIterator
 		}
 		q.Cursor = ev.Key

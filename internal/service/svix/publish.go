@@ -82,7 +82,7 @@ func (s *Service) CreateMessage(ctx context.Context, c *service.Principal, in Cr
 		if lookupErr != nil {
 			return nil, lookupErr
 		}
-		if first != nil && c.SeesEvent(first, s.now()) {
+		if first != nil && c.SeesEvent(first, s.storeNow()) {
 			return first, nil
 		}
 		if surehook.CodeOf(err) == surehook.TenantQuota {
@@ -146,7 +146,7 @@ func (s *Service) newMessage(ctx context.Context, c *service.Principal, req *Cre
 		in.Payload = in.Data
 	}
 	ev := s.blankMessage(in.EventType, in.Payload)
-	if err := cmp.Or(req.Malformed, in.setLabels(ev), in.setPayload(ev), in.setRetention(ev.Message), in.setDeliverAt(ev)); err != nil {
+	if err := cmp.Or(req.Malformed, in.setLabels(ev), in.setPayload(ev), in.setRetention(ev.Message), in.setDeliverAt(ev, s.storeNow())); err != nil {
 		return nil, err
 	}
 	content := ev.Data
@@ -188,7 +188,10 @@ func (in *MessageInput) setLabels(ev *surehook.Event) error {
 	return svixid.CheckName("eventType", in.EventType)
 }
 
-func (in *MessageInput) setDeliverAt(ev *surehook.Event) error {
+// storeNow returns the time by the clock that decides whether a scheduled message is due.
+func (s *Service) storeNow() time.Time { return s.caps.Now(s.now) }
+
+func (in *MessageInput) setDeliverAt(ev *surehook.Event, now time.Time) error {
 	if in.DeliverAt == nil {
 		return nil
 	}
@@ -197,7 +200,7 @@ func (in *MessageInput) setDeliverAt(ev *surehook.Event) error {
 	if err != nil {
 		return surehook.Invalid("deliverAt", "must be an RFC 3339 time, such as 2026-01-31T12:00:00Z")
 	}
-	ev.DeliverAt, err = accept.DeliverAt("deliverAt", at, ev.OccurredAt)
+	ev.DeliverAt, err = accept.DeliverAt("deliverAt", at, now)
 	return err
 }
 
@@ -324,7 +327,7 @@ func (s *Service) publishExample(ctx context.Context, c *service.Principal, at m
 func (s *Service) PrecheckMessage(ctx context.Context, c *service.Principal, in CreateMessageRequest) (bool, error) {
 	ev := s.blankMessage(svixid.StoredType(in.Body.EventType), nil)
 	at, err := s.beginMessages(ctx, c, operation.PrecheckMessage, nil, MessagePath{App: in.App})
-	if err := cmp.Or(err, in.Malformed, in.Body.setLabels(ev), in.Body.setDeliverAt(ev)); err != nil {
+	if err := cmp.Or(err, in.Malformed, in.Body.setLabels(ev), in.Body.setDeliverAt(ev, s.storeNow())); err != nil {
 		return false, err
 	}
 	ev.Tenant = at.app.ID

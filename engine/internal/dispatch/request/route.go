@@ -49,7 +49,10 @@ func describe(e *surehook.Endpoint) *Route {
 }
 
 // Expired reports whether the route must be compiled again before it is used.
-func (r *Route) Expired(now time.Time) bool { return now.After(r.expires) }
+func (r *Route) Expired(now time.Time) bool {
+	// The monotonic clock stops during a suspend, and the wall clock can step back.
+	return now.After(r.expires) || now.Round(0).After(r.expires)
+}
 
 // Failure returns why the route cannot make a request, or surehook.OK.
 func (r *Route) Failure() (code surehook.Code, reason string) { return r.broken, r.reason }
@@ -173,7 +176,8 @@ func (s *Sender) signer(r *Route) (*signing.Signer, error) {
 		r.expires = s.opt.Now().Add(min(left, secretTTL))
 	}
 	for _, old := range r.RetiredSecrets {
-		if !old.Until.After(s.opt.Now()) {
+		now := s.opt.Now()
+		if !old.Until.After(now) {
 			continue
 		}
 		key, err := s.key(r, seal.PreviousColumn, old.Sealed, old.Signature)
@@ -181,7 +185,7 @@ func (s *Sender) signer(r *Route) (*signing.Signer, error) {
 			return nil, err
 		}
 		if keys = append(keys, key); old.Until.Before(r.expires) {
-			r.expires = old.Until
+			r.expires = now.Add(old.Until.Sub(now)) // keeps the monotonic reading
 		}
 	}
 	return signing.NewSvixSigner(keys...) // an endpoint keeps its keys when it leaves that profile

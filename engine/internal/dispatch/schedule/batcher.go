@@ -122,8 +122,9 @@ func (s *batcher) readyAt(it *Item) time.Time {
 	if policy.Ordered && it.Attempt == 0 {
 		since = it.Payload.Event().CreatedAt // Due is when the previous row of its sequence left
 	}
+	since = s.queue.local(since)
 	if since.After(now) {
-		since = now // the store's clock is ahead
+		since = now // the store's clock has stepped back
 	}
 	if end := since.Add(policy.Batch.MaxWait); end.After(now) {
 		return end

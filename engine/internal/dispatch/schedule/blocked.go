@@ -2,7 +2,7 @@ package schedule
 
 import "time"
 
-// dueClockSlack covers the difference between the store's clock, which sets due times, and this node's.
+// dueClockSlack covers the error in this node's estimate of the store's clock.
 const dueClockSlack = time.Second
 
 // LastBlock is when a lane last found that it may not send, for a reason of its endpoint.

@@ -233,10 +233,10 @@ func (c *claimer) noteRemainder(b *backlog, got *surehook.Claim) {
 		b.stored = storeDeep
 		b.dueSince = c.dueSince
 	case got.Next.IsZero():
-	case len(got.Rows) == 0 && got.Next.Before(soon):
+	case len(got.Rows) == 0 && c.local(got.Next).Before(soon):
 		c.queue.expect(b.class, soon)
 	default:
-		c.queue.expect(b.class, got.Next)
+		c.queue.expect(b.class, c.local(got.Next))
 	}
 }
 
@@ -262,7 +262,7 @@ func (c *claimer) enqueue(b *backlog, got *surehook.Claim, payloads []Payload) {
 // arrival treats a row that another node or the outbox has just stored like one
 // that was pushed, unless it is part of a backlog.
 func (c *claimer) arrival(d *surehook.Delivery, backlog bool) arrival {
-	if backlog || d.Attempt > 0 || c.now.Sub(d.Due) > onTimeFor {
+	if backlog || d.Attempt > 0 || c.storeTime().Sub(d.Due) > onTimeFor {
 		return arrival{}
 	}
 	return c.gate.meter(c.now)

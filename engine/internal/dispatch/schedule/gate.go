@@ -303,7 +303,7 @@ func (g *gate) hasScheduledRetry() bool {
 		return false
 	}
 	startsReplay := retries[0].Attempt < retries[0].FirstAttempt
-	return !startsReplay && g.now.Sub(retries[0].Due) < scheduleMissed
+	return !startsReplay && g.storeTime().Sub(retries[0].Due) < scheduleMissed
 }
 
 // graceEnd returns when the next row of a backlog will override the limiter. It is zero if
@@ -312,7 +312,7 @@ func (g *gate) graceEnd(b *backlog) time.Time {
 	if !b.retry() || !g.hasScheduledRetry() {
 		return time.Time{}
 	}
-	if end := b.items[0].Due.Add(scheduleGrace); g.now.Before(end) {
+	if end := g.local(b.items[0].Due).Add(scheduleGrace); g.now.Before(end) {
 		return end
 	}
 	return time.Time{}

@@ -57,9 +57,10 @@ func NewLane(node Node, policy *Policy, held bool) *Lane {
 	return l
 }
 
-// Step applies an event. The result is valid until the next step.
+// Step applies an event. The result is valid until the next step. now is from a monotonic
+// clock, and so is Actions.WakeAt. The times in events are from the store's clock.
 func (l *Lane) Step(now time.Time, event Event) *Actions {
-	l.now = now
+	l.setNow(now)
 	l.actions.reset()
 	switch e := event.(type) {
 	case Reserve:
@@ -166,14 +167,14 @@ func (l *Lane) send(lease *surehook.Lease) {
 		l.wake(g.limiter.StandbyUntil())
 	}
 	if g.role != roleSender || g.hold.active() {
-		l.blocked.at = l.now
+		l.blocked.at = l.storeTime()
 		l.queue.releaseAll()
 		return
 	}
 	g.applyPacing()
 	wasPaused := g.paused(l.now) // checked first, because a rate limit pauses the lane after every start
 	if g.breaker.Restricts(false) || (wasPaused && g.pauseReason != WaitStore) {
-		l.blocked.at = l.now
+		l.blocked.at = l.storeTime()
 	}
 	if l.queue.batcher != nil {
 		l.queue.batcher.regather()
@@ -311,7 +312,7 @@ func (l *Lane) dueAt(class claim.Class, t time.Time) {
 		l.advanceIfWaiting()
 		return
 	}
-	l.queue.expect(class, t)
+	l.queue.expect(class, l.local(t))
 }
 
 func (l *Lane) scanned(due time.Time) {

@@ -119,7 +119,7 @@ func (w *world) setCapacity(requests int) {
 // setNodes changes the membership, after which a node scans the store.
 func (w *world) setNodes(n int) {
 	w.nodes = n
-	w.soon(func() { w.step(Scanned{Due: w.now()}) })
+	w.soon(func() { w.step(Scanned{Due: w.StoreNow()}) })
 }
 
 func (w *world) newEpoch() {
@@ -161,7 +161,7 @@ func (w *world) stranded(b *backlog) string {
 	}
 	for _, r := range w.available() {
 		if (r.Attempt > 0) == b.retry() {
-			due = earliest(r.Due, due)
+			due = earliest(r.Due.Add(-w.storeAhead), due)
 		}
 	}
 	if due.IsZero() {

@@ -15,6 +15,8 @@ type Node interface {
 	Lease() surehook.Lease
 	// Generation returns the surehook.Lease.Generation in which the endpoints were loaded.
 	Generation() int64
+	// StoreNow returns the time by the store's clock, which decides what is due.
+	StoreNow() time.Time
 	// RecorderLate reports whether outcomes have waited too long to be stored.
 	RecorderLate(now time.Time) bool
 	// ClaimsCrowded is ClaimQueue.Crowded for the queue of UnprovenClaim.
@@ -54,12 +56,30 @@ const (
 
 // env is what all parts of a lane read and write during a step.
 type env struct {
-	node    Node
-	policy  *Policy
-	now     time.Time
-	actions Actions
-	timer   time.Time // when TimerFired is expected; zero if it is not
+	node     Node
+	policy   *Policy
+	now      time.Time
+	storeNow time.Time // zero until the step needs it
+	actions  Actions
+	timer    time.Time // when TimerFired is expected; zero if it is not
 }
+
+func (e *env) setNow(now time.Time) {
+	e.now = now
+	e.storeNow = time.Time{}
+}
+
+// storeTime returns the time of the step by the store's clock.
+func (e *env) storeTime() time.Time {
+	if e.storeNow.IsZero() {
+		e.storeNow = e.node.StoreNow()
+	}
+	return e.storeNow
+}
+
+// local converts a time from the store's clock to the lane's. The two clocks may be any
+// distance apart, so a stored time must be converted before it is compared with now.
+func (e *env) local(stored time.Time) time.Time { return e.now.Add(stored.Sub(e.storeTime())) }
 
 func (e *env) draining() bool { return e.node.Phase() == Draining }
 

@@ -15,7 +15,7 @@ func (l *Lane) LastBlock() LastBlock { return l.blocked }
 
 // Stats returns the lane's state for users.
 func (l *Lane) Stats(now time.Time) released.LaneStats {
-	l.now = now
+	l.setNow(now)
 	g := &l.gate
 	s := released.LaneStats{Endpoint: l.policy.Endpoint, Queued: l.queue.rows(), InFlight: l.queue.running(),
 		Breaker: g.breaker.State(now), Since: g.breaker.OpenedAt(), Adaptive: l.policy.adaptive}

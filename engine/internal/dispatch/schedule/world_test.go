@@ -27,6 +27,8 @@ type world struct {
 	origin time.Time
 	clock  time.Duration
 
+	storeAhead time.Duration // of the lane's clock
+
 	endpoint surehook.Endpoint
 	held     bool
 	respond  func() (status int, took time.Duration)
@@ -73,6 +75,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 		phase: Running, epoch: 1, nodes: 1, freeGrants: 64, afterStep: func(Event, *Actions) {}}
 	w.endpoint = surehook.Endpoint{Key: int64(seed), Enabled: true, Profile: profile.Standard.Name}
 	w.respond = func() (int, time.Duration) { return 200, ms }
+	w.storeAhead = []time.Duration{0, 2 * time.Minute, -2 * time.Minute, 8760 * time.Hour, -8760 * time.Hour}[seed%5]
 	w.lane = NewLane(w, w.policy(), false)
 	return w
 }
@@ -155,8 +158,8 @@ func (w *world) change(f func(*surehook.Endpoint)) {
 // store adds a pending row.
 func (w *world) store(size int) *storedRow {
 	w.lastID++
-	r := &storedRow{Delivery: surehook.Delivery{ID: w.lastID, EventKey: w.lastID, FirstAttempt: 1, Due: w.now()},
-		payload: &testPayload{event: surehook.Event{Key: w.lastID, Data: eventData[:size], CreatedAt: w.now(), OccurredAt: w.now()}}}
+	r := &storedRow{Delivery: surehook.Delivery{ID: w.lastID, EventKey: w.lastID, FirstAttempt: 1, Due: w.StoreNow()},
+		payload: &testPayload{event: surehook.Event{Key: w.lastID, Data: eventData[:size], CreatedAt: w.StoreNow(), OccurredAt: w.StoreNow()}}}
 	w.rows = append(w.rows, r)
 	return r
 }
@@ -234,7 +237,7 @@ func (w *world) selectRows(s claim.Selection) (got surehook.Claim) {
 	for _, r := range rows {
 		switch {
 		case (r.Attempt > 0) != (s.Class == claim.Retry):
-		case r.Due.After(w.now()):
+		case r.Due.After(w.StoreNow()):
 			got.Next = earliest(r.Due, got.Next)
 		case full():
 			got.More = true
@@ -246,7 +249,7 @@ func (w *world) selectRows(s claim.Selection) (got surehook.Claim) {
 		return got
 	}
 	for _, r := range w.rows[1:min(len(w.rows), 1+s.Followers)] {
-		if r.owned || r.Due.After(w.now()) || full() {
+		if r.owned || r.Due.After(w.StoreNow()) || full() {
 			break
 		}
 		take(r, true)
@@ -281,7 +284,7 @@ func (w *world) record(o surehook.Outcome) {
 		case o.Decision == surehook.Again:
 			r.owned = false
 			r.Attempt++
-			r.Due = w.now().Add(o.Wait)
+			r.Due = w.StoreNow().Add(o.Wait)
 			if o.Extra {
 				r.FirstAttempt++
 			}
@@ -302,7 +305,7 @@ func (w *world) endRows(e *Ending) {
 	}
 	n := 0
 	for _, r := range slices.Clone(w.rows) {
-		keep := r.owned || (e.DueOnly && r.Due.After(w.now()))
+		keep := r.owned || (e.DueOnly && r.Due.After(w.StoreNow()))
 		if !keep && n < rowsPerStep {
 			w.end(r, surehook.Bury)
 			n++
@@ -393,6 +396,7 @@ func (w *world) offerGrant() {
 func (w *world) Phase() Phase                { return w.phase }
 func (w *world) Generation() int64           { return 0 }
 func (w *world) RecorderLate(time.Time) bool { return w.storeDown }
+func (w *world) StoreNow() time.Time         { return w.now().Round(0).Add(w.storeAhead) }
 func (w *world) ClaimsCrowded() bool         { return w.otherBytes > 0 }
 func (w *world) Dequeued(p Payload)          { w.queuedBytes -= p.Size() }
 func (w *world) Random() float64             { return w.dice.Float64() }
