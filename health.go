@@ -11,12 +11,24 @@ import (
 type Tally struct {
 	failures    []*Outcome
 	lastSuccess time.Time // when the last success of the batch finished
+	start, end  time.Time // of all attempts of the batch
 }
+
+// maxReordering is how much later than a batch an earlier batch's attempts can have
+// finished. A health timestamp that is further ahead comes from a wrong clock.
+const maxReordering = 30 * time.Second
 
 // Add counts an outcome whose attempt was stored for the first time.
 func (t *Tally) Add(o *Outcome) {
+	done := finished(o.Attempt)
+	if t.start.IsZero() || o.Attempt.CreatedAt.Before(t.start) {
+		t.start = o.Attempt.CreatedAt
+	}
+	if done.After(t.end) {
+		t.end = done
+	}
 	if o.Attempt.Status == AttemptSucceeded {
-		if done := finished(o.Attempt); done.After(t.lastSuccess) {
+		if done.After(t.lastSuccess) {
 			t.lastSuccess = done
 		}
 		return
@@ -32,8 +44,9 @@ func finished(a *Attempt) time.Time { return a.CreatedAt.Add(a.Duration) }
 // the reason for disabling it ("" for none) with the attempt that caused it.
 // Failures that finished before the last success don't count, nor do those of
 // an earlier version of the endpoint, nor those in which no request was made.
-// version and rule are today's.
+// version and rule are today's. Timestamps in h that lie well after the batch are moved back before it.
 func (t *Tally) Settle(h Health, version int64, rule HealthRule) (next Health, changed bool, reason string, trigger *Attempt) {
+	h, changed = t.clamp(h)
 	next = h
 	if !t.lastSuccess.IsZero() {
 		// A success in a healthy run changes nothing worth a write; the attempts
@@ -85,6 +98,20 @@ func (t *Tally) Settle(h Health, version int64, rule HealthRule) (next Health, c
 		reason = ReasonFailing
 	}
 	return next, changed, reason, trigger
+}
+
+// clamp corrects the timestamps that were stored while a clock was ahead.
+func (t *Tally) clamp(h Health) (_ Health, changed bool) {
+	if t.end.IsZero() {
+		return h, false
+	}
+	for _, stored := range []*time.Time{&h.FirstFailureAt, &h.LastFailureAt, &h.LastSuccessAt} {
+		if stored.Sub(t.end) > maxReordering {
+			*stored = t.start
+			changed = true
+		}
+	}
+	return h, changed
 }
 
 func (r HealthRule) broken(h Health) bool {

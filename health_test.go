@@ -139,3 +139,16 @@ func TestContentHashTellsContentFromContent(t *testing.T) {
 		t.Error("when it was said is part of the content")
 	}
 }
+
+func TestTimestampsFromAClockThatWasAheadAreCorrected(t *testing.T) {
+	future := dawn.AddDate(1, 0, 0)
+	ahead := Health{LastFailureAt: future, LastSuccessAt: future.Add(time.Minute)}
+	rule := HealthRule{Over: 24 * time.Hour, Gone: true}
+	h, reason := settle(ahead, rule, failure(0, Status5xx))
+	if reason != "" || h.ConsecutiveFailures != 1 || !h.LastFailureAt.Equal(dawn.Add(time.Second)) || h.LastSuccessAt.After(dawn) {
+		t.Errorf("after a failure: %q, %+v", reason, h)
+	}
+	if _, reason := settle(ahead, rule, failure(0, Status410)); reason != ReasonGone {
+		t.Errorf("after a 410: %q", reason)
+	}
+}

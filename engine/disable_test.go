@@ -35,7 +35,6 @@ func newAiling(t *testing.T, b *bed) *ailing {
 // left from before, so that none has to wait.
 func (x *ailing) fail(n int) {
 	x.t.Helper()
-	x.restart()
 	gate := make(chan struct{})
 	x.r.Use(always(receivertest.Answer{Status: 500, Gate: gate}))
 	for range n {
@@ -45,11 +44,11 @@ func (x *ailing) fail(n int) {
 	x.r.Wait(x.t, x.sent)
 	close(gate)
 	x.idle()
+	x.restart() // before any leap, because only the time since a start counts as failing
 }
 
 func (x *ailing) succeed() {
 	x.t.Helper()
-	x.restart()
 	x.r.Use(nil)
 	x.publish("a", "1")
 	x.sent++

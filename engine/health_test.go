@@ -11,7 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
-// failing makes an endpoint that was disabled for failing: two failures, six days
+// failing makes an endpoint that was disabled for failing: three failures, three days
 // apart.
 func failing(t *testing.T, b *bed, r *receivertest.Receiver) *surehook.Endpoint {
 	t.Helper()
@@ -21,9 +21,11 @@ func failing(t *testing.T, b *bed, r *receivertest.Receiver) *surehook.Endpoint 
 	if !b.endpoint(ep.ID).Enabled {
 		t.Fatal("one failure disabled it")
 	}
-	b.leap(6 * 24 * time.Hour)
-	b.publish("a", "2")
-	b.idle()
+	for range 2 {
+		b.leap(3 * 24 * time.Hour)
+		b.publish("a", "2")
+		b.idle()
+	}
 	return ep
 }
 
@@ -59,11 +61,11 @@ func TestF10_DisablingIsVisible(t *testing.T) {
 	r := receivertest.New(t, always(receivertest.Answer{Status: 500}))
 	ep := failing(t, b, r)
 	got := b.endpoint(ep.ID)
-	if got.Enabled || got.DisabledReason != surehook.ReasonFailing || got.Health.ConsecutiveFailures != 2 || got.Health.FirstFailureAt.IsZero() ||
+	if got.Enabled || got.DisabledReason != surehook.ReasonFailing || got.Health.ConsecutiveFailures != 3 || got.Health.FirstFailureAt.IsZero() ||
 		got.UpdatedAt.Before(got.Health.FirstFailureAt) {
 		t.Errorf("%+v", got)
 	}
-	if n := <-notices; n.WebhookID != ep.ID || n.Reason != surehook.ReasonFailing || n.Failures != 2 || n.At.IsZero() {
+	if n := <-notices; n.WebhookID != ep.ID || n.Reason != surehook.ReasonFailing || n.Failures != 3 || n.At.IsZero() {
 		t.Errorf("%+v", n)
 	}
 	b.until("the hook's panic is logged", func() bool { return strings.Contains(b.logs.String(), "hook for disabled endpoints panicked") })

@@ -52,7 +52,6 @@ func TestF02_RetriesAloneDisable(t *testing.T) {
 			t.Fatalf("disabled after %d failures", round*events)
 		}
 		b.leap(15 * time.Hour)
-		b.restart()
 	}
 	b.disabled(ep, notices, rounds*events)
 }
@@ -71,5 +70,11 @@ func TestF06_AFailureAWeek(t *testing.T) {
 	b.leap(7 * 24 * time.Hour)
 	b.publish("a", "2")
 	b.idle()
-	b.disabled(ep, notices, 2)
+	if !b.endpoint(ep.ID).Enabled {
+		t.Fatal("two failures disabled it")
+	}
+	b.leap(7 * 24 * time.Hour)
+	b.publish("a", "3")
+	b.idle()
+	b.disabled(ep, notices, 3)
 }

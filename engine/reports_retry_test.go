@@ -113,7 +113,6 @@ func TestD25_AnEndpointThatStaysDownEndsItsRuns(t *testing.T) {
 			t.Fatalf("%d requests on day %d", n, day)
 		}
 		b.leap(25 * time.Hour)
-		b.restart()
 	}
 	d := b.deliveries(receipt.ID)[0]
 	if n := len(r.Requests()); d.Status != surehook.Dead || d.LastCode != surehook.EndpointDisabled || n < 5 || n > 7 {

@@ -76,7 +76,7 @@ var Tables = []Table{
 	table("endpoints", of(Int, "key"), of(Text, "id"), of(Int, "version", "changed"), of(Text, "tenant", "partner", "url"), of(Said, "description"),
 		of(List, "event_types", "subjects", "identities"), of(Text, "profile", "envelope", "signature"), of(Headers, "headers"), of(Limits, "limits"),
 		of(Bool, "ordered", "enabled"), of(Text, "disabled_reason"), of(Int32, "consecutive_failures"),
-		of(Int, "first_failure_at", "last_failure_at", "last_success_at", "created_at", "updated_at"), of(Bool, "deleted", "reported_failing"), of(Int, "inbox"), of(Text, "urgency"),
+		of(Int, "first_failure_at", "last_failure_at", "last_success_at", "excluded_failure_ms", "created_at", "updated_at"), of(Bool, "deleted", "reported_failing"), of(Int, "inbox"), of(Text, "urgency"),
 		of(Text, "filter_expr", "transform_expr", "request_transform_expr", "success_statuses", "metadata", "uid"), of(Int, "filter_changed_at", "made_at"),
 		of(Text, "earlier_filters"), of(Int32, "expression_failures"), of(Text, "method"), of(Int32, "batch_max_events"), of(Int, "batch_max_wait_ns"), of(Bool, "managed"),
 		of(Int, "expired_deliveries", "last_expired_at")),

@@ -11,24 +11,8 @@ import (
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
-const healthOf = `SELECT key, version, enabled, consecutive_failures, first_failure_at, last_failure_at, last_success_at, reported_failing, expression_failures
-	FROM surehook.endpoints WHERE key = ANY($1) AND ` + notDeleted
-
-// standing is what decides about an endpoint's health.
-type standing struct {
-	key, version int64
-	enabled      bool
-	health       surehook.Health
-	failing      bool // as last reported by an operational event
-}
-
-// after returns the standing after a batch, and whether it has to be stored.
-func (st standing) after(tx admin.Tx, t *admin.Tally, rule surehook.HealthRule) (next standing, changed bool, err error) {
-	next = st
-	next.health, changed, _, _ = t.Settle(st.health, st.version, rule)
-	next.failing, err = t.Failing(tx, st.failing, st.health, next.health)
-	return next, changed || next.failing != st.failing, err
-}
+const healthOf = `SELECT key, version, enabled, consecutive_failures, first_failure_at, last_failure_at, last_success_at, reported_failing, expression_failures,
+	excluded_failure_ms FROM surehook.endpoints WHERE key = ANY($1) AND ` + notDeleted
 
 // settleHealth updates each endpoint once, in key order, and only on change: a
 // batch of successes of healthy endpoints locks nothing.
@@ -36,79 +20,72 @@ func (s *Store) settleHealth(ctx context.Context, tx pgx.Tx, health map[int64]*a
 	if len(health) == 0 {
 		return nil
 	}
+	judge := admin.NewJudge(ctx, rules, s.clock.now())
 	keys := slices.Sorted(maps.Keys(health))
-	seen, err := s.standings(ctx, tx, healthOf, keys)
+	verdicts, err := s.verdicts(ctx, tx, judge, health, healthOf, keys)
 	if err != nil {
 		return err
 	}
 	keys = keys[:0]
-	for _, st := range seen {
-		_, changed, err := st.after(s.adminTx(ctx, tx), health[st.key], rules[st.key])
-		if err != nil {
-			return err
-		}
-		if changed {
-			keys = append(keys, st.key)
+	for _, v := range verdicts {
+		if v.Changed {
+			keys = append(keys, v.Key)
 		}
 	}
 	if len(keys) == 0 {
 		return admin.EmitOutcomes(s.adminTx(ctx, tx), health)
 	}
 	slices.Sort(keys)
-	if seen, err = s.standings(ctx, tx, healthOf+` ORDER BY key FOR NO KEY UPDATE`, keys); err != nil {
+	if verdicts, err = s.verdicts(ctx, tx, judge, health, healthOf+` ORDER BY key FOR NO KEY UPDATE`, keys); err != nil {
 		return err
 	}
-	if err := s.updateHealth(ctx, tx, seen, health, rules); err != nil {
+	if err := s.updateHealth(ctx, tx, verdicts); err != nil {
 		return err
 	}
 	if err := admin.EmitOutcomes(s.adminTx(ctx, tx), health); err != nil {
 		return err
 	}
-	for _, st := range seen {
-		if err := s.disableIfBroken(ctx, tx, st, health[st.key], rules[st.key], out); err != nil {
+	for _, v := range verdicts {
+		if err := v.DisableIfBroken(s.adminTx(ctx, tx), out); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *Store) standings(ctx context.Context, tx pgx.Tx, sql string, keys []int64) ([]standing, error) {
-	rows, err := tx.Query(ctx, s.q(sql), keys)
+// verdicts reads endpoints with a form of healthOf, and judges each.
+func (s *Store) verdicts(ctx context.Context, tx pgx.Tx, judge admin.Judge, health map[int64]*admin.Tally, sql string, keys []int64) ([]admin.Verdict, error) {
+	standings, err := collect(ctx, tx, scanStanding, s.q(sql), keys)
 	if err != nil {
 		return nil, err
 	}
-	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (standing, error) {
-		var st standing
-		var first, last, success int64
-		err := row.Scan(&st.key, &st.version, &st.enabled, &st.health.ConsecutiveFailures, &first, &last, &success, &st.failing, &st.health.ExpressionFailures)
-		st.health.FirstFailureAt, st.health.LastFailureAt, st.health.LastSuccessAt = at(first), at(last), at(success)
-		return st, err
-	})
+	verdicts := make([]admin.Verdict, len(standings))
+	for i, st := range standings {
+		if verdicts[i], err = judge.Decide(s.adminTx(ctx, tx), st, health[st.Key]); err != nil {
+			return nil, err
+		}
+	}
+	return verdicts, nil
+}
+
+func scanStanding(row pgx.CollectableRow) (admin.Standing, error) {
+	var st admin.Standing
+	h := &st.Health
+	err := row.Scan(&st.Key, &st.Version, &st.Enabled, &h.ConsecutiveFailures, intoTime{&h.FirstFailureAt}, intoTime{&h.LastFailureAt}, intoTime{&h.LastSuccessAt},
+		&st.Failing, &h.ExpressionFailures, &st.ExcludedMS)
+	return st, err
 }
 
 // updateHealth stores the new health of locked endpoints in one round trip.
-func (s *Store) updateHealth(ctx context.Context, tx pgx.Tx, locked []standing, health map[int64]*admin.Tally, rules map[int64]surehook.HealthRule) error {
+func (s *Store) updateHealth(ctx context.Context, tx pgx.Tx, locked []admin.Verdict) error {
 	batch := &pgx.Batch{}
-	for _, st := range locked {
-		next, changed, err := st.after(s.adminTx(ctx, tx), health[st.key], rules[st.key])
-		if err != nil {
-			return err
-		}
-		if changed {
-			h := next.health
+	for _, v := range locked {
+		if v.Changed {
+			h := v.Health
 			batch.Queue(s.q(`UPDATE surehook.endpoints SET consecutive_failures = $2, first_failure_at = $3, last_failure_at = $4, last_success_at = $5,
-				reported_failing = $6, expression_failures = $7 WHERE key = $1`),
-				st.key, h.ConsecutiveFailures, millis(h.FirstFailureAt), millis(h.LastFailureAt), millis(h.LastSuccessAt), next.failing, h.ExpressionFailures)
+				reported_failing = $6, expression_failures = $7, excluded_failure_ms = $8 WHERE key = $1`),
+				v.Key, h.ConsecutiveFailures, millis(h.FirstFailureAt), millis(h.LastFailureAt), millis(h.LastSuccessAt), v.Failing, h.ExpressionFailures, v.ExcludedMS)
 		}
 	}
 	return tx.SendBatch(ctx, batch).Close()
-}
-
-// disableIfBroken disables an endpoint whose outcomes violate its health rule.
-func (s *Store) disableIfBroken(ctx context.Context, tx pgx.Tx, st standing, t *admin.Tally, rule surehook.HealthRule, out *surehook.Recorded) error {
-	_, _, reason, trigger := t.Settle(st.health, st.version, rule)
-	if reason == "" || !st.enabled {
-		return nil
-	}
-	return admin.DisableEndpoint(s.adminTx(ctx, tx), st.key, reason, trigger, rule, out)
 }

@@ -24,7 +24,7 @@ var attemptInsert = newBulkInsert(`attempts (event_key, endpoint_key, number, ke
 const guard = ` WHERE event_key = ? AND endpoint_key = ? AND id = ? AND owner = ? AND attempt = ?`
 
 // Record implements surehook.Queue.
-func (s *Store) Record(_ context.Context, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
+func (s *Store) Record(ctx context.Context, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
 	repeat := false
 	// Keys are fixed before the first try, so that a repeat is seen as one.
 	for i := range outcomes {
@@ -47,7 +47,7 @@ func (s *Store) Record(_ context.Context, outcomes []surehook.Outcome, rules map
 				if err := s.recordNew(c, outcomes, now, health, &out); err != nil {
 					return err
 				}
-				return s.settleHealth(c, health, rules, &out)
+				return s.settleHealth(c, health, admin.NewJudge(ctx, rules, now), &out)
 			}
 			for i := range outcomes {
 				record := s.record
@@ -58,7 +58,7 @@ func (s *Store) Record(_ context.Context, outcomes []surehook.Outcome, rules map
 					return err
 				}
 			}
-			return s.settleHealth(c, health, rules, &out)
+			return s.settleHealth(c, health, admin.NewJudge(ctx, rules, now), &out)
 		})
 	}
 	err := run(false)
@@ -284,48 +284,46 @@ func bindAttempt(h *hot, a *surehook.Attempt) {
 }
 
 // settleHealth updates each endpoint once, in key order, and only on change.
-func (s *Store) settleHealth(c *conn, health map[int64]*admin.Tally, rules map[int64]surehook.HealthRule, out *surehook.Recorded) error {
+func (s *Store) settleHealth(c *conn, health map[int64]*admin.Tally, judge admin.Judge, out *surehook.Recorded) error {
 	keys := make([]int64, 0, len(health))
 	for k := range health {
 		keys = append(keys, k)
 	}
 	slices.Sort(keys)
 	for _, k := range keys {
-		if err := s.settleOne(c, k, health[k], rules[k], out); err != nil {
+		if err := s.settleOne(c, k, health[k], judge, out); err != nil {
 			return err
 		}
 	}
 	return admin.EmitOutcomes(s.adminTx(c), health)
 }
 
-func (s *Store) settleOne(c *conn, key int64, t *admin.Tally, rule surehook.HealthRule, out *surehook.Recorded) error {
-	var h surehook.Health
-	var version int64
-	var enabled, wasFailing bool
-	found, err := c.one(`SELECT version, enabled, consecutive_failures, first_failure_at, last_failure_at, last_success_at, reported_failing, expression_failures
-		FROM endpoints WHERE key = ? AND deleted = 0`, []any{key}, func(st *sqlite3.Stmt) error {
-		version, enabled, wasFailing = st.ColumnInt64(0), st.ColumnBool(1), st.ColumnBool(6)
-		h = surehook.Health{ConsecutiveFailures: st.ColumnInt(2), FirstFailureAt: at(st.ColumnInt64(3)),
-			LastFailureAt: at(st.ColumnInt64(4)), LastSuccessAt: at(st.ColumnInt64(5)), ExpressionFailures: st.ColumnInt(7)}
+func (s *Store) settleOne(c *conn, key int64, t *admin.Tally, judge admin.Judge, out *surehook.Recorded) error {
+	st := admin.Standing{Key: key}
+	found, err := c.one(`SELECT version, enabled, consecutive_failures, first_failure_at, last_failure_at, last_success_at, reported_failing, expression_failures,
+		excluded_failure_ms FROM endpoints WHERE key = ? AND deleted = 0`, []any{key}, func(r *sqlite3.Stmt) error {
+		st.Version = r.ColumnInt64(0)
+		st.Enabled = r.ColumnBool(1)
+		st.Failing = r.ColumnBool(6)
+		st.ExcludedMS = r.ColumnInt64(8)
+		st.Health = surehook.Health{ConsecutiveFailures: r.ColumnInt(2), FirstFailureAt: at(r.ColumnInt64(3)),
+			LastFailureAt: at(r.ColumnInt64(4)), LastSuccessAt: at(r.ColumnInt64(5)), ExpressionFailures: r.ColumnInt(7)}
 		return nil
 	})
 	if err != nil || !found {
 		return err
 	}
-	next, changed, reason, trigger := t.Settle(h, version, rule)
-	failing, err := t.Failing(s.adminTx(c), wasFailing, h, next)
+	v, err := judge.Decide(s.adminTx(c), st, t)
 	if err != nil {
 		return err
 	}
-	if changed || failing != wasFailing {
+	if v.Changed {
+		h := v.Health
 		if _, err := c.exec(`UPDATE endpoints SET consecutive_failures = ?, first_failure_at = ?, last_failure_at = ?, last_success_at = ?, reported_failing = ?,
-			expression_failures = ? WHERE key = ?`,
-			next.ConsecutiveFailures, next.FirstFailureAt, next.LastFailureAt, next.LastSuccessAt, failing, next.ExpressionFailures, key); err != nil {
+			expression_failures = ?, excluded_failure_ms = ? WHERE key = ?`,
+			h.ConsecutiveFailures, h.FirstFailureAt, h.LastFailureAt, h.LastSuccessAt, v.Failing, h.ExpressionFailures, v.ExcludedMS, key); err != nil {
 			return err
 		}
 	}
-	if reason == "" || !enabled {
-		return nil
-	}
-	return admin.DisableEndpoint(s.adminTx(c), key, reason, trigger, rule, out)
+	return v.DisableIfBroken(s.adminTx(c), out)
 }

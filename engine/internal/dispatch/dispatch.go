@@ -68,7 +68,7 @@ type Options struct {
 	// enabled; nil: none. When it changes its mind, Regate is called.
 	Held   func(*surehook.Endpoint) bool
 	Window surehook.Window // what is held may be sent for so long
-	// Clock says whether deliveries may end for their age.
+	// Clock says whether deliveries may end, and endpoints be disabled, for their age.
 	Clock *clock.Guard
 	// Expired receives the number of an endpoint's held deliveries that have left their window.
 	Expired func(endpoint int64, deliveries int)
@@ -103,6 +103,7 @@ type Dispatcher struct {
 
 	createdAt time.Time
 	idle      idleWorkers
+	stops     stops
 
 	generation atomic.Int64 // of the store, when the endpoints were read; see Replace
 

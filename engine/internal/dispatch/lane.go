@@ -111,6 +111,7 @@ func (l *lane) routeLocked() *request.Route {
 
 func (l *lane) configureLocked(e *surehook.Endpoint) {
 	l.route = nil
+	l.d.noteState(e)
 	l.stepLocked(schedule.Configured{Policy: l.d.policy(e), Held: l.d.held(e)})
 }
 

@@ -88,6 +88,7 @@ func (d *Dispatcher) laneToUpdate(e *surehook.Endpoint) *lane {
 	default:
 		d.dormant[e.Key] = e
 	}
+	d.noteState(e)
 	d.scheduler.Expect(len(d.dormant))
 	return nil
 }
@@ -105,6 +106,7 @@ func (d *Dispatcher) Replace(endpoints map[int64]*surehook.Endpoint, generation 
 		delete(endpoints, key)
 	}
 	d.dormant = endpoints
+	d.noteDormantLocked()
 	d.scheduler.Expect(len(d.dormant))
 	d.generation.Store(generation)
 	d.mu.Unlock()
@@ -191,8 +193,12 @@ func (d *Dispatcher) held(e *surehook.Endpoint) bool {
 
 // Regate asks again which endpoints are held.
 func (d *Dispatcher) Regate() {
+	d.mu.Lock()
+	d.noteDormantLocked()
+	d.mu.Unlock()
 	for _, l := range d.all() {
 		l.mu.Lock()
+		d.noteState(l.state.Policy().Endpoint)
 		l.stepLocked(schedule.HoldChanged{Held: d.held(l.state.Policy().Endpoint)})
 		l.mu.Unlock()
 	}

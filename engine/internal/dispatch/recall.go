@@ -105,5 +105,6 @@ func (d *Dispatcher) record(ctx context.Context, outcomes []surehook.Outcome, ru
 			}
 		}
 	}
+	ctx, rules = d.limitDisabling(ctx, outcomes, rules)
 	return d.store.Record(ctx, outcomes, rules)
 }

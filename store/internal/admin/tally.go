@@ -12,6 +12,7 @@ import (
 // and its operational events. A repeated batch stores none, so it emits nothing.
 type Tally struct {
 	surehook.Tally
+	end              time.Time           // when the last attempt finished, by the clock of the node that made it
 	success, failure *surehook.Attempt   // the last of each
 	retried          []*surehook.Attempt // failures that are at least their delivery's fourth attempt
 	exhausted        []notice
@@ -28,6 +29,9 @@ func (t *Tally) Add(o *surehook.Outcome) {
 	t.Tally.Add(o)
 	t.addMessageNotice(o)
 	a := o.Attempt
+	if done := a.CreatedAt.Add(a.Duration); done.After(t.end) {
+		t.end = done
+	}
 	if a.Status == surehook.AttemptSucceeded {
 		t.success = a
 		return

@@ -1,0 +1,111 @@
+package dispatch
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// longestRetryDelay is the longest that an endpoint with pending deliveries goes without an attempt.
+const longestRetryDelay = 24 * time.Hour
+
+// stops remembers the endpoints that have been paused or held. Its lock is the last one to be taken.
+type stops struct {
+	mu      sync.Mutex
+	resumed map[int64]time.Time // zero while the endpoint is stopped
+}
+
+func (s *stops) set(endpoint int64, stopped bool, now func() time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.resumed == nil {
+		s.resumed = make(map[int64]time.Time)
+	}
+	switch resumed, known := s.resumed[endpoint]; {
+	case stopped:
+		s.resumed[endpoint] = time.Time{}
+	case known && resumed.IsZero():
+		s.resumed[endpoint] = now()
+	}
+}
+
+func (s *stops) forget(endpoint int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.resumed, endpoint)
+}
+
+// since returns how much of a period that ends now followed an endpoint's last stop.
+func (s *stops) since(endpoint int64, period time.Duration, now time.Time) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	resumed, known := s.resumed[endpoint]
+	switch {
+	case !known:
+		return period
+	case resumed.IsZero():
+		return 0
+	}
+	return min(period, max(now.Sub(resumed), 0))
+}
+
+// noteState records whether an endpoint's current configuration or a hold stops its attempts.
+func (d *Dispatcher) noteState(e *surehook.Endpoint) {
+	if e.Deleted {
+		d.stops.forget(e.Key)
+		return
+	}
+	d.stops.set(e.Key, e.Limits.Paused || d.held(e), d.opt.Now)
+}
+
+func (d *Dispatcher) noteDormantLocked() {
+	for _, e := range d.dormant {
+		d.noteState(e)
+	}
+}
+
+// limitDisabling returns the context and the rules for recording a batch. Of the time since an
+// endpoint's last failure, only the part in which this node could have sent to it counts as failing.
+//
+// Time without traffic does count, or an endpoint with few events would never be disabled. But
+// one gap between failures counts as half of the period at most, unless retries can be that far apart.
+func (d *Dispatcher) limitDisabling(ctx context.Context, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (context.Context, map[int64]surehook.HealthRule) {
+	var limits map[int64]time.Duration
+	for i := range outcomes {
+		a := outcomes[i].Attempt
+		if a == nil || a.Status == surehook.AttemptSucceeded {
+			continue
+		}
+		if limits == nil {
+			limits = make(map[int64]time.Duration)
+		}
+		limits[a.EndpointKey] = max(rules[a.EndpointKey].Over/2, longestRetryDelay)
+	}
+	if limits == nil {
+		return ctx, rules
+	}
+	reading := d.opt.Clock.Read()
+	if !reading.Trusted() {
+		rules = withoutAge(rules)
+	}
+	now := d.opt.Now()
+	for endpoint, longestGap := range limits {
+		limits[endpoint] = d.stops.since(endpoint, min(longestGap, reading.Uptime), now)
+	}
+	return storage.WithFailureLimits(ctx, limits), rules
+}
+
+// withoutAge returns rules that disable no endpoint for the length of its failure. A 410 still does.
+func withoutAge(rules map[int64]surehook.HealthRule) map[int64]surehook.HealthRule {
+	rules = maps.Clone(rules)
+	for endpoint, rule := range rules {
+		if rule.Over > 0 {
+			rules[endpoint] = surehook.HealthRule{Gone: rule.Gone, Disabled: rule.Disabled}
+		}
+	}
+	return rules
+}

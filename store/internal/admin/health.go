@@ -1,0 +1,111 @@
+package admin
+
+import (
+	"context"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// recordingDelay is how long after its end an attempt is usually recorded, at most. A larger
+// difference from the store's clock is taken for an error of the node's clock.
+const recordingDelay = 15 * time.Second
+
+// Standing is the stored state that decides about an endpoint's health.
+type Standing struct {
+	Key, Version int64
+	Enabled      bool
+	Health       surehook.Health // by the store's clock
+	Failing      bool            // as last reported by an operational event
+	// ExcludedMS is the time between the first and the last failure that does not count
+	// towards disabling the endpoint.
+	ExcludedMS int64
+}
+
+// Verdict is an endpoint's standing after a batch of attempts.
+type Verdict struct {
+	Standing
+	Changed bool // the standing must be stored
+
+	rule    surehook.HealthRule
+	reason  string // for disabling the endpoint, or ""
+	trigger *surehook.Attempt
+}
+
+// DisableIfBroken disables a locked endpoint whose attempts violate its health rule.
+func (v *Verdict) DisableIfBroken(tx Tx, out *surehook.Recorded) error {
+	if v.reason == "" || !v.Enabled {
+		return nil
+	}
+	return DisableEndpoint(tx, v.Key, v.reason, v.trigger, v.rule, out)
+}
+
+// Judge applies the health rules to one call of Record.
+type Judge struct {
+	rules  map[int64]surehook.HealthRule
+	limits map[int64]time.Duration // see storage.WithFailureLimits
+	now    time.Time
+}
+
+// NewJudge takes the arguments of Record, and the time by the store's clock.
+func NewJudge(ctx context.Context, rules map[int64]surehook.HealthRule, now time.Time) Judge {
+	return Judge{rules: rules, limits: storage.FailureLimits(ctx), now: now.Round(0)}
+}
+
+// Decide returns the verdict on an endpoint. See Tally.Failing for the duties of the caller.
+func (j Judge) Decide(tx Tx, st Standing, t *Tally) (Verdict, error) {
+	// Attempts have the times of the node that made them, and stored health has the store's.
+	skew := t.end.Sub(j.now)
+	if skew.Abs() <= recordingDelay {
+		skew = 0
+	}
+	before := shifted(st.Health, skew)
+
+	v := Verdict{Standing: st, rule: j.rules[st.Key]}
+	var after surehook.Health
+	after, v.Changed, v.reason, v.trigger = t.Settle(before, st.Version, v.rule)
+	v.Health = shifted(after, -skew)
+	v.ExcludedMS = j.excludedMS(st, v.Health, t)
+	if v.reason == surehook.ReasonFailing && failureSpanMS(v.Health)-v.ExcludedMS < v.rule.Over.Milliseconds() {
+		v.reason = ""
+	}
+
+	var err error
+	v.Failing, err = t.Failing(tx, st.Failing, st.Health, v.Health)
+	v.Changed = v.Changed || v.Failing != st.Failing
+	return v, err
+}
+
+// excludedMS returns Standing.ExcludedMS for the health after a batch.
+func (j Judge) excludedMS(st Standing, after surehook.Health, t *Tally) int64 {
+	var counted, earlierSpan int64
+	if t.success == nil { // otherwise a new run of failures has begun, if any
+		earlierSpan = failureSpanMS(st.Health)
+		counted = max(earlierSpan-st.ExcludedMS, 0)
+	}
+	span := failureSpanMS(after)
+	added := max(span-earlierSpan, 0)
+	if limit, limited := j.limits[st.Key]; limited {
+		added = min(added, limit.Milliseconds())
+	}
+	return max(span-counted-added, 0)
+}
+
+// failureSpanMS returns the time from the first to the last failure of the current run.
+func failureSpanMS(h surehook.Health) int64 {
+	if h.FirstFailureAt.IsZero() {
+		return 0
+	}
+	return max(h.LastFailureAt.UnixMilli()-h.FirstFailureAt.UnixMilli(), 0)
+}
+
+// shifted converts the timestamps of h to a clock that is ahead by d.
+func shifted(h surehook.Health, d time.Duration) surehook.Health {
+	for _, t := range []*time.Time{&h.FirstFailureAt, &h.LastFailureAt, &h.LastSuccessAt} {
+		if !t.IsZero() {
+			*t = t.Add(d)
+		}
+	}
+	return h
+}
