@@ -38,6 +38,11 @@ type EarlierFilter struct {
 	Filter string    `json:"filter,omitempty"` // empty: the endpoint had none
 	From   time.Time `json:"from,omitzero"`
 	Until  time.Time `json:"until"`
+
+	// AfterKey and LastKey are From and Until as keys of events. Each replaces its time
+	// unless it is 0, because a clock can be set back.
+	AfterKey int64 `json:"after_key,omitempty"`
+	LastKey  int64 `json:"last_key,omitempty"`
 }
 
 // Credentials authenticate Surehook to a receiver. Nil fields are unused.

@@ -170,6 +170,10 @@ type Endpoint struct {
 	// headers to each request. It is empty if there is none.
 	RequestTransform string
 
+	// Recovering is set by the stores while a background replay puts older events into the
+	// endpoint's ordered queue. Nothing is sent until the replay ends.
+	Recovering bool
+
 	// Sentinel chooses the endpoint's events, where it is there; EventTypes, Subjects
 	// and Identities are nothing to it then.
 	Sentinel *Sentinel

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/endpointstate"
 )
 
 // SkippedLetters counts an endpoint's dead letters that a replay left in place for one reason.
@@ -64,7 +65,7 @@ func (e *Engine) replayPossible(ctx context.Context, id string, keys []int64, pe
 			return ReplayReceipt{}, map[SkipReason]int{SkipEndpointDeleted: len(keys)}, nil
 		case err != nil:
 			return ReplayReceipt{}, nil, err
-		case !ep.Enabled:
+		case !endpointstate.Of(ep).Replays:
 			return ReplayReceipt{}, map[SkipReason]int{SkipEndpointDisabled: len(keys)}, nil
 		}
 		var possible []int64

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/auth"
 	"github.com/surehook/surehook/internal/core/destination"
+	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/core/seal"
 )
 
@@ -209,7 +210,7 @@ func movesWithoutTest(was, is *surehook.Endpoint) bool {
 // expressly enable the endpoint, and whose new URL would otherwise apply at once.
 func staysHeld(was, is *surehook.Endpoint) bool {
 	if sameReceiver(was, is) {
-		return was.Untested()
+		return endpointstate.Of(was).Has(endpointstate.Untested)
 	}
 	return is.Credentials.Destination != nil
 }

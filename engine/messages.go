@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/fanout"
+	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/svixid"
@@ -32,7 +33,7 @@ func (e *Engine) targets(ev *surehook.Event) (endpoints []*surehook.Endpoint, ve
 	}
 	version = e.index.Version()
 	for _, key := range ev.Message.Endpoints {
-		if ep := e.index.Endpoint(key); ep != nil && ep.Tenant == ev.Tenant && fanout.Queues(ep) {
+		if ep := e.index.Endpoint(key); ep != nil && ep.Tenant == ev.Tenant && endpointstate.Of(ep).Queues {
 			endpoints = append(endpoints, ep)
 		}
 	}
@@ -50,7 +51,7 @@ func (e *Engine) Resend(ctx context.Context, ep *surehook.Endpoint, ev *surehook
 		return storage.ErrCanceled
 	}
 	log, err := e.caps.RequireMessageLog()
-	if err != nil || !fanout.Queues(ep) {
+	if err != nil || !endpointstate.Of(ep).Queues {
 		return err
 	}
 	defer e.wake(ep.Key)

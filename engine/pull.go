@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/internal/core/budget"
+	"github.com/surehook/surehook/internal/core/endpointstate"
 )
 
 // Bounds of one pull.
@@ -141,7 +142,7 @@ func (e *Engine) inboxOf(ctx context.Context, id string) (inbox, error) {
 	}
 	return inbox{key: ep.Key, held: func() bool {
 		now := e.index.Endpoint(ep.Key)
-		return now != nil && (now.Limits.Paused || e.suspended(now))
+		return now != nil && !endpointstate.OfSuspended(now, e.suspended(now)).Sends()
 	}}, nil
 }
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
-	"github.com/surehook/surehook/engine/internal/fanout"
+	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -103,7 +103,7 @@ func (e *Engine) replayTarget(ctx context.Context, id string) (*surehook.Endpoin
 	if err != nil {
 		return nil, err
 	}
-	if !ep.Enabled {
+	if !endpointstate.Of(ep).Replays {
 		return nil, surehook.Errorf(surehook.Conflict, "the endpoint is disabled (%s); enable it first", ep.DisabledReason)
 	}
 	return ep, nil
@@ -355,7 +355,7 @@ func (e *Engine) stepReplay(ctx context.Context, r *surehook.Replay) (more bool,
 		return e.stepPurge(ctx, r)
 	}
 	ep := e.index.Endpoint(r.EndpointKey)
-	if ep == nil || !fanout.Queues(ep) {
+	if ep == nil || !endpointstate.Of(ep).Queues {
 		return false, e.store.EndReplay(ctx, r.ID, surehook.ReplayFailed, "the endpoint was disabled or deleted", nil)
 	}
 	if r.Task != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/endpointstate"
 )
 
 // TestEvent chooses the content of a test delivery.
@@ -63,11 +64,11 @@ func (e *Engine) SendTest(ctx context.Context, id string, test TestEvent, by Act
 	sent := *ev
 	sent.Type = test.Type
 	a, err := e.disp.Test(ctx, ep, &sent)
-	if err != nil || a.Status != surehook.AttemptSucceeded || ep.DisabledReason != surehook.ReasonURLChanged {
+	if err != nil || a.Status != surehook.AttemptSucceeded || !endpointstate.Of(ep).Has(endpointstate.Untested) {
 		return a, err
 	}
 	_, err = e.change(ctx, id, func(now *surehook.Endpoint) error {
-		if sameReceiver(now, ep) && now.DisabledReason == surehook.ReasonURLChanged {
+		if sameReceiver(now, ep) && endpointstate.Of(now).Has(endpointstate.Untested) {
 			now.Enabled, now.DisabledReason, now.UpdatedAt = true, "", e.now()
 			now.Health.ConsecutiveFailures, now.Health.FirstFailureAt = 0, time.Time{}
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
+	"github.com/surehook/surehook/internal/core/endpointstate"
 )
 
 // Reasons for waiting that a lane cannot know. Package dispatch has the others.
@@ -79,18 +80,18 @@ func (s waitState) deliveryReason(d *surehook.DeliveryView, now time.Time) dispa
 
 // settingsReason returns a reason that is stored, and so is the same on every node.
 func (s waitState) settingsReason() dispatch.WaitReason {
-	switch ep := s.endpoint; {
-	case ep == nil:
+	if s.endpoint == nil {
 		return ""
-	case ep.Untested():
-		return schedule.WaitHeld
-	case ep.Deleted, !ep.Enabled && !ep.Pulled(): // a disabled endpoint's inbox can still be read
+	}
+	switch endpointstate.OfSuspended(s.endpoint, s.suspended).Reason() {
+	case endpointstate.Deleted, endpointstate.Disabled:
 		return waitDisabled
-	case s.suspended:
+	case endpointstate.Untested, endpointstate.Suspended, endpointstate.Recovering:
 		return schedule.WaitHeld
-	case ep.Limits.Paused:
+	case endpointstate.Paused:
 		return schedule.WaitPaused
-	case ep.Pulled():
+	}
+	if s.endpoint.Pulled() {
 		return waitPull
 	}
 	return ""

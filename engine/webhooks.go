@@ -10,9 +10,9 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
-	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/destination"
+	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/core/seal"
 	"github.com/surehook/surehook/profile"
 )
@@ -330,14 +330,14 @@ func (p *Patch) enable(was, ep *surehook.Endpoint) error {
 	switch {
 	case p.Enabled == nil:
 	case !*p.Enabled:
-		if ep.Enabled || p.URL == nil && fanout.Queues(ep) { // also ends the hold of an earlier URL change
+		if ep.Enabled || p.URL == nil && endpointstate.Of(ep).Queues { // also ends the hold of an earlier URL change
 			ep.Enabled, ep.DisabledReason = false, surehook.ReasonManual
 		}
 	case ep.DisabledReason == surehook.ReasonSession:
 		return surehook.Invalid("enabled", "the endpoint's session has ended; create a new endpoint")
-	case ep.Untested() && !fanout.Queues(ep): // the pylota profile requires the test
+	case endpointstate.Of(ep).NeedsTest:
 		return surehook.Invalid("enabled", "the URL has changed; a successful test (POST …/test) enables the endpoint")
-	case p.KeepHold && ep.Untested() && staysHeld(was, ep):
+	case p.KeepHold && endpointstate.Of(ep).Has(endpointstate.Untested) && staysHeld(was, ep):
 	case p.KeepHold && !was.Enabled && sendsToBus(ep): // disabling has erased whether the bus was tested
 		ep.Enabled = false
 		ep.DisabledReason = surehook.ReasonURLChanged

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/endpointsettings"
+	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/profile"
 )
@@ -239,10 +240,10 @@ func (p *endpointPlanner) checkUpdate(ctx context.Context, ep *surehook.Endpoint
 	if err != nil {
 		return nil, nil, err
 	}
-	if !updated.Untested() || updated.Profile == profile.Pylota.Name {
+	if state := endpointstate.Of(updated); !state.Has(endpointstate.Untested) || state.NeedsTest {
 		return updated, []engine.Patch{patch}, nil
 	}
-	enabled := ep.Enabled || ep.Untested()
+	enabled := endpointstate.Of(ep).Keeps
 	assign(&enabled, patch.Enabled)
 	if !enabled { // only a patch without a URL ends a hold this way
 		updated.DisabledReason = surehook.ReasonManual

@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -44,7 +45,8 @@ func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookR
 		return nil, err
 	}
 	types := []string{event.Type}
-	if ep.Untested() { // a passing test enables it
+	untested := endpointstate.Of(ep).Has(endpointstate.Untested)
+	if untested { // a passing test enables it
 		types = append(types, ep.EventTypes...)
 	}
 	if err := s.types.permit(ctx, c, types); err != nil {
@@ -61,7 +63,7 @@ func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookR
 		if a.Status == surehook.AttemptSucceeded {
 			result.Warning = a.Error
 		}
-		if ep.Untested() && a.Status == surehook.AttemptSucceeded {
+		if untested && a.Status == surehook.AttemptSucceeded {
 			result.Skipped = s.reportSkipped(ctx, c, ep.ID)
 		}
 		first = &result

@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
+	"github.com/surehook/surehook/internal/core/endpointstate"
 )
 
 // An endpoint is dormant until it has deliveries: it has no lane, and costs the
@@ -188,7 +189,8 @@ func Effective(e *surehook.Endpoint) surehook.Limits {
 }
 
 func (d *Dispatcher) held(e *surehook.Endpoint) bool {
-	return e.Untested() || (d.opt.Held != nil && d.opt.Held(e))
+	suspended := d.opt.Held != nil && d.opt.Held(e)
+	return endpointstate.OfSuspended(e, suspended).Has(endpointstate.Untested | endpointstate.Suspended)
 }
 
 // Regate asks again which endpoints are held.

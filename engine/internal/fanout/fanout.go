@@ -10,7 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/profile"
+	"github.com/surehook/surehook/internal/core/endpointstate"
 )
 
 // Index holds the endpoints of one configuration version. It is safe for
@@ -132,16 +132,10 @@ func (x *Index) PartnerOf(e *surehook.Endpoint) string {
 	return e.Partner
 }
 
-// Queues reports whether new events create deliveries for an endpoint. They do while
-// a new URL awaits its test, except with the pylota profile, whose contract skips them.
-func Queues(e *surehook.Endpoint) bool {
-	return e.Enabled || e.Untested() && e.Profile != profile.Pylota.Name
-}
-
 func (x *Index) add(e *surehook.Endpoint) {
 	x.byKey[e.Key] = e
 	x.count(e, 1)
-	if !Queues(e) {
+	if !endpointstate.Of(e).Queues {
 		return
 	}
 	b := x.scopes[scopeOf(e)]

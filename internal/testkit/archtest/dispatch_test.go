@@ -31,6 +31,7 @@ var deciderImports = []string{
 	"net/http", // for status codes
 	"golang.org/x/time/rate",
 	module, module + "/profile", module + "/internal/dispatch", module + "/internal/core/claim", module + "/internal/core/retry",
+	module + "/internal/core/endpointstate",
 }
 
 // clockFunctions of package time read or wait for the clock.

@@ -76,7 +76,7 @@ type gate struct {
 func (g *gate) check(b *backlog) (reason WaitReason, until time.Time) {
 	allowed, nextProbe := g.breaker.Allow(g.now, b.retry())
 	switch {
-	case g.policy.Limits.Paused:
+	case g.policy.paused:
 		return WaitPaused, time.Time{}
 	case g.hold.active():
 		return WaitHeld, time.Time{}
@@ -173,7 +173,7 @@ func burst(perSecond float64) int { return max(int(perSecond), 1) }
 // maximum returns how many requests this node may ever have in flight.
 func (g *gate) maximum(lease *surehook.Lease) int {
 	switch {
-	case g.policy.Limits.Paused, g.policy.Pulled():
+	case g.policy.paused, g.policy.Pulled():
 		return 0
 	case g.policy.adaptive:
 		return g.policy.concurrency

@@ -383,7 +383,7 @@ func (l *Lane) configure(e Configured) {
 	}
 	l.gate.hold.set(e.Held)
 	// The store may have rows to end, or rows that waited for the endpoint or for each other.
-	unblocked := !old.live || old.Limits.Paused || (old.Ordered && !l.policy.Ordered)
+	unblocked := !old.live || old.paused || (old.Ordered && !l.policy.Ordered)
 	if (unblocked || !l.policy.live) && l.node.Phase() != Starting {
 		l.queue.markDue(claim.Any)
 	}

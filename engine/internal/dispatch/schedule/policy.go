@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/limiter"
+	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/core/retry"
 	"github.com/surehook/surehook/profile"
 )
@@ -39,19 +40,22 @@ type Policy struct {
 	profile     profile.Profile
 	retry       surehook.RetryPolicy
 	live        bool // its deliveries are sent or held, rather than ended
+	paused      bool // by a person, or for a background replay
 	concurrency int  // the highest limit
 	adaptive    bool // no cap is configured
 }
 
 // NewPolicy returns the policy of an endpoint that has this profile.
 func NewPolicy(e *surehook.Endpoint, p profile.Profile, defaults Defaults) *Policy {
+	state := endpointstate.Of(e)
 	policy := &Policy{
 		Endpoint:    e,
 		Timeout:     cmp.Or(e.Limits.Timeout, p.Timeout),
 		defaults:    defaults,
 		profile:     p,
 		retry:       p.Retry.With(e.Limits),
-		live:        e.Enabled && !e.Deleted || e.Untested(),
+		live:        state.Keeps,
+		paused:      state.Has(endpointstate.Paused | endpointstate.Recovering),
 		concurrency: cmp.Or(e.Limits.Concurrency, defaults.Concurrency),
 	}
 	if policy.concurrency == 0 {
@@ -82,10 +86,10 @@ func EffectiveLimits(l surehook.Limits, p profile.Profile) surehook.Limits {
 
 // Resumes reports whether a change of an endpoint lets waiting deliveries start.
 func Resumes(old, e *surehook.Endpoint) bool {
-	if !e.Enabled || e.Limits.Paused {
+	if !endpointstate.Of(e).Sends() {
 		return false
 	}
-	return !old.Enabled || old.Limits.Paused || (old.Ordered && !e.Ordered)
+	return !endpointstate.Of(old).Sends() || (old.Ordered && !e.Ordered)
 }
 
 // sameReceiver reports whether the responses under an old policy say anything about this one.

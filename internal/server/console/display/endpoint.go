@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
@@ -50,12 +51,31 @@ func ListEndpoints(v *session.Visit, in service.ListWebhooksRequest) (service.Li
 	return tables.MapItems(l, func(e service.WebhookView) Endpoint { return Endpoint(e) }), err
 }
 
+// Delivery returns whether the endpoint queues and sends events, and why not. The view
+// does not say whether it is suspended, so the caller does.
+func (e Endpoint) Delivery(suspended bool) endpointstate.State {
+	return endpointstate.Decide(endpointstate.Facts{
+		Enabled:        e.Enabled,
+		DisabledReason: string(e.DisabledReason),
+		Paused:         e.Paused,
+		Suspended:      suspended,
+		Pulled:         e.Pulled(),
+		Profile:        e.Profile,
+	})
+}
+
+// Active reports whether the endpoint's own settings let it queue and send events.
+func (e Endpoint) Active() bool {
+	state := e.Delivery(false)
+	return state.Queues && state.Sends()
+}
+
 // State is how the endpoint does, in one word.
 func (e Endpoint) State() string {
-	switch {
-	case !e.Enabled:
+	switch state := e.Delivery(false); {
+	case !state.Replays:
 		return "disabled"
-	case e.Paused:
+	case state.Has(endpointstate.Paused):
 		return "paused"
 	case e.Failures() > 0:
 		return "failing"
@@ -125,7 +145,7 @@ func (e Endpoint) Session() string {
 // Because says why it is disabled, and what ends that.
 func (e Endpoint) Because() Explanation {
 	why := DisabledBecause[string(e.DisabledReason)]
-	if e.DisabledReason == surehook.ReasonURLChanged && e.Destination != nil {
+	if e.Delivery(false).Has(endpointstate.Untested) && e.Destination != nil {
 		why.What = "The endpoint’s destination was changed."
 	}
 	if e.NeedsTest() {
@@ -135,7 +155,7 @@ func (e Endpoint) Because() Explanation {
 }
 
 // NeedsTest reports that only a passing test can enable the endpoint.
-func (e Endpoint) NeedsTest() bool { return e.DisabledReason == "url_changed" && e.Profile == "pylota" }
+func (e Endpoint) NeedsTest() bool { return e.Delivery(false).NeedsTest }
 
 // EndpointInPath reads the endpoint whose ID is in the request's path.
 func EndpointInPath(v *session.Visit) (Endpoint, error) {

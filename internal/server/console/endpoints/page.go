@@ -74,7 +74,7 @@ func (p Page) Next() format.Time {
 	if p.Lane.Until.Time().After(next.Time()) { // nothing goes past its breaker
 		next = p.Lane.Until
 	}
-	if !p.Endpoint.Enabled || p.Endpoint.Paused || p.Lane.Held || !next.Time().After(p.now) {
+	if !p.Endpoint.Active() || !p.Endpoint.Delivery(p.Lane.Held).Sends() || !next.Time().After(p.now) {
 		return format.Time{}
 	}
 	return next

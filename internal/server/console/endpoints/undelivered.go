@@ -37,9 +37,9 @@ func (p Page) Primary() string {
 	switch {
 	case p.Endpoint.CanEnable():
 		return "enable"
-	case !p.Endpoint.Enabled:
+	case p.Endpoint.State() == "disabled":
 		return "test"
-	case p.Endpoint.Paused:
+	case p.Endpoint.State() == "paused":
 		return "resume"
 	case p.Undelivered != nil && !p.Undelivered.Restricted:
 		return "undelivered"

@@ -70,7 +70,7 @@ func exclusionReason(v *session.Visit, e display.Endpoint, ev display.Event) str
 		return "The subject filter does not match."
 	case !accept.MatchesIdentity(e.IdentityIDs, string(ev.IdentityID)):
 		return "The identity filter does not match."
-	case !e.Enabled:
+	case !e.Delivery(false).Queues:
 		return isDisabled
 	case e.Filter != "":
 		return filterVerdict(v, e, ev)

@@ -51,11 +51,11 @@ func undeliveredPath(endpoint string) string {
 }
 
 // Stopped reports whether the endpoint is disabled or paused.
-func (p undeliveredPage) Stopped() bool { return !p.Endpoint.Enabled || p.Endpoint.Paused }
+func (p undeliveredPage) Stopped() bool { return !p.Endpoint.Active() }
 
 // Sending reports whether the numbers are expected to change at once.
 func (p undeliveredPage) Sending() bool {
-	return p.Progress.Running() || p.Progress.Remaining > 0 && !p.Stopped() && !p.Held
+	return p.Progress.Running() || p.Progress.Remaining > 0 && p.Endpoint.Delivery(p.Held).Sends()
 }
 
 // Poll returns the seconds until the progress is read again, or 0 if it is final.
