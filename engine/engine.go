@@ -216,7 +216,7 @@ type Engine struct {
 	passed   passed
 	sessions seen
 	wide     wide
-	replays  sync.Map // ids of the background replays that run here
+	replays  replayJobs
 
 	replayQueue *budget.Queue // for their steps
 	handoff     *handoff      // nil: nobody listens

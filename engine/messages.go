@@ -75,14 +75,11 @@ func (e *Engine) StartTask(ctx context.Context, r surehook.Replay, by Actor) (*s
 	if r.Task == nil || r.Task.Tenant == "" {
 		return nil, surehook.Invalid("tenant_id", "is required")
 	}
-	if now := e.now().Truncate(time.Millisecond).Add(time.Millisecond); r.Until.IsZero() || r.Until.After(now) {
-		r.Until = now
-	}
+	r.Until = e.boundedUntil(r.Until, r.Status)
 	r.ID = svixid.FromNative(svixid.Task, e.NewID("rpl"))
 	audit := e.eraseAudit(EraseRequest{Tenant: r.Task.Tenant}, by)
 	if r.Status != surehook.TaskPurge {
-		audit = e.audit(by, "webhook.replay", r.EndpointID, r.Task.Tenant, `{"job":"`+r.ID+`"}`)
-		r.Since = latest(r.Since, e.replayHorizon().Add(-surehook.MaxScheduleAhead)) // stepTask checks each message
+		audit = e.replayAudit(&r, r.Task.Tenant, by)
 	}
 	leave, err := e.enter()
 	if err != nil {
@@ -91,26 +88,24 @@ func (e *Engine) StartTask(ctx context.Context, r surehook.Replay, by Actor) (*s
 	defer leave()
 	// The task selects messages by their status.
 	e.disp.Flush(ctx)
-	if err := e.reload(ctx); err != nil { // another node may just have enabled the endpoint
+	if err := e.launchReplay(ctx, &r, audit, nil); err != nil {
 		return nil, err
 	}
-	if err := e.store.CreateReplay(ctx, &r, audit); err != nil {
-		return nil, err
-	}
-	job := r
-	e.bg.Go(func() { e.runReplay(&job) })
 	return &r, nil
 }
 
-// stepTask is stepReplay for a task that resends messages.
-func (e *Engine) stepTask(ctx context.Context, r *surehook.Replay, ep *surehook.Endpoint) (more bool, err error) {
-	return e.advanceTask(ctx, r, func(messages []*messagelog.Message) (keys []int64, err error) {
-		horizon := e.replayHorizon()
+// stepTask is the next step of a task that resends messages.
+func (e *Engine) stepTask(ctx context.Context, r *surehook.Replay, end storage.ReplayEnd, ep *surehook.Endpoint) (replayStep, error) {
+	now := e.jobTime(r)
+	horizon := e.horizonAt(now)
+	inWindow := *r
+	inWindow.Since = latest(r.Since, horizon.Add(-surehook.MaxScheduleAhead)) // each message is checked below
+	return e.stepMessages(ctx, &inWindow, end, func(messages []*messagelog.Message) (keys []int64, err error) {
 		for _, m := range messages {
 			if m.Start().Before(horizon) {
 				continue
 			}
-			if m.Tenant == ep.Tenant && !messagelog.Expired(&m.Event, e.now()) && resends(r, ep, m) {
+			if m.Tenant == ep.Tenant && !messagelog.Expired(&m.Event, now) && resends(r, ep, m) {
 				keys = append(keys, m.Key)
 			}
 		}
@@ -135,9 +130,9 @@ func resends(r *surehook.Replay, ep *surehook.Endpoint, m *messagelog.Message) b
 	return true
 }
 
-// stepPurge is stepReplay for a task that erases payloads.
-func (e *Engine) stepPurge(ctx context.Context, r *surehook.Replay) (more bool, err error) {
-	return e.advanceTask(ctx, r, func(messages []*messagelog.Message) ([]int64, error) {
+// stepPurge is the next step of a task that erases payloads. It erases them before the step is stored.
+func (e *Engine) stepPurge(ctx context.Context, r *surehook.Replay, end storage.ReplayEnd) (replayStep, error) {
+	return e.stepMessages(ctx, r, end, func(messages []*messagelog.Message) ([]int64, error) {
 		var keys []int64
 		for _, m := range messages {
 			keys = append(keys, m.Key)
@@ -157,36 +152,23 @@ func (e *Engine) stepPurge(ctx context.Context, r *surehook.Replay) (more bool, 
 
 const taskStep = 500 // messages in one transaction
 
-// advanceTask passes a task's next messages to process, and resends the events that it returns.
-func (e *Engine) advanceTask(ctx context.Context, r *surehook.Replay, process func([]*messagelog.Message) ([]int64, error)) (more bool, err error) {
+// stepMessages passes a task's next messages to process, which returns the events to resend.
+func (e *Engine) stepMessages(ctx context.Context, r *surehook.Replay, end storage.ReplayEnd, process func([]*messagelog.Message) ([]int64, error)) (replayStep, error) {
 	log, err := e.caps.RequireMessageLog()
 	if err != nil {
-		return false, err
+		return replayStep{}, err
 	}
 	page, err := log.Messages(ctx, messagelog.Search{MessageFilter: *r.Task, Endpoint: r.EndpointKey, Unqueued: true, OwnEvents: r.Status == surehook.TaskPurge,
-		After: r.Since.Add(-time.Millisecond), Before: r.Until, Cursor: r.Cursor, Ascending: true, Limit: taskStep, ScanLimit: 10 * taskStep})
+		After: r.Since.Add(-time.Millisecond), Before: end.Until(r), Cursor: r.Cursor, LastKey: end.Last, Ascending: true, Limit: taskStep, ScanLimit: 10 * taskStep})
 	if err != nil {
-		return false, err
+		return replayStep{}, err
 	}
-	keys, err := process(page.Rows)
-	if err != nil {
-		return false, err
-	}
-	next := *r
-	next.Scanned += int64(len(page.Rows))
+	step := replayStep{cursor: r.Cursor, scanned: len(page.Rows), final: page.Resume == nil && len(page.Rows) < taskStep}
 	if page.Resume != nil {
-		next.Cursor = page.Resume.Key
+		step.cursor = page.Resume.Key
 	} else if len(page.Rows) > 0 {
-		next.Cursor = page.Rows[len(page.Rows)-1].Key
+		step.cursor = page.Rows[len(page.Rows)-1].Key
 	}
-	if err := e.store.AdvanceReplay(ctx, &next, keys); err != nil {
-		return false, err
-	}
-	if *r = next; len(keys) > 0 {
-		e.wake(r.EndpointKey)
-	}
-	if page.Resume == nil && len(page.Rows) < taskStep {
-		return false, e.store.EndReplay(ctx, r.ID, surehook.ReplayDone, "", nil)
-	}
-	return r.State == surehook.ReplayRunning, nil
+	step.events, err = process(page.Rows)
+	return step, err
 }

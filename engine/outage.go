@@ -3,54 +3,118 @@ package engine
 import (
 	"context"
 	"encoding/json"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/attemptlog"
+	"github.com/surehook/surehook/internal/core/storage"
 )
-
-// period is a time during which an endpoint was disabled.
-type period struct{ from, until time.Time }
 
 // outage runs from an endpoint's last successful delivery before it was last disabled
 // until it was enabled again.
 type outage struct {
-	start    time.Time
-	disabled []period // newest first, and never empty
+	success  surehook.Attempt // without a key if none was found
+	disabled []storage.Period // newest first, and never empty
 }
 
-func (o *outage) end() time.Time { return o.disabled[0].until }
+// keys returns the range that holds all of the outage's disabled periods.
+func (o *outage) keys() keyRange {
+	keys := keyRange{after: math.MaxInt64}
+	for _, p := range o.disabled {
+		keys.after = min(keys.after, p.After)
+		keys.last = max(keys.last, p.Last)
+	}
+	return keys
+}
 
-func (o *outage) firstDisabled() time.Time { return o.disabled[len(o.disabled)-1].from }
+func (o *outage) firstDisabled() time.Time { return o.disabled[len(o.disabled)-1].Start }
 
 // skips reports whether the endpoint was disabled when an event was accepted.
 func (o *outage) skips(ev *surehook.Event) bool {
-	return slices.ContainsFunc(o.disabled, func(p period) bool {
-		return !ev.CreatedAt.Before(p.from) && !ev.CreatedAt.After(p.until.Add(clockSlack))
-	})
+	return slices.ContainsFunc(o.disabled, func(p storage.Period) bool { return p.Contains(ev.Key) })
 }
 
 // lastOutage returns nil if the endpoint has never been disabled.
-func (e *Engine) lastOutage(ctx context.Context, ep *surehook.Endpoint) (*outage, error) {
-	latestOnly, err := e.disabledPeriods(ctx, ep, time.Time{}, 1)
-	if err != nil || len(latestOnly) == 0 {
+func (e *Engine) lastOutage(ctx context.Context, ep *surehook.Endpoint) (o *outage, err error) {
+	if e.caps.Recovery == nil {
+		return e.auditedOutage(ctx, ep)
+	}
+	periods, err := e.disabledPeriods(ctx, ep, time.Time{})
+	if err != nil || len(periods) == 0 {
 		return nil, err
 	}
-	start, err := e.lastSuccess(ctx, ep, latestOnly[0].from)
+	success, err := e.lastSuccess(ctx, ep, periods[0].After)
 	if err != nil {
 		return nil, err
 	}
-	disabled, err := e.disabledPeriods(ctx, ep, start, maxSkippedCount)
-	if err != nil || len(disabled) == 0 {
-		return nil, err
+	o = &outage{success: success, disabled: periods[:1:1]}
+	for _, p := range periods[1:] {
+		if p.Last >= success.Key {
+			o.disabled = append(o.disabled, p)
+		}
 	}
-	return &outage{start: start, disabled: disabled}, nil
+	return o, nil
 }
 
-// disabledPeriods reads the periods that ended at or after since from the audit log, newest first.
-func (e *Engine) disabledPeriods(ctx context.Context, ep *surehook.Endpoint, since time.Time, limit int) ([]period, error) {
-	var periods []period
+// disabledPeriods returns the periods that had not ended before since, newest first. It
+// returns none for a custom store.
+func (e *Engine) disabledPeriods(ctx context.Context, ep *surehook.Endpoint, since time.Time) ([]storage.Period, error) {
+	if e.caps.Recovery == nil {
+		return nil, nil
+	}
+	return e.caps.Recovery.DisabledPeriods(ctx, ep.Key, since)
+}
+
+// sealPeriods waits until every event that an endpoint skipped in its past periods is committed.
+func (e *Engine) sealPeriods(ctx context.Context, endpoint int64) error {
+	if e.caps.Recovery == nil {
+		return nil
+	}
+	return e.caps.Recovery.SealPeriods(ctx, endpoint)
+}
+
+// sealAfterEnabling keeps later events out of the period that has just ended. If it fails,
+// the period is longer than necessary, until the next background replay seals it.
+func (e *Engine) sealAfterEnabling(ctx context.Context, ep *surehook.Endpoint) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), maxSkippedTime)
+	defer cancel()
+	if err := e.sealPeriods(ctx, ep.Key); err != nil {
+		e.log.Warn("cannot record the end of an endpoint's disabled period; the next replay will", "webhook_id", ep.ID, "error", err)
+	}
+}
+
+// auditedOutage is lastOutage for a custom store, which records no positions. It finds
+// them from the times in the audit log.
+func (e *Engine) auditedOutage(ctx context.Context, ep *surehook.Endpoint) (*outage, error) {
+	periods, err := e.auditedPeriods(ctx, ep, time.Time{}, 1)
+	if err != nil || len(periods) == 0 {
+		return nil, err
+	}
+	o := &outage{success: surehook.Attempt{CreatedAt: ep.CreatedAt}}
+	if last := ep.Health.LastSuccessAt; last.Before(periods[0].Start) { // it is not updated while the endpoint is healthy
+		o.success.CreatedAt = latest(ep.CreatedAt, last)
+	}
+	o.disabled, err = e.auditedPeriods(ctx, ep, o.success.CreatedAt, maxSkippedCount)
+	if err != nil || len(o.disabled) == 0 {
+		return nil, err
+	}
+	for i := range o.disabled {
+		p := &o.disabled[i]
+		if p.After, err = e.keyBefore(ctx, ep, p.Start); err != nil {
+			return nil, err
+		}
+		if p.Last, err = e.lastAcceptedBefore(ctx, p.End.Add(clockSlack)); err != nil {
+			return nil, err
+		}
+	}
+	return o, nil
+}
+
+// auditedPeriods reads the periods that ended at or after since from the audit log, newest first.
+func (e *Engine) auditedPeriods(ctx context.Context, ep *surehook.Endpoint, since time.Time, limit int) ([]storage.Period, error) {
+	var periods []storage.Period
 	var until time.Time // of the period whose start is still to be found
 	if !ep.Enabled {
 		until = e.now()
@@ -68,7 +132,7 @@ func (e *Engine) disabledPeriods(ctx context.Context, ep *surehook.Endpoint, sin
 			case changed && enabled && until.IsZero():
 				until = entry.At
 			case changed && !enabled && !until.IsZero():
-				periods = append(periods, period{entry.At, until})
+				periods = append(periods, storage.Period{Start: entry.At, End: until})
 				until = time.Time{}
 			}
 		}
@@ -77,7 +141,7 @@ func (e *Engine) disabledPeriods(ctx context.Context, ep *surehook.Endpoint, sin
 		}
 	}
 	if !until.IsZero() { // created disabled
-		periods = append(periods, period{ep.CreatedAt, until})
+		periods = append(periods, storage.Period{Start: ep.CreatedAt, End: until})
 	}
 	return periods, nil
 }
@@ -96,31 +160,24 @@ func enabledBy(entry surehook.AuditEntry) (enabled, changed bool) {
 	return *details.Enabled, true
 }
 
-// lastSuccess returns when the last successful delivery before a time started, or when
-// the endpoint was created. If the search is too slow, it returns an earlier time.
-func (e *Engine) lastSuccess(ctx context.Context, ep *surehook.Endpoint, before time.Time) (time.Time, error) {
+// lastSuccess returns the last successful attempt up to a key. It returns a zero attempt if
+// there is none, or if the search is too slow.
+func (e *Engine) lastSuccess(ctx context.Context, ep *surehook.Endpoint, last int64) (none surehook.Attempt, _ error) {
 	const scanLimit = 20_000
-	earliestPossible := ep.CreatedAt
-	if ep.Health.LastSuccessAt.Before(before) { // it is not updated while the endpoint is healthy
-		earliestPossible = latest(earliestPossible, ep.Health.LastSuccessAt)
-	}
-	if e.caps.Attempts == nil {
-		return earliestPossible, nil
-	}
 	bounded, cancel := context.WithTimeout(ctx, maxSkippedTime)
 	defer cancel()
-	filter := attemptlog.Filter{Endpoint: ep.Key, Status: surehook.AttemptSucceeded, Until: before}
-	for page := (surehook.Page{Limit: 20}); ; {
+	filter := attemptlog.Filter{Endpoint: ep.Key, Status: surehook.AttemptSucceeded}
+	for page := (surehook.Page{Cursor: last + 1, Limit: 20}); ; {
 		attempts, resume, err := e.caps.Attempts.SearchAttempts(bounded, filter, page, scanLimit)
 		if timedOut(ctx, bounded, err) {
-			return earliestPossible, nil
+			return none, nil
 		}
 		if err != nil {
-			return time.Time{}, err
+			return none, err
 		}
 		for _, a := range attempts {
 			if !a.Test {
-				return a.CreatedAt, nil
+				return a, nil
 			}
 		}
 		switch {
@@ -129,7 +186,7 @@ func (e *Engine) lastSuccess(ctx context.Context, ep *surehook.Endpoint, before 
 		case resume != 0:
 			page.Cursor = resume
 		default:
-			return earliestPossible, nil
+			return none, nil
 		}
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/internal/core/endpointstate"
-	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // Bounds of one replay request; a background job has none.
@@ -21,7 +20,8 @@ const (
 	maxReplayScan = 20_000 // events looked at
 	maxReplayTime = 3 * time.Second
 
-	// maxClockLead is how far in the future a missed event may occur and still be replayed in the background.
+	// maxClockLead is how far in the future a missed event may occur and still be replayed in the
+	// background from a custom store.
 	maxClockLead = 24 * time.Hour
 )
 
@@ -103,10 +103,14 @@ func (e *Engine) replayTarget(ctx context.Context, id string) (*surehook.Endpoin
 	if err != nil {
 		return nil, err
 	}
+	return ep, checkReplays(ep)
+}
+
+func checkReplays(ep *surehook.Endpoint) error {
 	if !endpointstate.Of(ep).Replays {
-		return nil, surehook.Errorf(surehook.Conflict, "the endpoint is disabled (%s); enable it first", ep.DisabledReason)
+		return surehook.Errorf(surehook.Conflict, "the endpoint is disabled (%s); enable it first", ep.DisabledReason)
 	}
-	return ep, nil
+	return nil
 }
 
 func (e *Engine) selectEvents(ctx context.Context, ep *surehook.Endpoint, req ReplayRequest) ([]int64, error) {
@@ -173,9 +177,15 @@ func (e *Engine) replayFilter(ep *surehook.Endpoint, req ReplayRequest) surehook
 }
 
 // replayHorizon returns the start of the replay window, or zero if it has no limit.
-func (e *Engine) replayHorizon() time.Time {
+func (e *Engine) replayHorizon() time.Time { return e.horizonAt(e.now()) }
+
+// jobTime is the time by which a job judges the age of events. It is the store's time at the
+// job's last step, so that a node whose clock is ahead leaves no event out.
+func (e *Engine) jobTime(r *surehook.Replay) time.Time { return earliest(r.UpdatedAt, e.now()) }
+
+func (e *Engine) horizonAt(now time.Time) time.Time {
 	if most := e.opt.window().Most; most > 0 {
-		return e.now().Add(-most)
+		return now.Add(-most)
 	}
 	return time.Time{}
 }
@@ -240,7 +250,7 @@ func (e *Engine) selectIDs(ctx context.Context, ep *surehook.Endpoint, req Repla
 }
 
 // StartReplay begins a background replay of a window, without a bound on the
-// number of events. It goes on after a restart.
+// number of events. It includes no event that is accepted later, and goes on after a restart.
 func (e *Engine) StartReplay(ctx context.Context, id string, req ReplayRequest, by Actor) (*surehook.Replay, error) {
 	if len(req.IDs) > 0 {
 		return nil, surehook.Invalid("ids", "a background replay needs a time range instead of ids")
@@ -253,13 +263,7 @@ func (e *Engine) StartReplay(ctx context.Context, id string, req ReplayRequest, 
 		return nil, err
 	}
 	now := e.now()
-	latest := now // never events that come later
-	if req.Status == "missed" {
-		latest = now.Add(maxClockLead) // later events are not missed, so they do no harm
-	}
-	if req.Until.IsZero() || req.Until.After(latest) {
-		req.Until = latest
-	}
+	req.Until = e.boundedUntil(req.Until, req.Status)
 	r := &surehook.Replay{ID: e.NewID("rpl"), EndpointKey: ep.Key, EndpointID: ep.ID, Since: req.Since, Until: req.Until, Status: req.Status,
 		Partner: req.Partner, State: surehook.ReplayRunning, CreatedAt: now, UpdatedAt: now}
 	if r.Cursor, err = e.keyBefore(ctx, ep, req.AcceptedSince); err != nil {
@@ -273,20 +277,31 @@ func (e *Engine) StartReplay(ctx context.Context, id string, req ReplayRequest, 
 	if err := e.queueScheduledLetters(ctx, ep, req, r); err != nil {
 		return nil, err
 	}
-	if err := e.launchReplay(ctx, ep, r, by); err != nil {
+	if err := e.launchReplay(ctx, r, e.replayAudit(r, ep.Tenant, by), nil); err != nil {
 		return nil, err
 	}
 	return r, nil
 }
 
-// launchReplay stores a job and runs it in the background. The caller has entered the engine.
-func (e *Engine) launchReplay(ctx context.Context, ep *surehook.Endpoint, r *surehook.Replay, by Actor) error {
-	if err := e.store.CreateReplay(ctx, r, e.audit(by, "webhook.replay", ep.ID, ep.Tenant, `{"job":"`+r.ID+`"}`)); err != nil {
-		return err
+// replayAudit returns the audit entry for the start of a job.
+func (e *Engine) replayAudit(r *surehook.Replay, tenant string, by Actor) *surehook.AuditEntry {
+	return e.audit(by, "webhook.replay", r.EndpointID, tenant, `{"job":"`+r.ID+`"}`)
+}
+
+// boundedUntil returns the Until of a new job. A built-in store ends every job at the last
+// event that has been accepted. In a custom store only a time can keep later events out.
+func (e *Engine) boundedUntil(until time.Time, status string) time.Time {
+	if e.caps.Recovery != nil {
+		return until
 	}
-	job := *r
-	e.bg.Go(func() { e.runReplay(&job) })
-	return nil
+	latest := e.now()
+	if status == "missed" {
+		latest = latest.Add(maxClockLead) // later events are not missed, so they do no harm
+	}
+	if until.IsZero() {
+		return latest
+	}
+	return earliest(until, latest)
 }
 
 // CancelReplay ends a background replay; what it queued stays queued.
@@ -299,97 +314,5 @@ func (e *Engine) CancelReplay(ctx context.Context, id string, by Actor) error {
 	if ep := e.index.Endpoint(r.EndpointKey); ep != nil {
 		tenant = ep.Tenant
 	}
-	return e.store.EndReplay(ctx, id, surehook.ReplayCancelled, "", e.audit(by, "replay.cancel", id, tenant, `{"webhook":"`+r.EndpointID+`"}`))
-}
-
-// resumeReplays goes on with jobs that made no progress for a while: their
-// process is gone. Where it isn't, both work on the job, and each step counts
-// once.
-func (e *Engine) resumeReplays(ctx context.Context, stale time.Duration) error {
-	jobs, err := e.store.RunningReplays(ctx)
-	if err != nil {
-		return err
-	}
-	for _, r := range jobs {
-		if _, here := e.replays.Load(r.ID); !here && e.now().Sub(r.UpdatedAt) >= stale {
-			e.bg.Go(func() { e.runReplay(r) })
-		}
-	}
-	return nil
-}
-
-// runReplay queues a job's events step by step; its cursor is stored with each.
-func (e *Engine) runReplay(r *surehook.Replay) {
-	if _, here := e.replays.LoadOrStore(r.ID, true); here {
-		return
-	}
-	defer e.replays.Delete(r.ID)
-	for wait := time.Second; e.ctx.Err() == nil; {
-		more, err := e.stepReplayInTurn(r)
-		switch {
-		case err == nil && !more:
-			return
-		case err == nil:
-			wait = time.Second
-			continue
-		case e.ctx.Err() != nil:
-			return // a stop ends no job: it goes on after the next start
-		case surehook.CodeOf(err) != surehook.Unavailable:
-			e.log.Error("a replay failed", "replay_id", r.ID, "error", err)
-			if err := e.store.EndReplay(e.ctx, r.ID, surehook.ReplayFailed, string(surehook.CodeOf(err)), nil); err != nil {
-				e.log.Error("cannot record the failure of a replay", "replay_id", r.ID, "error", err)
-			}
-			return
-		}
-		select {
-		case <-e.ctx.Done():
-		case <-time.After(wait):
-			wait = min(2*wait, time.Minute)
-		}
-	}
-}
-
-func (e *Engine) stepReplay(ctx context.Context, r *surehook.Replay) (more bool, err error) {
-	const step = 500
-	if r.Status == surehook.TaskPurge {
-		return e.stepPurge(ctx, r)
-	}
-	ep := e.index.Endpoint(r.EndpointKey)
-	if ep == nil || !endpointstate.Of(ep).Queues {
-		return false, e.store.EndReplay(ctx, r.ID, surehook.ReplayFailed, "the endpoint was disabled or deleted", nil)
-	}
-	if r.Task != nil {
-		return e.stepTask(ctx, r, ep)
-	}
-	if storage.SendsUndelivered(r.Status) {
-		return e.stepUndelivered(ctx, r, ep)
-	}
-	req := ReplayRequest{Since: r.Since, Until: r.Until, Status: r.Status, Partner: r.Partner}
-	page, err := e.store.Replayable(ctx, r.EndpointKey, e.replayFilter(ep, req), r.Cursor, step)
-	if err != nil {
-		return false, err
-	}
-	next := *r // a step that isn't written must be made again from where it began
-	keys, err := e.replayKeys(ctx, ep, req, page)
-	if err != nil {
-		return false, err
-	}
-	if len(page) > 0 {
-		next.Cursor = page[len(page)-1].Key
-	}
-	next.Scanned += int64(len(page))
-	next.Queued += int64(len(keys))
-	next.UpdatedAt = e.now()
-	if err := e.store.AdvanceReplay(ctx, &next, keys); err != nil {
-		return false, err
-	}
-	*r = next
-	e.wake(r.EndpointKey)
-	if now, err := e.store.GetReplay(ctx, r.ID); err != nil || now.State != surehook.ReplayRunning {
-		return false, err // cancelled meanwhile
-	}
-	if len(page) < step {
-		return false, e.store.EndReplay(ctx, r.ID, surehook.ReplayDone, "", nil)
-	}
-	return true, nil
+	return e.endReplay(ctx, r, surehook.ReplayCancelled, "", e.audit(by, "replay.cancel", id, tenant, `{"webhook":"`+r.EndpointID+`"}`))
 }

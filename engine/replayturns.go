@@ -20,7 +20,7 @@ func (e *Engine) stepReplayInTurn(r *surehook.Replay) (more bool, err error) {
 	if err := step.Enter(e.replayAccount(r), budget.Need{Class: budget.Expensive, Queue: e.replayQueue}); err != nil {
 		return false, err
 	}
-	return e.stepReplay(ctx, r)
+	return e.stepReplay(ctx, r.ID)
 }
 
 // replayAccount returns the owner of a replay's endpoint, or the tenant of a task without one.

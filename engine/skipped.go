@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -87,31 +88,30 @@ func (c *outageCount) count(ctx context.Context) error {
 		return err
 	}
 	c.failedCounted = true
-	after, err := c.e.keyBefore(ctx, c.ep, c.outage.firstDisabled())
-	if err != nil {
-		return err
-	}
-	return c.scan(ctx, "missed", after, func(ev *surehook.Event) bool { return !c.failed[ev.Key] && c.outage.skips(ev) })
+	return c.scan(ctx, "missed", c.outage.keys().after, func(ev *surehook.Event) bool { return !c.failed[ev.Key] && c.outage.skips(ev) })
 }
 
 // countFailed starts from the dead letters, because a delivery that was pending when the
 // outage began can be much older than the outage.
 func (c *outageCount) countFailed(ctx context.Context) error {
-	filter := surehook.DeadLetterFilter{Endpoint: c.ep.Key, Since: c.outage.start.Truncate(time.Millisecond), Until: c.outage.end().Add(clockSlack)}
 	var oldest int64
-	for page := (surehook.Page{Limit: 200}); ; {
+	success := c.outage.success
+	for filter, page := c.firstLetters(); ; {
 		letters, err := c.e.store.ListDeadLetters(ctx, filter, page)
 		if err != nil {
 			return err
 		}
 		for _, d := range letters {
-			c.failed[d.EventKey] = true
 			page.Cursor = d.Key
+			if d.Key < success.Key && d.EventKey < success.EventKey { // outcomes are not recorded in order, so both count
+				continue
+			}
+			c.failed[d.EventKey] = true
 			if oldest == 0 || d.EventKey < oldest {
 				oldest = d.EventKey
 			}
 		}
-		if len(letters) < page.Limit || len(c.failed) > maxSkippedCount {
+		if len(letters) < page.Limit || page.Cursor < success.EventKey || len(c.failed) > maxSkippedCount {
 			break
 		}
 	}
@@ -127,16 +127,32 @@ func (c *outageCount) countFailed(ctx context.Context) error {
 	return nil
 }
 
+// firstLetters selects the first page of the dead letters up to the end of the outage.
+func (c *outageCount) firstLetters() (surehook.DeadLetterFilter, surehook.Page) {
+	filter := surehook.DeadLetterFilter{Endpoint: c.ep.Key}
+	page := surehook.Page{Limit: 200}
+	switch last := c.outage.keys().last; {
+	case c.e.caps.Recovery == nil: // a custom store's dead letters may have keys of their own
+		filter.Since = c.outage.success.CreatedAt.Truncate(time.Millisecond)
+		filter.Until = c.outage.disabled[0].End.Add(clockSlack)
+	case last < math.MaxInt64:
+		page.Cursor = last + 1
+	}
+	return filter, page
+}
+
 // scan counts the selected events that have a replay status and follow a key.
 func (c *outageCount) scan(ctx context.Context, status string, after int64, selected func(*surehook.Event) bool) error {
-	for filter := c.e.replayFilter(c.ep, ReplayRequest{Status: status}); ; {
+	filter := c.e.replayFilter(c.ep, ReplayRequest{Status: status})
+	filter.LastKey = c.outage.keys().last
+	for {
 		page, err := c.e.store.Replayable(ctx, c.ep.Key, filter, after, scanStep)
 		if err != nil {
 			return err
 		}
 		for _, ev := range page {
 			after = ev.Key
-			if ev.CreatedAt.After(c.outage.end().Add(clockSlack)) {
+			if ev.Key > filter.LastKey {
 				return nil
 			}
 			if !selected(ev) {
@@ -190,13 +206,19 @@ func (e *Engine) keyBefore(ctx context.Context, ep *surehook.Endpoint, t time.Ti
 	if t.IsZero() {
 		return 0, nil
 	}
-	earlier, err := e.store.ListEvents(ctx, surehook.EventFilter{Until: t.Add(-clockSlack)}, surehook.Page{Limit: 1})
+	key, err := e.lastAcceptedBefore(ctx, t.Add(-clockSlack))
 	if err != nil {
 		return 0, err
 	}
-	var key int64
-	if len(earlier) > 0 {
-		key = earlier[0].Key
+	// If the clock was set back, that event can follow the ones that the endpoint skipped.
+	periods, err := e.disabledPeriods(ctx, ep, t.Truncate(time.Millisecond))
+	if err != nil {
+		return 0, err
+	}
+	for _, p := range periods {
+		if !p.Recovered {
+			key = min(key, p.After)
+		}
 	}
 	for {
 		page, err := e.store.Replayable(ctx, ep.Key, surehook.ReplayFilter{Tenant: ep.Tenant, Partner: ep.Partner}, key, scanStep)
@@ -213,4 +235,13 @@ func (e *Engine) keyBefore(ctx context.Context, ep *surehook.Endpoint, t time.Ti
 			return key, nil
 		}
 	}
+}
+
+// lastAcceptedBefore returns the highest key of an event that was accepted before t, or 0.
+func (e *Engine) lastAcceptedBefore(ctx context.Context, t time.Time) (int64, error) {
+	events, err := e.store.ListEvents(ctx, surehook.EventFilter{Until: t}, surehook.Page{Limit: 1})
+	if err != nil || len(events) == 0 {
+		return 0, err
+	}
+	return events[0].Key, nil
 }

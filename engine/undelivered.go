@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -45,7 +46,7 @@ func (e *Engine) CountUndelivered(ctx context.Context, ep *surehook.Endpoint, pa
 }
 
 func (e *Engine) countUndelivered(ctx context.Context, ep *surehook.Endpoint, partner string, limit int, count *Undelivered) error {
-	search, err := e.newUndeliveredSearch(ctx, ep, partner)
+	search, err := e.newUndeliveredSearch(ctx, ep, partner, e.replayHorizon())
 	if err != nil {
 		return err
 	}
@@ -89,72 +90,62 @@ func (e *Engine) SendUndelivered(ctx context.Context, id string, req SendUndeliv
 	case ep.Pulled():
 		return nil, surehook.Invalid("status", "undelivered does not apply to a pull endpoint; use missed")
 	}
-	// Until precedes the enabling, so that the progress includes the deliveries that it releases.
-	now := e.now()
-	r := &surehook.Replay{ID: e.NewID("rpl"), EndpointKey: ep.Key, EndpointID: ep.ID, Since: ep.CreatedAt, Until: now, Status: storage.ReplayUndelivered,
-		Partner: req.Partner, State: surehook.ReplayRunning, CreatedAt: now, UpdatedAt: now}
-	if stopped := !ep.Enabled || ep.Limits.Paused; stopped && req.Enable {
-		// An ordered endpoint stays paused until the older events have their places in the queue.
-		if ep.Ordered {
-			r.Status = storage.ReplayUndeliveredThenResume
-		}
-		if _, err := e.UpdateWebhook(ctx, id, Patch{Enabled: new(true), Paused: &ep.Ordered}, by); err != nil {
-			return nil, err
-		}
-	}
-	if _, err := e.replayTarget(ctx, id); err != nil {
+	r := &surehook.Replay{ID: e.NewID("rpl"), EndpointKey: ep.Key, EndpointID: ep.ID, Since: ep.CreatedAt, Status: storage.ReplayUndelivered,
+		Partner: req.Partner, State: surehook.ReplayRunning}
+	enable, err := e.enabling(ctx, ep, req, by)
+	if err != nil {
 		return nil, err
+	}
+	if enable != nil && ep.Ordered { // it sends nothing until the older events have their places in the queue
+		r.Status = storage.ReplayUndeliveredThenResume
 	}
 	leave, err := e.enter()
 	if err != nil {
 		return nil, err
 	}
 	defer leave()
-	if err := e.launchReplay(ctx, ep, r, by); err != nil {
+	e.disp.Flush(ctx) // so that earlier successes are neither queued nor counted
+	// The job is stored first, so its hold is in place when the endpoint is enabled, and its
+	// progress includes the deliveries that this releases.
+	if err := e.launchReplay(ctx, r, e.replayAudit(r, ep.Tenant, by), enable); err != nil {
 		return nil, err
 	}
 	return r, nil
 }
 
-// stepUndelivered is stepReplay for SendUndelivered. The job is done when its cursor is at
-// the last event that was accepted before it started.
-func (e *Engine) stepUndelivered(ctx context.Context, r *surehook.Replay, ep *surehook.Endpoint) (more bool, err error) {
-	last, err := e.lastAcceptedBy(ctx, r.Until)
+// enabling returns a function that enables and resumes the endpoint of SendUndelivered, or
+// nil if the request does not need that. It fails if the endpoint would stay disabled.
+func (e *Engine) enabling(ctx context.Context, ep *surehook.Endpoint, req SendUndeliveredRequest, by Actor) (enable func() error, err error) {
+	state := endpointstate.Of(ep)
+	stopped := !state.Replays || state.Has(endpointstate.Paused)
+	if !req.Enable || !stopped {
+		return nil, checkReplays(ep)
+	}
+	patch := Patch{Enabled: new(true), Paused: new(false)}
+	if _, err := e.CheckUpdate(ctx, ep.ID, patch); err != nil {
+		return nil, err
+	}
+	return func() error {
+		_, err := e.UpdateWebhook(ctx, ep.ID, patch, by)
+		return err
+	}, nil
+}
+
+// stepUndelivered is the next step of a job that SendUndelivered started.
+func (e *Engine) stepUndelivered(ctx context.Context, r *surehook.Replay, end storage.ReplayEnd, ep *surehook.Endpoint) (replayStep, error) {
+	search, err := e.newUndeliveredSearch(ctx, ep, r.Partner, e.horizonAt(e.jobTime(r)))
 	if err != nil {
-		return false, err
+		return replayStep{}, err
 	}
-	search, err := e.newUndeliveredSearch(ctx, ep, r.Partner)
+	page, cursor, err := search.next(ctx, r.Cursor, end.Last)
 	if err != nil {
-		return false, err
+		return replayStep{}, err
 	}
-	page, cursor, err := search.next(ctx, r.Cursor, last)
-	if err != nil {
-		return false, err
+	step := replayStep{cursor: max(cursor, r.Cursor), scanned: len(page), final: cursor == end.Last}
+	for _, ev := range page {
+		step.events = append(step.events, ev.Key)
 	}
-	keys := make([]int64, len(page))
-	for i, ev := range page {
-		keys[i] = ev.Key
-	}
-	next := *r // a step that is not stored must start again from the old cursor
-	next.Cursor = cursor
-	next.Scanned += int64(len(page))
-	if err := e.store.AdvanceReplay(ctx, &next, keys); err != nil {
-		return false, err
-	}
-	*r = next
-	e.wake(r.EndpointKey)
-	if r.State != surehook.ReplayRunning {
-		return false, nil
-	}
-	if r.Cursor < last {
-		return true, nil
-	}
-	if r.Status == storage.ReplayUndeliveredThenResume {
-		if _, err := e.UpdateWebhook(ctx, ep.ID, Patch{Paused: new(false)}, Actor{ID: "system"}); err != nil {
-			return false, err
-		}
-	}
-	return false, e.store.EndReplay(ctx, r.ID, surehook.ReplayDone, "", nil)
+	return step, nil
 }
 
 // UndeliveredProgress counts the deliveries of a job that SendUndelivered started.
@@ -171,22 +162,13 @@ func (e *Engine) UndeliveredProgress(ctx context.Context, r *surehook.Replay) (U
 	if e.caps.Recovery == nil || !storage.SendsUndelivered(r.Status) {
 		return UndeliveredProgress{}, surehook.Errorf(surehook.NotFound, "no such replay of undelivered events")
 	}
-	last, err := e.lastAcceptedBy(ctx, r.Until)
+	end, err := e.caps.Recovery.End(ctx, r.ID)
 	if err != nil {
 		return UndeliveredProgress{}, err
 	}
-	p, err := e.caps.Recovery.Progress(ctx, storage.RecoveryScope{Endpoint: r.EndpointKey, Started: r.Until, Last: last, Cursor: r.Cursor})
+	scope := storage.RecoveryScope{Endpoint: r.EndpointKey, Job: r.Key, Last: cmp.Or(end.Last, max(r.Key, r.Cursor)), Cursor: r.Cursor}
+	p, err := e.caps.Recovery.Progress(ctx, scope)
 	return UndeliveredProgress(p), err
-}
-
-// lastAcceptedBy returns the key of the newest event that was accepted at or before t, or 0.
-func (e *Engine) lastAcceptedBy(ctx context.Context, t time.Time) (int64, error) {
-	before := t.Truncate(time.Millisecond).Add(time.Millisecond)
-	events, err := e.store.ListEvents(ctx, surehook.EventFilter{Until: before}, surehook.Page{Limit: 1})
-	if err != nil || len(events) == 0 {
-		return 0, err
-	}
-	return events[0].Key, nil
 }
 
 // undeliveredSearch reads an endpoint's undelivered events in the order of their keys. It
@@ -196,8 +178,8 @@ type undeliveredSearch struct {
 	e       *Engine
 	ep      *surehook.Endpoint
 	partner string
-	outage  outage     // the disabled periods that no finished job has covered
-	ranges  []keyRange // the events of those periods; ascending and disjoint
+	horizon time.Time
+	ranges  []keyRange // of the disabled periods that no job has recovered; ascending and disjoint
 }
 
 // keyRange holds the keys above after, up to and including last.
@@ -208,43 +190,26 @@ type undeliveredEvent struct {
 	status string // storage.StatusPending, StatusDeadLetter or StatusUnsent
 }
 
-func (e *Engine) newUndeliveredSearch(ctx context.Context, ep *surehook.Endpoint, partner string) (*undeliveredSearch, error) {
-	covered, err := e.lastUndeliveredJob(ctx, ep)
+func (e *Engine) newUndeliveredSearch(ctx context.Context, ep *surehook.Endpoint, partner string, horizon time.Time) (*undeliveredSearch, error) {
+	since := horizon
+	if !since.IsZero() {
+		since = since.Add(-surehook.MaxScheduleAhead) // the window of a scheduled event starts later
+	}
+	periods, err := e.disabledPeriods(ctx, ep, since)
 	if err != nil {
 		return nil, err
 	}
-	s := &undeliveredSearch{e: e, ep: ep, partner: partner}
-	s.outage.disabled, err = e.disabledPeriods(ctx, ep, latest(e.replayHorizon(), covered.Until.Add(-clockSlack)), maxSkippedCount)
-	if err != nil {
-		return nil, err
-	}
-	floor := covered.Cursor
-	for _, p := range slices.Backward(s.outage.disabled) {
-		after, err := e.lastAcceptedBy(ctx, p.from.Add(-clockSlack))
-		if err != nil {
-			return nil, err
+	slices.SortFunc(periods, func(a, b storage.Period) int { return cmp.Compare(a.After, b.After) })
+	s := &undeliveredSearch{e: e, ep: ep, partner: partner, horizon: horizon}
+	var floor int64
+	for _, p := range periods {
+		if p.Recovered || p.Last <= floor {
+			continue
 		}
-		last, err := e.lastAcceptedBy(ctx, p.until.Add(clockSlack))
-		if err != nil {
-			return nil, err
-		}
-		s.ranges = append(s.ranges, keyRange{max(after, floor), last})
-		floor = max(floor, last)
+		s.ranges = append(s.ranges, keyRange{max(p.After, floor), p.Last})
+		floor = p.Last
 	}
 	return s, nil
-}
-
-// lastUndeliveredJob returns a recent job that queued all skipped events up to its cursor,
-// or a zero job. Without one, the search only takes longer.
-func (e *Engine) lastUndeliveredJob(ctx context.Context, ep *surehook.Endpoint) (*surehook.Replay, error) {
-	const recentJobs = 20
-	jobs, err := e.store.ListReplays(ctx, ep.Key, surehook.Viewer{}, surehook.Page{Limit: recentJobs})
-	for _, job := range jobs {
-		if storage.SendsUndelivered(job.Status) && job.State == surehook.ReplayDone && job.Partner == "" {
-			return job, nil
-		}
-	}
-	return &surehook.Replay{}, err
 }
 
 // next returns the first undelivered events with keys above after and up to last, and the
@@ -253,6 +218,7 @@ func (s *undeliveredSearch) next(ctx context.Context, after, last int64) (page [
 	// A full read lowers last, so that a sparse status is not searched further than a dense one.
 	read := func(status string, keys keyRange) error {
 		filter := s.e.replayFilter(s.ep, ReplayRequest{Status: status, Partner: s.partner})
+		filter.Horizon = s.horizon
 		filter.LastKey = min(last, keys.last)
 		from := max(after, keys.after)
 		if from >= filter.LastKey {
@@ -285,16 +251,13 @@ func (s *undeliveredSearch) next(ctx context.Context, after, last int64) (page [
 	return page, last, err
 }
 
-// wanted leaves out the events that the endpoint no longer selects, or did not skip. Pending
+// wanted leaves out the events that the endpoint no longer selects. Pending
 // deliveries stay, because they will be attempted anyway.
 func (s *undeliveredSearch) wanted(ctx context.Context, page []undeliveredEvent) ([]undeliveredEvent, error) {
 	var kept []undeliveredEvent
 	for _, ev := range page {
 		if ev.status == storage.StatusPending {
 			kept = append(kept, ev)
-			continue
-		}
-		if ev.status == storage.StatusUnsent && !s.outage.skips(ev.Event) {
 			continue
 		}
 		wanted, err := s.e.wantsInRange(ctx, s.ep, ev.Event)

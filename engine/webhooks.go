@@ -368,8 +368,8 @@ func (e *Engine) change(ctx context.Context, id string, f func(*surehook.Endpoin
 	}
 	e.buryMissedArrivals(context.WithoutCancel(ctx), &was, ep.UpdatedAt)
 	e.refreshed()
-	if ep.FilterChangedAt.Equal(ep.UpdatedAt) {
-		<-time.After(time.Millisecond) // so that the caller's next event is stored as newer than the filter
+	if ep.Enabled && !was.Enabled {
+		e.sealAfterEnabling(ctx, ep)
 	}
 	return ep, nil
 }

@@ -51,6 +51,8 @@ func (d adminDB) Write(ctx context.Context, f func(admin.Tx) error) error {
 
 func (d adminDB) RetentionChanged() { d.s.days.forget() }
 
+func (d adminDB) Generation() int64 { return d.s.Lease().Generation }
+
 func (adminDB) EndpointSearch() string {
 	return `strpos(lower((e.id || ' ' || e.uid || ' ' || e.description || ' ' || split_part(split_part(e.url, '#', 1), chr(63), 1)) COLLATE "C"), lower(?::text COLLATE "C")) > 0`
 }

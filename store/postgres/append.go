@@ -340,9 +340,10 @@ type appender struct {
 	quit  chan struct{}
 	gone  chan struct{}
 
-	config  atomic.Int64 // the configuration version that a transaction last saw
-	aliases atomic.Bool  // some id is another tenant's too (alias.go)
-	careful atomic.Int64 // until when a batch may well have an id that was there, Unix ns
+	config  atomic.Int64                // the configuration version that a transaction last saw
+	floor   atomic.Pointer[periodFloor] // nil before the first transaction
+	aliases atomic.Bool                 // some id is another tenant's too (alias.go)
+	careful atomic.Int64                // until when a batch may well have an id that was there, Unix ns
 }
 
 const (

@@ -264,6 +264,7 @@ func (s *Store) appendIn(ctx context.Context, tx *terseTx, epoch int64, b *appen
 		rest.Queue(s.q(insertEvents), append(args, b.ms)...)
 	}
 	s.queuePending(rest, b)
+	floor := s.widenPeriods(rest, tx.in.generation, b)
 	if taken := b.fannedOut(); len(taken) > 0 {
 		if err := s.takeOut(ctx, tx, rest, taken); err != nil {
 			return err
@@ -273,7 +274,11 @@ func (s *Store) appendIn(ctx context.Context, tx *terseTx, epoch int64, b *appen
 		}
 		rest = &pgx.Batch{}
 	}
-	return tx.last(ctx, rest)
+	if err := tx.last(ctx, rest); err != nil {
+		return err
+	}
+	s.append.floor.Store(floor)
+	return nil
 }
 
 // takeOut sends a batch, and with it takes the events' rows out of the outbox.

@@ -28,15 +28,15 @@ func (s *Store) appendCurrent(ctx context.Context, b *appendBatch, take takeKeys
 		b.refuseOtherGenerations(tx.in.generation)
 		return s.appendIn(ctx, tx, b.epoch, b, take)
 	}
-	err := s.terse(ctx, store)
-	if !errors.Is(err, errOutdated) {
-		return err
+	for { // each repetition has at least one job fewer
+		if err := s.terse(ctx, store); !errors.Is(err, errOutdated) {
+			return err
+		}
+		if !slices.ContainsFunc(b.jobs, func(j *appendJob) bool { return !j.changed }) {
+			b.reset()
+			return nil
+		}
 	}
-	if slices.ContainsFunc(b.jobs, func(j *appendJob) bool { return !j.changed }) {
-		return s.terse(ctx, store)
-	}
-	b.reset()
-	return nil
 }
 
 // refuseOtherGenerations refuses the jobs that were prepared from data which the database may have lost.
@@ -52,6 +52,7 @@ func (b *appendBatch) refuseOtherGenerations(current int64) {
 
 // checkConfig refuses the jobs that are affected by a change after their version. It
 // checks each job once: a later change is concurrent with the job's call of Append.
+// Enabling an endpoint is the exception; see refuseSkipping.
 func (s *Store) checkConfig(ctx context.Context, tx pgx.Tx, b *appendBatch) error {
 	var changes []configcheck.Change
 	if oldest := b.oldestScopedVersion(); oldest < b.config {
@@ -73,7 +74,10 @@ func (s *Store) checkConfig(ctx context.Context, tx pgx.Tx, b *appendBatch) erro
 			refused = errOutdated
 		}
 	}
-	return refused
+	if refused != nil {
+		return refused
+	}
+	return s.refuseSkipping(ctx, tx, b)
 }
 
 func (j *appendJob) outdated(config int64, changes []configcheck.Change) bool {

@@ -15,10 +15,10 @@ import (
 
 // directSQL stores a batch in one statement, so that the whole transaction takes one round
 // trip. The lists hold only the low bits of the keys, because the time is not known yet.
-// If the configuration version is not $6, or an ID has an alias, it stores nothing and
-// returns no row. An ID that exists fails it.
+// If the configuration version is not $6, the time is before $7, or an ID has an alias, it
+// stores nothing and returns no row. An ID that exists fails it.
 var directSQL = `WITH t AS MATERIALIZED (
-	SELECT ms, me, (ms - 1577836800000) << 22 AS high FROM (` + batchSQL + `) b WHERE config = $6 AND aliases = 0
+	SELECT ms, me, (ms - 1577836800000) << 22 AS high FROM (` + batchSQL + `) b WHERE config = $6 AND ms >= $7 AND aliases = 0
 ), k AS (
 	INSERT INTO surehook.event_keys (id, tenant, key, hash)
 	SELECT unnest($2::text[]), unnest($3::text[]), high | unnest($4::bigint[]), unnest($5::bytea[]) FROM t
@@ -28,7 +28,7 @@ var directSQL = `WITH t AS MATERIALIZED (
 SELECT ms, me FROM t`
 
 // directParams is the number of parameters of directSQL before those of the events.
-const directParams = 6
+const directParams = 7
 
 // shiftParams adds n to the number of each parameter in sql.
 func shiftParams(sql string, n int) string {
@@ -80,11 +80,15 @@ func (s *Store) appendDirect(ctx context.Context, tx *terseTx, b *appendBatch, v
 	if slices.ContainsFunc(b.jobs, func(j *appendJob) bool { return j.changed }) {
 		return errOutdated
 	}
+	floor := s.append.floor.Load()
+	if !floor.appliesTo(tx.in.generation, version) {
+		return errOutdated
+	}
 	b.reset()
 	var ms int64
 	var me *int64
 	batch := &pgx.Batch{}
-	batch.Queue(s.q(directSQL), b.directArgs(version)...).Query(func(rows pgx.Rows) error {
+	batch.Queue(s.q(directSQL), b.directArgs(floor)...).Query(func(rows pgx.Rows) error {
 		_, err := pgx.ForEachRow(rows, []any{&ms, &me}, func() error { return nil })
 		return err
 	})
@@ -100,7 +104,7 @@ func (s *Store) appendDirect(ctx context.Context, tx *terseTx, b *appendBatch, v
 
 // directArgs returns the parameters of directSQL. It marks the events as stored, with
 // provisional keys and owners that take replaces.
-func (b *appendBatch) directArgs(version int64) []any {
+func (b *appendBatch) directArgs(floor *periodFloor) []any {
 	for i := range b.refs {
 		r := &b.refs[i]
 		r.state = stored
@@ -111,5 +115,5 @@ func (b *appendBatch) directArgs(version int64) []any {
 	if pending == nil {
 		pending = make([]any, pendingParams)
 	}
-	return slices.Concat(b.keyArgs(b.epoch, b.byID), []any{version}, b.eventArgs(), pending)
+	return slices.Concat(b.keyArgs(b.epoch, b.byID), []any{floor.config, floor.ms}, b.eventArgs(), pending)
 }

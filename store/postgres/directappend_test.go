@@ -19,6 +19,7 @@ func (s *Store) appendDirectly(t *testing.T, version int64) (surehook.Appended, 
 	if !b.direct(version) {
 		t.Fatal("an ordinary event needs two round trips")
 	}
+	s.append.floor.Store(&periodFloor{generation: s.Lease().Generation, config: version})
 	if err := s.terse(t.Context(), func(tx *terseTx) error { return s.appendDirect(t.Context(), tx, b, version) }); err != nil {
 		return surehook.Appended{}, err
 	}

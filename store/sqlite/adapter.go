@@ -47,6 +47,11 @@ func (d adminDB) Write(_ context.Context, f func(admin.Tx) error) error {
 
 func (d adminDB) RetentionChanged() { d.s.pruneAnew() }
 
+func (d adminDB) Generation() int64 { return d.s.Lease().Generation }
+
+// SealPeriods has nothing to do: with a single writer, the trigger knows a period's last key.
+func (adminDB) SealPeriods(context.Context, int64) error { return nil }
+
 func (adminDB) EndpointSearch() string {
 	return `instr(lower(e.id || ' ' || e.uid || ' ' || e.description || ' ' || substr(e.url, 1, instr(replace(e.url, '#', char(63)) || char(63), char(63)) - 1)), lower(?)) > 0`
 }
@@ -125,6 +130,8 @@ func (t *adminTx) NewKey() (int64, time.Time, error) {
 	now, err := t.Now()
 	return t.s.keys.take(1), now, err
 }
+
+func (t *adminTx) LastEventKey() (int64, error) { return t.s.keys.take(1), nil }
 
 func (t *adminTx) DeleteExpired(table, primaryKey, column string, cutoff time.Time, limit int) error {
 	_, err := t.c.exec(fmt.Sprintf(`DELETE FROM %[1]s WHERE (%[2]s) IN (SELECT %[2]s FROM %[1]s WHERE %[3]s <= ? ORDER BY %[3]s LIMIT ?)`,

@@ -1,6 +1,8 @@
 package sqlite
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -28,6 +30,37 @@ func timeKey(ms, key string) string {
 	return fmt.Sprintf(`(((max(%[1]s, %[3]d) - %[3]d) << %[4]d) | (%[2]s & %[5]d))`, ms, key, int64(move.KeyEpoch), move.KeyBits, 1<<move.KeyBits-1)
 }
 
+// setback is the most by which an event's time is behind that of an earlier event. The new
+// keys are in the order of times, so a range of keys is widened by as much.
+const (
+	setback = `(SELECT ifnull(max(highest - created_at), 0) FROM (SELECT created_at, max(created_at) OVER (ORDER BY key) AS highest FROM events))`
+
+	runningSetback = `iif(x.state = 'running', ` + setback + `, 0)`
+)
+
+// keyAbove returns a new key that is above those of the events up to an old key, and of the time ms.
+func keyAbove(key, slack, ms string) string {
+	return timeKey(`max(ifnull((SELECT created_at FROM events WHERE key <= `+key+` ORDER BY key DESC LIMIT 1), 0) + `+slack+`, `+ms+`)`, `-1`)
+}
+
+// filtersWithoutKeys leaves an endpoint's earlier filters with their times, which the new keys follow.
+func filtersWithoutKeys(get func(column string) any) (any, error) {
+	text := get("earlier_filters").(string)
+	if text == "" {
+		return text, nil
+	}
+	var filters []surehook.EarlierFilter
+	if json.Unmarshal([]byte(text), &filters) != nil {
+		return nil, errors.New("earlier_filters is not the expected JSON")
+	}
+	for i := range filters {
+		filters[i].AfterKey = 0
+		filters[i].LastKey = 0
+	}
+	encoded, err := json.Marshal(filters)
+	return string(encoded), err
+}
+
 // Attempts may outlive their event; together they stay. An attempt began before
 // it got its key, and clocks are set back: none may lie before its event.
 const (
@@ -45,7 +78,7 @@ var exports = map[string]export{
 	"partners":         {from: `partners x`, order: []string{`x.key`}},
 	"api_keys":         {from: `api_keys x`, order: []string{`x.key`}},
 	"event_types":      {from: `event_types x`, order: []string{`x.name`}},
-	"endpoints":        {from: `endpoints x`, order: []string{`x.key`}, as: map[string]string{"made_at": `x.key`}},
+	"endpoints":        {from: `endpoints x`, order: []string{`x.key`}, as: map[string]string{"made_at": `x.key`}, made: "earlier_filters", make: filtersWithoutKeys},
 	"endpoint_secrets": {from: `endpoint_secrets x`, order: []string{`x.endpoint_key`}},
 	"sentinels":        {from: `sentinels x`, order: []string{`x.endpoint_key`}},
 	"watch_cancels":    {from: `watch_cancels x`, order: []string{`x.key`}},
@@ -81,7 +114,12 @@ var exports = map[string]export{
 		as: map[string]string{"key": timeKey(`x.created_at`, `x.key`), "event_key": timeKey(`ifnull(e.created_at, x.created_at)`, `x.event_key`)}},
 	"replays": {from: `replays x`, order: []string{`x.key`},
 		as: map[string]string{"key": timeKey(`x.created_at`, `x.key`),
-			"cursor": `ifnull((SELECT ` + timeKey(`e.created_at`, `e.key`) + ` FROM events e WHERE e.key <= x.cursor ORDER BY e.key DESC LIMIT 1), 0)`}},
+			"cursor":   `ifnull((SELECT ` + timeKey(`e.created_at - `+runningSetback, `e.key`) + ` FROM events e WHERE e.key <= x.cursor ORDER BY e.key DESC LIMIT 1), 0)`,
+			"last_key": `iif(x.last_key = 0, 0, ` + keyAbove(`x.last_key`, runningSetback, `0`) + `)`}},
+	"disabled_periods": {from: `disabled_periods x`, order: []string{`x.endpoint_key`, `x.version`},
+		as: map[string]string{
+			"after_key": `max(` + timeKey(`ifnull((SELECT min(created_at, x.started_at) FROM events WHERE key > x.after_key ORDER BY key LIMIT 1), x.started_at) - `+setback, `0`) + ` - 1, 0)`,
+			"last_key":  `iif(x.ended_at = 0, x.last_key, ` + keyAbove(`x.last_key`, setback, `x.ended_at`) + `)`}},
 	"audit_log": {from: `audit_log x`, order: []string{`x.key`},
 		as: map[string]string{"key": timeKey(`x.at`, `x.key`)}},
 }

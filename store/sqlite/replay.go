@@ -212,7 +212,7 @@ func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.Repla
 	if !ok {
 		return nil, surehook.Invalid("status", "must be missed, dead, failed or succeeded")
 	}
-	low, high, newest, err := s.replayRange(ctx, f)
+	low, high, newest, err := s.replayRange(ctx, endpoint, f)
 	if err != nil {
 		return nil, err
 	}
@@ -275,7 +275,7 @@ func (q *replaySearch) find(ctx context.Context, sql string, upTo, chunk int64) 
 
 // replayRange bounds the keys of those events of a window that were accepted about
 // when they occurred, low ≤ key ≤ high, and gives the newest key of all.
-func (s *Store) replayRange(ctx context.Context, f surehook.ReplayFilter) (low, high, newest int64, err error) {
+func (s *Store) replayRange(ctx context.Context, endpoint int64, f surehook.ReplayFilter) (low, high, newest int64, err error) {
 	since, until := row.SearchFrom(f), f.Until
 	if !since.IsZero() {
 		since = since.Add(-oddness)
@@ -287,9 +287,27 @@ func (s *Store) replayRange(ctx context.Context, f surehook.ReplayFilter) (low, 
 		if low, high, err = eventRange(c, since, until); err != nil {
 			return err
 		}
+		if low, high, err = withDisabledPeriods(c, endpoint, f, low, high); err != nil {
+			return err
+		}
 		newest, err = c.int64(`SELECT ifnull(max(key), 0) FROM events`)
 		high = min(high-1, newest)
 		return err
 	})
 	return low, high, newest, err
+}
+
+// withDisabledPeriods widens low ≤ key < high, so that a search for undelivered events
+// includes the disabled periods in its time range. eventRange bisects by time, and can
+// miss them after the clock has been set back.
+func withDisabledPeriods(c *conn, endpoint int64, f surehook.ReplayFilter, low, high int64) (int64, int64, error) {
+	switch f.Status {
+	case storage.StatusUnsent: // the caller has the keys
+		return 0, math.MaxInt64, nil
+	case "missed":
+		first, err := c.int64(`SELECT min(ifnull(min(after_key), ?3), ?3) FROM disabled_periods
+			WHERE endpoint_key = ?1 AND recovered_at = 0 AND (ended_at = 0 OR ended_at >= ?2)`, endpoint, row.SearchFrom(f), low)
+		return first, high, err
+	}
+	return low, high, nil
 }

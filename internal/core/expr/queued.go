@@ -17,12 +17,11 @@ func (v *Evaluator) filterQueued(ctx context.Context, ep *surehook.Endpoint, ev 
 	if err != nil {
 		return Result{}, err
 	}
-	accepted := ev.CreatedAt.Truncate(time.Millisecond)
-	if current.Matched || accepted.After(ep.FilterChangedAt) {
+	if current.Matched || followsChanges(ep, ev) {
 		return current, nil
 	}
 	first := slices.IndexFunc(ep.EarlierFilters, func(f surehook.EarlierFilter) bool {
-		return accepted.After(f.From) && !accepted.After(f.Until)
+		return follows(ev, f.AfterKey, f.From) && !follows(ev, f.LastKey, f.Until)
 	})
 	if first < 0 { // the filter is no longer known, and may have matched
 		return Result{Matched: true}, nil
@@ -44,4 +43,22 @@ func (v *Evaluator) filterQueued(ctx context.Context, ep *surehook.Endpoint, ev 
 		}
 	}
 	return verdict, nil
+}
+
+// followsChanges reports whether an event was accepted under the endpoint's current filter.
+func followsChanges(ep *surehook.Endpoint, ev *surehook.Event) bool {
+	var last int64
+	if n := len(ep.EarlierFilters); n > 0 {
+		last = ep.EarlierFilters[n-1].LastKey
+	}
+	return follows(ev, last, ep.FilterChangedAt)
+}
+
+// follows reports whether an event was accepted after a change. The change's time decides
+// only if its key is 0, as in a custom store or in data from 1.0.0.
+func follows(ev *surehook.Event, key int64, at time.Time) bool {
+	if key != 0 {
+		return ev.Key > key
+	}
+	return ev.CreatedAt.Truncate(time.Millisecond).After(at)
 }

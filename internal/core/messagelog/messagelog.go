@@ -34,6 +34,7 @@ type Search struct {
 	HideScheduled bool      // leave out scheduled and canceled messages
 	After, Before time.Time // exclusive; zero: no bound
 	Cursor        int64     // continue beyond this key; 0: from the start
+	LastKey       int64     // for messages, the highest key; 0: no bound
 	Ascending     bool
 	Limit         int
 	ScanLimit     int // rows to examine at most

@@ -3,13 +3,16 @@ package storage
 import (
 	"context"
 	"time"
+
+	"github.com/surehook/surehook"
 )
 
 // The statuses of a replay job that sends everything undelivered. Such a job never queues
 // an event whose delivery has succeeded in the meantime.
 const (
 	ReplayUndelivered = "undelivered"
-	// ReplayUndeliveredThenResume also resumes the endpoint when everything is queued.
+	// ReplayUndeliveredThenResume also holds the endpoint's deliveries while it runs; see
+	// surehook.Endpoint.Recovering.
 	ReplayUndeliveredThenResume = "undelivered_then_resume"
 )
 
@@ -26,15 +29,76 @@ const (
 	StatusUnsent     = "unsent"      // has no delivery, and has neither succeeded nor failed permanently
 )
 
-// Recovery measures the progress of a job that sends everything undelivered.
+// Recovery bounds disabled periods and background replays by positions in the store, which
+// are keys. See docs/adr/0042-recovery.md.
+//
+// In a store with this capability, CreateReplay takes a zero Until to mean the last event
+// that has been accepted, and AdvanceReplay and EndReplay honor WithOrigin.
 type Recovery interface {
+	// DisabledPeriods lists an endpoint's periods that had not ended before since, newest first.
+	DisabledPeriods(ctx context.Context, endpoint int64, since time.Time) ([]Period, error)
+	// SealPeriods sets Last in the periods that have ended. When it returns, every event that
+	// the endpoint skipped in them has been committed.
+	SealPeriods(ctx context.Context, endpoint int64) error
+	// End returns where a job ends.
+	End(ctx context.Context, id string) (ReplayEnd, error)
+	// FixEnd is End for a job that sends everything undelivered, which is stored before its
+	// endpoint is enabled. The first call seals the endpoint's periods and sets Last.
+	FixEnd(ctx context.Context, job *surehook.Replay) (ReplayEnd, error)
+	// Progress counts the deliveries of a job that sends everything undelivered.
 	Progress(ctx context.Context, scope RecoveryScope) (RecoveryProgress, error)
+}
+
+// Period is a period in which an endpoint was disabled. The events that it skipped have keys
+// above After and up to Last. On PostgreSQL the range can include other events too.
+type Period struct {
+	After, Last int64     // Last is math.MaxInt64 until the period is sealed
+	Start, End  time.Time // End is zero while the endpoint is disabled
+	Recovered   bool      // a finished job has queued all of its events
+}
+
+// Contains reports whether a key is in the period.
+func (p Period) Contains(key int64) bool { return key > p.After && key <= p.Last }
+
+// ReplayEnd is the end of a background replay.
+type ReplayEnd struct {
+	Last         int64 // the highest key of its events; 0 if it is not set
+	UntilImplied bool  // the job's Until only reports when it started
+}
+
+// Until returns the bound on the time at which a job's events occurred, or zero for none.
+func (e ReplayEnd) Until(job *surehook.Replay) time.Time {
+	if e.UntilImplied {
+		return time.Time{}
+	}
+	return job.Until
+}
+
+// StepOrigin is the state from which a step of a background replay was computed.
+type StepOrigin struct {
+	Cursor     int64
+	Generation int64 // see surehook.Lease
+}
+
+type originKey struct{}
+
+// WithOrigin makes AdvanceReplay and EndReplay do nothing unless the job is still at its
+// origin. It travels in the context because those methods cannot gain a parameter, and a
+// program's wrapper around the store must still see the calls.
+func WithOrigin(ctx context.Context, origin StepOrigin) context.Context {
+	return context.WithValue(ctx, originKey{}, origin)
+}
+
+// AtOrigin reports whether ctx has no origin, or the given one.
+func AtOrigin(ctx context.Context, current StepOrigin) bool {
+	origin, conditional := ctx.Value(originKey{}).(StepOrigin)
+	return !conditional || origin == current
 }
 
 // RecoveryScope selects the deliveries of one job.
 type RecoveryScope struct {
 	Endpoint int64
-	Started  time.Time
+	Job      int64 // the job's key; attempts and dead letters with higher keys are its results
 	Last     int64 // the key of the newest event
 	Cursor   int64 // the key up to which the job has queued events
 }

@@ -38,6 +38,10 @@ type DB interface {
 	// EndpointSearch returns a condition that finds the text ? in the ID, uid, description or
 	// URL of the endpoint e. It ignores ASCII case, and the URL's query and fragment.
 	EndpointSearch() string
+	// Generation returns the current surehook.Lease.Generation.
+	Generation() int64
+	// SealPeriods implements storage.Recovery.
+	SealPeriods(ctx context.Context, endpoint int64) error
 }
 
 // Tx is a transaction.
@@ -53,6 +57,8 @@ type Tx interface {
 	Now() (time.Time, error)
 	// NewKey returns a key for a new row, and Now.
 	NewKey() (int64, time.Time, error)
+	// LastEventKey returns a positive key that no committed event exceeds.
+	LastEventKey() (int64, error)
 	// EarliestAttempt returns the lowest key that an attempt of an event can have.
 	EarliestAttempt(event int64) int64
 	// Lock blocks other transactions that lock the same name until this one ends.

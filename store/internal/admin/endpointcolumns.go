@@ -69,11 +69,8 @@ func fixedEndpointColumns(e *surehook.Endpoint) columns {
 // encodedLimits must be scanned after the inbox column, which Pulled depends on.
 func encodedLimits(e *surehook.Endpoint) Encoded {
 	return Encoded{
-		Encode: func() (string, error) { return row.Limits(e.Limits) },
-		Decode: func(text string) (err error) {
-			e.Limits, err = row.ParseLimits(text, e.Pulled())
-			return err
-		},
+		Encode: func() (string, error) { return row.EndpointLimits(e) },
+		Decode: func(text string) error { return row.ParseEndpointLimits(text, e) },
 	}
 }
 

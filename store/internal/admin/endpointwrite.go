@@ -30,6 +30,7 @@ func (s Store) CreateEndpoint(ctx context.Context, e *surehook.Endpoint, limit i
 			return err
 		}
 		e.Version = 1
+		e.Recovering = false
 		if e.CreatedAt.IsZero() {
 			e.CreatedAt = e.UpdatedAt
 		}
@@ -115,9 +116,8 @@ func (s Store) UpdateEndpoint(ctx context.Context, id string, change func(*sureh
 		if e.UpdatedAt, err = tx.Now(); err != nil {
 			return err
 		}
-		if e.Filter != old.Filter {
-			e.FilterChangedAt = e.UpdatedAt // the same clock as that of events
-			e.EarlierFilters = retireFilter(&old, e.UpdatedAt)
+		if err := cmp.Or(keepHold(tx, &old, e), retireFilter(tx, &old, e)); err != nil {
+			return err
 		}
 		if e.Sentinel == nil || old.Sentinel == nil {
 			e.Sentinel = old.Sentinel
@@ -147,10 +147,23 @@ func (s Store) UpdateEndpoint(ctx context.Context, id string, change func(*sureh
 	return e, nil
 }
 
-// retireFilter returns an endpoint's earlier filters after its current one is replaced.
-func retireFilter(e *surehook.Endpoint, at time.Time) []surehook.EarlierFilter {
-	kept := e.EarlierFilters[max(len(e.EarlierFilters)-surehook.MaxEarlierFilters+1, 0):]
-	return append(slices.Clone(kept), surehook.EarlierFilter{Filter: e.Filter, From: e.FilterChangedAt.UTC(), Until: at.UTC()})
+// retireFilter adds an endpoint's old filter to its earlier filters, if an update replaces it.
+func retireFilter(tx Tx, old, e *surehook.Endpoint) error {
+	if e.Filter == old.Filter {
+		return nil
+	}
+	last, err := tx.LastEventKey()
+	if err != nil {
+		return err
+	}
+	retired := surehook.EarlierFilter{Filter: old.Filter, From: old.FilterChangedAt.UTC(), Until: e.UpdatedAt.UTC(), LastKey: last}
+	if n := len(old.EarlierFilters); n > 0 {
+		retired.AfterKey = old.EarlierFilters[n-1].LastKey
+	}
+	kept := old.EarlierFilters[max(len(old.EarlierFilters)-surehook.MaxEarlierFilters+1, 0):]
+	e.EarlierFilters = append(slices.Clone(kept), retired)
+	e.FilterChangedAt = e.UpdatedAt
+	return nil
 }
 
 // lockForUpdate locks an endpoint's claims (its ordering may change), its row and

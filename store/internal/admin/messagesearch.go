@@ -94,6 +94,9 @@ func (l messageList) timeline(tx HistoryTx) (timeline, error) {
 	t := timeline{table: `events e`, key: `e.key`, keys: AllKeys}
 	t.scope.Add(`e.tenant = ? AND e.tenant <> ''`, l.Tenant)
 	t.scope.hideScheduled(l.HideScheduled)
+	if l.LastKey != 0 {
+		t.keys.High = l.LastKey + 1
+	}
 	return t.between(tx, `e.occurred_at`, l.After, l.Before)
 }
 

@@ -28,7 +28,8 @@ func replayColumns(r *surehook.Replay) columns {
 	}
 }
 
-// CreateReplay stores a replay job. If r.Total is 0, it is estimated.
+// CreateReplay stores a replay job. If r.Total is 0, it is estimated. If r.Until is zero,
+// it is set to the current time, and only the job's last key bounds its events.
 func CreateReplay(ctx context.Context, db DB, r *surehook.Replay, a *surehook.AuditEntry) (err error) {
 	total := r.Total
 	if total == 0 {
@@ -46,10 +47,22 @@ func CreateReplay(ctx context.Context, db DB, r *surehook.Replay, a *surehook.Au
 			return err
 		}
 		r.Total, r.State, r.UpdatedAt = total, cmp.Or(r.State, surehook.ReplayRunning), r.CreatedAt
-		if err := replayColumns(r).create(tx, `replays`, "a replay with this ID"); err != nil {
+		end := storage.ReplayEnd{UntilImplied: r.Until.IsZero()}
+		if end.UntilImplied {
+			r.Until = r.CreatedAt
+		}
+		if !storage.SendsUndelivered(r.Status) { // see FixEnd
+			if end.Last, err = tx.LastEventKey(); err != nil {
+				return err
+			}
+		}
+		if err := append(replayColumns(r), endColumns(&end)...).create(tx, `replays`, "a replay with this ID"); err != nil {
 			return err
 		}
-		return Audit(tx, a)
+		if err := Audit(tx, a); err != nil || r.Status != storage.ReplayUndeliveredThenResume {
+			return err
+		}
+		return updateHold(tx, r.EndpointKey, false)
 	})
 }
 
@@ -62,7 +75,7 @@ func (s Store) AdvanceReplay(ctx context.Context, r *surehook.Replay, events []i
 			return err
 		}
 		*job = *stored
-		if job.State != surehook.ReplayRunning || r.Cursor <= job.Cursor {
+		if job.State != surehook.ReplayRunning || r.Cursor <= job.Cursor || !s.atOrigin(ctx, job) {
 			return nil
 		}
 		queued, err := requeueFor(tx, job, events)
@@ -77,6 +90,11 @@ func (s Store) AdvanceReplay(ctx context.Context, r *surehook.Replay, events []i
 			job.Key, job.Cursor, job.Scanned, job.Queued, job.UpdatedAt)
 		return err
 	})
+}
+
+// atOrigin reports whether a locked job is in the state from which the caller's step started.
+func (s Store) atOrigin(ctx context.Context, job *surehook.Replay) bool {
+	return storage.AtOrigin(ctx, storage.StepOrigin{Cursor: job.Cursor, Generation: s.db.Generation()})
 }
 
 func requeueFor(tx Tx, job *surehook.Replay, events []int64) (int64, error) {
@@ -117,20 +135,34 @@ func (s Store) RunningReplays(ctx context.Context) ([]*surehook.Replay, error) {
 	return replays.list(ctx, s.db, `WHERE r.state = 'running' ORDER BY r.key`)
 }
 
-// EndReplay sets a job's final state, unless it has already ended.
+// EndReplay sets a job's final state, unless it has already ended, and ends its hold.
 func (s Store) EndReplay(ctx context.Context, id string, state surehook.ReplayState, errText string, a *surehook.AuditEntry) error {
 	return s.db.Write(ctx, func(tx Tx) error {
 		job, err := replays.one(tx, lockReplay, id)
-		if err != nil || job.State != surehook.ReplayRunning {
+		if err != nil || !s.atOrigin(ctx, job) {
 			return err
 		}
-		now, err := tx.Now()
-		if err != nil {
-			return err
+		if job.State == surehook.ReplayRunning {
+			if err := endReplay(tx, job, state, errText, a); err != nil {
+				return err
+			}
 		}
-		if _, err := tx.Exec(`UPDATE surehook.replays SET state = $2, error = $3, updated_at = $4 WHERE key = $1`, job.Key, string(state), errText, now); err != nil {
-			return err
-		}
-		return Audit(tx, a)
+		return releaseHold(tx, job)
 	})
+}
+
+func endReplay(tx Tx, job *surehook.Replay, state surehook.ReplayState, errText string, a *surehook.AuditEntry) error {
+	now, err := tx.Now()
+	if err != nil {
+		return err
+	}
+	if _, err := tx.Exec(`UPDATE surehook.replays SET state = $2, error = $3, updated_at = $4 WHERE key = $1`, job.Key, string(state), errText, now); err != nil {
+		return err
+	}
+	if state == surehook.ReplayDone && storage.SendsUndelivered(job.Status) {
+		if err := recoverPeriods(tx, job, now); err != nil {
+			return err
+		}
+	}
+	return Audit(tx, a)
 }

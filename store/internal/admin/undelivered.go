@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
@@ -91,24 +90,21 @@ func countQueued(tx HistoryTx, scope storage.RecoveryScope, p *storage.RecoveryP
 
 // countFinished sets Dead and Sent.
 func countFinished(tx HistoryTx, scope storage.RecoveryScope, p *storage.RecoveryProgress) error {
-	keys, err := tx.Keys(scope.Started, time.Time{})
-	if err != nil {
-		return err
-	}
+	keys := KeyRange{scope.Job, AllKeys.High}
 	var letters int
-	err = tx.Query(`SELECT count(*), count(*) FILTER (WHERE event_key <= $3 AND created_at >= $4)
-		FROM (SELECT event_key, created_at FROM surehook.dead_letters WHERE endpoint_key = $1 AND key >= $2 ORDER BY key LIMIT $5) counted`,
-		[]any{scope.Endpoint, keys.Low, scope.Cursor, scope.Started, maxProgressRows}, []any{&letters, &p.Dead}, func() {})
+	err := tx.Query(`SELECT count(*), count(*) FILTER (WHERE event_key <= $3)
+		FROM (SELECT event_key FROM surehook.dead_letters WHERE endpoint_key = $1 AND key >= $2 ORDER BY key LIMIT $4) counted`,
+		[]any{scope.Endpoint, keys.Low, scope.Cursor, maxProgressRows}, []any{&letters, &p.Dead}, func() {})
 	if err != nil {
 		return err
 	}
 	unread := maxProgressRows
 	err = tx.Walk(keys, true, func(part KeyRange) (bool, error) {
 		var read, sent int
-		err := tx.Query(`SELECT count(*), count(*) FILTER (WHERE event_key <= $4 AND created_at >= $5 AND status = 1 AND flags = 0)
-			FROM (SELECT event_key, created_at, status, flags FROM surehook.attempts
-				WHERE endpoint_key = $1 AND key >= $2 AND key < $3 ORDER BY key LIMIT $6) counted`,
-			[]any{scope.Endpoint, part.Low, part.High, scope.Last, scope.Started, unread}, []any{&read, &sent}, func() {})
+		err := tx.Query(`SELECT count(*), count(*) FILTER (WHERE event_key <= $4 AND status = 1 AND flags = 0)
+			FROM (SELECT event_key, status, flags FROM surehook.attempts
+				WHERE endpoint_key = $1 AND key >= $2 AND key < $3 ORDER BY key LIMIT $5) counted`,
+			[]any{scope.Endpoint, part.Low, part.High, scope.Last, unread}, []any{&read, &sent}, func() {})
 		p.Sent += sent
 		unread -= read
 		return unread == 0, err

@@ -96,6 +96,14 @@ type limits struct {
 	// concurrency never write it, so their rows are recognized without a migration,
 	// even those written during a rolling upgrade.
 	Adaptive bool `json:"adaptive,omitempty"`
+
+	// Hold is set while a background replay holds the endpoint. Paused is then true, for
+	// SQL and for nodes of 1.0.0, and Hold has the endpoint's own setting.
+	Hold *hold `json:"hold,omitempty"`
+}
+
+type hold struct {
+	Paused bool `json:"own_pause,omitempty"`
 }
 
 // legacyConcurrency was the default cap before concurrency became adaptive.
@@ -103,10 +111,21 @@ const legacyConcurrency = 8
 
 // Limits is how an endpoint's limits are stored. Its error is that of a rate
 // which is no number.
-func Limits(l surehook.Limits) (string, error) {
+func Limits(l surehook.Limits) (string, error) { return formatLimits(l, false) }
+
+// EndpointLimits is Limits with the endpoint's Recovering.
+func EndpointLimits(e *surehook.Endpoint) (string, error) {
+	return formatLimits(e.Limits, e.Recovering)
+}
+
+func formatLimits(l surehook.Limits, recovering bool) (string, error) {
 	out := limits{Attempts: l.Attempts, Timeout: l.Timeout.Milliseconds(), Rate: l.Rate, Concurrency: l.Concurrency, Paused: l.Paused}
 	out.MaxWait = l.MaxWait.Milliseconds()
 	out.Adaptive = l.Concurrency == 0
+	if recovering {
+		out.Paused = true
+		out.Hold = &hold{Paused: l.Paused}
+	}
 	if l.LegacyConcurrency && l.Concurrency == legacyConcurrency {
 		out.Concurrency = 0
 	}
@@ -119,9 +138,23 @@ func Limits(l surehook.Limits) (string, error) {
 
 // ParseLimits is Limits backwards. A pulled endpoint never gets the legacy cap.
 func ParseLimits[T string | []byte](raw T, pulled bool) (surehook.Limits, error) {
+	l, _, err := parseLimits([]byte(raw), pulled)
+	return l, err
+}
+
+// ParseEndpointLimits is the inverse of EndpointLimits.
+func ParseEndpointLimits(text string, e *surehook.Endpoint) (err error) {
+	e.Limits, e.Recovering, err = parseLimits([]byte(text), e.Pulled())
+	return err
+}
+
+func parseLimits(raw []byte, pulled bool) (_ surehook.Limits, recovering bool, _ error) {
 	var in limits
-	if err := json.Unmarshal([]byte(raw), &in); err != nil {
-		return surehook.Limits{}, fmt.Errorf("cannot read stored limits: %w", err)
+	if err := json.Unmarshal(raw, &in); err != nil {
+		return surehook.Limits{}, false, fmt.Errorf("cannot read stored limits: %w", err)
+	}
+	if in.Hold != nil {
+		in.Paused = in.Hold.Paused
 	}
 	out := surehook.Limits{Attempts: in.Attempts, Timeout: time.Duration(in.Timeout) * time.Millisecond, Rate: in.Rate, Concurrency: in.Concurrency, Paused: in.Paused}
 	out.MaxWait = time.Duration(in.MaxWait) * time.Millisecond
@@ -131,7 +164,7 @@ func ParseLimits[T string | []byte](raw T, pulled bool) (surehook.Limits, error)
 	for _, w := range in.Waits {
 		out.Waits = append(out.Waits, time.Duration(w)*time.Millisecond)
 	}
-	return out, nil
+	return out, in.Hold != nil, nil
 }
 
 // PageSize is how many rows a page has. The cap is one more than the largest API
