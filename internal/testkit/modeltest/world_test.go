@@ -14,6 +14,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/source"
@@ -26,6 +27,7 @@ type world struct {
 	t        *testing.T
 	random   *rand.Rand
 	cfg      config.Config
+	server   *app.App
 	url      string
 	admin    *caller
 	receiver *receiver
@@ -41,7 +43,7 @@ type world struct {
 
 func newWorld(t *testing.T, dsn string, seed uint64) *world {
 	w := &world{t: t, random: rand.New(rand.NewPCG(seed, 0)), cfg: config.Default(), receiver: newReceiver(t)}
-	w.cfg.Listen = "127.0.0.1:0"
+	w.cfg.Listen = testkit.FreeAddr(t)
 	w.cfg.Data = t.TempDir()
 	w.cfg.Database = dsn
 	w.cfg.DatabaseReserve = false
@@ -49,16 +51,15 @@ func newWorld(t *testing.T, dsn string, seed uint64) *world {
 	w.cfg.MasterKey = strings.Repeat("B", 42) + "A="
 	w.cfg.GHCommand = "off"
 	w.cfg.Sources = []source.Config{{Name: "pay", Type: source.TypeWebhook, Webhook: &source.Webhook{Provider: "github", Secrets: []source.Secret{"secret"}}}}
-	server, err := app.Start(t.Context(), w.cfg, app.Options{Log: io.Discard})
-	w.check(err)
+	w.start(nil)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log("operations:\n" + strings.Join(w.history, "\n"))
 		}
-		w.check(server.Stop(context.Background()))
+		w.check(w.server.Stop(context.Background()))
 	})
-	w.url = "http://" + server.Addr.String()
-	w.admin = w.bearer(server.AdminKey)
+	w.url = "http://" + w.server.Addr.String()
+	w.admin = w.bearer(w.server.AdminKey)
 	w.principals = []*principal{{name: "admin", caller: w.admin, prefixes: apiPrefixes, permissions: []string{"admin"}}}
 	w.admin.call("PUT", "/v1/event-types/"+restrictedType, `{"requires":%q}`, mailPermission)
 	for i := range 2 {
@@ -73,6 +74,20 @@ func newWorld(t *testing.T, dsn string, seed uint64) *world {
 		w.partnerKeys = append(w.partnerKeys, w.addKey(principal{partner: partner, permissions: permissions}, "partner_id", partner))
 	}
 	return w
+}
+
+// start starts the server. change, if set, adjusts its engine's options.
+func (w *world) start(change func(*engine.Options)) {
+	server, err := app.Start(w.t.Context(), w.cfg, app.Options{Log: io.Discard, Engine: change})
+	w.check(err)
+	w.server = server
+}
+
+// restart starts the server again, at the same address.
+func (w *world) restart(change func(*engine.Options)) {
+	http.DefaultClient.CloseIdleConnections() // a POST is not repeated on a new connection
+	w.check(w.server.Stop(context.Background()))
+	w.start(change)
 }
 
 func (w *world) check(err error) {
