@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/retention"
 	"github.com/surehook/surehook/internal/core/background"
+	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -125,7 +126,12 @@ func (e *Engine) expireHeld(context.Context) error { return e.disp.ExpireHeld() 
 // sendingEndpoint implements retention.Options.Endpoint.
 func (e *Engine) sendingEndpoint(key int64) (ep *surehook.Endpoint, sends bool) {
 	ep = e.index.Endpoint(key)
-	return ep, ep != nil && ep.Enabled && !ep.Limits.Paused && !e.suspended(ep)
+	if ep == nil {
+		return nil, false
+	}
+	// The hold of a replay ends by itself, so the backlog behind it still gets its attempts.
+	state := endpointstate.OfSuspended(ep, e.suspended(ep))
+	return ep, state.Queues && (state.Sends() || state.Reason() == endpointstate.Recovering)
 }
 
 // retentionSet applies a tenant's own retention period soon after it was saved.
