@@ -177,7 +177,7 @@ func (e *Engine) replayFilter(ep *surehook.Endpoint, req ReplayRequest) surehook
 }
 
 // replayHorizon returns the start of the replay window, or zero if it has no limit.
-func (e *Engine) replayHorizon() time.Time { return e.horizonAt(e.now()) }
+func (e *Engine) replayHorizon() time.Time { return e.horizonAt(e.storeNow()) }
 
 // jobTime is the time by which a job judges the age of events. It is the store's time at the
 // job's last step, so that a node whose clock is ahead leaves no event out.

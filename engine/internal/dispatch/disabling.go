@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -59,7 +60,7 @@ func (d *Dispatcher) noteState(e *surehook.Endpoint) {
 		d.stops.forget(e.Key)
 		return
 	}
-	d.stops.set(e.Key, e.Limits.Paused || d.held(e), d.opt.Now)
+	d.stops.set(e.Key, endpointstate.Of(e).Has(endpointstate.Paused|endpointstate.Recovering) || d.held(e), d.opt.Now)
 }
 
 func (d *Dispatcher) noteDormantLocked() {
