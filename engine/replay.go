@@ -227,7 +227,7 @@ func (e *Engine) selectIDs(ctx context.Context, ep *surehook.Endpoint, req Repla
 			return nil, err
 		case !ofPartner(ep.Partner, ev), !ofPartner(req.Partner, ev):
 			return nil, surehook.Invalid(path, "is unknown") // another's doesn't exist for a partner
-		case req.HideScheduled && ev.ScheduleStatus(e.now()) != "":
+		case req.HideScheduled && ev.ScheduleStatus(e.storeNow()) != "":
 			return nil, surehook.Invalid(path, "is unknown")
 		}
 		if err := e.replayable(ctx, ep, ev, path); err != nil {

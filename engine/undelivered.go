@@ -58,7 +58,7 @@ func (e *Engine) countUndelivered(ctx context.Context, ep *surehook.Endpoint, pa
 			return err
 		}
 		for _, ev := range page {
-			if ev.ScheduleStatus(e.now()) == surehook.Scheduled {
+			if ev.ScheduleStatus(e.storeNow()) == surehook.Scheduled {
 				continue
 			}
 			if count.Total() == limit {
