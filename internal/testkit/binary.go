@@ -24,21 +24,25 @@ func Binary(t testing.TB) string {
 	return path
 }
 
-var sharedBinary = sync.OnceValues(func() (string, error) {
+var sharedBinary = sync.OnceValues(func() (string, error) { return BuildShared("surehook") })
+
+// BuildShared builds the command with extra flags into a file that all test packages share,
+// and returns its path.
+func BuildShared(name string, flags ...string) (string, error) {
 	ctx := context.Background()
 	root, err := ModuleRoot()
 	if err != nil {
 		return "", err
 	}
 	dir := filepath.Join(root, "bin", "test")
-	unlock, err := lock(ctx, dir, "surehook")
+	unlock, err := lock(ctx, dir, name)
 	if err != nil {
 		return "", err
 	}
 	defer unlock()
-	path := filepath.Join(dir, "surehook")
-	return path, Build(ctx, path)
-})
+	path := filepath.Join(dir, name)
+	return path, Build(ctx, path, flags...)
+}
 
 // DependOnSources is for a test that has another process read or compile the module's
 // files. The cache of go test knows only the files that the test process itself opens.
@@ -77,8 +81,9 @@ var listSources = sync.OnceValue(func() error {
 
 // Build compiles the surehook command to path. It leaves out the debugging information,
 // which takes half of the linker's time. Stack traces do not need it.
-func Build(ctx context.Context, path string) error {
-	cmd := exec.CommandContext(ctx, "go", "build", "-pgo=off", "-buildvcs=false", "-ldflags=-w", "-o", path, "github.com/surehook/surehook/cmd/surehook") //nolint:gosec // the test chooses the output path
+func Build(ctx context.Context, path string, flags ...string) error {
+	args := slices.Concat([]string{"build", "-pgo=off", "-buildvcs=false", "-ldflags=-w", "-o", path}, flags, []string{"github.com/surehook/surehook/cmd/surehook"})
+	cmd := exec.CommandContext(ctx, "go", args...) //nolint:gosec // the test chooses the output path
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("building surehook: %w\n%s", err, out)
 	}

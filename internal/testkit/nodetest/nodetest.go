@@ -49,8 +49,9 @@ type Node struct {
 	Env  []string // the whole environment
 	Log  testkit.Buffer
 
-	t   *testing.T
-	cmd *exec.Cmd
+	t      *testing.T
+	cmd    *exec.Cmd
+	binary string // empty for the ordinary one
 }
 
 // New returns a node that is not started yet. An empty dsn means SQLite.
@@ -88,7 +89,11 @@ func (n *Node) check(err error) {
 }
 
 func (n *Node) command(args []string) *exec.Cmd {
-	cmd := exec.CommandContext(context.Background(), testkit.Binary(n.t), args...) //nolint:gosec // the test chooses the arguments
+	binary := n.binary
+	if binary == "" {
+		binary = testkit.Binary(n.t)
+	}
+	cmd := exec.CommandContext(context.Background(), binary, args...) //nolint:gosec // the test chooses the arguments
 	cmd.Env = n.Env
 	cmd.Stdout = &n.Log
 	cmd.Stderr = &n.Log

@@ -1,0 +1,114 @@
+package operations
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook/internal/core/clock"
+	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/alerttest"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
+	"github.com/surehook/surehook/internal/testkit/nodetest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
+)
+
+const day = 24 * time.Hour
+
+// holdEvent publishes an event for a new paused endpoint, and returns the endpoint's path.
+func holdEvent(t *testing.T, node *nodetest.Node, receiver *receivertest.Receiver, id string) string {
+	t.Helper()
+	path := "/v1/webhooks/" + node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q,"event_types":[%q]}`, receiver.URL, id)).Get("id").String()
+	node.Call("PATCH", path, `{"paused":true}`)
+	publish(t, node, fmt.Sprintf(`{"id":%[1]q,"type":%[1]q,"data":{}}`, id))
+	return path
+}
+
+func awaitDeletion(t *testing.T, node *nodetest.Node, event string) {
+	t.Helper()
+	testkit.WaitFor(t, patience, "retention", func() bool {
+		status, _, _ := node.Request(nodetest.AdminKey, "GET", "/v1/events/"+event, "") // a jump in time closes connections
+		return status == http.StatusNotFound
+	})
+}
+
+func TestClockAYearAheadDeletesNothingAndExpiryIsReported(t *testing.T) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		node := nodetest.New(t, dsn)
+		shifted := node.ShiftableClock()
+		node.Start()
+		receiver := receivertest.New(t, nil)
+		resumed := holdEvent(t, node, receiver, "resumed")
+		forgotten := holdEvent(t, node, receiver, "forgotten")
+		var elapsed time.Duration
+		pass := func(d time.Duration) {
+			elapsed += d
+			nodetest.SetDatabaseClock(t, dsn, elapsed)
+			shifted.Pass(d)
+		}
+
+		shifted.Step(365 * day)
+		node.Call("GET", "/v1/problems", "")
+		pass(2 * time.Minute)
+		alerts := []string{"SurehookClockUntrusted"}
+		if dsn != "" {
+			alerts = append(alerts, "SurehookClockOffset")
+			testkit.WaitFor(t, patience, "the offset to be measured", func() bool { return strings.Contains(node.Log.String(), "differs from the database") })
+		}
+		expectProblem(t, node, "365 days ahead", alerts...)
+		shifted.Step(-365 * day)
+		node.Call("PATCH", resumed, `{"paused":false}`)
+		if got := receiver.Wait(t, 1)[0].ID(); got != "resumed" {
+			t.Errorf("got %s", got)
+		}
+		node.Call("GET", "/v1/problems", "")
+		pass(clock.Settle + time.Minute)
+		expectNoProblem(t, node)
+		node.Call("GET", "/v1/events/forgotten", "")
+
+		pass(32 * day)
+		awaitDeletion(t, node, "forgotten")
+		if n := node.Call("GET", forgotten, "").Get("expired_deliveries").Int(); n != 1 {
+			t.Errorf("the endpoint shows %d expired deliveries", n)
+		}
+		testkit.WaitFor(t, patience, "the log line", func() bool { return strings.Contains(node.Log.String(), "pending deliveries expired") })
+		alerttest.Expect(t, []string{node.Addr}, "SurehookDeliveriesExpired")
+	})
+}
+
+func TestNodeWithACorrectClockTakesOverRetention(t *testing.T) {
+	t.Parallel()
+	dsn := enginetest.Database(t)
+	wrong, right := nodetest.New(t, dsn), nodetest.New(t, dsn)
+	wrongClock, rightClock := wrong.ShiftableClock(), right.ShiftableClock()
+	wrong.Start()
+	publish(t, wrong, `{"id":"old","type":"a.created","data":{}}`)
+	wrong.Stop()
+
+	nodetest.SetDatabaseClock(t, dsn, 40*day)
+	wrongClock.Pass(400 * day)
+	rightClock.Pass(40 * day)
+	wrong.Start() // first, so that it has the lowest epoch
+	publish(t, wrong, `{"id":"new","type":"a.created","data":{}}`)
+	right.Start()
+	awaitDeletion(t, right, "old")
+	right.Call("GET", "/v1/events/new", "")
+	if log := wrong.Log.String(); strings.Contains(log, "removed expired events") || !strings.Contains(log, "holds back") {
+		t.Errorf("the node with the wrong clock logged:\n%s", log)
+	}
+}
+
+func TestFailingJobIsReported(t *testing.T) {
+	t.Parallel()
+	dsn := enginetest.Database(t)
+	column(t, dsn, `ALTER TABLE surehook.usage_writers RENAME TO misplaced`)
+	node := nodetest.New(t, dsn)
+	node.Start()
+	expectProblem(t, node, "keep failing: usage retention", "SurehookJobFailing")
+
+	column(t, dsn, `ALTER TABLE surehook.misplaced RENAME TO usage_writers`)
+	expectNoProblem(t, node)
+}
