@@ -74,6 +74,9 @@ func TestClockAYearAheadDeletesNothingAndExpiryIsReported(t *testing.T) {
 		if n := node.Call("GET", forgotten, "").Get("expired_deliveries").Int(); n != 1 {
 			t.Errorf("the endpoint shows %d expired deliveries", n)
 		}
+		testkit.WaitFor(t, patience, "attempts without an event to be left out", func() bool {
+			return node.Call("GET", forgotten+"/attempts", "").Get("items.#").Int() == 0
+		})
 		testkit.WaitFor(t, patience, "the log line", func() bool { return strings.Contains(node.Log.String(), "pending deliveries expired") })
 		alerttest.Expect(t, []string{node.Addr}, "SurehookDeliveriesExpired")
 	})

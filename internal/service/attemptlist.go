@@ -69,14 +69,14 @@ func (s *Service) searchAttempts(ctx context.Context, c *Principal, ep *surehook
 		}
 		f.Event = ev.Key
 	}
-	if f == (attemptlog.Filter{Endpoint: ep.Key}) {
-		rows, err = s.store.EndpointAttempts(ctx, ep.Key, p)
-		return rows, 0, err
+	if s.caps.Attempts != nil {
+		return searchInSteps(p, s.opt.LookThrough, func(p surehook.Page, n int) ([]surehook.Attempt, int64, error) {
+			return s.caps.Attempts.SearchAttempts(ctx, f, p, n)
+		})
 	}
-	if s.caps.Attempts == nil {
+	if f != (attemptlog.Filter{Endpoint: ep.Key}) {
 		return nil, 0, surehook.Errorf(surehook.InvalidRequest, "this store does not support attempt filters")
 	}
-	return searchInSteps(p, s.opt.LookThrough, func(p surehook.Page, n int) ([]surehook.Attempt, int64, error) {
-		return s.caps.Attempts.SearchAttempts(ctx, f, p, n)
-	})
+	rows, err = s.store.EndpointAttempts(ctx, ep.Key, p)
+	return rows, 0, err
 }

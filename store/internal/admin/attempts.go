@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -76,11 +77,10 @@ func nameEvents(tx HistoryTx, attempts []*surehook.Attempt, where Query) (map[in
 	return found, err
 }
 
-// attemptPage reads a page of a timeline. Unless eventType is empty, it keeps only the
-// attempts whose event matches that pattern.
-func attemptPage(tx HistoryTx, t timeline, eventType string, p surehook.Page) ([]surehook.Attempt, error) {
-	var where Query
-	where.ofType(eventType)
+// attemptPage reads a page of a timeline. If events is not nil, it keeps only the attempts
+// whose event still exists and matches.
+func attemptPage(tx HistoryTx, t timeline, events *Query, p surehook.Page) ([]surehook.Attempt, error) {
+	where := *cmp.Or(events, &Query{})
 	return values(fill(row.PageSize(p), t.keys.below(p.Cursor).High, func(below int64, n int) ([]*surehook.Attempt, int64, error) {
 		rows, err := attemptSource().along(tx, t.after(below), n)
 		if err != nil {
@@ -88,7 +88,7 @@ func attemptPage(tx HistoryTx, t timeline, eventType string, p surehook.Page) ([
 		}
 		last := lastOf(keysOf(rows, func(a *surehook.Attempt) int64 { return a.Key }), n)
 		found, err := nameEvents(tx, rows, where)
-		if eventType != "" {
+		if events != nil {
 			rows = slices.DeleteFunc(rows, func(a *surehook.Attempt) bool { return found[a.EventKey] == nil })
 		}
 		return rows, last, err
@@ -98,14 +98,14 @@ func attemptPage(tx HistoryTx, t timeline, eventType string, p surehook.Page) ([
 // EventAttempts lists an event's attempts at one endpoint, or at all if endpoint is 0, newest first.
 func (s Store) EventAttempts(ctx context.Context, event, endpoint int64, p surehook.Page) ([]surehook.Attempt, error) {
 	return readHistory(ctx, s.db, func(tx HistoryTx) ([]surehook.Attempt, error) {
-		return attemptPage(tx, eventAttemptTimeline(tx, event, endpoint), "", p)
+		return attemptPage(tx, eventAttemptTimeline(tx, event, endpoint), nil, p)
 	})
 }
 
 // EndpointAttempts lists an endpoint's attempts, newest first.
 func (s Store) EndpointAttempts(ctx context.Context, endpoint int64, p surehook.Page) ([]surehook.Attempt, error) {
 	return readHistory(ctx, s.db, func(tx HistoryTx) ([]surehook.Attempt, error) {
-		return attemptPage(tx, endpointTimeline(endpoint, AllKeys), "", p)
+		return attemptPage(tx, endpointTimeline(endpoint, AllKeys), nil, p)
 	})
 }
 
@@ -124,7 +124,9 @@ func (s Store) SearchAttempts(ctx context.Context, f attemptlog.Filter, p sureho
 			}
 		}
 		t.scope.matchAttempt(f)
-		return attemptPage(tx, t.through(resume), f.EventType, p)
+		var events Query
+		events.ofType(f.EventType)
+		return attemptPage(tx, t.through(resume), &events, p)
 	})
 	return rows, resume, err
 }
