@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -23,10 +24,16 @@ func (e *Engine) checkPulled(ctx context.Context, ep *surehook.Endpoint, w Webho
 	}
 	s, err := e.store.PullSession(ctx, ep.Tenant, ep.Partner, w.Session)
 	switch {
-	case surehook.CodeOf(err) == surehook.NotFound, err == nil && (!s.EndedAt.IsZero() || e.now().Sub(s.SeenAt) >= e.opt.SessionIdle):
+	case surehook.CodeOf(err) == surehook.NotFound:
 		return errNotAlive
 	case err != nil:
 		return err
+	case !s.EndedAt.IsZero():
+		return errNotAlive
+	case e.storeNow().Sub(s.SeenAt) >= e.opt.SessionIdle:
+		if apply, err := e.timeoutsApply(ctx); err != nil || apply {
+			return cmp.Or(err, error(errNotAlive))
+		}
 	}
 	ep.Inbox = s.Key
 	return nil
