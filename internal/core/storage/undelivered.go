@@ -30,7 +30,7 @@ const (
 )
 
 // Recovery bounds disabled periods and background replays by positions in the store, which
-// are keys. See docs/adr/0042-recovery.md.
+// are keys. See docs/adr/0040-recovery.md.
 //
 // In a store with this capability, CreateReplay takes a zero Until to mean the last event
 // that has been accepted, and AdvanceReplay and EndReplay honor WithOrigin.

@@ -1,6 +1,6 @@
 -- +goose Up
 -- A period in which an endpoint was disabled. Every event that it skipped has a key above
--- after_key and up to last_key. See docs/adr/0042-recovery.md.
+-- after_key and up to last_key. See docs/adr/0040-recovery.md.
 CREATE TABLE surehook.disabled_periods (
     endpoint_key bigint NOT NULL,
     version      bigint NOT NULL, -- of the endpoint at the start; negative if read from the audit log
