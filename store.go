@@ -405,7 +405,8 @@ type ReplayFilter struct {
 	Status       string    // "": whatever
 	Window       Window
 
-	// Horizon only narrows the search: no event whose Window starts earlier is still in it.
+	// Horizon narrows the search: no event whose Window starts earlier is still in it. The
+	// built-in stores apply Window as of Horizon plus Window.Most, if that time has passed.
 	Horizon time.Time
 
 	// Tenant and Partner, if set, leave out the events of other tenants and partners.

@@ -161,6 +161,25 @@ func TestEventsAcceptedByAWrongClockKeepTheirRealRetention(t *testing.T) {
 	}
 }
 
+func TestReplayStartedWhileTheClockIsAheadQueuesEveryEvent(t *testing.T) {
+	b, step := steppingBed(t, keep30Days)
+	b.open()
+	r := receivertest.New(t, nil)
+	ep, _ := b.hook(r)
+	if _, err := b.UpdateWebhook(t.Context(), ep.ID, engine.Patch{Enabled: new(false)}, engine.Actor{}); err != nil {
+		t.Fatal(err)
+	}
+	skipped := b.publishFor("", "a")
+	b.until("a trusted reading", background.Of(b.Engine).Clock.Trusted)
+	step(400 * day)
+	if _, err := b.SendUndelivered(t.Context(), ep.ID, engine.SendUndeliveredRequest{Enable: true}, engine.Actor{}); err != nil {
+		t.Fatal(err)
+	}
+	if got := r.Wait(t, 1)[0].ID(); got != skipped {
+		t.Errorf("got %s", got)
+	}
+}
+
 // fullDisk refuses events as a store with a full disk does.
 type fullDisk struct{ surehook.Store }
 

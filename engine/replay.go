@@ -179,9 +179,16 @@ func (e *Engine) replayFilter(ep *surehook.Endpoint, req ReplayRequest) surehook
 // replayHorizon returns the start of the replay window, or zero if it has no limit.
 func (e *Engine) replayHorizon() time.Time { return e.horizonAt(e.storeNow()) }
 
-// jobTime is the time by which a job judges the age of events. It is the store's time at the
-// job's last step, so that a node whose clock is ahead leaves no event out.
-func (e *Engine) jobTime(r *surehook.Replay) time.Time { return earliest(r.UpdatedAt, e.now()) }
+// jobTime is the time by which a job judges the age of events: its start, so that downtime
+// leaves no event out. While the clock is in doubt, it is a time that has certainly passed.
+func (e *Engine) jobTime(r *surehook.Replay) time.Time {
+	at := earliest(r.CreatedAt, e.storeNow())
+	reading := e.clock.Read()
+	if reading.Trusted() || reading.Earliest.IsZero() {
+		return at
+	}
+	return earliest(at, reading.Earliest)
+}
 
 func (e *Engine) horizonAt(now time.Time) time.Time {
 	if most := e.opt.window().Most; most > 0 {

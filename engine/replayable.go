@@ -56,7 +56,7 @@ func (e *Engine) replayRefusal(ctx context.Context, ep *surehook.Endpoint, ev *s
 		}
 	}
 	window := dispatch.Window(e.opt.window(), ep)
-	if length := window.Of(days); length > 0 && window.Start(ev).Before(e.now().Add(-length)) {
+	if length := window.Of(days); length > 0 && window.Start(ev).Before(e.storeNow().Add(-length)) {
 		return refusal{SkipExpired, fmt.Sprintf("is event_unavailable: it occurred more than %d days ago", int(length.Hours()/24))}, nil
 	}
 	return refusal{}, nil

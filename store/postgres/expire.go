@@ -19,13 +19,13 @@ import (
 // their own. In milliseconds; parameters $1 and $2.
 const cutoff = `(surehook.clock() - least($1::bigint, CASE WHEN t.events_days > 0 THEN t.events_days * 86400000::bigint ELSE $2::bigint END))`
 
-// windowArgs are the cutoff's parameters.
-func windowArgs(w surehook.Window) []any {
+// windowArgs are the cutoff's parameters. lag lengthens the window, except where a tenant's own days limit it.
+func windowArgs(w surehook.Window, lag time.Duration) []any {
 	ms := func(d time.Duration) int64 {
 		if d == 0 {
 			return math.MaxInt64 / 4
 		}
-		return d.Milliseconds()
+		return (d + lag).Milliseconds()
 	}
 	return []any{ms(w.Most), ms(w.Kept)}
 }
@@ -43,7 +43,7 @@ func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, a
 	var events []int64
 	seen := 0
 	err := s.readByIndex(ctx, func(tx pgx.Tx) error {
-		rows, err := tx.Query(ctx, s.q(row.InWindow(expired, w)), append(windowArgs(w), endpoint, millis(after.Due), after.Event, limit)...)
+		rows, err := tx.Query(ctx, s.q(row.InWindow(expired, w)), append(windowArgs(w, 0), endpoint, millis(after.Due), after.Event, limit)...)
 		if err != nil {
 			return err
 		}

@@ -301,7 +301,7 @@ func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.Repla
 	if !ok {
 		return nil, surehook.Invalid("status", "must be missed, dead, failed or succeeded")
 	}
-	q := replaySearch{s: s, window: f.Window, args: append(windowArgs(f.Window), endpoint), first: -1 << 62, last: maxKey, after: after, limit: limit}
+	q := replaySearch{s: s, window: f.Window, args: append(windowArgs(f.Window, row.WindowLag(f, s.clock.now())), endpoint), first: -1 << 62, last: maxKey, after: after, limit: limit}
 	q.lastKey = cmp.Or(f.LastKey, math.MaxInt64)
 	q.scope = surehook.Viewer{Tenant: f.Tenant, Partner: f.Partner}
 	low, high := int64(0), maxKey

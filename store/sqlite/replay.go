@@ -216,7 +216,9 @@ func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.Repla
 	if err != nil {
 		return nil, err
 	}
-	q := replaySearch{s: s, window: f.Window, args: append(windowArgs(s.now(), f.Window), endpoint), first: -1 << 62, last: 1 << 62, after: after, limit: limit}
+	now := s.now()
+	now = now.Add(-row.WindowLag(f, now))
+	q := replaySearch{s: s, window: f.Window, args: append(windowArgs(now, f.Window), endpoint), first: -1 << 62, last: 1 << 62, after: after, limit: limit}
 	q.lastKey = cmp.Or(f.LastKey, math.MaxInt64)
 	q.scope = surehook.Viewer{Tenant: f.Tenant, Partner: f.Partner}
 	if !f.Since.IsZero() {

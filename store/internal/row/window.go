@@ -34,6 +34,15 @@ func SearchFrom(f surehook.ReplayFilter) time.Time {
 	return f.Since
 }
 
+// WindowLag returns how long before now a replay's window is applied. The caller's Horizon
+// gives that time: a background job keeps its window through downtime and clock steps.
+func WindowLag(f surehook.ReplayFilter, now time.Time) time.Duration {
+	if f.Horizon.IsZero() || f.Window.Most == 0 {
+		return 0
+	}
+	return max(now.Sub(f.Horizon.Add(f.Window.Most)), 0)
+}
+
 // EventScope stands for the conditions that restrict the event e to a replay's tenant and
 // partner, in a statement that is passed to InScope. Each condition starts with AND.
 const EventScope = `{event scope}`
