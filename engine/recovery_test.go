@@ -263,21 +263,29 @@ func skipForTenant(t *testing.T, e *engine.Engine, n int) *surehook.Endpoint {
 func requireHandled(t *testing.T, store surehook.Store, id string, n int) {
 	t.Helper()
 	job := awaitEnd(t, store, id)
-	pending, err := store.PendingCount(t.Context())
-	handled := int(pending.Held)
-	if job.Status == surehook.TaskPurge {
-		handled = 0
-		for page := (surehook.Page{Limit: 1000}); err == nil; {
-			var events []*surehook.Event
-			if events, err = store.ListEvents(t.Context(), surehook.EventFilter{Tenant: "acme"}, page); len(events) == 0 {
-				break
-			}
-			page.Cursor = events[len(events)-1].Key
-			handled += len(slices.DeleteFunc(events, func(ev *surehook.Event) bool { return !ev.Erased }))
-		}
+	var handled int
+	testkit.WaitFor(t, time.Minute, "the store to respond", func() bool { // a pooled connection may lead to a former primary
+		var err error
+		handled, err = countHandled(t.Context(), store, job)
+		return err == nil
+	})
+	if job.State != surehook.ReplayDone || handled != n {
+		t.Errorf("the job is %s after %d of %d events", job.State, handled, n)
 	}
-	if err != nil || job.State != surehook.ReplayDone || handled != n {
-		t.Errorf("the job is %s after %d of %d events: %v", job.State, handled, n, err)
+}
+
+func countHandled(ctx context.Context, store surehook.Store, job *surehook.Replay) (n int, _ error) {
+	if job.Status != surehook.TaskPurge {
+		pending, err := store.PendingCount(ctx)
+		return int(pending.Held), err
+	}
+	for page := (surehook.Page{Limit: 1000}); ; {
+		events, err := store.ListEvents(ctx, surehook.EventFilter{Tenant: "acme"}, page)
+		if err != nil || len(events) == 0 {
+			return n, err
+		}
+		page.Cursor = events[len(events)-1].Key
+		n += len(slices.DeleteFunc(events, func(ev *surehook.Event) bool { return !ev.Erased }))
 	}
 }
 
