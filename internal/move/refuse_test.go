@@ -211,7 +211,7 @@ func TestWhatDiffersIsFound(t *testing.T) {
 		`UPDATE surehook.events SET data = 'x' WHERE id = 'evt_0'`: {"events"},
 		`DELETE FROM surehook.event_keys WHERE id = 'evt_0'`:       {"event_keys"},
 		`UPDATE surehook.pending SET owner = NULL, due = due + 1`:  {"pending"},
-		`INSERT INTO surehook.owners VALUES ('', 'o', 1); DELETE FROM surehook.settings WHERE name <> 'migrate_store'; UPDATE surehook.endpoints SET enabled = false`: {"endpoints", "owners"},
+		`INSERT INTO surehook.owners VALUES ('', 'o', 1); DELETE FROM surehook.settings WHERE name <> 'migrate_store'; UPDATE surehook.endpoints SET enabled = false`: {"endpoints", "owners", "disabled_periods"},
 	} {
 		path, dsn := small(t), pgserver.Database(t)
 		r, err := try(t.Context(), path, dsn, func(to move.Target) move.Target {
@@ -284,7 +284,7 @@ func TestNothingIsForgotten(t *testing.T) {
 		t.Fatal(err)
 	}
 	// An event that was put off is tried at once where it comes to.
-	known := moved("endpoints.made_in", "mail_notices.id", "outbox.id", "outbox.xid", "outbox.refused", "outbox.refused_at", "outbox.retry_at", "pending.owner")
+	known := moved("disabled_periods.config", "endpoints.made_in", "mail_notices.id", "outbox.id", "outbox.xid", "outbox.refused", "outbox.refused_at", "outbox.retry_at", "pending.owner")
 	for _, c := range there {
 		if !known[c] {
 			t.Errorf("PostgreSQL's %s isn't moved", c)
