@@ -405,8 +405,7 @@ type ReplayFilter struct {
 	Status       string    // "": whatever
 	Window       Window
 
-	// Horizon narrows the search: no event whose Window starts earlier is still in it. The
-	// built-in stores apply Window as of Horizon plus Window.Most, if that time has passed.
+	// Horizon, if set, is the earliest start of a Window that is open for the caller, whose time may precede the store's.
 	Horizon time.Time
 
 	// Tenant and Partner, if set, leave out the events of other tenants and partners.

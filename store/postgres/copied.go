@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -82,10 +83,11 @@ var errCopied = unavailable("the database is a copy that has not been repaired y
 
 // checkCopy returns errCopied if repairCopy has work to do.
 func (s *Store) checkCopy(ctx context.Context, tx pgx.Tx) error {
-	sql := `SELECT EXISTS (SELECT FROM surehook.outbox WHERE ` + foreignXID + `) OR EXISTS (SELECT FROM surehook.endpoints WHERE ` + foreignSnapshot + `)`
+	signs := []string{`EXISTS (SELECT FROM surehook.outbox WHERE ` + foreignXID + `)`, `EXISTS (SELECT FROM surehook.endpoints WHERE ` + foreignSnapshot + `)`}
 	for _, q := range sequences {
-		sql += ` OR ` + q.isBehind()
+		signs = append(signs, q.isBehind())
 	}
+	sql := `SELECT ` + strings.Join(signs, ` OR `)
 	var copied bool
 	if err := tx.QueryRow(ctx, s.q(sql), pgx.QueryExecModeExec).Scan(&copied); err != nil {
 		return err
@@ -99,15 +101,19 @@ func (s *Store) checkCopy(ctx context.Context, tx pgx.Tx) error {
 // repairCopy has no time limit: an outbox that takes longer would keep every node from starting.
 func (s *Store) repairCopy() error {
 	s.log.Warn("the database was copied from another cluster; repairing its sequences and its outbox")
-	sql := fmt.Sprintf(`SELECT pg_advisory_xact_lock(%d); `, int64(copyLock))
-	// An open transaction of the application may have taken a low ID.
-	sql += `SET LOCAL lock_timeout = '10s';
-		DO $$ BEGIN IF ` + outboxIDs.isBehind() + ` THEN LOCK TABLE surehook.outbox IN EXCLUSIVE MODE; END IF; END $$; `
-	sql += fmt.Sprintf(reorderOutbox, outboxIDs.advance()) + `; ` + freezeOutbox + `; ` + clearSnapshots
-	for _, q := range sequences {
-		sql += `; ` + q.advance()
+	statements := []string{
+		fmt.Sprintf(`SELECT pg_advisory_xact_lock(%d)`, int64(copyLock)),
+		`SET LOCAL lock_timeout = '10s'`,
+		// An open transaction of the application may have taken a low ID.
+		`DO $$ BEGIN IF ` + outboxIDs.isBehind() + ` THEN LOCK TABLE surehook.outbox IN EXCLUSIVE MODE; END IF; END $$`,
+		fmt.Sprintf(reorderOutbox, outboxIDs.advance()),
+		freezeOutbox,
+		clearSnapshots,
 	}
-	return s.maintain(s.ctx, s.q(sql))
+	for _, q := range sequences {
+		statements = append(statements, q.advance())
+	}
+	return s.maintain(s.ctx, s.q(strings.Join(statements, `; `)))
 }
 
 // warnOfPublications logs the publications that include the daily partitions, unless they
