@@ -10,6 +10,8 @@ import (
 const (
 	restFactor    = 4
 	fallingBehind = time.Hour
+	// A step that needs a longer rest was waiting, for a backup or for a frozen process.
+	longestRest = time.Minute
 )
 
 // repeat calls step until it fails or has nothing more to do.
@@ -26,7 +28,7 @@ func repeat(ctx context.Context, step func() (more bool, err error)) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(rest):
+		case <-time.After(min(rest, longestRest)):
 		}
 	}
 }

@@ -15,7 +15,7 @@ func TestRetentionRestsByHowLongItWorks(t *testing.T) {
 			steps = steps[1:]
 			return len(steps) > 0, nil
 		})
-		if took := time.Since(start); len(steps) != 0 || err != nil || took != 5*time.Millisecond+5*time.Second+5*fallingBehind+2*time.Second+time.Millisecond {
+		if took := time.Since(start); len(steps) != 0 || err != nil || took != 5*time.Millisecond+5*time.Second+fallingBehind+longestRest+2*time.Second+time.Millisecond {
 			t.Errorf("%d steps are left after %s, %v", len(steps), took, err)
 		}
 	})
