@@ -168,8 +168,25 @@ func (e *Engine) write(ctx context.Context, version int64, items []surehook.Appe
 	e.writes.append.note(err, e.now)
 	if err != nil {
 		e.settleWide(jobs, errors.Is(err, surehook.ErrConfigChanged))
+		return appended, err
 	}
-	return appended, err
+	e.noteBackdating(ctx, items, appended)
+	return appended, nil
+}
+
+// noteBackdating protects events from retention if the database's clock was behind when it stored them.
+func (e *Engine) noteBackdating(ctx context.Context, items []surehook.Append, appended []surehook.Appended) {
+	if e.caps.Cluster == nil {
+		return
+	}
+	first := slices.IndexFunc(appended, func(a surehook.Appended) bool { return a.Err == nil && !a.Duplicate && !a.Queued })
+	if first < 0 {
+		return
+	}
+	stored := items[first].Event.CreatedAt // the events of one call share their time
+	if err := e.jobs.checkpoints.NoteAccepted(context.WithoutCancel(ctx), stored); err != nil {
+		e.log.Error("the database's clock is behind, and retention may delete new events early", "error", err)
+	}
 }
 
 // takeBack returns the lane places of an append that failed. Where it isn't

@@ -99,6 +99,25 @@ func testBacklogBeforeRetention(t *testing.T, b *bed, tenant string) {
 	})
 }
 
+func TestBacklogGetsItsRetriesAfterDowntime(t *testing.T) {
+	both(t, func(t *testing.T, b *bed) {
+		r := receivertest.New(t, always(receivertest.Answer{Status: 500}))
+		failing, _ := b.hook(r, onlyType("retried"), func(w *engine.Webhook) { w.Limits.Waits = []time.Duration{time.Hour, 20 * time.Hour} })
+		paused, _ := b.hook(r, onlyType("unsent"), func(w *engine.Webhook) { w.Limits.Paused = true })
+		retried := b.publishFor("", "retried")
+		b.publishFor("", "unsent")
+		b.until("the first attempt", func() bool { return len(b.attempts(failing)) == 1 })
+
+		b.downtime(40 * day)
+		b.until("the second attempt", func() bool { return len(b.attempts(failing)) == 2 })
+		b.leap(2 * clock.Settle)
+		b.pruneUntil("the later event to expire", func() bool { return b.endpoint(paused.ID).Health.ExpiredDeliveries == 1 })
+		if got := b.deliveries(retried); len(got) != 1 || got[0].Status != surehook.Pending {
+			t.Errorf("the delivery with a retry left is %+v", got)
+		}
+	}, keep30Days)
+}
+
 func TestDowntimeDoesNotEndASession(t *testing.T) {
 	both(t, func(t *testing.T, b *bed) {
 		open := func() error {

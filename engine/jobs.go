@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/retention"
 	"github.com/surehook/surehook/internal/core/background"
+	"github.com/surehook/surehook/internal/core/clock"
 	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/core/storage"
 )
@@ -32,7 +33,7 @@ func (e *Engine) addJobs() {
 	j.runner = background.NewRunner(e.log, e.leads)
 	j.checkpoints = retention.NewCheckpoints(retention.CheckpointOptions{Store: e.store, Timestamps: e.caps.Timestamps, Clock: e.clock, Delivers: !e.opt.APIOnly})
 	e.retention = retention.New(retention.Options{Store: e.store, Tenants: e.caps.Config, Usage: e.caps.Usage, Retain: e.opt.Retain,
-		Clock: e.clock, Checkpoints: j.checkpoints, Logger: e.log, Endpoint: e.sendingEndpoint,
+		Clock: e.clock, Checkpoints: j.checkpoints, Logger: e.log, Endpoint: e.sendingEndpoint, Wake: e.wake,
 		DiskFull: func() bool { return storage.IsDiskFull(e.StoreFailure()) }})
 	e.statusHolder = background.Hold(background.Status{Runner: j.runner, Clock: e.clock, Expired: e.retention.TotalExpired})
 
@@ -79,15 +80,19 @@ func (e *Engine) leads() bool {
 
 func (e *Engine) delivers() bool { return !e.opt.APIOnly }
 
-// watchClock logs changes of the clock's state, and lets another node lead while it is in doubt.
+// watchClock acts on the clock's state. While it is in doubt, another node may lead.
 func (e *Engine) watchClock(context.Context) error {
 	r := e.clock.Read()
 	if e.caps.Cluster != nil {
 		e.caps.Cluster.Abstain(!r.Trusted())
 	}
-	if r.Trusted() != e.jobs.doubted {
-		return nil
+	if r.Trusted() == e.jobs.doubted {
+		e.clockChanged(r)
 	}
+	return nil
+}
+
+func (e *Engine) clockChanged(r clock.Reading) {
 	e.jobs.doubted = !r.Trusted()
 	e.jobs.checkpoint.Wake()
 	if r.Trusted() {
@@ -95,7 +100,6 @@ func (e *Engine) watchClock(context.Context) error {
 	} else {
 		e.log.Warn("the clock is not trusted; this node holds back deleting and disabling for age", "reason", r.Doubt)
 	}
-	return nil
 }
 
 // advanceCheckpoint starts retention as soon as the checkpoint allows it.

@@ -184,10 +184,10 @@ func (e *Engine) replayHorizon() time.Time { return e.horizonAt(e.storeNow()) }
 func (e *Engine) jobTime(r *surehook.Replay) time.Time {
 	at := earliest(r.CreatedAt, e.storeNow())
 	reading := e.clock.Read()
-	if reading.Trusted() || reading.Earliest.IsZero() {
+	if reading.Trusted() || reading.Expected.IsZero() {
 		return at
 	}
-	return earliest(at, reading.Earliest)
+	return earliest(at, reading.Earliest())
 }
 
 func (e *Engine) horizonAt(now time.Time) time.Time {

@@ -104,6 +104,30 @@ func TestNodeWithACorrectClockTakesOverRetention(t *testing.T) {
 	}
 }
 
+func TestEventsKeepTheirRetentionWhenTheDatabasesClockWasBehind(t *testing.T) {
+	t.Parallel()
+	dsn := enginetest.Database(t)
+	node := nodetest.New(t, dsn)
+	shifted := node.ShiftableClock()
+	node.Start()
+	publish(t, node, `{"id":"old","type":"a.created","data":{}}`)
+	node.Stop()
+	nodetest.SetDatabaseClock(t, dsn, 20*day)
+	shifted.Pass(20 * day)
+	node.Start()
+
+	nodetest.SetDatabaseClock(t, dsn, -60*day)
+	publish(t, node, `{"id":"backdated","type":"a.created","data":{}}`)
+	nodetest.SetDatabaseClock(t, dsn, 32*day)
+	shifted.Pass(12 * day)
+	awaitDeletion(t, node, "old") // retention starts with the oldest day
+	node.Call("GET", "/v1/events/backdated", "")
+
+	nodetest.SetDatabaseClock(t, dsn, 52*day)
+	shifted.Pass(20 * day)
+	awaitDeletion(t, node, "backdated")
+}
+
 func TestFailingJobIsReported(t *testing.T) {
 	t.Parallel()
 	dsn := enginetest.Database(t)

@@ -105,7 +105,7 @@ func backgroundProblems(status background.Status) []ServerProblem {
 	}
 	if r := status.Clock.Read(); !r.Trusted() {
 		problems = append(problems, ServerProblem{Code: ProblemClockUntrusted, Message: fmt.Sprintf(
-			"This node holds back retention and disabling for age, because %s. Delivery continues. Check the time: it is trusted %.0f minutes after the last step",
+			"This node holds back retention and disabling for age, because %s. Delivery continues. Check the time now, because a steady clock is trusted within %.0f minutes unless it differs from the database's",
 			r.Doubt, clock.Settle.Minutes())})
 	}
 	return problems

@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -34,8 +35,12 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 	if err != nil {
 		return 0, false, wrap(err)
 	}
+	expiry := storage.ExpiryOf(ctx)
 	for _, d := range days { // the oldest first, and one step of it
 		if s.days.fresh(d) {
+			continue
+		}
+		if d >= expiry.KeepFrom.UnixMilli()/dayMs && d <= expiry.KeepTo.UnixMilli()/dayMs {
 			continue
 		}
 		n, more, err := s.pruneDay(ctx, d, day*dayMs, limit)

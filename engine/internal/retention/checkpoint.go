@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -49,7 +50,8 @@ type CheckpointOptions struct {
 
 // Checkpoints keeps the store's record of trusted time, which reveals downtime and wrong timestamps.
 type Checkpoints struct {
-	opt CheckpointOptions
+	opt   CheckpointOptions
+	noted atomic.Pointer[backdated] // as this node last stored it
 
 	mu      sync.Mutex
 	last    checkpoint

@@ -19,7 +19,7 @@ const (
 
 	stepEvents = 500 // in one transaction, at most
 
-	// catchUp is how long after downtime a delivery that is due keeps its event. Without a
+	// catchUp is how long after downtime a pending delivery keeps its event. Without a
 	// limit, one endpoint's permanent backlog would keep every tenant's events.
 	catchUp = 3 * 24 * time.Hour
 
@@ -39,6 +39,8 @@ type Options struct {
 	// Endpoint returns an endpoint, or nil if it is unknown, and whether its deliveries are
 	// sent or can be pulled. It must not call the store.
 	Endpoint func(key int64) (ep *surehook.Endpoint, sends bool)
+	// Wake is called when deliveries have expired, which can make an ordered endpoint's next one due.
+	Wake     func(endpoint int64)
 	DiskFull func() bool
 }
 
@@ -64,7 +66,7 @@ func (p *Pruner) now() (now time.Time, ok bool) {
 	if r.Trusted() && p.opt.Checkpoints.Checked(r) {
 		return r.Now, true
 	}
-	return r.Earliest, !r.Earliest.IsZero() && p.opt.DiskFull()
+	return r.Earliest(), !r.Expected.IsZero() && p.opt.DiskFull()
 }
 
 // Events deletes the events of all tenants that have no retention period of their own.
@@ -72,16 +74,33 @@ func (p *Pruner) Events(ctx context.Context) error {
 	if p.opt.Retain == 0 {
 		return nil
 	}
-	return p.pass(ctx, "", func(ctx context.Context, now time.Time) (int64, bool, error) {
-		return p.opt.Store.Prune(ctx, now.Add(-p.opt.Retain), stepEvents)
+	misdated, err := p.opt.Checkpoints.backdated(ctx)
+	if err != nil {
+		return err
+	}
+	return p.pass(ctx, "", func(expiry storage.Expiry, now time.Time) (int64, bool, error) {
+		cutoff := now.Add(-p.opt.Retain)
+		if misdated.kept(cutoff) {
+			expiry.KeepFrom = misdated.From
+			expiry.KeepTo = misdated.To
+		}
+		return p.opt.Store.Prune(storage.WithExpiry(ctx, expiry), cutoff, stepEvents)
 	})
 }
 
 // TenantEvents deletes the events of the other tenants.
 func (p *Pruner) TenantEvents(ctx context.Context) error {
+	misdated, err := p.opt.Checkpoints.backdated(ctx)
+	if err != nil {
+		return err
+	}
 	return p.opt.Tenants.Retentions(ctx, func(tenant string, days int) error {
-		return p.pass(ctx, tenant, func(ctx context.Context, now time.Time) (int64, bool, error) {
-			return p.opt.Store.PruneTenant(ctx, tenant, now.Add(-time.Duration(days)*24*time.Hour), stepEvents)
+		return p.pass(ctx, tenant, func(expiry storage.Expiry, now time.Time) (int64, bool, error) {
+			cutoff := now.Add(-time.Duration(days) * 24 * time.Hour)
+			if misdated.kept(cutoff) && misdated.From.Before(cutoff) {
+				cutoff = misdated.From
+			}
+			return p.opt.Store.PruneTenant(storage.WithExpiry(ctx, expiry), tenant, cutoff, stepEvents)
 		})
 	})
 }
@@ -91,7 +110,7 @@ func (p *Pruner) Usage(ctx context.Context) error {
 	if p.opt.Usage == nil {
 		return nil
 	}
-	return p.pass(ctx, "", func(ctx context.Context, now time.Time) (int64, bool, error) {
+	return p.pass(ctx, "", func(_ storage.Expiry, now time.Time) (int64, bool, error) {
 		// AddDate moves February 31 to March 3, so three more days keep the full period.
 		more, err := p.opt.Usage.Prune(ctx, now.AddDate(0, -usageMonths, -3), p.opt.Retain)
 		return 0, more, err
@@ -99,7 +118,7 @@ func (p *Pruner) Usage(ctx context.Context) error {
 }
 
 // pass repeats a step until nothing is left, or the clock is in doubt.
-func (p *Pruner) pass(ctx context.Context, tenant string, step func(context.Context, time.Time) (events int64, more bool, err error)) error {
+func (p *Pruner) pass(ctx context.Context, tenant string, step func(storage.Expiry, time.Time) (events int64, more bool, err error)) error {
 	var total int64
 	expired := map[int64]int{} // since the last log line, by endpoint
 	reported := time.Now()
@@ -110,13 +129,16 @@ func (p *Pruner) pass(ctx context.Context, tenant string, step func(context.Cont
 		clear(expired)
 		reported = time.Now()
 	}
-	count := func(endpoint int64, deliveries int) { expired[endpoint] += deliveries }
+	count := func(endpoint int64, deliveries int) {
+		expired[endpoint] += deliveries
+		p.opt.Wake(endpoint)
+	}
 	err := repeat(ctx, func() (bool, error) {
 		now, ok := p.now()
 		if !ok {
 			return false, nil
 		}
-		events, more, err := step(storage.WithExpiry(ctx, storage.Expiry{Spare: p.sparing(), Expired: count}), now)
+		events, more, err := step(storage.Expiry{Spare: p.sparing(), Expired: count}, now)
 		total += events
 		if time.Since(reported) > Every {
 			report()
@@ -135,9 +157,12 @@ func (p *Pruner) pass(ctx context.Context, tenant string, step func(context.Cont
 func (p *Pruner) sparing() func(endpoint int64, due time.Time) bool {
 	r := p.opt.Clock.Read()
 	justStarted := r.Uptime < clock.Settle
-	if !justStarted && p.opt.Checkpoints.sinceDowntime(r.Now) >= catchUp {
+	catchingUp := p.opt.Checkpoints.sinceDowntime(r.Now) < catchUp
+	if !justStarted && !catchingUp {
 		return nil
 	}
+	// After this node's own downtime, receivers may be recovering too, so retries count as well.
+	spareRetries := catchingUp && r.Uptime < catchUp
 	// Nothing shows that a reader will return, so an inbox gets only the shorter period.
 	spareInboxes := justStarted && !p.opt.DiskFull()
 	nextPass := r.Now.Add(Every)
@@ -149,7 +174,7 @@ func (p *Pruner) sparing() func(endpoint int64, due time.Time) bool {
 		if ep.Pulled() {
 			return spareInboxes
 		}
-		return due.Before(nextPass)
+		return spareRetries || due.Before(nextPass)
 	}
 }
 

@@ -44,9 +44,9 @@ type Reading struct {
 	// Doubt explains why Now must not be used to delete or disable anything. It is empty
 	// if the clock is trusted.
 	Doubt string
-	// Earliest is a time that has certainly passed: Now if the clock is trusted, and
-	// otherwise the last trusted time plus the monotonic time since. It is zero if unknown.
-	Earliest time.Time
+	// Expected is the last trusted time plus the monotonic time since, and so Now if the
+	// clock is trusted. It is zero if the clock has never been trusted.
+	Expected time.Time
 	// Uptime is the monotonic time since the start, the last step or the last interruption.
 	Uptime time.Duration
 	// Steps counts the steps and long gaps that the guard has seen.
@@ -55,6 +55,14 @@ type Reading struct {
 
 // Trusted reports whether Now may be used to delete or disable for age.
 func (r Reading) Trusted() bool { return r.Doubt == "" }
+
+// Earliest returns a time that has certainly passed, or zero if none is known.
+func (r Reading) Earliest() time.Time {
+	if r.Expected.Before(r.Now) {
+		return r.Expected
+	}
+	return r.Now
+}
 
 // instant is a simultaneous reading of both clocks.
 type instant struct{ wall, monotonic time.Time }
@@ -139,7 +147,9 @@ func (g *Guard) Read() Reading {
 	if r.Trusted() {
 		g.trusted = now
 	}
-	r.Earliest = g.earliest(now)
+	if !g.trusted.wall.IsZero() {
+		r.Expected = g.trusted.wallAt(now.monotonic)
+	}
 	r.Uptime = now.monotonic.Sub(g.upSince)
 	return r
 }
@@ -172,16 +182,6 @@ func (g *Guard) offset(wall time.Time) time.Duration {
 		return 0
 	}
 	return time.Until(wall) + g.opt.Database.ClockOffset()
-}
-
-func (g *Guard) earliest(now instant) time.Time {
-	if g.trusted.wall.IsZero() {
-		return time.Time{}
-	}
-	if extrapolated := g.trusted.wallAt(now.monotonic); extrapolated.Before(now.wall) {
-		return extrapolated
-	}
-	return now.wall
 }
 
 // distance describes a difference between two clocks, up to the name of the second.

@@ -50,7 +50,7 @@ func TestStepIsDoubtedUntilTheClockHasSettled(t *testing.T) {
 			m.ahead = step
 			m.expectAfter(t, 0, false)
 			m.expectAfter(t, time.Minute, false)
-			if earliest := m.Read().Earliest; earliest.IsZero() || earliest.After(time.Now()) {
+			if earliest := m.Read().Earliest(); earliest.IsZero() || earliest.After(time.Now()) {
 				t.Errorf("the earliest time is %v at %v", earliest, time.Now())
 			}
 			m.ahead = 0 // the correction is another step

@@ -15,6 +15,8 @@ type Expiry struct {
 	Spare func(endpoint int64, due time.Time) bool
 	// Expired receives the number of deliveries that a committed step ended at an endpoint.
 	Expired func(endpoint int64, deliveries int)
+	// KeepFrom and KeepTo, if set, make Prune on PostgreSQL leave out the days between them.
+	KeepFrom, KeepTo time.Time
 }
 
 type expiryKey struct{}
