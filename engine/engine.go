@@ -396,7 +396,7 @@ func (e *Engine) start(ctx context.Context) error {
 		return err
 	}
 	e.store.Watch(e.heard)
-	e.bg.Go(func() { e.jobs.runner.Run(e.ctx) })
+	e.jobs.runner.Start(e.ctx, &e.bg)
 	return nil
 }
 

@@ -115,6 +115,13 @@ func TestP07_DownForLongerThanRetention(t *testing.T) {
 	r.Wait(t, 1)
 	b.leap(31 * 24 * time.Hour)
 	b.restart()
+	b.pruneUntil("the backlog to expire after its chance", func() bool {
+		b.leap(5 * time.Minute)
+		if err := engine.SaveCheckpoint(t.Context(), b.store, b.now()); err != nil { // that was not downtime
+			t.Fatal(err)
+		}
+		return b.endpoint(ep.ID).Health.ExpiredDeliveries == 5
+	})
 	b.idle()
 	last := map[int64]surehook.Attempt{}
 	for _, a := range b.attempts(ep) {

@@ -43,7 +43,11 @@ func TestWrappedStoreKeepsEveryCapability(t *testing.T) {
 		store := enginetest.Open(t, dsn)
 		want := presentCapabilities(storage.Resolve(store))
 		all := reflect.VisibleFields(reflect.TypeFor[storage.Capabilities]())
-		if len(want) != len(all)-1 { // each store lacks either Cluster or Monitor
+		lacking := 1 // Cluster
+		if dsn != "" {
+			lacking = 2 // Monitor and Timestamps
+		}
+		if len(want) != len(all)-lacking {
 			t.Errorf("the store has only %v", want)
 		}
 		wrapped := enginetest.New(t, engine.Options{Store: contextChecker{enginetest.Wrap(store)}})

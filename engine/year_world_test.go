@@ -17,6 +17,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
 )
@@ -263,6 +264,11 @@ func (y *year) to(at time.Time) {
 		y.ahead += d
 		y.mu.Unlock()
 		y.tell()
+		if cluster := storage.Of(y.Engine).Cluster; cluster != nil {
+			if err := cluster.MeasureClock(y.t.Context()); err != nil { // the database leaps with the node
+				y.t.Fatal(err)
+			}
+		}
 	}
 	var c surehook.Change
 	due, err := y.store.Due(y.t.Context())

@@ -337,6 +337,7 @@ tests:
       - {series: 'surehook_problem{instance="b",code="job_failing"}', values: '0 1x10'}
       - {series: 'surehook_store_up{instance="b"}', values: '1 0x10'}
     alert_rule_test:
+      - {eval_time: 0m, alertname: SurehookJobFailing}
       - {eval_time: 5m, alertname: SurehookJobFailing}
       - eval_time: 6m
         alertname: SurehookJobFailing
@@ -351,6 +352,7 @@ tests:
     input_series:
       - {series: 'surehook_problem{instance="a",code="clock_untrusted"}', values: '0 1x10'}
     alert_rule_test:
+      - {eval_time: 0m, alertname: SurehookClockUntrusted}
       - {eval_time: 2m, alertname: SurehookClockUntrusted}
       - eval_time: 3m
         alertname: SurehookClockUntrusted

@@ -51,20 +51,18 @@ type Runner struct {
 // NewRunner returns a runner without jobs. leads reports whether this node is the leader.
 func NewRunner(log *slog.Logger, leads func() bool) *Runner { return &Runner{log: log, leads: leads} }
 
-// Add registers a job. It must not be called after Run.
+// Add registers a job. It must not be called after Start.
 func (r *Runner) Add(job Job) *Handle {
 	h := &Handle{job: job, woken: make(chan struct{}, 1)}
 	r.jobs = append(r.jobs, h)
 	return h
 }
 
-// Run returns when ctx has ended and all jobs have returned.
-func (r *Runner) Run(ctx context.Context) {
-	var running sync.WaitGroup
+// Start runs the jobs in a group until ctx ends.
+func (r *Runner) Start(ctx context.Context, group *sync.WaitGroup) {
 	for _, h := range r.jobs {
-		running.Go(func() { r.loop(ctx, h) })
+		group.Go(func() { r.loop(ctx, h) })
 	}
-	running.Wait()
 }
 
 // Failures lists the jobs that keep failing, in the order in which they were added.
@@ -134,7 +132,7 @@ func (r *Runner) mayRun(job *Job) bool {
 	return job.Ready == nil || job.Ready()
 }
 
-// Handle wakes a job. Its methods never block, and may be called before Run.
+// Handle wakes a job. Its methods never block, and may be called before Runner.Start.
 type Handle struct {
 	job   Job
 	woken chan struct{}

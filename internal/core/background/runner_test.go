@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -30,7 +31,7 @@ func start(t *testing.T, job background.Job, run func(call int32) (bool, error))
 	job.Name = "sweep"
 	job.Run = func(context.Context) (bool, error) { return run(f.calls.Add(1)) }
 	f.handle = f.runner.Add(job)
-	go f.runner.Run(t.Context())
+	f.runner.Start(t.Context(), new(sync.WaitGroup))
 	return f
 }
 
