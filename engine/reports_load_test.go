@@ -114,6 +114,7 @@ func TestP07_DownForLongerThanRetention(t *testing.T) {
 	}
 	r.Wait(t, 1)
 	b.leap(31 * 24 * time.Hour)
+	b.opt.APIOnly = true // a delivery that waits in a lane is sent instead
 	b.restart()
 	b.pruneUntil("the backlog to expire after its chance", func() bool {
 		b.leap(5 * time.Minute)

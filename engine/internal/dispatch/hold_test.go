@@ -84,6 +84,10 @@ func TestHeldRowsExpire(t *testing.T) {
 	on.Store(true)
 	day := testkit.Size(time.Hour, 24*time.Hour) // each virtual minute costs a scan
 	bubble(t, func(k *desk) {
+		after := func(d time.Duration) { // and then the engine's job runs
+			after(d)
+			_ = k.ExpireHeld() // the rows show the result
+		}
 		k.endpoint(1)
 		k.publish(1, 1)
 		after(29 * day)
