@@ -82,8 +82,8 @@ func (c *Clock) Pass(d time.Duration) {
 }
 
 func (c *Clock) write() {
-	offsets := binary.LittleEndian.AppendUint64(nil, uint64(c.wall/time.Second))         //nolint:gosec // two's complement
-	offsets = binary.LittleEndian.AppendUint64(offsets, uint64(c.monotonic/time.Second)) //nolint:gosec // never negative
+	offsets := binary.LittleEndian.AppendUint64(nil, uint64(c.wall/time.Second))
+	offsets = binary.LittleEndian.AppendUint64(offsets, uint64(c.monotonic/time.Second))
 	_, err := c.file.WriteAt(offsets, 0)
 	c.node.check(err)
 }
