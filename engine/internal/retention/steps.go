@@ -14,9 +14,9 @@ const (
 	longestRest = time.Minute
 )
 
-// repeat calls step until it fails or has nothing more to do.
+// repeat calls step until it fails, has nothing more to do, or ctx ends.
 func repeat(ctx context.Context, step func() (more bool, err error)) error {
-	for began := time.Now(); ; {
+	for began := time.Now(); ctx.Err() == nil; {
 		start := time.Now()
 		if more, err := step(); err != nil || !more {
 			return err
@@ -27,8 +27,8 @@ func repeat(ctx context.Context, step func() (more bool, err error)) error {
 		}
 		select {
 		case <-ctx.Done():
-			return ctx.Err()
 		case <-time.After(min(rest, longestRest)):
 		}
 	}
+	return ctx.Err()
 }
