@@ -67,7 +67,7 @@ func (s *server) webhooks() {
 		about:   "Returns the filter's verdict and the request body for a stored or example event. Nothing is sent or stored.",
 		example: `{"filter":"event.data.total > 100","transform":"slack(event)","event":{"type":"order.paid","data":{"total":4999}}}`}, s.svc.Preview)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/attempts", spec: operation.ListAttempts, tag: tag, summary: "List an endpoint's attempts",
-		about:           "Returns the newest attempts first, without those of deleted events. One page searches at most 50,000 attempts, so a page can be short or empty and still have `next`.",
+		about:           "Returns the newest attempts first, without those of deleted events. With or without filters, one page searches at most 50,000 attempts, so a page can be short or empty and still have `next`.",
 		exampleResponse: `{"items":[` + exampleAttempt + `]}`}, s.svc.ListWebhookAttempts)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/history", spec: operation.WebhookHistory, tag: tag, summary: "List an endpoint's changes",
 		about: "Returns the endpoint's audit log entries, newest first, including automatic changes."}, s.svc.ListWebhookHistory)
