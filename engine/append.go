@@ -174,10 +174,10 @@ func (e *Engine) write(ctx context.Context, version int64, items []surehook.Appe
 	return appended, nil
 }
 
-// noteBackdating protects events from retention if the database's clock was behind when it stored them.
+// noteBackdating records the real age of events if the store's clock was behind when it stored them.
 func (e *Engine) noteBackdating(ctx context.Context, items []surehook.Append, appended []surehook.Appended) {
-	if e.caps.Cluster == nil {
-		return
+	if e.caps.Cluster == nil && e.caps.Timestamps == nil {
+		return // a custom store
 	}
 	first := slices.IndexFunc(appended, func(a surehook.Appended) bool { return a.Err == nil && !a.Duplicate && !a.Queued })
 	if first < 0 {
@@ -185,7 +185,7 @@ func (e *Engine) noteBackdating(ctx context.Context, items []surehook.Append, ap
 	}
 	stored := items[first].Event.CreatedAt // the events of one call share their time
 	if err := e.jobs.checkpoints.NoteAccepted(context.WithoutCancel(ctx), stored); err != nil {
-		e.log.Error("the database's clock is behind, and retention may delete new events early", "error", err)
+		e.log.Error("the store's clock is behind, and new events may expire early", "error", err)
 	}
 }
 

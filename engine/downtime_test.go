@@ -2,6 +2,7 @@ package engine_test
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/core/background"
 	"github.com/surehook/surehook/internal/core/clock"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -118,6 +120,33 @@ func TestBacklogGetsItsRetriesAfterDowntime(t *testing.T) {
 	}, keep30Days)
 }
 
+func TestDeliveryPastItsProfilesMaximumAgeCountsAsExpired(t *testing.T) {
+	both(t, func(t *testing.T, b *bed) {
+		ep := b.sentinel(receivertest.New(t, passing(status(200))))
+		b.see("old")
+		b.leap(8 * day)
+		b.opt.APIOnly = false
+		b.restart()
+		b.until("the metric", func() bool { return background.Of(b.Engine).Expired() == 1 })
+		if n := b.endpoint(ep.ID).Health.ExpiredDeliveries; n != 1 {
+			t.Errorf("the endpoint counts %d expired deliveries", n)
+		}
+	}, func(o *engine.Options) { o.APIOnly = true })
+}
+
+func TestReplayKeepsItsWindowWhenOnlyTheDatabasesClockStepsAhead(t *testing.T) {
+	dsn := enginetest.Database(t)
+	b := prepare(t)
+	b.dsn = dsn
+	b.open()
+	r := newRecovery(b)
+	want := r.skipAcross([4]time.Duration{})
+	ahead := (45 * day).Milliseconds()
+	b.sql(fmt.Sprintf(`UPDATE surehook.nodes SET expires_at = expires_at + %[1]d; UPDATE surehook.test_clock SET ahead = %[1]d`, ahead))
+	r.finish(r.SendUndelivered(t.Context(), r.ep.ID, engine.SendUndeliveredRequest{}, engine.Actor{}))
+	r.requireArrived(want)
+}
+
 func TestDowntimeDoesNotEndASession(t *testing.T) {
 	both(t, func(t *testing.T, b *bed) {
 		open := func() error {
@@ -189,13 +218,35 @@ func TestReplayStartedWhileTheClockIsAheadQueuesEveryEvent(t *testing.T) {
 		t.Fatal(err)
 	}
 	skipped := b.publishFor("", "a")
-	b.until("a trusted reading", background.Of(b.Engine).Clock.Trusted)
+	b.until("a trusted reading", func() bool { return background.Of(b.Engine).Clock.Read().Trusted() })
 	step(400 * day)
 	if _, err := b.SendUndelivered(t.Context(), ep.ID, engine.SendUndeliveredRequest{Enable: true}, engine.Actor{}); err != nil {
 		t.Fatal(err)
 	}
 	if got := r.Wait(t, 1)[0].ID(); got != skipped {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestRangeReplayFindsEventsAroundThoseWithWrongTimes(t *testing.T) {
+	for _, wrong := range []time.Duration{400 * day, -5 * time.Hour} {
+		t.Run(wrong.String(), func(t *testing.T) {
+			b, step := steppingBed(t, keep30Days)
+			b.open()
+			since := b.now().Add(-time.Minute)
+			want := []string{b.publishFor("", "a.b")}
+			step(wrong)
+			for range 100 { // enough to mislead a bisection
+				b.publishFor("", "not.subscribed")
+			}
+			step(-wrong)
+			want = append(want, b.publishFor("", "a.b"))
+
+			r := newRecovery(b)
+			request := engine.ReplayRequest{Since: since, AcceptedSince: since, Until: b.now().Add(time.Minute)}
+			r.finish(r.StartReplay(t.Context(), r.ep.ID, request, engine.Actor{}))
+			r.requireArrived(want)
+		})
 	}
 }
 

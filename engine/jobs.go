@@ -24,7 +24,9 @@ type jobs struct {
 	config, outbox, sentinels           *background.Handle
 	checkpoint, events, tenants, usages *background.Handle
 
-	doubted bool // the clock's state when it was last logged; only watchClock uses it
+	// The clock's state at the last call of watchClock, which alone uses it.
+	doubted bool
+	steps   int64
 }
 
 // addJobs declares all periodic work. Job names appear in logs and problems.
@@ -85,6 +87,10 @@ func (e *Engine) watchClock(context.Context) error {
 	r := e.clock.Read()
 	if e.caps.Cluster != nil {
 		e.caps.Cluster.Abstain(!r.Trusted())
+	}
+	if r.Steps != e.jobs.steps {
+		e.jobs.steps = r.Steps
+		e.jobs.checkpoint.Wake()
 	}
 	if r.Trusted() == e.jobs.doubted {
 		e.clockChanged(r)

@@ -96,8 +96,11 @@ func (e *Engine) StartTask(ctx context.Context, r surehook.Replay, by Actor) (*s
 
 // stepTask is the next step of a task that resends messages.
 func (e *Engine) stepTask(ctx context.Context, r *surehook.Replay, end storage.ReplayEnd, ep *surehook.Endpoint) (replayStep, error) {
-	now := e.jobTime(r)
-	horizon := e.horizonAt(now)
+	now := e.certainlyPast(r.CreatedAt)
+	horizon, err := e.recoveryHorizon(ctx, r.CreatedAt)
+	if err != nil {
+		return replayStep{}, err
+	}
 	inWindow := *r
 	inWindow.Since = latest(r.Since, horizon.Add(-surehook.MaxScheduleAhead)) // each message is checked below
 	return e.stepMessages(ctx, &inWindow, end, func(messages []*messagelog.Message) (keys []int64, err error) {

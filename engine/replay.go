@@ -173,23 +173,31 @@ func (e *Engine) selectWindow(ctx context.Context, ep *surehook.Endpoint, req Re
 // that other tenants' events count toward none of a replay's limits and totals.
 func (e *Engine) replayFilter(ep *surehook.Endpoint, req ReplayRequest) surehook.ReplayFilter {
 	return surehook.ReplayFilter{Since: req.Since, Until: req.Until, Status: req.Status, Tenant: ep.Tenant, Partner: cmp.Or(ep.Partner, req.Partner),
-		Window: dispatch.Window(e.opt.window(), ep), Horizon: e.replayHorizon()}
+		Window: dispatch.Window(e.opt.window(), ep), Horizon: e.horizonAt(e.storeNow())}
 }
 
-// replayHorizon returns the start of the replay window, or zero if it has no limit.
-func (e *Engine) replayHorizon() time.Time { return e.horizonAt(e.storeNow()) }
-
-// jobTime is the time by which a job judges the age of events: its start, so that downtime
-// leaves no event out. While the clock is in doubt, it is a time that has certainly passed.
-func (e *Engine) jobTime(r *surehook.Replay) time.Time {
-	at := earliest(r.CreatedAt, e.storeNow())
-	reading := e.clock.Read()
-	if reading.Trusted() || reading.Expected.IsZero() {
-		return at
+// recoveryHorizon returns the start of the replay window for a job that started at a time, so
+// that downtime leaves no event out. It is earlier if a wrong clock makes events appear too old.
+func (e *Engine) recoveryHorizon(ctx context.Context, started time.Time) (time.Time, error) {
+	horizon := e.horizonAt(e.certainlyPast(started))
+	if horizon.IsZero() {
+		return horizon, nil
 	}
-	return earliest(at, reading.Earliest())
+	backdating, err := e.jobs.checkpoints.Backdating(ctx, horizon)
+	return horizon.Add(-backdating), err
 }
 
+// certainlyPast limits t to a time that has passed even if the node's or the store's clock is ahead.
+func (e *Engine) certainlyPast(t time.Time) time.Time {
+	t = earliest(t, e.storeNow())
+	reading := e.clock.Read()
+	if reading.Expected.IsZero() {
+		return t
+	}
+	return earliest(t, reading.Earliest())
+}
+
+// horizonAt returns the start of the replay window, or zero if it has no limit.
 func (e *Engine) horizonAt(now time.Time) time.Time {
 	if most := e.opt.window().Most; most > 0 {
 		return now.Add(-most)

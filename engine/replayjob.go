@@ -235,9 +235,13 @@ func (e *Engine) replayEnd(ctx context.Context, r *surehook.Replay) (storage.Rep
 
 // stepRange is the next step of a job that replays a time range.
 func (e *Engine) stepRange(ctx context.Context, r *surehook.Replay, end storage.ReplayEnd, ep *surehook.Endpoint) (replayStep, error) {
+	horizon, err := e.recoveryHorizon(ctx, r.CreatedAt)
+	if err != nil {
+		return replayStep{}, err
+	}
 	req := ReplayRequest{Since: r.Since, Until: end.Until(r), Status: r.Status, Partner: r.Partner}
 	filter := e.replayFilter(ep, req)
-	filter.Horizon = e.horizonAt(e.jobTime(r))
+	filter.Horizon = horizon
 	filter.LastKey = end.Last
 	page, err := e.store.Replayable(ctx, r.EndpointKey, filter, r.Cursor, scanStep)
 	if err != nil {

@@ -53,7 +53,11 @@ func (e *Engine) Skipped(ctx context.Context, id string) (Skipped, error) {
 	if o == nil {
 		return Skipped{}, nil
 	}
-	c := &outageCount{e: e, ep: ep, outage: o, failed: map[int64]bool{}, occurred: o.firstDisabled(), accepted: o.firstDisabled()}
+	horizon, err := e.recoveryHorizon(ctx, e.storeNow())
+	if err != nil {
+		return Skipped{}, err
+	}
+	c := &outageCount{e: e, ep: ep, outage: o, horizon: horizon, failed: map[int64]bool{}, occurred: o.firstDisabled(), accepted: o.firstDisabled()}
 	bounded, cancel := context.WithTimeout(ctx, maxSkippedTime)
 	defer cancel()
 	err = c.count(bounded)
@@ -72,9 +76,10 @@ func (e *Engine) Skipped(ctx context.Context, id string) (Skipped, error) {
 
 // outageCount collects the events that an outage left undelivered.
 type outageCount struct {
-	e      *Engine
-	ep     *surehook.Endpoint
-	outage *outage
+	e       *Engine
+	ep      *surehook.Endpoint
+	outage  *outage
+	horizon time.Time
 
 	result             Skipped
 	failed             map[int64]bool // keys of the events with a dead letter from the outage
@@ -144,6 +149,7 @@ func (c *outageCount) firstLetters() (surehook.DeadLetterFilter, surehook.Page) 
 // scan counts the selected events that have a replay status and follow a key.
 func (c *outageCount) scan(ctx context.Context, status string, after int64, selected func(*surehook.Event) bool) error {
 	filter := c.e.replayFilter(c.ep, ReplayRequest{Status: status})
+	filter.Horizon = c.horizon
 	filter.LastKey = c.outage.keys().last
 	for {
 		page, err := c.e.store.Replayable(ctx, c.ep.Key, filter, after, scanStep)
@@ -210,7 +216,8 @@ func (e *Engine) keyBefore(ctx context.Context, ep *surehook.Endpoint, t time.Ti
 	if err != nil {
 		return 0, err
 	}
-	// If the clock was set back, that event can follow the ones that the endpoint skipped.
+	// If the clock was set back, that event can follow later ones, or those that the endpoint skipped.
+	key = min(key, e.jobs.checkpoints.OrderedUpTo())
 	periods, err := e.disabledPeriods(ctx, ep, t.Truncate(time.Millisecond))
 	if err != nil {
 		return 0, err

@@ -46,7 +46,7 @@ func (e *Engine) CountUndelivered(ctx context.Context, ep *surehook.Endpoint, pa
 }
 
 func (e *Engine) countUndelivered(ctx context.Context, ep *surehook.Endpoint, partner string, limit int, count *Undelivered) error {
-	search, err := e.newUndeliveredSearch(ctx, ep, partner, e.replayHorizon())
+	search, err := e.newUndeliveredSearch(ctx, ep, partner, e.storeNow())
 	if err != nil {
 		return err
 	}
@@ -133,7 +133,7 @@ func (e *Engine) enabling(ctx context.Context, ep *surehook.Endpoint, req SendUn
 
 // stepUndelivered is the next step of a job that SendUndelivered started.
 func (e *Engine) stepUndelivered(ctx context.Context, r *surehook.Replay, end storage.ReplayEnd, ep *surehook.Endpoint) (replayStep, error) {
-	search, err := e.newUndeliveredSearch(ctx, ep, r.Partner, e.horizonAt(e.jobTime(r)))
+	search, err := e.newUndeliveredSearch(ctx, ep, r.Partner, r.CreatedAt)
 	if err != nil {
 		return replayStep{}, err
 	}
@@ -190,7 +190,11 @@ type undeliveredEvent struct {
 	status string // storage.StatusPending, StatusDeadLetter or StatusUnsent
 }
 
-func (e *Engine) newUndeliveredSearch(ctx context.Context, ep *surehook.Endpoint, partner string, horizon time.Time) (*undeliveredSearch, error) {
+func (e *Engine) newUndeliveredSearch(ctx context.Context, ep *surehook.Endpoint, partner string, started time.Time) (*undeliveredSearch, error) {
+	horizon, err := e.recoveryHorizon(ctx, started)
+	if err != nil {
+		return nil, err
+	}
 	since := horizon
 	if !since.IsZero() {
 		since = since.Add(-surehook.MaxScheduleAhead) // the window of a scheduled event starts later

@@ -128,6 +128,109 @@ func TestEventsKeepTheirRetentionWhenTheDatabasesClockWasBehind(t *testing.T) {
 	awaitDeletion(t, node, "backdated")
 }
 
+func TestEventsSkippedAfterAStartWithEveryClockBehindAreRecovered(t *testing.T) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		node := nodetest.New(t, dsn)
+		shifted := node.ShiftableClock()
+		node.Start()
+		receiver := receivertest.New(t, nil)
+		node.Call("PUT", "/v1/tenants/acme", `{"events_days":7}`)
+		path := "/v1/webhooks/" + node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q,"tenant_id":"acme"}`, receiver.URL)).Get("id").String()
+		node.Call("PATCH", path, `{"enabled":false}`)
+		const event = `{"type":"a.created","tenant_id":"acme","data":{}}`
+		publish(t, node, event)
+		node.Stop()
+
+		nodetest.SetDatabaseClock(t, dsn, -400*day)
+		shifted.Step(-400 * day)
+		node.Start()
+		publish(t, node, event)
+		node.Stop()
+
+		nodetest.SetDatabaseClock(t, dsn, 0)
+		shifted.Step(400 * day)
+		node.Start()
+		node.Call("PATCH", path, `{"enabled":true}`)
+		node.Call("POST", path+"/replay", `{"status":"undelivered","background":true}`)
+		receiver.Wait(t, 2)
+	})
+}
+
+func TestRetentionResumesAfterEveryClockWasAheadAndTrusted(t *testing.T) {
+	t.Parallel()
+	dsn := enginetest.Database(t)
+	node := nodetest.New(t, dsn)
+	shifted := node.ShiftableClock()
+	nodetest.SetDatabaseClock(t, dsn, 400*day)
+	shifted.Step(400 * day)
+	node.Start()
+	publish(t, node, `{"type":"a.created","data":{}}`)
+	node.Stop()
+
+	nodetest.SetDatabaseClock(t, dsn, 0)
+	shifted.Step(-400 * day)
+	node.Start()
+	publish(t, node, `{"id":"seems-backdated","type":"a.created","data":{}}`)
+	nodetest.SetDatabaseClock(t, dsn, time.Hour)
+	shifted.Pass(time.Hour)
+	awaitCheckpoint(t, dsn, `(point ->> 'at')::timestamptz < now() + interval '1 day'`)
+	nodetest.SetDatabaseClock(t, dsn, 32*day)
+	shifted.Pass(32*day - time.Hour)
+	awaitDeletion(t, node, "seems-backdated")
+}
+
+func TestRestartDoesNotEndTheDoubtAfterEveryClockSteppedAhead(t *testing.T) {
+	t.Parallel()
+	dsn := enginetest.Database(t)
+	node := nodetest.New(t, dsn)
+	shifted := node.ShiftableClock()
+	node.Start()
+	awaitCheckpoint(t, dsn, `true`)
+	nodetest.SetDatabaseClock(t, dsn, 90*day)
+	shifted.Step(90 * day)
+	awaitCheckpoint(t, dsn, `point ->> 'stepped' = 'true'`)
+	node.Kill()
+	node.Start()
+	if problems := node.Call("GET", "/v1/problems", "").Raw; !strings.Contains(problems, "90 days ahead") {
+		t.Errorf("the problems are %s", problems)
+	}
+}
+
+// awaitCheckpoint waits until the store's last trusted time, the JSON value point, meets an SQL condition.
+func awaitCheckpoint(t *testing.T, dsn, condition string) {
+	t.Helper()
+	testkit.WaitFor(t, patience, "a checkpoint with "+condition, func() bool {
+		return len(column(t, dsn, `SELECT name FROM (SELECT name, convert_from(value, 'UTF8')::json AS point
+			FROM surehook.settings WHERE name = 'clock_checkpoint' OFFSET 0) s WHERE `+condition)) == 1
+	})
+}
+
+func TestBackdatedEventOfASuspendedTenantDoesNotExpire(t *testing.T) {
+	t.Parallel()
+	dsn := enginetest.Database(t)
+	node := nodetest.New(t, dsn)
+	shifted := node.ShiftableClock()
+	node.Start()
+	awaitCheckpoint(t, dsn, `true`)
+	receiver := receivertest.New(t, nil)
+	node.Call("PUT", "/v1/tenants/acme", `{}`)
+	path := "/v1/webhooks/" + node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q,"tenant_id":"acme"}`, receiver.URL)).Get("id").String()
+	node.Call("PATCH", path, `{"paused":true}`)
+	nodetest.SetDatabaseClock(t, dsn, -45*day)
+	shifted.Step(-45 * day)
+	publish(t, node, `{"type":"a.created","tenant_id":"acme","data":{}}`)
+	node.Stop()
+
+	nodetest.SetDatabaseClock(t, dsn, 0)
+	shifted.Step(45 * day)
+	node.Start()
+	node.Call("PUT", "/v1/tenants/acme", `{"status":"suspended"}`)
+	node.Call("PATCH", path, `{"paused":false}`)
+	node.Call("PUT", "/v1/tenants/acme", `{"status":"active"}`)
+	receiver.Wait(t, 1)
+}
+
 func TestFailingJobIsReported(t *testing.T) {
 	t.Parallel()
 	dsn := enginetest.Database(t)

@@ -11,21 +11,25 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
 // cutoff is the earliest start of a window that is still open for an event e of the
 // tenant t: the most of any, and what is kept of tenants without days of
 // their own. In milliseconds; parameters $1 and $2.
-const cutoff = `(surehook.clock() - least($1::bigint, CASE WHEN t.events_days > 0 THEN t.events_days * 86400000::bigint ELSE $2::bigint END))`
+const (
+	cutoff       = `(surehook.clock() - ` + windowLength + `)`
+	windowLength = `least($1::bigint, CASE WHEN t.events_days > 0 THEN t.events_days * 86400000::bigint ELSE $2::bigint END)`
+)
 
-// windowArgs are the cutoff's parameters. lag lengthens the window, except where a tenant's own days limit it.
-func windowArgs(w surehook.Window, lag time.Duration) []any {
+// windowArgs are the cutoff's parameters.
+func windowArgs(w surehook.Window) []any {
 	ms := func(d time.Duration) int64 {
 		if d == 0 {
 			return math.MaxInt64 / 4
 		}
-		return (d + lag).Milliseconds()
+		return d.Milliseconds()
 	}
 	return []any{ms(w.Most), ms(w.Kept)}
 }
@@ -43,7 +47,7 @@ func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, a
 	var events []int64
 	seen := 0
 	err := s.readByIndex(ctx, func(tx pgx.Tx) error {
-		rows, err := tx.Query(ctx, s.q(row.InWindow(expired, w)), append(windowArgs(w, 0), endpoint, millis(after.Due), after.Event, limit)...)
+		rows, err := tx.Query(ctx, s.q(row.InWindow(expired, w)), append(windowArgs(w), endpoint, millis(after.Due), after.Event, limit)...)
 		if err != nil {
 			return err
 		}
@@ -160,8 +164,7 @@ func (s *Store) endExpired(ctx context.Context, tx pgx.Tx, step *expiryStep, row
 // in the order of their keys, as Record does.
 func (s *Store) countExpired(ctx context.Context, tx pgx.Tx, expired row.Expired) error {
 	for _, endpoint := range slices.Sorted(maps.Keys(expired)) {
-		if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.endpoints SET expired_deliveries = expired_deliveries + $2, last_expired_at = surehook.clock()
-			WHERE key = $1`), endpoint, expired[endpoint]); err != nil {
+		if err := admin.CountExpired(s.adminTx(ctx, tx), endpoint, expired[endpoint]); err != nil {
 			return err
 		}
 	}

@@ -46,7 +46,7 @@ func (s *Store) settleHealth(ctx context.Context, tx pgx.Tx, health map[int64]*a
 		return err
 	}
 	for _, v := range verdicts {
-		if err := v.DisableIfBroken(s.adminTx(ctx, tx), out); err != nil {
+		if err := v.Apply(s.adminTx(ctx, tx), out); err != nil {
 			return err
 		}
 	}

@@ -228,8 +228,8 @@ func (s *Store) requeueFresh(ctx context.Context, tx pgx.Tx, endpoint int64, eve
 const replayChunk = 20_000
 
 // replayableBy finds events of an endpoint by status. Parameters are those of
-// cutoff, the endpoint (3), the keys' bounds (4 and 5), the times' (6 and 7), and the
-// limit (8). Each walks one table in the order of its events.
+// cutoff, the endpoint (3), the keys' bounds (4 and 5), the times' (6 and 7), the
+// limit (8) and row.WindowTime (9). Each walks one table in the order of its events.
 var replayableBy = map[string]string{
 	"":       replayable(fromEvents, `e.key`, `$3::bigint IS NOT NULL`),
 	"missed": replayable(fromEvents, `e.key`, missed),
@@ -272,7 +272,7 @@ func eventOf(of string) string {
 
 func replayable(from, key, cond string) string {
 	return `SELECT ` + eventColumns + from + ` LEFT JOIN surehook.tenants t ON t.id = e.tenant WHERE ` + key + ` > $4 AND ` + key + ` <= $5 AND ` + cond + `
-		AND e.occurred_at >= $6 AND e.occurred_at < $7 AND ` + row.WindowStart + ` >= ` + cutoff + `
+		AND e.occurred_at >= $6 AND e.occurred_at < $7 AND ` + row.WindowStart + ` >= least(surehook.clock(), $9::bigint) - ` + windowLength + `
 		AND e.data IS NOT NULL AND e.canceled_at = 0 AND e.type <> 'webhook.test'` + row.EventScope + ` ORDER BY ` + key + ` LIMIT $8`
 }
 
@@ -301,7 +301,8 @@ func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.Repla
 	if !ok {
 		return nil, surehook.Invalid("status", "must be missed, dead, failed or succeeded")
 	}
-	q := replaySearch{s: s, window: f.Window, args: append(windowArgs(f.Window, row.WindowLag(f, s.clock.now())), endpoint), first: -1 << 62, last: maxKey, after: after, limit: limit}
+	q := replaySearch{s: s, window: f.Window, args: append(windowArgs(f.Window), endpoint), first: -1 << 62, last: maxKey, after: after, limit: limit}
+	q.windowTime = row.WindowTime(f)
 	q.lastKey = cmp.Or(f.LastKey, math.MaxInt64)
 	q.scope = surehook.Viewer{Tenant: f.Tenant, Partner: f.Partner}
 	low, high := int64(0), maxKey
@@ -335,6 +336,7 @@ func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.Repla
 type replaySearch struct {
 	s           *Store
 	window      surehook.Window
+	windowTime  int64
 	scope       surehook.Viewer
 	args        []any // but for the bounds
 	first, last int64 // of the time
@@ -357,7 +359,7 @@ func (q *replaySearch) find(ctx context.Context, sql string, upTo int64, chunked
 					return err
 				}
 			}
-			args := slices.Concat(q.args, []any{q.after, end, q.first, q.last, q.limit - len(q.out)})
+			args := slices.Concat(q.args, []any{q.after, end, q.first, q.last, q.limit - len(q.out), q.windowTime})
 			scoped, args := row.InScope(row.InWindow(sql, q.window), args, "$", q.scope)
 			found, err := collect(ctx, tx, scanEvent, q.s.q(scoped), args...)
 			q.out, q.after = append(q.out, found...), end

@@ -8,6 +8,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -87,7 +88,7 @@ func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, a
 // countExpired adds expired deliveries to their endpoints' totals.
 func (s *Store) countExpired(c *conn, expired row.Expired) error {
 	for endpoint, n := range expired {
-		if _, err := c.exec(`UPDATE endpoints SET expired_deliveries = expired_deliveries + ?, last_expired_at = ? WHERE key = ?`, n, s.now(), endpoint); err != nil {
+		if err := admin.CountExpired(s.adminTx(c), endpoint, n); err != nil {
 			return err
 		}
 	}

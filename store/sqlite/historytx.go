@@ -19,31 +19,32 @@ func (d adminDB) ReadHistory(ctx context.Context, f func(admin.HistoryTx) error)
 
 // Keys bounds the keys of any table by those of events, because one counter gives all keys.
 func (t historyTx) Keys(since, until time.Time) (admin.KeyRange, error) {
-	return keysOfTimes(t.c, since, until)
+	return t.s.keysOfTimes(t.c, since, until)
 }
 
-func keysOfTimes(c *conn, since, until time.Time) (keys admin.KeyRange, err error) {
+func (s *Store) keysOfTimes(c *conn, since, until time.Time) (keys admin.KeyRange, err error) {
 	keys = admin.AllKeys
+	ordered := timestamps{s}.lastOrdered()
 	if !since.IsZero() {
-		if keys.Low, err = keyAt(c, eventTimes, 0, since); err != nil {
+		if keys.Low, err = keyAt(c, eventTimes, ordered, since); err != nil {
 			return keys, err
 		}
 	}
 	if until.IsZero() {
 		return keys, nil
 	}
-	end, err := keyAt(c, eventTimes, 0, until)
+	end, err := keyAt(c, eventTimes, ordered, until)
 	if err != nil {
 		return keys, err
 	}
 	// Other tables have rows between the last event of the range and the next event.
-	keys.High, err = c.int64(`SELECT ifnull(min(key), ?2) FROM events WHERE key >= ?1`, end, keys.High)
+	keys.High, err = c.int64(`SELECT ifnull(min(key), ?2) FROM events WHERE key >= ?1 AND key <= ?3`, end, keys.High, ordered)
 	return keys, err
 }
 
 // The rows that keyAt can bisect. ?1 is the scope.
 const (
-	eventTimes   = `events WHERE ?1 = 0`
+	eventTimes   = `events WHERE key <= ?1`
 	attemptTimes = `attempts WHERE endpoint_key = ?1`
 )
 

@@ -325,5 +325,5 @@ func (s *Store) settleOne(c *conn, key int64, t *admin.Tally, judge admin.Judge,
 			return err
 		}
 	}
-	return v.DisableIfBroken(s.adminTx(c), out)
+	return v.Apply(s.adminTx(c), out)
 }

@@ -216,8 +216,7 @@ func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.Repla
 	if err != nil {
 		return nil, err
 	}
-	now := s.now()
-	now = now.Add(-row.WindowLag(f, now))
+	now := at(min(millis(s.now()), row.WindowTime(f)))
 	q := replaySearch{s: s, window: f.Window, args: append(windowArgs(now, f.Window), endpoint), first: -1 << 62, last: 1 << 62, after: after, limit: limit}
 	q.lastKey = cmp.Or(f.LastKey, math.MaxInt64)
 	q.scope = surehook.Viewer{Tenant: f.Tenant, Partner: f.Partner}
@@ -280,16 +279,17 @@ func (q *replaySearch) find(ctx context.Context, sql string, upTo, chunk int64) 
 func (s *Store) replayRange(ctx context.Context, endpoint int64, f surehook.ReplayFilter) (low, high, newest int64, err error) {
 	since, until := row.SearchFrom(f), f.Until
 	if !since.IsZero() {
-		since = since.Add(-oddness)
+		since = since.Add(-oddness - keySlack)
 	}
 	if !until.IsZero() {
-		until = until.Add(oddness)
+		until = until.Add(oddness + keySlack)
 	}
 	err = s.read(ctx, func(c *conn) error {
-		if low, high, err = eventRange(c, since, until); err != nil {
+		keys, err := s.keysOfTimes(c, since, until)
+		if err != nil {
 			return err
 		}
-		if low, high, err = withDisabledPeriods(c, endpoint, f, low, high); err != nil {
+		if low, high, err = withDisabledPeriods(c, endpoint, f, keys.Low, keys.High); err != nil {
 			return err
 		}
 		newest, err = c.int64(`SELECT ifnull(max(key), 0) FROM events`)
@@ -300,7 +300,7 @@ func (s *Store) replayRange(ctx context.Context, endpoint int64, f surehook.Repl
 }
 
 // withDisabledPeriods widens low ≤ key < high, so that a search for undelivered events
-// includes the disabled periods in its time range. eventRange bisects by time, and can
+// includes the disabled periods in its time range. keysOfTimes bisects by time, and can
 // miss them after the clock has been set back.
 func withDisabledPeriods(c *conn, endpoint int64, f surehook.ReplayFilter, low, high int64) (int64, int64, error) {
 	switch f.Status {

@@ -101,6 +101,8 @@ type Store struct {
 	postponed postponed      // scheduled events that retention has passed over
 	sequences map[int64]bool // endpoints that may have rows in sequences; the writer's alone
 
+	orderedUpTo atomic.Pointer[func() int64] // see storage.Timestamps
+
 	files    fileGuard
 	failed   chan struct{}
 	failure  error // set before failed is closed

@@ -27,7 +27,7 @@ func (s *Store) Stats(ctx context.Context, f surehook.StatsFilter, since, until 
 	n := len(out)
 	durations := make([][]uint32, n) // µs; a timeout is at most a minute
 	err = s.read(ctx, func(c *conn) error {
-		low, high, err := attemptRange(c, f, since, until)
+		low, high, err := s.attemptRange(c, f, since, until)
 		if err != nil {
 			return err
 		}
@@ -69,10 +69,10 @@ func statsOf(f surehook.StatsFilter) (cond string, args []any) {
 }
 
 // attemptRange bounds attempts' keys so that they hold every attempt of a window.
-func attemptRange(c *conn, f surehook.StatsFilter, since, until time.Time) (low, high int64, err error) {
+func (s *Store) attemptRange(c *conn, f surehook.StatsFilter, since, until time.Time) (low, high int64, err error) {
 	slack := cmp.Or(f.Late, keySlack)
 	if f.Endpoint == 0 {
-		keys, err := keysOfTimes(c, since.Add(-slack), until.Add(slack))
+		keys, err := s.keysOfTimes(c, since.Add(-slack), until.Add(slack))
 		return keys.Low, keys.High, err
 	}
 	if low, err = keyAt(c, attemptTimes, f.Endpoint, since.Add(-slack)); err != nil {
@@ -101,19 +101,4 @@ func quantile(sorted []uint32, percent int) time.Duration {
 	}
 	rank := (len(sorted)*percent + 99) / 100
 	return time.Duration(sorted[rank-1]) * time.Microsecond
-}
-
-// eventRange bounds event keys so that they hold every event accepted in a
-// window: low ≤ key < high.
-func eventRange(c *conn, since, until time.Time) (low, high int64, err error) {
-	low, high = 0, 1<<62
-	if !since.IsZero() {
-		if low, err = keyAt(c, eventTimes, 0, since.Add(-keySlack)); err != nil {
-			return 0, 0, err
-		}
-	}
-	if !until.IsZero() {
-		high, err = keyAt(c, eventTimes, 0, until.Add(keySlack))
-	}
-	return low, high, err
 }

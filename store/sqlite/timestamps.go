@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"context"
+	"math"
 
 	"github.com/ncruces/go-sqlite3"
 
@@ -14,6 +15,16 @@ const correctStep = 1000
 // timestamps implements storage.Timestamps. Retention and searches by time rely on
 // acceptance times that ascend with the keys.
 type timestamps struct{ s *Store }
+
+func (t timestamps) LimitBisection(orderedUpTo func() int64) { t.s.orderedUpTo.Store(&orderedUpTo) }
+
+// lastOrdered returns the key up to which the events' times ascend.
+func (t timestamps) lastOrdered() int64 {
+	if orderedUpTo := t.s.orderedUpTo.Load(); orderedUpTo != nil {
+		return (*orderedUpTo)()
+	}
+	return math.MaxInt64
+}
 
 func (t timestamps) CorrectTimes(ctx context.Context, todo *storage.TimeCorrection) error {
 	var step storage.TimeCorrection

@@ -8,11 +8,9 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/endpointstate"
+	"github.com/surehook/surehook/internal/core/retry"
 	"github.com/surehook/surehook/internal/core/storage"
 )
-
-// longestRetryDelay is the longest that an endpoint with pending deliveries goes without an attempt.
-const longestRetryDelay = 24 * time.Hour
 
 // stops remembers the endpoints that have been paused or held. Its lock is the last one to be taken.
 type stops struct {
@@ -84,7 +82,7 @@ func (d *Dispatcher) limitDisabling(ctx context.Context, outcomes []surehook.Out
 		if limits == nil {
 			limits = make(map[int64]time.Duration)
 		}
-		limits[a.EndpointKey] = max(rules[a.EndpointKey].Over/2, longestRetryDelay)
+		limits[a.EndpointKey] = max(rules[a.EndpointKey].Over/2, retry.LongestDelay)
 	}
 	if limits == nil {
 		return ctx, rules

@@ -70,7 +70,9 @@ type Options struct {
 	Window surehook.Window // what is held may be sent for so long
 	// Clock says whether deliveries may end, and endpoints be disabled, for their age.
 	Clock *clock.Guard
-	// Expired receives the number of an endpoint's held deliveries that have left their window.
+	// Backdating, if set, returns how much too old an event can appear if it was accepted after a time.
+	Backdating func(ctx context.Context, after time.Time) (time.Duration, error)
+	// Expired receives the number of an endpoint's deliveries that have ended for their age.
 	Expired func(endpoint int64, deliveries int)
 	// Refresh brings the lanes to the store's configuration.
 	Refresh func(ctx context.Context) error

@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/retry"
 )
 
 const (
@@ -364,12 +365,16 @@ func (r *recorder) retry() {
 func (r *recorder) settle(batch []result, outcomes []surehook.Outcome, got surehook.Recorded) {
 	now := r.d.opt.StoreNow()
 	var dead map[string]int
+	expired := map[int64]int{} // by endpoint
 	for i, o := range batch {
 		if a := outcomes[i].Attempt; o.Decision == surehook.Bury && !a.Late {
 			if dead == nil {
 				dead = make(map[string]int)
 			}
 			dead[a.EventType]++
+			if retry.Expired(a) {
+				expired[a.EndpointKey]++
+			}
 		}
 		if outcomes[i].Arrived {
 			r.d.arrived(Arrival{Attempt: outcomes[i].Attempt, OccurredAt: o.occurred, DeliverAt: o.deliverAt})
@@ -390,6 +395,9 @@ func (r *recorder) settle(batch []result, outcomes []surehook.Outcome, got sureh
 		}
 	}
 	r.d.died(dead)
+	for endpoint, deliveries := range expired {
+		r.d.opt.Expired(endpoint, deliveries)
+	}
 	if len(got.Disabled) > 0 {
 		r.d.opt.OnDisabled(got.Disabled)
 	}

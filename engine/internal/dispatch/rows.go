@@ -1,6 +1,9 @@
 package dispatch
 
 import (
+	"cmp"
+	"time"
+
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
@@ -85,17 +88,17 @@ func (d *Dispatcher) ExpireHeld() (failure error) {
 }
 
 // expire checks some rows after a place, and returns where to continue. The zero Place is
-// the end. Nothing expires while the clock is in doubt.
+// the end.
 func (d *Dispatcher) expire(l *lane, from surehook.Place) (surehook.Place, error) {
-	reading, err := d.opt.Clock.Verify(d.open)
+	policy := l.policy()
+	window := policy.HoldWindow(Window(d.opt.Window, policy.Endpoint))
+	reliable, err := d.agesReliable(cmp.Or(window.Most, window.Kept))
 	if err != nil {
 		return from, err
 	}
-	if !reading.Trusted() {
+	if !reliable {
 		return surehook.Place{}, nil
 	}
-	policy := l.policy()
-	window := policy.HoldWindow(Window(d.opt.Window, policy.Endpoint))
 	n, next, err := d.store.Expire(d.open, l.key, window, from, expireStep)
 	if err != nil {
 		return from, err
@@ -107,11 +110,32 @@ func (d *Dispatcher) expire(l *lane, from surehook.Place) (surehook.Place, error
 	return next, nil
 }
 
-// outlived is schedule.Policy.Outlived. While the clock is in doubt, a delivery is sent
-// whatever its age. A sentinel's end never waits.
+// agesReliable reports whether an event that appears older than a limit really is: the clock
+// is trusted, and no event within the limit was stored by a clock that was behind.
+func (d *Dispatcher) agesReliable(limit time.Duration) (bool, error) {
+	reading, err := d.opt.Clock.Verify(d.open)
+	if err != nil || !reading.Trusted() {
+		return false, err
+	}
+	if d.opt.Backdating == nil {
+		return true, nil
+	}
+	backdating, err := d.opt.Backdating(d.open, reading.Now.Add(-limit))
+	if err != nil {
+		return false, err
+	}
+	return backdating == 0, nil
+}
+
+// outlived is schedule.Policy.Outlived, except that a delivery is still sent if its age
+// is in doubt. A sentinel's end never waits.
 func (d *Dispatcher) outlived(p *schedule.Policy, row *surehook.Delivery, ev *surehook.Event) (surehook.Code, string) {
 	code, reason := p.Outlived(row, ev, d.opt.StoreNow())
-	if code == surehook.EventUnavailable && !d.opt.Clock.Trusted() {
+	if code != surehook.EventUnavailable {
+		return code, reason
+	}
+	maxAge := p.HoldWindow(surehook.Window{}).Most
+	if reliable, _ := d.agesReliable(maxAge); !reliable { // an error leaves the age in doubt
 		return surehook.OK, ""
 	}
 	return code, reason

@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"time"
@@ -11,8 +12,7 @@ import (
 
 const backdatedSetting = "backdated_events"
 
-// backdated describes events that a database stored while its clock was behind. Their
-// times are part of their keys and cannot be corrected, so retention steps around them.
+// backdated describes events that were stored while the store's clock was behind.
 type backdated struct {
 	From time.Time `json:"from"` // their stored times lie between From and To
 	To   time.Time `json:"to"`
@@ -42,12 +42,16 @@ func (b backdated) including(stored, now time.Time) backdated {
 	return wider
 }
 
-// NoteAccepted takes the time that a cluster's database has just given to an event. It
+// NoteAccepted takes the time that the store has just given to an event. It
 // records the event as backdated if that time is well before the expected one.
 func (c *Checkpoints) NoteAccepted(ctx context.Context, stored time.Time) error {
-	now := c.opt.Clock.Read().Expected
-	if now.Sub(stored) <= clock.LongGap {
+	r := c.opt.Clock.Read()
+	if cmp.Or(r.Expected, r.Now).Sub(stored) <= clock.LongGap {
 		return nil
+	}
+	now := r.Expected
+	if r.Now.After(now) { // Expected leaves out downtime before the start
+		now = r.Now
 	}
 	if noted := c.noted.Load(); noted != nil && noted.covers(stored, now) {
 		return nil
@@ -56,15 +60,50 @@ func (c *Checkpoints) NoteAccepted(ctx context.Context, stored time.Time) error 
 	if err != nil {
 		return err
 	}
-	known = known.including(stored, now)
-	text, err := json.Marshal(known)
+	return c.saveBackdated(ctx, known.including(stored, now))
+}
+
+// Backdating returns how much too old an event can appear if it was really accepted after a time.
+func (c *Checkpoints) Backdating(ctx context.Context, after time.Time) (time.Duration, error) {
+	b, err := c.backdated(ctx)
+	if err != nil || !b.kept(after) {
+		return 0, err
+	}
+	return b.Accepted.Sub(b.From), nil
+}
+
+// uncorrected returns the events that retention must step around. SQLite corrects their
+// times first, but PostgreSQL's are part of the keys.
+func (c *Checkpoints) uncorrected(ctx context.Context) (backdated, error) {
+	if c.opt.Timestamps != nil {
+		return backdated{}, nil
+	}
+	return c.backdated(ctx)
+}
+
+// clampBackdated corrects a record that a node wrote while its own clock was ahead.
+func (c *Checkpoints) clampBackdated(ctx context.Context, now time.Time) error {
+	b, err := c.backdated(ctx)
+	if err != nil {
+		return err
+	}
+	latest := now.Add(time.Hour)
+	if !b.Accepted.After(latest) {
+		return nil
+	}
+	b.Accepted = latest
+	return c.saveBackdated(ctx, b)
+}
+
+func (c *Checkpoints) saveBackdated(ctx context.Context, b backdated) error {
+	text, err := json.Marshal(b)
 	if err != nil {
 		return err
 	}
 	if _, err := c.opt.Store.PutSetting(ctx, backdatedSetting, text, true); err != nil {
 		return err
 	}
-	c.noted.Store(&known)
+	c.noted.Store(&b)
 	return nil
 }
 

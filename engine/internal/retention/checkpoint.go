@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,7 +28,7 @@ type checkpoint struct {
 	At time.Time `json:"at"`
 	// Event is the key of the newest event at that moment, or allEvents.
 	Event int64 `json:"event"`
-	// Stepped says that later events may have wrong times.
+	// Stepped says that the store's clock has stepped since, so later events may have wrong times.
 	Stepped bool `json:"stepped,omitempty"`
 	// Resumed is the end of the last downtime.
 	Resumed time.Time `json:"resumed,omitzero"`
@@ -67,7 +68,13 @@ func (c *Checkpoints) Start(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("reading the store's last trusted time: %w", err)
 	}
-	c.opt.Clock.Start(last.At)
+	c.opt.Clock.Start(last.At, last.Stepped && last.Event != allEvents)
+	c.mu.Lock()
+	c.last = last
+	c.mu.Unlock()
+	if c.opt.Timestamps != nil {
+		c.opt.Timestamps.LimitBisection(c.OrderedUpTo)
+	}
 	if last.Event == allEvents {
 		// Later events must not replace a time that was taken from the newest event. A
 		// full disk must not prevent the start, and Advance repeats the write.
@@ -128,13 +135,16 @@ func (c *Checkpoints) Advance(ctx context.Context) error {
 		return err
 	}
 	if !r.Trusted() {
-		return c.noteStep(ctx, last)
+		return c.noteStep(ctx, last, r)
 	}
 	stepped := last.Stepped || r.Steps > 0 && !c.Checked(r)
 	if stepped {
 		if err := c.correct(ctx, last, newest.Key, r.Now); err != nil {
 			return err
 		}
+	}
+	if err := c.clampBackdated(ctx, r.Now); err != nil {
+		return err
 	}
 	next := checkpoint{At: r.Now, Event: newest.Key, Resumed: last.Resumed}
 	if downtime(last, r.Now) || last.Resumed.After(r.Now) {
@@ -157,10 +167,14 @@ func downtime(last checkpoint, now time.Time) bool {
 	return !last.At.IsZero() && now.Sub(last.At) > clock.LongGap
 }
 
-// noteStep makes a later process correct the times, if this one stops before it can.
-func (c *Checkpoints) noteStep(ctx context.Context, last checkpoint) error {
-	if last.Stepped || c.opt.Timestamps == nil {
+// noteStep passes a step of the store's clock on to later processes, which cannot detect it.
+func (c *Checkpoints) noteStep(ctx context.Context, last checkpoint, r clock.Reading) error {
+	if last.Stepped {
 		return nil
+	}
+	databaseAhead := !r.Disagrees && r.Now.Sub(r.Expected) > clock.LongGap
+	if c.opt.Timestamps == nil && !databaseAhead {
+		return nil // perhaps only this node's clock is wrong
 	}
 	last.Stepped = true
 	return c.save(ctx, last, true)
@@ -188,6 +202,21 @@ func (c *Checkpoints) Checked(r clock.Reading) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.checked == r.Steps
+}
+
+// OrderedUpTo returns the key up to which the events' times ascend with their keys. It is
+// math.MaxInt64, except between a step of the clock and the correction of the times.
+func (c *Checkpoints) OrderedUpTo() int64 {
+	steps := c.opt.Clock.Read().Steps
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.opt.Timestamps == nil || c.last.Event == allEvents {
+		return math.MaxInt64
+	}
+	if c.last.Stepped || steps > max(c.checked, 0) {
+		return c.last.Event
+	}
+	return math.MaxInt64
 }
 
 // sinceDowntime returns how long delivery has run since the last downtime. It is zero if

@@ -74,7 +74,7 @@ func (p *Pruner) Events(ctx context.Context) error {
 	if p.opt.Retain == 0 {
 		return nil
 	}
-	misdated, err := p.opt.Checkpoints.backdated(ctx)
+	misdated, err := p.opt.Checkpoints.uncorrected(ctx)
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func (p *Pruner) Events(ctx context.Context) error {
 
 // TenantEvents deletes the events of the other tenants.
 func (p *Pruner) TenantEvents(ctx context.Context) error {
-	misdated, err := p.opt.Checkpoints.backdated(ctx)
+	misdated, err := p.opt.Checkpoints.uncorrected(ctx)
 	if err != nil {
 		return err
 	}

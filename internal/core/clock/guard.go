@@ -44,6 +44,8 @@ type Reading struct {
 	// Doubt explains why Now must not be used to delete or disable anything. It is empty
 	// if the clock is trusted.
 	Doubt string
+	// Disagrees says that Now differs from the database's clock.
+	Disagrees bool
 	// Expected is the last trusted time plus the monotonic time since, and so Now if the
 	// clock is trusted. It is zero if the clock has never been trusted.
 	Expected time.Time
@@ -100,8 +102,9 @@ func (g *Guard) now() instant {
 }
 
 // Start gives the guard the last trusted time of an earlier process, or zero for a new
-// store. Without a database to compare with, a long gap counts as a step.
-func (g *Guard) Start(last time.Time) {
+// store. A long gap counts as a step. A database can confirm that a gap was downtime, unless
+// time has run backward, or an earlier process saw the database's clock step.
+func (g *Guard) Start(last time.Time, stepSeen bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	now := g.now()
@@ -110,10 +113,12 @@ func (g *Guard) Start(last time.Time) {
 		return
 	}
 	g.trusted = instant{wall: last, monotonic: now.monotonic}
-	if g.opt.Database != nil {
+	gap := now.wall.Sub(last)
+	hasWitness := g.opt.Database != nil && !stepSeen
+	if hasWitness && gap > 0 {
 		return
 	}
-	if gap := now.wall.Sub(last); gap.Abs() > LongGap {
+	if gap.Abs() > LongGap {
 		g.stepped(now, "the clock at startup was "+distance(gap)+" the store's last trusted time")
 	}
 }
@@ -142,6 +147,7 @@ func (g *Guard) Read() Reading {
 	}
 	if offset := g.offset(now.wall); offset.Abs() > Tolerance {
 		r.Doubt = "the clock is " + distance(offset) + " the database's"
+		r.Disagrees = true
 		g.upSince = now.monotonic
 	}
 	if r.Trusted() {
@@ -153,9 +159,6 @@ func (g *Guard) Read() Reading {
 	r.Uptime = now.monotonic.Sub(g.upSince)
 	return r
 }
-
-// Trusted is Read().Trusted().
-func (g *Guard) Trusted() bool { return g.Read().Trusted() }
 
 // Verify is Read after a new comparison with the database. Call it before a statement that
 // deletes by the database's clock, which may have stepped since the last comparison.

@@ -83,10 +83,10 @@ func TestStartAfterAGap(t *testing.T) {
 	for _, c := range []struct {
 		gap               time.Duration
 		database, trusted bool
-	}{{10 * time.Minute, false, true}, {2 * time.Hour, false, false}, {-year, false, false}, {year, true, true}} {
+	}{{10 * time.Minute, false, true}, {2 * time.Hour, false, false}, {-year, false, false}, {year, true, true}, {-year, true, false}} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newMachine(c.database)
-			m.Start(time.Now().Add(-c.gap))
+			m.Start(time.Now().Add(-c.gap), false)
 			m.expectAfter(t, 0, c.trusted)
 			m.expectAfter(t, clock.Settle, true)
 		})

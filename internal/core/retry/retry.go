@@ -14,6 +14,9 @@ import (
 	"github.com/surehook/surehook"
 )
 
+// LongestDelay bounds the delay before a retry in every profile, including any Retry-After.
+const LongestDelay = day
+
 const (
 	shortest = time.Millisecond           // so that no table can make a tight loop
 	longest  = 365 * 24 * time.Hour       // where a policy sets no bound

@@ -61,4 +61,7 @@ type TimeCorrection struct {
 type Timestamps interface {
 	// CorrectTimes takes one bounded step. The correction is complete when Last reaches After.
 	CorrectTimes(ctx context.Context, c *TimeCorrection) error
+	// LimitBisection gives the store a function that returns the last key whose time is known
+	// to be in order. A search by time examines every later event.
+	LimitBisection(orderedUpTo func() int64)
 }

@@ -5,14 +5,11 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/surehook/surehook/internal/core/retry"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-const (
-	clampPage = 500 // deliveries in one transaction
-	// longestRetryDelay bounds every retry schedule and Retry-After header.
-	longestRetryDelay = 24 * time.Hour
-)
+const clampPage = 500 // deliveries in one transaction
 
 // timeLimits says how far ahead each due time outside the table of deliveries can be.
 // A limit that is too short only makes the work start early.
@@ -88,10 +85,10 @@ func (f *futureDelivery) delay() time.Duration {
 		return 0
 	}
 	if f.nextDue.IsZero() {
-		return longestRetryDelay
+		return retry.LongestDelay
 	}
 	delay := f.nextDue.Sub(f.recordedAt)
-	if delay > longestRetryDelay+time.Hour {
+	if delay > retry.LongestDelay+time.Hour {
 		return 0 // the clock stepped during the attempt, so the delay is unknown
 	}
 	return max(delay, 0)

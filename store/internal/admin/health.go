@@ -31,10 +31,24 @@ type Verdict struct {
 	rule    surehook.HealthRule
 	reason  string // for disabling the endpoint, or ""
 	trigger *surehook.Attempt
+	expired int
 }
 
-// DisableIfBroken disables a locked endpoint whose attempts violate its health rule.
-func (v *Verdict) DisableIfBroken(tx Tx, out *surehook.Recorded) error {
+// CountExpired adds deliveries that have ended for their age to an endpoint's total.
+func CountExpired(tx Tx, endpoint int64, deliveries int) error {
+	if deliveries == 0 {
+		return nil
+	}
+	_, err := tx.Exec(`UPDATE surehook.endpoints SET expired_deliveries = expired_deliveries + $2, last_expired_at = surehook.clock() WHERE key = $1`,
+		endpoint, deliveries)
+	return err
+}
+
+// Apply counts a locked endpoint's expired deliveries, and disables it if its attempts violate its health rule.
+func (v *Verdict) Apply(tx Tx, out *surehook.Recorded) error {
+	if err := CountExpired(tx, v.Key, v.expired); err != nil {
+		return err
+	}
 	if v.reason == "" || !v.Enabled {
 		return nil
 	}
@@ -62,7 +76,7 @@ func (j Judge) Decide(tx Tx, st Standing, t *Tally) (Verdict, error) {
 	}
 	before := shifted(st.Health, skew)
 
-	v := Verdict{Standing: st, rule: j.rules[st.Key]}
+	v := Verdict{Standing: st, rule: j.rules[st.Key], expired: t.expired}
 	var after surehook.Health
 	after, v.Changed, v.reason, v.trigger = t.Settle(before, st.Version, v.rule)
 	v.Health = shifted(after, -skew)
@@ -73,7 +87,7 @@ func (j Judge) Decide(tx Tx, st Standing, t *Tally) (Verdict, error) {
 
 	var err error
 	v.Failing, err = t.Failing(tx, st.Failing, st.Health, v.Health)
-	v.Changed = v.Changed || v.Failing != st.Failing
+	v.Changed = v.Changed || v.Failing != st.Failing || v.expired > 0
 	return v, err
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/retry"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -15,6 +16,7 @@ type Tally struct {
 	end              time.Time           // when the last attempt finished, by the clock of the node that made it
 	success, failure *surehook.Attempt   // the last of each
 	retried          []*surehook.Attempt // failures that are at least their delivery's fourth attempt
+	expired          int                 // deliveries that ended for their age
 	exhausted        []notice
 	health           []notice
 	messages         []notice // in Svix's format
@@ -35,6 +37,9 @@ func (t *Tally) Add(o *surehook.Outcome) {
 	if a.Status == surehook.AttemptSucceeded {
 		t.success = a
 		return
+	}
+	if retry.Expired(a) {
+		t.expired++
 	}
 	if !reportable(a) {
 		return

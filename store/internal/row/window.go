@@ -2,6 +2,7 @@ package row
 
 import (
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -34,13 +35,14 @@ func SearchFrom(f surehook.ReplayFilter) time.Time {
 	return f.Since
 }
 
-// WindowLag returns how long before now a replay's window is applied. The caller's Horizon
-// gives that time: a background job keeps its window through downtime and clock steps.
-func WindowLag(f surehook.ReplayFilter, now time.Time) time.Duration {
+// WindowTime returns the Unix millisecond as of which a replay's window is applied, unless the
+// store's clock is earlier. It comes from the caller's Horizon, so a background job keeps its
+// window through downtime and clock steps.
+func WindowTime(f surehook.ReplayFilter) int64 {
 	if f.Horizon.IsZero() || f.Window.Most == 0 {
-		return 0
+		return math.MaxInt64
 	}
-	return max(now.Sub(f.Horizon.Add(f.Window.Most)), 0)
+	return f.Horizon.Add(f.Window.Most).UnixMilli()
 }
 
 // EventScope stands for the conditions that restrict the event e to a replay's tenant and

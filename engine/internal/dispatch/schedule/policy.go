@@ -125,7 +125,7 @@ func (p *Policy) Outlived(d *surehook.Delivery, ev *surehook.Event, now time.Tim
 		return surehook.ExpiredSentinel, "the sentinel expired"
 	}
 	if maxAge := p.profile.MaxAge; maxAge > 0 && d.FirstAttempt == 1 && now.Sub(ev.Start()) > maxAge {
-		return surehook.EventUnavailable, "the delivery was pending for longer than " + maxAge.String()
+		return surehook.EventUnavailable, retry.ExpiryReason(maxAge)
 	}
 	return surehook.OK, ""
 }
