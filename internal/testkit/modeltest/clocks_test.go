@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -28,8 +30,18 @@ const (
 	ordered   // fails together with flaky
 	paused    // until the end
 	idleInbox // an inbox that nobody pulls
+	skipping  // disabled during one operation, and then recovered
 	endpointKinds
 )
+
+// subscribers lists the endpoints of each event type. One delivery can keep its event from
+// retention, so the paused endpoint and the failing ones also get events of their own.
+var subscribers = map[string][]int{
+	"shared":  {healthy, flaky, ordered, paused, idleInbox},
+	"held":    {paused},
+	"retried": {flaky, ordered},
+	"skipped": {skipping},
+}
 
 // TestRandomClocksAndDowntime runs real processes with default settings. Every accepted
 // event, at each endpoint, must be delivered, pending, a dead letter, or counted as
@@ -41,7 +53,7 @@ func TestRandomClocksAndDowntime(t *testing.T) {
 			enginetest.EachStore(t, func(t *testing.T, dsn string) {
 				w := newTimeWorld(t, dsn, seed)
 				operations := []func(){w.jumpAhead, w.jumpBack, w.stepSlightly, w.startWithWrongClock, w.longDowntime, w.shortDowntime,
-					w.outlastDoubt, w.outlastDoubt, w.toggleReceivers}
+					w.outlastDoubt, w.outlastDoubt, w.toggleReceivers, w.recoverAcrossSteps}
 				w.publish()
 				for _, i := range w.random.Perm(len(operations)) {
 					operations[i]()
@@ -70,7 +82,8 @@ type timeWorld struct {
 }
 
 type timedEvent struct {
-	accepted time.Duration // timeWorld.elapsed
+	eventType string
+	accepted  time.Duration // timeWorld.elapsed
 	// overdue says that the receivers still failed after the event's retention period.
 	overdue bool
 }
@@ -86,12 +99,19 @@ func newTimeWorld(t *testing.T, dsn string, seed uint64) *timeWorld {
 		n.Start()
 	}
 	const retries = `"limits":{"attempts":50,"waits_ms":[300000]}`
-	settings := [endpointKinds]string{healthy: retries, flaky: retries, ordered: retries + `,"ordering":"sequence"`, paused: retries}
+	settings := [endpointKinds]string{healthy: retries, flaky: retries, ordered: retries + `,"ordering":"sequence"`, paused: retries, skipping: retries}
 	for kind, fields := range settings {
-		body := fmt.Sprintf(`{"url":"%s/%d",%s}`, w.receiver.url, kind, fields)
+		fields += fmt.Sprintf(`,"url":"%s/%d"`, w.receiver.url, kind)
 		if kind == idleInbox {
-			body = `{"target":"pull"}`
+			fields = `"target":"pull"`
 		}
+		var types []string
+		for eventType, kinds := range subscribers {
+			if slices.Contains(kinds, kind) {
+				types = append(types, strconv.Quote(eventType))
+			}
+		}
+		body := fmt.Sprintf(`{"event_types":[%s],%s}`, strings.Join(types, ","), fields)
 		w.endpoints[kind] = w.call("POST", "/v1/webhooks", body).Get("id").String()
 	}
 	w.call("PATCH", "/v1/webhooks/"+w.endpoints[paused], `{"paused":true}`)
@@ -115,10 +135,15 @@ func (w *timeWorld) call(method, path, body string) (response gjson.Result) {
 }
 
 func (w *timeWorld) publish() {
-	for range 1 + w.random.IntN(3) {
-		w.call("POST", "/v1/events", fmt.Sprintf(`{"id":"e%[1]d","type":"order.paid","owner":"shop","data":"DATA-%[1]d-"}`, len(w.events)))
-		w.events = append(w.events, &timedEvent{accepted: w.elapsed})
+	types := []string{"shared", "held", "retried"}
+	for _, i := range w.random.Perm(len(types)) {
+		w.publishOne(types[i])
 	}
+}
+
+func (w *timeWorld) publishOne(eventType string) {
+	w.call("POST", "/v1/events", fmt.Sprintf(`{"id":"e%[1]d","type":%[2]q,"owner":"shop","data":"DATA-%[1]d-"}`, len(w.events), eventType))
+	w.events = append(w.events, &timedEvent{eventType: eventType, accepted: w.elapsed})
 }
 
 // advance lets real time pass for the database and for all nodes, running or not.
@@ -155,13 +180,43 @@ func (w *timeWorld) stepSlightly() {
 	w.wrongFor2Minutes(steps[w.random.IntN(len(steps))])
 }
 
+// wrongFor2Minutes steps one node after another, so that the leader's clock is wrong in the end.
 func (w *timeWorld) wrongFor2Minutes(step time.Duration) {
-	i := w.random.IntN(len(w.nodes))
-	w.t.Logf("the clock of node %d is off by %v", i, step)
-	w.clocks[i].Step(step)
-	w.publish()
-	w.run(2 * time.Minute)
-	w.clocks[i].Step(-step)
+	for _, i := range w.random.Perm(len(w.nodes)) {
+		w.t.Logf("the clock of node %d is off by %v", i, step)
+		w.clocks[i].Step(step)
+		w.publish()
+		w.run(time.Minute)
+		w.run(time.Minute)
+	}
+	w.stepAll(-step)
+}
+
+func (w *timeWorld) stepAll(step time.Duration) {
+	for _, c := range w.clocks {
+		c.Step(step)
+	}
+}
+
+// recoverAcrossSteps has an endpoint skip events under wrong clocks, and kills a node during the recovery.
+func (w *timeWorld) recoverAcrossSteps() {
+	w.t.Log("an endpoint skips events, and is recovered")
+	path := "/v1/webhooks/" + w.endpoints[skipping]
+	w.call("PATCH", path, `{"enabled":false}`)
+	steps := []time.Duration{0, -time.Hour, -400 * day, 400 * day}
+	for _, i := range w.random.Perm(len(steps)) {
+		w.stepAll(steps[i])
+		w.publishOne("skipped")
+		w.stepAll(-steps[i])
+	}
+	w.call("PATCH", path, `{"enabled":true}`)
+	job := w.call("POST", path+"/replay", `{"status":"undelivered","background":true}`).Get("replay.id").String()
+	node := w.nodes[w.random.IntN(len(w.nodes))]
+	node.Kill()
+	node.Start()
+	testkit.WaitFor(w.t, time.Minute, "the recovery to be done", func() bool {
+		return w.call("GET", "/v1/replays/"+job, "").Get("state").String() == "done"
+	})
 }
 
 func (w *timeWorld) startWithWrongClock() {
@@ -239,6 +294,7 @@ func (w *timeWorld) checkDeliveries() (pending [endpointKinds]int) {
 		for number, ev := range w.events {
 			name := fmt.Sprint("e", number)
 			switch {
+			case !slices.Contains(subscribers[ev.eventType], kind):
 			case delivered[number]:
 			case stored[name] == "pending":
 				pending[kind]++
@@ -260,7 +316,7 @@ func (w *timeWorld) checkDeliveries() (pending [endpointKinds]int) {
 
 func (w *timeWorld) mayExpire(kind int, ev *timedEvent) bool {
 	switch kind {
-	case healthy:
+	case healthy, skipping:
 		return false
 	case flaky, ordered:
 		return ev.overdue
@@ -284,7 +340,7 @@ func (w *timeWorld) recoverAll() {
 	w.call("PATCH", "/v1/webhooks/"+w.endpoints[paused], `{"paused":false}`)
 	young := 0
 	for _, ev := range w.events {
-		if w.elapsed-ev.accepted < defaultRetention+day { // PostgreSQL drops whole days
+		if ev.eventType == "shared" && w.elapsed-ev.accepted < defaultRetention+day { // PostgreSQL drops whole days
 			young++
 		}
 	}
@@ -292,7 +348,7 @@ func (w *timeWorld) recoverAll() {
 	for range 60 {
 		w.run(11 * time.Minute)
 		pending = w.checkDeliveries()
-		if pending[healthy]+pending[flaky]+pending[ordered]+pending[paused] == 0 && pending[idleInbox] <= young {
+		if pending[healthy]+pending[flaky]+pending[ordered]+pending[paused]+pending[skipping] == 0 && pending[idleInbox] <= young {
 			return
 		}
 	}
