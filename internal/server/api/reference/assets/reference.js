@@ -36,6 +36,28 @@ const singleOperation = ({ React }) => ({
   },
 });
 
+const lookup = (spec, path) => path.reduce((node, key) => node?.[key], spec);
+
+// Returns a copy of node with the targets of its references, which are all within spec.
+// A schema that contains itself keeps the inner reference.
+function dereference(spec, node, ancestors = []) {
+  if (node === null || typeof node !== "object") return node;
+  if (Array.isArray(node)) return node.map((item) => dereference(spec, item, ancestors));
+  const { $ref, ...siblings } = node;
+  if (typeof $ref === "string" && !ancestors.includes($ref)) {
+    const target = lookup(spec, $ref.split("/").slice(1));
+    // Swagger UI takes the schema's name from $$ref.
+    if (target) return dereference(spec, { ...target, ...siblings, $$ref: $ref }, [...ancestors, $ref]);
+  }
+  return Object.fromEntries(Object.entries(node).map(([key, value]) => [key, dereference(spec, value, ancestors)]));
+}
+
+// This plugin replaces Swagger UI's resolver for OpenAPI 3.1, which processes the whole
+// document to show one operation, and blocks the page for seconds.
+const localReferences = () => ({
+  fn: { resolveSubtree: async (spec, path) => ({ spec: dereference(spec, lookup(spec, path)), errors: [] }) },
+});
+
 // Swagger UI skips heading levels and leaves some controls without a name.
 function fixAccessibility() {
   for (const heading of all("#viewer :is(h4, h5)")) heading.ariaLevel = "3";
@@ -66,7 +88,7 @@ async function startViewer() {
   }
   new MutationObserver(fixAccessibility).observe($("#viewer"), { childList: true, subtree: true });
   return SwaggerUIBundle({
-    spec, domNode: $("#viewer"), plugins: [singleOperation], layout: "SingleOperation", filter: location.hash.slice(2),
+    spec, domNode: $("#viewer"), plugins: [singleOperation, localReferences], layout: "SingleOperation", filter: location.hash.slice(2),
     docExpansion: "full", defaultModelExpandDepth: 2, syntaxHighlight: false, validatorUrl: null,
   });
 }
