@@ -161,6 +161,8 @@ func (b *tab) open(path string) {
 
 // wait waits until an expression holds on the page, or on the page that follows it. It polls
 // from outside, because a page's timers never fire while its scripts are disabled.
+//
+// Only a loaded page counts, so the caller may read the rest of it and rely on its scripts.
 func (b *tab) wait(expression string) {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.ctx, waitTimeout)
@@ -168,7 +170,7 @@ func (b *tab) wait(expression string) {
 	poll := time.NewTicker(50 * time.Millisecond)
 	defer poll.Stop()
 	for {
-		holds, err := chromedp.Run(ctx, chromedp.Evaluate[bool]("!!("+expression+")")) // fails during a navigation
+		holds, err := chromedp.Run(ctx, chromedp.Evaluate[bool](`document.readyState === "complete" && !!(`+expression+")")) // fails during a navigation
 		if holds {
 			return
 		}
@@ -189,7 +191,7 @@ func (b *tab) clear(field string) {
 // see waits until a text is on the page.
 func (b *tab) see(text string) {
 	b.t.Helper()
-	b.wait(fmt.Sprintf(`!!document.body && document.body.innerText.toLowerCase().includes(%q)`, strings.ToLower(text)))
+	b.wait(fmt.Sprintf(`document.body.innerText.toLowerCase().includes(%q)`, strings.ToLower(text)))
 }
 
 // click waits for lazily loaded sections first. They move the element between the
@@ -197,7 +199,7 @@ func (b *tab) see(text string) {
 func (b *tab) click(selector string) {
 	b.t.Helper()
 	b.reveal(selector)
-	b.wait(`document.readyState === "complete" && !document.querySelector('.htmx-request[hx-trigger="load"]')`)
+	b.wait(`!document.querySelector('.htmx-request[hx-trigger="load"]')`)
 	b.do(chromedp.Click(selector))
 }
 
@@ -212,7 +214,8 @@ func (b *tab) signIn(key string) {
 	b.t.Helper()
 	b.open("/console/")
 	b.fill("#key", key)
-	b.do(chromedp.SendKeys("#key", "\r"), chromedp.WaitVisible(".side"))
+	b.do(chromedp.SendKeys("#key", "\r"))
+	b.reveal(".side")
 }
 
 // dark chooses the colours.

@@ -130,11 +130,11 @@ func TestBrowserSendsCatalogTestEventWithCustomHeaders(t *testing.T) {
 	}
 	b.press("Create")
 	b.press("Send test event")
-	b.wait(`document.querySelector("#data") && document.readyState === "complete"`)
+	b.wait(`document.querySelector("#data")`)
 	b.fill("#data", "{broken")
 	b.press("Send")
 	b.see("must be valid JSON")
-	b.wait(`document.querySelector("#data").value.includes("{broken") && document.readyState === "complete"`)
+	b.wait(`document.querySelector("#data").value.includes("{broken")`)
 	ask[bool](b, `document.querySelector("#type").value = "order.paid", document.querySelector("#type").dispatchEvent(new Event("change"))`)
 	b.wait(`document.querySelector("#data").value.includes("amount")`)
 	b.press("Send")

@@ -64,7 +64,8 @@ func TestBrowserPortalDestination(t *testing.T) {
 	b := s.tab(t)
 	b.name = "pages"
 	b.dark(false)
-	b.do(chromedp.Navigate(s.portalLink(`"theme":"light"`)), chromedp.WaitVisible(".side"))
+	b.do(chromedp.Navigate(s.portalLink(`"theme":"light"`)))
+	b.reveal(".side")
 	b.open("/portal/endpoints/new")
 	b.tick("#to-sqs")
 	b.see("Queue URL")
@@ -113,7 +114,8 @@ func TestBrowserDestinationWithoutScripts(t *testing.T) {
 	b.do(chromedp.Click(".choice > summary"), chromedp.Click("#to-sqs"), chromedp.WaitNotVisible("#url"), chromedp.Click(".continue"))
 	b.fill("#region", "eu-west-1", "#url", queueURL, "#tenant_id", "acme", "#access_key_id", keyID, "#secret_access_key", keySecret)
 	b.picture("console-destination-without-scripts")
-	b.do(chromedp.SendKeys("#url", "\r"), chromedp.WaitVisible("#secret"))
+	b.do(chromedp.SendKeys("#url", "\r"))
+	b.reveal("#secret")
 
 	b.open("/console/endpoints/" + s.onlyEndpoint() + "/edit")
 	b.scripts(true) // axe needs them

@@ -96,7 +96,6 @@ func TestBrowserEndpointPages(t *testing.T) {
 
 	b.open(page + "/expressions")
 	b.see(`"order": "A-2"`)
-	b.wait(`document.readyState === "complete"`)
 	ask[bool](b, `(s => (s.value = "event_id=`+first+`&tenant_id=", s.dispatchEvent(new Event("change"))))(document.querySelector("#event"))`)
 	b.see(`"order": "A-1"`)
 

@@ -29,7 +29,7 @@ func (b *tab) reveal(selector string) {
 	b.t.Helper()
 	b.wait(fmt.Sprintf(`(selector => {
 		const target = selector.startsWith("/") ? document.evaluate(selector, document).iterateNext() : document.querySelector(selector);
-		if (!target || document.readyState !== "complete") return false;
+		if (!target) return false;
 		for (let e = target.closest("summary")?.parentElement ?? target; e = e.parentElement?.closest("details"); ) e.open = true;
 		if (target.closest(".filter > [hidden]")) target.form.querySelector(".more-filters").click();
 		return true;
@@ -72,7 +72,7 @@ func (b *tab) menu(name string) {
 	b.t.Helper()
 	ask[bool](b, `window.left = true`) // it may be the same page again
 	b.do(chromedp.Click(fmt.Sprintf(`//nav//a[normalize-space()=%q]`, name)))
-	b.wait(fmt.Sprintf(`!window.left && document.readyState === "complete" && document.querySelector("h1") && document.querySelector("h1").innerText === %q`, name))
+	b.wait(fmt.Sprintf(`!window.left && document.querySelector("h1") && document.querySelector("h1").innerText === %q`, name))
 }
 
 // rows are the ids in a listing.
@@ -84,7 +84,7 @@ func (b *tab) rows() []string {
 // other waits until the listing has other rows, and gives them.
 func (b *tab) other(than []string) []string {
 	b.t.Helper()
-	b.wait(fmt.Sprintf(`document.readyState === "complete" && (ids => ids && ids !== %q)([...document.querySelectorAll("main tbody .id")].map(e => e.title).join())`, strings.Join(than, ",")))
+	b.wait(fmt.Sprintf(`(ids => ids && ids !== %q)([...document.querySelectorAll("main tbody .id")].map(e => e.title).join())`, strings.Join(than, ",")))
 	return b.rows()
 }
 
@@ -106,6 +106,7 @@ func (b *tab) hides(text string) {
 // enter opens a portal by its link.
 func (b *tab) enter(link string) {
 	b.t.Helper()
-	b.do(chromedp.Navigate(link), chromedp.WaitVisible(".side"))
+	b.do(chromedp.Navigate(link))
+	b.reveal(".side")
 	b.wait(`location.pathname.startsWith("/portal/t/")`)
 }

@@ -227,7 +227,6 @@ func TestBrowserDeadLettersAreSorted(t *testing.T) {
 		b.tick(`tr:nth-child(1) input[name="ids"]`, `tr:nth-child(3) input[name="ids"]`)
 		b.press("Discard")
 		b.told("Select Confirm to discard")
-		b.wait(`document.readyState === "complete"`) // the message precedes the rows
 		if got := ask[string](b, `[...document.querySelectorAll("input[name=ids]")].slice(0, 4).map(x => x.checked).join()`); got != "true,false,true,false" {
 			t.Errorf("ticked are %s", got)
 		}
