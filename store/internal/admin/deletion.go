@@ -103,8 +103,25 @@ func (s *deletionStep) run(sel surehook.Erasure) error {
 	if left <= 0 {
 		return nil
 	}
+	held, skipped, err := s.remaining(keys)
+	if err != nil || skipped {
+		return err
+	}
 	s.next = next
-	return s.deleteEvents(keys)
+	return s.deleteEvents(keys, held)
+}
+
+// remaining returns the events that still have deliveries. skipped is true if no node holds
+// one of these: another transaction had it locked, so the step must be repeated.
+func (s *deletionStep) remaining(keys []int64) (events []int64, skipped bool, err error) {
+	var event int64
+	var free bool
+	err = s.tx.Query(`SELECT event_key, count(owner) < count(*) FROM surehook.pending WHERE event_key = ANY($1::bigint[]) GROUP BY 1 ORDER BY 1`,
+		[]any{keys}, []any{&event, &free}, func() {
+			events = append(events, event)
+			skipped = skipped || free
+		})
+	return events, skipped, err
 }
 
 // deleteFromOutbox reports whether it found events. They cannot leave the outbox while the disk is full.
@@ -153,11 +170,7 @@ func (s *deletionStep) dropDeliveries(keys []int64) error {
 
 // deleteEvents only erases an event with a delivery that a node holds. That node must still
 // find the event, to end the delivery.
-func (s *deletionStep) deleteEvents(keys []int64) error {
-	held, err := queryKeys(s.tx, `SELECT DISTINCT event_key FROM surehook.pending WHERE event_key = ANY($1::bigint[]) ORDER BY 1`, keys)
-	if err != nil {
-		return err
-	}
+func (s *deletionStep) deleteEvents(keys, held []int64) error {
 	if len(held) > 0 {
 		if err := s.store.EraseEvents(held); err != nil {
 			return err
