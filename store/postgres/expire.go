@@ -120,11 +120,12 @@ func scanDelivery(r pgx.CollectableRow) (surehook.Delivery, error) {
 type expiryStep struct {
 	expiry  storage.Expiry
 	expired row.Expired
+	parked  map[int64][]int64 // the events of the parked rows that it has locked, by endpoint
 }
 
 // expiring runs a transaction of retention, and counts the deliveries that it ends.
 func (s *Store) expiring(ctx context.Context, f func(context.Context, pgx.Tx, *expiryStep) error) error {
-	step := &expiryStep{expiry: storage.ExpiryOf(ctx)}
+	step := &expiryStep{expiry: storage.ExpiryOf(ctx), parked: make(map[int64][]int64)}
 	err := s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		step.expired = row.Expired{}
 		if err := f(ctx, tx, step); err != nil {
@@ -132,10 +133,14 @@ func (s *Store) expiring(ctx context.Context, f func(context.Context, pgx.Tx, *e
 		}
 		return s.countExpired(ctx, tx, step.expired)
 	})
-	if err == nil {
-		step.expiry.Report(step.expired)
+	if err != nil {
+		return err
 	}
-	return err
+	step.expiry.Report(step.expired)
+	for endpoint, events := range step.parked {
+		s.resumeSequences(ctx, endpoint, events)
+	}
+	return nil
 }
 
 // collect reads deliveries and their due times. It returns the keys of the events that
@@ -146,6 +151,9 @@ func (step *expiryStep) collect(ctx context.Context, tx pgx.Tx, sql string, args
 		var due int64
 		if err := r.Scan(&d.EventKey, &d.EndpointKey, &d.ID, &d.Attempt, &d.FirstAttempt, &due); err != nil {
 			return d, err
+		}
+		if due == row.Parked {
+			step.parked[d.EndpointKey] = append(step.parked[d.EndpointKey], d.EventKey)
 		}
 		if row.Spared(step.expiry, d.EndpointKey, due) {
 			spared[d.EventKey] = true

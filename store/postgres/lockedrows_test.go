@@ -1,10 +1,14 @@
 package postgres
 
 import (
+	"context"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // queueThree stores three events of one tenant and owner for an endpoint, and returns their keys.
@@ -52,5 +56,53 @@ func TestDeletionReturnsToALockedDelivery(t *testing.T) {
 	}
 	if n := countOf(t, connect(t, dsn), `surehook.events`); n != 0 {
 		t.Errorf("%d events are left", n)
+	}
+}
+
+func TestSequenceContinuesAfterItsNextDeliveryWasLocked(t *testing.T) {
+	for name, lockParked := range map[string]func(ctx context.Context, s *Store, endpoint int64, events []int64) error{
+		"by a replay": func(ctx context.Context, s *Store, endpoint int64, events []int64) error {
+			job := &surehook.Replay{ID: "rpl_1", EndpointKey: endpoint, Status: storage.ReplayUndelivered, State: surehook.ReplayRunning}
+			if err := s.CreateReplay(ctx, job, nil); err != nil {
+				return err
+			}
+			job.Cursor = events[len(events)-1]
+			return s.AdvanceReplay(ctx, job, events)
+		},
+		"by retention": func(ctx context.Context, s *Store, _ int64, _ []int64) error {
+			ctx = storage.WithExpiry(ctx, storage.Expiry{Spare: func(int64, time.Time) bool { return true }})
+			_, _, err := s.PruneTenant(ctx, "acme", time.Now().Add(time.Hour), 10)
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dsn := migrated(t)
+			s := reopenable(t, dsn, Options{})()
+			ep := &surehook.Endpoint{ID: "whk_1", Enabled: true, Ordered: true}
+			must(t, s.CreateEndpoint(t.Context(), ep, 0, nil))
+			events := queueThree(t, s, ep)
+			first, err := s.Claim(t.Context(), ep.Key, 10, 1<<20) // parks the other two
+			must(t, err)
+
+			// The transaction locks the second delivery, and waits for the third.
+			pid, unlock := lockDeliveries(t, dsn, events[2])
+			done := inBackground(func() error { return lockParked(t.Context(), s, ep.Key, events[1:]) })
+			conn := connect(t, dsn)
+			testkit.WaitFor(t, time.Minute, "the transaction waits", func() bool {
+				return countOf(t, conn, fmt.Sprintf(`pg_stat_activity WHERE %d = ANY(pg_blocking_pids(pid))`, pid)) > 0
+			})
+			success := &surehook.Attempt{ID: newAttemptID(millis(time.Now())), EventKey: events[0], EndpointKey: ep.Key, Number: 1,
+				Status: surehook.AttemptSucceeded, CreatedAt: time.Now()}
+			_, err = s.Record(t.Context(), []surehook.Outcome{{Delivery: first.Rows[0].Delivery, Decision: surehook.Finish, Attempt: success}}, nil)
+			must(t, err)
+			unlock()
+			must(t, <-done)
+
+			next, err := s.Claim(t.Context(), ep.Key, 10, 1<<20)
+			must(t, err)
+			if len(next.Rows) != 1 || next.Rows[0].Event.Key != events[1] {
+				t.Errorf("claimed %+v, want only the second event", next.Rows)
+			}
+		})
 	}
 }

@@ -96,7 +96,8 @@ func (s *Store) unpark(ctx context.Context, tx pgx.Tx, q row.Sequences, now int6
 		return cmp.Or(err, errInTheWay)
 	}
 	// A row that is locked all the same is being removed, by one who will have to
-	// keep claims out too and then see to its sequence, or made due.
+	// keep claims out too and then see to its sequence, or made due. A transaction
+	// that leaves it parked is followed by resumeSequences.
 	rows, err := tx.Query(ctx, s.q(`SELECT h.endpoint_key, h.event_key FROM unnest($1::bigint[], $2::bigint[]) x(endpoint_key, order_key)
 		CROSS JOIN LATERAL (SELECT p.endpoint_key, p.event_key FROM surehook.pending p WHERE p.endpoint_key = x.endpoint_key
 			AND p.order_key = x.order_key ORDER BY p.sequence LIMIT $3 FOR UPDATE SKIP LOCKED) h`), endpoints, orders, max(most/len(q), 1))

@@ -59,6 +59,17 @@ func (s *Store) Replay(ctx context.Context, endpoint int64, events []int64, a *s
 	return out, nil
 }
 
+// AdvanceReplay implements surehook.Replays.
+func (s *Store) AdvanceReplay(ctx context.Context, r *surehook.Replay, events []int64) error {
+	if err := s.sharedMethods.AdvanceReplay(ctx, r, events); err != nil {
+		return err
+	}
+	if len(events) > 0 && storage.SendsUndelivered(r.Status) { // other jobs make parked rows due
+		s.resumeSequences(ctx, r.EndpointKey, events)
+	}
+	return nil
+}
+
 // replayEvent is an event that is to be replayed.
 type replayEvent struct {
 	erased          bool

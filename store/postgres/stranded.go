@@ -12,7 +12,8 @@ import (
 
 // A sequence is stranded if its first row is parked and none of its rows is held:
 // nothing will ever make that row due. Earlier versions cause this on a database that
-// defaults to REPEATABLE READ, also while they run next to this version.
+// defaults to REPEATABLE READ, also while they run next to this version. So does a
+// node that stops before its call of resumeSequences.
 const (
 	strandedPage      = 1000 // sequences examined by one query
 	strandedPagePause = 250 * time.Millisecond
@@ -60,10 +61,29 @@ func (s *Store) releaseStranded(ctx context.Context, pageSize int) error {
 			if err := s.releaseSequences(ctx, endpoint, sequences); err != nil {
 				return err
 			}
+			s.log.Warn("released ordered deliveries that were waiting for a delivery that had already finished", "sequences", len(sequences))
 		}
 		if len(heads) < pageSize || !s.pause(strandedPagePause) {
 			return nil
 		}
+	}
+}
+
+// parkedSequences finds the sequences in which the events $2 are parked at endpoint $1.
+const parkedSequences = `SELECT DISTINCT p.endpoint_key, p.order_key FROM unnest($2::bigint[]) x(event_key) CROSS JOIN LATERAL (
+	SELECT endpoint_key, order_key, due FROM surehook.pending WHERE event_key = x.event_key AND endpoint_key = $1 OFFSET 0) p
+	WHERE p.order_key IS NOT NULL AND p.due = $3`
+
+// resumeSequences must follow a transaction that has locked the deliveries of some events
+// and may have left them parked. If the turn of one came meanwhile, unpark has skipped it.
+// A failure only delays the sequence until releaseStranded finds it.
+func (s *Store) resumeSequences(ctx context.Context, endpoint int64, events []int64) {
+	sequences, err := listByIndex(ctx, s, pgx.RowToStructByPos[row.Sequence], parkedSequences, endpoint, events, row.Parked)
+	if err == nil && len(sequences) > 0 {
+		err = s.releaseSequences(ctx, endpoint, sequences)
+	}
+	if err != nil && ctx.Err() == nil {
+		s.log.Warn("cannot check for ordered deliveries whose turn has come; trying again later", "error", err)
 	}
 }
 
@@ -83,7 +103,6 @@ func (s *Store) releaseSequences(ctx context.Context, endpoint int64, sequences 
 	if err != nil {
 		return err
 	}
-	s.log.Warn("released ordered deliveries that were waiting for a delivery that had already finished", "sequences", len(sequences))
 	s.watch.tell(surehook.Change{Endpoints: []int64{endpoint}})
 	s.calls.add(endpoint)
 	return nil
