@@ -4,10 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
+	"slices"
 	"strings"
 
-	"github.com/google/jsonschema-go/jsonschema"
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/surehook/surehook/client"
@@ -62,7 +61,11 @@ type pollResult struct {
 	Error  string `json:"error,omitempty"`
 }
 
-type noInput struct{}
+// adaptersInput must keep a property: OpenAI's API refuses an object without "properties",
+// and Gemini's refuses an empty one.
+type adaptersInput struct {
+	ReadyOnly bool `json:"readyOnly,omitempty" jsonschema:"List only the providers that are ready."`
+}
 
 type adaptersOutput struct {
 	Adapters []client.SentinelProvider `json:"adapters"`
@@ -78,68 +81,39 @@ const (
 	mostPolled = 50
 )
 
-var (
-	urgencies = []any{"fyi", "next-turn", "steer", "interrupt"}
-	untils    = []any{"subject_terminal", "never"}
-	statuses  = []any{"active", "paused", "expired", "orphaned", "error"}
-)
-
 func (s *server) addTools(to *sdk.Server) {
 	yes, no := true, false
 	looks := &sdk.ToolAnnotations{ReadOnlyHint: true, IdempotentHint: true, OpenWorldHint: &no}
-	tool(s, to, &sdk.Tool{Name: "sentinel_watch", Description: "Watch a pull request or another subject: matching events go to a session's inbox.",
-		InputSchema: schema[watchInput](map[string][]any{"urgency": urgencies, "until": untils}, nonEmpty("sessionId")), Annotations: &sdk.ToolAnnotations{DestructiveHint: &no, OpenWorldHint: &yes}}, s.watch)
-	tool(s, to, &sdk.Tool{Name: "sentinel_list", Description: "List the sentinels visible to this API key, newest first, with their delivery status.",
-		InputSchema: schema[listInput](map[string][]any{"status": statuses}, func(p map[string]*jsonschema.Schema) { p["limit"].Minimum, p["limit"].Maximum = at(1), at(mostListed) }), Annotations: looks}, s.list)
-	tool(s, to, &sdk.Tool{Name: "sentinel_unwatch", Description: "Permanently remove a sentinel and cancel its pending deliveries.",
-		Annotations: &sdk.ToolAnnotations{DestructiveHint: &yes, IdempotentHint: true, OpenWorldHint: &no}}, s.unwatch)
-	tool(s, to, &sdk.Tool{Name: "sentinel_poll_now", Description: "Poll for new events now. Applies to polling providers (local-gh); the webhook provider always returns 0 events.",
-		InputSchema: schema[pollInput](nil, nonEmpty("id")), Annotations: &sdk.ToolAnnotations{DestructiveHint: &no, IdempotentHint: true, OpenWorldHint: &yes}}, s.pollNow)
-	tool(s, to, &sdk.Tool{Name: "list_sentinel_adapters", Description: "List event providers and whether each is ready.", Annotations: looks}, s.adapters)
-	tool(s, to, &sdk.Tool{Name: "setup_sentinel_provider", Description: "Show whether a provider is ready and the steps to set it up. Makes no changes.",
-		InputSchema: schema[setupInput](nil, nil), Annotations: looks}, s.setup)
-}
-
-// nonEmpty refuses "" for an optional argument whose absence selects something else.
-func nonEmpty(name string) func(map[string]*jsonschema.Schema) {
-	return func(p map[string]*jsonschema.Schema) { p[name].MinLength = new(1) }
-}
-
-func at(f float64) *float64 { return &f }
-
-// schema is a tool's input, with what Go's types don't say.
-func schema[In any](enums map[string][]any, more func(map[string]*jsonschema.Schema)) *jsonschema.Schema {
-	out, err := jsonschema.ForType(reflect.TypeFor[In](), &jsonschema.ForOptions{})
-	if err != nil {
-		panic(err) // of our own types
-	}
-	for name, values := range enums {
-		out.Properties[name].Enum = values
-	}
-	if more != nil {
-		more(out.Properties)
-	}
-	return out
-}
-
-// tool adds one; its errors become results that an agent can read.
-func tool[In, Out any](s *server, to *sdk.Server, t *sdk.Tool, f func(context.Context, *client.Client, In) (Out, error)) {
-	sdk.AddTool(to, t, func(ctx context.Context, r *sdk.CallToolRequest, in In) (*sdk.CallToolResult, Out, error) {
-		ctx, cancel := context.WithTimeout(ctx, callLimit)
-		defer cancel()
-		api, err := s.api(r)
-		var out Out
-		if err == nil {
-			out, err = f(ctx, api, in)
-		}
-		if err != nil {
-			err = explain(err)
-			s.opt.Logger.Info("tool call failed", "tool", t.Name, "error", err)
-			var none Out
-			return nil, none, err
-		}
-		return nil, out, nil
-	})
+	tool(s, to, &sdk.Tool{
+		Name:        "sentinel_watch",
+		Description: "Watch a pull request or another subject: matching events go to a session's inbox.",
+		Annotations: &sdk.ToolAnnotations{DestructiveHint: &no, OpenWorldHint: &yes},
+	}, s.watch, oneOf("urgency", "fyi", "next-turn", "steer", "interrupt"), oneOf("until", "subject_terminal", "never"), nonEmpty("sessionId"))
+	tool(s, to, &sdk.Tool{
+		Name:        "sentinel_list",
+		Description: "List the sentinels visible to this API key, newest first, with their delivery status.",
+		Annotations: looks,
+	}, s.list, oneOf("status", "active", "paused", "expired", "orphaned", "error"), between("limit", 1, mostListed))
+	tool(s, to, &sdk.Tool{
+		Name:        "sentinel_unwatch",
+		Description: "Permanently remove a sentinel and cancel its pending deliveries.",
+		Annotations: &sdk.ToolAnnotations{DestructiveHint: &yes, IdempotentHint: true, OpenWorldHint: &no},
+	}, s.unwatch)
+	tool(s, to, &sdk.Tool{
+		Name:        "sentinel_poll_now",
+		Description: "Poll for new events now. Applies to polling providers (local-gh); the webhook provider always returns 0 events.",
+		Annotations: &sdk.ToolAnnotations{DestructiveHint: &no, IdempotentHint: true, OpenWorldHint: &yes},
+	}, s.pollNow, nonEmpty("id"))
+	tool(s, to, &sdk.Tool{
+		Name:        "list_sentinel_adapters",
+		Description: "List event providers and whether each is ready.",
+		Annotations: looks,
+	}, s.adapters)
+	tool(s, to, &sdk.Tool{
+		Name:        "setup_sentinel_provider",
+		Description: "Show whether a provider is ready and the steps to set it up. Makes no changes.",
+		Annotations: looks,
+	}, s.setup)
 }
 
 func (s *server) watch(ctx context.Context, api *client.Client, in watchInput) (client.Sentinel, error) {
@@ -208,8 +182,11 @@ func (s *server) pollNow(ctx context.Context, api *client.Client, in pollInput) 
 	return out, nil
 }
 
-func (s *server) adapters(ctx context.Context, api *client.Client, _ noInput) (adaptersOutput, error) {
+func (s *server) adapters(ctx context.Context, api *client.Client, in adaptersInput) (adaptersOutput, error) {
 	all, err := api.SentinelProviders(ctx)
+	if in.ReadyOnly {
+		all = slices.DeleteFunc(all, func(p client.SentinelProvider) bool { return !p.Ready })
+	}
 	return adaptersOutput{Adapters: all}, err
 }
 
