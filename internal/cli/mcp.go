@@ -22,8 +22,9 @@ func (c *cmd) mcpCmd() *cobra.Command {
 	cc := &cobra.Command{
 		Use:   "mcp",
 		Short: "Run an MCP server that lets agents manage sentinels",
-		Long: `Run a Model Context Protocol server with the tools sentinel_watch, sentinel_list,
-sentinel_unwatch, sentinel_poll_now, list_sentinel_adapters and setup_sentinel_provider.
+		Long: `Run a Model Context Protocol server with the tools sentinel_watch, sentinel_wait,
+sentinel_list, sentinel_unwatch, sentinel_poll_now, list_sentinel_adapters and
+setup_sentinel_provider.
 
 By default it serves one agent over standard input and output, using SUREHOOK_KEY.
 With --http it serves streamable HTTP on any path, and each request must send

@@ -159,7 +159,7 @@ func TestTools(t *testing.T) {
 			}
 		}
 		slices.Sort(names)
-		if want := []string{"list_sentinel_adapters", "sentinel_list", "sentinel_poll_now", "sentinel_unwatch", "sentinel_watch", "setup_sentinel_provider"}; !slices.Equal(names, want) {
+		if want := []string{"list_sentinel_adapters", "sentinel_list", "sentinel_poll_now", "sentinel_unwatch", "sentinel_wait", "sentinel_watch", "setup_sentinel_provider"}; !slices.Equal(names, want) {
 			t.Error(names)
 		}
 		if in := cs.InitializeResult(); in.ServerInfo.Name != "surehook" || in.Instructions == "" {
@@ -191,6 +191,11 @@ func TestHostileArguments(t *testing.T) {
 			{"sentinel_watch", map[string]any{"subject": "a", "sessionId": ""}, "minLength"},
 			{"sentinel_watch", map[string]any{"subject": "a", "sessionId": "s", "types": []string{}}, "types: must not be empty"},
 			{"sentinel_poll_now", map[string]any{"id": "whk_1"}, "invalid_request"},
+			{"sentinel_wait", map[string]any{"timeoutSeconds": 51}, "timeoutSeconds"},
+			{"sentinel_wait", map[string]any{"timeoutSeconds": -1}, "timeoutSeconds"},
+			{"sentinel_wait", map[string]any{"limit": 101}, "limit"},
+			{"sentinel_wait", map[string]any{"cursor": "made-up"}, "not a cursor of this inbox"},
+			{"sentinel_wait", map[string]any{"sessionId": "two words"}, "invalid_request"},
 			{"sentinel_list", map[string]any{"limit": 0.5}, "limit"},
 			{"sentinel_list", map[string]any{"limit": 501}, "limit"},
 			{"sentinel_list", map[string]any{"status": "?"}, "status"},

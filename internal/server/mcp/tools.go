@@ -15,7 +15,7 @@ import (
 type watchInput struct {
 	Subject   string   `json:"subject,omitempty" jsonschema:"Subject to watch, such as github:octocat/hello-world#7. A trailing * matches a prefix. Set either subject or prUrl."`
 	PRURL     string   `json:"prUrl,omitempty" jsonschema:"GitHub pull request URL: https://github.com/OWNER/REPO/pull/NUMBER. Set either subject or prUrl."`
-	SessionID string   `json:"sessionId,omitempty" jsonschema:"Session that receives the events. Defaults to the MCP server's session."`
+	SessionID string   `json:"sessionId,omitempty" jsonschema:"Session that receives the events. Defaults to the MCP server's session. Another session must first be opened with sentinel_wait."`
 	Types     []string `json:"types,omitempty" jsonschema:"Event types to match, with * as a wildcard. Defaults to the provider's types for the subject."`
 	Urgency   string   `json:"urgency,omitempty" jsonschema:"Urgency passed to the session with each event. Defaults to next-turn."`
 	Until     string   `json:"until,omitempty" jsonschema:"When the sentinel expires: when its subject ends (default), or never."`
@@ -86,9 +86,14 @@ func (s *server) addTools(to *sdk.Server) {
 	looks := &sdk.ToolAnnotations{ReadOnlyHint: true, IdempotentHint: true, OpenWorldHint: &no}
 	tool(s, to, &sdk.Tool{
 		Name:        "sentinel_watch",
-		Description: "Watch a pull request or another subject: matching events go to a session's inbox.",
+		Description: "Watch a pull request or another subject: matching events go to a session's inbox. Read them with sentinel_wait.",
 		Annotations: &sdk.ToolAnnotations{DestructiveHint: &no, OpenWorldHint: &yes},
 	}, s.watch, oneOf("urgency", "fyi", "next-turn", "steer", "interrupt"), oneOf("until", "subject_terminal", "never"), nonEmpty("sessionId"))
+	tool(s, to, &sdk.Tool{
+		Name:        "sentinel_wait",
+		Description: waitDescription,
+		Annotations: &sdk.ToolAnnotations{DestructiveHint: &no, IdempotentHint: true, OpenWorldHint: &yes},
+	}, s.wait, nonEmpty("sessionId"), between("timeoutSeconds", 0, maxWaitSeconds), between("limit", 1, maxWaitEvents))
 	tool(s, to, &sdk.Tool{
 		Name:        "sentinel_list",
 		Description: "List the sentinels visible to this API key, newest first, with their delivery status.",
@@ -119,8 +124,9 @@ func (s *server) addTools(to *sdk.Server) {
 func (s *server) watch(ctx context.Context, api *client.Client, in watchInput) (client.Sentinel, error) {
 	if in.SessionID == "" && s.opt.Session != "" {
 		in.SessionID = s.opt.Session
-		// It is the agent's own: it lives from now on, pulled or not yet.
-		if _, err := api.OpenSession(ctx, in.SessionID, false); err != nil {
+		// The default session's ID is fixed in the host's configuration, and the agent has no
+		// other way to reopen it after an idle hour.
+		if _, err := api.OpenSession(ctx, in.SessionID, true); err != nil {
 			return client.Sentinel{}, err
 		}
 	}
