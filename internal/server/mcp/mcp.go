@@ -33,6 +33,7 @@ type Options struct {
 const (
 	maxMessage = 1 << 20 // bytes of a message
 	maxKey     = 512
+	authLimit  = 10 * time.Second
 	callLimit  = 90 * time.Second // of one tool's call; a challenge and a look through gh fit in
 )
 
@@ -96,9 +97,9 @@ func Handler(opt Options) (http.Handler, error) {
 	guarded := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("X-Content-Type-Options", "nosniff")
-		if bearer(r.Header) == "" {
+		if err := authenticate(r, opt.URL); err != nil {
 			w.Header().Set("WWW-Authenticate", `Bearer realm="surehook"`)
-			http.Error(w, errNoKey.Error(), http.StatusUnauthorized)
+			http.Error(w, err.Error(), http.StatusUnauthorized)
 			return
 		}
 		h.ServeHTTP(w, r)
@@ -107,6 +108,22 @@ func Handler(opt Options) (http.Handler, error) {
 }
 
 var errNoKey = errors.New("unauthorized: send a Surehook API key as Authorization: Bearer KEY")
+
+// authenticate refuses a request without a key, or with one that the server refuses. If the
+// server is unreachable, the request passes: a tool call then reports that to the agent.
+func authenticate(r *http.Request, serverURL string) error {
+	api, err := client.New(serverURL, bearer(r.Header))
+	if err != nil {
+		return errNoKey
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), authLimit)
+	defer cancel()
+	// Any cheap read will do: a valid key gets 403 or 404.
+	if _, err := api.Session(ctx, "mcp-key-check"); problemCode(err) == "unauthorized" {
+		return explain(err)
+	}
+	return nil
+}
 
 // bearer reads the key of a request; "": there is none that could be one.
 func bearer(h http.Header) string {

@@ -215,17 +215,12 @@ func TestHostileArguments(t *testing.T) {
 // key is ever said back or logged.
 func TestKeys(t *testing.T) {
 	const wrong = "shk_planted_and_unknown_key"
-	both(t, func(t *testing.T, s *site, as func(string) *sdk.ClientSession) {
-		if text := call(t, as(wrong), "sentinel_list", map[string]any{}, nil); !strings.HasPrefix(text, "unauthorized: ") || strings.Contains(text, "planted") {
-			t.Errorf("%q", text)
-		}
-		if log := s.log.String(); strings.Contains(log, "planted") || !strings.Contains(log, "sentinel_list") {
-			t.Error(log)
-		}
-	})
 	s := newSite(t, nil)
+	if text := call(t, s.stdio(t, wrong), "sentinel_list", map[string]any{}, nil); !strings.HasPrefix(text, "unauthorized: ") || strings.Contains(text, "planted") {
+		t.Errorf("%q", text)
+	}
 	url := s.handler(t)
-	for name, auth := range map[string][]string{"none": nil, "basic": {"Basic x"}, "empty": {"Bearer "}, "two": {"Bearer a", "Bearer b"}, "long": {"Bearer " + strings.Repeat("a", 600)}, "blank": {"Bearer a b"}} {
+	for name, auth := range map[string][]string{"none": nil, "wrong": {"Bearer " + wrong}, "basic": {"Basic x"}, "empty": {"Bearer "}, "two": {"Bearer a", "Bearer b"}, "long": {"Bearer " + strings.Repeat("a", 600)}, "blank": {"Bearer a b"}} {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url, strings.NewReader(`{"jsonrpc":"2.0","id":1,"method":"tools/list"}`))
 		if err != nil {
 			t.Fatal(err)
@@ -241,6 +236,9 @@ func TestKeys(t *testing.T) {
 			t.Errorf("%s: %d", name, res.StatusCode)
 		}
 	}
+	if log := s.log.String(); strings.Contains(log, "planted") || !strings.Contains(log, "sentinel_list") {
+		t.Error(log)
+	}
 	if err := Stdio(t.Context(), s.options(), "", io.NopCloser(strings.NewReader("")), nil); err == nil {
 		t.Error("without a key an agent is served")
 	}
@@ -250,8 +248,10 @@ func TestKeys(t *testing.T) {
 func TestUnreachable(t *testing.T) {
 	s := newSite(t, nil)
 	s.url = "http://127.0.0.1:1"
-	if text := call(t, s.stdio(t, s.key), "sentinel_list", map[string]any{}, nil); !strings.HasPrefix(text, "unreachable: ") || !strings.Contains(text, "SUREHOOK_URL") {
-		t.Errorf("%q", text)
+	for _, cs := range []*sdk.ClientSession{s.stdio(t, s.key), s.http(t, s.key)} {
+		if text := call(t, cs, "sentinel_list", map[string]any{}, nil); !strings.HasPrefix(text, "unreachable: ") || !strings.Contains(text, "SUREHOOK_URL") {
+			t.Errorf("%q", text)
+		}
 	}
 	if _, err := Handler(Options{URL: "nonsense"}); err == nil {
 		t.Error("a URL that is none is taken")
