@@ -2,8 +2,8 @@
 # Installs the programs that the tests need and that are missing.
 #
 # System packages come from apt-get, as root or through sudo. Where that is not
-# possible, the script names them and exits with status 1. promtool, Helm and
-# Docker Compose go to bin/tools in the checkout.
+# possible, the script names them and exits with status 1. promtool, Traefik,
+# gh, Helm and Docker Compose go to bin/tools in the checkout.
 set -eu
 
 usage() {
@@ -64,6 +64,8 @@ find_missing() {
 		python3 -c 'import venv, ensurepip' 2>/dev/null || apt="$apt python3 python3-venv"
 		echo '#include <stdlib.h>' | cc -E - >/dev/null 2>&1 || apt="$apt gcc libc6-dev"
 		have promtool || unpack=' promtool'
+		have traefik || conda="$conda traefik"
+		have gh || conda="$conda gh"
 	else
 		have systemd-analyze || apt="$apt systemd"
 		have zip || apt="$apt zip"

@@ -27,7 +27,7 @@ func install(t *testing.T, changes programs, args ...string) (string, error) {
 		"tee":     `while read -r line; do :; done`,
 		"apt-get": `echo "${VIA}apt-get $*"; [ "$1" = install ] && PATH=$REAL_PATH cp git node`,
 	}
-	for _, name := range strings.Fields("initdb chromium git pgbouncer curl openssl npm python3 cc promtool nginx apache2 rabbitmq-server redis-server java mvn systemd-analyze zip install rm true") {
+	for _, name := range strings.Fields("initdb chromium git pgbouncer curl openssl npm python3 cc promtool traefik gh nginx apache2 rabbitmq-server redis-server java mvn systemd-analyze zip install rm true") {
 		stubs[name] = ":"
 	}
 	maps.Copy(stubs, changes)
@@ -79,6 +79,7 @@ func TestNamesWhatItCannotInstall(t *testing.T) {
 		{programs{"apt-get": "exit 100"}, "test", "apt-get install failed", "nodejs"},
 		{programs{"cc": ""}, "test", "still missing", "gcc libc6-dev"},
 		{nil, "--check", "programs are missing", "nodejs"},
+		{programs{"traefik": "", "gh": ""}, "test", "micromamba is not available", "traefik gh"},
 		{nil, "test-install", "micromamba is not available", "kubernetes-helm docker-compose"},
 	} {
 		out, err := install(t, c.changes, c.arg)

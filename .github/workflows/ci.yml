@@ -19,6 +19,9 @@ jobs:
         with:
           fetch-depth: 0 # the linter compares with an earlier commit
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE" # the checkout is another user's
+      - uses: mamba-org/setup-micromamba@v2 # the install script gets Traefik and gh with it
+        with:
+          init-shell: none
       - run: .ci/run
       - uses: actions/upload-artifact@v4
         if: always() # the console's pictures say most when a test has failed

@@ -6,6 +6,7 @@ package testkit
 import (
 	"os"
 	"os/exec"
+	"path/filepath"
 	"testing"
 )
 
@@ -39,12 +40,16 @@ func Needs(t testing.TB, what string) {
 }
 
 // Program returns the path of the named program, or of the first alternative
-// that exists. It skips the test in a minimal run. In any other run, a missing
-// program fails the test.
+// that exists. It also searches bin/tools, where the install script puts some.
+// It skips the test in a minimal run. In any other run, a missing program fails the test.
 func Program(t testing.TB, name string, alternatives ...string) string {
 	t.Helper()
 	Needs(t, name)
-	for _, candidate := range append([]string{name}, alternatives...) {
+	candidates := append([]string{name}, alternatives...)
+	if root, err := ModuleRoot(); err == nil {
+		candidates = append(candidates, filepath.Join(root, "bin", "tools", name))
+	}
+	for _, candidate := range candidates {
 		if path, err := exec.LookPath(candidate); err == nil {
 			return path
 		}

@@ -66,7 +66,7 @@ func Expect(t testing.TB, addresses []string, alerts ...string) {
 	if err := os.WriteFile(path, []byte(file.String()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	promtool := testkit.Program(t, "promtool", filepath.Join(root, "bin/tools/promtool"))
+	promtool := testkit.Program(t, "promtool")
 	out, err := exec.CommandContext(t.Context(), promtool, "test", "rules", path).CombinedOutput() //nolint:gosec // the test's own file
 	if err != nil {
 		t.Errorf("promtool: %v\n%s", err, out)
