@@ -111,7 +111,7 @@ func (g relayLog) line(i int) []byte {
 	if r.IntN(2) == 0 {
 		return fmt.Appendf(nil, "%s INF %s entryPointName=web middlewareName=strict-waf@file routerName=strict@file\n", at, a.object)
 	}
-	return fmt.Appendf(nil, "traefik-1  | \x1b[90m%s\x1b[0m \x1b[32mINF\x1b[0m \x1b[1m%s\x1b[0m \x1b[36mentryPointName=\x1b[0mweb \x1b[36mmiddlewareName=\x1b[0m\"strict waf@file\"\r\n", at, a.object)
+	return fmt.Appendf(nil, "\x1b[90m%s\x1b[0m \x1b[32mINF\x1b[0m \x1b[1m%s\x1b[0m \x1b[36mentryPointName=\x1b[0mweb \x1b[36mmiddlewareName=\x1b[0m\"strict waf@file\"\r\n", at, a.object)
 }
 
 // foreign is a line that is no audit line, whatever it looks like.

@@ -25,6 +25,7 @@ const (
 // Metrics are the relay's, by the original's names.
 type Metrics struct {
 	lines       *prometheus.CounterVec
+	rejected    *prometheus.CounterVec
 	parsed      *prometheus.CounterVec
 	enriched    *prometheus.CounterVec
 	subscribers *prometheus.CounterVec
@@ -40,6 +41,7 @@ func NewMetrics(version, sha string) *Metrics {
 	}
 	m := &Metrics{
 		lines:       counter("pwrelay_source_lines_total", "Lines read.", "source_id"),
+		rejected:    counter("pwrelay_rejected_lines_total", "Lines that look like audit lines but have other text around the object. They also count as not_pw.", "source_id"),
 		parsed:      counter("pwrelay_parsed_events_total", "Lines by parse result: audit event (ok), other log line (not_pw) or invalid audit event (error).", "result"),
 		enriched:    counter("pwrelay_enricher_calls_total", "Enrichment calls by result.", "enricher", "result"),
 		subscribers: counter("pwrelay_subscribers_matched_total", "Events that matched a subscriber's filter.", "subscriber_id"),
@@ -66,7 +68,7 @@ func (m *Metrics) Register(to prometheus.Registerer, ready func() error, store s
 		}
 		return 1
 	})
-	for _, c := range []prometheus.Collector{m.lines, m.parsed, m.enriched, m.subscribers, m.deliveries, m.latency, m.build, isReady,
+	for _, c := range []prometheus.Collector{m.lines, m.rejected, m.parsed, m.enriched, m.subscribers, m.deliveries, m.latency, m.build, isReady,
 		&depth{store: store, now: time.Now, log: log}} {
 		if err := to.Register(c); err != nil {
 			return err
@@ -77,7 +79,10 @@ func (m *Metrics) Register(to prometheus.Registerer, ready func() error, store s
 
 // source makes a source's series: one that appears with its first line hides
 // that from rate().
-func (m *Metrics) source(id string) { m.lines.WithLabelValues(id) }
+func (m *Metrics) source(id string) {
+	m.lines.WithLabelValues(id)
+	m.rejected.WithLabelValues(id)
+}
 
 func (m *Metrics) subscriber(id string) {
 	m.subscribers.WithLabelValues(id)
@@ -89,6 +94,7 @@ func (m *Metrics) subscriber(id string) {
 
 func (m *Metrics) read(id string, b *source.Batch) {
 	m.lines.WithLabelValues(id).Add(float64(b.Lines))
+	m.rejected.WithLabelValues(id).Add(float64(b.Rejected))
 	m.parsed.WithLabelValues("ok").Add(float64(len(b.Events)))
 	m.parsed.WithLabelValues("not_pw").Add(float64(b.NotAudit))
 	m.parsed.WithLabelValues("error").Add(float64(b.Malformed + b.TooLong))

@@ -120,6 +120,7 @@ func (r *Relay) follow(sources []config.Source) {
 		if r.feeds[s.ID()] == nil {
 			r.feeds[s.ID()] = r.start(s)
 		}
+		r.feeds[s.ID()].src.SetPrefix(s.LinePrefix)
 		r.reading.Unlock()
 	}
 	for id, f := range r.running() {

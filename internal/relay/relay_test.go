@@ -89,6 +89,8 @@ func (l *lines) Close(context.Context) error { return nil }
 
 func (l *lines) Stuck() error { return nil }
 
+func (l *lines) SetPrefix(*audit.Prefix) {}
+
 // failing is a store whose appends fail while it is told so: before they did
 // anything, or after.
 type failing struct {

@@ -3,6 +3,7 @@ package audit
 import (
 	"bytes"
 	"encoding/json"
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
@@ -21,6 +22,7 @@ const (
 	Foreign   Verdict = iota // something else's line: most are
 	Audit                    // an audit line
 	Malformed                // meant to be one, but cut off or broken
+	Rejected                 // has an audit object in a place where a request could have put it
 )
 
 // mark is the member that only purple-wolf's lines have.
@@ -29,12 +31,14 @@ const mark = "would_block_rules"
 // Parser reads lines. It keeps a buffer, so each goroutine has its own; the zero
 // value is ready.
 type Parser struct {
+	Prefix *Prefix // required before every audit line; may be nil
+
 	plain []byte // a line without its colours
 }
 
 // Parse reads a line, which it doesn't keep, and fills in what the line says of
-// an event when the verdict is Audit. A line is anything, a JSON object, and
-// key=value pairs; terminal colours don't count.
+// an event when the verdict is Audit. An audit line is a header, a JSON object, and
+// key=value pairs; terminal colors are ignored.
 func (p *Parser) Parse(line []byte, ev *Event) Verdict {
 	if !marked(line) { // nearly every line
 		return Foreign
@@ -43,33 +47,55 @@ func (p *Parser) Parse(line []byte, ev *Event) Verdict {
 		p.plain = appendPlain(p.plain[:0], line)
 		line = p.plain
 	}
+	line, prefixed := p.Prefix.cut(line)
 	start := bytes.IndexByte(line, '{')
-	if start < 0 {
-		return Foreign
+	if !prefixed || start < 0 || !header.Match(line[:start]) {
+		return misplaced(line)
 	}
-	n := balanced(line[start:])
+	return ev.takeMessage(line[start:])
+}
+
+// takeMessage reads text that starts with an object.
+func (ev *Event) takeMessage(text []byte) Verdict {
+	n := balanced(text)
 	if n == 0 {
-		return broken(line[start:])
+		return broken(text)
 	}
-	object, rest := line[start:start+n], line[start+n:]
+	object, rest := text[:n], text[n:]
+	if !ev.takePairs(rest) {
+		return misplaced(text)
+	}
 	if !utf8.Valid(object) || !validJSON(object) {
 		return broken(object)
 	}
-	if !ev.take(object) {
+	if ev.take(object) {
+		return Audit
+	}
+	if gjson.GetBytes(object, mark).Exists() { // an action that is not relayed
 		return Foreign
 	}
-	ev.takeRest(rest)
-	return Audit
+	return misplaced(text)
+}
+
+// member matches the mark as a member's name, however often its quote was escaped.
+var member = regexp.MustCompile(mark + `\\*"\s*:`)
+
+// misplaced classifies text that is not an audit line.
+func misplaced(text []byte) Verdict {
+	if i := bytes.Index(text, []byte(mark)); i >= 0 && member.Match(text[i:]) {
+		return Rejected
+	}
+	return Foreign
 }
 
 // marked tells whether a member of that name may be in a line. JSON has another way
 // to spell a name: letters as \u0061 and the like. No encoder writes them so, but
 // many write \u0026, and such lines must cost nothing.
 func marked(line []byte) bool {
-	if bytes.Contains(line, []byte(mark+`"`)) { // a search for a quote would stop at every one
+	if Mentions(line) {
 		return true
 	}
-	for {
+	for bytes.IndexByte(line, '\\') >= 0 { // cheaper than the search below
 		i := bytes.Index(line, []byte(`\u00`))
 		if i < 0 || i+4 >= len(line) {
 			return false
@@ -79,6 +105,23 @@ func marked(line []byte) bool {
 		}
 		line = line[i+5:]
 	}
+	return false
+}
+
+// Mentions reports whether text has the name of an audit object's distinctive member,
+// followed by a quote or a backslash. Escaping text as a JSON string keeps the result.
+func Mentions(text []byte) bool {
+	for bytes.IndexByte(text, '_') >= 0 { // cheaper than the search below
+		i := bytes.Index(text, []byte(mark))
+		if i < 0 {
+			return false
+		}
+		text = text[i+len(mark):]
+		if len(text) > 0 && (text[0] == '"' || text[0] == '\\') {
+			return true
+		}
+	}
+	return false
 }
 
 // broken judges an object that is none: one with the mark was meant to be an
@@ -188,11 +231,15 @@ func (ev *Event) takeLabels(labels gjson.Result) {
 	})
 }
 
-// takeRest reads what Traefik writes behind the object.
-func (ev *Event) takeRest(rest []byte) {
+// takePairs reads the text after the object, and reports whether it consists only of
+// key=value pairs. The end of an access log line never does.
+func (ev *Event) takePairs(rest []byte) bool {
 	ev.Middleware, ev.Router, ev.EntryPoint = "", "", ""
-	for len(rest) > 0 {
-		key, value, more := pair(rest)
+	for len(bytes.TrimSpace(rest)) > 0 {
+		key, value, more, ok := pair(rest)
+		if !ok {
+			return false
+		}
 		rest = more
 		switch key {
 		case "middlewareName":
@@ -203,6 +250,7 @@ func (ev *Event) takeRest(rest []byte) {
 			first(&ev.EntryPoint, value, false)
 		}
 	}
+	return true
 }
 
 // first keeps a value unless there is one, without its provider: strict@file is
@@ -216,24 +264,25 @@ func first(to *string, value string, cut bool) {
 	}
 }
 
-// pair takes the next word, key=value mostly. A value may be quoted.
-func pair(b []byte) (key, value string, rest []byte) {
-	b = bytes.TrimLeftFunc(b, unicode.IsSpace)
-	end := bytes.IndexFunc(b, unicode.IsSpace)
-	if end < 0 {
-		end = len(b)
-	}
-	k, v, ok := bytes.Cut(b[:end], []byte("="))
-	if !ok {
-		return "", "", b[end:]
+// pair reads white space and the key=value after it. The value may be quoted.
+func pair(b []byte) (key, value string, rest []byte, ok bool) {
+	word := bytes.TrimLeftFunc(b, unicode.IsSpace)
+	k, v, found := bytes.Cut(word, []byte("="))
+	if len(word) == len(b) || !found || len(k) == 0 || bytes.ContainsFunc(k, notInKey) {
+		return "", "", nil, false
 	}
 	if len(v) > 0 && v[0] == '"' {
-		quoted := b[len(k)+1:]
-		if n, closed := rawjson.StringEnd(quoted, 0); closed {
-			if s, err := strconv.Unquote(string(quoted[:n])); err == nil {
-				return string(k), s, quoted[n:]
-			}
-		}
+		n, _ := rawjson.StringEnd(v, 0)
+		unquoted, err := strconv.Unquote(string(v[:n]))
+		return string(k), unquoted, v[n:], err == nil
 	}
-	return string(k), string(bytes.Trim(v, `"'`)), b[end:]
+	end := bytes.IndexFunc(v, unicode.IsSpace)
+	if end < 0 {
+		end = len(v)
+	}
+	return string(k), string(bytes.Trim(v[:end], `"'`)), v[end:], true
+}
+
+func notInKey(r rune) bool {
+	return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("_.-", r)
 }

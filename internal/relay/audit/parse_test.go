@@ -17,7 +17,7 @@ const object = `{"host":"127.0.0.1:8000","path":"/","query":"id=1%27","method":"
 
 // The line as documented, plain and in the colours of Traefik's console.
 func TestParse_DocumentedLine(t *testing.T) {
-	coloured := "traefik-1  | \x1b[90m2026-05-25T17:30:02Z\x1b[0m \x1b[32mINF\x1b[0m \x1b[1m" + object +
+	coloured := "\x1b[90m2026-05-25T17:30:02Z\x1b[0m \x1b[32mINF\x1b[0m \x1b[1m" + object +
 		"\x1b[0m \x1b[36mentryPointName=\x1b[0mweb \x1b[36mmiddlewareName=\x1b[0mstrict-waf@file \x1b[36mrouterName=\x1b[0mstrict@file"
 	for _, line := range []string{documented, coloured} {
 		var p Parser
@@ -48,11 +48,11 @@ func TestParse_Verdicts(t *testing.T) {
 		`{"action":"block"}`:        Foreign,
 		`{"would_block_rules":[]}`:  Foreign,
 		`{"a":"would_block_rules"}`: Foreign,
-		`{"a":{"would_block_rules":[],"action":"block"}}`:                                                        Foreign, // not of the object itself
+		`{"a":{"would_block_rules":[],"action":"block"}}`:                                                        Rejected, // not of the object itself
 		`{"action":"shrug","would_block_rules":[]}`:                                                              Foreign,
 		`{"action":"Block","would_block_rules":[]}`:                                                              Foreign,
 		`{"action":["block"],"would_block_rules":[]}`:                                                            Foreign,
-		`[{"action":"block","would_block_rules":[]}]`:                                                            Audit, // what stands before the object is anything
+		`[{"action":"block","would_block_rules":[]}]`:                                                            Rejected,
 		`{"action":"block","would_block_rules":[]}`:                                                              Audit,
 		`{"action":"allow","would_block_rules":null}`:                                                            Audit,
 		`{"action":"allow","would_block_rules":"odd"}`:                                                           Audit,
@@ -64,11 +64,11 @@ func TestParse_Verdicts(t *testing.T) {
 		`{"action":"block","would_block_rules":[],}`:                                                             Malformed,
 		`{"action":"block","would_block_rules":[],"a":"}`:                                                        Malformed,
 		"{\"action\":\"block\",\"would_block_rules\":[],\"a\":\"\xff\"}":                                         Malformed,
-		`{x} {"action":"block","would_block_rules":[]}`:                                                          Foreign, // the first one counts
+		`{x} {"action":"block","would_block_rules":[]}`:                                                          Rejected,
 		`{"}":"{","\"}":"\\","action":"block","would_block_rules":[]}`:                                           Audit,
-		`"{ {"action":"block","would_block_rules":[]}`:                                                           Malformed,
-		"\x1b[1m\x1b[38;5;12m{\"action\":\"block\",\"would_block_rules\":[]}\x1b":                                Audit,
-		"\x1b[{\"action\":\"block\",\"would_block_rules\":[]}":                                                   Audit,
+		`"{ {"action":"block","would_block_rules":[]}`:                                                           Rejected,
+		"\x1b[1m\x1b[38;5;12m{\"action\":\"block\",\"would_block_rules\":[]}\x1b":                                Rejected, // only colors are removed
+		"\x1b[{\"action\":\"block\",\"would_block_rules\":[]}":                                                   Rejected,
 		`{"action":"block","would_block_rules":` + strings.Repeat("[", 20000) + strings.Repeat("]", 20000) + `}`: Malformed, // deeper than a reader goes
 	} {
 		var p Parser
@@ -87,10 +87,9 @@ func TestParse_Rest(t *testing.T) {
 		` entryPointName=web@x`:                                 {"", "", "web@x"},
 		` xmiddlewareName=no middlewareName=yes`:                {"yes", "", ""},
 		` middlewareName=one middlewareName=two`:                {"one", "", ""},
-		"\tmiddlewareName='m'\u00a0routerName=\"r\"x":           {"m", "r", ""},
+		"\tmiddlewareName='m'\u00a0routerName=\"r\"":            {"m", "r", ""},
 		` error="a \" middlewareName=no" routerName=r`:          {"", "r", ""},
 		" routerName=\xff\xfe":                                  {"", "\uFFFD", ""},
-		` middlewareName="open`:                                 {"open", "", ""},
 	} {
 		var p Parser
 		var ev Event

@@ -39,6 +39,8 @@ type Source struct {
 	Type          string // Stdin or LogTail
 	Path          string // of LogTail
 	FromBeginning bool   // of LogTail: the first start reads what is there already
+
+	LinePrefix *audit.Prefix // nil if lines have none
 }
 
 // ID names the source in metrics and in the store: "stdin", or "log_tail:" and the

@@ -142,17 +142,29 @@ func (r *reader) sources(parent, v value) []Source {
 func (r *reader) source(v value) Source {
 	switch typ := v.Kind(Stdin, LogTail); typ {
 	case Stdin:
-		v.Fields("type")
-		return Source{Type: Stdin}
+		get := v.Fields("type", "line_prefix")
+		return Source{Type: Stdin, LinePrefix: linePrefix(get("line_prefix"))}
 	case LogTail:
-		get := v.Fields("type", "path", "from_beginning")
+		get := v.Fields("type", "path", "from_beginning", "line_prefix")
 		s := Source{Type: LogTail, Path: get("path").Required(v), FromBeginning: get("from_beginning").Flag(false)}
 		if strings.ContainsRune(s.Path, 0) || len(s.Path) > 4096 {
 			get("path").Fault("must be a path of at most 4096 bytes")
 		}
+		s.LinePrefix = linePrefix(get("line_prefix"))
 		return s
 	}
 	return Source{}
+}
+
+func linePrefix(v value) *audit.Prefix {
+	if !v.Given() {
+		return nil
+	}
+	prefix, err := audit.ParsePrefix(v.Text())
+	if err != nil {
+		v.Fault("%s", err)
+	}
+	return prefix
 }
 
 func (r *reader) subscribers(v value) []Subscriber {

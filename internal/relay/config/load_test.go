@@ -68,7 +68,7 @@ func TestParse_Full(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := []Source{{LogTail, "/var/log/traefik/access.log", true}, {Type: Stdin}}; !reflect.DeepEqual(c.Sources, want) {
+	if want := []Source{{Type: LogTail, Path: "/var/log/traefik/access.log", FromBeginning: true}, {Type: Stdin}}; !reflect.DeepEqual(c.Sources, want) {
 		t.Errorf("sources %+v", c.Sources)
 	}
 	if c.Sources[0].ID() != "log_tail:/var/log/traefik/access.log" || c.Sources[1].ID() != "stdin" {

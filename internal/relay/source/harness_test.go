@@ -133,7 +133,7 @@ func (b *bench) next() string {
 // while there is little in them.
 func (b *bench) stamp() string {
 	b.lines++
-	return time.Unix(int64(b.lines), 0).UTC().Format("01-02 15:04:05 ")
+	return time.Unix(int64(b.lines), 0).UTC().Format(time.RFC3339) + " "
 }
 
 // end ends a line that was begun.

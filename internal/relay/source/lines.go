@@ -2,6 +2,7 @@ package source
 
 import (
 	"bytes"
+	"sync/atomic"
 	"time"
 
 	"github.com/surehook/surehook/internal/core/usertext"
@@ -14,9 +15,18 @@ const (
 	batchLines  = 8 << 20 // bytes looked through for one batch, about
 )
 
+// decoder is the state that a source keeps from one batch to the next.
+type decoder struct {
+	parser audit.Parser
+	prefix atomic.Pointer[audit.Prefix]
+}
+
+// SetPrefix implements Source.
+func (d *decoder) SetPrefix(p *audit.Prefix) { d.prefix.Store(p) }
+
 // collector sorts lines into a batch.
 type collector struct {
-	parser *audit.Parser
+	*decoder
 	source string
 	now    time.Time
 	id     func(line []byte, offset int64) string // of a line's event
@@ -26,8 +36,9 @@ type collector struct {
 	wide   bool // the first line is in UTF-16 or UTF-32
 }
 
-func newCollector(p *audit.Parser, source string, now time.Time, id func([]byte, int64) string) *collector {
-	return &collector{parser: p, source: source, now: now, id: id, batch: &Batch{}}
+func newCollector(d *decoder, source string, now time.Time, id func([]byte, int64) string) *collector {
+	d.parser.Prefix = d.prefix.Load()
+	return &collector{decoder: d, source: source, now: now, id: id, batch: &Batch{}}
 }
 
 func (c *collector) full() bool {
@@ -53,6 +64,9 @@ func (c *collector) line(line []byte, offset int64) {
 		c.batch.held += len(ev.JSON)
 	case audit.Malformed:
 		c.batch.Malformed++
+	case audit.Rejected:
+		c.batch.Rejected++
+		c.batch.NotAudit++
 	default:
 		c.batch.NotAudit++
 	}

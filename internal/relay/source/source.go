@@ -39,6 +39,8 @@ type Source interface {
 	// Stuck says why nothing can be read for now, or what is read can't be given; nil:
 	// all is well, also while a file isn't there yet. Anybody may call it.
 	Stuck() error
+	// SetPrefix replaces the line prefix for later batches. Any goroutine may call it.
+	SetPrefix(p *audit.Prefix)
 }
 
 // Batch is some lines and the audit events among them.
@@ -47,6 +49,7 @@ type Batch struct {
 
 	Lines     int // all of them
 	NotAudit  int // lines of something else
+	Rejected  int // of NotAudit, lines with an audit object in the wrong place
 	Malformed int // meant to be audit lines, but cut or broken
 	TooLong   int // longer than MaxLine, skipped
 
@@ -91,8 +94,12 @@ func Open(c config.Source, o Options) Source {
 		o.Stdin = os.Stdin
 	}
 	o.Log = o.Log.With("source", c.ID())
+	var s Source
 	if c.Type == config.Stdin {
-		return newStdin(c, o)
+		s = newStdin(c, o)
+	} else {
+		s = newTail(c, o)
 	}
-	return newTail(c, o)
+	s.SetPrefix(c.LinePrefix)
+	return s
 }

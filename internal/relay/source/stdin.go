@@ -9,23 +9,23 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook/internal/core/usertext"
-	"github.com/surehook/surehook/internal/relay/audit"
 	"github.com/surehook/surehook/internal/relay/config"
 )
 
 // stdin reads lines from a stream. There is no bookmark: what was read is gone
 // from it.
 type stdin struct {
-	id     string
-	o      Options
-	parser audit.Parser
-	ask    chan []byte   // a buffer to read into
-	got    chan readDone // what came of it
-	asked  bool
-	spare  []byte
-	rest   []byte // read, but not given yet
-	skip   bool   // in a line that is too long
-	err    error  // how the stream ended
+	decoder
+
+	id    string
+	o     Options
+	ask   chan []byte   // a buffer to read into
+	got   chan readDone // what came of it
+	asked bool
+	spare []byte
+	rest  []byte // read, but not given yet
+	skip  bool   // in a line that is too long
+	err   error  // how the stream ended
 }
 
 type readDone struct {
@@ -100,7 +100,7 @@ func (s *stdin) fill(ctx context.Context) error {
 // collect makes a batch of the lines that are there; nil: there is none yet.
 func (s *stdin) collect() *Batch {
 	now := s.o.Now()
-	c := newCollector(&s.parser, s.id, now, func([]byte, int64) string {
+	c := newCollector(&s.decoder, s.id, now, func([]byte, int64) string {
 		return ulid.MustNew(ulid.Timestamp(now), s.o.Entropy).String()
 	})
 	used := 0

@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/surehook/surehook/internal/relay/audit"
 	"github.com/surehook/surehook/internal/relay/config"
 )
 
@@ -28,11 +27,12 @@ const (
 // system's means: that works the same everywhere, also where a watch sees nothing
 // (network file systems) or too late, and a look costs two system calls.
 type tail struct {
+	decoder
+
 	id, path      string
 	fromBeginning bool
 	o             Options
 	log           *slog.Logger
-	parser        audit.Parser
 	buf           []byte
 	told          map[string]string // troubles that were logged and go on
 	stuck         atomic.Pointer[error]
@@ -149,7 +149,7 @@ func (t *tail) read(f *file) (*Batch, error) {
 		return nil, nil
 	}
 	wrote := f.modified()
-	c := newCollector(&t.parser, t.id, now, func(line []byte, offset int64) string {
+	c := newCollector(&t.decoder, t.id, now, func(line []byte, offset int64) string {
 		return lineID(t.state.Seed, f.generation, offset, line, f.born)
 	})
 	err := f.collect(c, t.buf)
