@@ -87,7 +87,7 @@ func (u *tutorial) run(line string) {
 	case strings.HasPrefix(line, "go "), strings.HasPrefix(line, "make "):
 	case strings.HasPrefix(line, "export "):
 		u.exports += line + "\n"
-	case strings.HasPrefix(line, "surehook serve"), strings.HasPrefix(line, "surehook relay"):
+	case strings.HasPrefix(line, "surehook serve"), strings.HasPrefix(line, "surehook relay") && !strings.Contains(line, "--check"):
 		u.start(line, "server", u.server)
 	case strings.HasPrefix(line, "surehook mcp"):
 		u.start(line, "server", u.mcp)

@@ -26,7 +26,7 @@ const (
 )
 
 func (c *cmd) relayCmd() *cobra.Command {
-	var file, adminAddr string
+	var file, adminAddr, sample string
 	var check bool
 	relay := &cobra.Command{
 		Use:   "relay",
@@ -40,10 +40,15 @@ failed deliveries, run:
   surehook dead-letters list --subscriber ID
 
 The configuration is reloaded when the file changes, or on SIGHUP.`,
-		Example: "  surehook relay --config relay.yaml --validate-only\n  surehook relay --config relay.yaml --data /var/lib/surehook-relay\n  tail -F access.log | surehook relay --config relay.yaml",
+		Example: "  surehook relay --config relay.yaml --validate-only\n  surehook relay --config relay.yaml --check traefik.log\n  surehook relay --config relay.yaml --data /var/lib/surehook-relay\n  docker logs -f traefik | surehook relay --config relay.yaml",
 		Args:    exactly(),
 		RunE: func(cc *cobra.Command, _ []string) error {
-			if file = cmp.Or(file, c.env.getenv(relayConfigEnv)); file == "" {
+			file = cmp.Or(file, c.env.getenv(relayConfigEnv))
+			sampled := cc.Flags().Changed("check")
+			if file == "" && sampled {
+				return c.relayCheck(cc.Context(), sample, &relayconfig.Config{})
+			}
+			if file == "" {
 				return fail(exitUsage, "surehook relay --config relay.yaml", "--config is required")
 			}
 			var secretNames []string
@@ -60,6 +65,9 @@ The configuration is reloaded when the file changes, or on SIGHUP.`,
 			if check {
 				return c.relayIsValid(file, parsed)
 			}
+			if sampled {
+				return c.relayCheck(cc.Context(), sample, parsed)
+			}
 			cfg, err := c.relaySettings(cc, adminAddr, secretNames)
 			if err != nil {
 				return fail(exitUsage, "see surehook relay --help", "%w", err)
@@ -67,14 +75,16 @@ The configuration is reloaded when the file changes, or on SIGHUP.`,
 			return c.relay(cc, cfg, parsed)
 		},
 	}
-	relay.Flags().StringVarP(&file, "config", "c", "", "relay configuration file, YAML or JSON (required) ["+relayConfigEnv+"]")
+	relay.Flags().StringVarP(&file, "config", "c", "", "relay configuration file, YAML or JSON (required, except with --check) ["+relayConfigEnv+"]")
 	relay.Flags().StringVar(&adminAddr, "admin-addr", "", "alias for --listen ["+relayAddrEnv+"]")
 	relay.Flags().BoolVar(&check, "validate-only", false, "validate the configuration and exit with 0 if it is valid, or 2 if not")
+	relay.Flags().StringVar(&sample, "check", "", "count the audit lines in a log `file` (- for standard input) and who would get them; sends nothing, and exits with 1 if there are none")
 	config.AddFlags(relay.Flags(), relayDefaults)
 	offer(relay, "sync", "full", "normal")
 	offer(relay, "log-level", "debug", "info", "warn", "error")
 	offer(relay, "log-format", "json", "text")
 	relay.MarkFlagsMutuallyExclusive("admin-addr", "listen")
+	relay.MarkFlagsMutuallyExclusive("check", "validate-only")
 	relay.Flags().SortFlags = false
 	return relay
 }

@@ -55,6 +55,7 @@ func (r *Relay) start(c config.Source) *feed {
 // fill reads batches until the source or ctx ends.
 func (r *Relay) fill(ctx context.Context, f *feed, src source.Source, batches chan<- ready) {
 	defer close(batches)
+	health := monitor{log: r.log.With("source", src.ID())}
 	for {
 		b, err := src.Next(ctx)
 		switch {
@@ -70,6 +71,7 @@ func (r *Relay) fill(ctx context.Context, f *feed, src source.Source, batches ch
 			return
 		}
 		r.opt.Metrics.read(src.ID(), b)
+		health.observe(b)
 		batches <- ready{b, r.prepare(b)}
 	}
 }

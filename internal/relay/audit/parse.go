@@ -25,9 +25,6 @@ const (
 	Rejected                 // has an audit object in a place where a request could have put it
 )
 
-// mark is the member that only purple-wolf's lines have.
-const mark = "would_block_rules"
-
 // Parser reads lines. It keeps a buffer, so each goroutine has its own; the zero
 // value is ready.
 type Parser struct {
@@ -38,7 +35,8 @@ type Parser struct {
 
 // Parse reads a line, which it doesn't keep, and fills in what the line says of
 // an event when the verdict is Audit. An audit line is a header, a JSON object, and
-// key=value pairs; terminal colors are ignored.
+// key=value pairs; terminal colors are ignored. In Traefik's JSON format, the object
+// is the line's message.
 func (p *Parser) Parse(line []byte, ev *Event) Verdict {
 	if !marked(line) { // nearly every line
 		return Foreign
@@ -52,7 +50,44 @@ func (p *Parser) Parse(line []byte, ev *Event) Verdict {
 	if !prefixed || start < 0 || !header.Match(line[:start]) {
 		return misplaced(line)
 	}
-	return ev.takeMessage(line[start:])
+	text := line[start:]
+	verdict := ev.takeMessage(text)
+	if verdict == Rejected && jsonHeader.Match(line[:start]) {
+		return ev.takeEntry(text)
+	}
+	return verdict
+}
+
+// takeEntry reads a line of Traefik's JSON format.
+func (ev *Event) takeEntry(entry []byte) Verdict {
+	if !validJSON(entry) {
+		return Rejected
+	}
+	members := gjson.ParseBytes(entry)
+	var level, message, middleware, router, entryPoint string
+	members.ForEach(func(k, v gjson.Result) bool { // Traefik repeats names; the last is innermost
+		switch k.Str {
+		case "level":
+			level = v.Str
+		case "message":
+			message = v.Str
+		case "middlewareName":
+			middleware = v.Str
+		case "routerName":
+			router = v.Str
+		case "entryPointName":
+			entryPoint = v.Str
+		}
+		return true
+	})
+	if level == "" || !strings.HasPrefix(message, "{") {
+		return Rejected
+	}
+	verdict := ev.takeMessage([]byte(message))
+	first(&ev.Middleware, middleware, true)
+	first(&ev.Router, router, true)
+	first(&ev.EntryPoint, entryPoint, false)
+	return verdict
 }
 
 // takeMessage reads text that starts with an object.
@@ -88,46 +123,10 @@ func misplaced(text []byte) Verdict {
 	return Foreign
 }
 
-// marked tells whether a member of that name may be in a line. JSON has another way
-// to spell a name: letters as \u0061 and the like. No encoder writes them so, but
-// many write \u0026, and such lines must cost nothing.
-func marked(line []byte) bool {
-	if Mentions(line) {
-		return true
-	}
-	for bytes.IndexByte(line, '\\') >= 0 { // cheaper than the search below
-		i := bytes.Index(line, []byte(`\u00`))
-		if i < 0 || i+4 >= len(line) {
-			return false
-		}
-		if c := line[i+4]; c >= '5' && c <= '7' { // _ and the small letters
-			return true
-		}
-		line = line[i+5:]
-	}
-	return false
-}
-
-// Mentions reports whether text has the name of an audit object's distinctive member,
-// followed by a quote or a backslash. Escaping text as a JSON string keeps the result.
-func Mentions(text []byte) bool {
-	for bytes.IndexByte(text, '_') >= 0 { // cheaper than the search below
-		i := bytes.Index(text, []byte(mark))
-		if i < 0 {
-			return false
-		}
-		text = text[i+len(mark):]
-		if len(text) > 0 && (text[0] == '"' || text[0] == '\\') {
-			return true
-		}
-	}
-	return false
-}
-
 // broken judges an object that is none: one with the mark was meant to be an
 // audit line's.
 func broken(object []byte) Verdict {
-	if bytes.Contains(object, []byte(`"`+mark+`"`)) {
+	if Mentions(object) {
 		return Malformed
 	}
 	return Foreign

@@ -13,9 +13,15 @@ const (
 	caller    = `[\w./@+~!-]+:\d+ >`
 )
 
-// header matches the text that may precede an audit object. None of it can come from
-// a request. The second timestamp is for docker logs -t and kubectl logs --timestamps.
-var header = regexp.MustCompile(`^\x{feff}?[ \t]*(?:` + timestamp + `[ \t]+){0,2}(?:(?:` + level + `)[ \t]+)?(?:` + caller + ` )?$`)
+// The second timestamp is for docker logs -t and kubectl logs --timestamps.
+const timestamps = `^\x{feff}?[ \t]*(?:` + timestamp + `[ \t]+){0,2}`
+
+var (
+	// header matches the text that may precede an audit object. None of it can come from a request.
+	header = regexp.MustCompile(timestamps + `(?:(?:` + level + `)[ \t]+)?(?:` + caller + ` )?$`)
+	// jsonHeader matches the text that may precede a line of Traefik's JSON format.
+	jsonHeader = regexp.MustCompile(timestamps + `$`)
+)
 
 const maxPrefix = 128 // bytes of a template
 

@@ -29,7 +29,7 @@ func (t *tail) begin(ctx context.Context) error {
 		t.resume()
 	case marked:
 		t.log.Info("resuming from the bookmark file", "bookmark", t.bookmark.path)
-		st.Files, st.Done = nil, nil
+		st.Files, st.Done, st.MidLine = nil, nil, nil
 		err = t.fromBookmark(inode, offset)
 	default:
 		err = t.first()
@@ -41,7 +41,10 @@ func (t *tail) begin(ctx context.Context) error {
 		t.files, t.state = nil, nil
 		return err
 	}
-	t.unsaved = true
+	if st.MidLine == nil {
+		st.MidLine = new(t.lookBack())
+	}
+	t.skipRest(*st.MidLine)
 	return nil
 }
 
@@ -121,12 +124,17 @@ func (t *tail) at(path string, offset int64, left time.Time) error {
 	if err != nil {
 		return err
 	}
-	return t.add(&file{path: path, h: h, info: info, left: left}).seek(offset)
+	f := t.add(&file{path: path, h: h, info: info, left: left})
+	if offset, err = lineStart(h, offset); err != nil {
+		return err
+	}
+	return f.seek(offset)
 }
 
 // resume finds the files of the state again: by their numbers, as long as what
 // stood in them is still there, and else by that alone, in a copy.
 func (t *tail) resume() {
+	lost := false
 	for _, fs := range t.state.Files {
 		if fs.Mark.blank() {
 			continue // it was empty: whatever is there now is new
@@ -135,6 +143,7 @@ func (t *tail) resume() {
 		if !t.locate(f, fs) {
 			t.log.Warn("log file no longer exists; its unread lines are lost", "path", t.path, "offset", fs.Mark.Offset)
 			t.state.finished(known{fs.Ident, fs.Mark})
+			lost = true
 			continue
 		}
 		if err := f.seek(fs.Mark.Offset); err != nil { // it was cut just now
@@ -143,6 +152,9 @@ func (t *tail) resume() {
 			continue
 		}
 		t.files = append(t.files, f)
+	}
+	if lost && (len(t.files) == 0 || t.files[0].read == 0) {
+		t.state.MidLine = &midLine{true, true} // the lost lines may end in the start of a split line
 	}
 }
 

@@ -94,6 +94,9 @@ func (f *file) collect(c *collector, buf []byte) error {
 		case want < maxRead:
 			want = maxRead
 		default:
+			if f.skip == 0 {
+				c.skip(data)
+			}
 			f.skip, f.before = from+int64(len(data)), last(f.before, buf[:n])
 			c.seen += len(data)
 		}
@@ -121,21 +124,13 @@ func (f *file) learn(from int64, data []byte) {
 
 // take gives the lines of data, which begins at from, and tells how much they are.
 func (f *file) take(c *collector, data []byte, from int64) (used int) {
-	skipping := f.skip > 0
-	for !c.full() {
-		n := bytes.IndexByte(data[used:], '\n')
-		if n < 0 {
-			break
+	if f.skip > 0 {
+		if used = bytes.IndexByte(data, '\n') + 1; used == 0 {
+			return 0
 		}
-		if skipping {
-			skipping = false
-			c.tooLong()
-		} else {
-			c.line(data[used:used+n], from+int64(used))
-		}
-		used += n + 1
+		c.tooLong()
 	}
-	return used
+	return used + c.lines(data[used:], from+int64(used))
 }
 
 // finish takes a last line that has no end, of a file that nobody writes any more.
@@ -149,7 +144,7 @@ func (f *file) finish(c *collector, buf []byte) error {
 	case f.skip > 0:
 		c.tooLong()
 	case n > 0:
-		c.line(buf[:n], f.read)
+		c.line(buf[:n], f.read, true)
 	default:
 		return nil
 	}

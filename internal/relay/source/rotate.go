@@ -194,6 +194,7 @@ func (t *tail) cut(f *file) {
 		t.files, since = append(t.files, c), c.modified()
 	} else if f.read > 0 {
 		t.log.Info("log truncated; no copy with unread lines was found", "path", f.path, "offset", f.read)
+		t.skipRest(t.joiner.open()) // some of their pieces may be lost
 	}
 	fresh := t.add(&file{path: f.path, h: f.h, info: f.info})
 	if err := fresh.seek(0); err != nil {

@@ -53,12 +53,21 @@ type Batch struct {
 	Malformed int // meant to be audit lines, but cut or broken
 	TooLong   int // longer than MaxLine, skipped
 
-	held int   // bytes of the events' JSON
-	file int64 // the generation of the file that the lines come from
-	at   mark  // where the last of them ended
+	Sample audit.Kind // of one of the lines; Unknown in most batches
+
+	held int         // bytes of the events' JSON
+	safe *checkpoint // may be saved once the events are stored
 }
 
-// MaxLine is how long a line may be, in bytes without its end.
+// Line describes one line of a log.
+type Line struct {
+	Number  int // counted from 1; that of the last piece, for a split line
+	Verdict audit.Verdict
+	Kind    audit.Kind
+}
+
+// MaxLine is how long a line may be, in bytes without its end. It also limits the
+// pieces of a split line together.
 const MaxLine = 1 << 20
 
 // States keeps a source's state from run to run: a few hundred bytes under the
@@ -76,6 +85,7 @@ type Options struct {
 	Now     func() time.Time // time.Now
 	Entropy io.Reader        // of ids; crypto/rand
 	Stdin   io.Reader        // os.Stdin
+	Inspect func(Line)       // called for each whole line of standard input; makes reading slow
 }
 
 // Open makes a source. It opens no file yet: that is for Next, which waits for

@@ -28,6 +28,8 @@ type state struct {
 	Saved time.Time `json:"saved"`
 	// Left is when the last file in hand was written last.
 	Left time.Time `json:"left,omitzero"`
+	// MidLine applies to the place up to which Files are read. It is nil if unknown.
+	MidLine *midLine `json:"mid_line,omitempty"`
 }
 
 // fileState is a file that isn't finished, oldest first.

@@ -34,7 +34,10 @@ type readDone struct {
 }
 
 func newStdin(c config.Source, o Options) *stdin {
-	return &stdin{id: c.ID(), o: o, ask: make(chan []byte), got: make(chan readDone, 1), spare: make([]byte, 256<<10)}
+	s := &stdin{id: c.ID(), o: o, ask: make(chan []byte), got: make(chan readDone, 1), spare: make([]byte, 256<<10)}
+	s.inspect = o.Inspect
+	s.joiner.resume(midLine{})
+	return s
 }
 
 func (s *stdin) ID() string { return s.id }
@@ -104,13 +107,12 @@ func (s *stdin) collect() *Batch {
 		return ulid.MustNew(ulid.Timestamp(now), s.o.Entropy).String()
 	})
 	used := 0
-	for !c.full() {
-		n := bytes.IndexByte(s.rest[used:], '\n')
-		if n < 0 {
-			break
+	if n := bytes.IndexByte(s.rest, '\n'); n >= 0 {
+		if s.skip {
+			s.line(c, s.rest[:n])
+			used = n + 1
 		}
-		s.line(c, s.rest[used:used+n])
-		used += n + 1
+		used += c.lines(s.rest[used:], 0)
 	}
 	s.rest = append(s.rest[:0], s.rest[used:]...)
 	switch ended := s.err != nil; {
@@ -119,12 +121,18 @@ func (s *stdin) collect() *Batch {
 		s.line(c, s.rest)
 		s.rest = s.rest[:0]
 	case len(s.rest) > MaxLine+1: // and a carriage return
+		if !s.skip {
+			c.skip(s.rest)
+		}
 		s.skip, s.rest = true, s.rest[:0]
 	}
-	if c.batch.Lines == 0 {
+	if s.err != nil && len(s.rest) == 0 {
+		c.unfinished()
+	}
+	if c.batch.Lines+c.batch.Malformed+c.batch.TooLong == 0 {
 		return nil
 	}
-	return c.batch
+	return c.end(nil)
 }
 
 func (s *stdin) line(c *collector, line []byte) {
@@ -133,7 +141,7 @@ func (s *stdin) line(c *collector, line []byte) {
 		c.tooLong()
 		return
 	}
-	c.line(line, 0)
+	c.line(line, 0, true)
 }
 
 // Stuck is never the case: an error is the end.

@@ -113,6 +113,7 @@ func (t *tail) step(ctx context.Context) (b *Batch, again bool, stuck error) {
 		case errors.Is(err, errGone) && f.frozen:
 			t.trouble("the log's copy was modified; its unread lines are lost", err)
 			f.over = true
+			t.skipRest(midLine{true, true})
 		case errors.Is(err, errGone):
 			t.cut(f)
 			return nil, true, nil
@@ -126,6 +127,13 @@ func (t *tail) step(ctx context.Context) (b *Batch, again bool, stuck error) {
 	t.retire()
 	again, err := t.follow()
 	return nil, again, cmp.Or(stuck, err)
+}
+
+// skipRest skips the rest of the current line of the given streams, also after a restart.
+func (t *tail) skipRest(m midLine) {
+	t.joiner.resume(m)
+	t.state.MidLine = &m
+	t.unsaved = true
 }
 
 // read makes a batch of what a file has.
@@ -169,8 +177,11 @@ func (t *tail) read(f *file) (*Batch, error) {
 		t.o.Log.Error("the log is in UTF-16, so its audit lines are skipped; write it as UTF-8 or pipe it to a stdin source", "source", t.id)
 	}
 	delete(t.told, cantRead)
-	c.batch.file, c.batch.at = f.generation, f.at
-	return c.batch, nil
+	positions := make([]position, len(t.files))
+	for i, f := range t.files {
+		positions[i] = position{generation: f.generation, at: f.at}
+	}
+	return c.end(positions), nil
 }
 
 // note learns how a file begins that was empty until now; true: it isn't any more.
@@ -223,9 +234,15 @@ func (t *tail) retire() {
 func (t *tail) Committed(ctx context.Context, b *Batch) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, f := range t.files {
-		if f.generation == b.file && b.at.Offset > f.done.Offset {
-			f.done, t.dirty = b.at, true
+	for _, p := range b.safe.files {
+		for _, f := range t.files {
+			if f.generation != p.generation {
+				continue
+			}
+			t.state.MidLine = &b.safe.midLine
+			if p.at.Offset > f.done.Offset {
+				f.done, t.dirty = p.at, true
+			}
 		}
 	}
 	if t.dirty && t.o.Now().Sub(t.saved) >= saveEvery {
