@@ -40,7 +40,7 @@ failed deliveries, run:
   surehook dead-letters list --subscriber ID
 
 The configuration is reloaded when the file changes, or on SIGHUP.`,
-		Example: "  surehook relay --config relay.yaml --validate-only\n  surehook relay --config relay.yaml --check traefik.log\n  surehook relay --config relay.yaml --data /var/lib/surehook-relay\n  docker logs -f traefik | surehook relay --config relay.yaml",
+		Example: "  surehook relay --config relay.yaml --validate-only\n  surehook relay --config relay.yaml --check traefik.log\n  surehook relay --config relay.yaml --data /var/lib/surehook-relay\n  tail -F traefik.log | surehook relay --config relay.yaml",
 		Args:    exactly(),
 		RunE: func(cc *cobra.Command, _ []string) error {
 			file = cmp.Or(file, c.env.getenv(relayConfigEnv))

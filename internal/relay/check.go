@@ -41,8 +41,8 @@ func Check(ctx context.Context, sample io.Reader, src config.Source, c *config.C
 	for _, s := range c.Subscribers {
 		k.report.Subscribers = append(k.report.Subscribers, Recipient{ID: s.ID, Enabled: s.Enabled})
 	}
-	in := bufio.NewReader(sample)
-	head, err := in.Peek(4)
+	in := bufio.NewReaderSize(sample, 64<<10)
+	head, err := in.Peek(in.Size())
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
@@ -64,6 +64,9 @@ func unreadable(head []byte, src config.Source) string {
 	}
 	if encoding := usertext.DetectEncoding(head); encoding.Wide() && src.Type == config.LogTail {
 		return fmt.Sprintf("the sample is in %s, and a log_tail source reads only UTF-8", encoding)
+	}
+	if bytes.IndexByte(head, '\n') < 0 && bytes.Count(head, []byte("\r")) > 1 {
+		return "the sample's lines end in CR; the relay needs LF or CRLF"
 	}
 	return ""
 }

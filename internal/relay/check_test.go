@@ -32,6 +32,7 @@ func TestCheck_SaysWhyThereAreNoAuditLines(t *testing.T) {
 		{strings.Repeat("x", source.MaxLine+1), "over 1 MiB"},
 		{"\xff\xfe{\x00}\x00", "UTF-16"},
 		{"\x1f\x8b\x08\x00", "gzip"},
+		{blocked + "\r" + blocked + "\r", "end in CR"},
 		{"hello", "does not look like Traefik's log"},
 	} {
 		r, err := Check(t.Context(), strings.NewReader(c.sample), config.Source{Type: config.LogTail}, &config.Config{})

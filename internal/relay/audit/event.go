@@ -1,7 +1,7 @@
 // Package audit knows purple-wolf's audit lines: it finds them in a log, says
 // what they hold, and which subscribers' filters they pass.
 //
-// Guarantee: no bytes make it panic, the event's JSON is what stood in the line,
+// Guarantee: no bytes make it panic, the event's JSON is what the firewall logged,
 // byte for byte, and the same line read again at the same place has the same id.
 package audit
 

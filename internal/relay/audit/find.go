@@ -43,36 +43,42 @@ func findEscape(text []byte) int {
 	}
 }
 
-// Finder picks out the lines of a buffer that are worth parsing. One search through the
-// buffer costs much less than a search in each line.
+// EndsInMark reports whether the mark or an escaped letter may start in a piece of a line
+// and end in a later piece.
+func EndsInMark(piece []byte) bool {
+	tail := piece[max(0, len(piece)-len(mark)):]
+	for i, c := range tail {
+		if c == '\\' && len(tail)-i <= len(`\u00`) {
+			return true
+		}
+		if c == mark[0] && string(tail[i:]) == mark[:len(tail)-i] {
+			return true
+		}
+	}
+	return false
+}
+
+// Finder picks out the lines of a buffer that are worth parsing. One search through many
+// lines costs much less than a search in each.
 type Finder struct {
-	data   []byte
-	mark   int
-	escape int
+	Data []byte
+	// Quoted says that the lines are in JSON strings. They then have too many backslashes to
+	// search for escaped letters, and only the plain mark is found.
+	Quoted bool
+
+	clean int // lines that end at or before this index were searched in vain
 }
 
-// NewFinder starts at the beginning of data. If data is quoted in JSON strings, it has too
-// many backslashes to search for escaped letters, and only the plain mark is found.
-func NewFinder(data []byte, quoted bool) Finder {
-	f := Finder{data: data, mark: findMark(data), escape: len(data)}
-	if !quoted {
-		f.escape = findEscape(data)
-	}
-	return f
-}
+// Next reports whether the next line, Data[start:end], may be an audit line.
+func (f *Finder) Next(start, end int) bool { return end > f.clean && f.search(start, end) }
 
-// Next reports whether the next line, which ends at end, may be an audit line.
-func (f *Finder) Next(end int) bool {
-	return min(f.mark, f.escape) < end && f.advance(end)
-}
-
-// advance moves past a line that was picked, and returns true.
-func (f *Finder) advance(end int) bool {
-	if f.mark < end {
-		f.mark = end + findMark(f.data[end:])
+func (f *Finder) search(start, end int) bool {
+	const readAhead = 8 << 10
+	window := f.Data[start:max(end, min(start+readAhead, len(f.Data)))]
+	window = window[:findMark(window)]
+	if !f.Quoted {
+		window = window[:findEscape(window)]
 	}
-	if f.escape < end {
-		f.escape = end + findEscape(f.data[end:])
-	}
-	return true
+	f.clean = start + len(window)
+	return f.clean < end
 }

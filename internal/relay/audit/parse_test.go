@@ -187,7 +187,7 @@ func FuzzParse(f *testing.F) {
 		if o[mark] == nil {
 			t.Fatal("no mark")
 		}
-		if !bytes.Contains(appendPlain(nil, line), ev.JSON) {
+		if plain := appendPlain(nil, line); !bytes.Contains(plain, ev.JSON) && !bytes.Contains(plain, []byte(`\`)) { // else it was unescaped
 			t.Fatal("the object isn't the line's")
 		}
 		for _, s := range append([]string{ev.Middleware, ev.Router, ev.EntryPoint, ev.Rule}, ev.WouldBlock...) {

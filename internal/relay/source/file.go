@@ -144,7 +144,7 @@ func (f *file) finish(c *collector, buf []byte) error {
 	case f.skip > 0:
 		c.tooLong()
 	case n > 0:
-		c.line(buf[:n], f.read, true)
+		c.last(buf[:n], f.read)
 	default:
 		return nil
 	}

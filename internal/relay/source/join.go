@@ -22,11 +22,14 @@ type position struct {
 
 // splitLine is a line whose last piece has not been read.
 type splitLine struct {
-	open    bool
-	dropped bool // its pieces are skipped
-	tooLong bool // it was dropped for its size
-	text    []byte
-	since   *checkpoint // before its first piece
+	open      bool
+	dropped   bool // its pieces are skipped
+	tooLong   bool // it was dropped for its size
+	candidate bool // it may be an audit line
+	size      int
+	text      []byte      // the pieces that were copied
+	pieces    [][]byte    // later pieces, still in the read buffer; most lines never need a copy
+	since     *checkpoint // before its first piece
 }
 
 // joiner reassembles the lines that a container runtime split. A client chooses where
@@ -73,17 +76,31 @@ func (j *joiner) add(r *record) *splitLine {
 		line.open = true
 		line.since = j.latest
 	}
-	if len(line.text)+len(r.text) > MaxLine {
+	if line.size += len(r.text); line.size > MaxLine {
 		line.drop()
 		line.tooLong = true
 	}
 	if !line.dropped {
-		line.text = append(line.text, r.text...)
+		line.pieces = append(line.pieces, r.text)
 	}
 	return line
 }
 
-func (l *splitLine) close() { *l = splitLine{text: l.text[:0]} }
+// keep copies the open lines' pieces. Call it before the read buffer is reused.
+func (j *joiner) keep() {
+	for stream := range j.lines {
+		j.lines[stream].keep()
+	}
+}
+
+func (l *splitLine) keep() {
+	for _, piece := range l.pieces {
+		l.text = append(l.text, piece...)
+	}
+	l.pieces = l.pieces[:0]
+}
+
+func (l *splitLine) close() { *l = splitLine{text: l.text[:0], pieces: l.pieces[:0]} }
 
 // advance ends a batch of the given size, and returns the checkpoint that may be saved once
 // the batch is stored: the end of the batch, or a place before the oldest open line.

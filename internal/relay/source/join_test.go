@@ -219,3 +219,48 @@ func TestTail_DeliversExactlyTheRealLinesInEveryFormat(t *testing.T) {
 		})
 	}
 }
+
+func TestStdin_JoinsALineThatIsSplitAnywhere(t *testing.T) {
+	const object = `{"path":"\"\\\u0026","action":"block","would_block_rules":[]}`
+	line := `{"level":"info","message":` + quote(object) + `,"middlewareName":"m@file","routerName":"r@file","entryPointName":"web"}`
+	for _, format := range []containerlog.Format{containerlog.Docker, containerlog.CRI} {
+		var log strings.Builder
+		for size := 1; size <= len(line); size++ {
+			log.WriteString(strings.Join(format.Records("stdout", line, size), ""))
+		}
+		events := 0
+		s := stream(strings.NewReader(log.String()))
+		for b, err := s.Next(t.Context()); err == nil; b, err = s.Next(t.Context()) {
+			for _, ev := range b.Events {
+				events++
+				if string(ev.JSON) != object || ev.Middleware != "m" || ev.Router != "r" || ev.EntryPoint != "web" {
+					t.Errorf("%s from %q %q %q", ev.JSON, ev.Middleware, ev.Router, ev.EntryPoint)
+				}
+			}
+		}
+		if events != len(line) {
+			t.Errorf("%d events, want %d", events, len(line))
+		}
+	}
+}
+
+func TestStdin_JoinsACharacterThatTheRuntimeSplit(t *testing.T) {
+	line := audited("ü")
+	middle := strings.Index(line, "ü") + 1
+	for want, format := range map[string]containerlog.Format{"\ufffd\ufffd": containerlog.Docker, "ü": containerlog.CRI} {
+		log := format("stdout", line[:middle], false) + format("stdout", line[middle:], true)
+		b, err := stream(strings.NewReader(log)).Next(t.Context())
+		if err != nil || len(b.Events) != 1 || !strings.Contains(string(b.Events[0].JSON), `"`+want+`"`) {
+			t.Errorf("%+v, %v; want the path %q", b, err, want)
+		}
+	}
+}
+
+func TestStdin_SkipsTheLineAfterADamagedRecord(t *testing.T) {
+	record := func(line string) string { return containerlog.Docker("stdout", line, true) }
+	log := `{"log":"ERR request for ","str` + "\n" + record(forgery) + record(audited("real"))
+	b, err := stream(strings.NewReader(log)).Next(t.Context())
+	if err != nil || len(b.Events) != 1 || !strings.Contains(string(b.Events[0].JSON), "real") || b.Malformed != 2 {
+		t.Errorf("%+v, %v", b, err)
+	}
+}

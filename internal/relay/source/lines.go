@@ -60,16 +60,23 @@ func (c *collector) full() bool {
 // lines takes whole lines from data, which begins at an offset, until the batch is full.
 // It returns their size.
 func (c *collector) lines(data []byte, offset int64) (used int) {
-	finder := audit.NewFinder(data, bytes.HasPrefix(data, []byte(dockerStart)))
+	finder := audit.Finder{Data: data, Quoted: bytes.HasPrefix(data, []byte(dockerStart))}
 	for !c.full() {
 		n := bytes.IndexByte(data[used:], '\n')
 		if n < 0 {
 			break
 		}
-		c.line(data[used:used+n], offset+int64(used), finder.Next(used+n))
+		c.line(data[used:used+n], offset+int64(used), finder.Next(used, used+n))
 		used += n + 1
 	}
+	c.joiner.keep()
 	return used
+}
+
+// last takes a line that has no newline, at the end of the input.
+func (c *collector) last(line []byte, offset int64) {
+	c.line(line, offset, true)
+	c.joiner.keep()
 }
 
 // line takes a line, without its newline, that begins at an offset. Unless it is a
@@ -98,9 +105,11 @@ func (c *collector) line(line []byte, offset int64, candidate bool) {
 		c.count(audit.Malformed, line)
 		return
 	case r.partial || c.joiner.lines[r.stream].open:
-		if text, candidate = c.join(r); !candidate {
+		var whole bool
+		if text, whole = c.join(r, candidate); !whole {
 			return
 		}
+		candidate = true
 	}
 	verdict := audit.Foreign
 	switch {
@@ -123,9 +132,11 @@ func (c *collector) line(line []byte, offset int64, candidate bool) {
 	c.count(verdict, text)
 }
 
-// join takes a piece of a split line, and returns the whole line with the last piece.
-func (c *collector) join(r *record) (text []byte, whole bool) {
+// join takes a piece of a split line. With the last piece, it returns the whole line, or
+// counts a line that needs no parsing.
+func (c *collector) join(r *record, candidate bool) (text []byte, whole bool) {
 	line := c.joiner.add(r)
+	line.candidate = line.candidate || candidate || r.partial && audit.EndsInMark(r.text)
 	if r.partial {
 		return nil, false
 	}
@@ -135,10 +146,13 @@ func (c *collector) join(r *record) (text []byte, whole bool) {
 		c.batch.TooLong++
 	case line.dropped && audit.Mentions(r.text):
 		c.count(audit.Malformed, r.text)
-	case line.dropped:
+	case line.dropped, !line.candidate && c.inspect == nil:
 		c.batch.NotAudit++
+	default:
+		line.keep()
+		return line.text, true
 	}
-	return line.text, !line.dropped
+	return nil, false
 }
 
 // parseDocker parses the escaped text that ends in the given record.

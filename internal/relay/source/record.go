@@ -79,9 +79,7 @@ func (r *record) unwrapCRI(line []byte) {
 // unwrapDocker reads what follows dockerStart.
 func (r *record) unwrapDocker(rest []byte) {
 	r.wrapper = damaged
-	for len(rest) > 0 && rest[0] == ' ' {
-		rest = rest[1:]
-	}
+	rest = bytes.TrimSpace(rest)
 	if len(rest) == 0 || rest[0] != '"' || rest[len(rest)-1] != '}' {
 		return
 	}

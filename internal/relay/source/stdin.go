@@ -141,7 +141,7 @@ func (s *stdin) line(c *collector, line []byte) {
 		c.tooLong()
 		return
 	}
-	c.line(line, 0, true)
+	c.last(line, 0)
 }
 
 // Stuck is never the case: an error is the end.
