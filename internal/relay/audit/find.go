@@ -73,7 +73,7 @@ type Finder struct {
 func (f *Finder) Next(start, end int) bool { return end > f.clean && f.search(start, end) }
 
 func (f *Finder) search(start, end int) bool {
-	const readAhead = 8 << 10
+	const readAhead = 4 << 10
 	window := f.Data[start:max(end, min(start+readAhead, len(f.Data)))]
 	window = window[:findMark(window)]
 	if !f.Quoted {

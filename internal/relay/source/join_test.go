@@ -51,7 +51,7 @@ func TestTail_JoinsPiecesAcrossInterruptions(t *testing.T) {
 				} {
 					b.add(record)
 					b.readAll()
-					time.Sleep(linger)
+					time.Sleep(linger) //nolint:forbidigo // in a synctest bubble it moves the clock
 					b.readAll()
 					interrupt(b)
 				}
