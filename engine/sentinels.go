@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"errors"
@@ -115,10 +116,6 @@ const (
 func (e *Engine) checkSentinel(ep *surehook.Endpoint) error {
 	n := ep.Sentinel
 	switch {
-	case len(n.Match) == 0:
-		return surehook.Invalid("match", "must have at least one clause")
-	case len(n.Match) > maxClauses:
-		return invalidf("match", "must have at most %d clauses", maxClauses)
 	case n.Until.Kind == surehook.UntilAt && !n.Until.At.After(e.now()):
 		return surehook.Invalid("until.ms", "must be in the future")
 	case n.Until.Kind == surehook.UntilCount && n.Until.Count < 1:
@@ -132,12 +129,22 @@ func (e *Engine) checkSentinel(ep *surehook.Endpoint) error {
 	default:
 		return surehook.Invalid("until.kind", "must be subject_terminal, at, count or never")
 	}
-	for i, c := range n.Match {
+	return cmp.Or(checkClauses(n.Match), checkLimits(ep.Limits))
+}
+
+func checkClauses(match []surehook.Clause) error {
+	switch {
+	case len(match) == 0:
+		return surehook.Invalid("match", "must have at least one clause")
+	case len(match) > maxClauses:
+		return invalidf("match", "must have at most %d clauses", maxClauses)
+	}
+	for i, c := range match {
 		if err := checkClause(i, c); err != nil {
 			return err
 		}
 	}
-	return checkLimits(ep.Limits)
+	return nil
 }
 
 func invalidf(path, format string, args ...any) error {
@@ -190,7 +197,7 @@ func (e *Engine) RemoveSentinel(ctx context.Context, id string, by Actor) error 
 }
 
 // ChangeSentinel changes what may be changed of a sentinel by f: its status, but
-// that an ended one stays so, its group, label, watch and last error.
+// that an ended one stays so, its clauses, group, label, watch and last error.
 func (e *Engine) ChangeSentinel(ctx context.Context, id string, f func(*surehook.Sentinel) error, action string, by Actor) (*surehook.Endpoint, error) {
 	return e.change(ctx, id, func(ep *surehook.Endpoint) error {
 		if ep.Sentinel == nil {
@@ -204,7 +211,7 @@ func (e *Engine) ChangeSentinel(ctx context.Context, id string, f func(*surehook
 			return surehook.Errorf(surehook.Conflict, "the sentinel has ended (%s); create another one", ep.Sentinel.Ended)
 		}
 		ep.UpdatedAt = e.now()
-		return checkSentinelText(ep.Sentinel)
+		return cmp.Or(checkSentinelText(ep.Sentinel), checkClauses(ep.Sentinel.Match))
 	}, e.audit(by, action, id, "", ""))
 }
 

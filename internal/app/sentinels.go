@@ -26,14 +26,17 @@ func (a *App) sentinels(cfg config.Config, opt Options, e *engine.Engine, served
 	if environ == nil {
 		environ = os.Environ
 	}
+	host := localgh.Host(environ())
 	var svc *sentinel.Service // it is there before the first look
 	local := localgh.New(localgh.Options{Command: cfg.GHCommand, Every: cfg.GHEvery, Polls: e.Store(), Publish: e.Enqueue, Logger: a.log,
-		Environ: func() []string { return slices.DeleteFunc(slices.Clone(environ()), secretEnv) },
+		Repositories: github.NewRepositories(e, ""),
+		Environ:      func() []string { return slices.DeleteFunc(slices.Clone(environ()), secretEnv) },
 		Report: func(ctx context.Context, id string, broken bool, message string) error {
 			return svc.Reported(ctx, id, broken, message)
 		}})
-	svc = sentinel.New(sentinel.Options{Engine: e, Logger: a.log,
-		Providers: sentinel.NewRegistry(github.Provider{Path: a.prefix + cfg.GitHubWebhookPath, Served: served}, local, sentinel.AgentPush{})})
+	pushed := github.Provider{Path: a.prefix + cfg.GitHubWebhookPath, Served: served, Repositories: github.NewRepositories(e, cfg.GitHubWebhookTenant)}
+	svc = sentinel.New(sentinel.Options{Engine: e, Logger: a.log, GitHubHost: host,
+		Providers: sentinel.NewRegistry(pushed, local, sentinel.AgentPush{})})
 	local.Start() //nolint:contextcheck // it looks until the app stops
 	a.stack.push("the local-gh poller", local.Stop)
 	return svc
@@ -48,7 +51,8 @@ func (a *App) githubRoute(cfg config.Config, e *engine.Engine) (http.Handler, er
 	publish := func(ctx context.Context, ev surehook.Event) (engine.Receipt, error) {
 		return e.Publish(engine.WithoutQuota(ctx), ev) // GitHub does not retry a refused request
 	}
-	h, err := github.New(github.Options{Publish: publish, Settings: e.Store(), Secrets: secrets, Tenant: cfg.GitHubWebhookTenant, Logger: a.log})
+	h, err := github.New(github.Options{Publish: publish, Settings: e.Store(), Secrets: secrets, Tenant: cfg.GitHubWebhookTenant, Logger: a.log,
+		Repositories: github.NewRepositories(e, cfg.GitHubWebhookTenant)})
 	if err != nil {
 		return nil, fmt.Errorf("github-webhook-secret: %w", err)
 	}

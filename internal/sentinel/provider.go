@@ -41,6 +41,13 @@ type Resumer interface {
 	Resume(ctx context.Context, watches []Watch) error
 }
 
+// Resolver is a provider whose subjects can be renamed.
+type Resolver interface {
+	// Resolve returns the current names of a new watch's subjects, in the same order. It is
+	// called before Handle, and its error is treated like one of CreateWatch.
+	Resolve(ctx context.Context, w Watch) ([]string, error)
+}
+
 // Watch is what a provider is asked to look at.
 type Watch struct {
 	Sentinel string // its id

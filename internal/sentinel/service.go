@@ -20,6 +20,8 @@ type Options struct {
 	Providers *Registry // nil: webhook alone, without set-up
 	Logger    *slog.Logger
 	Abandon   time.Duration // after which a watch is cancelled whose sentinel wasn't stored; 5 min
+
+	GitHubHost string // from GH_HOST; empty means github.com
 }
 
 // Service is what REST, CLI and MCP do with sentinels.
@@ -108,16 +110,20 @@ func (s *Service) Create(ctx context.Context, c Caller, spec Spec) (View, error)
 // no watch is left that nobody knows of.
 func (s *Service) watch(ctx context.Context, p Provider, in *engine.Sentinel) error {
 	w := Watch{Sentinel: in.ID, Subjects: subjectsOf(in.Match), Tenant: in.Tenant, Partner: in.Partner, Terminal: in.Until.Kind == surehook.UntilTerminal}
-	var err error
-	if w.Handle, err = p.Handle(w); err == nil && w.Handle != "" {
+	limited, cancel := context.WithTimeout(ctx, s.opt.Abandon/2)
+	defer cancel()
+	err := resolve(limited, p, w, in.Match)
+	if err == nil {
+		w.Subjects = subjectsOf(in.Match)
+		w.Handle, err = p.Handle(w)
+	}
+	if err == nil && w.Handle != "" {
 		if in.Plan, err = s.store.PlanWatch(ctx, p.Slug(), w.Handle, s.opt.Abandon); err != nil {
 			return err
 		}
 	}
 	in.Watch = w.Handle
 	if err == nil {
-		limited, cancel := context.WithTimeout(ctx, s.opt.Abandon/2)
-		defer cancel()
 		err = p.CreateWatch(limited, w)
 	}
 	if err != nil {
@@ -126,6 +132,22 @@ func (s *Service) watch(ctx context.Context, p Provider, in *engine.Sentinel) er
 	}
 	return nil
 }
+
+// resolve replaces the subjects of a watch's clauses with their current names.
+func resolve(ctx context.Context, p Provider, w Watch, match []surehook.Clause) error {
+	r, ok := p.(Resolver)
+	if !ok {
+		return nil
+	}
+	subjects, err := r.Resolve(ctx, w)
+	for i, subject := range subjects {
+		match[i].Subject = subject
+	}
+	return err
+}
+
+// GitHubHost returns the host whose pull request URLs are accepted besides github.com's.
+func (s *Service) GitHubHost() string { return s.opt.GitHubHost }
 
 // abandon has a watch cancelled now that no sentinel came of.
 func (s *Service) abandon(in engine.Sentinel) {

@@ -8,8 +8,10 @@
 package sentinel
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -72,6 +74,24 @@ type Short struct {
 	Provider  string   `json:"provider,omitempty"`
 	Group     string   `json:"group,omitempty"`
 	Label     string   `json:"label,omitempty"`
+
+	GitHubHost string `json:"-"` // the server's setting; empty means github.com
+}
+
+// PublicGitHub is the default GitHub host.
+const PublicGitHub = "github.com"
+
+// LocalGH is the slug of the provider that polls GitHub.
+const LocalGH = "local-gh"
+
+// pullRequestHosts lists the hosts that prUrl may name. A subject has no host, so local-gh
+// would poll a repository of the same name on its own host instead of the one in the URL.
+func (s Short) pullRequestHosts() []string {
+	host := cmp.Or(s.GitHubHost, PublicGitHub)
+	if s.Provider == LocalGH {
+		return []string{host}
+	}
+	return []string{host, PublicGitHub}
 }
 
 // Spec is what a Short asks for.
@@ -84,7 +104,7 @@ func (s Short) Spec() (Spec, error) {
 		return Spec{}, refuse(AmbiguousSubject, "prUrl", "cannot be combined with subject")
 	case s.PRURL != "":
 		var err error
-		if subject, err = PullRequest(s.PRURL); err != nil {
+		if subject, err = PullRequest(s.PRURL, s.pullRequestHosts()...); err != nil {
 			return Spec{}, err
 		}
 	}
@@ -104,11 +124,17 @@ func (s Short) Spec() (Spec, error) {
 }
 
 // PullRequest gives the subject of a pull request's URL,
-// https://github.com/OWNER/REPO/pull/N: github:OWNER/REPO#N.
-func PullRequest(raw string) (string, error) {
-	bad := refuse(InvalidPRURL, "prUrl", "must be https://github.com/OWNER/REPO/pull/NUMBER")
+// https://HOST/OWNER/REPO/pull/N: github:OWNER/REPO#N. The default host is github.com.
+func PullRequest(raw string, hosts ...string) (string, error) {
+	if len(hosts) == 0 {
+		hosts = []string{PublicGitHub}
+	}
+	bad := refuse(InvalidPRURL, "prUrl", "must be https://"+hosts[0]+"/OWNER/REPO/pull/NUMBER")
 	u, err := url.Parse(raw)
-	if err != nil || len(raw) > 512 || (u.Scheme != "https" && u.Scheme != "http") || !strings.EqualFold(strings.TrimPrefix(strings.ToLower(u.Host), "www."), "github.com") || u.User != nil {
+	if err != nil || len(raw) > 512 || (u.Scheme != "https" && u.Scheme != "http") || u.User != nil {
+		return "", bad
+	}
+	if !slices.ContainsFunc(hosts, func(h string) bool { return strings.EqualFold(u.Host, h) || strings.EqualFold(u.Host, "www."+h) }) {
 		return "", bad
 	}
 	parts := strings.Split(strings.Trim(u.Path, "/"), "/")

@@ -11,6 +11,8 @@ import (
 var pullTypes = []string{
 	"github.check_suite.completed", "github.workflow_run.completed", "github.pull_request_review.submitted",
 	"github.pull_request.closed", "github.pull_request.synchronize", "github.issue_comment.created",
+	"github.status.completed", "github.pull_request.dequeued", "github.pull_request_review_comment.created",
+	"github.repository.archived", "github.repository.deleted",
 }
 
 // DefaultTypes are the types of a subject's events that a clause without types asks

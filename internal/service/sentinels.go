@@ -68,13 +68,13 @@ func (SentinelUntil) Schema(huma.Registry) *huma.Schema {
 }
 
 // spec reads either form.
-func (in *SentinelInput) spec() (sentinel.Spec, error) {
+func (in *SentinelInput) spec(githubHost string) (sentinel.Spec, error) {
 	if in.Target == nil && in.Match == nil {
 		if in.Until.Kind != "" {
 			return sentinel.Spec{}, surehook.Invalid("until", "must be the string subject_terminal or never in the short form")
 		}
 		return sentinel.Short{Subject: in.Subject, PRURL: in.PRURL, SessionID: in.SessionID, Types: in.Types, Urgency: in.Urgency, Until: in.Until.word,
-			Provider: in.Provider, Group: in.Group, Label: in.Label}.Spec()
+			Provider: in.Provider, Group: in.Group, Label: in.Label, GitHubHost: githubHost}.Spec()
 	}
 	for _, x := range [...]struct {
 		path  string
@@ -138,7 +138,7 @@ func (s *Service) CreateSentinel(ctx context.Context, c *Principal, in CreateSen
 		if err != nil {
 			return nil, err
 		}
-		spec, err := in.Body.spec()
+		spec, err := in.Body.spec(s.opt.Sentinels.GitHubHost())
 		if err != nil {
 			return nil, err
 		}

@@ -61,8 +61,8 @@ func TestMap(t *testing.T) {
 		terminal                     bool
 		to                           map[string]any
 	}{
-		{file: "check_suite.completed", kind: "check_suite", typ: CheckSuite, subjects: pr, summary: "Codertocat/Hello-World#2 check suite: success", at: "2019-05-15T15:21:14Z"},
-		{file: "check_suite.completed", kind: "check_suite", typ: CheckSuite, subjects: pr[1:], summary: "Codertocat/Hello-World check suite: failure", at: "2019-05-15T15:21:14Z",
+		{file: "check_suite.completed", kind: "check_suite", typ: CheckSuite, subjects: pr, summary: "Codertocat/Hello-World#2 check suite octocoders-linter: success", at: "2019-05-15T15:21:14Z"},
+		{file: "check_suite.completed", kind: "check_suite", typ: CheckSuite, subjects: pr[1:], summary: "Codertocat/Hello-World check suite octocoders-linter: failure", at: "2019-05-15T15:21:14Z",
 			to: map[string]any{"check_suite.pull_requests": []any{}, "check_suite.conclusion": "failure"}},
 		{file: "workflow_run.completed", kind: "workflow_run", typ: WorkflowRun, summary: "octo-org/octo-repo workflow: success", at: "2020-10-05T16:33:49Z",
 			subjects: []string{"github:octo-org/octo-repo", "github:octo-org"}}, // its pull request is another repository's

@@ -3,10 +3,12 @@ package github
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/surehook/surehook"
@@ -22,7 +24,7 @@ const (
 )
 
 // headIndex maps commits to the pull requests whose head they have been. GitHub
-// does not name the pull request in a check of a fork's commit.
+// does not name the pull request in a status, or in a check of a fork's commit.
 type headIndex struct {
 	settings surehook.Settings // nil disables the index
 	mu       sync.Mutex
@@ -33,6 +35,13 @@ type head struct {
 	SHA        string `json:"sha"`
 	Number     int    `json:"number"`
 	Closed     bool   `json:"closed,omitempty"`
+	Queue      bool   `json:"queue,omitempty"` // the commit is the merge queue's
+}
+
+// branchKey stands in for a SHA in the entry of a pull request's branch. That entry matches
+// a status that arrives before the push that it is about.
+func branchKey(repository int64, branch string) string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, repository, "/", branch)))
 }
 
 func bucketName(sha string) string {
@@ -50,13 +59,46 @@ func (x *headIndex) bucket(ctx context.Context, sha string) (heads []head, err e
 	return heads, err
 }
 
-// remember records the head commit of a webhook that describes a pull request.
+// remember records what a webhook reveals about the commits of pull requests.
 func (x *headIndex) remember(ctx context.Context, p *payload) error {
-	pr := p.PullRequest
-	if x.settings == nil || pr == nil || p.Repository == nil {
+	if x.settings == nil || p.Repository == nil {
 		return nil
 	}
-	entry := head{Repository: p.Repository.ID, SHA: cmp.Or(p.After, pr.Head.SHA), Number: pr.Number, Closed: p.Action == "closed" || pr.State == "closed"}
+	for _, entry := range p.heads() {
+		entry.Repository = p.Repository.ID
+		if err := x.put(ctx, entry, p.PullRequest != nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// heads lists the index entries that follow from a payload with a repository.
+func (p *payload) heads() []head {
+	if sha, number := p.queueCommit(); number != 0 {
+		return []head{{SHA: sha, Number: number, Queue: true}}
+	}
+	var entries []head
+	add := func(pr *pull, sha string) {
+		closed := p.Action == "closed" || pr.State == "closed"
+		entries = append(entries, head{SHA: sha, Number: pr.Number, Closed: closed})
+		if pr.Head.Repo.ID == p.Repository.ID {
+			entries = append(entries, head{SHA: branchKey(p.Repository.ID, pr.Head.Ref), Number: pr.Number, Closed: closed})
+		}
+	}
+	if pr := p.PullRequest; pr != nil {
+		add(pr, cmp.Or(p.After, pr.Head.SHA))
+	}
+	if check := p.check(); check != nil {
+		for _, pr := range check.pulls(p.Repository) {
+			add(pr, check.HeadSHA)
+		}
+	}
+	return entries
+}
+
+// put adds an entry. It changes an existing one only if the payload has the pull request's state.
+func (x *headIndex) put(ctx context.Context, entry head, hasState bool) error {
 	if entry.Number < 1 || entry.SHA == "" || len(entry.SHA) > maxSHALength {
 		return nil
 	}
@@ -68,10 +110,13 @@ func (x *headIndex) remember(ctx context.Context, p *payload) error {
 	}
 	previous := entry
 	previous.Closed = !entry.Closed
-	if i := slices.Index(heads, previous); i >= 0 {
-		heads[i] = entry
-	} else {
+	switch i := slices.Index(heads, previous); {
+	case i < 0:
 		heads = append(heads, entry)
+	case hasState:
+		heads[i] = entry
+	default:
+		return nil
 	}
 	stored, err := json.Marshal(heads[max(0, len(heads)-headsPerBucket):])
 	if err == nil {
@@ -80,31 +125,48 @@ func (x *headIndex) remember(ctx context.Context, p *payload) error {
 	return err
 }
 
-// candidates returns the lists of pull requests that a check may belong to. The
-// first is the current one. The others are lists that were current earlier, which a
-// redelivery needs in order to be recognized as a duplicate.
-func (x *headIndex) candidates(ctx context.Context, p *payload) ([][]int, error) {
-	check := cmp.Or(p.CheckSuite, p.WorkflowRun)
-	if x.settings == nil || check == nil || p.Repository == nil || p.Action != "completed" {
-		return [][]int{nil}, nil
+// owners are the pull requests that a commit belongs to.
+type owners struct {
+	numbers []int
+	queue   bool // the commit is the merge queue's
+}
+
+// owners returns the open pull requests of a check's or a status's commit.
+func (x *headIndex) owners(ctx context.Context, p *payload) (owners, error) {
+	var found owners
+	if x.settings == nil || p.Repository == nil || p.Action != "completed" {
+		return found, nil
 	}
-	heads, err := x.bucket(ctx, check.HeadSHA)
-	var open, all []int
-	for _, h := range heads {
-		if h.Repository == p.Repository.ID && h.SHA == check.HeadSHA && len(all) < maxPulls {
-			if all = append(all, h.Number); !h.Closed {
-				open = append(open, h.Number)
+	var keys, branches []string
+	if check := p.check(); check != nil {
+		keys = append(keys, check.HeadSHA)
+		branches = append(branches, check.HeadBranch)
+	}
+	if s := p.status; s != nil {
+		keys = append(keys, s.SHA)
+		for _, b := range s.Branches {
+			branches = append(branches, b.Name)
+		}
+		for _, name := range s.tips() {
+			keys = append(keys, branchKey(p.Repository.ID, name))
+		}
+	}
+	// The queue merges by moving the base branch to its commit, whose later checks are the base's.
+	landed := slices.ContainsFunc(branches, func(name string) bool { return name != "" && !strings.HasPrefix(name, queuePrefix) })
+	for _, key := range keys {
+		heads, err := x.bucket(ctx, key)
+		if err != nil {
+			return found, err
+		}
+		for _, h := range heads {
+			switch {
+			case h.Repository != p.Repository.ID, h.SHA != key:
+			case h.Closed, h.Queue && landed:
+			case len(found.numbers) < maxPulls && !slices.Contains(found.numbers, h.Number):
+				found.numbers = append(found.numbers, h.Number)
+				found.queue = h.Queue
 			}
 		}
 	}
-	lists := [][]int{open}
-	for i := range open {
-		lists = append(lists, open[:i])
-	}
-	if len(all) > len(open) {
-		for i := range all {
-			lists = append(lists, all[:i+1], all[i:])
-		}
-	}
-	return lists, err
+	return found, nil
 }

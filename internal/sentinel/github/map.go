@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/surehook/surehook"
 )
@@ -26,20 +25,31 @@ const (
 	Closed      = "github.pull_request.closed"
 	Synchronize = "github.pull_request.synchronize"
 	Comment     = "github.issue_comment.created"
+
+	Status        = "github.status.completed"
+	Dequeued      = "github.pull_request.dequeued"
+	ReviewComment = "github.pull_request_review_comment.created"
+	Archived      = "github.repository.archived"
+	Deleted       = "github.repository.deleted"
 )
+
+// Types lists every type that the GitHub providers produce.
+var Types = []string{CheckSuite, WorkflowRun, Review, Closed, Synchronize, Comment, Status, Dequeued, ReviewComment, Archived, Deleted}
 
 // Bounds of texts that people write, in bytes.
 const (
 	maxTitle   = 512
 	maxBody    = 8 << 10
 	maxExcerpt = 120
+	maxURL     = 1 << 10
+	maxSummary = 512
 	maxPulls   = 14 // with the repository and its owner, as many subjects as an event may have
 )
 
 // payload is what is read of GitHub's JSON.
 type payload struct {
 	Action      string      `json:"action"`
-	Repository  *repository `json:"repository"`
+	Repository  *Repository `json:"repository"`
 	Sender      user        `json:"sender"`
 	CheckSuite  *run        `json:"check_suite"`
 	WorkflowRun *run        `json:"workflow_run"`
@@ -51,33 +61,44 @@ type payload struct {
 		Title       string          `json:"title"`
 		PullRequest json.RawMessage `json:"pull_request"` // there when the issue is a pull request
 	} `json:"issue"`
-	After string `json:"after"`
+	After      string `json:"after"`
+	MergeGroup *struct {
+		HeadSHA string `json:"head_sha"`
+		HeadRef string `json:"head_ref"`
+	} `json:"merge_group"`
+
+	// Other kinds of webhook use these names for other things, so decode reads them by kind.
+	status  *status
+	dequeue dequeue
+	move    move
+}
+
+type dequeue struct {
+	Reason string `json:"reason"`
+}
+
+func decode(kind string, raw []byte) (*payload, error) {
+	p := new(payload)
+	err := json.Unmarshal(raw, p)
+	switch {
+	case err != nil:
+	case kind == "status":
+		p.Action = "completed" // GitHub's status event has no action
+		p.status = new(status)
+		err = json.Unmarshal(raw, p.status)
+	case kind == "repository":
+		err = json.Unmarshal(raw, &p.move)
+	case p.Action == "dequeued":
+		err = json.Unmarshal(raw, &p.dequeue)
+	}
+	if err != nil {
+		return nil, ErrPayload
+	}
+	return p, nil
 }
 
 type user struct {
 	Login string `json:"login"`
-}
-
-type repository struct {
-	ID       int64  `json:"id"`
-	FullName string `json:"full_name"`
-	HTMLURL  string `json:"html_url"`
-}
-
-// run is a check suite or a workflow's run.
-type run struct {
-	Name         string    `json:"name"`
-	Conclusion   string    `json:"conclusion"`
-	HeadSHA      string    `json:"head_sha"`
-	HeadBranch   string    `json:"head_branch"`
-	HTMLURL      string    `json:"html_url"`
-	UpdatedAt    time.Time `json:"updated_at"`
-	PullRequests []struct {
-		Number int `json:"number"`
-		Base   struct {
-			Repo repository `json:"repo"`
-		} `json:"base"`
-	} `json:"pull_requests"`
 }
 
 type pull struct {
@@ -89,9 +110,13 @@ type pull struct {
 	UpdatedAt time.Time `json:"updated_at"`
 	ClosedAt  time.Time `json:"closed_at"`
 	Head      struct {
-		SHA string `json:"sha"`
-		Ref string `json:"ref"`
+		SHA  string     `json:"sha"`
+		Ref  string     `json:"ref"`
+		Repo Repository `json:"repo"`
 	} `json:"head"`
+	Base struct {
+		Repo Repository `json:"repo"`
+	} `json:"base"`
 }
 
 // remark is a review or a comment.
@@ -102,6 +127,13 @@ type remark struct {
 	User        user      `json:"user"`
 	CreatedAt   time.Time `json:"created_at"`
 	SubmittedAt time.Time `json:"submitted_at"`
+
+	// Of an inline comment.
+	ReviewID         int64  `json:"pull_request_review_id"`
+	Path             string `json:"path"`
+	Line             int    `json:"line"` // 0 once the line has changed, and for a whole file
+	OriginalLine     int    `json:"original_line"`
+	OriginalCommitID string `json:"original_commit_id"`
 }
 
 // data is what an event says, under GitHub's own names.
@@ -120,6 +152,13 @@ type data struct {
 	Author     string `json:"author,omitempty"`
 	Sender     string `json:"sender,omitempty"`
 	URL        string `json:"url,omitempty"`
+
+	Description string `json:"description,omitempty"`
+	MergeQueue  bool   `json:"merge_queue,omitempty"`
+	Reason      string `json:"reason,omitempty"`
+	Path        string `json:"path,omitempty"`
+	Line        int    `json:"line,omitempty"`
+	ReviewID    int64  `json:"review_id,omitempty"`
 }
 
 // ErrPayload is JSON that isn't what GitHub sends for this kind of webhook.
@@ -128,18 +167,17 @@ var ErrPayload = errors.New("the payload does not match GitHub's format for this
 // Map gives the event that a webhook of a kind (X-GitHub-Event) stands for,
 // without its id; false for kinds and actions that nobody watches. The first
 // subject is what the event is about: terminal is said of that one alone. Names
-// are in GitHub's own case.
-func Map(kind string, raw []byte) (surehook.Event, bool, error) {
-	var p payload
-	if err := json.Unmarshal(raw, &p); err != nil {
-		return surehook.Event{}, false, ErrPayload
+// are in GitHub's own case. A check or status that names no pull request belongs to numbers.
+func Map(kind string, raw []byte, numbers ...int) (surehook.Event, bool, error) {
+	p, err := decode(kind, raw)
+	if err != nil {
+		return surehook.Event{}, false, err
 	}
-	return p.event(kind, nil)
+	return p.event(kind, owners{numbers: numbers})
 }
 
-// event is Map for a decoded payload. A check that names no pull request belongs
-// to those in byHead.
-func (p *payload) event(kind string, byHead []int) (surehook.Event, bool, error) {
+// event is Map for a decoded payload.
+func (p *payload) event(kind string, byHead owners) (surehook.Event, bool, error) {
 	m := mapped{p: p, byHead: byHead}
 	var ok bool
 	switch kind + "." + p.Action {
@@ -149,6 +187,18 @@ func (p *payload) event(kind string, byHead []int) (surehook.Event, bool, error)
 	case "workflow_run.completed":
 		m.typ = WorkflowRun
 		ok = m.run(p.WorkflowRun, "workflow")
+	case "status.completed":
+		if p.status.State == "pending" {
+			return surehook.Event{}, false, nil
+		}
+		m.typ = Status
+		ok = m.status()
+	case "pull_request.dequeued":
+		m.typ = Dequeued
+		ok = m.dequeued()
+	case "pull_request_review_comment.created":
+		m.typ = ReviewComment
+		ok = m.reviewComment()
 	case "pull_request_review.submitted":
 		m.typ = Review
 		ok = m.review()
@@ -167,43 +217,22 @@ func (p *payload) event(kind string, byHead []int) (surehook.Event, bool, error)
 	default:
 		return surehook.Event{}, false, nil
 	}
-	if !ok || p.Repository == nil || strings.Count(p.Repository.FullName, "/") != 1 {
+	if !ok || !p.Repository.Valid() {
 		return surehook.Event{}, false, ErrPayload
 	}
-	ev, err := m.event()
+	ev, err := m.event(m.subjects())
 	return ev, err == nil, err
 }
 
 // mapped gathers an event.
 type mapped struct {
 	p        *payload
-	byHead   []int
+	byHead   owners
 	typ      string
 	what     string // happened, for the summary
 	at       time.Time
 	terminal bool
 	data     data
-}
-
-func (m *mapped) run(r *run, name string) bool {
-	if r == nil || m.p.Repository == nil {
-		return false
-	}
-	for _, pr := range r.PullRequests { // of a fork's, GitHub lists those in other repositories too
-		if pr.Base.Repo.ID == m.p.Repository.ID && pr.Number > 0 && len(m.data.Numbers) < maxPulls {
-			m.data.Numbers = append(m.data.Numbers, pr.Number)
-		}
-	}
-	if len(m.data.Numbers) == 0 {
-		m.data.Numbers = m.byHead
-	}
-	if m.at = r.UpdatedAt; r.Name != "" {
-		name += " " + clip(r.Name, maxExcerpt)
-	}
-	m.what = name + ": " + cmp.Or(r.Conclusion, "completed")
-	m.data.Name, m.data.Conclusion, m.data.URL = clip(r.Name, maxTitle), r.Conclusion, r.HTMLURL
-	m.data.HeadSHA, m.data.HeadBranch = r.HeadSHA, clip(r.HeadBranch, maxTitle)
-	return true
 }
 
 // pull takes what all events of a pull request have.
@@ -213,8 +242,8 @@ func (m *mapped) pull() bool {
 		return false
 	}
 	m.at = pr.UpdatedAt
-	m.data.Numbers, m.data.Title, m.data.URL = []int{pr.Number}, clip(pr.Title, maxTitle), pr.HTMLURL
-	m.data.HeadSHA, m.data.HeadBranch = pr.Head.SHA, clip(pr.Head.Ref, maxTitle)
+	m.data.Numbers, m.data.Title, m.data.URL = []int{pr.Number}, pr.Title, pr.HTMLURL
+	m.data.HeadSHA, m.data.HeadBranch = pr.Head.SHA, pr.Head.Ref
 	return true
 }
 
@@ -243,6 +272,36 @@ func (m *mapped) pushed() bool {
 	return true
 }
 
+func (m *mapped) dequeued() bool {
+	if !m.pull() {
+		return false
+	}
+	m.data.Reason = m.p.dequeue.Reason
+	m.what = "left the merge queue: " + cmp.Or(m.data.Reason, "no reason given")
+	return true
+}
+
+func (m *mapped) reviewComment() bool {
+	c := m.p.Comment
+	if c == nil || !m.pull() {
+		return false
+	}
+	m.remark(c, c.CreatedAt)
+	m.data.ReviewID = c.ReviewID
+	m.data.Path = c.Path
+	m.data.Line = c.Line
+	if c.Line == 0 {
+		m.data.Line = c.OriginalLine
+		m.data.HeadSHA = cmp.Or(c.OriginalCommitID, m.data.HeadSHA)
+	}
+	place := clip(c.Path, maxExcerpt)
+	if m.data.Line != 0 {
+		place += fmt.Sprint(":", m.data.Line)
+	}
+	m.what = "review comment" + m.by(c.User.Login) + " on " + place + ": " + excerpt(c.Body)
+	return true
+}
+
 func (m *mapped) review() bool {
 	r := m.p.Review
 	if r == nil || !m.pull() {
@@ -259,16 +318,15 @@ func (m *mapped) comment() bool {
 	if i == nil || c == nil || i.Number < 1 {
 		return false
 	}
-	m.data.Numbers, m.data.Title = []int{i.Number}, clip(i.Title, maxTitle)
+	m.data.Numbers, m.data.Title = []int{i.Number}, i.Title
 	m.remark(c, c.CreatedAt)
-	line, _, _ := strings.Cut(strings.TrimSpace(c.Body), "\n")
-	m.what = "comment" + m.by(c.User.Login) + ": " + clip(strings.TrimSpace(line), maxExcerpt)
+	m.what = "comment" + m.by(c.User.Login) + ": " + excerpt(c.Body)
 	return true
 }
 
 func (m *mapped) remark(r *remark, at time.Time) {
 	m.at = at
-	m.data.Body, m.data.Author, m.data.URL = clip(r.Body, maxBody), r.User.Login, r.HTMLURL
+	m.data.Body, m.data.Author, m.data.URL = r.Body, r.User.Login, r.HTMLURL
 }
 
 func (m *mapped) by(login string) string {
@@ -278,35 +336,29 @@ func (m *mapped) by(login string) string {
 	return " by " + login
 }
 
-func (m *mapped) event() (surehook.Event, error) {
+func (m *mapped) subjects() []string {
 	name := m.p.Repository.FullName
 	owner, _, _ := strings.Cut(name, "/")
 	var subjects []string
 	for _, n := range m.data.Numbers {
 		subjects = append(subjects, fmt.Sprintf("github:%s#%d", name, n))
 	}
-	subjects = append(subjects, "github:"+name, "github:"+owner)
+	return append(subjects, "github:"+name, "github:"+owner)
+}
+
+func (m *mapped) event(subjects []string) (surehook.Event, error) {
+	name := m.p.Repository.FullName
 	about := strings.TrimPrefix(subjects[0], "github:")
 	m.data.Action, m.data.Repository, m.data.Sender = m.p.Action, name, m.p.Sender.Login
+	m.data.clip()
 	content, err := json.Marshal(m.data)
 	if err != nil {
 		return surehook.Event{}, err
 	}
-	c := surehook.CloudEvent{Source: cmp.Or(m.p.Repository.HTMLURL, "https://github.com/"+name), Subject: subjects[0], DataContentType: "application/json", Content: content,
-		Extensions: map[string]any{"summary": about + " " + m.what, "subjects": strings.Join(subjects, ","), "terminal": m.terminal}}
+	c := surehook.CloudEvent{Source: clip(m.p.Repository.url(), maxURL), Subject: subjects[0], DataContentType: "application/json", Content: content,
+		Extensions: map[string]any{"summary": oneLine(about + " " + m.what), "subjects": strings.Join(subjects, ","), "terminal": m.terminal}}
 	if !m.at.IsZero() {
 		c.Time = m.at.UTC().Format(time.RFC3339)
 	}
 	return surehook.Event{Type: m.typ, Subjects: subjects, OccurredAt: m.at, Data: c.Form()}, nil
-}
-
-// clip cuts a text between two characters.
-func clip(s string, most int) string {
-	if len(s) <= most {
-		return s
-	}
-	for most > 0 && !utf8.RuneStart(s[most]) {
-		most--
-	}
-	return s[:most] + "…"
 }

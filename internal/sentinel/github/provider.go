@@ -3,6 +3,7 @@ package github
 import (
 	"context"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/sentinel"
 )
 
@@ -13,6 +14,17 @@ type Provider struct {
 
 	Path   string // of the route
 	Served bool   // there is a secret, so the route is
+
+	Repositories *Repositories // those of the route
+}
+
+// Resolve implements sentinel.Resolver, with the renames that webhooks have revealed.
+func (p Provider) Resolve(ctx context.Context, w sentinel.Watch) ([]string, error) {
+	subjects, err := p.Repositories.resolve(ctx, w)
+	if err != nil {
+		return nil, surehook.Errorf(surehook.Unavailable, "cannot read the stored repository names").WithCause(err)
+	}
+	return subjects, nil
 }
 
 // Readiness implements sentinel.Provider.
@@ -23,7 +35,7 @@ func (p Provider) Readiness(context.Context) sentinel.Readiness {
 	}
 	r.Setup = append(r.Setup,
 		"In the GitHub repository or organization settings, add a webhook with payload URL https://THIS-SERVER"+p.Path+", content type application/json, the secret, and the events "+
-			"Check suites, Issue comments, Pull requests, Pull request reviews and Workflow runs.",
+			"Check suites, Issue comments, Pull requests, Pull request reviews, Pull request review comments, Repositories, Statuses and Workflow runs.",
 		"Other sources can publish events or CloudEvents with a subject to POST /v1/events.")
 	return r
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"mime"
 	"net/http"
@@ -23,9 +24,11 @@ type Options struct {
 	Tenant  string                                                        // whose events they are; empty: the platform's
 	Logger  *slog.Logger
 
-	// Settings stores the head commits of pull requests. Without it, checks from forks
-	// are not matched to their pull request.
+	// Settings stores the head commits of pull requests. Without it, statuses and checks
+	// from forks are not matched to their pull request.
 	Settings surehook.Settings
+	// Repositories follows renames. It must be for the same tenant, and may be nil.
+	Repositories *Repositories
 }
 
 // Webhook is the address that GitHub sends to. What is answered with 202 is on
@@ -113,29 +116,89 @@ func deliveryID(s string) bool {
 }
 
 func (h *Webhook) publish(ctx context.Context, id, kind string, body []byte) (answer, error) {
-	var p payload
-	if json.Unmarshal(body, &p) != nil {
-		return answer{}, ErrPayload
-	}
-	if err := h.heads.remember(ctx, &p); err != nil {
-		return answer{}, err
-	}
-	candidates, err := h.heads.candidates(ctx, &p)
+	p, err := decode(kind, body)
 	if err != nil {
 		return answer{}, err
 	}
-	var rc engine.Receipt
-	for _, numbers := range candidates {
-		ev, known, invalid := p.event(kind, numbers)
-		if !known {
-			return answer{Ignored: "unsupported event or action"}, invalid
+	outdated, err := h.useCurrentName(ctx, p)
+	if err != nil {
+		return answer{}, err
+	}
+	if kind == "repository" && (p.Action == "archived" || p.Action == "deleted") {
+		return h.publishEnd(ctx, id, p)
+	}
+	if err := h.heads.remember(ctx, p); err != nil {
+		return answer{}, err
+	}
+	byHead, err := h.heads.owners(ctx, p)
+	if err != nil {
+		return answer{}, err
+	}
+	ev, known, err := p.event(kind, byHead)
+	if !known {
+		return answer{Ignored: "unsupported event or action"}, err
+	}
+	response, err := h.store(ctx, id, ev)
+	// These events depend on what other deliveries revealed, so a redelivery can differ from the original.
+	derived := outdated || p.check() != nil || p.status != nil
+	if derived && surehook.CodeOf(err) == surehook.Conflict {
+		return answer{ID: id, Duplicate: true}, nil
+	}
+	return response, err
+}
+
+func (h *Webhook) store(ctx context.Context, id string, ev surehook.Event) (answer, error) {
+	ev.ID = id
+	ev.Tenant = h.opt.Tenant
+	rc, err := h.opt.Publish(ctx, ev)
+	return answer{ID: rc.ID, Duplicate: rc.Duplicate, Deliveries: rc.Deliveries}, err
+}
+
+// useCurrentName follows a rename that the payload reveals. If the payload is instead
+// older than a rename, it gets the current name, which the sentinels now have.
+func (h *Webhook) useCurrentName(ctx context.Context, p *payload) (outdated bool, err error) {
+	if !p.Repository.Valid() {
+		return false, nil
+	}
+	name, err := h.opt.Repositories.Observe(ctx, Observation{Repository: *p.Repository, FormerName: p.move.formerName(p.Repository.FullName)})
+	if err != nil {
+		return false, err
+	}
+	outdated = name != p.Repository.FullName
+	p.Repository.FullName = name
+	return outdated, nil
+}
+
+// publishEnd reports the end of a repository to its own sentinels and to those of its pull requests.
+func (h *Webhook) publishEnd(ctx context.Context, id string, p *payload) (answer, error) {
+	if !p.Repository.Valid() {
+		return answer{}, ErrPayload
+	}
+	numbers, err := h.opt.Repositories.watchedPulls(ctx, p.Repository.FullName)
+	if err != nil {
+		return answer{}, err
+	}
+	var response answer
+	for _, number := range append(numbers, 0) {
+		ev, err := End{Repository: *p.Repository, Deleted: p.Action == "deleted", Number: number, Sender: p.Sender.Login}.Event()
+		if err != nil {
+			return answer{}, err
 		}
-		ev.ID, ev.Tenant = id, h.opt.Tenant
-		if rc, err = h.opt.Publish(ctx, ev); surehook.CodeOf(err) != surehook.Conflict {
-			break
+		eventID := id
+		if number != 0 {
+			eventID = fmt.Sprint(id, ":", number)
+		}
+		response, err = h.store(ctx, eventID, ev)
+		if surehook.CodeOf(err) == surehook.Conflict { // a redelivery, after the name was released
+			response = answer{ID: eventID, Duplicate: true}
+		} else if err != nil {
+			return answer{}, err
 		}
 	}
-	return answer{ID: rc.ID, Duplicate: rc.Duplicate, Deliveries: rc.Deliveries}, err
+	if p.Action == "deleted" {
+		err = h.opt.Repositories.Release(ctx, *p.Repository)
+	}
+	return response, err
 }
 
 func (h *Webhook) publishFailed(w http.ResponseWriter, r *http.Request, id string, err error) {

@@ -53,6 +53,7 @@ func TestFaults(t *testing.T) {
 		{"moved on", "GitHub responded with HTTP 301", false, w.status(301)},
 		{"no network", "gh failed: error connecting to api.github.com", false, &played{Code: 1, Stderr: "error connecting to api.github.com\ncheck your internet connection"}},
 		{"a token in its words", "gh failed: bad [redacted] at https://x/y", false, &played{Code: 1, Stderr: "bad gho_abcDEF123 at https://x/y?access_token=abc"}},
+		{"a header in its words", "gh failed: bad [redacted]", false, &played{Code: 1, Stderr: "bad token 0123456789abcdef0123456789abcdef01234567"}},
 		{"nothing at all", "gh failed: no error output", false, &played{Code: 2}},
 		{"another program", "check that --gh-command is the GitHub CLI", false, &played{Stdout: "hello\n"}},
 		{"half an answer", "unexpected output from gh", false, &played{Stdout: "HTTP/2.0 200 OK\nDate"}},
@@ -111,8 +112,8 @@ func TestTheClosingWaitsForTheRest(t *testing.T) {
 	h = s.watch("sen_1")
 	w.do(w.merge)
 	w.on("actions/runs", w.status(403))
-	if n, err := s.Poll(t.Context(), h); n != 1 || err == nil {
-		t.Error(n, err)
+	if n := s.poll(h); n != 1 || len(s.told) != 1 || !strings.Contains(s.told[0], "cannot read workflow runs") {
+		t.Error(n, s.told)
 	}
 	s.want("merged by octocat")
 }
@@ -270,13 +271,13 @@ func TestArguments(t *testing.T) {
 			}
 		}
 	}
-	for _, kv := range []string{"GH_PROMPT_DISABLED=1", "NO_COLOR=1", "GH_TOKEN=gho_secret"} {
+	for _, kv := range []string{"GH_PROMPT_DISABLED=1", "NO_COLOR=1", "GH_TOKEN=gho_secret", "GH_HOST=example.com"} {
 		if !slices.Contains(w.environ, kv) {
 			t.Errorf("without %s", kv)
 		}
 	}
 	for _, kv := range w.environ {
-		if strings.HasPrefix(kv, "GH_DEBUG=") || strings.HasPrefix(kv, "GH_HOST=") {
+		if strings.HasPrefix(kv, "GH_DEBUG=") {
 			t.Error(kv)
 		}
 	}

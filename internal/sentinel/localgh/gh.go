@@ -15,7 +15,20 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/surehook/surehook/internal/sentinel"
 )
+
+// Host returns the GitHub host that an environment selects.
+func Host(environ []string) string {
+	var host string
+	for _, entry := range environ {
+		if value, ok := strings.CutPrefix(entry, "GH_HOST="); ok {
+			host = strings.ToLower(value)
+		}
+	}
+	return cmp.Or(host, sentinel.PublicGitHub)
+}
 
 // Bounds of one run of gh.
 const (
@@ -49,13 +62,30 @@ type trouble struct {
 	message string
 	lasting bool      // somebody has to do something
 	until   time.Time // a rate limit ends
+	status  int       // of a lasting refusal by GitHub
+	causes  []string  // the messages that message combines, if it does
 }
 
 func (t *trouble) Error() string { return t.message }
 
+func lasting(err error) bool {
+	t, ok := errors.AsType[*trouble](err)
+	return ok && t.lasting
+}
+
+func rateLimited(err error) bool {
+	t, ok := errors.AsType[*trouble](err)
+	return ok && !t.until.IsZero()
+}
+
+func refusedWith(err error, status int) bool {
+	t, ok := errors.AsType[*trouble](err)
+	return ok && t.status == status
+}
+
 var (
 	errMissing = &trouble{message: "the GitHub CLI (gh) was not found: install it for the user that runs surehook, or set --gh-command", lasting: true}
-	errLogin   = &trouble{message: "gh is not logged in: run gh auth login as the user that runs surehook, or set GH_TOKEN for surehook", lasting: true}
+	errLogin   = &trouble{message: "gh is not logged in: run gh auth login as the user that runs surehook, or set GH_TOKEN (GH_ENTERPRISE_TOKEN for GitHub Enterprise Server) for surehook", lasting: true}
 )
 
 // capped keeps the first bytes, and remembers that there were more. It isn't a
@@ -75,7 +105,7 @@ func (c *capped) Write(p []byte) (int, error) {
 
 // run gives what gh printed, and how it ended. err is only for a gh that couldn't be
 // started or didn't end.
-func (g *tool) run(ctx context.Context, args ...string) (stdout []byte, words string, code int, err error) {
+func (g *tool) run(ctx context.Context, host string, args ...string) (stdout []byte, words string, code int, err error) {
 	most := cmp.Or(g.most, runTimeout)
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
@@ -86,7 +116,8 @@ func (g *tool) run(ctx context.Context, args ...string) (stdout []byte, words st
 	cmd := exec.CommandContext(ctx, path, args...) //nolint:gosec // the operator's own setting, and checked arguments
 	out, said := capped{most: maxOutput}, capped{most: 4 << 10}
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &said, time.Second
-	cmd.Env = append(quiet(g.environ()), "GH_PROMPT_DISABLED=1", "GH_NO_UPDATE_NOTIFIER=1", "GH_SPINNER_DISABLED=1", "NO_COLOR=1", "CLICOLOR_FORCE=0", "GH_PAGER=cat", "PAGER=cat")
+	// Unlike --hostname, GH_HOST accepts a port.
+	cmd.Env = append(quiet(g.environ()), "GH_HOST="+host, "GH_PROMPT_DISABLED=1", "GH_NO_UPDATE_NOTIFIER=1", "GH_SPINNER_DISABLED=1", "NO_COLOR=1", "CLICOLOR_FORCE=0", "GH_PAGER=cat", "PAGER=cat")
 	err = cmd.Run()
 	words = redact(string(said.b))
 	exit, ended := errors.AsType[*exec.ExitError](err)
@@ -120,7 +151,7 @@ func quiet(environ []string) []string {
 }
 
 var (
-	tokens  = regexp.MustCompile(`\b(?:gh[a-z]_|github_pat_)\w+|(?i:bearer|token) \S+`)
+	tokens  = regexp.MustCompile(`\b(?:gh[a-z]_|github_pat_)\w+|(?i:bearer|token) [\w.~+/=-]{20,}`)
 	queries = regexp.MustCompile(`(https?://[^\s?"]+)\?[^\s"]+`)
 )
 
@@ -142,15 +173,20 @@ func redact(s string) string {
 
 // get reads a path of GitHub's REST API: 200, or 304 when it is still what tag
 // stands for.
-func (g *tool) get(ctx context.Context, path, tag string) (answer, error) {
-	if err := g.paused(); err != nil {
-		return answer{}, err
-	}
-	args := []string{"api", "--include", "--method", "GET", "--hostname", "github.com", "-H", "Accept: application/vnd.github+json", "-H", "X-GitHub-Api-Version: 2022-11-28"}
+func (g *tool) get(ctx context.Context, host, path, tag string) (answer, error) {
+	args := []string{"--method", "GET", "-H", "Accept: application/vnd.github+json", "-H", "X-GitHub-Api-Version: 2022-11-28"}
 	if tag != "" {
 		args = append(args, "-H", "If-None-Match: "+tag)
 	}
-	out, words, code, err := g.run(ctx, append(args, path)...)
+	return g.api(ctx, host, tag != "", append(args, path)...)
+}
+
+// api runs gh api. Only a conditional request may get 304.
+func (g *tool) api(ctx context.Context, host string, conditional bool, args ...string) (answer, error) {
+	if err := g.paused(); err != nil {
+		return answer{}, err
+	}
+	out, words, code, err := g.run(ctx, host, append([]string{"api", "--include"}, args...)...)
 	if err != nil {
 		return answer{}, err
 	}
@@ -162,7 +198,7 @@ func (g *tool) get(ctx context.Context, path, tag string) (answer, error) {
 		return answer{}, &trouble{message: "unexpected output from gh; check that --gh-command is the GitHub CLI"}
 	case !ok:
 		return answer{}, &trouble{message: "gh failed: " + cmp.Or(words, "no error output")}
-	case a.status == http.StatusOK && code == 0, a.status == http.StatusNotModified && tag != "":
+	case a.status == http.StatusOK && code == 0, a.status == http.StatusNotModified && conditional:
 		return a, nil
 	}
 	return answer{}, g.refused(a, words)
@@ -187,10 +223,14 @@ func (g *tool) refused(a answer, words string) error {
 			g.until = until
 		}
 		return limited(g.until)
+	case a.status == http.StatusOK && rateLimitMessage.MatchString(words): // GraphQL has a separate limit
+		return &trouble{message: words}
+	case a.status == http.StatusOK, a.status == http.StatusUnprocessableEntity:
+		return &trouble{message: "GitHub rejected the request: " + words, lasting: true}
 	case a.status == http.StatusNotFound, a.status == http.StatusGone:
-		return &trouble{message: "not found on GitHub, or not visible to gh's account (HTTP " + strconv.Itoa(a.status) + ")", lasting: true}
+		return &trouble{message: "not found on GitHub, or not visible to gh's account (HTTP " + strconv.Itoa(a.status) + ")", lasting: true, status: a.status}
 	case a.status == http.StatusForbidden, a.status == http.StatusUnavailableForLegalReasons:
-		return &trouble{message: "GitHub denied access to gh's account: " + cmp.Or(words, "HTTP "+strconv.Itoa(a.status)), lasting: true}
+		return &trouble{message: "GitHub denied access to gh's account: " + cmp.Or(words, "HTTP "+strconv.Itoa(a.status)), lasting: true, status: a.status}
 	}
 	return &trouble{message: "GitHub responded with HTTP " + strconv.Itoa(a.status)}
 }
@@ -274,7 +314,7 @@ func (a answer) date(now time.Time) time.Time {
 
 // ready tells whether gh is there and logged in, without asking GitHub.
 func (g *tool) ready(ctx context.Context) error {
-	_, words, code, err := g.run(ctx, "auth", "token", "--hostname", "github.com")
+	_, words, code, err := g.run(ctx, Host(g.environ()), "auth", "token")
 	switch {
 	case err != nil:
 		return err

@@ -16,7 +16,7 @@ func TestSecondaryRateLimitPausesRequestsAndDelaysTheClosing(t *testing.T) {
 	w.do(w.merge)
 	w.on("comments", new(w.answer(403, "Forbidden", `{"message":"You have exceeded a secondary rate limit."}`, "", "gh: HTTP 403", "X-RateLimit-Remaining: 4000")))
 	before := len(w.args)
-	if n, err := s.Poll(t.Context(), h); n != 0 || err == nil || !strings.Contains(err.Error(), "rate limit") || len(w.args) != before+2 {
+	if n, err := s.Poll(t.Context(), h); n != 0 || err == nil || !strings.Contains(err.Error(), "rate limit") || len(w.args) != before+3 {
 		t.Fatalf("%d events after %d requests: %v", n, len(w.args)-before, err)
 	}
 	w.on("", nil)

@@ -194,8 +194,8 @@ func TestLook(t *testing.T) {
 		t.Error(n)
 	}
 	s.want("comment by octocat: a question", "review: changes_requested by octocat", "workflow Build: failure",
-		"new commits", "workflow Build: success", "check suite: neutral",
-		"check suite: failure", "comment by octocat: thanks", "merged by octocat")
+		"new commits", "workflow Build: success", "check suite Octocat App: neutral",
+		"check suite Octocat App: failure", "comment by octocat: thanks", "merged by octocat")
 }
 
 // Back and forth between two commits: each push that is seen is an event.
@@ -222,7 +222,7 @@ func TestUnchangedIsAnswered304(t *testing.T) {
 	s.poll(h) // the comments' list moves on once
 	w.do(func() { w.asked = nil })
 	s.poll(h)
-	if len(w.asked) != 5 {
+	if len(w.asked) != 9 {
 		t.Errorf("%q", w.asked)
 	}
 	for _, a := range w.asked {

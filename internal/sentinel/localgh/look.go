@@ -1,6 +1,7 @@
 package localgh
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -22,6 +23,8 @@ const (
 	// overlap is how far back a list is read again, since GitHub shows some things
 	// late. What comes twice has the same id.
 	overlap = 5 * time.Minute
+	// maxClosingDelay is how long the closing waits for a list that keeps failing.
+	maxClosingDelay = 15 * time.Minute
 )
 
 // look is one look at a pull request. It changes a copy of the state, which is
@@ -33,20 +36,27 @@ type look struct {
 	s      *state
 	now    time.Time       // GitHub's
 	used   map[string]bool // pages that were asked for
+	denied denials
 	events []surehook.Event
 }
 
+// denials holds, for one poll, the kinds of list that GitHub refused with 403. Asking again
+// for another commit would get the same response and count against the rate limit.
+type denials map[string]error
+
 // pull is what is read of a pull request. Events get it as GitHub sent it.
 type pull struct {
-	ID       int64     `json:"id"`
-	Number   int       `json:"number"`
-	State    string    `json:"state"`
-	ClosedAt time.Time `json:"closed_at"`
-	MergedBy *user     `json:"merged_by"`
-	Head     struct {
+	ID        int64     `json:"id"`
+	Number    int       `json:"number"`
+	State     string    `json:"state"`
+	ClosedAt  time.Time `json:"closed_at"`
+	UpdatedAt time.Time `json:"updated_at"`
+	MergedBy  *user     `json:"merged_by"`
+	Head      struct {
 		SHA string `json:"sha"`
 	} `json:"head"`
 	Base struct {
+		Ref  string          `json:"ref"`
 		Repo json.RawMessage `json:"repo"`
 	} `json:"base"`
 }
@@ -61,7 +71,7 @@ func begin(ctx context.Context, gh *tool, t target, terminal bool) (any, error) 
 	if t.number == 0 {
 		return beginRepo(ctx, gh, t)
 	}
-	a, err := gh.get(ctx, t.pull(), "")
+	a, err := gh.get(ctx, t.host, t.pull(), "")
 	if err != nil {
 		return nil, err
 	}
@@ -77,6 +87,7 @@ func begin(ctx context.Context, gh *tool, t target, terminal bool) (any, error) 
 		s.Closed = p.ClosedAt
 	}
 	s.Comments = s.Start
+	s.Extended = s.Start
 	s.at(p.Head.SHA, s.Start)
 	return s, nil
 }
@@ -89,11 +100,20 @@ func lookAt(ctx context.Context, gh *tool, t target, raw []byte) ([]surehook.Eve
 	if t.number == 0 {
 		return lookAtRepo(ctx, gh, t, raw)
 	}
+	events, s, err := lookAtPull(ctx, gh, t, raw, make(denials))
+	if s == nil {
+		return nil, nil, err
+	}
+	return events, s, err
+}
+
+func lookAtPull(ctx context.Context, gh *tool, t target, raw []byte, denied denials) ([]surehook.Event, *state, error) {
 	s, err := readState[state](raw)
 	if err != nil {
 		return nil, nil, err
 	}
-	l := &look{ctx: ctx, gh: gh, t: t, s: s.init()}
+	s.extend(time.Time{})
+	l := &look{ctx: ctx, gh: gh, t: t, s: s.init(), denied: denied}
 	usable, err := l.all()
 	if !usable {
 		return nil, nil, err
@@ -119,27 +139,68 @@ func hexText(s string) bool {
 // usable is false. Of the lists, what could be read counts, whatever else couldn't.
 func (l *look) all() (usable bool, err error) {
 	l.used = make(map[string]bool)
-	closed := l.s.Closed
 	if err := l.pull(); err != nil {
 		return false, err
 	}
-	errs := []error{l.comments(), l.reviews()}
+	var p pull
+	if err := json.Unmarshal(l.s.Pull, &p); err != nil {
+		return false, errAnswer
+	}
+	errs := []error{
+		l.read("comments", l.comments),
+		l.read("reviews", l.reviews),
+		l.read("inline comments", l.reviewComments),
+		l.read("the timeline", l.timeline),
+		l.read("the merge queue", func() error { return l.queueBranch(p) }),
+	}
 	for _, h := range l.s.Heads {
-		errs = append(errs, l.suites(h), l.runs(h))
+		errs = append(errs, l.results(commit{head: h})...)
 	}
-	if err = worst(errs); err == nil {
-		l.s.trim(l.now, l.used)
+	for _, h := range l.s.Queue.Commits {
+		errs = append(errs, l.results(commit{head: h, queued: &p})...)
 	}
+	err = worst(errs)
+	settled := err == nil || lasting(err)
 	// The closing comes last: it ends watches, which would miss the rest. While a list
 	// can't be read for now, it waits.
-	t, known := errors.AsType[*trouble](err)
-	if hold := err != nil && (!known || !t.lasting); hold && !l.s.Closed.Equal(closed) {
-		l.events = slices.DeleteFunc(l.events, func(e surehook.Event) bool { return e.Type == github.Closed })
-		l.s.Closed = closed
-		delete(l.s.Pages, l.t.pull())
+	if settled || !rateLimited(err) && l.now.Sub(p.ClosedAt) > maxClosingDelay {
+		err = cmp.Or(l.closing(p), err)
+	}
+	if settled {
+		l.s.trim(l.now, l.used)
 	}
 	inOrder(l.events)
 	return true, err
+}
+
+// read reads one kind of list, and names it in the error.
+func (l *look) read(kind string, list func() error) error {
+	if err := l.denied[kind]; err != nil {
+		return err
+	}
+	err := list()
+	t, ok := errors.AsType[*trouble](err)
+	if !ok || rateLimited(err) {
+		return err
+	}
+	named := *t
+	named.message = "cannot read " + kind + ": " + t.message
+	if t.status == http.StatusForbidden {
+		l.denied[kind] = &named
+	}
+	return &named
+}
+
+func (l *look) closing(p pull) error {
+	if p.State != "closed" || p.ClosedAt.Equal(l.s.Closed) {
+		return nil
+	}
+	id := fmt.Sprintf("gh:pull:%d:closed:%d", p.ID, p.ClosedAt.Unix())
+	err := l.add("pull_request", "closed", id, map[string]any{"sender": cmp.Or(p.MergedBy, l.s.Closer)})
+	if err == nil {
+		l.s.Closed = p.ClosedAt
+	}
+	return err
 }
 
 // inOrder puts closings last, and the rest in order of time.
@@ -156,7 +217,7 @@ func inOrder(events []surehook.Event) {
 }
 
 // worst picks the error that tells most: a rate limit, then one that passes, then one
-// that lasts.
+// that lasts. Those that last are combined, because each needs a separate fix.
 func worst(errs []error) (found error) {
 	rank := func(err error) int {
 		t, ok := errors.AsType[*trouble](err)
@@ -175,13 +236,29 @@ func worst(errs []error) (found error) {
 			found = err
 		}
 	}
-	return found
+	if !lasting(found) {
+		return found
+	}
+	var causes []string
+	for _, err := range errs {
+		t, ok := errors.AsType[*trouble](err)
+		switch {
+		case !ok:
+		case t.causes == nil:
+			causes = append(causes, t.message)
+		default:
+			causes = append(causes, t.causes...)
+		}
+	}
+	slices.Sort(causes)
+	causes = slices.Compact(causes)
+	return &trouble{message: strings.Join(causes, "; "), lasting: true, causes: causes}
 }
 
 // pull looks at the pull request itself. GitHub's clock is that of its answer.
 func (l *look) pull() error {
 	path := l.t.pull()
-	a, err := l.gh.get(l.ctx, path, l.s.Pages[path].Tag)
+	a, err := l.gh.get(l.ctx, l.t.host, path, l.s.Pages[path].Tag)
 	if err != nil {
 		return err
 	}
@@ -192,6 +269,13 @@ func (l *look) pull() error {
 	p, err := readPull(a.body, l.t)
 	if err != nil {
 		return err
+	}
+	var repo github.Repository
+	if err := json.Unmarshal(p.Base.Repo, &repo); err != nil {
+		return errAnswer
+	}
+	if !strings.EqualFold(repo.FullName, l.t.name()) { // its sentinels have not moved yet, and would miss the events
+		return &trouble{message: "the repository was renamed during the poll"}
 	}
 	short, err := shorten(a.body)
 	if err != nil {
@@ -208,26 +292,16 @@ func (l *look) pull() error {
 			return err
 		}
 	}
-	if p.State == "closed" && !p.ClosedAt.Equal(l.s.Closed) {
-		l.s.Closed = p.ClosedAt
-		more := map[string]any{}
-		if p.MergedBy != nil {
-			more["sender"] = p.MergedBy
-		}
-		if err := l.add("pull_request", "closed", fmt.Sprintf("gh:pull:%d:closed:%d", p.ID, p.ClosedAt.Unix()), more); err != nil {
-			return err
-		}
-	}
 	l.s.Pages[path] = page{Tag: a.etag()}
 	return nil
 }
 
 // shorten keeps of a pull request what events tell.
 func shorten(body []byte) (json.RawMessage, error) {
-	return only(body, "id", "number", "title", "html_url", "merged", "updated_at", "closed_at", "head")
+	return only(body, "id", "number", "title", "html_url", "merged", "updated_at", "closed_at", "head", "base", "state", "merged_by")
 }
 
-// only keeps some members of an object; of head, its commit and branch.
+// only keeps some members of an object; of nested ones, their commit, branch or login.
 func only(body []byte, names ...string) (json.RawMessage, error) {
 	var all map[string]json.RawMessage
 	if err := json.Unmarshal(body, &all); err != nil {
@@ -239,9 +313,9 @@ func only(body []byte, names ...string) (json.RawMessage, error) {
 		switch {
 		case !ok || string(v) == "null":
 			continue
-		case n == "head":
+		case n == "head", n == "base", n == "merged_by":
 			var err error
-			if v, err = only(v, "sha", "ref"); err != nil {
+			if v, err = only(v, "sha", "ref", "login"); err != nil {
 				return nil, err
 			}
 		}
@@ -260,7 +334,7 @@ func (l *look) pages(path, key string, each func(json.RawMessage) error) error {
 	var odd error
 	for n := 1; n <= maxPages; n++ {
 		at := fmt.Sprintf("%s%sper_page=%d&page=%d", path, sep, perPage, n)
-		a, err := l.gh.get(l.ctx, at, l.s.Pages[at].Tag)
+		a, err := l.gh.get(l.ctx, l.t.host, at, l.s.Pages[at].Tag)
 		if err != nil {
 			return err
 		}
@@ -282,7 +356,7 @@ func (l *look) pages(path, key string, each func(json.RawMessage) error) error {
 			return odd
 		}
 	}
-	return &trouble{message: fmt.Sprintf("there are more than %d comments, reviews or checks; local-gh ignores the rest", perPage*maxPages), lasting: true}
+	return &trouble{message: fmt.Sprintf("there are more than %d, and local-gh ignores the rest", perPage*maxPages), lasting: true}
 }
 
 func itemsOf(body []byte, key string) (items []json.RawMessage, err error) {
@@ -325,117 +399,6 @@ func (l *look) comments() error {
 	return err
 }
 
-// reviews looks for those that were submitted. GitHub lists them by when they were
-// begun, so which ones were published is kept.
-func (l *look) reviews() error {
-	return l.pages(l.t.pull()+"/reviews", "", func(raw json.RawMessage) error {
-		var r struct {
-			ID        int64     `json:"id"`
-			State     string    `json:"state"`
-			Submitted time.Time `json:"submitted_at"`
-			User      *user     `json:"user"`
-		}
-		if err := json.Unmarshal(raw, &r); err != nil || r.ID < 1 {
-			return errAnswer
-		}
-		if r.Submitted.Before(l.s.Start) || r.State == "PENDING" || slices.Contains(l.s.Reviews, r.ID) {
-			return nil
-		}
-		// Webhooks write states in small letters.
-		var all map[string]any
-		if err := json.Unmarshal(raw, &all); err != nil {
-			return errAnswer
-		}
-		all["state"] = strings.ToLower(r.State)
-		err := l.add("pull_request_review", "submitted", fmt.Sprintf("gh:review:%d", r.ID), map[string]any{"review": all, "sender": r.User})
-		if err == nil {
-			l.s.Reviews = append(l.s.Reviews, r.ID)
-		}
-		return err
-	})
-}
-
-// check is what is read of a check suite or a workflow's run.
-type check struct {
-	ID      int64     `json:"id"`
-	Status  string    `json:"status"`
-	Updated time.Time `json:"updated_at"`
-	Attempt int64     `json:"run_attempt"`
-}
-
-func (l *look) suites(h *head) error {
-	return l.pages(l.t.path("commits/"+h.SHA+"/check-suites"), "check_suites", func(raw json.RawMessage) error {
-		c, err := l.done(raw)
-		if c == nil || err != nil {
-			return err
-		}
-		id, at := strconv.FormatInt(c.ID, 10), c.Updated.Unix()
-		if h.Suites[id] >= at {
-			return nil
-		}
-		if err := l.check("check_suite", fmt.Sprintf("gh:suite:%s:%d", id, at), raw); err != nil {
-			return err
-		}
-		if h.Suites == nil {
-			h.Suites = make(map[string]int64)
-		}
-		h.Suites[id] = at
-		return nil
-	})
-}
-
-func (l *look) runs(h *head) error {
-	return l.pages(l.t.path("actions/runs?head_sha="+h.SHA), "workflow_runs", func(raw json.RawMessage) error {
-		c, err := l.done(raw)
-		if c == nil || err != nil {
-			return err
-		}
-		id, attempt := strconv.FormatInt(c.ID, 10), max(c.Attempt, 1)
-		if h.Runs[id] >= attempt {
-			return nil
-		}
-		if err := l.check("workflow_run", fmt.Sprintf("gh:run:%s:%d", id, attempt), raw); err != nil {
-			return err
-		}
-		if h.Runs == nil {
-			h.Runs = make(map[string]int64)
-		}
-		h.Runs[id] = attempt
-		return nil
-	})
-}
-
-// done gives a check that has ended since the watch began, or nil.
-func (l *look) done(raw json.RawMessage) (*check, error) {
-	var c check
-	if err := json.Unmarshal(raw, &c); err != nil || c.ID < 1 {
-		return nil, errAnswer
-	}
-	if c.Status != "completed" || c.Updated.Before(l.s.Start) {
-		return nil, nil
-	}
-	return &c, nil
-}
-
-// check adds a check's event. It is about this pull request even where GitHub
-// doesn't list it, as with one from a fork.
-func (l *look) check(kind, id string, raw json.RawMessage) error {
-	var all map[string]any
-	var repo any
-	if err := errors.Join(json.Unmarshal(raw, &all), json.Unmarshal(l.s.Repo, &repo)); err != nil {
-		return errAnswer
-	}
-	pulls, _ := all["pull_requests"].([]any)
-	ours := map[string]any{"number": l.t.number, "base": map[string]any{"repo": repo}}
-	pulls = slices.DeleteFunc(pulls, func(p any) bool {
-		m, _ := p.(map[string]any)
-		n, _ := m["number"].(float64)
-		return int(n) == l.t.number
-	})
-	all["pull_requests"] = append([]any{ours}, pulls...)
-	return l.add(kind, "completed", id, map[string]any{kind: all})
-}
-
 // add makes the event that GitHub's webhook would have made.
 func (l *look) add(kind, action, id string, more map[string]any) error {
 	payload := map[string]any{"action": action, "repository": l.s.Repo}
@@ -448,7 +411,7 @@ func (l *look) add(kind, action, id string, more map[string]any) error {
 			return errAnswer
 		}
 		payload["issue"] = map[string]any{"number": l.t.number, "title": p.Title, "pull_request": map[string]any{}}
-	case "pull_request", "pull_request_review":
+	case "pull_request", "pull_request_review", "pull_request_review_comment":
 		payload["pull_request"] = l.s.Pull
 	}
 	for name, v := range more {
@@ -458,15 +421,11 @@ func (l *look) add(kind, action, id string, more map[string]any) error {
 	if err != nil {
 		return err
 	}
-	ev, known, err := github.Map(kind, raw)
+	ev, known, err := github.Map(kind, raw, l.t.number)
 	if err != nil || !known {
 		return errAnswer
 	}
 	ev.ID = id
-	// A repository that was renamed answers under its new name.
-	if !slices.ContainsFunc(ev.Subjects, func(s string) bool { return strings.EqualFold(s, l.t.subject) }) {
-		ev.Subjects = append([]string{l.t.subject}, ev.Subjects[:min(len(ev.Subjects), 15)]...)
-	}
 	l.events = append(l.events, ev)
 	return nil
 }

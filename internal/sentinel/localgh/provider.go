@@ -10,10 +10,10 @@ package localgh
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -22,10 +22,11 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/sentinel"
+	"github.com/surehook/surehook/internal/sentinel/github"
 )
 
 // Slug is the provider's name.
-const Slug = "local-gh"
+const Slug = sentinel.LocalGH
 
 // Options of the provider. Polls and Publish are required.
 type Options struct {
@@ -39,6 +40,8 @@ type Options struct {
 	Every  time.Duration // between looks at a subject; a minute
 	Now    func() time.Time
 	Logger *slog.Logger
+
+	Repositories *github.Repositories // the platform's
 }
 
 // Provider looks at GitHub. Start it, and stop it.
@@ -121,7 +124,7 @@ func (p *Provider) Readiness(ctx context.Context) sentinel.Readiness {
 	case errors.Is(err, errMissing):
 		r.Setup = []string{"Install the GitHub CLI, https://cli.github.com, on the machine that runs surehook, or set --gh-command to its path.", "Run gh auth login as the user that runs surehook."}
 	case errors.Is(err, errLogin):
-		r.Setup = []string{"Run gh auth login as the user that runs surehook, or set GH_TOKEN in its environment."}
+		r.Setup = []string{"Run gh auth login --hostname " + Host(p.opt.Environ()) + " as the user that runs surehook, or set GH_TOKEN (GH_ENTERPRISE_TOKEN for GitHub Enterprise Server) in its environment."}
 	case errors.Is(err, errOff):
 		r.Setup = []string{"Start surehook with --gh-command gh."}
 	default:
@@ -165,11 +168,8 @@ func (p *Provider) CreateWatch(ctx context.Context, w sentinel.Watch) error {
 		if err != nil {
 			return err
 		}
-		s, err := begin(ctx, &p.gh, t, w.Terminal)
-		if err != nil {
-			return err
-		}
-		raw, err := json.Marshal(s)
+		t.host = Host(p.opt.Environ())
+		raw, err := p.firstState(ctx, t, w.Terminal)
 		if err == nil {
 			err = p.opt.Polls.WatchPoll(ctx, Slug, t.subject, w.Sentinel, raw, p.opt.Every)
 		}
@@ -322,26 +322,37 @@ func (p *Provider) round(ctx context.Context) time.Duration {
 // this order: what is lost by a crash between is read again, under the same ids.
 func (p *Provider) look(ctx context.Context, poll *surehook.Poll) (int, error) {
 	was := poll.Error
-	n, err := p.try(ctx, poll)
+	result, err := p.try(ctx, poll)
 	if ctx.Err() != nil {
-		return n, ctx.Err() // the claim runs out
+		return result.events, ctx.Err() // the claim runs out
 	}
-	wait := p.opt.Every
-	if err == nil {
-		poll.Failures, poll.Error = 0, ""
+	// A poll that read everything it is allowed to has succeeded, with a warning.
+	restricted := result.progressed && lasting(err)
+	poll.Error = ""
+	if err != nil {
+		poll.Error = err.Error()
+	}
+	if err == nil || restricted {
+		poll.Failures = 0
 	} else {
 		poll.Failures++
-		poll.Error = err.Error()
+	}
+	wait := p.opt.Every
+	if err != nil && (!result.progressed || rateLimited(err)) {
 		wait = p.backOff(poll.Failures, err)
 	}
 	saved, serr := p.opt.Polls.SavePoll(ctx, poll, wait)
 	if serr != nil {
-		return n, errors.Join(err, serr)
+		return result.events, errors.Join(err, serr)
 	}
-	if saved && poll.Error != was || poll.Failures == failOften {
-		p.report(ctx, poll, err)
+	// A restriction is reported each time, for the sentinels that have joined the poll since.
+	if saved && (poll.Error != was || restricted) || poll.Failures == failOften {
+		p.report(ctx, poll, lasting(err) && !restricted || poll.Failures >= failOften)
 	}
-	return n, err
+	if restricted {
+		return result.events, nil
+	}
+	return result.events, err
 }
 
 // backOff is how long to wait after failures in a row.
@@ -353,12 +364,10 @@ func (p *Provider) backOff(failures int, err error) time.Duration {
 	return wait
 }
 
-func (p *Provider) report(ctx context.Context, poll *surehook.Poll, err error) {
+func (p *Provider) report(ctx context.Context, poll *surehook.Poll, broken bool) {
 	if p.opt.Report == nil {
 		return
 	}
-	t, ok := errors.AsType[*trouble](err)
-	broken := ok && t.lasting || poll.Failures >= failOften
 	for _, id := range poll.Sentinels {
 		if rerr := p.opt.Report(ctx, id, broken, poll.Error); rerr != nil {
 			p.log.Warn("cannot update sentinel status", "sentinel_id", id, "error", rerr)
@@ -366,26 +375,54 @@ func (p *Provider) report(ctx context.Context, poll *surehook.Poll, err error) {
 	}
 }
 
+// outcome is what a poll achieved.
+type outcome struct {
+	events     int  // that were new
+	progressed bool // the subject was read, though some of its lists may have failed
+}
+
 // try is one look. State is the new one only if its events are stored.
-func (p *Provider) try(ctx context.Context, poll *surehook.Poll) (int, error) {
+func (p *Provider) try(ctx context.Context, poll *surehook.Poll) (outcome, error) {
 	t, err := parseTarget(poll.Subject)
 	if err != nil {
-		return 0, &trouble{message: err.Error(), lasting: true}
+		return outcome{}, &trouble{message: err.Error(), lasting: true}
 	}
-	events, next, err := lookAt(ctx, &p.gh, t, poll.State)
+	before, err := readOrigin(poll.State)
+	if err != nil {
+		return outcome{}, err
+	}
+	t.host = before.Host
+	current, err := before.locate(ctx, &p.gh, t)
+	if refusedWith(err, http.StatusNotFound) {
+		return p.gone(ctx, poll, t, before, err)
+	}
+	if err == nil {
+		t, err = p.follow(ctx, poll, t, current.Repository)
+	}
+	if err != nil {
+		return outcome{}, err
+	}
+	events, next, readErr := lookAt(ctx, &p.gh, t, poll.State)
 	if next == nil {
-		return 0, err
+		return outcome{}, readErr
 	}
-	n, perr := p.publish(ctx, events)
-	if perr != nil {
-		return n, perr
+	if current.Repository.Archived && !before.Repository.Archived {
+		ev, err := endEvent(github.End{Repository: current.Repository, Number: t.number})
+		if err != nil {
+			return outcome{}, err
+		}
+		events = append(events, ev)
 	}
-	raw, jerr := json.Marshal(next)
-	if jerr != nil {
-		return n, jerr
+	n, err := p.publish(ctx, events)
+	if err != nil {
+		return outcome{events: n}, err
+	}
+	raw, err := current.storeWith(next)
+	if err != nil {
+		return outcome{events: n}, err
 	}
 	poll.State = raw
-	return n, err
+	return outcome{events: n, progressed: true}, readErr
 }
 
 // publish stores events and counts the new ones. One that was stored before, even

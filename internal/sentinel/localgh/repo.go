@@ -52,7 +52,7 @@ type listed struct {
 
 // list reads a page of a repository's pull requests, the last updated first.
 func list(ctx context.Context, gh *tool, t target, state string, n int, tag string) (answer, []listed, error) {
-	a, err := gh.get(ctx, t.path(fmt.Sprintf("pulls?state=%s&sort=updated&direction=desc&per_page=%d&page=%d", state, perPage, n)), tag)
+	a, err := gh.get(ctx, t.host, t.path(fmt.Sprintf("pulls?state=%s&sort=updated&direction=desc&per_page=%d&page=%d", state, perPage, n)), tag)
 	if err != nil {
 		return a, nil, err
 	}
@@ -104,12 +104,18 @@ func lookAtRepo(ctx context.Context, gh *tool, t target, raw []byte) ([]surehook
 	if s.Heads == nil {
 		s.Heads = make(map[int]string)
 	}
+	for _, b := range s.Busy {
+		if !b.Owed {
+			b.State.extend(s.Listed)
+		}
+	}
 	lerr := s.list(ctx, gh, t)
 	if l, ok := errors.AsType[*trouble](lerr); lerr != nil && (!ok || !l.lasting || len(s.Busy) == 0) {
 		return nil, nil, lerr
 	}
 	var events []surehook.Event
 	errs := []error{lerr}
+	denied := make(denials)
 	for _, n := range s.turn() {
 		one, b := t, s.Busy[n]
 		one.number, one.subject = n, fmt.Sprintf("%s#%d", t.subject, n)
@@ -117,12 +123,12 @@ func lookAtRepo(ctx context.Context, gh *tool, t target, raw []byte) ([]surehook
 		if err != nil {
 			return nil, nil, err
 		}
-		more, next, err := lookAt(ctx, gh, one, raw)
+		more, next, err := lookAtPull(ctx, gh, one, raw, denied)
 		errs = append(errs, err)
-		if st, ok := next.(*state); ok {
-			b.State, events = st, append(events, more...)
+		if next != nil {
+			b.State, events = next, append(events, more...)
 			if s.Heads[n] != "" {
-				s.Heads[n] = st.Head
+				s.Heads[n] = next.Head
 			}
 		}
 		if l, ok := errors.AsType[*trouble](err); err == nil || ok && l.lasting {
@@ -183,7 +189,7 @@ func (s *repoState) happened(p listed, before time.Time) {
 		if since.Before(s.Start) {
 			since = s.Start
 		}
-		b = &busy{State: &state{Start: since, Comments: since}}
+		b = &busy{State: &state{Start: since, Comments: since, Extended: since}}
 		// Of one that isn't known the first commit is no push.
 		b.State.at(cmp.Or(known, p.Head.SHA), since)
 		if p.State == "closed" && p.Closed.Before(since) {

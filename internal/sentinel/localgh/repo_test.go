@@ -34,7 +34,7 @@ func TestRepository(t *testing.T) {
 	}
 	w.do(func() { w.asked = nil })
 	s.poll(h)
-	if len(w.asked) != 1 || !strings.HasSuffix(w.asked[0], " 304") {
+	if len(w.asked) != 2 || !strings.HasSuffix(w.asked[0], " 304") || !strings.HasSuffix(w.asked[1], " 304") {
 		t.Errorf("with nothing new %q were asked for", w.asked)
 	}
 	w.do(func() { w.comment(2, "a question"); w.touch() })
@@ -48,7 +48,7 @@ func TestRepository(t *testing.T) {
 	if n := s.poll(h); n != 0 {
 		t.Errorf("%d repeats", n)
 	}
-	s.want("comment by octocat: a question", "new commits", "check suite: failure", "review: approved by octocat", "merged by octocat")
+	s.want("comment by octocat: a question", "new commits", "check suite Octocat App: failure", "review: approved by octocat", "merged by octocat")
 }
 
 // A repository and its pull request watched at once give each fact one event.
@@ -93,9 +93,8 @@ func TestRepositoryOwes(t *testing.T) {
 			w.others = append(w.others, with(w.pull, "number", 2000+i, "updated_at", w.stamp()))
 		}
 	})
-	n, err := s.Poll(t.Context(), h)
-	if n != 1 || err == nil || !strings.Contains(err.Error(), "HTTP 404") { // the others are only listed
-		t.Error(n, err)
+	if n := s.poll(h); n != 1 || !strings.Contains(s.told[len(s.told)-1], "HTTP 404") { // the others are only listed
+		t.Error(n, s.told)
 	}
 	s.want("comment by octocat: x")
 	polls, _, err := s.store.ClaimPolls(t.Context(), Slug, []string{repository}, time.Minute, 1)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,6 +16,7 @@ type target struct {
 	subject     string // as the sentinel has it
 	owner, repo string
 	number      int
+	host        string
 }
 
 var (
@@ -51,6 +53,15 @@ func (t target) path(rest string) string {
 	return "repos/" + t.owner + "/" + t.repo + "/" + rest
 }
 
+func (t target) name() string { return t.owner + "/" + t.repo }
+
+// renamed returns the target under another name of its repository.
+func (t target) renamed(name string) (target, error) {
+	moved, err := parseTarget(strings.Replace(t.subject, "github:"+t.name(), "github:"+name, 1))
+	moved.host = t.host
+	return moved, err
+}
+
 func (t target) pull() string { return t.path("pulls/" + strconv.Itoa(t.number)) }
 
 // state is what is known of a pull request: how far GitHub's lists were read.
@@ -66,7 +77,38 @@ type state struct {
 	Pages    map[string]page `json:"pages,omitempty"` // by path
 	Pull     json.RawMessage `json:"pull,omitempty"`  // what events say of the pull request
 	Repo     json.RawMessage `json:"repo,omitempty"`
+
+	// Extended is Start for statuses, inline comments and the merge queue. It is later
+	// than Start in a watch that version 1.0.0 began.
+	Extended       time.Time `json:"extended,omitzero"`
+	OldReviews     int       `json:"old_reviews,omitempty"` // how many of Reviews precede Extended
+	PendingReviews []int64   `json:"pending_reviews,omitempty"`
+	ReviewComments []int64   `json:"review_comments,omitempty"`
+	Closer         *user     `json:"closer,omitempty"`
+	Queue          queue     `json:"queue,omitzero"`
 }
+
+// extend upgrades a state of version 1.0.0, which did not store the time of its last poll.
+// That poll came after the latest time in the state, and after polled, if that is known.
+// Starting from there loses nothing, and leaves out the pull request's history.
+func (s *state) extend(polled time.Time) {
+	if !s.Extended.IsZero() {
+		return
+	}
+	var p pull
+	_ = json.Unmarshal(s.Pull, &p) // empty before the first poll
+	activity := p.UpdatedAt
+	for _, h := range s.Heads {
+		for _, at := range h.Suites {
+			activity = latest(activity, time.Unix(at, 0))
+		}
+	}
+	s.Extended = latest(s.Start, polled, activity.Add(time.Second))
+	s.OldReviews = len(s.Reviews)
+	s.Pages = make(map[string]page) // the stored pull request lacks its base branch
+}
+
+func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare).UTC() }
 
 // head is a commit whose checks are watched.
 type head struct {
@@ -74,6 +116,8 @@ type head struct {
 	Left   time.Time        `json:"left,omitzero"` // when another commit took its place
 	Suites map[string]int64 `json:"suites,omitempty"`
 	Runs   map[string]int64 `json:"runs,omitempty"`
+
+	Statuses []int64 `json:"statuses,omitempty"`
 }
 
 // page is a page of a list as it was read last.
@@ -141,6 +185,7 @@ func (s *state) trim(now time.Time, used map[string]bool) {
 			s.Heads = append(s.Heads[:i], s.Heads[i+1:]...)
 		}
 	}
+	s.Queue.trim(now)
 	for path := range s.Pages {
 		if !used[path] {
 			delete(s.Pages, path)

@@ -133,7 +133,7 @@ func (w *world) run(rw http.ResponseWriter, r *http.Request) {
 // play answers gh's arguments as gh does: one that it doesn't know is an error.
 func (w *world) play(args []string) played {
 	path, tag := "", ""
-	if slices.Equal(args, []string{"auth", "token", "--hostname", "github.com"}) {
+	if slices.Equal(args, []string{"auth", "token"}) {
 		if w.fault != nil {
 			if p := w.fault("auth"); p != nil {
 				return *p
@@ -144,7 +144,7 @@ func (w *world) play(args []string) played {
 	for i := 1; i < len(args); i++ {
 		switch a := args[i]; a {
 		case "--include":
-		case "--method", "--hostname":
+		case "--method":
 			i++
 		case "-H":
 			i++
@@ -198,6 +198,9 @@ func (w *world) answer(status int, words, body, tag, stderr string, header ...st
 }
 
 func (w *world) find(path string) (any, bool) {
+	if path == "repos/octocat/Hello-World" {
+		return w.pull["base"].(map[string]any)["repo"], true
+	}
 	rest, ok := strings.CutPrefix(path, "repos/octocat/Hello-World/")
 	if !ok {
 		return nil, false
@@ -228,6 +231,8 @@ func (w *world) find(path string) (any, bool) {
 		return pageOf(q, out), true
 	case rest == "pulls/1347/reviews":
 		return pageOf(q, w.reviews), true
+	case rest == "pulls/1347/comments", rest == "issues/1347/timeline", strings.HasSuffix(rest, "/statuses"):
+		return []any{}, true
 	case isSuites:
 		return map[string]any{"total_count": len(w.suites[sha]), "check_suites": pageOf(q, w.suites[sha])}, true
 	case rest == "actions/runs":

@@ -79,13 +79,14 @@ func sentinelColumns(n *surehook.Sentinel) columns {
 	return columns{
 		{"status", (*string)(&n.Status)}, {"ended", (*string)(&n.Ended)}, {"watch", &n.Watch},
 		{"grouping", &n.Group}, {"label", &n.Label}, {"last_error", &n.LastError},
+		{"clauses", encoded(&n.Match, row.Clauses, row.ParseClauses)},
 	}
 }
 
 // fixedSentinelColumns lists the columns that such an update leaves alone.
 func fixedSentinelColumns(n *surehook.Sentinel) columns {
 	return columns{
-		{"endpoint_key", &n.EndpointKey}, {"clauses", encoded(&n.Match, row.Clauses, row.ParseClauses)},
+		{"endpoint_key", &n.EndpointKey},
 		{"until_kind", (*string)(&n.Until.Kind)}, {"until_at", &n.Until.At}, {"until_count", &n.Until.Count},
 		{"provider", &n.Provider}, {"session", &n.Session}, {"principal", &n.Principal},
 		{"events", &n.Events}, {"last_event_at", &n.LastEventAt}, {"created_at", &n.CreatedAt}, {"ended_at", &n.EndedAt},
