@@ -74,6 +74,24 @@ func TestPullRequest(t *testing.T) {
 	}
 }
 
+func TestPullRequestURLMayNameTheEnterpriseHost(t *testing.T) {
+	for _, c := range []struct {
+		provider, host string
+		accepted       bool
+	}{
+		{"", "git.example.com", true},
+		{"", "github.com", true},
+		{"", "other.example.com", false},
+		{LocalGH, "Git.example.com", true},
+		{LocalGH, "github.com", false},
+	} {
+		in := Short{PRURL: "https://" + c.host + "/o/r/pull/7", SessionID: "s", Provider: c.provider, GitHubHost: "git.example.com"}
+		if _, err := in.Spec(); (err == nil) != c.accepted {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
 func TestUntil(t *testing.T) {
 	for _, c := range []struct {
 		in   Until

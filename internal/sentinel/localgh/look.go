@@ -150,10 +150,19 @@ func (l *look) all() (usable bool, err error) {
 		l.read("comments", l.comments),
 		l.read("reviews", l.reviews),
 		l.read("inline comments", l.reviewComments),
-		l.read("the timeline", l.timeline),
+		l.read("the timeline", func() error { return l.timeline(p) }),
 		l.read("the merge queue", func() error { return l.queueBranch(p) }),
 	}
-	for _, h := range l.s.Heads {
+	pushed := p.Head.SHA != l.s.Head
+	l.s.at(p.Head.SHA, l.now)
+	before := len(l.events)
+	errs = append(errs, l.results(commit{head: l.s.Heads[0]})...)
+	if pushed {
+		if err := l.push(p, before); err != nil {
+			return false, err
+		}
+	}
+	for _, h := range l.s.Heads[1:] {
 		errs = append(errs, l.results(commit{head: h})...)
 	}
 	for _, h := range l.s.Queue.Commits {
@@ -189,6 +198,29 @@ func (l *look) read(kind string, list func() error) error {
 		l.denied[kind] = &named
 	}
 	return &named
+}
+
+// push reports a new head commit before its results, which are the events from the given
+// index on. The API has no time for a push, only that of the pull request's last change.
+func (l *look) push(p pull, results int) error {
+	at := p.UpdatedAt
+	for _, result := range l.events[results:] {
+		if result.OccurredAt.Before(at) {
+			at = result.OccurredAt
+		}
+	}
+	var described map[string]any
+	if err := json.Unmarshal(l.s.Pull, &described); err != nil {
+		return errAnswer
+	}
+	described["updated_at"] = at
+	id := fmt.Sprintf("gh:pull:%d:push:%.16s:%d", p.ID, p.Head.SHA, l.s.pushed(p.Head.SHA))
+	if err := l.add("pull_request", "synchronize", id, map[string]any{"pull_request": described}); err != nil {
+		return err
+	}
+	last := len(l.events) - 1
+	l.events = slices.Insert(l.events[:last], 0, l.events[last]) // sorting keeps it first among equal times
+	return nil
 }
 
 func (l *look) closing(p pull) error {
@@ -284,13 +316,6 @@ func (l *look) pull() error {
 	l.s.Pull, l.s.Repo = short, nil
 	if l.s.Repo, err = only(p.Base.Repo, "id", "full_name", "html_url"); err != nil {
 		return errAnswer
-	}
-	if p.Head.SHA != l.s.Head {
-		l.s.at(p.Head.SHA, l.now)
-		id := fmt.Sprintf("gh:pull:%d:push:%.16s:%d", p.ID, p.Head.SHA, l.s.pushed(p.Head.SHA))
-		if err := l.add("pull_request", "synchronize", id, nil); err != nil {
-			return err
-		}
 	}
 	l.s.Pages[path] = page{Tag: a.etag()}
 	return nil

@@ -50,7 +50,7 @@ type timelineEvent struct {
 }
 
 // timeline reports removals from the merge queue, and notes who closed the pull request.
-func (l *look) timeline() error {
+func (l *look) timeline(p pull) error {
 	return l.pages(l.t.path("issues/"+strconv.Itoa(l.t.number)+"/timeline"), "", func(raw json.RawMessage) error {
 		var e timelineEvent
 		if err := json.Unmarshal(raw, &e); err != nil {
@@ -63,13 +63,13 @@ func (l *look) timeline() error {
 			l.s.Queue.Added = latest(l.s.Queue.Added, e.Created)
 		case "removed_from_merge_queue":
 			l.s.Queue.Removed = latest(l.s.Queue.Removed, e.Created)
-			return l.dequeued(e)
+			return l.dequeued(p, e)
 		}
 		return nil
 	})
 }
 
-func (l *look) dequeued(e timelineEvent) error {
+func (l *look) dequeued(p pull, e timelineEvent) error {
 	if e.Created.Before(l.s.Extended) || slices.Contains(l.s.Queue.Removals, e.ID) {
 		return nil
 	}
@@ -78,7 +78,7 @@ func (l *look) dequeued(e timelineEvent) error {
 		return detailsErr
 	}
 	// The queue's branch is gone by now, and may have lived only between two polls.
-	if sha := details.BeforeCommit.OID; hexText(sha) && sha != l.s.Head {
+	if sha := details.BeforeCommit.OID; hexText(sha) && sha != p.Head.SHA {
 		l.s.Queue.add(sha)
 	}
 	reason := cmp.Or(webhookReasons[details.Reason], strings.ToUpper(details.Reason))

@@ -1,0 +1,87 @@
+package github
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/surehook/surehook/internal/sentinel"
+)
+
+func TestNewWatchesGetEveryType(t *testing.T) {
+	if got := sentinel.DefaultTypes("github:o/r#7"); !slices.Equal(got, Types) {
+		t.Errorf("the default types are %q, want %q", got, Types)
+	}
+}
+
+func TestEventsAreBoundedWhateverTheText(t *testing.T) {
+	const (
+		common = `"repository":{"id":1,"full_name":"o/r","html_url":TEXT},"sender":{"login":TEXT},` +
+			`"pull_request":{"number":7,"title":TEXT,"html_url":TEXT,"head":{"sha":TEXT,"ref":TEXT}}`
+		remark = `{"state":TEXT,"body":TEXT,"path":TEXT,"html_url":TEXT,"user":{"login":TEXT}}`
+		check  = `{"app":{"name":TEXT},"conclusion":TEXT,"head_sha":TEXT,"head_branch":TEXT}`
+	)
+	payloads := map[string]string{
+		"pull_request":                `"action":"dequeued","reason":TEXT`,
+		"pull_request_review":         `"action":"submitted","review":` + remark,
+		"pull_request_review_comment": `"action":"created","comment":` + remark,
+		"issue_comment":               `"action":"created","issue":{"number":7,"title":TEXT,"pull_request":{}},"comment":` + remark,
+		"check_suite":                 `"action":"completed","check_suite":` + check,
+		"status":                      `"sha":TEXT,"state":TEXT,"context":TEXT,"description":TEXT,"target_url":TEXT`,
+	}
+	for _, unit := range []string{"a", "<", "\x01", "a\r\n", "\"", "a\u2028", "\ufffd", "😀"} {
+		text, err := json.Marshal(strings.Repeat(unit, 1<<14))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for kind, members := range payloads {
+			ev, known, err := Map(kind, []byte(strings.ReplaceAll("{"+common+","+members+"}", "TEXT", string(text))))
+			if !known || len(ev.Data) > 32<<10 {
+				t.Fatalf("%s of %q: %d bytes, %v", kind, unit, len(ev.Data), err)
+			}
+			cloud, _ := ev.CloudEvent()
+			if summary := fmt.Sprint(cloud.Extensions["summary"]); len(summary) > maxSummary+len("…") || strings.ContainsAny(summary, "\r\n\x01\u2028") {
+				t.Errorf("%s: the summary is %q", kind, summary)
+			}
+		}
+	}
+}
+
+func TestInlineCommentNamesItsLineAndCommit(t *testing.T) {
+	for position, want := range map[string]string{
+		`"line":12`:   `"head_sha":"new","body":"Why?","author":"mona","path":"a.go","line":12,"review_id":5}`,
+		`"line":null`: `"head_sha":"old","body":"Why?","author":"mona","path":"a.go","line":9,"review_id":5}`,
+	} {
+		raw := `{"action":"created","repository":{"full_name":"o/r"},"pull_request":{"number":7,"head":{"sha":"new"}},"comment":{` + position +
+			`,"original_line":9,"original_commit_id":"old","path":"a.go","body":"Why?","user":{"login":"mona"},"pull_request_review_id":5}}`
+		if ev, _, err := Map("pull_request_review_comment", []byte(raw)); err != nil || !strings.HasSuffix(string(ev.Content()), want) {
+			t.Errorf("%s: %s, %v", position, ev.Content(), err)
+		}
+	}
+}
+
+func TestOnlyTheMergeQueuesOwnBranchNamesAPullRequest(t *testing.T) {
+	const run = `{"action":"completed","repository":{"id":1,"full_name":"o/r"},"workflow_run":{"head_branch":%q,"head_repository":{"id":%d}}}`
+	for _, c := range []struct {
+		branch     string
+		repository int
+		want       string
+	}{
+		{"gh-readonly-queue/main/pr-7-abc", 1, "github:o/r#7"},
+		{"gh-readonly-queue/release/pr-1-x/pr-7-abc", 1, "github:o/r#7"},
+		{"gh-readonly-queue/main/pr-7-abc", 2, "github:o/r"},
+		{"fix/pr-7-abc", 1, "github:o/r"},
+	} {
+		if ev, _, err := Map("workflow_run", fmt.Appendf(nil, run, c.branch, c.repository)); err != nil || ev.Subjects[0] != c.want {
+			t.Errorf("%+v: %q, %v", c, ev.Subjects, err)
+		}
+	}
+}
+
+func TestPushWebhookWithUnixTimesIsIgnored(t *testing.T) {
+	if _, known, err := Map("push", []byte(`{"repository":{"full_name":"o/r","created_at":1,"updated_at":null}}`)); known || err != nil {
+		t.Error(known, err)
+	}
+}
