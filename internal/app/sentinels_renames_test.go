@@ -113,6 +113,15 @@ func TestRedeliveriesDoNotUndoARename(t *testing.T) {
 	w.want("active", "acme/store#1 comment by mona: One")
 }
 
+func TestRedeliveredDeletionSparesTheNextRepository(t *testing.T) {
+	s := newGitHubSite(t, byWebhook, "github.com")
+	s.hook()
+	s.repo.Delete()
+	w := s.watch(s.github.CreateRepository("acme/shop").Open("Start over").Subject())
+	s.github.Deliver(s.github.Deliveries()[0])
+	w.want("active")
+}
+
 func TestRenameMovesOnlySentinelsThatReceiveTheEvents(t *testing.T) {
 	s := newGitHubSite(t, byWebhook, "github.com", func(c *config.Config) { c.GitHubWebhookTenant = "ours" })
 	s.hook()

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -44,6 +45,7 @@ type record struct {
 	Name    string    `json:"name"`
 	Updated time.Time `json:"updated"`          // GitHub's updated_at when Name was recorded
 	Former  []string  `json:"former,omitempty"` // in lower case
+	Deleted bool      `json:"deleted,omitempty"`
 }
 
 // supersedes reports whether an observation predates the recorded name, as a late or
@@ -138,6 +140,7 @@ func (r *Repositories) Observe(ctx context.Context, o Observation) (string, erro
 		rec.addFormer(former)
 	}
 	rec.Name = name
+	rec.Deleted = false
 	rec.Updated = o.Repository.UpdatedAt.Time
 	return name, r.save(ctx, key, rec)
 }
@@ -145,69 +148,61 @@ func (r *Repositories) Observe(ctx context.Context, o Observation) (string, erro
 // formerNames lists the outdated names under which the repository may have sentinels.
 func (r *Repositories) formerNames(ctx context.Context, o Observation, rec record) ([]string, error) {
 	var names []string
-	if rec.Name != "" && !strings.EqualFold(rec.Name, o.Repository.FullName) {
-		names = append(names, rec.Name)
+	for _, name := range slices.Compact([]string{strings.ToLower(rec.Name), strings.ToLower(o.FormerName)}) {
+		if name == "" || strings.EqualFold(name, o.Repository.FullName) {
+			continue
+		}
+		holder, _, err := r.holder(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		if holder == "" || holder == r.recordKey(o.Repository) {
+			names = append(names, name)
+		}
 	}
-	switch strings.ToLower(o.FormerName) {
-	case "", strings.ToLower(rec.Name), strings.ToLower(o.Repository.FullName):
-		return names, nil
-	}
-	holder, _, err := r.holder(ctx, o.FormerName)
-	if holder == "" || holder == r.recordKey(o.Repository) {
-		names = append(names, o.FormerName)
-	}
-	return names, err
+	return names, nil
 }
 
-// claim makes a repository the holder of its name. If another one still holds it, that one
-// was renamed or deleted without notice. Sentinels that are older than the new repository
-// are meant for the other, so they wait under a placeholder until it is observed again.
+// claim makes a repository the holder of its name. If an older one still holds it, that one
+// was renamed or deleted without notice. Sentinels that predate the new repository are meant
+// for the old one, so they wait under the placeholder OWNER/NAME@ID until it is observed again.
 func (r *Repositories) claim(ctx context.Context, repo Repository) error {
-	key, other, err := r.holder(ctx, repo.FullName)
+	key, old, err := r.holder(ctx, repo.FullName)
 	if err != nil {
 		return err
 	}
-	if key != r.recordKey(repo) && strings.EqualFold(other.Name, repo.FullName) {
-		other.vacate(key)
+	stillHeld := strings.EqualFold(old.Name, repo.FullName) && !old.Deleted
+	if stillHeld && repo.CreatedAt.After(old.Updated) {
+		old.addFormer(old.Name)
+		old.Name += "@" + path.Base(key)
 		problem := "another repository now has the name " + repo.FullName + "; this watch resumes when GitHub reports the original repository's new name"
-		err := r.rename(ctx, renaming{from: repo.FullName, to: other.Name, createdBefore: &repo.CreatedAt.Time, problem: problem})
+		err := r.rename(ctx, renaming{from: repo.FullName, to: old.Name, createdBefore: &repo.CreatedAt.Time, problem: problem})
 		if err != nil {
 			return err
 		}
-		if err := r.save(ctx, key, other); err != nil {
+		if err := r.save(ctx, key, old); err != nil {
 			return err
 		}
 	}
 	return r.save(ctx, r.holderKey(repo.FullName), r.recordKey(repo))
 }
 
-// vacate replaces the name with OWNER/NAME@ID, which no repository can have.
-func (rec *record) vacate(key string) {
-	if !isPlaceholder(rec.Name) {
-		rec.addFormer(rec.Name)
-		rec.Name += "@" + key[strings.LastIndex(key, "/")+1:]
-	}
-}
-
-func isPlaceholder(name string) bool { return strings.Contains(name, "@") }
-
-// Release frees the name of a deleted repository. Its remaining sentinels stay with the name.
-func (r *Repositories) Release(ctx context.Context, repo Repository) error {
+// MarkDeleted records a deletion. The remaining sentinels stay with the name, for a repository that takes it.
+func (r *Repositories) MarkDeleted(ctx context.Context, repo Repository) error {
 	if r == nil {
 		return nil
 	}
 	key := r.recordKey(repo)
 	var rec record
-	if err := r.load(ctx, key, &rec); err != nil || rec.Name == "" {
+	if err := r.load(ctx, key, &rec); err != nil {
 		return err
 	}
-	rec.vacate(key)
-	rec.Updated = repo.UpdatedAt.Time
+	rec.Deleted = true
 	return r.save(ctx, key, rec)
 }
 
-// Replaces reports whether repo has a name that was last observed on another repository.
-func (r *Repositories) Replaces(ctx context.Context, repo Repository) (bool, error) {
+// NameHeldByAnother reports whether a repository's name was last claimed by another repository.
+func (r *Repositories) NameHeldByAnother(ctx context.Context, repo Repository) (bool, error) {
 	if r == nil {
 		return false, nil
 	}
@@ -230,7 +225,7 @@ func (r *Repositories) resolve(ctx context.Context, w sentinel.Watch) ([]string,
 		if err != nil {
 			return nil, err
 		}
-		if rec.Name == "" || isPlaceholder(rec.Name) || strings.EqualFold(rec.Name, name) {
+		if rec.Name == "" || rec.Deleted || strings.Contains(rec.Name, "@") || strings.EqualFold(rec.Name, name) {
 			continue
 		}
 		receives, err := r.audience(ctx)

@@ -72,10 +72,14 @@ func (r *Repositories) watchers(ctx context.Context, name string) ([]*surehook.E
 }
 
 // watchedPulls lists the pull requests of a repository that a sentinel names.
-func (r *Repositories) watchedPulls(ctx context.Context, name string) ([]int, error) {
+func (r *Repositories) watchedPulls(ctx context.Context, repo Repository) ([]int, error) {
 	if r == nil {
 		return nil, nil
 	}
+	if taken, err := r.NameHeldByAnother(ctx, repo); taken || err != nil {
+		return nil, err
+	}
+	name := repo.FullName
 	endpoints, err := r.watchers(ctx, name)
 	var numbers []int
 	for _, ep := range endpoints {

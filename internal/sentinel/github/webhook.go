@@ -174,7 +174,7 @@ func (h *Webhook) publishEnd(ctx context.Context, id string, p *payload) (answer
 	if !p.Repository.Valid() {
 		return answer{}, ErrPayload
 	}
-	numbers, err := h.opt.Repositories.watchedPulls(ctx, p.Repository.FullName)
+	numbers, err := h.opt.Repositories.watchedPulls(ctx, *p.Repository)
 	if err != nil {
 		return answer{}, err
 	}
@@ -189,14 +189,14 @@ func (h *Webhook) publishEnd(ctx context.Context, id string, p *payload) (answer
 			eventID = fmt.Sprint(id, ":", number)
 		}
 		response, err = h.store(ctx, eventID, ev)
-		if surehook.CodeOf(err) == surehook.Conflict { // a redelivery, after the name was released
+		if surehook.CodeOf(err) == surehook.Conflict { // a redelivery, after a rename
 			response = answer{ID: eventID, Duplicate: true}
 		} else if err != nil {
 			return answer{}, err
 		}
 	}
 	if p.Action == "deleted" {
-		err = h.opt.Repositories.Release(ctx, *p.Repository)
+		err = h.opt.Repositories.MarkDeleted(ctx, *p.Repository)
 	}
 	return response, err
 }

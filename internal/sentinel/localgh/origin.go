@@ -138,8 +138,8 @@ func (p *Provider) resolve(ctx context.Context, t target) (string, error) {
 		}
 	}
 	// The subject's poll may still be for the name's previous repository. Running it moves it away.
-	replaces, err := p.opt.Repositories.Replaces(ctx, o.Repository)
-	if replaces {
+	taken, err := p.opt.Repositories.NameHeldByAnother(ctx, o.Repository)
+	if taken {
 		_, _ = p.now(ctx, t.subject) // the poll reports its own failure
 	}
 	return t.subject, err
@@ -200,7 +200,7 @@ func (p *Provider) gone(ctx context.Context, poll *surehook.Poll, t target, o or
 		if result.events, err = p.publish(ctx, []surehook.Event{ev}); err != nil {
 			return result, err
 		}
-		if err := p.opt.Repositories.Release(ctx, o.Repository); err != nil {
+		if err := p.opt.Repositories.MarkDeleted(ctx, o.Repository); err != nil {
 			return result, err
 		}
 		o.Gone = true

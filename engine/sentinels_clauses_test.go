@@ -1,0 +1,44 @@
+package engine_test
+
+import (
+	"testing"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
+)
+
+func TestChangedClausesAreCheckedAndStored(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		e := enginetest.Start(t, engine.Options{Store: enginetest.Open(t, dsn), AllowNetworks: enginetest.Loopback()})
+		ep, err := e.CreateSentinel(t.Context(), engine.Sentinel{
+			Match:  []surehook.Clause{{Subject: "old"}},
+			Until:  surehook.Until{Kind: surehook.UntilNever},
+			URL:    receivertest.New(t, passing(nil)).URL,
+			Secret: sentinelSecret,
+		}, engine.Actor{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		setSubject := func(subject string) error {
+			_, err := e.ChangeSentinel(t.Context(), ep.ID, func(s *surehook.Sentinel) error {
+				s.Match = []surehook.Clause{{Subject: subject}}
+				return nil
+			}, "sentinel.rename", engine.Actor{})
+			return err
+		}
+		if err := setSubject("new"); err != nil {
+			t.Fatal(err)
+		}
+		if err := setSubject(""); surehook.CodeOf(err) != surehook.InvalidRequest {
+			t.Errorf("an empty subject: %v", err)
+		}
+		for subject, want := range map[string]int{"old": 0, "new": 1} {
+			receipt, err := e.Publish(t.Context(), surehook.Event{Type: "a", Subjects: []string{subject}, Data: []byte(`1`)})
+			if err != nil || receipt.Deliveries != want {
+				t.Errorf("%s: %d deliveries, %v", subject, receipt.Deliveries, err)
+			}
+		}
+	})
+}
