@@ -89,7 +89,7 @@ func (p *payload) heads() []head {
 	if pr := p.PullRequest; pr != nil {
 		add(pr, cmp.Or(p.After, pr.Head.SHA))
 	}
-	if check := p.check(); check != nil {
+	if check := cmp.Or(p.check(), p.CheckRun); check != nil {
 		for _, pr := range check.pulls(p.Repository) {
 			add(pr, check.HeadSHA)
 		}

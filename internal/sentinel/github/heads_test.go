@@ -33,6 +33,8 @@ func TestChecksFromForksAreMatchedByHeadCommit(t *testing.T) {
 		{"closed", "pull_request", "closed", pull7, 1, ""},
 		{"later", "check_suite", "completed", check, 1, "github:o/r#8 " + parent},
 		{"run", "workflow_run", "completed", check, 1, "github:o/r#7 " + parent},
+		{"started", "check_run", "created", `{"head_sha":"abc","pull_requests":[{"number":9,"base":{"repo":{"id":3}}}]}`, 3, ""},
+		{"learned", "check_suite", "completed", check, 3, "github:o/r#9 " + parent},
 	} {
 		h, err := New(Options{Publish: e.Publish, Secrets: []string{"0123456789abcdef"}, Settings: store}) // as after a restart
 		if err != nil {

@@ -52,6 +52,7 @@ type payload struct {
 	Repository  *Repository `json:"repository"`
 	Sender      user        `json:"sender"`
 	CheckSuite  *run        `json:"check_suite"`
+	CheckRun    *run        `json:"check_run"` // only for the head index
 	WorkflowRun *run        `json:"workflow_run"`
 	PullRequest *pull       `json:"pull_request"`
 	Review      *remark     `json:"review"`

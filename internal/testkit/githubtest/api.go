@@ -99,7 +99,7 @@ func (c call) repository() (found *Repository, rest []string, moved bool) {
 		return found, parts[3:], found != nil && !strings.EqualFold(found.fullName, name)
 	}
 	for _, r := range c.repositories {
-		if len(parts) >= 2 && parts[0] == "repositories" && parts[1] == fmt.Sprint(r.id) {
+		if len(parts) >= 2 && parts[0] == "repositories" && parts[1] == strconv.FormatInt(r.id, 10) {
 			return r, parts[2:], false
 		}
 	}

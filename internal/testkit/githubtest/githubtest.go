@@ -25,7 +25,7 @@ import (
 )
 
 // Token is the only token that the API accepts.
-const Token = "github_pat_dummy"
+const Token = "github_pat_dummy" //nolint:gosec // a dummy
 
 // Author opens, pushes to and merges all pull requests.
 const Author = "octocat"
