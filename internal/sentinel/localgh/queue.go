@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidwall/gjson"
+
 	"github.com/surehook/surehook/internal/sentinel/github"
 )
 
@@ -52,6 +54,10 @@ type timelineEvent struct {
 // timeline reports removals from the merge queue, and notes who closed the pull request.
 func (l *look) timeline(p pull) error {
 	return l.pages(l.t.path("issues/"+strconv.Itoa(l.t.number)+"/timeline"), "", func(raw json.RawMessage) error {
+		kind := gjson.GetBytes(raw, "event").Str
+		if kind != "closed" && !strings.HasSuffix(kind, "_merge_queue") {
+			return nil // the many other kinds have no common format
+		}
 		var e timelineEvent
 		if err := json.Unmarshal(raw, &e); err != nil {
 			return errAnswer
