@@ -76,6 +76,8 @@ type Sentinel struct {
 	LastEventTs    int64              `json:"lastEventTs,omitempty"`
 	LastError      string             `json:"lastError,omitempty"`
 	DeliveryStatus *SentinelDelivered `json:"deliveryStatus,omitempty"` // where something was queued
+
+	Warnings []string `json:"warnings,omitempty"` // reasons why it may miss events; set only when it is created
 }
 
 // SentinelDelivered sums up what became of a sentinel's events.

@@ -40,6 +40,7 @@ func (c *cmd) sentinelWatchCmd() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		c.warnAll(made.Warnings)
 		if err := c.sentinel(made); err != nil {
 			return err
 		}

@@ -102,7 +102,9 @@ func (s *Service) Create(ctx context.Context, c Caller, spec Spec) (View, error)
 		s.abandon(in)
 		return View{}, refused(err)
 	}
-	return view(c, ep), nil
+	created := view(c, ep)
+	created.Warnings = warnings(ctx, p, ep)
+	return created, nil
 }
 
 // watch has a sentinel's provider begin to watch. That the watch is to be cancelled is

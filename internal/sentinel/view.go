@@ -26,6 +26,8 @@ type View struct {
 	LastEventTs    int64           `json:"lastEventTs,omitempty"`
 	LastError      string          `json:"lastError,omitempty"`
 	DeliveryStatus *DeliveryStatus `json:"deliveryStatus,omitempty"` // where it was read, and something was queued
+
+	Warnings []string `json:"warnings,omitempty" doc:"Reasons why the sentinel may miss events. Only the response that creates it has them."`
 }
 
 // TargetView is where events go. A URL's query may be the receiver's secret, so only

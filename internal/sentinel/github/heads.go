@@ -44,6 +44,17 @@ func branchKey(repository int64, branch string) string {
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, repository, "/", branch)))
 }
 
+// pullKey stands in for a SHA in an entry that only records that a pull request's commits are known.
+func pullKey(repository string, number int) string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, strings.ToLower(repository), "#", number)))
+}
+
+func (x *headIndex) knowsPull(ctx context.Context, repository string, number int) (bool, error) {
+	key := pullKey(repository, number)
+	heads, err := x.bucket(ctx, key)
+	return slices.ContainsFunc(heads, func(h head) bool { return h.SHA == key }), err
+}
+
 func bucketName(sha string) string {
 	return fmt.Sprint("github_heads/", crc32.ChecksumIEEE([]byte(sha))%headBuckets)
 }
@@ -82,6 +93,7 @@ func (p *payload) heads() []head {
 	add := func(pr *pull, sha string) {
 		closed := p.Action == "closed" || pr.State == "closed"
 		entries = append(entries, head{SHA: sha, Number: pr.Number, Closed: closed})
+		entries = append(entries, head{SHA: pullKey(p.Repository.FullName, pr.Number), Number: pr.Number})
 		if pr.Head.Repo.ID == p.Repository.ID {
 			entries = append(entries, head{SHA: branchKey(p.Repository.ID, pr.Head.Ref), Number: pr.Number, Closed: closed})
 		}

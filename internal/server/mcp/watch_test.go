@@ -22,7 +22,7 @@ func TestWatch(t *testing.T) {
 			t.Fatal(text)
 		}
 		if made.Status != "active" || made.Provider != "webhook" || made.Target.SessionID != "s1" || made.Target.Urgency != "interrupt" || made.Until.Kind != "subject_terminal" || made.Label != "my PR" ||
-			len(made.Match) != 1 || made.Match[0].Subject != "github:octocat/Hello-World#7" || len(made.Match[0].Types) != 6 {
+			len(made.Match) != 1 || made.Match[0].Subject != "github:octocat/Hello-World#7" || len(made.Match[0].Types) != 11 {
 			t.Errorf("%+v", made)
 		}
 		if text := call(t, cs, "sentinel_watch", map[string]any{"subject": "build:*", "sessionId": "s2", "types": []string{"build.done"}, "until": "never"}, &second); text != "" {
