@@ -14,7 +14,11 @@ func (r *Route) audit(p *Parcel, a *surehook.Attempt) []byte {
 	tail := p.auditTail()
 	b := make([]byte, 0, len(tail)+192)
 	b = rawjson.AppendMember(append(b, '{'), "schema", string(r.envelope))
-	b = rawjson.AppendMember(append(b, ','), "event_id", r.id(p.event.WebhookID(r.Scope())))
+	id, derived := r.eventID(p.event)
+	b = rawjson.AppendMember(append(b, ','), "event_id", id)
+	if derived {
+		b = rawjson.AppendMember(append(b, ','), "original_event_id", p.event.WebhookID(r.Scope()))
+	}
 	b = rawjson.AppendMember(append(b, ','), "delivery_id", r.id(a.ID))
 	b = rawjson.AppendMember(append(b, ','), "delivered_at", Timestamp(a.CreatedAt))
 	b = append(b, `,"attempt":`...)

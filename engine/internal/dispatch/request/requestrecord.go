@@ -173,6 +173,9 @@ func Rebuild(a *surehook.Attempt, stored *surehook.Event, plan expr.Plan) *sureh
 	if flags&flagTypeHeader == 0 {
 		r.profile.TypeHeader = ""
 	}
+	if r.profile.BareIDs {
+		r.verbatimIDs = sentVerbatimIDs(*r, &event, a)
+	}
 	r.header = r.staticHeader(fields[fieldUserAgent])
 	sent := &surehook.SentRequest{Method: cmp.Or(fields[fieldMethod], http.MethodPost), URL: fields[fieldURL], EventType: event.Type}
 	if plan.Request != nil {
@@ -219,6 +222,13 @@ func (s *Sender) Preview(e *surehook.Endpoint, ev *surehook.Event, a surehook.At
 // sentBody reports whether body is the one that an attempt with a record sent.
 func sentBody(a *surehook.Attempt, body []byte) bool {
 	return crc32.ChecksumIEEE(body) == binary.BigEndian.Uint32(a.RequestRecord)
+}
+
+// sentVerbatimIDs reports whether an attempt sent the publisher's ID in place of a ULID.
+// The record's flags are all in use, so the checksum of the body decides.
+func sentVerbatimIDs(r Route, ev *surehook.Event, a *surehook.Attempt) bool {
+	r.verbatimIDs = true
+	return sentBody(a, r.body(&Parcel{event: ev}, a))
 }
 
 // Transformed reports whether an attempt's body came from a transform.

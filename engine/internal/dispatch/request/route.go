@@ -37,6 +37,7 @@ type Route struct {
 	snapshot    string             // see requestRecord
 	transformed []byte             // the body, in the route of one attempt; see With
 	computed    *expr.RequestParts // the request transform's value, likewise
+	verbatimIDs bool               // rebuilds a request of 1.0.0 or earlier, which derived no ULIDs
 	redactor    credential.Redactor
 	broken      surehook.Code // why no request can be made
 	reason      string

@@ -3,9 +3,6 @@ package request
 import (
 	"bytes"
 	"strconv"
-	"strings"
-
-	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
@@ -29,8 +26,8 @@ func (r *Route) fields(ev *surehook.Event, a *surehook.Attempt, signature string
 	if p.SubscriptionHeader != "" {
 		add(p.SubscriptionHeader, r.ID)
 	}
-	id := ev.WebhookID(r.Scope())
-	add(p.IDHeader, r.id(id))
+	id, _ := r.eventID(ev)
+	add(p.IDHeader, id)
 	if p.DeliveryHeader != "" {
 		add(p.DeliveryHeader, r.id(a.ID))
 	}
@@ -83,7 +80,8 @@ func Body(e *surehook.Endpoint, ev *surehook.Event, a *surehook.Attempt) []byte 
 
 // WebhookID is an event's id at an endpoint, as it stands there.
 func WebhookID(e *surehook.Endpoint, ev *surehook.Event) string {
-	return describe(e).id(ev.WebhookID(e.Scope()))
+	id, _ := describe(e).eventID(ev)
+	return id
 }
 
 // body is what is sent: the event's bytes, or around them what tells of this
@@ -114,19 +112,4 @@ func (r *Route) Compact(p *Parcel) *Parcel {
 	compacted := &Parcel{event: &event}
 	compacted.bodySlot(r.envelope, id).Store(&body)
 	return compacted
-}
-
-// id is how an id stands in a request. One that a caller made up is never changed.
-func (r *Route) id(id string) string {
-	if !r.profile.BareIDs {
-		return id
-	}
-	for _, prefix := range [...]string{"evt_", "dlv_"} {
-		if bare, ok := strings.CutPrefix(id, prefix); ok {
-			if _, err := ulid.ParseStrict(bare); err == nil {
-				return bare
-			}
-		}
-	}
-	return id
 }
