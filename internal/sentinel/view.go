@@ -93,25 +93,27 @@ func deliveryStatus(d surehook.SentinelDelivery) *DeliveryStatus {
 	return out
 }
 
-// lastError says why an attempt failed, without a URL. What ended a delivery at
-// once comes first.
+// lastError says why an attempt failed, without a URL. For a dead delivery it
+// begins with why there are no more attempts.
 func lastError(a *surehook.Attempt) string {
 	why := cmp.Or(a.Error, string(a.Code))
 	if a.HTTPStatus != 0 {
 		why = fmt.Sprintf("%s: HTTP %d", a.Code, a.HTTPStatus)
 	}
-	switch {
-	case a.Status != surehook.AttemptDead:
+	if a.Status != surehook.AttemptDead {
 		return why
-	case a.HTTPStatus == 410, a.HTTPStatus == 413, a.Code == surehook.SecretUnavailable:
-		return DeliveredRejected + ": " + why
-	case a.Code == surehook.ExpiredSentinel, a.Code == surehook.RemovedSentinel:
-		return string(a.Code)
 	}
-	return why
+	switch a.Code {
+	case surehook.ExpiredSentinel, surehook.RemovedSentinel:
+		return string(a.Code)
+	case surehook.EventUnavailable, surehook.SentinelFull, surehook.InboxFull, surehook.SessionEnded, surehook.EndpointDisabled:
+		return why // the receiver did not end it
+	default:
+		return DeliveredRejected + ": " + why
+	}
 }
 
-// DeliveredRejected is why a delivery died that the callback refused for good.
+// DeliveredRejected marks a delivery that has used all its attempts, or was refused permanently.
 const DeliveredRejected = "delivered_rejected"
 
 // stamp is a time in Unix milliseconds; the zero time is 0.

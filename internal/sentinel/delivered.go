@@ -1,0 +1,22 @@
+package sentinel
+
+import (
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// keepDelivered is how long a delivered event stays in a webhook target's DeliveryStatus.
+const keepDelivered = 24 * time.Hour
+
+// outboxEmpty reports whether a webhook target has nothing pending, dead or recently delivered.
+func (s *Service) outboxEmpty(ep *surehook.Endpoint, d surehook.SentinelDelivery) bool {
+	if ep.Pulled() || d.Pending > 0 || d.Dead > 0 {
+		return false
+	}
+	if d.Last == nil || d.Last.Status != surehook.AttemptSucceeded {
+		return false
+	}
+	return storage.Of(s.e).Now(time.Now).Sub(d.Last.CreatedAt) >= keepDelivered
+}
