@@ -304,6 +304,17 @@ type Queued struct {
 	InProgress int     `json:"in_progress"`
 	Replay     *Replay `json:"replay,omitempty"`
 	Filtered   int     `json:"filtered,omitempty"` // rejected by the endpoint's filter
+
+	// Skipped lists the IDs that were left out under the pylota profile, or is nil.
+	// It is a pointer so that Queued stays comparable.
+	Skipped *[]SkippedEvent `json:"skipped,omitempty"`
+	Warning string          `json:"warning,omitempty"` // set if the endpoint is disabled
+}
+
+// SkippedEvent is an ID that a replay left out.
+type SkippedEvent struct {
+	ID     string `json:"id"`
+	Reason string `json:"reason"` // such as event_unavailable or not_subscribed
 }
 
 // Replay is a background replay.

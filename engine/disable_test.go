@@ -270,9 +270,7 @@ func testTestDeliveries(t *testing.T, b *bed) {
 	if got, err := b.Replay(t.Context(), ep.ID, engine.ReplayRequest{Since: b.now().Add(-3 * day)}, engine.Actor{}); err != nil || got.Queued != 0 {
 		t.Errorf("replayed: %+v, %v", got, err)
 	}
-	if _, err := b.Replay(t.Context(), ep.ID, engine.ReplayRequest{IDs: ids[:1]}, engine.Actor{}); surehook.CodeOf(err) != surehook.InvalidRequest {
-		t.Errorf("replayed: %v", err)
-	}
+	wantSkipped(t, b.replayIDs(ep, ids[0]), 0, engine.SkippedEvent{ID: ids[0], Reason: engine.SkipTest})
 	b.publish("a", "1")
 	all.Wait(t, 1)
 	r.Wait(t, 3)

@@ -135,7 +135,7 @@ type Options struct {
 	Logger  *slog.Logger
 	Observe func(Try)                // called after each attempt, from many goroutines
 	Arrived func(Arrival)            // called with each delivery's first success, once it is recorded, by one goroutine that must not wait
-	Died    func(map[string]int)     // called likewise with the number of new dead letters, by their events' types
+	Died    func(map[string]int)     // called likewise with the number of new dead letters, by their events' types; with the pylota profile, it overlaps Ended
 	Ended   func(surehook.Code, int) // called with the number of deliveries that became dead letters without an attempt, and why
 	Notify  func(Notice)             // called, in a goroutine of its own, when an endpoint was disabled
 	Now     func() time.Time         // time.Now

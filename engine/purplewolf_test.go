@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oklog/ulid/v2"
+
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -205,4 +207,60 @@ func TestPurpleWolfTwoSchemas(t *testing.T) {
 	if len(schemas) != 2 || schemas["purple-wolf.audit/v1"] != 1 || schemas["purple-wolf.audit/v2"] != 1 {
 		t.Error(schemas)
 	}
+}
+
+// wolfIDs returns a request's event_id, which must be a ULID and match its header, and its original_event_id.
+func wolfIDs(t *testing.T, r receivertest.Request) (id, original string) {
+	t.Helper()
+	var body struct {
+		ID       string `json:"event_id"`
+		Original string `json:"original_event_id"`
+	}
+	if err := json.Unmarshal(r.Body, &body); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := ulid.ParseStrict(body.ID); err != nil || r.Get("X-PurpleWolf-Event-Id") != body.ID {
+		t.Errorf("event_id %q with the header %q: %v", body.ID, r.Get("X-PurpleWolf-Event-Id"), err)
+	}
+	return body.ID, body.Original
+}
+
+func TestPurpleWolfGivesAPublishersIDOneULID(t *testing.T) {
+	both(t, func(t *testing.T, b *bed) {
+		r := receivertest.New(t, fails(1, 500))
+		ep, _ := b.wolf(r)
+		b.publishEvent(surehook.Event{ID: "order-42", Type: "a", Tenant: "acme", OccurredAt: b.now()})
+		b.idle()
+		b.leap(day)
+		b.restart()
+		b.replayIDs(ep, "order-42")
+		requests := r.Wait(t, 3)
+		first, _ := wolfIDs(t, requests[0])
+		for i, got := range requests {
+			if id, original := wolfIDs(t, got); id != first || original != "order-42" {
+				t.Errorf("request %d has %s for %q, and the first had %s", i+1, id, original, first)
+			}
+		}
+	})
+}
+
+func TestPurpleWolfKeepsTenantsEqualIDsApart(t *testing.T) {
+	both(t, func(t *testing.T, b *bed) {
+		r := receivertest.New(t, nil)
+		b.wolf(r)
+		occurred := b.now()
+		for _, id := range []string{"order-42", ulid.Make().String()} {
+			for _, tenant := range []string{"acme", "solo"} {
+				b.publishEvent(surehook.Event{ID: id, Type: "a", Tenant: tenant, OccurredAt: occurred})
+			}
+		}
+		distinct := map[string]bool{}
+		for _, got := range r.Wait(t, 4) {
+			id, _ := wolfIDs(t, got)
+			distinct[id] = true
+		}
+		if len(distinct) != 4 {
+			t.Errorf("four events have the IDs %v", distinct)
+		}
+	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/internal/core/endpointstate"
 )
 
@@ -62,20 +63,40 @@ type ReplayReceipt struct {
 	Queued     int
 	InProgress int // an attempt is being made right now: left alone
 	Filtered   int // left out by ReplayEvents because the endpoint's filter rejects them
+
+	// Skipped lists the IDs that Replay left out under the pylota profile, or is nil.
+	// It is a pointer so that receipts stay comparable.
+	Skipped *[]SkippedEvent
 }
 
 // Replay queues past events for an endpoint again, each with a new run of
 // attempts and the same webhook-id. All are queued, or none.
+//
+// With the pylota profile, IDs that cannot be replayed are skipped instead, and the endpoint
+// may be disabled. The deliveries are then treated like its other pending ones.
 func (e *Engine) Replay(ctx context.Context, id string, req ReplayRequest, by Actor) (ReplayReceipt, error) {
-	ep, err := e.replayTarget(ctx, id)
+	ep, err := e.flushedEndpoint(ctx, id)
 	if err != nil {
 		return ReplayReceipt{}, err
 	}
-	events, err := e.selectEvents(ctx, ep, req)
-	if err != nil || len(events) == 0 {
+	lenient := request.Profile(ep).LenientReplay
+	if !lenient || ep.Pulled() { // a disabled endpoint's inbox would keep the events
+		if err := checkReplays(ep); err != nil {
+			return ReplayReceipt{}, err
+		}
+	}
+	selected, err := e.selectEvents(ctx, ep, req)
+	if err != nil {
 		return ReplayReceipt{}, err
 	}
-	return e.replay(ctx, ep, events, e.audit(by, "webhook.replay", id, ep.Tenant, fmt.Sprintf(`{"events":%d}`, len(events))))
+	if len(selected.keys) == 0 && !lenient {
+		return ReplayReceipt{}, nil
+	}
+	receipt, err := e.replay(ctx, ep, selected.keys, e.audit(by, "webhook.replay", id, ep.Tenant, fmt.Sprintf(`{"events":%d}`, len(selected.keys))))
+	if err == nil && len(selected.skipped) > 0 {
+		receipt.Skipped = &selected.skipped
+	}
+	return receipt, err
 }
 
 func (e *Engine) replay(ctx context.Context, ep *surehook.Endpoint, events []int64, a *surehook.AuditEntry) (ReplayReceipt, error) {
@@ -95,15 +116,20 @@ func (e *Engine) replay(ctx context.Context, ep *surehook.Endpoint, events []int
 	return r, nil
 }
 
-// replayTarget returns the endpoint of a replay. It records delayed successes first, so that
-// the replay neither misses them nor leaves them alone as in progress.
+// replayTarget returns the endpoint of a replay, which must be enabled.
 func (e *Engine) replayTarget(ctx context.Context, id string) (*surehook.Endpoint, error) {
-	e.disp.Flush(ctx)
-	ep, err := e.store.Endpoint(ctx, id)
+	ep, err := e.flushedEndpoint(ctx, id)
 	if err != nil {
 		return nil, err
 	}
 	return ep, checkReplays(ep)
+}
+
+// flushedEndpoint returns an endpoint. It records delayed successes first, so that
+// a replay neither misses them nor leaves them alone as in progress.
+func (e *Engine) flushedEndpoint(ctx context.Context, id string) (*surehook.Endpoint, error) {
+	e.disp.Flush(ctx)
+	return e.store.Endpoint(ctx, id)
 }
 
 func checkReplays(ep *surehook.Endpoint) error {
@@ -113,14 +139,15 @@ func checkReplays(ep *surehook.Endpoint) error {
 	return nil
 }
 
-func (e *Engine) selectEvents(ctx context.Context, ep *surehook.Endpoint, req ReplayRequest) ([]int64, error) {
+func (e *Engine) selectEvents(ctx context.Context, ep *surehook.Endpoint, req ReplayRequest) (selection, error) {
 	if len(req.IDs) > 0 {
 		return e.selectIDs(ctx, ep, req)
 	}
 	if err := checkWindow(req); err != nil {
-		return nil, err
+		return selection{}, err
 	}
-	return e.selectWindow(ctx, ep, req)
+	keys, err := e.selectWindow(ctx, ep, req)
+	return selection{keys: keys}, err
 }
 
 func (e *Engine) selectWindow(ctx context.Context, ep *surehook.Endpoint, req ReplayRequest) ([]int64, error) {
@@ -219,49 +246,6 @@ func checkWindow(req ReplayRequest) error {
 		return surehook.Invalid("status", "must be missed, dead, failed or succeeded")
 	}
 	return nil
-}
-
-func (e *Engine) selectIDs(ctx context.Context, ep *surehook.Endpoint, req ReplayRequest) ([]int64, error) {
-	ids := req.IDs
-	if len(ids) > MaxReplayIDs {
-		return nil, surehook.Invalid("ids", fmt.Sprintf("must have at most %d entries", MaxReplayIDs))
-	}
-	var tenant *string
-	if ep.Tenant != "" {
-		tenant = &ep.Tenant
-	}
-	seen := make(map[int64]bool)
-	var keys []int64
-	for i, id := range ids {
-		path := fmt.Sprintf("ids[%d]", i)
-		ev, err := e.store.Event(ctx, tenant, id)
-		switch {
-		case surehook.CodeOf(err) == surehook.NotFound:
-			return nil, surehook.Invalid(path, "is unknown")
-		case err != nil:
-			return nil, err
-		case !ofPartner(ep.Partner, ev), !ofPartner(req.Partner, ev):
-			return nil, surehook.Invalid(path, "is unknown") // another's doesn't exist for a partner
-		case req.HideScheduled && ev.ScheduleStatus(e.storeNow()) != "":
-			return nil, surehook.Invalid(path, "is unknown")
-		}
-		if err := e.replayable(ctx, ep, ev, path); err != nil {
-			return nil, err
-		}
-		if wanted, err := e.wants(ctx, ep, ev); err != nil {
-			return nil, err
-		} else if !wanted {
-			return nil, surehook.Invalid(path, "is an event that does not match the endpoint's filter")
-		}
-		if err := req.permit(ev.Type); err != nil {
-			return nil, err
-		}
-		if !seen[ev.Key] {
-			seen[ev.Key] = true
-			keys = append(keys, ev.Key)
-		}
-	}
-	return keys, nil
 }
 
 // StartReplay begins a background replay of a window, without a bound on the

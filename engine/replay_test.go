@@ -72,20 +72,17 @@ func testReplayRefusals(t *testing.T, b *bed) {
 	if err := b.PutTenant(t.Context(), &surehook.Tenant{ID: "brief", EventsDays: 5}, "tenant.put", engine.Actor{}); err != nil {
 		t.Fatal(err)
 	}
-	ep, _ := b.hook(r, func(w *engine.Webhook) {
-		w.EventTypes = []string{"a", surehook.TypeTest}
-		w.Profile = "pylota" // its window starts at occurred_at
-	})
-	publish := func(typ, tenant string, ago time.Duration) string {
+	ep, _ := b.hook(r, func(w *engine.Webhook) { w.EventTypes = []string{"a", surehook.TypeTest} })
+	publish := func(typ, tenant string, wait time.Duration) string {
 		t.Helper()
-		got, err := b.Publish(t.Context(), surehook.Event{Type: typ, Tenant: tenant, OccurredAt: b.now().Add(-ago), Data: []byte(`1`)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return got.ID
+		id := b.publishEvent(surehook.Event{Type: typ, Tenant: tenant}).ID
+		b.idle()
+		b.leap(wait)
+		return id
 	}
-	good, tenants := publish("a", "", 29*day), publish("a", "brief", 4*day)
-	old, past, other, erased := publish("a", "", 31*day), publish("a", "brief", 6*day), publish("b", "", 0), publish("a", "", 0)
+	old, good := publish("a", "", 2*day), publish("a", "", 23*day)              // 31 and 29 days ago
+	past, tenants := publish("a", "brief", 2*day), publish("a", "brief", 4*day) // 6 and 4 days ago
+	other, erased := publish("b", "", 0), publish("a", "", 0)
 	test, err := b.TestWebhook(t.Context(), ep.ID, engine.Actor{})
 	if err != nil {
 		t.Fatal(err)

@@ -25,6 +25,10 @@ const (
 	SkipEndpointDeleted  SkipReason = "endpoint_deleted"
 )
 
+// SkipUnavailable is the reason for an ID that is unknown, or whose event is erased or past
+// the replay window.
+const SkipUnavailable SkipReason = "event_unavailable"
+
 // refusal is a SkipReason with the text for a request that names the event.
 // The zero value allows the replay.
 type refusal struct {

@@ -3,10 +3,12 @@ package engine
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/endpointstate"
 )
@@ -64,8 +66,11 @@ func (e *Engine) SendTest(ctx context.Context, id string, test TestEvent, by Act
 	sent := *ev
 	sent.Type = test.Type
 	a, err := e.disp.Test(ctx, ep, &sent)
-	if err != nil || a.Status != surehook.AttemptSucceeded || !endpointstate.Of(ep).Has(endpointstate.Untested) {
+	if err != nil || a.Status != surehook.AttemptSucceeded {
 		return a, err
+	}
+	if !endpointstate.Of(ep).Has(endpointstate.Untested) {
+		return a, e.restartFailurePeriod(ctx, ep, by)
 	}
 	_, err = e.change(ctx, id, func(now *surehook.Endpoint) error {
 		if sameReceiver(now, ep) && endpointstate.Of(now).Has(endpointstate.Untested) {
@@ -76,6 +81,29 @@ func (e *Engine) SendTest(ctx context.Context, id string, test TestEvent, by Act
 	}, e.audit(by, "webhook.enable", id, ep.Tenant, `{"by":"test"}`))
 	return a, err
 }
+
+// restartFailurePeriod follows a passing test, if the profile says so: the period after which
+// the endpoint is disabled begins again with its next failure. The count of failures stays.
+func (e *Engine) restartFailurePeriod(ctx context.Context, tested *surehook.Endpoint, by Actor) error {
+	if !request.Profile(tested).TestRestartsDisable {
+		return nil
+	}
+	_, err := e.change(ctx, tested.ID, func(ep *surehook.Endpoint) error {
+		failing := ep.Enabled && !ep.Health.FirstFailureAt.IsZero()
+		if !failing || !sameReceiver(ep, tested) {
+			return errNoFailurePeriod
+		}
+		ep.Health.FirstFailureAt = time.Time{}
+		return nil
+	}, e.audit(by, "webhook.restart_failure_period", tested.ID, tested.Tenant, `{"by":"test"}`))
+	if errors.Is(err, errNoFailurePeriod) {
+		return nil
+	}
+	return err
+}
+
+// errNoFailurePeriod ends a change that has nothing to write.
+var errNoFailurePeriod = errors.New("the tested receiver is not failing")
 
 // exampleOf returns the example data of an event type, or nil if it has none.
 func (e *Engine) exampleOf(ctx context.Context, name string) ([]byte, error) {

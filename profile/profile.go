@@ -52,7 +52,7 @@ type Profile struct {
 	TenantHeader       string // the event's tenant, at platform and partner endpoints
 	TypeHeader         string // the event's type
 	SvixHeaders        bool   // the ID, timestamp and signature are also sent as svix-*
-	BareIDs            bool   // ids are ULIDs alone: our own go without their prefix
+	BareIDs            bool   // IDs are bare ULIDs: a generated one loses its prefix, and any other is replaced
 	UserAgent          string // "{version}" stands for the version
 	UserAgentSettable  bool
 
@@ -86,6 +86,15 @@ type Profile struct {
 	// WindowFromOccurrence starts the replay window at an event's occurred_at, even if
 	// the event was accepted later.
 	WindowFromOccurrence bool
+
+	// LenientReplay makes a replay skip the IDs that it cannot queue, instead of refusing the
+	// request. Unless it runs in the background, it also accepts a disabled endpoint.
+	LenientReplay bool
+	// TestRestartsDisable lets a passing test restart the period of the Disable rule.
+	TestRestartsDisable bool
+	// CountUnsentAsDead reports the deliveries that end without a request, at a disabled
+	// endpoint or after a hold, also with those that fail their last attempt.
+	CountUnsentAsDead bool
 
 	// ResendOnIdleClose lets an attempt send its request once more if the receiver
 	// closes a reused connection without responding. It is off where the contract

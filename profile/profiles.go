@@ -70,6 +70,9 @@ func pylota() Profile {
 	p.Envelope = surehook.EnvelopePylota
 	p.UserAgentSettable = true
 	p.WindowFromOccurrence = true
+	p.LenientReplay = true
+	p.TestRestartsDisable = true
+	p.CountUnsentAsDead = true
 	p.FixedSchedule = true
 	p.ResendOnIdleClose = false
 	p.OverloadRetries = false

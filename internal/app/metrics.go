@@ -46,7 +46,7 @@ func newMetrics(l *lines, classes config.EventClasses) *metrics {
 		registry: prometheus.NewRegistry(),
 		classes:  classes,
 		attempts: prometheus.NewCounterVec(counter("webhook_attempts_total", "Attempts, including tests, by result: succeeded or the error code."), []string{"result"}),
-		dead: prometheus.NewCounterVec(counter("webhook_dead_total", "Deliveries that became dead letters after their last attempt."),
+		dead: prometheus.NewCounterVec(counter("webhook_dead_total", "Deliveries that became dead letters after their last attempt. With the pylota profile, also those of a disabled endpoint or held past the replay window."),
 			[]string{"event_class"}),
 		ended:    prometheus.NewCounterVec(counter("surehook_ended_total", "Deliveries that became dead letters without an attempt, by error code."), []string{"code"}),
 		disabled: prometheus.NewCounterVec(counter("webhook_disabled_total", "Endpoints disabled automatically, by reason: failing or gone."), []string{"reason"}),

@@ -97,12 +97,20 @@ func (c *cmd) replay(ctx context.Context, api *client.Client, id string, f repla
 		}
 		return c.job(*q.Replay)
 	}
+	if q.Warning != "" {
+		c.warn(q.Warning)
+	}
 	if c.json {
 		return c.out.value(q)
 	}
 	c.out.line("%s queued", plural(q.Queued, "delivery", "deliveries"))
 	if q.InProgress > 0 {
 		c.out.line("%s already in progress and %s skipped", plural(q.InProgress, "is", "are"), one(q.InProgress, "was", "were"))
+	}
+	if q.Skipped != nil {
+		for _, event := range *q.Skipped {
+			c.out.line("skipped %s: %s", printable(event.ID), printable(event.Reason))
+		}
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -27,10 +28,37 @@ type Queued struct {
 	InProgress int         `json:"in_progress,omitempty" doc:"The number of deliveries skipped because an attempt is in progress."`
 	Replay     *ReplayView `json:"replay,omitempty" doc:"The background job."`
 	Filtered   int         `json:"filtered,omitempty" doc:"The number of deliveries left out because the endpoint's filter rejects their events."`
+
+	Skipped []SkippedEvent `json:"skipped,omitempty" doc:"The IDs that were not replayed. Only the pylota profile skips IDs; the others refuse the request."`
+	Warning string         `json:"warning,omitempty" doc:"Present if the deliveries were queued for a disabled endpoint, which only the pylota profile allows."`
+}
+
+// SkippedEvent is an ID that a replay left out.
+type SkippedEvent struct {
+	ID     string `json:"id" doc:"The ID in the request."`
+	Reason string `json:"reason" doc:"One of event_unavailable (unknown, erased or past the replay window), event_canceled, test_event, not_subscribed or filtered. More values may be added."`
 }
 
 func queued(r engine.ReplayReceipt) *Queued {
-	return &Queued{Queued: r.Queued, InProgress: r.InProgress, Filtered: r.Filtered}
+	q := &Queued{Queued: r.Queued, InProgress: r.InProgress, Filtered: r.Filtered}
+	if r.Skipped == nil {
+		return q
+	}
+	for _, event := range *r.Skipped {
+		q.Skipped = append(q.Skipped, SkippedEvent{ID: event.ID, Reason: string(event.Reason)})
+	}
+	return q
+}
+
+// replayWarning says what becomes of deliveries that were queued for a disabled endpoint.
+func replayWarning(ep *surehook.Endpoint) string {
+	switch state := endpointstate.Of(ep); {
+	case state.Replays:
+		return ""
+	case state.Keeps:
+		return "the endpoint's URL has changed, so the deliveries are held until a test passes"
+	}
+	return "the endpoint is disabled, so the deliveries become dead letters with endpoint_disabled; enable it and replay them again"
 }
 
 // ReplayView is a background replay.
@@ -110,7 +138,11 @@ func (s *Service) startReplay(ctx context.Context, c *Principal, ep *surehook.En
 	if err != nil {
 		return nil, err
 	}
-	return queued(r), nil
+	q := queued(r)
+	if q.Queued > 0 {
+		q.Warning = replayWarning(ep)
+	}
+	return q, nil
 }
 
 // ListReplaysRequest is the input of ListReplays.

@@ -123,7 +123,7 @@ type WebhookView struct {
 	ExpressionFailures  int               `json:"expression_failures,omitempty" doc:"The number of deliveries that the filter or the transform has failed since the last success. They make the endpoint failing, but never disable it."`
 	ExpiredDeliveries   int64             `json:"expired_deliveries,omitempty" doc:"The number of deliveries that were still pending when their event passed its retention period or replay window."`
 	LastExpiredAt       Timestamp         `json:"last_expired_at,omitzero" required:"false" doc:"When a delivery last expired. It is absent if none has."`
-	FirstFailureAt      Timestamp         `json:"first_failure_at" doc:"When the current run of failures began."`
+	FirstFailureAt      Timestamp         `json:"first_failure_at" doc:"When the current run of failures began. With the pylota profile, a passing test clears it."`
 	LastFailureAt       Timestamp         `json:"last_failure_at" doc:"When the latest failure occurred."`
 	LastSuccessAt       Timestamp         `json:"last_success_at" doc:"The time of a successful attempt. For a healthy endpoint, this is when it last recovered; list its attempts to find the latest success."`
 	PreviousSecretUntil Timestamp         `json:"previous_secret_until" doc:"When the previous signing secret stops signing requests."`

@@ -6,14 +6,15 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
 // End implements surehook.Queue.
 func (s *Store) End(ctx context.Context, endpoint int64, code surehook.Code, dueOnly, letters bool, limit int) (int, error) {
-	n := 0
+	var ended []surehook.Delivery
 	err := s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		n = 0
+		ended = nil
 		if _, err := tx.Exec(ctx, s.q(excludeAll), []int64{endpoint}, s.opt.Schema+claimsOf); err != nil {
 			return err
 		}
@@ -29,19 +30,23 @@ func (s *Store) End(ctx context.Context, endpoint int64, code surehook.Code, due
 			before = maxKey
 		}
 		// Of an ordered endpoint, more rows come due as those before them end.
-		for n < limit {
-			rows, err := s.ending(ctx, tx, endpoint, before, limit-n)
+		for len(ended) < limit {
+			rows, err := s.ending(ctx, tx, endpoint, before, limit-len(ended))
 			if err != nil || len(rows) == 0 {
 				return err
 			}
-			n += len(rows)
-			if err := s.end(ctx, tx, endpoint, rows, code, now, letters, limit-n); err != nil {
+			ended = append(ended, rows...)
+			if err := s.end(ctx, tx, endpoint, rows, code, now, letters, limit-len(ended)); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
-	return n, err
+	if err != nil {
+		return 0, err
+	}
+	admin.CountDeadTypes(ctx, adminDB{s}, ended)
+	return len(ended), nil
 }
 
 // ending locks rows that are to be ended.

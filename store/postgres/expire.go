@@ -83,9 +83,9 @@ func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, a
 // endEvents buries the free rows of some events at an endpoint, as event_unavailable.
 // With expired, they count as expired deliveries.
 func (s *Store) endEvents(ctx context.Context, endpoint int64, events []int64, expired bool) (int, error) {
-	n := 0
+	var ended []surehook.Delivery
 	err := s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		n = 0
+		ended = nil
 		if _, err := tx.Exec(ctx, s.q(excludeAll), []int64{endpoint}, s.opt.Schema+claimsOf); err != nil {
 			return err
 		}
@@ -98,7 +98,8 @@ func (s *Store) endEvents(ctx context.Context, endpoint int64, events []int64, e
 		if err != nil {
 			return err
 		}
-		n = len(rows)
+		ended = rows
+		n := len(rows)
 		if err := s.end(ctx, tx, endpoint, rows, surehook.EventUnavailable, now, true, n); err != nil {
 			return err
 		}
@@ -107,7 +108,11 @@ func (s *Store) endEvents(ctx context.Context, endpoint int64, events []int64, e
 		}
 		return s.countExpired(ctx, tx, row.Expired{endpoint: n})
 	})
-	return n, err
+	if err != nil {
+		return 0, err
+	}
+	admin.CountDeadTypes(ctx, adminDB{s}, ended)
+	return len(ended), nil
 }
 
 func scanDelivery(r pgx.CollectableRow) (surehook.Delivery, error) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -214,10 +215,10 @@ func (s *Store) end(c *conn, rows []surehook.Delivery, code surehook.Code, now t
 }
 
 // End implements surehook.Queue.
-func (s *Store) End(_ context.Context, endpoint int64, code surehook.Code, dueOnly, letters bool, limit int) (int, error) {
-	var n int
+func (s *Store) End(ctx context.Context, endpoint int64, code surehook.Code, dueOnly, letters bool, limit int) (int, error) {
+	var ended []surehook.Delivery
 	err := s.write(limit, func(c *conn) error {
-		n = 0
+		ended = nil
 		// It may have been enabled again since the caller looked.
 		if live, err := c.int64(`SELECT count(*) FROM endpoints WHERE key = ? AND enabled = 1 AND deleted = 0`, endpoint); err != nil || live > 0 {
 			return err
@@ -227,19 +228,23 @@ func (s *Store) End(_ context.Context, endpoint int64, code surehook.Code, dueOn
 			before = millis(now)
 		}
 		// Of an ordered endpoint, more rows come due as those before them end.
-		for n < limit {
-			rows, err := ending(c, endpoint, before, limit-n)
+		for len(ended) < limit {
+			rows, err := ending(c, endpoint, before, limit-len(ended))
 			if err != nil || len(rows) == 0 {
 				return err
 			}
-			n += len(rows)
-			if err := s.end(c, rows, code, now, letters, limit-n); err != nil {
+			ended = append(ended, rows...)
+			if err := s.end(c, rows, code, now, letters, limit-len(ended)); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
-	return n, err
+	if err != nil {
+		return 0, err
+	}
+	admin.CountDeadTypes(ctx, adminDB{s}, ended)
+	return len(ended), nil
 }
 
 // ending finds free rows that are to be ended.

@@ -57,9 +57,9 @@ func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, a
 	if len(out) == 0 {
 		return 0, next, nil
 	}
-	ended := 0
+	var free []surehook.Delivery
 	err := s.write(len(out), func(c *conn) error {
-		free := out[:0:0]
+		free = nil
 		for _, d := range out { // as they are now
 			n, err := c.int64(`SELECT count(*) FROM pending WHERE event_key = ? AND endpoint_key = ? AND id = ? AND owner IS NULL AND attempt = ?`,
 				d.EventKey, endpoint, d.ID, d.Attempt)
@@ -70,11 +70,10 @@ func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, a
 				free = append(free, d)
 			}
 		}
-		ended = len(free)
-		if ended == 0 {
+		if len(free) == 0 {
 			return nil
 		}
-		if err := s.countExpired(c, row.Expired{endpoint: ended}); err != nil {
+		if err := s.countExpired(c, row.Expired{endpoint: len(free)}); err != nil {
 			return err
 		}
 		return s.end(c, free, surehook.EventUnavailable, now, true, len(free))
@@ -82,7 +81,8 @@ func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, a
 	if err != nil {
 		return 0, after, err
 	}
-	return ended, next, nil
+	admin.CountDeadTypes(ctx, adminDB{s}, free)
+	return len(free), next, nil
 }
 
 // countExpired adds expired deliveries to their endpoints' totals.

@@ -1,7 +1,11 @@
 package dispatch
 
 import (
+	"context"
+
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch/request"
+	"github.com/surehook/surehook/internal/core/storage"
 	released "github.com/surehook/surehook/internal/dispatch"
 )
 
@@ -29,6 +33,26 @@ func (d *Dispatcher) died(byType map[string]int) {
 func (d *Dispatcher) ended(why surehook.Code, n int) {
 	if d.opt.Ended != nil && n > 0 {
 		d.spare("of ended deliveries", func() { d.opt.Ended(why, n) })
+	}
+}
+
+// observeEnding returns the context for a store call that ends an endpoint's deliveries
+// without an attempt, and the function that reports the call's result.
+func (d *Dispatcher) observeEnding(ctx context.Context, e *surehook.Endpoint) (context.Context, func(surehook.Code, int)) {
+	if d.opt.Died == nil || !request.Profile(e).CountUnsentAsDead {
+		return ctx, d.ended
+	}
+	byType := map[string]int{}
+	return storage.WithDeadTypes(ctx, byType), func(why surehook.Code, n int) {
+		untyped := n // all of them with a custom store
+		for _, typed := range byType {
+			untyped -= typed
+		}
+		if untyped > 0 {
+			byType[""] = untyped
+		}
+		d.died(byType)
+		d.ended(why, n)
 	}
 }
 

@@ -37,9 +37,10 @@ func (d *Dispatcher) recordWithoutAttempt(l *lane, row surehook.Delivery, decisi
 
 // endRows performs schedule.Actions.EndRows.
 func (d *Dispatcher) endRows(l *lane, e *schedule.Ending) {
-	n, err := d.store.End(d.ctx, l.key, e.Code, e.DueOnly, e.DeadLetters, endStep)
+	ctx, report := d.observeEnding(d.ctx, l.policy().Endpoint)
+	n, err := d.store.End(ctx, l.key, e.Code, e.DueOnly, e.DeadLetters, endStep)
 	if e.DeadLetters {
-		d.ended(e.Code, n)
+		report(e.Code, n)
 	}
 	if err != nil {
 		d.log.Warn("cannot move a disabled endpoint's deliveries to the dead letters; retrying", "endpoint", l.policy().ID, "error", err)
@@ -99,12 +100,13 @@ func (d *Dispatcher) expire(l *lane, from surehook.Place) (surehook.Place, error
 	if !reliable {
 		return surehook.Place{}, nil
 	}
-	n, next, err := d.store.Expire(d.open, l.key, window, from, expireStep)
+	ctx, report := d.observeEnding(d.open, policy.Endpoint)
+	n, next, err := d.store.Expire(ctx, l.key, window, from, expireStep)
 	if err != nil {
 		return from, err
 	}
 	if n > 0 {
-		d.ended(surehook.EventUnavailable, n)
+		report(surehook.EventUnavailable, n)
 		d.opt.Expired(l.key, n)
 	}
 	return next, nil

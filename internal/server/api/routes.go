@@ -77,7 +77,7 @@ func (s *server) webhooks() {
 func (s *server) replays() {
 	const tag = "Replays"
 	route(s, op{method: "POST", path: "/v1/webhooks/{id}/replay", spec: operation.Replay, tag: tag, status: http.StatusAccepted, summary: "Replay events",
-		about:           "Sends past events to the endpoint again, selected by ID or time range. Each keeps its `webhook-id` and starts a new retry schedule.",
+		about:           "Sends past events to the endpoint again, selected by ID or time range. Each keeps its `webhook-id` and starts a new retry schedule. With the `pylota` profile, IDs that cannot be replayed are listed in `skipped` instead of failing the request.",
 		example:         `{"since":"2026-01-31T12:00:00Z","status":"missed"}`,
 		exampleResponse: `{"queued":12,"in_progress":1}`}, s.svc.Replay)
 	route(s, op{method: "GET", path: "/v1/replays", spec: operation.ListReplays, tag: tag, summary: "List background replays",

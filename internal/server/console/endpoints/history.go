@@ -143,6 +143,8 @@ func (d auditEntry) moment() historyEntry {
 		m.Class, m.What = "bad", display.DisabledBecause[x.Reason].What
 	case d.Action == "webhook.enable":
 		m.Class, m.What = "good", "Enabled after a successful test."
+	case d.Action == "webhook.restart_failure_period":
+		m.What = "A successful test postponed automatic disabling."
 	case d.Action == "webhook.rotate_secret":
 		m.What = fmt.Sprintf("Signing secret rotated with an overlap of %s.", format.Duration(time.Duration(x.Overlap*float64(time.Hour))))
 		if x.Overlap == 0 {
