@@ -258,9 +258,7 @@ func testVisibilityInTime(t *testing.T, b *bed) {
 		t.Errorf("the partner of the time: %+v, %v", r, err)
 	}
 	for name, id := range map[string]string{"q": old, "p": young} {
-		if _, err := x.Replay(t.Context(), x.eps[name].ID, engine.ReplayRequest{IDs: []string{id}}, engine.Actor{}); surehook.CodeOf(err) != surehook.InvalidRequest {
-			t.Errorf("another partner's event is replayed to %s: %v", name, err)
-		}
+		wantSkipped(t, x.replayIDs(x.eps[name], id), 0, engine.SkippedEvent{ID: id, Reason: engine.SkipUnavailable})
 	}
 	x.until("the replay arrives", func() bool {
 		return slices.ContainsFunc(x.r.Requests(), func(r receivertest.Request) bool { return r.ID() == old && strings.Contains(r.Line, "/late") })
