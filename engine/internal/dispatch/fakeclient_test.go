@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"context"
+	"encoding/json"
 	"strconv"
 	"strings"
 	"sync"
@@ -27,10 +28,14 @@ func (w *wire) Do(ctx context.Context, r *egress.Request) egress.Result {
 	if r.Header[1].Name == "webhook-id" { // the sentinel profile sends another header first
 		id = r.Header[1].Value
 	}
-	for _, f := range r.Header {
-		if f.Name == "X-PurpleWolf-Event-Id" {
-			id = f.Value
+	if r.Header[0].Name == "X-PurpleWolf-Schema" { // its header has a ULID in place of the test's ID
+		var body struct {
+			ID string `json:"original_event_id"`
 		}
+		if err := json.Unmarshal(r.Body, &body); err != nil {
+			panic(err)
+		}
+		id = body.ID
 	}
 	w.mu.Lock()
 	w.sent[host]++
