@@ -214,6 +214,13 @@ func (p *Provider) gone(ctx context.Context, poll *surehook.Poll, t target, o or
 	if err != nil {
 		return result, notFound
 	}
+	successor, err := readOrigin(state)
+	if err != nil {
+		return result, err
+	}
+	if o.Repository.ID == 0 || successor.Repository.ID == o.Repository.ID {
+		return result, nil // it is visible again, and the next poll continues from its position
+	}
 	poll.State = state
 	return result, nil
 }

@@ -36,3 +36,25 @@ func TestClosingDoesNotWaitForeverForAFailingList(t *testing.T) {
 	}
 	s.want("merged by octocat")
 }
+
+func TestBrieflyHiddenRepositoryKeepsItsPosition(t *testing.T) {
+	w := newWorld(t)
+	s := newSite(t, w)
+	h := s.watch("sen_1")
+	w.do(w.merge)
+	hidden := 2 // the requests by name and by ID
+	w.do(func() {
+		w.fault = func(string) *played {
+			if hidden == 0 {
+				return nil
+			}
+			hidden--
+			return w.status(404)
+		}
+	})
+	_, _ = s.Poll(t.Context(), h) // it reports that the repository is not found
+	if _, err := s.Poll(t.Context(), h); err != nil {
+		t.Fatal(err)
+	}
+	s.want("repository deleted, or no longer accessible", "merged by octocat")
+}
