@@ -170,8 +170,8 @@ func TestRelayWarnsAboutLogsThatAClientCanAddLinesTo(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := startTraefik(t, c.flags...)
 			r := startRelay(t, p.output)
+			p.get("/")
 			testkit.WaitFor(t, patience, "the warning", func() bool {
-				p.get("/")
 				return strings.Contains(read(t, r.output), "accessLog.format")
 			})
 			if p.get(c.target); !strings.Contains(read(t, p.output), injected) {

@@ -151,7 +151,7 @@ func (k *checker) note(format string, args ...any) {
 func (k *checker) explain() {
 	r := &k.report
 	if k.firstRejected > 0 {
-		k.note("line %d looks like an audit line, but the text around its object is not Traefik's; "+
+		k.note("line %d looks like an audit line, but has other text around its object, as when a request imitates one; "+
 			"if another program adds a prefix to each line, set the source's line_prefix to match it", k.firstRejected)
 	}
 	switch {

@@ -17,9 +17,8 @@ type monitor struct {
 	lines  int
 	audits int
 
-	warnedSilent    bool
-	warnedRejected  bool
-	warnedForgeable bool
+	warnedSilent   bool
+	warnedRejected bool
 }
 
 func (m *monitor) observe(b *source.Batch) {
@@ -31,10 +30,10 @@ func (m *monitor) observe(b *source.Batch) {
 	}
 	if !m.warnedRejected && b.Rejected > 0 {
 		m.warnedRejected = true
-		m.log.Warn("ignoring lines with other text around an audit object; if they are real, set the source's line_prefix, and test it with surehook relay --check")
+		m.log.Warn("ignoring lines with other text around an audit object, which is right if a request imitates one; " +
+			"if real audit lines have a prefix, set the source's line_prefix, and test it with surehook relay --check")
 	}
-	if !m.warnedForgeable && b.Sample.Forgeable() {
-		m.warnedForgeable = true
+	if b.Forgeable {
 		m.log.Warn(audit.ForgeryAdvice)
 	}
 }

@@ -15,11 +15,10 @@ func TestMonitor_WarnsOnce(t *testing.T) {
 		batch source.Batch
 		want  []string
 	}{
-		"few lines":      {batch: source.Batch{Lines: manyLines/3 - 1}},
-		"an audit line":  {batch: source.Batch{Lines: manyLines, Events: make([]audit.Event, 1)}},
-		"no audit line":  {batch: source.Batch{Lines: manyLines / 2}, want: []string{"log.level", "log.filePath"}},
-		"a lookalike":    {batch: source.Batch{Lines: 1, Rejected: 1}, want: []string{"line_prefix"}},
-		"an unsafe line": {batch: source.Batch{Lines: 1, Sample: audit.CommonAccess}, want: []string{"accessLog.format"}},
+		"few lines":     {batch: source.Batch{Lines: manyLines/3 - 1}},
+		"an audit line": {batch: source.Batch{Lines: manyLines, Events: make([]audit.Event, 1)}},
+		"no audit line": {batch: source.Batch{Lines: manyLines / 2}, want: []string{"log.level", "log.filePath"}},
+		"a lookalike":   {batch: source.Batch{Lines: 1, Rejected: 1}, want: []string{"line_prefix"}},
 	} {
 		var log bytes.Buffer
 		m := monitor{log: slog.New(slog.NewTextHandler(&log, nil))}

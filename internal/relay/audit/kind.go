@@ -35,8 +35,16 @@ const (
 // reader can tell the lines that a client adds in this way from real ones.
 func (k Kind) Forgeable() bool { return k == CommonAccess || k == TextDebug }
 
+// MayBeForgeable is a quick test that every line of a Forgeable kind passes, also if it is
+// escaped as a JSON string. An access line ends with its duration.
+func MayBeForgeable(line []byte) bool {
+	head := line[:min(len(line), 128)]
+	tail := line[max(0, len(line)-len(`ms\r\n`)):]
+	return bytes.Contains(tail, []byte("ms")) || bytes.Contains(head, []byte("DBG")) || bytes.Contains(head, []byte("TRC"))
+}
+
 var (
-	commonAccess = regexp.MustCompile(` \[\d\d/\w{3}/\d{4}(?::\d\d){3} [+-]\d{4}\] "`)
+	commonAccess = regexp.MustCompile(` \[(?:\d\d/\w{3}/\d{4}(?::\d\d){3} [+-]\d{4}|-)\] "`) // - is a dropped field
 	textLevel    = regexp.MustCompile(timestamp + ` (TRC|DBG|INF|WRN|ERR|FTL|PNC) `)
 )
 

@@ -80,10 +80,11 @@ func (ev *Event) takeEntry(entry []byte) Verdict {
 		}
 		return true
 	})
-	if level == "" || !strings.HasPrefix(message, "{") {
+	start := strings.IndexByte(message, '{')
+	if level == "" || start < 0 || !messageHeader.MatchString(message[:start]) {
 		return Rejected
 	}
-	verdict := ev.takeMessage([]byte(message))
+	verdict := ev.takeMessage([]byte(message[start:]))
 	first(&ev.Middleware, middleware, true)
 	first(&ev.Router, router, true)
 	first(&ev.EntryPoint, entryPoint, false)

@@ -10,6 +10,7 @@ import (
 const (
 	timestamp = `\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d:?\d\d)?`
 	level     = `TRC|DBG|INF|WRN|ERR|FTL|PNC|TRACE|DEBUG|INFO|WARN|ERROR`
+	goLogTime = `\d{4}/\d\d/\d\d \d\d:\d\d:\d\d ` // starts the message of a plugin that uses Go's log package
 	caller    = `[\w./@+~!-]+:\d+ >`
 )
 
@@ -18,7 +19,9 @@ const timestamps = `^\x{feff}?[ \t]*(?:` + timestamp + `[ \t]+){0,2}`
 
 var (
 	// header matches the text that may precede an audit object. None of it can come from a request.
-	header = regexp.MustCompile(timestamps + `(?:(?:` + level + `)[ \t]+)?(?:` + caller + ` )?$`)
+	header = regexp.MustCompile(timestamps + `(?:(?:` + level + `)[ \t]+)?(?:` + caller + ` )?(?:` + goLogTime + `)?$`)
+	// messageHeader matches the text that may precede an audit object in a JSON line's message.
+	messageHeader = regexp.MustCompile(`^(?:` + goLogTime + `)?$`)
 	// jsonHeader matches the text that may precede a line of Traefik's JSON format.
 	jsonHeader = regexp.MustCompile(timestamps + `$`)
 )

@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -12,6 +13,7 @@ func TestParse_AcceptsTraefiksHeaders(t *testing.T) {
 		"",
 		"\ufeff",
 		"2026-05-25T19:30:02+02:00 ERR ",
+		"2026-05-25T17:30:02Z ERR log/log.go:244 > 2026/05/25 17:30:02 ",
 		"2026-05-25T17:30:02.123456789Z 2026-05-25T17:30:02Z INF ",
 		"2026-05-25T17:30:02Z INF github.com/traefik/traefik/v3/pkg/observability/logs/wasm.go:31 > ",
 		"\x1b[90m2026-05-25T17:30:02Z\x1b[0m DBG \x1b[1mreflect/value.go:586\x1b[0m\x1b[36m >\x1b[0m ",
@@ -19,6 +21,14 @@ func TestParse_AcceptsTraefiksHeaders(t *testing.T) {
 		if v := new(Parser).Parse([]byte(header+object), new(Event)); v != Audit {
 			t.Errorf("%q: verdict %d", header, v)
 		}
+	}
+}
+
+func TestParse_AcceptsAMessageOfGosLogPackage(t *testing.T) {
+	line := `{"level":"error","message":` + strconv.Quote("2026/05/25 17:30:02 "+forged) + `}`
+	var ev Event
+	if v := new(Parser).Parse([]byte(line), &ev); v != Audit || string(ev.JSON) != forged {
+		t.Errorf("verdict %d: %s", v, ev.JSON)
 	}
 }
 

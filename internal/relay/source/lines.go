@@ -15,7 +15,8 @@ const (
 	batchBytes  = 1 << 20 // of the events' objects, about
 	batchLines  = 8 << 20 // bytes looked through for one batch, about
 
-	sampleEvery = time.Second // classifying a line is slow
+	// Each second, this many lines are checked for a format in which a client can forge lines.
+	probesPerSecond = 500
 )
 
 var bom = []byte(usertext.BOM)
@@ -27,7 +28,9 @@ type decoder struct {
 	prefix    atomic.Pointer[audit.Prefix]
 	inspect   func(Line) // may be nil
 	number    int        // of the lines in earlier batches
-	sampledAt time.Time  // when a line was last classified
+	probes    int        // left in this second
+	probedAt  time.Time  // the start of that second
+	forgeable bool       // a probe has found such a format
 }
 
 // SetPrefix implements Source.
@@ -36,21 +39,23 @@ func (d *decoder) SetPrefix(p *audit.Prefix) { d.prefix.Store(p) }
 // collector sorts lines into a batch.
 type collector struct {
 	*decoder
-	source  string
-	now     time.Time
-	id      func(line []byte, offset int64) string // of a line's event
-	batch   *Batch
-	seen    int // bytes of lines
-	event   audit.Event
-	record  record
-	sampled bool // the batch needs no further Sample
-	wide    bool // the first line is in UTF-16 or UTF-32
+	source string
+	now    time.Time
+	id     func(line []byte, offset int64) string // of a line's event
+	batch  *Batch
+	seen   int // bytes of lines
+	event  audit.Event
+	record record
+	wide   bool // the first line is in UTF-16 or UTF-32
 }
 
 func newCollector(d *decoder, source string, now time.Time, id func([]byte, int64) string) *collector {
 	d.parser.Prefix = d.prefix.Load()
-	sampled := d.inspect == nil && now.Sub(d.sampledAt) < sampleEvery
-	return &collector{decoder: d, sampled: sampled, source: source, now: now, id: id, batch: &Batch{}}
+	if !d.forgeable && now.Sub(d.probedAt) >= time.Second {
+		d.probes = probesPerSecond
+		d.probedAt = now
+	}
+	return &collector{decoder: d, source: source, now: now, id: id, batch: &Batch{}}
 }
 
 func (c *collector) full() bool {
@@ -125,7 +130,10 @@ func (c *collector) line(line []byte, offset int64, candidate bool) {
 		c.batch.Events = append(c.batch.Events, ev)
 		c.batch.held += len(ev.JSON)
 	}
-	if verdict == audit.Foreign && c.sampled { // nearly every line
+	if c.probes > 0 {
+		c.probe(text)
+	}
+	if verdict == audit.Foreign && c.inspect == nil { // nearly every line
 		c.batch.NotAudit++
 		return
 	}
@@ -164,8 +172,7 @@ func (c *collector) parseDocker(record, text []byte) audit.Verdict {
 	return c.parser.Parse(line, &c.event)
 }
 
-// count counts the current record's text under its verdict. It classifies a foreign line
-// as the batch's sample, or every line for an inspector.
+// count counts the current record's text under its verdict, and shows it to the inspector.
 func (c *collector) count(verdict audit.Verdict, text []byte) {
 	switch verdict {
 	case audit.Audit:
@@ -177,19 +184,26 @@ func (c *collector) count(verdict audit.Verdict, text []byte) {
 	case audit.Foreign:
 		c.batch.NotAudit++
 	}
-	if verdict != audit.Foreign && c.inspect == nil {
-		return
+	if c.inspect != nil {
+		c.inspect(Line{Number: c.number + c.batch.Lines, Verdict: verdict, Kind: c.classify(text)})
 	}
+}
+
+// probe marks the batch if the current record's text is in a format that lets a client add lines.
+func (c *collector) probe(text []byte) {
+	c.probes--
+	if audit.MayBeForgeable(text) && c.classify(text).Forgeable() {
+		c.probes = 0
+		c.forgeable = true
+		c.batch.Forgeable = true
+	}
+}
+
+func (c *collector) classify(text []byte) audit.Kind {
 	if c.record.wrapper == docker {
 		text, _ = unescape(text)
 	}
-	c.batch.Sample = audit.Classify(text)
-	if c.inspect == nil {
-		c.sampled = true
-		c.sampledAt = c.now
-		return
-	}
-	c.inspect(Line{Number: c.number + c.batch.Lines, Verdict: verdict, Kind: c.batch.Sample})
+	return audit.Classify(text)
 }
 
 // skip takes the start of a line that is too long to read, which may be a piece of another.
