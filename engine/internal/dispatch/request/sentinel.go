@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 
+	"github.com/tidwall/gjson"
+
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/profile"
@@ -20,9 +22,10 @@ func sentinelBody(e *surehook.Event, id string, data []byte) []byte {
 	if c, ok := e.CloudEvent(); ok {
 		summary, _ = c.Extensions["summary"].(string)
 	}
-	tail := rawjson.AppendMember(nil, "subject", subject)
-	tail = rawjson.AppendMember(append(tail, ','), "summary", summary)
-	tail = append(tail, `},"cursor":null`...)
+	tail := sentinelTail(subject, summary)
+	if summary == "" { // keep the data's own
+		tail = sentinelTail(subject, gjson.GetBytes(data, "summary").Str)
+	}
 	b := make([]byte, 0, len(data)+len(tail)+len(id)+len(e.Type)+128)
 	b = rawjson.AppendMember(append(b, '{'), "eventId", id)
 	b = rawjson.AppendMember(append(b, ','), "name", e.Type)
@@ -31,9 +34,16 @@ func sentinelBody(e *surehook.Event, id string, data []byte) []byte {
 	head := len(b)
 	b = append(append(spread(b, data), tail...), '}')
 	if most := profile.Sentinel.MaxBody; len(b) > most {
-		b = append(append(b[:head], tail...), `,"truncated":true}`...)
+		b = append(append(b[:head], sentinelTail(subject, summary)...), `,"truncated":true}`...)
 	}
 	return b
+}
+
+// sentinelTail returns the last members of data, and the rest of the body up to its closing brace.
+func sentinelTail(subject, summary string) []byte {
+	tail := rawjson.AppendMember(nil, "subject", subject)
+	tail = rawjson.AppendMember(append(tail, ','), "summary", summary)
+	return append(tail, `},"cursor":null`...)
 }
 
 // spread writes the members of an object as they stand, but for those that are
