@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/google/jsonschema-go/jsonschema"
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
@@ -39,6 +40,7 @@ func tool[In, Out any](s *server, to *sdk.Server, t *sdk.Tool, run func(context.
 	to.AddTool(t, func(ctx context.Context, r *sdk.CallToolRequest) (*sdk.CallToolResult, error) {
 		ctx, cancel := context.WithTimeout(ctx, callLimit)
 		defer cancel()
+		defer context.AfterFunc(s.running, cancel)()
 		result := &sdk.CallToolResult{}
 		out, err := call(ctx, r)
 		if err != nil {
@@ -60,6 +62,8 @@ func decodeArguments(raw json.RawMessage, schema *jsonschema.Resolved, in any) e
 			return errors.New("the arguments must be a JSON object")
 		}
 	}
+	// Some model APIs make a model send every argument, with null for those that it does not use.
+	maps.DeleteFunc(arguments, func(_ string, value any) bool { return value == nil })
 	if err := schema.Validate(arguments); err != nil {
 		return err
 	}

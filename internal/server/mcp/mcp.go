@@ -44,16 +44,17 @@ A sentinel expires when its subject ends, such as a pull request closing, unless
 
 // server is the tools with what they need.
 type server struct {
-	opt Options
-	api func(*sdk.CallToolRequest) (*client.Client, error)
+	running context.Context // its end cancels the calls in progress
+	opt     Options
+	api     func(*sdk.CallToolRequest) (*client.Client, error)
 }
 
 // newServer makes the tools.
-func newServer(opt Options, api func(*sdk.CallToolRequest) (*client.Client, error)) *sdk.Server {
+func newServer(running context.Context, opt Options, api func(*sdk.CallToolRequest) (*client.Client, error)) *sdk.Server {
 	if opt.Logger == nil {
 		opt.Logger = slog.New(slog.DiscardHandler)
 	}
-	s := &server{opt: opt, api: api}
+	s := &server{running: running, opt: opt, api: api}
 	out := sdk.NewServer(&sdk.Implementation{Name: "surehook", Title: "Surehook sentinels", Version: opt.Version}, &sdk.ServerOptions{Instructions: instructions, Logger: opt.Logger,
 		Capabilities: &sdk.ServerCapabilities{Tools: &sdk.ToolCapabilities{}}})
 	s.addTools(out)
@@ -66,7 +67,7 @@ func Stdio(ctx context.Context, opt Options, key string, in io.ReadCloser, out i
 	if err != nil {
 		return err
 	}
-	srv := newServer(opt, func(*sdk.CallToolRequest) (*client.Client, error) { return api, nil })
+	srv := newServer(ctx, opt, func(*sdk.CallToolRequest) (*client.Client, error) { return api, nil })
 	err = srv.Run(ctx, &sdk.IOTransport{Reader: in, Writer: out, MaxLineLength: maxMessage})
 	if errors.Is(err, io.EOF) || ctx.Err() != nil {
 		return nil //nolint:nilerr // the agent has gone, or we were told to
@@ -80,7 +81,7 @@ func Handler(opt Options) (http.Handler, error) {
 	if _, err := client.New(opt.URL, "-"); err != nil {
 		return nil, err
 	}
-	srv := newServer(opt, func(r *sdk.CallToolRequest) (*client.Client, error) {
+	srv := newServer(context.Background(), opt, func(r *sdk.CallToolRequest) (*client.Client, error) {
 		if r.Extra == nil {
 			return nil, errNoKey
 		}
@@ -173,7 +174,7 @@ func explain(err error) error {
 		return errors.New("timeout: the Surehook server did not respond in time; the call may have succeeded, so check sentinel_list before retrying")
 	}
 	if _, ok := errors.AsType[*client.ReachError](err); ok {
-		return errors.New("unreachable: " + err.Error() + "; check SUREHOOK_URL")
+		return errors.New("unreachable: " + err.Error() + "; retry if it is restarting, or check SUREHOOK_URL")
 	}
 	return err
 }

@@ -70,12 +70,13 @@ func checkPortable(t *testing.T, path string, schema gjson.Result) {
 	}
 }
 
-// Arguments are validated with the exact schema, which allows more than the published one can say.
+// Arguments are validated with the exact schema, and null counts as absent.
 func TestEquivalentArgumentsAreAccepted(t *testing.T) {
 	s := newSite(t, nil)
 	cs := s.stdio(t, s.key)
 	for tool, arguments := range map[string]string{
 		"sentinel_watch":         `{"subject":"build:1","types":null}`,
+		"sentinel_wait":          `{"cursor":null,"sessionId":null,"timeoutSeconds":0}`,
 		"sentinel_list":          `{"limit":2.0}`,
 		"list_sentinel_adapters": `null`,
 	} {

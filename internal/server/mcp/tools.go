@@ -85,8 +85,9 @@ func (s *server) addTools(to *sdk.Server) {
 	yes, no := true, false
 	looks := &sdk.ToolAnnotations{ReadOnlyHint: true, IdempotentHint: true, OpenWorldHint: &no}
 	tool(s, to, &sdk.Tool{
-		Name:        "sentinel_watch",
-		Description: "Watch a pull request or another subject: matching events go to a session's inbox. Read them with sentinel_wait.",
+		Name: "sentinel_watch",
+		Description: "Watch a pull request or another subject: matching events go to a session's inbox. Read them with sentinel_wait. " +
+			"Only later events are reported, so check the subject's current state once the watch exists. Each call creates another watch; read its warnings.",
 		Annotations: &sdk.ToolAnnotations{DestructiveHint: &no, OpenWorldHint: &yes},
 	}, s.watch, oneOf("urgency", "fyi", "next-turn", "steer", "interrupt"), oneOf("until", "subject_terminal", "never"), nonEmpty("sessionId"))
 	tool(s, to, &sdk.Tool{
@@ -101,7 +102,7 @@ func (s *server) addTools(to *sdk.Server) {
 	}, s.list, oneOf("status", "active", "paused", "expired", "orphaned", "error"), between("limit", 1, mostListed))
 	tool(s, to, &sdk.Tool{
 		Name:        "sentinel_unwatch",
-		Description: "Permanently remove a sentinel and cancel its pending deliveries.",
+		Description: "Permanently remove a sentinel, and discard its unread events.",
 		Annotations: &sdk.ToolAnnotations{DestructiveHint: &yes, IdempotentHint: true, OpenWorldHint: &no},
 	}, s.unwatch)
 	tool(s, to, &sdk.Tool{

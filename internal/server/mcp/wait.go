@@ -90,9 +90,14 @@ func (s *server) wait(ctx context.Context, api *client.Client, in waitInput) (wa
 		return out, nil
 	}
 	// The last watch may have ended after the page was read. Its final event is then in the inbox.
-	next, err := api.Pull(ctx, inbox, client.PullInput{From: out.Cursor, Limit: 1})
-	out.More = err != nil || len(next.Items) > 0
+	out.More = !emptyAfter(ctx, api, inbox, out.Cursor)
 	return out, nil
+}
+
+// emptyAfter reports whether an inbox certainly has nothing after a cursor.
+func emptyAfter(ctx context.Context, api *client.Client, inbox client.Inbox, cursor string) bool {
+	page, err := api.Pull(ctx, inbox, client.PullInput{From: cursor, Limit: 1})
+	return err == nil && len(page.Items) == 0
 }
 
 // pullPastGaps reads a page, and continues after events that were removed unread.

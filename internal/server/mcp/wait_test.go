@@ -1,6 +1,7 @@
 package mcp
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -165,6 +166,47 @@ func TestWaitReturnsAwkwardData(t *testing.T) {
 			t.Errorf("%.40s: %.200v", c.data, fmt.Sprintf("%+v %s", ev, ev.Data))
 		}
 		cursor = out.Cursor
+	}
+}
+
+func TestWaitUsesTheSummaryInAnEventsData(t *testing.T) {
+	s := newSite(t, nil)
+	cs := s.stdio(t, s.key)
+	watch(t, cs, "build:1")
+	s.publish(t, "short", `{"summary":"3 tests failed"}`)
+	s.publish(t, "too-long", `{"summary":"`+strings.Repeat("x", 300<<10)+`"}`)
+	out := next(t, cs, waitInput{})
+	if len(out.Events) != 2 || out.Events[0].Summary != "3 tests failed" || !out.Events[1].Truncated {
+		t.Errorf("%+v", out)
+	}
+}
+
+func TestStoppingTheServerEndsAWait(t *testing.T) {
+	waiting := make(chan struct{})
+	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		close(waiting)
+		<-r.Context().Done()
+	}))
+	defer silent.Close()
+	running, stop := context.WithCancel(t.Context())
+	defer stop()
+	api, err := client.New(silent.URL, "key")
+	if err != nil {
+		t.Fatal(err)
+	}
+	serverEnd, clientEnd := sdk.NewInMemoryTransports()
+	server := newServer(running, Options{Session: "s1"}, func(*sdk.CallToolRequest) (*client.Client, error) { return api, nil })
+	if _, err := server.Connect(t.Context(), serverEnd, nil); err != nil {
+		t.Fatal(err)
+	}
+	cs := connect(t, clientEnd)
+	defer func() { _ = cs.Close() }()
+	go func() {
+		<-waiting
+		stop()
+	}()
+	if text := call(t, cs, "sentinel_wait", waitInput{}, nil); !strings.Contains(text, "canceled") {
+		t.Errorf("%q", text)
 	}
 }
 
