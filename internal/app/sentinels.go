@@ -51,7 +51,7 @@ func (a *App) githubRoute(cfg config.Config, e *engine.Engine) (http.Handler, er
 	publish := func(ctx context.Context, ev surehook.Event) (engine.Receipt, error) {
 		return e.Publish(engine.WithoutQuota(ctx), ev) // GitHub does not retry a refused request
 	}
-	h, err := github.New(github.Options{Publish: publish, Settings: e.Store(), Secrets: secrets, Tenant: cfg.GitHubWebhookTenant, Logger: a.log,
+	h, err := github.New(github.Options{Publish: publish, Store: e.Store(), Secrets: secrets, Tenant: cfg.GitHubWebhookTenant, Logger: a.log,
 		Repositories: github.NewRepositories(e, cfg.GitHubWebhookTenant)})
 	if err != nil {
 		return nil, fmt.Errorf("github-webhook-secret: %w", err)

@@ -43,6 +43,16 @@ var situations = []situation{
 		ends: true,
 	},
 	{
+		name: "a status changes within a second",
+		play: func(s *githubSite, pr *githubtest.PullRequest) {
+			s.github.WithinOneSecond(func() {
+				pr.Head().Status("jenkins", "failure")
+				pr.Head().Status("jenkins", "success")
+			})
+		},
+		want: []string{"acme/shop#1 status jenkins: failure", "acme/shop#1 status jenkins: success"},
+	},
+	{
 		name: "checks of a fork",
 		fork: true,
 		play: func(_ *githubSite, pr *githubtest.PullRequest) {

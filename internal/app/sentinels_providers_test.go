@@ -3,6 +3,7 @@ package app_test
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,6 +29,23 @@ func TestStatusFindsAPullRequestThatIsOlderThanTheWebhook(t *testing.T) {
 			w.want("active", "acme/shop#1 status jenkins: failure", "acme/shop#1 status jenkins: success")
 		})
 	}
+}
+
+func TestResultsThatOvertakeTheirPushReachAForksPullRequest(t *testing.T) {
+	s := newGitHubSite(t, byWebhook, "github.com")
+	s.hook()
+	pr := s.repo.OpenFromFork("Add a cart")
+	w := s.watch(pr.Subject())
+	repository := s.watch(s.repo.Subject())
+	push := s.github.Delay(func() { pr.Push() })
+	pr.Head().Status("dco", "failure")
+	pr.Head().CheckSuite("CLA", "failure")
+	w.want("active")
+	for _, delivery := range slices.Concat(push, s.github.Deliveries(), push) {
+		s.github.Deliver(delivery)
+	}
+	w.want("active", "acme/shop#1 new commits by octocat", "acme/shop#1 status dco: failure", "acme/shop#1 check suite CLA: failure")
+	repository.want("active", "acme/shop status dco: failure", "acme/shop check suite CLA: failure", "acme/shop#1 new commits by octocat")
 }
 
 func TestLocalGHReportsTheRestWithAFineGrainedToken(t *testing.T) {

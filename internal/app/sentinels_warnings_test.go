@@ -13,6 +13,8 @@ func TestANewWatchWarnsIfItMayWaitInVain(t *testing.T) {
 	earlier := s.repo.Open("Before the webhook")
 	s.hook()
 	later := s.repo.Open("After the webhook")
+	merged := s.repo.Open("Done")
+	merged.Merge()
 	key, err := s.CreateKey(t.Context(), client.KeyInput{Name: "agent", TenantID: "globex", Permissions: []string{"webhooks:manage", "events:pull"}})
 	s.check(err)
 	tenant, err := client.New(s.url, key.Key)
@@ -31,6 +33,11 @@ func TestANewWatchWarnsIfItMayWaitInVain(t *testing.T) {
 		{caller: s.Client, subject: later.Subject(), types: []string{"github.check_run.completed"}, want: "No GitHub provider produces events of type github.check_run.completed."},
 		{caller: s.Client, subject: later.Subject(), types: []string{"github.status"}, want: "Did you mean github.status.completed?"},
 		{caller: s.Client, subject: earlier.Subject(), want: "No webhook has named a commit of github:acme/shop#1"},
+		{caller: s.Client, subject: merged.Subject(), want: "already closed"},
+		{caller: s.Client, subject: later.URL(), want: "No GitHub event has the subject"},
+		{caller: s.Client, subject: "acme/shop#2", want: "No GitHub event has the subject"},
+		{caller: s.Client, subject: "github:acme/shop/pull/2", want: "No GitHub event has the subject"},
+		{caller: s.Client, subject: "github:acme/shop#02", want: "No GitHub event has the subject"},
 		{caller: tenant, subject: later.Subject(), want: "belong to another scope"},
 		{caller: tenant, subject: earlier.Subject(), want: "belong to another scope"},
 		{caller: noSecret.Client, subject: later.Subject(), want: "no GitHub webhook secret"},

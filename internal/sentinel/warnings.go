@@ -2,6 +2,7 @@ package sentinel
 
 import (
 	"context"
+	"regexp"
 	"slices"
 
 	"github.com/surehook/surehook"
@@ -20,10 +21,28 @@ const maxTypeWarnings = 10
 // warnings lists the reasons why a new sentinel may wait in vain. They never refuse it,
 // because anyone can publish events with its subjects and types.
 func warnings(ctx context.Context, p Provider, ep *surehook.Endpoint) []string {
-	found := typeWarnings(ep.Sentinel.Match)
+	found := slices.Concat(subjectWarnings(ep.Sentinel.Match), typeWarnings(ep.Sentinel.Match))
 	if adviser, ok := p.(Adviser); ok {
 		watch := Watch{Sentinel: ep.ID, Subjects: subjectsOf(ep.Sentinel.Match), Tenant: ep.Tenant, Partner: ep.Partner}
 		found = append(found, adviser.Warnings(ctx, watch)...)
+	}
+	return found
+}
+
+var (
+	githubSubject = regexp.MustCompile(`^github:([^/#]+(/[^/#]+(#[1-9]\d*)?)?|.*\*)$`)
+	// meantForGitHub also matches a pull request's URL, and OWNER/REPO#N.
+	meantForGitHub = regexp.MustCompile(`^github:|^https?://.+/pull/\d+|^[\w.-]+/[\w.-]+#\d+$`)
+)
+
+// subjectWarnings reports the subjects that seem meant for GitHub, but that none of its events has.
+func subjectWarnings(match []surehook.Clause) []string {
+	var found []string
+	for _, clause := range match {
+		subject := surehook.FoldSubject(clause.Subject)
+		if meantForGitHub.MatchString(subject) && !githubSubject.MatchString(subject) {
+			found = append(found, "No GitHub event has the subject "+clause.Subject+". Use github:OWNER/REPO#NUMBER, or the pull request's URL as prUrl.")
+		}
 	}
 	return found
 }

@@ -105,7 +105,7 @@ func (p *payload) queueCommit() (sha string, number int) {
 	return "", 0
 }
 
-func (m *mapped) run(r *run, kind string) bool {
+func (m *mapped) run(r *run) bool {
 	if r == nil || m.p.Repository == nil {
 		return false
 	}
@@ -118,7 +118,7 @@ func (m *mapped) run(r *run, kind string) bool {
 	m.data.URL = cmp.Or(r.HTMLURL, m.p.Repository.commitURL(r.HeadSHA)+"/checks")
 	m.data.HeadSHA = r.HeadSHA
 	m.data.HeadBranch = r.HeadBranch
-	m.result(kind)
+	m.result()
 	return true
 }
 
@@ -133,12 +133,15 @@ func (m *mapped) status() bool {
 	m.data.Description = s.Description
 	m.data.URL = cmp.Or(s.TargetURL, m.p.Repository.commitURL(s.SHA))
 	m.data.HeadSHA = s.SHA
-	m.result("status")
+	m.result()
 	return true
 }
 
+// resultKinds has the word for each type of result in a summary.
+var resultKinds = map[string]string{CheckSuite: "check suite", WorkflowRun: "workflow", Status: "status"}
+
 // result attributes a check or a status to its pull requests, and summarizes it.
-func (m *mapped) result(kind string) {
+func (m *mapped) result() {
 	if _, number := m.p.queueCommit(); number != 0 {
 		m.data.Numbers = []int{number}
 		m.data.MergeQueue = true
@@ -147,7 +150,7 @@ func (m *mapped) result(kind string) {
 		m.data.Numbers = m.byHead.numbers
 		m.data.MergeQueue = m.byHead.queue
 	}
-	m.what = kind
+	m.what = resultKinds[m.typ]
 	if m.data.Name != "" {
 		m.what += " " + clip(m.data.Name, maxExcerpt)
 	}

@@ -27,6 +27,7 @@ const (
 // does not name the pull request in a status, or in a check of a fork's commit.
 type headIndex struct {
 	settings surehook.Settings // nil disables the index
+	prefix   string            // of the buckets' names
 	mu       sync.Mutex
 }
 
@@ -36,7 +37,14 @@ type head struct {
 	Number     int    `json:"number"`
 	Closed     bool   `json:"closed,omitempty"`
 	Queue      bool   `json:"queue,omitempty"` // the commit is the merge queue's
+	Event      string `json:"event,omitempty"` // in the index of early results, instead of Number
 }
+
+// The prefixes of the two indexes.
+const (
+	headsPrefix = "github_heads/"
+	earlyPrefix = "github_early/"
+)
 
 // branchKey stands in for a SHA in the entry of a pull request's branch. That entry matches
 // a status that arrives before the push that it is about.
@@ -44,23 +52,30 @@ func branchKey(repository int64, branch string) string {
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, repository, "/", branch)))
 }
 
-// pullKey stands in for a SHA in an entry that only records that a pull request's commits are known.
+// pullKey stands in for a SHA in the entry of a pull request whose commits are known.
 func pullKey(repository string, number int) string {
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, strings.ToLower(repository), "#", number)))
 }
 
-func (x *headIndex) knowsPull(ctx context.Context, repository string, number int) (bool, error) {
+// pull returns a pull request's entry, or nil.
+func (x *headIndex) pull(ctx context.Context, repository string, number int) (*head, error) {
 	key := pullKey(repository, number)
 	heads, err := x.bucket(ctx, key)
-	return slices.ContainsFunc(heads, func(h head) bool { return h.SHA == key }), err
+	if i := slices.IndexFunc(heads, func(h head) bool { return h.SHA == key }); i >= 0 {
+		return &heads[i], nil
+	}
+	return nil, err
 }
 
-func bucketName(sha string) string {
-	return fmt.Sprint("github_heads/", crc32.ChecksumIEEE([]byte(sha))%headBuckets)
+func (x *headIndex) bucketName(sha string) string {
+	return fmt.Sprint(x.prefix, crc32.ChecksumIEEE([]byte(sha))%headBuckets)
 }
 
 func (x *headIndex) bucket(ctx context.Context, sha string) (heads []head, err error) {
-	stored, err := x.settings.Setting(ctx, bucketName(sha))
+	if x.settings == nil {
+		return nil, nil
+	}
+	stored, err := x.settings.Setting(ctx, x.bucketName(sha))
 	switch {
 	case err == nil:
 		err = json.Unmarshal(stored, &heads)
@@ -72,10 +87,13 @@ func (x *headIndex) bucket(ctx context.Context, sha string) (heads []head, err e
 
 // remember records what a webhook reveals about the commits of pull requests.
 func (x *headIndex) remember(ctx context.Context, p *payload) error {
-	if x.settings == nil || p.Repository == nil {
+	if p.Repository == nil {
 		return nil
 	}
 	for _, entry := range p.heads() {
+		if entry.Number < 1 {
+			continue
+		}
 		entry.Repository = p.Repository.ID
 		if err := x.put(ctx, entry, p.PullRequest != nil); err != nil {
 			return err
@@ -93,7 +111,7 @@ func (p *payload) heads() []head {
 	add := func(pr *pull, sha string) {
 		closed := p.Action == "closed" || pr.State == "closed"
 		entries = append(entries, head{SHA: sha, Number: pr.Number, Closed: closed})
-		entries = append(entries, head{SHA: pullKey(p.Repository.FullName, pr.Number), Number: pr.Number})
+		entries = append(entries, head{SHA: pullKey(p.Repository.FullName, pr.Number), Number: pr.Number, Closed: closed})
 		if pr.Head.Repo.ID == p.Repository.ID {
 			entries = append(entries, head{SHA: branchKey(p.Repository.ID, pr.Head.Ref), Number: pr.Number, Closed: closed})
 		}
@@ -111,7 +129,7 @@ func (p *payload) heads() []head {
 
 // put adds an entry. It changes an existing one only if the payload has the pull request's state.
 func (x *headIndex) put(ctx context.Context, entry head, hasState bool) error {
-	if entry.Number < 1 || entry.SHA == "" || len(entry.SHA) > maxSHALength {
+	if x.settings == nil || entry.SHA == "" || len(entry.SHA) > maxSHALength {
 		return nil
 	}
 	x.mu.Lock()
@@ -132,7 +150,7 @@ func (x *headIndex) put(ctx context.Context, entry head, hasState bool) error {
 	}
 	stored, err := json.Marshal(heads[max(0, len(heads)-headsPerBucket):])
 	if err == nil {
-		_, err = x.settings.PutSetting(ctx, bucketName(entry.SHA), stored, true)
+		_, err = x.settings.PutSetting(ctx, x.bucketName(entry.SHA), stored, true)
 	}
 	return err
 }
@@ -146,7 +164,7 @@ type owners struct {
 // owners returns the open pull requests of a check's or a status's commit.
 func (x *headIndex) owners(ctx context.Context, p *payload) (owners, error) {
 	var found owners
-	if x.settings == nil || p.Repository == nil || p.Action != "completed" {
+	if p.Repository == nil || p.Action != "completed" {
 		return found, nil
 	}
 	var keys, branches []string

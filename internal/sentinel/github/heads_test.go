@@ -36,7 +36,7 @@ func TestChecksFromForksAreMatchedByHeadCommit(t *testing.T) {
 		{"started", "check_run", "created", `{"head_sha":"abc","pull_requests":[{"number":9,"base":{"repo":{"id":3}}}]}`, 3, ""},
 		{"learned", "check_suite", "completed", check, 3, "github:o/r#9 " + parent},
 	} {
-		h, err := New(Options{Publish: e.Publish, Secrets: []string{"0123456789abcdef"}, Settings: store}) // as after a restart
+		h, err := New(Options{Publish: e.Publish, Secrets: []string{"0123456789abcdef"}, Store: store}) // as after a restart
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -184,10 +184,10 @@ func (p *payload) event(kind string, byHead owners) (surehook.Event, bool, error
 	switch kind + "." + p.Action {
 	case "check_suite.completed":
 		m.typ = CheckSuite
-		ok = m.run(p.CheckSuite, "check suite")
+		ok = m.run(p.CheckSuite)
 	case "workflow_run.completed":
 		m.typ = WorkflowRun
-		ok = m.run(p.WorkflowRun, "workflow")
+		ok = m.run(p.WorkflowRun)
 	case "status.completed":
 		if p.status.State == "pending" {
 			return surehook.Event{}, false, nil

@@ -28,7 +28,7 @@ func (p Provider) Warnings(ctx context.Context, w sentinel.Watch) []string {
 	if !receives(w.Tenant, w.Partner) {
 		return []string{"This server's GitHub webhooks belong to another scope, so the watch gets no events from GitHub. See --github-webhook-tenant."}
 	}
-	index := headIndex{settings: p.Repositories.engine.Store()}
+	index := headIndex{settings: p.Repositories.engine.Store(), prefix: headsPrefix}
 	var found []string
 	for _, subject := range w.Subjects {
 		name, rest := splitSubject(subject)
@@ -36,9 +36,13 @@ func (p Provider) Warnings(ctx context.Context, w sentinel.Watch) []string {
 		if err != nil {
 			continue
 		}
-		if known, err := index.knowsPull(ctx, name, number); err == nil && !known {
+		switch entry, err := index.pull(ctx, name, number); {
+		case err != nil:
+		case entry == nil:
 			found = append(found, "No webhook has named a commit of "+subject+" yet. "+
 				"Until one does, such as that of a push or a review, the watch misses commit statuses and the checks of forks.")
+		case entry.Closed:
+			found = append(found, subject+" is already closed, so the watch ends only if it is reopened and closed again.")
 		}
 	}
 	return found

@@ -24,9 +24,9 @@ type Options struct {
 	Tenant  string                                                        // whose events they are; empty: the platform's
 	Logger  *slog.Logger
 
-	// Settings stores the head commits of pull requests. Without it, statuses and checks
-	// from forks are not matched to their pull request.
-	Settings surehook.Settings
+	// Store holds the published events and the head commits of pull requests. Without it,
+	// statuses and checks from forks are not matched to their pull request.
+	Store surehook.Store
 	// Repositories follows renames. It must be for the same tenant, and may be nil.
 	Repositories *Repositories
 }
@@ -39,6 +39,7 @@ type Webhook struct {
 	verify *receiver.Receiver
 	bodies upload.Budget
 	heads  headIndex
+	early  headIndex // the results of commits that had no pull request
 }
 
 // New makes one. Secrets are checked here.
@@ -54,7 +55,12 @@ func New(opt Options) (*Webhook, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Webhook{opt: opt, verify: rc, heads: headIndex{settings: opt.Settings}}, nil
+	return &Webhook{
+		opt:    opt,
+		verify: rc,
+		heads:  headIndex{settings: opt.Store, prefix: headsPrefix},
+		early:  headIndex{settings: opt.Store, prefix: earlyPrefix},
+	}, nil
 }
 
 // answer is what GitHub's log of deliveries shows.
@@ -142,9 +148,17 @@ func (h *Webhook) publish(ctx context.Context, id, kind string, body []byte) (an
 	// These events depend on what other deliveries revealed, so a redelivery can differ from the original.
 	derived := outdated || p.check() != nil || p.status != nil
 	if derived && surehook.CodeOf(err) == surehook.Conflict {
-		return answer{ID: id, Duplicate: true}, nil
+		response = answer{ID: id, Duplicate: true}
+	} else if err != nil {
+		return answer{}, err
 	}
-	return response, err
+	if ev.Type == Synchronize {
+		return response, h.publishEarly(ctx, p)
+	}
+	if aboutPull := strings.Contains(ev.Subjects[0], "#"); !aboutPull {
+		return response, h.noteEarly(ctx, id, p)
+	}
+	return response, nil
 }
 
 func (h *Webhook) store(ctx context.Context, id string, ev surehook.Event) (answer, error) {

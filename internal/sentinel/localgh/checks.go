@@ -27,6 +27,9 @@ func (l *look) results(c commit) []error {
 
 // statuses reports final commit statuses. GitHub never changes a status; it adds another.
 func (l *look) statuses(c commit) error {
+	// GitHub lists the newest first, and sorting by time keeps the order within a second.
+	first := len(l.events)
+	defer func() { slices.Reverse(l.events[first:]) }()
 	return l.pages(l.t.path("commits/"+c.SHA+"/statuses"), "", func(raw json.RawMessage) error {
 		var s struct {
 			ID      int64     `json:"id"`

@@ -85,7 +85,7 @@ func refusedWith(err error, status int) bool {
 
 var (
 	errMissing = &trouble{message: "the GitHub CLI (gh) was not found: install it for the user that runs surehook, or set --gh-command", lasting: true}
-	errLogin   = &trouble{message: "gh is not logged in: run gh auth login as the user that runs surehook, or set GH_TOKEN (GH_ENTERPRISE_TOKEN for GitHub Enterprise Server) for surehook", lasting: true}
+	errLogin   = &trouble{message: "gh is not logged in, or GitHub rejected its token: run gh auth login as the user that runs surehook, or set GH_TOKEN (GH_ENTERPRISE_TOKEN for GitHub Enterprise Server) for surehook", lasting: true}
 )
 
 // capped keeps the first bytes, and remembers that there were more. It isn't a

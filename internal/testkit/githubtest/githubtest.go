@@ -50,6 +50,8 @@ type GitHub struct {
 	hook         *Webhook
 	unsent       []Delivery
 	sent         []Delivery
+	delaying     bool
+	frozen       bool
 }
 
 // Webhook configures where deliveries go.
@@ -154,6 +156,25 @@ func (g *GitHub) Requests() []Request {
 // Deliveries returns all deliveries so far.
 func (g *GitHub) Deliveries() []Delivery { return slices.Clone(g.sent) }
 
+// Delay runs actions, and returns their deliveries instead of sending them.
+func (g *GitHub) Delay(actions func()) []Delivery {
+	first := len(g.sent)
+	g.delaying = true
+	actions()
+	g.delaying = false
+	return slices.Clone(g.sent[first:])
+}
+
+// WithinOneSecond runs actions that all get the same timestamp.
+func (g *GitHub) WithinOneSecond(actions func()) {
+	g.mu.Lock()
+	g.clock = g.now().Add(time.Minute) // ahead of the real time, which therefore does not move it
+	g.frozen = true
+	g.mu.Unlock()
+	actions()
+	g.frozen = false
+}
+
 // Deliver sends a delivery, and returns the response body. Tests call it to redeliver.
 func (g *GitHub) Deliver(d Delivery) string {
 	g.t.Helper()
@@ -186,13 +207,17 @@ func (g *GitHub) act(action func()) {
 	g.mu.Lock()
 	g.clock = g.now()
 	action()
-	g.clock = g.clock.Add(time.Second)
+	if !g.frozen {
+		g.clock = g.clock.Add(time.Second)
+	}
 	deliveries := g.unsent
 	g.unsent = nil
 	g.mu.Unlock()
 	for _, d := range deliveries {
 		g.sent = append(g.sent, d)
-		g.Deliver(d)
+		if !g.delaying {
+			g.Deliver(d)
+		}
 	}
 }
 
