@@ -131,7 +131,11 @@ func PullRequest(raw string, hosts ...string) (string, error) {
 	}
 	bad := refuse(InvalidPRURL, "prUrl", "must be https://"+hosts[0]+"/OWNER/REPO/pull/NUMBER")
 	u, err := url.Parse(raw)
-	if err != nil || len(raw) > 512 || (u.Scheme != "https" && u.Scheme != "http") || u.User != nil {
+	if err != nil {
+		return "", bad
+	}
+	web := u.Scheme == "https" || u.Scheme == "http"
+	if len(raw) > 512 || !web || u.User != nil {
 		return "", bad
 	}
 	if !slices.ContainsFunc(hosts, func(h string) bool { return strings.EqualFold(u.Host, h) || strings.EqualFold(u.Host, "www."+h) }) {

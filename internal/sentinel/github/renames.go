@@ -124,8 +124,11 @@ func (r *Repositories) Observe(ctx context.Context, o Observation) (string, erro
 		return rec.Name, nil
 	}
 	formerNames, err := r.formerNames(ctx, o, rec)
-	if err != nil || !renamed && len(formerNames) == 0 {
-		return name, err
+	if err != nil {
+		return "", err
+	}
+	if !renamed && len(formerNames) == 0 {
+		return name, nil
 	}
 	if err := r.claim(ctx, o.Repository); err != nil {
 		return "", err
