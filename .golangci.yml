@@ -48,6 +48,10 @@ linters:
       forbid:
         - pattern: ^time\.Sleep$
           msg: wait for a signal, or use synctest
+        - pattern: ^synctest\.Test$
+          msg: use testkit.Bubble, which avoids a crash of the race detector
+        - pattern: ^testing\.Short$
+          msg: use the tiers in internal/testkit
     staticcheck:
       checks: ["all", "-QF*", "-ST1000", "-ST1003"] # QF are suggestions of style; names and comments are revive's
     revive:

@@ -154,6 +154,7 @@ func (c *cluster) end() {
 
 // The promise over many nodes: kill -9 of any of them at any moment.
 func TestProofPostgresCrash(t *testing.T) {
+	testkit.Essential(t)
 	c := newCluster(t, 2, pgserver.Database(t))
 	n := rounds(3, 25)
 	for round := range n {
@@ -210,7 +211,7 @@ func TestProofPostgresRestart(t *testing.T) {
 // startServer starts a PostgreSQL server that may be stopped and killed.
 func startServer(t *testing.T, cfg pgserver.Config) *pgserver.Server {
 	t.Helper()
-	testkit.Needs(t, "PostgreSQL")
+	testkit.NeedsPostgres(t)
 	s, err := pgserver.Start(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)

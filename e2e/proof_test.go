@@ -1,5 +1,6 @@
 // Package e2e checks that Surehook loses no events through crashes, restarts and
-// network faults. make proof-short runs it, and make proof uses full workloads.
+// network faults. make test runs a crash test on each store, make test-all the rest, and
+// make proof uses full workloads.
 package e2e
 
 import (
@@ -48,6 +49,11 @@ type server struct {
 }
 
 func TestMain(m *testing.M) {
+	if os.TempDir() == "/dev/shm" { // the Makefile's choice, but a kill must be able to interrupt a sync
+		if err := os.Unsetenv("TMPDIR"); err != nil {
+			panic(err)
+		}
+	}
 	if full() { // the database grows large: not in memory
 		if err := os.Setenv("TMPDIR", os.TempDir()); err != nil {
 			panic(err)
@@ -260,6 +266,7 @@ func (l *ledger) settle(t *testing.T, accepted map[string]bool) {
 // The promise: kill -9 at any moment, again and again, and every event that was
 // answered 202 arrives at every endpoint. What arrives twice was in flight.
 func TestProofCrash(t *testing.T) {
+	testkit.Essential(t)
 	s := newServer(t)
 	l, url := newLedger(t)
 	s.start()

@@ -92,7 +92,7 @@ func TestOtherTenantsChangesDoNotRepeatAnAppend(t *testing.T) {
 
 // Another node changes one of the event's own scopes before every try.
 func TestAnotherNodesChangesCannotRefuseAnEventForever(t *testing.T) {
-	testkit.Needs(t, "PostgreSQL")
+	testkit.NeedsPostgres(t)
 	s := &faulty{Store: unnotified{enginetest.Postgres(t, enginetest.Database(t))}, calls: map[string]int{}}
 	e := enginetest.Start(t, engine.Options{Store: s, APIOnly: true})
 	s.use(func(call string, n int) error {

@@ -138,7 +138,7 @@ func TestStartSealsExistingCredentials(t *testing.T) {
 }
 
 func TestSealingWaitsForOldNodesAndThenExcludesThem(t *testing.T) {
-	testkit.Needs(t, "PostgreSQL")
+	testkit.NeedsPostgres(t)
 	const registerOldNode = `INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place)
 		SELECT nextval('surehook.epochs'), 'old', false, ms, ms + 300000, '' FROM surehook.clock() ms`
 	dsn := enginetest.Database(t)

@@ -158,7 +158,7 @@ func TestAStoredPylotaEndpointKeepsSendingJSON(t *testing.T) {
 }
 
 func TestDeliveryOptionsWaitForOldNodes(t *testing.T) {
-	testkit.Needs(t, "PostgreSQL")
+	testkit.NeedsPostgres(t)
 	dsn := enginetest.Database(t) // first, so that it outlives the engine
 	s := scriptedBed{prepare(t)}
 	s.dsn = dsn
@@ -189,7 +189,7 @@ func TestDeliveryOptionsWaitForOldNodes(t *testing.T) {
 }
 
 func TestRequestTransformsAndDeleteWaitForOldNodes(t *testing.T) {
-	testkit.Needs(t, "PostgreSQL")
+	testkit.NeedsPostgres(t)
 	dsn := enginetest.Database(t) // first, so that it outlives the engine
 	s := scriptedBed{prepare(t)}
 	s.dsn = dsn

@@ -184,7 +184,7 @@ func TestOperationalEventsAreDeliveredAndCannotBePublished(t *testing.T) {
 }
 
 func TestNewSettingsAreRefusedWhileAnOldNodeIsRegistered(t *testing.T) {
-	testkit.Needs(t, "PostgreSQL")
+	testkit.NeedsPostgres(t)
 	dsn := enginetest.Database(t)
 	s := scriptedBed{prepare(t)}
 	s.dsn = dsn

@@ -11,7 +11,7 @@ import (
 )
 
 func TestProviderOptionsWaitForNodesThatWouldIgnoreThem(t *testing.T) {
-	testkit.Needs(t, "PostgreSQL")
+	testkit.NeedsPostgres(t)
 	dsn := enginetest.Database(t) // first, so that it outlives the engine
 	s := scriptedBed{prepare(t)}
 	s.dsn = dsn

@@ -234,9 +234,6 @@ func TestSentinelsWide(t *testing.T) {
 
 // On several nodes a count is exact, and so is what arrives.
 func TestSentinelCountOnNodes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the short run, under the race detector, has SQLite alone; the whole one has both")
-	}
 	dsn := enginetest.Database(t)
 	nodes := make([]*bed, 2)
 	for i := range nodes {

@@ -5,11 +5,11 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -194,11 +194,9 @@ func (s *script) course() {
 // and tenant, restarts. What arrived, what died and why, the order, and
 // every signature are as a simple model says.
 func TestAYear(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a year takes two minutes under the race detector; it runs whole without")
-	}
+	testkit.SkipUnderRace(t, "a year would take two minutes")
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		synctest.Test(t, func(t *testing.T) { aYear(t, dsn) })
+		testkit.Bubble(t, func(t *testing.T) { aYear(t, dsn) })
 	})
 }
 

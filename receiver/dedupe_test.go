@@ -34,7 +34,7 @@ func do(t *testing.T, d receiver.Dedupe, id string, effect func(context.Context)
 }
 
 func TestMemoryForgetsTheOldestAndTheOld(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		m := receiver.NewMemory(2, time.Hour)
 		for _, id := range []string{"a", "b", "c"} { // a makes room for c
 			if do(t, m, id, done) {
@@ -54,7 +54,7 @@ func TestMemoryForgetsTheOldestAndTheOld(t *testing.T) {
 // While one call works on an id, another waits for its end: its success makes
 // the other a duplicate, its failure lets it try.
 func TestMemoryWaitsForTheFirst(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		m := receiver.NewMemory(9, time.Hour)
 		calls := 0
 		var wg sync.WaitGroup
@@ -97,32 +97,33 @@ func TestMemoryAfterAPanic(t *testing.T) {
 	}
 }
 
-// Both databases that SQL speaks to.
-func databases(t *testing.T) map[string]*sql.DB {
+func openDatabase(t *testing.T, driver, source string) *sql.DB {
 	t.Helper()
-	dbs := map[string]*sql.DB{}
-	sources := map[string][2]string{
-		"sqlite": {"sqlite3", "file:" + filepath.ToSlash(filepath.Join(t.TempDir(), "app.db")) + "?_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)&_txlock=immediate"},
+	db, err := sql.Open(driver, source)
+	if err != nil {
+		t.Fatal(err)
 	}
-	if !testkit.Minimal() {
-		sources["postgres"] = [2]string{"pgx", pgserver.Database(t)}
-	}
-	for name, c := range sources {
-		db, err := sql.Open(c[0], c[1])
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = db.Close() })
-		dbs[name] = db
-	}
-	return dbs
+	t.Cleanup(func() { _ = db.Close() })
+	return db
+}
+
+func sqliteDatabase(t *testing.T) *sql.DB {
+	t.Helper()
+	return openDatabase(t, "sqlite3", "file:"+filepath.ToSlash(filepath.Join(t.TempDir(), "app.db"))+"?_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)&_txlock=immediate")
+}
+
+// databases holds a function that opens each kind of database that SQL supports.
+var databases = map[string]func(*testing.T) *sql.DB{
+	"sqlite":   sqliteDatabase,
+	"postgres": func(t *testing.T) *sql.DB { return openDatabase(t, "pgx", pgserver.Database(t)) },
 }
 
 // The effect and the id are there together, or neither is, whatever comes
 // between and however many come at once.
 func TestSQLCommitsEffectAndIDTogether(t *testing.T) {
-	for name, db := range databases(t) {
+	for name, open := range databases {
 		t.Run(name, func(t *testing.T) {
+			db := open(t)
 			s := receiver.NewSQL(db, "seen")
 			for range 2 {
 				if err := s.CreateTable(t.Context()); err != nil {
@@ -177,7 +178,7 @@ func TestSQLCommitsEffectAndIDTogether(t *testing.T) {
 // Without its table, or its database, nothing is called, and the sender is
 // asked to come again.
 func TestSQLThatFailsIsTriedAgain(t *testing.T) {
-	db := databases(t)["sqlite"]
+	db := sqliteDatabase(t)
 	h := create(t, receiver.Standard(secret), receiver.NewSQL(db, "seen")).Handle(func(context.Context, receiver.Message) error {
 		t.Error("called")
 		return nil

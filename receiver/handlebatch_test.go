@@ -121,9 +121,9 @@ func TestBatchedEventsAreHandledOnceAndInOrder(t *testing.T) {
 			checkExactlyOnce(t, kind, struct{ receiver.Dedupe }{receiver.NewMemory(100, time.Hour)}, seed) // no DoBatch
 		}
 	}
-	for name, db := range databases(t) {
+	for name, open := range databases {
 		t.Run(name, func(t *testing.T) {
-			ids := receiver.NewSQL(db, "batch_ids")
+			ids := receiver.NewSQL(open(t), "batch_ids")
 			if err := ids.CreateTable(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -135,34 +135,37 @@ func TestBatchedEventsAreHandledOnceAndInOrder(t *testing.T) {
 }
 
 func TestOverlappingBatchesDoNotDeadlock(t *testing.T) {
-	stores := map[string]receiver.BatchDedupe{"memory": receiver.NewMemory(1000, time.Hour)}
-	for name, db := range databases(t) {
-		ids := receiver.NewSQL(db, "overlap_ids")
-		if err := ids.CreateTable(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		stores[name] = ids
-	}
-	for name, store := range stores {
-		app := &application{}
-		h := app.handler("HandleBatch", create(t, receiver.Standard(secret), store))
-		var senders sync.WaitGroup
-		for seed := range uint64(4) {
-			var elements []string
-			for _, n := range rand.New(rand.NewPCG(seed, 0)).Perm(200) {
-				elements = append(elements, fmt.Sprintf(`{"id":"e%d"}`, n))
+	t.Run("memory", func(t *testing.T) { sendOverlappingBatches(t, receiver.NewMemory(1000, time.Hour)) })
+	for name, open := range databases {
+		t.Run(name, func(t *testing.T) {
+			ids := receiver.NewSQL(open(t), "overlap_ids")
+			if err := ids.CreateTable(t.Context()); err != nil {
+				t.Fatal(err)
 			}
-			senders.Go(func() {
-				header, body := signedBatch(elements...)
-				if w := ask(h, header, body); w.Code != http.StatusOK {
-					t.Errorf("%s: %d %s", name, w.Code, w.Body)
-				}
-			})
+			sendOverlappingBatches(t, ids)
+		})
+	}
+}
+
+func sendOverlappingBatches(t *testing.T, store receiver.BatchDedupe) {
+	app := &application{}
+	h := app.handler("HandleBatch", create(t, receiver.Standard(secret), store))
+	var senders sync.WaitGroup
+	for seed := range uint64(4) {
+		var elements []string
+		for _, n := range rand.New(rand.NewPCG(seed, 0)).Perm(200) {
+			elements = append(elements, fmt.Sprintf(`{"id":"e%d"}`, n))
 		}
-		senders.Wait()
-		if len(app.handled) != 200 {
-			t.Errorf("%s: handled %d events, want 200", name, len(app.handled))
-		}
+		senders.Go(func() {
+			header, body := signedBatch(elements...)
+			if w := ask(h, header, body); w.Code != http.StatusOK {
+				t.Errorf("%d %s", w.Code, w.Body)
+			}
+		})
+	}
+	senders.Wait()
+	if len(app.handled) != 200 {
+		t.Errorf("handled %d events, want 200", len(app.handled))
 	}
 }
 

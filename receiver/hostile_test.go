@@ -163,7 +163,7 @@ func TestPanicsAndTwins(t *testing.T) {
 	for name, d := range map[string]func() receiver.Dedupe{
 		"memory": func() receiver.Dedupe { return memory() },
 		"sql": func() receiver.Dedupe {
-			s := receiver.NewSQL(databases(t)["sqlite"], "webhook_ids")
+			s := receiver.NewSQL(sqliteDatabase(t), "webhook_ids")
 			if err := s.CreateTable(t.Context()); err != nil {
 				t.Fatal(err)
 			}

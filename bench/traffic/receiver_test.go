@@ -6,8 +6,9 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 func newEvents(n int) []*event {
@@ -87,7 +88,7 @@ func TestTenantIsLateAboveTenPercent(t *testing.T) {
 }
 
 func TestFunctionReusesWarmInstances(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		f := &function{service: time.Second, coldStart: time.Minute}
 		for _, step := range []struct {
 			requests int
@@ -115,7 +116,7 @@ func TestRefusedAttemptsAreNotArrivals(t *testing.T) {
 		"rate limit": {(&rateLimit{perSecond: 1}).handle, []int{accepted, limited, limited, accepted, limited}},
 		"outage":     {outage(time.Second/2, time.Second, respondAfter(0)), []int{accepted, accepted, down, down, accepted}},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			for i, e := range newEvents(len(c.want)) {
 				status := c.receiver(t.Context(), e)
 				if status != c.want[i] {

@@ -1,4 +1,4 @@
-//go:build install
+//go:build linux
 
 package installtest
 
@@ -36,6 +36,7 @@ func render(t *testing.T, values string, flags ...string) document {
 }
 
 func TestChartLints(t *testing.T) {
+	installTier(t)
 	for _, values := range []string{"", onPostgres, allOptions} {
 		_, err := helm("lint", values, "--strict")
 		must(t, err)
@@ -43,6 +44,7 @@ func TestChartLints(t *testing.T) {
 }
 
 func TestChartRefusesUnsafeValues(t *testing.T) {
+	installTier(t)
 	for values, want := range map[string]string{
 		"replicaCount=2":                                        "SQLite supports only one replica",
 		"replicaCount=two":                                      "replicaCount",
@@ -68,6 +70,7 @@ func TestChartRefusesUnsafeValues(t *testing.T) {
 
 // Argo CD renders without a cluster, where a generated key would change on every sync.
 func TestChartNeverWritesTheMasterKey(t *testing.T) {
+	installTier(t)
 	for _, values := range []string{"", allOptions} {
 		install := render(t, values)
 		if install.text("Secret") != "" {
@@ -80,6 +83,7 @@ func TestChartNeverWritesTheMasterKey(t *testing.T) {
 }
 
 func TestChartObjects(t *testing.T) {
+	installTier(t)
 	for values, fields := range map[string]map[string]string{
 		"": {
 			"Deployment/spec/strategy/type":                         "Recreate",
@@ -108,6 +112,7 @@ func TestChartObjects(t *testing.T) {
 }
 
 func TestChangedSettingsRestartPods(t *testing.T) {
+	installTier(t)
 	const template = "Deployment/spec/template"
 	if render(t, "").text(template) == render(t, "settings.retain=24h").text(template) {
 		t.Error("the pod template did not change")

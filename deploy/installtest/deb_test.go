@@ -1,4 +1,4 @@
-//go:build install
+//go:build linux
 
 package installtest
 
@@ -78,6 +78,7 @@ func debService(t *testing.T) *container {
 }
 
 func TestDebKeepsEventsThroughUpgradeAndRemoval(t *testing.T) {
+	installTier(t)
 	requireCleanHost(t)
 	first, second := buildDeb(t, "1.0.0-rc.1"), buildDeb(t, "1.0.0")
 	t.Cleanup(func() {

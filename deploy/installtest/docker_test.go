@@ -1,4 +1,4 @@
-//go:build install
+//go:build linux
 
 package installtest
 
@@ -56,6 +56,7 @@ func composeConfig(files string, env ...string) (string, error) {
 }
 
 func TestComposeRequiresKeys(t *testing.T) {
+	installTier(t)
 	for _, file := range []string{"sqlite.yaml", "postgres.yaml"} {
 		for _, name := range []string{"SUREHOOK_MASTER_KEY", "SUREHOOK_ADMIN_KEY"} {
 			_, err := composeConfig(file, name+"=")
@@ -65,6 +66,7 @@ func TestComposeRequiresKeys(t *testing.T) {
 }
 
 func TestComposeServicesDeliver(t *testing.T) {
+	installTier(t)
 	for file, names := range map[string][]string{"sqlite.yaml": {"surehook"}, "postgres.yaml": {"surehook-1", "surehook-2"}} {
 		t.Run(file, func(t *testing.T) {
 			out, err := composeConfig(file)

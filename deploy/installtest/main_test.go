@@ -1,4 +1,4 @@
-//go:build install
+//go:build linux
 
 package installtest
 
@@ -23,7 +23,15 @@ import (
 
 var binary string
 
+func installTier(t *testing.T) {
+	t.Helper()
+	testkit.Require(t, testkit.Install, "installation checks")
+}
+
 func TestMain(m *testing.M) {
+	if testkit.Selected() < testkit.Install {
+		os.Exit(m.Run()) // no test needs the binary
+	}
 	dir, err := os.MkdirTemp("", "surehook-install-")
 	if err != nil {
 		panic(err)

@@ -1,4 +1,4 @@
-//go:build install
+//go:build linux
 
 package installtest
 
@@ -32,6 +32,7 @@ func useGitMirror(t *testing.T) {
 }
 
 func TestModuleWorksOutsideTheCheckout(t *testing.T) {
+	installTier(t)
 	program, err := os.ReadFile("../../examples/library/main.go")
 	must(t, err)
 	useGitMirror(t)

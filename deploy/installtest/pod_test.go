@@ -1,4 +1,4 @@
-//go:build install
+//go:build linux
 
 package installtest
 
@@ -80,6 +80,7 @@ func (c *container) applyFSGroup(dir string) {
 }
 
 func TestSQLitePodKeepsItsKeyThroughAnUpgrade(t *testing.T) {
+	installTier(t)
 	c, secrets, install := newContainer(t), keySecrets(), render(t, "", allowLoopback)
 	c.applyPod(install, secrets)
 	stop := c.start()
@@ -107,6 +108,7 @@ func TestSQLitePodKeepsItsKeyThroughAnUpgrade(t *testing.T) {
 }
 
 func TestPostgresPodsShareEndpoints(t *testing.T) {
+	installTier(t)
 	secrets, objects := keySecrets(), render(t, allOptions, allowLoopback)
 	secrets["db/url"] = pgserver.Database(t)
 	first, second := newContainer(t), newContainer(t)
@@ -121,6 +123,7 @@ func TestPostgresPodsShareEndpoints(t *testing.T) {
 }
 
 func TestPostgresPodRefusesAnEmptyAddress(t *testing.T) {
+	installTier(t)
 	c, secrets := newContainer(t), keySecrets()
 	secrets["db/url"] = ""
 	c.applyPod(render(t, onPostgres), secrets)

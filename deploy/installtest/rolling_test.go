@@ -1,4 +1,4 @@
-//go:build install
+//go:build linux
 
 package installtest
 
@@ -57,6 +57,7 @@ func (n *rollingNode) start(t *testing.T, program string) {
 }
 
 func TestRollingUpgradeUnderLoadLosesNothing(t *testing.T) {
+	installTier(t)
 	var accepted, arrived sync.Map
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.RawQuery != "token=query" || r.Header.Get("Authorization") != "Bearer header" {

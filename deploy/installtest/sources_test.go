@@ -1,4 +1,4 @@
-//go:build install
+//go:build linux
 
 package installtest
 
@@ -14,6 +14,7 @@ import (
 const withSource = "sources[0].name=pay,sources[0].type=webhook,sources[0].provider=stripe,sources[0].secret_env=PAY"
 
 func TestChartMountsSources(t *testing.T) {
+	installTier(t)
 	objects := render(t, withSource+",sourceFiles.existingSecret=providers")
 	path := filepath.Join(t.TempDir(), "sources.yaml")
 	must(t, os.WriteFile(path, []byte(objects.text("ConfigMap/data/sources.yaml")), 0o600))
@@ -43,6 +44,7 @@ func TestChartMountsSources(t *testing.T) {
 }
 
 func TestComposeMountsSources(t *testing.T) {
+	installTier(t)
 	for store, names := range map[string][]string{"sqlite": {"surehook"}, "postgres": {"surehook-1", "surehook-2"}} {
 		out, err := composeConfig(store + ".yaml " + store + "-sources.yaml")
 		must(t, err)

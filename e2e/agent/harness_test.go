@@ -18,9 +18,10 @@ import (
 
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/nodetest"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
-func TestMain(m *testing.M) { os.Exit(nodetest.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
 
 func check(t *testing.T, err error) {
 	t.Helper()

@@ -17,12 +17,13 @@ import (
 
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/nodetest"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 // patience bounds every wait. Brokers start slowly on a busy machine.
 const patience = 3 * time.Minute
 
-func TestMain(m *testing.M) { os.Exit(nodetest.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
 
 func check(t *testing.T, err error) {
 	t.Helper()

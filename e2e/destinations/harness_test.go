@@ -19,12 +19,13 @@ import (
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/motoserver"
 	"github.com/surehook/surehook/internal/testkit/nodetest"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/receiver"
 )
 
 const patience = time.Minute
 
-func TestMain(m *testing.M) { os.Exit(nodetest.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
 
 // TestDestinations runs all tests with one moto, which takes seconds to start.
 func TestDestinations(t *testing.T) {

@@ -44,6 +44,7 @@ func smallVolume(t *testing.T, size int) string {
 }
 
 func TestRecoveringFromAFullDisk(t *testing.T) {
+	testkit.Needs(t, "root")
 	t.Parallel()
 	t.Run("SQLite", func(t *testing.T) {
 		t.Parallel()

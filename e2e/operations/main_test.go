@@ -17,7 +17,7 @@ import (
 
 const patience = 2 * time.Minute
 
-func TestMain(m *testing.M) { os.Exit(nodetest.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
 
 func check(t *testing.T, err error) {
 	t.Helper()
@@ -29,6 +29,7 @@ func check(t *testing.T, err error) {
 // ownServer starts a PostgreSQL server that a test may stop.
 func ownServer(t *testing.T) *pgserver.Server {
 	t.Helper()
+	testkit.NeedsPostgres(t)
 	server, err := pgserver.Start(t.Context(), pgserver.Config{Settings: map[string]string{"fsync": "off"}})
 	check(t, err)
 	t.Cleanup(func() { check(t, server.Close()) })

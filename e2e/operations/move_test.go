@@ -35,6 +35,7 @@ type cluster struct{ admin, dsn string }
 
 func newCluster(t *testing.T) cluster {
 	t.Helper()
+	testkit.NeedsPostgres(t)
 	server, err := pgserver.Start(t.Context(), pgserver.Config{Settings: map[string]string{"fsync": "off", "wal_level": "logical",
 		"wal_retrieve_retry_interval": "10ms", "max_sync_workers_per_subscription": "3"}})
 	check(t, err)

@@ -14,7 +14,7 @@ import (
 )
 
 func TestStoreUpFollowsTheDatabase(t *testing.T) {
-	testkit.Needs(t, "PostgreSQL")
+	testkit.NeedsPostgres(t)
 	t.Parallel() // it mostly waits
 	pg, err := pgserver.Start(t.Context(), pgserver.Config{Settings: map[string]string{"fsync": "off"}})
 	requireNoError(t, err)

@@ -22,15 +22,12 @@ import (
 )
 
 func bulk() int {
-	if testing.Short() {
-		return 3000
-	}
-	return 20_000
+	return testkit.RaceSize(3000, 20_000)
 }
 
 // A move, whole and cut off anywhere, brings the same.
 func TestMove(t *testing.T) {
-	testkit.Needs(t, "PostgreSQL")
+	testkit.NeedsPostgres(t)
 	f := fill(t, bulk())
 	whole := pgserver.Database(t)
 	want, err := try(t.Context(), f.path, whole, nil, nil)

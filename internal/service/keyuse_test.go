@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // keyStore counts what is written of keys.
@@ -35,7 +36,7 @@ func (s *keyStore) fail(err error) {
 }
 
 func TestKeyUsesAreWrittenTogether(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		s := &keyStore{}
 		u := &keyUses{store: s, log: slog.New(slog.DiscardHandler), every: keyUseEvery}
 		start := time.Now()

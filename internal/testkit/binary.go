@@ -82,7 +82,7 @@ var listSources = sync.OnceValue(func() error {
 // Build compiles the surehook command to path. It leaves out the debugging information,
 // which takes half of the linker's time. Stack traces do not need it.
 func Build(ctx context.Context, path string, flags ...string) error {
-	args := slices.Concat([]string{"build", "-pgo=off", "-buildvcs=false", "-ldflags=-w", "-o", path}, flags, []string{"github.com/surehook/surehook/cmd/surehook"})
+	args := slices.Concat([]string{"build", "-buildvcs=false", "-ldflags=-w", "-o", path}, flags, []string{"github.com/surehook/surehook/cmd/surehook"})
 	cmd := exec.CommandContext(ctx, "go", args...) //nolint:gosec // the test chooses the output path
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("building surehook: %w\n%s", err, out)

@@ -2,13 +2,13 @@ package postgres
 
 import (
 	"testing"
-	"testing/synctest"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 func TestLargeEventsHaveTheirOwnQueue(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		a := &appender{jobs: make(chan *appendJob), large: make(chan *appendJob)}
 		for size, queue := range map[int]chan *appendJob{1 << 10: a.jobs, 1 << 20: a.large} {
 			go func() { (<-queue).done <- nil }() // the wrong queue deadlocks, which fails the test

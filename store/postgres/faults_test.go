@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"os"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/store/storetest"
 )
 
@@ -353,13 +353,7 @@ func TestFaultsAtEveryStatement(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	step := 4
-	if testing.Short() {
-		step = 20
-	}
-	if os.Getenv("SUREHOOK_PROOF") == "full" {
-		step = 1
-	}
+	step := testkit.Size(testkit.RaceSize(20, 4), 1)
 	x.all()
 	x.deliver("without a fault")
 	runs := 0
@@ -387,7 +381,7 @@ func TestFaultsAtEveryStatement(t *testing.T) {
 // The model of every store, while statements fail and connections break: those
 // that are known to have changed nothing, the store sees to by itself.
 func TestModelUnderFaults(t *testing.T) {
-	if os.Getenv("SUREHOOK_PROOF") != "full" {
+	if !testkit.Full() {
 		few(t, "rapid.checks", "5") // a fifth of it where the tests are to be short
 	}
 	var happened atomic.Int64

@@ -1,11 +1,11 @@
 package postgres
 
 import (
-	"os"
 	"testing"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/store/storetest"
 )
@@ -45,7 +45,7 @@ func TestBehindAPooler(t *testing.T) {
 // The model, and the whole suite where there is time for it.
 func TestStoreBehindAPooler(t *testing.T) {
 	run := storetest.Model
-	if os.Getenv("SUREHOOK_PROOF") == "full" {
+	if testkit.Full() {
 		run = storetest.Run
 	} else {
 		few(t, "rapid.checks", "5")

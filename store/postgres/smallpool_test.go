@@ -1,10 +1,10 @@
 package postgres
 
 import (
-	"os"
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/store/storetest"
 )
 
@@ -12,7 +12,7 @@ import (
 // of any size under load. With one connection, it always does.
 func TestStoreWithOneConnection(t *testing.T) {
 	run := storetest.Run
-	if os.Getenv("SUREHOOK_PROOF") != "full" {
+	if !testkit.Full() {
 		run = storetest.Model
 		few(t, "rapid.checks", "3")
 	}

@@ -15,7 +15,7 @@ import (
 // own starts a server for one test, which may change and stop it.
 func own(t *testing.T) *pgserver.Server {
 	t.Helper()
-	testkit.Needs(t, "PostgreSQL")
+	testkit.NeedsPostgres(t)
 	pg, err := pgserver.Start(t.Context(), pgserver.Config{Settings: map[string]string{"fsync": "off"}})
 	if err != nil {
 		t.Fatal(err)

@@ -18,7 +18,7 @@ import (
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	if testkit.Minimal() {
+	if testkit.Selected() < testkit.Standard {
 		// The examples need PostgreSQL, and an example cannot skip itself.
 		skip, pattern := flag.Lookup("test.skip").Value, "^Example"
 		if skip.String() != "" {
@@ -32,7 +32,8 @@ func TestMain(m *testing.M) {
 }
 
 func TestStore(t *testing.T) {
-	if os.Getenv("SUREHOOK_PROOF") != "full" {
+	testkit.Essential(t)
+	if !testkit.Full() {
 		few(t, "rapid.checks", "10") // each takes the server a second
 	}
 	storetest.Run(t, func(t *testing.T, clock *storetest.Clock) (surehook.Store, func() surehook.Store) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"regexp"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
@@ -48,13 +48,7 @@ func TestNoDeadlocks(t *testing.T) {
 		}
 		x.endpoints = append(x.endpoints, e)
 	}
-	length := 6 * time.Second
-	if testing.Short() {
-		length = 3 * time.Second
-	}
-	if os.Getenv("SUREHOOK_PROOF") == "full" {
-		length = 3 * time.Minute
-	}
+	length := testkit.Size(testkit.RaceSize(3*time.Second, 6*time.Second), 3*time.Minute)
 	ctx, cancel := context.WithTimeout(t.Context(), length)
 	defer cancel()
 	var work sync.WaitGroup

@@ -12,7 +12,7 @@ import (
 // replicatedPair returns a primary and its synchronous standby.
 func replicatedPair(t *testing.T) (primary, standby *pgserver.Server) {
 	t.Helper()
-	testkit.Needs(t, "PostgreSQL")
+	testkit.NeedsPostgres(t)
 	primary, err := pgserver.Start(t.Context(), pgserver.Config{Settings: map[string]string{"fsync": "off"}})
 	check(t, err)
 	t.Cleanup(func() { check(t, primary.Close()) })

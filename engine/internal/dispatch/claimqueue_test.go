@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 const (
@@ -94,7 +95,7 @@ func (f *deadFleet) noteArrival(key string, arrived bool) {
 }
 
 func TestDeadEndpointsDoNotDelayClaims(t *testing.T) {
-	deadEndpoints := ifShort(300, maxDeadEndpoints)
+	deadEndpoints := testkit.RaceSize(300, maxDeadEndpoints)
 	withDeadFleet(t, deadEndpoints, func(k *desk, f *deadFleet, _ *atomic.Bool) {
 		k.endpoint(healthyKey, func(e *surehook.Endpoint) { e.Ordered = true }) // its events need a claim
 		for range 60 {
@@ -116,7 +117,7 @@ func TestDeadEndpointsDoNotDelayClaims(t *testing.T) {
 }
 
 func TestProbesShareABudget(t *testing.T) {
-	deadEndpoints := ifShort(1200, maxDeadEndpoints) // enough that their recovery at the budget would take over 20 s
+	deadEndpoints := testkit.RaceSize(1200, maxDeadEndpoints) // enough that their recovery at the budget would take over 20 s
 	withDeadFleet(t, deadEndpoints, func(k *desk, f *deadFleet, healthyFails *atomic.Bool) {
 		after(30 * time.Second)
 		before := f.rows.Load()
@@ -154,7 +155,7 @@ func TestProbesShareABudget(t *testing.T) {
 
 // A scan is the only sign of a delivery whose notification was lost.
 func TestScanFindsFirstAttemptsBehindFailingRetries(t *testing.T) {
-	deadEndpoints := ifShort(200, maxDeadEndpoints)
+	deadEndpoints := testkit.RaceSize(200, maxDeadEndpoints)
 	withDeadFleet(t, deadEndpoints, func(k *desk, f *deadFleet, _ *atomic.Bool) {
 		after(30 * time.Second)
 		before := f.firstClaims.Load()

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // after lets virtual time pass, and then everything that it set off.
@@ -31,7 +32,7 @@ func (k *desk) drain(limit time.Duration) {
 
 // bubble runs a test on virtual time, with a dispatcher that must add up after.
 func bubble(t *testing.T, f func(k *desk), change ...func(*Options)) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		k := begin(t, change...)
 		f(k)
 		k.end()

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"pgregory.net/rapid"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // step is one thing that happens to a dispatcher.
@@ -35,7 +35,7 @@ func TestNothingIsLost(t *testing.T) {
 			return step{rapid.SampledFrom(happenings).Draw(r, "do"), int64(rapid.IntRange(1, 4).Draw(r, "endpoint")), rapid.IntRange(1, 60).Draw(r, "n")}
 		}), 1, 60).Draw(r, "steps")
 		var err error
-		synctest.Test(t, func(t *testing.T) { err = play(t, steps) })
+		testkit.Bubble(t, func(t *testing.T) { err = play(t, steps) })
 		if err != nil {
 			r.Fatal(err)
 		}

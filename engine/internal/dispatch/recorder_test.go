@@ -123,7 +123,7 @@ func TestH11_ARefusedOutcomeIsNotLost(t *testing.T) {
 
 // A batch that also releases rows of an endpoint keeps the endpoint's rule.
 func TestAReleaseHidesNoRule(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		k := begin(t)
 		defer k.end()
 		k.endpoint(1)
@@ -142,7 +142,7 @@ func TestAReleaseHidesNoRule(t *testing.T) {
 // A store that never answers holds a stop up for seconds, not for ever.
 func TestStopWithAStoreThatHangs(t *testing.T) {
 	for _, call := range []string{"record", "claim", "end"} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			k := begin(t)
 			k.endpoint(1)
 			hang := make(chan struct{})
@@ -174,7 +174,7 @@ func TestStopWithAStoreThatHangs(t *testing.T) {
 
 // A store that is only down: outcomes are given up when the grace is over.
 func TestStopWithAStoreThatIsDown(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		k := begin(t)
 		k.endpoint(1)
 		k.m.failing(func(c string, _ []surehook.Outcome) error {
@@ -196,7 +196,7 @@ func TestStopWithAStoreThatIsDown(t *testing.T) {
 // A claim that comes back while the dispatcher drains frees its rows: they
 // weren't lost with the process, and mustn't count as that.
 func TestRowsClaimedDuringADrainAreFreed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		k := begin(t)
 		k.endpoint(1)
 		k.m.append(&surehook.Event{ID: "evt_x"}, []surehook.Target{{EndpointKey: 1}})

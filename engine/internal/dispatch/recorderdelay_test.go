@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 func defaultDelay(o *Options) { o.RecordDelay = 0 }
@@ -181,7 +182,7 @@ func TestStopEndsTheDelay(t *testing.T) {
 }
 
 func TestOutcomesThatArePutTogetherShareABatch(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		const outcomes = 5
 		r := newRecorder(&Dispatcher{})
 		r.d.now = func() time.Time { // the sender is slower than the recorder

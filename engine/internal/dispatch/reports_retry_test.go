@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -119,7 +120,7 @@ func TestE11_AFailingEndpointIsProbed(t *testing.T) {
 		}))
 		k.endpoint(1, profiled)
 		k.endpoint(2)
-		for range ifShort(500, 5000) {
+		for range testkit.RaceSize(500, 5000) {
 			k.publish(1, 1)
 		}
 		start := time.Now()

@@ -2,13 +2,14 @@ package retention
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // Other work gets at least half of the time.
 func TestRetentionRestsByHowLongItWorks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		start, steps := time.Now(), []time.Duration{time.Millisecond, time.Second, fallingBehind, time.Second, time.Millisecond}
 		err := repeat(t.Context(), func() (bool, error) {
 			<-time.After(steps[0])

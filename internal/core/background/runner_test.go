@@ -45,7 +45,7 @@ func (f *fixture) expectAfter(wait time.Duration, calls int32) {
 }
 
 func TestJobRunsAtStartAndAtIntervalsAndWhenWoken(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		f := start(t, background.Job{Every: time.Hour}, func(call int32) (bool, error) { return call < 3, nil })
 		f.expectAfter(0, 3)
 		f.expectAfter(time.Hour, 4)
@@ -60,7 +60,7 @@ func TestJobRunsAtStartAndAtIntervalsAndWhenWoken(t *testing.T) {
 }
 
 func TestWakeDuringACallIsNotLost(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		f := start(t, background.Job{Every: time.Hour}, func(int32) (bool, error) {
 			<-time.After(time.Second)
 			return false, nil
@@ -72,7 +72,7 @@ func TestWakeDuringACallIsNotLost(t *testing.T) {
 }
 
 func TestJobWaitsForLeadershipAndReadiness(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		var ready atomic.Bool
 		f := start(t, background.Job{Every: time.Hour, LeaderOnly: true, Ready: ready.Load}, func(int32) (bool, error) { return false, nil })
 		f.expectAfter(2*time.Hour, 0)
@@ -85,7 +85,7 @@ func TestJobWaitsForLeadershipAndReadiness(t *testing.T) {
 }
 
 func TestRepeatedFailureIsReportedUntilTheJobSucceeds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		denied := errors.New("permission denied")
 		f := start(t, background.Job{Every: time.Hour}, func(call int32) (bool, error) {
 			if call <= 3 {

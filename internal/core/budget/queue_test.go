@@ -73,7 +73,7 @@ func (u *usage) call(q *Queue, random *rand.Rand) {
 
 func TestRandomCallersStayWithinLimitsAndLeaveNothing(t *testing.T) {
 	for seed := range uint64(testkit.Size(50, 2000)) {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			limits := Limits{Turns: 1 + random.IntN(8), AccountTurns: 1 + random.IntN(4), Bytes: 100 + random.Int64N(400), AccountBytes: 100}
 			q := NewQueue(limits)
@@ -91,7 +91,7 @@ func TestRandomCallersStayWithinLimitsAndLeaveNothing(t *testing.T) {
 }
 
 func TestAccountsAreServedInRotation(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		q := NewQueue(Limits{Turns: 1, AccountTurns: 1})
 		first := mustAcquire(t, q, "x", 0)
 		order := ""
@@ -112,7 +112,7 @@ func TestAccountsAreServedInRotation(t *testing.T) {
 }
 
 func TestLastTurnIsKeptForAnIdleAccount(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		q := NewQueue(Limits{Turns: 4, AccountTurns: 2})
 		for _, name := range "aab" {
 			mustAcquire(t, q, string(name), 0)
@@ -125,7 +125,7 @@ func TestLastTurnIsKeptForAnIdleAccount(t *testing.T) {
 }
 
 func TestSmallCallsDoNotStarveALargeOne(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		q := NewQueue(Limits{Turns: 10, AccountTurns: 10, Bytes: 10, AccountBytes: 10})
 		held := mustAcquire(t, q, "small", 1)
 		go func() { mustAcquire(t, q, "large", 10).Release() }()
@@ -139,7 +139,7 @@ func TestSmallCallsDoNotStarveALargeOne(t *testing.T) {
 }
 
 func TestSlowResponsesAreCutOffOnlyForOtherAccounts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		q := NewQueue(Limits{Turns: 2, AccountTurns: 1, Bytes: 10, AccountBytes: 5})
 		aborted := make(chan string, 10)
 		for _, name := range []string{"a", "b"} {

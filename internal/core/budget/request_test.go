@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/surehook/surehook/internal/testkit"
@@ -17,7 +16,7 @@ func oneTurn() *Queue {
 }
 
 func TestRequestHoldsOneTurnForAllItsCalls(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		lookups, searches := oneTurn(), oneTurn()
 		change := Need{Class: Cheap}
 		lookup := Need{Class: Cheap, Queue: lookups, Bytes: 1, Timeout: time.Second}
@@ -46,7 +45,7 @@ func TestRequestHoldsOneTurnForAllItsCalls(t *testing.T) {
 }
 
 func TestRefusedRequestWaitsOnlyOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		q := oneTurn()
 		mustAcquire(t, q, "other", 0)
 		_, r := NewRequest(t.Context())
@@ -63,7 +62,7 @@ func TestRefusedRequestWaitsOnlyOnce(t *testing.T) {
 }
 
 func TestNestedQueriesShareOneConnectionPermit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		connections := NewConnections(1, 1)
 		ctx, _ := NewRequest(t.Context())
 		for range 2 {

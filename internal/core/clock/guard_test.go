@@ -3,10 +3,10 @@ package clock_test
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/surehook/surehook/internal/core/clock"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 const year = 365 * 24 * time.Hour
@@ -44,7 +44,7 @@ func (m *machine) expectAfter(t *testing.T, wait time.Duration, trusted bool) {
 
 func TestStepIsDoubtedUntilTheClockHasSettled(t *testing.T) {
 	for _, step := range []time.Duration{time.Minute, -time.Minute, year, -year} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			m := newMachine(false)
 			m.expectAfter(t, 40*24*time.Hour, true)
 			m.ahead = step
@@ -65,7 +65,7 @@ func TestStepIsDoubtedUntilTheClockHasSettled(t *testing.T) {
 }
 
 func TestSmallStepsAddUpButSlowDriftDoesNot(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		m := newMachine(false)
 		for range 1000 {
 			m.ahead += time.Second
@@ -84,7 +84,7 @@ func TestStartAfterAGap(t *testing.T) {
 		gap               time.Duration
 		database, trusted bool
 	}{{10 * time.Minute, false, true}, {2 * time.Hour, false, false}, {-year, false, false}, {year, true, true}, {-year, true, false}} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			m := newMachine(c.database)
 			m.Start(time.Now().Add(-c.gap), false)
 			m.expectAfter(t, 0, c.trusted)
@@ -94,7 +94,7 @@ func TestStartAfterAGap(t *testing.T) {
 }
 
 func TestDisagreementWithTheDatabaseIsDoubtedWhileItLasts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		m := newMachine(true)
 		m.databaseAhead = year
 		if r, err := m.Verify(t.Context()); err != nil || r.Doubt != "the clock is 365 days behind the database's" {

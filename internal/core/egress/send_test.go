@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 func postResending(t *testing.T, c *Client, url string) Result {
@@ -177,10 +178,7 @@ func TestManyInterimResponses(t *testing.T) {
 }
 
 func TestLargeBurstsReuseConnectionsAndResumeSessions(t *testing.T) {
-	burst := 2000
-	if testing.Short() {
-		burst = 100
-	}
+	burst := testkit.RaceSize(100, 2000)
 	together := &barrier{size: burst}
 	var handshakes, resumed atomic.Int32
 	ca := newAuthority(t)

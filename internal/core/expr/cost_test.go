@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 var largeData = `{"s":"` + strings.Repeat("a", 500_000) + `","l":[` + strings.Repeat("1,", 5000) + `1]}`
@@ -118,7 +119,7 @@ func TestABusyThrottleBlocksOnlyExpensiveEvaluations(t *testing.T) {
 }
 
 func TestABurstOfCostlyFiltersMovesOutOfFanOut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		v, ev := NewEvaluator(), event("["+strings.Repeat("0,", 500)+"0]")
 		ep, deferred := &surehook.Endpoint{Filter: `1 in event.data`}, 0
 		for range 1000 {
@@ -131,7 +132,7 @@ func TestABurstOfCostlyFiltersMovesOutOfFanOut(t *testing.T) {
 }
 
 func TestATenantsBacklogDoesNotDelayAnotherTenant(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		const task = 20 * time.Millisecond
 		th, start := newThrottle(), time.Now()
 		var backlog sync.WaitGroup

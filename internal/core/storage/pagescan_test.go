@@ -4,14 +4,14 @@ import (
 	"math"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 func TestStepsAddUpToTheScanLimit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		var got []int
 		err := ScanPage(100, 20_000, func(n int) (bool, error) {
 			got = append(got, n)
@@ -34,7 +34,7 @@ func TestSearchEndsAtTheTimeLimit(t *testing.T) {
 		"the first step times out":   {stepTime: ScanTimeLimit, failingStep: 1, steps: 1, wantError: true},
 		"a later step fails at once": {failingStep: 2, steps: 2, wantError: true},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			steps := 0
 			err := ScanPage(100, math.MaxInt, func(int) (bool, error) {
 				steps++

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // watched is a file under Watch.
@@ -62,7 +64,7 @@ func watch(t *testing.T, f func(w *watched)) {
 
 // watchAfter does something between the reading of the file and the watch.
 func watchAfter(t *testing.T, before, f func(w *watched)) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		w := &watched{t: t, dir: t.TempDir(), reload: make(chan os.Signal)}
 		w.path = filepath.Join(w.dir, "relay.yaml")
 		w.write("secret", "one")

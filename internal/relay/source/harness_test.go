@@ -14,12 +14,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook/internal/relay/config"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // memory keeps states in memory, as a store would through crashes.
@@ -81,7 +81,7 @@ func newBench(t fataler, dir string) *bench {
 }
 
 func run(t *testing.T, f func(b *bench)) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		b := newBench(t, t.TempDir())
 		f(b)
 		b.stop()

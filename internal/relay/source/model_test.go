@@ -3,14 +3,15 @@ package source
 import (
 	"os"
 	"testing"
-	"testing/synctest"
 
 	"pgregory.net/rapid"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // Whatever happens to a log and to who reads it: each line comes, under one id.
 func TestTail_Model(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		// A bubble has no deadline to ask for, so the T is wrapped.
 		rapid.Check(struct{ testing.TB }{t}, func(rt *rapid.T) {
 			dir, err := os.MkdirTemp(t.TempDir(), "")

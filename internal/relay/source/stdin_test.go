@@ -6,7 +6,8 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"testing/synctest"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 func TestStdin(t *testing.T) {
@@ -40,7 +41,7 @@ func TestStdin(t *testing.T) {
 
 // What was read before the end of ctx is given all the same.
 func TestStdin_GivesWhatItReadBeforeItEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		r, w := io.Pipe()
 		s := stream(r)
 		go func() { _, _ = io.WriteString(w, strings.Repeat(audited("a")+"\n", 400)) }()

@@ -9,12 +9,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/sentinel"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // on has every path that holds a text answered by something else.
@@ -339,7 +339,7 @@ func (m *memory) SavePoll(_ context.Context, p *surehook.Poll, wait time.Duratio
 // Looks that fail come more and more rarely, and a subject that is ill for long is
 // told of again as such.
 func TestBackOff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		m := &memory{poll: &surehook.Poll{Subject: subject, State: []byte(`{"no`), Sentinels: []string{"sen_1"}}}
 		var told []bool
 		p := New(Options{Command: "gh", Polls: m, Publish: func(context.Context, ...surehook.Event) ([]engine.Receipt, error) { return nil, nil },

@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // pacedConn delivers a request body in pieces, until its read deadline is set.
@@ -83,7 +84,7 @@ func TestSlowUploadsDoNotBlockOtherKeys(t *testing.T) {
 		"stalled tenants": {[]string{"a1", "a1", "b1", "b1"}, time.Hour, "c1", 2 * stallAfter, []int{408, 408, 408, 408}},
 	} {
 		for _, length := range []int64{uploadSize, -1} {
-			synctest.Test(t, func(t *testing.T) {
+			testkit.Bubble(t, func(t *testing.T) {
 				b := newBodyReader(uploadSize, 4*uploadSize)
 				var uploads []<-chan int
 				for _, key := range c.keys {
@@ -109,7 +110,7 @@ func TestSlowUploadsDoNotBlockOtherKeys(t *testing.T) {
 }
 
 func TestTenantProcessesOneLargestBodyAtATime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		b := newBodyReader(uploadSize, 4*uploadSize)
 		r := httptest.NewRequest(http.MethodPost, "/", bytes.NewReader(make([]byte, uploadSize)))
 		_, done, err := b.read(httptest.NewRecorder(), r, &service.Principal{Key: &surehook.APIKey{ID: "a1", Tenant: "a"}}, false)

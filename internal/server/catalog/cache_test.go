@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 func TestTheCacheDropsTheLeastRecentlyUsed(t *testing.T) {
@@ -28,7 +28,7 @@ func TestTheCacheDropsTheLeastRecentlyUsed(t *testing.T) {
 }
 
 func TestRenderingKeepsToItsShareOfTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		const cost, length = 50 * time.Millisecond, time.Minute
 		g := newRenderer()
 		var rendering time.Duration

@@ -1,5 +1,3 @@
-//go:build install
-
 package console_test
 
 import (
@@ -37,14 +35,15 @@ http {
 // behindNginx runs a server whose only public path is /hooks. An upstream path of
 // "/" makes nginx remove the prefix.
 func behindNginx(t *testing.T, upstreamPath string) *site {
+	program := testkit.Program(t, "nginx", "/usr/sbin/nginx")
 	address, dir, cfg := testkit.FreeAddr(t), t.TempDir(), config.Default()
 	cfg.AdminKey = adminKey
 	cfg.PublicURL, cfg.AllowNetworks = &url.URL{Scheme: "http", Host: address, Path: "/hooks"}, []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 	a := apptest.Start(t, cfg, app.Options{Log: io.Discard})
 	file := filepath.Join(dir, "nginx.conf")
-	nginx := exec.CommandContext(t.Context(), "nginx", "-p", dir, "-c", file, "-e", "stderr")
+	nginx := exec.CommandContext(t.Context(), program, "-p", dir, "-c", file, "-e", "stderr")
 	if err := errors.Join(os.WriteFile(file, fmt.Appendf(nil, nginxConfig, address, a.Addr.String()+upstreamPath), 0o600), nginx.Start()); err != nil {
-		t.Fatalf("starting nginx (Debian package nginx-light): %v", err)
+		t.Fatalf("starting nginx: %v", err)
 	}
 	t.Cleanup(func() { _ = nginx.Wait() })
 	s := &site{t: t, srv: &httptest.Server{URL: cfg.PublicURL.String()}}

@@ -17,7 +17,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -333,7 +332,7 @@ func TestAFailingStoreGets503AndTheRetrySucceeds(t *testing.T) {
 }
 
 func TestASourceIsNotBlockedForeverIfTheProviderNeverRetries(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		h := newHealth(source.NewStatus(), slog.New(slog.DiscardHandler))
 		for range 3 {
 			if err := h.record(t.Context(), &outcome{}, io.ErrClosedPipe); !errors.Is(err, io.ErrClosedPipe) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/source"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/signing"
 )
 
@@ -40,7 +41,7 @@ func stateAfter(h *health, d time.Duration) source.State {
 }
 
 func TestASecretThatTheProviderChangesIsAFailure(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		h := newHealth(source.NewStatus(), slog.New(slog.DiscardHandler))
 		h.verified()
 		for range provenRejections {
@@ -58,7 +59,7 @@ func TestASecretThatTheProviderChangesIsAFailure(t *testing.T) {
 }
 
 func TestStrangersAreNoFailure(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		random := rand.New(rand.NewPCG(1, 0))
 		h := newHealth(source.NewStatus(), slog.New(slog.DiscardHandler))
 		for range 500 {

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
@@ -26,9 +27,7 @@ type budget struct {
 
 // The allocations include those of the test's HTTP client and receiver.
 func TestAllocationsPerEvent(t *testing.T) {
-	if raceDetector {
-		t.Skip("the race detector changes what is allocated")
-	}
+	testkit.SkipUnderRace(t, "it changes what is allocated")
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		limit := budget{alone: 181, batched: 74}
 		if dsn != "" {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/store/postgres"
@@ -15,12 +16,10 @@ import (
 )
 
 // EachStore runs test with an empty DSN, meaning SQLite, and then with that of
-// a new PostgreSQL database. With -short, as in make race, it runs only SQLite.
+// a new PostgreSQL database.
 func EachStore(t *testing.T, test func(t *testing.T, dsn string)) {
 	t.Run("SQLite", func(t *testing.T) { test(t, "") })
-	if !testing.Short() {
-		t.Run("PostgreSQL", func(t *testing.T) { test(t, Database(t)) })
-	}
+	t.Run("PostgreSQL", func(t *testing.T) { test(t, Database(t)) })
 }
 
 // Database returns the DSN of a new PostgreSQL database with the current schema.
@@ -106,3 +105,13 @@ func closeOnCleanup(t testing.TB, store io.Closer) {
 
 // Wrap hides a store's type, as a program does that adds tracing or metrics to it.
 func Wrap(store surehook.Store) surehook.Store { return struct{ surehook.Store }{store} }
+
+// WithWrapper runs a test again, with an option that wraps its SQLite store. Behind a wrapper,
+// the engine reads claims, tenants and payloads through other queries than the server does.
+func WithWrapper(t *testing.T, test func(t *testing.T, wrap func(*engine.Options))) {
+	t.Run("WrappedSQLite", func(t *testing.T) {
+		testkit.Require(t, testkit.All, "repeated with a store wrapper")
+		testkit.SkipUnderRace(t, "the unwrapped store covers the same shared memory")
+		test(t, func(o *engine.Options) { o.Store = Wrap(o.Store) })
+	})
+}

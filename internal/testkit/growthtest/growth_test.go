@@ -46,7 +46,7 @@ func TestReadsDoNotGrow(t *testing.T) {
 		startSite(t, false).checkGrowth()
 	})
 	t.Run("PostgreSQL", func(t *testing.T) {
-		testkit.Needs(t, "PostgreSQL")
+		testkit.NeedsPostgres(t)
 		t.Parallel()
 		startSite(t, true).checkGrowth()
 	})

@@ -3,7 +3,6 @@ package nodetest
 
 import (
 	"context"
-	"flag"
 	"io"
 	"net/http"
 	"os"
@@ -17,7 +16,6 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook/internal/testkit"
-	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 // AdminKey is the admin key of every node.
@@ -29,16 +27,6 @@ var MasterKey = strings.Repeat("Ab1", 14) + "A="
 const startTimeout = 3 * time.Minute
 
 var deliveryLines = regexp.MustCompile(`.*"msg":"delivered".*\n`)
-
-// Main runs a package's tests and returns their exit code.
-// A minimal run skips the whole package.
-func Main(m *testing.M) int {
-	flag.Parse()
-	if testkit.Minimal() {
-		return 0
-	}
-	return pgserver.Main(m)
-}
 
 // Node is a surehook server. Args and Env may be changed while it is stopped. If a flag or
 // a variable is repeated, the last value applies.
@@ -55,8 +43,10 @@ type Node struct {
 }
 
 // New returns a node that is not started yet. An empty dsn means SQLite.
+// It calls testkit.Slow.
 func New(t *testing.T, dsn string) *Node {
 	t.Helper()
+	testkit.Slow(t)
 	n := &Node{t: t, Addr: testkit.FreeAddr(t), Data: filepath.Join(t.TempDir(), "data")}
 	n.Args = []string{"serve", "--listen", n.Addr, "--data", n.Data}
 	n.Env = []string{

@@ -31,7 +31,7 @@ var fast = map[string]string{"fsync": "off"}
 
 func start(t *testing.T, cfg Config) *Server {
 	t.Helper()
-	testkit.Needs(t, "PostgreSQL")
+	testkit.NeedsPostgres(t)
 	s, err := Start(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -238,7 +238,7 @@ func TestTakenPort(t *testing.T) {
 }
 
 func TestRefusedStarts(t *testing.T) {
-	testkit.Needs(t, "PostgreSQL")
+	testkit.NeedsPostgres(t)
 	t.Parallel()
 	dir := t.TempDir()
 	if err := os.Chmod(filepath.Dir(dir), 0o755); err != nil {

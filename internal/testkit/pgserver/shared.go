@@ -36,13 +36,13 @@ var (
 // Shared is the one server of this test binary, started at the first call, or
 // the one that Env names. It forgoes fsync and whole pages in its log, and lives
 // in memory where there is room, since no test can pull the plug of the machine;
-// what it does at a commit is as always. The test is skipped with -short (see
-// testkit.Minimal); otherwise it fails if PostgreSQL is missing.
+// what it does at a commit is as always. It calls testkit.NeedsPostgres, and
+// then fails if PostgreSQL is missing.
 //
 // Tests share it: one that stops or kills a server starts its own.
 func Shared(t testing.TB) *Server {
 	t.Helper()
-	testkit.Needs(t, "PostgreSQL")
+	testkit.NeedsPostgres(t)
 	s, err := theOne()
 	if err != nil {
 		t.Fatal(err)
@@ -85,7 +85,7 @@ func external(dsn string) (*Server, error) {
 // ends, it is dropped, whoever is still connected.
 func Database(t testing.TB) string {
 	t.Helper()
-	testkit.Needs(t, "PostgreSQL")
+	testkit.NeedsPostgres(t)
 	dsn, drop, err := Fresh()
 	if err != nil {
 		t.Fatal(err)

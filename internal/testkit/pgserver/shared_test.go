@@ -131,7 +131,7 @@ func beOrphaned() {
 // too.
 func TestOrphanedServerEnds(t *testing.T) {
 	t.Parallel()
-	testkit.Needs(t, "PostgreSQL")
+	testkit.NeedsPostgres(t)
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
 	cmd.Env = append(os.Environ(), orphan+"=1")
 	out, err := cmd.StdoutPipe()

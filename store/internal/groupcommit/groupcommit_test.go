@@ -2,8 +2,9 @@ package groupcommit
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 func TestAwait(t *testing.T) {
@@ -29,7 +30,7 @@ func TestAwait(t *testing.T) {
 		{"after a pause", 20, 0, minWait, 5, 0, 0},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testkit.Bubble(t, func(t *testing.T) {
 				var w Waiter[int]
 				w.Busy(tc.callers, tc.took)
 				if tc.callers == 0 {

@@ -86,12 +86,10 @@ func (w workload) relativeLatency(r simResult) float64 {
 	return r.responseTime.Seconds() / float64(max(r.delivered, 1)) / (w.meanService() + w.rtt).Seconds()
 }
 
-// singleThreaded skips a simulation with -short, which the race run uses: it has no goroutines to check.
+// singleThreaded marks a simulation, which the race detector would only slow down.
 func singleThreaded(t *testing.T) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("a simulation without goroutines runs only without -short")
-	}
+	testkit.SkipUnderRace(t, "the simulation has no goroutines")
 }
 
 // distribution logs the percentiles of a figure. It returns how many scores are not acceptable.
