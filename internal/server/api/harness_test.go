@@ -48,11 +48,10 @@ func open(t testing.TB, with ...func(*engine.Options)) *site {
 	return s
 }
 
-// onBoth runs a test over each of the stores. It wraps the SQLite store, so that the suite
-// also covers wrappers; the tests that call open cover it without one.
+// onBoth runs a test over each of the stores. It also runs it on SQLite behind a wrapper.
 func onBoth(t *testing.T, f func(t *testing.T, s *site), with ...func(*engine.Options)) {
-	t.Run("SQLite", func(t *testing.T) {
-		wrap := func(o *engine.Options) { o.Store = enginetest.Wrap(o.Store) }
+	t.Run("SQLite", func(t *testing.T) { f(t, open(t, with...)) })
+	enginetest.WithWrapper(t, func(t *testing.T, wrap func(*engine.Options)) {
 		f(t, open(t, append(slices.Clone(with), wrap)...))
 	})
 	t.Run("PostgreSQL", func(t *testing.T) {

@@ -31,16 +31,17 @@ type site struct {
 }
 
 func newSite(t *testing.T, change func(*config.Config)) site {
+	return startSite(t, change, nil)
+}
+
+func startSite(t *testing.T, change func(*config.Config), changeEngine func(*engine.Options)) site {
 	cfg := config.Default()
 	cfg.AdminKey, cfg.SvixJWTSecret, cfg.AllowNetworks, cfg.GHCommand = adminKey, jwtSecret, enginetest.Loopback(), "off"
 	cfg.MasterKey = strings.Repeat("B", 42) + "A="
 	if change != nil {
 		change(&cfg)
 	}
-	options := app.Options{Log: io.Discard}
-	if cfg.Database == "" { // SQLite is wrapped, so that the suite also covers wrappers
-		options.Engine = func(o *engine.Options) { o.Store = enginetest.Wrap(o.Store) }
-	}
+	options := app.Options{Log: io.Discard, Engine: changeEngine}
 	return site{t, "http://" + apptest.Start(t, cfg, options).Addr.String(), adminKey}
 }
 
@@ -48,6 +49,7 @@ func eachStore(t *testing.T, test func(s site)) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		test(newSite(t, func(c *config.Config) { c.Database = dsn }))
 	})
+	enginetest.WithWrapper(t, func(t *testing.T, wrap func(*engine.Options)) { test(startSite(t, nil, wrap)) })
 }
 
 func (s site) as(token string) site { return site{s.T, s.url, token} }
