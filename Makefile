@@ -3,12 +3,13 @@ GO     ?= go
 LINT_V := v2.15.0
 LINT_BASE ?= f8126b0
 FUZZTIME ?= 60s
-export CGO_ENABLED = 0
 
-.PHONY: help demo build test unit race lint fuzz bench proof clean
+.PHONY: help demo build test race lint fuzz bench proof clean
 
 help: ## print this help
-	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+
+build pgo dist bench: export CGO_ENABLED = 0
 
 demo: ## watch events being signed, delivered and retried
 	$(GO) run ./cmd/surehook demo
@@ -38,90 +39,83 @@ dist: ## write release archives, .deb and .rpm packages and checksums to dist/ (
 	  GOBIN="$$(dirname "$(NFPM)")" $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_V)
 	@GO="$(GO)" NFPM="$(NFPM)" DIST="$(DIST)" TARGETS="$(TARGETS)" VERSION="$(VERSION)" COMMIT="$(COMMIT)" deploy/package/dist.sh
 
-# .ci/run sets STATIC to vet and lint-new.
-test: ## all tests, on both stores, with the race run and the crash tests
-	@MAKE="$(MAKE)" scripts/stages.sh test-deps $(STATIC) unit race proof-short
+# The test targets add no compiler flags, so they share the build cache with a plain go run or
+# go test. TEST_TIER alone selects the tests: see internal/testkit/tier.go.
+PACKAGES ?= ./...
+TESTRUN = $(GO) run ./scripts/testrun
+TESTFLAGS = -vet=off -count=1 -timeout 30m
+# The tests wait about half of the time, so four packages keep two cores busy.
+# The slowest start first, so that no core is idle at the end.
+SLOWEST = ./engine ./internal/server/console ./store/postgres ./e2e/brokers ./e2e/operations ./internal/cli ./internal/app ./internal/server/api
+EVERY_PACKAGE = -p 4 $(SLOWEST) ./...
+RESULTS = bin/test/results
+
+test test-rest race check-tests cost: export TMPDIR := $(shell scripts/test-tmpdir.sh)
+
+test: ## the tests on SQLite, and the store and crash tests on PostgreSQL (installs it if it is missing)
+	@scripts/install-test-deps.sh test
+	@echo "Compiling and running the tests. Each package prints a line when it ends."
+	@TEST_TIER=standard $(TESTRUN) -record $(RESULTS)/test.json -- $(TESTFLAGS) $(EVERY_PACKAGE)
+
+# .ci/run sets STATIC to vet and lint.
+.PHONY: test-all
+test-all: ## make test, then the tests that it left out, then the race run (installs their programs)
+	@MAKE="$(MAKE)" scripts/stages.sh $(STATIC) test test-rest race
+
+.PHONY: test-deps
+test-deps: ## install the programs that make test-all needs, as root or through sudo
+	@scripts/install-test-deps.sh test-all
+
+# The crash and cluster tests in e2e check rates and limits, so nothing runs beside them.
+.PHONY: test-rest
+test-rest: test-deps
+	@TEST_TIER=all $(TESTRUN) -record $(RESULTS)/rest.json -rest $(RESULTS)/test.json -alone $$($(GO) list ./e2e) -- $(TESTFLAGS)
+
+# Every package of the product. The others start the binary, or test the tools.
+RACED = $(shell $(GO) list $(PACKAGES) | grep -vE '/(bench|deploy|e2e|examples|scripts|testkit)(/|$$)')
+# SQLite itself is generated code that is very slow with the detector's checks. Its driver keeps them.
+UNCHECKED = -gcflags='github.com/ncruces/go-sqlite3-wasm/...=-race=false'
+
+race: test-deps ## the tests of PACKAGES (all) under the race detector, on both stores
+	@TEST_TIER=all $(TESTRUN) -record $(RESULTS)/race.json -- $(TESTFLAGS) -p 3 -race $(UNCHECKED) $(RACED)
 
 # The changes since the upstream branch, or since main if there is none.
 BASE ?= $(shell git merge-base HEAD '@{upstream}' 2>/dev/null || git merge-base HEAD main 2>/dev/null || echo HEAD)
 
-.PHONY: check
-check: ## vet, lint and short tests for the packages changed since BASE, and their importers
+.PHONY: check check-tests
+check: ## vet, lint and go test for the packages changed since BASE, and their importers
 	@packages=$$($(GO) run ./scripts/affected '$(BASE)') || exit; \
 	if [ -z "$$packages" ]; then echo "No changes since $(BASE). To check the last commit, run: make check BASE=HEAD~1"; exit; fi; \
-	MAKE="$(MAKE)" PACKAGES="$$(echo $$packages)" scripts/stages.sh vet lint-new short
+	MAKE="$(MAKE)" PACKAGES="$$(echo $$packages)" scripts/stages.sh vet lint-new check-tests
 
-PACKAGES ?= ./...
-
-.PHONY: short
-short: ## the short tests of PACKAGES (all), which need only Go
-	$(GO) test -vet=off -p 4 -short $(PACKAGES)
-
-.PHONY: test-deps
-test-deps: ## install the programs that make test needs, as root or through sudo
-	@scripts/install-test-deps.sh
-
-unit race proof-short proof cost: test-deps
-
-# With its profile, cmd/surehook would need a second compilation of every package.
-# -trimpath lets all clones and worktrees share the build cache.
-vet short unit race proof-short proof cost docs test-install lint lint-new fuzz: export GOFLAGS := $(shell $(GO) env GOFLAGS) -pgo=off -trimpath
+check-tests:
+	@$(TESTRUN) -- -vet=off -p 4 $(PACKAGES)
 
 # The analyzers spend much of their time collecting garbage.
-vet lint lint-new: export GOGC = 300
+vet vet-platforms lint lint-new: export GOGC = 300
 
-short unit race cost: export TMPDIR := $(shell scripts/test-tmpdir.sh)
-
-.PHONY: vet proof-short
+.PHONY: vet vet-platforms
 vet:
 	$(GO) vet $(PACKAGES)
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not formatted:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 
-# The tests wait about half of the time, so four packages keep two cores busy.
-# The slowest start first, so that no core is idle at the end.
-SLOWEST = ./engine ./internal/server/console ./store/postgres ./e2e/brokers ./e2e/svix ./internal/server/api ./internal/cli
-UNIT = -vet=off -count=1 -p 4 -timeout 30m -skip '^TestProof'
-
-unit: ## unit, store, API, CLI and end-to-end tests
-	$(GO) test $(UNIT) $(SLOWEST) ./...
+# vet needs only the types of each dependency, so they are compiled without optimization.
+vet-platforms: ## vet for macOS and Windows
+	GOOS=darwin GOARCH=arm64 $(GO) vet -gcflags='all=-N -l' $(PACKAGES)
+	GOOS=windows GOARCH=amd64 $(GO) vet -gcflags='all=-N -l' $(PACKAGES)
 
 .PHONY: cost
-cost: ## run the tests of PACKAGES (all), and print the CPU time of each package (needs Linux)
-	$(GO) run ./scripts/testcost $(UNIT) $(PACKAGES)
-
-RACED = ./store/... ./internal/core/egress ./internal/core/expr ./internal/service ./internal/service/svix $(addprefix ./engine/internal/,auth fanout)
-# SQLite itself is generated code that is very slow with the detector's checks. Its driver keeps them.
-UNCHECKED = -gcflags='github.com/ncruces/go-sqlite3-wasm/...=-race=false'
-# -short reduces the workloads. SUREHOOK_TEST_EXTENDED keeps the slow and the PostgreSQL tests.
-RACE = SUREHOOK_TEST_EXTENDED=1 CGO_ENABLED=1 $(GO) test -vet=off -count=1 -race -short -timeout 15m $(UNCHECKED)
-# Slow tests that make one call at a time, or measure a cost. The unit stage runs them.
-SEQUENTIAL = ^Test(Store|HotStatements|ExpensiveExpressions|OrdinaryExpressions|SearchStopsAt|RestoreFileRefuses|$(POSTGRES_ONLY))
-# These check what the server does: its plans, locks and settings.
-POSTGRES_ONLY = QueryPlans|InboxPlans|NothingIsCompiled|N0[12]_|ClaimsSkipRows|LongHistory|FullLockTable|WritesOverride|FirstStartsAtOnce
-# The engine's tests in which much happens at once.
-CROWDED = Storm|Faults|Model|Large|Order|Thousands|Stop|Handoff|Suspend|InFlight|Nodes?$$
-
-race: ## the packages that share memory, under the race detector (needs a C compiler)
-	@# Two runs at a time keep both cores busy. They must not both compile the shared packages.
-	CGO_ENABLED=1 $(GO) build -race $(UNCHECKED) ./engine ./store/... ./internal/testkit/enginetest
-	@# Go's race detector crashes when two threads run timers of one synctest bubble at
-	@# once: the dispatcher's tests, which are such bubbles, have one processor.
-	($(RACE) -skip '$(SEQUENTIAL)' $(RACED) && $(RACE) -cpu 1 ./engine/internal/dispatch) & a=$$!; $(RACE) -run '$(CROWDED)' ./engine; b=$$?; wait $$a && exit $$b
-
-INSTALL_TEST = PATH="$$PATH:$(CURDIR)/bin/tools:/usr/sbin" $(GO) test -tags install -count=1
+cost: ## print the CPU time of each of PACKAGES (all) in make test, or in TEST_TIER (needs Linux)
+	TEST_TIER=$${TEST_TIER:-standard} $(GO) run ./scripts/testcost $(TESTFLAGS) -p 4 $(PACKAGES)
 
 .PHONY: test-install
-test-install: ## check the .deb, Helm chart, Compose files, Dockerfile and path prefix (needs root, but no Docker engine)
+test-install: ## check the .deb, Helm chart, Compose files and Dockerfile (needs root, but no Docker engine)
 	@scripts/install-test-deps.sh test-install
-	$(INSTALL_TEST) -timeout 20m ./deploy/installtest
-	$(INSTALL_TEST) -run Nginx ./internal/server/console
+	PATH="$$PATH:$(CURDIR)/bin/tools:/usr/sbin" TEST_TIER=install $(GO) test -count=1 -timeout 20m ./deploy/installtest
 
-proof-short: ## the end-to-end crash tests, with small workloads
-	$(GO) test -vet=off -count=1 -timeout 10m -run 'TestProof' ./e2e
-
-proof: ## the crash tests, and then all other tests, with full workloads and seed ranges
-	SUREHOOK_PROOF=full $(GO) test -count=1 -timeout 60m -v -run 'TestProof' ./e2e
-	SUREHOOK_PROOF=full $(GO) test -count=1 -timeout 60m -skip '^TestProof' $(SLOWEST) ./...
+proof: test-deps ## the crash tests, and then all other tests, with full workloads and seed ranges
+	TEST_TIER=proof $(GO) test -count=1 -timeout 60m -v ./e2e
+	TEST_TIER=proof $(GO) test -count=1 -timeout 60m $$($(GO) list ./... | grep -v '/e2e$$')
 
 bench: ## measure against a raw net/http loop, and print the table
 	$(GO) run ./bench --postgres
@@ -151,11 +145,11 @@ lint-new: lint-install ## lint the code added since LINT_BASE, tests included
 
 .PHONY: docs
 docs: ## regenerate the reference tables in docs/
-	SUREHOOK_UPDATE_DOCS=1 $(GO) test -count=1 -p 1 -run 'AreDocumented$$' ./internal/... ./deploy
+	SUREHOOK_UPDATE_DOCS=1 TEST_TIER=all $(GO) test -count=1 -p 1 -run 'AreDocumented$$' ./internal/... ./deploy
 
 .PHONY: screenshots
 screenshots: ## regenerate the manual's screenshots
-	$(GO) test -pgo=off -count=1 -run '^TestBrowserManualScreenshots$$' ./internal/server/console
+	TEST_TIER=all $(GO) test -count=1 -run '^TestBrowserManualScreenshots$$' ./internal/server/console
 	cp artifacts/console/manual/*.png docs/
 
 clean: ## remove build output

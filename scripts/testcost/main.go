@@ -9,10 +9,11 @@ package main
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+
+	"github.com/surehook/surehook/scripts/internal/testlog"
 )
 
 // logVariable names the file to which the wrappers append their samples.
@@ -58,23 +59,14 @@ func measure(args []string) (int, error) {
 	cmd := exec.Command("go", append(flags, args...)...) //nolint:gosec,noctx // the developer's own arguments
 	cmd.Env = append(os.Environ(), logVariable+"="+log)
 	cmd.Stderr = os.Stderr
-	events, err := cmd.StdoutPipe()
+	results, err := testlog.Run(cmd, os.Stdout)
 	if err != nil {
 		return 0, err
-	}
-	if err := cmd.Start(); err != nil {
-		return 0, err
-	}
-	tests, readErr := readTests(events, os.Stdout)
-	_, _ = io.Copy(io.Discard, events) // after a read error, go test must not block on the pipe
-	_ = cmd.Wait()                     // the exit code is returned below
-	if readErr != nil {
-		return 0, readErr
 	}
 	samples, err := readSamples(log)
 	if err != nil {
 		return 0, err
 	}
-	report(os.Stdout, samples, tests)
+	report(os.Stdout, samples, results.Tests)
 	return cmd.ProcessState.ExitCode(), nil
 }

@@ -4,59 +4,17 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
-	"strings"
 	"time"
+
+	"github.com/surehook/surehook/scripts/internal/testlog"
 )
 
 // slowTest is the shortest elapsed time, in seconds, that the report lists.
 const slowTest = 1.0
-
-// An event is a line of go test -json.
-type event struct {
-	Action  string
-	Package string
-	Test    string
-	Output  string
-	Elapsed float64
-}
-
-// readTests returns the finished tests. It copies build errors and the output of
-// failed tests to out.
-func readTests(events io.Reader, out io.Writer) ([]event, error) {
-	var finished []event
-	output := map[string][]string{}
-	for decoder := json.NewDecoder(events); ; {
-		var e event
-		err := decoder.Decode(&e)
-		if errors.Is(err, io.EOF) {
-			return finished, nil
-		}
-		if err != nil {
-			return nil, fmt.Errorf("read the output of go test: %w", err)
-		}
-		key := e.Package + " " + e.Test
-		switch e.Action {
-		case "build-output":
-			fmt.Fprint(out, e.Output)
-		case "output":
-			output[key] = append(output[key], e.Output)
-		case "fail":
-			fmt.Fprint(out, strings.Join(output[key], ""))
-			fallthrough
-		case "pass":
-			delete(output, key)
-			if e.Test != "" {
-				finished = append(finished, e)
-			}
-		}
-	}
-}
 
 // A cost is one row of the report.
 type cost struct {
@@ -88,12 +46,12 @@ func (c *cost) print(out io.Writer) {
 }
 
 // report prints the slow tests, and then the packages with the most expensive last.
-func report(out io.Writer, samples []sample, tests []event) {
+func report(out io.Writer, samples []sample, tests []*testlog.Test) {
 	fmt.Fprintln(out, " elapsed  test")
-	slices.SortFunc(tests, func(a, b event) int { return cmp.Compare(a.Elapsed, b.Elapsed) })
+	slices.SortFunc(tests, func(a, b *testlog.Test) int { return cmp.Compare(a.Elapsed, b.Elapsed) })
 	for _, test := range tests {
 		if test.Elapsed >= slowTest {
-			fmt.Fprintf(out, "%8.1f  %s %s\n", test.Elapsed, packageName(test.Package), test.Test)
+			fmt.Fprintf(out, "%8.1f  %s %s\n", test.Elapsed, packageName(test.Package), test.Name)
 		}
 	}
 

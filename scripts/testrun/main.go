@@ -1,0 +1,90 @@
+// Testrun runs go test, and reports the tests that the selected tier left out.
+//
+//	testrun [-record FILE] -- ARGUMENTS    run go test with the arguments
+//	testrun -rest FILE -- FLAGS            run only the tests that a recorded run left out
+//
+// With -rest, it fails if one of those tests does not run, or if another test runs again.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+
+	"github.com/surehook/surehook/scripts/internal/testlog"
+)
+
+var errTestsFailed = errors.New("tests failed")
+
+func main() {
+	if err := run(context.Background(), os.Args[1:], os.Stdout); err != nil {
+		fmt.Fprintln(os.Stderr, "testrun:", err)
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context, args []string, out io.Writer) error {
+	flags := flag.NewFlagSet("testrun", flag.ExitOnError)
+	record := flags.String("record", "", "write the results to this `file`")
+	restOf := flags.String("rest", "", "run the tests that were left out in this `file`")
+	alone := flags.String("alone", "", "with -rest, run this `package` last, with nothing beside it")
+	if err := flags.Parse(args); err != nil {
+		return err
+	}
+
+	var log *testlog.Log
+	var err error
+	if *restOf == "" {
+		log, err = goTest(ctx, flags.Args(), out)
+	} else {
+		log, err = rest{flags: flags.Args(), alone: *alone, out: out}.run(ctx, *restOf)
+	}
+	if err != nil {
+		return err
+	}
+	summarize(out, log)
+	if *record != "" {
+		if err := save(*record, log); err != nil {
+			return err
+		}
+	}
+	if log.Failed {
+		return errTestsFailed
+	}
+	return nil
+}
+
+func goTest(ctx context.Context, args []string, out io.Writer) (*testlog.Log, error) {
+	cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-json"}, args...)...) //nolint:gosec // the developer's own arguments
+	cmd.Stderr = os.Stderr
+	return testlog.Run(cmd, out)
+}
+
+func save(path string, log *testlog.Log) error {
+	data, err := json.Marshal(log)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
+		return err
+	}
+	return os.WriteFile(path, data, 0o600)
+}
+
+func load(path string) (*testlog.Log, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("%w (make test writes this file)", err)
+	}
+	log := new(testlog.Log)
+	if err := json.Unmarshal(data, log); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return log, nil
+}

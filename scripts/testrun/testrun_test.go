@@ -1,0 +1,84 @@
+package main
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/surehook/surehook/internal/testkit"
+)
+
+// runFixture runs tests of testdata/fixture, and returns the output.
+func runFixture(t *testing.T, tier testkit.Tier, args ...string) (string, error) {
+	t.Helper()
+	t.Setenv(testkit.TierEnv, tier.String())
+	var out testkit.Buffer
+	err := run(t.Context(), args, &out)
+	return out.String(), err
+}
+
+// runBothStages runs the standard tier of the matching tests, and then the rest.
+func runBothStages(t *testing.T, tests string) (first, second string, err error) {
+	t.Helper()
+	testkit.DependOnSources(t)
+	record := filepath.Join(t.TempDir(), "record.json")
+	first, err = runFixture(t, testkit.Standard, "-record", record, "--", "-vet=off", "-count=1", "-run", tests, "./testdata/fixture")
+	if err != nil {
+		t.Fatalf("%v\n%s", err, first)
+	}
+	second, err = runFixture(t, testkit.All, "-rest", record, "--", "-vet=off", "-count=1")
+	return first, second, err
+}
+
+func wantOutput(t *testing.T, out string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(out, part) {
+			t.Errorf("want %q in\n%s", part, out)
+		}
+	}
+}
+
+func TestEachTestRunsInExactlyOneStage(t *testing.T) {
+	trace := filepath.Join(t.TempDir(), "trace")
+	t.Setenv("FIXTURE_TRACE", trace)
+	first, second, err := runBothStages(t, "TestGood")
+	if err != nil {
+		t.Fatalf("%v\n%s", err, second)
+	}
+	wantOutput(t, first, "ok  \t", "0 failed, 4 skipped", "slow (2), PostgreSQL (1).\nRun them with: make test-all", "root (1).\nRun them with: make test-install")
+	wantOutput(t, second, "0 failed, 1 skipped", "make test-install")
+
+	data, err := os.ReadFile(trace)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []string{"TestGood/SQLite", "TestGood/GET_/ab", "TestGood/same", "TestGoodAndPlain",
+		"TestGood/PostgreSQL", "TestGood/GET_/a|[b]", "TestGood/same#01"}
+	if got := strings.Fields(string(data)); !slices.Equal(got, want) {
+		t.Errorf("ran %q, want %q", got, want)
+	}
+}
+
+func TestRestFailsIfATestIsLostOrRepeated(t *testing.T) {
+	_, out, err := runBothStages(t, "TestBad")
+	if !errors.Is(err, errTestsFailed) {
+		t.Errorf("got %v", err)
+	}
+	wantOutput(t, out, "TestBadName/standard was left out, and did not run now", "TestBadOrder/first ran twice")
+}
+
+func TestFailuresShowTheirOutput(t *testing.T) {
+	testkit.DependOnSources(t)
+	out, err := runFixture(t, testkit.Basic, "--", "-vet=off", "-count=1", "-run", "TestGoodAndPlain|TestBroken", "./testdata/fixture")
+	if !errors.Is(err, errTestsFailed) {
+		t.Errorf("got %v", err)
+	}
+	wantOutput(t, out, "the wrong result", "the last words", "FAIL\t", "1 passed, 2 failed, 0 skipped")
+	if strings.Contains(out, "a passing test's log") {
+		t.Errorf("the output has a passing test's log:\n%s", out)
+	}
+}
