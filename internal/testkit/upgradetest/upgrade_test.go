@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/signing"
 )
 
 func TestResponsesAreUnchanged(t *testing.T) {
+	testkit.Essential(t)
 	eachRelease(t, engine.Options{APIOnly: true}, func(t *testing.T, s *server) {
 		if len(s.Responses) == 0 {
 			t.Fatal("the fixture has no responses")
@@ -54,6 +56,7 @@ func compare(t *testing.T, path string, got, want any) {
 }
 
 func TestStoredEventsAreDelivered(t *testing.T) {
+	testkit.Essential(t)
 	secret, err := signing.ParseSecret(signingSecret)
 	check(t, err)
 	eachRelease(t, engine.Options{}, func(t *testing.T, s *server) {
