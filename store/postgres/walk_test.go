@@ -59,7 +59,11 @@ func TestLongHistoryIsReadInFullWithFewLocks(t *testing.T) {
 	mostLocks := 0
 	seen.ended = func(conn *pgx.Conn) {
 		var locks int
-		if err := s.pool.QueryRow(ctx, `SELECT count(*) FROM pg_locks WHERE pid = $1`, conn.PgConn().PID()).Scan(&locks); err != nil {
+		// The planner of PostgreSQL 18, unlike that of 15, also locks the indexes of the
+		// partitioned table itself (relkind I), once however many partitions it opens.
+		const count = `SELECT count(*) FROM pg_locks l WHERE pid = $1
+			AND NOT EXISTS (SELECT FROM pg_class c WHERE c.oid = l.relation AND c.relkind = 'I')`
+		if err := s.pool.QueryRow(ctx, count, conn.PgConn().PID()).Scan(&locks); err != nil {
 			t.Error(err)
 		}
 		mostLocks = max(mostLocks, locks)
