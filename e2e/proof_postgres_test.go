@@ -43,7 +43,7 @@ func newCluster(t *testing.T, n int, dsn string, args ...string) *cluster {
 		s.launch()
 	}
 	for _, s := range c.nodes {
-		s.until(http.StatusOK, 30*time.Second)
+		s.until(http.StatusOK, time.Minute)
 	}
 	c.nodes[n-1].hooks(url)
 	return c
@@ -125,6 +125,18 @@ func (c *cluster) post(ctx context.Context, s *server, id string) (int, error) {
 	return res.StatusCode, nil
 }
 
+// awaitAccepted waits until n more events have been accepted.
+func (c *cluster) awaitAccepted(n int) {
+	c.t.Helper()
+	count := func() int {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return len(c.accepted)
+	}
+	want := count() + n
+	testkit.WaitFor(c.t, time.Minute, "accepted events", func() bool { return count() >= want })
+}
+
 // settle waits until all that was accepted has arrived, and bounds what arrived
 // twice by what can have been in flight at that many faults.
 func (c *cluster) settle(faults, least int) {
@@ -160,6 +172,7 @@ func TestProofPostgresCrash(t *testing.T) {
 	for round := range n {
 		stop := c.publish(round)
 		s := c.nodes[rand.IntN(2)]
+		c.awaitAccepted(100)
 		<-time.After(time.Duration(50+rand.IntN(600)) * time.Millisecond)
 		s.kill()
 		<-time.After(time.Duration(rand.IntN(300)) * time.Millisecond)

@@ -77,7 +77,7 @@ func newServer(t *testing.T) *server {
 func (s *server) start() {
 	s.t.Helper()
 	s.launch()
-	s.until(http.StatusOK, 20*time.Second)
+	s.until(http.StatusOK, time.Minute)
 }
 
 // launch is start without the wait.
@@ -234,15 +234,24 @@ func (s *server) hooks(url string) {
 	}
 }
 
-// run publishes for a while, then ends the server by end.
+// acceptedPerRound is the number of events that a round accepts at least, on any machine.
+const acceptedPerRound = 10
+
+// run publishes acceptedPerRound events and goes on for a while, then ends the server by end.
 func (s *server) run(round int, length time.Duration, accepted map[string]bool, end func()) {
 	ctx, stop := context.WithCancel(s.t.Context())
 	defer stop()
 	var mu sync.Mutex
 	var wg sync.WaitGroup
+	want := len(accepted) + acceptedPerRound
 	for w := range proofPublishers {
 		wg.Go(func() { s.publish(ctx, w, round, &mu, accepted) })
 	}
+	testkit.WaitFor(s.t, time.Minute, "accepted events", func() bool {
+		mu.Lock()
+		defer mu.Unlock()
+		return len(accepted) >= want
+	})
 	<-time.After(length)
 	end()
 	stop()
@@ -251,7 +260,7 @@ func (s *server) run(round int, length time.Duration, accepted map[string]bool, 
 
 func (l *ledger) settle(t *testing.T, accepted map[string]bool) {
 	t.Helper()
-	limit := time.NewTimer(60 * time.Second)
+	limit := time.NewTimer(80 * time.Second) // a minute after the lease of a killed node has expired
 	defer limit.Stop()
 	for l.missing(accepted, proofEndpoints) > 0 {
 		select {
@@ -280,9 +289,6 @@ func TestProofCrash(t *testing.T) {
 	l.settle(t, accepted)
 	dup := l.duplicates()
 	t.Logf("%d kills, %d events accepted, 0 lost, %d duplicate requests", n, len(accepted), dup)
-	if len(accepted) < 10*n {
-		t.Errorf("only %d events were accepted: the proof shows little", len(accepted))
-	}
 	// In flight at a kill: each endpoint's cap, and outcomes that weren't written yet.
 	if most := n * (8*proofEndpoints + 1024); dup > most {
 		t.Errorf("%d duplicates, more than the %d that can have been in flight", dup, most)
