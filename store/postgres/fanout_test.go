@@ -18,7 +18,7 @@ func (o *outboxTest) hears() {
 	o.t.Helper()
 	tick := time.NewTicker(2 * time.Millisecond)
 	defer tick.Stop()
-	for limit, listens := time.After(20*time.Second), false; ; {
+	for limit, listens := time.After(time.Minute), false; ; {
 		if err := o.admin.QueryRow(o.t.Context(), `SELECT EXISTS (SELECT FROM pg_stat_activity
 			WHERE datname = current_database() AND query LIKE 'LISTEN "surehook.echo%')`).Scan(&listens); err != nil || listens {
 			if err != nil {

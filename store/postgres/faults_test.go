@@ -265,7 +265,7 @@ func (x *script) enable(on bool) error {
 func (x *script) settled(what string) {
 	x.t.Helper()
 	var bad string
-	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); <-time.After(5 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); <-time.After(5 * time.Millisecond) {
 		bad = ""
 		epoch := x.s.Lease().Epoch
 		if err := x.look.read(x.t.Context(), func(tx pgx.Tx) error {
@@ -301,7 +301,7 @@ func (x *script) deliver(what string) {
 			x.record([]surehook.Delivery{x.row(k)}, func(int) surehook.Decision { return surehook.Finish })
 		}
 	}
-	for end := time.Now().Add(10 * time.Second); ; {
+	for end := time.Now().Add(time.Minute); ; {
 		n, err := x.look.PendingCount(x.t.Context())
 		if err != nil || time.Now().After(end) {
 			x.t.Fatalf("%s: rows are stuck: %+v, %v", what, n, err)

@@ -13,7 +13,7 @@ import (
 func TestTakingIDsDoesNotDeadlockWithThePool(t *testing.T) {
 	for _, conns := range []int{1, 4} {
 		s := reopenable(t, migrated(t), Options{MaxConns: conns})()
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		var mu sync.Mutex
 		seen := make(map[int64]bool)

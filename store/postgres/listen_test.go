@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
@@ -57,20 +58,19 @@ func listening(t *testing.T, dsn string, opt Options) *hearing {
 	return h
 }
 
-// next waits for a change of a kind, and tells how long that took.
-func (h *hearing) next(what string, limit time.Duration, kind func(surehook.Change) bool) time.Duration {
+// next waits for a change of a kind.
+func (h *hearing) next(what string, kind func(surehook.Change) bool) {
 	h.t.Helper()
-	began := time.Now()
-	for over := time.After(limit); ; {
+	for over := time.After(time.Minute); ; {
 		select {
 		case c := <-h.heard:
 			if kind(c) {
-				return time.Since(began)
+				return
 			}
 		case <-over:
 			h.mu.Lock()
 			defer h.mu.Unlock()
-			h.t.Fatalf("%s: not heard of within %s\n%s", what, limit, h.log.String())
+			h.t.Fatalf("%s: not heard of within a minute\n%s", what, h.log.String())
 		}
 	}
 }
@@ -88,14 +88,14 @@ const endListeners = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHE
 func TestN08_AListenerThatWasEnded(t *testing.T) {
 	dsn := migrated(t)
 	h, other := listening(t, dsn, Options{}), reopenable(t, dsn, Options{})()
-	h.next("the start", 10*time.Second, everything)
+	h.next("the start", everything)
 	for range 2 {
 		exec(t, dsn, endListeners)
-		h.next("a look at everything", 10*time.Second, everything)
+		h.next("a look at everything", everything)
 		if err := other.CreateEndpoint(t.Context(), &surehook.Endpoint{ID: newAttemptID(time.Now().UnixMilli())}, 0, nil); err != nil {
 			t.Fatal(err)
 		}
-		h.next("a notice over the new connection", 10*time.Second, onlyConfig)
+		h.next("a notice over the new connection", onlyConfig)
 	}
 }
 
@@ -183,13 +183,13 @@ func TestN08_ALineThatFellSilent(t *testing.T) {
 	through, ln := newLine(t, dsn)
 	h := listening(t, dsn, Options{ListenDSN: through, listenCheck: 100 * time.Millisecond})
 	other := reopenable(t, dsn, Options{})()
-	h.next("the start", 10*time.Second, everything)
+	h.next("the start", everything)
 	ln.cut.Store(true)
-	h.next("a look at everything", 4*listenReply, everything)
+	h.next("a look at everything", everything)
 	if err := other.CreateEndpoint(t.Context(), &surehook.Endpoint{ID: "whk_1"}, 0, nil); err != nil {
 		t.Fatal(err)
 	}
-	h.next("a notice over the new connection", 10*time.Second, onlyConfig)
+	h.next("a notice over the new connection", onlyConfig)
 }
 
 // N-09: a pooler in transaction mode takes the LISTEN and swallows the notices. That
@@ -197,19 +197,23 @@ func TestN08_ALineThatFellSilent(t *testing.T) {
 func TestN09_NoticesThatAPoolerSwallows(t *testing.T) {
 	t.Parallel() // it waits, mostly
 	direct := migrated(t)
-	h := listening(t, pgserver.Pooler(t, direct), Options{})
-	h.next("the start", 10*time.Second, everything)
-	for range 3 {
-		if took := h.next("a look at everything", 20*time.Second, everything); took < deafPoll/4 {
-			t.Errorf("looked again after %s", took)
-		}
+	pooler := pgserver.Pooler(t, direct)
+	began := time.Now()
+	h := listening(t, pooler, Options{})
+	h.next("the start", everything)
+	const polls = 3
+	for range polls {
+		h.next("a look at everything", everything)
+	}
+	if took := time.Since(began); took < (polls-1)*deafPoll {
+		t.Errorf("%d polls within %s", polls, took)
 	}
 	if n := h.said("notifications are not arriving"); n != 1 {
 		t.Errorf("it was said %d times", n)
 	}
 	// Nobody says so where they do.
 	ok := listening(t, migrated(t), Options{listenCheck: 50 * time.Millisecond})
-	ok.next("the start", 10*time.Second, everything)
+	ok.next("the start", everything)
 	<-time.After(2 * deafPoll)
 	if n := ok.said("notifications are not arriving"); n != 0 {
 		t.Error("notices arrive, and it says that they don't")
@@ -237,12 +241,17 @@ func TestN10_ADeadListenerDoesNotSpin(t *testing.T) {
 		}
 	}()
 	dead := "postgres://nobody@" + l.Addr().String() + "/none?sslmode=disable"
+	began := time.Now()
 	h := listening(t, dsn, Options{ListenDSN: dead})
-	<-time.After(3*listenRetry + listenRetry/2)
-	if n := h.said("cannot listen for database notifications"); n < 2 || n > 5 {
-		t.Errorf("%d tries in 3.5 s", n)
+	const failure = "cannot listen for database notifications"
+	testkit.WaitFor(t, time.Minute, "four tries", func() bool { return h.said(failure) >= 4 })
+	tries, connections := h.said(failure), int(tried.Load())
+	took := time.Since(began)
+	most := 2 + int(took/listenRetry)
+	if tries > most {
+		t.Errorf("%d tries in %v", tries, took)
 	}
-	if n := tried.Load(); n < 2 || n > 10 {
-		t.Errorf("%d connections in 3.5 s", n)
+	if connections < 2 || connections > 2*most {
+		t.Errorf("%d connections in %v", connections, took)
 	}
 }

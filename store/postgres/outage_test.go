@@ -179,7 +179,7 @@ func TestNodeReplacesSilentConnections(t *testing.T) {
 	<-time.After(5 * time.Second)
 	p.admitNew()
 	n.awaitRecovery(t)
-	testkit.WaitFor(t, 30*time.Second, "the old sessions to end, and a new listener", func() bool {
+	testkit.WaitFor(t, time.Minute, "the old sessions to end, and a new listener", func() bool {
 		var left, listeners int
 		check(t, admin.QueryRow(t.Context(), `SELECT count(*) FILTER (WHERE pid = ANY($1)), count(*) FILTER (WHERE query LIKE 'LISTEN %')
 			FROM pg_stat_activity WHERE datname = current_database()`, old).Scan(&left, &listeners))

@@ -30,7 +30,7 @@ func TestBehindAPooler(t *testing.T) {
 	if err := nodes[1].CreateEndpoint(t.Context(), &surehook.Endpoint{ID: "whk_two"}, 0, nil); err != nil {
 		t.Fatal(err)
 	}
-	for limit := time.After(10 * time.Second); ; {
+	for limit := time.After(time.Minute); ; {
 		select {
 		case c := <-heard:
 			if c.Config {

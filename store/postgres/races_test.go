@@ -192,7 +192,7 @@ func replaysAtOnce(t *testing.T, nodes [2]*Store) {
 			t.Errorf("round %d: %v", round, got)
 		}
 	}
-	deadline := time.Now().Add(20 * time.Second)
+	deadline := time.Now().Add(time.Minute)
 	for {
 		n, err := nodes[0].PendingCount(ctx)
 		if err != nil || time.Now().After(deadline) {

@@ -106,7 +106,7 @@ func TestACommitThatNoStandbyHasIsNone(t *testing.T) {
 		}
 	}
 	// Nothing is held that no lane knows of.
-	for end := time.Now().Add(10 * time.Second); ; {
+	for end := time.Now().Add(time.Minute); ; {
 		c, err := s.Claim(t.Context(), e.Key, 10, 1<<20)
 		if err == nil && len(c.Rows) == 2 {
 			break

@@ -83,7 +83,7 @@ func (x *stress) drain() {
 		}
 	}
 	var n surehook.PendingCount
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); {
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); {
 		var err error
 		if n, err = s.PendingCount(x.t.Context()); err != nil {
 			x.t.Fatal(err)

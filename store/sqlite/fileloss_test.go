@@ -103,6 +103,9 @@ func TestOrdinaryFileUseIsNotALoss(t *testing.T) {
 	}
 	s, path := openGuarded(t, "d/db"), filepath.Join(dir, "file")
 	t.Chdir(t.TempDir())
+	if err := s.bare(func(c *conn) error { return c.BusyTimeout(time.Minute) }); err != nil { // however long VACUUM takes
+		t.Fatal(err)
+	}
 	var writer sync.WaitGroup
 	writer.Go(func() {
 		for i := range 100 {

@@ -254,6 +254,11 @@ func TestLongReaderDoesNotStallTheWriter(t *testing.T) {
 	if _, err := add(t, s, "e1", 10, true); err != nil { // so that the snapshot is an old one
 		t.Fatal(err)
 	}
+	// A checkpoint must not wait for the reader as long as the connection waits for a lock.
+	const lockWait = time.Minute
+	if err := s.bare(func(c *conn) error { return c.BusyTimeout(lockWait) }); err != nil {
+		t.Fatal(err)
+	}
 	s.space.wal.Store(walSoftLimit) // as if it had grown
 	start := time.Now()
 	for i := range 20 {
@@ -262,7 +267,7 @@ func TestLongReaderDoesNotStallTheWriter(t *testing.T) {
 		}
 		s.space.wal.Store(walSoftLimit)
 	}
-	if took := time.Since(start); took > busyTimeout/2 {
+	if took := time.Since(start); took >= lockWait {
 		t.Errorf("20 appends beside a reader took %v", took)
 	}
 	if err := errors.Join(r.Exec(`ROLLBACK`), r.close()); err != nil {

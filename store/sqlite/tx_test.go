@@ -136,6 +136,7 @@ func TestTxHasATimeLimit(t *testing.T) {
 			done <- s.Tx(context.Background(), func(tx *Tx) error {
 				kept = tx
 				close(begun)
+				defer func() { <-over }() // also if the limit passes before f begins to wait
 				if _, err := tx.Exec(`INSERT INTO app_orders (id) VALUES ('late')`); err != nil {
 					return err
 				}
@@ -149,10 +150,8 @@ func TestTxHasATimeLimit(t *testing.T) {
 		if _, err := add(t, s, "between-"+strings.ReplaceAll(name, " ", "-"), 10, false); err != nil { // waits for the writer, and gets it
 			t.Errorf("%s: %v", name, err)
 		}
-		if name != "calculating" {
-			for len(done) > 0 {
-				t.Fatalf("%s: it ended before its function", name)
-			}
+		if len(done) > 0 {
+			t.Fatalf("%s: it ended before its function", name)
 		}
 		close(over)
 		if err := <-done; surehook.CodeOf(err) != surehook.Unavailable || !strings.Contains(err.Error(), "longer than 50ms") {
