@@ -149,7 +149,7 @@ func rejecting(status int, id string) receivertest.Script {
 }
 
 func quickRetries(attempts int) surehook.Limits {
-	limits := surehook.Limits{Attempts: attempts}
+	limits := surehook.Limits{Attempts: attempts, Timeout: time.Minute}
 	for range attempts - 1 {
 		limits.Waits = append(limits.Waits, 10*time.Millisecond)
 	}
@@ -160,4 +160,16 @@ func withBatches(t *testing.T, settings engine.Webhook, test func(*expressionTes
 	t.Helper()
 	t.Parallel()
 	withExpressions(t, settings, test)
+}
+
+// withoutBatchWait runs a test in which no batch may wait for MaxWait, which must be the highest allowed.
+func withoutBatchWait(t *testing.T, settings engine.Webhook, test func(*expressionTest)) {
+	t.Helper()
+	withBatches(t, settings, func(x *expressionTest) {
+		start := time.Now()
+		test(x)
+		if time.Since(start) >= surehook.MaxBatchWait {
+			x.Error("a batch waited for MaxWait")
+		}
+	})
 }

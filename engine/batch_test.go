@@ -21,7 +21,7 @@ import (
 func TestFullBatchesDoNotWait(t *testing.T) {
 	for _, ordered := range []bool{false, true} {
 		t.Run(fmt.Sprint("ordered=", ordered), func(t *testing.T) {
-			withBatches(t, engine.Webhook{Batch: batchOf(10, time.Minute), Ordered: ordered}, func(x *expressionTest) {
+			withoutBatchWait(t, engine.Webhook{Batch: batchOf(10, surehook.MaxBatchWait), Ordered: ordered}, func(x *expressionTest) {
 				for i := range 30 {
 					x.publish("e"+strconv.Itoa(i), `{}`)
 				}
@@ -212,7 +212,7 @@ func TestErasedEventLeavesAWaitingBatch(t *testing.T) {
 }
 
 func TestTurningBatchesOffSendsWaitingEvents(t *testing.T) {
-	withBatches(t, engine.Webhook{Batch: batchOf(10, time.Minute), Ordered: true}, func(x *expressionTest) {
+	withoutBatchWait(t, engine.Webhook{Batch: batchOf(10, surehook.MaxBatchWait), Ordered: true}, func(x *expressionTest) {
 		x.publish("a", `{}`)
 		x.publish("b", `{}`)
 		x.update(engine.Patch{Batch: &surehook.Batch{}})
@@ -221,16 +221,24 @@ func TestTurningBatchesOffSendsWaitingEvents(t *testing.T) {
 }
 
 func TestScheduledEventDoesNotWaitForItsBatch(t *testing.T) {
-	withBatches(t, engine.Webhook{Batch: batchOf(10, time.Minute)}, func(x *expressionTest) {
-		x.enqueue(surehook.Event{Type: "trial.ending", Data: []byte(`{}`), DeliverAt: time.Now().Add(2 * time.Second)})
-		x.receiver.Wait(x, 1)
+	t.Parallel()
+	both(t, func(t *testing.T, b *bed) {
+		r := receivertest.New(t, nil)
+		b.hook(r, func(w *engine.Webhook) { w.Batch = batchOf(10, surehook.MaxBatchWait) })
+		at := b.now().Add(time.Hour)
+		b.publishEvent(surehook.Event{Type: "trial.ending", DeliverAt: at})
+		b.leap(time.Hour)
+		r.Wait(t, 1)
+		if b.now().Sub(at) >= surehook.MaxBatchWait {
+			t.Error("the event waited for MaxWait")
+		}
 	})
 }
 
 func TestDeliveryWaitingForItsBatchSaysSo(t *testing.T) {
 	withBatches(t, engine.Webhook{Batch: batchOf(10, time.Minute)}, func(x *expressionTest) {
 		x.publish("first", `{}`)
-		testkit.WaitFor(x, 30*time.Second, "the reason batch", func() bool { return x.engine.EndpointWaitingReason(x.endpoint) == "batch" })
+		testkit.WaitFor(x, time.Minute, "the reason batch", func() bool { return x.engine.EndpointWaitingReason(x.endpoint) == "batch" })
 	})
 }
 

@@ -175,15 +175,14 @@ func TestC02_StopFreesWhatWasNotSent(t *testing.T) {
 
 // S-02: what a stop cut off was no attempt.
 func TestS02_ShutdownIsNoFailure(t *testing.T) {
-	t.Parallel() // it waits, mostly
 	b := start(t)
 	r := receivertest.New(t, always(receivertest.Answer{Hang: true}))
-	ep, _ := b.hook(r, func(w *engine.Webhook) { w.Limits.Timeout = time.Minute })
+	ep, _ := b.hook(r)
 	b.publish("a", "1")
 	r.Wait(t, 1)
-	b.close() // its deadline cancels the attempt
+	b.interrupt()
 	r.Use(nil)
-	b.open()
+	b.restart()
 	r.Wait(t, 2)
 	b.idle()
 	if as := b.attempts(ep); len(as) != 1 || as[0].Number != 1 || as[0].Status != surehook.AttemptSucceeded {

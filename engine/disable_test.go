@@ -26,7 +26,7 @@ func newAiling(t *testing.T, b *bed) *ailing {
 	b.hook(x.watcher, func(w *engine.Webhook) { w.EventTypes = []string{surehook.TypeDisabled} })
 	x.ep, _ = b.hook(x.r, func(w *engine.Webhook) {
 		w.Profile, w.EventTypes = "pylota", []string{"a"}
-		w.Limits = surehook.Limits{Attempts: 1, Concurrency: 128, Timeout: 30 * time.Second}
+		w.Limits = surehook.Limits{Attempts: 1, Concurrency: 128, Timeout: time.Minute}
 	})
 	return x
 }
@@ -153,7 +153,7 @@ func TestGoneDisablesAtOnce(t *testing.T) { both(t, testGone) }
 
 func testGone(t *testing.T, b *bed) {
 	x := newAiling(t, b)
-	if _, err := b.UpdateWebhook(t.Context(), x.ep.ID, engine.Patch{Limits: &surehook.Limits{Concurrency: 1, Timeout: 30 * time.Second}}, engine.Actor{}); err != nil {
+	if _, err := b.UpdateWebhook(t.Context(), x.ep.ID, engine.Patch{Limits: &surehook.Limits{Concurrency: 1, Timeout: time.Minute}}, engine.Actor{}); err != nil {
 		t.Fatal(err)
 	}
 	gate := make(chan struct{})

@@ -219,7 +219,7 @@ func TestTheDatabaseDecidesWhatIsDue(t *testing.T) {
 			if got := ids(r.Wait(t, 2)); !slices.Equal(got, []string{soon, soon}) {
 				t.Errorf("sent %q, want an attempt and a retry of %s", got, soon)
 			}
-			if page := b.pull(inbox, engine.PullRequest{Wait: 20 * time.Second}); len(page.Items) != 1 {
+			if page := b.pull(inbox, engine.PullRequest{Wait: engine.MaxPullWait}); len(page.Items) != 1 {
 				t.Errorf("pulled %d events", len(page.Items))
 			}
 			if d := b.deliveries(later)[0]; !d.NextAttemptAt.Equal(at) || b.WaitingReason(&d) != "scheduled" {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -286,13 +287,10 @@ func testD15Gone(t *testing.T, b *bed, notices <-chan engine.Notice) {
 
 func TestF09_OpenBreakerSpendsNoAttempts(t *testing.T) {
 	b := start(t)
-	r := receivertest.New(t, always(receivertest.Answer{Status: 500}))
+	r := receivertest.New(t, fails(breaker.Threshold+4, 500)) // with those in flight when it opens
 	ep, _ := b.hook(r, func(w *engine.Webhook) { w.Limits.Concurrency = 4 })
-	for range 40 {
-		b.publish("a", "1")
-	}
-	r.Wait(t, 10)
-	r.Use(nil)
+	_, err := b.Enqueue(t.Context(), slices.Repeat([]surehook.Event{{Type: "a", Data: []byte("1")}}, 40)...)
+	b.require(err)
 	b.idle() // half-open probes find that it is well again
 	for _, a := range b.attempts(ep) {
 		if a.Status == surehook.AttemptDead {

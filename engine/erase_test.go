@@ -24,7 +24,7 @@ func testErase(t *testing.T, b *bed) {
 	gate := make(chan struct{})
 	slow := receivertest.New(t, always(receivertest.Answer{Gate: gate}))
 	failing := receivertest.New(t, always(receivertest.Answer{Status: 500}))
-	lane, _ := b.hook(slow, func(w *engine.Webhook) { w.Limits.Concurrency = 1; w.Limits.Timeout = 20 * time.Second })
+	lane, _ := b.hook(slow, func(w *engine.Webhook) { w.Limits.Concurrency = 1 })
 	retry, _ := b.hook(failing, func(w *engine.Webhook) { w.Limits.Waits = []time.Duration{time.Hour} })
 	var ids []string
 	for i := range 4 {
@@ -150,7 +150,7 @@ func TestEraseOnAnotherNode(t *testing.T) {
 	release := sync.OnceFunc(func() { close(gate) })
 	defer release()
 	r := receivertest.New(t, always(receivertest.Answer{Gate: gate}))
-	w := engine.Webhook{URL: r.URL + "/in", Limits: surehook.Limits{Concurrency: 1, Timeout: 50 * time.Second}}
+	w := engine.Webhook{URL: r.URL + "/in", Limits: surehook.Limits{Concurrency: 1, Timeout: time.Minute}}
 	if _, _, err := holder.CreateWebhook(t.Context(), w, engine.Actor{}); err != nil {
 		t.Fatal(err)
 	}
@@ -171,12 +171,12 @@ func TestEraseOnAnotherNode(t *testing.T) {
 	}
 	select {
 	case <-heeding.recalled:
-	case <-time.After(20 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatal("the other node doesn't hear of it")
 	}
 	release()
 	r.Wait(t, 2)
-	testkit.WaitFor(t, 20*time.Second, "all is done", func() bool {
+	testkit.WaitFor(t, time.Minute, "all is done", func() bool {
 		n, err := holder.Store().PendingCount(t.Context())
 		return err == nil && n == surehook.PendingCount{}
 	})

@@ -17,6 +17,12 @@ func SaveCheckpoint(ctx context.Context, store surehook.Store, at time.Time) err
 	return err
 }
 
+// StopBackground does the first part of Stop, without a deadline.
+func (e *Engine) StopBackground() {
+	e.cancel()
+	e.bg.Wait()
+}
+
 // WakeRetention runs the jobs that a test cannot wait a minute or an hour for.
 func (e *Engine) WakeRetention() {
 	e.jobs.checkpoint.Wake()

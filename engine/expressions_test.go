@@ -63,7 +63,7 @@ func (x *expressionTest) update(p engine.Patch) {
 // expect waits for an empty queue, and compares the delivered IDs and the dead letters.
 func (x *expressionTest) expect(want ...string) {
 	x.Helper()
-	testkit.WaitFor(x, 30*time.Second, "an empty queue", func() bool {
+	testkit.WaitFor(x, time.Minute, "an empty queue", func() bool {
 		pending, err := x.store.ListDeliveries(x.Context(), surehook.DeliveryFilter{Endpoint: x.endpoint.Key, Status: surehook.Pending}, surehook.Page{Limit: 1})
 		return err == nil && len(pending) == 0
 	})
@@ -181,11 +181,18 @@ func TestExpressionsApplyToPulledEvents(t *testing.T) {
 		for id, data := range map[string]string{"rejected": longList(0), "scalar": `1`, "short": `[1]`, "good": `[1,"body"]`} {
 			x.publish(id, data)
 		}
-		page, err := x.engine.Pull(x.Context(), x.endpoint.ID, engine.PullRequest{})
-		if err != nil || len(page.Items) != 1 || string(page.Items[0].Body) != `"body"` {
-			x.Fatalf("got %+v, %v", page, err)
+		var items []engine.PulledEvent
+		page := engine.PullPage{More: true}
+		for page.More { // a page ends early if its expressions are slow
+			var err error
+			page, err = x.engine.Pull(x.Context(), x.endpoint.ID, engine.PullRequest{From: page.Next})
+			x.check(err)
+			items = append(items, page.Items...)
 		}
-		_, err = x.engine.Pull(x.Context(), x.endpoint.ID, engine.PullRequest{Cursor: page.Next})
+		if len(items) != 1 || string(items[0].Body) != `"body"` {
+			x.Fatalf("got %+v", items)
+		}
+		_, err := x.engine.Pull(x.Context(), x.endpoint.ID, engine.PullRequest{Cursor: page.Next})
 		x.check(err)
 		x.expect("scalar:filter_failed", "short:transform_failed")
 	})

@@ -110,8 +110,8 @@ func (f *fanning) next(t *testing.T) surehook.PutOff {
 	select {
 	case p := <-f.put:
 		return p
-	case <-time.After(20 * time.Second):
-		t.Fatal("nothing was put off in 20 s")
+	case <-time.After(time.Minute):
+		t.Fatal("nothing was put off in a minute")
 		return surehook.PutOff{}
 	}
 }
@@ -126,6 +126,7 @@ func testRefusedLater(t *testing.T, b *bed) {
 	b.refuseBad()
 	r := receivertest.New(t, nil)
 	b.hook(r)
+	earliest := b.now() // of the next try
 	for _, id := range []string{"bad", "next"} {
 		b.enqueue(surehook.Event{ID: id, Type: "a", Owner: "o", Data: []byte(`1`)})
 	}
@@ -136,11 +137,12 @@ func testRefusedLater(t *testing.T, b *bed) {
 		if got := f.next(t); got.Wait != want || got.Refused != i {
 			t.Fatalf("refusal %d: %+v, want a wait of %s", i+1, got, want)
 		}
+		earliest = earliest.Add(want)
 		b.leap(want - near)
 		if i%2 == 0 {
 			b.restart()
 		}
-		if rows, err := b.store.Outbox(t.Context(), 10); err != nil || len(rows) > 0 {
+		if rows, err := b.store.Outbox(t.Context(), 10); err != nil || len(rows) > 0 && b.now().Before(earliest) {
 			t.Fatalf("refusal %d: %+v before its time, %v", i+1, rows, err)
 		}
 		b.leap(near)

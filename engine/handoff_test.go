@@ -129,11 +129,7 @@ func testHandoffThatHangs(t *testing.T, dsn string) {
 			t.Errorf("event %d: logged as lost: %v", i, lost)
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	if err := b.Stop(ctx); err != nil {
-		t.Error(err)
-	}
+	b.interrupt()
 	if n := b.HandoffsLost(); n != more+waiting {
 		t.Errorf("after the stop %d are counted as lost, want %d", n, more+waiting)
 	}
@@ -256,7 +252,7 @@ func TestHandoffOnOneNodeOfTwo(t *testing.T) {
 		want = append(want, id)
 	}
 	seen := func() []string { return slices.Concat(followers[0].ids(), followers[1].ids()) }
-	for limit := time.Now().Add(30 * time.Second); len(seen()) < len(want) && time.Now().Before(limit); {
+	for limit := time.Now().Add(time.Minute); len(seen()) < len(want) && time.Now().Before(limit); {
 		time.Sleep(10 * time.Millisecond) //nolint:forbidigo // nobody tells
 	}
 	for _, e := range engines { // and what is under way comes to its end

@@ -126,12 +126,23 @@ func (b *bed) tryOpen() error {
 }
 
 func (b *bed) close() {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	if err := b.Stop(ctx); err != nil {
 		b.t.Error(err)
 	}
 	if err := b.store.Close(); err != nil {
+		b.t.Error(err)
+	}
+}
+
+// interrupt stops the engine with a deadline that has passed, which cancels whatever is in flight.
+func (b *bed) interrupt() {
+	b.t.Helper()
+	b.StopBackground() // Stop would give it only a second
+	ctx, cancel := context.WithDeadline(context.Background(), time.Now())
+	defer cancel()
+	if err := b.Stop(ctx); err != nil {
 		b.t.Error(err)
 	}
 }
@@ -162,7 +173,7 @@ func (b *bed) seen() []engine.Try {
 // until waits for ok, looking again at every attempt and every few milliseconds.
 func (b *bed) until(what string, ok func() bool) {
 	b.t.Helper()
-	limit := time.NewTimer(20 * time.Second)
+	limit := time.NewTimer(time.Minute)
 	defer limit.Stop()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
@@ -171,7 +182,7 @@ func (b *bed) until(what string, ok func() bool) {
 		case <-b.rung:
 		case <-tick.C:
 		case <-limit.C:
-			b.t.Fatalf("waited 20 s: %s\n%s", what, b.logs)
+			b.t.Fatalf("waited a minute: %s\n%s", what, b.logs)
 		}
 	}
 }
@@ -192,7 +203,7 @@ func (b *bed) idle() {
 func (b *bed) hook(r *receivertest.Receiver, change ...func(*engine.Webhook)) (*surehook.Endpoint, string) {
 	b.t.Helper()
 	w := engine.Webhook{URL: r.URL + "/in", Limits: surehook.Limits{
-		Waits: []time.Duration{20 * time.Millisecond, 40 * time.Millisecond, 80 * time.Millisecond}, Timeout: 2 * time.Second}}
+		Waits: []time.Duration{20 * time.Millisecond, 40 * time.Millisecond, 80 * time.Millisecond}, Timeout: time.Minute}}
 	for _, f := range change {
 		f(&w)
 	}

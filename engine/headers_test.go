@@ -136,7 +136,7 @@ func TestPulledEventsHaveForwardedHeaders(t *testing.T) {
 		ev := eventWithHeaders("e", "X-From-GitHub")
 		_, err := x.engine.Publish(x.Context(), ev)
 		x.check(err)
-		page, err := x.engine.Pull(x.Context(), x.endpoint.ID, engine.PullRequest{Wait: 30 * time.Second})
+		page, err := x.engine.Pull(x.Context(), x.endpoint.ID, engine.PullRequest{Wait: engine.MaxPullWait})
 		x.check(err)
 		if len(page.Items) != 1 || !maps.Equal(page.Items[0].Headers, ev.Headers) {
 			x.Errorf("pulled %+v", page.Items)

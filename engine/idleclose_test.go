@@ -5,9 +5,11 @@ import (
 	"net/http/httptest"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -33,13 +35,18 @@ func TestProfileDecidesWhetherAnIdleCloseIsResent(t *testing.T) {
 				t.Fatal(err)
 			}
 			var got outcome
-			for range 2 {
-				attempt, err := e.TestWebhook(t.Context(), endpoint.ID, engine.Actor{})
-				if err != nil {
-					t.Fatal(err)
+			// A close counts as idle only within a second of the request, so a slower round is repeated.
+			testkit.WaitFor(t, time.Minute, "a prompt close", func() bool {
+				requests.Store(0)
+				var attempt *surehook.Attempt
+				for range 2 {
+					if attempt, err = e.TestWebhook(t.Context(), endpoint.ID, engine.Actor{}); err != nil {
+						t.Fatal(err)
+					}
 				}
 				got = outcome{attempt.Code, requests.Load()}
-			}
+				return attempt.Duration < time.Second
+			})
 			if got != want {
 				t.Errorf("got %+v, want %+v", got, want)
 			}

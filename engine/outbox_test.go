@@ -102,7 +102,7 @@ func (b *outboxBed) settled(id string) *surehook.Event {
 	b.t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
-	for limit := time.After(20 * time.Second); ; {
+	for limit := time.After(time.Minute); ; {
 		ev, err := b.store.Event(b.t.Context(), nil, id)
 		if err == nil {
 			return ev
@@ -301,7 +301,7 @@ func (b *outboxBed) waitAsleep(conn *pgx.Conn) {
 	b.t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
-	for limit := time.After(20 * time.Second); ; {
+	for limit := time.After(time.Minute); ; {
 		var asleep bool
 		b.end(conn.QueryRow(b.t.Context(), `SELECT value = 1 AND EXISTS (SELECT FROM pg_stat_activity
 			WHERE datname = current_database() AND query LIKE 'LISTEN "surehook.echo%') FROM surehook.counters WHERE name = 'asleep'`).Scan(&asleep))

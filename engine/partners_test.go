@@ -103,7 +103,7 @@ func testSuspendingTakesLanesBack(t *testing.T, b *bed) {
 		return receivertest.Answer{}
 	})
 	one := 1
-	if _, err := b.UpdateWebhook(t.Context(), h.ofTenant.ID, engine.Patch{Limits: &surehook.Limits{Concurrency: one, Waits: []time.Duration{time.Millisecond}}}, engine.Actor{}); err != nil {
+	if _, err := b.UpdateWebhook(t.Context(), h.ofTenant.ID, engine.Patch{Limits: &surehook.Limits{Concurrency: one, Timeout: time.Minute, Waits: []time.Duration{time.Millisecond}}}, engine.Actor{}); err != nil {
 		t.Fatal(err)
 	}
 	for range 5 {

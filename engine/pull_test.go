@@ -409,17 +409,26 @@ func TestPullSession(t *testing.T) {
 		if _, err := pull(engine.PullRequest{}); surehook.CodeOf(err) != surehook.NotAlive {
 			t.Error(err)
 		}
+		b.endIdleSessions()
 		b.until("it is ended", func() bool {
 			s, err := b.store.PullSession(t.Context(), "acme", "", "agent-1")
 			return err == nil && s.EndReason == surehook.PullSessionIdle
 		})
-	}, func(o *engine.Options) { o.SessionIdle = 4 * time.Second })
+	})
+}
+
+// endIdleSessions restarts the engine with an idle period so short that it checks sessions every second.
+func (b *bed) endIdleSessions() {
+	b.t.Helper()
+	b.opt.SessionIdle = time.Millisecond
+	b.restart()
 }
 
 // Whoever waits at a session's inbox is told of its end, and doesn't wait on.
 func TestPullSessionEndsWhoWaits(t *testing.T) {
 	both(t, func(t *testing.T, b *bed) {
-		told := make(chan error)
+		told := make(chan error, 1)
+		start := time.Now()
 		go func() {
 			_, err := b.PullSession(context.Background(), engine.SessionScope{}, "s", engine.PullRequest{Wait: engine.MaxPullWait}, engine.Actor{})
 			told <- err
@@ -428,13 +437,11 @@ func TestPullSessionEndsWhoWaits(t *testing.T) {
 		if err := b.CloseSession(t.Context(), engine.SessionScope{}, "s", engine.Actor{}); err != nil {
 			t.Fatal(err)
 		}
-		select {
-		case err := <-told:
-			if surehook.CodeOf(err) != surehook.NotAlive {
-				t.Error(err)
-			}
-		case <-time.After(20 * time.Second):
-			t.Error("it waits on")
+		if err := <-told; surehook.CodeOf(err) != surehook.NotAlive {
+			t.Error(err)
+		}
+		if time.Since(start) >= engine.MaxPullWait {
+			t.Error("the reader was not woken before the end of its wait")
 		}
 	})
 }

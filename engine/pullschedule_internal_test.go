@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,24 +23,22 @@ func TestTrimBuriesAMissedArrival(t *testing.T) {
 		}
 	}
 	ctx := t.Context()
-	store, err := sqlite.Open(ctx, filepath.Join(t.TempDir(), "surehook.db"), sqlite.Options{})
+	var ahead atomic.Int64
+	now := func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+	store, err := sqlite.Open(ctx, filepath.Join(t.TempDir(), "surehook.db"), sqlite.Options{Now: now})
 	check(err)
 	t.Cleanup(func() { check(store.Close()) })
-	e, err := New(Options{Store: store, MasterKeys: [][]byte{bytes.Repeat([]byte{1}, 32)}})
+	e, err := New(Options{Store: store, Now: now, monotonic: now, MasterKeys: [][]byte{bytes.Repeat([]byte{1}, 32)}})
 	check(err)
 	check(e.Start(ctx))
 	t.Cleanup(func() { check(e.Stop(context.Background())) })
 	ep, _, err := e.CreateWebhook(ctx, Webhook{Tenant: "acme", Pull: true}, Actor{})
 	check(err)
-	at := time.Now().Add(1200 * time.Millisecond).Round(0)
-	_, err = e.Publish(ctx, surehook.Event{Tenant: "acme", Type: "a", Data: []byte("1"), DeliverAt: at})
+	_, err = e.Publish(ctx, surehook.Event{Tenant: "acme", Type: "a", Data: []byte("1"), DeliverAt: now().Add(time.Hour)})
 	check(err)
 	_, err = e.UpdateWebhook(ctx, ep.ID, Patch{Enabled: new(false)}, Actor{})
 	check(err)
-	if time.Until(at) < 10*time.Millisecond {
-		t.Skip("the event was due before the endpoint was disabled")
-	}
-	testkit.WaitFor(t, time.Minute, "the event's time", func() bool { return time.Since(at) > 10*time.Millisecond })
+	ahead.Store(int64(time.Hour + time.Second))
 	check(e.trim(ep.Inbox, e.opt.inboxBound(), surehook.InboxFull))
 	testkit.WaitFor(t, time.Minute, "a dead letter", func() bool {
 		letters, err := store.ListDeadLetters(ctx, surehook.DeadLetterFilter{Endpoint: ep.Key}, surehook.Page{Limit: 10})

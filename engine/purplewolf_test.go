@@ -96,7 +96,7 @@ func TestPurpleWolfOutcomes(t *testing.T) {
 	status("retried", 408, 429, 500, 501, 502, 503, 504, 505, 507, 511, 599)
 	status("dead", 300, 301, 302, 303, 304, 307, 308, 399, 400, 401, 402, 403, 404, 405, 406, 407, 409, 410, 411, 412, 413, 414, 415, 418, 421, 422, 423, 425, 426, 428, 430, 431, 451, 499)
 	cases = append(cases, answer{"reset", receivertest.Answer{Reset: true}, "retried"}, answer{"closed", receivertest.Answer{Close: true}, "retried"},
-		answer{"timeout", receivertest.Answer{Hang: true}, "retried"}, answer{"no HTTP", receivertest.Answer{Raw: "SSH-2.0-x\r\n\r\n"}, "retried"})
+		answer{"no HTTP", receivertest.Answer{Raw: "SSH-2.0-x\r\n\r\n"}, "retried"})
 	receivers := map[string]*receivertest.Receiver{}
 	hooks := map[string]*surehook.Endpoint{}
 	for _, c := range cases {
@@ -107,12 +107,20 @@ func TestPurpleWolfOutcomes(t *testing.T) {
 			return receivertest.Answer{}
 		})
 		receivers[c.name] = r
-		hooks[c.name], _ = b.wolf(r, func(w *engine.Webhook) { w.Limits.Timeout = 500 * time.Millisecond })
+		hooks[c.name], _ = b.wolf(r)
 	}
+	silent := receivertest.New(t, always(receivertest.Answer{Hang: true}))
+	timesOut, _ := b.wolf(silent, func(w *engine.Webhook) {
+		w.Limits.Timeout = 100 * time.Millisecond
+		w.Limits.Attempts = 2
+	})
 	if _, err := b.Publish(t.Context(), surehook.Event{Type: "a", Data: []byte("{}")}); err != nil {
 		t.Fatal(err)
 	}
 	b.idle()
+	if as := b.attempts(timesOut); len(as) != 2 || as[1].Code != surehook.Timeout || !b.endpoint(timesOut.ID).Enabled {
+		t.Errorf("a timeout must be retried, and must not disable the endpoint: %+v", as)
+	}
 	for _, c := range cases {
 		letters, err := b.store.ListDeadLetters(t.Context(), surehook.DeadLetterFilter{Endpoint: hooks[c.name].Key}, surehook.Page{Limit: 10})
 		if err != nil {

@@ -3,8 +3,8 @@ package engine_test
 import (
 	"crypto/ed25519"
 	"encoding/base64"
-	"fmt"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -47,7 +47,7 @@ func TestH06_AnEndlessAnswerIsCut(t *testing.T) {
 	}
 	b.idle()
 	for _, a := range b.attempts(ep) {
-		if a.Status != surehook.AttemptSucceeded || a.Duration > 2*time.Second {
+		if a.Status != surehook.AttemptSucceeded || a.Duration >= ep.Limits.Timeout {
 			t.Errorf("%+v", a)
 		}
 	}
@@ -56,16 +56,16 @@ func TestH06_AnEndlessAnswerIsCut(t *testing.T) {
 	}
 }
 
-// H-08: a body that drips is part of the attempt: it ends with its time, and the
+// H-08: a body that drips is cut off before the attempt's timeout, and the
 // status that came counts.
 func TestH08_ADrippingBodyEndsWithTheAttempt(t *testing.T) {
 	b := start(t)
 	r := receivertest.New(t, always(receivertest.Answer{Raw: "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nx", Hang: true}))
-	ep, _ := b.hook(r, func(w *engine.Webhook) { w.Limits.Timeout = 300 * time.Millisecond })
+	ep, _ := b.hook(r)
 	b.publish("a", "1")
 	b.idle()
 	as := b.attempts(ep)
-	if len(as) != 1 || as[0].Status != surehook.AttemptSucceeded || as[0].Duration > 2*time.Second {
+	if len(as) != 1 || as[0].Status != surehook.AttemptSucceeded || as[0].Duration >= ep.Limits.Timeout {
 		t.Errorf("attempts %+v", as)
 	}
 }
@@ -126,23 +126,24 @@ func TestI16_TheBodyIsAlwaysThere(t *testing.T) {
 
 // I-23: waiting in the queue is no part of an attempt's time.
 func TestI23_QueueingIsNotInTheTimeout(t *testing.T) {
+	const events, timeout = 4, 100 * time.Millisecond
 	b := start(t)
-	r := receivertest.New(t, always(receivertest.Answer{Delay: 20 * time.Millisecond}))
-	ep, _ := b.hook(r, func(w *engine.Webhook) { w.Limits.Timeout = time.Second })
-	events := make([]surehook.Event, 1000)
-	for i := range events {
-		events[i] = surehook.Event{Type: "a", Data: []byte(fmt.Sprint(i))}
-	}
-	if _, err := b.Enqueue(t.Context(), events...); err != nil {
-		t.Fatal(err)
-	}
-	r.Wait(t, 1000)
+	r := receivertest.New(t, always(receivertest.Answer{Hang: true}))
+	ep, _ := b.hook(r, func(w *engine.Webhook) { w.Limits = surehook.Limits{Timeout: timeout, Concurrency: 1, Attempts: 1} })
+	began := time.Now()
+	_, err := b.Enqueue(t.Context(), slices.Repeat([]surehook.Event{{Type: "a", Data: []byte("1")}}, events)...)
+	b.require(err)
 	b.idle()
-	if n := len(r.Requests()); n != 1000 {
-		t.Errorf("%d requests for 1,000 events", n)
+	// All but the first event were queued for at least the timeout, and still get all of it.
+	if took := time.Since(began); took < events*timeout {
+		t.Errorf("%d attempts, one at a time, timed out within %v", events, took)
 	}
-	for _, a := range b.attempts(ep) {
-		if a.Status != surehook.AttemptSucceeded || a.Number != 1 {
+	attempts := b.attempts(ep)
+	if len(attempts) != events {
+		t.Errorf("%d attempts for %d events", len(attempts), events)
+	}
+	for _, a := range attempts {
+		if a.Code != surehook.Timeout || a.Number != 1 || a.Duration < timeout {
 			t.Errorf("%+v", a)
 		}
 	}

@@ -2,6 +2,7 @@ package engine_test
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -17,10 +18,16 @@ type vast struct {
 	surehook.Store
 	slow  bool // a look takes for ever
 	looks int
+	left  time.Duration // until the deadline of the last call
 }
 
 func (v *vast) Replayable(ctx context.Context, _ int64, _ surehook.ReplayFilter, after int64, limit int) ([]*surehook.Event, error) {
 	v.looks++
+	deadline, bounded := ctx.Deadline()
+	if !bounded {
+		return nil, errors.New("the call has no deadline")
+	}
+	v.left = time.Until(deadline)
 	if v.slow {
 		<-ctx.Done()
 		return nil, surehook.Errorf(surehook.Unavailable, "the store is busy").WithCause(ctx.Err())
@@ -46,13 +53,12 @@ func TestReplayLooksThroughSoMuch(t *testing.T) {
 	window := engine.ReplayRequest{Since: time.Unix(1, 0)}
 	for _, slow := range []bool{false, true} {
 		v.looks, v.slow = 0, slow
-		start := time.Now()
 		_, err := b.Replay(t.Context(), ep.ID, window, engine.Actor{})
 		if surehook.CodeOf(err) != surehook.InvalidRequest || !strings.Contains(err.Error(), "narrow it, or start a background replay") {
 			t.Errorf("slow %t: %v", slow, err)
 		}
-		if took := time.Since(start); v.looks > 40 || took > 10*time.Second {
-			t.Errorf("slow %t: %d looks in %v", slow, v.looks, took)
+		if v.looks > 40 || v.left > 10*time.Second {
+			t.Errorf("slow %t: %d calls, the last with %v left", slow, v.looks, v.left)
 		}
 	}
 	// A caller who goes away is no wide window.

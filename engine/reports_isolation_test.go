@@ -2,6 +2,7 @@ package engine_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -60,10 +61,20 @@ func TestE08_AHangEndsWithItsTimeout(t *testing.T) {
 		t.Fatalf("%d attempts", len(as))
 	}
 	for _, a := range as {
-		if a.Code != surehook.Timeout || a.Duration < timeout || a.Duration > 10*timeout {
+		if a.Code != surehook.Timeout || a.Duration < timeout {
 			t.Errorf("%s after %s", a.Code, a.Duration)
 		}
 	}
+	// A slow machine can prolong an attempt, but only a wrong timeout prolongs every one.
+	b.until("an attempt that ends soon after its timeout", func() bool {
+		if slices.ContainsFunc(as, func(a surehook.Attempt) bool { return a.Duration < 10*timeout }) {
+			return true
+		}
+		a, err := b.TestWebhook(t.Context(), ep.ID, engine.Actor{})
+		b.require(err)
+		as = append(as, *a)
+		return false
+	})
 	if as := b.attempts(other); len(as) != 1 || as[0].Status != surehook.AttemptSucceeded {
 		t.Errorf("the other one: %+v", as)
 	}

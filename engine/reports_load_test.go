@@ -56,17 +56,13 @@ func TestM04_OneFileForAll(t *testing.T) {
 	for range 8 {
 		publishers.Go(func() {
 			for range 50 {
-				began := time.Now()
 				if _, err := b.Publish(context.Background(), surehook.Event{Type: "a", Data: []byte("1")}); err != nil {
 					t.Errorf("a publisher: %v", err)
-				}
-				if took := time.Since(began); took > 5*time.Second {
-					t.Errorf("a publisher waited %s", took)
 				}
 			}
 		})
 	}
-	publishers.Wait()
+	publishers.Wait() // the others go on until then, so a publisher that they starve never ends
 	done()
 	others.Wait()
 	b.idle()

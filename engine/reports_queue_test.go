@@ -105,7 +105,7 @@ func node(t *testing.T, dsn string) (e *engine.Engine, stop func()) {
 		t.Fatal(err)
 	}
 	stop = sync.OnceFunc(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		if err := errors.Join(e.Stop(ctx), s.Close()); err != nil {
 			t.Error(err)
@@ -124,7 +124,7 @@ func TestC02_AnotherNodeTakesOver(t *testing.T) {
 	first, stop := node(t, dsn)
 	gate := make(chan struct{})
 	r := receivertest.New(t, always(receivertest.Answer{Gate: gate}))
-	ep, _, err := first.CreateWebhook(t.Context(), engine.Webhook{URL: r.URL, Limits: surehook.Limits{Concurrency: 10}}, engine.Actor{})
+	ep, _, err := first.CreateWebhook(t.Context(), engine.Webhook{URL: r.URL, Limits: surehook.Limits{Concurrency: 10, Timeout: time.Minute}}, engine.Actor{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,7 +140,7 @@ func TestC02_AnotherNodeTakesOver(t *testing.T) {
 	r.Use(nil)
 	close(gate)
 	<-stopped
-	r.Wait(t, events) // in 20 s; a lease has 90
+	r.Wait(t, events) // in 60 s; a lease has 90
 	waitIdle(t, second.Store())
 	if n := len(r.Requests()); n != events {
 		t.Errorf("%d requests for %d events", n, events)

@@ -89,16 +89,14 @@ func TestR03_EverySettingIsTheCurrentOne(t *testing.T) {
 	b := start(t)
 	r := receivertest.New(t, always(receivertest.Answer{Status: 500}))
 	ep, _ := pendingTen(t, b, r)
-	headers, limits := map[string]string{"X-Key": "new"}, ep.Limits
-	limits.Timeout = 100 * time.Millisecond
-	if _, err := b.UpdateWebhook(t.Context(), ep.ID, engine.Patch{Headers: &headers, Limits: &limits}, engine.Actor{}); err != nil {
+	headers := map[string]string{"X-Key": "new"}
+	if _, err := b.UpdateWebhook(t.Context(), ep.ID, engine.Patch{Headers: &headers}, engine.Actor{}); err != nil {
 		t.Fatal(err)
 	}
 	_, fresh, err := b.RotateSecret(t.Context(), ep.ID, 0, engine.Actor{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Use(always(receivertest.Answer{Hang: true}))
 	b.leap(2 * time.Hour)
 	b.restart()
 	for _, got := range r.Wait(t, 20)[10:] {
@@ -108,14 +106,25 @@ func TestR03_EverySettingIsTheCurrentOne(t *testing.T) {
 		}
 	}
 	b.until("all are recorded", func() bool { return len(b.attempts(ep)) == 20 })
+
+	// The timeout changes separately, because a request need not arrive within a short one.
+	limits := ep.Limits
+	limits.Timeout = 100 * time.Millisecond
+	if _, err := b.UpdateWebhook(t.Context(), ep.ID, engine.Patch{Limits: &limits}, engine.Actor{}); err != nil {
+		t.Fatal(err)
+	}
+	r.Use(always(receivertest.Answer{Hang: true}))
+	b.leap(2 * time.Hour)
+	b.restart()
+	b.idle()
 	codes := map[surehook.Code]int{}
 	for _, a := range b.attempts(ep) {
 		codes[a.Code]++
-		if a.Code == surehook.Timeout && (a.Duration < 100*time.Millisecond || a.Duration > time.Second) {
+		if a.Code == surehook.Timeout && (a.Duration < limits.Timeout || a.Duration >= ep.Limits.Timeout) {
 			t.Errorf("an attempt of %s under a limit of 100 ms", a.Duration)
 		}
 	}
-	if codes[surehook.Status5xx] != 10 || codes[surehook.Timeout] != 10 {
+	if codes[surehook.Status5xx] != 20 || codes[surehook.Timeout] != 10 {
 		t.Errorf("codes %v", codes)
 	}
 	if slices.ContainsFunc(r.Requests()[:10], func(g receivertest.Request) bool { return g.Get("X-Key") != "" }) {

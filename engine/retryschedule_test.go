@@ -1,7 +1,6 @@
 package engine_test
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -32,12 +31,12 @@ func TestRetrySchedulesRunForDaysAcrossRestarts(t *testing.T) {
 				})
 				b.publish("a", "1")
 				for i, delay := range c.delays {
-					b.until(fmt.Sprint("attempt ", i+1), func() bool { return len(b.attempts(ep)) == i+1 })
+					a := b.attempt(ep, i+1)
 					wait := b.seen()[i].Wait
 					if factor := float64(wait) / float64(delay); factor < c.low || factor > c.high {
 						t.Errorf("after attempt %d: %v, want about %v", i+1, wait, delay)
 					}
-					if a := b.attempts(ep)[0]; a.NextDue.Sub(a.CreatedAt) < wait-time.Second {
+					if a.NextDue.Sub(a.CreatedAt) < wait-time.Second {
 						t.Errorf("attempt %d at %v is retried at %v, before its delay of %v", i+1, a.CreatedAt, a.NextDue, wait)
 					}
 					b.leap(wait)

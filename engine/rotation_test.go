@@ -153,8 +153,12 @@ func TestRotationReachesADeafNode(t *testing.T) {
 	dsn := enginetest.Database(t)
 	front := member(t, enginetest.Open(t, dsn), func(o *engine.Options) { o.APIOnly = true })
 	sender := member(t, deaf{enginetest.Open(t, dsn)})
-	r := receivertest.New(t, always(receivertest.Answer{Status: 500}))
-	ep, old, err := front.CreateWebhook(t.Context(), engine.Webhook{URL: r.URL, Limits: surehook.Limits{Waits: []time.Duration{700 * time.Millisecond}}}, engine.Actor{})
+	rotated := make(chan struct{})
+	release := sync.OnceFunc(func() { close(rotated) })
+	defer release()
+	r := receivertest.New(t, always(receivertest.Answer{Status: 500, Gate: rotated}))
+	limits := surehook.Limits{Waits: []time.Duration{700 * time.Millisecond}, Timeout: time.Minute}
+	ep, old, err := front.CreateWebhook(t.Context(), engine.Webhook{URL: r.URL, Limits: limits}, engine.Actor{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -166,5 +170,6 @@ func TestRotationReachesADeafNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	release()
 	verify(t, fresh, r.Wait(t, 2)[1])
 }

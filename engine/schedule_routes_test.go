@@ -40,32 +40,34 @@ func (s scheduling) inbox(ep *surehook.Endpoint) []string {
 	return ids
 }
 
-// scheduleDuringOutage publishes an event, then runs before, and disables the endpoints ahead of
-// the event's time. On a machine that is too slow for that, the test is inconclusive and skipped.
-func (s scheduling) scheduleDuringOutage(before func(), endpoints ...*surehook.Endpoint) time.Time {
-	s.Helper()
-	at := s.publish("scheduled", 1500*time.Millisecond)
-	before()
-	for _, ep := range endpoints {
-		s.setEnabled(ep, false)
-	}
-	if time.Until(at) < 10*time.Millisecond {
-		s.Skip("the event was due before the endpoints were disabled")
-	}
-	return at
+// withSchedulingClock is withScheduling with a clock that the test can advance.
+func withSchedulingClock(t *testing.T, test func(s scheduling, clock *bed)) {
+	both(t, func(t *testing.T, b *bed) {
+		test(scheduling{T: t, e: b.Engine, receiver: receivertest.New(t, nil)}, b)
+	})
 }
 
 func TestADisabledPullEndpointMissesAScheduledEvent(t *testing.T) {
 	t.Parallel()
-	withScheduling(t, engine.Options{}, func(s scheduling) {
+	withSchedulingClock(t, func(s scheduling, clock *bed) {
 		pull := engine.Webhook{Pull: true}
 		read, enabledAgain, unread, enabledInTime := s.endpoint(pull), s.endpoint(pull), s.endpoint(pull), s.endpoint(pull)
+		enabledLastMoment := s.endpoint(pull)
 		s.publish("earlier", 0)
-		at := s.scheduleDuringOutage(func() {
-			s.setEnabled(enabledInTime, false)
-			s.setEnabled(enabledInTime, true)
-		}, read, enabledAgain, unread)
-		testkit.WaitFor(s, time.Minute, "the event's time", func() bool { return len(s.inbox(enabledInTime)) == 2 && time.Now().After(at) })
+		at := s.publish("scheduled", time.Hour)
+		for _, ep := range []*surehook.Endpoint{read, enabledAgain, unread, enabledInTime, enabledLastMoment} {
+			s.setEnabled(ep, false)
+		}
+		s.setEnabled(enabledInTime, true)
+
+		const moment = 2 * time.Second
+		clock.leap(time.Hour - moment)
+		s.setEnabled(enabledLastMoment, true)
+		if got := s.letters(enabledLastMoment); len(got) > 0 && clock.now().Before(at.Add(-time.Millisecond)) {
+			s.Errorf("dead letters before the event's time: %v", got)
+		}
+		clock.leap(moment)
+		testkit.WaitFor(s, time.Minute, "the event's time", func() bool { return len(s.inbox(enabledInTime)) == 2 })
 		s.inbox(read)
 		s.setEnabled(enabledAgain, true)
 		testkit.WaitFor(s, time.Minute, "a dead letter without a reader", func() bool { return len(s.letters(unread)) > 0 })
@@ -88,15 +90,17 @@ func TestADisabledPullEndpointMissesAScheduledEvent(t *testing.T) {
 
 func TestTheAdvisedReplayStartsAtAScheduledEventsTime(t *testing.T) {
 	t.Parallel()
-	withScheduling(t, engine.Options{}, func(s scheduling) {
+	withSchedulingClock(t, func(s scheduling, clock *bed) {
 		// The second event is not subscribed to at first, so it is missed, but not in the outage.
 		only := engine.Webhook{EventTypes: []string{"a"}}
 		inForeground, inBackground := s.endpoint(only), s.endpoint(only)
-		s.scheduleDuringOutage(func() {
-			r, err := s.e.Publish(s.Context(), surehook.Event{Tenant: "acme", Type: "b", Data: []byte("1")})
-			s.check(err)
-			testkit.WaitFor(s, time.Minute, "a later time", func() bool { return time.Since(s.event(r.ID).CreatedAt) > 2*time.Millisecond })
-		}, inForeground, inBackground)
+		s.publish("scheduled", time.Hour)
+		_, err := s.e.Publish(s.Context(), surehook.Event{Tenant: "acme", Type: "b", Data: []byte("1")})
+		s.check(err)
+		clock.leap(2 * time.Millisecond)
+		s.setEnabled(inForeground, false)
+		s.setEnabled(inBackground, false)
+		clock.leap(time.Hour)
 		for _, ep := range []*surehook.Endpoint{inForeground, inBackground} {
 			testkit.WaitFor(s, time.Minute, "a dead letter", func() bool { return len(s.letters(ep)) > 0 })
 			_, err := s.e.UpdateWebhook(s.Context(), ep.ID, engine.Patch{Enabled: new(true), EventTypes: &[]string{"*"}}, engine.Actor{})
@@ -136,14 +140,12 @@ func (s scheduling) replayMissed(ep *surehook.Endpoint, skipped engine.Skipped, 
 
 func TestAResentScheduledEventKeepsItsRetries(t *testing.T) {
 	t.Parallel()
-	withScheduling(t, engine.Options{}, func(s scheduling) {
-		at := s.publish("scheduled", time.Second)
+	withSchedulingClock(t, func(s scheduling, clock *bed) {
+		s.publish("scheduled", time.Hour)
 		s.receiver.Use(func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 500} })
 		ep := s.endpoint(engine.Webhook{Limits: quickRetries(2)})
 		s.check(s.e.Resend(s.Context(), ep, s.event("scheduled"), engine.Actor{}))
-		if time.Until(at) < 10*time.Millisecond {
-			s.Skip("the event was due before it was resent")
-		}
+		clock.leap(time.Hour)
 		s.receiver.Wait(s, 2)
 	})
 }

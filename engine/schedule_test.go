@@ -78,7 +78,7 @@ func (s scheduling) pending() surehook.PendingCount {
 
 func (s scheduling) awaitIdle() {
 	s.Helper()
-	testkit.WaitFor(s, 20*time.Second, "all deliveries", func() bool { return s.pending() == surehook.PendingCount{} })
+	testkit.WaitFor(s, time.Minute, "all deliveries", func() bool { return s.pending() == surehook.PendingCount{} })
 }
 
 // Cancellations race with the delivery time. Each event is either canceled or delivered, and never early.
@@ -143,7 +143,7 @@ func TestAWaitingReaderGetsAScheduledEvent(t *testing.T) {
 		ep := s.endpoint(engine.Webhook{Pull: true})
 		s.publish("tomorrow", 24*time.Hour)
 		at := s.publish("soon", 400*time.Millisecond)
-		ctx, cancel := context.WithTimeout(s.Context(), engine.MaxPullWait/2)
+		ctx, cancel := context.WithTimeout(s.Context(), engine.MaxPullWait) // ends before the wait, after which a pull reads once more
 		defer cancel()
 		page, err := s.e.Pull(ctx, ep.ID, engine.PullRequest{Wait: engine.MaxPullWait})
 		s.check(err)
@@ -189,7 +189,7 @@ func TestTheReplayWindowStartsAtTheDeliveryTime(t *testing.T) {
 		s.publish("scheduled", time.Hour)
 		s.publish("now", 0)
 		window := surehook.Window{Most: time.Millisecond, FromAcceptance: true}
-		testkit.WaitFor(s, 20*time.Second, "a delivery to expire", func() bool {
+		testkit.WaitFor(s, time.Minute, "a delivery to expire", func() bool {
 			n, _, err := s.e.Store().Expire(s.Context(), ep.Key, window, surehook.Place{}, 10)
 			s.check(err)
 			return n > 0
@@ -265,7 +265,7 @@ func TestTheSQLiteOutboxKeepsTheDeliveryTime(t *testing.T) {
 		_, err := tx.Enqueue(surehook.Event{ID: "e", Tenant: "acme", Type: "a", Data: []byte("1"), DeliverAt: at})
 		return err
 	}))
-	testkit.WaitFor(t, 20*time.Second, "the fan-out", func() bool { return s.pending().Waiting == 1 })
+	testkit.WaitFor(t, time.Minute, "the fan-out", func() bool { return s.pending().Waiting == 1 })
 	if got := s.event("e").DeliverAt; !got.Equal(at) {
 		t.Errorf("DeliverAt is %v, want %v", got, at)
 	}

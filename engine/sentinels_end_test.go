@@ -16,6 +16,7 @@ func TestSentinelRemovedWhileItsNodeWasDead(t *testing.T) {
 	both(t, func(t *testing.T, b *bed) {
 		r := receivertest.New(t, passing(status(500)))
 		ep := b.sentinel(r)
+		b.postponeRetries(ep)
 		b.see("e1")
 		b.until("it was tried", func() bool { return len(b.attempts(ep)) == 1 })
 		n := len(events(r))
@@ -35,6 +36,7 @@ func TestSentinelMaxAge(t *testing.T) {
 		answer := 200
 		r := receivertest.New(t, passing(func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: answer} }))
 		ep := b.sentinel(r)
+		b.postponeRetries(ep)
 		b.see("arrives")
 		b.idle() // its row is gone: not after 24 hours, at once
 		answer = 503
@@ -131,8 +133,9 @@ func TestSentinelOfAnIdleSession(t *testing.T) {
 		if surehook.CodeOf(err) != surehook.NotAlive {
 			t.Errorf("%v", err)
 		}
+		b.endIdleSessions()
 		b.until("it is orphaned", func() bool { return b.endpoint(ep.ID).SentinelStatus() == surehook.SentinelOrphaned })
 		b.until("what waited is dead", func() bool { return b.letter(ep) == surehook.SessionEnded })
 		b.until("it is counted so", func() bool { return b.SentinelCounts()[surehook.SentinelOrphaned] == 1 })
-	}, func(o *engine.Options) { o.SessionIdle = 4 * time.Second })
+	})
 }

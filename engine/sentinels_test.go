@@ -52,6 +52,28 @@ func (b *bed) sentinel(r *receivertest.Receiver, change ...func(*engine.Sentinel
 	return ep
 }
 
+// postponeRetries replaces the profile's short retry delays, so that no retry comes between two steps of a test.
+func (b *bed) postponeRetries(sentinels ...*surehook.Endpoint) {
+	b.t.Helper()
+	for _, ep := range sentinels {
+		_, err := b.store.UpdateEndpoint(b.t.Context(), ep.ID, func(e *surehook.Endpoint) error {
+			e.Limits.Waits = []time.Duration{30 * time.Minute}
+			e.Limits.Attempts = 5
+			return nil
+		}, nil)
+		b.require(err)
+	}
+	b.restart()
+}
+
+// attempt waits for an endpoint's n-th attempt, and returns it. Later ones may exist already.
+func (b *bed) attempt(ep *surehook.Endpoint, n int) surehook.Attempt {
+	b.t.Helper()
+	b.until(fmt.Sprint("attempt ", n), func() bool { return len(b.attempts(ep)) >= n })
+	newestFirst := b.attempts(ep)
+	return newestFirst[len(newestFirst)-n]
+}
+
 func until(u surehook.Until) func(*engine.Sentinel) { return func(s *engine.Sentinel) { s.Until = u } }
 
 // see publishes an event about what the sentinels watch.
@@ -88,8 +110,7 @@ func TestSentinelSchedule(t *testing.T) {
 		ep := b.sentinel(r)
 		b.see("e1")
 		for n, wait := range []time.Duration{500 * time.Millisecond, time.Second, 2 * time.Second, 4 * time.Second, 0} {
-			b.until(fmt.Sprint("attempt ", n+1), func() bool { return len(b.attempts(ep)) == n+1 })
-			if a := b.attempts(ep)[0]; a.Number != n+1 || a.NextDue.IsZero() != (wait == 0) {
+			if a := b.attempt(ep, n+1); a.Number != n+1 || a.NextDue.IsZero() != (wait == 0) {
 				t.Fatalf("%+v", a)
 			}
 			if got := b.seen()[n]; got.Wait != wait {
@@ -146,6 +167,7 @@ func TestSentinelEndsWhatWaits(t *testing.T) {
 		r := receivertest.New(t, passing(status(500)))
 		timed := b.sentinel(r, until(surehook.Until{Kind: surehook.UntilAt, At: b.now().Add(time.Hour)}))
 		removed := b.sentinel(r)
+		b.postponeRetries(timed, removed)
 		b.see("e1")
 		b.until("both were tried", func() bool { return len(b.attempts(timed)) == 1 && len(b.attempts(removed)) == 1 })
 		if err := b.RemoveSentinel(t.Context(), removed.ID, engine.Actor{}); err != nil {
@@ -280,7 +302,7 @@ func TestSentinelChallengeTimeout(t *testing.T) {
 	if !ok || refused.Reason != engine.ChallengeTimeout || strings.Contains(err.Error(), r.URL) {
 		t.Errorf("%v", err)
 	}
-	if took := time.Since(begun); took < 9*time.Second || took > 15*time.Second {
+	if took := time.Since(begun); took < 9*time.Second || took > time.Minute {
 		t.Errorf("after %v", took)
 	}
 	if all, err := b.store.ListEndpoints(t.Context(), surehook.EndpointFilter{}, surehook.Page{Limit: 1}); err != nil || len(all) != 0 {

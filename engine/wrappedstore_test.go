@@ -109,7 +109,7 @@ func TestOverriddenStoreMethodsAreCalled(t *testing.T) {
 			}
 			options.APIOnly = false
 			caps := storage.Of(enginetest.Start(t, options))
-			testkit.WaitFor(t, 30*time.Second, "a claim", func() bool { return counter.claims.Load() > 0 })
+			testkit.WaitFor(t, time.Minute, "a claim", func() bool { return counter.claims.Load() > 0 })
 
 			if _, err := caps.Tenants.UpdateTenant(t.Context(), "t", func(*surehook.Tenant) {}, nil); err != nil {
 				t.Fatal(err)

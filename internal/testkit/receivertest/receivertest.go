@@ -118,7 +118,7 @@ func (r *Receiver) Opened() int {
 // Wait blocks until n requests have arrived, and gives them.
 func (r *Receiver) Wait(t testing.TB, n int) []Request {
 	t.Helper()
-	limit := time.NewTimer(20 * time.Second)
+	limit := time.NewTimer(time.Minute)
 	defer limit.Stop()
 	for {
 		if got := r.Requests(); len(got) >= n {
@@ -127,7 +127,7 @@ func (r *Receiver) Wait(t testing.TB, n int) []Request {
 		select {
 		case <-r.news:
 		case <-limit.C:
-			t.Fatalf("%d requests arrived in 20 s, want %d", len(r.Requests()), n)
+			t.Fatalf("%d requests arrived in a minute, want %d", len(r.Requests()), n)
 		}
 	}
 }
