@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -66,7 +67,7 @@ func TestE08_AHangEndsWithItsTimeout(t *testing.T) {
 		}
 	}
 	// A slow machine can prolong an attempt, but only a wrong timeout prolongs every one.
-	b.until("an attempt that ends soon after its timeout", func() bool {
+	testkit.WaitFor(t, time.Minute, "an attempt that ends soon after its timeout", func() bool {
 		if slices.ContainsFunc(as, func(a surehook.Attempt) bool { return a.Duration < 10*timeout }) {
 			return true
 		}

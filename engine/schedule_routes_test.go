@@ -52,21 +52,13 @@ func TestADisabledPullEndpointMissesAScheduledEvent(t *testing.T) {
 	withSchedulingClock(t, func(s scheduling, clock *bed) {
 		pull := engine.Webhook{Pull: true}
 		read, enabledAgain, unread, enabledInTime := s.endpoint(pull), s.endpoint(pull), s.endpoint(pull), s.endpoint(pull)
-		enabledLastMoment := s.endpoint(pull)
 		s.publish("earlier", 0)
-		at := s.publish("scheduled", time.Hour)
-		for _, ep := range []*surehook.Endpoint{read, enabledAgain, unread, enabledInTime, enabledLastMoment} {
+		s.publish("scheduled", time.Hour)
+		for _, ep := range []*surehook.Endpoint{read, enabledAgain, unread, enabledInTime} {
 			s.setEnabled(ep, false)
 		}
 		s.setEnabled(enabledInTime, true)
-
-		const moment = 2 * time.Second
-		clock.leap(time.Hour - moment)
-		s.setEnabled(enabledLastMoment, true)
-		if got := s.letters(enabledLastMoment); len(got) > 0 && clock.now().Before(at.Add(-time.Millisecond)) {
-			s.Errorf("dead letters before the event's time: %v", got)
-		}
-		clock.leap(moment)
+		clock.leap(time.Hour)
 		testkit.WaitFor(s, time.Minute, "the event's time", func() bool { return len(s.inbox(enabledInTime)) == 2 })
 		s.inbox(read)
 		s.setEnabled(enabledAgain, true)

@@ -266,9 +266,10 @@ func TestLongReaderDoesNotStallTheWriter(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.space.wal.Store(walSoftLimit)
-	}
-	if took := time.Since(start); took >= lockWait {
-		t.Errorf("20 appends beside a reader took %v", took)
+		if took := time.Since(start); took >= lockWait {
+			t.Errorf("%d appends beside a reader took %v", i+1, took)
+			break
+		}
 	}
 	if err := errors.Join(r.Exec(`ROLLBACK`), r.close()); err != nil {
 		t.Fatal(err)
