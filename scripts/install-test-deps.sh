@@ -1,14 +1,16 @@
 #!/bin/sh
 # Installs the programs that the tests need and that are missing.
 #
-# System packages come from apt-get, as root or through sudo. Where that is not
-# possible, the script names them and exits with status 1. promtool, Traefik,
-# gh, Helm and Docker Compose go to bin/tools in the checkout.
+# System packages come from apt-get, as root or through sudo. Without apt-get,
+# PostgreSQL comes from Homebrew. The script names what it cannot install and
+# exits with status 1. promtool, Traefik, gh, Helm and Docker Compose go to
+# bin/tools in the checkout.
 set -eu
 
 usage() {
-	echo "usage: $0 [--check] [test | test-install]
-  test          what make test needs (the default)
+	echo "usage: $0 [--check] [test | test-all | test-install]
+  test          what make test needs: PostgreSQL (the default)
+  test-all      what make test-all needs
   test-install  what make test-install needs
   --check       only name what is missing"
 }
@@ -16,14 +18,17 @@ usage() {
 suite=test check=false
 for arg; do
 	case $arg in
-	test | test-install) suite=$arg ;;
+	test | test-all | test-install) suite=$arg ;;
 	--check) check=true ;;
 	-h | --help) usage && exit 0 ;;
 	*) echo "unknown argument: $arg" >&2 && usage >&2 && exit 2 ;;
 	esac
 done
 
-tools=$(CDPATH='' cd "$(dirname "$0")/.." && pwd)/bin/tools
+checkout=$(CDPATH='' cd "$(dirname "$0")/.." && pwd)
+tools=$checkout/bin/tools
+min_postgres=15
+formula=postgresql@18
 PATH=$PATH:$tools
 
 # have succeeds if any of the named programs exists.
@@ -34,22 +39,58 @@ have() {
 	return 1
 }
 
+# postgres_dirs prints the directories that internal/testkit/pgserver searches.
+postgres_dirs() (
+	while read -r pattern _; do
+		# shellcheck disable=SC2086 # a pattern
+		case $pattern in /*) printf '%s\n' $pattern ;; esac
+	done <"$checkout/internal/testkit/pgserver/places.txt"
+	IFS=:
+	for dir in $PATH; do
+		set -- "$@" "$dir"/initdb-*
+	done
+	for program in "$(command -v postgres)" "$(command -v initdb)" "$@"; do
+		[ -e "$program" ] || continue
+		path=$(readlink -f "$program" 2>/dev/null) || path=$program
+		echo "${path%/*}"
+	done
+)
+
+# have_postgres succeeds if a recent server is installed. It describes an older one in $too_old.
 have_postgres() {
-	# internal/testkit/pgserver searches the same places, and checks the version.
-	have initdb /usr/lib/postgresql/*/bin/initdb /usr/pgsql-*/bin/initdb /usr/libexec/postgresql*/initdb \
-		/opt/homebrew/opt/postgresql@*/bin/initdb /usr/local/opt/postgresql@*/bin/initdb /usr/local/pgsql/bin/initdb \
-		/Library/PostgreSQL/*/bin/initdb /Applications/Postgres.app/*/*/*/bin/initdb /opt/local/lib/postgresql*/bin/initdb \
-		/run/current-system/sw/bin/initdb /usr/local/lib/postgresql/bin/initdb /home/linuxbrew/.linuxbrew/opt/*sql*/bin/initdb
+	while read -r dir; do
+		[ -e "$dir/initdb" ] || continue
+		version=$("$dir/postgres" --version 2>/dev/null) || continue
+		version=${version#*PostgreSQL? }
+		version=${version%%[!0-9]*}
+		[ -n "$version" ] || continue
+		if [ "$version" -ge $min_postgres ]; then
+			too_old=''
+			return 0
+		fi
+		too_old="PostgreSQL $min_postgres or later is needed, but $dir has version $version"
+	done <<-EOF
+		$(postgres_dirs)
+	EOF
+	return 1
+}
+
+# need_postgres fails if make test can use a running server. Other suites start their own.
+need_postgres() {
+	[ "$suite" != test ] || [ -z "${SUREHOOK_TEST_POSTGRES:-}" ]
 }
 
 # find_missing sets one list of package names for each way of installing.
 find_missing() {
-	apt='' unpack='' conda=''
-	have_postgres || apt="$apt postgresql"
+	apt='' brew='' unpack='' conda='' too_old=''
+	if need_postgres && ! have_postgres; then
+		if ! have apt-get && have brew; then brew=" $formula"; else apt=' postgresql'; fi
+	fi
+	if [ "$suite" = test ]; then return; fi
 	have chromium-headless-shell chromium chromium-browser google-chrome || apt="$apt chromium-headless-shell"
 	have git || apt="$apt git"
 	have nginx /usr/sbin/nginx || apt="$apt nginx"
-	if [ "$suite" = test ]; then
+	if [ "$suite" = test-all ]; then
 		have pgbouncer /usr/sbin/pgbouncer || apt="$apt pgbouncer"
 		# apache2-bin has the server and its modules, and no service.
 		have apache2 /usr/sbin/apache2 || apt="$apt apache2-bin"
@@ -78,10 +119,16 @@ fail() {
 	find_missing
 	{
 		echo "make $suite cannot run: $1."
+		[ -z "$too_old" ] || echo "$too_old."
 		[ -z "$apt" ] || echo "Missing Debian packages:$apt"
+		[ -z "$brew" ] || echo "Missing Homebrew packages:$brew"
 		[ -z "$unpack" ] || echo "Missing program: promtool (package promtool or prometheus)"
 		[ -z "$conda" ] || echo "Missing conda-forge packages:$conda"
-		echo "Install them or their equivalents, or run 'go test -short ./...', which needs only Go."
+		echo "Install them or their equivalents, or run 'go test ./...', which needs only Go."
+		case $suite in
+		test) echo "To use a running server, set SUREHOOK_TEST_POSTGRES=postgres://user:password@host:5432/postgres." ;;
+		test-all) echo "'make test' needs only Go and PostgreSQL." ;;
+		esac
 	} >&2
 	exit 1
 }
@@ -124,14 +171,12 @@ install_packages() {
 	case $apt in *postgresql* | *pgbouncer*)
 		write_temporary /etc/postgresql-common/createcluster.d/surehook.conf 644 'create_main_cluster = false' ;;
 	esac
-	# shellcheck disable=SC2086 # a list of names
-	as_root env DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends \
+	# apt-get runs the hooks while it holds its lock, so another installation keeps its services.
+	# shellcheck disable=SC2016,SC2086 # apt-get's shell expands $HOOK, and $apt is a list of names
+	as_root env DEBIAN_FRONTEND=noninteractive HOOK="$checkout/scripts/disable-new-services.sh" \
+		apt-get install -q -y --no-install-recommends \
+		-o 'DPkg::Pre-Invoke::="$HOOK" before' -o 'DPkg::Post-Invoke::="$HOOK" after' \
 		-o DPkg::Lock::Timeout=600 $apt || fail "apt-get install failed"
-	for package in $apt; do
-		case $package in nginx | pgbouncer | rabbitmq-server | redis-server)
-			as_root update-rc.d "$package" disable || echo "warning: $package may start at the next boot" >&2 ;;
-		esac
-	done
 }
 
 make_tools_dir() {
@@ -167,12 +212,16 @@ install_from_conda() {
 }
 
 find_missing
-[ -n "$apt$unpack$conda" ] || exit 0
+[ -n "$apt$brew$unpack$conda" ] || exit 0
 if $check; then fail "programs are missing"; fi
+# Homebrew installs versions side by side, but Debian's package may upgrade existing clusters.
+[ -z "$too_old" ] || [ -n "$brew" ] || fail "PostgreSQL is too old"
 [ -z "$apt$unpack" ] || have apt-get || fail "apt-get is not available"
-echo "Installing for make $suite:$apt$unpack$conda"
+[ -z "$too_old" ] || echo "$too_old."
+echo "Installing for make $suite:$apt$brew$unpack$conda"
 [ -z "$apt" ] || install_packages
+[ -z "$brew" ] || brew install $formula || fail "brew install failed"
 [ -z "$unpack" ] || unpack_promtool
 [ -z "$conda" ] || install_from_conda
 find_missing
-[ -z "$apt$unpack$conda" ] || fail "programs are still missing after the installation"
+[ -z "$apt$brew$unpack$conda" ] || fail "programs are still missing after the installation"

@@ -3,55 +3,106 @@
 package scripts
 
 import (
+	"fmt"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 // programs maps a program's name to its shell code. Empty code means that the
 // program is missing.
 type programs map[string]string
 
-// install runs the script with only stubs on the PATH, so that it cannot change
-// this machine. By default it runs as root, only Node.js is missing, and apt-get
+// server returns the code of a postgres program.
+func server(major int) string {
+	return fmt.Sprintf("echo 'postgres (PostgreSQL) %d.2 (Homebrew)'", major)
+}
+
+// machine is a checkout with only stubs on the PATH, so that the script can neither see nor
+// change this machine. Its packages put PostgreSQL in opt/*/bin.
+type machine struct {
+	dir string
+	env []string
+}
+
+// newMachine returns a machine where the user is root, only Node.js is missing, and apt-get
 // fails to update its lists but can install.
-func install(t *testing.T, changes programs, args ...string) (string, error) {
+func newMachine(t *testing.T, changes programs) machine {
 	t.Helper()
 	stubs := programs{
-		"id":      "echo 0",
-		"dirname": `echo "$PATH"`,
-		"env":     `shift; "$@"`,
-		"tee":     `while read -r line; do :; done`,
-		"apt-get": `echo "${VIA}apt-get $*"; [ "$1" = install ] && PATH=$REAL_PATH cp git node`,
+		"id":       "echo 0",
+		"dirname":  `echo "$PATH"`,
+		"readlink": `PATH=$REAL_PATH readlink "$@"`,
+		"env":      `shift 2; "$@"`,
+		"tee":      `while read -r line; do :; done`,
+		"apt-get":  `echo "${VIA}apt-get $*"; [ "$1" = install ] && PATH=$REAL_PATH cp bin/git bin/node`,
+		"postgres": server(pgserver.MinVersion),
 	}
 	for _, name := range strings.Fields("initdb chromium git pgbouncer curl openssl npm python3 cc promtool traefik gh nginx apache2 rabbitmq-server redis-server java mvn systemd-analyze zip install rm true") {
 		stubs[name] = ":"
 	}
 	maps.Copy(stubs, changes)
 	dir := t.TempDir()
+	m := machine{dir: dir, env: []string{"PATH=" + filepath.Join(dir, "bin"), "REAL_PATH=" + os.Getenv("PATH")}}
+	m.add(t, "bin", stubs)
+	writeFile(t, filepath.Join(dir, "internal/testkit/pgserver/places.txt"), "# comment\n"+dir+"/opt/*/bin # comment\n")
+	return m
+}
+
+func (m machine) add(t *testing.T, dir string, stubs programs) {
+	t.Helper()
 	for name, code := range stubs {
-		if code == "" {
-			continue
-		}
-		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+code+"\n"), 0o700); err != nil {
-			t.Fatal(err)
+		if code != "" {
+			writeFile(t, filepath.Join(m.dir, dir, name), "#!/bin/sh\n"+code+"\n")
 		}
 	}
+}
+
+func (m machine) install(t *testing.T, args ...string) (string, error) {
+	t.Helper()
 	script, err := filepath.Abs("install-test-deps.sh")
 	if err != nil {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), "/bin/sh", append([]string{script}, args...)...)
-	cmd.Dir, cmd.Env = dir, []string{"PATH=" + dir, "REAL_PATH=" + os.Getenv("PATH")}
+	cmd.Dir = m.dir
+	cmd.Env = m.env
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
 
+func install(t *testing.T, changes programs, args ...string) (string, error) {
+	t.Helper()
+	return newMachine(t, changes).install(t, args...)
+}
+
+func writeFile(t *testing.T, path, content string) {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte(content), 0o700); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func symlink(t *testing.T, target, link string) {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(link), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Symlink(target, link); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestDoesNothingWhenNothingIsMissing(t *testing.T) {
-	if out, err := install(t, programs{"node": ":"}); err != nil || out != "" {
+	if out, err := install(t, programs{"node": ":"}, "test-all"); err != nil || out != "" {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
@@ -61,7 +112,7 @@ func TestInstallsOnlyWhatIsMissing(t *testing.T) {
 		"apt-get":      nil,
 		"sudo apt-get": {"id": "echo 1000", "sudo": `VIA="sudo " "$@"`},
 	} {
-		out, err := install(t, changes)
+		out, err := install(t, changes, "test-all")
 		if err != nil || !strings.Contains(out, "\n"+command+" install ") || !strings.HasSuffix(out, "=600 nodejs\n") {
 			t.Errorf("%s: %v\n%s", command, err, out)
 		}
@@ -73,18 +124,88 @@ func TestNamesWhatItCannotInstall(t *testing.T) {
 		changes              programs
 		arg, reason, missing string
 	}{
-		{programs{"id": "echo 1000"}, "test", "needs root or sudo", "nodejs"},
-		{programs{"id": "echo 1000", "sudo": "exit 1"}, "test", "needs root or sudo", "nodejs"},
-		{programs{"apt-get": "", "python3": "exit 1"}, "test", "apt-get is not available", "nodejs python3 python3-venv"},
-		{programs{"apt-get": "exit 100"}, "test", "apt-get install failed", "nodejs"},
-		{programs{"cc": ""}, "test", "still missing", "gcc libc6-dev"},
-		{nil, "--check", "programs are missing", "nodejs"},
-		{programs{"traefik": "", "gh": ""}, "test", "micromamba is not available", "traefik gh"},
+		{programs{"id": "echo 1000"}, "test-all", "needs root or sudo", "nodejs"},
+		{programs{"id": "echo 1000", "sudo": "exit 1"}, "test-all", "needs root or sudo", "nodejs"},
+		{programs{"apt-get": "", "python3": "exit 1"}, "test-all", "apt-get is not available", "nodejs python3 python3-venv"},
+		{programs{"apt-get": "exit 100"}, "test-all", "apt-get install failed", "nodejs"},
+		{programs{"cc": ""}, "test-all", "still missing", "gcc libc6-dev"},
+		{nil, "--check test-all", "programs are missing", "nodejs"},
+		{programs{"traefik": "", "gh": ""}, "test-all", "micromamba is not available", "traefik gh"},
 		{nil, "test-install", "micromamba is not available", "kubernetes-helm docker-compose"},
 	} {
-		out, err := install(t, c.changes, c.arg)
+		out, err := install(t, c.changes, strings.Fields(c.arg)...)
 		if err == nil || !strings.Contains(out, c.reason) || !strings.Contains(out, "packages: "+c.missing+"\n") {
 			t.Errorf("want a failure with %q and %q, got %v\n%s", c.reason, c.missing, err, out)
 		}
+	}
+}
+
+func TestFailureNamesTheSmallerSuites(t *testing.T) {
+	for suite, hint := range map[string]string{"test": pgserver.Env, "test-all": "'make test'"} {
+		out, err := install(t, programs{"postgres": "", "apt-get": ""}, suite)
+		if err == nil {
+			t.Errorf("%s passed without PostgreSQL", suite)
+		}
+		for _, want := range []string{"packages: postgresql", "'go test ./...'", hint} {
+			if !strings.Contains(out, want) {
+				t.Errorf("%s: no %q in\n%s", suite, want, out)
+			}
+		}
+	}
+}
+
+func TestDefaultSuiteNeedsOnlyPostgres(t *testing.T) {
+	recent := programs{"initdb": ":", "postgres": server(18)}
+	for name, prepare := range map[string]func(*machine){
+		"on the PATH":          func(m *machine) { m.add(t, "bin", recent) },
+		"in a package's place": func(m *machine) { m.add(t, "opt/18/bin", recent) },
+		"behind a versioned link": func(m *machine) {
+			m.add(t, "keg", recent)
+			symlink(t, "../keg/initdb", filepath.Join(m.dir, "bin/initdb-18"))
+		},
+		"running": func(m *machine) { m.env = append(m.env, pgserver.Env+"=postgres://127.0.0.1/postgres") },
+	} {
+		m := newMachine(t, programs{"id": "echo 1000", "git": "", "chromium": "", "postgres": server(14)})
+		prepare(&m)
+		if out, err := m.install(t); err != nil || out != "" {
+			t.Errorf("%s: %v\n%s", name, err, out)
+		}
+	}
+}
+
+func TestFullSuiteNeedsItsOwnPostgres(t *testing.T) {
+	m := newMachine(t, programs{"node": ":", "postgres": ""})
+	m.env = append(m.env, pgserver.Env+"=postgres://127.0.0.1/postgres")
+	if out, err := m.install(t, "--check", "test-all"); err == nil || !strings.Contains(out, "packages: postgresql\n") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+func TestInstallsPostgres(t *testing.T) {
+	const installer = `echo "$*"; [ "$1" = install ] && PATH=$REAL_PATH mv download opt`
+	for _, c := range []struct {
+		changes programs
+		want    string
+	}{
+		{programs{"postgres": "", "apt-get": installer, "brew": "exit 1"}, "=600 postgresql\n"},
+		{programs{"postgres": "", "apt-get": "", "brew": installer, "id": "echo 1000"}, "\ninstall postgresql@18\n"},
+		{programs{"postgres": server(14), "apt-get": "", "brew": installer}, "\ninstall postgresql@18\n"},
+	} {
+		m := newMachine(t, c.changes)
+		m.add(t, "download/18/bin", programs{"initdb": ":", "postgres": server(18)})
+		if out, err := m.install(t); err != nil || !strings.HasSuffix(out, c.want) {
+			t.Errorf("want %q, got %v\n%s", c.want, err, out)
+		}
+	}
+}
+
+func TestOldPostgresIsNamedAndLeftAlone(t *testing.T) {
+	old := pgserver.MinVersion - 1
+	out, err := install(t, programs{"postgres": server(old)})
+	if err == nil || !strings.Contains(out, fmt.Sprintf("bin has version %d.", old)) {
+		t.Errorf("%v\n%s", err, out)
+	}
+	if strings.Contains(out, "apt-get") {
+		t.Errorf("apt-get ran:\n%s", out)
 	}
 }

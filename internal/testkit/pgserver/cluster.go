@@ -2,6 +2,7 @@ package pgserver
 
 import (
 	"context"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -16,10 +17,16 @@ func (s *Server) createCluster(ctx context.Context) error {
 	if err != nil {
 		return s.initdb(ctx)
 	}
-	// A new PostgreSQL version or new arguments for initdb need a new cluster.
+	major, err := version(s.bin)
+	if err != nil {
+		return err
+	}
+	// initdb may be a wrapper that is the same for all versions, and sudo may keep HOME.
+	name := fmt.Sprintf("postgres%d-user%d", major, os.Geteuid())
+	// A new build of PostgreSQL or new arguments for initdb need a new cluster.
 	from := []string{s.program("initdb"), filepath.Join(root, "internal/testkit/pgserver/cluster.go")}
 	created := false
-	cached, err := testkit.CachedDir(ctx, "postgres", from, func(dir string) error {
+	cached, err := testkit.CachedDir(ctx, name, from, func(dir string) error {
 		// The server's user may not be able to reach the cache, so initdb does not write there.
 		if err := s.initdb(ctx); err != nil {
 			return err

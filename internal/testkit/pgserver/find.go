@@ -3,6 +3,7 @@ package pgserver
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"os"
@@ -17,27 +18,46 @@ import (
 // MinVersion is the oldest PostgreSQL that Surehook is tested with.
 const MinVersion = 15
 
-// places are where packages put the programs of a version, which are often not
-// on the PATH.
-var places = []string{
-	"/usr/lib/postgresql/*/bin",                // Debian, Ubuntu
-	"/usr/pgsql-*/bin",                         // the PostgreSQL project's RPMs
-	"/usr/libexec/postgresql*",                 // Alpine
-	"/opt/homebrew/opt/postgresql@*/bin",       // Homebrew
-	"/usr/local/opt/postgresql@*/bin",          // Homebrew on Intel
-	"/usr/local/pgsql/bin",                     // built from source
-	"/Library/PostgreSQL/*/bin",                // the installer for macOS
-	"/Applications/Postgres.app/*/*/*/bin",     // Postgres.app
-	"/opt/local/lib/postgresql*/bin",           // MacPorts
-	"/run/current-system/sw/bin",               // NixOS
-	"/usr/local/lib/postgresql/bin",            // BSD
-	"/home/linuxbrew/.linuxbrew/opt/*sql*/bin", // Homebrew on Linux
+//go:embed places.txt
+var placesFile string
+
+// places returns the patterns of the directories where packages put the programs.
+func places() []string {
+	var patterns []string
+	for line := range strings.Lines(placesFile) {
+		if strings.HasPrefix(line, "/") {
+			patterns = append(patterns, strings.Fields(line)[0])
+		}
+	}
+	return patterns
+}
+
+// candidates returns the directories that match the patterns, and those that links such as
+// initdb-18 on the PATH lead to. Homebrew creates these links under any prefix.
+func candidates(patterns []string) []string {
+	var dirs []string
+	for _, pattern := range patterns {
+		matches, _ := filepath.Glob(pattern) // its only error is a bad pattern
+		dirs = append(dirs, matches...)
+	}
+	for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
+		if !filepath.IsAbs(dir) {
+			continue
+		}
+		links, _ := filepath.Glob(filepath.Join(dir, "initdb-*")) // as above
+		for _, link := range links {
+			if path, err := filepath.EvalSymlinks(link); err == nil {
+				dirs = append(dirs, filepath.Dir(path))
+			}
+		}
+	}
+	return dirs
 }
 
 // Find tells the folder that holds initdb and postgres, of version MinVersion
 // or later: the one on the PATH, else the newest of those where packages put
 // them. The error says what to install.
-func Find() (bin string, err error) { return find(places) }
+func Find() (bin string, err error) { return find(places()) }
 
 func find(places []string) (string, error) {
 	var tooOld []string
@@ -62,12 +82,9 @@ func find(places []string) (string, error) {
 		version int
 	}
 	var all []found
-	for _, p := range places {
-		dirs, _ := filepath.Glob(p) // its only error is a bad pattern
-		for _, dir := range dirs {
-			if v := try(dir); v >= MinVersion {
-				all = append(all, found{dir, v})
-			}
+	for _, dir := range candidates(places) {
+		if v := try(dir); v >= MinVersion {
+			all = append(all, found{dir, v})
 		}
 	}
 	if len(all) > 0 {
@@ -86,7 +103,7 @@ func advice() string {
 	how := "install the package postgresql (Debian, Ubuntu: `scripts/install-test-deps.sh`; Fedora: `dnf install postgresql-server`; Alpine: `apk add postgresql`)"
 	switch runtime.GOOS {
 	case "darwin":
-		how = "install it with `brew install postgresql@17`"
+		how = "install it with `brew install postgresql@18`"
 	case "windows":
 		how = "servers can't be started on Windows"
 	}

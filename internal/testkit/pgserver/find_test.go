@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -68,6 +69,68 @@ func TestFind(t *testing.T) {
 		t.Fatal(err)
 	}
 	want("new/15/bin")
+}
+
+func TestFindFollowsVersionedLinks(t *testing.T) {
+	prefix, err := absolute(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	// Homebrew's libpq has an initdb, but no server.
+	bin := fake(t, filepath.Join(prefix, "bin"), "19.1", "initdb")
+	t.Setenv("PATH", bin)
+	for _, major := range []string{"17", "18"} {
+		keg := fake(t, filepath.Join(prefix, "Cellar", "postgresql@"+major, "bin"), major+".1 (Homebrew)", "postgres", "initdb")
+		if err := os.Symlink(filepath.Join(keg, "initdb"), filepath.Join(bin, "initdb-"+major)); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := find(nil); err != nil || got != keg {
+			t.Errorf("got %s, %v, want %s", got, err, keg)
+		}
+	}
+}
+
+func TestPlacesMatchTheUsualInstallations(t *testing.T) {
+	for _, dir := range []string{
+		"/usr/lib/postgresql/15/bin",
+		"/opt/homebrew/opt/postgresql@18/bin",
+		"/usr/local/opt/postgresql@15/bin",
+		"/home/linuxbrew/.linuxbrew/opt/postgresql@17/bin",
+	} {
+		matches := func(pattern string) bool {
+			ok, err := filepath.Match(pattern, dir)
+			if err != nil {
+				t.Fatal(pattern, err)
+			}
+			return ok
+		}
+		if !slices.ContainsFunc(places(), matches) {
+			t.Errorf("no pattern matches %s", dir)
+		}
+	}
+}
+
+func TestCachedClusterBelongsToOneVersion(t *testing.T) {
+	t.Setenv("HOME", t.TempDir())
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	bin := t.TempDir()
+	wrapper := "#!/bin/sh\nmkdir data && \"${0%/*}/postgres\" >data/PG_VERSION\n"
+	if err := os.WriteFile(filepath.Join(bin, "initdb"), []byte(wrapper), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	for _, major := range []string{"15", "18", "15"} {
+		s := &Server{bin: fake(t, bin, major, "postgres"), dir: t.TempDir()}
+		if err := s.createCluster(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		got, err := os.ReadFile(filepath.Join(s.data(), "PG_VERSION"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(string(got), major) {
+			t.Errorf("version %s got the cluster of %s", major, got)
+		}
+	}
 }
 
 func TestVersion(t *testing.T) {

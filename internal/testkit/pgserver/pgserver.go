@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -22,7 +23,8 @@ const (
 	startTimeout = 60 * time.Second // from launch to accepting, crash recovery included
 	stopTimeout  = 60 * time.Second // of an orderly stop, before it is forced
 	portTries    = 10
-	maxSocket    = 107 // bytes in the path of a Unix socket
+	// maxSocket is the longest path of a Unix socket: 107 bytes on Linux, and 103 on macOS.
+	maxSocket = len(syscall.RawSockaddrUnix{}.Path) - 1
 )
 
 // Config says how a server is to run. The zero value is PostgreSQL as it comes:
