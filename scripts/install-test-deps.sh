@@ -45,11 +45,12 @@ postgres_dirs() (
 		# shellcheck disable=SC2086 # a pattern
 		case $pattern in /*) printf '%s\n' $pattern ;; esac
 	done <"$checkout/internal/testkit/pgserver/places.txt"
+	set -- "$(command -v postgres)" "$(command -v initdb)"
 	IFS=:
 	for dir in $PATH; do
 		set -- "$@" "$dir"/initdb-*
 	done
-	for program in "$(command -v postgres)" "$(command -v initdb)" "$@"; do
+	for program; do
 		[ -e "$program" ] || continue
 		path=$(readlink -f "$program" 2>/dev/null) || path=$program
 		echo "${path%/*}"
