@@ -9,17 +9,13 @@ FUZZTIME ?= 60s
 help: ## print this help
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-build pgo dist bench: export CGO_ENABLED = 0
+build dist bench: export CGO_ENABLED = 0
 
 demo: ## watch events being signed, delivered and retried
 	$(GO) run ./cmd/surehook demo
 
 build: ## build bin/surehook
 	$(GO) build -trimpath -ldflags "-X github.com/surehook/surehook/internal/buildinfo.commit=$(COMMIT)" -o bin/surehook ./cmd/surehook
-
-.PHONY: pgo
-pgo: ## regenerate cmd/surehook/default.pgo, the CPU profile that guides the compiler (needs PostgreSQL)
-	@GO="$(GO)" scripts/pgo.sh
 
 NFPM_V := v2.48.0
 NFPM = $(shell $(GO) env GOPATH | cut -d: -f1)/bin/nfpm

@@ -20,7 +20,6 @@ import (
 const (
 	mainPackage  = "./cmd/surehook"
 	floorPackage = "./bench/floor"
-	profilePath  = "cmd/surehook/default.pgo"
 	cachePath    = "bin/paired"
 )
 
@@ -37,13 +36,12 @@ type builder struct {
 	scratch   string // the caller removes it
 	goCommand string
 	goVersion string
-	profile   string // the value of -pgo
 	settings  string // a digest of everything besides the source and the Go version that changes a binary
 	progress  io.Writer
 }
 
-// configure selects the working tree's toolchain and, if pgo is set, its profile.
-func (b *builder) configure(ctx context.Context, pgo bool) error {
+// configure selects the working tree's toolchain.
+func (b *builder) configure(ctx context.Context) error {
 	out, err := output(ctx, b.root, nil, "go", slices.Concat([]string{"env", "GOROOT", "GOVERSION"}, codegenVariables)...)
 	if err != nil {
 		return err
@@ -52,15 +50,7 @@ func (b *builder) configure(ctx context.Context, pgo bool) error {
 	version, variables, _ := strings.Cut(rest, "\n")
 	b.goCommand = filepath.Join(goRoot, "bin", "go")
 	b.goVersion, _, _ = strings.Cut(version, " ") // a development version continues with its date
-	b.profile = "off"
-	var profile []byte
-	if pgo {
-		b.profile = filepath.Join(b.root, profilePath)
-		if profile, err = os.ReadFile(b.profile); err != nil {
-			return fmt.Errorf("--pgo: %w", err)
-		}
-	}
-	digest := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %x", version, variables, buildEnv, sha256.Sum256(profile)))
+	digest := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", version, variables, buildEnv))
 	b.settings = fmt.Sprintf("%.4x", digest)
 	return nil
 }
@@ -123,7 +113,8 @@ func (b *builder) compile(ctx context.Context, source, pkg, binary string) error
 	}
 	// An interrupted go command leaves its work directory behind.
 	env := slices.Concat(buildEnv, []string{"GOTMPDIR=" + b.scratch})
-	_, err := output(ctx, source, env, b.goCommand, "build", "-pgo="+b.profile, "-o", binary, pkg)
+	// Some older commits have a default.pgo, which would apply to their side only.
+	_, err := output(ctx, source, env, b.goCommand, "build", "-pgo=off", "-o", binary, pkg)
 	return err
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/testkit"
 )
 
-// fakeGo stands in for "go build -pgo=PROFILE -o BINARY". The binary holds the flags and the source.
+// fakeGo stands in for "go build -pgo=off -o BINARY". The binary holds the flags and the source.
 const fakeGo = `#!/bin/sh
 echo "$GOFLAGS $CGO_ENABLED $2 $(cat source)" > "$4"
 [ "$(cat source)" != broken ]
@@ -55,10 +55,10 @@ func repository(t *testing.T, sources ...string) (root string, hashes []string) 
 	return root, hashes
 }
 
-func fakeBuilder(t *testing.T, root string, pgo bool) *builder {
+func fakeBuilder(t *testing.T, root string) *builder {
 	t.Helper()
 	b := &builder{root: root, scratch: t.TempDir(), progress: io.Discard}
-	if err := b.configure(t.Context(), pgo); err != nil {
+	if err := b.configure(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	b.goCommand = filepath.Join(b.scratch, "go")
@@ -70,7 +70,7 @@ func TestBothSidesAreBuiltAlikeAndCommitsAreCached(t *testing.T) {
 	t.Setenv("GOFLAGS", "-race")
 	root, hashes := repository(t, "old")
 	writeFile(t, filepath.Join(root, "source"), "edited")
-	b := fakeBuilder(t, root, false)
+	b := fakeBuilder(t, root)
 	r := runner{tree: build{binary: filepath.Join(b.scratch, "tree")}, commit: build{binary: filepath.Join(b.scratch, "commit")}}
 	identical, err := r.installBuilds(t.Context(), b, hashes[0])
 	if err != nil {
@@ -96,7 +96,7 @@ func TestBothSidesAreBuiltAlikeAndCommitsAreCached(t *testing.T) {
 
 func TestFailedBuildIsNotCached(t *testing.T) {
 	root, hashes := repository(t, "broken")
-	_, err := fakeBuilder(t, root, false).commit(t.Context(), hashes[0])
+	_, err := fakeBuilder(t, root).commit(t.Context(), hashes[0])
 	wantError(t, err, "build "+hashes[0][:7])
 	if left, _ := os.ReadDir(filepath.Join(root, cachePath)); len(left) > 0 {
 		t.Errorf("the cache holds %v", left)
@@ -106,20 +106,16 @@ func TestFailedBuildIsNotCached(t *testing.T) {
 func TestCacheKeyFollowsTheBuildSettings(t *testing.T) {
 	root := t.TempDir()
 	keys := map[string]bool{}
-	record := func(change string, pgo bool) {
-		key := fakeBuilder(t, root, pgo).cached("hash")
+	record := func(change string) {
+		key := fakeBuilder(t, root).cached("hash")
 		if keys[key] {
 			t.Errorf("%s does not change the key %s", change, key)
 		}
 		keys[key] = true
 	}
-	record("nothing", false)
-	writeFile(t, filepath.Join(root, profilePath), "one")
-	record("--pgo", true)
-	writeFile(t, filepath.Join(root, profilePath), "two")
-	record("another profile", true)
+	record("nothing")
 	t.Setenv("GOFIPS140", "latest")
-	record("a Go setting", true)
+	record("a Go setting")
 }
 
 func TestResolveCommit(t *testing.T) {

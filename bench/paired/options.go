@@ -35,7 +35,6 @@ type Options struct {
 	Rates    []int // events per second for each build, or nearSaturation
 	Pairs    int
 	Duration time.Duration // of each pair's measurement
-	PGO      bool
 	JSON     bool
 }
 
@@ -58,7 +57,6 @@ func ParseFlags(args []string, help io.Writer) (Options, error) {
 	rates := fs.String("rate", "150,1000,"+saturationName, "events per second for each build, separated by commas")
 	fs.IntVar(&o.Pairs, "pairs", defaultPairs, "pairs for each store and rate; an even number cancels the effect of their order")
 	fs.DurationVar(&o.Duration, "duration", defaultDuration, "how long each pair is measured")
-	fs.BoolVar(&o.PGO, "pgo", false, "build both sides with the working tree's CPU profile")
 	fs.BoolVar(&o.JSON, "json", false, "print one JSON object, with the figures of every pair")
 	err := fs.Parse(args)
 	if errors.Is(err, flag.ErrHelp) {

@@ -26,9 +26,9 @@ func TestParseFlags(t *testing.T) {
 			Against: "HEAD", Stores: []string{storeSQLite, storePostgres}, Rates: []int{150, 1000, nearSaturation},
 			Pairs: defaultPairs, Duration: defaultDuration,
 		},
-		"--json -against=v1 --store postgres --rate saturation,20 --pairs 2 --duration 3s --pgo": {
+		"--json -against=v1 --store postgres --rate saturation,20 --pairs 2 --duration 3s": {
 			Against: "v1", Stores: []string{storePostgres}, Rates: []int{nearSaturation, 20},
-			Pairs: 2, Duration: 3 * time.Second, PGO: true, JSON: true,
+			Pairs: 2, Duration: 3 * time.Second, JSON: true,
 		},
 	} {
 		args := strings.Fields(line)

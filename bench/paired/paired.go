@@ -53,7 +53,7 @@ func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
 	b := &builder{root: root, scratch: scratch, progress: progress}
-	if err := b.configure(ctx, o.PGO); err != nil {
+	if err := b.configure(ctx); err != nil {
 		return report, err
 	}
 	r := runner{
@@ -63,7 +63,7 @@ func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err
 		timing:   timing{connect: connect, warmUp: warmUp, duration: o.Duration, settle: settle, stall: stallTimeout},
 		progress: progress,
 	}
-	report = Report{Commit: hash, GoVersion: b.goVersion, PGO: o.PGO, Cores: runtime.NumCPU(), Seconds: o.Duration.Seconds()}
+	report = Report{Commit: hash, GoVersion: b.goVersion, Cores: runtime.NumCPU(), Seconds: o.Duration.Seconds()}
 	if report.Identical, err = r.installBuilds(ctx, b, hash); err != nil {
 		return report, err
 	}

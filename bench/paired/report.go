@@ -21,7 +21,6 @@ type Report struct {
 	Commit      string       `json:"commit"`
 	Identical   bool         `json:"identical_binaries"`
 	GoVersion   string       `json:"go_version"`
-	PGO         bool         `json:"pgo"`
 	Cores       int          `json:"cores"`
 	Seconds     float64      `json:"seconds_per_pair"`
 	Comparisons []Comparison `json:"comparisons"`
@@ -145,8 +144,8 @@ func (r Report) WriteTable(out io.Writer) error {
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", c.Store, c.rateLabel(), m.Name, m.Tree, m.Commit, m.ratioLabel())
 		}
 	}
-	fmt.Fprintf(w, "\nMedians of pairs of %g s (%s, PGO %t, %d cores). A ratio above 1 means that the working tree is worse.\n",
-		r.Seconds, r.GoVersion, r.PGO, r.Cores)
+	fmt.Fprintf(w, "\nMedians of pairs of %g s (%s, %d cores). A ratio above 1 means that the working tree is worse.\n",
+		r.Seconds, r.GoVersion, r.Cores)
 	fmt.Fprintln(w, "Both sides delivered every event of these pairs.")
 	if r.Identical {
 		fmt.Fprintln(w, "The binaries are identical, so the ratios show the noise of the measurement.")
