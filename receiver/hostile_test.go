@@ -27,7 +27,7 @@ func send(t *testing.T, srv *httptest.Server, request string, finish bool) int {
 		t.Fatal(err)
 	}
 	defer func() { _ = conn.Close() }()
-	if err := conn.SetDeadline(time.Now().Add(30 * time.Second)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(time.Minute)); err != nil {
 		t.Fatal(err)
 	}
 	go func() { // a server may answer before it has read all

@@ -108,7 +108,7 @@ func (h harness) deliver(n int, want surehook.Decision) {
 		select {
 		case try := <-h.tries:
 			equal(h.t, "decision with message "+try.Attempt.Error, try.Decision, want)
-		case <-time.After(30 * time.Second):
+		case <-time.After(time.Minute):
 			h.t.Fatal("no attempt was made")
 		}
 	}

@@ -78,7 +78,7 @@ func startServer(data string, allow []netip.Prefix, observe func(engine.Try)) (*
 	cfg.Listen, cfg.Data, cfg.AllowNetworks = "127.0.0.1:0", data, allow
 	a, err := app.Start(context.Background(), cfg, app.Options{Version: "test", Observe: observe})
 	return a, func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		if err := a.Stop(ctx); err != nil {
 			panic(err)

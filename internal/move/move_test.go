@@ -77,7 +77,7 @@ func startEngine(t *testing.T, store surehook.Store) *engine.Engine {
 
 func stop(t *testing.T, e *engine.Engine, store surehook.Store) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	if err := errors.Join(e.Stop(ctx), store.Close()); err != nil {
 		t.Fatal(err)

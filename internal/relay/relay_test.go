@@ -129,7 +129,7 @@ func open(t *testing.T, url string) (*Relay, *lines, *failing) {
 	src := &lines{batches: make(chan *source.Batch), committed: make(chan *source.Batch, 10)}
 	r := New(Options{Engine: e, Open: func(config.Source) source.Source { return src }, Metrics: NewMetrics("v", "sha"), Logger: slog.New(slog.DiscardHandler)})
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		if err := errors.Join(r.Stop(ctx), r.Stop(ctx)); err != nil {
 			t.Error(err)

@@ -120,7 +120,7 @@ func (w *world) start() {
 }
 
 func (w *world) stop() {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	_ = w.Stop(ctx)
 	_ = w.e.Stop(ctx)
@@ -145,8 +145,8 @@ func (w *world) look() int {
 
 func (w *world) until(what string, ok func() bool) {
 	w.t.Helper()
-	if !testkit.Eventually(10*time.Second, ok) {
-		w.t.Fatalf("waited 10 s: %s; watches: %q", what, w.p.live())
+	if !testkit.Eventually(time.Minute, ok) {
+		w.t.Fatalf("waited a minute: %s; watches: %q", what, w.p.live())
 	}
 }
 

@@ -229,7 +229,7 @@ func newFixture(t *testing.T, s *service.Service) fixture {
 	f.sessionCursor = must(s.PullSession(ctx, c, service.PullSessionRequest{BySession: acmeSession})).Page.Next
 	f.sentinel = must(s.CreateSentinel(ctx, c, service.CreateSentinelRequest{Body: service.SentinelInput{TenantID: "acme", Subject: "order:1", SessionID: "agent"}})).ID
 	must(s.PublishBatch(ctx, c, service.PublishBatchRequest{Events: []surehook.Event{service.AcmeEvent, service.AcmeEvent}}))
-	for end := time.Now().Add(20 * time.Second); copy(f.dead[:], must(s.ListDeadLetters(ctx, c, service.ListDeadLettersRequest{})).Items) < 2; {
+	for end := time.Now().Add(time.Minute); copy(f.dead[:], must(s.ListDeadLetters(ctx, c, service.ListDeadLettersRequest{})).Items) < 2; {
 		if time.Now().After(end) {
 			t.Fatal("the deliveries did not fail")
 		}

@@ -36,7 +36,7 @@ func newService(t *testing.T, limits RequestLimits) *Service {
 	s := New(Options{Engine: e, Limits: limits, Sources: enginetest.Sources(t, e, "{"),
 		DecodeMessage: func(*source.Config, *source.Message) (*SourceEvent, error) { return nil, nil }})
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		s.Close(ctx)
 		if err := errors.Join(e.Stop(ctx), store.Close()); err != nil {

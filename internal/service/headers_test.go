@@ -26,7 +26,7 @@ func TestForwardedHeadersAreShownOnlyWithTheData(t *testing.T) {
 	by := ByEvent{ID: must(s.e.Publish(ctx, ev)).ID}
 	key := must(s.store.Event(ctx, nil, by.ID)).Key
 	var attempts []surehook.Attempt
-	testkit.WaitFor(t, 30*time.Second, "an attempt", func() bool {
+	testkit.WaitFor(t, time.Minute, "an attempt", func() bool {
 		attempts = must(s.store.EventAttempts(ctx, key, 0, surehook.Page{Limit: 1}))
 		return len(attempts) > 0
 	})

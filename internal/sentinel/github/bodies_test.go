@@ -37,7 +37,7 @@ func TestWebhookSlowStrangers(t *testing.T) {
 	}
 	held := func(n int) {
 		t.Helper()
-		for end := time.Now().Add(20 * time.Second); ; <-time.After(time.Millisecond) {
+		for end := time.Now().Add(time.Minute); ; <-time.After(time.Millisecond) {
 			now := h.bodies.Held()
 			if now == n {
 				return

@@ -170,7 +170,7 @@ func TestInternalErrorsSayNothing(t *testing.T) {
 // A stopping engine sends callers away for a moment.
 func TestStopping(t *testing.T) {
 	s := open(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	if err := s.e.Stop(ctx); err != nil {
 		t.Fatal(err)

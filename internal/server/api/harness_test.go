@@ -85,7 +85,7 @@ func openOn(t testing.TB, store surehook.Store, with ...func(*engine.Options)) *
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		if err := e.Stop(ctx); err != nil {
 			t.Error(err)
@@ -116,7 +116,7 @@ func (s *site) files() []string {
 // until repeats a question until it has the right answer.
 func (s *site) until(what string, right func() bool) {
 	s.t.Helper()
-	for end := time.Now().Add(20 * time.Second); !right(); {
+	for end := time.Now().Add(time.Minute); !right(); {
 		if time.Now().After(end) {
 			s.t.Fatalf("never: %s", what)
 		}

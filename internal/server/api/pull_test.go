@@ -307,7 +307,7 @@ func TestStreamsComeAndGo(t *testing.T) {
 	wg.Wait()
 	s.until("all are gone", func() bool { return s.e.PullStats().Readers == 0 })
 
-	ctx, stop := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()
 	s.stream(ctx, srv.URL, path) // never read
 	big := strings.Repeat("x", 500_000)

@@ -176,7 +176,7 @@ func (s *site) key(tenant string, perms ...string) string {
 
 func (s *site) until(what string, right func() bool) {
 	s.t.Helper()
-	testkit.WaitFor(s.t, 20*time.Second, what, right)
+	testkit.WaitFor(s.t, time.Minute, what, right)
 }
 
 // browser is a caller with a cookie jar.

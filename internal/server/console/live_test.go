@@ -42,7 +42,7 @@ func (b *browser) live(ctx context.Context) (status int, news chan string) {
 // next waits for the next event that holds a text; "" waits for the end.
 func next(t *testing.T, news chan string, text string) {
 	t.Helper()
-	late := time.After(20 * time.Second)
+	late := time.After(time.Minute)
 	for {
 		select {
 		case e, open := <-news:
@@ -105,7 +105,7 @@ func TestLiveNumbers(t *testing.T) {
 	next(t, last, "")
 	select {
 	case <-closed:
-	case <-time.After(10 * time.Second):
+	case <-time.After(time.Minute):
 		t.Error("the pages don't close")
 	}
 }

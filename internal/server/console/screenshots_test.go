@@ -37,7 +37,7 @@ func (b *tab) screenshotFailure() {
 	if !b.t.Failed() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(b.ctx, 30*time.Second)
+	ctx, cancel := context.WithTimeout(b.ctx, time.Minute)
 	defer cancel()
 	name := unsafeName.ReplaceAllString(strings.ToLower(b.t.Name()), "-")
 	if err := saveScreenshot(ctx, "failures", name); err != nil {

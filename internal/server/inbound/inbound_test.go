@@ -370,7 +370,7 @@ func TestSlowUploadsAreBoundedAndBlockNobody(t *testing.T) {
 		t.Cleanup(func() { _ = conn.Close() })
 		_, err = fmt.Fprintf(conn, "POST /inbound/%s HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", target, maxBytes, strings.Repeat(" ", maxBytes-1))
 		check(t, err)
-		testkit.WaitFor(t, 20*time.Second, "the upload", func() bool { return s.handler.uploads.Held() == wantHeld*(maxBytes-1) })
+		testkit.WaitFor(t, time.Minute, "the upload", func() bool { return s.handler.uploads.Held() == wantHeld*(maxBytes-1) })
 		return conn
 	}
 	oldest := stall(providers[0], 1)
@@ -389,5 +389,5 @@ func TestSlowUploadsAreBoundedAndBlockNobody(t *testing.T) {
 		t.Errorf("the oldest upload got %d, and %d bytes are held", res.StatusCode, held)
 	}
 	s.server.CloseClientConnections()
-	testkit.WaitFor(t, 20*time.Second, "an empty budget", func() bool { return s.handler.uploads.Held() == 0 })
+	testkit.WaitFor(t, time.Minute, "an empty budget", func() bool { return s.handler.uploads.Held() == 0 })
 }

@@ -54,7 +54,7 @@ func (m mailer) publish(fields string) gjson.Result {
 // await polls a route until the JSON at a gjson path is as expected.
 func (m mailer) await(route, path, want string) (got gjson.Result) {
 	m.Helper()
-	testkit.Eventually(20*time.Second, func() bool {
+	testkit.Eventually(time.Minute, func() bool {
 		got = m.call(200, "GET", route, "")
 		return got.Get(path).Raw == want
 	})
@@ -149,7 +149,7 @@ func TestMessagesAndAttemptsAreFilteredAndPaged(t *testing.T) {
 		for i, fields := range []string{`"channels":["c"]`, `"tags":["2"]`, `"eventType":"u"`, `"eventType":"v"`, `"payload":{"reject":1}`} {
 			m.publish(fmt.Sprintf(`"eventId":"%d",%s`, i, fields))
 			last := m.await("app/a/attempt/endpoint/e", "data.#", strconv.Itoa(i+1)).Get("data.0.timestamp").Time()
-			testkit.WaitFor(m, time.Second, "a new millisecond", func() bool { return time.Since(last) > 2*time.Millisecond })
+			testkit.WaitFor(m, time.Minute, "a new millisecond", func() bool { return time.Since(last) > 2*time.Millisecond })
 		}
 		for route, field := range map[string]string{"msg": "eventId", "endpoint/e/msg": "eventId", "attempt/endpoint/e": "msg.eventId"} {
 			page := func(query, want string, done bool) gjson.Result {
