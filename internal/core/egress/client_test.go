@@ -16,7 +16,7 @@ import (
 var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 
 // patience is for what must happen; a test that needs it all has failed.
-const patience = 20 * time.Second
+const patience = time.Minute
 
 // routes sends judged addresses to loopback listeners.
 type routes struct {
@@ -81,7 +81,52 @@ func target(t *testing.T, c *Client, url string) *Target {
 
 func post(t *testing.T, c *Client, url, body string) Result {
 	t.Helper()
-	return c.Do(t.Context(), &Request{Target: target(t, c, url), Body: []byte(body), Timeout: patience})
+	return c.Do(t.Context(), &Request{Target: target(t, c, url), Body: []byte(body), Timeout: patience, ConnectTimeout: patience})
+}
+
+// ask is like post, but the body of a successful response may take the whole timeout.
+func ask(t *testing.T, c *Client, url, body string) Result {
+	t.Helper()
+	return c.Do(t.Context(), &Request{Target: target(t, c, url), Body: []byte(body), Answer: true, Timeout: patience, ConnectTimeout: patience})
+}
+
+// timesOut checks that an attempt times out in the given phase, which must never end.
+// A slow machine can reach the deadline in an earlier phase, so the attempt is then
+// repeated with twice the timeout.
+func timesOut(t *testing.T, phase string, attempt func(timeout time.Duration) Result) Result {
+	t.Helper()
+	var res Result
+	for timeout := 20 * time.Millisecond; timeout < 2*patience; timeout *= 2 {
+		res = attempt(timeout)
+		want(t, res, surehook.Timeout, "")
+		if strings.Contains(res.Err, phase) {
+			break
+		}
+	}
+	want(t, res, surehook.Timeout, phase)
+	return res
+}
+
+// postTimesOut is timesOut for a plain request.
+func postTimesOut(t *testing.T, c *Client, url, phase string) Result {
+	t.Helper()
+	return timesOut(t, phase, func(timeout time.Duration) Result {
+		return c.Do(t.Context(), &Request{Target: target(t, c, url), Body: []byte("{}"), Timeout: timeout, ConnectTimeout: timeout})
+	})
+}
+
+// withLongGrace sets the client's clock ahead. The sockets' deadlines are computed from it,
+// so the body of an HTTP/1.1 response has much longer than bodyGrace to arrive.
+func withLongGrace(c *Client) *Client {
+	c.now = func() time.Time { return time.Now().Add(patience) }
+	return c
+}
+
+// withStoppedClock makes every phase of the client's attempts last no time.
+func withStoppedClock(c *Client) *Client {
+	now := time.Now()
+	c.now = func() time.Time { return now }
+	return c
 }
 
 func want(t *testing.T, res Result, code surehook.Code, text string) {

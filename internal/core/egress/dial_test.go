@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"runtime"
 	"syscall"
 	"testing"
 	"time"
@@ -17,6 +18,9 @@ import (
 // whose queue is full.
 func mute(t *testing.T) netip.AddrPort {
 	t.Helper()
+	if runtime.GOOS != "linux" {
+		t.Skip("relies on how Linux treats a full listen queue")
+	}
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -74,10 +78,11 @@ func TestI21_FallsBackBetweenFamilies(t *testing.T) {
 			c, r := routed(t, Config{Resolver: resolving("hooks.example.com", tc.addrs...), RootCAs: ca.pool},
 				map[string]netip.AddrPort{tc.good: rc.addr()})
 			r.rest = tc.other(t)
+			// A silent address outlasts the timeout, so only a parallel dial can succeed.
 			res := post(t, c, hooks, "{}")
 			want(t, res, "", "")
-			if res.Remote.Addr().String() != tc.good || res.Phases.Connect > patience/4 {
-				t.Errorf("%v, connect took %v", res.Remote, res.Phases.Connect)
+			if res.Remote.Addr().String() != tc.good {
+				t.Errorf("connected to %v", res.Remote)
 			}
 		})
 	}
@@ -96,12 +101,13 @@ func TestDialsAreCapped(t *testing.T) {
 }
 
 func TestConnectTimeoutIsNotTheAttempts(t *testing.T) {
-	c, r := routed(t, Config{Resolver: resolving("hooks.example.com", pub4)}, nil)
+	c, r := routed(t, Config{Resolver: resolving("hooks.example.com", pub4), DNSCache: time.Hour}, nil)
+	// This fills the DNS cache, so that the short timeouts below apply only to connecting.
+	want(t, post(t, c, hooks, "{}"), surehook.Connect, "connection refused")
 	r.rest = mute(t)
 	res := c.Do(t.Context(), &Request{Target: target(t, c, hooks), Timeout: patience, ConnectTimeout: 50 * time.Millisecond})
 	want(t, res, surehook.Connect, "timed out connecting")
-	res = c.Do(t.Context(), &Request{Target: target(t, c, hooks), Timeout: 50 * time.Millisecond})
-	want(t, res, surehook.Timeout, "connecting")
+	postTimesOut(t, c, hooks, "connecting")
 }
 
 // The control hook is the last word: it refuses whatever slipped through.

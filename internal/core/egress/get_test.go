@@ -63,18 +63,18 @@ func TestAnswer(t *testing.T) {
 		for i, c := range []*Client{c1, c2} {
 			url := []string{one.URL, "https://hooks.example.com/x"}[i]
 			r := &Request{Target: target(t, c, url), Answer: true, Timeout: patience}
-			if !whole {
-				r.Timeout = 2 * bodyGrace
-			}
-			res := c.Do(t.Context(), r)
 			if whole {
+				res := c.Do(t.Context(), r)
 				want(t, res, "", "")
 				if string(res.Body) != "hello" || res.Truncated {
 					t.Errorf("HTTP/%d: %+v", i+1, res)
 				}
 				continue
 			}
-			want(t, res, surehook.Timeout, "timed out reading the response")
+			timesOut(t, "timed out reading the response", func(timeout time.Duration) Result {
+				r.Timeout = timeout
+				return c.Do(t.Context(), r)
+			})
 			ctx, cancel := context.WithCancel(t.Context())
 			time.AfterFunc(bodyGrace, cancel)
 			r.Timeout = patience

@@ -72,7 +72,7 @@ func TestH2_OneConnectionManyRequests(t *testing.T) {
 		_, _ = io.WriteString(w, "thanks")
 	})
 	for i := range 3 {
-		res := c.Do(t.Context(), &Request{Target: target(t, c, "https://hooks.example.com/x%2Fy?tok=a%2Bb%20c&"), Body: []byte("{}"), Timeout: patience})
+		res := c.Do(t.Context(), &Request{Target: target(t, c, "https://hooks.example.com/x%2Fy?tok=a%2Bb%20c&"), Body: []byte("{}"), Answer: true, Timeout: patience})
 		want(t, res, "", "")
 		if res.Proto != "HTTP/2.0" || res.Reused != (i > 0) || string(res.Body) != "thanks" || res.Truncated || len(res.RetryAfter) != 1 {
 			t.Errorf("%+v", res)
@@ -131,13 +131,13 @@ func TestH2_DrippingBody(t *testing.T) {
 	})
 	res := post(t, c, hooks, "{}")
 	want(t, res, "", "")
-	if string(res.Body) != "d" || !res.Truncated || res.Phases.Read > patience/2 {
+	if string(res.Body) != "d" || !res.Truncated || res.Phases.Total >= patience {
 		t.Errorf("%+v", res)
 	}
 }
 
 func TestH2_TimeoutAndGiantHead(t *testing.T) {
-	_, c, conns := speaking(t, Config{}, func(w http.ResponseWriter, r *http.Request) {
+	_, c, conns := speaking(t, Config{DNSCache: time.Hour}, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/big" {
 			w.Header().Set("X-Big", strings.Repeat("b", 64<<10))
 			return
@@ -146,8 +146,11 @@ func TestH2_TimeoutAndGiantHead(t *testing.T) {
 			<-r.Context().Done()
 		}
 	})
-	slow := &Request{Target: target(t, c, "https://hooks.example.com/slow"), Timeout: 200 * time.Millisecond}
-	want(t, c.Do(t.Context(), slow), surehook.Timeout, "waiting for the response")
+	timesOut(t, "waiting for the response", func(timeout time.Duration) Result {
+		want(t, post(t, c, "https://hooks.example.com/", "{}"), "", "") // leaves an open connection
+		conns.Store(1)
+		return c.Do(t.Context(), &Request{Target: target(t, c, "https://hooks.example.com/slow"), Timeout: timeout})
+	})
 	want(t, post(t, c, "https://hooks.example.com/big", "{}"), surehook.Connect, "")
 	want(t, post(t, c, "https://hooks.example.com/", "{}"), "", "")
 	if conns.Load() != 3 {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // flood writes chunk until the connection breaks.
@@ -23,18 +24,10 @@ func (p *peer) flood(chunk string) {
 	}
 }
 
-// try posts with a short deadline, which the outcomes below that are
-// timeouts use up.
-func try(t *testing.T, rc *receiver, timeout time.Duration) Result {
-	t.Helper()
-	c := local(t)
-	return c.Do(t.Context(), &Request{Target: target(t, c, rc.url()), Body: []byte("{}"), Timeout: timeout})
-}
-
 func TestH01_BigBodyIsAnExcerpt(t *testing.T) {
 	for _, status := range []string{"200 OK", "500 Oops"} {
 		rc := newReceiver(t, nil, answering("HTTP/1.1 "+status+"\r\nContent-Length: 2097152\r\n\r\n"+strings.Repeat("b", 2<<20)))
-		res := post(t, local(t), rc.url(), "{}")
+		res := post(t, withLongGrace(local(t)), rc.url(), "{}")
 		if len(res.Body) != 4096 || !res.Truncated || (res.Code == "") != strings.HasPrefix(status, "200") {
 			t.Errorf("%s: %d bytes, truncated %v, code %q", status, len(res.Body), res.Truncated, res.Code)
 		}
@@ -46,7 +39,7 @@ func TestH01_BigBodyIsAnExcerpt(t *testing.T) {
 
 func TestH01_ExactLimitIsWhole(t *testing.T) {
 	rc := newReceiver(t, nil, answering("HTTP/1.1 200 OK\r\nContent-Length: 4096\r\n\r\n"+strings.Repeat("b", 4096)))
-	c := local(t)
+	c := withLongGrace(local(t))
 	for i := range 2 {
 		if res := post(t, c, rc.url(), "{}"); len(res.Body) != 4096 || res.Truncated || res.Reused != (i == 1) {
 			t.Errorf("%d bytes, truncated %v, reused %v", len(res.Body), res.Truncated, res.Reused)
@@ -61,7 +54,7 @@ func TestH02_H03_BodyBytesAsSent(t *testing.T) {
 			p.say("HTTP/1.1 200 OK\r\nContent-Type: text\xff\tx\r\nRetry-After: \xe9\r\nConnection: close\r\n\r\n" + body)
 		}
 	})
-	res := post(t, local(t), rc.url(), "{}")
+	res := post(t, withLongGrace(local(t)), rc.url(), "{}")
 	want(t, res, "", "")
 	if string(res.Body) != body[:4096] || !res.Truncated {
 		t.Errorf("%d bytes, truncated %v", len(res.Body), res.Truncated)
@@ -107,7 +100,7 @@ func TestH06_EndlessBody(t *testing.T) {
 				close(broken)
 			}
 		})
-		res := post(t, local(t), rc.url(), "{}")
+		res := post(t, withLongGrace(local(t)), rc.url(), "{}")
 		want(t, res, "", "")
 		if len(res.Body) != 4096 || !res.Truncated {
 			t.Errorf("%q: %d bytes, truncated %v", head, len(res.Body), res.Truncated)
@@ -142,7 +135,7 @@ func TestH07_GzipBombIsNotInflated(t *testing.T) {
 			return
 		}
 	})
-	res := post(t, local(t), rc.url(), "{}")
+	res := post(t, withLongGrace(local(t)), rc.url(), "{}")
 	want(t, res, "", "")
 	if !bytes.Equal(res.Body, z.Bytes()[:4096]) {
 		t.Error("the body isn't what was sent")
@@ -164,7 +157,7 @@ func TestH08_DrippingBodyDoesNotChangeTheOutcome(t *testing.T) {
 		if (res.Code == "") != strings.HasPrefix(status, "200") || string(res.Body) != "d" || !res.Truncated {
 			t.Errorf("%s: %+v", status, res)
 		}
-		if res.Phases.Read < 200*time.Millisecond || res.Phases.Read > patience/2 {
+		if res.Phases.Read < 200*time.Millisecond || res.Phases.Total >= patience {
 			t.Errorf("the body had %v", res.Phases.Read)
 		}
 	}
@@ -188,7 +181,7 @@ func TestSlowHeadIsATimeout(t *testing.T) {
 			p.hold()
 		}
 	})
-	want(t, try(t, rc, 100*time.Millisecond), surehook.Timeout, "reading the response")
+	postTimesOut(t, local(t), rc.url(), "reading the response")
 }
 
 func TestSlowlorisIsBounded(t *testing.T) {
@@ -210,11 +203,8 @@ func TestSlowlorisIsBounded(t *testing.T) {
 			}
 		}
 	})
-	start := time.Now()
-	want(t, try(t, rc, 150*time.Millisecond), surehook.Timeout, "")
-	if took := time.Since(start); took > patience/2 {
-		t.Errorf("took %v", took)
-	}
+	// If each line extended the deadline, the attempt would end at the size limit instead.
+	postTimesOut(t, local(t), rc.url(), "reading the response")
 }
 
 func TestGiantHeadIsRefused(t *testing.T) {
@@ -232,22 +222,20 @@ func TestGiantHeadIsRefused(t *testing.T) {
 func TestH09_BlackHoleHoldsNothing(t *testing.T) {
 	rc := newReceiver(t, nil, func(p *peer) { p.hold() })
 	c := local(t)
-	tg := target(t, c, rc.url())
 	before := runtime.NumGoroutine()
 	for range 20 {
-		res := c.Do(t.Context(), &Request{Target: tg, Timeout: 20 * time.Millisecond})
-		want(t, res, surehook.Timeout, "waiting for the response")
+		postTimesOut(t, c, rc.url(), "waiting for the response")
 	}
 	// What remains are the receiver's own, one per connection.
-	if after := runtime.NumGoroutine(); after > before+25 {
-		t.Errorf("%d goroutines, %d before", after, before)
-	}
+	testkit.WaitFor(t, patience, "the client's goroutines to end", func() bool {
+		return runtime.NumGoroutine() <= before+int(rc.conns.Load())+5
+	})
 }
 
 // H-14: the answer's limit cuts the answer.
 func TestH14_ResponseLimitIsNotTheRequests(t *testing.T) {
 	rc := newReceiver(t, nil, answering("HTTP/1.1 200 OK\r\nContent-Length: 2000\r\n\r\n"+strings.Repeat("r", 2000)))
-	c := newClient(t, Config{AllowNetworks: loopback, MaxResponseBody: 1024})
+	c := withLongGrace(newClient(t, Config{AllowNetworks: loopback, MaxResponseBody: 1024}))
 	body := strings.Repeat("b", 5<<20)
 	res := post(t, c, rc.url(), body)
 	if res.Code != "" || len(res.Body) != 1024 || !res.Truncated {
@@ -401,29 +389,25 @@ func TestUnaskedBytesAreNotAnAnswer(t *testing.T) {
 
 // S-02: a time-out, a shutdown, and both.
 func TestS02_TimeoutIsNotShutdown(t *testing.T) {
-	arrived := make(chan struct{}, 10)
-	rc := newReceiver(t, nil, func(p *peer) {
-		p.request()
-		arrived <- struct{}{}
-		p.hold()
-	})
+	rc := newReceiver(t, nil, func(p *peer) { p.hold() })
 	c := local(t)
 	do := func(ctx context.Context, timeout time.Duration) Result {
 		return c.Do(ctx, &Request{Target: target(t, c, rc.url()), Timeout: timeout})
 	}
-	res := do(t.Context(), 50*time.Millisecond)
-	want(t, res, surehook.Timeout, "timed out waiting for the response")
+	res := postTimesOut(t, c, rc.url(), "timed out waiting for the response")
 	if res.Cancelled {
 		t.Error("a timeout counts as shutdown")
 	}
-	<-arrived
 
 	ctx, cancel := context.WithCancelCause(t.Context())
-	go func() {
-		<-arrived
+	defer cancel(nil)
+	cancelling := newReceiver(t, nil, func(p *peer) {
+		p.request()
 		cancel(errors.New("shutdown"))
-	}()
-	if res := do(ctx, patience); !res.Cancelled || res.Code == "" || res.Phases.Total > patience/2 {
+		p.hold()
+	})
+	// An attempt that ignored the cancellation would end as a timeout.
+	if res := c.Do(ctx, &Request{Target: target(t, c, cancelling.url()), Timeout: patience}); !res.Cancelled || res.Code == "" {
 		t.Errorf("%+v", res)
 	}
 	if res := do(ctx, patience); !res.Cancelled || res.Code == "" {

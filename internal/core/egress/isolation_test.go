@@ -16,8 +16,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/surehook/surehook"
 )
 
 func eachProtocol(t *testing.T, test func(t *testing.T, h2 bool)) {
@@ -139,8 +137,7 @@ func TestMaxConnsWaitsWhenNoneIsIdle(t *testing.T) {
 		c := origin(t, h2, Config{MaxConns: 1, DNSCache: time.Hour}, stalling(t, arrived))
 		stop := stall(t, c, nil)
 		<-arrived
-		res := c.Do(t.Context(), &Request{Target: target(t, c, atPort(1)), Timeout: 20 * time.Millisecond})
-		want(t, res, surehook.Timeout, "waiting for a connection")
+		postTimesOut(t, c, atPort(1), "waiting for a connection")
 		go stop()
 		want(t, post(t, c, atPort(1), "{}"), "", "")
 	})
@@ -175,7 +172,7 @@ func TestMaxConnsHoldsUnderLoad(t *testing.T) {
 				for i := range 8 {
 					url, body := atPort((worker+i)%5), fmt.Sprint(worker, i)
 					c.Do(t.Context(), &Request{Target: target(t, c, url), Timeout: time.Duration(i+1) * 100 * time.Microsecond})
-					if res := post(t, c, url, body); res.Code != "" || string(res.Body) != body {
+					if res := ask(t, c, url, body); res.Code != "" || string(res.Body) != body {
 						t.Errorf("%+v", res)
 					}
 				}
@@ -201,7 +198,7 @@ func TestTLSSessionsResumePerPort(t *testing.T) {
 	}
 	for _, resumed := range []string{"false", "true"} {
 		for i, url := range urls {
-			if res := post(t, c, url, "{}"); string(res.Body) != resumed {
+			if res := ask(t, c, url, "{}"); string(res.Body) != resumed {
 				t.Errorf("origin %d: resumed %q, want %s", i, res.Body, resumed)
 			}
 		}

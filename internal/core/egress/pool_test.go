@@ -38,7 +38,7 @@ func TestI08_SocketsAreBounded(t *testing.T) {
 // I-09, I-07: an answer is read to its end, so its connection goes on; no port is used up.
 func TestI09_OneConnectionForMany(t *testing.T) {
 	rc := newReceiver(t, nil, answering("HTTP/1.1 200 OK\r\nContent-Length: 2048\r\n\r\n"+strings.Repeat("b", 2048)))
-	c := local(t)
+	c := withLongGrace(local(t))
 	for range 1000 {
 		want(t, post(t, c, rc.url(), "{}"), "", "")
 	}
@@ -50,7 +50,7 @@ func TestI09_OneConnectionForMany(t *testing.T) {
 // I-07: the same with chunks.
 func TestI07_ChunkedBodiesKeepTheConnection(t *testing.T) {
 	rc := newReceiver(t, nil, answering("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\nX-T: 1\r\n\r\n"))
-	c := local(t)
+	c := withLongGrace(local(t))
 	for i := range 10 {
 		res := post(t, c, rc.url(), "{}")
 		want(t, res, "", "")
@@ -83,7 +83,7 @@ func TestI11_MovesWithDNS(t *testing.T) {
 	one := newReceiver(t, nil, answering(noContent))
 	two := newReceiver(t, nil, answering(noContent))
 	names := resolving("hooks.example.com", "127.0.0.1")
-	c, _ := routed(t, Config{AllowNetworks: loopback, Resolver: names, DNSCache: 5 * time.Second},
+	c, _ := routed(t, Config{AllowNetworks: loopback, Resolver: names, DNSCache: time.Hour},
 		map[string]netip.AddrPort{"127.0.0.1": one.addr(), "127.0.0.2": two.addr()})
 	var k clock
 	c.now = k.now
@@ -93,7 +93,7 @@ func TestI11_MovesWithDNS(t *testing.T) {
 	if res := send(); !res.Reused || names.asked != 2 {
 		t.Errorf("reused %v, %d queries: the answer still serves", res.Reused, names.asked)
 	}
-	k.advance(5 * time.Second)
+	k.advance(time.Hour)
 	if res := send(); res.Code != "" || res.Reused || res.Remote.Addr().String() != "127.0.0.2" || len(two.requests()) != 1 {
 		t.Errorf("%+v", res)
 	}
@@ -103,8 +103,9 @@ func TestIdleAndAgeLimits(t *testing.T) {
 	rc := newReceiver(t, nil, answering("HTTP/1.1 204 N\r\nKeep-Alive: timeout=5, max=100\r\n\r\n"))
 	plain := newReceiver(t, nil, answering(noContent))
 	c := newClient(t, Config{AllowNetworks: loopback, IdleTimeout: time.Hour, MaxConnAge: 3 * time.Hour})
-	var k clock
-	c.now = k.now
+	now := time.Now()
+	var elapsed atomic.Int64
+	c.now = func() time.Time { return now.Add(time.Duration(elapsed.Load())) }
 	for i, step := range []struct {
 		url    string
 		wait   time.Duration
@@ -121,7 +122,7 @@ func TestIdleAndAgeLimits(t *testing.T) {
 		{plain.url(), 59 * time.Minute, true},
 		{plain.url(), 59 * time.Minute, false}, // too old
 	} {
-		k.advance(step.wait)
+		elapsed.Add(int64(step.wait))
 		if res := post(t, c, step.url, "{}"); res.Code != "" || res.Reused != step.reused {
 			t.Fatalf("step %d, after %v: %q %s, reused %v", i, step.wait, res.Code, res.Err, res.Reused)
 		}
@@ -184,12 +185,14 @@ func TestWaitingForAConnectionEnds(t *testing.T) {
 	})
 	c := newClient(t, Config{AllowNetworks: loopback, MaxConnsPerHost: 1})
 	tg := target(t, c, rc.url())
-	done := make(chan Result)
-	go func() { done <- c.Do(t.Context(), &Request{Target: tg, Timeout: 500 * time.Millisecond}) }()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	done := make(chan Result, 1)
+	go func() { done <- c.Do(ctx, &Request{Target: tg, Timeout: time.Hour, ConnectTimeout: patience}) }()
 	<-arrived
-	res := c.Do(t.Context(), &Request{Target: tg, Timeout: 20 * time.Millisecond})
-	want(t, res, surehook.Timeout, "waiting for a connection")
-	want(t, <-done, surehook.Timeout, "waiting for the response")
+	postTimesOut(t, c, rc.url(), "waiting for a connection")
+	cancel()
+	want(t, <-done, surehook.Connect, "cancelled")
 }
 
 // Whatever happens to many requests at once, every connection is accounted
@@ -267,7 +270,7 @@ func TestCloseEndsEverything(t *testing.T) {
 func TestOneLookupForABurst(t *testing.T) {
 	w := newWorld(t, answering(noContent))
 	const host = "hooks.example.com"
-	w.client.dns.ttl = DefaultDNSCache
+	w.client.dns.ttl = time.Hour
 	var wg sync.WaitGroup
 	for range 50 {
 		wg.Go(func() { want(t, w.post(t, host), "", "") })

@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/surehook/surehook"
 )
@@ -140,8 +139,7 @@ func TestProxyRefusals(t *testing.T) {
 func TestMuteProxyIsATimeout(t *testing.T) {
 	px := newReceiver(t, nil, func(p *peer) { p.hold() })
 	c := through(t, Config{Resolver: resolving("hooks.example.com", pub4)}, px.url())
-	res := c.Do(t.Context(), &Request{Target: target(t, c, hooks), Timeout: 50 * time.Millisecond})
-	want(t, res, surehook.Timeout, "waiting for the proxy")
+	postTimesOut(t, c, hooks, "waiting for the proxy")
 }
 
 func TestProxySettingIsChecked(t *testing.T) {

@@ -2,6 +2,7 @@ package egress
 
 import (
 	"crypto/tls"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,7 +15,7 @@ import (
 
 func postResending(t *testing.T, c *Client, url string) Result {
 	t.Helper()
-	return c.Do(t.Context(), &Request{Target: target(t, c, url), Body: []byte("{}"), Timeout: patience, ResendOnIdleClose: true})
+	return c.Do(t.Context(), &Request{Target: target(t, c, url), Body: []byte("{}"), Timeout: patience, ConnectTimeout: patience, ResendOnIdleClose: true})
 }
 
 func TestResendOnIdleClose(t *testing.T) {
@@ -42,7 +43,7 @@ func TestResendOnIdleClose(t *testing.T) {
 					p.say(noContent)
 				}
 			})
-			c := newClient(t, Config{AllowNetworks: loopback, MaxConnsPerHost: 1})
+			c := withStoppedClock(newClient(t, Config{AllowNetworks: loopback, MaxConnsPerHost: 1}))
 			want(t, postResending(t, c, rc.url()), "", "")
 			want(t, postResending(t, c, rc.url()), tc.code, "")
 			if n := requests.Load(); n != tc.requests {
@@ -139,7 +140,7 @@ func TestResendSkipsOtherIdleConnections(t *testing.T) {
 		p.say(noContent)
 		p.request()
 	})
-	c := newClient(t, Config{AllowNetworks: loopback, MaxConnsPerHost: idle})
+	c := withStoppedClock(newClient(t, Config{AllowNetworks: loopback, MaxConnsPerHost: idle}))
 	inParallel(t, idle, func() Result { return post(t, c, rc.url(), "{}") })
 	want(t, postResending(t, c, rc.url()), "", "")
 	if n := len(rc.requests()); n != idle+2 {
@@ -156,6 +157,7 @@ func TestResendOnIdleCloseOverHTTP2(t *testing.T) {
 		}
 		x.headers(true, "204")
 	})
+	c = withStoppedClock(c)
 	want(t, post(t, c, hooks, "{}"), "", "")
 	want(t, postResending(t, c, hooks), "", "")
 	want(t, post(t, c, hooks, "{}"), surehook.Connect, "")
@@ -179,6 +181,9 @@ func TestManyInterimResponses(t *testing.T) {
 
 func TestLargeBurstsReuseConnectionsAndResumeSessions(t *testing.T) {
 	burst := testkit.RaceSize(100, 2000)
+	if runtime.GOOS != "linux" {
+		burst = 100 // macOS resets connections beyond its listen backlog of 128
+	}
 	together := &barrier{size: burst}
 	var handshakes, resumed atomic.Int32
 	ca := newAuthority(t)
@@ -203,7 +208,7 @@ func TestLargeBurstsReuseConnectionsAndResumeSessions(t *testing.T) {
 		}
 	})
 	want(t, post(t, c, hooks, "{}"), "", "")
-	request := &Request{Target: target(t, c, hooks), Timeout: 6 * patience, ConnectTimeout: 6 * patience}
+	request := &Request{Target: target(t, c, hooks), Timeout: 2 * patience, ConnectTimeout: 2 * patience}
 	for range 3 {
 		inParallel(t, burst, func() Result { return c.Do(t.Context(), request) })
 	}

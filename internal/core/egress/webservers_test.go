@@ -51,12 +51,15 @@ ServerName hooks.example.com
 DefaultRuntimeDir {dir}
 PidFile {dir}/pid
 ErrorLog {dir}/error.log
-LoadModule mpm_event_module /usr/lib/apache2/modules/mod_mpm_event.so
-LoadModule authz_core_module /usr/lib/apache2/modules/mod_authz_core.so
-LoadModule ssl_module /usr/lib/apache2/modules/mod_ssl.so
-LoadModule http2_module /usr/lib/apache2/modules/mod_http2.so
-LoadModule proxy_module /usr/lib/apache2/modules/mod_proxy.so
-LoadModule proxy_http_module /usr/lib/apache2/modules/mod_proxy_http.so
+LoadModule mpm_event_module {modules}/mod_mpm_event.so
+<IfModule !unixd_module>
+LoadModule unixd_module {modules}/mod_unixd.so
+</IfModule>
+LoadModule authz_core_module {modules}/mod_authz_core.so
+LoadModule ssl_module {modules}/mod_ssl.so
+LoadModule http2_module {modules}/mod_http2.so
+LoadModule proxy_module {modules}/mod_proxy.so
+LoadModule proxy_http_module {modules}/mod_proxy_http.so
 User #65534
 Group #65534
 ThreadsPerChild 64
@@ -82,8 +85,24 @@ func startNginx(t *testing.T, extra string, h http.HandlerFunc) *webServer {
 }
 
 func startApache(t *testing.T, extra string, h http.HandlerFunc) *webServer {
-	program := testkit.Program(t, "apache2", "/usr/sbin/apache2")
-	return startWebServer(t, apacheConfig, extra, h, program, "-X", "-f")
+	program := testkit.Program(t, "apache2", "/usr/sbin/apache2", "httpd", "/usr/sbin/httpd")
+	config := strings.ReplaceAll(apacheConfig, "{modules}", apacheModules(t, program))
+	return startWebServer(t, config, extra, h, program, "-X", "-f")
+}
+
+// apacheModules returns the directory of the modules that were installed with program.
+func apacheModules(t *testing.T, program string) string {
+	t.Helper()
+	prefix := filepath.Dir(filepath.Dir(program))
+	// These are the layouts of Debian, Homebrew, macOS and Fedora.
+	for _, layout := range []string{"lib/apache2/modules", "lib/httpd/modules", "libexec/apache2", "lib64/httpd/modules"} {
+		dir := filepath.Join(prefix, layout)
+		if _, err := os.Stat(filepath.Join(dir, "mod_ssl.so")); err == nil {
+			return dir
+		}
+	}
+	t.Fatalf("found no mod_ssl.so for %s under %s", program, prefix)
+	return ""
 }
 
 // startWebServer runs command with the path of the configuration as its last argument.
