@@ -141,7 +141,7 @@ type stsProxy struct {
 }
 
 func newSTSProxy(t *testing.T, moto *motoserver.Server) *stsProxy {
-	listener, err := net.Listen("tcp", "127.0.0.2:0")
+	listener, err := net.Listen("tcp", "[::1]:0")
 	check(t, err)
 	p := &stsProxy{addr: listener.Addr().String()}
 	proxy := moto.Proxy()
@@ -160,7 +160,8 @@ func newSTSProxy(t *testing.T, moto *motoserver.Server) *stsProxy {
 
 func testGuardedSTS(t *testing.T, moto *motoserver.Server) {
 	sts := newSTSProxy(t, moto)
-	n := startNode(t, "", moto.NewUser(t, motoserver.Allow("sts:AssumeRole")).Env(sts.addr)...)
+	env := moto.NewUser(t, motoserver.Allow("sts:AssumeRole")).Env(sts.addr)
+	n := startNode(t, "", append(env, "SUREHOOK_ALLOW_NETWORKS=127.0.0.1/32,::1/128")...)
 	acme := admin(t, n).tenant("acme")
 	to := queueTarget(moto.NewQueue(t))
 	input := to.input(role(acme.newRole(moto)))

@@ -60,7 +60,7 @@ func TestServerWaitsForItsDatabaseAndIsNotReadyMeanwhile(t *testing.T) {
 
 func TestDatabaseWaitEndsAtItsLimitOrWhenCanceled(t *testing.T) {
 	cfg := config.Default()
-	cfg.Data, cfg.Database, cfg.Listen = t.TempDir(), "user=u password=hunter2 host="+t.TempDir(), "127.0.0.1:0"
+	cfg.Data, cfg.Database, cfg.Listen = t.TempDir(), "postgres://u:hunter2@"+testkit.FreeAddr(t)+"/app", "127.0.0.1:0"
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	if _, err := Start(ctx, cfg, Options{Log: io.Discard}); !errors.Is(err, context.DeadlineExceeded) {

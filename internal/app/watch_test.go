@@ -271,7 +271,13 @@ func TestNotices(t *testing.T) {
 	defer srv.Close()
 	dir := t.TempDir()
 	script := filepath.Join(dir, "notify")
-	if err := os.WriteFile(script, []byte("#!/bin/sh\ncat > $1\nenv >> $1\n"), 0o700); err != nil {
+	const saveInputAndEnvironment = `#!/bin/sh
+exec > "$1"
+IFS= read -r line
+printf '%s\n' "$line" "HOME=$HOME"
+export -p
+`
+	if err := os.WriteFile(script, []byte(saveInputAndEnvironment), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	out := filepath.Join(dir, "out")

@@ -2,6 +2,7 @@ package mail_test
 
 import (
 	"errors"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -52,6 +53,9 @@ func TestGreetingsAreChecked(t *testing.T) {
 func TestLoginWorksAtEveryLoopbackAddress(t *testing.T) {
 	for _, host := range []string{"127.0.0.2", "::1"} {
 		t.Run(host, func(t *testing.T) {
+			if host == "127.0.0.2" && runtime.GOOS != "linux" {
+				t.Skip("needs all of 127.0.0.0/8 on the loopback interface, as on Linux")
+			}
 			server := startSMTPAt(t, "plain", host)
 			sender, err := app.EmailSender(load(t, "SUREHOOK_SMTP_URL=smtp://"+login+"@"+server.addr))
 			check(t, err)

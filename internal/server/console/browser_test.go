@@ -40,7 +40,8 @@ var chromium struct {
 func sharedBrowser(t testing.TB) context.Context {
 	t.Helper()
 	// The headless shell has no browser window to build for each tab, and needs far less CPU.
-	path := testkit.Program(t, "chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
+	path := testkit.Program(t, "chromium-headless-shell", "chromium", "chromium-browser", "google-chrome",
+		"/Applications/Chromium.app/Contents/MacOS/Chromium", "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome")
 	chromium.once.Do(func() { chromium.ctx, chromium.err = startBrowser(path) })
 	if chromium.err != nil {
 		t.Fatal(chromium.err)
