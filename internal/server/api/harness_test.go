@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -70,10 +71,17 @@ func onBoth(t *testing.T, f func(t *testing.T, s *site), with ...func(*engine.Op
 	})
 }
 
+// noNames resolves nothing, so that no test reaches a DNS server or a real host.
+type noNames struct{}
+
+func (noNames) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, error) {
+	return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
+}
+
 func openOn(t testing.TB, store surehook.Store, with ...func(*engine.Options)) *site {
 	t.Helper()
 	opt := engine.Options{Store: store, MasterKeys: [][]byte{bytes.Repeat([]byte{7}, 32)},
-		AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}}
+		AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Resolver: noNames{}}
 	for _, f := range with {
 		f(&opt)
 	}

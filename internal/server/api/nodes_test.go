@@ -27,7 +27,7 @@ func node(t *testing.T, dsn string) http.Handler {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e, err := engine.New(engine.Options{Store: store, MasterKeys: [][]byte{bytes.Repeat([]byte{7}, 32)}, MaxWebhooks: -1})
+	e, err := engine.New(engine.Options{Store: store, MasterKeys: [][]byte{bytes.Repeat([]byte{7}, 32)}, MaxWebhooks: -1, Resolver: noNames{}})
 	if err != nil {
 		t.Fatal(err)
 	}
