@@ -148,6 +148,7 @@ func TestTheServersTimeout(t *testing.T) {
 	hidden := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h.ServeHTTP(struct{ http.ResponseWriter }{w}, r) // whose deadline can't be set, as of a framework that hides it
 	}))
+	hidden.Config.ReadHeaderTimeout = time.Minute
 	hidden.Config.ReadTimeout = 100 * time.Millisecond
 	hidden.Start()
 	defer hidden.Close()

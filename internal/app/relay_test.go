@@ -2,17 +2,20 @@ package app
 
 import (
 	"context"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"os"
 	"path/filepath"
-	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
 	relayconfig "github.com/surehook/surehook/internal/relay/config"
-	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 type loopback struct{}
@@ -24,17 +27,25 @@ func (loopback) LookupNetIP(context.Context, string, string) ([]netip.Addr, erro
 // public_addresses_only holds where it matters, at the sending: a public name that
 // leads inside isn't even connected to. Without it the same file is.
 func TestRelayPublicAddressesOnly(t *testing.T) {
-	// The receiver speaks no TLS: it says so, or waits for more.
-	for only, want := range map[string][]surehook.Code{"true": {surehook.SSRFBlocked}, "false": {surehook.Timeout, surehook.TLS}} {
-		r := receivertest.New(t, nil)
+	// The receiver's certificate is not trusted.
+	for only, want := range map[string]surehook.Code{"true": surehook.SSRFBlocked, "false": surehook.TLS} {
+		var opened atomic.Int32
+		r := httptest.NewUnstartedServer(http.NotFoundHandler())
+		r.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
+		r.Config.ConnContext = func(ctx context.Context, _ net.Conn) context.Context {
+			opened.Add(1)
+			return ctx
+		}
+		r.StartTLS()
+		t.Cleanup(r.Close)
 		dir := t.TempDir()
 		log := filepath.Join(dir, "access.log")
 		if err := os.WriteFile(log, []byte(`INF {"action":"block","would_block_rules":[]}`+"\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		addr := netip.MustParseAddrPort(r.URL[len("http://"):])
+		addr := netip.MustParseAddrPort(r.Listener.Addr().String())
 		file, err := relayconfig.Parse("r.yaml", []byte("sources: [{type: log_tail, path: "+log+", from_beginning: true}]\nrelay: {public_addresses_only: "+only+
-			"}\nsubscribers: [{id: siem, url: 'https://siem.example.com:"+addr.String()[len("127.0.0.1:"):]+"/', secret_env: S, timeout_ms: 500}]\n"), func(string) (string, bool) { return "s", true })
+			"}\nsubscribers: [{id: siem, url: 'https://siem.example.com:"+addr.String()[len("127.0.0.1:"):]+"/', secret_env: S, timeout_ms: 60000}]\n"), func(string) (string, bool) { return "s", true })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -50,10 +61,10 @@ func TestRelayPublicAddressesOnly(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if try := <-tries; !slices.Contains(want, try.Attempt.Code) || try.Decision != surehook.Again {
+		if try := <-tries; try.Attempt.Code != want || try.Decision != surehook.Again {
 			t.Errorf("public_addresses_only %s: %s, %v, want %s, to be tried again", only, try.Attempt.Code, try.Decision, want)
 		}
-		if n := r.Opened(); (only == "true") != (n == 0) {
+		if n := opened.Load(); (only == "true") != (n == 0) {
 			t.Errorf("public_addresses_only %s: %d connections to an address inside", only, n)
 		}
 		if err := a.Stop(t.Context()); err != nil {

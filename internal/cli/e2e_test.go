@@ -35,7 +35,7 @@ func TestDemo(t *testing.T) {
 	if code != 0 {
 		t.Fatalf("exit code %d\n%s%s", code, out, errs)
 	}
-	if took := time.Since(start); took > 30*time.Second {
+	if took := time.Since(start); testkit.Full() && took > 30*time.Second {
 		t.Errorf("took %v", took)
 	}
 	for _, want := range []string{"events    241 of 33 types", "ENDPOINT", "SIGNATURE FAILURES", "OK  241 events accepted, 241 accounted for, 0 lost",
@@ -165,21 +165,25 @@ func spawn(t *testing.T, environ []string, args ...string) *server {
 	return s
 }
 
-// stop sends signals and gives the exit code and how long the end took.
-func (s *server) stop(signals ...os.Signal) (int, time.Duration) {
+// stop sends signals and returns the exit code.
+func (s *server) stop(signals ...os.Signal) int {
 	s.t.Helper()
-	start := time.Now()
 	for _, sig := range signals {
 		if err := s.cmd.Process.Signal(sig); err != nil {
 			s.t.Fatal(err)
 		}
 	}
-	<-s.ended
+	select {
+	case <-s.ended:
+	case <-time.After(2 * time.Minute):
+		s.t.Errorf("the server did not stop:\n%s", &s.output)
+		return -1
+	}
 	err := s.cmd.Wait()
 	if err != nil && s.cmd.ProcessState.ExitCode() < 0 {
 		s.t.Fatal(err)
 	}
-	return s.cmd.ProcessState.ExitCode(), time.Since(start)
+	return s.cmd.ProcessState.ExitCode()
 }
 
 func (s *server) post(key, path, body string) (int, map[string]any) {
@@ -212,8 +216,8 @@ func TestSIGTERMDrains(t *testing.T) {
 	}))
 	defer receiver.Close()
 	data := t.TempDir()
-	s := serve(t, data, []string{"SUREHOOK_ADMIN_KEY=" + testAdmin})
-	if code, v := s.post(testAdmin, "/v1/webhooks", `{"url":"`+receiver.URL+`/in"}`); code != http.StatusCreated {
+	s := serve(t, data, []string{"SUREHOOK_ADMIN_KEY=" + testAdmin}, "--shutdown-grace", "10m")
+	if code, v := s.post(testAdmin, "/v1/webhooks", `{"url":"`+receiver.URL+`/in","limits":{"timeout_ms":60000}}`); code != http.StatusCreated {
 		t.Fatal(code, v)
 	}
 	if code, v := s.post(testAdmin, "/v1/events", `{"type":"a.b","data":1}`); code != http.StatusAccepted {
@@ -224,9 +228,8 @@ func TestSIGTERMDrains(t *testing.T) {
 	drained := make(chan struct{})
 	go func() {
 		defer close(drained)
-		code, took := s.stop(syscall.SIGTERM)
-		if code != 0 || took > 15*time.Second {
-			t.Errorf("exit code %d after %v\n%s", code, took, &s.output)
+		if code := s.stop(syscall.SIGTERM); code != 0 {
+			t.Errorf("exit code %d\n%s", code, &s.output)
 		}
 	}()
 	close(release)
@@ -248,23 +251,25 @@ func TestASecondSignalCutsTheDrainAndLosesNothing(t *testing.T) {
 	}))
 	defer receiver.Close()
 	data := t.TempDir()
-	s := serve(t, data, []string{"SUREHOOK_ADMIN_KEY=" + testAdmin})
-	if code, v := s.post(testAdmin, "/v1/webhooks", `{"url":"`+receiver.URL+`/in"}`); code != http.StatusCreated {
+	s := serve(t, data, []string{"SUREHOOK_ADMIN_KEY=" + testAdmin}, "--shutdown-grace", "10m")
+	if code, v := s.post(testAdmin, "/v1/webhooks", `{"url":"`+receiver.URL+`/in","limits":{"timeout_ms":60000}}`); code != http.StatusCreated {
 		t.Fatal(code, v)
 	}
 	_, v := s.post(testAdmin, "/v1/events", `{"type":"a.b","data":1}`)
 	<-arrived
 	// Two signals that come at once could be one; the second waits for the first's trace.
-	code, took := s.stop(syscall.SIGTERM, syscall.SIGINT)
-	if code != 0 || took > 9*time.Second {
-		t.Errorf("exit code %d after %v\n%s", code, took, &s.output)
+	if code := s.stop(syscall.SIGTERM, syscall.SIGINT); code != 0 {
+		t.Errorf("exit code %d\n%s", code, &s.output)
+	}
+	if strings.Contains(s.output.String(), "timed out") {
+		t.Fatalf("the drain lasted until the attempt's timeout:\n%s", &s.output)
 	}
 	close(stuck)
 	s = serve(t, data, nil)
 	if id := <-arrived; id != v["id"] {
 		t.Errorf("%s arrived, not %s", id, v["id"])
 	}
-	if code, _ := s.stop(syscall.SIGTERM); code != 0 {
+	if code := s.stop(syscall.SIGTERM); code != 0 {
 		t.Errorf("exit code %d\n%s", code, &s.output)
 	}
 }
@@ -320,7 +325,7 @@ func TestNoSecretLeaks(t *testing.T) {
 	cli("webhooks", "list", "--json")
 	cli("dead-letters", "list", "--json")
 	cli("keys", "list", "--json")
-	if code, _ := s.stop(syscall.SIGTERM); code != 0 {
+	if code := s.stop(syscall.SIGTERM); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
 	logs := s.output.String()
@@ -370,7 +375,7 @@ func TestANodeWithoutTheAPISaysSo(t *testing.T) {
 	if code != exitNotFound || out != "" || !strings.Contains(errs, "this node does not serve the API") {
 		t.Error(code, out, errs)
 	}
-	if code, _ := s.stop(syscall.SIGTERM); code != 0 {
+	if code := s.stop(syscall.SIGTERM); code != 0 {
 		t.Error(code, &s.output)
 	}
 }

@@ -72,7 +72,7 @@ func TestMigrateStore(t *testing.T) {
 	if code, v := s.post(testAdmin, "/v1/events", `{"id":"evt_held","type":"a.b","data":1}`); code != http.StatusOK && code != http.StatusAccepted {
 		t.Error(code, v)
 	}
-	if code, _ := s.stop(syscall.SIGTERM); code != 0 {
+	if code := s.stop(syscall.SIGTERM); code != 0 {
 		t.Errorf("exit code %d\n%s", code, &s.output)
 	}
 	namesDatabase(t, s.output.String())

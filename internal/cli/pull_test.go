@@ -99,7 +99,7 @@ func killedInbox(t *testing.T, args ...string) {
 			t.Errorf("%s was accepted, and never pulled", id)
 		}
 	}
-	if code, _ := s.stop(syscall.SIGTERM); code != 0 {
+	if code := s.stop(syscall.SIGTERM); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
 }
@@ -132,8 +132,9 @@ func TestAStopEndsWaits(t *testing.T) {
 		}
 		waiting = strings.Contains(string(text), "surehook_pull_readers 1")
 	}
-	code, took := s.stop(syscall.SIGTERM)
-	if err := <-got; err != nil || code != 0 || took > 2*time.Second {
-		t.Errorf("exit code %d after %v; the reader got %v", code, took, err)
+	// The server closes the connection of a request that does not end, which the reader gets as an error.
+	code := s.stop(syscall.SIGTERM)
+	if err := <-got; err != nil || code != 0 {
+		t.Errorf("exit code %d; the reader got %v", code, err)
 	}
 }

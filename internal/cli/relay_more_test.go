@@ -43,7 +43,7 @@ func TestRelayAsksACatalogue(t *testing.T) {
 	defer catalogue.Close()
 	r := receivertest.New(t, nil)
 	b.write(`sources: [{type: log_tail, path: ` + filepath.Join(b.dir, "access.log") + `, from_beginning: true}]
-enrichments: [{type: http, on_label: tenant, url: "` + catalogue.URL + `/tenants/{value}", timeout_ms: 20000}]
+enrichments: [{type: http, on_label: tenant, url: "` + catalogue.URL + `/tenants/{value}", timeout_ms: 60000}]
 subscribers: [{id: siem, url: "` + r.URL + `/", secret_env: WOLF_SECRET, filter: {labels: {owner: payments}}}, {id: all, url: "` + r.URL + `/", secret_env: WOLF_SECRET}]
 relay: {admin_token_env: WOLF_TOKEN}
 `)

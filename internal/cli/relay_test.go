@@ -117,7 +117,7 @@ func (b *relayBed) reload() {
 
 func (b *relayBed) end() {
 	b.t.Helper()
-	if code, _ := b.stop(syscall.SIGTERM); code != 0 {
+	if code := b.stop(syscall.SIGTERM); code != 0 {
 		b.t.Fatalf("exit code %d\n%s", code, &b.output)
 	}
 	if strings.Contains(b.output.String(), relaySecret) || strings.Contains(b.output.String(), relayToken) {

@@ -49,7 +49,7 @@ func TestRestore(t *testing.T) {
 	close(release)
 	publish(s, "evt_after")
 	restore(exitFailed, "another surehook process", "--force")
-	if code, _ := s.stop(syscall.SIGTERM); code != 0 {
+	if code := s.stop(syscall.SIGTERM); code != 0 {
 		t.Fatalf("exit code %d\n%s", code, &s.output)
 	}
 	restore(exitFailed, "use --force to replace")
@@ -66,7 +66,7 @@ func TestRestore(t *testing.T) {
 		t.Errorf("%s arrived", id)
 	}
 	publish(s, "evt_after") // it isn't in the backup: its id is free again
-	if code, _ := s.stop(syscall.SIGTERM); code != 0 {
+	if code := s.stop(syscall.SIGTERM); code != 0 {
 		t.Errorf("exit code %d\n%s", code, &s.output)
 	}
 

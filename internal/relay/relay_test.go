@@ -124,7 +124,7 @@ func open(t *testing.T, url string) (*Relay, *lines, *failing) {
 	t.Helper()
 	store := &failing{Store: enginetest.SQLite(t)}
 	conf := &config.Config{Sources: []config.Source{{Type: config.Stdin}}, Subscribers: []config.Subscriber{{ID: "siem", URL: url, Secret: config.Secret("s"), Enabled: true,
-		Schemas: []int{1}, Timeout: time.Second, Retry: config.Retry{MaxAttempts: 2, BaseDelay: time.Millisecond, MaxDelay: time.Millisecond}}}}
+		Schemas: []int{1}, Timeout: time.Minute, Retry: config.Retry{MaxAttempts: 2, BaseDelay: time.Millisecond, MaxDelay: time.Millisecond}}}}
 	e := enginetest.Start(t, engine.Options{Store: store, AllowNetworks: conf.Relay.Networks(), MaxWebhooks: -1, MaxSubjects: MaxSubjects})
 	src := &lines{batches: make(chan *source.Batch), committed: make(chan *source.Batch, 10)}
 	r := New(Options{Engine: e, Open: func(config.Source) source.Source { return src }, Metrics: NewMetrics("v", "sha"), Logger: slog.New(slog.DiscardHandler)})

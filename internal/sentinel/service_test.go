@@ -165,6 +165,7 @@ func TestACrashLeavesNoWatch(t *testing.T) {
 		}
 		w.stop()
 		w.p.onCreate = nil
+		w.after = time.Hour // the abandoned watch keeps its stored time
 		w.start()
 		w.until("the watch is cancelled", func() bool { return w.look() == 0 })
 		if _, err := w.create(); err != nil || len(w.p.live()) != 1 {

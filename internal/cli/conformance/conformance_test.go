@@ -32,8 +32,15 @@ const (
 
 // counter counts effects.
 type counter struct {
-	mu sync.Mutex
-	n  int
+	mu     sync.Mutex
+	n      int
+	queued []func() // work that is done after the next count
+}
+
+func (c *counter) enqueue(work func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.queued = append(c.queued, work)
 }
 
 func (c *counter) add() {
@@ -44,8 +51,13 @@ func (c *counter) add() {
 
 func (c *counter) count(context.Context) (int, error) {
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.n, nil
+	n, queued := c.n, c.queued
+	c.queued = nil
+	c.mu.Unlock()
+	for _, work := range queued {
+		work()
+	}
+	return n, nil
 }
 
 func run(t *testing.T, h http.Handler, o Options) *Report {
@@ -53,6 +65,7 @@ func run(t *testing.T, h http.Handler, o Options) *Report {
 	srv := httptest.NewServer(h)
 	defer srv.Close()
 	o.URL = srv.URL + "/hooks"
+	o.Timeout = time.Minute
 	r, err := Run(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
@@ -126,7 +139,7 @@ type faulty struct {
 	marks    bool // an id is marked as seen before the check
 	status   int
 	required []string
-	lag      time.Duration                // an effect comes so long after its answer
+	lag      bool                         // an effect comes only after the effects were counted
 	keyOf    func(r *http.Request) []byte // what the request says of the key; nil: nothing
 }
 
@@ -192,9 +205,9 @@ func (f *faulty) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	switch {
-	case f.lag > 0: // it answers first, and looks what it has had when it gets to it
+	case f.lag: // it answers first, and looks what it has had when it gets to it
 		known := f.knows(id)
-		time.AfterFunc(f.lag, func() {
+		f.effects.enqueue(func() {
 			if f.fresh(id) || !known {
 				f.effects.add()
 			}
@@ -310,7 +323,7 @@ func keyFaults() map[string]fault {
 			f.keyOf = func(r *http.Request) []byte { return keyOf(r.Header.Get("webhook-key-id")) }
 		}, []string{"secret of the request"}},
 		"the key by URL":      {func(f *faulty) { f.keyOf = func(r *http.Request) []byte { return keyOf(r.URL.Query().Get("secret")) } }, []string{"secret of the request"}},
-		"answers, then looks": {func(f *faulty) { f.lag = 100 * time.Millisecond }, []string{"replayed", "retried", "five at once"}},
+		"answers, then looks": {func(f *faulty) { f.lag = true }, []string{"replayed", "retried", "five at once"}},
 	}
 }
 
@@ -324,7 +337,7 @@ func TestFaultsAreFound(t *testing.T) {
 			f := correct()
 			c.spoil(f)
 			r := run(t, f, Options{Profile: "standard", Secrets: []string{current}, Retired: retired, Effects: f.effects.count})
-			if (r.Late > 0) != (f.lag > 0) {
+			if (r.Late > 0) != f.lag {
 				t.Errorf("%d effects were late", r.Late)
 			}
 			got := failed(r)

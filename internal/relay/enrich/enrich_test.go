@@ -105,7 +105,7 @@ func serve(t *testing.T) *server {
 }
 
 func (s *server) enrichment() config.Enrichment {
-	return config.Enrichment{Type: config.HTTP, OnLabel: "tenant", URL: s.URL + "/tenants/{value}", Timeout: 5 * time.Second, CacheTTL: time.Minute, CacheCapacity: 2,
+	return config.Enrichment{Type: config.HTTP, OnLabel: "tenant", URL: s.URL + "/tenants/{value}", Timeout: time.Minute, CacheTTL: time.Minute, CacheCapacity: 2,
 		AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}}
 }
 
@@ -213,7 +213,8 @@ func TestHTTP_Slow(t *testing.T) {
 	defer close(over)
 	e := s.enrichment()
 	e.Timeout = 50 * time.Millisecond
-	c := chain(t, Options{}, e)
+	now := time.Now()
+	c := chain(t, Options{Now: func() time.Time { return now }}, e)
 	values := make([]string, 200)
 	for i := range values {
 		values[i] = fmt.Sprint(i)

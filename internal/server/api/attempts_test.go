@@ -156,7 +156,7 @@ func TestAttemptFiltersContinuePastTheScanLimit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		past, future := time.Now().Add(-10*time.Minute), time.Now().Add(time.Minute)
+		past, future := time.Now().Add(-time.Hour), time.Now().Add(time.Minute)
 		for f, want := range map[client.AttemptFilter]string{
 			{}: "ccbaa", {Outcome: "failed"}: "ccaa", {Outcome: "succeeded"}: "b", {Status: "dead"}: "ca", {Error: "status_5xx"}: "aa",
 			{HTTPStatus: 404}: "cc", {EventType: "order.*"}: "baa", {EventType: "orders"}: "cc", {EventID: "a", Status: "failed"}: "a",

@@ -395,6 +395,7 @@ func testKeysTellWhenTheyWereUsed(t *testing.T, s *site) {
 	var keys struct {
 		Items []struct {
 			ID         string
+			CreatedAt  time.Time  `json:"created_at"`
 			LastUsedAt *time.Time `json:"last_used_at"`
 		}
 	}
@@ -405,7 +406,7 @@ func testKeysTellWhenTheyWereUsed(t *testing.T, s *site) {
 	if k := keys.Items[0]; k.ID != unused || k.LastUsedAt != nil {
 		t.Errorf("%+v was never used", k)
 	}
-	if age := time.Since(*keys.Items[1].LastUsedAt); age < 0 || age > time.Minute {
-		t.Errorf("used %v ago", age)
+	if k := keys.Items[1]; k.LastUsedAt.Before(k.CreatedAt.Truncate(time.Second)) || k.LastUsedAt.After(time.Now()) {
+		t.Errorf("created at %v, used at %v", k.CreatedAt, k.LastUsedAt)
 	}
 }

@@ -71,9 +71,12 @@ func (f *faulty) KeyByHash(ctx context.Context, hash []byte) (*surehook.APIKey, 
 }
 
 // clock is a time that tests move.
-type clock struct{ ahead atomic.Int64 }
+type clock struct {
+	start time.Time
+	ahead atomic.Int64
+}
 
-func (c *clock) now() time.Time       { return time.Now().Add(time.Duration(c.ahead.Load())) }
+func (c *clock) now() time.Time       { return c.start.Add(time.Duration(c.ahead.Load())) }
 func (c *clock) move(d time.Duration) { c.ahead.Add(int64(d)) }
 
 // safeLog is a log that may be written from many goroutines.
@@ -96,7 +99,7 @@ func (l *safeLog) String() string {
 
 func openFaulty(t *testing.T) (s *site, f *faulty, c *clock, log *safeLog) {
 	t.Helper()
-	f, c, log = &faulty{}, &clock{}, &safeLog{}
+	f, c, log = &faulty{}, &clock{start: time.Now()}, &safeLog{}
 	s = open(t, func(o *engine.Options) { f.Store, o.Store = o.Store, f })
 	s.h = api.New(api.Options{Engine: s.e, Version: "test", Now: c.now, Logger: slog.New(slog.NewTextHandler(log, nil))})
 	return s, f, c, log

@@ -374,10 +374,27 @@ func testSentinelEnds(t *testing.T, s *site) {
 	}
 	s.admin("PATCH", "/sentinels/"+counted, `{"status":"paused"}`).refused(409, surehook.Conflict, "")
 	s.until("what was matched is delivered", func() bool { return len(r.Requests()) == 1+2+4 })
-	soon := s.sentinel(strings.Replace(webhookSpec(r.URL, ``), `{"kind":"never"}`, fmt.Sprintf(`{"kind":"at","ms":%d}`, time.Now().Add(200*time.Millisecond).UnixMilli()), 1))
+	soon := s.expiringSentinel(r.URL)
 	s.until("its time is over", func() bool { return s.admin("GET", "/sentinels/"+soon, "").field("status") == "expired" })
 	if a := s.admin("GET", "/sentinels?status=expired", ""); !strings.Contains(string(a.Raw), soon) || !strings.Contains(string(a.Raw), counted) {
 		t.Errorf("%s", a.Raw)
+	}
+}
+
+// expiringSentinel creates a sentinel that expires in a moment. A slow machine can get
+// to the request after that time, which is then refused and moved further ahead.
+func (s *site) expiringSentinel(url string) string {
+	s.t.Helper()
+	for lead := 200 * time.Millisecond; ; lead *= 2 {
+		end := time.Now().Add(lead).Truncate(time.Millisecond)
+		until := fmt.Sprintf(`{"kind":"at","ms":%d}`, end.UnixMilli())
+		a := s.admin("POST", "/sentinels", strings.Replace(webhookSpec(url, ``), `{"kind":"never"}`, until, 1))
+		if a.Status == 201 {
+			return a.field("id").(string)
+		}
+		if time.Now().Before(end) || lead > time.Minute {
+			s.t.Fatalf("%d %s", a.Status, a.Raw)
+		}
 	}
 }
 

@@ -105,6 +105,7 @@ func TestNoSuchEvent(t *testing.T) {
 func TestWhyItFailed(t *testing.T) {
 	both(t, func(t *testing.T, s *site) {
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 500} })
+		start := time.Now()
 		hook := s.hook(`{"url":"` + r.URL + `/in","limits":{"attempts":1}}`)
 		s.publish(`{"type":"order.paid","data":1}`)
 		s.until("it is dead", func() bool { return s.rest("GET", "/v1/overview", "")["dead_letters"] == 1.0 })
@@ -116,7 +117,7 @@ func TestWhyItFailed(t *testing.T) {
 			if m == nil {
 				t.Fatal(b.last)
 			}
-			if at, err := time.Parse("2006-01-02T15:04", m[1]); err != nil || time.Since(at) < time.Minute || time.Since(at) > 5*time.Minute {
+			if at, err := time.Parse("2006-01-02T15:04", m[1]); err != nil || time.Since(at) < time.Minute || start.Sub(at) > 5*time.Minute {
 				t.Errorf("%s: past events are asked for since %q", why, m[1])
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/surehook/surehook/internal/server/console"
 )
@@ -133,7 +134,9 @@ func TestThePortalsCookie(t *testing.T) {
 // those that it saw.
 func TestWrongKeysFromEverywhere(t *testing.T) {
 	s := lite(t)
+	now := time.Now()
 	s.serve(func(o *console.Options) {
+		o.Now = func() time.Time { return now }
 		o.Proxies = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("fd00::/8")}
 	})
 	try := func(address, key string, told ...string) int {
