@@ -262,7 +262,7 @@ func TestASecondSignalCutsTheDrainAndLosesNothing(t *testing.T) {
 		t.Errorf("exit code %d\n%s", code, &s.output)
 	}
 	if strings.Contains(s.output.String(), "timed out") {
-		t.Fatalf("the drain lasted until the attempt's timeout:\n%s", &s.output)
+		t.Errorf("the drain lasted until the attempt's timeout:\n%s", &s.output)
 	}
 	close(stuck)
 	s = serve(t, data, nil)
