@@ -10,7 +10,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -125,7 +124,6 @@ func flawed(t *testing.T, change ...func(*engine.Options)) (*bed, *faulty) {
 // Every n-th call of each kind fails, in each of the ways that a store can, and
 // what was accepted arrives all the same.
 func TestFaultsOfTheStoreLoseNothing(t *testing.T) {
-	testkit.Slow(t)
 	for _, code := range []surehook.ErrorCode{surehook.Unavailable, surehook.Internal} {
 		for _, call := range []string{"append", "record", "claim", "changes", "outbox", "end"} {
 			t.Run(string(code)+" "+call, func(t *testing.T) {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/testkit"
 )
 
 // inbox registers an endpoint that is pulled.
@@ -162,7 +161,6 @@ func TestPullWaits(t *testing.T) {
 
 // A thousand readers of a thousand inboxes wait without a look at the store.
 func TestPullThousands(t *testing.T) {
-	testkit.Slow(t)
 	b := start(t, func(o *engine.Options) { o.MaxWebhooks = -1 })
 	const n = 1000
 	eps := make([]*surehook.Endpoint, n)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -73,7 +72,6 @@ func TestH08_ADrippingBodyEndsWithTheAttempt(t *testing.T) {
 // H-09: a receiver that never answers holds a bounded number of goroutines, and
 // none after.
 func TestH09_GoroutinesAreBounded(t *testing.T) {
-	testkit.Slow(t)
 	b := start(t)
 	before := runtime.NumGoroutine()
 	hole := receivertest.New(t, always(receivertest.Answer{Hang: true}))

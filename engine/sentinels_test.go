@@ -13,7 +13,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -292,7 +291,6 @@ func TestSentinelCountOnNodes(t *testing.T) {
 
 // A callback has 10 s for its challenge, and nothing is kept of one that fails.
 func TestSentinelChallengeTimeout(t *testing.T) {
-	testkit.Slow(t)
 	t.Parallel()
 	b := start(t)
 	r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Hang: true} })

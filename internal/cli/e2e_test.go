@@ -30,6 +30,8 @@ func run(t *testing.T, environ []string, stdin string, args ...string) (code int
 }
 
 func TestDemo(t *testing.T) {
+	testkit.Slow(t)
+	testkit.SkipUnderRace(t, "the demo has deadlines in real time")
 	start := time.Now()
 	code, out, errs := run(t, []string{"TMPDIR=" + t.TempDir()}, "", "demo")
 	if code != 0 {

@@ -89,7 +89,6 @@ func TestG11_AnOutageOfOursBuriesNothing(t *testing.T) {
 // I-10: a receiver that is away for a week, with ten events each hour, leaves
 // nothing behind in memory.
 func TestI10_AWeekWithoutAReceiver(t *testing.T) {
-	testkit.Slow(t)
 	const limit, size = 64 << 10, 4 << 10
 	bubble(t, func(k *desk) {
 		k.endpoint(1, func(e *surehook.Endpoint) { e.Limits = surehook.Limits{} })
