@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -170,13 +169,19 @@ func TestDowntimeDoesNotEndASession(t *testing.T) {
 
 // steppingBed is on SQLite, and step moves only its wall clock.
 func steppingBed(t *testing.T, change ...func(*engine.Options)) (b *bed, step func(time.Duration)) {
-	var stepped atomic.Int64
+	var stepped time.Duration // guarded by b.mu, so that the monotonic clock never shows a step
 	b = prepare(t, change...)
 	b.seesDowntime = true
-	b.opt.SetMonotonic(func() time.Time { return b.now().Add(-time.Duration(stepped.Load())) })
+	b.opt.SetMonotonic(func() time.Time {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		return time.Now().Add(b.clock - stepped)
+	})
 	return b, func(d time.Duration) {
-		b.leap(d)
-		stepped.Add(int64(d))
+		b.mu.Lock()
+		b.clock += d
+		stepped += d
+		b.mu.Unlock()
 		background.Of(b.Engine).Clock.Read()
 	}
 }

@@ -32,6 +32,10 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 	err := s.write(1, func(c *conn) error {
 		n, more, from = 0, false, s.pruned.Load()
 		clear(expired)
+		if expiry.Outdated() {
+			to = from
+			return nil
+		}
 		old, seen, err := s.oldEvents(c, from, before, limit)
 		if err != nil {
 			return err
@@ -119,6 +123,9 @@ func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time
 	err := s.write(1, func(c *conn) error {
 		n, more = 0, false
 		clear(expired)
+		if expiry.Outdated() {
+			return nil
+		}
 		keys, scheduled, err := s.oldEventsOf(c, tenant, from, before, limit)
 		if err != nil {
 			return err

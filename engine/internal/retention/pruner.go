@@ -134,11 +134,13 @@ func (p *Pruner) pass(ctx context.Context, tenant string, step func(storage.Expi
 		p.opt.Wake(endpoint)
 	}
 	err := repeat(ctx, func() (bool, error) {
+		steps := p.opt.Clock.Read().Steps
+		stepped := func() bool { return p.opt.Clock.Read().Steps != steps }
 		now, ok := p.now()
 		if !ok {
 			return false, nil
 		}
-		events, more, err := step(storage.Expiry{Spare: p.sparing(), Expired: count}, now)
+		events, more, err := step(storage.Expiry{Spare: p.sparing(), Expired: count, ClockStepped: stepped}, now)
 		total += events
 		if time.Since(reported) > Every {
 			report()

@@ -15,6 +15,9 @@ type Expiry struct {
 	Spare func(endpoint int64, due time.Time) bool
 	// Expired receives the number of deliveries that a committed step ended at an endpoint.
 	Expired func(endpoint int64, deliveries int)
+	// ClockStepped reports whether the clock has stepped since the cutoff was computed. A new
+	// event may then be dated before the cutoff. SQLite calls it inside the transaction.
+	ClockStepped func() bool
 	// KeepFrom and KeepTo, if set, make Prune on PostgreSQL leave out the days between them.
 	KeepFrom, KeepTo time.Time
 }
@@ -35,6 +38,11 @@ func ExpiryOf(ctx context.Context) Expiry {
 // Spares is Spare, or false if Spare is nil.
 func (e Expiry) Spares(endpoint int64, due time.Time) bool {
 	return e.Spare != nil && e.Spare(endpoint, due)
+}
+
+// Outdated is ClockStepped, or false if ClockStepped is nil.
+func (e Expiry) Outdated() bool {
+	return e.ClockStepped != nil && e.ClockStepped()
 }
 
 // Report passes the counts of a committed step, by endpoint, to Expired.

@@ -1,0 +1,81 @@
+package engine_test
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+)
+
+// delayedPrune holds the first step of retention for one tenant, or for the tenants without
+// a period of their own, after its cutoff has been computed.
+type delayedPrune struct {
+	surehook.Store
+	tenant                 string
+	once                   sync.Once
+	arrived, resume, ended chan struct{}
+}
+
+func (d *delayedPrune) delay(ctx context.Context, tenant string) (end func()) {
+	end = func() {}
+	if tenant != d.tenant {
+		return end
+	}
+	d.once.Do(func() {
+		close(d.arrived)
+		select {
+		case <-d.resume:
+		case <-ctx.Done():
+		}
+		end = func() { close(d.ended) }
+	})
+	return end
+}
+
+func (d *delayedPrune) Prune(ctx context.Context, before time.Time, limit int) (int64, bool, error) {
+	defer d.delay(ctx, "")()
+	return d.Store.Prune(ctx, before, limit)
+}
+
+func (d *delayedPrune) PruneTenant(ctx context.Context, tenant string, before time.Time, limit int) (int64, bool, error) {
+	defer d.delay(ctx, tenant)()
+	return d.Store.PruneTenant(ctx, tenant, before, limit)
+}
+
+func isClosed(c chan struct{}) func() bool {
+	return func() bool {
+		select {
+		case <-c:
+			return true
+		default:
+			return false
+		}
+	}
+}
+
+func TestAStepBackDuringRetentionKeepsANewEvent(t *testing.T) {
+	for name, tenant := range map[string]string{"default period": "", "tenant's period": "acme"} {
+		t.Run(name, func(t *testing.T) {
+			b, step := steppingBed(t, keep30Days)
+			store := &delayedPrune{tenant: tenant, arrived: make(chan struct{}), resume: make(chan struct{}), ended: make(chan struct{})}
+			b.wrap = func(s surehook.Store) surehook.Store {
+				store.Store = s
+				return store
+			}
+			b.open()
+			b.require(b.PutTenant(t.Context(), &surehook.Tenant{ID: "acme", EventsDays: 7}, "tenant.put", engine.Actor{}))
+			b.pruneUntil("retention to start", isClosed(store.arrived))
+
+			step(-400 * day)
+			id := b.publishFor(tenant, "a")
+			close(store.resume)
+			b.until("the step to end", isClosed(store.ended))
+			if !b.there(id) {
+				t.Error("retention deleted an event that had just been accepted")
+			}
+		})
+	}
+}
