@@ -72,6 +72,8 @@ RACED = $(shell $(GO) list $(PACKAGES) | grep -vE '/(bench|deploy|e2e|examples|s
 # SQLite itself is generated code that is very slow with the detector's checks. Its driver keeps them.
 UNCHECKED = -gcflags='github.com/ncruces/go-sqlite3-wasm/...=-race=false'
 
+# Some tests run their own binary as a command, and each exit would wait a second.
+race: export GORACE = atexit_sleep_ms=0
 race: test-deps ## the tests of PACKAGES (all) under the race detector, on both stores
 	@TEST_TIER=all $(TESTRUN) -record $(RESULTS)/race.json -- $(TESTFLAGS) -p 3 -race $(UNCHECKED) $(RACED)
 

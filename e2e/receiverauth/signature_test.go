@@ -37,7 +37,7 @@ func digest(algorithm func() hash.Hash, key string, body []byte) []byte {
 }
 
 func TestVendorLibrariesVerifySecondarySignatures(t *testing.T) {
-	testkit.Needs(t, "the network, to download go-github and stripe-go")
+	testkit.Needs(t, "the network")
 	program := filepath.Join(t.TempDir(), "verifiers")
 	testkit.DependOnSources(t)
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-C", "testdata/verifiers", "-buildvcs=false", "-o", program).CombinedOutput(); err != nil {

@@ -30,7 +30,7 @@ var masterKeySetting = "SUREHOOK_MASTER_KEY=" + base64.StdEncoding.EncodeToStrin
 func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
 
 func TestOfficialClients(t *testing.T) {
-	testkit.Needs(t, "the network, to install Svix's clients")
+	testkit.Needs(t, "the network")
 	binary := testkit.Binary(t)
 	for name, install := range map[string]func(*testing.T, string) []string{
 		"go-1": goClient, "node-1": nodeClient, "node-2": nodeClient, "python-1": pythonClient, "python-2": pythonClient,

@@ -111,7 +111,7 @@ func goSnippet(t *testing.T, file string, here bool) string {
 // the receivers to be copied pass the whole kit, and the programs about the
 // official packages show what they claim.
 func TestDocumentedPrograms(t *testing.T) {
-	testkit.Needs(t, "Python, Node.js and the network")
+	testkit.Needs(t, "the network")
 	t.Parallel()
 	for _, s := range snippets(t) {
 		kind, _, _ := strings.Cut(s.test, " ")

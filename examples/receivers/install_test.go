@@ -70,7 +70,7 @@ var goFolder string // of goPrograms, once it was asked
 func goProgram(t *testing.T, name string) string {
 	t.Helper()
 	testkit.DependOnSources(t)
-	testkit.Needs(t, "the network, to download web frameworks")
+	testkit.Needs(t, "the network")
 	dir, err := goPrograms()
 	if err != nil {
 		t.Fatal(err)

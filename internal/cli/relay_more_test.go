@@ -168,6 +168,7 @@ func TestRelayHangupWhileDraining(t *testing.T) {
 
 // What waits for a subscriber that never answers is in the store, not in memory.
 func TestRelayMemoryUnderABacklog(t *testing.T) {
+	testkit.SkipUnderRace(t, "it measures the memory of a binary without the detector")
 	testkit.Slow(t)
 	if runtime.GOOS != "linux" {
 		t.Skip("reads /proc")

@@ -14,6 +14,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
@@ -187,6 +188,7 @@ func TestSearchMatchesOnlyVisibleData(t *testing.T) {
 }
 
 func TestSearchStopsAtItsLimitsAndResumes(t *testing.T) {
+	testkit.SkipUnderRace(t, "it makes one call at a time")
 	onEachStore(t, 2000, func(t *testing.T, s *Service) {
 		for tenant, c := range map[string]struct{ events, bytes int }{"many": {2500, 1}, "large": {searchBytes/200_000 + 20, 200_000}} {
 			oldest := must(s.e.Publish(t.Context(), surehook.Event{Tenant: tenant, Type: "a.b", Data: []byte(`"needle"`)}))

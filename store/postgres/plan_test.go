@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
@@ -25,6 +26,7 @@ const (
 // Listings must cost what they show, whatever the number of rows: no statement
 // may read a table that grows from end to end.
 func TestQueryPlans(t *testing.T) {
+	testkit.SkipUnderRace(t, "it checks the server's plans")
 	dsn := migrated(t)
 	s := reopenable(t, dsn, Options{})()
 	newest := fill(t, s)

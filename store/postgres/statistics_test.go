@@ -33,6 +33,7 @@ const claimEmpty = `UPDATE pg_class SET reltuples = 0, relpages = greatest(pg_re
 	WHERE oid IN (` + growingTables + `) OR oid IN (SELECT indexrelid FROM pg_index WHERE indrelid IN (` + growingTables + `))`
 
 func TestHotStatementsDoNotDependOnStatistics(t *testing.T) {
+	testkit.SkipUnderRace(t, "it checks the server's plans")
 	testkit.NeedsPostgres(t)
 	t.Parallel()
 	server, err := pgserver.Start(t.Context(), pgserver.Config{Settings: map[string]string{"fsync": "off", "autovacuum": "off",

@@ -32,6 +32,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestStore(t *testing.T) {
+	testkit.SkipUnderRace(t, "the conformance suite makes one call at a time")
 	testkit.Essential(t)
 	if !testkit.Full() {
 		few(t, "rapid.checks", "10") // each takes the server a second

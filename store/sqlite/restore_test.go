@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // stored makes a store that holds these events, and closes it.
@@ -116,6 +117,7 @@ func TestRestoreFilePutsALogAside(t *testing.T) {
 }
 
 func TestRestoreFileRefuses(t *testing.T) {
+	testkit.SkipUnderRace(t, "it makes one call at a time")
 	for name, c := range map[string]struct {
 		harm func(t *testing.T, path string)
 		code surehook.ErrorCode

@@ -62,6 +62,7 @@ var expensive = map[string]string{
 }
 
 func TestExpensiveExpressionsReachTheCostLimit(t *testing.T) {
+	testkit.SkipUnderRace(t, "it measures a cost")
 	for name, source := range expensive {
 		if got := try(t, Transform, source, largeData); !errors.Is(got.Failure, errCost) {
 			t.Errorf("%s: %v", name, got.Failure)
@@ -70,6 +71,7 @@ func TestExpensiveExpressionsReachTheCostLimit(t *testing.T) {
 }
 
 func TestOrdinaryExpressionsHandleLargeEvents(t *testing.T) {
+	testkit.SkipUnderRace(t, "it measures a cost")
 	for _, source := range []string{`event`, `slack(event)`, `event.data.l.map(n, {"n": n + 1})`, `event.data.s.lowerAscii().contains("b")`,
 		`event.data.l.transformMap(i, v, v).size()`, `event.data.l.sort()`, `event.data.merge({"a": 1})`, `event.data.s.truncate(80)`, `event.data.l.hasAny([2, 3])`} {
 		if got := try(t, Transform, source, largeData); got.Failure != nil {

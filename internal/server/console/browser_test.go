@@ -37,11 +37,18 @@ var chromium struct {
 	err  error
 }
 
+// findBrowser returns the path of Chromium, and leaves the test to make test-all.
+func findBrowser(t testing.TB) string {
+	t.Helper()
+	testkit.SkipUnderRace(t, "the tests without a browser cover the same handlers")
+	// The headless shell has no browser window to build for each tab, and needs far less CPU.
+	return testkit.Program(t, "chromium-headless-shell", "chromium", "chromium-browser", "google-chrome",
+		"/Applications/Chromium.app/Contents/MacOS/Chromium", "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome")
+}
+
 func sharedBrowser(t testing.TB) context.Context {
 	t.Helper()
-	// The headless shell has no browser window to build for each tab, and needs far less CPU.
-	path := testkit.Program(t, "chromium-headless-shell", "chromium", "chromium-browser", "google-chrome",
-		"/Applications/Chromium.app/Contents/MacOS/Chromium", "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome")
+	path := findBrowser(t)
 	chromium.once.Do(func() { chromium.ctx, chromium.err = startBrowser(path) })
 	if chromium.err != nil {
 		t.Fatal(chromium.err)
@@ -383,6 +390,7 @@ func (b *tab) looks(what, name string, everyPicture bool) {
 // stories runs a browser test on one store, which the test's name chooses, or on both in a
 // full run. The browser is most of the cost, and the tests without one use both stores.
 func stories(t *testing.T, f func(*testing.T, *site)) {
+	findBrowser(t) // skips before a server is started
 	t.Parallel()
 	if testkit.Full() {
 		both(t, func(t *testing.T, s *site) {

@@ -130,6 +130,7 @@ func only(scores []score, keep func(score) bool) []score {
 // every service time by 1 to 7 µs moved a count of seeds 1 to 150 by up to 2, and a mean
 // by up to 0.003. The limits for 150 receivers have the margins that covered those runs.
 func TestRandomReceivers(t *testing.T) {
+	testkit.Slow(t)
 	singleThreaded(t)
 	var scores []score
 	for i := range uint64(*simReceivers) {
