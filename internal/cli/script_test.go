@@ -23,6 +23,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
@@ -32,6 +33,7 @@ func TestMain(m *testing.M) {
 
 // Scripts that need no server.
 func TestScripts(t *testing.T) {
+	testkit.SkipUnderRace(t, "it starts a process for each command")
 	testscript.Run(t, testscript.Params{Dir: "testdata/tools", Cmds: scriptCmds(), RequireExplicitExec: true})
 }
 
@@ -39,6 +41,7 @@ func TestScripts(t *testing.T) {
 // address and its first admin key, $RECEIVER a receiver that takes everything,
 // $DATA the server's data directory.
 func TestClientScripts(t *testing.T) {
+	testkit.SkipUnderRace(t, "it starts a process for each command")
 	testscript.Run(t, testscript.Params{Dir: "testdata/client", Cmds: scriptCmds(), RequireExplicitExec: true, Setup: withServer})
 }
 

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -24,17 +23,18 @@ type watched struct {
 	t         *testing.T
 	dir, path string
 	reload    chan os.Signal
-	refuse    error
-	mu        sync.Mutex
-	used      []string // ids of the subscribers of each configuration
-	log       bytes.Buffer
+	log       testkit.Buffer
 	written   int64
+
+	mu     sync.Mutex
+	refuse error
+	used   []string // ids of the subscribers of each configuration
 }
 
-func (w *watched) Write(b []byte) (int, error) {
+func (w *watched) refuseWith(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.log.Write(b)
+	w.refuse = err
 }
 
 // write puts a file there; each writing has a time of its own.
@@ -77,7 +77,9 @@ func watchAfter(t *testing.T, before, f func(w *watched)) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var done sync.WaitGroup
 		done.Go(func() {
-			Watch(ctx, c, WatchOptions{Env: env(), Reload: w.reload, Log: slog.New(slog.NewTextHandler(w, nil))}, func(c *Config) error {
+			Watch(ctx, c, WatchOptions{Env: env(), Reload: w.reload, Log: slog.New(slog.NewTextHandler(&w.log, nil))}, func(c *Config) error {
+				w.mu.Lock()
+				defer w.mu.Unlock()
 				if w.refuse != nil {
 					return w.refuse
 				}
@@ -108,6 +110,8 @@ func (w *watched) pass() {
 
 func (w *watched) expect(used ...string) {
 	w.t.Helper()
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	if !slices.Equal(w.used, used) {
 		w.t.Errorf("used %q, want %q", w.used, used)
 	}
@@ -196,7 +200,7 @@ func TestWatch_ASecretThatComesLater(t *testing.T) {
 
 func TestWatch_WhatIsRefusedIsOfferedAgain(t *testing.T) {
 	watch(t, func(w *watched) {
-		w.refuse = errors.New("the store is away")
+		w.refuseWith(errors.New("the store is away"))
 		w.config(subscribers("b"))
 		w.pass()
 		w.pass()
@@ -204,7 +208,7 @@ func TestWatch_WhatIsRefusedIsOfferedAgain(t *testing.T) {
 		if n := strings.Count(w.log.String(), "the store is away"); n != 1 {
 			t.Errorf("told %d times", n)
 		}
-		w.refuse = nil
+		w.refuseWith(nil)
 		w.pass()
 		w.expect("b=one")
 	})

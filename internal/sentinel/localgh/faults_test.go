@@ -39,6 +39,7 @@ func (w *world) status(code int, header ...string) *played {
 // Whatever gh does, the look fails with words that help, and the next one finds
 // everything.
 func TestFaults(t *testing.T) {
+	testkit.SkipUnderRace(t, "it makes one call at a time")
 	w := newWorld(t)
 	for _, c := range []struct {
 		name, want string

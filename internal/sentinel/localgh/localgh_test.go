@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/sentinel/github"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/store/sqlite"
 )
 
@@ -40,7 +40,7 @@ type site struct {
 }
 
 func newSite(t *testing.T, w *world) *site {
-	s := &site{t: t, w: w, path: filepath.Join(t.TempDir(), "surehook.db")}
+	s := &site{t: t, w: w, path: enginetest.MigratedFile(t, t.TempDir())}
 	s.open()
 	t.Cleanup(s.close)
 	return s

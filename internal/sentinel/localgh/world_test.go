@@ -101,8 +101,12 @@ func newWorld(t *testing.T) *world {
 
 func (w *world) command() string { return filepath.Join(w.dir, "gh") }
 
+// env is called before each run of gh. The race detector cannot see through that process, so
+// the lock shows it that the test's earlier accesses come before those of run.
 func (w *world) env() []string {
-	return []string{"FAKE_GITHUB=" + w.url, "HOME=" + w.dir, "GH_DEBUG=api", "GH_HOST=example.com", "GH_TOKEN=gho_secret"}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return []string{"FAKE_GITHUB=" + w.url, "GORACE=atexit_sleep_ms=0", "HOME=" + w.dir, "GH_DEBUG=api", "GH_HOST=example.com", "GH_TOKEN=gho_secret"}
 }
 
 // do changes the world, a minute later.
