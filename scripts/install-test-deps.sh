@@ -88,12 +88,12 @@ find_missing() {
 		if ! have apt-get && have brew; then brew=" $formula"; else apt=' postgresql'; fi
 	fi
 	if [ "$suite" = test ]; then return; fi
-	have chromium-headless-shell chromium chromium-browser google-chrome \
-		/Applications/Chromium.app/Contents/MacOS/Chromium '/Applications/Google Chrome.app/Contents/MacOS/Google Chrome' ||
-		apt="$apt chromium-headless-shell"
 	have git || apt="$apt git"
-	have nginx /usr/sbin/nginx || apt="$apt nginx"
 	if [ "$suite" = test-all ]; then
+		have chromium-headless-shell chromium chromium-browser google-chrome \
+			/Applications/Chromium.app/Contents/MacOS/Chromium '/Applications/Google Chrome.app/Contents/MacOS/Google Chrome' ||
+			apt="$apt chromium-headless-shell"
+		have nginx /usr/sbin/nginx || apt="$apt nginx"
 		have pgbouncer /usr/sbin/pgbouncer || apt="$apt pgbouncer"
 		# apache2-bin has the server and its modules, and no service.
 		have apache2 /usr/sbin/apache2 httpd /usr/sbin/httpd || apt="$apt apache2-bin"
