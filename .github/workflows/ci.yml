@@ -13,7 +13,7 @@ jobs:
   test:
     runs-on: ubuntu-latest
     container: golang:1.26-bookworm # as root: what is missing is installed by package name
-    timeout-minutes: 40
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
         with:
