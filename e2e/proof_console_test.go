@@ -21,7 +21,7 @@ import (
 )
 
 // How fast a page must be, and how small. Only make proof checks the time, which depends on the
-// machine and its other work. In make test, growthtest limits the SQL work of each page instead.
+// machine and its other work. In make test-all, growthtest limits the SQL work of each page instead.
 const (
 	pageTime  = 100 * time.Millisecond
 	pageBytes = 100 << 10
