@@ -140,6 +140,9 @@ type stsProxy struct {
 	responses testkit.Buffer
 }
 
+// allowSTSProxy lets a node reach both moto and an stsProxy.
+const allowSTSProxy = "SUREHOOK_ALLOW_NETWORKS=127.0.0.1/32,::1/128"
+
 func newSTSProxy(t *testing.T, moto *motoserver.Server) *stsProxy {
 	listener, err := net.Listen("tcp", "[::1]:0")
 	check(t, err)
@@ -161,7 +164,7 @@ func newSTSProxy(t *testing.T, moto *motoserver.Server) *stsProxy {
 func testGuardedSTS(t *testing.T, moto *motoserver.Server) {
 	sts := newSTSProxy(t, moto)
 	env := moto.NewUser(t, motoserver.Allow("sts:AssumeRole")).Env(sts.addr)
-	n := startNode(t, "", append(env, "SUREHOOK_ALLOW_NETWORKS=127.0.0.1/32,::1/128")...)
+	n := startNode(t, "", append(env, allowSTSProxy)...)
 	acme := admin(t, n).tenant("acme")
 	to := queueTarget(moto.NewQueue(t))
 	input := to.input(role(acme.newRole(moto)))

@@ -22,7 +22,7 @@ var temporaryCredential = regexp.MustCompile(`<(?:AccessKeyId|SecretAccessKey|Se
 func testSecrets(t *testing.T, moto *motoserver.Server, dsn string) {
 	sts := newSTSProxy(t, moto)
 	server := moto.NewUser(t, motoserver.Allow("*"))
-	n := startNode(t, dsn, append(server.Env(sts.addr), "SUREHOOK_LOG_LEVEL=debug")...)
+	n := startNode(t, dsn, append(server.Env(sts.addr), allowSTSProxy, "SUREHOOK_LOG_LEVEL=debug")...)
 	a := admin(t, n)
 	user := moto.NewUser(t, motoserver.Allow("*"))
 	wrong := motoserver.Keys{ID: user.ID, Secret: "planted-wrong-secret"}
