@@ -186,15 +186,21 @@ func steppingBed(t *testing.T, change ...func(*engine.Options)) (b *bed, step fu
 	}
 }
 
+// openWithCheckpoint opens a new store, and waits until it has a trusted time.
+func (b *bed) openWithCheckpoint() {
+	b.t.Helper()
+	b.open()
+	b.until("the first checkpoint", func() bool {
+		_, err := b.store.Setting(b.t.Context(), "clock_checkpoint")
+		return err == nil
+	})
+}
+
 func TestEventsAcceptedByAWrongClockKeepTheirRealRetention(t *testing.T) {
 	for _, wrong := range []time.Duration{400 * day, 10 * day, -400 * day} {
 		t.Run(wrong.String(), func(t *testing.T) {
 			b, step := steppingBed(t, keep30Days)
-			b.open()
-			b.until("the first checkpoint", func() bool {
-				_, err := b.store.Setting(t.Context(), "clock_checkpoint")
-				return err == nil
-			})
+			b.openWithCheckpoint()
 			step(wrong)
 			misdated := b.publish("a", `1`).ID
 			step(-wrong)
@@ -216,7 +222,7 @@ func TestEventsAcceptedByAWrongClockKeepTheirRealRetention(t *testing.T) {
 
 func TestReplayStartedWhileTheClockIsAheadQueuesEveryEvent(t *testing.T) {
 	b, step := steppingBed(t, keep30Days)
-	b.open()
+	b.openWithCheckpoint()
 	r := receivertest.New(t, nil)
 	ep, _ := b.hook(r)
 	if _, err := b.UpdateWebhook(t.Context(), ep.ID, engine.Patch{Enabled: new(false)}, engine.Actor{}); err != nil {
@@ -237,7 +243,7 @@ func TestRangeReplayFindsEventsAroundThoseWithWrongTimes(t *testing.T) {
 	for _, wrong := range []time.Duration{400 * day, -5 * time.Hour} {
 		t.Run(wrong.String(), func(t *testing.T) {
 			b, step := steppingBed(t, keep30Days)
-			b.open()
+			b.openWithCheckpoint()
 			since := b.now().Add(-time.Minute)
 			want := []string{b.publishFor("", "a.b")}
 			step(wrong)
@@ -264,7 +270,7 @@ func (fullDisk) Append(context.Context, int64, []surehook.Append) ([]surehook.Ap
 
 func TestShorterRetentionFreesAFullDiskWhileTheClockIsInDoubt(t *testing.T) {
 	b, step := steppingBed(t, keep30Days)
-	b.open()
+	b.openWithCheckpoint()
 	old := b.publish("a", `1`).ID
 	b.leap(10 * day)
 	young := b.publish("a", `2`).ID
