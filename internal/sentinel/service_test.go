@@ -153,9 +153,10 @@ func (w *world) until(what string, ok func() bool) {
 // A crash between the provider's watch and the sentinel's row leaves no watch.
 func TestACrashLeavesNoWatch(t *testing.T) {
 	both(t, func(t *testing.T, w *world) {
-		w.after = 300 * time.Millisecond
+		w.after = time.Millisecond
 		w.stop()
 		w.start()
+		_ = w.Stop(t.Context()) // so that the watch is not cancelled before the crash
 		w.p.onCreate = func() error { return w.store.Close() } // nothing can be written from here on
 		if v, err := w.create(); err == nil {
 			t.Fatalf("%+v", v)
@@ -165,7 +166,7 @@ func TestACrashLeavesNoWatch(t *testing.T) {
 		}
 		w.stop()
 		w.p.onCreate = nil
-		w.after = time.Hour // the abandoned watch keeps its stored time
+		w.after = 0 // the default; the abandoned watch keeps its stored time
 		w.start()
 		w.until("the watch is cancelled", func() bool { return w.look() == 0 })
 		if _, err := w.create(); err != nil || len(w.p.live()) != 1 {
