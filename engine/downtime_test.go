@@ -243,7 +243,7 @@ func TestRangeReplayFindsEventsAroundThoseWithWrongTimes(t *testing.T) {
 	for _, wrong := range []time.Duration{400 * day, -5 * time.Hour} {
 		t.Run(wrong.String(), func(t *testing.T) {
 			b, step := steppingBed(t, keep30Days)
-			b.openWithCheckpoint()
+			b.open()
 			since := b.now().Add(-time.Minute)
 			want := []string{b.publishFor("", "a.b")}
 			step(wrong)
@@ -259,6 +259,27 @@ func TestRangeReplayFindsEventsAroundThoseWithWrongTimes(t *testing.T) {
 			r.requireArrived(want)
 		})
 	}
+}
+
+func TestRangeReplayAfterAStepBackFindsEventsBeforeTheLastCheckpoint(t *testing.T) {
+	b, step := steppingBed(t, keep30Days)
+	b.openWithCheckpoint()
+	since := b.now().Add(-time.Minute)
+	want := []string{b.publishFor("", "a.b"), b.publishFor("", "a.b")}
+	b.leap(6 * time.Minute)
+	b.pruneUntil("a checkpoint after the events", func() bool {
+		text, err := b.store.Setting(t.Context(), "clock_checkpoint")
+		return err == nil && !strings.Contains(string(text), `"event":0`)
+	})
+	step(-5 * time.Hour)
+	b.publishFor("", "not.subscribed")
+	step(5 * time.Hour)
+	want = append(want, b.publishFor("", "a.b"))
+
+	r := newRecovery(b)
+	request := engine.ReplayRequest{Since: since, AcceptedSince: since, Until: b.now().Add(time.Minute)}
+	r.finish(r.StartReplay(t.Context(), r.ep.ID, request, engine.Actor{}))
+	r.requireArrived(want)
 }
 
 // fullDisk refuses events as a store with a full disk does.

@@ -105,7 +105,7 @@ func (e *Engine) auditedOutage(ctx context.Context, ep *surehook.Endpoint) (*out
 		if p.After, err = e.keyBefore(ctx, ep, p.Start); err != nil {
 			return nil, err
 		}
-		if p.Last, err = e.lastAcceptedBefore(ctx, p.End.Add(clockSlack)); err != nil {
+		if p.Last, err = e.lastAcceptedBefore(ctx, p.End.Add(clockSlack), math.MaxInt64); err != nil {
 			return nil, err
 		}
 	}

@@ -212,12 +212,13 @@ func (e *Engine) keyBefore(ctx context.Context, ep *surehook.Endpoint, t time.Ti
 	if t.IsZero() {
 		return 0, nil
 	}
-	key, err := e.lastAcceptedBefore(ctx, t.Add(-clockSlack))
+	// After the clock is set back, an event with an early time can follow later events, so
+	// only the events whose times are known to ascend are searched.
+	key, err := e.lastAcceptedBefore(ctx, t.Add(-clockSlack), e.jobs.checkpoints.OrderedUpTo())
 	if err != nil {
 		return 0, err
 	}
-	// If the clock was set back, that event can follow later ones, or those that the endpoint skipped.
-	key = min(key, e.jobs.checkpoints.OrderedUpTo())
+	// For the same reason, that event can follow events that the endpoint skipped.
 	periods, err := e.disabledPeriods(ctx, ep, t.Truncate(time.Millisecond))
 	if err != nil {
 		return 0, err
@@ -244,9 +245,13 @@ func (e *Engine) keyBefore(ctx context.Context, ep *surehook.Endpoint, t time.Ti
 	}
 }
 
-// lastAcceptedBefore returns the highest key of an event that was accepted before t, or 0.
-func (e *Engine) lastAcceptedBefore(ctx context.Context, t time.Time) (int64, error) {
-	events, err := e.store.ListEvents(ctx, surehook.EventFilter{Until: t}, surehook.Page{Limit: 1})
+// lastAcceptedBefore returns the highest key, up to maxKey, of an event that was accepted before t, or 0.
+func (e *Engine) lastAcceptedBefore(ctx context.Context, t time.Time, maxKey int64) (int64, error) {
+	page := surehook.Page{Limit: 1}
+	if maxKey < math.MaxInt64 {
+		page.Cursor = maxKey + 1
+	}
+	events, err := e.store.ListEvents(ctx, surehook.EventFilter{Until: t}, page)
 	if err != nil || len(events) == 0 {
 		return 0, err
 	}
