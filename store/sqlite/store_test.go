@@ -4,12 +4,10 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/store/storetest"
 )
 
 func TestStore(t *testing.T) {
-	testkit.SkipUnderRace(t, "the conformance suite makes one call at a time")
 	storetest.Run(t, func(t *testing.T, clock *storetest.Clock) (surehook.Store, func() surehook.Store) {
 		path := migratedFile(t)
 		s := reopenable(t, path, Options{Now: clock.Now, FreeFloor: -1})
