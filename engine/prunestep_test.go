@@ -2,12 +2,14 @@ package engine_test
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // delayedPrune holds the first step of retention for one tenant, or for the tenants without
@@ -59,23 +61,31 @@ func isClosed(c chan struct{}) func() bool {
 func TestAStepBackDuringRetentionKeepsANewEvent(t *testing.T) {
 	for name, tenant := range map[string]string{"default period": "", "tenant's period": "acme"} {
 		t.Run(name, func(t *testing.T) {
-			b, step := steppingBed(t, keep30Days)
-			store := &delayedPrune{tenant: tenant, arrived: make(chan struct{}), resume: make(chan struct{}), ended: make(chan struct{})}
-			b.wrap = func(s surehook.Store) surehook.Store {
-				store.Store = s
-				return store
-			}
-			b.open()
-			b.require(b.PutTenant(t.Context(), &surehook.Tenant{ID: "acme", EventsDays: 7}, "tenant.put", engine.Actor{}))
-			b.pruneUntil("retention to start", isClosed(store.arrived))
-
-			step(-400 * day)
-			id := b.publishFor(tenant, "a")
-			close(store.resume)
-			b.until("the step to end", isClosed(store.ended))
-			if !b.there(id) {
-				t.Error("retention deleted an event that had just been accepted")
-			}
+			enginetest.EachStore(t, func(t *testing.T, dsn string) { testStepBackDuringRetention(t, dsn, tenant) })
 		})
+	}
+}
+
+func testStepBackDuringRetention(t *testing.T, dsn, tenant string) {
+	b, step := steppingBed(t, keep30Days)
+	b.dsn = dsn
+	if dsn != "" { // only the database's clock steps
+		step = func(d time.Duration) { b.sql(fmt.Sprint(`UPDATE surehook.test_clock SET ahead = `, d.Milliseconds())) }
+	}
+	store := &delayedPrune{tenant: tenant, arrived: make(chan struct{}), resume: make(chan struct{}), ended: make(chan struct{})}
+	b.wrap = func(s surehook.Store) surehook.Store {
+		store.Store = s
+		return store
+	}
+	b.open()
+	b.require(b.PutTenant(t.Context(), &surehook.Tenant{ID: "acme", EventsDays: 7}, "tenant.put", engine.Actor{}))
+	b.pruneUntil("retention to start", isClosed(store.arrived))
+
+	step(-400 * day)
+	id := b.publishFor(tenant, "a")
+	close(store.resume)
+	b.until("the step to end", isClosed(store.ended))
+	if !b.there(id) {
+		t.Error("retention deleted an event that had just been accepted")
 	}
 }

@@ -183,3 +183,14 @@ func (s *Store) countExpired(ctx context.Context, tx pgx.Tx, expired row.Expired
 	}
 	return nil
 }
+
+// cutoffOutdated reports whether the database's clock has stepped back past the cutoff that
+// the engine computed, which the engine notices only later. A new event may then be dated
+// before the cutoff, so call it after selecting the events or days to delete.
+func (s *Store) cutoffOutdated(ctx context.Context, q querier, before time.Time) (bool, error) {
+	if storage.ExpiryOf(ctx).ClockStepped == nil {
+		return false, nil // any other caller may choose a cutoff in the future
+	}
+	now, err := s.now(ctx, q)
+	return now < millis(before), err
+}

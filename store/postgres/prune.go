@@ -35,6 +35,9 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 	if err != nil {
 		return 0, false, wrap(err)
 	}
+	if outdated, err := s.cutoffOutdated(ctx, s.pool, before); err != nil || outdated {
+		return 0, false, wrap(err)
+	}
 	expiry := storage.ExpiryOf(ctx)
 	for _, d := range days { // the oldest first, and one step of it
 		if s.days.fresh(d) {
@@ -416,6 +419,9 @@ func (s *Store) pruneOfTenant(ctx context.Context, tx pgx.Tx, step *expiryStep, 
 		AND NOT EXISTS (SELECT 1 FROM surehook.pending p WHERE p.event_key = e.key AND p.owner IS NOT NULL OFFSET 0) ORDER BY e.tenant, e.key LIMIT $3`),
 		tenant, timeKey(before), limit, millis(before))
 	if err != nil || len(keys) == 0 {
+		return 0, false, err
+	}
+	if outdated, err := s.cutoffOutdated(ctx, tx, before); err != nil || outdated {
 		return 0, false, err
 	}
 	rows, spared, err := step.collect(ctx, tx, s.q(`SELECT event_key, endpoint_key, id, attempt, first_attempt, due FROM surehook.pending

@@ -16,7 +16,8 @@ type Expiry struct {
 	// Expired receives the number of deliveries that a committed step ended at an endpoint.
 	Expired func(endpoint int64, deliveries int)
 	// ClockStepped reports whether the clock has stepped since the cutoff was computed. A new
-	// event may then be dated before the cutoff. SQLite calls it inside the transaction.
+	// event may then be dated before the cutoff. SQLite calls it inside the transaction. If
+	// it is set, PostgreSQL compares the cutoff with the database's clock instead.
 	ClockStepped func() bool
 	// KeepFrom and KeepTo, if set, make Prune on PostgreSQL leave out the days between them.
 	KeepFrom, KeepTo time.Time
