@@ -47,7 +47,7 @@ func (c *cost) print(out io.Writer) {
 
 // report prints the slow tests, and then the packages with the most expensive last.
 func report(out io.Writer, samples []sample, tests []*testlog.Test) {
-	fmt.Fprintln(out, " elapsed  test")
+	fmt.Fprintf(out, " elapsed  test of at least %g s\n", slowTest)
 	slices.SortFunc(tests, func(a, b *testlog.Test) int { return cmp.Compare(a.Elapsed, b.Elapsed) })
 	for _, test := range tests {
 		if test.Elapsed >= slowTest {

@@ -15,6 +15,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 
 	"github.com/surehook/surehook/scripts/internal/testlog"
@@ -23,7 +24,11 @@ import (
 var errTestsFailed = errors.New("tests failed")
 
 func main() {
-	if err := run(context.Background(), os.Args[1:], os.Stdout); err != nil {
+	// go test removes its build directory after an interrupt only if its output is still read.
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	err := run(ctx, os.Args[1:], os.Stdout)
+	stop()
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "testrun:", err)
 		os.Exit(1)
 	}
@@ -63,6 +68,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 func goTest(ctx context.Context, args []string, out io.Writer) (*testlog.Log, error) {
 	cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-json"}, args...)...) //nolint:gosec // the developer's own arguments
 	cmd.Stderr = os.Stderr
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	return testlog.Run(cmd, out)
 }
 

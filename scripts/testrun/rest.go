@@ -76,6 +76,7 @@ func (r rest) runPackages(ctx context.Context, packages []string, names map[stri
 	}
 	for _, log := range logs {
 		total.Packages = append(total.Packages, log.Packages...)
+		total.FailedPackages = append(total.FailedPackages, log.FailedPackages...)
 		total.Tests = append(total.Tests, log.Tests...)
 		total.Failed = total.Failed || log.Failed
 	}

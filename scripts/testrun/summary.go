@@ -22,32 +22,62 @@ var commands = []struct {
 	{testkit.All, "test-all"},
 }
 
-// summarize prints the number of tests by outcome, and then the left-out tests by reason.
+// summarize prints the number of tests by outcome, and then the failures or the left-out tests.
 func summarize(out io.Writer, log *testlog.Log) {
-	outcomes := map[string]int{}
-	reasons := map[string]map[string]int{} // by tier
+	var passed, failed, skipped, leftOut int
 	for _, test := range log.Tests {
-		outcomes[test.Outcome]++
-		if test.Tier == "" {
-			continue
+		switch {
+		case test.Tier != "":
+			leftOut++
+		case test.Outcome == testlog.Pass:
+			passed++
+		case test.Outcome == testlog.Skip:
+			skipped++
+		default:
+			failed++
 		}
-		if reasons[test.Tier] == nil {
-			reasons[test.Tier] = map[string]int{}
-		}
-		reasons[test.Tier][test.Reason]++
 	}
-	failed := len(log.Tests) - outcomes[testlog.Pass] - outcomes[testlog.Skip]
-	fmt.Fprintf(out, "\n%d passed, %d failed, %d skipped\n", outcomes[testlog.Pass], failed, outcomes[testlog.Skip])
+	fmt.Fprintf(out, "\n%d passed, %d failed, %d skipped, %d left out\n", passed, failed, skipped, leftOut)
+	if log.Failed {
+		listFailures(out, log)
+	} else {
+		listLeftOut(out, log)
+	}
+}
 
+func listFailures(out io.Writer, log *testlog.Log) {
+	for _, pkg := range log.FailedPackages {
+		fmt.Fprintf(out, "\nFAIL %s\n", pkg)
+		for _, test := range log.Tests {
+			if test.Package != pkg {
+				continue
+			}
+			switch test.Outcome {
+			case testlog.Fail:
+				fmt.Fprintf(out, "    %s\n", test.Name)
+			case "":
+				fmt.Fprintf(out, "    %s did not finish\n", test.Name)
+			}
+		}
+	}
+}
+
+func listLeftOut(out io.Writer, log *testlog.Log) {
 	for _, c := range commands {
-		counts := reasons[c.tier.String()]
-		if counts == nil {
+		counts := map[string]int{} // by reason
+		for _, test := range log.Tests {
+			if test.Tier == c.tier.String() {
+				counts[test.Reason]++
+			}
+		}
+		if len(counts) == 0 {
 			continue
 		}
 		fmt.Fprintf(out, "\nTests left out, by reason: %s.\n", describe(counts))
 		fmt.Fprintf(out, "Run them with: make %s\n", c.target)
 		if c.tier == testkit.All {
-			fmt.Fprintf(out, "It also runs the race detector. For one package: %s=%s go test ./engine\n", testkit.TierEnv, c.tier)
+			fmt.Fprintf(out, "For one package, run: %s=%s go test ./engine\n", testkit.TierEnv, c.tier)
+			fmt.Fprintf(out, "The race run is left out too, and make %s ends with it.\n", c.target)
 		}
 	}
 }

@@ -49,8 +49,8 @@ func TestEachTestRunsInExactlyOneStage(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, second)
 	}
-	wantOutput(t, first, "ok  \t", "0 failed, 4 skipped", "slow (2), PostgreSQL (1).\nRun them with: make test-all", "root (1).\nRun them with: make test-install")
-	wantOutput(t, second, "0 failed, 1 skipped", "make test-install")
+	wantOutput(t, first, "ok  \t", "0 failed, 0 skipped, 4 left out", "slow (2), PostgreSQL (1).\nRun them with: make test-all", "root (1).\nRun them with: make test-install")
+	wantOutput(t, second, "0 failed, 0 skipped, 1 left out", "make test-install")
 
 	data, err := os.ReadFile(trace)
 	if err != nil {
@@ -77,8 +77,18 @@ func TestFailuresShowTheirOutput(t *testing.T) {
 	if !errors.Is(err, errTestsFailed) {
 		t.Errorf("got %v", err)
 	}
-	wantOutput(t, out, "the wrong result", "the last words", "FAIL\t", "1 passed, 2 failed, 0 skipped")
+	wantOutput(t, out, "the wrong result", "the last words", "FAIL\t", "1 passed, 2 failed, 0 skipped",
+		"testdata/fixture\n    TestBrokenAssertion\n    TestBrokenProcess did not finish\n")
 	if strings.Contains(out, "a passing test's log") {
 		t.Errorf("the output has a passing test's log:\n%s", out)
 	}
+}
+
+func TestSummaryNamesAPackageThatDoesNotCompile(t *testing.T) {
+	testkit.DependOnSources(t)
+	out, err := runFixture(t, testkit.Basic, "--", "-vet=off", "./testdata/uncompilable")
+	if !errors.Is(err, errTestsFailed) {
+		t.Errorf("got %v", err)
+	}
+	wantOutput(t, out, "undefined: missing", "0 left out\n\nFAIL github.com/surehook/surehook/scripts/testrun/testdata/uncompilable\n")
 }

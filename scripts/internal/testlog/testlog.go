@@ -33,9 +33,10 @@ type Test struct {
 
 // A Log holds the results of go test, in the order in which packages and tests started.
 type Log struct {
-	Packages []string
-	Tests    []*Test
-	Failed   bool // go test exited with an error
+	Packages       []string
+	FailedPackages []string // also those that did not compile
+	Tests          []*Test
+	Failed         bool // go test exited with an error
 }
 
 // Run runs a go test -json command. It writes what go test prints without -json to out:
@@ -148,6 +149,7 @@ func (r *reader) finish(e event) {
 	case Pass:
 		fmt.Fprint(r.out, lastLine(output))
 	case Fail:
+		r.log.FailedPackages = append(r.log.FailedPackages, e.Package)
 		fmt.Fprint(r.out, r.failures(e.Package)+output)
 	}
 }
