@@ -214,7 +214,7 @@ func (s *Server) start(ctx context.Context) error {
 	cmd.Stdout, cmd.Stderr = log, log
 	p, err := launch(cmd)
 	if err != nil {
-		return fmt.Errorf("pgserver: %w", err)
+		return fmt.Errorf("pgserver: %w%s", err, s.permissionHint(err))
 	}
 	s.proc = p
 	err = s.ready(ctx, p)

@@ -94,11 +94,15 @@ func (s *Server) run(ctx context.Context, program string, args ...string) error 
 	if err == nil {
 		return nil
 	}
-	hint := ""
-	if errors.Is(err, os.ErrPermission) {
-		hint = fmt.Sprintf("; user %s must be able to reach %s and %s: name another place for the server in Config.Dir or TMPDIR", s.user.name, s.bin, s.dir)
+	return fmt.Errorf("pgserver: %s: %w%s\n%s", program, err, s.permissionHint(err), tail(string(out)))
+}
+
+// permissionHint explains a program that could not be started, or returns "".
+func (s *Server) permissionHint(err error) string {
+	if !errors.Is(err, os.ErrPermission) {
+		return ""
 	}
-	return fmt.Errorf("pgserver: %s: %w%s\n%s", program, err, hint, tail(string(out)))
+	return fmt.Sprintf("; user %s must be able to reach %s and %s: name another place for the server in Config.Dir or TMPDIR", s.user.name, s.bin, s.dir)
 }
 
 // guardScript waits until the process that started it is gone, which closes its

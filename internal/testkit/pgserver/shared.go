@@ -167,11 +167,14 @@ func (s *Server) drop(name string) error {
 
 // admin connects to the database that is always there.
 func (s *Server) admin(ctx context.Context) (*pgx.Conn, error) {
-	dsn := s.DSN("postgres")
 	if s.external != nil {
-		dsn = s.external.String()
+		conn, err := pgx.Connect(ctx, s.external.String())
+		if err != nil {
+			return nil, fmt.Errorf("pgserver: %s: %w", Env, err)
+		}
+		return conn, nil
 	}
-	conn, err := pgx.Connect(ctx, dsn)
+	conn, err := pgx.Connect(ctx, s.DSN("postgres"))
 	if err != nil {
 		return nil, fmt.Errorf("pgserver: %w; the server said:\n%s", err, tail(s.Log()))
 	}
