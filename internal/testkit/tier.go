@@ -69,6 +69,7 @@ func Require(t testing.TB, tier Tier, reason string) {
 var essential sync.Map
 
 // Essential keeps a test and its subtests in make test, even if they call Slow or need PostgreSQL.
+// It must be called before them.
 func Essential(t testing.TB) {
 	essential.Store(t.Name(), true)
 }
