@@ -28,6 +28,8 @@ type budget struct {
 // The allocations include those of the test's HTTP client and receiver.
 func TestAllocationsPerEvent(t *testing.T) {
 	testkit.SkipUnderRace(t, "it changes what is allocated")
+	// With one thread, the goroutines can run in the same, costlier order in every round.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		limit := budget{alone: 181, batched: 74}
 		if dsn != "" {
