@@ -23,7 +23,9 @@ each_link() {
 print_name() { echo "$1"; }
 
 disable_if_new() {
-	if grep -qxF -e "$1" "$state"; then return; fi
+	while IFS= read -r enabled; do
+		if [ "$enabled" = "$1" ]; then return; fi
+	done <"$state"
 	echo "Disabling $2"
 	case $2 in
 	# Without any link, the package's next upgrade would enable the init script again.
