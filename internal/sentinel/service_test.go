@@ -156,7 +156,7 @@ func TestACrashLeavesNoWatch(t *testing.T) {
 		w.after = time.Millisecond
 		w.stop()
 		w.start()
-		_ = w.Stop(t.Context()) // so that the watch is not cancelled before the crash
+		_ = w.Stop(t.Context())                                // so that the watch is not cancelled before the crash
 		w.p.onCreate = func() error { return w.store.Close() } // nothing can be written from here on
 		if v, err := w.create(); err == nil {
 			t.Fatalf("%+v", v)
