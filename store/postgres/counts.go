@@ -17,7 +17,7 @@ func (s *Store) Counts(ctx context.Context) (surehook.Counts, error) {
 			(SELECT count(*) FROM surehook.endpoints WHERE consecutive_failures >= 10 AND enabled AND NOT deleted),
 			count(*) FILTER (WHERE expires_at > c.now), count(*) FILTER (WHERE expires_at <= c.now),
 			coalesce((SELECT occurred_at FROM surehook.outbox ORDER BY id LIMIT 1), 0)
-			FROM surehook.nodes, (SELECT surehook.clock() AS now OFFSET 0) c`)).Scan(&out.Failing, &out.Leases, &out.ExpiredLeases, &oldest)
+			FROM surehook.nodes, surehook.clock() c(now)`)).Scan(&out.Failing, &out.Leases, &out.ExpiredLeases, &oldest)
 	})
 	out.Undispatched = at(oldest)
 	return out, err

@@ -76,7 +76,7 @@ func (s *Store) PendingCount(ctx context.Context) (surehook.PendingCount, error)
 		return tx.QueryRow(ctx, s.q(`SELECT count(*) FILTER (WHERE owned), count(*) FILTER (WHERE ready AND NOT held), count(*) FILTER (WHERE NOT owned AND NOT ready),
 			count(*) FILTER (WHERE ready AND held), coalesce(min(due) FILTER (WHERE ready AND NOT held), 0)
 			FROM (SELECT p.owner IS NOT NULL AS owned, p.owner IS NULL AND p.due <= t.ms AS ready, p.endpoint_key IN (`+heldSQL+`) AS held, p.due
-				FROM surehook.pending p, (SELECT surehook.clock() AS ms OFFSET 0) t) x`)).Scan(&n.Owned, &n.Due, &n.Waiting, &n.Held, &oldest)
+				FROM surehook.pending p, surehook.clock() t(ms)) x`)).Scan(&n.Owned, &n.Due, &n.Waiting, &n.Held, &oldest)
 	})
 	n.OldestDue = at(oldest)
 	return n, err

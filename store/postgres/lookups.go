@@ -19,6 +19,9 @@ import (
 //   - A condition that would admit another, partial index is disguised, as in notDeleted.
 //
 // TestHotStatementsDoNotDependOnStatistics counts their buffers.
+//
+// A subquery in FROM may run again for each row of a join, even with OFFSET 0. To give all rows
+// the same time, read the clock in a scalar subquery, or name the function itself in FROM.
 const (
 	// indexSettings continues a SELECT list.
 	indexSettings = `set_config('enable_hashjoin', 'off', true), set_config('enable_mergejoin', 'off', true),

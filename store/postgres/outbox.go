@@ -82,7 +82,7 @@ func (s *Store) PutOff(ctx context.Context, events []surehook.PutOff) error {
 	}
 	return wrap(s.do(ctx, s.q(`UPDATE surehook.outbox b SET refused = b.refused + 1, refused_at = CASE WHEN b.refused = 0 THEN c.now ELSE b.refused_at END,
 		retry_at = c.now + x.wait
-		FROM unnest($1::bigint[], $2::int[], $3::bigint[]) x(id, refused, wait), (SELECT surehook.clock() AS now OFFSET 0) c
+		FROM unnest($1::bigint[], $2::int[], $3::bigint[]) x(id, refused, wait), surehook.clock() c(now)
 		WHERE b.id = ANY(ARRAY[x.id]) AND b.refused = x.refused`), ids, refused, waits))
 }
 

@@ -31,8 +31,8 @@ const (
 var moves = map[surehook.Decision]string{
 	surehook.Release: `UPDATE surehook.pending p SET owner = NULL FROM ` + moved + guarded + found,
 	surehook.Again: `UPDATE surehook.pending p SET owner = NULL, attempt = p.attempt + 1, first_attempt = p.first_attempt + x.extra::int,
-		lost = 0, due = t.ms + x.wait
-		FROM ` + moved + `, (SELECT surehook.clock() AS ms OFFSET 0) t` + guarded + ` RETURNING x.n, p.due, coalesce(p.order_key, 0)`,
+		lost = 0, due = (SELECT surehook.clock()) + x.wait
+		FROM ` + moved + guarded + ` RETURNING x.n, p.due, coalesce(p.order_key, 0)`,
 	surehook.Bury:   `DELETE FROM surehook.pending p USING ` + moved + removable + found,
 	surehook.Finish: `DELETE FROM surehook.pending p USING ` + moved + itsRow + found,
 	surehook.Skip:   `DELETE FROM surehook.pending p USING ` + moved + removable + found,
