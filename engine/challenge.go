@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/lifecycle"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"
@@ -89,14 +90,11 @@ func (e *Engine) verify(ctx context.Context, principal string, ep *surehook.Endp
 	if e.passed.fresh(key, e.now()) {
 		return nil
 	}
-	leave, err := e.enter()
+	ctx, leave, err := e.gate.EnterCancelable(ctx)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(e.ctx, cancel)() // a stop doesn't wait for the receiver
 	if err := e.challenge(ctx, ep.ID, t, secret); err != nil {
 		return err
 	}
@@ -125,7 +123,7 @@ func (e *Engine) challenge(ctx context.Context, id string, to *egress.Target, se
 		{Name: p.IDHeader, Value: msg}, {Name: p.TimestampHeader, Value: strconv.FormatInt(now, 10)}, {Name: p.SignatureHeader, Value: signer.Sign(msg, now, body)}}})
 	if res.Cancelled {
 		if e.ctx.Err() != nil {
-			return errStopping
+			return lifecycle.ErrStopping
 		}
 		return context.Cause(ctx)
 	}

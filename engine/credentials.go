@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/surehook/surehook/engine/internal/lifecycle"
 )
 
 // sealRetryInterval is the time between attempts to seal existing credentials.
@@ -33,12 +35,10 @@ func (e *Engine) sealCredentials(ctx context.Context) {
 	if attempt(ctx) {
 		return
 	}
-	e.bg.Go(func() {
+	e.gate.Go(func() {
 		for done := false; !done; done = attempt(e.ctx) {
-			select {
-			case <-e.ctx.Done():
+			if lifecycle.Sleep(e.ctx, sealRetryInterval) != nil {
 				return
-			case <-time.After(sealRetryInterval):
 			}
 		}
 	})

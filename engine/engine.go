@@ -40,6 +40,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/fanout"
+	"github.com/surehook/surehook/engine/internal/lifecycle"
 	"github.com/surehook/surehook/engine/internal/meter"
 	"github.com/surehook/surehook/engine/internal/retention"
 	"github.com/surehook/surehook/internal/core/accept"
@@ -222,8 +223,7 @@ type Engine struct {
 	handoff     *handoff      // nil: nobody listens
 
 	ctx     context.Context // ends the background loops
-	cancel  context.CancelFunc
-	bg      sync.WaitGroup
+	gate    *lifecycle.Gate
 	notices sync.WaitGroup
 	jobs    jobs
 
@@ -231,10 +231,6 @@ type Engine struct {
 	retention *retention.Pruner
 
 	erasures erasureCount // those that the lanes were asked about; follow's alone
-
-	gate    sync.RWMutex // held for reading by callers that append or start something
-	stopped bool
-	started bool
 }
 
 // New makes an engine on an open store, which stays the caller's to close, after
@@ -287,7 +283,8 @@ func New(opt Options) (*Engine, error) {
 	e.refresh = newReloader(opt.Store.Lease().Generation)
 	e.erasures.generation = e.refresh.generation.Load()
 	e.replayQueue = newReplayQueue()
-	e.ctx, e.cancel = context.WithCancel(context.Background())
+	e.gate = lifecycle.NewGate()
+	e.ctx = e.gate.Context()
 	if e.caps.Credentials != nil {
 		e.caps.Credentials.SetDefaultKeys(keys) // endpoints can be managed before Start
 	}
@@ -308,20 +305,20 @@ func setDefaults(o *Options) {
 	if o.Version == "" {
 		o.Version = "dev"
 	}
-	o.MaxInFlight = orDefault(o.MaxInFlight, 4096)
-	o.MaxMemory = orDefault(o.MaxMemory, 16<<20)
-	o.MaxEventBytes = orDefault(o.MaxEventBytes, accept.Usual.Bytes)
-	o.MaxSubjects = orDefault(o.MaxSubjects, accept.Usual.Subjects)
-	o.MaxWebhooks = orDefault(o.MaxWebhooks, 20)
-	o.InboxEvents = orDefault(o.InboxEvents, 100_000)
+	o.MaxInFlight = cmp.Or(o.MaxInFlight, 4096)
+	o.MaxMemory = cmp.Or(o.MaxMemory, 16<<20)
+	o.MaxEventBytes = cmp.Or(o.MaxEventBytes, accept.Usual.Bytes)
+	o.MaxSubjects = cmp.Or(o.MaxSubjects, accept.Usual.Subjects)
+	o.MaxWebhooks = cmp.Or(o.MaxWebhooks, 20)
+	o.InboxEvents = cmp.Or(o.InboxEvents, 100_000)
 	o.InboxBytes = cmp.Or(o.InboxBytes, 256<<20)
-	o.SessionIdle = orDefault(o.SessionIdle, time.Hour)
-	o.MaxSentinels = orDefault(o.MaxSentinels, 100_000)
+	o.SessionIdle = cmp.Or(o.SessionIdle, time.Hour)
+	o.MaxSentinels = cmp.Or(o.MaxSentinels, 100_000)
 	o.KeepSentinels = cmp.Or(o.KeepSentinels, 7*24*time.Hour)
-	o.ReplayWindow = orDefault(o.ReplayWindow, 30*24*time.Hour)
+	o.ReplayWindow = cmp.Or(o.ReplayWindow, 30*24*time.Hour)
 	o.APIVersion = cmp.Or(o.APIVersion, request.PylotaVersion)
-	o.MaxTextBytes = orDefault(o.MaxTextBytes, accept.DefaultText)
-	o.DNSCache = orDefault(o.DNSCache, egress.DefaultDNSCache)
+	o.MaxTextBytes = cmp.Or(o.MaxTextBytes, accept.DefaultText)
+	o.DNSCache = cmp.Or(o.DNSCache, egress.DefaultDNSCache)
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -344,23 +341,12 @@ func (o *Options) window() surehook.Window {
 	return surehook.Window{Most: max(o.ReplayWindow, 0), Kept: o.Retain}
 }
 
-func orDefault[T int | time.Duration](v, d T) T {
-	if v == 0 {
-		return d
-	}
-	return v
-}
-
-// Start loads the configuration and begins to deliver, what an earlier process
-// left first. It may be called once. When it fails nothing runs.
+// Start loads the configuration and begins to deliver, starting with the deliveries that an
+// earlier process left. It may be called once. After an error, nothing is running.
 func (e *Engine) Start(ctx context.Context) error {
-	e.gate.Lock()
-	if e.started || e.stopped {
-		e.gate.Unlock()
-		return errors.New("engine: already started")
+	if err := e.gate.Start(); err != nil {
+		return err
 	}
-	e.started = true
-	e.gate.Unlock()
 	err := e.start(ctx)
 	if err != nil {
 		if stop := e.Stop(ctx); stop != nil {
@@ -396,7 +382,7 @@ func (e *Engine) start(ctx context.Context) error {
 		return err
 	}
 	e.store.Watch(e.heard)
-	e.jobs.runner.Start(e.ctx, &e.bg)
+	e.jobs.runner.Start(e.ctx, e.gate)
 	return nil
 }
 
@@ -413,62 +399,38 @@ func (e *Engine) gone(ctx context.Context, key int64) *surehook.Endpoint {
 	return nil
 }
 
-// enter holds the gate for something that Stop must wait for.
-func (e *Engine) enter() (leave func(), err error) {
-	e.gate.RLock()
-	if e.stopped {
-		e.gate.RUnlock()
-		return nil, errStopping
-	}
-	return e.gate.RUnlock, nil
-}
-
-var errStopping = surehook.Errorf(surehook.Stopping, "the engine is stopping")
-
-// Stop refuses new events, lets attempts in flight end until ctx ends, cancels
-// the rest, and records what they came to. What wasn't attempted stays in the
-// store. An error says that the store didn't answer in time; nothing is lost,
-// but deliveries may be repeated. It may be called twice.
+// Stop refuses new events, waits for the attempts in flight until ctx ends, cancels the
+// rest, and records their results. Pending deliveries stay in the store. An error means that
+// the store did not respond in time; nothing is lost, but deliveries may be repeated.
+// Stop may be called more than once.
 func (e *Engine) Stop(ctx context.Context) error {
-	e.cancel()
-	closed := make(chan struct{})
-	go func() {
-		e.gate.Lock() // what was let in may go on to its end
-		e.stopped = true
-		e.gate.Unlock()
+	const grace = time.Second // an expired ctx is not an error by itself
+	e.gate.Cancel()
+	err := lifecycle.Await(ctx, grace, func() error {
+		e.gate.Close()
 		e.store.Watch(nil)
-		e.bg.Wait()
-		close(closed)
-	}()
-	var err error
-	select {
-	case <-closed:
-	case <-ctx.Done():
-		select { // a stop without patience is no error by itself
-		case <-closed:
-		case <-time.After(time.Second):
-			err = surehook.Errorf(surehook.Unavailable, "the store did not respond before the shutdown deadline")
-		}
+		e.gate.Wait()
+		return nil
+	})
+	if err != nil {
+		err = surehook.Errorf(surehook.Unavailable, "the store did not respond before the shutdown deadline")
 	}
 	err = errors.Join(err, e.disp.Stop(ctx))
-	e.saveUsage(ctx)
+	if err := lifecycle.Await(ctx, grace, e.meter.Close); err != nil {
+		e.log.Error("cannot save the latest usage counts", "error", err)
+	}
 	e.handoff.stop(ctx)
-	e.waitNotices(ctx)
+	_ = lifecycle.Await(ctx, 0, e.waitNotices) // a hook that hangs is abandoned
 	e.client.Close()
 	return err
 }
 
-// waitNotices waits for the operator's hook, which may hang.
-func (e *Engine) waitNotices(ctx context.Context) {
-	told := make(chan struct{})
-	go func() {
-		e.notices.Wait()
-		close(told)
-	}()
-	select {
-	case <-told:
-	case <-ctx.Done():
-	}
+// Alive returns nil if the engine has been started and not stopped.
+func (e *Engine) Alive() error { return e.gate.Alive() }
+
+func (e *Engine) waitNotices() error {
+	e.notices.Wait()
+	return nil
 }
 
 // Store gives the engine's store, for reading.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/lifecycle"
 )
 
 // Bounds of one erasure.
@@ -50,14 +51,11 @@ type EraseReceipt struct {
 // Events that are published while it runs may be missed. An erasure of many events
 // stops after some seconds: the next request goes on from Next.
 func (e *Engine) Erase(ctx context.Context, req EraseRequest, by Actor) (EraseReceipt, error) {
-	leave, err := e.enter()
+	ctx, leave, err := e.gate.EnterCancelable(ctx)
 	if err != nil {
 		return EraseReceipt{}, err
 	}
 	defer leave()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(e.ctx, cancel)() // a stop doesn't wait for it
 	// An event with an unrecorded delivery cannot be deleted.
 	e.disp.Flush(ctx)
 	sel, refused, err := e.selectErasure(ctx, req, e.eraseAudit(req, by))
@@ -129,10 +127,8 @@ func (e *Engine) erase(ctx context.Context, sel surehook.Erasure, deleting bool,
 			return out, nil
 		}
 		sel.After, a = step.Next, nil
-		select {
-		case <-ctx.Done():
-			return out, ctx.Err()
-		case <-time.After(erasePause):
+		if err := lifecycle.Sleep(ctx, erasePause); err != nil {
+			return out, err
 		}
 	}
 }

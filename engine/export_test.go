@@ -19,8 +19,8 @@ func SaveCheckpoint(ctx context.Context, store surehook.Store, at time.Time) err
 
 // StopBackground does the first part of Stop, without a deadline.
 func (e *Engine) StopBackground() {
-	e.cancel()
-	e.bg.Wait()
+	e.gate.Cancel()
+	e.gate.Wait()
 }
 
 // WakeRetention runs the jobs that a test cannot wait a minute or an hour for.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/lifecycle"
 )
 
 const (
@@ -58,7 +59,7 @@ func (h *handoff) put(ev *surehook.Event) {
 	defer h.mu.RUnlock()
 	size := int64(ev.Size())
 	if h.closed {
-		h.fail(ev, errStopping)
+		h.fail(ev, lifecycle.ErrStopping)
 		return
 	}
 	if n := h.bytes.Add(size); n > handoffBytes && n > size {
@@ -84,7 +85,7 @@ func (h *handoff) run() {
 	defer close(h.done)
 	for ev := range h.queue {
 		h.bytes.Add(-int64(ev.Size()))
-		var err error = errStopping
+		var err error = lifecycle.ErrStopping
 		if h.ctx.Err() == nil {
 			err = h.call(ev)
 		}
@@ -126,7 +127,7 @@ func (h *handoff) stop(ctx context.Context) {
 	}
 	h.cancel()
 	for ev := range h.queue {
-		h.fail(&ev, errStopping)
+		h.fail(&ev, lifecycle.ErrStopping)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/fanout"
+	"github.com/surehook/surehook/engine/internal/lifecycle"
 	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -61,10 +62,8 @@ func (e *Engine) Resend(ctx context.Context, ep *surehook.Endpoint, ev *surehook
 		if err != nil || queued || wait > time.Second {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(wait):
+		if err := lifecycle.Sleep(ctx, wait); err != nil {
+			return err
 		}
 	}
 }
@@ -81,11 +80,10 @@ func (e *Engine) StartTask(ctx context.Context, r surehook.Replay, by Actor) (*s
 	if r.Status != surehook.TaskPurge {
 		audit = e.replayAudit(&r, r.Task.Tenant, by)
 	}
-	leave, err := e.enter()
-	if err != nil {
+	if err := e.gate.Enter(); err != nil {
 		return nil, err
 	}
-	defer leave()
+	defer e.gate.Leave()
 	// The task selects messages by their status.
 	e.disp.Flush(ctx)
 	if err := e.launchReplay(ctx, &r, audit, nil); err != nil {

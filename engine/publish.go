@@ -51,11 +51,10 @@ func (e *Engine) Matching(ev surehook.Event, sees func(*surehook.Endpoint) bool)
 // store_unavailable, of Enqueue or of a receipt, that isn't known: publishing
 // again with the same ids is safe.
 func (e *Engine) Enqueue(ctx context.Context, events ...surehook.Event) ([]Receipt, error) {
-	e.gate.RLock()
-	defer e.gate.RUnlock()
-	if e.stopped {
-		return nil, errStopping
+	if err := e.gate.Enter(); err != nil {
+		return nil, err
 	}
+	defer e.gate.Leave()
 	receipts := make([]Receipt, len(events))
 	good := make([]*surehook.Event, 0, len(events))
 	where := make([]int, 0, len(events))

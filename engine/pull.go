@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
@@ -155,7 +156,7 @@ func (r *PullRequest) check() error {
 	case r.Wait < 0 || r.Wait > MaxPullWait:
 		return surehook.Invalid("wait", fmt.Sprintf("must be 0 to %d seconds", int(MaxPullWait.Seconds())))
 	}
-	r.Limit = orDefault(r.Limit, 100)
+	r.Limit = cmp.Or(r.Limit, 100)
 	return nil
 }
 
@@ -292,11 +293,10 @@ func (e *Engine) ackCursor(ctx context.Context, in inbox, req AckRequest) (int, 
 // ack finishes the deliveries up to a place. One caller at a time does so at an
 // inbox, so that each has one attempt.
 func (e *Engine) ack(ctx context.Context, in inbox, to place) (n int, err error) {
-	leave, err := e.enter()
-	if err != nil {
+	if err := e.gate.Enter(); err != nil {
 		return 0, err
 	}
-	defer leave()
+	defer e.gate.Leave()
 	defer e.inboxes.acking(in.key)()
 	if in.partner != "" {
 		return e.ackVisible(ctx, in, to.number)

@@ -268,11 +268,10 @@ func (e *Engine) StartReplay(ctx context.Context, id string, req ReplayRequest, 
 	if r.Cursor, err = e.keyBefore(ctx, ep, req.AcceptedSince); err != nil {
 		return nil, err
 	}
-	leave, err := e.enter()
-	if err != nil {
+	if err := e.gate.Enter(); err != nil {
 		return nil, err
 	}
-	defer leave()
+	defer e.gate.Leave()
 	if err := e.queueScheduledLetters(ctx, ep, req, r); err != nil {
 		return nil, err
 	}

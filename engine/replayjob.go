@@ -56,7 +56,7 @@ func (e *Engine) resumeReplays(ctx context.Context, stale time.Duration) error {
 		return err
 	}
 	for _, r := range e.replays.abandoned(jobs, generation, time.Now(), stale) {
-		e.bg.Go(func() { e.runReplay(r) })
+		e.gate.Go(func() { e.runReplay(r) })
 	}
 	return nil
 }
@@ -78,7 +78,7 @@ func (e *Engine) launchReplay(ctx context.Context, r *surehook.Replay, audit *su
 			return err
 		}
 	}
-	e.bg.Go(func() { e.runReplay(&job) })
+	e.gate.Go(func() { e.runReplay(&job) })
 	return nil
 }
 

@@ -42,14 +42,11 @@ func (e *Engine) SendTest(ctx context.Context, id string, test TestEvent, by Act
 	if err := e.checkTest(ep, &test); err != nil {
 		return nil, err
 	}
-	leave, err := e.enter()
+	ctx, leave, err := e.gate.EnterCancelable(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer leave()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(e.ctx, cancel)() // a stop doesn't wait for the receiver
 	ev := &surehook.Event{ID: e.NewID("evt"), Type: surehook.TypeTest, Tenant: ep.Tenant, Partner: e.index.PartnerOf(ep), OccurredAt: e.now(), About: ep.ID,
 		Data: test.Data}
 	if ownData {

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -59,7 +60,7 @@ func (e *Engine) textLimit(ctx context.Context, tenant string) (int, error) {
 	case t.TextBytes == nil:
 		return e.opt.MaxTextBytes, nil
 	}
-	return orDefault(*t.TextBytes, e.opt.MaxTextBytes), nil
+	return cmp.Or(*t.TextBytes, e.opt.MaxTextBytes), nil
 }
 
 // truncated returns event data with its long texts shortened. The field paths of a

@@ -99,11 +99,10 @@ func (e *Engine) SendUndelivered(ctx context.Context, id string, req SendUndeliv
 	if enable != nil && ep.Ordered { // it sends nothing until the older events have their places in the queue
 		r.Status = storage.ReplayUndeliveredThenResume
 	}
-	leave, err := e.enter()
-	if err != nil {
+	if err := e.gate.Enter(); err != nil {
 		return nil, err
 	}
-	defer leave()
+	defer e.gate.Leave()
 	e.disp.Flush(ctx) // so that earlier successes are neither queued nor counted
 	// The job is stored first, so its hold is in place when the endpoint is enabled, and its
 	// progress includes the deliveries that this releases.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/meter"
@@ -124,23 +123,4 @@ func (e *Engine) reloadQuotas(ctx context.Context) error {
 	}
 	e.refresh.changedTenants = nil
 	return nil
-}
-
-// saveUsage stores the last counts at a stop.
-func (e *Engine) saveUsage(ctx context.Context) {
-	saved := make(chan error, 1)
-	go func() { saved <- e.meter.Close() }()
-	var err error
-	select {
-	case err = <-saved:
-	case <-ctx.Done():
-		select { // the deliveries may have used up the time
-		case err = <-saved:
-		case <-time.After(time.Second):
-			err = ctx.Err()
-		}
-	}
-	if err != nil {
-		e.log.Error("cannot save the latest usage counts", "error", err)
-	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/lifecycle"
 )
 
 const (
@@ -159,7 +160,7 @@ func (e *Engine) resumeWide(ctx context.Context) error {
 // runWide writes the rows of a job in the background. event is the event's key,
 // or 0 if it is to be looked for.
 func (e *Engine) runWide(j *wideJob, event int64) {
-	e.bg.Go(func() {
+	e.gate.Go(func() {
 		for wait := 100 * time.Millisecond; ; wait = min(2*wait, 10*time.Second) {
 			err := e.stepsWide(j, event)
 			if e.ctx.Err() != nil {
@@ -173,10 +174,8 @@ func (e *Engine) runWide(j *wideJob, event int64) {
 				return
 			}
 			e.log.Warn("a large fan-out is waiting for the store", "event_id", j.ID, "endpoints", len(j.Keys), "error", err)
-			select {
-			case <-e.ctx.Done():
+			if lifecycle.Sleep(e.ctx, wait) != nil {
 				return
-			case <-time.After(wait):
 			}
 		}
 	})

@@ -59,7 +59,7 @@ func (r *Runner) Add(job Job) *Handle {
 }
 
 // Start runs the jobs in a group until ctx ends.
-func (r *Runner) Start(ctx context.Context, group *sync.WaitGroup) {
+func (r *Runner) Start(ctx context.Context, group interface{ Go(func()) }) {
 	for _, h := range r.jobs {
 		group.Go(func() { r.loop(ctx, h) })
 	}
