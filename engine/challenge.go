@@ -113,7 +113,7 @@ func (e *Engine) challenge(ctx context.Context, id string, to *egress.Target, se
 		return err
 	}
 	body := []byte(`{"type":"verification","challenge":"` + word + `"}`)
-	p, now, msg := profile.Sentinel, e.now().Unix(), e.NewID("msg_verification")
+	p, now, msg := profile.Sentinel, e.now().Unix(), e.ids.newID("msg_verification")
 	agent := e.opt.UserAgent
 	if agent == "" {
 		agent = p.Agent(e.opt.Version)

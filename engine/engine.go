@@ -40,6 +40,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/fanout"
+	"github.com/surehook/surehook/engine/internal/inbox"
 	"github.com/surehook/surehook/engine/internal/lifecycle"
 	"github.com/surehook/surehook/engine/internal/meter"
 	"github.com/surehook/surehook/engine/internal/retention"
@@ -208,7 +209,9 @@ type Engine struct {
 
 	writes lastWrites
 
-	entropy  *lockedEntropy
+	ids      *idSource
+	signals  *inbox.Signals
+	trimmer  *inbox.Trimmer
 	refresh  *reloader
 	changes  sync.RWMutex // held for reading by those that change endpoints; see append
 	tenancy  sync.Mutex   // tenants change in the store and here in one order
@@ -270,7 +273,7 @@ func New(opt Options) (*Engine, error) {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
 	e := &Engine{opt: opt, store: opt.Store, log: opt.Logger, now: opt.Now, keys: keys, client: client, texts: texts, index: fanout.New(),
-		entropy: newEntropy(opt.Entropy)}
+		ids: newIDSource(opt.Entropy, opt.Now), signals: &inbox.Signals{}}
 	e.caps = storage.Resolve(opt.Store)
 	if err := checkDefaultQuota(&opt.DefaultQuota, e.caps); err != nil {
 		client.Close()
@@ -278,6 +281,7 @@ func New(opt Options) (*Engine, error) {
 	}
 	e.capabilityHolder = storage.Hold(e.caps)
 	e.clock = clock.NewGuard(clock.Options{Wall: opt.Now, Monotonic: opt.monotonic, Database: e.caps.Cluster})
+	e.trimmer = e.newTrimmer()
 	e.addJobs()
 	e.meter = e.newMeter()
 	e.refresh = newReloader(opt.Store.Lease().Generation)
@@ -294,7 +298,7 @@ func New(opt Options) (*Engine, error) {
 	queue := watchedQueue{Store: opt.Store, e: e}
 	e.disp = dispatch.New(dispatch.Options{Store: queue, Claimer: queue, Announcer: e.caps.Cluster, ExtraAttempts: e.caps.ExtraAttempts,
 		Client: client, Keyring: keys, AWS: e.aws, Expressions: e.expressions, Logger: opt.Logger, Now: opt.Now, StoreNow: e.storeNow,
-		Random: opt.Random, NewID: e.newULID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace,
+		Random: opt.Random, NewID: e.ids.newULID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace,
 		Off: opt.APIOnly, MaxInFlight: requests, MaxMemory: opt.MaxMemory, DisabledEvent: e.disabledEvent, OnDisabled: e.onDisabled,
 		Gone: e.gone, Held: e.suspended, Window: opt.window(), Refresh: e.reload,
 		Clock: e.clock, Backdating: e.jobs.checkpoints.Backdating, Expired: e.retention.Expired, DefaultConcurrency: opt.DefaultConcurrency, RecordDelay: opt.RecordDelay})
@@ -321,6 +325,9 @@ func setDefaults(o *Options) {
 	o.DNSCache = cmp.Or(o.DNSCache, egress.DefaultDNSCache)
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if o.Ended == nil {
+		o.Ended = func(surehook.Code, int) {}
 	}
 	if o.Now == nil {
 		o.Now = time.Now
@@ -431,6 +438,15 @@ func (e *Engine) Alive() error { return e.gate.Alive() }
 func (e *Engine) waitNotices() error {
 	e.notices.Wait()
 	return nil
+}
+
+// NewID returns a new ULID with a prefix, such as "evt".
+func (e *Engine) NewID(prefix string) string { return e.ids.newID(prefix) }
+
+func (e *Engine) newTrimmer() *inbox.Trimmer {
+	return &inbox.Trimmer{Store: e.store, Schedule: e.caps.Schedule, Index: e.index, Signals: e.signals, Log: e.log,
+		Bound:    surehook.InboxBound{Events: int64(max(e.opt.InboxEvents, 0)), Bytes: max(e.opt.InboxBytes, 0)},
+		StoreNow: e.storeNow, NewAttempt: e.ids.pullAttempt, Ended: e.opt.Ended}
 }
 
 // Store gives the engine's store, for reading.

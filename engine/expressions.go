@@ -54,7 +54,7 @@ func (e *Engine) Preview(ctx context.Context, ep *surehook.Endpoint, ev *surehoo
 			computed = expr.Result{Failure: err}
 		}
 	}
-	attempt := e.pullAttempt(surehook.Delivery{})
+	attempt := e.ids.pullAttempt(surehook.Delivery{})
 	if ep.Transform == "" {
 		transform.Body = request.Body(ep, ev, attempt)
 	}
@@ -72,7 +72,7 @@ func (e *Engine) acceptExample(ctx context.Context, ev *surehook.Event) error {
 	if reservedType(eventType) {
 		ev.Type = "example"
 	}
-	if err := accept.Event(ev, accept.Bounds{Bytes: e.opt.MaxEventBytes, Subjects: e.opt.MaxSubjects}, e.now(), e.newULID); err != nil {
+	if err := accept.Event(ev, accept.Bounds{Bytes: e.opt.MaxEventBytes, Subjects: e.opt.MaxSubjects}, e.now(), e.ids.newULID); err != nil {
 		return err
 	}
 	ev.Type = eventType

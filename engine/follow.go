@@ -18,7 +18,7 @@ func (e *Engine) heard(c surehook.Change) {
 	}
 	if c.Rows {
 		e.disp.Look()
-		e.inboxes.all()
+		e.signals.NotifyAll()
 	}
 	for _, key := range c.Endpoints {
 		e.wake(key)

@@ -8,34 +8,44 @@ import (
 	"time"
 
 	"github.com/oklog/ulid/v2"
+
+	"github.com/surehook/surehook"
 )
 
-func (e *Engine) newULID(t time.Time) string { return e.entropy.next(t).String() }
+// idSource generates ULIDs that ascend within a millisecond. It is safe for concurrent use.
+type idSource struct {
+	now func() time.Time
 
-// NewID makes an id with a prefix, e.g. "evt".
-func (e *Engine) NewID(prefix string) string {
-	var text [ulid.EncodedSize]byte
-	_ = e.entropy.next(e.now()).MarshalTextTo(text[:]) // fails only for a buffer of another size
-	return prefix + "_" + string(text[:])
-}
-
-// lockedEntropy makes ULIDs that ascend within a millisecond. It reads its
-// random bytes in bulk: one read of the system's an id would be felt.
-type lockedEntropy struct {
 	mu  sync.Mutex
 	src *ulid.MonotonicEntropy
 	id  ulid.ULID // filled in place, because ulid.New allocates
 }
 
-func newEntropy(r io.Reader) *lockedEntropy {
+// newIDSource reads a seed only once, because a system call for each ID would be too slow.
+func newIDSource(entropy io.Reader, now func() time.Time) *idSource {
 	var seed [32]byte
-	if _, err := io.ReadFull(r, seed[:]); err != nil {
+	if _, err := io.ReadFull(entropy, seed[:]); err != nil {
 		panic("engine: no entropy: " + err.Error()) // crypto/rand never fails; an injected reader must not
 	}
-	return &lockedEntropy{src: ulid.Monotonic(rand.NewChaCha8(seed), 0)}
+	return &idSource{now: now, src: ulid.Monotonic(rand.NewChaCha8(seed), 0)}
 }
 
-func (l *lockedEntropy) next(t time.Time) ulid.ULID {
+func (l *idSource) newID(prefix string) string {
+	var text [ulid.EncodedSize]byte
+	_ = l.next(l.now()).MarshalTextTo(text[:]) // fails only for a buffer of another size
+	return prefix + "_" + string(text[:])
+}
+
+func (l *idSource) newULID(t time.Time) string { return l.next(t).String() }
+
+// pullAttempt returns the successful attempt that reading a delivery from an inbox counts as.
+func (l *idSource) pullAttempt(d surehook.Delivery) *surehook.Attempt {
+	now := l.now()
+	return &surehook.Attempt{ID: "dlv_" + l.newULID(now), EventKey: d.EventKey, EndpointKey: d.EndpointKey, Number: d.Attempt + 1,
+		Status: surehook.AttemptSucceeded, CreatedAt: now}
+}
+
+func (l *idSource) next(t time.Time) ulid.ULID {
 	const timeBytes = 6
 	l.mu.Lock()
 	defer l.mu.Unlock()

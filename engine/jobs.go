@@ -53,9 +53,9 @@ func (e *Engine) addJobs() {
 	j.usages = add(background.Job{Name: "usage retention", Every: time.Hour, LeaderOnly: true, Ready: ready, Run: once(e.retention.Usage)})
 	add(background.Job{Name: "held deliveries", Every: time.Minute, LeaderOnly: true, Ready: ready, Run: once(e.expireHeld)})
 
-	add(background.Job{Name: "inbox limits", Every: trimEvery, Run: once(e.trimFresh)})
-	add(background.Job{Name: "all inbox limits", Every: trimAll, LeaderOnly: true, Run: once(e.trimAll)})
-	add(background.Job{Name: "disabled inboxes", Every: trimEvery, LeaderOnly: true, Run: once(e.sweepDisabledInboxes)})
+	add(background.Job{Name: "inbox limits", Every: 2 * time.Second, Run: once(e.trimmer.TrimChanged)})
+	add(background.Job{Name: "all inbox limits", Every: time.Minute, LeaderOnly: true, Run: once(e.trimmer.TrimAll)})
+	add(background.Job{Name: "disabled inboxes", Every: 2 * time.Second, LeaderOnly: true, Run: once(e.trimmer.SweepDisabled)})
 	sessionsEvery := min(pullSessionEvery, max(e.opt.SessionIdle/4, time.Second))
 	add(background.Job{Name: "idle sessions", Every: sessionsEvery, LeaderOnly: true, Run: once(e.timeOutSessions)})
 	add(background.Job{Name: "ended sessions", Every: sessionsEvery, LeaderOnly: true, Run: once(e.emptyEndedSessions)})

@@ -75,7 +75,7 @@ func (e *Engine) StartTask(ctx context.Context, r surehook.Replay, by Actor) (*s
 		return nil, surehook.Invalid("tenant_id", "is required")
 	}
 	r.Until = e.boundedUntil(r.Until, r.Status)
-	r.ID = svixid.FromNative(svixid.Task, e.NewID("rpl"))
+	r.ID = svixid.FromNative(svixid.Task, e.ids.newID("rpl"))
 	audit := e.eraseAudit(EraseRequest{Tenant: r.Task.Tenant}, by)
 	if r.Status != surehook.TaskPurge {
 		audit = e.replayAudit(&r, r.Task.Tenant, by)

@@ -10,7 +10,7 @@ import (
 // CheckWebhook validates w as CreateWebhook does, and stores nothing. It returns the number
 // of endpoints that the scope may have, or 0 for any number.
 func (e *Engine) CheckWebhook(ctx context.Context, w Webhook) (limit int, err error) {
-	return e.checkNew(ctx, e.endpoint(e.NewID("whk"), w), w)
+	return e.checkNew(ctx, e.endpoint(e.ids.newID("whk"), w), w)
 }
 
 func (e *Engine) checkNew(ctx context.Context, ep *surehook.Endpoint, w Webhook) (limit int, err error) {

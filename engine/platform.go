@@ -62,11 +62,3 @@ func (e *Engine) notify(n Notice) {
 	}()
 	e.opt.Notify(n)
 }
-
-// signal rings a bell of one place; who listens looks at everything.
-func signal(bell chan struct{}) {
-	select {
-	case bell <- struct{}{}:
-	default:
-	}
-}

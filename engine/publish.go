@@ -106,7 +106,7 @@ func (e *Engine) acceptEvent(ctx context.Context, ev *surehook.Event, now time.T
 	if !ev.DeliverAt.IsZero() {
 		now = e.storeNow() // by a node's clock that is ahead, the event would be sent at once
 	}
-	if err := accept.Event(ev, accept.Bounds{Bytes: e.opt.MaxEventBytes, Subjects: e.opt.MaxSubjects}, now, e.newULID); err != nil {
+	if err := accept.Event(ev, accept.Bounds{Bytes: e.opt.MaxEventBytes, Subjects: e.opt.MaxSubjects}, now, e.ids.newULID); err != nil {
 		return err
 	}
 	return guard.check(ctx, e, ev)

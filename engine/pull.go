@@ -80,8 +80,8 @@ func (e *CursorError) Error() string { return e.Err.Error() }
 
 func (e *CursorError) Unwrap() error { return e.Err }
 
-// inbox is one that somebody reads.
-type inbox struct {
+// openInbox is the inbox of an endpoint or a session, as one reader sees it.
+type openInbox struct {
 	key     int64
 	held    func() bool                // nothing is given out now
 	over    func(context.Context) bool // nil: never. Its session has ended, so nobody should wait
@@ -131,17 +131,17 @@ func (e *Engine) InboxState(ctx context.Context, id string) (surehook.InboxState
 	return states[0], nil
 }
 
-func (e *Engine) inboxOf(ctx context.Context, id string) (inbox, error) {
+func (e *Engine) inboxOf(ctx context.Context, id string) (openInbox, error) {
 	ep, err := e.store.Endpoint(ctx, id)
 	switch {
 	case err != nil:
-		return inbox{}, err
+		return openInbox{}, err
 	case !ep.Pulled():
-		return inbox{}, surehook.Errorf(surehook.Conflict, "this endpoint delivers to a URL; only an endpoint with target pull can be pulled")
+		return openInbox{}, surehook.Errorf(surehook.Conflict, "this endpoint delivers to a URL; only an endpoint with target pull can be pulled")
 	case ep.Inbox != ep.Key:
-		return inbox{}, surehook.Errorf(surehook.Conflict, "this endpoint delivers to a session's inbox; pull from the session instead")
+		return openInbox{}, surehook.Errorf(surehook.Conflict, "this endpoint delivers to a session's inbox; pull from the session instead")
 	}
-	return inbox{key: ep.Key, held: func() bool {
+	return openInbox{key: ep.Key, held: func() bool {
 		now := e.index.Endpoint(ep.Key)
 		return now != nil && !endpointstate.OfSuspended(now, e.suspended(now)).Sends()
 	}}, nil
@@ -162,7 +162,7 @@ func (r *PullRequest) check() error {
 
 // pull waits for a page. The wait ends with the engine: who waits is told to come
 // again, by an empty page.
-func (e *Engine) pull(ctx context.Context, in inbox, req PullRequest) (PullPage, error) {
+func (e *Engine) pull(ctx context.Context, in openInbox, req PullRequest) (PullPage, error) {
 	if err := req.check(); err != nil {
 		return PullPage{}, err
 	}
@@ -180,7 +180,7 @@ func (e *Engine) pull(ctx context.Context, in inbox, req PullRequest) (PullPage,
 			return PullPage{}, e.lost(ctx, in, from, err)
 		}
 	}
-	rung, leave := e.inboxes.wait(in.key) // before the look, so that nothing comes between
+	rung, leave := e.signals.Subscribe(in.key) // before the look, so that nothing comes between
 	defer leave()
 	wait := time.NewTimer(max(req.Wait, 1))
 	defer wait.Stop()
@@ -201,7 +201,7 @@ func (e *Engine) pull(ctx context.Context, in inbox, req PullRequest) (PullPage,
 		budget.Pause(ctx)
 		select {
 		case <-arrival:
-			e.inboxes.came(in.key)
+			e.signals.Notify(in.key)
 		case <-rung:
 			if in.over != nil && in.over(ctx) {
 				req.Wait = 0
@@ -218,7 +218,7 @@ func (e *Engine) pull(ctx context.Context, in inbox, req PullRequest) (PullPage,
 
 // page gives what is there. fresh: the reader hasn't been here, so nothing has passed
 // it by.
-func (e *Engine) page(ctx context.Context, in inbox, from place, fresh bool, limit int) (PullPage, error) {
+func (e *Engine) page(ctx context.Context, in openInbox, from place, fresh bool, limit int) (PullPage, error) {
 	if in.held() {
 		limit = 0
 	}
@@ -258,7 +258,7 @@ func (e *Engine) known(ctx context.Context, key int64) (*surehook.Endpoint, erro
 }
 
 func (e *Engine) pulled(ep *surehook.Endpoint, it surehook.Item, cursor string) PulledEvent {
-	a := e.pullAttempt(it.Delivery)
+	a := e.ids.pullAttempt(it.Delivery)
 	item := PulledEvent{Cursor: cursor, ID: request.WebhookID(ep, it.Event), Type: it.Event.Type, EndpointID: ep.ID, Urgency: ep.Urgency,
 		Attempt: a.Number, OccurredAt: it.Event.OccurredAt, Body: request.Body(ep, it.Event, a), Sequence: it.Event.Sequence,
 		Headers: request.ForwardedHeaders(ep, it.Event)}
@@ -268,13 +268,7 @@ func (e *Engine) pulled(ep *surehook.Endpoint, it surehook.Item, cursor string) 
 	return item
 }
 
-func (e *Engine) pullAttempt(d surehook.Delivery) *surehook.Attempt {
-	now := e.now()
-	return &surehook.Attempt{ID: "dlv_" + e.newULID(now), EventKey: d.EventKey, EndpointKey: d.EndpointKey, Number: d.Attempt + 1,
-		Status: surehook.AttemptSucceeded, CreatedAt: now}
-}
-
-func (e *Engine) ackCursor(ctx context.Context, in inbox, req AckRequest) (int, error) {
+func (e *Engine) ackCursor(ctx context.Context, in openInbox, req AckRequest) (int, error) {
 	in.partner = req.Partner
 	if req.Cursor == "" {
 		return 0, surehook.Invalid("cursor", "is required")
@@ -292,7 +286,7 @@ func (e *Engine) ackCursor(ctx context.Context, in inbox, req AckRequest) (int, 
 
 // ack finishes the deliveries up to a place. One caller at a time does so at an
 // inbox, so that each has one attempt.
-func (e *Engine) ack(ctx context.Context, in inbox, to place) (n int, err error) {
+func (e *Engine) ack(ctx context.Context, in openInbox, to place) (n int, err error) {
 	if err := e.gate.Enter(); err != nil {
 		return 0, err
 	}
@@ -323,7 +317,7 @@ func (e *Engine) finishPulled(ctx context.Context, rows []surehook.Delivery) err
 	}
 	out := make([]surehook.Outcome, len(rows))
 	for i, d := range rows {
-		out[i] = surehook.Outcome{Delivery: d, Decision: surehook.Finish, Attempt: e.pullAttempt(d)}
+		out[i] = surehook.Outcome{Delivery: d, Decision: surehook.Finish, Attempt: e.ids.pullAttempt(d)}
 	}
 	if _, err := e.store.Record(ctx, out, nil); err != nil {
 		return err
@@ -333,7 +327,7 @@ func (e *Engine) finishPulled(ctx context.Context, rows []surehook.Delivery) err
 }
 
 // lost makes of an error that refuses a number one that says where to go on.
-func (e *Engine) lost(ctx context.Context, in inbox, at place, err error) error {
+func (e *Engine) lost(ctx context.Context, in openInbox, at place, err error) error {
 	if surehook.CodeOf(err) != surehook.CursorExpired {
 		return err
 	}

@@ -82,8 +82,8 @@ func (e *Engine) testInbox(ctx context.Context, ep *surehook.Endpoint, ev *sureh
 		}
 		break
 	}
-	e.inboxes.came(ep.Inbox)
-	a := e.pullAttempt(surehook.Delivery{EventKey: ev.Key, EndpointKey: ep.Key})
+	e.signals.Notify(ep.Inbox)
+	a := e.ids.pullAttempt(surehook.Delivery{EventKey: ev.Key, EndpointKey: ep.Key})
 	a.EventID, a.EventType, a.EndpointID, a.Test = ev.ID, ev.Type, ep.ID, true
 	_, err := e.store.Record(ctx, []surehook.Outcome{{Decision: surehook.Note, Attempt: a, Version: ep.Version,
 		Delivery: surehook.Delivery{EventKey: ev.Key, EndpointKey: ep.Key}}}, nil)

@@ -11,12 +11,12 @@ import (
 // A tenant's inbox can hold events from before the tenant moved to its partner. The partner's
 // readers pass over them, and they wait for a key of the tenant or the platform.
 
-func (in inbox) hides(it surehook.Item) bool { return !ofPartner(in.partner, it.Event) }
+func (in openInbox) hides(it surehook.Item) bool { return !ofPartner(in.partner, it.Event) }
 
 // pullVisible reads up to limit items after a number, without those that the inbox hides from
 // its reader. If it finds only hidden items in maxPageTime, it returns none, and skipped is
 // the number from which to continue. Otherwise skipped is below the first item.
-func (e *Engine) pullVisible(ctx context.Context, in inbox, after int64, limit int) (got surehook.Pulled, skipped int64, err error) {
+func (e *Engine) pullVisible(ctx context.Context, in openInbox, after int64, limit int) (got surehook.Pulled, skipped int64, err error) {
 	deadline := time.Now().Add(maxPageTime)
 	for step := limit; ; step = MaxPullEvents {
 		if got, err = e.store.Pull(ctx, in.key, after, step, maxPullBytes); err != nil {
@@ -40,7 +40,7 @@ func (e *Engine) pullVisible(ctx context.Context, in inbox, after int64, limit i
 }
 
 // ackVisible finishes the deliveries up to a number, except those that the inbox hides.
-func (e *Engine) ackVisible(ctx context.Context, in inbox, upTo int64) (n int, err error) {
+func (e *Engine) ackVisible(ctx context.Context, in openInbox, upTo int64) (n int, err error) {
 	first, err := e.store.Numbered(ctx, in.key, upTo, 1) // it refuses a number that was never given out
 	if err != nil {
 		return 0, err

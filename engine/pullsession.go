@@ -143,8 +143,8 @@ func (e *Engine) endSession(ctx context.Context, s *surehook.PullSession, why st
 	e.sessions.forget(SessionScope{s.Tenant, s.Partner}, s.ID)
 	e.refreshed()
 	e.jobs.sentinels.WakeIn(sentinelSoon) // of its sentinels
-	e.inboxes.came(s.Key)                 // who waits there is told
-	_ = e.trim(s.Key, nil, surehook.SessionEnded)
+	e.signals.Notify(s.Key)               // who waits there is told
+	_ = e.trimmer.Trim(e.ctx, s.Key, nil, surehook.SessionEnded)
 	return nil
 }
 
@@ -182,9 +182,9 @@ func (e *Engine) AcknowledgeSession(ctx context.Context, of SessionScope, id str
 	return e.ackCursor(ctx, e.sessionInbox(s), req)
 }
 
-func (e *Engine) sessionInbox(s *surehook.PullSession) inbox {
+func (e *Engine) sessionInbox(s *surehook.PullSession) openInbox {
 	scope := &surehook.Endpoint{Tenant: s.Tenant, Partner: s.Partner}
-	return inbox{key: s.Key, held: func() bool { return e.suspended(scope) }, over: func(ctx context.Context) bool {
+	return openInbox{key: s.Key, held: func() bool { return e.suspended(scope) }, over: func(ctx context.Context) bool {
 		if e.sessions.lately(SessionScope{s.Tenant, s.Partner}, s.ID, e.opt.monotonic()) != nil {
 			return false
 		}
@@ -228,7 +228,7 @@ func (e *Engine) emptyEndedSessions(ctx context.Context) error {
 		return err
 	}
 	for _, s := range ended {
-		if err := e.trim(s.Key, nil, surehook.SessionEnded); err != nil {
+		if err := e.trimmer.Trim(e.ctx, s.Key, nil, surehook.SessionEnded); err != nil {
 			return err
 		}
 	}

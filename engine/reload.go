@@ -142,7 +142,7 @@ func (e *Engine) advance(ctx context.Context, version int64) error {
 	}
 	if regate {
 		e.disp.Regate()
-		e.inboxes.all()
+		e.signals.NotifyAll()
 	}
 	e.index.Apply(nil, version)
 	return nil

@@ -263,7 +263,7 @@ func (e *Engine) StartReplay(ctx context.Context, id string, req ReplayRequest, 
 	}
 	now := e.now()
 	req.Until = e.boundedUntil(req.Until, req.Status)
-	r := &surehook.Replay{ID: e.NewID("rpl"), EndpointKey: ep.Key, EndpointID: ep.ID, Since: req.Since, Until: req.Until, Status: req.Status,
+	r := &surehook.Replay{ID: e.ids.newID("rpl"), EndpointKey: ep.Key, EndpointID: ep.ID, Since: req.Since, Until: req.Until, Status: req.Status,
 		Partner: req.Partner, State: surehook.ReplayRunning, CreatedAt: now, UpdatedAt: now}
 	if r.Cursor, err = e.keyBefore(ctx, ep, req.AcceptedSince); err != nil {
 		return nil, err

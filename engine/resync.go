@@ -40,7 +40,7 @@ func (e *Engine) resync(ctx context.Context) error {
 	e.apps.Store(nil)
 	e.refresh.base = &version
 	e.refresh.generation.Store(generation)
-	e.inboxes.all()
+	e.signals.NotifyAll()
 	return nil
 }
 

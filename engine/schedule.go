@@ -57,12 +57,12 @@ func (g *scheduleGuard) check(ctx context.Context, e *Engine, ev *surehook.Event
 
 // nextArrival returns a channel that receives when an inbox's next scheduled event is
 // due. It is nil if there is none.
-func (e *Engine) nextArrival(ctx context.Context, inbox int64) (<-chan time.Time, error) {
+func (e *Engine) nextArrival(ctx context.Context, key int64) (<-chan time.Time, error) {
 	var due <-chan time.Time
 	if e.caps.Schedule == nil {
 		return due, nil
 	}
-	next, err := e.caps.Schedule.NextArrival(ctx, inbox)
+	next, err := e.caps.Schedule.NextArrival(ctx, key)
 	if err != nil {
 		return nil, fmt.Errorf("finding the next scheduled event: %w", err)
 	}

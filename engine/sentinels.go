@@ -70,7 +70,7 @@ func (e *Engine) CreateSentinel(ctx context.Context, s Sentinel, by Actor) (*sur
 // newSentinel checks everything that can be before it is stored.
 func (e *Engine) newSentinel(ctx context.Context, s *Sentinel) (*surehook.Endpoint, error) {
 	if s.ID == "" {
-		s.ID = e.NewID("sen")
+		s.ID = e.ids.newID("sen")
 	}
 	w := Webhook{Tenant: s.Tenant, Partner: s.Partner, URL: s.URL, Secret: s.Secret, Profile: profile.Sentinel.Name, Limits: s.Limits,
 		Pull: s.Session != "", Session: s.Session, Urgency: string(s.Urgency)}
@@ -415,9 +415,7 @@ func (e *Engine) trimSentinels(ctx context.Context) error {
 			var n int
 			if n, more, err = e.store.TrimSentinel(ctx, ep.Key, e.opt.SentinelQueue, sentinelStep); n > 0 {
 				e.log.Warn("a sentinel's queue is full; its oldest deliveries became dead letters", "webhook_id", ep.ID, "events", n)
-				if e.opt.Ended != nil {
-					e.opt.Ended(surehook.SentinelFull, n)
-				}
+				e.opt.Ended(surehook.SentinelFull, n)
 			}
 		}
 	}

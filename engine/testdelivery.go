@@ -47,7 +47,7 @@ func (e *Engine) SendTest(ctx context.Context, id string, test TestEvent, by Act
 		return nil, err
 	}
 	defer leave()
-	ev := &surehook.Event{ID: e.NewID("evt"), Type: surehook.TypeTest, Tenant: ep.Tenant, Partner: e.index.PartnerOf(ep), OccurredAt: e.now(), About: ep.ID,
+	ev := &surehook.Event{ID: e.ids.newID("evt"), Type: surehook.TypeTest, Tenant: ep.Tenant, Partner: e.index.PartnerOf(ep), OccurredAt: e.now(), About: ep.ID,
 		Data: test.Data}
 	if ownData {
 		if err := e.chargeTestData(ctx, ev); err != nil {
@@ -136,5 +136,5 @@ func (e *Engine) checkTest(ep *surehook.Endpoint, test *TestEvent) error {
 	if reservedType(test.Type) {
 		checked.Type = "test" // these types are valid here, but reserved in publishing
 	}
-	return accept.Event(&checked, bounds, e.now(), e.newULID)
+	return accept.Event(&checked, bounds, e.now(), e.ids.newULID)
 }

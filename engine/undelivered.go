@@ -90,7 +90,7 @@ func (e *Engine) SendUndelivered(ctx context.Context, id string, req SendUndeliv
 	case ep.Pulled():
 		return nil, surehook.Invalid("status", "undelivered does not apply to a pull endpoint; use missed")
 	}
-	r := &surehook.Replay{ID: e.NewID("rpl"), EndpointKey: ep.Key, EndpointID: ep.ID, Since: ep.CreatedAt, Status: storage.ReplayUndelivered,
+	r := &surehook.Replay{ID: e.ids.newID("rpl"), EndpointKey: ep.Key, EndpointID: ep.ID, Since: ep.CreatedAt, Status: storage.ReplayUndelivered,
 		Partner: req.Partner, State: surehook.ReplayRunning}
 	enable, err := e.enabling(ctx, ep, req, by)
 	if err != nil {

@@ -68,7 +68,7 @@ type Webhook struct {
 // CreateWebhook registers an endpoint and gives its secret, which can't be read
 // again.
 func (e *Engine) CreateWebhook(ctx context.Context, w Webhook, by Actor) (*surehook.Endpoint, string, error) {
-	return e.register(ctx, e.endpoint(e.NewID("whk"), w), w, by)
+	return e.register(ctx, e.endpoint(e.ids.newID("whk"), w), w, by)
 }
 
 // register checks and stores the endpoint that was built from w.
@@ -366,7 +366,7 @@ func (e *Engine) change(ctx context.Context, id string, f func(*surehook.Endpoin
 	if err != nil {
 		return nil, err
 	}
-	e.buryMissedArrivals(context.WithoutCancel(ctx), &was, ep.UpdatedAt)
+	e.trimmer.BuryMissedArrivals(context.WithoutCancel(ctx), &was, ep.UpdatedAt)
 	e.refreshed()
 	if ep.Enabled && !was.Enabled {
 		e.sealAfterEnabling(ctx, ep)
