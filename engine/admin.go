@@ -29,13 +29,13 @@ func (e *Engine) PutTenant(ctx context.Context, t *surehook.Tenant, action strin
 	}
 	e.tenancy.Lock()
 	defer e.tenancy.Unlock()
-	if err := e.moveTenant(t.ID, func() (string, error) {
+	if err := e.config.WriteTenant(t.ID, func() (string, error) {
 		return t.Partner, e.store.PutTenant(ctx, t, e.audit(by, action, t.ID, t.ID, tenantAuditDetails(t.Suspended, t.Quota)))
 	}); err != nil {
 		return err
 	}
 	e.retentionSet(t)
-	e.refreshed() // matching by another partner is another configuration
+	e.config.Refresh() // matching by another partner is another configuration
 	return nil
 }
 
@@ -100,7 +100,7 @@ func (e *Engine) UpdateTenant(ctx context.Context, id string, p TenantPatch, by 
 	e.tenancy.Lock()
 	defer e.tenancy.Unlock()
 	var t *surehook.Tenant
-	if err := e.moveTenant(id, func() (_ string, err error) {
+	if err := e.config.WriteTenant(id, func() (_ string, err error) {
 		if t, err = e.caps.Tenants.UpdateTenant(ctx, id, p.apply, e.audit(by, "tenant.put", id, id, tenantAuditDetails(p.Suspended, p.Quota))); err != nil {
 			return "", err
 		}
@@ -109,7 +109,7 @@ func (e *Engine) UpdateTenant(ctx context.Context, id string, p TenantPatch, by 
 		return nil, err
 	}
 	e.retentionSet(t)
-	e.refreshed()
+	e.config.Refresh()
 	return t, nil
 }
 
@@ -118,27 +118,13 @@ func (e *Engine) UpdateTenant(ctx context.Context, id string, p TenantPatch, by 
 func (e *Engine) DeleteTenant(ctx context.Context, id string, by Actor) error {
 	e.tenancy.Lock()
 	defer e.tenancy.Unlock()
-	if err := e.moveTenant(id, func() (string, error) {
+	if err := e.config.WriteTenant(id, func() (string, error) {
 		return "", e.store.DeleteTenant(ctx, id, e.audit(by, "tenant.delete", id, id, ""))
 	}); err != nil {
 		return err
 	}
-	e.refreshed()
+	e.config.Refresh()
 	return nil
-}
-
-// moveTenant keeps the new configuration version from being taken into use before
-// the tenant's partner is.
-func (e *Engine) moveTenant(id string, write func() (partner string, err error)) error {
-	e.refresh.lock()
-	defer e.refresh.unlock()
-	partner, err := write()
-	e.apps.Store(nil)
-	e.refresh.changedTenants = append(e.refresh.changedTenants, id) // after an error, it may have changed too
-	if err == nil {
-		e.index.SetPartner(id, partner)
-	}
-	return err
 }
 
 // Partner gives the partner that a tenant belongs to; "" for none.

@@ -35,7 +35,7 @@ func (e *Engine) append(ctx context.Context, events []*surehook.Event, outbox *o
 		case try == giveUp:
 			return nil, nil, surehook.Errorf(surehook.Unavailable, "the events were not stored because endpoints kept changing; try again").WithCause(err)
 		}
-		if err := e.reload(ctx); err != nil {
+		if err := e.config.Reload(ctx); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -55,13 +55,12 @@ func versionCheck(try int) surehook.VersionCheck {
 // try, a storm of them, one in each transaction, would turn every append away.
 func (e *Engine) tryAppend(ctx context.Context, events []*surehook.Event, outbox *outboxRows, try int) ([]surehook.Appended, map[int]*wideJob, error) {
 	if try > calmAfter {
-		e.changes.Lock()
-		defer e.changes.Unlock()
-		if err := e.reload(ctx); err != nil {
+		defer e.config.Freeze()()
+		if err := e.config.Reload(ctx); err != nil {
 			return nil, nil, err
 		}
 	}
-	generation := e.refresh.generation.Load()
+	generation := e.config.Generation()
 	if outbox != nil {
 		generation = min(generation, outbox.generation)
 	}

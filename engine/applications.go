@@ -2,55 +2,16 @@ package engine
 
 import (
 	"context"
-	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/svixid"
 )
 
-// applicationTTL bounds the cache's size, and the age of fields that do not affect routing.
-const applicationTTL = 5 * time.Second
-
-// applicationCache is replaced as a whole, so a slow lookup cannot add an outdated entry.
-type applicationCache = atomic.Pointer[cachedApplications]
-
-type cachedApplications struct {
-	version int64 // of the configuration
-	since   time.Time
-	byName  sync.Map
-
-	tenantIDs sync.Map    // by name
-	noUIDs    atomic.Bool // no tenant has a uid
-}
-
-func (e *Engine) applicationCache() *cachedApplications {
-	cache := e.apps.Load()
-	if version := e.index.Version(); cache == nil || cache.version != version || time.Since(cache.since) > applicationTTL {
-		cache = &cachedApplications{version: version, since: time.Now()}
-		e.apps.Store(cache)
-	}
-	return cache
-}
-
 // Application finds a registered tenant by ID or uid. The result is cached and must not
 // be changed. Uid changes and deletions reach other nodes with the configuration.
 func (e *Engine) Application(ctx context.Context, idOrUID string) (*surehook.Tenant, error) {
-	cache := e.applicationCache()
-	if t, ok := cache.byName.Load(idOrUID); ok {
-		return t.(*surehook.Tenant), nil
-	}
-	apps, err := e.caps.RequireApplications()
-	if err != nil {
-		return nil, err
-	}
-	t, err := apps.Find(ctx, idOrUID)
-	if err == nil {
-		cache.byName.Store(strings.Clone(idOrUID), t)
-	}
-	return t, err
+	return e.names.Application(ctx, idOrUID)
 }
 
 // ApplicationPatch holds the fields of a tenant that the Svix API sets. Nil keeps a value.
@@ -83,10 +44,10 @@ func (e *Engine) SaveApplication(ctx context.Context, id string, p ApplicationPa
 		set(&t.CreatedAt, p.CreatedAt)
 	}, e.audit(by, "tenant.put", id, id, ""))
 	if p.Create {
-		e.forgetTenantID(p.UID)
+		e.names.Created(p.UID)
 	} else {
-		e.apps.Store(nil)
-		e.refreshed()
+		e.names.Reset()
+		e.config.Refresh()
 	}
 	return t, err
 }
@@ -109,13 +70,9 @@ func (e *Engine) DeleteApplication(ctx context.Context, id string, by Actor) err
 	}
 	e.tenancy.Lock()
 	defer e.tenancy.Unlock()
-	e.changes.RLock()
-	err = e.moveTenant(id, func() (string, error) {
-		return "", apps.Delete(ctx, id, e.audit(by, "tenant.delete", id, id, `{"with_endpoints":true}`))
+	return e.config.Change(func() error {
+		return e.config.WriteTenant(id, func() (string, error) {
+			return "", apps.Delete(ctx, id, e.audit(by, "tenant.delete", id, id, `{"with_endpoints":true}`))
+		})
 	})
-	e.changes.RUnlock()
-	if err == nil {
-		e.refreshed()
-	}
-	return err
 }

@@ -37,6 +37,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/auth"
+	"github.com/surehook/surehook/engine/internal/configcache"
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/fanout"
@@ -187,7 +188,9 @@ type Engine struct {
 	capabilityHolder
 	statusHolder
 
-	apps applicationCache
+	config      *configcache.Cache
+	names       *configcache.Names
+	suspensions *configcache.Suspensions
 
 	expressions *expr.Evaluator
 
@@ -212,10 +215,7 @@ type Engine struct {
 	ids      *idSource
 	signals  *inbox.Signals
 	trimmer  *inbox.Trimmer
-	refresh  *reloader
-	changes  sync.RWMutex // held for reading by those that change endpoints; see append
-	tenancy  sync.Mutex   // tenants change in the store and here in one order
-	held     suspensions
+	tenancy  sync.Mutex // tenants change in the store and here in one order
 	inboxes  inboxes
 	passed   passed
 	sessions seen
@@ -232,8 +232,6 @@ type Engine struct {
 
 	clock     *clock.Guard
 	retention *retention.Pruner
-
-	erasures erasureCount // those that the lanes were asked about; follow's alone
 }
 
 // New makes an engine on an open store, which stays the caller's to close, after
@@ -281,11 +279,11 @@ func New(opt Options) (*Engine, error) {
 	}
 	e.capabilityHolder = storage.Hold(e.caps)
 	e.clock = clock.NewGuard(clock.Options{Wall: opt.Now, Monotonic: opt.monotonic, Database: e.caps.Cluster})
+	e.names = &configcache.Names{Caps: e.caps, Index: e.index}
+	e.suspensions = &configcache.Suspensions{Store: e.store, TenantAccess: e.caps.TenantAccess, Index: e.index, Names: e.names}
 	e.trimmer = e.newTrimmer()
 	e.addJobs()
 	e.meter = e.newMeter()
-	e.refresh = newReloader(opt.Store.Lease().Generation)
-	e.erasures.generation = e.refresh.generation.Load()
 	e.replayQueue = newReplayQueue()
 	e.gate = lifecycle.NewGate()
 	e.ctx = e.gate.Context()
@@ -295,13 +293,16 @@ func New(opt Options) (*Engine, error) {
 	e.expressions = expr.NewEvaluator()
 	e.aws = auth.NewAWS(opt.AWS, client, opt.Logger, opt.Now)
 	e.handoff = newHandoff(opt.Handoff, opt.Logger)
+	e.config = &configcache.Cache{Store: e.store, Feed: e.caps.Config, Index: e.index, Names: e.names, Suspensions: e.suspensions, Log: e.log,
+		LoadQuotas: e.meter.LoadQuotas, Forget: e.expressions.Forget, Released: e.signals.NotifyAll, Retry: e.jobs.retryConfig}
 	queue := watchedQueue{Store: opt.Store, e: e}
 	e.disp = dispatch.New(dispatch.Options{Store: queue, Claimer: queue, Announcer: e.caps.Cluster, ExtraAttempts: e.caps.ExtraAttempts,
 		Client: client, Keyring: keys, AWS: e.aws, Expressions: e.expressions, Logger: opt.Logger, Now: opt.Now, StoreNow: e.storeNow,
 		Random: opt.Random, NewID: e.ids.newULID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace,
 		Off: opt.APIOnly, MaxInFlight: requests, MaxMemory: opt.MaxMemory, DisabledEvent: e.disabledEvent, OnDisabled: e.onDisabled,
-		Gone: e.gone, Held: e.suspended, Window: opt.window(), Refresh: e.reload,
+		Gone: e.config.Tombstone, Held: e.suspensions.Held, Window: opt.window(), Refresh: e.config.Reload,
 		Clock: e.clock, Backdating: e.jobs.checkpoints.Backdating, Expired: e.retention.Expired, DefaultConcurrency: opt.DefaultConcurrency, RecordDelay: opt.RecordDelay})
+	e.config.Init(e.disp)
 	return e, nil
 }
 
@@ -372,8 +373,8 @@ func (e *Engine) start(ctx context.Context) error {
 		return err
 	}
 	e.sealCredentials(ctx)
-	e.refresh.loadAgain() // tenants may have been written directly to the store since an earlier load
-	if err := e.reload(ctx); err != nil {
+	// Tenants may have been written directly to the store since an earlier load.
+	if err := e.config.ReloadAll(ctx); err != nil {
 		return fmt.Errorf("loading the configuration: %w", err)
 	}
 	if err := e.jobs.checkpoints.Start(ctx); err != nil {
@@ -390,19 +391,6 @@ func (e *Engine) start(ctx context.Context) error {
 	}
 	e.store.Watch(e.heard)
 	e.jobs.runner.Start(e.ctx, e.gate)
-	return nil
-}
-
-// gone returns the tombstone of an endpoint that has rows and is not loaded. If there is
-// none, another node may just have created the endpoint, so gone reloads.
-func (e *Engine) gone(ctx context.Context, key int64) *surehook.Endpoint {
-	ep, err := e.store.Tombstone(ctx, key)
-	if err == nil {
-		return ep
-	}
-	if err := e.reload(ctx); err != nil {
-		e.jobs.config.WakeIn(refreshRetry)
-	}
 	return nil
 }
 
@@ -448,6 +436,8 @@ func (e *Engine) newTrimmer() *inbox.Trimmer {
 		Bound:    surehook.InboxBound{Events: int64(max(e.opt.InboxEvents, 0)), Bytes: max(e.opt.InboxBytes, 0)},
 		StoreNow: e.storeNow, NewAttempt: e.ids.pullAttempt, Ended: e.opt.Ended}
 }
+
+func (e *Engine) wakeSentinels() { e.jobs.wakeSentinels() }
 
 // Store gives the engine's store, for reading.
 func (e *Engine) Store() surehook.Store { return e.store }

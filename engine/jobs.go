@@ -29,6 +29,17 @@ type jobs struct {
 	steps   int64
 }
 
+func (j *jobs) wakeOutbox() { j.outbox.Wake() }
+
+func (j *jobs) retryConfig() { j.config.WakeIn(configRetry) }
+
+// wakeSentinels waits a moment, because many sentinels may end together.
+func (j *jobs) wakeSentinels() { j.sentinels.WakeIn(250 * time.Millisecond) }
+
+func (j *jobs) wakeTenantRetention() { j.tenants.Wake() }
+
+const configRetry = 250 * time.Millisecond
+
 // addJobs declares all periodic work. Job names appear in logs and problems.
 func (e *Engine) addJobs() {
 	j := &e.jobs
@@ -42,9 +53,9 @@ func (e *Engine) addJobs() {
 	add, once := j.runner.Add, background.Once
 	add(background.Job{Name: "clock", Every: time.Second, Run: once(e.watchClock)})
 	add(background.Job{Name: "due times", Every: dueCheckEvery, Run: once(e.newDueWatcher().check)})
-	j.config = add(background.Job{Name: "configuration", Every: refreshEvery, Retry: refreshRetry, Run: once(e.followStore)})
+	j.config = add(background.Job{Name: "configuration", Every: 5 * time.Second, Retry: configRetry, Run: once(e.followStore)})
 	j.outbox = add(background.Job{Name: "outbox", Every: fanOutEvery, Ready: e.delivers, Run: e.drainOutbox})
-	add(background.Job{Name: "replays", Every: replayCheck, Ready: e.delivers, Run: once(e.adoptReplays)})
+	add(background.Job{Name: "replays", Every: 30 * time.Second, Ready: e.delivers, Run: once(e.adoptReplays)})
 
 	j.checkpoint = add(background.Job{Name: "clock checkpoint", Every: retention.Every, LeaderOnly: true, Run: once(e.advanceCheckpoint)})
 	ready := e.retention.Ready
@@ -122,14 +133,14 @@ func (e *Engine) advanceCheckpoint(ctx context.Context) error {
 
 // followStore is follow, which is also how each node notices that its store is unreachable.
 func (e *Engine) followStore(ctx context.Context) error {
-	err := e.follow(ctx)
+	err := e.config.Follow(ctx)
 	if err != nil {
 		e.clock.Interrupted()
 	}
 	return err
 }
 
-func (e *Engine) adoptReplays(ctx context.Context) error { return e.resumeReplays(ctx, replayStale) }
+func (e *Engine) adoptReplays(ctx context.Context) error { return e.resumeReplays(ctx, time.Minute) }
 
 func (e *Engine) expireHeld(context.Context) error { return e.disp.ExpireHeld() }
 
@@ -140,7 +151,7 @@ func (e *Engine) sendingEndpoint(key int64) (ep *surehook.Endpoint, sends bool) 
 		return nil, false
 	}
 	// The hold of a replay ends by itself, so the backlog behind it still gets its attempts.
-	state := endpointstate.OfSuspended(ep, e.suspended(ep))
+	state := endpointstate.OfSuspended(ep, e.suspensions.Held(ep))
 	return ep, state.Queues && (state.Sends() || state.Reason() == endpointstate.Recovering)
 }
 

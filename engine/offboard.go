@@ -33,17 +33,19 @@ func (e *Engine) OffboardTenant(ctx context.Context, id string, by Actor) (Offbo
 	if err != nil {
 		return OffboardReceipt{}, err
 	}
-	e.changes.RLock()
-	ended, err := access.Offboard(ctx, id, uid, e.audit(by, "tenant.offboard", id, id, ""))
-	e.changes.RUnlock()
+	var receipt OffboardReceipt
+	err = e.config.Change(func() error {
+		ended, err := access.Offboard(ctx, id, uid, e.audit(by, "tenant.offboard", id, id, ""))
+		receipt = OffboardReceipt(ended)
+		return err
+	})
 	if err != nil {
 		return OffboardReceipt{}, err
 	}
-	e.refreshed()
 	if err := e.closePullSessions(ctx, id, by); err != nil {
 		return OffboardReceipt{}, fmt.Errorf("closing the tenant's pull sessions: %w", err)
 	}
-	return OffboardReceipt(ended), nil
+	return receipt, nil
 }
 
 // ownUID returns a tenant's uid if that name means the tenant, or "". A key that was

@@ -13,7 +13,7 @@ func (e *Engine) PutPartner(ctx context.Context, p *surehook.Partner, by Actor) 
 	if err := e.store.PutPartner(ctx, p, false, e.audit(by, "partner.put", p.ID, "", suspension(p))); err != nil {
 		return err
 	}
-	e.refreshed()
+	e.config.Refresh()
 	return nil
 }
 
@@ -36,6 +36,6 @@ func (e *Engine) DeletePartner(ctx context.Context, id string, by Actor) error {
 	if err := e.store.DeletePartner(ctx, id, e.audit(by, "partner.delete", id, "", "")); err != nil {
 		return err
 	}
-	e.refreshed()
+	e.config.Refresh()
 	return nil
 }

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"context"
 	"crypto/hmac"
 	"crypto/sha256"
 	"fmt"
@@ -34,15 +33,7 @@ func (e *Engine) disabledEvent(ep *surehook.Endpoint, reason string, trigger *su
 // once, the outbox has the events, and the operator is told.
 func (e *Engine) onDisabled(eps []*surehook.Endpoint) {
 	e.jobs.outbox.Wake()
-	ctx, cancel := context.WithTimeout(context.Background(), refreshLimit)
-	defer cancel()
-	if err := e.reload(ctx); err != nil {
-		e.log.Warn("cannot reload the configuration; retrying", "error", err)
-		for _, ep := range eps {
-			e.disp.Update(ep)
-		}
-		e.jobs.config.WakeIn(refreshRetry)
-	}
+	e.config.Refresh(eps...)
 	for _, ep := range eps {
 		e.log.Warn("an endpoint was disabled", "webhook_id", ep.ID, "tenant_id", ep.Tenant, "reason", ep.DisabledReason,
 			"consecutive_failures", ep.Health.ConsecutiveFailures)

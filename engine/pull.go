@@ -143,7 +143,7 @@ func (e *Engine) inboxOf(ctx context.Context, id string) (openInbox, error) {
 	}
 	return openInbox{key: ep.Key, held: func() bool {
 		now := e.index.Endpoint(ep.Key)
-		return now != nil && !endpointstate.OfSuspended(now, e.suspended(now)).Sends()
+		return now != nil && !endpointstate.OfSuspended(now, e.suspensions.Held(now)).Sends()
 	}}, nil
 }
 
@@ -243,18 +243,6 @@ func (e *Engine) page(ctx context.Context, in openInbox, from place, fresh bool,
 	}
 	e.inboxes.gave.Add(int64(len(page.Items)))
 	return page, nil
-}
-
-// known gives an endpoint, also one that was made elsewhere a moment ago; nil: there
-// is none.
-func (e *Engine) known(ctx context.Context, key int64) (*surehook.Endpoint, error) {
-	if ep := e.index.Endpoint(key); ep != nil {
-		return ep, nil
-	}
-	if err := e.reload(ctx); err != nil {
-		return nil, err
-	}
-	return e.index.Endpoint(key), nil
 }
 
 func (e *Engine) pulled(ep *surehook.Endpoint, it surehook.Item, cursor string) PulledEvent {

@@ -69,7 +69,7 @@ func (e *Engine) testInbox(ctx context.Context, ep *surehook.Endpoint, ev *sureh
 		item[0].Check = versionCheck(try)
 		out, err := e.store.Append(ctx, e.index.Version(), item)
 		if errors.Is(err, surehook.ErrConfigChanged) && try < giveUp {
-			err = e.reload(ctx)
+			err = e.config.Reload(ctx)
 			if err == nil {
 				continue
 			}

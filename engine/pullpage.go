@@ -18,7 +18,7 @@ func (e *Engine) fillPage(ctx context.Context, page *PullPage, key int64, next p
 	start, transformed := time.Now(), 0
 	for _, it := range items {
 		next.number = it.Number
-		ep, err := e.known(ctx, it.Delivery.EndpointKey)
+		ep, err := e.config.Endpoint(ctx, it.Delivery.EndpointKey)
 		if err != nil {
 			return err
 		}

@@ -134,16 +134,18 @@ func (e *Engine) endIdle(ctx context.Context, of SessionScope, id string) error 
 }
 
 func (e *Engine) endSession(ctx context.Context, s *surehook.PullSession, why string, idle time.Duration, a *surehook.AuditEntry) error {
-	e.changes.RLock()
-	ended, err := e.store.EndPullSession(ctx, s.Key, why, idle, a)
-	e.changes.RUnlock()
+	var ended bool
+	err := e.config.Write(func() (err error) {
+		ended, err = e.store.EndPullSession(ctx, s.Key, why, idle, a)
+		return err
+	})
 	if err != nil || !ended {
 		return err
 	}
 	e.sessions.forget(SessionScope{s.Tenant, s.Partner}, s.ID)
-	e.refreshed()
-	e.jobs.sentinels.WakeIn(sentinelSoon) // of its sentinels
-	e.signals.Notify(s.Key)               // who waits there is told
+	e.config.Refresh()
+	e.wakeSentinels()       // of its sentinels
+	e.signals.Notify(s.Key) // who waits there is told
 	_ = e.trimmer.Trim(e.ctx, s.Key, nil, surehook.SessionEnded)
 	return nil
 }
@@ -184,7 +186,7 @@ func (e *Engine) AcknowledgeSession(ctx context.Context, of SessionScope, id str
 
 func (e *Engine) sessionInbox(s *surehook.PullSession) openInbox {
 	scope := &surehook.Endpoint{Tenant: s.Tenant, Partner: s.Partner}
-	return openInbox{key: s.Key, held: func() bool { return e.suspended(scope) }, over: func(ctx context.Context) bool {
+	return openInbox{key: s.Key, held: func() bool { return e.suspensions.Held(scope) }, over: func(ctx context.Context) bool {
 		if e.sessions.lately(SessionScope{s.Tenant, s.Partner}, s.ID, e.opt.monotonic()) != nil {
 			return false
 		}

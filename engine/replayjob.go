@@ -124,7 +124,7 @@ func (e *Engine) endReplay(ctx context.Context, r *surehook.Replay, state sureho
 		return err
 	}
 	if r.Status == storage.ReplayUndeliveredThenResume {
-		e.refreshed()
+		e.config.Refresh()
 	}
 	return nil
 }

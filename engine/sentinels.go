@@ -92,15 +92,14 @@ func (e *Engine) storeSentinel(ctx context.Context, ep *surehook.Endpoint, by Ac
 	if most := e.opt.MaxSentinels; most > 0 && e.index.Watches(ep) >= most {
 		return nil, surehook.Errorf(surehook.LimitReached, "the limit of %d sentinels has been reached; remove one first", most)
 	}
-	e.changes.RLock()
-	err := e.store.CreateEndpoint(ctx, ep, 0, e.audit(by, "sentinel.create", ep.ID, ep.Tenant, ""))
-	e.changes.RUnlock()
+	err := e.config.Change(func() error {
+		return e.store.CreateEndpoint(ctx, ep, 0, e.audit(by, "sentinel.create", ep.ID, ep.Tenant, ""))
+	})
 	if err != nil {
 		return nil, err
 	}
-	e.refreshed()
 	if ep.Sentinel.Until.Kind == surehook.UntilAt {
-		e.jobs.sentinels.WakeIn(sentinelSoon) // it may be the next to end
+		e.wakeSentinels() // it may be the next to end
 	}
 	return ep, nil
 }
@@ -186,14 +185,9 @@ func (e *Engine) RemoveSentinel(ctx context.Context, id string, by Actor) error 
 	if err != nil {
 		return err
 	}
-	e.changes.RLock()
-	err = e.store.DeleteEndpoint(ctx, id, e.audit(by, "sentinel.remove", id, ep.Tenant, ""))
-	e.changes.RUnlock()
-	if err != nil {
-		return err
-	}
-	e.refreshed()
-	return nil
+	return e.config.Change(func() error {
+		return e.store.DeleteEndpoint(ctx, id, e.audit(by, "sentinel.remove", id, ep.Tenant, ""))
+	})
 }
 
 // ChangeSentinel changes what may be changed of a sentinel by f: its status, but
@@ -347,7 +341,7 @@ func (e *Engine) sightLate(endpoints []int64, event int64) error {
 func (e *Engine) retire(endpoints []int64) {
 	if len(endpoints) > 0 {
 		e.index.Retire(endpoints)
-		e.jobs.sentinels.WakeIn(sentinelSoon)
+		e.wakeSentinels()
 	}
 }
 
@@ -363,8 +357,7 @@ func made(rows []surehook.Delivery) int {
 }
 
 const (
-	sentinelEvery = 5 * time.Second        // between two looks for sentinels whose time is over
-	sentinelSoon  = 250 * time.Millisecond // after one has ended: many may end together
+	sentinelEvery = 5 * time.Second // between two looks for sentinels whose time is over
 	sentinelStep  = 500
 	reapStep      = 100 // each is audited
 )
@@ -375,7 +368,7 @@ func (e *Engine) endSentinels(ctx context.Context) (more bool, err error) {
 	n, more, err := e.store.EndSentinels(ctx, sentinelStep)
 	if n > 0 {
 		e.log.Info("sentinels ended", "sentinels", n, "status", "ended:expired")
-		e.refreshed()
+		e.config.Refresh()
 	}
 	return more, err
 }
@@ -391,7 +384,7 @@ func (e *Engine) reapSentinels(ctx context.Context) (more bool, err error) {
 	n, more, err := e.store.ReapSentinels(ctx, e.opt.KeepSentinels, reapStep, e.audit(Actor{}, "sentinel.reap", "", "", ""))
 	if n > 0 {
 		e.log.Info("removed ended sentinels", "sentinels", n)
-		e.refreshed()
+		e.config.Refresh()
 	}
 	return more, err
 }

@@ -43,4 +43,4 @@ func (e *Engine) LaneStats(endpoint int64) (LaneStats, bool) { return e.disp.Lan
 func (e *Engine) Lanes(limit int) []LaneStats { return e.disp.Lanes(limit) }
 
 // Held tells whether an endpoint gets nothing because its tenant or partner is suspended.
-func (e *Engine) Held(ep *surehook.Endpoint) bool { return e.suspended(ep) }
+func (e *Engine) Held(ep *surehook.Endpoint) bool { return e.suspensions.Held(ep) }

@@ -112,15 +112,3 @@ func withRefusals(quota meter.Reservation, appended []surehook.Appended, jobs ma
 	}
 	return all, allJobs
 }
-
-// reloadQuotas reads the quotas of the tenants that have changed. Callers hold refresh.
-func (e *Engine) reloadQuotas(ctx context.Context) error {
-	if len(e.refresh.changedTenants) == 0 {
-		return nil
-	}
-	if err := e.meter.LoadQuotas(ctx, e.refresh.changedTenants); err != nil {
-		return err
-	}
-	e.refresh.changedTenants = nil
-	return nil
-}

@@ -54,7 +54,7 @@ type waitState struct {
 }
 
 func (e *Engine) waitState(key int64, ep *surehook.Endpoint) waitState {
-	s := waitState{endpoint: ep, suspended: ep != nil && e.suspended(ep), apiOnly: e.opt.APIOnly, lease: e.store.Lease()}
+	s := waitState{endpoint: ep, suspended: ep != nil && e.suspensions.Held(ep), apiOnly: e.opt.APIOnly, lease: e.store.Lease()}
 	s.lane, s.hasLane = e.LaneStats(key)
 	return s
 }

@@ -122,13 +122,12 @@ func (e *Engine) create(ctx context.Context, ep *surehook.Endpoint, given string
 			return nil, "", err
 		}
 	}
-	e.changes.RLock()
-	err = e.store.CreateEndpoint(ctx, ep, e.endpointLimit(ep), e.audit(by, "webhook.create", ep.ID, ep.Tenant, ""))
-	e.changes.RUnlock()
+	err = e.config.Change(func() error {
+		return e.store.CreateEndpoint(ctx, ep, e.endpointLimit(ep), e.audit(by, "webhook.create", ep.ID, ep.Tenant, ""))
+	})
 	if err != nil {
 		return nil, "", err
 	}
-	e.refreshed()
 	return ep, shown, nil
 }
 
@@ -349,8 +348,7 @@ func (p *Patch) enable(was, ep *surehook.Endpoint) error {
 
 func (e *Engine) change(ctx context.Context, id string, f func(*surehook.Endpoint) error, a *surehook.AuditEntry) (*surehook.Endpoint, error) {
 	var was surehook.Endpoint
-	e.changes.RLock()
-	ep, err := e.store.UpdateEndpoint(ctx, id, func(ep *surehook.Endpoint) error {
+	update := func(ep *surehook.Endpoint) error {
 		a.Tenant = ep.Tenant
 		was = *ep
 		err := f(ep)
@@ -361,13 +359,17 @@ func (e *Engine) change(ctx context.Context, id string, f func(*surehook.Endpoin
 			a.Details = changes(&was, ep)
 		}
 		return err
-	}, a)
-	e.changes.RUnlock()
+	}
+	var ep *surehook.Endpoint
+	err := e.config.Write(func() (err error) {
+		ep, err = e.store.UpdateEndpoint(ctx, id, update, a)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
 	e.trimmer.BuryMissedArrivals(context.WithoutCancel(ctx), &was, ep.UpdatedAt)
-	e.refreshed()
+	e.config.Refresh()
 	if ep.Enabled && !was.Enabled {
 		e.sealAfterEnabling(ctx, ep)
 	}
@@ -383,14 +385,9 @@ func (e *Engine) DeleteWebhook(ctx context.Context, id string, by Actor) error {
 	if err != nil {
 		return err
 	}
-	e.changes.RLock()
-	err = e.store.DeleteEndpoint(ctx, id, e.audit(by, "webhook.delete", id, ep.Tenant, ""))
-	e.changes.RUnlock()
-	if err != nil {
-		return err
-	}
-	e.refreshed()
-	return nil
+	return e.config.Change(func() error {
+		return e.store.DeleteEndpoint(ctx, id, e.audit(by, "webhook.delete", id, ep.Tenant, ""))
+	})
 }
 
 func typePattern(p string) bool { return p == "*" || accept.ValidTypePattern(p) }
