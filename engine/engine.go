@@ -42,6 +42,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/engine/internal/inbox"
+	"github.com/surehook/surehook/engine/internal/intake"
 	"github.com/surehook/surehook/engine/internal/lifecycle"
 	"github.com/surehook/surehook/engine/internal/meter"
 	"github.com/surehook/surehook/engine/internal/retention"
@@ -194,23 +195,24 @@ type Engine struct {
 
 	expressions *expr.Evaluator
 
-	opt    Options
-	store  surehook.Store
-	caps   *storage.Capabilities
-	log    *slog.Logger
-	now    func() time.Time
-	keys   *seal.Keyring
-	client *egress.Client
-	aws    *auth.AWS
-	index  *fanout.Index
-	disp   *dispatch.Dispatcher
-	meter  *meter.Meter
-	idKey  []byte // of the deterministic ids of platform events
-	texts  accept.Texts
+	opt      Options
+	store    surehook.Store
+	caps     *storage.Capabilities
+	log      *slog.Logger
+	now      func() time.Time
+	keys     *seal.Keyring
+	client   *egress.Client
+	aws      *auth.AWS
+	index    *fanout.Index
+	disp     *dispatch.Dispatcher
+	meter    *meter.Meter
+	idKey    []byte // of the deterministic ids of platform events
+	rules    *intake.Rules
+	appender *intake.Appender
 
 	externalIDKey atomic.Pointer[[]byte]
 
-	writes lastWrites
+	watched *watchedStore
 
 	ids      *idSource
 	signals  *inbox.Signals
@@ -219,11 +221,11 @@ type Engine struct {
 	inboxes  inboxes
 	passed   passed
 	sessions seen
-	wide     wide
+	wide     *intake.Wide
 	replays  replayJobs
 
-	replayQueue *budget.Queue // for their steps
-	handoff     *handoff      // nil: nobody listens
+	replayQueue *budget.Queue   // for their steps
+	handoff     *intake.Handoff // nil: nobody listens
 
 	ctx     context.Context // ends the background loops
 	gate    *lifecycle.Gate
@@ -270,7 +272,7 @@ func New(opt Options) (*Engine, error) {
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
-	e := &Engine{opt: opt, store: opt.Store, log: opt.Logger, now: opt.Now, keys: keys, client: client, texts: texts, index: fanout.New(),
+	e := &Engine{opt: opt, store: opt.Store, log: opt.Logger, now: opt.Now, keys: keys, client: client, index: fanout.New(),
 		ids: newIDSource(opt.Entropy, opt.Now), signals: &inbox.Signals{}}
 	e.caps = storage.Resolve(opt.Store)
 	if err := checkDefaultQuota(&opt.DefaultQuota, e.caps); err != nil {
@@ -292,17 +294,18 @@ func New(opt Options) (*Engine, error) {
 	}
 	e.expressions = expr.NewEvaluator()
 	e.aws = auth.NewAWS(opt.AWS, client, opt.Logger, opt.Now)
-	e.handoff = newHandoff(opt.Handoff, opt.Logger)
+	e.handoff = intake.NewHandoff(opt.Handoff, opt.Logger)
 	e.config = &configcache.Cache{Store: e.store, Feed: e.caps.Config, Index: e.index, Names: e.names, Suspensions: e.suspensions, Log: e.log,
 		LoadQuotas: e.meter.LoadQuotas, Forget: e.expressions.Forget, Released: e.signals.NotifyAll, Retry: e.jobs.retryConfig}
-	queue := watchedQueue{Store: opt.Store, e: e}
-	e.disp = dispatch.New(dispatch.Options{Store: queue, Claimer: queue, Announcer: e.caps.Cluster, ExtraAttempts: e.caps.ExtraAttempts,
+	e.watched = &watchedStore{Store: e.store, claimer: e.caps.Claimer, now: e.now}
+	e.disp = dispatch.New(dispatch.Options{Store: e.watched, Claimer: e.watched, Announcer: e.caps.Cluster, ExtraAttempts: e.caps.ExtraAttempts,
 		Client: client, Keyring: keys, AWS: e.aws, Expressions: e.expressions, Logger: opt.Logger, Now: opt.Now, StoreNow: e.storeNow,
 		Random: opt.Random, NewID: e.ids.newULID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace,
 		Off: opt.APIOnly, MaxInFlight: requests, MaxMemory: opt.MaxMemory, DisabledEvent: e.disabledEvent, OnDisabled: e.onDisabled,
 		Gone: e.config.Tombstone, Held: e.suspensions.Held, Window: opt.window(), Refresh: e.config.Reload,
 		Clock: e.clock, Backdating: e.jobs.checkpoints.Backdating, Expired: e.retention.Expired, DefaultConcurrency: opt.DefaultConcurrency, RecordDelay: opt.RecordDelay})
 	e.config.Init(e.disp)
+	e.wireIntake(texts)
 	return e, nil
 }
 
@@ -383,7 +386,7 @@ func (e *Engine) start(ctx context.Context) error {
 	if err := e.disp.Start(); err != nil {
 		return err
 	}
-	if err := e.resumeWide(ctx); err != nil {
+	if err := e.wide.Resume(ctx); err != nil {
 		return err
 	}
 	if err := e.resumeReplays(ctx, 0); err != nil {
@@ -414,7 +417,7 @@ func (e *Engine) Stop(ctx context.Context) error {
 	if err := lifecycle.Await(ctx, grace, e.meter.Close); err != nil {
 		e.log.Error("cannot save the latest usage counts", "error", err)
 	}
-	e.handoff.stop(ctx)
+	e.handoff.Stop(ctx)
 	_ = lifecycle.Await(ctx, 0, e.waitNotices) // a hook that hangs is abandoned
 	e.client.Close()
 	return err
@@ -438,6 +441,20 @@ func (e *Engine) newTrimmer() *inbox.Trimmer {
 }
 
 func (e *Engine) wakeSentinels() { e.jobs.wakeSentinels() }
+
+func (e *Engine) wireIntake(texts accept.Texts) {
+	e.rules = &intake.Rules{Store: e.store, Caps: e.caps, Index: e.index, MaxTextBytes: e.opt.MaxTextBytes, APIVersion: e.opt.APIVersion,
+		Bounds: accept.Bounds{Bytes: e.opt.MaxEventBytes, Subjects: e.opt.MaxSubjects}, Now: e.now, NewULID: e.ids.newULID}
+	if len(e.opt.TextFields) > 0 {
+		e.rules.Texts = &texts
+	}
+	e.wide = &intake.Wide{Store: e.store, Index: e.index, Gate: e.gate, Handoff: e.handoff, Log: e.log, Wake: e.wake, Retire: e.retire}
+	e.appender = &intake.Appender{Store: e.watched, Index: e.index, Config: e.config, Lanes: e.disp, Rules: e.rules, Wide: e.wide,
+		Handoff: e.handoff, Meter: e.meter, Expressions: e.expressions, Log: e.log, NotifyInbox: e.signals.Notify, WakeOutbox: e.jobs.wakeOutbox}
+	if e.caps.Cluster != nil || e.caps.Timestamps != nil { // a custom store has neither
+		e.appender.NoteAccepted = e.jobs.checkpoints.NoteAccepted
+	}
+}
 
 // Store gives the engine's store, for reading.
 func (e *Engine) Store() surehook.Store { return e.store }

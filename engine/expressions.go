@@ -7,7 +7,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/fanout"
-	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/bodyformat"
 	"github.com/surehook/surehook/internal/core/expr"
 )
@@ -38,7 +37,7 @@ func (e *Engine) Preview(ctx context.Context, ep *surehook.Endpoint, ev *surehoo
 	}
 	if ev.Key == 0 {
 		example := *ev
-		if err := e.acceptExample(ctx, &example); err != nil {
+		if err := e.rules.AcceptExample(ctx, &example); err != nil {
 			return Preview{}, err
 		}
 		ev = &example
@@ -64,24 +63,6 @@ func (e *Engine) Preview(ctx context.Context, ep *surehook.Endpoint, ev *surehoo
 		preview.Request = e.disp.PreviewRequest(ep, ev, *attempt, computed.Request)
 	}
 	return preview, nil
-}
-
-// acceptExample applies the rules for published events, but allows reserved types.
-func (e *Engine) acceptExample(ctx context.Context, ev *surehook.Event) error {
-	eventType := ev.Type
-	if reservedType(eventType) {
-		ev.Type = "example"
-	}
-	if err := accept.Event(ev, accept.Bounds{Bytes: e.opt.MaxEventBytes, Subjects: e.opt.MaxSubjects}, e.now(), e.ids.newULID); err != nil {
-		return err
-	}
-	ev.Type = eventType
-	e.settle(ev)
-	return e.truncateTexts(ctx, ev)
-}
-
-func reservedType(name string) bool {
-	return name == surehook.TypeTest || name == surehook.TypeDisabled || isOperationalType(name)
 }
 
 func errorText(err error) string {
@@ -140,12 +121,6 @@ func checkTransformable(ep *surehook.Endpoint) error {
 		return surehook.Invalid("transform", "cannot be combined with the "+string(ep.Envelope)+" envelope, because it replaces the body")
 	}
 	return nil
-}
-
-// match returns the endpoints that a new event is queued for, and their configuration version.
-func (e *Engine) match(ev *surehook.Event) ([]*surehook.Endpoint, int64) {
-	subscribed, version := e.index.Match(ev)
-	return e.expressions.Select(subscribed, ev), version
 }
 
 // wants is match for one endpoint and a stored event, whose data it loads if needed.

@@ -3,8 +3,6 @@ package engine
 import (
 	"sync"
 	"sync/atomic"
-
-	"github.com/surehook/surehook"
 )
 
 // inboxes know who waits for events, and where some have come.
@@ -40,19 +38,5 @@ func (e *Engine) wake(endpoint int64) {
 	e.disp.Wake(endpoint)
 	if ep := e.index.Endpoint(endpoint); ep != nil && ep.Pulled() {
 		e.signals.Notify(ep.Inbox)
-	}
-}
-
-// tellReaders rings the readers of the inboxes that events came to.
-func (e *Engine) tellReaders(items []surehook.Append, appended []surehook.Appended) {
-	for i := range items {
-		if len(appended[i].Deliveries) == 0 {
-			continue
-		}
-		for _, t := range items[i].Targets {
-			if t.Inbox != 0 {
-				e.signals.Notify(t.Inbox)
-			}
-		}
 	}
 }

@@ -54,7 +54,7 @@ func (e *Engine) addJobs() {
 	add(background.Job{Name: "clock", Every: time.Second, Run: once(e.watchClock)})
 	add(background.Job{Name: "due times", Every: dueCheckEvery, Run: once(e.newDueWatcher().check)})
 	j.config = add(background.Job{Name: "configuration", Every: 5 * time.Second, Retry: configRetry, Run: once(e.followStore)})
-	j.outbox = add(background.Job{Name: "outbox", Every: fanOutEvery, Ready: e.delivers, Run: e.drainOutbox})
+	j.outbox = add(background.Job{Name: "outbox", Every: 250 * time.Millisecond, Ready: e.delivers, Run: func(ctx context.Context) (bool, error) { return e.appender.Drain(ctx) }})
 	add(background.Job{Name: "replays", Every: 30 * time.Second, Ready: e.delivers, Run: once(e.adoptReplays)})
 
 	j.checkpoint = add(background.Job{Name: "clock checkpoint", Every: retention.Every, LeaderOnly: true, Run: once(e.advanceCheckpoint)})

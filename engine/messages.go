@@ -27,20 +27,6 @@ func (e *Engine) Subscribed(ev *surehook.Event) bool {
 	return slices.ContainsFunc(matched, func(ep *surehook.Endpoint) bool { return ep.Tenant == ev.Tenant })
 }
 
-// targets is match for an event that may name its endpoints.
-func (e *Engine) targets(ev *surehook.Event) (endpoints []*surehook.Endpoint, version int64) {
-	if ev.Message == nil || !ev.Message.Directed {
-		return e.match(ev)
-	}
-	version = e.index.Version()
-	for _, key := range ev.Message.Endpoints {
-		if ep := e.index.Endpoint(key); ep != nil && ep.Tenant == ev.Tenant && endpointstate.Of(ep).Queues {
-			endpoints = append(endpoints, ep)
-		}
-	}
-	return endpoints, version
-}
-
 // Resend makes one more attempt, whatever event types and subjects the endpoint subscribes
 // to. A retry that was waiting still follows if it fails. It does nothing if the endpoint is
 // disabled, or if an attempt is still in progress after about two seconds.

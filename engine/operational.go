@@ -25,8 +25,3 @@ func checkOperationalTypes(patterns []string) error {
 	}
 	return nil
 }
-
-// isOperationalType reports whether Surehook emits operational events of this type.
-func isOperationalType(name string) bool {
-	return slices.ContainsFunc(surehook.OperationalEventTypes(), func(t surehook.EventType) bool { return t.Name == name })
-}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/engine/internal/intake"
 )
 
 // Receipt says what became of a published event.
@@ -36,7 +36,7 @@ func (e *Engine) Publish(ctx context.Context, ev surehook.Event) (Receipt, error
 func (e *Engine) Matching(ev surehook.Event, sees func(*surehook.Endpoint) bool) int {
 	ev.Partner = e.index.Partner(ev.Tenant)
 	n := 0
-	matched, _ := e.match(&ev)
+	matched, _ := e.appender.Match(&ev)
 	for _, ep := range matched {
 		if sees(ep) {
 			n++
@@ -59,10 +59,10 @@ func (e *Engine) Enqueue(ctx context.Context, events ...surehook.Event) ([]Recei
 	good := make([]*surehook.Event, 0, len(events))
 	where := make([]int, 0, len(events))
 	now := e.now()
-	var guard scheduleGuard
+	var guard intake.ScheduleGuard
 	for i := range events {
 		ev := events[i]
-		if err := e.acceptEvent(ctx, &ev, now, &guard); err != nil {
+		if err := e.rules.Accept(ctx, &ev, now, &guard); err != nil {
 			receipts[i].Err = err
 			continue
 		}
@@ -73,7 +73,7 @@ func (e *Engine) Enqueue(ctx context.Context, events ...surehook.Event) ([]Recei
 		return receipts, ctx.Err()
 	}
 	for done := 0; done < len(good); {
-		stored, wide, err := e.append(ctx, good[done:], nil)
+		stored, err := e.appender.Append(ctx, good[done:])
 		if err != nil && done == 0 {
 			return nil, err
 		}
@@ -83,15 +83,14 @@ func (e *Engine) Enqueue(ctx context.Context, events ...surehook.Event) ([]Recei
 			}
 			break
 		}
-		for i, a := range stored {
+		for i, a := range stored.Appended {
 			r := &receipts[where[done+i]]
-			r.Duplicate, r.Deliveries, r.Err = a.Duplicate, made(a.Deliveries), a.Err
-			if job := wide[i]; job != nil {
-				r.Deliveries += job.all
-			}
+			r.Duplicate = a.Duplicate
+			r.Deliveries = stored.Deliveries(i)
+			r.Err = a.Err
 		}
-		e.describeDuplicates(ctx, stored, receipts, where[done:])
-		done += len(stored)
+		e.describeDuplicates(ctx, stored.Appended, receipts, where[done:])
+		done += len(stored.Appended)
 	}
 	return receipts, nil
 }
@@ -99,15 +98,5 @@ func (e *Engine) Enqueue(ctx context.Context, events ...surehook.Event) ([]Recei
 // CheckEvent returns the error with which Enqueue would refuse an event's content. It stores
 // nothing, and checks neither quotas nor whether the ID is in use.
 func (e *Engine) CheckEvent(ctx context.Context, ev surehook.Event) error {
-	return e.acceptEvent(ctx, &ev, e.now(), &scheduleGuard{})
-}
-
-func (e *Engine) acceptEvent(ctx context.Context, ev *surehook.Event, now time.Time, guard *scheduleGuard) error {
-	if !ev.DeliverAt.IsZero() {
-		now = e.storeNow() // by a node's clock that is ahead, the event would be sent at once
-	}
-	if err := accept.Event(ev, accept.Bounds{Bytes: e.opt.MaxEventBytes, Subjects: e.opt.MaxSubjects}, now, e.ids.newULID); err != nil {
-		return err
-	}
-	return guard.check(ctx, e, ev)
+	return e.rules.Accept(ctx, &ev, e.now(), &intake.ScheduleGuard{})
 }

@@ -3,7 +3,6 @@ package engine
 import (
 	"cmp"
 	"context"
-	"errors"
 
 	"github.com/surehook/surehook"
 )
@@ -58,31 +57,11 @@ func checkUnsent(ep *surehook.Endpoint) error {
 	return nil
 }
 
-// testInbox puts a test into an inbox. The attempt that it gives says that it is there.
+// testInbox stores a test event in an inbox, and records that as a successful attempt.
 func (e *Engine) testInbox(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (*surehook.Attempt, error) {
-	e.settle(ev)
-	if err := e.truncateTexts(ctx, ev); err != nil {
+	if err := e.appender.AppendToInbox(ctx, ep, ev); err != nil {
 		return nil, err
 	}
-	item := []surehook.Append{{Event: ev, Targets: []surehook.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox, Remote: true}}}}
-	for try := 1; ; try++ {
-		item[0].Check = versionCheck(try)
-		out, err := e.store.Append(ctx, e.index.Version(), item)
-		if errors.Is(err, surehook.ErrConfigChanged) && try < giveUp {
-			err = e.config.Reload(ctx)
-			if err == nil {
-				continue
-			}
-		}
-		if err == nil {
-			err = out[0].Err
-		}
-		if err != nil {
-			return nil, err
-		}
-		break
-	}
-	e.signals.Notify(ep.Inbox)
 	a := e.ids.pullAttempt(surehook.Delivery{EventKey: ev.Key, EndpointKey: ep.Key})
 	a.EventID, a.EventType, a.EndpointID, a.Test = ev.ID, ev.Type, ep.ID, true
 	_, err := e.store.Record(ctx, []surehook.Outcome{{Decision: surehook.Note, Attempt: a, Version: ep.Version,

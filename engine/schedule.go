@@ -34,27 +34,6 @@ func (e *Engine) CancelEvent(ctx context.Context, tenant, id string, by Actor) (
 	return ev, nil
 }
 
-// scheduleGuard asks the store at most once per call of Enqueue whether it takes scheduled events.
-type scheduleGuard struct {
-	asked bool
-	err   error
-}
-
-func (g *scheduleGuard) check(ctx context.Context, e *Engine, ev *surehook.Event) error {
-	if ev.DeliverAt.IsZero() {
-		return nil
-	}
-	schedule, err := e.caps.RequireSchedule()
-	if err != nil {
-		return err
-	}
-	if !g.asked {
-		g.asked = true
-		g.err = schedule.Allow(ctx)
-	}
-	return g.err
-}
-
 // nextArrival returns a channel that receives when an inbox's next scheduled event is
 // due. It is nil if there is none.
 func (e *Engine) nextArrival(ctx context.Context, key int64) (<-chan time.Time, error) {

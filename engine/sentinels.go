@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -271,89 +270,12 @@ func (e *Engine) sentinel(ctx context.Context, id string) (*surehook.Endpoint, e
 // within the last seconds may count as before.
 func (e *Engine) SentinelCounts() map[surehook.SentinelStatus]int { return e.index.Sentinels() }
 
-// sight says, of the targets that are sentinels', what the event is to them. What
-// only ends one needs no place in a lane.
-func (e *Engine) sight(ev *surehook.Event, endpoints []*surehook.Endpoint, targets []surehook.Target) {
-	var terminal func() bool
-	for i, ep := range endpoints {
-		if ep.Sentinel == nil {
-			continue
-		}
-		if terminal == nil {
-			terminal = sync.OnceValue(ev.Terminal)
-		}
-		t := &targets[i]
-		if t.Sighting, _ = ep.Sentinel.Sighting(ev, terminal); t.Sighting.Silent && t.Owned {
-			e.disp.Cancel(targets[i : i+1])
-			t.Owned = false
-		}
-	}
-}
-
-// watching parts endpoints with sentinels from others.
-func (e *Engine) watching(keys []int64) (others, sentinels []int64) {
-	for _, key := range keys {
-		if ep := e.index.Endpoint(key); ep != nil && ep.Sentinel != nil {
-			sentinels = append(sentinels, key)
-		} else {
-			others = append(others, key)
-		}
-	}
-	return others, sentinels
-}
-
-// sightLate goes on with the fan-out of an event that is stored, at sentinels.
-func (e *Engine) sightLate(endpoints []int64, event int64) error {
-	if len(endpoints) == 0 {
-		return nil
-	}
-	ev, err := e.store.EventByKey(e.ctx, event)
-	if surehook.CodeOf(err) == surehook.NotFound {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	terminal := sync.OnceValue(ev.Terminal)
-	targets := make([]surehook.Target, 0, len(endpoints))
-	for _, key := range endpoints {
-		ep := e.index.Endpoint(key)
-		if ep == nil || ep.Sentinel == nil {
-			continue // removed meanwhile
-		}
-		if what, ok := ep.Sentinel.Sighting(ev, terminal); ok {
-			targets = append(targets, surehook.Target{EndpointKey: key, Inbox: ep.Inbox, Sighting: what, Remote: true})
-		}
-	}
-	out, err := e.store.Sight(e.ctx, ev, targets)
-	if err != nil {
-		return err
-	}
-	for _, d := range out.Deliveries {
-		if d.ID != 0 {
-			e.wake(d.EndpointKey)
-		}
-	}
-	e.retire(out.Ended)
-	return nil
-}
-
 // retire takes sentinels out of the matching that an event has ended.
 func (e *Engine) retire(endpoints []int64) {
 	if len(endpoints) > 0 {
 		e.index.Retire(endpoints)
 		e.wakeSentinels()
 	}
-}
-
-// made counts the rows that were made.
-func made(rows []surehook.Delivery) int {
-	n := 0
-	for _, d := range rows {
-		if d.ID != 0 {
-			n++
-		}
-	}
-	return n
 }
 
 const (

@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
+	"github.com/surehook/surehook/engine/internal/intake"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/endpointstate"
 )
@@ -50,14 +51,14 @@ func (e *Engine) SendTest(ctx context.Context, id string, test TestEvent, by Act
 	ev := &surehook.Event{ID: e.ids.newID("evt"), Type: surehook.TypeTest, Tenant: ep.Tenant, Partner: e.index.PartnerOf(ep), OccurredAt: e.now(), About: ep.ID,
 		Data: test.Data}
 	if ownData {
-		if err := e.chargeTestData(ctx, ev); err != nil {
+		if err := e.appender.ChargeTestData(ctx, ev); err != nil {
 			return nil, err
 		}
 	}
 	if ep.Pulled() {
 		return e.testInbox(ctx, ep, ev)
 	}
-	if _, _, err := e.append(ctx, []*surehook.Event{ev}, nil); err != nil {
+	if _, err := e.appender.Append(ctx, []*surehook.Event{ev}); err != nil {
 		return nil, err
 	}
 	sent := *ev
@@ -133,7 +134,7 @@ func (e *Engine) checkTest(ep *surehook.Endpoint, test *TestEvent) error {
 	if ep.Pulled() && test.Type != surehook.TypeTest {
 		return surehook.Invalid("type", "cannot be set for a pull endpoint, whose reader recognizes a test only by its type")
 	}
-	if reservedType(test.Type) {
+	if intake.ReservedType(test.Type) {
 		checked.Type = "test" // these types are valid here, but reserved in publishing
 	}
 	return accept.Event(&checked, bounds, e.now(), e.ids.newULID)

@@ -1,0 +1,304 @@
+// Package intake turns published events into stored deliveries. Rules validates an event,
+// Appender routes and stores it, and Wide completes very large fan-outs.
+package intake
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/fanout"
+	"github.com/surehook/surehook/engine/internal/meter"
+	"github.com/surehook/surehook/internal/core/expr"
+)
+
+const (
+	appendRows = 4096 // the approximate limit of pending rows in one transaction
+	calmAfter  = 3    // tries that met a changed configuration, after which changes must wait
+	giveUp     = 10
+)
+
+// Lanes is the part of the dispatcher that receives new deliveries.
+type Lanes interface {
+	Reserve(endpoints []*surehook.Endpoint, size int) []surehook.Target
+	Cancel([]surehook.Target)
+	Doubt([]surehook.Target)
+	Recalls() int64
+	HandOff(ev *surehook.Event, targets []surehook.Target, rows []surehook.Delivery, recalls int64)
+}
+
+// Config is the part of the configuration cache that keeps Appender's index current.
+type Config interface {
+	Reload(context.Context) error
+	Generation() int64
+	Freeze() (thaw func())
+}
+
+// Appender routes events, charges their quotas, stores them, and passes their deliveries to the lanes.
+type Appender struct {
+	Store       surehook.Store
+	Index       *fanout.Index
+	Config      Config
+	Lanes       Lanes
+	Rules       *Rules
+	Wide        *Wide
+	Handoff     *Handoff
+	Meter       *meter.Meter
+	Expressions *expr.Evaluator
+	Log         *slog.Logger
+	NotifyInbox func(inbox int64)
+	WakeOutbox  func()
+	// NoteAccepted, if set, receives the time that the store gave to new events.
+	NoteAccepted func(context.Context, time.Time) error
+}
+
+// Result describes the events that one call of Append has processed.
+type Result struct {
+	Appended []surehook.Appended // in the order of the events
+	wide     map[int]*wideJob
+}
+
+// Deliveries returns the number of endpoints that will receive the event at index i.
+func (r Result) Deliveries(i int) int {
+	n := countRows(r.Appended[i].Deliveries)
+	if job := r.wide[i]; job != nil {
+		n += job.all
+	}
+	return n
+}
+
+// countRows leaves out the targets for which the store created no delivery.
+func countRows(rows []surehook.Delivery) int {
+	n := 0
+	for _, d := range rows {
+		if d.ID != 0 {
+			n++
+		}
+	}
+	return n
+}
+
+// Append stores as many of the first events as fit in one transaction, and at least one.
+// They must have passed Rules.Accept. After an error with the code Unavailable, it is
+// unknown whether they were stored.
+func (ap *Appender) Append(ctx context.Context, events []*surehook.Event) (Result, error) {
+	appended, wide, err := ap.append(ctx, events, nil)
+	return Result{Appended: appended, wide: wide}, err
+}
+
+// append implements Append. outbox has each event's row if the events come from there.
+// wide has the unfinished fan-outs, by the events' indexes.
+func (ap *Appender) append(ctx context.Context, events []*surehook.Event, outbox *outboxRows) (out []surehook.Appended, wide map[int]*wideJob, err error) {
+	if err := ap.Rules.truncateTexts(ctx, events...); err != nil {
+		return nil, nil, err
+	}
+	for try := 1; ; try++ {
+		if err := ctx.Err(); err != nil {
+			return nil, nil, err
+		}
+		out, wide, err := ap.tryAppend(ctx, events, outbox, try)
+		switch {
+		case !errors.Is(err, surehook.ErrConfigChanged):
+			return out, wide, err
+		case outbox != nil && outbox.generation != ap.Store.Lease().Generation:
+			return nil, nil, errOutboxLost
+		case try == giveUp:
+			return nil, nil, surehook.Errorf(surehook.Unavailable, "the events were not stored because endpoints kept changing; try again").WithCause(err)
+		}
+		if err := ap.Config.Reload(ctx); err != nil {
+			return nil, nil, err
+		}
+	}
+}
+
+// versionCheck returns the check for one try of an append. Every try after the first
+// follows a reload, and so knows all changes that were made before the event arrived.
+func versionCheck(try int) surehook.VersionCheck {
+	if try == 1 {
+		return surehook.CheckScopes
+	}
+	return surehook.CheckNone
+}
+
+// tryAppend stores the events for the cached configuration. Late tries block this process's
+// changes of endpoints, because a stream of changes could otherwise refuse every try.
+func (ap *Appender) tryAppend(ctx context.Context, events []*surehook.Event, outbox *outboxRows, try int) ([]surehook.Appended, map[int]*wideJob, error) {
+	if try > calmAfter {
+		defer ap.Config.Freeze()()
+		if err := ap.Config.Reload(ctx); err != nil {
+			return nil, nil, err
+		}
+	}
+	generation := ap.Config.Generation()
+	if outbox != nil {
+		generation = min(generation, outbox.generation)
+	}
+	var single [1]routed // a single event needs no allocation
+	routes, version := ap.route(single[:0], events, outbox)
+	quota, err := ap.reserveQuota(ctx, routes, outbox != nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	routes = routes[:quota.Decided]
+	items := make([]surehook.Append, 0, len(routes))
+	var jobs map[int]*wideJob
+	for i, r := range routes {
+		if quota.Refused[i] != nil {
+			continue
+		}
+		matched := r.endpoints
+		if most := ap.Store.MaxTargets(); len(matched) > most {
+			if jobs == nil {
+				jobs = make(map[int]*wideJob)
+			}
+			jobs[len(items)] = newWideJob(r.event, matched[most:])
+			matched = matched[:most]
+		}
+		item := surehook.Append{Event: r.event, Targets: ap.reserve(r.event, matched), Check: versionCheck(try), Generation: generation}
+		ap.sight(r.event, matched, item.Targets)
+		if outbox != nil {
+			item.Outbox = outbox.rows[i].ID
+		}
+		items = append(items, item)
+	}
+	recalls := ap.Lanes.Recalls()
+	appended, err := ap.write(ctx, version, items, jobs)
+	if err != nil {
+		ap.Meter.Settle(quota, nil)
+		ap.takeBack(items, err)
+		return nil, nil, err
+	}
+	ap.countAccepted(quota, items, appended, jobs)
+	ap.announce(items, appended, jobs, recalls)
+	appended, jobs = withRefusals(quota, appended, jobs)
+	return appended, jobs, nil
+}
+
+// write stores the items, after the plans of their wide fan-outs.
+func (ap *Appender) write(ctx context.Context, version int64, items []surehook.Append, jobs map[int]*wideJob) ([]surehook.Appended, error) {
+	if len(items) == 0 {
+		return nil, nil // all were over their quotas
+	}
+	if err := ap.Wide.plan(ctx, jobs); err != nil {
+		return nil, err
+	}
+	appended, err := ap.Store.Append(ctx, version, items)
+	if err != nil {
+		ap.Wide.appendFailed(jobs, errors.Is(err, surehook.ErrConfigChanged))
+		return appended, err
+	}
+	ap.noteBackdating(ctx, items, appended)
+	return appended, nil
+}
+
+// noteBackdating records the real age of events if the store's clock was behind when it stored them.
+func (ap *Appender) noteBackdating(ctx context.Context, items []surehook.Append, appended []surehook.Appended) {
+	if ap.NoteAccepted == nil {
+		return
+	}
+	first := slices.IndexFunc(appended, func(a surehook.Appended) bool { return a.Err == nil && !a.Duplicate && !a.Queued })
+	if first < 0 {
+		return
+	}
+	stored := items[first].Event.CreatedAt // the events of one call share their time
+	if err := ap.NoteAccepted(context.WithoutCancel(ctx), stored); err != nil {
+		ap.Log.Error("the store's clock is behind, and new events may expire early", "error", err)
+	}
+}
+
+// takeBack releases the lane reservations of a failed append. If its result is unknown, the
+// lanes also look for the rows.
+func (ap *Appender) takeBack(items []surehook.Append, err error) {
+	for i := range items {
+		ap.Lanes.Cancel(items[i].Targets)
+		if surehook.CodeOf(err) == surehook.Unavailable {
+			ap.Lanes.Doubt(items[i].Targets)
+		}
+	}
+}
+
+// announce passes stored events to the lanes, the inboxes' readers and Handoff, and starts their wide fan-outs.
+func (ap *Appender) announce(items []surehook.Append, appended []surehook.Appended, jobs map[int]*wideJob, recalls int64) {
+	for i := range items {
+		if appended[i].Queued {
+			ap.WakeOutbox()
+		}
+		if len(appended[i].Deliveries) == 0 {
+			ap.Lanes.Cancel(items[i].Targets) // a duplicate, queued, or refused
+			continue
+		}
+		ap.Lanes.HandOff(items[i].Event, items[i].Targets, appended[i].Deliveries, recalls)
+		ap.Wide.Retire(appended[i].Ended)
+	}
+	ap.notifyInboxes(items, appended)
+	ap.queueHandoffs(items, appended, jobs)
+	for i, job := range jobs {
+		if len(appended[i].Deliveries) == 0 {
+			ap.Wide.end(job)
+			delete(jobs, i)
+			continue
+		}
+		ap.Wide.run(job, items[i].Event.Key)
+	}
+}
+
+// notifyInboxes wakes the readers of the inboxes that received events.
+func (ap *Appender) notifyInboxes(items []surehook.Append, appended []surehook.Appended) {
+	for i := range items {
+		if len(appended[i].Deliveries) == 0 {
+			continue
+		}
+		for _, t := range items[i].Targets {
+			if t.Inbox != 0 {
+				ap.NotifyInbox(t.Inbox)
+			}
+		}
+	}
+}
+
+// queueHandoffs passes the events to Handoff. An event with a wide fan-out follows when that ends.
+func (ap *Appender) queueHandoffs(items []surehook.Append, appended []surehook.Appended, jobs map[int]*wideJob) {
+	if ap.Handoff == nil {
+		return
+	}
+	for i, result := range appended {
+		switch job := jobs[i]; {
+		case result.Err != nil || result.Duplicate || result.Queued:
+		case job != nil:
+			job.event = items[i].Event
+		default:
+			ap.Handoff.put(items[i].Event)
+		}
+	}
+}
+
+// AppendToInbox stores an event for one pull endpoint, regardless of its subscriptions and quota.
+func (ap *Appender) AppendToInbox(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) error {
+	ap.Rules.settle(ev)
+	if err := ap.Rules.truncateTexts(ctx, ev); err != nil {
+		return err
+	}
+	item := []surehook.Append{{Event: ev, Targets: []surehook.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox, Remote: true}}}}
+	for try := 1; ; try++ {
+		item[0].Check = versionCheck(try)
+		out, err := ap.Store.Append(ctx, ap.Index.Version(), item)
+		if errors.Is(err, surehook.ErrConfigChanged) && try < giveUp {
+			err = ap.Config.Reload(ctx)
+			if err == nil {
+				continue
+			}
+		}
+		if err == nil {
+			err = out[0].Err
+		}
+		if err != nil {
+			return err
+		}
+		break
+	}
+	ap.NotifyInbox(ep.Inbox)
+	return nil
+}

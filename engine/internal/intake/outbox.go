@@ -1,0 +1,77 @@
+package intake
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/retry"
+)
+
+const fanOutRows = 256 // outbox rows in one step
+
+// refusedRetry sets the delays before an event that the store refused is tried again.
+var refusedRetry = surehook.RetryPolicy{Base: 30 * time.Second, Factor: 2, Max: 5 * time.Minute}
+
+// outboxRows are rows of the outbox, and the store's generation before they were read.
+// In a later generation, their IDs may belong to other events.
+type outboxRows struct {
+	rows       []surehook.OutboxEvent
+	generation int64
+}
+
+var errOutboxLost = surehook.Errorf(surehook.Unavailable, "the store was restarted or restored after the outbox was read")
+
+// Drain fans out one batch of the events that were written to the outbox, and reports whether
+// more may follow. A refused event stays there for a while, and does not block the others.
+// Calls must not overlap.
+func (ap *Appender) Drain(ctx context.Context) (more bool, err error) {
+	generation := ap.Store.Lease().Generation
+	rows, err := ap.Store.Outbox(ctx, fanOutRows)
+	if err != nil {
+		return false, err
+	}
+	events := make([]*surehook.Event, len(rows))
+	for i, r := range rows {
+		events[i] = r.Event
+	}
+	done := 0
+	for done < len(events) {
+		out, _, err := ap.append(ctx, events[done:], &outboxRows{rows: rows[done:], generation: generation})
+		if err == nil {
+			err = ap.putOff(ctx, rows[done:], out)
+		}
+		if err != nil {
+			return false, err
+		}
+		done += len(out)
+	}
+	return done >= fanOutRows, nil
+}
+
+// putOff delays the refused events. The store keeps their delays and counts, for all nodes.
+// It returns an error if the store was unavailable, which is not a refusal.
+func (ap *Appender) putOff(ctx context.Context, rows []surehook.OutboxEvent, out []surehook.Appended) error {
+	var put []surehook.PutOff
+	var unavailable error
+	for i, a := range out {
+		switch code := surehook.CodeOf(a.Err); {
+		case a.Err == nil:
+		case code == surehook.Conflict: // the store has deleted and audited its row
+			ap.Log.Error("an outbox event was permanently rejected", "event_id", rows[i].Event.ID, "error", a.Err)
+		case code == surehook.Unavailable || code == surehook.Stopping || errors.Is(a.Err, surehook.ErrConfigChanged):
+			unavailable = a.Err
+		default:
+			wait := retry.Table(refusedRetry, rows[i].Refused+1)
+			put = append(put, surehook.PutOff{ID: rows[i].ID, Refused: rows[i].Refused, Wait: wait})
+			ap.Log.Error("an outbox event was rejected and will be retried", "event_id", rows[i].Event.ID, "times", rows[i].Refused+1, "retry_in", wait, "error", a.Err)
+		}
+	}
+	if len(put) > 0 {
+		if err := ap.Store.PutOff(ctx, put); err != nil {
+			return err
+		}
+	}
+	return unavailable
+}

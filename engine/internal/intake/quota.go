@@ -1,0 +1,83 @@
+package intake
+
+import (
+	"context"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/meter"
+)
+
+type withoutQuotaKey struct{}
+
+// WithoutQuota returns a context with which Append counts events, but enforces no quota.
+func WithoutQuota(ctx context.Context) context.Context {
+	return context.WithValue(ctx, withoutQuotaKey{}, true)
+}
+
+// reserveQuota decides which events fit in their tenants' quotas. Events from the outbox
+// have been accepted already.
+func (ap *Appender) reserveQuota(ctx context.Context, routes []routed, fromOutbox bool) (meter.Reservation, error) {
+	if fromOutbox || ctx.Value(withoutQuotaKey{}) != nil {
+		return ap.Meter.Exempt(len(routes)), nil
+	}
+	charges := make([]meter.Charge, 0, 1) // a single event needs no allocation
+	for _, r := range routes {
+		charges = append(charges, meter.Charge{Event: r.event, Deliveries: len(r.endpoints)})
+	}
+	return ap.Meter.Reserve(ctx, charges)
+}
+
+// countAccepted ends a reservation after its events were stored.
+func (ap *Appender) countAccepted(quota meter.Reservation, items []surehook.Append, appended []surehook.Appended, jobs map[int]*wideJob) {
+	accepted := make([]meter.Charge, 0, 1)
+	for i, a := range appended {
+		if a.Err != nil || a.Duplicate {
+			continue
+		}
+		charge := meter.Charge{Event: items[i].Event, Deliveries: countRows(a.Deliveries), Queued: a.Queued}
+		if a.Queued {
+			charge.Deliveries = len(items[i].Targets)
+		}
+		if job := jobs[i]; job != nil {
+			charge.Deliveries += job.all
+		}
+		accepted = append(accepted, charge)
+	}
+	ap.Meter.Settle(quota, accepted)
+}
+
+// ChargeTestData counts the data that a caller gave to a test, which is stored like an
+// event's. Otherwise tests could fill the disk unnoticed. A test that fails counts too.
+func (ap *Appender) ChargeTestData(ctx context.Context, ev *surehook.Event) error {
+	charges := []meter.Charge{{Event: ev, TestData: true}}
+	quota, err := ap.Meter.Reserve(ctx, charges)
+	if err != nil {
+		return err
+	}
+	if refusal := quota.Refused[0]; refusal != nil {
+		ap.Meter.Settle(quota, nil)
+		return refusal
+	}
+	ap.Meter.Settle(quota, charges)
+	return nil
+}
+
+// withRefusals inserts the quota's refusals among the store's results for the other events.
+func withRefusals(quota meter.Reservation, appended []surehook.Appended, jobs map[int]*wideJob) ([]surehook.Appended, map[int]*wideJob) {
+	if len(quota.Refused) == 0 {
+		return appended, jobs
+	}
+	all := make([]surehook.Appended, quota.Decided)
+	allJobs := map[int]*wideJob{}
+	next := 0
+	for i := range all {
+		if refusal := quota.Refused[i]; refusal != nil {
+			all[i].Err = refusal
+			continue
+		}
+		all[i] = appended[next]
+		allJobs[i] = jobs[next]
+		next++
+	}
+	return all, allJobs
+}

@@ -1,0 +1,100 @@
+package intake
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/endpointstate"
+)
+
+// routed is an event with the endpoints that it matches.
+type routed struct {
+	event     *surehook.Event
+	endpoints []*surehook.Endpoint
+}
+
+// route matches as many of the events as one transaction should take, and appends them
+// to routes. It returns the oldest configuration version that it used.
+func (ap *Appender) route(routes []routed, events []*surehook.Event, outbox *outboxRows) (_ []routed, version int64) {
+	version = ap.Index.Version()
+	routes = slices.Grow(routes, len(events))
+	rows := 0
+	for i, ev := range events {
+		ap.Rules.settle(ev)
+		matched, v := ap.targets(ev)
+		if outbox != nil && len(outbox.rows[i].NotFor) > 0 {
+			matched = without(matched, outbox.rows[i].NotFor)
+		}
+		if rows > 0 && rows+len(matched) > appendRows {
+			break
+		}
+		version = min(version, v)
+		rows += min(len(matched), ap.Store.MaxTargets())
+		routes = append(routes, routed{ev, matched})
+	}
+	return routes, version
+}
+
+// Match returns the endpoints that a new event is queued for, and their configuration version.
+func (ap *Appender) Match(ev *surehook.Event) ([]*surehook.Endpoint, int64) {
+	subscribed, version := ap.Index.Match(ev)
+	return ap.Expressions.Select(subscribed, ev), version
+}
+
+// targets is Match for an event that may name its endpoints.
+func (ap *Appender) targets(ev *surehook.Event) (endpoints []*surehook.Endpoint, version int64) {
+	if ev.Message == nil || !ev.Message.Directed {
+		return ap.Match(ev)
+	}
+	version = ap.Index.Version()
+	for _, key := range ev.Message.Endpoints {
+		if ep := ap.Index.Endpoint(key); ep != nil && ep.Tenant == ev.Tenant && endpointstate.Of(ep).Queues {
+			endpoints = append(endpoints, ep)
+		}
+	}
+	return endpoints, version
+}
+
+// without returns the endpoints whose keys are not listed.
+func without(eps []*surehook.Endpoint, keys []int64) []*surehook.Endpoint {
+	out := make([]*surehook.Endpoint, 0, len(eps))
+	for _, ep := range eps {
+		if !slices.Contains(keys, ep.Key) {
+			out = append(out, ep)
+		}
+	}
+	return out
+}
+
+// reserve returns an event's targets. A scheduled event takes no place in memory.
+func (ap *Appender) reserve(ev *surehook.Event, endpoints []*surehook.Endpoint) []surehook.Target {
+	if ev.DeliverAt.IsZero() {
+		return ap.Lanes.Reserve(endpoints, ev.Size())
+	}
+	targets := make([]surehook.Target, len(endpoints))
+	for i, ep := range endpoints {
+		// Every node is told, because this one may be gone when the time comes.
+		targets[i] = surehook.Target{EndpointKey: ep.Key, Inbox: ep.Inbox, Remote: true}
+	}
+	return targets
+}
+
+// sight records in each sentinel's target what the event means to the sentinel. An event
+// that only ends a sentinel is not delivered, so its reservation is released.
+func (ap *Appender) sight(ev *surehook.Event, endpoints []*surehook.Endpoint, targets []surehook.Target) {
+	var terminal func() bool
+	for i, ep := range endpoints {
+		if ep.Sentinel == nil {
+			continue
+		}
+		if terminal == nil {
+			terminal = sync.OnceValue(ev.Terminal)
+		}
+		t := &targets[i]
+		if t.Sighting, _ = ep.Sentinel.Sighting(ev, terminal); t.Sighting.Silent && t.Owned {
+			ap.Lanes.Cancel(targets[i : i+1])
+			t.Owned = false
+		}
+	}
+}

@@ -1,0 +1,152 @@
+package intake
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/fanout"
+	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// Rules validates new events and gives them their stored form.
+type Rules struct {
+	Store        surehook.Store
+	Caps         *storage.Capabilities
+	Index        *fanout.Index
+	Bounds       accept.Bounds
+	Texts        *accept.Texts // nil if no field is truncated
+	MaxTextBytes int           // for tenants without a limit of their own
+	APIVersion   string
+	Now          func() time.Time
+	NewULID      func(time.Time) string
+}
+
+// ScheduleGuard lets the events of one request share the check whether the store accepts
+// scheduled events. The zero value is ready to use.
+type ScheduleGuard struct {
+	asked bool
+	err   error
+}
+
+// Accept validates an event that arrived at now, and fills in its defaults. It stores nothing.
+func (r *Rules) Accept(ctx context.Context, ev *surehook.Event, now time.Time, guard *ScheduleGuard) error {
+	if !ev.DeliverAt.IsZero() {
+		now = r.Caps.Now(r.Now) // by a node's clock that is ahead, the event would be sent at once
+	}
+	if err := accept.Event(ev, r.Bounds, now, r.NewULID); err != nil {
+		return err
+	}
+	return r.checkSchedule(ctx, guard, ev)
+}
+
+func (r *Rules) checkSchedule(ctx context.Context, g *ScheduleGuard, ev *surehook.Event) error {
+	if ev.DeliverAt.IsZero() {
+		return nil
+	}
+	schedule, err := r.Caps.RequireSchedule()
+	if err != nil {
+		return err
+	}
+	if !g.asked {
+		g.asked = true
+		g.err = schedule.Allow(ctx)
+	}
+	return g.err
+}
+
+// AcceptExample prepares an event as if it were published, but allows reserved types.
+func (r *Rules) AcceptExample(ctx context.Context, ev *surehook.Event) error {
+	eventType := ev.Type
+	if ReservedType(eventType) {
+		ev.Type = "example"
+	}
+	if err := accept.Event(ev, r.Bounds, r.Now(), r.NewULID); err != nil {
+		return err
+	}
+	ev.Type = eventType
+	r.settle(ev)
+	return r.truncateTexts(ctx, ev)
+}
+
+// ReservedType reports whether only Surehook may publish events of a type.
+func ReservedType(name string) bool {
+	return name == surehook.TypeTest || name == surehook.TypeDisabled || isOperationalType(name)
+}
+
+// isOperationalType reports whether Surehook emits operational events of this type.
+func isOperationalType(name string) bool {
+	return slices.ContainsFunc(surehook.OperationalEventTypes(), func(t surehook.EventType) bool { return t.Name == name })
+}
+
+// settle sets the fields that are fixed at acceptance: the partner that sees the event, and
+// the version of its envelope. It is idempotent.
+func (r *Rules) settle(ev *surehook.Event) {
+	if ev.About == "" { // an event about an endpoint already has that endpoint's partner
+		ev.Partner = r.Index.Partner(ev.Tenant)
+	}
+	ev.APIVersion = r.APIVersion
+}
+
+// truncateTexts shortens the fields in Texts to the limit of each event's tenant. It is
+// idempotent. A tenant is read once per call, and only if its event has such a field, so a
+// new limit applies on all nodes at once.
+func (r *Rules) truncateTexts(ctx context.Context, events ...*surehook.Event) error {
+	if r.Texts == nil {
+		return nil
+	}
+	limits := map[string]int{"": r.MaxTextBytes}
+	for _, ev := range events {
+		if ev.Message != nil {
+			continue // its payload is sent byte for byte
+		}
+		if _, mayExceed := truncated(ev.Data, r.Texts.WithLimit(1)); !mayExceed {
+			continue
+		}
+		if _, known := limits[ev.Tenant]; !known {
+			limit, err := r.textLimit(ctx, ev.Tenant)
+			if err != nil {
+				return err
+			}
+			limits[ev.Tenant] = limit
+		}
+		if data, changed := truncated(ev.Data, r.Texts.WithLimit(limits[ev.Tenant])); changed {
+			ev.Given = ev.ContentHash() // a repeat is compared with the original data
+			ev.Data = data
+		}
+	}
+	return nil
+}
+
+func (r *Rules) textLimit(ctx context.Context, tenant string) (int, error) {
+	t, err := r.Store.Tenant(ctx, tenant)
+	switch {
+	case surehook.CodeOf(err) == surehook.NotFound:
+		return r.MaxTextBytes, nil
+	case err != nil:
+		return 0, fmt.Errorf("reading the tenant's text limit: %w", err)
+	case t.TextBytes == nil:
+		return r.MaxTextBytes, nil
+	}
+	return cmp.Or(*t.TextBytes, r.MaxTextBytes), nil
+}
+
+// truncated returns event data with its long texts shortened. The field paths of a
+// CloudEvent start at its own data.
+func truncated(data []byte, texts accept.Texts) (_ []byte, changed bool) {
+	_, content, _, isCloudEvent := surehook.SplitCloudEvent(data)
+	if !isCloudEvent {
+		cut := texts.Cut(data)
+		return cut, len(cut) < len(data)
+	}
+	cut := texts.Cut(content)
+	if len(cut) == len(content) {
+		return data, false
+	}
+	head := len(data) - 1 - len(content)
+	return slices.Concat(data[:head], cut, data[len(data)-1:]), true
+}

@@ -1,0 +1,88 @@
+package engine
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// How long a failure is reported if no write of its kind follows it.
+const (
+	failureLife  = time.Minute     // it may have been one broken connection
+	diskFullLife = 5 * time.Minute // a full disk stays full
+)
+
+// watchedStore notes the results of the writes on the delivery path. It keeps the kinds of
+// write apart, because one may succeed while another fails.
+type watchedStore struct {
+	surehook.Store
+	claimer claim.Claimer
+	now     func() time.Time
+
+	append, record, claim lastWrite
+}
+
+func (s *watchedStore) Append(ctx context.Context, version int64, items []surehook.Append) ([]surehook.Appended, error) {
+	appended, err := s.Store.Append(ctx, version, items)
+	s.append.note(err, s.now)
+	return appended, err
+}
+
+func (s *watchedStore) Record(ctx context.Context, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
+	recorded, err := s.Store.Record(ctx, outcomes, rules)
+	s.record.note(err, s.now)
+	return recorded, err
+}
+
+func (s *watchedStore) ClaimByClass(ctx context.Context, r claim.Request) ([]surehook.Claim, error) {
+	claims, err := s.claimer.ClaimByClass(ctx, r)
+	s.claim.note(err, s.now)
+	return claims, err
+}
+
+func (s *watchedStore) failure() error {
+	var other error
+	for _, write := range []*lastWrite{&s.append, &s.record, &s.claim} {
+		err := write.failure(s.now())
+		if storage.IsDiskFull(err) {
+			return err
+		}
+		if other == nil {
+			other = err
+		}
+	}
+	return other
+}
+
+// lastWrite holds the failure of the latest write of one kind, or nil.
+type lastWrite struct{ atomic.Pointer[writeFailure] }
+
+type writeFailure struct {
+	err   error
+	until time.Time
+}
+
+func (w *lastWrite) note(err error, now func() time.Time) {
+	switch {
+	case err == nil:
+		if w.Load() != nil { // a load is cheaper than a store
+			w.Store(nil)
+		}
+	case storage.IsDiskFull(err):
+		w.Store(&writeFailure{err: err, until: now().Add(diskFullLife)})
+	case surehook.CodeOf(err) == surehook.Unavailable:
+		w.Store(&writeFailure{err: err, until: now().Add(failureLife)})
+	}
+}
+
+func (w *lastWrite) failure(now time.Time) error {
+	f := w.Load()
+	if f == nil || now.After(f.until) {
+		return nil
+	}
+	return f.err
+}
