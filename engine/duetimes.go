@@ -33,7 +33,7 @@ type dueWatcher struct {
 func (e *Engine) newDueWatcher() *dueWatcher {
 	// The first pass is for a correction while no node ran.
 	return &dueWatcher{times: e.caps.DueTimes, log: e.log, passes: 1, node: newStepDetector(e.now), store: newStepDetector(e.storeNow),
-		wake: func() { e.heard(surehook.Change{Rows: true, Outbox: true}) }}
+		wake: func() { e.storeChanged(surehook.Change{Rows: true, Outbox: true}) }}
 }
 
 // check acts on the steps since the last call. It watches the node's clock as well, because

@@ -218,9 +218,11 @@ type Engine struct {
 	signals  *inbox.Signals
 	trimmer  *inbox.Trimmer
 	tenancy  sync.Mutex // tenants change in the store and here in one order
-	inboxes  inboxes
+	reader   *inboxReader
+	eraser   *eraser
+	audit    auditFunc
 	passed   passed
-	sessions seen
+	sessions *sessions
 	wide     *intake.Wide
 	replays  replayJobs
 
@@ -273,7 +275,7 @@ func New(opt Options) (*Engine, error) {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
 	e := &Engine{opt: opt, store: opt.Store, log: opt.Logger, now: opt.Now, keys: keys, client: client, index: fanout.New(),
-		ids: newIDSource(opt.Entropy, opt.Now), signals: &inbox.Signals{}}
+		audit: newAuditFunc(opt.Now), ids: newIDSource(opt.Entropy, opt.Now), signals: &inbox.Signals{}}
 	e.caps = storage.Resolve(opt.Store)
 	if err := checkDefaultQuota(&opt.DefaultQuota, e.caps); err != nil {
 		client.Close()
@@ -284,8 +286,8 @@ func New(opt Options) (*Engine, error) {
 	e.names = &configcache.Names{Caps: e.caps, Index: e.index}
 	e.suspensions = &configcache.Suspensions{Store: e.store, TenantAccess: e.caps.TenantAccess, Index: e.index, Names: e.names}
 	e.trimmer = e.newTrimmer()
-	e.addJobs()
 	e.meter = e.newMeter()
+	e.wireRetention()
 	e.replayQueue = newReplayQueue()
 	e.gate = lifecycle.NewGate()
 	e.ctx = e.gate.Context()
@@ -306,6 +308,9 @@ func New(opt Options) (*Engine, error) {
 		Clock: e.clock, Backdating: e.jobs.checkpoints.Backdating, Expired: e.retention.Expired, DefaultConcurrency: opt.DefaultConcurrency, RecordDelay: opt.RecordDelay})
 	e.config.Init(e.disp)
 	e.wireIntake(texts)
+	e.wireInboxes()
+	e.eraser = &eraser{store: e.store, caps: e.caps, lanes: e.disp, gate: e.gate, audit: e.audit, wakeOutbox: e.jobs.wakeOutbox}
+	e.addJobs()
 	return e, nil
 }
 
@@ -392,7 +397,7 @@ func (e *Engine) start(ctx context.Context) error {
 	if err := e.resumeReplays(ctx, 0); err != nil {
 		return err
 	}
-	e.store.Watch(e.heard)
+	e.store.Watch(e.storeChanged)
 	e.jobs.runner.Start(e.ctx, e.gate)
 	return nil
 }
@@ -465,4 +470,44 @@ func (e *Engine) observe(t Try) {
 	if e.opt.Observe != nil {
 		e.opt.Observe(t)
 	}
+}
+
+// wake tells an endpoint's lane, or the readers of its inbox, that deliveries may be due.
+func (e *Engine) wake(endpoint int64) {
+	e.disp.Wake(endpoint)
+	if ep := e.index.Endpoint(endpoint); ep != nil && ep.Pulled() {
+		e.signals.Notify(ep.Inbox)
+	}
+}
+
+// storeChanged acts on a change by another node, or in a caller's own transaction.
+func (e *Engine) storeChanged(c surehook.Change) {
+	if c.Config || c.Erased {
+		e.jobs.config.Wake()
+	}
+	if c.Outbox {
+		e.jobs.outbox.Wake()
+	}
+	if c.Rows {
+		e.disp.Look()
+		e.signals.NotifyAll()
+	}
+	for _, key := range c.Endpoints {
+		e.wake(key)
+	}
+}
+
+// configWriter changes endpoints in the store, and then in this node's configuration cache.
+// See configcache.Cache.
+type configWriter interface {
+	Write(func() error) error
+	Change(func() error) error
+	Refresh(changed ...*surehook.Endpoint)
+}
+
+func (e *Engine) wireInboxes() {
+	e.sessions = &sessions{store: e.store, config: e.config, signals: e.signals, trimmer: e.trimmer, gate: e.gate, clock: e.clock,
+		idle: e.opt.SessionIdle, audit: e.audit, storeNow: e.storeNow, monotonic: e.opt.monotonic, ended: e.jobs.wakeSentinels}
+	e.reader = &inboxReader{store: e.store, schedule: e.caps.Schedule, index: e.index, suspensions: e.suspensions, sessions: e.sessions,
+		signals: e.signals, trimmer: e.trimmer, expressions: e.expressions, gate: e.gate, ids: e.ids, storeNow: e.storeNow, loadEndpoint: e.config.Endpoint}
 }

@@ -40,21 +40,25 @@ func (j *jobs) wakeTenantRetention() { j.tenants.Wake() }
 
 const configRetry = 250 * time.Millisecond
 
-// addJobs declares all periodic work. Job names appear in logs and problems.
-func (e *Engine) addJobs() {
+func (e *Engine) wireRetention() {
 	j := &e.jobs
-	j.runner = background.NewRunner(e.log, e.leads)
 	j.checkpoints = retention.NewCheckpoints(retention.CheckpointOptions{Store: e.store, Timestamps: e.caps.Timestamps, Clock: e.clock, Delivers: !e.opt.APIOnly})
 	e.retention = retention.New(retention.Options{Store: e.store, Tenants: e.caps.Config, Usage: e.caps.Usage, Retain: e.opt.Retain,
 		Clock: e.clock, Checkpoints: j.checkpoints, Logger: e.log, Endpoint: e.sendingEndpoint, Wake: e.wake,
 		DiskFull: func() bool { return storage.IsDiskFull(e.StoreFailure()) }})
+}
+
+// addJobs declares all periodic work. Job names appear in logs and problems.
+func (e *Engine) addJobs() {
+	j := &e.jobs
+	j.runner = background.NewRunner(e.log, e.leads)
 	e.statusHolder = background.Hold(background.Status{Runner: j.runner, Clock: e.clock, Expired: e.retention.TotalExpired})
 
 	add, once := j.runner.Add, background.Once
 	add(background.Job{Name: "clock", Every: time.Second, Run: once(e.watchClock)})
 	add(background.Job{Name: "due times", Every: dueCheckEvery, Run: once(e.newDueWatcher().check)})
 	j.config = add(background.Job{Name: "configuration", Every: 5 * time.Second, Retry: configRetry, Run: once(e.followStore)})
-	j.outbox = add(background.Job{Name: "outbox", Every: 250 * time.Millisecond, Ready: e.delivers, Run: func(ctx context.Context) (bool, error) { return e.appender.Drain(ctx) }})
+	j.outbox = add(background.Job{Name: "outbox", Every: 250 * time.Millisecond, Ready: e.delivers, Run: e.appender.Drain})
 	add(background.Job{Name: "replays", Every: 30 * time.Second, Ready: e.delivers, Run: once(e.adoptReplays)})
 
 	j.checkpoint = add(background.Job{Name: "clock checkpoint", Every: retention.Every, LeaderOnly: true, Run: once(e.advanceCheckpoint)})
@@ -67,9 +71,9 @@ func (e *Engine) addJobs() {
 	add(background.Job{Name: "inbox limits", Every: 2 * time.Second, Run: once(e.trimmer.TrimChanged)})
 	add(background.Job{Name: "all inbox limits", Every: time.Minute, LeaderOnly: true, Run: once(e.trimmer.TrimAll)})
 	add(background.Job{Name: "disabled inboxes", Every: 2 * time.Second, LeaderOnly: true, Run: once(e.trimmer.SweepDisabled)})
-	sessionsEvery := min(pullSessionEvery, max(e.opt.SessionIdle/4, time.Second))
-	add(background.Job{Name: "idle sessions", Every: sessionsEvery, LeaderOnly: true, Run: once(e.timeOutSessions)})
-	add(background.Job{Name: "ended sessions", Every: sessionsEvery, LeaderOnly: true, Run: once(e.emptyEndedSessions)})
+	sessionsEvery := min(30*time.Second, max(e.opt.SessionIdle/4, time.Second))
+	add(background.Job{Name: "idle sessions", Every: sessionsEvery, LeaderOnly: true, Run: once(e.sessions.timeOut)})
+	add(background.Job{Name: "ended sessions", Every: sessionsEvery, LeaderOnly: true, Run: once(e.sessions.emptyEnded)})
 
 	j.sentinels = add(background.Job{Name: "sentinels", Every: sentinelEvery, Run: e.endSentinels})
 	add(background.Job{Name: "ended sentinels", Every: sentinelEvery, LeaderOnly: true, Run: e.reapSentinels})

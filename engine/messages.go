@@ -62,7 +62,7 @@ func (e *Engine) StartTask(ctx context.Context, r surehook.Replay, by Actor) (*s
 	}
 	r.Until = e.boundedUntil(r.Until, r.Status)
 	r.ID = svixid.FromNative(svixid.Task, e.ids.newID("rpl"))
-	audit := e.eraseAudit(EraseRequest{Tenant: r.Task.Tenant}, by)
+	audit := e.eraser.auditEntry(EraseRequest{Tenant: r.Task.Tenant}, by)
 	if r.Status != surehook.TaskPurge {
 		audit = e.replayAudit(&r, r.Task.Tenant, by)
 	}
@@ -125,13 +125,12 @@ func (e *Engine) stepPurge(ctx context.Context, r *surehook.Replay, end storage.
 			keys = append(keys, m.Key)
 		}
 		if len(keys) > 0 {
-			if _, err := e.store.Erase(ctx, surehook.Erasure{Keys: keys}, len(keys), nil); err != nil {
+			if err := e.eraser.eraseKeys(ctx, keys); err != nil {
 				return nil, err
 			}
-			e.disp.Recall()
 		}
 		if len(keys) < taskStep {
-			return nil, e.finishTenantErasure(ctx, r.Task.Tenant)
+			return nil, e.eraser.finishTenant(ctx, r.Task.Tenant)
 		}
 		return nil, nil
 	})

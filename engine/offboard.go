@@ -42,7 +42,7 @@ func (e *Engine) OffboardTenant(ctx context.Context, id string, by Actor) (Offbo
 	if err != nil {
 		return OffboardReceipt{}, err
 	}
-	if err := e.closePullSessions(ctx, id, by); err != nil {
+	if err := e.sessions.closeAll(ctx, id, by); err != nil {
 		return OffboardReceipt{}, fmt.Errorf("closing the tenant's pull sessions: %w", err)
 	}
 	return receipt, nil
@@ -59,26 +59,4 @@ func (e *Engine) ownUID(ctx context.Context, t *surehook.Tenant) (string, error)
 		return "", nil
 	}
 	return t.UID, nil
-}
-
-func (e *Engine) closePullSessions(ctx context.Context, tenant string, by Actor) error {
-	page := surehook.Page{Limit: pullSessionStep}
-	for {
-		sessions, err := e.store.ListPullSessions(ctx, surehook.Viewer{Tenant: tenant}, page)
-		if err != nil {
-			return err
-		}
-		for _, s := range sessions {
-			page.Cursor = s.Key
-			if !s.EndedAt.IsZero() {
-				continue
-			}
-			if err := e.endSession(ctx, s, surehook.PullSessionClosed, 0, e.audit(by, "session.close", s.ID, tenant, "")); err != nil {
-				return err
-			}
-		}
-		if len(sessions) < page.Limit {
-			return nil
-		}
-	}
 }

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/surehook/surehook"
@@ -21,21 +20,9 @@ func (e *Engine) checkPulled(ctx context.Context, ep *surehook.Endpoint, w Webho
 	if err := checkUnsent(ep); err != nil || w.Session == "" {
 		return err
 	}
-	s, err := e.store.PullSession(ctx, ep.Tenant, ep.Partner, w.Session)
-	switch {
-	case surehook.CodeOf(err) == surehook.NotFound:
-		return errNotAlive
-	case err != nil:
-		return err
-	case !s.EndedAt.IsZero():
-		return errNotAlive
-	case e.storeNow().Sub(s.SeenAt) >= e.opt.SessionIdle:
-		if apply, err := e.timeoutsApply(ctx); err != nil || apply {
-			return cmp.Or(err, error(errNotAlive))
-		}
-	}
-	ep.Inbox = s.Key
-	return nil
+	var err error
+	ep.Inbox, err = e.sessions.liveInbox(ctx, SessionScope{ep.Tenant, ep.Partner}, w.Session)
+	return err
 }
 
 // checkUnsent refuses what is about requests on an endpoint to which none are made.

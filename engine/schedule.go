@@ -10,9 +10,6 @@ import (
 	"github.com/surehook/surehook/engine/internal/fanout"
 )
 
-// minArrivalWait keeps a reader from spinning while the store's clock is behind this node's.
-const minArrivalWait = 100 * time.Millisecond
-
 // CancelEvent cancels a tenant's scheduled event, and returns it without its data. The
 // tenant of a platform event is "". Canceling it again changes nothing. The error has the code
 // Conflict if the event was not scheduled or its time has come; otherwise it is never delivered.
@@ -32,23 +29,6 @@ func (e *Engine) CancelEvent(ctx context.Context, tenant, id string, by Actor) (
 		return nil, fmt.Errorf("canceling the event: %w", err)
 	}
 	return ev, nil
-}
-
-// nextArrival returns a channel that receives when an inbox's next scheduled event is
-// due. It is nil if there is none.
-func (e *Engine) nextArrival(ctx context.Context, key int64) (<-chan time.Time, error) {
-	var due <-chan time.Time
-	if e.caps.Schedule == nil {
-		return due, nil
-	}
-	next, err := e.caps.Schedule.NextArrival(ctx, key)
-	if err != nil {
-		return nil, fmt.Errorf("finding the next scheduled event: %w", err)
-	}
-	if !next.IsZero() {
-		due = time.After(max(next.Sub(e.storeNow()), minArrivalWait))
-	}
-	return due, nil
 }
 
 // describeDuplicates adds the stored schedule to the receipts of duplicates. The receipt of

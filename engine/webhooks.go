@@ -17,19 +17,6 @@ import (
 	"github.com/surehook/surehook/profile"
 )
 
-// Actor is who asks for a change, for the audit log.
-type Actor struct {
-	ID        string // an API key's id; "" is "system"
-	RequestID string
-}
-
-func (e *Engine) audit(by Actor, action, target, tenant, details string) *surehook.AuditEntry {
-	if by.ID == "" {
-		by.ID = "system"
-	}
-	return &surehook.AuditEntry{At: e.now(), Actor: by.ID, Action: action, Target: target, Tenant: tenant, RequestID: by.RequestID, Details: details}
-}
-
 // Webhook is an endpoint to be created. URL is required, unless its events are to be
 // pulled.
 type Webhook struct {
