@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/bodyformat"
+	"github.com/surehook/surehook/internal/core/endpointsettings"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -21,18 +22,11 @@ func storedMethod(method string) string {
 // checkDeliveryOptions validates the method, batch and body format of an endpoint as it
 // would be stored, together with the settings that exclude them. was is nil for a new endpoint.
 func checkDeliveryOptions(ep, was *surehook.Endpoint) error {
-	if err := cmp.Or(checkMethod(ep.Method), checkBatch(ep.Batch)); err != nil {
+	if err := cmp.Or(checkMethod(ep.Method), checkBatch(ep.Batch), checkCombination(ep)); err != nil {
 		return err
 	}
-	if reason := singleJSONPostReason(ep); reason != "" {
-		switch {
-		case ep.Method != "":
-			return surehook.Invalid("method", reason)
-		case ep.Batch.Enabled():
-			return surehook.Invalid("batch", reason)
-		case ignoresBodyFormat(ep) && !ignoresBodyFormat(was): // an earlier release may have stored it
-			return surehook.Invalid("transform", "cannot be combined with a Content-Type header that is not JSON: "+oneJSONPost(ep))
-		}
+	if singleJSONPostReason(ep) != "" && ignoresBodyFormat(ep) && !ignoresBodyFormat(was) { // an earlier release may have stored it
+		return surehook.Invalid("transform", "cannot be combined with a Content-Type header that is not JSON: "+oneJSONPost(ep))
 	}
 	if ep.Batch.Enabled() && bodyformat.Parse(bodyformat.ContentType(ep)).Kind != bodyformat.JSON {
 		return surehook.Invalid("batch", "cannot be combined with a Content-Type header that is not JSON, because a batch is a JSON array")
@@ -40,22 +34,14 @@ func checkDeliveryOptions(ep, was *surehook.Endpoint) error {
 	return nil
 }
 
-// checkRequestTransform rejects a request transform unless each event is an HTTP request
-// of its own, whose form the endpoint may choose.
-func checkRequestTransform(ep *surehook.Endpoint) error {
-	const field = "request_transform"
-	if ep.RequestTransform == "" {
-		return nil
+// checkCombination rejects a setting that the endpoint's target, its profile or another
+// setting excludes.
+func checkCombination(ep *surehook.Endpoint) error {
+	name := endpointsettings.ShapingRequests(ep)
+	if reason := singleJSONPostReason(ep); name != "" && reason != "" {
+		return surehook.Invalid(name, reason)
 	}
-	switch reason := singleJSONPostReason(ep); {
-	case reason != "":
-		return surehook.Invalid(field, reason)
-	case ep.Batch.Enabled():
-		return surehook.Invalid(field, "cannot be combined with batch, because the events of a batch share one request")
-	case ep.Credentials.Destination != nil:
-		return surehook.Invalid(field, "cannot be combined with destination, because the service determines the request")
-	}
-	return nil
+	return endpointsettings.CheckExclusions(ep)
 }
 
 // singleJSONPostReason returns why an endpoint can have no delivery options, or "" if it can.

@@ -257,25 +257,7 @@ func checkDestination(ep *surehook.Endpoint) error {
 	if c.Destination == nil {
 		return nil
 	}
-	if reason := singleJSONPostReason(ep); reason != "" {
-		return surehook.Invalid("destination", reason)
-	}
-	const conflict = "cannot be combined with destination, because "
-	switch {
-	case ep.Batch.Enabled():
-		return surehook.Invalid("batch", conflict+"each event becomes a message or an object of its own")
-	case ep.Method != "":
-		return surehook.Invalid("method", conflict+"the service determines the method")
-	case len(ep.SuccessStatuses) > 0:
-		return surehook.Invalid("success_statuses", conflict+"the service determines what is a success")
-	case c.OAuth2 != nil:
-		return surehook.Invalid("oauth2", conflict+"requests are signed with AWS credentials")
-	case c.BasicAuth != nil:
-		return surehook.Invalid("basic_auth", conflict+"requests are signed with AWS credentials")
-	case c.SecondarySignature != nil:
-		return surehook.Invalid("secondary_signature", conflict+"messages carry only the standard signature")
-	}
-	if err := checkRequestTransform(ep); err != nil {
+	if err := checkCombination(ep); err != nil {
 		return err
 	}
 	d := *c.Destination // the URL may have changed without it

@@ -7,7 +7,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/fanout"
-	"github.com/surehook/surehook/internal/core/bodyformat"
 	"github.com/surehook/surehook/internal/core/expr"
 )
 
@@ -45,7 +44,7 @@ func (e *Engine) Preview(ctx context.Context, ep *surehook.Endpoint, ev *surehoo
 	filter, filterErr := e.expressions.Try(ctx, expr.Filter, ep, ev)
 	transform, transformErr := e.expressions.Try(ctx, expr.Transform, ep, ev)
 	computed, computedErr := e.expressions.Try(ctx, expr.RequestTransform, ep, ev)
-	if err := cmp.Or(filterErr, transformErr, computedErr, checkTransformable(ep), checkRequestTransform(ep)); err != nil {
+	if err := cmp.Or(filterErr, transformErr, computedErr, checkTransformable(ep), checkCombination(ep)); err != nil {
 		return Preview{}, err
 	}
 	if computed.Request != nil {
@@ -72,21 +71,7 @@ func errorText(err error) string {
 	return err.Error()
 }
 
-// checkExpressions compiles an endpoint's expressions. It may wait for the throttle, so
-// it must not run in a transaction.
-func (e *Engine) checkExpressions(ctx context.Context, ep *surehook.Endpoint) error {
-	for _, kind := range []expr.Kind{expr.Filter, expr.Transform, expr.RequestTransform} {
-		if _, err := e.expressions.Try(ctx, kind, ep, nil); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func (e *Engine) checkPatchedExpressions(ctx context.Context, id string, p *Patch) error {
-	if p.Filter == nil && p.Transform == nil && p.RequestTransform == nil && p.Headers == nil && p.MergeHeaders == nil && p.Profile == nil {
-		return nil
-	}
 	ep, err := e.store.Endpoint(ctx, id)
 	if err != nil {
 		return err
@@ -99,20 +84,15 @@ func (e *Engine) checkPatchedExpressions(ctx context.Context, id string, p *Patc
 	return e.checkChangedExpressions(ctx, &patched, ep)
 }
 
-// checkChangedExpressions leaves out the expressions that are stored already, unless the
-// transform's output gets another format. was is nil for a new endpoint.
+// checkChangedExpressions compiles the expressions that are not stored yet. was is nil for a
+// new endpoint. It may wait for the throttle, so it must not run in a transaction.
 func (e *Engine) checkChangedExpressions(ctx context.Context, ep, was *surehook.Endpoint) error {
-	changed := *ep
-	if was != nil && was.Filter == ep.Filter {
-		changed.Filter = ""
+	for _, kind := range expr.Changed(was, ep) {
+		if _, err := e.expressions.Try(ctx, kind, ep, nil); err != nil {
+			return err
+		}
 	}
-	if was != nil && was.Transform == ep.Transform && bodyformat.Of(was) == bodyformat.Of(ep) {
-		changed.Transform = ""
-	}
-	if was != nil && was.RequestTransform == ep.RequestTransform {
-		changed.RequestTransform = ""
-	}
-	return e.checkExpressions(ctx, &changed)
+	return nil
 }
 
 // checkTransformable rejects a transform where the request's headers describe the body.

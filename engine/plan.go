@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/endpointsettings"
 )
 
 // CheckWebhook validates w as CreateWebhook does, and stores nothing. It returns the number
@@ -68,28 +69,14 @@ func (e *Engine) PatchTo(ep *surehook.Endpoint, w Webhook) (Patch, error) {
 		return Patch{}, surehook.Invalid("urgency", fixed)
 	}
 	p := Patch{
-		Description:        &want.Description,
-		EventTypes:         &want.EventTypes,
-		Subjects:           &want.Subjects,
-		Identities:         &want.Identities,
-		Profile:            &want.Profile,
-		Envelope:           &want.Envelope,
-		Headers:            &want.Headers,
 		Limits:             &want.Limits,
-		Ordered:            &want.Ordered,
-		Filter:             &want.Filter,
-		Transform:          &want.Transform,
-		RequestTransform:   &want.RequestTransform,
-		SuccessStatuses:    &want.SuccessStatuses,
-		Method:             &want.Method,
-		Batch:              &want.Batch,
-		Metadata:           &want.Metadata,
 		OAuth2:             cmp.Or(w.Credentials.OAuth2, &surehook.OAuth2{}),
 		BasicAuth:          cmp.Or(w.Credentials.BasicAuth, &surehook.BasicAuth{}),
 		TLS:                cmp.Or(w.Credentials.TLS, &surehook.ClientTLS{}),
 		SecondarySignature: cmp.Or(w.Credentials.SecondarySignature, &surehook.SecondarySignature{}),
 		Destination:        cmp.Or(w.Credentials.Destination, &surehook.Destination{}),
 	}
+	endpointsettings.Copy(&p, want, "url", "enabled", "uid")
 	if w.URL != "" {
 		p.URL = &w.URL
 	}

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/destination"
+	"github.com/surehook/surehook/internal/core/endpointsettings"
 	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/core/seal"
 	"github.com/surehook/surehook/profile"
@@ -71,7 +73,7 @@ func (e *Engine) prepare(ctx context.Context, ep *surehook.Endpoint, w Webhook) 
 	if err := cmp.Or(e.checkEndpoint(ep, nil), checkHeaders(w.Headers), checkFilters(&w.Subjects, &w.Identities)); err != nil {
 		return err
 	}
-	if err := e.checkExpressions(ctx, ep); err != nil {
+	if err := e.checkChangedExpressions(ctx, ep, nil); err != nil {
 		return err
 	}
 	if ep.Pulled() {
@@ -121,11 +123,11 @@ func (e *Engine) create(ctx context.Context, ep *surehook.Endpoint, given string
 // endpoint is what an endpoint is when nobody has changed it yet.
 func (e *Engine) endpoint(id string, w Webhook) *surehook.Endpoint {
 	now := e.now()
-	ep := &surehook.Endpoint{ID: id, Version: 1, Tenant: w.Tenant, Partner: w.Partner, URL: w.URL, Description: w.Description,
-		EventTypes: w.EventTypes, Subjects: w.Subjects, Identities: w.Identities, Profile: e.profileOf(w), Envelope: w.Envelope,
-		Signature: w.Signature, Headers: w.Headers, Limits: w.Limits, Ordered: w.Ordered, Enabled: !w.Disabled, CreatedAt: now, UpdatedAt: now,
-		Filter: w.Filter, Transform: w.Transform, RequestTransform: w.RequestTransform, SuccessStatuses: w.SuccessStatuses, Metadata: w.Metadata,
-		Method: storedMethod(w.Method), Batch: w.Batch, UID: w.UID, Managed: w.Managed}
+	ep := &surehook.Endpoint{ID: id, Version: 1, Tenant: w.Tenant, Partner: w.Partner, Limits: w.Limits, Enabled: !w.Disabled, Managed: w.Managed,
+		CreatedAt: now, UpdatedAt: now}
+	endpointsettings.Copy(ep, &w)
+	ep.Profile = e.profileOf(w)
+	ep.Method = storedMethod(w.Method)
 	if w.Disabled {
 		ep.DisabledReason = surehook.ReasonManual
 	}
@@ -283,27 +285,13 @@ func (e *Engine) updater(ctx context.Context, id string, p Patch) (func(*surehoo
 	}, nil
 }
 
+// apply changes the settings that simply replace the stored value. The URL, the state and
+// the credentials have their own rules.
 func (p *Patch) apply(ep *surehook.Endpoint) {
-	set(&ep.Description, p.Description)
-	set(&ep.EventTypes, p.EventTypes)
-	set(&ep.Subjects, p.Subjects)
-	set(&ep.Identities, p.Identities)
-	set(&ep.Profile, p.Profile)
-	set(&ep.Envelope, p.Envelope)
-	set(&ep.Headers, p.Headers)
+	endpointsettings.Copy(ep, p, "url", "enabled")
+	ep.Method = storedMethod(ep.Method)
 	ep.Limits = p.limits(ep.Limits)
 	set(&ep.Limits.Rate, p.Rate)
-	set(&ep.UID, p.UID)
-	set(&ep.Ordered, p.Ordered)
-	set(&ep.Filter, p.Filter)
-	set(&ep.Transform, p.Transform)
-	set(&ep.RequestTransform, p.RequestTransform)
-	set(&ep.SuccessStatuses, p.SuccessStatuses)
-	set(&ep.Metadata, p.Metadata)
-	set(&ep.Batch, p.Batch)
-	if p.Method != nil {
-		ep.Method = storedMethod(*p.Method)
-	}
 }
 
 func set[T any](to *T, from *T) {
@@ -386,8 +374,8 @@ func (e *Engine) checkEndpoint(ep, was *surehook.Endpoint) error {
 		return surehook.Invalid("event_types", `must not be empty; omit it or use ["*"] for all event types`)
 	case len(ep.EventTypes) > typeLimit(ep) || len(ep.Subjects) > 200 || len(ep.Identities) > 1000:
 		return surehook.Invalid("event_types", "a filter has too many entries; the limits are 200 types (2,000 with the svix profile), 200 subjects and 1,000 identities")
-	case len(ep.Description) > 1000:
-		return surehook.Invalid("description", "must be at most 1,000 bytes")
+	case utf8.RuneCountInString(ep.Description) > 1000:
+		return surehook.Invalid("description", "must be at most 1,000 characters")
 	case !accept.Printable(ep.Tenant):
 		return surehook.Invalid("tenant_id", "must be at most 200 printable ASCII characters without spaces")
 	case !accept.Printable(ep.Partner):
@@ -415,5 +403,5 @@ func (e *Engine) checkEndpoint(ep, was *surehook.Endpoint) error {
 		}
 	}
 	return cmp.Or(checkLimits(ep.Limits), checkSuccessStatuses(ep), checkSubscriptions(ep), checkSvixSettings(ep), checkMetadata(ep.Metadata), checkTransformable(ep),
-		checkDeliveryOptions(ep, was), checkRequestTransform(ep))
+		checkDeliveryOptions(ep, was))
 }

@@ -9,10 +9,10 @@ import (
 	"github.com/surehook/surehook/internal/core/bodyformat"
 )
 
-func (s setting) value(e *endpoint) reflect.Value { return reflect.ValueOf(s.field(e)).Elem() }
+func (s Setting) value(e *endpoint) reflect.Value { return reflect.ValueOf(s.field(e)).Elem() }
 
 // isSet treats an empty list or map like a missing one, as the stores do.
-func (s setting) isSet(e *endpoint) bool {
+func (s Setting) isSet(e *endpoint) bool {
 	v := s.value(e)
 	if v.Kind() == reflect.Slice || v.Kind() == reflect.Map {
 		return v.Len() > 0
@@ -20,7 +20,7 @@ func (s setting) isSet(e *endpoint) bool {
 	return !v.IsZero()
 }
 
-func (s setting) equal(a, b *endpoint) bool {
+func (s Setting) equal(a, b *endpoint) bool {
 	if !s.isSet(a) {
 		return !s.isSet(b)
 	}

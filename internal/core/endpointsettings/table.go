@@ -1,5 +1,6 @@
-// Package endpointsettings lists an endpoint's settings once, for the audit log, declared
-// endpoints and the guard against nodes that would ignore a setting.
+// Package endpointsettings lists an endpoint's settings once. The audit log, declared
+// endpoints, the access rules, the copies between the engine's and the API's structs, and
+// the guard against nodes that would ignore a setting are derived from that table.
 package endpointsettings
 
 import (
@@ -22,20 +23,48 @@ const (
 	NewestFormat = FormatRequestTransform
 )
 
+// The portal features that settings belong to.
+const (
+	Transforms     = "transforms"
+	Authentication = "authentication"
+	Destinations   = "destinations"
+)
+
 type endpoint = surehook.Endpoint
 
-type setting struct {
+// Setting is a row of the table.
+type Setting struct {
 	name  string // in the API and the audit log; empty if a change is not reported
 	label string // for people, if it differs from name
 	// field returns a pointer to the setting's value.
 	field func(*endpoint) any
+	// goName is the name of that field. withGoNames sets it.
+	goName string
 	// undeclared is set if a declaration neither compares nor copies the setting.
 	undeclared bool
 	// format is the data format that a non-zero value needs, if any.
 	format int
 	// values lists particular values that need a format.
 	values []guardedValue
+
+	// feature is the portal feature that a caller needs to set or change the setting.
+	feature string
+	// redirects is set if a change can send more events, more of their data, or send them
+	// elsewhere. The caller then needs the permissions of the endpoint's event types.
+	redirects bool
+	// concealed is set for a text that only callers who manage endpoints may read.
+	concealed bool
+
+	// shapesRequest is set if a non-zero value changes the form of requests, which pull
+	// endpoints and some profiles do not allow.
+	shapesRequest bool
+	// excludes lists the settings that a non-zero value cannot be combined with.
+	excludes []exclusion
 }
+
+type exclusion struct{ name, because string }
+
+const signedByAWS = "requests are signed with AWS credentials"
 
 type guardedValue struct {
 	name   string // completes "… cannot be used"
@@ -44,20 +73,20 @@ type guardedValue struct {
 }
 
 // table is in the order in which the audit log reports changes.
-var table = []setting{
-	{name: "url", label: "URL", field: func(e *endpoint) any { return &e.URL }},
+var table = withGoNames([]Setting{
+	{name: "url", label: "URL", field: func(e *endpoint) any { return &e.URL }, redirects: true},
 	{name: "description", field: func(e *endpoint) any { return &e.Description }},
 	{
-		name: "event_types", label: "event types", field: func(e *endpoint) any { return &e.EventTypes },
+		name: "event_types", label: "event types", field: func(e *endpoint) any { return &e.EventTypes }, redirects: true,
 		values: []guardedValue{{"operational events", FormatReceiverSettings, hasOperationalTypes}},
 	},
-	{name: "subjects", field: func(e *endpoint) any { return &e.Subjects }},
-	{name: "identity_ids", label: "identities", field: func(e *endpoint) any { return &e.Identities }},
+	{name: "subjects", field: func(e *endpoint) any { return &e.Subjects }, redirects: true},
+	{name: "identity_ids", label: "identities", field: func(e *endpoint) any { return &e.Identities }, redirects: true},
 	{
-		name: "profile", field: func(e *endpoint) any { return &e.Profile },
+		name: "profile", field: func(e *endpoint) any { return &e.Profile }, redirects: true,
 		values: []guardedValue{{"the svix profile", FormatReceiverSettings, hasSvixProfile}},
 	},
-	{name: "envelope", field: func(e *endpoint) any { return &e.Envelope }},
+	{name: "envelope", field: func(e *endpoint) any { return &e.Envelope }, redirects: true},
 	{name: "signature", field: func(e *endpoint) any { return &e.Signature }},
 	{name: "headers", field: func(e *endpoint) any { return &e.Headers }},
 	{name: "limits", field: func(e *endpoint) any { return &e.Limits.Waits }},
@@ -73,31 +102,57 @@ var table = []setting{
 	{field: func(e *endpoint) any { return &e.DisabledReason }},
 	{name: "paused", field: func(e *endpoint) any { return &e.Limits.Paused }},
 	{name: "uid", field: func(e *endpoint) any { return &e.UID }, undeclared: true},
-	{name: "filter", field: func(e *endpoint) any { return &e.Filter }, format: FormatReceiverSettings},
-	{name: "transform", field: func(e *endpoint) any { return &e.Transform }, format: FormatReceiverSettings},
-	{name: "request_transform", label: "request transform", field: func(e *endpoint) any { return &e.RequestTransform }, format: FormatRequestTransform},
-	{name: "success_statuses", label: "success statuses", field: func(e *endpoint) any { return &e.SuccessStatuses }, format: FormatReceiverSettings},
 	{
-		name: "method", field: func(e *endpoint) any { return &e.Method }, format: FormatDeliveryOptions,
-		values: []guardedValue{{"the method DELETE", FormatRequestTransform, sendsDelete}},
+		name: "filter", field: func(e *endpoint) any { return &e.Filter }, format: FormatReceiverSettings,
+		feature: Transforms, redirects: true,
 	},
-	{name: "batch", field: func(e *endpoint) any { return &e.Batch }, format: FormatDeliveryOptions},
+	{
+		name: "transform", field: func(e *endpoint) any { return &e.Transform }, format: FormatReceiverSettings,
+		feature: Transforms, redirects: true, concealed: true,
+	},
+	{
+		name: "request_transform", label: "request transform", field: func(e *endpoint) any { return &e.RequestTransform }, format: FormatRequestTransform,
+		feature: Transforms, redirects: true, concealed: true, shapesRequest: true,
+		excludes: []exclusion{{"batch", "the events of a batch share one request"}, {"destination", "the service determines the request"}},
+	},
+	{
+		name: "success_statuses", label: "success statuses", field: func(e *endpoint) any { return &e.SuccessStatuses }, format: FormatReceiverSettings,
+		excludes: []exclusion{{"destination", "the service determines what is a success"}},
+	},
+	{
+		name: "method", field: func(e *endpoint) any { return &e.Method }, format: FormatDeliveryOptions, shapesRequest: true,
+		values:   []guardedValue{{"the method DELETE", FormatRequestTransform, sendsDelete}},
+		excludes: []exclusion{{"destination", "the service determines the method"}},
+	},
+	{
+		name: "batch", field: func(e *endpoint) any { return &e.Batch }, format: FormatDeliveryOptions, shapesRequest: true,
+		excludes: []exclusion{{"destination", "each event becomes a message or an object of its own"}},
+	},
 	{name: "metadata", field: func(e *endpoint) any { return &e.Metadata }},
 	{
 		name: "oauth2", label: "OAuth 2.0", field: func(e *endpoint) any { return &e.Credentials.OAuth2 }, format: FormatReceiverSettings,
-		values: []guardedValue{{"oauth2.resource", FormatProviderOptions, hasOAuthResource}},
+		values:  []guardedValue{{"oauth2.resource", FormatProviderOptions, hasOAuthResource}},
+		feature: Authentication, excludes: []exclusion{{"destination", signedByAWS}},
 	},
-	{name: "basic_auth", label: "basic authentication", field: func(e *endpoint) any { return &e.Credentials.BasicAuth }, format: FormatReceiverSettings},
+	{
+		name: "basic_auth", label: "basic authentication", field: func(e *endpoint) any { return &e.Credentials.BasicAuth }, format: FormatReceiverSettings,
+		feature: Authentication, excludes: []exclusion{{"destination", signedByAWS}},
+	},
 	{
 		name: "tls", label: "TLS", field: func(e *endpoint) any { return &e.Credentials.TLS }, format: FormatReceiverSettings,
-		values: []guardedValue{{"tls.max_version", FormatProviderOptions, limitsTLSVersion}},
+		values:  []guardedValue{{"tls.max_version", FormatProviderOptions, limitsTLSVersion}},
+		feature: Authentication,
 	},
 	{
 		name: "secondary_signature", label: "secondary signature", field: func(e *endpoint) any { return &e.Credentials.SecondarySignature }, format: FormatReceiverSettings,
-		values: []guardedValue{{"secondary_signature.content or timestamp_header", FormatDeliveryOptions, hasSignatureContent}},
+		values:  []guardedValue{{"secondary_signature.content or timestamp_header", FormatDeliveryOptions, hasSignatureContent}},
+		feature: Authentication, excludes: []exclusion{{"destination", "messages carry only the standard signature"}},
 	},
-	{name: "destination", field: func(e *endpoint) any { return &e.Credentials.Destination }, format: FormatDestinations},
-}
+	{
+		name: "destination", field: func(e *endpoint) any { return &e.Credentials.Destination }, format: FormatDestinations,
+		feature: Destinations, redirects: true, shapesRequest: true,
+	},
+})
 
 func hasOperationalTypes(e *endpoint) bool {
 	return slices.ContainsFunc(e.EventTypes, surehook.IsOperational)

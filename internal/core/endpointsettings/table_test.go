@@ -56,7 +56,7 @@ func TestEveryEndpointFieldIsListedOrExempt(t *testing.T) {
 }
 
 // withSetting returns an endpoint in which only s is not zero.
-func withSetting(t *testing.T, s setting) *surehook.Endpoint {
+func withSetting(t *testing.T, s Setting) *surehook.Endpoint {
 	e := new(surehook.Endpoint)
 	switch v := s.value(e); v.Kind() {
 	case reflect.String:

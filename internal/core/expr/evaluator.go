@@ -66,6 +66,17 @@ func formatOf(kind Kind, ep *surehook.Endpoint) bodyformat.Format {
 	return bodyformat.Of(ep)
 }
 
+// Changed returns the kinds of expressions whose source or output format differs between two
+// versions of an endpoint. If before is nil, it returns all kinds.
+func Changed(before, after *surehook.Endpoint) (kinds []Kind) {
+	for kind := range mapping { // the kinds before it belong to endpoints
+		if before == nil || sourceOf(kind, before) != sourceOf(kind, after) || formatOf(kind, before) != formatOf(kind, after) {
+			kinds = append(kinds, kind)
+		}
+	}
+	return kinds
+}
+
 // program returns an endpoint's expression, and starts to compile it on first use.
 func (v *Evaluator) program(kind Kind, ep *surehook.Endpoint) *cachedProgram {
 	return v.cached(kind, ep, programKey{endpoint: ep.Key}, sourceOf(kind, ep))
