@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/endpoint"
 	"github.com/surehook/surehook/internal/core/accept"
 )
 
@@ -57,7 +58,7 @@ func checkTenantMetadata(metadata *map[string]string) error {
 	if metadata == nil {
 		return nil
 	}
-	return checkMetadata(*metadata)
+	return endpoint.CheckMetadata(*metadata)
 }
 
 // TenantPatch holds the fields of a tenant to change. A nil field keeps its value,

@@ -32,7 +32,6 @@ import (
 	"net/netip"
 	"net/url"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -40,6 +39,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/configcache"
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
+	"github.com/surehook/surehook/engine/internal/endpoint"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/engine/internal/inbox"
 	"github.com/surehook/surehook/engine/internal/intake"
@@ -206,11 +206,17 @@ type Engine struct {
 	index    *fanout.Index
 	disp     *dispatch.Dispatcher
 	meter    *meter.Meter
-	idKey    []byte // of the deterministic ids of platform events
 	rules    *intake.Rules
 	appender *intake.Appender
 
-	externalIDKey atomic.Pointer[[]byte]
+	writer       *endpoint.Writer
+	secrets      *endpoint.Secrets
+	credentials  *endpoint.Credentials
+	destinations *endpoint.Destinations
+	editor       *editor
+	rotator      *rotator
+	tester       *tester
+	notifier     *disabledNotifier
 
 	watched *watchedStore
 
@@ -229,10 +235,9 @@ type Engine struct {
 	replayQueue *budget.Queue   // for their steps
 	handoff     *intake.Handoff // nil: nobody listens
 
-	ctx     context.Context // ends the background loops
-	gate    *lifecycle.Gate
-	notices sync.WaitGroup
-	jobs    jobs
+	ctx  context.Context // ends the background loops
+	gate *lifecycle.Gate
+	jobs jobs
 
 	clock     *clock.Guard
 	retention *retention.Pruner
@@ -300,15 +305,17 @@ func New(opt Options) (*Engine, error) {
 	e.config = &configcache.Cache{Store: e.store, Feed: e.caps.Config, Index: e.index, Names: e.names, Suspensions: e.suspensions, Log: e.log,
 		LoadQuotas: e.meter.LoadQuotas, Forget: e.expressions.Forget, Released: e.signals.NotifyAll, Retry: e.jobs.retryConfig}
 	e.watched = &watchedStore{Store: e.store, claimer: e.caps.Claimer, now: e.now}
+	e.notifier = &disabledNotifier{index: e.index, config: e.config, log: e.log, now: e.now, wakeOutbox: e.jobs.wakeOutbox, hook: opt.Notify}
 	e.disp = dispatch.New(dispatch.Options{Store: e.watched, Claimer: e.watched, Announcer: e.caps.Cluster, ExtraAttempts: e.caps.ExtraAttempts,
 		Client: client, Keyring: keys, AWS: e.aws, Expressions: e.expressions, Logger: opt.Logger, Now: opt.Now, StoreNow: e.storeNow,
 		Random: opt.Random, NewID: e.ids.newULID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace,
-		Off: opt.APIOnly, MaxInFlight: requests, MaxMemory: opt.MaxMemory, DisabledEvent: e.disabledEvent, OnDisabled: e.onDisabled,
+		Off: opt.APIOnly, MaxInFlight: requests, MaxMemory: opt.MaxMemory, DisabledEvent: e.notifier.event, OnDisabled: e.notifier.disabled,
 		Gone: e.config.Tombstone, Held: e.suspensions.Held, Window: opt.window(), Refresh: e.config.Reload,
 		Clock: e.clock, Backdating: e.jobs.checkpoints.Backdating, Expired: e.retention.Expired, DefaultConcurrency: opt.DefaultConcurrency, RecordDelay: opt.RecordDelay})
 	e.config.Init(e.disp)
 	e.wireIntake(texts)
 	e.wireInboxes()
+	e.wireEndpoints()
 	e.eraser = &eraser{store: e.store, caps: e.caps, lanes: e.disp, gate: e.gate, audit: e.audit, wakeOutbox: e.jobs.wakeOutbox}
 	e.addJobs()
 	return e, nil
@@ -318,6 +325,7 @@ func setDefaults(o *Options) {
 	if o.Version == "" {
 		o.Version = "dev"
 	}
+	o.DefaultProfile = cmp.Or(o.DefaultProfile, profile.Standard.Name)
 	o.MaxInFlight = cmp.Or(o.MaxInFlight, 4096)
 	o.MaxMemory = cmp.Or(o.MaxMemory, 16<<20)
 	o.MaxEventBytes = cmp.Or(o.MaxEventBytes, accept.Usual.Bytes)
@@ -377,10 +385,10 @@ func (e *Engine) start(ctx context.Context) error {
 	if err := e.keys.Check(ctx, e.store, e.opt.KeyLost); err != nil {
 		return err
 	}
-	if e.idKey, err = e.keys.Setting(ctx, e.store, seal.EventIDKey, e.opt.KeyLost); err != nil {
+	if e.notifier.idKey, err = e.keys.Setting(ctx, e.store, seal.EventIDKey, e.opt.KeyLost); err != nil {
 		return err
 	}
-	e.sealCredentials(ctx)
+	e.credentials.SealExisting(ctx, e.caps.Credentials, e.gate)
 	// Tenants may have been written directly to the store since an earlier load.
 	if err := e.config.ReloadAll(ctx); err != nil {
 		return fmt.Errorf("loading the configuration: %w", err)
@@ -423,18 +431,13 @@ func (e *Engine) Stop(ctx context.Context) error {
 		e.log.Error("cannot save the latest usage counts", "error", err)
 	}
 	e.handoff.Stop(ctx)
-	_ = lifecycle.Await(ctx, 0, e.waitNotices) // a hook that hangs is abandoned
+	_ = lifecycle.Await(ctx, 0, e.notifier.wait) // a hook that hangs is abandoned
 	e.client.Close()
 	return err
 }
 
 // Alive returns nil if the engine has been started and not stopped.
 func (e *Engine) Alive() error { return e.gate.Alive() }
-
-func (e *Engine) waitNotices() error {
-	e.notices.Wait()
-	return nil
-}
 
 // NewID returns a new ULID with a prefix, such as "evt".
 func (e *Engine) NewID(prefix string) string { return e.ids.newID(prefix) }
@@ -497,12 +500,17 @@ func (e *Engine) storeChanged(c surehook.Change) {
 	}
 }
 
-// configWriter changes endpoints in the store, and then in this node's configuration cache.
-// See configcache.Cache.
-type configWriter interface {
-	Write(func() error) error
-	Change(func() error) error
-	Refresh(changed ...*surehook.Endpoint)
+func (e *Engine) wireEndpoints() {
+	e.writer = &endpoint.Writer{Store: e.store, Recovery: e.caps.Recovery, Config: e.config, Log: e.log, Now: e.now, Changed: e.trimmer.BuryMissedArrivals}
+	e.secrets = &endpoint.Secrets{Keys: e.keys, Entropy: e.opt.Entropy, Log: e.log, Now: e.now}
+	e.credentials = &endpoint.Credentials{Keys: e.keys, Client: e.client, Log: e.log, Now: e.now}
+	e.destinations = &endpoint.Destinations{Store: e.store, Keys: e.keys, KeyLost: e.opt.KeyLost, AWS: e.aws, TenantTypes: e.opt.TenantDestinations}
+	e.editor = &editor{store: e.store, writer: e.writer, secrets: e.secrets, credentials: e.credentials, destinations: e.destinations,
+		client: e.client, expressions: e.expressions, defaultProfile: e.opt.DefaultProfile, maxWebhooks: e.opt.MaxWebhooks,
+		audit: e.audit, now: e.now, newID: e.ids.newID, sessionInbox: e.sessions.liveInbox}
+	e.rotator = &rotator{store: e.store, caps: e.caps, writer: e.writer, secrets: e.secrets, audit: e.audit, now: e.now}
+	e.tester = &tester{store: e.store, types: e.caps.Types, index: e.index, writer: e.writer, rules: e.rules, appender: e.appender,
+		lanes: e.disp, expressions: e.expressions, gate: e.gate, ids: e.ids, audit: e.audit, now: e.now}
 }
 
 func (e *Engine) wireInboxes() {

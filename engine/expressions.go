@@ -1,11 +1,9 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/expr"
 )
@@ -31,76 +29,7 @@ type Preview struct {
 // example event. It stores and sends nothing, and ignores the endpoint's event types,
 // subjects and identities.
 func (e *Engine) Preview(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (Preview, error) {
-	if ev.Erased {
-		return Preview{}, surehook.Invalid("event_id", "is event_unavailable: its data was erased")
-	}
-	if ev.Key == 0 {
-		example := *ev
-		if err := e.rules.AcceptExample(ctx, &example); err != nil {
-			return Preview{}, err
-		}
-		ev = &example
-	}
-	filter, filterErr := e.expressions.Try(ctx, expr.Filter, ep, ev)
-	transform, transformErr := e.expressions.Try(ctx, expr.Transform, ep, ev)
-	computed, computedErr := e.expressions.Try(ctx, expr.RequestTransform, ep, ev)
-	if err := cmp.Or(filterErr, transformErr, computedErr, checkTransformable(ep), checkCombination(ep)); err != nil {
-		return Preview{}, err
-	}
-	if computed.Request != nil {
-		if err := request.CheckComputed(ep, computed.Request); err != nil {
-			computed = expr.Result{Failure: err}
-		}
-	}
-	attempt := e.ids.pullAttempt(surehook.Delivery{})
-	if ep.Transform == "" {
-		transform.Body = request.Body(ep, ev, attempt)
-	}
-	preview := Preview{Matched: filter.Matched, MissingField: filter.MissingField, FilterError: errorText(filter.Failure),
-		Body: request.Alone(ep, ev, transform.Body), TransformError: errorText(transform.Failure), RequestTransformError: errorText(computed.Failure)}
-	if !ep.Pulled() {
-		preview.Request = e.disp.PreviewRequest(ep, ev, *attempt, computed.Request)
-	}
-	return preview, nil
-}
-
-func errorText(err error) string {
-	if err == nil {
-		return ""
-	}
-	return err.Error()
-}
-
-func (e *Engine) checkPatchedExpressions(ctx context.Context, id string, p *Patch) error {
-	ep, err := e.store.Endpoint(ctx, id)
-	if err != nil {
-		return err
-	}
-	patched := *ep
-	p.apply(&patched)
-	if err := p.mergeHeaders(&patched); err != nil {
-		return err
-	}
-	return e.checkChangedExpressions(ctx, &patched, ep)
-}
-
-// checkChangedExpressions compiles the expressions that are not stored yet. was is nil for a
-// new endpoint. It may wait for the throttle, so it must not run in a transaction.
-func (e *Engine) checkChangedExpressions(ctx context.Context, ep, was *surehook.Endpoint) error {
-	for _, kind := range expr.Changed(was, ep) {
-		if _, err := e.expressions.Try(ctx, kind, ep, nil); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// checkTransformable rejects a transform where the request's headers describe the body.
-func checkTransformable(ep *surehook.Endpoint) error {
-	if ep.Transform != "" && (ep.Envelope == surehook.EnvelopeCloudEvents || ep.Envelope.PurpleWolf()) {
-		return surehook.Invalid("transform", "cannot be combined with the "+string(ep.Envelope)+" envelope, because it replaces the body")
-	}
-	return nil
+	return e.tester.Preview(ctx, ep, ev)
 }
 
 // wants is match for one endpoint and a stored event, whose data it loads if needed.

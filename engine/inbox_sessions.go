@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/configcache"
 	"github.com/surehook/surehook/engine/internal/inbox"
 	"github.com/surehook/surehook/engine/internal/lifecycle"
 	"github.com/surehook/surehook/internal/core/accept"
@@ -28,7 +29,7 @@ var errNotAlive = surehook.Errorf(surehook.NotAlive,
 // sessions opens and ends pull sessions. Its exported methods are documented on Engine.
 type sessions struct {
 	store               surehook.Store
-	config              configWriter
+	config              configcache.Writer
 	signals             *inbox.Signals
 	trimmer             *inbox.Trimmer
 	gate                *lifecycle.Gate

@@ -75,16 +75,6 @@ func (e *Engine) sealPeriods(ctx context.Context, endpoint int64) error {
 	return e.caps.Recovery.SealPeriods(ctx, endpoint)
 }
 
-// sealAfterEnabling keeps later events out of the period that has just ended. If it fails,
-// the period is longer than necessary, until the next background replay seals it.
-func (e *Engine) sealAfterEnabling(ctx context.Context, ep *surehook.Endpoint) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), maxSkippedTime)
-	defer cancel()
-	if err := e.sealPeriods(ctx, ep.Key); err != nil {
-		e.log.Warn("cannot record the end of an endpoint's disabled period; the next replay will", "webhook_id", ep.ID, "error", err)
-	}
-}
-
 // auditedOutage is lastOutage for a custom store, which records no positions. It finds
 // them from the times in the audit log.
 func (e *Engine) auditedOutage(ctx context.Context, ep *surehook.Endpoint) (*outage, error) {

@@ -236,7 +236,7 @@ var errReplayWide = surehook.Invalid("since", "the time range has too many event
 
 func checkWindow(req ReplayRequest) error {
 	switch {
-	case emptyList(req.IDs):
+	case req.IDs != nil && len(req.IDs) == 0:
 		return surehook.Invalid("ids", "must not be empty")
 	case req.Since.IsZero() && req.AcceptedSince.IsZero():
 		return surehook.Invalid("since", "is required unless ids is set")

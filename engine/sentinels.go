@@ -3,7 +3,6 @@ package engine
 import (
 	"cmp"
 	"context"
-	"crypto/hmac"
 	"errors"
 	"fmt"
 	"strings"
@@ -12,8 +11,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/endpoint"
 	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/core/seal"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"
 )
@@ -59,7 +58,7 @@ func (e *Engine) CreateSentinel(ctx context.Context, s Sentinel, by Actor) (*sur
 		if err != nil {
 			return nil, err // it was parsed for the challenge
 		}
-		if ep.Secrets.Current, err = e.keys.Seal(seal.SecretTable, seal.CurrentColumn, ep.ID, secret.Bytes()); err != nil {
+		if ep.Secrets.Current, err = e.secrets.Seal(ep.ID, secret.Bytes()); err != nil {
 			return nil, err
 		}
 	}
@@ -73,14 +72,14 @@ func (e *Engine) newSentinel(ctx context.Context, s *Sentinel) (*surehook.Endpoi
 	}
 	w := Webhook{Tenant: s.Tenant, Partner: s.Partner, URL: s.URL, Secret: s.Secret, Profile: profile.Sentinel.Name, Limits: s.Limits,
 		Pull: s.Session != "", Session: s.Session, Urgency: string(s.Urgency)}
-	ep := e.endpoint(s.ID, w)
+	ep := e.editor.build(s.ID, w)
 	ep.Sentinel = &surehook.Sentinel{ID: s.ID, Match: s.Match, Until: s.Until, Status: surehook.SentinelActive, Provider: s.Provider, Watch: s.Watch, Plan: s.Plan,
 		Group: s.Group, Label: s.Label, Session: s.Session, Principal: s.Principal}
 	if err := e.checkSentinel(ep); err != nil {
 		return nil, err
 	}
 	if s.Session != "" {
-		return ep, e.checkPulled(ctx, ep, w)
+		return ep, e.editor.checkPulled(ctx, ep, w)
 	}
 	return ep, e.verify(ctx, s.Principal, ep, s.Secret)
 }
@@ -91,9 +90,7 @@ func (e *Engine) storeSentinel(ctx context.Context, ep *surehook.Endpoint, by Ac
 	if most := e.opt.MaxSentinels; most > 0 && e.index.Watches(ep) >= most {
 		return nil, surehook.Errorf(surehook.LimitReached, "the limit of %d sentinels has been reached; remove one first", most)
 	}
-	err := e.config.Change(func() error {
-		return e.store.CreateEndpoint(ctx, ep, 0, e.audit(by, "sentinel.create", ep.ID, ep.Tenant, ""))
-	})
+	err := e.writer.Create(ctx, ep, 0, e.audit(by, "sentinel.create", ep.ID, ep.Tenant, ""))
 	if err != nil {
 		return nil, err
 	}
@@ -127,7 +124,7 @@ func (e *Engine) checkSentinel(ep *surehook.Endpoint) error {
 	default:
 		return surehook.Invalid("until.kind", "must be subject_terminal, at, count or never")
 	}
-	return cmp.Or(checkClauses(n.Match), checkLimits(ep.Limits))
+	return cmp.Or(checkClauses(n.Match), endpoint.CheckLimits(ep.Limits))
 }
 
 func checkClauses(match []surehook.Clause) error {
@@ -184,15 +181,13 @@ func (e *Engine) RemoveSentinel(ctx context.Context, id string, by Actor) error 
 	if err != nil {
 		return err
 	}
-	return e.config.Change(func() error {
-		return e.store.DeleteEndpoint(ctx, id, e.audit(by, "sentinel.remove", id, ep.Tenant, ""))
-	})
+	return e.writer.Delete(ctx, id, e.audit(by, "sentinel.remove", id, ep.Tenant, ""))
 }
 
 // ChangeSentinel changes what may be changed of a sentinel by f: its status, but
 // that an ended one stays so, its clauses, group, label, watch and last error.
 func (e *Engine) ChangeSentinel(ctx context.Context, id string, f func(*surehook.Sentinel) error, action string, by Actor) (*surehook.Endpoint, error) {
-	return e.change(ctx, id, func(ep *surehook.Endpoint) error {
+	return e.writer.Update(ctx, id, func(ep *surehook.Endpoint) error {
 		if ep.Sentinel == nil {
 			return errNoSentinel
 		}
@@ -231,26 +226,17 @@ func (e *Engine) ChangeSentinelSecret(ctx context.Context, principal, id, secret
 	case ep.Sentinel.Status == surehook.SentinelExpired:
 		return nil, surehook.Errorf(surehook.Conflict, "the sentinel has ended (%s); create another one", ep.Sentinel.Ended)
 	}
-	if s, err := signing.ParseSecret(secret); err == nil && e.hasSecret(ep, s.Bytes()) {
+	if s, err := signing.ParseSecret(secret); err == nil && e.secrets.IsCurrent(ep, s.Bytes()) {
 		return ep, nil
 	}
 	if err := e.verify(ctx, principal, ep, secret); err != nil {
 		return nil, err
 	}
-	changed, _, err := e.rotate(ctx, id, secret, profile.Sentinel.OverlapDefault, by)
-	if errors.Is(err, errHasSecret) {
+	changed, _, err := e.rotator.rotate(ctx, id, secret, profile.Sentinel.OverlapDefault, by)
+	if errors.Is(err, endpoint.ErrHasSecret) {
 		return e.sentinel(ctx, id)
 	}
 	return changed, err
-}
-
-// errHasSecret ends a rotation to the secret that the endpoint has by now: a repeated
-// request would have it take the old one's place, which is still to sign.
-var errHasSecret = errors.New("the endpoint already has this secret")
-
-func (e *Engine) hasSecret(ep *surehook.Endpoint, secret []byte) bool {
-	raw, err := e.keys.Open(seal.SecretTable, seal.CurrentColumn, ep.ID, ep.Secrets.Current)
-	return err == nil && hmac.Equal(raw, secret)
 }
 
 var errOfSentinel = surehook.Errorf(surehook.Conflict, "this endpoint belongs to a sentinel; change or remove it at /sentinels/{id}")

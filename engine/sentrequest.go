@@ -24,22 +24,5 @@ func RequestTransformed(a *surehook.Attempt) bool { return request.Computed(a) }
 // if the endpoint's current transform still produces it. It adds the values of a request
 // transform that has not changed since the attempt. These are event data, like the body.
 func (e *Engine) SentRequest(ctx context.Context, a *surehook.Attempt, ev *surehook.Event) *surehook.SentRequest {
-	sent, current := SentRequest(a, ev), e.index.Endpoint(a.EndpointKey)
-	if sent == nil || current == nil || ev.Erased {
-		return sent
-	}
-	ep := *current
-	if !Transformed(a) {
-		ep.Transform = ""
-	}
-	if !request.ComputedBy(a, &ep) {
-		ep.RequestTransform = ""
-	}
-	asSent := *ev
-	asSent.Type = sent.EventType
-	plan, err := e.expressions.Prepare(ctx, &ep, &asSent, false)
-	if err != nil {
-		return sent
-	}
-	return request.Rebuild(a, ev, plan)
+	return e.tester.SentRequest(ctx, a, ev)
 }

@@ -160,3 +160,10 @@ func (c *Cache) Tombstone(ctx context.Context, key int64) *surehook.Endpoint {
 	}
 	return nil
 }
+
+// Writer is the part of Cache that is needed to change endpoints.
+type Writer interface {
+	Write(func() error) error
+	Change(func() error) error
+	Refresh(changed ...*surehook.Endpoint)
+}

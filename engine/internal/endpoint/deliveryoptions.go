@@ -1,4 +1,4 @@
-package engine
+package endpoint
 
 import (
 	"cmp"
@@ -11,8 +11,8 @@ import (
 	"github.com/surehook/surehook/profile"
 )
 
-// storedMethod returns the form of a method that endpoints store, in which POST is empty.
-func storedMethod(method string) string {
+// StoredMethod returns the form of a method that endpoints store, in which POST is empty.
+func StoredMethod(method string) string {
 	if method == http.MethodPost {
 		return ""
 	}
@@ -22,7 +22,7 @@ func storedMethod(method string) string {
 // checkDeliveryOptions validates the method, batch and body format of an endpoint as it
 // would be stored, together with the settings that exclude them. was is nil for a new endpoint.
 func checkDeliveryOptions(ep, was *surehook.Endpoint) error {
-	if err := cmp.Or(checkMethod(ep.Method), checkBatch(ep.Batch), checkCombination(ep)); err != nil {
+	if err := cmp.Or(checkMethod(ep.Method), checkBatch(ep.Batch), CheckCombination(ep)); err != nil {
 		return err
 	}
 	if singleJSONPostReason(ep) != "" && ignoresBodyFormat(ep) && !ignoresBodyFormat(was) { // an earlier release may have stored it
@@ -34,9 +34,9 @@ func checkDeliveryOptions(ep, was *surehook.Endpoint) error {
 	return nil
 }
 
-// checkCombination rejects a setting that the endpoint's target, its profile or another
+// CheckCombination rejects a setting that the endpoint's target, its profile or another
 // setting excludes.
-func checkCombination(ep *surehook.Endpoint) error {
+func CheckCombination(ep *surehook.Endpoint) error {
 	name := endpointsettings.ShapingRequests(ep)
 	if reason := singleJSONPostReason(ep); name != "" && reason != "" {
 		return surehook.Invalid(name, reason)

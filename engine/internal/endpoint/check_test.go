@@ -1,4 +1,4 @@
-package engine
+package endpoint
 
 import (
 	"errors"
@@ -35,7 +35,7 @@ func TestCheckHeaders(t *testing.T) {
 		{map[string]string{"X-" + strings.Repeat("a", 99): "1"}, "headers"},
 		{map[string]string{"X-A": strings.Repeat("a", 8193)}, "headers"},
 	} {
-		err := checkHeaders(c.headers)
+		err := CheckHeaders(c.headers)
 		if c.path == "" {
 			if err != nil {
 				t.Errorf("%v: %v", c.headers, err)

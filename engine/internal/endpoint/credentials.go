@@ -1,46 +1,47 @@
-package engine
+package endpoint
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/auth"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
+	"github.com/surehook/surehook/engine/internal/lifecycle"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/hmacsig"
 	"github.com/surehook/surehook/internal/core/seal"
 )
 
-const (
-	notForPull = "must be omitted: a pull endpoint receives no requests"
+const maxCredentialSecret = 8 << 10
 
-	maxCredentialSecret = 8 << 10
-)
-
-// credentials returns the stored credentials with the patch's replacements.
-func (p *Patch) credentials(stored surehook.Credentials) surehook.Credentials {
-	return surehook.Credentials{OAuth2: cmp.Or(p.OAuth2, stored.OAuth2), BasicAuth: cmp.Or(p.BasicAuth, stored.BasicAuth),
-		TLS: cmp.Or(p.TLS, stored.TLS), SecondarySignature: cmp.Or(p.SecondarySignature, stored.SecondarySignature),
-		Destination: cmp.Or(p.Destination, stored.Destination)}
+// Credentials validates and encrypts the credentials with which requests authenticate to a receiver.
+type Credentials struct {
+	Keys   *seal.Keyring
+	Client *egress.Client
+	Log    *slog.Logger
+	Now    func() time.Time
 }
 
-// setCredentials validates and encrypts want, and replaces ep.Credentials with it.
+// Set validates and encrypts want, and replaces ep.Credentials with it.
 // The endpoint's other settings must be final, because they can conflict with it.
-func (e *Engine) setCredentials(ep *surehook.Endpoint, want surehook.Credentials) error {
+func (cr *Credentials) Set(ep *surehook.Endpoint, want surehook.Credentials) error {
 	c := &ep.Credentials
 	err := cmp.Or(
-		replaceCredential(ep, "oauth2", &c.OAuth2, want.OAuth2, e.prepareOAuth2),
-		replaceCredential(ep, "basic_auth", &c.BasicAuth, want.BasicAuth, e.prepareBasicAuth),
-		replaceCredential(ep, "tls", &c.TLS, want.TLS, e.prepareTLS),
-		replaceCredential(ep, "secondary_signature", &c.SecondarySignature, want.SecondarySignature, e.prepareSignature),
-		replaceCredential(ep, "destination", &c.Destination, want.Destination, e.prepareAccessKey))
+		replaceCredential(ep, "oauth2", &c.OAuth2, want.OAuth2, cr.prepareOAuth2),
+		replaceCredential(ep, "basic_auth", &c.BasicAuth, want.BasicAuth, cr.prepareBasicAuth),
+		replaceCredential(ep, "tls", &c.TLS, want.TLS, cr.prepareTLS),
+		replaceCredential(ep, "secondary_signature", &c.SecondarySignature, want.SecondarySignature, cr.prepareSignature),
+		replaceCredential(ep, "destination", &c.Destination, want.Destination, cr.prepareAccessKey))
 	return cmp.Or(err, checkDestination(ep), checkCredentialConflicts(ep))
 }
 
@@ -57,7 +58,9 @@ func replaceCredential[T any](ep *surehook.Endpoint, path string, stored **T, wa
 		return surehook.Invalid(path, notForPull)
 	}
 	var old T
-	set(&old, *stored)
+	if *stored != nil {
+		old = **stored
+	}
 	next := *want
 	if err := prepare(ep.ID, &next, old); err != nil {
 		return err
@@ -68,9 +71,9 @@ func replaceCredential[T any](ep *surehook.Endpoint, path string, stored **T, wa
 
 // sealSecret replaces *value with its ciphertext and returns the clear text. An
 // omitted or unchanged secret keeps the stored ciphertext.
-func (e *Engine) sealSecret(id, path string, value *string, stored string) (string, error) {
+func (cr *Credentials) sealSecret(id, path string, value *string, stored string) (string, error) {
 	given := *value
-	old, err := e.keys.Open(seal.SecretTable, path, id, stored)
+	old, err := cr.Keys.Open(seal.SecretTable, path, id, stored)
 	if err == nil && (given == "" || given == stored || given == string(old)) {
 		*value = stored
 		return string(old), nil
@@ -85,12 +88,12 @@ func (e *Engine) sealSecret(id, path string, value *string, stored string) (stri
 	case len(given) > maxCredentialSecret:
 		return "", surehook.Invalid(path, fmt.Sprintf("must be at most %d bytes", maxCredentialSecret))
 	}
-	*value, err = e.keys.Seal(seal.SecretTable, path, id, []byte(given))
+	*value, err = cr.Keys.Seal(seal.SecretTable, path, id, []byte(given))
 	return given, err
 }
 
-func (e *Engine) prepareOAuth2(id string, next *surehook.OAuth2, old surehook.OAuth2) error {
-	target, err := e.client.ParseURL(next.TokenURL)
+func (cr *Credentials) prepareOAuth2(id string, next *surehook.OAuth2, old surehook.OAuth2) error {
+	target, err := cr.Client.ParseURL(next.TokenURL)
 	if err != nil {
 		return surehook.Invalid("oauth2.token_url", err.Error())
 	}
@@ -103,45 +106,45 @@ func (e *Engine) prepareOAuth2(id string, next *surehook.OAuth2, old surehook.OA
 		return surehook.Invalid(credential.ClientSecret, "must be given again when token_url changes")
 	}
 	plain := *next
-	plain.ClientSecret, err = e.sealSecret(id, credential.ClientSecret, &next.ClientSecret, old.ClientSecret)
+	plain.ClientSecret, err = cr.sealSecret(id, credential.ClientSecret, &next.ClientSecret, old.ClientSecret)
 	return cmp.Or(auth.CheckOAuth2(plain), err)
 }
 
-// checkTokenAddress resolves a token URL. It is separate from setCredentials, which
-// runs inside a transaction.
-func (e *Engine) checkTokenAddress(ctx context.Context, o *surehook.OAuth2) error {
+// CheckTokenAddress applies the SSRF guard to a token URL. It resolves a name, so it must
+// not run in a transaction. o may be nil.
+func (cr *Credentials) CheckTokenAddress(ctx context.Context, o *surehook.OAuth2) error {
 	if o == nil {
 		return nil
 	}
-	if verdict := e.client.Check(ctx, o.TokenURL, true); verdict.Code == surehook.SSRFBlocked {
+	if verdict := cr.Client.Check(ctx, o.TokenURL, true); verdict.Code == surehook.SSRFBlocked {
 		return surehook.Invalid("oauth2.token_url", verdict.Reason)
 	}
 	return nil
 }
 
-func (e *Engine) prepareBasicAuth(id string, next *surehook.BasicAuth, old surehook.BasicAuth) error {
+func (cr *Credentials) prepareBasicAuth(id string, next *surehook.BasicAuth, old surehook.BasicAuth) error {
 	if next.Username != old.Username {
 		old.Password = ""
 	}
 	if next.Password == "" && old.Password == "" {
-		apiKey, err := e.sealSecret(id, credential.Username, &next.Username, old.Username)
+		apiKey, err := cr.sealSecret(id, credential.Username, &next.Username, old.Username)
 		return cmp.Or(err, auth.CheckBasicAuth(apiKey, ""))
 	}
-	password, err := e.sealSecret(id, credential.Password, &next.Password, old.Password)
+	password, err := cr.sealSecret(id, credential.Password, &next.Password, old.Password)
 	return cmp.Or(auth.CheckBasicAuth(next.Username, password), err)
 }
 
-func (e *Engine) prepareTLS(id string, next *surehook.ClientTLS, old surehook.ClientTLS) error {
+func (cr *Credentials) prepareTLS(id string, next *surehook.ClientTLS, old surehook.ClientTLS) error {
 	auth.UnindentPEM(next)
 	err := auth.CheckCertificates(*next)
 	if err != nil || next.Certificate == "" {
 		return err
 	}
-	if next.Certificate != old.Certificate && e.now().After(next.Summary().NotAfter) {
+	if next.Certificate != old.Certificate && cr.Now().After(next.Summary().NotAfter) {
 		return surehook.Invalid("tls.certificate", "has expired")
 	}
 	plain := *next
-	if plain.PrivateKey, err = e.sealSecret(id, credential.PrivateKey, &next.PrivateKey, old.PrivateKey); err != nil {
+	if plain.PrivateKey, err = cr.sealSecret(id, credential.PrivateKey, &next.PrivateKey, old.PrivateKey); err != nil {
 		return err
 	}
 	if _, err := egress.NewTLSCredentials(plain); err != nil {
@@ -150,24 +153,24 @@ func (e *Engine) prepareTLS(id string, next *surehook.ClientTLS, old surehook.Cl
 	return nil
 }
 
-func (e *Engine) prepareSignature(id string, next *surehook.SecondarySignature, old surehook.SecondarySignature) error {
-	_, err := e.sealSecret(id, credential.SignatureSecret, &next.Secret, old.Secret)
+func (cr *Credentials) prepareSignature(id string, next *surehook.SecondarySignature, old surehook.SecondarySignature) error {
+	_, err := cr.sealSecret(id, credential.SignatureSecret, &next.Secret, old.Secret)
 	return cmp.Or(hmacsig.Normalize(next, "secondary_signature."), err)
 }
 
-// prepareAccessKey takes a destination from resolveDestination. A new key ID needs its secret.
-func (e *Engine) prepareAccessKey(id string, next *surehook.Destination, old surehook.Destination) error {
+// prepareAccessKey takes a destination from Destinations.Resolve. A new key ID needs its secret.
+func (cr *Credentials) prepareAccessKey(id string, next *surehook.Destination, old surehook.Destination) error {
 	if next.Auth != surehook.AuthKeys {
 		return nil
 	}
-	keyID, err := e.sealSecret(id, credential.AccessKeyID, &next.AccessKeyID, old.AccessKeyID)
+	keyID, err := cr.sealSecret(id, credential.AccessKeyID, &next.AccessKeyID, old.AccessKeyID)
 	if err != nil {
 		return err
 	}
 	if next.AccessKeyID != old.AccessKeyID {
 		old.SecretAccessKey = ""
 	}
-	secret, err := e.sealSecret(id, credential.SecretAccessKey, &next.SecretAccessKey, old.SecretAccessKey)
+	secret, err := cr.sealSecret(id, credential.SecretAccessKey, &next.SecretAccessKey, old.SecretAccessKey)
 	if err != nil {
 		return err
 	}
@@ -187,7 +190,7 @@ func checkCredentialConflicts(ep *surehook.Endpoint) error {
 		return surehook.Invalid("basic_auth", "cannot be combined with oauth2; remove one of them")
 	case c.OAuth2 != nil && used["authorization"]:
 		return surehook.Invalid("oauth2", withHeader)
-	case c.BasicAuth != nil && used["authorization"] && !isSvix(ep): // there the header wins
+	case c.BasicAuth != nil && used["authorization"] && !IsSvix(ep): // there the header wins
 		return surehook.Invalid("basic_auth", withHeader)
 	case c.OAuth2 != nil && slices.Contains(ep.SuccessStatuses, http.StatusUnauthorized):
 		return surehook.Invalid("success_statuses", "cannot contain 401 with oauth2, where it means that the token must be renewed")
@@ -202,9 +205,44 @@ func checkCredentialConflicts(ep *surehook.Endpoint) error {
 		return surehook.Invalid("secondary_signature.header", name+taken)
 	}
 	name := c.SecondarySignature.TimestampHeader
-	sentBySvix := isSvix(ep) && strings.HasPrefix(strings.ToLower(name), "svix-")
+	sentBySvix := IsSvix(ep) && strings.HasPrefix(strings.ToLower(name), "svix-")
 	if used[strings.ToLower(name)] || request.ReservedHeader(name) || sentBySvix {
 		return surehook.Invalid("secondary_signature.timestamp_header", name+taken)
 	}
 	return nil
+}
+
+// sealRetryInterval is the time between attempts to seal existing credentials.
+const sealRetryInterval = 2 * time.Second
+
+// SealExisting gives the verified keyring to the store and encrypts credentials
+// that an older release stored in clear text. If that is not possible yet, as during
+// a rolling upgrade, it continues in the background.
+func (cr *Credentials) SealExisting(ctx context.Context, store *credential.Store, gate *lifecycle.Gate) {
+	if store == nil {
+		return
+	}
+	store.SetKeys(cr.Keys)
+	var previous error
+	attempt := func(ctx context.Context) bool {
+		n, err := store.SealExisting(ctx)
+		if n > 0 {
+			cr.Log.Info("encrypted the stored endpoint credentials", "endpoints", n)
+		}
+		if err != nil && !errors.Is(err, previous) && ctx.Err() == nil {
+			cr.Log.Warn("cannot encrypt endpoint credentials yet; retrying", "error", err)
+		}
+		previous = err
+		return err == nil
+	}
+	if attempt(ctx) {
+		return
+	}
+	gate.Go(func() {
+		for done := false; !done; done = attempt(gate.Context()) {
+			if lifecycle.Sleep(gate.Context(), sealRetryInterval) != nil {
+				return
+			}
+		}
+	})
 }

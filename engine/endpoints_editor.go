@@ -1,0 +1,451 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/endpoint"
+	"github.com/surehook/surehook/internal/core/destination"
+	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/endpointsettings"
+	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/profile"
+)
+
+// editor creates, changes and deletes endpoints. Its exported methods are documented on Engine.
+type editor struct {
+	store          surehook.Store
+	writer         *endpoint.Writer
+	secrets        *endpoint.Secrets
+	credentials    *endpoint.Credentials
+	destinations   *endpoint.Destinations
+	client         *egress.Client
+	expressions    *expr.Evaluator
+	defaultProfile string
+	maxWebhooks    int
+	audit          auditFunc
+	now            func() time.Time
+	newID          func(prefix string) string
+	sessionInbox   func(ctx context.Context, of SessionScope, id string) (int64, error)
+}
+
+func (ed *editor) CreateWebhook(ctx context.Context, w Webhook, by Actor) (*surehook.Endpoint, string, error) {
+	return ed.register(ctx, ed.build(ed.newID("whk"), w), w, by)
+}
+
+func (ed *editor) CreateSvixWebhook(ctx context.Context, w SvixWebhook, by Actor) (*surehook.Endpoint, error) {
+	ep, err := ed.svixEndpoint(w)
+	if err != nil {
+		return nil, err
+	}
+	ep, _, err = ed.register(ctx, ep, w.Webhook, by)
+	return ep, err
+}
+
+func (ed *editor) CheckWebhook(ctx context.Context, w Webhook) (limit int, err error) {
+	return ed.checkNew(ctx, ed.build(ed.newID("whk"), w), w)
+}
+
+func (ed *editor) CheckSvixWebhook(ctx context.Context, w SvixWebhook) (url string, limit int, err error) {
+	ep, err := ed.svixEndpoint(w)
+	if err != nil {
+		return "", 0, err
+	}
+	limit, err = ed.checkNew(ctx, ep, w.Webhook)
+	if err != nil {
+		return "", 0, err
+	}
+	return ep.URL, limit, nil
+}
+
+// build returns a new endpoint with its defaults. It validates nothing.
+func (ed *editor) build(id string, w Webhook) *surehook.Endpoint {
+	now := ed.now()
+	ep := &surehook.Endpoint{ID: id, Version: 1, Tenant: w.Tenant, Partner: w.Partner, Limits: w.Limits, Enabled: !w.Disabled, Managed: w.Managed,
+		CreatedAt: now, UpdatedAt: now}
+	endpointsettings.Copy(ep, &w)
+	ep.Profile = ed.profileOf(w)
+	ep.Method = endpoint.StoredMethod(w.Method)
+	if w.Disabled {
+		ep.DisabledReason = surehook.ReasonManual
+	}
+	if w.Pull {
+		ep.Inbox, ep.Urgency = surehook.OwnInbox, w.Urgency
+	}
+	if ep.EventTypes == nil {
+		ep.EventTypes = []string{"*"}
+	}
+	if ep.Envelope == "" {
+		ep.Envelope = surehook.EnvelopeStandard
+		if ep.Profile == profile.PurpleWolf.Name {
+			ep.Envelope = profile.PurpleWolf.Envelope
+		}
+	}
+	if ep.Signature == "" {
+		ep.Signature = "v1"
+	}
+	return ep
+}
+
+// profileOf returns the profile of a new endpoint. A destination is no receiver of
+// webhooks, so it does not take a default that would refuse it.
+func (ed *editor) profileOf(w Webhook) string {
+	if w.Profile != "" {
+		return w.Profile
+	}
+	p, _ := profile.ByName(ed.defaultProfile)
+	if d := w.Credentials.Destination; p.SingleJSONPost && d != nil && *d != (surehook.Destination{}) {
+		return profile.Standard.Name
+	}
+	return p.Name
+}
+
+func (ed *editor) svixEndpoint(w SvixWebhook) (*surehook.Endpoint, error) {
+	if !svixid.Valid(svixid.Endpoint, w.ID) {
+		return nil, surehook.Invalid("id", "must be ep_ followed by 27 letters and digits")
+	}
+	w.Profile = profile.Svix.Name
+	ep := ed.build(w.ID, w.Webhook)
+	ep.UID = w.UID
+	set(&ep.CreatedAt, w.CreatedAt)
+	return ep, nil
+}
+
+// endpointLimit returns how many endpoints the scope of a new one may have; 0 is unlimited.
+func (ed *editor) endpointLimit(ep *surehook.Endpoint) int {
+	if ed.maxWebhooks > 0 && endpoint.IsSvix(ep) && svixid.Valid(svixid.App, ep.Tenant) {
+		return max(ed.maxWebhooks, MaxApplicationEndpoints)
+	}
+	return max(ed.maxWebhooks, 0)
+}
+
+// register checks and stores the endpoint that was built from w.
+func (ed *editor) register(ctx context.Context, ep *surehook.Endpoint, w Webhook, by Actor) (*surehook.Endpoint, string, error) {
+	if err := ed.prepare(ctx, ep, w); err != nil {
+		return nil, "", err
+	}
+	return ed.create(ctx, ep, w.Secret, by)
+}
+
+func (ed *editor) checkNew(ctx context.Context, ep *surehook.Endpoint, w Webhook) (limit int, err error) {
+	if err := ed.prepare(ctx, ep, w); err != nil {
+		return 0, err
+	}
+	if _, _, err := ed.secrets.Parse(ep, w.Secret); err != nil {
+		return 0, err
+	}
+	return ed.endpointLimit(ep), nil
+}
+
+// prepare checks the endpoint that was built from w, and seals its credentials.
+func (ed *editor) prepare(ctx context.Context, ep *surehook.Endpoint, w Webhook) error {
+	if err := cmp.Or(endpoint.Check(ep, nil), endpoint.CheckHeaders(w.Headers), endpoint.CheckFilters(&w.Subjects, &w.Identities)); err != nil {
+		return err
+	}
+	if err := ed.checkChangedExpressions(ctx, ep, nil); err != nil {
+		return err
+	}
+	if ep.Pulled() {
+		if err := ed.checkPulled(ctx, ep, w); err != nil {
+			return err
+		}
+	} else if err := endpoint.CheckURL(ctx, ed.client, ep); err != nil {
+		return cmp.Or(destination.CheckScheme(w.Credentials.Destination, w.URL), err)
+	}
+	var err error
+	w.Credentials.Destination, err = ed.destinations.Resolve(ctx, ep, w.Credentials.Destination)
+	if err != nil {
+		return err
+	}
+	if err := ed.credentials.Set(ep, w.Credentials); err != nil {
+		return err
+	}
+	if err := ed.credentials.CheckTokenAddress(ctx, w.Credentials.OAuth2); err != nil {
+		return err
+	}
+	return ed.destinations.CheckAccess(ctx, ep, ep.Credentials.Destination)
+}
+
+// checkPulled validates a new pull endpoint, and gives it the inbox of its session, if it has one.
+func (ed *editor) checkPulled(ctx context.Context, ep *surehook.Endpoint, w Webhook) error {
+	switch {
+	case w.URL != "":
+		return surehook.Invalid("url", "must be omitted for a pull endpoint")
+	case w.Secret != "":
+		return surehook.Invalid("secret", "must be omitted: pulled events are not signed")
+	case len(w.Urgency) > 100:
+		return surehook.Invalid("urgency", "must be at most 100 bytes")
+	}
+	if err := endpoint.CheckPull(ep); err != nil || w.Session == "" {
+		return err
+	}
+	var err error
+	ep.Inbox, err = ed.sessionInbox(ctx, SessionScope{ep.Tenant, ep.Partner}, w.Session)
+	return err
+}
+
+// checkChangedExpressions compiles the expressions that are not stored yet. was is nil for a
+// new endpoint. It may wait for the throttle, so it must not run in a transaction.
+func (ed *editor) checkChangedExpressions(ctx context.Context, ep, was *surehook.Endpoint) error {
+	for _, kind := range expr.Changed(was, ep) {
+		if _, err := ed.expressions.Try(ctx, kind, ep, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// create gives a validated endpoint its secret, and stores it.
+func (ed *editor) create(ctx context.Context, ep *surehook.Endpoint, given string, by Actor) (*surehook.Endpoint, string, error) {
+	var shown string
+	var err error
+	if !ep.Pulled() {
+		var raw []byte
+		if raw, shown, err = ed.secrets.Parse(ep, given); err != nil {
+			return nil, "", err
+		}
+		ep.Secrets.Readable = endpoint.IsSvix(ep)
+		if ep.Secrets.Current, err = ed.secrets.Seal(ep.ID, raw); err != nil {
+			return nil, "", err
+		}
+	}
+	err = ed.writer.Create(ctx, ep, ed.endpointLimit(ep), ed.audit(by, "webhook.create", ep.ID, ep.Tenant, ""))
+	if err != nil {
+		return nil, "", err
+	}
+	return ep, shown, nil
+}
+
+func (ed *editor) Declare(ctx context.Context, id string, w Webhook, by Actor) (*surehook.Endpoint, error) {
+	want := ed.build(id, w)
+	was, err := ed.store.Endpoint(ctx, id)
+	if surehook.CodeOf(err) == surehook.NotFound {
+		was = nil
+	} else if err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(endpoint.Check(want, was), endpoint.CheckHeaders(w.Headers), endpoint.CheckFilters(&w.Subjects, &w.Identities)); err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(endpoint.CanonicalURL(ed.client, want), ed.checkChangedExpressions(ctx, want, was)); err != nil {
+		return nil, err
+	}
+	if was != nil {
+		want.Credentials = was.Credentials
+	}
+	w.Credentials.Destination, err = ed.destinations.Resolve(ctx, want, w.Credentials.Destination)
+	if err != nil {
+		return nil, err
+	}
+	if err := ed.credentials.Set(want, w.Credentials); err != nil {
+		return nil, err
+	}
+	if err := ed.destinations.CheckDeclared(ctx, was, want); err != nil {
+		return nil, err
+	}
+	if was == nil {
+		was, _, err = ed.create(ctx, want, w.Secret, by)
+		return was, err
+	}
+	raw, _, err := ed.secrets.Parse(want, w.Secret)
+	if err != nil {
+		return nil, err
+	}
+	want.Limits = keepLegacyCap(was.Limits, w.Limits)
+	sameSecret := w.Secret == "" || ed.secrets.IsOnly(was, raw)
+	if sameSecret && endpointsettings.MatchesDeclaration(was, want) {
+		return was, nil
+	}
+	return ed.writer.Update(ctx, id, func(ep *surehook.Endpoint) error {
+		if !sameSecret {
+			sealed, err := ed.secrets.Seal(id, raw)
+			if err != nil {
+				return err
+			}
+			ep.Secrets = surehook.Secrets{Current: sealed, Readable: endpoint.IsSvix(want)}
+			ep.RetiredSecrets = nil
+		}
+		if !ep.Enabled && want.Enabled {
+			ep.Health = surehook.Health{LastSuccessAt: ep.Health.LastSuccessAt}
+		}
+		endpointsettings.ApplyDeclaration(ep, want)
+		ep.UpdatedAt = ed.now()
+		return nil
+	}, ed.audit(by, "webhook.update", id, was.Tenant, ""))
+}
+
+func (ed *editor) DeleteWebhook(ctx context.Context, id string, by Actor) error {
+	ep, err := ed.store.Endpoint(ctx, id)
+	if err == nil && ep.Sentinel != nil {
+		err = errOfSentinel
+	}
+	if err != nil {
+		return err
+	}
+	return ed.writer.Delete(ctx, id, ed.audit(by, "webhook.delete", id, ep.Tenant, ""))
+}
+
+func (ed *editor) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor) (*surehook.Endpoint, error) {
+	update, err := ed.updater(ctx, id, p)
+	if err != nil {
+		return nil, err
+	}
+	return ed.writer.Update(ctx, id, update, ed.audit(by, "webhook.update", id, "", ""))
+}
+
+func (ed *editor) CheckUpdate(ctx context.Context, id string, p Patch) (*surehook.Endpoint, error) {
+	update, err := ed.updater(ctx, id, p)
+	if err != nil {
+		return nil, err
+	}
+	ep, err := ed.store.Endpoint(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	if err := update(ep); err != nil {
+		return nil, err
+	}
+	return ep, nil
+}
+
+func (ed *editor) PatchTo(ep *surehook.Endpoint, w Webhook) (Patch, error) {
+	const fixed = "cannot be changed; create a new endpoint"
+	want := ed.build(ep.ID, w)
+	switch {
+	case want.Pulled() != ep.Pulled():
+		return Patch{}, surehook.Invalid("target", fixed)
+	case want.Signature != ep.Signature:
+		return Patch{}, surehook.Invalid("signature", fixed)
+	case want.Urgency != ep.Urgency:
+		return Patch{}, surehook.Invalid("urgency", fixed)
+	}
+	p := Patch{
+		Limits:             &want.Limits,
+		OAuth2:             cmp.Or(w.Credentials.OAuth2, &surehook.OAuth2{}),
+		BasicAuth:          cmp.Or(w.Credentials.BasicAuth, &surehook.BasicAuth{}),
+		TLS:                cmp.Or(w.Credentials.TLS, &surehook.ClientTLS{}),
+		SecondarySignature: cmp.Or(w.Credentials.SecondarySignature, &surehook.SecondarySignature{}),
+		Destination:        cmp.Or(w.Credentials.Destination, &surehook.Destination{}),
+	}
+	endpointsettings.Copy(&p, want, "url", "enabled", "uid")
+	if w.URL != "" {
+		p.URL = &w.URL
+	}
+	return p, nil
+}
+
+// updater makes the checks that need the network, and returns a function that applies p.
+func (ed *editor) updater(ctx context.Context, id string, p Patch) (func(*surehook.Endpoint) error, error) {
+	if err := endpoint.CheckFilters(p.Subjects, p.Identities); err != nil {
+		return nil, err
+	}
+	if err := ed.checkPatchedExpressions(ctx, id, &p); err != nil {
+		return nil, err
+	}
+	if p.Headers != nil {
+		if err := endpoint.CheckHeaders(*p.Headers); err != nil {
+			return nil, err
+		}
+	}
+	if err := ed.credentials.CheckTokenAddress(ctx, p.OAuth2); err != nil {
+		return nil, err
+	}
+	if p.URL != nil {
+		ep, err := ed.store.Endpoint(ctx, id)
+		if err != nil {
+			return nil, err
+		}
+		if ep.Pulled() {
+			return nil, surehook.Invalid("url", "cannot be set on a pull endpoint; create a new endpoint to deliver to a URL")
+		}
+		ep.URL = *p.URL
+		if err := endpoint.CheckURL(ctx, ed.client, ep); err != nil {
+			return nil, err
+		}
+		p.URL = &ep.URL // in its canonical form
+	}
+	var err error
+	p.Destination, err = ed.patchedDestination(ctx, id, &p)
+	if err != nil {
+		return nil, err
+	}
+	return func(ep *surehook.Endpoint) error {
+		if ep.Sentinel != nil {
+			return errOfSentinel
+		}
+		if p.Profile != nil && (*p.Profile == profile.PurpleWolf.Name) != (ep.Profile == profile.PurpleWolf.Name) {
+			return surehook.Invalid("profile", "uses a different kind of signing secret than this endpoint; create a new endpoint")
+		}
+		if err := p.guardCredentials(ep); err != nil {
+			return err
+		}
+		was := *ep
+		p.apply(ep)
+		if err := p.mergeHeaders(ep); err != nil {
+			return err
+		}
+		if err := ed.moveReceiver(ep, &p); err != nil {
+			return err
+		}
+		if err := p.enable(&was, ep); err != nil {
+			return err
+		}
+		ep.UpdatedAt = ed.now()
+		if err := cmp.Or(endpoint.CheckPull(ep), ed.credentials.Set(ep, p.credentials(ep.Credentials))); err != nil {
+			return err
+		}
+		return endpoint.Check(ep, &was)
+	}, nil
+}
+
+func (ed *editor) checkPatchedExpressions(ctx context.Context, id string, p *Patch) error {
+	ep, err := ed.store.Endpoint(ctx, id)
+	if err != nil {
+		return err
+	}
+	patched := *ep
+	p.apply(&patched)
+	if err := p.mergeHeaders(&patched); err != nil {
+		return err
+	}
+	return ed.checkChangedExpressions(ctx, &patched, ep)
+}
+
+// patchedDestination resolves and checks the destination of a patch with a canonical URL.
+func (ed *editor) patchedDestination(ctx context.Context, id string, p *Patch) (*surehook.Destination, error) {
+	if p.Destination == nil {
+		return nil, nil
+	}
+	ep, err := ed.store.Endpoint(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	set(&ep.URL, p.URL)
+	d, err := ed.destinations.Resolve(ctx, ep, p.Destination)
+	if err != nil {
+		return nil, err
+	}
+	return d, ed.destinations.CheckAccess(ctx, ep, d)
+}
+
+// moveReceiver applies a patch's URL. If the endpoint then delivers to another place, it
+// is disabled until a test passes.
+func (ed *editor) moveReceiver(ep *surehook.Endpoint, p *Patch) error {
+	next := p.receiver(ep)
+	if endpoint.SameReceiver(ep, next) {
+		return nil
+	}
+	if err := ed.destinations.CheckType(ep, next.Credentials.Destination); err != nil {
+		return err
+	}
+	next.Profile = ep.Profile
+	if !endpoint.MovesWithoutTest(ep, next) {
+		ep.Enabled = false
+		ep.DisabledReason = surehook.ReasonURLChanged
+	}
+	ep.URL = next.URL
+	return nil
+}

@@ -1,0 +1,209 @@
+package engine
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/endpoint"
+	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/endpointsettings"
+	"github.com/surehook/surehook/internal/core/endpointstate"
+	"github.com/surehook/surehook/internal/core/svixid"
+)
+
+// apply changes the settings that simply replace the stored value. The URL, the state and
+// the credentials have their own rules.
+func (p *Patch) apply(ep *surehook.Endpoint) {
+	endpointsettings.Copy(ep, p, "url", "enabled")
+	ep.Method = endpoint.StoredMethod(ep.Method)
+	ep.Limits = p.limits(ep.Limits)
+	set(&ep.Limits.Rate, p.Rate)
+}
+
+func set[T any](to *T, from *T) {
+	if from != nil {
+		*to = *from
+	}
+}
+
+// limits returns the stored limits with the patch applied.
+func (p *Patch) limits(stored surehook.Limits) surehook.Limits {
+	l := stored
+	if p.Limits != nil {
+		l = keepLegacyCap(stored, *p.Limits)
+		l.Paused = stored.Paused
+	}
+	set(&l.Paused, p.Paused)
+	if p.Concurrency != nil {
+		l.Concurrency, l.LegacyConcurrency = *p.Concurrency, false
+	}
+	return l
+}
+
+// keepLegacyCap carries a legacy cap over to the limits that replace stored, unless
+// they choose a cap. Programs written before adaptive concurrency omit the cap and
+// expect 8.
+func keepLegacyCap(stored, next surehook.Limits) surehook.Limits {
+	copied := next.LegacyConcurrency && next.Concurrency == stored.Concurrency
+	next.LegacyConcurrency = stored.LegacyConcurrency && (next.Concurrency == 0 || copied)
+	if next.LegacyConcurrency {
+		next.Concurrency = stored.Concurrency
+	}
+	return next
+}
+
+func (p *Patch) mergeHeaders(ep *surehook.Endpoint) error {
+	if p.MergeHeaders == nil {
+		return nil
+	}
+	merged, replaced := map[string]string{}, map[string]bool{}
+	for name, value := range *p.MergeHeaders {
+		if replaced[strings.ToLower(name)] = true; value != nil {
+			merged[name] = *value
+		}
+	}
+	for name, value := range ep.Headers {
+		if !replaced[strings.ToLower(name)] {
+			merged[name] = value
+		}
+	}
+	ep.Headers = merged
+	return endpoint.CheckHeaders(merged)
+}
+
+// credentials returns the stored credentials with the patch's replacements.
+func (p *Patch) credentials(stored surehook.Credentials) surehook.Credentials {
+	return surehook.Credentials{OAuth2: cmp.Or(p.OAuth2, stored.OAuth2), BasicAuth: cmp.Or(p.BasicAuth, stored.BasicAuth),
+		TLS: cmp.Or(p.TLS, stored.TLS), SecondarySignature: cmp.Or(p.SecondarySignature, stored.SecondarySignature),
+		Destination: cmp.Or(p.Destination, stored.Destination)}
+}
+
+// receiver returns an endpoint with only the URL and the destination that the patch gives ep.
+func (p *Patch) receiver(ep *surehook.Endpoint) *surehook.Endpoint {
+	next := &surehook.Endpoint{URL: ep.URL}
+	set(&next.URL, p.URL)
+	if d := cmp.Or(p.Destination, ep.Credentials.Destination); d != nil && *d != (surehook.Destination{}) {
+		next.Credentials.Destination = d
+	}
+	return next
+}
+
+func (p *Patch) enable(was, ep *surehook.Endpoint) error {
+	switch {
+	case p.Enabled == nil:
+	case !*p.Enabled:
+		if ep.Enabled || p.URL == nil && endpointstate.Of(ep).Queues { // also ends the hold of an earlier URL change
+			ep.Enabled, ep.DisabledReason = false, surehook.ReasonManual
+		}
+	case ep.DisabledReason == surehook.ReasonSession:
+		return surehook.Invalid("enabled", "the endpoint's session has ended; create a new endpoint")
+	case endpointstate.Of(ep).NeedsTest:
+		return surehook.Invalid("enabled", "the URL has changed; a successful test (POST …/test) enables the endpoint")
+	case p.KeepHold && endpointstate.Of(ep).Has(endpointstate.Untested) && endpoint.StaysHeld(was, ep):
+	case p.KeepHold && !was.Enabled && sendsToBus(ep): // disabling has erased whether the bus was tested
+		ep.Enabled = false
+		ep.DisabledReason = surehook.ReasonURLChanged
+	default:
+		ep.Enabled, ep.DisabledReason, ep.Health.ConsecutiveFailures, ep.Health.FirstFailureAt = true, "", 0, time.Time{}
+	}
+	return nil
+}
+
+// sendsToBus reports whether an endpoint's destination can discard events without an error.
+func sendsToBus(ep *surehook.Endpoint) bool {
+	d := ep.Credentials.Destination
+	return d != nil && d.Type == surehook.DestinationEventBridge
+}
+
+// guardCredentials keeps an update from using stored secrets for another server. It runs
+// before the patch is applied.
+func (p *Patch) guardCredentials(ep *surehook.Endpoint) error {
+	moves := p.URL != nil && !credential.SameOrigin(ep.URL, *p.URL)
+	stored := ep.Credentials
+	if moves {
+		if err := p.guardPassword(ep); err != nil {
+			return err
+		}
+	}
+	switch {
+	case !p.RequireSecrets:
+		return nil
+	case !endpoint.SameReceiver(ep, p.receiver(ep)) && p.keepsAccessKey(stored.Destination):
+		return surehook.Invalid(credential.SecretAccessKey, "must be given again when the URL or the event bus changes")
+	case moves && keepsPrivateKey(stored.TLS, p.TLS):
+		return surehook.Invalid(credential.PrivateKey, whenURLMoves)
+	case !keepsClientSecret(stored.OAuth2, p.OAuth2):
+		return nil
+	case moves:
+		return surehook.Invalid(credential.ClientSecret, whenURLMoves)
+	case p.OAuth2 != nil && !sameGrant(stored.OAuth2, p.OAuth2):
+		return surehook.Invalid(credential.ClientSecret, "must be given again when the scopes, audience or resource change")
+	}
+	return nil
+}
+
+// guardPassword applies to a new origin. In the Svix API a password is part of the URL,
+// and changing the profile first does not unbind it.
+func (p *Patch) guardPassword(ep *surehook.Endpoint) error {
+	boundToURL := endpoint.IsSvix(ep) || svixid.Valid(svixid.Endpoint, ep.ID)
+	switch {
+	case !keepsPassword(ep.Credentials.BasicAuth, p.BasicAuth):
+	case boundToURL && p.BasicAuth == nil:
+		ep.Credentials.BasicAuth = nil
+	case boundToURL, p.RequireSecrets:
+		return surehook.Invalid(credential.Password, whenURLMoves)
+	}
+	return nil
+}
+
+const whenURLMoves = "must be given again when the URL's scheme, host or port changes"
+
+// reuses reports whether a secret in a patch stands for the stored one.
+func reuses(stored, given string) bool { return given == "" || given == stored }
+
+func keepsPassword(stored, given *surehook.BasicAuth) bool {
+	if stored == nil {
+		return false
+	}
+	if given == nil {
+		return true
+	}
+	return given.Username == stored.Username && reuses(stored.Password, given.Password)
+}
+
+func keepsPrivateKey(stored, given *surehook.ClientTLS) bool {
+	if stored == nil || stored.PrivateKey == "" {
+		return false
+	}
+	if given == nil {
+		return true
+	}
+	return given.Certificate != "" && reuses(stored.PrivateKey, given.PrivateKey)
+}
+
+func (p *Patch) keepsAccessKey(stored *surehook.Destination) bool {
+	next := cmp.Or(p.Destination, stored)
+	if stored == nil || next.Auth != surehook.AuthKeys {
+		return false
+	}
+	return stored.SecretAccessKey != "" && reuses(stored.SecretAccessKey, next.SecretAccessKey)
+}
+
+func keepsClientSecret(stored, given *surehook.OAuth2) bool {
+	if stored == nil {
+		return false
+	}
+	if given == nil {
+		return true
+	}
+	return given.TokenURL != "" && reuses(stored.ClientSecret, given.ClientSecret)
+}
+
+// sameGrant reports whether two clients ask for tokens with the same rights.
+func sameGrant(a, b *surehook.OAuth2) bool {
+	return a.Audience == b.Audience && a.Resource == b.Resource &&
+		slices.Equal(slices.Sorted(slices.Values(a.Scopes)), slices.Sorted(slices.Values(b.Scopes)))
+}

@@ -1,0 +1,108 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/endpoint"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// rotator reads and replaces the signing secrets of stored endpoints. Its exported methods
+// are documented on Engine.
+type rotator struct {
+	store   surehook.Store
+	caps    *storage.Capabilities
+	writer  *endpoint.Writer
+	secrets *endpoint.Secrets
+	audit   auditFunc
+	now     func() time.Time
+}
+
+func (rt *rotator) RotateSecretTo(ctx context.Context, id, secret string, overlap time.Duration, by Actor) (*surehook.Endpoint, string, error) {
+	ep, err := rt.store.Endpoint(ctx, id)
+	if err != nil {
+		return nil, "", err
+	}
+	if ep.Sentinel != nil {
+		return nil, "", errOfSentinel
+	}
+	ep, shown, err := rt.rotate(ctx, id, secret, overlap, by)
+	if errors.Is(err, endpoint.ErrHasSecret) {
+		return nil, "", surehook.Invalid("secret", "is already the endpoint's current secret")
+	}
+	return ep, shown, err
+}
+
+func (rt *rotator) rotate(ctx context.Context, id, given string, overlap time.Duration, by Actor) (*surehook.Endpoint, string, error) {
+	if overlap < 0 || overlap > MaxOverlap {
+		return nil, "", surehook.Invalid("overlap_hours", "must be 0 to 168")
+	}
+	var shown string
+	ep, err := rt.writer.Update(ctx, id, func(ep *surehook.Endpoint) (err error) {
+		if ep.Pulled() {
+			return surehook.Errorf(surehook.Conflict, "a pull endpoint has no signing secret")
+		}
+		if ep.Sentinel != nil && given == "" {
+			return errOfSentinel // its callback would not know the new secret
+		}
+		shown, err = rt.secrets.Rotate(ep, given, overlap)
+		return err
+	}, rt.audit(by, "webhook.rotate_secret", id, "", fmt.Sprintf(`{"overlap_hours":%g}`, overlap.Hours())))
+	return ep, shown, err
+}
+
+func (rt *rotator) RotateSvixSecret(ctx context.Context, id, secret string, grace time.Duration, by Actor) (ep *surehook.Endpoint, shown string, err error) {
+	if grace < 0 || grace > MaxOverlap {
+		return nil, "", surehook.Invalid("overlap_hours", "must be 0 to 168")
+	}
+	ep, err = rt.writer.Update(ctx, id, func(ep *surehook.Endpoint) error {
+		if !endpoint.IsSvix(ep) || ep.Pulled() {
+			return surehook.Errorf(surehook.Conflict, "the endpoint does not send requests with the svix profile")
+		}
+		shown, err = rt.secrets.RotateSvix(ep, secret, grace)
+		return err
+	}, rt.audit(by, "webhook.rotate_secret", id, "", fmt.Sprintf(`{"overlap_hours":%g}`, grace.Hours())))
+	return ep, shown, err
+}
+
+func (rt *rotator) RevokePrevious(ctx context.Context, id string, by Actor) (*surehook.Endpoint, error) {
+	return rt.writer.Update(ctx, id, func(ep *surehook.Endpoint) error {
+		ep.Secrets.Previous, ep.Secrets.PreviousUntil, ep.UpdatedAt = "", time.Time{}, rt.now()
+		ep.RetiredSecrets = nil
+		return nil
+	}, rt.audit(by, "webhook.revoke_previous_secret", id, "", ""))
+}
+
+func (rt *rotator) ReadSecret(ctx context.Context, id string, by Actor) (string, error) {
+	ep, err := rt.store.Endpoint(ctx, id)
+	if err != nil {
+		return "", err
+	}
+	raw, err := rt.secrets.Read(ep)
+	if err != nil {
+		return "", err
+	}
+	apps, err := rt.caps.RequireApplications()
+	if err != nil {
+		return "", err
+	}
+	if err := apps.Audit(ctx, rt.audit(by, "webhook.read_secret", ep.ID, ep.Tenant, "")); err != nil {
+		return "", err
+	}
+	return endpoint.VerificationKey(ep, raw)
+}
+
+func (rt *rotator) IsCurrentSecret(ep *surehook.Endpoint, secret string) (bool, error) {
+	if ep.Pulled() {
+		return false, surehook.Invalid("secret", "must be omitted: pulled events are not signed")
+	}
+	raw, _, err := rt.secrets.Parse(ep, secret)
+	if err != nil {
+		return false, err
+	}
+	return rt.secrets.IsCurrent(ep, raw), nil
+}

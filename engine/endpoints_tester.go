@@ -1,0 +1,276 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/dispatch/request"
+	"github.com/surehook/surehook/engine/internal/endpoint"
+	"github.com/surehook/surehook/engine/internal/fanout"
+	"github.com/surehook/surehook/engine/internal/intake"
+	"github.com/surehook/surehook/engine/internal/lifecycle"
+	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/endpointstate"
+	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/profile"
+	"github.com/surehook/surehook/signing"
+)
+
+// tester sends test events, and renders requests without sending them. Its exported methods
+// are documented on Engine.
+type tester struct {
+	store       surehook.Store
+	types       storage.EventTypeCatalog
+	index       *fanout.Index
+	writer      *endpoint.Writer
+	rules       *intake.Rules
+	appender    *intake.Appender
+	lanes       *dispatch.Dispatcher
+	expressions *expr.Evaluator
+	gate        *lifecycle.Gate
+	ids         *idSource
+	audit       auditFunc
+	now         func() time.Time
+}
+
+func (ts *tester) SendTest(ctx context.Context, id string, test TestEvent, by Actor) (*surehook.Attempt, error) {
+	ep, err := ts.store.Endpoint(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	ownData := test.Data != nil
+	if test.Data == nil {
+		if test.Data, err = ts.exampleOf(ctx, test.Type); err != nil {
+			return nil, err
+		}
+	}
+	if err := ts.checkTest(ep, &test); err != nil {
+		return nil, err
+	}
+	ctx, leave, err := ts.gate.EnterCancelable(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	ev := &surehook.Event{ID: ts.ids.newID("evt"), Type: surehook.TypeTest, Tenant: ep.Tenant, Partner: ts.index.PartnerOf(ep), OccurredAt: ts.now(), About: ep.ID,
+		Data: test.Data}
+	if ownData {
+		if err := ts.appender.ChargeTestData(ctx, ev); err != nil {
+			return nil, err
+		}
+	}
+	if ep.Pulled() {
+		return ts.testInbox(ctx, ep, ev)
+	}
+	if _, err := ts.appender.Append(ctx, []*surehook.Event{ev}); err != nil {
+		return nil, err
+	}
+	sent := *ev
+	sent.Type = test.Type
+	a, err := ts.lanes.Test(ctx, ep, &sent)
+	if err != nil || a.Status != surehook.AttemptSucceeded {
+		return a, err
+	}
+	if !endpointstate.Of(ep).Has(endpointstate.Untested) {
+		return a, ts.restartFailurePeriod(ctx, ep, by)
+	}
+	_, err = ts.writer.Update(ctx, id, func(now *surehook.Endpoint) error {
+		if endpoint.SameReceiver(now, ep) && endpointstate.Of(now).Has(endpointstate.Untested) {
+			now.Enabled, now.DisabledReason, now.UpdatedAt = true, "", ts.now()
+			now.Health.ConsecutiveFailures, now.Health.FirstFailureAt = 0, time.Time{}
+		}
+		return nil
+	}, ts.audit(by, "webhook.enable", id, ep.Tenant, `{"by":"test"}`))
+	return a, err
+}
+
+// testInbox stores a test event in an inbox, and records that as a successful attempt.
+func (ts *tester) testInbox(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (*surehook.Attempt, error) {
+	if err := ts.appender.AppendToInbox(ctx, ep, ev); err != nil {
+		return nil, err
+	}
+	a := ts.ids.pullAttempt(surehook.Delivery{EventKey: ev.Key, EndpointKey: ep.Key})
+	a.EventID, a.EventType, a.EndpointID, a.Test = ev.ID, ev.Type, ep.ID, true
+	_, err := ts.store.Record(ctx, []surehook.Outcome{{Decision: surehook.Note, Attempt: a, Version: ep.Version,
+		Delivery: surehook.Delivery{EventKey: ev.Key, EndpointKey: ep.Key}}}, nil)
+	return a, err
+}
+
+// restartFailurePeriod follows a passing test, if the profile says so: the period after which
+// the endpoint is disabled begins again with its next failure. The count of failures stays.
+func (ts *tester) restartFailurePeriod(ctx context.Context, tested *surehook.Endpoint, by Actor) error {
+	if !request.Profile(tested).TestRestartsDisable {
+		return nil
+	}
+	_, err := ts.writer.Update(ctx, tested.ID, func(ep *surehook.Endpoint) error {
+		failing := ep.Enabled && !ep.Health.FirstFailureAt.IsZero()
+		if !failing || !endpoint.SameReceiver(ep, tested) {
+			return errNoFailurePeriod
+		}
+		ep.Health.FirstFailureAt = time.Time{}
+		return nil
+	}, ts.audit(by, "webhook.restart_failure_period", tested.ID, tested.Tenant, `{"by":"test"}`))
+	if errors.Is(err, errNoFailurePeriod) {
+		return nil
+	}
+	return err
+}
+
+// errNoFailurePeriod ends a change that has nothing to write.
+var errNoFailurePeriod = errors.New("the tested receiver is not failing")
+
+// exampleOf returns the example data of an event type, or nil if it has none.
+func (ts *tester) exampleOf(ctx context.Context, name string) ([]byte, error) {
+	if name == "" {
+		return nil, nil
+	}
+	types, err := ts.types.All(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("loading the example of an event type: %w", err)
+	}
+	for _, t := range surehook.OperationalEventTypes() {
+		types = append(types, &t)
+	}
+	for _, t := range types {
+		if t.Name == name && len(t.Example) > 0 {
+			return t.Example, nil
+		}
+	}
+	return nil, nil
+}
+
+// checkTest fills in the defaults and applies the rules for published events.
+func (ts *tester) checkTest(ep *surehook.Endpoint, test *TestEvent) error {
+	test.Type = cmp.Or(test.Type, surehook.TypeTest)
+	checked, bounds := surehook.Event{Type: test.Type, Data: test.Data}, accept.Bounds{Bytes: ts.rules.Bounds.Bytes}
+	if test.Data == nil {
+		test.Data = []byte(`{"message":"hello"}`)
+		checked.Data, bounds = test.Data, accept.Usual
+	}
+	if ep.Pulled() && test.Type != surehook.TypeTest {
+		return surehook.Invalid("type", "cannot be set for a pull endpoint, whose reader recognizes a test only by its type")
+	}
+	if intake.ReservedType(test.Type) {
+		checked.Type = "test" // these types are valid here, but reserved in publishing
+	}
+	return accept.Event(&checked, bounds, ts.now(), ts.ids.newULID)
+}
+
+func (ts *tester) Preview(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (Preview, error) {
+	if ev.Erased {
+		return Preview{}, surehook.Invalid("event_id", "is event_unavailable: its data was erased")
+	}
+	if ev.Key == 0 {
+		example := *ev
+		if err := ts.rules.AcceptExample(ctx, &example); err != nil {
+			return Preview{}, err
+		}
+		ev = &example
+	}
+	filter, filterErr := ts.expressions.Try(ctx, expr.Filter, ep, ev)
+	transform, transformErr := ts.expressions.Try(ctx, expr.Transform, ep, ev)
+	computed, computedErr := ts.expressions.Try(ctx, expr.RequestTransform, ep, ev)
+	if err := cmp.Or(filterErr, transformErr, computedErr, endpoint.CheckTransformable(ep), endpoint.CheckCombination(ep)); err != nil {
+		return Preview{}, err
+	}
+	if computed.Request != nil {
+		if err := request.CheckComputed(ep, computed.Request); err != nil {
+			computed = expr.Result{Failure: err}
+		}
+	}
+	attempt := ts.ids.pullAttempt(surehook.Delivery{})
+	if ep.Transform == "" {
+		transform.Body = request.Body(ep, ev, attempt)
+	}
+	preview := Preview{Matched: filter.Matched, MissingField: filter.MissingField, FilterError: errorText(filter.Failure),
+		Body: request.Alone(ep, ev, transform.Body), TransformError: errorText(transform.Failure), RequestTransformError: errorText(computed.Failure)}
+	if !ep.Pulled() {
+		preview.Request = ts.lanes.PreviewRequest(ep, ev, *attempt, computed.Request)
+	}
+	return preview, nil
+}
+
+func errorText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}
+
+func (ts *tester) SentRequest(ctx context.Context, a *surehook.Attempt, ev *surehook.Event) *surehook.SentRequest {
+	sent, current := SentRequest(a, ev), ts.index.Endpoint(a.EndpointKey)
+	if sent == nil || current == nil || ev.Erased {
+		return sent
+	}
+	ep := *current
+	if !Transformed(a) {
+		ep.Transform = ""
+	}
+	if !request.ComputedBy(a, &ep) {
+		ep.RequestTransform = ""
+	}
+	asSent := *ev
+	asSent.Type = sent.EventType
+	plan, err := ts.expressions.Prepare(ctx, &ep, &asSent, false)
+	if err != nil {
+		return sent
+	}
+	return request.Rebuild(a, ev, plan)
+}
+
+// The fixed values of an example request.
+const (
+	exampleSecret    = "whsec_ExampleOnlyNotARealSecret0000000" //nolint:gosec // published in documentation
+	exampleRawSecret = "example-only-not-a-real-secret"         //nolint:gosec // published in documentation
+	exampleTenant    = "example"
+	exampleULID      = "01kf0fz8e0examp1e000000000"
+)
+
+var exampleTime = time.Date(2026, time.January, 15, 9, 30, 0, 0, time.UTC)
+
+func (ts *tester) ExampleRequest(profileName, eventType string, data []byte) (sent *surehook.SentRequest, secret string, err error) {
+	p, ok := profile.ByName(profileName)
+	if !ok {
+		return nil, "", surehook.Invalid("profile", "is unknown")
+	}
+	signer, secret, err := exampleSigner(p)
+	if err != nil {
+		return nil, "", err
+	}
+	ep := &surehook.Endpoint{ID: "whk_" + exampleULID, Tenant: exampleTenant, Profile: p.Name, Envelope: surehook.EnvelopeStandard}
+	ev := &surehook.Event{ID: "evt_" + exampleULID, Tenant: exampleTenant, Type: eventType, Data: data, OccurredAt: exampleTime, APIVersion: ts.rules.APIVersion}
+	attempt := surehook.Attempt{ID: "dlv_" + exampleULID, Number: 1, CreatedAt: exampleTime}
+	sent = ts.lanes.PreviewRequest(ep, ev, attempt, nil)
+	sent.Body = request.Body(ep, ev, &attempt)
+	signature := signer.Sign(ev.ID, exampleTime.Unix(), sent.Body)
+	for i, h := range sent.Headers {
+		if h.Value == credential.Hidden { // this endpoint has nothing else to hide
+			sent.Headers[i].Value = signature
+		}
+	}
+	return sent, secret, nil
+}
+
+func exampleSigner(p profile.Profile) (signer *signing.Signer, secret string, err error) {
+	if p.Scheme == profile.PurpleWolfHMAC {
+		key, err := signing.RawSecret([]byte(exampleRawSecret))
+		if err != nil {
+			return nil, "", err
+		}
+		signer, err = signing.NewPurpleWolf(key)
+		return signer, exampleRawSecret, err
+	}
+	key, err := signing.ParseSecret(exampleSecret)
+	if err != nil {
+		return nil, "", err
+	}
+	signer, err = signing.NewSigner(key)
+	return signer, exampleSecret, err
+}

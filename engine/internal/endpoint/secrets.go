@@ -1,0 +1,243 @@
+package endpoint
+
+import (
+	"crypto/hmac"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/seal"
+	"github.com/surehook/surehook/profile"
+	"github.com/surehook/surehook/signing"
+)
+
+// ErrHasSecret refuses a rotation to the current secret. A repeated request would otherwise
+// displace the old secret, which still has to sign.
+var ErrHasSecret = errors.New("the endpoint already has this secret")
+
+const maxTextSecret = 16 << 10
+
+const maxRetiredSecrets = signing.MaxSvixKeys - 1
+
+// Secrets generates, encrypts and rotates signing secrets. Its methods change only the
+// endpoint that they are given, and so may run in a transaction.
+type Secrets struct {
+	Keys    *seal.Keyring
+	Entropy io.Reader
+	Log     *slog.Logger
+	Now     func() time.Time
+}
+
+// Parse returns the bytes of a given secret, or of a new one if given is empty, and the form
+// in which a receiver needs it. With the svix profile, it sets ep.Signature to match the key.
+func (sc *Secrets) Parse(ep *surehook.Endpoint, given string) (raw []byte, shown string, err error) {
+	if ep.Profile == profile.PurpleWolf.Name {
+		return sc.textSecret(given)
+	}
+	if IsSvix(ep) && (given != "" || ep.Signature != "v1a") {
+		return sc.svixSecret(ep, given)
+	}
+	if ep.Signature == "v1a" {
+		if given != "" {
+			return nil, "", surehook.Invalid("secret", "must be omitted for v1a, whose key is generated")
+		}
+		key, err := signing.NewPrivateKey(sc.Entropy)
+		if err != nil {
+			return nil, "", err
+		}
+		raw, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(key.Encode(), "whsk_"))
+		return raw, key.Public().Encode(), err // receivers need only the public key
+	}
+	if given != "" {
+		s, err := signing.ParseSecret(given)
+		if errors.Is(err, signing.ErrPrefix) {
+			return nil, "", surehook.Invalid("secret", err.Error()+"; to sign with a secret of another format, use secondary_signature")
+		}
+		if err != nil {
+			return nil, "", surehook.Invalid("secret", err.Error())
+		}
+		return s.Bytes(), given, nil
+	}
+	s, err := signing.NewSecret(sc.Entropy)
+	if err != nil {
+		return nil, "", err
+	}
+	return s.Bytes(), s.Encode(), nil
+}
+
+// textSecret is Parse for a secret whose text is the key.
+func (sc *Secrets) textSecret(given string) (raw []byte, shown string, err error) {
+	switch {
+	case len(given) > maxTextSecret:
+		return nil, "", surehook.Invalid("secret", fmt.Sprintf("must be at most %d bytes", maxTextSecret))
+	case given == "":
+		fresh := make([]byte, 32)
+		if _, err := io.ReadFull(sc.Entropy, fresh); err != nil {
+			return nil, "", err
+		}
+		given = hex.EncodeToString(fresh)
+	}
+	return []byte(given), given, nil
+}
+
+// svixSecret parses or generates a key, and sets the endpoint's signature scheme to match.
+func (sc *Secrets) svixSecret(ep *surehook.Endpoint, given string) (raw []byte, shown string, err error) {
+	switch {
+	case given == "":
+		raw = make([]byte, signing.MinSecret)
+		if _, err := io.ReadFull(sc.Entropy, raw); err != nil {
+			return nil, "", err
+		}
+	case strings.HasPrefix(given, "whsk_"):
+		key, err := signing.ParsePrivateKey(given)
+		if err != nil {
+			return nil, "", surehook.Invalid("secret", err.Error())
+		}
+		raw, ep.Signature = key.Bytes(), "v1a"
+	default:
+		key, err := signing.ParseSvixSecret(given)
+		if err != nil {
+			return nil, "", surehook.Invalid("secret", err.Error())
+		}
+		raw, ep.Signature = key.Bytes(), "v1"
+	}
+	shown, err = VerificationKey(ep, raw)
+	return raw, shown, err
+}
+
+// VerificationKey encodes the key that a receiver needs, which is never a private key.
+func VerificationKey(ep *surehook.Endpoint, raw []byte) (string, error) {
+	if ep.Signature == "v1a" {
+		key, err := signing.PrivateKeyFromBytes(raw)
+		return key.Public().Encode(), err
+	}
+	key, err := signing.RawSecret(raw)
+	return key.Encode(), err
+}
+
+// Seal encrypts a secret for the Secrets.Current of the endpoint with an ID.
+func (sc *Secrets) Seal(id string, raw []byte) (string, error) {
+	return sc.Keys.Seal(seal.SecretTable, seal.CurrentColumn, id, raw)
+}
+
+// Read decrypts an endpoint's secret, if its profile allows that it is shown again.
+func (sc *Secrets) Read(ep *surehook.Endpoint) ([]byte, error) {
+	if !IsSvix(ep) {
+		return nil, surehook.Errorf(surehook.Forbidden, "a secret can be read back only while its endpoint has the svix profile")
+	}
+	if !ep.Secrets.Readable {
+		return nil, surehook.Errorf(surehook.Forbidden, "only a secret that was set under the svix profile can be read back; rotate it to get a new one")
+	}
+	raw, err := sc.Keys.Open(seal.SecretTable, seal.CurrentColumn, ep.ID, ep.Secrets.Current)
+	if err != nil {
+		return nil, surehook.Errorf(surehook.Conflict, "the secret cannot be decrypted; restore the master key or rotate the secret").WithCause(err)
+	}
+	return raw, nil
+}
+
+// IsCurrent reports whether raw is an endpoint's current secret.
+func (sc *Secrets) IsCurrent(ep *surehook.Endpoint, secret []byte) bool {
+	raw, err := sc.Keys.Open(seal.SecretTable, seal.CurrentColumn, ep.ID, ep.Secrets.Current)
+	return err == nil && hmac.Equal(raw, secret)
+}
+
+// IsOnly reports whether raw is an endpoint's current secret, and no older one is stored.
+func (sc *Secrets) IsOnly(ep *surehook.Endpoint, raw []byte) bool {
+	return ep.Secrets.Previous == "" && len(ep.RetiredSecrets) == 0 && sc.IsCurrent(ep, raw)
+}
+
+// Rotate replaces ep's secret with the given one, or with a new one if that is empty. The
+// old secret keeps signing for the overlap. It fails with ErrHasSecret if both would be the same.
+func (sc *Secrets) Rotate(ep *surehook.Endpoint, given string, overlap time.Duration) (shown string, err error) {
+	if p, ok := profile.ByName(ep.Profile); ok {
+		if err := p.Overlap(overlap); err != nil {
+			return "", err
+		}
+	}
+	old := *ep
+	raw, shown, err := sc.Parse(ep, given)
+	if err != nil {
+		return "", err
+	}
+	if overlap > 0 && sc.IsCurrent(ep, raw) {
+		return "", ErrHasSecret
+	}
+	if overlap == 0 || !IsSvix(ep) {
+		ep.RetiredSecrets, old.RetiredSecrets, old.Secrets.Previous = nil, nil, ""
+	}
+	if IsSvix(ep) {
+		return shown, sc.replaceSvixSecret(ep, &old, raw, overlap)
+	}
+	sealed, err := sc.Seal(ep.ID, raw)
+	if err != nil {
+		return "", err
+	}
+	ep.Secrets = sc.overlapping(ep, sealed, overlap)
+	ep.UpdatedAt = sc.Now()
+	return shown, nil
+}
+
+// overlapping returns secrets in which the current secret has become the previous one. If it
+// cannot be decrypted, there is no overlap, because rotation is the remedy for a lost key.
+func (sc *Secrets) overlapping(ep *surehook.Endpoint, sealed string, overlap time.Duration) surehook.Secrets {
+	s := surehook.Secrets{Current: sealed}
+	if overlap == 0 {
+		return s
+	}
+	raw, err := sc.Keys.Open(seal.SecretTable, seal.CurrentColumn, ep.ID, ep.Secrets.Current)
+	if err == nil {
+		s.Previous, err = sc.Keys.Seal(seal.SecretTable, seal.PreviousColumn, ep.ID, raw)
+	}
+	if err != nil {
+		sc.Log.Warn("cannot decrypt the previous secret; rotating without an overlap", "webhook_id", ep.ID, "error", err)
+		return s
+	}
+	s.PreviousUntil = sc.Now().Add(overlap)
+	return s
+}
+
+// RotateSvix is Rotate by Svix's rules: older secrets keep their grace periods, and the
+// current secret changes nothing.
+func (sc *Secrets) RotateSvix(ep *surehook.Endpoint, given string, grace time.Duration) (shown string, err error) {
+	old := *ep
+	raw, shown, err := sc.Parse(ep, given)
+	if err != nil || old.Signature == ep.Signature && sc.IsCurrent(ep, raw) {
+		return shown, err
+	}
+	return shown, sc.replaceSvixSecret(ep, &old, raw, grace)
+}
+
+// replaceSvixSecret gives ep a new secret and retires the keys of old, its earlier state.
+func (sc *Secrets) replaceSvixSecret(ep, old *surehook.Endpoint, raw []byte, grace time.Duration) error {
+	sealed, err := sc.Seal(ep.ID, raw)
+	if err != nil {
+		return err
+	}
+	var retired []surehook.RetiredSecret
+	for _, s := range []surehook.Secrets{sc.overlapping(old, sealed, grace), old.Secrets} {
+		retired = append(retired, surehook.RetiredSecret{Sealed: s.Previous, Signature: old.Signature, Until: s.PreviousUntil})
+	}
+	retired = slices.DeleteFunc(append(retired, old.RetiredSecrets...), func(s surehook.RetiredSecret) bool {
+		_, err := sc.Keys.Open(seal.SecretTable, seal.PreviousColumn, ep.ID, s.Sealed)
+		return err != nil || !s.Until.After(sc.Now())
+	})
+	if len(retired) > maxRetiredSecrets {
+		return surehook.Errorf(surehook.LimitReached, "%d old secrets still sign; wait until one expires, or rotate without a grace period", maxRetiredSecrets)
+	}
+	// Secrets are never readable if they were set under another profile, even when given again.
+	readable := old.Secrets.Readable || !sc.IsCurrent(old, raw)
+	ep.Secrets, ep.RetiredSecrets, ep.UpdatedAt = surehook.Secrets{Current: sealed, Readable: readable}, retired, sc.Now()
+	for _, s := range retired {
+		if s.Until.After(ep.Secrets.PreviousUntil) {
+			ep.Secrets.PreviousUntil = s.Until
+		}
+	}
+	return nil
+}

@@ -1,0 +1,105 @@
+package endpoint
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/configcache"
+	"github.com/surehook/surehook/internal/core/endpointsettings"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// Writer stores changes of endpoints. When one of its methods succeeds, this node's routing
+// and lanes have the change, or get it as soon as the store can be read again.
+type Writer struct {
+	Store    surehook.Store
+	Recovery storage.Recovery // nil for a custom store
+	Config   configcache.Writer
+	Log      *slog.Logger
+	Now      func() time.Time
+	// Changed is called after an update, with the endpoint's previous state.
+	Changed func(ctx context.Context, was *surehook.Endpoint, at time.Time)
+}
+
+// Create stores a validated endpoint, unless its scope already has limit of them. 0 is no limit.
+func (w *Writer) Create(ctx context.Context, ep *surehook.Endpoint, limit int, a *surehook.AuditEntry) error {
+	return w.Config.Change(func() error { return w.Store.CreateEndpoint(ctx, ep, limit, a) })
+}
+
+// Delete deletes an endpoint and its pending deliveries.
+func (w *Writer) Delete(ctx context.Context, id string, a *surehook.AuditEntry) error {
+	return w.Config.Change(func() error { return w.Store.DeleteEndpoint(ctx, id, a) })
+}
+
+// Update applies f to an endpoint in a transaction, and completes the audit entry. If f
+// fails, nothing changes.
+func (w *Writer) Update(ctx context.Context, id string, f func(*surehook.Endpoint) error, a *surehook.AuditEntry) (*surehook.Endpoint, error) {
+	var was surehook.Endpoint
+	update := func(ep *surehook.Endpoint) error {
+		a.Tenant = ep.Tenant
+		was = *ep
+		err := f(ep)
+		if ep.Filter != was.Filter {
+			ep.FilterChangedAt = w.Now()
+		}
+		if a.Action == "webhook.update" {
+			a.Details = auditDetails(&was, ep)
+		}
+		return err
+	}
+	var ep *surehook.Endpoint
+	err := w.Config.Write(func() (err error) {
+		ep, err = w.Store.UpdateEndpoint(ctx, id, update, a)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	w.Changed(context.WithoutCancel(ctx), &was, ep.UpdatedAt)
+	w.Config.Refresh()
+	if ep.Enabled && !was.Enabled {
+		w.sealAfterEnabling(ctx, ep)
+	}
+	return ep, nil
+}
+
+// sealAfterEnabling keeps later events out of the period that has just ended. If it fails,
+// the period is longer than necessary, until the next background replay seals it.
+func (w *Writer) sealAfterEnabling(ctx context.Context, ep *surehook.Endpoint) {
+	if w.Recovery == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
+	defer cancel()
+	if err := w.Recovery.SealPeriods(ctx, ep.Key); err != nil {
+		w.Log.Warn("cannot record the end of an endpoint's disabled period; the next replay will", "webhook_id", ep.ID, "error", err)
+	}
+}
+
+// auditDetails names the settings that an update changed, and the endpoint's new state. It
+// leaves out their values, which may be secret.
+func auditDetails(was, is *surehook.Endpoint) string {
+	out := struct {
+		Changed []string `json:"changed"`
+		Enabled *bool    `json:"enabled,omitempty"`
+		Reason  string   `json:"reason,omitempty"`
+		Paused  *bool    `json:"paused,omitempty"`
+
+		URLApplied bool `json:"url_applied,omitempty"` // the new URL needed no test
+	}{Changed: endpointsettings.Changed(was, is), URLApplied: was.URL != is.URL && MovesWithoutTest(was, is)}
+	if was.Enabled != is.Enabled {
+		out.Enabled = &is.Enabled
+		out.Reason = is.DisabledReason
+	}
+	if was.Limits.Paused != is.Limits.Paused {
+		out.Paused = &is.Limits.Paused
+	}
+	b, err := json.Marshal(out)
+	if err != nil {
+		return ""
+	}
+	return string(b)
+}
