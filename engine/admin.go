@@ -139,43 +139,12 @@ func (e *Engine) PartnerOf(ep *surehook.Endpoint) string { return e.index.Partne
 // MaxReplayEvents. path names the i-th event in an error. All that match the endpoint's
 // filter are queued, or none.
 func (e *Engine) ReplayEvents(ctx context.Context, id string, keys []int64, path func(i int) string, by Actor) (ReplayReceipt, error) {
-	ep, err := e.CheckReplay(ctx, id, keys, path)
-	if err != nil || len(keys) == 0 {
-		return ReplayReceipt{}, err
-	}
-	var receipt ReplayReceipt
-	wanted, err := e.wantedKeys(ctx, ep, keys)
-	if len(wanted) > 0 {
-		receipt, err = e.replay(ctx, ep, wanted, e.audit(by, "webhook.replay", id, ep.Tenant, fmt.Sprintf(`{"events":%d}`, len(wanted))))
-	}
-	if err == nil {
-		receipt.Filtered = len(keys) - len(wanted)
-	}
-	return receipt, err
+	return e.replayer.ReplayEvents(ctx, id, keys, path, by)
 }
 
 // CheckReplay tells whether ReplayEvents would queue these events.
 func (e *Engine) CheckReplay(ctx context.Context, id string, keys []int64, path func(i int) string) (*surehook.Endpoint, error) {
-	ep, err := e.replayTarget(ctx, id)
-	if err != nil {
-		return nil, err
-	}
-	if len(keys) > MaxReplayEvents {
-		return nil, surehook.Invalid(path(MaxReplayEvents), fmt.Sprintf("a request can have at most %d events", MaxReplayEvents))
-	}
-	for i, key := range keys {
-		ev, err := e.store.EventByKey(ctx, key)
-		switch {
-		case surehook.CodeOf(err) == surehook.NotFound:
-			return nil, surehook.Invalid(path(i), "is event_unavailable: the event is past its retention period")
-		case err != nil:
-			return nil, err
-		}
-		if err := e.replayable(ctx, ep, ev, path(i)); err != nil {
-			return nil, err
-		}
-	}
-	return ep, nil
+	return e.replayer.CheckReplay(ctx, id, keys, path)
 }
 
 // A remembered answer may be longer than a keyring seals in one piece.

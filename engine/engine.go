@@ -45,9 +45,9 @@ import (
 	"github.com/surehook/surehook/engine/internal/intake"
 	"github.com/surehook/surehook/engine/internal/lifecycle"
 	"github.com/surehook/surehook/engine/internal/meter"
+	"github.com/surehook/surehook/engine/internal/replay"
 	"github.com/surehook/surehook/engine/internal/retention"
 	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/core/budget"
 	"github.com/surehook/surehook/internal/core/clock"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/expr"
@@ -230,10 +230,10 @@ type Engine struct {
 	passed   passed
 	sessions *sessions
 	wide     *intake.Wide
-	replays  replayJobs
+	replays  *replay.Jobs
+	replayer *replayer
 
-	replayQueue *budget.Queue   // for their steps
-	handoff     *intake.Handoff // nil: nobody listens
+	handoff *intake.Handoff // nil: nobody listens
 
 	ctx  context.Context // ends the background loops
 	gate *lifecycle.Gate
@@ -293,7 +293,6 @@ func New(opt Options) (*Engine, error) {
 	e.trimmer = e.newTrimmer()
 	e.meter = e.newMeter()
 	e.wireRetention()
-	e.replayQueue = newReplayQueue()
 	e.gate = lifecycle.NewGate()
 	e.ctx = e.gate.Context()
 	if e.caps.Credentials != nil {
@@ -317,6 +316,7 @@ func New(opt Options) (*Engine, error) {
 	e.wireInboxes()
 	e.wireEndpoints()
 	e.eraser = &eraser{store: e.store, caps: e.caps, lanes: e.disp, gate: e.gate, audit: e.audit, wakeOutbox: e.jobs.wakeOutbox}
+	e.wireReplay()
 	e.addJobs()
 	return e, nil
 }
@@ -402,7 +402,7 @@ func (e *Engine) start(ctx context.Context) error {
 	if err := e.wide.Resume(ctx); err != nil {
 		return err
 	}
-	if err := e.resumeReplays(ctx, 0); err != nil {
+	if err := e.replays.Resume(ctx, 0); err != nil {
 		return err
 	}
 	e.store.Watch(e.storeChanged)
@@ -511,6 +511,15 @@ func (e *Engine) wireEndpoints() {
 	e.rotator = &rotator{store: e.store, caps: e.caps, writer: e.writer, secrets: e.secrets, audit: e.audit, now: e.now}
 	e.tester = &tester{store: e.store, types: e.caps.Types, index: e.index, writer: e.writer, rules: e.rules, appender: e.appender,
 		lanes: e.disp, expressions: e.expressions, gate: e.gate, ids: e.ids, audit: e.audit, now: e.now}
+}
+
+func (e *Engine) wireReplay() {
+	finder := &replay.Finder{Store: e.store, Caps: e.caps, Expressions: e.expressions, Clock: e.clock, Checkpoints: e.jobs.checkpoints,
+		Window: e.opt.window(), Now: e.now, StoreNow: e.storeNow}
+	e.replays = &replay.Jobs{Store: e.store, Caps: e.caps, Index: e.index, Finder: finder, Gate: e.gate, Queue: replay.NewQueue(), Log: e.log,
+		Now: e.now, Wake: e.wake, Released: func() { e.config.Refresh() }, Erase: e.eraser.eraseKeys, FinishErasure: e.eraser.finishTenant}
+	e.replayer = &replayer{store: e.store, caps: e.caps, index: e.index, finder: finder, replays: e.replays, editor: e.editor, gate: e.gate,
+		audit: e.audit, eraseAudit: e.eraser.auditEntry, newID: e.ids.newID, flush: e.disp.Flush, wake: e.wake, storeNow: e.storeNow, now: e.now}
 }
 
 func (e *Engine) wireInboxes() {

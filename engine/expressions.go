@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/expr"
 )
 
@@ -30,40 +29,4 @@ type Preview struct {
 // subjects and identities.
 func (e *Engine) Preview(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (Preview, error) {
 	return e.tester.Preview(ctx, ep, ev)
-}
-
-// wants is match for one endpoint and a stored event, whose data it loads if needed.
-func (e *Engine) wants(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (bool, error) {
-	if ok := fanout.Wants(ep, ev); !ok || ep.Filter == "" {
-		return ok, nil
-	}
-	return e.passesFilter(ctx, ep, ev)
-}
-
-// passesFilter needs only the key of an event without data.
-func (e *Engine) passesFilter(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (_ bool, err error) {
-	if ev.Data == nil {
-		if ev, err = e.store.EventByKey(ctx, ev.Key); surehook.CodeOf(err) == surehook.NotFound {
-			return false, nil // removed by retention just now
-		} else if err != nil {
-			return false, err
-		}
-	}
-	result, err := e.expressions.Evaluate(ctx, expr.Filter, ep, ev)
-	return !result.Rejected(), err
-}
-
-// wantedKeys returns the keys of the events that the endpoint's filter does not reject.
-func (e *Engine) wantedKeys(ctx context.Context, ep *surehook.Endpoint, keys []int64) (wanted []int64, err error) {
-	if ep.Filter == "" {
-		return keys, nil
-	}
-	for _, key := range keys {
-		if ok, err := e.passesFilter(ctx, ep, &surehook.Event{Key: key}); err != nil {
-			return nil, err
-		} else if ok {
-			wanted = append(wanted, key)
-		}
-	}
-	return wanted, nil
 }

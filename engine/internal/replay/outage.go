@@ -1,4 +1,4 @@
-package engine
+package replay
 
 import (
 	"context"
@@ -37,15 +37,15 @@ func (o *outage) skips(ev *surehook.Event) bool {
 }
 
 // lastOutage returns nil if the endpoint has never been disabled.
-func (e *Engine) lastOutage(ctx context.Context, ep *surehook.Endpoint) (o *outage, err error) {
-	if e.caps.Recovery == nil {
-		return e.auditedOutage(ctx, ep)
+func (fd *Finder) lastOutage(ctx context.Context, ep *surehook.Endpoint) (o *outage, err error) {
+	if fd.Caps.Recovery == nil {
+		return fd.auditedOutage(ctx, ep)
 	}
-	periods, err := e.disabledPeriods(ctx, ep, time.Time{})
+	periods, err := fd.disabledPeriods(ctx, ep, time.Time{})
 	if err != nil || len(periods) == 0 {
 		return nil, err
 	}
-	success, err := e.lastSuccess(ctx, ep, periods[0].After)
+	success, err := fd.lastSuccess(ctx, ep, periods[0].After)
 	if err != nil {
 		return nil, err
 	}
@@ -60,25 +60,17 @@ func (e *Engine) lastOutage(ctx context.Context, ep *surehook.Endpoint) (o *outa
 
 // disabledPeriods returns the periods that had not ended before since, newest first. It
 // returns none for a custom store.
-func (e *Engine) disabledPeriods(ctx context.Context, ep *surehook.Endpoint, since time.Time) ([]storage.Period, error) {
-	if e.caps.Recovery == nil {
+func (fd *Finder) disabledPeriods(ctx context.Context, ep *surehook.Endpoint, since time.Time) ([]storage.Period, error) {
+	if fd.Caps.Recovery == nil {
 		return nil, nil
 	}
-	return e.caps.Recovery.DisabledPeriods(ctx, ep.Key, since)
-}
-
-// sealPeriods waits until every event that an endpoint skipped in its past periods is committed.
-func (e *Engine) sealPeriods(ctx context.Context, endpoint int64) error {
-	if e.caps.Recovery == nil {
-		return nil
-	}
-	return e.caps.Recovery.SealPeriods(ctx, endpoint)
+	return fd.Caps.Recovery.DisabledPeriods(ctx, ep.Key, since)
 }
 
 // auditedOutage is lastOutage for a custom store, which records no positions. It finds
 // them from the times in the audit log.
-func (e *Engine) auditedOutage(ctx context.Context, ep *surehook.Endpoint) (*outage, error) {
-	periods, err := e.auditedPeriods(ctx, ep, time.Time{}, 1)
+func (fd *Finder) auditedOutage(ctx context.Context, ep *surehook.Endpoint) (*outage, error) {
+	periods, err := fd.auditedPeriods(ctx, ep, time.Time{}, 1)
 	if err != nil || len(periods) == 0 {
 		return nil, err
 	}
@@ -86,16 +78,16 @@ func (e *Engine) auditedOutage(ctx context.Context, ep *surehook.Endpoint) (*out
 	if last := ep.Health.LastSuccessAt; last.Before(periods[0].Start) { // it is not updated while the endpoint is healthy
 		o.success.CreatedAt = latest(ep.CreatedAt, last)
 	}
-	o.disabled, err = e.auditedPeriods(ctx, ep, o.success.CreatedAt, maxSkippedCount)
+	o.disabled, err = fd.auditedPeriods(ctx, ep, o.success.CreatedAt, maxSkippedCount)
 	if err != nil || len(o.disabled) == 0 {
 		return nil, err
 	}
 	for i := range o.disabled {
 		p := &o.disabled[i]
-		if p.After, err = e.keyBefore(ctx, ep, p.Start); err != nil {
+		if p.After, err = fd.KeyBefore(ctx, ep, p.Start); err != nil {
 			return nil, err
 		}
-		if p.Last, err = e.lastAcceptedBefore(ctx, p.End.Add(clockSlack), math.MaxInt64); err != nil {
+		if p.Last, err = fd.lastAcceptedBefore(ctx, p.End.Add(clockSlack), math.MaxInt64); err != nil {
 			return nil, err
 		}
 	}
@@ -103,14 +95,14 @@ func (e *Engine) auditedOutage(ctx context.Context, ep *surehook.Endpoint) (*out
 }
 
 // auditedPeriods reads the periods that ended at or after since from the audit log, newest first.
-func (e *Engine) auditedPeriods(ctx context.Context, ep *surehook.Endpoint, since time.Time, limit int) ([]storage.Period, error) {
+func (fd *Finder) auditedPeriods(ctx context.Context, ep *surehook.Endpoint, since time.Time, limit int) ([]storage.Period, error) {
 	var periods []storage.Period
 	var until time.Time // of the period whose start is still to be found
 	if !ep.Enabled {
-		until = e.now()
+		until = fd.Now()
 	}
 	for page := (surehook.Page{Limit: 200}); ; {
-		entries, err := e.store.AuditOf(ctx, ep.ID, page)
+		entries, err := fd.Store.AuditOf(ctx, ep.ID, page)
 		if err != nil {
 			return nil, err
 		}
@@ -152,13 +144,13 @@ func enabledBy(entry surehook.AuditEntry) (enabled, changed bool) {
 
 // lastSuccess returns the last successful attempt up to a key. It returns a zero attempt if
 // there is none, or if the search is too slow.
-func (e *Engine) lastSuccess(ctx context.Context, ep *surehook.Endpoint, last int64) (none surehook.Attempt, _ error) {
+func (fd *Finder) lastSuccess(ctx context.Context, ep *surehook.Endpoint, last int64) (none surehook.Attempt, _ error) {
 	const scanLimit = 20_000
 	bounded, cancel := context.WithTimeout(ctx, maxSkippedTime)
 	defer cancel()
 	filter := attemptlog.Filter{Endpoint: ep.Key, Status: surehook.AttemptSucceeded}
 	for page := (surehook.Page{Cursor: last + 1, Limit: 20}); ; {
-		attempts, resume, err := e.caps.Attempts.SearchAttempts(bounded, filter, page, scanLimit)
+		attempts, resume, err := fd.Caps.Attempts.SearchAttempts(bounded, filter, page, scanLimit)
 		if timedOut(ctx, bounded, err) {
 			return none, nil
 		}
@@ -179,23 +171,4 @@ func (e *Engine) lastSuccess(ctx context.Context, ep *surehook.Endpoint, last in
 			return none, nil
 		}
 	}
-}
-
-// timedOut reports whether err was caused by the end of bounded, and not of its parent.
-func timedOut(parent, bounded context.Context, err error) bool {
-	return err != nil && bounded.Err() != nil && parent.Err() == nil
-}
-
-func earliest(a, b time.Time) time.Time {
-	if b.Before(a) {
-		return b
-	}
-	return a
-}
-
-func latest(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
 }

@@ -1,4 +1,4 @@
-package engine
+package replay
 
 import (
 	"testing"
@@ -10,7 +10,7 @@ import (
 func TestJobIsTakenOverWhenItsCursorStopsMoving(t *testing.T) {
 	now := time.Now()
 	for _, offset := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
-		var jobs replayJobs
+		var jobs Jobs
 		job := &surehook.Replay{ID: "rpl_1", UpdatedAt: now.Add(offset)}
 		for i, look := range []struct {
 			cursor, generation int64

@@ -1,0 +1,310 @@
+// Package replay sends stored events again. Finder selects and counts them, and Jobs runs the
+// replays that continue in the background and across restarts.
+package replay
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/fanout"
+	"github.com/surehook/surehook/engine/internal/retention"
+	"github.com/surehook/surehook/internal/core/clock"
+	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+const (
+	scanStep   = 500             // events in one query
+	clockSlack = 5 * time.Second // keys and commits follow the clock only roughly
+
+	// Limits of Select, because a range with few matching events may be wide.
+	maxReplayScan = 20_000 // events examined
+	maxReplayTime = 3 * time.Second
+)
+
+var errReplayWide = surehook.Invalid("since", "the time range has too many events for one request; narrow it, or start a background replay")
+
+// Range selects events by time. The fields are those of engine.ReplayRequest.
+type Range struct {
+	Since, Until, AcceptedSince time.Time
+	Status, Partner             string
+	Permit                      func(eventType string) error
+}
+
+// Allow returns the error of Permit, if that is set.
+func (r Range) Allow(eventType string) error {
+	if r.Permit == nil {
+		return nil
+	}
+	return r.Permit(eventType)
+}
+
+// Finder searches the store for the events that can be sent to an endpoint again. It changes nothing.
+type Finder struct {
+	Store         surehook.Store
+	Caps          *storage.Capabilities
+	Expressions   *expr.Evaluator
+	Clock         *clock.Guard
+	Checkpoints   *retention.Checkpoints
+	Window        surehook.Window
+	Now, StoreNow func() time.Time
+}
+
+// Select returns the keys of the events that a replay of a range queues. It fails with an
+// invalid request if they are more than limit, or if the search takes too long.
+func (fd *Finder) Select(ctx context.Context, ep *surehook.Endpoint, req Range, limit int) ([]int64, error) {
+	const step = 500
+	bound, cancel := context.WithTimeout(ctx, maxReplayTime)
+	defer cancel()
+	f := fd.filter(ep, req)
+	first, err := fd.KeyBefore(ctx, ep, req.AcceptedSince)
+	if err != nil {
+		return nil, err
+	}
+	var keys []int64
+	err = fd.ScheduledLetters(ctx, ep, req, first, func(found []int64) error {
+		keys = append(keys, found...)
+		if bound.Err() != nil {
+			return errReplayWide
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for after, seen := first, 0; ; {
+		page, err := fd.Store.Replayable(bound, ep.Key, f, after, step)
+		var found []int64
+		if err == nil {
+			found, err = fd.keys(bound, ep, req, page)
+		}
+		if timedOut(ctx, bound, err) {
+			return nil, errReplayWide
+		}
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, found...)
+		if len(keys) > limit {
+			return nil, surehook.Invalid("since", fmt.Sprintf("more than %d events match; narrow the time range, or start a background replay", limit))
+		}
+		if len(page) < step {
+			return keys, nil
+		}
+		after = page[step-1].Key
+		if seen += len(page); seen >= maxReplayScan {
+			return nil, errReplayWide
+		}
+	}
+}
+
+// filter selects only events that are in the endpoint's scope and replay window, so
+// that other tenants' events count toward none of a replay's limits and totals.
+func (fd *Finder) filter(ep *surehook.Endpoint, req Range) surehook.ReplayFilter {
+	return surehook.ReplayFilter{Since: req.Since, Until: req.Until, Status: req.Status, Tenant: ep.Tenant, Partner: cmp.Or(ep.Partner, req.Partner),
+		Window: dispatch.Window(fd.Window, ep), Horizon: fd.horizonAt(fd.StoreNow())}
+}
+
+// keys returns the keys of the events that a replay queues.
+func (fd *Finder) keys(ctx context.Context, ep *surehook.Endpoint, req Range, events []*surehook.Event) ([]int64, error) {
+	var keys []int64
+	for _, ev := range events {
+		if req.Partner != "" && ev.Partner != req.Partner {
+			continue
+		}
+		wanted, err := fd.wantsInRange(ctx, ep, ev)
+		if err != nil {
+			return nil, err
+		}
+		if !wanted {
+			continue
+		}
+		if err := req.Allow(ev.Type); err != nil {
+			return nil, err
+		}
+		keys = append(keys, ev.Key)
+	}
+	return keys, nil
+}
+
+// ScheduledLetters passes visit the keys of the scheduled events that a replay of missed events
+// includes although they were accepted before req.AcceptedSince: their time came later, and
+// their deliveries failed. last is the key of the last event that was accepted before then.
+func (fd *Finder) ScheduledLetters(ctx context.Context, ep *surehook.Endpoint, req Range, last int64, visit func([]int64) error) error {
+	if req.Status != "missed" {
+		return nil
+	}
+	filter := fd.filter(ep, req)
+	filter.Status = "dead"
+	for after := int64(0); after < last; {
+		page, err := fd.Store.Replayable(ctx, ep.Key, filter, after, scanStep)
+		if err != nil {
+			return err
+		}
+		after = last
+		if len(page) == scanStep {
+			after = page[scanStep-1].Key
+		}
+		keys, err := fd.keys(ctx, ep, req, slices.DeleteFunc(page, func(ev *surehook.Event) bool {
+			return ev.Key > last || ev.DeliverAt.Before(req.AcceptedSince.Truncate(time.Millisecond))
+		}))
+		if err != nil {
+			return err
+		}
+		if err := visit(keys); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Wants reports whether an endpoint subscribes to a stored event and its filter accepts it. It
+// loads the event's data if needed.
+func (fd *Finder) Wants(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (bool, error) {
+	if ok := fanout.Wants(ep, ev); !ok || ep.Filter == "" {
+		return ok, nil
+	}
+	return fd.passesFilter(ctx, ep, ev)
+}
+
+// wantsInRange is Wants for a replay of a time range. A scheduled event meets the filter
+// only when it is due, because a count of matches would reveal its data before then.
+func (fd *Finder) wantsInRange(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (bool, error) {
+	if ev.ScheduleStatus(fd.StoreNow()) == surehook.Scheduled {
+		return fanout.Wants(ep, ev), nil
+	}
+	return fd.Wants(ctx, ep, ev)
+}
+
+// passesFilter needs only the key of an event without data.
+func (fd *Finder) passesFilter(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (_ bool, err error) {
+	if ev.Data == nil {
+		if ev, err = fd.Store.EventByKey(ctx, ev.Key); surehook.CodeOf(err) == surehook.NotFound {
+			return false, nil // removed by retention just now
+		} else if err != nil {
+			return false, err
+		}
+	}
+	result, err := fd.Expressions.Evaluate(ctx, expr.Filter, ep, ev)
+	return !result.Rejected(), err
+}
+
+// WantedKeys returns the keys of the events that the endpoint's filter does not reject.
+func (fd *Finder) WantedKeys(ctx context.Context, ep *surehook.Endpoint, keys []int64) (wanted []int64, err error) {
+	if ep.Filter == "" {
+		return keys, nil
+	}
+	for _, key := range keys {
+		if ok, err := fd.passesFilter(ctx, ep, &surehook.Event{Key: key}); err != nil {
+			return nil, err
+		} else if ok {
+			wanted = append(wanted, key)
+		}
+	}
+	return wanted, nil
+}
+
+// recoveryHorizon returns the start of the replay window for a job that started at a time, so
+// that downtime leaves no event out. It is earlier if a wrong clock makes events appear too old.
+func (fd *Finder) recoveryHorizon(ctx context.Context, started time.Time) (time.Time, error) {
+	horizon := fd.horizonAt(fd.certainlyPast(started))
+	if horizon.IsZero() {
+		return horizon, nil
+	}
+	backdating, err := fd.Checkpoints.Backdating(ctx, horizon)
+	return horizon.Add(-backdating), err
+}
+
+// certainlyPast limits t to a time that has passed even if the node's or the store's clock is ahead.
+func (fd *Finder) certainlyPast(t time.Time) time.Time {
+	t = earliest(t, fd.StoreNow())
+	reading := fd.Clock.Read()
+	if reading.Expected.IsZero() {
+		return t
+	}
+	return earliest(t, reading.Earliest())
+}
+
+// horizonAt returns the start of the replay window, or zero if it has no limit.
+func (fd *Finder) horizonAt(now time.Time) time.Time {
+	if most := fd.Window.Most; most > 0 {
+		return now.Add(-most)
+	}
+	return time.Time{}
+}
+
+// KeyBefore returns a key below those of all events accepted at or after t, or 0 if t is zero.
+func (fd *Finder) KeyBefore(ctx context.Context, ep *surehook.Endpoint, t time.Time) (int64, error) {
+	if t.IsZero() {
+		return 0, nil
+	}
+	// After the clock is set back, an event with an early time can follow later events, so
+	// only the events whose times are known to ascend are searched.
+	key, err := fd.lastAcceptedBefore(ctx, t.Add(-clockSlack), fd.Checkpoints.OrderedUpTo())
+	if err != nil {
+		return 0, err
+	}
+	// For the same reason, that event can follow events that the endpoint skipped.
+	periods, err := fd.disabledPeriods(ctx, ep, t.Truncate(time.Millisecond))
+	if err != nil {
+		return 0, err
+	}
+	for _, p := range periods {
+		if !p.Recovered {
+			key = min(key, p.After)
+		}
+	}
+	for {
+		page, err := fd.Store.Replayable(ctx, ep.Key, surehook.ReplayFilter{Tenant: ep.Tenant, Partner: ep.Partner}, key, scanStep)
+		if err != nil {
+			return 0, err
+		}
+		for _, ev := range page {
+			if !ev.CreatedAt.Before(t.Truncate(time.Millisecond)) {
+				return key, nil
+			}
+			key = ev.Key
+		}
+		if len(page) < scanStep {
+			return key, nil
+		}
+	}
+}
+
+// lastAcceptedBefore returns the highest key, up to maxKey, of an event that was accepted before t, or 0.
+func (fd *Finder) lastAcceptedBefore(ctx context.Context, t time.Time, maxKey int64) (int64, error) {
+	page := surehook.Page{Limit: 1}
+	if maxKey < math.MaxInt64 {
+		page.Cursor = maxKey + 1
+	}
+	events, err := fd.Store.ListEvents(ctx, surehook.EventFilter{Until: t}, page)
+	if err != nil || len(events) == 0 {
+		return 0, err
+	}
+	return events[0].Key, nil
+}
+
+// timedOut reports whether err was caused by the end of bounded, and not of its parent.
+func timedOut(parent, bounded context.Context, err error) bool {
+	return err != nil && bounded.Err() != nil && parent.Err() == nil
+}
+
+func earliest(a, b time.Time) time.Time {
+	if b.Before(a) {
+		return b
+	}
+	return a
+}
+
+func latest(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

@@ -1,0 +1,191 @@
+package replay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/surehook/surehook"
+)
+
+// Limits on counting undelivered events.
+const (
+	maxSkippedCount = 10_000
+	maxSkippedTime  = 2 * time.Second
+)
+
+var errCountLimit = errors.New("too many events to count")
+
+// Skipped is documented as engine.Skipped.
+type Skipped struct {
+	Events        int
+	More          bool
+	Since         time.Time
+	Failed        int
+	AcceptedSince time.Time
+}
+
+// CountSkipped counts the events that an endpoint's last outage left undelivered.
+func (fd *Finder) CountSkipped(ctx context.Context, ep *surehook.Endpoint) (Skipped, error) {
+	o, err := fd.lastOutage(ctx, ep)
+	if err != nil {
+		return Skipped{}, fmt.Errorf("finding the last outage: %w", err)
+	}
+	if o == nil {
+		return Skipped{}, nil
+	}
+	horizon, err := fd.recoveryHorizon(ctx, fd.StoreNow())
+	if err != nil {
+		return Skipped{}, err
+	}
+	c := &outageCount{finder: fd, ep: ep, outage: o, horizon: horizon, failed: map[int64]bool{}, occurred: o.firstDisabled(), accepted: o.firstDisabled()}
+	bounded, cancel := context.WithTimeout(ctx, maxSkippedTime)
+	defer cancel()
+	err = c.count(bounded)
+	if errors.Is(err, errCountLimit) || timedOut(ctx, bounded, err) {
+		err = c.coverUncounted(ctx)
+	}
+	if err != nil {
+		return Skipped{}, fmt.Errorf("counting undelivered events: %w", err)
+	}
+	c.result.Since = earliest(c.occurred, c.accepted)
+	if c.result.More || c.scheduled || c.accepted.Sub(c.occurred) > time.Minute {
+		c.result.AcceptedSince = c.accepted
+	}
+	return c.result, nil
+}
+
+// outageCount collects the events that an outage left undelivered.
+type outageCount struct {
+	finder  *Finder
+	ep      *surehook.Endpoint
+	outage  *outage
+	horizon time.Time
+
+	result             Skipped
+	failed             map[int64]bool // keys of the events with a dead letter from the outage
+	failedCounted      bool
+	scheduled          bool      // a counted event was accepted ahead of its time
+	occurred, accepted time.Time // the earliest of the events so far
+}
+
+func (c *outageCount) count(ctx context.Context) error {
+	if err := c.countFailed(ctx); err != nil {
+		return err
+	}
+	c.failedCounted = true
+	return c.scan(ctx, "missed", c.outage.keys().after, func(ev *surehook.Event) bool { return !c.failed[ev.Key] && c.outage.skips(ev) })
+}
+
+// countFailed starts from the dead letters, because a delivery that was pending when the
+// outage began can be much older than the outage.
+func (c *outageCount) countFailed(ctx context.Context) error {
+	var oldest int64
+	success := c.outage.success
+	for filter, page := c.firstLetters(); ; {
+		letters, err := c.finder.Store.ListDeadLetters(ctx, filter, page)
+		if err != nil {
+			return err
+		}
+		for _, d := range letters {
+			page.Cursor = d.Key
+			if d.Key < success.Key && d.EventKey < success.EventKey { // outcomes are not recorded in order, so both count
+				continue
+			}
+			c.failed[d.EventKey] = true
+			if oldest == 0 || d.EventKey < oldest {
+				oldest = d.EventKey
+			}
+		}
+		if len(letters) < page.Limit || page.Cursor < success.EventKey || len(c.failed) > maxSkippedCount {
+			break
+		}
+	}
+	if oldest == 0 {
+		return nil
+	}
+	if err := c.scan(ctx, "dead", oldest-1, func(ev *surehook.Event) bool { return c.failed[ev.Key] }); err != nil {
+		return err
+	}
+	if len(c.failed) > maxSkippedCount {
+		return errCountLimit
+	}
+	return nil
+}
+
+// firstLetters selects the first page of the dead letters up to the end of the outage.
+func (c *outageCount) firstLetters() (surehook.DeadLetterFilter, surehook.Page) {
+	filter := surehook.DeadLetterFilter{Endpoint: c.ep.Key}
+	page := surehook.Page{Limit: 200}
+	switch last := c.outage.keys().last; {
+	case c.finder.Caps.Recovery == nil: // a custom store's dead letters may have keys of their own
+		filter.Since = c.outage.success.CreatedAt.Truncate(time.Millisecond)
+		filter.Until = c.outage.disabled[0].End.Add(clockSlack)
+	case last < math.MaxInt64:
+		page.Cursor = last + 1
+	}
+	return filter, page
+}
+
+// scan counts the selected events that have a replay status and follow a key.
+func (c *outageCount) scan(ctx context.Context, status string, after int64, selected func(*surehook.Event) bool) error {
+	filter := c.finder.filter(c.ep, Range{Status: status})
+	filter.Horizon = c.horizon
+	filter.LastKey = c.outage.keys().last
+	for {
+		page, err := c.finder.Store.Replayable(ctx, c.ep.Key, filter, after, scanStep)
+		if err != nil {
+			return err
+		}
+		for _, ev := range page {
+			after = ev.Key
+			if ev.Key > filter.LastKey {
+				return nil
+			}
+			if !selected(ev) {
+				continue
+			}
+			if err := c.add(ctx, ev); err != nil {
+				return err
+			}
+		}
+		if len(page) < scanStep {
+			return nil
+		}
+	}
+}
+
+func (c *outageCount) add(ctx context.Context, ev *surehook.Event) error {
+	wanted, err := c.finder.wantsInRange(ctx, c.ep, ev)
+	switch {
+	case err != nil:
+		return err
+	case !wanted:
+		return nil
+	case c.result.Events+c.result.Failed == maxSkippedCount:
+		return errCountLimit
+	case c.failed[ev.Key]:
+		c.result.Failed++
+	default:
+		c.result.Events++
+	}
+	c.occurred = earliest(c.occurred, ev.OccurredAt)
+	c.accepted = earliest(c.accepted, ev.Start())
+	c.scheduled = c.scheduled || !ev.DeliverAt.IsZero()
+	return nil
+}
+
+// coverUncounted widens the replay after counting stopped early.
+func (c *outageCount) coverUncounted(ctx context.Context) error {
+	c.result.More = true
+	if c.failedCounted {
+		return nil
+	}
+	oldest, err := c.finder.Store.Replayable(ctx, c.ep.Key, c.finder.filter(c.ep, Range{Status: "dead"}), 0, 1)
+	for _, ev := range oldest {
+		c.accepted = earliest(c.accepted, ev.CreatedAt)
+	}
+	return err
+}

@@ -1,0 +1,236 @@
+package replay
+
+import (
+	"context"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/fanout"
+	"github.com/surehook/surehook/internal/core/endpointstate"
+	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// replayStep is the next part of a job.
+type replayStep struct {
+	events  []int64 // to queue
+	cursor  int64   // the last key that was examined
+	scanned int
+	final   bool
+}
+
+// step runs the step that follows a job's stored cursor. The store applies the step,
+// and ends the job, only if nothing has moved that cursor or lost changes in the meantime.
+func (j *Jobs) step(ctx context.Context, id string) (more bool, err error) {
+	from := storage.StepOrigin{Generation: j.Store.Lease().Generation}
+	r, err := j.Store.GetReplay(ctx, id)
+	if err != nil {
+		return false, err
+	}
+	if r.State != surehook.ReplayRunning {
+		return false, j.releaseEnded(ctx, r)
+	}
+	from.Cursor = r.Cursor
+	ep, err := j.replayEndpoint(ctx, r)
+	if err != nil {
+		return false, err
+	}
+	if ep == nil && r.Status != surehook.TaskPurge {
+		return true, j.End(storage.WithOrigin(ctx, from), r, surehook.ReplayFailed, "the endpoint was disabled or deleted", nil)
+	}
+	step, err := j.nextStep(ctx, r, ep)
+	if err != nil {
+		return false, err
+	}
+	r.Cursor = step.cursor
+	r.Scanned += int64(step.scanned)
+	r.Queued += int64(len(step.events))
+	r.UpdatedAt = j.Now()
+	if err := j.Store.AdvanceReplay(storage.WithOrigin(ctx, from), r, step.events); err != nil {
+		return false, err
+	}
+	if len(step.events) > 0 {
+		j.Wake(r.EndpointKey)
+	}
+	if !step.final {
+		return true, nil
+	}
+	from.Cursor = step.cursor
+	return true, j.End(storage.WithOrigin(ctx, from), r, surehook.ReplayDone, "", nil)
+}
+
+// releaseEnded ends the hold of a job that a node of 1.0.0 has canceled or failed.
+func (j *Jobs) releaseEnded(ctx context.Context, r *surehook.Replay) error {
+	if r.Status != storage.ReplayUndeliveredThenResume || r.State == surehook.ReplayDone {
+		return nil
+	}
+	return j.End(ctx, r, r.State, r.Error, nil)
+}
+
+// replayEndpoint returns a job's endpoint, or nil if it has none that queues events. It asks
+// the store, because another node may just have enabled the endpoint.
+func (j *Jobs) replayEndpoint(ctx context.Context, r *surehook.Replay) (ep *surehook.Endpoint, err error) {
+	if r.EndpointKey == 0 {
+		return ep, nil
+	}
+	stored, err := j.Store.Endpoint(ctx, r.EndpointID)
+	switch {
+	case surehook.CodeOf(err) == surehook.NotFound:
+	case err != nil:
+		return nil, err
+	case endpointstate.Of(stored).Queues:
+		ep = stored
+	}
+	return ep, nil
+}
+
+func (j *Jobs) nextStep(ctx context.Context, r *surehook.Replay, ep *surehook.Endpoint) (replayStep, error) {
+	end, err := j.replayEnd(ctx, r)
+	if err != nil {
+		return replayStep{}, err
+	}
+	switch {
+	case r.Status == surehook.TaskPurge:
+		return j.stepPurge(ctx, r, end)
+	case r.Task != nil:
+		return j.stepTask(ctx, r, end, ep)
+	case storage.SendsUndelivered(r.Status):
+		return j.stepUndelivered(ctx, r, end, ep)
+	}
+	return j.stepRange(ctx, r, end, ep)
+}
+
+// replayEnd returns where a job ends. A job in a custom store ends at its Until.
+func (j *Jobs) replayEnd(ctx context.Context, r *surehook.Replay) (storage.ReplayEnd, error) {
+	if j.Caps.Recovery == nil {
+		return storage.ReplayEnd{}, nil
+	}
+	end, err := j.Caps.Recovery.End(ctx, r.ID)
+	if err != nil {
+		return end, err
+	}
+	if end.Last == 0 && storage.SendsUndelivered(r.Status) {
+		return j.Caps.Recovery.FixEnd(ctx, r)
+	}
+	return end, nil
+}
+
+// stepRange is the next step of a job that replays a time range.
+func (j *Jobs) stepRange(ctx context.Context, r *surehook.Replay, end storage.ReplayEnd, ep *surehook.Endpoint) (replayStep, error) {
+	horizon, err := j.Finder.recoveryHorizon(ctx, r.CreatedAt)
+	if err != nil {
+		return replayStep{}, err
+	}
+	req := Range{Since: r.Since, Until: end.Until(r), Status: r.Status, Partner: r.Partner}
+	filter := j.Finder.filter(ep, req)
+	filter.Horizon = horizon
+	filter.LastKey = end.Last
+	page, err := j.Store.Replayable(ctx, r.EndpointKey, filter, r.Cursor, scanStep)
+	if err != nil {
+		return replayStep{}, err
+	}
+	step := replayStep{cursor: r.Cursor, scanned: len(page), final: len(page) < scanStep}
+	if len(page) > 0 {
+		step.cursor = page[len(page)-1].Key
+	}
+	step.events, err = j.Finder.keys(ctx, ep, req, page)
+	return step, err
+}
+
+// stepUndelivered is the next step of a job that SendUndelivered started.
+func (j *Jobs) stepUndelivered(ctx context.Context, r *surehook.Replay, end storage.ReplayEnd, ep *surehook.Endpoint) (replayStep, error) {
+	search, err := j.Finder.newUndeliveredSearch(ctx, ep, r.Partner, r.CreatedAt)
+	if err != nil {
+		return replayStep{}, err
+	}
+	page, cursor, err := search.next(ctx, r.Cursor, end.Last)
+	if err != nil {
+		return replayStep{}, err
+	}
+	step := replayStep{cursor: max(cursor, r.Cursor), scanned: len(page), final: cursor == end.Last}
+	for _, ev := range page {
+		step.events = append(step.events, ev.Key)
+	}
+	return step, nil
+}
+
+const taskStep = 500 // messages in one transaction
+
+// stepTask is the next step of a task that resends messages.
+func (j *Jobs) stepTask(ctx context.Context, r *surehook.Replay, end storage.ReplayEnd, ep *surehook.Endpoint) (replayStep, error) {
+	now := j.Finder.certainlyPast(r.CreatedAt)
+	horizon, err := j.Finder.recoveryHorizon(ctx, r.CreatedAt)
+	if err != nil {
+		return replayStep{}, err
+	}
+	inWindow := *r
+	inWindow.Since = latest(r.Since, horizon.Add(-surehook.MaxScheduleAhead)) // each message is checked below
+	return j.stepMessages(ctx, &inWindow, end, func(messages []*messagelog.Message) (keys []int64, err error) {
+		for _, m := range messages {
+			if m.Start().Before(horizon) {
+				continue
+			}
+			if m.Tenant == ep.Tenant && !messagelog.Expired(&m.Event, now) && resends(r, ep, m) {
+				keys = append(keys, m.Key)
+			}
+		}
+		return j.Finder.WantedKeys(ctx, ep, keys)
+	})
+}
+
+// resends reports whether a task sends a message to ep.
+func resends(r *surehook.Replay, ep *surehook.Endpoint, m *messagelog.Message) bool {
+	switch {
+	case !m.CanceledAt.IsZero():
+		return false
+	case r.Task.SubscribedOnly && !fanout.Wants(ep, &m.Event):
+		return false
+	case r.Status == surehook.TaskRecover:
+		return !m.Succeeded && (m.Status == messagelog.Fail || m.Status == messagelog.Sending)
+	case m.Status == messagelog.NotQueued:
+		return (m.Message == nil || !m.Message.Directed) && fanout.Wants(ep, &m.Event)
+	case r.Status == surehook.TaskReplayMissing:
+		return !m.Succeeded && m.Status == messagelog.Fail && fanout.Wants(ep, &m.Event)
+	}
+	return true
+}
+
+// stepPurge is the next step of a task that erases payloads. It erases them before the step is stored.
+func (j *Jobs) stepPurge(ctx context.Context, r *surehook.Replay, end storage.ReplayEnd) (replayStep, error) {
+	return j.stepMessages(ctx, r, end, func(messages []*messagelog.Message) ([]int64, error) {
+		var keys []int64
+		for _, m := range messages {
+			keys = append(keys, m.Key)
+		}
+		if len(keys) > 0 {
+			if err := j.Erase(ctx, keys); err != nil {
+				return nil, err
+			}
+		}
+		if len(keys) < taskStep {
+			return nil, j.FinishErasure(ctx, r.Task.Tenant)
+		}
+		return nil, nil
+	})
+}
+
+// stepMessages passes a task's next messages to process, which returns the events to resend.
+func (j *Jobs) stepMessages(ctx context.Context, r *surehook.Replay, end storage.ReplayEnd, process func([]*messagelog.Message) ([]int64, error)) (replayStep, error) {
+	log, err := j.Caps.RequireMessageLog()
+	if err != nil {
+		return replayStep{}, err
+	}
+	page, err := log.Messages(ctx, messagelog.Search{MessageFilter: *r.Task, Endpoint: r.EndpointKey, Unqueued: true, OwnEvents: r.Status == surehook.TaskPurge,
+		After: r.Since.Add(-time.Millisecond), Before: end.Until(r), Cursor: r.Cursor, LastKey: end.Last, Ascending: true, Limit: taskStep, ScanLimit: 10 * taskStep})
+	if err != nil {
+		return replayStep{}, err
+	}
+	step := replayStep{cursor: r.Cursor, scanned: len(page.Rows), final: page.Resume == nil && len(page.Rows) < taskStep}
+	if page.Resume != nil {
+		step.cursor = page.Resume.Key
+	} else if len(page.Rows) > 0 {
+		step.cursor = page.Rows[len(page.Rows)-1].Key
+	}
+	step.events, err = process(page.Rows)
+	return step, err
+}
