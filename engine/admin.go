@@ -1,14 +1,9 @@
 package engine
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"strings"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine/internal/endpoint"
-	"github.com/surehook/surehook/internal/core/accept"
 )
 
 // MaxEventBytes bounds one event's data.
@@ -21,44 +16,7 @@ func (e *Engine) Endpoint(key int64) *surehook.Endpoint { return e.index.Endpoin
 // PutTenant creates or replaces a tenant. Its events belong to its partner from now
 // on; those that were accepted before stay where they were.
 func (e *Engine) PutTenant(ctx context.Context, t *surehook.Tenant, action string, by Actor) error {
-	if err := cmp.Or(checkEventsDays(t.EventsDays), checkTenantMetadata(t.Metadata), checkContacts(t.ContactEmails), checkTextBytes(t.TextBytes), t.Quota.Validate(),
-		e.checkSuspension(t.Suspended)); err != nil {
-		return err
-	}
-	if t.CreatedAt.IsZero() {
-		t.CreatedAt = e.now()
-	}
-	e.tenancy.Lock()
-	defer e.tenancy.Unlock()
-	if err := e.config.WriteTenant(t.ID, func() (string, error) {
-		return t.Partner, e.store.PutTenant(ctx, t, e.audit(by, action, t.ID, t.ID, tenantAuditDetails(t.Suspended, t.Quota)))
-	}); err != nil {
-		return err
-	}
-	e.retentionSet(t)
-	e.config.Refresh() // matching by another partner is another configuration
-	return nil
-}
-
-func checkContacts(addresses *[]string) error {
-	if addresses == nil {
-		return nil
-	}
-	return accept.ContactEmails(*addresses)
-}
-
-func checkEventsDays(days int) error {
-	if days < 0 || days > surehook.MaxEventsDays {
-		return surehook.Invalid("events_days", fmt.Sprintf("must be 1 to %d, or 0 for the default retention", surehook.MaxEventsDays))
-	}
-	return nil
-}
-
-func checkTenantMetadata(metadata *map[string]string) error {
-	if metadata == nil {
-		return nil
-	}
-	return endpoint.CheckMetadata(*metadata)
+	return e.tenants.PutTenant(ctx, t, action, by)
 }
 
 // TenantPatch holds the fields of a tenant to change. A nil field keeps its value,
@@ -73,59 +31,16 @@ type TenantPatch struct {
 	Suspended     *bool
 }
 
-func (p TenantPatch) apply(t *surehook.Tenant) {
-	set(&t.Name, p.Name)
-	set(&t.Partner, p.Partner)
-	set(&t.EventsDays, p.EventsDays)
-	t.Metadata = cmp.Or(p.Metadata, t.Metadata)
-	t.ContactEmails = cmp.Or(p.ContactEmails, t.ContactEmails)
-	t.TextBytes = cmp.Or(p.TextBytes, t.TextBytes)
-	t.Quota = cmp.Or(p.Quota, t.Quota)
-	t.Suspended = cmp.Or(p.Suspended, t.Suspended)
-}
-
 // UpdateTenant atomically changes the given fields of a tenant. A tenant can be used
 // before it has an entry, so a missing entry is created.
 func (e *Engine) UpdateTenant(ctx context.Context, id string, p TenantPatch, by Actor) (*surehook.Tenant, error) {
-	if id == "" {
-		return nil, surehook.Invalid("id", "must not be empty")
-	}
-	if err := cmp.Or(checkTenantMetadata(p.Metadata), checkContacts(p.ContactEmails), checkTextBytes(p.TextBytes), p.Quota.Validate(), e.checkSuspension(p.Suspended)); err != nil {
-		return nil, err
-	}
-	if p.EventsDays != nil {
-		if err := checkEventsDays(*p.EventsDays); err != nil {
-			return nil, err
-		}
-	}
-	e.tenancy.Lock()
-	defer e.tenancy.Unlock()
-	var t *surehook.Tenant
-	if err := e.config.WriteTenant(id, func() (_ string, err error) {
-		if t, err = e.caps.Tenants.UpdateTenant(ctx, id, p.apply, e.audit(by, "tenant.put", id, id, tenantAuditDetails(p.Suspended, p.Quota))); err != nil {
-			return "", err
-		}
-		return t.Partner, nil
-	}); err != nil {
-		return nil, err
-	}
-	e.retentionSet(t)
-	e.config.Refresh()
-	return t, nil
+	return e.tenants.UpdateTenant(ctx, id, p, by)
 }
 
 // DeleteTenant removes a tenant's entry and ends its portal sessions; its events and endpoints
 // stay. It fails with Conflict for a suspended tenant that still has API keys or endpoints.
 func (e *Engine) DeleteTenant(ctx context.Context, id string, by Actor) error {
-	e.tenancy.Lock()
-	defer e.tenancy.Unlock()
-	if err := e.config.WriteTenant(id, func() (string, error) {
-		return "", e.store.DeleteTenant(ctx, id, e.audit(by, "tenant.delete", id, id, ""))
-	}); err != nil {
-		return err
-	}
-	e.config.Refresh()
-	return nil
+	return e.tenants.DeleteTenant(ctx, id, by)
 }
 
 // Partner gives the partner that a tenant belongs to; "" for none.
@@ -147,33 +62,13 @@ func (e *Engine) CheckReplay(ctx context.Context, id string, keys []int64, path 
 	return e.replayer.CheckReplay(ctx, id, keys, path)
 }
 
-// A remembered answer may be longer than a keyring seals in one piece.
-const sealPiece = 32 << 10
-
 // SealAnswer seals an answer that is kept for a repeat of its request; it may
 // hold a secret. name says which request, and must be given again to open it.
 func (e *Engine) SealAnswer(name string, plain []byte) ([]byte, error) {
-	var out []string
-	for i := 0; i == 0 || i*sealPiece < len(plain); i++ {
-		piece := plain[i*sealPiece : min((i+1)*sealPiece, len(plain))]
-		s, err := e.keys.Seal("idempotency", "answer", fmt.Sprintf("%s#%d", name, i), piece)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, s)
-	}
-	return []byte(strings.Join(out, "\n")), nil
+	return e.keys.SealAnswer(name, plain)
 }
 
 // OpenAnswer is the inverse of SealAnswer.
 func (e *Engine) OpenAnswer(name string, sealed []byte) ([]byte, error) {
-	var out []byte
-	for i, s := range strings.Split(string(sealed), "\n") {
-		piece, err := e.keys.Open("idempotency", "answer", fmt.Sprintf("%s#%d", name, i), s)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, piece...)
-	}
-	return out, nil
+	return e.keys.OpenAnswer(name, sealed)
 }

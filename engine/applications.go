@@ -26,30 +26,7 @@ type ApplicationPatch struct {
 // SaveApplication creates or changes a tenant. A taken ID or uid is a Conflict.
 // A new tenant's ID must be an application ID, or equal its uid.
 func (e *Engine) SaveApplication(ctx context.Context, id string, p ApplicationPatch, by Actor) (*surehook.Tenant, error) {
-	ownUID := p.UID != nil && *p.UID == id
-	if p.Create && !ownUID && !svixid.Valid(svixid.App, id) {
-		return nil, surehook.Invalid("id", "must be app_ followed by 27 letters and digits")
-	}
-	if err := p.Check(); err != nil {
-		return nil, err
-	}
-	apps, err := e.caps.RequireApplications()
-	if err != nil {
-		return nil, err
-	}
-	t, err := apps.Save(ctx, id, p.Create, func(t *surehook.Tenant) {
-		TenantPatch{Name: p.Name, Metadata: p.Metadata}.apply(t)
-		set(&t.UID, p.UID)
-		set(&t.ThrottleRate, p.ThrottleRate)
-		set(&t.CreatedAt, p.CreatedAt)
-	}, e.audit(by, "tenant.put", id, id, ""))
-	if p.Create {
-		e.names.Created(p.UID)
-	} else {
-		e.names.Reset()
-		e.config.Refresh()
-	}
-	return t, err
+	return e.tenants.SaveApplication(ctx, id, p, by)
 }
 
 // Check validates the fields that do not depend on other tenants.
@@ -64,15 +41,5 @@ func (p ApplicationPatch) Check() error {
 
 // DeleteApplication removes a tenant together with its endpoints and their pending deliveries.
 func (e *Engine) DeleteApplication(ctx context.Context, id string, by Actor) error {
-	apps, err := e.caps.RequireApplications()
-	if err != nil {
-		return err
-	}
-	e.tenancy.Lock()
-	defer e.tenancy.Unlock()
-	return e.config.Change(func() error {
-		return e.config.WriteTenant(id, func() (string, error) {
-			return "", apps.Delete(ctx, id, e.audit(by, "tenant.delete", id, id, `{"with_endpoints":true}`))
-		})
-	})
+	return e.tenants.DeleteApplication(ctx, id, by)
 }

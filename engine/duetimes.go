@@ -1,80 +1,8 @@
 package engine
 
 import (
-	"context"
-	"log/slog"
 	"time"
-
-	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/storage"
-)
-
-const (
-	dueCheckEvery = time.Second
-	// smallestStep is the smallest change of a clock that is acted on. A smaller one delays
-	// a delivery by less than that.
-	smallestStep = time.Second
 )
 
 // storeNow returns the time by the clock that decides what is due. On PostgreSQL, that is the database's.
 func (e *Engine) storeNow() time.Time { return e.caps.Now(e.now) }
-
-// dueWatcher keeps work on time when a clock steps. Timers follow the monotonic clock, so
-// they miss a forward step, and a step back leaves stored due times too far ahead.
-type dueWatcher struct {
-	times storage.DueTimes // nil for a custom store
-	log   *slog.Logger
-	wake  func() // makes all waiting work read its due times again
-
-	node, store stepDetector
-	passes      int // of Clamp that are still to be made
-}
-
-func (e *Engine) newDueWatcher() *dueWatcher {
-	// The first pass is for a correction while no node ran.
-	return &dueWatcher{times: e.caps.DueTimes, log: e.log, passes: 1, node: newStepDetector(e.now), store: newStepDetector(e.storeNow),
-		wake: func() { e.storeChanged(surehook.Change{Rows: true, Outbox: true}) }}
-}
-
-// check acts on the steps since the last call. It watches the node's clock as well, because
-// only that one shows a suspend before the database is queried again.
-func (w *dueWatcher) check(ctx context.Context) error {
-	nodeStep := w.node.step()
-	storeStep := w.store.step()
-	if max(nodeStep.Abs(), storeStep.Abs()) >= smallestStep {
-		w.wake()
-	}
-	if storeStep <= -smallestStep {
-		w.passes = 2 // the first can miss a transaction that began before the step
-	}
-	if w.passes == 0 || w.times == nil {
-		return nil
-	}
-	moved, err := w.times.Clamp(ctx)
-	if moved > 0 {
-		w.log.Warn("moved back due times that were stored while the clock was ahead", "rows", moved)
-	}
-	if err != nil {
-		return err
-	}
-	w.passes--
-	w.wake() // even if nothing was moved: another node may have been first
-	return nil
-}
-
-// stepDetector compares a wall clock with the monotonic clock.
-type stepDetector struct {
-	now             func() time.Time
-	wall, monotonic time.Time // at the last reading
-}
-
-func newStepDetector(now func() time.Time) stepDetector {
-	return stepDetector{now: now, wall: now().Round(0), monotonic: time.Now()}
-}
-
-// step returns how far the clock has stepped since the last call. It is negative for a step back.
-func (d *stepDetector) step() time.Duration {
-	last := *d
-	*d = newStepDetector(d.now)
-	return d.wall.Sub(last.wall) - d.monotonic.Sub(last.monotonic)
-}

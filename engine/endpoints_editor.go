@@ -449,3 +449,5 @@ func (ed *editor) moveReceiver(ep *surehook.Endpoint, p *Patch) error {
 	ep.URL = next.URL
 	return nil
 }
+
+var errOfSentinel = surehook.Errorf(surehook.Conflict, "this endpoint belongs to a sentinel; change or remove it at /sentinels/{id}")

@@ -31,7 +31,6 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
-	"sync"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -220,22 +219,22 @@ type Engine struct {
 
 	watched *watchedStore
 
-	ids      *idSource
-	signals  *inbox.Signals
-	trimmer  *inbox.Trimmer
-	tenancy  sync.Mutex // tenants change in the store and here in one order
-	reader   *inboxReader
-	eraser   *eraser
-	audit    auditFunc
-	passed   passed
-	sessions *sessions
-	wide     *intake.Wide
-	replays  *replay.Jobs
-	replayer *replayer
+	ids       *idSource
+	signals   *inbox.Signals
+	trimmer   *inbox.Trimmer
+	tenants   *tenants
+	publisher *publisher
+	reader    *inboxReader
+	eraser    *eraser
+	audit     auditFunc
+	sentinels *sentinels
+	sessions  *sessions
+	wide      *intake.Wide
+	replays   *replay.Jobs
+	replayer  *replayer
 
 	handoff *intake.Handoff // nil: nobody listens
 
-	ctx  context.Context // ends the background loops
 	gate *lifecycle.Gate
 	jobs jobs
 
@@ -294,7 +293,6 @@ func New(opt Options) (*Engine, error) {
 	e.meter = e.newMeter()
 	e.wireRetention()
 	e.gate = lifecycle.NewGate()
-	e.ctx = e.gate.Context()
 	if e.caps.Credentials != nil {
 		e.caps.Credentials.SetDefaultKeys(keys) // endpoints can be managed before Start
 	}
@@ -317,6 +315,9 @@ func New(opt Options) (*Engine, error) {
 	e.wireEndpoints()
 	e.eraser = &eraser{store: e.store, caps: e.caps, lanes: e.disp, gate: e.gate, audit: e.audit, wakeOutbox: e.jobs.wakeOutbox}
 	e.wireReplay()
+	e.wireSentinels()
+	e.tenants = &tenants{store: e.store, caps: e.caps, config: e.config, names: e.names, audit: e.audit, now: e.now,
+		closeSessions: e.sessions.closeAll, wakeRetention: e.jobs.wakeTenantRetention}
 	e.addJobs()
 	return e, nil
 }
@@ -406,7 +407,7 @@ func (e *Engine) start(ctx context.Context) error {
 		return err
 	}
 	e.store.Watch(e.storeChanged)
-	e.jobs.runner.Start(e.ctx, e.gate)
+	e.jobs.runner.Start(e.gate.Context(), e.gate)
 	return nil
 }
 
@@ -448,8 +449,6 @@ func (e *Engine) newTrimmer() *inbox.Trimmer {
 		StoreNow: e.storeNow, NewAttempt: e.ids.pullAttempt, Ended: e.opt.Ended}
 }
 
-func (e *Engine) wakeSentinels() { e.jobs.wakeSentinels() }
-
 func (e *Engine) wireIntake(texts accept.Texts) {
 	e.rules = &intake.Rules{Store: e.store, Caps: e.caps, Index: e.index, MaxTextBytes: e.opt.MaxTextBytes, APIVersion: e.opt.APIVersion,
 		Bounds: accept.Bounds{Bytes: e.opt.MaxEventBytes, Subjects: e.opt.MaxSubjects}, Now: e.now, NewULID: e.ids.newULID}
@@ -459,6 +458,8 @@ func (e *Engine) wireIntake(texts accept.Texts) {
 	e.wide = &intake.Wide{Store: e.store, Index: e.index, Gate: e.gate, Handoff: e.handoff, Log: e.log, Wake: e.wake, Retire: e.retire}
 	e.appender = &intake.Appender{Store: e.watched, Index: e.index, Config: e.config, Lanes: e.disp, Rules: e.rules, Wide: e.wide,
 		Handoff: e.handoff, Meter: e.meter, Expressions: e.expressions, Log: e.log, NotifyInbox: e.signals.Notify, WakeOutbox: e.jobs.wakeOutbox}
+	e.publisher = &publisher{store: e.store, caps: e.caps, index: e.index, rules: e.rules, appender: e.appender, gate: e.gate,
+		audit: e.audit, storeNow: e.storeNow, now: e.now}
 	if e.caps.Cluster != nil || e.caps.Timestamps != nil { // a custom store has neither
 		e.appender.NoteAccepted = e.jobs.checkpoints.NoteAccepted
 	}
@@ -520,6 +521,15 @@ func (e *Engine) wireReplay() {
 		Now: e.now, Wake: e.wake, Released: func() { e.config.Refresh() }, Erase: e.eraser.eraseKeys, FinishErasure: e.eraser.finishTenant}
 	e.replayer = &replayer{store: e.store, caps: e.caps, index: e.index, finder: finder, replays: e.replays, editor: e.editor, gate: e.gate,
 		audit: e.audit, eraseAudit: e.eraser.auditEntry, newID: e.ids.newID, flush: e.disp.Flush, wake: e.wake, storeNow: e.storeNow, now: e.now}
+}
+
+func (e *Engine) wireSentinels() {
+	challenger := &challenger{client: e.client, gate: e.gate, entropy: e.opt.Entropy, userAgent: e.opt.UserAgent, version: e.opt.Version,
+		newID: e.ids.newID, now: e.now}
+	e.sentinels = &sentinels{store: e.store, index: e.index, config: e.config, writer: e.writer, secrets: e.secrets, editor: e.editor,
+		rotator: e.rotator, challenger: challenger, clock: e.clock, log: e.log, audit: e.audit, newID: e.ids.newID, now: e.now,
+		wakeEnding: e.jobs.wakeSentinels, maxSentinels: e.opt.MaxSentinels, sentinelQueue: e.opt.SentinelQueue,
+		keepSentinels: e.opt.KeepSentinels, ended: e.opt.Ended}
 }
 
 func (e *Engine) wireInboxes() {

@@ -2,13 +2,12 @@ package engine
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/clockwatch"
 	"github.com/surehook/surehook/engine/internal/retention"
 	"github.com/surehook/surehook/internal/core/background"
-	"github.com/surehook/surehook/internal/core/clock"
 	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/core/storage"
 )
@@ -23,10 +22,6 @@ type jobs struct {
 
 	config, outbox, sentinels           *background.Handle
 	checkpoint, events, tenants, usages *background.Handle
-
-	// The clock's state at the last call of watchClock, which alone uses it.
-	doubted bool
-	steps   int64
 }
 
 func (j *jobs) wakeOutbox() { j.outbox.Wake() }
@@ -38,7 +33,10 @@ func (j *jobs) wakeSentinels() { j.sentinels.WakeIn(250 * time.Millisecond) }
 
 func (j *jobs) wakeTenantRetention() { j.tenants.Wake() }
 
-const configRetry = 250 * time.Millisecond
+const (
+	configRetry   = 250 * time.Millisecond
+	sentinelEvery = 5 * time.Second
+)
 
 func (e *Engine) wireRetention() {
 	j := &e.jobs
@@ -51,12 +49,14 @@ func (e *Engine) wireRetention() {
 // addJobs declares all periodic work. Job names appear in logs and problems.
 func (e *Engine) addJobs() {
 	j := &e.jobs
-	j.runner = background.NewRunner(e.log, e.leads)
+	trust := &clockwatch.Trust{Store: e.store, Cluster: e.caps.Cluster, Clock: e.clock, Log: e.log, Changed: func() { j.checkpoint.Wake() }}
+	dueTimes := clockwatch.NewDueWatcher(e.caps.DueTimes, e.now, e.storeNow, func() { e.storeChanged(surehook.Change{Rows: true, Outbox: true}) }, e.log)
+	j.runner = background.NewRunner(e.log, trust.Leads)
 	e.statusHolder = background.Hold(background.Status{Runner: j.runner, Clock: e.clock, Expired: e.retention.TotalExpired})
 
 	add, once := j.runner.Add, background.Once
-	add(background.Job{Name: "clock", Every: time.Second, Run: once(e.watchClock)})
-	add(background.Job{Name: "due times", Every: dueCheckEvery, Run: once(e.newDueWatcher().check)})
+	add(background.Job{Name: "clock", Every: time.Second, Run: once(trust.Check)})
+	add(background.Job{Name: "due times", Every: time.Second, Run: once(dueTimes.Check)})
 	j.config = add(background.Job{Name: "configuration", Every: 5 * time.Second, Retry: configRetry, Run: once(e.followStore)})
 	j.outbox = add(background.Job{Name: "outbox", Every: 250 * time.Millisecond, Ready: e.delivers, Run: e.appender.Drain})
 	add(background.Job{Name: "replays", Every: 30 * time.Second, Ready: e.delivers, Run: once(func(ctx context.Context) error { return e.replays.Resume(ctx, time.Minute) })})
@@ -75,53 +75,12 @@ func (e *Engine) addJobs() {
 	add(background.Job{Name: "idle sessions", Every: sessionsEvery, LeaderOnly: true, Run: once(e.sessions.timeOut)})
 	add(background.Job{Name: "ended sessions", Every: sessionsEvery, LeaderOnly: true, Run: once(e.sessions.emptyEnded)})
 
-	j.sentinels = add(background.Job{Name: "sentinels", Every: sentinelEvery, Run: e.endSentinels})
-	add(background.Job{Name: "ended sentinels", Every: sentinelEvery, LeaderOnly: true, Run: e.reapSentinels})
-	add(background.Job{Name: "sentinel queues", Every: sentinelEvery, LeaderOnly: true, Run: once(e.trimSentinels)})
-}
-
-// leads reports whether this node runs the jobs that only one node runs. The leader is the
-// oldest delivering node that trusts its clock, or else the oldest. If no node delivers, all lead.
-func (e *Engine) leads() bool {
-	lease := e.store.Lease()
-	if len(lease.Nodes) == 0 {
-		return true
-	}
-	var abstaining []int64
-	if e.caps.Cluster != nil {
-		abstaining = e.caps.Cluster.Abstaining()
-	}
-	first := slices.IndexFunc(lease.Nodes, func(epoch int64) bool { return !slices.Contains(abstaining, epoch) })
-	return lease.Nodes[max(first, 0)] == lease.Epoch
+	j.sentinels = add(background.Job{Name: "sentinels", Every: sentinelEvery, Run: e.sentinels.endExpired})
+	add(background.Job{Name: "ended sentinels", Every: sentinelEvery, LeaderOnly: true, Run: e.sentinels.reap})
+	add(background.Job{Name: "sentinel queues", Every: sentinelEvery, LeaderOnly: true, Run: once(e.sentinels.trimQueues)})
 }
 
 func (e *Engine) delivers() bool { return !e.opt.APIOnly }
-
-// watchClock acts on the clock's state. While it is in doubt, another node may lead.
-func (e *Engine) watchClock(context.Context) error {
-	r := e.clock.Read()
-	if e.caps.Cluster != nil {
-		e.caps.Cluster.Abstain(!r.Trusted())
-	}
-	if r.Steps != e.jobs.steps {
-		e.jobs.steps = r.Steps
-		e.jobs.checkpoint.Wake()
-	}
-	if r.Trusted() == e.jobs.doubted {
-		e.clockChanged(r)
-	}
-	return nil
-}
-
-func (e *Engine) clockChanged(r clock.Reading) {
-	e.jobs.doubted = !r.Trusted()
-	e.jobs.checkpoint.Wake()
-	if r.Trusted() {
-		e.log.Info("the clock is trusted again; deleting and disabling for age resume")
-	} else {
-		e.log.Warn("the clock is not trusted; this node holds back deleting and disabling for age", "reason", r.Doubt)
-	}
-}
 
 // advanceCheckpoint starts retention as soon as the checkpoint allows it.
 func (e *Engine) advanceCheckpoint(ctx context.Context) error {
@@ -135,7 +94,7 @@ func (e *Engine) advanceCheckpoint(ctx context.Context) error {
 	return err
 }
 
-// followStore is follow, which is also how each node notices that its store is unreachable.
+// followStore follows the configuration, which is also how each node notices that its store is unreachable.
 func (e *Engine) followStore(ctx context.Context) error {
 	err := e.config.Follow(ctx)
 	if err != nil {
@@ -155,11 +114,4 @@ func (e *Engine) sendingEndpoint(key int64) (ep *surehook.Endpoint, sends bool) 
 	// The hold of a replay ends by itself, so the backlog behind it still gets its attempts.
 	state := endpointstate.OfSuspended(ep, e.suspensions.Held(ep))
 	return ep, state.Queues && (state.Sends() || state.Reason() == endpointstate.Recovering)
-}
-
-// retentionSet applies a tenant's own retention period soon after it was saved.
-func (e *Engine) retentionSet(t *surehook.Tenant) {
-	if t.EventsDays > 0 {
-		e.jobs.tenants.Wake()
-	}
 }

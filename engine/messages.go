@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"slices"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
@@ -15,10 +14,7 @@ func Manual(a *surehook.Attempt) bool { return request.Manual(a) }
 func SentURL(a *surehook.Attempt) string { return request.SentURL(a) }
 
 // Subscribed reports whether an endpoint of an event's tenant subscribes to its type and subjects.
-func (e *Engine) Subscribed(ev *surehook.Event) bool {
-	matched, _ := e.index.Match(ev)
-	return slices.ContainsFunc(matched, func(ep *surehook.Endpoint) bool { return ep.Tenant == ev.Tenant })
-}
+func (e *Engine) Subscribed(ev *surehook.Event) bool { return e.publisher.Subscribed(ev) }
 
 // Resend makes one more attempt, whatever event types and subjects the endpoint subscribes
 // to. A retry that was waiting still follows if it fails. It does nothing if the endpoint is

@@ -24,7 +24,7 @@ type Receipt struct {
 // ID is made. When it returns without an error the event is on the disk. With a
 // future DeliverAt it is delivered at that time, unless CancelEvent is called first.
 func (e *Engine) Publish(ctx context.Context, ev surehook.Event) (Receipt, error) {
-	rs, err := e.Enqueue(ctx, ev)
+	rs, err := e.publisher.Enqueue(ctx, ev)
 	if err != nil {
 		return Receipt{}, err
 	}
@@ -34,15 +34,7 @@ func (e *Engine) Publish(ctx context.Context, ev surehook.Event) (Receipt, error
 // Matching counts the endpoints that an event is for now, among those that sees
 // accepts.
 func (e *Engine) Matching(ev surehook.Event, sees func(*surehook.Endpoint) bool) int {
-	ev.Partner = e.index.Partner(ev.Tenant)
-	n := 0
-	matched, _ := e.appender.Match(&ev)
-	for _, ep := range matched {
-		if sees(ep) {
-			n++
-		}
-	}
-	return n
+	return e.publisher.Matching(ev, sees)
 }
 
 // Enqueue stores events and delivers them. Each is accepted or refused by itself
@@ -51,48 +43,7 @@ func (e *Engine) Matching(ev surehook.Event, sees func(*surehook.Endpoint) bool)
 // store_unavailable, of Enqueue or of a receipt, that isn't known: publishing
 // again with the same ids is safe.
 func (e *Engine) Enqueue(ctx context.Context, events ...surehook.Event) ([]Receipt, error) {
-	if err := e.gate.Enter(); err != nil {
-		return nil, err
-	}
-	defer e.gate.Leave()
-	receipts := make([]Receipt, len(events))
-	good := make([]*surehook.Event, 0, len(events))
-	where := make([]int, 0, len(events))
-	now := e.now()
-	var guard intake.ScheduleGuard
-	for i := range events {
-		ev := events[i]
-		if err := e.rules.Accept(ctx, &ev, now, &guard); err != nil {
-			receipts[i].Err = err
-			continue
-		}
-		receipts[i].ID = ev.ID
-		good, where = append(good, &ev), append(where, i)
-	}
-	if len(good) == 0 {
-		return receipts, ctx.Err()
-	}
-	for done := 0; done < len(good); {
-		stored, err := e.appender.Append(ctx, good[done:])
-		if err != nil && done == 0 {
-			return nil, err
-		}
-		if err != nil { // what was accepted before stays accepted
-			for _, i := range where[done:] {
-				receipts[i].Err = err
-			}
-			break
-		}
-		for i, a := range stored.Appended {
-			r := &receipts[where[done+i]]
-			r.Duplicate = a.Duplicate
-			r.Deliveries = stored.Deliveries(i)
-			r.Err = a.Err
-		}
-		e.describeDuplicates(ctx, stored.Appended, receipts, where[done:])
-		done += len(stored.Appended)
-	}
-	return receipts, nil
+	return e.publisher.Enqueue(ctx, events...)
 }
 
 // CheckEvent returns the error with which Enqueue would refuse an event's content. It stores

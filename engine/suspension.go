@@ -15,12 +15,3 @@ func (e *Engine) TenantSuspended(ctx context.Context, name string) (bool, error)
 func (e *Engine) UntilSuspended(ctx context.Context, tenant string) (context.Context, context.CancelFunc) {
 	return e.suspensions.UntilSuspended(ctx, tenant)
 }
-
-// checkSuspension refuses to suspend a tenant in a store that cannot report it.
-func (e *Engine) checkSuspension(suspended *bool) error {
-	if suspended == nil || !*suspended {
-		return nil
-	}
-	_, err := e.caps.RequireTenantAccess()
-	return err
-}

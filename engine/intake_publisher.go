@@ -1,0 +1,134 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/fanout"
+	"github.com/surehook/surehook/engine/internal/intake"
+	"github.com/surehook/surehook/engine/internal/lifecycle"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// publisher accepts and cancels events for the library's callers. Its exported methods are
+// documented on Engine.
+type publisher struct {
+	store         surehook.Store
+	caps          *storage.Capabilities
+	index         *fanout.Index
+	rules         *intake.Rules
+	appender      *intake.Appender
+	gate          *lifecycle.Gate
+	audit         auditFunc
+	storeNow, now func() time.Time
+}
+
+func (pb *publisher) Enqueue(ctx context.Context, events ...surehook.Event) ([]Receipt, error) {
+	if err := pb.gate.Enter(); err != nil {
+		return nil, err
+	}
+	defer pb.gate.Leave()
+	receipts := make([]Receipt, len(events))
+	good := make([]*surehook.Event, 0, len(events))
+	where := make([]int, 0, len(events))
+	now := pb.now()
+	var guard intake.ScheduleGuard
+	for i := range events {
+		ev := events[i]
+		if err := pb.rules.Accept(ctx, &ev, now, &guard); err != nil {
+			receipts[i].Err = err
+			continue
+		}
+		receipts[i].ID = ev.ID
+		good, where = append(good, &ev), append(where, i)
+	}
+	if len(good) == 0 {
+		return receipts, ctx.Err()
+	}
+	for done := 0; done < len(good); {
+		stored, err := pb.appender.Append(ctx, good[done:])
+		if err != nil && done == 0 {
+			return nil, err
+		}
+		if err != nil { // the events of earlier transactions stay accepted
+			for _, i := range where[done:] {
+				receipts[i].Err = err
+			}
+			break
+		}
+		for i, a := range stored.Appended {
+			r := &receipts[where[done+i]]
+			r.Duplicate = a.Duplicate
+			r.Deliveries = stored.Deliveries(i)
+			r.Err = a.Err
+		}
+		pb.describeDuplicates(ctx, stored.Appended, receipts, where[done:])
+		done += len(stored.Appended)
+	}
+	return receipts, nil
+}
+
+// describeDuplicates adds the stored schedule to the receipts of duplicates. The receipt of
+// stored[i] is receipts[where[i]].
+func (pb *publisher) describeDuplicates(ctx context.Context, stored []surehook.Appended, receipts []Receipt, where []int) {
+	var keys []int64
+	for i := range stored {
+		if stored[i].Duplicate {
+			keys = append(keys, stored[i].EventKey)
+		}
+	}
+	if len(keys) == 0 || pb.caps.Schedule == nil {
+		return
+	}
+	scheduled, err := pb.caps.Schedule.Times(ctx, keys)
+	for i := range stored {
+		r := &receipts[where[i]]
+		switch {
+		case !r.Duplicate:
+		case err != nil: // without its schedule, a canceled event would look accepted
+			*r = Receipt{ID: r.ID, Err: fmt.Errorf("reading the schedule of a duplicate: %w", err)}
+		default:
+			ev := scheduled[stored[i].EventKey]
+			r.DeliverAt = ev.DeliverAt
+			r.Status = ev.ScheduleStatus(pb.storeNow())
+		}
+	}
+}
+
+func (pb *publisher) CancelEvent(ctx context.Context, tenant, id string, by Actor) (*surehook.Event, error) {
+	schedule, err := pb.caps.RequireSchedule()
+	if err != nil {
+		return nil, err
+	}
+	ev, err := pb.store.Event(ctx, &tenant, id)
+	if err != nil {
+		return nil, fmt.Errorf("reading the event: %w", err)
+	}
+	ev.Data = nil
+	ev.Headers = nil
+	ev.CanceledAt, err = schedule.Cancel(ctx, ev.Key, pb.audit(by, "event.cancel", ev.ID, ev.Tenant, ""))
+	if err != nil {
+		return nil, fmt.Errorf("canceling the event: %w", err)
+	}
+	return ev, nil
+}
+
+func (pb *publisher) Matching(ev surehook.Event, sees func(*surehook.Endpoint) bool) int {
+	ev.Partner = pb.index.Partner(ev.Tenant)
+	n := 0
+	matched, _ := pb.appender.Match(&ev)
+	for _, ep := range matched {
+		if sees(ep) {
+			n++
+		}
+	}
+	return n
+}
+
+func (pb *publisher) Subscribed(ev *surehook.Event) bool {
+	matched, _ := pb.index.Match(ev)
+	return slices.ContainsFunc(matched, func(ep *surehook.Endpoint) bool { return ep.Tenant == ev.Tenant })
+}
