@@ -8,17 +8,11 @@ import (
 	"github.com/surehook/surehook/engine/internal/clockwatch"
 	"github.com/surehook/surehook/engine/internal/retention"
 	"github.com/surehook/surehook/internal/core/background"
-	"github.com/surehook/surehook/internal/core/endpointstate"
-	"github.com/surehook/surehook/internal/core/storage"
 )
-
-// statusHolder lets Engine embed background.Holder without exporting a field.
-type statusHolder = background.Holder
 
 // jobs is the engine's background work, with the handles of the jobs that can be woken.
 type jobs struct {
-	runner      *background.Runner
-	checkpoints *retention.Checkpoints
+	runner *background.Runner
 
 	config, outbox, sentinels           *background.Handle
 	checkpoint, events, tenants, usages *background.Handle
@@ -38,14 +32,6 @@ const (
 	sentinelEvery = 5 * time.Second
 )
 
-func (e *Engine) wireRetention() {
-	j := &e.jobs
-	j.checkpoints = retention.NewCheckpoints(retention.CheckpointOptions{Store: e.store, Timestamps: e.caps.Timestamps, Clock: e.clock, Delivers: !e.opt.APIOnly})
-	e.retention = retention.New(retention.Options{Store: e.store, Tenants: e.caps.Config, Usage: e.caps.Usage, Retain: e.opt.Retain,
-		Clock: e.clock, Checkpoints: j.checkpoints, Logger: e.log, Endpoint: e.sendingEndpoint, Wake: e.wake,
-		DiskFull: func() bool { return storage.IsDiskFull(e.StoreFailure()) }})
-}
-
 // addJobs declares all periodic work. Job names appear in logs and problems.
 func (e *Engine) addJobs() {
 	j := &e.jobs
@@ -59,7 +45,7 @@ func (e *Engine) addJobs() {
 	add(background.Job{Name: "due times", Every: time.Second, Run: once(dueTimes.Check)})
 	j.config = add(background.Job{Name: "configuration", Every: 5 * time.Second, Retry: configRetry, Run: once(e.followStore)})
 	j.outbox = add(background.Job{Name: "outbox", Every: 250 * time.Millisecond, Ready: e.delivers, Run: e.appender.Drain})
-	add(background.Job{Name: "replays", Every: 30 * time.Second, Ready: e.delivers, Run: once(func(ctx context.Context) error { return e.replays.Resume(ctx, time.Minute) })})
+	add(background.Job{Name: "replays", Every: 30 * time.Second, Ready: e.delivers, Run: once(func(ctx context.Context) error { return e.replayer.replays.Resume(ctx, time.Minute) })})
 
 	j.checkpoint = add(background.Job{Name: "clock checkpoint", Every: retention.Every, LeaderOnly: true, Run: once(e.advanceCheckpoint)})
 	ready := e.retention.Ready
@@ -85,7 +71,7 @@ func (e *Engine) delivers() bool { return !e.opt.APIOnly }
 // advanceCheckpoint starts retention as soon as the checkpoint allows it.
 func (e *Engine) advanceCheckpoint(ctx context.Context) error {
 	wasReady := e.retention.Ready()
-	err := e.jobs.checkpoints.Advance(ctx)
+	err := e.checkpoints.Advance(ctx)
 	if !wasReady && e.retention.Ready() {
 		e.jobs.events.Wake()
 		e.jobs.tenants.Wake()
@@ -104,14 +90,3 @@ func (e *Engine) followStore(ctx context.Context) error {
 }
 
 func (e *Engine) expireHeld(context.Context) error { return e.disp.ExpireHeld() }
-
-// sendingEndpoint implements retention.Options.Endpoint.
-func (e *Engine) sendingEndpoint(key int64) (ep *surehook.Endpoint, sends bool) {
-	ep = e.index.Endpoint(key)
-	if ep == nil {
-		return nil, false
-	}
-	// The hold of a replay ends by itself, so the backlog behind it still gets its attempts.
-	state := endpointstate.OfSuspended(ep, e.suspensions.Held(ep))
-	return ep, state.Queues && (state.Sends() || state.Reason() == endpointstate.Recovering)
-}

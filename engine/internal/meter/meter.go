@@ -11,9 +11,9 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// Options configure a Meter. All fields but Default are required.
+// Options configure a Meter. All fields but Store and Default are required.
 type Options struct {
-	Store   storage.Usage
+	Store   storage.Usage  // nil for a custom store
 	Writer  string         // identifies this Meter among all that ever use the store
 	Default surehook.Quota // for the limits that a tenant does not set
 	Partner func(tenant string) string
@@ -47,6 +47,9 @@ type Meter struct {
 
 // New returns a Meter. It has no goroutine while all counts are saved.
 func New(opt Options) *Meter {
+	if opt.Store == nil {
+		opt.Store = unmetered{}
+	}
 	return &Meter{
 		opt:      opt,
 		defaults: limits{}.with(&opt.Default),

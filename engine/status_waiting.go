@@ -23,25 +23,6 @@ const (
 	waitReady     dispatch.WaitReason = "ready"
 )
 
-// WaitingReason returns why a delivery is still pending, or "" if it is not. The
-// values are those of the REST API's waiting_reason. Breakers and limits are local to
-// each node, so the reason is "other_node" if only another node knows more.
-func (e *Engine) WaitingReason(d *surehook.DeliveryView) string {
-	if d.Status != surehook.Pending {
-		return ""
-	}
-	s := e.waitState(d.EndpointKey, e.Endpoint(d.EndpointKey))
-	s.queued = d.ClaimedBy != 0 && e.disp.Queued(d.EndpointKey, d.EventKey)
-	return string(s.deliveryReason(d, e.storeNow()))
-}
-
-// EndpointWaitingReason returns why this node is not sending the endpoint's due
-// deliveries, or "" if nothing delays them.
-func (e *Engine) EndpointWaitingReason(ep *surehook.Endpoint) string {
-	s := e.waitState(ep.Key, ep)
-	return string(cmp.Or(s.settingsReason(), s.nodeReason()))
-}
-
 // waitState is a snapshot of this node's knowledge about an endpoint.
 type waitState struct {
 	endpoint  *surehook.Endpoint // nil if this node has not loaded it
@@ -51,12 +32,6 @@ type waitState struct {
 	lane      LaneStats
 	hasLane   bool
 	queued    bool // the delivery in question is in the lane's queue
-}
-
-func (e *Engine) waitState(key int64, ep *surehook.Endpoint) waitState {
-	s := waitState{endpoint: ep, suspended: ep != nil && e.suspensions.Held(ep), apiOnly: e.opt.APIOnly, lease: e.store.Lease()}
-	s.lane, s.hasLane = e.LaneStats(key)
-	return s
 }
 
 func (s waitState) deliveryReason(d *surehook.DeliveryView, now time.Time) dispatch.WaitReason {

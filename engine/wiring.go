@@ -1,0 +1,240 @@
+package engine
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/auth"
+	"github.com/surehook/surehook/engine/internal/configcache"
+	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/endpoint"
+	"github.com/surehook/surehook/engine/internal/fanout"
+	"github.com/surehook/surehook/engine/internal/inbox"
+	"github.com/surehook/surehook/engine/internal/intake"
+	"github.com/surehook/surehook/engine/internal/lifecycle"
+	"github.com/surehook/surehook/engine/internal/meter"
+	"github.com/surehook/surehook/engine/internal/replay"
+	"github.com/surehook/surehook/engine/internal/retention"
+	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/clock"
+	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/endpointstate"
+	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/seal"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// New creates an engine on an open store. The caller closes the store after Stop.
+func New(opt Options) (*Engine, error) {
+	setDefaults(&opt)
+	if opt.Store == nil {
+		return nil, errors.New("engine: a store is required")
+	}
+	e := &Engine{opt: opt, store: opt.Store, caps: storage.Resolve(opt.Store), log: opt.Logger, now: opt.Now}
+	if err := e.wire(); err != nil {
+		return nil, fmt.Errorf("engine: %w", err)
+	}
+	return e, nil
+}
+
+// wire creates the parts, each after those that it uses.
+func (e *Engine) wire() error {
+	opt := &e.opt
+	if err := opt.check(e.caps); err != nil {
+		return err
+	}
+	texts, err := accept.NewTexts(opt.TextFields, opt.MaxTextBytes)
+	if err != nil {
+		return err
+	}
+	if e.keys, err = seal.NewKeyring(opt.Entropy, opt.MasterKeys...); err != nil {
+		return err
+	}
+	files := openFileLimit()
+	requests, connections := socketLimits(opt.MaxInFlight, files)
+	if requests < opt.MaxInFlight && !opt.APIOnly {
+		e.log.Warn("the open file limit lowers the maximum number of requests in flight; raise it with ulimit -n or LimitNOFILE",
+			"open_files", files, "max_in_flight", requests, "configured", opt.MaxInFlight)
+	}
+	e.client, err = egress.New(egress.Config{AllowNetworks: opt.AllowNetworks, AllowHTTP: opt.AllowHTTP, OwnHosts: opt.OwnHosts, Proxy: opt.EgressProxy,
+		RootCAs: opt.RootCAs, ClientCertificates: opt.ClientCertificates, Resolver: opt.Resolver, Dial: opt.Dial, DNSCache: max(opt.DNSCache, 0),
+		MaxConns: connections, MaxConnsPerHost: connections, MaxIdlePerHost: connections, MaxIdle: min(connections, max(requests, 2048))})
+	if err != nil {
+		return err
+	}
+	e.wireResources()
+	e.wireConfig()
+	e.wireRetention()
+	e.wireDispatcher(requests)
+	e.wireInboxes()
+	e.wireIntake(texts)
+	e.wireEndpoints()
+	e.wireSentinels()
+	e.eraser = &eraser{store: e.store, caps: e.caps, lanes: e.disp, gate: e.gate, audit: e.audit, wakeOutbox: e.jobs.wakeOutbox}
+	e.wireReplay()
+	e.tenants = &tenants{store: e.store, caps: e.caps, config: e.config, names: e.names, audit: e.audit, now: e.now,
+		closeSessions: e.sessions.closeAll, wakeRetention: e.jobs.wakeTenantRetention}
+	e.addJobs()
+	return nil
+}
+
+func (e *Engine) wireResources() {
+	e.capabilityHolder = storage.Hold(e.caps)
+	if e.caps.Credentials != nil {
+		e.caps.Credentials.SetDefaultKeys(e.keys) // endpoints can be managed before Start
+	}
+	e.watched = &watchedStore{Store: e.store, claimer: e.caps.Claimer, now: e.now}
+	e.audit = newAuditFunc(e.now)
+	e.ids = newIDSource(e.opt.Entropy, e.now)
+	e.aws = auth.NewAWS(e.opt.AWS, e.client, e.log, e.now)
+	e.expressions = expr.NewEvaluator()
+	e.clock = clock.NewGuard(clock.Options{Wall: e.now, Monotonic: e.opt.monotonic, Database: e.caps.Cluster})
+	e.gate = lifecycle.NewGate()
+	e.index = fanout.New()
+	e.signals = &inbox.Signals{}
+	e.meter = meter.New(meter.Options{Store: e.caps.Usage, Writer: rand.Text(), Default: e.opt.DefaultQuota,
+		Partner: e.index.Partner, Noticed: e.jobs.wakeOutbox, Now: e.now, Logger: e.log})
+}
+
+func (e *Engine) wireConfig() {
+	e.names = &configcache.Names{Caps: e.caps, Index: e.index}
+	e.suspensions = &configcache.Suspensions{Store: e.store, TenantAccess: e.caps.TenantAccess, Index: e.index, Names: e.names}
+	e.config = &configcache.Cache{Store: e.store, Feed: e.caps.Config, Index: e.index, Names: e.names, Suspensions: e.suspensions, Log: e.log,
+		LoadQuotas: e.meter.LoadQuotas, Forget: e.expressions.Forget, Released: e.signals.NotifyAll, Retry: e.jobs.retryConfig}
+}
+
+func (e *Engine) wireRetention() {
+	e.checkpoints = retention.NewCheckpoints(retention.CheckpointOptions{Store: e.store, Timestamps: e.caps.Timestamps, Clock: e.clock, Delivers: e.delivers()})
+	e.retention = retention.New(retention.Options{Store: e.store, Tenants: e.caps.Config, Usage: e.caps.Usage, Retain: e.opt.Retain,
+		Clock: e.clock, Checkpoints: e.checkpoints, Logger: e.log, Endpoint: e.sendingEndpoint, Wake: e.wake,
+		DiskFull: func() bool { return storage.IsDiskFull(e.watched.failure()) }})
+}
+
+func (e *Engine) wireDispatcher(maxInFlight int) {
+	opt := &e.opt
+	e.notifier = &disabledNotifier{index: e.index, config: e.config, log: e.log, now: e.now, wakeOutbox: e.jobs.wakeOutbox, hook: opt.Notify}
+	e.disp = dispatch.New(dispatch.Options{Store: e.watched, Claimer: e.watched, Announcer: e.caps.Cluster, ExtraAttempts: e.caps.ExtraAttempts,
+		Client: e.client, Keyring: e.keys, AWS: e.aws, Expressions: e.expressions, Logger: e.log, Now: e.now, StoreNow: e.storeNow,
+		Random: opt.Random, NewID: e.ids.newULID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended,
+		UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace, Off: opt.APIOnly, MaxInFlight: maxInFlight, MaxMemory: opt.MaxMemory,
+		DisabledEvent: e.notifier.event, OnDisabled: e.notifier.disabled, Gone: e.config.Tombstone, Held: e.suspensions.Held, Refresh: e.config.Reload,
+		Window: opt.window(), Clock: e.clock, Backdating: e.checkpoints.Backdating, Expired: e.retention.Expired,
+		DefaultConcurrency: opt.DefaultConcurrency, RecordDelay: opt.RecordDelay})
+	e.config.Init(e.disp)
+}
+
+func (e *Engine) wireInboxes() {
+	e.trimmer = &inbox.Trimmer{Store: e.store, Schedule: e.caps.Schedule, Index: e.index, Signals: e.signals, Log: e.log,
+		Bound:    surehook.InboxBound{Events: int64(max(e.opt.InboxEvents, 0)), Bytes: max(e.opt.InboxBytes, 0)},
+		StoreNow: e.storeNow, NewAttempt: e.ids.pullAttempt, Ended: e.opt.Ended}
+	e.sessions = &sessions{store: e.store, config: e.config, signals: e.signals, trimmer: e.trimmer, gate: e.gate, clock: e.clock,
+		idle: e.opt.SessionIdle, audit: e.audit, storeNow: e.storeNow, monotonic: e.opt.monotonic, ended: e.jobs.wakeSentinels}
+	e.reader = &inboxReader{store: e.store, schedule: e.caps.Schedule, index: e.index, suspensions: e.suspensions, sessions: e.sessions,
+		signals: e.signals, trimmer: e.trimmer, expressions: e.expressions, gate: e.gate, ids: e.ids, storeNow: e.storeNow, loadEndpoint: e.config.Endpoint}
+}
+
+func (e *Engine) wireIntake(texts accept.Texts) {
+	rules := &intake.Rules{Store: e.store, Caps: e.caps, Index: e.index, MaxTextBytes: e.opt.MaxTextBytes, APIVersion: e.opt.APIVersion,
+		Bounds: accept.Bounds{Bytes: e.opt.MaxEventBytes, Subjects: e.opt.MaxSubjects}, Now: e.now, NewULID: e.ids.newULID}
+	if len(e.opt.TextFields) > 0 {
+		rules.Texts = &texts
+	}
+	handoff := intake.NewHandoff(e.opt.Handoff, e.log)
+	wide := &intake.Wide{Store: e.store, Index: e.index, Gate: e.gate, Handoff: handoff, Log: e.log, Wake: e.wake, Retire: e.retire}
+	e.appender = &intake.Appender{Store: e.watched, Index: e.index, Config: e.config, Lanes: e.disp, Rules: rules, Wide: wide, Handoff: handoff,
+		Meter: e.meter, Expressions: e.expressions, Log: e.log, NotifyInbox: e.signals.Notify, WakeOutbox: e.jobs.wakeOutbox}
+	if e.caps.Cluster != nil || e.caps.Timestamps != nil { // a custom store has neither
+		e.appender.NoteAccepted = e.checkpoints.NoteAccepted
+	}
+	e.publisher = &publisher{store: e.store, caps: e.caps, index: e.index, rules: rules, appender: e.appender, gate: e.gate,
+		audit: e.audit, storeNow: e.storeNow, now: e.now}
+}
+
+func (e *Engine) wireEndpoints() {
+	writer := &endpoint.Writer{Store: e.store, Recovery: e.caps.Recovery, Config: e.config, Log: e.log, Now: e.now, Changed: e.trimmer.BuryMissedArrivals}
+	secrets := &endpoint.Secrets{Keys: e.keys, Entropy: e.opt.Entropy, Log: e.log, Now: e.now}
+	e.editor = &editor{store: e.store, writer: writer, secrets: secrets,
+		credentials:  &endpoint.Credentials{Keys: e.keys, Client: e.client, Log: e.log, Now: e.now},
+		destinations: &endpoint.Destinations{Store: e.store, Keys: e.keys, KeyLost: e.opt.KeyLost, AWS: e.aws, TenantTypes: e.opt.TenantDestinations},
+		client:       e.client, expressions: e.expressions, defaultProfile: e.opt.DefaultProfile, maxWebhooks: e.opt.MaxWebhooks,
+		audit: e.audit, now: e.now, newID: e.ids.newID, sessionInbox: e.sessions.liveInbox}
+	e.rotator = &rotator{store: e.store, caps: e.caps, writer: writer, secrets: secrets, audit: e.audit, now: e.now}
+	e.tester = &tester{store: e.store, types: e.caps.Types, index: e.index, writer: writer, rules: e.appender.Rules, appender: e.appender,
+		lanes: e.disp, expressions: e.expressions, gate: e.gate, ids: e.ids, audit: e.audit, now: e.now}
+}
+
+func (e *Engine) wireSentinels() {
+	challenger := &challenger{client: e.client, gate: e.gate, entropy: e.opt.Entropy, userAgent: e.opt.UserAgent, version: e.opt.Version,
+		newID: e.ids.newID, now: e.now}
+	e.sentinels = &sentinels{store: e.store, index: e.index, config: e.config, writer: e.editor.writer, secrets: e.editor.secrets, editor: e.editor,
+		rotator: e.rotator, challenger: challenger, clock: e.clock, log: e.log, audit: e.audit, newID: e.ids.newID, now: e.now,
+		wakeEnding: e.jobs.wakeSentinels, maxSentinels: e.opt.MaxSentinels, sentinelQueue: e.opt.SentinelQueue,
+		keepSentinels: e.opt.KeepSentinels, ended: e.opt.Ended}
+}
+
+func (e *Engine) wireReplay() {
+	finder := &replay.Finder{Store: e.store, Caps: e.caps, Expressions: e.expressions, Clock: e.clock, Checkpoints: e.checkpoints,
+		Window: e.opt.window(), Now: e.now, StoreNow: e.storeNow}
+	jobs := &replay.Jobs{Store: e.store, Caps: e.caps, Index: e.index, Finder: finder, Gate: e.gate, Queue: replay.NewQueue(), Log: e.log,
+		Now: e.now, Wake: e.wake, Released: func() { e.config.Refresh() }, Erase: e.eraser.eraseKeys, FinishErasure: e.eraser.finishTenant}
+	e.replayer = &replayer{store: e.store, caps: e.caps, index: e.index, finder: finder, replays: jobs, editor: e.editor, gate: e.gate,
+		audit: e.audit, eraseAudit: e.eraser.auditEntry, newID: e.ids.newID, flush: e.disp.Flush, wake: e.wake, storeNow: e.storeNow, now: e.now}
+}
+
+// The following callbacks carry a signal from one part to several others.
+func (e *Engine) wake(endpoint int64) {
+	e.disp.Wake(endpoint)
+	if ep := e.index.Endpoint(endpoint); ep != nil && ep.Pulled() {
+		e.signals.Notify(ep.Inbox)
+	}
+}
+
+// storeChanged acts on a change by another node, or in a caller's own transaction.
+func (e *Engine) storeChanged(c surehook.Change) {
+	if c.Config || c.Erased {
+		e.jobs.config.Wake()
+	}
+	if c.Outbox {
+		e.jobs.outbox.Wake()
+	}
+	if c.Rows {
+		e.disp.Look()
+		e.signals.NotifyAll()
+	}
+	for _, key := range c.Endpoints {
+		e.wake(key)
+	}
+}
+
+// retire takes the sentinels that an event has ended out of the routing, and tells other nodes soon.
+func (e *Engine) retire(endpoints []int64) {
+	if len(endpoints) > 0 {
+		e.index.Retire(endpoints)
+		e.jobs.wakeSentinels()
+	}
+}
+
+// observe counts an attempt as usage, and passes it to Options.Observe.
+func (e *Engine) observe(t Try) {
+	e.meter.CountAttempt(t.Event, t.Attempt.CreatedAt)
+	if e.opt.Observe != nil {
+		e.opt.Observe(t)
+	}
+}
+
+// sendingEndpoint implements retention.Options.Endpoint.
+func (e *Engine) sendingEndpoint(key int64) (ep *surehook.Endpoint, sends bool) {
+	ep = e.index.Endpoint(key)
+	if ep == nil {
+		return nil, false
+	}
+	// The hold of a replay ends by itself, so the backlog behind it still gets its attempts.
+	state := endpointstate.OfSuspended(ep, e.suspensions.Held(ep))
+	return ep, state.Queues && (state.Sends() || state.Reason() == endpointstate.Recovering)
+}
+
+// storeNow returns the time by the clock that decides what is due. On PostgreSQL, that is the database's.
+func (e *Engine) storeNow() time.Time { return e.caps.Now(e.now) }
