@@ -16,7 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/core/budget"
 	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/service/validator"
+	"github.com/surehook/surehook/internal/service/catalog/validator"
 )
 
 // catalogue keeps the compiled schemas of the types whose data is validated, and

@@ -10,8 +10,8 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/catalog/validator"
 	"github.com/surehook/surehook/internal/service/operation"
-	"github.com/surehook/surehook/internal/service/validator"
 )
 
 // EventTypeInput describes an event type.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/catalog/validator"
 	"github.com/surehook/surehook/internal/service/operation"
-	"github.com/surehook/surehook/internal/service/validator"
 )
 
 // Principal is an authenticated caller during one request. Rate limits count it once,

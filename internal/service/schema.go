@@ -14,7 +14,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/santhosh-tekuri/jsonschema/v6/kind"
 
-	"github.com/surehook/surehook/internal/service/validator"
+	"github.com/surehook/surehook/internal/service/catalog/validator"
 )
 
 // compileSchema reads a JSON Schema. Its error says what is wrong, and where:

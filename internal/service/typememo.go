@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/service/schemadiff"
+	"github.com/surehook/surehook/internal/service/catalog/schemadiff"
 )
 
 // importMemo keeps the results that take most of an import's time, because an import

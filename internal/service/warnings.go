@@ -11,8 +11,8 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/service/catalog/validator"
 	"github.com/surehook/surehook/internal/service/operation"
-	"github.com/surehook/surehook/internal/service/validator"
 )
 
 // A warning reports input that is valid but probably a mistake. It never fails a request,
