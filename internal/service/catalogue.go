@@ -202,7 +202,7 @@ func checkData(ctx context.Context, schema *validator.Schema, data []byte, budge
 
 // refusal names the places that a schema refused, never the values there.
 func refusal(violations []validator.Violation) error {
-	var d FieldErrors
+	var d accept.FieldErrors
 	for _, v := range violations {
 		message := "does not match the event type's schema"
 		if v.Keyword == "required" {

@@ -5,8 +5,6 @@ import (
 	"math"
 	"strings"
 	"time"
-
-	"github.com/surehook/surehook"
 )
 
 // PermissionError reports a missing permission, or a key whose scope is too narrow.
@@ -61,52 +59,4 @@ type RateLimitError struct {
 func NewRateLimitError(limit string, wait time.Duration, format string, args ...any) error {
 	seconds := max(int(math.Ceil(wait.Seconds())), 1)
 	return &RateLimitError{fmt.Errorf("%s; try again in %d s", fmt.Sprintf(format, args...), seconds), limit, seconds}
-}
-
-// FieldErrors collects the invalid fields of one input.
-type FieldErrors struct {
-	Prefix string // of every path, such as "events[3]."
-	errs   []surehook.FieldError
-}
-
-const (
-	maxFieldErrors = 20
-	maxPath        = 200
-)
-
-// Refuse records an invalid field.
-func (e *FieldErrors) Refuse(path, message string) {
-	if len(e.errs) < maxFieldErrors {
-		e.errs = append(e.errs, surehook.FieldError{Path: e.Prefix + ClipPath(path), Message: message})
-	}
-}
-
-// Err returns an InvalidRequest error with the recorded fields, or nil.
-func (e *FieldErrors) Err() error {
-	if len(e.errs) == 0 {
-		return nil
-	}
-	f := e.errs[0]
-	return &surehook.Error{Code: surehook.InvalidRequest, Message: "the request is invalid: " + f.Path + ": " + f.Message, Fields: e.errs}
-}
-
-// ClipPath bounds a name that came from the caller, and keeps it printable.
-func ClipPath(path string) string {
-	if len(path) > maxPath {
-		path = path[:maxPath] + "…"
-	}
-	return strings.Map(func(r rune) rune {
-		if r < 0x20 || r == 0x7f || r == 0xfffd {
-			return '?'
-		}
-		return r
-	}, path)
-}
-
-// JoinPath appends a field name or an index to a path such as a.b[0].
-func JoinPath(name, at string) string {
-	if name == "" || at == "" || at[0] == '[' {
-		return name + at
-	}
-	return name + "." + at
 }

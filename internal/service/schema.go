@@ -14,6 +14,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/santhosh-tekuri/jsonschema/v6/kind"
 
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/service/catalog/validator"
 )
 
@@ -190,7 +191,7 @@ func pointer(tokens []string) string {
 	for _, t := range tokens {
 		b.WriteString("/" + escapeToken.Replace(t))
 	}
-	return ClipPath(b.String())
+	return accept.ClipPath(b.String())
 }
 
 func tokens(pointer string) []string {

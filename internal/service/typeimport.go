@@ -5,13 +5,13 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"reflect"
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -138,7 +138,7 @@ func (s *Service) planTypes(ctx context.Context, in *ImportEventTypesInput) ([]*
 		stored[t.Name] = t
 	}
 	var changes []*typeChange
-	var invalid FieldErrors
+	var invalid accept.FieldErrors
 	listed := map[string]bool{}
 	for i, entry := range in.EventTypes {
 		path := fmt.Sprintf("event_types[%d]", i)
@@ -147,7 +147,7 @@ func (s *Service) planTypes(ctx context.Context, in *ImportEventTypesInput) ([]*
 		}
 		listed[entry.Name] = true
 		change := entry.plan(stored[entry.Name], in.Managed)
-		if err := invalid.collect(path, change.check(ctx, &s.importMemo)); err != nil {
+		if err := invalid.Collect(path, change.check(ctx, &s.importMemo)); err != nil {
 			return nil, err
 		}
 		changes = append(changes, change)
@@ -158,24 +158,6 @@ func (s *Service) planTypes(ctx context.Context, in *ImportEventTypesInput) ([]*
 		}
 	}
 	return changes, invalid.Err()
-}
-
-// collect records the invalid fields of err below path, and returns any other error.
-func (e *FieldErrors) collect(path string, err error) error {
-	refused, ok := errors.AsType[*surehook.Error](err)
-	if !ok {
-		return err
-	}
-	if refused.Code == surehook.Internal || refused.Code == surehook.Unavailable {
-		return err
-	}
-	if len(refused.Fields) == 0 {
-		e.Refuse(path, refused.Message)
-	}
-	for _, field := range refused.Fields {
-		e.Refuse(JoinPath(path, field.Path), field.Message)
-	}
-	return nil
 }
 
 // plan applies the entry to the stored type, which is nil if there is none.

@@ -11,6 +11,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -20,7 +21,7 @@ type inputCheck struct {
 	operation *operation.Spec
 	given     []string // the paths of the fields that are set
 	collect   bool     // record invalid fields and go on
-	invalid   FieldErrors
+	invalid   accept.FieldErrors
 }
 
 // optional is implemented by every Optional.
@@ -36,7 +37,7 @@ func (k *inputCheck) value(v reflect.Value, f reflect.StructField, path string, 
 		return k.fields(v, f, path)
 	case reflect.Map:
 		for key, item := range v.Seq2() {
-			if err := cmp.Or(refuseNUL(path, key.String()), k.value(item, reflect.StructField{}, JoinPath(path, key.String()), false)); err != nil {
+			if err := cmp.Or(refuseNUL(path, key.String()), k.value(item, reflect.StructField{}, accept.JoinPath(path, key.String()), false)); err != nil {
 				return err
 			}
 		}
@@ -74,7 +75,7 @@ func (k *inputCheck) fields(v reflect.Value, parent reflect.StructField, path st
 		if !f.IsExported() {
 			continue
 		}
-		err := k.value(field, f, JoinPath(path, fieldName(f)), false)
+		err := k.value(field, f, accept.JoinPath(path, fieldName(f)), false)
 		if err == nil {
 			continue
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/endpointsettings"
 	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -105,10 +106,10 @@ func (s *Service) planEndpoints(ctx context.Context, c *Principal, in *ApplyWebh
 		return nil, err
 	}
 	var changes []*endpointChange
-	var invalid FieldErrors
+	var invalid accept.FieldErrors
 	for i := range in.Endpoints {
 		change, err := p.plan(ctx, &in.Endpoints[i])
-		if err := invalid.collect(fmt.Sprintf("endpoints[%d]", i), err); err != nil {
+		if err := invalid.Collect(fmt.Sprintf("endpoints[%d]", i), err); err != nil {
 			return nil, err
 		}
 		changes = append(changes, change)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -153,7 +154,7 @@ func (b *WebhookInput) refusePlaceholders() error {
 	for name, value := range b.Headers {
 		values["headers."+name] = &value
 	}
-	var hidden FieldErrors
+	var hidden accept.FieldErrors
 	for _, path := range slices.Sorted(maps.Keys(values)) {
 		if strings.Contains(*values[path], credential.Hidden) {
 			hidden.Refuse(path, "contains the placeholder "+credential.Hidden+", but a new endpoint has no stored value; in a file, add the _env or _file field")

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/server/eventjson"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -33,7 +34,7 @@ func (s *server) declarations() {
 func (s *server) importEventTypes(w http.ResponseWriter, r *http.Request, c *service.Principal) ([]byte, error) {
 	if r.URL.RawQuery != "" { // ignoring ?dry_run=true would make the changes
 		name, _, _ := strings.Cut(r.URL.RawQuery, "=")
-		return nil, surehook.Invalid(service.ClipPath(name), "is not a query parameter; this route takes its options in the body")
+		return nil, surehook.Invalid(accept.ClipPath(name), "is not a query parameter; this route takes its options in the body")
 	}
 	if err := checkMedia(r); err != nil {
 		return nil, err
@@ -72,7 +73,7 @@ func decodeStrictly(body []byte, v any) error {
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(v); err != nil {
 		if name, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {
-			return surehook.Invalid(service.ClipPath(strings.Trim(name, `"`)), "is not a known field")
+			return surehook.Invalid(accept.ClipPath(strings.Trim(name, `"`)), "is not a known field")
 		}
 		if path, message, ok := strings.Cut(jsonError(err).Error(), pathMark); ok {
 			return surehook.Invalid(cmp.Or(path, "body"), message)

@@ -13,8 +13,8 @@ import (
 	"github.com/danielgtaylor/huma/v2/validation"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/server/httperror"
-	"github.com/surehook/surehook/internal/service"
 )
 
 // Problem is the body of an error response.
@@ -94,7 +94,7 @@ func fieldError(err error) surehook.FieldError {
 	case message == validation.MsgExpectedMatchExactlyOneSchema: // one field alone has several forms
 		message = untilForms
 	}
-	return surehook.FieldError{Path: service.ClipPath(path), Message: message}
+	return surehook.FieldError{Path: accept.ClipPath(path), Message: message}
 }
 
 // untilForms says what fits, where neither form does.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -25,7 +26,7 @@ import (
 // durations and choices into the forms of the OpenAPI document. All other errors are
 // left to huma.
 type requestDecoder struct {
-	service.FieldErrors
+	accept.FieldErrors
 	op        *huma.Operation
 	schemas   huma.Registry
 	rewritten bool // the body must be encoded again
@@ -107,7 +108,7 @@ func (d *requestDecoder) value(schema *huma.Schema, path, name string, v any) an
 	switch v := v.(type) {
 	case map[string]any:
 		for _, key := range slices.Sorted(maps.Keys(v)) {
-			v[key] = d.value(schema.Properties[key], service.JoinPath(path, key), key, v[key])
+			v[key] = d.value(schema.Properties[key], accept.JoinPath(path, key), key, v[key])
 		}
 	case []any:
 		for i := range v {

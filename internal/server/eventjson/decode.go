@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/service"
@@ -184,7 +185,7 @@ func unquote(raw []byte) (string, bool) {
 }
 
 // decoder gathers what is wrong with one event.
-type decoder struct{ service.FieldErrors }
+type decoder struct{ accept.FieldErrors }
 
 // event decodes the fields of design's POST /v1/events. A syntax error is
 // returned; everything else is gathered.

@@ -7,8 +7,8 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/rawjson"
-	"github.com/surehook/surehook/internal/service"
 )
 
 // maxValues limits the JSON values that one body is decoded into. A decoded value takes
@@ -28,7 +28,7 @@ func checkValueCount(body []byte) error {
 	for name, value := range object.ForEach {
 		total += decodedValues(name.Str, value)
 		if total > maxValues {
-			return surehook.Invalid(service.ClipPath(name.Str), fmt.Sprintf("is too large: a request may have %d JSON values besides its payload", maxValues))
+			return surehook.Invalid(accept.ClipPath(name.Str), fmt.Sprintf("is too large: a request may have %d JSON values besides its payload", maxValues))
 		}
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/service"
@@ -179,7 +180,7 @@ func (s *Service) checkRegistered(ctx context.Context, field string, names []str
 	}
 	for _, name := range names {
 		if !registered[name] {
-			return surehook.Invalid(field, "has an event type that is not registered or is archived: "+service.ClipPath(name))
+			return surehook.Invalid(field, "has an event type that is not registered or is archived: "+accept.ClipPath(name))
 		}
 	}
 	return nil

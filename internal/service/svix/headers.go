@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -25,7 +26,7 @@ var (
 
 // checkSvixHeaders applies Svix's rules to the headers that differ from the stored ones.
 func checkSvixHeaders(headers, stored map[string]string) error {
-	var errs service.FieldErrors
+	var errs accept.FieldErrors
 	for _, name := range slices.Sorted(maps.Keys(headers)) {
 		switch old, ok := stored[name]; {
 		case ok && old == headers[name]:
