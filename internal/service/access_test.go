@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/svix"
 )
@@ -165,7 +166,7 @@ func webhookChangeUseCases(f fixture) []useCase {
 func adminUseCases(f fixture) []useCase {
 	return []useCase{
 		{"PutEventType", service.PutEventTypeRequest{ByName: service.ByName{Name: "order.sent"}}, admin},
-		{"ImportEventTypes", service.ImportEventTypesInput{EventTypes: []service.ImportedEventType{{Name: "order.lost"}}}, admin},
+		{"ImportEventTypes", service.ImportEventTypesInput{EventTypes: []catalog.ImportedEventType{{Name: "order.lost"}}}, admin},
 		{"ApplyWebhooks", service.ApplyWebhooksInput{}, admin},
 		{"ExportWebhooks", service.NoInput{}, admin},
 		{"ListEventTypes", service.NoInput{}, everyone},

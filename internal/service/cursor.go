@@ -125,3 +125,22 @@ func searchInSteps[R any](p surehook.Page, scanLimit int, step func(p surehook.P
 	})
 	return rows, p.Cursor, err
 }
+
+// eachEndpoint visits all endpoints but those of sentinels, newest first.
+func (s *Service) eachEndpoint(ctx context.Context, visit func(*surehook.Endpoint)) error {
+	page := surehook.Page{Limit: 1000}
+	for {
+		endpoints, err := s.store.ListEndpoints(ctx, surehook.EndpointFilter{Kind: surehook.Webhooks}, page)
+		if err != nil {
+			return err
+		}
+		for _, ep := range endpoints {
+			visit(ep)
+			page.Cursor = ep.Key
+		}
+		if len(endpoints) < page.Limit {
+			return nil
+		}
+	}
+}
+

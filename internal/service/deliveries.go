@@ -189,7 +189,7 @@ func (s *Service) ReplayDelivery(ctx context.Context, c *Principal, in ReplayDel
 	}
 	ep, ev, err := s.delivery(ctx, c, in.ByDelivery)
 	if err == nil {
-		err = s.types.permit(ctx, c, []string{ev.Type})
+		err = s.permitTypes(ctx, c, []string{ev.Type})
 	}
 	if err != nil {
 		return nil, err
@@ -394,7 +394,7 @@ func (s *Service) ReplayDeadLetters(ctx context.Context, c *Principal, in DeadLe
 			if !c.seesPartner(d.EventPartner) {
 				return nil, surehook.Invalid(fmt.Sprintf("ids[%d]", i), "cannot be replayed: "+skipMessages[skipOtherPartner])
 			}
-			if err := s.types.permit(ctx, c, []string{d.EventType}); err != nil {
+			if err := s.permitTypes(ctx, c, []string{d.EventType}); err != nil {
 				return nil, err
 			}
 		}

@@ -9,9 +9,18 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/service/catalog/validator"
+	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
+)
+
+// The catalog's inputs and results, for transports, which must not import it.
+type (
+	// EventTypeLabels are the fields of an event type that are kept when omitted.
+	EventTypeLabels = catalog.EventTypeLabels
+	// ImportEventTypesInput is the input of ImportEventTypes.
+	ImportEventTypesInput = catalog.ImportEventTypesInput
+	// EventTypePlan is the result of ImportEventTypes.
+	EventTypePlan = catalog.EventTypePlan
 )
 
 // EventTypeInput describes an event type.
@@ -62,7 +71,7 @@ type EventTypeView struct {
 }
 
 func viewType(t *surehook.EventType) EventTypeView {
-	attributes := AttributesOf(t)
+	attributes := catalog.AttributesOf(t)
 	v := EventTypeView{
 		Name: t.Name,
 		EventTypeInput: EventTypeInput{Example: t.Example, Schema: t.Schema, Validate: t.Validate, Requires: t.Requires,
@@ -73,6 +82,38 @@ func viewType(t *surehook.EventType) EventTypeView {
 	}
 	v.SetText(t.Description)
 	return v
+}
+
+func viewLabels(a surehook.EventTypeAttributes) EventTypeLabels {
+	var v EventTypeLabels
+	if a.Group != "" {
+		v.Group = &a.Group
+	}
+	if len(a.Tags) > 0 {
+		v.Tags = a.Tags
+	}
+	if a.Deprecated {
+		v.Deprecated = &a.Deprecated
+	}
+	if a.Archived {
+		v.Archived = &a.Archived
+	}
+	if len(a.FeatureFlags) > 0 {
+		v.FeatureFlags = a.FeatureFlags
+	}
+	if len(a.Examples) > 0 {
+		v.Examples = a.Examples
+	}
+	return v
+}
+
+// ViewEventTypes returns the views of event types, in the same order.
+func ViewEventTypes(types []*surehook.EventType) []EventTypeView {
+	views := make([]EventTypeView, len(types))
+	for i, t := range types {
+		views[i] = viewType(t)
+	}
+	return views
 }
 
 // ByName names a thing by its name.
@@ -91,97 +132,44 @@ func (s *Service) PutEventType(ctx context.Context, c *Principal, in PutEventTyp
 	if err := s.begin(c, operation.PutEventType, &in); err != nil {
 		return nil, err
 	}
-	unlock, err := s.lockTypes(ctx)
+	unlock, err := s.types.Lock(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer unlock()
-	all, err := s.caps.Types.All(ctx)
+	all, err := s.types.All(ctx)
 	if err != nil {
 		return nil, err
 	}
 	b := &in.Body
-	stored := cmp.Or(FindType(all, in.Name), &surehook.EventType{})
+	stored := cmp.Or(catalog.Find(all, in.Name), &surehook.EventType{})
 	t := &surehook.EventType{Name: in.Name, Description: b.textFor(stored), Example: b.Example, Schema: b.Schema, Validate: b.Validate, Requires: b.Requires,
-		CreatedAt: s.now(), Attributes: b.applyTo(AttributesOf(stored))}
-	if err := cmp.Or(checkTypeName(t.Name), checkType(t)); err != nil {
+		CreatedAt: s.now(), Attributes: b.ApplyTo(catalog.AttributesOf(stored))}
+	if err := s.types.Check(ctx, t); err != nil {
 		return nil, err
 	}
-	if err := checkTypeSchema(ctx, t.Schema); err != nil {
-		return nil, err
-	}
-	if err := s.saveEventType(ctx, c, t); err != nil {
+	if err := s.types.Save(ctx, t, s.auditor(c)); err != nil {
 		return nil, err
 	}
 	saved, err := s.eventType(ctx, c, in.Name)
 	if err != nil {
 		return nil, err
 	}
-	saved.Warnings = exampleWarnings(ctx, t)
+	saved.Warnings = catalog.ExampleWarnings(ctx, t)
 	return saved, nil
 }
 
-// lockTypes admits one change of the catalog at a time on this node, because a change keeps
-// parts of what it has read.
-func (s *Service) lockTypes(ctx context.Context) (unlock func(), err error) {
-	return s.flights.enter(ctx, "event types")
-}
-
-func checkTypeName(name string) error {
-	if !accept.ValidType(name) {
-		return surehook.Invalid("name", accept.TypeRule)
+// ImportEventTypes creates and updates many event types in one transaction.
+func (s *Service) ImportEventTypes(ctx context.Context, c *Principal, in ImportEventTypesInput) (*EventTypePlan, error) {
+	if err := s.begin(c, operation.ImportEventTypes, &in); err != nil {
+		return nil, err
 	}
-	if surehook.IsOperational(name) {
-		return surehook.Invalid("name", "is reserved for operational events")
-	}
-	return nil
+	return s.types.Import(ctx, &in, c.May(surehook.PermRead), s.auditor(c))
 }
 
-// checkType validates everything but the name and the content of the schema.
-func checkType(t *surehook.EventType) error {
-	if t.Validate && len(t.Schema) == 0 {
-		return surehook.Invalid("validate", "requires a schema")
-	}
-	if t.Requires != "" && !permission(t.Requires) {
-		return surehook.Invalid("requires", badPermission)
-	}
-	return checkTypeSizes(t)
-}
-
-func checkTypeSchema(ctx context.Context, schema []byte) error {
-	if len(schema) == 0 {
-		return nil
-	}
-	if err := CheckSchema(ctx, schema); err != nil {
-		return surehook.Invalid("schema", "is not a valid JSON Schema: "+err.Error())
-	}
-	return nil
-}
-
-// CheckSchema returns an error unless schema is a JSON Schema that can validate events.
-func CheckSchema(ctx context.Context, schema []byte) error {
-	_, err := compileSchema(schema, func(doc any) (*validator.Schema, error) { return nil, validator.Check(ctx, doc) })
-	return err
-}
-
-func (s *Service) saveEventType(ctx context.Context, c *Principal, t *surehook.EventType) error {
-	return s.writeTypes(ctx, s.typeSave(c, t))
-}
-
-func (s *Service) typeSave(c *Principal, t *surehook.EventType) storage.EventTypeWrite {
-	return storage.EventTypeWrite{Type: t, Audit: s.audit(c, "event_type.put", t.Name, "")}
-}
-
-func (s *Service) typeDeletion(c *Principal, name string) storage.EventTypeWrite {
-	return storage.EventTypeWrite{Type: &surehook.EventType{Name: name}, Delete: true, Audit: s.audit(c, "event_type.delete", name, "")}
-}
-
-func (s *Service) writeTypes(ctx context.Context, writes ...storage.EventTypeWrite) error {
-	if err := s.caps.Types.Write(ctx, writes); err != nil {
-		return err
-	}
-	s.types.forget()
-	return nil
+// auditor attributes changes of the catalog to the caller.
+func (s *Service) auditor(c *Principal) catalog.Auditor {
+	return func(action, name string) *surehook.AuditEntry { return s.audit(c, action, name, "") }
 }
 
 // EventTypeList is the event catalog.
@@ -198,17 +186,12 @@ func (s *Service) ListEventTypes(ctx context.Context, c *Principal, in NoInput) 
 }
 
 func (s *Service) listEventTypes(ctx context.Context, c *Principal) (*EventTypeList, error) {
-	rows, err := s.caps.Types.All(ctx)
+	rows, err := s.types.All(ctx)
 	if err != nil {
 		return nil, err
 	}
 	rows = slices.DeleteFunc(rows, func(t *surehook.EventType) bool { return !c.listsType(t) })
-	out := &EventTypeList{}
-	out.Items = make([]EventTypeView, len(rows))
-	for i, t := range rows {
-		out.Items[i] = viewType(t)
-	}
-	return out, nil
+	return &EventTypeList{Items: ViewEventTypes(rows)}, nil
 }
 
 // GetEventType returns an event type.
@@ -224,7 +207,7 @@ func (s *Service) eventType(ctx context.Context, c *Principal, name string) (*Ev
 	if err != nil {
 		return nil, err
 	}
-	t := FindType(rows, name)
+	t := catalog.Find(rows, name)
 	if t == nil {
 		return nil, surehook.Errorf(surehook.NotFound, "no such event type")
 	}
@@ -236,46 +219,49 @@ func (s *Service) DeleteEventType(ctx context.Context, c *Principal, in ByName) 
 	if err := s.begin(c, operation.DeleteEventType, &in); err != nil {
 		return err
 	}
-	return s.writeTypes(ctx, s.typeDeletion(c, in.Name))
-}
-
-// CatalogTypes returns all event types, hidden ones included, for pages that need no login.
-// It reads the store at most once in 5 s. The result is shared and must not be changed.
-// Its version changes whenever the types do, and has no meaning on another node.
-func (s *Service) CatalogTypes(ctx context.Context) (types []*surehook.EventType, version uint64, err error) {
-	current, err := s.types.current(ctx)
-	if err != nil {
-		return nil, 0, err
-	}
-	return current.types, current.version, nil
-}
-
-// AttributesOf returns an event type's attributes, which are zero if it has none.
-func AttributesOf(t *surehook.EventType) surehook.EventTypeAttributes {
-	return *cmp.Or(t.Attributes, new(surehook.EventTypeAttributes))
+	return s.types.Delete(ctx, in.Name, s.auditor(c))
 }
 
 // visibleTypes returns the types that the caller can read by name.
 func (s *Service) visibleTypes(ctx context.Context, c *Principal) ([]*surehook.EventType, error) {
-	all, err := s.caps.Types.All(ctx)
+	all, err := s.types.All(ctx)
 	return slices.DeleteFunc(all, func(t *surehook.EventType) bool { return !c.seesType(t) }), err
 }
 
 // seesType reports whether a type exists for the caller. Tenants see a flagged type only with one of its flags.
 func (c *Principal) seesType(t *surehook.EventType) bool {
-	flags := AttributesOf(t).FeatureFlags
+	flags := catalog.AttributesOf(t).FeatureFlags
 	return c.Tenant() == "" || len(flags) == 0 || slices.ContainsFunc(flags, func(flag string) bool { return c.May(featureFlagPrefix + flag) })
 }
 
 // listsType is seesType for lists, in which tenants do not see archived types.
 func (c *Principal) listsType(t *surehook.EventType) bool {
-	return c.seesType(t) && (c.Tenant() == "" || !AttributesOf(t).Archived)
+	return c.seesType(t) && (c.Tenant() == "" || !catalog.AttributesOf(t).Archived)
 }
 
-// FindType returns the event type with a name, or nil.
-func FindType(all []*surehook.EventType, name string) *surehook.EventType {
-	if i := slices.IndexFunc(all, func(t *surehook.EventType) bool { return t.Name == name }); i >= 0 {
-		return all[i]
+// permitTypes fails if a pattern matches a type that requires a permission which the caller
+// lacks. An admin passes, because it could create a key with any permission.
+func (s *Service) permitTypes(ctx context.Context, c *Principal, patterns []string) error {
+	if c.May(surehook.PermAdmin) {
+		return nil
 	}
-	return nil
+	current, err := s.types.Current(ctx)
+	if err != nil {
+		return err
+	}
+	var refused *PermissionError
+	for _, t := range current.Restricted {
+		if c.May(t.Requires) || !accept.MatchesType(patterns, t.Name) {
+			continue
+		}
+		refused = cmp.Or(refused, &PermissionError{Required: t.Requires})
+		if !c.endUser { // an end user has no API key, and is told the types instead
+			break
+		}
+		refused.Types = append(refused.Types, t.Name)
+	}
+	if refused == nil {
+		return nil
+	}
+	return refused
 }

@@ -62,8 +62,6 @@ func (s *Service) CreateKey(ctx context.Context, c *Principal, in CreateKeyReque
 	return once(ctx, s, c, "createKey", in.IdempotencyKey, in.Body, func() (*KeyCreated, error) { return s.makeKey(ctx, c, b) })
 }
 
-const badPermission = "must be events:write, events:pull, webhooks:manage, read, admin or a custom permission with a colon, such as mail:read"
-
 var (
 	otherPermission = regexp.MustCompile(`^[a-z][a-z0-9_-]*(:[a-z0-9_.-]+)+$`)
 	ourPermission   = regexp.MustCompile(`^(events|webhooks):`) // where a name that isn't known is a slip
@@ -72,6 +70,13 @@ var (
 // permission tells names that a permission can have.
 func permission(name string) bool {
 	return slices.Contains(permissions, name) || len(name) <= 64 && otherPermission.MatchString(name) && !ourPermission.MatchString(name)
+}
+
+func checkPermission(path, name string) error {
+	if !permission(name) {
+		return surehook.Invalid(path, "must be events:write, events:pull, webhooks:manage, read, admin or a custom permission with a colon, such as mail:read")
+	}
+	return nil
 }
 
 func checkKey(b *KeyInput) error {
@@ -88,8 +93,10 @@ func checkKey(b *KeyInput) error {
 	case b.PartnerID != "" && !tenantName.MatchString(b.PartnerID):
 		return surehook.Invalid("partner_id", name)
 	}
-	if i := slices.IndexFunc(b.Permissions, func(p string) bool { return !permission(p) }); i >= 0 {
-		return surehook.Invalid(fmt.Sprintf("permissions[%d]", i), badPermission)
+	for i, p := range b.Permissions {
+		if err := checkPermission(fmt.Sprintf("permissions[%d]", i), p); err != nil {
+			return err
+		}
 	}
 	return nil
 }

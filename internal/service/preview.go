@@ -158,7 +158,7 @@ func (s *Service) previewEvent(ctx context.Context, c *Principal, in *PreviewInp
 	if err != nil {
 		return nil, err
 	}
-	return ev, s.types.permit(ctx, c, []string{eventType})
+	return ev, s.permitTypes(ctx, c, []string{eventType})
 }
 
 func (s *Service) exampleEvent(ctx context.Context, c *Principal, in *ExampleEvent, tenant string) (*surehook.Event, error) {

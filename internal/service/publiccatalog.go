@@ -4,25 +4,18 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
-// PublicTypes returns the types of CatalogTypes that anyone may see.
-func PublicTypes(all []*surehook.EventType) []EventTypeView {
-	var public []EventTypeView
-	for _, t := range all {
-		if isPublic(t) {
-			public = append(public, viewType(t))
-		}
+// CatalogTypes returns the public event types, for pages that need no login.
+// It reads the store at most once in 5 s. The result is shared and must not be changed.
+// Its version changes whenever the types do, and has no meaning on another node.
+func (s *Service) CatalogTypes(ctx context.Context) (types []*surehook.EventType, version uint64, err error) {
+	current, err := s.types.Current(ctx)
+	if err != nil {
+		return nil, 0, err
 	}
-	return public
-}
-
-func isPublic(t *surehook.EventType) bool {
-	attributes := AttributesOf(t)
-	restricted := t.Requires != "" || len(attributes.FeatureFlags) > 0
-	return !restricted && !attributes.Archived && !accept.ReservedType(t.Name)
+	return current.Public, current.Version, nil
 }
 
 // DescribeCatalog is ListEventTypes for a transport that writes the types as an API

@@ -115,7 +115,7 @@ func (s *Service) prepare(ctx context.Context, c *Principal, ev *surehook.Event,
 		return surehook.Invalid(path, "is required when publishing with a partner key")
 	}
 	s.identify(ev, key, index)
-	return s.types.check(ctx, ev.Type, ev.Content(), &c.validation)
+	return s.types.CheckData(ctx, ev.Type, ev.Content(), &c.validation)
 }
 
 // identify gives an event without an id one: from the Idempotency-Key, so that

@@ -59,7 +59,7 @@ func (s *Service) permitted(c *Principal, pull pullFunc) pullFunc {
 		}
 		for i := range page.Items {
 			if typ := page.Items[i].Type; i == 0 || typ != page.Items[i-1].Type {
-				if err := s.types.permit(ctx, c, []string{typ}); err != nil {
+				if err := s.permitTypes(ctx, c, []string{typ}); err != nil {
 					return engine.PullPage{}, err
 				}
 			}

@@ -109,7 +109,7 @@ func (s *Service) startReplay(ctx context.Context, c *Principal, ep *surehook.En
 		return s.replayUndelivered(ctx, c, ep, in)
 	}
 	req := engine.ReplayRequest{IDs: in.IDs, Status: in.Status, Partner: c.Partner(), HideScheduled: !c.SeesScheduled(),
-		Permit: func(typ string) error { return s.types.permit(ctx, c, []string{typ}) }}
+		Permit: func(typ string) error { return s.permitTypes(ctx, c, []string{typ}) }}
 	if in.Since != nil {
 		req.Since = *in.Since
 	}
@@ -124,7 +124,7 @@ func (s *Service) startReplay(ctx context.Context, c *Principal, ep *surehook.En
 	}
 	if in.Background {
 		// Whoever asked is gone when the job meets the events.
-		if err := s.types.permit(ctx, c, ep.EventTypes); err != nil {
+		if err := s.permitTypes(ctx, c, ep.EventTypes); err != nil {
 			return nil, err
 		}
 		job, err := s.e.StartReplay(ctx, ep.ID, req, c.Actor())

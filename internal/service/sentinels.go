@@ -143,7 +143,7 @@ func (s *Service) CreateSentinel(ctx context.Context, c *Principal, in CreateSen
 			return nil, err
 		}
 		for _, m := range spec.Match {
-			if err := s.types.permit(ctx, c, orAll(m.Types)); err != nil {
+			if err := s.permitTypes(ctx, c, orAll(m.Types)); err != nil {
 				return nil, err
 			}
 		}

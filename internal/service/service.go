@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/sentinel"
+	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -56,7 +57,7 @@ type Service struct {
 	log       *slog.Logger
 	now       func() time.Time
 	keys      *keyCache
-	types     *catalogue
+	types     *catalog.Catalog
 	opt       Options
 	ready     readiness
 	sums      *sums
@@ -66,8 +67,6 @@ type Service struct {
 	limits    *limiters
 	budgets   budgets
 	svixKey   *surehook.APIKey // nil without a JWT secret
-
-	importMemo importMemo
 
 	closing context.Context // ends when requests that wait are to be answered
 	close   context.CancelFunc
@@ -87,7 +86,8 @@ func New(opt Options) *Service {
 	s := &Service{e: opt.Engine, store: opt.Engine.Store(), caps: storage.Of(opt.Engine), log: opt.Logger, now: opt.Now, opt: opt}
 	s.closing, s.close = context.WithCancel(context.Background())
 	s.keys = newKeyCache(s.store, s.now, s.log)
-	s.types = newCatalogue(s.store, s.caps.Types, s.now, s.log)
+	s.types = catalog.New(catalog.Options{Store: s.store, Types: s.caps.Types, Payloads: s.caps.Payloads,
+		EachEndpoint: s.eachEndpoint, CheckPermission: checkPermission, Now: s.now, Logger: s.log})
 	s.sums = &sums{store: s.store, now: s.now}
 	s.standings = &standings{store: s.store, now: s.now}
 	s.limits = newLimiters(opt.Limits)

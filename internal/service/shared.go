@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -45,41 +46,25 @@ func (x Shared) Lock(ctx context.Context, name string) (unlock func(), err error
 	return x.s.flights.enter(ctx, name)
 }
 
-// LockTypes admits one change of the catalog at a time on this node.
-func (x Shared) LockTypes(ctx context.Context) (unlock func(), err error) { return x.s.lockTypes(ctx) }
-
-// Types returns all event types, which must not be changed.
-func (x Shared) Types(ctx context.Context) ([]*surehook.EventType, error) {
-	return x.s.caps.Types.All(ctx)
-}
+// Catalog returns the event types, hidden ones included.
+func (x Shared) Catalog() *catalog.Catalog { return x.s.types }
 
 // VisibleTypes returns the event types that the caller may see.
 func (x Shared) VisibleTypes(ctx context.Context, c *Principal) ([]*surehook.EventType, error) {
 	return x.s.visibleTypes(ctx, c)
 }
 
-// SaveEventType stores an event type with an audit entry.
-func (x Shared) SaveEventType(ctx context.Context, c *Principal, t *surehook.EventType) error {
-	return x.s.saveEventType(ctx, c, t)
-}
-
-// ImportTypes is ImportEventTypes for a caller who has been admitted.
-func (x Shared) ImportTypes(ctx context.Context, c *Principal, in *ImportEventTypesInput) error {
-	if err := x.Validate(operation.ImportEventTypes, in, ""); err != nil {
-		return err
-	}
-	_, err := x.s.importTypes(ctx, c, in)
-	return err
-}
+// Auditor attributes changes of the catalog to the caller.
+func (x Shared) Auditor(c *Principal) catalog.Auditor { return x.s.auditor(c) }
 
 // PermitTypes fails if a pattern matches an event type whose permission the caller lacks.
 func (x Shared) PermitTypes(ctx context.Context, c *Principal, patterns []string) error {
-	return x.s.types.permit(ctx, c, patterns)
+	return x.s.permitTypes(ctx, c, patterns)
 }
 
 // CheckData validates an event's data if its type asks for that.
 func (x Shared) CheckData(ctx context.Context, c *Principal, eventType string, data []byte) error {
-	return x.s.types.check(ctx, eventType, data, &c.validation)
+	return x.s.types.CheckData(ctx, eventType, data, &c.validation)
 }
 
 // Payloads reads the data of events in the given order, until it has at least maxBytes.

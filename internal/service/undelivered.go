@@ -39,7 +39,7 @@ func (s *Service) CountUndelivered(ctx context.Context, c *Principal, in CountUn
 	if count == (engine.Undelivered{}) {
 		return out, nil
 	}
-	err = s.types.permit(ctx, c, ep.EventTypes)
+	err = s.permitTypes(ctx, c, ep.EventTypes)
 	if _, out.Restricted = errors.AsType[*PermissionError](err); out.Restricted {
 		return out, nil
 	}
@@ -66,7 +66,7 @@ func (s *Service) SendUndelivered(ctx context.Context, c *Principal, in SendUnde
 }
 
 func (s *Service) sendUndelivered(ctx context.Context, c *Principal, ep *surehook.Endpoint, enable bool) (*Queued, error) {
-	if err := s.types.permit(ctx, c, ep.EventTypes); err != nil {
+	if err := s.permitTypes(ctx, c, ep.EventTypes); err != nil {
 		return nil, err
 	}
 	job, err := s.e.SendUndelivered(ctx, ep.ID, engine.SendUndeliveredRequest{Partner: c.Partner(), Enable: enable}, c.Actor())

@@ -178,3 +178,18 @@ func (o Optional[T]) AssignTo(field *T, evenIfAbsent bool) {
 		*field = o.Value
 	}
 }
+
+func assign[T any](to, from *T) {
+	if from != nil {
+		*to = *from
+	}
+}
+
+// The actions of a plan for endpoints.
+const (
+	actionCreate = "create"
+	actionUpdate = "update"
+	actionRemove = "remove"
+	actionNone   = "none"
+)
+

@@ -58,7 +58,7 @@ func (c *Principal) seesRefusedBodies() bool { return c.IsPlatform() && c.May(su
 
 // typeForbidden reports whether an event type requires a permission that the caller lacks.
 func (s *Service) typeForbidden(ctx context.Context, c *Principal, eventType string) (bool, error) {
-	err := s.types.permit(ctx, c, []string{eventType})
+	err := s.permitTypes(ctx, c, []string{eventType})
 	if _, forbidden := errors.AsType[*PermissionError](err); forbidden {
 		return true, nil
 	}

@@ -2,8 +2,6 @@ package service
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -11,7 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/service/catalog/validator"
+	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -27,13 +25,13 @@ func (s *Service) permissionWarnings(ctx context.Context, c *Principal, given, b
 	if len(custom) == 0 {
 		return nil
 	}
-	catalog, err := s.types.current(ctx)
+	current, err := s.types.Current(ctx)
 	if err != nil {
 		return nil
 	}
 	var required []string
-	for _, n := range catalog.needs {
-		required = append(required, n.perm)
+	for _, t := range current.Restricted {
+		required = append(required, t.Requires)
 	}
 	candidates := builtIn
 	if c.Allowed(operation.ListEventTypes) {
@@ -60,11 +58,11 @@ func (s *Service) SubscriptionWarnings(ctx context.Context, c *Principal, patter
 	if len(patterns) == 0 || !c.Allowed(operation.ListEventTypes) {
 		return nil
 	}
-	catalog, err := s.types.current(ctx)
+	current, err := s.types.Current(ctx)
 	if err != nil {
 		return nil
 	}
-	listed := slices.DeleteFunc(slices.Clone(catalog.types), func(t *surehook.EventType) bool { return !c.listsType(t) })
+	listed := slices.DeleteFunc(slices.Clone(current.Types), func(t *surehook.EventType) bool { return !c.listsType(t) })
 	if len(listed) == 0 {
 		return nil
 	}
@@ -92,7 +90,7 @@ func nearestPatterns(c *Principal, unknown []string, types []*surehook.EventType
 	known := map[string]bool{}
 	for _, t := range types {
 		permitted := t.Requires == "" || c.May(t.Requires) || c.May(surehook.PermAdmin)
-		if !permitted || AttributesOf(t).Archived {
+		if !permitted || catalog.AttributesOf(t).Archived {
 			continue
 		}
 		known[t.Name] = true
@@ -113,36 +111,3 @@ func nearestPatterns(c *Principal, unknown []string, types []*surehook.EventType
 }
 
 func didYouMean(names ...string) string { return " Did you mean " + strings.Join(names, ", ") + "?" }
-
-// exampleWarnings reports the examples that their type's schema rejects, whether or not the
-// type validates events. An example that is too costly to validate gives no warning.
-func exampleWarnings(ctx context.Context, t *surehook.EventType) []string {
-	named := AttributesOf(t).Examples
-	if len(t.Schema) == 0 || len(t.Example)+len(named) == 0 {
-		return nil
-	}
-	schema, err := compileSchema(t.Schema, validator.Compile)
-	if err != nil {
-		return nil
-	}
-	var warnings []string
-	var budget validator.Budget
-	check := func(label string, example []byte) {
-		if len(example) == 0 || hugeNumber(example) {
-			return
-		}
-		violations, err := schema.Validate(ctx, example, &budget)
-		if err != nil {
-			return
-		}
-		if refused, ok := errors.AsType[*surehook.Error](refusal(violations)); ok {
-			first := refused.Fields[0]
-			warnings = append(warnings, fmt.Sprintf("The %s of %s is invalid: %s %s.", label, t.Name, first.Path, first.Message))
-		}
-	}
-	check("example", t.Example)
-	for _, name := range slices.Sorted(maps.Keys(named)) {
-		check(fmt.Sprintf("example %q", name), named[name])
-	}
-	return warnings
-}

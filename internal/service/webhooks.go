@@ -245,7 +245,7 @@ func (s *Service) newWebhook(ctx context.Context, c *Principal, b *WebhookInput)
 	if b.EventTypes.Set && !b.EventTypes.Null {
 		w.EventTypes = append([]string{}, b.EventTypes.Value...)
 	}
-	if err := s.types.permit(ctx, c, orAll(w.EventTypes)); err != nil {
+	if err := s.permitTypes(ctx, c, orAll(w.EventTypes)); err != nil {
 		return nil, err
 	}
 	return w, nil
@@ -338,7 +338,7 @@ func (s *Service) mayUpdate(ctx context.Context, c *Principal, ep *surehook.Endp
 		!b.Filter.Set && !b.Transform.Set && !b.RequestTransform.Set && !b.Destination.Set {
 		return nil
 	}
-	return s.types.permit(ctx, c, types)
+	return s.permitTypes(ctx, c, types)
 }
 
 // DeleteWebhook deletes an endpoint.

@@ -49,7 +49,7 @@ func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookR
 	if untested { // a passing test enables it
 		types = append(types, ep.EventTypes...)
 	}
-	if err := s.types.permit(ctx, c, types); err != nil {
+	if err := s.permitTypes(ctx, c, types); err != nil {
 		return nil, err
 	}
 	var first *TestResult

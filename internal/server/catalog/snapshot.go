@@ -26,8 +26,8 @@ type snapshot struct {
 	document func() (*response, error) // keeps its result, which may be too large for a pageCache
 }
 
-func (c *Catalog) newSnapshot(all []*surehook.EventType) *snapshot {
-	s := &snapshot{types: service.PublicTypes(all), byName: map[string]typepage.Type{}}
+func (c *Catalog) newSnapshot(public []*surehook.EventType) *snapshot {
+	s := &snapshot{types: service.ViewEventTypes(public), byName: map[string]typepage.Type{}}
 	types := make([]typepage.Type, len(s.types))
 	for i, view := range s.types {
 		types[i] = typepage.TypeOf(view)
@@ -65,7 +65,7 @@ func (k *snapshots) current(ctx context.Context) (*snapshot, error) {
 	if k.failure != nil && k.now().Sub(k.failedAt) < failurePause {
 		return nil, k.failure
 	}
-	all, version, err := k.load(ctx)
+	public, version, err := k.load(ctx)
 	k.failure = err
 	if err != nil {
 		k.log.Warn("cannot read the event types for the public catalog", "error", err)
@@ -75,7 +75,7 @@ func (k *snapshots) current(ctx context.Context) (*snapshot, error) {
 	}
 	s := k.latest.Load()
 	if s == nil || s.version != version {
-		s = k.build(all)
+		s = k.build(public)
 		s.version = version
 		k.latest.Store(s)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -33,10 +34,10 @@ type VersionedEventType struct {
 }
 
 func viewVersioned(t *surehook.EventType) VersionedEventType {
-	v := VersionedEventType{t.Name, t.Description, service.Timestamp(t.CreatedAt), service.Timestamp(t.UpdatedAt), service.AttributesOf(t)}
+	v := VersionedEventType{t.Name, t.Description, service.Timestamp(t.CreatedAt), service.Timestamp(t.UpdatedAt), catalog.AttributesOf(t)}
 	if len(t.Schema) > 0 {
 		v.Schemas = map[string]json.RawMessage{primaryVersion: t.Schema}
-		maps.Copy(v.Schemas, service.AttributesOf(t).Schemas)
+		maps.Copy(v.Schemas, catalog.AttributesOf(t).Schemas)
 	}
 	return v
 }
@@ -79,7 +80,7 @@ func (s *Service) ChangeEventType(ctx context.Context, c *service.Principal, in 
 	if err := s.shared.Begin(c, operation.ChangeEventType, &in); err != nil {
 		return nil, err
 	}
-	leave, err := s.shared.LockTypes(ctx)
+	leave, err := s.shared.Catalog().Lock(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +89,7 @@ func (s *Service) ChangeEventType(ctx context.Context, c *service.Principal, in 
 	if err != nil {
 		return nil, err
 	}
-	if err := s.shared.SaveEventType(ctx, c, t); err != nil {
+	if err := s.shared.Catalog().Save(ctx, t, s.shared.Auditor(c)); err != nil {
 		return nil, err
 	}
 	return &ChangedEventType{viewVersioned(t), created}, nil
@@ -96,18 +97,18 @@ func (s *Service) ChangeEventType(ctx context.Context, c *service.Principal, in 
 
 // changedType returns an event type as a change would leave it, and whether it is new.
 func (s *Service) changedType(ctx context.Context, in *EventTypeChange) (*surehook.EventType, bool, error) {
-	all, err := s.shared.Types(ctx)
+	all, err := s.shared.Catalog().All(ctx)
 	if err != nil {
 		return nil, false, err
 	}
-	t := service.FindType(all, in.Name)
+	t := catalog.Find(all, in.Name)
 	created := t == nil
 	switch {
 	case created && !in.Replace:
 		return nil, false, surehook.Errorf(surehook.NotFound, "no such event type")
 	case created:
 		t, err = &surehook.EventType{Name: in.Name}, svixid.CheckName("name", in.Name)
-	case in.Create && !service.AttributesOf(t).Archived:
+	case in.Create && !catalog.AttributesOf(t).Archived:
 		return nil, false, surehook.Errorf(surehook.Conflict, "an event type with this name already exists")
 	default:
 		t = new(*t) // the stored type is shared
@@ -122,7 +123,7 @@ func (in *EventTypeChange) apply(ctx context.Context, t *surehook.EventType) err
 	if in.Description.Null || in.Replace && !in.Description.Set {
 		return surehook.Invalid("description", "is required")
 	}
-	t.Attributes = new(service.AttributesOf(t))
+	t.Attributes = new(catalog.AttributesOf(t))
 	in.Description.AssignTo(&t.Description, in.Replace)
 	in.Archived.AssignTo(&t.Attributes.Archived, in.Replace)
 	in.Deprecated.AssignTo(&t.Attributes.Deprecated, in.Replace)
@@ -155,7 +156,7 @@ func setSchemas(ctx context.Context, t *surehook.EventType, versions map[string]
 	if !t.Validate {
 		return nil
 	}
-	if err := service.CheckSchema(ctx, t.Schema); err != nil {
+	if err := catalog.CheckSchema(ctx, t.Schema); err != nil {
 		return surehook.Invalid("schemas", "must have a valid version 1, because this type validates its events: "+err.Error())
 	}
 	return nil
@@ -170,13 +171,13 @@ func schemaExample(schema []byte, index int) []byte {
 
 // checkRegistered rejects event types that are not in the catalog, or are archived.
 func (s *Service) checkRegistered(ctx context.Context, field string, names []string) error {
-	all, err := s.shared.Types(ctx)
+	all, err := s.shared.Catalog().All(ctx)
 	if err != nil {
 		return err
 	}
 	registered := make(map[string]bool, len(all))
 	for _, t := range all {
-		registered[t.Name] = !service.AttributesOf(t).Archived
+		registered[t.Name] = !catalog.AttributesOf(t).Archived
 	}
 	for _, name := range names {
 		if !registered[name] {
@@ -191,8 +192,8 @@ func (s *Service) exampleOf(ctx context.Context, name string, index int) ([]byte
 	if name == pingType {
 		return []byte(`{"success":true}`), nil
 	}
-	all, err := s.shared.Types(ctx)
-	t := service.FindType(all, name)
+	all, err := s.shared.Catalog().All(ctx)
+	t := catalog.Find(all, name)
 	switch {
 	case err != nil:
 		return nil, err

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/apidoc"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -61,15 +62,18 @@ func (s *Service) ImportOpenAPI(ctx context.Context, c *service.Principal, in Op
 			return nil, err
 		}
 	}
-	if err := s.shared.ImportTypes(ctx, c, &request); err != nil {
+	if err := s.shared.Validate(operation.ImportEventTypes, &request, ""); err != nil {
+		return nil, locateInDocument(err, field, document.Types)
+	}
+	if _, err := s.shared.Catalog().Import(ctx, &request, c.May(surehook.PermRead), s.shared.Auditor(c)); err != nil {
 		return nil, locateInDocument(err, field, document.Types)
 	}
 	return document.Types, nil
 }
 
 // importedType replaces the fields that Svix's import replaces.
-func importedType(t *apidoc.EventType) service.ImportedEventType {
-	out := service.ImportedEventType{Name: t.Name, Description: &t.Description, Schema: t.Schema, Example: t.Example, Validate: t.Validate}
+func importedType(t *apidoc.EventType) catalog.ImportedEventType {
+	out := catalog.ImportedEventType{Name: t.Name, Description: &t.Description, Schema: t.Schema, Example: t.Example, Validate: t.Validate}
 	out.EventTypeLabels = service.EventTypeLabels{Group: &t.Group, Tags: t.Tags, Deprecated: &t.Deprecated, Archived: &t.Archived, FeatureFlags: t.FeatureFlags, Examples: t.Examples}
 	if t.Requires != nil && *t.Requires != "" { // an outdated document must not lift a restriction
 		out.Requires = t.Requires
@@ -78,14 +82,14 @@ func importedType(t *apidoc.EventType) service.ImportedEventType {
 }
 
 func (s *Service) archiveOthers(ctx context.Context, request *service.ImportEventTypesInput) error {
-	stored, err := s.shared.Types(ctx)
+	stored, err := s.shared.Catalog().All(ctx)
 	if err != nil {
 		return err
 	}
 	listed := slices.Clone(request.EventTypes)
 	for _, t := range stored {
-		if !slices.ContainsFunc(listed, func(entry service.ImportedEventType) bool { return entry.Name == t.Name }) {
-			request.EventTypes = append(request.EventTypes, service.ImportedEventType{Name: t.Name, EventTypeLabels: service.EventTypeLabels{Archived: new(true)}})
+		if !slices.ContainsFunc(listed, func(entry catalog.ImportedEventType) bool { return entry.Name == t.Name }) {
+			request.EventTypes = append(request.EventTypes, catalog.ImportedEventType{Name: t.Name, EventTypeLabels: service.EventTypeLabels{Archived: new(true)}})
 		}
 	}
 	return nil

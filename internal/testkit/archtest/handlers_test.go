@@ -48,8 +48,25 @@ func bypassesService(method *types.Func) bool {
 		return false
 	}
 	pkg, receiver := method.Pkg().Path(), method.Signature().Recv().Type()
+	if isCatalog(pkg) || pkg == module+"/internal/core/storage" && types.IsInterface(receiver) {
+		return true
+	}
 	return pkg == module && types.IsInterface(receiver) || strings.HasPrefix(pkg, module+"/store/") ||
 		slices.Contains([]string{"*" + module + "/engine.Engine", "*" + module + "/internal/sentinel.Service", module + "/internal/service.Shared"}, receiver.String())
+}
+
+// The catalog does not authorize its callers. The test above covers a transport that gets
+// hold of it without an import.
+func TestOnlyUseCasesImportTheCatalog(t *testing.T) {
+	for _, p := range packages(t) {
+		if home, _, _ := floor(p.name()); home != "internal/service" && slices.ContainsFunc(p.Imports, isCatalog) {
+			t.Errorf("%s imports the catalog: add a use case to internal/service", p.name())
+		}
+	}
+}
+
+func isCatalog(path string) bool {
+	return strings.HasPrefix(path+"/", module+"/internal/service/catalog/")
 }
 
 // exportData finds the compiled type information of packages and their dependencies.

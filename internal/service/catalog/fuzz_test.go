@@ -1,11 +1,11 @@
-package service
+package catalog
 
 import (
 	"encoding/json"
 	"testing"
 )
 
-// FuzzHugeNumber: it ends, and calls no text huge that has few digits.
+// hugeNumber terminates, and accepts any JSON with fewer than four digits.
 func FuzzHugeNumber(f *testing.F) {
 	for _, seed := range []string{`1e400`, `[1e99999]`, `"1e99999"`, `{"a":-1E+0005}`, `1e`, `"`} {
 		f.Add([]byte(seed))

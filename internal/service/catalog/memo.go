@@ -1,4 +1,4 @@
-package service
+package catalog
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 )
 
 // importMemo keeps the results that take most of an import's time, because an import
-// usually follows its own dry run. lockTypes guards it.
+// usually follows its own dry run. Catalog.Lock guards it.
 type importMemo struct {
 	checks      recentResults[error]
 	comparisons recentResults[schemadiff.Result]
@@ -43,7 +43,7 @@ func (m *importMemo) exampleWarnings(ctx context.Context, t *surehook.EventType)
 	}
 	examples := fmt.Appendf(nil, "%q %x %x", t.Name, t.Example, AttributesOf(t).Examples)
 	key := schemaPair{sha256.Sum256(t.Schema), sha256.Sum256(examples)}
-	return m.examples.get(key, func() []string { return exampleWarnings(context.WithoutCancel(ctx), t) })
+	return m.examples.get(key, func() []string { return ExampleWarnings(context.WithoutCancel(ctx), t) })
 }
 
 type schemaPair [2][sha256.Size]byte

@@ -1,4 +1,4 @@
-package service
+package catalog
 
 import (
 	"bytes"
@@ -13,7 +13,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // The actions of a plan.
@@ -35,7 +34,7 @@ type ImportedEventType struct {
 	EventTypeLabels
 }
 
-// ImportEventTypesInput is the input of ImportEventTypes.
+// ImportEventTypesInput is the input of Import.
 type ImportEventTypesInput struct {
 	EventTypes    []ImportedEventType `json:"event_types" maxItems:"5000" doc:"The event types to create or update."`
 	DryRun        bool                `json:"dry_run,omitempty" doc:"Returns the plan, and changes nothing."`
@@ -73,31 +72,25 @@ type typeChange struct {
 	PlannedEventType
 }
 
-// ImportEventTypes creates and updates many event types in one transaction.
-func (s *Service) ImportEventTypes(ctx context.Context, c *Principal, in ImportEventTypesInput) (*EventTypePlan, error) {
-	if err := s.begin(c, operation.ImportEventTypes, &in); err != nil {
-		return nil, err
-	}
-	return s.importTypes(ctx, c, &in)
-}
-
-func (s *Service) importTypes(ctx context.Context, c *Principal, in *ImportEventTypesInput) (*EventTypePlan, error) {
-	unlock, err := s.lockTypes(ctx)
+// Import validates and plans all entries, and then applies them in one transaction unless it
+// is a dry run. It validates recent events against tightened schemas only if mayReadEvents is set.
+func (c *Catalog) Import(ctx context.Context, in *ImportEventTypesInput, mayReadEvents bool, audit Auditor) (*EventTypePlan, error) {
+	unlock, err := c.Lock(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer unlock()
-	s.importMemo.begin()
-	changes, err := s.planTypes(ctx, in)
+	c.memo.begin()
+	changes, err := c.planTypes(ctx, in)
 	if err != nil {
 		return nil, err
 	}
 	for _, change := range changes {
 		if change.Action == actionCreate || change.Action == actionUpdate {
-			change.Warnings = s.importMemo.exampleWarnings(ctx, change.after)
+			change.Warnings = c.memo.exampleWarnings(ctx, change.after)
 		}
 	}
-	plan, err := s.assessTypes(ctx, c, changes)
+	plan, err := c.assessTypes(ctx, changes, mayReadEvents)
 	if err != nil {
 		return nil, err
 	}
@@ -111,15 +104,15 @@ func (s *Service) importTypes(ctx context.Context, c *Principal, in *ImportEvent
 	for _, change := range changes {
 		switch change.Action {
 		case actionCreate, actionUpdate:
-			writes = append(writes, s.typeSave(c, change.after))
+			writes = append(writes, storage.EventTypeWrite{Type: change.after})
 		case actionRemove:
-			writes = append(writes, s.typeDeletion(c, change.Name))
+			writes = append(writes, storage.EventTypeWrite{Type: &surehook.EventType{Name: change.Name}, Delete: true})
 		}
 	}
 	if len(writes) == 0 {
 		return plan, nil
 	}
-	return plan, s.writeTypes(ctx, writes...)
+	return plan, c.write(ctx, audit, writes...)
 }
 
 func breakingError(plan *EventTypePlan) error {
@@ -128,8 +121,8 @@ func breakingError(plan *EventTypePlan) error {
 }
 
 // planTypes validates the whole input, and compares it with the stored types.
-func (s *Service) planTypes(ctx context.Context, in *ImportEventTypesInput) ([]*typeChange, error) {
-	all, err := s.caps.Types.All(ctx)
+func (c *Catalog) planTypes(ctx context.Context, in *ImportEventTypesInput) ([]*typeChange, error) {
+	all, err := c.All(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +140,7 @@ func (s *Service) planTypes(ctx context.Context, in *ImportEventTypesInput) ([]*
 		}
 		listed[entry.Name] = true
 		change := entry.plan(stored[entry.Name], in.Managed)
-		if err := invalid.Collect(path, change.check(ctx, &s.importMemo)); err != nil {
+		if err := invalid.Collect(path, c.checkChange(ctx, change)); err != nil {
 			return nil, err
 		}
 		changes = append(changes, change)
@@ -168,7 +161,7 @@ func (in *ImportedEventType) plan(stored *surehook.EventType, managed bool) *typ
 	assign(&t.Requires, in.Requires)
 	assignJSON(&t.Example, in.Example)
 	assignJSON(&t.Schema, in.Schema)
-	t.Attributes = in.applyTo(AttributesOf(&t))
+	t.Attributes = in.ApplyTo(AttributesOf(&t))
 
 	change := &typeChange{before: stored, after: &t, PlannedEventType: PlannedEventType{Name: in.Name, Action: actionCreate}}
 	change.Archived = t.Attributes.Archived
@@ -192,8 +185,8 @@ func assignJSON(to *[]byte, from json.RawMessage) {
 	}
 }
 
-// check validates the changed type.
-func (t *typeChange) check(ctx context.Context, memo *importMemo) error {
+// checkChange is Check for the parts of a type that an import changes.
+func (c *Catalog) checkChange(ctx context.Context, t *typeChange) error {
 	if t.Action == actionNone {
 		return nil
 	}
@@ -202,13 +195,13 @@ func (t *typeChange) check(ctx context.Context, memo *importMemo) error {
 			return err
 		}
 	}
-	if err := checkType(t.after); err != nil {
+	if err := c.checkType(t.after); err != nil {
 		return err
 	}
 	if t.before != nil && !t.changes("schema") && !t.changes("validate") {
 		return nil
 	}
-	return memo.checkSchema(ctx, t.after.Schema)
+	return c.memo.checkSchema(ctx, t.after.Schema)
 }
 
 func (t *typeChange) changes(field string) bool { return slices.Contains(t.Changed, field) }

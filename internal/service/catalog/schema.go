@@ -1,7 +1,8 @@
-package service
+package catalog
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,8 +19,13 @@ import (
 	"github.com/surehook/surehook/internal/service/catalog/validator"
 )
 
-// compileSchema reads a JSON Schema. Its error says what is wrong, and where:
-// the place is a JSON pointer into the schema.
+// CheckSchema returns an error unless schema is a JSON Schema that can validate events.
+func CheckSchema(ctx context.Context, schema []byte) error {
+	_, err := compileSchema(schema, func(doc any) (*validator.Schema, error) { return nil, validator.Check(ctx, doc) })
+	return err
+}
+
+// compileSchema parses a JSON Schema. Its error locates the problem with a JSON pointer.
 func compileSchema(raw []byte, compile func(doc any) (*validator.Schema, error)) (*validator.Schema, error) {
 	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(raw))
 	if err != nil {
@@ -42,8 +48,7 @@ func compileSchema(raw []byte, compile func(doc any) (*validator.Schema, error))
 	return schema, nil
 }
 
-// explainSchema words what the compiler found. Its own words would show where
-// the process runs: it makes references absolute.
+// explainSchema rewrites a compiler error, whose absolute references would reveal the working directory.
 func explainSchema(doc any, err error) error {
 	switch e := err.(type) { //nolint:errorlint // the compiler gives these as they are
 	case *jsonschema.SchemaValidationError:
@@ -58,7 +63,7 @@ func explainSchema(doc any, err error) error {
 		return fault(findReference(doc, e.Reference), "refers to an anchor that is not in this schema")
 	case *jsonschema.InvalidRegexError:
 		_, at, _ := strings.Cut(e.URL, "#")
-		return fault(tokens(at), badPattern(e.Err))
+		return fmt.Errorf("%s %s", accept.ClipPath(cmp.Or(at, "/")), badPattern(e.Err))
 	case *jsonschema.UnsupportedDraftError, *jsonschema.UnsupportedVocabularyError, *jsonschema.InvalidMetaSchemaURLError,
 		*jsonschema.MetaSchemaCycleError, *jsonschema.MetaSchemaMismatchError:
 		return fault([]string{"$schema"}, "is not a supported draft; use 4, 6, 7, 2019-09 or 2020-12")
@@ -72,9 +77,9 @@ func explainSchema(doc any, err error) error {
 
 func fault(at []string, what string) error { return fmt.Errorf("%s %s", pointer(at), what) }
 
-const maxMisfits = 5 // a schema that is none has one at every place
+const maxMisfits = 5 // a document that is not a schema can have one in every field
 
-// misfits tells where a schema isn't what schemas must be.
+// misfits lists a schema's violations of its metaschema, sorted by location.
 func misfits(top *jsonschema.ValidationError) error {
 	var places []string
 	reasons := make(map[string][]string)
@@ -104,7 +109,7 @@ func misfits(top *jsonschema.ValidationError) error {
 	return errors.New(strings.Join(lines, "; "))
 }
 
-// misfit words one of them, without the value that stands there.
+// misfit describes one violation without quoting the value.
 func misfit(k jsonschema.ErrorKind) string {
 	switch k := k.(type) {
 	case *kind.Type:
@@ -139,8 +144,7 @@ func badPattern(err error) string {
 	return "is not a valid RE2 regular expression, nor is it valid in ECMA-262"
 }
 
-// findReference finds the place of a reference that couldn't be followed; url is
-// what it resolved to.
+// findReference returns the location of the reference that resolved to url.
 func findReference(doc any, url string) []string {
 	at, _ := search(doc, nil, func(key string, v any) bool {
 		s, ok := v.(string)
@@ -149,8 +153,7 @@ func findReference(doc any, url string) []string {
 	return at
 }
 
-// search gives the first place, in the order of the names, whose key and value
-// are wanted.
+// search returns the first location whose key and value are wanted. It visits keys in sorted order.
 func search(v any, at []string, wanted func(key string, v any) bool) ([]string, bool) {
 	key := ""
 	if len(at) > 0 {
@@ -177,12 +180,9 @@ func search(v any, at []string, wanted func(key string, v any) bool) ([]string, 
 	return nil, false
 }
 
-var (
-	escapeToken   = strings.NewReplacer("~", "~0", "/", "~1")
-	unescapeToken = strings.NewReplacer("~1", "/", "~0", "~")
-)
+var escapeToken = strings.NewReplacer("~", "~0", "/", "~1")
 
-// pointer writes a JSON pointer; the whole schema's is /.
+// pointer formats a JSON pointer for an error message. The root is /.
 func pointer(tokens []string) string {
 	if len(tokens) == 0 {
 		return "/"
@@ -194,13 +194,3 @@ func pointer(tokens []string) string {
 	return accept.ClipPath(b.String())
 }
 
-func tokens(pointer string) []string {
-	if pointer == "" || pointer == "/" {
-		return nil
-	}
-	parts := strings.Split(strings.TrimPrefix(pointer, "/"), "/")
-	for i, p := range parts {
-		parts[i] = unescapeToken.Replace(p)
-	}
-	return parts
-}

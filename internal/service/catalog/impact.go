@@ -1,4 +1,4 @@
-package service
+package catalog
 
 import (
 	"context"
@@ -41,18 +41,18 @@ type RecentEvents struct {
 }
 
 // assessTypes finds the effect of the changes on receivers and publishers.
-func (s *Service) assessTypes(ctx context.Context, c *Principal, changes []*typeChange) (*EventTypePlan, error) {
+func (c *Catalog) assessTypes(ctx context.Context, changes []*typeChange, mayReadEvents bool) (*EventTypePlan, error) {
 	for _, change := range changes {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		change.compareSchemas(&s.importMemo)
+		change.compareSchemas(&c.memo)
 	}
-	affected, err := s.countSubscribers(ctx, changes)
+	affected, err := c.countSubscribers(ctx, changes)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.validateRecent(ctx, c, changes); err != nil {
+	if err := c.validateRecent(ctx, changes, mayReadEvents); err != nil {
 		return nil, err
 	}
 	plan := &EventTypePlan{Items: make([]PlannedEventType, len(changes)), Endpoints: affected}
@@ -93,7 +93,7 @@ func (t *typeChange) compareSchemas(memo *importMemo) {
 
 // countSubscribers sets Subscribers where it matters, and marks the removal of a subscribed
 // type as breaking. It returns the number of endpoints that get a breaking change.
-func (s *Service) countSubscribers(ctx context.Context, changes []*typeChange) (int, error) {
+func (c *Catalog) countSubscribers(ctx context.Context, changes []*typeChange) (int, error) {
 	var watched []*typeChange
 	for _, t := range changes {
 		if t.breaksSubscribers() || len(t.TooComplex) > 0 {
@@ -105,7 +105,7 @@ func (s *Service) countSubscribers(ctx context.Context, changes []*typeChange) (
 		return 0, nil
 	}
 	subscriptions := map[string]int{} // endpoints by their patterns, which contain no spaces
-	err := s.eachEndpoint(ctx, func(ep *surehook.Endpoint) { subscriptions[strings.Join(ep.EventTypes, " ")]++ })
+	err := c.opt.EachEndpoint(ctx, func(ep *surehook.Endpoint) { subscriptions[strings.Join(ep.EventTypes, " ")]++ })
 	if err != nil {
 		return 0, err
 	}
@@ -133,32 +133,14 @@ func (s *Service) countSubscribers(ctx context.Context, changes []*typeChange) (
 
 func (t *typeChange) breaksSubscribers() bool { return t.Action == actionRemove || len(t.Breaking) > 0 }
 
-// eachEndpoint visits all endpoints but those of sentinels, newest first.
-func (s *Service) eachEndpoint(ctx context.Context, visit func(*surehook.Endpoint)) error {
-	page := surehook.Page{Limit: scanPage}
-	for {
-		endpoints, err := s.store.ListEndpoints(ctx, surehook.EndpointFilter{Kind: surehook.Webhooks}, page)
-		if err != nil {
-			return err
-		}
-		for _, ep := range endpoints {
-			visit(ep)
-			page.Cursor = ep.Key
-		}
-		if len(endpoints) < page.Limit {
-			return nil
-		}
-	}
-}
-
 // validateRecent sets Recent for the types whose validation is tightened.
-func (s *Service) validateRecent(ctx context.Context, c *Principal, changes []*typeChange) error {
+func (c *Catalog) validateRecent(ctx context.Context, changes []*typeChange, mayReadEvents bool) error {
 	samples := map[string][]*surehook.Event{}
 	for _, t := range changes {
 		if !t.tightened {
 			continue
 		}
-		if c.May(surehook.PermRead) {
+		if mayReadEvents {
 			samples[t.Name] = nil
 		} else { // a schema can test any value in the data
 			t.Recent = &RecentEvents{Forbidden: true}
@@ -167,7 +149,7 @@ func (s *Service) validateRecent(ctx context.Context, c *Principal, changes []*t
 	if len(samples) == 0 {
 		return nil
 	}
-	withEvents, err := s.sampleEvents(ctx, samples)
+	withEvents, err := c.sampleEvents(ctx, samples)
 	if err != nil {
 		return err
 	}
@@ -175,7 +157,7 @@ func (s *Service) validateRecent(ctx context.Context, c *Principal, changes []*t
 		if !t.tightened {
 			continue
 		}
-		t.Recent, err = s.validateEvents(ctx, t.after.Schema, samples[t.Name], recentBytes/max(withEvents, 1))
+		t.Recent, err = c.validateEvents(ctx, t.after.Schema, samples[t.Name], recentBytes/max(withEvents, 1))
 		if err != nil {
 			return err
 		}
@@ -184,11 +166,11 @@ func (s *Service) validateRecent(ctx context.Context, c *Principal, changes []*t
 }
 
 // sampleEvents adds the newest events to each entry of samples, and returns how many entries have some.
-func (s *Service) sampleEvents(ctx context.Context, samples map[string][]*surehook.Event) (withEvents int, err error) {
+func (c *Catalog) sampleEvents(ctx context.Context, samples map[string][]*surehook.Event) (withEvents int, err error) {
 	page := surehook.Page{Limit: scanPage}
 	full := 0
 	for scanned := 0; scanned < recentScanned && full < len(samples); scanned += scanPage {
-		events, err := s.store.ListEvents(ctx, surehook.EventFilter{}, page)
+		events, err := c.opt.Store.ListEvents(ctx, surehook.EventFilter{}, page)
 		if err != nil {
 			return 0, err
 		}
@@ -214,7 +196,7 @@ func (s *Service) sampleEvents(ctx context.Context, samples map[string][]*sureho
 }
 
 // validateEvents checks events as a publish would. It stops after about maxBytes of data.
-func (s *Service) validateEvents(ctx context.Context, schemaText []byte, events []*surehook.Event, maxBytes int) (*RecentEvents, error) {
+func (c *Catalog) validateEvents(ctx context.Context, schemaText []byte, events []*surehook.Event, maxBytes int) (*RecentEvents, error) {
 	recent := &RecentEvents{}
 	if len(events) == 0 {
 		return recent, nil
@@ -227,7 +209,7 @@ func (s *Service) validateEvents(ctx context.Context, schemaText []byte, events 
 	for i, ev := range events {
 		keys[i] = ev.Key
 	}
-	data, err := s.payloads(ctx, keys, maxBytes)
+	data, err := c.opt.Payloads.Payloads(ctx, keys, maxBytes)
 	if err != nil {
 		return nil, err
 	}

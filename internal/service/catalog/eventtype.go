@@ -1,4 +1,4 @@
-package service
+package catalog
 
 import (
 	"encoding/json"
@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
 )
 
 const (
@@ -26,31 +27,8 @@ type EventTypeLabels struct {
 	Examples     map[string]json.RawMessage `json:"examples,omitzero" required:"false" doc:"Up to 20 further examples of the event data, by name. Kept if omitted."`
 }
 
-func viewLabels(a surehook.EventTypeAttributes) EventTypeLabels {
-	var v EventTypeLabels
-	if a.Group != "" {
-		v.Group = &a.Group
-	}
-	if len(a.Tags) > 0 {
-		v.Tags = a.Tags
-	}
-	if a.Deprecated {
-		v.Deprecated = &a.Deprecated
-	}
-	if a.Archived {
-		v.Archived = &a.Archived
-	}
-	if len(a.FeatureFlags) > 0 {
-		v.FeatureFlags = a.FeatureFlags
-	}
-	if len(a.Examples) > 0 {
-		v.Examples = a.Examples
-	}
-	return v
-}
-
-// applyTo returns the stored attributes with the given labels.
-func (l *EventTypeLabels) applyTo(a surehook.EventTypeAttributes) *surehook.EventTypeAttributes {
+// ApplyTo returns the stored attributes with the given labels.
+func (l *EventTypeLabels) ApplyTo(a surehook.EventTypeAttributes) *surehook.EventTypeAttributes {
 	assign(&a.Group, l.Group)
 	assign(&a.Deprecated, l.Deprecated)
 	assign(&a.Archived, l.Archived)
@@ -72,8 +50,53 @@ func assign[T any](to, from *T) {
 	}
 }
 
-// checkTypeSizes enforces the limits that struct tags cannot express.
-func checkTypeSizes(t *surehook.EventType) error {
+// AttributesOf returns an event type's attributes, which are zero if it has none.
+func AttributesOf(t *surehook.EventType) surehook.EventTypeAttributes {
+	return *cmp.Or(t.Attributes, new(surehook.EventTypeAttributes))
+}
+
+// Find returns the event type with a name, or nil.
+func Find(all []*surehook.EventType, name string) *surehook.EventType {
+	if i := slices.IndexFunc(all, func(t *surehook.EventType) bool { return t.Name == name }); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+func isPublic(t *surehook.EventType) bool {
+	attributes := AttributesOf(t)
+	restricted := t.Requires != "" || len(attributes.FeatureFlags) > 0
+	return !restricted && !attributes.Archived && !accept.ReservedType(t.Name)
+}
+
+// Check returns an InvalidRequest error unless the type's name, fields and schema are valid.
+func (c *Catalog) Check(ctx context.Context, t *surehook.EventType) error {
+	if err := cmp.Or(checkTypeName(t.Name), c.checkType(t)); err != nil {
+		return err
+	}
+	return checkTypeSchema(ctx, t.Schema)
+}
+
+func checkTypeName(name string) error {
+	if !accept.ValidType(name) {
+		return surehook.Invalid("name", accept.TypeRule)
+	}
+	if surehook.IsOperational(name) {
+		return surehook.Invalid("name", "is reserved for operational events")
+	}
+	return nil
+}
+
+// checkType validates everything but the name and the content of the schema.
+func (c *Catalog) checkType(t *surehook.EventType) error {
+	if t.Validate && len(t.Schema) == 0 {
+		return surehook.Invalid("validate", "requires a schema")
+	}
+	if t.Requires != "" {
+		if err := c.opt.CheckPermission("requires", t.Requires); err != nil {
+			return err
+		}
+	}
 	if len(t.Schema) > maxSchemaBytes {
 		return surehook.Invalid("schema", fmt.Sprintf("must be at most %d bytes", maxSchemaBytes))
 	}
@@ -94,3 +117,14 @@ func checkTypeSizes(t *surehook.EventType) error {
 	}
 	return nil
 }
+
+func checkTypeSchema(ctx context.Context, schema []byte) error {
+	if len(schema) == 0 {
+		return nil
+	}
+	if err := CheckSchema(ctx, schema); err != nil {
+		return surehook.Invalid("schema", "is not a valid JSON Schema: "+err.Error())
+	}
+	return nil
+}
+

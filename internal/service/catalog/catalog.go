@@ -1,0 +1,99 @@
+// Package catalog holds the event types. It caches them, validates events against their
+// schemas, and plans and applies imports.
+//
+// It knows nothing about callers. Package service authorizes each call and hides the types
+// that a caller may not see, so only the use cases may import this package.
+package catalog
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// Store is the part of surehook.Store that a Catalog reads.
+type Store interface {
+	Lease() surehook.Lease
+	ListEvents(ctx context.Context, f surehook.EventFilter, p surehook.Page) ([]*surehook.Event, error)
+}
+
+// Options configures a Catalog. All fields are required.
+type Options struct {
+	Store    Store
+	Types    storage.EventTypeCatalog
+	Payloads storage.PayloadReader
+	// EachEndpoint visits the endpoints that an import counts as subscribers.
+	EachEndpoint func(ctx context.Context, visit func(*surehook.Endpoint)) error
+	// CheckPermission returns an error for the field at path unless name is a valid permission.
+	CheckPermission func(path, name string) error
+	Now             func() time.Time
+	Logger          *slog.Logger
+}
+
+// Catalog is a node's access to the event types. It is safe for concurrent use.
+type Catalog struct {
+	opt Options
+
+	cached    atomic.Pointer[Snapshot] // nil if the next caller must wait for a reload
+	reloading sync.Mutex               // held while the store is read; guards last
+	last      Snapshot                 // the latest reload, whose compiled schemas the next one keeps
+
+	changing *semaphore.Weighted // see Lock; guards memo
+	memo     importMemo
+}
+
+// New returns a Catalog. It does not read the store.
+func New(opt Options) *Catalog { return &Catalog{opt: opt, changing: semaphore.NewWeighted(1)} }
+
+// All reads the event types from the store, sorted by name. The caller owns the slice, but
+// must not change the types.
+func (c *Catalog) All(ctx context.Context) ([]*surehook.EventType, error) {
+	return c.opt.Types.All(ctx)
+}
+
+// Lock admits one caller at a time on this node. Hold it from All to Save if the saved type
+// keeps parts of the stored one.
+func (c *Catalog) Lock(ctx context.Context) (unlock func(), err error) {
+	if err := c.changing.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	return func() { c.changing.Release(1) }, nil
+}
+
+// Auditor returns the audit entry for an action on the named type.
+type Auditor func(action, name string) *surehook.AuditEntry
+
+// Save stores a type without validating it, and sets its times.
+func (c *Catalog) Save(ctx context.Context, t *surehook.EventType, audit Auditor) error {
+	return c.write(ctx, audit, storage.EventTypeWrite{Type: t})
+}
+
+// Delete deletes a type, or returns a NotFound error.
+func (c *Catalog) Delete(ctx context.Context, name string, audit Auditor) error {
+	return c.write(ctx, audit, storage.EventTypeWrite{Type: &surehook.EventType{Name: name}, Delete: true})
+}
+
+// write makes and audits the changes in one transaction. They apply on this node when it returns.
+func (c *Catalog) write(ctx context.Context, audit Auditor, writes ...storage.EventTypeWrite) error {
+	for i, w := range writes {
+		action := "event_type.put"
+		if w.Delete {
+			action = "event_type.delete"
+		}
+		writes[i].Audit = audit(action, w.Type.Name)
+	}
+	if err := c.opt.Types.Write(ctx, writes); err != nil {
+		return err
+	}
+	c.reloading.Lock() // a reload that began before the change must not be cached after it
+	defer c.reloading.Unlock()
+	c.cached.Store(nil)
+	return nil
+}
