@@ -2,6 +2,7 @@ package service
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
@@ -143,4 +144,3 @@ func (s *Service) eachEndpoint(ctx context.Context, visit func(*surehook.Endpoin
 		}
 	}
 }
-

@@ -192,4 +192,3 @@ const (
 	actionRemove = "remove"
 	actionNone   = "none"
 )
-

@@ -154,7 +154,6 @@ func (t *adminTx) ConfigChanged() error {
 
 func (t *adminTx) Lock(name string) error             { return t.s.exclude(t.ctx, t.tx, name) }
 func (t *adminTx) PartnerChanged(tenant string) error { return t.s.partnerChanged(t.ctx, t.tx, tenant) }
-func (t *adminTx) EndpointChanged(key int64) error    { return t.s.bumpConfig(t.ctx, t.tx, key) }
 func (t *adminTx) LockClaims(endpoint int64) error    { return t.s.excludeClaims(t.ctx, t.tx, endpoint) }
 func (t *adminTx) Unseal(e *surehook.Endpoint)        { t.s.vault.Open(e) }
 
@@ -173,13 +172,6 @@ func (t *adminTx) Seal(e *surehook.Endpoint) (*surehook.Endpoint, error) {
 func (t *adminTx) Enqueue(e *surehook.Event) error {
 	_, err := t.s.putOutbox(t.ctx, t.tx, e)
 	return err
-}
-
-func (t *adminTx) DropEndpoint(key int64) error {
-	if _, err := t.Now(); err != nil {
-		return err
-	}
-	return t.s.dropEndpoints(t.ctx, t.tx, []int64{key}, t.now)
 }
 
 func (t *adminTx) ReleaseParked(endpoint int64, now time.Time) error {

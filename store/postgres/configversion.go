@@ -24,13 +24,12 @@ func (s *Store) nextConfig(ctx context.Context, tx pgx.Tx) (version int64, err e
 	return version, err
 }
 
-// bumpConfig marks an endpoint as changed, in the transaction that changes it
-// and has its row locked.
-func (s *Store) bumpConfig(ctx context.Context, tx pgx.Tx, endpoint int64) error {
-	v, err := s.nextConfig(ctx, tx)
+// EndpointChanged implements admin.Tx.
+func (t *adminTx) EndpointChanged(keys ...int64) error {
+	version, err := t.s.nextConfig(t.ctx, t.tx)
 	if err != nil {
 		return err
 	}
-	_, err = tx.Exec(ctx, s.q(`UPDATE surehook.endpoints SET changed = $2 WHERE key = $1`), endpoint, v)
+	_, err = t.Exec(`UPDATE surehook.endpoints SET changed = $2 WHERE key = ANY($1)`, keys, version)
 	return err
 }

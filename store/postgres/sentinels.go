@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -12,41 +11,24 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// dropEndpoints removes endpoints, which are locked, with what is theirs. What goes with
-// a sentinel is bounded, to about twice row.KnownEvents.
-func (s *Store) dropEndpoints(ctx context.Context, tx pgx.Tx, keys []int64, now int64) error {
-	if _, err := tx.Exec(ctx, s.q(`SELECT 1 FROM surehook.sentinels WHERE endpoint_key = ANY($1) ORDER BY endpoint_key FOR UPDATE`), keys); err != nil {
+// CancelWatches implements admin.Tx.
+func (t *adminTx) CancelWatches(endpoints []int64) error {
+	if _, err := t.Now(); err != nil {
 		return err
 	}
-	if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.endpoints SET deleted = true, enabled = false, version = version + 1, updated_at = $2 WHERE key = ANY($1)`), keys, now); err != nil {
-		return err
-	}
-	if err := s.cancelWatches(ctx, tx, keys, now); err != nil {
-		return err
-	}
-	for _, table := range []string{`endpoint_secrets`, `sentinels`, `sentinel_events`} {
-		if _, err := tx.Exec(ctx, s.q(`DELETE FROM surehook.`+table+` WHERE endpoint_key = ANY($1)`), keys); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// cancelWatches has sentinels' watches cancelled. The sentinels are locked.
-func (s *Store) cancelWatches(ctx context.Context, tx pgx.Tx, endpoints []int64, now int64) error {
-	ids, err := s.ids.take(ctx, tx, len(endpoints))
+	ids, err := t.s.ids.take(t.ctx, t.tx, len(endpoints))
 	if err != nil {
 		return err
 	}
 	for i := range ids {
-		ids[i] = keyOf(now, ids[i])
+		ids[i] = keyOf(t.now, ids[i])
 	}
-	_, err = tx.Exec(ctx, s.q(`WITH w AS (
+	_, err = t.Exec(`WITH w AS (
 			SELECT x.key, n.endpoint_key, n.provider, n.watch FROM unnest($1::bigint[], $2::bigint[]) x(endpoint_key, key)
 			JOIN surehook.sentinels n ON n.endpoint_key = x.endpoint_key WHERE n.watch <> ''
 		), c AS (
 			INSERT INTO surehook.watch_cancels (key, provider, watch, tries, retry_at) SELECT key, provider, watch, 0, 0 FROM w
-		) UPDATE surehook.sentinels n SET watch = '' FROM w WHERE n.endpoint_key = w.endpoint_key`), endpoints, ids)
+		) UPDATE surehook.sentinels n SET watch = '' FROM w WHERE n.endpoint_key = w.endpoint_key`, endpoints, ids)
 	return err
 }
 
@@ -222,97 +204,6 @@ func (s *Store) Sight(ctx context.Context, ev *surehook.Event, targets []surehoo
 		return tx.SendBatch(ctx, rest).Close()
 	})
 	return out, err
-}
-
-// EndSentinels implements surehook.Sentinels. Endpoints are locked before
-// sentinels, as whoever changes an endpoint does.
-func (s *Store) EndSentinels(ctx context.Context, limit int) (int, bool, error) {
-	ended, more := 0, false
-	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		ended, more = 0, false
-		keys, err := collect(ctx, tx, pgx.RowTo[int64], s.q(`(SELECT endpoint_key FROM surehook.sentinels WHERE until_kind = 'at' AND status <> 'expired'
-			AND until_at <= surehook.clock() ORDER BY until_at LIMIT $1) UNION (SELECT endpoint_key FROM surehook.sentinels WHERE NOT settled ORDER BY endpoint_key LIMIT $1)`), limit)
-		if err != nil || len(keys) == 0 {
-			return err
-		}
-		now, err := s.now(ctx, tx)
-		if err != nil {
-			return err
-		}
-		if _, err := tx.Exec(ctx, s.q(`SELECT 1 FROM surehook.endpoints WHERE key = ANY($1) ORDER BY key FOR NO KEY UPDATE`), keys); err != nil {
-			return err
-		}
-		if _, err := tx.Exec(ctx, s.q(`SELECT 1 FROM surehook.sentinels WHERE endpoint_key = ANY($1) ORDER BY endpoint_key FOR UPDATE`), keys); err != nil {
-			return err
-		}
-		over, err := collect(ctx, tx, pgx.RowTo[int64], s.q(`UPDATE surehook.sentinels SET status = 'expired', ended = 'at', settled = false, ended_at = $2
-			WHERE endpoint_key = ANY($1) AND until_kind = 'at' AND status <> 'expired' AND until_at <= $2 RETURNING endpoint_key`), keys, now)
-		if err != nil {
-			return err
-		}
-		if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.endpoints SET enabled = false, disabled_reason = $2, version = version + 1, updated_at = $3
-			WHERE key = ANY($1) AND NOT deleted`), over, surehook.ReasonExpired, now); err != nil {
-			return err
-		}
-		if keys, err = collect(ctx, tx, pgx.RowTo[int64], s.q(`UPDATE surehook.sentinels SET settled = true WHERE endpoint_key = ANY($1) AND NOT settled RETURNING endpoint_key`), keys); err != nil || len(keys) == 0 {
-			return err // another node was here
-		}
-		if err := s.cancelWatches(ctx, tx, keys, now); err != nil {
-			return err
-		}
-		ended, more = len(keys), len(keys) >= limit
-		return s.bumpAll(ctx, tx, keys)
-	})
-	return ended, more, err
-}
-
-// ReapSentinels implements surehook.Sentinels.
-func (s *Store) ReapSentinels(ctx context.Context, ended time.Duration, limit int, a *surehook.AuditEntry) (int, bool, error) {
-	reaped, more := 0, false
-	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		reaped, more = 0, false
-		now, err := s.now(ctx, tx)
-		if err != nil {
-			return err
-		}
-		var keys []int64
-		eps, err := collect(ctx, tx, pgx.RowToStructByPos[reapedEndpoint], s.q(`SELECT key, id, tenant FROM surehook.endpoints e WHERE NOT deleted AND key = ANY (ARRAY(
-			SELECT n.endpoint_key FROM surehook.sentinels n WHERE n.ended_at > 0 AND n.ended_at <= $1 AND n.settled AND NOT EXISTS (
-				SELECT FROM surehook.sentinel_events x JOIN surehook.pending p ON p.event_key = x.event_key AND p.endpoint_key = x.endpoint_key WHERE x.endpoint_key = n.endpoint_key OFFSET 0)
-			ORDER BY n.ended_at LIMIT $2)) ORDER BY key FOR NO KEY UPDATE`), now-ended.Milliseconds(), limit)
-		if err != nil || len(eps) == 0 {
-			return err
-		}
-		for _, ep := range eps {
-			keys = append(keys, ep.Key)
-			entry := *a
-			entry.Target, entry.Tenant = ep.ID, ep.Tenant
-			if err := s.putAudit(ctx, tx, now, &entry); err != nil {
-				return err
-			}
-		}
-		if err := s.dropEndpoints(ctx, tx, keys, now); err != nil {
-			return err
-		}
-		reaped, more = len(keys), len(keys) == limit
-		return s.bumpAll(ctx, tx, keys)
-	})
-	return reaped, more, err
-}
-
-type reapedEndpoint struct {
-	Key        int64
-	ID, Tenant string
-}
-
-// bumpAll marks endpoints as changed, under one new version.
-func (s *Store) bumpAll(ctx context.Context, tx pgx.Tx, endpoints []int64) error {
-	version, err := s.nextConfig(ctx, tx)
-	if err != nil {
-		return err
-	}
-	_, err = tx.Exec(ctx, s.q(`UPDATE surehook.endpoints SET changed = $2 WHERE key = ANY($1)`), endpoints, version)
-	return err
 }
 
 // TrimSentinel implements surehook.Sentinels. Mostly a count says that there is nothing

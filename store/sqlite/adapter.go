@@ -19,7 +19,7 @@ import (
 var dialect = strings.NewReplacer(
 	"surehook.", "", "$", "?",
 	"= true", "= 1", "= false", "= 0", ` COLLATE "C"`, "",
-	"= ANY(", "IN (SELECT value FROM json_each(", "::bigint[])", "))", "::text[])", "))", "/*unindexed*/", "+",
+	"= ANY(", "IN (SELECT value FROM json_each(", "::bigint[])", "))", "::text[])", "))", "/*unindexed*/", "+", " OFFSET 0)", ")",
 	" FOR NO KEY UPDATE OF r", "", " FOR NO KEY UPDATE", "", " FOR UPDATE SKIP LOCKED", "", " FOR UPDATE", "", " FOR SHARE", "",
 )
 
@@ -143,13 +143,23 @@ func (t *adminTx) Lock(string) error               { return nil }
 func (t *adminTx) AllowTenantSuspension() error    { return nil }
 func (t *adminTx) ConfigChanged() error            { return t.s.configChanged(t.c) }
 func (t *adminTx) PartnerChanged(id string) error  { return t.s.partnerChanged(t.c, id) }
-func (t *adminTx) EndpointChanged(key int64) error { return t.s.bumpConfig(t.c, key) }
-func (t *adminTx) DropEndpoint(key int64) error    { return t.s.dropEndpoint(t.c, key) }
 func (t *adminTx) Enqueue(e *surehook.Event) error { return t.s.putOutbox(t.c, e) }
 func (t *adminTx) LockClaims(int64) error          { return nil }
 func (t *adminTx) Unseal(e *surehook.Endpoint)     { t.s.vault.Open(e) }
 
 func (t *adminTx) Seal(e *surehook.Endpoint) (*surehook.Endpoint, error) { return t.s.vault.Sealed(e) }
+
+func (t *adminTx) EndpointChanged(keys ...int64) error {
+	if err := t.s.bumpConfig(t.c, keys[0]); err != nil {
+		return err
+	}
+	for _, key := range keys[1:] {
+		if _, err := t.c.exec(`UPDATE endpoints SET changed = ? WHERE key = ?`, t.s.config.Load(), key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 func (t *adminTx) ReleaseParked(endpoint int64, now time.Time) error {
 	return disorder(t.c, endpoint, now)

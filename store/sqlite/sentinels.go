@@ -7,35 +7,18 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// dropEndpoint removes an endpoint with what is its own. What goes with a sentinel is
-// bounded, to about twice row.KnownEvents.
-func (s *Store) dropEndpoint(c *conn, endpoint int64) error {
-	if _, err := c.exec(`UPDATE endpoints SET deleted = 1, enabled = 0, version = version + 1, updated_at = ? WHERE key = ?`, s.now(), endpoint); err != nil {
-		return err
-	}
-	if err := s.cancelWatch(c, endpoint); err != nil {
-		return err
-	}
-	for _, table := range []string{`endpoint_secrets`, `sentinels`, `sentinel_events`} {
-		if _, err := c.exec(`DELETE FROM `+table+` WHERE endpoint_key = ?`, endpoint); err != nil {
+// CancelWatches implements admin.Tx.
+func (t *adminTx) CancelWatches(endpoints []int64) error {
+	for _, endpoint := range endpoints {
+		if _, err := t.c.exec(`INSERT INTO watch_cancels (key, provider, watch, tries, retry_at)
+			SELECT ?, provider, watch, 0, 0 FROM sentinels WHERE endpoint_key = ? AND watch <> ''`, t.s.keys.take(1), endpoint); err != nil {
 			return err
 		}
 	}
-	return nil
-}
-
-// cancelWatch has a sentinel's watch cancelled.
-func (s *Store) cancelWatch(c *conn, endpoint int64) error {
-	n, err := c.exec(`INSERT INTO watch_cancels (key, provider, watch, tries, retry_at)
-		SELECT ?, provider, watch, 0, 0 FROM sentinels WHERE endpoint_key = ? AND watch <> ''`, s.keys.take(1), endpoint)
-	if err != nil || n == 0 {
-		return err
-	}
-	_, err = c.exec(`UPDATE sentinels SET watch = '' WHERE endpoint_key = ?`, endpoint)
+	_, err := t.c.exec(`UPDATE sentinels SET watch = '' WHERE endpoint_key IN (SELECT value FROM json_each(?)) AND watch <> ''`, endpoints)
 	return err
 }
 
@@ -96,75 +79,6 @@ func (s *Store) Sight(_ context.Context, ev *surehook.Event, targets []surehook.
 	return out, err
 }
 
-// EndSentinels implements surehook.Sentinels.
-func (s *Store) EndSentinels(_ context.Context, limit int) (int, bool, error) {
-	var ended []int64
-	more := false
-	err := s.change(func(c *conn) error {
-		ended, more = ended[:0], false
-		now := s.now()
-		over, err := c.int64s(`SELECT endpoint_key FROM sentinels WHERE until_kind = 'at' AND status <> 'expired' AND until_at <= ? ORDER BY until_at LIMIT ?`, now, limit)
-		if err != nil {
-			return err
-		}
-		for _, key := range over {
-			if _, err := c.exec(`UPDATE sentinels SET status = 'expired', ended = 'at', settled = 0, ended_at = ? WHERE endpoint_key = ?`, now, key); err != nil {
-				return err
-			}
-			if _, err := c.exec(`UPDATE endpoints SET enabled = 0, disabled_reason = ?, version = version + 1, updated_at = ? WHERE key = ? AND deleted = 0`,
-				surehook.ReasonExpired, now, key); err != nil {
-				return err
-			}
-		}
-		if ended, err = c.int64s(`SELECT endpoint_key FROM sentinels WHERE settled = 0 ORDER BY endpoint_key LIMIT ?`, limit); err != nil {
-			return err
-		}
-		for _, key := range ended {
-			if err := s.cancelWatch(c, key); err != nil {
-				return err
-			}
-			if _, err := c.exec(`UPDATE sentinels SET settled = 1 WHERE endpoint_key = ?`, key); err != nil {
-				return err
-			}
-		}
-		more = len(over) == limit || len(ended) == limit
-		return s.bumpAll(c, ended)
-	})
-	return len(ended), more, err
-}
-
-// ReapSentinels implements surehook.Sentinels.
-func (s *Store) ReapSentinels(_ context.Context, ended time.Duration, limit int, a *surehook.AuditEntry) (int, bool, error) {
-	var reaped []int64
-	err := s.change(func(c *conn) error {
-		var err error
-		reaped, err = c.int64s(`SELECT n.endpoint_key FROM sentinels n JOIN endpoints e ON e.key = n.endpoint_key AND e.deleted = 0
-			WHERE n.ended_at > 0 AND n.ended_at <= ? AND n.settled = 1 AND NOT EXISTS (
-				SELECT 1 FROM sentinel_events x JOIN pending p ON p.event_key = x.event_key AND p.endpoint_key = x.endpoint_key WHERE x.endpoint_key = n.endpoint_key)
-			ORDER BY n.ended_at LIMIT ?`, s.now().Add(-ended), limit)
-		if err != nil {
-			return err
-		}
-		for _, key := range reaped {
-			entry := *a
-			if _, err := c.one(`SELECT id, tenant FROM endpoints WHERE key = ?`, []any{key}, func(st *sqlite3.Stmt) error {
-				entry.Target, entry.Tenant = st.ColumnText(0), st.ColumnText(1)
-				return nil
-			}); err != nil {
-				return err
-			}
-			if err := admin.Audit(s.adminTx(c), &entry); err != nil {
-				return err
-			}
-			if err := s.dropEndpoint(c, key); err != nil {
-				return err
-			}
-		}
-		return s.bumpAll(c, reaped)
-	})
-	return len(reaped), err == nil && len(reaped) == limit, err
-}
-
 // TrimSentinel implements surehook.Sentinels. Mostly a count says that there is nothing
 // to do.
 func (s *Store) TrimSentinel(_ context.Context, endpoint int64, most, limit int) (int, bool, error) {
@@ -189,20 +103,4 @@ func (s *Store) TrimSentinel(_ context.Context, endpoint int64, most, limit int)
 		return s.end(c, rows, surehook.SentinelFull, now, true, len(rows))
 	})
 	return ended, more, err
-}
-
-// bumpAll marks endpoints as changed, under one new version.
-func (s *Store) bumpAll(c *conn, endpoints []int64) error {
-	if len(endpoints) == 0 {
-		return nil
-	}
-	if err := s.bumpConfig(c, endpoints[0]); err != nil {
-		return err
-	}
-	for _, key := range endpoints[1:] {
-		if _, err := c.exec(`UPDATE endpoints SET changed = ? WHERE key = ?`, s.config.Load(), key); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -1,8 +1,11 @@
 package catalog
 
 import (
+	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
@@ -127,4 +130,3 @@ func checkTypeSchema(ctx context.Context, schema []byte) error {
 	}
 	return nil
 }
-

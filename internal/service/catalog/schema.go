@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -193,4 +194,3 @@ func pointer(tokens []string) string {
 	}
 	return accept.ClipPath(b.String())
 }
-

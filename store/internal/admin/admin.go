@@ -3,9 +3,9 @@
 //
 // Statements are written for PostgreSQL, in a subset that the SQLite adapter can
 // translate by replacing text: the surehook. prefix, surehook.clock(), $n parameters,
-// = ANY($n::bigint[]), = ANY($n::text[]) and row locks. Compare booleans with "= true" or
-// "= false", so that SQLite can use its partial indexes. Anything else that differs is a
-// method of DB or Tx.
+// = ANY($n::bigint[]), = ANY($n::text[]), a subquery's OFFSET 0 and row locks. Compare
+// booleans with "= true" or "= false", so that SQLite can use its partial indexes. Anything
+// else that differs is a method of DB or Tx.
 package admin
 
 import (
@@ -71,8 +71,8 @@ type Tx interface {
 	ConfigChanged() error
 	// PartnerChanged is ConfigChanged for a tenant whose partner or status has changed.
 	PartnerChanged(tenant string) error
-	// EndpointChanged is ConfigChanged for a locked endpoint.
-	EndpointChanged(key int64) error
+	// EndpointChanged is ConfigChanged for one or more locked endpoints, which get the same version.
+	EndpointChanged(keys ...int64) error
 
 	// AllowTenantSuspension fails while a registered node would ignore a tenant's suspension.
 	// After it succeeds, no such node can register.
@@ -82,8 +82,8 @@ type Tx interface {
 	Seal(e *surehook.Endpoint) (*surehook.Endpoint, error)
 	// Unseal decrypts an endpoint's credentials in place.
 	Unseal(e *surehook.Endpoint)
-	// DropEndpoint marks a locked endpoint as deleted, and removes its secrets and sentinel.
-	DropEndpoint(key int64) error
+	// CancelWatches queues the cancellation of the watches of locked sentinels, and clears them.
+	CancelWatches(endpoints []int64) error
 
 	// LockClaims blocks claims for an ordered endpoint until the transaction ends.
 	LockClaims(endpoint int64) error

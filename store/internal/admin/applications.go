@@ -166,12 +166,12 @@ func dropEndpointsOf(tx Tx, tenant string) ([]int64, error) {
 	if err != nil {
 		return nil, err
 	}
-	report := func(key int64) error { return emit(tx, key, surehook.TypeEndpointDeleted, surehook.OperationalData{}) }
-	for _, step := range []func(int64) error{tx.DropEndpoint, report} {
-		for _, key := range keys {
-			if err := step(key); err != nil {
-				return nil, err
-			}
+	if err := dropEndpoints(tx, keys); err != nil {
+		return nil, err
+	}
+	for _, key := range keys {
+		if err := emit(tx, key, surehook.TypeEndpointDeleted, surehook.OperationalData{}); err != nil {
+			return nil, err
 		}
 	}
 	return keys, nil

@@ -230,7 +230,7 @@ func (s Store) DeleteEndpoint(ctx context.Context, id string, a *surehook.AuditE
 		if err != nil {
 			return err
 		}
-		if err := tx.DropEndpoint(key); err != nil {
+		if err := dropEndpoints(tx, []int64{key}); err != nil {
 			return err
 		}
 		if err := emit(tx, key, surehook.TypeEndpointDeleted, surehook.OperationalData{}); err != nil {
@@ -238,6 +238,30 @@ func (s Store) DeleteEndpoint(ctx context.Context, id string, a *surehook.AuditE
 		}
 		return recordEndpointChange(tx, key, a)
 	})
+}
+
+// dropEndpoints marks locked endpoints as deleted, and removes their secrets and sentinels.
+// A sentinel has at most about twice row.KnownEvents rows.
+func dropEndpoints(tx Tx, keys []int64) error {
+	now, err := tx.Now()
+	if err != nil {
+		return err
+	}
+	if _, err := tx.Exec(lockSentinels, keys); err != nil {
+		return err
+	}
+	if _, err := tx.Exec(`UPDATE surehook.endpoints SET deleted = true, enabled = false, version = version + 1, updated_at = $2 WHERE key = ANY($1::bigint[])`, keys, now); err != nil {
+		return err
+	}
+	if err := tx.CancelWatches(keys); err != nil {
+		return err
+	}
+	for _, table := range []string{`endpoint_secrets`, `sentinels`, `sentinel_events`} {
+		if _, err := tx.Exec(`DELETE FROM surehook.`+table+` WHERE endpoint_key = ANY($1::bigint[])`, keys); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // recordEndpointChange is the last write when an endpoint is created, updated or deleted.
