@@ -1,11 +1,9 @@
 package postgres
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strconv"
 	"time"
@@ -304,80 +302,36 @@ var unsent = missed + ` AND NOT ` + hasAttempt(3)
 const latestStatus = `(SELECT x.status FROM surehook.attempts x WHERE x.event_key = e.key AND x.endpoint_key = $3 AND x.flags = 0
 	AND x.key >= e.key - ` + keyHour + ` ORDER BY x.key DESC LIMIT 1)`
 
-// Replayable implements surehook.Replays. An event is looked for where its key must
-// be if it was accepted about when it occurred; before and behind that, by when it
-// occurred, among those of which that isn't so.
+// Replayable implements surehook.Replays.
 func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.ReplayFilter, after int64, limit int) ([]*surehook.Event, error) {
 	sql, ok := replayableBy[f.Status]
 	if !ok {
 		return nil, surehook.Invalid("status", "must be missed, dead, failed or succeeded")
 	}
-	q := replaySearch{s: s, window: f.Window, args: append(windowArgs(f.Window), endpoint), first: -1 << 62, last: maxKey, after: after, limit: limit}
-	q.windowTime = row.WindowTime(f)
-	q.lastKey = cmp.Or(f.LastKey, math.MaxInt64)
-	q.scope = surehook.Viewer{Tenant: f.Tenant, Partner: f.Partner}
-	low, high := int64(0), maxKey
-	if !f.Since.IsZero() {
-		q.first = row.CeilMillis(f.Since)
-	}
+	search := admin.ReplaySearch{SQL: sql, OutlierSQL: oddBy[f.Status], High: maxKey, Newest: maxKey}
 	if from := row.SearchFrom(f); !from.IsZero() {
-		low = lowKey(from.Add(-oddness))
+		search.Low = lowKey(from.Add(-oddness))
 	}
 	if !f.Until.IsZero() {
-		high, q.last = highKey(f.Until.Add(oddness)), row.CeilMillis(f.Until)
+		search.High = highKey(f.Until.Add(oddness))
 	}
-	oddly := oddBy[f.Status]
-	if oddly == "" { // few rows have this status: all are looked through
-		err := q.find(ctx, sql, maxKey, false)
-		return q.out, err
-	}
-	if err := q.find(ctx, oddly, low-1, false); err != nil {
-		return nil, err
-	}
-	q.after = max(q.after, low-1)
-	if err := q.find(ctx, sql, high, true); err != nil {
-		return nil, err
-	}
-	q.after = max(q.after, high)
-	err := q.find(ctx, oddly, maxKey, false)
-	return q.out, err
-}
-
-// replaySearch gathers events in the order of their keys.
-type replaySearch struct {
-	s           *Store
-	window      surehook.Window
-	windowTime  int64
-	scope       surehook.Viewer
-	args        []any // but for the bounds
-	first, last int64 // of the time
-	after       int64
-	lastKey     int64
-	limit       int
-	out         []*surehook.Event
-}
-
-// find goes on up to a key: at once, or a chunk of events in each snapshot.
-func (q *replaySearch) find(ctx context.Context, sql string, upTo int64, chunked bool) error {
-	upTo = min(upTo, q.lastKey)
-	for q.after < upTo && len(q.out) < q.limit {
-		if err := q.s.read(ctx, func(tx pgx.Tx) error {
-			end := upTo
-			if chunked {
+	scope := surehook.Viewer{Tenant: f.Tenant, Partner: f.Partner}
+	search.Read = func(step admin.ReplayStep) (found []*surehook.Event, end int64, err error) {
+		err = s.read(ctx, func(tx pgx.Tx) (err error) {
+			end = step.UpTo
+			if !step.Outliers && search.OutlierSQL != "" {
 				chunkEnd, args := row.InScope(`SELECT coalesce((SELECT key FROM surehook.events e WHERE key > $1 AND key <= $2`+row.EventScope+`
-					ORDER BY key OFFSET $3 LIMIT 1), $2)`, []any{q.after, upTo, replayChunk - 1}, "$", q.scope)
-				if err := tx.QueryRow(ctx, q.s.q(chunkEnd), args...).Scan(&end); err != nil {
+					ORDER BY key OFFSET $3 LIMIT 1), $2)`, []any{step.After, step.UpTo, replayChunk - 1}, "$", scope)
+				if err := tx.QueryRow(ctx, s.q(chunkEnd), args...).Scan(&end); err != nil {
 					return err
 				}
 			}
-			args := slices.Concat(q.args, []any{q.after, end, q.first, q.last, q.limit - len(q.out), q.windowTime})
-			scoped, args := row.InScope(row.InWindow(sql, q.window), args, "$", q.scope)
-			found, err := collect(ctx, tx, scanEvent, q.s.q(scoped), args...)
-			q.out, q.after = append(q.out, found...), end
+			args := append(windowArgs(f.Window), endpoint, step.After, end, step.Since, step.Until, step.Limit, row.WindowTime(f))
+			scoped, args := row.InScope(row.InWindow(step.SQL, f.Window), args, "$", scope)
+			found, err = collect(ctx, tx, scanEvent, s.q(scoped), args...)
 			return err
-		}); err != nil {
-			return err
-		}
+		})
+		return found, end, err
 	}
-	return nil
+	return search.Run(f, after, limit)
 }

@@ -1,11 +1,9 @@
 package sqlite
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
@@ -204,9 +202,7 @@ var unsent = missed + ` AND NOT ` + hasAttempt(3)
 // latestStatus is that of the last attempt that counted.
 const latestStatus = `(SELECT x.status FROM attempts x WHERE x.event_key = e.key AND x.endpoint_key = ?4 AND x.flags = 0 ORDER BY +x.key DESC LIMIT 1)`
 
-// Replayable implements surehook.Replays. An event is looked for where its key must
-// be if it was accepted about when it occurred; before and behind that, by when it
-// occurred, among those of which that isn't so.
+// Replayable implements surehook.Replays.
 func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.ReplayFilter, after int64, limit int) ([]*surehook.Event, error) {
 	sql, ok := replayableBy[f.Status]
 	if !ok {
@@ -217,61 +213,23 @@ func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.Repla
 		return nil, err
 	}
 	now := at(min(millis(s.now()), row.WindowTime(f)))
-	q := replaySearch{s: s, window: f.Window, args: append(windowArgs(now, f.Window), endpoint), first: -1 << 62, last: 1 << 62, after: after, limit: limit}
-	q.lastKey = cmp.Or(f.LastKey, math.MaxInt64)
-	q.scope = surehook.Viewer{Tenant: f.Tenant, Partner: f.Partner}
-	if !f.Since.IsZero() {
-		q.first = row.CeilMillis(f.Since)
-	}
-	if !f.Until.IsZero() {
-		q.last = row.CeilMillis(f.Until)
-	}
-	oddly := oddBy[f.Status]
-	if oddly == "" { // few rows have this status: all are looked through
-		low, high = 0, newest
-	} else if err := q.find(ctx, oddly, low-1, low); err != nil {
-		return nil, err
-	}
-	q.after = max(q.after, low-1)
-	if err := q.find(ctx, sql, high, chunkFor(f.Status)); err != nil {
-		return nil, err
-	}
-	if q.after = max(q.after, high); oddly != "" && q.after < newest {
-		err = q.find(ctx, oddly, newest, newest)
-	}
-	return q.out, err
-}
-
-// replaySearch gathers events in the order of their keys.
-type replaySearch struct {
-	s           *Store
-	window      surehook.Window
-	scope       surehook.Viewer
-	args        []any // but for the bounds
-	first, last int64 // of the time
-	after       int64
-	lastKey     int64
-	limit       int
-	out         []*surehook.Event
-}
-
-// find goes on up to a key, a chunk in each snapshot.
-func (q *replaySearch) find(ctx context.Context, sql string, upTo, chunk int64) error {
-	upTo = min(upTo, q.lastKey)
-	for ; q.after < upTo && len(q.out) < q.limit; q.after += min(chunk, upTo-q.after) {
-		args := slices.Concat(q.args, []any{q.after, q.after + min(chunk, upTo-q.after), q.first, q.last, q.limit - len(q.out)})
-		scoped, args := row.InScope(row.InWindow(sql, q.window), args, "?", q.scope)
-		if err := q.s.read(ctx, func(c *conn) error {
+	read := func(step admin.ReplayStep) (found []*surehook.Event, end int64, err error) {
+		end = step.UpTo
+		if !step.Outliers {
+			end = step.After + min(chunkFor(f.Status), step.UpTo-step.After)
+		}
+		args := append(windowArgs(now, f.Window), endpoint, step.After, end, step.Since, step.Until, step.Limit)
+		scoped, args := row.InScope(row.InWindow(step.SQL, f.Window), args, "?", surehook.Viewer{Tenant: f.Tenant, Partner: f.Partner})
+		err = s.read(ctx, func(c *conn) error {
 			return c.each(scoped, args, func(st *sqlite3.Stmt) error {
 				e, err := scanEvent(st, 0)
-				q.out = append(q.out, e)
+				found = append(found, e)
 				return err
 			})
-		}); err != nil {
-			return err
-		}
+		})
+		return found, end, err
 	}
-	return nil
+	return admin.ReplaySearch{SQL: sql, OutlierSQL: oddBy[f.Status], Low: low, High: high, Newest: newest, Read: read}.Run(f, after, limit)
 }
 
 // replayRange bounds the keys of those events of a window that were accepted about
