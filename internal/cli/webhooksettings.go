@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"encoding/json"
 	"maps"
 	"slices"
 	"strconv"
@@ -89,25 +90,9 @@ func (r *receiverFlags) patch(ctx context.Context, api *client.Client, id string
 	if err := r.read(files, &in); err != nil {
 		return err
 	}
-	if in.Filter != "" {
-		p.Filter = &in.Filter
+	if err := copyGivenSettings(p, in); err != nil {
+		return err
 	}
-	if in.Transform != "" {
-		p.Transform = &in.Transform
-	}
-	if in.RequestTransform != "" {
-		p.RequestTransform = &in.RequestTransform
-	}
-	if len(in.SuccessStatuses) > 0 {
-		p.SuccessStatuses = &in.SuccessStatuses
-	}
-	if len(in.Metadata) > 0 {
-		p.Metadata = &in.Metadata
-	}
-	if in.Method != "" {
-		p.Method = &in.Method
-	}
-	p.Batch = in.Batch
 	if err := keepBatchSettings(ctx, api, id, p.Batch); err != nil {
 		return err
 	}
@@ -115,7 +100,6 @@ func (r *receiverFlags) patch(ctx context.Context, api *client.Client, id string
 	if err != nil {
 		return err
 	}
-	p.OAuth2, p.BasicAuth, p.TLS, p.SecondarySignature = in.OAuth2, in.BasicAuth, in.TLS, in.SecondarySignature
 	if p.Clear, err = r.clearedFields(files.flags); err != nil || p.TLS == nil {
 		return err
 	}
@@ -124,6 +108,15 @@ func (r *receiverFlags) patch(ctx context.Context, api *client.Client, id string
 	}
 	p.Clear = slices.DeleteFunc(p.Clear, func(field string) bool { return field == "tls" })
 	return nil
+}
+
+// copyGivenSettings relies on both types having the same JSON fields, and omitting empty ones.
+func copyGivenSettings(p *client.WebhookPatch, in client.WebhookInput) error {
+	given, err := json.Marshal(in)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(given, p)
 }
 
 func (r *receiverFlags) clearedFields(f *pflag.FlagSet) (fields []string, err error) {

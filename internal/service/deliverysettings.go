@@ -9,7 +9,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/endpointsettings"
 )
 
 // DeliverySettings are the endpoint settings that have the same form in a request that creates
@@ -37,34 +37,23 @@ func (WebhookView) TransformSchema(_ huma.Registry, s *huma.Schema) *huma.Schema
 	return s
 }
 
-func (v *WebhookView) setDeliverySettings(d DeliverySettings) {
-	v.DeliverySettings = d
-	if !slices.Contains(releasedMethods, any(d.Method)) {
-		v.HTTPMethod = d.Method
+func (v *WebhookView) setMethod(e *surehook.Endpoint) {
+	if e.Pulled() {
+		return
+	}
+	v.Method = cmp.Or(e.Method, http.MethodPost)
+	if !slices.Contains(releasedMethods, any(v.Method)) {
+		v.HTTPMethod = v.Method
 		v.Method = ""
 	}
 }
 
-func (d *DeliverySettings) copyTo(w *engine.Webhook) {
-	w.Filter = d.Filter
-	w.Transform = d.Transform
-	w.RequestTransform = d.RequestTransform
-	w.SuccessStatuses = d.SuccessStatuses
-	w.Method = d.Method
-	w.Batch = d.Batch.domain()
-	w.Metadata = d.Metadata
-}
-
-func viewDeliverySettings(c *Principal, e *surehook.Endpoint) DeliverySettings {
-	return DeliverySettings{
-		Filter:           e.Filter,
-		Transform:        c.forManagers(e.Transform),
-		RequestTransform: c.forManagers(e.RequestTransform),
-		SuccessStatuses:  e.SuccessStatuses,
-		Method:           viewMethod(e),
-		Batch:            viewBatch(e.Batch),
-		Metadata:         e.Metadata,
+// readable returns an endpoint without the expressions that the caller may not read.
+func (c *Principal) readable(e *surehook.Endpoint) *surehook.Endpoint {
+	if c.May(surehook.PermWebhooksManage) {
+		return e
 	}
+	return endpointsettings.Conceal(e)
 }
 
 // DeliveryPatch changes DeliverySettings. It is a separate type because an update must
@@ -77,16 +66,6 @@ type DeliveryPatch struct {
 	Method           Optional[string]            `json:"method,omitempty" required:"false" doc:"The HTTP method of requests: POST, PUT, PATCH or DELETE. Null restores POST."`
 	Batch            Optional[Batch]             `json:"batch,omitempty" required:"false" doc:"Sends a JSON array of events in each request. Replaces the whole setting. Null removes it."`
 	Metadata         Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Your own keys and values, up to 4 KiB in total. Replaces the whole setting. Null removes it."`
-}
-
-func (d *DeliveryPatch) copyTo(p *engine.Patch) {
-	p.Filter = d.Filter.patch("")
-	p.Transform = d.Transform.patch("")
-	p.RequestTransform = d.RequestTransform.patch("")
-	p.SuccessStatuses = d.SuccessStatuses.patch(nil)
-	p.Method = d.Method.patch("")
-	p.Batch = patchBatch(d.Batch)
-	p.Metadata = d.Metadata.patch(nil)
 }
 
 // Batch makes an endpoint receive several events in each request.
@@ -122,11 +101,4 @@ func viewBatch(b surehook.Batch) *Batch {
 		return nil
 	}
 	return &Batch{MaxEvents: new(b.MaxEvents), MaxWaitMS: new(int(b.MaxWait.Milliseconds()))}
-}
-
-func viewMethod(e *surehook.Endpoint) string {
-	if e.Pulled() {
-		return ""
-	}
-	return cmp.Or(e.Method, http.MethodPost)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/endpointsettings"
 )
 
 // Feature is a part of the portal that a link can turn off.
@@ -18,10 +19,10 @@ type Feature string
 
 // The features that a portal link can turn off.
 const (
-	FeatureTransforms        Feature = "transforms"         // filter, transform, request_transform and their previews
-	FeatureAuthentication    Feature = "authentication"     // oauth2, basic_auth, tls and secondary_signature
-	FeatureDestinations      Feature = "destinations"       // SQS, S3 and EventBridge
-	FeatureOperationalEvents Feature = "operational_events" // the surehook:* event types
+	FeatureTransforms        Feature = endpointsettings.Transforms     // the expressions and their previews
+	FeatureAuthentication    Feature = endpointsettings.Authentication // receiver credentials
+	FeatureDestinations      Feature = endpointsettings.Destinations   // SQS, S3 and EventBridge
+	FeatureOperationalEvents Feature = "operational_events"            // the surehook:* event types
 )
 
 // featureNames has each feature's name in error messages.
@@ -39,6 +40,16 @@ func (Feature) Schema(huma.Registry) *huma.Schema {
 		schema.Enum = append(schema.Enum, string(f))
 	}
 	return schema
+}
+
+// TransformSchema implements huma.SchemaTransformer.
+func (PortalLinkInput) TransformSchema(_ huma.Registry, s *huma.Schema) *huma.Schema {
+	features := s.Properties["disabled_features"]
+	features.Description = fmt.Sprintf("Features that the customer can neither set nor change: transforms (%s), authentication (%s), "+
+		"destinations (AWS) and operational_events (surehook:* types). Endpoints keep their existing settings.",
+		strings.Join(endpointsettings.NamesIn(endpointsettings.Transforms), ", "),
+		strings.Join(endpointsettings.NamesIn(endpointsettings.Authentication), ", "))
+	return s
 }
 
 func checkFeatureNames(disabled []Feature) error {
@@ -115,72 +126,58 @@ func decodePortalRights(stored []string) (perms []string, disabled []Feature, er
 
 // checkFeatures refuses a new endpoint that uses a disabled feature.
 func (c *Principal) checkFeatures(b *WebhookInput) error {
-	expressions := cmp.Or(b.Filter, b.Transform, b.RequestTransform) != ""
-	credentials := b.OAuth2 != nil || b.BasicAuth != nil || b.TLS != nil || b.SecondarySignature != nil
-	return cmp.Or(
-		c.requireIf(expressions, FeatureTransforms),
-		c.requireIf(credentials, FeatureAuthentication),
-		c.requireIf(b.Destination != nil, FeatureDestinations),
-		c.requireIf(slices.ContainsFunc(b.EventTypes.Value, surehook.IsOperational), FeatureOperationalEvents),
-	)
+	for _, f := range c.disabled {
+		if endpointsettings.Uses(b, string(f)) {
+			return c.require(f)
+		}
+	}
+	return c.requireIf(slices.ContainsFunc(b.EventTypes.Value, surehook.IsOperational), FeatureOperationalEvents)
 }
 
 // restrictPatch refuses an update that sets or changes a disabled feature. It also takes
 // the removal of such a setting out of the patch, because a form that hides a field
 // submits it as empty.
 func (c *Principal) restrictPatch(ep *surehook.Endpoint, b *WebhookPatch) error {
-	return cmp.Or(c.keepTransforms(ep, b), c.keepAuthentication(ep, b), c.keepDestination(ep, b), c.keepOperationalTypes(ep, b))
+	for _, f := range c.disabled {
+		if err := c.keepSettings(f, ep, b); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(c.keepReceiver(ep, b.URL), c.keepOperationalTypes(ep, b))
 }
 
-func (c *Principal) keepTransforms(ep *surehook.Endpoint, b *WebhookPatch) error {
-	if c.Allows(FeatureTransforms) {
-		return nil
+// keepSettings removes a disabled feature's settings from a patch. It accepts only null, an
+// empty text and the stored text.
+func (c *Principal) keepSettings(f Feature, ep *surehook.Endpoint, b *WebhookPatch) error {
+	for _, setting := range endpointsettings.Of(string(f)) {
+		field := setting.In(b)
+		value, changes := field.Interface().(optional).given()
+		if text, ok := value.(string); ok && changes {
+			changes = text != "" && text != setting.In(ep).String()
+		}
+		if changes {
+			return c.require(f)
+		}
+		field.SetZero()
 	}
-	changes := func(given Optional[string], stored string) bool { return given.Value != "" && given.Value != stored }
-	if changes(b.Filter, ep.Filter) || changes(b.Transform, ep.Transform) || changes(b.RequestTransform, ep.RequestTransform) {
-		return c.require(FeatureTransforms)
-	}
-	b.Filter = Optional[string]{}
-	b.Transform = Optional[string]{}
-	b.RequestTransform = Optional[string]{}
 	return nil
 }
 
-// keepAuthentication also ties stored secrets to their server. Other customers move an
+// keepReceiver ties stored secrets and destinations to their URL. Other customers move an
 // endpoint by entering the secrets again, which this one cannot do.
-func (c *Principal) keepAuthentication(ep *surehook.Endpoint, b *WebhookPatch) error {
-	if c.Allows(FeatureAuthentication) {
+func (c *Principal) keepReceiver(ep *surehook.Endpoint, url *string) error {
+	if url == nil || *url == ep.URL {
 		return nil
 	}
-	if b.OAuth2.pointer() != nil || b.BasicAuth.pointer() != nil || b.TLS.pointer() != nil || b.SecondarySignature.pointer() != nil {
-		return c.require(FeatureAuthentication)
-	}
-	moves := b.URL != nil && !credential.SameOrigin(ep.URL, *b.URL)
-	if moves && presentsSecret(ep.Credentials) {
+	if !c.Allows(FeatureAuthentication) && presentsSecret(ep.Credentials) && !credential.SameOrigin(ep.URL, *url) {
 		return surehook.Invalid("url", "must keep its scheme, host and port, because the endpoint has credentials that cannot be changed in this portal")
 	}
-	b.OAuth2 = Optional[OAuth2Input]{}
-	b.BasicAuth = Optional[BasicAuthInput]{}
-	b.TLS = Optional[TLSInput]{}
-	b.SecondarySignature = Optional[SecondarySignatureInput]{}
-	return nil
+	return c.requireIf(ep.Credentials.Destination != nil, FeatureDestinations) // the URL names the queue or the bucket
 }
 
 // presentsSecret reports whether requests authenticate with a token, a password or a private key.
 func presentsSecret(stored surehook.Credentials) bool {
 	return stored.OAuth2 != nil || stored.BasicAuth != nil || stored.TLS != nil && stored.TLS.PrivateKey != ""
-}
-
-func (c *Principal) keepDestination(ep *surehook.Endpoint, b *WebhookPatch) error {
-	if c.Allows(FeatureDestinations) {
-		return nil
-	}
-	if b.Destination.pointer() != nil {
-		return c.require(FeatureDestinations)
-	}
-	b.Destination = Optional[DestinationInput]{}
-	moves := b.URL != nil && *b.URL != ep.URL // the URL names the queue or the bucket
-	return c.requireIf(moves && ep.Credentials.Destination != nil, FeatureDestinations)
 }
 
 func (c *Principal) keepOperationalTypes(ep *surehook.Endpoint, b *WebhookPatch) error {
@@ -206,7 +203,9 @@ func (c *Principal) keepOperationalTypes(ep *surehook.Endpoint, b *WebhookPatch)
 // to evaluate. The verdict of a saved filter stays available, because it explains why an
 // event was not sent.
 func (c *Principal) checkPreviewFeatures(ep *surehook.Endpoint, in *PreviewInput) error {
-	expressions := cmp.Or(in.Filter.Value, ep.Transform, ep.RequestTransform) != ""
+	restricted := *ep
+	restricted.Filter = in.Filter.Value
+	expressions := endpointsettings.Uses(&restricted, endpointsettings.Transforms)
 	operational := in.Event != nil && surehook.IsOperational(in.Event.Type)
 	return cmp.Or(c.requireIf(expressions, FeatureTransforms), c.requireIf(operational, FeatureOperationalEvents))
 }

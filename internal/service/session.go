@@ -72,7 +72,7 @@ type PortalLinkInput struct {
 	Layout      string   `json:"layout,omitempty" enum:"standalone,embedded" doc:"Use embedded in a frame: it has one row of navigation, and no logo or Sign out button. Default: standalone."`
 	ReturnURL   string   `json:"return_url,omitempty" maxLength:"1000" doc:"An http or https URL of your application. The standalone layout links to it, as does the page of an expired session or a used link."`
 
-	DisabledFeatures []Feature `json:"disabled_features,omitempty" maxItems:"20" doc:"Features that the customer can neither set nor change: transforms (filter, transform and request_transform), authentication (oauth2, basic_auth, tls and secondary_signature), destinations (AWS) and operational_events (surehook:* types). Endpoints keep their existing settings."`
+	DisabledFeatures []Feature `json:"disabled_features,omitempty" maxItems:"20"` // TransformSchema describes it
 }
 
 // PortalLink is a single-use link. Its URL is relative if Options.Portal is.

@@ -147,6 +147,12 @@ func (o Optional[T]) patch(empty T) *T {
 	return &o.Value
 }
 
+// Change implements endpointsettings.Optional. Null gives the zero value.
+func (o Optional[T]) Change() any {
+	var zero T
+	return o.patch(zero)
+}
+
 // millis gives a duration in milliseconds, to the microsecond.
 func millis(d time.Duration) float64 {
 	return float64(d.Microseconds()) / 1000

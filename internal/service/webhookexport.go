@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/endpointsettings"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -55,21 +56,18 @@ func isExported(ep *surehook.Endpoint) bool {
 // exportWebhook leaves out the defaults that no server setting changes.
 func exportWebhook(c *Principal, ep *surehook.Endpoint) ExportedWebhook {
 	w := WebhookInput{
-		UID:              nameOf(ep).uid,
-		TenantID:         ep.Tenant,
-		PartnerID:        ep.Partner,
-		Target:           unlessDefault(target(ep), "webhook"),
-		Urgency:          ep.Urgency,
-		Description:      ep.Description,
-		Subjects:         ep.Subjects,
-		IdentityIDs:      ep.Identities,
-		Profile:          ep.Profile,
-		Envelope:         unlessDefault(string(ep.Envelope), string(surehook.EnvelopeStandard)),
-		Signature:        unlessDefault(ep.Signature, "v1"),
-		Ordering:         unlessDefault(ordering(ep.Ordered), ordering(false)),
-		DeliverySettings: viewDeliverySettings(c, ep),
+		UID:         nameOf(ep).uid,
+		TenantID:    ep.Tenant,
+		PartnerID:   ep.Partner,
+		Target:      unlessDefault(target(ep), "webhook"),
+		Urgency:     ep.Urgency,
+		IdentityIDs: ep.Identities,
+		Envelope:    unlessDefault(string(ep.Envelope), string(surehook.EnvelopeStandard)),
+		Signature:   unlessDefault(ep.Signature, "v1"),
+		Ordering:    unlessDefault(ordering(ep.Ordered), ordering(false)),
 	}
-	w.Method = ep.Method
+	endpointsettings.Copy(&w, c.readable(ep), "uid", "envelope", "signature", "enabled")
+	w.Batch = viewBatch(ep.Batch)
 	w.URL, w.Headers = credential.Display(ep.URL, ep.Headers, false)
 	limits := viewLimits(ep.Limits)
 	if ep.Limits.LegacyConcurrency {

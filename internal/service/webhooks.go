@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/endpointsettings"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -17,7 +18,7 @@ type Limits struct {
 	WaitsMS       []int64 `json:"waits_ms,omitempty" maxItems:"100" doc:"The retry delays in milliseconds, each from 1 to 86400000."`
 	Attempts      int     `json:"attempts,omitempty" minimum:"0" maximum:"100" doc:"The maximum number of attempts per delivery, including the first."`
 	TimeoutMS     int64   `json:"timeout_ms,omitempty" minimum:"0" maximum:"60000" doc:"The timeout of one attempt in milliseconds, at least 100."`
-	RatePerSecond float64 `json:"rate_per_second,omitempty" minimum:"0" doc:"The maximum number of requests per second."`
+	RatePerSecond float64 `json:"rate_per_second,omitempty" minimum:"0" maximum:"100000" doc:"The maximum number of requests per second."`
 	Concurrency   int     `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"The maximum number of concurrent requests across all nodes. If omitted or 0, the server's default applies, which is normally adaptive. An existing legacy limit is kept."`
 }
 
@@ -43,7 +44,7 @@ func viewLimits(l surehook.Limits) Limits {
 // WebhookInput is an endpoint to create.
 type WebhookInput struct {
 	Target      string             `json:"target,omitempty" enum:"webhook,pull" doc:"How events are delivered: webhook (default) sends them to url, and pull keeps them in an inbox."`
-	URL         string             `json:"url,omitempty" maxLength:"2048" doc:"The receiver's HTTPS URL, with a public host name. Required unless target is pull." example:"https://hooks.example.com/in"`
+	URL         string             `json:"url,omitempty" maxLength:"2048" doc:"The receiver's HTTPS URL, of up to 2,048 bytes, with a public host name. Required unless target is pull." example:"https://hooks.example.com/in"`
 	SessionID   string             `json:"session_id,omitempty" maxLength:"200" doc:"For a pull endpoint, the open session whose inbox receives the events."`
 	Urgency     string             `json:"urgency,omitempty" maxLength:"100" doc:"For a pull endpoint, a hint that is returned with each event."`
 	Description string             `json:"description,omitempty" maxLength:"1000" doc:"A description for people to read."`
@@ -58,7 +59,7 @@ type WebhookInput struct {
 	Headers     map[string]string  `json:"headers,omitempty" doc:"Up to 20 headers with values of up to 8 KiB, stored encrypted. They may replace Accept, Content-Type and User-Agent, but not signature, delivery or connection headers."`
 	Limits      *Limits            `json:"limits,omitempty" doc:"Overrides for the profile's retry schedule, timeout, rate and concurrency."`
 	Ordering    string             `json:"ordering,omitempty" enum:"none,sequence" doc:"With sequence, each owner's events are sent in order, and an event blocks later ones until it succeeds or fails permanently. With none (default), order is not guaranteed."`
-	Secret      string             `json:"secret,omitempty" maxLength:"200" doc:"An existing signing secret (whsec_…, or any text for purple-wolf). Generated if omitted."`
+	Secret      string             `json:"secret,omitempty" maxLength:"16384" doc:"An existing signing secret (whsec_…, or up to 16,384 bytes of any text for purple-wolf). Generated if omitted."`
 	Enabled     *bool              `json:"enabled,omitempty" doc:"Whether the endpoint receives new events."`
 
 	DeliverySettings
@@ -73,7 +74,7 @@ type WebhookInput struct {
 // WebhookPatch changes an endpoint: what is absent stays.
 type WebhookPatch struct {
 	URL         *string                     `json:"url,omitempty" maxLength:"2048" doc:"A new URL disables the endpoint and holds pending and new events until a test passes or enabled is set to true. The pylota profile requires the test and skips new events meanwhile. With the svix profile, the URL applies at once."`
-	Description Optional[string]            `json:"description,omitempty" required:"false" doc:"A description for people to read."`
+	Description Optional[string]            `json:"description,omitempty" required:"false" maxLength:"1000" doc:"A description for people to read."`
 	EventTypes  Optional[[]string]          `json:"event_types,omitempty" required:"false" doc:"The event types to receive. Null selects all types."`
 	Subjects    Optional[[]string]          `json:"subjects,omitempty" required:"false" doc:"Replaces this filter. Null removes it."`
 	IdentityIDs Optional[[]string]          `json:"identity_ids,omitempty" required:"false" doc:"Replaces this filter. Null removes it."`
@@ -164,21 +165,23 @@ func ordering(ordered bool) string {
 // viewWebhook shows an endpoint. A URL and headers may hold the
 // receiver's own secrets, so only keys that manage webhooks see them.
 func (s *Service) viewWebhook(c *Principal, e *surehook.Endpoint) WebhookView {
-	v := WebhookView{ID: e.ID, Scope: string(e.Scope()), TenantID: NullString(e.Tenant), PartnerID: NullString(e.Partner), Target: target(e), Description: e.Description,
-		EventTypes: e.EventTypes, Subjects: e.Subjects, IdentityIDs: e.Identities, Profile: e.Profile, Envelope: string(engine.Envelope(e)),
-		Signature: e.Signature, Limits: viewLimits(e.Limits), Effective: viewLimits(s.e.EffectiveLimits(e)), Ordering: ordering(e.Ordered), Enabled: e.Enabled, Paused: e.Limits.Paused, DisabledReason: NullString(e.DisabledReason),
+	v := WebhookView{ID: e.ID, Scope: string(e.Scope()), TenantID: NullString(e.Tenant), PartnerID: NullString(e.Partner), Target: target(e),
+		IdentityIDs: e.Identities, Limits: viewLimits(e.Limits), Effective: viewLimits(s.e.EffectiveLimits(e)), Ordering: ordering(e.Ordered), Paused: e.Limits.Paused,
 		ExpressionFailures: e.Health.ExpressionFailures,
 		ExpiredDeliveries:  e.Health.ExpiredDeliveries, LastExpiredAt: Timestamp(e.Health.LastExpiredAt),
 		ConsecutiveFailures: e.Health.ConsecutiveFailures, FirstFailureAt: Timestamp(e.Health.FirstFailureAt), LastFailureAt: Timestamp(e.Health.LastFailureAt), LastSuccessAt: Timestamp(e.Health.LastSuccessAt),
 		PreviousSecretUntil: Timestamp(e.Secrets.PreviousUntil), CreatedAt: Timestamp(e.CreatedAt), UpdatedAt: Timestamp(e.UpdatedAt), Urgency: e.Urgency}
+	endpointsettings.Copy(&v, c.readable(e))
+	v.Envelope = string(engine.Envelope(e))
 	v.Adaptive, v.Legacy = s.e.Adaptive(e), e.Limits.LegacyConcurrency
 	if v.Legacy {
 		v.Limits.Concurrency = 0 // a client that sends these limits back must not turn the cap into a chosen one
 	}
 	v.URL, v.Headers = credential.Display(e.URL, e.Headers, c.May(surehook.PermWebhooksManage))
-	v.setDeliverySettings(viewDeliverySettings(c, e))
+	v.setMethod(e)
+	v.Batch = viewBatch(e.Batch)
 	v.Managed = e.Managed
-	v.UID, v.CredentialsView = e.UID, viewCredentials(c, e.Credentials)
+	v.CredentialsView = viewCredentials(c, e.Credentials)
 	return v
 }
 
@@ -234,11 +237,10 @@ func (s *Service) newWebhook(ctx context.Context, c *Principal, b *WebhookInput)
 	if err != nil {
 		return nil, err
 	}
-	w := &engine.Webhook{Tenant: owner.Tenant, Partner: owner.Partner, URL: b.URL, Description: b.Description, Subjects: b.Subjects, Identities: b.IdentityIDs,
-		Profile: b.Profile, Envelope: surehook.Envelope(b.Envelope), Signature: b.Signature, Headers: b.Headers, Limits: b.Limits.domain(),
+	w := &engine.Webhook{Tenant: owner.Tenant, Partner: owner.Partner, Identities: b.IdentityIDs, Limits: b.Limits.domain(), Batch: b.Batch.domain(),
 		Ordered: b.Ordering == inSequence, Secret: b.Secret, Disabled: b.Enabled != nil && !*b.Enabled,
-		Pull: b.Target == toPull, Session: b.SessionID, Urgency: b.Urgency, Credentials: b.credentials(), UID: b.UID}
-	b.copyTo(w)
+		Pull: b.Target == toPull, Session: b.SessionID, Urgency: b.Urgency, Credentials: b.credentials()}
+	endpointsettings.Copy(w, b, "event_types")
 	if err := cmp.Or(c.checkFeatures(b), missing(b), refuseEmptyCredentials(b.OAuth2, b.BasicAuth, b.TLS)); err != nil {
 		return nil, err
 	}
@@ -284,33 +286,17 @@ func (s *Service) UpdateWebhook(ctx context.Context, c *Principal, in UpdateWebh
 	if err := c.restrictPatch(ep, b); err != nil {
 		return nil, err
 	}
-	if err := s.mayUpdate(ctx, c, ep, b); err != nil {
-		return nil, err
+	p := b.domain()
+	if enables := p.Enabled != nil && *p.Enabled && !ep.Enabled; enables || endpointsettings.Redirects(&p) {
+		if err := s.permitTypes(ctx, c, *cmp.Or(p.EventTypes, &ep.EventTypes)); err != nil {
+			return nil, err
+		}
 	}
-	p := engine.Patch{URL: b.URL, Description: b.Description.patch(""), EventTypes: b.EventTypes.patch([]string{"*"}), Subjects: b.Subjects.patch(nil),
-		Identities: b.IdentityIDs.patch(nil), Profile: b.Profile, Headers: b.Headers.patch(nil), Enabled: b.Enabled, Paused: b.Paused, Concurrency: b.Concurrency,
-		Destination: b.Destination.patch(DestinationInput{}).domain(),
-		OAuth2:      (*surehook.OAuth2)(b.OAuth2.patch(OAuth2Input{})), BasicAuth: (*surehook.BasicAuth)(b.BasicAuth.patch(BasicAuthInput{})),
-		TLS: (*surehook.ClientTLS)(b.TLS.patch(TLSInput{})), SecondarySignature: (*surehook.SecondarySignature)(b.SecondarySignature.patch(SecondarySignatureInput{}))}
-	b.copyTo(&p)
-	p.UID = b.UID.patch("")
 	if err := refuseEmptyCredentials(b.OAuth2.pointer(), b.BasicAuth.pointer(), b.TLS.pointer()); err != nil {
 		return nil, err
 	}
 	if n := b.Limits.Value.Concurrency; n != 0 && b.Concurrency != nil && n != *b.Concurrency {
 		return nil, surehook.Invalid("concurrency", "conflicts with limits.concurrency")
-	}
-	if b.Envelope != nil {
-		env := surehook.Envelope(*b.Envelope)
-		p.Envelope = &env
-	}
-	if l := b.Limits.patch(Limits{}); l != nil {
-		d := l.domain()
-		p.Limits = &d
-	}
-	if b.Ordering != nil {
-		ordered := *b.Ordering == inSequence
-		p.Ordered = &ordered
 	}
 	p.RequireSecrets = c.endUser
 	updated, err := s.e.UpdateWebhook(ctx, in.ID, p, c.Actor())
@@ -328,17 +314,17 @@ func (s *Service) UpdateWebhook(ctx context.Context, c *Principal, in UpdateWebh
 	return out, nil
 }
 
-// mayUpdate refuses what brings events of types that require a permission to an
-// endpoint, or more of them, or more of what they say, or brings them elsewhere.
-func (s *Service) mayUpdate(ctx context.Context, c *Principal, ep *surehook.Endpoint, b *WebhookPatch) error {
-	types := ep.EventTypes
-	if given := b.EventTypes.patch([]string{"*"}); given != nil {
-		types = *given
-	} else if on := b.Enabled != nil && *b.Enabled && !ep.Enabled; !on && b.URL == nil && b.Profile == nil && b.Envelope == nil && !b.Subjects.Set && !b.IdentityIDs.Set &&
-		!b.Filter.Set && !b.Transform.Set && !b.RequestTransform.Set && !b.Destination.Set {
-		return nil
+func (b *WebhookPatch) domain() engine.Patch {
+	p := engine.Patch{EventTypes: b.EventTypes.patch([]string{"*"}), Identities: b.IdentityIDs.patch(nil), Batch: patchBatch(b.Batch),
+		Destination: b.Destination.patch(DestinationInput{}).domain()}
+	endpointsettings.Copy(&p, b, "event_types")
+	if l := b.Limits.patch(Limits{}); l != nil {
+		p.Limits = new(l.domain())
 	}
-	return s.permitTypes(ctx, c, types)
+	if b.Ordering != nil {
+		p.Ordered = new(*b.Ordering == inSequence)
+	}
+	return p
 }
 
 // DeleteWebhook deletes an endpoint.
@@ -355,7 +341,7 @@ type RotateSecretRequest struct {
 	Idempotency
 	Body struct {
 		OverlapHours float64 `json:"overlap_hours,omitempty" minimum:"0" maximum:"168" example:"24" doc:"How long the old secret keeps signing. The default, 0, revokes it immediately."`
-		Secret       string  `json:"secret,omitempty" maxLength:"200" doc:"The new signing secret (whsec_…, or any text for purple-wolf). Generated if omitted."`
+		Secret       string  `json:"secret,omitempty" maxLength:"16384" doc:"The new signing secret (whsec_…, or up to 16,384 bytes of any text for purple-wolf). Generated if omitted."`
 	} `nameHint:"RotateInBody"`
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"strings"
+
+	"github.com/surehook/surehook/internal/core/endpointsettings"
 )
 
 // credentials are an endpoint's secret and headers, as far as they can be read.
@@ -63,7 +65,7 @@ func (im *importer) losses(ctx context.Context, item Item, ep endpoint, c creden
 	if native["method"] == "POST" {
 		delete(native, "method")
 	}
-	for _, name := range []string{"filter", "transform", "request_transform", "success_statuses", "method", "http_method", "batch"} {
+	for _, name := range append(endpointsettings.NativeOnly(), "http_method") {
 		if native[name] != nil {
 			reasons = append(reasons, "its "+name+" setting is not part of the Svix API; set it again")
 		}

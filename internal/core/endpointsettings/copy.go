@@ -3,13 +3,34 @@ package endpointsettings
 import (
 	"reflect"
 	"slices"
+	"sync"
 )
 
 // In returns the field that holds the setting in a struct, such as a request or a patch.
 // That field has the same Go name as in surehook.Endpoint. holder is a pointer to the
 // struct, and the result is the zero Value if it has no such field.
 func (s Setting) In(holder any) reflect.Value {
-	return reflect.ValueOf(holder).Elem().FieldByName(s.goName)
+	v := reflect.ValueOf(holder).Elem()
+	index, ok := fieldsOf(v.Type())[s.goName]
+	if !ok {
+		return reflect.Value{}
+	}
+	return v.FieldByIndex(index)
+}
+
+// fieldIndexes caches fieldsOf. FieldByName is too slow for a page of 1,000 endpoints.
+var fieldIndexes sync.Map
+
+func fieldsOf(t reflect.Type) map[string][]int {
+	if cached, ok := fieldIndexes.Load(t); ok {
+		return cached.(map[string][]int)
+	}
+	fields := map[string][]int{}
+	for _, f := range reflect.VisibleFields(t) {
+		fields[f.Name] = f.Index
+	}
+	fieldIndexes.Store(t, fields)
+	return fields
 }
 
 func withGoNames(settings []Setting) []Setting {

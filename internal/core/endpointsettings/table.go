@@ -54,6 +54,8 @@ type Setting struct {
 	redirects bool
 	// concealed is set for a text that only callers who manage endpoints may read.
 	concealed bool
+	// nativeOnly is set if an import through the Svix API must report that it loses the setting.
+	nativeOnly bool
 
 	// shapesRequest is set if a non-zero value changes the form of requests, which pull
 	// endpoints and some profiles do not allow.
@@ -104,28 +106,28 @@ var table = withGoNames([]Setting{
 	{name: "uid", field: func(e *endpoint) any { return &e.UID }, undeclared: true},
 	{
 		name: "filter", field: func(e *endpoint) any { return &e.Filter }, format: FormatReceiverSettings,
-		feature: Transforms, redirects: true,
+		feature: Transforms, redirects: true, nativeOnly: true,
 	},
 	{
 		name: "transform", field: func(e *endpoint) any { return &e.Transform }, format: FormatReceiverSettings,
-		feature: Transforms, redirects: true, concealed: true,
+		feature: Transforms, redirects: true, concealed: true, nativeOnly: true,
 	},
 	{
 		name: "request_transform", label: "request transform", field: func(e *endpoint) any { return &e.RequestTransform }, format: FormatRequestTransform,
-		feature: Transforms, redirects: true, concealed: true, shapesRequest: true,
+		feature: Transforms, redirects: true, concealed: true, nativeOnly: true, shapesRequest: true,
 		excludes: []exclusion{{"batch", "the events of a batch share one request"}, {"destination", "the service determines the request"}},
 	},
 	{
 		name: "success_statuses", label: "success statuses", field: func(e *endpoint) any { return &e.SuccessStatuses }, format: FormatReceiverSettings,
-		excludes: []exclusion{{"destination", "the service determines what is a success"}},
+		nativeOnly: true, excludes: []exclusion{{"destination", "the service determines what is a success"}},
 	},
 	{
-		name: "method", field: func(e *endpoint) any { return &e.Method }, format: FormatDeliveryOptions, shapesRequest: true,
+		name: "method", field: func(e *endpoint) any { return &e.Method }, format: FormatDeliveryOptions, nativeOnly: true, shapesRequest: true,
 		values:   []guardedValue{{"the method DELETE", FormatRequestTransform, sendsDelete}},
 		excludes: []exclusion{{"destination", "the service determines the method"}},
 	},
 	{
-		name: "batch", field: func(e *endpoint) any { return &e.Batch }, format: FormatDeliveryOptions, shapesRequest: true,
+		name: "batch", field: func(e *endpoint) any { return &e.Batch }, format: FormatDeliveryOptions, nativeOnly: true, shapesRequest: true,
 		excludes: []exclusion{{"destination", "each event becomes a message or an object of its own"}},
 	},
 	{name: "metadata", field: func(e *endpoint) any { return &e.Metadata }},

@@ -113,3 +113,38 @@ func TestTheNewestFormatIsRequired(t *testing.T) {
 		t.Errorf("format %d for %s", format, name)
 	}
 }
+
+func TestExclusionsRejectBothSettingsTogether(t *testing.T) {
+	for _, s := range table {
+		for _, x := range s.excludes {
+			i := slices.IndexFunc(table, func(other Setting) bool { return other.name == x.name })
+			if i < 0 {
+				t.Fatalf("%s excludes the unknown setting %s", s.name, x.name)
+			}
+			e := withSetting(t, s)
+			if err := CheckExclusions(e); err != nil {
+				t.Errorf("%s alone: %v", s.name, err)
+			}
+			table[i].value(e).Set(table[i].value(withSetting(t, table[i])))
+			if err := CheckExclusions(e); surehook.CodeOf(err) != surehook.InvalidRequest {
+				t.Errorf("%s with %s: %v", s.name, x.name, err)
+			}
+		}
+	}
+}
+
+func TestCopyTakesOnlyGivenSettings(t *testing.T) {
+	type patch struct {
+		Tenant      string // not a setting
+		URL         *string
+		Description *string
+		Filter      *string
+		Envelope    *string
+		Method      int // of another type
+	}
+	e := surehook.Endpoint{URL: "kept", Description: "kept", Filter: "removed"}
+	Copy(&e, &patch{Tenant: "other", URL: new("other"), Filter: new(""), Envelope: new("thin"), Method: 65}, "url")
+	if want := (surehook.Endpoint{URL: "kept", Description: "kept", Envelope: surehook.EnvelopeThin}); !reflect.DeepEqual(e, want) {
+		t.Errorf("got %+v", e)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/endpointsettings"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -218,7 +219,7 @@ func (s *Service) UpdateAppEndpoint(ctx context.Context, c *service.Principal, i
 	if in.resumes() {
 		p.Paused = new(false)
 	}
-	if p.URL != nil || p.EventTypes != nil || p.Subjects != nil || enabled && !ep.Enabled {
+	if endpointsettings.Redirects(&p) || enabled && !ep.Enabled {
 		if err := s.shared.PermitTypes(ctx, c, *cmp.Or(p.EventTypes, &ep.EventTypes)); err != nil {
 			return nil, false, err
 		}

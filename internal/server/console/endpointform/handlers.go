@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/endpointsettings"
 	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/core/retry"
 	"github.com/surehook/surehook/internal/core/svixid"
@@ -23,7 +24,7 @@ import (
 )
 
 // settingsOnOtherPages can conflict with the endpoint form, which has no field for their errors.
-var settingsOnOtherPages = []string{"filter", "transform", "request_transform", "oauth2", "basic_auth", "tls", "secondary_signature"}
+var settingsOnOtherPages = endpointsettings.NamesIn(endpointsettings.Transforms, endpointsettings.Authentication)
 
 // render shows the form, new or again.
 func render(v *session.Visit, id string, f endpointForm, err error) error {

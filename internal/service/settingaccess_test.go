@@ -1,0 +1,65 @@
+package service
+
+import (
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/endpointsettings"
+)
+
+// patchOf returns a patch that names one field.
+func patchOf(field reflect.StructField) *WebhookPatch {
+	var patch WebhookPatch
+	v := reflect.ValueOf(&patch).Elem().FieldByIndex(field.Index)
+	if v.Kind() == reflect.Pointer {
+		v.Set(reflect.New(v.Type().Elem()))
+	} else {
+		v.FieldByName("Set").SetBool(true)
+	}
+	return &patch
+}
+
+// These are authorization rules, so the test repeats them instead of reading the table.
+func TestUpdatesThatNeedThePermissionsOfTheEventTypes(t *testing.T) {
+	want := []string{"url", "event_types", "subjects", "identity_ids", "profile", "envelope", "filter", "transform", "request_transform", "destination"}
+	var got []string
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[WebhookPatch]()) {
+		if !field.Anonymous && endpointsettings.Redirects(new(patchOf(field).domain())) {
+			got = append(got, fieldName(field))
+		}
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
+	}
+}
+
+// The checks find a setting by its Go name, and would miss a field with another one.
+func TestEverySettingOfAFeatureIsInTheRequests(t *testing.T) {
+	for _, f := range allFeatures {
+		names := endpointsettings.NamesIn(string(f))
+		for i, setting := range endpointsettings.Of(string(f)) {
+			if !setting.In(&WebhookInput{}).IsValid() || !setting.In(&WebhookPatch{}).IsValid() {
+				t.Errorf("%s has another Go name in a request than in surehook.Endpoint", names[i])
+			}
+		}
+	}
+}
+
+func TestOnlyManagersReadTransforms(t *testing.T) {
+	s := newService(t, RequestLimits{})
+	ep := &surehook.Endpoint{Profile: "standard", Filter: "true", Transform: "event", RequestTransform: "{}"}
+	for _, p := range principals {
+		c := newPrincipal(t, s, p)
+		want := DeliverySettings{Method: "POST", Filter: "true", Transform: credential.Hidden, RequestTransform: credential.Hidden}
+		if c.May(surehook.PermWebhooksManage) {
+			want.Transform = ep.Transform
+			want.RequestTransform = ep.RequestTransform
+		}
+		if got := s.viewWebhook(c, ep).DeliverySettings; !reflect.DeepEqual(got, want) {
+			t.Errorf("%v: got %+v", p, got)
+		}
+	}
+}
