@@ -112,7 +112,7 @@ func (r *receiverFlags) patch(ctx context.Context, api *client.Client, id string
 
 // copyGivenSettings relies on both types having the same JSON fields, and omitting empty ones.
 func copyGivenSettings(p *client.WebhookPatch, in client.WebhookInput) error {
-	given, err := json.Marshal(in)
+	given, err := json.Marshal(in) //nolint:gosec // the secrets stay in memory
 	if err != nil {
 		return err
 	}
