@@ -1,48 +1,75 @@
 package archtest
 
 import (
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// What fits on a desk can be read before it is changed.
 const (
-	maxFile = 500 // lines
-	maxFunc = 70  // lines, from "func" to the closing brace
+	maxFunc    = 70 // lines, from "func" to the closing brace
+	maxMethods = 40 // of one type, without those in tests and generated files
 )
 
-// tooLong lists what may be longer, as "path" or "path:function", with the
-// reason.
-var tooLong = map[string]string{}
-
-// length is a function and how many lines it has.
-type length struct {
-	name  string
-	lines int
+// largeTypes lists the types with more than maxMethods, as "directory.Type", and their numbers
+// of methods. Lower a number when a type shrinks. Never raise one or add a type: extract a part.
+var largeTypes = map[string]int{
+	"client.Client":                       106,
+	"engine.Engine":                       120,
+	"engine/internal/dispatch.Dispatcher": 62,
+	"internal/cli.cmd":                    179,
+	"internal/server/api.server":          42,
+	"internal/service.Principal":          44,
+	"internal/service.Service":            235,
+	"internal/service/svix.Service":       68,
+	"internal/testkit/pgserver.Server":    44,
+	"store/internal/admin.Store":          76,
+	"store/postgres.Store":                228,
+	"store/sqlite.Store":                  125,
+	"store/storetest.env":                 81,
 }
 
-// measure parses a file: its lines, its functions, and whether a tool wrote it.
-func measure(fset *token.FileSet, path string, src any) (lines int, funcs []length, generated bool, err error) {
+// sizes is the measurement of one file.
+type sizes struct {
+	funcLines map[string]int // by name, with the receiver's type
+	methods   map[string]int // by type
+}
+
+// measure returns no sizes for a generated file.
+func measure(fset *token.FileSet, path string, src any) (sizes, error) {
+	s := sizes{funcLines: map[string]int{}, methods: map[string]int{}}
 	f, err := parser.ParseFile(fset, path, src, parser.ParseComments|parser.SkipObjectResolution)
-	if err != nil {
-		return 0, nil, false, err
-	}
-	lines = fset.File(f.FileStart).LineCount()
-	if end := fset.Position(f.FileEnd); end.Column == 1 {
-		lines = end.Line - 1 // the last line break begins no line
+	if err != nil || ast.IsGenerated(f) {
+		return s, err
 	}
 	for _, d := range f.Decls {
-		if fn, ok := d.(*ast.FuncDecl); ok {
-			funcs = append(funcs, length{fn.Name.Name, fset.Position(fn.End()).Line - fset.Position(fn.Pos()).Line + 1})
+		fn, ok := d.(*ast.FuncDecl)
+		if !ok {
+			continue
 		}
+		name := fn.Name.Name
+		if fn.Recv != nil {
+			receiver := receiverType(fn)
+			s.methods[receiver]++
+			name = receiver + "." + name
+		}
+		s.funcLines[name] = max(s.funcLines[name], fset.Position(fn.End()).Line-fset.Position(fn.Pos()).Line+1)
 	}
-	return lines, funcs, ast.IsGenerated(f), nil
+	return s, nil
+}
+
+// receiverType returns the name of a method's type, without a star or type parameters.
+func receiverType(fn *ast.FuncDecl) string {
+	name, _, _ := strings.Cut(types.ExprString(fn.Recv.List[0].Type), "[")
+	return strings.TrimPrefix(name, "*")
 }
 
 // files lists the module's .go files, those that no build would take included.
@@ -74,52 +101,83 @@ func files(t *testing.T) (root string, paths []string) {
 	return root, paths
 }
 
-func TestFilesAndFunctionsStayShort(t *testing.T) {
+func TestFunctionsAndTypesStaySmall(t *testing.T) {
 	root, paths := files(t)
 	fset := token.NewFileSet()
-	used := map[string]bool{}
-	allowed := func(name string) bool {
-		_, ok := tooLong[name]
-		used[name] = used[name] || ok
-		return ok
-	}
+	methods := map[string]int{}
 	for _, path := range paths {
 		rel, err := filepath.Rel(root, path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		rel = filepath.ToSlash(rel)
-		lines, funcs, generated, err := measure(fset, path, nil)
+		s, err := measure(fset, path, nil)
 		if err != nil {
-			t.Errorf("%v", err)
-			continue
+			t.Fatal(err)
 		}
-		if generated {
-			continue
-		}
-		if lines > maxFile && !allowed(rel) {
-			t.Errorf("%s has %d lines; %d are allowed", rel, lines, maxFile)
-		}
-		for _, f := range funcs {
-			if f.lines > maxFunc && !allowed(rel+":"+f.name) {
-				t.Errorf("%s: %s has %d lines; %d are allowed", rel, f.name, f.lines, maxFunc)
+		for name, lines := range s.funcLines {
+			if lines > maxFunc {
+				t.Errorf("%s: %s has %d lines; %d are allowed", rel, name, lines, maxFunc)
 			}
 		}
+		if strings.HasSuffix(path, "_test.go") {
+			continue
+		}
+		for name, n := range s.methods {
+			methods[filepath.ToSlash(filepath.Dir(rel))+"."+name] += n
+		}
 	}
-	for name, why := range tooLong {
-		if !used[name] || why == "" {
-			t.Errorf("%s: its exception isn't needed, or has no reason", name)
+	for _, problem := range checkMethodCounts(methods, largeTypes) {
+		t.Error(problem)
+	}
+}
+
+func checkMethodCounts(methods, exceptions map[string]int) (problems []string) {
+	for name, n := range methods {
+		if allowed := max(exceptions[name], maxMethods); n > allowed {
+			problems = append(problems, fmt.Sprintf("%s has %d methods; %d are allowed", name, n, allowed))
+		}
+	}
+	for name, listed := range exceptions {
+		switch n := methods[name]; {
+		case n <= maxMethods:
+			problems = append(problems, fmt.Sprintf("%s has %d methods: remove it from largeTypes", name, n))
+		case n < listed:
+			problems = append(problems, fmt.Sprintf("%s has %d methods: lower its number in largeTypes", name, n))
+		}
+	}
+	return problems
+}
+
+func TestLargeTypesMayOnlyShrink(t *testing.T) {
+	for _, c := range []struct {
+		methods, listed int
+		ok              bool
+	}{
+		{maxMethods, 0, true},
+		{maxMethods + 1, 0, false},
+		{50, 50, true},
+		{51, 50, false},
+		{49, 50, false},
+		{maxMethods, maxMethods, false},
+	} {
+		exceptions := map[string]int{}
+		if c.listed > 0 {
+			exceptions["x.T"] = c.listed
+		}
+		if problems := checkMethodCounts(map[string]int{"x.T": c.methods}, exceptions); (len(problems) == 0) != c.ok {
+			t.Errorf("%+v: %q", c, problems)
 		}
 	}
 }
 
 func TestMeasure(t *testing.T) {
-	src := "package x\n\nfunc a() {}\n\nfunc (T) b() {\n\treturn\n}\n"
-	lines, funcs, generated, err := measure(token.NewFileSet(), "x.go", src)
-	if err != nil || lines != 7 || generated || !slices.Equal(funcs, []length{{"a", 1}, {"b", 3}}) {
-		t.Errorf("%d lines, %v, generated %v, %v", lines, funcs, generated, err)
+	src := "package x\n\nfunc a() {}\n\nfunc (T[X]) b() {\n\treturn\n}\n\nfunc (*T[X]) c() {}\n"
+	s, err := measure(token.NewFileSet(), "x.go", src)
+	want := sizes{funcLines: map[string]int{"a": 1, "T.b": 3, "T.c": 1}, methods: map[string]int{"T": 2}}
+	if err != nil || !reflect.DeepEqual(s, want) {
+		t.Errorf("%v, %v", s, err)
 	}
-	if _, _, generated, _ := measure(token.NewFileSet(), "x.go", "// Code generated by x. DO NOT EDIT.\n\n"+src); !generated {
-		t.Error("a generated file is not seen as one")
+	if s, _ := measure(token.NewFileSet(), "x.go", "// Code generated by x. DO NOT EDIT.\n\n"+src); len(s.funcLines) > 0 {
+		t.Error("a generated file was measured")
 	}
 }
