@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"time"
+	"unicode/utf8"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/endpoint"
@@ -176,8 +177,8 @@ func (ed *editor) checkPulled(ctx context.Context, ep *surehook.Endpoint, w Webh
 		return surehook.Invalid("url", "must be omitted for a pull endpoint")
 	case w.Secret != "":
 		return surehook.Invalid("secret", "must be omitted: pulled events are not signed")
-	case len(w.Urgency) > 100:
-		return surehook.Invalid("urgency", "must be at most 100 bytes")
+	case utf8.RuneCountInString(w.Urgency) > 100:
+		return surehook.Invalid("urgency", "must be at most 100 characters")
 	}
 	if err := endpoint.CheckPull(ep); err != nil || w.Session == "" {
 		return err

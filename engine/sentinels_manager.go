@@ -242,10 +242,10 @@ func (sn *sentinels) check(ep *surehook.Endpoint) error {
 
 func checkSentinelText(n *surehook.Sentinel) error {
 	switch {
-	case len(n.Group) > maxLabel || !printable(n.Group):
-		return invalidf("group", "must be at most %d bytes of text", maxLabel)
-	case len(n.Label) > maxLabel || !printable(n.Label):
-		return invalidf("label", "must be at most %d bytes of text", maxLabel)
+	case utf8.RuneCountInString(n.Group) > maxLabel || !printable(n.Group):
+		return invalidf("group", "must be at most %d characters of text", maxLabel)
+	case utf8.RuneCountInString(n.Label) > maxLabel || !printable(n.Label):
+		return invalidf("label", "must be at most %d characters of text", maxLabel)
 	}
 	return nil
 }

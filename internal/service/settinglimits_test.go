@@ -11,6 +11,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
 )
 
 // schemaLimit is a bound that the OpenAPI document states for a field.
@@ -31,7 +32,7 @@ func schemaLimits(t reflect.Type) map[schemaLimit]int {
 			s = registry.SchemaFromRef(s.Ref)
 		}
 		for name, property := range s.Properties {
-			walk(JoinPath(path, name), property)
+			walk(accept.JoinPath(path, name), property)
 		}
 	}
 	walk("", registry.Schema(t, true, ""))
@@ -51,7 +52,7 @@ func inputOfSize(t *testing.T, limit schemaLimit, n int, url string) *WebhookInp
 		in.Profile = "purple-wolf"
 		in.Secret = strings.Repeat("x", n)
 	case "urgency":
-		in = &WebhookInput{Target: toPull, Urgency: strings.Repeat("x", n)}
+		in = &WebhookInput{Target: toPull, Urgency: strings.Repeat("é", n)}
 	default:
 		value := strconv.Itoa(n)
 		switch limit.keyword {
