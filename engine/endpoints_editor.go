@@ -200,21 +200,17 @@ func (ed *editor) checkChangedExpressions(ctx context.Context, ep, was *surehook
 }
 
 // create gives a validated endpoint its secret, and stores it.
-func (ed *editor) create(ctx context.Context, ep *surehook.Endpoint, given string, by Actor) (*surehook.Endpoint, string, error) {
-	var shown string
-	var err error
+func (ed *editor) create(ctx context.Context, ep *surehook.Endpoint, given string, by Actor) (_ *surehook.Endpoint, shown string, err error) {
 	if !ep.Pulled() {
 		var raw []byte
 		if raw, shown, err = ed.secrets.Parse(ep, given); err != nil {
 			return nil, "", err
 		}
-		ep.Secrets.Readable = endpoint.IsSvix(ep)
-		if ep.Secrets.Current, err = ed.secrets.Seal(ep.ID, raw); err != nil {
+		if err := ed.secrets.Set(ep, raw); err != nil {
 			return nil, "", err
 		}
 	}
-	err = ed.writer.Create(ctx, ep, ed.endpointLimit(ep), ed.audit(by, "webhook.create", ep.ID, ep.Tenant, ""))
-	if err != nil {
+	if err := ed.writer.Create(ctx, ep, ed.endpointLimit(ep), ed.audit(by, "webhook.create", ep.ID, ep.Tenant, "")); err != nil {
 		return nil, "", err
 	}
 	return ep, shown, nil
@@ -261,20 +257,15 @@ func (ed *editor) Declare(ctx context.Context, id string, w Webhook, by Actor) (
 		return was, nil
 	}
 	return ed.writer.Update(ctx, id, func(ep *surehook.Endpoint) error {
-		if !sameSecret {
-			sealed, err := ed.secrets.Seal(id, raw)
-			if err != nil {
-				return err
-			}
-			ep.Secrets = surehook.Secrets{Current: sealed, Readable: endpoint.IsSvix(want)}
-			ep.RetiredSecrets = nil
-		}
 		if !ep.Enabled && want.Enabled {
 			ep.Health = surehook.Health{LastSuccessAt: ep.Health.LastSuccessAt}
 		}
 		endpointsettings.ApplyDeclaration(ep, want)
 		ep.UpdatedAt = ed.now()
-		return nil
+		if sameSecret {
+			return nil
+		}
+		return ed.secrets.Set(ep, raw)
 	}, ed.audit(by, "webhook.update", id, was.Tenant, ""))
 }
 
@@ -290,23 +281,26 @@ func (ed *editor) DeleteWebhook(ctx context.Context, id string, by Actor) error 
 }
 
 func (ed *editor) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor) (*surehook.Endpoint, error) {
-	update, err := ed.updater(ctx, id, p)
+	stored, err := ed.store.Endpoint(ctx, id)
 	if err != nil {
 		return nil, err
 	}
+	if err := ed.checkPatch(ctx, stored, &p); err != nil {
+		return nil, err
+	}
+	update := func(ep *surehook.Endpoint) error { return ed.applyPatch(ep, &p) }
 	return ed.writer.Update(ctx, id, update, ed.audit(by, "webhook.update", id, "", ""))
 }
 
 func (ed *editor) CheckUpdate(ctx context.Context, id string, p Patch) (*surehook.Endpoint, error) {
-	update, err := ed.updater(ctx, id, p)
-	if err != nil {
-		return nil, err
-	}
 	ep, err := ed.store.Endpoint(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	if err := update(ep); err != nil {
+	if err := ed.checkPatch(ctx, ep, &p); err != nil {
+		return nil, err
+	}
+	if err := ed.applyPatch(ep, &p); err != nil {
 		return nil, err
 	}
 	return ep, nil
@@ -338,98 +332,71 @@ func (ed *editor) PatchTo(ep *surehook.Endpoint, w Webhook) (Patch, error) {
 	return p, nil
 }
 
-// updater makes the checks that need the network, and returns a function that applies p.
-func (ed *editor) updater(ctx context.Context, id string, p Patch) (func(*surehook.Endpoint) error, error) {
+// checkPatch makes the checks that may wait for the network or the expressions' throttle, and so
+// must not run in a transaction. It makes p's URL canonical, and resolves its destination.
+func (ed *editor) checkPatch(ctx context.Context, stored *surehook.Endpoint, p *Patch) (err error) {
 	if err := endpoint.CheckFilters(p.Subjects, p.Identities); err != nil {
-		return nil, err
-	}
-	if err := ed.checkPatchedExpressions(ctx, id, &p); err != nil {
-		return nil, err
-	}
-	if p.Headers != nil {
-		if err := endpoint.CheckHeaders(*p.Headers); err != nil {
-			return nil, err
-		}
-	}
-	if err := ed.credentials.CheckTokenAddress(ctx, p.OAuth2); err != nil {
-		return nil, err
-	}
-	if p.URL != nil {
-		ep, err := ed.store.Endpoint(ctx, id)
-		if err != nil {
-			return nil, err
-		}
-		if ep.Pulled() {
-			return nil, surehook.Invalid("url", "cannot be set on a pull endpoint; create a new endpoint to deliver to a URL")
-		}
-		ep.URL = *p.URL
-		if err := endpoint.CheckURL(ctx, ed.client, ep); err != nil {
-			return nil, err
-		}
-		p.URL = &ep.URL // in its canonical form
-	}
-	var err error
-	p.Destination, err = ed.patchedDestination(ctx, id, &p)
-	if err != nil {
-		return nil, err
-	}
-	return func(ep *surehook.Endpoint) error {
-		if ep.Sentinel != nil {
-			return errOfSentinel
-		}
-		if p.Profile != nil && (*p.Profile == profile.PurpleWolf.Name) != (ep.Profile == profile.PurpleWolf.Name) {
-			return surehook.Invalid("profile", "uses a different kind of signing secret than this endpoint; create a new endpoint")
-		}
-		if err := p.guardCredentials(ep); err != nil {
-			return err
-		}
-		was := *ep
-		p.apply(ep)
-		if err := p.mergeHeaders(ep); err != nil {
-			return err
-		}
-		if err := ed.moveReceiver(ep, &p); err != nil {
-			return err
-		}
-		if err := p.enable(&was, ep); err != nil {
-			return err
-		}
-		ep.UpdatedAt = ed.now()
-		if err := cmp.Or(endpoint.CheckPull(ep), ed.credentials.Set(ep, p.credentials(ep.Credentials))); err != nil {
-			return err
-		}
-		return endpoint.Check(ep, &was)
-	}, nil
-}
-
-func (ed *editor) checkPatchedExpressions(ctx context.Context, id string, p *Patch) error {
-	ep, err := ed.store.Endpoint(ctx, id)
-	if err != nil {
 		return err
 	}
-	patched := *ep
+	patched := *stored
 	p.apply(&patched)
 	if err := p.mergeHeaders(&patched); err != nil {
 		return err
 	}
-	return ed.checkChangedExpressions(ctx, &patched, ep)
+	if err := ed.checkChangedExpressions(ctx, &patched, stored); err != nil {
+		return err
+	}
+	if p.Headers != nil {
+		if err := endpoint.CheckHeaders(*p.Headers); err != nil {
+			return err
+		}
+	}
+	if err := ed.credentials.CheckTokenAddress(ctx, p.OAuth2); err != nil {
+		return err
+	}
+	if p.URL != nil {
+		if stored.Pulled() {
+			return surehook.Invalid("url", "cannot be set on a pull endpoint; create a new endpoint to deliver to a URL")
+		}
+		patched.URL = *p.URL
+		if err := endpoint.CheckURL(ctx, ed.client, &patched); err != nil {
+			return err
+		}
+		p.URL = &patched.URL
+	}
+	if p.Destination, err = ed.destinations.Resolve(ctx, &patched, p.Destination); err != nil {
+		return err
+	}
+	return ed.destinations.CheckAccess(ctx, &patched, p.Destination)
 }
 
-// patchedDestination resolves and checks the destination of a patch with a canonical URL.
-func (ed *editor) patchedDestination(ctx context.Context, id string, p *Patch) (*surehook.Destination, error) {
-	if p.Destination == nil {
-		return nil, nil
+// applyPatch applies a patch that has passed checkPatch, and validates the result.
+func (ed *editor) applyPatch(ep *surehook.Endpoint, p *Patch) error {
+	if ep.Sentinel != nil {
+		return errOfSentinel
 	}
-	ep, err := ed.store.Endpoint(ctx, id)
-	if err != nil {
-		return nil, err
+	if p.Profile != nil && (*p.Profile == profile.PurpleWolf.Name) != (ep.Profile == profile.PurpleWolf.Name) {
+		return surehook.Invalid("profile", "uses a different kind of signing secret than this endpoint; create a new endpoint")
 	}
-	set(&ep.URL, p.URL)
-	d, err := ed.destinations.Resolve(ctx, ep, p.Destination)
-	if err != nil {
-		return nil, err
+	if err := p.guardCredentials(ep); err != nil {
+		return err
 	}
-	return d, ed.destinations.CheckAccess(ctx, ep, d)
+	was := *ep
+	p.apply(ep)
+	if err := p.mergeHeaders(ep); err != nil {
+		return err
+	}
+	if err := ed.moveReceiver(ep, p); err != nil {
+		return err
+	}
+	if err := p.enable(&was, ep); err != nil {
+		return err
+	}
+	ep.UpdatedAt = ed.now()
+	if err := cmp.Or(endpoint.CheckPull(ep), ed.credentials.Set(ep, p.credentials(ep.Credentials))); err != nil {
+		return err
+	}
+	return endpoint.Check(ep, &was)
 }
 
 // moveReceiver applies a patch's URL. If the endpoint then delivers to another place, it

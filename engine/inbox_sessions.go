@@ -115,10 +115,15 @@ func (ss *sessions) CloseSession(ctx context.Context, of SessionScope, id string
 	if err != nil {
 		return err
 	}
-	if !s.EndedAt.IsZero() {
-		return nil
-	}
-	return ss.end(ctx, s, surehook.PullSessionClosed, 0, ss.audit(by, "session.close", id, of.Tenant, ""))
+	return ss.close(ctx, s, by)
+}
+
+func (ss *sessions) close(ctx context.Context, s *surehook.PullSession, by Actor) error {
+	return ss.end(ctx, s, surehook.PullSessionClosed, 0, ss.audit(by, "session.close", s.ID, s.Tenant, ""))
+}
+
+func (ss *sessions) closeIdle(ctx context.Context, s *surehook.PullSession) error {
+	return ss.end(ctx, s, surehook.PullSessionIdle, ss.idle, ss.audit(Actor{}, "session.idle", s.ID, s.Tenant, ""))
 }
 
 // closeAll ends a tenant's sessions.
@@ -131,10 +136,7 @@ func (ss *sessions) closeAll(ctx context.Context, tenant string, by Actor) error
 		}
 		for _, s := range sessions {
 			page.Cursor = s.Key
-			if !s.EndedAt.IsZero() {
-				continue
-			}
-			if err := ss.end(ctx, s, surehook.PullSessionClosed, 0, ss.audit(by, "session.close", s.ID, tenant, "")); err != nil {
+			if err := ss.close(ctx, s, by); err != nil {
 				return err
 			}
 		}
@@ -146,15 +148,18 @@ func (ss *sessions) closeAll(ctx context.Context, tenant string, by Actor) error
 
 func (ss *sessions) endIdle(ctx context.Context, of SessionScope, id string) error {
 	s, err := ss.store.PullSession(ctx, of.Tenant, of.Partner, id)
-	if err != nil || !s.EndedAt.IsZero() {
+	if err != nil {
 		return err
 	}
-	return ss.end(ctx, s, surehook.PullSessionIdle, ss.idle, ss.audit(Actor{}, "session.idle", id, of.Tenant, ""))
+	return ss.closeIdle(ctx, s)
 }
 
 // end ends a session, and wakes its readers. If idle is not zero, the session ends only if it
 // has been idle for that long.
 func (ss *sessions) end(ctx context.Context, s *surehook.PullSession, why string, idle time.Duration, a *surehook.AuditEntry) error {
+	if !s.EndedAt.IsZero() {
+		return nil
+	}
 	var ended bool
 	err := ss.config.Write(func() (err error) {
 		ended, err = ss.store.EndPullSession(ctx, s.Key, why, idle, a)
@@ -191,7 +196,7 @@ func (ss *sessions) timeOut(ctx context.Context) error {
 		return err
 	}
 	for _, s := range idle {
-		if err := ss.end(ctx, s, surehook.PullSessionIdle, ss.idle, ss.audit(Actor{}, "session.idle", s.ID, s.Tenant, "")); err != nil {
+		if err := ss.closeIdle(ctx, s); err != nil {
 			return err
 		}
 	}
@@ -206,7 +211,7 @@ func (ss *sessions) emptyEnded(ctx context.Context) error {
 		return err
 	}
 	for _, s := range ended {
-		if err := ss.trimmer.Trim(ss.gate.Context(), s.Key, nil, surehook.SessionEnded); err != nil {
+		if err := ss.trimmer.Trim(ctx, s.Key, nil, surehook.SessionEnded); err != nil {
 			return err
 		}
 	}

@@ -69,7 +69,7 @@ type Options struct {
 	MaxEventBytes int  // of one event's data; 1 MiB
 	MaxSubjects   int  // of one event; 16
 	MaxWebhooks   int  // endpoints per scope; 20, negative: unlimited
-	MaxSentinels  int  // active sentinels per scope; 100,000, negative: unlimited
+	MaxSentinels  int  // per scope, without those that have ended; 100,000, negative: unlimited
 	// KeepSentinels is how long a sentinel is kept after it or its session has ended and no
 	// delivery is pending; 7 days, negative: forever.
 	KeepSentinels time.Duration

@@ -54,7 +54,7 @@ func (rp *replayer) Replay(ctx context.Context, id string, req ReplayRequest, by
 	if len(selected.keys) == 0 && !lenient {
 		return ReplayReceipt{}, nil
 	}
-	receipt, err := rp.queue(ctx, ep, selected.keys, rp.audit(by, "webhook.replay", id, ep.Tenant, fmt.Sprintf(`{"events":%d}`, len(selected.keys))))
+	receipt, err := rp.queueFor(ctx, by, ep, selected.keys)
 	if err == nil && len(selected.skipped) > 0 {
 		receipt.Skipped = &selected.skipped
 	}
@@ -69,7 +69,7 @@ func (rp *replayer) ReplayEvents(ctx context.Context, id string, keys []int64, p
 	var receipt ReplayReceipt
 	wanted, err := rp.finder.WantedKeys(ctx, ep, keys)
 	if len(wanted) > 0 {
-		receipt, err = rp.queue(ctx, ep, wanted, rp.audit(by, "webhook.replay", id, ep.Tenant, fmt.Sprintf(`{"events":%d}`, len(wanted))))
+		receipt, err = rp.queueFor(ctx, by, ep, wanted)
 	}
 	if err == nil {
 		receipt.Filtered = len(keys) - len(wanted)
@@ -153,7 +153,7 @@ func (rp *replayer) replayPossible(ctx context.Context, id string, keys []int64,
 		if len(possible) == 0 {
 			return ReplayReceipt{}, skipped, nil
 		}
-		receipt, err := rp.queue(ctx, ep, possible, rp.audit(by, "webhook.replay", id, ep.Tenant, fmt.Sprintf(`{"events":%d}`, len(possible))))
+		receipt, err := rp.queueFor(ctx, by, ep, possible)
 		changed := surehook.CodeOf(err) == surehook.NotFound || surehook.CodeOf(err) == surehook.Conflict
 		if !changed || try == tries {
 			return receipt, skipped, err
@@ -183,6 +183,11 @@ func (rp *replayer) Resend(ctx context.Context, ep *surehook.Endpoint, ev *sureh
 			return err
 		}
 	}
+}
+
+// queueFor is queue with an audit entry.
+func (rp *replayer) queueFor(ctx context.Context, by Actor, ep *surehook.Endpoint, events []int64) (ReplayReceipt, error) {
+	return rp.queue(ctx, ep, events, rp.audit(by, "webhook.replay", ep.ID, ep.Tenant, fmt.Sprintf(`{"events":%d}`, len(events))))
 }
 
 // queue stores new deliveries of events in one transaction, and wakes the endpoint.

@@ -62,7 +62,7 @@ func (sn *sentinels) CreateSentinel(ctx context.Context, s Sentinel, by Actor) (
 		if err != nil {
 			return nil, err // it was parsed for the challenge
 		}
-		if ep.Secrets.Current, err = sn.secrets.Seal(ep.ID, secret.Bytes()); err != nil {
+		if err := sn.secrets.Set(ep, secret.Bytes()); err != nil {
 			return nil, err
 		}
 	}

@@ -205,24 +205,27 @@ func (tn *tenants) DeletePartner(ctx context.Context, id string, by Actor) error
 	return nil
 }
 
+// check validates the optional fields of a tenant.
 func (tn *tenants) check(t *surehook.Tenant) error {
-	return cmp.Or(checkTenantMetadata(t.Metadata), checkContacts(t.ContactEmails), checkTextBytes(t.TextBytes), t.Quota.Validate(), tn.checkSuspension(t.Suspended))
-}
-
-// checkSuspension refuses to suspend a tenant in a store that cannot report it.
-func (tn *tenants) checkSuspension(suspended *bool) error {
-	if suspended == nil || !*suspended {
+	if err := checkTenantMetadata(t.Metadata); err != nil {
+		return err
+	}
+	if t.ContactEmails != nil {
+		if err := accept.ContactEmails(*t.ContactEmails); err != nil {
+			return err
+		}
+	}
+	if limit := t.TextBytes; limit != nil && (*limit < 0 || *limit > accept.MaxText) {
+		return surehook.Invalid("text_bytes", fmt.Sprintf("must be 1 to %d, or 0 for the server's limit", accept.MaxText))
+	}
+	if err := t.Quota.Validate(); err != nil {
+		return err
+	}
+	if t.Suspended == nil || !*t.Suspended {
 		return nil
 	}
-	_, err := tn.caps.RequireTenantAccess()
+	_, err := tn.caps.RequireTenantAccess() // a custom store cannot report suspensions
 	return err
-}
-
-func checkContacts(addresses *[]string) error {
-	if addresses == nil {
-		return nil
-	}
-	return accept.ContactEmails(*addresses)
 }
 
 func checkEventsDays(days int) error {
@@ -237,16 +240,6 @@ func checkTenantMetadata(metadata *map[string]string) error {
 		return nil
 	}
 	return endpoint.CheckMetadata(*metadata)
-}
-
-func checkTextBytes(limit *int) error {
-	if limit == nil {
-		return nil
-	}
-	if *limit < 0 || *limit > accept.MaxText {
-		return surehook.Invalid("text_bytes", fmt.Sprintf("must be 1 to %d, or 0 for the server's limit", accept.MaxText))
-	}
-	return nil
 }
 
 // tenantAuditDetails describes the status and quota that a change sets, for the audit log.

@@ -145,7 +145,7 @@ func (e *Engine) wireIntake(texts accept.Texts) {
 	handoff := intake.NewHandoff(e.opt.Handoff, e.log)
 	wide := &intake.Wide{Store: e.store, Index: e.index, Gate: e.gate, Handoff: handoff, Log: e.log, Wake: e.wake, Retire: e.retire}
 	e.appender = &intake.Appender{Store: e.watched, Index: e.index, Config: e.config, Lanes: e.disp, Rules: rules, Wide: wide, Handoff: handoff,
-		Meter: e.meter, Expressions: e.expressions, Log: e.log, NotifyInbox: e.signals.Notify, WakeOutbox: e.jobs.wakeOutbox}
+		Meter: e.meter, Expressions: e.expressions, Log: e.log, NotifyInbox: e.signals.Notify, WakeOutbox: e.jobs.wakeOutbox, Retire: e.retire}
 	if e.caps.Cluster != nil || e.caps.Timestamps != nil { // a custom store has neither
 		e.appender.NoteAccepted = e.checkpoints.NoteAccepted
 	}

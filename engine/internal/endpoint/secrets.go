@@ -122,8 +122,19 @@ func VerificationKey(ep *surehook.Endpoint, raw []byte) (string, error) {
 	return key.Encode(), err
 }
 
-// Seal encrypts a secret for the Secrets.Current of the endpoint with an ID.
-func (sc *Secrets) Seal(id string, raw []byte) (string, error) {
+// Set makes raw an endpoint's only secret.
+func (sc *Secrets) Set(ep *surehook.Endpoint, raw []byte) error {
+	sealed, err := sc.seal(ep.ID, raw)
+	if err != nil {
+		return err
+	}
+	ep.Secrets = surehook.Secrets{Current: sealed, Readable: IsSvix(ep)}
+	ep.RetiredSecrets = nil
+	return nil
+}
+
+// seal encrypts a secret for the Secrets.Current of the endpoint with an ID.
+func (sc *Secrets) seal(id string, raw []byte) (string, error) {
 	return sc.Keys.Seal(seal.SecretTable, seal.CurrentColumn, id, raw)
 }
 
@@ -175,7 +186,7 @@ func (sc *Secrets) Rotate(ep *surehook.Endpoint, given string, overlap time.Dura
 	if IsSvix(ep) {
 		return shown, sc.replaceSvixSecret(ep, &old, raw, overlap)
 	}
-	sealed, err := sc.Seal(ep.ID, raw)
+	sealed, err := sc.seal(ep.ID, raw)
 	if err != nil {
 		return "", err
 	}
@@ -216,7 +227,7 @@ func (sc *Secrets) RotateSvix(ep *surehook.Endpoint, given string, grace time.Du
 
 // replaceSvixSecret gives ep a new secret and retires the keys of old, its earlier state.
 func (sc *Secrets) replaceSvixSecret(ep, old *surehook.Endpoint, raw []byte, grace time.Duration) error {
-	sealed, err := sc.Seal(ep.ID, raw)
+	sealed, err := sc.seal(ep.ID, raw)
 	if err != nil {
 		return err
 	}

@@ -51,6 +51,7 @@ type Appender struct {
 	Log         *slog.Logger
 	NotifyInbox func(inbox int64)
 	WakeOutbox  func()
+	Retire      func(endpoints []int64) // called with the sentinels that an event has ended
 	// NoteAccepted, if set, receives the time that the store gave to new events.
 	NoteAccepted func(context.Context, time.Time) error
 }
@@ -58,7 +59,7 @@ type Appender struct {
 // Result describes the events that one call of Append has processed.
 type Result struct {
 	Appended []surehook.Appended // in the order of the events
-	wide     map[int]*wideJob
+	wide     map[int]*wideJob    // the unfinished fan-outs, by the events' indexes
 }
 
 // Deliveries returns the number of endpoints that will receive the event at index i.
@@ -85,31 +86,29 @@ func countRows(rows []surehook.Delivery) int {
 // They must have passed Rules.Accept. After an error with the code Unavailable, it is
 // unknown whether they were stored.
 func (ap *Appender) Append(ctx context.Context, events []*surehook.Event) (Result, error) {
-	appended, wide, err := ap.append(ctx, events, nil)
-	return Result{Appended: appended, wide: wide}, err
+	return ap.append(ctx, events, nil)
 }
 
 // append implements Append. outbox has each event's row if the events come from there.
-// wide has the unfinished fan-outs, by the events' indexes.
-func (ap *Appender) append(ctx context.Context, events []*surehook.Event, outbox *outboxRows) (out []surehook.Appended, wide map[int]*wideJob, err error) {
+func (ap *Appender) append(ctx context.Context, events []*surehook.Event, outbox *outboxRows) (Result, error) {
 	if err := ap.Rules.truncateTexts(ctx, events...); err != nil {
-		return nil, nil, err
+		return Result{}, err
 	}
 	for try := 1; ; try++ {
 		if err := ctx.Err(); err != nil {
-			return nil, nil, err
+			return Result{}, err
 		}
-		out, wide, err := ap.tryAppend(ctx, events, outbox, try)
+		result, err := ap.tryAppend(ctx, events, outbox, try)
 		switch {
 		case !errors.Is(err, surehook.ErrConfigChanged):
-			return out, wide, err
+			return result, err
 		case outbox != nil && outbox.generation != ap.Store.Lease().Generation:
-			return nil, nil, errOutboxLost
+			return Result{}, errOutboxLost
 		case try == giveUp:
-			return nil, nil, surehook.Errorf(surehook.Unavailable, "the events were not stored because endpoints kept changing; try again").WithCause(err)
+			return Result{}, surehook.Errorf(surehook.Unavailable, "the events were not stored because endpoints kept changing; try again").WithCause(err)
 		}
 		if err := ap.Config.Reload(ctx); err != nil {
-			return nil, nil, err
+			return Result{}, err
 		}
 	}
 }
@@ -125,11 +124,11 @@ func versionCheck(try int) surehook.VersionCheck {
 
 // tryAppend stores the events for the cached configuration. Late tries block this process's
 // changes of endpoints, because a stream of changes could otherwise refuse every try.
-func (ap *Appender) tryAppend(ctx context.Context, events []*surehook.Event, outbox *outboxRows, try int) ([]surehook.Appended, map[int]*wideJob, error) {
+func (ap *Appender) tryAppend(ctx context.Context, events []*surehook.Event, outbox *outboxRows, try int) (Result, error) {
 	if try > calmAfter {
 		defer ap.Config.Freeze()()
 		if err := ap.Config.Reload(ctx); err != nil {
-			return nil, nil, err
+			return Result{}, err
 		}
 	}
 	generation := ap.Config.Generation()
@@ -140,7 +139,7 @@ func (ap *Appender) tryAppend(ctx context.Context, events []*surehook.Event, out
 	routes, version := ap.route(single[:0], events, outbox)
 	quota, err := ap.reserveQuota(ctx, routes, outbox != nil)
 	if err != nil {
-		return nil, nil, err
+		return Result{}, err
 	}
 	routes = routes[:quota.Decided]
 	items := make([]surehook.Append, 0, len(routes))
@@ -169,12 +168,11 @@ func (ap *Appender) tryAppend(ctx context.Context, events []*surehook.Event, out
 	if err != nil {
 		ap.Meter.Settle(quota, nil)
 		ap.takeBack(items, err)
-		return nil, nil, err
+		return Result{}, err
 	}
 	ap.countAccepted(quota, items, appended, jobs)
 	ap.announce(items, appended, jobs, recalls)
-	appended, jobs = withRefusals(quota, appended, jobs)
-	return appended, jobs, nil
+	return Result{Appended: appended, wide: jobs}.withRefusals(quota), nil
 }
 
 // write stores the items, after the plans of their wide fan-outs.
@@ -231,9 +229,13 @@ func (ap *Appender) announce(items []surehook.Append, appended []surehook.Append
 			continue
 		}
 		ap.Lanes.HandOff(items[i].Event, items[i].Targets, appended[i].Deliveries, recalls)
-		ap.Wide.Retire(appended[i].Ended)
+		ap.Retire(appended[i].Ended)
+		for _, t := range items[i].Targets {
+			if t.Inbox != 0 {
+				ap.NotifyInbox(t.Inbox)
+			}
+		}
 	}
-	ap.notifyInboxes(items, appended)
 	ap.queueHandoffs(items, appended, jobs)
 	for i, job := range jobs {
 		if len(appended[i].Deliveries) == 0 {
@@ -242,20 +244,6 @@ func (ap *Appender) announce(items []surehook.Append, appended []surehook.Append
 			continue
 		}
 		ap.Wide.run(job, items[i].Event.Key)
-	}
-}
-
-// notifyInboxes wakes the readers of the inboxes that received events.
-func (ap *Appender) notifyInboxes(items []surehook.Append, appended []surehook.Appended) {
-	for i := range items {
-		if len(appended[i].Deliveries) == 0 {
-			continue
-		}
-		for _, t := range items[i].Targets {
-			if t.Inbox != 0 {
-				ap.NotifyInbox(t.Inbox)
-			}
-		}
 	}
 }
 
@@ -285,20 +273,15 @@ func (ap *Appender) AppendToInbox(ctx context.Context, ep *surehook.Endpoint, ev
 	for try := 1; ; try++ {
 		item[0].Check = versionCheck(try)
 		out, err := ap.Store.Append(ctx, ap.Index.Version(), item)
-		if errors.Is(err, surehook.ErrConfigChanged) && try < giveUp {
-			err = ap.Config.Reload(ctx)
-			if err == nil {
-				continue
-			}
-		}
 		if err == nil {
-			err = out[0].Err
+			ap.NotifyInbox(ep.Inbox)
+			return out[0].Err
 		}
-		if err != nil {
+		if !errors.Is(err, surehook.ErrConfigChanged) || try == giveUp {
 			return err
 		}
-		break
+		if err := ap.Config.Reload(ctx); err != nil {
+			return err
+		}
 	}
-	ap.NotifyInbox(ep.Inbox)
-	return nil
 }

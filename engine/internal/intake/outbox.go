@@ -38,14 +38,14 @@ func (ap *Appender) Drain(ctx context.Context) (more bool, err error) {
 	}
 	done := 0
 	for done < len(events) {
-		out, _, err := ap.append(ctx, events[done:], &outboxRows{rows: rows[done:], generation: generation})
+		result, err := ap.append(ctx, events[done:], &outboxRows{rows: rows[done:], generation: generation})
 		if err == nil {
-			err = ap.putOff(ctx, rows[done:], out)
+			err = ap.putOff(ctx, rows[done:], result.Appended)
 		}
 		if err != nil {
 			return false, err
 		}
-		done += len(out)
+		done += len(result.Appended)
 	}
 	return done >= fanOutRows, nil
 }

@@ -63,21 +63,20 @@ func (ap *Appender) ChargeTestData(ctx context.Context, ev *surehook.Event) erro
 }
 
 // withRefusals inserts the quota's refusals among the store's results for the other events.
-func withRefusals(quota meter.Reservation, appended []surehook.Appended, jobs map[int]*wideJob) ([]surehook.Appended, map[int]*wideJob) {
+func (r Result) withRefusals(quota meter.Reservation) Result {
 	if len(quota.Refused) == 0 {
-		return appended, jobs
+		return r
 	}
-	all := make([]surehook.Appended, quota.Decided)
-	allJobs := map[int]*wideJob{}
+	all := Result{Appended: make([]surehook.Appended, quota.Decided), wide: map[int]*wideJob{}}
 	next := 0
-	for i := range all {
+	for i := range all.Appended {
 		if refusal := quota.Refused[i]; refusal != nil {
-			all[i].Err = refusal
+			all.Appended[i].Err = refusal
 			continue
 		}
-		all[i] = appended[next]
-		allJobs[i] = jobs[next]
+		all.Appended[i] = r.Appended[next]
+		all.wide[i] = r.wide[next]
 		next++
 	}
-	return all, allJobs
+	return all
 }

@@ -147,11 +147,8 @@ func (j *Jobs) run(r *surehook.Replay) {
 			j.fail(j.Gate.Context(), r, err)
 			return
 		}
-		select {
-		case <-j.Gate.Context().Done():
-		case <-time.After(wait):
-			wait = min(2*wait, time.Minute)
-		}
+		_ = lifecycle.Sleep(j.Gate.Context(), wait) // the loop's condition checks the context
+		wait = min(2*wait, time.Minute)
 	}
 }
 
