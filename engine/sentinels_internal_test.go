@@ -75,3 +75,14 @@ func TestPassed(t *testing.T) {
 		t.Errorf("%d are remembered", len(p.at))
 	}
 }
+
+func TestSentinelTextLimitsCountCharacters(t *testing.T) {
+	for length, ok := range map[int]bool{maxLabel: true, maxLabel + 1: false} {
+		text := strings.Repeat("é", length)
+		for _, n := range []*surehook.Sentinel{{Group: text}, {Label: text}} {
+			if err := checkSentinelText(n); (err == nil) != ok {
+				t.Errorf("%d characters: %v", length, err)
+			}
+		}
+	}
+}

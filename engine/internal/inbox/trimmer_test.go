@@ -1,0 +1,62 @@
+package inbox_test
+
+import (
+	"log/slog"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/fanout"
+	"github.com/surehook/surehook/engine/internal/inbox"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
+)
+
+func TestNotificationsReachOnlyTheirSubscribersAndCoalesce(t *testing.T) {
+	var signals inbox.Signals
+	first, cancel := signals.Subscribe(1)
+	second, _ := signals.Subscribe(2)
+	signals.Notify(1)
+	signals.Notify(1)
+	if len(first) != 1 || len(second) != 0 {
+		t.Errorf("after Notify, the inboxes have %d and %d signals", len(first), len(second))
+	}
+	<-first
+	cancel()
+	signals.NotifyAll()
+	if len(first) != 0 || len(second) != 1 || signals.Subscribers() != 1 {
+		t.Errorf("after NotifyAll, the inboxes have %d and %d signals, and %d subscribers", len(first), len(second), signals.Subscribers())
+	}
+}
+
+func TestTrimChangedBoundsOnlyNotifiedInboxes(t *testing.T) {
+	ctx := t.Context()
+	store := enginetest.SQLite(t)
+	ep := &surehook.Endpoint{ID: "whk_1", Version: 1, EventTypes: []string{"*"}, Enabled: true, Inbox: surehook.OwnInbox}
+	if err := store.CreateEndpoint(ctx, ep, 0, nil); err != nil {
+		t.Fatal(err)
+	}
+	_, version, err := store.Changes(ctx, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range 5 {
+		ev := &surehook.Event{ID: strconv.Itoa(i), Type: "a", Data: []byte("1"), OccurredAt: time.Now()}
+		item := surehook.Append{Event: ev, Targets: []surehook.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox, Remote: true}}}
+		if _, err := store.Append(ctx, version, []surehook.Append{item}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ended := map[surehook.Code]int{}
+	trimmer := &inbox.Trimmer{Store: store, Index: fanout.New(), Signals: &inbox.Signals{}, Bound: surehook.InboxBound{Events: 2},
+		Log: slog.New(slog.DiscardHandler), Ended: func(why surehook.Code, n int) { ended[why] += n }}
+	for _, want := range []int{0, 3} {
+		if err := trimmer.TrimChanged(ctx); err != nil {
+			t.Fatal(err)
+		}
+		if ended[surehook.InboxFull] != want || trimmer.Dropped() != int64(want) {
+			t.Errorf("ended %v and dropped %d, want %d", ended, trimmer.Dropped(), want)
+		}
+		trimmer.Signals.Notify(ep.Inbox)
+	}
+}
