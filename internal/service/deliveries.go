@@ -433,10 +433,7 @@ func (s *Service) DiscardDeadLetters(ctx context.Context, c *Principal, in DeadL
 		if err != nil {
 			return nil, err
 		}
-		keys := make([]int64, len(letters))
-		for i, d := range letters {
-			keys[i] = d.Key
-		}
+		keys := mapSlice(letters, func(d *surehook.DeadLetter) int64 { return d.Key })
 		n, err := s.store.DiscardDeadLetters(ctx, keys, s.audit(c, "dead_letter.discard", "", fmt.Sprintf(`{"dead_letters":%d}`, len(keys))))
 		out := &DiscardResult{}
 		out.Discarded = n

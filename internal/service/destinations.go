@@ -105,10 +105,8 @@ func (s *Service) DestinationSetup(ctx context.Context, c *Principal, in Destina
 	if owner.Tenant != "" && owner.Partner != "" {
 		return nil, surehook.Invalid("partner_id", "an endpoint belongs to a tenant or to a partner, not to both")
 	}
-	out := &DestinationSetup{Types: []string{}}
-	for _, t := range s.e.DestinationTypes(owner.Scope()) {
-		out.Types = append(out.Types, string(t))
-	}
+	out := &DestinationSetup{}
+	out.Types = mapSlice(s.e.DestinationTypes(owner.Scope()), func(t surehook.DestinationType) string { return string(t) })
 	out.ExternalID, err = s.e.ExternalID(ctx, owner.Tenant, owner.Partner)
 	if err != nil {
 		return nil, err

@@ -131,15 +131,12 @@ func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsReq
 	if err != nil {
 		return nil, err
 	}
-	keys := make([]int64, len(rows))
-	for i, e := range rows {
-		keys[i] = e.Key
-	}
-	fates, err := s.store.Fates(ctx, keys, c.viewer(), mostFates+1)
+	key := func(e *surehook.Event) int64 { return e.Key }
+	fates, err := s.store.Fates(ctx, mapSlice(rows, key), c.viewer(), mostFates+1)
 	if err != nil {
 		return nil, err
 	}
-	out := paged("events", p, rows, func(e *surehook.Event) int64 { return e.Key }, func(e *surehook.Event) (EventView, bool) {
+	out := paged("events", p, rows, key, func(e *surehook.Event) (EventView, bool) {
 		v := s.viewEvent(c, e)
 		v.Deliveries = viewFate(fates[e.Key])
 		v.Match = excerpts[e.Key]

@@ -109,11 +109,7 @@ func viewLabels(a surehook.EventTypeAttributes) EventTypeLabels {
 
 // ViewEventTypes returns the views of event types, in the same order.
 func ViewEventTypes(types []*surehook.EventType) []EventTypeView {
-	views := make([]EventTypeView, len(types))
-	for i, t := range types {
-		views[i] = viewType(t)
-	}
-	return views
+	return mapSlice(types, viewType)
 }
 
 // ByName names a thing by its name.

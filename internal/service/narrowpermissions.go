@@ -26,11 +26,7 @@ func storedPermission(name string) string {
 
 // storedPermissions returns the sorted permissions of a new key.
 func storedPermissions(names []string) []string {
-	stored := slices.Compact(slices.Sorted(slices.Values(names)))
-	for i, name := range stored {
-		stored[i] = storedPermission(name)
-	}
-	return stored
+	return mapSlice(slices.Compact(slices.Sorted(slices.Values(names))), storedPermission)
 }
 
 // shownPermissions reverses storedPermissions.

@@ -135,11 +135,8 @@ func (s *Service) ListQueues(_ context.Context, c *Principal, in NoInput) (*List
 	if err := s.begin(c, operation.Lanes, &in); err != nil {
 		return nil, err
 	}
-	out := &List[LaneView]{Items: []LaneView{}}
-	for _, l := range s.e.Lanes(mostLanes) {
-		out.Items = append(out.Items, s.viewLane(l.Endpoint, l))
-	}
-	return out, nil
+	view := func(l engine.LaneStats) LaneView { return s.viewLane(l.Endpoint, l) }
+	return &List[LaneView]{Items: mapSlice(s.e.Lanes(mostLanes), view)}, nil
 }
 
 // LaneView is where an endpoint's lane stands on a node.

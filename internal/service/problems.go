@@ -97,10 +97,7 @@ func (s *Service) NodeProblems() []ServerProblem {
 func backgroundProblems(status background.Status) []ServerProblem {
 	var problems []ServerProblem
 	if failures := status.Runner.Failures(); len(failures) > 0 {
-		jobs := make([]string, len(failures))
-		for i, f := range failures {
-			jobs[i] = fmt.Sprintf("%s (%s)", f.Job, publicMessage(f.Err))
-		}
+		jobs := mapSlice(failures, func(f background.Failure) string { return fmt.Sprintf("%s (%s)", f.Job, publicMessage(f.Err)) })
 		problems = append(problems, ServerProblem{Code: ProblemJobFailing, Message: "Background jobs keep failing: " + strings.Join(jobs, "; ")})
 	}
 	if r := status.Clock.Read(); !r.Trusted() {

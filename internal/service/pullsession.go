@@ -132,15 +132,12 @@ func (s *Service) ListSessions(ctx context.Context, c *Principal, in ListSession
 	if err != nil {
 		return nil, err
 	}
-	keys := make([]int64, len(rows))
-	for i, r := range rows {
-		keys[i] = r.Key
-	}
-	inboxes, err := s.inboxes(ctx, keys)
+	key := func(x *surehook.PullSession) int64 { return x.Key }
+	inboxes, err := s.inboxes(ctx, mapSlice(rows, key))
 	if err != nil {
 		return nil, err
 	}
-	return paged("sessions", p, rows, func(x *surehook.PullSession) int64 { return x.Key },
+	return paged("sessions", p, rows, key,
 		func(x *surehook.PullSession) (PullSessionView, bool) { return viewPullSession(x, inboxes[x.Key]), true }), nil
 }
 

@@ -283,12 +283,8 @@ func (s *Service) ListSentinelProviders(ctx context.Context, c *Principal, in No
 	if err := s.begin(c, operation.ListSentinelProviders, &in); err != nil {
 		return nil, err
 	}
-	out := &SentinelProviderList{}
-	out.Providers = []SentinelProviderView{}
-	for _, p := range s.opt.Sentinels.Providers().All() {
-		out.Providers = append(out.Providers, viewProvider(ctx, p))
-	}
-	return out, nil
+	view := func(p sentinel.Provider) SentinelProviderView { return viewProvider(ctx, p) }
+	return &SentinelProviderList{Providers: mapSlice(s.opt.Sentinels.Providers().All(), view)}, nil
 }
 
 // GetSentinelProviderRequest is the input of GetSentinelProvider.

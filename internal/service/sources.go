@@ -47,11 +47,7 @@ func (s *Service) ListSources(ctx context.Context, c *Principal, in NoInput) (*L
 	if err != nil {
 		return nil, err
 	}
-	out := &List[SourceView]{Items: make([]SourceView, len(summaries))}
-	for i, summary := range summaries {
-		out.Items[i] = sourceView(summary)
-	}
-	return out, nil
+	return &List[SourceView]{Items: mapSlice(summaries, sourceView)}, nil
 }
 
 func (s *Service) sourceSummaries(ctx context.Context) ([]*source.Summary, error) {

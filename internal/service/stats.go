@@ -88,12 +88,9 @@ func (s *Service) sum(ctx context.Context, f surehook.StatsFilter, in StatsWindo
 	if err != nil {
 		return nil, err
 	}
-	out := &Stats{}
-	out.From = Timestamp(from)
-	out.Items = make([]StatsBucket, len(rows))
-	for i, b := range rows {
-		out.Items[i] = StatsBucket{Start: Timestamp(b.Start), Attempts: b.Attempts, Succeeded: b.Succeeded, Failed: b.Failed, Dead: b.Dead,
+	items := mapSlice(rows, func(b surehook.StatsBucket) StatsBucket {
+		return StatsBucket{Start: Timestamp(b.Start), Attempts: b.Attempts, Succeeded: b.Succeeded, Failed: b.Failed, Dead: b.Dead,
 			P50MS: millis(b.P50), P95MS: millis(b.P95), P99MS: millis(b.P99)}
-	}
-	return out, nil
+	})
+	return &Stats{Items: items, From: Timestamp(from)}, nil
 }

@@ -185,6 +185,15 @@ func (o Optional[T]) AssignTo(field *T, evenIfAbsent bool) {
 	}
 }
 
+// mapSlice converts each element. The result is never nil, so an empty one is [] in JSON.
+func mapSlice[T, V any](items []T, convert func(T) V) []V {
+	out := make([]V, len(items))
+	for i, item := range items {
+		out[i] = convert(item)
+	}
+	return out
+}
+
 func assign[T any](to, from *T) {
 	if from != nil {
 		*to = *from

@@ -29,10 +29,7 @@ func (s *Service) permissionWarnings(ctx context.Context, c *Principal, given, b
 	if err != nil {
 		return nil
 	}
-	var required []string
-	for _, t := range current.Restricted {
-		required = append(required, t.Requires)
-	}
+	required := mapSlice(current.Restricted, func(t *surehook.EventType) string { return t.Requires })
 	candidates := builtIn
 	if c.Allowed(operation.ListEventTypes) {
 		candidates = slices.Concat(builtIn, required)
