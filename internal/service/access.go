@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -103,6 +104,17 @@ func (s *Service) beginWebhook(ctx context.Context, c *Principal, op *operation.
 		return nil, err
 	}
 	return s.endpoint(ctx, c, id)
+}
+
+// beginTenant is begin for a use case that changes the tenant in its path. It returns the tenant's ID.
+func (s *Service) beginTenant(c *Principal, op *operation.Spec, in any, idOrUID string) (string, error) {
+	if err := s.begin(c, op, in); err != nil {
+		return "", err
+	}
+	if !accept.Segment(idOrUID) {
+		return "", errPathID
+	}
+	return c.tenantID(idOrUID)
 }
 
 // beginSession is begin for a use case about one pull session. It returns the session's scope.

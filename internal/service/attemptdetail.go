@@ -69,19 +69,16 @@ func (s *Service) GetAttempt(ctx context.Context, c *Principal, in GetAttemptReq
 	if err := s.begin(c, operation.GetAttempt, &in); err != nil {
 		return nil, err
 	}
-	var endpoint int64
-	if in.WebhookID != "" {
-		ep, err := s.endpoint(ctx, c, in.WebhookID)
-		if err != nil {
-			return nil, err
-		}
-		endpoint, in.TenantID = ep.Key, cmp.Or(in.TenantID, ep.Tenant)
+	ep, err := s.endpointFilter(ctx, c, in.WebhookID)
+	if err != nil {
+		return nil, err
 	}
+	in.TenantID = cmp.Or(in.TenantID, ep.Tenant)
 	ev, err := s.findEvent(ctx, c, in.ByEvent)
 	if err != nil {
 		return nil, err
 	}
-	a, err := s.findAttempt(ctx, c, ev.Key, endpoint, in.AttemptID)
+	a, err := s.findAttempt(ctx, c, ev.Key, ep.Key, in.AttemptID)
 	if err != nil {
 		return nil, err
 	}

@@ -44,10 +44,7 @@ func (s *Service) ListWebhookAttempts(ctx context.Context, c *Principal, in List
 		func(a surehook.Attempt) (AttemptView, bool) {
 			return s.viewAttempt(ctx, c, &a), c.SeesStatus(a.EventSchedule)
 		})
-	if out.Next == "" && resume > 0 {
-		out.Next = cursor("attempts", resume)
-	}
-	return out, nil
+	return out.resumeAt("attempts", resume), nil
 }
 
 func (s *Service) searchAttempts(ctx context.Context, c *Principal, ep *surehook.Endpoint, in *ListWebhookAttemptsRequest, p surehook.Page) (rows []surehook.Attempt, resume int64, err error) {

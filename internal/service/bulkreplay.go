@@ -170,13 +170,11 @@ func (s *Service) deadLetterFilter(ctx context.Context, c *Principal, in *ListDe
 	if f.Tenant, err = c.scope(in.TenantID); err != nil {
 		return f, err
 	}
-	if in.WebhookID != "" {
-		ep, err := s.endpoint(ctx, c, in.WebhookID)
-		if err != nil {
-			return f, err
-		}
-		f.Endpoint = ep.Key
+	ep, err := s.endpointFilter(ctx, c, in.WebhookID)
+	if err != nil {
+		return f, err
 	}
+	f.Endpoint = ep.Key
 	return f, nil
 }
 

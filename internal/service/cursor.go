@@ -108,6 +108,14 @@ func paged[R, V any](kind string, p surehook.Page, rows []R, key func(R) int64, 
 	return out
 }
 
+// resumeAt continues a short page from the key at which its search stopped early, unless that is 0.
+func (l *List[T]) resumeAt(kind string, key int64) *List[T] {
+	if l.Next == "" && key > 0 {
+		l.Next = cursor(kind, key)
+	}
+	return l
+}
+
 // searchInSteps fills a page of a filtered list. step examines n rows below a cursor, and
 // returns the matches, and the cursor for the next step unless the list has ended. If the
 // search stops early, resume is the cursor from which to continue.

@@ -107,13 +107,6 @@ func (s *Service) visibleEndpoints(ctx context.Context, c *Principal) func(key i
 	}
 }
 
-func (s *Service) deliveryFor(ctx context.Context, c *Principal) func(surehook.DeliveryView) (DeliveryView, bool) {
-	visible := s.visibleEndpoints(ctx, c)
-	return func(d surehook.DeliveryView) (DeliveryView, bool) {
-		return s.viewDelivery(&d), visible(d.EndpointKey, d.EndpointID)
-	}
-}
-
 // ListDeliveriesRequest is the input of ListDeliveries.
 type ListDeliveriesRequest struct {
 	Listing

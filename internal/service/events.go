@@ -116,13 +116,12 @@ func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsReq
 	default:
 		f.Status = surehook.DeliveryStatus(in.Status)
 	}
-	if in.WebhookID != "" {
-		ep, err := s.endpoint(ctx, c, in.WebhookID)
-		if err != nil {
-			return nil, err
-		}
-		f.Endpoint, f.Tenant = ep.Key, cmp.Or(f.Tenant, ep.Tenant) // it gets no other tenant's
+	ep, err := s.endpointFilter(ctx, c, in.WebhookID)
+	if err != nil {
+		return nil, err
 	}
+	f.Endpoint = ep.Key
+	f.Tenant = cmp.Or(f.Tenant, ep.Tenant) // an endpoint gets no other tenant's events
 	var excerpts map[int64]*TextMatch
 	if in.Excerpts {
 		excerpts = make(map[int64]*TextMatch)
@@ -142,10 +141,7 @@ func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsReq
 		v.Match = excerpts[e.Key]
 		return v, c.SeesEvent(e, s.storeNow())
 	})
-	if out.Next == "" && resume > 0 {
-		out.Next = cursor("events", resume)
-	}
-	return out, nil
+	return out.resumeAt("events", resume), nil
 }
 
 // searchEvents reads a page of events. If it stopped early, resume is the cursor from which to continue.
@@ -294,7 +290,11 @@ func (s *Service) ListEventDeliveries(ctx context.Context, c *Principal, in Even
 		return nil, err
 	}
 	read := func(p surehook.Page) ([]surehook.DeliveryView, error) { return s.store.EventDeliveries(ctx, ev.Key, p) }
-	return sifted("event-deliveries", p, read, func(d surehook.DeliveryView) int64 { return d.EndpointKey }, s.deliveryFor(ctx, c))
+	visible := s.visibleEndpoints(ctx, c)
+	return sifted("event-deliveries", p, read, func(d surehook.DeliveryView) int64 { return d.EndpointKey },
+		func(d surehook.DeliveryView) (DeliveryView, bool) {
+			return s.viewDelivery(&d), visible(d.EndpointKey, d.EndpointID)
+		})
 }
 
 // ListEventAttemptsRequest is the input of ListEventAttempts.
@@ -313,16 +313,12 @@ func (s *Service) ListEventAttempts(ctx context.Context, c *Principal, in ListEv
 	if err != nil {
 		return nil, err
 	}
-	endpoint := int64(0)
-	if in.WebhookID != "" {
-		ep, err := s.endpoint(ctx, c, in.WebhookID)
-		if err != nil {
-			return nil, err
-		}
-		endpoint = ep.Key
+	ep, err := s.endpointFilter(ctx, c, in.WebhookID)
+	if err != nil {
+		return nil, err
 	}
 	read := func(p surehook.Page) ([]surehook.Attempt, error) {
-		return s.store.EventAttempts(ctx, ev.Key, endpoint, p)
+		return s.store.EventAttempts(ctx, ev.Key, ep.Key, p)
 	}
 	visible := s.visibleEndpoints(ctx, c)
 	return sifted("event-attempts", p, read, func(a surehook.Attempt) int64 { return a.Key },

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -21,13 +20,7 @@ type OffboardedTenant struct {
 
 // OffboardTenant suspends a tenant, and ends all of its credentials and endpoints.
 func (s *Service) OffboardTenant(ctx context.Context, c *Principal, in ByID) (*OffboardedTenant, error) {
-	if err := s.begin(c, operation.OffboardTenant, &in); err != nil {
-		return nil, err
-	}
-	if !accept.Segment(in.ID) {
-		return nil, errPathID
-	}
-	id, err := c.tenantID(in.ID)
+	id, err := s.beginTenant(c, operation.OffboardTenant, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}

@@ -157,15 +157,11 @@ func (s *Service) ListReplays(ctx context.Context, c *Principal, in ListReplaysR
 	if err != nil {
 		return nil, err
 	}
-	endpoint := int64(0)
-	if in.WebhookID != "" {
-		ep, err := s.endpoint(ctx, c, in.WebhookID)
-		if err != nil {
-			return nil, err
-		}
-		endpoint = ep.Key
+	ep, err := s.endpointFilter(ctx, c, in.WebhookID)
+	if err != nil {
+		return nil, err
 	}
-	rows, err := s.store.ListReplays(ctx, endpoint, c.viewer(), p)
+	rows, err := s.store.ListReplays(ctx, ep.Key, c.viewer(), p)
 	if err != nil {
 		return nil, err
 	}

@@ -80,13 +80,7 @@ var tenantName = regexp.MustCompile(`^[\x21-\x7e]{1,200}$`)
 
 // PutTenant creates or replaces a tenant.
 func (s *Service) PutTenant(ctx context.Context, c *Principal, in PutTenantRequest) (*TenantView, error) {
-	if err := s.begin(c, operation.PutTenant, &in); err != nil {
-		return nil, err
-	}
-	if !accept.Segment(in.ID) {
-		return nil, errPathID
-	}
-	id, err := c.tenantID(in.ID)
+	id, err := s.beginTenant(c, operation.PutTenant, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -126,13 +120,7 @@ type UpdateTenantRequest struct {
 
 // UpdateTenant updates a tenant.
 func (s *Service) UpdateTenant(ctx context.Context, c *Principal, in UpdateTenantRequest) (*TenantView, error) {
-	if err := s.begin(c, operation.UpdateTenant, &in); err != nil {
-		return nil, err
-	}
-	if !accept.Segment(in.ID) {
-		return nil, errPathID
-	}
-	id, err := c.tenantID(in.ID)
+	id, err := s.beginTenant(c, operation.UpdateTenant, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}

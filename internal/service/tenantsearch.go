@@ -60,10 +60,7 @@ func (s *Service) ListTenants(ctx context.Context, c *Principal, in ListTenantsR
 	}
 	out := paged("tenants", p, rows, func(t *surehook.Tenant) int64 { return t.Key },
 		func(t *surehook.Tenant) (TenantView, bool) { return viewTenant(t), true })
-	if resume != 0 {
-		out.Next = cursor("tenants", resume)
-	}
-	return out, nil
+	return out.resumeAt("tenants", resume), nil
 }
 
 func (s *Service) searchTenants(ctx context.Context, partner string, search tenantSearch, page surehook.Page) ([]*surehook.Tenant, int64, error) {

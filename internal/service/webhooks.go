@@ -199,6 +199,15 @@ func (s *Service) endpoint(ctx context.Context, c *Principal, id string) (*sureh
 	return ep, err
 }
 
+// endpointFilter is endpoint for an optional webhook_id. Without an ID, it returns an
+// endpoint whose key and tenant are zero, which select everything.
+func (s *Service) endpointFilter(ctx context.Context, c *Principal, id string) (*surehook.Endpoint, error) {
+	if id == "" {
+		return &surehook.Endpoint{}, nil
+	}
+	return s.endpoint(ctx, c, id)
+}
+
 // DefaultProfile returns the profile of new endpoints that name none.
 func (s *Service) DefaultProfile() string { return s.e.DefaultProfile() }
 
