@@ -15,8 +15,13 @@ import (
 // first source to use an id keeps it, and other sources get an alias.
 
 // enqueue stores events. CloudEvents whose ids belong to other sources are stored in
-// a second step, so that the usual case needs no lookup.
+// a second step, so that the usual case needs no lookup. It may change their IDs in events.
 func (s *Service) enqueue(ctx context.Context, cloudEvents bool, events ...surehook.Event) ([]engine.Receipt, error) {
+	if cloudEvents && len(events) > 1 {
+		if err := s.aliasSequenced(ctx, events); err != nil {
+			return nil, err
+		}
+	}
 	receipts, err := s.e.Enqueue(ctx, events...)
 	if err != nil || !cloudEvents {
 		return receipts, err

@@ -69,11 +69,6 @@ func (s *Service) PublishBatch(ctx context.Context, c *Principal, in PublishBatc
 	if len(good) == 0 {
 		return receipts, nil
 	}
-	if in.CloudEvents {
-		if err := s.aliasSequenced(ctx, good); err != nil {
-			return nil, unknownOutcome(err, ids...)
-		}
-	}
 	stored, err := s.enqueue(ctx, in.CloudEvents, good...)
 	if err != nil {
 		return nil, unknownOutcome(err, ids...)

@@ -83,7 +83,7 @@ func (s *Service) publishSameKind(ctx context.Context, tenant string, events []S
 	if len(good) == 0 {
 		return results, failure
 	}
-	receipts, err := s.enqueueFromSource(ctx, events[0].CloudEvent, good)
+	receipts, err := s.enqueue(engine.WithoutQuota(ctx), events[0].CloudEvent, good...)
 	if err != nil {
 		return nil, err
 	}
@@ -93,15 +93,6 @@ func (s *Service) publishSameKind(ctx context.Context, tenant string, events []S
 		}
 	}
 	return results, failure
-}
-
-func (s *Service) enqueueFromSource(ctx context.Context, cloudEvents bool, events []surehook.Event) ([]engine.Receipt, error) {
-	if cloudEvents {
-		if err := s.aliasSequenced(ctx, events); err != nil {
-			return nil, err
-		}
-	}
-	return s.enqueue(engine.WithoutQuota(ctx), cloudEvents, events...)
 }
 
 // prepareFromSource gives each event its own validation budget, because messages share
