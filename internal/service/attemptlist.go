@@ -58,11 +58,8 @@ func (s *Service) searchAttempts(ctx context.Context, c *Principal, ep *surehook
 	}
 	if in.EventID != "" {
 		ev, err := s.findEvent(ctx, c, ByEvent{ID: in.EventID, TenantID: cmp.Or(ep.Tenant, in.TenantID)})
-		if surehook.CodeOf(err) == surehook.NotFound {
-			return nil, 0, nil
-		}
 		if err != nil {
-			return nil, 0, err
+			return nil, 0, ignoreNotFound(err)
 		}
 		f.Event = ev.Key
 	}

@@ -151,8 +151,7 @@ func newKeyText() string {
 
 // newKey makes a platform key's row from its text.
 func newKey(id, name, token string, perms []string, now time.Time) *surehook.APIKey {
-	sum := sha256.Sum256([]byte(token))
-	return &surehook.APIKey{ID: id, Name: name, Hash: sum[:], Hint: hint(token), Permissions: perms, CreatedAt: now}
+	return &surehook.APIKey{ID: id, Name: name, Hash: hashToken(token), Hint: hint(token), Permissions: perms, CreatedAt: now}
 }
 
 func hint(token string) string {

@@ -140,12 +140,8 @@ func (s *Service) lettersByFilter(ctx context.Context, c *Principal, in *BulkRep
 		return out, surehook.Errorf(surehook.InvalidRequest, "this store does not support replaying dead letters by filter")
 	}
 	list := ListDeadLettersRequest{Since: in.Since, Until: in.Until}
-	if in.WebhookID != nil {
-		list.WebhookID = *in.WebhookID
-	}
-	if in.TenantID != nil {
-		list.TenantID = *in.TenantID
-	}
+	assign(&list.WebhookID, in.WebhookID)
+	assign(&list.TenantID, in.TenantID)
 	f, err := s.deadLetterFilter(ctx, c, &list)
 	if err != nil {
 		return out, err

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-	"unicode/utf8"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
@@ -52,17 +51,12 @@ func (s *Service) viewAttempt(ctx context.Context, c *Principal, stored *surehoo
 	if ep := s.e.Endpoint(a.EndpointKey); ep != nil && a.HTTPStatus != 0 { // older releases recorded responses unredacted
 		a.Error, a.Response = credential.Redact(a.Error, ep.URL, ep.Headers), []byte(credential.Redact(string(a.Response), ep.URL, ep.Headers))
 	}
-	v := AttemptView{ID: a.ID, EventID: a.EventID, EventType: a.EventType, WebhookID: a.EndpointID, Attempt: a.Number, Status: string(a.Status),
+	text, binary := textOrBytes(a.Response)
+	return AttemptView{ID: a.ID, EventID: a.EventID, EventType: a.EventType, WebhookID: a.EndpointID, Attempt: a.Number, Status: string(a.Status),
 		HTTPStatus: a.HTTPStatus, Error: NullString(a.Code), Message: NullString(a.Error), DurationMS: millis(a.Duration), NextAttemptAt: Timestamp(a.NextDue),
-		CreatedAt: Timestamp(a.CreatedAt), TenantID: a.EventTenant, Late: a.Late, Test: a.Test,
+		CreatedAt: Timestamp(a.CreatedAt), TenantID: a.EventTenant, Late: a.Late, Test: a.Test, Response: NullString(text), ResponseBase64: binary,
 		Phases: Phases{ResolveMS: millis(a.Phases.Resolve), ConnectMS: millis(a.Phases.Connect), TLSMS: millis(a.Phases.TLS),
 			WriteMS: millis(a.Phases.Write), WaitMS: millis(a.Phases.Wait), ReadMS: millis(a.Phases.Read)}}
-	if utf8.Valid(a.Response) {
-		v.Response = NullString(a.Response)
-	} else {
-		v.ResponseBase64 = a.Response
-	}
-	return v
 }
 
 // DeliveryView is an event at an endpoint.

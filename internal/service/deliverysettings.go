@@ -80,9 +80,7 @@ func (b *Batch) domain() surehook.Batch {
 		return surehook.Batch{}
 	}
 	batch := surehook.Batch{MaxEvents: 100, MaxWait: 500 * time.Millisecond}
-	if b.MaxEvents != nil {
-		batch.MaxEvents = *b.MaxEvents
-	}
+	assign(&batch.MaxEvents, b.MaxEvents)
 	if b.MaxWaitMS != nil {
 		batch.MaxWait = time.Duration(*b.MaxWaitMS) * time.Millisecond
 	}

@@ -83,13 +83,6 @@ func (l eventLookup) add(ev *surehook.Event, err error) error {
 	return nil
 }
 
-func ignoreNotFound(err error) error {
-	if surehook.CodeOf(err) == surehook.NotFound {
-		return nil
-	}
-	return err
-}
-
 func (l eventLookup) byID(ctx context.Context) error {
 	if l.tenant != "" {
 		return l.add(l.s.store.Event(ctx, &l.tenant, l.id))

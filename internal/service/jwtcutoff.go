@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/surehook/surehook"
 )
 
 // jwtCutoff ends a tenant's earlier JWTs at a time, including those not yet adopted.
@@ -27,11 +25,8 @@ const (
 
 func (s *Service) jwtCutoffs(ctx context.Context, tenant string) ([]jwtCutoff, error) {
 	raw, err := s.store.Setting(ctx, jwtCutoffSetting+tenant)
-	if surehook.CodeOf(err) == surehook.NotFound {
-		return nil, nil
-	}
 	if err != nil {
-		return nil, err
+		return nil, ignoreNotFound(err)
 	}
 	var stored storedCutoffs
 	if err := json.Unmarshal(raw, &stored); err != nil {

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"sync"
 	"time"
 
@@ -60,15 +61,8 @@ func (u *keyUses) write(ctx context.Context) {
 	u.log.Warn("cannot record when API keys were last used; will retry", "keys", len(used), "error", err)
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.used == nil {
-		u.used = used
-		return
-	}
-	for key, at := range used {
-		if _, newer := u.used[key]; !newer {
-			u.used[key] = at
-		}
-	}
+	maps.Copy(used, u.used) // the later uses win
+	u.used = used
 }
 
 // close writes what is left.

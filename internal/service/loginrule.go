@@ -1,7 +1,6 @@
 package service
 
 import (
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
@@ -71,8 +70,7 @@ func ParseLoginRule(text string) (LoginRule, error) {
 
 // Bind derives the key's hash, so that changing the provider or the rule ends its sessions.
 func (r *LoginRule) Bind(issuer, client string) {
-	sum := sha256.Sum256([]byte("oidc\x00" + issuer + "\x00" + client + "\x00" + r.Text))
-	r.Key.Hash = sum[:]
+	r.Key.Hash = hashToken("oidc\x00" + issuer + "\x00" + client + "\x00" + r.Text)
 }
 
 var errUnverified = errors.New("the identity provider has not verified this email address")

@@ -110,15 +110,9 @@ func (s *Service) startReplay(ctx context.Context, c *Principal, ep *surehook.En
 	}
 	req := engine.ReplayRequest{IDs: in.IDs, Status: in.Status, Partner: c.Partner(), HideScheduled: !c.SeesScheduled(),
 		Permit: func(typ string) error { return s.permitTypes(ctx, c, []string{typ}) }}
-	if in.Since != nil {
-		req.Since = *in.Since
-	}
-	if in.Until != nil {
-		req.Until = *in.Until
-	}
-	if in.AcceptedSince != nil {
-		req.AcceptedSince = *in.AcceptedSince
-	}
+	assign(&req.Since, in.Since)
+	assign(&req.Until, in.Until)
+	assign(&req.AcceptedSince, in.AcceptedSince)
 	if len(req.IDs) > 0 && (in.Since != nil || in.Until != nil || in.AcceptedSince != nil || req.Status != "") {
 		return nil, surehook.Invalid("ids", "cannot be combined with a time range")
 	}

@@ -2,8 +2,6 @@ package service
 
 import (
 	"context"
-
-	"github.com/surehook/surehook"
 )
 
 // bookmarkPrefix separates the bookmarks from the store's other settings. It must never change.
@@ -12,13 +10,10 @@ const bookmarkPrefix = "source_bookmark_"
 // SourceBookmark returns the position that a broker source has saved under a name, or nil if there is none.
 func (s *Service) SourceBookmark(ctx context.Context, name string) ([]byte, error) {
 	value, err := s.store.Setting(ctx, bookmarkPrefix+name)
-	if err == nil {
-		return value, nil
+	if err != nil {
+		return nil, ignoreNotFound(err)
 	}
-	if surehook.CodeOf(err) == surehook.NotFound {
-		return nil, nil
-	}
-	return nil, err
+	return value, nil
 }
 
 // SaveSourceBookmark saves a broker source's position. An existing one remains unless overwrite is set.

@@ -78,11 +78,8 @@ func (s *Service) rememberUID(ctx context.Context, app *surehook.Tenant) error {
 // refuseDeletedUID fails if a name was the uid of a deleted application.
 func (s *Service) refuseDeletedUID(ctx context.Context, name string) error {
 	id, err := s.store.Setting(ctx, deletedUIDSetting+name)
-	if surehook.CodeOf(err) == surehook.NotFound {
-		return nil
-	}
 	if err != nil {
-		return err
+		return ignoreNotFound(err)
 	}
 	return surehook.Invalid("tenant_id", "was the uid of a deleted application; use its ID, "+string(id))
 }

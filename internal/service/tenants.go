@@ -58,15 +58,9 @@ func viewTenant(t *surehook.Tenant) TenantView {
 	if t.IsSuspended() {
 		v.Status = statusSuspended
 	}
-	if t.Metadata != nil {
-		v.Metadata = *t.Metadata
-	}
-	if t.ContactEmails != nil {
-		v.ContactEmails = *t.ContactEmails
-	}
-	if t.TextBytes != nil {
-		v.TextBytes = *t.TextBytes
-	}
+	assign(&v.Metadata, t.Metadata)
+	assign(&v.ContactEmails, t.ContactEmails)
+	assign(&v.TextBytes, t.TextBytes)
 	return v
 }
 

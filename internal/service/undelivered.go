@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"errors"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
@@ -39,10 +38,7 @@ func (s *Service) CountUndelivered(ctx context.Context, c *Principal, in CountUn
 	if count == (engine.Undelivered{}) {
 		return out, nil
 	}
-	err = s.permitTypes(ctx, c, ep.EventTypes)
-	if _, out.Restricted = errors.AsType[*PermissionError](err); out.Restricted {
-		return out, nil
-	}
+	out.Restricted, err = s.typeForbidden(ctx, c, ep.EventTypes...)
 	return out, err
 }
 

@@ -47,12 +47,7 @@ func (t Timestamp) MarshalJSON() ([]byte, error) {
 
 // UnmarshalJSON reads what MarshalJSON wrote.
 func (t *Timestamp) UnmarshalJSON(data []byte) error {
-	var at *time.Time
-	if err := json.Unmarshal(data, &at); err != nil || at == nil {
-		return err
-	}
-	*t = Timestamp(*at)
-	return nil
+	return (*time.Time)(t).UnmarshalJSON(data)
 }
 
 // Schema implements huma.SchemaProvider.
@@ -69,16 +64,6 @@ func (t NullString) MarshalJSON() ([]byte, error) {
 		return []byte("null"), nil
 	}
 	return json.Marshal(string(t))
-}
-
-// UnmarshalJSON reads what MarshalJSON wrote.
-func (t *NullString) UnmarshalJSON(data []byte) error {
-	var v *string
-	if err := json.Unmarshal(data, &v); err != nil || v == nil {
-		return err
-	}
-	*t = NullString(*v)
-	return nil
 }
 
 // Schema implements huma.SchemaProvider.
@@ -194,6 +179,7 @@ func mapSlice[T, V any](items []T, convert func(T) V) []V {
 	return out
 }
 
+// assign copies a value unless from is nil.
 func assign[T any](to, from *T) {
 	if from != nil {
 		*to = *from

@@ -56,9 +56,10 @@ func (c *Principal) seesPartner(eventPartner string) bool {
 // are raw: no transform has removed fields, and erasing an identity does not find them.
 func (c *Principal) seesRefusedBodies() bool { return c.IsPlatform() && c.May(surehook.PermAdmin) }
 
-// typeForbidden reports whether an event type requires a permission that the caller lacks.
-func (s *Service) typeForbidden(ctx context.Context, c *Principal, eventType string) (bool, error) {
-	err := s.permitTypes(ctx, c, []string{eventType})
+// typeForbidden reports whether an event type that matches one of the patterns requires a
+// permission that the caller lacks.
+func (s *Service) typeForbidden(ctx context.Context, c *Principal, patterns ...string) (bool, error) {
+	err := s.permitTypes(ctx, c, patterns)
 	if _, forbidden := errors.AsType[*PermissionError](err); forbidden {
 		return true, nil
 	}

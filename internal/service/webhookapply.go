@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -140,11 +141,7 @@ func isOperators(ep *surehook.Endpoint) bool {
 
 // nameOf uses the ID of an endpoint without a uid, so that an export can name it.
 func nameOf(ep *surehook.Endpoint) endpointName {
-	name := endpointName{endpointScope{ep.Tenant, ep.Partner}, ep.UID}
-	if name.uid == "" {
-		name.uid = ep.ID
-	}
-	return name
+	return endpointName{endpointScope{ep.Tenant, ep.Partner}, cmp.Or(ep.UID, ep.ID)}
 }
 
 func newEndpointChange(name endpointName, id, action string) *endpointChange {

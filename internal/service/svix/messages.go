@@ -16,9 +16,6 @@ import (
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
-// maxPagePayloads is the size of payloads in bytes at which a page ends early.
-const maxPagePayloads = service.MaxPageData
-
 var (
 	errNoMessage       = surehook.Errorf(surehook.NotFound, "no such message")
 	errMessageIterator = surehook.Invalid("query.iterator", "is not the ID of an item that this list still has")
@@ -115,7 +112,7 @@ func (at messageScope) filter(c *service.Principal, f surehook.MessageFilter) su
 // the size of an item's payload.
 func messagePage[R, T any](q messagelog.Search, found messagelog.Page[R], id func(*R) string, view func(*R) (T, int)) *MessagePage[T] {
 	page, total := &MessagePage[T]{Backward: q.Ascending}, 0
-	for i := 0; i < min(len(found.Rows), q.Limit-1) && total < maxPagePayloads; i++ {
+	for i := 0; i < min(len(found.Rows), q.Limit-1) && total < service.MaxPageData; i++ {
 		item, size := view(found.Rows[i])
 		page.Items, total = append(page.Items, item), total+size
 	}
@@ -128,7 +125,7 @@ func messagePage[R, T any](q messagelog.Search, found messagelog.Page[R], id fun
 	return page
 }
 
-// loadPayloads reads the data of a page's events that the caller may read, up to maxPagePayloads.
+// loadPayloads reads the data of a page's events that the caller may read, up to service.MaxPageData.
 func loadPayloads[R any](ctx context.Context, s *Service, c *service.Principal, rows []*R, event func(*R) *surehook.Event) error {
 	var keys []int64
 	for _, r := range rows {
@@ -140,7 +137,7 @@ func loadPayloads[R any](ctx context.Context, s *Service, c *service.Principal, 
 			keys = append(keys, event(r).Key)
 		}
 	}
-	data, err := s.shared.Payloads(ctx, keys, maxPagePayloads)
+	data, err := s.shared.Payloads(ctx, keys, service.MaxPageData)
 	for _, r := range rows {
 		ev := event(r)
 		ev.Data = data[ev.Key]
