@@ -65,8 +65,7 @@ func (l Listing) page(kind string) (surehook.Page, error) {
 // the page is full of those: a short or an empty one with a next would tell that
 // there are others.
 func sifted[R, V any](kind string, p surehook.Page, read func(surehook.Page) ([]R, error), key func(R) int64, view func(R) (V, bool)) (*List[V], error) {
-	out := &List[V]{}
-	out.Items = make([]V, 0)
+	out := &List[V]{Items: []V{}}
 	full, last := p.Limit-1, int64(0)
 	for p.Limit = max(p.Limit, 100); ; {
 		rows, err := read(p)

@@ -422,8 +422,6 @@ func (s *Service) DiscardDeadLetters(ctx context.Context, c *Principal, in DeadL
 		}
 		keys := mapSlice(letters, func(d *surehook.DeadLetter) int64 { return d.Key })
 		n, err := s.store.DiscardDeadLetters(ctx, keys, s.audit(c, "dead_letter.discard", "", fmt.Sprintf(`{"dead_letters":%d}`, len(keys))))
-		out := &DiscardResult{}
-		out.Discarded = n
-		return out, err
+		return &DiscardResult{Discarded: n}, err
 	})
 }

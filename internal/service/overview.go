@@ -39,10 +39,8 @@ func (s *Service) GetOverview(ctx context.Context, c *Principal, in GetOverviewR
 	if err != nil {
 		return nil, err
 	}
-	out := &Overview{}
-	out.Webhooks = EndpointCounts{Healthy: st.Healthy, Failing: st.Failing, Paused: st.Paused, Disabled: st.Disabled}
-	out.Pending, out.DeadLetters = st.Pending, st.DeadLetters
-	return out, nil
+	webhooks := EndpointCounts{Healthy: st.Healthy, Failing: st.Failing, Paused: st.Paused, Disabled: st.Disabled}
+	return &Overview{Webhooks: webhooks, Pending: st.Pending, DeadLetters: st.DeadLetters}, nil
 }
 
 // PendingView counts deliveries that are still to do.
@@ -173,8 +171,7 @@ func (s *Service) GetWebhookQueue(ctx context.Context, c *Principal, in ByWebhoo
 		return nil, err
 	}
 	l, here := s.e.LaneStats(ep.Key)
-	out := &WebhookQueue{}
-	out.Here, out.Held, out.LaneView = here, s.e.Held(ep), s.viewLane(ep, l)
+	out := &WebhookQueue{Here: here, Held: s.e.Held(ep), LaneView: s.viewLane(ep, l)}
 	if out.TenantSuspended, err = s.e.TenantSuspended(ctx, ep.Tenant); err != nil {
 		return nil, err
 	}
@@ -204,7 +201,5 @@ func (s *Service) CountPending(ctx context.Context, c *Principal, in ByWebhook) 
 	w, err := count(ctx, ep.Key, MaxPendingCount+1)
 	l, _ := s.e.LaneStats(ep.Key)
 	n := w.Deliveries + l.Queued + l.InFlight
-	out := &PendingCount{}
-	out.Deliveries, out.More, out.NextAt = min(n, MaxPendingCount), n > MaxPendingCount, Timestamp(w.Next)
-	return out, err
+	return &PendingCount{Deliveries: min(n, MaxPendingCount), More: n > MaxPendingCount, NextAt: Timestamp(w.Next)}, err
 }

@@ -148,9 +148,7 @@ func acked(n int, err error) (*AckResult, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &AckResult{}
-	out.Acknowledged = n
-	return out, nil
+	return &AckResult{Acknowledged: n}, nil
 }
 
 // AckWebhook acknowledges an endpoint's events.

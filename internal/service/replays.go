@@ -125,8 +125,7 @@ func (s *Service) startReplay(ctx context.Context, c *Principal, ep *surehook.En
 		if err != nil {
 			return nil, err
 		}
-		v := viewReplay(job)
-		return &Queued{Replay: &v}, nil
+		return &Queued{Replay: new(viewReplay(job))}, nil
 	}
 	r, err := s.e.Replay(ctx, ep.ID, req, c.Actor())
 	if err != nil {

@@ -180,8 +180,8 @@ func (s *Service) ListSentinels(ctx context.Context, c *Principal, in ListSentin
 	if err != nil {
 		return nil, err
 	}
-	out := &SentinelList{}
-	if out.Sentinels = views; next != 0 {
+	out := &SentinelList{Sentinels: views}
+	if next != 0 {
 		out.Next = cursor("sentinels", next)
 	}
 	return out, nil
@@ -237,9 +237,7 @@ func (s *Service) DeleteSentinel(ctx context.Context, c *Principal, in ByID) (*D
 	if err := s.opt.Sentinels.Remove(ctx, c.watcher(c.Tenant()), in.ID); err != nil {
 		return nil, err
 	}
-	out := &DeletedSentinel{}
-	out.OK, out.ID = true, in.ID
-	return out, nil
+	return &DeletedSentinel{OK: true, ID: in.ID}, nil
 }
 
 // PollResult counts the events that a poll found.
@@ -257,9 +255,7 @@ func (s *Service) PollSentinel(ctx context.Context, c *Principal, in ByID) (*Pol
 	if err != nil {
 		return nil, err
 	}
-	out := &PollResult{}
-	out.ID, out.Events = in.ID, n
-	return out, nil
+	return &PollResult{ID: in.ID, Events: n}, nil
 }
 
 // SentinelProviderView is a way by which events come.

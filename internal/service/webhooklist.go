@@ -31,8 +31,7 @@ func (s *Service) ListWebhooks(ctx context.Context, c *Principal, in ListWebhook
 		return nil, err
 	}
 	if in.Enabled != "" {
-		on := in.Enabled == "true"
-		f.Enabled = &on
+		f.Enabled = new(in.Enabled == "true")
 	}
 	if in.SessionID != "" {
 		if f.Inbox, err = s.inboxOf(ctx, c, BySession{ID: in.SessionID, TenantID: in.TenantID, PartnerID: in.PartnerID}); err != nil {

@@ -371,10 +371,8 @@ func (s *Service) RotateSecret(ctx context.Context, c *Principal, in RotateSecre
 		if err != nil {
 			return nil, err
 		}
-		out := &RotatedSecret{}
-		out.Secret, out.PreviousSecretUntil = secret, Timestamp(ep.Secrets.PreviousUntil)
-		out.PreviousExpiresAt = Timestamp(cmp.Or(ep.Secrets.PreviousUntil, ep.UpdatedAt))
-		return out, nil
+		return &RotatedSecret{Secret: secret, PreviousSecretUntil: Timestamp(ep.Secrets.PreviousUntil),
+			PreviousExpiresAt: Timestamp(cmp.Or(ep.Secrets.PreviousUntil, ep.UpdatedAt))}, nil
 	})
 }
 
