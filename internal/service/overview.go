@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"fmt"
 	"runtime"
 	"time"
 
@@ -41,6 +42,29 @@ func (s *Service) GetOverview(ctx context.Context, c *Principal, in GetOverviewR
 	}
 	webhooks := EndpointCounts{Healthy: st.Healthy, Failing: st.Failing, Paused: st.Paused, Disabled: st.Disabled}
 	return &Overview{Webhooks: webhooks, Pending: st.Pending, DeadLetters: st.DeadLetters}, nil
+}
+
+// InUse reports which optional resources exist in the caller's scope.
+type InUse struct {
+	Sentinels bool
+	Sessions  bool
+}
+
+// GetInUse is for menus. Unlike the lists of these resources, it counts no deliveries.
+func (s *Service) GetInUse(ctx context.Context, c *Principal, in NoInput) (*InUse, error) {
+	if err := s.begin(c, operation.GetInUse, &in); err != nil {
+		return nil, err
+	}
+	first := surehook.Page{Limit: 1}
+	sentinels, err := s.store.ListEndpoints(ctx, surehook.EndpointFilter{Kind: surehook.SentinelsOnly, Tenant: c.Tenant(), Of: c.Partner()}, first)
+	if err != nil {
+		return nil, fmt.Errorf("looking for sentinels: %w", err)
+	}
+	sessions, err := s.store.ListPullSessions(ctx, c.viewer(), first)
+	if err != nil {
+		return nil, fmt.Errorf("looking for sessions: %w", err)
+	}
+	return &InUse{Sentinels: len(sentinels) > 0, Sessions: len(sessions) > 0}, nil
 }
 
 // PendingView counts deliveries that are still to do.

@@ -2,7 +2,9 @@ package service
 
 import (
 	"context"
+	"fmt"
 	"regexp"
+	"slices"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
@@ -26,6 +28,18 @@ type TenantInput struct {
 	Status string `json:"status,omitempty" enum:"active,suspended" doc:"While a tenant is suspended, its keys, tokens and portal sessions get 403, and its deliveries are held. Unchanged if omitted. A new tenant is active."`
 
 	Quota Optional[TenantQuota] `json:"quota,omitempty" required:"false" doc:"Replaces the tenant's daily limits. If omitted, the stored quota is kept. Null restores the server's defaults."`
+}
+
+// TenantQuota limits what is accepted for a tenant in one UTC day.
+type TenantQuota struct {
+	EventsPerDay     *int64 `json:"events_per_day,omitempty" nullable:"true" minimum:"0" maximum:"1000000000000000" doc:"The most events in a UTC day. 0 means no limit. If omitted, the server's default applies."`
+	BytesPerDay      *int64 `json:"bytes_per_day,omitempty" nullable:"true" minimum:"0" maximum:"1000000000000000" doc:"The most bytes of event data in a UTC day. 0 means no limit. If omitted, the server's default applies."`
+	DeliveriesPerDay *int64 `json:"deliveries_per_day,omitempty" nullable:"true" minimum:"0" maximum:"1000000000000000" doc:"The most deliveries in a UTC day. 0 means no limit. If omitted, the server's default applies."`
+}
+
+// patchQuota returns the quota to save: nil if it is absent, and an empty one for null.
+func patchQuota(given Optional[TenantQuota]) *surehook.Quota {
+	return (*surehook.Quota)(given.patch(TenantQuota{}))
 }
 
 // TenantView is a tenant.
@@ -180,4 +194,67 @@ func (s *Service) tenantByUID(ctx context.Context, c *Principal, uid string) (*s
 		return nil, err
 	}
 	return s.store.Tenant(ctx, id)
+}
+
+// OffboardedTenant counts what one request to offboard a tenant ended.
+type OffboardedTenant struct {
+	TenantID         string `json:"tenant_id" doc:"The tenant's ID."`
+	KeysRevoked      int    `json:"keys_revoked" doc:"The number of API keys that were revoked."`
+	SessionsEnded    int    `json:"sessions_ended" doc:"The number of portal links, portal sessions and app tokens that were removed."`
+	EndpointsDeleted int    `json:"endpoints_deleted" doc:"The number of endpoints and sentinels that were deleted."`
+}
+
+// OffboardTenant suspends a tenant, and ends all of its credentials and endpoints.
+func (s *Service) OffboardTenant(ctx context.Context, c *Principal, in ByID) (*OffboardedTenant, error) {
+	id, err := s.beginTenant(c, operation.OffboardTenant, &in, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	_, err = s.store.Tenant(ctx, id)
+	if surehook.CodeOf(err) == surehook.NotFound {
+		err = s.refuseDeletedUID(ctx, id) // the application's keys remain under its ID
+	}
+	if err != nil {
+		return nil, err
+	}
+	ended, err := s.e.OffboardTenant(ctx, id, c.Actor())
+	s.keys.forget()
+	if err != nil {
+		return nil, err
+	}
+	if err := s.endJWTs(ctx, id); err != nil {
+		return nil, err
+	}
+	return &OffboardedTenant{TenantID: id, KeysRevoked: ended.Keys, SessionsEnded: ended.Sessions, EndpointsDeleted: ended.Endpoints}, nil
+}
+
+// endPortalAccess ends the portal links, portal sessions, app tokens and JWTs of the tenant
+// with an ID or uid. Its API keys remain valid.
+func (s *Service) endPortalAccess(ctx context.Context, c *Principal, name string) error {
+	if s.caps.TenantAccess == nil {
+		return nil // a custom store cannot find a tenant's sessions
+	}
+	id, err := c.tenantID(name)
+	if err != nil {
+		return err
+	}
+	// First, or a JWT whose session was just deleted could be adopted again.
+	if err := s.endJWTs(ctx, id); err != nil {
+		return err
+	}
+	for _, tenant := range slices.Compact([]string{name, id}) {
+		if err := s.caps.TenantAccess.EndSessions(ctx, tenant); err != nil {
+			return fmt.Errorf("ending the tenant's portal sessions: %w", err)
+		}
+	}
+	return nil
+}
+
+// endJWTs ends the JWTs that Svix has issued for a tenant, including those never used here.
+func (s *Service) endJWTs(ctx context.Context, tenant string) error {
+	if !svixid.Valid(svixid.App, tenant) {
+		return nil // no JWT can name it
+	}
+	now := s.now()
+	return s.expireJWTs(ctx, tenant, jwtCutoff{IssuedUntil: now, At: now})
 }

@@ -385,6 +385,23 @@ func (s *Service) RevokePreviousSecret(ctx context.Context, c *Principal, in ByW
 	return err
 }
 
+// RevealedSecret is an endpoint's signing secret, or its public key.
+type RevealedSecret struct{ Secret string }
+
+// RevealSecret reads back a secret of the svix profile, and records that in the audit log.
+// Unlike the Svix API, it also finds endpoints whose tenant is not an application.
+func (s *Service) RevealSecret(ctx context.Context, c *Principal, in ByWebhook) (*RevealedSecret, error) {
+	ep, err := s.beginWebhook(ctx, c, operation.RevealSecret, &in, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	secret, err := s.e.ReadSecret(ctx, ep.ID, c.Actor())
+	if err != nil {
+		return nil, err
+	}
+	return &RevealedSecret{Secret: secret}, nil
+}
+
 // CheckURLInput is a URL to check.
 type CheckURLInput struct {
 	URL string `json:"url" maxLength:"2048" doc:"The URL to check."`
