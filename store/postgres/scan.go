@@ -19,14 +19,6 @@ func (i intoTime) ScanInt64(v pgtype.Int8) error {
 	return nil
 }
 
-// intoDuration reads microseconds.
-type intoDuration struct{ to *time.Duration }
-
-func (i intoDuration) ScanInt64(v pgtype.Int8) error {
-	*i.to = time.Duration(v.Int64) * time.Microsecond
-	return nil
-}
-
 // intoList reads a list of texts.
 type intoList struct{ to *[]string }
 
@@ -53,16 +45,6 @@ func (i intoHeaders) ScanText(v pgtype.Text) (err error) {
 type intoEncoded admin.Encoded
 
 func (i intoEncoded) ScanText(v pgtype.Text) error { return i.Decode(v.String) }
-
-// intoStatus reads what an attempt meant.
-type intoStatus struct{ to *surehook.AttemptStatus }
-
-func (i intoStatus) ScanInt64(v pgtype.Int8) error {
-	if v.Int64 > 0 && v.Int64 < int64(len(row.Statuses)) {
-		*i.to = row.Statuses[v.Int64]
-	}
-	return nil
-}
 
 // eventColumns are an event without its bytes, in the order of scanEvent.
 const eventColumns = `e.key, e.tenant, e.id, e.type, e.identity, e.owner, e.sequence, e.subjects, e.occurred_at, e.created_at, e.trace, e.about, e.partner, e.alias, e.api_version,

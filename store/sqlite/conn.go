@@ -261,8 +261,3 @@ func at(ms int64) time.Time {
 
 // unlist reads a list of strings.
 func unlist(raw []byte) ([]string, error) { return row.ParseList(raw) }
-
-// micros reads a duration.
-func micros(st *sqlite3.Stmt, i int) time.Duration {
-	return time.Duration(st.ColumnInt64(i)) * time.Microsecond
-}

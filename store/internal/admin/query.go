@@ -85,20 +85,11 @@ func (q *Query) Limit(p surehook.Page) string { return " LIMIT " + q.Arg(row.Pag
 
 // VisibleTo selects rows whose key column refers to an endpoint that v may see.
 func (q *Query) VisibleTo(v surehook.Viewer, key string) {
-	if cond, args := AndVisibleTo(v, key); cond != "" {
-		q.Add(strings.TrimPrefix(cond, ` AND `), args...)
-	}
-}
-
-// AndVisibleTo returns the condition of VisibleTo with a leading AND, or nothing
-// if v may see every endpoint.
-func AndVisibleTo(v surehook.Viewer, key string) (cond string, args []any) {
-	own := ` AND EXISTS (SELECT 1 FROM surehook.endpoints w WHERE w.key = ` + key + ` AND w.deleted = false AND `
+	own := `EXISTS (SELECT 1 FROM surehook.endpoints w WHERE w.key = ` + key + ` AND w.deleted = false AND `
 	switch {
 	case v.Tenant != "":
-		return own + `w.tenant = ?)`, []any{v.Tenant}
+		q.Add(own+`w.tenant = ?)`, v.Tenant)
 	case v.Partner != "":
-		return own + `(w.partner = ? OR w.tenant <> '' AND EXISTS (SELECT 1 FROM surehook.tenants t WHERE t.id = w.tenant AND t.partner = ?)))`, []any{v.Partner, v.Partner}
+		q.Add(own+`(w.partner = ? OR w.tenant <> '' AND EXISTS (SELECT 1 FROM surehook.tenants t WHERE t.id = w.tenant AND t.partner = ?)))`, v.Partner, v.Partner)
 	}
-	return "", nil
 }
