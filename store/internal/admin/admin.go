@@ -115,6 +115,24 @@ func exec(ctx context.Context, db DB, sql string, args ...any) error {
 	})
 }
 
+// readValue returns the result of f, which runs in a snapshot of its own.
+func readValue[T any](ctx context.Context, db DB, f func(Tx) (T, error)) (out T, err error) {
+	err = db.Read(ctx, func(tx Tx) error {
+		out, err = f(tx)
+		return err
+	})
+	return out, err
+}
+
+// writeValue returns the result of f, which runs in a transaction of its own.
+func writeValue[T any](ctx context.Context, db DB, f func(Tx) (T, error)) (out T, err error) {
+	err = db.Write(ctx, func(tx Tx) error {
+		out, err = f(tx)
+		return err
+	})
+	return out, err
+}
+
 // save runs f on a copy of *v in a transaction, and updates *v only after the commit.
 func save[T any](ctx context.Context, db DB, v *T, f func(Tx, *T) error) error {
 	var draft T
@@ -135,6 +153,11 @@ func scalar[T any](tx Tx, what, sql string, args ...any) (v T, err error) {
 		err = notFound(what)
 	}
 	return v, err
+}
+
+// readScalar is scalar in a snapshot of its own.
+func readScalar[T any](ctx context.Context, db DB, what, sql string, args ...any) (T, error) {
+	return readValue(ctx, db, func(tx Tx) (T, error) { return scalar[T](tx, what, sql, args...) })
 }
 
 // orEmpty replaces nil, which is stored as NULL, with an empty slice.

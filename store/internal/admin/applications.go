@@ -40,7 +40,7 @@ func (s Applications) List(ctx context.Context, partner string, r storage.IDRang
 	return readRange(ctx, s.DB, applications, q, `id`, r)
 }
 
-func readRange[T any](ctx context.Context, db DB, from source[T], q Query, column string, r storage.IDRange) (rows []*T, err error) {
+func readRange[T any](ctx context.Context, db DB, from source[T], q Query, column string, r storage.IDRange) ([]*T, error) {
 	column += ` COLLATE "C"`
 	after, order := column+` > ?`, column
 	if r.Descending {
@@ -48,11 +48,7 @@ func readRange[T any](ctx context.Context, db DB, from source[T], q Query, colum
 	}
 	q.filter(after, r.After)
 	clauses := q.Where() + ` ORDER BY ` + order + ` LIMIT ` + q.Arg(r.Limit)
-	err = db.Read(ctx, func(tx Tx) error {
-		rows, err = from.all(tx, clauses, q.Args...)
-		return err
-	})
-	return rows, err
+	return from.list(ctx, db, clauses, q.Args...)
 }
 
 // Save creates or changes a tenant.

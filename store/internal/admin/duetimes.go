@@ -50,21 +50,15 @@ func (d DueTimes) Clamp(ctx context.Context) (int64, error) {
 }
 
 // clampColumn sets the times that are too far ahead to the present.
-func (d DueTimes) clampColumn(ctx context.Context, table, column string, ahead time.Duration) (moved int64, err error) {
+func (d DueTimes) clampColumn(ctx context.Context, table, column string, ahead time.Duration) (int64, error) {
 	wrong := ` WHERE ` + column + ` > (SELECT surehook.clock()) + $1`
-	var found bool
-	err = d.DB.Read(ctx, func(tx Tx) (err error) {
-		found, err = scalar[bool](tx, "result", `SELECT EXISTS (SELECT 1 FROM surehook.`+table+wrong+`)`, ahead.Milliseconds())
-		return err
-	})
+	found, err := readScalar[bool](ctx, d.DB, "result", `SELECT EXISTS (SELECT 1 FROM surehook.`+table+wrong+`)`, ahead.Milliseconds())
 	if err != nil || !found {
 		return 0, err
 	}
-	err = d.DB.Write(ctx, func(tx Tx) (err error) {
-		moved, err = tx.Exec(`UPDATE surehook.`+table+` SET `+column+` = surehook.clock()`+wrong, ahead.Milliseconds())
-		return err
+	return writeValue(ctx, d.DB, func(tx Tx) (int64, error) {
+		return tx.Exec(`UPDATE surehook.`+table+` SET `+column+` = surehook.clock()`+wrong, ahead.Milliseconds())
 	})
-	return moved, err
 }
 
 // futureDelivery is a pending delivery that is not due yet, with the facts that limit its due time.

@@ -9,12 +9,8 @@ import (
 // feed implements storage.ConfigFeed.
 type feed struct{ db DB }
 
-func (f feed) Version(ctx context.Context) (version int64, err error) {
-	err = f.db.Read(ctx, func(tx Tx) error {
-		version, err = scalar[int64](tx, "counter", configVersionSQL)
-		return err
-	})
-	return version, err
+func (f feed) Version(ctx context.Context) (int64, error) {
+	return readScalar[int64](ctx, f.db, "counter", configVersionSQL)
 }
 
 func (f feed) Endpoints(ctx context.Context, visit func([]*surehook.Endpoint)) error {

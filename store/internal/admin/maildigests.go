@@ -36,11 +36,7 @@ func (q mailQueue) Compose(ctx context.Context, policy storage.MailPolicy) (more
 	if !work {
 		return false, nil
 	}
-	err = q.db.Write(ctx, func(tx Tx) error {
-		more, err = compose(tx, policy)
-		return err
-	})
-	return more, err
+	return writeValue(ctx, q.db, func(tx Tx) (bool, error) { return compose(tx, policy) })
 }
 
 func compose(tx Tx, policy storage.MailPolicy) (more bool, err error) {

@@ -13,27 +13,19 @@ type messageLog struct{ db DB }
 // MessageLog returns the queries of the Svix API. It is for Surehook's own use.
 func (s Store) MessageLog() messagelog.Store { return messageLog(s) }
 
-func (m messageLog) KeyHolder(ctx context.Context, key string) (event int64, err error) {
-	err = m.db.Read(ctx, func(tx Tx) error {
-		event, err = scalar[int64](tx, "message", `SELECT key FROM surehook.message_keys WHERE id = $1`, key)
-		return err
-	})
-	return event, err
+func (m messageLog) KeyHolder(ctx context.Context, key string) (int64, error) {
+	return readScalar[int64](ctx, m.db, "message", `SELECT key FROM surehook.message_keys WHERE id = $1`, key)
 }
 
 // UIDHolders does one index lookup per tenant, so that publishing needs no second index.
-func (m messageLog) UIDHolders(ctx context.Context, partner, uid string, limit int) (events []int64, err error) {
+func (m messageLog) UIDHolders(ctx context.Context, partner, uid string, limit int) ([]int64, error) {
 	var q Query
 	q.filter(`t.partner = ? AND t.partner <> ''`, partner)
 	suffix := q.Arg(messagelog.UIDKey("", uid))
 	holder := `SELECT k.key FROM surehook.message_keys k WHERE k.id = (t.id || ` + suffix + `) COLLATE "C"`
 	sql := `SELECT key FROM (SELECT (` + holder + `) AS key FROM surehook.tenants t` + q.Where() + `) holders
 		WHERE key IS NOT NULL ORDER BY key DESC LIMIT ` + q.Arg(limit)
-	err = m.db.Read(ctx, func(tx Tx) error {
-		events, err = queryKeys(tx, sql, q.Args...)
-		return err
-	})
-	return events, err
+	return readValue(ctx, m.db, func(tx Tx) ([]int64, error) { return queryKeys(tx, sql, q.Args...) })
 }
 
 func (m messageLog) ReleaseKey(ctx context.Context, key string, event int64) error {

@@ -125,11 +125,7 @@ func (s *WindowSweeper) Sweep(ctx context.Context, db DB, log *slog.Logger) {
 	if since := s.idleSince.Load(); since != nil && time.Since(*since) < sweepInterval {
 		return
 	}
-	var found bool
-	err := db.Read(ctx, func(tx Tx) (err error) {
-		found, err = scalar[bool](tx, "result", `SELECT EXISTS (SELECT 1 FROM surehook.operational_windows `+windowEnded+`)`)
-		return err
-	})
+	found, err := readScalar[bool](ctx, db, "result", `SELECT EXISTS (SELECT 1 FROM surehook.operational_windows `+windowEnded+`)`)
 	if err == nil && found {
 		if err = db.Write(ctx, closeWindows); err == nil {
 			return

@@ -26,12 +26,8 @@ func (r recovery) SealPeriods(ctx context.Context, endpoint int64) error {
 	return r.db.SealPeriods(ctx, endpoint)
 }
 
-func (r recovery) End(ctx context.Context, id string) (end storage.ReplayEnd, err error) {
-	err = r.db.Read(ctx, func(tx Tx) error {
-		end, err = readEnd(tx, id)
-		return err
-	})
-	return end, err
+func (r recovery) End(ctx context.Context, id string) (storage.ReplayEnd, error) {
+	return readValue(ctx, r.db, func(tx Tx) (storage.ReplayEnd, error) { return readEnd(tx, id) })
 }
 
 func endColumns(end *storage.ReplayEnd) columns {

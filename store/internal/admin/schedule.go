@@ -15,11 +15,7 @@ type schedule struct{ db DB }
 func (schedule) Allow(context.Context) error { return nil }
 
 func (s schedule) Cancel(ctx context.Context, event int64, a *surehook.AuditEntry) (canceledAt time.Time, err error) {
-	err = s.db.Write(ctx, func(tx Tx) error {
-		canceledAt, err = cancelEvent(tx, event, a)
-		return err
-	})
-	return canceledAt, err
+	return writeValue(ctx, s.db, func(tx Tx) (time.Time, error) { return cancelEvent(tx, event, a) })
 }
 
 // cancelEvent reads the clock after it has locked the deliveries. A claim takes only due
@@ -40,9 +36,7 @@ func cancelEvent(tx Tx, event int64, a *surehook.AuditEntry) (time.Time, error) 
 	case e.DeliverAt.IsZero():
 		return time.Time{}, surehook.Errorf(surehook.Conflict, "the event cannot be canceled, because it was not scheduled for a later time")
 	}
-	var endpoint int64
-	err = tx.Query(`SELECT endpoint_key FROM surehook.pending WHERE event_key = $1 ORDER BY endpoint_key FOR UPDATE`, []any{event}, []any{&endpoint}, func() {})
-	if err != nil {
+	if _, err := queryKeys(tx, `SELECT endpoint_key FROM surehook.pending WHERE event_key = $1 ORDER BY endpoint_key FOR UPDATE`, event); err != nil {
 		return time.Time{}, err
 	}
 	now, err := tx.Now()

@@ -15,11 +15,7 @@ func ReadSetting(tx Tx, name string) ([]byte, error) {
 
 // Setting is ReadSetting in a snapshot of its own.
 func (s Store) Setting(ctx context.Context, name string) (value []byte, err error) {
-	err = s.db.Read(ctx, func(tx Tx) error {
-		value, err = ReadSetting(tx, name)
-		return err
-	})
-	return value, err
+	return readValue(ctx, s.db, func(tx Tx) ([]byte, error) { return ReadSetting(tx, name) })
 }
 
 // PutSetting stores a setting if it is new or overwrite is set, and returns the stored value.

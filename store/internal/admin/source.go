@@ -48,12 +48,8 @@ func (s source[T]) one(tx Tx, rest string, args ...any) (*T, error) {
 }
 
 // list is all in a snapshot of its own.
-func (s source[T]) list(ctx context.Context, db DB, rest string, args ...any) (out []*T, err error) {
-	err = db.Read(ctx, func(tx Tx) error {
-		out, err = s.all(tx, rest, args...)
-		return err
-	})
-	return out, err
+func (s source[T]) list(ctx context.Context, db DB, rest string, args ...any) ([]*T, error) {
+	return readValue(ctx, db, func(tx Tx) ([]*T, error) { return s.all(tx, rest, args...) })
 }
 
 // find is one in a snapshot of its own.

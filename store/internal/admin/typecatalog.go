@@ -35,11 +35,7 @@ func (c *typeCatalog) All(ctx context.Context) ([]*surehook.EventType, error) {
 	if before != nil {
 		known = *before
 	}
-	var all []*surehook.EventType
-	err := c.db.Read(ctx, func(tx Tx) (err error) {
-		all, err = readChangedTypes(tx, known)
-		return err
-	})
+	all, err := readValue(ctx, c.db, func(tx Tx) ([]*surehook.EventType, error) { return readChangedTypes(tx, known) })
 	if err != nil {
 		return nil, err
 	}

@@ -32,7 +32,7 @@ type usage struct {
 	sql UsageSQL
 }
 
-func (u usage) Add(ctx context.Context, batch *storage.UsageBatch) (totals storage.UsageTotals, err error) {
+func (u usage) Add(ctx context.Context, batch *storage.UsageBatch) (storage.UsageTotals, error) {
 	// All nodes lock rows in one order.
 	slices.SortFunc(batch.Rows, func(a, b storage.UsageRow) int {
 		return cmp.Or(compareTenantDays(a.TenantDay, b.TenantDay), cmp.Compare(a.Partner, b.Partner))
@@ -40,14 +40,12 @@ func (u usage) Add(ctx context.Context, batch *storage.UsageBatch) (totals stora
 	slices.SortFunc(batch.Notices, func(a, b storage.QuotaNotice) int {
 		return cmp.Or(compareTenantDays(a.TenantDay, b.TenantDay), cmp.Compare(a.Quota, b.Quota), cmp.Compare(a.Limit, b.Limit), cmp.Compare(a.Percent, b.Percent))
 	})
-	err = u.db.Write(ctx, func(tx Tx) error {
+	return writeValue(ctx, u.db, func(tx Tx) (storage.UsageTotals, error) {
 		if err := u.addOnce(tx, batch); err != nil {
-			return err
+			return nil, err
 		}
-		totals, err = usageTotals(tx, batch.Watched)
-		return err
+		return usageTotals(tx, batch.Watched)
 	})
-	return totals, err
 }
 
 func compareTenantDays(a, b storage.TenantDay) int {
@@ -75,12 +73,8 @@ func (u usage) addOnce(tx Tx, batch *storage.UsageBatch) error {
 	return nil
 }
 
-func (u usage) Totals(ctx context.Context, keys []storage.TenantDay) (totals storage.UsageTotals, err error) {
-	err = u.db.Read(ctx, func(tx Tx) error {
-		totals, err = usageTotals(tx, keys)
-		return err
-	})
-	return totals, err
+func (u usage) Totals(ctx context.Context, keys []storage.TenantDay) (storage.UsageTotals, error) {
+	return readValue(ctx, u.db, func(tx Tx) (storage.UsageTotals, error) { return usageTotals(tx, keys) })
 }
 
 func usageTotals(tx Tx, watched []storage.TenantDay) (storage.UsageTotals, error) {
