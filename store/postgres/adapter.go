@@ -22,6 +22,11 @@ func (s *Store) CreateReplay(ctx context.Context, r *surehook.Replay, a *surehoo
 	return admin.CreateReplay(ctx, adminDB{s}, r, a)
 }
 
+// EndPullSession implements surehook.PullSessions.
+func (s *Store) EndPullSession(ctx context.Context, session int64, reason string, idle time.Duration, a *surehook.AuditEntry) (bool, error) {
+	return admin.EndPullSession(ctx, adminDB{s}, session, reason, idle, a)
+}
+
 // adminDB implements admin.DB.
 type adminDB struct{ s *Store }
 

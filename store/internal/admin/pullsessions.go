@@ -73,6 +73,44 @@ func (s Store) OpenPullSession(ctx context.Context, session *surehook.PullSessio
 	})
 }
 
+// EndPullSession implements surehook.PullSessions. It disables the session's endpoints, and ends their sentinels.
+func EndPullSession(ctx context.Context, db DB, session int64, reason string, idle time.Duration, a *surehook.AuditEntry) (bool, error) {
+	return writeValue(ctx, db, func(tx Tx) (bool, error) {
+		now, err := tx.Now()
+		if err != nil {
+			return false, err
+		}
+		n, err := tx.Exec(`UPDATE surehook.pull_sessions SET ended_at = $2, end_reason = $3 WHERE key = $1 AND ended_at = 0 AND seen_at <= $4`,
+			session, now, reason, now.Add(-idle))
+		if err != nil || n == 0 {
+			return false, err
+		}
+		if err := disableSessionEndpoints(tx, session, now); err != nil {
+			return false, err
+		}
+		return true, Audit(tx, a)
+	})
+}
+
+func disableSessionEndpoints(tx Tx, session int64, now time.Time) error {
+	keys, err := queryKeys(tx, `SELECT key FROM surehook.endpoints WHERE inbox = $1 AND inbox <> 0 AND deleted = false AND enabled = true
+		ORDER BY key FOR NO KEY UPDATE`, session)
+	if err != nil || len(keys) == 0 {
+		return err
+	}
+	if _, err := tx.Exec(lockSentinels, keys); err != nil {
+		return err
+	}
+	if _, err := tx.Exec(`UPDATE surehook.sentinels SET ended_at = $2, settled = false WHERE endpoint_key = ANY($1::bigint[]) AND ended_at = 0`, keys, now); err != nil {
+		return err
+	}
+	if _, err := tx.Exec(`UPDATE surehook.endpoints SET enabled = false, disabled_reason = $2, version = version + 1, updated_at = $3
+		WHERE key = ANY($1::bigint[])`, keys, surehook.ReasonSession, now); err != nil {
+		return err
+	}
+	return tx.EndpointChanged(keys...)
+}
+
 // PullSession finds the latest session with an ID.
 func (s Store) PullSession(ctx context.Context, tenant, partner, id string) (*surehook.PullSession, error) {
 	return pullSessions.find(ctx, s.db, latestPullSession, tenant, partner, id)
