@@ -37,6 +37,11 @@ func (s *Store) EndPullSession(ctx context.Context, session int64, reason string
 	return admin.EndPullSession(ctx, adminDB{s}, session, reason, idle, a)
 }
 
+// ClaimPolls implements surehook.Polls.
+func (s *Store) ClaimPolls(ctx context.Context, provider string, subjects []string, hold time.Duration, limit int) (polls []*surehook.Poll, next time.Duration, err error) {
+	return admin.ClaimPolls(ctx, adminDB{s}, provider, subjects, hold, limit)
+}
+
 // adminDB implements admin.DB.
 type adminDB struct{ s *Store }
 

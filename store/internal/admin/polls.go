@@ -14,6 +14,17 @@ const (
 	setWatchers  = `UPDATE surehook.polls SET sentinels = $3 WHERE provider = $1 AND subject = $2`
 )
 
+var polls = source[surehook.Poll]{
+	from: `polls`,
+	columns: func(p *surehook.Poll) columns {
+		return columns{
+			{"provider", &p.Provider}, {"subject", &p.Subject}, {"sentinels", &p.Sentinels},
+			{"state", &p.State}, {"failures", &p.Failures}, {"error", &p.Error},
+		}
+	},
+	finish: func(_ Tx, p *surehook.Poll) { p.State = orEmpty(p.State) },
+}
+
 // WatchPoll adds a sentinel to a subject's poll, and creates the poll if necessary.
 func (s Store) WatchPoll(ctx context.Context, provider, subject, sentinel string, state []byte, wait time.Duration) error {
 	return s.db.Write(ctx, func(tx Tx) error {
@@ -54,6 +65,39 @@ func (s Store) UnwatchPoll(ctx context.Context, provider, subject, sentinel stri
 		_, err = tx.Exec(`DELETE FROM surehook.polls WHERE provider = $1 AND subject = $2`, provider, subject)
 		return err
 	})
+}
+
+// ClaimPolls implements surehook.Polls. It skips the polls that another node is claiming.
+func ClaimPolls(ctx context.Context, db DB, provider string, subjects []string, hold time.Duration, limit int) (claimed []*surehook.Poll, next time.Duration, err error) {
+	err = db.Write(ctx, func(tx Tx) error {
+		now, err := tx.Now()
+		if err != nil {
+			return err
+		}
+		if subjects == nil {
+			claimed, err = polls.all(tx, `WHERE provider = $1 AND due <= $2 ORDER BY due, subject LIMIT $3 FOR UPDATE SKIP LOCKED`, provider, now, limit)
+		} else {
+			claimed, err = polls.all(tx, `WHERE provider = $1 AND subject = ANY($2::text[]) ORDER BY `+unindexed+`due, subject FOR UPDATE SKIP LOCKED`,
+				provider, TextArray(subjects))
+		}
+		if err != nil {
+			return err
+		}
+		until := now.Add(hold).Truncate(time.Millisecond)
+		var held TextArray
+		for _, p := range claimed {
+			p.Due = until
+			held = append(held, p.Subject)
+		}
+		if _, err := tx.Exec(`UPDATE surehook.polls SET due = $3 WHERE provider = $1 AND subject = ANY($2::text[])`, provider, held, until); err != nil {
+			return err
+		}
+		next = -1
+		var first time.Time
+		return tx.Query(`SELECT due FROM surehook.polls WHERE provider = $1 ORDER BY due LIMIT 1`, []any{provider}, []any{&first},
+			func() { next = max(first.Sub(now), 0) })
+	})
+	return claimed, next, err
 }
 
 // SavePoll stores a poll's result, unless the poll has been claimed again.
