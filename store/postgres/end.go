@@ -2,6 +2,8 @@ package postgres
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -61,6 +63,25 @@ func (s *Store) ending(ctx context.Context, tx pgx.Tx, endpoint, before int64, l
 		err := r.Scan(&d.EventKey, &d.ID, &d.Attempt, &d.FirstAttempt)
 		return d, err
 	})
+}
+
+// EndDeliveries implements admin.Tx.
+func (t *adminTx) EndDeliveries(rows []surehook.Delivery, code surehook.Code, letters bool) error {
+	byEndpoint := make(map[int64][]surehook.Delivery)
+	for _, d := range rows {
+		byEndpoint[d.EndpointKey] = append(byEndpoint[d.EndpointKey], d)
+	}
+	for _, endpoint := range slices.Sorted(maps.Keys(byEndpoint)) {
+		now, err := t.Now()
+		if err != nil {
+			return err
+		}
+		group := byEndpoint[endpoint]
+		if err := t.s.end(t.ctx, t.tx, endpoint, group, code, millis(now), letters, len(group)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // end removes locked rows; with letters each leaves a dead letter, and an

@@ -94,13 +94,9 @@ func (s *Store) endEvents(ctx context.Context, endpoint int64, events []int64, e
 		if err != nil {
 			return err
 		}
-		now, err := s.now(ctx, tx)
-		if err != nil {
-			return err
-		}
 		ended = rows
 		n := len(rows)
-		if err := s.end(ctx, tx, endpoint, rows, surehook.EventUnavailable, now, true, n); err != nil {
+		if err := s.adminTx(ctx, tx).EndDeliveries(rows, surehook.EventUnavailable, true); err != nil {
 			return err
 		}
 		if n == 0 || !expired {
@@ -168,9 +164,9 @@ func (step *expiryStep) collect(ctx context.Context, tx pgx.Tx, sql string, args
 	return slices.DeleteFunc(rows, func(d surehook.Delivery) bool { return spared[d.EventKey] }), spared, err
 }
 
-func (s *Store) endExpired(ctx context.Context, tx pgx.Tx, step *expiryStep, rows []surehook.Delivery, now int64) error {
+func (s *Store) endExpired(ctx context.Context, tx pgx.Tx, step *expiryStep, rows []surehook.Delivery) error {
 	step.expired.Add(rows)
-	return s.endRows(ctx, tx, rows, surehook.EventUnavailable, now)
+	return s.adminTx(ctx, tx).EndDeliveries(rows, surehook.EventUnavailable, true)
 }
 
 // countExpired adds expired deliveries to their endpoints' totals. It locks the endpoints

@@ -210,12 +210,8 @@ func (s *Store) Trim(ctx context.Context, inbox int64, b *surehook.InboxBound, c
 		if err != nil {
 			return err
 		}
-		now, err := s.now(ctx, tx)
-		if err != nil {
-			return err
-		}
 		ended, more = len(rows), n == int64(limit) || len(rows) == limit
-		return s.endRows(ctx, tx, rows, code, now)
+		return s.adminTx(ctx, tx).EndDeliveries(rows, code, true)
 	})
 	return ended, more, err
 }

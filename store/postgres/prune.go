@@ -438,14 +438,10 @@ func (s *Store) pruneOfTenant(ctx context.Context, tx pgx.Tx, step *expiryStep, 
 	if err := tx.QueryRow(ctx, s.q(`SELECT EXISTS (SELECT 1 FROM surehook.pending WHERE event_key = ANY($1) AND owner IS NOT NULL)`), keys).Scan(&held); err != nil || held {
 		return 0, held, err
 	}
-	now, err := s.now(ctx, tx)
-	if err != nil {
-		return 0, false, err
-	}
 	if n, err = s.pruneKeys(ctx, tx, keys); err != nil {
 		return 0, false, err
 	}
-	if err := s.endExpired(ctx, tx, step, rows, now); err != nil {
+	if err := s.endExpired(ctx, tx, step, rows); err != nil {
 		return 0, false, err
 	}
 	_, err = tx.Exec(ctx, s.q(deleteLetters), keys) // of those rows: they go with their events
@@ -459,11 +455,7 @@ func (s *Store) pruneDeliveries(ctx context.Context, tx pgx.Tx, step *expiryStep
 	if err != nil || len(all) == 0 {
 		return 0, err
 	}
-	now, err := s.now(ctx, tx)
-	if err != nil {
-		return 0, err
-	}
-	return len(all), s.endExpired(ctx, tx, step, all, now)
+	return len(all), s.endExpired(ctx, tx, step, all)
 }
 
 func (s *Store) hasDay(ctx context.Context, tx querier, table string, day int64) (there bool, err error) {

@@ -174,3 +174,7 @@ func (t *adminTx) EndpointChanged(keys ...int64) error {
 func (t *adminTx) ReleaseParked(endpoint int64, now time.Time) error {
 	return disorder(t.c, endpoint, now)
 }
+
+func (t *adminTx) EndDeliveries(rows []surehook.Delivery, code surehook.Code, letters bool) error {
+	return t.s.end(t.c, rows, code, t.s.now(), letters, len(rows))
+}

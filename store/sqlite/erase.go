@@ -17,38 +17,30 @@ const (
 )
 
 // Erase implements surehook.Erasing.
-func (s *Store) Erase(_ context.Context, sel surehook.Erasure, limit int, a *surehook.AuditEntry) (surehook.Erased, error) {
-	var out surehook.Erased
-	err := s.write(limit, func(c *conn) error {
-		keys, next, err := admin.ErasureStep(s.adminTx(c), sel, limit)
-		if err != nil {
-			return err
-		}
-		out = surehook.Erased{Next: next}
-		if err := s.eraseKeys(c, keys, &out); err != nil {
-			return err
-		}
-		return admin.Audit(s.adminTx(c), a)
+func (s *Store) Erase(_ context.Context, sel surehook.Erasure, limit int, a *surehook.AuditEntry) (out surehook.Erased, err error) {
+	err = s.write(limit, func(c *conn) (err error) {
+		out, err = admin.Erase(s.adminTx(c), sel, limit, a)
+		return err
 	})
 	return out, err
 }
 
-func (s *Store) eraseKeys(c *conn, keys []int64, out *surehook.Erased) error {
-	now := s.now()
+// EraseEvents implements admin.Tx.
+func (t *adminTx) EraseEvents(keys []int64, out *surehook.Erased) error {
 	for _, key := range keys {
-		n, err := c.exec(`UPDATE events SET data = NULL, original_size = 0, headers = '' WHERE key = ? AND data IS NOT NULL`, key)
+		n, err := t.c.exec(`UPDATE events SET data = NULL, original_size = 0, headers = '' WHERE key = ? AND data IS NOT NULL`, key)
 		if err != nil {
 			return err
 		}
-		if _, err := c.exec(`UPDATE attempts SET response = NULL, response_record = NULL, error = `+attemptlog.ErrorWithoutTargetSQL+`
+		if _, err := t.c.exec(`UPDATE attempts SET response = NULL, response_record = NULL, error = `+attemptlog.ErrorWithoutTargetSQL+`
 				WHERE event_key = ? AND (coalesce(response, response_record) IS NOT NULL OR code = 'redirect')`, key); err != nil {
 			return err
 		}
-		rows, _, err := pendingOf(c, key)
+		rows, _, err := pendingOf(t.c, key)
 		if err != nil {
 			return err
 		}
-		if err := s.end(c, rows, surehook.EventUnavailable, now, true, len(rows)); err != nil {
+		if err := t.EndDeliveries(rows, surehook.EventUnavailable, true); err != nil {
 			return err
 		}
 		out.Events, out.Deliveries = out.Events+int(n), out.Deliveries+len(rows)
@@ -97,7 +89,7 @@ func (s *Store) Erasures(context.Context) (int64, error) { return 0, nil }
 func (s *Store) Scrub(ctx context.Context) error {
 	var err error
 	for range scrubTries {
-		err = s.ask(&job{bare: true, run: truncateLog, done: make(chan error, 1)})
+		err = s.bare(truncateLog)
 		if surehook.CodeOf(err) != surehook.Unavailable {
 			return err
 		}

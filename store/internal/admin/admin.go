@@ -94,6 +94,14 @@ type Tx interface {
 	// Requeue replays events that still have their data, and returns how many it queued.
 	// With manual, each gets one extra attempt instead of a new retry schedule.
 	Requeue(endpoint int64, events []int64, manual bool) (int64, error)
+
+	// EndDeliveries removes locked, free pending rows. With letters, each leaves a dead
+	// letter and an attempt that have the code.
+	EndDeliveries(rows []surehook.Delivery, code surehook.Code, letters bool) error
+	// EraseEvents erases one or more events, whose keys ascend, and sets the counts in out.
+	EraseEvents(keys []int64, out *surehook.Erased) error
+	// DeleteEvents removes events that have no pending rows, with their unique keys.
+	DeleteEvents(keys []int64) error
 }
 
 // TextArray is the argument of = ANY($n::text[]). A []string is stored as JSON text instead.

@@ -18,20 +18,10 @@ const (
 // the fewest endpoints, because each endpoint costs several statements.
 const deletionCandidates = 20 * deletionRows
 
-// Deleter holds the statements of a deletion that differ between the stores.
-type Deleter interface {
-	// DropDeliveries removes locked, free pending rows without leaving dead letters.
-	DropDeliveries(rows []surehook.Delivery) error
-	// DeleteEvents removes events that have no pending rows, with their unique keys.
-	DeleteEvents(keys []int64) error
-	// EraseEvents is surehook.Erasing.Erase for some events.
-	EraseEvents(keys []int64) error
-}
-
 // Deletion implements storage.Deletion.
 type Deletion struct {
 	// Write is DB.Write.
-	Write func(ctx context.Context, f func(Tx, Deleter) error) error
+	Write func(ctx context.Context, f func(Tx) error) error
 }
 
 // DeleteEvents implements storage.Deletion. Unlike an erasure, it inserts nothing but the audit entry.
@@ -39,8 +29,8 @@ func (d Deletion) DeleteEvents(ctx context.Context, sel surehook.Erasure, a *sur
 	var out surehook.Erased
 	for {
 		var step deletionStep
-		err := d.Write(ctx, func(tx Tx, store Deleter) error {
-			step = deletionStep{tx: tx, store: store}
+		err := d.Write(ctx, func(tx Tx) error {
+			step = deletionStep{tx: tx}
 			if err := step.run(sel); err != nil {
 				return err
 			}
@@ -64,8 +54,7 @@ func (d Deletion) DeleteEvents(ctx context.Context, sel surehook.Erasure, a *sur
 
 // deletionStep is one transaction. It deletes the events last, once nothing refers to them.
 type deletionStep struct {
-	tx    Tx
-	store Deleter
+	tx Tx
 
 	events, deliveries int
 	next               int64 // the key after which to continue; 0 is the start, unless done is set
@@ -80,7 +69,7 @@ func (s *deletionStep) run(sel surehook.Erasure) error {
 	if waiting {
 		return nil
 	}
-	keys, next, err := ErasureStep(s.tx, sel, deletionEvents)
+	keys, next, err := erasureStep(s.tx, sel, deletionEvents)
 	if err != nil {
 		return err
 	}
@@ -165,18 +154,18 @@ func (s *deletionStep) dropDeliveries(keys []int64) error {
 		return err
 	}
 	s.deliveries = len(rows)
-	return s.store.DropDeliveries(rows)
+	return s.tx.EndDeliveries(rows, surehook.EventUnavailable, false)
 }
 
 // deleteEvents only erases an event with a delivery that a node holds. That node must still
 // find the event, to end the delivery.
 func (s *deletionStep) deleteEvents(keys, held []int64) error {
 	if len(held) > 0 {
-		if err := s.store.EraseEvents(held); err != nil {
+		if err := s.tx.EraseEvents(held, &surehook.Erased{}); err != nil {
 			return err
 		}
 	}
 	s.events = len(keys)
 	s.done = true
-	return s.store.DeleteEvents(slices.DeleteFunc(keys, func(key int64) bool { return slices.Contains(held, key) }))
+	return s.tx.DeleteEvents(slices.DeleteFunc(keys, func(key int64) bool { return slices.Contains(held, key) }))
 }

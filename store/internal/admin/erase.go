@@ -11,9 +11,24 @@ import (
 // erase, and a step must fit on a disk that is nearly full.
 const maxStepBytes = 4 << 20
 
-// ErasureStep lists the events of one step of an erasure, including those that are already
+// Erase runs one step of surehook.Erasing.Erase.
+func Erase(tx Tx, sel surehook.Erasure, limit int, a *surehook.AuditEntry) (surehook.Erased, error) {
+	keys, next, err := erasureStep(tx, sel, limit)
+	if err != nil {
+		return surehook.Erased{}, err
+	}
+	out := surehook.Erased{Next: next}
+	if len(keys) > 0 {
+		if err := tx.EraseEvents(keys, &out); err != nil {
+			return out, err
+		}
+	}
+	return out, Audit(tx, a)
+}
+
+// erasureStep lists the events of one step of an erasure, including those that are already
 // erased. next is the key after which the following step starts, or 0 after the last step.
-func ErasureStep(tx Tx, sel surehook.Erasure, limit int) (keys []int64, next int64, err error) {
+func erasureStep(tx Tx, sel surehook.Erasure, limit int) (keys []int64, next int64, err error) {
 	if len(sel.Keys) > 0 {
 		return slices.Compact(slices.Sorted(slices.Values(sel.Keys))), 0, nil
 	}
