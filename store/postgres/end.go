@@ -31,38 +31,17 @@ func (s *Store) End(ctx context.Context, endpoint int64, code surehook.Code, due
 		if !dueOnly {
 			before = maxKey
 		}
-		// Of an ordered endpoint, more rows come due as those before them end.
-		for len(ended) < limit {
-			rows, err := s.ending(ctx, tx, endpoint, before, limit-len(ended))
-			if err != nil || len(rows) == 0 {
-				return err
-			}
-			ended = append(ended, rows...)
-			if err := s.end(ctx, tx, endpoint, rows, code, now, letters, limit-len(ended)); err != nil {
-				return err
-			}
-		}
-		return nil
+		var err error
+		ended, err = admin.EndDue(s.adminTx(ctx, tx), endpoint, before, limit, func(rows []surehook.Delivery, more int) error {
+			return s.end(ctx, tx, endpoint, rows, code, now, letters, more)
+		})
+		return err
 	})
 	if err != nil {
 		return 0, err
 	}
 	admin.CountDeadTypes(ctx, adminDB{s}, ended)
 	return len(ended), nil
-}
-
-// ending locks rows that are to be ended.
-func (s *Store) ending(ctx context.Context, tx pgx.Tx, endpoint, before int64, limit int) ([]surehook.Delivery, error) {
-	rows, err := tx.Query(ctx, s.q(`SELECT event_key, id, attempt, first_attempt FROM surehook.pending
-		WHERE endpoint_key = $1 AND owner IS NULL AND due <= $2 ORDER BY due, event_key LIMIT $3 FOR UPDATE SKIP LOCKED`), endpoint, before, limit)
-	if err != nil {
-		return nil, err
-	}
-	return pgx.CollectRows(rows, func(r pgx.CollectableRow) (surehook.Delivery, error) {
-		d := surehook.Delivery{EndpointKey: endpoint}
-		err := r.Scan(&d.EventKey, &d.ID, &d.Attempt, &d.FirstAttempt)
-		return d, err
-	})
 }
 
 // EndDeliveries implements admin.Tx.

@@ -40,8 +40,7 @@ func (t *adminTx) EraseEvents(keys []int64, out *surehook.Erased) error {
 	}
 	// Whoever has a row locked takes it, and then finds out, or frees it for a claim
 	// that does.
-	rows, err := collect(t.ctx, t.tx, scanDelivery, t.s.q(`SELECT event_key, endpoint_key, id, attempt, first_attempt FROM surehook.pending
-		WHERE event_key = ANY($1) AND owner IS NULL ORDER BY event_key, endpoint_key FOR UPDATE SKIP LOCKED`), keys)
+	rows, err := admin.PendingDeliveries(t, `WHERE event_key = ANY($1) AND owner IS NULL ORDER BY event_key, endpoint_key FOR UPDATE SKIP LOCKED`, keys)
 	if err != nil {
 		return err
 	}

@@ -89,14 +89,14 @@ func (s *Store) endEvents(ctx context.Context, endpoint int64, events []int64, e
 		if _, err := tx.Exec(ctx, s.q(excludeAll), []int64{endpoint}, s.opt.Schema+claimsOf); err != nil {
 			return err
 		}
-		rows, err := collect(ctx, tx, scanDelivery, s.q(`SELECT event_key, endpoint_key, id, attempt, first_attempt FROM surehook.pending
-			WHERE endpoint_key = $1 AND event_key = ANY($2) AND owner IS NULL ORDER BY event_key FOR UPDATE SKIP LOCKED`), endpoint, events)
+		t := s.adminTx(ctx, tx)
+		rows, err := admin.PendingDeliveries(t, `WHERE endpoint_key = $1 AND event_key = ANY($2) AND owner IS NULL ORDER BY event_key FOR UPDATE SKIP LOCKED`, endpoint, events)
 		if err != nil {
 			return err
 		}
 		ended = rows
 		n := len(rows)
-		if err := s.adminTx(ctx, tx).EndDeliveries(rows, surehook.EventUnavailable, true); err != nil {
+		if err := t.EndDeliveries(rows, surehook.EventUnavailable, true); err != nil {
 			return err
 		}
 		if n == 0 || !expired {
@@ -109,12 +109,6 @@ func (s *Store) endEvents(ctx context.Context, endpoint int64, events []int64, e
 	}
 	admin.CountDeadTypes(ctx, adminDB{s}, ended)
 	return len(ended), nil
-}
-
-func scanDelivery(r pgx.CollectableRow) (surehook.Delivery, error) {
-	var d surehook.Delivery
-	err := r.Scan(&d.EventKey, &d.EndpointKey, &d.ID, &d.Attempt, &d.FirstAttempt)
-	return d, err
 }
 
 // expiryStep applies a storage.Expiry to one transaction of retention.

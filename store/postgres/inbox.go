@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -166,27 +167,13 @@ func scanItem(r pgx.CollectableRow) (surehook.Item, error) {
 }
 
 // Numbered implements surehook.Inboxes.
-func (s *Store) Numbered(ctx context.Context, inbox, upTo int64, limit int) ([]surehook.Delivery, error) {
-	var out []surehook.Delivery
-	err := s.readByIndex(ctx, func(tx pgx.Tx) error {
-		last, err := one(ctx, tx, "inbox", pgx.RowTo[int64], s.q(`SELECT last FROM surehook.inboxes WHERE key = $1`), inbox)
-		if err == nil && upTo > last {
-			err = row.ErrNumber
-		}
-		if err != nil {
-			return err
-		}
-		out, err = collect(ctx, tx, scanDelivery, s.q(`SELECT event_key, endpoint_key, id, attempt, first_attempt FROM surehook.pending
-			WHERE inbox = $1 AND number <= $2 ORDER BY number LIMIT $3`), inbox, upTo, limit)
+func (s *Store) Numbered(ctx context.Context, inbox, upTo int64, limit int) (rows []surehook.Delivery, err error) {
+	err = s.readByIndex(ctx, func(tx pgx.Tx) (err error) {
+		rows, err = admin.Numbered(s.adminTx(ctx, tx), inbox, upTo, limit)
 		return err
 	})
-	return out, err
+	return rows, err
 }
-
-// overBound finds the highest number of what is over an inbox's bound: inbox, events,
-// bytes.
-const overBound = `SELECT coalesce(max(number), 0) FROM (SELECT number, row_number() OVER w AS events, sum(size) OVER w AS bytes
-	FROM surehook.pending WHERE inbox = $1 WINDOW w AS (ORDER BY number DESC ROWS UNBOUNDED PRECEDING)) x WHERE events > $2 OR bytes > $3`
 
 // Trim implements surehook.Inboxes.
 func (s *Store) Trim(ctx context.Context, inbox int64, b *surehook.InboxBound, code surehook.Code, limit int) (ended int, more bool, err error) {
@@ -196,43 +183,15 @@ func (s *Store) Trim(ctx context.Context, inbox int64, b *surehook.InboxBound, c
 		if err != nil {
 			return err
 		}
-		if more = b != nil && n == int64(limit); more {
-			return nil // the bound is looked at once all have their numbers
-		}
-		upTo := maxKey
-		if b != nil {
-			if upTo, err = s.overBound(ctx, tx, inbox, b); err != nil || upTo == 0 {
-				return err
-			}
-		}
-		rows, err := collect(ctx, tx, scanDelivery, s.q(`SELECT event_key, endpoint_key, id, attempt, first_attempt FROM surehook.pending
-			WHERE inbox = $1 AND number <= $2 AND owner IS NULL ORDER BY number LIMIT $3 FOR UPDATE SKIP LOCKED`), inbox, upTo, limit)
-		if err != nil {
+		t := s.adminTx(ctx, tx)
+		var rows []surehook.Delivery
+		if rows, more, err = admin.InboxExcess(t, inbox, b, n == int64(limit), limit); err != nil {
 			return err
 		}
-		ended, more = len(rows), n == int64(limit) || len(rows) == limit
-		return s.adminTx(ctx, tx).EndDeliveries(rows, code, true)
+		ended = len(rows)
+		return t.EndDeliveries(rows, code, true)
 	})
 	return ended, more, err
-}
-
-// overBound finds the highest number of what is over an inbox's bound; 0: nothing is.
-// Mostly the sums say so.
-func (s *Store) overBound(ctx context.Context, tx pgx.Tx, inbox int64, b *surehook.InboxBound) (upTo int64, err error) {
-	var events, bytes int64
-	if err := tx.QueryRow(ctx, s.q(`SELECT count(*), coalesce(sum(size), 0) FROM surehook.pending WHERE inbox = $1`), inbox).Scan(&events, &bytes); err != nil ||
-		(events <= orMost(b.Events) && bytes <= orMost(b.Bytes)) {
-		return 0, err
-	}
-	err = tx.QueryRow(ctx, s.q(overBound), inbox, orMost(b.Events), orMost(b.Bytes)).Scan(&upTo)
-	return upTo, err
-}
-
-func orMost(bound int64) int64 {
-	if bound <= 0 {
-		return maxKey
-	}
-	return bound
 }
 
 // dropped counts rows that left an inbox unfinished.

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -197,7 +198,7 @@ func TestInboxPlans(t *testing.T) {
 	for sql, args := range map[string][]any{
 		inboxPage:          {ep.Key, 9000, 100, 1 << 20, 0, maxKey},
 		`SELECT ` + unread: {ep.Key},
-		overBound:          {ep.Key, 100, 1000},
+		admin.OverBoundSQL: {ep.Key, 100, 1000},
 	} {
 		lines, err := collect(ctx, s.pool, pgx.RowTo[string], `EXPLAIN (COSTS OFF) `+s.q(sql), args...)
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -206,28 +207,11 @@ func (s *Store) Sight(ctx context.Context, ev *surehook.Event, targets []surehoo
 	return out, err
 }
 
-// TrimSentinel implements surehook.Sentinels. Mostly a count says that there is nothing
-// to do.
-func (s *Store) TrimSentinel(ctx context.Context, endpoint int64, most, limit int) (int, bool, error) {
-	ended, more := 0, false
-	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		ended, more = 0, false
-		waiting := ` FROM surehook.pending WHERE endpoint_key = $1 AND owner IS NULL AND NOT ` + row.ScheduledAfter(`(SELECT surehook.clock())`)
-		var wait int
-		if err := tx.QueryRow(ctx, s.q(`SELECT count(*)`+waiting), endpoint).Scan(&wait); err != nil || wait <= most {
-			return err
-		}
-		rows, err := collect(ctx, tx, scanDelivery, s.q(`SELECT event_key, endpoint_key, id, attempt, first_attempt`+waiting+`
-			ORDER BY event_key LIMIT $2 FOR UPDATE SKIP LOCKED`), endpoint, min(wait-most, limit))
-		if err != nil {
-			return err
-		}
-		now, err := s.now(ctx, tx)
-		if err != nil {
-			return err
-		}
-		ended, more = len(rows), wait-most > limit
-		return s.end(ctx, tx, endpoint, rows, surehook.SentinelFull, now, true, len(rows))
+// TrimSentinel implements surehook.Sentinels.
+func (s *Store) TrimSentinel(ctx context.Context, endpoint int64, most, limit int) (ended int, more bool, err error) {
+	err = s.change(ctx, func(ctx context.Context, tx pgx.Tx) (err error) {
+		ended, more, err = admin.TrimSentinel(s.adminTx(ctx, tx), endpoint, most, limit)
+		return err
 	})
 	return ended, more, err
 }

@@ -227,36 +227,17 @@ func (s *Store) End(ctx context.Context, endpoint int64, code surehook.Code, due
 		if dueOnly {
 			before = millis(now)
 		}
-		// Of an ordered endpoint, more rows come due as those before them end.
-		for len(ended) < limit {
-			rows, err := ending(c, endpoint, before, limit-len(ended))
-			if err != nil || len(rows) == 0 {
-				return err
-			}
-			ended = append(ended, rows...)
-			if err := s.end(c, rows, code, now, letters, limit-len(ended)); err != nil {
-				return err
-			}
-		}
-		return nil
+		var err error
+		ended, err = admin.EndDue(s.adminTx(c), endpoint, before, limit, func(rows []surehook.Delivery, more int) error {
+			return s.end(c, rows, code, now, letters, more)
+		})
+		return err
 	})
 	if err != nil {
 		return 0, err
 	}
 	admin.CountDeadTypes(ctx, adminDB{s}, ended)
 	return len(ended), nil
-}
-
-// ending finds free rows that are to be ended.
-func ending(c *conn, endpoint, before int64, limit int) ([]surehook.Delivery, error) {
-	var rows []surehook.Delivery
-	err := c.each(`SELECT event_key, id, attempt, first_attempt FROM pending
-		WHERE endpoint_key = ? AND owner IS NULL AND due <= ? ORDER BY due, event_key LIMIT ?`, []any{endpoint, before, limit}, func(st *sqlite3.Stmt) error {
-		rows = append(rows, surehook.Delivery{EventKey: st.ColumnInt64(0), EndpointKey: endpoint, ID: st.ColumnInt64(1),
-			Attempt: st.ColumnInt(2), FirstAttempt: st.ColumnInt(3)})
-		return nil
-	})
-	return rows, err
 }
 
 // heldSQL finds the endpoints that are paused, whose tenants or partners are suspended, or whose new

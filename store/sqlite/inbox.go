@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math"
 	"slices"
 	"time"
 
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -192,33 +192,13 @@ func pullPage(c *conn, inbox, after int64, limit, maxBytes int) (surehook.Pulled
 }
 
 // Numbered implements surehook.Inboxes.
-func (s *Store) Numbered(ctx context.Context, inbox, upTo int64, limit int) ([]surehook.Delivery, error) {
-	var out []surehook.Delivery
-	err := s.read(ctx, func(c *conn) error {
-		last, err := lastNumber(c, inbox)
-		if err == nil && upTo > last {
-			err = row.ErrNumber
-		}
-		if err == nil {
-			out, err = numbered(c, inbox, upTo, limit)
-		}
+func (s *Store) Numbered(ctx context.Context, inbox, upTo int64, limit int) (rows []surehook.Delivery, err error) {
+	err = s.read(ctx, func(c *conn) (err error) {
+		rows, err = admin.Numbered(s.adminTx(c), inbox, upTo, limit)
 		return err
 	})
-	return out, err
+	return rows, err
 }
-
-func numbered(c *conn, inbox, upTo int64, limit int) (out []surehook.Delivery, err error) {
-	err = c.each(`SELECT event_key, endpoint_key, id, attempt, first_attempt FROM pending WHERE inbox = ? AND number <= ? ORDER BY number LIMIT ?`,
-		[]any{inbox, upTo, limit}, func(st *sqlite3.Stmt) error {
-			out = append(out, surehook.Delivery{EventKey: st.ColumnInt64(0), EndpointKey: st.ColumnInt64(1), ID: st.ColumnInt64(2), Attempt: st.ColumnInt(3), FirstAttempt: st.ColumnInt(4)})
-			return nil
-		})
-	return out, err
-}
-
-// overBound finds the highest number of what is over an inbox's bound.
-const overBound = `SELECT ifnull(max(number), 0) FROM (SELECT number, row_number() OVER w AS events, sum(size) OVER w AS bytes
-	FROM pending WHERE inbox = ? WINDOW w AS (ORDER BY number DESC ROWS UNBOUNDED PRECEDING)) WHERE events > ? OR bytes > ?`
 
 // Trim implements surehook.Inboxes.
 func (s *Store) Trim(_ context.Context, inbox int64, b *surehook.InboxBound, code surehook.Code, limit int) (ended int, more bool, err error) {
@@ -228,41 +208,14 @@ func (s *Store) Trim(_ context.Context, inbox int64, b *surehook.InboxBound, cod
 		if err != nil {
 			return err
 		}
-		unfinished := cut || n == limit
-		if more = b != nil && unfinished; more {
-			return nil // the bound is looked at once all have their numbers
-		}
-		upTo := int64(math.MaxInt64)
-		if b != nil {
-			if upTo, err = c.overBound(inbox, b); err != nil || upTo == 0 {
-				return err
-			}
-		}
-		rows, err := numbered(c, inbox, upTo, limit)
-		if err != nil {
+		var rows []surehook.Delivery
+		if rows, more, err = admin.InboxExcess(s.adminTx(c), inbox, b, cut || n == limit, limit); err != nil {
 			return err
 		}
-		ended, more = len(rows), unfinished || len(rows) == limit
+		ended = len(rows)
 		return s.end(c, rows, code, s.now(), true, 1)
 	})
 	return ended, more, err
-}
-
-// overBound finds the highest number of what is over an inbox's bound; 0: nothing is.
-// Mostly the sums say so.
-func (c *conn) overBound(inbox int64, b *surehook.InboxBound) (int64, error) {
-	within, err := c.int64(`SELECT count(*) <= ? AND ifnull(sum(size), 0) <= ? FROM pending WHERE inbox = ?`, orMost(b.Events), orMost(b.Bytes), inbox)
-	if err != nil || within == 1 {
-		return 0, err
-	}
-	return c.int64(overBound, inbox, orMost(b.Events), orMost(b.Bytes))
-}
-
-func orMost(bound int64) int64 {
-	if bound <= 0 {
-		return math.MaxInt64
-	}
-	return bound
 }
 
 // dropping counts a row that is about to leave its inbox unfinished.

@@ -7,6 +7,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -79,28 +80,11 @@ func (s *Store) Sight(_ context.Context, ev *surehook.Event, targets []surehook.
 	return out, err
 }
 
-// TrimSentinel implements surehook.Sentinels. Mostly a count says that there is nothing
-// to do.
-func (s *Store) TrimSentinel(_ context.Context, endpoint int64, most, limit int) (int, bool, error) {
-	ended, more := 0, false
-	err := s.write(limit, func(c *conn) error {
-		ended, more = 0, false
-		now := s.now()
-		waiting := ` FROM pending WHERE endpoint_key = ?1 AND owner IS NULL AND NOT ` + row.ScheduledAfter(`?2`)
-		wait, err := c.int64(`SELECT count(*)`+waiting, endpoint, now)
-		if err != nil || wait <= int64(most) {
-			return err
-		}
-		var rows []surehook.Delivery
-		if err := c.each(`SELECT event_key, id, attempt, first_attempt`+waiting+` ORDER BY event_key LIMIT ?3`,
-			[]any{endpoint, now, min(int(wait)-most, limit)}, func(st *sqlite3.Stmt) error {
-				rows = append(rows, surehook.Delivery{EventKey: st.ColumnInt64(0), EndpointKey: endpoint, ID: st.ColumnInt64(1), Attempt: st.ColumnInt(2), FirstAttempt: st.ColumnInt(3)})
-				return nil
-			}); err != nil {
-			return err
-		}
-		ended, more = len(rows), int(wait)-most > limit
-		return s.end(c, rows, surehook.SentinelFull, now, true, len(rows))
+// TrimSentinel implements surehook.Sentinels.
+func (s *Store) TrimSentinel(_ context.Context, endpoint int64, most, limit int) (ended int, more bool, err error) {
+	err = s.write(limit, func(c *conn) (err error) {
+		ended, more, err = admin.TrimSentinel(s.adminTx(c), endpoint, most, limit)
+		return err
 	})
 	return ended, more, err
 }

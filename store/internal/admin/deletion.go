@@ -143,13 +143,10 @@ const (
 )
 
 func (s *deletionStep) dropDeliveries(keys []int64) error {
-	var rows []surehook.Delivery
-	var d surehook.Delivery
-	err := s.tx.Query(`SELECT event_key, endpoint_key, id, attempt, first_attempt FROM surehook.pending
-		WHERE owner IS NULL AND (event_key, endpoint_key) IN (SELECT event_key, endpoint_key FROM (
+	rows, err := PendingDeliveries(s.tx, `WHERE owner IS NULL AND (event_key, endpoint_key) IN (SELECT event_key, endpoint_key FROM (
 			SELECT event_key, endpoint_key FROM surehook.pending WHERE event_key = ANY($1::bigint[]) AND owner IS NULL ORDER BY event_key LIMIT $3
 		) candidates ORDER BY endpoint_key LIMIT $2) FOR UPDATE SKIP LOCKED`,
-		[]any{keys, deletionRows, deletionCandidates}, []any{&d.EventKey, &d.EndpointKey, &d.ID, &d.Attempt, &d.FirstAttempt}, func() { rows = append(rows, d) })
+		keys, deletionRows, deletionCandidates)
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/row"
 )
 
 const (
@@ -110,4 +111,18 @@ func (s Store) ReapSentinels(ctx context.Context, ended time.Duration, limit int
 		return 0, false, err
 	}
 	return len(reaped), len(reaped) == limit, nil
+}
+
+// TrimSentinel runs surehook.Sentinels.TrimSentinel. Usually a count shows that there is nothing to do.
+func TrimSentinel(tx Tx, endpoint int64, most, limit int) (ended int, more bool, err error) {
+	waiting := `WHERE endpoint_key = $1 AND owner IS NULL AND NOT ` + row.ScheduledAfter(`(SELECT surehook.clock())`)
+	count, err := scalar[int](tx, "result", `SELECT count(*) FROM surehook.pending `+waiting, endpoint)
+	if err != nil || count <= most {
+		return 0, false, err
+	}
+	rows, err := PendingDeliveries(tx, waiting+` ORDER BY event_key LIMIT $2 FOR UPDATE SKIP LOCKED`, endpoint, min(count-most, limit))
+	if err != nil {
+		return 0, false, err
+	}
+	return len(rows), count-most > limit, tx.EndDeliveries(rows, surehook.SentinelFull, true)
 }

@@ -1,0 +1,32 @@
+package admin
+
+import (
+	"github.com/surehook/surehook"
+)
+
+// PendingDeliveries reads pending rows for Tx.EndDeliveries. rest is the SQL that follows the FROM clause.
+func PendingDeliveries(tx Tx, rest string, args ...any) ([]surehook.Delivery, error) {
+	var rows []surehook.Delivery
+	var d surehook.Delivery
+	err := tx.Query(`SELECT event_key, endpoint_key, id, attempt, first_attempt FROM surehook.pending `+rest,
+		args, []any{&d.EventKey, &d.EndpointKey, &d.ID, &d.Attempt, &d.FirstAttempt}, func() { rows = append(rows, d) })
+	return rows, err
+}
+
+// EndDue locks up to limit free rows of an endpoint that are due by a Unix millisecond, and returns
+// them. end must remove each batch, and make about more of the rows due that were parked behind it.
+func EndDue(tx Tx, endpoint, dueBy int64, limit int, end func(rows []surehook.Delivery, more int) error) ([]surehook.Delivery, error) {
+	var ended []surehook.Delivery
+	for len(ended) < limit {
+		rows, err := PendingDeliveries(tx, `WHERE endpoint_key = $1 AND owner IS NULL AND due <= $2 ORDER BY due, event_key LIMIT $3 FOR UPDATE SKIP LOCKED`,
+			endpoint, dueBy, limit-len(ended))
+		if err != nil || len(rows) == 0 {
+			return ended, err
+		}
+		ended = append(ended, rows...)
+		if err := end(rows, limit-len(ended)); err != nil {
+			return nil, err
+		}
+	}
+	return ended, nil
+}
