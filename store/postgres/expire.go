@@ -2,8 +2,6 @@ package postgres
 
 import (
 	"context"
-	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -25,13 +23,7 @@ const (
 
 // windowArgs are the cutoff's parameters.
 func windowArgs(w surehook.Window) []any {
-	ms := func(d time.Duration) int64 {
-		if d == 0 {
-			return math.MaxInt64 / 4
-		}
-		return d.Milliseconds()
-	}
-	return []any{ms(w.Most), ms(w.Kept)}
+	return []any{row.WindowMillis(w.Most), row.WindowMillis(w.Kept)}
 }
 
 // expired finds rows after a place, and tells which are out of their window.
@@ -44,34 +36,21 @@ const expired = `SELECT p.event_key, p.id, p.attempt, p.first_attempt, p.due, co
 // where there is something to end.
 func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, after surehook.Place, limit int) (int, surehook.Place, error) {
 	var next surehook.Place
-	var events []int64
-	seen := 0
-	err := s.readByIndex(ctx, func(tx pgx.Tx) error {
-		rows, err := tx.Query(ctx, s.q(row.InWindow(expired, w)), append(windowArgs(w), endpoint, millis(after.Due), after.Event, limit)...)
-		if err != nil {
-			return err
-		}
-		var d surehook.Delivery
-		var due int64
-		var gone bool
-		_, err = pgx.ForEachRow(rows, []any{&d.EventKey, &d.ID, &d.Attempt, &d.FirstAttempt, &due, &gone}, func() error {
-			seen++
-			next = surehook.Place{Due: at(due), Event: d.EventKey}
-			if gone {
-				events = append(events, d.EventKey)
-			}
-			return nil
-		})
+	var rows []surehook.Delivery
+	args := append(windowArgs(w), endpoint, after.Due, after.Event, limit)
+	err := s.readByIndex(ctx, func(tx pgx.Tx) (err error) {
+		rows, next, err = admin.ExpiredPage(s.adminTx(ctx, tx), endpoint, limit, row.InWindow(expired, w), args)
 		return err
 	})
 	if err != nil {
 		return 0, after, err
 	}
-	if seen < limit {
-		next = surehook.Place{}
-	}
-	if len(events) == 0 {
+	if len(rows) == 0 {
 		return 0, next, nil
+	}
+	var events []int64
+	for _, d := range rows {
+		events = append(events, d.EventKey)
 	}
 	ended, err := s.endEvents(ctx, endpoint, events, true)
 	if err != nil {
@@ -102,7 +81,7 @@ func (s *Store) endEvents(ctx context.Context, endpoint int64, events []int64, e
 		if n == 0 || !expired {
 			return nil
 		}
-		return s.countExpired(ctx, tx, row.Expired{endpoint: n})
+		return admin.CountExpired(t, row.Expired{endpoint: n})
 	})
 	if err != nil {
 		return 0, err
@@ -126,7 +105,7 @@ func (s *Store) expiring(ctx context.Context, f func(context.Context, pgx.Tx, *e
 		if err := f(ctx, tx, step); err != nil {
 			return err
 		}
-		return s.countExpired(ctx, tx, step.expired)
+		return admin.CountExpired(s.adminTx(ctx, tx), step.expired)
 	})
 	if err != nil {
 		return err
@@ -161,17 +140,6 @@ func (step *expiryStep) collect(ctx context.Context, tx pgx.Tx, sql string, args
 func (s *Store) endExpired(ctx context.Context, tx pgx.Tx, step *expiryStep, rows []surehook.Delivery) error {
 	step.expired.Add(rows)
 	return s.adminTx(ctx, tx).EndDeliveries(rows, surehook.EventUnavailable, true)
-}
-
-// countExpired adds expired deliveries to their endpoints' totals. It locks the endpoints
-// in the order of their keys, as Record does.
-func (s *Store) countExpired(ctx context.Context, tx pgx.Tx, expired row.Expired) error {
-	for _, endpoint := range slices.Sorted(maps.Keys(expired)) {
-		if err := admin.CountExpired(s.adminTx(ctx, tx), endpoint, expired[endpoint]); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // cutoffOutdated reports whether the database's clock has stepped back past the cutoff that

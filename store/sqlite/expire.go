@@ -2,10 +2,7 @@ package sqlite
 
 import (
 	"context"
-	"math"
 	"time"
-
-	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/store/internal/admin"
@@ -19,13 +16,7 @@ const cutoff = `(?1 - min(?2, iif(ifnull(t.events_days, 0) > 0, t.events_days * 
 
 // windowArgs are the cutoff's parameters.
 func windowArgs(now time.Time, w surehook.Window) []any {
-	ms := func(d time.Duration) int64 {
-		if d == 0 {
-			return math.MaxInt64 / 4
-		}
-		return d.Milliseconds()
-	}
-	return []any{now, ms(w.Most), ms(w.Kept)}
+	return []any{now, row.WindowMillis(w.Most), row.WindowMillis(w.Kept)}
 }
 
 // Expire implements surehook.Queue. It looks on a reader's connection, and asks
@@ -33,26 +24,16 @@ func windowArgs(now time.Time, w surehook.Window) []any {
 func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, after surehook.Place, limit int) (int, surehook.Place, error) {
 	var next surehook.Place
 	var out []surehook.Delivery
-	now, seen := s.now(), 0
+	now := s.now()
+	sql := row.InWindow(`SELECT p.event_key, p.id, p.attempt, p.first_attempt, p.due, ifnull(`+row.WindowStart+` < `+cutoff+`, 1)
+		FROM pending p LEFT JOIN events e ON e.key = p.event_key LEFT JOIN tenants t ON t.id = e.tenant
+		WHERE p.endpoint_key = ?4 AND p.owner IS NULL AND p.due >= ?5 AND (p.due, p.event_key) > (?5, ?6) ORDER BY p.due, p.event_key LIMIT ?7`, w)
 	args := append(windowArgs(now, w), endpoint, after.Due, after.Event, limit)
-	if err := s.read(ctx, func(c *conn) error {
-		return c.each(row.InWindow(`SELECT p.event_key, p.id, p.attempt, p.first_attempt, p.due, ifnull(`+row.WindowStart+` < `+cutoff+`, 1)
-			FROM pending p LEFT JOIN events e ON e.key = p.event_key LEFT JOIN tenants t ON t.id = e.tenant
-			WHERE p.endpoint_key = ?4 AND p.owner IS NULL AND p.due >= ?5 AND (p.due, p.event_key) > (?5, ?6) ORDER BY p.due, p.event_key LIMIT ?7`, w),
-			args, func(st *sqlite3.Stmt) error {
-				seen++
-				d := surehook.Delivery{EventKey: st.ColumnInt64(0), EndpointKey: endpoint, ID: st.ColumnInt64(1), Attempt: st.ColumnInt(2), FirstAttempt: st.ColumnInt(3)}
-				next = surehook.Place{Due: at(st.ColumnInt64(4)), Event: d.EventKey}
-				if st.ColumnBool(5) {
-					out = append(out, d)
-				}
-				return nil
-			})
+	if err := s.read(ctx, func(c *conn) (err error) {
+		out, next, err = admin.ExpiredPage(s.adminTx(c), endpoint, limit, sql, args)
+		return err
 	}); err != nil {
 		return 0, after, err
-	}
-	if seen < limit {
-		next = surehook.Place{}
 	}
 	if len(out) == 0 {
 		return 0, next, nil
@@ -73,7 +54,7 @@ func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, a
 		if len(free) == 0 {
 			return nil
 		}
-		if err := s.countExpired(c, row.Expired{endpoint: len(free)}); err != nil {
+		if err := admin.CountExpired(s.adminTx(c), row.Expired{endpoint: len(free)}); err != nil {
 			return err
 		}
 		return s.end(c, free, surehook.EventUnavailable, now, true, len(free))
@@ -83,14 +64,4 @@ func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, a
 	}
 	admin.CountDeadTypes(ctx, adminDB{s}, free)
 	return len(free), next, nil
-}
-
-// countExpired adds expired deliveries to their endpoints' totals.
-func (s *Store) countExpired(c *conn, expired row.Expired) error {
-	for endpoint, n := range expired {
-		if err := admin.CountExpired(s.adminTx(c), endpoint, n); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/clock"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -55,7 +56,7 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 				s.postponed.pass(before, before)
 			}
 		}
-		if err := s.countExpired(c, expired); err != nil {
+		if err := admin.CountExpired(s.adminTx(c), expired); err != nil {
 			return err
 		}
 		given, err := s.giveUp(c, before, limit, `(tenant = '' OR tenant NOT IN (SELECT id FROM tenants WHERE events_days > 0))`)
@@ -146,7 +147,7 @@ func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time
 				to = max(to, key) // the next pass returns to it
 			}
 		}
-		if err := s.countExpired(c, expired); err != nil {
+		if err := admin.CountExpired(s.adminTx(c), expired); err != nil {
 			return err
 		}
 		more = len(keys)+len(scheduled) == limit && (n > 0 || to > from)

@@ -1,7 +1,12 @@
 package admin
 
 import (
+	"maps"
+	"slices"
+	"time"
+
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/row"
 )
 
 // PendingDeliveries reads pending rows for Tx.EndDeliveries. rest is the SQL that follows the FROM clause.
@@ -29,4 +34,35 @@ func EndDue(tx Tx, endpoint, dueBy int64, limit int, end func(rows []surehook.De
 		}
 	}
 	return ended, nil
+}
+
+// ExpiredPage runs a store's query for one step of surehook.Queue.Expire. Its columns are the event's
+// key, the row's id, attempt, first_attempt and due, and whether the row has expired. ExpiredPage
+// returns the expired rows, and where the next step starts, which is zero after fewer than limit rows.
+func ExpiredPage(tx Tx, endpoint int64, limit int, sql string, args []any) (rows []surehook.Delivery, next surehook.Place, err error) {
+	d := surehook.Delivery{EndpointKey: endpoint}
+	var due time.Time
+	var expired bool
+	seen := 0
+	err = tx.Query(sql, args, []any{&d.EventKey, &d.ID, &d.Attempt, &d.FirstAttempt, &due, &expired}, func() {
+		seen++
+		if expired {
+			rows = append(rows, d)
+		}
+	})
+	if seen >= limit {
+		next = surehook.Place{Due: due, Event: d.EventKey}
+	}
+	return rows, next, err
+}
+
+// CountExpired adds expired deliveries to their endpoints' totals. It locks the endpoints
+// in the order of their keys, as Record does.
+func CountExpired(tx Tx, expired row.Expired) error {
+	for _, endpoint := range slices.Sorted(maps.Keys(expired)) {
+		if err := countExpired(tx, endpoint, expired[endpoint]); err != nil {
+			return err
+		}
+	}
+	return nil
 }

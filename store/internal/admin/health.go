@@ -34,8 +34,8 @@ type Verdict struct {
 	expired int
 }
 
-// CountExpired adds deliveries that have ended for their age to an endpoint's total.
-func CountExpired(tx Tx, endpoint int64, deliveries int) error {
+// countExpired adds deliveries that have ended for their age to an endpoint's total.
+func countExpired(tx Tx, endpoint int64, deliveries int) error {
 	if deliveries == 0 {
 		return nil
 	}
@@ -46,7 +46,7 @@ func CountExpired(tx Tx, endpoint int64, deliveries int) error {
 
 // Apply counts a locked endpoint's expired deliveries, and disables it if its attempts violate its health rule.
 func (v *Verdict) Apply(tx Tx, out *surehook.Recorded) error {
-	if err := CountExpired(tx, v.Key, v.expired); err != nil {
+	if err := countExpired(tx, v.Key, v.expired); err != nil {
 		return err
 	}
 	if v.reason == "" || !v.Enabled {

@@ -25,6 +25,15 @@ func InWindow(sql string, w surehook.Window) string {
 	return strings.ReplaceAll(sql, WindowStart, start)
 }
 
+// WindowMillis returns a duration of a surehook.Window in milliseconds. Zero, which means
+// no limit, becomes a number that no age reaches and that SQL can still calculate with.
+func WindowMillis(d time.Duration) int64 {
+	if d == 0 {
+		return math.MaxInt64 / 4
+	}
+	return d.Milliseconds()
+}
+
 // SearchFrom returns the time at which a replay starts to read every event. An event that
 // was accepted long before it can match only by its occurred_at, which has its own index.
 // A scheduled event can be accepted well before its window starts.
