@@ -60,7 +60,7 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 	}
 	var n int64
 	err = s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) (err error) {
-		n, err = s.giveUp(ctx, tx, before, limit, `(tenant = '' OR tenant NOT IN `+ownDays+`)`)
+		n, err = admin.DropRefused(s.adminTx(ctx, tx), before, limit, `(tenant = '' OR tenant NOT IN `+ownDays+`)`)
 		return err
 	})
 	return n, n == int64(limit), err
@@ -407,7 +407,7 @@ func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time
 		if n, more, err = s.pruneOfTenant(ctx, tx, step, tenant, before, limit); err != nil || more {
 			return err
 		}
-		given, err := s.giveUp(ctx, tx, before, limit, `tenant = $3 AND tenant <> ''`, tenant)
+		given, err := admin.DropRefused(s.adminTx(ctx, tx), before, limit, `tenant = $3 AND tenant <> ''`, tenant)
 		n, more = n+given, given == int64(limit)
 		return err
 	})

@@ -59,7 +59,7 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 		if err := admin.CountExpired(s.adminTx(c), expired); err != nil {
 			return err
 		}
-		given, err := s.giveUp(c, before, limit, `(tenant = '' OR tenant NOT IN (SELECT id FROM tenants WHERE events_days > 0))`)
+		given, err := admin.DropRefused(s.adminTx(c), before, limit, `(tenant = '' OR tenant NOT IN (SELECT id FROM tenants WHERE events_days > 0))`)
 		if err != nil {
 			return err
 		}
@@ -152,7 +152,7 @@ func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time
 		}
 		more = len(keys)+len(scheduled) == limit && (n > 0 || to > from)
 		if !more {
-			given, err := s.giveUp(c, before, limit, `tenant = ? AND tenant <> ''`, tenant)
+			given, err := admin.DropRefused(s.adminTx(c), before, limit, `tenant = $3 AND tenant <> ''`, tenant)
 			if err != nil {
 				return err
 			}
@@ -242,11 +242,8 @@ func (s *Store) removeEvent(c *conn, key int64, rows []surehook.Delivery, before
 
 // pruneOrphans removes the attempts of events that went before those were old.
 func pruneOrphans(c *conn, before time.Time, limit int) error {
-	var keys []int64
-	if err := c.each(`SELECT event_key FROM orphans WHERE at < ? ORDER BY at LIMIT ?`, []any{before, limit}, func(st *sqlite3.Stmt) error {
-		keys = append(keys, st.ColumnInt64(0))
-		return nil
-	}); err != nil {
+	keys, err := c.int64s(`SELECT event_key FROM orphans WHERE at < ? ORDER BY at LIMIT ?`, before, limit)
+	if err != nil {
 		return err
 	}
 	for _, key := range keys {
