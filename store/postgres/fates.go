@@ -13,14 +13,18 @@ func (s *Store) Fates(ctx context.Context, events []int64, of surehook.Viewer, m
 	if len(events) == 0 {
 		return out, nil
 	}
-	var visible query
-	visible.among(of, `x.endpoint_key`)
+	var visible admin.Query
+	visible.AmongVisible(of, `x.endpoint_key`)
+	if visible.Conds != "" {
+		// IS TRUE keeps the server from making a join of it, which would come last.
+		visible.Conds = `(` + visible.Conds + `) IS TRUE`
+	}
 	err := s.readHistory(ctx, func(tx *historyTx) error {
 		clear(out)
-		if err := tx.countOpen(events, visible.Query, most, out); err != nil {
+		if err := tx.countOpen(events, visible, most, out); err != nil {
 			return err
 		}
-		return tx.countSettled(events, visible.Query, most, out)
+		return tx.countSettled(events, visible, most, out)
 	})
 	return out, err
 }

@@ -6,12 +6,13 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
 // Event implements surehook.History.
 func (s *Store) Event(ctx context.Context, tenant *string, id string) (*surehook.Event, error) {
-	var q query
+	var q admin.Query
 	if tenant != nil {
 		q.Add(`id IN (?, ?) AND tenant = ?`, id, sharedID(id, *tenant), *tenant)
 	} else {

@@ -6,9 +6,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/store/internal/admin"
 )
 
 // collect runs a query for all its rows.
@@ -55,9 +52,6 @@ func find[T any](ctx context.Context, s *Store, what string, scan pgx.RowToFunc[
 	return out, err
 }
 
-// query adds the conditions that depend on PostgreSQL's keys and planner.
-type query struct{ admin.Query }
-
 // keySlack is how much wider than a time's key bounds are taken: an attempt
 // began up to a timeout and a stay in the recorder before it got its key, and
 // clocks are set back.
@@ -79,11 +73,3 @@ func highKey(t time.Time) int64 { return timeKey(t.Add(keySlack)) }
 
 // timeKey is keyAt for times that others choose: keys have room for 69 years.
 func timeKey(t time.Time) int64 { return keyAt(min(t.UnixMilli(), keyEpoch+maxKey>>keyBits)) }
-
-// among is VisibleTo where many rows are looked through: the endpoints are found once,
-// and IS TRUE keeps the server from making a join of it, which would come last.
-func (q *query) among(v surehook.Viewer, key string) {
-	if sql, args := admin.VisibleKeys(v); sql != "" {
-		q.Add(`(`+key+` IN (`+sql+`)) IS TRUE`, args...)
-	}
-}

@@ -6,6 +6,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 )
 
 // ended tells what the attempts at an endpoint came to that has neither a pending row nor a
@@ -15,21 +16,19 @@ const ended = `(SELECT y.status FROM attempts y WHERE y.event_key = d.event_key 
 // Fates implements surehook.History. Each part stops at its bound. Attempts bring two
 // numbers at once: those that succeeded count as one each, and the others as 2³².
 func (s *Store) Fates(ctx context.Context, events []int64, of surehook.Viewer, most int) (map[int64]surehook.Fate, error) {
-	var args []any
+	var q admin.Query
 	part := func(what, table, cond string) string {
-		var q query
-		q.add(`x.event_key = k.value` + cond)
-		q.among(of, `+x.endpoint_key`) // +: of the few that the event has
-		args = append(args, q.with(most)...)
-		return `(SELECT ` + what + ` FROM (SELECT DISTINCT x.event_key, x.endpoint_key FROM ` + table + ` x` + q.where() + ` LIMIT ?) d)`
+		q.Conds = `x.event_key = k.value` + cond
+		q.AmongVisible(of, `+x.endpoint_key`) // +: of the few that the event has
+		return `(SELECT ` + what + ` FROM (SELECT DISTINCT x.event_key, x.endpoint_key FROM ` + table + ` x` + q.Where() + ` LIMIT ` + q.Arg(most) + `) d)`
 	}
 	sql := `SELECT k.value, ` + part(`count(*)`, `pending`, ``) + `, ` + part(`count(*)`, `dead_letters`, ``) + `, ` +
 		part(`ifnull(sum(CASE `+ended+` WHEN 1 THEN 1 ELSE 1 << 32 END), 0)`, `attempts`, ` AND x.flags & 2 = 0
 		AND NOT EXISTS (SELECT 1 FROM pending y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key)
-		AND NOT EXISTS (SELECT 1 FROM dead_letters y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key)`) + ` FROM json_each(?) k`
+		AND NOT EXISTS (SELECT 1 FROM dead_letters y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key)`) + ` FROM json_each(` + q.Arg(events) + `) k`
 	out := make(map[int64]surehook.Fate)
 	err := s.read(ctx, func(c *conn) error {
-		return c.each(sql, append(args, jsonKeys(events)), func(st *sqlite3.Stmt) error {
+		return c.each(dialect.Replace(sql), q.Args, func(st *sqlite3.Stmt) error {
 			tried := st.ColumnInt64(3)
 			f := surehook.Fate{Pending: st.ColumnInt(1), Succeeded: int(tried & (1<<32 - 1)), Dead: min(st.ColumnInt(2)+int(tried>>32), most)}
 			if f != (surehook.Fate{}) {

@@ -9,6 +9,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -31,18 +32,17 @@ func (s *Store) Stats(ctx context.Context, f surehook.StatsFilter, since, until 
 		if err != nil {
 			return err
 		}
-		at, args := statsOf(f)
-		return c.each(`SELECT status, created_at, duration_us FROM attempts a
-			WHERE `+at+` AND key >= ? AND key < ? AND created_at >= ? AND created_at < ? AND `+row.CountedSQL,
-			append(args, low, high, row.CeilMillis(since), row.CeilMillis(until)), func(st *sqlite3.Stmt) error {
-				i := int(time.UnixMilli(st.ColumnInt64(1)).Sub(since) / step)
-				i = min(max(i, 0), n-1)
-				count(&out[i], row.Statuses[st.ColumnInt(0)])
-				if took := st.ColumnInt64(2); took > 0 {
-					durations[i] = append(durations[i], uint32(took))
-				}
-				return nil
-			})
+		q := statsOf(f)
+		q.Add(`key >= ? AND key < ? AND created_at >= ? AND created_at < ? AND `+row.CountedSQL, low, high, row.CeilMillis(since), row.CeilMillis(until))
+		return c.each(dialect.Replace(`SELECT status, created_at, duration_us FROM attempts a`+q.Where()), q.Args, func(st *sqlite3.Stmt) error {
+			i := int(time.UnixMilli(st.ColumnInt64(1)).Sub(since) / step)
+			i = min(max(i, 0), n-1)
+			count(&out[i], row.Statuses[st.ColumnInt(0)])
+			if took := st.ColumnInt64(2); took > 0 {
+				durations[i] = append(durations[i], uint32(took))
+			}
+			return nil
+		})
 	})
 	if err != nil {
 		return nil, err
@@ -56,16 +56,15 @@ func (s *Store) Stats(ctx context.Context, f surehook.StatsFilter, since, until 
 
 // statsOf names the endpoints whose attempts are summed: the index of attempts is
 // read endpoint by endpoint.
-func statsOf(f surehook.StatsFilter) (cond string, args []any) {
-	var q query
-	q.among(f.For, `a.endpoint_key`)
+func statsOf(f surehook.StatsFilter) (q admin.Query) {
+	q.AmongVisible(f.For, `a.endpoint_key`)
 	switch {
 	case f.Endpoint != 0:
-		q.add(`a.endpoint_key = ?`, f.Endpoint)
-	case q.conds == "":
-		q.add(`a.endpoint_key IN (SELECT k.key FROM endpoints k)`)
+		q.Add(`a.endpoint_key = ?`, f.Endpoint)
+	case q.Conds == "":
+		q.Add(`a.endpoint_key IN (SELECT k.key FROM endpoints k)`)
 	}
-	return q.conds, q.args
+	return q
 }
 
 // attemptRange bounds attempts' keys so that they hold every attempt of a window.

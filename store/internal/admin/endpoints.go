@@ -55,10 +55,7 @@ func (s Store) ListEndpoints(ctx context.Context, f surehook.EndpointFilter, p s
 	q.Add(`e.deleted = false`)
 	q.filter(`e.tenant = ?`, f.Tenant)
 	q.filter(`e.tenant = '' AND e.partner = ?`, f.Partner)
-	if f.Of != "" {
-		sql, args := VisibleKeys(surehook.Viewer{Partner: f.Of})
-		q.Add(`e.key IN (`+sql+`)`, args...)
-	}
+	q.AmongVisible(surehook.Viewer{Partner: f.Of}, `e.key`)
 	q.filter(row.StateSQL+` = ?`, string(f.State))
 	q.filter(s.db.EndpointSearch(), f.Search)
 	q.filter(`n.provider = ?`, f.Provider)

@@ -7,10 +7,10 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// VisibleKeys returns a query for the keys of the endpoints that v may see, with a ? for
+// visibleKeys returns a query for the keys of the endpoints that v may see, with a ? for
 // each argument. It is empty if v may see every endpoint. Unlike VisibleTo, it starts from
 // the viewer, and so reads nothing of other tenants.
-func VisibleKeys(v surehook.Viewer) (sql string, args []any) {
+func visibleKeys(v surehook.Viewer) (sql string, args []any) {
 	switch {
 	case v.Tenant != "":
 		return `SELECT w.key FROM surehook.endpoints w WHERE w.tenant = ? AND w.deleted = false`, []any{v.Tenant}
@@ -20,6 +20,13 @@ func VisibleKeys(v surehook.Viewer) (sql string, args []any) {
 			WHERE t.partner = ? AND t.partner <> '' AND w.tenant = t.id AND w.deleted = false`, []any{v.Partner, v.Partner}
 	}
 	return "", nil
+}
+
+// AmongVisible is VisibleTo for a statement that examines many rows: it finds the endpoints once.
+func (q *Query) AmongVisible(v surehook.Viewer, key string) {
+	if sql, args := visibleKeys(v); sql != "" {
+		q.Add(key+` IN (`+sql+`)`, args...)
+	}
 }
 
 // EndpointSet is all endpoints, or those with the given keys.
@@ -32,7 +39,7 @@ type EndpointSet struct {
 // out all others.
 func VisibleEndpoints(tx Tx, v surehook.Viewer, endpoint int64) (EndpointSet, error) {
 	var q Query
-	sql, args := VisibleKeys(v)
+	sql, args := visibleKeys(v)
 	switch {
 	case sql == "" && endpoint == 0:
 		return EndpointSet{All: true}, nil
