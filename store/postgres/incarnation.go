@@ -197,19 +197,14 @@ func (j *joining) inherit(ctx context.Context, tx pgx.Tx) error {
 	if err != nil {
 		return err
 	}
-	rows, err := tx.Query(ctx, s.q(`SELECT p.event_key, p.endpoint_key, p.id, coalesce((SELECT version FROM surehook.endpoints WHERE key = p.endpoint_key), 0)
-		FROM surehook.pending p WHERE p.owner = (SELECT epoch FROM surehook.nodes WHERE epoch = $1 AND started_at = $2)`), old.epoch, old.startedAt)
-	if err != nil {
-		return err
-	}
 	j.next.inherited = make(map[deliveryKey]int64)
 	var key deliveryKey
 	var version int64
-	_, err = pgx.ForEachRow(rows, []any{&key.event, &key.endpoint, &key.id, &version}, func() error {
-		j.next.inherited[key] = version
-		return nil
-	})
-	return err
+	return s.adminTx(ctx, tx).Query(`SELECT p.event_key, p.endpoint_key, p.id, coalesce((SELECT version FROM surehook.endpoints WHERE key = p.endpoint_key), 0)
+		FROM surehook.pending p WHERE p.owner = (SELECT epoch FROM surehook.nodes WHERE epoch = $1 AND started_at = $2)`,
+		[]any{old.epoch, old.startedAt}, []any{&key.event, &key.endpoint, &key.id, &version}, func() {
+			j.next.inherited[key] = version
+		})
 }
 
 // retire ends the node's epochs from before an incarnation. It runs after a delay, so

@@ -63,10 +63,7 @@ func (s *Store) listenLoop() {
 			continue
 		}
 		s.log.Warn("cannot listen for database notifications; polling instead", "error", wrap(err))
-		select {
-		case <-s.ctx.Done():
-		case <-time.After(listenRetry):
-		}
+		s.pause(listenRetry)
 	}
 }
 
@@ -208,10 +205,7 @@ func (s *Store) callLoop() {
 		if err := s.do(s.ctx, `SELECT pg_notify($1, unnest($2::text[]))`, s.opt.Schema, rowsNotices(keys)); err != nil && s.ctx.Err() == nil {
 			s.log.Warn("cannot notify other nodes of new deliveries; they will find them within a minute", "error", wrap(err))
 		}
-		select {
-		case <-s.ctx.Done():
-		case <-time.After(callEvery):
-		}
+		s.pause(callEvery)
 	}
 }
 

@@ -31,21 +31,17 @@ func (s *Store) silentAfter() time.Duration { return s.renewEvery() * 5 / 2 }
 
 // readMembers lists the nodes during the renewal of the lease old.
 func (s *Store) readMembers(ctx context.Context, tx pgx.Tx, old surehook.Lease) (members, error) {
-	rows, err := tx.Query(ctx, s.q(`SELECT epoch, delivers, abstains, coalesce(silent_at <= ms, false) FROM surehook.nodes, surehook.clock() ms
-		WHERE expires_at > ms ORDER BY epoch`))
-	if err != nil {
-		return members{}, err
-	}
 	var m members
 	var silent []int64
 	var epoch int64
 	var delivers, abstains, overdue bool
-	_, err = pgx.ForEachRow(rows, []any{&epoch, &delivers, &abstains, &overdue}, func() error {
+	err := s.adminTx(ctx, tx).Query(`SELECT epoch, delivers, abstains, coalesce(silent_at <= ms, false) FROM surehook.nodes, surehook.clock() ms
+		WHERE expires_at > ms ORDER BY epoch`, nil, []any{&epoch, &delivers, &abstains, &overdue}, func() {
 		if epoch != old.Epoch {
 			m.shared = true
 		}
 		if !delivers {
-			return nil
+			return
 		}
 		m.nodes = append(m.nodes, epoch)
 		if abstains {
@@ -54,7 +50,6 @@ func (s *Store) readMembers(ctx context.Context, tx pgx.Tx, old surehook.Lease) 
 		if overdue {
 			silent = append(silent, epoch)
 		}
-		return nil
 	})
 	if err != nil {
 		return members{}, err
@@ -77,14 +72,10 @@ func (s *Store) heldEndpoints(ctx context.Context, tx pgx.Tx, epochs []int64) (m
 	for _, epoch := range epochs {
 		held[epoch] = nil
 	}
-	rows, err := tx.Query(ctx, s.q(`SELECT DISTINCT owner, endpoint_key FROM surehook.pending WHERE owner = ANY($1) ORDER BY 1, 2`), epochs)
-	if err != nil {
-		return nil, err
-	}
 	var epoch, endpoint int64
-	_, err = pgx.ForEachRow(rows, []any{&epoch, &endpoint}, func() error {
-		held[epoch] = append(held[epoch], endpoint)
-		return nil
-	})
+	err := s.adminTx(ctx, tx).Query(`SELECT DISTINCT owner, endpoint_key FROM surehook.pending WHERE owner = ANY($1) ORDER BY 1, 2`,
+		[]any{epochs}, []any{&epoch, &endpoint}, func() {
+			held[epoch] = append(held[epoch], endpoint)
+		})
 	return held, err
 }

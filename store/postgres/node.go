@@ -263,12 +263,8 @@ const leaseAhead = 10 * time.Minute
 func (s *Store) reap(ctx context.Context) error {
 	freed := false
 	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		rows, err := tx.Query(ctx, s.q(`SELECT epoch FROM surehook.nodes WHERE expires_at <= (SELECT surehook.clock())
+		dead, err := collect(ctx, tx, pgx.RowTo[int64], s.q(`SELECT epoch FROM surehook.nodes WHERE expires_at <= (SELECT surehook.clock())
 			OR expires_at > (SELECT surehook.clock()) + $1 ORDER BY epoch FOR UPDATE SKIP LOCKED`), max(2*s.opt.Lease, leaseAhead).Milliseconds())
-		if err != nil {
-			return err
-		}
-		dead, err := pgx.CollectRows(rows, pgx.RowTo[int64])
 		if err != nil || len(dead) == 0 {
 			return err
 		}

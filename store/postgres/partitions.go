@@ -97,12 +97,8 @@ func (p partition) make(ctx context.Context, tx pgx.Tx, schema string) error {
 }
 
 func (s *Store) missingPartitions(ctx context.Context, tx pgx.Tx, from, to int64) ([]partition, error) {
-	rows, err := tx.Query(ctx, `SELECT c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+	names, err := collect(ctx, tx, pgx.RowTo[string], `SELECT c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 		WHERE n.nspname = $1 AND c.relispartition`, s.opt.Schema)
-	if err != nil {
-		return nil, err
-	}
-	names, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return nil, err
 	}

@@ -112,10 +112,8 @@ func (s *Store) awaitAppends(ctx context.Context) error {
 	defer cancel()
 	running, err := list(ctx, s, pgx.RowTo[string], appendersSQL)
 	for wait := time.Millisecond; err == nil && len(running) > 0; wait = min(2*wait, 200*time.Millisecond) {
-		select {
-		case <-ctx.Done():
+		if !sleep(ctx, wait) {
 			return unavailable("another transaction is still storing events; try again", ctx.Err())
-		case <-time.After(wait):
 		}
 		running, err = list(ctx, s, pgx.RowTo[string], appendersSQL+` AND virtualtransaction = ANY($1)`, running)
 	}

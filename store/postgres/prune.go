@@ -223,12 +223,8 @@ func (s *Store) hasScheduled(ctx context.Context, day, keepFrom int64) (bool, er
 // daysBefore lists the days before one that have partitions, or what is left of
 // them, oldest first.
 func (s *Store) daysBefore(ctx context.Context, day int64) ([]int64, error) {
-	rows, err := s.pool.Query(ctx, `SELECT c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+	names, err := collect(ctx, s.pool, pgx.RowTo[string], `SELECT c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 		WHERE n.nspname = $1 AND c.relkind = 'r'`, s.opt.Schema)
-	if err != nil {
-		return nil, err
-	}
-	names, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return nil, err
 	}
@@ -351,22 +347,17 @@ func (s *Store) pruneEvents(ctx context.Context, tx pgx.Tx, p partition, after, 
 func (s *Store) pruneAttempts(ctx context.Context, tx pgx.Tx, p partition, after [3]int64, limit int) (last [3]int64, rows int, err error) {
 	last = after
 	var keys [3][]int64
-	found, err := tx.Query(ctx, s.q(fmt.Sprintf(`SELECT x.event_key, x.endpoint_key, x.key, NOT EXISTS (SELECT 1 FROM surehook.events e WHERE e.key = x.event_key OFFSET 0)
-		FROM surehook.%s x WHERE (x.event_key, x.endpoint_key, x.key) > ($1, $2, $3) ORDER BY x.event_key, x.endpoint_key, x.key LIMIT $4`, p.name())),
-		after[0], after[1], after[2], limit)
-	if err != nil {
-		return last, 0, err
-	}
 	var goes bool
-	if _, err := pgx.ForEachRow(found, []any{&last[0], &last[1], &last[2], &goes}, func() error {
-		rows++
-		for i := range keys {
-			if goes {
-				keys[i] = append(keys[i], last[i])
+	if err := s.adminTx(ctx, tx).Query(fmt.Sprintf(`SELECT x.event_key, x.endpoint_key, x.key, NOT EXISTS (SELECT 1 FROM surehook.events e WHERE e.key = x.event_key OFFSET 0)
+		FROM surehook.%s x WHERE (x.event_key, x.endpoint_key, x.key) > ($1, $2, $3) ORDER BY x.event_key, x.endpoint_key, x.key LIMIT $4`, p.name()),
+		[]any{after[0], after[1], after[2], limit}, []any{&last[0], &last[1], &last[2], &goes}, func() {
+			rows++
+			for i := range keys {
+				if goes {
+					keys[i] = append(keys[i], last[i])
+				}
 			}
-		}
-		return nil
-	}); err != nil || len(keys[0]) == 0 {
+		}); err != nil || len(keys[0]) == 0 {
 		return last, rows, err
 	}
 	_, err = tx.Exec(ctx, s.q(fmt.Sprintf(`DELETE FROM surehook.%s a USING unnest($1::bigint[], $2::bigint[], $3::bigint[]) x(event_key, endpoint_key, key)

@@ -82,26 +82,22 @@ func (e replayEvent) deliverable() bool { return !e.erased && !e.canceled }
 // replayEvents finds those of the events that can be replayed, and erased and canceled ones.
 // A webhook.test is never sent again.
 func (s *Store) replayEvents(ctx context.Context, tx pgx.Tx, events []int64) (map[int64]replayEvent, error) {
-	rows, err := tx.Query(ctx, s.q(`SELECT key, data IS NULL, coalesce(octet_length(data), 0) + octet_length(headers), tenant, owner, sequence, deliver_at FROM surehook.events
-		WHERE key = ANY($1) AND type <> 'webhook.test'`), events)
-	if err != nil {
-		return nil, err
-	}
 	out := make(map[int64]replayEvent, len(events))
 	var key int64
 	var tenant, owner string
 	var e replayEvent
 	var scheduled []int64
-	_, err = pgx.ForEachRow(rows, []any{&key, &e.erased, &e.size, &tenant, &owner, &e.sequence, &e.deliverAt}, func() error {
-		if e.order = 0; e.sequence != 0 { // else it is older than sequences, and was moved here
-			e.order = row.OrderKey(tenant, owner)
-		}
-		out[key] = e
-		if e.deliverAt != 0 {
-			scheduled = append(scheduled, key)
-		}
-		return nil
-	})
+	err := s.adminTx(ctx, tx).Query(`SELECT key, data IS NULL, coalesce(octet_length(data), 0) + octet_length(headers), tenant, owner, sequence, deliver_at FROM surehook.events
+		WHERE key = ANY($1) AND type <> 'webhook.test'`,
+		[]any{events}, []any{&key, &e.erased, &e.size, &tenant, &owner, &e.sequence, &e.deliverAt}, func() {
+			if e.order = 0; e.sequence != 0 { // else it is older than sequences, and was moved here
+				e.order = row.OrderKey(tenant, owner)
+			}
+			out[key] = e
+			if e.deliverAt != 0 {
+				scheduled = append(scheduled, key)
+			}
+		})
 	if err != nil {
 		return nil, err
 	}
@@ -114,19 +110,14 @@ func (s *Store) lockScheduled(ctx context.Context, tx pgx.Tx, events []int64, fo
 	if len(events) == 0 {
 		return nil
 	}
-	rows, err := tx.Query(ctx, s.q(`SELECT key, canceled_at > 0 FROM surehook.events WHERE key = ANY($1) ORDER BY key FOR KEY SHARE`), events)
-	if err != nil {
-		return err
-	}
 	var key int64
 	var canceled bool
-	_, err = pgx.ForEachRow(rows, []any{&key, &canceled}, func() error {
-		e := found[key]
-		e.canceled = canceled
-		found[key] = e
-		return nil
-	})
-	return err
+	return s.adminTx(ctx, tx).Query(`SELECT key, canceled_at > 0 FROM surehook.events WHERE key = ANY($1) ORDER BY key FOR KEY SHARE`,
+		[]any{events}, []any{&key, &canceled}, func() {
+			e := found[key]
+			e.canceled = canceled
+			found[key] = e
+		})
 }
 
 // deliveryTimes returns the column of the events' DeliverAt; see appendRare.
@@ -168,21 +159,17 @@ func (s *Store) requeue(ctx context.Context, tx pgx.Tx, endpoint int64, found ma
 	if err := s.exclude(ctx, tx, row.ReplayLock(endpoint)); err != nil {
 		return nil, err
 	}
-	rows, err := tx.Query(ctx, s.q(`SELECT event_key, owner IS NOT NULL FROM surehook.pending
-		WHERE endpoint_key = $1 AND event_key = ANY($2) ORDER BY event_key FOR NO KEY UPDATE`), endpoint, events)
-	if err != nil {
-		return nil, err
-	}
 	held = make(map[int64]bool)
 	var free []int64
 	var event int64
 	var owned bool
-	if _, err := pgx.ForEachRow(rows, []any{&event, &owned}, func() error {
-		if held[event] = owned; !owned {
-			free = append(free, event)
-		}
-		return nil
-	}); err != nil {
+	if err := s.adminTx(ctx, tx).Query(`SELECT event_key, owner IS NOT NULL FROM surehook.pending
+		WHERE endpoint_key = $1 AND event_key = ANY($2) ORDER BY event_key FOR NO KEY UPDATE`,
+		[]any{endpoint, events}, []any{&event, &owned}, func() {
+			if held[event] = owned; !owned {
+				free = append(free, event)
+			}
+		}); err != nil {
 		return nil, err
 	}
 	if len(free) > 0 {

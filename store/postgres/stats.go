@@ -52,21 +52,15 @@ func (s *Store) sumAttempts(ctx context.Context, tx pgx.Tx, f surehook.StatsFilt
 	q := admin.Query{Conds: statsSQL, Args: []any{timeKey(since.Add(-late)), timeKey(until.Add(late)), row.CeilMillis(since), row.CeilMillis(until),
 		start, since.Sub(time.UnixMilli(start)).Nanoseconds(), step.Nanoseconds()}}
 	q.Among(`endpoint_key`, endpoints)
-	rows, err := tx.Query(ctx, s.q(q.Conds+` GROUP BY step`), q.Args...)
-	if err != nil {
-		return err
-	}
 	var i int64
 	var b surehook.StatsBucket
 	var micros []int64
-	_, err = pgx.ForEachRow(rows, []any{&i, &b.Attempts, &b.Succeeded, &b.Failed, &b.Dead, &micros}, func() error {
+	return s.adminTx(ctx, tx).Query(q.Conds+` GROUP BY step`, q.Args, []any{&i, &b.Attempts, &b.Succeeded, &b.Failed, &b.Dead, &micros}, func() {
 		to := &out[min(max(i, 0), int64(len(out)-1))]
 		b.Start = to.Start
 		b.P50 = time.Duration(micros[0]) * time.Microsecond
 		b.P95 = time.Duration(micros[1]) * time.Microsecond
 		b.P99 = time.Duration(micros[2]) * time.Microsecond
 		*to = b
-		return nil
 	})
-	return err
 }
