@@ -86,19 +86,24 @@ func (t *adminTx) AllowTenantSuspension() error {
 	return nil
 }
 
-// adoptImportedSuspensions keeps older nodes away from suspended tenants that were imported.
-func (s *Store) adoptImportedSuspensions(ctx context.Context, tx pgx.Tx) error {
-	_, err := tx.Exec(ctx, s.q(`UPDATE surehook.counters SET value = $1 WHERE name = 'format' AND value < $1
-		AND EXISTS (SELECT FROM surehook.tenants WHERE status = 'suspended')`), formatTenantSuspension)
-	return err
+// importedFormats has a condition for each format that imported rows may need.
+var importedFormats = []struct {
+	format int
+	needed string
+}{
+	{formatScheduled, `EXISTS (SELECT FROM surehook.events WHERE deliver_at > 0) OR EXISTS (SELECT FROM surehook.outbox WHERE deliver_at > 0)`},
+	{formatTenantSuspension, `EXISTS (SELECT FROM surehook.tenants WHERE status = 'suspended')`},
+	{endpointsettings.FormatRequestTransform, `EXISTS (SELECT FROM surehook.endpoints WHERE request_transform_expr <> '' OR method = 'DELETE')`},
 }
 
-// adoptImportedRequestSettings keeps older nodes away from imported endpoints whose
-// requests they would build wrongly.
-func (s *Store) adoptImportedRequestSettings(ctx context.Context, tx pgx.Tx) error {
-	_, err := tx.Exec(ctx, s.q(`UPDATE surehook.counters SET value = $1 WHERE name = 'format' AND value < $1
-		AND EXISTS (SELECT FROM surehook.endpoints WHERE request_transform_expr <> '' OR method = 'DELETE')`), endpointsettings.FormatRequestTransform)
-	return err
+// adoptImportedFormats keeps older nodes away from imported rows that they would handle wrongly.
+func (s *Store) adoptImportedFormats(ctx context.Context, tx pgx.Tx) error {
+	for _, f := range importedFormats {
+		if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.counters SET value = $1 WHERE name = 'format' AND value < $1 AND (`+f.needed+`)`), f.format); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func errOlderNode(setting string) *surehook.Error {

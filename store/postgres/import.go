@@ -243,13 +243,7 @@ func (t *Target) Finish(ctx context.Context, id, config int64, old, next *move.S
 		if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.counters SET value = 1 WHERE name = 'aliases' AND EXISTS (SELECT FROM surehook.events WHERE alias <> '')`)); err != nil {
 			return err
 		}
-		if err := s.adoptImportedSchedule(ctx, tx); err != nil {
-			return err
-		}
-		if err := s.adoptImportedSuspensions(ctx, tx); err != nil {
-			return err
-		}
-		if err := s.adoptImportedRequestSettings(ctx, tx); err != nil {
+		if err := s.adoptImportedFormats(ctx, tx); err != nil {
 			return err
 		}
 		return t.note(ctx, tx, old, next)

@@ -4,8 +4,6 @@ import (
 	"context"
 	"sync/atomic"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/surehook/surehook/internal/core/endpointsettings"
 	"github.com/surehook/surehook/internal/core/storage"
 )
@@ -33,11 +31,4 @@ func (g *guardedSchedule) Allow(ctx context.Context) error {
 	}
 	g.adopted.Store(true)
 	return nil
-}
-
-// adoptImportedSchedule keeps older nodes away from scheduled events that were imported.
-func (s *Store) adoptImportedSchedule(ctx context.Context, tx pgx.Tx) error {
-	_, err := tx.Exec(ctx, s.q(`UPDATE surehook.counters SET value = $1 WHERE name = 'format' AND value < $1
-		AND (EXISTS (SELECT FROM surehook.events WHERE deliver_at > 0) OR EXISTS (SELECT FROM surehook.outbox WHERE deliver_at > 0))`), formatScheduled)
-	return err
 }
