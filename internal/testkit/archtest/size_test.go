@@ -32,8 +32,8 @@ var largeTypes = map[string]int{
 	"internal/service/svix.Service":       68,
 	"internal/testkit/pgserver.Server":    44,
 	"store/internal/admin.Store":          76,
-	"store/postgres.Store":                228,
-	"store/sqlite.Store":                  125,
+	"store/postgres.Store":                219,
+	"store/sqlite.Store":                  122,
 	"store/storetest.env":                 81,
 }
 
