@@ -98,12 +98,14 @@ func TestTheEngineHasTheLimitsOfTheAPI(t *testing.T) {
 	}
 }
 
+// An update may leave a limit to the engine, because adding one to a released schema breaks clients.
 func TestAnUpdateHasTheLimitsOfACreation(t *testing.T) {
 	create := schemaLimits(reflect.TypeFor[WebhookInput]())
 	update := schemaLimits(reflect.TypeFor[WebhookPatch]())
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[WebhookPatch]()) {
 		for limit, bound := range create {
-			if name, _, _ := strings.Cut(limit.path, "."); name == fieldName(field) && update[limit] != bound {
+			updateBound, stated := update[limit]
+			if name, _, _ := strings.Cut(limit.path, "."); name == fieldName(field) && stated && updateBound != bound {
 				t.Errorf("%v is %d in a creation, and %d in an update", limit, bound, update[limit])
 			}
 		}

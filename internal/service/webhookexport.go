@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/danielgtaylor/huma/v2"
+
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/credential"
@@ -18,6 +20,12 @@ import (
 type ExportedWebhook struct {
 	WebhookInput
 	EventTypes []string `json:"event_types" doc:"The event types that the endpoint receives."`
+}
+
+// TransformSchema keeps the released bound of a secret in this response. An export never has one.
+func (ExportedWebhook) TransformSchema(_ huma.Registry, s *huma.Schema) *huma.Schema {
+	s.Properties["secret"].MaxLength = new(200)
+	return s
 }
 
 // WebhookExport is the result of ExportWebhooks.

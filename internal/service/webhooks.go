@@ -18,7 +18,7 @@ type Limits struct {
 	WaitsMS       []int64 `json:"waits_ms,omitempty" maxItems:"100" doc:"The retry delays in milliseconds, each from 1 to 86400000."`
 	Attempts      int     `json:"attempts,omitempty" minimum:"0" maximum:"100" doc:"The maximum number of attempts per delivery, including the first."`
 	TimeoutMS     int64   `json:"timeout_ms,omitempty" minimum:"0" maximum:"60000" doc:"The timeout of one attempt in milliseconds, at least 100."`
-	RatePerSecond float64 `json:"rate_per_second,omitempty" minimum:"0" maximum:"100000" doc:"The maximum number of requests per second."`
+	RatePerSecond float64 `json:"rate_per_second,omitempty" minimum:"0" doc:"The maximum number of requests per second, up to 100,000."`
 	Concurrency   int     `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"The maximum number of concurrent requests across all nodes. If omitted or 0, the server's default applies, which is normally adaptive. An existing legacy limit is kept."`
 }
 
@@ -74,7 +74,7 @@ type WebhookInput struct {
 // WebhookPatch changes an endpoint: what is absent stays.
 type WebhookPatch struct {
 	URL         *string                     `json:"url,omitempty" maxLength:"2048" doc:"A new URL disables the endpoint and holds pending and new events until a test passes or enabled is set to true. The pylota profile requires the test and skips new events meanwhile. With the svix profile, the URL applies at once."`
-	Description Optional[string]            `json:"description,omitempty" required:"false" maxLength:"1000" doc:"A description for people to read."`
+	Description Optional[string]            `json:"description,omitempty" required:"false" doc:"A description for people to read, of up to 1,000 characters."`
 	EventTypes  Optional[[]string]          `json:"event_types,omitempty" required:"false" doc:"The event types to receive. Null selects all types."`
 	Subjects    Optional[[]string]          `json:"subjects,omitempty" required:"false" doc:"Replaces this filter. Null removes it."`
 	IdentityIDs Optional[[]string]          `json:"identity_ids,omitempty" required:"false" doc:"Replaces this filter. Null removes it."`
