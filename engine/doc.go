@@ -48,7 +48,7 @@
 //
 //   - From an endpoint: [Engine.Pull], [Engine.Ack], [Engine.InboxState], [Engine.PullStats]
 //   - From a session: [Engine.OpenSession], [Engine.PullSession], [Engine.AckSession], [Engine.CloseSession]
-//   - Watch subjects: [Engine.CreateSentinel], [Engine.ChangeSentinelSecret], [Engine.RemoveSentinel]
+//   - Watch subjects: [Engine.NewID], [Engine.CreateSentinel], [Engine.ChangeSentinelSecret], [Engine.RemoveSentinel]
 //
 // # Manage tenants
 //
@@ -68,5 +68,5 @@
 //     [Engine.Partner], [Engine.PartnerOf], [Engine.NamePartner], [Engine.Acknowledge], [Engine.AcknowledgeSession]
 //   - Responses and pages: [Engine.Endpoint], [Engine.Held], [Engine.EffectiveLimits], [Engine.Adaptive], [Engine.DefaultProfile],
 //     [Engine.DestinationTypes], [Engine.MaxEventBytes], [Engine.ExampleRequest], [Engine.SentinelCounts]
-//   - Other: [Engine.ReplayEvents], [Engine.ChangeSentinel], [Engine.SealAnswer], [Engine.OpenAnswer], [Engine.NewID]
+//   - Other: [Engine.ReplayEvents], [Engine.ChangeSentinel], [Engine.SealAnswer], [Engine.OpenAnswer]
 package engine

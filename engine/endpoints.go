@@ -332,13 +332,13 @@ func (e *Engine) DefaultProfile() string { return e.opt.DefaultProfile }
 
 // DestinationTypes returns the types that endpoints of a scope may use.
 func (e *Engine) DestinationTypes(scope surehook.Scope) []surehook.DestinationType {
-	return e.editor.destinations.Types(scope)
+	return e.destinations.Types(scope)
 }
 
 // ExternalID returns the external ID that the IAM roles of a tenant or a partner must
 // require. With neither, it returns the platform's. It differs only while the master key is lost.
 func (e *Engine) ExternalID(ctx context.Context, tenant, partner string) (string, error) {
-	return e.editor.destinations.ExternalID(ctx, tenant, partner)
+	return e.destinations.ExternalID(ctx, tenant, partner)
 }
 
 // AWSPrincipal returns the ARN that the trust policy of a destination's role must name.

@@ -14,12 +14,12 @@ import (
 // rotator reads and replaces the signing secrets of stored endpoints. Its exported methods
 // are documented on Engine.
 type rotator struct {
-	store   surehook.Store
-	caps    *storage.Capabilities
-	writer  *endpoint.Writer
-	secrets *endpoint.Secrets
-	audit   auditFunc
-	now     func() time.Time
+	store        surehook.Store
+	applications func() (storage.Applications, error)
+	writer       *endpoint.Writer
+	secrets      *endpoint.Secrets
+	audit        auditFunc
+	now          func() time.Time
 }
 
 func (rt *rotator) RotateSecretTo(ctx context.Context, id, secret string, overlap time.Duration, by Actor) (*surehook.Endpoint, string, error) {
@@ -86,7 +86,7 @@ func (rt *rotator) ReadSecret(ctx context.Context, id string, by Actor) (string,
 	if err != nil {
 		return "", err
 	}
-	apps, err := rt.caps.RequireApplications()
+	apps, err := rt.applications()
 	if err != nil {
 		return "", err
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/endpoint"
 	"github.com/surehook/surehook/engine/internal/fanout"
@@ -23,6 +22,12 @@ import (
 	"github.com/surehook/surehook/signing"
 )
 
+// testSender is the part of the dispatcher that builds and sends a single request.
+type testSender interface {
+	Test(context.Context, *surehook.Endpoint, *surehook.Event) (*surehook.Attempt, error)
+	PreviewRequest(*surehook.Endpoint, *surehook.Event, surehook.Attempt, *expr.RequestParts) *surehook.SentRequest
+}
+
 // tester sends test events, and renders requests without sending them. Its exported methods
 // are documented on Engine.
 type tester struct {
@@ -32,7 +37,7 @@ type tester struct {
 	writer      *endpoint.Writer
 	rules       *intake.Rules
 	appender    *intake.Appender
-	lanes       *dispatch.Dispatcher
+	lanes       testSender
 	expressions *expr.Evaluator
 	gate        *lifecycle.Gate
 	ids         *idSource
@@ -177,7 +182,10 @@ func (ts *tester) Preview(ctx context.Context, ep *surehook.Endpoint, ev *sureho
 	filter, filterErr := ts.expressions.Try(ctx, expr.Filter, ep, ev)
 	transform, transformErr := ts.expressions.Try(ctx, expr.Transform, ep, ev)
 	computed, computedErr := ts.expressions.Try(ctx, expr.RequestTransform, ep, ev)
-	if err := cmp.Or(filterErr, transformErr, computedErr, endpoint.CheckTransformable(ep), endpoint.CheckCombination(ep)); err != nil {
+	if ep.RequestTransform != "" {
+		computedErr = cmp.Or(computedErr, endpoint.CheckCombination(ep))
+	}
+	if err := cmp.Or(filterErr, transformErr, computedErr, endpoint.CheckTransformable(ep)); err != nil {
 		return Preview{}, err
 	}
 	if computed.Request != nil {

@@ -11,11 +11,13 @@ import (
 	"github.com/surehook/surehook/engine/internal/auth"
 	"github.com/surehook/surehook/engine/internal/configcache"
 	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/endpoint"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/engine/internal/inbox"
 	"github.com/surehook/surehook/engine/internal/intake"
 	"github.com/surehook/surehook/engine/internal/lifecycle"
 	"github.com/surehook/surehook/engine/internal/meter"
+	"github.com/surehook/surehook/engine/internal/replay"
 	"github.com/surehook/surehook/engine/internal/retention"
 	"github.com/surehook/surehook/internal/core/background"
 	"github.com/surehook/surehook/internal/core/clock"
@@ -65,6 +67,8 @@ type Engine struct {
 	// Intake.
 	publisher *publisher
 	appender  *intake.Appender
+	wide      *intake.Wide
+	handoff   *intake.Handoff
 
 	// Inboxes and sessions.
 	signals  *inbox.Signals
@@ -73,10 +77,12 @@ type Engine struct {
 	sessions *sessions
 
 	// Endpoints and their secrets.
-	editor   *editor
-	rotator  *rotator
-	tester   *tester
-	notifier *disabledNotifier
+	editor       *editor
+	rotator      *rotator
+	tester       *tester
+	notifier     *disabledNotifier
+	credentials  *endpoint.Credentials
+	destinations *endpoint.Destinations
 
 	// Retention and erasure.
 	checkpoints *retention.Checkpoints
@@ -84,6 +90,7 @@ type Engine struct {
 	eraser      *eraser
 
 	replayer  *replayer
+	replays   *replay.Jobs
 	sentinels *sentinels
 	tenants   *tenants
 }
@@ -111,7 +118,7 @@ func (e *Engine) start(ctx context.Context) error {
 	if e.notifier.idKey, err = e.keys.Setting(ctx, e.store, seal.EventIDKey, e.opt.KeyLost); err != nil {
 		return err
 	}
-	e.editor.credentials.SealExisting(ctx, e.caps.Credentials, e.gate)
+	e.credentials.SealExisting(ctx, e.caps.Credentials, e.gate)
 	// Tenants may have been written directly to the store since an earlier load.
 	if err := e.config.ReloadAll(ctx); err != nil {
 		return fmt.Errorf("loading the configuration: %w", err)
@@ -122,10 +129,10 @@ func (e *Engine) start(ctx context.Context) error {
 	if err := e.disp.Start(); err != nil {
 		return err
 	}
-	if err := e.appender.Wide.Resume(ctx); err != nil {
+	if err := e.wide.Resume(ctx); err != nil {
 		return err
 	}
-	if err := e.replayer.replays.Resume(ctx, 0); err != nil {
+	if err := e.replays.Resume(ctx, 0); err != nil {
 		return err
 	}
 	e.store.Watch(e.storeChanged)
@@ -153,7 +160,7 @@ func (e *Engine) Stop(ctx context.Context) error {
 	if err := lifecycle.Await(ctx, grace, e.meter.Close); err != nil {
 		e.log.Error("cannot save the latest usage counts", "error", err)
 	}
-	e.appender.Handoff.Stop(ctx)
+	e.handoff.Stop(ctx)
 	_ = lifecycle.Await(ctx, 0, e.notifier.wait) // a hook that hangs is abandoned
 	e.client.Close()
 	return err

@@ -22,9 +22,11 @@ const (
 
 // eraser removes the data of events on request. Its exported method is documented on Engine.
 type eraser struct {
-	store surehook.Store
-	caps  *storage.Capabilities
-	lanes interface {
+	store        surehook.Store
+	deletion     storage.Deletion // nil for a custom store
+	sources      storage.Sources  // nil for a custom store
+	otherTenants func(context.Context, *surehook.Event) ([]string, error)
+	lanes        interface {
 		Flush(context.Context)
 		Recall()
 	}
@@ -73,8 +75,8 @@ func (er *eraser) eraseKeys(ctx context.Context, keys []int64) error {
 // finishTenant deletes the refused messages of a tenant's sources. Scrub comes last,
 // because it clears only what was deleted before it.
 func (er *eraser) finishTenant(ctx context.Context, tenant string) error {
-	if er.caps.Sources != nil {
-		if err := er.caps.Sources.EraseRefusals(ctx, tenant); err != nil {
+	if er.sources != nil {
+		if err := er.sources.EraseRefusals(ctx, tenant); err != nil {
 			return fmt.Errorf("erasing refused messages: %w", err)
 		}
 	}
@@ -101,7 +103,7 @@ func (er *eraser) auditEntry(req EraseRequest, by Actor) *surehook.AuditEntry {
 
 func (er *eraser) step(ctx context.Context, sel surehook.Erasure, deleting bool, a *surehook.AuditEntry) (surehook.Erased, error) {
 	if deleting {
-		return er.caps.Deletion.DeleteEvents(ctx, sel, a)
+		return er.deletion.DeleteEvents(ctx, sel, a)
 	}
 	return er.store.Erase(ctx, sel, eraseStep, a)
 }
@@ -134,7 +136,7 @@ func (er *eraser) selectErasure(ctx context.Context, req EraseRequest, a *sureho
 		return sel, 0, surehook.Invalid("ids", "must not be empty")
 	case req.Delete && !req.wholeTenant():
 		return sel, 0, surehook.Invalid("delete", "cannot be combined with ids or identity_id")
-	case req.Delete && er.caps.Deletion == nil:
+	case req.Delete && er.deletion == nil:
 		return sel, 0, surehook.Invalid("delete", "requires the SQLite or PostgreSQL store")
 	case len(req.IDs) > MaxEraseIDs:
 		return sel, 0, surehook.Invalid("ids", fmt.Sprintf("must have at most %d entries", MaxEraseIDs))
@@ -214,7 +216,7 @@ func (er *eraser) refuseSharedID(ctx context.Context, ev *surehook.Event, id str
 	if ev.ID != id || ev.Tenant == "" {
 		return nil
 	}
-	others, err := er.caps.OtherTenants(ctx, ev)
+	others, err := er.otherTenants(ctx, ev)
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/lifecycle"
-	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/sqlite"
 )
 
@@ -31,7 +30,7 @@ func TestEraserRecallsTheLanesOnlyIfItErasedData(t *testing.T) {
 		t.Fatal(err)
 	}
 	lanes := &recallCounter{}
-	er := &eraser{store: store, caps: storage.Resolve(store), lanes: lanes, gate: lifecycle.NewGate(), audit: newAuditFunc(time.Now)}
+	er := &eraser{store: store, lanes: lanes, gate: lifecycle.NewGate(), audit: newAuditFunc(time.Now)}
 	for _, want := range []int{1, 0} {
 		lanes.recalls = 0
 		receipt, err := er.Erase(ctx, EraseRequest{Tenant: "acme", IDs: []string{ev.ID}}, Actor{})

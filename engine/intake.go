@@ -71,5 +71,5 @@ func (e *Engine) MaxEventBytes() int { return e.opt.MaxEventBytes }
 
 // HandoffsLost counts the events that Options.Handoff did not receive, or failed on.
 func (e *Engine) HandoffsLost() int64 {
-	return e.appender.Handoff.Lost()
+	return e.handoff.Lost()
 }

@@ -17,7 +17,7 @@ import (
 // documented on Engine.
 type publisher struct {
 	store         surehook.Store
-	caps          *storage.Capabilities
+	schedule      func() (storage.Schedule, error)
 	index         *fanout.Index
 	rules         *intake.Rules
 	appender      *intake.Appender
@@ -80,10 +80,14 @@ func (pb *publisher) describeDuplicates(ctx context.Context, stored []surehook.A
 			keys = append(keys, stored[i].EventKey)
 		}
 	}
-	if len(keys) == 0 || pb.caps.Schedule == nil {
+	if len(keys) == 0 {
 		return
 	}
-	scheduled, err := pb.caps.Schedule.Times(ctx, keys)
+	schedule, err := pb.schedule()
+	if err != nil {
+		return // a custom store has no scheduled events
+	}
+	scheduled, err := schedule.Times(ctx, keys)
 	for i := range stored {
 		r := &receipts[where[i]]
 		switch {
@@ -99,7 +103,7 @@ func (pb *publisher) describeDuplicates(ctx context.Context, stored []surehook.A
 }
 
 func (pb *publisher) CancelEvent(ctx context.Context, tenant, id string, by Actor) (*surehook.Event, error) {
-	schedule, err := pb.caps.RequireSchedule()
+	schedule, err := pb.schedule()
 	if err != nil {
 		return nil, err
 	}

@@ -14,19 +14,27 @@ import (
 	"github.com/surehook/surehook/engine/internal/lifecycle"
 	"github.com/surehook/surehook/engine/internal/replay"
 	"github.com/surehook/surehook/internal/core/endpointstate"
+	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/svixid"
 )
+
+// webhookUpdater enables the endpoint of SendUndelivered.
+type webhookUpdater interface {
+	CheckUpdate(ctx context.Context, id string, p Patch) (*surehook.Endpoint, error)
+	UpdateWebhook(ctx context.Context, id string, p Patch, by Actor) (*surehook.Endpoint, error)
+}
 
 // replayer queues stored events again, and starts background replays. Its exported methods
 // are documented on Engine.
 type replayer struct {
 	store         surehook.Store
-	caps          *storage.Capabilities
+	recovery      storage.Recovery // nil for a custom store
+	messageLog    func() (messagelog.Store, error)
 	index         *fanout.Index
 	finder        *replay.Finder
 	replays       *replay.Jobs
-	editor        *editor // enables the endpoint of SendUndelivered
+	editor        webhookUpdater
 	gate          *lifecycle.Gate
 	audit         auditFunc
 	eraseAudit    func(EraseRequest, Actor) *surehook.AuditEntry
@@ -168,7 +176,7 @@ func (rp *replayer) Resend(ctx context.Context, ep *surehook.Endpoint, ev *sureh
 	if !ev.CanceledAt.IsZero() {
 		return storage.ErrCanceled
 	}
-	log, err := rp.caps.RequireMessageLog()
+	log, err := rp.messageLog()
 	if err != nil || !endpointstate.Of(ep).Queues {
 		return err
 	}
@@ -320,7 +328,7 @@ func (rp *replayer) SendUndelivered(ctx context.Context, id string, req SendUnde
 	switch {
 	case err != nil:
 		return nil, err
-	case rp.caps.Recovery == nil:
+	case rp.recovery == nil:
 		return nil, surehook.Invalid("status", "undelivered requires the SQLite or PostgreSQL store")
 	case ep.Pulled():
 		return nil, surehook.Invalid("status", "undelivered does not apply to a pull endpoint; use missed")
@@ -366,15 +374,15 @@ func (rp *replayer) enabling(ctx context.Context, ep *surehook.Endpoint, req Sen
 }
 
 func (rp *replayer) UndeliveredProgress(ctx context.Context, r *surehook.Replay) (UndeliveredProgress, error) {
-	if rp.caps.Recovery == nil || !storage.SendsUndelivered(r.Status) {
+	if rp.recovery == nil || !storage.SendsUndelivered(r.Status) {
 		return UndeliveredProgress{}, surehook.Errorf(surehook.NotFound, "no such replay of undelivered events")
 	}
-	end, err := rp.caps.Recovery.End(ctx, r.ID)
+	end, err := rp.recovery.End(ctx, r.ID)
 	if err != nil {
 		return UndeliveredProgress{}, err
 	}
 	scope := storage.RecoveryScope{Endpoint: r.EndpointKey, Job: r.Key, Last: cmp.Or(end.Last, max(r.Key, r.Cursor)), Cursor: r.Cursor}
-	p, err := rp.caps.Recovery.Progress(ctx, scope)
+	p, err := rp.recovery.Progress(ctx, scope)
 	return UndeliveredProgress(p), err
 }
 

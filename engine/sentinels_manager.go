@@ -36,8 +36,6 @@ type sentinels struct {
 	config     configcache.Writer
 	writer     *endpoint.Writer
 	secrets    *endpoint.Secrets
-	editor     *editor
-	rotator    *rotator
 	challenger *challenger
 	clock      *clock.Guard
 	log        *slog.Logger
@@ -45,6 +43,11 @@ type sentinels struct {
 	newID      func(prefix string) string
 	now        func() time.Time
 	wakeEnding func() // schedules a call of endExpired
+
+	// A sentinel's endpoint is built, checked and given secrets like any other.
+	build       func(id string, w Webhook) *surehook.Endpoint
+	checkPulled func(context.Context, *surehook.Endpoint, Webhook) error
+	rotate      func(ctx context.Context, id, secret string, overlap time.Duration, by Actor) (*surehook.Endpoint, string, error)
 
 	// See Options.
 	maxSentinels, sentinelQueue int
@@ -76,14 +79,14 @@ func (sn *sentinels) prepare(ctx context.Context, s *Sentinel) (*surehook.Endpoi
 	}
 	w := Webhook{Tenant: s.Tenant, Partner: s.Partner, URL: s.URL, Secret: s.Secret, Profile: profile.Sentinel.Name, Limits: s.Limits,
 		Pull: s.Session != "", Session: s.Session, Urgency: string(s.Urgency)}
-	ep := sn.editor.build(s.ID, w)
+	ep := sn.build(s.ID, w)
 	ep.Sentinel = &surehook.Sentinel{ID: s.ID, Match: s.Match, Until: s.Until, Status: surehook.SentinelActive, Provider: s.Provider, Watch: s.Watch, Plan: s.Plan,
 		Group: s.Group, Label: s.Label, Session: s.Session, Principal: s.Principal}
 	if err := sn.check(ep); err != nil {
 		return nil, err
 	}
 	if s.Session != "" {
-		return ep, sn.editor.checkPulled(ctx, ep, w)
+		return ep, sn.checkPulled(ctx, ep, w)
 	}
 	return ep, sn.challenger.verify(ctx, s.Principal, ep, s.Secret)
 }
@@ -145,7 +148,7 @@ func (sn *sentinels) ChangeSentinelSecret(ctx context.Context, principal, id, se
 	if err := sn.challenger.verify(ctx, principal, ep, secret); err != nil {
 		return nil, err
 	}
-	changed, _, err := sn.rotator.rotate(ctx, id, secret, profile.Sentinel.OverlapDefault, by)
+	changed, _, err := sn.rotate(ctx, id, secret, profile.Sentinel.OverlapDefault, by)
 	if errors.Is(err, endpoint.ErrHasSecret) {
 		return sn.find(ctx, id)
 	}

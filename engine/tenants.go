@@ -120,7 +120,7 @@ func (e *Engine) DeleteApplication(ctx context.Context, id string, by Actor) err
 }
 
 // PutPartner creates or changes a partner. While it is suspended, the deliveries to its
-// endpoints and its tenants' stay pending. They resume within a minute after that.
+// endpoints and its tenants' stay pending. They resume within a minute after the suspension ends.
 func (e *Engine) PutPartner(ctx context.Context, p *surehook.Partner, by Actor) error {
 	return e.tenants.PutPartner(ctx, p, by)
 }

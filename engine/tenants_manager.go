@@ -19,7 +19,9 @@ import (
 // tenants changes tenants, applications and partners. Its exported methods are documented on Engine.
 type tenants struct {
 	store         surehook.Store
-	caps          *storage.Capabilities
+	updater       storage.TenantUpdater
+	applications  func() (storage.Applications, error)
+	access        func() (storage.TenantAccess, error)
 	config        *configcache.Cache
 	names         *configcache.Names
 	audit         auditFunc
@@ -61,7 +63,7 @@ func (tn *tenants) UpdateTenant(ctx context.Context, id string, p TenantPatch, b
 	defer tn.mu.Unlock()
 	var t *surehook.Tenant
 	if err := tn.config.WriteTenant(id, func() (_ string, err error) {
-		if t, err = tn.caps.Tenants.UpdateTenant(ctx, id, p.apply, tn.audit(by, "tenant.put", id, id, tenantAuditDetails(p.Suspended, p.Quota))); err != nil {
+		if t, err = tn.updater.UpdateTenant(ctx, id, p.apply, tn.audit(by, "tenant.put", id, id, tenantAuditDetails(p.Suspended, p.Quota))); err != nil {
 			return "", err
 		}
 		return t.Partner, nil
@@ -104,7 +106,7 @@ func (tn *tenants) DeleteTenant(ctx context.Context, id string, by Actor) error 
 }
 
 func (tn *tenants) OffboardTenant(ctx context.Context, id string, by Actor) (OffboardReceipt, error) {
-	access, err := tn.caps.RequireTenantAccess()
+	access, err := tn.access()
 	if err != nil {
 		return OffboardReceipt{}, err
 	}
@@ -152,7 +154,7 @@ func (tn *tenants) SaveApplication(ctx context.Context, id string, p Application
 	if err := p.Check(); err != nil {
 		return nil, err
 	}
-	apps, err := tn.caps.RequireApplications()
+	apps, err := tn.applications()
 	if err != nil {
 		return nil, err
 	}
@@ -172,7 +174,7 @@ func (tn *tenants) SaveApplication(ctx context.Context, id string, p Application
 }
 
 func (tn *tenants) DeleteApplication(ctx context.Context, id string, by Actor) error {
-	apps, err := tn.caps.RequireApplications()
+	apps, err := tn.applications()
 	if err != nil {
 		return err
 	}
@@ -224,7 +226,7 @@ func (tn *tenants) check(t *surehook.Tenant) error {
 	if t.Suspended == nil || !*t.Suspended {
 		return nil
 	}
-	_, err := tn.caps.RequireTenantAccess() // a custom store cannot report suspensions
+	_, err := tn.access() // a custom store cannot report suspensions
 	return err
 }
 

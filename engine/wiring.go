@@ -73,10 +73,11 @@ func (e *Engine) wire() error {
 	e.wireIntake(texts)
 	e.wireEndpoints()
 	e.wireSentinels()
-	e.eraser = &eraser{store: e.store, caps: e.caps, lanes: e.disp, gate: e.gate, audit: e.audit, wakeOutbox: e.jobs.wakeOutbox}
+	e.eraser = &eraser{store: e.store, deletion: e.caps.Deletion, sources: e.caps.Sources, otherTenants: e.caps.OtherTenants,
+		lanes: e.disp, gate: e.gate, audit: e.audit, wakeOutbox: e.jobs.wakeOutbox}
 	e.wireReplay()
-	e.tenants = &tenants{store: e.store, caps: e.caps, config: e.config, names: e.names, audit: e.audit, now: e.now,
-		closeSessions: e.sessions.closeAll, wakeRetention: e.jobs.wakeTenantRetention}
+	e.tenants = &tenants{store: e.store, updater: e.caps.Tenants, applications: e.caps.RequireApplications, access: e.caps.RequireTenantAccess,
+		config: e.config, names: e.names, audit: e.audit, now: e.now, closeSessions: e.sessions.closeAll, wakeRetention: e.jobs.wakeTenantRetention}
 	e.addJobs()
 	return nil
 }
@@ -100,7 +101,7 @@ func (e *Engine) wireResources() {
 }
 
 func (e *Engine) wireConfig() {
-	e.names = &configcache.Names{Caps: e.caps, Index: e.index}
+	e.names = &configcache.Names{Applications: e.caps.RequireApplications, Index: e.index}
 	e.suspensions = &configcache.Suspensions{Store: e.store, TenantAccess: e.caps.TenantAccess, Index: e.index, Names: e.names}
 	e.config = &configcache.Cache{Store: e.store, Feed: e.caps.Config, Index: e.index, Names: e.names, Suspensions: e.suspensions, Log: e.log,
 		LoadQuotas: e.meter.LoadQuotas, Forget: e.expressions.Forget, Released: e.signals.NotifyAll, Retry: e.jobs.retryConfig}
@@ -137,31 +138,31 @@ func (e *Engine) wireInboxes() {
 }
 
 func (e *Engine) wireIntake(texts accept.Texts) {
-	rules := &intake.Rules{Store: e.store, Caps: e.caps, Index: e.index, MaxTextBytes: e.opt.MaxTextBytes, APIVersion: e.opt.APIVersion,
-		Bounds: accept.Bounds{Bytes: e.opt.MaxEventBytes, Subjects: e.opt.MaxSubjects}, Now: e.now, NewULID: e.ids.newULID}
+	rules := &intake.Rules{Store: e.store, Schedule: e.caps.RequireSchedule, Index: e.index, MaxTextBytes: e.opt.MaxTextBytes, APIVersion: e.opt.APIVersion,
+		Bounds: accept.Bounds{Bytes: e.opt.MaxEventBytes, Subjects: e.opt.MaxSubjects}, Now: e.now, StoreNow: e.storeNow, NewULID: e.ids.newULID}
 	if len(e.opt.TextFields) > 0 {
 		rules.Texts = &texts
 	}
-	handoff := intake.NewHandoff(e.opt.Handoff, e.log)
-	wide := &intake.Wide{Store: e.store, Index: e.index, Gate: e.gate, Handoff: handoff, Log: e.log, Wake: e.wake, Retire: e.retire}
-	e.appender = &intake.Appender{Store: e.watched, Index: e.index, Config: e.config, Lanes: e.disp, Rules: rules, Wide: wide, Handoff: handoff,
+	e.handoff = intake.NewHandoff(e.opt.Handoff, e.log)
+	e.wide = &intake.Wide{Store: e.store, Index: e.index, Gate: e.gate, Handoff: e.handoff, Log: e.log, Wake: e.wake, Retire: e.retire}
+	e.appender = &intake.Appender{Store: e.watched, Index: e.index, Config: e.config, Lanes: e.disp, Rules: rules, Wide: e.wide, Handoff: e.handoff,
 		Meter: e.meter, Expressions: e.expressions, Log: e.log, NotifyInbox: e.signals.Notify, WakeOutbox: e.jobs.wakeOutbox, Retire: e.retire}
 	if e.caps.Cluster != nil || e.caps.Timestamps != nil { // a custom store has neither
 		e.appender.NoteAccepted = e.checkpoints.NoteAccepted
 	}
-	e.publisher = &publisher{store: e.store, caps: e.caps, index: e.index, rules: rules, appender: e.appender, gate: e.gate,
+	e.publisher = &publisher{store: e.store, schedule: e.caps.RequireSchedule, index: e.index, rules: rules, appender: e.appender, gate: e.gate,
 		audit: e.audit, storeNow: e.storeNow, now: e.now}
 }
 
 func (e *Engine) wireEndpoints() {
 	writer := &endpoint.Writer{Store: e.store, Recovery: e.caps.Recovery, Config: e.config, Log: e.log, Now: e.now, Changed: e.trimmer.BuryMissedArrivals}
 	secrets := &endpoint.Secrets{Keys: e.keys, Entropy: e.opt.Entropy, Log: e.log, Now: e.now}
-	e.editor = &editor{store: e.store, writer: writer, secrets: secrets,
-		credentials:  &endpoint.Credentials{Keys: e.keys, Client: e.client, Log: e.log, Now: e.now},
-		destinations: &endpoint.Destinations{Store: e.store, Keys: e.keys, KeyLost: e.opt.KeyLost, AWS: e.aws, TenantTypes: e.opt.TenantDestinations},
-		client:       e.client, expressions: e.expressions, defaultProfile: e.opt.DefaultProfile, maxWebhooks: e.opt.MaxWebhooks,
+	e.credentials = &endpoint.Credentials{Keys: e.keys, Client: e.client, Log: e.log, Now: e.now}
+	e.destinations = &endpoint.Destinations{Store: e.store, Keys: e.keys, KeyLost: e.opt.KeyLost, AWS: e.aws, TenantTypes: e.opt.TenantDestinations}
+	e.editor = &editor{store: e.store, writer: writer, secrets: secrets, credentials: e.credentials, destinations: e.destinations,
+		client: e.client, expressions: e.expressions, defaultProfile: e.opt.DefaultProfile, maxWebhooks: e.opt.MaxWebhooks,
 		audit: e.audit, now: e.now, newID: e.ids.newID, sessionInbox: e.sessions.liveInbox}
-	e.rotator = &rotator{store: e.store, caps: e.caps, writer: writer, secrets: secrets, audit: e.audit, now: e.now}
+	e.rotator = &rotator{store: e.store, applications: e.caps.RequireApplications, writer: writer, secrets: secrets, audit: e.audit, now: e.now}
 	e.tester = &tester{store: e.store, types: e.caps.Types, index: e.index, writer: writer, rules: e.appender.Rules, appender: e.appender,
 		lanes: e.disp, expressions: e.expressions, gate: e.gate, ids: e.ids, audit: e.audit, now: e.now}
 }
@@ -169,19 +170,22 @@ func (e *Engine) wireEndpoints() {
 func (e *Engine) wireSentinels() {
 	challenger := &challenger{client: e.client, gate: e.gate, entropy: e.opt.Entropy, userAgent: e.opt.UserAgent, version: e.opt.Version,
 		newID: e.ids.newID, now: e.now}
-	e.sentinels = &sentinels{store: e.store, index: e.index, config: e.config, writer: e.editor.writer, secrets: e.editor.secrets, editor: e.editor,
-		rotator: e.rotator, challenger: challenger, clock: e.clock, log: e.log, audit: e.audit, newID: e.ids.newID, now: e.now,
+	e.sentinels = &sentinels{store: e.store, index: e.index, config: e.config, writer: e.editor.writer, secrets: e.editor.secrets,
+		build: e.editor.build, checkPulled: e.editor.checkPulled, rotate: e.rotator.rotate,
+		challenger: challenger, clock: e.clock, log: e.log, audit: e.audit, newID: e.ids.newID, now: e.now,
 		wakeEnding: e.jobs.wakeSentinels, maxSentinels: e.opt.MaxSentinels, sentinelQueue: e.opt.SentinelQueue,
 		keepSentinels: e.opt.KeepSentinels, ended: e.opt.Ended}
 }
 
 func (e *Engine) wireReplay() {
-	finder := &replay.Finder{Store: e.store, Caps: e.caps, Expressions: e.expressions, Clock: e.clock, Checkpoints: e.checkpoints,
-		Window: e.opt.window(), Now: e.now, StoreNow: e.storeNow}
-	jobs := &replay.Jobs{Store: e.store, Caps: e.caps, Index: e.index, Finder: finder, Gate: e.gate, Queue: replay.NewQueue(), Log: e.log,
-		Now: e.now, Wake: e.wake, Released: func() { e.config.Refresh() }, Erase: e.eraser.eraseKeys, FinishErasure: e.eraser.finishTenant}
-	e.replayer = &replayer{store: e.store, caps: e.caps, index: e.index, finder: finder, replays: jobs, editor: e.editor, gate: e.gate,
-		audit: e.audit, eraseAudit: e.eraser.auditEntry, newID: e.ids.newID, flush: e.disp.Flush, wake: e.wake, storeNow: e.storeNow, now: e.now}
+	finder := &replay.Finder{Store: e.store, Recovery: e.caps.Recovery, Attempts: e.caps.Attempts, Expressions: e.expressions,
+		Clock: e.clock, Checkpoints: e.checkpoints, Window: e.opt.window(), Now: e.now, StoreNow: e.storeNow}
+	e.replays = &replay.Jobs{Store: e.store, Recovery: e.caps.Recovery, MessageLog: e.caps.RequireMessageLog, Index: e.index, Finder: finder,
+		Gate: e.gate, Queue: replay.NewQueue(), Log: e.log, Now: e.now, Wake: e.wake,
+		Released: func() { e.config.Refresh() }, Erase: e.eraser.eraseKeys, FinishErasure: e.eraser.finishTenant}
+	e.replayer = &replayer{store: e.store, recovery: e.caps.Recovery, messageLog: e.caps.RequireMessageLog, index: e.index,
+		finder: finder, replays: e.replays, editor: e.editor, gate: e.gate, audit: e.audit, eraseAudit: e.eraser.auditEntry,
+		newID: e.ids.newID, flush: e.disp.Flush, wake: e.wake, storeNow: e.storeNow, now: e.now}
 }
 
 // The following callbacks carry a signal from one part to several others.

@@ -26,7 +26,7 @@ func newCache(t *testing.T, store surehook.Store) (*configcache.Cache, *recorder
 	t.Helper()
 	caps := storage.Resolve(store)
 	index := fanout.New()
-	names := &configcache.Names{Caps: caps, Index: index}
+	names := &configcache.Names{Applications: caps.RequireApplications, Index: index}
 	r := &recorder{endpoints: map[string]*surehook.Endpoint{}}
 	cache := &configcache.Cache{Store: store, Feed: caps.Config, Index: index, Names: names, Log: slog.New(slog.DiscardHandler),
 		Suspensions: &configcache.Suspensions{Store: store, TenantAccess: caps.TenantAccess, Index: index, Names: names},

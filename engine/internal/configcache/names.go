@@ -20,8 +20,8 @@ const applicationTTL = 5 * time.Second
 // Names resolves the IDs and uids of tenants. Its cache is dropped whenever the version of
 // the configuration changes.
 type Names struct {
-	Caps  *storage.Capabilities
-	Index *fanout.Index
+	Applications func() (storage.Applications, error) // fails for a custom store
+	Index        *fanout.Index
 
 	// cache is replaced as a whole, so a slow lookup cannot add an outdated entry.
 	cache atomic.Pointer[cachedApplications]
@@ -54,7 +54,7 @@ func (n *Names) Application(ctx context.Context, idOrUID string) (*surehook.Tena
 	if t, ok := cache.byName.Load(idOrUID); ok {
 		return t.(*surehook.Tenant), nil
 	}
-	apps, err := n.Caps.RequireApplications()
+	apps, err := n.Applications()
 	if err != nil {
 		return nil, err
 	}
@@ -101,10 +101,11 @@ func (n *Names) isTenantID(name string) bool {
 }
 
 func (n *Names) readTenantID(ctx context.Context, name string) (id string, anyUID bool, err error) {
-	if n.Caps.Applications == nil {
-		return name, false, nil // a custom store has no uids
+	apps, unsupported := n.Applications()
+	if unsupported != nil {
+		return name, false, nil //nolint:nilerr // a custom store has no uids
 	}
-	id, anyUID, err = n.Caps.Applications.TenantID(ctx, name)
+	id, anyUID, err = apps.TenantID(ctx, name)
 	if err != nil {
 		return "", false, fmt.Errorf("finding the tenant: %w", err)
 	}

@@ -15,15 +15,15 @@ import (
 
 // Rules validates new events and gives them their stored form.
 type Rules struct {
-	Store        surehook.Store
-	Caps         *storage.Capabilities
-	Index        *fanout.Index
-	Bounds       accept.Bounds
-	Texts        *accept.Texts // nil if no field is truncated
-	MaxTextBytes int           // for tenants without a limit of their own
-	APIVersion   string
-	Now          func() time.Time
-	NewULID      func(time.Time) string
+	Store         surehook.Store
+	Schedule      func() (storage.Schedule, error)
+	Index         *fanout.Index
+	Bounds        accept.Bounds
+	Texts         *accept.Texts // nil if no field is truncated
+	MaxTextBytes  int           // for tenants without a limit of their own
+	APIVersion    string
+	Now, StoreNow func() time.Time
+	NewULID       func(time.Time) string
 }
 
 // ScheduleGuard lets the events of one request share the check whether the store accepts
@@ -36,7 +36,7 @@ type ScheduleGuard struct {
 // Accept validates an event that arrived at now, and fills in its defaults. It stores nothing.
 func (r *Rules) Accept(ctx context.Context, ev *surehook.Event, now time.Time, guard *ScheduleGuard) error {
 	if !ev.DeliverAt.IsZero() {
-		now = r.Caps.Now(r.Now) // by a node's clock that is ahead, the event would be sent at once
+		now = r.StoreNow() // by a node's clock that is ahead, the event would be sent at once
 	}
 	if err := accept.Event(ev, r.Bounds, now, r.NewULID); err != nil {
 		return err
@@ -48,7 +48,7 @@ func (r *Rules) checkSchedule(ctx context.Context, g *ScheduleGuard, ev *surehoo
 	if ev.DeliverAt.IsZero() {
 		return nil
 	}
-	schedule, err := r.Caps.RequireSchedule()
+	schedule, err := r.Schedule()
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/engine/internal/retention"
+	"github.com/surehook/surehook/internal/core/attemptlog"
 	"github.com/surehook/surehook/internal/core/clock"
 	"github.com/surehook/surehook/internal/core/expr"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -48,7 +49,8 @@ func (r Range) Allow(eventType string) error {
 // Finder searches the store for the events that can be sent to an endpoint again. It changes nothing.
 type Finder struct {
 	Store         surehook.Store
-	Caps          *storage.Capabilities
+	Recovery      storage.Recovery    // nil for a custom store
+	Attempts      attemptlog.Searcher // set if Recovery is
 	Expressions   *expr.Evaluator
 	Clock         *clock.Guard
 	Checkpoints   *retention.Checkpoints

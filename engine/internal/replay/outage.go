@@ -38,7 +38,7 @@ func (o *outage) skips(ev *surehook.Event) bool {
 
 // lastOutage returns nil if the endpoint has never been disabled.
 func (fd *Finder) lastOutage(ctx context.Context, ep *surehook.Endpoint) (o *outage, err error) {
-	if fd.Caps.Recovery == nil {
+	if fd.Recovery == nil {
 		return fd.auditedOutage(ctx, ep)
 	}
 	periods, err := fd.disabledPeriods(ctx, ep, time.Time{})
@@ -61,10 +61,10 @@ func (fd *Finder) lastOutage(ctx context.Context, ep *surehook.Endpoint) (o *out
 // disabledPeriods returns the periods that had not ended before since, newest first. It
 // returns none for a custom store.
 func (fd *Finder) disabledPeriods(ctx context.Context, ep *surehook.Endpoint, since time.Time) ([]storage.Period, error) {
-	if fd.Caps.Recovery == nil {
+	if fd.Recovery == nil {
 		return nil, nil
 	}
-	return fd.Caps.Recovery.DisabledPeriods(ctx, ep.Key, since)
+	return fd.Recovery.DisabledPeriods(ctx, ep.Key, since)
 }
 
 // auditedOutage is lastOutage for a custom store, which records no positions. It finds
@@ -150,7 +150,7 @@ func (fd *Finder) lastSuccess(ctx context.Context, ep *surehook.Endpoint, last i
 	defer cancel()
 	filter := attemptlog.Filter{Endpoint: ep.Key, Status: surehook.AttemptSucceeded}
 	for page := (surehook.Page{Cursor: last + 1, Limit: 20}); ; {
-		attempts, resume, err := fd.Caps.Attempts.SearchAttempts(bounded, filter, page, scanLimit)
+		attempts, resume, err := fd.Attempts.SearchAttempts(bounded, filter, page, scanLimit)
 		if timedOut(ctx, bounded, err) {
 			return none, nil
 		}

@@ -120,7 +120,7 @@ func (c *outageCount) firstLetters() (surehook.DeadLetterFilter, surehook.Page) 
 	filter := surehook.DeadLetterFilter{Endpoint: c.ep.Key}
 	page := surehook.Page{Limit: 200}
 	switch last := c.outage.keys().last; {
-	case c.finder.Caps.Recovery == nil: // a custom store's dead letters may have keys of their own
+	case c.finder.Recovery == nil: // a custom store's dead letters may have keys of their own
 		filter.Since = c.outage.success.CreatedAt.Truncate(time.Millisecond)
 		filter.Until = c.outage.disabled[0].End.Add(clockSlack)
 	case last < math.MaxInt64:

@@ -102,15 +102,15 @@ func (j *Jobs) nextStep(ctx context.Context, r *surehook.Replay, ep *surehook.En
 
 // replayEnd returns where a job ends. A job in a custom store ends at its Until.
 func (j *Jobs) replayEnd(ctx context.Context, r *surehook.Replay) (storage.ReplayEnd, error) {
-	if j.Caps.Recovery == nil {
+	if j.Recovery == nil {
 		return storage.ReplayEnd{}, nil
 	}
-	end, err := j.Caps.Recovery.End(ctx, r.ID)
+	end, err := j.Recovery.End(ctx, r.ID)
 	if err != nil {
 		return end, err
 	}
 	if end.Last == 0 && storage.SendsUndelivered(r.Status) {
-		return j.Caps.Recovery.FixEnd(ctx, r)
+		return j.Recovery.FixEnd(ctx, r)
 	}
 	return end, nil
 }
@@ -216,7 +216,7 @@ func (j *Jobs) stepPurge(ctx context.Context, r *surehook.Replay, end storage.Re
 
 // stepMessages passes a task's next messages to process, which returns the events to resend.
 func (j *Jobs) stepMessages(ctx context.Context, r *surehook.Replay, end storage.ReplayEnd, process func([]*messagelog.Message) ([]int64, error)) (replayStep, error) {
-	log, err := j.Caps.RequireMessageLog()
+	log, err := j.MessageLog()
 	if err != nil {
 		return replayStep{}, err
 	}

@@ -21,7 +21,7 @@ type Undelivered struct {
 // CountUndelivered counts up to limit of the events that a job would send now.
 func (fd *Finder) CountUndelivered(ctx context.Context, ep *surehook.Endpoint, partner string, limit int) (Undelivered, error) {
 	var count Undelivered
-	if ep.Pulled() || fd.Caps.Recovery == nil {
+	if ep.Pulled() || fd.Recovery == nil {
 		return count, nil
 	}
 	bounded, cancel := context.WithTimeout(ctx, maxSkippedTime)
