@@ -22,9 +22,10 @@ type ExportedWebhook struct {
 	EventTypes []string `json:"event_types" doc:"The event types that the endpoint receives."`
 }
 
-// TransformSchema keeps the released bound of a secret in this response. An export never has one.
+// TransformSchema keeps the released bound of the secret, which is wider in requests.
 func (ExportedWebhook) TransformSchema(_ huma.Registry, s *huma.Schema) *huma.Schema {
 	s.Properties["secret"].MaxLength = new(200)
+	s.Properties["secret"].Description = "Never set in an export."
 	return s
 }
 
