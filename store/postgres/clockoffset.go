@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -36,6 +37,12 @@ func (c *databaseClock) observe(ms int64, sent time.Time) {
 	c.atOrigin.Store(estimate - elapsed)
 }
 
+// lastMeasurement orders the concurrent measurements of the clock's offset.
+type lastMeasurement struct {
+	sync.Mutex
+	sent time.Time
+}
+
 // ClockOffset reports how far this node's clock is ahead of the database's, as of
 // the last lease renewal. It is negative if the node is behind.
 func (s *Store) ClockOffset() time.Duration { return time.Duration(s.clockOffset.Load()) }
@@ -48,6 +55,12 @@ func (s *Store) measureClockOffset(ctx context.Context, tx querier) error {
 	if err != nil {
 		return err
 	}
+	s.measured.Lock()
+	defer s.measured.Unlock()
+	if sent.Before(s.measured.sent) {
+		return nil // a late response must not hide a step that a newer query has seen
+	}
+	s.measured.sent = sent
 	s.clock.observe(database, sent)
 	node := min(max(database, sent.UnixMilli()), time.Now().UnixMilli())
 	offset := time.Duration(node-database) * time.Millisecond

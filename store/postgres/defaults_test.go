@@ -160,6 +160,41 @@ func TestEnqueueInASnapshotTransaction(t *testing.T) {
 	}
 }
 
+// lateQuerier runs a function between a query's response and its use.
+type lateQuerier struct {
+	querier
+	meanwhile func()
+}
+
+func (q lateQuerier) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
+	return lateRow{q.querier.QueryRow(ctx, sql, args...), q.meanwhile}
+}
+
+type lateRow struct {
+	pgx.Row
+	meanwhile func()
+}
+
+func (r lateRow) Scan(dest ...any) error {
+	defer r.meanwhile()
+	return r.Row.Scan(dest...)
+}
+
+func TestALateMeasurementDoesNotHideAClockStep(t *testing.T) {
+	dsn := migrated(t)
+	s := reopenable(t, dsn, Options{})()
+	step := func() {
+		exec(t, dsn, `CREATE OR REPLACE FUNCTION surehook.clock() RETURNS bigint LANGUAGE sql
+			AS 'SELECT (extract(epoch FROM clock_timestamp()) * 1000)::bigint - 3600000'`)
+		if err := s.measureClockOffset(t.Context(), s.pool); err != nil {
+			t.Error(err)
+		}
+	}
+	if err := s.measureClockOffset(t.Context(), lateQuerier{s.pool, step}); err != nil || s.ClockOffset().Round(time.Minute) != time.Hour {
+		t.Errorf("offset %v, want 1h: %v", s.ClockOffset(), err)
+	}
+}
+
 func TestClockOffsetIsMeasuredAndLogged(t *testing.T) {
 	dsn := migrated(t)
 	var log logBuffer

@@ -111,6 +111,7 @@ type Store struct {
 	abstains    atomic.Bool  // see storage.Cluster
 	abstaining  atomic.Pointer[[]int64]
 	clock       databaseClock
+	measured    lastMeasurement
 
 	incarnation atomic.Pointer[incarnation]
 	registered  registration // of the current epoch; guarded by renewing
