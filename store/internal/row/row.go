@@ -109,20 +109,14 @@ type hold struct {
 // legacyConcurrency was the default cap before concurrency became adaptive.
 const legacyConcurrency = 8
 
-// Limits is how an endpoint's limits are stored. Its error is that of a rate
-// which is no number.
-func Limits(l surehook.Limits) (string, error) { return formatLimits(l, false) }
-
-// EndpointLimits is Limits with the endpoint's Recovering.
+// EndpointLimits returns the stored form of an endpoint's Limits and Recovering. It fails
+// if the rate is not a number.
 func EndpointLimits(e *surehook.Endpoint) (string, error) {
-	return formatLimits(e.Limits, e.Recovering)
-}
-
-func formatLimits(l surehook.Limits, recovering bool) (string, error) {
+	l := e.Limits
 	out := limits{Attempts: l.Attempts, Timeout: l.Timeout.Milliseconds(), Rate: l.Rate, Concurrency: l.Concurrency, Paused: l.Paused}
 	out.MaxWait = l.MaxWait.Milliseconds()
 	out.Adaptive = l.Concurrency == 0
-	if recovering {
+	if e.Recovering {
 		out.Paused = true
 		out.Hold = &hold{Paused: l.Paused}
 	}

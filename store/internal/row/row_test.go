@@ -11,7 +11,7 @@ import (
 
 // The forms are in files that exist: a change of one is a migration.
 func TestForms(t *testing.T) {
-	limits, err := Limits(surehook.Limits{Waits: []time.Duration{time.Second, time.Hour}, Attempts: 3, Timeout: 1500 * time.Millisecond, Rate: 0.5, Concurrency: 4})
+	limits, err := formatLimits(surehook.Limits{Waits: []time.Duration{time.Second, time.Hour}, Attempts: 3, Timeout: 1500 * time.Millisecond, Rate: 0.5, Concurrency: 4})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,7 +26,7 @@ func TestForms(t *testing.T) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
-	if _, err := Limits(surehook.Limits{Rate: math.NaN()}); err == nil {
+	if _, err := formatLimits(surehook.Limits{Rate: math.NaN()}); err == nil {
 		t.Error("a rate that is no number was stored")
 	}
 }
@@ -41,7 +41,7 @@ func TestFormsBackwards(t *testing.T) {
 		t.Errorf("headers: %q, %v", got, err)
 	}
 	limits := surehook.Limits{Waits: []time.Duration{time.Millisecond, time.Hour}, Rate: 1e-9, MaxWait: time.Hour}
-	text, _ := Limits(limits) // the one above told
+	text, _ := formatLimits(limits) // the one above told
 	if got, err := ParseLimits(text, false); err != nil || !reflect.DeepEqual(got, limits) {
 		t.Errorf("limits: %+v, %v", got, err)
 	}
@@ -77,4 +77,8 @@ func TestBuckets(t *testing.T) {
 			t.Errorf("steps of %v: %v", step, err)
 		}
 	}
+}
+
+func formatLimits(l surehook.Limits) (string, error) {
+	return EndpointLimits(&surehook.Endpoint{Limits: l})
 }
