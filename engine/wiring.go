@@ -188,7 +188,7 @@ func (e *Engine) wireReplay() {
 		newID: e.ids.newID, flush: e.disp.Flush, wake: e.wake, storeNow: e.storeNow, now: e.now}
 }
 
-// The following callbacks carry a signal from one part to several others.
+// wake tells an endpoint's lane, or the readers of its inbox, that deliveries may be due.
 func (e *Engine) wake(endpoint int64) {
 	e.disp.Wake(endpoint)
 	if ep := e.index.Endpoint(endpoint); ep != nil && ep.Pulled() {

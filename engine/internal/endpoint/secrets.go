@@ -219,8 +219,11 @@ func (sc *Secrets) overlapping(ep *surehook.Endpoint, sealed string, overlap tim
 func (sc *Secrets) RotateSvix(ep *surehook.Endpoint, given string, grace time.Duration) (shown string, err error) {
 	old := *ep
 	raw, shown, err := sc.Parse(ep, given)
-	if err != nil || old.Signature == ep.Signature && sc.IsCurrent(ep, raw) {
+	if err != nil {
 		return shown, err
+	}
+	if old.Signature == ep.Signature && sc.IsCurrent(ep, raw) {
+		return shown, nil
 	}
 	return shown, sc.replaceSvixSecret(ep, &old, raw, grace)
 }
