@@ -321,8 +321,9 @@ func (l *Lane) scanned(due time.Time) {
 		l.dueAt(claim.Any, due)
 	case l.gate.standingBy(l.now):
 		// Every node scans for itself, so these rows are not announced to the home node.
+		// A scan follows each change of membership, which may have made this node the home.
 		l.queue.markDue(claim.Any)
-		l.wake(l.gate.limiter.StandbyUntil())
+		l.advance()
 	case l.gate.probesOnlyRetries():
 		l.dueAt(claim.Retry, due) // the probe's claim also looks for first attempts
 	default:

@@ -119,7 +119,12 @@ func (w *world) setCapacity(requests int) {
 // setNodes changes the membership, after which a node scans the store.
 func (w *world) setNodes(n int) {
 	w.nodes = n
-	w.soon(func() { w.step(Scanned{Due: w.StoreNow()}) })
+	w.scannedAsHome = false
+	w.soon(func() {
+		lease := w.Lease()
+		w.scannedAsHome = Home(&lease, w.endpoint.Key) == lease.Epoch
+		w.step(Scanned{Due: w.StoreNow()})
+	})
 }
 
 func (w *world) newEpoch() {
@@ -188,7 +193,15 @@ func (w *world) waitEnd() time.Time {
 	g := &w.lane.gate
 	_, first := g.check(&w.lane.queue.first)
 	_, retries := g.check(&w.lane.queue.retries)
-	return slices.MaxFunc([]time.Time{first, retries, g.pausedUntil, g.limiter.StandbyUntil()}, time.Time.Compare)
+	return slices.MaxFunc([]time.Time{first, retries, g.pausedUntil, w.standbyEnd()}, time.Time.Compare)
+}
+
+// standbyEnd returns until when the lane may leave its deliveries to the home node.
+func (w *world) standbyEnd() time.Time {
+	if w.scannedAsHome {
+		return time.Time{}
+	}
+	return w.lane.gate.limiter.StandbyUntil()
 }
 
 // finish removes all obstacles, and then lets the lane deliver, end or drain its rows.
@@ -264,6 +277,35 @@ func TestAnOpenBreakerReleasesAnIsolatedDelivery(t *testing.T) {
 	w.run(2 * time.Hour)
 	if got := w.ended[isolated.ID]; len(w.rows) > 0 || got != surehook.Finish {
 		t.Errorf("%d rows are left, and the isolated delivery ended as %v", len(w.rows), got)
+	}
+}
+
+// A node can learn that the home node has left after the last event was published.
+func TestAStandbyNodeTakesOverWithoutANewEvent(t *testing.T) {
+	w := newWorld(t, 1)
+	w.nodes = 2
+	for Home(new(w.Lease()), w.endpoint.Key) == w.epoch {
+		w.epoch++
+	}
+	w.respond = func() (int, time.Duration) {
+		if w.lane.queue.running() > 2 {
+			return 503, ms
+		}
+		return 200, 100 * ms
+	}
+	for range 1000 {
+		w.publish(1)
+		w.run(10 * ms)
+	}
+	w.respond = func() (int, time.Duration) { return 200, ms }
+	w.run(time.Minute)
+	if !w.lane.gate.standingBy(w.now()) || len(w.rows) == 0 {
+		t.Fatal("the node has not left a backlog to the home node")
+	}
+	w.setNodes(1)
+	w.run(time.Minute)
+	if left := len(w.available()); left > 0 {
+		t.Errorf("%d deliveries are still waiting for the node that left", left)
 	}
 }
 

@@ -47,6 +47,8 @@ type world struct {
 	grantsOut   int
 	wanted      *fairshare.Need // the request that waits for a grant
 
+	scannedAsHome bool // this node is the endpoint's home, and has scanned since it became that
+
 	timerAt     time.Time
 	outstanding int // actions and reservations whose next event is certain
 	unsettled   int // turns between their response and their end
