@@ -276,11 +276,11 @@ func testStream(t *testing.T, s *site) {
 	if m := bad.want(); m["event"] != "error" || !strings.Contains(m["data"], "invalid_request") {
 		t.Errorf("%q", m)
 	}
-	s.admin("DELETE", "/v1/webhooks/"+hook, "")
 	s.h.(*api.Handler).EndWaits()
 	if _, err := st.next(); !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
 		t.Errorf("the stream goes on: %v", err)
 	}
+	s.admin("DELETE", "/v1/webhooks/"+hook, "")
 }
 
 // Readers that go leave nothing behind, and one that doesn't read holds nobody up.
