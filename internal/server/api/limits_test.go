@@ -14,9 +14,10 @@ import (
 
 // limitedSite returns a site with limits and a function that advances its clock.
 func limitedSite(t *testing.T, limits api.RequestLimits) (*site, func(time.Duration)) {
-	s, now := open(t), time.Now()
-	s.h = api.New(api.Options{Engine: s.e, Limits: limits, Now: func() time.Time { return now }})
-	return s, func(d time.Duration) { now = now.Add(d) }
+	s := open(t)
+	c := &clock{start: time.Now()}
+	s.h = api.New(api.Options{Engine: s.e, Limits: limits, Now: c.now})
+	return s, c.move
 }
 
 // portalPage makes the calls of one page of a tenant's portal.

@@ -218,11 +218,11 @@ func TestSentinelChallengeFails(t *testing.T) {
 }
 
 func TestSentinelNewSecret(t *testing.T) {
-	now := time.Now()
-	onBoth(t, func(t *testing.T, s *site) { testSentinelNewSecret(t, s, &now) }, func(o *engine.Options) { o.Now = func() time.Time { return now } })
+	c := &clock{start: time.Now()}
+	onBoth(t, func(t *testing.T, s *site) { testSentinelNewSecret(t, s, c) }, func(o *engine.Options) { o.Now = c.now })
 }
 
-func testSentinelNewSecret(t *testing.T, s *site, now *time.Time) {
+func testSentinelNewSecret(t *testing.T, s *site, c *clock) {
 	r := receivertest.New(t, callback(200))
 	id := s.sentinel(webhookSpec(r.URL, ``))
 	s.sentinel(webhookSpec(r.URL, ``))                                     // the same callback and secret: no second challenge
@@ -250,7 +250,7 @@ func testSentinelNewSecret(t *testing.T, s *site, now *time.Time) {
 	if !signedWith(t, last, otherSecret) || !signedWith(t, last, sentinelSecret) {
 		t.Errorf("within the window: %v", last.Header)
 	}
-	*now = now.Add(10 * time.Minute)
+	c.move(10 * time.Minute)
 	s.admin("POST", "/v1/webhooks/"+id+"/test", "")
 	last = r.Requests()[n+2]
 	if !signedWith(t, last, otherSecret) || signedWith(t, last, sentinelSecret) {
