@@ -287,7 +287,8 @@ func (a *App) Stop(ctx context.Context) error { return a.stack.unwind(ctx) }
 // ever; nil: nothing does.
 func (a *App) serve(l net.Listener, h http.Handler, closing func()) {
 	srv := &http.Server{Handler: stripOptionalPrefix(a.prefix, h), ReadHeaderTimeout: 5 * time.Second, ReadTimeout: time.Minute, WriteTimeout: 2 * time.Minute,
-		IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10, ConnContext: api.ConnContext, ErrorLog: slog.NewLogLogger(a.log.Handler(), slog.LevelDebug)}
+		IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10, ConnContext: api.ConnContext, ConnState: api.ConnState,
+		ErrorLog: slog.NewLogLogger(a.log.Handler(), slog.LevelDebug)}
 	if closing != nil {
 		srv.RegisterOnShutdown(closing)
 	}

@@ -15,8 +15,8 @@ import (
 // nothing from them, because a commit is never canceled. The types in this file
 // let a handler turn that read off. They never inspect or change any data.
 
-// Listener wraps the connections of a TCP listener. Use it together with
-// ConnContext. Without them the API behaves the same, but publishing is slower.
+// Listener wraps the connections of a TCP listener. Use it together with ConnContext
+// and ConnState. Without them the API behaves the same, but publishing is slower.
 func Listener(l net.Listener) net.Listener { return listener{l} }
 
 type listener struct{ net.Listener }
@@ -50,6 +50,17 @@ func ConnContext(ctx context.Context, c net.Conn) context.Context {
 		return context.WithValue(ctx, connKey{}, wrapped)
 	}
 	return ctx
+}
+
+// ConnState is the http.Server hook that restores the disconnect check for the next request.
+// A handler cannot do that: on a busy machine, the check may start after it has returned.
+func ConnState(c net.Conn, state http.ConnState) {
+	if state != http.StateIdle {
+		return
+	}
+	if wrapped, ok := c.(*conn); ok {
+		wrapped.ignoreDisconnect.Store(false)
+	}
 }
 
 // connOf returns the request's connection, if it came from a Listener.

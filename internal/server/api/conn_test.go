@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"runtime"
 	"testing"
 	"time"
 
@@ -30,6 +31,7 @@ func TestIgnoringADisconnectAffectsOneRequest(t *testing.T) {
 	}))
 	server.Listener = Listener(server.Listener)
 	server.Config.ConnContext = ConnContext
+	server.Config.ConnState = ConnState
 	server.Start()
 	defer server.Close()
 
@@ -56,4 +58,35 @@ func TestIgnoringADisconnectAffectsOneRequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	<-canceled
+}
+
+// Without a body, the check starts before the handler, so nothing consumes the flag.
+func TestAnUnusedFlagDoesNotReachTheNextRequest(t *testing.T) {
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		runtime.Gosched() // lets the check start
+		c, _ := connOf(r)
+		if c.ignoreDisconnect.Swap(true) {
+			w.WriteHeader(http.StatusConflict)
+		}
+	}))
+	server.Listener = Listener(server.Listener)
+	server.Config.ConnContext = ConnContext
+	server.Config.ConnState = ConnState
+	server.Start()
+	defer server.Close()
+
+	for i := range 20 {
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		res, err := server.Client().Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = res.Body.Close()
+		if res.StatusCode != http.StatusOK {
+			t.Fatalf("request %d started with the previous request's flag", i+1)
+		}
+	}
 }

@@ -29,7 +29,6 @@ func (s *server) publishOne(w http.ResponseWriter, r *http.Request, c *service.P
 	}
 	if conn, ok := connOf(r); ok {
 		conn.ignoreDisconnect.Store(true)
-		defer conn.ignoreDisconnect.Store(false)
 	}
 	body, done, err := s.eventBodies.read(w, r, c, as == formBinary)
 	if err != nil {
