@@ -24,6 +24,12 @@ func TestIgnoringADisconnectAffectsOneRequest(t *testing.T) {
 			return
 		}
 		c, _ := connOf(r)
+		if r.Method == http.MethodDelete {
+			// Without a body, the check starts before the handler, so nothing consumes the flag.
+			runtime.Gosched()
+			c.ignoreDisconnect.Store(true)
+			return
+		}
 		c.ignoreDisconnect.Store(true)
 		body, _ := io.ReadAll(r.Body) // the client checks the echo
 		testkit.WaitFor(t, time.Minute, "net/http's disconnect check", func() bool { return !c.ignoreDisconnect.Load() })
@@ -40,11 +46,12 @@ func TestIgnoringADisconnectAffectsOneRequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	const post = "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\n"
-	if _, err := io.WriteString(client, post+"1"+post+"2"+"GET / HTTP/1.1\r\nHost: a\r\n\r\n"); err != nil {
+	const noBody = " / HTTP/1.1\r\nHost: a\r\n\r\n"
+	if _, err := io.WriteString(client, post+"1"+post+"2"+"DELETE"+noBody+"GET"+noBody); err != nil {
 		t.Fatal(err)
 	}
 	responses := bufio.NewReader(client)
-	for _, want := range []string{"1", "2"} {
+	for _, want := range []string{"1", "2", ""} {
 		res, err := http.ReadResponse(responses, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -58,35 +65,4 @@ func TestIgnoringADisconnectAffectsOneRequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	<-canceled
-}
-
-// Without a body, the check starts before the handler, so nothing consumes the flag.
-func TestAnUnusedFlagDoesNotReachTheNextRequest(t *testing.T) {
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		runtime.Gosched() // lets the check start
-		c, _ := connOf(r)
-		if c.ignoreDisconnect.Swap(true) {
-			w.WriteHeader(http.StatusConflict)
-		}
-	}))
-	server.Listener = Listener(server.Listener)
-	server.Config.ConnContext = ConnContext
-	server.Config.ConnState = ConnState
-	server.Start()
-	defer server.Close()
-
-	for i := range 20 {
-		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		res, err := server.Client().Do(req)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_ = res.Body.Close()
-		if res.StatusCode != http.StatusOK {
-			t.Fatalf("request %d started with the previous request's flag", i+1)
-		}
-	}
 }
