@@ -170,6 +170,10 @@ type Endpoint struct {
 	// headers to each request. It is empty if there is none.
 	RequestTransform string
 
+	// ProfileDefinition is set by the stores if Profile names a custom profile that they have.
+	// Endpoints share it, so it must not be changed.
+	ProfileDefinition *ProfileDefinition
+
 	// Recovering is set by the stores while a background replay puts older events into the
 	// endpoint's ordered queue. Nothing is sent until the replay ends.
 	Recovering bool

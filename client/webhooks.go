@@ -6,6 +6,8 @@ import (
 	"iter"
 	"net/http"
 	"time"
+
+	"github.com/surehook/surehook"
 )
 
 // Limits override the profile's, within bounds.
@@ -170,6 +172,8 @@ type Webhook struct {
 	TLS                *TLSInfo            `json:"tls,omitempty"`
 	SecondarySignature *SecondarySignature `json:"secondary_signature,omitempty"`
 	Destination        *Destination        `json:"destination,omitempty"`
+
+	ProfileDefinition *surehook.ProfileDefinition `json:"profile_definition,omitempty"` // of a custom profile; absent in lists
 
 	ExpressionFailures int `json:"expression_failures,omitempty"` // deliveries that the filter or transform has failed since the last success
 

@@ -32,6 +32,7 @@
 // # Manage endpoints
 //
 //   - Register: [Engine.CreateWebhook], [Engine.UpdateWebhook], [Engine.DeleteWebhook]
+//   - Send in another sender's format: [Engine.PutProfile], [Engine.Profile], [Engine.Profiles], [Engine.DeleteProfile]
 //   - Keep endpoints in a file: [Engine.Declare]
 //   - Rotate secrets: [Engine.RotateSecret], [Engine.RotateSecretTo], [Engine.SetSecret], [Engine.RevokePrevious]
 //   - Test: [Engine.TestWebhook], [Engine.SendTest], [Engine.Preview]

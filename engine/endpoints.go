@@ -37,13 +37,13 @@ type Webhook struct {
 	EventTypes      []string // nil: every type
 	Subjects        []string
 	Identities      []string
-	Profile         string // empty: Options.DefaultProfile
+	Profile         string // built-in or custom; empty: the default for a new endpoint, and no change for an existing one
 	Envelope        surehook.Envelope
 	Signature       string // "v1", or "v1a" for ed25519
 	Headers         map[string]string
 	Limits          surehook.Limits
 	Ordered         bool   // each owner's events are sent one at a time, in sequence
-	Secret          string // an existing whsec_… secret; if empty, one is generated
+	Secret          string // an existing whsec_… secret, or any text with a custom profile; if empty, one is generated
 	Disabled        bool
 
 	Filter          string // CEL expression that selects events
@@ -156,8 +156,8 @@ type Patch struct {
 // UpdateWebhook changes an endpoint. A new URL disables it and holds its deliveries,
 // new ones included, until a test passes or it is enabled. The pylota profile
 // requires the test and skips new events meanwhile; see Skipped. Enabling an
-// endpoint resets its count of failures. With the svix profile and no destination,
-// a new URL applies at once.
+// endpoint resets its count of failures. With a custom profile, or the svix profile and no
+// destination, a new URL applies at once.
 func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor) (*surehook.Endpoint, error) {
 	return e.editor.UpdateWebhook(ctx, id, p, by)
 }
@@ -169,7 +169,7 @@ func (e *Engine) CheckUpdate(ctx context.Context, id string, p Patch) (*surehook
 }
 
 // PatchTo returns the patch that gives an endpoint the settings that CreateWebhook would give
-// w, defaults included. It leaves out the secret, the UID and whether the endpoint is enabled.
+// w, defaults included. It leaves out the secret, the UID, an omitted profile and whether the endpoint is enabled.
 // It fails if w differs from the endpoint in a setting that cannot change.
 func (e *Engine) PatchTo(ep *surehook.Endpoint, w Webhook) (Patch, error) {
 	return e.editor.PatchTo(ep, w)
@@ -269,16 +269,17 @@ func (e *Engine) Preview(ctx context.Context, ep *surehook.Endpoint, ev *surehoo
 
 // ExampleRequest returns the first attempt to deliver an event to a tenant's endpoint with
 // the named profile, for documentation. The request has fixed IDs and times, and is signed
-// with the fake secret that is also returned. data must be JSON. The store is not used.
+// with the fake secret that is also returned. data must be JSON. Only a custom profile is read from the store.
 func (e *Engine) ExampleRequest(profileName, eventType string, data []byte) (sent *surehook.SentRequest, secret string, err error) {
 	return e.tester.ExampleRequest(profileName, eventType, data)
 }
 
 // SentRequest returns the request of attempt a for its event ev. Later changes to the
 // endpoint do not affect the result. It returns nil if the attempt built no request or
-// was recorded by a release that did not keep requests.
+// was recorded by a release that did not keep requests. A custom profile's headers are in the
+// store, so only Engine.SentRequest has them.
 func SentRequest(a *surehook.Attempt, ev *surehook.Event) *surehook.SentRequest {
-	return request.SentRequest(a, ev, nil)
+	return request.Rebuild(a, ev, expr.Plan{}, nil)
 }
 
 // SentRequest is like the function of that name, and also rebuilds a transformed body
@@ -326,9 +327,6 @@ func (e *Engine) Adaptive(ep *surehook.Endpoint) bool {
 // Envelope returns the envelope of an endpoint's bodies: its own, or the one that its profile
 // uses in place of the standard one.
 func Envelope(ep *surehook.Endpoint) surehook.Envelope { return request.Envelope(ep) }
-
-// DefaultProfile returns the profile of new endpoints that name none; see Options.DefaultProfile.
-func (e *Engine) DefaultProfile() string { return e.opt.DefaultProfile }
 
 // DestinationTypes returns the types that endpoints of a scope may use.
 func (e *Engine) DestinationTypes(scope surehook.Scope) []surehook.DestinationType {

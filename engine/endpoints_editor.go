@@ -12,29 +12,34 @@ import (
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/endpointsettings"
 	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/profile"
 )
 
 // editor creates, changes and deletes endpoints. Its exported methods are documented on Engine.
 type editor struct {
-	store          surehook.Store
-	writer         *endpoint.Writer
-	secrets        *endpoint.Secrets
-	credentials    *endpoint.Credentials
-	destinations   *endpoint.Destinations
-	client         *egress.Client
-	expressions    *expr.Evaluator
-	defaultProfile string
-	maxWebhooks    int
-	audit          auditFunc
-	now            func() time.Time
-	newID          func(prefix string) string
-	sessionInbox   func(ctx context.Context, of SessionScope, id string) (int64, error)
+	store        surehook.Store
+	writer       *endpoint.Writer
+	secrets      *endpoint.Secrets
+	credentials  *endpoint.Credentials
+	destinations *endpoint.Destinations
+	client       *egress.Client
+	expressions  *expr.Evaluator
+	profiles     profiles.Resolver
+	maxWebhooks  int
+	audit        auditFunc
+	now          func() time.Time
+	newID        func(prefix string) string
+	sessionInbox func(ctx context.Context, of SessionScope, id string) (int64, error)
 }
 
 func (ed *editor) CreateWebhook(ctx context.Context, w Webhook, by Actor) (*surehook.Endpoint, string, error) {
-	return ed.register(ctx, ed.build(ed.newID("whk"), w), w, by)
+	ep, err := ed.draft(ctx, ed.newID("whk"), w)
+	if err != nil {
+		return nil, "", err
+	}
+	return ed.register(ctx, ep, w, by)
 }
 
 func (ed *editor) CreateSvixWebhook(ctx context.Context, w SvixWebhook, by Actor) (*surehook.Endpoint, error) {
@@ -47,7 +52,11 @@ func (ed *editor) CreateSvixWebhook(ctx context.Context, w SvixWebhook, by Actor
 }
 
 func (ed *editor) CheckWebhook(ctx context.Context, w Webhook) (limit int, err error) {
-	return ed.checkNew(ctx, ed.build(ed.newID("whk"), w), w)
+	ep, err := ed.draft(ctx, ed.newID("whk"), w)
+	if err != nil {
+		return 0, err
+	}
+	return ed.checkNew(ctx, ep, w)
 }
 
 func (ed *editor) CheckSvixWebhook(ctx context.Context, w SvixWebhook) (url string, limit int, err error) {
@@ -62,13 +71,12 @@ func (ed *editor) CheckSvixWebhook(ctx context.Context, w SvixWebhook) (url stri
 	return ep.URL, limit, nil
 }
 
-// build returns a new endpoint with its defaults. It validates nothing.
+// build returns a new endpoint with its defaults, given the name of its profile. It validates nothing.
 func (ed *editor) build(id string, w Webhook) *surehook.Endpoint {
 	now := ed.now()
 	ep := &surehook.Endpoint{ID: id, Version: 1, Tenant: w.Tenant, Partner: w.Partner, Limits: w.Limits, Enabled: !w.Disabled, Managed: w.Managed,
 		CreatedAt: now, UpdatedAt: now}
 	endpointsettings.Copy(ep, &w)
-	ep.Profile = ed.profileOf(w)
 	ep.Method = endpoint.StoredMethod(w.Method)
 	if w.Disabled {
 		ep.DisabledReason = surehook.ReasonManual
@@ -91,17 +99,22 @@ func (ed *editor) build(id string, w Webhook) *surehook.Endpoint {
 	return ep
 }
 
-// profileOf returns the profile of a new endpoint. A destination is no receiver of
+// draft is build with the profile that w names, or the default. A destination is no receiver of
 // webhooks, so it does not take a default that would refuse it.
-func (ed *editor) profileOf(w Webhook) string {
-	if w.Profile != "" {
-		return w.Profile
+func (ed *editor) draft(ctx context.Context, id string, w Webhook) (*surehook.Endpoint, error) {
+	p, err := ed.profiles.Resolve(ctx, w.Profile)
+	if err != nil {
+		return nil, err
 	}
-	p, _ := profile.ByName(ed.defaultProfile)
-	if d := w.Credentials.Destination; p.SingleJSONPost && d != nil && *d != (surehook.Destination{}) {
-		return profile.Standard.Name
+	d := w.Credentials.Destination
+	isDestination := d != nil && *d != (surehook.Destination{})
+	if w.Profile == "" && isDestination && !p.AllowsBatchesAndDestinations() {
+		p = profiles.New(profile.Standard.Name, nil)
 	}
-	return p.Name
+	w.Profile = p.Name
+	ep := ed.build(id, w)
+	ep.ProfileDefinition = p.Definition
+	return ep, nil
 }
 
 func (ed *editor) svixEndpoint(w SvixWebhook) (*surehook.Endpoint, error) {
@@ -217,11 +230,17 @@ func (ed *editor) create(ctx context.Context, ep *surehook.Endpoint, given strin
 }
 
 func (ed *editor) Declare(ctx context.Context, id string, w Webhook, by Actor) (*surehook.Endpoint, error) {
-	want := ed.build(id, w)
 	was, err := ed.store.Endpoint(ctx, id)
-	if surehook.CodeOf(err) == surehook.NotFound {
+	switch {
+	case surehook.CodeOf(err) == surehook.NotFound:
 		was = nil
-	} else if err != nil {
+	case err != nil:
+		return nil, err
+	default:
+		w.Profile = cmp.Or(w.Profile, was.Profile)
+	}
+	want, err := ed.draft(ctx, id, w)
+	if err != nil {
 		return nil, err
 	}
 	if err := cmp.Or(endpoint.Check(want, was), endpoint.CheckHeaders(w.Headers), endpoint.CheckFilters(&w.Subjects, &w.Identities)); err != nil {
@@ -247,6 +266,11 @@ func (ed *editor) Declare(ctx context.Context, id string, w Webhook, by Actor) (
 		was, _, err = ed.create(ctx, want, w.Secret, by)
 		return was, err
 	}
+	return ed.redeclare(ctx, was, want, w, by)
+}
+
+// redeclare makes a stored endpoint match the validated one that was built from w.
+func (ed *editor) redeclare(ctx context.Context, was, want *surehook.Endpoint, w Webhook, by Actor) (*surehook.Endpoint, error) {
 	raw, _, err := ed.secrets.Parse(want, w.Secret)
 	if err != nil {
 		return nil, err
@@ -256,17 +280,22 @@ func (ed *editor) Declare(ctx context.Context, id string, w Webhook, by Actor) (
 	if sameSecret && endpointsettings.MatchesDeclaration(was, want) {
 		return was, nil
 	}
-	return ed.writer.Update(ctx, id, func(ep *surehook.Endpoint) error {
+	return ed.writer.Update(ctx, was.ID, func(ep *surehook.Endpoint) error {
+		old := *ep
 		if !ep.Enabled && want.Enabled {
 			ep.Health = surehook.Health{LastSuccessAt: ep.Health.LastSuccessAt}
 		}
 		endpointsettings.ApplyDeclaration(ep, want)
+		ep.ProfileDefinition = want.ProfileDefinition
 		ep.UpdatedAt = ed.now()
+		if w.Secret == "" {
+			return ed.secrets.ChangeProfile(ep, &old)
+		}
 		if sameSecret {
 			return nil
 		}
 		return ed.secrets.Set(ep, raw)
-	}, ed.audit(by, "webhook.update", id, was.Tenant, ""))
+	}, ed.audit(by, "webhook.update", was.ID, was.Tenant, ""))
 }
 
 func (ed *editor) DeleteWebhook(ctx context.Context, id string, by Actor) error {
@@ -285,10 +314,11 @@ func (ed *editor) UpdateWebhook(ctx context.Context, id string, p Patch, by Acto
 	if err != nil {
 		return nil, err
 	}
-	if err := ed.checkPatch(ctx, stored, &p); err != nil {
+	checked, err := ed.checkPatch(ctx, stored, p)
+	if err != nil {
 		return nil, err
 	}
-	update := func(ep *surehook.Endpoint) error { return ed.applyPatch(ep, &p) }
+	update := func(ep *surehook.Endpoint) error { return ed.applyPatch(ep, checked) }
 	return ed.writer.Update(ctx, id, update, ed.audit(by, "webhook.update", id, "", ""))
 }
 
@@ -297,10 +327,11 @@ func (ed *editor) CheckUpdate(ctx context.Context, id string, p Patch) (*surehoo
 	if err != nil {
 		return nil, err
 	}
-	if err := ed.checkPatch(ctx, ep, &p); err != nil {
+	checked, err := ed.checkPatch(ctx, ep, p)
+	if err != nil {
 		return nil, err
 	}
-	if err := ed.applyPatch(ep, &p); err != nil {
+	if err := ed.applyPatch(ep, checked); err != nil {
 		return nil, err
 	}
 	return ep, nil
@@ -308,6 +339,7 @@ func (ed *editor) CheckUpdate(ctx context.Context, id string, p Patch) (*surehoo
 
 func (ed *editor) PatchTo(ep *surehook.Endpoint, w Webhook) (Patch, error) {
 	const fixed = "cannot be changed; create a new endpoint"
+	w.Profile = cmp.Or(w.Profile, ep.Profile)
 	want := ed.build(ep.ID, w)
 	switch {
 	case want.Pulled() != ep.Pulled():
@@ -332,9 +364,30 @@ func (ed *editor) PatchTo(ep *surehook.Endpoint, w Webhook) (Patch, error) {
 	return p, nil
 }
 
-// checkPatch makes the checks that may wait for the network or the expressions' throttle, and so
-// must not run in a transaction. It makes p's URL canonical, and resolves its destination.
-func (ed *editor) checkPatch(ctx context.Context, stored *surehook.Endpoint, p *Patch) (err error) {
+// checkedPatch is a patch whose URL is canonical, and whose destination and profile are resolved.
+type checkedPatch struct {
+	Patch
+	definition *surehook.ProfileDefinition // of Profile, if that is a custom one
+}
+
+// checkPatch makes the checks that may wait for the store, the network or the expressions'
+// throttle, and so must not run in a transaction.
+func (ed *editor) checkPatch(ctx context.Context, stored *surehook.Endpoint, p Patch) (*checkedPatch, error) {
+	checked := &checkedPatch{Patch: p}
+	if p.Profile != nil {
+		if *p.Profile == "" {
+			return nil, surehook.Invalid("profile", "must not be empty; omit it to keep the profile")
+		}
+		resolved, err := ed.profiles.Resolve(ctx, *p.Profile)
+		if err != nil {
+			return nil, err
+		}
+		checked.definition = resolved.Definition
+	}
+	return checked, ed.checkSettings(ctx, stored, &checked.Patch)
+}
+
+func (ed *editor) checkSettings(ctx context.Context, stored *surehook.Endpoint, p *Patch) (err error) {
 	if err := endpoint.CheckFilters(p.Subjects, p.Identities); err != nil {
 		return err
 	}
@@ -370,8 +423,9 @@ func (ed *editor) checkPatch(ctx context.Context, stored *surehook.Endpoint, p *
 	return ed.destinations.CheckAccess(ctx, &patched, p.Destination)
 }
 
-// applyPatch applies a patch that has passed checkPatch, and validates the result.
-func (ed *editor) applyPatch(ep *surehook.Endpoint, p *Patch) error {
+// applyPatch applies a patch, and validates the result.
+func (ed *editor) applyPatch(ep *surehook.Endpoint, checked *checkedPatch) error {
+	p := &checked.Patch
 	if ep.Sentinel != nil {
 		return errOfSentinel
 	}
@@ -383,6 +437,9 @@ func (ed *editor) applyPatch(ep *surehook.Endpoint, p *Patch) error {
 	}
 	was := *ep
 	p.apply(ep)
+	if p.Profile != nil {
+		ep.ProfileDefinition = checked.definition
+	}
 	if err := p.mergeHeaders(ep); err != nil {
 		return err
 	}
@@ -396,7 +453,10 @@ func (ed *editor) applyPatch(ep *surehook.Endpoint, p *Patch) error {
 	if err := cmp.Or(endpoint.CheckPull(ep), ed.credentials.Set(ep, p.credentials(ep.Credentials))); err != nil {
 		return err
 	}
-	return endpoint.Check(ep, &was)
+	if err := endpoint.Check(ep, &was); err != nil {
+		return err
+	}
+	return ed.secrets.ChangeProfile(ep, &was)
 }
 
 // moveReceiver applies a patch's URL. If the endpoint then delivers to another place, it

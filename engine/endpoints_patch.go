@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/endpointsettings"
 	"github.com/surehook/surehook/internal/core/endpointstate"
+	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/core/svixid"
 )
 
@@ -133,6 +134,8 @@ func (p *Patch) guardCredentials(ep *surehook.Endpoint) error {
 		return nil
 	case !endpoint.SameReceiver(ep, p.receiver(ep)) && p.keepsAccessKey(stored.Destination):
 		return surehook.Invalid(credential.SecretAccessKey, "must be given again when the URL or the event bus changes")
+	case moves && new(profiles.Of(ep)).SendsSecret():
+		return surehook.Invalid("url", "must keep its scheme, host and port, because requests carry the endpoint's secret; create a new endpoint instead")
 	case moves && keepsPrivateKey(stored.TLS, p.TLS):
 		return surehook.Invalid(credential.PrivateKey, whenURLMoves)
 	case !keepsClientSecret(stored.OAuth2, p.OAuth2):

@@ -14,18 +14,17 @@ import (
 	"github.com/surehook/surehook/engine/internal/intake"
 	"github.com/surehook/surehook/engine/internal/lifecycle"
 	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/wire"
 	"github.com/surehook/surehook/profile"
-	"github.com/surehook/surehook/signing"
 )
 
-// testSender is the part of the dispatcher that builds and sends a single request.
+// testSender is the part of the dispatcher that sends a single request.
 type testSender interface {
 	Test(context.Context, *surehook.Endpoint, *surehook.Event) (*surehook.Attempt, error)
-	PreviewRequest(*surehook.Endpoint, *surehook.Event, surehook.Attempt, *expr.RequestParts) *surehook.SentRequest
 }
 
 // tester sends test events, and renders requests without sending them. Its exported methods
@@ -38,6 +37,8 @@ type tester struct {
 	rules       *intake.Rules
 	appender    *intake.Appender
 	lanes       testSender
+	sender      *request.Sender
+	profiles    *profileManager
 	expressions *expr.Evaluator
 	gate        *lifecycle.Gate
 	ids         *idSource
@@ -49,6 +50,9 @@ func (ts *tester) SendTest(ctx context.Context, id string, test TestEvent, by Ac
 	ep, err := ts.store.Endpoint(ctx, id)
 	if err != nil {
 		return nil, err
+	}
+	if profiles.Missing(ep) {
+		return nil, surehook.Errorf(surehook.Conflict, "the endpoint's profile %s does not exist; create it again", ep.Profile)
 	}
 	ownData := test.Data != nil
 	if test.Data == nil {
@@ -196,11 +200,13 @@ func (ts *tester) Preview(ctx context.Context, ep *surehook.Endpoint, ev *sureho
 	attempt := ts.ids.pullAttempt(surehook.Delivery{})
 	if ep.Transform == "" {
 		transform.Body = request.Body(ep, ev, attempt)
+	} else {
+		transform.Body = wire.StampBody(new(profiles.Of(ep)), transform.Body, attempt.CreatedAt)
 	}
 	preview := Preview{Matched: filter.Matched, MissingField: filter.MissingField, FilterError: errorText(filter.Failure),
 		Body: request.Alone(ep, ev, transform.Body), TransformError: errorText(transform.Failure), RequestTransformError: errorText(computed.Failure)}
 	if !ep.Pulled() {
-		preview.Request = ts.lanes.PreviewRequest(ep, ev, *attempt, computed.Request)
+		preview.Request = ts.sender.Preview(ep, ev, *attempt, computed.Request)
 	}
 	return preview, nil
 }
@@ -213,7 +219,9 @@ func errorText(err error) string {
 }
 
 func (ts *tester) SentRequest(ctx context.Context, a *surehook.Attempt, ev *surehook.Event) *surehook.SentRequest {
-	sent, current := SentRequest(a, ev), ts.index.Endpoint(a.EndpointKey)
+	format := ts.profiles.format(ctx, request.FormatID(a))
+	sent := request.Rebuild(a, ev, expr.Plan{}, format)
+	current := ts.index.Endpoint(a.EndpointKey)
 	if sent == nil || current == nil || ev.Erased {
 		return sent
 	}
@@ -230,7 +238,7 @@ func (ts *tester) SentRequest(ctx context.Context, a *surehook.Attempt, ev *sure
 	if err != nil {
 		return sent
 	}
-	return request.Rebuild(a, ev, plan)
+	return request.Rebuild(a, ev, plan, format)
 }
 
 // The fixed values of an example request.
@@ -238,47 +246,30 @@ const (
 	exampleSecret    = "whsec_ExampleOnlyNotARealSecret0000000" //nolint:gosec // published in documentation
 	exampleRawSecret = "example-only-not-a-real-secret"         //nolint:gosec // published in documentation
 	exampleTenant    = "example"
+	exampleURL       = "https://example.com/webhooks"
 	exampleULID      = "01kf0fz8e0examp1e000000000"
 )
 
 var exampleTime = time.Date(2026, time.January, 15, 9, 30, 0, 0, time.UTC)
 
 func (ts *tester) ExampleRequest(profileName, eventType string, data []byte) (sent *surehook.SentRequest, secret string, err error) {
-	p, ok := profile.ByName(profileName)
-	if !ok {
-		return nil, "", surehook.Invalid("profile", "is unknown")
-	}
-	signer, secret, err := exampleSigner(p)
+	p, err := ts.profiles.resolveNow(cmp.Or(profileName, profile.Standard.Name))
 	if err != nil {
 		return nil, "", err
 	}
-	ep := &surehook.Endpoint{ID: "whk_" + exampleULID, Tenant: exampleTenant, Profile: p.Name, Envelope: surehook.EnvelopeStandard}
+	secret = exampleSecret
+	if p.TextSecret() {
+		secret = exampleRawSecret
+	}
+	keys, err := wire.ParseKeys(&p, secret)
+	if err != nil {
+		return nil, "", err
+	}
+	ep := &surehook.Endpoint{ID: "whk_" + exampleULID, Tenant: exampleTenant, Profile: p.Name, ProfileDefinition: p.Definition, Envelope: surehook.EnvelopeStandard}
+	if p.Uses(profiles.URL) {
+		ep.URL = exampleURL
+	}
 	ev := &surehook.Event{ID: "evt_" + exampleULID, Tenant: exampleTenant, Type: eventType, Data: data, OccurredAt: exampleTime, APIVersion: ts.rules.APIVersion}
-	attempt := surehook.Attempt{ID: "dlv_" + exampleULID, Number: 1, CreatedAt: exampleTime}
-	sent = ts.lanes.PreviewRequest(ep, ev, attempt, nil)
-	sent.Body = request.Body(ep, ev, &attempt)
-	signature := signer.Sign(ev.ID, exampleTime.Unix(), sent.Body)
-	for i, h := range sent.Headers {
-		if h.Value == credential.Hidden { // this endpoint has nothing else to hide
-			sent.Headers[i].Value = signature
-		}
-	}
-	return sent, secret, nil
-}
-
-func exampleSigner(p profile.Profile) (signer *signing.Signer, secret string, err error) {
-	if p.Scheme == profile.PurpleWolfHMAC {
-		key, err := signing.RawSecret([]byte(exampleRawSecret))
-		if err != nil {
-			return nil, "", err
-		}
-		signer, err = signing.NewPurpleWolf(key)
-		return signer, exampleRawSecret, err
-	}
-	key, err := signing.ParseSecret(exampleSecret)
-	if err != nil {
-		return nil, "", err
-	}
-	signer, err = signing.NewSigner(key)
-	return signer, exampleSecret, err
+	attempt := &surehook.Attempt{ID: "dlv_" + exampleULID, Number: 1, CreatedAt: exampleTime}
+	return ts.sender.Example(ep, ev, attempt, keys), secret, nil
 }

@@ -77,6 +77,7 @@ type Engine struct {
 	sessions *sessions
 
 	// Endpoints and their secrets.
+	profiles     *profileManager
 	editor       *editor
 	rotator      *rotator
 	tester       *tester

@@ -22,7 +22,6 @@ import (
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/profile"
 )
 
 // Options configures an engine. Store and MasterKeys are required. The zero value of every
@@ -57,7 +56,8 @@ type Options struct {
 	// DefaultConcurrency, 1 to 256, caps the requests in flight to each endpoint that
 	// has no Limits.Concurrency. Zero adapts the limit to each receiver.
 	DefaultConcurrency int
-	// DefaultProfile is the profile of new endpoints that name none; empty means "standard".
+	// DefaultProfile is the profile of new endpoints that name none. If it is empty, they get the custom
+	// profile that is the default, or else "standard".
 	// Destinations get "standard" if it does not allow them.
 	DefaultProfile string
 	// DefaultQuota sets the limits that a tenant's own Quota leaves nil.
@@ -143,7 +143,6 @@ func setDefaults(o *Options) {
 	if o.Version == "" {
 		o.Version = "dev"
 	}
-	o.DefaultProfile = cmp.Or(o.DefaultProfile, profile.Standard.Name)
 	o.MaxInFlight = cmp.Or(o.MaxInFlight, 4096)
 	o.MaxMemory = cmp.Or(o.MaxMemory, 16<<20)
 	o.MaxEventBytes = cmp.Or(o.MaxEventBytes, accept.Usual.Bytes)
@@ -186,9 +185,6 @@ func (o *Options) window() surehook.Window {
 func (o *Options) check(caps *storage.Capabilities) error {
 	if o.DefaultConcurrency < 0 || o.DefaultConcurrency > 256 {
 		return errors.New("DefaultConcurrency must be 1 to 256, or 0 for adaptive concurrency")
-	}
-	if _, known := profile.ByName(o.DefaultProfile); !known {
-		return fmt.Errorf("DefaultProfile must be one of %v", profile.Names())
 	}
 	if err := accept.APIVersion(o.APIVersion); err != nil {
 		return fmt.Errorf("APIVersion %w", err)

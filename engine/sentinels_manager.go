@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/clock"
+	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"
 )
@@ -240,7 +241,7 @@ func (sn *sentinels) check(ep *surehook.Endpoint) error {
 	default:
 		return surehook.Invalid("until.kind", "must be subject_terminal, at, count or never")
 	}
-	return cmp.Or(checkClauses(n.Match), endpoint.CheckLimits(ep.Limits))
+	return cmp.Or(checkClauses(n.Match), profiles.CheckLimits(ep.Limits))
 }
 
 func checkSentinelText(n *surehook.Sentinel) error {

@@ -23,6 +23,7 @@ import (
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/core/seal"
 	"github.com/surehook/surehook/internal/core/storage"
 )
@@ -71,6 +72,12 @@ func (e *Engine) wire() error {
 	e.wireDispatcher(requests)
 	e.wireInboxes()
 	e.wireIntake(texts)
+	e.profiles = &profileManager{Resolver: profiles.Resolver{Store: e.caps.Profiles, Configured: opt.DefaultProfile}, store: e.caps.Profiles,
+		config: e.config, audit: e.audit}
+	if err := e.profiles.checkConfigured(); err != nil {
+		return err
+	}
+	e.caps.ResolveProfile = e.profiles.Resolve
 	e.wireEndpoints()
 	e.wireSentinels()
 	e.eraser = &eraser{store: e.store, deletion: e.caps.Deletion, sources: e.caps.Sources, otherTenants: e.caps.OtherTenants,
@@ -160,11 +167,11 @@ func (e *Engine) wireEndpoints() {
 	e.credentials = &endpoint.Credentials{Keys: e.keys, Client: e.client, Log: e.log, Now: e.now}
 	e.destinations = &endpoint.Destinations{Store: e.store, Keys: e.keys, KeyLost: e.opt.KeyLost, AWS: e.aws, TenantTypes: e.opt.TenantDestinations}
 	e.editor = &editor{store: e.store, writer: writer, secrets: secrets, credentials: e.credentials, destinations: e.destinations,
-		client: e.client, expressions: e.expressions, defaultProfile: e.opt.DefaultProfile, maxWebhooks: e.opt.MaxWebhooks,
+		client: e.client, expressions: e.expressions, profiles: e.profiles.Resolver, maxWebhooks: e.opt.MaxWebhooks,
 		audit: e.audit, now: e.now, newID: e.ids.newID, sessionInbox: e.sessions.liveInbox}
 	e.rotator = &rotator{store: e.store, applications: e.caps.RequireApplications, writer: writer, secrets: secrets, audit: e.audit, now: e.now}
 	e.tester = &tester{store: e.store, types: e.caps.Types, index: e.index, writer: writer, rules: e.appender.Rules, appender: e.appender,
-		lanes: e.disp, expressions: e.expressions, gate: e.gate, ids: e.ids, audit: e.audit, now: e.now}
+		lanes: e.disp, sender: e.disp.Sender(), profiles: e.profiles, expressions: e.expressions, gate: e.gate, ids: e.ids, audit: e.audit, now: e.now}
 }
 
 func (e *Engine) wireSentinels() {

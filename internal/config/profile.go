@@ -2,15 +2,15 @@ package config
 
 import (
 	"errors"
-	"slices"
 	"strings"
 
+	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/profile"
 )
 
 func (c *Config) setDefaultProfile(name string) error {
-	if !slices.Contains(profile.Names(), name) {
-		return errors.New("must be one of " + strings.Join(profile.Names(), ", "))
+	if name != "" && !profiles.ValidName(name) { // the engine checks that a custom profile exists
+		return errors.New("must be " + strings.Join(profile.Names(), ", ") + " or the name of a custom profile")
 	}
 	c.DefaultProfile = name
 	return nil

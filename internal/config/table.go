@@ -128,7 +128,7 @@ var options = []Option{
 
 	{Name: "default-concurrency", Default: "adaptive", Value: "adaptive|n", Help: "requests in flight to an endpoint that has no cap of its own: adaptive, or a fixed cap from 1 to 256; use the same value on every node",
 		set: func(c *Config, v string) (err error) { c.DefaultConcurrency, err = ParseConcurrency(v); return err }},
-	{Name: "default-profile", Default: "standard", Value: "profile", Help: "profile of new endpoints that name none, including those created in the portal; use the same value on every node",
+	{Name: "default-profile", Value: "profile", Help: "profile of new endpoints that name none, including those created in the portal; the default is the custom profile that is marked so, or else standard; use the same value on every node",
 		set: (*Config).setDefaultProfile},
 	{Name: "max-in-flight", Default: "4096", Value: "n", Help: "maximum concurrent requests across all endpoints; lowered if needed to fit the file descriptor limit",
 		set: func(c *Config, v string) (err error) { c.MaxInFlight, err = number(v, 1, 100_000); return err }},

@@ -73,6 +73,8 @@ var Tables = []Table{
 		of(Int, "created_at", "revoked_at", "last_used_at")),
 	table("event_types", of(Text, "name"), of(Said, "description"), of(MayBytes, "example", "schema"), of(Bool, "validate"), of(Text, "requires", "attributes"),
 		of(Int, "created_at", "updated_at")),
+	table("profiles", of(Text, "name", "definition", "format_id"), of(Bool, "is_default"), of(Int, "changed", "created_at", "updated_at")),
+	table("profile_formats", of(Text, "id", "format")),
 	table("endpoints", of(Int, "key"), of(Text, "id"), of(Int, "version", "changed"), of(Text, "tenant", "partner", "url"), of(Said, "description"),
 		of(List, "event_types", "subjects", "identities"), of(Text, "profile", "envelope", "signature"), of(Headers, "headers"), of(Limits, "limits"),
 		of(Bool, "ordered", "enabled"), of(Text, "disabled_reason"), of(Int32, "consecutive_failures"),

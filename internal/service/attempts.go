@@ -7,7 +7,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/attemptlog"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -94,8 +93,9 @@ func (s *Service) GetAttempt(ctx context.Context, c *Principal, in GetAttemptReq
 	if withheld == "" {
 		sent = s.e.SentRequest(ctx, a, ev)
 	} else {
-		ev.Headers = nil
-		sent = engine.SentRequest(a, ev) // without the values of a request transform
+		withoutData := *ev
+		withoutData.Erased = true // which also leaves out its headers and the values of a request transform
+		sent = s.e.SentRequest(ctx, a, &withoutData)
 	}
 	request := viewRequest(sent, withheld)
 	if sent != nil && sent.BatchSize > 1 {

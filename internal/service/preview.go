@@ -64,7 +64,11 @@ func (s *Service) Preview(ctx context.Context, c *Principal, in PreviewInput) (*
 	if err != nil {
 		return nil, err
 	}
-	ep := surehook.Endpoint{Tenant: tenant, Profile: s.DefaultProfile(), Envelope: surehook.EnvelopeStandard}
+	byDefault, err := s.Profiles.Default(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ep := surehook.Endpoint{Tenant: tenant, Profile: byDefault.Name, ProfileDefinition: byDefault.Definition, Envelope: surehook.EnvelopeStandard}
 	if tenant == "" {
 		ep.Partner = c.Partner()
 	}

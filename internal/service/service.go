@@ -51,6 +51,8 @@ type Options struct {
 // Service implements the use cases. It holds caches and rate limits, so all
 // transports of a node share one.
 type Service struct {
+	Profiles *Profiles
+
 	e         *engine.Engine
 	store     surehook.Store
 	caps      *storage.Capabilities
@@ -85,6 +87,7 @@ func New(opt Options) *Service {
 	}
 	s := &Service{e: opt.Engine, store: opt.Engine.Store(), caps: storage.Of(opt.Engine), log: opt.Logger, now: opt.Now, opt: opt}
 	s.closing, s.close = context.WithCancel(context.Background())
+	s.Profiles = &Profiles{s}
 	s.keys = newKeyCache(s.store, s.now, s.log)
 	s.types = catalog.New(catalog.Options{Store: s.store, Types: s.caps.Types, Payloads: s.caps.Payloads,
 		EachEndpoint: s.eachEndpoint, CheckPermission: checkPermission, Now: s.now, Logger: s.log})

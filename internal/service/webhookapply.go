@@ -12,8 +12,8 @@ import (
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/endpointsettings"
 	"github.com/surehook/surehook/internal/core/endpointstate"
+	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/service/operation"
-	"github.com/surehook/surehook/profile"
 )
 
 // appliedSecretOverlap gives a receiver time to get a secret that was changed in a file.
@@ -261,9 +261,8 @@ func (p *endpointPlanner) planSecret(ep *surehook.Endpoint, secret string, chang
 		return err
 	}
 	if !current {
-		rules, _ := profile.ByName(ep.Profile) // CheckUpdate has accepted the name
 		change.secret = secret
-		change.overlap = min(appliedSecretOverlap, rules.OverlapMax)
+		change.overlap = min(appliedSecretOverlap, profiles.Of(ep).OverlapMax)
 		change.Changed = append(change.Changed, "secret")
 	}
 	return nil

@@ -81,6 +81,7 @@ func (s *Service) fullViews(ctx context.Context, c *Principal, rows []*surehook.
 		if a, ok := latest[e.Key]; ok && a.Status != surehook.AttemptSucceeded {
 			shown[i].LastError, shown[i].LastStatus = NullString(a.Code), a.HTTPStatus
 		}
+		shown[i].ProfileDefinition = nil
 		out[e.Key] = shown[i]
 	}
 	return out, err

@@ -53,13 +53,13 @@ type WebhookInput struct {
 	IdentityIDs []string           `json:"identity_ids,omitempty" nullable:"true" doc:"Receive only events with one of these identities. An empty list is rejected."`
 	TenantID    string             `json:"tenant_id,omitempty" doc:"The tenant whose events the endpoint receives."`
 	PartnerID   string             `json:"partner_id,omitempty" doc:"The partner whose tenants' events the endpoint receives. Without tenant_id or partner_id, the endpoint has the API key's scope."`
-	Profile     string             `json:"profile,omitempty" doc:"The retry policy and wire format: standard, pylota, sentinel, purple-wolf or svix. The default is the server's, which is standard unless it is configured."`
+	Profile     string             `json:"profile,omitempty" doc:"The retry policy and wire format: standard, pylota, sentinel, purple-wolf, svix or, for a platform key, a custom profile. The default is the server's, which is standard unless it is configured."`
 	Envelope    string             `json:"envelope,omitempty" enum:"standard,payload,thin,cloudevents,pylota,purple-wolf.audit/v1,purple-wolf.audit/v2" doc:"The format of the request body."`
 	Signature   string             `json:"signature,omitempty" enum:"v1,v1a" doc:"The signature scheme: v1 (HMAC-SHA256) or v1a (Ed25519)."`
 	Headers     map[string]string  `json:"headers,omitempty" doc:"Up to 20 headers with values of up to 8 KiB, stored encrypted. They may replace Accept, Content-Type and User-Agent, but not signature, delivery or connection headers."`
 	Limits      *Limits            `json:"limits,omitempty" doc:"Overrides for the profile's retry schedule, timeout, rate and concurrency."`
 	Ordering    string             `json:"ordering,omitempty" enum:"none,sequence" doc:"With sequence, each owner's events are sent in order, and an event blocks later ones until it succeeds or fails permanently. With none (default), order is not guaranteed."`
-	Secret      string             `json:"secret,omitempty" maxLength:"16384" doc:"An existing signing secret (whsec_…, or up to 16,384 bytes of any text for purple-wolf). Generated if omitted."`
+	Secret      string             `json:"secret,omitempty" maxLength:"16384" doc:"An existing signing secret (whsec_…, or up to 16,384 bytes of any text for purple-wolf and custom profiles). Generated if omitted."`
 	Enabled     *bool              `json:"enabled,omitempty" doc:"Whether the endpoint receives new events."`
 
 	DeliverySettings
@@ -73,12 +73,12 @@ type WebhookInput struct {
 
 // WebhookPatch changes an endpoint: what is absent stays.
 type WebhookPatch struct {
-	URL         *string                     `json:"url,omitempty" maxLength:"2048" doc:"A new URL disables the endpoint and holds pending and new events until a test passes or enabled is set to true. The pylota profile requires the test and skips new events meanwhile. With the svix profile, the URL applies at once."`
+	URL         *string                     `json:"url,omitempty" maxLength:"2048" doc:"A new URL disables the endpoint and holds pending and new events until a test passes or enabled is set to true. The pylota profile requires the test and skips new events meanwhile. With the svix profile or a custom one, the URL applies at once."`
 	Description Optional[string]            `json:"description,omitempty" required:"false" doc:"A description for people to read, of up to 1,000 characters."`
 	EventTypes  Optional[[]string]          `json:"event_types,omitempty" required:"false" doc:"The event types to receive. Null selects all types."`
 	Subjects    Optional[[]string]          `json:"subjects,omitempty" required:"false" doc:"Replaces this filter. Null removes it."`
 	IdentityIDs Optional[[]string]          `json:"identity_ids,omitempty" required:"false" doc:"Replaces this filter. Null removes it."`
-	Profile     *string                     `json:"profile,omitempty" doc:"The retry policy and wire format."`
+	Profile     *string                     `json:"profile,omitempty" doc:"The retry policy and wire format. Only a platform key can choose or leave a custom profile."`
 	Envelope    *string                     `json:"envelope,omitempty" enum:"standard,payload,thin,cloudevents,pylota,purple-wolf.audit/v1,purple-wolf.audit/v2" doc:"The format of the request body."`
 	Headers     Optional[map[string]string] `json:"headers,omitempty" required:"false" doc:"Replaces all custom headers. Null removes them."`
 	Limits      Optional[Limits]            `json:"limits,omitempty" required:"false" doc:"Replaces all of the endpoint's limits: an omitted rate limit, concurrency cap or retry schedule is removed. To change one limit, send the current limits with it. Null restores the profile's defaults."`
@@ -138,6 +138,8 @@ type WebhookView struct {
 	Skipped             *SkippedView      `json:"skipped,omitempty" doc:"Present if this request enabled the endpoint and its outage left events undelivered."`
 	Warnings            []string          `json:"warnings,omitempty" doc:"Probable mistakes in this request, such as an event type that is not in the catalog."`
 
+	ProfileDefinition *surehook.ProfileDefinition `json:"profile_definition,omitempty" doc:"The content of a custom profile. Absent in lists, and if the profile is missing, which holds the endpoint's deliveries."`
+
 	HTTPMethod string `json:"http_method,omitempty" doc:"Replaces method if that is not POST, PUT or PATCH: currently DELETE."`
 
 	DeliverySettings
@@ -181,6 +183,7 @@ func (s *Service) viewWebhook(c *Principal, e *surehook.Endpoint) WebhookView {
 	v.setMethod(e)
 	v.Batch = viewBatch(e.Batch)
 	v.Managed = e.Managed
+	v.ProfileDefinition = e.ProfileDefinition
 	v.CredentialsView = viewCredentials(c, e.Credentials)
 	return v
 }
@@ -253,6 +256,9 @@ func (s *Service) newWebhook(ctx context.Context, c *Principal, b *WebhookInput)
 	if err := cmp.Or(c.checkFeatures(b), missing(b), refuseEmptyCredentials(b.OAuth2, b.BasicAuth, b.TLS)); err != nil {
 		return nil, err
 	}
+	if err := s.Profiles.permitChoice(ctx, c, b.Profile); err != nil {
+		return nil, err
+	}
 	if b.EventTypes.Set && !b.EventTypes.Null {
 		w.EventTypes = append([]string{}, b.EventTypes.Value...)
 	}
@@ -293,6 +299,9 @@ func (s *Service) UpdateWebhook(ctx context.Context, c *Principal, in UpdateWebh
 	}
 	b := &in.Body
 	if err := c.restrictPatch(ep, b); err != nil {
+		return nil, err
+	}
+	if err := s.Profiles.permitChange(ctx, c, ep, b.Profile); err != nil {
 		return nil, err
 	}
 	p := b.domain()
@@ -350,7 +359,7 @@ type RotateSecretRequest struct {
 	Idempotency
 	Body struct {
 		OverlapHours float64 `json:"overlap_hours,omitempty" minimum:"0" maximum:"168" example:"24" doc:"How long the old secret keeps signing. The default, 0, revokes it immediately."`
-		Secret       string  `json:"secret,omitempty" maxLength:"16384" doc:"The new signing secret (whsec_…, or up to 16,384 bytes of any text for purple-wolf). Generated if omitted."`
+		Secret       string  `json:"secret,omitempty" maxLength:"16384" doc:"The new signing secret (whsec_…, or up to 16,384 bytes of any text for purple-wolf and custom profiles). Generated if omitted."`
 	} `nameHint:"RotateInBody"`
 }
 

@@ -64,24 +64,17 @@ func (t *adminTx) requireFormat(e *surehook.Endpoint) error {
 	if format == 0 {
 		return nil
 	}
+	return t.RequireFormat(format, setting)
+}
+
+// RequireFormat implements admin.Tx.
+func (t *adminTx) RequireFormat(format int, feature string) error {
 	inUse, err := t.s.adoptFormatIn(t.ctx, t.tx, format)
 	if err != nil {
 		return err
 	}
 	if !inUse {
-		return errOlderNode(setting)
-	}
-	return nil
-}
-
-// AllowTenantSuspension implements admin.Tx.
-func (t *adminTx) AllowTenantSuspension() error {
-	inUse, err := t.s.adoptFormatIn(t.ctx, t.tx, formatTenantSuspension)
-	if err != nil {
-		return err
-	}
-	if !inUse {
-		return errOlderNode("a tenant's suspension")
+		return errOlderNode(feature)
 	}
 	return nil
 }
@@ -94,6 +87,7 @@ var importedFormats = []struct {
 	{formatScheduled, `EXISTS (SELECT FROM surehook.events WHERE deliver_at > 0) OR EXISTS (SELECT FROM surehook.outbox WHERE deliver_at > 0)`},
 	{formatTenantSuspension, `EXISTS (SELECT FROM surehook.tenants WHERE status = 'suspended')`},
 	{endpointsettings.FormatRequestTransform, `EXISTS (SELECT FROM surehook.endpoints WHERE request_transform_expr <> '' OR method = 'DELETE')`},
+	{endpointsettings.FormatCustomProfiles, `EXISTS (SELECT FROM surehook.profile_formats)`},
 }
 
 // adoptImportedFormats keeps older nodes away from imported rows that they would handle wrongly.

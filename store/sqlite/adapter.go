@@ -150,7 +150,7 @@ func (t *adminTx) DeleteExpired(table, primaryKey, column string, cutoff time.Ti
 }
 
 func (t *adminTx) Lock(string) error               { return nil }
-func (t *adminTx) AllowTenantSuspension() error    { return nil }
+func (t *adminTx) RequireFormat(int, string) error { return nil }
 func (t *adminTx) ConfigChanged() error            { return t.s.configChanged(t.c) }
 func (t *adminTx) PartnerChanged(id string) error  { return t.s.partnerChanged(t.c, id) }
 func (t *adminTx) Enqueue(e *surehook.Event) error { return t.s.putOutbox(t.c, e) }

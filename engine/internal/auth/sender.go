@@ -1,5 +1,5 @@
 // Package auth authenticates requests to receivers with OAuth 2.0, basic
-// authentication, client certificates, secondary signatures and AWS signatures. Secrets,
+// authentication, client certificates and AWS signatures. Secrets,
 // tokens and signatures are removed from the results that it returns.
 package auth
 
@@ -15,7 +15,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
-	"github.com/surehook/surehook/internal/core/hmacsig"
 )
 
 const authorization = "Authorization"
@@ -60,32 +59,9 @@ func NewSender(client Client, c surehook.Credentials, tokens *TokenCache, userAg
 	return s, err
 }
 
-// Placeholders returns the headers that a request must contain for Do to fill in.
-func Placeholders(c surehook.Credentials) map[string]string {
-	headers := map[string]string{}
-	if c.OAuth2 != nil || c.BasicAuth != nil {
-		headers[authorization] = credential.Hidden
-	}
-	if s := c.SecondarySignature; s != nil {
-		headers[s.Header] = credential.Hidden
-		if s.TimestampHeader != "" {
-			headers[s.TimestampHeader] = credential.Hidden
-		}
-	}
-	return headers
-}
-
-// Do completes req and sends it. signedAt is the timestamp for the signature.
+// Do fills in the Authorization header of req, and sends it. signedAt is the time of an AWS signature.
 func (s *Sender) Do(ctx context.Context, req *egress.Request, signedAt time.Time) (res egress.Result) {
 	req.TLS = s.tls
-	if signature := s.credentials.SecondarySignature; signature != nil {
-		prefix, digest := hmacsig.Sign(signature, signedAt, req.Body)
-		fill(req, signature.Header, prefix+digest)
-		if signature.TimestampHeader != "" {
-			fill(req, signature.TimestampHeader, hmacsig.Timestamp(signedAt))
-		}
-		defer redact(&res, credential.NewRedactor("", nil, digest))
-	}
 	if s.basic != "" {
 		fill(req, authorization, s.basic)
 	}

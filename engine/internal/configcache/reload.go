@@ -2,10 +2,12 @@ package configcache
 
 import (
 	"context"
+	"slices"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/budget"
+	"github.com/surehook/surehook/internal/core/profiles"
 )
 
 // ReloadAll is Reload, but reads the whole configuration again.
@@ -107,6 +109,9 @@ func (c *Cache) applyEndpoints(page []*surehook.Endpoint) {
 		}
 	}
 	c.Index.Apply(page, c.Index.Version())
+	if i := slices.IndexFunc(page, func(ep *surehook.Endpoint) bool { return !ep.Deleted && profiles.Missing(ep) }); i >= 0 {
+		c.Log.Error("a custom profile is missing; deliveries to its endpoints are held until you create it again", "profile", page[i].Profile, "webhook_id", page[i].ID)
+	}
 }
 
 // advance applies the suspensions, and then declares the index complete up to a version.

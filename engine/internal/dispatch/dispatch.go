@@ -348,9 +348,9 @@ func (d *Dispatcher) Test(ctx context.Context, e *surehook.Endpoint, ev *surehoo
 	return a, err
 }
 
-// PreviewRequest returns the request that an attempt would make, without the body.
-func (d *Dispatcher) PreviewRequest(e *surehook.Endpoint, ev *surehook.Event, a surehook.Attempt, computed *expr.RequestParts) *surehook.SentRequest {
-	return d.sender.Preview(e, ev, a, computed)
+// Sender returns the sender of the lanes, which can also render requests without sending them.
+func (d *Dispatcher) Sender() *request.Sender {
+	return d.sender
 }
 
 // Stop drains: no new attempts start, queued rows are freed, attempts in flight

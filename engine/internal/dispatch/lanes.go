@@ -190,7 +190,7 @@ func Effective(e *surehook.Endpoint) surehook.Limits {
 
 func (d *Dispatcher) held(e *surehook.Endpoint) bool {
 	suspended := d.opt.Held != nil && d.opt.Held(e)
-	return endpointstate.OfSuspended(e, suspended).Has(endpointstate.Untested | endpointstate.Suspended)
+	return endpointstate.OfSuspended(e, suspended).Has(endpointstate.Untested | endpointstate.Suspended | endpointstate.NoProfile)
 }
 
 // Regate asks again which endpoints are held.

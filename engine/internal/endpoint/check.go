@@ -10,7 +10,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
@@ -18,7 +17,9 @@ import (
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/core/wire"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -48,8 +49,6 @@ func Check(ep, was *surehook.Endpoint) error {
 		return surehook.Invalid("partner_id", "must be at most 200 printable ASCII characters without spaces")
 	case ep.Tenant != "" && ep.Partner != "":
 		return surehook.Invalid("partner_id", "an endpoint belongs to a tenant or to a partner, not to both")
-	case !slices.Contains([]string{profile.Standard.Name, profile.Pylota.Name, profile.Sentinel.Name, profile.PurpleWolf.Name, profile.Svix.Name}, ep.Profile):
-		return surehook.Invalid("profile", `must be "standard", "pylota", "sentinel", "svix" or "purple-wolf"`)
 	case ep.Profile == profile.PurpleWolf.Name && !ep.Envelope.PurpleWolf():
 		return surehook.Invalid("envelope", "must be purple-wolf.audit/v1 (the default) to v99 with the purple-wolf profile")
 	case ep.Profile == profile.PurpleWolf.Name && ep.Signature != "v1":
@@ -68,7 +67,7 @@ func Check(ep, was *surehook.Endpoint) error {
 			return surehook.Invalid(fmt.Sprintf("%s[%d]", name, i), "must be 1 to 256 bytes")
 		}
 	}
-	return cmp.Or(CheckLimits(ep.Limits), checkSuccessStatuses(ep), checkSubscriptions(ep), checkSvixSettings(ep), CheckMetadata(ep.Metadata), CheckTransformable(ep),
+	return cmp.Or(checkCustomProfile(ep), profiles.CheckLimits(ep.Limits), checkSuccessStatuses(ep), checkSubscriptions(ep), checkSvixSettings(ep), CheckMetadata(ep.Metadata), CheckTransformable(ep),
 		checkDeliveryOptions(ep, was))
 }
 
@@ -91,7 +90,7 @@ func CheckHeaders(h map[string]string) error {
 			return surehook.Invalid("headers", "the value of "+name+" contains a line break or another control character")
 		case value == credential.Hidden:
 			return surehook.Invalid("headers."+name, maskedValue)
-		case request.ReservedHeader(name) && !request.SvixOnlyHeader(name): // checkSvixSettings knows the profile
+		case accept.ReservedHeader(name) && !wire.SvixOnlyHeader(name): // checkSvixSettings knows the profile
 			return surehook.Invalid("headers."+name, "is a reserved header; remove it")
 		case seen[lower] != "":
 			return surehook.Invalid("headers."+name, "duplicates "+seen[lower]+" (header names are case-insensitive); keep one")
@@ -113,36 +112,11 @@ func CheckFilters(subjects, identities *[]string) error {
 	return nil
 }
 
-// CheckLimits validates retry, rate and concurrency limits. Zero values are valid.
-func CheckLimits(l surehook.Limits) error {
-	switch {
-	case len(l.Waits) > 100 || slices.ContainsFunc(l.Waits, func(d time.Duration) bool { return d < time.Millisecond || d > 24*time.Hour }):
-		return surehook.Invalid("limits.waits_ms", "must be at most 100 retry delays, each from 1 ms to 24 h")
-	case l.Attempts < 0 || l.Attempts > 100:
-		return surehook.Invalid("limits.attempts", "must be 1 to 100")
-	case l.Timeout != 0 && (l.Timeout < 100*time.Millisecond || l.Timeout > time.Minute):
-		return surehook.Invalid("limits.timeout_ms", "must be 100 to 60000")
-	case l.Rate != 0 && !(l.Rate >= 0.001 && l.Rate <= 100_000): // NaN as well
-		return surehook.Invalid("limits.rate_per_second", "must be 0.001 to 100000, or 0 for no limit")
-	case l.MaxWait != 0 && (l.MaxWait < time.Millisecond || l.MaxWait > 24*time.Hour):
-		return surehook.Invalid("limits.max_wait", "must be 1 ms to 24 h")
-	case l.Concurrency < 0 || l.Concurrency > 256:
-		return surehook.Invalid("limits.concurrency", "must be 1 to 256")
-	}
-	return nil
-}
-
 func checkSuccessStatuses(ep *surehook.Endpoint) error {
-	switch {
-	case len(ep.SuccessStatuses) > 0 && ep.Pulled():
+	if len(ep.SuccessStatuses) > 0 && ep.Pulled() {
 		return surehook.Invalid("success_statuses", notForPull)
-	case len(ep.SuccessStatuses) > 20:
-		return surehook.Invalid("success_statuses", "must have at most 20 entries")
 	}
-	if i := slices.IndexFunc(ep.SuccessStatuses, func(status int) bool { return status < 200 || status > 599 }); i >= 0 {
-		return surehook.Invalid(fmt.Sprintf("success_statuses[%d]", i), "must be an HTTP status from 200 to 599")
-	}
-	return nil
+	return profiles.CheckSuccessStatuses(ep.SuccessStatuses)
 }
 
 // CheckMetadata validates the metadata of an endpoint or a tenant.
@@ -185,8 +159,8 @@ func CheckPull(ep *surehook.Endpoint) error {
 
 // CheckTransformable rejects a transform where the request's headers describe the body.
 func CheckTransformable(ep *surehook.Endpoint) error {
-	if ep.Transform != "" && (ep.Envelope == surehook.EnvelopeCloudEvents || ep.Envelope.PurpleWolf()) {
-		return surehook.Invalid("transform", "cannot be combined with the "+string(ep.Envelope)+" envelope, because it replaces the body")
+	if envelope := request.Envelope(ep); ep.Transform != "" && (envelope == surehook.EnvelopeCloudEvents || envelope.PurpleWolf()) {
+		return surehook.Invalid("transform", "cannot be combined with the "+string(envelope)+" envelope, because it replaces the body")
 	}
 	return nil
 }
@@ -227,7 +201,7 @@ func svixType(ep *surehook.Endpoint, name string) bool {
 
 func checkSvixSettings(ep *surehook.Endpoint) error {
 	names := slices.Sorted(maps.Keys(ep.Headers))
-	if i := slices.IndexFunc(names, request.SvixOnlyHeader); i >= 0 && !IsSvix(ep) {
+	if i := slices.IndexFunc(names, wire.SvixOnlyHeader); i >= 0 && !IsSvix(ep) {
 		return surehook.Invalid("headers."+names[i], "is a reserved header; remove it")
 	}
 	if s := ep.Credentials.SecondarySignature; s != nil {
@@ -272,7 +246,7 @@ func CheckURL(ctx context.Context, client *egress.Client, ep *surehook.Endpoint)
 	return nil
 }
 
-// CanonicalURL is CheckURL without the DNS lookup.
+// CanonicalURL is CheckURL without the DNS lookup. With a custom profile, both keep the URL as given.
 func CanonicalURL(client *egress.Client, ep *surehook.Endpoint) error {
 	if strings.Contains(ep.URL, "/"+credential.Hidden) || strings.HasSuffix(ep.URL, "?"+credential.Hidden) {
 		return surehook.Invalid("url", maskedValue)
@@ -287,7 +261,11 @@ func CanonicalURL(client *egress.Client, ep *surehook.Endpoint) error {
 		}
 		return surehook.Invalid("url", "is not a valid endpoint URL")
 	}
-	ep.URL = t.URL()
+	if profiles.IsCustom(ep.Profile) {
+		ep.URL = egress.TrimPasted(ep.URL) // a receiver verifies {url} against the text that it registered
+	} else {
+		ep.URL = t.URL()
+	}
 	return nil
 }
 

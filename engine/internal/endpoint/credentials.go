@@ -14,8 +14,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/auth"
-	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/lifecycle"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/hmacsig"
@@ -42,7 +42,7 @@ func (cr *Credentials) Set(ep *surehook.Endpoint, want surehook.Credentials) err
 		replaceCredential(ep, "tls", &c.TLS, want.TLS, cr.prepareTLS),
 		replaceCredential(ep, "secondary_signature", &c.SecondarySignature, want.SecondarySignature, cr.prepareSignature),
 		replaceCredential(ep, "destination", &c.Destination, want.Destination, cr.prepareAccessKey))
-	return cmp.Or(err, checkDestination(ep), checkCredentialConflicts(ep))
+	return cmp.Or(err, checkCustomProfile(ep), checkDestination(ep), checkCredentialConflicts(ep))
 }
 
 // replaceCredential stores a prepared copy of want. It does not examine an untouched
@@ -201,12 +201,12 @@ func checkCredentialConflicts(ep *surehook.Endpoint) error {
 		return nil
 	}
 	const taken = " is reserved or already set on this endpoint; choose another header"
-	if name := c.SecondarySignature.Header; used[strings.ToLower(name)] || request.ReservedHeader(name) {
+	if name := c.SecondarySignature.Header; used[strings.ToLower(name)] || accept.ReservedHeader(name) {
 		return surehook.Invalid("secondary_signature.header", name+taken)
 	}
 	name := c.SecondarySignature.TimestampHeader
 	sentBySvix := IsSvix(ep) && strings.HasPrefix(strings.ToLower(name), "svix-")
-	if used[strings.ToLower(name)] || request.ReservedHeader(name) || sentBySvix {
+	if used[strings.ToLower(name)] || accept.ReservedHeader(name) || sentBySvix {
 		return surehook.Invalid("secondary_signature.timestamp_header", name+taken)
 	}
 	return nil

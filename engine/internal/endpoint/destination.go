@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/auth"
 	"github.com/surehook/surehook/internal/core/destination"
 	"github.com/surehook/surehook/internal/core/endpointstate"
+	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/core/seal"
 )
 
@@ -191,11 +192,11 @@ func SameReceiver(a, b *surehook.Endpoint) bool {
 	return a.URL == b.URL && destination.SameResource(a.Credentials.Destination, b.Credentials.Destination)
 }
 
-// MovesWithoutTest reports whether a new receiver applies at once, as with Svix. A
+// MovesWithoutTest reports whether a new receiver applies at once, as with Svix and custom profiles. A
 // destination always needs the test, because a missing bus discards events silently.
 func MovesWithoutTest(was, is *surehook.Endpoint) bool {
 	hasDestination := was.Credentials.Destination != nil || is.Credentials.Destination != nil
-	return IsSvix(is) && !hasDestination
+	return (IsSvix(is) || profiles.IsCustom(is.Profile)) && !hasDestination
 }
 
 // StaysHeld reports whether deliveries must wait for a test after an edit that does not

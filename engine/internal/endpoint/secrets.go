@@ -13,8 +13,9 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/core/seal"
-	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"
 )
 
@@ -38,8 +39,8 @@ type Secrets struct {
 // Parse returns the bytes of a given secret, or of a new one if given is empty, and the form
 // in which a receiver needs it. With the svix profile, it sets ep.Signature to match the key.
 func (sc *Secrets) Parse(ep *surehook.Endpoint, given string) (raw []byte, shown string, err error) {
-	if ep.Profile == profile.PurpleWolf.Name {
-		return sc.textSecret(given)
+	if p := profiles.Of(ep); p.TextSecret() {
+		return sc.textSecret(&p, given)
 	}
 	if IsSvix(ep) && (given != "" || ep.Signature != "v1a") {
 		return sc.svixSecret(ep, given)
@@ -58,7 +59,7 @@ func (sc *Secrets) Parse(ep *surehook.Endpoint, given string) (raw []byte, shown
 	if given != "" {
 		s, err := signing.ParseSecret(given)
 		if errors.Is(err, signing.ErrPrefix) {
-			return nil, "", surehook.Invalid("secret", err.Error()+"; to sign with a secret of another format, use secondary_signature")
+			return nil, "", surehook.Invalid("secret", err.Error()+"; to sign with a secret of another format, use a custom profile or secondary_signature")
 		}
 		if err != nil {
 			return nil, "", surehook.Invalid("secret", err.Error())
@@ -73,7 +74,7 @@ func (sc *Secrets) Parse(ep *surehook.Endpoint, given string) (raw []byte, shown
 }
 
 // textSecret is Parse for a secret whose text is the key.
-func (sc *Secrets) textSecret(given string) (raw []byte, shown string, err error) {
+func (sc *Secrets) textSecret(p *profiles.Profile, given string) (raw []byte, shown string, err error) {
 	switch {
 	case len(given) > maxTextSecret:
 		return nil, "", surehook.Invalid("secret", fmt.Sprintf("must be at most %d bytes", maxTextSecret))
@@ -83,8 +84,62 @@ func (sc *Secrets) textSecret(given string) (raw []byte, shown string, err error
 			return nil, "", err
 		}
 		given = hex.EncodeToString(fresh)
+		if p.Definition != nil {
+			given = p.Definition.SecretPrefix + given
+		}
+	case p.SendsSecret() && !accept.ValidHeaderValue(given):
+		return nil, "", surehook.Invalid("secret", "cannot have control characters or surrounding whitespace, because the profile "+p.Name+" sends it in a header")
 	}
 	return []byte(given), given, nil
+}
+
+// ChangeProfile stores ep's secrets in the form that its new profile needs, so that receivers
+// keep the same secret. was is the endpoint before the change.
+func (sc *Secrets) ChangeProfile(ep, was *surehook.Endpoint) error {
+	if ep.Pulled() || ep.Profile == was.Profile {
+		return nil
+	}
+	if !profiles.IsCustom(ep.Profile) && !profiles.IsCustom(was.Profile) {
+		return nil
+	}
+	current, err := sc.convert(ep, was, seal.CurrentColumn, was.Secrets.Current)
+	if err != nil {
+		return err
+	}
+	ep.Secrets = surehook.Secrets{Current: current}
+	ep.RetiredSecrets = nil
+	if !was.Secrets.PreviousUntil.After(sc.Now()) {
+		return nil
+	}
+	if was.Secrets.Previous == "" || len(was.RetiredSecrets) > 0 || profiles.Of(ep).OverlapMax == 0 {
+		return surehook.Errorf(surehook.Conflict, "an old secret still signs, and would stop with the profile %s; revoke it, or wait until its overlap ends", ep.Profile)
+	}
+	ep.Secrets.PreviousUntil = was.Secrets.PreviousUntil
+	ep.Secrets.Previous, err = sc.convert(ep, was, seal.PreviousColumn, was.Secrets.Previous)
+	return err
+}
+
+// convert takes a sealed secret of was, and seals it as if its text had been given for ep.
+func (sc *Secrets) convert(ep, was *surehook.Endpoint, column, sealed string) (string, error) {
+	raw, err := sc.Keys.Open(seal.SecretTable, column, ep.ID, sealed)
+	if err != nil {
+		return "", errUndecryptable(err)
+	}
+	text := string(raw)
+	if p := profiles.Of(was); !p.TextSecret() {
+		if text, err = VerificationKey(was, raw); err != nil {
+			return "", err
+		}
+	}
+	parsed := *ep
+	if raw, _, err = sc.Parse(&parsed, text); err != nil || parsed.Signature != ep.Signature {
+		return "", surehook.Invalid("profile", "cannot use this endpoint's secret; first rotate it, without an overlap, to one that "+ep.Profile+" accepts")
+	}
+	return sc.Keys.Seal(seal.SecretTable, column, ep.ID, raw)
+}
+
+func errUndecryptable(cause error) error {
+	return surehook.Errorf(surehook.Conflict, "the secret cannot be decrypted; restore the master key or rotate the secret").WithCause(cause)
 }
 
 // svixSecret parses or generates a key, and sets the endpoint's signature scheme to match.
@@ -148,7 +203,7 @@ func (sc *Secrets) Read(ep *surehook.Endpoint) ([]byte, error) {
 	}
 	raw, err := sc.Keys.Open(seal.SecretTable, seal.CurrentColumn, ep.ID, ep.Secrets.Current)
 	if err != nil {
-		return nil, surehook.Errorf(surehook.Conflict, "the secret cannot be decrypted; restore the master key or rotate the secret").WithCause(err)
+		return nil, errUndecryptable(err)
 	}
 	return raw, nil
 }
@@ -167,10 +222,8 @@ func (sc *Secrets) IsOnly(ep *surehook.Endpoint, raw []byte) bool {
 // Rotate replaces ep's secret with the given one, or with a new one if that is empty. The
 // old secret keeps signing for the overlap. It fails with ErrHasSecret if both would be the same.
 func (sc *Secrets) Rotate(ep *surehook.Endpoint, given string, overlap time.Duration) (shown string, err error) {
-	if p, ok := profile.ByName(ep.Profile); ok {
-		if err := p.Overlap(overlap); err != nil {
-			return "", err
-		}
+	if err := profiles.Of(ep).Overlap(overlap); err != nil {
+		return "", err
 	}
 	old := *ep
 	raw, shown, err := sc.Parse(ep, given)

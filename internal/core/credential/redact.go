@@ -53,28 +53,26 @@ func (r Redactor) Redact(text string) string {
 	return text
 }
 
-// RedactSignature removes the signatures of a request's signature header from a
-// receiver's text, so that a reader of the response cannot repeat the request.
-func RedactSignature(text, header string) string {
-	const shortestSignature = 44
-	if len(text) < shortestSignature {
+// RedactSignature removes an encoded signature from a receiver's text.
+func RedactSignature(text, signature string) string {
+	if len(text) < minRedactedLength {
 		return text
 	}
-	for entry := range strings.SplitSeq(header, " ") {
-		signature := entry[strings.IndexAny(entry, ",=")+1:] // after "v1," or "sha256="
-		// Escaping changes only punctuation, so every form contains the longest run without it.
-		longest := ""
-		for run := range strings.FieldsFuncSeq(signature, func(c rune) bool { return c == '+' || c == '/' || c == '=' }) {
-			if len(run) > len(longest) {
-				longest = run
-			}
-		}
-		if len(signature) >= shortestSignature && strings.Contains(text, longest) {
-			text = append(Redactor(escapedForms(signature)), signature).Redact(text)
-			text = strings.ReplaceAll(text, longest, Hidden) // in case of an unknown escaping
+	// Escaping changes only punctuation, so every form contains the longest run without it.
+	longest := ""
+	for run := range strings.FieldsFuncSeq(signature, func(c rune) bool { return c == '+' || c == '/' || c == '=' }) {
+		if len(run) > len(longest) {
+			longest = run
 		}
 	}
-	return text
+	if !strings.Contains(text, longest) {
+		return Redactor{signature}.Redact(text) // an excerpt may end within the signature
+	}
+	text = append(Redactor(escapedForms(signature)), signature).Redact(text)
+	if len(longest) < minRedactedLength {
+		return text
+	}
+	return strings.ReplaceAll(text, longest, Hidden) // in case of an unknown escaping
 }
 
 func escapedForms(value string) []string {

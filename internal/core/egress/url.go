@@ -60,7 +60,7 @@ func (t *Target) GoString() string { return "egress.Target(" + t.String() + ")" 
 
 // ParseURL applies the rules that need no look-up. Its error is a *URLError.
 func (g *Guard) ParseURL(raw string) (*Target, error) {
-	raw = trimPasted(raw)
+	raw = TrimPasted(raw)
 	if err := checkBytes(raw); err != nil {
 		return nil, err
 	}
@@ -92,10 +92,10 @@ func (g *Guard) ParseURL(raw string) (*Target, error) {
 	return t, g.finish(t)
 }
 
-// trimPasted removes the whitespace and invisible characters that copying adds
+// TrimPasted removes the whitespace and invisible characters that copying adds
 // around a URL. A leading line break stays and is refused, as other parsers may
 // read only the first line.
-func trimPasted(raw string) string {
+func TrimPasted(raw string) string {
 	raw = strings.TrimRightFunc(raw, parse.IsBlank)
 	return strings.TrimLeftFunc(raw, func(r rune) bool { return r != '\n' && r != '\r' && parse.IsBlank(r) })
 }

@@ -18,9 +18,10 @@ const (
 	FormatDestinations     = 4
 	FormatTenantSuspension = 5
 	FormatRequestTransform = 6 // and the method DELETE
+	FormatCustomProfiles   = 7 // needed to store a profile, and so before any endpoint has one
 
 	// NewestFormat is the newest format that this release reads.
-	NewestFormat = FormatRequestTransform
+	NewestFormat = FormatCustomProfiles
 )
 
 // The portal features that settings belong to.

@@ -5,6 +5,7 @@ package endpointstate
 
 import (
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -18,6 +19,7 @@ const (
 	Disabled          // by a person, by its failures, or by the end of its session or sentinel
 	Suspended         // its tenant or partner is suspended
 	Paused            // by a person
+	NoProfile         // its custom profile is missing
 	Recovering        // a background replay is putting older events into its ordered queue
 )
 
@@ -31,6 +33,7 @@ type Facts struct {
 	Suspended      bool
 	Pulled         bool // its events wait in an inbox
 	Profile        string
+	ProfileMissing bool
 }
 
 // State is the result of Decide.
@@ -72,6 +75,9 @@ func Decide(f Facts) State {
 	if f.Paused {
 		s.reasons |= Paused
 	}
+	if f.ProfileMissing && !f.Deleted {
+		s.reasons |= NoProfile
+	}
 	if f.Recovering {
 		s.reasons |= Recovering
 	}
@@ -93,6 +99,7 @@ func OfSuspended(e *surehook.Endpoint, suspended bool) State {
 		Suspended:      suspended,
 		Pulled:         e.Pulled(),
 		Profile:        e.Profile,
+		ProfileMissing: profiles.Missing(e),
 	})
 }
 

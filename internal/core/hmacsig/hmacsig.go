@@ -1,5 +1,5 @@
-// Package hmacsig defines the configurable HMAC signatures that Surehook sends as an
-// endpoint's secondary signature and accepts from inbound webhooks.
+// Package hmacsig defines the configurable HMAC signatures that Surehook sends, for custom
+// profiles and as an endpoint's secondary signature, and accepts from inbound webhooks.
 package hmacsig
 
 import (
@@ -63,18 +63,27 @@ func Normalize(s *surehook.SecondarySignature, path string) error {
 		return nil
 	}
 	s.Algorithm, s.Encoding = cmp.Or(s.Algorithm, "sha256"), cmp.Or(s.Encoding, "hex")
-	switch {
-	case algorithms[s.Algorithm] == nil:
-		return surehook.Invalid(path+"algorithm", "must be sha256, sha1 or sha512")
-	case encodings[s.Encoding] == nil:
-		return surehook.Invalid(path+"encoding", "must be hex or base64")
-	case strings.HasPrefix(s.Prefix, " "):
+	if err := CheckHash(path, s.Algorithm, s.Encoding); err != nil {
+		return err
+	}
+	if strings.HasPrefix(s.Prefix, " ") {
 		return surehook.Invalid(path+"prefix", "must not start with a space")
 	}
 	if s.TimestampHeader != "" {
 		s.Content = cmp.Or(s.Content, timestampPlaceholder+":"+bodyPlaceholder)
 	}
 	return cmp.Or(credential.CheckText(path+"prefix", s.Prefix, 64), checkTimestampHeader(s, path+"timestamp_header"), checkContent(s.Content, path+"content"))
+}
+
+// CheckHash validates the arguments of Digest. Errors name the fields with the prefix path.
+func CheckHash(path, algorithm, encoding string) error {
+	switch {
+	case algorithms[algorithm] == nil:
+		return surehook.Invalid(path+"algorithm", "must be sha256, sha1 or sha512")
+	case encodings[encoding] == nil:
+		return surehook.Invalid(path+"encoding", "must be hex or base64")
+	}
+	return nil
 }
 
 func checkTimestampHeader(s *surehook.SecondarySignature, path string) error {
@@ -131,14 +140,19 @@ func Sign(s *surehook.SecondarySignature, at time.Time, body []byte) (prefix, di
 	if !isPreset {
 		format = *s
 	}
-	mac := hmac.New(algorithms[format.Algorithm], []byte(s.Secret))
 	timestamp := Timestamp(at)
 	if s.Format == "stripe" {
 		format.Prefix = "t=" + timestamp + ",v1="
 	}
 	before, after, _ := strings.Cut(strings.ReplaceAll(format.Content, timestampPlaceholder, timestamp), bodyPlaceholder)
+	return format.Prefix, Digest(format.Algorithm, format.Encoding, []byte(s.Secret), before, body, after)
+}
+
+// Digest returns the encoded HMAC of a body between two texts.
+func Digest(algorithm, encoding string, key []byte, before string, body []byte, after string) string {
+	mac := hmac.New(algorithms[algorithm], key)
 	mac.Write([]byte(before))
 	mac.Write(body)
 	mac.Write([]byte(after))
-	return format.Prefix, encodings[format.Encoding](mac.Sum(nil))
+	return encodings[encoding](mac.Sum(nil))
 }

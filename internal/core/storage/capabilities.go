@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/profiles"
 )
 
 // Capabilities is what a store offers beyond surehook.Store. A built-in store has the
@@ -26,6 +27,7 @@ type Capabilities struct {
 	Deletion     Deletion
 	DueTimes     DueTimes
 	Mail         MailQueue
+	Profiles     Profiles
 	Recovery     Recovery
 	Schedule     Schedule
 	Sources      Sources
@@ -35,6 +37,8 @@ type Capabilities struct {
 	Credentials  *credential.Store
 	// EventTenants returns some of the tenants that have an event with an ID.
 	EventTenants func(ctx context.Context, id string, limit int) ([]string, error)
+	// ResolveProfile is set by the engine, for every store, because its options choose the default.
+	ResolveProfile func(ctx context.Context, name string) (profiles.Profile, error)
 	// ExtraAttempts reports whether Record honors surehook.Outcome.Extra.
 	ExtraAttempts bool
 

@@ -24,6 +24,7 @@ var tags = []*huma.Tag{
 	{Name: "Event types", Description: "Describe and validate events with the optional catalog."},
 	{Name: "Tenants", Description: "A tenant is one of your customers."},
 	{Name: "Portal", Description: "Let tenants manage and debug their own endpoints."},
+	{Name: "Profiles", Description: "A custom profile reproduces the requests of another sender."},
 	{Name: "Partners", Description: "A partner manages a group of tenants."},
 	{Name: "API keys", Description: "Control access to this API."},
 	{Name: "Pull", Description: "Fetch events from an inbox instead of receiving HTTP requests."},

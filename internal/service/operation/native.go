@@ -36,6 +36,16 @@ var (
 	WebhookStats         = declare(Spec{ID: "webhookStats", Access: read, Cost: Expensive})
 )
 
+// Operations on custom profiles.
+var (
+	PutProfile    = declare(Spec{ID: "putProfile", Access: managePlatform, Cost: Change, MayBeEmpty: profileInputs})
+	GetProfile    = declare(Spec{ID: "getProfile", Access: readPlatform, Cost: Lookup})
+	ListProfiles  = declare(Spec{ID: "listProfiles", Access: readPlatform, Cost: Lookup})
+	DeleteProfile = declare(Spec{ID: "deleteProfile", Access: managePlatform, Cost: Change})
+
+	profileInputs = []string{"signatures", "separator", "secret_prefix"}
+)
+
 // Operations on replays.
 var (
 	Replay       = declare(Spec{ID: "replay", Access: manage, Cost: Expensive})

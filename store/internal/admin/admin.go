@@ -74,9 +74,9 @@ type Tx interface {
 	// EndpointChanged is ConfigChanged for one or more locked endpoints, which get the same version.
 	EndpointChanged(keys ...int64) error
 
-	// AllowTenantSuspension fails while a registered node would ignore a tenant's suspension.
-	// After it succeeds, no such node can register.
-	AllowTenantSuspension() error
+	// RequireFormat fails while a registered node cannot read a data format, and would ignore
+	// the named feature. After it succeeds, no such node can register.
+	RequireFormat(format int, feature string) error
 
 	// Seal returns an endpoint with its credentials in their stored form.
 	Seal(e *surehook.Endpoint) (*surehook.Endpoint, error)

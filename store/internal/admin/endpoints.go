@@ -8,7 +8,7 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// endpoints reads endpoints with their secrets and sentinels, and decrypts their credentials.
+// endpoints reads endpoints with their secrets, sentinels and custom profiles, and decrypts their credentials.
 var endpoints = source[surehook.Endpoint]{
 	what: "endpoint",
 	from: `endpoints e LEFT JOIN surehook.endpoint_secrets s ON s.endpoint_key = e.key LEFT JOIN surehook.sentinels n ON n.endpoint_key = e.key`,
@@ -26,6 +26,7 @@ var endpoints = source[surehook.Endpoint]{
 		}
 		tx.Unseal(e)
 	},
+	join: attachProfiles,
 }
 
 // EndpointByKey reads an endpoint, even a deleted one.

@@ -191,6 +191,9 @@ func putEndpoint(tx Tx, e *surehook.Endpoint) error {
 	if err := claimEndpointUID(tx, e); err != nil {
 		return err
 	}
+	if err := holdProfile(tx, e); err != nil {
+		return err
+	}
 	e, err := tx.Seal(e)
 	if err != nil {
 		return err

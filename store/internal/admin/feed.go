@@ -18,7 +18,22 @@ func (f feed) Endpoints(ctx context.Context, visit func([]*surehook.Endpoint)) e
 }
 
 func (f feed) Changes(ctx context.Context, since int64, visit func([]*surehook.Endpoint)) (int64, error) {
-	return f.pager(visit).changedSince(ctx, since)
+	pager := f.pager(visit)
+	version, err := pager.changedSince(ctx, since)
+	if err != nil || version <= since {
+		return version, err
+	}
+	// An endpoint also changes with its custom profile, although its row does not.
+	changed, err := profileRows.list(ctx, f.db, `WHERE changed > $1 AND changed <= $2`, since, version)
+	if err != nil {
+		return 0, err
+	}
+	for _, p := range changed {
+		if err := pager.byKey(ctx, `e.profile = $3 AND e.deleted = false`, p.Name); err != nil {
+			return 0, err
+		}
+	}
+	return version, nil
 }
 
 func (f feed) pager(visit func([]*surehook.Endpoint)) endpointPager {

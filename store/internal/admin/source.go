@@ -11,7 +11,8 @@ type source[T any] struct {
 	what    string // names a T in errors
 	from    string // a table without its schema, and any joins
 	columns func(*T) columns
-	finish  func(Tx, *T) // optional; completes a scanned value
+	finish  func(Tx, *T)         // optional; completes a scanned value
+	join    func(Tx, []*T) error // optional; completes all values with further queries
 }
 
 // query runs a complete statement that returns the source's columns.
@@ -34,6 +35,9 @@ func (s source[T]) scan(tx Tx, query func(dest []any, visit func()) error) ([]*T
 		}
 		scanned, out = blank, append(out, &v)
 	})
+	if err == nil && s.join != nil {
+		err = s.join(tx, out)
+	}
 	return out, err
 }
 

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/endpointsettings"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -40,7 +41,7 @@ func recordSuspension(tx Tx, t *surehook.Tenant) error {
 		return err
 	}
 	if t.IsSuspended() {
-		err = tx.AllowTenantSuspension()
+		err = tx.RequireFormat(endpointsettings.FormatTenantSuspension, "a tenant's suspension")
 	} else {
 		// The tenant could not keep its pull sessions alive, so their idle time starts now.
 		_, err = tx.Exec(`UPDATE surehook.pull_sessions SET seen_at = $2 WHERE tenant = $1 AND ended_at = 0 AND seen_at < $2`, t.ID, now)

@@ -10,8 +10,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/attemptlog"
-	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/wire"
 )
 
 // flagBatch marks a request record that ends with a batchName. Its checksum is that of
@@ -72,32 +72,28 @@ func Alone(e *surehook.Endpoint, ev *surehook.Event, body []byte) []byte {
 }
 
 // batchFields lists the header fields of a batch, which has none that describe an event.
-func (r *Route) batchFields(name *batchName, a *surehook.Attempt, signature string) []egress.Field {
-	plain := *r
-	plain.profile.AttemptHeader = ""
-	plain.profile.TimeHeader = ""
-	plain.profile.TypeHeader = ""
-	h := plain.fields(&surehook.Event{ID: name.id()}, a, signature, false)
+func (r *Route) batchFields(name *batchName, a *surehook.Attempt, body []byte) ([]egress.Field, wire.Signatures) {
+	h, signatures := r.builder.Build(&wire.Request{ID: name.id(), Time: a.CreatedAt, Test: r.test, Body: body}, r.keys)
 	for i := range h {
-		if h[i].Name == "Content-Type" && h[i].Value == "application/cloudevents+json" {
+		if h[i].Name == "Content-Type" && h[i].Value == wire.CloudEventType {
 			h[i].Value = "application/json"
 			if r.sendsCloudEvents() {
-				h[i].Value = "application/cloudevents-batch+json"
+				h[i].Value = wire.CloudEventBatchType
 			}
 		}
 	}
-	return append(h, egress.Field{Name: surehook.BatchSizeHeader, Value: strconv.Itoa(name.size())})
+	return append(h, egress.Field{Name: surehook.BatchSizeHeader, Value: strconv.Itoa(name.size())}), signatures
 }
 
 // requestBatch sends a batch. a is the attempt of its first event.
 func (s *Sender) requestBatch(ctx context.Context, r *Route, a *surehook.Attempt, params Params) egress.Result {
 	b := params.Batch
-	signature := r.signer.Sign(b.name.id(), a.CreatedAt.Unix(), b.array)
+	h, signatures := r.batchFields(&b.name, a, b.array)
 	a.RequestRecord = b.record(0)
-	res := s.exchange(ctx, r, a, r.newRequest(r.batchFields(&b.name, a, signature), b.array, params))
+	res := s.exchange(ctx, r, a, r.newRequest(h, b.array, params))
 	a.Code = res.Code
 	if b.Len() == 1 {
-		r.recordResponse(a, &res, signature)
+		r.recordResponse(a, &res, signatures)
 		return res
 	}
 	// The response could quote any of the events, and no attempt may keep another event's data.
@@ -114,7 +110,8 @@ func (r *Route) describeBatch(sent *surehook.SentRequest, name *batchName, ev *s
 	sent.BatchSize = name.size()
 	sent.SingleID = alone.name.id()
 	sent.Headers = nil
-	for _, f := range r.batchFields(name, a, credential.Hidden) {
+	header, _ := r.batchFields(name, a, nil)
+	for _, f := range header {
 		sent.Headers = append(sent.Headers, surehook.Header(f))
 	}
 }

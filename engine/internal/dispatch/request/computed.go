@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/wire"
 )
 
 // CheckComputed returns why the value of a request transform cannot be added to an
@@ -56,7 +57,7 @@ func shadowsQuery(endpointURL, name string) bool {
 
 func (r *Route) checkComputedHeaders(headers []expr.Pair) error {
 	var own, seen []string
-	for name := range r.customHeaders() {
+	for name := range wire.OwnHeaders(r.Endpoint) {
 		own = append(own, accept.FoldHeader(name))
 	}
 	size := 0
@@ -71,6 +72,8 @@ func (r *Route) checkComputedHeaders(headers []expr.Pair) error {
 			problem = "is not a valid header name"
 		case accept.ReservedForEvents(name):
 			problem = "is reserved"
+		case r.profile.Reserves(name):
+			problem = "is already set by the profile"
 		case slices.Contains(own, name):
 			problem = "is already set by the endpoint"
 		case slices.Contains(seen, name):
@@ -106,13 +109,15 @@ func extendURL(base string, parts *expr.RequestParts) string {
 // percentEncode leaves only the unreserved characters of RFC 3986.
 func percentEncode(s string) string { return strings.ReplaceAll(url.QueryEscape(s), "+", "%20") }
 
-// addComputed adds the checked value of a request transform to the route of one attempt.
-func (r *Route) addComputed(parts *expr.RequestParts) {
-	r.computed = parts
-	r.header = slices.Clip(r.header) // other attempts share the array
-	for _, h := range parts.Headers {
-		r.header = append(r.header, egress.Field{Name: h.Name, Value: strings.Trim(h.Value, " ")})
+// computedFields returns the headers that a request transform adds to one attempt.
+func (r *Route) computedFields() (fields []egress.Field) {
+	if r.computed == nil {
+		return nil
 	}
+	for _, h := range r.computed.Headers {
+		fields = append(fields, egress.Field{Name: h.Name, Value: strings.Trim(h.Value, " ")})
+	}
+	return fields
 }
 
 // targetOf returns the URL of an attempt. A computed one passes the guard like any other.

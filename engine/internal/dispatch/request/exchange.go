@@ -2,13 +2,14 @@ package request
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/auth"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/profiles"
+	"github.com/surehook/surehook/internal/core/wire"
 )
 
 // compileAuth decrypts the endpoint's credentials, if it has any.
@@ -18,7 +19,9 @@ func (s *Sender) compileAuth(r *Route) {
 	}
 	plain, err := credential.OpenSecrets(s.opt.Keyring, r.Endpoint)
 	if err == nil {
-		plain = r.effectiveCredentials(plain)
+		if !wire.SendsBasicAuth(r.Endpoint) {
+			plain.BasicAuth = nil
+		}
 		r.auth, err = auth.NewSender(s.opt.Client, plain, s.tokens.For(r.Key, plain, s.opt.Now), s.userAgent(r))
 	}
 	if err != nil {
@@ -26,21 +29,11 @@ func (s *Sender) compileAuth(r *Route) {
 		s.opt.Logger.Error("cannot load an endpoint's credentials", "webhook_id", r.ID, "error", err)
 		return
 	}
-	r.auth.SuccessStatuses = r.SuccessStatuses
+	r.keys.Secondary = plain.SecondarySignature
+	r.auth.SuccessStatuses = profiles.SuccessStatuses(r.Endpoint)
 	if plain.Destination != nil {
 		r.auth.UseDestination(s.opt.AWS, r.Endpoint)
 	}
-}
-
-// customHeaders returns the endpoint's headers, with placeholders for those that
-// auth.Sender fills in. Attempt details therefore show both kinds masked.
-func (r *Route) customHeaders() map[string]string {
-	if r.Credentials == (surehook.Credentials{}) {
-		return r.Headers
-	}
-	headers := auth.Placeholders(r.effectiveCredentials(r.Credentials))
-	maps.Copy(headers, r.Headers)
-	return headers
 }
 
 // exchange sends a request with the endpoint's credentials and applies its extra
@@ -63,5 +56,5 @@ func (s *Sender) exchange(ctx context.Context, r *Route, a *surehook.Attempt, re
 }
 
 func (r *Route) extraSuccess(status int) bool {
-	return status >= 300 && slices.Contains(r.SuccessStatuses, status)
+	return status >= 300 && slices.Contains(profiles.SuccessStatuses(r.Endpoint), status)
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/messagelog"
 )
 
@@ -42,16 +41,4 @@ func (r *Route) enveloped(p *Parcel) []byte {
 		return messagelog.Payload(p.event)
 	}
 	return p.body(r.envelope, p.event.WebhookID(r.Scope()))
-}
-
-// setContentType applies a message's own content type.
-func (r *Route) setContentType(h []egress.Field, ev *surehook.Event) {
-	if !r.verbatim(ev) || ev.Message.ContentType == "" {
-		return
-	}
-	for i := range h {
-		if strings.EqualFold(h[i].Name, "Content-Type") {
-			h[i].Value = ev.Message.ContentType
-		}
-	}
 }

@@ -13,9 +13,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/wire"
 	"github.com/surehook/surehook/profile"
-	"github.com/surehook/surehook/signing"
 )
 
 const (
@@ -25,16 +24,13 @@ const (
 
 func wolfRoute(t *testing.T, env surehook.Envelope) *Route {
 	t.Helper()
-	key, err := signing.RawSecret([]byte(wolfSecret))
-	if err != nil {
+	r := describe(&surehook.Endpoint{Profile: profile.PurpleWolf.Name, Envelope: env})
+	var err error
+	if r.keys, err = wire.ParseKeys(&r.profile, wolfSecret); err != nil {
 		t.Fatal(err)
 	}
-	signer, err := signing.NewPurpleWolf(key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &Route{Endpoint: &surehook.Endpoint{}, profile: profile.PurpleWolf, envelope: env, signer: signer,
-		header: []egress.Field{{Name: "Content-Type", Value: "application/json"}, {Name: "User-Agent", Value: profile.PurpleWolf.Agent("0.1.0")}}}
+	r.builder = wire.NewBuilder(r.Endpoint, &r.profile, r.profile.Agent("0.1.0"))
+	return r
 }
 
 // onWire is one request of the profile as it goes out.
@@ -45,7 +41,11 @@ func onWire(t *testing.T, env surehook.Envelope, ev *surehook.Event, number int)
 		CreatedAt: time.Date(2026, 5, 25, 17, 30, 2, 123456789, time.UTC).Add(time.Duration(number-1) * 1500 * time.Millisecond)}
 	body := r.body(&Parcel{event: ev}, a)
 	var b strings.Builder
-	for _, f := range r.fields(ev, a, r.sign(ev, a, body), false) {
+	header, _ := r.fields(ev, a, body, false)
+	for _, f := range header {
+		if f.Name == "Accept" { // the relay's specification does not list it
+			continue
+		}
 		fmt.Fprintf(&b, "%s: %s\n", f.Name, f.Value)
 	}
 	fmt.Fprintf(&b, "\n%s\n", body)

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/signing"
 )
 
@@ -216,12 +217,12 @@ func TestBodiesAreRenderedOnce(t *testing.T) {
 func TestReservedHeaders(t *testing.T) {
 	for _, name := range []string{"Webhook-Signature", "webhook-ID", " idempotency-key ", "HOST", "Content-Length", "Transfer-Encoding", "traceparent",
 		"Surehook-Attempt", "X-PurpleWolf-Signature", "Connection", "Content-Encoding", "TE", "Trailer", "Upgrade", "Expect"} {
-		if !ReservedHeader(name) {
+		if !accept.ReservedHeader(name) {
 			t.Errorf("%q isn't reserved", name)
 		}
 	}
 	for _, name := range []string{"Authorization", "Content-Type", "User-Agent", "Accept", "X-Webhook", "X-Surehook"} {
-		if ReservedHeader(name) {
+		if accept.ReservedHeader(name) {
 			t.Errorf("%q is reserved", name)
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/surehook/surehook"
@@ -16,6 +15,9 @@ import (
 	"github.com/surehook/surehook/internal/core/destination"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/hmacsig"
+	"github.com/surehook/surehook/internal/core/profiles"
+	"github.com/surehook/surehook/internal/core/wire"
 )
 
 // Attempt.RequestRecord holds the parts of a request that cannot be derived from the
@@ -23,7 +25,7 @@ import (
 // below, separated by newlines. It contains no credentials and no signature.
 const (
 	fieldURL      = iota // masked
-	fieldProfile         // empty for standard
+	fieldProfile         // empty for standard; see recordedProfile
 	fieldEnvelope        // empty for standard
 	fieldUserAgent
 	fieldHeaderNames // of the custom headers, separated by spaces
@@ -52,8 +54,6 @@ const (
 	flagComputed
 )
 
-var testHeader = egress.Field{Name: "webhook-test", Value: "true"}
-
 // snapshot encodes the part of the record that all of a route's attempts share.
 func (s *Sender) snapshot(r *Route) string {
 	var flags byte
@@ -72,9 +72,12 @@ func (s *Sender) snapshot(r *Route) string {
 	if s.opt.CarryTrace {
 		flags |= flagTraceparent
 	}
-	fields := [recordFields]string{fieldURL: credential.MaskURL(r.URL), fieldProfile: omitStandard(r.Profile),
+	fields := [recordFields]string{fieldURL: credential.MaskURL(r.URL), fieldProfile: r.recordedProfile(),
 		fieldEnvelope: omitStandard(string(r.Envelope)), fieldUserAgent: s.userAgent(r),
-		fieldHeaderNames: strings.Join(slices.Sorted(maps.Keys(r.customHeaders())), " "), fieldMethod: r.Method}
+		fieldHeaderNames: strings.Join(slices.Sorted(maps.Keys(wire.OwnHeaders(r.Endpoint))), " "), fieldMethod: r.Method}
+	if r.profile.Definition != nil {
+		fields[fieldEnvelope] = omitStandard(string(r.envelope))
+	}
 	if contentType := bodyformat.ContentType(r.Endpoint); recordable(contentType) {
 		fields[fieldContentType] = contentType
 	}
@@ -96,6 +99,41 @@ func (s *Sender) snapshot(r *Route) string {
 	return string([]byte{flags}) + strings.Join(used, "\n")
 }
 
+// formatMarker starts the recorded profile of an attempt with a custom one.
+const formatMarker = "@"
+
+// recordedProfile returns a built-in profile's name. A custom profile can be replaced, so it is
+// recorded as the ID of its wire format, and then the endpoint's uid if requests carry that.
+func (r *Route) recordedProfile() string {
+	if r.profile.Definition == nil {
+		return omitStandard(r.Profile)
+	}
+	recorded := formatMarker + profiles.FormatID(r.profile.Definition)
+	if r.profile.Uses(profiles.Endpoint) {
+		recorded += " " + r.UID
+	}
+	return recorded
+}
+
+// FormatID returns the profiles.FormatID of an attempt's custom profile, or "" if it had none.
+func FormatID(a *surehook.Attempt) string {
+	_, _, fields, _ := parseRecord(a)
+	name, _, _ := strings.Cut(fields[fieldProfile], " ")
+	if id, ok := strings.CutPrefix(name, formatMarker); ok {
+		return id
+	}
+	return ""
+}
+
+func parseRecord(a *surehook.Attempt) (flags byte, batch *batchName, fields [recordFields]string, ok bool) {
+	record, batch := cutBatchName(a.RequestRecord)
+	if len(record) <= crc32.Size {
+		return 0, nil, fields, false
+	}
+	n := copy(fields[:], strings.Split(string(record[crc32.Size+1:]), "\n"))
+	return record[crc32.Size], batch, fields, n >= requiredFields
+}
+
 // recordable also excludes a value that could not be decrypted.
 func recordable(contentType string) bool {
 	return len(contentType) <= maxRecordedContentType && egress.ValidHeader("Content-Type", contentType)
@@ -110,7 +148,7 @@ func omitStandard(name string) string {
 
 // MarkTest makes the route send and record a test of the given event type.
 func (r *Route) MarkTest(eventType string) {
-	r.header = append(r.header, testHeader)
+	r.test = true
 	if r.snapshot != "" { // a route that cannot send has none
 		fields := strings.Split(r.snapshot[1:], "\n")
 		fields[fieldTestType] = eventType
@@ -126,47 +164,26 @@ func (r *Route) requestRecord(body []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(record, crc32.ChecksumIEEE(body)), r.snapshot...)
 }
 
-// SentRequest rebuilds an attempt's request from its record and its event. It returns
-// nil if the attempt has no record. transformed is the result of the endpoint's
-// current transform, or nil. The values of a request transform are left out.
-func SentRequest(a *surehook.Attempt, stored *surehook.Event, transformed []byte) *surehook.SentRequest {
-	return Rebuild(a, stored, expr.Plan{Body: transformed})
-}
-
-// Rebuild is SentRequest with the results of both transforms. plan.Request must be nil
-// unless it comes from the expression that the attempt used; see ComputedBy.
-func Rebuild(a *surehook.Attempt, stored *surehook.Event, plan expr.Plan) *surehook.SentRequest {
-	record, batch := cutBatchName(a.RequestRecord)
-	if len(record) <= crc32.Size {
-		return nil
-	}
-	flags := record[crc32.Size]
-	var fields [recordFields]string
-	if copy(fields[:], strings.Split(string(record[crc32.Size+1:]), "\n")) < requiredFields {
+// Rebuild returns an attempt's request from its record and its event, or nil if it has no record.
+// plan has the results of the endpoint's current transforms. plan.Request must be nil unless it
+// comes from the expression that the attempt used; see ComputedBy. format is the wire format that
+// FormatID names. If that is needed and nil, the request lacks the profile's headers.
+func Rebuild(a *surehook.Attempt, stored *surehook.Event, plan expr.Plan, format *surehook.ProfileDefinition) *surehook.SentRequest {
+	flags, batch, fields, ok := parseRecord(a)
+	if !ok {
 		return nil
 	}
 	event := *stored
 	event.Type = cmp.Or(fields[fieldTestType], event.Type)
-	e := &surehook.Endpoint{ID: a.EndpointID, Profile: fields[fieldProfile], Headers: map[string]string{},
-		Envelope: cmp.Or(surehook.Envelope(fields[fieldEnvelope]), surehook.EnvelopeStandard)}
+	e := recordedEndpoint(a, flags, &fields)
+	e.ProfileDefinition = format
 	if flags&flagTenantScope != 0 {
 		e.Tenant = event.Tenant
 	}
-	for name := range strings.FieldsSeq(fields[fieldHeaderNames]) {
-		switch {
-		case strings.EqualFold(name, "Content-Type"):
-			e.Headers[name] = cmp.Or(fields[fieldContentType], credential.Hidden)
-		case name == fields[fieldTimestampHeader]:
-			e.Headers[name] = strconv.FormatInt(a.CreatedAt.Unix(), 10)
-		default:
-			e.Headers[name] = credential.Hidden
-		}
-	}
-	if flags&flagTransformed != 0 {
-		e.Transform = credential.Hidden
-	}
 	r := describe(e)
 	r.transformed = plan.Body
+	r.computed = plan.Request
+	r.test = a.Test
 	if flags&flagTenantHeader == 0 {
 		r.profile.TenantHeader = "" // earlier releases did not send it
 	}
@@ -176,21 +193,18 @@ func Rebuild(a *surehook.Attempt, stored *surehook.Event, plan expr.Plan) *sureh
 	if r.profile.BareIDs {
 		r.verbatimIDs = sentVerbatimIDs(*r, &event, a)
 	}
-	r.header = r.staticHeader(fields[fieldUserAgent])
-	sent := &surehook.SentRequest{Method: cmp.Or(fields[fieldMethod], http.MethodPost), URL: fields[fieldURL], EventType: event.Type}
+	r.builder = wire.NewBuilder(e, &r.profile, fields[fieldUserAgent])
+	sent := &surehook.SentRequest{Method: cmp.Or(e.Method, http.MethodPost), URL: e.URL, EventType: event.Type}
 	if plan.Request != nil {
-		r.addComputed(plan.Request)
 		sent.URL = extendURL(sent.URL, plan.Request)
 	} else {
 		sent.Incomplete = flags&flagComputed != 0
 	}
+	sent.Incomplete = sent.Incomplete || profiles.Missing(e)
 	if event.Erased || sent.Incomplete { // the missing values may have replaced forwarded headers
 		event.Headers = nil
 	}
-	if a.Test {
-		r.header = append(r.header, testHeader)
-	}
-	header := r.fields(&event, a, credential.Hidden, flags&flagTraceparent != 0)
+	header, _ := r.fields(&event, a, nil, flags&flagTraceparent != 0)
 	for _, f := range header {
 		sent.Headers = append(sent.Headers, surehook.Header(f))
 	}
@@ -206,7 +220,28 @@ func Rebuild(a *surehook.Attempt, stored *surehook.Event, plan expr.Plan) *sureh
 	return sent
 }
 
-// Preview returns the request of an attempt that is not made, as SentRequest
+// recordedEndpoint returns the settings that an attempt recorded, with its credentials hidden.
+func recordedEndpoint(a *surehook.Attempt, flags byte, fields *[recordFields]string) *surehook.Endpoint {
+	e := &surehook.Endpoint{ID: a.EndpointID, URL: fields[fieldURL], Method: fields[fieldMethod], Headers: map[string]string{},
+		Envelope: cmp.Or(surehook.Envelope(fields[fieldEnvelope]), surehook.EnvelopeStandard)}
+	e.Profile, e.UID, _ = strings.Cut(fields[fieldProfile], " ")
+	for name := range strings.FieldsSeq(fields[fieldHeaderNames]) {
+		switch {
+		case strings.EqualFold(name, "Content-Type"):
+			e.Headers[name] = cmp.Or(fields[fieldContentType], credential.Hidden)
+		case name == fields[fieldTimestampHeader]:
+			e.Headers[name] = hmacsig.Timestamp(a.CreatedAt)
+		default:
+			e.Headers[name] = credential.Hidden
+		}
+	}
+	if flags&flagTransformed != 0 {
+		e.Transform = credential.Hidden
+	}
+	return e
+}
+
+// Preview returns the request of an attempt that is not made, as Rebuild
 // would show it afterwards, without the body. computed may be nil.
 func (s *Sender) Preview(e *surehook.Endpoint, ev *surehook.Event, a surehook.Attempt, computed *expr.RequestParts) *surehook.SentRequest {
 	r := describe(e)
@@ -216,7 +251,20 @@ func (s *Sender) Preview(e *surehook.Endpoint, ev *surehook.Event, a surehook.At
 	if e.Batch.Enabled() {
 		a.RequestRecord = r.batchOfOne(ev, nil).record(0)
 	}
-	return Rebuild(&a, ev, expr.Plan{Request: computed})
+	return Rebuild(&a, ev, expr.Plan{Request: computed}, e.ProfileDefinition)
+}
+
+// Example returns the whole request of an attempt that is not made, signed with the given keys.
+func (s *Sender) Example(e *surehook.Endpoint, ev *surehook.Event, a *surehook.Attempt, keys *wire.Keys) *surehook.SentRequest {
+	r := describe(e)
+	r.builder = wire.NewBuilder(e, &r.profile, s.userAgent(r))
+	r.keys = keys
+	sent := &surehook.SentRequest{Method: cmp.Or(e.Method, http.MethodPost), URL: e.URL, EventType: ev.Type, Body: r.body(&Parcel{event: ev}, a)}
+	header, _ := r.fields(ev, a, sent.Body, false)
+	for _, f := range header {
+		sent.Headers = append(sent.Headers, surehook.Header(f))
+	}
+	return sent
 }
 
 // sentBody reports whether body is the one that an attempt with a record sent.

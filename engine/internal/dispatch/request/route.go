@@ -3,9 +3,6 @@ package request
 import (
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -13,7 +10,9 @@ import (
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/core/seal"
+	"github.com/surehook/surehook/internal/core/wire"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"
 )
@@ -27,13 +26,14 @@ const secretTTL = 50 * time.Second
 // reason. A Route is safe for concurrent use.
 type Route struct {
 	*surehook.Endpoint
-	profile     profile.Profile
+	profile     profiles.Profile
 	envelope    surehook.Envelope // of the body: the endpoint's, or the profile's own
 	timeout     time.Duration
 	target      *egress.Target
-	signer      *signing.Signer
-	auth        *auth.Sender       // nil without credentials
-	header      []egress.Field     // the same on every request
+	builder     *wire.Builder
+	keys        *wire.Keys   // nil in a route that only shows requests
+	auth        *auth.Sender // nil without credentials
+	test        bool
 	snapshot    string             // see requestRecord
 	transformed []byte             // the body, in the route of one attempt; see With
 	computed    *expr.RequestParts // the request transform's value, likewise
@@ -46,7 +46,8 @@ type Route struct {
 
 // describe returns a route that can render requests, but not sign or send them.
 func describe(e *surehook.Endpoint) *Route {
-	return &Route{Endpoint: e, profile: Profile(e), envelope: Envelope(e)}
+	p := profiles.Of(e)
+	return &Route{Endpoint: e, profile: p, envelope: p.EnvelopeOf(e)}
 }
 
 // Expired reports whether the route must be compiled again before it is used.
@@ -74,7 +75,7 @@ func (r *Route) With(plan expr.Plan) *Route {
 		if err := CheckComputed(r.Endpoint, plan.Request); err != nil {
 			plan = expr.RequestFailure(err)
 		} else {
-			planned.addComputed(plan.Request)
+			planned.computed = plan.Request
 		}
 	}
 	if plan.Code != surehook.OK {
@@ -84,22 +85,11 @@ func (r *Route) With(plan expr.Plan) *Route {
 	return &planned
 }
 
-// Profile returns an endpoint's profile, which is the standard one if the name is unknown.
-func Profile(e *surehook.Endpoint) profile.Profile {
-	if p, ok := profile.ByName(e.Profile); ok {
-		return p
-	}
-	return profile.Standard
-}
+// Profile returns the rules of an endpoint's profile.
+func Profile(e *surehook.Endpoint) profile.Profile { return profiles.Of(e).Profile }
 
-// Envelope gives the one that an endpoint's bodies have: its own, or the one that its
-// profile sends for the standard one.
-func Envelope(e *surehook.Endpoint) surehook.Envelope {
-	if own := Profile(e).Envelope; own != "" && (e.Envelope == "" || e.Envelope == surehook.EnvelopeStandard) {
-		return own
-	}
-	return e.Envelope
-}
+// Envelope returns the envelope of an endpoint's bodies.
+func Envelope(e *surehook.Endpoint) surehook.Envelope { return describe(e).envelope }
 
 // Compile returns the route of an endpoint whose requests may take this long.
 func (s *Sender) Compile(e *surehook.Endpoint, timeout time.Duration) *Route {
@@ -108,6 +98,11 @@ func (s *Sender) Compile(e *surehook.Endpoint, timeout time.Duration) *Route {
 	r.expires = s.opt.Now().Add(secretTTL)
 	if e.Deleted || e.Pulled() {
 		return r // nothing is sent
+	}
+	if profiles.Missing(e) { // its deliveries are held; this keeps any other caller from sending unsigned
+		r.broken = surehook.SecretUnavailable
+		r.reason = "the profile " + e.Profile + " does not exist; create it again"
+		return r
 	}
 	if len(credential.Ciphertexts(e)) > 0 {
 		r.broken, r.reason = surehook.SecretUnavailable, "the endpoint's URL or headers cannot be decrypted: restore the master key, or set them again"
@@ -119,34 +114,16 @@ func (s *Sender) Compile(e *surehook.Endpoint, timeout time.Duration) *Route {
 		r.broken, r.reason = surehook.InvalidURL, err.Error()
 		return r
 	}
-	if r.signer, err = s.signer(r); err != nil {
+	if r.keys, err = s.keys(r); err != nil {
 		r.broken, r.reason = surehook.SecretUnavailable, err.Error()
 		s.opt.Logger.Error("cannot decrypt an endpoint's secret; its attempts fail until you rotate the secret or restore the master key",
 			"webhook_id", e.ID, "error", err)
 	}
-	r.header, r.snapshot, r.redactor = r.staticHeader(s.userAgent(r)), s.snapshot(r), credential.NewRedactor(e.URL, e.Headers)
+	r.builder = wire.NewBuilder(e, &r.profile, s.userAgent(r))
+	r.snapshot = s.snapshot(r)
+	r.redactor = credential.NewRedactor(e.URL, e.Headers, r.keys.Texts()...)
 	s.compileAuth(r)
 	return r
-}
-
-// staticHeader lists the fields that don't change between attempts. The endpoint's
-// own come last and replace defaults. One that is no valid field stays: egress
-// refuses the request with that reason, where a request without it would be
-// missing something that nobody knows of.
-func (r *Route) staticHeader(userAgent string) []egress.Field {
-	content := "application/json"
-	if r.Envelope == surehook.EnvelopeCloudEvents {
-		content = "application/cloudevents+json"
-	}
-	h := []egress.Field{{Name: "Content-Type", Value: content}, {Name: "User-Agent", Value: userAgent}, {Name: "Accept", Value: "*/*"}}
-	custom := r.customHeaders()
-	for _, name := range slices.Sorted(maps.Keys(custom)) {
-		if r.sendsHeader(name) {
-			h = slices.DeleteFunc(h, func(f egress.Field) bool { return strings.EqualFold(f.Name, name) })
-			h = append(h, egress.Field{Name: name, Value: custom[name]})
-		}
-	}
-	return h
 }
 
 // userAgent is the operator's where one is set, else the profile's.
@@ -157,15 +134,12 @@ func (s *Sender) userAgent(r *Route) string {
 	return r.profile.Agent(s.opt.Version)
 }
 
-// signer unseals the endpoint's secrets: the current one, then the previous
+// keys unseals the endpoint's secrets: the current one, then the previous
 // while the overlap lasts.
-func (s *Sender) signer(r *Route) (*signing.Signer, error) {
+func (s *Sender) keys(r *Route) (*wire.Keys, error) {
 	current, err := s.key(r, seal.CurrentColumn, r.Secrets.Current, r.Signature)
 	if err != nil {
 		return nil, err
-	}
-	if r.profile.Scheme == profile.PurpleWolfHMAC {
-		return signing.NewPurpleWolf(current.(signing.Secret))
 	}
 	keys := []signing.Key{current}
 	if left := r.Secrets.PreviousUntil.Sub(s.opt.Now()); r.Secrets.Previous != "" && left > 0 {
@@ -189,7 +163,7 @@ func (s *Sender) signer(r *Route) (*signing.Signer, error) {
 			r.expires = now.Add(old.Until.Sub(now)) // keeps the monotonic reading
 		}
 	}
-	return signing.NewSvixSigner(keys...) // an endpoint keeps its keys when it leaves that profile
+	return wire.NewKeys(&r.profile, keys...)
 }
 
 func (s *Sender) key(r *Route, column, sealed, signature string) (signing.Key, error) {
@@ -200,10 +174,7 @@ func (s *Sender) key(r *Route, column, sealed, signature string) (signing.Key, e
 	if err != nil {
 		return nil, fmt.Errorf("decrypting: %w", err)
 	}
-	switch {
-	case r.profile.Scheme == profile.PurpleWolfHMAC:
-		return signing.RawSecret(raw)
-	case signature == "v1a":
+	if signature == "v1a" && !r.profile.TextSecret() {
 		return signing.PrivateKeyFromBytes(raw)
 	}
 	return signing.RawSecret(raw) // the signer checks its length

@@ -15,9 +15,9 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/auth"
 	"github.com/surehook/surehook/internal/core/attemptlog"
-	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/wire"
 )
 
 // ErasedReason is the error of an attempt at an erased event.
@@ -128,8 +128,7 @@ func (s *Sender) request(ctx context.Context, r *Route, p *Parcel, a *surehook.A
 		failure := expr.RequestFailure(err)
 		return egress.Result{Code: failure.Code, Err: failure.Reason}
 	}
-	signature := r.sign(p.event, a, body)
-	h := r.fields(p.event, a, signature, s.opt.CarryTrace)
+	h, signatures := r.fields(p.event, a, body, s.opt.CarryTrace)
 	a.RequestRecord = r.requestRecord(body)
 	req := r.newRequest(h, body, params)
 	req.Target = target
@@ -140,7 +139,7 @@ func (s *Sender) request(ctx context.Context, r *Route, p *Parcel, a *surehook.A
 		res = s.sendToDestination(ctx, r, p.event, a, req)
 	}
 	a.Code = res.Code
-	r.recordResponse(a, &res, signature)
+	r.recordResponse(a, &res, signatures)
 	if r.computed != nil { // a redirect's target usually repeats the computed path
 		res.Err = attemptlog.ErrorWithoutTarget(&surehook.Attempt{Code: res.Code, HTTPStatus: res.Status, Error: res.Err})
 	}
@@ -151,7 +150,10 @@ func (r *Route) newRequest(h []egress.Field, body []byte, params Params) *egress
 	return &egress.Request{Target: r.target, Header: h, Body: body, Timeout: r.timeout, ConnectTimeout: r.profile.ConnectTimeout, MayHang: params.MayHang}
 }
 
-func (r *Route) recordResponse(a *surehook.Attempt, res *egress.Result, signature string) {
+func (r *Route) recordResponse(a *surehook.Attempt, res *egress.Result, signatures wire.Signatures) {
+	if res.Status != 0 { // a redirect can repeat a signature
+		res.Err = signatures.Redact(res.Err)
+	}
 	attemptlog.Record(a, attemptlog.Response{Headers: res.Header, HeadersTruncated: res.HeaderTruncated, Body: res.Body, BodyTruncated: res.Truncated},
-		func(text string) string { return credential.RedactSignature(r.redactor.Redact(text), signature) })
+		func(text string) string { return signatures.Redact(r.redactor.Redact(text)) })
 }

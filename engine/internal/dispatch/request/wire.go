@@ -2,75 +2,37 @@ package request
 
 import (
 	"bytes"
-	"strconv"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/wire"
 )
 
-// fields lists the header fields of one attempt, by the names that the profile
-// has for them, with those that never change last.
-func (r *Route) fields(ev *surehook.Event, a *surehook.Attempt, signature string, trace bool) []egress.Field {
-	p := &r.profile
-	size := len(r.header) + len(ev.Headers) + 9
-	if p.SvixHeaders {
-		size += 3
+// fields returns the headers of one attempt.
+func (r *Route) fields(ev *surehook.Event, a *surehook.Attempt, body []byte, trace bool) ([]egress.Field, wire.Signatures) {
+	req := wire.Request{Type: ev.Type, Tenant: ev.Tenant, Sequence: ev.Sequence, AttemptID: r.id(a.ID), Number: a.Number, Time: a.CreatedAt,
+		Test: r.test, Body: body, Computed: r.computedFields(), EventHeaders: ev.Headers}
+	req.ID, _ = r.eventID(ev)
+	if r.profile.TimeHeader != "" {
+		req.OccurredAt = Timestamp(ev.OccurredAt)
 	}
-	h := make([]egress.Field, 0, size)
-	add := func(name, value string) {
-		h = append(h, egress.Field{Name: name, Value: value})
+	if r.profile.Definition != nil {
+		req.AttemptID = wire.AttemptUUID(a.ID)
 	}
-	if p.SchemaHeader != "" {
-		add(p.SchemaHeader, string(r.envelope))
+	if r.computed != nil {
+		req.URL = extendURL(r.URL, r.computed)
 	}
-	if p.SubscriptionHeader != "" {
-		add(p.SubscriptionHeader, r.ID)
+	if r.verbatim(ev) {
+		req.ContentType = ev.Message.ContentType
 	}
-	id, _ := r.eventID(ev)
-	add(p.IDHeader, id)
-	if p.DeliveryHeader != "" {
-		add(p.DeliveryHeader, r.id(a.ID))
+	if trace {
+		req.Trace = ev.Trace
 	}
-	if p.AttemptHeader != "" {
-		add(p.AttemptHeader, strconv.Itoa(a.Number))
-	}
-	timestamp := strconv.FormatInt(a.CreatedAt.Unix(), 10)
-	add(p.TimestampHeader, timestamp)
-	add(p.SignatureHeader, signature)
-	if p.SvixHeaders {
-		add("svix-id", id)
-		add("svix-timestamp", timestamp)
-		add("svix-signature", signature)
-	}
-	if p.TypeHeader != "" {
-		add(p.TypeHeader, ev.Type)
-	}
-	if p.TimeHeader != "" {
-		add(p.TimeHeader, Timestamp(ev.OccurredAt))
-	}
-	if p.SequenceHeader != "" && ev.Sequence > 0 {
-		add(p.SequenceHeader, strconv.FormatInt(ev.Sequence, 10))
-	}
-	if r.namesTenant() && ev.Tenant != "" {
-		add(p.TenantHeader, ev.Tenant)
-	}
-	h = append(h, r.header...)
-	r.setContentType(h, ev)
-	if trace && ev.Trace != "" {
-		add("traceparent", ev.Trace)
-	}
-	return r.appendForwarded(h, ev)
+	return r.builder.Build(&req, r.keys)
 }
 
 // namesTenant reports whether requests say whose event they carry.
-func (r *Route) namesTenant() bool {
-	return r.profile.TenantHeader != "" && r.Scope() != surehook.ScopeTenant
-}
-
-// sign returns the value of an attempt's signature header.
-func (r *Route) sign(ev *surehook.Event, a *surehook.Attempt, body []byte) string {
-	return r.signer.Sign(ev.WebhookID(r.Scope()), a.CreatedAt.Unix(), body)
-}
+func (r *Route) namesTenant() bool { return wire.NamesTenant(&r.profile, r.Scope()) }
 
 // Body is what an endpoint gets of an event by an attempt: in a request, or out of
 // its inbox.
@@ -87,13 +49,18 @@ func WebhookID(e *surehook.Endpoint, ev *surehook.Event) string {
 // body is what is sent: the event's bytes, or around them what tells of this
 // attempt, where the profile wants that.
 func (r *Route) body(p *Parcel, a *surehook.Attempt) []byte {
-	if r.transformed != nil {
-		return r.transformed
+	body := r.transformed
+	switch {
+	case body != nil:
+	case r.profile.PerAttempt:
+		body = r.audit(p, a)
+	default:
+		body = r.enveloped(p)
 	}
-	if r.profile.PerAttempt {
-		return r.audit(p, a)
+	if r.profile.Definition == nil {
+		return body
 	}
-	return r.enveloped(p)
+	return wire.StampBody(&r.profile, body, a.CreatedAt)
 }
 
 // Compact returns a parcel whose event data points into its rendered body, so

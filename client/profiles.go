@@ -1,0 +1,54 @@
+package client
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/surehook/surehook"
+)
+
+// ProfileInput is a custom profile to store.
+type ProfileInput struct {
+	Default *bool `json:"default,omitempty"` // whether new endpoints get it; nil keeps that as it is
+	surehook.ProfileDefinition
+}
+
+// Profile is a custom profile.
+type Profile struct {
+	Name    string `json:"name"`
+	Default bool   `json:"default"`
+	surehook.ProfileDefinition
+	Warnings  []string `json:"warnings,omitempty"`
+	CreatedAt string   `json:"created_at"`
+	UpdatedAt string   `json:"updated_at"`
+}
+
+// Profiles manages custom profiles. Its methods need a platform key.
+type Profiles struct{ c *Client }
+
+// Profiles returns the calls for custom profiles.
+func (c *Client) Profiles() Profiles { return Profiles{c} }
+
+// Put creates or replaces a profile. While endpoints use it, its wire format cannot change.
+func (p Profiles) Put(ctx context.Context, name string, in ProfileInput) (Profile, error) {
+	return send[Profile](ctx, p.c, http.MethodPut, "/v1/profiles/"+seg(name), in)
+}
+
+// Get reads a profile.
+func (p Profiles) Get(ctx context.Context, name string) (Profile, error) {
+	return get[Profile](ctx, p.c, "/v1/profiles/"+seg(name), nil)
+}
+
+// List returns all profiles by name.
+func (p Profiles) List(ctx context.Context) ([]Profile, error) {
+	list, err := get[struct {
+		Items []Profile `json:"items"`
+	}](ctx, p.c, "/v1/profiles", nil)
+	return list.Items, err
+}
+
+// Delete deletes a profile that no endpoint uses.
+func (p Profiles) Delete(ctx context.Context, name string) error {
+	_, err := send[struct{}](ctx, p.c, http.MethodDelete, "/v1/profiles/"+seg(name), nil)
+	return err
+}

@@ -1,0 +1,82 @@
+package profiles
+
+import (
+	"context"
+	"strings"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/profile"
+)
+
+// Store reads custom profiles.
+type Store interface {
+	Get(ctx context.Context, name string) (*surehook.CustomProfile, error)
+	Default(ctx context.Context) (*surehook.CustomProfile, error)
+}
+
+// Resolver finds the profile that a name means. It reads the store each time, so that a
+// change applies at once on every node.
+type Resolver struct {
+	Store      Store  // nil if the store has no custom profiles
+	Configured string // the operator's default, which wins over the stored one; may be empty
+}
+
+// Resolve returns a built-in or custom profile. The empty name means the default.
+func (r Resolver) Resolve(ctx context.Context, name string) (Profile, error) {
+	pending, _ := ctx.Value(draftsKey{}).(Drafts)
+	if name == "" {
+		name = r.Configured
+	}
+	if name == "" && pending.Default != nil {
+		name = *pending.Default
+	}
+	if name == "" {
+		return r.storedDefault(ctx)
+	}
+	if d := pending.Definitions[name]; d != nil || !IsCustom(name) {
+		return New(name, d), nil
+	}
+	if r.Store == nil || !ValidName(name) {
+		return Profile{}, errUnknown()
+	}
+	stored, err := r.Store.Get(ctx, name)
+	if surehook.CodeOf(err) == surehook.NotFound {
+		return Profile{}, errUnknown()
+	}
+	if err != nil {
+		return Profile{}, err
+	}
+	return New(name, &stored.Definition), nil
+}
+
+func (r Resolver) storedDefault(ctx context.Context) (Profile, error) {
+	if r.Store == nil {
+		return New("", nil), nil
+	}
+	stored, err := r.Store.Default(ctx)
+	if err != nil {
+		return Profile{}, err
+	}
+	if stored == nil {
+		return New("", nil), nil
+	}
+	return New(stored.Name, &stored.Definition), nil
+}
+
+func errUnknown() error {
+	return surehook.Invalid("profile", "must be "+strings.Join(profile.Names(), ", ")+" or the name of a custom profile")
+}
+
+// Drafts are profiles that a plan would store.
+type Drafts struct {
+	Definitions map[string]*surehook.ProfileDefinition // normalized
+	Default     *string                                // the name of the default afterward; nil if it stays
+}
+
+type draftsKey struct{}
+
+// WithDrafts makes Resolve behave as if drafts were stored, so that a plan can validate the
+// endpoints that use them.
+func WithDrafts(ctx context.Context, drafts Drafts) context.Context {
+	return context.WithValue(ctx, draftsKey{}, drafts)
+}
