@@ -75,7 +75,8 @@ func (c *Client) ImportEventTypes(ctx context.Context, in EventTypeImport) (Even
 type WebhookList struct {
 	Endpoints []WebhookInput `json:"endpoints"`
 	DryRun    bool           `json:"dry_run,omitempty"`
-	Prune     bool           `json:"prune,omitempty"` // deletes the managed endpoints that are not listed
+	Prune     bool           `json:"prune,omitempty"`    // deletes the managed endpoints that are not listed
+	Profiles  []NamedProfile `json:"profiles,omitempty"` // stored before the endpoints, and never pruned
 }
 
 // PlannedWebhook describes what ApplyWebhooks does to one endpoint.
@@ -94,7 +95,7 @@ type PlannedWebhook struct {
 
 // ApplyWebhooks makes the endpoints match a list. It is safe to repeat.
 func (c *Client) ApplyWebhooks(ctx context.Context, in WebhookList) ([]PlannedWebhook, error) {
-	out, err := send[page[PlannedWebhook]](ctx, c, http.MethodPost, "/v1/webhooks/apply", in)
+	out, err := c.Profiles().Apply(ctx, in)
 	return out.Items, err
 }
 
@@ -102,6 +103,7 @@ func (c *Client) ApplyWebhooks(ctx context.Context, in WebhookList) ([]PlannedWe
 type WebhookExport struct {
 	Endpoints []WebhookInput `json:"endpoints"` // with the placeholder [hidden] for each credential
 	Omitted   int            `json:"omitted"`   // the number of other endpoints, such as customers'
+	Profiles  []NamedProfile `json:"profiles,omitempty"`
 }
 
 // ExportWebhooks returns the platform's endpoints and the managed ones, without their secrets.

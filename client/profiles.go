@@ -23,6 +23,25 @@ type Profile struct {
 	UpdatedAt string   `json:"updated_at"`
 }
 
+// NamedProfile is a custom profile in a WebhookList or a WebhookExport.
+type NamedProfile struct {
+	Name string `json:"name"`
+	ProfileInput
+}
+
+// WebhookPlan describes what applying a WebhookList changes.
+type WebhookPlan struct {
+	Items    []PlannedWebhook `json:"items"`
+	Profiles []PlannedProfile `json:"profiles,omitempty"`
+}
+
+// PlannedProfile describes what applying a WebhookList does to one profile.
+type PlannedProfile struct {
+	Name    string   `json:"name"`
+	Action  string   `json:"action"` // create, update or none
+	Changed []string `json:"changed,omitempty"`
+}
+
 // Profiles manages custom profiles. Its methods need a platform key.
 type Profiles struct{ c *Client }
 
@@ -45,6 +64,11 @@ func (p Profiles) List(ctx context.Context) ([]Profile, error) {
 		Items []Profile `json:"items"`
 	}](ctx, p.c, "/v1/profiles", nil)
 	return list.Items, err
+}
+
+// Apply is Client.ApplyWebhooks, and also returns the plan of the list's profiles.
+func (p Profiles) Apply(ctx context.Context, in WebhookList) (WebhookPlan, error) {
+	return send[WebhookPlan](ctx, p.c, http.MethodPost, "/v1/webhooks/apply", in)
 }
 
 // Delete deletes a profile that no endpoint uses.

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,9 +16,9 @@ func (c *cmd) applyCmd() *cobra.Command {
 	var dryRun, prune, yes, allowBreaking bool
 	cc := &cobra.Command{
 		Use:   "apply -f FILE",
-		Short: "Make event types and endpoints match a file",
-		Long: `Make the server match the event_types and endpoints in a YAML or JSON file, such as
-one from surehook export. The whole file is validated first. A second run changes
+		Short: "Make event types, profiles and endpoints match a file",
+		Long: `Make the server match the event_types, profiles and endpoints in a YAML or JSON file,
+such as one from surehook export. The whole file is validated first. A second run changes
 nothing, and completes a run that was interrupted.
 
 With --dry-run, the exit code is 6 if the server differs from the file. It is 7 if a
@@ -44,12 +45,14 @@ change can break receivers and --allow-breaking is not set.`,
 		for _, warning := range file.Warnings {
 			c.warn(warning)
 		}
-		set := &changeSet{typePlaces: file.TypePlaces, endpointPlaces: file.EndpointPlaces, dryRun: dryRun, reportsDrift: true}
+		set := &changeSet{typePlaces: file.TypePlaces, profilePlaces: file.ProfilePlaces, endpointPlaces: file.EndpointPlaces, dryRun: dryRun, reportsDrift: true}
 		if file.EventTypes != nil {
 			set.types = &client.EventTypeImport{EventTypes: file.EventTypes, Managed: true, Prune: prune, AllowBreaking: allowBreaking}
 		}
 		if file.Endpoints != nil {
-			set.endpoints = &client.WebhookList{Endpoints: file.Endpoints, Prune: prune}
+			set.endpoints = &client.WebhookList{Endpoints: file.Endpoints, Profiles: file.Profiles, Prune: prune}
+		} else if file.Profiles != nil {
+			set.endpoints = &client.WebhookList{Endpoints: []client.WebhookInput{}, Profiles: file.Profiles}
 		}
 		return c.runPlan(ctx, api, set)
 	})
@@ -70,22 +73,23 @@ func (c *cmd) exportCmd() *cobra.Command {
 	var only string
 	cc := &cobra.Command{
 		Use:   "export",
-		Short: "Write event types and endpoints as a file for apply",
-		Long: `Write the event types, the platform's endpoints and the endpoints that apply created
-to standard output, as YAML. Customers' endpoints and signing secrets are left out.
-Other credentials become the placeholder [hidden], which keeps the stored value.`,
+		Short: "Write event types, profiles and endpoints as a file for apply",
+		Long: `Write the event types, the custom profiles, the platform's endpoints and the endpoints
+that apply created to standard output, as YAML. Customers' endpoints and signing secrets
+are left out. Other credentials become the placeholder [hidden], which keeps the stored value.`,
 		Example: "  surehook export > surehook.yaml",
 		Args:    exactly(),
 	}
-	cc.Flags().StringVar(&only, "only", "", "write one section: event_types or endpoints")
-	offer(cc, "only", "event_types", "endpoints")
+	cc.Flags().StringVar(&only, "only", "", "write one section: event_types, profiles or endpoints")
+	sections := []string{"event_types", "profiles", "endpoints"}
+	offer(cc, "only", sections...)
 	cc.RunE = c.through(func(ctx context.Context, api *client.Client, _ []string) (err error) {
-		if only != "" && only != "event_types" && only != "endpoints" {
-			return usage("--only must be event_types or endpoints")
+		if only != "" && !slices.Contains(sections, only) {
+			return usage("--only must be event_types, profiles or endpoints")
 		}
 		var types []client.EventType
 		var endpoints client.WebhookExport
-		if only != "endpoints" {
+		if only == "" || only == "event_types" {
 			if types, err = api.EventTypes(ctx); err != nil {
 				return err
 			}
@@ -95,6 +99,12 @@ Other credentials become the placeholder [hidden], which keeps the stored value.
 				return err
 			}
 		}
+		switch only {
+		case "profiles":
+			endpoints = client.WebhookExport{Profiles: append([]client.NamedProfile{}, endpoints.Profiles...)}
+		case "endpoints":
+			endpoints.Profiles = nil
+		}
 		if endpoints.Omitted > 0 {
 			c.hint("left out %s that apply does not manage, such as customers' own", plural(endpoints.Omitted, "endpoint", "endpoints"))
 		}
@@ -102,6 +112,7 @@ Other credentials become the placeholder [hidden], which keeps the stored value.
 		if err != nil {
 			return err
 		}
+		file.Profiles = endpoints.Profiles
 		if c.json {
 			return c.out.value(file)
 		}

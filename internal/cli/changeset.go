@@ -21,7 +21,7 @@ type changeSet struct {
 	types     *client.EventTypeImport
 	endpoints *client.WebhookList
 	// The places where the requests' entries are defined, for error messages.
-	typePlaces, endpointPlaces []string
+	typePlaces, profilePlaces, endpointPlaces []string
 
 	dryRun       bool
 	reportsDrift bool // a dry run with changes exits with exitDrift
@@ -76,7 +76,7 @@ func (set *changeSet) send(ctx context.Context, api *client.Client, dryRun bool)
 		set.types.DryRun = dryRun
 		types, err := api.ImportEventTypes(ctx, *set.types)
 		if err != nil {
-			return nil, locate(err, set.typePlaces, func(i int) string { return set.types.EventTypes[i].Name })
+			return nil, set.locate(err)
 		}
 		out.EventTypes = types.Items
 		out.Breaking = types.Breaking
@@ -84,18 +84,33 @@ func (set *changeSet) send(ctx context.Context, api *client.Client, dryRun bool)
 	}
 	if set.endpoints != nil {
 		set.endpoints.DryRun = dryRun
-		var err error
-		if out.Endpoints, err = api.ApplyWebhooks(ctx, *set.endpoints); err != nil {
-			return nil, locate(err, set.endpointPlaces, func(i int) string { return set.endpoints.Endpoints[i].UID })
+		endpoints, err := api.Profiles().Apply(ctx, *set.endpoints)
+		if err != nil {
+			return nil, set.locate(err)
 		}
+		out.Profiles = endpoints.Profiles
+		out.Endpoints = endpoints.Items
 	}
 	return out, nil
 }
 
-var entryPath = regexp.MustCompile(`^(?:event_types|endpoints)\[(\d+)\]\.?`)
+var entryPath = regexp.MustCompile(`^(event_types|profiles|endpoints)\[(\d+)\]\.?`)
+
+// entry returns the place and the name of an entry of a request's list, if there is one.
+func (set *changeSet) entry(list string, i int) (place, name string, ok bool) {
+	switch {
+	case list == "event_types" && i < len(set.typePlaces):
+		return set.typePlaces[i], set.types.EventTypes[i].Name, true
+	case list == "profiles" && i < len(set.profilePlaces):
+		return set.profilePlaces[i], set.endpoints.Profiles[i].Name, true
+	case list == "endpoints" && i < len(set.endpointPlaces):
+		return set.endpointPlaces[i], set.endpoints.Endpoints[i].UID, true
+	}
+	return "", "", false
+}
 
 // locate replaces the list positions in the server's errors with the places in the files.
-func locate(err error, places []string, name func(i int) string) error {
+func (set *changeSet) locate(err error) error {
 	problem, ok := errors.AsType[*client.Problem](err)
 	if !ok || len(problem.Errors) == 0 {
 		return err
@@ -106,12 +121,13 @@ func locate(err error, places []string, name func(i int) string) error {
 		if match == nil {
 			return err
 		}
-		i, parseErr := strconv.Atoi(match[1])
-		if parseErr != nil || i >= len(places) {
+		i, parseErr := strconv.Atoi(match[2])
+		place, name, known := set.entry(match[1], i)
+		if parseErr != nil || !known {
 			return err
 		}
-		subject := strings.TrimSpace(name(i) + " " + field.Path[len(match[0]):])
-		lines = append(lines, fmt.Sprintf("%s: %s: %s", places[i], subject, field.Message))
+		subject := strings.TrimSpace(name + " " + field.Path[len(match[0]):])
+		lines = append(lines, fmt.Sprintf("%s: %s: %s", place, subject, field.Message))
 	}
 	if len(lines) == maxFieldErrors {
 		lines = append(lines, "there may be more problems")

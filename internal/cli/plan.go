@@ -14,6 +14,7 @@ const maxListedPaths = 10
 // plan is the result of apply or event-types import. It holds no setting's value.
 type plan struct {
 	EventTypes        []client.PlannedEventType `json:"event_types,omitzero"`
+	Profiles          []client.PlannedProfile   `json:"profiles,omitzero"`
 	Endpoints         []client.PlannedWebhook   `json:"endpoints,omitzero"`
 	Breaking          bool                      `json:"breaking"`
 	AffectedEndpoints int                       `json:"affected_endpoints"`
@@ -26,13 +27,18 @@ func (p *plan) actions() map[string]int {
 	for _, t := range p.EventTypes {
 		counts[t.Action]++
 	}
+	for _, profile := range p.Profiles {
+		counts[profile.Action]++
+	}
 	for _, endpoint := range p.Endpoints {
 		counts[endpoint.Action]++
 	}
 	return counts
 }
 
-func (p *plan) hasChanges() bool { return p.actions()["none"] < len(p.EventTypes)+len(p.Endpoints) }
+func (p *plan) hasChanges() bool {
+	return p.actions()["none"] < len(p.EventTypes)+len(p.Profiles)+len(p.Endpoints)
+}
 
 func (p *plan) summary() string {
 	n := p.actions()
@@ -50,6 +56,11 @@ func (p *plan) print(out *output) {
 		if t := &p.EventTypes[i]; t.Action != "none" {
 			printAction(out, t.Action, "event type "+t.Name, t.Changed)
 			printImpact(out, t)
+		}
+	}
+	for _, profile := range p.Profiles {
+		if profile.Action != "none" {
+			printAction(out, profile.Action, "profile "+profile.Name, profile.Changed)
 		}
 	}
 	for _, endpoint := range p.Endpoints {

@@ -33,7 +33,7 @@ func (h *hookFlags) add(cc *cobra.Command) {
 	f.StringSliceVar(&h.in.EventTypes, "type", nil, "event types to subscribe to, such as order.paid or order.* (default: all)")
 	f.StringSliceVar(&h.in.Subjects, "subject", nil, "receive only events about these subjects; a trailing * matches a prefix")
 	f.StringSliceVar(&h.in.IdentityIDs, "identity", nil, "receive only events for these identities")
-	f.StringVar(&h.in.Profile, "profile", "", "retry policy and wire format: standard, pylota, sentinel, purple-wolf or svix (default: the server's --default-profile)")
+	f.StringVar(&h.in.Profile, "profile", "", "retry policy and wire format: standard, pylota, sentinel, purple-wolf, svix or a custom profile (default: the server's --default-profile)")
 	f.StringVar(&h.in.Envelope, "envelope", "", "request body format: standard, payload, thin, cloudevents or pylota; with --profile purple-wolf: purple-wolf.audit/v1 or purple-wolf.audit/v2")
 	f.StringArrayVar(&h.headers, "header", nil, "header added to each request, as 'Name: value'; may be repeated, and replaces all existing custom headers")
 	f.Var(&h.waits, "waits", "retry delays, such as 5s,1m,1h, or \"default\" for the profile's schedule")

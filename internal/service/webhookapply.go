@@ -21,14 +21,17 @@ const appliedSecretOverlap = 24 * time.Hour
 
 // ApplyWebhooksInput is the input of ApplyWebhooks.
 type ApplyWebhooksInput struct {
-	Endpoints []WebhookInput `json:"endpoints" maxItems:"1000" doc:"The endpoints, each with a uid. An omitted setting gets its default, except secret and enabled, which are kept. The placeholder [hidden] keeps a stored credential."`
+	Endpoints []WebhookInput `json:"endpoints" maxItems:"1000" doc:"The endpoints, each with a uid. An omitted setting gets its default, except secret, profile and enabled, which are kept. The placeholder [hidden] keeps a stored credential."`
 	DryRun    bool           `json:"dry_run,omitempty" doc:"Returns the plan, and changes nothing."`
 	Prune     bool           `json:"prune,omitempty" doc:"Deletes the managed endpoints that the request does not list."`
+
+	Profiles []NamedProfile `json:"profiles,omitempty" maxItems:"100" doc:"Custom profiles to create or replace first. Prune never deletes a profile."`
 }
 
 // WebhookPlan describes what ApplyWebhooks changes. It holds no setting's value.
 type WebhookPlan struct {
-	Items []PlannedWebhook `json:"items" doc:"The listed endpoints in order, followed by the removed ones."`
+	Items    []PlannedWebhook `json:"items" doc:"The listed endpoints in order, followed by the removed ones."`
+	Profiles []PlannedProfile `json:"profiles,omitempty" doc:"The listed profiles in order."`
 }
 
 // PlannedWebhook describes what ApplyWebhooks does to one endpoint.
@@ -72,11 +75,20 @@ func (s *Service) ApplyWebhooks(ctx context.Context, c *Principal, in ApplyWebho
 		return nil, err
 	}
 	defer unlock()
-	changes, err := s.planEndpoints(ctx, c, &in)
+	planned, err := s.Profiles.plan(ctx, in.Profiles)
 	if err != nil {
 		return nil, err
 	}
-	plan := &WebhookPlan{Items: make([]PlannedWebhook, len(changes))}
+	changes, err := s.planEndpoints(profiles.WithDrafts(ctx, planned.drafts), c, &in)
+	if err != nil {
+		return nil, err
+	}
+	if !in.DryRun {
+		if err := s.Profiles.apply(ctx, c, in.Profiles); err != nil {
+			return nil, err
+		}
+	}
+	plan := &WebhookPlan{Items: make([]PlannedWebhook, len(changes)), Profiles: planned.items}
 	for i, change := range changes {
 		if !in.DryRun {
 			if err := s.applyEndpoint(ctx, c, change); err != nil {

@@ -33,6 +33,7 @@ func (ExportedWebhook) TransformSchema(_ huma.Registry, s *huma.Schema) *huma.Sc
 type WebhookExport struct {
 	Endpoints []ExportedWebhook `json:"endpoints" doc:"The platform's endpoints and the managed ones, oldest first. The placeholder [hidden] replaces each credential."`
 	Omitted   int               `json:"omitted" doc:"The number of other endpoints: those of customers, of pull sessions and for Svix's operational webhooks."`
+	Profiles  []NamedProfile    `json:"profiles,omitempty" doc:"The custom profiles, by name."`
 }
 
 // ExportWebhooks returns the operator's endpoints without their secrets.
@@ -52,6 +53,9 @@ func (s *Service) ExportWebhooks(ctx context.Context, c *Principal, in NoInput) 
 		return nil, err
 	}
 	slices.Reverse(out.Endpoints)
+	if out.Profiles, err = s.Profiles.export(ctx); err != nil {
+		return nil, err
+	}
 	return out, nil
 }
 

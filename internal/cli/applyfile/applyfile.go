@@ -21,19 +21,22 @@ const (
 // File is the content of a file. A nil list means that the file has no such section.
 type File struct {
 	EventTypes []client.ImportedEventType
+	Profiles   []client.NamedProfile
 	Endpoints  []client.WebhookInput
 
-	// TypePlaces and EndpointPlaces say where each entry is defined.
+	// These lists say where each entry is defined.
 	TypePlaces     []string
+	ProfilePlaces  []string
 	EndpointPlaces []string
 	Warnings       []string
 }
 
 // reader holds the context of one file.
 type reader struct {
-	path    string
-	secrets yamlfile.Secrets
-	file    File
+	path     string
+	secrets  yamlfile.Secrets
+	file     File
+	indirect []string // the fields that have an _env and a _file form
 }
 
 // Read reads a file, and the files and variables that it names. Paths are relative to the
@@ -47,14 +50,17 @@ func Read(path string, lookupEnv func(string) (string, bool)) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{path: path}
+	r := &reader{path: path, indirect: indirectFields}
 	r.secrets = yamlfile.Secrets{Env: lookupEnv, ReadFile: func(name string) ([]byte, error) {
 		return yamlfile.ReadFile(r.resolve(name), maxSecretBytes)
 	}}
-	section := root.Fields("event_types", "endpoints")
+	section := root.Fields("event_types", "profiles", "endpoints")
 	refuseNulls(root, "write [] for no entries, or remove the section")
 	if types := section("event_types"); types.Given() {
 		r.readTypes(types)
+	}
+	if profiles := section("profiles"); profiles.Given() {
+		r.readProfiles(profiles)
 	}
 	if endpoints := section("endpoints"); endpoints.Given() {
 		r.readEndpoints(endpoints)
@@ -62,8 +68,8 @@ func Read(path string, lookupEnv func(string) (string, bool)) (*File, error) {
 	if problems := root.Problems(); len(problems) > 0 {
 		return nil, &yamlfile.Problems{File: path, List: problems}
 	}
-	if r.file.EventTypes == nil && r.file.Endpoints == nil {
-		return nil, fmt.Errorf("%s has neither event_types nor endpoints", path)
+	if r.file.EventTypes == nil && r.file.Profiles == nil && r.file.Endpoints == nil {
+		return nil, fmt.Errorf("%s has neither event_types nor endpoints nor profiles", path)
 	}
 	return &r.file, nil
 }

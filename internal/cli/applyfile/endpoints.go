@@ -37,22 +37,26 @@ func (r *reader) readEndpoints(section yamlfile.Value) {
 
 // decodeStruct fills one of the client's structs, so that a file has the API's field names.
 func (r *reader) decodeStruct(v yamlfile.Value, into reflect.Value) {
+	fields := slices.DeleteFunc(reflect.VisibleFields(into.Type()), func(f reflect.StructField) bool { return f.Anonymous })
 	var known []string
-	for field := range into.Fields() {
+	for _, field := range fields {
 		name := jsonName(field)
 		known = append(known, name)
-		if slices.Contains(indirectFields, name) {
+		if slices.Contains(r.indirect, name) {
 			known = append(known, name+"_env", name+"_file")
 		}
 	}
 	get := v.Fields(known...)
 	refuseNulls(v, "give one, or remove the field")
-	for field, target := range into.Fields() {
+	for _, field := range fields {
 		name := jsonName(field)
+		target := into.FieldByIndex(field.Index)
 		r.decode(get(name), target, name)
-		if name == "headers" {
+		switch {
+		case !slices.Contains(r.indirect, name):
+		case name == "headers":
 			r.readSecretHeaders(get, target)
-		} else if slices.Contains(indirectFields, name) {
+		default:
 			r.readIndirect(v, get, name, target)
 		}
 	}
@@ -83,7 +87,7 @@ func (r *reader) decode(v yamlfile.Value, into reflect.Value, name string) {
 		}
 	case reflect.Bool:
 		into.SetBool(v.Flag(false))
-	case reflect.Int:
+	case reflect.Int, reflect.Int64:
 		into.SetInt(readInt(v, name))
 	case reflect.Float64:
 		into.SetFloat(readFloat(v))

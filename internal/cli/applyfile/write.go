@@ -23,6 +23,7 @@ const maxYAMLSchema = 4 << 10
 // Exported is a file's content in its JSON form.
 type Exported struct {
 	EventTypes []client.ImportedEventType `json:"event_types,omitzero"`
+	Profiles   []client.NamedProfile      `json:"profiles,omitzero"`
 	Endpoints  []exportedEndpoint         `json:"endpoints,omitzero"`
 }
 
@@ -88,8 +89,11 @@ func encodeJSON(v any) ([]byte, error) {
 }
 
 // WriteYAML writes the file. It writes nothing if it fails.
-func (e *Exported) WriteYAML(w io.Writer) error {
-	text, err := encodeJSON(e)
+func (e *Exported) WriteYAML(w io.Writer) error { return WriteYAML(w, e) }
+
+// WriteYAML writes a value's JSON form as YAML. It writes nothing if it fails.
+func WriteYAML(w io.Writer, v any) error {
+	text, err := encodeJSON(v)
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ var (
 	CreateWebhook        = declare(Spec{ID: "createWebhook", Access: manage, Cost: Change, Outbound: endpointLookup})
 	ListWebhooks         = declare(Spec{ID: "listWebhooks", Access: read, Cost: Lookup})
 	GetWebhook           = declare(Spec{ID: "getWebhook", Access: read, Cost: Lookup})
-	ApplyWebhooks        = declare(Spec{ID: "applyWebhooks", Access: managePlatform, Cost: Change, MayBeEmpty: []string{"endpoints"}})
+	ApplyWebhooks        = declare(Spec{ID: "applyWebhooks", Access: managePlatform, Cost: Change, MayBeEmpty: append([]string{"endpoints", "profiles"}, profileInputs...)})
 	ExportWebhooks       = declare(Spec{ID: "exportWebhooks", Access: managePlatform, Cost: Expensive})
 	UpdateWebhook        = declare(Spec{ID: "updateWebhook", Access: manage, Cost: Change, Outbound: endpointLookup})
 	DeleteWebhook        = declare(Spec{ID: "deleteWebhook", Access: manage, Cost: Change})
