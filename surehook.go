@@ -57,8 +57,9 @@ type Event struct {
 	DeliverAt  time.Time
 	CanceledAt time.Time // set by the store; a canceled event is never delivered
 
-	// Headers are sent with each request for this event, such as the headers of the inbound
-	// webhook that it came from. They are erased with Data, and are not part of ContentHash.
+	// Headers are sent with each request for this event, unless the endpoint or its profile sets
+	// the same name. There may be 32, of 8 KiB together, and none may be a credential, a signature
+	// or reserved. They are erased with Data, and are not part of ContentHash.
 	Headers map[string]string
 }
 

@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"strconv"
 	"time"
+	"unicode/utf8"
 
 	"github.com/oklog/ulid/v2"
 )
@@ -39,7 +40,7 @@ type Event struct {
 	Status     string `json:"status,omitempty"`      // scheduled, canceled or empty; read only
 	CanceledAt string `json:"canceled_at,omitempty"` // read only
 
-	// Headers are forwarded to endpoints. They are read only, and absent in listings.
+	// Headers are sent with each request for this event. They are absent in listings.
 	Headers map[string]string `json:"headers,omitempty"`
 
 	// These fields are read only.
@@ -87,18 +88,21 @@ type BatchError struct {
 func newID() string { return "evt_" + ulid.MustNew(ulid.Now(), rand.Reader).String() }
 
 // checkPublishable refuses a canceled event that was read from a server. Publishing drops
-// the read-only fields, so the copy would be delivered. It also refuses headers and other
+// the read-only fields, so the copy would be delivered. It also refuses other
 // fields that would be lost, unless the event is such a copy.
 func (e Event) checkPublishable() error {
 	if e.Status == "canceled" || e.CanceledAt != "" {
 		return errors.New("the event was canceled; remove status and canceled_at to publish it anyway")
 	}
+	for _, value := range e.Headers {
+		if !utf8.ValidString(value) { // encoding/json would replace the invalid bytes
+			return errors.New("headers must be valid UTF-8")
+		}
+	}
 	if e.CreatedAt != "" {
 		return nil
 	}
 	switch {
-	case len(e.Headers) > 0:
-		return errors.New("headers cannot be published: only an inbound webhook sets them")
 	case e.UID != "", len(e.Tags) > 0:
 		return errors.New("uid and tags cannot be published: only the Svix API sets them")
 	case e.Alias != "", len(e.CloudEvent) > 0, e.DataUnavailable != "":
@@ -117,7 +121,6 @@ func (e Event) encode() ([]byte, error) {
 	e.Data, e.CreatedAt, e.Sequence, e.Erased, e.Deliveries = nil, "", 0, false, nil
 	e.Status = ""
 	e.OtherTenants = nil
-	e.Headers = nil
 	e.Alias = ""
 	e.CloudEvent = nil
 	e.UID = ""

@@ -188,11 +188,22 @@ func ParseEvent(raw []byte) (Event, error) {
 	if len(e.Data) == 0 {
 		return e, errors.New("data is required")
 	}
+	if len(e.Headers) > 0 && hasNullHeader(raw) {
+		return e, errHeaderValues
+	}
 	e.Data = bytes.Clone(e.Data)
 	return e, e.checkPublishable()
 }
 
-var eventFields = []string{"id", "type", "tenant_id", "identity_id", "owner", "subjects", "occurred_at", "deliver_at", "created_at", "data"}
+var errHeaderValues = errors.New("headers must be an object with string values")
+
+// hasNullHeader finds the value that the server refuses, and encoding/json reads as an empty string.
+func hasNullHeader(event []byte) bool {
+	var e struct{ Headers map[string]*string }
+	return json.Unmarshal(event, &e) == nil && slices.Contains(slices.Collect(maps.Values(e.Headers)), nil)
+}
+
+var eventFields = []string{"id", "type", "tenant_id", "identity_id", "owner", "subjects", "occurred_at", "deliver_at", "headers", "created_at", "data"}
 
 // misfit says why JSON isn't an event; the decoder speaks of Go's types.
 func misfit(raw []byte, err error) error {
@@ -209,6 +220,9 @@ func misfit(raw []byte, err error) error {
 		want := "a string"
 		if strings.HasPrefix(t.Field, "subjects") {
 			want = "an array of strings"
+		}
+		if strings.HasPrefix(t.Field, "headers") {
+			return errHeaderValues
 		}
 		return fmt.Errorf("%s must be %s", t.Field, want)
 	}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"net/http"
 )
 
@@ -27,6 +28,9 @@ type terminalEvent struct {
 func (c *Client) PublishTerminal(ctx context.Context, e Event) (Receipt, error) {
 	if err := e.checkPublishable(); err != nil {
 		return Receipt{}, err
+	}
+	if len(e.Headers) > 0 && e.CreatedAt == "" {
+		return Receipt{}, errors.New("a terminal event cannot have headers, because it is published as a CloudEvent")
 	}
 	attributes := terminalEvent{
 		SpecVersion: "1.0", Source: "surehook", Terminal: true,

@@ -26,6 +26,7 @@ func (c *cmd) publishCmd() *cobra.Command {
 	var ev client.Event
 	var data, lines string
 	var terminal bool
+	var headers []string
 	publish := &cobra.Command{
 		Use:   "publish",
 		Short: "Publish an event or a file of events",
@@ -46,6 +47,10 @@ positions then count events, and an event that spans lines loses its indentation
 			if lines != "" {
 				return c.publishLines(ctx, api, lines)
 			}
+			var err error
+			if ev.Headers, err = parseHeaders(headers); err != nil {
+				return err
+			}
 			return c.publish(ctx, api, ev, data, terminal)
 		}),
 	}
@@ -59,12 +64,14 @@ positions then count events, and an event that spans lines loses its indentation
 	f.StringArrayVar(&ev.Subjects, "subject", nil, "resource that the event is about; may be repeated")
 	f.StringVar(&ev.OccurredAt, "occurred-at", "", "time of the event in RFC 3339 format (default now)")
 	f.StringVar(&ev.DeliverAt, "deliver-at", "", "deliver at this time, or after this duration (2h, 7d); at most 30 days ahead")
+	f.StringArrayVar(&headers, "header", nil, "header to send with the event, as 'Name: value'; may be repeated")
 	f.BoolVar(&terminal, "terminal", false, "mark the event as the last about its first subject, which ends the sentinels that watch it")
 	f.StringVar(&lines, "lines", "", "publish a file of JSON lines, or a JSON array; - for standard input")
-	for _, one := range []string{"type", "data", "id", "tenant", "identity", "owner", "subject", "occurred-at", "deliver-at", "terminal"} {
+	for _, one := range []string{"type", "data", "id", "tenant", "identity", "owner", "subject", "occurred-at", "deliver-at", "header", "terminal"} {
 		publish.MarkFlagsMutuallyExclusive("lines", one) // a line says it all itself
 	}
 	publish.MarkFlagsMutuallyExclusive("terminal", "deliver-at") // sentinels ignore scheduled events
+	publish.MarkFlagsMutuallyExclusive("terminal", "header")     // a terminal event is a CloudEvent
 	return publish
 }
 

@@ -95,12 +95,15 @@ func (h *hookFlags) limitsOf(f *pflag.FlagSet, stored client.Limits) *client.Lim
 	return &l
 }
 
-func (h *hookFlags) headersOf() (map[string]string, error) {
-	if len(h.headers) == 0 {
+func (h *hookFlags) headersOf() (map[string]string, error) { return parseHeaders(h.headers) }
+
+// parseHeaders reads the values of --header.
+func parseHeaders(flags []string) (map[string]string, error) {
+	if len(flags) == 0 {
 		return nil, nil
 	}
-	out := make(map[string]string, len(h.headers))
-	for _, s := range h.headers {
+	out := make(map[string]string, len(flags))
+	for _, s := range flags {
 		name, value, ok := strings.Cut(s, ":")
 		if !ok {
 			return nil, usage("--header must be 'Name: value'")

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,7 +29,8 @@ type Schema string
 // All events are added or none. An id that is there already, with the same
 // content, is the same event. After an error tx can only be rolled back, unless
 // the error is that an event is invalid. For events with a DeliverAt, the role must
-// be allowed to call the function enqueue_at.
+// be allowed to call the function enqueue_at, and for events with Headers,
+// enqueue_with_headers.
 func EnqueueTx(ctx context.Context, tx pgx.Tx, events ...surehook.Event) ([]string, error) {
 	return Schema("").EnqueueTx(ctx, tx, events...)
 }
@@ -70,15 +72,20 @@ func (s Schema) EnqueueSQL(ctx context.Context, tx *sql.Tx, events ...surehook.E
 
 // enqueueSQL adds all events of a call. data travels as text inside the text, so
 // that it keeps its bytes.
-const enqueueSQL = `SELECT surehook.enqueue(` + enqueueArguments
+const enqueueSQL = `SELECT surehook.enqueue(` + enqueueArguments + `)` + enqueueRows
 
 // enqueueAtSQL is enqueueSQL for a call with a scheduled event.
-const enqueueAtSQL = `SELECT surehook.enqueue_at(x.deliver_at, ` + enqueueArguments
+const enqueueAtSQL = `SELECT surehook.enqueue_at(x.deliver_at, ` + enqueueArguments + `)` + enqueueRows
+
+// enqueueWithHeadersSQL is enqueueAtSQL for a call with an event that has headers.
+const enqueueWithHeadersSQL = `SELECT surehook.enqueue_with_headers(x.headers, ` + enqueueArguments + `, x.deliver_at)` + enqueueRows
 
 const enqueueArguments = `x.type, x.data::json, x.tenant, x.id, x.owner, x.identity,
-	ARRAY(SELECT json_array_elements_text(x.subjects)), x.occurred_at::timestamptz, x.trace)
+	ARRAY(SELECT json_array_elements_text(x.subjects)), x.occurred_at::timestamptz, x.trace`
+
+const enqueueRows = `
 	FROM json_to_recordset($1::text::json) AS x(type text, data text, tenant text, id text, owner text, identity text, subjects json,
-		occurred_at text, trace text, deliver_at timestamptz)`
+		occurred_at text, trace text, deliver_at timestamptz, headers json)`
 
 // outboxEvent is an event as enqueueSQL reads it.
 type outboxEvent struct {
@@ -92,7 +99,19 @@ type outboxEvent struct {
 	OccurredAt string   `json:"occurred_at"`
 	Trace      string   `json:"trace"`
 
-	DeliverAt time.Time `json:"deliver_at,omitzero"`
+	DeliverAt time.Time         `json:"deliver_at,omitzero"`
+	Headers   map[string]string `json:"headers,omitempty"`
+}
+
+// enqueueFunction returns the simplest function that can add the events, since each needs its own grant.
+func enqueueFunction(events []*surehook.Event) (name, statement string) {
+	if slices.ContainsFunc(events, func(e *surehook.Event) bool { return len(e.Headers) > 0 }) {
+		return "enqueue_with_headers", enqueueWithHeadersSQL
+	}
+	if slices.ContainsFunc(events, func(e *surehook.Event) bool { return !e.DeliverAt.IsZero() }) {
+		return "enqueue_at", enqueueAtSQL
+	}
+	return "enqueue", enqueueSQL
 }
 
 // enqueue checks the events, as those that come by the API are, and has query
@@ -109,15 +128,11 @@ func (s Schema) enqueue(events []surehook.Event, query func(query, arg string) (
 		return nil, err
 	}
 	list := make([]outboxEvent, len(accepted))
-	function := "enqueue"
-	statement := enqueueSQL
+	function, statement := enqueueFunction(accepted)
 	for i, e := range accepted {
-		if !e.DeliverAt.IsZero() {
-			function = "enqueue_at"
-			statement = enqueueAtSQL
-		}
 		list[i] = outboxEvent{Type: e.Type, Data: string(e.Data), Tenant: e.Tenant, ID: e.ID, Owner: e.Owner, Identity: e.Identity,
-			Subjects: append([]string{}, e.Subjects...), OccurredAt: e.OccurredAt.Format("2006-01-02T15:04:05.000Z07:00"), Trace: e.Trace, DeliverAt: e.DeliverAt}
+			Subjects: append([]string{}, e.Subjects...), OccurredAt: e.OccurredAt.Format("2006-01-02T15:04:05.000Z07:00"), Trace: e.Trace, DeliverAt: e.DeliverAt,
+			Headers: e.Headers}
 	}
 	var arg strings.Builder
 	enc := json.NewEncoder(&arg)

@@ -2,11 +2,8 @@ package postgres
 
 import (
 	"math/rand/v2"
-	"strings"
 	"testing"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
 )
@@ -65,16 +62,5 @@ func TestCompactionKeepsHeaders(t *testing.T) {
 	}
 	if kept.Headers["A"] != "7" {
 		t.Errorf("headers after the compaction: %q", kept.Headers)
-	}
-}
-
-func TestTheOutboxRefusesHeaders(t *testing.T) {
-	o := newOutboxTest(t, Options{})
-	err := pgx.BeginFunc(t.Context(), o.admin, func(tx pgx.Tx) error {
-		_, err := EnqueueTx(t.Context(), tx, surehook.Event{Type: "a", Data: []byte("1"), Headers: map[string]string{"A": "b"}})
-		return err
-	})
-	if surehook.CodeOf(err) != surehook.InvalidRequest || !strings.Contains(err.Error(), "headers") {
-		t.Errorf("got %v, want a refusal of the headers", err)
 	}
 }

@@ -86,9 +86,6 @@ func Events(events []surehook.Event, now time.Time) ([]*surehook.Event, error) {
 	for i := range events {
 		ev := events[i]
 		ev.Message = nil // the outbox does not store it
-		if len(ev.Headers) > 0 {
-			return nil, among(surehook.Invalid("headers", "are not supported by the transactional outbox; publish the event through the engine"), i, len(events))
-		}
 		if err := Event(&ev, Usual, now, newULID); err != nil {
 			return nil, among(err, i, len(events))
 		}

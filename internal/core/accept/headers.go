@@ -47,7 +47,7 @@ func ReservedForEvents(name string) bool {
 
 // ForwardableHeader reports whether an event may carry a header of this name to endpoints.
 func ForwardableHeader(name string) bool {
-	if len(name) > MaxHeaderName || !egress.ValidHeader(name, "") {
+	if !validHeaderName(name) {
 		return false
 	}
 	name = FoldHeader(name)
@@ -92,8 +92,22 @@ func ValidHeaderValue(value string) bool {
 	return egress.ValidHeader("X", value) && utf8.ValidString(value) && strings.Trim(value, " \t") == value
 }
 
+// HeaderPath names an event's header in an error. It omits an invalid name, which may be
+// a misplaced value.
+func HeaderPath(name string) string {
+	if !validHeaderName(name) {
+		return "headers"
+	}
+	return "headers." + name
+}
+
+func validHeaderName(name string) bool {
+	return len(name) <= MaxHeaderName && egress.ValidHeader(name, "")
+}
+
 // checkHeaders refuses headers that an event may not carry. An error contains no value,
-// and a name only if it is one of a valid header.
+// and a name only if it is one of a valid header. The function surehook.enqueue_with_headers
+// of store/postgres has the same rules in SQL, so a change needs a migration.
 func checkHeaders(headers map[string]string) error {
 	if len(headers) == 0 {
 		return nil
@@ -109,7 +123,7 @@ func checkHeaders(headers map[string]string) error {
 		switch {
 		case size > MaxHeaderBytes:
 			return surehook.Invalid("headers", fmt.Sprintf("must be at most %d bytes, names and values together", MaxHeaderBytes))
-		case len(name) > MaxHeaderName || !egress.ValidHeader(name, ""):
+		case !validHeaderName(name):
 			return surehook.Invalid("headers", fmt.Sprintf("has an invalid name: use up to %d letters, digits and hyphens", MaxHeaderName))
 		case !ForwardableHeader(name):
 			return surehook.Invalid("headers."+name, "cannot be forwarded: it is reserved, a credential or a signature")

@@ -12,7 +12,9 @@ import (
 
 func TestForwardableHeader(t *testing.T) {
 	for name := range strings.FieldsSeq(`X-GitHub-Event X-GitHub-Delivery X-GitHub-Hook-ID X-Shopify-Topic X-Event-Key
-		X-Gitlab-Event I-Twilio-Idempotency-Token X-Slack-Retry-Num X-Author x_region X-Design`) {
+		X-Gitlab-Event I-Twilio-Idempotency-Token X-Slack-Retry-Num X-Author x_region X-Design
+		X-Shopify-Shop-Domain X-Shopify-API-Version X-Shopify-Webhook-Id X-Shopify-Triggered-At X-Gitlab-Instance X-Gitlab-Event-UUID
+		X-Gitea-Event-Type X-Discourse-Event-Type X-Discourse-Instance Sentry-Hook-Resource Request-ID Linear-Event square-environment`) {
 		if !ForwardableHeader(name) {
 			t.Errorf("%s is refused", name)
 		}

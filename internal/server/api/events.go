@@ -22,6 +22,8 @@ type EventInput struct {
 	Subjects   []string        `json:"subjects,omitempty" maxItems:"16" doc:"The resources that the event is about, for filtering."`
 	OccurredAt *time.Time      `json:"occurred_at,omitempty" doc:"When the event occurred, in RFC 3339 format. Defaults to now."`
 	DeliverAt  *time.Time      `json:"deliver_at,omitempty" doc:"When to deliver the event, at most 30 days ahead. A past time means now. A scheduled event has no sequence, and is not ordered."`
+
+	Headers map[string]string `json:"headers,omitempty" doc:"Headers to send with each request for this event: up to 32, with 8 KiB of names and values. Credentials, signatures and reserved names are refused. The endpoint's and its profile's headers take precedence."`
 }
 
 // BatchInput is up to a thousand events.

@@ -15,6 +15,7 @@ func FuzzDecodeEvent(f *testing.F) {
 	for _, seed := range []string{
 		`{"type":"a","data":1}`, `{"type":"a.b","data":{"k":["}",{"\"":1}]},"id":"x","tenant_id":"t","identity_id":"i","owner":"o","subjects":["s","\u00e9"],"occurred_at":"2026-01-31T12:00:00Z"}`,
 		` { "data" : null , "type" : "a" } `, `{"data":"\ud83d\ude00","type":"\u0061"}`, `{"type":"a","data":1}x`, `{"type":"a","data":}`, `{"type":"a",}`, "{\"type\":\"\xff\"}", `{"typ\u0065":"a"}`,
+		`{"type":"a","data":1,"headers":{"A":"b"}}`, `{"headers":{"A":"b",}}`, `{"headers":{"A":{]}}`,
 		`{"type":"a","type":"b"}`, `{"data":[[[[1]]]}`, `{"data":{]}}`, `{"subjects":["\ud800"]}`, `[]`, ``, `{`, `{"a"`, `{"type":1e5,"data":-}`,
 	} {
 		f.Add([]byte(seed))

@@ -216,7 +216,7 @@ func (d *decoder) event(body []byte, ev *surehook.Event) error {
 	return s.end()
 }
 
-var eventFields = map[string]int{"type": 1, "data": 2, "id": 4, "tenant_id": 8, "identity_id": 16, "owner": 32, "subjects": 64, "occurred_at": 128, "deliver_at": 256}
+var eventFields = map[string]int{"type": 1, "data": 2, "id": 4, "tenant_id": 8, "identity_id": 16, "owner": 32, "subjects": 64, "occurred_at": 128, "deliver_at": 256, "headers": 512}
 
 func (d *decoder) field(name string, v []byte, ev *surehook.Event) {
 	if name == "data" {
@@ -243,6 +243,8 @@ func (d *decoder) field(name string, v []byte, ev *surehook.Event) {
 		d.time(name, v, &ev.DeliverAt)
 	case "subjects":
 		d.subjects(v, ev)
+	case "headers":
+		ev.Headers = d.headers(v)
 	}
 }
 

@@ -75,7 +75,9 @@ func newEvent(c *source.Config, m *message, envelope *source.Envelope, maxBytes 
 		}
 		ev = withDefaults(*fields, ev)
 	}
-	ev.Headers = c.ForwardHeaders.Select(envelope.Headers)
+	if ev.Headers == nil {
+		ev.Headers = c.ForwardHeaders.Select(envelope.Headers)
+	}
 	if ev.ID != "" {
 		return &service.SourceEvent{Event: ev}, nil
 	}

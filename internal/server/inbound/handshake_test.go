@@ -220,6 +220,14 @@ func TestVerifyTokenReachesNeitherEndpointsNorTheTransform(t *testing.T) {
 	}
 }
 
+func TestHeadersFromATransformReplaceTheForwardedOnes(t *testing.T) {
+	s := open(t)
+	s.post(fromFlag(`{"list": {"headers": {"X-Shop": "acme"}}}`), 200)
+	if got := fmt.Sprint(s.newEvents(1)[0].Headers); got != "map[X-Shop:acme]" {
+		t.Errorf("the event has the headers %s", got)
+	}
+}
+
 func TestTransformMustReturnAnObject(t *testing.T) {
 	if res := open(t).post(fromFlag(`{"list":[1]}`), 400); !strings.Contains(res.body, "must return an object") {
 		t.Errorf("got %s", res.body)
