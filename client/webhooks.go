@@ -159,6 +159,8 @@ type Webhook struct {
 	AdaptiveConcurrency bool `json:"adaptive_concurrency"` // Effective.Concurrency is then a nominal 8; Lane has the current one
 	LegacyConcurrency   bool `json:"legacy_concurrency"`   // the endpoint keeps the former default cap of 8
 
+	MaxOverlapHours *float64 `json:"max_overlap_hours,omitempty"` // the longest overlap of a rotation; nil from an older server
+
 	Filter             string              `json:"filter,omitempty"`            // CEL expression that selects events
 	Transform          string              `json:"transform,omitempty"`         // CEL expression for the request body
 	RequestTransform   string              `json:"request_transform,omitempty"` // CEL expression that adds a path, a query and headers
@@ -248,6 +250,9 @@ type Rotated struct {
 	PreviousSecretUntil *string `json:"previous_secret_until"`
 
 	PreviousSecretExpiresAt string `json:"previous_secret_expires_at"` // the end of the overlap, or the time of the rotation
+
+	SecondaryUsesOldSecret bool   `json:"secondary_uses_old_secret,omitempty"` // the secondary signature still has the secret that was rotated
+	Warning                string `json:"warning,omitempty"`                   // a problem that the rotation leaves, for people to read
 }
 
 // RotateSecret gives an endpoint a new secret; the old one signs beside it for

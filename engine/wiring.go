@@ -20,6 +20,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/retention"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/clock"
+	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/core/expr"
@@ -91,6 +92,7 @@ func (e *Engine) wire() error {
 
 func (e *Engine) wireResources() {
 	e.capabilityHolder = storage.Hold(e.caps)
+	e.keyHolder = credential.Hold(e.keys)
 	if e.caps.Credentials != nil {
 		e.caps.Credentials.SetDefaultKeys(e.keys) // endpoints can be managed before Start
 	}

@@ -49,10 +49,12 @@ Exits with 1 if any case fails.`,
 			}
 			o.URL, o.Secrets = parse.Trim(args[0]), list
 			if retired != "" {
-				if o.Retired, err = usertext.ReadSecret(retired); err != nil {
+				text, err := usertext.ReadFile(retired, usertext.MaxSecret)
+				if err != nil {
 					return fail(exitUsage, "", "--retired-secret-file: %w", err)
 				}
-				if o.Retired == "" {
+				o.Retired = secretInFile(string(text))
+				if isBlank(o.Retired) {
 					return usage("--retired-secret-file is empty")
 				}
 			}

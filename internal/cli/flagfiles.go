@@ -69,7 +69,10 @@ func (r *flagFiles) pem(flag string) string {
 
 // line reads a file with at most one line, and removes surrounding white space.
 func (r *flagFiles) line(flag string) string {
-	text := parse.Trim(r.read(flag, r.value(flag), usertext.MaxSecret))
+	return r.oneLine(flag, parse.Trim(r.read(flag, r.value(flag), usertext.MaxSecret)))
+}
+
+func (r *flagFiles) oneLine(flag, text string) string {
 	if r.err == nil && strings.Contains(text, "\n") {
 		r.err = usage("--%s must contain only one line", flag)
 	}
@@ -77,6 +80,21 @@ func (r *flagFiles) line(flag string) string {
 }
 
 func (r *flagFiles) secret(flag string) string { return r.nonEmpty(flag, r.line(flag)) }
+
+// signingSecret reads a file with one signing secret, and keeps the spaces of a text secret.
+func (r *flagFiles) signingSecret(flag string) string {
+	text := r.nonEmpty(flag, r.read(flag, r.value(flag), usertext.MaxSecret))
+	return r.oneLine(flag, secretInFile(text))
+}
+
+// firstSigningSecret is signingSecret for a file that may also list standard keys, as for verify.
+func (r *flagFiles) firstSigningSecret(flag string) string {
+	text := r.nonEmpty(flag, r.read(flag, r.value(flag), usertext.MaxSecret))
+	if isStandardKey(text) {
+		return splitSecrets(text, false)[0]
+	}
+	return r.oneLine(flag, secretInFile(text))
+}
 
 // expression reads a flag whose value is the text itself, @FILE or -.
 func (r *flagFiles) expression(flag string) string {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -52,14 +51,7 @@ func (s *secretFlags) read(c *cmd) ([]string, error) {
 	case text == "":
 		text = c.env.getenv("SUREHOOK_SECRET")
 	}
-	list := strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == '\n' || r == '\r' })
-	list = slices.DeleteFunc(list, isBlank)
-	for i, secret := range list {
-		// A raw key may really end in a space; a single one in --secret is taken as it is.
-		if trimmed := parse.Trim(secret); secret != s.text || standardKey.MatchString(trimmed) {
-			list[i] = trimmed
-		}
-	}
+	list := splitSecrets(text, s.file == "")
 	if len(list) == 0 && s.file != "" {
 		return nil, usage("missing signing secret: --secret-file is empty")
 	}

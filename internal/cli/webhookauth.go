@@ -79,7 +79,7 @@ func (a *authFlags) read(files *flagFiles, in *client.WebhookInput) error {
 		in.TLS = &client.TLS{Certificate: files.pem("tls-cert-file"), PrivateKey: files.pem("tls-key-file"), CA: files.pem("tls-ca-file"), MaxVersion: a.maxTLS}
 	}
 	if given(f, settingFlags["secondary_signature"]) {
-		a.secondary.Secret = files.secret("secondary-secret-file")
+		a.secondary.Secret = files.signingSecret("secondary-secret-file")
 		in.SecondarySignature = &a.secondary
 	}
 	return files.err

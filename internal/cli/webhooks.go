@@ -31,7 +31,7 @@ func (c *cmd) hookCreateCmd() *cobra.Command {
 		Use:   "create [URL]",
 		Short: "Create an endpoint and print its signing secret once",
 		Long: `Create an endpoint and print its signing secret. The secret is shown only once. To
-reuse an existing whsec_… secret, pass --secret-file. With --signature v1a, the public
+reuse an existing secret, pass --secret-file. With --signature v1a, the public
 key is printed instead.
 
 Use --tenant for a customer's endpoint. Without --tenant or --partner, the endpoint
@@ -52,7 +52,8 @@ With --pull, the endpoint has no URL or secret. Read its events with surehook pu
 	f.StringVar(&existing, "secret-file", "", "file with an existing secret; - for standard input")
 	offer(cc, "signature", "v1", "v1a")
 	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
-		err := h.receiver.create(c.filesOf(f), &h.in)
+		files := c.filesOf(f)
+		err := h.receiver.create(files, &h.in)
 		if err != nil {
 			return err
 		}
@@ -68,11 +69,10 @@ With --pull, the endpoint has no URL or secret. Read its events with surehook pu
 			return err
 		}
 		if existing != "" {
-			s, err := (&secretFlags{file: existing}).read(c)
-			if err != nil {
-				return err
+			h.in.Secret = files.firstSigningSecret("secret-file")
+			if files.err != nil {
+				return files.err
 			}
-			h.in.Secret = strings.TrimSpace(s[0])
 		}
 		made, err := api.CreateWebhook(ctx, h.in)
 		if err != nil {
@@ -371,9 +371,15 @@ old secret immediately. So does rotating again: at most two secrets are active.`
 				}
 				return c.did(args[0], "now signs only with its current secret")
 			}
+			if !flags.Changed("overlap") {
+				overlap = defaultOverlap(ctx, api, args[0])
+			}
 			r, err := rotateSecret(ctx, api, args[0], overlap, c.filesOf(flags))
 			if err != nil {
 				return err
+			}
+			if r.Warning != "" {
+				c.warn(r.Warning)
 			}
 			if c.json {
 				return c.out.value(r)
@@ -382,12 +388,13 @@ old secret immediately. So does rotating again: at most two secrets are active.`
 				return err
 			}
 			c.shownOnce(r.Secret)
+			explainRotation(ctx, c, api, args[0], r)
 			return nil
 		}),
 	}
 	flags = cc.Flags()
 	flags.String("secret-file", "", "file with the new secret, instead of generating one; - for standard input")
-	flags.DurationVar(&overlap, "overlap", 24*time.Hour, "how long to keep signing with the old secret too, 0 to 168h")
+	flags.DurationVar(&overlap, "overlap", usualOverlap, "how long to keep signing with the old secret too, 0 to 168h; the profile may lower the default")
 	flags.BoolVar(&revoke, "end-overlap", false, "expire the old secret now, without rotating")
 	cc.MarkFlagsMutuallyExclusive("overlap", "end-overlap")
 	cc.MarkFlagsMutuallyExclusive("secret-file", "end-overlap")
@@ -396,7 +403,7 @@ old secret immediately. So does rotating again: at most two secrets are active.`
 
 // rotateSecret returns the new secret only if the server generated it.
 func rotateSecret(ctx context.Context, api *client.Client, id string, overlap time.Duration, files *flagFiles) (client.Rotated, error) {
-	secret := files.secret("secret-file")
+	secret := files.signingSecret("secret-file")
 	if files.err != nil {
 		return client.Rotated{}, files.err
 	}

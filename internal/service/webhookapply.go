@@ -95,7 +95,7 @@ func (s *Service) ApplyWebhooks(ctx context.Context, c *Principal, in ApplyWebho
 				return nil, err
 			}
 			if change.Action == actionCreate || change.Action == actionUpdate {
-				change.Warnings = s.SubscriptionWarnings(ctx, c, in.Endpoints[i].EventTypes.Value)
+				change.Warnings = append(change.Warnings, s.SubscriptionWarnings(ctx, c, in.Endpoints[i].EventTypes.Value)...)
 			}
 		}
 		plan.Items[i] = change.PlannedWebhook
@@ -299,6 +299,12 @@ func (s *Service) applyEndpoint(ctx context.Context, c *Principal, change *endpo
 	if change.secret == "" {
 		return nil
 	}
-	_, _, err := s.e.RotateSecretTo(ctx, change.ID, change.secret, change.overlap, c.Actor())
-	return err
+	rotated, err := rotateSecret(ctx, s, c, change.ID, change.secret, change.overlap)
+	if err != nil {
+		return err
+	}
+	if rotated.Warning != "" {
+		change.Warnings = append(change.Warnings, rotated.Warning)
+	}
+	return nil
 }

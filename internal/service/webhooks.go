@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/endpointsettings"
+	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -139,6 +140,7 @@ type WebhookView struct {
 	Warnings            []string          `json:"warnings,omitempty" doc:"Probable mistakes in this request, such as an event type that is not in the catalog."`
 
 	ProfileDefinition *surehook.ProfileDefinition `json:"profile_definition,omitempty" doc:"The content of a custom profile. Absent in lists, and if the profile is missing, which holds the endpoint's deliveries."`
+	MaxOverlapHours   float64                     `json:"max_overlap_hours" required:"false" doc:"The longest overlap that a rotation of the signing secret can have. It is 0 if the profile signs with one secret."`
 
 	HTTPMethod string `json:"http_method,omitempty" doc:"Replaces method if that is not POST, PUT or PATCH: currently DELETE."`
 
@@ -184,6 +186,7 @@ func (s *Service) viewWebhook(c *Principal, e *surehook.Endpoint) WebhookView {
 	v.Batch = viewBatch(e.Batch)
 	v.Managed = e.Managed
 	v.ProfileDefinition = e.ProfileDefinition
+	v.MaxOverlapHours = profiles.Of(e).OverlapMax.Hours()
 	v.CredentialsView = viewCredentials(c, e.Credentials)
 	return v
 }
@@ -368,6 +371,9 @@ type RotatedSecret struct {
 	Secret              string    `json:"secret" doc:"The new signing secret, or the public key for v1a signatures. It will not be shown again."`
 	PreviousSecretUntil Timestamp `json:"previous_secret_until" doc:"When the overlap ends. Null if there is no overlap."`
 	PreviousExpiresAt   Timestamp `json:"previous_secret_expires_at" doc:"When the old secret stops signing: the end of the overlap, or the time of this rotation."`
+
+	SecondaryUsesOldSecret bool   `json:"secondary_uses_old_secret,omitempty" doc:"Whether the secondary signature has the same secret as was rotated. A rotation does not change it; update secondary_signature to replace it."`
+	Warning                string `json:"warning,omitempty" doc:"A problem that the rotation leaves, for people to read."`
 }
 
 // RotateSecret rotates the signing secret.
@@ -376,12 +382,7 @@ func (s *Service) RotateSecret(ctx context.Context, c *Principal, in RotateSecre
 		return nil, err
 	}
 	return once(ctx, s, c, "rotateSecret:"+in.ID, in.IdempotencyKey, in.Body, func() (*RotatedSecret, error) {
-		ep, secret, err := s.e.RotateSecretTo(ctx, in.ID, in.Body.Secret, time.Duration(in.Body.OverlapHours*float64(time.Hour)), c.Actor())
-		if err != nil {
-			return nil, err
-		}
-		return &RotatedSecret{Secret: secret, PreviousSecretUntil: Timestamp(ep.Secrets.PreviousUntil),
-			PreviousExpiresAt: Timestamp(cmp.Or(ep.Secrets.PreviousUntil, ep.UpdatedAt))}, nil
+		return rotateSecret(ctx, s, c, in.ID, in.Body.Secret, time.Duration(in.Body.OverlapHours*float64(time.Hour)))
 	})
 }
 

@@ -39,6 +39,8 @@ type Page struct {
 	Pulled   format.Time        // when events were acknowledged last
 	Command  string             // to pull with
 
+	SecondaryOffer string // set if a rotation left the old secret in the secondary signature
+
 	Undelivered *service.Undelivered // nil: there is nothing to send
 
 	Filter        url.Values // of the attempts

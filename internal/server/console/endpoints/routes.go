@@ -26,6 +26,7 @@ func Register(s *session.Site) {
 	s.Post("/endpoints/{id}/test", operation.UpdateWebhook, testEndpoint)
 	s.Post("/endpoints/{id}/secret", operation.UpdateWebhook, revealSecret)
 	s.Post("/endpoints/{id}/rotate", operation.UpdateWebhook, rotate)
+	s.Post("/endpoints/{id}/replace-secondary", operation.UpdateWebhook, replaceSecondary)
 	s.Post("/endpoints/{id}/revoke-previous", operation.UpdateWebhook, revokePrevious)
 	s.Post("/endpoints/{id}/pause", operation.UpdateWebhook, patchHandler(service.WebhookPatch{Paused: new(true)}, "paused"))
 	s.Post("/endpoints/{id}/resume", operation.UpdateWebhook, patchHandler(service.WebhookPatch{Paused: new(false)}, "resumed"))

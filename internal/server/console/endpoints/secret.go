@@ -1,7 +1,9 @@
 package endpoints
 
 import (
+	"math"
 	"net/http"
+	"strconv"
 	"strings"
 
 	"github.com/surehook/surehook/internal/server/console/kit/format"
@@ -23,10 +25,35 @@ func rotate(v *session.Visit) error {
 	if err != nil {
 		return ShowRefused(v, err)
 	}
-	if in.Body.Secret != "" {
-		return v.Redirect("/endpoints/" + format.Segment(v.R.PathValue("id")) + "?done=rotated")
+	page := Page{Rotated: true}
+	if out.SecondaryUsesOldSecret {
+		page.SecondaryOffer, err = service.SecondaryOffers{Service: v.Service}.Create(in.ID, out.Secret)
+		if err != nil {
+			return err
+		}
 	}
-	return Render(v, http.StatusOK, Page{Secret: v.FirstTime(out.Secret), Again: v.Repeated, Rotated: true})
+	if in.Body.Secret == "" {
+		page.Secret = v.FirstTime(out.Secret)
+		page.Again = v.Repeated
+	} else if page.SecondaryOffer == "" {
+		return v.Redirect("/endpoints/" + format.Segment(in.ID) + "?done=rotated")
+	}
+	return Render(v, http.StatusOK, page)
+}
+
+// replaceSecondary accepts the offer that rotate made.
+func replaceSecondary(v *session.Visit) error {
+	in := service.AcceptOfferRequest{ByWebhook: v.ByWebhook(), Offer: v.R.PostForm.Get("offer")}
+	if _, err := session.Call(v, service.SecondaryOffers{Service: v.Service}.Accept, in); err != nil {
+		return ShowRefused(v, err)
+	}
+	return v.Redirect("/endpoints/" + format.Segment(in.ID) + "?done=secondary")
+}
+
+// DefaultOverlap is the rotation form's first value in hours: a day, if the profile allows that much.
+func (p Page) DefaultOverlap() string {
+	hours := min(24, math.Floor(p.Endpoint.MaxOverlapHours*100)/100)
+	return strconv.FormatFloat(hours, 'f', -1, 64)
 }
 
 func revokePrevious(v *session.Visit) error {

@@ -76,7 +76,7 @@ var endpointTabs = []endpointTab{
 	{Name: "history", Title: "History", Anchors: []string{"history"}},
 	{Name: "replay", Title: "Replay events", Anchors: []string{"replay"}, Results: []string{"replay"}},
 	{Name: "settings", Title: "Settings", Anchors: []string{"settings", "signing", "rotate", "verify", "retries"},
-		Results: []string{"saved", "delete", "secret", "rotate", "rotated", "revoke-previous", "revoked"}},
+		Results: []string{"saved", "delete", "secret", "rotate", "rotated", "revoke-previous", "revoked", "replace-secondary", "secondary"}},
 }
 
 // chooseTab lists the tabs that apply to the endpoint and the session, and selects one.

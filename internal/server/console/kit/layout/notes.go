@@ -10,6 +10,7 @@ var Notes = map[string]string{
 	"disabled":    "Endpoint disabled.",
 	"deleted":     "Deleted.",
 	"rotated":     "Signing secret rotated.",
+	"secondary":   "The secondary signature now uses the new signing secret.",
 	"revoked":     "Previous secret revoked.",
 	"key":         "API key revoked.",
 	"offboarded":  "Tenant offboarded. Its keys, sessions and endpoints have ended.",

@@ -1,0 +1,85 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+)
+
+type secretRequest struct {
+	Secret       string
+	OverlapHours float64                 `json:"overlap_hours"`
+	Secondary    struct{ Secret string } `json:"secondary_signature"`
+}
+
+// sentToOlderServer runs a command against a server without max_overlap_hours, and returns what it posts.
+func sentToOlderServer(t *testing.T, profile, stdin, command string) secretRequest {
+	t.Helper()
+	posted := make(chan secretRequest, 1)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var body secretRequest
+		if json.NewDecoder(r.Body).Decode(&body) == nil {
+			posted <- body
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.WriteString(w, `{"id":"whk_1","profile":"`+profile+`"}`) // the command fails without it
+	}))
+	defer server.Close()
+	var out bytes.Buffer
+	Main(t.Context(), Env{Args: strings.Fields(command), Environ: []string{"SUREHOOK_URL=" + server.URL, "SUREHOOK_KEY=" + settingsKey},
+		Stdin: strings.NewReader(stdin), Stdout: &out, Stderr: &out})
+	if len(posted) == 0 {
+		t.Fatalf("%s with %q: %s", command, stdin, &out)
+	}
+	return <-posted
+}
+
+func TestATextSecretReachesTheServerUnchanged(t *testing.T) {
+	for file, want := range map[string]string{
+		" a, b \n":               " a, b ",
+		"\ufeffa\t\r\n":          "a\t",
+		"a\u00a0":                "a\u00a0",
+		" whsec_AAAA \r\n  \r\n": "whsec_AAAA",
+	} {
+		for _, command := range []string{
+			"webhooks create https://example.com --secret-file -",
+			"webhooks create https://example.com --secondary-signature github --secondary-secret-file -",
+			"webhooks rotate-secret whk_1 --secret-file -",
+		} {
+			sent := sentToOlderServer(t, "purple-wolf", file, command)
+			if got := sent.Secret + sent.Secondary.Secret; got != want {
+				t.Errorf("%s sends %q, want %q", command, got, want)
+			}
+		}
+	}
+}
+
+func TestTheDefaultOverlapSuitsAnOlderServer(t *testing.T) {
+	for profile, want := range map[string]float64{"standard": 24, "purple-wolf": 0, "unknown": 24} {
+		if got := sentToOlderServer(t, profile, "", "webhooks rotate-secret whk_1").OverlapHours; got != want {
+			t.Errorf("%s: %g hours, want %g", profile, got, want)
+		}
+	}
+}
+
+func TestSplitSecrets(t *testing.T) {
+	for _, c := range []struct {
+		text   string
+		commas bool
+		want   []string
+	}{
+		{" a \n", true, []string{" a "}},
+		{"a, b", true, []string{"a", "b"}},
+		{"a, b \r\n \r\nc", false, []string{"a, b ", "c"}},
+		{" whsec_A, whsec_B \n whsk_C\n", false, []string{"whsec_A", "whsec_B", "whsk_C"}},
+	} {
+		if got := splitSecrets(c.text, c.commas); !slices.Equal(got, c.want) {
+			t.Errorf("%q: got %q, want %q", c.text, got, c.want)
+		}
+	}
+}

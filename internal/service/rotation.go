@@ -1,0 +1,87 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
+)
+
+const oldSecondaryWarning = "the secondary signature still uses the old signing secret, which stays valid for it until you set secondary_signature.secret"
+
+// rotateSecret replaces the secret of an endpoint that the caller may change.
+func rotateSecret(ctx context.Context, s *Service, c *Principal, id, given string, overlap time.Duration) (*RotatedSecret, error) {
+	before, err := s.store.Endpoint(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	after, secret, err := s.e.RotateSecretTo(ctx, id, given, overlap, c.Actor())
+	if err != nil {
+		return nil, err
+	}
+	out := &RotatedSecret{
+		Secret:                 secret,
+		PreviousSecretUntil:    Timestamp(after.Secrets.PreviousUntil),
+		PreviousExpiresAt:      Timestamp(cmp.Or(after.Secrets.PreviousUntil, after.UpdatedAt)),
+		SecondaryUsesOldSecret: credential.SecondaryKeepsOldSecret(s.e, before, after),
+	}
+	if out.SecondaryUsesOldSecret {
+		out.Warning = oldSecondaryWarning
+	}
+	return out, nil
+}
+
+// SecondaryOffers lets a page offer to give a secondary signature the secret from a rotation.
+// An offer is that secret in encrypted form, so only a caller who had the secret can use it.
+type SecondaryOffers struct{ Service *Service }
+
+// AcceptOfferRequest is the input of SecondaryOffers.Accept.
+type AcceptOfferRequest struct {
+	ByWebhook
+	Offer string
+}
+
+func offerName(id string) string { return "secondary secret of " + id }
+
+// Create returns an offer of an endpoint's new secret.
+func (o SecondaryOffers) Create(id, secret string) (string, error) {
+	sealed, err := o.Service.e.SealAnswer(offerName(id), []byte(secret))
+	return base64.RawURLEncoding.EncodeToString(sealed), err
+}
+
+// Accept updates the secondary signature's secret, with the permissions of UpdateWebhook.
+func (o SecondaryOffers) Accept(ctx context.Context, c *Principal, in AcceptOfferRequest) (*WebhookView, error) {
+	ep, err := o.Service.endpoint(ctx, c, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	secret, ok := o.open(ep, in.Offer)
+	if !ok {
+		return nil, surehook.Errorf(surehook.Conflict, "the endpoint has changed since the rotation; set the secondary signature's secret under Authentication")
+	}
+	signature := SecondarySignatureInput(*ep.Credentials.SecondarySignature)
+	signature.Secret = secret
+	update := UpdateWebhookRequest{ByWebhook: in.ByWebhook}
+	update.Body.SecondarySignature = Optional[SecondarySignatureInput]{Set: true, Value: signature}
+	return o.Service.UpdateWebhook(ctx, c, update)
+}
+
+// open returns an offer's secret if it is still the endpoint's, and there is a secondary signature to take it.
+func (o SecondaryOffers) open(ep *surehook.Endpoint, offer string) (secret string, ok bool) {
+	if ep.Credentials.SecondarySignature == nil {
+		return "", false
+	}
+	sealed, err := base64.RawURLEncoding.DecodeString(offer)
+	if err != nil {
+		return "", false
+	}
+	plain, err := o.Service.e.OpenAnswer(offerName(ep.ID), sealed)
+	if err != nil {
+		return "", false
+	}
+	current, err := o.Service.e.IsCurrentSecret(ep, string(plain))
+	return string(plain), err == nil && current
+}
