@@ -74,7 +74,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"Event ID", f("%d characters", idLength), "", "400"},
 		{"[`deliver_at`](publishing.md#schedule-an-event)", f("%.0f days ahead", surehook.MaxScheduleAhead.Hours()/24), "", "400"},
 		{"[CloudEvents](publishing.md#cloudevents) `id`, `type` and `subject`", f("%d bytes each", api.MaxAttributeBytes), "", "400"},
-		{"An event's forwarded headers", f("%d, with names of up to %d bytes; %d KiB in total", accept.MaxHeaders, accept.MaxHeaderName, accept.MaxHeaderBytes>>10), "", "`invalid_request` in Go"},
+		{"An event's [headers](publishing.md#send-headers-with-an-event)", f("%d, with names of up to %d bytes; %d KiB in total", accept.MaxHeaders, accept.MaxHeaderName, accept.MaxHeaderBytes>>10), "", "400"},
 		{"Event IDs in an erasure", count(engine.MaxEraseIDs), "", "400"},
 		{"Event IDs in a replay", count(engine.MaxReplayIDs), "", "400"},
 		{"Dead letters in a replay or discard", fromSpec(`components.schemas.IdsInBody.properties.ids.maxItems`), "", "400"},
