@@ -50,7 +50,7 @@ func StampBody(p *profiles.Profile, body []byte, at time.Time) []byte {
 // duplicate counts. If there is none, it adds one after the last member.
 func setMember(body []byte, t *surehook.BodyTimestamp, at time.Time) []byte {
 	object := gjson.ParseBytes(body)
-	if !object.IsObject() {
+	if !object.IsObject() || !gjson.ValidBytes(body) { // a transform can produce any text
 		return body
 	}
 	value := formatTime(profiles.Placeholder(t.Value), at)
