@@ -272,6 +272,13 @@ func changes(t *testing.T, c *client.Client, hook, ev, letter string) {
 		t.Errorf("%+v", got)
 	}
 	must[client.Tenant](t)(c.Tenant(ctx, "acme"))
+	must[client.Profile](t)(c.Profiles().Put(ctx, "legacy", client.ProfileInput{}))
+	if p := must[client.Profile](t)(c.Profiles().Get(ctx, "legacy")); p.Envelope != "standard" || len(must[[]client.Profile](t)(c.Profiles().List(ctx))) != 1 {
+		t.Errorf("%+v", p)
+	}
+	if err := c.Profiles().Delete(ctx, "legacy"); err != nil {
+		t.Error(err)
+	}
 	must[client.Partner](t)(c.PutPartner(ctx, "p", "Hub", "suspended"))
 	if p := must[client.Partner](t)(c.Partner(ctx, "p")); p.Status != "suspended" || p.Name != "Hub" || len(collect(t, c.Partners(ctx))) != 1 {
 		t.Errorf("%+v", p)

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -196,6 +197,10 @@ func adminUseCases(f fixture) []useCase {
 		{"DeleteTenant", service.ByID{ID: "acme"}, admin},
 		{"OffboardTenant", service.ByID{ID: "leaving"}, admin},
 		{"PutPartner", service.PutPartnerRequest{ByID: service.ByID{ID: "north"}}, admin},
+		{"Profiles.Put", service.PutProfileRequest{ByProfile: service.ByProfile{Name: "legacy"}}, admin},
+		{"Profiles.Get", service.ByProfile{Name: "legacy"}, readPlatform},
+		{"Profiles.List", service.NoInput{}, readPlatform},
+		{"Profiles.Delete", service.ByProfile{Name: "legacy"}, admin},
 		{"ListSources", service.NoInput{}, readPlatform},
 		{"ListSourceRefusals", service.ListSourceRefusalsRequest{Name: "orders"}, readPlatform},
 		{"PreviewSource", service.SourcePreviewInput{Message: &service.SampleMessage{Body: "{}"}}, admin},
@@ -220,6 +225,7 @@ func newFixture(t *testing.T, s *service.Service) fixture {
 	ctx, c := t.Context(), service.NewPrincipal(t, s, service.Principals[0])
 	f := fixture{url: service.FailingReceiver(t), key: c.Key.ID}
 	must(s.PutPartner(ctx, c, service.PutPartnerRequest{ByID: service.ByID{ID: "north"}}))
+	must(s.Profiles.Put(ctx, c, service.PutProfileRequest{ByProfile: service.ByProfile{Name: "legacy"}}))
 	must(s.PutTenant(ctx, c, service.PutTenantRequest{service.ByID{ID: "acme"}, service.TenantInput{Name: "Acme", PartnerID: "north"}}))
 	must(s.PutEventType(ctx, c, service.PutEventTypeRequest{ByName: service.ByName{Name: "order.paid"}}))
 	f.hook = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Limits: &service.Limits{Attempts: 1}}})).ID
@@ -247,6 +253,9 @@ func newFixture(t *testing.T, s *service.Service) fixture {
 
 // invoke calls a use case of either package by name.
 func invoke(t *testing.T, s *service.Service, c *service.Principal, method string, in any) (any, error) {
+	if name, ok := strings.CutPrefix(method, "Profiles."); ok {
+		return service.Invoke(t, s.Profiles, c, name, in)
+	}
 	if reflect.ValueOf(s).MethodByName(method).IsValid() {
 		return service.Invoke(t, s, c, method, in)
 	}

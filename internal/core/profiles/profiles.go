@@ -96,14 +96,6 @@ func milliseconds(ms int64) time.Duration {
 	return time.Duration(min(max(ms, -bound), bound)) * time.Millisecond
 }
 
-// SuccessStatuses returns the statuses besides 2xx that count as success at an endpoint.
-func SuccessStatuses(e *surehook.Endpoint) []int {
-	if e.ProfileDefinition == nil {
-		return e.SuccessStatuses
-	}
-	return slices.Concat(e.SuccessStatuses, e.ProfileDefinition.SuccessStatuses)
-}
-
 // EnvelopeOf returns the envelope of an endpoint's bodies: its own, or the one that the
 // profile sends in place of the standard one.
 func (p *Profile) EnvelopeOf(e *surehook.Endpoint) surehook.Envelope {

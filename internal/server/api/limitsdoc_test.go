@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/service"
@@ -80,6 +81,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"Dead letters in a replay or discard", fromSpec(`components.schemas.IdsInBody.properties.ids.maxItems`), "", "400"},
 		{"Custom headers of an endpoint", f("%d, with values of up to %d KiB", headers, headerBytes>>10), "", "400"},
 		{"Event types, subjects and identities of an endpoint", f("%d, %d and %d", entries("event_types"), entries("subjects"), entries("identity_ids")), "", "400"},
+		{"[Custom profiles](profiles.md#limits)", count(profiles.MaxProfiles), "", "422"},
 		{"Metadata of an endpoint or a tenant", f("%d entries, %d KiB in total", engine.MaxMetadataEntries, engine.MaxMetadataBytes>>10), "", "400"},
 		{"[Filter or transform](expressions.md)", f("%d bytes", engine.MaxExpressionBytes), "", "400"},
 		{"Cost of evaluating an expression", count(accept.MaxExpressionCost), "", "dead letter"},

@@ -40,7 +40,8 @@ func (s *site) addTenant(partner string) tenant {
 	app := "/api/v1/app/" + id
 	s.call("PUT", "/v1/partners/"+partner, `{}`, "")
 	s.call("PATCH", "/v1/tenants/"+id, `{"partner_id":"`+partner+`"}`, "")
-	t := tenant{"tenant": id, "partner": partner, "session": "s"}
+	s.call("PUT", "/v1/profiles/legacy", `{}`, "")
+	t := tenant{"profile": "legacy", "tenant": id, "partner": partner, "session": "s"}
 	t["endpoint"] = s.call("POST", app+"/endpoint", `{"url":"`+s.receiver+`"}`, "id")
 	t["pull"] = s.call("POST", "/v1/webhooks", `{"target":"pull",`+owner+`}`, "id")
 	s.call("PUT", "/v1/sessions/s?tenant_id="+id, `{}`, "")

@@ -30,6 +30,7 @@ var parameters = []struct{ pattern, value string }{
 	{`(/attempt/)\{\w+}()`, "svix attempt"},
 	{`(/(?:app|tenants)/)\{\w+}()`, "tenant"},
 	{`(/partners/)\{\w+}()`, "partner"},
+	{`(/profiles/)\{\w+}()`, "profile"},
 	{`(/sources/)\{\w+}()`, "source"},
 	{`(/sessions/)\{\w+}()`, "session"},
 	{`(/(?:replays|background-task)/)\{\w+}()`, "task"},

@@ -108,6 +108,9 @@ func (w *world) createEndpoint(t *tenant, svix bool) {
 	} else if ep.number%4 == 0 {
 		w.admin.call("PATCH", ep.path(), `{"request_transform":%q}`, markedRequest)
 	}
+	if ep.number%2 == 0 && !ep.svix {
+		w.admin.call("PATCH", ep.path(), `{"profile":%q}`, customProfile)
+	}
 	w.note("add endpoint %d to %s, svix: %t", ep.number, t.uid, ep.svix)
 	w.endpoints = append(w.endpoints, ep)
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // unread matches the routes that have no stored data or never end, and parameters that the model has no values for.
-var unread = regexp.MustCompile(`/live$|/static/|/logo(-dark)?$|/login$|/open$|/(sentinels|sentinel-providers|sessions|partners|replays|background-task|operational-webhook/endpoint)/\{`)
+var unread = regexp.MustCompile(`/live$|/static/|/logo(-dark)?$|/login$|/open$|/(sentinels|sentinel-providers|sessions|partners|profiles|replays|background-task|operational-webhook/endpoint)/\{`)
 
 var skipUnattempted = testkit.Size(true, false)
 

@@ -21,6 +21,9 @@ var markers = regexp.MustCompile(`(DATA|RESPONSE|PASSWORD)-(\d+)-`)
 // checks of visibility and erasure also cover computed values.
 const markedRequest = `cel.bind(text, event.data.?text.orValue("none"), {"path": [text], "query": {"text": text}, "headers": {"X-Text": text}})`
 
+// customProfile sends the secret in a header, so that the checks of visibility also cover that.
+const customProfile = "custom"
+
 // receiver serves every endpoint at /NUMBER/…, with the status that the test has chosen for it.
 type receiver struct {
 	url       string

@@ -62,6 +62,7 @@ func newWorld(t *testing.T, dsn string, seed uint64) *world {
 	w.admin = w.bearer(w.server.AdminKey)
 	w.principals = []*principal{{name: "admin", caller: w.admin, prefixes: apiPrefixes, permissions: []string{"admin"}}}
 	w.admin.call("PUT", "/v1/event-types/"+restrictedType, `{"requires":%q}`, mailPermission)
+	w.admin.call("PUT", "/v1/profiles/"+customProfile, `{"headers":{"X-Token":"{secret}","X-Id":"{id}"},"signatures":[{"header":"X-Mac"}]}`)
 	for i := range 2 {
 		t := &tenant{uid: fmt.Sprint("customer-", i), deleted: true}
 		w.tenants = append(w.tenants, t)

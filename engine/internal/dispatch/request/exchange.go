@@ -8,7 +8,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/auth"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
-	"github.com/surehook/surehook/internal/core/profiles"
+	"github.com/surehook/surehook/internal/core/retry"
 	"github.com/surehook/surehook/internal/core/wire"
 )
 
@@ -30,7 +30,7 @@ func (s *Sender) compileAuth(r *Route) {
 		return
 	}
 	r.keys.Secondary = plain.SecondarySignature
-	r.auth.SuccessStatuses = profiles.SuccessStatuses(r.Endpoint)
+	r.auth.SuccessStatuses = retry.SuccessStatuses(r.Endpoint)
 	if plain.Destination != nil {
 		r.auth.UseDestination(s.opt.AWS, r.Endpoint)
 	}
@@ -56,5 +56,5 @@ func (s *Sender) exchange(ctx context.Context, r *Route, a *surehook.Attempt, re
 }
 
 func (r *Route) extraSuccess(status int) bool {
-	return status >= 300 && slices.Contains(profiles.SuccessStatuses(r.Endpoint), status)
+	return status >= 300 && slices.Contains(retry.SuccessStatuses(r.Endpoint), status)
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/limiter"
 	"github.com/surehook/surehook/internal/core/endpointstate"
-	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/core/retry"
 	"github.com/surehook/surehook/profile"
 )
@@ -101,12 +100,12 @@ func (p *Policy) sameReceiver(old *Policy) bool {
 	case old.URL != p.URL, old.Method != p.Method, old.RequestTransform != p.RequestTransform, old.Profile != p.Profile:
 		return false
 	}
-	return reflect.DeepEqual(old.Credentials, p.Credentials) && slices.Equal(profiles.SuccessStatuses(old.Endpoint), profiles.SuccessStatuses(p.Endpoint))
+	return reflect.DeepEqual(old.Credentials, p.Credentials) && slices.Equal(retry.SuccessStatuses(old.Endpoint), retry.SuccessStatuses(p.Endpoint))
 }
 
 // extraSuccess reports whether an attempt succeeded only because the endpoint accepts its status.
 func (p *Policy) extraSuccess(a *surehook.Attempt) bool {
-	return a.Code == surehook.OK && a.HTTPStatus >= 300 && slices.Contains(profiles.SuccessStatuses(p.Endpoint), a.HTTPStatus)
+	return a.Code == surehook.OK && a.HTTPStatus >= 300 && slices.Contains(retry.SuccessStatuses(p.Endpoint), a.HTTPStatus)
 }
 
 // limiterConfig returns the limits of a node whose part of the cap is maximum.
