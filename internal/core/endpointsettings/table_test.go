@@ -30,6 +30,7 @@ var exempt = map[string]string{
 	"Secrets.PreviousUntil": "rotation has its own audit entry",
 	"RetiredSecrets":        "rotation has its own audit entry",
 	"Secrets.Readable":      "follows from the profile",
+	"ProfileDefinition":     "follows from the profile",
 }
 
 func TestEveryEndpointFieldIsListedOrExempt(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/expr"
 )
 
 func FuzzSentRequestReturnsNoOtherBody(f *testing.F) {
@@ -15,7 +16,7 @@ func FuzzSentRequestReturnsNoOtherBody(f *testing.F) {
 		event := &surehook.Event{ID: "e", Type: "t", Data: []byte("1")}
 		body := Render(event, surehook.EnvelopeStandard, event.ID)
 		a := &surehook.Attempt{RequestRecord: (&Route{snapshot: snapshot}).requestRecord(body)}
-		if sent := SentRequest(a, event, nil); sent != nil && sent.Body != nil && !bytes.Equal(sent.Body, body) {
+		if sent := Rebuild(a, event, expr.Plan{}, nil); sent != nil && sent.Body != nil && !bytes.Equal(sent.Body, body) {
 			t.Errorf("got %s, sent %s", sent.Body, body)
 		}
 	})

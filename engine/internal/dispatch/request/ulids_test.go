@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/expr"
 )
 
 func TestEveryTimeOfOccurrenceGivesAULID(t *testing.T) {
@@ -28,7 +29,7 @@ func TestAnAttemptShowsTheEventIDThatItSent(t *testing.T) {
 		a := &surehook.Attempt{Number: 1}
 		a.RequestRecord = r.requestRecord(r.body(&Parcel{event: ev}, a))
 
-		sent := SentRequest(a, ev, nil)
+		sent := Rebuild(a, ev, expr.Plan{}, nil)
 		header := surehook.Header{Name: "X-PurpleWolf-Event-Id", Value: id}
 		if !slices.Contains(sent.Headers, header) || !strings.Contains(string(sent.Body), `"event_id":"`+id+`"`) {
 			t.Errorf("want %s in %v and %s", id, sent.Headers, sent.Body)
