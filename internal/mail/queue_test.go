@@ -149,3 +149,20 @@ func TestARecipientsMessagesKeepTheirOrderAndFailuresAreListed(t *testing.T) {
 		}
 	})
 }
+
+func TestAQueuedMessageHasTheRuleOfACustomProfile(t *testing.T) {
+	eachQueue(t, func(t *testing.T, q *queue) {
+		check(t, q.Activate(t.Context(), time.Hour, time.Hour))
+		definition := surehook.ProfileDefinition{Disable: &surehook.ProfileDisable{Failures: 7, Hours: 1.5, Gone: true}}
+		_, err := q.e.PutProfile(t.Context(), "legacy", definition, new(true), engine.Actor{})
+		check(t, err)
+		q.disable("acme", 1)
+		messages := q.take()
+		if len(messages) != 1 {
+			t.Fatalf("%d messages", len(messages))
+		}
+		if rule := messages[0].Digest.Items[0].CustomRule; rule.After != 7 || rule.Over != 90*time.Minute {
+			t.Errorf("the rule is %+v", rule)
+		}
+	})
+}

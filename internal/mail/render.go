@@ -206,7 +206,7 @@ func describe(item storage.DigestItem) string {
 	if n.State == storage.Recovered {
 		return fmt.Sprintf("A delivery succeeded on %s, after failures since %s.", moment(n.At), moment(n.Since))
 	}
-	return describeFailures(n) + disablingRule(item.Profile)
+	return describeFailures(n) + disablingRule(item)
 }
 
 func describeDisabling(item storage.DigestItem) string {
@@ -245,22 +245,39 @@ func cause(n storage.HealthNotice) string {
 	return cmp.Or(causes[n.Code], "the request failed") + " (" + string(n.Code) + ")"
 }
 
-// disablingRule says when an endpoint with a profile is disabled, if ever.
-func disablingRule(name string) string {
-	p, _ := profile.ByName(name)
-	var limits []string
-	if p.Disable.After > 1 {
-		limits = append(limits, fmt.Sprintf("%d times in a row", p.Disable.After))
+// disablingRule says when an endpoint is disabled, if ever.
+func disablingRule(item storage.DigestItem) string {
+	rule := item.CustomRule
+	if builtIn, ok := profile.ByName(item.Profile); ok {
+		rule = builtIn.Disable
 	}
-	if hours := int(p.Disable.Over.Hours()); hours >= 48 {
-		limits = append(limits, fmt.Sprintf("for %d days", hours/24))
-	} else if hours > 0 {
-		limits = append(limits, fmt.Sprintf("for %d hours", hours))
+	var limits []string
+	if rule.After > 1 {
+		limits = append(limits, fmt.Sprintf("%d times in a row", rule.After))
+	}
+	if rule.Over > 0 {
+		limits = append(limits, "for "+period(rule.Over))
 	}
 	if len(limits) == 0 {
 		return ""
 	}
 	return " It will be disabled once it has failed " + strings.Join(limits, " and ") + "."
+}
+
+// period words a duration in the largest unit that divides it, to the nearest minute.
+func period(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch d = max(d.Round(time.Minute), time.Minute); {
+	case d > day && d%day == 0:
+		return fmt.Sprintf("%d days", d/day)
+	case d == time.Hour:
+		return "1 hour"
+	case d%time.Hour == 0:
+		return fmt.Sprintf("%d hours", d/time.Hour)
+	case d == time.Minute:
+		return "1 minute"
+	}
+	return fmt.Sprintf("%d minutes", d/time.Minute)
 }
 
 func moment(t time.Time) string { return t.UTC().Format("2 Jan 2006 at 15:04 UTC") }

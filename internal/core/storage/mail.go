@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/profile"
 )
 
 // MailQueue turns changes of endpoints' health into messages, and holds those until
@@ -80,6 +81,9 @@ type DigestItem struct {
 	Enabled    bool          `json:"enabled"`
 	Latest     HealthNotice  `json:"latest"`
 	Disabling  *HealthNotice `json:"disabling,omitempty"` // since the last message
+
+	// CustomRule is the disabling rule of a custom profile. It is zero if that profile is missing.
+	CustomRule profile.DisableRule `json:"custom_rule,omitzero"`
 
 	// These tell endpoints on one host apart. Older versions leave them empty.
 	Port        string   `json:"port,omitempty"`

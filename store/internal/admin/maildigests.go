@@ -10,6 +10,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -130,6 +131,9 @@ func readDigest(tx Tx, tenant *surehook.Tenant, maxItems int) (storage.Digest, e
 	if err != nil {
 		return digest, err
 	}
+	if err := addCustomRules(tx, rows); err != nil {
+		return digest, err
+	}
 	for _, r := range rows {
 		if u, err := url.Parse(r.url); err == nil {
 			r.Host = u.Hostname()
@@ -147,6 +151,23 @@ func readDigest(tx Tx, tenant *surehook.Tenant, maxItems int) (storage.Digest, e
 			digest.Counts[storage.HealthState(state)] += count
 		})
 	return digest, err
+}
+
+// addCustomRules sets the disabling rules of the rows that have a custom profile.
+func addCustomRules(tx Tx, rows []*digestRow) error {
+	named := make([]*surehook.Endpoint, len(rows))
+	for i, r := range rows {
+		named[i] = &surehook.Endpoint{Profile: r.Profile}
+	}
+	if err := attachProfiles(tx, named); err != nil {
+		return err
+	}
+	for i, e := range named {
+		if e.ProfileDefinition != nil {
+			rows[i].CustomRule = profiles.Of(e).Disable
+		}
+	}
+	return nil
 }
 
 func addMessage(tx Tx, m storage.MailMessage) error {
