@@ -95,10 +95,21 @@ type Delivery struct {
 	// Merged lists the members that the envelope puts into the data, replacing any of the same name.
 	// Such an envelope moves data that is not an object to "value", and may omit data that is too large.
 	Merged []MergedMember
+	// OnlyObjects limits Merged to data that is an object. Other data is sent unchanged, and none is omitted.
+	OnlyObjects bool
+	// OmitsData means that the body is only the envelope. DataPath must then name a member that it lacks.
+	OmitsData bool
+
+	SuccessStatuses []int // in addition to 2xx
 }
 
-// MergedMember is a string that an envelope adds to the event's data.
-type MergedMember struct{ Name, Description string }
+// MergedMember is a member that an envelope adds to the event's data.
+type MergedMember struct {
+	Name        string
+	Description string
+	Type        string          // a JSON Schema type
+	Example     json.RawMessage // the default is an empty string
+}
 
 // Header is a header of every request.
 type Header struct {

@@ -1,6 +1,8 @@
 package apidoc
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -18,25 +20,44 @@ const (
 )
 
 // mergedMedia returns a Media Type Object as it is after the envelope has added its members.
-func (w *writer) mergedMedia(media *node) *node {
+func (w *writer) mergedMedia(media *node) (*node, error) {
 	path := append([]string{"schema"}, schemaPath(w.envelope, w.DataPath)...)
 	merged := media.with(path, w.mergedSchema(media.get(path...)))
 	for name := range media.get("examples").all() {
 		path := append([]string{"examples", name, "value"}, splitPointer(w.DataPath)...)
 		data := media.get(path...)
+		if !data.is(kindObject) && w.OnlyObjects {
+			continue
+		}
 		if !data.is(kindObject) {
 			data = object(member{valueKey, data})
 		}
 		for _, m := range w.Merged {
-			data = data.with([]string{m.Name}, text(""))
+			_, example, err := parseStored(m.Example)
+			if err != nil {
+				return nil, fmt.Errorf("the example of %s: %w", quote(m.Name), err)
+			}
+			data = data.with([]string{m.Name}, first(example, text("")))
 		}
 		merged = merged.with(path, data)
 	}
-	return merged
+	return merged, nil
+}
+
+// mediaWithoutData returns a Media Type Object for an envelope that omits the data.
+func (w *writer) mediaWithoutData(media *node) *node {
+	thin := media.with(append([]string{"schema"}, schemaPath(w.envelope, w.DataPath)...), nil)
+	for name := range media.get("examples").all() {
+		thin = thin.with(append([]string{"examples", name, "value"}, splitPointer(w.DataPath)...), nil)
+	}
+	return thin
 }
 
 // mergedSchema has an alternative for an object, for another value, and for omitted data.
 func (w *writer) mergedSchema(data *node) *node {
+	if w.OnlyObjects {
+		return w.withMerged(data, new(maxMergedBranches))
+	}
 	declared := first(w.component(data), data).get("type").str()
 	forms := array()
 	if declared == "" || declared == "object" {
@@ -62,7 +83,7 @@ func (w *writer) onlyMerged() *node {
 
 func (w *writer) addMergedProperties(schema *node) *node {
 	for _, m := range w.Merged {
-		schema = schema.with([]string{"properties", m.Name}, object(member{"type", text("string")}, member{"description", text(m.Description)}))
+		schema = schema.with([]string{"properties", m.Name}, object(member{"type", text(cmp.Or(m.Type, "string"))}, member{"description", text(m.Description)}))
 	}
 	return schema
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	"github.com/surehook/surehook/internal/core/rawjson"
 )
@@ -152,9 +153,14 @@ func (w *writer) operation(t EventType, data *node) (*node, error) {
 	if err := w.addExamples(t, media, extension); err != nil {
 		return nil, err
 	}
-	if len(w.Merged) > 0 {
+	if w.OmitsData {
 		extension.add(unmergedKey, media)
-		media = w.mergedMedia(media)
+		media = w.mediaWithoutData(media)
+	} else if len(w.Merged) > 0 {
+		extension.add(unmergedKey, media)
+		if media, err = w.mergedMedia(media); err != nil {
+			return nil, err
+		}
 	}
 	operation := object(member{"operationId", text(t.Name)}, member{"summary", text(t.Name)})
 	operation.addText("description", t.Description)
@@ -173,11 +179,7 @@ func (w *writer) operation(t EventType, data *node) (*node, error) {
 	}
 	content := object(member{cmp.Or(w.ContentType, "application/json"), media})
 	operation.add("requestBody", object(member{"required", boolean(true)}, member{"content", content}))
-	operation.add("responses", object(
-		member{"2XX", object(member{"description", text("The event was received.")})},
-		member{"4XX", object(member{"description", text("The attempt failed.")})},
-		member{"5XX", object(member{"description", text("The attempt failed.")})},
-	))
+	operation.add("responses", w.responses())
 	if t.Group != operation.get("tags", "0").str() {
 		operation.add(extensionGroup, text(t.Group))
 	}
@@ -186,6 +188,16 @@ func (w *writer) operation(t EventType, data *node) (*node, error) {
 	}
 	operation.add(extensionType, extension)
 	return operation, nil
+}
+
+func (w *writer) responses() *node {
+	received := object(member{"description", text("The event was received.")})
+	failed := object(member{"description", text("The attempt failed.")})
+	responses := object(member{"2XX", received}, member{"4XX", failed}, member{"5XX", failed})
+	for _, status := range w.SuccessStatuses {
+		responses.set(strconv.Itoa(status), received)
+	}
+	return responses
 }
 
 func (w *writer) extension(t EventType, data *node) (*node, error) {
