@@ -241,6 +241,16 @@ func (ts *tester) SentRequest(ctx context.Context, a *surehook.Attempt, ev *sure
 	return request.Rebuild(a, ev, plan, format)
 }
 
+// recipe returns what it takes to repeat the request that SentRequest returned.
+func (ts *tester) recipe(ctx context.Context, a *surehook.Attempt, ev *surehook.Event, sent *surehook.SentRequest) *wire.Recipe {
+	id := request.FormatID(a)
+	format := ts.profiles.format(ctx, id)
+	if id != "" && format == nil {
+		return nil
+	}
+	return request.Recipe(a, ev, sent, format)
+}
+
 // The fixed values of an example request.
 const (
 	exampleSecret    = "whsec_ExampleOnlyNotARealSecret0000000" //nolint:gosec // published in documentation
@@ -257,6 +267,12 @@ func (ts *tester) ExampleRequest(profileName, eventType string, data []byte) (se
 	if err != nil {
 		return nil, "", err
 	}
+	return ts.exampleLike(&surehook.Endpoint{Profile: p.Name, ProfileDefinition: p.Definition}, eventType, data)
+}
+
+// exampleLike is ExampleRequest with the profile, the envelope and the method of an endpoint.
+func (ts *tester) exampleLike(like *surehook.Endpoint, eventType string, data []byte) (sent *surehook.SentRequest, secret string, err error) {
+	p := profiles.Of(like)
 	secret = exampleSecret
 	if p.TextSecret() {
 		secret = exampleRawSecret
@@ -265,7 +281,8 @@ func (ts *tester) ExampleRequest(profileName, eventType string, data []byte) (se
 	if err != nil {
 		return nil, "", err
 	}
-	ep := &surehook.Endpoint{ID: "whk_" + exampleULID, Tenant: exampleTenant, Profile: p.Name, ProfileDefinition: p.Definition, Envelope: surehook.EnvelopeStandard}
+	ep := &surehook.Endpoint{ID: "whk_" + exampleULID, Tenant: exampleTenant, Profile: p.Name, ProfileDefinition: p.Definition,
+		Envelope: cmp.Or(like.Envelope, surehook.EnvelopeStandard), Method: like.Method}
 	if p.Uses(profiles.URL) {
 		ep.URL = exampleURL
 	}

@@ -80,6 +80,8 @@ func (e *Engine) wire() error {
 	}
 	e.caps.ResolveProfile = e.profiles.Resolve
 	e.wireEndpoints()
+	e.caps.ExampleRequest = e.tester.exampleLike
+	e.caps.RequestRecipe = e.tester.recipe
 	e.wireSentinels()
 	e.eraser = &eraser{store: e.store, deletion: e.caps.Deletion, sources: e.caps.Sources, otherTenants: e.caps.OtherTenants,
 		lanes: e.disp, gate: e.gate, audit: e.audit, wakeOutbox: e.jobs.wakeOutbox}

@@ -298,7 +298,7 @@ func TestAccessToEveryUseCase(t *testing.T) {
 }
 
 func TestEveryUseCaseIsInTheAccessTable(t *testing.T) {
-	known := []string{"Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeMetrics", "BudgetStats", "CatalogTypes", "Close", "DefaultProfile", "DestinationTypes", "EndWaits", "ExampleRequest", "NewRequestID", "NodeProblems", "OpenReturnURL", "PublishFromSource", "Ready", "ReserveOutbound", "SaveSourceBookmark", "SealReturnURL", "ShareDiskFull", "SourceBookmark", "SubscriptionWarnings"}
+	known := []string{"Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeMetrics", "BudgetStats", "CatalogTypes", "Close", "DestinationTypes", "EndWaits", "NewRequestID", "NodeProblems", "OpenReturnURL", "PublishFromSource", "Ready", "ReserveOutbound", "SaveSourceBookmark", "SealReturnURL", "ShareDiskFull", "SourceBookmark", "SubscriptionWarnings"}
 	for _, u := range useCases(fixture{}) {
 		known = append(known, u.method)
 	}

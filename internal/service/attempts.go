@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/attemptlog"
+	"github.com/surehook/surehook/internal/core/wire"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -39,6 +40,8 @@ type AttemptRequest struct {
 	Batch *AttemptBatch `json:"batch,omitempty" doc:"Set if the request was a batch. Its body then has only this attempt's event."`
 
 	Destination string `json:"destination,omitempty" enum:"sqs,s3,eventbridge" doc:"Set if the request carried a message to an AWS service. The body is then the message's, and the headers are the values that traveled beside it."`
+
+	Recipe *wire.Recipe `json:"-"` // for a command that repeats the request; nil if its format is unknown
 }
 
 // AttemptBatch describes the batch that an event was sent in.
@@ -98,6 +101,9 @@ func (s *Service) GetAttempt(ctx context.Context, c *Principal, in GetAttemptReq
 		sent = s.e.SentRequest(ctx, a, &withoutData)
 	}
 	request := viewRequest(sent, withheld)
+	if request != nil {
+		request.Recipe = s.caps.RequestRecipe(ctx, a, ev, sent)
+	}
 	if sent != nil && sent.BatchSize > 1 {
 		withheld = cmp.Or(withheld, "batch")
 	}

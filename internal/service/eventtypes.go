@@ -210,12 +210,6 @@ func (s *Service) DescribeCatalog(ctx context.Context, c *Principal, in NoInput)
 	return s.listEventTypes(ctx, c)
 }
 
-// ExampleRequest returns a request for documentation, and the fake secret that signed it.
-// It needs no permission, and does not use the store.
-func (s *Service) ExampleRequest(profile, eventType string, data []byte) (*surehook.SentRequest, string, error) {
-	return s.e.ExampleRequest(profile, eventType, data)
-}
-
 // GetEventType returns an event type.
 func (s *Service) GetEventType(ctx context.Context, c *Principal, in ByName) (*EventTypeView, error) {
 	if err := s.begin(c, operation.GetEventType, &in); err != nil {

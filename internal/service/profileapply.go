@@ -130,6 +130,7 @@ func (plan *profilePlan) chooseDefault(old *surehook.CustomProfile, makeDefault 
 
 // apply stores a planned list. Storing an unchanged profile changes nothing.
 func (p *Profiles) apply(ctx context.Context, c *Principal, list []NamedProfile) error {
+	defer p.recent.forget()
 	for _, in := range list {
 		if _, err := p.s.e.PutProfile(ctx, in.Name, in.ProfileDefinition, in.Default, c.Actor()); err != nil {
 			return err

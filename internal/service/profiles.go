@@ -9,7 +9,10 @@ import (
 )
 
 // Profiles implements the use cases of custom profiles.
-type Profiles struct{ s *Service }
+type Profiles struct {
+	s      *Service
+	recent recentProfile
+}
 
 // ProfileInput is a custom profile to store.
 type ProfileInput struct {
@@ -48,6 +51,7 @@ func (p *Profiles) Put(ctx context.Context, c *Principal, in PutProfileRequest) 
 	if err := p.s.begin(c, operation.PutProfile, &in); err != nil {
 		return nil, err
 	}
+	defer p.recent.forget()
 	stored, err := p.s.e.PutProfile(ctx, in.Name, in.Body.ProfileDefinition, in.Body.Default, c.Actor())
 	if err != nil {
 		return nil, err
@@ -92,6 +96,7 @@ func (p *Profiles) Delete(ctx context.Context, c *Principal, in ByProfile) error
 	if err := p.s.begin(c, operation.DeleteProfile, &in); err != nil {
 		return err
 	}
+	defer p.recent.forget()
 	return p.s.e.DeleteProfile(ctx, in.Name, c.Actor())
 }
 

@@ -87,7 +87,7 @@ func New(opt Options) *Service {
 	}
 	s := &Service{e: opt.Engine, store: opt.Engine.Store(), caps: storage.Of(opt.Engine), log: opt.Logger, now: opt.Now, opt: opt}
 	s.closing, s.close = context.WithCancel(context.Background())
-	s.Profiles = &Profiles{s}
+	s.Profiles = &Profiles{s: s}
 	s.keys = newKeyCache(s.store, s.now, s.log)
 	s.types = catalog.New(catalog.Options{Store: s.store, Types: s.caps.Types, Payloads: s.caps.Payloads,
 		EachEndpoint: s.eachEndpoint, CheckPermission: checkPermission, Now: s.now, Logger: s.log})

@@ -214,9 +214,6 @@ func (s *Service) endpointFilter(ctx context.Context, c *Principal, id string) (
 	return s.endpoint(ctx, c, id)
 }
 
-// DefaultProfile returns the profile of new endpoints that name none.
-func (s *Service) DefaultProfile() string { return s.e.DefaultProfile() }
-
 // CreateWebhookRequest is the input of CreateWebhook.
 type CreateWebhookRequest struct {
 	Idempotency

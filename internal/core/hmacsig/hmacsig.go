@@ -31,7 +31,7 @@ var (
 
 	presets = map[string]surehook.SecondarySignature{
 		"github":  {Header: "X-Hub-Signature-256", Algorithm: "sha256", Encoding: "hex", Prefix: "sha256="},
-		"stripe":  {Header: "Stripe-Signature", Algorithm: "sha256", Encoding: "hex", Content: "{timestamp}.{body}"},
+		"stripe":  {Header: "Stripe-Signature", Algorithm: "sha256", Encoding: "hex", Prefix: "t={timestamp},v1=", Content: "{timestamp}.{body}"},
 		"shopify": {Header: "X-Shopify-Hmac-Sha256", Algorithm: "sha256", Encoding: "base64"},
 	}
 	algorithms = map[string]func() hash.Hash{"sha1": sha1.New, "sha256": sha256.New, "sha512": sha512.New}
@@ -134,15 +134,21 @@ func Matches(s *surehook.SecondarySignature, at time.Time, body []byte, value st
 // Timestamp returns a time as it is signed.
 func Timestamp(at time.Time) string { return strconv.FormatInt(at.Unix(), 10) }
 
+// Format returns a secondary signature's preset, or else its own settings. Only a preset's
+// Prefix can have {timestamp}.
+func Format(s *surehook.SecondarySignature) (format surehook.SecondarySignature, isPreset bool) {
+	if format, isPreset = presets[s.Format]; isPreset {
+		return format, true
+	}
+	return *s, false
+}
+
 // Sign returns the two parts of a secondary signature's header value.
 func Sign(s *surehook.SecondarySignature, at time.Time, body []byte) (prefix, digest string) {
-	format, isPreset := presets[s.Format]
-	if !isPreset {
-		format = *s
-	}
+	format, isPreset := Format(s)
 	timestamp := Timestamp(at)
-	if s.Format == "stripe" {
-		format.Prefix = "t=" + timestamp + ",v1="
+	if isPreset {
+		format.Prefix = strings.ReplaceAll(format.Prefix, timestampPlaceholder, timestamp)
 	}
 	before, after, _ := strings.Cut(strings.ReplaceAll(format.Content, timestampPlaceholder, timestamp), bodyPlaceholder)
 	return format.Prefix, Digest(format.Algorithm, format.Encoding, []byte(s.Secret), before, body, after)

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -62,8 +61,8 @@ func TestSnapshotsRecoverAfterAFailure(t *testing.T) {
 	now := time.Now()
 	failure := errors.New("the store is down")
 	k := snapshots{now: func() time.Time { return now }, log: slog.New(slog.DiscardHandler),
-		load:  func(context.Context) ([]*surehook.EventType, uint64, error) { return nil, 1, failure },
-		build: func([]*surehook.EventType) *snapshot { return &snapshot{} }}
+		load:  func(context.Context) (contents, error) { return contents{}, failure },
+		build: func(contents) *snapshot { return &snapshot{} }}
 	for range 2 {
 		if _, err := k.current(t.Context()); err == nil {
 			t.Fatal("no error during the pause")

@@ -2,8 +2,8 @@
 // types as an OpenAPI document.
 //
 // A public catalog ignores credentials and cookies, so every response is the same for
-// everyone. It is served from the service's snapshot of the types, and no request to it
-// causes a query of its own. A private catalog has only the document, which needs an API key.
+// everyone. It is served from snapshots of the types and the default profile, and no
+// request to it causes a query of its own. A private catalog has only the document, which needs an API key.
 package catalog
 
 import (
@@ -49,7 +49,6 @@ type Options struct {
 type Catalog struct {
 	opt       Options
 	base      string // the prefix, then /catalog
-	sender    typepage.Sender
 	reporter  httperror.Reporter
 	mux       routetable.Mux
 	documents documents
@@ -64,8 +63,7 @@ type Catalog struct {
 func New(opt Options) (*Catalog, error) {
 	opt.Logger = cmp.Or(opt.Logger, slog.New(slog.DiscardHandler))
 	opt.Theme.Name = cmp.Or(opt.Theme.Name, theme.DefaultName)
-	c := &Catalog{opt: opt, base: opt.Prefix + root, sender: typepage.NewSender(opt.Service, opt.SourceAddresses),
-		reporter: httperror.Reporter{Log: opt.Logger, Prefix: opt.Prefix, Refused: opt.Refused}}
+	c := &Catalog{opt: opt, base: opt.Prefix + root, reporter: httperror.Reporter{Log: opt.Logger, Prefix: opt.Prefix, Refused: opt.Refused}}
 	if !opt.Public {
 		c.mux.HandleFunc("GET "+root+"/"+documentName, c.privateDocument)
 		return c, nil
@@ -74,7 +72,7 @@ func New(opt Options) (*Catalog, error) {
 	if c.layout, err = newLayout(opt.Theme, c.base); err != nil {
 		return nil, err
 	}
-	c.snapshots = &snapshots{load: opt.Service.CatalogTypes, build: c.newSnapshot, now: time.Now, log: opt.Logger}
+	c.snapshots = &snapshots{load: c.load, build: c.newSnapshot, now: time.Now, log: opt.Logger}
 	c.renderer = newRenderer()
 	c.mux.HandleFunc("GET "+root, func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, c.base+"/", http.StatusMovedPermanently)
@@ -165,7 +163,7 @@ func (c *Catalog) page(r *http.Request, s *snapshot) (*response, error) {
 		return c.layout.notFound, nil
 	}
 	q = typepage.Query{At: q.At, From: q.From, Example: q.Example, Download: q.Download}
-	page := typepage.Page{Type: t, Sender: c.sender, Address: c.typeAddress(name), Query: q}
+	page := typepage.Page{Type: t, Sender: s.sender, Address: c.typeAddress(name), Query: q}
 	return c.cached(r.Context(), s, name+"?"+q.Encode(), func() (*response, error) { return c.typePage(s, page) })
 }
 
@@ -190,7 +188,7 @@ func (c *Catalog) listPage(s *snapshot, q typepage.Query) (*response, error) {
 		return nil, err
 	}
 	if q.Encode() == "" {
-		if view.Guide, err = c.sender.Guide(); err != nil {
+		if view.Guide, err = s.sender.Guide(); err != nil {
 			return nil, err
 		}
 	}

@@ -116,9 +116,10 @@ func (s *site) comparePage(eventType string, delivered receivertest.Request) {
 	if got, want := headerNames(example.Header), headerNames(delivered.Header); !slices.Equal(got, want) {
 		s.Errorf("the example has the headers %v, a delivery %v", got, want)
 	}
-	p, _ := profile.ByName(s.svc.DefaultProfile())
+	p, err := s.svc.Profiles.Default(s.Context())
+	s.check(err)
 	var members []string
-	for _, m := range typepage.EnvelopeOf(p).Members {
+	for _, m := range (typepage.Sender{Profile: p}).Body().Members {
 		if !m.Optional {
 			members = append(members, m.Name)
 		}
@@ -128,6 +129,9 @@ func (s *site) comparePage(eventType string, delivered receivertest.Request) {
 		if got := slices.Sorted(maps.Keys(gjson.ParseBytes(body).Map())); len(members) > 0 && !slices.Equal(got, members) {
 			s.Errorf("the page lists %v for %s", members, body)
 		}
+	}
+	if p.Definition != nil {
+		return // TestTheExampleOfACustomProfileVerifies checks the signature
 	}
 
 	timestamp := example.Get(p.TimestampHeader)
@@ -154,7 +158,7 @@ func (s *site) compareHeaders(eventType string, delivered receivertest.Request) 
 		if ref, ok := strings.CutPrefix(parameter.Get("$ref").Str, "#/components/parameters/"); ok {
 			parameter = document.Get("components.parameters").Map()[ref]
 		}
-		if parameter.Get("required").Bool() {
+		if parameter.Get("required").Bool() && parameter.Get("name").Str != "User-Agent" {
 			required = append(required, parameter.Get("name").Str)
 		}
 	}
@@ -181,12 +185,14 @@ func (s *site) compareImport() {
 
 func (s *site) validateBody(eventType string, body json.RawMessage) error {
 	s.Helper()
-	document, err := jsonschema.UnmarshalJSON(s.get("/catalog/openapi.json").Body)
+	served := s.get("/catalog/openapi.json").Body
+	mediaType := gjson.Get(served.String(), "webhooks").Map()[eventType].Get("post.requestBody.content.@keys.0").Str
+	document, err := jsonschema.UnmarshalJSON(served)
 	s.check(err)
 	compiler := jsonschema.NewCompiler()
 	compiler.AssertFormat()
 	s.check(compiler.AddResource("https://a.test/openapi.json", document))
-	schema, err := compiler.Compile("https://a.test/openapi.json#/webhooks/" + eventType + "/post/requestBody/content/application~1json/schema")
+	schema, err := compiler.Compile("https://a.test/openapi.json#/webhooks/" + eventType + "/post/requestBody/content/" + strings.ReplaceAll(mediaType, "/", "~1") + "/schema")
 	s.check(err)
 	value, err := jsonschema.UnmarshalJSON(bytes.NewReader(body))
 	s.check(err)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook/internal/core/apidoc"
 	"github.com/surehook/surehook/internal/core/budget"
+	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/server/typepage"
 	"github.com/surehook/surehook/internal/service"
 )
@@ -18,12 +19,12 @@ import (
 // catalog takes seconds.
 type documents struct {
 	mu     sync.Mutex // held while a document is written
-	recent pageCache  // by revisions
+	recent pageCache  // by revisions and profile
 }
 
 // document returns the description of a set of types. Keys that see the same types share it.
-func (c *Catalog) document(types []service.EventTypeView) (*response, error) {
-	key := revisions(types)
+func (c *Catalog) document(types []service.EventTypeView, sender typepage.Sender) (*response, error) {
+	key := revisions(types) + profileVersion(sender.Profile)
 	if res := c.documents.recent.get(key); res != nil {
 		return res, nil
 	}
@@ -32,7 +33,7 @@ func (c *Catalog) document(types []service.EventTypeView) (*response, error) {
 	if res := c.documents.recent.get(key); res != nil {
 		return res, nil
 	}
-	body, err := c.writeDocument(types)
+	body, err := c.writeDocument(types, sender)
 	if err != nil {
 		return nil, err
 	}
@@ -85,10 +86,14 @@ func (c *Catalog) documentForKey(r *http.Request, requestID string) (*response, 
 	if err != nil {
 		return nil, err
 	}
-	return c.document(types.Items)
+	p, err := c.opt.Service.Profiles.Default(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	return c.document(types.Items, c.senderOf(p))
 }
 
-func (c *Catalog) writeDocument(views []service.EventTypeView) ([]byte, error) {
+func (c *Catalog) writeDocument(views []service.EventTypeView, sender typepage.Sender) ([]byte, error) {
 	types := make([]apidoc.EventType, len(views))
 	for i, view := range views {
 		t := typepage.TypeOf(view)
@@ -98,39 +103,53 @@ func (c *Catalog) writeDocument(views []service.EventTypeView) ([]byte, error) {
 			types[i].Archived = *view.Archived
 		}
 	}
-	delivery, err := c.delivery()
+	delivery, err := c.delivery(sender)
 	if err != nil {
 		return nil, err
 	}
 	return apidoc.Write(types, delivery)
 }
 
-// delivery describes the requests of the default profile.
-func (c *Catalog) delivery() (apidoc.Delivery, error) {
-	p := c.sender.Profile
-	example, _, err := c.opt.Service.ExampleRequest(p.Name, "example", []byte("{}"))
+// delivery describes a sender's requests.
+func (c *Catalog) delivery(sender typepage.Sender) (apidoc.Delivery, error) {
+	example, _, err := sender.ExampleRequest("example", []byte("{}"))
 	if err != nil {
 		return apidoc.Delivery{}, err
 	}
-	values := map[string]string{}
+	values := http.Header{}
 	for _, h := range example.Headers {
-		values[h.Name] = h.Value
+		values.Set(h.Name, h.Value)
 	}
-	d := apidoc.Delivery{Title: c.opt.Theme.Name, ContentType: values["Content-Type"], ServerURL: c.opt.Prefix,
-		Description: "The events that are sent to your endpoint. Verify the `" + p.SignatureHeader + "` header, respond with a 2xx status, and use `" + p.IDHeader + "` to detect duplicates."}
-	for _, h := range typepage.HeadersOf(p) {
+	d := apidoc.Delivery{Title: c.opt.Theme.Name, ContentType: values.Get("Content-Type"), ServerURL: c.opt.Prefix, SuccessStatuses: sender.ExtraStatuses(),
+		Description: "The events that are sent to your endpoint, in the format of new endpoints. " + sender.Description()}
+	for _, h := range sender.Headers() {
+		if strings.EqualFold(h.Name, "Content-Type") { // OpenAPI has it as the body's media type
+			continue
+		}
 		header := apidoc.Header{Name: h.Name, Description: h.Description, Required: !h.Optional}
-		if h.Name != p.TypeHeader && h.Name != p.SignatureHeader { // their examples would fit no type
-			header.Example = values[h.Name]
+		if !h.Varies { // otherwise the example would fit no type
+			header.Example = values.Get(h.Name)
 		}
 		d.Headers = append(d.Headers, header)
 	}
-	envelope := typepage.EnvelopeOf(p)
+	err = describeBody(&d, sender.Body(), example.Body)
+	return d, err
+}
+
+// describeBody adds an envelope to a delivery. example is a body whose data is an empty object.
+func describeBody(d *apidoc.Delivery, envelope typepage.Envelope, example []byte) (err error) {
+	if m := envelope.Stamp; m != nil {
+		var members map[string]json.RawMessage
+		err = json.Unmarshal(example, &members)
+		d.Merged = []apidoc.MergedMember{{Name: m.Name, Description: m.Description, Type: m.Type, Example: members[m.Name]}}
+		d.OnlyObjects = true
+	}
 	if envelope.Data == "" {
-		return d, nil
+		return err
 	}
 	d.DataPath = "/" + envelope.Data
-	d.EnvelopeExample = example.Body
+	d.OmitsData = envelope.OmitsData
+	d.EnvelopeExample = example
 	for _, m := range envelope.Members {
 		if m.HasTypeName {
 			d.TypePath = "/" + m.Name
@@ -140,7 +159,7 @@ func (c *Catalog) delivery() (apidoc.Delivery, error) {
 		d.Merged = append(d.Merged, apidoc.MergedMember{Name: m.Name, Description: m.Description})
 	}
 	d.Envelope, err = objectSchema(envelope.Members)
-	return d, err
+	return err
 }
 
 // objectSchema returns a JSON Schema whose properties are in the order of the members.
@@ -161,7 +180,7 @@ func objectSchema(members []typepage.Member) (json.RawMessage, error) {
 		if err != nil {
 			return nil, err
 		}
-		properties = append(properties, `"`+m.Name+`":`+string(encoded))
+		properties = append(properties, string(rawjson.AppendString(nil, m.Name))+":"+string(encoded))
 		if !m.Optional {
 			required = append(required, m.Name)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/attempts"
 	"github.com/surehook/surehook/internal/server/console/audit"
 	"github.com/surehook/surehook/internal/server/console/authentication"
+	"github.com/surehook/surehook/internal/server/console/customprofiles"
 	"github.com/surehook/surehook/internal/server/console/deadletters"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/endpointform"
@@ -97,7 +98,7 @@ var (
 	sharedPages = []func(*session.Site){endpoints.Register, endpointform.Register, expressions.Register, authentication.Register,
 		attempts.Register, events.Register, deadletters.Register, replays.Register, eventtypes.Register, sentinels.Register, pullsessions.Register}
 	operatorPages = []func(*session.Site){search.Register, tenants.Register, partners.Register, keys.Register, audit.Register,
-		usage.Register, sources.Register, system.Register}
+		usage.Register, sources.Register, customprofiles.Register, system.Register}
 )
 
 // New returns the console and the portal.

@@ -2,9 +2,11 @@ package typepage
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/profile"
+	"github.com/surehook/surehook/internal/core/profiles"
+	"github.com/surehook/surehook/internal/core/wire"
 )
 
 // Envelope describes the body around an event's data. The engine builds the bodies, and a
@@ -15,6 +17,9 @@ type Envelope struct {
 	// Added lists members that are put into the data, replacing any of the same name. Such
 	// an envelope moves data that is not an object to the member "value".
 	Added []Member
+	// Stamp is a member that is set in a body without an envelope, if that is an object.
+	Stamp     *Member
+	OmitsData bool
 }
 
 // Member is a field of an envelope.
@@ -26,15 +31,44 @@ type Member struct {
 	Optional    bool
 	HasTypeName bool // its value is the event type's name
 	Description string
+
+	hasID bool // its value is the event's ID
 }
 
 // DataName is what a page calls the event's data.
 func (e Envelope) DataName() string { return cmp.Or(e.Data, "body") }
 
-// EnvelopeOf returns the envelope of a profile's endpoints, unless they choose another one.
-func EnvelopeOf(p profile.Profile) Envelope {
+// Body returns the envelope of the sender's requests, with the time field of a custom profile.
+func (s Sender) Body() Envelope {
+	e := envelopeOf(s.Profile.EnvelopeOf(s.endpoint()))
+	d := s.Profile.Definition
+	if d == nil || d.BodyTimestamp == nil {
+		return e
+	}
+	value := profiles.Placeholder(d.BodyTimestamp.Value)
+	stamp := Member{Name: d.BodyTimestamp.Field, Type: "integer", Description: wire.Meaning(value)}
+	if value == profiles.TimestampRFC3339 {
+		stamp.Type = "string"
+		stamp.Format = "date-time"
+	}
+	switch i := slices.IndexFunc(e.Members, func(m Member) bool { return m.Name == stamp.Name }); {
+	case len(e.Members) == 0:
+		e.Stamp = &stamp
+	case i < 0:
+		e.Members = append(e.Members, stamp)
+	default:
+		e.Members[i] = stamp
+		e.OmitsData = e.OmitsData || stamp.Name == e.Data
+	}
+	return e
+}
+
+func envelopeOf(kind surehook.Envelope) Envelope {
+	if kind.PurpleWolf() {
+		kind = surehook.EnvelopePurpleWolf // all versions have the same members
+	}
 	id := func(name string) Member {
-		return Member{Name: name, Type: "string", Description: "The event's ID, which is the same on every attempt."}
+		return Member{Name: name, Type: "string", hasID: true, Description: "The event's ID, which is the same on every attempt."}
 	}
 	typeName := func(name string) Member {
 		return Member{Name: name, Type: "string", HasTypeName: true, Description: "The event type's name."}
@@ -43,7 +77,19 @@ func EnvelopeOf(p profile.Profile) Envelope {
 		return Member{Name: name, Type: "string", Format: "date-time", Description: "When the event occurred."}
 	}
 	data := Member{Name: "data", Description: "The event's data."}
-	switch p.Envelope {
+	switch kind {
+	case surehook.EnvelopeThin:
+		return Envelope{Data: "data", OmitsData: true, Members: []Member{id("id"), typeName("type"), occurred("timestamp")}}
+	case surehook.EnvelopeCloudEvents:
+		return Envelope{Data: "data", Members: []Member{
+			{Name: "specversion", Type: "string", Description: "The version of CloudEvents: 1.0."},
+			id("id"),
+			{Name: "source", Type: "string", Description: "Where the event came from."},
+			typeName("type"),
+			{Name: "subject", Type: "string", Optional: true, Description: "The resource that the event is about."},
+			occurred("time"),
+			{Name: "datacontenttype", Type: "string", Description: "The media type of the data."},
+			data}}
 	case surehook.EnvelopePayload:
 		return Envelope{}
 	case surehook.EnvelopePylota:
@@ -74,41 +120,4 @@ func EnvelopeOf(p profile.Profile) Envelope {
 			{Name: "event", Description: "The event's data."}}}
 	}
 	return Envelope{Data: "data", Members: []Member{id("id"), typeName("type"), occurred("timestamp"), data}}
-}
-
-// Header is a request header that a profile sends.
-type Header struct {
-	Name        string
-	Optional    bool
-	Description string
-}
-
-// HeadersOf lists the headers of a profile's requests, except for those of HTTP itself.
-func HeadersOf(p profile.Profile) []Header {
-	all := []Header{
-		{Name: p.IDHeader, Description: "The event's ID, which is the same on every attempt. Use it to detect duplicates."},
-		{Name: p.TimestampHeader, Description: "When this attempt was signed, in Unix seconds."},
-		{Name: p.SignatureHeader, Description: "The signature of the request."},
-		{Name: p.AttemptHeader, Description: "The attempt's number, starting at 1."},
-		{Name: p.DeliveryHeader, Description: "The ID of this attempt."},
-		{Name: p.SchemaHeader, Description: "The name and version of the envelope."},
-		{Name: p.SubscriptionHeader, Description: "The ID of your endpoint."},
-		{Name: p.TypeHeader, Description: "The event type's name."},
-		{Name: p.TimeHeader, Description: "When the event occurred, in RFC 3339 format."},
-		{Name: p.SequenceHeader, Optional: true, Description: "The event's position among its owner's events, if it has one."},
-		{Name: p.TenantHeader, Optional: true, Description: "The account that the event belongs to, if the endpoint serves several accounts."},
-	}
-	if p.SvixHeaders {
-		all = append(all,
-			Header{Name: "svix-id", Description: "The same as " + p.IDHeader + "."},
-			Header{Name: "svix-timestamp", Description: "The same as " + p.TimestampHeader + "."},
-			Header{Name: "svix-signature", Description: "The same as " + p.SignatureHeader + "."})
-	}
-	var sent []Header
-	for _, h := range all {
-		if h.Name != "" {
-			sent = append(sent, h)
-		}
-	}
-	return sent
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"html/template"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,11 +18,14 @@ import (
 // guideView is the input of the template "guide". Durations are in words.
 type guideView struct {
 	Profile   profile.Profile
-	Standard  bool // the signature follows Standard Webhooks
+	Custom    *Format // nil for a built-in profile
+	Default   bool    // the guide is about new endpoints
+	Standard  bool    // the signature follows Standard Webhooks
 	Tolerance string
 	Overlap   string
 	Snippets  []Snippet
 
+	Success    string
 	Timeout    string
 	Attempts   int
 	Delays     []string
@@ -37,10 +41,11 @@ type guideView struct {
 
 // Guide explains verification, retries and duplicates, and lists the source addresses.
 func (s Sender) Guide() (template.HTML, error) {
-	p := s.Profile
+	p := s.Profile.Profile
 	view := guideView{Profile: p, Standard: p.Scheme == profile.StandardWebhooks, Tolerance: spell(signing.Tolerance),
 		Overlap: spell(p.OverlapMax), Timeout: spell(p.Timeout), Attempts: retry.Attempts(p.Retry), Jitter: jitter(p.Retry),
-		Final: finalStatuses(p), Disables: decide(p, http.StatusGone) == profile.Disable, DisableAge: spell(p.Disable.Over)}
+		Final: finalStatuses(p), DisableAge: spell(p.Disable.Over), Custom: s.Format(), Default: s.Envelope == "", Success: s.successStatuses()}
+	view.Disables = decide(p, http.StatusGone) == profile.Disable && !slices.Contains(s.ExtraStatuses(), http.StatusGone)
 	var total time.Duration
 	for attempt := 1; attempt < view.Attempts; attempt++ {
 		delay := retry.Table(p.Retry, attempt)
@@ -57,6 +62,9 @@ func (s Sender) Guide() (template.HTML, error) {
 			text = network.Addr().String()
 		}
 		view.Addresses = append(view.Addresses, text)
+	}
+	if view.Custom != nil {
+		return render("guide", view)
 	}
 	scheme := "v1"
 	if !view.Standard {

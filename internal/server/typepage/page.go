@@ -6,14 +6,12 @@ import (
 	"encoding/json"
 	"html/template"
 	"maps"
-	"net/netip"
 	"slices"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/core/wire"
 	"github.com/surehook/surehook/internal/server/typepage/outline"
-	"github.com/surehook/surehook/internal/service"
-	"github.com/surehook/surehook/profile"
 )
 
 // The shares of a page, in bytes of HTML.
@@ -24,19 +22,6 @@ const (
 	// exampleShare is the part of the free space that the example may take from the fields.
 	exampleShare = 0.5
 )
-
-// Sender describes the deliveries that a page explains.
-type Sender struct {
-	Service   *service.Service // builds the example request
-	Profile   profile.Profile
-	Addresses []netip.Prefix // where requests come from; may be empty
-}
-
-// NewSender describes deliveries under the server's default profile.
-func NewSender(svc *service.Service, addresses []netip.Prefix) Sender {
-	p, _ := profile.ByName(svc.DefaultProfile()) // the engine has checked the name
-	return Sender{Service: svc, Profile: p, Addresses: addresses}
-}
 
 // Page is one event type's documentation.
 type Page struct {
@@ -67,7 +52,9 @@ type fieldsView struct {
 
 type exampleView struct {
 	Request   *surehook.SentRequest
+	Target    string // in the request line
 	Secret    string
+	Signed    bool
 	Body      template.HTML
 	Complete  bool
 	Generated bool // from the schema
@@ -89,7 +76,7 @@ func (p Page) Render() (template.HTML, error) {
 		return "", err
 	}
 	doc := outline.Parse(p.Type.Schema)
-	view := pageView{Type: p.Type, Description: markdown(p.Type.Description, 2), Envelope: EnvelopeOf(p.Sender.Profile)}
+	view := pageView{Type: p.Type, Description: markdown(p.Type.Description, 2), Envelope: p.Sender.Body()}
 	if view.Guide, err = p.Sender.Guide(); err != nil {
 		return "", err
 	}
@@ -151,7 +138,7 @@ func (p Page) request(doc *outline.Document) (exampleView, error) {
 		view.Generated = !view.Missing
 	}
 	var err error
-	view.Request, view.Secret, err = p.Sender.Service.ExampleRequest(p.Sender.Profile.Name, p.Type.Name, visibleJSON(data))
+	view.Request, view.Secret, err = p.Sender.ExampleRequest(p.Type.Name, visibleJSON(data))
 	return view, err
 }
 
@@ -168,6 +155,8 @@ func (p Page) example(doc *outline.Document, links links, limit int) (exampleVie
 	if err != nil {
 		return view, err
 	}
+	view.Target = target(view.Request)
+	view.Signed = slices.ContainsFunc(p.Sender.layout(), func(h wire.Header) bool { return h.Signature != nil })
 	view.Body, view.Complete = highlight(view.Request.Body, limit)
 	view.Download = links.with(Query{Example: p.Query.Example, Download: DownloadBody})
 	names := slices.Sorted(maps.Keys(p.Type.Examples))
@@ -192,7 +181,7 @@ func (p Page) fields(doc *outline.Document, links links, limit int) (*fieldsView
 	if raw, complete := highlight(p.Type.Schema, rawSchemaBytes); complete {
 		view.RawSchema = raw
 	}
-	field := outline.Field{Name: EnvelopeOf(p.Sender.Profile).DataName()}
+	field := outline.Field{Name: p.Sender.Body().DataName()}
 	shape := doc.Root()
 	if len(p.Query.At) > 0 {
 		nested, ok := doc.At(p.Query.At)

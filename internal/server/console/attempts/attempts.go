@@ -7,11 +7,11 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/wire"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
-	"github.com/surehook/surehook/signing"
 )
 
 // httpMessage is the request or response of an attempt, so that one template shows both.
@@ -22,6 +22,7 @@ type httpMessage struct {
 	Batch               *service.AttemptBatch
 	ComputedUnavailable string                   // why a request lacks the values of its request transform
 	destination         surehook.DestinationType // of a request that carried a message
+	recipe              *wire.Recipe
 }
 
 // HeadersTitle names the values that traveled beside the body.
@@ -30,11 +31,11 @@ func (m *httpMessage) HeadersTitle() string { return display.KindOf(m.destinatio
 func requestMessage(r *service.AttemptRequest) *httpMessage {
 	content := service.AttemptResponse{Headers: r.Headers, Body: r.Body + string(r.BodyBase64), BodyUnavailable: r.BodyUnavailable}
 	return &httpMessage{AttemptResponse: content, Method: r.Method, URL: r.URL, Batch: r.Batch, destination: surehook.DestinationType(r.Destination),
-		ComputedUnavailable: r.ComputedUnavailable}
+		ComputedUnavailable: r.ComputedUnavailable, recipe: r.Recipe}
 }
 
 // alone returns a request with the headers that belong to its body. They differ for a
-// batch, whose ID would make a receiver drop the other events as duplicates.
+// batch. Its ID would make a receiver drop the other events as duplicates, so the recipe has another.
 func (m *httpMessage) alone() *httpMessage {
 	if m.Batch == nil {
 		return m
@@ -42,10 +43,7 @@ func (m *httpMessage) alone() *httpMessage {
 	single := *m
 	single.Headers = slices.Clone(m.Headers)
 	for i, h := range single.Headers {
-		switch h.Name {
-		case signing.HeaderID, "svix-id":
-			single.Headers[i].Value = m.Batch.SingleID
-		case surehook.BatchSizeHeader:
+		if h.Name == surehook.BatchSizeHeader {
 			single.Headers[i].Value = "1"
 		}
 	}
@@ -54,7 +52,7 @@ func (m *httpMessage) alone() *httpMessage {
 
 // reproducible reports whether curl can repeat a request, which may be nil.
 func (m *httpMessage) reproducible() bool {
-	return m != nil && m.BodyUnavailable == "" && m.ComputedUnavailable == "" && m.destination == ""
+	return m != nil && m.recipe != nil && m.BodyUnavailable == "" && m.ComputedUnavailable == "" && m.destination == ""
 }
 
 func (m *httpMessage) header(name string) string {
@@ -83,14 +81,14 @@ type page struct {
 	Request  *httpMessage
 	Response *httpMessage
 	Endpoint display.Endpoint
-	Curl     string // empty if the request cannot be reproduced
+	Curl     command // without text if the request cannot be reproduced
 }
 
 // Number counts the delivery's attempts up to this one.
 func (p page) Number() int { return p.Attempt.Attempt }
 
 // Masked reports that the curl command has placeholders to fill in.
-func (p page) Masked() bool { return strings.Contains(p.Curl, credential.Hidden) }
+func (p page) Masked() bool { return strings.Contains(p.Curl.Text, credential.Hidden) }
 
 func load(v *session.Visit) (page, error) {
 	e, err := display.EndpointInPath(v)
@@ -128,9 +126,9 @@ func downloadCurl(v *session.Visit) error {
 	if err != nil {
 		return err
 	}
-	if p.Curl == "" {
+	if p.Curl.Text == "" {
 		return surehook.Errorf(surehook.NotFound, "The request of this attempt is not available.")
 	}
-	v.Download("request.sh", []byte(p.Curl+"\n"))
+	v.Download("request.sh", []byte(p.Curl.Text+"\n"))
 	return nil
 }

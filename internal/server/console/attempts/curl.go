@@ -1,112 +1,212 @@
 package attempts
 
 import (
-	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/profiles"
+	"github.com/surehook/surehook/internal/core/wire"
 	"github.com/surehook/surehook/internal/server/console/display"
-	"github.com/surehook/surehook/signing"
+	"github.com/surehook/surehook/internal/server/console/kit/format"
 )
 
-// bodyChunk keeps each escaped line of a command under 1,024 bytes, the smallest
-// line limit of common terminals.
-const bodyChunk = 192
-
+// The environment variables that a command takes its secrets from.
 const (
-	signPreamble = `: "${WEBHOOK_SECRET:?set it to the signing secret of the endpoint}"
-timestamp=$(date +%s)
-`
-	signStandard = `key=$(printf %s "${WEBHOOK_SECRET#whsec_}" | openssl base64 -d -A | od -An -vtx1 | tr -d ' \n')
-signature=v1,$({ printf %s "$id.$timestamp."; body; } |
-  openssl dgst -sha256 -mac HMAC -macopt "hexkey:$key" -binary | openssl base64 -A)
-`
-	signPurpleWolf = `signature=sha256=$({ printf %s "$timestamp."; body; } |
-  openssl dgst -sha256 -hmac "$WEBHOOK_SECRET" -binary | od -An -vtx1 | tr -d ' \n')
-`
+	secretVariable    = "WEBHOOK_SECRET"   //nolint:gosec // a variable's name
+	secondaryVariable = "SECONDARY_SECRET" //nolint:gosec // a variable's name
 )
 
-// curlCommand returns a POSIX shell command that repeats a request. Signatures are not
-// recorded and would have expired, so the command computes its own. It cannot do so for
-// v1a, whose private key never leaves the server.
+// command is a POSIX shell command that repeats a request. Signatures are not recorded and would
+// have expired, so the command computes its own, from the layouts that package wire describes.
+type command struct {
+	Text string
+	// These say which secrets it needs.
+	NeedsSecret    bool
+	NeedsSecondary bool
+}
+
+// curlCommand returns the command for a request that has a recipe. It cannot sign with v1a,
+// whose private key never leaves the server.
 //
 // The body goes through a pipe: an argument is limited in size, and curl would read
 // a file if it began with @.
-func curlCommand(r *httpMessage, e display.Endpoint) string {
+func curlCommand(r *httpMessage, e display.Endpoint) command {
+	s := &script{used: map[string]bool{}, headers: map[string]string{}}
+	s.function("body", s.print(r.recipe.Body(r.Body)))
+	for _, h := range r.recipe.Headers {
+		if e.Signature == "v1a" && h.Signature != nil {
+			continue
+		}
+		s.header(h, secretVariable)
+	}
+	for _, h := range secondaryLayout(r, e) {
+		s.header(h, secondaryVariable)
+	}
+	url := shellWord(r.URL)
 	var b strings.Builder
-	b.WriteString("(\nbody() {\n  printf %b")
-	if r.Body == "" {
-		b.WriteString(" ''")
+	b.WriteString("(\n" + s.variables())
+	if s.used["url"] { // a reader who replaces a masked part does it in one place
+		b.WriteString("url=" + url + "\n")
+		url = `"$url"`
 	}
-	for chunk := range slices.Chunk([]byte(r.Body), bodyChunk) {
-		b.WriteString(" \\\n    " + printfArgument(string(chunk)))
-	}
-	b.WriteString("\n}\n")
-	timestamp, signature := signing.HeaderTimestamp, signing.HeaderSignature
-	switch e.Scheme() {
-	case "v1":
-		b.WriteString(signPreamble + "id=" + shellWord(r.header(signing.HeaderID)) + "\n" + signStandard)
-	case "purple-wolf":
-		timestamp, signature = signing.PurpleWolfTimestamp, signing.PurpleWolfSignature
-		b.WriteString(signPreamble + signPurpleWolf)
-	default:
-		timestamp, signature = "", ""
-	}
-	secondary, signSecondary := secondarySigner(r, e.SecondarySignature)
-	b.WriteString(signSecondary)
-	b.WriteString("body | curl -sS --include --globoff --path-as-is --url " + shellWord(r.URL) + curlTLSOptions(e))
+	b.WriteString(s.definitions.String())
+	b.WriteString("body | curl -sS --include --globoff --path-as-is --url " + url + curlTLSOptions(e))
 	if r.Method != http.MethodPost {
 		b.WriteString(" \\\n  --request " + shellWord(r.Method))
 	}
-	for _, h := range r.Headers {
-		argument := shellWord(h.Name + ": " + h.Value)
-		switch {
-		case strings.EqualFold(h.Name, timestamp):
-			argument = `"` + timestamp + `: $timestamp"`
-		case strings.EqualFold(h.Name, signature):
-			argument = `"` + signature + `: $signature"`
-		case strings.EqualFold(h.Name, secondary):
-			argument = shellWord(h.Name+": ") + `"$secondary"`
-		case secondary != "" && strings.EqualFold(h.Name, e.SecondarySignature.TimestampHeader):
-			argument = shellWord(h.Name+": ") + `"$now"`
-		case h.Value == "":
-			argument = shellWord(h.Name + ";") // curl omits "Name:"
-		}
+	for _, argument := range s.headerArguments(r) {
 		b.WriteString(" \\\n  -H " + argument)
 	}
 	b.WriteString(" \\\n  --data-binary @-\n)")
-	return b.String()
+	return command{Text: b.String(), NeedsSecret: s.used[secretVariable], NeedsSecondary: s.used[secondaryVariable]}
 }
 
-func unprintable(r rune) bool { return r < ' ' || r > '~' }
-
-func singleQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
-
-// shellWord quotes a URL or header as one argument.
-func shellWord(s string) string {
-	if strings.ContainsFunc(s, unprintable) {
-		// Interactive shells may expand history within the double quotes.
-		return `"$(printf %b ` + strings.ReplaceAll(printfArgument(s), "!", `\0041`) + `)"`
+// secondaryLayout returns the headers of the endpoint's secondary signature, if the request had it.
+func secondaryLayout(r *httpMessage, e display.Endpoint) []wire.Header {
+	s := e.SecondarySignature
+	if s == nil {
+		return nil
 	}
-	return singleQuote(s)
+	layout := wire.SecondaryLayout(&surehook.SecondarySignature{Format: s.Format, Header: s.Header, Algorithm: s.Algorithm, Encoding: s.Encoding,
+		Prefix: s.Prefix, TimestampHeader: s.TimestampHeader, Content: s.Content})
+	ofProfile := func(h wire.Header) bool { return strings.EqualFold(h.Name, layout[0].Name) }
+	if r.header(layout[0].Name) == "" || slices.ContainsFunc(r.recipe.Headers, ofProfile) {
+		return nil
+	}
+	return layout
 }
 
-// printfArgument quotes any bytes for printf's %b in printable ASCII. A terminal acts
-// on pasted control characters even within quotes.
-func printfArgument(s string) string {
-	var b strings.Builder
-	for _, c := range []byte(s) {
-		switch {
-		case c == '\\':
-			b.WriteString(`\\`)
-		case c == '\n':
-			b.WriteString(`\n`)
-		case unprintable(rune(c)):
-			fmt.Fprintf(&b, `\0%03o`, c)
-		default:
-			b.WriteByte(c)
+// script collects the parts of a command that precede curl.
+type script struct {
+	definitions strings.Builder
+	used        map[string]bool   // the variables, by name
+	headers     map[string]string // curl's arguments, by the header's name in lower case
+	signatures  int
+}
+
+// variable returns the quoted expansion of a variable.
+func (s *script) variable(name string) string {
+	s.used[name] = true
+	return `"$` + name + `"`
+}
+
+// value returns the expansion of a recipe's placeholder. {signature} is the latest signature.
+func (s *script) value(p profiles.Placeholder) string {
+	switch p {
+	case profiles.Secret:
+		return s.variable(secretVariable)
+	case profiles.Signature:
+		return s.variable("signature" + strconv.Itoa(s.signatures))
+	default:
+		return s.variable(strings.Trim(string(p), "{}"))
+	}
+}
+
+// variables checks the secrets and sets the times that the script uses.
+func (s *script) variables() (text string) {
+	if s.used[secretVariable] {
+		text += `: "${` + secretVariable + `:?set it to the signing secret of the endpoint}"` + "\n"
+	}
+	if s.used[secondaryVariable] {
+		text += `: "${` + secondaryVariable + `:?set it to the secret of the secondary signature}"` + "\n"
+	}
+	switch {
+	case s.used["timestamp_rfc3339"]: // one reading of the clock gives all forms
+		text += "now=$(date -u '+%s %Y-%m-%dT%H:%M:%SZ')\ntimestamp=${now% *}\ntimestamp_rfc3339=${now#* }\n"
+	case s.used["timestamp"], s.used["timestamp_ms"]:
+		text += "timestamp=$(date +%s)\n"
+	}
+	if s.used["timestamp_ms"] {
+		text += "timestamp_ms=${timestamp}000\n"
+	}
+	return text
+}
+
+func (s *script) function(name, commands string) {
+	s.definitions.WriteString(name + "() {\n" + commands + "}\n")
+}
+
+// print returns the commands that write a template's bytes.
+func (s *script) print(t profiles.Template) string {
+	var commands strings.Builder
+	for _, part := range t {
+		if part.Placeholder == "" {
+			commands.WriteString(printCommand(part.Text))
+		} else {
+			commands.WriteString("  printf %s " + s.value(part.Placeholder) + "\n")
 		}
 	}
-	return singleQuote(b.String())
+	return commands.String()
+}
+
+// header computes a header's value. secret names the variable that has the key of its signature.
+func (s *script) header(h wire.Header, secret string) {
+	if h.Signature != nil {
+		s.sign(h.Signature, secret)
+	}
+	var argument string
+	text := h.Name + ": "
+	for _, part := range h.Value {
+		text += part.Text
+		if part.Placeholder != "" {
+			argument += optionalWord(text) + s.value(part.Placeholder)
+			text = ""
+		}
+	}
+	s.headers[strings.ToLower(h.Name)] = argument + optionalWord(text)
+}
+
+func (s *script) sign(signature *wire.Signature, secret string) {
+	s.signatures++
+	n := strconv.Itoa(s.signatures)
+	s.function("content"+n, s.print(signature.Before)+"  body\n"+s.print(signature.After))
+	key := "-hmac " + s.variable(secret)
+	if signature.DecodeKey {
+		s.definitions.WriteString(`key=$(printf %s "${` + secret + `#whsec_}" | openssl base64 -d -A | ` + toHex + ")\n")
+		key = `-mac HMAC -macopt "hexkey:$key"`
+	}
+	encode := toHex
+	if signature.Encoding == "base64" {
+		encode = "openssl base64 -A"
+	}
+	s.definitions.WriteString("signature" + n + "=$(content" + n + " |\n  openssl dgst " + shellWord("-"+signature.Algorithm) + " " + key + " -binary | " + encode + ")\n")
+}
+
+const toHex = `od -An -vtx1 | tr -d ' \n'`
+
+// headerArguments returns the request's headers as curl's arguments, in their order.
+func (s *script) headerArguments(r *httpMessage) (arguments []string) {
+	omitted := []string{"Content-Type", "User-Agent", "Accept"} // curl would add its own
+	for _, h := range r.Headers {
+		omitted = slices.DeleteFunc(omitted, func(name string) bool { return strings.EqualFold(name, h.Name) })
+		switch computed := s.headers[strings.ToLower(h.Name)]; {
+		case computed != "":
+			arguments = append(arguments, computed)
+		case h.Value == "":
+			arguments = append(arguments, shellWord(h.Name+";")) // curl omits "Name:"
+		default:
+			arguments = append(arguments, shellWord(h.Name+": "+h.Value))
+		}
+	}
+	for _, name := range omitted {
+		arguments = append(arguments, shellWord(name+":"))
+	}
+	return arguments
+}
+
+// curlTLSOptions names the endpoint's PEM files through environment variables.
+func curlTLSOptions(e display.Endpoint) (options string) {
+	if !e.CertificateExpiry().IsZero() {
+		options = " \\\n" + `  --cert "${CLIENT_CERT:?set it to a PEM file}" --key "${CLIENT_KEY:?set it to a PEM file}"`
+	}
+	if format.ValueOrZero(e.TLS).HasCA {
+		options += " \\\n" + `  --cacert "${CA_CERT:?set it to a PEM file}"`
+	}
+	if format.ValueOrZero(e.TLS).MaxVersion == "1.2" {
+		options += " --tls-max 1.2"
+	}
+	return options
 }

@@ -92,6 +92,8 @@ func (f *credentialForm) values(form url.Values) (map[string]string, error) {
 		raw := forms.UnixNewlines.Replace(form.Get(field.Name))
 		switch text := parse.Trim(raw); {
 		case field.HMACOnly && form.Get("format") != "hmac":
+		case field.Name == "secret": // the key of a signature, of which white space may be a part
+			values[field.Name] = form.Get(field.Name)
 		case field.Name == "username", field.Name == "prefix", field.Name == "content": // shown on the page, and spaces are significant
 			values[field.Name] = raw
 		case text == "" && field.Required:
@@ -167,6 +169,9 @@ func load(v *session.Visit) (page, error) {
 	forms := credentialForms(e.CredentialsView)
 	if e.Destination != nil {
 		forms = slices.DeleteFunc(forms, func(f credentialForm) bool { return f.Name != "tls" })
+	}
+	if e.ResolvedProfile().Reserves("Authorization") {
+		forms = slices.DeleteFunc(forms, func(f credentialForm) bool { return f.Name == "oauth2" || f.Name == "basic_auth" })
 	}
 	return page{e, forms}, err
 }

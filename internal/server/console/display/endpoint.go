@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/endpointstate"
+	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
@@ -23,10 +24,10 @@ func (e Endpoint) Owner() service.DestinationSetupRequest {
 	return service.DestinationSetupRequest{TenantID: string(e.TenantID), PartnerID: string(e.PartnerID)}
 }
 
-// ExtraStatuses lists the statuses that count as success in addition to 2xx.
-func (e Endpoint) ExtraStatuses() string {
-	texts := make([]string, len(e.SuccessStatuses))
-	for i, status := range e.SuccessStatuses {
+// JoinStatuses lists HTTP statuses.
+func JoinStatuses(statuses []int) string {
+	texts := make([]string, len(statuses))
+	for i, status := range statuses {
 		texts[i] = strconv.Itoa(status)
 	}
 	return strings.Join(texts, ", ")
@@ -240,11 +241,8 @@ var DefaultSignatureHeaders = map[string]string{"github": "X-Hub-Signature-256",
 // SecretReadable reports that the endpoint's profile lets its secret be read back.
 func (e Endpoint) SecretReadable() bool { return e.Profile == profile.Svix.Name }
 
-// RetriesGone reports that the endpoint's profile treats 410 as an ordinary failure.
-func (e Endpoint) RetriesGone() bool {
-	p, _ := profile.ByName(e.Profile)
-	return p.RetryGone
-}
+// CustomProfile reports that the endpoint's profile is not a built-in one.
+func (e Endpoint) CustomProfile() bool { return profiles.IsCustom(e.Profile) }
 
 // Scheme returns the signature scheme: v1, v1a or purple-wolf.
 func (e Endpoint) Scheme() string {

@@ -1,14 +1,12 @@
 package endpointform
 
 import (
-	"cmp"
 	"net/url"
 	"strconv"
 	"strings"
 
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/service"
-	"github.com/surehook/surehook/profile"
 )
 
 // batchFields are the endpoint form's batch settings. A blank MaxEvents turns batching off.
@@ -52,11 +50,4 @@ func (f batchFields) change() (service.Optional[service.Batch], error) {
 		return unchanged, forms.Refused(problems)
 	}
 	return forms.SetOrRemove(batch.MaxEvents == nil, batch), nil
-}
-
-// OffersDeliveryOptions is false when the endpoint's profile allows neither batches nor
-// other methods, and the form cannot choose another.
-func (p formPage) OffersDeliveryOptions() bool {
-	chosen, _ := profile.ByName(cmp.Or(p.Form.Profile, p.DefaultProfile))
-	return p.ChoosesProfile || !chosen.SingleJSONPost
 }

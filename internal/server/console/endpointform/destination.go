@@ -15,7 +15,6 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
-	"github.com/surehook/surehook/profile"
 )
 
 // destinationFields are the endpoint form's settings for an AWS service. Type is empty for
@@ -107,12 +106,6 @@ type destinationPart struct {
 	Policies    endpoints.Policies
 }
 
-// RefusesDestinations reports whether a profile cannot be combined with a destination.
-func (formPage) RefusesDestinations(name string) bool {
-	p, _ := profile.ByName(name)
-	return p.SingleJSONPost
-}
-
 // addDestination fills in the form's destination part. It asks for the server's AWS
 // identity only after a destination has been chosen.
 func addDestination(v *session.Visit, p *formPage) error {
@@ -150,7 +143,7 @@ func offerDestinations(v *session.Visit, p *formPage) {
 	f := &p.Form
 	owner := surehook.Endpoint{Tenant: cmp.Or(v.Key.Tenant, f.Tenant), Partner: cmp.Or(v.Key.Partner, f.Partner)}
 	var allowed []surehook.DestinationType
-	if v.Allows(service.FeatureDestinations) {
+	if v.Allows(service.FeatureDestinations) && p.OffersBuiltInSettings() {
 		allowed = v.Service.DestinationTypes(owner.Scope())
 	}
 	if !v.Platform() && !slices.Contains(allowed, f.Destination.Type) {

@@ -49,14 +49,10 @@ type endpointForm struct {
 	Batch                   batchFields
 	Preset                  string
 	Destination             destinationFields
-	defaultAttempts         int // set by custom retry delays
 }
 
 // formPage shows the form.
 type formPage struct {
-	DefaultProfile string // of a new endpoint
-	ChoosesProfile bool   // the form has a field for the profile
-
 	ID          string // empty: a new endpoint
 	Form        endpointForm
 	Problems    map[string]string // by field
@@ -65,7 +61,7 @@ type formPage struct {
 	Groups      []typeGroup
 	Operational []display.EventType // the types that the server itself publishes
 	Restricted  bool                // the session may not subscribe to some types, and so not to *
-	Defaults    display.Limits      // shown as placeholders
+	profilePart
 	destinationPart
 }
 

@@ -12,15 +12,12 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/endpointsettings"
 	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/core/retry"
-	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/endpoints"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
-	"github.com/surehook/surehook/profile"
 )
 
 // settingsOnOtherPages can conflict with the endpoint form, which has no field for their errors.
@@ -32,10 +29,8 @@ func render(v *session.Visit, id string, f endpointForm, err error) error {
 		f.Once = service.NewToken()
 	}
 	p := formPage{ID: id, Form: f, Problems: map[string]string{}}
-	p.ChoosesProfile = id == "" && !v.Portal()
-	p.DefaultProfile = cmp.Or(applicationProfile(v, f), v.Service.DefaultProfile())
-	if defaults, ok := profile.ByName(cmp.Or(f.Profile, p.DefaultProfile)); ok && (id == "" || f.Profile != "") {
-		p.Defaults = display.Limits{TimeoutMS: defaults.Timeout.Milliseconds(), Attempts: cmp.Or(f.defaultAttempts, retry.Attempts(defaults.Retry))}
+	if err := addProfile(v, &p); err != nil {
+		return err
 	}
 	status := http.StatusOK
 	if err != nil {
@@ -77,15 +72,6 @@ func render(v *session.Visit, id string, f endpointForm, err error) error {
 	return v.ShowAs(status, "endpoint-form.html", p)
 }
 
-// applicationProfile gives the receivers of a Svix application the format that they expect.
-// For other tenants it returns "", which leaves the choice to the engine.
-func applicationProfile(v *session.Visit, f endpointForm) string {
-	if !f.Pull && svixid.Valid(svixid.App, cmp.Or(v.Key.Tenant, f.Tenant)) {
-		return profile.Svix.Name
-	}
-	return ""
-}
-
 // checkEmptySelection asks for event types if the session may not subscribe to all of them,
 // which is what an empty selection means.
 func checkEmptySelection(v *session.Visit, f endpointForm, problems map[string]string) error {
@@ -101,6 +87,13 @@ func checkEmptySelection(v *session.Visit, f endpointForm, problems map[string]s
 
 func create(v *session.Visit) error {
 	f := readEndpointForm(v.R.PostForm)
+	chosen, err := loadProfiles(v, &f)
+	if err != nil {
+		return err
+	}
+	if f.Destination.Type == "" { // a destination does not get a custom profile by default
+		f.dropHidden(chosen.Profile)
+	}
 	in, problems := f.input()
 	checkScope(v, f, problems)
 	if err := checkEmptySelection(v, f, problems); err != nil {
@@ -119,7 +112,7 @@ func create(v *session.Visit) error {
 	}
 	v.R.SetPathValue("id", made.ID)
 	p := endpoints.Page{Secret: v.FirstTime(made.Secret), Again: v.Repeated}
-	if display.Endpoint(made.WebhookView).Kind().Unsigned {
+	if !display.Endpoint(made.WebhookView).UsesSecret() {
 		p = endpoints.Page{}
 	}
 	if v.R.PostForm.Has("test") {
@@ -133,7 +126,7 @@ func edit(v *session.Visit) error {
 	if err != nil {
 		return err
 	}
-	f := endpointForm{Pull: e.Pulled(), Profile: e.Profile, URL: format.Inert(e.URL), Description: format.Inert(e.Description), Subjects: format.Inert(format.Join(e.Subjects)),
+	f := endpointForm{Pull: e.Pulled(), URL: format.Inert(e.URL), Description: format.Inert(e.Description), Subjects: format.Inert(format.Join(e.Subjects)),
 		Envelope: e.Envelope, Ordering: e.Ordering, Types: e.EventTypes}
 	text := func(n float64) string {
 		if n == 0 {
@@ -145,10 +138,7 @@ func edit(v *session.Visit) error {
 	if e.Legacy {
 		f.Requests = strconv.Itoa(e.Effective.Concurrency)
 	}
-	if n := len(e.Limits.WaitsMS); n > 0 {
-		f.defaultAttempts = n + 1
-	}
-	f.Statuses, f.Metadata = forms.SavedField(e.ExtraStatuses()), forms.SavedField(forms.MetadataText(e.Metadata))
+	f.Statuses, f.Metadata = forms.SavedField(display.JoinStatuses(e.SuccessStatuses)), forms.SavedField(forms.MetadataText(e.Metadata))
 	f.Method = forms.SavedField(cmp.Or(e.HTTPMethod, e.Method))
 	f.Batch = savedBatchFields(e.Batch)
 	f.Headers = savedHeaderRows(e.Headers)
@@ -158,16 +148,16 @@ func edit(v *session.Visit) error {
 
 func save(v *session.Visit) error {
 	id := v.R.PathValue("id")
-	f := readEndpointForm(v.R.PostForm)
-	in, problems := f.input()
-	if len(problems) > 0 {
-		return render(v, id, f, forms.Refused(problems))
-	}
 	e, err := display.EndpointInPath(v)
 	if err != nil {
 		return err
 	}
-	f.Profile = e.Profile // for the hints, if the form is shown again
+	f := readEndpointForm(v.R.PostForm)
+	f.dropHidden(e.ResolvedProfile())
+	in, problems := f.input()
+	if len(problems) > 0 {
+		return render(v, id, f, forms.Refused(problems))
+	}
 	if !v.Allows(service.FeatureDestinations) {
 		f.Destination = savedDestinationFields(e) // the form has no credentials
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
+	"github.com/surehook/surehook/internal/server/typepage"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -40,6 +41,9 @@ type Page struct {
 	Command  string             // to pull with
 
 	SecondaryOffer string // set if a rotation left the old secret in the secondary signature
+
+	Format *typepage.Format // of a custom profile
+	Sample *typepage.Sample // nil if a transform builds the body
 
 	Undelivered *service.Undelivered // nil: there is nothing to send
 
@@ -76,7 +80,7 @@ func (p Page) Next() format.Time {
 	if p.Lane.Until.Time().After(next.Time()) { // nothing goes past its breaker
 		next = p.Lane.Until
 	}
-	if !p.Endpoint.Active() || !p.Endpoint.Delivery(p.Lane.Held).Sends() || !next.Time().After(p.now) {
+	if !p.Endpoint.Active() || !p.Endpoint.Sends(p.Lane.Held) || !next.Time().After(p.now) {
 		return format.Time{}
 	}
 	return next
@@ -102,6 +106,19 @@ func (p *Page) pulled(v *session.Visit) error {
 			p.Pulled = a.CreatedAt
 			break
 		}
+	}
+	return err
+}
+
+// explainFormat describes the requests of an endpoint with a custom profile.
+func (p *Page) explainFormat(v *session.Visit) (err error) {
+	if p.Endpoint.ProfileDefinition == nil {
+		return nil
+	}
+	sender := p.Endpoint.Sender(v.Service)
+	p.Format = sender.Format()
+	if !sender.Transformed {
+		p.Sample, err = sender.Sample()
 	}
 	return err
 }

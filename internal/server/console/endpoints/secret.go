@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
@@ -18,9 +19,16 @@ func rotate(v *session.Visit) error {
 	if !ok {
 		return ShowRefused(v, forms.Refused(map[string]string{"overlap_hours": "must be between 0 and 168 hours"}))
 	}
+	e, err := display.EndpointInPath(v)
+	if err != nil {
+		return err
+	}
 	in := service.RotateSecretRequest{ByWebhook: v.ByWebhook(), Idempotency: v.Once()}
 	in.Body.OverlapHours = hours
-	in.Body.Secret = strings.TrimSpace(v.R.PostForm.Get("new_secret"))
+	in.Body.Secret = v.R.PostForm.Get("new_secret")
+	if !e.ResolvedProfile().TextSecret() { // white space cannot be a part of an encoded key
+		in.Body.Secret = strings.TrimSpace(in.Body.Secret)
+	}
 	out, err := session.Call(v, v.Service.RotateSecret, in)
 	if err != nil {
 		return ShowRefused(v, err)

@@ -75,7 +75,7 @@ var endpointTabs = []endpointTab{
 	{Name: "overview", Title: "Overview", Anchors: []string{"attempts"}},
 	{Name: "history", Title: "History", Anchors: []string{"history"}},
 	{Name: "replay", Title: "Replay events", Anchors: []string{"replay"}, Results: []string{"replay"}},
-	{Name: "settings", Title: "Settings", Anchors: []string{"settings", "signing", "rotate", "verify", "retries"},
+	{Name: "settings", Title: "Settings", Anchors: []string{"settings", "signing", "rotate", "format", "verify", "retries"},
 		Results: []string{"saved", "delete", "secret", "rotate", "rotated", "revoke-previous", "revoked", "replace-secondary", "secondary"}},
 }
 
@@ -112,6 +112,7 @@ func (p *Page) loadTab(v *session.Visit) (err error) {
 		p.History, err = historyOf(v, p.Endpoint.ID)
 	case "settings":
 		p.Policies = savedPolicies(v, p.Endpoint)
+		err = p.explainFormat(v)
 	case "replay":
 		p.Since, err = missingSince(v, p.Endpoint)
 	}

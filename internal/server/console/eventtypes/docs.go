@@ -7,13 +7,11 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/typepage"
 	"github.com/surehook/surehook/internal/service"
-	"github.com/surehook/surehook/profile"
 )
 
 const (
@@ -39,15 +37,6 @@ func typePageOf(t display.EventType) typepage.Type {
 		documented.Badges = append(documented.Badges, "archived")
 	}
 	return documented
-}
-
-// senderOf describes the deliveries to a tenant's new endpoints.
-func senderOf(c *session.Server, tenant string) typepage.Sender {
-	sender := typepage.NewSender(c.Service, c.Settings.SourceAddresses)
-	if svixid.Valid(svixid.App, tenant) {
-		sender.Profile = profile.Svix
-	}
-	return sender
 }
 
 func sendDownload(w http.ResponseWriter, page typepage.Page) error {

@@ -53,6 +53,7 @@ func showTypes(v *session.Visit, status int, p typesPage) error {
 // typePage is one event type.
 type typePage struct {
 	Type          display.EventType
+	Formats       formats
 	Documentation template.HTML // empty if the form has the page to itself
 	Form          typeForm
 	Problems      map[string]string
@@ -68,12 +69,20 @@ func showType(v *session.Visit, status int, problems map[string]string) error {
 	}
 	t := display.EventType(found)
 	query := v.R.URL.Query()
-	page := typepage.Page{Type: typePageOf(t), Sender: senderOf(v.Server, v.Key.Tenant), Query: typepage.ParseQuery(query),
-		Address: v.LinkBase(v.R) + "/event-types/" + format.Segment(t.Name)}
+	formats, err := formatsOf(v, t.Name)
+	if err != nil {
+		return err
+	}
+	sender, err := formats.sender(v)
+	if err != nil {
+		return err
+	}
+	page := typepage.Page{Type: typePageOf(t), Sender: sender, Query: typepage.ParseQuery(query),
+		Address: v.LinkBase(v.R) + "/event-types/" + format.Segment(t.Name) + formats.query()}
 	if page.Query.Download != "" {
 		return sendDownload(v.W, page)
 	}
-	p := typePage{Type: t, Problems: problems, Form: formOf(t)}
+	p := typePage{Type: t, Formats: formats, Problems: problems, Form: formOf(t)}
 	if !query.Has("edit") {
 		if p.Documentation, err = page.Render(); err != nil {
 			return err

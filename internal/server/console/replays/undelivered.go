@@ -55,7 +55,7 @@ func (p undeliveredPage) Stopped() bool { return !p.Endpoint.Active() }
 
 // Sending reports whether the numbers are expected to change at once.
 func (p undeliveredPage) Sending() bool {
-	return p.Progress.Running() || p.Progress.Remaining > 0 && p.Endpoint.Delivery(p.Held).Sends()
+	return p.Progress.Running() || p.Progress.Remaining > 0 && p.Endpoint.Sends(p.Held)
 }
 
 // Poll returns the seconds until the progress is read again, or 0 if it is final.

@@ -70,6 +70,7 @@
   document.addEventListener("change", function (e) {
     if (e.target.id !== "profile") return;
     for (const input of e.target.form.querySelectorAll("#timeout, #attempts")) input.placeholder = "Default";
+    document.getElementById("profile-statuses")?.replaceChildren("in addition to 2xx and those of the profile");
   });
 
   // An external ID belongs to one scope. A change of scope removes it, and discards late responses.

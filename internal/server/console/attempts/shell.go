@@ -1,0 +1,63 @@
+package attempts
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// textChunk keeps each escaped line of a command under 1,024 bytes, the smallest
+// line limit of common terminals.
+const textChunk = 192
+
+// printCommand returns an indented command that writes any bytes.
+func printCommand(text string) string {
+	if text == "" {
+		return "  printf %b ''\n"
+	}
+	var arguments []string
+	for chunk := range slices.Chunk([]byte(text), textChunk) {
+		arguments = append(arguments, printfArgument(string(chunk)))
+	}
+	return "  printf %b " + strings.Join(arguments, " \\\n    ") + "\n"
+}
+
+// optionalWord is shellWord for a part of an argument, which may be empty.
+func optionalWord(s string) string {
+	if s == "" {
+		return ""
+	}
+	return shellWord(s)
+}
+
+func unprintable(r rune) bool { return r < ' ' || r > '~' }
+
+func singleQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
+
+// shellWord quotes a URL or header as one argument.
+func shellWord(s string) string {
+	if strings.ContainsFunc(s, unprintable) {
+		// Interactive shells may expand history within the double quotes.
+		return `"$(printf %b ` + strings.ReplaceAll(printfArgument(s), "!", `\0041`) + `)"`
+	}
+	return singleQuote(s)
+}
+
+// printfArgument quotes any bytes for printf's %b in printable ASCII. A terminal acts
+// on pasted control characters even within quotes.
+func printfArgument(s string) string {
+	var b strings.Builder
+	for _, c := range []byte(s) {
+		switch {
+		case c == '\\':
+			b.WriteString(`\\`)
+		case c == '\n':
+			b.WriteString(`\n`)
+		case unprintable(rune(c)):
+			fmt.Fprintf(&b, `\0%03o`, c)
+		default:
+			b.WriteByte(c)
+		}
+	}
+	return singleQuote(b.String())
+}

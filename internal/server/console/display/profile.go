@@ -1,0 +1,46 @@
+package display
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/profiles"
+	"github.com/surehook/surehook/internal/server/typepage"
+	"github.com/surehook/surehook/internal/service"
+)
+
+// The methods in this file need the definition of a custom profile, which GetEndpoint
+// returns and lists do not.
+
+// ResolvedProfile returns the endpoint's profile.
+func (e Endpoint) ResolvedProfile() *profiles.Profile {
+	return new(profiles.New(e.Profile, e.ProfileDefinition))
+}
+
+// ProfileMissing reports that the endpoint's custom profile does not exist, which holds its deliveries.
+func (e Endpoint) ProfileMissing() bool { return e.CustomProfile() && e.ProfileDefinition == nil }
+
+// Sends reports whether the endpoint's due deliveries are sent. The view does not say whether
+// it is suspended, so the caller does.
+func (e Endpoint) Sends(suspended bool) bool {
+	return e.Delivery(suspended).Sends() && !e.ProfileMissing()
+}
+
+// RetriesGone reports that the endpoint's profile treats 410 as an ordinary failure.
+func (e Endpoint) RetriesGone() bool { return e.ResolvedProfile().RetryGone }
+
+// ExtraStatuses lists the statuses that count as success in addition to 2xx, the profile's included.
+func (e Endpoint) ExtraStatuses() string {
+	all := profiles.SuccessStatuses(&surehook.Endpoint{SuccessStatuses: e.SuccessStatuses, ProfileDefinition: e.ProfileDefinition})
+	return JoinStatuses(slices.Compact(slices.Sorted(slices.Values(all))))
+}
+
+// Sender describes the endpoint's requests. Only an example request needs svc.
+func (e Endpoint) Sender(svc *service.Service) typepage.Sender {
+	return typepage.Sender{Service: svc, Profile: *e.ResolvedProfile(), Envelope: surehook.Envelope(e.Envelope),
+		Method: cmp.Or(e.HTTPMethod, e.Method), Transformed: e.Transform != ""}
+}
+
+// UsesSecret reports whether the endpoint's requests are signed with its secret, or carry it.
+func (e Endpoint) UsesSecret() bool { return !e.Kind().Unsigned && e.Sender(nil).UsesSecret() }
