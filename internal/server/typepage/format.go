@@ -199,7 +199,12 @@ func (s Sender) successStatuses() string {
 }
 
 // ExtraStatuses returns the statuses that the profile counts as success besides 2xx.
-func (s Sender) ExtraStatuses() []int { return profiles.SuccessStatuses(s.endpoint()) }
+func (s Sender) ExtraStatuses() []int {
+	if s.Profile.Definition == nil {
+		return nil
+	}
+	return s.Profile.Definition.SuccessStatuses
+}
 
 // source returns the text of a template.
 func source(t profiles.Template) string {

@@ -32,7 +32,7 @@ func (e Endpoint) RetriesGone() bool { return e.ResolvedProfile().RetryGone }
 
 // ExtraStatuses lists the statuses that count as success in addition to 2xx, the profile's included.
 func (e Endpoint) ExtraStatuses() string {
-	all := profiles.SuccessStatuses(&surehook.Endpoint{SuccessStatuses: e.SuccessStatuses, ProfileDefinition: e.ProfileDefinition})
+	all := slices.Concat(e.SuccessStatuses, e.Sender(nil).ExtraStatuses())
 	return JoinStatuses(slices.Compact(slices.Sorted(slices.Values(all))))
 }
 
