@@ -2,7 +2,7 @@ package wire
 
 import (
 	"crypto/hmac"
-	"crypto/sha1" //nolint:gosec // a profile can choose it
+	"crypto/sha1"
 	"crypto/sha256"
 	"crypto/sha512"
 	"encoding/base64"

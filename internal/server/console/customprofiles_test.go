@@ -201,7 +201,7 @@ func TestAMissingProfileIsExplainedAsAHold(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer db.Close()
+	defer func() { _ = db.Close() }()
 	if _, err := db.ExecContext(t.Context(), `PRAGMA busy_timeout = 60000; DELETE FROM profiles`); err != nil {
 		t.Fatal(err)
 	}

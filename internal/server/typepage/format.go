@@ -86,14 +86,15 @@ func (s Sender) headerList() string {
 	if len(headers) == 0 {
 		return intro + "."
 	}
-	text := intro + ", with these headers:\n"
+	var text strings.Builder
+	text.WriteString(intro + ", with these headers:\n")
 	for _, h := range headers {
-		text += "\n- " + literal(h.Name) + ": " + h.Description
+		text.WriteString("\n- " + literal(h.Name) + ": " + h.Description)
 		if h.Optional {
-			text += " The header is not sent if it is empty."
+			text.WriteString(" The header is not sent if it is empty.")
 		}
 	}
-	return text
+	return text.String()
 }
 
 func (s Sender) bodyText() string {
@@ -191,11 +192,11 @@ func (s Sender) duplicates() string {
 
 // successStatuses words the statuses that count as success.
 func (s Sender) successStatuses() string {
-	text := "a 2xx status"
+	choices := []string{"a 2xx status"}
 	for _, status := range s.ExtraStatuses() {
-		text += " or " + strconv.Itoa(status)
+		choices = append(choices, strconv.Itoa(status))
 	}
-	return text
+	return strings.Join(choices, " or ")
 }
 
 // ExtraStatuses returns the statuses that the profile counts as success besides 2xx.
@@ -208,11 +209,11 @@ func (s Sender) ExtraStatuses() []int {
 
 // source returns the text of a template.
 func source(t profiles.Template) string {
-	var text string
+	var text strings.Builder
 	for _, part := range t {
-		text += part.Text + string(part.Placeholder)
+		text.WriteString(part.Text + string(part.Placeholder))
 	}
-	return text
+	return text.String()
 }
 
 // legend explains each placeholder of a template once.

@@ -15,8 +15,8 @@ import (
 
 // The environment variables that a command takes its secrets from.
 const (
-	secretVariable    = "WEBHOOK_SECRET"   //nolint:gosec // a variable's name
-	secondaryVariable = "SECONDARY_SECRET" //nolint:gosec // a variable's name
+	secretVariable    = "WEBHOOK_SECRET"
+	secondaryVariable = "SECONDARY_SECRET"
 )
 
 // command is a POSIX shell command that repeats a request. Signatures are not recorded and would
