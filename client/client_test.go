@@ -234,6 +234,18 @@ func pulls(t *testing.T, c *client.Client) {
 	}
 }
 
+func customProfiles(t *testing.T, c *client.Client) {
+	t.Helper()
+	ctx := t.Context()
+	must[client.Profile](t)(c.Profiles().Put(ctx, "legacy", client.ProfileInput{}))
+	if p := must[client.Profile](t)(c.Profiles().Get(ctx, "legacy")); p.Envelope != "standard" || len(must[[]client.Profile](t)(c.Profiles().List(ctx))) != 1 {
+		t.Errorf("%+v", p)
+	}
+	if err := c.Profiles().Delete(ctx, "legacy"); err != nil {
+		t.Error(err)
+	}
+}
+
 func changes(t *testing.T, c *client.Client, hook, ev, letter string) {
 	t.Helper()
 	ctx := t.Context()
@@ -272,13 +284,7 @@ func changes(t *testing.T, c *client.Client, hook, ev, letter string) {
 		t.Errorf("%+v", got)
 	}
 	must[client.Tenant](t)(c.Tenant(ctx, "acme"))
-	must[client.Profile](t)(c.Profiles().Put(ctx, "legacy", client.ProfileInput{}))
-	if p := must[client.Profile](t)(c.Profiles().Get(ctx, "legacy")); p.Envelope != "standard" || len(must[[]client.Profile](t)(c.Profiles().List(ctx))) != 1 {
-		t.Errorf("%+v", p)
-	}
-	if err := c.Profiles().Delete(ctx, "legacy"); err != nil {
-		t.Error(err)
-	}
+	customProfiles(t, c)
 	must[client.Partner](t)(c.PutPartner(ctx, "p", "Hub", "suspended"))
 	if p := must[client.Partner](t)(c.Partner(ctx, "p")); p.Status != "suspended" || p.Name != "Hub" || len(collect(t, c.Partners(ctx))) != 1 {
 		t.Errorf("%+v", p)

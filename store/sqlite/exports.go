@@ -92,6 +92,8 @@ var exports = map[string]export{
 	"mail_endpoints":      {from: `mail_endpoints x`, order: []string{`x.endpoint_key`}},
 	"mail_budgets":        {from: `mail_budgets x`, order: []string{`x.tenant`}},
 	"mail_messages":       {from: `mail_messages x`, order: []string{`x.id`}},
+	"profiles":            {from: `profiles x`, order: []string{`x.name`}},
+	"profile_formats":     {from: `profile_formats x`, order: []string{`x.id`}},
 	"source_totals":       {from: `source_totals x`, order: []string{`x.name`}},
 	"source_refusals":     {from: `source_refusals x`, order: []string{`x.source`, `x.key`}},
 	"usage_days":          {from: `usage_days x`, order: []string{`x.day`, `x.tenant`, `x.partner`}},

@@ -56,7 +56,9 @@ func TestEveryChangingOperationRefusesEmptyInputs(t *testing.T) {
 		"publishEvent":   "type subjects subjects[0] occurred_at deliver_at",
 	}
 	allowed["importEventTypes"] = "event_types" + strings.ReplaceAll(" name "+eventType, " ", " event_types[0].")
-	allowed["applyWebhooks"] = "endpoints" + strings.ReplaceAll(" "+allowed["createWebhook"], " ", " endpoints[0].")
+	allowed["putProfile"] = "signatures signatures[0].separator secret_prefix limits.waits_ms success_statuses"
+	allowed["applyWebhooks"] = "endpoints" + strings.ReplaceAll(" "+allowed["createWebhook"], " ", " endpoints[0].") +
+		" profiles" + strings.ReplaceAll(" name "+allowed["putProfile"], " ", " profiles[0].")
 	var doc struct {
 		Components struct{ Schemas map[string]inputSchema }
 		Paths      map[string]map[string]struct {
