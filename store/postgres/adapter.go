@@ -73,6 +73,8 @@ type adminTx struct {
 	ctx context.Context
 	tx  pgx.Tx
 	now int64 // 0 until it is read
+	// format is the newest data format known to be in use. It spares a batch a query per endpoint.
+	format int
 }
 
 func (s *Store) adminTx(ctx context.Context, tx pgx.Tx) *adminTx {
@@ -162,7 +164,14 @@ func (t *adminTx) ConfigChanged() error {
 	return err
 }
 
-func (t *adminTx) Lock(name string) error             { return t.s.exclude(t.ctx, t.tx, name) }
+func (t *adminTx) Lock(names ...string) error {
+	if len(names) == 1 {
+		return t.s.exclude(t.ctx, t.tx, names[0])
+	}
+	_, err := t.tx.Exec(t.ctx, `SELECT pg_advisory_xact_lock(hashtextextended($1::text || ' ' || name, 0)) FROM unnest($2::text[]) name`, t.s.opt.Schema, names)
+	return err
+}
+
 func (t *adminTx) PartnerChanged(tenant string) error { return t.s.partnerChanged(t.ctx, t.tx, tenant) }
 func (t *adminTx) LockClaims(endpoint int64) error    { return t.s.excludeClaims(t.ctx, t.tx, endpoint) }
 func (t *adminTx) Unseal(e *surehook.Endpoint)        { t.s.vault.Open(e) }
@@ -173,8 +182,11 @@ func (t *adminTx) Seal(e *surehook.Endpoint) (*surehook.Endpoint, error) {
 	if err := t.requireFormat(e); err != nil {
 		return nil, err
 	}
-	if sealing, err := t.s.usesFormat(t.ctx, t.tx, formatSealedCredentials); err != nil || !sealing {
-		return e, err
+	if t.format < formatSealedCredentials {
+		if sealing, err := t.s.usesFormat(t.ctx, t.tx, formatSealedCredentials); err != nil || !sealing {
+			return e, err
+		}
+		t.format = formatSealedCredentials
 	}
 	return t.s.vault.Sealed(e)
 }

@@ -61,7 +61,7 @@ func (t *adminTx) requireFormat(e *surehook.Endpoint) error {
 			format, setting = endpointsettings.RequiredFormat(&others)
 		}
 	}
-	if format == 0 {
+	if format <= t.format {
 		return nil
 	}
 	return t.RequireFormat(format, setting)
@@ -76,6 +76,7 @@ func (t *adminTx) RequireFormat(format int, feature string) error {
 	if !inUse {
 		return errOlderNode(feature)
 	}
+	t.format = max(t.format, format)
 	return nil
 }
 

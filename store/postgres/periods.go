@@ -72,13 +72,18 @@ func (s *Store) refuseSkipping(ctx context.Context, tx pgx.Tx, b *appendBatch) e
 }
 
 // SealPeriods implements admin.DB.
-func (d adminDB) SealPeriods(ctx context.Context, endpoint int64) error {
+func (d adminDB) SealPeriods(ctx context.Context, endpoints ...int64) error {
 	s := d.s
 	generation := s.Lease().Generation
-	ended, err := list(ctx, s, pgx.RowTo[int64], `SELECT version FROM surehook.disabled_periods
-		WHERE endpoint_key = $1 AND ended_at <> 0 AND `+unsealed, endpoint)
+	ended, err := list(ctx, s, pgx.RowToStructByPos[struct{ Endpoint, Version int64 }], `SELECT endpoint_key, version FROM surehook.disabled_periods
+		WHERE endpoint_key = ANY($1) AND ended_at <> 0 AND `+unsealed, endpoints)
 	if err != nil || len(ended) == 0 {
 		return err
+	}
+	var keys, versions []int64
+	for _, period := range ended {
+		keys = append(keys, period.Endpoint)
+		versions = append(versions, period.Version)
 	}
 	if err := s.awaitAppends(ctx); err != nil {
 		return err
@@ -94,7 +99,8 @@ func (d adminDB) SealPeriods(ctx context.Context, endpoint int64) error {
 		}
 		// The period also includes the dead letters up to now.
 		_, err = t.Exec(`UPDATE surehook.disabled_periods SET last_key = greatest(after_key, $3), config = (SELECT value FROM surehook.counters WHERE name = 'config')
-			WHERE endpoint_key = $1 AND version = ANY($2) AND `+unsealed, endpoint, ended, max(last, keyAt(t.now)))
+			WHERE endpoint_key = ANY($1) AND (endpoint_key, version) IN (SELECT * FROM unnest($1::bigint[], $2::bigint[])) AND `+unsealed,
+			keys, versions, max(last, keyAt(t.now)))
 		return err
 	})
 }

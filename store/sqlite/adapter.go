@@ -60,7 +60,7 @@ func (d adminDB) RetentionChanged() { d.s.pruneAnew() }
 func (d adminDB) Generation() int64 { return d.s.Lease().Generation }
 
 // SealPeriods has nothing to do: with a single writer, the trigger knows a period's last key.
-func (adminDB) SealPeriods(context.Context, int64) error { return nil }
+func (adminDB) SealPeriods(context.Context, ...int64) error { return nil }
 
 func (adminDB) EndpointSearch() string {
 	return `instr(lower(e.id || ' ' || e.uid || ' ' || e.description || ' ' || substr(e.url, 1, instr(replace(e.url, '#', char(63)) || char(63), char(63)) - 1)), lower(?)) > 0`
@@ -149,7 +149,7 @@ func (t *adminTx) DeleteExpired(table, primaryKey, column string, cutoff time.Ti
 	return err
 }
 
-func (t *adminTx) Lock(string) error               { return nil }
+func (t *adminTx) Lock(...string) error            { return nil }
 func (t *adminTx) RequireFormat(int, string) error { return nil }
 func (t *adminTx) ConfigChanged() error            { return t.s.configChanged(t.c) }
 func (t *adminTx) PartnerChanged(id string) error  { return t.s.partnerChanged(t.c, id) }

@@ -36,6 +36,8 @@ type Capabilities struct {
 	TenantIndex  TenantIndex
 	Usage        Usage
 	Credentials  *credential.Store
+	// EndpointBatches serves imports.
+	EndpointBatches EndpointBatches
 	// EventTenants returns some of the tenants that have an event with an ID.
 	EventTenants func(ctx context.Context, id string, limit int) ([]string, error)
 	// ResolveProfile is set by the engine, for every store, because its options choose the default.

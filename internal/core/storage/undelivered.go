@@ -38,8 +38,8 @@ type Recovery interface {
 	// DisabledPeriods lists an endpoint's periods that had not ended before since, newest first.
 	DisabledPeriods(ctx context.Context, endpoint int64, since time.Time) ([]Period, error)
 	// SealPeriods sets Last in the periods that have ended. When it returns, every event that
-	// the endpoint skipped in them has been committed.
-	SealPeriods(ctx context.Context, endpoint int64) error
+	// the endpoints skipped in them has been committed.
+	SealPeriods(ctx context.Context, endpoints ...int64) error
 	// End returns where a job ends.
 	End(ctx context.Context, id string) (ReplayEnd, error)
 	// FixEnd is End for a job that sends everything undelivered, which is stored before its

@@ -41,7 +41,7 @@ type DB interface {
 	// Generation returns the current surehook.Lease.Generation.
 	Generation() int64
 	// SealPeriods implements storage.Recovery.
-	SealPeriods(ctx context.Context, endpoint int64) error
+	SealPeriods(ctx context.Context, endpoints ...int64) error
 }
 
 // Tx is a transaction.
@@ -61,8 +61,9 @@ type Tx interface {
 	LastEventKey() (int64, error)
 	// EarliestAttempt returns the lowest key that an attempt of an event can have.
 	EarliestAttempt(event int64) int64
-	// Lock blocks other transactions that lock the same name until this one ends.
-	Lock(name string) error
+	// Lock blocks other transactions that lock the same name until this one ends. It takes
+	// the locks in the given order.
+	Lock(names ...string) error
 	// DeleteExpired deletes up to limit unlocked rows whose column is at or before cutoff.
 	DeleteExpired(table, primaryKey, column string, cutoff time.Time, limit int) error
 

@@ -106,7 +106,7 @@ func claimApplicationUID(tx Tx, t *surehook.Tenant) error {
 
 // claimUID locks a uid until the commit, and fails if the query finds another holder of $1.
 func claimUID(tx Tx, kind, uid, holders string, args ...any) error {
-	if err := tx.Lock(kind + " uid " + uid); err != nil {
+	if err := tx.Lock(uidLock(kind, uid)); err != nil {
 		return err
 	}
 	taken, err := scalar[bool](tx, "result", `SELECT EXISTS (SELECT 1 FROM surehook.`+holders+`)`, append([]any{uid}, args...)...)
@@ -115,6 +115,8 @@ func claimUID(tx Tx, kind, uid, holders string, args ...any) error {
 	}
 	return err
 }
+
+func uidLock(kind, uid string) string { return kind + " uid " + uid }
 
 func claimEndpointUID(tx Tx, e *surehook.Endpoint) error {
 	if e.UID == "" {

@@ -23,5 +23,7 @@ func Capabilities(db DB) storage.Capabilities {
 		TenantAccess:  tenantAccess{db},
 		TenantIndex:   tenantIndex{db},
 		ExtraAttempts: true,
+
+		EndpointBatches: endpointBatches{db},
 	}
 }

@@ -19,22 +19,14 @@ const (
 
 // CreateEndpoint stores a new endpoint, unless its scope already has limit endpoints.
 func (s Store) CreateEndpoint(ctx context.Context, e *surehook.Endpoint, limit int, a *surehook.AuditEntry) error {
-	return save(ctx, s.db, e, func(tx Tx, e *surehook.Endpoint) (err error) {
+	return save(ctx, s.db, e, func(tx Tx, e *surehook.Endpoint) error {
 		if err := checkEndpointLimit(tx, e, limit); err != nil {
 			return err
 		}
 		if err := requireApplication(tx, e); err != nil {
 			return err
 		}
-		if e.Key, e.UpdatedAt, err = tx.NewKey(); err != nil {
-			return err
-		}
-		e.Version = 1
-		e.Recovering = false
-		if e.CreatedAt.IsZero() {
-			e.CreatedAt = e.UpdatedAt
-		}
-		if err := attachInbox(tx, e); err != nil {
+		if err := initEndpoint(tx, e); err != nil {
 			return err
 		}
 		// Reserve the ID with a blank row, which putEndpoint fills in.
@@ -46,11 +38,28 @@ func (s Store) CreateEndpoint(ctx context.Context, e *surehook.Endpoint, limit i
 		if err := putEndpoint(tx, e); err != nil {
 			return err
 		}
-		if err := emit(tx, e.Key, surehook.TypeEndpointCreated, surehook.OperationalData{DisabledReason: e.DisabledReason}); err != nil {
+		if err := emitCreated(tx, e); err != nil {
 			return err
 		}
 		return recordEndpointChange(tx, e.Key, a)
 	})
+}
+
+// initEndpoint sets the fields of a new endpoint that the store owns.
+func initEndpoint(tx Tx, e *surehook.Endpoint) (err error) {
+	if e.Key, e.UpdatedAt, err = tx.NewKey(); err != nil {
+		return err
+	}
+	e.Version = 1
+	e.Recovering = false
+	if e.CreatedAt.IsZero() {
+		e.CreatedAt = e.UpdatedAt
+	}
+	return attachInbox(tx, e)
+}
+
+func emitCreated(tx Tx, e *surehook.Endpoint) error {
+	return emit(tx, e.Key, surehook.TypeEndpointCreated, surehook.OperationalData{DisabledReason: e.DisabledReason})
 }
 
 // checkEndpointLimit counts the endpoints of the same scope and kind. It locks the
@@ -59,11 +68,11 @@ func checkEndpointLimit(tx Tx, e *surehook.Endpoint, limit int) error {
 	if limit <= 0 {
 		return nil
 	}
-	scope, cond, owner := "partner ", `e.tenant = '' AND e.partner = $1`, e.Partner
+	cond, owner := `e.tenant = '' AND e.partner = $1`, e.Partner
 	if e.Tenant != "" {
-		scope, cond, owner = "tenant ", `e.tenant = $1`, e.Tenant
+		cond, owner = `e.tenant = $1`, e.Tenant
 	}
-	if err := tx.Lock("endpoints of " + scope + owner); err != nil {
+	if err := tx.Lock(scopeLock(e)); err != nil {
 		return err
 	}
 	what := "endpoints"
@@ -76,6 +85,14 @@ func checkEndpointLimit(tx Tx, e *surehook.Endpoint, limit int) error {
 		return surehook.Errorf(surehook.LimitReached, "the limit of %d %s has been reached; delete one first", limit, what)
 	}
 	return err
+}
+
+// scopeLock names the lock that guards the number of endpoints in e's scope.
+func scopeLock(e *surehook.Endpoint) string {
+	if e.Tenant != "" {
+		return "endpoints of tenant " + e.Tenant
+	}
+	return "endpoints of partner " + e.Partner
 }
 
 // attachInbox creates a pulled endpoint's own inbox, or checks that its session is
@@ -110,22 +127,8 @@ func (s Store) UpdateEndpoint(ctx context.Context, id string, change func(*sureh
 		if refused = change(e); refused != nil {
 			return refused
 		}
-		// The store owns these fields.
-		e.Key, e.ID, e.Inbox, e.CreatedAt, e.Deleted = old.Key, old.ID, old.Inbox, old.CreatedAt, false
-		e.Version = old.Version + 1
-		if e.UpdatedAt, err = tx.Now(); err != nil {
+		if err := completeUpdate(tx, &old, e); err != nil {
 			return err
-		}
-		if err := cmp.Or(keepHold(tx, &old, e), retireFilter(tx, &old, e)); err != nil {
-			return err
-		}
-		if e.Sentinel == nil || old.Sentinel == nil {
-			e.Sentinel = old.Sentinel
-		}
-		if old.Ordered && !e.Ordered {
-			if err := tx.ReleaseParked(e.Key, e.UpdatedAt); err != nil {
-				return err
-			}
 		}
 		if err := putEndpoint(tx, e); err != nil {
 			return err
@@ -145,6 +148,28 @@ func (s Store) UpdateEndpoint(ctx context.Context, id string, change func(*sureh
 		return nil, err
 	}
 	return e, nil
+}
+
+// completeUpdate prepares a changed, locked endpoint to be written.
+func completeUpdate(tx Tx, old, e *surehook.Endpoint) (err error) {
+	// The store owns these fields.
+	e.Key, e.ID, e.Inbox, e.CreatedAt, e.Deleted = old.Key, old.ID, old.Inbox, old.CreatedAt, false
+	e.Version = old.Version + 1
+	if e.UpdatedAt, err = tx.Now(); err != nil {
+		return err
+	}
+	if err := cmp.Or(keepHold(tx, old, e), retireFilter(tx, old, e)); err != nil {
+		return err
+	}
+	if e.Sentinel == nil || old.Sentinel == nil {
+		e.Sentinel = old.Sentinel
+	}
+	if old.Ordered && !e.Ordered {
+		if err := tx.ReleaseParked(e.Key, e.UpdatedAt); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // retireFilter adds an endpoint's old filter to its earlier filters, if an update replaces it.

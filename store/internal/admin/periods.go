@@ -22,8 +22,8 @@ func (r recovery) DisabledPeriods(ctx context.Context, endpoint int64, since tim
 	return values(disabledPeriods.list(ctx, r.db, `WHERE endpoint_key = $1 AND (ended_at = 0 OR ended_at >= $2) ORDER BY version DESC`, endpoint, since))
 }
 
-func (r recovery) SealPeriods(ctx context.Context, endpoint int64) error {
-	return r.db.SealPeriods(ctx, endpoint)
+func (r recovery) SealPeriods(ctx context.Context, endpoints ...int64) error {
+	return r.db.SealPeriods(ctx, endpoints...)
 }
 
 func (r recovery) End(ctx context.Context, id string) (storage.ReplayEnd, error) {

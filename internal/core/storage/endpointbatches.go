@@ -1,0 +1,58 @@
+package storage
+
+import (
+	"context"
+
+	"github.com/surehook/surehook"
+)
+
+// EndpointBatches reads and writes many endpoints with few statements. Each endpoint gets the
+// audit entry and the operational events that surehook.Store would give it.
+type EndpointBatches interface {
+	// Find returns the endpoint that has each name, or nil.
+	Find(ctx context.Context, names []EndpointName) ([]*surehook.Endpoint, error)
+	// CheckCreate sets Err and Capacity as Create would, and stores nothing.
+	CheckCreate(ctx context.Context, batch []*NewEndpoint) error
+	// Create stores endpoints in one transaction, except those whose Err it sets. Each needs a
+	// uid that the batch does not repeat in its scope. None may belong to a sentinel or a session.
+	Create(ctx context.Context, batch []*NewEndpoint) error
+	// Update changes distinct endpoints in one transaction, except those whose Err it sets.
+	Update(ctx context.Context, batch []*EndpointUpdate) error
+}
+
+// EndpointName identifies an endpoint within its scope. UID may also be the endpoint's ID.
+type EndpointName struct{ Tenant, Partner, UID string }
+
+// NewEndpoint is a validated endpoint to create.
+type NewEndpoint struct {
+	Endpoint *surehook.Endpoint
+	Limit    int // of endpoints in its scope; 0 is unlimited
+	Audit    *surehook.AuditEntry
+
+	Capacity int   // with a Limit, how many more endpoints the scope could have before the batch
+	Err      error // why the endpoint was refused
+}
+
+// EndpointUpdate is a change of a stored endpoint.
+type EndpointUpdate struct {
+	Key int64
+	// Change must be quick, and may run more than once. It must leave the uid and the scope alone.
+	Change   func(*surehook.Endpoint) error
+	Reorders bool // Change may set Ordered
+	Audit    *surehook.AuditEntry
+
+	Result *surehook.Endpoint // the endpoint after the change
+	Err    error              // why the change was refused
+}
+
+// ImporterHolder is like Holder, for the part of the engine that imports endpoints. It is
+// generic because that part's methods take the engine's types.
+type ImporterHolder[T any] struct{ part T }
+
+// HoldImporter returns an ImporterHolder of part.
+func HoldImporter[T any](part T) ImporterHolder[T] { return ImporterHolder[T]{part} }
+
+func (h *ImporterHolder[T]) heldImporter() T { return h.part }
+
+// ImporterOf returns the part of an engine that imports endpoints.
+func ImporterOf[T any](engine interface{ heldImporter() T }) T { return engine.heldImporter() }

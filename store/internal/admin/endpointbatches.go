@@ -1,0 +1,274 @@
+package admin
+
+import (
+	"context"
+	"slices"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// endpointBatches implements storage.EndpointBatches.
+type endpointBatches struct{ db DB }
+
+// Expressions for selectEach, whose rows are a tenant, a partner and, for keyOfName, a uid.
+const (
+	ofScope   = ` e.tenant = v.column2 AND e.partner = v.column3 AND e.deleted = false`
+	keyOfName = `(SELECT e.key FROM surehook.endpoints e WHERE e.uid = v.column4 AND e.uid <> '' AND` + ofScope + `),
+		(SELECT e.key FROM surehook.endpoints e WHERE e.id = v.column4 AND` + ofScope + `)`
+	sizeOfScope = `(SELECT count(*) FROM surehook.endpoints e WHERE` + ofScope + `
+		AND (SELECT 1 FROM surehook.sentinels n WHERE n.endpoint_key = e.key) IS NULL)`
+)
+
+func (b endpointBatches) Find(ctx context.Context, names []storage.EndpointName) ([]*surehook.Endpoint, error) {
+	rows := make([][]string, len(names))
+	for i, name := range names {
+		rows[i] = []string{name.Tenant, name.Partner, name.UID}
+	}
+	return readValue(ctx, b.db, func(tx Tx) ([]*surehook.Endpoint, error) {
+		keys, err := selectEach(tx, keyOfName, rows)
+		if err != nil {
+			return nil, err
+		}
+		return endpointsByKeys(tx, keys)
+	})
+}
+
+// endpointsByKeys returns the endpoint of each key, or nil if it is missing or deleted.
+func endpointsByKeys(tx Tx, keys []int64) ([]*surehook.Endpoint, error) {
+	stored, err := endpoints.all(tx, `WHERE e.key = ANY($1::bigint[])`, keys)
+	if err != nil {
+		return nil, err
+	}
+	byKey := make(map[int64]*surehook.Endpoint, len(stored))
+	for _, e := range stored {
+		if !e.Deleted {
+			byKey[e.Key] = e
+		}
+	}
+	found := make([]*surehook.Endpoint, len(keys))
+	for i, key := range keys {
+		found[i] = byKey[key]
+	}
+	return found, nil
+}
+
+func (b endpointBatches) CheckCreate(ctx context.Context, batch []*storage.NewEndpoint) error {
+	return b.db.Read(ctx, func(tx Tx) error { return admitEndpoints(tx, batch) })
+}
+
+// admitEndpoints refuses the endpoints whose uid is taken or whose scope is full.
+func admitEndpoints(tx Tx, batch []*storage.NewEndpoint) error {
+	var names, scopes [][]string
+	scopeIndex := map[string]int{}
+	for _, n := range batch {
+		e := n.Endpoint
+		names = append(names, []string{e.Tenant, e.Partner, e.UID})
+		if _, listed := scopeIndex[scopeLock(e)]; n.Limit > 0 && !listed {
+			scopeIndex[scopeLock(e)] = len(scopes)
+			scopes = append(scopes, []string{e.Tenant, e.Partner})
+		}
+	}
+	holders, err := selectEach(tx, keyOfName, names)
+	if err != nil {
+		return err
+	}
+	sizes, err := selectEach(tx, sizeOfScope, scopes)
+	if err != nil {
+		return err
+	}
+	added := make([]int, len(scopes))
+	for i, n := range batch {
+		n.Err = nil
+		if holders[i] != 0 {
+			n.Err = surehook.Errorf(surehook.Conflict, "an endpoint with this uid was created meanwhile; try again")
+			continue
+		}
+		if n.Limit <= 0 {
+			continue
+		}
+		scope := scopeIndex[scopeLock(n.Endpoint)]
+		n.Capacity = n.Limit - int(sizes[scope])
+		if added[scope] >= n.Capacity {
+			n.Err = surehook.Errorf(surehook.LimitReached, "would exceed the limit of %d endpoints in its scope; raise the server's --max-webhooks", n.Limit)
+			continue
+		}
+		added[scope]++
+	}
+	return nil
+}
+
+func (b endpointBatches) Create(ctx context.Context, batch []*storage.NewEndpoint) error {
+	if len(batch) == 0 {
+		return nil
+	}
+	return b.db.Write(ctx, func(tx Tx) error {
+		if err := tx.Lock(creationLocks(batch)...); err != nil {
+			return err
+		}
+		if err := admitEndpoints(tx, batch); err != nil {
+			return err
+		}
+		var created []*surehook.Endpoint
+		var audits []*surehook.AuditEntry
+		for _, n := range batch {
+			if n.Err != nil {
+				continue
+			}
+			e := new(*n.Endpoint) // the transaction may run again
+			if err := initEndpoint(tx, e); err != nil {
+				return err
+			}
+			created = append(created, e)
+			audits = append(audits, n.Audit)
+		}
+		if err := insertEndpoints(tx, created); err != nil {
+			return err
+		}
+		return recordEndpointChanges(tx, created, audits, func(i int) error { return emitCreated(tx, created[i]) })
+	})
+}
+
+// creationLocks returns the locks that CreateEndpoint would take, in the same order: scopes before uids.
+func creationLocks(batch []*storage.NewEndpoint) []string {
+	var scopes, uids []string
+	for _, n := range batch {
+		if n.Limit > 0 {
+			scopes = append(scopes, scopeLock(n.Endpoint))
+		}
+		uids = append(uids, uidLock("endpoint", n.Endpoint.UID))
+	}
+	slices.Sort(scopes)
+	slices.Sort(uids)
+	return slices.Compact(append(scopes, uids...))
+}
+
+// insertEndpoints writes new endpoints. The trigger that starts a disabled period fires on the
+// update of a row with version 0, so a disabled endpoint is written in two steps.
+func insertEndpoints(tx Tx, created []*surehook.Endpoint) error {
+	var rows []*surehook.Endpoint
+	var disabled []int64
+	for _, e := range created {
+		if !e.Enabled {
+			e = new(*e)
+			e.Version = 0
+			disabled = append(disabled, e.Key)
+		}
+		rows = append(rows, e)
+	}
+	if err := putEndpoints(tx, rows); err != nil || len(disabled) == 0 {
+		return err
+	}
+	_, err := tx.Exec(`UPDATE surehook.endpoints SET enabled = false, version = 1 WHERE key = ANY($1::bigint[])`, disabled)
+	return err
+}
+
+// putEndpoints is putEndpoint for new or locked endpoints without sentinels, whose uids are claimed.
+func putEndpoints(tx Tx, list []*surehook.Endpoint) error {
+	var rows, secrets []columns
+	held := map[*surehook.ProfileDefinition]bool{}
+	for _, e := range list {
+		if !held[e.ProfileDefinition] {
+			if err := holdProfile(tx, e); err != nil {
+				return err
+			}
+			held[e.ProfileDefinition] = true
+		}
+		e, err := tx.Seal(e)
+		if err != nil {
+			return err
+		}
+		rows = append(rows, slices.Concat(fixedEndpointColumns(e), endpointColumns(e), columns{{"changed", new(0)}}))
+		secrets = append(secrets, append(columns{{"endpoint_key", &e.Key}}, secretColumns(e)...))
+	}
+	var blank surehook.Endpoint
+	if err := insertRows(tx, `endpoints`, rows, endpointColumns(&blank).replacing(`key`)); err != nil {
+		return err
+	}
+	return insertRows(tx, `endpoint_secrets`, secrets, secretColumns(&blank).replacing(`endpoint_key`))
+}
+
+func (b endpointBatches) Update(ctx context.Context, batch []*storage.EndpointUpdate) error {
+	if len(batch) == 0 {
+		return nil
+	}
+	return b.db.Write(ctx, func(tx Tx) error {
+		stored, err := lockBatch(tx, batch)
+		if err != nil {
+			return err
+		}
+		var before, after []*surehook.Endpoint
+		var audits []*surehook.AuditEntry
+		for i, u := range batch {
+			if stored[i] == nil {
+				u.Err = notFound("endpoint")
+				continue
+			}
+			u.Result = new(*stored[i])
+			if u.Err = u.Change(u.Result); u.Err != nil {
+				continue
+			}
+			if err := completeUpdate(tx, stored[i], u.Result); err != nil {
+				return err
+			}
+			before = append(before, stored[i])
+			after = append(after, u.Result)
+			audits = append(audits, u.Audit)
+		}
+		if err := putEndpoints(tx, after); err != nil {
+			return err
+		}
+		return recordEndpointChanges(tx, after, audits, func(i int) error { return emitUpdate(tx, before[i], after[i], audits[i]) })
+	})
+}
+
+// lockBatch is lockForUpdate for endpoints without sentinels. A deleted one is nil.
+func lockBatch(tx Tx, batch []*storage.EndpointUpdate) ([]*surehook.Endpoint, error) {
+	var keys, reordered []int64
+	for _, u := range batch {
+		keys = append(keys, u.Key)
+		if u.Reorders {
+			reordered = append(reordered, u.Key)
+		}
+	}
+	slices.Sort(reordered)
+	for _, key := range reordered {
+		if err := tx.LockClaims(key); err != nil {
+			return nil, err
+		}
+	}
+	if _, err := queryKeys(tx, `SELECT key FROM surehook.endpoints WHERE key = ANY($1::bigint[]) ORDER BY key FOR NO KEY UPDATE`, keys); err != nil {
+		return nil, err
+	}
+	return endpointsByKeys(tx, keys)
+}
+
+// recordEndpointChanges is recordEndpointChange for a batch. If any endpoint subscribes to
+// operational events, it first calls emit with the index of each changed endpoint.
+func recordEndpointChanges(tx Tx, changed []*surehook.Endpoint, audits []*surehook.AuditEntry, emit func(i int) error) error {
+	if len(changed) == 0 {
+		return nil
+	}
+	subscribed, err := scalar[bool](tx, "result", `SELECT EXISTS (`+subscribers+`)`)
+	if err != nil {
+		return err
+	}
+	keys := make([]int64, len(changed))
+	entries := make([]columns, len(changed))
+	for i, e := range changed {
+		if subscribed {
+			if err := emit(i); err != nil {
+				return err
+			}
+		}
+		if audits[i].Key, _, err = tx.NewKey(); err != nil {
+			return err
+		}
+		keys[i] = e.Key
+		entries[i] = auditColumns(audits[i])
+	}
+	if err := insertRows(tx, `audit_log`, entries, ""); err != nil {
+		return err
+	}
+	return tx.EndpointChanged(keys...)
+}
