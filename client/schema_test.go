@@ -87,6 +87,9 @@ var schemasOf = map[reflect.Type]string{
 	reflect.TypeFor[client.Webhook]():            "WebhookCreated",
 	reflect.TypeFor[client.WebhookInput]():       "WebhookInput",
 	reflect.TypeFor[client.WebhookPatch]():       "WebhookPatch",
+
+	reflect.TypeFor[client.WebhookImport]():       "ImportWebhooksInput",
+	reflect.TypeFor[client.WebhookImportResult](): "WebhookImportResult",
 }
 
 type schema struct {

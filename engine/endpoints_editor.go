@@ -32,6 +32,22 @@ type editor struct {
 	now          func() time.Time
 	newID        func(prefix string) string
 	sessionInbox func(ctx context.Context, of SessionScope, id string) (int64, error)
+	skipDNS      bool // URLs are checked without resolving their names
+}
+
+// checkURL validates an endpoint's URL, and makes it canonical.
+func (ed *editor) checkURL(ctx context.Context, ep *surehook.Endpoint) error {
+	if ed.skipDNS {
+		return endpoint.CanonicalURL(ed.client, ep)
+	}
+	return endpoint.CheckURL(ctx, ed.client, ep)
+}
+
+func (ed *editor) checkTokenAddress(ctx context.Context, o *surehook.OAuth2) error {
+	if ed.skipDNS {
+		return nil
+	}
+	return ed.credentials.CheckTokenAddress(ctx, o)
 }
 
 func (ed *editor) CreateWebhook(ctx context.Context, w Webhook, by Actor) (*surehook.Endpoint, string, error) {
@@ -166,7 +182,7 @@ func (ed *editor) prepare(ctx context.Context, ep *surehook.Endpoint, w Webhook)
 		if err := ed.checkPulled(ctx, ep, w); err != nil {
 			return err
 		}
-	} else if err := endpoint.CheckURL(ctx, ed.client, ep); err != nil {
+	} else if err := ed.checkURL(ctx, ep); err != nil {
 		return cmp.Or(destination.CheckScheme(w.Credentials.Destination, w.URL), err)
 	}
 	var err error
@@ -177,7 +193,7 @@ func (ed *editor) prepare(ctx context.Context, ep *surehook.Endpoint, w Webhook)
 	if err := ed.credentials.Set(ep, w.Credentials); err != nil {
 		return err
 	}
-	if err := ed.credentials.CheckTokenAddress(ctx, w.Credentials.OAuth2); err != nil {
+	if err := ed.checkTokenAddress(ctx, w.Credentials.OAuth2); err != nil {
 		return err
 	}
 	return ed.destinations.CheckAccess(ctx, ep, ep.Credentials.Destination)
@@ -214,19 +230,25 @@ func (ed *editor) checkChangedExpressions(ctx context.Context, ep, was *surehook
 
 // create gives a validated endpoint its secret, and stores it.
 func (ed *editor) create(ctx context.Context, ep *surehook.Endpoint, given string, by Actor) (_ *surehook.Endpoint, shown string, err error) {
-	if !ep.Pulled() {
-		var raw []byte
-		if raw, shown, err = ed.secrets.Parse(ep, given); err != nil {
-			return nil, "", err
-		}
-		if err := ed.secrets.Set(ep, raw); err != nil {
-			return nil, "", err
-		}
+	if shown, err = ed.setFirstSecret(ep, given); err != nil {
+		return nil, "", err
 	}
 	if err := ed.writer.Create(ctx, ep, ed.endpointLimit(ep), ed.audit(by, "webhook.create", ep.ID, ep.Tenant, "")); err != nil {
 		return nil, "", err
 	}
 	return ep, shown, nil
+}
+
+// setFirstSecret gives a new endpoint the given secret or a generated one, unless it is pulled.
+func (ed *editor) setFirstSecret(ep *surehook.Endpoint, given string) (shown string, err error) {
+	if ep.Pulled() {
+		return "", nil
+	}
+	raw, shown, err := ed.secrets.Parse(ep, given)
+	if err != nil {
+		return "", err
+	}
+	return shown, ed.secrets.Set(ep, raw)
 }
 
 func (ed *editor) Declare(ctx context.Context, id string, w Webhook, by Actor) (*surehook.Endpoint, error) {
@@ -404,7 +426,7 @@ func (ed *editor) checkSettings(ctx context.Context, stored *surehook.Endpoint, 
 			return err
 		}
 	}
-	if err := ed.credentials.CheckTokenAddress(ctx, p.OAuth2); err != nil {
+	if err := ed.checkTokenAddress(ctx, p.OAuth2); err != nil {
 		return err
 	}
 	if p.URL != nil {
@@ -412,7 +434,7 @@ func (ed *editor) checkSettings(ctx context.Context, stored *surehook.Endpoint, 
 			return surehook.Invalid("url", "cannot be set on a pull endpoint; create a new endpoint to deliver to a URL")
 		}
 		patched.URL = *p.URL
-		if err := endpoint.CheckURL(ctx, ed.client, &patched); err != nil {
+		if err := ed.checkURL(ctx, &patched); err != nil {
 			return err
 		}
 		p.URL = &patched.URL

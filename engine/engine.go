@@ -37,12 +37,16 @@ type statusHolder = background.Holder
 // keyHolder lets Engine embed credential.Holder without exporting a field.
 type keyHolder = credential.Holder
 
+// importHolder lets Engine embed storage.ImporterHolder without exporting a field.
+type importHolder = storage.ImporterHolder[func() *importer]
+
 // Engine accepts events and delivers them. Create one with New. Its methods are safe for
 // concurrent use, and the package comment groups them by task.
 type Engine struct {
 	capabilityHolder
 	statusHolder
 	keyHolder
+	importHolder
 
 	// The resources from which the parts are built. No part receives the Engine.
 	opt         Options

@@ -173,6 +173,7 @@ func (e *Engine) wireEndpoints() {
 	e.editor = &editor{store: e.store, writer: writer, secrets: secrets, credentials: e.credentials, destinations: e.destinations,
 		client: e.client, expressions: e.expressions, profiles: e.profiles.Resolver, maxWebhooks: e.opt.MaxWebhooks,
 		audit: e.audit, now: e.now, newID: e.ids.newID, sessionInbox: e.sessions.liveInbox}
+	e.importHolder = storage.HoldImporter(importers(e.editor, e.caps.EndpointBatches))
 	e.rotator = &rotator{store: e.store, applications: e.caps.RequireApplications, writer: writer, secrets: secrets, audit: e.audit, now: e.now}
 	e.tester = &tester{store: e.store, types: e.caps.Types, index: e.index, writer: writer, rules: e.appender.Rules, appender: e.appender,
 		lanes: e.disp, sender: e.disp.Sender(), profiles: e.profiles, expressions: e.expressions, gate: e.gate, ids: e.ids, audit: e.audit, now: e.now}

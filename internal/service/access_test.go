@@ -169,6 +169,7 @@ func adminUseCases(f fixture) []useCase {
 		{"PutEventType", service.PutEventTypeRequest{ByName: service.ByName{Name: "order.sent"}}, admin},
 		{"ImportEventTypes", service.ImportEventTypesInput{EventTypes: []catalog.ImportedEventType{{Name: "order.lost"}}}, admin},
 		{"ApplyWebhooks", service.ApplyWebhooksInput{}, admin},
+		{"ImportWebhooks", service.ImportWebhooksInput{Endpoints: []service.ImportedWebhook{{}}}, admin},
 		{"ExportWebhooks", service.NoInput{}, admin},
 		{"ListEventTypes", service.NoInput{}, everyone},
 		{"DescribeCatalog", service.NoInput{}, everyone},
@@ -258,6 +259,9 @@ func invoke(t *testing.T, s *service.Service, c *service.Principal, method strin
 	}
 	if reflect.ValueOf(s).MethodByName(method).IsValid() {
 		return service.Invoke(t, s, c, method, in)
+	}
+	if method == "ImportWebhooks" {
+		return service.Invoke(t, service.NewWebhookImporter(s), c, method, in)
 	}
 	return service.Invoke(t, svix.New(s), c, method, in)
 }

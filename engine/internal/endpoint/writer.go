@@ -38,18 +38,7 @@ func (w *Writer) Delete(ctx context.Context, id string, a *surehook.AuditEntry) 
 // fails, nothing changes.
 func (w *Writer) Update(ctx context.Context, id string, f func(*surehook.Endpoint) error, a *surehook.AuditEntry) (*surehook.Endpoint, error) {
 	var was surehook.Endpoint
-	update := func(ep *surehook.Endpoint) error {
-		a.Tenant = ep.Tenant
-		was = *ep
-		err := f(ep)
-		if ep.Filter != was.Filter {
-			ep.FilterChangedAt = w.Now()
-		}
-		if a.Action == "webhook.update" {
-			a.Details = auditDetails(&was, ep)
-		}
-		return err
-	}
+	update := w.audited(f, &was, a)
 	var ep *surehook.Endpoint
 	err := w.Config.Write(func() (err error) {
 		ep, err = w.Store.UpdateEndpoint(ctx, id, update, a)
@@ -66,16 +55,70 @@ func (w *Writer) Update(ctx context.Context, id string, f func(*surehook.Endpoin
 	return ep, nil
 }
 
+// audited returns f, which then also saves the endpoint's previous state and completes the audit entry.
+func (w *Writer) audited(f func(*surehook.Endpoint) error, was *surehook.Endpoint, a *surehook.AuditEntry) func(*surehook.Endpoint) error {
+	return func(ep *surehook.Endpoint) error {
+		a.Tenant = ep.Tenant
+		*was = *ep
+		err := f(ep)
+		if ep.Filter != was.Filter {
+			ep.FilterChangedAt = w.Now()
+		}
+		if a.Action == "webhook.update" {
+			a.Details = auditDetails(was, ep)
+		}
+		return err
+	}
+}
+
+// SaveBatch is Create and Update for many endpoints, with one reload of the configuration.
+// It sets Err in each item that was refused.
+func (w *Writer) SaveBatch(ctx context.Context, store storage.EndpointBatches, creates []*storage.NewEndpoint, updates []*storage.EndpointUpdate) error {
+	was := make([]surehook.Endpoint, len(updates))
+	for i, u := range updates {
+		u.Change = w.audited(u.Change, &was[i], u.Audit)
+	}
+	defer w.Config.Refresh() // also after an error, because the first transaction may have succeeded
+	err := w.Config.Write(func() error {
+		if err := store.Create(ctx, creates); err != nil {
+			return err
+		}
+		return store.Update(ctx, updates)
+	})
+	if err != nil {
+		return err
+	}
+	var enabled []*surehook.Endpoint
+	for i, u := range updates {
+		if u.Err != nil {
+			continue
+		}
+		w.Changed(context.WithoutCancel(ctx), &was[i], u.Result.UpdatedAt)
+		if u.Result.Enabled && !was[i].Enabled {
+			enabled = append(enabled, u.Result)
+		}
+	}
+	if len(enabled) > 0 {
+		w.Config.Refresh()
+		w.sealAfterEnabling(ctx, enabled...)
+	}
+	return nil
+}
+
 // sealAfterEnabling keeps later events out of the period that has just ended. If it fails,
 // the period is longer than necessary, until the next background replay seals it.
-func (w *Writer) sealAfterEnabling(ctx context.Context, ep *surehook.Endpoint) {
+func (w *Writer) sealAfterEnabling(ctx context.Context, enabled ...*surehook.Endpoint) {
 	if w.Recovery == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()
-	if err := w.Recovery.SealPeriods(ctx, ep.Key); err != nil {
-		w.Log.Warn("cannot record the end of an endpoint's disabled period; the next replay will", "webhook_id", ep.ID, "error", err)
+	keys := make([]int64, len(enabled))
+	for i, ep := range enabled {
+		keys[i] = ep.Key
+	}
+	if err := w.Recovery.SealPeriods(ctx, keys...); err != nil {
+		w.Log.Warn("cannot record the end of an endpoint's disabled period; the next replay will", "webhook_id", enabled[0].ID, "endpoints", len(enabled), "error", err)
 	}
 }
 

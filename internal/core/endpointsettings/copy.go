@@ -81,6 +81,17 @@ func Copy(to, from any, except ...string) {
 	}
 }
 
+// CopyNonZero is Copy for only the settings that from does not leave at their zero value.
+// An empty list or map that is not nil is copied.
+func CopyNonZero(to, from any, except ...string) {
+	for _, s := range table {
+		target, source := s.In(to), s.In(from)
+		if target.IsValid() && source.IsValid() && !source.IsZero() && !slices.Contains(except, s.name) {
+			assign(target, source)
+		}
+	}
+}
+
 func assign(target, source reflect.Value) {
 	if o, ok := source.Interface().(Optional); ok {
 		source = reflect.ValueOf(o.Change())

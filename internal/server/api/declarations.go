@@ -17,7 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
-// declarations registers the routes behind surehook apply, export and event-types import.
+// declarations registers the routes behind surehook apply, export, event-types import and webhooks import.
 func (s *server) declarations() {
 	raw(s, op{method: "POST", path: "/v1/event-types/import", spec: operation.ImportEventTypes, tag: "Event types", status: http.StatusOK, summary: "Import event types",
 		about:   "Creates and updates up to 5,000 event types in one transaction, and reports the effect on receivers and publishers. The body may have 64 MiB.",
@@ -26,17 +26,17 @@ func (s *server) declarations() {
 	routeBody(s, op{method: "POST", path: "/v1/webhooks/apply", spec: operation.ApplyWebhooks, tag: "Webhooks", summary: "Make endpoints match a list",
 		about:   "Validates the whole list, and then creates and updates the endpoints by uid. It is safe to repeat. It never changes a tenant's or partner's endpoint that it did not create, and returns no secrets.",
 		example: `{"endpoints":[{"uid":"billing","url":"https://hooks.example.com/in","event_types":["order.*"]}],"dry_run":true}`, largeBody: true}, s.svc.ApplyWebhooks)
+	raw(s, op{method: "POST", path: "/v1/webhooks/import", spec: operation.ImportWebhooks, tag: "Webhooks", status: http.StatusOK, summary: "Import endpoints",
+		about:   "Creates up to 500 endpoints with their existing secrets, and reports each one's result. It finds endpoints by owner and uid, so it is safe to repeat. It does not resolve host names, and returns no secrets. The body may have 4 MiB.",
+		example: `{"endpoints":[{"uid":"1042","tenant_id":"acme","url":"https://hooks.example.com/in"}],"dry_run":true}`},
+		service.ImportWebhooksInput{}, service.WebhookImportReport{}, importWebhooks(s))
 	route(s, op{method: "GET", path: "/v1/webhooks/export", spec: operation.ExportWebhooks, tag: "Webhooks", summary: "Export the operator's endpoints",
 		about: "Returns the platform's endpoints and the managed ones, in the form that the apply route takes."}, s.svc.ExportWebhooks)
 }
 
 // importEventTypes bypasses huma, which would decode every schema into maps.
 func (s *server) importEventTypes(w http.ResponseWriter, r *http.Request, c *service.Principal) ([]byte, error) {
-	if r.URL.RawQuery != "" { // ignoring ?dry_run=true would make the changes
-		name, _, _ := strings.Cut(r.URL.RawQuery, "=")
-		return nil, surehook.Invalid(accept.ClipPath(name), "is not a query parameter; this route takes its options in the body")
-	}
-	if err := checkMedia(r); err != nil {
+	if err := checkImportRequest(r); err != nil {
 		return nil, err
 	}
 	body, done, err := s.importBodies.read(w, r, c, false)
@@ -58,6 +58,42 @@ func (s *server) importEventTypes(w http.ResponseWriter, r *http.Request, c *ser
 	var out bytes.Buffer
 	err = format.Marshal(&out, plan)
 	return out.Bytes(), err
+}
+
+// importWebhooks bypasses huma, which would refuse the whole list for one invalid endpoint.
+func importWebhooks(s *server) rawHandler {
+	importer := service.NewWebhookImporter(s.svc)
+	return func(w http.ResponseWriter, r *http.Request, c *service.Principal) ([]byte, error) {
+		if err := checkImportRequest(r); err != nil {
+			return nil, err
+		}
+		bodies := s.otherBodies
+		bodies.limit = maxLargeBody
+		body, done, err := bodies.read(w, r, c, false)
+		if err != nil {
+			return nil, err
+		}
+		defer done()
+		var in service.ImportWebhooksInput
+		if err := decodeStrictly(body, &in); err != nil {
+			return nil, err
+		}
+		report, err := importer.ImportWebhooks(r.Context(), c, in)
+		if err != nil {
+			return nil, err
+		}
+		var out bytes.Buffer
+		err = format.Marshal(&out, report)
+		return out.Bytes(), err
+	}
+}
+
+func checkImportRequest(r *http.Request) error {
+	if r.URL.RawQuery != "" { // ignoring ?dry_run=true would make the changes
+		name, _, _ := strings.Cut(r.URL.RawQuery, "=")
+		return surehook.Invalid(accept.ClipPath(name), "is not a query parameter; this route takes its options in the body")
+	}
+	return checkMedia(r)
 }
 
 // decodeStrictly refuses unknown fields, and anything after the first value.

@@ -74,7 +74,7 @@ func TestEveryChangingOperationRefusesEmptyInputs(t *testing.T) {
 	tried := 0
 	for path, methods := range doc.Paths {
 		for method, o := range methods {
-			if method == "get" || o.OperationID == "publishEvents" { // a batch reports publishEvent's errors per event
+			if method == "get" || o.OperationID == "publishEvents" || o.OperationID == "importWebhooks" { // a batch reports its errors per item
 				continue
 			}
 			try := func(input, query, body string) {

@@ -20,6 +20,7 @@ var (
 	ListWebhooks         = declare(Spec{ID: "listWebhooks", Access: read, Cost: Lookup})
 	GetWebhook           = declare(Spec{ID: "getWebhook", Access: read, Cost: Lookup})
 	ApplyWebhooks        = declare(Spec{ID: "applyWebhooks", Access: managePlatform, Cost: Change, MayBeEmpty: append([]string{"endpoints", "profiles"}, profileInputs...)})
+	ImportWebhooks       = declare(Spec{ID: "importWebhooks", Access: managePlatform, Cost: Change})
 	ExportWebhooks       = declare(Spec{ID: "exportWebhooks", Access: managePlatform, Cost: Expensive})
 	UpdateWebhook        = declare(Spec{ID: "updateWebhook", Access: manage, Cost: Change, Outbound: endpointLookup})
 	DeleteWebhook        = declare(Spec{ID: "deleteWebhook", Access: manage, Cost: Change})

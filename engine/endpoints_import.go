@@ -1,0 +1,162 @@
+package engine
+
+import (
+	"context"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/endpointsettings"
+	"github.com/surehook/surehook/internal/core/endpointstate"
+	"github.com/surehook/surehook/internal/core/profiles"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// importer validates and stores one batch of endpoints that come from another sender. Like
+// Declare, it trusts their URLs: it resolves no names, and a new URL needs no test. Only the
+// server uses it, through storage.ImporterOf.
+type importer struct {
+	editor editor
+	store  storage.EndpointBatches // nil for a custom store
+}
+
+// importers returns a function that starts a batch. An importer is not safe for concurrent use.
+func importers(ed *editor, store storage.EndpointBatches) func() *importer {
+	return func() *importer {
+		im := &importer{editor: *ed, store: store}
+		im.editor.skipDNS = true
+		if ed.profiles.Store != nil {
+			im.editor.profiles.Store = &profileMemo{store: ed.profiles.Store, read: map[string]profileRead{}}
+		}
+		return im
+	}
+}
+
+// profileMemo reads each profile once. The store refuses the batch if one changes meanwhile.
+type profileMemo struct {
+	store profiles.Store
+	read  map[string]profileRead // by name; the default has the empty name
+}
+
+type profileRead struct {
+	profile *surehook.CustomProfile
+	err     error
+}
+
+func (m *profileMemo) Default(ctx context.Context) (*surehook.CustomProfile, error) {
+	return m.Get(ctx, "")
+}
+
+func (m *profileMemo) Get(ctx context.Context, name string) (*surehook.CustomProfile, error) {
+	r, known := m.read[name]
+	switch {
+	case known:
+	case name == "":
+		r.profile, r.err = m.store.Default(ctx)
+	default:
+		r.profile, r.err = m.store.Get(ctx, name)
+	}
+	m.read[name] = r
+	return r.profile, r.err
+}
+
+// PlanCreation validates a new endpoint, except for its scope's limit, and gives it its secret.
+func (im *importer) PlanCreation(ctx context.Context, w Webhook, by Actor) (*storage.NewEndpoint, error) {
+	ed := &im.editor
+	ep, err := ed.draft(ctx, ed.newID("whk"), w)
+	if err != nil {
+		return nil, err
+	}
+	if err := ed.prepare(ctx, ep, w); err != nil {
+		return nil, err
+	}
+	if _, err := ed.setFirstSecret(ep, w.Secret); err != nil {
+		return nil, err
+	}
+	return &storage.NewEndpoint{Endpoint: ep, Limit: ed.endpointLimit(ep), Audit: ed.audit(by, "webhook.create", ep.ID, ep.Tenant, "")}, nil
+}
+
+// PlanUpdate validates a patch and a secret, which replaces the current one at once unless it
+// is empty. It returns the update, with its expected Result, and the settings that it changes.
+func (im *importer) PlanUpdate(ctx context.Context, stored *surehook.Endpoint, p Patch, secret string, by Actor) (*storage.EndpointUpdate, []string, error) {
+	checked, err := im.editor.checkPatch(ctx, stored, p)
+	if err != nil {
+		return nil, nil, err
+	}
+	u := &storage.EndpointUpdate{
+		Key:      stored.Key,
+		Change:   func(ep *surehook.Endpoint) error { return im.change(ep, *checked, secret) },
+		Reorders: p.Ordered != nil,
+		Audit:    im.editor.audit(by, "webhook.update", stored.ID, stored.Tenant, ""),
+		Result:   new(*stored),
+	}
+	if err := u.Change(u.Result); err != nil {
+		return nil, nil, err
+	}
+	changed := endpointsettings.Changed(stored, u.Result)
+	if stored.Enabled == u.Result.Enabled && stored.DisabledReason != u.Result.DisabledReason { // a hold ends
+		changed = append(changed, "enabled")
+	}
+	return u, changed, nil
+}
+
+// change applies a patch and a secret. The endpoint keeps its state and its
+// count of failures, unless the patch enables or disables it.
+func (im *importer) change(ep *surehook.Endpoint, p checkedPatch, secret string) error {
+	wasUntested := endpointstate.Of(ep).Has(endpointstate.Untested)
+	p.KeepHold = true
+	if ep.Enabled && p.Enabled != nil && *p.Enabled {
+		p.Enabled = nil
+	}
+	if p.URL != nil && !requiresTest(ep) {
+		if err := p.guardCredentials(ep); err != nil {
+			return err
+		}
+		ep.URL = *p.URL
+		p.URL = nil
+	}
+	if p.Profile != nil && im.isNewSecret(ep, secret) { // the old secret need not suit the new profile
+		ep.Profile = *p.Profile
+		ep.ProfileDefinition = p.definition
+	}
+	if err := im.editor.applyPatch(ep, &p); err != nil {
+		return err
+	}
+	if !wasUntested && endpointstate.Of(ep).Has(endpointstate.Untested) {
+		return surehook.Errorf(surehook.Conflict, "this change would disable the endpoint until a test passes; make it with webhooks update")
+	}
+	return im.replaceSecret(ep, secret)
+}
+
+// requiresTest reports whether even a trusted URL must pass a test before it gets events.
+func requiresTest(ep *surehook.Endpoint) bool {
+	moved := endpointstate.Decide(endpointstate.Facts{DisabledReason: surehook.ReasonURLChanged, Profile: ep.Profile})
+	return moved.NeedsTest || ep.Credentials.Destination != nil
+}
+
+func (im *importer) isNewSecret(ep *surehook.Endpoint, secret string) bool {
+	if secret == "" {
+		return false
+	}
+	raw, _, err := im.editor.secrets.Parse(new(*ep), secret)
+	return err != nil || !im.editor.secrets.IsCurrent(ep, raw)
+}
+
+// replaceSecret leaves a rotation's overlap alone if the secret is already the current one.
+func (im *importer) replaceSecret(ep *surehook.Endpoint, secret string) error {
+	if secret == "" {
+		return nil
+	}
+	if ep.Pulled() {
+		return surehook.Invalid("secret", "must be omitted: pulled events are not signed")
+	}
+	secrets := im.editor.secrets
+	raw, _, err := secrets.Parse(ep, secret)
+	if err != nil || secrets.IsCurrent(ep, raw) {
+		return err
+	}
+	return secrets.Set(ep, raw)
+}
+
+// Save stores planned changes, and sets Err in those that the store refuses.
+func (im *importer) Save(ctx context.Context, creates []*storage.NewEndpoint, updates []*storage.EndpointUpdate) error {
+	return im.editor.writer.SaveBatch(ctx, im.store, creates, updates)
+}
