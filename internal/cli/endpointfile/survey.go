@@ -1,0 +1,89 @@
+package endpointfile
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+)
+
+// digest stands for a name or a secret, so that a Survey holds neither.
+type digest [16]byte
+
+func digestOf(text string) digest {
+	sum := sha256.Sum256([]byte(text))
+	return digest(sum[:])
+}
+
+func ownerOf(row Row) string { return row.Endpoint.TenantID + "\x00" + row.Endpoint.PartnerID }
+
+func nameOf(row Row) digest { return digestOf(ownerOf(row) + "\x00" + row.Endpoint.UID) }
+
+// Survey holds the facts that depend on several rows. Add every row before asking about one.
+type Survey struct {
+	names   map[digest]nameUse
+	secrets map[digest]secretUse
+	groups  int // of rows that share a secret
+}
+
+type nameUse struct {
+	first, last int // lines
+	count       int // a JSON array can have several rows in a line
+}
+
+type secretUse struct {
+	owner digest // of the first row that has it
+	group int    // from 1 if another owner has it too
+}
+
+// NewSurvey returns an empty Survey.
+func NewSurvey() *Survey {
+	return &Survey{names: map[digest]nameUse{}, secrets: map[digest]secretUse{}}
+}
+
+// Add records a row.
+func (s *Survey) Add(row Row) {
+	if row.Endpoint.UID != "" {
+		name := nameOf(row)
+		use := s.names[name]
+		s.names[name] = nameUse{first: cmp.Or(use.first, row.Line), last: row.Line, count: use.count + 1}
+	}
+	if row.Endpoint.Secret == "" {
+		return
+	}
+	secret := digestOf(row.Endpoint.Secret)
+	owner := digestOf(ownerOf(row))
+	use, seen := s.secrets[secret]
+	if !seen {
+		use.owner = owner
+	}
+	if use.group == 0 && use.owner != owner {
+		s.groups++
+		use.group = s.groups
+	}
+	s.secrets[secret] = use
+}
+
+// CheckUnique refuses a row if another has the same owner and uid. Neither can be preferred.
+func (s *Survey) CheckUnique(row Row) error {
+	use := s.names[nameOf(row)]
+	if use.count < 2 {
+		return nil
+	}
+	other := use.first
+	if other == row.Line {
+		other = use.last
+	}
+	return fmt.Errorf("uid: line %d has the same tenant and uid; keep one of them", other)
+}
+
+// HasSecrets reports whether any row has a secret.
+func (s *Survey) HasSecrets() bool { return len(s.secrets) > 0 }
+
+// SharedSecret returns a number that is the same for all rows with this row's secret, if
+// several owners have it. Otherwise it returns 0.
+func (s *Survey) SharedSecret(row Row) int {
+	if row.Endpoint.Secret == "" {
+		return 0
+	}
+	return s.secrets[digestOf(row.Endpoint.Secret)].group
+}

@@ -1,0 +1,287 @@
+package cli
+
+import (
+	"bytes"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"io"
+	"math"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
+)
+
+// importFixture is a server with the custom profiles old and corrected.
+type importFixture struct {
+	t      testing.TB
+	engine *engine.Engine
+	url    string
+	key    string
+	api    *client.Client
+}
+
+func newImportFixture(t testing.TB, dsn string) *importFixture {
+	f := &importFixture{t: t, engine: enginetest.Start(t, engine.Options{Store: enginetest.Open(t, dsn), AllowNetworks: enginetest.Loopback()})}
+	server := httptest.NewServer(api.New(api.Options{Engine: f.engine, Version: "test"}))
+	t.Cleanup(server.Close)
+	f.url = server.URL
+	var err error
+	f.key, _, err = api.EnsureAdminKey(t.Context(), f.engine, "")
+	f.check(err)
+	f.api, err = client.New(f.url, f.key)
+	f.check(err)
+	for _, name := range []string{"old", "corrected"} {
+		definition := surehook.ProfileDefinition{Signatures: []surehook.ProfileSignature{{Header: "X-" + name}}}
+		_, err := f.engine.PutProfile(t.Context(), name, definition, nil, engine.Actor{})
+		f.check(err)
+	}
+	return f
+}
+
+func eachImportFixture(t *testing.T, test func(*testing.T, *importFixture)) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) { test(t, newImportFixture(t, dsn)) })
+}
+
+func (f *importFixture) check(err error) {
+	f.t.Helper()
+	if err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// run imports a file, and checks the exit code and that the output has each wanted text. Every
+// secret in these tests contains HUSH.
+func (f *importFixture) run(file, flags string, code int, want ...string) (stdout string) {
+	f.t.Helper()
+	var out, errs bytes.Buffer
+	got := Main(f.t.Context(), Env{Args: strings.Fields("webhooks import - " + flags), Stdin: strings.NewReader(file), Stdout: &out, Stderr: &errs,
+		Environ: []string{"SUREHOOK_URL=" + f.url, "SUREHOOK_KEY=" + f.key}})
+	all := out.String() + errs.String()
+	if got != code || strings.Contains(all, "HUSH") || slices.ContainsFunc(want, func(text string) bool { return !strings.Contains(all, text) }) {
+		f.t.Fatalf("%s: want exit code %d and %q, got %d and\n%s", flags, code, want, got, all)
+	}
+	return out.String()
+}
+
+func (f *importFixture) endpoint(tenant, uid string) *surehook.Endpoint {
+	f.t.Helper()
+	found, err := storage.Of(f.engine).EndpointBatches.Find(f.t.Context(), []storage.EndpointName{{Tenant: tenant, UID: uid}})
+	f.check(err)
+	return found[0]
+}
+
+func TestImportedEndpointsSignWithTheirSecrets(t *testing.T) {
+	eachImportFixture(t, func(t *testing.T, f *importFixture) {
+		type request struct {
+			header http.Header
+			body   []byte
+		}
+		requests := make(chan request, 1)
+		receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body) // a short body fails the comparison
+			requests <- request{r.Header, body}
+		}))
+		defer receiver.Close()
+		expectDelivery := func(header, secret string) {
+			t.Helper()
+			_, err := f.engine.Publish(t.Context(), surehook.Event{Type: "a.b", Tenant: "acme", Data: []byte("1")})
+			f.check(err)
+			got := <-requests
+			mac := hmac.New(sha256.New, []byte(secret))
+			mac.Write(got.body)
+			if got.header.Get(header) != hex.EncodeToString(mac.Sum(nil)) || got.header.Get("X-Token") != "t" {
+				t.Fatalf("wrong headers: %v", got.header)
+			}
+		}
+		file := "uid;tenant_id;url;secret;headers\n1;acme;" + receiver.URL + ";\" HUSH\r\n \";{\"X-Token\":\"t\"}\n"
+		f.run(file, "--profile old", 0, "1 created")
+		expectDelivery("X-old", " HUSH\r\n ")
+		f.run(file, "--profile old --update", 0, "1 unchanged")
+		f.run(file, "--profile corrected", 0, "line 2: exists, and differs in profile", "add --update")
+		expectDelivery("X-old", " HUSH\r\n ")
+		f.run(file, "--profile corrected --update", 0, "1 updated")
+		expectDelivery("X-corrected", " HUSH\r\n ")
+		f.run("uid,tenant_id,secret\n1,acme,HUSH2\n", "--update", 0, "1 updated")
+		expectDelivery("X-corrected", "HUSH2")
+		f.run("uid,tenant_id\n1,acme\n", "--profile standard --update", 1, "cannot use this endpoint's secret")
+		f.run("uid,tenant_id,secret\n1,acme,whsec_"+strings.Repeat("HUSH", 8), "--profile standard --update", 0, "1 updated")
+	})
+}
+
+func TestImportChangesOnlyTheGivenSettings(t *testing.T) {
+	eachImportFixture(t, func(t *testing.T, f *importFixture) {
+		f.run(`uid;tenant_id;url;event_types;enabled;paused;description;headers;limits;ordering
+on;acme;https://example.com/1;a.b;t;t;kept;{"A":"1"};{"attempts":3};sequence
+off;acme;https://example.com/2;;f;;;;;
+off;globex;https://example.com/3;;f;;;;;`, "", 0, "3 created", "3 rows have no secret: lines 2-4")
+		before := f.endpoint("acme", "on")
+		f.run("uid,tenant_id,url,description\non,acme,https://example.org/1,\noff,acme,https://example.org/2,", "--update", 0, "2 updated")
+		on := f.endpoint("acme", "on")
+		if on.URL != "https://example.org/1" || !on.Enabled || on.Managed || on.Secrets != before.Secrets || on.Version != 2 {
+			t.Errorf("after a new URL: %+v", on)
+		}
+		if !on.Limits.Paused || on.Limits.Attempts != 3 || !on.Ordered || on.Description != "kept" || on.Headers["A"] != "1" || on.EventTypes[0] != "a.b" {
+			t.Errorf("a setting was lost: %+v", on)
+		}
+		if off := f.endpoint("acme", "off"); off.URL != "https://example.org/2" || off.DisabledReason != surehook.ReasonManual {
+			t.Errorf("a disabled endpoint after a new URL: %+v", off)
+		}
+		f.run("uid,tenant_id,enabled,paused,headers,ordering\non,acme,t,f,{},none\noff,acme,t,,,\noff,globex,t,,,", "--update --tenant acme", 0, "2 updated")
+		if on = f.endpoint("acme", "on"); on.Limits.Paused || len(on.Headers) > 0 || on.Ordered {
+			t.Errorf("after the switch: %+v", on)
+		}
+		off := f.endpoint("acme", "off")
+		if !off.Enabled || f.endpoint("globex", "off").Enabled {
+			t.Error("--tenant enabled the wrong endpoints")
+		}
+		periods, err := storage.Of(f.engine).Recovery.DisabledPeriods(t.Context(), off.Key, time.Time{})
+		if err != nil || len(periods) != 1 || periods[0].Last == math.MaxInt64 {
+			t.Errorf("disabled periods: %+v, %v", periods, err)
+		}
+		if history, err := f.engine.Store().AuditOf(t.Context(), off.ID, surehook.Page{Limit: 10}); err != nil || len(history) != 3 {
+			t.Errorf("history: %+v, %v", history, err)
+		}
+	})
+}
+
+func TestImportRefusesRowsAndContinues(t *testing.T) {
+	eachImportFixture(t, func(t *testing.T, f *importFixture) {
+		_, err := f.api.ApplyWebhooks(t.Context(), client.WebhookList{Endpoints: []client.WebhookInput{{UID: "managed", TenantID: "acme", Target: "pull"}}})
+		f.check(err)
+		f.run("uid,tenant_id,url,profile\nstrict,acme,https://example.com/,pylota", "", 0)
+		const file = `uid,tenant_id,url,secret,description
+twice,acme,https://example.com/,HUSH1,
+twice,acme,https://example.com/,HUSH2,
+HUSH3,HUSH3,shifted,,
+all,,https://example.com/,HUSH4,
+managed,acme,,,changed
+strict,acme,https://example.org/,,
+prefix,acme,https://example.com/,HUSH5,
+good,acme,https://example.com/,HUSH6,`
+		withProfile := strings.NewReplacer("description\n", "description,profile\n", "HUSH6,", "HUSH6,,old", "\n", ",\n").Replace(file)
+		for _, flags := range []string{"--update --dry-run", "--update"} {
+			f.run(withProfile, flags, 1, "line 2: refused: uid: line 3", "line 3: refused: uid: line 2", "line 4: refused: url", "line 5: refused: tenant_id",
+				"line 6: refused: the endpoint is managed", "line 7: refused: this change would disable", "line 8: refused: secret", "7 rows were refused")
+			if created := f.endpoint("acme", "good") != nil; created != (flags == "--update") {
+				t.Errorf("%s: created is %v", flags, created)
+			}
+		}
+		f.run("uid,url\nall,https://example.com/", "--allow-platform", 0, "1 created")
+		f.run("uid,tenant_id,url\nfirst,acme,https://example.com/\nsecond,acme,\"", "", exitUsage, "line 3", nothingChanged)
+		f.run("uid,tenant_id\n1,acme", "--profile typo", exitUsage, "no profile typo")
+		f.run("uid,tenant_id\n1,acme", "--tenant typo", exitUsage, "no row for the tenant typo")
+		if f.endpoint("acme", "first") != nil {
+			t.Error("a row of an unusable file was imported")
+		}
+	})
+}
+
+// manyEndpoints returns a file in which each tenant's rows are spread over all batches.
+func manyEndpoints(rows, tenants int) string {
+	var file strings.Builder
+	file.WriteString("uid,tenant_id,url,secret,event_types,description\n")
+	for i := range rows {
+		fmt.Fprintf(&file, "%d,t%d,https://h%[1]d.example.com/in,HUSH%[1]d,\"{a.b,c.*}\",Endpoint %[1]d\n", i, i%tenants)
+	}
+	return file.String()
+}
+
+func TestImportDryRunPredictsTheEndpointLimitAcrossBatches(t *testing.T) {
+	eachImportFixture(t, func(t *testing.T, f *importFixture) {
+		f.run("uid,tenant_id,url\nearlier,t0,https://example.com/", "", 0)
+		file := manyEndpoints(2*importBatchRows+12, 25)
+		refused := func(flags string) (lines []int) {
+			for text := range strings.Lines(f.run(file, "--json --profile old "+flags, 1)) {
+				var row importedRow
+				f.check(json.Unmarshal([]byte(text), &row))
+				if row.Code == string(surehook.LimitReached) {
+					lines = append(lines, row.Line)
+				}
+			}
+			return lines
+		}
+		predicted := refused("--dry-run")
+		if actual := refused(""); len(actual) != 13 || !slices.Equal(predicted, actual) {
+			t.Errorf("predicted %v, refused %v", predicted, actual)
+		}
+		f.run(file, "--profile old", 1, "0 created, 0 updated, 499 unchanged")
+		f.run(file, "--profile corrected --update", 1, "499 updated")
+	})
+}
+
+func TestImportReportsSharedAndMissingSecrets(t *testing.T) {
+	f := newImportFixture(t, "")
+	const file = `uid,tenant_id,url,secret
+1,acme,https://example.com/,HUSH1
+2,acme,https://example.com/,HUSH2
+3,acme,https://example.com/,HUSH2
+4,globex,https://example.com/,
+5,globex,https://example.com/,HUSH1`
+	f.run(file, "--profile old --dry-run", 0, "1 secret is shared", "  line 2 (acme), line 6 (globex)\n", "forge", "1 row has no secret: line 5", "5 to create")
+	f.run(file, "--profile old --dry-run --tenant globex", 0, "  line 2, line 6 (globex)\n")
+	f.run(file, "--profile old", 0, "1 secret is shared", "1 row has no secret", "5 created")
+}
+
+func TestImportEmitsOperationalEvents(t *testing.T) {
+	eachImportFixture(t, func(t *testing.T, f *importFixture) {
+		types := make(chan string, 2)
+		receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			var event struct{ Type string }
+			_ = json.NewDecoder(r.Body).Decode(&event) // an empty type fails the comparison
+			types <- event.Type
+		}))
+		defer receiver.Close()
+		f.run("uid,url,event_types\nwatcher,"+receiver.URL+","+surehook.TypeEndpointCreated+" "+surehook.TypeEndpointUpdated, "--allow-platform", 0)
+		for i, want := range []string{surehook.TypeEndpointCreated, surehook.TypeEndpointUpdated} {
+			f.run(fmt.Sprint("uid,tenant_id,url\n1,acme,https://example.com/", i), "--update", 0)
+			if got := <-types; got != want {
+				t.Errorf("got %s, want %s", got, want)
+			}
+		}
+	})
+}
+
+func TestConcurrentBatchesKeepTheLimitAndUniqueUIDs(t *testing.T) {
+	eachImportFixture(t, func(t *testing.T, f *importFixture) {
+		const writers, limit = 4, 5
+		done := make(chan error)
+		for w := range writers {
+			go func() {
+				var batch []*storage.NewEndpoint
+				for i := range 3 {
+					ep := &surehook.Endpoint{ID: fmt.Sprintf("whk_%d_%d", w, i), Tenant: "acme", UID: fmt.Sprint(w + i), EventTypes: []string{"*"}}
+					batch = append(batch, &storage.NewEndpoint{Endpoint: ep, Limit: limit, Audit: &surehook.AuditEntry{At: time.Now()}})
+				}
+				done <- storage.Of(f.engine).EndpointBatches.Create(t.Context(), batch)
+			}()
+		}
+		for range writers {
+			f.check(<-done)
+		}
+		if stored, err := f.engine.Store().ListEndpoints(t.Context(), surehook.EndpointFilter{Tenant: "acme"}, surehook.Page{Limit: 10}); err != nil || len(stored) != limit {
+			t.Errorf("%d endpoints, %v", len(stored), err)
+		}
+	})
+}
+
+func BenchmarkImportUpdates1000Endpoints(b *testing.B) {
+	file := manyEndpoints(1000, 500)
+	f := newImportFixture(b, "")
+	f.run(file, "--profile old", 0)
+	for i := 0; b.Loop(); i++ {
+		f.run(file, "--update --profile "+[]string{"corrected", "old"}[i%2], 0, "1000 updated")
+	}
+}
