@@ -10,6 +10,8 @@ type WebhookImport struct {
 	Endpoints []ImportedWebhook `json:"endpoints"`        // up to 500, in a request of up to 4 MiB
 	Update    bool              `json:"update,omitempty"` // changes existing endpoints
 	DryRun    bool              `json:"dry_run,omitempty"`
+
+	AllowPlatform bool `json:"allow_platform,omitempty"` // accepts endpoints without a tenant or partner
 }
 
 // ImportedWebhook is one endpoint of an import. It needs a UID. A zero field gets its default

@@ -188,22 +188,15 @@ func (im *webhookImport) add(ctx context.Context, row endpointfile.Row) error {
 		}
 	}
 	row.Endpoint.Profile = cmp.Or(row.Endpoint.Profile, im.profile)
-	row.Err = cmp.Or(row.Err, im.checkOwner(&row.Endpoint), im.survey.CheckUnique(row))
+	row.Err = cmp.Or(row.Err, im.survey.CheckUnique(row))
 	im.batch = append(im.batch, row)
 	im.batchSize += row.Size
 	return nil
 }
 
-func (im *webhookImport) checkOwner(e *client.ImportedWebhook) error {
-	if e.TenantID != "" || e.PartnerID != "" || im.allowPlatform {
-		return nil
-	}
-	return errors.New("tenant_id: is missing, so the endpoint would receive every tenant's events; if that is intended, add --allow-platform")
-}
-
 // flush sends the queued rows and reports them.
 func (im *webhookImport) flush(ctx context.Context) (err error) {
-	request := client.WebhookImport{Update: im.update, DryRun: im.dryRun}
+	request := client.WebhookImport{Update: im.update, DryRun: im.dryRun, AllowPlatform: im.allowPlatform}
 	for _, row := range im.batch {
 		if row.Err == nil {
 			request.Endpoints = append(request.Endpoints, row.Endpoint)

@@ -21,6 +21,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -162,18 +163,17 @@ func TestImportRefusesRowsAndContinues(t *testing.T) {
 		_, err := f.api.ApplyWebhooks(t.Context(), client.WebhookList{Endpoints: []client.WebhookInput{{UID: "managed", TenantID: "acme", Target: "pull"}}})
 		f.check(err)
 		f.run("uid,tenant_id,url,profile\nstrict,acme,https://example.com/,pylota", "", 0)
-		const file = `uid,tenant_id,url,secret,description
-twice,acme,https://example.com/,HUSH1,
-twice,acme,https://example.com/,HUSH2,
-HUSH3,HUSH3,shifted,,
-all,,https://example.com/,HUSH4,
-managed,acme,,,changed
-strict,acme,https://example.org/,,
-prefix,acme,https://example.com/,HUSH5,
-good,acme,https://example.com/,HUSH6,`
-		withProfile := strings.NewReplacer("description\n", "description,profile\n", "HUSH6,", "HUSH6,,old", "\n", ",\n").Replace(file)
+		const file = `uid,tenant_id,url,secret,description,profile
+twice,acme,https://example.com/,HUSH1,,old
+twice,acme,https://example.com/,HUSH2,,old
+HUSH3,HUSH3,shifted,,,
+all,,https://example.com/,HUSH4,,old
+managed,acme,,,changed,
+strict,acme,https://example.org/,,,
+prefix,acme,https://example.com/,HUSH5,,
+good,acme,https://example.com/,HUSH6,,old`
 		for _, flags := range []string{"--update --dry-run", "--update"} {
-			f.run(withProfile, flags, 1, "line 2: refused: uid: line 3", "line 3: refused: uid: line 2", "line 4: refused: url", "line 5: refused: tenant_id",
+			f.run(file, flags, 1, "line 2: refused: uid: line 3", "line 3: refused: uid: line 2", "line 4: refused: url", "line 5: refused: tenant_id",
 				"line 6: refused: the endpoint is managed", "line 7: refused: this change would disable", "line 8: refused: secret", "7 rows were refused")
 			if created := f.endpoint("acme", "good") != nil; created != (flags == "--update") {
 				t.Errorf("%s: created is %v", flags, created)
@@ -187,6 +187,37 @@ good,acme,https://example.com/,HUSH6,`
 			t.Error("a row of an unusable file was imported")
 		}
 	})
+}
+
+func TestImportRouteValidatesEachEndpointSeparately(t *testing.T) {
+	f := newImportFixture(t, "")
+	valid := client.WebhookInput{UID: "1", TenantID: "acme", URL: "https://example.com/"}
+	var request client.WebhookImport
+	var want []string
+	add := func(reason string, change func(*client.WebhookInput)) {
+		in := valid
+		change(&in)
+		request.Endpoints = append(request.Endpoints, client.ImportedWebhook{WebhookInput: in})
+		want = append(want, reason)
+	}
+	add("uid: is required", func(in *client.WebhookInput) { in.UID = "" })
+	add("description: must not contain U+0000", func(in *client.WebhookInput) { in.Description = "\x00" })
+	add("event_types: must not be empty", func(in *client.WebhookInput) { in.EventTypes = []string{} })
+	add("ordering: ", func(in *client.WebhookInput) { in.Ordering = "random" })
+	add("secret: is the placeholder", func(in *client.WebhookInput) { in.Secret = "[hidden]" })
+	add("", func(*client.WebhookInput) {})
+	add("uid: is listed twice", func(*client.WebhookInput) {})
+	results, err := f.api.ImportWebhooks(t.Context(), request)
+	f.check(err)
+	for i, reason := range want {
+		if got := results[i]; !strings.HasPrefix(got.Reason, reason) || (got.Action == importCreate) != (reason == "") {
+			t.Errorf("want %q, got %+v", reason, got)
+		}
+	}
+	request.Endpoints = make([]client.ImportedWebhook, service.MaxImportedWebhooks+1)
+	if _, err := f.api.ImportWebhooks(t.Context(), request); err == nil || !strings.Contains(err.Error(), "at most 500") {
+		t.Errorf("too many endpoints: %v", err)
+	}
 }
 
 // manyEndpoints returns a file in which each tenant's rows are spread over all batches.

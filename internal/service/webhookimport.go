@@ -27,6 +27,8 @@ type ImportWebhooksInput struct {
 	Endpoints []ImportedWebhook `json:"endpoints" minItems:"1" maxItems:"500" doc:"The endpoints, each with a uid. An omitted setting gets its default in a new endpoint, and is kept in an existing one."`
 	Update    bool              `json:"update,omitempty" doc:"Changes existing endpoints. A new URL or secret applies at once."`
 	DryRun    bool              `json:"dry_run,omitempty" doc:"Returns the results, and changes nothing."`
+
+	AllowPlatform bool `json:"allow_platform,omitempty" doc:"Accepts endpoints without a tenant or partner, which receive every tenant's events."`
 }
 
 // ImportedWebhook is one endpoint of an import.
@@ -131,7 +133,7 @@ func (im *importBatch) plan(ctx context.Context, c *Principal, in *ImportWebhook
 	for i := range in.Endpoints {
 		r := &importRow{in: &in.Endpoints[i]}
 		rows = append(rows, r)
-		if r.name, r.err = r.in.identify(c); r.err == nil {
+		if r.name, r.err = r.in.identify(c, in.AllowPlatform); r.err == nil {
 			named = append(named, r)
 		} else if _, refused := refusalOf(r.err); !refused {
 			return nil, r.err
@@ -163,7 +165,7 @@ func (im *importBatch) plan(ctx context.Context, c *Principal, in *ImportWebhook
 }
 
 // identify validates the fields as begin would, and returns the endpoint's name.
-func (b *ImportedWebhook) identify(c *Principal) (storage.EndpointName, error) {
+func (b *ImportedWebhook) identify(c *Principal, allowPlatform bool) (storage.EndpointName, error) {
 	check := inputCheck{operation: operation.ImportWebhooks}
 	if err := cmp.Or(check.value(reflect.ValueOf(b), reflect.StructField{}, "", false), b.refusePlaceholders()); err != nil {
 		return storage.EndpointName{}, err
@@ -176,6 +178,9 @@ func (b *ImportedWebhook) identify(c *Principal) (storage.EndpointName, error) {
 	}
 	if b.SessionID != "" {
 		return storage.EndpointName{}, surehook.Invalid("session_id", "cannot be imported, because the endpoint would end with its session")
+	}
+	if b.TenantID == "" && b.PartnerID == "" && !allowPlatform {
+		return storage.EndpointName{}, surehook.Invalid("tenant_id", "is missing, so the endpoint would receive every tenant's events; if that is intended, add --allow-platform (allow_platform in the API)")
 	}
 	owner, err := c.endpointOwner(b.TenantID, b.PartnerID)
 	if err != nil {

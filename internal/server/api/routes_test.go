@@ -56,7 +56,7 @@ func TestEveryRouteSucceeds(t *testing.T) {
 		{"PUT", "/v1/event-types/order.paid", `{"description":"paid","example":{"n":1},"schema":{"type":"object"},"validate":true}`},
 		{"POST", "/v1/event-types/import", `{"event_types":[{"name":"order.lost","tags":["orders"]}]}`},
 		{"POST", "/v1/webhooks/apply", `{"endpoints":[{"uid":"inbox","target":"pull"}]}`}, {"GET", "/v1/webhooks/export", ""},
-		{"POST", "/v1/webhooks/import", `{"endpoints":[{"uid":"imported","target":"pull"}]}`},
+		{"POST", "/v1/webhooks/import", `{"endpoints":[{"uid":"imported","tenant_id":"imported","target":"pull"}]}`},
 		{"GET", "/v1/event-types", ""}, {"GET", "/v1/event-types/order.paid", ""}, {"DELETE", "/v1/event-types/order.paid", ""},
 		{"PUT", "/v1/tenants/acme", `{"name":"Acme","partner_id":"p1"}`}, {"PATCH", "/v1/tenants/acme", `{"name":"A"}`}, {"GET", "/v1/tenants", ""}, {"GET", "/v1/tenants/acme", ""}, {"DELETE", "/v1/tenants/acme", ""},
 		{"POST", "/v1/tenants/leaving/offboard", ""},
