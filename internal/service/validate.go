@@ -72,11 +72,12 @@ func (k *inputCheck) fields(v reflect.Value, parent reflect.StructField, path st
 		}
 		return nil
 	}
-	for f, field := range v.Fields() {
-		if !f.IsExported() {
+	for _, f := range inputFieldsOf(v.Type()) {
+		field := v.FieldByIndex(f.Index)
+		if f.omissible && field.IsZero() {
 			continue
 		}
-		err := k.value(field, f, accept.JoinPath(path, fieldName(f)), false)
+		err := k.value(field, f.StructField, accept.JoinPath(path, f.path), false)
 		if err == nil {
 			continue
 		}
@@ -89,6 +90,33 @@ func (k *inputCheck) fields(v reflect.Value, parent reflect.StructField, path st
 		}
 	}
 	return nil
+}
+
+// inputField is an exported field of an input.
+type inputField struct {
+	reflect.StructField
+	path      string
+	omissible bool // its zero value needs no check and gets no default
+}
+
+// inputFields caches inputFieldsOf, because an import checks hundreds of structs in a request.
+var inputFields sync.Map
+
+func inputFieldsOf(t reflect.Type) []inputField {
+	if cached, ok := inputFields.Load(t); ok {
+		return cached.([]inputField)
+	}
+	var fields []inputField
+	for f := range t.Fields() {
+		if !f.IsExported() {
+			continue
+		}
+		omitEmpty := strings.Contains(f.Tag.Get("json"), ",omitempty") && f.Type.Kind() != reflect.Struct
+		omissible := omitEmpty && f.Tag.Get("default") == "" && f.Tag.Get("required") != "true"
+		fields = append(fields, inputField{StructField: f, path: fieldName(f), omissible: omissible})
+	}
+	inputFields.Store(t, fields)
+	return fields
 }
 
 // limits checks a string, a number or the length of a list. plain is v as huma
