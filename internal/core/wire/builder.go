@@ -145,6 +145,7 @@ func (v *values) header(h *header) string {
 	if h.secret && v.keys == nil {
 		return credential.Hidden
 	}
+	signature := v.signed.builtIn
 	if s := h.signature; s != nil {
 		before := v.expand(s.before, "")
 		after := v.expand(s.after, "")
@@ -152,10 +153,10 @@ func (v *values) header(h *header) string {
 		for _, key := range v.keys.signing(s.Separator != "") {
 			v.signed.digests = append(v.signed.digests, hmacsig.Digest(s.Algorithm, s.Encoding, key, before, v.Body, after))
 		}
-		return v.expand(h.value, strings.Join(v.signed.digests[first:], s.Separator))
+		signature = strings.Join(v.signed.digests[first:], s.Separator)
 	}
 	// A placeholder at either end may be empty, and HTTP/2 refuses surrounding spaces.
-	return strings.Trim(v.expand(h.value, v.signed.builtIn), " ")
+	return strings.Trim(v.expand(h.value, signature), " ")
 }
 
 func (v *values) expand(t profiles.Template, signature string) string {
