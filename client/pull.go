@@ -42,6 +42,10 @@ type Pulled struct {
 	Body       json.RawMessage `json:"body"`                // what a request would hold, byte for byte
 
 	Headers map[string]string `json:"headers,omitempty"` // the forwarded headers that a request would have
+
+	// A message of the Svix API can set these for an endpoint with the svix profile.
+	ContentType string `json:"content_type,omitempty"` // replaces the usual one
+	BodyIsText  bool   `json:"body_is_text,omitempty"` // Body is a JSON string that holds the request's body
 }
 
 // PullPage is a page of an inbox.

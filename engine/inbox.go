@@ -50,6 +50,10 @@ type PulledEvent struct {
 	Tenant   string // the event's tenant, at platform and partner endpoints
 
 	Headers map[string]string // the forwarded headers that a request would have
+
+	// A message of the Svix API can set these for an endpoint with the svix profile.
+	ContentType string // replaces the usual one
+	BodyIsText  bool   // Body is not JSON
 }
 
 // PullPage is a page of an inbox, in order of arrival.

@@ -286,7 +286,7 @@ func (ir *inboxReader) fillPage(ctx context.Context, page *PullPage, key int64, 
 			continue
 		}
 		if ep.Filter == "" && ep.Transform == "" || it.Event.Type == surehook.TypeTest {
-			page.Items = append(page.Items, ir.pulled(ep, it, next.text(key)))
+			page.Items = append(page.Items, ir.pulled(ep, it, nil, next.text(key)))
 			continue
 		}
 		plan, err := ir.expressions.Prepare(ctx, ep, it.Event, true)
@@ -296,11 +296,7 @@ func (ir *inboxReader) fillPage(ctx context.Context, page *PullPage, key int64, 
 		case plan.Skip || plan.Code != surehook.OK:
 			removed = append(removed, ir.trimmer.Removal(ep, it, plan))
 		default:
-			item := ir.pulled(ep, it, next.text(key))
-			if plan.Body != nil {
-				item.Body = plan.Body
-			}
-			page.Items = append(page.Items, item)
+			page.Items = append(page.Items, ir.pulled(ep, it, plan.Body, next.text(key)))
 		}
 		if transformed += len(plan.Body); transformed > maxPullBytes || time.Since(start) > maxPageTime {
 			page.More = true
@@ -314,10 +310,12 @@ func (ir *inboxReader) fillPage(ctx context.Context, page *PullPage, key int64, 
 	return err
 }
 
-func (ir *inboxReader) pulled(ep *surehook.Endpoint, it surehook.Item, cursor string) PulledEvent {
+// pulled returns an inbox's item. transformed is the value of the endpoint's transform, or nil.
+func (ir *inboxReader) pulled(ep *surehook.Endpoint, it surehook.Item, transformed []byte, cursor string) PulledEvent {
 	a := ir.ids.pullAttempt(it.Delivery)
+	content := request.PulledContent(ep, it.Event, a, transformed)
 	item := PulledEvent{Cursor: cursor, ID: request.WebhookID(ep, it.Event), Type: it.Event.Type, EndpointID: ep.ID, Urgency: ep.Urgency,
-		Attempt: a.Number, OccurredAt: it.Event.OccurredAt, Body: request.Body(ep, it.Event, a), Sequence: it.Event.Sequence,
+		Attempt: a.Number, OccurredAt: it.Event.OccurredAt, Body: content.Body, ContentType: content.Type, BodyIsText: content.IsText, Sequence: it.Event.Sequence,
 		Headers: request.ForwardedHeaders(ep, it.Event)}
 	if ep.Scope() != surehook.ScopeTenant {
 		item.Tenant = it.Event.Tenant

@@ -2,6 +2,7 @@ package request
 
 import (
 	"bytes"
+	"encoding/json"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
@@ -38,6 +39,25 @@ func (r *Route) namesTenant() bool { return wire.NamesTenant(&r.profile, r.Scope
 // its inbox.
 func Body(e *surehook.Endpoint, ev *surehook.Event, a *surehook.Attempt) []byte {
 	return describe(e).body(&Parcel{event: ev}, a)
+}
+
+// Content is the body of an inbox's item.
+type Content struct {
+	Body   []byte
+	Type   string // a message's own content type, or ""
+	IsText bool   // Body is a message's raw payload that is not JSON
+}
+
+// PulledContent is Body for an inbox. transformed is the value of the endpoint's transform, or nil.
+func PulledContent(e *surehook.Endpoint, ev *surehook.Event, a *surehook.Attempt, transformed []byte) Content {
+	r := describe(e)
+	r.transformed = transformed
+	content := Content{Body: r.body(&Parcel{event: ev}, a)}
+	if r.verbatim(ev) {
+		content.Type = ev.Message.ContentType
+		content.IsText = ev.Message.Raw && !json.Valid(content.Body)
+	}
+	return content
 }
 
 // WebhookID is an event's id at an endpoint, as it stands there.
