@@ -25,6 +25,8 @@ var schemasOf = map[reflect.Type]string{
 	reflect.TypeFor[client.BatchResult]():        "BatchResult",
 	reflect.TypeFor[client.BulkReplay]():         "BulkReplayResult",
 	reflect.TypeFor[client.CheckedURL]():         "CheckURLOutBody",
+	reflect.TypeFor[client.Comparison]():         "Comparison",
+	reflect.TypeFor[client.ComparisonInput]():    "ComparisonInput",
 	reflect.TypeFor[client.DeadLetter]():         "DeadLetterView",
 	reflect.TypeFor[client.Delivery]():           "DeliveryView",
 	reflect.TypeFor[client.DestinationSetup]():   "DestinationSetup",

@@ -174,6 +174,7 @@ func (e *Engine) wireEndpoints() {
 		client: e.client, expressions: e.expressions, profiles: e.profiles.Resolver, maxWebhooks: e.opt.MaxWebhooks,
 		audit: e.audit, now: e.now, newID: e.ids.newID, sessionInbox: e.sessions.liveInbox}
 	e.importHolder = storage.HoldImporter(importers(e.editor, e.caps.EndpointBatches))
+	e.caps.Signers = &signers{reload: e.config.Reload, index: e.index, secrets: secrets, sender: e.disp.Sender(), maxEventBytes: e.opt.MaxEventBytes}
 	e.rotator = &rotator{store: e.store, applications: e.caps.RequireApplications, writer: writer, secrets: secrets, audit: e.audit, now: e.now}
 	e.tester = &tester{store: e.store, types: e.caps.Types, index: e.index, writer: writer, rules: e.appender.Rules, appender: e.appender,
 		lanes: e.disp, sender: e.disp.Sender(), profiles: e.profiles, expressions: e.expressions, gate: e.gate, ids: e.ids, audit: e.audit, now: e.now}

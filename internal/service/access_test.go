@@ -201,6 +201,7 @@ func adminUseCases(f fixture) []useCase {
 		{"Profiles.Put", service.PutProfileRequest{ByProfile: service.ByProfile{Name: "legacy"}}, admin},
 		{"Profiles.Get", service.ByProfile{Name: "legacy"}, readPlatform},
 		{"Profiles.List", service.NoInput{}, readPlatform},
+		{"Profiles.Compare", service.ComparisonInput{Requests: []service.RecordedRequest{{Method: "POST", Target: "/"}}}, admin},
 		{"Profiles.Delete", service.ByProfile{Name: "legacy"}, admin},
 		{"ListSources", service.NoInput{}, readPlatform},
 		{"ListSourceRefusals", service.ListSourceRefusalsRequest{Name: "orders"}, readPlatform},

@@ -45,6 +45,8 @@ type Capabilities struct {
 	// ExampleRequest and RequestRecipe are set by the engine too, which builds the requests.
 	ExampleRequest func(like *surehook.Endpoint, eventType string, data []byte) (sent *surehook.SentRequest, secret string, err error)
 	RequestRecipe  func(ctx context.Context, a *surehook.Attempt, ev *surehook.Event, sent *surehook.SentRequest) *wire.Recipe
+	// Signers is set by the engine too, because it has the keys.
+	Signers Signers
 	// ExtraAttempts reports whether Record honors surehook.Outcome.Extra.
 	ExtraAttempts bool
 

@@ -84,3 +84,11 @@ func (s Signatures) Redact(text string) string {
 	}
 	return text
 }
+
+// Signer has all that is needed to build an endpoint's requests without sending them.
+type Signer struct {
+	Endpoint    *surehook.Endpoint
+	Builder     *Builder
+	Keys        *Keys
+	Credentials surehook.Credentials // decrypted
+}

@@ -11,6 +11,11 @@ func profileRoutes(s *server) {
 			`"signatures":[{"header":"X-Acme-Signature","content":"{timestamp}.{body}","value":"t={timestamp},v1={signature}","separator":",v1="}]}`}, s.svc.Profiles.Put)
 	route(s, op{method: "GET", path: "/v1/profiles", spec: operation.ListProfiles, tag: tag, summary: "List custom profiles"}, s.svc.Profiles.List)
 	route(s, op{method: "GET", path: "/v1/profiles/{name}", spec: operation.GetProfile, tag: tag, summary: "Get a custom profile"}, s.svc.Profiles.Get)
+	routeBody(s, op{method: "POST", path: "/v1/profiles/compare", spec: operation.CompareRequests, tag: tag, largeBody: true, summary: "Compare another sender's requests with Surehook's",
+		about: "Rebuilds each recorded request with its endpoint's secret, and lists the differences. Nothing is sent or stored. " +
+			"Of a signature or a secret, the response says only whether it matches.",
+		example: `{"requests":[{"time":"2026-01-31T12:00:00Z","method":"POST","host":"hooks.example.com","target":"/in",` +
+			`"headers":[{"name":"X-Acme-Event","value":"order.paid"}],"body_base64":"e30="}]}`}, s.svc.Profiles.Compare)
 	routeNoContent(s, op{method: "DELETE", path: "/v1/profiles/{name}", spec: operation.DeleteProfile, tag: tag, summary: "Delete a custom profile",
 		about: "A profile that endpoints use gets 409."}, s.svc.Profiles.Delete)
 }

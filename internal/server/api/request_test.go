@@ -55,6 +55,8 @@ func TestEveryChangingOperationRefusesEmptyInputs(t *testing.T) {
 		"previewSource":  "message.body message.key",
 		"publishEvent":   "type subjects subjects[0] occurred_at deliver_at",
 	}
+	allowed["compareRequests"] = "requests[0].host requests[0].headers requests[0].headers[0].name requests[0].headers[0].value" + // an empty name has its own error
+		strings.ReplaceAll(" signatures signatures[0].separator signatures[0].value body_timestamp.value secret_prefix limits.waits_ms success_statuses", " ", " profile.")
 	allowed["importEventTypes"] = "event_types" + strings.ReplaceAll(" name "+eventType, " ", " event_types[0].")
 	allowed["putProfile"] = "signatures signatures[0].separator secret_prefix limits.waits_ms success_statuses"
 	allowed["applyWebhooks"] = "endpoints" + strings.ReplaceAll(" "+allowed["createWebhook"], " ", " endpoints[0].") +

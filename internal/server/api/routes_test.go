@@ -67,6 +67,7 @@ func TestEveryRouteSucceeds(t *testing.T) {
 		{"GET", "/v1/sources", ""}, {"GET", "/v1/sources/orders/refusals", ""},
 		{"POST", "/v1/sources/preview", `{"message":{"body":"{\"type\":\"a\",\"data\":1}"}}`}, {"POST", "/v1/sources/orders/reprocess", `{}`},
 		{"GET", "/v1/destination-setup", ""},
+		{"POST", "/v1/profiles/compare", `{"requests":[{"time":"2020-01-01T00:00:00Z","method":"POST","target":"/","headers":[{"name":"A","value":""}]}]}`},
 		{"POST", "/v1/check-url", `{"url":"https://example.com/in"}`}, {"POST", "/v1/portal-links", `{"tenant_id":"acme"}`},
 		{"GET", "/v1/sentinel-providers", ""}, {"GET", "/v1/sentinel-providers/webhook", ""},
 		{"PUT", "/v1/sessions/agent", ""}, {"GET", "/v1/sessions/agent", ""}, {"GET", "/v1/sessions", ""}, {"GET", "/v1/sessions/agent/events", ""},

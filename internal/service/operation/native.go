@@ -44,6 +44,10 @@ var (
 	ListProfiles  = declare(Spec{ID: "listProfiles", Access: readPlatform, Cost: Lookup})
 	DeleteProfile = declare(Spec{ID: "deleteProfile", Access: managePlatform, Cost: Change})
 
+	// A comparison tells whether a secret is right, so reading is not enough.
+	CompareRequests = declare(Spec{ID: "compareRequests", Access: managePlatform, Cost: Export,
+		MayBeEmpty: append([]string{"headers", "value", "host"}, profileInputs...)})
+
 	profileInputs = []string{"signatures", "separator", "secret_prefix"}
 )
 

@@ -1,0 +1,69 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/surehook/surehook"
+)
+
+// ComparisonInput holds up to 1,000 requests of another sender, and up to 4 MiB as JSON.
+// Without WebhookID or UID, each request's endpoint is found by its headers or its URL.
+type ComparisonInput struct {
+	Requests      []RecordedRequest           `json:"requests"`
+	Profile       *surehook.ProfileDefinition `json:"profile,omitempty"` // a draft; nil selects each endpoint's own profile
+	WebhookID     string                      `json:"webhook_id,omitempty"`
+	TenantID      string                      `json:"tenant_id,omitempty"`
+	UID           string                      `json:"uid,omitempty"`
+	EventHeaders  []string                    `json:"event_headers,omitempty"`  // the application will publish these with its events
+	IgnoreHeaders []string                    `json:"ignore_headers,omitempty"` // not compared, unless they have a signature or the secret
+}
+
+// RecordedRequest is a request that another sender made.
+type RecordedRequest struct {
+	Time    time.Time        `json:"time"` // of its arrival
+	Method  string           `json:"method"`
+	Host    string           `json:"host,omitempty"`
+	Target  string           `json:"target"` // the path and the query, as in the request line
+	Headers []RecordedHeader `json:"headers,omitempty"`
+	Body    []byte           `json:"body_base64,omitempty"` // up to 2 MiB
+}
+
+// RecordedHeader is a header of a RecordedRequest.
+type RecordedHeader struct {
+	Name  string `json:"name"`
+	Value string `json:"value"`
+}
+
+// Comparison is the result for one RecordedRequest.
+type Comparison struct {
+	Matches     bool                `json:"matches"`
+	WebhookID   string              `json:"webhook_id,omitempty"` // empty if no endpoint or several match
+	TenantID    string              `json:"tenant_id,omitempty"`
+	UID         string              `json:"uid,omitempty"`
+	FoundBy     string              `json:"found_by,omitempty"` // what identified the endpoint
+	Differences []RequestDifference `json:"differences,omitempty"`
+	Notes       []string            `json:"notes,omitempty"` // what could not be compared, or deserves a check
+}
+
+// RequestDifference is one way in which a recorded request differs from Surehook's.
+type RequestDifference struct {
+	// Kind is endpoint, method, path, body, missing_header, extra_header, different_header,
+	// signature, wrong_form or contradiction.
+	Kind     string `json:"kind"`
+	Header   string `json:"header,omitempty"`
+	Message  string `json:"message"`
+	Hint     string `json:"hint,omitempty"`
+	Recorded string `json:"recorded,omitempty"` // empty if it may be a credential
+	Expected string `json:"expected,omitempty"` // likewise
+}
+
+// Compare rebuilds recorded requests with their endpoints' secrets, and returns the result for
+// each, in order. The server sends nothing and stores nothing.
+func (p Profiles) Compare(ctx context.Context, in ComparisonInput) ([]Comparison, error) {
+	list, err := send[struct {
+		Items []Comparison `json:"items"`
+	}](ctx, p.c, http.MethodPost, "/v1/profiles/compare", in)
+	return list.Items, err
+}

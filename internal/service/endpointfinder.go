@@ -1,0 +1,128 @@
+package service
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/recorded"
+)
+
+// endpointQuery selects endpoints. An empty field matches every endpoint.
+type endpointQuery struct{ id, tenant, uid, host, target string }
+
+// shape returns a query that has the same fields set as q, whatever their values.
+func (q endpointQuery) shape() endpointQuery {
+	const set = "*"
+	return endpointQuery{id: set, tenant: set, uid: set, host: set, target: set}.only(q)
+}
+
+// only returns q without the fields that are empty in shape.
+func (q endpointQuery) only(shape endpointQuery) endpointQuery {
+	keep := func(value, wanted string) string {
+		if wanted == "" {
+			return ""
+		}
+		return value
+	}
+	return endpointQuery{id: keep(q.id, shape.id), tenant: keep(q.tenant, shape.tenant), uid: keep(q.uid, shape.uid),
+		host: keep(q.host, shape.host), target: keep(q.target, shape.target)}
+}
+
+// String names the fields that are set, and none of their values.
+func (q endpointQuery) String() string {
+	named := endpointQuery{id: "ID", tenant: "tenant", uid: "uid", host: "host", target: "path"}.only(q)
+	names := []string{named.id, named.tenant, named.uid, named.host, named.target}
+	return strings.Join(slices.DeleteFunc(names, func(name string) bool { return name == "" }), " and ")
+}
+
+// endpointMatch is the result of a query.
+type endpointMatch struct {
+	query    endpointQuery
+	count    int
+	endpoint *surehook.Endpoint // one of those that match
+}
+
+// failure explains a match of no endpoint, or of several.
+func (m endpointMatch) failure() RequestDifference {
+	d := RequestDifference{Kind: string(recorded.NoEndpoint), Message: "no endpoint that receives webhooks has this " + m.query.String(),
+		Hint: "import the endpoint, or name it with --webhook, or with --tenant and --uid"}
+	if m.count > 1 {
+		d.Message = "several endpoints have this " + m.query.String()
+		d.Hint = "name the endpoint with --webhook, or with --tenant and --uid"
+	}
+	return d
+}
+
+// findEndpoints returns the match for each request. It visits each endpoint once, however many
+// requests there are, and however many endpoints share a path.
+func findEndpoints(endpoints map[int64]*surehook.Endpoint, chosen endpointQuery, formats []*recorded.Format, requests []*recorded.Request) []endpointMatch {
+	queries := make([][]endpointQuery, len(requests))
+	matches := map[endpointQuery]*endpointMatch{}
+	var shapes []endpointQuery
+	for i, r := range requests {
+		queries[i] = queriesFor(r, chosen, formats)
+		for _, q := range queries[i] {
+			matches[q] = &endpointMatch{query: q}
+			if !slices.Contains(shapes, q.shape()) {
+				shapes = append(shapes, q.shape())
+			}
+		}
+	}
+	for _, e := range endpoints {
+		if e.Pulled() || e.Sentinel != nil || e.Credentials.Destination != nil {
+			continue
+		}
+		address := recorded.AddressOf(e.URL)
+		all := endpointQuery{id: e.ID, tenant: e.Tenant, uid: cmp.Or(e.UID, e.ID), host: address.Host, target: address.Target}
+		for _, shape := range shapes {
+			// An endpoint without a tenant gives a query of another shape, which must not count twice.
+			q := all.only(shape)
+			if m := matches[q]; m != nil && q.shape() == shape {
+				m.count++
+				m.endpoint = e
+			}
+		}
+	}
+	found := make([]endpointMatch, len(requests))
+	for i := range requests {
+		for _, q := range queries[i] {
+			if found[i] = *matches[q]; found[i].count > 0 {
+				break
+			}
+		}
+	}
+	return found
+}
+
+// queriesFor returns the queries that may find a request's endpoint, the most specific first.
+// The host may be that of the listener that recorded the request, so it only decides between endpoints.
+func queriesFor(r *recorded.Request, chosen endpointQuery, formats []*recorded.Format) []endpointQuery {
+	if chosen.id != "" {
+		return []endpointQuery{chosen}
+	}
+	var owners []endpointQuery
+	for _, f := range formats {
+		named := f.Identify(r)
+		owner := endpointQuery{tenant: cmp.Or(chosen.tenant, named.Tenant), uid: cmp.Or(chosen.uid, named.Endpoint)}
+		if owner != chosen && !slices.Contains(owners, owner) {
+			owners = append(owners, owner)
+		}
+	}
+	address := r.Address()
+	var queries []endpointQuery
+	// The headers may not mean what a profile says, so the last queries do without them.
+	for _, group := range [][]endpointQuery{owners, {chosen}} {
+		for _, place := range []recorded.Address{address, {Target: address.Target}, {}} {
+			for _, q := range group {
+				q.host = place.Host
+				q.target = place.Target
+				if q != (endpointQuery{}) {
+					queries = append(queries, q)
+				}
+			}
+		}
+	}
+	return queries
+}
