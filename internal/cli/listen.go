@@ -33,6 +33,7 @@ type listener struct {
 	scheme  string
 	secrets []string           // empty: nothing is verified
 	rc      *receiver.Receiver // nil with it
+	custom  *listenedProfile   // replaces scheme and rc; nil without a custom profile
 	status  int
 	fail    failRule
 	delay   time.Duration
@@ -80,6 +81,7 @@ func (f *failRule) Type() string { return "STATUS:N" }
 // listenFlags are what becomes a listener.
 type listenFlags struct {
 	secret                        secretFlags
+	profile                       profileFlags
 	addr, forward, record, replay string
 	again                         bool
 }
@@ -94,6 +96,9 @@ func (c *cmd) listenCmd() *cobra.Command {
 an invalid signature gets a 401 response, and the likely cause is printed. A batch is
 printed event by event. A sentinel's verification challenge is answered, and does not
 count for --count; with --forward, your application must answer it.
+
+With --profile, requests are verified as a custom profile describes them, with the secret
+as text. A header that has the secret is hidden in the output, but not in a recording.
 
 Use --fail, --delay and --status to simulate a failing receiver.
 
@@ -114,6 +119,7 @@ it to --forward. Add --sign-again to replace expired timestamps and signatures.`
 	f.StringVar(&fl.addr, "addr", "127.0.0.1:9000", "address to listen on")
 	f.StringVar(&l.scheme, "scheme", "standard", "signature scheme: standard, purple-wolf, github, stripe, shopify or slack")
 	offer(listen, "scheme", diagnose.Schemes()...)
+	fl.profile.add(listen)
 	f.IntVar(&l.status, "status", 200, "HTTP status to respond with")
 	offer(listen, "status", "200", "204", "400", "410", "429", "500", "503")
 	f.Var(&l.fail, "fail", "fail the first N requests for each event with this status, such as 500:3")
@@ -136,6 +142,14 @@ func (l *listener) start(ctx context.Context, fl *listenFlags) error {
 	}
 	if l.delay < 0 {
 		return usage("--delay must not be negative")
+	}
+	format, err := fl.profile.load(ctx, l.c, &l.scheme)
+	if err != nil {
+		return err
+	}
+	if format != nil {
+		l.custom = &listenedProfile{format: format, receiver: fl.profile.receiver}
+		l.scheme = fl.profile.profile
 	}
 	if fl.secret.text != "" || fl.secret.file != "" || l.c.env.getenv("SUREHOOK_SECRET") != "" {
 		list, err := fl.secret.read(l.c)
@@ -160,9 +174,9 @@ func (l *listener) start(ctx context.Context, fl *listenFlags) error {
 		return usage("--sign-again requires --replay and --forward")
 	}
 	if fl.record != "" {
-		f, err := os.OpenFile(fl.record, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
+		f, err := openRecording(l.c, fl.record, format != nil && format.Profile().SendsSecret())
 		if err != nil {
-			return fail(exitUsage, "", "--record: %w", err)
+			return err
 		}
 		defer func() { _ = f.Close() }() // each line was written when it came
 		l.record = f
@@ -172,6 +186,13 @@ func (l *listener) start(ctx context.Context, fl *listenFlags) error {
 
 // trust takes the secrets that requests must be signed with.
 func (l *listener) trust(list []string) error {
+	if l.custom != nil {
+		l.secrets = list
+		if !l.custom.format.Authenticates() {
+			return usage("%s", diagnose.ErrNothingSigned)
+		}
+		return nil
+	}
 	scheme, err := receiving(l.scheme, list)
 	if err != nil {
 		return err
@@ -212,7 +233,7 @@ func (l *listener) run(ctx context.Context, addr string) error {
 	failed := make(chan error, 1)
 	go func() { failed <- srv.Serve(heads{sock}) }()
 	how := "verifying signatures (" + l.scheme + ")"
-	if l.rc == nil {
+	if len(l.secrets) == 0 {
 		how = "not verifying signatures (no secret set)"
 	}
 	if l.forward != nil {

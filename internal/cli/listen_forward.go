@@ -1,15 +1,12 @@
 package cli
 
 import (
-	"bufio"
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"maps"
 	"net/http"
-	"net/textproto"
 	"net/url"
 	"os"
 	"slices"
@@ -17,7 +14,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/signing"
 )
 
@@ -29,7 +25,8 @@ var ours = []string{"Host", "Content-Length", "User-Agent"}
 
 // forwarder changes nothing: no redirect is followed, nothing is unpacked.
 var forwarder = &http.Client{Timeout: 30 * time.Second, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute}}
+	Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute,
+		DialContext: dialApplication, TLSHandshakeTimeout: localConnectTimeout}}
 
 // onward makes the request that goes on: the body's bytes and the headers as
 // they came. The target's query is its own, or else the request's.
@@ -119,18 +116,23 @@ func (l *listener) replay(ctx context.Context, fl *listenFlags) error {
 		return fail(exitUsage, "", "--replay: %w", err)
 	}
 	defer func() { _ = f.Close() }() // it was only read
-	in := bufio.NewScanner(usertext.NewReader(f))
-	in.Buffer(nil, 4*maxListened)
+	if fl.again && l.custom != nil && l.custom.receiver.URL == "" {
+		l.custom.receiver.URL = fl.forward // the application verifies its own URL
+	}
+	in := newRecordingReader(f, 4*maxListened)
 	failed := 0
-	for n := 1; in.Scan(); n++ {
-		if len(bytes.TrimSpace(in.Bytes())) == 0 {
-			continue
+	for {
+		r, err := in.next()
+		if errors.Is(err, io.EOF) {
+			break
 		}
-		var r received
-		if err := json.Unmarshal(in.Bytes(), &r); err != nil || r.Method == "" || r.Header == nil {
-			return fail(exitUsage, "use a file written by --record", "line %d of --replay is not a recorded request", n)
+		if bad, ok := errors.AsType[*badRecordError](err); ok {
+			return fail(exitUsage, "use a file written by --record", "line %d of --replay %w", in.line, bad)
 		}
-		if err := l.replayed(ctx, &r, fl.again); err != nil {
+		if err != nil {
+			return fail(exitFailed, "", "--replay: %w", err)
+		}
+		if err := l.replayed(ctx, r, fl.again); err != nil {
 			return err
 		}
 		if r.Status < 200 || r.Status > 299 {
@@ -144,9 +146,6 @@ func (l *listener) replay(ctx context.Context, fl *listenFlags) error {
 			}
 		}
 	}
-	if err := in.Err(); err != nil {
-		return fail(exitFailed, "", "--replay: %w", err)
-	}
 	if failed > 0 && l.forward != nil {
 		return fail(exitFailed, "", "%s a 2xx response", plural(failed, "request did not get", "requests did not get"))
 	}
@@ -155,11 +154,6 @@ func (l *listener) replay(ctx context.Context, fl *listenFlags) error {
 
 // replayed shows one request as of the time when it came, or sends it on.
 func (l *listener) replayed(ctx context.Context, r *received, again bool) error {
-	canonical := http.Header{}
-	for name, values := range r.Header {
-		canonical[textproto.CanonicalMIMEHeaderKey(name)] = values
-	}
-	r.Header = canonical
 	if l.forward == nil {
 		l.now = func() time.Time { return r.Time }
 		r.Causes = nil
@@ -189,6 +183,9 @@ func (l *listener) replayed(ctx context.Context, r *received, again bool) error 
 
 // signAgain gives a recorded request a fresh timestamp and signature.
 func (l *listener) signAgain(r *received) error {
+	if l.custom != nil {
+		return l.custom.signAgain(r, l.secrets[0], l.now())
+	}
 	now := l.now().Unix()
 	switch l.scheme {
 	case "standard":
@@ -214,7 +211,7 @@ func (l *listener) signAgain(r *received) error {
 		r.Header.Set(signing.PurpleWolfTimestamp, strconv.FormatInt(now, 10))
 		r.Header.Set(signing.PurpleWolfSignature, signer.Sign("", now, r.body()))
 	default:
-		return usage("--sign-again supports only the standard and purple-wolf schemes")
+		return usage("--sign-again supports only the standard and purple-wolf schemes, and --profile")
 	}
 	return nil
 }

@@ -23,7 +23,9 @@ import (
 type received struct {
 	Time      time.Time        `json:"time"`
 	Method    string           `json:"method"`
+	Host      string           `json:"host,omitempty"`
 	Path      string           `json:"path"`
+	RawPath   string           `json:"raw_path,omitempty"` // as it was sent, if that is not the usual encoding of Path
 	Query     string           `json:"query,omitempty"`
 	ID        string           `json:"webhook_id"`
 	Attempt   int              `json:"attempt,omitempty"`
@@ -48,6 +50,17 @@ func (r *received) body() []byte {
 	return []byte(r.Body)
 }
 
+func (r *received) setBody(body []byte) {
+	r.Bytes = len(body)
+	r.Body = ""
+	r.Raw = nil
+	if utf8.Valid(body) {
+		r.Body = string(body)
+	} else {
+		r.Raw = body
+	}
+}
+
 // ServeHTTP implements http.Handler.
 func (l *listener) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	body, err := io.ReadAll(http.MaxBytesReader(w, req.Body, maxListened))
@@ -62,12 +75,8 @@ func (l *listener) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		return
 	}
 	r := received{Time: l.now().UTC().Truncate(time.Millisecond), Method: req.Method, Path: req.URL.Path, Query: req.URL.RawQuery,
-		Attempt: attemptOf(req.Header), Header: req.Header, Bytes: len(body), Status: l.status, sent: sent}
-	if utf8.Valid(body) {
-		r.Body = string(body)
-	} else {
-		r.Raw = body
-	}
+		Host: req.Host, RawPath: req.URL.RawPath, Attempt: attemptOf(req.Header), Header: req.Header, Status: l.status, sent: sent}
+	r.setBody(body)
 	right := l.judge(&r)
 	if right && l.answerChallenge(w, &r) {
 		l.print(&r)
@@ -121,6 +130,9 @@ func (l *listener) wait(req *http.Request) bool {
 func (l *listener) judge(r *received) (right bool) {
 	recorded := r.Events
 	r.Events = nil
+	if l.custom != nil { // it sends no batches
+		return l.custom.verify(r, l.secrets, l.now())
+	}
 	if !l.verify(r) {
 		return false
 	}
@@ -208,6 +220,7 @@ func (l *listener) print(r *received) {
 			l.c.say("surehook: cannot record the request: %s", err)
 		}
 	}
+	r = l.custom.shown(r)
 	if l.c.json {
 		if err := l.c.out.value(r); err != nil {
 			l.c.say("surehook: %s", err)
@@ -228,7 +241,7 @@ func (l *listener) text(r *received) {
 	switch {
 	case r.Signature == "valid":
 		mark = o.paint(green, "valid signature")
-	case l.rc != nil:
+	case len(l.secrets) > 0:
 		mark = o.paint(red, "rejected: "+r.Signature)
 	}
 	again := ""
@@ -295,7 +308,7 @@ func (l *listener) headers(h http.Header) {
 	for name := range h {
 		low := strings.ToLower(name)
 		about := strings.HasPrefix(low, "webhook-") || strings.HasPrefix(low, "surehook-") || strings.Contains(low, "signature") || strings.HasPrefix(low, "x-purplewolf-") || low == "content-type"
-		if l.full || about {
+		if l.full || about || l.custom != nil && l.custom.format.HasHeader(name) {
 			names = append(names, name)
 		}
 	}

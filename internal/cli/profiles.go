@@ -53,7 +53,7 @@ func profilesCmd(c *cmd) *cobra.Command {
 			return c.did(args[0], "deleted")
 		}),
 	}
-	profiles.AddCommand(profilePutCmd(c), get, all, remove)
+	profiles.AddCommand(profilePutCmd(c), get, all, remove, profileCompareCmd(c))
 	return profiles
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/cli/diagnose"
+	"github.com/surehook/surehook/internal/core/recorded"
 	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/signing"
 )
@@ -26,6 +27,17 @@ type captured struct {
 	header http.Header
 	body   []byte
 	note   string // what was mended
+
+	method, target string // of the request line; empty without one
+}
+
+// request returns r for package recorded. Without a request line, it is a POST to an unknown URL.
+func (r *captured) request(now time.Time) *recorded.Request {
+	out := &recorded.Request{Time: now, Method: cmp.Or(r.method, http.MethodPost), Target: r.target, Header: r.header, Body: r.body}
+	if strings.HasPrefix(r.target, "/") {
+		out.Host = r.header.Get("Host")
+	}
+	return out
 }
 
 // requestLine matches a request line that may lack the HTTP version.
@@ -57,6 +69,8 @@ func parseCaptured(raw []byte) (*captured, error) {
 	for i, line := range strings.Split(string(head), "\n") {
 		line = strings.TrimSuffix(line, "\r")
 		if i == 0 && (strings.Contains(line, " HTTP/") || requestLine.MatchString(line)) {
+			r.method, line, _ = strings.Cut(line, " ")
+			r.target, _, _ = strings.Cut(line, " ")
 			continue
 		}
 		if all := r.header[last]; len(all) > 0 && strings.Trim(line[:min(1, len(line))], " \t") == "" && line != "" {
@@ -92,6 +106,7 @@ func parseCaptured(raw []byte) (*captured, error) {
 type verifyFlags struct {
 	secret      secretFlags
 	scheme      string
+	profile     profileFlags
 	id, ts, sig string
 	tolerance   time.Duration
 	at          int64
@@ -109,19 +124,27 @@ If the signature does not match, the command checks for common mistakes in the s
 body, timestamp, ID and headers, and suggests a fix. For a batch, it also checks and
 lists the events.
 
+With --profile, the request is verified as a custom profile describes it, with the secret
+as text. The tolerance applies if the profile signs a time.
+
 Exits with 4 if the request fails verification.`,
 		Example: "  SUREHOOK_SECRET=whsec_… surehook verify request.txt\n  surehook verify --secret-file s.txt --id evt_1 --timestamp 1674087231 --signature 'v1,…' < body.json",
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cc *cobra.Command, args []string) error {
 			if len(args) > 1 {
 				return usage("only one file can be verified at a time")
 			}
-			return c.verify(&f, args)
+			format, err := f.profile.load(cc.Context(), c, &f.scheme)
+			if err != nil {
+				return err
+			}
+			return c.verify(&f, format, args)
 		},
 	}
 	f.secret.add(verify.Flags())
 	fs := verify.Flags()
 	fs.StringVar(&f.scheme, "scheme", "standard", "signature scheme: standard, purple-wolf, github, stripe, shopify or slack")
 	offer(verify, "scheme", diagnose.Schemes()...)
+	f.profile.add(verify)
 	fs.StringVar(&f.id, "id", "", "value of webhook-id")
 	fs.StringVar(&f.ts, "timestamp", "", "value of webhook-timestamp")
 	fs.StringVar(&f.sig, "signature", "", "value of webhook-signature, or of the scheme's own header")
@@ -130,7 +153,11 @@ Exits with 4 if the request fails verification.`,
 	return verify
 }
 
-func (c *cmd) verify(f *verifyFlags, args []string) error {
+// verify checks a custom profile's format, or else f.scheme.
+func (c *cmd) verify(f *verifyFlags, format *recorded.Format, args []string) error {
+	if format != nil && f.id+f.ts+f.sig != "" {
+		return usage("--id, --timestamp and --signature cannot be used with a custom profile; save the headers and the body in a file")
+	}
 	list, err := f.secret.read(c)
 	if err != nil {
 		return err
@@ -142,6 +169,13 @@ func (c *cmd) verify(f *verifyFlags, args []string) error {
 	now := time.Now()
 	if f.at != 0 {
 		now = time.Unix(f.at, 0)
+	}
+	if format != nil {
+		v, err := diagnose.JudgeProfile(diagnose.ProfileInput{Format: format, Receiver: f.profile.receiver, Secrets: list, Request: r.request(now), Now: now, Tolerance: f.tolerance})
+		if err != nil {
+			return usage("%s", whyNot(err))
+		}
+		return c.verified(r, v, nil)
 	}
 	v, err := diagnose.Judge(diagnose.Input{Scheme: f.scheme, Secrets: list, Header: r.header, Body: r.body, Now: now, Tolerance: f.tolerance, Search: 24 * time.Hour})
 	if err != nil {

@@ -81,13 +81,16 @@ func Judge(in Input) (Verdict, error) {
 
 // skew says by how much the time is off.
 func skew(in Input, s scheme) Cause {
-	sent := time.Unix(seconds(s.stamp(in.Header)), 0)
-	off := in.Now.Sub(sent).Truncate(time.Second)
+	return skewAt(time.Unix(seconds(s.stamp(in.Header)), 0), in.Now, in.Tolerance)
+}
+
+func skewAt(sent, now time.Time, tolerance time.Duration) Cause {
+	off := now.Sub(sent).Truncate(time.Second)
 	if off > 0 {
-		return Cause{"clock_skew", fmt.Sprintf("the signature matches, but the timestamp is %s old (tolerance %s)", off, in.Tolerance),
+		return Cause{"clock_skew", fmt.Sprintf("the signature matches, but the timestamp is %s old (tolerance %s)", off, tolerance),
 			"this is normal for a saved request; for a live one, synchronize the sender's and receiver's clocks"}
 	}
-	return Cause{"clock_skew", fmt.Sprintf("the signature matches, but the timestamp is %s ahead of this clock (tolerance %s)", -off, in.Tolerance),
+	return Cause{"clock_skew", fmt.Sprintf("the signature matches, but the timestamp is %s ahead of this clock (tolerance %s)", -off, tolerance),
 		"synchronize the sender's and receiver's clocks"}
 }
 

@@ -1,0 +1,188 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/surehook/surehook/client"
+)
+
+const (
+	maxComparisonGroups = 1000 // recorded header names could make any number
+	maxGroupLines       = 5
+)
+
+// comparedLine is the result for one line of a recording, as --json prints it.
+type comparedLine struct {
+	Kind  string `json:"kind"`
+	Line  int    `json:"line"`
+	Error string `json:"error,omitempty"` // why the line could not be read
+	client.Comparison
+}
+
+// comparisonSummary is the last line of --json.
+type comparisonSummary struct {
+	Kind        string             `json:"kind"`
+	Requests    int                `json:"requests"`
+	Matching    int                `json:"matching"`
+	Different   int                `json:"different"`
+	BadLines    int                `json:"bad_lines"`
+	Endpoints   int                `json:"endpoints"`
+	Differences []*comparisonGroup `json:"differences,omitempty"`
+	Notes       []*comparisonGroup `json:"notes,omitempty"`
+}
+
+// comparisonGroup counts the requests with the same difference or note.
+type comparisonGroup struct {
+	Kind    string `json:"kind,omitempty"`
+	Header  string `json:"header,omitempty"`
+	Message string `json:"message"`
+	Hint    string `json:"hint,omitempty"`
+	Count   int    `json:"count"`
+	Lines   []int  `json:"first_lines"`
+}
+
+// comparisonReport prints each line's result as it arrives, and then a summary.
+type comparisonReport struct {
+	c         *cmd
+	summary   comparisonSummary
+	groups    map[string]*comparisonGroup // by message
+	endpoints map[string]bool
+}
+
+func newComparisonReport(c *cmd) *comparisonReport {
+	return &comparisonReport{c: c, summary: comparisonSummary{Kind: "summary"}, groups: map[string]*comparisonGroup{}, endpoints: map[string]bool{}}
+}
+
+func (r *comparisonReport) add(line comparedLine) error {
+	s := &r.summary
+	switch {
+	case line.Error != "":
+		s.BadLines++
+	case line.Matches:
+		s.Matching++
+	default:
+		s.Different++
+	}
+	if line.WebhookID != "" {
+		r.endpoints[line.WebhookID] = true
+	}
+	for _, d := range line.Differences {
+		r.count(&s.Differences, comparisonGroup{Kind: d.Kind, Header: d.Header, Message: d.Message, Hint: d.Hint}, line.Line)
+	}
+	for _, note := range line.Notes {
+		r.count(&s.Notes, comparisonGroup{Message: note}, line.Line)
+	}
+	if r.c.json {
+		return r.c.out.value(line)
+	}
+	r.printLine(line)
+	return nil
+}
+
+func (r *comparisonReport) count(list *[]*comparisonGroup, like comparisonGroup, line int) {
+	if r.groups[like.Message] == nil && len(*list) >= maxComparisonGroups {
+		like = comparisonGroup{Message: "other differences"}
+	}
+	g := r.groups[like.Message]
+	if g == nil {
+		g = &like
+		r.groups[like.Message] = g
+		*list = append(*list, g)
+	}
+	g.Count++
+	if len(g.Lines) < maxGroupLines {
+		g.Lines = append(g.Lines, line)
+	}
+}
+
+func (r *comparisonReport) printLine(line comparedLine) {
+	out := r.c.out
+	switch {
+	case line.Error != "":
+		out.line("line %d %s", line.Line, out.paint(red, line.Error))
+	case line.Matches:
+	case line.WebhookID == "":
+		out.line("line %d", line.Line)
+	default:
+		out.line("line %d  %s  %s", line.Line, line.WebhookID, out.paint(dim, describeCompared(line.Comparison)))
+	}
+	for _, d := range line.Differences {
+		var sides []string
+		if d.Recorded != "" {
+			sides = append(sides, "recorded "+strconv.Quote(d.Recorded))
+		}
+		if d.Expected != "" {
+			sides = append(sides, "expected "+strconv.Quote(d.Expected))
+		}
+		if sides != nil {
+			d.Message += ": " + strings.Join(sides, ", ")
+		}
+		out.line("  %s", d.Message)
+	}
+}
+
+func describeCompared(c client.Comparison) string {
+	var parts []string
+	if c.TenantID != "" {
+		parts = append(parts, "tenant "+c.TenantID)
+	}
+	if c.UID != "" {
+		parts = append(parts, "uid "+c.UID)
+	}
+	return strings.Join(append(parts, "found by "+c.FoundBy), ", ")
+}
+
+// finish prints the summary, and returns an error unless every line is a request that matches.
+func (r *comparisonReport) finish() error {
+	s := &r.summary
+	s.Requests = s.Matching + s.Different
+	s.Endpoints = len(r.endpoints)
+	if s.Requests+s.BadLines == 0 {
+		return fail(exitFailed, "record the old sender's requests with surehook listen --record", "the file has no requests, so nothing was compared")
+	}
+	slices.SortStableFunc(s.Differences, func(a, b *comparisonGroup) int { return b.Count - a.Count })
+	if r.c.json {
+		if err := r.c.out.value(s); err != nil {
+			return err
+		}
+	} else {
+		r.printSummary()
+	}
+	if s.Different+s.BadLines > 0 {
+		return &exitError{code: exitFailed, err: errSilent}
+	}
+	return nil
+}
+
+func (r *comparisonReport) printSummary() {
+	s := &r.summary
+	out := r.c.out
+	if s.Different+s.BadLines > 0 {
+		out.line("")
+	}
+	r.printGroups("Differences:", s.Differences)
+	r.printGroups("Notes:", s.Notes)
+	total := fmt.Sprintf("%s to %s: %d matching, %d different", plural(s.Requests, "request", "requests"), plural(s.Endpoints, "endpoint", "endpoints"), s.Matching, s.Different)
+	if s.BadLines > 0 {
+		total += "; " + plural(s.BadLines, "line", "lines") + " could not be read"
+	}
+	out.line("%s", total)
+}
+
+func (r *comparisonReport) printGroups(heading string, groups []*comparisonGroup) {
+	if len(groups) == 0 {
+		return
+	}
+	out := r.c.out
+	out.line("%s", out.paint(bold, heading))
+	for _, g := range groups {
+		out.line("  %s (%s, first in line %d)", g.Message, plural(g.Count, "request", "requests"), g.Lines[0])
+		if g.Hint != "" {
+			out.line("    %s", out.paint(dim, g.Hint))
+		}
+	}
+	out.line("")
+}
