@@ -25,6 +25,8 @@ const maxForwardTimeout = 30 * time.Minute
 
 type forwardFlags struct {
 	types       []string
+	profile     string
+	like        string
 	secret      secretFlags
 	printSecret bool
 	timeout     time.Duration
@@ -36,12 +38,14 @@ func (c *cmd) forwardCmd() *cobra.Command {
 		Use:   "forward URL",
 		Short: "Post new events to a local URL, signed as in production",
 		Long: `Open a temporary inbox, post each new event to URL, and print the response. Requests have
-the body and headers of the server's default profile. Ctrl-C removes the inbox.
+the body and headers of the profile that a new endpoint would get, or of --profile. With
+--like, they are those of an existing endpoint, but signed with the local secret. Ctrl-C
+removes the inbox.
 
 The API key needs the events:pull and webhooks:manage permissions. The signing secret is
 derived from the key, so it stays the same between runs, unless you set your own.
 
-While URL accepts no connections, events wait. Otherwise each event is sent once, and
+While no connection to URL can be made, events wait. Otherwise each event is sent once, and
 redirects are not followed.`,
 		Example: "  surehook forward http://localhost:3000/hook --type 'order.*'\n  export WEBHOOK_SECRET=$(surehook forward --print-secret)",
 		Args: func(cc *cobra.Command, args []string) error {
@@ -70,12 +74,21 @@ redirects are not followed.`,
 			}
 			local := *forwarder
 			local.Timeout = 0 // Run sets one for each request
-			return explainForward(forward.Run(ctx, forward.Options{API: api, HTTP: &local, URL: target.String(), Types: f.types, Secret: secret, Timeout: f.timeout,
-				Ready: view.ready, Responded: view.responded, Notify: func(message string) { c.say("%s", oneLine(message)) }}))
+			opt := forward.Options{API: api, HTTP: &local, URL: target.String(), Types: f.types, Secret: secret, Profile: f.profile, Like: f.like, Timeout: f.timeout,
+				Ready: view.ready, Responded: view.responded, Notify: func(message string) { c.say("%s", oneLine(message)) }}
+			if isProfileFile(f.profile) {
+				if opt.Draft, err = readDefinition(ctx, c, f.profile); err != nil {
+					return err
+				}
+			}
+			return explainForward(forward.Run(ctx, opt))
 		}),
 	}
 	fl := cc.Flags()
 	fl.StringSliceVar(&f.types, "type", nil, "event types to forward, such as order.paid or order.* (default: all)")
+	fl.StringVar(&f.profile, "profile", "", "send with this profile: a name, or a file with a custom one")
+	fl.StringVar(&f.like, "like", "", "ID of an endpoint whose events and format to use; needs the read permission")
+	cc.MarkFlagsMutuallyExclusive("profile", "like")
 	fl.BoolVar(&f.printSecret, "print-secret", false, "print only the signing secret and exit")
 	fl.StringVar(&f.secret.text, "secret", "", "your own signing secret; visible in the process list, so prefer [SUREHOOK_SECRET]")
 	fl.StringVar(&f.secret.file, "secret-file", "", "file with your own signing secret; - for standard input")
@@ -140,6 +153,9 @@ func explainForward(err error) error {
 	if _, ok := errors.AsType[*signing.KeyError](err); ok {
 		return badSecret(err)
 	}
+	if _, ok := errors.AsType[*forward.UnsupportedError](err); ok {
+		return fail(exitUsage, "use --profile instead", "%w", err)
+	}
 	p, ok := errors.AsType[*client.Problem](err)
 	switch {
 	case !ok:
@@ -147,6 +163,8 @@ func explainForward(err error) error {
 	case p.Details.Required == surehook.PermEventsPull, p.Details.Required == surehook.PermWebhooksManage:
 		return fail(exitRefused, "forward needs the events:pull and webhooks:manage permissions; an admin can create such a key with "+
 			"surehook keys create --tenant TENANT --permission events:pull --permission webhooks:manage --permission read", "%w", err)
+	case p.Details.Required == surehook.PermRead:
+		return fail(exitRefused, "--like needs the read permission", "%w", err)
 	case p.Details.Required != "":
 		return fail(exitRefused, "use --type to select only event types that this key may receive", "%w", err)
 	case p.Code == string(surehook.LimitReached):

@@ -35,7 +35,12 @@ type Options struct {
 	Types  []string // nil selects all types
 	Secret string
 
-	Timeout time.Duration // of one request to URL; 0 selects the profile's
+	// These choose the format of the requests. By default, it is that of a new endpoint.
+	Profile string                      // a name
+	Draft   *surehook.ProfileDefinition // normalized; it wins over Profile
+	Like    string                      // the ID of an endpoint, which also selects the events
+
+	Timeout time.Duration // of one request to URL; 0 selects the endpoint's or the profile's
 
 	Ready     func(Inbox)    // called for each new inbox, once it receives events
 	Responded func(Response) // called for each event that was sent
@@ -45,7 +50,8 @@ type Options struct {
 // forwarder is the state of one Run.
 type forwarder struct {
 	Options
-	inbox  *inbox // nil until one is opened, and after it is lost
+	like   *client.Webhook // nil without Options.Like
+	inbox  *inbox          // nil until one is opened, and after it is lost
 	sender *sender
 
 	serverDown bool // the outage was reported
@@ -75,14 +81,27 @@ func (f *forwarder) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	in, err := openInbox(ctx, f.API, f.Types)
+	if f.Like != "" && f.like == nil {
+		if f.like, err = readModel(ctx, &f.Options); err != nil {
+			return err
+		}
+	}
+	in, endpoint, err := openInbox(ctx, &f.Options, f.like)
 	if err != nil {
 		return err
 	}
 	f.inbox = in
-	if f.sender, err = newSender(f.Options, in.Profile, version); err != nil {
+	local, err := localEndpoint(&f.Options, f.like, endpoint)
+	if err != nil {
 		return err
 	}
+	if f.sender, err = newSender(f.Options, local, version); err != nil {
+		return err
+	}
+	if f.like != nil && f.Timeout == 0 {
+		f.sender.timeout = time.Duration(f.like.Effective.TimeoutMS) * time.Millisecond
+	}
+	in.Profile = local.Profile
 	f.Ready(in.Inbox)
 	return nil
 }
@@ -117,15 +136,15 @@ func (f *forwarder) step(ctx context.Context) error {
 	return nil
 }
 
-// send posts an event and reports the response. If the application accepts no
-// connection, it waits for retryDelay and returns false. Any other failure counts as
+// send posts an event and reports the response. If no connection to the application
+// can be made, it waits for retryDelay and returns false. Any other failure counts as
 // sent, so that an event that crashes the application cannot block the later ones.
 func (f *forwarder) send(ctx context.Context, event client.Pulled) (sent bool, err error) {
 	response := f.sender.post(ctx, event)
 	if response.Err != nil && ctx.Err() != nil {
 		return false, ctx.Err()
 	}
-	if isDialError(response.Err) {
+	if response.unsent {
 		if !f.localDown {
 			f.Notify(fmt.Sprintf("Cannot connect to your application (%s). %s and later events wait until it is up.", response.Err, event.ID))
 		}

@@ -169,6 +169,7 @@ func (c *command) stop() {
 type request struct {
 	header http.Header
 	body   string
+	method string
 }
 
 // application records requests, and passes them to a handler if it has one.
@@ -184,7 +185,7 @@ func startApplication(t *testing.T, address string, handler http.Handler) *appli
 	check(t, err)
 	s := &httptest.Server{Listener: listener, Config: &http.Server{ReadHeaderTimeout: patience, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // a short body fails the test's comparisons
-		a.requests <- request{r.Header.Clone(), string(body)}
+		a.requests <- request{r.Header.Clone(), string(body), r.Method}
 		if handler != nil {
 			r.Body = io.NopCloser(strings.NewReader(string(body)))
 			handler.ServeHTTP(w, r)

@@ -22,7 +22,7 @@ var errInboxLost = errors.New("the inbox no longer receives events")
 // Inbox describes the pull endpoint that collects a run's events.
 type Inbox struct {
 	WebhookID string
-	Profile   string // the server's default
+	Profile   string // of the requests
 }
 
 // inbox is a pull session with one endpoint. The session has a random ID, so runs that
@@ -31,27 +31,46 @@ type inbox struct {
 	Inbox
 	api     *client.Client
 	session string
+	tenant  string // of the session; empty for the API key's scope
 	cursor  string // after the last event that was sent
 	backlog bool   // an event is known to wait
 }
 
-func openInbox(ctx context.Context, api *client.Client, types []string) (*inbox, error) {
-	in := &inbox{api: api, session: sessionPrefix + strings.ToLower(rand.Text())}
+// openInbox also returns the inbox's endpoint. like may be nil.
+func openInbox(ctx context.Context, opt *Options, like *client.Webhook) (*inbox, *client.Webhook, error) {
+	in := &inbox{api: opt.API, session: sessionPrefix + strings.ToLower(rand.Text())}
+	if like != nil {
+		in.tenant = text(like.TenantID)
+	}
 	// The first pull opens the session. With its cursor, the server reports even a loss
 	// that precedes the first event.
-	page, err := api.Pull(ctx, in.path(), client.PullInput{})
+	page, err := in.api.Pull(ctx, in.path(), client.PullInput{})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	in.cursor = page.Next
-	removeAbandoned(ctx, api)
-	endpoint, err := api.CreateWebhook(ctx, client.WebhookInput{Target: "pull", SessionID: in.session, EventTypes: types, Description: description})
+	removeAbandoned(ctx, in.api)
+	endpoint, err := in.createEndpoint(ctx, opt, like)
 	if err != nil {
 		_ = in.close(ctx) // otherwise the session expires
-		return nil, err
+		return nil, nil, err
 	}
-	in.Inbox = Inbox{WebhookID: endpoint.ID, Profile: endpoint.Profile}
-	return in, nil
+	in.WebhookID = endpoint.ID
+	return in, &endpoint, nil
+}
+
+func (in *inbox) createEndpoint(ctx context.Context, opt *Options, like *client.Webhook) (endpoint client.Webhook, err error) {
+	session := client.Session{ID: in.session}
+	if in.tenant == "" {
+		if session, err = in.api.Session(ctx, in.session); err != nil { // it has the key's scope
+			return endpoint, err
+		}
+	}
+	input, err := inboxInput(opt, like, session)
+	if err != nil {
+		return endpoint, err
+	}
+	return in.api.CreateWebhook(ctx, input)
 }
 
 // removeAbandoned deletes the endpoints of runs that were killed and whose sessions have
@@ -75,7 +94,7 @@ func isAbandoned(endpoint client.Webhook) bool {
 	return strings.HasPrefix(*endpoint.SessionID, sessionPrefix) && *endpoint.DisabledReason == surehook.ReasonSession
 }
 
-func (in *inbox) path() client.Inbox { return client.SessionInbox(in.session, "") }
+func (in *inbox) path() client.Inbox { return client.SessionInbox(in.session, in.tenant) }
 
 // next acknowledges the events up to the cursor, and returns a page of at most one event.
 // Reading no further ahead keeps the position exact and the session alive.

@@ -14,13 +14,20 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
-	"strconv"
+	"strings"
+	"sync/atomic"
 	"time"
 
+	"github.com/oklog/ulid/v2"
 	"github.com/tidwall/gjson"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/profiles"
+	"github.com/surehook/surehook/internal/core/wire"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"
 )
@@ -48,93 +55,95 @@ type Response struct {
 	Location string // the Location header
 	Body     []byte // the start of the response body
 	Err      error  // why there was no response
+
+	unsent bool // no connection could be made, so the application got nothing
 }
 
-// sender builds and posts the requests of one profile.
+// sender builds and posts the requests of one endpoint.
 type sender struct {
-	http      *http.Client
-	url       string
-	profile   profile.Profile
-	signer    *signing.Signer
-	userAgent string
-	timeout   time.Duration
+	http     *http.Client
+	url      string
+	endpoint *surehook.Endpoint
+	profile  profiles.Profile
+	builder  *wire.Builder
+	keys     *wire.Keys
+	timeout  time.Duration
 }
 
-func newSender(opt Options, profileName, serverVersion string) (*sender, error) {
-	p, ok := profile.ByName(profileName)
-	if !ok {
-		return nil, fmt.Errorf("the server's default profile %q is unknown; use the same version of surehook as the server", profileName)
-	}
-	signer, err := newSigner(p.Scheme, opt.Secret)
-	if err != nil {
-		return nil, err
-	}
-	return &sender{http: opt.HTTP, url: opt.URL, profile: p, signer: signer, userAgent: p.Agent(serverVersion), timeout: cmp.Or(opt.Timeout, p.Timeout)}, nil
-}
-
-func newSigner(scheme profile.Scheme, secret string) (*signing.Signer, error) {
-	if scheme == profile.PurpleWolfHMAC {
-		key, err := signing.RawSecret([]byte(secret))
-		if err != nil {
+func newSender(opt Options, e *surehook.Endpoint, serverVersion string) (*sender, error) {
+	s := &sender{http: opt.HTTP, url: opt.URL, endpoint: e, profile: profiles.Of(e)}
+	s.timeout = cmp.Or(opt.Timeout, s.profile.Timeout)
+	s.builder = wire.NewBuilder(e, &s.profile, s.profile.Agent(serverVersion))
+	var err error
+	if !s.profile.TextSecret() && s.profile.Name != profile.Svix.Name { // only Svix allows other lengths
+		if _, err = signing.ParseSecret(opt.Secret); err != nil {
 			return nil, err
 		}
-		return signing.NewPurpleWolf(key)
 	}
-	key, err := signing.ParseSecret(secret)
-	if err != nil {
+	if s.profile.SendsSecret() && !accept.ValidHeaderValue(opt.Secret) {
+		return nil, errors.New("the profile sends the secret in a header, so it cannot have control characters or surrounding whitespace")
+	}
+	if s.keys, err = wire.ParseKeys(&s.profile, opt.Secret); err != nil {
 		return nil, err
 	}
-	return signing.NewSigner(key)
+	s.keys.Secondary = e.Credentials.SecondarySignature
+	return s, nil
 }
 
-// header returns the headers that the server would send with the event, in the same spelling.
-func (s *sender) header(event client.Pulled, now time.Time) http.Header {
-	header := http.Header{"Content-Type": {"application/json"}, "User-Agent": {s.userAgent}, "Accept": {"*/*"}}
-	for name, value := range event.Headers {
-		header[name] = []string{value}
+// withoutUser returns a URL as a receiver knows it.
+func withoutUser(rawURL string) string {
+	u, err := url.Parse(rawURL)
+	if err != nil {
+		return rawURL
 	}
-	set := func(name, value string) {
-		if name != "" && value != "" {
-			header[name] = []string{value}
+	u.User = nil
+	u.Fragment = ""
+	return u.String()
+}
+
+// build returns the headers that the server would send with the event, in the same spelling, and the body.
+func (s *sender) build(event client.Pulled, now time.Time) (http.Header, []byte) {
+	body := []byte(event.Body)
+	if event.BodyIsText {
+		body = []byte(gjson.ParseBytes(body).Str)
+	}
+	r := wire.Request{ID: event.ID, Type: event.Type, Tenant: cmp.Or(event.TenantID, s.endpoint.Tenant), OccurredAt: event.OccurredAt, Sequence: event.Sequence,
+		Number: event.Attempt, Time: now, Body: wire.StampBody(&s.profile, body, now), ContentType: event.ContentType, EventHeaders: event.Headers}
+	if s.profile.PerAttempt {
+		r.AttemptID = gjson.GetBytes(event.Body, "delivery_id").Str
+	} else {
+		r.AttemptID = wire.AttemptUUID(ulid.Make().String())
+	}
+	fields, _ := s.builder.Build(&r, s.keys)
+	// Package http knows this header only in this spelling, and adds its own if the key is absent.
+	const userAgent = "User-Agent"
+	header := http.Header{userAgent: nil}
+	for _, field := range fields {
+		if strings.EqualFold(field.Name, userAgent) {
+			field.Name = userAgent
 		}
+		header[field.Name] = []string{field.Value}
 	}
-	p := &s.profile
-	timestamp := strconv.FormatInt(now.Unix(), 10)
-	signature := s.signer.Sign(event.ID, now.Unix(), event.Body)
-	set(p.IDHeader, event.ID)
-	set(p.TimestampHeader, timestamp)
-	set(p.SignatureHeader, signature)
-	set(p.AttemptHeader, strconv.Itoa(event.Attempt))
-	set(p.TypeHeader, event.Type)
-	set(p.TimeHeader, event.OccurredAt)
-	set(p.TenantHeader, event.TenantID)
-	set(p.SubscriptionHeader, event.WebhookID)
-	set(p.SchemaHeader, string(p.Envelope))
-	if event.Sequence > 0 {
-		set(p.SequenceHeader, strconv.FormatInt(event.Sequence, 10))
-	}
-	if p.DeliveryHeader != "" {
-		set(p.DeliveryHeader, gjson.GetBytes(event.Body, "delivery_id").Str)
-	}
-	if p.SvixHeaders {
-		set("svix-id", event.ID)
-		set("svix-timestamp", timestamp)
-		set("svix-signature", signature)
-	}
-	return header
+	return header, r.Body
 }
 
 // post signs an event now and sends it once.
 func (s *sender) post(ctx context.Context, event client.Pulled) Response {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
+	var connecting atomic.Bool // which includes the TLS handshake
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GetConn: func(string) { connecting.Store(true) },
+		GotConn: func(httptrace.GotConnInfo) { connecting.Store(false) },
+	})
 	response := Response{Event: event, Time: time.Now()}
 	err := s.exchange(ctx, &response)
 	response.Duration = time.Since(response.Time)
+	response.unsent = err != nil && (connecting.Load() || isTLSAlert(err))
 	if wrapped, ok := errors.AsType[*url.Error](err); ok {
 		err = wrapped.Err // the URL can contain credentials
 	}
-	if errors.Is(err, context.DeadlineExceeded) {
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		err = fmt.Errorf("no response within %s", s.timeout)
 	}
 	response.Err = err
@@ -142,11 +151,12 @@ func (s *sender) post(ctx context.Context, event client.Pulled) Response {
 }
 
 func (s *sender) exchange(ctx context.Context, response *Response) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.url, bytes.NewReader(response.Event.Body))
+	header, body := s.build(response.Event, response.Time)
+	req, err := http.NewRequestWithContext(ctx, cmp.Or(s.endpoint.Method, http.MethodPost), s.url, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
-	req.Header = s.header(response.Event, response.Time)
+	req.Header = header
 	res, err := s.http.Do(req)
 	if err != nil {
 		return err
@@ -174,8 +184,9 @@ func startOfBody(res *http.Response) []byte {
 	return start
 }
 
-// isDialError reports whether a request failed before any of it was sent.
-func isDialError(err error) bool {
+// isTLSAlert reports whether the application refused the handshake. With TLS 1.3, a client
+// learns that only after it has begun to send.
+func isTLSAlert(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
-	return ok && op.Op == "dial"
+	return ok && op.Op == "remote error"
 }
