@@ -12,7 +12,7 @@ import (
 
 // importer validates and stores one batch of endpoints that come from another sender. Like
 // Declare, it trusts their URLs: it resolves no names, and a new URL needs no test. Only the
-// server uses it, through storage.ImporterOf.
+// server uses it, through package engineparts.
 type importer struct {
 	editor editor
 	store  storage.EndpointBatches // nil for a custom store

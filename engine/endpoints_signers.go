@@ -13,7 +13,7 @@ import (
 // draftProfile names a profile that is not stored. No stored profile can have this name.
 const draftProfile = "(draft)"
 
-// signers implements storage.Signers.
+// signers implements engineparts.Signers.
 type signers struct {
 	reload        func(context.Context) error
 	index         *fanout.Index

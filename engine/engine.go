@@ -21,8 +21,8 @@ import (
 	"github.com/surehook/surehook/engine/internal/retention"
 	"github.com/surehook/surehook/internal/core/background"
 	"github.com/surehook/surehook/internal/core/clock"
-	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/expr"
 	"github.com/surehook/surehook/internal/core/seal"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -34,19 +34,15 @@ type capabilityHolder = storage.Holder
 // statusHolder lets Engine embed background.Holder without exporting a field.
 type statusHolder = background.Holder
 
-// keyHolder lets Engine embed credential.Holder without exporting a field.
-type keyHolder = credential.Holder
-
-// importHolder lets Engine embed storage.ImporterHolder without exporting a field.
-type importHolder = storage.ImporterHolder[func() *importer]
+// partsHolder lets Engine embed engineparts.Holder without exporting a field.
+type partsHolder = engineparts.Holder[*importer]
 
 // Engine accepts events and delivers them. Create one with New. Its methods are safe for
 // concurrent use, and the package comment groups them by task.
 type Engine struct {
 	capabilityHolder
 	statusHolder
-	keyHolder
-	importHolder
+	partsHolder
 
 	// The resources from which the parts are built. No part receives the Engine.
 	opt         Options

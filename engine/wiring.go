@@ -20,9 +20,9 @@ import (
 	"github.com/surehook/surehook/engine/internal/retention"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/clock"
-	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/endpointstate"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/expr"
 	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/core/seal"
@@ -78,10 +78,8 @@ func (e *Engine) wire() error {
 	if err := e.profiles.checkConfigured(); err != nil {
 		return err
 	}
-	e.caps.ResolveProfile = e.profiles.Resolve
 	e.wireEndpoints()
-	e.caps.ExampleRequest = e.tester.exampleLike
-	e.caps.RequestRecipe = e.tester.recipe
+	e.wireServerParts()
 	e.wireSentinels()
 	e.eraser = &eraser{store: e.store, deletion: e.caps.Deletion, sources: e.caps.Sources, otherTenants: e.caps.OtherTenants,
 		lanes: e.disp, gate: e.gate, audit: e.audit, wakeOutbox: e.jobs.wakeOutbox}
@@ -94,7 +92,6 @@ func (e *Engine) wire() error {
 
 func (e *Engine) wireResources() {
 	e.capabilityHolder = storage.Hold(e.caps)
-	e.keyHolder = credential.Hold(e.keys)
 	if e.caps.Credentials != nil {
 		e.caps.Credentials.SetDefaultKeys(e.keys) // endpoints can be managed before Start
 	}
@@ -173,11 +170,15 @@ func (e *Engine) wireEndpoints() {
 	e.editor = &editor{store: e.store, writer: writer, secrets: secrets, credentials: e.credentials, destinations: e.destinations,
 		client: e.client, expressions: e.expressions, profiles: e.profiles.Resolver, maxWebhooks: e.opt.MaxWebhooks,
 		audit: e.audit, now: e.now, newID: e.ids.newID, sessionInbox: e.sessions.liveInbox}
-	e.importHolder = storage.HoldImporter(importers(e.editor, e.caps.EndpointBatches))
-	e.caps.Signers = &signers{reload: e.config.Reload, index: e.index, secrets: secrets, sender: e.disp.Sender(), maxEventBytes: e.opt.MaxEventBytes}
 	e.rotator = &rotator{store: e.store, applications: e.caps.RequireApplications, writer: writer, secrets: secrets, audit: e.audit, now: e.now}
 	e.tester = &tester{store: e.store, types: e.caps.Types, index: e.index, writer: writer, rules: e.appender.Rules, appender: e.appender,
 		lanes: e.disp, sender: e.disp.Sender(), profiles: e.profiles, expressions: e.expressions, gate: e.gate, ids: e.ids, audit: e.audit, now: e.now}
+}
+
+func (e *Engine) wireServerParts() {
+	signers := &signers{reload: e.config.Reload, index: e.index, secrets: e.editor.secrets, sender: e.disp.Sender(), maxEventBytes: e.opt.MaxEventBytes}
+	common := engineparts.Common{ResolveProfile: e.profiles.Resolve, ExampleRequest: e.tester.exampleLike, RequestRecipe: e.tester.recipe, Signers: signers, Keys: e.keys}
+	e.partsHolder = engineparts.Hold(&engineparts.Parts[*importer]{Common: common, NewImporter: importers(e.editor, e.caps.EndpointBatches)})
 }
 
 func (e *Engine) wireSentinels() {

@@ -102,7 +102,7 @@ func (s *Service) GetAttempt(ctx context.Context, c *Principal, in GetAttemptReq
 	}
 	request := viewRequest(sent, withheld)
 	if request != nil {
-		request.Recipe = s.caps.RequestRecipe(ctx, a, ev, sent)
+		request.Recipe = s.parts.RequestRecipe(ctx, a, ev, sent)
 	}
 	if sent != nil && sent.BatchSize > 1 {
 		withheld = cmp.Or(withheld, "batch")

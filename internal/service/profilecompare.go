@@ -10,9 +10,9 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/core/recorded"
-	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -148,7 +148,7 @@ func (p *Profiles) chosenEndpoints(ctx context.Context, c *Principal, in *Compar
 
 // comparer is the state of one Profiles.Compare.
 type comparer struct {
-	signers     storage.Signers
+	signers     engineparts.Signers
 	options     recorded.Options
 	draft       *surehook.ProfileDefinition // nil without one
 	formats     map[*surehook.ProfileDefinition]*recorded.Format
@@ -156,7 +156,7 @@ type comparer struct {
 }
 
 func (p *Profiles) newComparer(ctx context.Context, in *ComparisonInput) (*comparer, error) {
-	signers := p.s.caps.Signers
+	signers := p.s.parts.Signers
 	c := &comparer{signers: signers, formats: map[*surehook.ProfileDefinition]*recorded.Format{},
 		options: recorded.Options{EventHeaders: in.EventHeaders, IgnoreHeaders: in.IgnoreHeaders, MaxEventBytes: signers.MaxEventBytes()}}
 	if in.Profile != nil {

@@ -51,5 +51,5 @@ func (p *Profiles) RecentDefault(ctx context.Context) (profiles.Profile, error) 
 // takes the profile, the envelope and the method from like. It needs no permission, and does
 // not use the store.
 func (p *Profiles) ExampleRequest(like *surehook.Endpoint, eventType string, data []byte) (*surehook.SentRequest, string, error) {
-	return p.s.caps.ExampleRequest(like, eventType, data)
+	return p.s.parts.ExampleRequest(like, eventType, data)
 }

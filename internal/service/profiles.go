@@ -103,7 +103,7 @@ func (p *Profiles) Delete(ctx context.Context, c *Principal, in ByProfile) error
 // Default returns the profile of new endpoints that name none. It needs no permission,
 // because the catalog and the portal explain that profile to everyone.
 func (p *Profiles) Default(ctx context.Context) (profiles.Profile, error) {
-	return p.s.caps.ResolveProfile(ctx, "")
+	return p.s.parts.ResolveProfile(ctx, "")
 }
 
 func (p *Profiles) view(ctx context.Context, stored *surehook.CustomProfile) (*ProfileView, error) {
@@ -148,7 +148,7 @@ func (p *Profiles) permitChange(ctx context.Context, c *Principal, ep *surehook.
 
 // refuse reports a profile that does not exist as a mistake, and any other as forbidden.
 func (p *Profiles) refuse(ctx context.Context, name string) error {
-	if _, err := p.s.caps.ResolveProfile(ctx, name); err != nil {
+	if _, err := p.s.parts.ResolveProfile(ctx, name); err != nil {
 		return err
 	}
 	return &PermissionError{Scope: "platform"}

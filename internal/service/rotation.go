@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/credential"
 )
 
 const oldSecondaryWarning = "the secondary signature still uses the old signing secret, which stays valid for it until you set secondary_signature.secret"
@@ -26,7 +25,7 @@ func rotateSecret(ctx context.Context, s *Service, c *Principal, id, given strin
 		Secret:                 secret,
 		PreviousSecretUntil:    Timestamp(after.Secrets.PreviousUntil),
 		PreviousExpiresAt:      Timestamp(cmp.Or(after.Secrets.PreviousUntil, after.UpdatedAt)),
-		SecondaryUsesOldSecret: credential.SecondaryKeepsOldSecret(s.e, before, after),
+		SecondaryUsesOldSecret: s.parts.SecondaryKeepsOldSecret(before, after),
 	}
 	if out.SecondaryUsesOldSecret {
 		out.Warning = oldSecondaryWarning

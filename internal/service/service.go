@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/service/catalog"
@@ -56,6 +57,7 @@ type Service struct {
 	e         *engine.Engine
 	store     surehook.Store
 	caps      *storage.Capabilities
+	parts     *engineparts.Common
 	log       *slog.Logger
 	now       func() time.Time
 	keys      *keyCache
@@ -87,6 +89,7 @@ func New(opt Options) *Service {
 	}
 	s := &Service{e: opt.Engine, store: opt.Engine.Store(), caps: storage.Of(opt.Engine), log: opt.Logger, now: opt.Now, opt: opt}
 	s.closing, s.close = context.WithCancel(context.Background())
+	s.parts = &engineparts.Of(opt.Engine).Common
 	s.Profiles = &Profiles{s: s}
 	s.keys = newKeyCache(s.store, s.now, s.log)
 	s.types = catalog.New(catalog.Options{Store: s.store, Types: s.caps.Types, Payloads: s.caps.Payloads,

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/endpointsettings"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -104,7 +105,7 @@ func (im *WebhookImporter) ImportWebhooks(ctx context.Context, c *Principal, in 
 		return nil, err
 	}
 	defer unlock()
-	batch := importBatch{s: im.s, engine: storage.ImporterOf(im.s.e)()}
+	batch := importBatch{s: im.s, engine: engineparts.Of(im.s.e).NewImporter()}
 	rows, err := batch.plan(ctx, withCachedTenants(c), &in)
 	if err != nil {
 		return nil, err

@@ -9,8 +9,6 @@ import (
 	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/messagelog"
-	"github.com/surehook/surehook/internal/core/profiles"
-	"github.com/surehook/surehook/internal/core/wire"
 )
 
 // Capabilities is what a store offers beyond surehook.Store. A built-in store has the
@@ -40,13 +38,6 @@ type Capabilities struct {
 	EndpointBatches EndpointBatches
 	// EventTenants returns some of the tenants that have an event with an ID.
 	EventTenants func(ctx context.Context, id string, limit int) ([]string, error)
-	// ResolveProfile is set by the engine, for every store, because its options choose the default.
-	ResolveProfile func(ctx context.Context, name string) (profiles.Profile, error)
-	// ExampleRequest and RequestRecipe are set by the engine too, which builds the requests.
-	ExampleRequest func(like *surehook.Endpoint, eventType string, data []byte) (sent *surehook.SentRequest, secret string, err error)
-	RequestRecipe  func(ctx context.Context, a *surehook.Attempt, ev *surehook.Event, sent *surehook.SentRequest) *wire.Recipe
-	// Signers is set by the engine too, because it has the keys.
-	Signers Signers
 	// ExtraAttempts reports whether Record honors surehook.Outcome.Extra.
 	ExtraAttempts bool
 

@@ -44,15 +44,3 @@ type EndpointUpdate struct {
 	Result *surehook.Endpoint // the endpoint after the change
 	Err    error              // why the change was refused
 }
-
-// ImporterHolder is like Holder, for the part of the engine that imports endpoints. It is
-// generic because that part's methods take the engine's types.
-type ImporterHolder[T any] struct{ part T }
-
-// HoldImporter returns an ImporterHolder of part.
-func HoldImporter[T any](part T) ImporterHolder[T] { return ImporterHolder[T]{part} }
-
-func (h *ImporterHolder[T]) heldImporter() T { return h.part }
-
-// ImporterOf returns the part of an engine that imports endpoints.
-func ImporterOf[T any](engine interface{ heldImporter() T }) T { return engine.heldImporter() }

@@ -166,13 +166,13 @@ func insertEndpoints(tx Tx, created []*surehook.Endpoint) error {
 // putEndpoints is putEndpoint for new or locked endpoints without sentinels, whose uids are claimed.
 func putEndpoints(tx Tx, list []*surehook.Endpoint) error {
 	var rows, secrets []columns
-	held := map[*surehook.ProfileDefinition]bool{}
+	held := map[string]bool{}
 	for _, e := range list {
-		if !held[e.ProfileDefinition] {
+		if !held[e.Profile] {
 			if err := holdProfile(tx, e); err != nil {
 				return err
 			}
-			held[e.ProfileDefinition] = true
+			held[e.Profile] = true
 		}
 		e, err := tx.Seal(e)
 		if err != nil {

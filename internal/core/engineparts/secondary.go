@@ -1,4 +1,4 @@
-package credential
+package engineparts
 
 import (
 	"crypto/hmac"
@@ -6,31 +6,23 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/seal"
 	"github.com/surehook/surehook/signing"
 )
 
-// Holder lets the engine offer SecondaryKeepsOldSecret without exporting a method or its keys.
-type Holder struct{ keys Opener }
-
-// Hold returns a Holder for the engine to embed.
-func Hold(keys Opener) Holder { return Holder{keys} }
-
-func (h *Holder) opener() Opener { return h.keys }
-
 // SecondaryKeepsOldSecret reports whether a rotation left an endpoint's secondary signature
 // with one of its earlier signing secrets. A secret that cannot be decrypted matches nothing.
-func SecondaryKeepsOldSecret(engine interface{ opener() Opener }, before, after *surehook.Endpoint) bool {
+func (c *Common) SecondaryKeepsOldSecret(before, after *surehook.Endpoint) bool {
 	if after.Credentials.SecondarySignature == nil {
 		return false
 	}
-	keys := engine.opener()
-	text, err := keys.Open(table, SignatureSecret, after.ID, after.Credentials.SecondarySignature.Secret)
+	text, err := c.Keys.Open(seal.SecretTable, credential.SignatureSecret, after.ID, after.Credentials.SecondarySignature.Secret)
 	if err != nil {
 		return false
 	}
 	matches := func(column, sealed string) bool {
-		key, err := keys.Open(seal.SecretTable, column, after.ID, sealed)
+		key, err := c.Keys.Open(seal.SecretTable, column, after.ID, sealed)
 		return err == nil && spellsKey(text, key)
 	}
 	switch {

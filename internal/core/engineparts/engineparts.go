@@ -1,0 +1,56 @@
+// Package engineparts gives the server the parts of an engine that only it needs. Exported
+// methods of Engine would be permanent.
+package engineparts
+
+import (
+	"context"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/profiles"
+	"github.com/surehook/surehook/internal/core/wire"
+)
+
+// Parts are set for every engine, whatever its store. Importer is a parameter because its
+// methods take the engine's types.
+type Parts[Importer any] struct {
+	Common
+	NewImporter func() Importer // starts one batch of an import
+}
+
+// Common has the parts that need no type of the engine.
+type Common struct {
+	// ResolveProfile is profiles.Resolver.Resolve with the engine's default.
+	ResolveProfile func(ctx context.Context, name string) (profiles.Profile, error)
+	// ExampleRequest is Engine.ExampleRequest with the profile, envelope and method of an endpoint.
+	ExampleRequest func(like *surehook.Endpoint, eventType string, data []byte) (sent *surehook.SentRequest, secret string, err error)
+	// RequestRecipe returns what it takes to repeat a request, or nil if its format is unknown.
+	RequestRecipe func(ctx context.Context, a *surehook.Attempt, ev *surehook.Event, sent *surehook.SentRequest) *wire.Recipe
+
+	Signers Signers
+	Keys    credential.Opener
+}
+
+// Signers rebuilds requests with the endpoints' secrets. It changes nothing.
+type Signers interface {
+	// Endpoints returns all endpoints by key, from memory. They must not be changed.
+	Endpoints(ctx context.Context) (map[int64]*surehook.Endpoint, error)
+	// Signer decrypts an endpoint's secrets. With a normalized draft, it returns the
+	// endpoint as it would be after a move to that profile, or why it cannot move.
+	Signer(e *surehook.Endpoint, draft *surehook.ProfileDefinition) (*wire.Signer, error)
+	// MaxEventBytes returns the limit of an event's data.
+	MaxEventBytes() int
+}
+
+// Holder is embedded in the engine. Its only method is unexported, so only Of can call it.
+type Holder[Importer any] struct{ parts *Parts[Importer] }
+
+// Hold returns a Holder of p.
+func Hold[Importer any](p *Parts[Importer]) Holder[Importer] { return Holder[Importer]{p} }
+
+func (h *Holder[Importer]) heldParts() *Parts[Importer] { return h.parts }
+
+// Of returns an engine's parts.
+func Of[Importer any](engine interface{ heldParts() *Parts[Importer] }) *Parts[Importer] {
+	return engine.heldParts()
+}
