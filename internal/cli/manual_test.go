@@ -145,6 +145,11 @@ func TestManualExamples(t *testing.T) {
 	newTutorial(t).follow("docs/getting-started.md", "docs/publishing.md", "docs/retries.md", "docs/retention.md", "docs/concepts.md", "docs/catalog.md")
 }
 
+func TestMigrationGuide(t *testing.T) {
+	testkit.Program(t, "openssl")
+	newTutorial(t).follow("docs/migrating.md")
+}
+
 func TestWalkthroughs(t *testing.T) {
 	for name, section := range map[string]string{
 		"sentinels": "docs/sentinels.md#try-it",
