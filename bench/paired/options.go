@@ -35,6 +35,7 @@ type Options struct {
 	Rates    []int // events per second for each build, or nearSaturation
 	Pairs    int
 	Duration time.Duration // of each pair's measurement
+	Profile  string        // a JSON file with a custom profile for the working tree
 	JSON     bool
 }
 
@@ -57,6 +58,7 @@ func ParseFlags(args []string, help io.Writer) (Options, error) {
 	rates := fs.String("rate", "150,1000,"+saturationName, "events per second for each build, separated by commas")
 	fs.IntVar(&o.Pairs, "pairs", defaultPairs, "pairs for each store and rate; an even number cancels the effect of their order")
 	fs.DurationVar(&o.Duration, "duration", defaultDuration, "how long each pair is measured")
+	fs.StringVar(&o.Profile, "profile", "", "JSON `file` with a custom profile for the working tree; the commit keeps standard")
 	fs.BoolVar(&o.JSON, "json", false, "print one JSON object, with the figures of every pair")
 	err := fs.Parse(args)
 	if errors.Is(err, flag.ErrHelp) {

@@ -23,7 +23,10 @@ type timing struct {
 }
 
 // build is a binary and its name in messages.
-type build struct{ name, binary string }
+type build struct {
+	name, binary string
+	profile      []byte // see traffic.DeploymentConfig
+}
 
 // pair is one simultaneous measurement of two builds. The first build receives
 // each event first.
@@ -47,7 +50,7 @@ func (p *pair) run(ctx context.Context) (samples [2]Sample, err error) {
 		if p.builds[i].name == floorName {
 			store = "" // an idle database server would count toward its cost
 		}
-		return s.start(ctx, store, traffic.DeploymentConfig{Binary: p.builds[i].binary, StallTimeout: p.timing.stall})
+		return s.start(ctx, store, traffic.DeploymentConfig{Binary: p.builds[i].binary, Profile: p.builds[i].profile, StallTimeout: p.timing.stall})
 	})
 	if err != nil {
 		return samples, err

@@ -63,10 +63,16 @@ func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err
 		timing:   timing{connect: connect, warmUp: warmUp, duration: o.Duration, settle: settle, stall: stallTimeout},
 		progress: progress,
 	}
+	if o.Profile != "" {
+		if r.tree.profile, err = os.ReadFile(o.Profile); err != nil {
+			return report, err
+		}
+	}
 	report = Report{Commit: hash, GoVersion: b.goVersion, Cores: runtime.NumCPU(), Seconds: o.Duration.Seconds()}
 	if report.Identical, err = r.installBuilds(ctx, b, hash); err != nil {
 		return report, err
 	}
+	report.Identical = report.Identical && o.Profile == "" // otherwise the ratios are more than noise
 	for _, store := range o.Stores {
 		for _, rate := range o.Rates {
 			c, err := r.compare(ctx, store, rate)

@@ -3,11 +3,14 @@ package traffic
 import (
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/surehook/surehook/client"
 )
 
 const (
@@ -20,6 +23,7 @@ type DeploymentConfig struct {
 	Binary   string
 	Dir      string // an empty directory for the store and the log; the caller removes it
 	Database string // a PostgreSQL connection string; empty selects SQLite
+	Profile  []byte // the endpoint's custom profile as JSON; empty selects standard
 	// StallTimeout is how long Publish waits for the next delivery before it
 	// counts the remaining events as missing.
 	StallTimeout time.Duration
@@ -59,6 +63,9 @@ func Deploy(ctx context.Context, config DeploymentConfig) (*Deployment, error) {
 	}
 	d := &Deployment{config: config, rig: r}
 	err = d.run(ctx, func(ctx context.Context) {
+		if len(config.Profile) > 0 {
+			r.setDefaultProfile(ctx, config.Profile)
+		}
 		r.subscribe(ctx, deploymentTenant, r.listen(respondAfter(0)))
 	})
 	if err != nil {
@@ -66,6 +73,21 @@ func Deploy(ctx context.Context, config DeploymentConfig) (*Deployment, error) {
 		return nil, err
 	}
 	return d, nil
+}
+
+// setDefaultProfile gives new endpoints a custom profile.
+func (r *rig) setDefaultProfile(ctx context.Context, definition []byte) {
+	in := client.ProfileInput{Default: new(true)}
+	c, err := client.New("http://"+r.nodes[0].addr, r.adminKey)
+	if err == nil {
+		err = json.Unmarshal(definition, &in.ProfileDefinition)
+	}
+	if err == nil {
+		_, err = c.Profiles().Put(ctx, "custom", in)
+	}
+	if err != nil {
+		r.fail(fmt.Errorf("store the profile: %w", err))
+	}
 }
 
 // PID returns the server's process ID.
