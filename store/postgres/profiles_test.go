@@ -1,6 +1,8 @@
 package postgres
 
 import (
+	"encoding/json"
+	"slices"
 	"testing"
 
 	"github.com/surehook/surehook"
@@ -28,5 +30,20 @@ func TestACustomProfileIsRefusedWhileAnOlderNodeRuns(t *testing.T) {
 	}
 	if format != endpointsettings.FormatCustomProfiles {
 		t.Errorf("the format in use is %d, so an older node could still register", format)
+	}
+
+	e := &surehook.Endpoint{ID: "whk_1", Profile: "acme", SuccessStatuses: []int{409}}
+	if err := o.s.CreateEndpoint(t.Context(), e, 0, nil); err != nil {
+		t.Fatal(err)
+	}
+	var column []byte
+	if err := o.admin.QueryRow(t.Context(), `SELECT success_statuses FROM surehook.endpoints WHERE id = 'whk_1'`).Scan(&column); err != nil {
+		t.Fatal(err)
+	}
+	if json.Unmarshal(column, new([]int)) == nil {
+		t.Error("an older node without a lease can read the endpoint, and would test it in the standard format")
+	}
+	if stored, err := o.s.Endpoint(t.Context(), e.ID); err != nil || !slices.Equal(stored.SuccessStatuses, e.SuccessStatuses) {
+		t.Errorf("read %+v, %v", stored, err)
 	}
 }

@@ -1,7 +1,10 @@
 package admin
 
 import (
+	"strings"
+
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -30,7 +33,7 @@ func endpointColumns(e *surehook.Endpoint) columns {
 		{"earlier_filters", asJSON(&e.EarlierFilters)},
 		{"transform_expr", &e.Transform},
 		{"request_transform_expr", &e.RequestTransform},
-		{"success_statuses", asJSON(&e.SuccessStatuses)},
+		{"success_statuses", encodedStatuses(e)},
 		{"method", &e.Method},
 		{"batch_max_events", &e.Batch.MaxEvents},
 		{"batch_max_wait_ns", (*int64)(&e.Batch.MaxWait)},
@@ -71,6 +74,25 @@ func encodedLimits(e *surehook.Endpoint) Encoded {
 	return Encoded{
 		Encode: func() (string, error) { return row.EndpointLimits(e) },
 		Decode: func(text string) error { return row.ParseEndpointLimits(text, e) },
+	}
+}
+
+// customProfileMarker precedes the success statuses of an endpoint with a custom profile, so that
+// 1.0.0 cannot read the row. The data format keeps that release from registering, but a node that
+// had only lost its lease still serves the API, and would send a test in the standard format.
+const customProfileMarker = "custom profile;"
+
+func encodedStatuses(e *surehook.Endpoint) Encoded {
+	plain := asJSON(&e.SuccessStatuses)
+	return Encoded{
+		Encode: func() (string, error) {
+			text, err := plain.Encode()
+			if profiles.IsCustom(e.Profile) {
+				text = customProfileMarker + text
+			}
+			return text, err
+		},
+		Decode: func(text string) error { return plain.Decode(strings.TrimPrefix(text, customProfileMarker)) },
 	}
 }
 
