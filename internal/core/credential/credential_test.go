@@ -69,6 +69,16 @@ func TestRedactRemovesEchoedCredentials(t *testing.T) {
 	}
 }
 
+func TestRedactFindsACredentialThatIsNotASCII(t *testing.T) {
+	redactor := credential.NewRedactor("", nil, `"clé"-😀-123`)
+	for _, echo := range []string{`\"cl\u00e9\"-\ud83d\ude00-123`, `\"cl\u00E9\"-\uD83D\uDE00-123`,
+		`\"cl\u00c3\u00a9\"-\u00f0\u009f\u0098\u0080-123`, "\"clÃ©\"-ð\u009f\u0098\u0080-123"} {
+		if got := redactor.Redact("<" + echo + ">"); got != "<[hidden]>" {
+			t.Errorf("got %q", got)
+		}
+	}
+}
+
 func keyring(t testing.TB) *seal.Keyring {
 	keys, err := seal.NewKeyring(cryptorand.Reader, bytes.Repeat([]byte{1}, 32))
 	if err != nil {

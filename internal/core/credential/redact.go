@@ -1,11 +1,14 @@
 package credential
 
 import (
+	"fmt"
 	"html"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
+	"unicode/utf16"
 )
 
 // minRedactedLength keeps values such as "1" or "true" from garbling a response.
@@ -80,7 +83,39 @@ func escapedForms(value string) []string {
 	quoted = quoted[1 : len(quoted)-1]
 	forms := []string{url.QueryEscape(value), html.EscapeString(value), quoted, strings.ReplaceAll(quoted, "/", `\/`),
 		strings.ReplaceAll(quoted, "=", `\u003d`), strings.ReplaceAll(quoted, "+", `\u002B`)}
+	if strings.ContainsFunc(value, func(r rune) bool { return r > unicode.MaxASCII }) {
+		forms = append(forms, nonASCIIForms(value)...)
+	}
 	return slices.DeleteFunc(forms, func(form string) bool { return form == value })
+}
+
+// nonASCIIForms covers two habits of receivers: reading a header's bytes as Latin-1, and
+// writing JSON with only ASCII.
+func nonASCIIForms(value string) []string {
+	latin1 := make([]rune, len(value))
+	for i := range len(value) {
+		latin1[i] = rune(value[i])
+	}
+	forms := []string{string(latin1)}
+	for _, text := range [][]rune{[]rune(value), latin1} {
+		forms = append(forms, asciiJSON(text, `\u%04x`), asciiJSON(text, `\u%04X`))
+	}
+	return forms
+}
+
+func asciiJSON(text []rune, escape string) string {
+	var b strings.Builder
+	for _, unit := range utf16.Encode(text) {
+		switch {
+		case unit > unicode.MaxASCII:
+			fmt.Fprintf(&b, escape, unit)
+		case unit == '"' || unit == '\\':
+			b.WriteString(`\` + string(rune(unit)))
+		default:
+			b.WriteRune(rune(unit))
+		}
+	}
+	return b.String()
 }
 
 // pairValues returns the values of a list of name=value pairs.
