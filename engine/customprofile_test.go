@@ -297,6 +297,8 @@ func TestAMissingProfileHoldsDeliveries(t *testing.T) {
 		x.publish("e", `{}`)
 		_, err = x.engine.TestWebhook(x.Context(), x.endpoint.ID, engine.Actor{})
 		x.refused(err, surehook.Conflict, "does not exist")
+		_, err = x.engine.Preview(x.Context(), x.engine.Endpoint(x.endpoint.Key), &surehook.Event{Type: "a", Data: []byte(`{}`)})
+		x.refused(err, surehook.Conflict, "does not exist")
 		if reason := x.engine.EndpointWaitingReason(x.engine.Endpoint(x.endpoint.Key)); reason != "held" {
 			x.Errorf("the deliveries wait as %q", reason)
 		}

@@ -52,7 +52,7 @@ func (ts *tester) SendTest(ctx context.Context, id string, test TestEvent, by Ac
 		return nil, err
 	}
 	if profiles.Missing(ep) {
-		return nil, surehook.Errorf(surehook.Conflict, "the endpoint's profile %s does not exist; create it again", ep.Profile)
+		return nil, errMissingProfile(ep)
 	}
 	ownData := test.Data != nil
 	if test.Data == nil {
@@ -98,6 +98,10 @@ func (ts *tester) SendTest(ctx context.Context, id string, test TestEvent, by Ac
 		return nil
 	}, ts.audit(by, "webhook.enable", id, ep.Tenant, `{"by":"test"}`))
 	return a, err
+}
+
+func errMissingProfile(ep *surehook.Endpoint) error {
+	return surehook.Errorf(surehook.Conflict, "the endpoint's profile %s does not exist; create it again", ep.Profile)
 }
 
 // testInbox stores a test event in an inbox, and records that as a successful attempt.
@@ -175,6 +179,9 @@ func (ts *tester) checkTest(ep *surehook.Endpoint, test *TestEvent) error {
 func (ts *tester) Preview(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (Preview, error) {
 	if ev.Erased {
 		return Preview{}, surehook.Invalid("event_id", "is event_unavailable: its data was erased")
+	}
+	if profiles.Missing(ep) {
+		return Preview{}, errMissingProfile(ep)
 	}
 	if ev.Key == 0 {
 		example := *ev

@@ -34,7 +34,7 @@ func (pm *profileManager) checkConfigured() error {
 	}
 	_, err := pm.resolveNow(pm.Configured)
 	if surehook.CodeOf(err) == surehook.InvalidRequest {
-		return fmt.Errorf("DefaultProfile must be one of %v or a stored custom profile, but is %.64q", profile.Names(), pm.Configured)
+		return fmt.Errorf("DefaultProfile must be one of %v or a stored custom profile, but is %.64q; store it before you set --default-profile", profile.Names(), pm.Configured)
 	}
 	return err
 }

@@ -130,6 +130,7 @@ func (c *cmd) forwardSecret(own secretFlags) (secret string, derived bool, err e
 	if own == (secretFlags{}) && c.env.getenv("SUREHOOK_SECRET") == "" {
 		return forward.Secret(c.env.getenv("SUREHOOK_KEY")), true, nil
 	}
+	own.wholeText = true
 	list, err := own.read(c)
 	if err != nil {
 		return "", false, err

@@ -152,6 +152,7 @@ func (l *listener) start(ctx context.Context, fl *listenFlags) error {
 		l.scheme = fl.profile.profile
 	}
 	if fl.secret.text != "" || fl.secret.file != "" || l.c.env.getenv("SUREHOOK_SECRET") != "" {
+		fl.secret.wholeText = format != nil
 		list, err := fl.secret.read(l.c)
 		if err != nil {
 			return err

@@ -11,11 +11,12 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/applyfile"
+	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/core/yamlfile"
 )
 
 func profilesCmd(c *cmd) *cobra.Command {
-	profiles := &cobra.Command{Use: "profiles", Short: "Manage custom profiles, which send in another sender's format", RunE: group}
+	cc := &cobra.Command{Use: "profiles", Short: "Manage custom profiles, which send in another sender's format", RunE: group}
 	get := &cobra.Command{
 		Use: "get NAME", Short: "Show a custom profile, as a file that put accepts", Args: exactly("NAME"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
@@ -53,8 +54,16 @@ func profilesCmd(c *cmd) *cobra.Command {
 			return c.did(args[0], "deleted")
 		}),
 	}
-	profiles.AddCommand(profilePutCmd(c), get, all, remove, profileCompareCmd(c))
-	return profiles
+	cc.AddCommand(profilePutCmd(c), get, all, remove, profileCompareCmd(c))
+	return cc
+}
+
+// profileLabel names the profile of an endpoint that was read by itself, not in a list.
+func profileLabel(w client.Webhook) string {
+	if profiles.IsCustom(w.Profile) && w.ProfileDefinition == nil {
+		return w.Profile + " (missing; deliveries are held until you store it again)"
+	}
+	return w.Profile
 }
 
 func profileRow(p client.Profile) []cell {

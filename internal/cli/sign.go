@@ -23,10 +23,13 @@ var standardKey = regexp.MustCompile(`^wh(sec|sk|pk)_`)
 
 // secretFlags is where a secret comes from: not only the command line, which
 // other users of the machine can read.
-type secretFlags struct{ text, file string }
+type secretFlags struct {
+	text, file string
+	wholeText  bool // a comma is part of a text secret
+}
 
 func (s *secretFlags) add(f *pflag.FlagSet) {
-	f.StringVar(&s.text, "secret", "", "comma-separated signing secrets; visible in the process list, so prefer [SUREHOOK_SECRET]")
+	f.StringVar(&s.text, "secret", "", "signing secrets, separated by commas unless the profile is custom; visible in the process list, so prefer [SUREHOOK_SECRET]")
 	f.StringVar(&s.file, "secret-file", "", "file with one signing secret per line; - for standard input")
 }
 
@@ -51,7 +54,7 @@ func (s *secretFlags) read(c *cmd) ([]string, error) {
 	case text == "":
 		text = c.env.getenv("SUREHOOK_SECRET")
 	}
-	list := splitSecrets(text, s.file == "")
+	list := splitSecrets(text, s.file == "" && !s.wholeText)
 	if len(list) == 0 && s.file != "" {
 		return nil, usage("missing signing secret: --secret-file is empty")
 	}

@@ -158,6 +158,7 @@ func (c *cmd) verify(f *verifyFlags, format *recorded.Format, args []string) err
 	if format != nil && f.id+f.ts+f.sig != "" {
 		return usage("--id, --timestamp and --signature cannot be used with a custom profile; save the headers and the body in a file")
 	}
+	f.secret.wholeText = format != nil
 	list, err := f.secret.read(c)
 	if err != nil {
 		return err

@@ -58,7 +58,7 @@ func newImportReport(c *cmd, dryRun bool, total int) *importReport {
 }
 
 func (r *importReport) showProgress() {
-	verb := "imported"
+	verb := "processed"
 	if r.dryRun {
 		verb = "checked"
 	}

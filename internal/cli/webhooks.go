@@ -131,7 +131,7 @@ func (c *cmd) hook(w client.Webhook, more ...string) error {
 	}
 	if err := c.out.fields(slices.Concat([]string{"id", w.ID, "uid", w.UID, "target", pulled(w), "url", w.URL, "state", hookState(w), "scope", w.Scope, "tenant", deref(w.TenantID), "partner", deref(w.PartnerID),
 		"description", printable(w.Description), "types", strings.Join(w.EventTypes, ", "), "subjects", strings.Join(w.Subjects, ", "),
-		"identities", strings.Join(w.IdentityIDs, ", "), "profile", w.Profile, "envelope", w.Envelope, "signature", w.Signature,
+		"identities", strings.Join(w.IdentityIDs, ", "), "profile", profileLabel(w), "envelope", w.Envelope, "signature", w.Signature,
 		"ordering", w.Ordering, "headers", strings.Join(slices.Sorted(maps.Keys(w.Headers)), ", "),
 		"limits", limits(w)}, receiverFields(w), []string{"failures", failures, "expired deliveries", expired, "old secret expires", moment(deref(w.PreviousSecretUntil)), "created", moment(w.CreatedAt),
 		keyLabel(w.Secret), w.Secret}, more)...); err != nil {

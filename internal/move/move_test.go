@@ -193,7 +193,7 @@ const headerRows = `
 const sourceRows = `
 	INSERT INTO usage_days VALUES (20000, 't1', 'p1', 1, 2, 3, 4);
 	INSERT INTO quota_notices VALUES (20000, 't1', 'events_per_day', 10, 80);
-	INSERT INTO profiles VALUES ('acme', '{"envelope":"payload"}', 'f1', 1, 1, 2, 3);
+	INSERT INTO profiles VALUES ('acme', '{"envelope":"payload"}', 'f1', 0, 1, 2, 3);
 	INSERT INTO profile_formats VALUES ('f1', '{"envelope":"payload"}');
 	INSERT INTO source_totals VALUES ('orders', 'kafka', 't1', 4, 3, 2, 1, 5, 'no route to host', 6, 7);
 	INSERT INTO source_refusals VALUES ('orders', 1, 't1', 'ab', 'orders/0/7', 'not JSON', 2, 5, x'00ff', x'7b7d')`

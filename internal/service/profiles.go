@@ -151,5 +151,5 @@ func (p *Profiles) refuse(ctx context.Context, name string) error {
 	if _, err := p.s.parts.ResolveProfile(ctx, name); err != nil {
 		return err
 	}
-	return &PermissionError{Scope: "platform"}
+	return surehook.Errorf(surehook.Forbidden, "profile: only a platform key can choose or leave a custom profile")
 }

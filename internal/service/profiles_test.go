@@ -1,7 +1,6 @@
 package service
 
 import (
-	"errors"
 	"testing"
 
 	"github.com/surehook/surehook"
@@ -42,7 +41,7 @@ func TestOnlyThePlatformChoosesOrLeavesACustomProfile(t *testing.T) {
 			"switch": move(c, must(create(c, "")).ID, "chosen"),
 			"leave":  move(c, custom.ID, "standard"),
 		} {
-			_, denied := errors.AsType[*PermissionError](err)
+			denied := surehook.CodeOf(err) == surehook.Forbidden
 			if denied == c.IsPlatform() || denied != (err != nil) {
 				t.Errorf("%s, %s: %v", key.Name, action, err)
 			}

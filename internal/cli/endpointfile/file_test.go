@@ -118,6 +118,8 @@ func TestAmbiguousRowsAreRefusedWithoutTheirValues(t *testing.T) {
 		"uid,secret\n1,#NAME?":                          "secret: a spreadsheet",
 		"uid,secret\n1,\\x6162":                         "binary data",
 		"uid,secret\n1,HUSH\xe9":                        "not valid UTF-8",
+		"uid|secret\n1|\"HUSH\"":                        "quotes around it",
+		"uid\tsecret\n1\t\"HUSH\"":                      "quotes around it",
 		"uid,secret\n1,HUSH,x":                          "the row has 3",
 		"uid,url,secret\n1,HUSH":                        "the row has 2",
 		"uid,secret\n1,HUSH\nHUSH":                      "may continue on line 3",

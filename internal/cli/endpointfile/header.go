@@ -22,6 +22,7 @@ type header struct {
 	names     []string
 	columns   []*column // nil for a column that is ignored or has no name
 	ignored   []bool
+	quoted    bool // some names are quoted
 	spaced    bool // one space follows each separator
 	padded    bool // names have other spaces around them, so values may have too
 }
@@ -65,6 +66,7 @@ func parseHeader(line, separator string) *header {
 	known := 0
 	for _, c := range cells {
 		h.names = append(h.names, c.text)
+		h.quoted = h.quoted || c.quoted
 		if knownColumns[fold(c.text)] != nil {
 			known++
 		}

@@ -107,6 +107,15 @@ func (t *table) readRow() (row Row, count int, err error) {
 
 func (t *table) escapes() bool { return t.separator == "\t" && t.dialect == SQL }
 
+// mayNotQuote reports whether a quoted text could come from a program that never quotes, such as
+// psql -A or sqlite3. One that does would have needed no quotes here, or quoted the header too.
+func (t *table) mayNotQuote(text string) bool {
+	if t.quoted || t.separator != "|" && t.separator != "\t" {
+		return false
+	}
+	return !strings.ContainsAny(text, t.separator+"\",; \r\n")
+}
+
 // continuesRow reports whether a line of an aligned table has the rest of a value. psql leaves
 // the other cells empty, and mysql omits them.
 func (t *table) continuesRow(cells []cell) bool {
@@ -140,6 +149,9 @@ func (t *table) fillColumn(row *Row, col *column, c cell, position int) error {
 	}
 	if !c.quoted && t.padded && col.name == "secret" && strings.Trim(c.text, " ") != c.text {
 		return col.refuse(errors.New("has spaces around it that may be padding; export it as CSV, in quotes"))
+	}
+	if c.quoted && col.name == "secret" && t.mayNotQuote(c.text) {
+		return col.refuse(errors.New("has quotes around it that may be part of it; export it as CSV or JSON"))
 	}
 	if !c.quoted && t.separator == "\t" && escape.MatchString(c.text) {
 		if t.dialect == "" {

@@ -320,7 +320,7 @@ func TestRefusals(t *testing.T) {
 		{s.key, []string{url, "--timeout", "1h"}, 2, "between 0 and 30m"},
 		{s.key, []string{url, "--type", "a b"}, 2, "event_types"},
 		{s.key, []string{url, "--secret", "short"}, 2, "invalid signing secret"},
-		{s.key, []string{url, "--secret", "a,b"}, 2, "one signing secret"},
+		{s.key, []string{url, "--secret", "whsec_a,whsec_b"}, 2, "one signing secret"},
 		{s.newKey("events:pull").Key, []string{url}, 4, permissions},
 		{s.newKey("webhooks:manage").Key, []string{url}, 4, permissions},
 	} {

@@ -157,6 +157,16 @@ func TestCompareNamesEachDifferenceAndNoCredential(t *testing.T) {
 	}
 }
 
+func TestATimeInAnotherFormDoesNotBlameTheSecret(t *testing.T) {
+	f, signer := signerOf(t, acme())
+	r := newOldRequest(time.Now())
+	r.seconds += ".25"
+	r.sign(endpointURL, secret)
+	if text := fmt.Sprint(f.Compare(r.Request, signer, recorded.Options{MaxEventBytes: 1000})); !strings.Contains(text, "cannot be checked") || strings.Contains(text, "check the secret") {
+		t.Errorf("got %s", text)
+	}
+}
+
 func TestABodyMustHaveTheProfilesEnvelope(t *testing.T) {
 	f, signer := signerOf(t, &surehook.ProfileDefinition{Headers: map[string]string{"X-Id": "{id}", "Accept": "", "User-Agent": "", "Content-Type": ""}})
 	start := `{"type":"a.b","timestamp":"` + time.Now().Format(time.RFC3339) + `",`

@@ -144,6 +144,13 @@ func (rd *reading) checkSecret(p *pattern, built []string) *Difference {
 			return nil
 		}
 	}
+	for _, placeholder := range p.signedTimes() {
+		if text, stated := rd.valuesFor(p)[placeholder]; stated && !exactly[placeholder].MatchString(text) {
+			d.Message = "the signature in " + p.name + " cannot be checked, because Surehook would write the signed " + string(placeholder) + " in another form"
+			d.Hint = "this says nothing about the secret; correct the time's placeholder first"
+			return d
+		}
+	}
 	if names := rd.unstated(p); len(names) > 0 {
 		d.Message += ", and the request does not state the signed " + strings.Join(names, " and ")
 		d.Hint = "a signed value must be in one of the profile's headers, or be known to the receiver"
