@@ -76,6 +76,9 @@ type Signatures struct {
 // Redact removes the signatures from a receiver's text, so that a reader of the response
 // cannot repeat the request.
 func (s Signatures) Redact(text string) string {
+	if text == "" { // as most responses are
+		return ""
+	}
 	for entry := range strings.FieldsSeq(s.builtIn) {
 		text = credential.RedactSignature(text, entry[strings.IndexAny(entry, ",=")+1:]) // after "v1," or "sha256="
 	}
