@@ -202,15 +202,19 @@ func TestAChangeOutlivesItsCaller(t *testing.T) {
 	b, f := flawed(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	f.use(func(call string, n int) error {
-		if call == "changes" {
+		if call != "changes" {
+			return nil
+		}
+		// A background job also reads changes, perhaps before there is one.
+		if stored, _ := f.Store.ListEndpoints(t.Context(), surehook.EndpointFilter{}, surehook.Page{Limit: 1}); len(stored) > 0 {
 			cancel() // between the change and its reading
 		}
 		return nil
 	})
 	r := receivertest.New(t, nil)
 	_, secret, err := b.CreateWebhook(ctx, engine.Webhook{URL: r.URL}, engine.Actor{})
-	if err != nil || secret == "" {
-		t.Fatal(err)
+	if err != nil || secret == "" || ctx.Err() == nil {
+		t.Fatal(err, ctx.Err())
 	}
 	f.use(nil)
 	b.publish("a", "1")
