@@ -24,7 +24,8 @@ func (c call) String() string {
 }
 
 // skippedRoutes would end the abuser's credentials, or serve files that are the same for everyone.
-var skippedRoutes = regexp.MustCompile(`/(logout|login|open)$|/static/|/logo(-dark)?$|^GET /portal$`)
+// replace-secondary needs the result of the latest rotation, and then does the work of PATCH /v1/webhooks/{id}.
+var skippedRoutes = regexp.MustCompile(`/(logout|login|open|replace-secondary)$|/static/|/logo(-dark)?$|^GET /portal$`)
 
 // pathValues says which value fills the path parameter after a prefix. The first rule that
 // matches the method and route counts. Changes go to a spare endpoint, so that the main
