@@ -238,7 +238,8 @@ func TestBrowserShowsCustomProfiles(t *testing.T) {
 	s.rest("PUT", "/v1/event-types/order.paid", documentedType)
 	s.hook(`{"tenant_id":"acme","url":"` + unusedURL + `"}`)
 	s.rest("PUT", "/v1/profiles/acme", `{"default":true,`+acmeFormat+`}`)
-	id := s.hook(`{"tenant_id":"acme","url":"` + unusedURL + `"}`)
+	long := strings.Repeat("W", 60) // one word that is wider than a phone
+	id := s.hook(`{"tenant_id":"acme","uid":"` + long + `","url":"` + unusedURL + "/" + long + `"}`)
 	b.dark(false)
 	b.signIn(adminKey)
 	b.look("/console/profiles", "profiles", false)
