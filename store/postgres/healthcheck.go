@@ -12,6 +12,8 @@ func (s *Store) Health(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, readLimit)
 	defer cancel()
-	err := s.do(ctx, s.q(`UPDATE surehook.counters SET value = surehook.clock() WHERE name = 'health'`))
-	return wrap(err)
+	if err := s.do(ctx, s.q(`UPDATE surehook.counters SET value = surehook.clock() WHERE name = 'health'`)); err != nil {
+		return wrap(err)
+	}
+	return s.checkNodeFormat(ctx)
 }
