@@ -156,36 +156,11 @@ func insertEndpoints(tx Tx, created []*surehook.Endpoint) error {
 		}
 		rows = append(rows, e)
 	}
-	if err := putEndpoints(tx, rows); err != nil || len(disabled) == 0 {
+	if err := putEndpointRows(tx, rows); err != nil || len(disabled) == 0 {
 		return err
 	}
 	_, err := tx.Exec(`UPDATE surehook.endpoints SET enabled = false, version = 1 WHERE key = ANY($1::bigint[])`, disabled)
 	return err
-}
-
-// putEndpoints is putEndpoint for new or locked endpoints without sentinels, whose uids are claimed.
-func putEndpoints(tx Tx, list []*surehook.Endpoint) error {
-	var rows, secrets []columns
-	held := map[string]bool{}
-	for _, e := range list {
-		if !held[e.Profile] {
-			if err := holdProfile(tx, e); err != nil {
-				return err
-			}
-			held[e.Profile] = true
-		}
-		e, err := tx.Seal(e)
-		if err != nil {
-			return err
-		}
-		rows = append(rows, slices.Concat(fixedEndpointColumns(e), endpointColumns(e), columns{{"changed", new(0)}}))
-		secrets = append(secrets, append(columns{{"endpoint_key", &e.Key}}, secretColumns(e)...))
-	}
-	var blank surehook.Endpoint
-	if err := insertRows(tx, `endpoints`, rows, endpointColumns(&blank).replacing(`key`)); err != nil {
-		return err
-	}
-	return insertRows(tx, `endpoint_secrets`, secrets, secretColumns(&blank).replacing(`endpoint_key`))
 }
 
 func (b endpointBatches) Update(ctx context.Context, batch []*storage.EndpointUpdate) error {
@@ -215,7 +190,7 @@ func (b endpointBatches) Update(ctx context.Context, batch []*storage.EndpointUp
 			after = append(after, u.Result)
 			audits = append(audits, u.Audit)
 		}
-		if err := putEndpoints(tx, after); err != nil {
+		if err := putEndpointRows(tx, after); err != nil {
 			return err
 		}
 		return recordEndpointChanges(tx, after, audits, func(i int) error { return emitUpdate(tx, before[i], after[i], audits[i]) })

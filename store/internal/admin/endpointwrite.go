@@ -216,21 +216,35 @@ func putEndpoint(tx Tx, e *surehook.Endpoint) error {
 	if err := claimEndpointUID(tx, e); err != nil {
 		return err
 	}
-	if err := holdProfile(tx, e); err != nil {
-		return err
-	}
-	e, err := tx.Seal(e)
-	if err != nil {
-		return err
-	}
-	if err := endpointColumns(e).update(tx, `endpoints`, e.Key); err != nil {
-		return err
-	}
-	owner := columns{{"endpoint_key", &e.Key}}
-	if err := owner.upsert(tx, `endpoint_secrets`, `endpoint_key`, secretColumns(e)); err != nil {
+	if err := putEndpointRows(tx, []*surehook.Endpoint{e}); err != nil {
 		return err
 	}
 	return putSentinel(tx, e)
+}
+
+// putEndpointRows writes the rows and secrets of new or locked endpoints whose uids are claimed.
+func putEndpointRows(tx Tx, list []*surehook.Endpoint) error {
+	var rows, secrets []columns
+	held := map[string]bool{}
+	for _, e := range list {
+		if !held[e.Profile] {
+			if err := holdProfile(tx, e); err != nil {
+				return err
+			}
+			held[e.Profile] = true
+		}
+		e, err := tx.Seal(e)
+		if err != nil {
+			return err
+		}
+		rows = append(rows, slices.Concat(fixedEndpointColumns(e), endpointColumns(e), columns{{"changed", new(0)}}))
+		secrets = append(secrets, append(columns{{"endpoint_key", &e.Key}}, secretColumns(e)...))
+	}
+	var blank surehook.Endpoint
+	if err := insertRows(tx, `endpoints`, rows, endpointColumns(&blank).replacing(`key`)); err != nil {
+		return err
+	}
+	return insertRows(tx, `endpoint_secrets`, secrets, secretColumns(&blank).replacing(`endpoint_key`))
 }
 
 // putSentinel creates or updates an endpoint's sentinel, if it has one.
