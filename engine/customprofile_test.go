@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -232,6 +233,20 @@ func TestASecretInAHeaderIsAPassword(t *testing.T) {
 		x.refused(x.patch(engine.Patch{URL: new("http://127.0.0.2:9000/"), RequireSecrets: true}), surehook.InvalidRequest, "carry the endpoint's secret")
 		x.refused(x.patch(engine.Patch{BasicAuth: &surehook.BasicAuth{Username: "a", Password: "b"}}), surehook.InvalidRequest, "a header of the profile")
 		x.refused(x.engine.SetSecret(x.Context(), x.endpoint.ID, "a\r\nX-Injected: 1", engine.Actor{}), surehook.InvalidRequest, "control characters")
+	})
+}
+
+func TestATransformedBodyGetsTheProfilesTimeField(t *testing.T) {
+	withProfile(t, acmeProfile(), func(x profileTest) {
+		x.check(x.patch(engine.Patch{Transform: new(`{"id": event.id}`)}))
+		sent := x.deliver("e").Body
+		ev, _ := x.attemptsOf("e")
+		preview, err := x.engine.Preview(x.Context(), x.engine.Endpoint(x.endpoint.Key), ev)
+		x.check(err)
+		want := regexp.MustCompile(`^\{"id":"e","sent_at":\d{13}\}$`)
+		if !want.Match(sent) || !want.Match(preview.Body) {
+			x.Errorf("sent %s, and previewed %s", sent, preview.Body)
+		}
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -46,6 +47,22 @@ func TestRotationWarnsOnlyOfASharedSecret(t *testing.T) {
 		}
 		if (got["warning"] != nil) != c.warns || (got["secondary_uses_old_secret"] == true) != c.warns {
 			t.Errorf("%s: %v", c.name, got)
+		}
+	}
+}
+
+func TestApplyWarnsOfASharedSecretThatItRotates(t *testing.T) {
+	s := lite(t)
+	apply := func(secret, secondary string) string {
+		return fmt.Sprint(s.rest("POST", "/v1/webhooks/apply", `{"endpoints":[{"uid":"shop","url":"`+unusedURL+`","secret":"`+repeatedSecret(secret)+`",
+			"secondary_signature":{"format":"github","secret":"`+repeatedSecret(secondary)+`"}}]}`))
+	}
+	for i, c := range []struct {
+		secret, secondary string
+		warns             bool
+	}{{"A", "A", false}, {"B", "B", false}, {"C", "B", true}} {
+		if got := apply(c.secret, c.secondary); strings.Contains(got, "still uses the old signing secret") != c.warns {
+			t.Errorf("step %d: %s", i+1, got)
 		}
 	}
 }
