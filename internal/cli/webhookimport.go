@@ -68,7 +68,7 @@ A refused row does not stop the others, and makes the exit code 1.`,
 	f.StringSliceVar(&im.tenants, "tenant", nil, "import only the rows of these tenants")
 	f.BoolVar(&im.allowPlatform, "allow-platform", false, "accept rows without a tenant or partner, whose endpoints receive every tenant's events")
 	f.StringSliceVar(&im.file.Ignore, "ignore-columns", nil, "columns to leave out, by name or position")
-	f.StringVar((*string)(&im.file.Dialect), "dialect", "", `sql: NULL and \N are empty, and backslashes escape in a tab-separated file; text: they are text`)
+	f.StringVar((*string)(&im.file.Dialect), "dialect", "", `sql: NULL and \N are empty, and backslashes escape in a tab-separated file; text: every character is kept`)
 	offer(cc, "dialect", string(endpointfile.SQL), string(endpointfile.Text))
 	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
 		if d := im.file.Dialect; d != "" && d != endpointfile.SQL && d != endpointfile.Text {
@@ -188,7 +188,7 @@ func (im *webhookImport) add(ctx context.Context, row endpointfile.Row) error {
 		}
 	}
 	row.Endpoint.Profile = cmp.Or(row.Endpoint.Profile, im.profile)
-	row.Err = cmp.Or(row.Err, im.survey.CheckUnique(row))
+	row.Err = cmp.Or(row.Err, im.survey.Check(row))
 	im.batch = append(im.batch, row)
 	im.batchSize += row.Size
 	return nil

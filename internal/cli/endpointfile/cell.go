@@ -18,8 +18,6 @@ import (
 	"github.com/surehook/surehook/internal/core/parse"
 )
 
-const chooseDialect = "add --dialect sql if a database client wrote the file, or --dialect text to keep the characters"
-
 // cell is one value of a row.
 type cell struct {
 	text    string
@@ -59,7 +57,7 @@ func (col *column) set(e *client.ImportedWebhook, c cell) error {
 		case c.dialect == SQL:
 			return nil
 		default:
-			return col.refuse(errors.New("may be a null marker or text; " + chooseDialect))
+			return col.refuse(errors.New("may be a null marker or text; add --dialect sql if it means no value, or --dialect text to keep it"))
 		}
 	}
 	if c.text == "" {

@@ -25,7 +25,7 @@ const (
 	MaxRowBytes = 512 << 10 // even as JSON with escapes, a row then fits in a request
 )
 
-// Dialect says what NULL, \N and backslashes mean in unquoted cells. Without one, a cell
+// Dialect says what NULL, \N and backslashes mean. Without one, a cell
 // that depends on the choice is refused.
 type Dialect string
 
@@ -47,6 +47,8 @@ type Row struct {
 	Size     int // in bytes
 	Endpoint client.ImportedWebhook
 	Err      error // why the row is refused; Endpoint is then incomplete
+
+	escaping escaping
 }
 
 var (

@@ -1,7 +1,9 @@
 package endpointfile
 
 import (
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -11,10 +13,15 @@ import (
 )
 
 func read(text string, opt Options) (rows []Row, err error) {
+	survey := NewSurvey()
 	err = Read(strings.NewReader(text), opt, func(row Row) error {
+		survey.Add(row)
 		rows = append(rows, row)
 		return nil
 	})
+	for i, row := range rows {
+		rows[i].Err = cmp.Or(row.Err, survey.Check(row))
+	}
 	return rows, err
 }
 
@@ -110,6 +117,40 @@ func TestTheDialectDecidesWhatAmbiguousCellsMean(t *testing.T) {
 	}
 }
 
+func TestAnUnknownEscapeIsRefused(t *testing.T) {
+	for _, secret := range []string{`a\z`, `a\`, `a\\\`} {
+		rows, err := read("uid\tsecret\n1\t"+secret, Options{Dialect: SQL})
+		if err != nil || rows[0].Err == nil {
+			t.Errorf("%s: %v, or the row was accepted", secret, err)
+		}
+	}
+}
+
+// The rows are those of MariaDB's INTO OUTFILE, and of JSON from COPY or mysql --batch.
+func TestBackslashesThatAnExportMayHaveAddedAreRefused(t *testing.T) {
+	for _, c := range []struct{ file, secret, proof string }{
+		{"uid,secret\n" + `"1","a\\b"`, `a\\b`, `2,a\b`},
+		{"uid,secret\n" + `1,a\\`, `a\\`, `2,"a""b"`},
+		{"uid,secret\n\"1\",\"a\\\nb\"", "a\\\nb", `2,"\N"`},
+		{"uid,secret,enabled\n" + `1,a\\b,\N`, `a\\b`, `2,\z,1`},
+		{`{"uid":1,"secret":"a\\\\b"}`, `a\\b`, `{"uid":2,"secret":"a\\b"}`},
+		{`{"uid":1,"secret":"a\\n"}`, `a\n`, `{"uid":2,"description":"a\n"}`},
+		{`{"uid":1,"secret":"a","headers":{"X":"\\\\"}}`, "a", `{"uid":2,"url":"\/"}`},
+	} {
+		for _, dialect := range []Dialect{"", SQL} {
+			if rows, err := read(c.file, Options{Dialect: dialect}); err != nil || !errors.Is(rows[0].Err, errMaybeEscaped) {
+				t.Errorf("%s as %q: %+v, %v", c.file, dialect, rows, err)
+			}
+		}
+		for file, dialect := range map[string]Dialect{c.file: Text, c.file + "\n" + c.proof: ""} {
+			rows, err := read(file, Options{Dialect: dialect})
+			if err != nil || rows[0].Err != nil || rows[0].Endpoint.Secret != c.secret {
+				t.Errorf("%s as %q: %+v, %v", file, dialect, rows, err)
+			}
+		}
+	}
+}
+
 func TestAmbiguousRowsAreRefusedWithoutTheirValues(t *testing.T) {
 	for text, want := range map[string]string{
 		"uid,secret\n1,1.2E+15":                         "secret: a spreadsheet",
@@ -123,6 +164,9 @@ func TestAmbiguousRowsAreRefusedWithoutTheirValues(t *testing.T) {
 		"uid,secret\n1,HUSH,x":                          "the row has 3",
 		"uid,url,secret\n1,HUSH":                        "the row has 2",
 		"uid,secret\n1,HUSH\nHUSH":                      "may continue on line 3",
+		"uid,secret\n1,HUSH\\\n\n":                      "may continue on line 3",
+		" uid | secret\n--+--\n 1 | HUSH    x":          "control character",
+		" uid | secret\n--+--\n 1 | HUSH\\r":            "control character",
 		"uid,secret,\n1,,HUSH":                          "column 3 has a value",
 		"uid,secret\n1,\"HUSH\"x":                       "closing quote",
 		"uid ,secret \n1,HUSH ":                         "spaces around it",
@@ -160,6 +204,7 @@ func TestAmbiguousFilesAreRefusedWithoutTheirValues(t *testing.T) {
 		{"uid,secret\n1,a\n2,\"HUSH\n3,b\n", "line 3: a quote is never closed"},
 		{"uid,secret\n1,\"HUSH\n2,\"b\"\n", "line 2: text follows"},
 		{" uid | secret\n---+---\n 1 | HUSH+\n   | HUSH\n", "line 4: a value seems to span lines"},
+		{" uid | secret\n---+---\n 1 | HUSH+\n   | \n", "line 4: a value seems to span lines"},
 		{"uid,secret\n1," + long, "line 2: a row is longer"},
 		{`[{"uid":"` + long + `"}]`, "line 1: a row is longer"},
 		{"{\"uid\":1}\n{\"uid\":2,\"token\":\"HUSH\"}", `line 2: unknown columns: "token"`},

@@ -53,7 +53,7 @@ func findHeader(lines *lineReader, opt Options) (*header, error) {
 	if err := lines.err(); err != nil {
 		return nil, err
 	}
-	return nil, errors.New("found no header in the first 100 lines; add a row with the columns' names, such as uid,tenant_id,url,secret")
+	return nil, errors.New("found no header in the first 100 lines; add a row with the columns' names, such as uid,tenant_id,url,secret, or " + exportUnescaped)
 }
 
 // parseHeader returns nil if a line is not a header with this separator.

@@ -18,7 +18,7 @@ import (
 
 var integer = regexp.MustCompile(`^-?\d+$`)
 
-var errNotJSON = errors.New("is not a valid JSON object")
+var errNotJSON = errors.New("is not a valid JSON object; from a database, " + exportUnescaped)
 
 func readJSONLines(lines *lineReader, opt Options, visit func(Row) error) error {
 	for lines.next() {
@@ -96,6 +96,9 @@ func readDocument(in *bufio.Reader, opt Options, visit func(Row) error) error {
 // visitObject converts one object. An unknown member stops the file, as in a header.
 func visitObject(text string, line int, opt Options, visit func(Row) error) error {
 	row := Row{Line: line, Size: len(text)}
+	if opt.Dialect != Text {
+		row.escaping = escapingOf(text, escapedJSON)
+	}
 	if !strings.HasPrefix(text, "{") || !json.Valid([]byte(text)) {
 		row.Err = errNotJSON
 		return visit(row)

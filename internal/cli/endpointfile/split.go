@@ -7,7 +7,7 @@ import (
 
 var (
 	errOpenQuote  = errors.New("a quote is never closed")
-	errAfterQuote = errors.New("text follows a closing quote; quote the whole value, and double the quotes in it")
+	errAfterQuote = errors.New("text follows a closing quote; quote the whole value, and double the quotes in it (a backslash does not escape them)")
 )
 
 // splitter divides a row into cells. Unlike encoding/csv, it keeps a CRLF inside quotes, and

@@ -20,9 +20,10 @@ func nameOf(row Row) digest { return digestOf(ownerOf(row) + "\x00" + row.Endpoi
 
 // Survey holds the facts that depend on several rows. Add every row before asking about one.
 type Survey struct {
-	names   map[digest]nameUse
-	secrets map[digest]secretUse
-	groups  int // of rows that share a secret
+	names    map[digest]nameUse
+	secrets  map[digest]secretUse
+	groups   int // of rows that share a secret
+	escaping escaping
 }
 
 type nameUse struct {
@@ -42,6 +43,9 @@ func NewSurvey() *Survey {
 
 // Add records a row.
 func (s *Survey) Add(row Row) {
+	if row.Err == nil { // a refused row may have been split inside an escape
+		s.escaping = max(s.escaping, row.escaping)
+	}
 	if row.Endpoint.UID != "" {
 		name := nameOf(row)
 		use := s.names[name]
@@ -63,8 +67,12 @@ func (s *Survey) Add(row Row) {
 	s.secrets[secret] = use
 }
 
-// CheckUnique refuses a row if another has the same owner and uid. Neither can be preferred.
-func (s *Survey) CheckUnique(row Row) error {
+// Check refuses a row whose backslashes may be escapes, unless another row shows that the file
+// has none. It also refuses every row whose owner and uid are not unique.
+func (s *Survey) Check(row Row) error {
+	if row.escaping == maybeEscaped && s.escaping != notEscaped {
+		return errMaybeEscaped
+	}
 	use := s.names[nameOf(row)]
 	if use.count < 2 {
 		return nil

@@ -14,10 +14,9 @@ var (
 	rule = regexp.MustCompile(`^[-+|:,;\t ]*--[-+|:,;\t ]*$`)
 	// rowCount matches the last line of psql, sqlcmd and mysql.
 	rowCount = regexp.MustCompile(`^(\(\d+ rows?( affected)?\)|\d+ rows? in set\b.*)$`)
-	// escape matches what mysql and PostgreSQL's COPY write for a special character.
-	escape = regexp.MustCompile(`\\[\\0bfnrtv]`)
-
-	unescape = strings.NewReplacer(`\\`, `\`, `\0`, "\x00", `\b`, "\b", `\f`, "\f", `\n`, "\n", `\r`, "\r", `\t`, "\t", `\v`, "\v")
+	// drawnControl matches how psql's table shows a control character. A tab becomes spaces up
+	// to a multiple of eight columns.
+	drawnControl = regexp.MustCompile(`^(.{8})*.{7} |\\(r|x[0-9A-F]{2})`)
 )
 
 // table reads the rows below a header.
@@ -45,13 +44,13 @@ func readTable(lines *lineReader, opt Options, visit func(Row) error) error {
 		if err != nil {
 			return atLine(row.Line, err)
 		}
+		if held != nil && t.mayContinue(held, cells) {
+			held.Err = cmp.Or(held.Err, fmt.Errorf("secret: may continue on line %d; quote it", lines.number))
+		}
 		if row.Size == 0 {
 			continue
 		}
 		if held != nil {
-			if cells == 1 && h.columns[len(h.columns)-1] == knownColumns["secret"] {
-				held.Err = cmp.Or(held.Err, fmt.Errorf("secret: may continue on line %d; quote it", row.Line))
-			}
 			if err := visit(*held); err != nil {
 				return err
 			}
@@ -88,7 +87,7 @@ func (t *table) readRow() (row Row, count int, err error) {
 		return row, 0, err
 	case err != nil:
 		row.Err = err
-	case !slices.ContainsFunc(cells, func(c cell) bool { return !isBlank(c.text) }), t.repeatedBy(cells):
+	case t.isEmpty(cells), t.repeatedBy(cells):
 		return Row{}, 0, nil
 	case namesColumns(cells):
 		return row, 0, errors.New("a second header has other columns; import each table separately")
@@ -106,6 +105,23 @@ func (t *table) readRow() (row Row, count int, err error) {
 }
 
 func (t *table) escapes() bool { return t.separator == "\t" && t.dialect == SQL }
+
+// drawnByPsql tells psql's aligned table from mysql's, which has a border.
+func (t *table) drawnByPsql() bool { return t.aligned && t.names[0] != "" }
+
+// isEmpty reports whether a row has no data. In psql's table, such a line is a value's last line.
+func (t *table) isEmpty(cells []cell) bool {
+	return !t.drawnByPsql() && !slices.ContainsFunc(cells, func(c cell) bool { return !isBlank(c.text) })
+}
+
+// mayContinue reports whether a row's last cell is a secret that may go on in the next line,
+// which has that many cells. After a backslash, even an empty line may be a part of it.
+func (t *table) mayContinue(row *Row, cells int) bool {
+	if t.columns[len(t.columns)-1] != knownColumns["secret"] {
+		return false
+	}
+	return cells == 1 || cells == 0 && strings.HasSuffix(row.Endpoint.Secret, `\`)
+}
 
 // mayNotQuote reports whether a quoted text could come from a program that never quotes, such as
 // psql -A or sqlite3. One that does would have needed no quotes here, or quoted the header too.
@@ -141,7 +157,7 @@ func (t *table) fillColumn(row *Row, col *column, c cell, position int) error {
 	case c.quoted:
 	case t.aligned:
 		c.text = strings.TrimRight(strings.TrimPrefix(c.text, " "), " ")
-		if t.names[0] == "" { // mysql draws a border, and always writes NULL
+		if !t.drawnByPsql() { // mysql always writes NULL
 			c.dialect = cmp.Or(c.dialect, SQL)
 		}
 	case t.spaced && position > 0:
@@ -153,16 +169,19 @@ func (t *table) fillColumn(row *Row, col *column, c cell, position int) error {
 	if c.quoted && col.name == "secret" && t.mayNotQuote(c.text) {
 		return col.refuse(errors.New("has quotes around it that may be part of it; export it as CSV or JSON"))
 	}
-	if !c.quoted && t.separator == "\t" && escape.MatchString(c.text) {
-		if t.dialect == "" {
-			return col.refuse(errors.New("has a backslash that may be an escape; " + chooseDialect))
-		}
-		if t.escapes() {
-			c.text = unescape.Replace(c.text)
-			c.quoted = true // it is no null marker, whatever it now reads
-		}
+	var err error
+	switch {
+	case t.escapes():
+		c, err = decodeEscapes(c)
+	case t.dialect == Text:
+	case t.separator == "\t" && !c.quoted && escape.MatchString(c.text):
+		err = errors.New("has a backslash that may be an escape; add --dialect sql if COPY or mysql without --raw wrote the file, and otherwise --dialect text")
+	case !t.aligned:
+		row.escaping = max(row.escaping, c.escaping())
+	case t.drawnByPsql() && col.name == "secret" && drawnControl.MatchString(c.text):
+		err = errors.New("may have a control character that the table has rewritten; export it as CSV, or add --dialect text if this is its text")
 	}
-	if err := checkUndamaged(col, c); err != nil {
+	if err := cmp.Or(err, checkUndamaged(col, c)); err != nil {
 		return col.refuse(err)
 	}
 	return col.set(&row.Endpoint, c)
