@@ -138,6 +138,7 @@ func TestH2_DrippingBody(t *testing.T) {
 
 func TestH2_TimeoutAndGiantHead(t *testing.T) {
 	_, c, conns := speaking(t, Config{DNSCache: time.Hour}, func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body) // a connection is reused only after a complete upload
 		if r.URL.Path == "/big" {
 			w.Header().Set("X-Big", strings.Repeat("b", 64<<10))
 			return
