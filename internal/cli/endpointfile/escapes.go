@@ -16,7 +16,8 @@ var (
 	// escapedCSV matches what INTO OUTFILE writes for a backslash or a line break.
 	escapedCSV = regexp.MustCompile(`\\[\\\n]`)
 	// escapedJSON matches JSON's escapes after mysql --batch or COPY has doubled their backslashes.
-	escapedJSON = regexp.MustCompile(`\\\\(\\\\|[nrt])`)
+	// It leaves out \b and \f, which are far more likely to be a backslash and a letter.
+	escapedJSON = regexp.MustCompile(`\\\\(\\\\|[nrt/]|u[0-9a-fA-F]{4})`)
 )
 
 // hasOtherBackslash reports whether text has a backslash outside the matches of escapes.

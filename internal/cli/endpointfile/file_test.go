@@ -135,6 +135,7 @@ func TestBackslashesThatAnExportMayHaveAddedAreRefused(t *testing.T) {
 		{"uid,secret,enabled\n" + `1,a\\b,\N`, `a\\b`, `2,\z,1`},
 		{`{"uid":1,"secret":"a\\\\b"}`, `a\\b`, `{"uid":2,"secret":"a\\b"}`},
 		{`{"uid":1,"secret":"a\\n"}`, `a\n`, `{"uid":2,"description":"a\n"}`},
+		{`{"uid":1,"secret":"a\\\\b","headers":{"X":"a\\/b \\u00e9"}}`, `a\\b`, `{"uid":2,"description":"\u00e9"}`},
 		{`{"uid":1,"secret":"a","headers":{"X":"\\\\"}}`, "a", `{"uid":2,"url":"\/"}`},
 	} {
 		for _, dialect := range []Dialect{"", SQL} {
