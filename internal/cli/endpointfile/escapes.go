@@ -16,8 +16,7 @@ var (
 	// escapedCSV matches what INTO OUTFILE writes for a backslash or a line break.
 	escapedCSV = regexp.MustCompile(`\\[\\\n]`)
 	// escapedJSON matches JSON's escapes after mysql --batch or COPY has doubled their backslashes.
-	// It leaves out \b and \f, which are far more likely to be a backslash and a letter.
-	escapedJSON = regexp.MustCompile(`\\\\(\\\\|[nrt/]|u[0-9a-fA-F]{4})`)
+	escapedJSON = regexp.MustCompile(`\\\\(\\\\|[bfnrt/]|u[0-9a-fA-F]{4})`)
 )
 
 // hasOtherBackslash reports whether text has a backslash outside the matches of escapes.
