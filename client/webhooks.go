@@ -318,6 +318,17 @@ type Queued struct {
 	// It is a pointer so that Queued stays comparable.
 	Skipped *[]SkippedEvent `json:"skipped,omitempty"`
 	Warning string          `json:"warning,omitempty"` // set if the endpoint is disabled
+
+	// Waiting is set if the request names one delivery, and it is not sent at once.
+	Waiting *RetryWait `json:"waiting,omitempty"`
+}
+
+// RetryWait says why the replay of a single delivery is not sent at once.
+type RetryWait struct {
+	Reason       string  `json:"reason"`                   // such as sequence, paused or retry_after
+	Until        *string `json:"until"`                    // nil if no time ends the wait
+	AfterEventID string  `json:"after_event_id,omitempty"` // the earlier event that an ordered endpoint must get first
+	Message      string  `json:"message"`
 }
 
 // SkippedEvent is an ID that a replay left out.

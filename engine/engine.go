@@ -96,6 +96,7 @@ type Engine struct {
 	eraser      *eraser
 
 	replayer  *replayer
+	retrier   *retrier
 	replays   *replay.Jobs
 	sentinels *sentinels
 	tenants   *tenants
@@ -142,6 +143,9 @@ func (e *Engine) start(ctx context.Context) error {
 		return err
 	}
 	e.store.Watch(e.storeChanged)
+	if e.caps.Cluster != nil {
+		e.caps.Cluster.WatchPriority(e.jobs.priority.Wake)
+	}
 	e.jobs.runner.Start(e.gate.Context(), e.gate)
 	return nil
 }

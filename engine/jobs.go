@@ -8,13 +8,14 @@ import (
 	"github.com/surehook/surehook/engine/internal/clockwatch"
 	"github.com/surehook/surehook/engine/internal/retention"
 	"github.com/surehook/surehook/internal/core/background"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // jobs is the engine's background work, with the handles of the jobs that can be woken.
 type jobs struct {
 	runner *background.Runner
 
-	config, outbox, sentinels           *background.Handle
+	config, outbox, sentinels, priority *background.Handle
 	checkpoint, events, tenants, usages *background.Handle
 }
 
@@ -26,6 +27,8 @@ func (j *jobs) retryConfig() { j.config.WakeIn(configRetry) }
 func (j *jobs) wakeSentinels() { j.sentinels.WakeIn(250 * time.Millisecond) }
 
 func (j *jobs) wakeTenantRetention() { j.tenants.Wake() }
+
+func (j *jobs) pollPriority() { j.priority.WakeIn(time.Second) }
 
 const (
 	configRetry   = 250 * time.Millisecond
@@ -45,6 +48,7 @@ func (e *Engine) addJobs() {
 	add(background.Job{Name: "due times", Every: time.Second, Run: once(dueTimes.Check)})
 	j.config = add(background.Job{Name: "configuration", Every: 5 * time.Second, Retry: configRetry, Run: once(e.followStore)})
 	j.outbox = add(background.Job{Name: "outbox", Every: 250 * time.Millisecond, Ready: e.delivers, Run: e.appender.Drain})
+	j.priority = add(background.Job{Name: "priority retries", Every: storage.PriorityWindow, Ready: e.delivers, Run: once(e.retrier.poll)})
 	add(background.Job{Name: "replays", Every: 30 * time.Second, Ready: e.delivers, Run: once(func(ctx context.Context) error { return e.replays.Resume(ctx, time.Minute) })})
 
 	j.checkpoint = add(background.Job{Name: "clock checkpoint", Every: retention.Every, LeaderOnly: true, Run: once(e.advanceCheckpoint)})

@@ -35,12 +35,14 @@ type replayer struct {
 	finder        *replay.Finder
 	replays       *replay.Jobs
 	editor        webhookUpdater
+	retrier       *retrier
 	gate          *lifecycle.Gate
 	audit         auditFunc
 	eraseAudit    func(EraseRequest, Actor) *surehook.AuditEntry
 	newID         func(prefix string) string
 	flush         func(context.Context) // records the successes that the dispatcher has delayed
 	wake          func(endpoint int64)
+	queued        func(endpoint, event int64) bool // in this node's lane
 	storeNow, now func() time.Time
 }
 
@@ -184,8 +186,12 @@ func (rp *replayer) Resend(ctx context.Context, ep *surehook.Endpoint, ev *sureh
 	rp.flush(ctx)
 	for wait := 15 * time.Millisecond; ; wait *= 2 {
 		queued, err := log.Resend(ctx, ep.Key, ev.Key, rp.audit(by, "webhook.replay", ep.ID, ep.Tenant, `{"events":1}`))
-		if err != nil || queued || wait > time.Second {
+		if err != nil {
 			return err
+		}
+		if queued || wait > time.Second {
+			_, _ = rp.retrier.Prioritize(ctx, ep, ev.Key) // without priority, it is sent in its turn
+			return nil
 		}
 		if err := lifecycle.Sleep(ctx, wait); err != nil {
 			return err
@@ -206,7 +212,7 @@ func (rp *replayer) queue(ctx context.Context, ep *surehook.Endpoint, events []i
 	}
 	var r ReplayReceipt
 	for _, res := range results {
-		if res.InProgress {
+		if res.InProgress && !rp.queued(ep.Key, res.EventKey) { // the store also says so of a delivery that waits in a lane
 			r.InProgress++
 		} else {
 			r.Queued++

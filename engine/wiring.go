@@ -79,11 +79,11 @@ func (e *Engine) wire() error {
 		return err
 	}
 	e.wireEndpoints()
-	e.wireServerParts()
 	e.wireSentinels()
 	e.eraser = &eraser{store: e.store, deletion: e.caps.Deletion, sources: e.caps.Sources, otherTenants: e.caps.OtherTenants,
 		lanes: e.disp, gate: e.gate, audit: e.audit, wakeOutbox: e.jobs.wakeOutbox}
 	e.wireReplay()
+	e.wireServerParts()
 	e.tenants = &tenants{store: e.store, updater: e.caps.Tenants, applications: e.caps.RequireApplications, access: e.caps.RequireTenantAccess,
 		config: e.config, names: e.names, audit: e.audit, now: e.now, closeSessions: e.sessions.closeAll, wakeRetention: e.jobs.wakeTenantRetention}
 	e.addJobs()
@@ -177,7 +177,8 @@ func (e *Engine) wireEndpoints() {
 
 func (e *Engine) wireServerParts() {
 	signers := &signers{reload: e.config.Reload, index: e.index, secrets: e.editor.secrets, sender: e.disp.Sender(), maxEventBytes: e.opt.MaxEventBytes}
-	common := engineparts.Common{ResolveProfile: e.profiles.Resolve, ExampleRequest: e.tester.exampleLike, RequestRecipe: e.tester.recipe, Signers: signers, Keys: e.keys}
+	common := engineparts.Common{ResolveProfile: e.profiles.Resolve, ExampleRequest: e.tester.exampleLike, RequestRecipe: e.tester.recipe,
+		Retrier: e.retrier, Signers: signers, Keys: e.keys}
 	e.partsHolder = engineparts.Hold(&engineparts.Parts[*importer]{Common: common, NewImporter: importers(e.editor, e.caps.EndpointBatches)})
 }
 
@@ -197,9 +198,15 @@ func (e *Engine) wireReplay() {
 	e.replays = &replay.Jobs{Store: e.store, Recovery: e.caps.Recovery, MessageLog: e.caps.RequireMessageLog, Index: e.index, Finder: finder,
 		Gate: e.gate, Queue: replay.NewQueue(), Log: e.log, Now: e.now, Wake: e.wake,
 		Released: func() { e.config.Refresh() }, Erase: e.eraser.eraseKeys, FinishErasure: e.eraser.finishTenant}
+	e.retrier = &retrier{priority: e.caps.Priority, attempts: e.caps.Attempts, cluster: e.caps.Cluster, lanes: dispatch.Priorities{Dispatcher: e.disp},
+		queued: e.disp.Queued, epoch: func() int64 { return e.store.Lease().Epoch }, wake: e.wake, pollSoon: e.jobs.pollPriority, storeNow: e.storeNow,
+		blocked: func(ep *surehook.Endpoint) (settings, node dispatch.WaitReason) {
+			s := e.waitState(ep.Key, ep)
+			return s.settingsReason(), s.nodeReason()
+		}}
 	e.replayer = &replayer{store: e.store, recovery: e.caps.Recovery, messageLog: e.caps.RequireMessageLog, index: e.index,
-		finder: finder, replays: e.replays, editor: e.editor, gate: e.gate, audit: e.audit, eraseAudit: e.eraser.auditEntry,
-		newID: e.ids.newID, flush: e.disp.Flush, wake: e.wake, storeNow: e.storeNow, now: e.now}
+		finder: finder, replays: e.replays, editor: e.editor, retrier: e.retrier, gate: e.gate, audit: e.audit, eraseAudit: e.eraser.auditEntry,
+		newID: e.ids.newID, flush: e.disp.Flush, wake: e.wake, queued: e.disp.Queued, storeNow: e.storeNow, now: e.now}
 }
 
 // wake tells an endpoint's lane, or the readers of its inbox, that deliveries may be due.
@@ -220,6 +227,7 @@ func (e *Engine) storeChanged(c surehook.Change) {
 	}
 	if c.Rows {
 		e.disp.Look()
+		e.jobs.priority.Wake()
 		e.signals.NotifyAll()
 	}
 	for _, key := range c.Endpoints {

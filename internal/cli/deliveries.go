@@ -107,6 +107,9 @@ func (c *cmd) replay(ctx context.Context, api *client.Client, id string, f repla
 	if q.InProgress > 0 {
 		c.out.line("%s already in progress and %s skipped", plural(q.InProgress, "is", "are"), one(q.InProgress, "was", "were"))
 	}
+	if q.Waiting != nil {
+		c.out.line("%s", printable(q.Waiting.Message))
+	}
 	if q.Skipped != nil {
 		for _, event := range *q.Skipped {
 			c.out.line("skipped %s: %s", printable(event.ID), printable(event.Reason))

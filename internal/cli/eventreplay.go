@@ -24,8 +24,9 @@ func (c *cmd) eventReplayCmd() *cobra.Command {
 		Use:   "replay ID",
 		Short: "Send one event again",
 		Long: `Send an event again, with its original webhook-id, to every endpoint that has a delivery of
-it, whatever the outcome. --webhook chooses the endpoints instead. A pending retry is sent now,
-but a scheduled event keeps its time.
+it, whatever the outcome. --webhook chooses the endpoints instead. The event takes each
+endpoint's next request. If ordering, a pause, Retry-After or its scheduled time delays it,
+the output says so.
 
 If an endpoint refuses the replay, for example because it is disabled, the others still get
 the event, and the exit code is not 0.`,
@@ -89,6 +90,8 @@ func (c *cmd) replayEvent(ctx context.Context, api *client.Client, tenant, event
 			if err := c.out.value(replayedDelivery{WebhookID: id, Queued: q}); err != nil {
 				return err
 			}
+		case q.Waiting != nil:
+			c.out.line("%s queued. %s", id, printable(q.Waiting.Message))
 		case q.Queued == 0:
 			c.out.line("%s skipped: an attempt is in progress", id)
 		default:

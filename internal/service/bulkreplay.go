@@ -94,6 +94,9 @@ func (s *Service) BulkReplayDeadLetters(ctx context.Context, c *Principal, in Bu
 		if err != nil {
 			return nil, err
 		}
+		if len(in.Body.IDs) == 1 && receipt.Queued == 1 {
+			prioritizeLetter(ctx, s, c, &letters[0], &Queued{Queued: 1})
+		}
 		if hidden := found - len(letters); hidden > 0 {
 			receipt.Skipped = append(receipt.Skipped, engine.SkippedLetters{Reason: skipOtherPartner, Count: hidden})
 		}

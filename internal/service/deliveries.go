@@ -181,7 +181,7 @@ func (s *Service) ReplayDelivery(ctx context.Context, c *Principal, in ReplayDel
 	if err != nil {
 		return nil, err
 	}
-	return once(ctx, s, c, fmt.Sprintf("replayDelivery:%s:%d", ep.ID, ev.Key), in.IdempotencyKey, nil, func() (*Queued, error) {
+	replay := func() (*Queued, error) {
 		r, err := s.e.ReplayEvents(ctx, ep.ID, []int64{ev.Key}, func(int) string { return "event_id" }, c.Actor())
 		if err != nil {
 			return nil, err
@@ -190,6 +190,9 @@ func (s *Service) ReplayDelivery(ctx context.Context, c *Principal, in ReplayDel
 			return nil, surehook.Invalid("event_id", "is an event that does not match the endpoint's filter")
 		}
 		return queued(r), nil
+	}
+	return once(ctx, s, c, fmt.Sprintf("replayDelivery:%s:%d", ep.ID, ev.Key), in.IdempotencyKey, nil, func() (*Queued, error) {
+		return singleRetry{s, c, ep, ev.Key}.run(ctx, replay)
 	})
 }
 
@@ -401,7 +404,11 @@ func (s *Service) ReplayDeadLetters(ctx context.Context, c *Principal, in DeadLe
 			sum.InProgress += r.InProgress
 			sum.Filtered += r.Filtered
 		}
-		return queued(sum), nil
+		q := queued(sum)
+		if len(letters) == 1 {
+			prioritizeLetter(ctx, s, c, letters[0], q)
+		}
+		return q, nil
 	})
 }
 

@@ -31,6 +31,7 @@ type Queued struct {
 
 	Skipped []SkippedEvent `json:"skipped,omitempty" doc:"The IDs that were not replayed. Only the pylota profile skips IDs; the others refuse the request."`
 	Warning string         `json:"warning,omitempty" doc:"Present if the deliveries were queued for a disabled endpoint, which only the pylota profile allows."`
+	Waiting *RetryWait     `json:"waiting,omitempty" doc:"Present if the request names one delivery, and something keeps it from being sent at once."`
 }
 
 // SkippedEvent is an ID that a replay left out.
@@ -134,6 +135,11 @@ func (s *Service) startReplay(ctx context.Context, c *Principal, ep *surehook.En
 	q := queued(r)
 	if q.Queued > 0 {
 		q.Warning = replayWarning(ep)
+	}
+	if len(req.IDs) == 1 {
+		if ev, err := s.findEvent(ctx, c, ByEvent{ID: req.IDs[0], TenantID: ep.Tenant}); err == nil { // the pylota profile skips unknown IDs
+			singleRetry{s, c, ep, ev.Key}.prioritize(ctx, q)
+		}
 	}
 	return q, nil
 }

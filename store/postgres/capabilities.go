@@ -39,6 +39,12 @@ func (m clusterMember) Now() time.Time { return m.clock.now() }
 
 func (m clusterMember) Announce(endpoint int64) { m.calls.add(endpoint) }
 
+func (m clusterMember) AnnouncePriority(ctx context.Context) error {
+	return wrap(m.do(ctx, `SELECT pg_notify($1, $2)`, m.opt.Schema, priorityNotice))
+}
+
+func (m clusterMember) WatchPriority(f func()) { m.watch.priority.Store(&f) }
+
 func (m clusterMember) MeasureClock(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readLimit)
 	defer cancel()

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -30,13 +31,17 @@ const (
 )
 
 // claimRows locks due rows of endpoint $1 for epoch $2. $3 and $4 are the crash policy,
-// $5 is the lowest due time, and $6 the number of rows.
+// $5 is the lowest due time or the selected event, and $6 the number of rows.
 func claimRows(sel claim.Selection) string {
+	selected := row.ClassCondition(sel.Class) + ` AND due >= $5`
+	if sel.Event != 0 {
+		selected = `event_key = $5 AND coalesce(owner, 0) = 0` // leaves the planner only the primary key
+	}
 	return `SELECT event_key, id, attempt, first_attempt, due, lost, size, coalesce(order_key, 0), sequence,
-		manual_attempt > attempt, last_attempt > attempt FROM surehook.pending WHERE endpoint_key = $1 AND ` + row.ClassCondition(sel.Class) + `
+		manual_attempt > attempt, last_attempt > attempt FROM surehook.pending WHERE endpoint_key = $1 AND ` + selected + `
 		AND (lost < (SELECT CASE WHEN ` + holdsSuspect + ` THEN $3::int ELSE $4::int END) OR lost >= 8)
 		AND ` + endpointLive + `
-		AND due >= $5 AND due <= (SELECT surehook.clock())` + row.ClaimOrder(sel) + ` LIMIT $6 FOR UPDATE SKIP LOCKED`
+		AND due <= (SELECT surehook.clock())` + row.ClaimOrder(sel) + ` LIMIT $6 FOR UPDATE SKIP LOCKED`
 }
 
 // claimNext finds the first due time from $3 on among the rows of endpoint $1 that have
@@ -169,7 +174,7 @@ func (c *claimTx) lockCandidates(ctx context.Context) error {
 		if r.MayPostpone {
 			p.bound = s.bounds.get(r.Endpoint, sel.Class, sent)
 		}
-		args := []any{r.Endpoint, c.epoch, r.Crashes.IsolateFrom, r.Crashes.DeferFrom, p.bound.from, sel.Limit}
+		args := []any{r.Endpoint, c.epoch, r.Crashes.IsolateFrom, r.Crashes.DeferFrom, cmp.Or(sel.Event, p.bound.from), sel.Limit}
 		b.Queue(s.q(claimRows(sel)), args...).Query(func(rows pgx.Rows) (err error) {
 			p.candidates, err = pgx.CollectRows(rows, c.scanCandidate)
 			return err

@@ -31,7 +31,11 @@ type watchers struct {
 	f      func(surehook.Change)
 	asleep atomic.Bool // the mark in the database, as this node last saw it
 	deaf   atomic.Bool // it was said that notices don't arrive
+
+	priority atomic.Pointer[func()] // see storage.Cluster.WatchPriority
 }
+
+const priorityNotice = "priority"
 
 func (w *watchers) tell(c surehook.Change) {
 	w.mu.Lock()
@@ -227,7 +231,7 @@ func rowsNotices(keys map[int64]bool) []string {
 	return notices
 }
 
-// heard takes a notice: "config", "erased", "outbox", "nodes", "reserve", or "rows" with the endpoints whose
+// heard takes a notice: "config", "erased", "outbox", "nodes", "reserve", "priority", or "rows" with the endpoints whose
 // rows are due. An echo says nothing.
 func (s *Store) heard(n *pgconn.Notification) {
 	what, rest, _ := strings.Cut(n.Payload, " ")
@@ -240,6 +244,10 @@ func (s *Store) heard(n *pgconn.Notification) {
 		s.watch.tell(surehook.Change{Outbox: true})
 	case reserveNotice:
 		s.reserve.releasedElsewhere()
+	case priorityNotice:
+		if f := s.watch.priority.Load(); f != nil {
+			(*f)()
+		}
 	case "nodes":
 		s.renewSoon()
 	case "rows":

@@ -173,7 +173,7 @@ func (s *Store) requeue(ctx context.Context, tx pgx.Tx, endpoint int64, found ma
 		return nil, err
 	}
 	if len(free) > 0 {
-		if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.pending SET due = greatest($3::bigint, x.deliver_at), `+row.Requeued(manual)+`, inbox = NULL, number = NULL
+		if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.pending SET due = least(due, greatest($3::bigint, x.deliver_at)), `+row.Requeued(manual)+`, inbox = NULL, number = NULL
 			FROM unnest($2::bigint[], $4::bigint[]) x(key, deliver_at) WHERE endpoint_key = $1 AND event_key = ANY($2) AND event_key = x.key`),
 			endpoint, free, now, deliveryTimes(free, found)); err != nil {
 			return nil, err

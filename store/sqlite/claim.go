@@ -32,6 +32,16 @@ func eligibleRows(class claim.Class, join string) string {
 		` WHERE endpoint_key = ?1 AND p.` + row.ClassCondition(class) + ` AND (lost < ?2 OR lost >= 8)`
 }
 
+// dueRows returns the clauses from FROM to LIMIT, and their arguments, for the rows that a
+// selection would take. The caller's own parameters start at ?6.
+func dueRows(q *claimScope, sel claim.Selection, join string) (string, []any) {
+	from := eligibleRows(sel.Class, join) + ` AND ?5 = 0`
+	if sel.Event != 0 {
+		from = ` FROM pending p` + join + ` WHERE p.event_key = ?5 AND endpoint_key = ?1 AND +p.owner IS NULL AND (lost < ?2 OR lost >= 8)`
+	}
+	return from + ` AND due <= ?3` + row.ClaimOrder(sel) + ` LIMIT ?4`, []any{q.endpoint, q.skipFrom(), q.now, sel.Limit, sel.Event}
+}
+
 // claimScope is the state that the selections of one claim share.
 type claimScope struct {
 	endpoint int64
@@ -147,8 +157,8 @@ func (s *Store) claim(c *conn, q *claimScope, sel claim.Selection, out *surehook
 	endpoint, now := q.endpoint, q.now
 	var crashed []surehook.Delivery
 	epoch, size, full := s.epoch.Load(), 0, false
-	sql := `SELECT ` + claimedColumns + eligibleRows(sel.Class, ` JOIN events e ON e.key = p.event_key`) + ` AND due <= ?3` + row.ClaimOrder(sel) + ` LIMIT ?4`
-	err := c.each(sql, []any{endpoint, q.skipFrom(), now, sel.Limit}, func(st *sqlite3.Stmt) error {
+	rows, args := dueRows(q, sel, ` JOIN events e ON e.key = p.event_key`)
+	err := c.each(`SELECT `+claimedColumns+rows, args, func(st *sqlite3.Stmt) error {
 		d := scanClaimedDelivery(st, endpoint, epoch)
 		switch {
 		case full:

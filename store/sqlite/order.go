@@ -20,8 +20,8 @@ import (
 const (
 	// parkRows parks those of the rows that a claim would find which can't go. One
 	// that is out is waited for whatever its place: a replay may come before it.
-	parkRows    = `UPDATE pending SET due = ?5 WHERE +order_key IS NOT NULL AND endpoint_key = ?1 AND event_key IN (SELECT event_key`
-	parkBlocked = ` LIMIT ?4)
+	parkRows    = `UPDATE pending SET due = ?6 WHERE +order_key IS NOT NULL AND endpoint_key = ?1 AND event_key IN (SELECT event_key`
+	parkBlocked = `)
 		AND (EXISTS (SELECT 1 FROM pending b WHERE b.endpoint_key = ?1 AND b.order_key = pending.order_key AND b.sequence < pending.sequence)
 			OR EXISTS (SELECT 1 FROM pending b WHERE b.endpoint_key = ?1 AND b.order_key = pending.order_key AND b.owner IS NOT NULL))`
 
@@ -31,8 +31,8 @@ const (
 
 // park parks what a claim would find and can't have, and gives its number.
 func park(c *conn, q *claimScope, sel claim.Selection) (int, error) {
-	sql := parkRows + eligibleRows(sel.Class, "") + ` AND due <= ?3` + row.ClaimOrder(sel) + parkBlocked
-	n, err := c.exec(sql, q.endpoint, q.skipFrom(), q.now, sel.Limit, row.Parked)
+	rows, args := dueRows(q, sel, "")
+	n, err := c.exec(parkRows+rows+parkBlocked, append(args, row.Parked)...)
 	return int(n), err
 }
 

@@ -81,7 +81,7 @@ func (s *Store) requeue(c *conn, event, endpoint int64, due time.Time, manual bo
 	case err != nil || owned:
 		return false, err
 	case found:
-		_, err = c.exec(`UPDATE pending SET due = ?, `+row.Requeued(manual)+`, inbox = NULL, number = NULL WHERE event_key = ? AND endpoint_key = ? AND owner IS NULL`, due, event, endpoint)
+		_, err = c.exec(`UPDATE pending SET due = min(due, ?), `+row.Requeued(manual)+`, inbox = NULL, number = NULL WHERE event_key = ? AND endpoint_key = ? AND owner IS NULL`, due, event, endpoint)
 		return err == nil, err
 	}
 	attempt, err := c.int64(`SELECT ifnull(max(number), 0) FROM attempts WHERE event_key = ? AND endpoint_key = ?`, event, endpoint)

@@ -30,6 +30,9 @@ type Selection struct {
 	// a delivery of an ordered endpoint. They count toward Limit and MaxBytes, and end
 	// before the first one that is not due or may be crashing the process.
 	Followers int
+	// Event, if set, selects only that event's delivery, whatever its class. More and Next
+	// still refer to Class. Only stores with storage.PriorityRetries receive it.
+	Event int64
 }
 
 // MaxCrashes is the value of surehook.Delivery.Lost at which a claim turns a

@@ -27,6 +27,7 @@ type Common struct {
 	// RequestRecipe returns what it takes to repeat a request, or nil if its format is unknown.
 	RequestRecipe func(ctx context.Context, a *surehook.Attempt, ev *surehook.Event, sent *surehook.SentRequest) *wire.Recipe
 
+	Retrier Retrier
 	Signers Signers
 	Keys    credential.Opener
 }

@@ -26,6 +26,7 @@ type Capabilities struct {
 	Deletion     Deletion
 	DueTimes     DueTimes
 	Mail         MailQueue
+	Priority     PriorityRetries
 	Profiles     Profiles
 	Recovery     Recovery
 	Schedule     Schedule
@@ -59,6 +60,10 @@ type Shortcuts struct {
 // Cluster is a store that several nodes share.
 type Cluster interface {
 	claim.Announcer
+	// AnnouncePriority makes every node call the function that it gave to WatchPriority.
+	AnnouncePriority(ctx context.Context) error
+	// WatchPriority sets that function, which must not block.
+	WatchPriority(f func())
 	// Alone returns an error if another node may be running.
 	Alone(ctx context.Context) error
 	// ClockOffset reports how far this node's clock is ahead of the database's.

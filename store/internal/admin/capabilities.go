@@ -16,6 +16,7 @@ func Capabilities(db DB) storage.Capabilities {
 		Attempts:      Store{db},
 		DeadLetters:   deadLetterScanner{db},
 		Mail:          mailQueue{db},
+		Priority:      priorityRetries{db},
 		Profiles:      customProfiles{db},
 		Recovery:      recovery{db},
 		Schedule:      schedule{db},

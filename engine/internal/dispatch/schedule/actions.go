@@ -47,6 +47,7 @@ type Item struct {
 	Payload Payload
 
 	isolated bool // may be the cause of crashes; see crashPolicy
+	priority bool // see Prioritized
 	arrival
 	batching
 }

@@ -72,16 +72,27 @@ func (b *backlog) overdue(now time.Time, d time.Duration) bool {
 // add appends a row. An isolated row goes first, because all others wait for it.
 func (b *backlog) add(it Item) {
 	if it.isolated {
-		b.items = slices.Insert(b.items, 0, it)
+		b.addFirst(it)
 	} else {
 		b.items = append(b.items, it)
 	}
 }
 
+// addFirst inserts a row before all others, except those that have priority.
+func (b *backlog) addFirst(it Item) {
+	i := 0
+	for i < len(b.items) && b.items[i].priority {
+		i++
+	}
+	b.items = slices.Insert(b.items, i, it)
+}
+
+func (b *backlog) hasPriority() bool { return len(b.items) > 0 && b.items[0].priority }
+
 // next returns the index of the row to attempt next. There must be one.
 func (b *backlog) next(newest bool) int {
 	best := 0
-	if newest && !b.items[0].isolated {
+	if newest && !b.items[0].isolated && !b.hasPriority() {
 		for i := range b.items {
 			if b.items[i].EventKey > b.items[best].EventKey {
 				best = i

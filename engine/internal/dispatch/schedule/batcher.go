@@ -2,7 +2,6 @@ package schedule
 
 import (
 	"math/bits"
-	"slices"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -85,7 +84,7 @@ func (s *batcher) addFirst(b *backlog, it Item, followers []Item) {
 	it.followers = followers
 	it.readyAt = time.Time{}
 	s.count(b, &it)
-	b.items = slices.Insert(b.items, 0, it)
+	b.addFirst(it)
 }
 
 func (s *batcher) count(b *backlog, it *Item) {

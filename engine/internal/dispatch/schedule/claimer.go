@@ -93,6 +93,9 @@ func (c *claimer) refill() {
 
 // selections returns what the lane should claim now.
 func (c *claimer) selections() []claim.Selection {
+	if len(c.queue.toClaim) > 0 {
+		return []claim.Selection{c.queue.prioritySelection()}
+	}
 	first := c.selection(&c.queue.first)
 	retries := c.selection(&c.queue.retries)
 	b := c.gate.choose(first.Limit > 0, retries.Limit > 0)
@@ -171,6 +174,8 @@ func (c *claimer) depthFor(b *backlog) int {
 func (c *claimer) kindOf(selections []claim.Selection) ClaimKind {
 	retry := selections[0].Class == claim.Retry // first attempts come first, if there are any
 	switch {
+	case selections[0].Event != 0:
+		return HealthyClaim
 	case c.gate.breaker.Restricts(retry):
 		return ProbeClaim
 	case c.gate.breaker.Restricts(true):
@@ -223,6 +228,7 @@ func (c *claimer) finish(result Claimed) {
 		}
 		c.noteRemainder(b, got)
 	}
+	c.queue.promoteClaimed(c.running.Selections[0].Event)
 	c.running = nil
 }
 
@@ -270,6 +276,7 @@ func (c *claimer) arrival(d *surehook.Delivery, backlog bool) arrival {
 
 func (c *claimer) failed() {
 	c.running = nil
+	c.queue.toClaim = nil
 	c.queue.clearDue()
 	c.queue.expect(claim.Any, c.now.Add(StoreRetry))
 }

@@ -54,6 +54,11 @@ type (
 	}
 	// Scanned reports the earliest due time that a scan of the store has found.
 	Scanned struct{ Due time.Time }
+	// Prioritized asks for an event's delivery to take the next request. It may be repeated.
+	Prioritized struct {
+		Event     int64
+		Claimable bool // the delivery is due in the store
+	}
 )
 
 // Events that continue or complete an action in the store.
@@ -113,6 +118,7 @@ func (Stored) isEvent()         {}
 func (Freed) isEvent()          {}
 func (DueAt) isEvent()          {}
 func (Scanned) isEvent()        {}
+func (Prioritized) isEvent()    {}
 func (ClaimTurn) isEvent()      {}
 func (Claimed) isEvent()        {}
 func (ClaimFailed) isEvent()    {}

@@ -80,7 +80,7 @@ func (g *gate) check(b *backlog) (reason WaitReason, until time.Time) {
 		return WaitPaused, time.Time{}
 	case g.hold.active():
 		return WaitHeld, time.Time{}
-	case !allowed:
+	case !allowed && !b.hasPriority():
 		return WaitBreaker, nextProbe
 	case g.breaker.Restricts(b.retry()) && len(b.items) == 0: // the probe is not claimed yet
 		return WaitBreaker, time.Time{}
@@ -207,7 +207,7 @@ func (g *gate) applyPacing() {
 }
 
 func (g *gate) awaitsPacing(b *backlog) bool {
-	if !g.policy.profile.FixedSchedule {
+	if !g.policy.profile.FixedSchedule || b.hasPriority() {
 		return false
 	}
 	return g.limiter.NotBefore().After(g.now) && !g.overridesLimiter(b)
@@ -216,7 +216,7 @@ func (g *gate) awaitsPacing(b *backlog) bool {
 // awaitsBatch reports whether the queued rows are waiting for more to fill a batch.
 func (g *gate) awaitsBatch(b *backlog) bool {
 	batcher := g.queue.batcher
-	return batcher != nil && batcher.waits(b, g.account.responsive())
+	return batcher != nil && !b.hasPriority() && batcher.waits(b, g.account.responsive())
 }
 
 // ready reports whether a backlog has the rows for a request.
@@ -230,6 +230,8 @@ func (g *gate) belowLimit(b *backlog) bool {
 	running := g.queue.running()
 	limit := g.limiter.Limit()
 	switch {
+	case b.hasPriority():
+		return g.belowCap()
 	case g.hasScheduleAllowance(b):
 		return true
 	case running >= limit:
@@ -256,7 +258,7 @@ func (g *gate) headroom(b *backlog, limit int) int {
 // admitsNewest reports whether the last row of a backlog may start beyond the limit.
 func (g *gate) admitsNewest(b *backlog) bool {
 	switch {
-	case len(b.items) == 0, !g.policy.adaptive:
+	case len(b.items) == 0, !g.policy.adaptive, b.hasPriority():
 		return false
 	case g.queue.batcher != nil:
 		return false // the rate of new events says nothing about the rate of requests
@@ -329,7 +331,7 @@ func (g *gate) hasScheduleAllowance(b *backlog) bool {
 	switch {
 	case !g.policy.profile.FixedSchedule:
 		return false
-	case g.queue.running() >= g.limiter.Maximum():
+	case !g.belowCap():
 		return false
 	case b.retry():
 		return g.overridesLimiter(b)

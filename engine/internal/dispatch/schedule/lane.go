@@ -88,6 +88,8 @@ func (l *Lane) Step(now time.Time, event Event) *Actions {
 		l.dueAt(e.Class, e.Time)
 	case Scanned:
 		l.scanned(e.Due)
+	case Prioritized:
+		l.prioritize(e)
 	case ClaimTurn:
 		l.claimTurn(e)
 	case Claimed:
@@ -146,7 +148,7 @@ func (l *Lane) advanceIfWaiting() {
 	if l.policy.Deleted {
 		l.queue.markDue(claim.Any)
 	}
-	if l.queue.due() || l.queue.rows() > 0 || l.gate.account.spare != nil {
+	if l.queue.waiting() || l.gate.account.spare != nil {
 		l.advance()
 	}
 }
@@ -194,7 +196,7 @@ func (l *Lane) send(lease *surehook.Lease) {
 func (l *Lane) startAttempts(lease *surehook.Lease) {
 	g := &l.gate
 	for {
-		b := g.choose(g.mayStart(&l.queue.first), g.mayStart(&l.queue.retries))
+		b := g.nextBacklog()
 		if b == nil {
 			return
 		}
@@ -217,6 +219,7 @@ func (l *Lane) startAttempts(lease *surehook.Lease) {
 
 func (l *Lane) start(b *backlog, it Item) {
 	g := &l.gate
+	it.priority = false // a batch may return the row to the queue
 	t := &Turn{Item: it, Policy: l.policy, Started: l.now, Grant: g.account.use(), backlog: b, control: g.control}
 	t.MayHang = l.queue.running() > 0 && !g.account.responsive()
 	l.queue.prefetch.eventSize = it.Payload.Size()
@@ -243,7 +246,7 @@ func (l *Lane) evict(b *backlog) {
 	allowed, _ := l.gate.breaker.Allow(l.now, b.retry())
 	switch {
 	case !allowed: // the next probe is chosen when it is due
-		l.queue.releaseIf(b, anyItem)
+		l.queue.releaseIf(b, lacksPriority)
 	case b.items[0].isolated && l.gate.paused(l.now.Add(isolatedWait)): // other lanes are waiting for it
 		l.queue.releaseIf(b, func(it *Item) bool { return it.isolated })
 	case l.node.Memory().exceeded():

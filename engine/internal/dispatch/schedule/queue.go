@@ -13,6 +13,7 @@ type queue struct {
 	first, retries backlog
 	prefetch       prefetch
 	batcher        *batcher // nil unless the endpoint has batches
+	toClaim        []int64  // events of the priority deliveries that are still in the store
 }
 
 // backlogs returns both backlogs, indexed by class.
@@ -23,6 +24,9 @@ func (q *queue) backlogs() [2]*backlog {
 func (q *queue) rows() int    { return q.first.rows() + q.retries.rows() }
 func (q *queue) running() int { return q.first.running + q.retries.running }
 func (q *queue) due() bool    { return q.first.due() || q.retries.due() }
+
+// waiting reports whether the lane may have anything to send.
+func (q *queue) waiting() bool { return q.due() || q.rows() > 0 || len(q.toClaim) > 0 }
 
 // markDue notes that the store may have due rows of a class.
 func (q *queue) markDue(class claim.Class) {
@@ -85,7 +89,7 @@ func (q *queue) requeue(b *backlog, runs [][]Item) {
 			continue
 		}
 		run[0].batching = batching{} // batches were turned off during the request
-		b.items = slices.Insert(b.items, 0, run[0])
+		b.addFirst(run[0])
 		q.refuse(run[1:])
 	}
 }
@@ -115,6 +119,7 @@ func (q *queue) discard(b *backlog, i int) {
 }
 
 func (q *queue) releaseAll() {
+	q.toClaim = nil
 	for _, b := range q.backlogs() {
 		q.releaseIf(b, anyItem)
 	}
