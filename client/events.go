@@ -57,6 +57,8 @@ type Fate struct {
 	Succeeded int  `json:"succeeded"`
 	Dead      int  `json:"dead"`
 	More      bool `json:"more,omitempty"` // there are over 100 of one status
+	// Disabled counts the subscribed endpoints that got no delivery, and were disabled at the time.
+	Disabled int `json:"disabled,omitempty"`
 }
 
 // Receipt tells what became of an event.

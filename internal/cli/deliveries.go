@@ -207,7 +207,7 @@ func (c *cmd) replaysCmd() *cobra.Command {
 }
 
 func (c *cmd) deliveriesCmd() *cobra.Command {
-	var hook, event, status string
+	var hook, event, tenant, status string
 	var limit int
 	cc := &cobra.Command{
 		Use: "deliveries", Short: "List the deliveries of an endpoint or event", Args: exactly(),
@@ -215,7 +215,7 @@ func (c *cmd) deliveriesCmd() *cobra.Command {
 		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
 			switch {
 			case event != "":
-				return list(c, api.EventDeliveries(ctx, event), deliveries(limit, noDeliveries))
+				return showEventDeliveries(ctx, c, api, tenant, event, limit)
 			case hook != "":
 				return list(c, api.Deliveries(ctx, hook, status, client.Page{Limit: limit}), deliveries(limit, "no "+status+" deliveries for this endpoint; try another --status"))
 			}
@@ -224,9 +224,11 @@ func (c *cmd) deliveriesCmd() *cobra.Command {
 	}
 	cc.Flags().StringVar(&hook, "webhook", "", "list deliveries to this endpoint")
 	cc.Flags().StringVar(&event, "event", "", "list this event's deliveries to all endpoints")
+	cc.Flags().StringVar(&tenant, "tenant", "", "with --event: the event's tenant, if several tenants use its ID")
 	cc.Flags().StringVar(&status, "status", "pending", "with --webhook: pending, succeeded or dead")
 	cc.MarkFlagsMutuallyExclusive("webhook", "event")
 	cc.MarkFlagsMutuallyExclusive("status", "event")
+	cc.MarkFlagsMutuallyExclusive("webhook", "tenant")
 	offer(cc, "status", "pending", "succeeded", "dead")
 	limitFlag(cc, &limit, 50)
 	return cc

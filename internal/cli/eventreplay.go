@@ -33,10 +33,8 @@ the event, and the exit code is not 0.`,
 		Example: "  surehook events replay evt_…\n  surehook events replay evt_… --webhook whk_…",
 		Args:    exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
-			if tenant == "" {
-				if err := refuseSharedID(ctx, api, args[0]); err != nil {
-					return err
-				}
+			if err := refuseSharedID(ctx, api, tenant, args[0]); err != nil {
+				return err
 			}
 			if len(endpoints) == 0 {
 				for d, err := range api.TenantEventDeliveries(ctx, tenant, args[0]) {
@@ -58,7 +56,10 @@ the event, and the exit code is not 0.`,
 }
 
 // refuseSharedID fails if an ID without a tenant could mean several events.
-func refuseSharedID(ctx context.Context, api *client.Client, id string) error {
+func refuseSharedID(ctx context.Context, api *client.Client, tenant, id string) error {
+	if tenant != "" {
+		return nil
+	}
 	ev, err := api.Event(ctx, id)
 	if err != nil {
 		return err
@@ -70,6 +71,10 @@ func refuseSharedID(ctx context.Context, api *client.Client, id string) error {
 	}
 	tenants := append([]string{ev.TenantID}, ev.OtherTenants...)
 	slices.Sort(tenants)
+	const mostOtherTenants = 20 // that the API lists
+	if len(ev.OtherTenants) == mostOtherTenants {
+		tenants = append(tenants, "and possibly more")
+	}
 	return fail(exitRefused, "choose one with --tenant", "several tenants have an event with this ID: %s", strings.Join(tenants, ", "))
 }
 

@@ -164,14 +164,22 @@ func (c *cmd) eventListCmd() *cobra.Command {
 }
 
 func (c *cmd) eventGetCmd() *cobra.Command {
-	var showDeliveries, showAttempts bool
+	var showDeliveries, showAttempts, showEndpoints bool
 	var tenant string
 	cc := &cobra.Command{
-		Use: "get ID", Short: "Show an event, its deliveries or its attempts", Args: exactly("ID"),
+		Use: "get ID", Short: "Show an event, and which endpoints got it", Args: exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+			if showDeliveries {
+				return showEventDeliveries(ctx, c, api, tenant, args[0], 0)
+			}
+			if showAttempts || showEndpoints || !c.json { // the event's JSON lists the other tenants itself
+				if err := refuseSharedID(ctx, api, tenant, args[0]); err != nil {
+					return err
+				}
+			}
 			switch {
-			case showDeliveries:
-				return list(c, api.TenantEventDeliveries(ctx, tenant, args[0]), deliveries(0, noDeliveries))
+			case showEndpoints:
+				return showEventEndpoints(ctx, c, api, tenant, args[0])
 			case showAttempts:
 				return list(c, api.TenantEventAttempts(ctx, tenant, args[0]), attempts(0, "no attempts for this event yet; see --deliveries"))
 			}
@@ -187,16 +195,18 @@ func (c *cmd) eventGetCmd() *cobra.Command {
 				"subjects", printable(strings.Join(ev.Subjects, ", ")), "occurred", moment(ev.OccurredAt), "accepted", moment(ev.CreatedAt),
 				"status", ev.Status, "deliver at", moment(ev.DeliverAt), "canceled", moment(ev.CanceledAt), "headers", headerList(ev.Headers),
 				"data", printableJSON(ev.Data), "erased", erasedWord(ev.Erased))
-			if err != nil {
+			if err != nil || ev.Status == "canceled" {
 				return err
 			}
-			return c.outcomes(ctx, api, tenant, ev)
+			c.out.line("")
+			return showEventEndpoints(ctx, c, api, tenant, args[0])
 		}),
 	}
 	cc.Flags().StringVar(&tenant, "tenant", "", "the event's tenant, if several tenants use its ID")
 	cc.Flags().BoolVar(&showDeliveries, "deliveries", false, "list the event's deliveries")
 	cc.Flags().BoolVar(&showAttempts, "attempts", false, "list the event's attempts")
-	cc.MarkFlagsMutuallyExclusive("deliveries", "attempts")
+	cc.Flags().BoolVar(&showEndpoints, "endpoints", false, "list the event's result at each endpoint in its scope, or why the endpoint got nothing")
+	cc.MarkFlagsMutuallyExclusive("deliveries", "attempts", "endpoints")
 	return cc
 }
 
@@ -232,7 +242,7 @@ func fate(f *client.Fate) string {
 		for _, x := range []struct {
 			n    int
 			what string
-		}{{f.Succeeded, "succeeded"}, {f.Pending, "pending"}, {f.Dead, "dead"}} {
+		}{{f.Succeeded, "succeeded"}, {f.Pending, "pending"}, {f.Dead, "dead"}, {f.Disabled, "not sent (endpoint disabled)"}} {
 			if x.n > 0 {
 				out = append(out, fmt.Sprintf("%d %s", x.n, x.what))
 			}
@@ -244,31 +254,8 @@ func fate(f *client.Fate) string {
 	return strings.Join(out, ", ")
 }
 
-const noDeliveries = "no deliveries: no endpoint was subscribed to this event"
-
 func deliveries(limit int, none string) listing[client.Delivery] {
 	return listing[client.Delivery]{limit: limit, none: none, head: []string{"EVENT", "TYPE", "ENDPOINT", "STATUS", "ATTEMPTS", "LAST", "NEXT", "WAITING"}, row: deliveryRow}
-}
-
-// outcomes lists an event's deliveries, without the columns that repeat the event.
-// A test has no delivery, so its attempt is listed instead.
-func (c *cmd) outcomes(ctx context.Context, api *client.Client, tenant string, ev client.Event) error {
-	const eventColumns = 2
-	if ev.Status == "canceled" {
-		return nil
-	}
-	var rows [][]cell
-	for d, err := range api.TenantEventDeliveries(ctx, tenant, ev.ID) {
-		if err != nil {
-			return err
-		}
-		rows = append(rows, deliveryRow(d)[eventColumns:])
-	}
-	c.out.line("")
-	if len(rows) == 0 {
-		return list(c, api.TenantEventAttempts(ctx, tenant, ev.ID), attempts(0, noDeliveries))
-	}
-	return c.out.table(deliveries(0, "").head[eventColumns:], rows)
 }
 
 func attempts(limit int, none string) listing[client.Attempt] {

@@ -48,13 +48,13 @@ func (s *Service) FindEvents(ctx context.Context, c *Principal, in FindEventsReq
 	keys := slices.SortedFunc(maps.Keys(l.found), func(a, b int64) int { return cmp.Compare(b, a) })
 	out := &FoundEvents{More: len(keys) > maxFoundEvents}
 	keys = keys[:min(len(keys), maxFoundEvents)]
-	fates, err := s.store.Fates(ctx, keys, c.viewer(), mostFates+1)
+	fates, err := s.EventEndpoints.fates(ctx, c, mapSlice(keys, func(key int64) *surehook.Event { return l.found[key] }))
 	if err != nil {
 		return nil, err
 	}
 	for _, key := range keys {
 		v := s.viewEvent(c, l.found[key])
-		v.Deliveries = viewFate(fates[key])
+		v.Deliveries = fates[key]
 		out.Items = append(out.Items, v)
 	}
 	return out, nil

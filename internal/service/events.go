@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -50,14 +51,16 @@ type Fate struct {
 	Pending   int  `json:"pending"`
 	Succeeded int  `json:"succeeded"`
 	Dead      int  `json:"dead"`
+	Disabled  int  `json:"disabled,omitempty" doc:"The number of subscribed endpoints that got no delivery, and were disabled when the event was accepted."`
 	More      bool `json:"more,omitempty" doc:"Whether a count was capped at 100."`
 }
 
 // mostFates is how far the deliveries of an event are counted.
 const mostFates = 100
 
-func viewFate(f surehook.Fate) *Fate {
-	return &Fate{min(f.Pending, mostFates), min(f.Succeeded, mostFates), min(f.Dead, mostFates), max(f.Pending, f.Succeeded, f.Dead) > mostFates}
+func viewFate(f surehook.Fate, disabled int) *Fate {
+	return &Fate{Pending: min(f.Pending, mostFates), Succeeded: min(f.Succeeded, mostFates), Dead: min(f.Dead, mostFates),
+		Disabled: min(disabled, mostFates), More: max(f.Pending, f.Succeeded, f.Dead, disabled) > mostFates}
 }
 
 func (s *Service) viewEvent(c *Principal, e *surehook.Event) EventView {
@@ -132,13 +135,13 @@ func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsReq
 		return nil, err
 	}
 	key := func(e *surehook.Event) int64 { return e.Key }
-	fates, err := s.store.Fates(ctx, mapSlice(rows, key), c.viewer(), mostFates+1)
+	fates, err := s.EventEndpoints.fates(ctx, c, rows)
 	if err != nil {
 		return nil, err
 	}
 	out := paged("events", p, rows, key, func(e *surehook.Event) (EventView, bool) {
 		v := s.viewEvent(c, e)
-		v.Deliveries = viewFate(fates[e.Key])
+		v.Deliveries = fates[e.Key]
 		v.Match = excerpts[e.Key]
 		return v, c.SeesEvent(e, s.storeNow())
 	})
@@ -336,14 +339,18 @@ func (s *Service) refuseAmbiguous(ctx context.Context, c *Principal, in ByEvent,
 		return fmt.Errorf("finding events with the same ID: %w", err)
 	}
 	others := slices.DeleteFunc(tenants, func(tenant string) bool { return tenant == ev.Tenant })
-	visible, err := s.tenantsWithEvent(ctx, c, others, ev.ID, 1)
+	visible, err := s.tenantsWithEvent(ctx, c, others, ev.ID, maxFoundEvents)
 	if err != nil {
 		return fmt.Errorf("finding events with the same ID: %w", err)
 	}
-	if len(visible) > 0 {
-		return surehook.Invalid("tenant_id", "is required, because several tenants have an event with this ID")
+	if len(visible) == 0 {
+		return nil
 	}
-	return nil
+	candidates := strings.Join(slices.Sorted(slices.Values(append(visible, ev.Tenant))), ", ")
+	if len(visible) == maxFoundEvents {
+		candidates += ", and possibly more"
+	}
+	return surehook.Invalid("tenant_id", "is required, because several tenants have an event with this ID: "+candidates)
 }
 
 // EventPage asks for a page of what belongs to an event.

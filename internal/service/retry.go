@@ -22,7 +22,7 @@ type RetryWait struct {
 func (w RetryWait) Explain() string {
 	until := ""
 	if t := w.Until.Time(); !t.IsZero() {
-		until = t.Add(time.Second - 1).UTC().Format("2006-01-02 15:04:05 UTC") // rounded up
+		until = readableTime(t.Add(time.Second - 1)) // rounded up
 	}
 	switch w.Reason {
 	case "sequence":

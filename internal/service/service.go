@@ -52,7 +52,8 @@ type Options struct {
 // Service implements the use cases. It holds caches and rate limits, so all
 // transports of a node share one.
 type Service struct {
-	Profiles *Profiles
+	Profiles       *Profiles
+	EventEndpoints *EventEndpoints
 
 	e         *engine.Engine
 	store     surehook.Store
@@ -91,6 +92,7 @@ func New(opt Options) *Service {
 	s.closing, s.close = context.WithCancel(context.Background())
 	s.parts = &engineparts.Of(opt.Engine).Common
 	s.Profiles = &Profiles{s: s}
+	s.EventEndpoints = &EventEndpoints{s: s}
 	s.keys = newKeyCache(s.store, s.now, s.log)
 	s.types = catalog.New(catalog.Options{Store: s.store, Types: s.caps.Types, Payloads: s.caps.Payloads,
 		EachEndpoint: s.eachEndpoint, CheckPermission: checkPermission, Now: s.now, Logger: s.log})

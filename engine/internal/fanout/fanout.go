@@ -261,14 +261,22 @@ func visible(ev *surehook.Event) []scope {
 // Wants tells whether one endpoint would get an event, whether or not it is
 // enabled: replay asks this.
 func Wants(e *surehook.Endpoint, ev *surehook.Event) bool {
-	if ev.Type == surehook.TypeTest || e.ID == ev.About {
+	if !Addresses(e, ev) {
 		return false
 	}
 	if e.Sentinel != nil {
 		what, _ := e.Sentinel.Sighting(ev, ev.Terminal)
-		return slices.Contains(visible(ev), scopeOf(e)) && !what.Silent && !surehook.IsOperational(ev.Type)
+		return !what.Silent && !surehook.IsOperational(ev.Type)
 	}
-	return slices.Contains(visible(ev), scopeOf(e)) && accept.MatchesType(e.EventTypes, ev.Type) && filters(e, ev)
+	return accept.MatchesType(e.EventTypes, ev.Type) && filters(e, ev)
+}
+
+// Addresses reports whether an endpoint could get an event with any subscription.
+func Addresses(e *surehook.Endpoint, ev *surehook.Event) bool {
+	if ev.Type == surehook.TypeTest || e.ID == ev.About {
+		return false
+	}
+	return slices.Contains(visible(ev), scopeOf(e))
 }
 
 // filters checks what the buckets don't: subjects and identities.

@@ -28,6 +28,7 @@ type Common struct {
 	RequestRecipe func(ctx context.Context, a *surehook.Attempt, ev *surehook.Event, sent *surehook.SentRequest) *wire.Recipe
 
 	Retrier Retrier
+	Router  Router
 	Signers Signers
 	Keys    credential.Opener
 }

@@ -20,9 +20,7 @@ func (v *Evaluator) filterQueued(ctx context.Context, ep *surehook.Endpoint, ev 
 	if current.Matched || followsChanges(ep, ev) {
 		return current, nil
 	}
-	first := slices.IndexFunc(ep.EarlierFilters, func(f surehook.EarlierFilter) bool {
-		return follows(ev, f.AfterKey, f.From) && !follows(ev, f.LastKey, f.Until)
-	})
+	first := earlierFilterOf(ep, ev)
 	if first < 0 { // the filter is no longer known, and may have matched
 		return Result{Matched: true}, nil
 	}
@@ -43,6 +41,36 @@ func (v *Evaluator) filterQueued(ctx context.Context, ep *surehook.Endpoint, ev 
 		}
 	}
 	return verdict, nil
+}
+
+// FilterAtAcceptance evaluates the filter that an endpoint had when an event was accepted.
+// known is false if that filter or the event's data is gone, or if ctx ends first.
+func (v *Evaluator) FilterAtAcceptance(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (result Result, known bool) {
+	source := ep.Filter
+	key := programKey{endpoint: ep.Key}
+	if !followsChanges(ep, ev) {
+		i := earlierFilterOf(ep, ev)
+		if i < 0 {
+			return Result{}, false
+		}
+		source = ep.EarlierFilters[i].Filter
+		key = programKey{ep.Key, i + 1}
+	}
+	if source == "" {
+		return Result{Matched: true}, true
+	}
+	if ev.Erased {
+		return Result{}, false
+	}
+	result, err := v.evaluate(ctx, v.cached(Filter, ep, key, source), Filter, ep, ev)
+	return result, err == nil
+}
+
+// earlierFilterOf returns the index of the earlier filter under which an event was accepted, or -1.
+func earlierFilterOf(ep *surehook.Endpoint, ev *surehook.Event) int {
+	return slices.IndexFunc(ep.EarlierFilters, func(f surehook.EarlierFilter) bool {
+		return follows(ev, f.AfterKey, f.From) && !follows(ev, f.LastKey, f.Until)
+	})
 }
 
 // followsChanges reports whether an event was accepted under the endpoint's current filter.

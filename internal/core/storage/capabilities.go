@@ -29,6 +29,7 @@ type Capabilities struct {
 	Priority     PriorityRetries
 	Profiles     Profiles
 	Recovery     Recovery
+	Routing      Routing
 	Schedule     Schedule
 	Sources      Sources
 	TenantAccess TenantAccess

@@ -30,6 +30,10 @@ func (s *server) events() {
 	route(s, op{method: "GET", path: "/v1/events/{id}/deliveries", spec: operation.ListEventDeliveries, tag: "Events",
 		summary:         "List an event's deliveries",
 		exampleResponse: `{"items":[` + exampleDelivery + `]}`}, s.svc.ListEventDeliveries)
+	route(s, op{method: "GET", path: "/v1/events/{id}/endpoints", spec: operation.ListEventEndpoints, tag: "Events",
+		summary: "List an event's result at each endpoint",
+		about: "Lists every endpoint in the event's scope that the API key may see, with its delivery or the reason why it has none. " +
+			"If several tenants use the event's ID, `tenant_id` is required, and the error lists them."}, s.svc.EventEndpoints.List)
 	route(s, op{method: "GET", path: "/v1/events/{id}/attempts", spec: operation.ListEventAttempts, tag: "Events",
 		summary:         "List an event's attempts",
 		exampleResponse: `{"items":[` + exampleAttempt + `]}`}, s.svc.ListEventAttempts)
@@ -95,7 +99,8 @@ func (s *server) deliveries() {
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/deliveries/{event_id}", spec: operation.GetDelivery, tag: tag, summary: "Get a delivery",
 		exampleResponse: exampleDelivery}, s.svc.GetDelivery)
 	route(s, op{method: "POST", path: "/v1/webhooks/{id}/deliveries/{event_id}/replay", spec: operation.ReplayDelivery, tag: tag, status: http.StatusAccepted,
-		summary: "Retry or replay a delivery"}, s.svc.ReplayDelivery)
+		summary: "Retry or replay a delivery",
+		about:   "The delivery takes the endpoint's next request, even through a backlog or an open circuit breaker. If something delays it, `waiting` says what and until when."}, s.svc.ReplayDelivery)
 	route(s, op{method: "GET", path: "/v1/dead-letters", spec: operation.ListDeadLetters, tag: dead, summary: "List dead letters",
 		about: "Returns the newest first."}, s.svc.ListDeadLetters)
 	route(s, op{method: "GET", path: "/v1/dead-letters/{id}", spec: operation.GetDeadLetter, tag: dead, summary: "Get a dead letter"}, s.svc.GetDeadLetter)

@@ -9,6 +9,7 @@ var (
 	GetEvent            = declare(Spec{ID: "getEvent", Access: read, Cost: Lookup})
 	CancelEvent         = declare(Spec{ID: "cancelEvent", Access: publish, Cost: Change})
 	ListEventDeliveries = declare(Spec{ID: "listEventDeliveries", Access: read, Cost: Lookup})
+	ListEventEndpoints  = declare(Spec{ID: "listEventEndpoints", Access: read, Cost: Lookup})
 	ListEventAttempts   = declare(Spec{ID: "listEventAttempts", Access: read, Cost: Lookup})
 	GetAttempt          = declare(Spec{ID: "getAttempt", Access: read, Cost: Expensive}) // renders the request again
 	Erase               = declare(Spec{ID: "erase", Access: admin, Cost: Expensive, RefusesNull: true})

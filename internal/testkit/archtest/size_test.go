@@ -24,7 +24,7 @@ const (
 var largeTypes = map[string]int{
 	"client.Client":                       106,
 	"engine/internal/dispatch.Dispatcher": 62,
-	"internal/cli.cmd":                    179,
+	"internal/cli.cmd":                    178,
 	"internal/server/api.server":          42,
 	"internal/service.Principal":          44,
 	"internal/service.Service":            233,

@@ -19,6 +19,7 @@ func Capabilities(db DB) storage.Capabilities {
 		Priority:      priorityRetries{db},
 		Profiles:      customProfiles{db},
 		Recovery:      recovery{db},
+		Routing:       routing{db},
 		Schedule:      schedule{db},
 		Sources:       eventSources{db},
 		TenantAccess:  tenantAccess{db},

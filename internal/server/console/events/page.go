@@ -43,7 +43,8 @@ type page struct {
 	Query          string
 	NotSent        string // the reason, if there are no deliveries
 	Exclusions     []exclusion
-	MoreExclusions bool
+	NextExclusions string // the cursor of further endpoints
+	Retry          *retryStatus
 	Attempts       []display.Attempt // of an event without deliveries, such as a test
 }
 
@@ -65,16 +66,11 @@ func show(v *session.Visit) error {
 	if err != nil {
 		return err
 	}
-	p := page{Event: e, Size: len(e.Data), Query: query}
-	data := []byte(e.Data)
-	if p.Cut = len(data) > format.MaxShownData; p.Cut {
-		data = data[:format.MaxShownData]
+	if by := byEvent(v); by.TenantID == "" && by.ID == e.ID && e.TenantID != "" && len(e.OtherTenants) > 0 {
+		return findEvent(v, e.ID, "") // lists the tenants that use the ID
 	}
-	p.Data = strings.ToValidUTF8(string(data), "\uFFFD")
-	var pretty bytes.Buffer
-	if !p.Cut && !rawjson.ExceedsDepth(e.Data, format.IndentedDepth) && json.Indent(&pretty, e.Data, "", "  ") == nil {
-		p.Pretty = pretty.String()
-	}
+	p := page{Event: e, Query: query}
+	p.formatData()
 	ds, err := session.Call(v, v.Service.ListEventDeliveries, service.EventPage{ByEvent: byEvent(v), Listing: service.Listing{Limit: tables.Rows}})
 	if err != nil {
 		return err
@@ -90,7 +86,9 @@ func show(v *session.Visit) error {
 		p.Attempts = as.Items
 	}
 	if len(p.Attempts) == 0 && e.CanceledAt == nil {
-		p.explainNotSent(v)
+		if err := p.explainNotSent(v); err != nil {
+			return err
+		}
 	}
 	ids := make([]string, len(ds.Items))
 	for i, d := range ds.Items {
@@ -109,7 +107,21 @@ func show(v *session.Visit) error {
 			d.Overdue = d.NextAttemptAt.Time().Before(v.Now())
 		}
 	}
+	p.followRetry(v)
 	return v.Show("event.html", p)
+}
+
+func (p *page) formatData() {
+	data := []byte(p.Event.Data)
+	p.Size = len(data)
+	if p.Cut = len(data) > format.MaxShownData; p.Cut {
+		data = data[:format.MaxShownData]
+	}
+	p.Data = strings.ToValidUTF8(string(data), "\uFFFD")
+	var pretty bytes.Buffer
+	if !p.Cut && !rawjson.ExceedsDepth(data, format.IndentedDepth) && json.Indent(&pretty, data, "", "  ") == nil {
+		p.Pretty = pretty.String()
+	}
 }
 
 // eventData gives the stored bytes as a file: nothing opens it as a page.
@@ -128,31 +140,9 @@ func eventData(v *session.Visit) error {
 	return nil
 }
 
-// Retryable reports that a pending delivery is waiting for its retry delay.
+// Retryable reports that a retry could send a pending delivery sooner, or say why it cannot.
 func (d delivery) Retryable() bool {
-	return d.WaitingReason == "scheduled" || d.Attempts > 0 && (d.WaitingReason == "breaker" || d.WaitingReason == "retry_after" || d.WaitingReason == "other_node")
-}
-
-// replayEvent delivers an event again at one endpoint.
-func replayEvent(v *session.Visit) error {
-	id := v.R.PathValue("id")
-	q := forms.Only(v.R.URL.Query(), "tenant_id")
-	by := service.ByDelivery{ByWebhook: service.ByWebhook{ID: v.R.PostForm.Get("webhook_id")}, EventID: id, TenantID: q.Get("tenant_id")}
-	if v.R.PostForm.Has("enable") {
-		enable := service.UpdateWebhookRequest{ByWebhook: by.ByWebhook, Body: service.WebhookPatch{Enabled: new(true)}}
-		if _, err := session.Call(v, v.Service.UpdateWebhook, enable); err != nil {
-			return err
-		}
-	}
-	out, err := session.Call(v, v.Service.ReplayDelivery, service.ReplayDeliveryRequest{ByDelivery: by})
-	if err != nil {
-		return err
-	}
-	q.Set("done", "replayed")
-	if out.Queued == 0 {
-		q.Set("done", "in-progress")
-	}
-	return v.Redirect("/events/" + format.Segment(id) + "?" + q.Encode())
+	return d.WaitingReason != "in_flight" && d.WaitingReason != "pull"
 }
 
 // cancelEvent cancels a scheduled event.

@@ -22,8 +22,12 @@ const (
 	rankedMatches = 100
 	// maxSearchText is the longest text that lists can be searched for. An event's ID may be longer.
 	maxSearchText = 200
-	// maxSearchTenants is how many tenants the first word of a search may match to narrow it.
+	// maxSearchTenants is how many tenants' events a search reads, if its first words name tenants.
 	maxSearchTenants = 3
+	// maxNameWords is how many of the first words may be a tenant's name.
+	maxNameWords = 8
+	// maxCandidates is how many tenants the page offers if those words match more.
+	maxCandidates = 50
 )
 
 // searchPage has the first results of each kind.
@@ -36,6 +40,8 @@ type searchPage struct {
 	ByID      []display.Event
 	MoreByID  bool
 	InData    []dataMatches
+	// Candidates is set if the first words match too many tenants to search the events of each.
+	Candidates *tenantCandidates
 }
 
 // dataMatches is the first page of events that contain a text.
@@ -61,7 +67,9 @@ func (m dataMatches) query() url.Values {
 }
 
 // Empty reports that the search is complete and found nothing.
-func (p searchPage) Empty() bool { return !p.Named() && len(p.InData) == 0 && !p.MoreTenants() }
+func (p searchPage) Empty() bool {
+	return !p.Named() && len(p.InData) == 0 && p.Candidates == nil && !p.MoreTenants()
+}
 
 // Named reports that the text names a tenant, an endpoint or an event. The page then
 // only links to the search in event data, which is much slower.
@@ -137,22 +145,19 @@ func searchTenants(v *session.Visit, text string, limit int) (service.List[servi
 	return session.Call(v, v.Service.ListTenants, service.ListTenantsRequest{Listing: service.Listing{Limit: limit}, Search: text})
 }
 
-// searchData searches events for the text. It also reads "Globex order A-17" as a search
-// for the last word in the events of the tenants that match the first.
+// searchData searches events for the text. It also reads "Blue Yonder Air order A-17" as a
+// search for the last word in the events of the tenants that the first words name.
 func (p *searchPage) searchData(v *session.Visit) error {
 	if words := strings.Fields(p.Text); len(words) > 1 {
-		tenants, err := searchTenants(v, words[0], maxSearchTenants+1)
+		c, err := findCandidates(v, words)
 		if err != nil {
 			return err
 		}
-		if len(tenants.Items) > maxSearchTenants {
-			tenants.Items = nil // the word is too common to name a tenant
+		if len(c.Items) > maxSearchTenants || c.Next != "" {
+			p.Candidates = &c
 		}
-		if len(tenants.Items) == 0 && v.Platform() {
-			tenants.Items = []service.TenantView{{ID: words[0]}} // perhaps one that is not registered
-		}
-		for _, tenant := range tenants.Items {
-			if err := p.addMatches(v, dataMatches{Text: words[len(words)-1], Tenant: &tenant}); err != nil {
+		for _, tenant := range c.searched() {
+			if err := p.addMatches(v, dataMatches{Text: c.Text, Tenant: &tenant}); err != nil {
 				return err
 			}
 		}

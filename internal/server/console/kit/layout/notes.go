@@ -19,10 +19,8 @@ var Notes = map[string]string{
 	"secret":      "Signing secret changed. The previous secret stays valid for 10 minutes.",
 	"unwatching":  "Sentinel removed.",
 	"closed":      "Session closed.",
-	"replayed":    "Delivery queued. Reload the page to see the result.",
 	"started":     "Replay started. It continues if you leave this page.",
 	"cancelled":   "Replay canceled. Deliveries that were already queued will still be sent.",
 	"discarded":   "Discarded.",
 	"unscheduled": "Event canceled. It will not be delivered.",
-	"in-progress": "An attempt is already in progress.",
 }

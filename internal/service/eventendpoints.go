@@ -1,0 +1,244 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/operation"
+)
+
+// filterCheckTime limits how long one page waits to evaluate its endpoints' filters.
+const filterCheckTime = 2 * time.Second
+
+// StatusNotSent is the status of an EventEndpoint without a delivery.
+const StatusNotSent = "not_sent"
+
+// EventEndpoint is what became of an event at one endpoint.
+type EventEndpoint struct {
+	WebhookID   string        `json:"webhook_id" doc:"The endpoint's ID."`
+	TenantID    NullString    `json:"tenant_id" doc:"The endpoint's tenant, or null for a partner's or the platform's endpoint."`
+	URL         string        `json:"url" doc:"The endpoint's URL, with its query and token-like path segments hidden. Empty if it has none."`
+	Description string        `json:"description" doc:"The endpoint's description."`
+	Status      string        `json:"status" doc:"One of pending, succeeded, dead (failed permanently) or not_sent."`
+	Reason      NullString    `json:"reason" doc:"For not_sent, one of not_subscribed, filtered, disabled, created_later, deleted, canceled, not_addressed or unknown. More values may be added."`
+	Message     NullString    `json:"message" doc:"The reason as a sentence for people."`
+	Delivery    *DeliveryView `json:"delivery,omitempty" doc:"The delivery, unless the status is not_sent."`
+
+	// Sendable reports that a replay of the event would pass the endpoint's current subscription.
+	Sendable bool `json:"-"`
+}
+
+// EventEndpoints implements the use case that says which endpoints got an event, and why the others did not.
+type EventEndpoints struct{ s *Service }
+
+// eventEndpointRow has at least one of its fields.
+type eventEndpointRow struct {
+	scoped   *storage.ScopedEndpoint
+	delivery *surehook.DeliveryView
+}
+
+func (r eventEndpointRow) key() int64 {
+	if r.scoped != nil {
+		return r.scoped.Key
+	}
+	return r.delivery.EndpointKey
+}
+
+// List lists the endpoints in an event's scope and all others that have a delivery of it, oldest first.
+func (u *EventEndpoints) List(ctx context.Context, c *Principal, in EventPage) (*List[EventEndpoint], error) {
+	s := u.s
+	p, err := s.beginList(c, operation.ListEventEndpoints, &in, "event-endpoints")
+	if err != nil {
+		return nil, err
+	}
+	if s.caps.Routing == nil {
+		return nil, surehook.Errorf(surehook.InvalidRequest, "listing an event's endpoints requires the SQLite or PostgreSQL store")
+	}
+	ev, err := s.findEvent(ctx, c, in.ByEvent)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.refuseAmbiguous(ctx, c, in.ByEvent, ev); err != nil {
+		return nil, err
+	}
+	hidden, err := s.dataForbidden(ctx, c, ev.Type, ev.Partner)
+	if err != nil {
+		return nil, err
+	}
+	filterCtx, cancel := context.WithTimeout(ctx, filterCheckTime)
+	defer cancel()
+	visible := s.visibleEndpoints(ctx, c)
+	read := func(p surehook.Page) ([]eventEndpointRow, error) { return u.read(ctx, c, ev, p) }
+	return sifted("event-endpoints", p, read, eventEndpointRow.key, func(r eventEndpointRow) (EventEndpoint, bool) {
+		switch {
+		case r.scoped == nil:
+			return u.delivered(s.e.Endpoint(r.key()), r.delivery), visible(r.key(), r.delivery.EndpointID)
+		case !c.seesEndpoint(r.scoped.Endpoint):
+			return EventEndpoint{}, false
+		case r.delivery != nil:
+			return u.delivered(r.scoped.Endpoint, r.delivery), true
+		}
+		why := s.parts.Router.Exclusion(filterCtx, *r.scoped, ev)
+		if hidden {
+			why.MissingField = ""
+		}
+		return u.notSent(*r.scoped, ev, why), true
+	})
+}
+
+// read merges a page of the event's scope with a page of its deliveries.
+func (u *EventEndpoints) read(ctx context.Context, c *Principal, ev *surehook.Event, p surehook.Page) ([]eventEndpointRow, error) {
+	if ev.Type == surehook.TypeTest {
+		return u.readTest(ctx, ev, p)
+	}
+	scope, err := u.s.caps.Routing.Scope(ctx, ev, c.viewer(), p)
+	if err != nil {
+		return nil, err
+	}
+	deliveries, err := u.s.store.EventDeliveries(ctx, ev.Key, p)
+	if err != nil {
+		return nil, err
+	}
+	byKey := map[int64]eventEndpointRow{}
+	for i := range scope {
+		byKey[scope[i].Key] = eventEndpointRow{scoped: &scope[i]}
+	}
+	for i := range deliveries {
+		row := byKey[deliveries[i].EndpointKey]
+		row.delivery = &deliveries[i]
+		byKey[row.key()] = row
+	}
+	rows := slices.SortedFunc(maps.Values(byKey), func(a, b eventEndpointRow) int { return cmp.Compare(a.key(), b.key()) })
+	return rows[:min(len(rows), p.Limit)], nil
+}
+
+// readTest presents the only attempt of a test as a delivery.
+func (u *EventEndpoints) readTest(ctx context.Context, ev *surehook.Event, p surehook.Page) ([]eventEndpointRow, error) {
+	attempts, err := u.s.store.EventAttempts(ctx, ev.Key, 0, surehook.Page{Limit: 1})
+	if err != nil || len(attempts) == 0 || attempts[0].EndpointKey <= p.Cursor {
+		return nil, err
+	}
+	a := attempts[0]
+	d := &surehook.DeliveryView{EventID: ev.ID, EventType: ev.Type, EndpointKey: a.EndpointKey, EndpointID: a.EndpointID, Status: surehook.Dead,
+		Attempts: 1, LastCode: a.Code, LastStatus: a.HTTPStatus, LastAttemptAt: a.CreatedAt}
+	if a.Status == surehook.AttemptSucceeded {
+		d.Status = surehook.Succeeded
+	}
+	return []eventEndpointRow{{delivery: d}}, nil
+}
+
+func describeEndpoint(ep *surehook.Endpoint) EventEndpoint {
+	if ep == nil {
+		return EventEndpoint{}
+	}
+	url, _ := credential.Display(ep.URL, nil, false)
+	return EventEndpoint{WebhookID: ep.ID, TenantID: NullString(ep.Tenant), URL: url, Description: ep.Description}
+}
+
+func (u *EventEndpoints) delivered(ep *surehook.Endpoint, d *surehook.DeliveryView) EventEndpoint {
+	v := describeEndpoint(ep)
+	v.WebhookID = d.EndpointID
+	v.Status = string(d.Status)
+	v.Delivery = new(u.s.viewDelivery(d))
+	return v
+}
+
+func (u *EventEndpoints) notSent(ep storage.ScopedEndpoint, ev *surehook.Event, why engineparts.Exclusion) EventEndpoint {
+	v := describeEndpoint(ep.Endpoint)
+	v.Status = StatusNotSent
+	reason, message := explainExclusion(ep, ev, why)
+	v.Reason = NullString(reason)
+	v.Message = NullString(message)
+	if slices.Contains([]string{"created_later", "disabled", "unknown"}, reason) {
+		v.Sendable = !ep.Deleted && u.s.parts.Router.Subscribed(ep.Endpoint, ev)
+	}
+	return v
+}
+
+// explainExclusion returns the reason and the message of an EventEndpoint.
+func explainExclusion(ep storage.ScopedEndpoint, ev *surehook.Event, why engineparts.Exclusion) (reason, message string) {
+	switch why.Cause {
+	case engineparts.CreatedLater:
+		return "created_later", "The endpoint was created after this event, at " + readableTime(ep.CreatedAt) + "."
+	case engineparts.Deleted:
+		return "deleted", "The endpoint was deleted at " + readableTime(ep.UpdatedAt) + "."
+	case engineparts.Canceled:
+		return "canceled", "The event was canceled before its delivery time."
+	case engineparts.NotAddressed:
+		return "not_addressed", "The event was meant only for other endpoints."
+	case engineparts.TypeMismatch:
+		return "not_subscribed", "The endpoint is not subscribed to " + ev.Type + "."
+	case engineparts.SubjectMismatch:
+		return "filtered", "The endpoint's subject filter does not match."
+	case engineparts.IdentityMismatch:
+		return "filtered", "The endpoint's identity filter does not match."
+	case engineparts.FilterMismatch:
+		return "filtered", explainFilter(ep, ev, why.MissingField)
+	case engineparts.Disabled:
+		return "disabled", explainDisabled(ep)
+	case engineparts.SubscriptionChanged:
+		return "unknown", "The cause cannot be known, because the endpoint's subscription was changed after this event, at " + readableTime(ep.ChangedAt) + "."
+	case engineparts.FilterUnknown:
+		return "unknown", "The endpoint had a filter, which cannot be checked against this event now."
+	case engineparts.Unexplained:
+	}
+	return "unknown", "No cause is recorded. If the event is new and has thousands of endpoints, it may still be being routed."
+}
+
+func explainFilter(ep storage.ScopedEndpoint, ev *surehook.Event, missingField string) string {
+	text := "The endpoint's filter does not match"
+	if ep.FilterChangedAt.After(ev.CreatedAt) {
+		text = "The filter that the endpoint had at the time did not match"
+	}
+	if missingField != "" {
+		return text + ": the event has no field " + missingField + ", or it is null."
+	}
+	return text + "."
+}
+
+func explainDisabled(ep storage.ScopedEndpoint) string {
+	since := readableTime(ep.DisabledAt)
+	if !ep.EnabledAt.IsZero() {
+		return "The endpoint was disabled from " + since + " to " + readableTime(ep.EnabledAt) + "."
+	}
+	text := "The endpoint has been disabled since " + since
+	switch ep.DisabledReason {
+	case surehook.ReasonGone:
+		return text + ", because the receiver returned 410 Gone."
+	case surehook.ReasonFailing:
+		return text + ", because its deliveries kept failing."
+	case surehook.ReasonURLChanged:
+		return text + ", because its new URL has not passed a test."
+	}
+	return text + "."
+}
+
+// readableTime formats a time for a sentence.
+func readableTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
+
+// fates counts the deliveries of listed events, by the events' keys.
+func (u *EventEndpoints) fates(ctx context.Context, c *Principal, events []*surehook.Event) (map[int64]*Fate, error) {
+	s := u.s
+	counts, err := s.store.Fates(ctx, mapSlice(events, func(e *surehook.Event) int64 { return e.Key }), c.viewer(), mostFates+1)
+	if err != nil {
+		return nil, err
+	}
+	var skipped map[int64]int
+	if s.caps.Routing != nil {
+		if skipped, err = s.caps.Routing.SkippedWhileDisabled(ctx, events, c.viewer(), s.parts.Router.Subscribed); err != nil {
+			return nil, err
+		}
+	}
+	fates := make(map[int64]*Fate, len(events))
+	for _, ev := range events {
+		fates[ev.Key] = viewFate(counts[ev.Key], skipped[ev.Key])
+	}
+	return fates, nil
+}

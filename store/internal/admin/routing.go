@@ -1,0 +1,167 @@
+package admin
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/store/internal/row"
+)
+
+// routing implements storage.Routing.
+type routing struct{ db DB }
+
+const (
+	// A deleted sentinel can only be recognized by its ID.
+	notASentinel = `substr(e.id, 1, 4) <> 'sen_' AND NOT EXISTS (SELECT 1 FROM surehook.sentinels n WHERE n.endpoint_key = e.key)`
+
+	// subscriptionChange matches the audit entries a that may have changed what an endpoint subscribes to.
+	subscriptionChange = `a.action = 'webhook.update' AND (a.details NOT LIKE '%"changed"%'
+		OR a.details LIKE '%"event_types"%' OR a.details LIKE '%"subjects"%' OR a.details LIKE '%"identity_ids"%')`
+
+	// maxSkippingEndpoints limits the endpoints whose deliveries SkippedWhileDisabled reads.
+	maxSkippingEndpoints = 200
+)
+
+// scopeKeys returns a query for the keys of the endpoints e that match cond, are in the scope
+// of one of the events, and may be visible to v. Each branch has an index.
+func scopeKeys(q *Query, events []*surehook.Event, v surehook.Viewer, cond string) string {
+	tenants := map[string]bool{}
+	partners := map[string]bool{}
+	if v.Partner == "" {
+		partners[""] = true // the platform
+	}
+	for _, ev := range events {
+		if ev.Tenant != "" {
+			tenants[ev.Tenant] = true
+		}
+		if ev.Partner != "" {
+			partners[ev.Partner] = true
+		}
+	}
+	owners := []string{`e.tenant = ANY(` + q.Arg(TextArray(slices.Sorted(maps.Keys(tenants)))) + `::text[])`}
+	if v.Tenant == "" {
+		owners = append(owners, `e.tenant = '' AND e.partner = ANY(`+q.Arg(TextArray(slices.Sorted(maps.Keys(partners))))+`::text[])`)
+	}
+	for i, owner := range owners {
+		owners[i] = `SELECT e.key FROM surehook.endpoints e WHERE ` + owner + ` AND ` + cond + ` AND ` + notASentinel
+	}
+	return strings.Join(owners, ` UNION ALL `)
+}
+
+func (r routing) Scope(ctx context.Context, ev *surehook.Event, v surehook.Viewer, p surehook.Page) ([]storage.ScopedEndpoint, error) {
+	return readValue(ctx, r.db, func(tx Tx) ([]storage.ScopedEndpoint, error) {
+		var q Query
+		events := []*surehook.Event{ev}
+		after := ` AND ` + unindexed + `e.key > ` + q.Arg(p.Cursor)
+		live := scopeKeys(&q, events, v, `e.deleted = false`+after)
+		deleted := scopeKeys(&q, events, v, `e.deleted = true AND e.updated_at > `+q.Arg(ev.CreatedAt.Add(-storage.DeletedEndpointsListed))+after)
+		keys, err := queryKeys(tx, live+` UNION ALL `+deleted+` ORDER BY 1 LIMIT `+q.Arg(row.PageSize(p)), q.Args...)
+		if err != nil || len(keys) == 0 {
+			return nil, err
+		}
+		return scopedEndpoints(tx, ev, keys)
+	})
+}
+
+func scopedEndpoints(tx Tx, ev *surehook.Event, keys []int64) ([]storage.ScopedEndpoint, error) {
+	found, err := endpoints.all(tx, `WHERE e.key = ANY($1::bigint[]) ORDER BY e.key`, keys)
+	if err != nil {
+		return nil, err
+	}
+	scoped := make([]storage.ScopedEndpoint, len(found))
+	byKey := make(map[int64]*storage.ScopedEndpoint, len(found))
+	for i, e := range found {
+		scoped[i] = storage.ScopedEndpoint{Endpoint: e, CreatedLater: createdAfter(e, ev)}
+		byKey[e.Key] = &scoped[i]
+	}
+	var key int64
+	var from, to time.Time
+	err = tx.Query(`SELECT e.key, coalesce((SELECT max(a.at) FROM surehook.audit_log a WHERE a.target = e.id AND a.key > $2 AND `+subscriptionChange+`), 0)
+		FROM surehook.endpoints e WHERE e.key = ANY($1::bigint[])`, []any{keys, ev.Key}, []any{&key, &from}, func() { byKey[key].ChangedAt = from })
+	if err != nil {
+		return nil, err
+	}
+	err = tx.Query(`SELECT endpoint_key, started_at, ended_at FROM surehook.disabled_periods
+		WHERE endpoint_key = ANY($1::bigint[]) AND after_key < $2 AND last_key >= $2 ORDER BY endpoint_key, version`,
+		[]any{keys, ev.Key}, []any{&key, &from, &to}, func() {
+			byKey[key].DisabledAt = from
+			byKey[key].EnabledAt = to
+		})
+	return scoped, err
+}
+
+// createdAfter compares keys, which do not depend on a clock. The exception is an endpoint
+// that migrate-store has copied: it keeps its small key, while events get keys that hold a time.
+func createdAfter(e *surehook.Endpoint, ev *surehook.Event) bool {
+	const lowestTimeKey = 1 << 50
+	if e.Key < lowestTimeKey && ev.Key >= lowestTimeKey {
+		return e.CreatedAt.After(ev.CreatedAt)
+	}
+	return e.Key > ev.Key
+}
+
+func (r routing) SkippedWhileDisabled(ctx context.Context, events []*surehook.Event, v surehook.Viewer,
+	subscribed func(*surehook.Endpoint, *surehook.Event) bool) (map[int64]int, error) {
+	if len(events) == 0 {
+		return nil, nil
+	}
+	return readHistory(ctx, r.db, func(tx HistoryTx) (map[int64]int, error) {
+		disabled, periods, err := disabledDuring(tx, events, v)
+		if err != nil {
+			return nil, err
+		}
+		counts := map[int64]int{}
+		for _, e := range disabled {
+			var keys []int64
+			for _, ev := range events {
+				inPeriod := slices.ContainsFunc(periods[e.Key], func(p storage.Period) bool { return p.Contains(ev.Key) })
+				if inPeriod && subscribed(e, ev) {
+					keys = append(keys, ev.Key)
+				}
+			}
+			if len(keys) == 0 {
+				continue
+			}
+			delivered, err := readDeliveries(tx, keys, atEndpoints(e.Key, e.Key)) // such as by a replay
+			if err != nil {
+				return nil, err
+			}
+			for _, key := range keys {
+				if _, ok := delivered[deliveryKey{key, e.Key}]; !ok {
+					counts[key]++
+				}
+			}
+		}
+		return counts, nil
+	})
+}
+
+// disabledDuring returns the endpoints in the events' scopes that were disabled between the
+// first and the last event, and those periods by endpoint.
+func disabledDuring(tx Tx, events []*surehook.Event, v surehook.Viewer) ([]*surehook.Endpoint, map[int64][]storage.Period, error) {
+	first, last := events[0].Key, events[0].Key
+	for _, ev := range events {
+		first = min(first, ev.Key)
+		last = max(last, ev.Key)
+	}
+	var q Query
+	q.Add(`endpoint_key IN (` + scopeKeys(&q, events, v, `e.deleted = false`) + `)`)
+	q.Add(`after_key < ? AND last_key >= ?`, last, first)
+	q.VisibleTo(v, `endpoint_key`)
+	var key int64
+	var p storage.Period
+	periods := map[int64][]storage.Period{}
+	err := tx.Query(`SELECT endpoint_key, after_key, last_key FROM surehook.disabled_periods`+q.Where(), q.Args,
+		[]any{&key, &p.After, &p.Last}, func() { periods[key] = append(periods[key], p) })
+	if err != nil || len(periods) == 0 {
+		return nil, nil, err
+	}
+	keys := slices.Sorted(maps.Keys(periods))
+	disabled, err := endpoints.all(tx, `WHERE e.key = ANY($1::bigint[])`, keys[:min(len(keys), maxSkippingEndpoints)])
+	return disabled, periods, err
+}
