@@ -148,8 +148,9 @@ func reads(t *testing.T, c *client.Client, hook, ev string) {
 		t.Errorf("attempt without its request or response: %+v", got)
 	}
 	for name, n := range map[string]int{
-		"events": len(collect(t, c.Events(ctx, client.EventFilter{Type: "order.*", WebhookID: hook, Since: time.Now().Add(-time.Hour)}))), "event's deliveries": len(collect(t, c.EventDeliveries(ctx, ev))),
-		"event's attempts": len(collect(t, c.EventAttempts(ctx, ev))), "webhooks": len(collect(t, c.Webhooks(ctx, client.WebhookFilter{Platform: true, Enabled: "true", State: "failing", Search: hook}))),
+		"events": len(collect(t, c.Events(ctx, client.EventFilter{Type: "order.*", WebhookID: hook, Since: time.Now().Add(-time.Hour)}))), "event's endpoints": len(collect(t, c.EventEndpoints(ctx, "", ev))),
+		"event's deliveries": len(collect(t, c.EventDeliveries(ctx, ev))),
+		"event's attempts":   len(collect(t, c.EventAttempts(ctx, ev))), "webhooks": len(collect(t, c.Webhooks(ctx, client.WebhookFilter{Platform: true, Enabled: "true", State: "failing", Search: hook}))),
 		"history": min(1, len(collect(t, c.WebhookHistory(ctx, hook, client.Page{})))), "attempts": len(collect(t, c.WebhookAttempts(ctx, hook, client.Page{}))), "deliveries": len(collect(t, c.Deliveries(ctx, hook, "dead", client.Page{}))),
 		"keys": len(collect(t, c.Keys(ctx))), "audit log": min(1, len(collect(t, c.AuditLog(ctx, "", client.Page{})))),
 		"stats": min(1, len(must[[]client.StatsBucket](t)(c.Stats(ctx, hook, time.Now().Add(-time.Hour), time.Time{}, time.Minute)))),

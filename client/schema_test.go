@@ -68,6 +68,8 @@ var schemasOf = map[reflect.Type]string{
 	reflect.TypeFor[client.WebhookPlan]():        "WebhookPlan",
 	reflect.TypeFor[client.Problem]():            "Problem",
 	reflect.TypeFor[client.PullPage]():           "PullView",
+	reflect.TypeFor[client.RetryWait]():          "RetryWait",
+	reflect.TypeFor[client.EventEndpoint]():      "EventEndpoint",
 	reflect.TypeFor[client.Queued]():             "Queued",
 	reflect.TypeFor[client.Receipt]():            "Receipt",
 	reflect.TypeFor[client.ReplayInput]():        "ReplayInput",

@@ -16,21 +16,19 @@ import (
 
 // retrier gives priority to the replay of a single delivery. It implements engineparts.Retrier.
 type retrier struct {
-	priority storage.PriorityRetries // nil for a custom store
-	attempts attemptlog.Searcher
-	cluster  storage.Cluster // nil on SQLite
-	lanes    dispatch.Priorities
-	queued   func(endpoint, event int64) bool // in this node's lane
-	// blocked returns why the endpoint's settings stop all its deliveries, and why this node sends none.
-	blocked  func(*surehook.Endpoint) (settings, node dispatch.WaitReason)
-	epoch    func() int64
-	wake     func(endpoint int64)
-	pollSoon func()
-	storeNow func() time.Time
+	priority  storage.PriorityRetries // nil for a custom or wrapped store
+	attempts  attemptlog.Searcher
+	cluster   storage.Cluster // nil on SQLite
+	lanes     dispatch.Priorities
+	queued    func(endpoint, event int64) bool // in this node's lane
+	waitState func(key int64, ep *surehook.Endpoint) waitState
+	wake      func(endpoint int64)
+	pollSoon  func()
+	storeNow  func() time.Time
 }
 
 func (r *retrier) Defer(ctx context.Context, ep *surehook.Endpoint, event int64, audit *surehook.AuditEntry) (*engineparts.RetryWait, error) {
-	if stopped, _ := r.blocked(ep); stopped != "" || r.priority == nil {
+	if r.priority == nil || r.waitState(ep.Key, ep).settingsReason() != "" {
 		return nil, nil
 	}
 	until, err := r.retryAfterEnd(ctx, ep, event)
@@ -77,15 +75,15 @@ func (r *retrier) retryAfterEnd(ctx context.Context, ep *surehook.Endpoint, even
 }
 
 func (r *retrier) Prioritize(ctx context.Context, ep *surehook.Endpoint, event int64) (engineparts.RetryWait, error) {
-	stopped, node := r.blocked(ep)
-	if stopped != "" || r.priority == nil {
+	state := r.waitState(ep.Key, ep)
+	if stopped := state.settingsReason(); stopped != "" || r.priority == nil {
 		return engineparts.RetryWait{Reason: string(stopped)}, nil
 	}
 	// Read first, because the delivery's own request may use up the limits.
 	limit, limitEnd := r.lanes.Wait(ep.Key)
 	wasQueued := r.queued(ep.Key, event)
 	status, err := r.request(ctx, storage.PriorityRequest{Endpoint: ep.Key, Event: event})
-	claimedHere := status.ClaimedBy != 0 && status.ClaimedBy == r.epoch()
+	claimedHere := status.ClaimedBy != 0 && status.ClaimedBy == state.lease.Epoch
 	switch {
 	case err != nil, !status.Pending:
 		return engineparts.RetryWait{}, err
@@ -99,8 +97,8 @@ func (r *retrier) Prioritize(ctx context.Context, ep *surehook.Endpoint, event i
 		return engineparts.RetryWait{Reason: string(waitOtherNode)}, nil
 	case !status.DueAt.IsZero():
 		return engineparts.RetryWait{Reason: string(waitScheduled), Until: status.DueAt}, nil
-	case node == waitNoNode:
-		return engineparts.RetryWait{Reason: string(node)}, nil
+	case state.nodeReason() == waitNoNode:
+		return engineparts.RetryWait{Reason: string(waitNoNode)}, nil
 	}
 	return engineparts.RetryWait{Reason: string(limit), Until: limitEnd}, nil
 }

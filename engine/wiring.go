@@ -199,11 +199,7 @@ func (e *Engine) wireReplay() {
 		Gate: e.gate, Queue: replay.NewQueue(), Log: e.log, Now: e.now, Wake: e.wake,
 		Released: func() { e.config.Refresh() }, Erase: e.eraser.eraseKeys, FinishErasure: e.eraser.finishTenant}
 	e.retrier = &retrier{priority: e.caps.Priority, attempts: e.caps.Attempts, cluster: e.caps.Cluster, lanes: dispatch.Priorities{Dispatcher: e.disp},
-		queued: e.disp.Queued, epoch: func() int64 { return e.store.Lease().Epoch }, wake: e.wake, pollSoon: e.jobs.pollPriority, storeNow: e.storeNow,
-		blocked: func(ep *surehook.Endpoint) (settings, node dispatch.WaitReason) {
-			s := e.waitState(ep.Key, ep)
-			return s.settingsReason(), s.nodeReason()
-		}}
+		queued: e.disp.Queued, waitState: e.waitState, wake: e.wake, pollSoon: e.jobs.pollPriority, storeNow: e.storeNow}
 	e.replayer = &replayer{store: e.store, recovery: e.caps.Recovery, messageLog: e.caps.RequireMessageLog, index: e.index,
 		finder: finder, replays: e.replays, editor: e.editor, retrier: e.retrier, gate: e.gate, audit: e.audit, eraseAudit: e.eraser.auditEntry,
 		newID: e.ids.newID, flush: e.disp.Flush, wake: e.wake, queued: e.disp.Queued, storeNow: e.storeNow, now: e.now}

@@ -106,6 +106,7 @@ func tenantUseCases(f fixture) []useCase {
 		{"GetEvent", event, read},
 		{"Preview", service.PreviewInput{EventID: event.ID}, read},
 		{"ListEventDeliveries", service.EventPage{ByEvent: event}, read},
+		{"EventEndpoints.List", service.EventPage{ByEvent: event}, read},
 		{"ListEventAttempts", service.ListEventAttemptsRequest{EventPage: service.EventPage{ByEvent: event}}, read},
 		{"GetAttempt", service.GetAttemptRequest{ByEvent: event, AttemptID: f.attempt}, read},
 		{"ListDeliveries", service.ListDeliveriesRequest{WebhookID: hook.ID, Status: "dead"}, read},
@@ -257,6 +258,9 @@ func newFixture(t *testing.T, s *service.Service) fixture {
 func invoke(t *testing.T, s *service.Service, c *service.Principal, method string, in any) (any, error) {
 	if name, ok := strings.CutPrefix(method, "Profiles."); ok {
 		return service.Invoke(t, s.Profiles, c, name, in)
+	}
+	if name, ok := strings.CutPrefix(method, "EventEndpoints."); ok {
+		return service.Invoke(t, s.EventEndpoints, c, name, in)
 	}
 	if reflect.ValueOf(s).MethodByName(method).IsValid() {
 		return service.Invoke(t, s, c, method, in)

@@ -51,10 +51,15 @@ func open(t testing.TB, with ...func(*engine.Options)) *site {
 
 // onBoth runs a test over each of the stores. It also runs it on SQLite behind a wrapper.
 func onBoth(t *testing.T, f func(t *testing.T, s *site), with ...func(*engine.Options)) {
-	t.Run("SQLite", func(t *testing.T) { f(t, open(t, with...)) })
+	onUnwrapped(t, f, with...)
 	enginetest.WithWrapper(t, func(t *testing.T, wrap func(*engine.Options)) {
 		f(t, open(t, append(slices.Clone(with), wrap)...))
 	})
+}
+
+// onUnwrapped is onBoth without the wrapper.
+func onUnwrapped(t *testing.T, f func(t *testing.T, s *site), with ...func(*engine.Options)) {
+	t.Run("SQLite", func(t *testing.T) { f(t, open(t, with...)) })
 	t.Run("PostgreSQL", func(t *testing.T) {
 		dsn := pgserver.Copy(t, "migrated", func(dsn string) error {
 			store, err := postgres.Open(t.Context(), dsn, postgres.Options{})
@@ -102,8 +107,8 @@ func openOn(t testing.TB, store surehook.Store, with ...func(*engine.Options)) *
 			t.Error(err)
 		}
 	})
-	if _, created, err := api.EnsureAdminKey(t.Context(), e, adminKey); err != nil || !created {
-		t.Fatal(created, err)
+	if _, _, err := api.EnsureAdminKey(t.Context(), e, adminKey); err != nil {
+		t.Fatal(err)
 	}
 	s := &site{t: t, e: e, store: store}
 	s.h = api.New(api.Options{Engine: e, Version: "test", Logger: slog.New(slog.DiscardHandler), Sources: enginetest.Sources(t, e)})

@@ -43,7 +43,7 @@ func TestEveryRouteSucceeds(t *testing.T) {
 	r.Use(nil)
 	h, e := "/v1/webhooks/"+hook, "/v1/events/"+event
 	for _, c := range [][3]string{
-		{"GET", "/v1/events?type=order.*&status=dead", ""}, {"GET", e, ""}, {"GET", e + "/deliveries", ""}, {"GET", e + "/attempts?webhook_id=" + hook, ""},
+		{"GET", "/v1/events?type=order.*&status=dead", ""}, {"GET", e, ""}, {"GET", e + "/deliveries", ""}, {"GET", e + "/endpoints", ""}, {"GET", e + "/attempts?webhook_id=" + hook, ""},
 		{"GET", s.latestAttempt(hook), ""}, {"POST", "/v1/preview", `{"event_id":"` + event + `"}`},
 		{"POST", "/v1/events/batch", `{"events":[{"type":"a","data":null},{"type":"a"}]}`},
 		{"GET", "/v1/webhooks?enabled=true&scope=platform", ""}, {"GET", h, ""}, {"PATCH", h, `{"description":"orders","limits":{"waits_ms":[10],"timeout_ms":2000}}`},
@@ -114,7 +114,7 @@ func testATenantCantTell(t *testing.T, s *site) {
 		{"GET", "/v1/webhooks/%s", hook}, {"PATCH", "/v1/webhooks/%s", hook}, {"DELETE", "/v1/webhooks/%s", hook}, {"POST", "/v1/webhooks/%s/rotate-secret", hook},
 		{"DELETE", "/v1/webhooks/%s/previous-secret", hook}, {"POST", "/v1/webhooks/%s/test", hook}, {"POST", "/v1/webhooks/%s/replay", hook},
 		{"GET", "/v1/webhooks/%s/attempts", hook}, {"GET", "/v1/webhooks/%s/stats", hook}, {"GET", "/v1/webhooks/%s/lane", hook}, {"GET", "/v1/webhooks/%s/pending", hook}, {"GET", "/v1/webhooks/%s/skipped", hook}, {"GET", "/v1/events?webhook_id=%s", hook}, {"GET", "/v1/webhooks/%s/deliveries/" + event, hook},
-		{"POST", "/v1/webhooks/%s/deliveries/" + event + "/replay", hook}, {"GET", "/v1/events/%s", event}, {"GET", "/v1/events/%s/deliveries", event},
+		{"POST", "/v1/webhooks/%s/deliveries/" + event + "/replay", hook}, {"GET", "/v1/events/%s", event}, {"GET", "/v1/events/%s/deliveries", event}, {"GET", "/v1/events/%s/endpoints", event},
 		{"POST", "/v1/events/%s/cancel", event}, {"GET", "/v1/events/%s/attempts", event}, {"GET", "/v1/deliveries?webhook_id=%s", hook}, {"GET", "/v1/dead-letters?webhook_id=%s", hook},
 		{"GET", "/v1/dead-letters/%s", letter}, {"GET", "/v1/replays/%s", job}, {"POST", "/v1/replays/%s/cancel", job}, {"GET", "/v1/replays?webhook_id=%s", hook},
 	} {

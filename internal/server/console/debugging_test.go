@@ -51,7 +51,7 @@ func TestCustomerInspectsAndRetriesAnAttempt(t *testing.T) {
 
 		r.Use(func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Body: "thanks"} })
 		b.sees(b.get("/portal/events/"+event), 200, "Retry now", strings.TrimPrefix(failed, "/portal"))
-		b.sees(b.post("/portal/events/"+event+"/replay", "webhook_id", hook), 200, "Delivery queued")
+		b.sees(b.post("/portal/events/"+event+"/replay", "webhook_id", hook), 200, `role="status"`)
 		s.until("the retry is recorded", func() bool { return "/portal"+s.latestAttempt(hook) != failed })
 		b.sees(b.get("/portal"+s.latestAttempt(hook)), 200, "thanks")
 		for query, want := range map[string]int{"outcome=": 2, "outcome=failed": 1, "http_status=200": 1, "event_type=order.*": 2, "event_type=user.*": 0,
@@ -156,13 +156,13 @@ func TestEventPageExplainsWhyNothingWasSent(t *testing.T) {
 	}
 	first := publish()
 	b.sees(b.get(first), 200, "<b>Not sent</b>: you have no endpoints")
-	for setting, want := range map[string]string{`"event_types":["user.*"]`: "Not subscribed to order.paid", `"subjects":["a"]`: "subject filter",
-		`"identity_ids":["a"]`: "identity filter", `"enabled":false`: "is disabled"} {
+	for setting, want := range map[string]string{`"event_types":["user.*"]`: "not subscribed to order.paid", `"subjects":["a"]`: "subject filter",
+		`"identity_ids":["a"]`: "identity filter", `"enabled":false`: "has been disabled since"} {
 		b.omits(want)
 		s.hook(`{"tenant_id":"acme","url":"` + target + `",` + setting + `}`)
 		b.sees(b.get(publish()), 200, want)
 	}
-	b.sees(b.get(first), 200, "Created after this event")
+	b.sees(b.get(first), 200, "created after this event")
 }
 
 func TestPortalMenuHidesUnusedSections(t *testing.T) {

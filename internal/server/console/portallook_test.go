@@ -169,7 +169,7 @@ func TestBrowserEmbeddedLayout(t *testing.T) {
 	f.accessible("the embedded layout", allRules)
 	b.picture("portal-embedded")
 	f.press("Replay this event")
-	f.see("Delivery queued")
+	f.see("The retry ")
 	f.wait(embedded)
 	f.quiet()
 }

@@ -57,7 +57,7 @@ func TestPortalExplainsAndPreviewsAFilter(t *testing.T) {
 	s := lite(t)
 	hook := s.hook(`{"tenant_id":"acme","url":"` + receivertest.New(t, nil).URL + `","filter":"event.data.total > 100"}`)
 	b, page := s.portal("acme", "read", "webhooks:manage"), "/portal/endpoints/"+hook+"/expressions"
-	for data, reason := range map[string]string{`{"total":1}`: "The filter does not match.", `{}`: "has no field"} {
+	for data, reason := range map[string]string{`{"total":1}`: "filter does not match.", `{}`: "has no field"} {
 		event := s.publish(`{"tenant_id":"acme","type":"a","data":` + data + `}`)
 		b.sees(b.get("/portal/events/"+event), 200, reason)
 		b.sees(b.post(page, "event", "event_id="+event, "transform", `["<i>"]`), 200, "The event does not match")

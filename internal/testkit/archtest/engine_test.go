@@ -27,7 +27,7 @@ var engineParts = []struct {
 	{"profiles", nil, []string{"config"}},
 	{"endpoints", []string{"endpoint"}, []string{"config", "intake", "inbox", "profiles"}},
 	{"sentinels", nil, []string{"config", "endpoints"}},
-	{"replay", []string{"replay"}, []string{"erasure", "endpoints"}},
+	{"replay", []string{"replay"}, []string{"erasure", "endpoints", "status"}},
 	{"tenants", nil, []string{"config", "endpoints"}},
 }
 

@@ -65,6 +65,7 @@ func (w *world) checkUnknown(p *principal, ep *endpoint, ev *event) {
 	for _, request := range [][3]string{
 		{"GET", "/v1/events/EVENT"},
 		{"GET", "/v1/events/EVENT/deliveries"},
+		{"GET", "/v1/events/EVENT/endpoints"},
 		{"GET", ep.path() + "/deliveries/EVENT"},
 		{"GET", message + "/EVENT"},
 		{"GET", message + "?iterator=EVENT"},

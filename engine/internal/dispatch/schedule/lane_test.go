@@ -37,7 +37,8 @@ func TestNoDeliveryIsStranded(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"paused", "held", "breaker", "retry_after", "rate_limit", "concurrency", "server_capacity", "batch", "store",
-		"schedule.Granted", "schedule.Unreserve", "schedule.ClaimFailed", "schedule.RowsEnded", "schedule.Expired", "schedule.Abandoned", "schedule.Drain"} {
+		"schedule.Granted", "schedule.Unreserve", "schedule.ClaimFailed", "schedule.RowsEnded", "schedule.Expired", "schedule.Abandoned", "schedule.Drain",
+		"schedule.Prioritized"} {
 		if !seen[name] {
 			t.Errorf("no sequence reached %s", name)
 		}
@@ -47,7 +48,7 @@ func TestNoDeliveryIsStranded(t *testing.T) {
 // disturb does one thing that a user, a receiver or the node can do to a lane.
 func (w *world) disturb() {
 	d := w.dice
-	switch n := d.IntN(24); {
+	switch n := d.IntN(26); {
 	case n < 9:
 		size := oneOf(d, 100, 100, 100, 100, worldMemory/3)
 		for range oneOf(d, 1, 1, 3, 12, 80) {
@@ -82,6 +83,8 @@ func (w *world) disturb() {
 		w.step(DueAt{Class: claim.First, Time: r.Due})
 	case n == 22:
 		w.setNodes(oneOf(d, 1, 1, 2, 3))
+	case n > 23 && len(w.rows) > 0:
+		w.retry(w.rows[d.IntN(len(w.rows))])
 	case d.chance(0.3):
 		w.newEpoch()
 	default:

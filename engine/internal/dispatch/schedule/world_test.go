@@ -238,10 +238,12 @@ func (w *world) selectRows(s claim.Selection) (got surehook.Claim) {
 	full := func() bool { return len(got.Rows) >= s.Limit || bytes >= s.MaxBytes }
 	for _, r := range rows {
 		switch {
+		case r.EventKey == s.Event && !r.Due.After(w.StoreNow()):
+			take(r, false)
 		case (r.Attempt > 0) != (s.Class == claim.Retry):
 		case r.Due.After(w.StoreNow()):
 			got.Next = earliest(r.Due, got.Next)
-		case full():
+		case full(), s.Event != 0:
 			got.More = true
 		default:
 			take(r, false)
