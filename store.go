@@ -418,6 +418,7 @@ type Replays interface {
 	// Replay makes pending rows, due at once, for events at one endpoint: a
 	// waiting row starts a new run, a dead letter goes, attempts stay. The row of a
 	// scheduled event is due at its DeliverAt, and a canceled event is refused.
+	// A row that is due already should keep its due time, and so its place in the queue.
 	Replay(ctx context.Context, endpoint int64, events []int64, a *AuditEntry) ([]ReplayResult, error)
 	// Replayable lists events for an endpoint by Key; never webhook.test, never
 	// erased or canceled ones; without Data.

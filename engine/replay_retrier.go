@@ -16,7 +16,7 @@ import (
 
 // retrier gives priority to the replay of a single delivery. It implements engineparts.Retrier.
 type retrier struct {
-	priority  storage.PriorityRetries // nil for a custom or wrapped store
+	priority  storage.PriorityRetries // nil for a custom store
 	attempts  attemptlog.Searcher
 	cluster   storage.Cluster // nil on SQLite
 	lanes     dispatch.Priorities

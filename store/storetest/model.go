@@ -281,9 +281,20 @@ func (m *model) replay(rt *rapid.T) {
 		d.letter = 0
 		m.put(&surehook.Delivery{ID: unknown, EventKey: k.event, EndpointKey: k.endpoint, Attempt: number, FirstAttempt: number + 1, Due: now}, ep)
 	case d.row.Epoch == 0:
+		keptItsPlace := !d.parked && d.row.Due.Before(now) && m.storedDue(k).Equal(d.row.Due) // optional for a store
+		if !keptItsPlace {
+			d.row.Due = now
+		}
 		d.parked = false
-		d.row.Due, d.row.FirstAttempt = now, d.row.Attempt+1
+		d.row.FirstAttempt = d.row.Attempt + 1
 	}
+}
+
+func (m *model) storedDue(k where) time.Time {
+	rows, err := m.env.s.EventDeliveries(m.env.ctx, k.event, surehook.Page{Cursor: k.endpoint - 1, Limit: 1})
+	m.env.ok(err)
+	m.env.same("deliveries", len(rows), 1)
+	return rows[0].NextAttemptAt
 }
 
 func (m *model) end(rt *rapid.T) {

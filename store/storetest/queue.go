@@ -7,21 +7,22 @@ import (
 )
 
 var queueTests = map[string]func(*env){
-	"Claim/oldest due first, up to a limit":     claimOrder,
-	"Claim/bounded by bytes, at least one":      claimBytes,
-	"Claim/only of enabled endpoints":           claimDisabled,
-	"Claim/tells of more and of next":           claimMore,
-	"Claim/what was lost often is taken alone":  claimLost,
-	"Claim/what was lost too often is given up": claimCrashed,
-	"Claim/one suspect is out at a time":        claimSuspects,
-	"Claim/a crash loop finds its culprit":      claimCulprit,
-	"Claim/one row isn't claimed twice":         claimOnce,
-	"Due/each endpoint with its first due time": dueScan,
-	"End/only what is due, with letters":        endDue,
-	"End/everything, without letters":           endAll,
-	"End/up to a limit, never held rows":        endLimit,
-	"Crash/a new start frees rows (C-03)":       crashFrees,
-	"Pending/counts by state":                   pendingCounts,
+	"Claim/oldest due first, up to a limit":      claimOrder,
+	"Claim/bounded by bytes, at least one":       claimBytes,
+	"Claim/only of enabled endpoints":            claimDisabled,
+	"Claim/tells of more and of next":            claimMore,
+	"Claim/a suspect does not join earlier rows": claimLostBehindOthers,
+	"Claim/what was lost often is taken alone":   claimLost,
+	"Claim/what was lost too often is given up":  claimCrashed,
+	"Claim/one suspect is out at a time":         claimSuspects,
+	"Claim/a crash loop finds its culprit":       claimCulprit,
+	"Claim/one row isn't claimed twice":          claimOnce,
+	"Due/each endpoint with its first due time":  dueScan,
+	"End/only what is due, with letters":         endDue,
+	"End/everything, without letters":            endAll,
+	"End/up to a limit, never held rows":         endLimit,
+	"Crash/a new start frees rows (C-03)":        crashFrees,
+	"Pending/counts by state":                    pendingCounts,
 }
 
 // free publishes n events with a free row each, a second apart.
@@ -133,17 +134,25 @@ func claimLost(e *env) {
 	e.same("lost", c.Rows[0].Delivery.Lost, 3)
 	e.same("more", c.More, true)
 	e.same("then the others", claimed(e.claim(ep, 10)), []int64{good[0].ID, good[1].ID})
-	// Behind others it waits for a claim of its own.
-	e.record(e.outcome(c.Rows[0].Delivery, surehook.Release))
-	e.clock.Advance(time.Second)
-	next := e.free(ep, 1)[0]
-	e.replay(ep, bad.EventKey) // due last now
-	e.same("without it", claimed(e.claim(ep, 10)), []int64{next.ID})
-	e.same("again alone", claimed(e.claim(ep, 10)), []int64{bad.ID})
 	again := e.outcome(c.Rows[0].Delivery, surehook.Again)
 	again.Wait = 0
 	e.record(again)
 	e.same("an attempt that came back ends the suspicion", e.claimOne(ep).Lost, 0)
+}
+
+func claimLostBehindOthers(e *env) {
+	ep := e.endpoint()
+	first := e.free(ep, 1)[0]
+	e.clock.Advance(time.Second)
+	bad := e.free(ep, 1)[0]
+	for range lostAlone {
+		rows := e.claim(ep, 10).Rows
+		e.same("held", len(rows), 2)
+		e.record(e.outcome(rows[0].Delivery, surehook.Release))
+		e.reopen()
+	}
+	e.same("without it", claimed(e.claim(ep, 10)), []int64{first.ID})
+	e.same("alone", claimed(e.claim(ep, 10)), []int64{bad.ID})
 }
 
 // suspects makes two rows suspects of a crash: one at each endpoint.

@@ -31,7 +31,7 @@ type Selection struct {
 	// before the first one that is not due or may be crashing the process.
 	Followers int
 	// Event, if set, selects only that event's delivery, whatever its class. More and Next
-	// still refer to Class. SingleQueue never receives it.
+	// still refer to Class. SingleQueue ignores it, so the delivery waits for its turn.
 	Event int64
 }
 

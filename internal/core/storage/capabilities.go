@@ -26,6 +26,7 @@ type Capabilities struct {
 	Deletion     Deletion
 	DueTimes     DueTimes
 	Mail         MailQueue
+	Priority     PriorityRetries
 	Profiles     Profiles
 	Recovery     Recovery
 	Routing      Routing
@@ -55,9 +56,6 @@ type Shortcuts struct {
 	Tenants  TenantUpdater    // Tenant and PutTenant
 	Payloads PayloadReader    // EventByKey
 	Types    EventTypeCatalog // EventTypes, PutEventType and DeleteEventType
-
-	// Priority is the exception: it is nil then, because Claim cannot select an event.
-	Priority PriorityRetries
 }
 
 // Cluster is a store that several nodes share.

@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/core/rawjson"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/source"
@@ -79,6 +80,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"Event IDs in an erasure", count(engine.MaxEraseIDs), "", "400"},
 		{"Event IDs in a replay", count(engine.MaxReplayIDs), "", "400"},
 		{"Dead letters in a replay or discard", fromSpec(`components.schemas.IdsInBody.properties.ids.maxItems`), "", "400"},
+		{"[Priority retries](retries.md#retry-one-delivery) of an endpoint, per minute", count(storage.MaxPriorityRetries), "", "Sent in turn"},
 		{"Custom headers of an endpoint", f("%d, with values of up to %d KiB", headers, headerBytes>>10), "", "400"},
 		{"Event types, subjects and identities of an endpoint", f("%d, %d and %d", entries("event_types"), entries("subjects"), entries("identity_ids")), "", "400"},
 		{"[Custom profiles](profiles.md#limits)", count(profiles.MaxProfiles), "", "422"},

@@ -7,7 +7,7 @@ CREATE TABLE priority_retries (
     attempt      INTEGER NOT NULL, -- of the pending row; the next one fulfills the request
     created_at   INTEGER NOT NULL,
     expires_at   INTEGER NOT NULL
-);
+) STRICT;
 CREATE INDEX priority_retries_endpoint ON priority_retries (endpoint_key, created_at);
 CREATE INDEX priority_retries_expiry ON priority_retries (expires_at);
 
