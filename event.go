@@ -62,6 +62,7 @@ type Message struct {
 	Raw            bool     `json:"raw,omitempty"`             // Data is a JSON string that holds the payload
 	Padded         bool     `json:"padded,omitempty"`          // Data has a leading space, because the payload looks like a stored CloudEvent
 	Directed       bool     `json:"directed,omitempty"`        // queued for Endpoints instead of the subscribers
+	Example        bool     `json:"example,omitempty"`         // sent to try an endpoint, and so not counted as usage
 
 	OriginalTime time.Time `json:"original_time,omitzero"` // of an imported message
 

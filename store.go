@@ -157,6 +157,7 @@ type Outcome struct {
 	Wait     time.Duration
 	Version  int64 // of the endpoint, as the attempt used it
 	Arrived  bool  // filled in: by this attempt the delivery succeeded for the first time
+	Skipped  bool  // filled in by the built-in stores: this Skip removed the row
 
 	// Extra, with Again, means that the attempt does not count in the retry schedule:
 	// the delivery's FirstAttempt increases by one. Only the built-in stores receive it.

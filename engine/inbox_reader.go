@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/engine/internal/inbox"
 	"github.com/surehook/surehook/engine/internal/lifecycle"
+	"github.com/surehook/surehook/engine/internal/meter"
 	"github.com/surehook/surehook/internal/core/budget"
 	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/core/expr"
@@ -42,6 +43,7 @@ type inboxReader struct {
 	signals      *inbox.Signals
 	trimmer      *inbox.Trimmer
 	expressions  *expr.Evaluator
+	meter        *meter.Meter
 	gate         *lifecycle.Gate
 	ids          *idSource
 	storeNow     func() time.Time
@@ -290,12 +292,15 @@ func (ir *inboxReader) fillPage(ctx context.Context, page *PullPage, key int64, 
 			continue
 		}
 		plan, err := ir.expressions.Prepare(ctx, ep, it.Event, true)
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
-		case plan.Skip || plan.Code != surehook.OK:
+		}
+		if !plan.Skip {
+			ir.meter.Verdict(it.Event, it.Delivery, false)
+		}
+		if plan.Skip || plan.Code != surehook.OK {
 			removed = append(removed, ir.trimmer.Removal(ep, it, plan))
-		default:
+		} else {
 			page.Items = append(page.Items, ir.pulled(ep, it, plan.Body, next.text(key)))
 		}
 		if transformed += len(plan.Body); transformed > maxPullBytes || time.Since(start) > maxPageTime {
@@ -306,8 +311,25 @@ func (ir *inboxReader) fillPage(ctx context.Context, page *PullPage, key int64, 
 	if page.Next = next.text(key); len(removed) == 0 {
 		return nil
 	}
-	_, err := ir.store.Record(ctx, removed, nil)
-	return err
+	return ir.remove(ctx, removed, items)
+}
+
+// remove records the outcomes of some items. Several readers can reject the same item, so only
+// the one that removes it corrects the usage.
+func (ir *inboxReader) remove(ctx context.Context, outcomes []surehook.Outcome, items []surehook.Item) error {
+	if _, err := ir.store.Record(ctx, outcomes, nil); err != nil {
+		return err
+	}
+	skipped := map[int64]bool{}
+	for _, o := range outcomes {
+		skipped[o.Delivery.ID] = o.Skipped
+	}
+	for _, it := range items {
+		if skipped[it.Delivery.ID] {
+			ir.meter.Verdict(it.Event, it.Delivery, true)
+		}
+	}
+	return nil
 }
 
 // pulled returns an inbox's item. transformed is the value of the endpoint's transform, or nil.

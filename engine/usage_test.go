@@ -352,3 +352,35 @@ func TestQuotaIsSharedByNodes(t *testing.T) {
 	testkit.WaitFor(t, time.Minute, "the end of that save", func() bool { return first.stored("later").Events == 2 })
 	first.publish("other", "e", "tenant_quota")
 }
+
+func TestALateFilterUsesQuotaOnlyForItsMatches(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		m := startMetered(t, engine.Options{Store: enginetest.Open(t, dsn)})
+		m.setQuota("acme", surehook.Quota{DeliveriesPerDay: new(int64(2))})
+		ep, _, err := m.CreateWebhook(t.Context(), engine.Webhook{Tenant: "acme", Pull: true, Filter: `event.data.exists(n, n == 1)`}, engine.Actor{})
+		m.check(err)
+		publish := func(last int) error {
+			data := fmt.Appendf(nil, "[%s%d]", strings.Repeat("0,", 500), last) // too long to filter at fan-out
+			_, err := m.Publish(t.Context(), surehook.Event{Tenant: "acme", Type: "a", Data: data})
+			return err
+		}
+		for _, last := range []int{0, 0, 0, 1, 0, 0, 0, 1} {
+			m.check(publish(last))
+		}
+		var readers sync.WaitGroup
+		for range 4 {
+			readers.Go(func() {
+				if page, err := m.Pull(t.Context(), ep.ID, engine.PullRequest{}); err != nil || len(page.Items) != 2 && !page.More {
+					t.Errorf("pulled %+v, %v", page, err)
+				}
+			})
+		}
+		readers.Wait()
+		if err := publish(1); surehook.CodeOf(err) != surehook.TenantQuota {
+			t.Errorf("a third match: got %v", err)
+		}
+		if got := m.restart().stored("acme"); got.Events != 8 || got.Deliveries != 2 {
+			t.Errorf("usage is %+v", got)
+		}
+	})
+}

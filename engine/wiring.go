@@ -131,7 +131,7 @@ func (e *Engine) wireDispatcher(maxInFlight int) {
 		UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace, Off: opt.APIOnly, MaxInFlight: maxInFlight, MaxMemory: opt.MaxMemory,
 		DisabledEvent: e.notifier.event, OnDisabled: e.notifier.disabled, Gone: e.config.Tombstone, Held: e.suspensions.Held, Refresh: e.config.Reload,
 		Window: opt.window(), Clock: e.clock, Backdating: e.checkpoints.Backdating, Expired: e.retention.Expired,
-		DefaultConcurrency: opt.DefaultConcurrency, RecordDelay: opt.RecordDelay})
+		DefaultConcurrency: opt.DefaultConcurrency, RecordDelay: opt.RecordDelay, Verdict: e.meter.Verdict})
 	e.config.Init(e.disp)
 }
 
@@ -142,7 +142,8 @@ func (e *Engine) wireInboxes() {
 	e.sessions = &sessions{store: e.store, config: e.config, signals: e.signals, trimmer: e.trimmer, gate: e.gate, clock: e.clock,
 		idle: e.opt.SessionIdle, audit: e.audit, storeNow: e.storeNow, monotonic: e.opt.monotonic, ended: e.jobs.wakeSentinels}
 	e.reader = &inboxReader{store: e.store, schedule: e.caps.Schedule, index: e.index, suspensions: e.suspensions, sessions: e.sessions,
-		signals: e.signals, trimmer: e.trimmer, expressions: e.expressions, gate: e.gate, ids: e.ids, storeNow: e.storeNow, loadEndpoint: e.config.Endpoint}
+		signals: e.signals, trimmer: e.trimmer, expressions: e.expressions, gate: e.gate, ids: e.ids, storeNow: e.storeNow, loadEndpoint: e.config.Endpoint,
+		meter: e.meter}
 }
 
 func (e *Engine) wireIntake(texts accept.Texts) {
@@ -178,7 +179,7 @@ func (e *Engine) wireEndpoints() {
 func (e *Engine) wireServerParts() {
 	signers := &signers{reload: e.config.Reload, index: e.index, secrets: e.editor.secrets, sender: e.disp.Sender(), maxEventBytes: e.opt.MaxEventBytes}
 	common := engineparts.Common{ResolveProfile: e.profiles.Resolve, ExampleRequest: e.tester.exampleLike, RequestRecipe: e.tester.recipe,
-		Retrier: e.retrier, Router: replay.Router{Expressions: e.expressions}, Signers: signers, Keys: e.keys}
+		ChargeTestData: e.appender.ChargeTestData, Retrier: e.retrier, Router: replay.Router{Expressions: e.expressions}, Signers: signers, Keys: e.keys}
 	e.partsHolder = engineparts.Hold(&engineparts.Parts[*importer]{Common: common, NewImporter: importers(e.editor, e.caps.EndpointBatches)})
 }
 
@@ -241,7 +242,7 @@ func (e *Engine) retire(endpoints []int64) {
 
 // observe counts an attempt as usage, and passes it to Options.Observe.
 func (e *Engine) observe(t Try) {
-	e.meter.CountAttempt(t.Event, t.Attempt.CreatedAt)
+	e.meter.CountAttempt(t.Event, t.Attempt)
 	if e.opt.Observe != nil {
 		e.opt.Observe(t)
 	}

@@ -67,6 +67,12 @@ func (x Shared) CheckData(ctx context.Context, c *Principal, eventType string, d
 	return x.s.types.CheckData(ctx, eventType, data, &c.validation)
 }
 
+// ChargeTestData counts the data that a caller gave to a test as its tenant's usage.
+func (x Shared) ChargeTestData(ctx context.Context, ev *surehook.Event) error {
+	ev.Partner = x.s.e.Partner(ev.Tenant)
+	return x.s.parts.ChargeTestData(ctx, ev)
+}
+
 // Payloads reads the data of events in the given order, until it has at least maxBytes.
 func (x Shared) Payloads(ctx context.Context, events []int64, maxBytes int) (map[int64][]byte, error) {
 	return x.s.payloads(ctx, events, maxBytes)

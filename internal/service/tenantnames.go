@@ -81,5 +81,8 @@ func (s *Service) refuseDeletedUID(ctx context.Context, name string) error {
 	if err != nil {
 		return ignoreNotFound(err)
 	}
+	if _, err := s.store.Tenant(ctx, name); surehook.CodeOf(err) != surehook.NotFound {
+		return err // nil if the name belongs to a new tenant
+	}
 	return surehook.Invalid("tenant_id", "was the uid of a deleted application; use its ID, "+string(id))
 }

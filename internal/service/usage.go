@@ -30,7 +30,7 @@ type UsageView struct {
 	Day        string     `json:"day,omitempty" format:"date" doc:"The day in UTC. It is absent in a ranking."`
 	Events     int64      `json:"events" doc:"Accepted events, without duplicates."`
 	Bytes      int64      `json:"bytes" doc:"The size of their data."`
-	Deliveries int64      `json:"deliveries" doc:"The deliveries that they caused: one for each matching endpoint."`
+	Deliveries int64      `json:"deliveries" doc:"The deliveries that they caused: one for each endpoint that subscribes to the event, unless its filter rejects it."`
 	Attempts   int64      `json:"attempts" doc:"Delivery attempts, including retries and replays."`
 }
 
@@ -61,6 +61,11 @@ func (s *Service) ListUsage(ctx context.Context, c *Principal, in ListUsageReque
 	rows, err := usage.List(ctx, q)
 	if err != nil {
 		return nil, err
+	}
+	if len(rows) == 0 && c.Tenant() == "" && c.Partner() == "" { // other keys may not learn a deleted application's ID
+		if err := s.refuseDeletedUID(ctx, q.Tenant); err != nil {
+			return nil, err
+		}
 	}
 	out := &List[UsageView]{}
 	if len(rows) > in.Limit {

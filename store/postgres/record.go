@@ -218,6 +218,7 @@ func (s *Store) plan(ctx context.Context, tx pgx.Tx, r *round) error {
 	}
 	for _, o := range r.list {
 		d, a := &o.Delivery, o.Attempt
+		o.Skipped = o.hit && o.Decision == surehook.Skip
 		if o.Decision == surehook.Release || o.Decision == surehook.Skip {
 			continue
 		}

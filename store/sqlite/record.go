@@ -162,6 +162,7 @@ func (s *Store) record(c *conn, o *surehook.Outcome, now time.Time, health map[i
 	case surehook.Bury, surehook.Skip: // rows in an inbox have no owner
 		hit, err = c.exec(`DELETE FROM pending WHERE event_key = ? AND endpoint_key = ? AND id = ? AND (owner = ? OR inbox IS NOT NULL) AND attempt = ?`,
 			d.EventKey, d.EndpointKey, d.ID, d.Epoch, d.Attempt)
+		o.Skipped = hit == 1 && o.Decision == surehook.Skip
 		if err == nil && hit == 1 && o.Decision == surehook.Bury {
 			err = s.bury(c, d, a.Code, a.HTTPStatus, a.Number, now)
 		}

@@ -135,6 +135,9 @@ func (w *worker) plan(d *surehook.Delivery, p *request.Parcel) (planned *request
 	if err != nil {
 		return nil, false, err
 	}
+	if r.Filter != "" && w.opt.Verdict != nil {
+		w.opt.Verdict(p.Event(), *d, plan.Skip)
+	}
 	if plan.Skip {
 		return nil, true, nil
 	}

@@ -74,6 +74,8 @@ type Options struct {
 	Backdating func(ctx context.Context, after time.Time) (time.Duration, error)
 	// Expired receives the number of an endpoint's deliveries that have ended for their age.
 	Expired func(endpoint int64, deliveries int)
+	// Verdict, if set, is told whether a filter has rejected a delivery, before its first attempt.
+	Verdict func(ev *surehook.Event, d surehook.Delivery, rejected bool)
 	// Refresh brings the lanes to the store's configuration.
 	Refresh func(ctx context.Context) error
 }

@@ -161,6 +161,7 @@ func (ap *Appender) tryAppend(ctx context.Context, events []*surehook.Event, out
 		if outbox != nil {
 			item.Outbox = outbox.rows[i].ID
 		}
+		routes[len(items)] = r // so that routes and items have the same indexes
 		items = append(items, item)
 	}
 	recalls := ap.Lanes.Recalls()
@@ -170,7 +171,7 @@ func (ap *Appender) tryAppend(ctx context.Context, events []*surehook.Event, out
 		ap.takeBack(items, err)
 		return Result{}, err
 	}
-	ap.countAccepted(quota, items, appended, jobs)
+	ap.countAccepted(quota, routes, items, appended, jobs)
 	ap.announce(items, appended, jobs, recalls)
 	return Result{Appended: appended, wide: jobs}.withRefusals(quota), nil
 }

@@ -22,19 +22,19 @@ func (ap *Appender) reserveQuota(ctx context.Context, routes []routed, fromOutbo
 	}
 	charges := make([]meter.Charge, 0, 1) // a single event needs no allocation
 	for _, r := range routes {
-		charges = append(charges, meter.Charge{Event: r.event, Deliveries: len(r.endpoints)})
+		charges = append(charges, meter.Charge{Event: r.event, Deliveries: len(r.endpoints), Undecided: r.undecided})
 	}
 	return ap.Meter.Reserve(ctx, charges)
 }
 
 // countAccepted ends a reservation after its events were stored.
-func (ap *Appender) countAccepted(quota meter.Reservation, items []surehook.Append, appended []surehook.Appended, jobs map[int]*wideJob) {
+func (ap *Appender) countAccepted(quota meter.Reservation, routes []routed, items []surehook.Append, appended []surehook.Appended, jobs map[int]*wideJob) {
 	accepted := make([]meter.Charge, 0, 1)
 	for i, a := range appended {
 		if a.Err != nil || a.Duplicate {
 			continue
 		}
-		charge := meter.Charge{Event: items[i].Event, Deliveries: countRows(a.Deliveries), Queued: a.Queued}
+		charge := meter.Charge{Event: items[i].Event, Deliveries: countRows(a.Deliveries), Undecided: routes[i].undecided, Queued: a.Queued}
 		if a.Queued {
 			charge.Deliveries = len(items[i].Targets)
 		}

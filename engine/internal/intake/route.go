@@ -12,6 +12,12 @@ import (
 type routed struct {
 	event     *surehook.Event
 	endpoints []*surehook.Endpoint
+	undecided []*surehook.Endpoint // those of endpoints whose filter may still reject the event
+}
+
+// without leaves out the endpoints whose keys are listed.
+func (r routed) without(keys []int64) routed {
+	return routed{event: r.event, endpoints: without(r.endpoints, keys), undecided: without(r.undecided, keys)}
 }
 
 // route matches as many of the events as one transaction should take, and appends them
@@ -22,38 +28,41 @@ func (ap *Appender) route(routes []routed, events []*surehook.Event, outbox *out
 	rows := 0
 	for i, ev := range events {
 		ap.Rules.settle(ev)
-		matched, v := ap.targets(ev)
+		r, v := ap.targets(ev)
 		if outbox != nil && len(outbox.rows[i].NotFor) > 0 {
-			matched = without(matched, outbox.rows[i].NotFor)
+			r = r.without(outbox.rows[i].NotFor)
 		}
-		if rows > 0 && rows+len(matched) > appendRows {
+		if rows > 0 && rows+len(r.endpoints) > appendRows {
 			break
 		}
 		version = min(version, v)
-		rows += min(len(matched), ap.Store.MaxTargets())
-		routes = append(routes, routed{ev, matched})
+		rows += min(len(r.endpoints), ap.Store.MaxTargets())
+		routes = append(routes, r)
 	}
 	return routes, version
 }
 
 // Match returns the endpoints that a new event is queued for, and their configuration version.
 func (ap *Appender) Match(ev *surehook.Event) ([]*surehook.Endpoint, int64) {
-	subscribed, version := ap.Index.Match(ev)
-	return ap.Expressions.Select(subscribed, ev), version
+	r, version := ap.targets(ev)
+	return r.endpoints, version
 }
 
-// targets is Match for an event that may name its endpoints.
-func (ap *Appender) targets(ev *surehook.Event) (endpoints []*surehook.Endpoint, version int64) {
+// targets routes one event, which may name its endpoints.
+func (ap *Appender) targets(ev *surehook.Event) (r routed, version int64) {
+	r.event = ev
 	if ev.Message == nil || !ev.Message.Directed {
-		return ap.Match(ev)
+		r.endpoints, version = ap.Index.Match(ev)
+		r.endpoints, r.undecided = ap.Expressions.Select(r.endpoints, ev)
+		return r, version
 	}
 	version = ap.Index.Version()
 	for _, key := range ev.Message.Endpoints {
 		if ep := ap.Index.Endpoint(key); ep != nil && ep.Tenant == ev.Tenant && endpointstate.Of(ep).Queues {
-			endpoints = append(endpoints, ep)
+			r.endpoints = append(r.endpoints, ep)
 		}
 	}
-	return endpoints, version
+	return r, version
 }
 
 // without returns the endpoints whose keys are not listed.

@@ -65,12 +65,20 @@ const (
 // node may take it out, and its count then arrives with the stored totals.
 const queuedLife = 10 * time.Second
 
+// maxUndecided bounds the deliveries of an account that await their filters without using
+// its quota. That bounds the account's memory, and how far such deliveries can exceed a limit.
+const maxUndecided = 10_000
+
+type deliveryKey struct{ event, endpoint int64 }
+
 // account is the state of a tenant's quota on one day.
 type account struct {
 	used     limits // by all nodes as of the last save or load, and by this one since
 	reserved limits // for events that are being stored
 	queued   map[string]queuedEvent
 	reported []threshold
+
+	undecided map[deliveryKey]struct{} // deliveries in used that their filters may still reject
 }
 
 // queuedEvent was accepted into the outbox, and has not been counted yet.
@@ -85,22 +93,39 @@ type threshold struct {
 }
 
 func (a *account) accept(c Charge, now func() time.Time) {
-	cost := limited(c.counts())
 	if !c.Queued {
 		delete(a.queued, c.Event.ID)
-		a.used = a.used.plus(cost)
+		a.used = a.used.plus(limited(c.counts()))
+		a.awaitVerdicts(c)
 		return
 	}
 	if a.queued == nil {
 		a.queued = map[string]queuedEvent{}
 	}
-	a.queued[strings.Clone(c.Event.ID)] = queuedEvent{cost: cost, expires: now().Add(queuedLife)}
+	a.queued[strings.Clone(c.Event.ID)] = queuedEvent{cost: c.certain(), expires: now().Add(queuedLife)}
+}
+
+func (a *account) awaitVerdicts(c Charge) {
+	for _, ep := range c.Undecided {
+		if len(a.undecided) == maxUndecided {
+			return
+		}
+		if a.undecided == nil {
+			a.undecided = map[deliveryKey]struct{}{}
+		}
+		a.undecided[deliveryKey{event: c.Event.Key, endpoint: ep.Key}] = struct{}{}
+	}
+}
+
+// certain returns the counted usage without the deliveries that await their filters.
+func (a *account) certain() limits {
+	return a.used.minus(limited(storage.UsageCounts{Deliveries: int64(len(a.undecided))}))
 }
 
 // accepted returns the usage of all events that have been accepted.
 func (a *account) accepted(now time.Time) limits {
 	maps.DeleteFunc(a.queued, func(_ string, q queuedEvent) bool { return now.After(q.expires) })
-	total := a.used
+	total := a.certain()
 	for _, q := range a.queued {
 		total = total.plus(q.cost)
 	}

@@ -63,6 +63,8 @@ func New(opt Options) *Meter {
 type Charge struct {
 	Event      *surehook.Event
 	Deliveries int
+	// Undecided lists the endpoints among Deliveries whose filter may still reject the event.
+	Undecided []*surehook.Endpoint
 	// Queued means that the event went to the outbox. It is counted when it leaves it.
 	Queued bool
 	// TestData means that the event is a test with data from its caller. Only its bytes count.
@@ -78,8 +80,19 @@ func (c Charge) counts() storage.UsageCounts {
 	return storage.UsageCounts{Events: 1, Bytes: int64(len(c.Event.Data)), Deliveries: int64(c.Deliveries)}
 }
 
-// metered reports whether an event and its attempts count as usage. Surehook's own do not.
+// certain returns the part of a quota that the event uses whatever its filters decide.
+func (c Charge) certain() limits {
+	counts := c.counts()
+	counts.Deliveries -= min(int64(len(c.Undecided)), counts.Deliveries)
+	return limited(counts)
+}
+
+// metered reports whether an event and its attempts count as usage. Tests, examples and
+// Surehook's own events do not.
 func metered(ev *surehook.Event) bool {
+	if ev.Message != nil && ev.Message.Example {
+		return false
+	}
 	return ev.About == "" && !surehook.IsOperational(ev.Type)
 }
 
@@ -103,14 +116,35 @@ func (m *Meter) Settle(r Reservation, accepted []Charge) {
 	m.release(r)
 }
 
-// CountAttempt counts one delivery attempt of an event.
-func (m *Meter) CountAttempt(ev *surehook.Event, at time.Time) {
-	if !metered(ev) {
+// Verdict receives a filter's verdict on a queued delivery. It takes a rejected delivery
+// off the day on which its event was accepted. Report a rejection only once.
+func (m *Meter) Verdict(ev *surehook.Event, d surehook.Delivery, rejected bool) {
+	if !metered(ev) || d.FirstAttempt > 1 { // a replay was not counted
+		return
+	}
+	key := storage.TenantDay{Tenant: ev.Tenant, Day: storage.DayOf(ev.CreatedAt)}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var change storage.UsageCounts
+	if rejected {
+		change.Deliveries = -1
+		m.add(key, ev.Partner, change)
+	}
+	if a := m.accounts[key]; a != nil {
+		a.used = a.used.plus(limited(change))
+		delete(a.undecided, deliveryKey{event: ev.Key, endpoint: d.EndpointKey})
+	}
+}
+
+// CountAttempt counts one delivery attempt of an event, unless it ended the delivery without a request.
+func (m *Meter) CountAttempt(ev *surehook.Event, a *surehook.Attempt) {
+	unsent := a.Code.Final() && a.HTTPStatus == 0
+	if unsent || !metered(ev) {
 		return
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.add(storage.TenantDay{Tenant: ev.Tenant, Day: storage.DayOf(at)}, ev.Partner, storage.UsageCounts{Attempts: 1})
+	m.add(storage.TenantDay{Tenant: ev.Tenant, Day: storage.DayOf(a.CreatedAt)}, ev.Partner, storage.UsageCounts{Attempts: 1})
 }
 
 func (m *Meter) add(key storage.TenantDay, partner string, counts storage.UsageCounts) {

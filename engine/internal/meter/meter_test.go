@@ -46,7 +46,7 @@ func TestFailedSavesNeitherLoseNorRepeatCounts(t *testing.T) {
 			for i := range tenants {
 				ev := &surehook.Event{Tenant: fmt.Sprint(i), Data: []byte(`12`)}
 				m.Settle(m.Exempt(1), []meter.Charge{{Event: ev, Deliveries: 3}})
-				m.CountAttempt(ev, now)
+				m.CountAttempt(ev, &surehook.Attempt{CreatedAt: now})
 			}
 			if m.Close() == nil {
 				t.Fatal("no save failed")

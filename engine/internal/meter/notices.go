@@ -14,7 +14,7 @@ func (m *Meter) reportUsage(key storage.TenantDay, a *account) {
 			continue
 		}
 		for _, percent := range []int{warningPercent, reachedPercent} {
-			if a.used[index]*100 >= limit*int64(percent) {
+			if a.certain()[index]*100 >= limit*int64(percent) {
 				m.report(key, a, threshold{index: index, percent: percent, limit: limit})
 			}
 		}
@@ -45,6 +45,6 @@ func (m *Meter) report(key storage.TenantDay, a *account, t threshold) {
 	if !a.firstReport(t) {
 		return
 	}
-	m.notices = append(m.notices, storage.QuotaNotice{TenantDay: owned(key), Quota: quotaNames[t.index], Percent: t.percent, Limit: t.limit, Used: a.used[t.index]})
+	m.notices = append(m.notices, storage.QuotaNotice{TenantDay: owned(key), Quota: quotaNames[t.index], Percent: t.percent, Limit: t.limit, Used: a.certain()[t.index]})
 	m.scheduleSave()
 }

@@ -135,7 +135,7 @@ func (m *Meter) tryReserve(charges []Charge, repeats map[int]bool) (r Reservatio
 			blocked.settled = m.settled
 			return r, blocked
 		}
-		r.hold(a, cost)
+		r.hold(a, c.certain())
 	}
 	r.Decided = len(charges)
 	return r, blocked

@@ -26,6 +26,8 @@ type Common struct {
 	ExampleRequest func(like *surehook.Endpoint, eventType string, data []byte) (sent *surehook.SentRequest, secret string, err error)
 	// RequestRecipe returns what it takes to repeat a request, or nil if its format is unknown.
 	RequestRecipe func(ctx context.Context, a *surehook.Attempt, ev *surehook.Event, sent *surehook.SentRequest) *wire.Recipe
+	// ChargeTestData counts the data that a caller gave to a test, or returns the quota's refusal.
+	ChargeTestData func(ctx context.Context, ev *surehook.Event) error
 
 	Retrier Retrier
 	Router  Router

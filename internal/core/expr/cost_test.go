@@ -106,7 +106,7 @@ func TestABusyThrottleBlocksOnlyExpensiveEvaluations(t *testing.T) {
 	cheap := &surehook.Endpoint{Key: 1, Filter: `event.data.l[0] == 2`}
 	costly := &surehook.Endpoint{Key: 2, Filter: `event.data.l.exists(n, n == 2)`}
 	err := v.throttle.do(t.Context(), owner{}, func() {
-		if got := v.Select([]*surehook.Endpoint{cheap, costly}, ev); len(got) != 1 || got[0] != costly {
+		if got, undecided := v.Select([]*surehook.Endpoint{cheap, costly}, ev); len(got) != 1 || got[0] != costly || len(undecided) != 1 {
 			t.Errorf("selected %v", got)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
@@ -125,7 +125,8 @@ func TestABurstOfCostlyFiltersMovesOutOfFanOut(t *testing.T) {
 		v, ev := NewEvaluator(), event("["+strings.Repeat("0,", 500)+"0]")
 		ep, deferred := &surehook.Endpoint{Filter: `1 in event.data`}, 0
 		for range 1000 {
-			deferred += len(v.Select([]*surehook.Endpoint{ep}, ev))
+			_, undecided := v.Select([]*surehook.Endpoint{ep}, ev)
+			deferred += len(undecided)
 		}
 		if plan, _ := v.Prepare(t.Context(), ep, ev, true); deferred < 900 || deferred == 1000 || !plan.Skip {
 			t.Errorf("%d of 1000 were deferred, with the plan %+v", deferred, plan)

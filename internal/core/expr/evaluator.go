@@ -123,17 +123,23 @@ func (v *Evaluator) Forget(endpoint int64) {
 
 // Select removes, in place, the endpoints whose filter rejects ev. It does not wait for
 // the throttle: endpoints whose filter fails or is expensive stay, and Prepare decides.
-func (v *Evaluator) Select(endpoints []*surehook.Endpoint, ev *surehook.Event) []*surehook.Endpoint {
+// undecided lists the selected endpoints whose filter did not run to its end.
+func (v *Evaluator) Select(endpoints []*surehook.Endpoint, ev *surehook.Event) (selected, undecided []*surehook.Endpoint) {
 	var data *document
-	return slices.DeleteFunc(endpoints, func(ep *surehook.Endpoint) bool {
+	selected = slices.DeleteFunc(endpoints, func(ep *surehook.Endpoint) bool {
 		if ep.Filter == "" {
 			return false
 		}
 		if data == nil {
 			data = v.data.get(ev)
 		}
-		return v.program(Filter, ep).rejectsInline(ev, data)
+		rejected, decided := v.program(Filter, ep).runInline(ev, data)
+		if !decided {
+			undecided = append(undecided, ep)
+		}
+		return rejected
 	})
+	return selected, undecided
 }
 
 // At fan-out, a filter's evaluations of more than freeCost steps draw on an allowance.
@@ -143,9 +149,9 @@ const (
 	allowanceBurst  = 50_000
 )
 
-func (c *cachedProgram) rejectsInline(ev *surehook.Event, data *document) bool {
+func (c *cachedProgram) runInline(ev *surehook.Event, data *document) (rejected, decided bool) {
 	if !c.compiled() || c.err != nil || c.allowance.Tokens() < InlineCost {
-		return false
+		return false, false
 	}
 	result := c.program.run(Filter, bodyformat.Format{}, ev, data, InlineCost)
 	if result.Matched {
@@ -154,7 +160,7 @@ func (c *cachedProgram) rejectsInline(ev *surehook.Event, data *document) bool {
 	if result.cost > freeCost {
 		c.allowance.ReserveN(time.Now(), min(result.cost, InlineCost))
 	}
-	return result.Rejected()
+	return result.Rejected(), !errors.Is(result.Failure, errCost)
 }
 
 // Rejected reports whether a filter excludes the event. A filter that fails does not:

@@ -351,6 +351,12 @@ func (s *Service) publishExample(ctx context.Context, c *service.Principal, at m
 		return nil, err
 	}
 	ev.Tenant, ev.Message.Directed, ev.Message.Endpoints = at.app.ID, true, []int64{at.endpoint.Key}
+	ev.Message.Example = true
+	if in.Payload != nil {
+		if err := s.shared.ChargeTestData(ctx, ev); err != nil {
+			return nil, err
+		}
+	}
 	_, err = s.e.Publish(ctx, *ev)
 	return ev, err
 }

@@ -11,7 +11,13 @@ import (
 var usageCounts = []string{"events", "bytes", "deliveries", "attempts"}
 
 // A tenant that changes its partner has two rows for that day.
-const usageSums = `CAST(sum(events) AS bigint), CAST(sum(bytes) AS bigint), CAST(sum(deliveries) AS bigint), CAST(sum(attempts) AS bigint)`
+var usageSums = usageSum("events") + `, ` + usageSum("bytes") + `, ` + usageSum("deliveries") + `, ` + usageSum("attempts")
+
+// usageSum treats a negative count as 0. A filter can reject a delivery whose count
+// another node has not saved yet, or has lost in a crash.
+func usageSum(count string) string {
+	return `CAST(sum(CASE WHEN ` + count + ` > 0 THEN ` + count + ` ELSE 0 END) AS bigint)`
+}
 
 func (u usage) List(ctx context.Context, report storage.UsageQuery) (rows []storage.UsageRow, err error) {
 	var q Query
@@ -50,7 +56,7 @@ func dailyUsageSQL(q *Query, after *storage.UsagePosition) string {
 }
 
 func rankedUsageSQL(q *Query, count string, after *storage.UsagePosition) string {
-	sum := `CAST(sum(` + count + `) AS bigint)`
+	sum := usageSum(count)
 	having := ""
 	if after != nil {
 		value := q.Arg(after.Value)
