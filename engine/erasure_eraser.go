@@ -58,9 +58,30 @@ func (er *eraser) Erase(ctx context.Context, req EraseRequest, by Actor) (EraseR
 		return out, err
 	}
 	if req.wholeTenant() {
+		if err := er.eraseRemains(ctx, req.Tenant); err != nil {
+			return out, err
+		}
 		return out, er.finishTenant(ctx, req.Tenant)
 	}
 	return out, er.store.Scrub(ctx)
+}
+
+func (er *eraser) eraseRemains(ctx context.Context, tenant string) error {
+	if er.deletion == nil {
+		return nil
+	}
+	if err := er.deletion.EraseRemains(ctx, tenant); err != nil {
+		return fmt.Errorf("erasing the tenant's deleted endpoints: %w", err)
+	}
+	return nil
+}
+
+// expireResponses bounds the life of saved responses, which no erasure can match to a tenant.
+func (er *eraser) expireResponses(ctx context.Context) (more bool, err error) {
+	if er.deletion == nil {
+		return false, nil
+	}
+	return er.deletion.ExpireResponses(ctx)
 }
 
 // eraseKeys erases events that are already stored, without an audit entry.

@@ -56,6 +56,7 @@ func (e *Engine) addJobs() {
 	j.events = add(background.Job{Name: "retention", Every: retention.Every, LeaderOnly: true, Ready: ready, Run: once(e.retention.Events)})
 	j.tenants = add(background.Job{Name: "tenant retention", Every: time.Hour, LeaderOnly: true, Ready: ready, Run: once(e.retention.TenantEvents)})
 	j.usages = add(background.Job{Name: "usage retention", Every: time.Hour, LeaderOnly: true, Ready: ready, Run: once(e.retention.Usage)})
+	add(background.Job{Name: "idempotency keys", Every: time.Hour, LeaderOnly: true, Ready: ready, Run: e.eraser.expireResponses})
 	add(background.Job{Name: "held deliveries", Every: time.Minute, LeaderOnly: true, Ready: ready, Run: once(e.expireHeld)})
 
 	add(background.Job{Name: "inbox limits", Every: 2 * time.Second, Run: once(e.trimmer.TrimChanged)})

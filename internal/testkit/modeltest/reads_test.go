@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	_ "github.com/jackc/pgx/v5/stdlib"
+	"github.com/klauspost/compress/zstd"
 	_ "github.com/ncruces/go-sqlite3/driver"
 
 	"github.com/surehook/surehook/internal/app"
@@ -171,19 +172,38 @@ func (w *world) checkText(p *principal, source, text string) {
 
 // checkTables looks for erased markers and clear passwords in every table.
 func (w *world) checkTables() {
+	database := &principal{name: "the database", permissions: []string{mailPermission}}
+	for table, cells := range w.dump() {
+		w.checkText(database, table, strings.Join(cells, "\n"))
+	}
+}
+
+// dump returns the values in each table of the store, with compressed values decompressed.
+func (w *world) dump() map[string][]string {
 	driver, address := "sqlite3", "file:"+filepath.Join(w.cfg.Data, app.StoreFile)+"?mode=ro"
 	listTables := `SELECT name FROM sqlite_schema WHERE type = 'table'`
 	if w.cfg.Database != "" {
 		driver, address = "pgx", w.cfg.Database
-		listTables = `SELECT 'surehook.' || tablename FROM pg_tables WHERE schemaname = 'surehook'`
+		listTables = `SELECT 'surehook.' || relname FROM pg_class
+			WHERE relnamespace = 'surehook'::regnamespace AND relkind IN ('r', 'p') AND NOT relispartition`
 	}
 	db, err := sql.Open(driver, address)
 	w.check(err)
 	defer func() { w.check(db.Close()) }()
-	database := &principal{name: "the database", permissions: []string{mailPermission}}
+	decoder, err := zstd.NewReader(nil)
+	w.check(err)
+	defer decoder.Close()
+	tables := map[string][]string{}
 	for _, table := range w.cells(db, listTables) {
-		w.checkText(database, table, strings.Join(w.cells(db, `SELECT * FROM `+table), "\n"))
+		cells := w.cells(db, `SELECT * FROM `+table)
+		for i, cell := range cells {
+			if plain, err := decoder.DecodeAll([]byte(cell), nil); err == nil {
+				cells[i] = string(plain)
+			}
+		}
+		tables[strings.TrimPrefix(table, "surehook.")] = cells
 	}
+	return tables
 }
 
 // cells returns every value of a query's result.

@@ -79,7 +79,7 @@ func newWorld(t *testing.T, dsn string, seed uint64) *world {
 
 // start starts the server. change, if set, adjusts its engine's options.
 func (w *world) start(change func(*engine.Options)) {
-	server, err := app.Start(w.t.Context(), w.cfg, app.Options{Log: io.Discard, Engine: change})
+	server, err := app.Start(w.t.Context(), w.cfg, app.Options{Log: io.Discard, Engine: change, EmailPoll: 20 * time.Millisecond})
 	w.check(err)
 	w.server = server
 }

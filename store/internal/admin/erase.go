@@ -23,6 +23,11 @@ func Erase(tx Tx, sel surehook.Erasure, limit int, a *surehook.AuditEntry) (sure
 			return out, err
 		}
 	}
+	if wholeTenant := len(sel.Keys) == 0 && sel.Identity == ""; wholeTenant && len(keys) > 0 {
+		if err := eraseDeletedTargets(tx, sel.Tenant, keys); err != nil {
+			return out, err
+		}
+	}
 	return out, Audit(tx, a)
 }
 
