@@ -13,8 +13,8 @@ var dateForms = []string{
 }
 
 // ParseRetryAfter reads the Retry-After headers of an answer and returns the
-// first that makes sense: whole seconds, or an HTTP date that is not past.
-// Everything else is as good as no header: a fraction, a sign, a unit, a word.
+// first that makes sense: seconds, with a fraction rounded up, or an HTTP date that is not past.
+// Everything else is as good as no header: a sign, a unit, a word.
 // A number too large is cut to a year; the policy has a bound of its own.
 func ParseRetryAfter(values []string, now time.Time) (time.Duration, bool) {
 	for _, v := range values {
@@ -37,6 +37,22 @@ func After(values []string, now time.Time) time.Duration {
 }
 
 func seconds(v string) (time.Duration, bool) {
+	whole, fraction, hasFraction := strings.Cut(v, ".")
+	d, ok := wholeSeconds(whole)
+	if !ok || !hasFraction {
+		return d, ok
+	}
+	rest, ok := wholeSeconds(fraction)
+	if !ok {
+		return 0, false
+	}
+	if rest > 0 {
+		d = min(d+time.Second, longest)
+	}
+	return d, true
+}
+
+func wholeSeconds(v string) (time.Duration, bool) {
 	if v == "" {
 		return 0, false
 	}
