@@ -121,12 +121,12 @@ func (r HealthRule) broken(h Health) bool {
 	return h.ConsecutiveFailures >= max(r.After, 1) && h.LastFailureAt.Sub(h.FirstFailureAt) >= r.Over
 }
 
-// Ours tells codes of attempts that made no request for a reason of our own: they
+// Ours tells codes of attempts that made or finished no request for a reason of our own: they
 // say nothing about the receiver.
 func (c Code) Ours() bool {
 	switch c {
 	case SecretUnavailable, EventUnavailable, EndpointDisabled, PayloadTooLarge, InboxFull, SessionEnded, ExpiredSentinel, RemovedSentinel, SentinelFull, Crashed,
-		FilterFailed, TransformFailed, MessageRejected:
+		FilterFailed, TransformFailed, MessageRejected, Interrupted:
 		return true
 	}
 	return false

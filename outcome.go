@@ -34,6 +34,7 @@ const (
 	CredentialsFailed Code = "credentials_failed" // no AWS credentials could be obtained for a destination
 	DestinationFailed Code = "destination_failed" // a destination responded with 2xx, but did not accept the message
 	MessageRejected   Code = "message_rejected"   // a destination can never accept this message
+	Interrupted       Code = "interrupted"        // a shutdown ended the attempt; the delivery is sent again without using a retry
 )
 
 // Final reports whether another attempt can't change the outcome, whatever the

@@ -145,7 +145,7 @@ const (
 	Finish                  // succeeded: the row goes
 	Again                   // failed: due again after Wait
 	Bury                    // failed for good: the row becomes a dead letter
-	Note                    // no row: a test's attempt is recorded alone
+	Note                    // the attempt of a test, or an interrupted one, is recorded alone
 	Skip                    // the endpoint's filter rejected the event: delete the row and record nothing
 )
 

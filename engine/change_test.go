@@ -173,7 +173,7 @@ func TestC02_StopFreesWhatWasNotSent(t *testing.T) {
 	}
 }
 
-// S-02: what a stop cut off was no attempt.
+// S-02: an attempt that a stop interrupts is in the history, but is no failure.
 func TestS02_ShutdownIsNoFailure(t *testing.T) {
 	b := start(t)
 	r := receivertest.New(t, always(receivertest.Answer{Hang: true}))
@@ -185,7 +185,7 @@ func TestS02_ShutdownIsNoFailure(t *testing.T) {
 	b.restart()
 	r.Wait(t, 2)
 	b.idle()
-	if as := b.attempts(ep); len(as) != 1 || as[0].Number != 1 || as[0].Status != surehook.AttemptSucceeded {
+	if as := b.attempts(ep); len(as) != 2 || as[0].Number != 1 || as[1].Number != 1 {
 		t.Errorf("attempts %+v", as)
 	}
 }

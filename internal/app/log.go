@@ -139,7 +139,7 @@ func logAttempt(log *slog.Logger, t engine.Try) {
 		slog.Int("attempt", a.Number), slog.Int("status", a.HTTPStatus), slog.String("code", string(a.Code)),
 		slog.Float64("resolve_ms", millis(p.Resolve)), slog.Float64("connect_ms", millis(p.Connect)), slog.Float64("tls_ms", millis(p.TLS)),
 		slog.Float64("write_ms", millis(p.Write)), slog.Float64("wait_ms", millis(p.Wait)), slog.Float64("read_ms", millis(p.Read)),
-		slog.Float64("duration_ms", millis(a.Duration)), slog.String("decision", decisionName(t.Decision)),
+		slog.Float64("duration_ms", millis(a.Duration)), slog.String("decision", decisionName(t)),
 	}
 	if a.Error != "" {
 		attrs = append(attrs, slog.String("error", attemptlog.ErrorWithoutTarget(a)))
@@ -153,8 +153,11 @@ func logAttempt(log *slog.Logger, t engine.Try) {
 	log.LogAttrs(ctx, level, message, attrs...)
 }
 
-func decisionName(d surehook.Decision) string {
-	switch d {
+func decisionName(t engine.Try) string {
+	if t.Attempt.Code == surehook.Interrupted {
+		return "retry"
+	}
+	switch t.Decision {
 	case surehook.Finish:
 		return "succeeded"
 	case surehook.Again:

@@ -96,7 +96,7 @@ func (t *tracer) attempt(try engine.Try) {
 	_, span := t.tracer.Start(ctx, "webhook attempt", trace.WithTimestamp(a.CreatedAt), trace.WithSpanKind(trace.SpanKindClient),
 		trace.WithAttributes(attribute.String("surehook.webhook_id", try.Endpoint.ID), attribute.String("surehook.event_id", ev.ID),
 			attribute.String("surehook.attempt_id", a.ID), attribute.String("surehook.event_type", ev.Type),
-			attribute.Int("surehook.attempt", a.Number), attribute.String("surehook.decision", decisionName(try.Decision)),
+			attribute.Int("surehook.attempt", a.Number), attribute.String("surehook.decision", decisionName(try)),
 			attribute.String("server.address", try.Host), attribute.String("http.request.method", cmp.Or(try.Endpoint.Method, "POST")),
 			attribute.Int("http.response.status_code", a.HTTPStatus)))
 	if a.Code != surehook.OK {

@@ -239,7 +239,7 @@ var options = []Option{
 	{Name: "event-class", Value: "name=type,...", Help: "groups of event types for metric labels, such as inbound=message.received,message.quarantined,money=invoice.*; unlisted types get the class \"other\"",
 		set: func(c *Config, v string) (err error) { c.EventClasses, err = eventClasses(v); return err }},
 
-	{Name: "shutdown-grace", Default: "10s", Value: "duration", Help: "time for attempts in flight to finish after SIGTERM; the process exits at most 5s later",
+	{Name: "shutdown-grace", Default: "10s", Value: "duration", Help: "time for attempts in flight to finish after SIGTERM; if it is below an endpoint's timeout (15s by default), a slow request is interrupted and sent again; the process exits at most 5s later",
 		set: func(c *Config, v string) (err error) {
 			c.ShutdownGrace, err = duration(v, 0, 10*time.Minute)
 			return err

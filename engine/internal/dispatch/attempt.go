@@ -82,6 +82,7 @@ func (w *worker) attempt(route *request.Route, p *request.Parcel) {
 		a, res = w.sender.Send(w.ctx, route, p, request.Params{Number: t.Attempt + 1, MayHang: t.MayHang})
 	}
 	if res.Cancelled {
+		w.noteInterrupted(p.Event(), t.Delivery, a)
 		w.abandon(surehook.Release)
 		return
 	}
@@ -91,6 +92,16 @@ func (w *worker) attempt(route *request.Route, p *request.Parcel) {
 	blocked := w.lane.state.LastBlock()
 	w.lane.mu.Unlock()
 	w.recorder.put(w.report(p.Event(), outcome, blocked))
+}
+
+// noteInterrupted records an attempt that a shutdown has canceled, because the receiver may
+// have processed it. Its delivery stays as it was, so the next attempt has the same number.
+func (w *worker) noteInterrupted(ev *surehook.Event, d surehook.Delivery, a *surehook.Attempt) {
+	a.Status = surehook.AttemptFailed
+	a.Code = surehook.Interrupted
+	a.Error = "the server shut down before the receiver responded"
+	outcome := surehook.Outcome{Delivery: d, Decision: surehook.Note, Attempt: a, Version: w.turn.Policy.Version}
+	w.recorder.put(w.report(ev, outcome, schedule.LastBlock{}))
 }
 
 // unsent returns an attempt that failed without a request.

@@ -90,16 +90,19 @@ func (w *batchWorker) send() {
 	w.body.Finish()
 	params := request.Params{Number: rows[0].Attempt + 1, MayHang: t.MayHang, Batch: w.body}
 	first, res := w.sender.Send(w.ctx, w.first, &parcelOf(rows[0].Payload).Parcel, params)
-	if res.Cancelled {
-		w.lane.handle(schedule.Abandoned{Turn: t})
-		t.Batch.Cancel()
-		return
-	}
 	attempts := append(make([]*surehook.Attempt, 0, len(rows)), first)
 	for i := 1; i < len(rows); i++ {
 		a := w.sender.NewAttempt(w.route, &parcelOf(rows[i].Payload).Parcel, rows[i].Attempt+1)
 		w.body.CopyResult(a, first, i)
 		attempts = append(attempts, a)
+	}
+	if res.Cancelled {
+		for i, row := range rows {
+			w.noteInterrupted(row.Payload.Event(), row.Delivery, attempts[i])
+		}
+		w.lane.handle(schedule.Abandoned{Turn: t})
+		t.Batch.Cancel()
+		return
 	}
 	responded := schedule.BatchResponded{Turn: t, Attempts: attempts, RetryAfter: retry.After(res.RetryAfter, w.opt.StoreNow())}
 	w.lane.mu.Lock()

@@ -72,6 +72,8 @@ var deliveryCodes = []reference.Code{
 		"Read the attempt's message. Check the URL and the permissions."),
 	deliveryCode(surehook.MessageRejected, "The destination can never accept this message, so it is not retried.",
 		"Read the attempt's message, change the envelope or the transform, then replay."),
+	deliveryCode(surehook.Interrupted, "The server shut down before the receiver responded. The attempt uses no retry, and does not count against the endpoint.",
+		"Nothing: the delivery is sent again. To avoid the duplicate, set `--shutdown-grace` above the endpoint's timeout."),
 	deliveryCode(surehook.Crashed, "The attempt failed inside Surehook, or the server crashed repeatedly while it held this delivery.",
 		"Check the server's log and memory limit, then replay."),
 }

@@ -3,6 +3,6 @@ package row
 // StateSQL gives the surehook.EndpointState of the endpoint e, on both stores.
 const StateSQL = `CASE WHEN NOT e.enabled THEN 'disabled' WHEN e.limits LIKE '%"paused":true%' THEN 'paused' WHEN e.consecutive_failures > 0 OR e.expression_failures > 0 THEN 'failing' ELSE 'healthy' END`
 
-// CountedSQL matches the attempts that statistics count. It leaves out tests, and deliveries
+// CountedSQL matches the attempts that statistics count. It leaves out tests, interrupted attempts, and deliveries
 // that ended while they waited, but not those that the endpoint's expressions failed.
-const CountedSQL = `flags & 2 = 0 AND (status <> 3 OR duration_us > 0 OR code IN ('filter_failed', 'transform_failed'))`
+const CountedSQL = `flags & 2 = 0 AND (status <> 2 OR code <> 'interrupted') AND (status <> 3 OR duration_us > 0 OR code IN ('filter_failed', 'transform_failed'))`

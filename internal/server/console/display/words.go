@@ -75,6 +75,7 @@ var codes = glossary{
 	"credentials_failed": {"No AWS credentials could be obtained.", "Check the role’s ARN, and that its trust policy matches the one on the endpoint’s Settings tab."},
 	"destination_failed": {"The destination did not confirm the message.", "Check the URL, and the permissions of the credentials."},
 	"message_rejected":   {"The destination cannot accept this message.", "Change the envelope or the transform, then replay the delivery."},
+	"interrupted":        {"The server shut down before the receiver responded.", "The delivery is sent again, so the receiver may get it twice."},
 	"crashed":            {"The server crashed repeatedly during this delivery.", "Check the server log, then replay this delivery by itself."},
 }
 
