@@ -328,4 +328,4 @@ func at(t time.Time) string {
 	return t.UTC().Format(time.RFC3339Nano)
 }
 
-func seg(id string) string { return url.PathEscape(id) }
+func seg(id string) string { return parse.PathSegment(id) }

@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -111,8 +112,9 @@ func (s *Service) beginTenant(c *Principal, op *operation.Spec, in any, idOrUID 
 	if err := s.begin(c, op, in); err != nil {
 		return "", err
 	}
-	if !accept.Segment(idOrUID) {
-		return "", errPathID
+	idOrUID = parse.TenantSegment(idOrUID)
+	if idOrUID == "" || !accept.Printable(idOrUID) {
+		return "", surehook.Invalid("id", "must be at most 200 printable ASCII characters without spaces")
 	}
 	return c.tenantID(idOrUID)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -147,7 +148,7 @@ func (s *Service) GetTenant(ctx context.Context, c *Principal, in ByID) (*Tenant
 	if err := s.begin(c, operation.GetTenant, &in); err != nil {
 		return nil, err
 	}
-	id, err := c.tenantID(in.ID)
+	id, err := c.tenantID(parse.TenantSegment(in.ID))
 	if err != nil {
 		return nil, err
 	}
@@ -171,6 +172,7 @@ func (s *Service) DeleteTenant(ctx context.Context, c *Principal, in ByID) error
 	if err := s.begin(c, operation.DeleteTenant, &in); err != nil {
 		return err
 	}
+	in.ID = parse.TenantSegment(in.ID)
 	t, err := s.store.Tenant(ctx, in.ID)
 	if surehook.CodeOf(err) == surehook.NotFound {
 		t, err = s.tenantByUID(ctx, c, in.ID)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -238,7 +239,7 @@ func (s *Service) CreateWebhook(ctx context.Context, c *Principal, in CreateWebh
 		if err != nil {
 			return nil, err
 		}
-		v[0].Warnings = s.SubscriptionWarnings(ctx, c, w.EventTypes)
+		v[0].Warnings = slices.Concat(s.SubscriptionWarnings(ctx, c, w.EventTypes), scopeWarnings(&in.Body, ep), envelopeWarnings(in.Body.Envelope, ep))
 		return &WebhookCreated{WebhookView: v[0], Secret: secret}, nil
 	})
 }
@@ -329,6 +330,9 @@ func (s *Service) UpdateWebhook(ctx context.Context, c *Principal, in UpdateWebh
 		out.Skipped = s.reportSkipped(ctx, c, ep.ID)
 	}
 	out.Warnings = s.SubscriptionWarnings(ctx, c, b.EventTypes.Value)
+	if b.Envelope != nil {
+		out.Warnings = append(out.Warnings, envelopeWarnings(*b.Envelope, updated)...)
+	}
 	return out, nil
 }
 

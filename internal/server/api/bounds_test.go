@@ -31,7 +31,6 @@ func TestNamesThatLeadElsewhere(t *testing.T) {
 	onBoth(t, func(t *testing.T, s *site) {
 		for _, name := range []string{".", ".."} {
 			in := strings.ReplaceAll(name, ".", "%2e")
-			s.admin("PUT", "/v1/tenants/"+in, `{"name":"x"}`).refused(400, surehook.InvalidRequest, "id")
 			s.admin("PUT", "/v1/partners/"+in, `{"name":"x"}`).refused(400, surehook.InvalidRequest, "id")
 			s.admin("PUT", "/v1/sessions/"+in, "").refused(400, surehook.InvalidRequest, "session_id")
 			s.admin("GET", "/v1/sessions/"+in+"/events", "").refused(400, surehook.InvalidRequest, "session_id")

@@ -48,3 +48,18 @@ func TestATenantIsSuspendedAndOffboardedInTheConsole(t *testing.T) {
 	b.post("/console/tenants/acme/offboard", "sure", "yes")
 	b.sees(b.get("/console/tenants/acme"), 200, "This tenant is suspended", "This tenant has no endpoints")
 }
+
+func TestATenantWithAnOddIDIsManagedInTheConsole(t *testing.T) {
+	s := lite(t)
+	b := s.signIn(adminKey)
+	for id, segment := range map[string]string{".": ".%20", "..": "..%20", "/": "%2F%20", "a/../b": "a%2F..%2Fb", "%2e": "%252e", "?#": "%3F%23"} {
+		page := "/console/tenants/" + segment
+		endpoint := s.hook(`{"tenant_id":"` + id + `","url":"http://127.0.0.1:9/in"}`)
+		b.sees(b.get("/console/endpoints/"+endpoint), 200, `href="`+page+`"`)
+		b.sees(b.get(page), 200, endpoint)
+		b.post("/console/tenants", "id", id, "old_id", id, "status", "suspended")
+		b.sees(b.get(page), 200, "This tenant is suspended", `action="`+page+`/offboard"`)
+		b.post(page+"/offboard", "sure", "yes")
+		b.sees(b.get(page), 200, "This tenant has no endpoints")
+	}
+}

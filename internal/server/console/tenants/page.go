@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/charts"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
@@ -37,7 +38,7 @@ type tenantPage struct {
 func (p tenantPage) Title() string { return cmp.Or(p.Tenant.Name, p.Tenant.UID, p.Tenant.ID) }
 
 func showPathTenant(v *session.Visit, status int, form forms.State) error {
-	return showTenant(v, v.R.PathValue("id"), status, form)
+	return showTenant(v, parse.TenantSegment(v.R.PathValue("id")), status, form)
 }
 
 // showTenant shows the tenant with an ID or uid. Submitted fields replace the saved ones.
@@ -80,7 +81,7 @@ func findTenant(v *session.Visit, name string) (tenant service.TenantView, regis
 
 // portalLink creates a link to a tenant's portal, and either follows it or shows it once.
 func portalLink(v *session.Visit) error {
-	in := service.PortalLinkInput{TenantID: v.R.PathValue("id")}
+	in := service.PortalLinkInput{TenantID: parse.TenantSegment(v.R.PathValue("id"))}
 	if v.R.PostForm.Get("manage") == "yes" {
 		in.Permissions = []string{surehook.PermRead, surehook.PermWebhooksManage}
 	}

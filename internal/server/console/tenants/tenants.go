@@ -122,8 +122,11 @@ func tenantNumber(form url.Values, name, unit string) (service.Optional[int], er
 }
 
 func readTenantForm(form url.Values) (in service.UpdateTenantRequest, err error) {
-	if in.ByID, err = forms.ID(form); err != nil {
-		return in, err
+	in.ID = form.Get("id")
+	if in.ID == "" || in.ID != form.Get("old_id") { // an existing tenant can have an ID that the form refuses
+		if in.ByID, err = forms.ID(form); err != nil {
+			return in, err
+		}
 	}
 	in.Body.Name = tenantChange(form, "name")
 	in.Body.PartnerID = tenantChange(form, "partner_id")

@@ -11,13 +11,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/internal/service"
 )
 
 // Segment is an id as a part of a path.
-func Segment[T ~string](id T) string { return url.PathEscape(string(id)) }
+func Segment[T ~string](id T) string { return parse.PathSegment(string(id)) }
 
 // MaxShownData bounds how much of an event's data a page shows; the rest is a file.
 const MaxShownData = 24 << 10
@@ -36,7 +37,7 @@ var Funcs = template.FuncMap{
 	"count":        countAny,
 	"bytes":        Size,
 	"query":        func(s any) string { return url.QueryEscape(fmt.Sprint(s)) },
-	"seg":          func(s any) string { return url.PathEscape(fmt.Sprint(s)) },
+	"seg":          func(s any) string { return Segment(fmt.Sprint(s)) },
 	"join":         Join,
 	"plural":       func(n any, one, many string) string { return Plural(whole(n), one, many) },
 	"percent":      percent,

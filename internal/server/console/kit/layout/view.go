@@ -146,9 +146,7 @@ func (v View) Tenant(id any) tenantRef {
 	if v.Portal || v.Key.Tenant != "" {
 		return t
 	}
-	if t.ID != "." && t.ID != ".." { // browsers remove these path segments
-		t.Link = v.Base + TenantPath(t.ID)
-	}
+	t.Link = v.Base + TenantPath(t.ID)
 	return t
 }
 
