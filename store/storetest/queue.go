@@ -7,22 +7,22 @@ import (
 )
 
 var queueTests = map[string]func(*env){
-	"Claim/oldest due first, up to a limit":      claimOrder,
-	"Claim/bounded by bytes, at least one":       claimBytes,
-	"Claim/only of enabled endpoints":            claimDisabled,
-	"Claim/tells of more and of next":            claimMore,
-	"Claim/a suspect does not join earlier rows": claimLostBehindOthers,
-	"Claim/what was lost often is taken alone":   claimLost,
-	"Claim/what was lost too often is given up":  claimCrashed,
-	"Claim/one suspect is out at a time":         claimSuspects,
-	"Claim/a crash loop finds its culprit":       claimCulprit,
-	"Claim/one row isn't claimed twice":          claimOnce,
-	"Due/each endpoint with its first due time":  dueScan,
-	"End/only what is due, with letters":         endDue,
-	"End/everything, without letters":            endAll,
-	"End/up to a limit, never held rows":         endLimit,
-	"Crash/a new start frees rows (C-03)":        crashFrees,
-	"Pending/counts by state":                    pendingCounts,
+	"Claim/oldest due first, up to a limit":     claimOrder,
+	"Claim/bounded by bytes, at least one":      claimBytes,
+	"Claim/only of enabled endpoints":           claimDisabled,
+	"Claim/tells of more and of next":           claimMore,
+	"Claim/a suspect joins no earlier row":      claimLostBehindOthers,
+	"Claim/what was lost often is taken alone":  claimLost,
+	"Claim/what was lost too often is given up": claimCrashed,
+	"Claim/one suspect is out at a time":        claimSuspects,
+	"Claim/a crash loop finds its culprit":      claimCulprit,
+	"Claim/one row isn't claimed twice":         claimOnce,
+	"Due/each endpoint with its first due time": dueScan,
+	"End/only what is due, with letters":        endDue,
+	"End/everything, without letters":           endAll,
+	"End/up to a limit, never held rows":        endLimit,
+	"Crash/a new start frees rows (C-03)":       crashFrees,
+	"Pending/counts by state":                   pendingCounts,
 }
 
 // free publishes n events with a free row each, a second apart.
