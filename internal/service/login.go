@@ -36,9 +36,10 @@ type Logins struct {
 
 // Login is the token of a new session.
 type Login struct {
-	Token    string
-	Lifetime time.Duration
-	Tenant   string // of a portal session
+	Token       string
+	Lifetime    time.Duration
+	Tenant      string   // of a portal session
+	Permissions []string // of a portal session
 }
 
 // WithKey opens a console session for an API key with the read permission. checked is
@@ -93,7 +94,7 @@ func (l *Logins) open(ctx context.Context, s *surehook.Session, lifetime time.Du
 	token, now := NewToken(), l.Now()
 	s.ID, s.Hash, s.CreatedAt, s.UsedAt, s.ExpiresAt = l.NewID("ses"), hashToken(token), now, now, now.Add(lifetime)
 	a.At, a.Target = now, s.ID
-	return Login{Token: token, Lifetime: lifetime, Tenant: s.Tenant}, l.Store.OpenSession(ctx, s, link, a)
+	return Login{Token: token, Lifetime: lifetime, Tenant: s.Tenant, Permissions: s.Permissions}, l.Store.OpenSession(ctx, s, link, a)
 }
 
 // Find returns the live session of a token. A link expires, but is never idle.

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
 var (
@@ -47,6 +48,57 @@ func TestASecondPortalTabDoesNotSwitchTheFirst(t *testing.T) {
 
 	b.openPortal("test")
 	b.sees(b.get(first+"endpoints"), http.StatusOK, "No endpoints yet")
+}
+
+func TestAFormSurvivesMoreLinksForItsTenant(t *testing.T) {
+	both(t, func(t *testing.T, s *site) {
+		b := s.browser()
+		home := b.openPortal("acme")
+		b.get(home + "endpoints/new")
+		form := url.Values{"form": {b.token()}, "url": {"http://127.0.0.1:9/in"}}
+		b.openPortal("acme")
+		b.openPortal("acme")
+		b.sees(b.do("POST", home+"endpoints", form, "Origin", "https://other.example"), http.StatusForbidden)
+		b.sees(b.do("POST", home+"endpoints", form), http.StatusCreated)
+
+		other := s.browser()
+		other.openPortal("acme")
+		other.sees(other.do("POST", home+"endpoints", form), http.StatusForbidden)
+	})
+}
+
+func TestAFormTokenIsInheritedOnlyFromALiveSessionWithTheSameAccess(t *testing.T) {
+	for name, earlier := range map[string]func(*site) *browser{
+		"another tenant":    func(s *site) *browser { return s.portal("globex", "read", "webhooks:manage") },
+		"fewer permissions": func(s *site) *browser { return s.portal("acme", "read") },
+		"expired": func(s *site) *browser {
+			b := s.portal("acme", "read", "webhooks:manage")
+			s.leap(time.Hour)
+			return b
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := lite(t)
+			b := earlier(s)
+			form := url.Values{"form": {b.token()}, "url": {"http://127.0.0.1:9/in"}}
+			b.follow(s.portalLink(`"expires_in":7200`))
+			p := b.do("POST", "/portal/endpoints", form)
+			b.sees(p, http.StatusForbidden, "another site or session")
+			b.lacks(p, "127.0.0.1:9/in")
+		})
+	}
+}
+
+func TestAPortalFormFromAnEarlierSessionCanBeResubmitted(t *testing.T) {
+	s := lite(t)
+	b := s.browser()
+	home := b.openPortal("acme")
+	form := url.Values{"form": {b.token()}, "url": {"http://127.0.0.1:9/in"}}
+	b.openPortal("globex")
+	b.openPortal("acme")
+	b.lacks(b.do("POST", home+"endpoints", form, "Origin", "https://other.example"), "127.0.0.1:9/in")
+	b.holds(b.do("POST", home+"endpoints", form), http.StatusForbidden, `action="`+home+`endpoints"`, `value="http://127.0.0.1:9/in"`)
+	b.sees(b.post(home+"endpoints", "url", "http://127.0.0.1:9/in"), http.StatusCreated)
 }
 
 func TestEveryPortalLinkNamesItsTenant(t *testing.T) {

@@ -1,15 +1,19 @@
 package session
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/base64"
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -40,21 +44,44 @@ func (s *Site) writeCookie(w http.ResponseWriter, name, token string, lasts time
 	http.SetCookie(w, c)
 }
 
+// readCookie returns the token of the browser's session, and the token of its forms.
+func (s *Site) readCookie(r *http.Request) (token, form string) {
+	c, err := r.Cookie(s.cookie())
+	if err != nil {
+		return "", ""
+	}
+	token, inherited, _ := strings.Cut(c.Value, ".")
+	return token, cmp.Or(inherited, formToken(token))
+}
+
+// portalCookie returns the cookie's value for a new portal session. The session inherits the
+// form token of the browser's previous one, so that forms in other tabs still work. That session
+// must be live and have the same access: whoever knows its form token then gains nothing.
+func (s *Site) portalCookie(r *http.Request, login service.Login) string {
+	token, form := s.readCookie(r)
+	previous, err := s.Logins.Find(r.Context(), s.kind, token)
+	if err != nil {
+		return login.Token
+	}
+	if previous.Tenant != login.Tenant || !slices.Equal(previous.Permissions, login.Permissions) {
+		return login.Token
+	}
+	return login.Token + "." + form
+}
+
 // openVisit opens a request's session. Live numbers that a page fetches by itself don't
 // keep a session that nobody uses.
 func (s *Site) openVisit(w http.ResponseWriter, r *http.Request) (*Visit, error) {
-	var token string
-	if c, err := r.Cookie(s.cookie()); err == nil {
-		token = c.Value
-	}
+	token, form := s.readCookie(r)
 	n, err := s.Logins.Find(r.Context(), s.kind, token)
 	if err != nil {
 		return nil, err
 	}
+	tagged := requestTag(r) != ""
 	if r, err = s.bindTenant(r, n); err != nil {
 		return nil, err
 	}
-	v := &Visit{Site: s, W: w, R: r, Session: n, token: token}
+	v := &Visit{Site: s, W: w, R: r, Session: n, token: token, form: form, tagged: tagged}
 	if err := v.authenticate(); err != nil {
 		return nil, err
 	}
@@ -103,7 +130,7 @@ func (v *Visit) checkForm(op *operation.Spec) error {
 	if err := v.R.ParseForm(); err != nil {
 		return surehook.Errorf(surehook.TooLarge, "The form is malformed or larger than %d KiB.", MaxForm>>10)
 	}
-	if subtle.ConstantTimeCompare([]byte(v.R.PostForm.Get("form")), []byte(formToken(v.token))) != 1 {
+	if subtle.ConstantTimeCompare([]byte(v.R.PostForm.Get("form")), []byte(v.form)) != 1 {
 		return ErrForm
 	}
 	replaceInvalidUTF8(v.R.PostForm)

@@ -81,7 +81,7 @@ func (s *Site) saveReturnURL(w http.ResponseWriter, r *http.Request) error {
 // EnterPortal responds to a link that has just become a session.
 func (s *Site) EnterPortal(w http.ResponseWriter, r *http.Request, login service.Login) {
 	r = withTag(r, tenantTag(login.Tenant))
-	s.SetCookie(w, login.Token, login.Lifetime)
+	s.SetCookie(w, s.portalCookie(r, login), login.Lifetime)
 	if err := s.saveReturnURL(w, r); err != nil {
 		s.Log.Warn("failed to save the portal's return URL", "error", err)
 	}

@@ -31,7 +31,7 @@ func (s *Site) keep(r *http.Request) *kept {
 	if r.Method != http.MethodPost || !ours || s.Origin.Check(r) != nil || r.Header.Get("HX-Request") != "" || r.ParseForm() != nil {
 		return nil
 	}
-	k, typed := &kept{To: r.URL.RequestURI()}, false
+	k, typed := &kept{To: s.LinkBase(r) + strings.TrimPrefix(r.URL.RequestURI(), s.Base)}, false
 	for _, name := range slices.Sorted(maps.Keys(r.PostForm)) {
 		switch name {
 		case "form": // the session's own
@@ -141,7 +141,11 @@ func (v *Visit) fail(err error) {
 		p.Kept = v.keep(v.R)
 	case p.Status == http.StatusNotFound && v.R.Method == http.MethodPost && !errors.Is(err, ErrNoPage):
 		p.Detail = "No changes were made. This item does not exist, or was deleted after you opened the page."
-	case errors.Is(err, ErrForm) && !v.Portal(): // there the session before may have been another tenant's
+	case errors.Is(err, ErrForm) && v.tagged: // without the tag, the form may be another tenant's
+		if p.Kept = v.keep(v.R); p.Kept != nil {
+			p.Detail = "No changes were made because the form was opened in an earlier session. You can resubmit it."
+		}
+	case errors.Is(err, ErrForm) && !v.Portal():
 		if p.Kept = v.keep(v.R); p.Kept != nil {
 			p.Detail = "No changes were made because the form was opened in a different session. Check who you are signed in as, then resubmit."
 		}
@@ -179,7 +183,7 @@ func (s *Site) describe(err error) errorPage {
 // sessionView is the view of a page of the session.
 func (v *Visit) sessionView(data any) layout.View {
 	x := v.newView(v.R, data)
-	x.Form = formToken(v.token)
+	x.Form = v.form
 	x.Key = v.Key
 	x.Caller = v.caller
 	x.Live = true

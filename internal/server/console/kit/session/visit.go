@@ -36,6 +36,8 @@ type Visit struct {
 	R        *http.Request
 	Session  *surehook.Session
 	token    string // the cookie's
+	form     string // the token that its forms must have
+	tagged   bool   // the request's path named the session's tenant
 	Key      *surehook.APIKey
 	caller   *service.Principal
 	Repeated bool // what was asked for was done before: the page was reloaded
