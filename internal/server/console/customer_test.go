@@ -41,6 +41,54 @@ func TestEndpointPageHasOnePrimaryAction(t *testing.T) {
 	expect(b.post(page+"/disable"), "Enable")
 }
 
+func TestAFailingEndpointHasOneNoticeAboveItsAttempts(t *testing.T) {
+	s := lite(t)
+	down := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
+		return receivertest.Answer{Status: http.StatusBadGateway}
+	})
+	hook := s.hook(`{"url":"` + down.URL + `","tenant_id":"acme","limits":{"waits_ms":[3600000]}}`)
+	s.many(10, `{"type":"order.paid","tenant_id":"acme","data":1}`)
+	s.until("all have failed", func() bool { return s.rest("GET", "/v1/webhooks/"+hook, "")["consecutive_failures"] == 10.0 })
+	b, page := s.portal("acme", "read", "webhooks:manage"), "/portal/endpoints/"+hook
+	expect := func(p answer, texts ...string) {
+		t.Helper()
+		above, below, _ := strings.Cut(p.Body, `<section class="card" id="attempts">`)
+		if n := strings.Count(above, `class="card`); n != 1 {
+			t.Errorf("%s: %d cards are above the attempts, want 1", texts[0], n)
+		}
+		if !strings.Contains(below, "Attempts over time") {
+			t.Errorf("%s: the charts do not follow the attempts", texts[0])
+		}
+		p.Body = above
+		b.sees(p, http.StatusOK, texts...)
+	}
+	expect(b.get(page), "Deliveries are failing", "HTTP 502", "10 undelivered events", "Send all now")
+	expect(b.get(page+"?outcome=succeeded"), "Deliveries are failing", "10 consecutive failures")
+	expect(b.post(page+"/pause"), "Paused", "HTTP 502", "Resume")
+	expect(b.post(page+"/disable"), "Disabled", "HTTP 502", "Enable")
+}
+
+func TestBrowserResultsIgnoreTheAccentAndIDsStayWhole(t *testing.T) {
+	t.Parallel()
+	s := lite(t, brand(t))
+	w := s.worldOf("acme")
+	b := s.tab(t)
+	b.do(chromedp.EmulateViewport(360, 700))
+	b.enter(s.portalLink(`"layout":"embedded"`))
+	const accented = `(accent => [...document.querySelectorAll("#notice a, td.outcome a")].filter(a => getComputedStyle(a).color === accent).map(a => a.textContent))(getComputedStyle(document.querySelector(".side [aria-current]")).color)`
+	const cutOff = `[...document.querySelectorAll("td .id")].filter(id => id.scrollWidth > id.clientWidth || id.getBoundingClientRect().right > innerWidth).map(id => id.textContent)`
+	for _, path := range []string{"/endpoints/" + w.failing, "/endpoints/" + w.well, "/events", "/dead-letters"} {
+		b.open("/portal" + path)
+		b.wait(`document.querySelector("td .id")`)
+		if got := ask[[]string](b, accented); len(got) > 0 {
+			t.Errorf("%s: %q have the accent's color", path, got)
+		}
+		if got := ask[[]string](b, cutOff); len(got) > 0 {
+			t.Errorf("%s: %q are cut off", path, got)
+		}
+	}
+}
+
 func TestPortalHidesDisabledFeatures(t *testing.T) {
 	s := lite(t)
 	hook := s.hook(`{"url":"http://127.0.0.1:9/in","tenant_id":"acme","event_types":["surehook:endpoint.disabled"],"filter":"event.id != 'mine'"}`)

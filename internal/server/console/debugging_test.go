@@ -56,7 +56,7 @@ func TestCustomerInspectsAndRetriesAnAttempt(t *testing.T) {
 		b.sees(b.get("/portal"+s.latestAttempt(hook)), 200, "thanks")
 		for query, want := range map[string]int{"outcome=": 2, "outcome=failed": 1, "http_status=200": 1, "event_type=order.*": 2, "event_type=user.*": 0,
 			"event_id=+" + event: 2, "event_id=unknown": 0, "until=2020-01-01T00:00": 0} {
-			if p := b.get("/portal/endpoints/" + hook + "?" + query); p.Status != 200 || strings.Count(p.Body, `<td class="outcome">`) != want {
+			if p := b.get("/portal/endpoints/" + hook + "?" + query); p.Status != 200 || strings.Count(p.Body, `<td class="outcome `) != want {
 				t.Errorf("%s: status %d, want %d attempts", query, p.Status, want)
 			}
 		}

@@ -46,3 +46,46 @@ func (p Page) Primary() string {
 	}
 	return "test"
 }
+
+// Notice returns the heading of the page's only notice, or "" if there is nothing to report.
+func (p Page) Notice() string {
+	if trouble := p.Trouble(); trouble != "" {
+		return trouble
+	}
+	if p.Tab != "overview" {
+		return ""
+	}
+	if p.Undelivered != nil || p.Waits() || p.Endpoint.ExpiredDeliveries > 0 {
+		return "Not delivered"
+	}
+	return ""
+}
+
+// Trouble names the most important reason why events do not arrive, or is empty.
+func (p Page) Trouble() string {
+	switch {
+	case !p.Endpoint.Enabled:
+		return "Disabled"
+	case p.Endpoint.Paused:
+		return "Paused"
+	case p.Lane.Held || p.Endpoint.ProfileMissing():
+		return "On hold"
+	case p.Tab == "overview" && p.Endpoint.Failures() > 0:
+		return "Deliveries are failing"
+	}
+	return ""
+}
+
+// Waits reports pending deliveries. An inbox shows its own count.
+func (p Page) Waits() bool { return p.Pending.Deliveries > 0 && !p.Endpoint.Pulled() }
+
+// slowedAfter is the number of consecutive failures that opens an endpoint's breaker.
+const slowedAfter = 10
+
+// Slowed reports that the breaker is open, or probably is on the node that sends.
+func (p Page) Slowed() bool {
+	if !p.Endpoint.Active() || p.Endpoint.ConsecutiveFailures < slowedAfter {
+		return false
+	}
+	return !p.Lane.Here || p.Lane.Breaker != "closed"
+}
