@@ -184,6 +184,33 @@ func TestBrowserPortalInAFrame(t *testing.T) {
 	})
 }
 
+func TestBrowserFrameShowsCreateAndReportsItsHeight(t *testing.T) {
+	t.Parallel()
+	s := lite(t)
+	for i := range 14 {
+		s.rest("PUT", fmt.Sprintf("/v1/event-types/group%d.type%d", i/2, i), `{"description":"Sent when it is **created**. <b>Plain</b>"}`)
+	}
+	p := newPlatform(t, s)
+	b := s.tab(t)
+	b.do(chromedp.Navigate(p.app + "/webhooks"))
+	f := b.frame()
+	f.see("Sign out")
+	ask[int](b, `addEventListener("message", e => { if (e.data.type === "surehook:height") window.reported = e.data.height; }), 0`)
+	ask[string](b, `document.querySelector("iframe").src = "`+s.portalLink(`"layout":"embedded"`)+`"`)
+	f.wait(`document.querySelector("body.embedded")`)
+	f.press("Create endpoint")
+	f.see("Sent when it is created. <b>Plain</b>")
+	f.wait(`document.querySelector(".actions .main").getBoundingClientRect().bottom <= innerHeight`)
+	f.wait(`document.querySelector("#url").offsetTop < document.querySelector(".choice").offsetTop`)
+	b.wait(`window.reported > 700`)
+
+	ask[int](b, `document.querySelector("iframe").height = reported`)
+	f.wait(`innerHeight > 700 && document.documentElement.scrollHeight === innerHeight`)
+	f.press("Cancel")
+	b.wait(`window.reported < 700`)
+	f.quiet()
+}
+
 // Pages of other origins get no portal into a frame, and nobody gets the console.
 func TestBrowserRefusesFrames(t *testing.T) {
 	t.Parallel()

@@ -103,7 +103,7 @@ func (l *List) Render(q Query) (template.HTML, error) {
 			view.Next = l.with(Query{Search: q.Search, Group: q.Group, From: view.Last})
 			break
 		}
-		item, err := render("item", map[string]any{"Type": e.Type, "Link": l.link(e.Name), "Summary": summary(e.Description)})
+		item, err := render("item", map[string]any{"Type": e.Type, "Link": l.link(e.Name), "Summary": Summary(e.Description)})
 		if err != nil {
 			return "", err
 		}

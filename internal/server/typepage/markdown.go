@@ -183,8 +183,8 @@ func insideLink(n ast.Node) bool {
 	return false
 }
 
-// summary returns the start of a description's first paragraph as plain text.
-func summary(description string) string {
+// Summary returns the start of a description's first paragraph as plain text.
+func Summary(description string) string {
 	source := []byte(shorten(description, summarySource))
 	block := converter.Parser().Parse(text.NewReader(source)).FirstChild()
 	if block == nil {

@@ -48,7 +48,7 @@ func TestSummary(t *testing.T) {
 		strings.Repeat("é", 161):     strings.Repeat("é", 160) + "…",
 		"":                           "",
 	} {
-		if got := summary(description); got != want {
+		if got := Summary(description); got != want {
 			t.Errorf("%q: got %q, want %q", description, got, want)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
+	"github.com/surehook/surehook/internal/server/typepage"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -36,6 +37,9 @@ func EventTypes(v *session.Visit) ([]EventType, error) {
 	}
 	return types, err
 }
+
+// Summary returns the start of the type's description, without its Markdown.
+func (t EventType) Summary() string { return typepage.Summary(t.Text()) }
 
 // UsableBy reports whether a session has the permission that the type requires.
 func (t EventType) UsableBy(v *session.Visit) bool {
