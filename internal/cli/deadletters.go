@@ -95,6 +95,9 @@ func (c *cmd) deadListCmd() *cobra.Command {
 		if d.any() {
 			none = "no dead letters match the filters"
 		}
+		if d.subscriber == "" {
+			none += "; for deliveries that are still being retried, run surehook events list --status pending"
+		}
 		return list(c, api.DeadLetters(ctx, f), listing[client.DeadLetter]{limit: limit, none: none,
 			head: []string{"ID", "EVENT", "TYPE", "ENDPOINT", "ERROR", "ATTEMPTS", "FAILED AT", "TENANT"}, row: func(d client.DeadLetter) []cell {
 				return []cell{text(d.ID), text(d.EventID), text(d.EventType), text(d.WebhookID), optional(deref(d.Error)), count(d.Attempts), stamp(&d.CreatedAt), optional(d.TenantID)}

@@ -3,6 +3,7 @@ package console_test
 import (
 	"fmt"
 	"html"
+	"net/http"
 	"net/url"
 	"regexp"
 	"strings"
@@ -134,5 +135,28 @@ func TestAllDeadLettersOfAFilter(t *testing.T) {
 		if n := s.rest("GET", "/v1/overview", "")["dead_letters"]; n != 1.0 {
 			t.Errorf("%v are left", n)
 		}
+	})
+}
+
+func TestAnEmptyListOfFailedDeliveriesShowsThoseBeingRetried(t *testing.T) {
+	both(t, func(t *testing.T, s *site) {
+		down := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
+			return receivertest.Answer{Status: http.StatusBadGateway}
+		})
+		hook := s.hook(`{"url":"` + down.URL + `","tenant_id":"acme","limits":{"waits_ms":[3600000]}}`)
+		event := s.publish(`{"type":"order.paid","tenant_id":"acme","data":1}`)
+		s.until("it has failed", func() bool { return s.rest("GET", "/v1/webhooks/"+hook, "")["consecutive_failures"] == 1.0 })
+
+		portal := s.portal("acme", "read")
+		p := portal.get("/portal/dead-letters")
+		portal.sees(p, http.StatusOK, "Deliveries are failing", "HTTP 502", `/events?status=pending"`)
+		portal.lacks(p, "No failed deliveries")
+		portal.sees(portal.get("/portal/events?status=pending"), http.StatusOK, event)
+		other := s.portal("globex", "read")
+		other.sees(other.get("/portal/dead-letters"), http.StatusOK, "No failed deliveries")
+
+		b := s.signIn(adminKey)
+		b.sees(b.get("/console/dead-letters?webhook_id="+hook), http.StatusOK, "HTTP 502", "status=pending&amp;webhook_id="+hook)
+		b.sees(b.get("/console/dead-letters?tenant_id=globex"), http.StatusOK, "No matching deliveries")
 	})
 }

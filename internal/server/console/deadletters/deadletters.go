@@ -26,6 +26,18 @@ type page struct {
 	Outcome *outcome
 	Problem string
 	Chosen  []string // ticked before
+
+	Failing []display.Endpoint // some of the failing endpoints, if the list is empty
+}
+
+// maxFailing limits the failing endpoints that an empty list names.
+const maxFailing = 5
+
+// PendingPath returns the path of the pending events of the filter's endpoint or tenant.
+func (p page) PendingPath() string {
+	query := forms.Only(p.Query, "webhook_id", "tenant_id")
+	query.Set("status", "pending")
+	return "/events?" + query.Encode()
 }
 
 // Filter is the page's own query. It has its question mark: a template would take
@@ -106,6 +118,13 @@ func render(v *session.Visit, status int, p page) error {
 		return err
 	}
 	p.More = tables.More(p.Query, p.Next)
+	if len(p.Items) == 0 && p.Outcome == nil { // just after a replay, an endpoint has had no time to recover
+		failing, err := display.ListEndpoints(v, service.ListWebhooksRequest{Listing: service.Listing{Limit: maxFailing}, State: "failing", Search: in.WebhookID, TenantID: in.TenantID})
+		if err != nil {
+			return err
+		}
+		p.Failing = failing.Items
+	}
 	return v.ShowAs(status, "letters.html", p)
 }
 
