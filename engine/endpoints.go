@@ -231,7 +231,7 @@ func (e *Engine) IsCurrentSecret(ep *surehook.Endpoint, secret string) (bool, er
 // TestEvent chooses the content of a test delivery.
 type TestEvent struct {
 	Type string // default: webhook.test
-	Data []byte // one JSON value; default: the type's example, or {"message":"hello"}
+	Data []byte // one JSON value; default: the type's stored or generated example, or {"message":"hello"}
 }
 
 // TestWebhook makes one attempt with a webhook.test event, and returns it. It works on a

@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/outline"
 	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/wire"
@@ -139,7 +140,7 @@ func (ts *tester) restartFailurePeriod(ctx context.Context, tested *surehook.End
 // errNoFailurePeriod ends a change that has nothing to write.
 var errNoFailurePeriod = errors.New("the tested receiver is not failing")
 
-// exampleOf returns the example data of an event type, or nil if it has none.
+// exampleOf returns the stored or generated example of an event type, or nil if it has none.
 func (ts *tester) exampleOf(ctx context.Context, name string) ([]byte, error) {
 	if name == "" {
 		return nil, nil
@@ -152,8 +153,9 @@ func (ts *tester) exampleOf(ctx context.Context, name string) ([]byte, error) {
 		types = append(types, &t)
 	}
 	for _, t := range types {
-		if t.Name == name && len(t.Example) > 0 {
-			return t.Example, nil
+		if t.Name == name {
+			data, _ := outline.Example(t)
+			return data, nil
 		}
 	}
 	return nil, nil

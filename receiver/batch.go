@@ -54,6 +54,7 @@ func ParseBatch(header http.Header, body []byte) ([]Message, error) {
 			return nil, fmt.Errorf("%w: element %d: %w", ErrBatch, i+1, err)
 		}
 		event.Time = signedAt
+		event.Test = isTest(header)
 		events[i] = event
 	}
 	return events, nil

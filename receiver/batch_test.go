@@ -70,6 +70,14 @@ func TestBatchElementsBecomeSingleEvents(t *testing.T) {
 	}
 }
 
+func TestTheEventOfATestBatchIsATest(t *testing.T) {
+	header, body := signedBatch(`{"id":"e1"}`)
+	events, err := receiver.ParseBatch(with(header, "webhook-test", "true"), []byte(body))
+	if err != nil || !events[0].Test {
+		t.Errorf("got %+v, %v", events, err)
+	}
+}
+
 func TestAnElementsHeadersBecomeRequestHeaders(t *testing.T) {
 	var got []string
 	h := create(t, receiver.Standard(secret), memory()).Middleware(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {

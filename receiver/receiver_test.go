@@ -103,6 +103,7 @@ func TestSchemes(t *testing.T) {
 		sigs   string // the header that holds the signature
 	}{
 		{"standard", receiver.Standard(secret), with(standard(secret, "e1", at, text), "Surehook-Attempt", "2"), text, receiver.Message{ID: "e1", Time: at, Attempt: 2}, "Webhook-Signature"},
+		{"test", receiver.Standard(secret), with(standard(secret, "e1", at, text), "webhook-test", "true"), text, receiver.Message{ID: "e1", Time: at, Test: true}, "Webhook-Signature"},
 		{"rotation", receiver.Standard(secret, older), standard(older, "e1", at, text), text, receiver.Message{ID: "e1", Time: at}, "Webhook-Signature"},
 		{"v1a", receiver.Standard(private.Public().Encode()), v1a, text, receiver.Message{ID: "e1", Time: at}, "Webhook-Signature"},
 		{"purple-wolf", receiver.PurpleWolf("other", rawKey), with(stamped(signing.PurpleWolfSignature, "sha256=", ts+".", wolf), signing.PurpleWolfTimestamp, ts, signing.PurpleWolfEventID, "01HX"),
@@ -143,7 +144,7 @@ func TestSchemes(t *testing.T) {
 				t.Fatalf("called %d times", len(got))
 			}
 			m := got[0]
-			if string(m.Body) != c.body || m.ID != c.want.ID || !m.Time.Equal(c.want.Time) || m.Attempt != c.want.Attempt {
+			if string(m.Body) != c.body || m.ID != c.want.ID || !m.Time.Equal(c.want.Time) || m.Attempt != c.want.Attempt || m.Test != c.want.Test {
 				t.Errorf("%+v", m)
 			}
 		})

@@ -40,6 +40,10 @@ type Message struct {
 	// Batch holds the events if Verify read a batch. Deduplicate by their IDs, because
 	// a retry can group events differently. Handlers get events, so there it is nil.
 	Batch []Message
+
+	// Test is true if a person sent the event to try the endpoint. It can have any type,
+	// and its data is made up. It comes from the unsigned webhook-test header.
+	Test bool
 }
 
 // Scheme is how a sender signs, with the secrets that it may sign with.
@@ -77,7 +81,10 @@ const (
 	shopifyTopic   = "X-Shopify-Topic"
 	slackRetry     = "X-Slack-Retry-Num"
 	attemptHeader  = "Surehook-Attempt"
+	testHeader     = "Webhook-Test"
 )
+
+func isTest(h http.Header) bool { return h.Get(testHeader) == "true" }
 
 // Standard is Standard Webhooks, as Surehook's profiles standard, pylota and
 // sentinel sign: v1 with whsec_ secrets, v1a with whpk_ public keys. During a
@@ -114,6 +121,7 @@ func Standard(secrets ...string) Scheme {
 			Tenant:     r.header.Get(tenantHeader),
 			Sequence:   sequenceNumber(r.header.Get(sequenceHeader)),
 			OccurredAt: eventTime(r.header.Get(timeHeader)),
+			Test:       isTest(r.header),
 		}, err
 	}
 	return s
@@ -146,7 +154,7 @@ func PurpleWolf(secrets ...string) Scheme {
 		if envelope.EventID == "" || envelope.EventID != id {
 			return Message{ID: id}, ErrEventID
 		}
-		return Message{ID: id, Time: unix(ts), Attempt: envelope.Attempt}, nil
+		return Message{ID: id, Time: unix(ts), Attempt: envelope.Attempt, Test: isTest(r.header)}, nil
 	}
 	return s
 }

@@ -13,7 +13,7 @@ import (
 // TestInput chooses the content of a test delivery.
 type TestInput struct {
 	Type string          `json:"type,omitempty" doc:"The event type to send. Default: webhook.test."`
-	Data json.RawMessage `json:"data,omitempty" doc:"Any JSON value. Default: the type's example in the catalog, or {\"message\":\"hello\"}."`
+	Data json.RawMessage `json:"data,omitempty" doc:"Any JSON value. Default: the type's example in the catalog, which is generated from its schema if none is stored, or else {\"message\":\"hello\"}."`
 }
 
 // TestResult is the attempt that a test delivery made.
@@ -54,6 +54,11 @@ func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookR
 	}
 	var first *TestResult
 	saved, err := once(ctx, s, c, "testWebhook:"+in.ID, in.IdempotencyKey, request, func() (*TestResult, error) {
+		if event.Data == nil {
+			if err := s.types.CheckGeneratedExample(ctx, event.Type); err != nil {
+				return nil, err
+			}
+		}
 		a, err := s.e.SendTest(ctx, in.ID, event, c.Actor())
 		if err != nil {
 			return nil, err

@@ -56,20 +56,6 @@ func TestPortalRevealsOnlySvixSecrets(t *testing.T) {
 	b.sees(s.portal("other", "read", "webhooks:manage").post(page+"/secret"), http.StatusNotFound)
 }
 
-func TestTheTestFormStartsWithASubscribedExample(t *testing.T) {
-	s := lite(t)
-	s.rest("PUT", "/v1/event-types/invoice.sent", `{"example":{"invoice":1}}`)
-	s.rest("PUT", "/v1/event-types/order.lost", `{}`)
-	s.rest("PUT", "/v1/event-types/order.paid", `{"example":{"total":250}}`)
-	hook := s.hook(`{"url":"` + receivertest.New(t, nil).URL + `","event_types":["order.*"],"transform":"event.data.total"}`)
-	b, form := s.signIn(adminKey), "/console/endpoints/"+hook+"/test"
-	b.sees(b.get(form), http.StatusOK, "<option selected>order.paid", "250")
-	b.sees(b.get(form+"?type="), http.StatusOK, "hello")
-	p := b.post(form, "type", "", "data", "{}")
-	b.sees(p, http.StatusOK, "Test failed", "the fields that the transform reads")
-	b.lacks(p, "replay the delivery")
-}
-
 func TestTheExpressionEditorHidesRestrictedData(t *testing.T) {
 	s := lite(t)
 	s.rest("PUT", "/v1/event-types/mail.received", `{"requires":"mail:read"}`)
@@ -107,4 +93,15 @@ func TestBrowserEndpointPages(t *testing.T) {
 	b.press("More filters")
 	b.wait(`document.querySelector("#f-subject").checkVisibility()`)
 	b.quiet()
+}
+
+func TestATestThatFailsInTheTransformExplainsItsData(t *testing.T) {
+	s := lite(t)
+	s.rest("PUT", "/v1/event-types/order.paid", `{"example":{"total":250}}`)
+	hook := s.hook(`{"url":"` + receivertest.New(t, nil).URL + `","event_types":["order.*"],"transform":"event.data.total"}`)
+	b, form := s.signIn(adminKey), "/console/endpoints/"+hook+"/test"
+	b.sees(b.get(form+"?type=order.paid"), http.StatusOK, "<option selected>order.paid", "250")
+	p := b.post(form, "type", "", "data", "{}")
+	b.sees(p, http.StatusOK, "Test failed", "the fields that the transform reads")
+	b.lacks(p, "replay the delivery")
 }

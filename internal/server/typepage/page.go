@@ -9,9 +9,9 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/outline"
 	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/internal/core/wire"
-	"github.com/surehook/surehook/internal/server/typepage/outline"
 )
 
 // The shares of a page, in bytes of HTML.

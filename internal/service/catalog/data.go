@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/outline"
 	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/service/catalog/validator"
 )
@@ -49,6 +50,27 @@ func checkData(ctx context.Context, schema *validator.Schema, data []byte, budge
 		return err
 	}
 	return refusal(violations)
+}
+
+// CheckGeneratedExample returns an InvalidRequest error if a type has no stored example, and
+// its schema rejects the generated one.
+func (c *Catalog) CheckGeneratedExample(ctx context.Context, eventType string) error {
+	s, err := c.Current(ctx)
+	if err != nil {
+		return err
+	}
+	t := Find(s.Types, eventType)
+	if t == nil {
+		return nil
+	}
+	example, generated := outline.Example(t)
+	if !generated {
+		return nil
+	}
+	if len(ExampleWarnings(ctx, &surehook.EventType{Schema: t.Schema, Example: example})) > 0 {
+		return surehook.Invalid("data", "is required, because this event type has no example and a valid one cannot be generated from its schema")
+	}
+	return nil
 }
 
 // ExampleWarnings reports the examples that their type's schema rejects, whether or not the

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/outline"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
@@ -40,6 +41,12 @@ func EventTypes(v *session.Visit) ([]EventType, error) {
 
 // Summary returns the start of the type's description, without its Markdown.
 func (t EventType) Summary() string { return typepage.Summary(t.Text()) }
+
+// ExampleData returns the type's stored or generated example, or nil.
+func (t EventType) ExampleData() []byte {
+	data, _ := outline.Example(&surehook.EventType{Example: t.Example, Schema: t.Schema, Attributes: &surehook.EventTypeAttributes{Examples: t.Examples}})
+	return data
+}
 
 // UsableBy reports whether a session has the permission that the type requires.
 func (t EventType) UsableBy(v *session.Visit) bool {

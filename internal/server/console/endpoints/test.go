@@ -41,30 +41,16 @@ func showTestForm(v *session.Visit, status int, p testPage) (err error) {
 		}
 	}
 	types = slices.DeleteFunc(types, func(t display.EventType) bool { return !t.UsableBy(v) })
-	if v.R.Method == http.MethodGet && !v.R.URL.Query().Has("type") {
-		p.Type = exampleType(p.Endpoint, types)
-	}
 	example := `{"message": "hello"}`
 	for _, t := range types {
 		if t.Name == p.Type {
-			example = format.EditableJSON(t.Example)
+			example = format.EditableJSON(t.ExampleData())
 		}
 	}
 	if p.Types = types; p.Data == "" {
 		p.Data = example
 	}
 	return v.ShowAs(status, "endpoint-test.html", p)
-}
-
-// exampleType returns the first type that has an example and that the endpoint subscribes to.
-// It is empty if there is none.
-func exampleType(e display.Endpoint, types []display.EventType) string {
-	for _, t := range types {
-		if len(t.Example) > 0 && accept.MatchesType(e.EventTypes, t.Name) {
-			return t.Name
-		}
-	}
-	return ""
 }
 
 func testEndpoint(v *session.Visit) error {

@@ -100,6 +100,8 @@ func TestSamplesAreValid(t *testing.T) {
 		`{"prefixItems":[{"type":"string","minLength":9},{"type":"string","maxLength":2},{"enum":[null,"a"]},{"type":"boolean"}]}`,
 		`{"prefixItems":[{"type":"integer","minimum":7,"multipleOf":5},{"type":"integer","exclusiveMaximum":0},{"type":"number","exclusiveMinimum":0,"exclusiveMaximum":1}]}`,
 		`{"required":["id","userEmail"],"properties":{"userEmail":{"type":"string","pattern":"@"}}}`,
+		`{"prefixItems":[{"type":"string","pattern":"^cus_[A-Za-z0-9]+$","minLength":12},{"type":"string","pattern":"^\\+[1-9]\\d{7,14}$"}]}`,
+		`{"prefixItems":[{"type":"string","pattern":"^(EUR|GBP)-[^a-z]{2}x*$","minLength":9},{"type":"string","pattern":"^[ą-ż]\\.?.$"}]}`,
 		`{"type":"array","minItems":3,"items":{"type":"string","pattern":"^x$","examples":["x"]}}`,
 		`{"type":"object","required":["parent","children"],"properties":{"parent":{"oneOf":[{"$ref":"#"},{"type":"null"}]},"children":{"items":{"$ref":"#"}}}}`,
 		`{"required":["id"],"properties":{"id":{"type":"string"}},"oneOf":[{"required":["a"],"properties":{"a":{"const":1}}},{"required":["b"],"properties":{"b":{}}}]}`,
@@ -112,6 +114,14 @@ func TestSamplesAreValid(t *testing.T) {
 		sample := Parse([]byte(schema)).Sample()
 		if err := compiler.MustCompile("urn:schema").Validate(decode(t, sample)); err != nil {
 			t.Errorf("%s\n%s: %v", schema, sample, err)
+		}
+	}
+}
+
+func TestAnUnsolvedPatternLeavesThePlaceholder(t *testing.T) {
+	for _, pattern := range []string{`(?=x)y`, `a^b`, `[^\s\S]`, `(x{30}y){33}`, `(`} {
+		if got := matching(pattern, "string", maxRepeats); got != "string" {
+			t.Errorf("%s gives %q", pattern, got)
 		}
 	}
 }

@@ -2,12 +2,14 @@ package outline
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/rawjson"
 )
 
@@ -17,6 +19,7 @@ const (
 	maxSampleBytes = 64 << 10 // size from which it omits all fields
 	maxSampleDepth = 16
 	maxRepeats     = 256 // of an array's item for minItems, and of a character for minLength
+	maxPatterns    = 64 // that one sample tries to match
 )
 
 var formatSamples = map[string]string{
@@ -36,11 +39,26 @@ var nameSamples = map[string]string{
 }
 
 // Sample returns a plausible value as JSON. It prefers the schema's own examples. The value
-// may still be invalid: Sample does not solve patterns or conditions.
+// may still be invalid: Sample does not solve conditions, or patterns that Go cannot parse.
 func (d *Document) Sample() []byte {
 	w := sampler{doc: d}
 	w.value(d.Root(), 0)
 	return w.out
+}
+
+// Example returns the data that the catalog shows first for a type: its example, its first
+// named one, or a sample that is generated from its schema. It is nil if the type has none of these.
+func Example(t *surehook.EventType) (data []byte, generated bool) {
+	if len(t.Example) > 0 {
+		return t.Example, false
+	}
+	if a := t.Attributes; a != nil && len(a.Examples) > 0 {
+		return a.Examples[slices.Min(slices.Collect(maps.Keys(a.Examples)))], false
+	}
+	if len(t.Schema) == 0 {
+		return nil, false
+	}
+	return Parse(t.Schema).Sample(), true
 }
 
 type sampler struct {
@@ -48,6 +66,8 @@ type sampler struct {
 	out   []byte
 	open  []Identity // of the objects that are being written
 	field string     // the name of the latest property
+
+	patterns int // how many were tried
 }
 
 func (w *sampler) write(text string) { w.out = append(w.out, text...) }
@@ -88,12 +108,22 @@ func (w *sampler) typed(s *Shape, typeName string, depth int) {
 	case "array":
 		w.array(s, depth)
 	case "string":
-		w.out = rawjson.AppendReadableString(w.out, s.sampleString(w.field))
+		w.out = rawjson.AppendReadableString(w.out, w.text(s))
 	case "boolean":
 		w.write("true")
 	default:
 		w.write(s.sampleNumber())
 	}
+}
+
+func (w *sampler) text(s *Shape) string {
+	text := s.sampleString(w.field)
+	pattern := s.keywords["pattern"]
+	if pattern == nil || w.patterns == maxPatterns {
+		return text
+	}
+	w.patterns++
+	return matching(pattern.text(), text, int(min(max(s.number("minLength", 0), 0), maxRepeats)))
 }
 
 // option returns the first alternative that does not recurse.
