@@ -187,7 +187,7 @@ type Webhook struct {
 	UID     string `json:"uid,omitempty"`     // your own name for the endpoint
 	Managed bool   `json:"managed,omitempty"` // created by surehook apply
 
-	Warnings []string `json:"warnings,omitempty"` // probable mistakes in the request that created or updated it
+	Warnings []string `json:"warnings,omitempty"` // probable mistakes, such as ordering without owners; not set in lists
 }
 
 // CreateWebhook registers an endpoint and gives its secret.

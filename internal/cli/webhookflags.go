@@ -41,7 +41,7 @@ func (h *hookFlags) add(cc *cobra.Command) {
 	f.DurationVar(&h.timeout, "timeout", 0, "timeout per attempt; 0 for the profile default")
 	f.Float64Var(&h.limits.RatePerSecond, "rate", 0, "maximum attempts per second; 0 for no limit")
 	f.Var(&h.concurrency, "concurrency", "maximum concurrent requests, 1 to 256, or adaptive; 0 for the default")
-	f.StringVar(&h.in.Ordering, "ordering", "", "delivery order: sequence (in order, per owner) or none (default)")
+	f.StringVar(&h.in.Ordering, "ordering", "", "delivery order: sequence (in order for each owner; events without an owner are not ordered) or none (default)")
 	offer(cc, "profile", "standard", "pylota", "sentinel", "purple-wolf", "svix")
 	offer(cc, "envelope", "standard", "payload", "thin", "cloudevents", "pylota", "purple-wolf.audit/v1", "purple-wolf.audit/v2")
 	offer(cc, "ordering", "none", "sequence")

@@ -138,7 +138,7 @@ type WebhookView struct {
 	LastStatus          int               `json:"last_http_status,omitempty" doc:"The response status that goes with last_error. Absent if there was no response."`
 	Inbox               *InboxView        `json:"inbox,omitempty" doc:"The size of a pull endpoint's own inbox. Present only in lists."`
 	Skipped             *SkippedView      `json:"skipped,omitempty" doc:"Present if this request enabled the endpoint and its outage left events undelivered."`
-	Warnings            []string          `json:"warnings,omitempty" doc:"Probable mistakes in this request, such as an event type that is not in the catalog."`
+	Warnings            []string          `json:"warnings,omitempty" doc:"Probable mistakes, such as an event type in this request that is not in the catalog, or recent events without an owner at an ordered endpoint. Absent in lists."`
 
 	ProfileDefinition *surehook.ProfileDefinition `json:"profile_definition,omitempty" doc:"The content of a custom profile. Absent in lists, and if the profile is missing, which holds the endpoint's deliveries."`
 	MaxOverlapHours   float64                     `json:"max_overlap_hours" required:"false" doc:"The longest overlap that a rotation of the signing secret can have. It is 0 if the profile signs with one secret."`
@@ -283,7 +283,12 @@ func (s *Service) GetWebhook(ctx context.Context, c *Principal, in ByWebhook) (*
 	if err != nil {
 		return nil, err
 	}
-	return s.oneWebhook(ctx, c, ep)
+	out, err := s.oneWebhook(ctx, c, ep)
+	if err != nil {
+		return nil, err
+	}
+	out.Warnings = orderingWarnings(ctx, s, c, ep)
+	return out, nil
 }
 
 // UpdateWebhookRequest is the input of UpdateWebhook.
@@ -329,7 +334,7 @@ func (s *Service) UpdateWebhook(ctx context.Context, c *Principal, in UpdateWebh
 	if updated.Enabled && !ep.Enabled {
 		out.Skipped = s.reportSkipped(ctx, c, ep.ID)
 	}
-	out.Warnings = s.SubscriptionWarnings(ctx, c, b.EventTypes.Value)
+	out.Warnings = append(s.SubscriptionWarnings(ctx, c, b.EventTypes.Value), orderingWarnings(ctx, s, c, updated)...)
 	if b.Envelope != nil {
 		out.Warnings = append(out.Warnings, envelopeWarnings(*b.Envelope, updated)...)
 	}

@@ -101,7 +101,7 @@ func TestPortalHidesDisabledFeatures(t *testing.T) {
 	for _, path := range []string{home + "endpoints/new", home + "endpoints/new?target=sqs", page + "/test", page + "/edit"} {
 		p := b.get(path)
 		b.sees(p, http.StatusOK)
-		b.lacks(p, "surehook:", "AWS", "preset", "owner")
+		b.lacks(p, "surehook:", "AWS", "preset")
 	}
 	b.sees(b.post(page, "url", "http://127.0.0.1:9/in", "description", "mine now"), http.StatusOK, "Changes saved")
 	if saved := s.rest("GET", "/v1/webhooks/"+hook, ""); fmt.Sprint(saved["event_types"], saved["filter"]) != "[surehook:endpoint.disabled]event.id != 'mine'" {

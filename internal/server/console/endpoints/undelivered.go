@@ -61,7 +61,7 @@ func (p Page) Notice() string {
 	return ""
 }
 
-// Trouble names the most important reason why events do not arrive, or is empty.
+// Trouble names the most important reason why events do not arrive as expected, or is empty.
 func (p Page) Trouble() string {
 	switch {
 	case !p.Endpoint.Enabled:
@@ -72,6 +72,8 @@ func (p Page) Trouble() string {
 		return "On hold"
 	case p.Tab == "overview" && p.Endpoint.Failures() > 0:
 		return "Deliveries are failing"
+	case p.Tab == "overview" && len(p.Endpoint.Warnings) > 0:
+		return "Needs attention"
 	}
 	return ""
 }
