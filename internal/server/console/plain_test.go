@@ -136,7 +136,7 @@ func TestPortalKeepsThePlatformOut(t *testing.T) {
 	page := "/portal/endpoints/" + hook
 	b.get(page)
 	b.post(page, "url", r.URL+"/in", "description", "the shop", "other_types", "b")
-	b.sees(b.get(page+"?chart=1"), http.StatusOK, "Deliveries are delayed after repeated failures", "remaining deliveries stay queued")
+	b.sees(b.get(page+"?chart=1"), http.StatusOK, "are slowed after repeated failures")
 	b.sees(b.get(page+"?tab=history"), http.StatusOK, "in the portal")
 	b.get("/portal/endpoints/new")
 	b.lacks(b.post("/portal/check-url", "url", "http://10.0.0.1/x"), "--allow")

@@ -84,9 +84,13 @@ func (p Page) Waits() bool { return p.Pending.Deliveries > 0 && !p.Endpoint.Pull
 // slowedAfter is the number of consecutive failures that opens an endpoint's breaker.
 const slowedAfter = 10
 
-// Slowed reports that the breaker is open, or probably is on the node that sends.
+// Slowed reports that the breaker is open, or probably is on the node that sends, unless the
+// pending deliveries already give that as their reason.
 func (p Page) Slowed() bool {
 	if !p.Endpoint.Active() || p.Endpoint.ConsecutiveFailures < slowedAfter {
+		return false
+	}
+	if p.Waits() && p.Lane.Waiting == "breaker" {
 		return false
 	}
 	return !p.Lane.Here || p.Lane.Breaker != "closed"
