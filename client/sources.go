@@ -75,9 +75,11 @@ type SampleMessage struct {
 
 // SourcePreview is what a source would do with a message.
 type SourcePreview struct {
-	Result string          `json:"result"` // accepted, skipped or refused
-	Reason *string         `json:"reason"` // of a refusal
-	Event  *PreviewedEvent `json:"event,omitempty"`
+	Result string          `json:"result"`          // accepted, skipped or refused
+	Reason *string         `json:"reason"`          // of a refusal
+	Event  *PreviewedEvent `json:"event,omitempty"` // the first, if there are several
+
+	Events []PreviewedEvent `json:"events,omitempty"` // all of them, if there are several
 }
 
 // PreviewedEvent is an event that was not stored.

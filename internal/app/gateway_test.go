@@ -38,7 +38,12 @@ func loadSources(t *testing.T, sourcesFile string) []source.Config {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "sources.yaml")
 	must(t, os.WriteFile(path, []byte(sourcesFile), 0o600))
-	sources, err := source.Load(path, func(string) (string, bool) { return hookSecret, true })
+	sources, err := source.Load(path, func(name string) (string, bool) {
+		if strings.HasSuffix(name, "_TOKEN") {
+			return "a verify token", true
+		}
+		return hookSecret, true
+	})
 	must(t, err)
 	return sources
 }
@@ -185,7 +190,7 @@ func TestAWebhookTransformSetsFieldsAndKeepsTheOthers(t *testing.T) {
 			t.Errorf("a skipped webhook became %s", skipped)
 		}
 
-		for _, fields := range []string{`{"tenant_id": "acme"}`, `{"type": "not a type"}`, `{"unknown": 1}`, `[]`} {
+		for _, fields := range []string{`{"tenant_id": "acme"}`, `{"type": "not a type"}`, `{"unknown": 1}`, `[1]`, `[{"type": "no.data"}]`} {
 			g.shopify("fixed", "t", fields, http.StatusBadRequest)
 		}
 		ev = g.event(g.shopify("fixed", "t", `{"id": "own", "data": 1, "subjects": ["a"]}`, http.StatusOK))
@@ -194,6 +199,44 @@ func TestAWebhookTransformSetsFieldsAndKeepsTheOthers(t *testing.T) {
 			t.Errorf("got %s, want %s", ev, want)
 		}
 		g.shopify("fixed", "t", `{"id": "own", "data": 2}`, http.StatusBadRequest)
+	})
+}
+
+// meta sends a batch to the source "social".
+func (g *gateway) meta(body string, want int) {
+	g.t.Helper()
+	g.post("/inbound/social", body, map[string]string{"X-Hub-Signature-256": fmt.Sprintf("sha256=%x", hookDigest(body))}, want)
+}
+
+// wantEvents requires the number of a tenant's events.
+func (g *gateway) wantEvents(tenant string, want int) {
+	g.t.Helper()
+	_, body := get(g.t, g.base+"/v1/events?tenant_id="+tenant, g.key)
+	var page struct{ Items []json.RawMessage }
+	must(g.t, json.Unmarshal([]byte(body), &page))
+	if len(page.Items) != want {
+		g.t.Errorf("%s has %d events, want %d: %s", tenant, len(page.Items), want, body)
+	}
+}
+
+func TestEachTenantGetsItsOwnEntriesOfABatch(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		g := startGateway(t, dsn, inboundManual(t, "(sources:\n  - name: social\n[^`]*)"))
+		const batch = `{"object":"page","entry":[{"id":"11","time":1},{"id":"22","time":2},{"id":"11","time":3}]}`
+		g.meta(batch, http.StatusOK)
+		g.meta(batch, http.StatusOK)
+		g.meta(`{"object":"page","entry":[{"id":"11"},{"id":"not a tenant"}]}`, http.StatusBadRequest)
+		g.wantEvents("11", 2)
+		g.wantEvents("22", 1)
+
+		preview, err := g.api.PreviewSource(t.Context(), client.SourcePreviewInput{Source: "social", Message: &client.SampleMessage{Body: batch}})
+		must(t, err)
+		if len(preview.Events) != 3 {
+			t.Fatalf("%+v", preview)
+		}
+		if ev := preview.Events[1]; *ev.TenantID != "22" || ev.Type != "social.page" || string(ev.Data) != `{"entry":[{"id":"22","time":2}],"object":"page"}` {
+			t.Errorf("%+v with %s", ev, ev.Data)
+		}
 	})
 }
 

@@ -111,7 +111,14 @@ func (c *cmd) sampleBody(flag string) ([]byte, error) {
 
 func (c *cmd) showSourcePreview(p client.SourcePreview) (err error) {
 	fields := []string{"result", p.Result, "reason", printable(deref(p.Reason))}
-	if ev := p.Event; ev != nil {
+	events := p.Events
+	if len(events) == 0 && p.Event != nil {
+		events = []client.PreviewedEvent{*p.Event}
+	}
+	for i, ev := range events {
+		if len(events) > 1 {
+			fields = append(fields, "event", fmt.Sprintf("%d of %d", i+1, len(events)))
+		}
 		fields = append(fields, "id", deref(ev.ID), "type", ev.Type, "tenant", printable(deref(ev.TenantID)),
 			"identity", printable(deref(ev.IdentityID)), "owner", printable(deref(ev.Owner)), "subjects", printable(strings.Join(ev.Subjects, ", ")),
 			"occurred at", deref(ev.OccurredAt), "deliver at", deref(ev.DeliverAt), "data", printableJSON(ev.Data))

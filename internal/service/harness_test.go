@@ -34,7 +34,7 @@ func newService(t *testing.T, limits RequestLimits) *Service {
 		t.Fatal(err)
 	}
 	s := New(Options{Engine: e, Limits: limits, Sources: enginetest.Sources(t, e, "{"),
-		DecodeMessage: func(*source.Config, *source.Message) (*SourceEvent, error) { return nil, nil }})
+		DecodeMessage: func(*source.Config, *source.Message) (SourceMessage, error) { return nil, nil }})
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()

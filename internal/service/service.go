@@ -44,9 +44,9 @@ type Options struct {
 	Sources *source.Tracker  // nil: there are none
 	Now     func() time.Time // time.Now
 
-	// DecodeMessage returns the event of a broker's message, or nil if the source skips it.
+	// DecodeMessage returns the events of a source's message, or none if the source skips it.
 	// Previewing and reprocessing messages require it.
-	DecodeMessage func(*source.Config, *source.Message) (*SourceEvent, error)
+	DecodeMessage func(*source.Config, *source.Message) (SourceMessage, error)
 }
 
 // Service implements the use cases. It holds caches and rate limits, so all

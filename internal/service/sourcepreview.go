@@ -31,9 +31,11 @@ type SampleMessage struct {
 
 // SourcePreview is what a source would do with a message.
 type SourcePreview struct {
-	Result string          `json:"result" enum:"accepted,skipped,refused" doc:"skipped: the transform returned null."`
+	Result string          `json:"result" enum:"accepted,skipped,refused" doc:"skipped: the transform returned null or an empty list."`
 	Reason NullString      `json:"reason" doc:"Why the message is refused."`
-	Event  *PreviewedEvent `json:"event,omitempty" doc:"The event of an accepted message."`
+	Event  *PreviewedEvent `json:"event,omitempty" doc:"The event of an accepted message, or the first of its events."`
+
+	Events []PreviewedEvent `json:"events,omitempty" doc:"All events of an accepted message that has several."`
 }
 
 // PreviewedEvent is an event that was not stored.
@@ -68,27 +70,42 @@ func (s *Service) PreviewSource(ctx context.Context, c *Principal, in SourcePrev
 	if err != nil {
 		return refusedPreview(err), nil
 	}
-	if decoded == nil {
+	return sourcePublisher{s: s, tenant: config.Tenant}.preview(ctx, decoded)
+}
+
+func (p sourcePublisher) preview(ctx context.Context, m SourceMessage) (*SourcePreview, error) {
+	if len(m) == 0 {
 		return &SourcePreview{Result: "skipped"}, nil
 	}
-	ev := decoded.Event
-	err = s.prepareFromSource(ctx, config.Tenant, &ev)
-	if err == nil {
-		err = s.e.CheckEvent(ctx, ev)
+	for i := range m {
+		err := p.validate(ctx, m, i)
+		if err == nil && len(m) == 1 {
+			err = p.s.e.CheckEvent(ctx, m[i].Event)
+		}
+		if refusesContent(err) {
+			return refusedPreview(m.explain(&m[i], err)), nil
+		}
+		if err != nil {
+			return nil, err
+		}
 	}
-	if refusesContent(err) {
-		return refusedPreview(err), nil
+	views := mapSlice(m, previewedEvent)
+	out := &SourcePreview{Result: "accepted", Event: &views[0]}
+	if len(views) > 1 {
+		out.Events = views
 	}
-	if err != nil {
-		return nil, err
-	}
-	view := &PreviewedEvent{Type: ev.Type, TenantID: NullString(ev.Tenant), IdentityID: NullString(ev.Identity), Owner: NullString(ev.Owner),
+	return out, nil
+}
+
+func previewedEvent(decoded SourceEvent) PreviewedEvent {
+	ev := &decoded.Event
+	view := PreviewedEvent{Type: ev.Type, TenantID: NullString(ev.Tenant), IdentityID: NullString(ev.Identity), Owner: NullString(ev.Owner),
 		Subjects: append([]string{}, ev.Subjects...), OccurredAt: Timestamp(ev.OccurredAt), DeliverAt: Timestamp(ev.DeliverAt), Data: ev.Content(),
 		Headers: ev.Headers}
 	if !decoded.RandomID {
 		view.ID = NullString(ev.ID)
 	}
-	return &SourcePreview{Result: "accepted", Event: view}, nil
+	return view
 }
 
 func refusedPreview(reason error) *SourcePreview {

@@ -7,26 +7,37 @@ import (
 	"encoding/base32"
 	"errors"
 	"fmt"
+	"slices"
+	"strconv"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 )
 
+// MaxSourceEvents limits the list that a source's transform returns for one message.
+const MaxSourceEvents = MaxBatch
+
 // SourceEvent is an event from a broker or an inbound webhook.
 type SourceEvent struct {
 	Event      surehook.Event // with an ID, so that it can be published again
-	CloudEvent bool
+	CloudEvent bool           // never in a list
+	Index      int            // in the transform's list
 	// Redelivery means that only the same message can have this ID. Other content
 	// under the ID is then a duplicate, as after a change of the transform.
 	Redelivery bool
 	// RandomID means that nothing identifies the message, so a repeat would be a second event.
 	RandomID bool
+	// DistinctID, if set, replaces an ID that belongs to an event with other content.
+	DistinctID string
 }
 
-// SourceResult says what became of a SourceEvent.
+// SourceMessage is the events of one message. If one of them is refused, none is stored.
+type SourceMessage []SourceEvent
+
+// SourceResult says what became of a SourceMessage, or of one of its events.
 type SourceResult struct {
-	Duplicate bool
-	Refusal   error // why the event can never be accepted
+	Duplicate bool  // nothing was new
+	Refusal   error // why it can never be accepted
 }
 
 // SourceEventID derives an event ID from a source's name and a message's identity there.
@@ -36,15 +47,42 @@ func SourceEventID(source, identity string) string {
 	return "evt_" + base32.HexEncoding.EncodeToString(sum[:20])
 }
 
-// PublishFromSource stores events in order, for a tenant if one is given. It returns
-// the results of the events before the first one that failed for a reason other than
-// its content, and that error. The caller publishes the remaining events again.
+// DeriveID sets the event's ID from its message's identity and its index. The first event
+// of a list gets the ID of a single event, so a transform can change from one form to the other.
+func (ev *SourceEvent) DeriveID(source, identity string) {
+	if ev.Index > 0 {
+		source += "/" + strconv.Itoa(ev.Index) // a source's name has no slash
+	}
+	ev.Event.ID = SourceEventID(source, identity)
+}
+
+// mayConflict reports whether the store could refuse a part of a list for its IDs.
+func (m SourceMessage) mayConflict() bool {
+	return len(m) > 1 && slices.ContainsFunc(m, func(ev SourceEvent) bool { return !ev.Redelivery })
+}
+
+// needsOwnBatch reports whether the message's IDs depend on the messages before it.
+func (m SourceMessage) needsOwnBatch() bool { return m.mayConflict() || m[0].DistinctID != "" }
+
+// explain adds to a refusal which event of a list it is about.
+func (m SourceMessage) explain(ev *SourceEvent, refusal error) error {
+	if len(m) == 1 {
+		return refusal
+	}
+	return fmt.Errorf("the event at index %d of the list: %w", ev.Index, refusal)
+}
+
+// PublishFromSource stores the events of messages in order, for a tenant if one is given. It
+// returns the results of the messages before the first one that failed for a reason other than
+// its content, and that error. The caller publishes the remaining messages again.
+// No message may be empty. The events get their final IDs and tenants in place.
 //
 // The operator declares sources, so they have the platform's scope, and no rate limit or quota.
-func (s *Service) PublishFromSource(ctx context.Context, tenant string, events []SourceEvent) ([]SourceResult, error) {
-	results := make([]SourceResult, 0, len(events))
-	for len(results) < len(events) {
-		more, err := s.publishSameKind(ctx, tenant, sameKind(events[len(results):]))
+func (s *Service) PublishFromSource(ctx context.Context, tenant string, messages []SourceMessage) ([]SourceResult, error) {
+	p := sourcePublisher{s: s, tenant: tenant}
+	results := make([]SourceResult, 0, len(messages))
+	for len(results) < len(messages) {
+		more, err := p.publishBatch(ctx, firstBatch(messages[len(results):]))
 		results = append(results, more...)
 		if err != nil {
 			return results, err
@@ -53,60 +91,118 @@ func (s *Service) PublishFromSource(ctx context.Context, tenant string, events [
 	return results, nil
 }
 
-// sameKind returns the first events that can share a batch.
-func sameKind(events []SourceEvent) []SourceEvent {
-	for i := range events {
-		if i == MaxBatch || events[i].CloudEvent != events[0].CloudEvent {
-			return events[:i]
+// firstBatch returns the first messages that can share a batch.
+func firstBatch(messages []SourceMessage) []SourceMessage {
+	first := messages[0]
+	if first.needsOwnBatch() {
+		return messages[:1]
+	}
+	events := len(first)
+	for i := 1; i < len(messages); i++ {
+		m := messages[i]
+		events += len(m)
+		if events > MaxBatch || m[0].CloudEvent != first[0].CloudEvent || m.needsOwnBatch() {
+			return messages[:i]
 		}
 	}
-	return events
+	return messages
 }
 
-func (s *Service) publishSameKind(ctx context.Context, tenant string, events []SourceEvent) ([]SourceResult, error) {
-	results := make([]SourceResult, 0, len(events))
-	var good []surehook.Event
-	var positions []int
+// sourcePublisher validates and stores the messages of one source.
+type sourcePublisher struct {
+	s      *Service
+	tenant string // of every event; empty if each names its own
+}
+
+func (p sourcePublisher) publishBatch(ctx context.Context, messages []SourceMessage) ([]SourceResult, error) {
+	results := make([]SourceResult, 0, len(messages))
+	var events []*SourceEvent
+	var messageOf []int
 	var failure error
-	for i := range events {
-		ev := events[i].Event
-		err := s.prepareFromSource(ctx, tenant, &ev)
-		var result SourceResult
-		if err == nil {
-			good = append(good, ev)
-			positions = append(positions, i)
-		} else if result, failure = s.unpreparedResult(ctx, ev, err, events[i].Redelivery); failure != nil {
+	for i, m := range messages {
+		admitted, result, err := p.admit(ctx, m)
+		if err != nil {
+			failure = err
 			break
 		}
 		results = append(results, result)
-	}
-	if len(good) == 0 {
-		return results, failure
-	}
-	receipts, err := s.enqueue(engine.WithoutQuota(ctx), events[0].CloudEvent, good...)
-	if err != nil {
-		return nil, err
-	}
-	for j, i := range positions {
-		if results[i], err = s.sourceResult(ctx, good[j], receipts[j], events[i].Redelivery); err != nil {
-			return results[:i], err
+		for _, ev := range admitted {
+			events = append(events, ev)
+			messageOf = append(messageOf, i)
 		}
+	}
+	stored, err := p.store(ctx, events)
+	for j, r := range stored {
+		i := messageOf[j]
+		if !r.Duplicate {
+			results[i].Duplicate = false
+		}
+		if r.Refusal != nil {
+			results[i].Refusal = messages[i].explain(events[j], r.Refusal)
+		}
+	}
+	if err != nil {
+		return results[:messageOf[len(stored)]], err
 	}
 	return results, failure
 }
 
-// prepareFromSource gives each event its own validation budget, because messages share
-// a batch only by chance.
-func (s *Service) prepareFromSource(ctx context.Context, tenant string, ev *surehook.Event) error {
-	c := &Principal{Key: &surehook.APIKey{}, tenants: s.e}
-	ev.Tenant = cmp.Or(ev.Tenant, tenant)
-	if err := s.prepare(ctx, c, ev, "", -1); err != nil {
+// admit returns the events of a message that remain to be stored, and the message's result
+// without them. A refused message has no such events.
+func (p sourcePublisher) admit(ctx context.Context, m SourceMessage) ([]*SourceEvent, SourceResult, error) {
+	var admitted []*SourceEvent
+	checkIDs := m.mayConflict()
+	for i := range m {
+		ev := &m[i]
+		var result SourceResult
+		err := p.validate(ctx, m, i)
+		if err != nil {
+			result, err = p.invalidResult(ctx, ev, err)
+		} else if checkIDs {
+			result, err = p.checkID(ctx, ev)
+		}
+		if err != nil {
+			return nil, SourceResult{}, err
+		}
+		if result.Refusal != nil {
+			return nil, SourceResult{Refusal: m.explain(ev, result.Refusal)}, nil
+		}
+		if !result.Duplicate {
+			admitted = append(admitted, ev)
+		}
+	}
+	return admitted, SourceResult{Duplicate: true}, nil
+}
+
+// validate prepares the event m[i], after those before it. The engine checks a single event
+// when it stores it. For a list that would be too late, because it refuses each event separately.
+func (p sourcePublisher) validate(ctx context.Context, m SourceMessage, i int) error {
+	ev := &m[i].Event
+	if err := p.prepare(ctx, ev); err != nil {
 		return err
 	}
-	if tenant == "" {
+	if len(m) == 1 {
 		return nil
 	}
-	own, err := c.publishScope(tenant)
+	for j := range i {
+		if earlier := &m[j].Event; earlier.ID == ev.ID && earlier.Tenant == ev.Tenant {
+			return surehook.Invalid("id", "appears twice in the list")
+		}
+	}
+	return p.s.e.CheckEvent(ctx, *ev)
+}
+
+// prepare gives each event its own validation budget, because messages share a batch only by chance.
+func (p sourcePublisher) prepare(ctx context.Context, ev *surehook.Event) error {
+	c := &Principal{Key: &surehook.APIKey{}, tenants: p.s.e}
+	ev.Tenant = cmp.Or(ev.Tenant, p.tenant)
+	if err := p.s.prepare(ctx, c, ev, "", -1); err != nil {
+		return err
+	}
+	if p.tenant == "" {
+		return nil
+	}
+	own, err := c.publishScope(p.tenant)
 	if err != nil {
 		return err
 	}
@@ -116,16 +212,16 @@ func (s *Service) prepareFromSource(ctx context.Context, tenant string, ev *sure
 	return nil
 }
 
-// unpreparedResult interprets an error from prepareFromSource. A redelivery of a stored
-// event is a duplicate, even if a newer schema would refuse it.
-func (s *Service) unpreparedResult(ctx context.Context, ev surehook.Event, cause error, redelivery bool) (SourceResult, error) {
+// invalidResult interprets an error from validate. A redelivery of a stored event is a
+// duplicate, even if a newer schema would refuse it.
+func (p sourcePublisher) invalidResult(ctx context.Context, ev *SourceEvent, cause error) (SourceResult, error) {
 	if !refusesContent(cause) {
 		return SourceResult{}, cause
 	}
-	if !redelivery {
+	if !ev.Redelivery {
 		return SourceResult{Refusal: cause}, nil
 	}
-	holder, err := s.idHolder(ctx, ev)
+	holder, err := p.s.idHolder(ctx, ev.Event)
 	if err != nil {
 		return SourceResult{}, err
 	}
@@ -135,13 +231,53 @@ func (s *Service) unpreparedResult(ctx context.Context, ev surehook.Event, cause
 	return SourceResult{Duplicate: true}, nil
 }
 
+// checkID returns the result of an event whose ID is in use, and the zero result for a free
+// ID. Only the store can compare the contents, and it stores nothing under a used ID.
+func (p sourcePublisher) checkID(ctx context.Context, ev *SourceEvent) (SourceResult, error) {
+	holder, err := p.s.idHolder(ctx, ev.Event)
+	if holder == nil {
+		return SourceResult{}, err
+	}
+	return p.storeOne(ctx, ev)
+}
+
+// store returns the results of the events before the first one that may succeed later, and its error.
+func (p sourcePublisher) store(ctx context.Context, events []*SourceEvent) ([]SourceResult, error) {
+	if len(events) == 0 {
+		return nil, nil
+	}
+	batch := make([]surehook.Event, len(events))
+	for i, ev := range events {
+		batch[i] = ev.Event
+	}
+	receipts, err := p.s.enqueue(engine.WithoutQuota(ctx), events[0].CloudEvent, batch...)
+	if err != nil {
+		return nil, err
+	}
+	results := make([]SourceResult, len(events))
+	for i, ev := range events {
+		if results[i], err = p.receiptResult(ctx, ev, receipts[i]); err != nil {
+			return results[:i], err
+		}
+	}
+	return results, nil
+}
+
+func (p sourcePublisher) storeOne(ctx context.Context, ev *SourceEvent) (SourceResult, error) {
+	results, err := p.store(ctx, []*SourceEvent{ev})
+	if err != nil {
+		return SourceResult{}, err
+	}
+	return results[0], nil
+}
+
 func refusesContent(err error) bool {
 	code := surehook.CodeOf(err)
 	return code == surehook.InvalidRequest || code == surehook.TooLarge
 }
 
-// sourceResult interprets a receipt. It returns an error if the event may succeed later.
-func (s *Service) sourceResult(ctx context.Context, ev surehook.Event, receipt engine.Receipt, redelivery bool) (SourceResult, error) {
+// receiptResult interprets a receipt. It returns an error if the event may succeed later.
+func (p sourcePublisher) receiptResult(ctx context.Context, ev *SourceEvent, receipt engine.Receipt) (SourceResult, error) {
 	switch {
 	case receipt.Err == nil:
 		return SourceResult{Duplicate: receipt.Duplicate}, nil
@@ -150,12 +286,17 @@ func (s *Service) sourceResult(ctx context.Context, ev surehook.Event, receipt e
 	case surehook.CodeOf(receipt.Err) != surehook.Conflict:
 		return SourceResult{}, receipt.Err
 	}
-	holder, err := s.idHolder(ctx, ev)
+	holder, err := p.s.idHolder(ctx, ev.Event)
 	if holder == nil { // the conflict is not about the ID, or cannot be checked yet
 		return SourceResult{}, errors.Join(receipt.Err, err)
 	}
-	if redelivery {
+	if ev.Redelivery {
 		return SourceResult{Duplicate: true}, nil
+	}
+	if ev.DistinctID != "" {
+		ev.Event.ID = ev.DistinctID
+		ev.Redelivery = true
+		return p.storeOne(ctx, ev)
 	}
 	return SourceResult{Refusal: receipt.Err}, nil
 }

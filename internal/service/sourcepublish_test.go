@@ -33,7 +33,7 @@ func TestSourceEventsSurviveStoreFailuresInOrder(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 34))
 		store := &unreliableStore{Store: enginetest.SQLite(t), random: random}
 		s := New(Options{Engine: enginetest.Start(t, engine.Options{Store: store})})
-		events := make([]SourceEvent, 40)
+		events := make([]SourceMessage, 40)
 		bad := make([]bool, len(events))
 		for i := range events {
 			ev := surehook.Event{ID: SourceEventID("in", strconv.Itoa(i)), Type: "count", Owner: "o", Data: []byte(`{}`)}
@@ -44,7 +44,7 @@ func TestSourceEventsSurviveStoreFailuresInOrder(t *testing.T) {
 				ev.Tenant = "globex"
 			}
 			bad[i] = ev.Type != "count" || ev.Tenant != ""
-			events[i] = SourceEvent{Event: ev, Redelivery: true}
+			events[i] = SourceMessage{{Event: ev, Redelivery: true}}
 		}
 		var results []SourceResult
 		for len(results) < len(events) {
@@ -61,7 +61,7 @@ func TestSourceEventsSurviveStoreFailuresInOrder(t *testing.T) {
 				continue
 			}
 			sequence++
-			if got := must(store.Event(t.Context(), new("acme"), events[i].Event.ID)).Sequence; got != sequence {
+			if got := must(store.Event(t.Context(), new("acme"), events[i][0].Event.ID)).Sequence; got != sequence {
 				t.Fatalf("seed %d: event %d has the sequence number %d, want %d", seed, i, got, sequence)
 			}
 		}
@@ -71,10 +71,10 @@ func TestSourceEventsSurviveStoreFailuresInOrder(t *testing.T) {
 
 func TestOtherContentIsADuplicateOnlyForARedelivery(t *testing.T) {
 	s := newService(t, RequestLimits{})
-	event := func(data string, redelivery bool) SourceEvent {
-		return SourceEvent{Event: surehook.Event{ID: "same", Type: "count", Data: []byte(data)}, Redelivery: redelivery}
+	event := func(data string, redelivery bool) SourceMessage {
+		return SourceMessage{{Event: surehook.Event{ID: "same", Type: "count", Data: []byte(data)}, Redelivery: redelivery}}
 	}
-	results := must(s.PublishFromSource(t.Context(), "", []SourceEvent{event("1", true), event("2", true), event("3", false)}))
+	results := must(s.PublishFromSource(t.Context(), "", []SourceMessage{event("1", true), event("2", true), event("3", false)}))
 	if results[0] != (SourceResult{}) || results[1] != (SourceResult{Duplicate: true}) || results[2].Refusal == nil {
 		t.Errorf("results: %+v", results)
 	}
@@ -82,26 +82,55 @@ func TestOtherContentIsADuplicateOnlyForARedelivery(t *testing.T) {
 
 func TestSourceEventsIgnoreTheQuota(t *testing.T) {
 	s := New(Options{Engine: enginetest.Start(t, engine.Options{DefaultQuota: surehook.Quota{BytesPerDay: new(int64(1))}})})
-	event := SourceEvent{Event: surehook.Event{ID: "large", Type: "count", Data: []byte(`1234`)}}
-	if results := must(s.PublishFromSource(t.Context(), "acme", []SourceEvent{event})); results[0] != (SourceResult{}) {
+	event := SourceMessage{{Event: surehook.Event{ID: "large", Type: "count", Data: []byte(`1234`)}}}
+	if results := must(s.PublishFromSource(t.Context(), "acme", []SourceMessage{event})); results[0] != (SourceResult{}) {
 		t.Errorf("results: %+v", results)
 	}
 }
 
 func TestRedeliveryIsADuplicateAfterASchemaChange(t *testing.T) {
 	s := newService(t, RequestLimits{})
-	event := func(id string) SourceEvent {
-		return SourceEvent{Event: surehook.Event{ID: id, Type: "count", Data: []byte(`1`)}, Redelivery: true}
+	event := func(id string) SourceMessage {
+		return SourceMessage{{Event: surehook.Event{ID: id, Type: "count", Data: []byte(`1`)}, Redelivery: true}}
 	}
-	must(s.PublishFromSource(t.Context(), "acme", []SourceEvent{event("stored")}))
+	must(s.PublishFromSource(t.Context(), "acme", []SourceMessage{event("stored")}))
 	strict := &surehook.EventType{Name: "count", Schema: []byte(`{"type":"object"}`), Validate: true}
 	if err := s.store.PutEventType(t.Context(), strict, nil); err != nil {
 		t.Fatal(err)
 	}
 	restarted := New(Options{Engine: s.e})
 	defer restarted.Close(t.Context())
-	results := must(restarted.PublishFromSource(t.Context(), "acme", []SourceEvent{event("stored"), event("new")}))
+	results := must(restarted.PublishFromSource(t.Context(), "acme", []SourceMessage{event("stored"), event("new")}))
 	if !results[0].Duplicate || results[1].Refusal == nil {
 		t.Errorf("results: %+v", results)
 	}
+}
+
+func TestAListIsStoredWholeOrNotAtAll(t *testing.T) {
+	s := newService(t, RequestLimits{})
+	event := func(id, tenant, data string) SourceEvent {
+		return SourceEvent{Event: surehook.Event{ID: id, Tenant: tenant, Type: "count", Data: []byte(data)}}
+	}
+	publish := func(m ...SourceEvent) SourceResult {
+		return must(s.PublishFromSource(t.Context(), "", []SourceMessage{m}))[0]
+	}
+	publish(event("taken", "acme", "1"))
+	for name, bad := range map[string]SourceEvent{
+		"no data":     event("other", "acme", ""),
+		"a used ID":   event("taken", "acme", "2"),
+		"an ID twice": event("new", "acme", "2"),
+	} {
+		if result := publish(event("new", "acme", "1"), bad); result.Refusal == nil {
+			t.Errorf("%s: %+v", name, result)
+		}
+		if _, err := s.store.Event(t.Context(), nil, "new"); surehook.CodeOf(err) != surehook.NotFound {
+			t.Fatalf("%s: the valid event was stored: %v", name, err)
+		}
+	}
+	for _, want := range []SourceResult{{}, {Duplicate: true}} {
+		if got := publish(event("new", "acme", "1"), event("taken", "acme", "1"), event("new", "globex", "2")); got != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+	must(s.store.Event(t.Context(), new("globex"), "new"))
 }

@@ -88,7 +88,7 @@ func (s *Service) ReprocessRefusals(ctx context.Context, c *Principal, in Reproc
 // why it is still refused, or nil. The counts are valid even with an error.
 func (s *Service) republish(ctx context.Context, config *source.Config, rows []storage.SourceRefusal) (counts source.Counts, failures []error, err error) {
 	failures = make([]error, len(rows))
-	var events []SourceEvent
+	var events []SourceMessage
 	var rowOf []int
 	for i := range rows {
 		if err := ctx.Err(); err != nil {
@@ -97,10 +97,10 @@ func (s *Service) republish(ctx context.Context, config *source.Config, rows []s
 		switch ev, err := s.refusedEvent(config, &rows[i]); {
 		case err != nil:
 			failures[i] = err
-		case ev == nil:
+		case len(ev) == 0:
 			counts.Skipped++
 		default:
-			events = append(events, *ev)
+			events = append(events, ev)
 			rowOf = append(rowOf, i)
 		}
 	}
@@ -119,13 +119,13 @@ func (s *Service) republish(ctx context.Context, config *source.Config, rows []s
 }
 
 // refusedEvent returns the event of a listed message, or nil if the transform skips it.
-func (s *Service) refusedEvent(config *source.Config, r *storage.SourceRefusal) (*SourceEvent, error) {
+func (s *Service) refusedEvent(config *source.Config, r *storage.SourceRefusal) (SourceMessage, error) {
 	message, err := source.RefusedMessage(r)
 	if err != nil {
 		return nil, err
 	}
 	ev, err := s.opt.DecodeMessage(config, message)
-	if ev != nil && ev.RandomID {
+	if slices.ContainsFunc(ev, func(ev SourceEvent) bool { return ev.RandomID }) {
 		return nil, errNoIdentity
 	}
 	return ev, err

@@ -48,7 +48,7 @@ type Options struct {
 	Now           func() time.Time
 
 	// DecodeWebhook previews and reprocesses webhooks. It is required if Sources has a webhook source.
-	DecodeWebhook func(c *source.Config, m *source.Message, maxBytes int) (*service.SourceEvent, error)
+	DecodeWebhook func(c *source.Config, m *source.Message, maxBytes int) (service.SourceMessage, error)
 }
 
 const (
@@ -92,7 +92,7 @@ func New(opt Options) *Handler {
 	svc := service.New(service.Options{Engine: opt.Engine, Sentinels: opt.Sentinels, Logger: opt.Logger, Version: opt.Version, Operator: opt.Operator,
 		Store: opt.Store, LookThrough: opt.LookThrough, Rules: opt.Rules, Portal: opt.Portal, Limits: opt.Limits, SvixJWT: opt.SvixJWT, Email: opt.Email,
 		EmailFailure: opt.EmailFailure, Sources: opt.Sources, Now: opt.Now,
-		DecodeMessage: func(c *source.Config, m *source.Message) (*service.SourceEvent, error) {
+		DecodeMessage: func(c *source.Config, m *source.Message) (service.SourceMessage, error) {
 			if c.Webhook != nil {
 				return opt.DecodeWebhook(c, m, opt.MaxEventBytes)
 			}

@@ -6,8 +6,8 @@ import (
 	"github.com/surehook/surehook/internal/source"
 )
 
-// decode returns the event of a message, or nil if the source's transform skips it.
-func decode(c *source.Config, m *Message, maxBytes int) (*service.SourceEvent, error) {
+// decode returns the events of a message, or none if the source's transform skips it.
+func decode(c *source.Config, m *Message, maxBytes int) (service.SourceMessage, error) {
 	return eventjson.FromSource(c, &source.Message{Body: m.Body, Envelope: m.envelope()}, maxBytes)
 }
 

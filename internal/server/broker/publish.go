@@ -20,8 +20,8 @@ const (
 // writer stores some of a batch's partitions, in order.
 type writer struct {
 	undecoded []*Message
-	events    []service.SourceEvent // decoded, but not stored yet
-	messages  []*Message            // of events
+	events    []service.SourceMessage // decoded, but not stored yet
+	messages  []*Message              // of events
 }
 
 // assign divides the partitions of a batch among writers.
@@ -75,14 +75,14 @@ func (in *Intake) decodeMore(w *writer) {
 	n := min(len(w.undecoded), writeSize-len(w.events))
 	w.events = slices.Grow(w.events, n)
 	for _, m := range w.undecoded[:n] {
-		switch ev, err := decode(in.opt.Source, m, in.opt.MaxBytes); {
+		switch events, err := decode(in.opt.Source, m, in.opt.MaxBytes); {
 		case err != nil:
 			m.Refusal = err
-		case ev == nil:
+		case len(events) == 0:
 			m.skipped = true
 			counts.Skipped++
 		default:
-			w.events = append(w.events, *ev)
+			w.events = append(w.events, events)
 			w.messages = append(w.messages, m)
 		}
 	}

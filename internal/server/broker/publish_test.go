@@ -49,8 +49,8 @@ func TestTimeOrderedIDsAreStable(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if ev.Event.ID != want {
-			t.Errorf("the ID at %d is %s, want %s", millis, ev.Event.ID, want)
+		if ev[0].Event.ID != want {
+			t.Errorf("the ID at %d is %s, want %s", millis, ev[0].Event.ID, want)
 		}
 	}
 }

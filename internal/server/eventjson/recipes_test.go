@@ -39,10 +39,11 @@ func recipe(t *testing.T, name string, replacements ...string) *source.Config {
 // recipeEvent returns a message's event, which must be valid, and have recipeData and the producer's ID.
 func recipeEvent(t *testing.T, c *source.Config, m *source.Message) surehook.Event {
 	t.Helper()
-	out, err := FromSource(c, m, 1<<20)
+	events, err := FromSource(c, m, 1<<20)
 	if err != nil {
 		t.Fatalf("%s: %v", m.Body, err)
 	}
+	out := events[0]
 	ev := out.Event
 	if err := accept.Event(&out.Event, accept.Bounds{Bytes: 1 << 20}, time.Now(), nil); err != nil {
 		t.Errorf("%s: %v", m.Body, err)

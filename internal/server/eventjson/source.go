@@ -8,15 +8,16 @@ import (
 	"strings"
 	"time"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/expr"
 	"github.com/surehook/surehook/internal/core/usertext"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/source"
 )
 
-// FromSource returns the event of a broker's message, or nil if the source's transform
+// FromSource returns the events of a broker's message, or none if the source's transform
 // skips it. Intake, previews and reprocessing all use it, so they cannot disagree.
-func FromSource(c *source.Config, m *source.Message, maxBytes int) (*service.SourceEvent, error) {
+func FromSource(c *source.Config, m *source.Message, maxBytes int) (service.SourceMessage, error) {
 	if len(m.Body) > maxBytes {
 		return nil, fmt.Errorf("the message is larger than %d bytes, which is max-event-bytes and 64 KiB", maxBytes)
 	}
@@ -28,36 +29,73 @@ func FromSource(c *source.Config, m *source.Message, maxBytes int) (*service.Sou
 		}
 		return nil, err
 	}
-	if out != nil && out.Event.ID == "" {
-		deriveID(out, c.Name, m)
+	for i := range out {
+		ev := &out[i]
+		ev.Event.Data = bytes.Clone(ev.Event.Data) // a queued event must not hold the broker's buffer
+		if ev.Event.ID == "" {
+			deriveID(ev, c.Name, m)
+		}
 	}
 	return out, nil
 }
 
-func decodeContent(transform *expr.Mapping, m expr.Message) (*service.SourceEvent, error) {
-	body := m.Body
-	headers := m.Headers
-	if transform != nil {
-		var err error
-		body, err = transform.Apply(m)
-		if err != nil {
-			return nil, source.WithReason(source.ReasonTransform, fmt.Errorf("the transform failed: %w%s", err, notJSONHint(m.Body)))
-		}
-		if string(body) == "null" {
-			return nil, nil
-		}
-		headers = nil // they describe the original body
+func decodeContent(transform *expr.Mapping, m expr.Message) (service.SourceMessage, error) {
+	base := surehook.Event{Trace: Traceparent(m.Headers["traceparent"])}
+	if transform == nil {
+		return decodeSingle(m.Headers, m.Body, base)
 	}
-	out := &service.SourceEvent{}
-	out.Event.Trace = Traceparent(m.Headers["traceparent"])
+	result, err := transform.Apply(m)
+	if err != nil {
+		return nil, source.WithReason(source.ReasonTransform, fmt.Errorf("the transform failed: %w%s", err, notJSONHint(m.Body)))
+	}
+	var out service.SourceMessage
+	switch {
+	case string(result) == "null":
+	case IsList(result):
+		out, err = DecodeList(result, base)
+	default:
+		out, err = decodeSingle(nil, result, base) // the headers describe the original body
+	}
+	if err != nil {
+		return nil, source.WithReason(source.ReasonTransform, fmt.Errorf("the transform did not return an event: %w", err))
+	}
+	return out, nil
+}
+
+func decodeSingle(headers map[string]string, body []byte, base surehook.Event) (service.SourceMessage, error) {
+	out := service.SourceMessage{{Event: base}}
 	var err error
-	if out.CloudEvent, err = DecodeMessage(headers, body, &out.Event); err != nil {
-		if transform != nil {
-			err = source.WithReason(source.ReasonTransform, fmt.Errorf("the transform did not return an event: %w", err))
-		}
+	if out[0].CloudEvent, err = DecodeMessage(headers, body, &out[0].Event); err != nil {
 		return nil, err
 	}
-	out.Event.Data = bytes.Clone(out.Event.Data) // a queued event must not hold the broker's buffer
+	return out, nil
+}
+
+// IsList reports whether a transform's result is a list.
+func IsList(result []byte) bool { return bytes.HasPrefix(result, []byte("[")) }
+
+// DecodeList reads a transform's list of events, each on top of base. A null is skipped, but
+// keeps its index, so that skipping an event does not change the IDs of the others.
+func DecodeList(list []byte, base surehook.Event) (service.SourceMessage, error) {
+	var out service.SourceMessage
+	s := scanner{b: list}
+	err := s.items(func(i int, item []byte) error {
+		if i == service.MaxSourceEvents {
+			return fmt.Errorf("the list has more than %d items", service.MaxSourceEvents)
+		}
+		if string(item) == "null" {
+			return nil
+		}
+		ev := service.SourceEvent{Event: base, Index: i}
+		if err := Decode(item, "", &ev.Event); err != nil {
+			return fmt.Errorf("the event at index %d of the list: %w", i, err)
+		}
+		out = append(out, ev)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
 	return out, nil
 }
 
@@ -75,7 +113,7 @@ func deriveID(out *service.SourceEvent, sourceName string, m *source.Message) {
 		identity = rand.Text()
 		out.RandomID = true
 	}
-	out.Event.ID = service.SourceEventID(sourceName, identity)
+	out.DeriveID(sourceName, identity)
 	if !m.Time.IsZero() {
 		out.Event.ID = timeOrdered(out.Event.ID, m.Time)
 	}

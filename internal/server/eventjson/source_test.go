@@ -1,6 +1,7 @@
 package eventjson
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,7 +12,11 @@ import (
 
 func fromSource(transform *expr.Mapping, key, body string, headers map[string]string) (*service.SourceEvent, error) {
 	m := &source.Message{Body: []byte(body), Envelope: source.Envelope{Key: []byte(key), Headers: headers}}
-	return FromSource(&source.Config{Name: "in", Transform: transform}, m, 1<<20)
+	events, err := FromSource(&source.Config{Name: "in", Transform: transform}, m, 1<<20)
+	if err != nil {
+		return nil, err
+	}
+	return &events[0], nil
 }
 
 func mapping(t *testing.T, text string) *expr.Mapping {
@@ -110,6 +115,46 @@ func TestATransformsFailureSaysIfTheBodyIsNotJSON(t *testing.T) {
 		_, err := fromSource(mapping(t, `body.event`), "", body, nil)
 		if err == nil || strings.Contains(err.Error(), "not valid JSON") != malformed {
 			t.Errorf("%q: %v", body, err)
+		}
+	}
+}
+
+func TestAListKeepsItsIDsWhenAnEventIsSkipped(t *testing.T) {
+	ids := func(transform string) (out []string) {
+		t.Helper()
+		m := &source.Message{Body: []byte(`[1,2,3]`), Envelope: source.Envelope{Identity: "orders/0/7"}}
+		events, err := FromSource(&source.Config{Name: "in", Transform: mapping(t, transform)}, m, 1<<20)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, ev := range events {
+			out = append(out, ev.Event.ID)
+		}
+		return out
+	}
+	all := ids(`body.map(n, {"type": "a", "data": n})`)
+	if len(slices.Compact(slices.Sorted(slices.Values(all)))) != 3 {
+		t.Fatalf("the IDs are %v", all)
+	}
+	for transform, want := range map[string][]string{
+		`body.map(n, n == 2 ? null : {"type": "a", "data": n})`: {all[0], all[2]},
+		`{"type": "a", "data": body}`:                           {all[0]},
+		`[]`:                                                    nil,
+	} {
+		if got := ids(transform); !slices.Equal(got, want) {
+			t.Errorf("%s: got %v, want %v", transform, got, want)
+		}
+	}
+}
+
+func TestABadListNamesTheCause(t *testing.T) {
+	for transform, want := range map[string]string{
+		`lists.range(1001).map(n, {"type": "a", "data": n})`: "more than 1000 items",
+		`[null, {"typ": "a"}]`:                               "index 1 of the list",
+		`[[{"type": "a", "data": 1}]]`:                       "must be an object",
+	} {
+		if _, err := fromSource(mapping(t, transform), "", "{}", nil); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", transform, err)
 		}
 	}
 }

@@ -16,9 +16,9 @@ import (
 	"github.com/surehook/surehook/internal/source"
 )
 
-// Decode returns the event of a sample or a listed refusal of a webhook source, or nil if
+// Decode returns the events of a sample or a listed refusal of a webhook source, or none if
 // it is a handshake or the transform skips it. It checks no signature.
-func Decode(c *source.Config, sample *source.Message, maxBytes int) (*service.SourceEvent, error) {
+func Decode(c *source.Config, sample *source.Message, maxBytes int) (service.SourceMessage, error) {
 	p, err := newProvider(c.Name, c.Webhook, Options{PublicURL: &url.URL{}, MaxBytes: maxBytes})
 	if err != nil {
 		return nil, err
@@ -40,7 +40,7 @@ func Decode(c *source.Config, sample *source.Message, maxBytes int) (*service.So
 	}
 	envelope := sample.Envelope
 	envelope.Headers = plainHeaders(c, req.Header)
-	return newEvent(c, &messages[0], &envelope, maxBytes)
+	return newEvents(c, &messages[0], &envelope, maxBytes)
 }
 
 // discardedResponse takes the response to a sample, which has no sender.
@@ -61,56 +61,71 @@ func plainHeaders(c *source.Config, header http.Header) map[string]string {
 	return plain
 }
 
-// newEvent returns the event of a message, or nil if the source's transform skips it.
+// newEvents returns the events of a message, or none if the source's transform skips it.
 // Intake, previews and reprocessing all use it, so they cannot disagree.
-func newEvent(c *source.Config, m *message, envelope *source.Envelope, maxBytes int) (*service.SourceEvent, error) {
+func newEvents(c *source.Config, m *message, envelope *source.Envelope, maxBytes int) (service.SourceMessage, error) {
 	if len(m.data) > maxBytes {
 		return nil, surehook.Errorf(surehook.TooLarge, "the body exceeds max-event-bytes (%d bytes) as JSON", maxBytes)
 	}
-	ev := surehook.Event{Type: eventType(c.Name, m.kind), Subjects: m.subjects, Data: m.data}
+	events := service.SourceMessage{{Event: surehook.Event{Data: m.data}}}
 	if c.Transform != nil {
-		fields, err := transformed(c.Transform, expr.Message{Body: ev.Content(), Headers: envelope.Headers})
-		if fields == nil {
+		var err error
+		if events, err = transformed(c.Transform, m.data, envelope.Headers); err != nil {
 			return nil, err
 		}
-		ev = withDefaults(*fields, ev)
 	}
-	if ev.Headers == nil {
-		ev.Headers = c.ForwardHeaders.Select(envelope.Headers)
+	identity := envelope.Identity
+	var distinct string
+	if envelope.ProducerIdentity {
+		distinct = distinctIdentity(identity, m.data)
 	}
-	if ev.ID != "" {
-		return &service.SourceEvent{Event: ev}, nil
+	if distinct != "" && len(events) > 1 { // the events of two lists with one ID must not mix
+		identity = distinct
+		distinct = ""
 	}
-	ev.ID = service.SourceEventID(c.Name, envelope.Identity)
-	return &service.SourceEvent{Event: ev, Redelivery: !envelope.ProducerIdentity, RandomID: envelope.Identity == ""}, nil
+	for i := range events {
+		ev := &events[i]
+		ev.Event.Type = cmp.Or(ev.Event.Type, eventType(c.Name, m.kind))
+		if ev.Event.Subjects == nil {
+			ev.Event.Subjects = m.subjects
+		}
+		if ev.Event.Headers == nil {
+			ev.Event.Headers = c.ForwardHeaders.Select(envelope.Headers)
+		}
+		if ev.Event.ID != "" {
+			continue
+		}
+		ev.DeriveID(c.Name, identity)
+		ev.RandomID = identity == ""
+		ev.Redelivery = distinct == ""
+		if distinct != "" {
+			ev.DistinctID = service.SourceEventID(c.Name, distinct)
+		}
+	}
+	return events, nil
 }
 
-// transformed returns the fields that a transform sets. It returns nil for null, and with an error.
-func transformed(mapping *expr.Mapping, m expr.Message) (*surehook.Event, error) {
-	result, err := mapping.Apply(m)
+// transformed returns the fields that a transform sets. Only a single event has the body as
+// its default data, because the body of a list can hold the data of several tenants.
+func transformed(mapping *expr.Mapping, data []byte, headers map[string]string) (service.SourceMessage, error) {
+	whole := surehook.Event{Data: data}
+	result, err := mapping.Apply(expr.Message{Body: whole.Content(), Headers: headers})
 	if err != nil {
 		return nil, fmt.Errorf("the transform failed: %w", err)
 	}
-	if string(result) == "null" {
-		return nil, nil
+	var events service.SourceMessage
+	switch {
+	case string(result) == "null":
+	case eventjson.IsList(result):
+		events, err = eventjson.DecodeList(result, surehook.Event{})
+	case bytes.HasPrefix(result, []byte("{")):
+		events = service.SourceMessage{{Event: whole}}
+		err = eventjson.Decode(result, "", &events[0].Event)
+	default:
+		return nil, errors.New("the transform must return an object with an event's fields, a list of such objects, or null")
 	}
-	if !bytes.HasPrefix(result, []byte("{")) {
-		return nil, errors.New("the transform must return an object with an event's fields, or null")
-	}
-	var fields surehook.Event
-	if err := eventjson.Decode(result, "", &fields); err != nil {
+	if err != nil {
 		return nil, fmt.Errorf("the transform did not return an event's fields: %w", err)
 	}
-	return &fields, nil
-}
-
-func withDefaults(ev, defaults surehook.Event) surehook.Event {
-	ev.Type = cmp.Or(ev.Type, defaults.Type)
-	if ev.Subjects == nil {
-		ev.Subjects = defaults.Subjects
-	}
-	if ev.Data == nil {
-		ev.Data = defaults.Data
-	}
-	return ev
+	return events, nil
 }

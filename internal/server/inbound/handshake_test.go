@@ -229,7 +229,7 @@ func TestHeadersFromATransformReplaceTheForwardedOnes(t *testing.T) {
 }
 
 func TestTransformMustReturnAnObject(t *testing.T) {
-	if res := open(t).post(fromFlag(`{"list":[1]}`), 400); !strings.Contains(res.body, "must return an object") {
+	if res := open(t).post(fromFlag(`{"list":1}`), 400); !strings.Contains(res.body, "must return an object") {
 		t.Errorf("got %s", res.body)
 	}
 }
@@ -244,7 +244,7 @@ func TestPreviewSkipsAHandshake(t *testing.T) {
 		ev, err := Decode(s.handler.routes[name].source, sample, maxBytes)
 		check(t, err)
 		if ev != nil {
-			t.Errorf("%s: got an event of the type %s", name, ev.Event.Type)
+			t.Errorf("%s: got an event of the type %s", name, ev[0].Event.Type)
 		}
 	}
 }

@@ -185,7 +185,7 @@ func (h *Handler) receive(w http.ResponseWriter, rt *route, req *request) *httpe
 
 // receipt is the body of a 200 response, which providers show in their delivery logs.
 type receipt struct {
-	ID        string `json:"id,omitempty"` // omitted for a batch, and if the transform skips the webhook
+	ID        string `json:"id,omitempty"` // omitted for several events, and if the transform skips the webhook
 	Duplicate bool   `json:"duplicate"`
 }
 

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/service"
 )
 
 // defaultType is the type of a message that names none.
@@ -50,10 +49,10 @@ func (m *message) key() string {
 // sharesID reports whether another message can have this message's key.
 func (m *message) sharesID() bool { return m.signedID != "" && m.objectID }
 
-// distinctID is the event ID of a message whose key belongs to a stored event with other
-// data. It identifies retries too, so the derivation must never change.
-func (m *message) distinctID(sourceName string) string {
-	return service.SourceEventID(sourceName, fmt.Sprintf("distinct %x %s", sha256.Sum256(m.data), m.key()))
+// distinctIdentity replaces a key that messages with other data can have too. It identifies
+// retries, so the derivation must never change.
+func distinctIdentity(key string, data []byte) string {
+	return fmt.Sprintf("distinct %x %s", sha256.Sum256(data), key)
 }
 
 // position names a refused message. It depends only on signed content, so replaying a

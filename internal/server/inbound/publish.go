@@ -27,7 +27,7 @@ func (o *outcome) refuse(m *message, envelope *source.Envelope, reason error) {
 	o.problem = httperror.New(code, reason.Error(), nil)
 }
 
-// candidate is a message that has become an event.
+// candidate is a message that has become events.
 type candidate struct {
 	message  *message
 	envelope *source.Envelope
@@ -37,29 +37,24 @@ type candidate struct {
 func (h *Handler) publish(ctx context.Context, rt *route, req *request, messages []message) (outcome, error) {
 	var out outcome
 	var candidates []candidate
-	var events []service.SourceEvent
+	var decoded []service.SourceMessage
 	headers := plainHeaders(rt.source, req.Header)
 	for i := range messages {
 		m := &messages[i]
 		envelope := &source.Envelope{Identity: m.key(), ProducerIdentity: m.sharesID(), Headers: headers}
-		switch ev, err := newEvent(rt.source, m, envelope, h.opt.MaxBytes); {
+		switch events, err := newEvents(rt.source, m, envelope, h.opt.MaxBytes); {
 		case err != nil:
 			out.refuse(m, envelope, err)
-		case ev == nil:
+		case len(events) == 0:
 			out.counts.Skipped++
 		default:
 			candidates = append(candidates, candidate{m, envelope})
-			events = append(events, *ev)
+			decoded = append(decoded, events)
 		}
 	}
-	results, err := h.opt.Service.PublishFromSource(ctx, rt.source.Tenant, events)
-	if isConflict(results) && candidates[0].hasDerivedID(rt.source, &events[0]) {
-		events[0].Event.ID = candidates[0].message.distinctID(rt.source.Name)
-		events[0].Redelivery = true
-		results, err = h.opt.Service.PublishFromSource(ctx, rt.source.Tenant, events)
-	}
-	if len(messages) == 1 && len(events) == 1 {
-		out.id = events[0].Event.ID
+	results, err := h.opt.Service.PublishFromSource(ctx, rt.source.Tenant, decoded)
+	if len(messages) == 1 && len(decoded) == 1 && len(decoded[0]) == 1 {
+		out.id = decoded[0][0].Event.ID
 	}
 	for i, result := range results {
 		switch {
@@ -72,18 +67,4 @@ func (h *Handler) publish(ctx context.Context, rt *route, req *request, messages
 		}
 	}
 	return out, err
-}
-
-// hasDerivedID is false if the transform has set the event's ID.
-func (c candidate) hasDerivedID(config *source.Config, ev *service.SourceEvent) bool {
-	return ev.Event.ID == service.SourceEventID(config.Name, c.envelope.Identity)
-}
-
-// isConflict reports whether the only event's ID belongs to an event with other content.
-// A message that shares its ID is never in a batch.
-func isConflict(results []service.SourceResult) bool {
-	if len(results) != 1 || results[0].Refusal == nil {
-		return false
-	}
-	return surehook.CodeOf(results[0].Refusal) == surehook.Conflict
 }
