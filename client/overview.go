@@ -80,10 +80,10 @@ func (c *Client) Nodes(ctx context.Context) ([]Node, error) {
 
 // ServerProblem is a current failure that needs the operator.
 type ServerProblem struct {
-	// Code is disk_full, store_failing, no_delivering_node, email_failing, source_failing, job_failing or clock_untrusted.
+	// Code is disk_full, store_failing, no_delivering_node, email_failing, source_failing, refusals_at_risk, job_failing or clock_untrusted.
 	Code    string  `json:"code"`
 	Message string  `json:"message"`
-	Source  *string `json:"source"` // the source's name, for source_failing
+	Source  *string `json:"source"` // the source's name, for source_failing and refusals_at_risk
 }
 
 // Problems lists the problems that the responding node sees. A healthy server has none.

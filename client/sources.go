@@ -108,6 +108,8 @@ type ReprocessResult struct {
 	Duplicate int64              `json:"duplicate"`
 	Skipped   int64              `json:"skipped"`
 	Remaining []RemainingRefusal `json:"remaining"` // these stay in the list
+
+	Erased int64 `json:"erased"` // events that were dropped, because their tenants have been erased
 }
 
 // RemainingRefusal is a message that reprocessing did not turn into an event.

@@ -24,7 +24,7 @@ func TestErasedRefusalsAreInNoFile(t *testing.T) {
 	e := enginetest.Start(t, engine.Options{Store: store})
 	mark := []byte("MARK-OF-A-PERSON")
 	source := storage.SourceID{Name: "shop", Type: "webhook", Tenant: "acme"}
-	if _, err := storage.Resolve(store).Sources.Refuse(t.Context(), source, []storage.SourceRefusal{{Digest: "d", Body: mark}}, 1); err != nil {
+	if _, err := storage.Resolve(store).Sources.Refuse(t.Context(), source, []storage.SourceRefusal{{Digest: "d", Body: mark}}, storage.RefusalLimits{Newest: 1}); err != nil {
 		t.Fatal(err)
 	}
 	if !inAnyFile(t, dir, mark) {

@@ -47,6 +47,11 @@ func (er *eraser) Erase(ctx context.Context, req EraseRequest, by Actor) (EraseR
 	if err != nil {
 		return EraseReceipt{Events: refused}, err
 	}
+	if req.wholeTenant() { // before the events, so that reprocessing cannot create one behind the erasure
+		if err := er.eraseRefusals(ctx, req.Tenant); err != nil {
+			return EraseReceipt{Events: refused}, err
+		}
+	}
 	var out EraseReceipt
 	if len(req.IDs) == 0 || len(sel.Keys) > 0 { // an empty selection would mean the whole tenant
 		out, err = er.eraseSelected(ctx, sel, req.Delete, er.auditEntry(req, by))
@@ -61,7 +66,6 @@ func (er *eraser) Erase(ctx context.Context, req EraseRequest, by Actor) (EraseR
 		if err := er.eraseRemains(ctx, req.Tenant); err != nil {
 			return out, err
 		}
-		return out, er.finishTenant(ctx, req.Tenant)
 	}
 	return out, er.store.Scrub(ctx)
 }
@@ -96,12 +100,20 @@ func (er *eraser) eraseKeys(ctx context.Context, keys []int64) error {
 // finishTenant deletes the refused messages of a tenant's sources. Scrub comes last,
 // because it clears only what was deleted before it.
 func (er *eraser) finishTenant(ctx context.Context, tenant string) error {
-	if er.sources != nil {
-		if err := er.sources.EraseRefusals(ctx, tenant); err != nil {
-			return fmt.Errorf("erasing refused messages: %w", err)
-		}
+	if err := er.eraseRefusals(ctx, tenant); err != nil {
+		return err
 	}
 	return er.store.Scrub(ctx)
+}
+
+func (er *eraser) eraseRefusals(ctx context.Context, tenant string) error {
+	if er.sources == nil {
+		return nil
+	}
+	if err := er.sources.EraseRefusals(ctx, tenant); err != nil {
+		return fmt.Errorf("erasing refused messages: %w", err)
+	}
+	return nil
 }
 
 func (er *eraser) auditEntry(req EraseRequest, by Actor) *surehook.AuditEntry {

@@ -166,6 +166,14 @@ groups:
           summary: "Source {{ $labels.source }} is failing: {{ $labels.reason }}"
           description: "The log, the console's overview and surehook sources list give the error."
 
+      - alert: SurehookSourceRefusalsAtRisk
+        expr: max by (source, limit) (surehook_source_refusal_budget_ratio) >= 0.5
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The refused messages of source {{ $labels.source }} have used {{ $value | humanizePercentage }} of their {{ $labels.limit }} limit"
+          description: "Messages that do not fit, or that expire, cannot be reprocessed. Correct the source, and run surehook sources reprocess."
+
       - alert: SurehookSourceStalled
         expr: |
           (

@@ -391,6 +391,22 @@ tests:
               summary: "Email cannot be sent: the SMTP server is down or refuses Surehook"
               description: "Owners are not told of failing endpoints. The log and the console's overview give the server's error. The messages stay queued."
 
+  - name: a broken transform fills the budget for refusals
+    interval: 1m
+    input_series:
+      - {series: 'surehook_source_refusal_budget_ratio{instance="a",source="code",limit="space"}', values: '0.4x4 0.6x4 0x4'}
+      - {series: 'surehook_source_refusal_budget_ratio{instance="a",source="code",limit="age"}', values: '0.1x14'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: SurehookSourceRefusalsAtRisk}
+      - eval_time: 7m
+        alertname: SurehookSourceRefusalsAtRisk
+        exp_alerts:
+          - exp_labels: {severity: warning, source: code, limit: space}
+            exp_annotations:
+              summary: "The refused messages of source code have used 60% of their space limit"
+              description: "Messages that do not fit, or that expire, cannot be reprocessed. Correct the source, and run surehook sources reprocess."
+      - {eval_time: 11m, alertname: SurehookSourceRefusalsAtRisk}
+
   - name: a source has the wrong password
     interval: 1m
     input_series:

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/alerttest"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
@@ -159,6 +160,52 @@ func TestSMTPOutageIsReported(t *testing.T) {
 	expectProblem(t, node, "connection refused", "SurehookEmailFailing", "SurehookDeadLettersGrowing")
 }
 
+// sendFromGitHub sends a webhook to the source "orders", and returns the status.
+func sendFromGitHub(t *testing.T, node *nodetest.Node, secret, body string) int {
+	t.Helper()
+	mac := hmac.New(sha256.New, []byte(secret))
+	mac.Write([]byte(body))
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+node.Addr+"/inbound/orders", strings.NewReader(body))
+	check(t, err)
+	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("X-GitHub-Delivery", "1")
+	req.Header.Set("X-GitHub-Event", "push")
+	req.Header.Set("X-Hub-Signature-256", "sha256="+hex.EncodeToString(mac.Sum(nil)))
+	res, err := http.DefaultClient.Do(req)
+	check(t, err)
+	check(t, res.Body.Close())
+	return res.StatusCode
+}
+
+func TestRefusalsThatFillTheirBudgetAreReported(t *testing.T) {
+	t.Parallel()
+	sources := filepath.Join(t.TempDir(), "sources.yaml")
+	check(t, os.WriteFile(sources, []byte(`sources: [{name: orders, type: webhook, provider: github, secret_env: SECRET, transform: body.fields}]`), 0o600))
+	node := nodetest.New(t, "")
+	node.Args = append(node.Args, "--sources", sources)
+	node.Env = append(node.Env, "SECRET=a-secret")
+	node.Start()
+	const size = 1_000_000
+	padding := strings.Repeat("x", size)
+	refuse := func(from, to, want int) {
+		t.Helper()
+		for i := from; i < to; i++ {
+			if status := sendFromGitHub(t, node, "a-secret", fmt.Sprintf(`{"n":%d,"padding":%q}`, i, padding)); status != want {
+				t.Fatalf("webhook %d got %d, want %d", i, status, want)
+			}
+		}
+		if status := sendFromGitHub(t, node, "a-secret", `{"fields":{}}`); status != http.StatusOK {
+			t.Fatalf("a valid webhook got %d", status)
+		}
+	}
+	const fit = source.MaxWholeBytes / size
+	refuse(0, fit/2+1, http.StatusBadRequest)
+	expectProblem(t, node, "of its budget for refused messages", "SurehookSourceRefusalsAtRisk")
+	refuse(fit/2+1, fit, http.StatusBadRequest)
+	refuse(fit, fit+1, http.StatusServiceUnavailable)
+	refuse(0, 1, http.StatusBadRequest) // the oldest is still kept
+}
+
 func TestFailingSourceIsReported(t *testing.T) {
 	for name, c := range map[string]struct{ source, secret, cause string }{
 		"unreachable broker": {`type: kafka, topic: orders, group: surehook, brokers: ["` + testkit.FreeAddr(t) + `"]`, "", "connection refused"},
@@ -174,18 +221,7 @@ func TestFailingSourceIsReported(t *testing.T) {
 			node.Env = append(node.Env, "SECRET=another-secret")
 			node.Start()
 			for i := range 20 {
-				body := fmt.Sprint("not JSON ", i)
-				mac := hmac.New(sha256.New, []byte(c.secret))
-				mac.Write([]byte(body))
-				req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+node.Addr+"/inbound/orders", strings.NewReader(body))
-				check(t, err)
-				req.Header.Set("Content-Type", "application/json")
-				req.Header.Set("X-GitHub-Delivery", "1")
-				req.Header.Set("X-GitHub-Event", "push")
-				req.Header.Set("X-Hub-Signature-256", "sha256="+hex.EncodeToString(mac.Sum(nil)))
-				res, err := http.DefaultClient.Do(req)
-				check(t, err)
-				check(t, res.Body.Close())
+				sendFromGitHub(t, node, c.secret, fmt.Sprint("not JSON ", i))
 			}
 			expectProblem(t, node, c.cause, "SurehookSourceFailing")
 		})

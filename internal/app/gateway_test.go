@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"bufio"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -305,6 +306,50 @@ func TestARefusedWebhookCanBePreviewedAndReprocessed(t *testing.T) {
 		}
 		if retried := g.shopify("shop", "paid", `{"id": 7}`, http.StatusOK); retried != id {
 			t.Errorf("the provider's retry of %s became %s", id, retried)
+		}
+	})
+}
+
+func TestRefusedWebhooksBecomeTheEventsThatIntakeWouldStore(t *testing.T) {
+	const sources = `sources:
+  - {name: shop, type: webhook, provider: shopify, secret_env: S, tenant: shop, transform: '%[1]s'}
+  - {name: crm, type: webhook, provider: hmac, header: X-Sig, id_field: id, secret_env: S, tenant: crm, transform: '%[1]s'}`
+	large := `{"note": "` + strings.Repeat("x", 100_000) + `"}`
+	send := func(g *gateway, status int) {
+		for _, topic := range []string{"orders/create", "orders/paid", "orders/updated", "orders/paid"} {
+			g.shopify("shop", topic, large, status)
+		}
+		for _, body := range []string{`{"id": 7, "version": 1}`, `{"id": 7, "version": 2}`} {
+			g.post("/inbound/crm", body, map[string]string{"X-Sig": fmt.Sprintf("%x", hookDigest(body))}, status)
+		}
+	}
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		data := t.TempDir()
+		var key string // only the first start returns it
+		start := func(t *testing.T, transform string) *gateway {
+			a, base := hooked(t, func(c *config.Config) {
+				c.Data = data
+				c.Database = dsn
+				c.Sources = loadSources(t, fmt.Sprintf(sources, transform))
+			})
+			key = cmp.Or(key, a.AdminKey)
+			return &gateway{t: t, base: base, key: key}
+		}
+		t.Run("broken", func(t *testing.T) { send(start(t, "body.typo"), http.StatusBadRequest) })
+		g := start(t, "{}")
+		api, err := client.New(g.base, g.key)
+		must(t, err)
+		want := map[string]int{"shop": 3, "crm": 2}
+		for name, events := range want {
+			result, err := api.ReprocessRefusals(t.Context(), name)
+			must(t, err)
+			if result.Accepted != int64(events) || result.Duplicate != 0 || len(result.Remaining) != 0 {
+				t.Errorf("%s: %+v", name, result)
+			}
+		}
+		send(g, http.StatusOK)
+		for name, events := range want {
+			g.wantEvents(name, events)
 		}
 	})
 }

@@ -34,6 +34,9 @@ var (
 	sourceFailureMetric = prometheus.NewDesc("surehook_source_failure",
 		"1 for the reason why a source fails on this node, and 0 for the others: broker, credentials, permission, not_found, queue_type, store, transform, messages or signature.",
 		[]string{"source", "reason"}, nil)
+	sourceBudgetMetric = prometheus.NewDesc("surehook_source_refusal_budget_ratio",
+		"The share of a limit that a source's refused messages have used: space, or the age of the oldest webhook. Every node reports the total, so use max.",
+		[]string{"source", "limit"}, nil)
 	sourceLagMetric = prometheus.NewDesc("surehook_source_lag_messages",
 		"Messages waiting in a source's broker, or -1 if unknown. Every node reports the whole lag, so use max.", []string{"source"}, nil)
 )
@@ -46,6 +49,7 @@ func (sourceMetrics) Describe(out chan<- *prometheus.Desc) {
 	out <- sourceMessagesMetric
 	out <- sourceStateMetric
 	out <- sourceFailureMetric
+	out <- sourceBudgetMetric
 	out <- sourceLagMetric
 }
 
@@ -70,6 +74,9 @@ func (m sourceMetrics) Collect(out chan<- prometheus.Metric) {
 		for _, reason := range source.Reasons {
 			out <- prometheus.MustNewConstMetric(sourceFailureMetric, prometheus.GaugeValue, oneIfEqual(reason, failure), name, string(reason))
 		}
+		budget := status.Budget()
+		out <- prometheus.MustNewConstMetric(sourceBudgetMetric, prometheus.GaugeValue, budget.Space, name, "space")
+		out <- prometheus.MustNewConstMetric(sourceBudgetMetric, prometheus.GaugeValue, budget.Age, name, "age")
 		out <- prometheus.MustNewConstMetric(sourceLagMetric, prometheus.GaugeValue, float64(max(lag, -1)), name)
 	}
 }

@@ -173,6 +173,9 @@ func (c *cmd) showReprocessed(r client.ReprocessResult) error {
 		return c.out.value(r)
 	}
 	c.out.line("%d accepted, %d duplicate, %d skipped, %d still refused", r.Accepted, r.Duplicate, r.Skipped, len(r.Remaining))
+	if r.Erased > 0 {
+		c.out.line("events of erased tenants that were dropped: %d", r.Erased)
+	}
 	if len(r.Remaining) == 0 {
 		return nil
 	}

@@ -60,8 +60,8 @@ func (c *cmd) sourceRefusalsCmd() *cobra.Command {
 		Use:   "refusals NAME",
 		Short: "List a source's refused messages, newest first",
 		Long: `List the messages that could not become events, newest first. Requires a platform key,
-with the admin permission to see the bodies. The table shortens them; --json prints all
-that is kept.`,
+with the admin permission to see the bodies. The table shortens them; --json prints their
+first 4 KiB.`,
 		Example: "  surehook sources refusals orders\n  surehook sources refusals orders --limit 1 --json",
 		Args:    exactly("NAME"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {

@@ -196,6 +196,7 @@ const sourceRows = `
 	INSERT INTO profiles VALUES ('acme', '{"envelope":"payload"}', 'f1', 0, 1, 2, 3);
 	INSERT INTO profile_formats VALUES ('f1', '{"envelope":"payload"}');
 	INSERT INTO source_totals VALUES ('orders', 'kafka', 't1', 4, 3, 2, 1, 5, 'no route to host', 6, 7);
+	INSERT INTO source_erasures VALUES ('orders', 't2', 1);
 	INSERT INTO source_refusals VALUES ('orders', 1, 't1', 'ab', 'orders/0/7', 'not JSON', 2, 5, x'00ff', x'7b7d')`
 
 func (f *filled) must(t *testing.T, err error) {

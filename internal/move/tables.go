@@ -93,6 +93,7 @@ var Tables = []Table{
 	table("mail_messages", of(Text, "id", "tenant", "recipient", "digest"), of(Int, "created_at", "due"), of(Int32, "attempts"), of(Bool, "rejected"), of(Said, "error")),
 	table("source_totals", of(Text, "name", "type", "tenant", "last_error"), of(Int, "accepted", "duplicate", "refused", "skipped", "last_message_at", "last_error_at", "seen_at")),
 	table("source_refusals", of(Text, "source", "tenant", "digest", "place", "reason"), of(Int, "key", "size", "created_at"), of(Bytes, "body", "envelope")),
+	table("source_erasures", of(Text, "source", "tenant"), of(Int, "last_key")),
 	table("usage_days", of(Int, "day", "events", "bytes", "deliveries", "attempts"), of(Text, "tenant", "partner")),
 	table("quota_notices", of(Int, "day", "quota_limit", "percent"), of(Text, "tenant", "quota")),
 	table("owners", of(Text, "tenant", "owner"), of(Int, "last")),

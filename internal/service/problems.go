@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/core/clock"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/source"
 )
 
 // The codes of problems.
@@ -22,6 +23,7 @@ const (
 	ProblemNoDeliveringNode = "no_delivering_node"
 	ProblemEmailFailing     = "email_failing"
 	ProblemSourceFailing    = "source_failing"
+	ProblemRefusalsAtRisk   = "refusals_at_risk"
 	ProblemJobFailing       = "job_failing"
 	ProblemClockUntrusted   = "clock_untrusted"
 )
@@ -37,9 +39,9 @@ var NodeProblemCodes = []string{ProblemDiskFull, ProblemStoreFailing, ProblemNoD
 
 // ServerProblem is a current failure that needs the operator.
 type ServerProblem struct {
-	Code    string     `json:"code" doc:"One of disk_full, store_failing, no_delivering_node, email_failing, source_failing, job_failing and clock_untrusted. Later releases may add codes."`
+	Code    string     `json:"code" doc:"One of disk_full, store_failing, no_delivering_node, email_failing, source_failing, refusals_at_risk, job_failing and clock_untrusted. Later releases may add codes."`
 	Message string     `json:"message" doc:"What fails, and why. The wording may change."`
-	Source  NullString `json:"source" doc:"The source's name, for source_failing."`
+	Source  NullString `json:"source" doc:"The source's name, for source_failing and refusals_at_risk."`
 }
 
 // ListProblems lists this node's problems, and a full disk or failing source that any node sees.
@@ -56,15 +58,41 @@ func (s *Service) ListProblems(ctx context.Context, c *Principal, in NoInput) (*
 		problems = append(problems, ServerProblem{Code: ProblemDiskFull, Message: storeFailing + "the database's disk is full" + diskFullAdvice})
 	}
 	for _, summary := range summaries {
-		source := sourceView(summary)
-		switch source.State {
+		view := sourceView(summary)
+		switch view.State {
 		case "running", "connecting", "stopped":
 			continue
 		}
-		problems = append(problems, ServerProblem{Code: ProblemSourceFailing, Source: NullString(source.Name),
-			Message: fmt.Sprintf("The source %s is %s: %s", source.Name, source.State, source.LastError)})
+		problems = append(problems, ServerProblem{Code: ProblemSourceFailing, Source: NullString(view.Name),
+			Message: fmt.Sprintf("The source %s is %s: %s", view.Name, view.State, view.LastError)})
 	}
-	return &List[ServerProblem]{Items: problems}, nil
+	atRisk, err := refusalProblems(ctx, s.opt.Sources, summaries)
+	if err != nil {
+		return nil, err
+	}
+	return &List[ServerProblem]{Items: append(problems, atRisk...)}, nil
+}
+
+// refusalProblems names the sources that will soon lose refused messages.
+func refusalProblems(ctx context.Context, tracker *source.Tracker, summaries []*source.Summary) ([]ServerProblem, error) {
+	if len(summaries) == 0 {
+		return nil, nil
+	}
+	budgets, err := tracker.Budgets(ctx, mapSlice(summaries, func(s *source.Summary) storage.SourceID { return s.SourceID }))
+	if err != nil {
+		return nil, err
+	}
+	var problems []ServerProblem
+	for i, budget := range budgets {
+		warning := budget.Warning()
+		if warning == "" || summaries[i].State == source.Stopped {
+			continue
+		}
+		name := summaries[i].Name
+		problems = append(problems, ServerProblem{Code: ProblemRefusalsAtRisk, Source: NullString(name),
+			Message: fmt.Sprintf(`The source %s %s. Correct it, and run "surehook sources reprocess %[1]s"`, name, warning)})
+	}
+	return problems, nil
 }
 
 // NodeProblems returns the problems that this node knows of without a query. The log,

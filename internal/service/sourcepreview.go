@@ -31,7 +31,7 @@ type SampleMessage struct {
 
 // SourcePreview is what a source would do with a message.
 type SourcePreview struct {
-	Result string          `json:"result" enum:"accepted,skipped,refused" doc:"skipped: the transform returned null or an empty list."`
+	Result string          `json:"result" enum:"accepted,skipped,refused" doc:"skipped: the transform returned null or an empty list, or the refusal's tenant has been erased."`
 	Reason NullString      `json:"reason" doc:"Why the message is refused."`
 	Event  *PreviewedEvent `json:"event,omitempty" doc:"The event of an accepted message, or the first of its events."`
 
@@ -62,7 +62,7 @@ func (s *Service) PreviewSource(ctx context.Context, c *Principal, in SourcePrev
 	if err != nil {
 		return nil, err
 	}
-	message, err := s.previewedMessage(ctx, &in)
+	message, refusalKey, err := s.previewedMessage(ctx, &in)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +70,17 @@ func (s *Service) PreviewSource(ctx context.Context, c *Principal, in SourcePrev
 	if err != nil {
 		return refusedPreview(err), nil
 	}
-	return sourcePublisher{s: s, tenant: config.Tenant}.preview(ctx, decoded)
+	p := sourcePublisher{s: s, tenant: config.Tenant}
+	if in.RefusalID != "" {
+		erased, err := s.opt.Sources.ErasedTenants(ctx, in.Source)
+		if err != nil {
+			return nil, err
+		}
+		if decoded, _, err = p.splitErased(ctx, decoded, refusalKey, erased); err != nil {
+			return nil, err
+		}
+	}
+	return p.preview(ctx, decoded)
 }
 
 func (p sourcePublisher) preview(ctx context.Context, m SourceMessage) (*SourcePreview, error) {
@@ -127,26 +137,32 @@ func (s *Service) previewedSource(in *SourcePreviewInput) (config source.Config,
 	return config, nil
 }
 
-func (s *Service) previewedMessage(ctx context.Context, in *SourcePreviewInput) (*source.Message, error) {
+// previewedMessage also returns the key of a refusal.
+func (s *Service) previewedMessage(ctx context.Context, in *SourcePreviewInput) (*source.Message, int64, error) {
 	switch {
 	case in.RefusalID == "" && in.Message == nil:
-		return nil, surehook.Invalid("message", "is required unless refusal_id is given")
+		return nil, 0, surehook.Invalid("message", "is required unless refusal_id is given")
 	case in.RefusalID != "" && in.Message != nil:
-		return nil, surehook.Invalid("message", "cannot be combined with refusal_id")
+		return nil, 0, surehook.Invalid("message", "cannot be combined with refusal_id")
 	case in.Message != nil:
-		return in.Message.message()
+		message, err := in.Message.message()
+		return message, 0, err
 	case in.Source == "":
-		return nil, surehook.Invalid("source", "is required with refusal_id")
+		return nil, 0, surehook.Invalid("source", "is required with refusal_id")
 	}
-	rows, err := s.listedRefusals(ctx, in.Source, []string{in.RefusalID})
+	ids, err := s.listedRefusals(ctx, in.Source, []string{in.RefusalID})
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
-	message, err := source.RefusedMessage(&rows[0])
+	row, err := s.opt.Sources.Refusal(ctx, in.Source, ids[0])
 	if err != nil {
-		return nil, surehook.Invalid("refusal_id", "cannot be previewed, because "+err.Error())
+		return nil, 0, err
 	}
-	return message, nil
+	message, err := source.RefusedMessage(row)
+	if err != nil {
+		return nil, 0, surehook.Invalid("refusal_id", "cannot be previewed, because "+err.Error())
+	}
+	return message, row.Key, nil
 }
 
 func (m *SampleMessage) message() (*source.Message, error) {

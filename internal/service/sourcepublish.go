@@ -56,6 +56,15 @@ func (ev *SourceEvent) DeriveID(source, identity string) {
 	ev.Event.ID = SourceEventID(source, identity)
 }
 
+// Tenant returns the tenant that all events name, or "" if there is none.
+func (m SourceMessage) Tenant() string {
+	tenant := m[0].Event.Tenant
+	if slices.ContainsFunc(m, func(ev SourceEvent) bool { return ev.Event.Tenant != tenant }) {
+		return ""
+	}
+	return tenant
+}
+
 // mayConflict reports whether the store could refuse a part of a list for its IDs.
 func (m SourceMessage) mayConflict() bool {
 	return len(m) > 1 && slices.ContainsFunc(m, func(ev SourceEvent) bool { return !ev.Redelivery })

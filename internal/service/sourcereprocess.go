@@ -1,12 +1,14 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/source"
@@ -27,7 +29,8 @@ type ReprocessInput struct {
 type ReprocessResult struct {
 	Accepted  int64              `json:"accepted" doc:"Messages that became events."`
 	Duplicate int64              `json:"duplicate" doc:"Messages whose events already existed."`
-	Skipped   int64              `json:"skipped" doc:"Messages for which the transform returned null."`
+	Skipped   int64              `json:"skipped" doc:"Messages for which the transform returned null, or whose events all belong to erased tenants."`
+	Erased    int64              `json:"erased" doc:"Events that were dropped, because their tenants were erased after the messages arrived."`
 	Remaining []RemainingRefusal `json:"remaining" doc:"The messages that stay in the list, oldest first."`
 }
 
@@ -52,7 +55,7 @@ func (s *Service) ReprocessRefusals(ctx context.Context, c *Principal, in Reproc
 	if err != nil {
 		return nil, err
 	}
-	rows, err := s.listedRefusals(ctx, in.Name, in.Body.IDs)
+	ids, err := s.listedRefusals(ctx, in.Name, in.Body.IDs)
 	if err != nil {
 		return nil, err
 	}
@@ -61,74 +64,172 @@ func (s *Service) ReprocessRefusals(ctx context.Context, c *Principal, in Reproc
 		return nil, err
 	}
 	// The entry comes first, so that an interrupted call has one too.
-	if err := auditLog.Audit(ctx, s.audit(c, "source.reprocess", in.Name, fmt.Sprintf(`{"refusals":%d}`, len(rows)))); err != nil {
+	if err := auditLog.Audit(ctx, s.audit(c, "source.reprocess", in.Name, fmt.Sprintf(`{"refusals":%d}`, len(ids)))); err != nil {
 		return nil, err
 	}
-	counts, failures, err := s.republish(ctx, &config, rows)
-	s.opt.Sources.Statuses()[in.Name].Count(counts)
+	r := reprocessor{s: s, actor: c.Actor(), config: &config, result: ReprocessResult{Remaining: []RemainingRefusal{}}}
+	for len(ids) > 0 {
+		if ids, err = r.step(ctx, ids); err != nil {
+			return nil, err
+		}
+	}
+	return &r.result, nil
+}
+
+// A step of reprocessing ends at either limit, which bounds its memory.
+const (
+	reprocessStepMessages = 100
+	reprocessStepBytes    = 2 << 20
+)
+
+// reprocessor passes one source's refusals to the decoder and the publisher that intake uses.
+type reprocessor struct {
+	s      *Service
+	actor  engine.Actor
+	config *source.Config
+	result ReprocessResult
+}
+
+// retriedRefusal is a refusal during its step.
+type retriedRefusal struct {
+	row    *storage.SourceRefusal
+	events SourceMessage
+	erased int // events that were dropped
+	SourceResult
+}
+
+// step reprocesses the first refusals, and returns the IDs of the others.
+func (r *reprocessor) step(ctx context.Context, ids []string) ([]string, error) {
+	erased, err := r.s.opt.Sources.ErasedTenants(ctx, r.config.Name)
 	if err != nil {
 		return nil, err
 	}
-	out := &ReprocessResult{Accepted: counts.Accepted, Duplicate: counts.Duplicate, Skipped: counts.Skipped, Remaining: []RemainingRefusal{}}
-	var done []string
-	for i, r := range rows {
-		if failures[i] == nil {
-			done = append(done, r.Digest)
-		} else {
-			out.Remaining = append(out.Remaining, RemainingRefusal{ID: r.Digest, Position: r.Position, Reason: failures[i].Error()})
+	var batch []*retriedRefusal
+	for size := 0; len(ids) > 0 && len(batch) < reprocessStepMessages && size < reprocessStepBytes; ids = ids[1:] {
+		row, err := r.s.opt.Sources.Refusal(ctx, r.config.Name, ids[0])
+		if surehook.CodeOf(err) == surehook.NotFound {
+			continue // it has been reprocessed or erased meanwhile
 		}
+		if err != nil {
+			return nil, err
+		}
+		retried, err := r.decode(ctx, row, erased)
+		if err != nil {
+			return nil, err
+		}
+		batch = append(batch, retried)
+		size += len(row.Body) + len(row.Envelope)
 	}
-	if err := s.opt.Sources.RemoveRefusals(ctx, in.Name, done); err != nil {
+	// Events may have been stored even if publishing failed or the caller has gone.
+	if err := errors.Join(r.publish(ctx, batch), r.eraseLate(context.WithoutCancel(ctx), batch)); err != nil {
 		return nil, err
 	}
-	return out, nil
+	return ids, r.s.opt.Sources.RemoveRefusals(ctx, r.config.Name, r.count(batch))
 }
 
-// republish stores the events of refused messages. For each row, failures has the reason
-// why it is still refused, or nil. The counts are valid even with an error.
-func (s *Service) republish(ctx context.Context, config *source.Config, rows []storage.SourceRefusal) (counts source.Counts, failures []error, err error) {
-	failures = make([]error, len(rows))
-	var events []SourceMessage
-	var rowOf []int
-	for i := range rows {
-		if err := ctx.Err(); err != nil {
-			return counts, nil, err
+func (r *reprocessor) decode(ctx context.Context, row *storage.SourceRefusal, erased storage.ErasedTenants) (*retriedRefusal, error) {
+	retried := &retriedRefusal{row: row}
+	var events SourceMessage
+	message, refusal := source.RefusedMessage(row)
+	if refusal == nil {
+		events, refusal = r.s.opt.DecodeMessage(r.config, message)
+	}
+	kept, dropped, err := sourcePublisher{s: r.s, tenant: r.config.Tenant}.splitErased(ctx, events, row.Key, erased)
+	if err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(kept, func(ev SourceEvent) bool { return ev.RandomID }) {
+		refusal = errNoIdentity
+		kept = nil
+	}
+	retried.events = kept
+	retried.erased = len(dropped)
+	retried.Refusal = refusal
+	return retried, nil
+}
+
+// splitErased separates the events whose tenants were erased after the refusal with a key was listed.
+func (p sourcePublisher) splitErased(ctx context.Context, m SourceMessage, key int64, erased storage.ErasedTenants) (kept, dropped SourceMessage, err error) {
+	if len(erased) == 0 {
+		return m, nil, nil
+	}
+	for _, ev := range m {
+		name := cmp.Or(ev.Event.Tenant, p.tenant)
+		id, err := p.s.e.CachedTenantID(ctx, name)
+		if err != nil {
+			return nil, nil, err
 		}
-		switch ev, err := s.refusedEvent(config, &rows[i]); {
-		case err != nil:
-			failures[i] = err
-		case len(ev) == 0:
-			counts.Skipped++
-		default:
-			events = append(events, ev)
-			rowOf = append(rowOf, i)
+		if key <= max(erased[name], erased[id]) {
+			dropped = append(dropped, ev)
+		} else {
+			kept = append(kept, ev)
 		}
 	}
-	results, err := s.PublishFromSource(ctx, config.Tenant, events)
-	for i, r := range results {
+	return kept, dropped, nil
+}
+
+func (r *reprocessor) publish(ctx context.Context, batch []*retriedRefusal) error {
+	var decoded []*retriedRefusal
+	var messages []SourceMessage
+	for _, retried := range batch {
+		if len(retried.events) > 0 {
+			decoded = append(decoded, retried)
+			messages = append(messages, retried.events)
+		}
+	}
+	results, err := r.s.PublishFromSource(ctx, r.config.Tenant, messages)
+	for i, result := range results {
+		decoded[i].SourceResult = result
+	}
+	return err
+}
+
+// eraseLate erases the events of tenants whose erasure began during the step, and may have missed them.
+func (r *reprocessor) eraseLate(ctx context.Context, batch []*retriedRefusal) error {
+	erased, err := r.s.opt.Sources.ErasedTenants(ctx, r.config.Name)
+	if err != nil {
+		return err
+	}
+	p := sourcePublisher{s: r.s, tenant: r.config.Tenant}
+	for _, retried := range batch {
+		_, late, err := p.splitErased(ctx, retried.events, retried.row.Key, erased)
+		if err != nil {
+			return err
+		}
+		for _, ev := range late {
+			_, err := r.s.e.Erase(ctx, engine.EraseRequest{Tenant: ev.Event.Tenant, IDs: []string{ev.Event.ID}}, r.actor)
+			if err != nil && !refusesContent(err) { // an event that was not stored is unknown
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// count adds a step to the result and the source's status. It returns the refusals that leave the list.
+func (r *reprocessor) count(batch []*retriedRefusal) (done []string) {
+	var counts source.Counts
+	for _, retried := range batch {
+		row := retried.row
 		switch {
-		case r.Refusal != nil:
-			failures[rowOf[i]] = r.Refusal
-		case r.Duplicate:
+		case retried.Refusal != nil:
+			r.result.Remaining = append(r.result.Remaining, RemainingRefusal{ID: row.Digest, Position: row.Position, Reason: retried.Refusal.Error()})
+			continue
+		case len(retried.events) == 0:
+			counts.Skipped++
+		case retried.Duplicate:
 			counts.Duplicate++
 		default:
 			counts.Accepted++
 		}
+		r.result.Erased += int64(retried.erased)
+		done = append(done, row.Digest)
 	}
-	return counts, failures, err
-}
-
-// refusedEvent returns the event of a listed message, or nil if the transform skips it.
-func (s *Service) refusedEvent(config *source.Config, r *storage.SourceRefusal) (SourceMessage, error) {
-	message, err := source.RefusedMessage(r)
-	if err != nil {
-		return nil, err
-	}
-	ev, err := s.opt.DecodeMessage(config, message)
-	if slices.ContainsFunc(ev, func(ev SourceEvent) bool { return ev.RandomID }) {
-		return nil, errNoIdentity
-	}
-	return ev, err
+	r.s.opt.Sources.Statuses()[r.config.Name].Count(counts)
+	r.result.Accepted += counts.Accepted
+	r.result.Duplicate += counts.Duplicate
+	r.result.Skipped += counts.Skipped
+	return done
 }
 
 // sourceConfig returns this node's settings of a source.
@@ -143,20 +244,19 @@ func (s *Service) sourceConfig(name string) (config source.Config, err error) {
 	return config, nil
 }
 
-// listedRefusals returns a source's refusals with the given IDs, or all of them, oldest first.
-func (s *Service) listedRefusals(ctx context.Context, name string, ids []string) ([]storage.SourceRefusal, error) {
-	rows, err := s.opt.Sources.Refusals(ctx, name, surehook.Page{Limit: source.MaxRefusals})
+// listedRefusals returns the given IDs of a source's refusals, or all of them, oldest first.
+func (s *Service) listedRefusals(ctx context.Context, name string, ids []string) ([]string, error) {
+	listed, err := s.opt.Sources.RefusalIDs(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	slices.Reverse(rows)
 	if len(ids) == 0 {
-		return rows, nil
+		return listed, nil
 	}
 	for _, id := range ids {
-		if !slices.ContainsFunc(rows, func(r storage.SourceRefusal) bool { return r.Digest == id }) {
+		if !slices.Contains(listed, id) {
 			return nil, surehook.Errorf(surehook.NotFound, "the source lists no refusal with the ID %.64q", id)
 		}
 	}
-	return slices.DeleteFunc(rows, func(r storage.SourceRefusal) bool { return !slices.Contains(ids, r.Digest) }), nil
+	return slices.DeleteFunc(listed, func(id string) bool { return !slices.Contains(ids, id) }), nil
 }

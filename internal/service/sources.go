@@ -86,8 +86,8 @@ type SourceRefusalView struct {
 	Reason    string    `json:"reason" doc:"Why it was refused."`
 	Body      *string   `json:"body" doc:"The first 4 KiB of the message. Null unless the API key has the admin permission."`
 	Base64    bool      `json:"base64" doc:"Whether body is in base64, because the message is not UTF-8 text."`
-	Truncated bool      `json:"truncated" doc:"Whether the message is longer than the part that is kept."`
-	Whole     bool      `json:"whole" doc:"Whether the message was kept with its key and headers, so that it can be previewed and reprocessed."`
+	Truncated bool      `json:"truncated" doc:"Whether the message is longer than body."`
+	Whole     bool      `json:"whole" doc:"Whether the message was kept in full, with its key and headers, so that it can be previewed and reprocessed."`
 	Size      int64     `json:"size" doc:"The size of the whole message in bytes."`
 	CreatedAt Timestamp `json:"created_at" doc:"When it was first refused."`
 }
@@ -117,7 +117,7 @@ func (s *Service) ListSourceRefusals(ctx context.Context, c *Principal, in ListS
 
 func refusalView(c *Principal, r *storage.SourceRefusal) SourceRefusalView {
 	v := SourceRefusalView{ID: r.Digest, Position: r.Position, Reason: r.Reason, Truncated: r.Size > int64(len(r.Body)),
-		Whole: len(r.Envelope) > 0, Size: r.Size, CreatedAt: Timestamp(r.CreatedAt)}
+		Whole: r.Whole, Size: r.Size, CreatedAt: Timestamp(r.CreatedAt)}
 	if !c.seesRefusedBodies() {
 		return v
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // tenantDirectory is the part of the engine that knows the tenants.
@@ -64,7 +65,7 @@ func (c *Principal) scopeBy(name string, lookup tenantLookup) (string, error) {
 	return id, nil
 }
 
-const deletedUIDSetting = "deleted_uid:"
+const deletedUIDSetting = storage.DeletedUIDSetting
 
 // rememberUID keeps the ID of an application that is being deleted, because its events remain.
 func (s *Service) rememberUID(ctx context.Context, app *surehook.Tenant) error {

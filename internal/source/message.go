@@ -34,20 +34,15 @@ type storedEnvelope struct {
 	Headers          map[string][]byte `json:"headers,omitempty"`
 }
 
-// storedEnvelope returns nil unless the whole message fits in the list.
+// storedEnvelope returns nil for a message that cannot be reprocessed.
 func (r *Refusal) storedEnvelope() []byte {
 	e := r.Envelope
-	if e == nil || len(r.Body) > MaxRefusalBody {
+	if e == nil {
 		return nil
 	}
 	stored := storedEnvelope{Identity: []byte(e.Identity), ProducerIdentity: e.ProducerIdentity, Key: e.Key, Headers: map[string][]byte{}}
-	size := len(e.Key)
 	for name, value := range e.Headers {
 		stored.Headers[name] = []byte(value)
-		size += len(name) + len(value)
-	}
-	if size > MaxRefusalBody {
-		return nil
 	}
 	if !e.Time.IsZero() {
 		stored.UnixMilli = new(e.Time.UnixMilli())
@@ -56,7 +51,7 @@ func (r *Refusal) storedEnvelope() []byte {
 	return encoded
 }
 
-var errNotWhole = errors.New("the message was not kept whole: its body, or its key and headers, exceed 4 KiB, it could not be read, or a version before 1.0.0 listed it")
+var errNotWhole = errors.New("the message was not kept whole: it could not be read, the source's budget for refusals was spent, or an earlier version listed it")
 
 // RefusedMessage returns a listed message as the broker delivered it, if it was kept whole.
 func RefusedMessage(r *storage.SourceRefusal) (*Message, error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -29,11 +30,16 @@ var ActiveStates = []State{Connecting, Running, Disconnected, Blocked}
 
 // The limits of a source's list of refusals.
 const (
-	MaxRefusals     = 1000
-	MaxRefusalBody  = 4 << 10
-	MaxRefusalAge   = 7 * 24 * time.Hour
-	maxStatusString = 1 << 10 // bytes of a position, a reason, an error or a warning
+	MaxRefusals      = 1000 // entries, besides the webhooks that are kept whole
+	MaxRefusalBody   = storage.RefusalStart
+	MaxRefusalAge    = 7 * 24 * time.Hour
+	MaxWholeBytes    = 128 << 20
+	MaxWholeRefusals = 10_000
+	maxStatusString  = 1 << 10 // bytes of a position, a reason, an error or a warning
 )
+
+// ErrBudgetSpent means that a refused webhook was listed, but not kept whole.
+var ErrBudgetSpent = errors.New("a refused webhook could not be kept, because the source's budget for refusals is spent; correct the source and reprocess them")
 
 // Counts are numbers of messages by result.
 type Counts = storage.SourceCounts
@@ -42,6 +48,7 @@ type Counts = storage.SourceCounts
 type Refusal struct {
 	Position string // in the broker, such as orders/3/1041
 	Reason   string
+	Tenant   string // of all its events, if that is known
 	Body     []byte
 	Envelope *Envelope // nil if the message cannot be reprocessed
 }
@@ -54,6 +61,7 @@ type Status struct {
 	report storage.SourceReport
 	reason Reason // of the current failure
 	listed int64  // refusals that the store has counted for this node
+	budget Budget
 }
 
 // NewStatus returns a status that is not stored. A server gets its statuses from a Tracker.
@@ -99,33 +107,52 @@ func (s *Status) Count(c Counts) {
 	}
 }
 
-// Refuse durably lists bad messages, and counts those that were not listed before.
+// Refuse durably lists bad messages, and counts those that were not listed before. A broker
+// may have a copy of a message, but a provider may not, so a whole webhook never makes way
+// for another. If one does not fit, the error is ErrBudgetSpent.
 func (s *Status) Refuse(ctx context.Context, refusals []Refusal) error {
 	if s.store == nil {
 		s.Count(Counts{Refused: int64(len(refusals))})
 		return nil
 	}
+	id := s.snapshot().SourceID
+	webhook := id.Type == TypeWebhook
 	rows := make([]storage.SourceRefusal, len(refusals))
 	for i, r := range refusals {
-		digest := sha256.Sum256(fmt.Appendf(nil, "%x %s", sha256.Sum256(r.Body), r.Position))
 		rows[i] = storage.SourceRefusal{
-			Digest:   hex.EncodeToString(digest[:16]),
+			Digest:   r.digest(webhook),
+			Tenant:   storable(r.Tenant),
 			Position: storable(r.Position),
 			Reason:   storable(r.Reason),
-			Body:     r.Body[:min(len(r.Body), MaxRefusalBody)],
+			Body:     r.Body,
 			Size:     int64(len(r.Body)),
 			Envelope: r.storedEnvelope(),
 		}
 	}
-	added, err := s.store.Refuse(ctx, s.snapshot().SourceID, rows, MaxRefusals)
+	limits := storage.RefusalLimits{WholeBytes: MaxWholeBytes, WholeMessages: MaxWholeRefusals, Newest: MaxRefusals, KeepWhole: webhook}
+	result, err := s.store.Refuse(ctx, id, rows, limits)
 	if err != nil {
 		return fmt.Errorf("listing refused messages: %w", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.listed += added
+	s.listed += result.Added
 	s.report.LastMessageAt = time.Now()
+	if webhook && result.NotWhole > 0 {
+		return ErrBudgetSpent
+	}
 	return nil
+}
+
+// digest identifies a refusal. A webhook has no position of its own, so it includes the
+// identity by which intake tells a retry from another webhook with the same body.
+func (r *Refusal) digest(webhook bool) string {
+	text := fmt.Appendf(nil, "%x %s", sha256.Sum256(r.Body), r.Position)
+	if webhook && r.Envelope != nil {
+		text = fmt.Appendf(text, " %s", r.Envelope.Identity)
+	}
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:16])
 }
 
 // Local returns the state, the lag (negative if unknown) and the counts since this process started.

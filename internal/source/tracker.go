@@ -122,9 +122,13 @@ func (t *Tracker) run(ctx context.Context) {
 	defer tick.Stop()
 	var heartbeat, expiry schedule
 	for failing := false; ; {
-		err := t.flush(ctx, heartbeat.due(heartbeatInterval))
+		beat := heartbeat.due(heartbeatInterval)
+		err := t.flush(ctx, beat)
 		if err == nil && expiry.due(expiryInterval) { // after the flush, which renews this node's sources
 			err = t.expire(ctx)
+		}
+		if err == nil && beat {
+			err = t.measure(ctx)
 		}
 		if err != nil && !failing && ctx.Err() == nil {
 			t.opt.Logger.Warn("cannot store the status of sources; retrying", "error", err)
@@ -178,6 +182,33 @@ func (t *Tracker) Refusals(ctx context.Context, name string, p surehook.Page) ([
 		return nil, fmt.Errorf("reading refused messages: %w", err)
 	}
 	return refusals, nil
+}
+
+// RefusalIDs returns the digests of all of a source's refusals, oldest first.
+func (t *Tracker) RefusalIDs(ctx context.Context, name string) ([]string, error) {
+	digests, err := t.opt.Store.RefusalDigests(ctx, name, t.refusalAge)
+	if err != nil {
+		return nil, fmt.Errorf("reading refused messages: %w", err)
+	}
+	return digests, nil
+}
+
+// Refusal returns all that is kept of a refusal. The error has the code NotFound if it is not listed.
+func (t *Tracker) Refusal(ctx context.Context, name, digest string) (*storage.SourceRefusal, error) {
+	r, err := t.opt.Store.Refusal(ctx, name, digest, t.refusalAge)
+	if err != nil {
+		return nil, fmt.Errorf("reading a refused message: %w", err)
+	}
+	return r, nil
+}
+
+// ErasedTenants returns the tenants that were erased after a source refused messages.
+func (t *Tracker) ErasedTenants(ctx context.Context, name string) (storage.ErasedTenants, error) {
+	erased, err := t.opt.Store.ErasedTenants(ctx, name)
+	if err != nil {
+		return nil, fmt.Errorf("reading the erased tenants: %w", err)
+	}
+	return erased, nil
 }
 
 // RemoveRefusals takes messages off a source's list, by their digests.

@@ -197,3 +197,52 @@ func TestRefusalsAreBoundedAndRowsExpire(t *testing.T) {
 		}
 	})
 }
+
+func TestWholeWebhooksStayWithinTheBudgetAndAreNotEvicted(t *testing.T) {
+	eachStore(t, func(t *testing.T, store storage.Sources) {
+		ctx := t.Context()
+		const size = 3 * source.MaxRefusalBody
+		id := storage.SourceID{Name: "code", Type: source.TypeWebhook}
+		refuse := func(digest string, limits storage.RefusalLimits, want storage.Refused) {
+			t.Helper()
+			limits.Newest = 1
+			limits.KeepWhole = true
+			row := storage.SourceRefusal{Digest: digest, Body: make([]byte, size), Size: size, Envelope: []byte("{}")}
+			got, err := store.Refuse(ctx, id, []storage.SourceRefusal{row}, limits)
+			check(t, err)
+			if got != want {
+				t.Errorf("%s: got %+v, want %+v", digest, got, want)
+			}
+		}
+		wantKept := func(digest string, want int) {
+			t.Helper()
+			row, err := store.Refusal(ctx, id.Name, digest, time.Hour)
+			check(t, err)
+			if len(row.Body) != want || row.Whole != (want == size) {
+				t.Errorf("%s has %d bytes, and whole is %v", digest, len(row.Body), row.Whole)
+			}
+		}
+		twoByBytes := storage.RefusalLimits{WholeBytes: 2 * (size + 2), WholeMessages: 10}
+		refuse("a", twoByBytes, storage.Refused{Added: 1})
+		refuse("b", twoByBytes, storage.Refused{Added: 1})
+		refuse("c", twoByBytes, storage.Refused{Added: 1, NotWhole: 1})
+		refuse("d", storage.RefusalLimits{WholeBytes: 10 * size, WholeMessages: 2}, storage.Refused{Added: 1, NotWhole: 1})
+		refuse("a", twoByBytes, storage.Refused{})
+		digests, err := store.RefusalDigests(ctx, id.Name, time.Hour)
+		check(t, err)
+		if got := strings.Join(digests, ""); got != "abd" {
+			t.Errorf("the list has %s", got)
+		}
+		wantKept("a", size)
+		wantKept("d", source.MaxRefusalBody)
+
+		check(t, store.RemoveRefusals(ctx, id.Name, []string{"a"}))
+		refuse("d", twoByBytes, storage.Refused{})
+		wantKept("d", size)
+		usage, err := store.RefusalUsage(ctx)
+		check(t, err)
+		if got := usage[id.Name]; got.Bytes != twoByBytes.WholeBytes || got.Messages != 2 {
+			t.Errorf("the usage is %+v", got)
+		}
+	})
+}

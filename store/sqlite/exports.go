@@ -96,6 +96,7 @@ var exports = map[string]export{
 	"profile_formats":     {from: `profile_formats x`, order: []string{`x.id`}},
 	"source_totals":       {from: `source_totals x`, order: []string{`x.name`}},
 	"source_refusals":     {from: `source_refusals x`, order: []string{`x.source`, `x.key`}},
+	"source_erasures":     {from: `source_erasures x`, order: []string{`x.source`, `x.tenant`}},
 	"usage_days":          {from: `usage_days x`, order: []string{`x.day`, `x.tenant`, `x.partner`}},
 	"quota_notices":       {from: `quota_notices x`, order: []string{`x.day`, `x.tenant`, `x.quota`, `x.quota_limit`, `x.percent`}},
 	"partner_changes": {from: `tenants x`, where: `x.partner <> ''`, order: []string{`x.id`},

@@ -13,15 +13,25 @@ type Sources interface {
 	Report(ctx context.Context, reports []SourceReport) error
 	// List returns every source by name, and every node's row.
 	List(ctx context.Context, nodeTimeout time.Duration) ([]SourceTotals, []SourceNode, error)
-	// Refuse lists and counts the refusals that are not listed yet, and returns their number.
-	// It keeps the source's newest entries, at most keep.
-	Refuse(ctx context.Context, source SourceID, refusals []SourceRefusal, keep int) (int64, error)
+	// Refuse lists and counts the refusals that are not listed yet. It keeps a message whole
+	// if the limits allow it, and otherwise only its start.
+	Refuse(ctx context.Context, source SourceID, refusals []SourceRefusal, limits RefusalLimits) (Refused, error)
 	// Refusals returns a page of a source's refusals that are younger than maxAge, newest first.
+	// Each has only the start of its body, and no envelope.
 	Refusals(ctx context.Context, source string, maxAge time.Duration, p surehook.Page) ([]SourceRefusal, error)
+	// RefusalDigests returns the digests of all those refusals, oldest first.
+	RefusalDigests(ctx context.Context, source string, maxAge time.Duration) ([]string, error)
+	// Refusal returns all that is kept of one of them. The error has the code NotFound if it is not listed.
+	Refusal(ctx context.Context, source, digest string, maxAge time.Duration) (*SourceRefusal, error)
+	// RefusalUsage measures the whole messages of each source that has any.
+	RefusalUsage(ctx context.Context) (map[string]RefusalUsage, error)
 	// RemoveRefusals deletes the refusals of a source that have one of the digests.
 	RemoveRefusals(ctx context.Context, source string, digests []string) error
-	// EraseRefusals deletes the refusals of a tenant's sources.
+	// EraseRefusals deletes the refusals that are known to be a tenant's, under its ID or its uid.
+	// Any other could be the tenant's too, so it records the erasure for ErasedTenants.
 	EraseRefusals(ctx context.Context, tenant string) error
+	// ErasedTenants returns the erasures that came after a source's refusals.
+	ErasedTenants(ctx context.Context, source string) (ErasedTenants, error)
 	// Expire deletes old rows.
 	Expire(ctx context.Context, keep SourceRetention) error
 }
@@ -89,14 +99,46 @@ type SourceReport struct {
 	LastErrorAt   time.Time
 }
 
-// SourceRefusal is a message that can never become an event.
+// RefusalStart is the number of bytes of a body that are listed, and kept of any message.
+const RefusalStart = 4 << 10
+
+// SourceRefusal is a message that cannot become an event with its source's settings.
 type SourceRefusal struct {
 	Key       int64  // set by the store
 	Digest    string // identifies the message within its source
+	Tenant    string // of all its events, if that is known; the source's tenant takes precedence
 	Position  string
 	Reason    string
-	Body      []byte    // the start
+	Body      []byte
 	Size      int64     // of the whole body
-	Envelope  []byte    // the identity, key and headers; empty unless the message was kept whole
+	Envelope  []byte    // the identity, key and headers; empty unless the message is kept whole
+	Whole     bool      // set by the store
 	CreatedAt time.Time // set by the store
 }
+
+// RefusalLimits bound one source's refusals.
+type RefusalLimits struct {
+	WholeBytes    int64 // of the bodies and envelopes of whole messages
+	WholeMessages int64
+	Newest        int  // older entries are deleted
+	KeepWhole     bool // whole messages are neither deleted nor counted for Newest
+}
+
+// Refused is the result of Sources.Refuse.
+type Refused struct {
+	Added    int64 // entries that were not listed before
+	NotWhole int64 // messages with an envelope that did not fit within the limits
+}
+
+// RefusalUsage describes the whole messages of a source.
+type RefusalUsage struct {
+	Bytes    int64
+	Messages int64
+	Age      time.Duration // of the oldest
+}
+
+// ErasedTenants maps each name of an erased tenant to the key of the last refusal before the erasure.
+type ErasedTenants map[string]int64
+
+// DeletedUIDSetting starts the name of the setting that maps a deleted application's uid to its ID.
+const DeletedUIDSetting = "deleted_uid:"

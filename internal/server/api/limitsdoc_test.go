@@ -96,7 +96,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"Messages to SQS and EventBridge", "see [Destinations](destinations.md#limits)", "", "dead letter"},
 		{"Endpoints of a tenant, a partner or the platform", count(c.MaxWebhooks), "`max-webhooks`", "422"},
 		{"[Sources](sources.md)", f("%d, with names of up to %d characters", source.MaxSources, source.MaxNameLength), "", "no start"},
-		{"Refused messages listed for a source", f("the first %d KiB of the latest %s, for %.0f days", source.MaxRefusalBody>>10, count(source.MaxRefusals), source.MaxRefusalAge.Hours()/24), "`retain`, if shorter", "the oldest are deleted"},
+		{"[Refused messages](sources.md#how-refused-messages-are-kept) that a source keeps whole", refusalBudget, "`retain`, if shorter", "they cannot be reprocessed, and a webhook gets 503"},
 		{"Event schemas", "see [Schema validation](#schema-validation)", "", "400"},
 	} {
 		limit, value, setting, response := row[0], row[1], row[2], row[3]
@@ -118,3 +118,5 @@ func (s *site) longestList(hook, field string) int {
 		return `{"` + field + `":[` + strings.Join(names, ",") + `]}`
 	})
 }
+
+var refusalBudget = fmt.Sprintf("%d MiB and %s messages, for %.0f days", source.MaxWholeBytes>>20, limitText(source.MaxWholeRefusals), source.MaxRefusalAge.Hours()/24)

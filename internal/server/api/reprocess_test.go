@@ -14,6 +14,8 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/expr"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/api"
@@ -61,11 +63,15 @@ type sourceNode struct {
 }
 
 func newSourceNode(t *testing.T, s *site, store storage.Sources, transform string) *sourceNode {
+	return newTenantSourceNode(t, s, store, "acme", transform)
+}
+
+func newTenantSourceNode(t *testing.T, s *site, store storage.Sources, tenant, transform string) *sourceNode {
 	mapping, err := expr.CompileMapping(transform)
 	if err != nil {
 		t.Fatal(err)
 	}
-	config := source.Config{Name: "shop", Type: source.TypeKafka, Tenant: "acme", Transform: mapping}
+	config := source.Config{Name: "shop", Type: source.TypeKafka, Tenant: tenant, Transform: mapping}
 	tracker := source.NewTracker(source.TrackerOptions{Sources: []source.Config{config}, Store: store})
 	return &sourceNode{site: s, config: config, status: tracker.Statuses()["shop"], handler: api.New(api.Options{Engine: s.e, Sources: tracker})}
 }
@@ -155,7 +161,7 @@ func TestPreviewAndReprocessRefusals(t *testing.T) {
 		store := storage.Of(s.e).Sources
 		old := newSourceNode(t, s, store, brokenTransform)
 		old.consume(t, batch)
-		old.expect(t, "GET", refusalsPath, "", "items.@reverse.#.whole", "[true,true,true,false,false,true,false]")
+		old.expect(t, "GET", refusalsPath, "", "items.@reverse.#.whole", "[true,true,true,true,true,true,false]")
 
 		_, listed := old.call(adminKey, "GET", refusalsPath, "")
 		preview := func(position int) string {
@@ -173,7 +179,7 @@ func TestPreviewAndReprocessRefusals(t *testing.T) {
 			status          int
 		}{
 			{reader, previewPath, preview(0), http.StatusForbidden}, {reader, reprocessPath, "{}", http.StatusForbidden},
-			{adminKey, previewPath, preview(3), http.StatusBadRequest}, {adminKey, previewPath, "{}", http.StatusBadRequest},
+			{adminKey, previewPath, preview(6), http.StatusBadRequest}, {adminKey, previewPath, "{}", http.StatusBadRequest},
 			{adminKey, reprocessPath, `{"ids":[]}`, http.StatusBadRequest}, {adminKey, reprocessPath, `{"ids":["x"]}`, http.StatusNotFound},
 			{adminKey, "/v1/sources/absent/reprocess", "{}", http.StatusNotFound},
 		} {
@@ -184,8 +190,90 @@ func TestPreviewAndReprocessRefusals(t *testing.T) {
 
 		_, previewed := old.call(adminKey, "POST", previewPath, preview(0))
 		fixed := newSourceNode(t, s, store, fixedTransform)
-		fixed.expect(t, "POST", reprocessPath, "{}", "[accepted,skipped,remaining.#.position]", `[1,1,["shop/0/2","shop/0/3","shop/0/4","shop/0/5","gap"]]`)
-		fixed.expect(t, "GET", "/v1/events", "", "items.#.id", "["+previewed.Get("event.id").Raw+"]")
-		fixed.expect(t, "GET", refusalsPath, "", "items.#", "5")
+		fixed.expect(t, "POST", reprocessPath, "{}", "[accepted,skipped,remaining.#.position]", `[3,1,["shop/0/2","shop/0/5","gap"]]`)
+		fixed.expect(t, "GET", "/v1/events", "", "items.@reverse.0.id", previewed.Get("event.id").Raw)
+		fixed.expect(t, "GET", refusalsPath, "", "items.#", "3")
+	})
+}
+
+const perTenantTransform = `body.map(tenant, {"type": "paid", "tenant_id": tenant, "data": 1})`
+
+func TestReprocessingDoesNotUndoAnErasure(t *testing.T) {
+	onBoth(t, func(t *testing.T, s *site) {
+		store := storage.Of(s.e).Sources
+		broken := newTenantSourceNode(t, s, store, "", brokenTransform)
+		fixed := newTenantSourceNode(t, s, store, "", perTenantTransform)
+		broken.consume(t, []broker.Message{shopMessage(0, `["acme","globex"]`), shopMessage(1, `["acme"]`)})
+		s.admin("POST", "/v1/erasures", `{"tenant_id":"acme"}`)
+		if err := store.Expire(t.Context(), storage.SourceRetention{Sources: time.Hour, Refusals: time.Hour}); err != nil {
+			t.Fatal(err)
+		}
+		_, listed := fixed.call(adminKey, "GET", refusalsPath, "")
+		fixed.expect(t, "POST", previewPath, `{"source":"shop","refusal_id":`+listed.Get("items.0.id").Raw+`}`, "result", `"skipped"`)
+		fixed.expect(t, "POST", reprocessPath, "{}", "[accepted,skipped,erased,remaining]", "[1,1,2,[]]")
+		fixed.expect(t, "GET", "/v1/events", "", "items.#.tenant_id", `["globex"]`)
+		fixed.expect(t, "GET", refusalsPath, "", "items.#", "0")
+
+		broken.consume(t, []broker.Message{shopMessage(2, `["acme"]`)}) // it arrives after the erasure
+		fixed.expect(t, "POST", reprocessPath, "{}", "[accepted,erased]", "[1,0]")
+		if err := store.Expire(t.Context(), storage.SourceRetention{Sources: time.Hour, Refusals: time.Hour}); err != nil {
+			t.Fatal(err)
+		}
+		if erased, err := store.ErasedTenants(t.Context(), "shop"); err != nil || len(erased) > 0 {
+			t.Errorf("without refusals, these erasures remain: %v, %v", erased, err)
+		}
+	})
+}
+
+// racingErasure erases acme after reprocessing has read a refusal, and before it stores the events.
+type racingErasure struct {
+	storage.Sources
+	e *engine.Engine
+}
+
+func (r racingErasure) Refusal(ctx context.Context, name, digest string, maxAge time.Duration) (*storage.SourceRefusal, error) {
+	row, err := r.Sources.Refusal(ctx, name, digest, maxAge)
+	_, eraseErr := r.e.Erase(ctx, engine.EraseRequest{Tenant: "acme"}, engine.Actor{})
+	return row, errors.Join(err, eraseErr)
+}
+
+func TestAnErasureDuringReprocessingCoversItsEvents(t *testing.T) {
+	onBoth(t, func(t *testing.T, s *site) {
+		store := storage.Of(s.e).Sources
+		newTenantSourceNode(t, s, store, "", brokenTransform).consume(t, []broker.Message{shopMessage(0, `["acme","globex"]`)})
+		fixed := newTenantSourceNode(t, s, racingErasure{store, s.e}, "", perTenantTransform)
+		fixed.expect(t, "POST", reprocessPath, "{}", "remaining", "[]")
+		for tenant, want := range map[string]string{"acme": "", "globex": "1"} {
+			_, events := fixed.call(adminKey, "GET", "/v1/events?tenant_id="+tenant, "")
+			fixed.expect(t, "GET", "/v1/events/"+events.Get("items.0.id").Str, "", "data", want)
+		}
+	})
+}
+
+func TestErasureFindsRefusalsUnderEachNameOfATenant(t *testing.T) {
+	onBoth(t, func(t *testing.T, s *site) {
+		store := storage.Of(s.e).Sources
+		for i, c := range []struct{ sourceTenant, transform, erase string }{
+			{"uid-0", brokenTransform, "app_0"},
+			{"app_1", brokenTransform, "uid-1"},
+			{"", `{"type": "not a type", "tenant_id": "uid-2", "data": 1}`, "app_2"},
+		} {
+			setUID := func(app *surehook.Tenant) { app.UID = fmt.Sprint("uid-", i) }
+			if _, err := storage.Of(s.e).Applications.Save(t.Context(), fmt.Sprint("app_", i), true, setUID, nil); err != nil {
+				t.Fatal(err)
+			}
+			n := newTenantSourceNode(t, s, store, c.sourceTenant, c.transform)
+			n.consume(t, []broker.Message{shopMessage(i, `{}`)})
+			n.expect(t, "GET", refusalsPath, "", "items.#", "1")
+			s.admin("POST", "/v1/erasures", fmt.Sprintf(`{"tenant_id":%q}`, c.erase))
+			n.expect(t, "GET", refusalsPath, "", "items.#", "0")
+		}
+
+		if _, err := s.e.Store().PutSetting(t.Context(), storage.DeletedUIDSetting+"gone", []byte("app_gone"), true); err != nil {
+			t.Fatal(err)
+		}
+		newTenantSourceNode(t, s, store, "", brokenTransform).consume(t, []broker.Message{shopMessage(3, `["gone"]`)})
+		s.admin("POST", "/v1/erasures", `{"tenant_id":"app_gone"}`)
+		newTenantSourceNode(t, s, store, "", perTenantTransform).expect(t, "POST", reprocessPath, "{}", "[accepted,erased]", "[0,1]")
 	})
 }

@@ -214,13 +214,13 @@ func (s *server) sources() {
 	route(s, op{method: "GET", path: "/v1/sources", spec: operation.ListSources, tag: tag, summary: "List sources",
 		about: "Returns the sources of all nodes, by name. Counts cover all nodes and survive restarts. Figures from other nodes are about a second old."}, s.svc.ListSources)
 	route(s, op{method: "GET", path: "/v1/sources/{name}/refusals", spec: operation.ListSourceRefusals, tag: tag, summary: "List a source's refused messages",
-		about: "Returns messages that could not become events, newest first. A source keeps its latest 1,000 for up to 7 days. Requests with a bad signature are only counted."}, s.svc.ListSourceRefusals)
+		about: "Returns messages that could not become events, newest first. They are kept for up to 7 days, and whole within a budget of 128 MiB for each source. Requests with a bad signature are only counted."}, s.svc.ListSourceRefusals)
 	routeBody(s, op{method: "POST", path: "/v1/sources/preview", spec: operation.PreviewSource, tag: tag, summary: "Preview a source's event",
-		about:   "Decodes and validates a sample or a refused message as a broker source does, and stores nothing. It does not check whether the event's ID is in use.",
+		about:   "Decodes and validates a sample or a refused message as its source does, and stores nothing. It does not check whether the event's ID is in use.",
 		example: `{"transform":"{'type': 'order.paid', 'data': body}","message":{"body":"{\"total\":150}"}}`}, s.svc.PreviewSource)
 	route(s, op{method: "POST", path: "/v1/sources/{name}/reprocess", spec: operation.ReprocessRefusals, tag: tag, summary: "Reprocess a source's refused messages",
 		about: "Runs the messages that were kept whole through this node's settings of the source, oldest first. Accepted, duplicate and skipped messages leave the list. " +
-			"Repeating the request creates no second event.",
+			"Events of tenants that were erased after a message arrived are dropped. Repeating the request creates no second event.",
 		example: `{}`}, s.svc.ReprocessRefusals)
 }
 

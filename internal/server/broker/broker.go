@@ -29,8 +29,9 @@ type Message struct {
 	// or by Next for messages that cannot be read.
 	Refusal error
 
-	readable bool // Next did not refuse it, so it is a real message and not a gap
-	skipped  bool // by the transform
+	readable bool   // Next did not refuse it, so it is a real message and not a gap
+	skipped  bool   // by the transform
+	tenant   string // of all its events, if they were refused
 }
 
 // Keep says which refused messages a consumer leaves in the broker, so that a source with

@@ -97,6 +97,7 @@ func (in *Intake) write(ctx context.Context, w *writer) error {
 		switch {
 		case r.Refusal != nil:
 			w.messages[i].Refusal = r.Refusal
+			w.messages[i].tenant = w.events[i].Tenant()
 		case r.Duplicate:
 			counts.Duplicate++
 		default:

@@ -164,13 +164,12 @@ func (h *Handler) receive(w http.ResponseWriter, rt *route, req *request) *httpe
 	var out outcome
 	var err error
 	if refusal != nil {
-		out.refuse(&message{data: req.body}, nil, refusal)
+		out.refuse(&message{data: req.body}, nil, "", refusal)
 	} else {
 		out, err = h.publish(ctx, rt, req, messages)
 	}
 	if err = rt.health.record(ctx, &out, err); err != nil {
-		w.Header().Set("Retry-After", "1")
-		return httperror.New(surehook.Unavailable, "the event could not be stored; send it again", nil)
+		return notStored(w, err)
 	}
 	if out.problem != nil {
 		return out.problem
@@ -181,6 +180,15 @@ func (h *Handler) receive(w http.ResponseWriter, rt *route, req *request) *httpe
 	}
 	writeJSON(w, http.StatusOK, "application/json", receipt{ID: out.id, Duplicate: out.counts.Accepted == 0 && out.counts.Duplicate > 0})
 	return nil
+}
+
+// notStored asks the provider to send a webhook again.
+func notStored(w http.ResponseWriter, cause error) *httperror.Problem {
+	if errors.Is(cause, source.ErrBudgetSpent) {
+		return httperror.New(surehook.Unavailable, "the webhook was refused, and there is no space to keep it; send it again later", nil)
+	}
+	w.Header().Set("Retry-After", "1")
+	return httperror.New(surehook.Unavailable, "the event could not be stored; send it again", nil)
 }
 
 // receipt is the body of a 200 response, which providers show in their delivery logs.

@@ -285,7 +285,7 @@ func TestUnauthenticatedRequestsAmongGoodOnesAreOnlyCounted(t *testing.T) {
 
 func TestAnAuthenticBodyThatCannotBeStoredIsListed(t *testing.T) {
 	s := open(t)
-	for _, id := range []string{"1", "2"} { // a replay under another ID is listed once
+	for _, id := range []string{"1", "2"} { // only the last body can be reprocessed, so only its IDs count
 		s.post(now("shopify", id, "{"), 400)
 		s.post(now("shopify", id, "\x1f\x8b").with("Content-Encoding", "gzip"), 400)
 		s.post(now("shopify", id, gzipped(t, strings.Repeat(" ", maxBytes+1))).with("Content-Encoding", "gzip"), 413)
@@ -293,7 +293,7 @@ func TestAnAuthenticBodyThatCannotBeStoredIsListed(t *testing.T) {
 		s.post(now("shopify", id, "a="+strings.Repeat("%01", maxBytes/4)), 413)
 	}
 	s.newEvents(0)
-	s.wantStatus("shopify", status{state: source.Running, counts: source.Counts{Refused: 5}, listed: 5})
+	s.wantStatus("shopify", status{state: source.Running, counts: source.Counts{Refused: 6}, listed: 6})
 }
 
 func TestBodiesOverTheLimitGet413(t *testing.T) {

@@ -55,8 +55,7 @@ func distinctIdentity(key string, data []byte) string {
 	return fmt.Sprintf("distinct %x %s", sha256.Sum256(data), key)
 }
 
-// position names a refused message. It depends only on signed content, so replaying a
-// request with other headers adds nothing to the list.
+// position names a refused message, by its signed content.
 func (m *message) position() string {
 	if m.signedID != "" && accept.Printable(m.signedID) {
 		return m.signedID

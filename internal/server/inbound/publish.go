@@ -17,9 +17,9 @@ type outcome struct {
 	problem  *httperror.Problem // of the last refusal
 }
 
-// refuse lists a message. With an envelope, the message can be reprocessed.
-func (o *outcome) refuse(m *message, envelope *source.Envelope, reason error) {
-	o.refusals = append(o.refusals, source.Refusal{Position: m.position(), Reason: reason.Error(), Body: m.data, Envelope: envelope})
+// refuse lists a message. With an envelope, the message can be reprocessed. tenant is empty if unknown.
+func (o *outcome) refuse(m *message, envelope *source.Envelope, tenant string, reason error) {
+	o.refusals = append(o.refusals, source.Refusal{Position: m.position(), Reason: reason.Error(), Tenant: tenant, Body: m.data, Envelope: envelope})
 	code := surehook.InvalidRequest
 	if surehook.CodeOf(reason) == surehook.TooLarge {
 		code = surehook.TooLarge
@@ -44,7 +44,7 @@ func (h *Handler) publish(ctx context.Context, rt *route, req *request, messages
 		envelope := &source.Envelope{Identity: m.key(), ProducerIdentity: m.sharesID(), Headers: headers}
 		switch events, err := newEvents(rt.source, m, envelope, h.opt.MaxBytes); {
 		case err != nil:
-			out.refuse(m, envelope, err)
+			out.refuse(m, envelope, "", err)
 		case len(events) == 0:
 			out.counts.Skipped++
 		default:
@@ -59,7 +59,7 @@ func (h *Handler) publish(ctx context.Context, rt *route, req *request, messages
 	for i, result := range results {
 		switch {
 		case result.Refusal != nil:
-			out.refuse(candidates[i].message, candidates[i].envelope, result.Refusal)
+			out.refuse(candidates[i].message, candidates[i].envelope, decoded[i].Tenant(), result.Refusal)
 		case result.Duplicate:
 			out.counts.Duplicate++
 		default:

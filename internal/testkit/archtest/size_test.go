@@ -27,7 +27,7 @@ var largeTypes = map[string]int{
 	"internal/cli.cmd":                    178,
 	"internal/server/api.server":          42,
 	"internal/service.Principal":          44,
-	"internal/service.Service":            233,
+	"internal/service.Service":            227,
 	"internal/service/svix.Service":       68,
 	"internal/testkit/pgserver.Server":    44,
 	"store/internal/admin.Store":          76,

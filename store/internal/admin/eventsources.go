@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -35,12 +34,6 @@ var (
 			{"source", &n.Source}, {"node", &n.ID}, {"name", &n.Name}, {"state", &n.State},
 			{"warning", &n.Warning}, {"lag", &n.Lag}, {"seen_at", &n.seenAt},
 		}...)
-	}}
-	sourceRefusals = source[storage.SourceRefusal]{from: `source_refusals`, columns: func(r *storage.SourceRefusal) columns {
-		return columns{
-			{"key", &r.Key}, {"digest", &r.Digest}, {"place", &r.Position}, {"reason", &r.Reason},
-			{"body", &r.Body}, {"size", &r.Size}, {"envelope", &r.Envelope}, {"created_at", &r.CreatedAt},
-		}
 	}}
 )
 
@@ -115,41 +108,6 @@ func (s eventSources) List(ctx context.Context, nodeTimeout time.Duration) (tota
 	return totals, nodes, err
 }
 
-func (s eventSources) Refuse(ctx context.Context, id storage.SourceID, refusals []storage.SourceRefusal, keep int) (added int64, err error) {
-	err = s.db.Write(ctx, func(tx Tx) error {
-		added = 0
-		if err := lockSource(tx, id); err != nil {
-			return err
-		}
-		last, err := scalar[int64](tx, "source", `SELECT coalesce(max(key), 0) FROM surehook.source_refusals WHERE source = $1`, id.Name)
-		if err != nil {
-			return err
-		}
-		for _, r := range refusals {
-			n, err := tx.Exec(`INSERT INTO surehook.source_refusals (source, key, tenant, digest, place, reason, body, size, envelope, created_at)
-				VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, surehook.clock()) ON CONFLICT (source, digest) DO NOTHING`,
-				id.Name, last+added+1, id.Tenant, r.Digest, r.Position, r.Reason, orEmpty(r.Body), r.Size, orEmpty(r.Envelope))
-			if err != nil {
-				return err
-			}
-			added += n
-		}
-		if _, err := tx.Exec(`UPDATE surehook.source_totals SET refused = refused + $2 WHERE name = $1`, id.Name, added); err != nil {
-			return err
-		}
-		_, err = tx.Exec(`DELETE FROM surehook.source_refusals WHERE source = $1
-			AND key <= (SELECT key FROM surehook.source_refusals WHERE source = $1 ORDER BY key DESC LIMIT 1 OFFSET $2)`, id.Name, keep)
-		return err
-	})
-	return added, err
-}
-
-func (s eventSources) Refusals(ctx context.Context, name string, maxAge time.Duration, p surehook.Page) ([]storage.SourceRefusal, error) {
-	var q Query
-	q.Add(`source = ? AND created_at > surehook.clock() - ?`, name, maxAge.Milliseconds())
-	return values(sourceRefusals.page(ctx, s.db, q, `key`, p))
-}
-
 func (s eventSources) RemoveRefusals(ctx context.Context, name string, digests []string) error {
 	return s.db.Write(ctx, func(tx Tx) error {
 		// Refuse deletes rows too, under this lock. Without it, the two could deadlock.
@@ -163,10 +121,6 @@ func (s eventSources) RemoveRefusals(ctx context.Context, name string, digests [
 		}
 		return nil
 	})
-}
-
-func (s eventSources) EraseRefusals(ctx context.Context, tenant string) error {
-	return exec(ctx, s.db, `DELETE FROM surehook.source_refusals WHERE tenant = $1 AND tenant <> ''`, tenant)
 }
 
 func (s eventSources) Expire(ctx context.Context, keep storage.SourceRetention) error {
@@ -184,8 +138,12 @@ func (s eventSources) Expire(ctx context.Context, keep storage.SourceRetention) 
 		if _, err := tx.Exec(`DELETE FROM surehook.source_nodes WHERE seen_at <= surehook.clock() - $1`, keep.Nodes.Milliseconds()); err != nil {
 			return err
 		}
-		_, err := tx.Exec(`DELETE FROM surehook.source_refusals WHERE created_at <= surehook.clock() - $1
-			OR source NOT IN (SELECT name FROM surehook.source_totals)`, keep.Refusals.Milliseconds())
+		if _, err := tx.Exec(`DELETE FROM surehook.source_refusals WHERE created_at <= surehook.clock() - $1
+			OR source NOT IN (SELECT name FROM surehook.source_totals)`, keep.Refusals.Milliseconds()); err != nil {
+			return err
+		}
+		_, err := tx.Exec(`DELETE FROM surehook.source_erasures WHERE NOT EXISTS (SELECT 1 FROM surehook.source_refusals r
+			WHERE r.source = source_erasures.source AND r.key <= source_erasures.last_key)`)
 		return err
 	})
 }
