@@ -1,8 +1,8 @@
 package app
 
 import (
-	"cmp"
 	"bufio"
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
@@ -189,6 +189,11 @@ func TestAWebhookTransformSetsFieldsAndKeepsTheOthers(t *testing.T) {
 		}
 		if skipped := g.shopify("shop", "orders/paid", `{"id": 1, "test": true}`, http.StatusOK); skipped != "" {
 			t.Errorf("a skipped webhook became %s", skipped)
+		}
+
+		redact := g.event(g.shopify("shop", "customers/redact", `{"shop_id": 1, "customer": {"id": 2}, "orders_to_redact": []}`, http.StatusOK))
+		if redact.Type != "customers.redact" || redact.Owner != "" {
+			t.Errorf("a topic without an ID became %s", redact)
 		}
 
 		for _, fields := range []string{`{"tenant_id": "acme"}`, `{"type": "not a type"}`, `{"unknown": 1}`, `[1]`, `[{"type": "no.data"}]`} {

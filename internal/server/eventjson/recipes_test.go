@@ -1,6 +1,7 @@
 package eventjson
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit/motoserver"
 )
@@ -36,18 +38,24 @@ func recipe(t *testing.T, name string, replacements ...string) *source.Config {
 	return &sources[0]
 }
 
-// recipeEvent returns a message's event, which must be valid, and have recipeData and the producer's ID.
-func recipeEvent(t *testing.T, c *source.Config, m *source.Message) surehook.Event {
+func validEvent(t *testing.T, c *source.Config, m *source.Message) service.SourceEvent {
 	t.Helper()
 	events, err := FromSource(c, m, 1<<20)
 	if err != nil {
 		t.Fatalf("%s: %v", m.Body, err)
 	}
-	out := events[0]
-	ev := out.Event
-	if err := accept.Event(&out.Event, accept.Bounds{Bytes: 1 << 20}, time.Now(), nil); err != nil {
+	checked := events[0].Event
+	if err := accept.Event(&checked, accept.Bounds{Bytes: 1 << 20}, time.Now(), nil); err != nil {
 		t.Errorf("%s: %v", m.Body, err)
 	}
+	return events[0]
+}
+
+// recipeEvent returns a message's event, which must be valid, and have recipeData and a stable ID.
+func recipeEvent(t *testing.T, c *source.Config, m *source.Message) surehook.Event {
+	t.Helper()
+	out := validEvent(t, c, m)
+	ev := out.Event
 	if out.RandomID || strings.ReplaceAll(string(ev.Data), " ", "") != recipeData {
 		t.Errorf("%s became %s with %s", m.Body, ev.ID, ev.Data)
 	}
@@ -91,7 +99,34 @@ func TestDebeziumOutboxRecipe(t *testing.T) {
 			t.Errorf("%s became %+v", body, ev)
 		}
 	}
+	for _, replacements := range [][]string{nil, {"json.decode", ""}} {
+		empty := &source.Message{Envelope: envelope, Body: []byte(`{"schema":{"type":"string","optional":true},"payload":null}`)}
+		if ev := validEvent(t, recipe(t, "outbox", replacements...), empty).Event; string(ev.Data) != "null" {
+			t.Errorf("a row without a payload became %+v", ev)
+		}
+	}
 	if ev, err := FromSource(recipe(t, "outbox"), &source.Message{Envelope: envelope}, 1); ev != nil || err != nil {
 		t.Errorf("a tombstone became %+v, %v", ev, err)
+	}
+}
+
+func TestDebeziumRowsOfOneStatementAreSeparateEvents(t *testing.T) {
+	const record = `{"id":"name:shop;file:binlog.000003;pos:484","source":"/debezium/mysql/shop","specversion":"1.0","type":"io.debezium.mysql.datachangeevent",` +
+		`"time":%q,"iodebeziumop":"u","iodebeziumtable":"orders","iodebeziumrow":"%d","data":%s}`
+	ids := map[string]bool{}
+	for row := range 3 {
+		body := fmt.Appendf(nil, record, time.Now().Format(time.RFC3339), row, recipeData)
+		ev := recipeEvent(t, recipe(t, "rows"), &source.Message{Envelope: source.Envelope{Identity: strconv.Itoa(row)}, Body: body})
+		if ev.Type != "orders.u" || ids[ev.ID] {
+			t.Errorf("row %d became %+v", row, ev)
+		}
+		ids[ev.ID] = true
+	}
+}
+
+func TestAnSNSEnvelopeWithoutATransformPointsToTheRecipe(t *testing.T) {
+	_, err := fromSource(nil, "", `{"Type":"Notification","MessageId":"1","TopicArn":"arn:aws:sns:us-east-1:1:a","Message":"{}"}`, nil)
+	if err == nil || !strings.Contains(err.Error(), "Recipes") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/expr"
@@ -42,7 +45,11 @@ func FromSource(c *source.Config, m *source.Message, maxBytes int) (service.Sour
 func decodeContent(transform *expr.Mapping, m expr.Message) (service.SourceMessage, error) {
 	base := surehook.Event{Trace: Traceparent(m.Headers["traceparent"])}
 	if transform == nil {
-		return decodeSingle(m.Headers, m.Body, base)
+		out, err := decodeSingle(m.Headers, m.Body, base)
+		if err != nil && isSNSEnvelope(m.Body) {
+			return nil, errSNSEnvelope
+		}
+		return out, err
 	}
 	result, err := transform.Apply(m)
 	if err != nil {
@@ -60,6 +67,12 @@ func decodeContent(transform *expr.Mapping, m expr.Message) (service.SourceMessa
 		return nil, source.WithReason(source.ReasonTransform, fmt.Errorf("the transform did not return an event: %w", err))
 	}
 	return out, nil
+}
+
+var errSNSEnvelope = errors.New(`the message is an SNS envelope; enable raw message delivery on the subscription, or use the SNS transform under "Recipes" in docs/sources.md`)
+
+func isSNSEnvelope(body []byte) bool {
+	return gjson.GetBytes(body, "Type").Str == "Notification" && gjson.GetBytes(body, "TopicArn").Exists()
 }
 
 func decodeSingle(headers map[string]string, body []byte, base surehook.Event) (service.SourceMessage, error) {
