@@ -122,7 +122,7 @@ var mistakes = []struct{ entry, want string }{
 	{kafka + "forward_headers: [X-A]", "forward_headers: is not a known field"},
 	{hook + "tenant: acme", "secret: secret_env or secret_file is required"},
 	{"type: webhook, secret_env: SECRET", "provider: is required: standard or"},
-	{"type: webhook, provider: standard, secret_env: SECRET", "secret_env: does not name a Standard Webhooks secret: it must begin with whsec_"},
+	{"type: webhook, provider: standard, secret_env: SECRET", "secret_env: does not name a Standard Webhooks secret: it must begin with whsec_; add that prefix to a secret in base64"},
 	{"type: webhook, provider: standard, secret_env: SECRET, endpoint_id: ep_1", "secret_env: does not name a Standard Webhooks public key"},
 	{"type: webhook, provider: standard, secret_env: SECRET, endpoint_id: a.b", "endpoint_id: must be at most 200"},
 	{hook + "secret_env: SECRET, endpoint_id: ep_1", "endpoint_id: can only be set with the provider standard"},

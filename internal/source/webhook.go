@@ -2,6 +2,8 @@ package source
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"regexp"
@@ -67,12 +69,36 @@ func (w *Webhook) Receiver(options ...receiver.Option) (*receiver.Receiver, erro
 	secrets := make([]string, len(w.Secrets))
 	for i, secret := range w.Secrets {
 		secrets[i] = string(secret)
+		if w.Provider == "standard" {
+			secrets[i] = canonicalSecret(secrets[i])
+		}
 	}
 	rc, err := receiver.New(scheme(secrets...), receiver.NoDedupe, options...) // event IDs identify duplicates
 	if err != nil {
 		return nil, fmt.Errorf("reading the secrets: %w", err)
 	}
 	return rc, nil
+}
+
+const standardPrefix = "whsec_"
+
+// canonicalSecret rewrites a provider's secret in the strict form that package signing reads.
+// The Standard Webhooks libraries do not require padding, and ignore unused trailing bits.
+// Any other text is returned as it is, for the parser to explain.
+func canonicalSecret(text string) string {
+	encoded, ok := strings.CutPrefix(text, standardPrefix)
+	if !ok || strings.ContainsAny(encoded, "\r\n") {
+		return text
+	}
+	key, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(encoded, "="))
+	if err != nil {
+		return text
+	}
+	if len(key) > sha256.BlockSize { // HMAC itself replaces such a key with its digest
+		digest := sha256.Sum256(key)
+		key = digest[:]
+	}
+	return standardPrefix + base64.StdEncoding.EncodeToString(key)
 }
 
 func (r *reader) webhook(v yamlfile.Value, get fields) *Webhook {
@@ -131,9 +157,15 @@ func endpointID(v yamlfile.Value) string {
 func checkStandardKey(v yamlfile.Value, secret Secret, endpointID string) {
 	alone := Webhook{Provider: "standard", Secrets: []Secret{secret}, EndpointID: endpointID}
 	_, err := alone.Receiver()
-	if bad, ok := errors.AsType[*signing.KeyError](err); ok {
-		v.Fault("does not name a Standard Webhooks %s: %s", bad.Kind, bad.Detail)
+	bad, ok := errors.AsType[*signing.KeyError](err)
+	if !ok {
+		return
 	}
+	var hint string
+	if bad.Kind == "secret" && !strings.Contains(string(secret), standardPrefix) {
+		hint = "; add that prefix to a secret in base64, and if the provider signs with the text itself, encode the text in base64 first"
+	}
+	v.Fault("does not name a Standard Webhooks %s: %s%s", bad.Kind, bad.Detail, hint)
 }
 
 func readHMAC(v yamlfile.Value, get fields) *HMAC {
