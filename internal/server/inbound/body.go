@@ -89,6 +89,11 @@ func jsonData(req *request) ([]byte, error) {
 		}
 		return eventjson.BodyData(req.URL.Path, contentType, req.body)
 	}
+	if mediaType == multipartMediaType {
+		if data, err := multipartData(req.body, parameters["boundary"]); err == nil {
+			return data, nil
+		}
+	}
 	body := req.body
 	if text, ok := declaredText(body, cmp.Or(parameters["charset"], xmlCharset(mediaType, body))); ok {
 		body = text
@@ -207,11 +212,17 @@ func parseForm(body []byte) (url.Values, error) {
 // formData returns an object of strings, with an array for each repeated name.
 func formData(form url.Values) ([]byte, error) {
 	invalid := func(text string) bool { return !utf8.ValidString(text) }
-	object := make(map[string]any, len(form))
 	for name, values := range form {
 		if invalid(name) || slices.ContainsFunc(values, invalid) {
 			return nil, errFormText
 		}
+	}
+	return encodeForm(form)
+}
+
+func encodeForm[T any](form map[string][]T) ([]byte, error) {
+	object := make(map[string]any, len(form))
+	for name, values := range form {
 		object[name] = values
 		if len(values) == 1 {
 			object[name] = values[0]

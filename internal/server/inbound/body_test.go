@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/surehook/surehook"
 )
 
 func gzipped(t *testing.T, text string) string {
@@ -73,6 +75,37 @@ func TestABodyIsDecodedAsItIsDeclared(t *testing.T) {
 		}
 		if got != c.want || stored.DataContentType != c.storedType || stored.Base64 != c.base64 {
 			t.Errorf("%s %q became %s", c.contentType, c.body, ev.Data)
+		}
+	}
+}
+
+func TestAMultipartFormBecomesAnObject(t *testing.T) {
+	s := open(t)
+	part := func(header, content string) string {
+		return "--b\r\nContent-Disposition: form-data; " + header + "\r\n\r\n" + content + "\r\n"
+	}
+	post := func(body string) *surehook.Event {
+		t.Helper()
+		s.post(now("shopify", "1", body).with("Content-Type", "multipart/form-data; boundary=b"), 200)
+		return s.newEvents(1)[0]
+	}
+	const end = "--b--\r\n"
+	form := part(`name="to"`, "<a>") + part(`name="to"`, "ü\r\n") + part(`name="raw"`, "\xff") +
+		part("name=\"latin\"\r\nContent-Type: text/plain; charset=latin1", "\xfc") +
+		part("name=\"file\"; filename=\"a.txt\"\r\nContent-Type: text/plain", "hi")
+	const want = `{"file":{"filename":"a.txt","content_type":"text/plain","base64":"aGk="},"latin":"ü",` +
+		`"raw":{"filename":"","content_type":"","base64":"/w=="},"to":["<a>","ü\r\n"]}`
+	if got := post(form + end).Data; string(got) != want {
+		t.Errorf("got %s", got)
+	}
+	for name, body := range map[string]string{"truncated": form, "no boundary": "text", "no name": part("a=b", "c") + end} {
+		if _, opaque := post(body).CloudEvent(); !opaque {
+			t.Errorf("%s: the body was not kept as it is", name)
+		}
+	}
+	for parts, fails := range map[int]bool{maxFormParts: false, maxFormParts + 1: true} {
+		if _, err := multipartData([]byte(strings.Repeat(part("name=a", "1"), parts)+end), "b"); (err != nil) != fails {
+			t.Errorf("%d parts: %v", parts, err)
 		}
 	}
 }
