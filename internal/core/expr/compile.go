@@ -77,6 +77,8 @@ type program struct {
 	plan      cel.Program
 	result    cel.Kind // of the value, as far as the type checker knows it
 	mistake   error    // would fail every evaluation, so the expression must not be saved
+
+	finalSlash bool // a request transform's path can end with the literal ""
 }
 
 // compile returns a program, or the first error with its line and column.
@@ -108,6 +110,7 @@ func compile(kind Kind, source string) (*program, error) {
 		}
 	}
 	if kind == RequestTransform {
+		p.finalSlash = hasFinalSlash(tree.NativeRep().Expr())
 		p.mistake = p.checkRequestLiterals(tree.NativeRep().Expr())
 	}
 	uses := findNameUses(tree.NativeRep())

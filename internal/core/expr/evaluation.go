@@ -102,7 +102,7 @@ func (p *program) evaluate(kind Kind, format bodyformat.Format, e *evaluation) (
 		return e.body(format, value)
 	}
 	if kind == RequestTransform {
-		return e.request(value)
+		return e.request(value, p.finalSlash)
 	}
 	if matched, ok := value.(types.Bool); ok {
 		return Result{Matched: bool(matched)}

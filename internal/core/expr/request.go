@@ -15,10 +15,10 @@ import (
 	"github.com/surehook/surehook/internal/core/accept"
 )
 
-// RequestParts is the value of a request transform. Its texts are not encoded, and have
-// no control characters. They are event data, so they must not be stored or logged.
+// RequestParts is the value of a request transform. Its texts are not encoded, and only
+// query values can have control characters. They are event data, so they must not be stored or logged.
 type RequestParts struct {
-	Path    []string
+	Path    []string // an empty last segment is a final slash
 	Query   []Pair
 	Headers []Pair
 }
@@ -50,7 +50,7 @@ func (p *program) checkRequestShape(root ast.Expr) error {
 	return nil
 }
 
-func (e *evaluation) request(value ref.Val) (result Result) {
+func (e *evaluation) request(value ref.Val, finalSlash bool) (result Result) {
 	defer e.catchAbort(&result)
 	e.failure = nil
 	members, ok := unwrapOptional(value).(traits.Mapper)
@@ -62,7 +62,7 @@ func (e *evaluation) request(value ref.Val) (result Result) {
 		member := unwrapOptional(members.Get(key))
 		switch text(key) {
 		case partPath:
-			parts.Path = e.pathSegments(member)
+			parts.Path = e.pathSegments(member, finalSlash)
 		case partQuery:
 			parts.Query = e.pairs(partQuery, member, accept.MaxComputedParameters)
 		case partHeaders:
@@ -74,7 +74,7 @@ func (e *evaluation) request(value ref.Val) (result Result) {
 	return Result{Request: parts}
 }
 
-func (e *evaluation) pathSegments(v ref.Val) (segments []string) {
+func (e *evaluation) pathSegments(v ref.Val, finalSlash bool) (segments []string) {
 	if isNull(v) {
 		return nil
 	}
@@ -85,6 +85,10 @@ func (e *evaluation) pathSegments(v ref.Val) (segments []string) {
 	for element := range elements(list) {
 		if len(segments) == accept.MaxComputedSegments {
 			e.abort(fmt.Errorf("path has more than %d segments", accept.MaxComputedSegments))
+		}
+		last := list.Size() == types.Int(len(segments)+1)
+		if finalSlash && last && unwrapOptional(element) == types.String("") {
+			return append(segments, "")
 		}
 		where := fmt.Sprintf("path[%d]", len(segments))
 		segment := e.requestText(where, element)
@@ -127,6 +131,10 @@ func (e *evaluation) pairs(part string, v ref.Val, limit int) (pairs []Pair) {
 	if !ok {
 		e.abort(errors.New(part + " must be a map"))
 	}
+	valueText := e.requestText
+	if part == partQuery {
+		valueText = e.scalarText // it is percent-encoded, and may be free text
+	}
 	add := func(name string, value ref.Val) {
 		e.charge(1)
 		if isNull(unwrapOptional(value)) {
@@ -135,7 +143,7 @@ func (e *evaluation) pairs(part string, v ref.Val, limit int) (pairs []Pair) {
 		if len(pairs) == limit {
 			e.abort(fmt.Errorf("%s has more than %d values", part, limit))
 		}
-		pairs = append(pairs, Pair{name, e.requestText("a value in "+part, value)})
+		pairs = append(pairs, Pair{name, valueText("a value in "+part, value)})
 	}
 	for key := range elements(members) {
 		if text(key) == "" {
@@ -154,13 +162,19 @@ func (e *evaluation) pairs(part string, v ref.Val, limit int) (pairs []Pair) {
 	return pairs
 }
 
-// requestText returns a single value as text. where names it in an error.
-func (e *evaluation) requestText(where string, v ref.Val) string {
+// scalarText returns a single value as text. where names it in an error.
+func (e *evaluation) scalarText(where string, v ref.Val) string {
 	if kind := kindOf(unwrapOptional(v)); kind == types.MapKind || kind == types.ListKind {
 		e.abort(errors.New(where + " must be a string, a number or a boolean"))
 	}
 	s := e.plainText(v)
 	e.charge(1 + len(s)/decodedPerStep)
+	return s
+}
+
+// requestText is scalarText without control characters.
+func (e *evaluation) requestText(where string, v ref.Val) string {
+	s := e.scalarText(where, v)
 	if strings.ContainsFunc(s, unicode.IsControl) {
 		e.abort(errors.New(where + " contains a control character"))
 	}

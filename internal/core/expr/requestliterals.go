@@ -2,6 +2,7 @@ package expr
 
 import (
 	"fmt"
+	"slices"
 
 	"cel.dev/cel-go/common/ast"
 	"cel.dev/cel-go/common/operators"
@@ -36,7 +37,11 @@ func (p *program) checkPathLiterals(path ast.Expr) error {
 	if isScalar(path) || path.Kind() == ast.MapKind {
 		return p.errorAt(path.ID(), errPathShape.Error()+`, such as ["orders", event.data.id]`)
 	}
-	for i, element := range path.AsList().Elements() {
+	elements := path.AsList().Elements()
+	if path.Kind() == ast.ListKind && endsWithEmptyLiteral(path) {
+		elements = elements[:len(elements)-1]
+	}
+	for i, element := range elements {
 		segment, ok := stringLiteral(element)
 		if !ok {
 			continue
@@ -46,6 +51,36 @@ func (p *program) checkPathLiterals(path ast.Expr) error {
 		}
 	}
 	return nil
+}
+
+// hasFinalSlash reports whether a request transform writes "" at the end of its path. An empty
+// value from the event must not count: it would turn a resource's URL into its collection's.
+func hasFinalSlash(root ast.Expr) bool {
+	found := false
+	ast.PreOrderVisit(root, ast.NewExprVisitor(func(e ast.Expr) {
+		for _, entry := range e.AsMap().Entries() {
+			part, _ := stringLiteral(entry.AsMapEntry().Key())
+			if part == partPath && endsWithEmptyLiteral(entry.AsMapEntry().Value()) {
+				found = true
+			}
+		}
+	}))
+	return found
+}
+
+func endsWithEmptyLiteral(path ast.Expr) bool {
+	switch call := path.AsCall(); call.FunctionName() {
+	case operators.Add:
+		return endsWithEmptyLiteral(call.Args()[1])
+	case operators.Conditional:
+		return slices.ContainsFunc(call.Args()[1:], endsWithEmptyLiteral)
+	}
+	elements := path.AsList().Elements()
+	if len(elements) == 0 {
+		return false
+	}
+	last, ok := stringLiteral(elements[len(elements)-1])
+	return ok && last == ""
 }
 
 func (p *program) checkMapLiteral(part string, value ast.Expr) error {

@@ -14,7 +14,7 @@ func TestARequestTransformThatAlwaysFailsIsRefused(t *testing.T) {
 		`{"path": event.id + "/" + event.type}`:    "path must be a list",
 		`{"path": {"a": 1}}`:                       "path must be a list",
 		`{"path": [event.id, ".."]}`:               "path[1] is or contains a dot segment",
-		`{"path": [""]}`:                           "path[0] is empty",
+		`{"path": ["", "a"]}`:                      "path[0] is empty",
 		`{"query": "id=" + event.id}`:              "query must be a map",
 		`{"headers": ["A: b"]}`:                    "headers must be a map",
 		`{"headers": {"Authorization": event.id}}`: `"Authorization" is reserved`,

@@ -14,7 +14,7 @@ func computedRoute(t *testing.T, url, source string) *Route {
 	t.Helper()
 	e := &surehook.Endpoint{URL: url, RequestTransform: source, Headers: map[string]string{"X-Key": "k"},
 		Credentials: surehook.Credentials{SecondarySignature: &surehook.SecondarySignature{Header: "X-Mac", TimestampHeader: "X-Time"}}}
-	ev := &surehook.Event{Type: "a.b", Data: []byte(`{"big":12345678901234567890123,"none":null,"line":"private\r\nX: 1","name":"webhook-private"}`)}
+	ev := &surehook.Event{Type: "a.b", Data: []byte(`{"big":12345678901234567890123,"none":null,"empty":"","line":"private\r\nX: 1","name":"webhook-private"}`)}
 	plan, err := expr.NewEvaluator().Prepare(t.Context(), e, ev, false)
 	if err != nil {
 		t.Fatal(err)
@@ -30,6 +30,10 @@ func TestComputedValuesAreEncodedAndAppended(t *testing.T) {
 		{"/api?k=1", `{"path": ["a/b?c#d", "é %2e", "@host", "..."]}`, "/api/a%2Fb%3Fc%23d/%C3%A9%20%252e/%40host/...?k=1"},
 		{"/?k=1", `{"query": {"type": event.type, "a&k": "=2+", "n": event.data.none, "l": [1, null, ""]}}`, "/?k=1&a%26k=%3D2%2B&l=1&l=&type=a.b"},
 		{"/?", `{"query": {"a": 1}}`, "/?a=1"},
+		{"/", `{"query": {"text": event.data.line}}`, "/?text=private%0D%0AX%3A%201"},
+		{"/?k=1", `{"path": ["orders", 7, ""]}`, "/orders/7/?k=1"},
+		{"/api", `{"path": [""]}`, "/api/"},
+		{"/api/", `event.type == "a.b" ? {"path": event.type.split(".") + [""]} : {}`, "/api/a/b/"},
 	} {
 		const origin = "https://example.com:8443"
 		r := computedRoute(t, origin+c[0], c[1])
@@ -43,7 +47,8 @@ func TestComputedValuesAreEncodedAndAppended(t *testing.T) {
 
 func TestARefusedRequestNamesTheCauseButNoEventData(t *testing.T) {
 	causes := map[string]string{
-		`{"path": ["a", ""]}`:                 "path[1] is empty",
+		`{"path": [event.data.empty, ""]}`:    "path[0] is empty",
+		`{"path": ["a", event.data.empty]}`:   "path[1] is empty",
 		`{"path": [event.data.none]}`:         "path[0] is empty or null",
 		`{"path": ["."]}`:                     "dot segment",
 		`{"path": [".."]}`:                    "dot segment",
