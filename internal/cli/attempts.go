@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -19,6 +20,11 @@ func (c *cmd) hookAttemptsCmd() *cobra.Command {
 pass its EVENT and ID columns to surehook events attempt.`,
 		Example: "  surehook webhooks attempts whk_… --outcome failed --since 1h\n  surehook webhooks attempts whk_… --type 'order.*' --http-status 500",
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+			if f.EventID != "" && f.TenantID == "" {
+				if err := refuseSharedIDAt(ctx, api, args[0], f.EventID, chooseTenant); err != nil {
+					return err
+				}
+			}
 			f.Since, f.Until = since.Time, until.Time
 			none := "no attempts for this endpoint yet; send a test event with surehook webhooks test " + args[0]
 			if f != (client.AttemptFilter{Page: f.Page}) {
@@ -53,6 +59,9 @@ are hidden, and long responses are truncated.
 Find attempt IDs with surehook webhooks attempts or surehook events get --attempts.`,
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			a, err := api.TenantAttempt(ctx, tenant, args[0], args[1])
+			if err != nil && tenant == "" { // the attempt may belong to another tenant's event
+				return cmp.Or(refuseSharedIDAt(ctx, api, "", args[0], chooseTenant), err)
+			}
 			if err != nil {
 				return err
 			}

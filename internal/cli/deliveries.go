@@ -86,6 +86,12 @@ func (c *cmd) replay(ctx context.Context, api *client.Client, id string, f repla
 	if len(f.in.IDs) == 0 && f.in.Since == nil && f.in.AcceptedSince == nil && f.in.Status != "undelivered" {
 		return usage("specify the events to replay with --event ID or --since TIME")
 	}
+	for _, event := range f.in.IDs {
+		hint := "choose one with surehook events replay " + printable(event) + " --webhook " + id + " --tenant TENANT"
+		if err := refuseSharedIDAt(ctx, api, id, event, hint); err != nil {
+			return err
+		}
+	}
 	f.in.Background = f.in.Background || f.wait
 	q, err := api.Replay(ctx, id, f.in)
 	if err != nil {

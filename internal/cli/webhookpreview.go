@@ -83,6 +83,11 @@ or sent. The exit code is 1 if an expression fails to evaluate, and 0 for "no ma
 				return err
 			}
 		}
+		if in.EventID != "" && in.TenantID == "" {
+			if err := refuseSharedIDAt(ctx, api, in.WebhookID, in.EventID, chooseTenant); err != nil {
+				return err
+			}
+		}
 		p, err := api.Preview(ctx, in)
 		if err != nil {
 			return err
