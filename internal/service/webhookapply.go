@@ -59,6 +59,7 @@ type endpointName struct {
 type endpointChange struct {
 	PlannedWebhook
 	create  *engine.Webhook
+	created *surehook.Endpoint
 	patches []engine.Patch
 	secret  string // empty if it does not change
 	overlap time.Duration
@@ -93,6 +94,9 @@ func (s *Service) ApplyWebhooks(ctx context.Context, c *Principal, in ApplyWebho
 		if !in.DryRun {
 			if err := s.applyEndpoint(ctx, c, change); err != nil {
 				return nil, err
+			}
+			if change.Action == actionCreate {
+				change.Warnings = append(change.Warnings, scopeWarnings(&in.Endpoints[i], change.created)...)
 			}
 			if change.Action == actionCreate || change.Action == actionUpdate {
 				change.Warnings = append(change.Warnings, s.SubscriptionWarnings(ctx, c, in.Endpoints[i].EventTypes.Value)...)
@@ -288,6 +292,7 @@ func (s *Service) applyEndpoint(ctx context.Context, c *Principal, change *endpo
 			return err
 		}
 		change.ID = ep.ID
+		change.created = ep
 	case actionRemove:
 		return s.e.DeleteWebhook(ctx, change.ID, c.Actor())
 	}
