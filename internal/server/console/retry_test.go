@@ -67,3 +67,17 @@ func TestTheEventPageListsTheTenantsOfASharedID(t *testing.T) {
 	b.sees(page, http.StatusOK, "order-17?tenant_id=acme", "order-17?tenant_id=globex")
 	b.lacks(page, "Delivery timeline")
 }
+
+func TestTheAttemptFilterDoesNotChooseAmongASharedID(t *testing.T) {
+	const several = "Several tenants have an event with this ID"
+	s := lite(t)
+	platform := s.hook(`{"url":"` + unusedURL + `"}`)
+	own := s.hook(`{"url":"` + unusedURL + `","tenant_id":"acme"}`)
+	b := s.signIn(adminKey)
+	filter := func(endpoint string) answer { return b.get("/console/endpoints/" + endpoint + "?event_id=order-17") }
+	s.publish(`{"id":"order-17","type":"a.b","tenant_id":"acme","data":1}`)
+	b.lacks(filter(platform), several)
+	s.publish(`{"id":"order-17","type":"a.b","tenant_id":"globex","data":1}`)
+	b.sees(filter(platform), http.StatusBadRequest, several)
+	b.lacks(filter(own), several)
+}

@@ -36,8 +36,21 @@ func (p *Page) filterAttempts(v *session.Visit) error {
 		p.FilterProblem = err.Error()
 		return nil //nolint:nilerr // the page shows it
 	}
+	tenants, err := p.tenantsWithEvent(v, given.Get("event_id"))
+	if err != nil {
+		return err
+	}
+	if len(tenants) > 1 {
+		p.FilterProblem = "Several tenants have an event with this ID. Search for the ID, and open one of the events to see its attempts."
+		return nil
+	}
+	var tenant string
+	if len(tenants) == 1 {
+		tenant = tenants[0]
+	}
 	p.Attempts, err = display.ListAttempts(v, service.ListWebhookAttemptsRequest{ByWebhook: p.Endpoint.Ref(), Listing: service.Listing{Cursor: given.Get("cursor"), Limit: display.AttemptRows},
-		Outcome: forms.Choice(given.Get("outcome")), HTTPStatus: status, EventType: given.Get("event_type"), EventID: given.Get("event_id"), Since: times.Since, Until: times.Until})
+		Outcome: forms.Choice(given.Get("outcome")), HTTPStatus: status, EventType: given.Get("event_type"), EventID: given.Get("event_id"), TenantID: tenant,
+		Since: times.Since, Until: times.Until})
 	if refused, ok := errors.AsType[*forms.Problem](err); ok && refused.Status == http.StatusBadRequest {
 		p.FilterProblem = refused.Detail
 		return nil
@@ -46,6 +59,19 @@ func (p *Page) filterAttempts(v *session.Visit) error {
 		p.More = v.LinkBase(v.R) + "/endpoints/" + format.Segment(p.Endpoint.ID) + tables.More(p.Filter, p.Attempts.Next) + "#attempts"
 	}
 	return err
+}
+
+// tenantsWithEvent returns the tenants that use an event ID, unless the endpoint has its own tenant.
+func (p *Page) tenantsWithEvent(v *session.Visit, id string) ([]string, error) {
+	if id == "" || p.Endpoint.TenantID != "" {
+		return nil, nil
+	}
+	found, _, err := display.FindEvents(v, id, "")
+	if _, invalid := forms.InvalidInput(err); invalid {
+		return nil, nil // the list of attempts reports it
+	}
+	found = slices.DeleteFunc(found, func(e display.Event) bool { return e.ID != id })
+	return display.EventTenants(found), err
 }
 
 // readHTTPStatus returns 0 for an empty filter. The service checks the range of other values.
