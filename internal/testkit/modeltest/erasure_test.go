@@ -1,19 +1,29 @@
 package modeltest
 
 import (
+	"crypto/ed25519"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
 	"fmt"
 	"maps"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/tidwall/gjson"
 
+	"github.com/surehook/surehook/internal/core/expr"
 	"github.com/surehook/surehook/internal/mail"
+	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
@@ -30,6 +40,7 @@ var (
 		"owners":        "identity owner",
 		"pull_sessions": "session",
 		"settings":      "appuid",
+		"source_totals": "appuid",
 	}
 	keptAfterErasure = map[string]string{
 		"tenants":      "appuid name metadata contact",
@@ -46,11 +57,14 @@ func TestErasureLeavesOnlyTheDocumentedFields(t *testing.T) {
 		other := w.tenants[0]
 		w.publish(other)
 		s := newSeeder(w)
+		s.seedRefusals()
 		s.seedEndpoints()
+		s.seedDestinations()
+		s.seedTLS()
 		s.seedAccess()
 		s.seedEvents()
 		s.seedReplays()
-		for _, field := range strings.Fields("url description data response eventheader keyname label contact earlierfilter") {
+		for _, field := range strings.Fields("url description data response eventheader keyname label contact earlierfilter refusal bucket") {
 			if !slices.ContainsFunc(slices.Collect(maps.Values(w.markedFields())), func(found []string) bool { return slices.Contains(found, field) }) {
 				t.Errorf("the dump does not show the field %s", field)
 			}
@@ -123,7 +137,7 @@ func (w *world) checkHistory(tenant string) {
 type seeder struct {
 	*world
 	app          string
-	target       string // responds with the status in its path
+	target       string // responds with the status in its path, or 400
 	svixEndpoint string
 	failing      string
 }
@@ -132,7 +146,11 @@ func newSeeder(w *world) *seeder {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Location", "/marked-location")
 		w.Header().Set("X-Reply", "marked-responseheader")
-		w.WriteHeader(number(strings.Split(r.URL.Path, "/")[1]))
+		status, err := strconv.Atoi(strings.Split(r.URL.Path, "/")[1])
+		if err != nil {
+			status = http.StatusBadRequest
+		}
+		w.WriteHeader(status)
 		_, _ = fmt.Fprint(w, "marked-response")
 	}))
 	w.t.Cleanup(server.Close)
@@ -178,6 +196,48 @@ func (s *seeder) seedEndpoints() {
 		s.admin.call("POST", "/v1/webhooks", `{"url":"%s/302/platform","limits":{"attempts":1}%s}`, s.target, fields)
 	}
 	s.admin.call("POST", "/v1/webhooks", `{"url":"%s/0","event_types":["surehook:endpoint.deleted","surehook:delivery.exhausted"]}`, s.receiver.url)
+}
+
+// seedDestinations uses the test's own server in place of AWS.
+func (s *seeder) seedDestinations() {
+	for path, fields := range map[string]string{
+		"/400/marked-queue": `"type":"sqs"`,
+		"/marked-bucket":    `"type":"s3"`,
+		"":                  `"type":"eventbridge","event_bus":"marked-bus","source":"marked-eventsource"`,
+	} {
+		s.admin.call("POST", "/v1/webhooks", `{"tenant_id":%q,"url":"%s%s","limits":{"attempts":1},
+			"destination":{%s,"region":"eu-west-1","access_key_id":"AKIAIOSFODNN7EXAMPLE","secret_access_key":"marked-awssecret"}}`, s.app, s.target, path, fields)
+	}
+}
+
+func (s *seeder) seedTLS() {
+	server := httptest.NewTLSServer(http.NotFoundHandler())
+	s.t.Cleanup(server.Close)
+	public, private, err := ed25519.GenerateKey(nil)
+	s.check(err)
+	template := &x509.Certificate{Subject: pkix.Name{CommonName: "marked-certificate"}, NotAfter: time.Now().Add(time.Hour)}
+	certificate, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	s.check(err)
+	key, err := x509.MarshalPKCS8PrivateKey(private)
+	s.check(err)
+	encode := func(kind string, der []byte) []byte { return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}) }
+	s.admin.call("POST", "/v1/webhooks", `{"tenant_id":%q,"url":"%s/marked-url","limits":{"attempts":1},"tls":{"certificate":%q,"private_key":%q,"ca":%q}}`,
+		s.app, server.URL, encode("CERTIFICATE", certificate), encode("PRIVATE KEY", key), encode("CERTIFICATE", server.Certificate().Raw))
+}
+
+// seedRefusals adds a source of the tenant, and sends it a webhook that its transform refuses.
+func (s *seeder) seedRefusals() {
+	const body = `{"text":"marked-refusal"}`
+	transform, err := expr.CompileMapping("body.missing")
+	s.check(err)
+	s.cfg.Sources = append(s.cfg.Sources, source.Config{Name: "code", Type: source.TypeWebhook, Tenant: "marked-appuid", Transform: transform,
+		Webhook: &source.Webhook{Provider: "github", Secrets: []source.Secret{"secret"}}})
+	s.restart(nil)
+	mac := hmac.New(sha256.New, []byte("secret"))
+	mac.Write([]byte(body))
+	s.bearer("").send("POST", "/inbound/code", body, "X-Hub-Signature-256", fmt.Sprintf("sha256=%x", mac.Sum(nil)),
+		"X-GitHub-Event", "marked-refusaltype", "X-GitHub-Delivery", "marked-refusalid")
+	s.restart(nil) // which stores the source's status
 }
 
 func (s *seeder) seedAccess() {
