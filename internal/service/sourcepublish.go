@@ -174,7 +174,7 @@ func (p sourcePublisher) admit(ctx context.Context, m SourceMessage) ([]*SourceE
 			return nil, SourceResult{}, err
 		}
 		if result.Refusal != nil {
-			return nil, SourceResult{Refusal: m.explain(ev, result.Refusal)}, nil
+			return nil, SourceResult{Refusal: m.explain(ev, result.Refusal)}, nil //nolint:nilerr // a refusal is a result
 		}
 		if !result.Duplicate {
 			admitted = append(admitted, ev)

@@ -41,13 +41,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 	hook, spec := "/v1/webhooks/"+s.hook(`{"url":"`+echoReceiver(t, 200, func() {})+`","enabled":false}`), s.do("", "GET", "/openapi.json", "").Raw
 	idLength := s.largestAccepted("POST", "/v1/events", func(n int) string { return `{"type":"a","data":1,"id":"` + strings.Repeat("x", n) + `"}` })
 	headerBytes := s.largestAccepted("PATCH", hook, func(n int) string { return `{"headers":{"A":"` + strings.Repeat("x", n) + `"}}` })
-	headers := s.largestAccepted("PATCH", hook, func(n int) string {
-		fields := make([]string, n)
-		for i := range fields {
-			fields[i] = fmt.Sprintf(`"X-%d":"v"`, i)
-		}
-		return `{"headers":{` + strings.Join(fields, ",") + `}}`
-	})
+	headers := s.largestAccepted("PATCH", hook, patchWithHeaders)
 	entries := func(field string) int { return s.longestList(hook, field) }
 	count := limitText
 	fromSpec := func(path string) string { return f("%d", gjson.GetBytes(spec, path).Int()) }
@@ -120,3 +114,11 @@ func (s *site) longestList(hook, field string) int {
 }
 
 var refusalBudget = fmt.Sprintf("%d MiB and %s messages, for %.0f days", source.MaxWholeBytes>>20, limitText(source.MaxWholeRefusals), source.MaxRefusalAge.Hours()/24)
+
+func patchWithHeaders(n int) string {
+	fields := make([]string, n)
+	for i := range fields {
+		fields[i] = fmt.Sprintf(`"X-%d":"v"`, i)
+	}
+	return `{"headers":{` + strings.Join(fields, ",") + `}}`
+}

@@ -26,7 +26,7 @@ func multipartData(body []byte, boundary string) ([]byte, error) {
 	r := multipart.NewReader(bytes.NewReader(body), boundary)
 	for range maxFormParts + 1 {
 		part, err := r.NextPart()
-		if err == io.EOF { // a truncated form gives a wrapped EOF
+		if err == io.EOF { //nolint:errorlint // a truncated form gives a wrapped EOF
 			return encodeForm(fields)
 		}
 		if err != nil {
