@@ -97,8 +97,8 @@ func (r *retrier) Prioritize(ctx context.Context, ep *surehook.Endpoint, event i
 		return engineparts.RetryWait{Reason: string(waitOtherNode)}, nil
 	case !status.DueAt.IsZero():
 		return engineparts.RetryWait{Reason: string(waitScheduled), Until: status.DueAt}, nil
-	case state.nodeReason() == waitNoNode:
-		return engineparts.RetryWait{Reason: string(waitNoNode)}, nil
+	case state.nodeReason() == waitNoNode, state.nodeReason() == waitOtherNode: // only a sending node knows the limits
+		return engineparts.RetryWait{Reason: string(state.nodeReason())}, nil
 	}
 	return engineparts.RetryWait{Reason: string(limit), Until: limitEnd}, nil
 }

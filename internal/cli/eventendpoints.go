@@ -11,22 +11,24 @@ const noEndpoints = "no deliveries: there is no endpoint in this event's scope"
 
 // showEventEndpoints lists an event's result at each endpoint in its scope, and then why some got nothing.
 func showEventEndpoints(ctx context.Context, c *cmd, api *client.Client, tenant, id string) error {
-	var notSent []client.EventEndpoint
+	var explained []client.EventEndpoint
 	err := list(c, api.EventEndpoints(ctx, tenant, id), listing[client.EventEndpoint]{none: noEndpoints,
 		head: []string{"ENDPOINT", "STATUS", "ATTEMPTS", "LAST", "NEXT", "REASON", "URL"}, row: func(e client.EventEndpoint) []cell {
+			if e.Message != nil {
+				explained = append(explained, e)
+			}
 			d := e.Delivery
 			if d == nil {
-				notSent = append(notSent, e)
 				d = &client.Delivery{}
 			}
 			return []cell{text(e.WebhookID), state(e.Status), count(d.Attempts), answer(d.LastHTTPStatus, d.LastError), stamp(d.NextAttemptAt),
 				optional(cmp.Or(deref(e.Reason), deref(d.WaitingReason))), optional(printable(e.URL))}
 		}})
-	if err != nil || len(notSent) == 0 {
+	if err != nil || len(explained) == 0 {
 		return err
 	}
 	c.out.line("")
-	for _, e := range notSent {
+	for _, e := range explained {
 		c.out.line("%s: %s", e.WebhookID, printable(deref(e.Message)))
 	}
 	return nil
@@ -44,8 +46,11 @@ func showEventDeliveries(ctx context.Context, c *cmd, api *client.Client, tenant
 		if err != nil {
 			return err
 		}
-		if e.Delivery == nil {
+		switch {
+		case e.Delivery == nil:
 			c.say("%s got nothing. %s", e.WebhookID, printable(deref(e.Message)))
+		case e.Message != nil:
+			c.say("%s: %s", e.WebhookID, printable(*e.Message))
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -28,7 +29,7 @@ type EventEndpoint struct {
 	Description string        `json:"description" doc:"The endpoint's description."`
 	Status      string        `json:"status" doc:"One of pending, succeeded, dead (failed permanently) or not_sent."`
 	Reason      NullString    `json:"reason" doc:"For not_sent, one of not_subscribed, filtered, disabled, created_later, deleted, canceled, not_addressed or unknown. More values may be added."`
-	Message     NullString    `json:"message" doc:"The reason as a sentence for people."`
+	Message     NullString    `json:"message" doc:"The reason as a sentence for people. For a delivery, it says if the endpoint has been deleted, or got another URL after the last attempt."`
 	Delivery    *DeliveryView `json:"delivery,omitempty" doc:"The delivery, unless the status is not_sent."`
 
 	// Sendable reports that a replay of the event would pass the endpoint's current subscription.
@@ -83,7 +84,9 @@ func (u *EventEndpoints) List(ctx context.Context, c *Principal, in EventPage) (
 		case !c.seesEndpoint(r.scoped.Endpoint):
 			return EventEndpoint{}, false
 		case r.delivery != nil:
-			return u.delivered(r.scoped.Endpoint, r.delivery), true
+			v := u.delivered(r.scoped.Endpoint, r.delivery)
+			v.Message = NullString(laterChange(r.scoped, r.delivery))
+			return v, true
 		}
 		why := s.parts.Router.Exclusion(filterCtx, *r.scoped, ev)
 		if hidden {
@@ -148,6 +151,18 @@ func (u *EventEndpoints) delivered(ep *surehook.Endpoint, d *surehook.DeliveryVi
 	v.Status = string(d.Status)
 	v.Delivery = new(u.s.viewDelivery(d))
 	return v
+}
+
+// laterChange returns what a reader would otherwise misread about a delivery, or "".
+func laterChange(ep *storage.ScopedEndpoint, d *surehook.DeliveryView) string {
+	var notes []string
+	if d.Attempts > 0 && ep.URLChangedAt.After(d.LastAttemptAt) {
+		notes = append(notes, "The event went to an earlier URL, which was changed at "+readableTime(ep.URLChangedAt)+".")
+	}
+	if ep.Deleted {
+		notes = append(notes, "The endpoint was deleted at "+readableTime(ep.UpdatedAt)+", which ended any retries.")
+	}
+	return strings.Join(notes, " ")
 }
 
 func (u *EventEndpoints) notSent(ep storage.ScopedEndpoint, ev *surehook.Event, why engineparts.Exclusion) EventEndpoint {

@@ -35,9 +35,9 @@ func (w RetryWait) Explain() string {
 		}
 		return text + "."
 	case "paused":
-		return "The endpoint is paused, so the event is sent when it is resumed."
+		return "The endpoint is paused, so the event is sent in its turn after the endpoint is resumed. Retry it then to send it first."
 	case "held":
-		return "The endpoint's deliveries are on hold, so the event is sent when the hold ends. The endpoint's page gives the cause."
+		return "The endpoint's deliveries are on hold, so the event is sent in its turn after the hold ends. The endpoint's page gives the cause."
 	case "disabled":
 		return "The endpoint is disabled, so the event is not sent."
 	case "pull":
@@ -53,7 +53,8 @@ func (w RetryWait) Explain() string {
 	case "store":
 		return "The database is slow or unavailable, so the event is sent when it recovers."
 	case "other_node":
-		return "Another node is sending the event, or sends it with its next request."
+		return "Another node is sending the event, or sends it with its next request. " +
+			"The endpoint's rate or concurrency limit can delay that request, and so can Retry-After, by up to 10 seconds."
 	case "no_node":
 		return "No node that sends deliveries is running, so the event is sent when one starts."
 	case engineparts.WaitRetryLimit:

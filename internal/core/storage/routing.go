@@ -28,6 +28,8 @@ type ScopedEndpoint struct {
 	CreatedLater bool
 	// ChangedAt is set if its event types, subjects or identities may have changed since the event.
 	ChangedAt time.Time
+	// URLChangedAt is the latest change of its URL since the event, if any.
+	URLChangedAt time.Time
 	// DisabledAt is set if it was disabled when the event was accepted, and EnabledAt if that period has ended.
 	DisabledAt, EnabledAt time.Time
 }

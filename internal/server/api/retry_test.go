@@ -93,7 +93,9 @@ func TestARetryOnOneNodeGoesFirstOnAnother(t *testing.T) {
 	hook := sender.hook(`{"url":"` + r.URL + `","limits":{"rate_per_second":0.5}}`)
 	ids := sender.publishMany(100) // the last ones are minutes away
 	for _, i := range []int{30, 99} {
-		front.retry(hook, ids[i])
+		if q := front.retry(hook, ids[i]); q.Queued+q.InProgress != 1 {
+			t.Errorf("%+v", q)
+		}
 		front.status(ids[i], "succeeded")
 	}
 	if n := len(r.Requests()); n > 25 {

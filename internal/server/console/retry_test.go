@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -50,6 +51,8 @@ func TestSearchMatchesATenantsWholeName(t *testing.T) {
 	b.sees(page, http.StatusOK, events["Blue Yonder Air"])
 	b.lacks(page, events["Blue Yonder"], events["Blue Bottle"])
 
+	b.sees(b.search("Blue Bottle "+events["Blue Bottle"]), http.StatusOK, "Events with this ID")
+
 	page = b.search("Blue A-17")
 	b.lacks(page, "No results")
 	if n := strings.Count(page.Body, "&amp;search=A-17"); n != len(events) {
@@ -80,4 +83,22 @@ func TestTheAttemptFilterDoesNotChooseAmongASharedID(t *testing.T) {
 	s.publish(`{"id":"order-17","type":"a.b","tenant_id":"globex","data":1}`)
 	b.sees(filter(platform), http.StatusBadRequest, several)
 	b.lacks(filter(own), several)
+}
+
+func TestThePortalSaysWhatChangedAfterADelivery(t *testing.T) {
+	s := lite(t)
+	url := receivertest.New(t, nil).URL
+	moved := s.hook(`{"url":"` + url + `/old","tenant_id":"acme"}`)
+	deleted := s.hook(`{"url":"` + url + `/deleted","tenant_id":"acme"}`)
+	event := s.publish(`{"type":"a.b","tenant_id":"acme","data":1}`)
+	for _, hook := range []string{moved, deleted} {
+		s.until("it is delivered", func() bool { return s.rest("GET", "/v1/webhooks/"+hook+"/deliveries/"+event, "")["status"] == "succeeded" })
+	}
+	time.Sleep(2 * time.Millisecond) // times are stored in milliseconds
+	s.rest("PATCH", "/v1/webhooks/"+moved, `{"url":"`+url+`/new","enabled":true}`)
+	s.rest("DELETE", "/v1/webhooks/"+deleted, "")
+	b := s.portal("acme", "read")
+	page := b.get("/portal/events/" + event)
+	b.sees(page, http.StatusOK, "went to an earlier URL", "The endpoint was deleted at", "for 2 endpoints")
+	b.lacks(page, "Not sent")
 }

@@ -22,6 +22,7 @@ const (
 	// subscriptionChange matches the audit entries a that may have changed what an endpoint subscribes to.
 	subscriptionChange = `a.action = 'webhook.update' AND (a.details NOT LIKE '%"changed"%'
 		OR a.details LIKE '%"event_types"%' OR a.details LIKE '%"subjects"%' OR a.details LIKE '%"identity_ids"%')`
+	urlChange = `a.action = 'webhook.update' AND a.details LIKE '%"url"%'`
 
 	// maxSkippingEndpoints limits the endpoints whose deliveries SkippedWhileDisabled reads.
 	maxSkippingEndpoints = 200
@@ -80,12 +81,17 @@ func scopedEndpoints(tx Tx, ev *surehook.Event, keys []int64) ([]storage.ScopedE
 		byKey[e.Key] = &scoped[i]
 	}
 	var key int64
-	var from, to time.Time
-	err = tx.Query(`SELECT e.key, coalesce((SELECT max(a.at) FROM surehook.audit_log a WHERE a.target = e.id AND a.key > $2 AND `+subscriptionChange+`), 0)
-		FROM surehook.endpoints e WHERE e.key = ANY($1::bigint[])`, []any{keys, ev.Key}, []any{&key, &from}, func() { byKey[key].ChangedAt = from })
+	var changed, moved time.Time
+	const latest = `coalesce((SELECT max(a.at) FROM surehook.audit_log a WHERE a.target = e.id AND a.key > $2 AND `
+	err = tx.Query(`SELECT e.key, `+latest+subscriptionChange+`), 0), `+latest+urlChange+`), 0) FROM surehook.endpoints e WHERE e.key = ANY($1::bigint[])`,
+		[]any{keys, ev.Key}, []any{&key, &changed, &moved}, func() {
+			byKey[key].ChangedAt = changed
+			byKey[key].URLChangedAt = moved
+		})
 	if err != nil {
 		return nil, err
 	}
+	var from, to time.Time
 	err = tx.Query(`SELECT endpoint_key, started_at, ended_at FROM surehook.disabled_periods
 		WHERE endpoint_key = ANY($1::bigint[]) AND after_key < $2 AND last_key >= $2 ORDER BY endpoint_key, version`,
 		[]any{keys, ev.Key}, []any{&key, &from, &to}, func() {

@@ -1,6 +1,8 @@
 package events
 
 import (
+	"slices"
+
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
@@ -43,18 +45,34 @@ func (p *page) explainNotSent(v *session.Visit) error {
 		p.NotSent = "this event has no endpoint in its scope."
 	}
 	p.NextExclusions = l.Next
-	var ids []string
+	var sendable, others []string
 	for _, e := range l.Items {
-		if e.Status == service.StatusNotSent {
-			p.Exclusions = append(p.Exclusions, exclusion{EventEndpoint: e})
+		if e.Delivery != nil {
+			p.noteDelivery(e)
+			continue
 		}
+		p.Exclusions = append(p.Exclusions, exclusion{EventEndpoint: e})
 		if e.Sendable {
-			ids = append(ids, e.WebhookID)
+			sendable = append(sendable, e.WebhookID)
+		} else {
+			others = append(others, e.WebhookID)
 		}
 	}
-	endpoints := display.EndpointsByID(v, ids...)
+	endpoints := display.EndpointsByID(v, append(sendable, others...)...) // it looks up only the first few
 	for i := range p.Exclusions {
 		p.Exclusions[i].Endpoint = endpoints[p.Exclusions[i].WebhookID]
 	}
 	return nil
+}
+
+// noteDelivery adds an endpoint's message to its delivery. It also adds the delivery to a deleted
+// endpoint, which the list of deliveries has only for the platform.
+func (p *page) noteDelivery(e service.EventEndpoint) {
+	i := slices.IndexFunc(p.Deliveries, func(d delivery) bool { return d.WebhookID == e.WebhookID })
+	switch {
+	case i >= 0:
+		p.Deliveries[i].Note = string(e.Message)
+	case !p.More:
+		p.Deliveries = append(p.Deliveries, delivery{DeliveryView: *e.Delivery, Note: string(e.Message)})
+	}
 }

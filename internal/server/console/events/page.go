@@ -29,6 +29,7 @@ type delivery struct {
 	Endpoint *display.Endpoint    // nil: it isn't there any more
 	Lane     service.WebhookQueue // of one that is pending
 	Overdue  bool
+	Note     string // a later change of the endpoint
 }
 
 // page is an event's way.
@@ -90,8 +91,8 @@ func show(v *session.Visit) error {
 			return err
 		}
 	}
-	ids := make([]string, len(ds.Items))
-	for i, d := range ds.Items {
+	ids := make([]string, len(p.Deliveries))
+	for i, d := range p.Deliveries {
 		ids[i] = d.WebhookID
 	}
 	names := display.EndpointsByID(v, ids...)

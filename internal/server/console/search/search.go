@@ -157,6 +157,11 @@ func (p *searchPage) searchData(v *session.Visit) error {
 			p.Candidates = &c
 		}
 		for _, tenant := range c.searched() {
+			byID, _, err := display.FindEvents(v, c.Text, tenant.ID)
+			if err != nil {
+				return err
+			}
+			p.ByID = append(p.ByID, byID...)
 			if err := p.addMatches(v, dataMatches{Text: c.Text, Tenant: &tenant}); err != nil {
 				return err
 			}
