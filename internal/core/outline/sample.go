@@ -19,7 +19,7 @@ const (
 	maxSampleBytes = 64 << 10 // size from which it omits all fields
 	maxSampleDepth = 16
 	maxRepeats     = 256 // of an array's item for minItems, and of a character for minLength
-	maxPatterns    = 64 // that one sample tries to match
+	maxPatterns    = 64  // that one sample tries to match
 )
 
 var formatSamples = map[string]string{

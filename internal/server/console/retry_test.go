@@ -92,7 +92,9 @@ func TestThePortalSaysWhatChangedAfterADelivery(t *testing.T) {
 	deleted := s.hook(`{"url":"` + url + `/deleted","tenant_id":"acme"}`)
 	event := s.publish(`{"type":"a.b","tenant_id":"acme","data":1}`)
 	for _, hook := range []string{moved, deleted} {
-		s.until("it is delivered", func() bool { return s.rest("GET", "/v1/webhooks/"+hook+"/deliveries/"+event, "")["status"] == "succeeded" })
+		s.until("it is delivered", func() bool {
+			return s.rest("GET", "/v1/webhooks/"+hook+"/deliveries/"+event, "")["status"] == "succeeded"
+		})
 	}
 	time.Sleep(2 * time.Millisecond) // times are stored in milliseconds
 	s.rest("PATCH", "/v1/webhooks/"+moved, `{"url":"`+url+`/new","enabled":true}`)
