@@ -79,7 +79,9 @@ type SourcePreview struct {
 	Reason *string         `json:"reason"`          // of a refusal
 	Event  *PreviewedEvent `json:"event,omitempty"` // the first, if there are several
 
-	Events []PreviewedEvent `json:"events,omitempty"` // all of them, if there are several
+	// Events has all of them if there are several, and is nil otherwise. It is a pointer so
+	// that SourcePreview stays comparable.
+	Events *[]PreviewedEvent `json:"events,omitempty"`
 }
 
 // PreviewedEvent is an event that was not stored.

@@ -111,9 +111,12 @@ func (c *cmd) sampleBody(flag string) ([]byte, error) {
 
 func (c *cmd) showSourcePreview(p client.SourcePreview) (err error) {
 	fields := []string{"result", p.Result, "reason", printable(deref(p.Reason))}
-	events := p.Events
-	if len(events) == 0 && p.Event != nil {
-		events = []client.PreviewedEvent{*p.Event}
+	var events []client.PreviewedEvent
+	switch {
+	case p.Events != nil:
+		events = *p.Events
+	case p.Event != nil:
+		events = append(events, *p.Event)
 	}
 	for i, ev := range events {
 		if len(events) > 1 {
