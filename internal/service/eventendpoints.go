@@ -156,7 +156,7 @@ func (u *EventEndpoints) delivered(ep *surehook.Endpoint, d *surehook.DeliveryVi
 // laterChange returns what a reader would otherwise misread about a delivery, or "".
 func laterChange(ep *storage.ScopedEndpoint, d *surehook.DeliveryView) string {
 	var notes []string
-	if d.Attempts > 0 && ep.URLChangedAt.After(d.LastAttemptAt) {
+	if !d.LastAttemptAt.IsZero() && !ep.URLChangedAt.Before(d.LastAttemptAt) {
 		notes = append(notes, "The event went to an earlier URL, which was changed at "+readableTime(ep.URLChangedAt)+".")
 	}
 	if ep.Deleted {

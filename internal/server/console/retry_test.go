@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -96,7 +95,6 @@ func TestThePortalSaysWhatChangedAfterADelivery(t *testing.T) {
 			return s.rest("GET", "/v1/webhooks/"+hook+"/deliveries/"+event, "")["status"] == "succeeded"
 		})
 	}
-	time.Sleep(2 * time.Millisecond) // times are stored in milliseconds
 	s.rest("PATCH", "/v1/webhooks/"+moved, `{"url":"`+url+`/new","enabled":true}`)
 	s.rest("DELETE", "/v1/webhooks/"+deleted, "")
 	b := s.portal("acme", "read")
