@@ -237,10 +237,10 @@ func TestEachTenantGetsItsOwnEntriesOfABatch(t *testing.T) {
 
 		preview, err := g.api.PreviewSource(t.Context(), client.SourcePreviewInput{Source: "social", Message: &client.SampleMessage{Body: batch}})
 		must(t, err)
-		if len(preview.Events) != 3 {
+		if preview.Events == nil || len(*preview.Events) != 3 {
 			t.Fatalf("%+v", preview)
 		}
-		if ev := preview.Events[1]; *ev.TenantID != "22" || ev.Type != "social.page" || string(ev.Data) != `{"entry":[{"id":"22","time":2}],"object":"page"}` {
+		if ev := (*preview.Events)[1]; *ev.TenantID != "22" || ev.Type != "social.page" || string(ev.Data) != `{"entry":[{"id":"22","time":2}],"object":"page"}` {
 			t.Errorf("%+v with %s", ev, ev.Data)
 		}
 	})
