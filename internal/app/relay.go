@@ -86,15 +86,11 @@ func (a *App) startRelay(ctx context.Context, cfg config.Config, opt Options, m 
 	return nil
 }
 
-// hangups gives the SIGHUPs that come from here to the end of the stop: one that is
-// sent while the relay starts or drains would kill it.
+// hangups returns the SIGHUPs that arrive from now on. The handler stays until the process
+// exits, because a signal between the end of the drain and the exit would kill it too.
 func (a *App) hangups() <-chan os.Signal {
 	c := make(chan os.Signal, 1)
 	signal.Notify(c, syscall.SIGHUP)
-	a.stack.push("SIGHUP", func(context.Context) error {
-		signal.Stop(c)
-		return nil
-	})
 	return c
 }
 
