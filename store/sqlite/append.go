@@ -34,7 +34,7 @@ func (s *Store) Append(_ context.Context, version int64, items []surehook.Append
 	weight := 0
 	for i := range items {
 		var err error
-		if encoded[i], err = s.compressor.encode(items[i].Event); err != nil {
+		if encoded[i], err = encodeEvent(items[i].Event); err != nil {
 			return nil, wrap(err)
 		}
 		weight += 1 + len(items[i].Targets) + items[i].Event.Size()/bytesPerWeight
@@ -257,11 +257,11 @@ func insertEventRow(c *conn, e *surehook.Event, enc *encodedEvent) (bool, error)
 	h.text(14, e.Alias)
 	h.text(15, e.APIVersion)
 	h.blob(16, enc.hash[:])
-	h.blob(17, enc.data)
+	h.blob(17, enc.Data)
 	message, requestKey := row.Message(e.Message)
 	h.text(18, message)
 	h.text(19, requestKey)
-	h.num(20, int64(enc.originalSize))
+	h.num(20, int64(enc.OriginalSize))
 	h.time(21, e.DeliverAt)
 	h.text(22, enc.headers)
 	n, err := h.run()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/compression"
 )
 
 // order returns JSON of at least the given size, with realistic variety.
@@ -48,12 +49,12 @@ func TestCompressedDataIsReadBackExactly(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := rand.New(rand.NewPCG(1, 2))
-	frame, err := s.compressor.encode(&surehook.Event{Data: order(r, 50_000)})
+	frame, err := compression.Compress(order(r, 50_000))
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := [][]byte{{}, frame.data, noise(compressFrom), noise(100_000), order(r, 3<<20),
-		bytes.Repeat([]byte("a"), compressFrom-1), bytes.Repeat([]byte("a"), compressFrom)}
+	all := [][]byte{{}, frame.Data, noise(compression.MinSize), noise(100_000), order(r, 3<<20),
+		bytes.Repeat([]byte("a"), compression.MinSize-1), bytes.Repeat([]byte("a"), compression.MinSize)}
 	for range 30 {
 		all = append(all, order(r, 1<<r.IntN(18)))
 	}

@@ -90,8 +90,6 @@ type Store struct {
 	open          int        // readers, idle or not
 	readersClosed bool
 
-	compressor compressor
-
 	watch     atomic.Pointer[func(surehook.Change)]
 	config    atomic.Int64 // the configuration version that appends are checked against
 	moves     tenantMoves
