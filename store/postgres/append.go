@@ -12,7 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
-	"github.com/surehook/surehook/store/internal/row"
+	"github.com/surehook/surehook/store/internal/compression"
 )
 
 // plainKeysSQL takes the ids of a batch, in one order for all nodes, and fails when
@@ -43,13 +43,13 @@ const batchSQL = `SELECT surehook.clock() AS ms, (SELECT value FROM surehook.cou
 // insertEvents and insertPending store what keysSQL let pass. Their last parameter is the
 // time of the transaction.
 var (
-	insertEvents  = insertEventsSQL(`key`, `$20::bigint`, ``)
+	insertEvents  = insertEventsSQL(`key`, `$21::bigint`, ``)
 	insertPending = insertPendingSQL(`event`, `nullif(owner, 0)`, `$9::bigint`, ``)
 )
 
 // The number of parameters that eventArgs and pendingArgs return.
 const (
-	eventParams   = 19
+	eventParams   = 20
 	pendingParams = 8
 )
 
@@ -60,15 +60,15 @@ const (
 // no copy. Lists that say nothing come as NULL (see sparse).
 func insertEventsSQL(key, now, join string) string {
 	return `INSERT INTO surehook.events (key, tenant, id, type, identity, owner, sequence, subjects, occurred_at, created_at, trace, about, partner, alias,
-		api_version, data, message, request_key, deliver_at, headers)
+		api_version, data, message, request_key, deliver_at, headers, original_size, padding)
 	SELECT ` + key + `, coalesce(tenant, ''), id, type, coalesce(identity, ''), coalesce(owner, ''), coalesce(sequence, 0), coalesce(subjects, '[]'), occurred_at,
 		` + now + `, coalesce(trace, ''), coalesce(about, ''), coalesce(partner, ''), coalesce(alias, ''), coalesce(api_version, ''), data,
-		coalesce(message, ''), coalesce(request_key, ''), coalesce(deliver_at, 0), coalesce(headers, '')
+		coalesce(message, ''), coalesce(request_key, ''), coalesce(deliver_at, 0), coalesce(headers, ''), coalesce(original_size, 0), ` + eventPadding + `
 	FROM (SELECT unnest($1::bigint[]) AS key, unnest($2::text[]) AS tenant, unnest($3::text[]) AS id, unnest($4::text[]) AS type, unnest($5::text[]) AS identity,
 		unnest($6::text[]) AS owner, unnest($7::bigint[]) AS sequence, unnest($8::text[]) AS subjects, unnest($9::bigint[]) AS occurred_at,
 		unnest($10::text[]) AS trace, unnest($11::text[]) AS about, unnest($12::text[]) AS partner, unnest($13::text[]) AS alias,
 		unnest($14::text[]) AS api_version, unnest($15::bytea[]) AS data, unnest($16::text[]) AS message, unnest($17::text[]) AS request_key,
-		unnest($18::bigint[]) AS deliver_at, unnest($19::text[]) AS headers) x` + join
+		unnest($18::bigint[]) AS deliver_at, unnest($19::text[]) AS headers, unnest($20::int[]) AS original_size) x` + join
 }
 
 // insertPendingSQL is insertEventsSQL for the lists of pendingArgs.
@@ -90,33 +90,26 @@ func sparse[T comparable](column []T, nothing T) []T {
 	return nil
 }
 
-// appendRare sets row i of a column of times that few rows have. The column ends at its last
-// such row, so it is usually nil; unnest pads it with NULL.
-func appendRare(column []int64, i int, t time.Time) []int64 {
-	if t.IsZero() {
+// appendRare sets row i of a column in which most rows have the zero value. The column ends
+// at its last other value, so it is usually nil; unnest pads it with NULL.
+func appendRare[T comparable](column []T, i int, value T) []T {
+	var zero T
+	if value == zero {
 		return column
 	}
-	column = append(column, make([]int64, i-len(column))...)
-	return append(column, millis(t))
-}
-
-// appendHeaders is appendRare for the column of headers.
-func appendHeaders(column []string, i int, e *surehook.Event) []string {
-	if len(e.Headers) == 0 {
-		return column
-	}
-	column = append(column, make([]string, i-len(column))...)
-	return append(column, row.EventHeaders(e))
+	column = append(column, make([]T, i-len(column))...)
+	return append(column, value)
 }
 
 // appendJob is one call of Append.
 type appendJob struct {
-	version int64
-	items   []surehook.Append
-	out     []surehook.Appended
-	checked bool // checkConfig has set changed
-	changed bool // the job is refused with ErrConfigChanged
-	done    chan error
+	version    int64
+	items      []surehook.Append
+	out        []surehook.Appended
+	compressed []compression.Stored // see compressAll
+	checked    bool                 // checkConfig has set changed
+	changed    bool                 // the job is refused with ErrConfigChanged
+	done       chan error
 }
 
 func (j *appendJob) weight() int {
@@ -141,6 +134,12 @@ func (s *Store) Append(_ context.Context, version int64, items []surehook.Append
 		return nil, err
 	}
 	j := &appendJob{version: version, items: items, out: make([]surehook.Appended, len(items)), done: make(chan error, 1)}
+	if s.incarnation.Load().compresses.Load() {
+		var err error
+		if j.compressed, err = compressAll(items); err != nil {
+			return nil, wrap(err)
+		}
+	}
 	if err := s.append.do(j); err != nil {
 		return nil, err
 	}
@@ -177,6 +176,9 @@ func (s *Store) appendBatch(jobs []*appendJob) {
 func (s *Store) appendEach(j *appendJob) error {
 	for i := range j.items {
 		one := &appendJob{version: j.version, items: j.items[i : i+1], out: j.out[i : i+1], done: make(chan error, 1)}
+		if j.compressed != nil {
+			one.compressed = j.compressed[i : i+1]
+		}
 		s.appendBatch([]*appendJob{one})
 		err := <-one.done
 		switch {

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/compression"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -28,8 +29,9 @@ type ref struct {
 	item *surehook.Append
 	out  *surehook.Appended
 	hash []byte
-	low  int64   // the id that its key is made of
-	ids  []int64 // of its pending rows
+	data compression.Stored // zero unless it is compressed
+	low  int64              // the id that its key is made of
+	ids  []int64            // of its pending rows
 
 	dropped       []bool  // targets that are sentinels' and didn't take the event; nil: none
 	ended         []int64 // endpoints whose sentinels it has ended
@@ -41,6 +43,15 @@ type ref struct {
 }
 
 func (r *ref) needsNoKey() bool { return r.state == queued || r.gone || r.job.changed }
+
+// storedData is the event's data as it may be stored in an incarnation, which can be a
+// later one than that in which it was compressed.
+func (r *ref) storedData(in *incarnation) compression.Stored {
+	if r.data.OriginalSize > 0 && in.compresses.Load() {
+		return r.data
+	}
+	return compression.Plain(r.item.Event.Data)
+}
 
 // appendBatch is the events of some jobs as columns.
 type appendBatch struct {
@@ -75,6 +86,9 @@ func (s *Store) newAppendBatch(ctx context.Context, jobs []*appendJob) (*appendB
 			n := 1 + len(item.Targets)
 			b.refs = append(b.refs, ref{job: j, item: item, out: &j.out[i], hash: h[:], low: ids[0], ids: ids[1:n]})
 			ids = ids[n:]
+			if j.compressed != nil {
+				b.refs[len(b.refs)-1].data = j.compressed[i]
+			}
 			if e := item.Event; row.SequenceOwner(e) != "" {
 				b.owners = append(b.owners, [2]string{e.Tenant, row.SequenceOwner(e)})
 			}
@@ -132,12 +146,13 @@ func (b *appendBatch) take(places []int, ms, config int64, me *int64, fresh func
 }
 
 // eventArgs are the lists of insertEvents; nil: there are none.
-func (b *appendBatch) eventArgs() []any {
+func (b *appendBatch) eventArgs(in *incarnation) []any {
 	n := len(b.refs)
 	key, sequence, occurred := make([]int64, 0, n), make([]int64, 0, n), make([]int64, 0, n)
 	data := make([][]byte, 0, n)
 	var deliverAt []int64
 	var headers []string
+	var originalSize []int32
 	text := make([][]string, 13)
 	for i := range text {
 		text[i] = make([]string, 0, n)
@@ -152,9 +167,11 @@ func (b *appendBatch) eventArgs() []any {
 		for c, v := range [...]string{e.Tenant, e.ID, e.Type, e.Identity, row.Owner(e), row.List(e.Subjects), e.Trace, e.About, e.Partner, r.alias, e.APIVersion, message, requestKey} {
 			text[c] = append(text[c], v)
 		}
-		deliverAt = appendRare(deliverAt, len(key), e.DeliverAt)
-		headers = appendHeaders(headers, len(key), e)
-		key, sequence, occurred, data = append(key, r.key), append(sequence, r.sequence), append(occurred, millis(e.OccurredAt)), append(data, orEmpty(e.Data))
+		stored := r.storedData(in)
+		deliverAt = appendRare(deliverAt, len(key), millis(e.DeliverAt))
+		headers = appendRare(headers, len(key), row.EventHeaders(e))
+		originalSize = appendRare(originalSize, len(key), int32(stored.OriginalSize))
+		key, sequence, occurred, data = append(key, r.key), append(sequence, r.sequence), append(occurred, millis(e.OccurredAt)), append(data, stored.Data)
 	}
 	if len(key) == 0 {
 		return nil
@@ -162,7 +179,7 @@ func (b *appendBatch) eventArgs() []any {
 	for c, nothing := range [...]string{5: "[]", 12: ""} {
 		text[c] = sparse(text[c], nothing)
 	}
-	return []any{key, text[0], text[1], text[2], text[3], text[4], sparse(sequence, 0), text[5], occurred, text[6], text[7], text[8], text[9], text[10], data, text[11], text[12], deliverAt, headers}
+	return []any{key, text[0], text[1], text[2], text[3], text[4], sparse(sequence, 0), text[5], occurred, text[6], text[7], text[8], text[9], text[10], data, text[11], text[12], deliverAt, headers, originalSize}
 }
 
 // pendingArgs are the lists of insertPending; nil: there are none.
@@ -187,7 +204,7 @@ func (b *appendBatch) pendingArgs() []any {
 			if target.Owned {
 				me = r.epoch
 			}
-			deliverAt = appendRare(deliverAt, len(event), e.DeliverAt)
+			deliverAt = appendRare(deliverAt, len(event), millis(e.DeliverAt))
 			event, endpoint, id, owner = append(event, r.key), append(endpoint, target.EndpointKey), append(id, r.ids[t]), append(owner, me)
 			order, sequence, size = append(order, key), append(sequence, r.sequence), append(size, eventSize)
 		}
@@ -260,7 +277,7 @@ func (s *Store) appendIn(ctx context.Context, tx *terseTx, epoch int64, b *appen
 		rest.Queue(s.q(`UPDATE surehook.owners w SET last = x.last FROM unnest($1::text[], $2::text[], $3::bigint[]) x(tenant, owner, last)
 			WHERE w.tenant = ANY(ARRAY[x.tenant]) AND w.owner = x.owner`), args...)
 	}
-	if args := b.eventArgs(); args != nil {
+	if args := b.eventArgs(tx.in); args != nil {
 		rest.Queue(s.q(insertEvents), append(args, b.ms)...)
 	}
 	s.queuePending(rest, b)

@@ -27,7 +27,7 @@ const (
 	holdsSuspect = `EXISTS (SELECT 1 FROM surehook.pending WHERE lost >= 3 AND owner = $2 AND lost >= $3)`
 	claimTake    = `UPDATE surehook.pending p SET owner = $1, due = least(p.due, $4)
 		FROM (SELECT unnest($3::bigint[]) AS event_key, $2::bigint AS endpoint_key) x WHERE ` + pendingKey
-	claimEvents = `SELECT ` + eventColumns + `, e.data FROM surehook.events e WHERE e.key = ANY($1)`
+	claimEvents = `SELECT ` + eventColumns + `, ` + eventData + ` FROM surehook.events e WHERE e.key = ANY($1)`
 )
 
 // claimRows locks due rows of endpoint $1 for epoch $2. $3 and $4 are the crash policy,

@@ -19,7 +19,7 @@ func TestExpiredLeasesAreCounted(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close(t.Context()) //nolint:errcheck // the database goes with the test
-	if _, err := conn.Exec(t.Context(), `INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place) VALUES (999999, 'gone', true, 0, 1, '')`); err != nil {
+	if _, err := conn.Exec(t.Context(), `INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place, format) VALUES (999999, 'gone', true, 0, 1, '', $1)`, nodeFormat); err != nil {
 		t.Fatal(err)
 	}
 	tx, err := conn.Begin(t.Context())

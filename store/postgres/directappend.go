@@ -88,7 +88,7 @@ func (s *Store) appendDirect(ctx context.Context, tx *terseTx, b *appendBatch, v
 	var ms int64
 	var me *int64
 	batch := &pgx.Batch{}
-	batch.Queue(s.q(directSQL), b.directArgs(floor)...).Query(func(rows pgx.Rows) error {
+	batch.Queue(s.q(directSQL), b.directArgs(tx.in, floor)...).Query(func(rows pgx.Rows) error {
 		_, err := pgx.ForEachRow(rows, []any{&ms, &me}, func() error { return nil })
 		return err
 	})
@@ -104,7 +104,7 @@ func (s *Store) appendDirect(ctx context.Context, tx *terseTx, b *appendBatch, v
 
 // directArgs returns the parameters of directSQL. It marks the events as stored, with
 // provisional keys and owners that take replaces.
-func (b *appendBatch) directArgs(floor *periodFloor) []any {
+func (b *appendBatch) directArgs(in *incarnation, floor *periodFloor) []any {
 	for i := range b.refs {
 		r := &b.refs[i]
 		r.state = stored
@@ -115,5 +115,5 @@ func (b *appendBatch) directArgs(floor *periodFloor) []any {
 	if pending == nil {
 		pending = make([]any, pendingParams)
 	}
-	return slices.Concat(b.keyArgs(b.epoch, b.byID), []any{floor.config, floor.ms}, b.eventArgs(), pending)
+	return slices.Concat(b.keyArgs(b.epoch, b.byID), []any{floor.config, floor.ms}, b.eventArgs(in), pending)
 }

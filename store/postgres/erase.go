@@ -29,7 +29,7 @@ func (s *Store) Erase(ctx context.Context, sel surehook.Erasure, limit int, a *s
 // EraseEvents implements admin.Tx.
 func (t *adminTx) EraseEvents(keys []int64, out *surehook.Erased) error {
 	// The trigger erase_headers clears the headers.
-	cleared, err := t.Exec(`UPDATE surehook.events SET data = NULL WHERE key = ANY($1) AND data IS NOT NULL`, keys)
+	cleared, err := t.Exec(`UPDATE surehook.events SET data = NULL, original_size = 0, padding = '' WHERE key = ANY($1) AND data IS NOT NULL`, keys)
 	if err != nil {
 		return err
 	}

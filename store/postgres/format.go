@@ -15,6 +15,7 @@ import (
 const (
 	formatSealedCredentials = endpointsettings.FormatReceiverSettings // introduced by the same release
 	formatTenantSuspension  = endpointsettings.FormatTenantSuspension
+	formatCompressedEvents  = endpointsettings.FormatCompressedEvents
 	nodeFormat              = endpointsettings.NewestFormat
 )
 

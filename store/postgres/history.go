@@ -48,10 +48,10 @@ func (s *Store) eventByAlias(ctx context.Context, tx pgx.Tx, id, alias string) (
 	if err != nil {
 		return nil, err
 	}
-	return one(ctx, tx, "event", scanEventData, s.q(`SELECT `+eventColumns+`, e.data FROM surehook.events e WHERE e.key = ANY($1) AND e.alias = $2`), keys, alias)
+	return one(ctx, tx, "event", scanEventData, s.q(`SELECT `+eventColumns+`, `+eventData+` FROM surehook.events e WHERE e.key = ANY($1) AND e.alias = $2`), keys, alias)
 }
 
-const eventByKey = `SELECT ` + eventColumns + `, e.data FROM surehook.events e WHERE e.key = $1`
+const eventByKey = `SELECT ` + eventColumns + `, ` + eventData + ` FROM surehook.events e WHERE e.key = $1`
 
 // EventByKey implements surehook.History.
 func (s *Store) EventByKey(ctx context.Context, key int64) (*surehook.Event, error) {

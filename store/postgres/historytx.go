@@ -143,7 +143,7 @@ func (t *historyTx) Payloads(events []int64, maxBytes int) (map[int64][]byte, er
 	var key int64
 	var size int
 	sizes := make(map[int64]int, len(events))
-	l := admin.Lookup{Table: "events", Events: events, Columns: `e.key, coalesce(octet_length(e.data), 0)`}
+	l := admin.Lookup{Table: "events", Events: events, Columns: `e.key, ` + eventDataSize}
 	if err := t.QueryByEvent(l, []any{&key, &size}, func() { sizes[key] = size }); err != nil {
 		return nil, err
 	}
@@ -154,10 +154,7 @@ func (t *historyTx) Payloads(events []int64, maxBytes int) (map[int64][]byte, er
 	var data []byte
 	out := make(map[int64][]byte, n)
 	l.Events = events[:n]
-	l.Columns = `e.key, e.data`
-	err := t.QueryByEvent(l, []any{&key, &data}, func() {
-		out[key] = data
-		data = nil
-	})
+	l.Columns = `e.key, ` + eventData
+	err := t.QueryByEvent(l, append([]any{&key}, dataTargets(&data)...), func() { out[key] = data })
 	return out, err
 }

@@ -43,7 +43,7 @@ const (
 
 	// inboxPage gives rows after a number with their events: inbox, number, limit, bytes,
 	// and the lowest and highest event key, which rule out the other partitions.
-	inboxPage = `SELECT p.number, p.id, p.endpoint_key, p.attempt, p.first_attempt, ` + eventColumns + `, e.data FROM (
+	inboxPage = `SELECT p.number, p.id, p.endpoint_key, p.attempt, p.first_attempt, ` + eventColumns + `, ` + eventData + ` FROM (
 			SELECT *, sum(size) OVER (ORDER BY number) - size AS before FROM (
 				SELECT event_key, endpoint_key, id, attempt, first_attempt, number, size FROM surehook.pending
 				WHERE inbox = $1 AND number > $2 ORDER BY number LIMIT $3) f
@@ -161,7 +161,7 @@ func scanItem(r pgx.CollectableRow) (surehook.Item, error) {
 	e := &surehook.Event{}
 	it := surehook.Item{Event: e}
 	d := &it.Delivery
-	err := r.Scan(append(append([]any{&it.Number, &d.ID, &d.EndpointKey, &d.Attempt, &d.FirstAttempt}, eventTargets(e)...), &e.Data)...)
+	err := r.Scan(slices.Concat([]any{&it.Number, &d.ID, &d.EndpointKey, &d.Attempt, &d.FirstAttempt}, eventTargets(e), dataTargets(&e.Data))...)
 	d.EventKey = e.Key
 	return it, err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -24,6 +25,8 @@ type incarnation struct {
 	// Both include the fence.
 	beginWrite    string
 	terseSettings string // limits and byIndex
+
+	compresses atomic.Bool // see startCompressing
 
 	joinedAt   int64 // by the database's clock
 	firstEpoch int64 // of this node; its earlier epochs have lower numbers; 0 if it had none

@@ -193,6 +193,9 @@ func (s *Store) renewLoop() {
 		if err == nil {
 			err = s.reap(s.ctx)
 		}
+		if err == nil {
+			err = startCompressing(s.ctx, s)
+		}
 		if err == nil && time.Since(looked) > orphansEvery {
 			looked = time.Now()
 			s.orphans(s.ctx)

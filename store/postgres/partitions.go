@@ -25,6 +25,7 @@ func (s *Store) partitionLoop(publications []string) {
 	tick := time.NewTicker(partitionEvery)
 	defer tick.Stop()
 	for {
+		updateEventStorage(s.ctx, s)
 		select {
 		case <-s.ctx.Done():
 			return
@@ -82,9 +83,13 @@ func (p partition) name() string {
 
 func (p partition) make(ctx context.Context, tx pgx.Tx, schema string) error {
 	from, to := keyAt(p.day*dayMs), keyAt((p.day+1)*dayMs)
+	storage := ""
+	if p.table == "events" {
+		storage = ` WITH (` + eventStorage + `)`
+	}
 	for _, sql := range []string{
 		inSchema(actAsOwner, schema),
-		fmt.Sprintf(`CREATE TABLE %[1]s.%[2]s (LIKE %[1]s.%[3]s INCLUDING DEFAULTS INCLUDING CONSTRAINTS)`, schema, p.name(), p.table),
+		fmt.Sprintf(`CREATE TABLE %[1]s.%[2]s (LIKE %[1]s.%[3]s INCLUDING DEFAULTS INCLUDING CONSTRAINTS)`, schema, p.name(), p.table) + storage,
 		fmt.Sprintf(`ALTER TABLE %s.%s ADD CONSTRAINT day CHECK (key >= %d AND key < %d)`, schema, p.name(), from, to), // spares the scan
 		fmt.Sprintf(`ALTER TABLE %[1]s.%[3]s ATTACH PARTITION %[1]s.%[2]s FOR VALUES FROM (%[4]d) TO (%[5]d)`, schema, p.name(), p.table, from, to),
 		fmt.Sprintf(`ALTER TABLE %s.%s DROP CONSTRAINT day`, schema, p.name()),

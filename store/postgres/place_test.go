@@ -67,8 +67,8 @@ func TestALeaseFarAheadIsOver(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = s.Close() })
-	exec(t, dsn, `INSERT INTO surehook.nodes (epoch, name, place, delivers, started_at, expires_at)
-		SELECT nextval('surehook.epochs'), 'dead', 'elsewhere', true, ms, ms + 86400000 FROM surehook.clock() ms`)
+	exec(t, dsn, `INSERT INTO surehook.nodes (epoch, name, place, delivers, started_at, expires_at, format)
+		SELECT nextval('surehook.epochs'), 'dead', 'elsewhere', true, ms, ms + 86400000, `+itoa(nodeFormat)+` FROM surehook.clock() ms`)
 	if err := s.reap(t.Context()); err != nil {
 		t.Fatal(err)
 	}

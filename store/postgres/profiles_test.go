@@ -16,7 +16,7 @@ func TestACustomProfileIsRefusedWhileAnOlderNodeRuns(t *testing.T) {
 		_, err := storage.Resolve(o.s).Profiles.Put(t.Context(), "acme", &surehook.ProfileDefinition{}, nil, nil)
 		return err
 	}
-	exec(t, o.dsn, `UPDATE surehook.nodes SET format = `+itoa(endpointsettings.FormatCustomProfiles-1))
+	downgradeNodes(t, o.dsn, endpointsettings.FormatCustomProfiles)
 	if err := put(); surehook.CodeOf(err) != surehook.Conflict {
 		t.Errorf("with an older node: %v", err)
 	}

@@ -87,7 +87,7 @@ func (s *Store) replayEvents(ctx context.Context, tx pgx.Tx, events []int64) (ma
 	var tenant, owner string
 	var e replayEvent
 	var scheduled []int64
-	err := s.adminTx(ctx, tx).Query(`SELECT key, data IS NULL, coalesce(octet_length(data), 0) + octet_length(headers), tenant, owner, sequence, deliver_at FROM surehook.events
+	err := s.adminTx(ctx, tx).Query(`SELECT key, data IS NULL, `+eventDataSize+` + octet_length(headers), tenant, owner, sequence, deliver_at FROM surehook.events e
 		WHERE key = ANY($1) AND type <> 'webhook.test'`,
 		[]any{events}, []any{&key, &e.erased, &e.size, &tenant, &owner, &e.sequence, &e.deliverAt}, func() {
 			if e.order = 0; e.sequence != 0 { // else it is older than sequences, and was moved here
@@ -123,7 +123,7 @@ func (s *Store) lockScheduled(ctx context.Context, tx pgx.Tx, events []int64, fo
 // deliveryTimes returns the column of the events' DeliverAt; see appendRare.
 func deliveryTimes(events []int64, found map[int64]replayEvent) (column []int64) {
 	for i, event := range events {
-		column = appendRare(column, i, at(found[event].deliverAt))
+		column = appendRare(column, i, found[event].deliverAt)
 	}
 	return column
 }

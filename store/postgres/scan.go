@@ -61,8 +61,8 @@ func scanEvent(r pgx.CollectableRow) (*surehook.Event, error) {
 	return e, r.Scan(eventTargets(e)...)
 }
 
-// scanEventData reads eventColumns and, after them, the event's bytes.
+// scanEventData reads eventColumns and, after them, eventData.
 func scanEventData(r pgx.CollectableRow) (*surehook.Event, error) {
 	e := &surehook.Event{}
-	return e, r.Scan(append(eventTargets(e), &e.Data)...)
+	return e, r.Scan(append(eventTargets(e), dataTargets(&e.Data)...)...)
 }

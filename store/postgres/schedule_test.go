@@ -20,7 +20,7 @@ func TestSchedulingIsRefusedWhileAnOlderNodeRuns(t *testing.T) {
 	o := newOutboxTest(t, Options{})
 	schedule := o.s.capabilities().Capabilities.Schedule
 	later := time.Now().Add(time.Hour)
-	exec(t, o.dsn, `UPDATE surehook.nodes SET format = `+itoa(formatScheduled-1))
+	downgradeNodes(t, o.dsn, formatScheduled)
 	for _, err := range []error{schedule.Allow(t.Context()), o.enqueueAt(o.admin, "e", later)} {
 		if surehook.CodeOf(err) != surehook.Conflict {
 			t.Errorf("with an older node: %v", err)

@@ -11,7 +11,7 @@ func TestSuspendingATenantIsRefusedWhileAnOlderNodeRuns(t *testing.T) {
 	put := func(suspended bool) error {
 		return o.s.PutTenant(t.Context(), &surehook.Tenant{ID: "acme", Suspended: &suspended}, nil)
 	}
-	exec(t, o.dsn, `UPDATE surehook.nodes SET format = `+itoa(formatTenantSuspension-1))
+	downgradeNodes(t, o.dsn, formatTenantSuspension)
 	if err := put(false); err != nil {
 		t.Fatal(err)
 	}

@@ -19,9 +19,10 @@ const (
 	FormatTenantSuspension = 5
 	FormatRequestTransform = 6 // and the method DELETE
 	FormatCustomProfiles   = 7 // needed to store a profile, and so before any endpoint has one
+	FormatCompressedEvents = 8 // adopted as soon as no older node is left
 
 	// NewestFormat is the newest format that this release reads.
-	NewestFormat = FormatCustomProfiles
+	NewestFormat = FormatCompressedEvents
 )
 
 // The portal features that settings belong to.

@@ -1,0 +1,106 @@
+package postgres
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/compression"
+)
+
+// SQL for the data of the event e, which dataTargets reads, and for the size of that data as it was published.
+const (
+	eventData     = `e.original_size, e.data`
+	eventDataSize = `CASE WHEN e.data IS NULL THEN 0 ELSE greatest(e.original_size, octet_length(e.data)) END`
+)
+
+// Lists and searches read event rows without their data, and slow down as the rows widen.
+// PostgreSQL moves data to the TOAST table only if the row exceeds 2 KB, and a typical
+// event compresses to a little less. Such a row therefore gets padding that takes it over
+// the limit. PostgreSQL compresses the padding to about 40 bytes, and then moves the data,
+// because the row still exceeds its partition's toast_tuple_target.
+const (
+	inlineBytes = `1024`
+	// eventPadding is an expression over the columns data and original_size.
+	eventPadding = `CASE WHEN original_size > 0 AND octet_length(data) BETWEEN ` + inlineBytes + ` AND 2047 THEN repeat(' ', 2048) ELSE '' END`
+	// eventStorage is set on each partition, because a partitioned table cannot pass it on.
+	eventStorage = `toast_tuple_target=` + inlineBytes
+)
+
+// dataTargets returns the destinations for eventData.
+func dataTargets(to *[]byte) []any {
+	data := &intoData{to: to}
+	return []any{&data.originalSize, data}
+}
+
+// intoData decompresses event data. The column before it sets originalSize.
+type intoData struct {
+	originalSize int
+	to           *[]byte
+}
+
+func (i *intoData) ScanBytes(stored []byte) (err error) {
+	if i.originalSize == 0 || stored == nil {
+		*i.to = bytes.Clone(stored)
+		return nil
+	}
+	*i.to, err = compression.Decompress(stored, i.originalSize)
+	return err
+}
+
+// compressAll returns the stored form of each event's data, or nil if all are too small to compress.
+func compressAll(items []surehook.Append) ([]compression.Stored, error) {
+	var all []compression.Stored
+	for i := range items {
+		stored, err := compression.Compress(items[i].Event.Data)
+		if err != nil {
+			return nil, err
+		}
+		if stored.OriginalSize == 0 {
+			continue
+		}
+		if all == nil {
+			all = make([]compression.Stored, len(items))
+		}
+		all[i] = stored
+	}
+	return all, nil
+}
+
+// startCompressing adopts the format of compressed events, unless an older node is registered.
+// It must be repeated in each incarnation, because a failover can lose the adoption.
+func startCompressing(ctx context.Context, s *Store) error {
+	in := s.incarnation.Load()
+	if in.compresses.Load() {
+		return nil
+	}
+	inUse, err := s.adoptFormat(ctx, formatCompressedEvents)
+	in.compresses.Store(inUse && err == nil)
+	return err
+}
+
+// updateEventStorage gives eventStorage to the current and future partitions that an older release has created.
+func updateEventStorage(ctx context.Context, s *Store) {
+	err := withConnection(ctx, namedSession(s.connConfig(), "surehook partitions"), func(conn *pgx.Conn) error {
+		today := partition{"events", millis(s.clock.now()) / dayMs}
+		names, err := collect(ctx, conn, pgx.RowTo[string], s.q(`SELECT c.oid::regclass::text FROM pg_catalog.pg_inherits i
+			JOIN pg_catalog.pg_class c ON c.oid = i.inhrelid
+			WHERE i.inhparent = 'surehook.events'::regclass AND c.relname >= $1 AND NOT $2 = ANY(coalesce(c.reloptions, '{}'))`),
+			pgx.QueryExecModeExec, today.name(), eventStorage)
+		if err != nil {
+			return err
+		}
+		for _, name := range names {
+			if _, err := conn.Exec(ctx, fmt.Sprintf(`%s; ALTER TABLE %s SET (%s); COMMIT`, beginSchemaChange, name, eventStorage)); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil && ctx.Err() == nil {
+		s.log.Warn("cannot set the storage parameters of a partition of events; retrying in an hour", "error", wrap(err))
+	}
+}

@@ -1,0 +1,183 @@
+package postgres
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/store/internal/compression"
+)
+
+// orderJSON returns JSON of at least the given size, which compresses to about a sixth.
+func orderJSON(r *rand.Rand, size int) []byte {
+	out := []byte(`[`)
+	for len(out) < size {
+		out = fmt.Appendf(out, `{"sku":"SKU-%06d","name":"Article %d","quantity":%d,"price":{"amount":%d,"currency":"EUR"},"gift":%t},`,
+			r.IntN(1e6), r.IntN(500), 1+r.IntN(9), r.IntN(1e5), r.IntN(4) == 0)
+	}
+	return append(out[:len(out)-1], ']')
+}
+
+func appendData(t *testing.T, s *Store, id string, data []byte, targets ...surehook.Target) *surehook.Event {
+	t.Helper()
+	e := &surehook.Event{ID: id, Type: "a.b", Data: data}
+	out, err := s.Append(t.Context(), 0, []surehook.Append{{Event: e, Targets: targets, Check: surehook.CheckNone}})
+	if err != nil || out[0].Err != nil {
+		t.Fatal(err, out)
+	}
+	return e
+}
+
+// withOlderNode registers a node that cannot read compressed events, and returns the statement that removes it.
+func withOlderNode(t *testing.T, dsn string) (stop string) {
+	t.Helper()
+	exec(t, dsn, `UPDATE surehook.counters SET value = 0 WHERE name = 'format';
+		INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place, format)
+		VALUES (999999, 'older', false, 0, surehook.clock() + 300000, '', `+itoa(formatCompressedEvents-1)+`)`)
+	return `DELETE FROM surehook.nodes WHERE epoch = 999999`
+}
+
+// downgradeNodes makes the registered nodes read only the formats before the given one.
+func downgradeNodes(t *testing.T, dsn string, format int) {
+	t.Helper()
+	exec(t, dsn, `UPDATE surehook.counters SET value = 0 WHERE name = 'format'; UPDATE surehook.nodes SET format = `+itoa(int64(format-1)))
+}
+
+func isCompressed(t *testing.T, s *Store, e *surehook.Event) bool {
+	t.Helper()
+	return s.countRows(t, `surehook.events WHERE key = $1 AND data <> $2`, e.Key, e.Data) == 1
+}
+
+func TestEveryReaderReturnsTheOriginalData(t *testing.T) {
+	s := reopenable(t, migrated(t), Options{})()
+	ctx := t.Context()
+	pushed := &surehook.Endpoint{ID: "whk", Enabled: true}
+	if err := s.CreateEndpoint(ctx, pushed, 0, nil); err != nil {
+		t.Fatal(err)
+	}
+	pulled := inboxed(t, s)
+	r := rand.New(rand.NewPCG(1, 2))
+	frame, err := compression.Compress(orderJSON(r, 50_000))
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := [][]byte{{}, frame.Data, orderJSON(r, 3<<20), bytes.Repeat([]byte("a"), compression.MinSize)}
+	for range 30 {
+		all = append(all, orderJSON(r, 1<<r.IntN(18)))
+	}
+	for i, data := range all {
+		e := appendData(t, s, fmt.Sprint("e", i), data, surehook.Target{EndpointKey: pushed.Key}, surehook.Target{EndpointKey: pulled.Key})
+		byKey, keyErr := s.EventByKey(ctx, e.Key)
+		byID, idErr := s.Event(ctx, nil, e.ID)
+		claimed, claimErr := s.Claim(ctx, pushed.Key, 1, 1)
+		page, pullErr := s.Pull(ctx, pulled.Inbox, 0, 1, 1)
+		listed, listErr := s.MessageLog().Payloads(ctx, []int64{e.Key}, 1)
+		if err := errors.Join(keyErr, idErr, claimErr, pullErr, listErr); err != nil {
+			t.Fatal(err)
+		}
+		for path, got := range map[string][]byte{"read by key": byKey.Data, "read by ID": byID.Data, "claimed": claimed.Rows[0].Event.Data,
+			"pulled": page.Items[0].Event.Data, "listed": listed[e.Key]} {
+			if got == nil || !bytes.Equal(got, data) {
+				t.Errorf("event %d of %d bytes has changed when %s", i, len(data), path)
+			}
+		}
+		if _, err := s.pool.Exec(ctx, `DELETE FROM surehook.pending`); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestBudgetsCountTheOriginalSize(t *testing.T) {
+	s := reopenable(t, migrated(t), Options{})()
+	ctx := t.Context()
+	ep := &surehook.Endpoint{ID: "whk", Enabled: true}
+	if err := s.CreateEndpoint(ctx, ep, 0, nil); err != nil {
+		t.Fatal(err)
+	}
+	const size = 100_000
+	var keys []int64
+	for i := range 4 {
+		keys = append(keys, appendData(t, s, fmt.Sprint("e", i), bytes.Repeat([]byte("1"), size)).Key)
+	}
+	if listed, err := s.MessageLog().Payloads(ctx, keys, 2*size); err != nil || len(listed) != 2 {
+		t.Errorf("listed %d payloads, want 2: %v", len(listed), err)
+	}
+	if _, err := s.Replay(ctx, ep.Key, keys, nil); err != nil {
+		t.Fatal(err)
+	}
+	if claimed, err := s.Claim(ctx, ep.Key, 10, 2*size); err != nil || len(claimed.Rows) != 2 {
+		t.Errorf("claimed %d replayed events, want 2: %v", len(claimed.Rows), err)
+	}
+}
+
+func TestCompressionStartsWhenTheLastOlderNodeHasStopped(t *testing.T) {
+	dsn := migrated(t)
+	stop := withOlderNode(t, dsn)
+	s := reopenable(t, dsn, Options{})()
+	data := orderJSON(rand.New(rand.NewPCG(1, 2)), 10_000)
+	early := appendData(t, s, "early", data)
+	if isCompressed(t, s, early) {
+		t.Error("an event was compressed beside an older node")
+	}
+	exec(t, dsn, stop)
+	s.renewSoon()
+	testkit.WaitFor(t, time.Minute, "compression", s.incarnation.Load().compresses.Load)
+	if !isCompressed(t, s, appendData(t, s, "late", data)) {
+		t.Error("an event was not compressed after the upgrade")
+	}
+	if read, err := s.EventByKey(t.Context(), early.Key); err != nil || !bytes.Equal(read.Data, data) {
+		t.Errorf("the earlier event has changed: %v", err)
+	}
+}
+
+func TestCompressionStopsWhenARestoreLosesTheFormat(t *testing.T) {
+	dsn := migrated(t)
+	s := reopenable(t, dsn, Options{})()
+	data := orderJSON(rand.New(rand.NewPCG(1, 2)), 10_000)
+	if !isCompressed(t, s, appendData(t, s, "first", data)) {
+		t.Error("a new installation's first event was not compressed")
+	}
+	withOlderNode(t, dsn)
+	exec(t, dsn, `VACUUM FULL surehook.counters`) // replaces the table's file, as a restore does
+	if isCompressed(t, s, appendData(t, s, "second", data)) {
+		t.Error("an event was compressed beside an older node")
+	}
+}
+
+func TestCompressedDataDoesNotWidenTheRowsThatListsRead(t *testing.T) {
+	testkit.AvoidMidnight()
+	dsn := migrated(t)
+	today := partition{"events", time.Now().UnixMilli() / dayMs}
+	exec(t, dsn, `ALTER TABLE surehook.`+today.name()+` RESET (toast_tuple_target)`) // as an older release creates it
+	s := reopenable(t, dsn, Options{})()
+	updateEventStorage(t.Context(), s)
+	r := rand.New(rand.NewPCG(1, 2))
+	const events = 200
+	original := 0
+	for i := range events {
+		original += len(appendData(t, s, fmt.Sprint("e", i), orderJSON(r, 8000+r.IntN(8000))).Data)
+	}
+	var rows, total int
+	err := s.pool.QueryRow(t.Context(), `SELECT sum(pg_relation_size(relid)), sum(pg_table_size(relid)) FROM pg_partition_tree('surehook.events')`).Scan(&rows, &total)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if rows > events*300 || total > original/3 {
+		t.Errorf("%d events of %d bytes take %d bytes, %d of them in their rows", events, original, total, rows)
+	}
+}
+
+func TestADamagedEventIsAnError(t *testing.T) {
+	dsn := migrated(t)
+	s := reopenable(t, dsn, Options{})()
+	e := appendData(t, s, "e", bytes.Repeat([]byte("1"), 1<<20))
+	exec(t, dsn, `UPDATE surehook.events SET original_size = 10000`)
+	if _, err := s.EventByKey(t.Context(), e.Key); !errors.Is(err, compression.ErrDamaged) {
+		t.Errorf("got %v, want ErrDamaged", err)
+	}
+}
