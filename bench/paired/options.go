@@ -9,6 +9,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/surehook/surehook/bench/payload"
+	"github.com/surehook/surehook/bench/traffic"
 )
 
 const (
@@ -16,8 +19,11 @@ const (
 	storePostgres = "postgres"
 
 	// nearSaturation is the entry of Options.Rates for a rate that is found by a trial at full load.
-	nearSaturation = 0
+	nearSaturation = -1
 	saturationName = "saturation"
+	// fullLoad is the rate at which events are published as fast as a server accepts them.
+	fullLoad = 0
+	fullName = "full"
 
 	// Six pairs of 5 s resolve 3% of CPU time in about a minute for one store and rate.
 	defaultPairs    = 6
@@ -26,17 +32,23 @@ const (
 	minDuration = time.Second
 	// maxEvents bounds the memory of the load generator, which keeps about 100 bytes for each event of a pair.
 	maxEvents = 10_000_000
+	// maxNodes keeps the nodes' connections below PostgreSQL's default limit.
+	maxNodes    = 4
+	maxDistance = time.Second
 )
 
 // Options selects the commit and the loads of a run.
 type Options struct {
 	Against  string // a git revision, or floorName
 	Stores   []string
-	Rates    []int // events per second for each build, or nearSaturation
+	Rates    []int // events per second for each build, nearSaturation or fullLoad
 	Pairs    int
 	Duration time.Duration // of each pair's measurement
 	Profile  string        // a JSON file with a custom profile for the working tree
 	JSON     bool
+	Idle     time.Duration // how long round trips are counted after each measurement
+	Payload  string        // see payload.Load
+	Workload traffic.Workload
 }
 
 // Selected reports whether a command line asks for the paired benchmark.
@@ -54,12 +66,13 @@ func ParseFlags(args []string, help io.Writer) (Options, error) {
 	fs := flag.NewFlagSet("bench --against", flag.ContinueOnError)
 	fs.SetOutput(io.Discard) // the caller prints the error
 	fs.StringVar(&o.Against, "against", "", "the `commit` to compare the working tree with, or "+floorName+" for a program that only signs and forwards")
-	stores := fs.String("store", storeSQLite+","+storePostgres, "stores, separated by commas")
-	rates := fs.String("rate", "150,1000,"+saturationName, "events per second for each build, separated by commas")
+	stores := fs.String("store", "", "stores, separated by commas (default: those of sqlite,postgres that can run the workload)")
+	rates := fs.String("rate", "150,1000,"+saturationName, "events per second for each build, "+saturationName+" or "+fullName+", separated by commas")
 	fs.IntVar(&o.Pairs, "pairs", defaultPairs, "pairs for each store and rate; an even number cancels the effect of their order")
 	fs.DurationVar(&o.Duration, "duration", defaultDuration, "how long each pair is measured")
 	fs.StringVar(&o.Profile, "profile", "", "JSON `file` with a custom profile for the working tree; the commit keeps standard")
 	fs.BoolVar(&o.JSON, "json", false, "print one JSON object, with the figures of every pair")
+	o.registerWorkload(fs)
 	err := fs.Parse(args)
 	if errors.Is(err, flag.ErrHelp) {
 		fs.SetOutput(help)
@@ -75,11 +88,40 @@ func ParseFlags(args []string, help io.Writer) (Options, error) {
 	if fs.NArg() > 0 {
 		return o, fmt.Errorf("unexpected argument %q", fs.Arg(0))
 	}
-	o.Stores = strings.Split(*stores, ",")
+	if o.Idle > 0 {
+		o.Workload.Proxy = true
+	}
+	o.Stores = parseStores(*stores, o.Workload)
 	if o.Rates, err = parseRates(*rates); err != nil {
 		return o, err
 	}
 	return o, o.validate()
+}
+
+func (o *Options) registerWorkload(fs *flag.FlagSet) {
+	w := &o.Workload
+	fs.StringVar(&o.Payload, "payload", payload.Filler, "filler (1 KB), realistic (JSON of about 10 KB), or a directory of .json files")
+	fs.StringVar(&w.IDs, "ids", traffic.GeneratedIDs, "event IDs: generated, own, or shared (two tenants use the same IDs)")
+	fs.Float64Var(&w.Repeats, "repeats", 0, "`percentage` of events that are published twice; needs --ids own or shared")
+	fs.IntVar(&w.Owners, "owners", 0, "number of owners that events have in turn")
+	fs.IntVar(&w.Nodes, "nodes", 1, "nodes for each build, on PostgreSQL")
+	fs.BoolVar(&w.Outbox, "outbox", false, "publish with surehook.enqueue, on PostgreSQL")
+	fs.DurationVar(&o.Idle, "idle", 0, "count the idle nodes' round trips to PostgreSQL for this long after each measurement")
+	fs.Func("distance", "count round trips to PostgreSQL in a proxy that adds this `duration` to each, such as 2ms or 0", func(value string) (err error) {
+		w.Proxy = true
+		w.Distance, err = time.ParseDuration(value)
+		return err
+	})
+}
+
+func parseStores(list string, w traffic.Workload) []string {
+	if list != "" {
+		return strings.Split(list, ",")
+	}
+	if w.NeedsPostgres() {
+		return []string{storePostgres}
+	}
+	return []string{storeSQLite, storePostgres}
 }
 
 func parseRates(list string) ([]int, error) {
@@ -89,9 +131,13 @@ func parseRates(list string) ([]int, error) {
 			rates = append(rates, nearSaturation)
 			continue
 		}
+		if field == fullName {
+			rates = append(rates, fullLoad)
+			continue
+		}
 		rate, err := strconv.Atoi(field)
 		if err != nil {
-			return nil, fmt.Errorf("--rate %q is neither a whole number nor %q", field, saturationName)
+			return nil, fmt.Errorf("--rate %q is neither a whole number nor %q or %q", field, saturationName, fullName)
 		}
 		if rate < 1 {
 			return nil, fmt.Errorf("--rate must be at least 1, got %d", rate)
@@ -120,6 +166,34 @@ func (o Options) validate() error {
 		if float64(rate)*o.Duration.Seconds() > maxEvents {
 			return fmt.Errorf("--rate %d for --duration %v is more than %d events", rate, o.Duration, maxEvents)
 		}
+	}
+	if o.Idle < 0 {
+		return fmt.Errorf("--idle must not be negative, got %v", o.Idle)
+	}
+	if o.Workload.NeedsPostgres() && slices.Contains(o.Stores, storeSQLite) {
+		return errors.New("--nodes, --outbox, --distance and --idle need --store postgres")
+	}
+	if o.Against == floorName && (o.Workload.NeedsPostgres() || o.Workload.IDs == traffic.SharedIDs) {
+		return errors.New("the floor has no database and one tenant, so it cannot run --nodes, --outbox, --distance, --idle or --ids shared")
+	}
+	return validateWorkload(o.Workload)
+}
+
+func validateWorkload(w traffic.Workload) error {
+	ids := []string{traffic.GeneratedIDs, traffic.OwnIDs, traffic.SharedIDs}
+	switch {
+	case !slices.Contains(ids, w.IDs):
+		return fmt.Errorf("unknown --ids %q: choose from %s", w.IDs, strings.Join(ids, ", "))
+	case !(w.Repeats >= 0 && w.Repeats <= 100): // also NaN
+		return fmt.Errorf("--repeats must be a percentage from 0 to 100, got %v", w.Repeats)
+	case w.Repeats > 0 && w.IDs == traffic.GeneratedIDs:
+		return errors.New("--repeats needs --ids own or --ids shared")
+	case w.Owners < 0:
+		return fmt.Errorf("--owners must not be negative, got %d", w.Owners)
+	case w.Nodes < 1 || w.Nodes > maxNodes:
+		return fmt.Errorf("--nodes must be from 1 to %d, got %d", maxNodes, w.Nodes)
+	case w.Distance < 0 || w.Distance > maxDistance:
+		return fmt.Errorf("--distance must be from 0 to %v, got %v", maxDistance, w.Distance)
 	}
 	return nil
 }

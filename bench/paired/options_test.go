@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/surehook/surehook/bench/traffic"
 )
 
 func wantError(t *testing.T, err error, want string) {
@@ -21,14 +23,20 @@ func wantError(t *testing.T, err error, want string) {
 }
 
 func TestParseFlags(t *testing.T) {
+	plain := traffic.Workload{IDs: traffic.GeneratedIDs, Nodes: 1}
 	for line, want := range map[string]Options{
 		"--against HEAD": {
 			Against: "HEAD", Stores: []string{storeSQLite, storePostgres}, Rates: []int{150, 1000, nearSaturation},
-			Pairs: defaultPairs, Duration: defaultDuration,
+			Pairs: defaultPairs, Duration: defaultDuration, Payload: "filler", Workload: plain,
 		},
 		"--json -against=v1 --store postgres --rate saturation,20 --pairs 2 --duration 3s": {
 			Against: "v1", Stores: []string{storePostgres}, Rates: []int{nearSaturation, 20},
-			Pairs: 2, Duration: 3 * time.Second, JSON: true,
+			Pairs: 2, Duration: 3 * time.Second, JSON: true, Payload: "filler", Workload: plain,
+		},
+		"--against HEAD --rate full --payload realistic --nodes 2 --distance 0 --outbox --ids shared --repeats 1 --owners 5": {
+			Against: "HEAD", Stores: []string{storePostgres}, Rates: []int{fullLoad},
+			Pairs: defaultPairs, Duration: defaultDuration, Payload: "realistic",
+			Workload: traffic.Workload{IDs: traffic.SharedIDs, Repeats: 1, Owners: 5, Nodes: 2, Outbox: true, Proxy: true},
 		},
 	} {
 		args := strings.Fields(line)
@@ -61,6 +69,17 @@ func TestBadFlagsAreExplained(t *testing.T) {
 		"--against HEAD --rate 9000000000": "more than 10000000 events",
 		"--against HEAD --pairs 0":         "--pairs must be at least 1",
 		"--against HEAD --duration 5ms":    "--duration must be at least 1s",
+
+		"--against HEAD --ids uuid":              `unknown --ids "uuid"`,
+		"--against HEAD --repeats 1":             "needs --ids own",
+		"--against HEAD --ids own --repeats NaN": "from 0 to 100",
+		"--against HEAD --owners -1":             "must not be negative",
+		"--against HEAD --nodes 0":               "from 1 to 4",
+		"--against HEAD --distance 2":            "missing unit",
+		"--against HEAD --distance -2ms":         "from 0 to 1s",
+		"--against HEAD --idle -1s":              "must not be negative",
+		"--against HEAD --store sqlite --outbox": "need --store postgres",
+		"--against floor --nodes 2":              "the floor has no database",
 	} {
 		t.Run(line, func(t *testing.T) {
 			_, err := ParseFlags(strings.Fields(line), io.Discard)

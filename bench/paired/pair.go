@@ -10,9 +10,6 @@ import (
 	"github.com/surehook/surehook/bench/traffic"
 )
 
-// fullLoad is the rate at which events are published as fast as a server accepts them.
-const fullLoad = 0
-
 // timing holds the periods of a pair.
 type timing struct {
 	connect  time.Duration // wait before the first event of a load
@@ -20,6 +17,7 @@ type timing struct {
 	duration time.Duration // measured load
 	settle   time.Duration // wait after the last delivery
 	stall    time.Duration // wait for a delivery before the remaining events count as lost
+	idle     time.Duration // period without events in which round trips are counted; 0 skips it
 }
 
 // build is a binary and its name in messages.
@@ -31,10 +29,11 @@ type build struct {
 // pair is one simultaneous measurement of two builds. The first build receives
 // each event first.
 type pair struct {
-	builds [2]build
-	store  string
-	rate   int
-	timing timing
+	builds   [2]build
+	store    string
+	rate     int
+	timing   timing
+	workload traffic.Workload
 
 	sides [2]side
 }
@@ -50,7 +49,12 @@ func (p *pair) run(ctx context.Context) (samples [2]Sample, err error) {
 		if p.builds[i].name == floorName {
 			store = "" // an idle database server would count toward its cost
 		}
-		return s.start(ctx, store, traffic.DeploymentConfig{Binary: p.builds[i].binary, Profile: p.builds[i].profile, StallTimeout: p.timing.stall})
+		return s.start(ctx, store, traffic.DeploymentConfig{
+			Binary:       p.builds[i].binary,
+			Profile:      p.builds[i].profile,
+			Workload:     p.workload,
+			StallTimeout: p.timing.stall,
+		})
 	})
 	if err != nil {
 		return samples, err
@@ -66,7 +70,14 @@ func (p *pair) run(ctx context.Context) (samples [2]Sample, err error) {
 	for i := range samples {
 		samples[i] = newSample(outcomes[i], before[i], after[i])
 	}
-	return samples, nil
+	if p.timing.idle == 0 {
+		return samples, nil
+	}
+	err = p.both(func(i int, s *side) (err error) {
+		samples[i].IdleRoundTrips, err = s.idleRoundTrips(ctx, p.timing.idle)
+		return err
+	})
+	return samples, err
 }
 
 // load publishes to both sides, and reads their usage when both are idle again.
@@ -90,7 +101,7 @@ func (p *pair) load(ctx context.Context, duration time.Duration) (outcomes [2]tr
 		return outcomes, used, err
 	}
 	err = p.both(func(i int, s *side) (err error) {
-		used[i], err = s.usage()
+		used[i], err = s.usage(ctx)
 		return err
 	})
 	return outcomes, used, err

@@ -12,6 +12,9 @@ import (
 	"path/filepath"
 	"runtime"
 	"time"
+
+	"github.com/surehook/surehook/bench/payload"
+	"github.com/surehook/surehook/bench/traffic"
 )
 
 const (
@@ -21,6 +24,8 @@ const (
 	warmUp = time.Second
 	// settle lets a server record its last attempts, which it delays for up to 100 ms.
 	settle = 200 * time.Millisecond
+	// coolDown lets a node return to its idle polling interval.
+	coolDown = 2 * time.Second
 	// stallTimeout is longer than a request timeout (15 s) and the first retry delay together.
 	stallTimeout = 30 * time.Second
 
@@ -38,6 +43,9 @@ const (
 func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err error) {
 	if err := checkPlatform(runtime.GOOS); err != nil {
 		return report, err
+	}
+	if o.Workload.Payloads, err = payload.Load(o.Payload); err != nil {
+		return report, fmt.Errorf("--payload: %w", err)
 	}
 	root, err := output(ctx, ".", nil, "git", "rev-parse", "--show-toplevel")
 	if err != nil {
@@ -60,7 +68,8 @@ func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err
 		tree:     build{name: workingTreeName, binary: filepath.Join(scratch, "surehook-tree")},
 		commit:   build{name: fmt.Sprintf("%.7s", hash), binary: filepath.Join(scratch, "surehook-base")},
 		pairs:    o.Pairs,
-		timing:   timing{connect: connect, warmUp: warmUp, duration: o.Duration, settle: settle, stall: stallTimeout},
+		timing:   timing{connect: connect, warmUp: warmUp, duration: o.Duration, settle: settle, stall: stallTimeout, idle: o.Idle},
+		workload: o.Workload,
 		progress: progress,
 	}
 	if o.Profile != "" {
@@ -68,7 +77,7 @@ func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err
 			return report, err
 		}
 	}
-	report = Report{Commit: hash, GoVersion: b.goVersion, Cores: runtime.NumCPU(), Seconds: o.Duration.Seconds()}
+	report = Report{Commit: hash, GoVersion: b.goVersion, Cores: runtime.NumCPU(), Seconds: o.Duration.Seconds(), Payload: o.Payload, Workload: o.Workload}
 	if report.Identical, err = r.installBuilds(ctx, b, hash); err != nil {
 		return report, err
 	}
@@ -97,6 +106,7 @@ type runner struct {
 	tree, commit build
 	pairs        int
 	timing       timing
+	workload     traffic.Workload
 	progress     io.Writer
 }
 
@@ -127,7 +137,7 @@ func (r *runner) compare(ctx context.Context, store string, rate int) (c Compari
 		}
 	}
 	for i := range r.pairs {
-		label := fmt.Sprintf("%s at %d/s, pair %d of %d", store, c.Rate, i+1, r.pairs)
+		label := fmt.Sprintf("%s at %s, pair %d of %d", store, c.rateLabel(), i+1, r.pairs)
 		result, err := r.measure(ctx, store, c.Rate, i%2 == 0)
 		if err != nil {
 			return c, fmt.Errorf("%s: %w", label, err)
@@ -135,7 +145,7 @@ func (r *runner) compare(ctx context.Context, store string, rate int) (c Compari
 		fmt.Fprintf(r.progress, "%s: CPU ratio %.3f\n", label, result.Tree.CPU/result.Commit.CPU)
 		c.Pairs = append(c.Pairs, result)
 	}
-	c.summarize()
+	c.summarize(r.workload)
 	return c, nil
 }
 
@@ -157,7 +167,7 @@ func (r *runner) measure(ctx context.Context, store string, rate int, treeFirst 
 		tree = 0
 	}
 	commit := 1 - tree
-	p := pair{store: store, rate: rate, timing: r.timing}
+	p := pair{store: store, rate: rate, timing: r.timing, workload: r.workload}
 	p.builds[tree] = r.tree
 	p.builds[commit] = r.commit
 	samples, err := p.run(ctx)

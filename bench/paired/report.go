@@ -18,18 +18,20 @@ const keptRateShare = 0.95
 // Report holds the results of a run. Every ratio is the working tree's figure
 // divided by the commit's.
 type Report struct {
-	Commit      string       `json:"commit"`
-	Identical   bool         `json:"identical_binaries"`
-	GoVersion   string       `json:"go_version"`
-	Cores       int          `json:"cores"`
-	Seconds     float64      `json:"seconds_per_pair"`
-	Comparisons []Comparison `json:"comparisons"`
+	Commit      string           `json:"commit"`
+	Identical   bool             `json:"identical_binaries"`
+	GoVersion   string           `json:"go_version"`
+	Cores       int              `json:"cores"`
+	Seconds     float64          `json:"seconds_per_pair"`
+	Payload     string           `json:"payload"`
+	Workload    traffic.Workload `json:"workload"`
+	Comparisons []Comparison     `json:"comparisons"`
 }
 
 // Comparison holds the pairs of one store and rate.
 type Comparison struct {
 	Store          string       `json:"store"`
-	Rate           int          `json:"rate"`
+	Rate           int          `json:"rate"` // 0 is full load
 	NearSaturation bool         `json:"near_saturation"`
 	Metrics        []Metric     `json:"metrics"`
 	TreeBehind     int          `json:"tree_behind"`   // pairs in which the working tree did not keep the rate
@@ -57,29 +59,49 @@ type PairResult struct {
 
 // Sample holds the figures of one side of a pair. CPU, Written and Dirtied include the database server.
 type Sample struct {
-	Events      int           `json:"events"`
-	Delivered   traffic.Value `json:"delivered_per_s"`
-	CPU         traffic.Value `json:"cpu_us_per_event"`
-	DatabaseCPU traffic.Value `json:"database_cpu_us_per_event"`
-	Written     traffic.Value `json:"bytes_written_per_event"`
-	Dirtied     traffic.Value `json:"bytes_dirtied_per_event"`
-	P50         traffic.Value `json:"p50_ms"`
-	P99         traffic.Value `json:"p99_ms"`
+	Events         int           `json:"events"`
+	Delivered      traffic.Value `json:"delivered_per_s"`
+	CPU            traffic.Value `json:"cpu_us_per_event"`
+	NodeCPU        traffic.Value `json:"node_cpu_us_per_event"`
+	DatabaseCPU    traffic.Value `json:"database_cpu_us_per_event"`
+	Commits        traffic.Value `json:"commits_per_event"`
+	RoundTrips     traffic.Value `json:"round_trips_per_event"`
+	Stored         traffic.Value `json:"bytes_stored_per_event"`
+	WAL            traffic.Value `json:"wal_bytes_per_event"`
+	Written        traffic.Value `json:"bytes_written_per_event"`
+	Dirtied        traffic.Value `json:"bytes_dirtied_per_event"`
+	AcceptP50      traffic.Value `json:"accept_p50_ms"`
+	AcceptP99      traffic.Value `json:"accept_p99_ms"`
+	P50            traffic.Value `json:"p50_ms"`
+	P99            traffic.Value `json:"p99_ms"`
+	AfterAcceptP50 traffic.Value `json:"accept_to_arrival_p50_ms"`
+	AfterAcceptP99 traffic.Value `json:"accept_to_arrival_p99_ms"`
+	IdleRoundTrips traffic.Value `json:"idle_round_trips_per_s,omitzero"`
 }
 
 func newSample(o traffic.Outcome, before, after sideUsage) Sample {
+	nodes := after.server.minus(before.server)
 	database := after.database.minus(before.database)
-	total := after.server.minus(before.server).plus(database)
-	events := float64(o.Published)
+	total := nodes.plus(database)
+	perEvent := func(amount float64) traffic.Value { return traffic.Value(amount / float64(o.Published)) }
 	return Sample{
-		Events:      o.Published,
-		Delivered:   traffic.Value(events / o.Seconds),
-		CPU:         traffic.Value(micros(total.cpu) / events),
-		DatabaseCPU: traffic.Value(micros(database.cpu) / events),
-		Written:     traffic.Value(total.written / events),
-		Dirtied:     traffic.Value(total.dirtied / events),
-		P50:         traffic.Value(o.P50),
-		P99:         traffic.Value(o.P99),
+		Events:         o.Published,
+		Delivered:      traffic.Value(float64(o.Published) / o.Seconds),
+		CPU:            perEvent(micros(total.cpu)),
+		NodeCPU:        perEvent(micros(nodes.cpu)),
+		DatabaseCPU:    perEvent(micros(database.cpu)),
+		Commits:        perEvent(after.store.commits - before.store.commits),
+		RoundTrips:     perEvent(after.roundTrips - before.roundTrips),
+		Stored:         perEvent(after.store.stored - before.store.stored),
+		WAL:            perEvent(after.store.wal - before.store.wal),
+		Written:        perEvent(total.written),
+		Dirtied:        perEvent(total.dirtied),
+		AcceptP50:      traffic.Value(o.Accept.P50),
+		AcceptP99:      traffic.Value(o.Accept.P99),
+		P50:            traffic.Value(o.Arrival.P50),
+		P99:            traffic.Value(o.Arrival.P99),
+		AfterAcceptP50: traffic.Value(o.AfterAccept.P50),
+		AfterAcceptP99: traffic.Value(o.AfterAccept.P99),
 	}
 }
 
@@ -87,16 +109,36 @@ func micros(d time.Duration) float64 { return float64(d) / float64(time.Microsec
 
 func (s Sample) behind(rate int) bool { return float64(s.Delivered) < keptRateShare*float64(rate) }
 
-// summarize computes the metrics from the pairs.
-func (c *Comparison) summarize() {
-	c.addMetric("cpu_us_per_event", func(s Sample) traffic.Value { return s.CPU })
-	if c.Store == storePostgres {
-		c.addMetric("database_cpu_us_per_event", func(s Sample) traffic.Value { return s.DatabaseCPU })
+// summarize computes the metrics that apply to the store, the rate and the workload.
+func (c *Comparison) summarize(w traffic.Workload) {
+	postgres := c.Store == storePostgres
+	for _, m := range []struct {
+		name    string
+		applies bool
+		figure  func(Sample) traffic.Value
+	}{
+		{"cpu_us_per_event", true, func(s Sample) traffic.Value { return s.CPU }},
+		{"node_cpu_us_per_event", postgres, func(s Sample) traffic.Value { return s.NodeCPU }},
+		{"database_cpu_us_per_event", postgres, func(s Sample) traffic.Value { return s.DatabaseCPU }},
+		{"delivered_per_s", c.Rate == fullLoad, func(s Sample) traffic.Value { return s.Delivered }},
+		{"commits_per_event", true, func(s Sample) traffic.Value { return s.Commits }},
+		{"round_trips_per_event", w.Proxy, func(s Sample) traffic.Value { return s.RoundTrips }},
+		{"bytes_stored_per_event", true, func(s Sample) traffic.Value { return s.Stored }},
+		{"wal_bytes_per_event", postgres, func(s Sample) traffic.Value { return s.WAL }},
+		{"bytes_written_per_event", true, func(s Sample) traffic.Value { return s.Written }},
+		{"bytes_dirtied_per_event", true, func(s Sample) traffic.Value { return s.Dirtied }},
+		{"accept_p50_ms", true, func(s Sample) traffic.Value { return s.AcceptP50 }},
+		{"accept_p99_ms", true, func(s Sample) traffic.Value { return s.AcceptP99 }},
+		{"p50_ms", true, func(s Sample) traffic.Value { return s.P50 }},
+		{"p99_ms", true, func(s Sample) traffic.Value { return s.P99 }},
+		{"accept_to_arrival_p50_ms", w.Outbox, func(s Sample) traffic.Value { return s.AfterAcceptP50 }},
+		{"accept_to_arrival_p99_ms", w.Outbox, func(s Sample) traffic.Value { return s.AfterAcceptP99 }},
+		{"idle_round_trips_per_s", c.Pairs[0].Commit.IdleRoundTrips > 0, func(s Sample) traffic.Value { return s.IdleRoundTrips }},
+	} {
+		if m.applies {
+			c.addMetric(m.name, m.figure)
+		}
 	}
-	c.addMetric("bytes_written_per_event", func(s Sample) traffic.Value { return s.Written })
-	c.addMetric("bytes_dirtied_per_event", func(s Sample) traffic.Value { return s.Dirtied })
-	c.addMetric("p50_ms", func(s Sample) traffic.Value { return s.P50 })
-	c.addMetric("p99_ms", func(s Sample) traffic.Value { return s.P99 })
 	for _, p := range c.Pairs {
 		if p.Tree.behind(c.Rate) {
 			c.TreeBehind++
@@ -144,7 +186,7 @@ func (r Report) WriteTable(out io.Writer) error {
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", c.Store, c.rateLabel(), m.Name, m.Tree, m.Commit, m.ratioLabel())
 		}
 	}
-	fmt.Fprintf(w, "\nMedians of pairs of %g s (%s, %d cores). A ratio above 1 means that the working tree is worse.\n",
+	fmt.Fprintf(w, "\nMedians of pairs of %g s (%s, %d cores). A ratio above 1 means that the working tree is worse, except in delivered_per_s.\n",
 		r.Seconds, r.GoVersion, r.Cores)
 	fmt.Fprintln(w, "Both sides delivered every event of these pairs.")
 	if r.Identical {
@@ -165,6 +207,9 @@ func (c *Comparison) warnBehind(w io.Writer, name string, pairs int) {
 }
 
 func (c *Comparison) rateLabel() string {
+	if c.Rate == fullLoad {
+		return "full load"
+	}
 	if c.NearSaturation {
 		return fmt.Sprintf("%d/s (%s)", c.Rate, saturationName)
 	}

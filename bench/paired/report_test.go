@@ -15,7 +15,7 @@ func TestRatiosAreTakenWithinEachPair(t *testing.T) {
 	for _, cpu := range [][2]traffic.Value{{100, 100}, {500, 400}, {300, 200}, {900, 300}} {
 		c.Pairs = append(c.Pairs, PairResult{Tree: Sample{CPU: cpu[0]}, Commit: Sample{CPU: cpu[1]}})
 	}
-	c.summarize()
+	c.summarize(traffic.Workload{})
 	want := Metric{Name: "cpu_us_per_event", Tree: 400, Commit: 250, Ratio: 1.375, Min: 1, Max: 3}
 	if c.Metrics[0] != want {
 		t.Errorf("got %+v, want %+v", c.Metrics[0], want)
@@ -25,8 +25,14 @@ func TestRatiosAreTakenWithinEachPair(t *testing.T) {
 func TestSampleIncludesTheDatabaseAndExcludesTheWarmUp(t *testing.T) {
 	before := sideUsage{server: usage{cpu: time.Second, written: 100, dirtied: 1000}, database: usage{cpu: 2 * time.Second, written: 200}}
 	after := sideUsage{server: usage{cpu: 4 * time.Second, written: 1100, dirtied: 4000}, database: usage{cpu: 3 * time.Second, written: 5200, dirtied: 5000}}
-	got := newSample(traffic.Outcome{Published: 1000, Seconds: 2, P50: 3, P99: 9}, before, after)
-	want := Sample{Events: 1000, Delivered: 500, CPU: 4000, DatabaseCPU: 1000, Written: 6, Dirtied: 8, P50: 3, P99: 9}
+	before.store = storeUsage{commits: 10, stored: 1000, wal: 5000}
+	after.store = storeUsage{commits: 110, stored: 3000, wal: 9000}
+	after.roundTrips = 500
+	got := newSample(traffic.Outcome{Published: 1000, Seconds: 2, Arrival: traffic.Latency{P50: 3, P99: 9}}, before, after)
+	want := Sample{
+		Events: 1000, Delivered: 500, CPU: 4000, NodeCPU: 3000, DatabaseCPU: 1000,
+		Commits: 0.1, RoundTrips: 0.5, Stored: 2, WAL: 4, Written: 6, Dirtied: 8, P50: 3, P99: 9,
+	}
 	if got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
@@ -38,7 +44,7 @@ func TestReportNamesTheSideThatFellBehind(t *testing.T) {
 		{Tree: Sample{Delivered: 999, CPU: 110, Written: 1}, Commit: Sample{Delivered: 900, CPU: 100, Written: unreadable}},
 		{Tree: Sample{Delivered: 960, CPU: 110, Written: 1}, Commit: Sample{Delivered: 999, CPU: 100, Written: 1}},
 	}}
-	c.summarize()
+	c.summarize(traffic.Workload{})
 	report := Report{Commit: "0123456789abcdef", Comparisons: []Comparison{c}}
 	var table strings.Builder
 	if err := report.WriteTable(&table); err != nil {

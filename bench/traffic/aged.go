@@ -89,11 +89,11 @@ func (r *rig) measureAged(ctx context.Context, endpoints int, result *agedResult
 		return fmt.Errorf("building the store: %w", err)
 	}
 	if r.Store != storeSQLite {
-		dsn, err := distantDatabase(ctx, r.env.postgres.DSN("traffic"), databaseDistance)
+		proxy, err := distantDatabase(ctx, r.env.postgres.DSN("traffic"), databaseDistance)
 		if err != nil {
 			return err
 		}
-		r.settings = append(r.settings, "SUREHOOK_DATABASE="+dsn)
+		r.settings = append(r.settings, "SUREHOOK_DATABASE="+proxy.dsn)
 	}
 	began := time.Now()
 	if err := r.startNodes(ctx); err != nil {

@@ -6,11 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/app"
 )
 
 const (
@@ -24,26 +26,33 @@ type DeploymentConfig struct {
 	Dir      string // an empty directory for the store and the log; the caller removes it
 	Database string // a PostgreSQL connection string; empty selects SQLite
 	Profile  []byte // the endpoint's custom profile as JSON; empty selects standard
+	Workload Workload
 	// StallTimeout is how long Publish waits for the next delivery before it
 	// counts the remaining events as missing.
 	StallTimeout time.Duration
 }
 
-// Deployment is one server with default settings, an empty store and one
-// endpoint that responds at once. It lets other benchmarks use this package's
+// Deployment is one or more nodes with default settings, an empty store and an endpoint
+// for each tenant that responds at once. It lets other benchmarks use this package's
 // publishers and receiver. Its methods must not be called concurrently.
 type Deployment struct {
 	config DeploymentConfig
 	rig    *rig
+	proxy  *databaseProxy // nil if the workload has none
 }
 
 // Outcome describes the events of one call to Publish.
 type Outcome struct {
-	Published int
-	Missing   int     // accepted but never delivered
-	Seconds   float64 // from the start to the last delivery
-	P50, P99  float64 // milliseconds from publish to delivery
+	Published   int
+	Missing     int     // accepted but never delivered
+	Seconds     float64 // from the start to the last delivery
+	Accept      Latency // from publish to the 202, or to the commit in the outbox
+	Arrival     Latency // from publish to delivery
+	AfterAccept Latency // from the 202 or the commit to delivery
 }
+
+// Latency holds percentiles in milliseconds.
+type Latency struct{ P50, P99 float64 }
 
 // Deploy starts a deployment. The server is killed when ctx ends.
 func Deploy(ctx context.Context, config DeploymentConfig) (*Deployment, error) {
@@ -53,20 +62,35 @@ func Deploy(ctx context.Context, config DeploymentConfig) (*Deployment, error) {
 	}
 	// The store is named SQLite in either case, so that the rig looks for no server of its own.
 	t := &trial{env: &environment{cert: cert}, Result: Result{Scenario: "deployment", Store: storeSQLite}}
-	if config.Database != "" {
-		t.settings = []string{"SUREHOOK_DATABASE=" + config.Database}
+	d := &Deployment{config: config}
+	database := config.Database
+	if config.Workload.Proxy {
+		if d.proxy, err = distantDatabase(ctx, database, config.Workload.Distance); err != nil {
+			return nil, err
+		}
+		database = d.proxy.dsn
 	}
-	r := &rig{trial: t, binary: config.Binary, dir: config.Dir, adminKey: rand.Text()}
+	if database != "" {
+		t.settings = []string{"SUREHOOK_DATABASE=" + database}
+	}
+	r := &rig{trial: t, binary: config.Binary, dir: config.Dir, adminKey: rand.Text(), nodeCount: config.Workload.Nodes}
+	d.rig = r
 	_, _ = rand.Read(r.masterKey[:]) // never fails
 	if err := r.startNodes(ctx); err != nil {
+		d.Close()
 		return nil, err
 	}
-	d := &Deployment{config: config, rig: r}
 	err = d.run(ctx, func(ctx context.Context) {
 		if len(config.Profile) > 0 {
 			r.setDefaultProfile(ctx, config.Profile)
 		}
-		r.subscribe(ctx, deploymentTenant, r.listen(respondAfter(0)))
+		origin := r.listen(respondAfter(0))
+		for _, tenant := range config.Workload.tenants() {
+			r.subscribe(ctx, tenant, origin)
+		}
+		if config.Workload.Outbox {
+			r.connectOutbox(ctx, config.Database)
+		}
 	})
 	if err != nil {
 		d.Close()
@@ -90,8 +114,24 @@ func (r *rig) setDefaultProfile(ctx context.Context, definition []byte) {
 	}
 }
 
-// PID returns the server's process ID.
-func (d *Deployment) PID() int { return d.rig.nodes[0].process.Pid }
+// PIDs returns the process IDs of the nodes.
+func (d *Deployment) PIDs() (pids []int) {
+	for _, n := range d.rig.nodes {
+		pids = append(pids, n.process.Pid)
+	}
+	return pids
+}
+
+// SQLiteFile returns the path of the store, if it is SQLite.
+func (d *Deployment) SQLiteFile() string { return filepath.Join(d.rig.dataDir(0), app.StoreFile) }
+
+// RoundTrips returns the nodes' round trips to the database so far, or NaN without a proxy.
+func (d *Deployment) RoundTrips() float64 {
+	if d.proxy == nil {
+		return math.NaN()
+	}
+	return float64(d.proxy.roundTrips.Load())
+}
 
 // Close kills the server and stops the receiver.
 func (d *Deployment) Close() { d.rig.close() }
@@ -101,19 +141,22 @@ func (d *Deployment) Close() { d.rig.close() }
 // the server accepts them.
 func (d *Deployment) Publish(ctx context.Context, begin time.Time, rate int, duration time.Duration) (Outcome, error) {
 	var s *stream
+	tenants := d.config.Workload.tenants()
+	inTurn := func(i int) string { return tenants[i%len(tenants)] }
 	err := d.run(ctx, func(ctx context.Context) {
-		s = d.rig.publish(ctx, load{tenant: only(deploymentTenant), rate: rate, duration: duration, begin: begin})
+		s = d.rig.publish(ctx, load{tenant: inTurn, rate: rate, duration: duration, begin: begin, workload: d.config.Workload})
 		d.drain(ctx, s)
 	})
 	if err != nil {
 		return Outcome{}, err
 	}
 	return Outcome{
-		Published: len(s.events),
-		Missing:   s.missing(),
-		Seconds:   s.completionSeconds(),
-		P50:       s.percentile(50),
-		P99:       s.percentile(99),
+		Published:   len(s.events),
+		Missing:     s.missing(),
+		Seconds:     s.completionSeconds(),
+		Accept:      s.latency(func(e *event) float64 { return millis(e.accepted - e.published) }),
+		Arrival:     s.latency(func(e *event) float64 { return millis(e.arrived) - millis(e.published) }),
+		AfterAccept: s.latency(func(e *event) float64 { return millis(e.arrived) - millis(e.accepted) }),
 	}, nil
 }
 
@@ -124,8 +167,10 @@ func (d *Deployment) drain(ctx context.Context, s *stream) {
 			break
 		}
 	}
-	if !d.rig.nodes[0].running() {
-		d.rig.fail(errors.New("the server exited"))
+	for _, n := range d.rig.nodes {
+		if !n.running() {
+			d.rig.fail(errors.New("the server exited"))
+		}
 	}
 }
 

@@ -16,6 +16,7 @@ type event struct {
 	stream    *stream
 	id        int
 	tenant    string
+	serial    int // among its tenant's events
 	published time.Duration
 	accepted  time.Duration // written by its publisher; 0 until the response
 	arrived   time.Duration // forever until a receiver calls arrive
@@ -25,12 +26,17 @@ type event struct {
 type ledger struct {
 	mu     sync.Mutex
 	events []*event
+	counts map[string]int // by tenant
 }
 
 func (l *ledger) add(s *stream, tenant string) *event {
 	l.mu.Lock()
-	e := &event{stream: s, id: len(l.events), tenant: tenant, published: time.Since(s.start), arrived: forever}
+	if l.counts == nil {
+		l.counts = map[string]int{}
+	}
+	e := &event{stream: s, id: len(l.events), tenant: tenant, serial: l.counts[tenant], published: time.Since(s.start), arrived: forever}
 	l.events = append(l.events, e)
+	l.counts[tenant]++
 	l.mu.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -60,6 +66,11 @@ func (e *event) arrive() (first bool) {
 	e.arrived = time.Since(s.start)
 	s.pending--
 	return true
+}
+
+func (e *event) payload() []byte {
+	payloads := e.stream.workload.Payloads
+	return payloads[e.id%len(payloads)]
 }
 
 // stream is a group of events that are published and measured together.
@@ -97,6 +108,17 @@ func (s *stream) latencies(from, to time.Duration) (ms []float64) {
 }
 
 func (s *stream) percentile(p float64) float64 { return percentile(s.latencies(0, forever), p) }
+
+// latency summarizes a span of each event, in milliseconds.
+func (s *stream) latency(span func(*event) float64) Latency {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ms := make([]float64, len(s.events))
+	for i, e := range s.events {
+		ms[i] = span(e)
+	}
+	return Latency{P50: percentile(ms, 50), P99: percentile(ms, 99)}
+}
 
 // rates returns the events per second that were published and that arrived
 // while the stream was being published.

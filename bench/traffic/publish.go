@@ -17,6 +17,7 @@ import (
 const (
 	publishers = 64
 	eventBytes = 1024
+	eventType  = "bench.event"
 	idField    = `"bench_id":`
 )
 
@@ -29,6 +30,7 @@ type load struct {
 	size     int  // bytes of data; 0 is eventBytes
 	poisoned bool // receivers respond with 500
 	hangs    bool // receivers never respond
+	workload Workload
 
 	begin time.Time       // when the first event is due; zero is now
 	stop  <-chan struct{} // ends a stream with a rate early; may be nil
@@ -38,26 +40,51 @@ type load struct {
 func only(tenant string) func(int) string { return func(int) string { return tenant } }
 
 // publish sends one event per request over connections of its own, spread over
-// the nodes. It returns when the server has accepted every event.
+// the nodes, or through the outbox. It returns when every event is accepted.
 func (r *rig) publish(ctx context.Context, l load) *stream {
-	const dataOverhead = len(`{` + idField + `12345,"pad":""}`)
-	ending := []byte(strings.Repeat("x", cmp.Or(l.size, eventBytes)-dataOverhead) + `"}}`)
+	if len(l.workload.Payloads) == 0 {
+		const dataOverhead = len(`{` + idField + `12345,"pad":""}`)
+		l.workload.Payloads = [][]byte{[]byte(`"` + strings.Repeat("x", cmp.Or(l.size, eventBytes)-dataOverhead) + `"`)}
+	}
 	s := &stream{load: l, start: cmp.Or(l.begin, time.Now())}
 	next := r.unpaced(s)
 	if l.rate > 0 {
 		next = r.paced(ctx, s)
 	}
 	var wg sync.WaitGroup
-	for i := range publishers {
+	for i := range cmp.Or(len(r.outbox), publishers) {
 		wg.Go(func() {
-			p := publisher{addr: r.nodes[i%len(r.nodes)].addr, key: cmp.Or(l.key, r.adminKey), ending: ending}
-			if err := p.run(ctx, next); err != nil {
+			var err error
+			if len(r.outbox) > 0 {
+				err = enqueueAll(ctx, r.outbox[i], next)
+			} else {
+				p := publisher{addr: r.nodes[i%len(r.nodes)].addr, key: cmp.Or(l.key, r.adminKey)}
+				err = p.run(ctx, next)
+			}
+			if err != nil {
 				r.fail(fmt.Errorf("publish: %w", err))
 			}
 		})
 	}
 	wg.Wait()
 	return s
+}
+
+// sendAll sends events until there are none left. A repeat follows its event, as a caller's retry does.
+func sendAll(ctx context.Context, next func() *event, send func(*event) error) error {
+	for e := next(); e != nil && ctx.Err() == nil; e = next() {
+		if err := send(e); err != nil {
+			return err
+		}
+		e.accepted = time.Since(e.stream.start)
+		if !e.stream.workload.repeats(e) {
+			continue
+		}
+		if err := send(e); err != nil {
+			return fmt.Errorf("repeat: %w", err)
+		}
+	}
+	return nil
 }
 
 // unpaced returns a source that yields an event whenever a publisher is free.
@@ -98,7 +125,6 @@ func (r *rig) paced(ctx context.Context, s *stream) func() *event {
 // would take CPU time from the server that is being measured.
 type publisher struct {
 	addr, key      string
-	ending         []byte // of every body: the padding, which is shared and never copied
 	start, request []byte
 }
 
@@ -113,16 +139,27 @@ func (p *publisher) run(ctx context.Context, next func() *event) error {
 	if err := roundTrip(conn, in, fmt.Appendf(nil, "GET /healthz HTTP/1.1\r\nHost: %s\r\n\r\n", p.addr)); err != nil {
 		return err
 	}
-	for e := next(); e != nil && ctx.Err() == nil; e = next() {
-		p.start = fmt.Appendf(p.start[:0], `{"type":"bench.event","tenant_id":"%s","data":{`+idField+`%d,"pad":"`, e.tenant, e.id)
-		p.request = fmt.Appendf(p.request[:0], "POST /v1/events HTTP/1.1\r\nHost: %s\r\nAuthorization: Bearer %s\r\n"+
-			"Content-Type: application/json\r\nContent-Length: %d\r\n\r\n%s", p.addr, p.key, len(p.start)+len(p.ending), p.start)
-		if err := roundTrip(conn, in, p.request, p.ending); err != nil {
-			return err
-		}
-		e.accepted = time.Since(e.stream.start)
+	return sendAll(ctx, next, func(e *event) error { return roundTrip(conn, in, p.encode(e)...) })
+}
+
+// bodyEnd closes an event's data and the event.
+var bodyEnd = []byte("}}")
+
+// encode returns the parts of a request. The payload is shared and never copied.
+func (p *publisher) encode(e *event) [][]byte {
+	p.start = fmt.Appendf(p.start[:0], `{"type":"`+eventType+`","tenant_id":"%s",`, e.tenant)
+	if id := e.stream.workload.id(e); id != "" {
+		p.start = fmt.Appendf(p.start, `"id":"%s",`, id)
 	}
-	return nil
+	if owner := e.stream.workload.owner(e); owner != "" {
+		p.start = fmt.Appendf(p.start, `"owner":"%s",`, owner)
+	}
+	p.start = append(p.start, `"data":`...)
+	p.start = appendDataStart(p.start, e)
+	payload := e.payload()
+	p.request = fmt.Appendf(p.request[:0], "POST /v1/events HTTP/1.1\r\nHost: %s\r\nAuthorization: Bearer %s\r\n"+
+		"Content-Type: application/json\r\nContent-Length: %d\r\n\r\n%s", p.addr, p.key, len(p.start)+len(payload)+len(bodyEnd), p.start)
+	return [][]byte{p.request, payload, bodyEnd}
 }
 
 func roundTrip(conn net.Conn, in *bufio.Reader, request ...[]byte) error {

@@ -123,8 +123,8 @@ func (r *rig) handler(b behavior) http.HandlerFunc {
 
 // readID consumes a delivery's body and returns the id near its start, or -1.
 func readID(body io.Reader) int {
-	head := make([]byte, eventBytes/2)
-	if _, err := io.ReadFull(body, head); err != nil {
+	head, err := io.ReadAll(io.LimitReader(body, eventBytes/2))
+	if err != nil {
 		return -1
 	}
 	if _, err := io.Copy(io.Discard, body); err != nil {

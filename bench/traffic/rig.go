@@ -33,7 +33,9 @@ type rig struct {
 	binary, dir string
 	adminKey    string
 	masterKey   [32]byte
+	nodeCount   int // 0 is the number that the trial's store implies
 	nodes       []*node
+	outbox      []*pgx.Conn // if there are any, publishers use them instead of REST
 	receivers   []*http.Server
 	ledger      ledger
 	connections atomic.Int64 // accepted by all receivers
@@ -80,7 +82,7 @@ func (r *rig) startNodes(ctx context.Context) error {
 	if r.Store == storeCluster {
 		count = 2
 	}
-	for i := range count {
+	for i := range cmp.Or(r.nodeCount, count) {
 		settings := []string{
 			"SUREHOOK_ALLOW_NETWORKS=127.0.0.0/8",
 			"SUREHOOK_CA_FILE=" + r.env.cert.file,
@@ -122,6 +124,9 @@ func (r *rig) close() {
 	}
 	for _, s := range r.receivers {
 		s.Close()
+	}
+	for _, conn := range r.outbox {
+		_ = conn.Close(context.Background()) // every statement has returned
 	}
 }
 
