@@ -17,18 +17,23 @@ import (
 // RecoverAdminKey adds an admin key to an existing store. A server on SQLite must
 // be stopped; nodes on PostgreSQL may keep running.
 func RecoverAdminKey(ctx context.Context, cfg config.Config) (id, token string, err error) {
-	if err := requireStore(ctx, cfg); err != nil {
-		return "", "", err
-	}
-	if cfg.Database != "" {
-		cfg.Deliver, cfg.Data = false, "" // take neither endpoints nor a node's directory
-	}
-	store, err := openStore(ctx, cfg, slog.New(slog.DiscardHandler), nil)
+	store, err := openExisting(ctx, cfg)
 	if err != nil {
 		return "", "", err
 	}
 	defer func() { _ = store.Close() }() // a committed key must be shown even if this fails
 	return service.IssueAdminKey(ctx, store)
+}
+
+// openExisting opens a store for a command, and never creates one.
+func openExisting(ctx context.Context, cfg config.Config) (surehook.Store, error) {
+	if err := requireStore(ctx, cfg); err != nil {
+		return nil, err
+	}
+	if cfg.Database != "" {
+		cfg.Deliver, cfg.Data = false, "" // take neither endpoints nor a node's directory
+	}
+	return openStore(ctx, cfg, slog.New(slog.DiscardHandler), nil)
 }
 
 // requireStore fails where opening the store would create it.

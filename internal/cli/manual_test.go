@@ -119,20 +119,25 @@ func (u *tutorial) read(page string) string {
 	return ""
 }
 
+// runBlocks runs matches of exampleBlock.
+func (u *tutorial) runBlocks(blocks [][]string) {
+	for _, block := range blocks {
+		for _, line := range shellCommand.FindAllString(strings.ReplaceAll(block[1], "\\\n", ""), -1) {
+			u.run(line)
+		}
+		if stream, want := block[2], block[3]; want != "" {
+			u.await(want, func() bool { return strings.Contains(u.printed(stream), want) })
+		}
+	}
+}
+
 func (u *tutorial) follow(pages ...string) {
 	for _, page := range pages {
 		blocks := exampleBlock.FindAllStringSubmatch(u.read(page), -1)
 		if len(blocks) == 0 {
 			u.t.Fatalf("%s has no examples", page)
 		}
-		for _, block := range blocks {
-			for _, line := range shellCommand.FindAllString(strings.ReplaceAll(block[1], "\\\n", ""), -1) {
-				u.run(line)
-			}
-			if stream, want := block[2], block[3]; want != "" {
-				u.await(want, func() bool { return strings.Contains(u.printed(stream), want) })
-			}
-		}
+		u.runBlocks(blocks)
 	}
 	if got := u.printed("receiver"); !strings.Contains(got, `"signature":"valid"`) || strings.Contains(got, `"status":4`) {
 		u.t.Errorf("the receiver did not verify every request:\n%s", got)

@@ -1,0 +1,196 @@
+package app
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/profiles"
+	"github.com/surehook/surehook/internal/core/seal"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// TenantCopy is the result of CopyTenant.
+type TenantCopy struct {
+	Copied   []string `json:"copied"`   // endpoints, by ID
+	Existing []string `json:"existing"` // endpoints that the target already had, and that were not changed
+	Skipped  []string `json:"skipped"`  // sentinels, and the endpoints of pull sessions
+}
+
+// CopyTenant copies a tenant's entry and endpoints to another installation. The endpoints keep their IDs
+// and secrets, which are encrypted with the target's master key. It changes nothing that the target
+// already has, so it can be repeated after an error. A server on SQLite must be stopped.
+func CopyTenant(ctx context.Context, from, to config.Config, tenant string) (TenantCopy, error) {
+	c := tenantCopier{tenant: tenant, result: TenantCopy{Copied: []string{}, Existing: []string{}, Skipped: []string{}}}
+	var sourceKeys, targetKeys [][]byte
+	var err error
+	if c.source, sourceKeys, err = openWithKeys(ctx, from); err != nil {
+		return c.result, fmt.Errorf("the source: %w", err)
+	}
+	defer func() { _ = c.source.Close() }() // it was only read
+	if c.target, targetKeys, err = openWithKeys(ctx, to); err != nil {
+		return c.result, fmt.Errorf("the target: %w", err)
+	}
+	keys := targetKeys // the first one encrypts
+	for _, key := range sourceKeys {
+		if !slices.ContainsFunc(keys, func(other []byte) bool { return bytes.Equal(key, other) }) {
+			keys = append(keys, key)
+		}
+	}
+	if c.keys.ring, err = seal.NewKeyring(rand.Reader, keys...); err == nil {
+		err = c.run(ctx)
+	}
+	return c.result, errors.Join(err, c.target.Close())
+}
+
+// openWithKeys opens an existing store, and reads the master keys that it uses.
+func openWithKeys(ctx context.Context, cfg config.Config) (surehook.Store, [][]byte, error) {
+	store, err := openExisting(ctx, cfg)
+	if err != nil {
+		return nil, nil, err
+	}
+	keys, err := currentKeys(cfg, cmp.Or(cfg.MasterKeyFile, filepath.Join(cfg.Data, KeyFile)))
+	if err != nil {
+		return nil, nil, errors.Join(err, store.Close())
+	}
+	ring, err := seal.NewKeyring(rand.Reader, keys...)
+	if err == nil {
+		err = ring.Check(ctx, store, false)
+	}
+	if err != nil {
+		return nil, nil, errors.Join(err, store.Close())
+	}
+	return store, keys, nil
+}
+
+type tenantCopier struct {
+	source, target surehook.Store
+	keys           rotation // from the source's keys to the target's
+	tenant         string
+	result         TenantCopy
+}
+
+func (c *tenantCopier) run(ctx context.Context) error {
+	endpoints, err := c.prepareEndpoints(ctx)
+	if err != nil {
+		return err
+	}
+	entry, err := c.source.Tenant(ctx, c.tenant)
+	switch {
+	case err == nil:
+		err = c.copyEntry(ctx, entry)
+	case surehook.CodeOf(err) != surehook.NotFound:
+	case len(endpoints)+len(c.result.Existing)+len(c.result.Skipped) > 0:
+		err = nil // registering a tenant is optional
+	}
+	if err != nil {
+		return err
+	}
+	for _, ep := range slices.Backward(endpoints) { // oldest first
+		if err := c.target.CreateEndpoint(ctx, ep, 0, c.audit("webhook.create", ep.ID)); err != nil {
+			return fmt.Errorf("copying %s: %w", ep.ID, err)
+		}
+		c.result.Copied = append(c.result.Copied, ep.ID)
+	}
+	return nil
+}
+
+func (c *tenantCopier) audit(action, target string) *surehook.AuditEntry {
+	return &surehook.AuditEntry{Actor: "tenants copy", Action: action, Target: target, Tenant: c.tenant}
+}
+
+// prepareEndpoints returns the endpoints to create, newest first. It writes nothing.
+func (c *tenantCopier) prepareEndpoints(ctx context.Context) (prepared []*surehook.Endpoint, err error) {
+	for page := (surehook.Page{Limit: rotatePage}); ; {
+		list, err := c.source.ListEndpoints(ctx, surehook.EndpointFilter{Tenant: c.tenant}, page)
+		if err != nil {
+			return nil, err
+		}
+		for _, ep := range list {
+			copied, err := c.prepare(ctx, ep)
+			if err != nil {
+				return nil, fmt.Errorf("copying %s: %w", ep.ID, err)
+			}
+			if copied != nil {
+				prepared = append(prepared, copied)
+			}
+		}
+		if len(list) < page.Limit {
+			return prepared, nil
+		}
+		page.Cursor = list[len(list)-1].Key
+	}
+}
+
+// prepare returns an endpoint as the target must store it, or nil if it is not to be copied.
+func (c *tenantCopier) prepare(ctx context.Context, ep *surehook.Endpoint) (*surehook.Endpoint, error) {
+	ofSession := ep.Pulled() && ep.Inbox != ep.Key
+	if ep.Watches() || ofSession {
+		c.result.Skipped = append(c.result.Skipped, ep.ID)
+		return nil, nil
+	}
+	_, err := c.target.Endpoint(ctx, ep.ID)
+	if err == nil {
+		c.result.Existing = append(c.result.Existing, ep.ID)
+		return nil, nil
+	}
+	if surehook.CodeOf(err) != surehook.NotFound {
+		return nil, err
+	}
+	if err := c.requireProfile(ctx, ep); err != nil {
+		return nil, err
+	}
+	copied, _, err := c.keys.sealed(ep)
+	if err != nil {
+		return nil, surehook.Errorf(surehook.Conflict, "a secret cannot be decrypted; rotate or enter it again first").WithCause(err)
+	}
+	if copied.Pulled() {
+		copied.Inbox = surehook.OwnInbox
+	}
+	copied.EarlierFilters = nil // they describe the source's events
+	copied.FilterChangedAt = time.Time{}
+	return &copied, nil
+}
+
+func (c *tenantCopier) requireProfile(ctx context.Context, ep *surehook.Endpoint) error {
+	if ep.ProfileDefinition == nil {
+		return nil
+	}
+	there, err := storage.Resolve(c.target).Profiles.Get(ctx, ep.Profile)
+	switch {
+	case surehook.CodeOf(err) == surehook.NotFound:
+		return surehook.Errorf(surehook.Conflict, "the target has no profile %s; apply it there first", ep.Profile)
+	case err != nil:
+		return err
+	case profiles.FormatID(&there.Definition) != profiles.FormatID(ep.ProfileDefinition):
+		return surehook.Errorf(surehook.Conflict, "the target's profile %s has another format; make them alike first", ep.Profile)
+	}
+	return nil
+}
+
+func (c *tenantCopier) copyEntry(ctx context.Context, entry *surehook.Tenant) error {
+	there, err := c.target.Tenant(ctx, c.tenant)
+	if surehook.CodeOf(err) == surehook.NotFound {
+		there = new(*entry)
+		err = c.target.PutTenant(ctx, there, c.audit("tenant.put", c.tenant))
+	}
+	if err != nil {
+		return err
+	}
+	if entry.UpdatedAt.IsZero() || !there.UpdatedAt.IsZero() {
+		return nil // it is not an application of the Svix API, or the target has that part too
+	}
+	_, err = storage.Resolve(c.target).Applications.Save(ctx, c.tenant, false, func(t *surehook.Tenant) {
+		t.UID = entry.UID
+		t.ThrottleRate = entry.ThrottleRate
+	}, nil)
+	return err
+}

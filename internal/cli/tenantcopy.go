@@ -1,0 +1,69 @@
+package cli
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/config"
+)
+
+func tenantCopyCmd(c *cmd) *cobra.Command {
+	command := &cobra.Command{
+		Use:   "copy ID",
+		Short: "Copy a tenant's endpoints with their secrets to another installation",
+		Long: `Copy a tenant's entry and endpoints directly from this installation's store to another's.
+Endpoints keep their IDs, secrets and credentials. Events, deliveries, API keys and
+sentinels are not copied. Nothing that the target already has is changed, so you can
+repeat the command.
+
+Run it with this installation's settings and master key. --to names a configuration file
+with the target's database and master-key-file. On PostgreSQL, nodes may keep running.
+On SQLite, stop the server first.`,
+		Example: "  surehook tenants copy acme --config a.yaml --to b.yaml",
+		Args:    exactly("ID"),
+	}
+	load := c.serverFlags(command, "data", "database", "database-schema", "master-key-file")
+	targetFile := command.Flags().String("to", "", "the target's configuration `file`; the environment does not apply to it")
+	command.RunE = func(cc *cobra.Command, args []string) error {
+		if args[0] == "" {
+			return usage("the tenant's ID must not be empty")
+		}
+		if *targetFile == "" {
+			return usage("--to is required")
+		}
+		from, err := load()
+		if err != nil {
+			return usage("%w", err)
+		}
+		to, err := config.Load(config.Source{File: *targetFile, Warn: c.warn})
+		if err != nil {
+			return usage("--to: %w", err)
+		}
+		result, err := app.CopyTenant(cc.Context(), from, to, args[0])
+		switch code := surehook.CodeOf(err); {
+		case err == nil:
+			return printTenantCopy(c, result)
+		case code == surehook.NotFound:
+			return fail(exitNotFound, "", "%w", err)
+		case code == surehook.Unavailable:
+			return fail(exitUnavailable, "run the command again to resume", "%w", err)
+		}
+		return fail(exitFailed, "", "%w", err)
+	}
+	return command
+}
+
+func printTenantCopy(c *cmd, result app.TenantCopy) error {
+	if c.json {
+		return c.out.value(result)
+	}
+	c.out.line("copied %s", plural(len(result.Copied), "endpoint", "endpoints"))
+	for _, id := range result.Existing {
+		c.out.line("%s was not changed: the target already has it", id)
+	}
+	for _, id := range result.Skipped {
+		c.out.line("%s was not copied: it belongs to a sentinel or a pull session", id)
+	}
+	return nil
+}

@@ -1,0 +1,200 @@
+package cli
+
+import (
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"encoding/json"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
+)
+
+// installation is a server with its own database and master key.
+type installation struct {
+	t      *testing.T
+	config string
+	api    *client.Client
+	url    string
+}
+
+func startInstallation(t *testing.T, dir, name string) *installation {
+	t.Helper()
+	key := make([]byte, 32)
+	_, _ = rand.Read(key)
+	keyFile := filepath.Join(dir, name+".key")
+	i := &installation{t: t, config: filepath.Join(dir, name+".yaml")}
+	writeTestFile(t, keyFile, base64.StdEncoding.EncodeToString(key))
+	writeTestFile(t, i.config, "database: "+pgserver.Database(t)+"\nmaster-key-file: "+keyFile+"\n")
+	s := serve(t, t.TempDir(), []string{"SUREHOOK_ADMIN_KEY=" + testAdmin}, "--config", i.config)
+	t.Cleanup(func() { s.stop(os.Interrupt) })
+	i.url = s.url
+	var err error
+	if i.api, err = client.New(s.url, testAdmin); err != nil {
+		t.Fatal(err)
+	}
+	return i
+}
+
+func writeTestFile(t *testing.T, path, text string) {
+	t.Helper()
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (i *installation) run(args ...string) string {
+	i.t.Helper()
+	code, out, errs := run(i.t, []string{"SUREHOOK_URL=" + i.url, "SUREHOOK_KEY=" + testAdmin}, "", args...)
+	if code != exitOK {
+		i.t.Fatalf("%v: exit %d\n%s%s", args, code, out, errs)
+	}
+	return out
+}
+
+func (i *installation) create(in client.WebhookInput) client.Webhook {
+	i.t.Helper()
+	in.TenantID = "acme"
+	w, err := i.api.CreateWebhook(i.t.Context(), in)
+	if err != nil {
+		i.t.Fatal(err)
+	}
+	return w
+}
+
+func (i *installation) copyTo(target *installation, tenant string) (result app.TenantCopy, code int, message string) {
+	code, out, message := run(i.t, nil, "", "tenants", "copy", tenant, "--json", "--config", i.config, "--to", target.config)
+	_ = json.Unmarshal([]byte(out), &result) // empty after an error
+	return result, code, message + out
+}
+
+const sharedConfiguration = `event_types:
+  - name: order.paid
+profiles:
+  - name: acme-v1
+    envelope: payload
+    signatures:
+      - {header: X-Acme-Signature, content: "{body}", value: "{signature}"}
+endpoints:
+  - uid: accounting
+    url: RECEIVER/accounting
+    secret_env: ACCOUNTING_SECRET
+`
+
+func TestMovingATenantAsTheManualSays(t *testing.T) {
+	u := newTutorial(t)
+	a, b := startInstallation(t, u.dir, "a"), startInstallation(t, u.dir, "b")
+	var up atomic.Bool
+	r := receivertest.New(t, func(_ int, req receivertest.Request) receivertest.Answer {
+		if strings.Contains(string(req.Body), "A-17") && !up.Load() {
+			return receivertest.Answer{Status: http.StatusInternalServerError}
+		}
+		return receivertest.Answer{}
+	})
+	writeTestFile(t, filepath.Join(u.dir, "surehook.yaml"), strings.ReplaceAll(sharedConfiguration, "RECEIVER", r.URL))
+	u.exports = "export A=" + a.url + " B=" + b.url + " SUREHOOK_KEY=" + testAdmin + " ACCOUNTING_SECRET=" + movedSecret + "\n"
+	u.runBlocks(exampleBlock.FindAllStringSubmatch(u.read("docs/scaling.md#divide-tenants-between-installations"), -1))
+
+	limits := &client.Limits{WaitsMS: slices.Repeat([]int{1000}, 20)}
+	a.run("tenants", "put", "acme", "--name", "Acme")
+	rotated := a.create(client.WebhookInput{URL: r.URL + "/rotated?token=t0ken", Secret: movedSecret, Limits: limits,
+		Headers: map[string]string{"X-Token": "h3ader"}, BasicAuth: &client.BasicAuth{Username: "u", Password: "p"}})
+	a.run("webhooks", "rotate-secret", rotated.ID, "--overlap", "1h")
+	a.create(client.WebhookInput{URL: r.URL + "/custom", Profile: "acme-v1", Secret: "old secret", Limits: limits})
+	asymmetric := a.create(client.WebhookInput{URL: r.URL + "/asymmetric", Signature: "v1a", Limits: limits})
+	a.run("events", "publish", "--tenant", "acme", "--type", "order.paid", "--data", `{"order": "A-17"}`)
+
+	steps := exampleBlock.FindAllStringSubmatch(u.read("docs/scaling.md#move-a-tenant"), -1)
+	u.runBlocks(steps[:1])
+	moved := awaitOrder(t, r, "A-18")
+	up.Store(true)
+	testkit.WaitFor(t, time.Minute, "the backlog", func() bool {
+		return !strings.Contains(a.run("events", "list", "--tenant", "acme", "--status", "pending"), "evt_")
+	})
+	u.runBlocks(steps[1:])
+
+	verifyRequest(t, moved["/accounting"], movedSecret)
+	verifyRequest(t, moved["/rotated?token=t0ken"], movedSecret)
+	verifyRequest(t, moved["/asymmetric"], asymmetric.Secret)
+	if req := moved["/rotated?token=t0ken"]; req.Get("X-Token") != "h3ader" || req.Get("Authorization") != "Basic dTpw" {
+		t.Errorf("the credentials have changed: %q", req.Header)
+	}
+	mac := hmac.New(sha256.New, []byte("old secret"))
+	mac.Write(moved["/custom"].Body)
+	if got := moved["/custom"].Get("X-Acme-Signature"); got != hex.EncodeToString(mac.Sum(nil)) {
+		t.Errorf("the custom signature is %q", got)
+	}
+	if !strings.Contains(b.run("tenants", "get", "acme"), "Acme") || !strings.Contains(b.run("webhooks", "get", rotated.ID), "/rotated") {
+		t.Error("the tenant's entry or an endpoint's ID was lost")
+	}
+}
+
+var movedSecret = "whsec_" + base64.StdEncoding.EncodeToString([]byte("a secret of thirty-two characters"))
+
+// awaitOrder returns the four endpoints' requests with an order, by path.
+func awaitOrder(t *testing.T, r *receivertest.Receiver, order string) map[string]receivertest.Request {
+	t.Helper()
+	byPath := map[string]receivertest.Request{}
+	testkit.WaitFor(t, time.Minute, order, func() bool {
+		for _, req := range r.Requests() {
+			if strings.Contains(string(req.Body), order) {
+				byPath[strings.Fields(req.Line)[1]] = req
+			}
+		}
+		return len(byPath) == 4
+	})
+	return byPath
+}
+
+func verifyRequest(t *testing.T, req receivertest.Request, key string) {
+	t.Helper()
+	code, out, errs := run(t, nil, string(req.Body), "verify", "--secret", key, "--id", req.ID(),
+		"--timestamp", req.Get("webhook-timestamp"), "--signature", req.Get("webhook-signature"))
+	if code != exitOK {
+		t.Errorf("%s: exit %d\n%s%s", req.Line, code, out, errs)
+	}
+}
+
+func TestCopyingATenantChangesNothingThatTheTargetHas(t *testing.T) {
+	dir := t.TempDir()
+	a, b := startInstallation(t, dir, "a"), startInstallation(t, dir, "b")
+	profile := filepath.Join(dir, "profile.yaml")
+	writeTestFile(t, profile, "envelope: payload\n")
+	a.run("profiles", "put", "acme-v1", "-f", profile)
+	first := a.create(client.WebhookInput{Target: "pull"})
+	second := a.create(client.WebhookInput{URL: "https://example.com/", Profile: "acme-v1"})
+	refused := func(tenant string, wantCode int, want string) {
+		t.Helper()
+		if _, code, message := a.copyTo(b, tenant); code != wantCode || !strings.Contains(message, want) {
+			t.Errorf("exit %d, want %d and %q: %s", code, wantCode, want, message)
+		}
+	}
+	refused("globex", exitNotFound, "no such tenant")
+	refused("acme", exitFailed, "the target has no profile acme-v1")
+	b.run("profiles", "put", "acme-v1", "-f", profile)
+	if result, _, message := a.copyTo(b, "acme"); !slices.Equal(result.Copied, []string{first.ID, second.ID}) {
+		t.Fatal(message)
+	}
+	b.run("webhooks", "update", second.ID, "--description", "edited")
+	if result, _, message := a.copyTo(b, "acme"); len(result.Copied) != 0 || len(result.Existing) != 2 {
+		t.Error(message)
+	}
+	if !strings.Contains(b.run("webhooks", "get", second.ID), "edited") {
+		t.Error("a repeated copy has undone a change")
+	}
+	writeTestFile(t, filepath.Join(dir, "b.key"), base64.StdEncoding.EncodeToString(make([]byte, 32)))
+	refused("acme", exitFailed, "the target: the master key does not match")
+}
