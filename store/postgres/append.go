@@ -43,7 +43,7 @@ const batchSQL = `SELECT surehook.clock() AS ms, (SELECT value FROM surehook.cou
 // insertEvents and insertPending store what keysSQL let pass. Their last parameter is the
 // time of the transaction.
 var (
-	insertEvents  = insertEventsSQL(`key`, `$21::bigint`, ``)
+	insertEvents  = insertEventsSQL(`key`, `$21::bigint`, `alias`, ``)
 	insertPending = insertPendingSQL(`event`, `nullif(owner, 0)`, `$9::bigint`, ``)
 )
 
@@ -53,16 +53,16 @@ const (
 	pendingParams = 8
 )
 
-// insertEventsSQL inserts the lists of eventArgs. key and now are expressions over those
+// insertEventsSQL inserts the lists of eventArgs. key, now and alias are expressions over those
 // lists and over the tables in join.
 //
 // Lists of one length in a SELECT's columns cost the server less than in its FROM: it keeps
 // no copy. Lists that say nothing come as NULL (see sparse).
-func insertEventsSQL(key, now, join string) string {
+func insertEventsSQL(key, now, alias, join string) string {
 	return `INSERT INTO surehook.events (key, tenant, id, type, identity, owner, sequence, subjects, occurred_at, created_at, trace, about, partner, alias,
 		api_version, data, message, request_key, deliver_at, headers, original_size, padding)
 	SELECT ` + key + `, coalesce(tenant, ''), id, type, coalesce(identity, ''), coalesce(owner, ''), coalesce(sequence, 0), coalesce(subjects, '[]'), occurred_at,
-		` + now + `, coalesce(trace, ''), coalesce(about, ''), coalesce(partner, ''), coalesce(alias, ''), coalesce(api_version, ''), data,
+		` + now + `, coalesce(trace, ''), coalesce(about, ''), coalesce(partner, ''), coalesce(` + alias + `, ''), coalesce(api_version, ''), data,
 		coalesce(message, ''), coalesce(request_key, ''), coalesce(deliver_at, 0), coalesce(headers, ''), coalesce(original_size, 0), ` + eventPadding + `
 	FROM (SELECT unnest($1::bigint[]) AS key, unnest($2::text[]) AS tenant, unnest($3::text[]) AS id, unnest($4::text[]) AS type, unnest($5::text[]) AS identity,
 		unnest($6::text[]) AS owner, unnest($7::bigint[]) AS sequence, unnest($8::text[]) AS subjects, unnest($9::bigint[]) AS occurred_at,
@@ -206,16 +206,7 @@ func (s *Store) tryAppend(jobs []*appendJob) error {
 		return wrap(err)
 	}
 	sent := time.Now()
-	err = s.again(ctx, func() error {
-		if !s.append.plain() {
-			return s.appendCurrent(ctx, b, s.takeKeys)
-		}
-		err := s.appendPlain(ctx, b)
-		if s.append.notPlain(err) {
-			err = s.appendCurrent(ctx, b, s.takeKeys)
-		}
-		return err
-	})
+	err = s.again(ctx, func() error { return s.append.store(ctx, b) })
 	if err != nil {
 		if gone(err) {
 			s.doubt(b.epoch)
@@ -289,13 +280,9 @@ func (s *Store) answerTwins(ctx context.Context, twins []*ref) error {
 	for i, r := range twins {
 		ids[i], tenants[i] = r.item.Event.ID, r.item.Event.Tenant
 	}
-	type found struct {
-		key  int64
-		hash []byte
-	}
-	known := make(map[[2]string]found)
+	known := make(map[[2]string]original)
 	var id, tenant string
-	var f found
+	var f original
 	if err := s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		rows, err := tx.Query(ctx, s.q(`SELECT x.id, k.tenant, k.key, k.hash FROM unnest($1::text[], $2::text[]) x(id, tenant)
 			JOIN surehook.event_keys k ON k.id = ANY(ARRAY[x.id, x.id || ' ' || x.tenant]) AND k.tenant = x.tenant`), ids, tenants)
@@ -303,7 +290,7 @@ func (s *Store) answerTwins(ctx context.Context, twins []*ref) error {
 			return err
 		}
 		if _, err := pgx.ForEachRow(rows, []any{&id, &tenant, &f.key, &f.hash}, func() error {
-			known[[2]string{strings.Clone(id), strings.Clone(tenant)}] = found{f.key, bytes.Clone(f.hash)}
+			known[[2]string{strings.Clone(id), strings.Clone(tenant)}] = original{f.key, bytes.Clone(f.hash)}
 			return nil
 		}); err != nil {
 			return err
@@ -322,7 +309,7 @@ func (s *Store) answerTwins(ctx context.Context, twins []*ref) error {
 			*r.out = surehook.Appended{Err: messagelog.ErrKeyTaken}
 		case !ok: // it went between the two statements: retention is that quick only with very old ids
 			*r.out = surehook.Appended{Err: unavailable("an event with this ID was changed concurrently; try again", nil)}
-		case bytes.Equal(f.hash, r.hash) && r.item.Event.Message == nil:
+		case r.repeats(f):
 			*r.out = surehook.Appended{Duplicate: true, EventKey: f.key}
 		default:
 			*r.out = surehook.Appended{EventKey: f.key, Err: errTaken}
@@ -352,6 +339,7 @@ const (
 	appendWorkers = 2 // the second one goes on when the first is slow: one large transaction costs less than two small ones
 	appendSlow    = 20 * time.Millisecond
 	appendWeight  = 768 // rows in one transaction, about
+	largeWeight   = 192 // from there on a transaction does not wait for more jobs, and the next one runs beside it
 	busyWeight    = 24  // from there on the next transaction waits; see package groupcommit
 )
 
@@ -418,6 +406,10 @@ func (a *appender) work(g *gatherer, turn chan struct{}) {
 			}
 		}
 		batch := g.gather(first)
+		if mine && batch.large() { // otherwise the node and one backend would take turns
+			<-turn
+			mine = false
+		}
 		start := time.Now()
 		a.s.appendBatch(batch.jobs)
 		g.committed(batch, time.Since(start))

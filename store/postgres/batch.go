@@ -42,7 +42,9 @@ type ref struct {
 	epoch         int64
 }
 
-func (r *ref) needsNoKey() bool { return r.state == queued || r.gone || r.job.changed }
+func (r *ref) needsNoKey() bool {
+	return r.state == queued || r.state == repeated || r.gone || r.job.changed
+}
 
 // storedData is the event's data as it may be stored in an incarnation, which can be a
 // later one than that in which it was compressed.

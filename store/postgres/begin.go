@@ -2,7 +2,7 @@ package postgres
 
 // Each transaction states the settings that the store depends on. The server, the
 // database and the role may all have other defaults, and session settings do not
-// survive a pooler in transaction mode.
+// survive a pooler in transaction mode. The one exception is terseTx.alone.
 const (
 	// Writes need READ COMMITTED: a statement that follows a lock must see what the
 	// lock's previous holder committed.
@@ -14,8 +14,10 @@ const (
 	// synchronous_commit level other than off flushes locally and is kept.
 	// transaction_timeout does not exist before PostgreSQL 17.
 	overrides = `SELECT set_config('jit', 'off', true), set_config('lock_timeout', '0', true), set_config('bytea_output', 'hex', true),
-		CASE WHEN current_setting('synchronous_commit') = 'off' THEN set_config('synchronous_commit', 'on', true) END,
+		` + flushCommit + `,
 		CASE WHEN current_setting('transaction_timeout', true) <> '0' THEN set_config('transaction_timeout', '0', true) END`
+
+	flushCommit = `CASE WHEN current_setting('synchronous_commit') = 'off' THEN set_config('synchronous_commit', 'on', true) END`
 
 	// limits make a node that stalls in a transaction lose its locks. Its epoch
 	// cannot end while it holds them.

@@ -68,3 +68,20 @@ func prepareSession(ctx context.Context, conn *pgx.Conn) error {
 		WHERE current_setting(name, true) <> '0' AND pg_backend_pid() = %d`, conn.PgConn().PID()))
 	return err
 }
+
+// autocommitReady marks a connection's data after prepareAutocommit has changed its session.
+const autocommitReady = "surehook_autocommit"
+
+// prepareAutocommit sets for a session what a write outside a transaction depends on; see begin.go.
+// Like prepareSession, it leaves a pooler's sessions alone.
+func prepareAutocommit(ctx context.Context, conn *pgx.Conn) error {
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	tag, err := conn.Exec(ctx, fmt.Sprintf(`SELECT set_config('default_transaction_isolation', 'read committed', false), set_config('jit', 'off', false),
+		set_config('statement_timeout', '30s', false), set_config('lock_timeout', '0', false), set_config('idle_in_transaction_session_timeout', '10s', false)
+		WHERE pg_backend_pid() = %d`, conn.PgConn().PID()))
+	if err == nil && tag.RowsAffected() == 1 {
+		conn.PgConn().CustomData()[autocommitReady] = true
+	}
+	return err
+}

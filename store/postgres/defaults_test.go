@@ -49,12 +49,15 @@ var unusualDefaults = []string{`default_transaction_isolation = serializable`, `
 	`search_path = ''`, `TimeZone = 'Pacific/Chatham'`, `DateStyle = 'German, DMY'`, `IntervalStyle = sql_standard`, `bytea_output = escape`,
 	`standard_conforming_strings = off`, `client_encoding = 'WIN1252'`, `array_nulls = off`, `transform_null_equals = on`, `quote_all_identifiers = on`}
 
-// requireOverrides makes every write to the schema fail if it runs under unusualDefaults.
-const requireOverrides = `CREATE FUNCTION surehook.require() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+// requireFunction is a trigger function that fails under unusualDefaults.
+const requireFunction = `CREATE FUNCTION surehook.require() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
 		ASSERT current_setting('transaction_isolation') = 'read committed' AND current_setting('synchronous_commit') = 'on';
 		ASSERT NOT EXISTS (SELECT FROM pg_settings WHERE name LIKE '%timeout' AND setting = '7000');
 		RETURN NULL;
-	END $$;
+	END $$;`
+
+// requireOverrides makes every write to the schema fail if it runs under unusualDefaults.
+const requireOverrides = requireFunction + `
 	DO $$ DECLARE name text; BEGIN
 		FOR name IN SELECT tablename FROM pg_tables WHERE schemaname = 'surehook' LOOP
 			EXECUTE format('CREATE TRIGGER require BEFORE INSERT OR UPDATE OR DELETE ON surehook.%I EXECUTE FUNCTION surehook.require()', name);
@@ -208,5 +211,26 @@ func TestClockOffsetIsMeasuredAndLogged(t *testing.T) {
 	}
 	if log.count("clock differs") != 1 || log.count("clock agrees") != 1 {
 		t.Error("want one warning and one message when it is resolved")
+	}
+}
+
+func TestADirectAppendOverridesDatabaseDefaults(t *testing.T) {
+	dsn := migrated(t)
+	admin := connect(t, dsn)
+	setDatabaseDefaults(t, dsn, unusualDefaults...)
+	s := reopenable(t, dsn, Options{})()
+	s.appendOne(t, "first", "")
+	// A deferred trigger sees the settings of the commit.
+	if _, err := admin.Exec(t.Context(), requireFunction+`
+		CREATE CONSTRAINT TRIGGER require AFTER INSERT ON surehook.event_keys INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION surehook.require()`); err != nil {
+		t.Fatal(err)
+	}
+	counted, roundTrips := countRoundTrips(t, s)
+	counted.appendOne(t, "second", "")
+	counted.appendOne(t, "third", "")
+	roundTrips.Store(0)
+	counted.appendOne(t, "fourth", "")
+	if n := roundTrips.Load(); n != 1 {
+		t.Errorf("an ordinary event took %d round trips", n)
 	}
 }

@@ -1,8 +1,8 @@
 package postgres
 
 import (
+	"bytes"
 	"context"
-	"errors"
 	"regexp"
 	"slices"
 	"strconv"
@@ -11,24 +11,54 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/store/internal/row"
 )
 
-// directSQL stores a batch in one statement, so that the whole transaction takes one round
-// trip. The lists hold only the low bits of the keys, because the time is not known yet.
-// If the configuration version is not $6, the time is before $7, or an ID has an alias, it
-// stores nothing and returns no row. An ID that exists fails it.
-var directSQL = `WITH t AS MATERIALIZED (
-	SELECT ms, me, (ms - 1577836800000) << 22 AS high FROM (` + batchSQL + `) b WHERE config = $6 AND ms >= $7 AND aliases = 0
-), k AS (
-	INSERT INTO surehook.event_keys (id, tenant, key, hash)
-	SELECT unnest($2::text[]), unnest($3::text[]), high | unnest($4::bigint[]), unnest($5::bytea[]) FROM t
-), e AS (` + shiftParams(insertEventsSQL(`high | key`, `ms`, `, t`), directParams) + `
-), p AS (` + shiftParams(insertPendingSQL(`high | event`, `CASE WHEN owner <> 0 THEN me END`, `ms`, `, t`), directParams+eventParams) + `
-)
-SELECT ms, me FROM t`
+// A direct append stores a batch in one statement, so that the whole transaction takes one
+// round trip. Its lists hold only the low bits of the keys, because the time is not known yet.
+// It stores nothing and returns no row if the configuration version is not $6, the time is
+// before $7, or the incarnation is not $8.
+var (
+	// plainSQL fails if an ID exists. It stores nothing once any ID has an alias, because
+	// the ID itself may be free again while the alias makes an event a repeat.
+	plainSQL = `WITH ` + directGuard(``, `aliases = 0`) + `, k AS (
+		INSERT INTO surehook.event_keys (id, tenant, key, hash)
+		SELECT unnest($2::text[]), unnest($3::text[]), high | unnest($4::bigint[]), unnest($5::bytea[]) FROM t
+	), ` + directInserts(8, `alias`, ``, ``) + `
+	SELECT ms, me, -1::bigint, 0::bigint, NULL::bytea FROM t`
 
-// directParams is the number of parameters of directSQL before those of the events.
-const directParams = 7
+	// checkedSQL looks the IDs up first. It leaves out repeats, and uses the alias of an event whose ID
+	// another tenant has, in the table or earlier in the batch ($9). It returns a row for each of
+	// these events, with the key and hash of a repeat's original. It fails if another transaction
+	// takes an ID meanwhile, and leaves the database's first alias to appendIn.
+	checkedSQL = `WITH known AS MATERIALIZED (
+		SELECT i.low, k.key, k.hash, coalesce(k.tenant = i.tenant, false) AS repeat
+		FROM (SELECT unnest($2::text[]) AS id, unnest($3::text[]) AS tenant, unnest($4::bigint[]) AS low) i
+		LEFT JOIN LATERAL (SELECT tenant, key, hash FROM surehook.event_keys WHERE id = ANY(ARRAY[i.id, i.id || ' ' || i.tenant])
+			ORDER BY id DESC LIMIT 1) k ON true
+		WHERE k.key IS NOT NULL OR i.low = ANY($9::bigint[])
+	), ` + directGuard(`, ARRAY(SELECT low FROM known WHERE repeat) AS repeats, ARRAY(SELECT low FROM known WHERE NOT repeat) AS aliased`,
+		`(aliases > 0 OR NOT EXISTS (SELECT FROM known WHERE NOT repeat))`) + `, k AS (
+		INSERT INTO surehook.event_keys (id, tenant, key, hash)
+		SELECT CASE WHEN low = ANY(aliased) THEN id || ' ' || tenant ELSE id END, tenant, high | low, hash
+		FROM (SELECT unnest($2::text[]) AS id, unnest($3::text[]) AS tenant, unnest($4::bigint[]) AS low, unnest($5::bytea[]) AS hash) x, t
+		WHERE low <> ALL(repeats)
+	), ` + directInserts(9, `CASE WHEN key = ANY(aliased) THEN alias END`, ` WHERE key <> ALL(repeats)`, ` WHERE event <> ALL(repeats)`) + `
+	SELECT ms, me, coalesce(low, -1), CASE WHEN repeat THEN key ELSE 0 END, hash FROM t LEFT JOIN known ON true`
+)
+
+// directGuard defines the table t, which has one row if the batch may be stored.
+func directGuard(columns, condition string) string {
+	return `t AS MATERIALIZED (SELECT ms, me, (ms - 1577836800000) << 22 AS high, ` + flushCommit + columns + ` FROM (` + batchSQL + `) b
+		WHERE config = $6 AND ms >= $7 AND ` + incarnationID + ` = $8 AND ` + condition + `)`
+}
+
+// directInserts defines the inserts of the events and the pending rows, whose parameters follow the first n.
+func directInserts(n int, alias, whereEvents, wherePending string) string {
+	events := insertEventsSQL(`high | key`, `ms`, alias, `, t`+whereEvents)
+	pending := insertPendingSQL(`high | event`, `CASE WHEN owner <> 0 THEN me END`, `ms`, `, t`+wherePending)
+	return `e AS (` + shiftParams(events, n) + `), p AS (` + shiftParams(pending, n+eventParams) + `)`
+}
 
 // shiftParams adds n to the number of each parameter in sql.
 func shiftParams(sql string, n int) string {
@@ -36,19 +66,6 @@ func shiftParams(sql string, n int) string {
 		number, _ := strconv.Atoi(param[1:]) // the pattern admits only digits
 		return "$" + strconv.Itoa(number+n)
 	})
-}
-
-// appendPlain stores a batch whose IDs are probably new, and fails if one is not.
-func (s *Store) appendPlain(ctx context.Context, b *appendBatch) error {
-	version := s.append.config.Load()
-	if !b.direct(version) {
-		return s.appendCurrent(ctx, b, s.takePlainKeys)
-	}
-	err := s.terse(ctx, func(tx *terseTx) error { return s.appendDirect(ctx, tx, b, version) })
-	if errors.Is(err, errOutdated) {
-		return s.appendCurrent(ctx, b, s.takePlainKeys)
-	}
-	return err
 }
 
 // direct reports whether the batch was matched with the given configuration version, and
@@ -73,47 +90,153 @@ func (b *appendBatch) direct(version int64) bool {
 
 func isSentinel(t surehook.Target) bool { return t.Sighting.Sentinel }
 
-// appendDirect stores a batch with directSQL. It returns errOutdated if it stored nothing.
-func (s *Store) appendDirect(ctx context.Context, tx *terseTx, b *appendBatch, version int64) error {
+// directResult is what a direct append returns. A row whose low bits are negative has only the time and the epoch.
+type directResult struct {
+	ms    int64
+	me    *int64
+	known map[int64]original // by the low bits of the new event's key; nil if all IDs were free
+}
+
+// original is the event that another one repeats. It is zero if the ID is another tenant's.
+type original struct {
+	key  int64
+	hash []byte
+}
+
+func (d *directResult) scan(rows pgx.Rows) error {
+	var low int64
+	var o original
+	_, err := pgx.ForEachRow(rows, []any{&d.ms, &d.me, &low, &o.key, &o.hash}, func() error {
+		if low < 0 {
+			return nil
+		}
+		if d.known == nil {
+			d.known = make(map[int64]original)
+		}
+		d.known[low] = o
+		return nil
+	})
+	return err
+}
+
+// appendDirect stores a batch with checkedSQL or plainSQL. It returns errOutdated if it stored nothing.
+func (s *Store) appendDirect(ctx context.Context, tx *terseTx, b *appendBatch, checked bool) error {
+	version := s.append.config.Load()
 	b.epoch = s.Lease().Epoch
 	b.refuseOtherGenerations(tx.in.generation)
-	if slices.ContainsFunc(b.jobs, func(j *appendJob) bool { return j.changed }) {
-		return errOutdated
-	}
 	floor := s.append.floor.Load()
-	if !floor.appliesTo(tx.in.generation, version) {
+	if !b.direct(version) || !floor.appliesTo(tx.in.generation, version) {
 		return errOutdated
 	}
 	b.reset()
-	var ms int64
-	var me *int64
+	var result directResult
+	var err error
 	batch := &pgx.Batch{}
-	batch.Queue(s.q(directSQL), b.directArgs(tx.in, floor)...).Query(func(rows pgx.Rows) error {
-		_, err := pgx.ForEachRow(rows, []any{&ms, &me}, func() error { return nil })
-		return err
-	})
-	if err := tx.last(ctx, batch); err != nil {
+	if checked {
+		batch.Queue(s.q(checkedSQL), b.checkedArgs(tx.in, floor)...).Query(result.scan)
+		err = tx.last(ctx, batch)
+	} else {
+		batch.Queue(s.q(plainSQL), append(b.guardArgs(tx.in, floor), b.rowArgs(tx.in)...)...).Query(result.scan)
+		err = tx.alone(ctx, batch)
+	}
+	if err != nil {
 		return err
 	}
-	if ms == 0 {
+	if result.ms == 0 {
 		return errOutdated
 	}
-	b.take(b.byID, ms, version, me, func(int64) bool { return true })
+	b.take(b.byID, result.ms, version, result.me, func(int64) bool { return true })
+	if checked && b.applyKnown(result) {
+		s.append.beCareful()
+	}
 	return nil
 }
 
-// directArgs returns the parameters of directSQL. It marks the events as stored, with
+// guardArgs returns the first 8 parameters of a direct append.
+func (b *appendBatch) guardArgs(in *incarnation, floor *periodFloor) []any {
+	return append(b.keyArgs(b.epoch, b.byID), floor.config, floor.ms, in.id)
+}
+
+// rowArgs returns the parameters of directInserts. It marks the events as stored, with
 // provisional keys and owners that take replaces.
-func (b *appendBatch) directArgs(in *incarnation, floor *periodFloor) []any {
+func (b *appendBatch) rowArgs(in *incarnation) []any {
 	for i := range b.refs {
-		r := &b.refs[i]
-		r.state = stored
-		r.key = r.low & keyMask
-		r.epoch = b.epoch
+		if r := &b.refs[i]; !r.needsNoKey() {
+			r.state = stored
+			r.key = r.low & keyMask
+			r.epoch = b.epoch
+		}
 	}
 	pending := b.pendingArgs()
 	if pending == nil {
 		pending = make([]any, pendingParams)
 	}
-	return slices.Concat(b.keyArgs(b.epoch, b.byID), []any{floor.config, floor.ms}, b.eventArgs(in), pending)
+	return append(b.eventArgs(in), pending...)
+}
+
+// checkedArgs returns the parameters of checkedSQL. It leaves out the events that repeat an
+// earlier one in the batch, and gives every other a provisional alias.
+func (b *appendBatch) checkedArgs(in *incarnation, floor *periodFloor) []any {
+	var shared []int64
+	var previous *surehook.Event
+	for _, i := range b.byID {
+		r := &b.refs[i]
+		e := r.item.Event
+		switch {
+		case previous == nil || previous.ID != e.ID:
+		case previous.Tenant == e.Tenant:
+			r.state = repeated
+		default:
+			shared = append(shared, r.low&keyMask)
+		}
+		previous = e
+	}
+	args := append(b.guardArgs(in, floor), shared)
+	for i := range b.refs {
+		r := &b.refs[i]
+		r.alias = row.Alias(r.item.Event.ID)
+	}
+	return append(args, b.rowArgs(in)...)
+}
+
+// applyKnown notes the result of checkedSQL, and reports whether any ID was taken.
+func (b *appendBatch) applyKnown(result directResult) (anyTaken bool) {
+	var first original // of the current ID and tenant
+	for _, i := range b.byID {
+		r := &b.refs[i]
+		found, known := result.known[r.low&keyMask]
+		anyTaken = anyTaken || known || r.state == repeated
+		switch {
+		case r.state == repeated:
+			r.repeat(first)
+		case found.key != 0:
+			first = found
+			r.repeat(first)
+		default:
+			first = original{r.key, r.hash}
+		}
+		if !known {
+			r.alias = ""
+		}
+		// The original may not have reached the standby. Locking the node's row makes this commit
+		// wait for the standby too. Without a lease there is no such row, and answerTwins waits instead.
+		if result.me == nil && r.state != stored {
+			r.state = twin
+		}
+	}
+	return anyTaken
+}
+
+// repeat marks an event whose tenant has used its ID for another one.
+func (r *ref) repeat(of original) {
+	r.key = of.key
+	r.state = taken
+	if r.repeats(of) {
+		r.state = repeated
+	}
+}
+
+// repeats reports whether an event is a duplicate of the one that has its ID, and not a conflict.
+func (r *ref) repeats(o original) bool {
+	return bytes.Equal(o.hash, r.hash) && r.item.Event.Message == nil
 }

@@ -58,6 +58,8 @@ var errNotPlain = errors.New("not every event of the batch is new")
 // are taken with care.
 const careful = 10 * time.Second
 
+const uniqueViolation = "23505"
+
 // plain tells whether the ids of a batch are likely to be new, all of them.
 func (a *appender) plain() bool {
 	return !a.aliases.Load() && time.Now().UnixNano() >= a.careful.Load()
@@ -65,9 +67,31 @@ func (a *appender) plain() bool {
 
 // notPlain tells whether err came of an id that was there, and remembers it.
 func (a *appender) notPlain(err error) bool {
-	if !errors.Is(err, errNotPlain) && sqlState(err) != "23505" { // unique_violation
+	if !errors.Is(err, errNotPlain) && sqlState(err) != uniqueViolation {
 		return false
 	}
-	a.careful.Store(time.Now().Add(careful).UnixNano())
+	a.beCareful()
 	return true
+}
+
+func (a *appender) beCareful() { a.careful.Store(time.Now().Add(careful).UnixNano()) }
+
+// store stores a batch. While IDs are likely to be new, it first tries without looking them up.
+func (a *appender) store(ctx context.Context, b *appendBatch) error {
+	if a.plain() {
+		if err := a.storeWith(ctx, b, false, a.s.takePlainKeys); !a.notPlain(err) {
+			return err
+		}
+	}
+	return a.storeWith(ctx, b, true, a.s.takeKeys)
+}
+
+// storeWith tries a direct append, and otherwise takes the IDs in a round trip of their own.
+func (a *appender) storeWith(ctx context.Context, b *appendBatch, checked bool, take takeKeys) error {
+	err := a.s.terse(ctx, func(tx *terseTx) error { return a.s.appendDirect(ctx, tx, b, checked) })
+	raced := checked && sqlState(err) == uniqueViolation
+	if raced || errors.Is(err, errOutdated) {
+		return a.s.appendCurrent(ctx, b, take)
+	}
+	return err
 }

@@ -26,6 +26,9 @@ func (b *gathered) add(j *appendJob) {
 
 func (b *gathered) full() bool { return b.weight >= appendWeight || b.size >= appendBytes }
 
+// large reports whether the commit is a small part of the batch's cost, so that waiting for more jobs gains little.
+func (b *gathered) large() bool { return b.weight >= largeWeight || b.full() }
+
 // fill takes the jobs that are waiting.
 func (b *gathered) fill(jobs <-chan *appendJob) {
 	for !b.full() {
@@ -43,7 +46,7 @@ func (g *gatherer) gather(first *appendJob) gathered {
 	var b gathered
 	b.add(first)
 	b.fill(g.jobs)
-	g.waiter.Await(g.jobs, b.add, b.full)
+	g.waiter.Await(g.jobs, b.add, b.large)
 	b.fill(g.jobs)
 	return b
 }

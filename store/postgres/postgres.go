@@ -167,7 +167,10 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 	cfg.AfterConnect = func(ctx context.Context, c *pgx.Conn) error {
 		registerArrayCodecs(c.TypeMap())
 		s.reserve.checkSoon()
-		return prepareSession(ctx, c)
+		if err := prepareSession(ctx, c); err != nil {
+			return err
+		}
+		return prepareAutocommit(ctx, c)
 	}
 	cfg.ConnConfig.OnNotice = noticed
 	s.base = cfg.ConnConfig

@@ -65,6 +65,9 @@ func TestACommitThatNoStandbyHasIsNone(t *testing.T) {
 	if err := s.CreateEndpoint(t.Context(), e, 0, nil); err != nil {
 		t.Fatal(err)
 	}
+	if _, err := s.Append(t.Context(), 1, of("first", "")); err != nil { // later events are direct appends
+		t.Fatal(err)
+	}
 	if err := pg.SetSettings(t.Context(), map[string]string{"synchronous_standby_names": "nobody"}); err != nil {
 		t.Fatal(err)
 	}

@@ -107,6 +107,15 @@ func (t *terseTx) last(ctx context.Context, b *pgx.Batch) error {
 	return err
 }
 
+// alone is last for a transaction's only statement, which checks the incarnation itself, includes
+// flushCommit and does not need byIndex. In a prepared session, it needs no BEGIN and no settings.
+func (t *terseTx) alone(ctx context.Context, b *pgx.Batch) error {
+	if t.c.Conn().PgConn().CustomData()[autocommitReady] == nil {
+		return t.last(ctx, b)
+	}
+	return t.c.SendBatch(ctx, b).Close()
+}
+
 // Exec implements pgx.Tx.
 func (t *terseTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
 	if err := t.begin(ctx); err != nil {

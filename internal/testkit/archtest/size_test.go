@@ -31,7 +31,7 @@ var largeTypes = map[string]int{
 	"internal/service/svix.Service":       68,
 	"internal/testkit/pgserver.Server":    44,
 	"store/internal/admin.Store":          76,
-	"store/postgres.Store":                219,
+	"store/postgres.Store":                217,
 	"store/sqlite.Store":                  122,
 	"store/storetest.env":                 81,
 }
