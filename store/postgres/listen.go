@@ -27,10 +27,11 @@ const (
 
 // watchers are who wants to hear of changes.
 type watchers struct {
-	mu     sync.Mutex
-	f      func(surehook.Change)
-	asleep atomic.Bool // the mark in the database, as this node last saw it
-	deaf   atomic.Bool // it was said that notices don't arrive
+	mu    sync.Mutex
+	f     func(surehook.Change)
+	timer *time.Timer // of wakeOutboxAt
+	pacer outboxPacer
+	deaf  atomic.Bool // it was said that notices don't arrive
 
 	priority atomic.Pointer[func()] // see storage.Cluster.WatchPriority
 }
@@ -44,6 +45,16 @@ func (w *watchers) tell(c surehook.Change) {
 	if f != nil {
 		f(c)
 	}
+}
+
+// wakeOutboxAt has the outbox read at a time, instead of the time of the previous call.
+func (w *watchers) wakeOutboxAt(t time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.timer != nil {
+		w.timer.Stop()
+	}
+	w.timer = time.AfterFunc(time.Until(t), func() { w.tell(surehook.Change{Outbox: true}) })
 }
 
 // Watch implements surehook.Store.

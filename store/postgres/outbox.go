@@ -3,6 +3,8 @@ package postgres
 import (
 	"bytes"
 	"context"
+	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -10,56 +12,80 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// outboxSQL reads what waits, oldest first, each with the endpoints that are
-// younger than the commit that brought it.
-const outboxSQL = `SELECT b.id, b.tenant, b.event_id, b.type, b.identity, b.owner, b.subjects, b.occurred_at, b.trace, b.about, b.partner, b.data, b.refused, b.hash, b.deliver_at, b.headers,
-	ARRAY(SELECT e.key FROM surehook.endpoints e WHERE e.made_at >= b.created_at AND pg_visible_in_snapshot(b.xid, e.made_in))
+// outboxSQL reads the oldest events, each with the endpoints that were created after its
+// commit, and with the registered node that polls quickly. It has no parameters, so that
+// PostgreSQL plans it only once.
+func outboxSQL(limit int) string {
+	return fmt.Sprintf(`SELECT b.id, b.tenant, b.event_id, b.type, b.identity, b.owner, b.subjects, b.occurred_at, b.trace, b.about, b.partner, b.data, b.refused, b.hash, b.deliver_at, b.headers,
+	ARRAY(SELECT e.key FROM surehook.endpoints e WHERE e.made_at >= b.created_at AND pg_visible_in_snapshot(b.xid, e.made_in)),
+	coalesce((SELECT n.epoch FROM surehook.nodes n WHERE n.epoch = (SELECT -value FROM surehook.counters WHERE name = 'asleep')), 0)
 	FROM (SELECT *, sum(length(data) + octet_length(headers)) OVER (ORDER BY id) - length(data) - octet_length(headers) AS before
-		FROM (SELECT * FROM surehook.outbox WHERE retry_at <= (SELECT surehook.clock()) ORDER BY id LIMIT $1) x) b
-	WHERE b.before < $2 ORDER BY b.id`
-
-// Outbox implements surehook.Appender. It also keeps the mark by which the
-// callers' transactions know whether anybody must be woken.
-func (s *Store) Outbox(ctx context.Context, limit int) ([]surehook.OutboxEvent, error) {
-	s.windows.Sweep(ctx, adminDB{s}, s.log)
-	out, err := s.readOutbox(ctx, limit)
-	if err != nil || (len(out) == 0) == s.watch.asleep.Load() {
-		return out, err
-	}
-	if err := s.markAsleep(ctx, len(out) == 0); err != nil {
-		return nil, err
-	}
-	if len(out) == 0 {
-		return s.readOutbox(ctx, limit) // what came before the mark woke nobody
-	}
-	return out, nil
+		FROM (SELECT * FROM surehook.outbox WHERE retry_at <= (SELECT surehook.clock()) ORDER BY id LIMIT %d) x) b
+	WHERE b.before < %d ORDER BY b.id`, limit, row.OutboxBytes)
 }
 
-func (s *Store) readOutbox(ctx context.Context, limit int) ([]surehook.OutboxEvent, error) {
-	var out []surehook.OutboxEvent
-	err := s.readByIndex(ctx, func(tx pgx.Tx) error {
-		rows, err := tx.Query(ctx, s.q(outboxSQL), limit, row.OutboxBytes)
-		if err != nil {
-			return err
+// Outbox implements surehook.Appender. It also arranges the next read; see outboxPacer.
+func (s *Store) Outbox(ctx context.Context, limit int) ([]surehook.OutboxEvent, error) {
+	s.windows.Sweep(ctx, adminDB{s}, s.log)
+	read, err := s.readOutbox(ctx, limit)
+	if err != nil {
+		return nil, err
+	}
+	step := s.watch.pacer.next(read, s.Lease().Epoch)
+	if step.mark != keepMark {
+		if err := s.markOutbox(ctx, step.mark); err != nil {
+			return nil, err
 		}
-		out, err = pgx.CollectRows(rows, func(r pgx.CollectableRow) (surehook.OutboxEvent, error) {
-			e := &surehook.Event{}
-			o := surehook.OutboxEvent{Event: e}
-			var subjects string
-			var occurred int64
-			var hash []byte
-			err := r.Scan(&o.ID, &e.Tenant, &e.ID, &e.Type, &e.Identity, &e.Owner, &subjects, &occurred, &e.Trace, &e.About, &e.Partner, &e.Data, &o.Refused, &hash, intoTime{&e.DeliverAt},
-				intoHeaders{&e.Headers}, &o.NotFor)
-			if err == nil {
-				e.OccurredAt = at(occurred)
-				e.Subjects, err = row.ParseList(subjects)
-				restoreHash(e, hash)
-			}
-			return o, err
+	}
+	if step.mark == markAsleep {
+		return s.Outbox(ctx, limit) // events that were enqueued before the mark notified nobody
+	}
+	if step.wait > 0 {
+		s.watch.wakeOutboxAt(read.at.Add(step.wait))
+	}
+	return read.events, nil
+}
+
+// readOutbox takes one round trip.
+func (s *Store) readOutbox(ctx context.Context, limit int) (outboxRead, error) {
+	if s.closed.Load() {
+		return outboxRead{}, errClosed
+	}
+	ctx, cancel := context.WithTimeout(ctx, readLimit)
+	defer cancel()
+	read := outboxRead{at: time.Now()}
+	err := s.again(ctx, func() error {
+		batch := &pgx.Batch{}
+		batch.Queue(s.q(outboxSQL(limit))).Query(func(rows pgx.Rows) (err error) {
+			read.events, err = pgx.CollectRows(rows, read.scan)
+			return err
 		})
-		return err
+		return s.terse(ctx, func(tx *terseTx) error { return tx.last(ctx, batch) })
 	})
-	return out, err
+	return read, wrap(err)
+}
+
+// outboxRead is the result of outboxSQL.
+type outboxRead struct {
+	at     time.Time // when the read began
+	events []surehook.OutboxEvent
+	poller int64 // the epoch of the node that polls quickly; 0 if there is none, or no event
+}
+
+func (read *outboxRead) scan(r pgx.CollectableRow) (surehook.OutboxEvent, error) {
+	e := &surehook.Event{}
+	o := surehook.OutboxEvent{Event: e}
+	var subjects string
+	var occurred int64
+	var hash []byte
+	err := r.Scan(&o.ID, &e.Tenant, &e.ID, &e.Type, &e.Identity, &e.Owner, &subjects, &occurred, &e.Trace, &e.About, &e.Partner, &e.Data, &o.Refused, &hash, intoTime{&e.DeliverAt},
+		intoHeaders{&e.Headers}, &o.NotFor, &read.poller)
+	if err == nil {
+		e.OccurredAt = at(occurred)
+		e.Subjects, err = row.ParseList(subjects)
+		restoreHash(e, hash)
+	}
+	return o, err
 }
 
 // restoreHash sets e.Given if long texts were cut before the event joined its
@@ -85,14 +111,10 @@ func (s *Store) PutOff(ctx context.Context, events []surehook.PutOff) error {
 		WHERE b.id = ANY(ARRAY[x.id]) AND b.refused = x.refused`), ids, refused, waits))
 }
 
-func (s *Store) markAsleep(ctx context.Context, asleep bool) error {
-	value := 0
-	if asleep {
-		value = 1
-	}
-	err := s.do(ctx, s.q(`UPDATE surehook.counters SET value = $1 WHERE name = 'asleep'`), value)
-	if err == nil {
-		s.watch.asleep.Store(asleep)
+func (s *Store) markOutbox(ctx context.Context, mark int64) error {
+	err := s.do(ctx, s.q(`UPDATE surehook.counters SET value = $1 WHERE name = 'asleep'`), mark)
+	if err != nil {
+		s.watch.pacer.markFailed()
 	}
 	return wrap(err)
 }
