@@ -55,13 +55,22 @@ type Consumer interface {
 	// Next waits for a batch of bounded size. It returns an empty one if the broker is
 	// idle, the first time within about a second.
 	Next(ctx context.Context) ([]Message, error)
-	// Settle sends the refused messages of the last batch to the broker's dead letters,
-	// and acknowledges the others. Messages that were kept are released once keep allows it.
+	// Settle sends the refused messages of the oldest unsettled batch to the broker's dead
+	// letters, and acknowledges the others. Messages that were kept are released once keep allows it.
 	Settle(ctx context.Context, batch []Message, keep Keep) error
 	// Inspect is called every few seconds, concurrently with Next and Settle. An error
 	// shows the source as disconnected, but does not close the consumer.
 	Inspect(ctx context.Context) (Report, error)
 	Close()
+}
+
+// AheadReader is a Consumer that can have two unsettled batches, so that the store does not
+// idle while one is settled and the next is read.
+type AheadReader interface {
+	// ReadAhead is Next while one batch is unsettled. It returns an empty batch if nothing
+	// arrives before stored is done, or if that batch must be settled first. After an error,
+	// that batch can still be settled.
+	ReadAhead(ctx, stored context.Context) ([]Message, error)
 }
 
 // Report is what a broker says about a subscription.

@@ -19,7 +19,7 @@ const (
 	maxRetry       = 10 * time.Second
 	requestTimeout = 30 * time.Second // to connect, settle or inspect
 	inspectEvery   = 5 * time.Second
-	// stopGrace is how long a stopping intake may take to store and settle its batch.
+	// stopGrace is how long a stopping intake may take to store and settle its batches.
 	stopGrace = 3 * time.Second
 )
 
@@ -52,7 +52,7 @@ func Start(ctx context.Context, opt Options) *Intake {
 	return in
 }
 
-// Stop finishes the current batch if it can, and disconnects.
+// Stop finishes the current batches if it can, and disconnects.
 func (in *Intake) Stop(ctx context.Context) error {
 	in.stop()
 	select {
@@ -113,19 +113,19 @@ func (in *Intake) consume(ctx context.Context, progress func()) error {
 
 	// A batch that is stored should also be settled, or it would be delivered again.
 	finishing, abandon := context.WithCancel(context.WithoutCancel(ctx))
+	p := &pipeline{in: in, consumer: consumer, progress: progress}
+	defer p.storing.Wait()
 	defer abandon()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(stopGrace, abandon) })()
 
 	for ctx.Err() == nil {
-		batch, err := consumer.Next(ctx)
+		messages, err := consumer.Next(ctx)
 		if err != nil {
 			return err
 		}
-		if err := in.process(finishing, consumer, batch); err != nil {
+		if err := p.run(ctx, finishing, messages); err != nil {
 			return err
 		}
-		in.health.report(consuming, nil)
-		progress()
 	}
 	return ctx.Err()
 }
@@ -151,10 +151,8 @@ func (in *Intake) inspect(ctx context.Context, consumer Consumer) {
 	}
 }
 
-func (in *Intake) process(ctx context.Context, consumer Consumer, batch []Message) error {
-	if err := in.publish(ctx, batch); err != nil {
-		return err
-	}
+// settle records and acknowledges a batch whose events are stored.
+func (in *Intake) settle(ctx context.Context, consumer Consumer, batch []Message) error {
 	if err := in.recordRefusals(ctx, batch); err != nil {
 		return err
 	}
@@ -180,7 +178,7 @@ func (in *Intake) recordRefusals(ctx context.Context, batch []Message) error {
 	return nil
 }
 
-// untilStored repeats a write until it succeeds. The intake reads nothing meanwhile.
+// untilStored repeats a write until it succeeds. The intake reads at most one batch ahead meanwhile.
 func (in *Intake) untilStored(ctx context.Context, write func() error) error {
 	for delay := newBackoff(); ; {
 		err := write()

@@ -19,55 +19,81 @@ const (
 
 // writer stores some of a batch's partitions, in order.
 type writer struct {
+	after <-chan struct{} // done of the previous batch's writer for these partitions, if any
+	done  chan struct{}   // closed when all its messages are stored
+
 	undecoded []*Message
 	events    []service.SourceMessage // decoded, but not stored yet
 	messages  []*Message              // of events
 }
 
+// lanes keeps the order of each partition across batches. A partition stays in one lane,
+// and the writers of a lane run one after another.
+type lanes struct {
+	byPartition map[int32]int
+	last        [maxWriters]<-chan struct{} // done of each lane's latest writer
+}
+
 // assign divides the partitions of a batch among writers.
-func assign(batch []Message) []*writer {
+func (l *lanes) assign(batch []Message) []*writer {
 	var writers []*writer
-	byPartition := map[int32]*writer{}
+	var byLane [maxWriters]*writer
 	for i := range batch {
 		m := &batch[i]
 		if m.Refusal != nil {
 			continue
 		}
 		m.readable = true
-		w := byPartition[m.Partition]
+		lane, ok := l.byPartition[m.Partition]
+		if !ok {
+			lane = len(l.byPartition) % maxWriters
+			l.byPartition[m.Partition] = lane
+		}
+		w := byLane[lane]
 		if w == nil {
-			if len(writers) < maxWriters {
-				writers = append(writers, &writer{})
-			}
-			w = writers[len(byPartition)%maxWriters]
-			byPartition[m.Partition] = w
+			w = &writer{after: l.last[lane], done: make(chan struct{})}
+			l.last[lane] = w.done
+			byLane[lane] = w
+			writers = append(writers, w)
 		}
 		w.undecoded = append(w.undecoded, m)
 	}
 	return writers
 }
 
-// publish stores the events of a batch, and marks the messages that are refused.
-func (in *Intake) publish(ctx context.Context, batch []Message) error {
-	writers := assign(batch)
+// publish stores the events of a batch's writers, and marks the messages that are refused.
+func (in *Intake) publish(ctx context.Context, writers []*writer) error {
 	return in.untilStored(ctx, func() error {
 		var writes errgroup.Group
 		for _, w := range writers {
-			writes.Go(func() error { return in.drain(ctx, w) })
+			if w.remaining() > 0 {
+				writes.Go(func() error { return in.drain(ctx, w) })
+			}
 		}
 		return writes.Wait()
 	})
 }
 
+func (w *writer) remaining() int { return len(w.undecoded) + len(w.events) }
+
 // drain stores a writer's messages. After an error, it can be called again for the rest.
 func (in *Intake) drain(ctx context.Context, w *writer) error {
-	for len(w.undecoded)+len(w.events) > 0 {
-		in.decodeMore(w)
-		if err := in.write(ctx, w); err != nil {
-			return err
+	if w.after != nil {
+		select {
+		case <-w.after:
+		case <-ctx.Done():
+			return ctx.Err()
 		}
 	}
-	return nil
+	var err error
+	for err == nil && w.remaining() > 0 {
+		in.decodeMore(w)
+		err = in.write(ctx, w)
+	}
+	if w.remaining() == 0 {
+		close(w.done)
+	}
+	return err
 }
 
 func (in *Intake) decodeMore(w *writer) {

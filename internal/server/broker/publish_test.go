@@ -19,7 +19,7 @@ func TestAPartitionHasOneWriter(t *testing.T) {
 			batch[i] = Message{Partition: random.Int32N(partitions) * 4, Position: strconv.Itoa(i) + " "}
 			want[batch[i].Partition] += batch[i].Position
 		}
-		writers := assign(batch)
+		writers := (&lanes{byPartition: map[int32]int{}}).assign(batch)
 		if len(writers) != min(len(want), maxWriters) {
 			t.Fatalf("seed %d: %d writers for %d partitions", seed, len(writers), len(want))
 		}
@@ -37,6 +37,34 @@ func TestAPartitionHasOneWriter(t *testing.T) {
 		}
 		if len(want) > 0 {
 			t.Fatalf("seed %d: no writer has %v", seed, want)
+		}
+	}
+}
+
+func TestAWriterFollowsThePreviousWritersOfItsPartitions(t *testing.T) {
+	for seed := range uint64(200) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		order := &lanes{byPartition: map[int32]int{}}
+		follows := map[<-chan struct{}]<-chan struct{}{}
+		latest := map[int32]<-chan struct{}{}
+		for range 10 {
+			batch := make([]Message, random.IntN(6))
+			for i := range batch {
+				batch[i].Partition = random.Int32N(9)
+			}
+			for _, w := range order.assign(batch) {
+				follows[w.done] = w.after
+				for _, m := range w.undecoded {
+					var earlier <-chan struct{} = w.done
+					for earlier != nil && earlier != latest[m.Partition] {
+						earlier = follows[earlier]
+					}
+					if earlier != latest[m.Partition] {
+						t.Fatalf("seed %d: a writer can overtake partition %d", seed, m.Partition)
+					}
+					latest[m.Partition] = w.done
+				}
+			}
 		}
 	}
 }

@@ -25,9 +25,9 @@ var errDeadLettersPaused = errors.New("the topic did not respond in time")
 
 // writeDeadLetters copies the refused records to the dead-letter topic, and reports whether
 // all were copied. A failure becomes a warning, because it must not block good records.
-func (c *consumer) writeDeadLetters(ctx context.Context, batch []broker.Message) bool {
+func (c *consumer) writeDeadLetters(ctx context.Context, records []*kgo.Record, batch []broker.Message) bool {
 	var letters []*kgo.Record
-	for i, r := range c.records {
+	for i, r := range records {
 		if r == nil || batch[i].Refusal == nil {
 			continue
 		}

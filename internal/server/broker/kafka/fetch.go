@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,60 +15,95 @@ import (
 )
 
 const (
-	maxRecords = 12000 // in a batch; the store idles between batches
+	maxRecords = 8000 // in a batch
 	fetchWait  = 500 * time.Millisecond
 	// pollTimeout is how long a commit that a rebalance refused waits on an idle topic.
 	pollTimeout = time.Second
 )
 
+var _ broker.AheadReader = (*consumer)(nil)
+
 // Next blocks rebalances until its batch is settled. If that takes too long, the group
 // continues without this member, which joins again afterwards.
 func (c *consumer) Next(ctx context.Context) ([]broker.Message, error) {
+	batch, err := c.read(ctx, ctx)
+	if err == nil && len(batch) == 0 {
+		return nil, c.commitPending(ctx)
+	}
+	return batch, err
+}
+
+// ReadAhead reads nothing while a rebalance waits, or while an oversized batch is in memory.
+func (c *consumer) ReadAhead(ctx, stored context.Context) ([]broker.Message, error) {
+	if c.rebalancing.Load() || c.batchBytes > 2*budgetBytes {
+		return nil, nil
+	}
+	return c.read(ctx, stored)
+}
+
+// poll waits for records until ctx or wait is done, and at most for pollTimeout.
+func (c *consumer) poll(ctx, wait context.Context) kgo.Fetches {
+	polling, cancel := context.WithTimeout(ctx, pollTimeout)
+	defer cancel()
+	defer context.AfterFunc(wait, cancel)()
+	fetches := c.member.PollRecords(polling, maxRecords)
+	if polling.Err() != nil && fetches.NumRecords() == 0 && errors.Is(fetches.Err0(), polling.Err()) {
+		return nil // an empty poll frees nothing
+	}
+	c.budget.reset(c.member.BufferedFetchBytes())
+	return fetches
+}
+
+// read returns the next batch. Unless that is empty, it stays unsettled until Settle.
+func (c *consumer) read(ctx, wait context.Context) ([]broker.Message, error) {
 	if err := c.followTopic(); err != nil {
 		return nil, err
 	}
-	polling, cancel := context.WithTimeout(ctx, pollTimeout)
-	fetches := c.member.PollRecords(polling, maxRecords)
-	cancel()
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	if !errors.Is(fetches.Err0(), context.DeadlineExceeded) { // an empty poll frees nothing
-		c.budget.reset(c.member.BufferedFetchBytes())
+	fetches := c.poll(ctx, wait)
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
 	}
 
-	c.records = nil
+	c.pending.beginBatch()
+	c.batchBytes = 0
 	batch := make([]broker.Message, 0, fetches.NumRecords())
+	records := make([]*kgo.Record, 0, cap(batch))
 	for partition, start := range c.pending.takeStarts() {
 		c.pending.set(partition, kgo.EpochOffset{Epoch: noEpoch, Offset: start.resume})
 		if start.from < start.resume {
 			batch = append(batch, c.refuseGap(partition, &start))
-			c.records = append(c.records, nil)
+			records = append(records, nil)
 		}
 	}
 	for r := range fetches.RecordsAll() {
 		c.pending.set(r.Partition, kgo.EpochOffset{Epoch: r.LeaderEpoch, Offset: r.Offset + 1})
 		if !r.Attrs.IsControl() {
 			batch = append(batch, c.message(r))
-			c.records = append(c.records, r)
+			records = append(records, r)
+			c.batchBytes += len(r.Key) + len(r.Value)
 		}
 	}
 
-	ctx, cancel = context.WithTimeout(ctx, lookupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	for _, failure := range fetches.Errors() {
 		g, err := c.interpret(ctx, failure)
 		if err != nil {
-			return nil, err
+			return nil, err // this batch's positions are never settled
 		}
 		if g != nil {
 			batch = append(batch, c.skip(failure.Partition, g))
-			c.records = append(c.records, nil)
+			records = append(records, nil)
 		}
 	}
 	if len(batch) == 0 {
-		return nil, c.commitPending(ctx)
+		c.pending.dropBatch()
+		return nil, nil
 	}
+	c.unsettled = append(c.unsettled, records)
 	return batch, nil
 }
 
@@ -87,13 +123,14 @@ func (c *consumer) followTopic() error {
 // Settle writes the dead letters before it commits, because a commit covers all earlier
 // offsets. It keeps records by reading on without committing, which blocks nothing.
 func (c *consumer) Settle(ctx context.Context, batch []broker.Message, keep broker.Keep) error {
-	copied := c.writeDeadLetters(ctx, batch)
+	copied := c.writeDeadLetters(ctx, c.unsettled[0], batch)
 	if keep == broker.KeepNone {
 		c.withheld = false
 	} else if !copied {
 		c.withheld = true
 	}
-	c.records = nil
+	c.unsettled = slices.Delete(c.unsettled, 0, 1)
+	c.pending.settleBatch()
 	return c.commitPending(ctx)
 }
 
@@ -154,7 +191,7 @@ func (c *consumer) outOfRange(ctx context.Context, partition int32) (*gap, error
 		return nil, err
 	}
 	from := committed[partition]
-	if pending, ok := c.pending.snapshot()[partition]; ok {
+	if pending, ok := c.pending.position(partition); ok {
 		from = pending.Offset
 	}
 	start := starts[partition]

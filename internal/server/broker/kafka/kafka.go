@@ -56,10 +56,12 @@ type consumer struct {
 	admin   *kadm.Client
 	abandon context.CancelFunc // ends the requests of both clients
 
-	budget   *decompressionBudget
-	pending  pendingOffsets
-	withheld bool          // pending is not committed, because refused records have no other copy
-	records  []*kgo.Record // of the last batch; nil for a gap
+	budget      *decompressionBudget
+	pending     pendingOffsets
+	withheld    bool            // pending is not committed, because refused records have no other copy
+	unsettled   [][]*kgo.Record // of each batch, oldest first; nil for a gap
+	batchBytes  int             // of the newest batch's keys and values
+	rebalancing atomic.Bool     // a rebalance waits for the unsettled batches
 
 	topic      topicInfo    // as the member knows it
 	bookmark   bookmark     // guarded by mu
@@ -73,7 +75,7 @@ type consumer struct {
 func Opener(cfg *source.Kafka, svc *service.Service) broker.Open {
 	s := &subscription{cfg: cfg, service: svc}
 	return func(ctx context.Context) (broker.Consumer, error) {
-		c := &consumer{subscription: s}
+		c := &consumer{subscription: s, pending: pendingOffsets{offsets: map[int32]kgo.EpochOffset{}}}
 		if err := c.connect(ctx); err != nil {
 			c.Close()
 			return nil, err
@@ -152,6 +154,7 @@ func (c *consumer) memberOptions() []kgo.Opt {
 		kgo.MetadataMaxAge(metadataEvery),
 		kgo.DisableAutoCommit(),
 		kgo.BlockRebalanceOnPoll(),
+		kgo.OnPartitionsCallbackBlocked(func(context.Context, *kgo.Client) { c.rebalancing.Store(true) }),
 		kgo.OnPartitionsRevoked(forget),
 		kgo.OnPartitionsLost(forget),
 		kgo.AdjustFetchOffsetsFn(c.resumeUncommitted),

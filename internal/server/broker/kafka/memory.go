@@ -11,9 +11,10 @@ import (
 // The client holds one response from each broker. A response has at most fetchBytes, or
 // one record batch. Together they decompress to at most budgetBytes and one more batch.
 // A response that arrives while the budget is reset can take twice as much.
+// The intake holds at most two batches besides.
 const (
-	fetchBytes    = 12 << 20
-	budgetBytes   = 16 << 20
+	fetchBytes    = 8 << 20
+	budgetBytes   = 12 << 20
 	maxBatchBytes = 64 << 20 // of a producer's record batch, decompressed
 )
 

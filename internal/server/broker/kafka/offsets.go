@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -19,8 +20,9 @@ const noEpoch = -1
 // pendingOffsets are the positions of this member's partitions that are not committed yet.
 type pendingOffsets struct {
 	mu      sync.Mutex
-	offsets map[int32]kgo.EpochOffset
-	starts  map[int32]gap // of partitions that were assigned without an offset, until the next poll
+	offsets map[int32]kgo.EpochOffset   // of settled batches; only these may be committed
+	read    []map[int32]kgo.EpochOffset // of each unsettled batch, oldest first
+	starts  map[int32]gap               // of partitions that were assigned without an offset, until the next poll
 }
 
 func (p *pendingOffsets) addStart(partition int32, start gap) {
@@ -40,13 +42,53 @@ func (p *pendingOffsets) takeStarts() map[int32]gap {
 	return starts
 }
 
+// beginBatch adds an unsettled batch.
+func (p *pendingOffsets) beginBatch() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.read = append(p.read, map[int32]kgo.EpochOffset{})
+}
+
+// set notes a position in the newest batch.
 func (p *pendingOffsets) set(partition int32, next kgo.EpochOffset) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.offsets == nil {
-		p.offsets = map[int32]kgo.EpochOffset{}
+	p.read[len(p.read)-1][partition] = next
+}
+
+// dropBatch removes the newest batch, which has no messages. Its positions can be committed
+// as soon as those before them can.
+func (p *pendingOffsets) dropBatch() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	newest := len(p.read) - 1
+	previous := p.offsets
+	if newest > 0 {
+		previous = p.read[newest-1]
 	}
-	p.offsets[partition] = next
+	maps.Copy(previous, p.read[newest])
+	p.read = p.read[:newest]
+}
+
+// settleBatch lets the positions of the oldest batch be committed.
+func (p *pendingOffsets) settleBatch() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	maps.Copy(p.offsets, p.read[0])
+	p.read = slices.Delete(p.read, 0, 1)
+}
+
+// position returns how far a partition has been read, if that is not committed yet.
+func (p *pendingOffsets) position(partition int32) (kgo.EpochOffset, bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, batch := range slices.Backward(p.read) {
+		if next, ok := batch[partition]; ok {
+			return next, true
+		}
+	}
+	next, ok := p.offsets[partition]
+	return next, ok
 }
 
 func (p *pendingOffsets) forget(partitions []int32) {
@@ -55,6 +97,9 @@ func (p *pendingOffsets) forget(partitions []int32) {
 	for _, partition := range partitions {
 		delete(p.offsets, partition)
 		delete(p.starts, partition)
+		for _, batch := range p.read {
+			delete(batch, partition)
+		}
 	}
 }
 
@@ -75,11 +120,19 @@ func isRebalance(err error) bool {
 	return errors.Is(err, kerr.RebalanceInProgress) || errors.Is(err, kerr.IllegalGeneration) || errors.Is(err, kerr.UnknownMemberID)
 }
 
-// commitPending commits the pending offsets and lets a waiting rebalance proceed. If a
-// rebalance refuses the commit, Next repeats it for the partitions that this member
-// keeps. The new owner of the others reads duplicates.
+// allowRebalance lets a waiting rebalance proceed, unless a batch is unsettled.
+func (c *consumer) allowRebalance() {
+	if len(c.unsettled) == 0 {
+		c.rebalancing.Store(false)
+		c.member.AllowRebalance()
+	}
+}
+
+// commitPending commits the pending offsets and then allows a rebalance. If a rebalance
+// refuses the commit, Next repeats it for the partitions that this member keeps. The new
+// owner of the others reads duplicates.
 func (c *consumer) commitPending(ctx context.Context) error {
-	defer c.member.AllowRebalance()
+	defer c.allowRebalance()
 	offsets := c.pending.snapshot()
 	if len(offsets) == 0 || c.withheld {
 		return nil
