@@ -71,8 +71,12 @@ func DecodeMessage(headers map[string]string, body []byte, ev *surehook.Event) (
 	return false, Decode(body, "", ev)
 }
 
-// isCloudEvent searches for the name first, which is faster than parsing.
+// isCloudEvent searches for the name first, which is faster than parsing. A search for
+// text that starts with a rare byte is faster still.
 func isCloudEvent(body []byte) bool {
+	if !bytes.Contains(body, []byte(`version"`)) {
+		return false
+	}
 	return bytes.Contains(body, []byte(`"specversion"`)) && gjson.GetBytes(body, "specversion").Exists()
 }
 

@@ -138,5 +138,12 @@ func deriveID(out *service.SourceEvent, sourceName string, m *source.Message) {
 func timeOrdered(id string, at time.Time) string {
 	const digits = 12
 	prefix, digest, _ := strings.Cut(id, "_")
-	return fmt.Sprintf("%s_%0*X%s", prefix, digits, at.UnixMilli()&(1<<(4*digits)-1), digest[digits:])
+	const hexDigits = "0123456789ABCDEF"
+	var stamp [digits]byte
+	millis := at.UnixMilli()
+	for i := digits - 1; i >= 0; i-- {
+		stamp[i] = hexDigits[millis&15]
+		millis >>= 4
+	}
+	return prefix + "_" + string(stamp[:]) + digest[digits:]
 }

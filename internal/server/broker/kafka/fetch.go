@@ -2,10 +2,13 @@ package kafka
 
 import (
 	"context"
+	"encoding/binary"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -135,7 +138,7 @@ func (c *consumer) Settle(ctx context.Context, batch []broker.Message, keep brok
 }
 
 func (c *consumer) position(partition int32, offset int64) string {
-	return fmt.Sprintf("%s/%d/%d", c.cfg.Topic, partition, offset)
+	return c.cfg.Topic + "/" + strconv.Itoa(int(partition)) + "/" + strconv.FormatInt(offset, 10)
 }
 
 func (c *consumer) message(r *kgo.Record) broker.Message {
@@ -143,7 +146,8 @@ func (c *consumer) message(r *kgo.Record) broker.Message {
 	// A recreated topic repeats positions, and a producer may repeat times. Event IDs
 	// derive from the identity, so its format must never change.
 	checksum := crc32.Update(crc32.ChecksumIEEE(r.Key), crc32.IEEETable, r.Value)
-	m.Identity = fmt.Sprintf("%s/%d/%08x", m.Position, r.Timestamp.UnixMilli(), checksum)
+	checksumHex := hex.EncodeToString(binary.BigEndian.AppendUint32(nil, checksum))
+	m.Identity = m.Position + "/" + strconv.FormatInt(r.Timestamp.UnixMilli(), 10) + "/" + checksumHex
 	if len(r.Headers) > 0 {
 		m.Headers = make(map[string]string, len(r.Headers))
 	}
