@@ -262,3 +262,29 @@ func testKafkaHeldBatch(t *testing.T, s *kafkaServer) {
 		return inspect(t, slow).Lag == 0
 	})
 }
+
+func testKafkaReadAhead(t *testing.T, s *kafkaServer) {
+	q := s.create(t, "ahead", 1)
+	q.send(t, numbered(0, 1)...)
+	c := q.open(t)
+	reader, ok := c.(broker.AheadReader)
+	if !ok {
+		t.Fatal("the consumer cannot read ahead")
+	}
+	first := nextBatch(t, c)
+	q.send(t, numbered(1, 2)...)
+	var second []broker.Message
+	awaitSlowly(t, "the second batch", func() bool {
+		var err error
+		second, err = reader.ReadAhead(t.Context(), t.Context())
+		check(t, err)
+		return len(second) > 0
+	})
+	expectBodies(t, second, numbered(1, 2))
+	for i, batch := range [][]broker.Message{first, second} {
+		check(t, c.Settle(t.Context(), batch, broker.KeepNone))
+		if lag := inspect(t, c).Lag; lag != int64(1-i) {
+			t.Errorf("the lag is %d after %d of 2 batches", lag, i+1)
+		}
+	}
+}

@@ -37,6 +37,7 @@ func TestKafka(t *testing.T) {
 		"dead letters":           testKafkaDeadLetters,
 		"compression":            testKafkaCompression,
 		"held batch":             testKafkaHeldBatch,
+		"read ahead":             testKafkaReadAhead,
 		"lost offsets":           testKafkaLostOffsets,
 		"a transform's typo":     testKafkaTransformTypo,
 		"a flood of bad records": testKafkaFlood,
