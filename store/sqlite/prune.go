@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/ncruces/go-sqlite3"
@@ -18,17 +19,42 @@ import (
 // no load for which the next transaction should wait for company.
 const pruneMost = 50
 
+// prunePace lets a step exceed pruneMost by the events that were stored since the previous
+// one. The caller rests for several transactions between steps, so steps of a fixed size
+// would fall behind for good once each transaction stores ten events.
+type prunePace struct {
+	newest atomic.Int64 // the highest key at the previous step; 0 between passes
+}
+
+// next returns the size of a step, at most limit, and the key to pass to done.
+func (p *prunePace) next(c *conn, limit int) (size int, newest int64, err error) {
+	if newest, err = c.int64(`SELECT coalesce(max(key), 0) FROM events`); err != nil {
+		return 0, 0, err
+	}
+	var stored int64
+	if previous := p.newest.Load(); previous > 0 {
+		stored, err = c.int64(`SELECT count(*) FROM (SELECT 1 FROM events WHERE key > ? LIMIT ?)`, previous, limit)
+	}
+	return min(limit, pruneMost+int(stored)), newest, err
+}
+
+func (p *prunePace) done(newest int64, more bool) {
+	if !more {
+		newest = 0
+	}
+	p.newest.Store(newest)
+}
+
 // Prune implements surehook.Retention: the oldest events first, those of one
 // transaction. One that is being delivered right now stays until that is over.
 // What tenants keep for longer is looked at once, and then passed over.
-func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, bool, error) {
-	limit = min(limit, pruneMost)
+func (s *Store) Prune(ctx context.Context, before time.Time, most int) (int64, bool, error) {
 	expiry := storage.ExpiryOf(ctx)
 	expired := row.Expired{}
 	if s.postponed.expired(before) {
 		s.pruneAnew()
 	}
-	var n, from, to int64
+	var n, from, to, newest int64
 	var more bool
 	err := s.write(1, func(c *conn) error {
 		n, more, from = 0, false, s.pruned.Load()
@@ -37,6 +63,11 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 			to = from
 			return nil
 		}
+		limit, key, err := s.pace.next(c, most)
+		if err != nil {
+			return err
+		}
+		newest = key
 		old, seen, err := s.oldEvents(c, from, before, limit)
 		if err != nil {
 			return err
@@ -69,6 +100,7 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 	if err != nil {
 		return 0, false, err
 	}
+	s.pace.done(newest, more)
 	if to > from {
 		s.pruned.CompareAndSwap(from, to)
 	}
@@ -114,12 +146,11 @@ func (s *Store) oldEvents(c *conn, from int64, before time.Time, limit int) (old
 func (s *Store) futureFrom() int64 { return millis(s.now().Add(clock.Tolerance)) }
 
 // PruneTenant implements surehook.Retention.
-func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time, limit int) (int64, bool, error) {
-	limit = min(limit, pruneMost)
+func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time, most int) (int64, bool, error) {
 	expiry := storage.ExpiryOf(ctx)
 	expired := row.Expired{}
 	from := s.postponed.resume(tenant)
-	var n, to int64
+	var n, to, newest int64
 	var more bool
 	err := s.write(1, func(c *conn) error {
 		n, more = 0, false
@@ -127,6 +158,11 @@ func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time
 		if expiry.Outdated() {
 			return nil
 		}
+		limit, key, err := s.tenantPace.next(c, most)
+		if err != nil {
+			return err
+		}
+		newest = key
 		keys, scheduled, err := s.oldEventsOf(c, tenant, from, before, limit)
 		if err != nil {
 			return err
@@ -163,6 +199,7 @@ func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time
 	if err != nil {
 		return 0, false, err
 	}
+	s.tenantPace.done(newest, more)
 	if more {
 		s.postponed.pause(tenant, to)
 	}

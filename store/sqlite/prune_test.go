@@ -113,6 +113,43 @@ func TestRetentionCostsWhatItRemoves(t *testing.T) {
 	}
 }
 
+func TestRetentionKeepsPaceWithPublishing(t *testing.T) {
+	const limit, old = 200, 500
+	before := time.Now().Add(-24 * time.Hour)
+	for name, prune := range map[string]func(*Store) (int64, bool, error){
+		"all tenants": func(s *Store) (int64, bool, error) { return s.Prune(t.Context(), before, limit) },
+		"one tenant":  func(s *Store) (int64, bool, error) { return s.PruneTenant(t.Context(), "acme", before, limit) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			at := before.Add(-time.Hour)
+			s := openFile(t, migratedFile(t), Options{FreeFloor: -1, Now: func() time.Time { return at }})
+			var published int
+			publish := func(n int) {
+				for range n {
+					published++
+					event := &surehook.Event{ID: fmt.Sprint("e", published), Tenant: "acme", Type: "a.b", Data: []byte(`1`), OccurredAt: at}
+					if _, err := s.Append(t.Context(), s.config.Load(), []surehook.Append{{Event: event}}); err != nil {
+						t.Fatal(err)
+					}
+				}
+			}
+			publish(old)
+			at = time.Now()
+			for _, step := range []struct{ published, removed int }{
+				{100, pruneMost}, // the first step of a pass
+				{30, pruneMost + 30},
+				{0, pruneMost},
+				{limit, limit},
+			} {
+				publish(step.published)
+				if n, _, err := prune(s); err != nil || n != int64(step.removed) {
+					t.Fatalf("after %d new events, a step removed %d, want %d: %v", step.published, n, step.removed, err)
+				}
+			}
+		})
+	}
+}
+
 // P-06: publishing and recording remove nothing that is old, however much of it
 // there is; they touch their own rows.
 func TestNothingOldIsRemovedOnTheWay(t *testing.T) {

@@ -90,14 +90,16 @@ type Store struct {
 	open          int        // readers, idle or not
 	readersClosed bool
 
-	watch     atomic.Pointer[func(surehook.Change)]
-	config    atomic.Int64 // the configuration version that appends are checked against
-	moves     tenantMoves
-	aliased   atomic.Bool    // there may be events with an alias
-	pruned    atomic.Int64   // up to this key, retention has left what tenants keep for longer alone
-	unpruned  atomic.Int64   // times that was forgotten
-	postponed postponed      // scheduled events that retention has passed over
-	sequences map[int64]bool // endpoints that may have rows in sequences; the writer's alone
+	watch      atomic.Pointer[func(surehook.Change)]
+	config     atomic.Int64 // the configuration version that appends are checked against
+	moves      tenantMoves
+	aliased    atomic.Bool    // there may be events with an alias
+	pruned     atomic.Int64   // up to this key, retention has left what tenants keep for longer alone
+	unpruned   atomic.Int64   // times that was forgotten
+	postponed  postponed      // scheduled events that retention has passed over
+	pace       prunePace      // of Prune
+	tenantPace prunePace      // of PruneTenant
+	sequences  map[int64]bool // endpoints that may have rows in sequences; the writer's alone
 
 	orderedUpTo atomic.Pointer[func() int64] // see storage.Timestamps
 
