@@ -7,6 +7,7 @@
 //	go run ./bench --aged     # the real binary on a large, old store
 //	go run ./bench --kafka    # Kafka intake against POST /v1/events/batch
 //	go run ./bench --against COMMIT  # the working tree and a commit, side by side
+//	go run ./bench --retention       # size and latency while retention deletes as fast as events arrive
 package main
 
 import (
@@ -42,6 +43,10 @@ func main() {
 	if paired.Selected(os.Args[1:]) {
 		os.Exit(runPaired(os.Args[1:]))
 	}
+	if paired.RetentionSelected(os.Args[1:]) {
+		os.Exit(runRetention(os.Args[1:]))
+	}
+	flag.Bool("retention", false, "measure a store that deletes as fast as it accepts; has its own flags, which --retention --help lists")
 	flag.String("against", "", "compare the working tree with this `commit`; has its own flags, which --against HEAD --help lists")
 	var o options
 	var role, arg string

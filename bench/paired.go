@@ -25,6 +25,20 @@ const (
 // runPaired runs the paired benchmark and returns the exit code.
 func runPaired(args []string) int {
 	o, err := paired.ParseFlags(args, os.Stderr)
+	return runParsed(err, func(ctx context.Context) error {
+		report, err := paired.Run(ctx, o, os.Stderr)
+		return errors.Join(err, printPaired(report, o.JSON))
+	})
+}
+
+// runRetention runs the retention benchmark and returns the exit code.
+func runRetention(args []string) int {
+	o, err := paired.ParseRetentionFlags(args, os.Stderr)
+	return runParsed(err, func(ctx context.Context) error { return paired.RunRetention(ctx, o, os.Stdout, os.Stderr) })
+}
+
+// runParsed runs a benchmark unless parsing its flags gave an error, and returns the exit code.
+func runParsed(err error, run func(context.Context) error) int {
 	if errors.Is(err, flag.ErrHelp) {
 		return 0
 	}
@@ -35,8 +49,7 @@ func runPaired(args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	debug.SetGCPercent(pairedGCPercent)
-	report, err := paired.Run(ctx, o, os.Stderr)
-	err = errors.Join(err, printPaired(report, o.JSON))
+	err = run(ctx)
 	if ctx.Err() != nil {
 		fmt.Fprintln(os.Stderr, "bench: interrupted")
 		return exitInterrupted

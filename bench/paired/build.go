@@ -40,6 +40,20 @@ type builder struct {
 	progress  io.Writer
 }
 
+// newBuilder returns a builder for the checkout that holds the current directory.
+func newBuilder(ctx context.Context, progress io.Writer) (*builder, error) {
+	root, err := output(ctx, ".", nil, "git", "rev-parse", "--show-toplevel")
+	if err != nil {
+		return nil, fmt.Errorf("this benchmark needs a git checkout: %w", err)
+	}
+	b := &builder{root: root, progress: progress}
+	if err := b.configure(ctx); err != nil {
+		return nil, err
+	}
+	b.scratch, err = os.MkdirTemp("", "surehook-paired-")
+	return b, err
+}
+
 // configure selects the working tree's toolchain.
 func (b *builder) configure(ctx context.Context) error {
 	out, err := output(ctx, b.root, nil, "go", slices.Concat([]string{"env", "GOROOT", "GOVERSION"}, codegenVariables)...)

@@ -35,6 +35,9 @@ const (
 	// maxNodes keeps the nodes' connections below PostgreSQL's default limit.
 	maxNodes    = 4
 	maxDistance = time.Second
+
+	payloadUsage = "filler (1 KB), realistic (JSON of about 10 KB), or a directory of .json files"
+	idsUsage     = "event IDs: generated, own, or shared (two tenants use the same IDs)"
 )
 
 // Options selects the commit and the loads of a run.
@@ -52,10 +55,12 @@ type Options struct {
 }
 
 // Selected reports whether a command line asks for the paired benchmark.
-func Selected(args []string) bool {
+func Selected(args []string) bool { return hasFlag(args, "against") }
+
+func hasFlag(args []string, want string) bool {
 	return slices.ContainsFunc(args, func(arg string) bool {
 		name, _, _ := strings.Cut(arg, "=")
-		return name == "--against" || name == "-against"
+		return name == "--"+want || name == "-"+want
 	})
 }
 
@@ -64,7 +69,6 @@ func Selected(args []string) bool {
 func ParseFlags(args []string, help io.Writer) (Options, error) {
 	var o Options
 	fs := flag.NewFlagSet("bench --against", flag.ContinueOnError)
-	fs.SetOutput(io.Discard) // the caller prints the error
 	fs.StringVar(&o.Against, "against", "", "the `commit` to compare the working tree with, or "+floorName+" for a program that only signs and forwards")
 	stores := fs.String("store", "", "stores, separated by commas (default: those of sqlite,postgres that can run the workload)")
 	rates := fs.String("rate", "150,1000,"+saturationName, "events per second for each build, "+saturationName+" or "+fullName+", separated by commas")
@@ -73,14 +77,9 @@ func ParseFlags(args []string, help io.Writer) (Options, error) {
 	fs.StringVar(&o.Profile, "profile", "", "JSON `file` with a custom profile for the working tree; the commit keeps standard")
 	fs.BoolVar(&o.JSON, "json", false, "print one JSON object, with the figures of every pair")
 	o.registerWorkload(fs)
-	err := fs.Parse(args)
-	if errors.Is(err, flag.ErrHelp) {
-		fs.SetOutput(help)
-		fs.Usage()
-		return o, err
-	}
+	err := parse(fs, args, help, "--against HEAD")
 	if err != nil {
-		return o, fmt.Errorf("%w (--against HEAD --help lists the flags)", err)
+		return o, err
 	}
 	if strings.HasPrefix(o.Against, "-") {
 		return o, fmt.Errorf("--against needs a commit before %s", o.Against)
@@ -98,10 +97,25 @@ func ParseFlags(args []string, help io.Writer) (Options, error) {
 	return o, o.validate()
 }
 
+// parse prints only the help, because the caller prints an error. mode is the flag that selects fs.
+func parse(fs *flag.FlagSet, args []string, help io.Writer, mode string) error {
+	fs.SetOutput(io.Discard)
+	err := fs.Parse(args)
+	if errors.Is(err, flag.ErrHelp) {
+		fs.SetOutput(help)
+		fs.Usage()
+		return err
+	}
+	if err != nil {
+		return fmt.Errorf("%w (%s --help lists the flags)", err, mode)
+	}
+	return nil
+}
+
 func (o *Options) registerWorkload(fs *flag.FlagSet) {
 	w := &o.Workload
-	fs.StringVar(&o.Payload, "payload", payload.Filler, "filler (1 KB), realistic (JSON of about 10 KB), or a directory of .json files")
-	fs.StringVar(&w.IDs, "ids", traffic.GeneratedIDs, "event IDs: generated, own, or shared (two tenants use the same IDs)")
+	fs.StringVar(&o.Payload, "payload", payload.Filler, payloadUsage)
+	fs.StringVar(&w.IDs, "ids", traffic.GeneratedIDs, idsUsage)
 	fs.Float64Var(&w.Repeats, "repeats", 0, "`percentage` of events that are published twice; needs --ids own or shared")
 	fs.IntVar(&w.Owners, "owners", 0, "number of owners that events have in turn")
 	fs.IntVar(&w.Nodes, "nodes", 1, "nodes for each build, on PostgreSQL")

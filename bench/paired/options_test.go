@@ -88,6 +88,22 @@ func TestBadFlagsAreExplained(t *testing.T) {
 	}
 }
 
+func TestBadRetentionFlagsAreExplained(t *testing.T) {
+	for line, want := range map[string]string{
+		"--retention sqlite":                  `unexpected argument "sqlite"`,
+		"--retention --pairs 2":               "--retention --help lists the flags",
+		"--retention --store sqlite,postgres": "choose sqlite or postgres",
+		"--retention --days 2":                "--days must be from 3 to 50",
+		"--retention --rate 0":                "--rate must be from 1 to",
+		"--retention --ids uuid":              `unknown --ids "uuid"`,
+	} {
+		t.Run(line, func(t *testing.T) {
+			_, err := ParseRetentionFlags(strings.Fields(line), io.Discard)
+			wantError(t, err, want)
+		})
+	}
+}
+
 func TestHelpListsTheFlags(t *testing.T) {
 	var help strings.Builder
 	if _, err := ParseFlags([]string{"--against", "HEAD", "--help"}, &help); !errors.Is(err, flag.ErrHelp) {

@@ -43,20 +43,8 @@ type pair struct {
 func (p *pair) run(ctx context.Context) (samples [2]Sample, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer func() { err = errors.Join(err, p.sides[0].close(), p.sides[1].close()) }()
-	err = p.both(func(i int, s *side) error {
-		store := p.store
-		if p.builds[i].name == floorName {
-			store = "" // an idle database server would count toward its cost
-		}
-		return s.start(ctx, store, traffic.DeploymentConfig{
-			Binary:       p.builds[i].binary,
-			Profile:      p.builds[i].profile,
-			Workload:     p.workload,
-			StallTimeout: p.timing.stall,
-		})
-	})
-	if err != nil {
+	defer func() { err = errors.Join(err, p.close()) }()
+	if err := p.start(ctx); err != nil {
 		return samples, err
 	}
 	_, before, err := p.load(ctx, p.timing.warmUp)
@@ -80,6 +68,24 @@ func (p *pair) run(ctx context.Context) (samples [2]Sample, err error) {
 	return samples, err
 }
 
+// start starts both sides. Call close even if it fails.
+func (p *pair) start(ctx context.Context) error {
+	return p.both(func(i int, s *side) error {
+		store := p.store
+		if p.builds[i].name == floorName {
+			store = "" // an idle database server would count toward its cost
+		}
+		return s.start(ctx, store, traffic.DeploymentConfig{
+			Binary:       p.builds[i].binary,
+			Profile:      p.builds[i].profile,
+			Workload:     p.workload,
+			StallTimeout: p.timing.stall,
+		})
+	})
+}
+
+func (p *pair) close() error { return errors.Join(p.sides[0].close(), p.sides[1].close()) }
+
 // load publishes to both sides, and reads their usage when both are idle again.
 // A build therefore gains nothing by postponing deliveries, and both are
 // charged for the same period.
@@ -100,11 +106,16 @@ func (p *pair) load(ctx context.Context, duration time.Duration) (outcomes [2]tr
 	if err := sleep(ctx, p.timing.settle); err != nil {
 		return outcomes, used, err
 	}
+	used, err = p.usage(ctx)
+	return outcomes, used, err
+}
+
+func (p *pair) usage(ctx context.Context) (used [2]sideUsage, err error) {
 	err = p.both(func(i int, s *side) (err error) {
 		used[i], err = s.usage(ctx)
 		return err
 	})
-	return outcomes, used, err
+	return used, err
 }
 
 // schedule returns when each side's first event is due. The second side is half

@@ -47,26 +47,18 @@ func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err
 	if o.Workload.Payloads, err = payload.Load(o.Payload); err != nil {
 		return report, fmt.Errorf("--payload: %w", err)
 	}
-	root, err := output(ctx, ".", nil, "git", "rev-parse", "--show-toplevel")
-	if err != nil {
-		return report, fmt.Errorf("--against needs a git checkout: %w", err)
-	}
-	hash, err := resolveCommit(ctx, root, o.Against)
+	b, err := newBuilder(ctx, progress)
 	if err != nil {
 		return report, err
 	}
-	scratch, err := os.MkdirTemp("", "surehook-paired-")
+	defer func() { err = errors.Join(err, os.RemoveAll(b.scratch)) }()
+	hash, err := resolveCommit(ctx, b.root, o.Against)
 	if err != nil {
-		return report, err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
-	b := &builder{root: root, scratch: scratch, progress: progress}
-	if err := b.configure(ctx); err != nil {
 		return report, err
 	}
 	r := runner{
-		tree:     build{name: workingTreeName, binary: filepath.Join(scratch, "surehook-tree")},
-		commit:   build{name: fmt.Sprintf("%.7s", hash), binary: filepath.Join(scratch, "surehook-base")},
+		tree:     build{name: workingTreeName, binary: filepath.Join(b.scratch, "surehook-tree")},
+		commit:   build{name: fmt.Sprintf("%.7s", hash), binary: filepath.Join(b.scratch, "surehook-base")},
 		pairs:    o.Pairs,
 		timing:   timing{connect: connect, warmUp: warmUp, duration: o.Duration, settle: settle, stall: stallTimeout, idle: o.Idle},
 		workload: o.Workload,
@@ -96,7 +88,7 @@ func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err
 
 func checkPlatform(goos string) error {
 	if goos != "linux" {
-		return fmt.Errorf("--against reads CPU time and disk writes from the Linux kernel, and does not run on %s", goos)
+		return fmt.Errorf("this benchmark reads CPU time and disk writes from the Linux kernel, and does not run on %s", goos)
 	}
 	return nil
 }

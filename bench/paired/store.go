@@ -18,10 +18,11 @@ type storeUsage struct {
 }
 
 // readPostgres counts transaction IDs as commits, because pg_stat_database lags by seconds and includes reads.
+// The size leaves out the unlogged tables, which only reserve disk space.
 func readPostgres(ctx context.Context, conn *pgx.Conn) (u storeUsage, err error) {
 	err = conn.QueryRow(ctx, `SELECT pg_snapshot_xmax(pg_current_snapshot())::text::float8,
 		sum(pg_total_relation_size(oid))::float8, (pg_current_wal_insert_lsn() - '0/0')::float8
-		FROM pg_class WHERE relnamespace = 'surehook'::regnamespace AND relkind = 'r'`).Scan(&u.commits, &u.stored, &u.wal)
+		FROM pg_class WHERE relnamespace = 'surehook'::regnamespace AND relkind = 'r' AND relpersistence = 'p'`).Scan(&u.commits, &u.stored, &u.wal)
 	if err != nil {
 		return u, fmt.Errorf("read the database's statistics: %w", err)
 	}
