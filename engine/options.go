@@ -87,7 +87,7 @@ type Options struct {
 	ReplayWindow time.Duration // how long after it occurred or was accepted an event may be replayed, if it is kept so long; 30 days, negative: as long as it is kept
 
 	// RecordDelay is how long successful first attempts may wait to share a commit when they
-	// are frequent and no other node uses the store. A crash repeats those deliveries. Zero
+	// are frequent. A crash repeats those deliveries. Zero
 	// means 100 ms, and a negative value records them at once. Keep it below 2 s, after
 	// which an unrecorded attempt pauses deliveries.
 	RecordDelay time.Duration

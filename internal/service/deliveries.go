@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -388,6 +389,7 @@ func (s *Service) ReplayDeadLetters(ctx context.Context, c *Principal, in DeadLe
 				return nil, err
 			}
 		}
+		ctx := claim.Local(ctx) // only first attempts are delayed, and each endpoint would wait again
 		batches := byHook(letters)
 		for _, b := range batches { // nothing is queued unless everything can be
 			if _, err := s.e.CheckReplay(ctx, b.hook, b.keys, b.path); err != nil {

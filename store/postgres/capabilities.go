@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
@@ -27,13 +28,16 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c.DueTimes = admin.DueTimes{DB: adminDB{s}, RecordedAt: fmt.Sprintf(`(x.key >> %d) + %d`, keyBits, keyEpoch)}
 	c.EventTenants = s.eventTenants
 	c.Schedule = &guardedSchedule{Schedule: c.Schedule, store: s}
-	c.Cluster = clusterMember{s}
+	c.Cluster = clusterMember{s, s.flusher}
 	c.Usage = admin.NewUsage(adminDB{s}, usageSQL)
 	return storage.BuiltIn{Store: s, Capabilities: c}
 }
 
 // clusterMember implements storage.Cluster.
-type clusterMember struct{ *Store }
+type clusterMember struct {
+	*Store
+	claim.Flusher
+}
 
 func (m clusterMember) Now() time.Time { return m.clock.now() }
 

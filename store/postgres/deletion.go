@@ -21,6 +21,9 @@ func (s *Store) writeDeletion(ctx context.Context, f func(admin.Tx) error) error
 
 // DeleteEvents implements admin.Tx.
 func (t *adminTx) DeleteEvents(keys []int64) error {
+	if err := t.noteErased(keys); err != nil {
+		return err
+	}
 	_, err := t.s.pruneKeys(t.ctx, t.tx, keys)
 	return err
 }

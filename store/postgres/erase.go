@@ -28,6 +28,12 @@ func (s *Store) Erase(ctx context.Context, sel surehook.Erasure, limit int, a *s
 
 // EraseEvents implements admin.Tx.
 func (t *adminTx) EraseEvents(keys []int64, out *surehook.Erased) error {
+	if err := t.Lock(admin.ResponsesLock); err != nil {
+		return err
+	}
+	if err := t.noteErased(keys); err != nil {
+		return err
+	}
 	// The trigger erase_headers clears the headers.
 	cleared, err := t.Exec(`UPDATE surehook.events SET data = NULL, original_size = 0, padding = '' WHERE key = ANY($1) AND data IS NOT NULL`, keys)
 	if err != nil {
@@ -54,9 +60,11 @@ func (t *adminTx) EraseEvents(keys []int64, out *surehook.Erased) error {
 
 // ErasedAmong implements surehook.Erasing.
 func (s *Store) ErasedAmong(ctx context.Context, events []int64) ([]int64, error) {
-	return listByIndex(ctx, s, pgx.RowTo[int64], `SELECT x.key FROM unnest($1::bigint[]) x(key)
-		WHERE NOT EXISTS (SELECT 1 FROM surehook.events e WHERE e.key = x.key AND e.data IS NOT NULL OFFSET 0)`, events)
+	return listByIndex(ctx, s, pgx.RowTo[int64], erasedAmong, events)
 }
+
+const erasedAmong = `SELECT x.key FROM unnest($1::bigint[]) x(key)
+	WHERE NOT EXISTS (SELECT 1 FROM surehook.events e WHERE e.key = x.key AND e.data IS NOT NULL OFFSET 0)`
 
 // Erasures implements surehook.Erasing.
 func (s *Store) Erasures(ctx context.Context) (int64, error) {

@@ -124,6 +124,7 @@ func (s *Store) listen(ctx context.Context) error {
 		switch {
 		case err == nil:
 			hears = true
+			s.flusher.hears.Store(true)
 			s.heard(n)
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -166,6 +167,7 @@ func (s *Store) poll() {
 	if !s.watch.deaf.Swap(true) {
 		s.log.Warn("database notifications are not arriving, probably because of a pooler in transaction mode; polling every "+deafPoll.String()+
 			" instead; set --database-listen to a direct address", "setting", "database-listen")
+		s.renewSoon() // so that other nodes stop waiting for this one to confirm flush requests
 	}
 	s.watch.tell(surehook.Change{Config: true, Outbox: true, Rows: true, Erased: true})
 }
@@ -242,7 +244,7 @@ func rowsNotices(keys map[int64]bool) []string {
 	return notices
 }
 
-// heard takes a notice: "config", "erased", "outbox", "nodes", "reserve", "priority", or "rows" with the endpoints whose
+// heard takes a notice: "config", "erased", "outbox", "nodes", "reserve", "priority", "flush" with a ticket, or "rows" with the endpoints whose
 // rows are due. An echo says nothing.
 func (s *Store) heard(n *pgconn.Notification) {
 	what, rest, _ := strings.Cut(n.Payload, " ")
@@ -259,6 +261,8 @@ func (s *Store) heard(n *pgconn.Notification) {
 		if f := s.watch.priority.Load(); f != nil {
 			(*f)()
 		}
+	case flushNotice:
+		s.flusher.heard(rest)
 	case "nodes":
 		s.renewSoon()
 	case "rows":

@@ -215,9 +215,10 @@ func (s *Store) renew(ctx context.Context) error {
 	old, sent := s.Lease(), time.Now()
 	var alive bool
 	var found members
+	delays := s.flusher.wanted(old.Shared)
 	err := s.changeLease(ctx, min(writeLimit, s.opt.Lease/3), func(ctx context.Context, tx pgx.Tx) error {
-		tag, err := tx.Exec(ctx, s.q(`UPDATE surehook.nodes SET expires_at = ms + $2, silent_at = ms + $3, abstains = $4 FROM surehook.clock() ms WHERE epoch = $1`),
-			old.Epoch, s.opt.Lease.Milliseconds(), s.silentAfter().Milliseconds(), s.abstains.Load())
+		tag, err := tx.Exec(ctx, s.q(`UPDATE surehook.nodes SET expires_at = ms + $2, silent_at = ms + $3, abstains = $4, delays = $5 FROM surehook.clock() ms WHERE epoch = $1`),
+			old.Epoch, s.opt.Lease.Milliseconds(), s.silentAfter().Milliseconds(), s.abstains.Load(), delays)
 		if err != nil {
 			return err
 		}
@@ -238,6 +239,7 @@ func (s *Store) renew(ctx context.Context) error {
 		return s.newEpoch(ctx, old.Epoch) // whoever ended it may have freed nothing
 	}
 	s.leased(old.Epoch, sent, found)
+	s.flusher.renewed(old.Epoch, delays, found)
 	if !found.equal(old) {
 		s.watch.tell(surehook.Change{Rows: true}) // endpoints may have got another home
 	}

@@ -106,6 +106,7 @@ type Store struct {
 	days days
 
 	reserve *reserve
+	flusher *flusher
 
 	clockOffset atomic.Int64 // a time.Duration
 	abstains    atomic.Bool  // see storage.Cluster
@@ -156,6 +157,7 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 	s := &Store{opt: opt, log: opt.Logger, schema: pgx.Identifier{opt.Schema}.Sanitize()}
 	s.sharedMethods = admin.New(adminDB{s})
 	s.reserve = newReserve(s)
+	s.flusher = newFlusher(s)
 	cfg.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
 		*c = *s.hosts.configure(c, s.sockets.Load())
 		pgdsn.RefreshPassword(c)
@@ -290,6 +292,7 @@ func (s *Store) start(ctx context.Context) error {
 	s.bg.Go(func() { s.partitionLoop(publications) })
 	s.bg.Go(s.listenLoop)
 	s.bg.Go(s.callLoop)
+	s.bg.Go(s.flusher.run)
 	s.bg.Go(s.strandedLoop)
 	s.startIndexBuilder(ctx, onlineIndexes)
 	return nil

@@ -132,12 +132,19 @@ func (s *Store) recordIn(ctx context.Context, tx *terseTx, outcomes []surehook.O
 	all := rounds(outcomes, tx.in)
 	for i, list := range all {
 		r := &round{list: list, first: i == 0, only: len(all) == 1}
+		batch := &pgx.Batch{}
+		if r.first {
+			excludeErasures(batch, s.opt.Schema, outcomes)
+		}
 		sent := time.Now()
-		if err := s.move(ctx, tx, r); err != nil {
+		if err := s.move(ctx, tx, batch, r); err != nil {
 			return out, err
 		}
 		s.clock.observe(r.now, sent)
 		if err := s.plan(ctx, tx, r); err != nil {
+			return out, err
+		}
+		if err := dropErasedResponses(ctx, s, tx, r); err != nil {
 			return out, err
 		}
 		if r.only && r.quiet() {
@@ -200,6 +207,8 @@ type round struct {
 	attempts []*surehook.Attempt
 	dead     []letter
 	mended   [2][]int64 // deliveries whose dead letter goes: event, pending id
+
+	erasedUpTo int64 // see dropErasedResponses
 }
 
 // quiet tells a round after which the attempts are all there is to keep.
@@ -336,9 +345,8 @@ func (s *Store) giveKeys(ctx context.Context, tx pgx.Tx, round []*outcome, now i
 	return n, nil
 }
 
-// move does what the decisions do to the rows, in one round trip.
-func (s *Store) move(ctx context.Context, tx pgx.Tx, r *round) error {
-	batch := &pgx.Batch{}
+// move does what the decisions do to the rows, in one round trip with batch.
+func (s *Store) move(ctx context.Context, tx pgx.Tx, batch *pgx.Batch, r *round) error {
 	batch.Queue(genericPlans)
 	if r.first { // it has all the rows of the later ones
 		events, endpoints, mixed := rowsOf(r.list)
@@ -347,9 +355,10 @@ func (s *Store) move(ctx context.Context, tx pgx.Tx, r *round) error {
 			batch.Queue(s.q(lockRows), events, endpoints)
 		}
 	}
-	batch.Queue(s.q(`SELECT surehook.clock(), EXISTS (SELECT 1 FROM surehook.endpoints WHERE key = ANY($1) AND `+notDeleted+`
+	batch.Queue(s.q(`SELECT surehook.clock(), (SELECT value FROM surehook.counters WHERE name = 'erased_up_to'),
+		EXISTS (SELECT 1 FROM surehook.endpoints WHERE key = ANY($1) AND `+notDeleted+`
 		AND (consecutive_failures > 0 OR expression_failures > 0 OR last_success_at = 0 OR last_failure_at > last_success_at OR reported_failing))`), endpointsOf(r.list)).QueryRow(func(row pgx.Row) error {
-		return row.Scan(&r.now, &r.unwell)
+		return row.Scan(&r.now, &r.erasedUpTo, &r.unwell)
 	})
 	for _, d := range []surehook.Decision{surehook.Release, surehook.Finish, surehook.Again, surehook.Bury, surehook.Skip} {
 		args := moveArgs(r.list, d)

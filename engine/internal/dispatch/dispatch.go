@@ -34,6 +34,7 @@ type Options struct {
 	Store       store
 	Claimer     claim.Claimer
 	Announcer   claim.Announcer // nil if no other node shares the store
+	Flusher     claim.Flusher   // nil if the store has no way to reach other nodes
 	Client      request.Client
 	Keyring     request.Keyring
 	AWS         *auth.AWS
@@ -151,6 +152,9 @@ func New(opt Options) *Dispatcher {
 func (d *Dispatcher) Start() error {
 	d.started.Store(true)
 	go d.recorder.run()
+	if d.opt.Flusher != nil {
+		d.opt.Flusher.WatchFlush(d.recorder.flush)
+	}
 	if d.opt.Off {
 		return nil
 	}

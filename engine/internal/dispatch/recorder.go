@@ -103,7 +103,7 @@ func newRecorder(d *Dispatcher) *recorder {
 // hold the lock of the outcome's lane.
 func (r *recorder) put(o result) {
 	o.at = r.d.now()
-	o.urgent = !o.routine() || r.sharesStore()
+	o.urgent = !o.routine() || !r.mayDelay()
 	if o.urgent {
 		r.urgent.Add(1)
 	} else {
@@ -124,11 +124,14 @@ func (r *recorder) putTogether(results []result) {
 	}
 }
 
-// sharesStore reports whether other nodes use the store. They cannot call Flush here, so
-// their replays and erasures would miss a delayed success.
-func (r *recorder) sharesStore() bool {
+// mayDelay reports whether a Flush on any node would reach this recorder. Otherwise that
+// node's replays and erasures would miss a delayed success.
+func (r *recorder) mayDelay() bool {
+	if f := r.d.opt.Flusher; f != nil {
+		return f.MayDelay()
+	}
 	lease := r.d.store.Lease()
-	return lease.Shared || len(lease.Nodes) > 1
+	return !lease.Shared && len(lease.Nodes) <= 1
 }
 
 // notify wakes the recorder if its delay must end. A result that joins the queue during
@@ -145,17 +148,27 @@ func (r *recorder) notify() {
 
 func (r *recorder) mayWait() bool { return r.urgent.Load() == 0 && len(r.in) < recordEnough }
 
-// Flush records the successes that this node is delaying. Call it before work that treats
-// a finished delivery differently from one in flight. It waits at most recordLate, and
+// Flush records the successes that any node is delaying. Call it before work that treats
+// a finished delivery differently from one in flight. It waits only a few seconds, and
 // returns no error because such work must tolerate deliveries in flight anyway.
 func (d *Dispatcher) Flush(ctx context.Context) {
-	r := d.recorder
+	d.recorder.flush(ctx)
+	if d.opt.Flusher == nil || claim.IsLocal(ctx) {
+		return
+	}
+	if err := d.opt.Flusher.FlushOthers(ctx); err != nil && ctx.Err() == nil {
+		d.log.Warn("cannot confirm that other nodes have recorded their deliveries; unrecorded ones count as in flight", "error", err)
+	}
+}
+
+// flush records the successes that this node is delaying. It waits at most recordLate.
+func (r *recorder) flush(ctx context.Context) {
 	if r.routine.Load() == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, recordLate)
 	defer cancel()
-	marker := result{at: d.now(), urgent: true, flushed: make(chan struct{})}
+	marker := result{at: r.d.now(), urgent: true, flushed: make(chan struct{})}
 	r.urgent.Add(1)
 	select {
 	case r.in <- marker:

@@ -78,6 +78,25 @@ type Claimer interface {
 	ClaimByClass(ctx context.Context, r Request) ([]surehook.Claim, error)
 }
 
+// Flusher lets the nodes of a store end each other's delay of recording successes.
+type Flusher interface {
+	// MayDelay reports whether every other node would call FlushOthers, and reach this one.
+	MayDelay() bool
+	// FlushOthers returns when each other node that may delay has run the function that it gave
+	// to WatchFlush. It returns an error if a node does not respond within a short time.
+	FlushOthers(ctx context.Context) error
+	// WatchFlush sets the function that records this node's delayed successes.
+	WatchFlush(f func(context.Context))
+}
+
+type localKey struct{}
+
+// Local marks work that no delayed success can affect, so that it waits for no other node.
+func Local(ctx context.Context) context.Context { return context.WithValue(ctx, localKey{}, true) }
+
+// IsLocal reports whether ctx comes from Local.
+func IsLocal(ctx context.Context) bool { return ctx.Value(localKey{}) != nil }
+
 // Announcer is a store that several nodes share.
 type Announcer interface {
 	// Announce tells the other nodes that an endpoint has due deliveries. It does not block.

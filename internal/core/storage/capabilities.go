@@ -61,6 +61,7 @@ type Shortcuts struct {
 // Cluster is a store that several nodes share.
 type Cluster interface {
 	claim.Announcer
+	claim.Flusher
 	// AnnouncePriority makes every node call the function that it gave to WatchPriority.
 	AnnouncePriority(ctx context.Context) error
 	// WatchPriority sets that function, which must not block.

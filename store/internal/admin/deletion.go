@@ -62,6 +62,9 @@ type deletionStep struct {
 }
 
 func (s *deletionStep) run(sel surehook.Erasure) error {
+	if err := s.tx.Lock(ResponsesLock); err != nil {
+		return err
+	}
 	waiting, err := s.deleteFromOutbox(sel.Tenant)
 	if err != nil {
 		return err

@@ -11,6 +11,9 @@ import (
 // erase, and a step must fit on a disk that is nearly full.
 const maxStepBytes = 4 << 20
 
+// ResponsesLock keeps responses from being recorded while events are erased or deleted.
+const ResponsesLock = "responses"
+
 // Erase runs one step of surehook.Erasing.Erase.
 func Erase(tx Tx, sel surehook.Erasure, limit int, a *surehook.AuditEntry) (surehook.Erased, error) {
 	keys, next, err := erasureStep(tx, sel, limit)
