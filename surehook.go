@@ -221,6 +221,10 @@ type Limits struct {
 	// cap before concurrency became adaptive. Its Concurrency reads as 8, the default
 	// at that time, until an update sets or removes the cap explicitly.
 	LegacyConcurrency bool
+
+	// InitialConcurrency is how many requests a burst starts with, over all nodes: 1 to 1,024,
+	// and not above Concurrency. Zero starts with 32, or with the cap if there is one.
+	InitialConcurrency int
 }
 
 // Health is how an endpoint has been doing, as the rules for disabling see it.

@@ -17,6 +17,8 @@ type Limits struct {
 	TimeoutMS     int     `json:"timeout_ms,omitempty"`
 	RatePerSecond float64 `json:"rate_per_second,omitempty"`
 	Concurrency   int     `json:"concurrency,omitempty"`
+
+	InitialConcurrency int `json:"initial_concurrency,omitempty"` // requests with which a burst starts: 1 to 1024, and not above Concurrency
 }
 
 // Batch makes an endpoint receive a JSON array of events in each request. Responses have both fields.

@@ -170,7 +170,8 @@ func TestDeliveryOptionsWaitForOldNodes(t *testing.T) {
 		return err
 	}
 	patches := []engine.Patch{{Method: new("PUT")}, {Batch: &surehook.Batch{MaxEvents: 2, MaxWait: time.Second}},
-		{Headers: new(contentTypeHeader("text/plain"))}, {SecondarySignature: timestampedSignature()}}
+		{Headers: new(contentTypeHeader("text/plain"))}, {SecondarySignature: timestampedSignature()},
+		{Limits: &surehook.Limits{InitialConcurrency: 64}}}
 	ep := s.create(engine.Webhook{Transform: `"a"`})
 	for _, p := range patches {
 		s.equal(surehook.CodeOf(update(ep.ID, p)), surehook.Conflict)

@@ -126,6 +126,7 @@ type Patch struct {
 
 	// Concurrency sets the cap alone, after Limits is applied. Zero removes the cap,
 	// including a legacy one, which Limits without a Concurrency leaves in place.
+	// Without Limits, a cap below the endpoint's InitialConcurrency lowers that too.
 	Concurrency *int
 
 	UID          *string
@@ -314,6 +315,7 @@ func (e *Engine) EffectiveLimits(ep *surehook.Endpoint) surehook.Limits {
 	l := Effective(ep)
 	if ep.Limits.Concurrency == 0 && e.opt.DefaultConcurrency > 0 {
 		l.Concurrency = e.opt.DefaultConcurrency
+		l.InitialConcurrency = min(l.InitialConcurrency, l.Concurrency)
 	}
 	return l
 }

@@ -41,6 +41,9 @@ func (p *Patch) limits(stored surehook.Limits) surehook.Limits {
 	if p.Concurrency != nil {
 		l.Concurrency, l.LegacyConcurrency = *p.Concurrency, false
 	}
+	if p.Limits == nil && l.Concurrency > 0 { // an earlier choice must not prevent a lower cap
+		l.InitialConcurrency = min(l.InitialConcurrency, l.Concurrency)
+	}
 	return l
 }
 

@@ -69,6 +69,7 @@ var scenarios = []scenario{
 	{"stuck", deployed(stuck), Params{Rate: 100, Latency: 100 * time.Millisecond, Duration: 40 * time.Second}},
 	{"serverless", deployed(serverless), Params{Rate: 200, Latency: 100 * time.Millisecond, Duration: 10 * time.Second}},
 	{"spike", deployed(spike), Params{Count: 2000, Latency: time.Second}},
+	{"spike-1024", deployed(expectedSpike), Params{Count: 2000, Latency: time.Second}},
 	{"deploy", deployed(deployment), Params{Rate: 150, Latency: 200 * time.Millisecond, Duration: 15 * time.Second}},
 	{"quota", deployed(quota{slack: 4.0 / 3}.run), Params{Rate: 50, Count: 600, Latency: 50 * time.Millisecond}},
 	{"chat", deployed(quota{slack: 3}.run), Params{Rate: 1, Count: 20, Latency: 50 * time.Millisecond}},

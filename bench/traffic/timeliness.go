@@ -2,9 +2,12 @@ package traffic
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/surehook/surehook/client"
 )
 
 // The scenarios in this file have receivers with ample capacity, so every event
@@ -113,8 +116,26 @@ func (f *function) acquire() time.Duration {
 
 // spike publishes a backlog to an idle, slow receiver.
 func spike(ctx context.Context, r *rig) {
-	const target = 4 * time.Second // until the last response
 	r.subscribe(ctx, singleTenant, r.listen(respondAfter(r.Params.Latency)))
+	publishSpike(ctx, r, 4*time.Second)
+}
+
+// expectedSpike is spike at an endpoint whose bursts start with 1,024 requests.
+func expectedSpike(ctx context.Context, r *rig) {
+	in := client.WebhookInput{TenantID: singleTenant, URL: r.listen(respondAfter(r.Params.Latency)) + "/" + singleTenant,
+		Limits: &client.Limits{InitialConcurrency: 1024}}
+	c, err := client.New("http://"+r.nodes[0].addr, r.adminKey)
+	if err == nil {
+		_, err = c.CreateWebhook(ctx, in)
+	}
+	if err != nil {
+		r.fail(fmt.Errorf("create endpoint: %w", err))
+	}
+	publishSpike(ctx, r, 3*time.Second)
+}
+
+// publishSpike expects the last response within target.
+func publishSpike(ctx context.Context, r *rig, target time.Duration) {
 	s := r.publish(ctx, load{tenant: only(singleTenant), count: r.Params.Count})
 	r.record("published_s", time.Since(s.start).Seconds(), noTarget)
 	s.drain(ctx, target+lateTimeout)

@@ -55,9 +55,9 @@ func settingSamples(url, secretFile string) map[string]settingSample {
 		"signature":    {json: `"v1a"`, flags: "--signature v1a", webhook: w{Signature: "v1a"}, except: "update"},
 		"headers":      {json: `{"X-A":"b"}`, flags: "--header X-A:b", webhook: w{Headers: map[string]string{"X-A": "b"}}},
 		"limits": {
-			json:    `{"waits_ms":[1000],"attempts":3,"timeout_ms":2000,"rate_per_second":4,"concurrency":5}`,
-			flags:   "--waits 1s --attempts 3 --timeout 2s --rate 4 --concurrency 5",
-			webhook: w{Limits: surehook.Limits{Waits: []time.Duration{time.Second}, Attempts: 3, Timeout: 2 * time.Second, Rate: 4, Concurrency: 5}},
+			json:    `{"waits_ms":[1000],"attempts":3,"timeout_ms":2000,"rate_per_second":4,"concurrency":5,"initial_concurrency":2}`,
+			flags:   "--waits 1s --attempts 3 --timeout 2s --rate 4 --concurrency 5 --initial-concurrency 2",
+			webhook: w{Limits: surehook.Limits{Waits: []time.Duration{time.Second}, Attempts: 3, Timeout: 2 * time.Second, Rate: 4, Concurrency: 5, InitialConcurrency: 2}},
 		},
 		"ordering": {json: `"sequence"`, flags: "--ordering sequence", webhook: w{Ordered: true}},
 		"secret":   {json: `"` + sampleSecret + `"`, shown: "null", flags: "--secret-file " + secretFile, webhook: w{Secret: sampleSecret}, except: "patch"},

@@ -41,6 +41,7 @@ func (h *hookFlags) add(cc *cobra.Command) {
 	f.DurationVar(&h.timeout, "timeout", 0, "timeout per attempt; 0 for the profile default")
 	f.Float64Var(&h.limits.RatePerSecond, "rate", 0, "maximum attempts per second; 0 for no limit")
 	f.Var(&h.concurrency, "concurrency", "maximum concurrent requests, 1 to 256, or adaptive; 0 for the default")
+	f.IntVar(&h.limits.InitialConcurrency, "initial-concurrency", 0, "concurrent requests with which a burst starts, 1 to 1024 and at most --concurrency; 0 for the default")
 	f.StringVar(&h.in.Ordering, "ordering", "", "delivery order: sequence (in order for each owner; events without an owner are not ordered) or none (default)")
 	offer(cc, "profile", "standard", "pylota", "sentinel", "purple-wolf", "svix")
 	offer(cc, "envelope", "standard", "payload", "thin", "cloudevents", "pylota", "purple-wolf.audit/v1", "purple-wolf.audit/v2")
@@ -77,7 +78,18 @@ func (w *waits) Set(s string) error {
 }
 
 // limitFlags are the flags that make up an endpoint's limits.
-var limitFlags = []string{"waits", "attempts", "timeout", "rate", "concurrency"}
+var limitFlags = append(slices.Clone(basicLimitFlags), "initial-concurrency")
+
+// basicLimitFlags are enough to replace the limits with a key that cannot read them.
+var basicLimitFlags = []string{"waits", "attempts", "timeout", "rate", "concurrency"}
+
+// storedLimits reads the endpoint whose limits the omitted flags keep.
+func storedLimits(f *pflag.FlagSet, get func() (client.Webhook, error)) (client.Webhook, error) {
+	if w, err := stored(f, limitFlags, get); err == nil {
+		return w, nil
+	}
+	return stored(f, basicLimitFlags, get)
+}
 
 func given(f *pflag.FlagSet, names []string) bool { return slices.ContainsFunc(names, f.Changed) }
 
@@ -92,6 +104,11 @@ func (h *hookFlags) limitsOf(f *pflag.FlagSet, stored client.Limits) *client.Lim
 	keep(f, "timeout", &l.TimeoutMS, stored.TimeoutMS)
 	keep(f, "rate", &l.RatePerSecond, stored.RatePerSecond)
 	keep(f, "concurrency", &l.Concurrency, stored.Concurrency)
+	if l.Concurrency > 0 { // an earlier choice must not prevent a lower cap
+		stored.InitialConcurrency = min(stored.InitialConcurrency, l.Concurrency)
+	}
+	l.InitialConcurrency = h.limits.InitialConcurrency
+	keep(f, "initial-concurrency", &l.InitialConcurrency, stored.InitialConcurrency)
 	return &l
 }
 

@@ -166,6 +166,9 @@ func limits(w client.Webhook) string {
 		say(fmt.Sprintf("rate %g", l.RatePerSecond), true, "")
 	}
 	out = append(out, "concurrency "+describeConcurrency(w))
+	if e.InitialConcurrency > 0 {
+		out = append(out, fmt.Sprintf("initial concurrency %d", e.InitialConcurrency))
+	}
 	return strings.Join(out, ", ")
 }
 
@@ -288,7 +291,7 @@ without a test. The pylota profile requires the test and skips new events meanwh
 			return err
 		}
 		if given(f, limitFlags) { // the API takes them together
-			stored, err := stored(f, limitFlags, func() (client.Webhook, error) { return api.Webhook(ctx, args[0]) })
+			stored, err := storedLimits(f, func() (client.Webhook, error) { return api.Webhook(ctx, args[0]) })
 			if err != nil {
 				return err
 			}

@@ -22,6 +22,8 @@ type Limits struct {
 	TimeoutMS     int64   `json:"timeout_ms,omitempty" minimum:"0" maximum:"60000" doc:"The timeout of one attempt in milliseconds, at least 100."`
 	RatePerSecond float64 `json:"rate_per_second,omitempty" minimum:"0" doc:"The maximum number of requests per second, up to 100,000."`
 	Concurrency   int     `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"The maximum number of concurrent requests across all nodes. If omitted or 0, the server's default applies, which is normally adaptive. An existing legacy limit is kept."`
+
+	InitialConcurrency int `json:"initial_concurrency,omitempty" minimum:"0" maximum:"1024" doc:"The number of concurrent requests with which a burst starts, across all nodes. It must not exceed concurrency. If omitted or 0, a burst starts with 32, or with the cap if there is one."`
 }
 
 func (l *Limits) domain() surehook.Limits {
@@ -29,6 +31,7 @@ func (l *Limits) domain() surehook.Limits {
 		return surehook.Limits{}
 	}
 	out := surehook.Limits{Attempts: l.Attempts, Timeout: time.Duration(l.TimeoutMS) * time.Millisecond, Rate: l.RatePerSecond, Concurrency: l.Concurrency}
+	out.InitialConcurrency = l.InitialConcurrency
 	for _, ms := range l.WaitsMS {
 		out.Waits = append(out.Waits, time.Duration(min(ms, 1<<40))*time.Millisecond)
 	}
@@ -37,6 +40,7 @@ func (l *Limits) domain() surehook.Limits {
 
 func viewLimits(l surehook.Limits) Limits {
 	out := Limits{Attempts: l.Attempts, TimeoutMS: l.Timeout.Milliseconds(), RatePerSecond: l.Rate, Concurrency: l.Concurrency}
+	out.InitialConcurrency = l.InitialConcurrency
 	for _, w := range l.Waits {
 		out.WaitsMS = append(out.WaitsMS, w.Milliseconds())
 	}
@@ -87,7 +91,7 @@ type WebhookPatch struct {
 	Ordering    *string                     `json:"ordering,omitempty" enum:"none,sequence" doc:"The delivery order. Changing it to sequence affects only events accepted afterward."`
 	Enabled     *bool                       `json:"enabled,omitempty" doc:"Enables or disables the endpoint. Enabling it resets the failure count."`
 	Paused      *bool                       `json:"paused,omitempty" doc:"Pauses or resumes the endpoint. While it is paused, deliveries stay pending and only tests are sent."`
-	Concurrency *int                        `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"Sets limits.concurrency and keeps the other limits. 0 removes the cap, including a legacy one."`
+	Concurrency *int                        `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"Sets limits.concurrency and keeps the other limits, but lowers a higher limits.initial_concurrency to it. 0 removes the cap, including a legacy one."`
 
 	DeliveryPatch
 	OAuth2             Optional[OAuth2Input]             `json:"oauth2,omitempty" required:"false" doc:"Sends a bearer token from the OAuth 2.0 client credentials grant. Replaces the whole setting. Null removes it."`

@@ -149,7 +149,7 @@ func CheckPull(ep *surehook.Endpoint) error {
 		return surehook.Invalid("headers", notForPull)
 	case ep.Ordered:
 		return surehook.Invalid("ordering", "must be omitted: events are always pulled in order")
-	case len(l.Waits) > 0 || l.MaxWait != 0 || l.Attempts != 0 || l.Timeout != 0 || l.Rate != 0 || l.Concurrency != 0:
+	case len(l.Waits) > 0 || l.MaxWait != 0 || l.Attempts != 0 || l.Timeout != 0 || l.Rate != 0 || l.Concurrency != 0 || l.InitialConcurrency != 0:
 		return surehook.Invalid("limits", notForPull)
 	case ep.Signature != "v1":
 		return surehook.Invalid("signature", "must be omitted: pulled events are not signed")

@@ -18,7 +18,7 @@ const (
 	FormatDestinations     = 4
 	FormatTenantSuspension = 5
 	FormatRequestTransform = 6 // and the method DELETE
-	FormatCustomProfiles   = 7 // needed to store a profile, and so before any endpoint has one
+	FormatCustomProfiles   = 7 // needed to store a profile, and so before any endpoint has one; also limits.initial_concurrency
 	FormatCompressedEvents = 8 // adopted as soon as no older node is left
 
 	// NewestFormat is the newest format that this release reads.
@@ -100,6 +100,11 @@ var table = withGoNames([]Setting{
 	{name: "limits", field: func(e *endpoint) any { return &e.Limits.Concurrency }},
 	{name: "limits", field: func(e *endpoint) any { return &e.Limits.LegacyConcurrency }},
 	{name: "limits", field: func(e *endpoint) any { return &e.Limits.MaxWait }},
+	{
+		name: "limits", field: func(e *endpoint) any { return &e.Limits.InitialConcurrency },
+		// An older node's edit would drop it.
+		values: []guardedValue{{"limits.initial_concurrency", FormatCustomProfiles, hasInitialConcurrency}},
+	},
 	{name: "ordering", field: func(e *endpoint) any { return &e.Ordered }},
 	{name: "secret", field: func(e *endpoint) any { return &e.Secrets.Current }, undeclared: true},
 	{name: "enabled", field: func(e *endpoint) any { return &e.Enabled }},
@@ -163,6 +168,8 @@ func hasOperationalTypes(e *endpoint) bool {
 }
 
 func hasSvixProfile(e *endpoint) bool { return e.Profile == "svix" }
+
+func hasInitialConcurrency(e *endpoint) bool { return e.Limits.InitialConcurrency != 0 }
 
 func sendsDelete(e *endpoint) bool { return e.Method == http.MethodDelete }
 

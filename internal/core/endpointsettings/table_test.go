@@ -95,7 +95,13 @@ func TestEachSettingIsAuditedDeclaredAndGuarded(t *testing.T) {
 		if copied := reflect.DeepEqual(&e, changed); copied == s.undeclared {
 			t.Errorf("%s: copied: %v", s.name, copied)
 		}
-		if format, _ := RequiredFormat(changed); format != s.format {
+		needed := s.format
+		for _, v := range s.values {
+			if v.used(changed) {
+				needed = max(needed, v.format)
+			}
+		}
+		if format, _ := RequiredFormat(changed); format != needed {
 			t.Errorf("%s: format %d", s.name, format)
 		}
 	}

@@ -23,6 +23,10 @@ func CheckLimits(l surehook.Limits) error {
 		return surehook.Invalid("limits.max_wait", "must be 1 ms to 24 h")
 	case l.Concurrency < 0 || l.Concurrency > 256:
 		return surehook.Invalid("limits.concurrency", "must be 1 to 256")
+	case l.InitialConcurrency < 0 || l.InitialConcurrency > 1024:
+		return surehook.Invalid("limits.initial_concurrency", "must be 1 to 1024")
+	case l.Concurrency > 0 && l.InitialConcurrency > l.Concurrency:
+		return surehook.Invalid("limits.initial_concurrency", fmt.Sprintf("must not exceed the concurrency cap of %d", l.Concurrency))
 	}
 	return nil
 }

@@ -50,3 +50,14 @@ func TestFormKeepsALegacyCapUntilItIsCleared(t *testing.T) {
 		}
 	}
 }
+
+func TestFormEditsTheInitialConcurrency(t *testing.T) {
+	s := lite(t)
+	url := receivertest.New(t, nil).URL + "/in"
+	page := "/console/endpoints/" + s.hook(`{"url":"`+url+`"}`)
+	b := s.signIn(adminKey)
+	b.sees(b.post(page, "url", url, "concurrency", "8", "initial_concurrency", "9"), 400, "must not exceed the concurrency cap of 8")
+	b.post(page, "url", url, "initial_concurrency", "512")
+	b.sees(b.get(page+"/edit"), 200, `name="initial_concurrency" inputmode="numeric" value="512"`)
+	b.sees(b.get(page+"?tab=settings"), 200, "a burst starts with 512")
+}

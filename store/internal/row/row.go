@@ -91,6 +91,7 @@ type limits struct {
 	Concurrency int     `json:"concurrency,omitempty"`
 	Paused      bool    `json:"paused,omitempty"`
 	MaxWait     int64   `json:"max_wait,omitempty"`
+	Initial     int     `json:"initial_concurrency,omitempty"`
 
 	// Adaptive marks a missing Concurrency as intended. Versions without adaptive
 	// concurrency never write it, so their rows are recognized without a migration,
@@ -115,6 +116,7 @@ func EndpointLimits(e *surehook.Endpoint) (string, error) {
 	l := e.Limits
 	out := limits{Attempts: l.Attempts, Timeout: l.Timeout.Milliseconds(), Rate: l.Rate, Concurrency: l.Concurrency, Paused: l.Paused}
 	out.MaxWait = l.MaxWait.Milliseconds()
+	out.Initial = l.InitialConcurrency
 	out.Adaptive = l.Concurrency == 0
 	if e.Recovering {
 		out.Paused = true
@@ -152,6 +154,7 @@ func parseLimits(raw []byte, pulled bool) (_ surehook.Limits, recovering bool, _
 	}
 	out := surehook.Limits{Attempts: in.Attempts, Timeout: time.Duration(in.Timeout) * time.Millisecond, Rate: in.Rate, Concurrency: in.Concurrency, Paused: in.Paused}
 	out.MaxWait = time.Duration(in.MaxWait) * time.Millisecond
+	out.InitialConcurrency = in.Initial
 	if in.Concurrency == 0 && !in.Adaptive && !pulled {
 		out.Concurrency, out.LegacyConcurrency = legacyConcurrency, true
 	}

@@ -65,6 +65,7 @@ const (
 // Config is a node's part of an endpoint's limits.
 type Config struct {
 	Initial, Maximum int           // requests in flight; if they are equal, the window is fixed
+	Adaptive         bool          // the window is not fixed, even if it starts at Maximum
 	Nodes            int           // nodes that send to the receiver, including this one
 	Secondary        bool          // another node can take over this node's requests
 	Timeout          time.Duration // the time after which a request fails

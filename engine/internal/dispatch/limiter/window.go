@@ -110,7 +110,7 @@ type window struct {
 
 func newWindow(c Config) window { return window{config: c, size: float64(c.Initial)} }
 
-func (w *window) fixed() bool { return w.config.Initial == w.config.Maximum }
+func (w *window) fixed() bool { return !w.config.Adaptive && w.config.Initial == w.config.Maximum }
 
 func (w *window) testing() bool { return w.trial.latency > 0 }
 

@@ -44,11 +44,17 @@ func (a *account) responded(took time.Duration, timedOut bool) {
 
 func (a *account) responsive() bool { return !a.slow && a.now.Before(a.responsiveUntil) }
 
+// startsBurst reports whether a request is within the endpoint's own initial concurrency, which
+// needs its connections at once. A slow request shows that the receiver is not as its owner expected.
+func (a *account) startsBurst(inFlight int) bool {
+	return !a.slow && inFlight < a.policy.Limits.InitialConcurrency
+}
+
 // acquire makes sure that there is a spare grant for a request of this size. If it
 // returns false, the timer or a Granted event follows.
 func (a *account) acquire(size, inFlight int) bool {
 	a.refusal = ""
-	if !a.ramp.admit(a.now, a.node, inFlight, a.responsive()) {
+	if !a.ramp.admit(a.now, a.node, inFlight, a.responsive() || a.startsBurst(inFlight)) {
 		a.refusal = WaitCapacity
 		a.wake(a.ramp.reserved)
 		return false

@@ -110,10 +110,13 @@ func (p *Policy) extraSuccess(a *surehook.Attempt) bool {
 
 // limiterConfig returns the limits of a node whose part of the cap is maximum.
 func (p *Policy) limiterConfig(maximum, nodes int, secondary bool) limiter.Config {
-	c := limiter.Config{Initial: maximum, Maximum: maximum, Nodes: nodes, Timeout: p.Timeout}
+	c := limiter.Config{Initial: maximum, Maximum: maximum, Nodes: nodes, Timeout: p.Timeout, Adaptive: p.adaptive}
 	if p.adaptive {
 		c.Initial = max(initialConcurrency/nodes, minInitialConcurrency)
 		c.Secondary = secondary && p.Limits.Rate == 0 // a node has only its part of a rate limit
+	}
+	if initial := p.Limits.InitialConcurrency; initial > 0 && (p.adaptive || initial < p.concurrency) {
+		c.Initial = min(max(initial/nodes, 1), maximum)
 	}
 	return c
 }

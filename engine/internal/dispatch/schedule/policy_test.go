@@ -26,3 +26,20 @@ func TestEffectiveLimits(t *testing.T) {
 		}
 	}
 }
+
+func TestTheInitialConcurrencyIsDividedAndCapped(t *testing.T) {
+	for _, c := range []struct{ initial, defaultCap, nodes, maximum, want int }{
+		{0, 0, 2, 1024, 16},
+		{1024, 0, 2, 1024, 512},
+		{1, 0, 2, 1024, 1},
+		{10, 100, 2, 50, 5},
+		{1024, 100, 2, 50, 50},
+		{2, 2, 3, 2, 2}, // one node has the whole cap
+	} {
+		e := &surehook.Endpoint{Limits: surehook.Limits{InitialConcurrency: c.initial}}
+		policy := NewPolicy(e, profile.Standard, Defaults{Concurrency: c.defaultCap})
+		if got := policy.limiterConfig(c.maximum, c.nodes, false).Initial; got != c.want {
+			t.Errorf("%+v: got %d", c, got)
+		}
+	}
+}

@@ -39,6 +39,7 @@ type endpointForm struct {
 	Profile, Envelope       string
 	Signature, Ordering     string
 	Timeout, Rate, Requests string
+	InitialRequests         string
 	Attempts                string
 	Once                    string
 	Pull                    bool // events wait in an inbox
@@ -91,7 +92,8 @@ func readEndpointForm(q url.Values) endpointForm {
 	t := func(name string) string { return parse.Trim(q.Get(name)) }
 	return endpointForm{URL: t("url"), Description: t("description"), Types: q["types"], Others: t("other_types"), Subjects: t("subjects"), Tenant: t("tenant_id"), Partner: t("partner_id"),
 		Profile: t("profile"), Envelope: t("envelope"), Signature: t("signature"), Ordering: t("ordering"), Timeout: t("timeout"), Rate: t("rate"), Requests: t("concurrency"),
-		Attempts: t("attempts"), Once: t("once"), Pull: t("target") == "pull", Session: t("session_id"), Urgency: t("urgency"), Headers: readHeaderRows(q),
+		InitialRequests: t("initial_concurrency"),
+		Attempts:        t("attempts"), Once: t("once"), Pull: t("target") == "pull", Session: t("session_id"), Urgency: t("urgency"), Headers: readHeaderRows(q),
 		Statuses: forms.ReadField(q, "success_statuses"), Metadata: forms.ReadField(q, "metadata"), Preset: t("preset"), AllTenants: t("scope") == "platform",
 		Method: forms.ReadField(q, "http_method"), Batch: readBatchFields(q), Destination: readDestinationFields(q)}
 }
@@ -144,6 +146,8 @@ func (f endpointForm) limits(problems map[string]string) service.Limits {
 		RatePerSecond: read("rate", f.Rate),
 		Concurrency:   integer("concurrency", read("concurrency", f.Requests)),
 		Attempts:      integer("attempts", read("attempts", f.Attempts)),
+
+		InitialConcurrency: integer("initial_concurrency", read("initial_concurrency", f.InitialRequests)),
 	}
 }
 

@@ -135,6 +135,7 @@ func edit(v *session.Visit) error {
 		return strconv.FormatFloat(n, 'f', -1, 64)
 	}
 	f.Timeout, f.Rate, f.Requests, f.Attempts = text(float64(e.Limits.TimeoutMS)/1000), text(e.Limits.RatePerSecond), text(float64(e.Limits.Concurrency)), text(float64(e.Limits.Attempts))
+	f.InitialRequests = text(float64(e.Limits.InitialConcurrency))
 	if e.Legacy {
 		f.Requests = strconv.Itoa(e.Effective.Concurrency)
 	}

@@ -72,7 +72,8 @@ func FieldError(path, message string) surehook.FieldError {
 // FieldProblems turns the API's names of what it refused into the form's.
 func FieldProblems(p *Problem) map[string]string {
 	out := map[string]string{}
-	names := map[string]string{"limits.timeout_ms": "timeout", "limits.rate_per_second": "rate", "limits.concurrency": "concurrency", "limits.attempts": "attempts"}
+	names := map[string]string{"limits.timeout_ms": "timeout", "limits.rate_per_second": "rate", "limits.concurrency": "concurrency", "limits.attempts": "attempts",
+		"limits.initial_concurrency": "initial_concurrency"}
 	for _, f := range p.Errors {
 		name, _, _ := strings.Cut(f.Path, "[")
 		if other, ok := names[name]; ok {
