@@ -81,27 +81,6 @@ func (t *adminTx) RequireFormat(format int, feature string) error {
 	return nil
 }
 
-// importedFormats has a condition for each format that imported rows may need.
-var importedFormats = []struct {
-	format int
-	needed string
-}{
-	{formatScheduled, `EXISTS (SELECT FROM surehook.events WHERE deliver_at > 0) OR EXISTS (SELECT FROM surehook.outbox WHERE deliver_at > 0)`},
-	{formatTenantSuspension, `EXISTS (SELECT FROM surehook.tenants WHERE status = 'suspended')`},
-	{endpointsettings.FormatRequestTransform, `EXISTS (SELECT FROM surehook.endpoints WHERE request_transform_expr <> '' OR method = 'DELETE')`},
-	{endpointsettings.FormatCustomProfiles, `EXISTS (SELECT FROM surehook.profile_formats)`},
-}
-
-// adoptImportedFormats keeps older nodes away from imported rows that they would handle wrongly.
-func (s *Store) adoptImportedFormats(ctx context.Context, tx pgx.Tx) error {
-	for _, f := range importedFormats {
-		if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.counters SET value = $1 WHERE name = 'format' AND value < $1 AND (`+f.needed+`)`), f.format); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func errOlderNode(setting string) *surehook.Error {
 	return surehook.Errorf(surehook.Conflict, "%s cannot be used while a node of an older release is registered; upgrade or stop that node first", setting)
 }

@@ -243,7 +243,8 @@ func (t *Target) Finish(ctx context.Context, id, config int64, old, next *move.S
 		if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.counters SET value = 1 WHERE name = 'aliases' AND EXISTS (SELECT FROM surehook.events WHERE alias <> '')`)); err != nil {
 			return err
 		}
-		if err := s.adoptImportedFormats(ctx, tx); err != nil {
+		// Older nodes could handle the imported rows wrongly.
+		if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.counters SET value = greatest(value, $1) WHERE name = 'format'`), nodeFormat); err != nil {
 			return err
 		}
 		return t.note(ctx, tx, old, next)
