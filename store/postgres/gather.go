@@ -53,7 +53,7 @@ func (g *gatherer) gather(first *appendJob) gathered {
 
 // committed notes that a batch's transaction has ended.
 func (g *gatherer) committed(b gathered, took time.Duration) {
-	if b.weight < busyWeight {
+	if b.weight+b.size/bytesPerWeight < busyWeight {
 		g.waiter.Idle()
 		return
 	}
