@@ -53,7 +53,7 @@ func CopyTenant(ctx context.Context, from, to config.Config, tenant string) (Ten
 
 // openWithKeys opens an existing store, and reads the master keys that it uses.
 func openWithKeys(ctx context.Context, cfg config.Config) (surehook.Store, [][]byte, error) {
-	store, err := openExisting(ctx, cfg)
+	store, err := openExisting(storage.WithoutMigration(ctx), cfg) // a migration would keep its older nodes from restarting
 	if err != nil {
 		return nil, nil, err
 	}
@@ -78,7 +78,10 @@ type tenantCopier struct {
 	result         TenantCopy
 }
 
-func (c *tenantCopier) run(ctx context.Context) error {
+func (c *tenantCopier) run(ctx context.Context) (err error) {
+	if c.tenant, _, err = storage.Resolve(c.source).Applications.TenantID(ctx, c.tenant); err != nil {
+		return err
+	}
 	endpoints, err := c.prepareEndpoints(ctx)
 	if err != nil {
 		return err
@@ -96,6 +99,9 @@ func (c *tenantCopier) run(ctx context.Context) error {
 	}
 	for _, ep := range slices.Backward(endpoints) { // oldest first
 		if err := c.target.CreateEndpoint(ctx, ep, 0, c.audit("webhook.create", ep.ID)); err != nil {
+			if surehook.CodeOf(err) == surehook.Conflict {
+				return fmt.Errorf("copying %s: %w; the target also keeps the ID of a deleted endpoint", ep.ID, err)
+			}
 			return fmt.Errorf("copying %s: %w", ep.ID, err)
 		}
 		c.result.Copied = append(c.result.Copied, ep.ID)
@@ -176,7 +182,34 @@ func (c *tenantCopier) requireProfile(ctx context.Context, ep *surehook.Endpoint
 	return nil
 }
 
+// requirePartner refuses a target in which the partner's suspension would not apply.
+func (c *tenantCopier) requirePartner(ctx context.Context, id string) error {
+	if id == "" {
+		return nil
+	}
+	here, err := c.source.Partner(ctx, id)
+	if surehook.CodeOf(err) == surehook.NotFound {
+		return nil // registering a partner is optional
+	}
+	if err != nil {
+		return err
+	}
+	there, err := c.target.Partner(ctx, id)
+	switch {
+	case surehook.CodeOf(err) == surehook.NotFound:
+		return surehook.Errorf(surehook.Conflict, "the target has no partner %s; create it there first", id)
+	case err != nil:
+		return err
+	case here.Suspended && !there.Suspended:
+		return surehook.Errorf(surehook.Conflict, "the partner %s is suspended, but not in the target; suspend it there first", id)
+	}
+	return nil
+}
+
 func (c *tenantCopier) copyEntry(ctx context.Context, entry *surehook.Tenant) error {
+	if err := c.requirePartner(ctx, entry.Partner); err != nil {
+		return err
+	}
 	there, err := c.target.Tenant(ctx, c.tenant)
 	if surehook.CodeOf(err) == surehook.NotFound {
 		there = new(*entry)
@@ -184,6 +217,12 @@ func (c *tenantCopier) copyEntry(ctx context.Context, entry *surehook.Tenant) er
 	}
 	if err != nil {
 		return err
+	}
+	if there.Partner != entry.Partner {
+		return surehook.Errorf(surehook.Conflict, "the target has this tenant with another partner; correct it there first")
+	}
+	if entry.IsSuspended() && !there.IsSuspended() {
+		return surehook.Errorf(surehook.Conflict, "the tenant is suspended, but not in the target; suspend it there first")
 	}
 	if entry.UpdatedAt.IsZero() || !there.UpdatedAt.IsZero() {
 		return nil // it is not an application of the Svix API, or the target has that part too

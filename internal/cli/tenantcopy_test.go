@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/testkit"
@@ -25,10 +27,11 @@ import (
 
 // installation is a server with its own database and master key.
 type installation struct {
-	t      *testing.T
-	config string
-	api    *client.Client
-	url    string
+	t        *testing.T
+	config   string
+	api      *client.Client
+	url      string
+	database string
 }
 
 func startInstallation(t *testing.T, dir, name string) *installation {
@@ -36,9 +39,9 @@ func startInstallation(t *testing.T, dir, name string) *installation {
 	key := make([]byte, 32)
 	_, _ = rand.Read(key)
 	keyFile := filepath.Join(dir, name+".key")
-	i := &installation{t: t, config: filepath.Join(dir, name+".yaml")}
+	i := &installation{t: t, config: filepath.Join(dir, name+".yaml"), database: pgserver.Database(t)}
 	writeTestFile(t, keyFile, base64.StdEncoding.EncodeToString(key))
-	writeTestFile(t, i.config, "database: "+pgserver.Database(t)+"\nmaster-key-file: "+keyFile+"\n")
+	writeTestFile(t, i.config, "database: "+i.database+"\nmaster-key-file: "+keyFile+"\n")
 	s := serve(t, t.TempDir(), []string{"SUREHOOK_ADMIN_KEY=" + testAdmin}, "--config", i.config)
 	t.Cleanup(func() { s.stop(os.Interrupt) })
 	i.url = s.url
@@ -197,4 +200,46 @@ func TestCopyingATenantChangesNothingThatTheTargetHas(t *testing.T) {
 	}
 	writeTestFile(t, filepath.Join(dir, "b.key"), base64.StdEncoding.EncodeToString(make([]byte, 32)))
 	refused("acme", exitFailed, "the target: the master key does not match")
+}
+
+func TestCopyingATenantLiftsNoSuspension(t *testing.T) {
+	dir := t.TempDir()
+	a, b := startInstallation(t, dir, "a"), startInstallation(t, dir, "b")
+	a.run("partners", "put", "reseller")
+	a.run("tenants", "put", "acme", "--partner", "reseller")
+	a.create(client.WebhookInput{URL: "https://example.com/"})
+	a.run("tenants", "put", "acme", "--status", "suspended")
+	a.run("partners", "put", "reseller", "--status", "suspended")
+	b.run("tenants", "put", "acme")
+	for _, step := range []struct{ refusal, remedy string }{
+		{"the target has no partner reseller", "partners put reseller"},
+		{"the partner reseller is suspended", "partners put reseller --status suspended"},
+		{"with another partner", "tenants put acme --partner reseller"},
+		{"the tenant is suspended", "tenants put acme --status suspended"},
+	} {
+		if _, code, message := a.copyTo(b, "acme"); code != exitFailed || !strings.Contains(message, step.refusal) {
+			t.Fatalf("exit %d, want %q: %s", code, step.refusal, message)
+		}
+		b.run(strings.Fields(step.remedy)...)
+	}
+	if result, _, message := a.copyTo(b, "acme"); len(result.Copied) != 1 {
+		t.Error(message)
+	}
+}
+
+func TestCopyingATenantMigratesNoStore(t *testing.T) {
+	dir := t.TempDir()
+	a, b := startInstallation(t, dir, "a"), startInstallation(t, dir, "b")
+	a.run("tenants", "put", "acme")
+	conn, err := pgx.Connect(t.Context(), b.database)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = conn.Close(t.Context()) }()
+	if _, err := conn.Exec(t.Context(), `DELETE FROM surehook.schema_versions WHERE version_id > 26`); err != nil {
+		t.Fatal(err)
+	}
+	if _, code, message := a.copyTo(b, "acme"); code != exitFailed || !strings.Contains(message, "upgrade that installation first") {
+		t.Errorf("exit %d: %s", code, message)
+	}
 }

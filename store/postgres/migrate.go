@@ -17,6 +17,7 @@ import (
 	"github.com/pressly/goose/v3/database"
 
 	"github.com/surehook/surehook/internal/core/pgdsn"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 //go:embed migrations/*.sql
@@ -75,6 +76,9 @@ func tryMigrate(ctx context.Context, cfg *pgx.ConnConfig, schema string, log *sl
 			current, target, err := p.GetVersions(ctx)
 			if current > target {
 				return fmt.Errorf("the database has schema version %d, but this binary supports only %d; use a newer surehook", current, target)
+			}
+			if refusal := storage.CheckMigration(ctx, current, target); err == nil && refusal != nil {
+				return refusal
 			}
 			// This also explains why another login's schema_versions cannot be read.
 			transferErr := transferObjects(ctx, cfg, schema, log)

@@ -10,6 +10,8 @@ import (
 	"github.com/ncruces/go-sqlite3"
 	"github.com/ncruces/go-sqlite3/driver" // goose works through database/sql
 	"github.com/pressly/goose/v3"
+
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 //go:embed migrations/*.sql
@@ -56,5 +58,5 @@ func checkSchema(ctx context.Context, p *goose.Provider) error {
 		return fmt.Errorf("the file has schema version %d, but this binary supports only %d; use a newer surehook, or restore a backup",
 			current, target)
 	}
-	return nil
+	return storage.CheckMigration(ctx, current, target)
 }
