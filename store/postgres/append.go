@@ -62,7 +62,7 @@ func insertEventsSQL(key, now, alias, join string) string {
 	return `INSERT INTO surehook.events (key, tenant, id, type, identity, owner, sequence, subjects, occurred_at, created_at, trace, about, partner, alias,
 		api_version, data, message, request_key, deliver_at, headers, original_size, padding)
 	SELECT ` + key + `, coalesce(tenant, ''), id, type, coalesce(identity, ''), coalesce(owner, ''), coalesce(sequence, 0), coalesce(subjects, '[]'), occurred_at,
-		` + now + `, coalesce(trace, ''), coalesce(about, ''), coalesce(partner, ''), coalesce(` + alias + `, ''), coalesce(api_version, ''), data,
+		` + now + `, coalesce(trace, ''), ` + storedAbout + `, coalesce(partner, ''), coalesce(` + alias + `, ''), coalesce(api_version, ''), data,
 		coalesce(message, ''), coalesce(request_key, ''), coalesce(deliver_at, 0), coalesce(headers, ''), coalesce(original_size, 0), ` + eventPadding + `
 	FROM (SELECT unnest($1::bigint[]) AS key, unnest($2::text[]) AS tenant, unnest($3::text[]) AS id, unnest($4::text[]) AS type, unnest($5::text[]) AS identity,
 		unnest($6::text[]) AS owner, unnest($7::bigint[]) AS sequence, unnest($8::text[]) AS subjects, unnest($9::bigint[]) AS occurred_at,

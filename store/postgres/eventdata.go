@@ -30,6 +30,10 @@ const (
 	eventStorage = `toast_tuple_target=` + inlineBytes
 )
 
+// storedAbout is NULL for a compressed event, which an older release cannot scan. A node of that release
+// that was frozen past its lease still serves reads, and would otherwise return the compressed bytes.
+const storedAbout = `CASE WHEN original_size > 0 THEN NULL ELSE coalesce(about, '') END`
+
 // dataTargets returns the destinations for eventData.
 func dataTargets(to *[]byte) []any {
 	data := &intoData{to: to}
@@ -51,10 +55,13 @@ func (i *intoData) ScanBytes(stored []byte) (err error) {
 	return err
 }
 
-// compressAll returns the stored form of each event's data, or nil if all are too small to compress.
+// compressAll returns the stored form of each event's data, or nil if none is compressed.
 func compressAll(items []surehook.Append) ([]compression.Stored, error) {
 	var all []compression.Stored
 	for i := range items {
+		if items[i].Event.About != "" {
+			continue // see storedAbout
+		}
 		stored, err := compression.Compress(items[i].Event.Data)
 		if err != nil {
 			return nil, err

@@ -172,6 +172,23 @@ func TestCompressedDataDoesNotWidenTheRowsThatListsRead(t *testing.T) {
 	}
 }
 
+func TestAnOlderReleaseCannotReadACompressedEvent(t *testing.T) {
+	s := reopenable(t, migrated(t), Options{})()
+	data := bytes.Repeat([]byte("1"), 10_000)
+	var about string // as older releases scan it
+	if err := s.pool.QueryRow(t.Context(), `SELECT about FROM surehook.events WHERE key = $1`, appendData(t, s, "e", data).Key).Scan(&about); err == nil {
+		t.Error("an older release would return the compressed bytes")
+	}
+	notice := &surehook.Event{ID: "notice", Type: "a.b", About: "whk_1", Data: data}
+	if _, err := s.Append(t.Context(), 0, []surehook.Append{{Event: notice}}); err != nil {
+		t.Fatal(err)
+	}
+	listed, err := s.ListEvents(t.Context(), surehook.EventFilter{}, surehook.Page{Limit: 10})
+	if err != nil || len(listed) != 2 || listed[0].About != "whk_1" || listed[1].About != "" {
+		t.Errorf("listed %+v: %v", listed, err)
+	}
+}
+
 func TestADamagedEventIsAnError(t *testing.T) {
 	dsn := migrated(t)
 	s := reopenable(t, dsn, Options{})()

@@ -47,7 +47,7 @@ type intoEncoded admin.Encoded
 func (i intoEncoded) ScanText(v pgtype.Text) error { return i.Decode(v.String) }
 
 // eventColumns are an event without its bytes, in the order of scanEvent.
-const eventColumns = `e.key, e.tenant, e.id, e.type, e.identity, e.owner, e.sequence, e.subjects, e.occurred_at, e.created_at, e.trace, e.about, e.partner, e.alias, e.api_version,
+const eventColumns = `e.key, e.tenant, e.id, e.type, e.identity, e.owner, e.sequence, e.subjects, e.occurred_at, e.created_at, e.trace, coalesce(e.about, ''), e.partner, e.alias, e.api_version,
 	e.data IS NULL, e.message, e.deliver_at, e.canceled_at, e.headers`
 
 func eventTargets(e *surehook.Event) []any {

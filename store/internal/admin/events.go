@@ -14,12 +14,12 @@ import (
 var events = source[surehook.Event]{what: "event", from: `events e`, columns: eventColumns}
 
 func eventColumns(e *surehook.Event) columns {
-	return columns{
+	return append(columns{
 		{"key", &e.Key}, {"tenant", &e.Tenant}, {"partner", &e.Partner}, {"id", &e.ID}, {"type", &e.Type}, {"identity", &e.Identity},
 		{"owner", &e.Owner}, {"sequence", &e.Sequence}, {"subjects", &e.Subjects}, {"occurred_at", &e.OccurredAt}, {"created_at", &e.CreatedAt},
-		{"trace", &e.Trace}, {"about", &e.About}, {"alias", &e.Alias}, {"api_version", &e.APIVersion}, {"data IS NULL", &e.Erased},
+		{"trace", &e.Trace}, {"alias", &e.Alias}, {"api_version", &e.APIVersion}, {"data IS NULL", &e.Erased},
 		{"message", encoded(&e.Message, nil, row.ParseMessage)}, {"deliver_at", &e.DeliverAt}, {"canceled_at", &e.CanceledAt},
-	}.of("e")
+	}.of("e"), columns{{`coalesce(e.about, '')`, &e.About}}...)
 }
 
 // eventsByKey reads those of some events that exist and meet the conditions of where.

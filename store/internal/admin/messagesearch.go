@@ -241,7 +241,7 @@ func (m messageLog) Payloads(ctx context.Context, events []int64, maxBytes int) 
 // matchEvent filters the event e. It leaves out Surehook's own events unless ownEvents is set.
 func (q *Query) matchEvent(f surehook.MessageFilter, ownEvents bool) {
 	if !ownEvents {
-		q.Add(`e.about = '' AND e.type <> 'webhook.test'`)
+		q.Add(`coalesce(e.about, '') = '' AND e.type <> 'webhook.test'`)
 	}
 	q.filter(`e.partner = ?`, f.Partner)
 	q.oneOf(`e.type`, f.Types)
