@@ -345,7 +345,7 @@ const (
 
 const (
 	appendBytes     = 2 << 20   // event data in one transaction, about
-	bytesPerWeight  = 2 << 10   // event data that counts as a row towards busyWeight
+	bytesPerWeight  = 4 << 10   // event data that counts as a row towards busyWeight and largeWeight
 	largeEventBytes = 128 << 10 // average event size from which a job uses appender.large
 )
 

@@ -26,8 +26,11 @@ func (b *gathered) add(j *appendJob) {
 
 func (b *gathered) full() bool { return b.weight >= appendWeight || b.size >= appendBytes }
 
+// work is the batch's weight with its data.
+func (b *gathered) work() int { return b.weight + b.size/bytesPerWeight }
+
 // large reports whether the commit is a small part of the batch's cost, so that waiting for more jobs gains little.
-func (b *gathered) large() bool { return b.weight >= largeWeight || b.full() }
+func (b *gathered) large() bool { return b.work() >= largeWeight || b.full() }
 
 // fill takes the jobs that are waiting.
 func (b *gathered) fill(jobs <-chan *appendJob) {
@@ -53,7 +56,7 @@ func (g *gatherer) gather(first *appendJob) gathered {
 
 // committed notes that a batch's transaction has ended.
 func (g *gatherer) committed(b gathered, took time.Duration) {
-	if b.weight+b.size/bytesPerWeight < busyWeight {
+	if b.work() < busyWeight {
 		g.waiter.Idle()
 		return
 	}
