@@ -161,13 +161,13 @@ func (s *steadyState) measureDay(ctx context.Context, day int, end time.Time) er
 	if err != nil {
 		return err
 	}
-	line := fmt.Sprintf("%3d %8d %8.0f", day+1, held, after[0].store.stored/1000)
+	line := fmt.Appendf(nil, "%3d %8d %8.0f", day+1, held, after[0].store.stored/1000)
 	for _, p := range s.stores[0].parts() {
 		var size int64
 		if err := s.stores[0].db.QueryRowContext(ctx, p.query).Scan(&size); err != nil {
 			return fmt.Errorf("read the size of %s: %w", p.name, err)
 		}
-		line += fmt.Sprintf(" %10d", size/1000)
+		line = fmt.Appendf(line, " %10d", size/1000)
 	}
 	deleting := newSample(outcomes[0], before[0], after[0])
 	keeping := newSample(outcomes[1], before[1], after[1])
