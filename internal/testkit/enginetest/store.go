@@ -2,10 +2,13 @@ package enginetest
 
 import (
 	"context"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
@@ -30,7 +33,16 @@ func Database(t testing.TB) string {
 		if err != nil {
 			return err
 		}
-		return s.Close()
+		if err := s.Close(); err != nil {
+			return err
+		}
+		conn, err := pgx.Connect(t.Context(), dsn)
+		if err != nil {
+			return err
+		}
+		// Opening the store has adopted the newest data format, so tests could register no older node.
+		_, err = conn.Exec(t.Context(), `UPDATE surehook.counters SET value = 0 WHERE name = 'format'`)
+		return errors.Join(err, conn.Close(t.Context()))
 	})
 }
 
