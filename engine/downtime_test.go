@@ -79,7 +79,7 @@ func testBacklogBeforeRetention(t *testing.T, b *bed, tenant string) {
 	b.downtime(40 * day)
 	b.leap(clock.Settle)
 	b.pruneUntil("the paused delivery to expire", func() bool { return b.endpoint(paused.ID).Health.ExpiredDeliveries == 1 })
-	b.until("the log line", func() bool { return strings.Contains(b.logs.String(), `expired" webhook_id=`+inbox.ID) })
+	b.awaitLog(`expired" webhook_id=` + inbox.ID)
 	b.until("the metric", func() bool { return background.Of(b.Engine).Expired() == 2 })
 	if got := b.endpoint(inbox.ID).Health; got.ExpiredDeliveries != 1 || got.LastExpiredAt.IsZero() {
 		t.Errorf("the inbox's health is %+v", got)

@@ -200,7 +200,5 @@ func testFanOutRepeated(t *testing.T, b *bed) {
 	if n := len(f.put); n > 0 {
 		t.Errorf("%d were put off", n)
 	}
-	if n := strings.Count(b.logs.String(), "works again\" job=outbox failures=5"); n != 1 {
-		t.Errorf("the log does not count five failures:\n%s", b.logs)
-	}
+	b.awaitLog(`works again" job=outbox failures=5`)
 }

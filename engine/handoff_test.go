@@ -146,11 +146,8 @@ func TestHandoffThatFails(t *testing.T) {
 		}
 		r.Wait(t, 4)
 		b.until("all four are handed over", func() bool { return len(f.ids()) == 4 && b.HandoffsLost() == 2 })
-		for _, want := range []string{`tenant_id="" error="no notifier there"`, `tenant_id="" error="panic: a notifier's fault"`} {
-			if !strings.Contains(b.logs.String(), want) {
-				t.Errorf("the log misses %s", want)
-			}
-		}
+		b.awaitLog(`tenant_id="" error="no notifier there"`)
+		b.awaitLog(`tenant_id="" error="panic: a notifier's fault"`)
 		b.idle()
 	}, func(o *engine.Options) {
 		f = &follower{}

@@ -187,6 +187,12 @@ func (b *bed) until(what string, ok func() bool) {
 	}
 }
 
+// awaitLog waits for a text in the log. Background work often logs after its effect is visible.
+func (b *bed) awaitLog(text string) {
+	b.t.Helper()
+	b.until("the log contains "+text, func() bool { return strings.Contains(b.logs.String(), text) })
+}
+
 // idle waits until nothing is pending.
 func (b *bed) idle() {
 	b.t.Helper()

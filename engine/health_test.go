@@ -2,7 +2,6 @@ package engine_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -68,10 +67,8 @@ func TestF10_DisablingIsVisible(t *testing.T) {
 	if n := <-notices; n.WebhookID != ep.ID || n.Reason != surehook.ReasonFailing || n.Failures != 3 || n.At.IsZero() {
 		t.Errorf("%+v", n)
 	}
-	b.until("the hook's panic is logged", func() bool { return strings.Contains(b.logs.String(), "hook for disabled endpoints panicked") })
-	if !strings.Contains(b.logs.String(), "an endpoint was disabled") {
-		t.Error("the log says nothing")
-	}
+	b.awaitLog("hook for disabled endpoints panicked")
+	b.awaitLog("an endpoint was disabled")
 }
 
 // F-04: many attempts that fail at once disable once, count what there were, and

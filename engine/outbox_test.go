@@ -337,9 +337,8 @@ func TestOutboxConflict(t *testing.T) {
 	if err != nil || len(log) == 0 || log[0].Action != "event.refused" || log[0].Target != "same" {
 		t.Errorf("%+v, %v", log, err)
 	}
-	if s := b.logs.String(); !strings.Contains(s, "level=ERROR") || !strings.Contains(s, "event_id=same") {
-		t.Errorf("no word in the log: %s", s)
-	}
+	const line = `level=ERROR msg="an outbox event was permanently rejected" event_id=same`
+	testkit.WaitFor(t, time.Minute, "the rejection to be logged", func() bool { return strings.Contains(b.logs.String(), line) })
 }
 
 // The same within SQLite: the application's tables and events in one transaction,

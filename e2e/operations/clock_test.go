@@ -99,7 +99,8 @@ func TestNodeWithACorrectClockTakesOverRetention(t *testing.T) {
 	right.Start()
 	awaitDeletion(t, right, "old")
 	right.Call("GET", "/v1/events/new", "")
-	if log := wrong.Log.String(); strings.Contains(log, "removed expired events") || !strings.Contains(log, "holds back") {
+	testkit.WaitFor(t, patience, "the warning", func() bool { return strings.Contains(wrong.Log.String(), "holds back") })
+	if log := wrong.Log.String(); strings.Contains(log, "removed expired events") {
 		t.Errorf("the node with the wrong clock logged:\n%s", log)
 	}
 }

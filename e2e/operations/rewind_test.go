@@ -267,8 +267,6 @@ func (w *workload) verify(dsn string) {
 		w.t.Error(problem)
 	}
 	for _, node := range w.nodes {
-		if !strings.Contains(node.Log.String(), "may have lost recent changes") {
-			w.t.Error("a node did not log the rewind")
-		}
+		testkit.WaitFor(w.t, patience, "a node to log the rewind", func() bool { return strings.Contains(node.Log.String(), "may have lost recent changes") })
 	}
 }
