@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/app"
@@ -241,5 +243,46 @@ func TestCopyingATenantMigratesNoStore(t *testing.T) {
 	}
 	if _, code, message := a.copyTo(b, "acme"); code != exitFailed || !strings.Contains(message, "upgrade that installation first") {
 		t.Errorf("exit %d: %s", code, message)
+	}
+}
+
+// svix calls the Svix-compatible API, and returns the body of a successful response.
+func (i *installation) svix(method, path, body string) gjson.Result {
+	i.t.Helper()
+	req, err := http.NewRequestWithContext(i.t.Context(), method, i.url+"/api/v1"+path, strings.NewReader(body))
+	if err != nil {
+		i.t.Fatal(err)
+	}
+	req.Header.Set("Authorization", "Bearer "+testAdmin)
+	req.Header.Set("Content-Type", "application/json")
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		i.t.Fatal(err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	text, err := io.ReadAll(resp.Body)
+	if err != nil || resp.StatusCode >= http.StatusMultipleChoices {
+		i.t.Fatalf("%s %s: %s, %v: %s", method, path, resp.Status, err, text)
+	}
+	return gjson.ParseBytes(text)
+}
+
+func TestCopyingASvixApplicationKeepsItsUIDs(t *testing.T) {
+	dir := t.TempDir()
+	a, b := startInstallation(t, dir, "a"), startInstallation(t, dir, "b")
+	a.svix(http.MethodPost, "/app", `{"name": "Acme", "uid": "customer-17", "rateLimit": 40, "metadata": {"plan": "pro"}}`)
+	a.svix(http.MethodPost, "/app/customer-17/endpoint", `{"url": "https://example.com/", "uid": "main", "channels": ["eu"], "metadata": {"team": "ops"}}`)
+	if result, _, message := a.copyTo(b, "customer-17"); len(result.Copied) != 1 {
+		t.Fatal(message)
+	}
+	for path, fields := range map[string]string{
+		"/app/customer-17":                      "[id,uid,name,rateLimit,metadata]",
+		"/app/customer-17/endpoint/main":        "[id,uid,url,channels,metadata]",
+		"/app/customer-17/endpoint/main/secret": "[key]",
+	} {
+		got, want := b.svix(http.MethodGet, path, "").Get(fields), a.svix(http.MethodGet, path, "").Get(fields)
+		if got.Raw != want.Raw || len(want.Array()) != strings.Count(fields, ",")+1 {
+			t.Errorf("%s: got %s, want %s", path, got.Raw, want.Raw)
+		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/pressly/goose/v3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // A file of each earlier schema opens, with what was in it.
@@ -39,5 +40,28 @@ func TestUpgrade(t *testing.T) {
 	n, err := s.PendingCount(t.Context())
 	if want := (surehook.PendingCount{Owned: 1, Due: 2, OldestDue: at(1)}); err != nil || n != want {
 		t.Errorf("pending %+v, %v; want %+v", n, err, want)
+	}
+}
+
+func TestOpeningWithoutMigrationLeavesAnOlderFileUnchanged(t *testing.T) {
+	const released = 44
+	path := tempFile(t)
+	if err := migrating(path, func(p *goose.Provider) error {
+		_, err := p.UpTo(t.Context(), released)
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Open(storage.WithoutMigration(t.Context()), path, Options{}); surehook.CodeOf(err) != surehook.Conflict {
+		t.Errorf("got %v, want a conflict", err)
+	}
+	if err := migrating(path, func(p *goose.Provider) error {
+		version, err := p.GetDBVersion(t.Context())
+		if version != released {
+			t.Errorf("the schema has version %d, want %d", version, released)
+		}
+		return err
+	}); err != nil {
+		t.Fatal(err)
 	}
 }
