@@ -85,8 +85,18 @@ func startCompressing(ctx context.Context, s *Store) error {
 		return nil
 	}
 	inUse, err := s.adoptFormat(ctx, formatCompressedEvents)
-	in.compresses.Store(inUse && err == nil)
-	return err
+	if err != nil {
+		return err
+	}
+	waited := in.awaitsOlderNode.Swap(!inUse)
+	switch {
+	case inUse && waited:
+		s.log.Info("new events are now stored compressed")
+	case !inUse && !waited:
+		s.log.Info("new events are stored uncompressed while a node of an older release is registered")
+	}
+	in.compresses.Store(inUse)
+	return nil
 }
 
 // updateEventStorage gives eventStorage to the current and future partitions that an older release has created.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -118,7 +119,9 @@ func TestBudgetsCountTheOriginalSize(t *testing.T) {
 func TestCompressionStartsWhenTheLastOlderNodeHasStopped(t *testing.T) {
 	dsn := migrated(t)
 	stop := withOlderNode(t, dsn)
-	s := reopenable(t, dsn, Options{})()
+	var log testkit.Buffer
+	s := reopenable(t, dsn, Options{Logger: loggingTo(&log)})()
+	must(t, startCompressing(t.Context(), s)) // as each renewal does
 	data := orderJSON(rand.New(rand.NewPCG(1, 2)), 10_000)
 	early := appendData(t, s, "early", data)
 	if isCompressed(t, s, early) {
@@ -132,6 +135,11 @@ func TestCompressionStartsWhenTheLastOlderNodeHasStopped(t *testing.T) {
 	}
 	if read, err := s.EventByKey(t.Context(), early.Key); err != nil || !bytes.Equal(read.Data, data) {
 		t.Errorf("the earlier event has changed: %v", err)
+	}
+	for _, line := range []string{"stored uncompressed", "now stored compressed"} {
+		if n := strings.Count(log.String(), line); n != 1 {
+			t.Errorf("%q is logged %d times:\n%s", line, n, &log)
+		}
 	}
 }
 

@@ -26,7 +26,8 @@ type incarnation struct {
 	beginWrite    string
 	terseSettings string // limits and byIndex
 
-	compresses atomic.Bool // see startCompressing
+	compresses      atomic.Bool // see startCompressing
+	awaitsOlderNode atomic.Bool // startCompressing has logged that it must wait
 
 	joinedAt   int64 // by the database's clock
 	firstEpoch int64 // of this node; its earlier epochs have lower numbers; 0 if it had none
