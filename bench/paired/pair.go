@@ -92,13 +92,8 @@ func (p *pair) close() error { return errors.Join(p.sides[0].close(), p.sides[1]
 func (p *pair) load(ctx context.Context, duration time.Duration) (outcomes [2]traffic.Outcome, used [2]sideUsage, err error) {
 	begin := p.schedule(time.Now())
 	err = p.both(func(i int, s *side) (err error) {
-		if outcomes[i], err = s.deployment.Publish(ctx, begin[i], p.rate, duration); err != nil {
-			return err
-		}
-		if outcomes[i].Missing > 0 {
-			return fmt.Errorf("%d of %d accepted events were not delivered", outcomes[i].Missing, outcomes[i].Published)
-		}
-		return nil
+		outcomes[i], err = s.deployment.Publish(ctx, begin[i], p.rate, duration)
+		return err
 	})
 	if err != nil {
 		return outcomes, used, err

@@ -44,7 +44,6 @@ type Deployment struct {
 // Outcome describes the events of one call to Publish.
 type Outcome struct {
 	Published   int
-	Missing     int     // accepted but never delivered
 	Seconds     float64 // from the start to the last delivery
 	Accept      Latency // from publish to the 202, or to the commit in the outbox
 	Arrival     Latency // from publish to delivery
@@ -152,7 +151,6 @@ func (d *Deployment) Publish(ctx context.Context, begin time.Time, rate int, dur
 	}
 	return Outcome{
 		Published:   len(s.events),
-		Missing:     s.missing(),
 		Seconds:     s.completionSeconds(),
 		Accept:      s.latency(func(e *event) float64 { return millis(e.accepted - e.published) }),
 		Arrival:     s.latency(func(e *event) float64 { return millis(e.arrived) - millis(e.published) }),
@@ -160,7 +158,7 @@ func (d *Deployment) Publish(ctx context.Context, begin time.Time, rate int, dur
 	}, nil
 }
 
-// drain waits for as long as deliveries keep arriving.
+// drain waits for as long as deliveries keep arriving, and fails the run if any is missing.
 func (d *Deployment) drain(ctx context.Context, s *stream) {
 	for pending := s.missing(); pending > 0; pending = s.missing() {
 		if !poll(ctx, d.config.StallTimeout, func() bool { return s.missing() < pending }) {
@@ -171,6 +169,9 @@ func (d *Deployment) drain(ctx context.Context, s *stream) {
 		if !n.running() {
 			d.rig.fail(errors.New("the server exited"))
 		}
+	}
+	if missing := s.missing(); missing > 0 {
+		d.rig.fail(fmt.Errorf("%d of %d accepted events were not delivered", missing, len(s.events)))
 	}
 }
 
