@@ -271,9 +271,9 @@ func TestRelayLosesNothing(t *testing.T) {
 		low, critical := b.audit(200, "low"), b.audit(100, "critical")
 		for range 2 {
 			b.start()
-			all.Wait(t, len(all.Requests())+1)
+			arrived := len(all.Requests()) // before the new events, which may all arrive at once
 			low, critical = append(low, b.audit(100, "low")...), append(critical, b.audit(50, "critical")...)
-			all.Wait(t, len(all.Requests())+20)
+			all.Wait(t, arrived+20)
 			if err := b.cmd.Process.Kill(); err != nil {
 				t.Fatal(err)
 			}
