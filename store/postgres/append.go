@@ -12,7 +12,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
-	"github.com/surehook/surehook/store/internal/compression"
 )
 
 // plainKeysSQL takes the ids of a batch, in one order for all nodes, and fails when
@@ -103,13 +102,13 @@ func appendRare[T comparable](column []T, i int, value T) []T {
 
 // appendJob is one call of Append.
 type appendJob struct {
-	version    int64
-	items      []surehook.Append
-	out        []surehook.Appended
-	compressed []compression.Stored // see compressAll
-	checked    bool                 // checkConfig has set changed
-	changed    bool                 // the job is refused with ErrConfigChanged
-	done       chan error
+	version int64
+	items   []surehook.Append
+	out     []surehook.Appended
+	encoded []encodedEvent
+	checked bool // checkConfig has set changed
+	changed bool // the job is refused with ErrConfigChanged
+	done    chan error
 }
 
 func (j *appendJob) weight() int {
@@ -133,13 +132,11 @@ func (s *Store) Append(_ context.Context, version int64, items []surehook.Append
 	if err := s.reserve.admit(); err != nil {
 		return nil, err
 	}
-	j := &appendJob{version: version, items: items, out: make([]surehook.Appended, len(items)), done: make(chan error, 1)}
-	if s.incarnation.Load().compresses.Load() {
-		var err error
-		if j.compressed, err = compressAll(items); err != nil {
-			return nil, wrap(err)
-		}
+	encoded, err := encodeEvents(items, s.incarnation.Load().compresses.Load())
+	if err != nil {
+		return nil, wrap(err)
 	}
+	j := &appendJob{version: version, items: items, encoded: encoded, out: make([]surehook.Appended, len(items)), done: make(chan error, 1)}
 	if err := s.append.do(j); err != nil {
 		return nil, err
 	}
@@ -175,10 +172,7 @@ func (s *Store) appendBatch(jobs []*appendJob) {
 // the store is the later ones' answer alone.
 func (s *Store) appendEach(j *appendJob) error {
 	for i := range j.items {
-		one := &appendJob{version: j.version, items: j.items[i : i+1], out: j.out[i : i+1], done: make(chan error, 1)}
-		if j.compressed != nil {
-			one.compressed = j.compressed[i : i+1]
-		}
+		one := &appendJob{version: j.version, items: j.items[i : i+1], encoded: j.encoded[i : i+1], out: j.out[i : i+1], done: make(chan error, 1)}
 		s.appendBatch([]*appendJob{one})
 		err := <-one.done
 		switch {

@@ -29,7 +29,7 @@ type ref struct {
 	item *surehook.Append
 	out  *surehook.Appended
 	hash []byte
-	data compression.Stored // zero unless it is compressed
+	data compression.Stored // see storedData
 	low  int64              // the id that its key is made of
 	ids  []int64            // of its pending rows
 
@@ -84,13 +84,10 @@ func (s *Store) newAppendBatch(ctx context.Context, jobs []*appendJob) (*appendB
 	for _, j := range jobs {
 		for i := range j.items {
 			item := &j.items[i]
-			h := item.Event.ContentHash()
+			encoded := &j.encoded[i]
 			n := 1 + len(item.Targets)
-			b.refs = append(b.refs, ref{job: j, item: item, out: &j.out[i], hash: h[:], low: ids[0], ids: ids[1:n]})
+			b.refs = append(b.refs, ref{job: j, item: item, out: &j.out[i], hash: encoded.hash[:], data: encoded.data, low: ids[0], ids: ids[1:n]})
 			ids = ids[n:]
-			if j.compressed != nil {
-				b.refs[len(b.refs)-1].data = j.compressed[i]
-			}
 			if e := item.Event; row.SequenceOwner(e) != "" {
 				b.owners = append(b.owners, [2]string{e.Tenant, row.SequenceOwner(e)})
 			}

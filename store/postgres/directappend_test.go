@@ -20,7 +20,7 @@ import (
 // appendDirectly stores one event with an owned and a free delivery through plainSQL.
 func (s *Store) appendDirectly(t *testing.T, version int64) (surehook.Appended, error) {
 	t.Helper()
-	job := &appendJob{version: version, items: of("evt_1", "acme"), out: make([]surehook.Appended, 1)}
+	job := &appendJob{version: version, items: of("evt_1", "acme"), encoded: make([]encodedEvent, 1), out: make([]surehook.Appended, 1)}
 	job.items[0].Targets = []surehook.Target{{EndpointKey: 1, Owned: true}, {EndpointKey: 2}}
 	b, err := s.newAppendBatch(t.Context(), []*appendJob{job})
 	if err != nil {

@@ -55,26 +55,26 @@ func (i *intoData) ScanBytes(stored []byte) (err error) {
 	return err
 }
 
-// compressAll returns the stored form of each event's data, or nil if none is compressed.
-func compressAll(items []surehook.Append) ([]compression.Stored, error) {
-	var all []compression.Stored
+// encodedEvent holds the results of the work that grows with an event's size.
+type encodedEvent struct {
+	hash [16]byte
+	data compression.Stored // zero if compression was not tried
+}
+
+// encodeEvents runs on the publisher's goroutine, so that a transaction does not wait for it.
+func encodeEvents(items []surehook.Append, compress bool) (encoded []encodedEvent, err error) {
+	encoded = make([]encodedEvent, len(items))
 	for i := range items {
-		if items[i].Event.About != "" {
-			continue // see storedAbout
-		}
-		stored, err := compression.Compress(items[i].Event.Data)
-		if err != nil {
-			return nil, err
-		}
-		if stored.OriginalSize == 0 {
+		e := items[i].Event
+		encoded[i].hash = e.ContentHash()
+		if !compress || e.About != "" { // see storedAbout
 			continue
 		}
-		if all == nil {
-			all = make([]compression.Stored, len(items))
+		if encoded[i].data, err = compression.Compress(e.Data); err != nil {
+			return nil, err
 		}
-		all[i] = stored
 	}
-	return all, nil
+	return encoded, nil
 }
 
 // startCompressing adopts the format of compressed events, unless an older node is registered.
