@@ -40,6 +40,9 @@ On SQLite, stop the server first.`,
 		if err != nil {
 			return usage("--to: %w", err)
 		}
+		if sameDatabase(from, to) {
+			return usage("the source and the target are the same database; SUREHOOK_DATABASE, if set, overrides --config")
+		}
 		result, err := app.CopyTenant(cc.Context(), from, to, args[0])
 		switch code := surehook.CodeOf(err); {
 		case err == nil:
@@ -52,6 +55,14 @@ On SQLite, stop the server first.`,
 		return fail(exitFailed, "", "%w", err)
 	}
 	return command
+}
+
+// sameDatabase compares PostgreSQL addresses. A SQLite file's lock already prevents opening it twice.
+func sameDatabase(a, b config.Config) bool {
+	if a.Database == "" {
+		return false
+	}
+	return a.Database == b.Database && a.DatabaseSchema == b.DatabaseSchema
 }
 
 func printTenantCopy(c *cmd, result app.TenantCopy) error {

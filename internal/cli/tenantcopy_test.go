@@ -204,6 +204,14 @@ func TestCopyingATenantChangesNothingThatTheTargetHas(t *testing.T) {
 	refused("acme", exitFailed, "the target: the master key does not match")
 }
 
+func TestCopyingATenantToItsOwnDatabaseIsRefused(t *testing.T) {
+	a := startInstallation(t, t.TempDir(), "a")
+	a.create(client.WebhookInput{URL: "https://example.com/"})
+	if _, code, message := a.copyTo(a, "acme"); code != exitUsage || !strings.Contains(message, "the same database") {
+		t.Errorf("exit %d: %s", code, message)
+	}
+}
+
 func TestCopyingATenantLiftsNoSuspension(t *testing.T) {
 	dir := t.TempDir()
 	a, b := startInstallation(t, dir, "a"), startInstallation(t, dir, "b")
