@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -81,15 +82,40 @@ func (p partition) name() string {
 	return p.table + "_" + time.UnixMilli(p.day*dayMs).UTC().Format("20060102")
 }
 
+// reclaim prepares an existing table of p to be attached again. Retention leaves such a table if it stops
+// between detaching and dropping it, and its day is needed again once a clock that was ahead is corrected.
+func (p partition) reclaim(ctx context.Context, tx pgx.Tx, schema string) error {
+	name := schema + "." + p.name()
+	var locked, halfway bool
+	err := tx.QueryRow(ctx, `SELECT pg_try_advisory_xact_lock($2), EXISTS (SELECT FROM pg_inherits WHERE inhrelid = to_regclass($1) AND inhdetachpending)
+		WHERE to_regclass($1) IS NOT NULL`, name, int64(dropLock)).Scan(&locked, &halfway)
+	switch {
+	case errors.Is(err, pgx.ErrNoRows):
+		return nil
+	case err != nil:
+		return err
+	case !locked: // that node would drop the table with its new rows
+		return unavailable("retention is removing a partition; try again", errDropping)
+	case halfway:
+		_, err = tx.Exec(ctx, fmt.Sprintf(`ALTER TABLE %s.%s DETACH PARTITION %s FINALIZE`, schema, p.table, name))
+	}
+	return err
+}
+
 func (p partition) make(ctx context.Context, tx pgx.Tx, schema string) error {
+	if _, err := tx.Exec(ctx, inSchema(actAsOwner, schema)); err != nil {
+		return err
+	}
+	if err := p.reclaim(ctx, tx, schema); err != nil {
+		return err
+	}
 	from, to := keyAt(p.day*dayMs), keyAt((p.day+1)*dayMs)
 	storage := ""
 	if p.table == "events" {
 		storage = ` WITH (` + eventStorage + `)`
 	}
 	for _, sql := range []string{
-		inSchema(actAsOwner, schema),
-		fmt.Sprintf(`CREATE TABLE %[1]s.%[2]s (LIKE %[1]s.%[3]s INCLUDING DEFAULTS INCLUDING CONSTRAINTS)`, schema, p.name(), p.table) + storage,
+		fmt.Sprintf(`CREATE TABLE IF NOT EXISTS %[1]s.%[2]s (LIKE %[1]s.%[3]s INCLUDING DEFAULTS INCLUDING CONSTRAINTS)`, schema, p.name(), p.table) + storage,
 		fmt.Sprintf(`ALTER TABLE %s.%s ADD CONSTRAINT day CHECK (key >= %d AND key < %d)`, schema, p.name(), from, to), // spares the scan
 		fmt.Sprintf(`ALTER TABLE %[1]s.%[3]s ATTACH PARTITION %[1]s.%[2]s FOR VALUES FROM (%[4]d) TO (%[5]d)`, schema, p.name(), p.table, from, to),
 		fmt.Sprintf(`ALTER TABLE %s.%s DROP CONSTRAINT day`, schema, p.name()),
@@ -103,7 +129,7 @@ func (p partition) make(ctx context.Context, tx pgx.Tx, schema string) error {
 
 func (s *Store) missingPartitions(ctx context.Context, tx pgx.Tx, from, to int64) ([]partition, error) {
 	names, err := collect(ctx, tx, pgx.RowTo[string], `SELECT c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-		WHERE n.nspname = $1 AND c.relispartition`, s.opt.Schema)
+		WHERE n.nspname = $1 AND c.relispartition AND c.oid NOT IN (SELECT inhrelid FROM pg_inherits WHERE inhdetachpending)`, s.opt.Schema)
 	if err != nil {
 		return nil, err
 	}

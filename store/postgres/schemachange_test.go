@@ -195,17 +195,7 @@ func TestRetentionBlocksNothingDuringABackup(t *testing.T) {
 			must(t, create(today-40))
 			session, endBackup := beginBackup(t, dsn)
 			if interrupted {
-				conn := connect(t, dsn)
-				detached := inBackground(func() error {
-					_, err := conn.Exec(t.Context(), `ALTER TABLE surehook.events DETACH PARTITION surehook.`+partition{"events", today - 40}.name()+` CONCURRENTLY`)
-					return err
-				})
-				other := connect(t, dsn)
-				testkit.WaitFor(t, time.Minute, "the detach to begin", func() bool { return countOf(t, other, `pg_inherits WHERE inhdetachpending`) == 1 })
-				must(t, conn.PgConn().CancelRequest(t.Context()))
-				if err := <-detached; sqlState(err) != "57014" {
-					t.Fatalf("the canceled detach: %v", err)
-				}
+				interruptDetach(t, dsn, `ALTER TABLE surehook.events DETACH PARTITION surehook.`+partition{"events", today - 40}.name()+` CONCURRENTLY`)
 			}
 			dropped := inBackground(func() error { return s.dropDay(t.Context(), "events", today-40) })
 			awaitLog(t, &log, session)
