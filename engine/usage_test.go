@@ -370,8 +370,17 @@ func TestALateFilterUsesQuotaOnlyForItsMatches(t *testing.T) {
 		var readers sync.WaitGroup
 		for range 4 {
 			readers.Go(func() {
-				if page, err := m.Pull(t.Context(), ep.ID, engine.PullRequest{}); err != nil || len(page.Items) != 2 && !page.More {
-					t.Errorf("pulled %+v, %v", page, err)
+				pulled := 0
+				for page := (engine.PullPage{More: true}); page.More; { // a page ends early if its filters are slow
+					var err error
+					if page, err = m.Pull(t.Context(), ep.ID, engine.PullRequest{From: page.Next}); err != nil {
+						t.Error(err)
+						return
+					}
+					pulled += len(page.Items)
+				}
+				if pulled != 2 {
+					t.Errorf("pulled %d events, want 2", pulled)
 				}
 			})
 		}
