@@ -11,6 +11,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/surehook/surehook"
 )
 
 // releasedEnqueue returns the definition of enqueue in version 1.0.0.
@@ -73,7 +75,7 @@ func randomEnqueueCall(r *rand.Rand, deliverAt time.Time) string {
 
 var generatedEventID = regexp.MustCompile(`evt_[0-7][0-9A-HJKMNP-TV-Z]{25}\b`)
 
-// enqueueOutcome describes a call's error, or its result and the newest row.
+// enqueueOutcome describes a call's error, or its result and the newest row, with its hash if nodes use that.
 func enqueueOutcome(t *testing.T, conn *pgx.Conn, call string) string {
 	t.Helper()
 	var id, stored string
@@ -82,7 +84,8 @@ func enqueueOutcome(t *testing.T, conn *pgx.Conn, call string) string {
 		return fmt.Sprintln(e.Code, e.Message, e.ColumnName, e.Detail, e.Hint)
 	}
 	if err == nil {
-		err = conn.QueryRow(t.Context(), `SELECT (to_jsonb(b) - '{xid,created_at,occurred_at,data}'::text[])::text || md5(data) || coalesce(nullif(occurred_at, created_at), 0)
+		err = conn.QueryRow(t.Context(), `SELECT (to_jsonb(b) - '{xid,created_at,occurred_at,data,hash}'::text[])::text || md5(data) || coalesce(nullif(occurred_at, created_at), 0)
+			|| CASE WHEN owner || identity <> '' THEN encode(hash, 'hex') ELSE '' END
 			FROM surehook.outbox b ORDER BY id DESC LIMIT 1`).Scan(&stored)
 	}
 	if err != nil {
@@ -122,5 +125,65 @@ func TestEnqueueFindsAnIDByIndexAfterAnEmptyOutbox(t *testing.T) {
 	}
 	if scans := enqueue(t, conn, `SELECT pg_stat_get_xact_numscans('surehook.outbox'::regclass)::text`); scans != "0" {
 		t.Errorf("the outbox was scanned %s times", scans)
+	}
+}
+
+// Only rows with an owner or an identity have a hash, so each pair of contents is compared.
+func TestEnqueueTellsARepeatFromAConflict(t *testing.T) {
+	o := newOutboxTest(t, Options{})
+	contents := []string{`'a.b', '1'`, `'a.c', '1'`, `'a.b', ' 1'`, `'a.b', '1', owner => 'o'`, `'a.b', '1', identity => 'o'`,
+		`'a.b', '1', subjects => ARRAY['<é"']`, `'a.b', '1', subjects => ARRAY['<é"', 's']`, `'a.b', to_json(repeat('x', 20000))`}
+	ids := make([]string, len(contents))
+	for i, content := range contents {
+		ids[i] = enqueue(t, o.admin, `SELECT surehook.enqueue(`+content+`)`)
+	}
+	check := func(stage string, wantRows int) {
+		for i, id := range ids {
+			for j, content := range contents {
+				_, err := o.admin.Exec(t.Context(), `SELECT surehook.enqueue(`+content+`, id => $1)`, id)
+				want := uniqueViolation
+				if i == j {
+					want = ""
+				}
+				if sqlState(err) != want {
+					t.Errorf("%s: %s after %s: got %v, want SQLSTATE %q", stage, content, contents[i], err, want)
+				}
+			}
+		}
+		if got := len(o.waiting()); got != wantRows {
+			t.Errorf("%s: the outbox has %d rows, want %d", stage, got, wantRows)
+		}
+	}
+	check("in the outbox", len(contents))
+	rows, err := o.s.Outbox(t.Context(), len(contents))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, r := range rows {
+		if _, err := o.s.Append(t.Context(), 0, []surehook.Append{{Event: r.Event, Outbox: r.ID}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	check("after the move", 0)
+}
+
+// A published event queues behind its owner's outbox events, and is then compared with rows there.
+func TestAppendTellsARepeatOfAnOutboxRowFromAConflict(t *testing.T) {
+	o := newOutboxTest(t, Options{})
+	owned := enqueue(t, o.admin, `SELECT surehook.enqueue('a.b', '1', owner => 'o')`)
+	unowned := enqueue(t, o.admin, `SELECT surehook.enqueue('a.b', '1')`)
+	publish := func(id string) surehook.Appended {
+		e := &surehook.Event{ID: id, Type: "a.b", Owner: "o", Data: []byte(`1`), OccurredAt: time.Now()}
+		out, err := o.s.Append(t.Context(), 0, []surehook.Append{{Event: e}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return out[0]
+	}
+	if got := publish(owned); !got.Duplicate || got.Err != nil {
+		t.Errorf("a repeat: %+v", got)
+	}
+	if got := publish(unowned); !errors.Is(got.Err, errTaken) {
+		t.Errorf("other content: %+v", got)
 	}
 }

@@ -1,4 +1,4 @@
--- enqueue costs less. Its rules and results are unchanged.
+-- enqueue costs less. Its rules and results are unchanged, but outbox.hash can now be empty.
 
 -- +goose Up
 -- Data is compressed only if its row exceeds half a page, and stays in the row if it then fits.
@@ -43,10 +43,11 @@ DECLARE
     subject text;
     part bytea;
     hashed_subjects bytea;
-    listed text;
+    listed text := '[]';
     problem text[];
     hash bytea;
-    known bytea;
+    id_exists boolean;
+    repeats boolean;
     asleep boolean;
 BEGIN
     tenant := coalesce(tenant, '');
@@ -90,32 +91,43 @@ BEGIN
     IF trace <> '' THEN
         trace := substring(trace COLLATE "C" FROM '^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$');
     END IF;
-    -- This is surehook.Event.ContentHash: each part follows its length, in eight bytes,
-    -- little-endian. The first four parts are ASCII and shorter than 256 bytes; the fifth is empty.
-    hash := substr(sha256(
-        set_byte('\x0000000000000000', 0, length(type)) || convert_to(type, 'UTF8') ||
-        set_byte('\x0000000000000000', 0, length(tenant)) || convert_to(tenant, 'UTF8') ||
-        set_byte('\x0000000000000000', 0, length(identity)) || convert_to(identity, 'UTF8') ||
-        set_byte('\x0000000000000000', 0, length(owner)) || convert_to(owner, 'UTF8') ||
-        '\x0000000000000000' || coalesce(hashed_subjects, '') ||
-        set_byte(set_byte(set_byte('\x0000000000000000', 0, length(bytes) & 255), 1, (length(bytes) >> 8) & 255), 2, length(bytes) >> 16) || bytes), 1, 16);
     IF id <> '' THEN
-        SELECT x.hash INTO known FROM (
-            SELECT k.hash, 0 AS place FROM surehook.event_keys k WHERE k.id IN (enqueue.id, enqueue.id || ' ' || enqueue.tenant) AND k.tenant = enqueue.tenant
-            UNION ALL SELECT b.hash, b.id FROM surehook.outbox b WHERE b.event_id = enqueue.id AND b.tenant = enqueue.tenant
-        ) x ORDER BY x.place LIMIT 1;
-        IF known = hash THEN
-            RETURN id; -- it is there already
-        ELSIF known IS NOT NULL THEN
-            RAISE EXCEPTION USING ERRCODE = 'unique_violation', COLUMN = 'id', MESSAGE = 'an event with this id and other content exists',
-                HINT = 'Give each event an id of its own, or none.';
-        END IF;
+        PERFORM FROM surehook.event_keys k WHERE k.id IN (enqueue.id, enqueue.id || ' ' || enqueue.tenant) AND k.tenant = enqueue.tenant
+            UNION ALL SELECT FROM surehook.outbox b WHERE b.event_id = enqueue.id AND b.tenant = enqueue.tenant;
+        id_exists := FOUND;
     ELSE
         id := 'evt_' || surehook.ulid(now);
     END IF;
+    -- Nodes use a row's hash only for events with an owner or an identity. Other rows leave it empty.
+    IF id_exists OR owner <> '' OR identity <> '' THEN
+        -- This is surehook.Event.ContentHash: each part follows its length, in eight bytes,
+        -- little-endian. The first four parts are ASCII and shorter than 256 bytes; the fifth is empty.
+        hash := substr(sha256(
+            set_byte('\x0000000000000000', 0, length(type)) || convert_to(type, 'UTF8') ||
+            set_byte('\x0000000000000000', 0, length(tenant)) || convert_to(tenant, 'UTF8') ||
+            set_byte('\x0000000000000000', 0, length(identity)) || convert_to(identity, 'UTF8') ||
+            set_byte('\x0000000000000000', 0, length(owner)) || convert_to(owner, 'UTF8') ||
+            '\x0000000000000000' || coalesce(hashed_subjects, '') ||
+            set_byte(set_byte(set_byte('\x0000000000000000', 0, length(bytes) & 255), 1, (length(bytes) >> 8) & 255), 2, length(bytes) >> 16) || bytes), 1, 16);
+    END IF;
+    IF id_exists THEN
+        SELECT x.same INTO repeats FROM (
+            SELECT k.hash = hash AS same, 0 AS place
+                FROM surehook.event_keys k WHERE k.id IN (enqueue.id, enqueue.id || ' ' || enqueue.tenant) AND k.tenant = enqueue.tenant
+            UNION ALL SELECT CASE WHEN b.hash <> '' THEN b.hash = hash
+                    ELSE (b.type, b.identity, b.owner, b.subjects, b.data) = (type, identity, owner, listed, bytes) END, b.id
+                FROM surehook.outbox b WHERE b.event_id = enqueue.id AND b.tenant = enqueue.tenant
+        ) x ORDER BY x.place LIMIT 1;
+        IF repeats THEN
+            RETURN id;
+        ELSIF FOUND THEN
+            RAISE EXCEPTION USING ERRCODE = 'unique_violation', COLUMN = 'id', MESSAGE = 'an event with this id and other content exists',
+                HINT = 'Give each event an id of its own, or none.';
+        END IF;
+    END IF;
     INSERT INTO surehook.outbox (created_at, tenant, event_id, type, identity, owner, subjects, occurred_at, trace, about, hash, data)
-        VALUES (now, tenant, id, type, identity, owner, coalesce(listed, '[]'),
-            coalesce(floor(extract(epoch FROM occurred_at) * 1000)::bigint, now), coalesce(trace, ''), '', hash, bytes)
+        VALUES (now, tenant, id, type, identity, owner, listed,
+            coalesce(floor(extract(epoch FROM occurred_at) * 1000)::bigint, now), coalesce(trace, ''), '', coalesce(hash, ''), bytes)
         RETURNING (SELECT c.value = 1 FROM surehook.counters c WHERE c.name = 'asleep') INTO asleep;
     -- Transactions that notify commit one at a time, under a lock for the whole server.
     -- So this one notifies only if no node is polling quickly.
