@@ -39,22 +39,26 @@ func TestABurstStartsWithTheInitialConcurrency(t *testing.T) {
 	}, func(o *Options) { o.MaxInFlight = 256 })
 }
 
+// The queue begins after the first requests, so that the base latency does not depend on their order.
 func TestTheHighestInitialConcurrencyStillAdaptsToAQueue(t *testing.T) {
 	simulate(t, "200 requests per second", func(s *traffic) {
 		var mu sync.Mutex
 		var free time.Time
 		var wait time.Duration
+		queuesFrom := time.Now().Add(ms)
 		s.w.use(func(context.Context, string, string) egress.Result {
 			mu.Lock()
 			wait = max(time.Until(free), 0) + 5*ms
-			free = time.Now().Add(wait)
+			if time.Now().After(queuesFrom) {
+				free = time.Now().Add(wait)
+			}
 			done := time.After(wait)
 			mu.Unlock()
 			<-done
 			return egress.Result{Status: 200}
 		})
 		s.startBurstsWith(1024, 0)
-		for range 6000 {
+		for range 7000 {
 			s.publish(1, 1)
 		}
 		after(20 * time.Second)
