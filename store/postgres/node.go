@@ -223,6 +223,9 @@ func (s *Store) renew(ctx context.Context) error {
 			return err
 		}
 		alive = tag.RowsAffected() == 1
+		if !alive {
+			return nil // readMembers would announce that this node is back
+		}
 		if err := s.measureClockOffset(ctx, tx); err != nil {
 			return err
 		}
