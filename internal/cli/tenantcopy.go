@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"path/filepath"
+
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook"
@@ -41,7 +43,7 @@ On SQLite, stop the server first.`,
 			return usage("--to: %w", err)
 		}
 		if sameDatabase(from, to) {
-			return usage("the source and the target are the same database; SUREHOOK_DATABASE, if set, overrides --config")
+			return usage("the source and the target are the same database; SUREHOOK_DATABASE and SUREHOOK_DATA, if set, override --config")
 		}
 		result, err := app.CopyTenant(cc.Context(), from, to, args[0])
 		switch code := surehook.CodeOf(err); {
@@ -57,10 +59,10 @@ On SQLite, stop the server first.`,
 	return command
 }
 
-// sameDatabase compares PostgreSQL addresses. A SQLite file's lock already prevents opening it twice.
+// sameDatabase compares PostgreSQL addresses, or SQLite's data directories.
 func sameDatabase(a, b config.Config) bool {
 	if a.Database == "" {
-		return false
+		return b.Database == "" && filepath.Clean(a.Data) == filepath.Clean(b.Data)
 	}
 	return a.Database == b.Database && a.DatabaseSchema == b.DatabaseSchema
 }

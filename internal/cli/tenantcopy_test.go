@@ -212,6 +212,16 @@ func TestCopyingATenantToItsOwnDatabaseIsRefused(t *testing.T) {
 	}
 }
 
+func TestCopyingATenantToItsOwnDataDirectoryIsRefused(t *testing.T) {
+	dir := t.TempDir()
+	target := filepath.Join(dir, "b.yaml")
+	writeTestFile(t, target, "data: "+dir+"\n")
+	code, _, message := run(t, nil, "", "tenants", "copy", "acme", "--data", dir+"/", "--to", target)
+	if code != exitUsage || !strings.Contains(message, "the same database") {
+		t.Errorf("exit %d: %s", code, message)
+	}
+}
+
 func TestCopyingATenantLiftsNoSuspension(t *testing.T) {
 	dir := t.TempDir()
 	a, b := startInstallation(t, dir, "a"), startInstallation(t, dir, "b")
